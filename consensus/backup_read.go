@@ -9,8 +9,6 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/klauspost/compress/zstd"
-
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -33,13 +31,13 @@ func ReadBackup(r io.ReadSeeker) (BackupInfo, *fleet.State, error) {
 	if _, err := r.Seek(head, io.SeekStart); err != nil {
 		return BackupInfo{}, nil, fmt.Errorf("read backup: %w", err)
 	}
-	packed, err := zstd.NewReader(io.LimitReader(r, length-head), zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(64<<20))
+	packed, err := unpacker(io.LimitReader(r, length-head))
 	if err != nil {
 		return BackupInfo{}, nil, fmt.Errorf("read backup: %w", err)
 	}
 	defer packed.Close()
-	sum, got := sha256.New(), counter(0)
-	s, err := fleet.Restore(io.TeeReader(io.LimitReader(packed, maxBackupState), io.MultiWriter(sum, &got)))
+	sum := sha256.New()
+	s, err := fleet.Restore(io.TeeReader(io.LimitReader(packed, maxBackupState), sum))
 	switch {
 	case errors.Is(err, fleet.ErrNewerSnapshot):
 		return BackupInfo{}, nil, fmt.Errorf("%w: it was %w: %w", ErrBackup, ErrNewer, err)

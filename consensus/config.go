@@ -1,9 +1,8 @@
 package consensus
 
 import (
-	"crypto/rand"
+	"cmp"
 	"errors"
-	"io"
 	"log/slog"
 	"net/http"
 	"time"
@@ -44,18 +43,10 @@ type Config struct {
 	Contacts func(since time.Time) map[string]time.Time
 	Heard    func(machineID string, at time.Time)
 
-	// Heartbeat is how long a follower waits for its leader before it stands for
-	// election; the other Raft timers follow from it. 0, the default, lets it follow
-	// the round trips to the other nodes.
+	// Heartbeat is how long a follower waits for the leader before it calls an
+	// election. The other Raft timers follow from it. Default 500 ms.
 	Heartbeat time.Duration
 
-	// WriteDeadline is how long one write of the log may take before the disk
-	// counts as hanging. Default 2 s.
-	WriteDeadline time.Duration
-
-	// DeadAfter is how long a node may be silent before it is taken off the
-	// cluster. Default 72 h.
-	DeadAfter time.Duration
 	// SettleAfter is how long a node has to be in reach, or out of it, before
 	// members change because of that. Default 10 s.
 	SettleAfter time.Duration
@@ -75,8 +66,7 @@ type Config struct {
 	// than twice what may grow. Default 512.
 	TrailingEntries uint64
 
-	Now  func() time.Time // default time.Now
-	Rand io.Reader        // default crypto/rand
+	Now func() time.Time // default time.Now
 }
 
 func (c Config) withDefaults() (Config, error) {
@@ -86,45 +76,31 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Logger == nil {
 		return c, errors.New("open node: no logger given")
 	}
-	setDefault(&c.WriteDeadline, 2*time.Second)
-	setDefault(&c.DeadAfter, 72*time.Hour)
-	setDefault(&c.SettleAfter, 10*time.Second)
-	setDefault(&c.ProgressInterval, time.Second)
-	setDefault(&c.RingEvents, 16384)
-	setDefault(&c.SnapshotEntries, 8192)
-	setDefault(&c.SnapshotBytes, 16<<20)
-	setDefault(&c.TrailingEntries, 512)
+	c.Heartbeat = cmp.Or(c.Heartbeat, 500*time.Millisecond)
+	c.SettleAfter = cmp.Or(c.SettleAfter, 10*time.Second)
+	c.ProgressInterval = cmp.Or(c.ProgressInterval, time.Second)
+	c.RingEvents = cmp.Or(c.RingEvents, 16384)
+	c.SnapshotEntries = cmp.Or(c.SnapshotEntries, 8192)
+	c.SnapshotBytes = cmp.Or(c.SnapshotBytes, 16<<20)
+	c.TrailingEntries = cmp.Or(c.TrailingEntries, 512)
 	if c.Now == nil {
 		c.Now = time.Now
-	}
-	if c.Rand == nil {
-		c.Rand = rand.Reader
 	}
 	return c, nil
 }
 
-func setDefault[T comparable](v *T, def T) {
-	var zero T
-	if *v == zero {
-		*v = def
-	}
-}
-
 // raftConfig derives Raft's own configuration.
-func (c Config) raftConfig(id string, heartbeat time.Duration) *raft.Config {
-	heartbeat = max(heartbeat, leastTimer)
-	if c.Heartbeat > 0 {
-		heartbeat = c.Heartbeat
-	}
+func (c Config) raftConfig(id string) *raft.Config {
 	rc := raft.DefaultConfig()
 	rc.LocalID = raft.ServerID(id)
-	rc.HeartbeatTimeout = heartbeat
-	rc.ElectionTimeout = heartbeat
+	rc.HeartbeatTimeout = c.Heartbeat
+	rc.ElectionTimeout = c.Heartbeat
 	// A leader that hears nobody acknowledges nothing either, so its lease may be
 	// as long as the others wait: a shorter one only makes it step down over a
 	// pause that they would not have noticed.
-	rc.LeaderLeaseTimeout = heartbeat
-	rc.CommitTimeout = min(50*time.Millisecond, heartbeat/4)
+	rc.LeaderLeaseTimeout = c.Heartbeat
+	// In a quiet cluster, a follower learns of a commit after one to two of these.
+	rc.CommitTimeout = min(25*time.Millisecond, c.Heartbeat/4)
 	// Commands that wait together share one write to the disk.
 	rc.BatchApplyCh = true
 	rc.MaxAppendEntries = 512

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -8,8 +9,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-
-	"github.com/oklog/ulid/v2"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/flock"
@@ -26,7 +25,6 @@ const (
 	dbFile     = "raft.db"
 	// joiningFile is there until something has come from the cluster that is joined.
 	joiningFile = "joining"
-	timerFile   = "heartbeat"
 )
 
 // dataDir is a data directory that this process alone has open.
@@ -37,7 +35,7 @@ type dataDir struct {
 }
 
 // openDir makes or opens the directory. One of a newer version is not touched.
-func openDir(path, wantID string, random io.Reader) (*dataDir, error) {
+func openDir(path, wantID string) (*dataDir, error) {
 	if err := unfinishedRestore(path); err != nil {
 		return nil, err
 	}
@@ -52,7 +50,7 @@ func openDir(path, wantID string, random io.Reader) (*dataDir, error) {
 		return nil, err
 	}
 	d := &dataDir{path: path, lock: lock}
-	if err := d.prepare(wantID, random); err != nil {
+	if err := d.prepare(wantID); err != nil {
 		lock.Close()
 		return nil, err
 	}
@@ -61,45 +59,46 @@ func openDir(path, wantID string, random io.Reader) (*dataDir, error) {
 
 // prepare writes what a new directory lacks. The format is read again: another
 // process may have raised it before the lock was ours.
-func (d *dataDir) prepare(wantID string, random io.Reader) error {
+func (d *dataDir) prepare(wantID string) error {
 	have, err := readFormat(d.path)
 	if err != nil {
 		return err
 	}
 	if have == 0 {
-		if _, err := os.Stat(d.file(dbFile)); err == nil {
+		if d.has(dbFile) {
 			return fmt.Errorf("%w: %s holds a log but no file %q", ErrCorrupt, d.path, formatFile)
 		}
 		if err := d.write(formatFile, strconv.Itoa(format)); err != nil {
 			return err
 		}
 	}
-	b, err := os.ReadFile(d.file(idFile))
-	switch {
-	case errors.Is(err, os.ErrNotExist):
-		if _, err := os.Stat(d.file(dbFile)); err == nil {
-			return fmt.Errorf("%w: %s holds a log but no file %q", ErrCorrupt, d.path, idFile)
-		}
-		d.id = wantID
-		if d.id == "" {
-			u, err := ulid.New(ulid.Now(), random)
-			if err != nil {
-				return fmt.Errorf("make node id: %w", err)
-			}
-			d.id = strings.ToLower(u.String())
-		}
-		return d.write(idFile, d.id)
+	switch d.id, err = KeptID(d.path); {
 	case err != nil:
-		return fmt.Errorf("read node id: %w", err)
-	}
-	d.id = strings.TrimSpace(string(b))
-	if d.id == "" {
-		return fmt.Errorf("%w: %s is empty", ErrCorrupt, d.file(idFile))
-	}
-	if wantID != "" && wantID != d.id {
+		return err
+	case d.id == "":
+		d.id = cmp.Or(wantID, newID())
+		return d.write(idFile, d.id)
+	case wantID != "" && wantID != d.id:
 		return fmt.Errorf("data directory %s belongs to node %s, not to %s", d.path, d.id, wantID)
 	}
 	return nil
+}
+
+// KeptID is the id of the node whose data directory this is, and empty for a
+// directory that no node has used. It changes nothing.
+func KeptID(dir string) (string, error) {
+	if _, err := readFormat(dir); err != nil {
+		return "", err
+	}
+	b, err := os.ReadFile(filepath.Join(dir, idFile))
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return "", fmt.Errorf("read node id: %w", err)
+	}
+	id := strings.TrimSpace(string(b))
+	if _, err := os.Stat(filepath.Join(dir, dbFile)); err == nil && id == "" {
+		return "", fmt.Errorf("%w: %s holds a log but no file %q", ErrCorrupt, dir, idFile)
+	}
+	return id, nil
 }
 
 func (d *dataDir) file(name string) string { return filepath.Join(d.path, name) }

@@ -1,9 +1,11 @@
 package consensus
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"syscall"
 	"time"
@@ -23,6 +25,11 @@ type disk struct {
 	snaps *snapshots
 	// joining says that nothing has come from the others yet.
 	joining bool
+
+	// What verify found.
+	base    raft.SnapshotMeta // the newest readable snapshot, zero if there is none
+	last    uint64            // index of the newest entry
+	members raft.Configuration
 }
 
 // keepSnapshots is how many are kept: should the newest turn out unreadable,
@@ -36,27 +43,29 @@ const keepSnapshots = 2
 // A node that is to join others gets an empty log: what it holds will come from
 // them.
 func openDisk(d *dataDir, c Config) (*disk, error) {
-	rc := c.raftConfig(d.id, c.Heartbeat)
-	snaps, err := openSnapshots(d, rc.Logger)
-	if err != nil {
-		return nil, fmt.Errorf("open snapshots: %w", err)
-	}
-	path := d.file(dbFile)
-	if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
-		if err := makeLog(d, rc, snaps, c); err != nil {
-			return nil, fmt.Errorf("make a new log: %w", err)
+	if _, err := os.Stat(d.file(dbFile)); errors.Is(err, os.ErrNotExist) {
+		if err := makeLog(d, c); err != nil {
+			return nil, fmt.Errorf("create the log: %w", err)
 		}
-	} else if err != nil {
-		return nil, fmt.Errorf("open log: %w", err)
 	}
-	if err := boltcheck.CheckLog(path); err != nil {
-		return nil, unreadable(path, err)
-	}
-	bolt, err := openBolt(path)
+	return openLog(d, c.Logger, false)
+}
+
+// openLog opens and checks an existing log. Unless it is read-only, bbolt writes to it at once.
+func openLog(d *dataDir, log *slog.Logger, readOnly bool) (*disk, error) {
+	snaps, err := openSnapshots(d, log)
 	if err != nil {
 		return nil, err
 	}
-	k := &disk{path: path, bolt: bolt, logs: checked{bolt: bolt}, snaps: snaps, joining: d.has(joiningFile)}
+	path := d.file(dbFile)
+	if err := boltcheck.CheckLog(path); err != nil {
+		return nil, unreadable(path, err)
+	}
+	bolt, err := openBolt(path, readOnly)
+	if err != nil {
+		return nil, err
+	}
+	k := &disk{path: path, bolt: bolt, logs: logStore{bolt: bolt}, snaps: snaps, joining: d.has(joiningFile)}
 	if err := k.verify(); err != nil {
 		return nil, errors.Join(err, bolt.Close())
 	}
@@ -65,7 +74,11 @@ func openDisk(d *dataDir, c Config) (*disk, error) {
 
 // makeLog makes a new log: empty for a node that joins, else one in which this
 // node is the only voter.
-func makeLog(d *dataDir, rc *raft.Config, snaps *snapshots, c Config) error {
+func makeLog(d *dataDir, c Config) error {
+	snaps, err := openSnapshots(d, c.Logger)
+	if err != nil {
+		return err
+	}
 	if list, err := snaps.List(); err != nil || len(list) > 0 {
 		return fmt.Errorf("%w: %s holds snapshots but no log", ErrCorrupt, d.path)
 	}
@@ -78,18 +91,17 @@ func makeLog(d *dataDir, rc *raft.Config, snaps *snapshots, c Config) error {
 			return err
 		}
 	}
-	bolt, err := openBolt(tmp)
+	bolt, err := openBolt(tmp, false)
 	if err != nil {
 		return err
 	}
 	if !c.Join {
-		own := raft.ServerAddress(d.id)
+		own := d.id
 		if c.Network != nil {
-			own = raft.ServerAddress(c.Network.Address())
+			own = c.Network.Address()
 		}
-		_, trans := raft.NewInmemTransport(own)
-		only := raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: rc.LocalID, Address: own}}}
-		err = raft.BootstrapCluster(rc, checked{bolt: bolt}, bolt, snaps, trans, only)
+		only, trans := clusterOfOne(d.id, own)
+		err = raft.BootstrapCluster(c.raftConfig(d.id), logStore{bolt: bolt}, bolt, snaps, trans, only)
 	}
 	if err = errors.Join(err, bolt.Close()); err != nil {
 		return err
@@ -100,12 +112,19 @@ func makeLog(d *dataDir, rc *raft.Config, snaps *snapshots, c Config) error {
 	return syncDir(d.path)
 }
 
-func openBolt(path string) (store *raftboltdb.BoltStore, err error) {
+// clusterOfOne is the configuration with one voter, and the transport that the library wants to encode it with.
+func clusterOfOne(id, address string) (raft.Configuration, raft.Transport) {
+	own, trans := raft.NewInmemTransport(raft.ServerAddress(address))
+	return raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: raft.ServerID(id), Address: own}}}, trans
+}
+
+func openBolt(path string, readOnly bool) (store *raftboltdb.BoltStore, err error) {
 	defer damaged(&err, path)
 	store, err = raftboltdb.New(raftboltdb.Options{
 		Path: path,
 		BoltOptions: &bbolt.Options{
-			Timeout: time.Second, // the lock file has settled already who may open it
+			ReadOnly: readOnly,
+			Timeout:  time.Second, // the lock file has settled already who may open it
 			// The list of free pages is rebuilt at start instead of written with
 			// every entry, and the map keeps its cost flat after truncations.
 			NoFreelistSync:  true,
@@ -134,18 +153,16 @@ func unreadable(path string, err error) error {
 // Config.SnapshotBytes), so this costs a fraction of a second.
 func (k *disk) verify() (err error) {
 	defer damaged(&err, k.path)
-	first, err := k.logs.FirstIndex()
-	if err != nil {
+	first, errFirst := k.logs.FirstIndex()
+	last, errLast := k.logs.LastIndex()
+	if err := cmp.Or(errFirst, errLast); err != nil {
 		return fmt.Errorf("%w: %s: %w", ErrCorrupt, k.path, err)
 	}
-	last, err := k.logs.LastIndex()
-	if err != nil {
-		return fmt.Errorf("%w: %s: %w", ErrCorrupt, k.path, err)
-	}
-	base, err := k.newestSnapshot()
-	if err != nil {
+	if err := k.findBase(); err != nil {
 		return err
 	}
+	base := k.base.Index
+	k.last, k.members = last, k.base.Configuration
 	var l raft.Log
 	for i := first; i <= last && i > 0; i++ {
 		var one raft.Log
@@ -156,7 +173,9 @@ func (k *disk) verify() (err error) {
 		if err != nil {
 			return fmt.Errorf("%w: %s: entry %d: %w", ErrCorrupt, k.path, i, err)
 		}
-		l = one
+		if l = one; l.Type == raft.LogConfiguration && i > base {
+			k.members = raft.DecodeConfiguration(l.Data)
+		}
 	}
 	// The term is written before any entry of it. Reading panics if it is cut.
 	promises := stableStore{BoltStore: k.bolt}
@@ -183,25 +202,25 @@ func (k *disk) verify() (err error) {
 	return nil
 }
 
-// newestSnapshot is the index of the newest snapshot whose checksum is right, 0
-// if there never was one.
-func (k *disk) newestSnapshot() (uint64, error) {
+// findBase finds the newest snapshot whose checksum is right.
+func (k *disk) findBase() error {
 	list, err := k.snaps.List()
 	if err != nil {
-		return 0, fmt.Errorf("%w: list snapshots: %w", ErrCorrupt, err)
+		return fmt.Errorf("%w: list snapshots: %w", ErrCorrupt, err)
 	}
 	var bad error
 	for _, meta := range list {
 		_, r, err := k.snaps.Open(meta.ID)
 		if err == nil {
-			return meta.Index, r.Close()
+			k.base = *meta
+			return r.Close()
 		}
 		bad = err
 	}
 	if bad != nil {
-		return 0, fmt.Errorf("%w: no snapshot can be read: %w", ErrCorrupt, bad)
+		return fmt.Errorf("%w: no snapshot can be read: %w", ErrCorrupt, bad)
 	}
-	return 0, nil
+	return nil
 }
 
 // damaged turns a panic inside the database code, which trusts its file, into

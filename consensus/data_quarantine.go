@@ -68,10 +68,8 @@ func (n *Node) askForRefill(others []raft.Server) error {
 			}
 			last = err
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep(ctx, time.Second, nil) {
 			return last
-		case <-time.After(time.Second):
 		}
 	}
 }
@@ -82,7 +80,7 @@ func (n *Node) putAside() error {
 	if err := n.dir.write(joiningFile, "to be filled again by the others"); err != nil {
 		return err
 	}
-	to := n.dir.file("damaged-" + n.now().UTC().Format("20060102T150405"))
+	to := n.dir.file("damaged-" + n.cfg.Now().UTC().Format("20060102T150405"))
 	if err := os.MkdirAll(to, 0o700); err != nil {
 		return err
 	}
@@ -114,14 +112,9 @@ func (n *Node) rememberedMembers() []raft.Server {
 	if err != nil {
 		return nil
 	}
-	var all, others []raft.Server
+	var all []raft.Server
 	if json.Unmarshal(raw, &all) != nil {
 		return nil
 	}
-	for _, s := range all {
-		if string(s.ID) != n.dir.id {
-			others = append(others, s)
-		}
-	}
-	return others
+	return n.others(all)
 }

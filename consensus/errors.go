@@ -51,3 +51,19 @@ var (
 	// stopped rather than go on with a state of its own.
 	ErrApply = errors.New("a committed entry could not be applied; the node has stopped")
 )
+
+// notReady marks the reason why a command was not taken as an ErrNotReady.
+func notReady(why error) error {
+	if errors.Is(why, ErrNotReady) || errors.Is(why, ErrNoSpace) || errors.Is(why, ErrUncertain) {
+		return why
+	}
+	return fmt.Errorf("%w: %w", ErrNotReady, why)
+}
+
+// uncertain marks the reason why the fate of a command is unknown as an ErrUncertain.
+func uncertain(why error) error {
+	if errors.Is(why, ErrUncertain) {
+		return why
+	}
+	return fmt.Errorf("%w: %w", ErrUncertain, why)
+}

@@ -26,7 +26,7 @@ func Slow(t *testing.T) {
 }
 
 // ApplyRaw puts bytes in the log as they are.
-func (n *Node) ApplyRaw(b []byte) error { return n.life().raft.Apply(b, time.Minute).Error() }
+func (n *Node) ApplyRaw(b []byte) error { return n.raft.Apply(b, time.Minute).Error() }
 
 // SwapState puts another state in place; an empty one makes the next rule panic.
 func (n *Node) SwapState(s *fleet.State) *fleet.State {
@@ -104,11 +104,11 @@ func AddEntry(dir string, kind raft.LogType, data []byte) error {
 	if err := k.bolt.Close(); err != nil {
 		return err
 	}
-	w, err := openBolt(k.path)
+	w, err := openBolt(k.path, false)
 	if err != nil {
 		return err
 	}
-	err = checked{bolt: w}.StoreLog(&raft.Log{Index: last + 1, Term: term, Type: kind, Data: data})
+	err = logStore{bolt: w}.StoreLog(&raft.Log{Index: last + 1, Term: term, Type: kind, Data: data})
 	return errors.Join(err, w.Close(), d.close())
 }
 
@@ -125,16 +125,13 @@ func LockDir(path string) (release func() error, err error) {
 func (n *Node) Save() { n.save() }
 
 // Barrier puts an entry into the log that is no command.
-func (n *Node) Barrier() error { return n.life().raft.Barrier(time.Minute).Error() }
+func (n *Node) Barrier() error { return n.raft.Barrier(time.Minute).Error() }
 
 // Verified is the index that a node which leads names to who verifies.
-func (n *Node) Verified(ctx context.Context) (uint64, error) {
-	at, err := n.verifyHere(ctx)
+func (n *Node) Verified() (uint64, error) {
+	at, err := n.verifyHere()
 	return at.Index, err
 }
-
-// Retime starts Raft anew.
-func (n *Node) Retime(to time.Duration) { n.restartRaft(to) }
 
 // AnswerLive takes the news of another node.
 func (n *Node) AnswerLive(w http.ResponseWriter, r *http.Request) { n.answerLive(w, r) }
@@ -146,7 +143,7 @@ func Promises(cfg Config) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	d, err := openDir(cfg.Dir, cfg.NodeID, cfg.Rand)
+	d, err := openDir(cfg.Dir, cfg.NodeID)
 	if err != nil {
 		return "", err
 	}
@@ -168,3 +165,9 @@ var (
 	PackState   = packState
 	UnpackState = unpackState
 )
+
+// ForwardFramed sends an entry in the protocol of the first release.
+func (n *Node) ForwardFramed(ctx context.Context, to string, entry []byte) (status int, err error) {
+	err = n.forwardFramed(ctx, to, entry)
+	return statusOf(err), err
+}

@@ -1,8 +1,8 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"maps"
 	"net/http"
 	"slices"
@@ -16,12 +16,12 @@ import (
 )
 
 const (
-	// tellEvery is how often news that is ahead of the log goes to the other nodes.
-	tellEvery = 100 * time.Millisecond
-	// tellTime is how long one of them may take to hear it. It is long: a message
+	// liveEvery is how often news that is ahead of the log goes to the other nodes.
+	liveEvery = 100 * time.Millisecond
+	// liveTimeout is how long one of them may take to hear it. It is long: a message
 	// that is given up takes its connection with it, and a node that is far off or
 	// busy would then hear less and less.
-	tellTime = 2 * time.Second
+	liveTimeout = 2 * time.Second
 	// contactsEvery is how often others are told which machines' agents were heard.
 	contactsEvery = 2 * time.Second
 )
@@ -31,6 +31,10 @@ const (
 type news struct {
 	mu       sync.Mutex
 	progress map[string]fleet.AdvanceItem // by task
+
+	// These belong to sendLive.
+	outboxes   map[raft.ServerID]*outbox
+	contactsAt time.Time
 }
 
 // liveMessage is news on its way. Contacts are ages, for clocks differ.
@@ -57,17 +61,17 @@ func (w *news) take() map[string]fleet.AdvanceItem {
 	return all
 }
 
-// listener is a node that news goes to, one message after the other. What comes in
+// outbox is a node that news goes to, one message after the other. What comes in
 // meanwhile waits for the next one, so that a slow node holds nobody else up and
 // misses nothing.
-type listener struct {
+type outbox struct {
 	busy     atomic.Bool                  // a message is on its way
 	progress map[string]fleet.AdvanceItem // not told yet
 	contacts map[string]time.Time
 }
 
 // take is the message that is due now, if any.
-func (l *listener) take(now time.Time) (m liveMessage, due bool) {
+func (l *outbox) take(now time.Time) (m liveMessage, due bool) {
 	if l.busy.Load() || len(l.progress)+len(l.contacts) == 0 {
 		return m, false
 	}
@@ -83,71 +87,45 @@ func (l *listener) take(now time.Time) (m liveMessage, due bool) {
 	return m, true
 }
 
-// tellPeers sends news to all nodes in reach until the node closes.
-func (n *Node) tellPeers() {
-	defer n.wg.Done()
-	tick := time.NewTicker(tellEvery)
-	defer tick.Stop()
-	var all sync.WaitGroup
-	defer all.Wait()
-	listeners := map[raft.ServerID]*listener{}
-	told := n.now() // of contacts
-	for {
-		select {
-		case <-n.stop:
-			return
-		case <-n.brokenDown:
-			return
-		case <-tick.C:
+// sendLive sends the news to all reachable peers. The others get it later, from the log.
+func (n *Node) sendLive() {
+	now, progress := n.cfg.Now(), n.news.take()
+	var contacts map[string]time.Time
+	if n.cfg.Contacts != nil && now.Sub(n.news.contactsAt).Abs() >= contactsEvery {
+		contacts, n.news.contactsAt = n.cfg.Contacts(n.news.contactsAt), now
+	}
+	before := n.news.outboxes
+	n.news.outboxes = map[raft.ServerID]*outbox{}
+	for _, s := range n.others(n.servers()) {
+		if !n.peers.get(string(s.ID)).up {
+			continue
 		}
-		progress := n.news.take()
-		var contacts map[string]time.Time
-		now := n.now()
-		if n.cfg.Contacts != nil && now.Sub(told) >= contactsEvery {
-			contacts, told = n.cfg.Contacts(told), now
-		}
-		before := listeners
-		listeners = map[raft.ServerID]*listener{} // who is out of reach gets the newer later, or the log
-		for _, s := range n.servers() {
-			if up, _, _ := n.peers.reach(string(s.ID)); string(s.ID) == n.dir.id || !up {
-				continue
-			}
-			l := before[s.ID]
-			if l == nil {
-				l = &listener{progress: map[string]fleet.AdvanceItem{}, contacts: map[string]time.Time{}}
-			}
-			listeners[s.ID] = l
-			maps.Copy(l.progress, progress)
-			maps.Copy(l.contacts, contacts)
-			if m, due := l.take(now); due {
-				l.busy.Store(true)
-				all.Go(func() {
-					defer l.busy.Store(false)
-					ctx, cancel := context.WithTimeout(context.Background(), tellTime)
-					defer cancel()
-					// Whoever misses it gets the newer, or the log.
-					_ = n.ask(ctx, http.MethodPost, string(s.Address), "/live", m, nil)
-				})
-			}
+		box := cmp.Or(before[s.ID], &outbox{progress: map[string]fleet.AdvanceItem{}, contacts: map[string]time.Time{}})
+		n.news.outboxes[s.ID] = box
+		maps.Copy(box.progress, progress)
+		maps.Copy(box.contacts, contacts)
+		if m, due := box.take(now); due {
+			box.busy.Store(true)
+			n.wg.Go(func() {
+				defer box.busy.Store(false)
+				ctx, cancel := context.WithTimeout(n.ctx, liveTimeout)
+				defer cancel()
+				_ = n.ask(ctx, http.MethodPost, string(s.Address), "/live", m, nil) // the next message or the log makes up for a lost one
+			})
 		}
 	}
 }
 
 func (n *Node) answerLive(w http.ResponseWriter, r *http.Request) {
-	raw, err := readAll(r)
 	var m liveMessage
-	if err == nil {
-		err = json.Unmarshal(raw, &m)
-	}
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusBadRequest)
+	if !decode(w, r, &m) {
 		return
 	}
 	for _, it := range m.Progress {
 		n.advance(it, false)
 	}
 	if n.cfg.Heard != nil {
-		now := n.now()
+		now := n.cfg.Now()
 		for id, ago := range n.ofMachines(m.Contacts) {
 			// None was heard in the future: it would count as alive until then.
 			n.cfg.Heard(id, now.Add(-max(0, ago)))

@@ -11,7 +11,7 @@ import (
 func TestNewsWaitsWhileAMessageIsOnItsWay(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
-	l := &listener{progress: map[string]fleet.AdvanceItem{}, contacts: map[string]time.Time{}}
+	l := &outbox{progress: map[string]fleet.AdvanceItem{}, contacts: map[string]time.Time{}}
 	tell := func(task string, percentage float64) {
 		l.progress[task] = fleet.AdvanceItem{TaskID: task, Progress: wire.Progress{Percentage: percentage}}
 	}

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -110,7 +109,7 @@ func (n *Node) advance(it fleet.AdvanceItem, own bool) {
 			n.news.advance(it)
 		}
 	}
-	now := n.now().UTC()
+	now := n.cfg.Now().UTC()
 	newest := *n.progress.of(t)
 	newest.UpdatedAt = now
 	n.feed.live(fleet.Event{Index: n.state.Index(), Type: fleet.EventProgress, At: now, Live: true,
@@ -148,7 +147,7 @@ func (n *Node) flush(ctx context.Context, tasks ...string) error {
 		n.progress.putBack(items)
 		return err
 	}
-	n.figures.flushed()
+	n.metrics.flushes.Add(1)
 	return nil
 }
 
@@ -179,24 +178,11 @@ func (p *progress) putBack(items []fleet.AdvanceItem) {
 	}
 }
 
-// flushProgress runs until the node closes.
-func (n *Node) flushProgress(every time.Duration) {
-	defer n.wg.Done()
-	tick := time.NewTicker(every)
-	defer tick.Stop()
-	for {
-		select {
-		case <-n.stop:
-			return
-		case <-tick.C:
-			if n.cutOff() != nil {
-				continue // it is kept, and people are told why on every screen
-			}
-			ctx, cancel := context.WithTimeout(context.Background(), proposeTimeout)
-			if err := n.flush(ctx); err != nil {
-				n.log.Warn("progress did not reach the log; it is kept for the next try", "error", err)
-			}
-			cancel()
-		}
+func (n *Node) flushProgress() {
+	if n.unavailable() != nil {
+		return // the progress is kept, and every screen shows why
+	}
+	if err := n.flush(n.ctx); err != nil && n.ctx.Err() == nil {
+		n.log.Warn("could not record progress; will try again", "error", err)
 	}
 }

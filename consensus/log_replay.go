@@ -4,142 +4,91 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
+	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// A node of several does not know after its start which entries of its log are
-// agreed on, and Raft applies none until a leader says so. Without a majority
-// that may take for ever, and until then machines want their addresses and their
-// boot answers. So readers see at first what snapshot and log give together, read
-// here on the side. It may hold the last moments of a leader that did not get
-// them agreed on. That harms nobody: whatever erases a disk is a compare-and-set
-// in the log, which needs the majority.
+// replayed is a state machine that is filled from a data directory without a leader.
+type replayed struct {
+	base  *fleet.State // as the snapshot has it
+	state *fleet.State
+	at    time.Time // when the newest command was proposed
+	err   error     // of the first entry that could not be applied
+}
 
-// replay makes the state that readers see until the state machine has caught up
-// with it. A node that votes alone needs none: it finds out at once what is agreed
-// on.
-func (n *Node) replay() error {
-	base, config, err := n.baseSnapshot()
-	if err != nil {
-		return err
-	}
-	defer base.Close() //nolint:errcheck // it was only read
-	first, err := n.disk.logs.FirstIndex()
-	if err != nil {
-		return err
-	}
-	last, err := n.disk.logs.LastIndex()
-	if err != nil {
-		return err
-	}
-	first = max(first, base.index+1, 1)
-	if err := n.entries(first, last, func(l *raft.Log) bool {
-		if l.Type == raft.LogConfiguration {
-			config = raft.DecodeConfiguration(l.Data)
+// replay applies the log to the newest readable snapshot.
+func (k *disk) replay(d *dataDir) (*replayed, error) {
+	r := &replayed{base: fleet.NewState(), state: fleet.NewState()}
+	if k.base.Index > 0 {
+		_, in, err := k.snaps.Open(k.base.ID)
+		if err == nil {
+			err = r.Restore(in)
 		}
-		return true
-	}); err != nil || n.votesAlone(config) {
-		return err
-	}
-	s := fleet.NewState()
-	if base.index > 0 {
-		if s, err = unpackState(base); err != nil {
-			return n.dir.notUnderstood(err)
-		}
-	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if base.newest {
-		// The state machine begins with the same, and need not read it again.
-		n.next, n.restored = s.Clone(), base.index
-	} else {
-		n.next = fleet.NewState()
-	}
-	whole := true
-	err = n.entries(first, last, func(l *raft.Log) bool {
-		if l.Type != raft.LogCommand {
-			return true
-		}
-		cmds, err := fleet.DecodeEntry(l.Data)
 		if err != nil {
-			return false // the state machine will meet it, and stop with the reason
+			return r, d.notUnderstood(err)
 		}
-		whole = applies(s, l.Index, cmds) // or as above, and s is shown to nobody
-		return whole
-	})
-	if err != nil || !whole || s.Index() == 0 {
-		n.next, n.restored = nil, 0
-		return err
 	}
-	n.state = s
-	n.feed.reset(s.Index())
-	return nil
-}
-
-// base is the snapshot that a state begins with.
-type base struct {
-	io.ReadCloser
-	index  uint64 // 0: there is none
-	newest bool   // of all, also those that cannot be read
-}
-
-// baseSnapshot finds the newest snapshot that can be read, and who the members
-// were then.
-func (n *Node) baseSnapshot() (b base, config raft.Configuration, err error) {
-	list, err := n.disk.snaps.List()
-	if err != nil {
-		return b, config, fmt.Errorf("%w: list snapshots: %w", ErrCorrupt, err)
-	}
-	for i, meta := range list {
-		_, r, err := n.disk.snaps.Open(meta.ID)
-		if err != nil {
-			continue // openDisk has made sure that one can be read
-		}
-		return base{r, meta.Index, i == 0}, meta.Configuration, nil
-	}
-	return base{ReadCloser: io.NopCloser(strings.NewReader(""))}, config, nil
-}
-
-// entries reads the log from one entry to another, until f says no.
-func (n *Node) entries(first, last uint64, f func(l *raft.Log) bool) error {
-	for i := first; i <= last; i++ {
+	for i := k.base.Index + 1; i <= k.last; i++ {
 		var l raft.Log
-		if err := n.disk.logs.GetLog(i, &l); errors.Is(err, raft.ErrLogNotFound) {
-			continue
-		} else if err != nil {
-			return err
+		if err := k.logs.GetLog(i, &l); err != nil {
+			return r, fmt.Errorf("%w: %w", ErrCorrupt, err)
 		}
-		if !f(&l) {
-			return nil
-		}
+		r.Apply(&l)
 	}
+	return r, nil
+}
+
+// Apply never skips an entry that it cannot apply: it ignores the rest, and Snapshot fails.
+func (r *replayed) Apply(l *raft.Log) any {
+	if l.Type != raft.LogCommand || r.err != nil {
+		return nil
+	}
+	defer func() {
+		if p := recover(); p != nil { // the state may be half changed
+			r.state, r.err = fleet.NewState(), fmt.Errorf("%w (entry %d): panic: %v", ErrApply, l.Index, p)
+		}
+	}()
+	cmds, err := fleet.DecodeEntry(l.Data)
+	if err != nil {
+		r.err = fmt.Errorf("%w (entry %d): %w", ErrApply, l.Index, err)
+		return nil
+	}
+	r.state.ApplyAll(l.Index, cmds, func(c fleet.Command, _ any, _ error) { r.at = c.At })
 	return nil
 }
 
-func (n *Node) votesAlone(c raft.Configuration) bool {
-	alone := false
-	for _, s := range c.Servers {
-		if s.Suffrage == raft.Voter {
-			alone = string(s.ID) == n.dir.id
-			if !alone {
-				return false
-			}
-		}
+// Restore starts from a snapshot.
+func (r *replayed) Restore(in io.ReadCloser) error {
+	s, err := unpackState(in)
+	if err == nil {
+		r.base, r.state = s, s.Clone()
 	}
-	return alone
+	return errors.Join(err, in.Close())
 }
 
-// applies applies an entry, unless a rule panics over it.
-func applies(s *fleet.State, index uint64, cmds []fleet.Command) (ok bool) {
-	defer func() { ok = recover() == nil }()
-	for _, c := range cmds {
-		s.Apply(index, c) //nolint:errcheck // refusals belong to a log
+// Snapshot returns the result.
+func (r *replayed) Snapshot() (raft.FSMSnapshot, error) {
+	return stateSnapshot{r.state.Snapshot()}, r.err
+}
+
+// preview shows readers what snapshot and log add up to, until the state machine has caught up.
+// It reports whether the state machine has the newest snapshot, so that Raft need not read it again.
+//
+// Raft applies nothing until a leader says what is committed. Without a majority that may never
+// happen, and machines still need addresses and boot scripts. The preview may include uncommitted
+// entries. That is harmless: erasing a disk takes a compare-and-set in the log.
+func (n *Node) preview() (restored bool, err error) {
+	r, err := n.disk.replay(n.dir) // the state machine will meet r.err itself
+	if err != nil || r.state.Index() == 0 {
+		return false, err
 	}
-	return true
+	n.state, n.next = r.state, r.base
+	n.feed.reset(r.state.Index())
+	snaps, err := n.disk.snaps.List()
+	return len(snaps) > 0 && snaps[0].ID == n.disk.base.ID, err
 }
 
 // overtake lets readers see the state machine once it is as far as what they

@@ -2,8 +2,6 @@ package consensus
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -71,60 +69,40 @@ func (n *Node) change(ctx context.Context, c change) error {
 	defer cancel()
 	c.Origin = fleet.OriginOf(ctx)
 	_, member := n.server(c.ID)
-	for again := false; ; again = true {
-		id, addr, changed := n.leader.now()
-		err := ErrNotReady
-		switch {
-		case id == "":
-		case string(id) == n.dir.id:
-			err = n.changeHere(ctx, c)
-		default:
-			err = n.ask(ctx, http.MethodPost, string(addr), "/member", c, nil)
-			var said *callError
-			switch {
-			case errors.As(err, &said) && said.status == http.StatusUnprocessableEntity:
-				err = &fleet.Error{Code: fleet.Conflict, Message: said.text}
-			case errors.As(err, &said) && said.status == http.StatusNotFound:
-				err = &fleet.Error{Code: fleet.NotFound, Message: said.text}
-			}
+	tries := 0
+	err := n.retry(ctx, func(leader raft.ServerID, address string) error {
+		if tries++; string(leader) == n.dir.id {
+			return n.changeHere(ctx, c)
 		}
-		if again && member && c.Op == opRemove && fleet.ErrorCode(err) == fleet.NotFound {
-			return nil // an earlier try removed it, and its answer was lost
+		err := n.ask(ctx, http.MethodPost, address, "/member", c, nil)
+		switch statusOf(err) {
+		case http.StatusUnprocessableEntity:
+			return refused("%v", err)
+		case http.StatusNotFound:
+			return &fleet.Error{Code: fleet.NotFound, Message: err.Error()}
 		}
-		if err == nil || fleet.ErrorCode(err) != "" {
-			return err
-		}
-		if off := n.cutOff(); off != nil {
-			return off
-		}
-		if ctx.Err() != nil {
-			return fmt.Errorf("%w: %w", ErrNotReady, errors.Join(err, ctx.Err()))
-		}
-		n.leader.wait(ctx, changed, 4*retryPause)
+		return err
+	})
+	if tries > 1 && member && c.Op == opRemove && fleet.ErrorCode(err) == fleet.NotFound {
+		return nil // an earlier try removed it, and its answer was lost
 	}
+	return err
 }
 
 // answerMember takes a change from another node. One that is no member may ask
 // for itself alone.
 func (n *Node) answerMember(w http.ResponseWriter, r *http.Request) {
-	raw, err := readAll(r)
 	var c change
-	if err == nil {
-		err = json.Unmarshal(raw, &c)
-	}
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusBadRequest)
+	if !decode(w, r, &c) {
 		return
 	}
-	peer, _ := r.Context().Value(peerKey{}).(string)
-	if own := c.ID == peer && (c.Op == opRefill || c.Op == opAdmit && n.mayTalk(peer)); !own && !n.mayTalk(peer) {
+	if peer := peerOf(r); !n.mayTalk(peer) && (c.ID != peer || c.Op != opRefill) {
 		http.Error(w, "this node is no member of the cluster", http.StatusForbidden)
 		return
 	}
 	ctx, cancel := context.WithTimeout(fleet.WithOrigin(r.Context(), c.Origin), memberTime)
 	defer cancel()
-	err = n.changeHere(ctx, c)
-	switch {
+	switch err := n.changeHere(ctx, c); {
 	case err == nil:
 		reply(w, struct{}{})
 	case fleet.ErrorCode(err) == fleet.NotFound:
@@ -145,8 +123,8 @@ func (n *Node) changeHere(ctx context.Context, c change) error {
 	if !n.Leads() {
 		return ErrNotReady
 	}
-	defer n.order.take()()
-	l := n.life()
+	n.changing <- struct{}{}
+	defer func() { <-n.changing }()
 	s, known := n.server(c.ID)
 	name := n.nameOf(c.ID)
 	if !known && c.Op != opAdmit && c.ID != "" {
@@ -158,7 +136,7 @@ func (n *Node) changeHere(ctx context.Context, c change) error {
 	}
 	if c.ID == n.dir.id && (c.Op == opRemove || c.Op == opDemote) {
 		// Whoever is left does it, and answers for it.
-		if err := n.handOver(l, ""); err != nil {
+		if err := n.handOver(""); err != nil {
 			return fmt.Errorf("hand over leadership before leaving: %w", err)
 		}
 		return ErrNotReady
@@ -170,39 +148,39 @@ func (n *Node) changeHere(ctx context.Context, c change) error {
 		case known && string(s.Address) == c.Address:
 			return nil
 		case voter:
-			f = l.raft.AddVoter(s.ID, raft.ServerAddress(c.Address), 0, memberTime)
+			f = n.raft.AddVoter(s.ID, raft.ServerAddress(c.Address), 0, memberTime)
 		default:
-			f = l.raft.AddNonvoter(raft.ServerID(c.ID), raft.ServerAddress(c.Address), 0, memberTime)
+			f = n.raft.AddNonvoter(raft.ServerID(c.ID), raft.ServerAddress(c.Address), 0, memberTime)
 		}
 	case opRefill:
 		if voter {
-			f = l.raft.DemoteVoter(s.ID, 0, memberTime)
+			f = n.raft.DemoteVoter(s.ID, 0, memberTime)
 		}
 	case opRemove:
 		// The record first: should the rest not come about, the node is a member still,
 		// and who asks again finds it.
-		if err := n.strike(ctx, c.ID, c.By); err != nil {
+		if err := n.record(ctx, fleet.RemoveNode{ID: c.ID, By: c.By}); err != nil {
 			return err
 		}
-		f = l.raft.RemoveServer(s.ID, 0, memberTime)
+		f = n.raft.RemoveServer(s.ID, 0, memberTime)
 	case opPromote:
 		if voter {
-			return n.member(ctx, c, false)
+			return n.record(ctx, fleet.SeatNode{ID: c.ID, By: c.By})
 		}
-		if up, _, _ := n.peers.reach(c.ID); !up {
+		if !n.peers.get(c.ID).up {
 			return refused("%s does not answer; a voter that is silent makes the cluster weaker", name)
 		}
-		if n.peers.filling(c.ID) {
+		if n.peers.get(c.ID).status.Filling {
 			return fmt.Errorf("%w: %s has not got all yet that was agreed on, and gives no vote before", ErrNotReady, name)
 		}
-		f = l.raft.AddVoter(s.ID, s.Address, 0, memberTime)
+		f = n.raft.AddVoter(s.ID, s.Address, 0, memberTime)
 	case opDemote:
 		// The wish first: keepOrder would give the vote back in between.
-		if err := n.member(ctx, c, true); err != nil {
+		if err := n.record(ctx, fleet.SeatNode{ID: c.ID, StandsBy: true, By: c.By}); err != nil {
 			return err
 		}
 		if voter {
-			f = l.raft.DemoteVoter(s.ID, 0, memberTime)
+			f = n.raft.DemoteVoter(s.ID, 0, memberTime)
 		}
 	case opTransfer:
 		switch {
@@ -210,10 +188,10 @@ func (n *Node) changeHere(ctx context.Context, c change) error {
 			return nil
 		case c.ID != "" && !voter:
 			return refused("%s stands by and cannot lead; promote it first", name)
-		case !n.hasOtherVoters(l):
+		case n.voters() == 1:
 			return refused("there is no other voting node to lead; promote one first (lpmos node promote NODE)")
 		}
-		if err := n.handOver(l, c.ID); err != nil {
+		if err := n.handOver(c.ID); err != nil {
 			return refused("leadership stays here: %v", err)
 		}
 		return nil
@@ -221,36 +199,26 @@ func (n *Node) changeHere(ctx context.Context, c change) error {
 		return &fleet.Error{Code: fleet.Invalid, Message: fmt.Sprintf("there is no change %.20q of members", c.Op)}
 	}
 	if f != nil {
-		if err := n.await(l, f); err != nil {
+		if err := n.await(f); err != nil {
 			return fmt.Errorf("%s %s: %w", c.Op, name, err)
 		}
 		n.log.Info("the members have changed", slog.String("change", c.Op), slog.String("node", name))
 	}
 	if c.Op == opPromote {
-		if err := n.member(ctx, c, false); err != nil {
+		if err := n.record(ctx, fleet.SeatNode{ID: c.ID, By: c.By}); err != nil {
 			return err
 		}
-		return n.makeRoom(l, c.ID)
+		return n.makeRoom(c.ID)
 	}
 	return nil
 }
 
-// strike takes a node off the record, if it ever said who it is.
-func (n *Node) strike(ctx context.Context, id, by string) error {
-	_, err := n.commit(ctx, fleet.RemoveNode{ID: id, By: by})
-	if fleet.ErrorCode(err) == fleet.NotFound {
-		return nil
+// record changes the record of a node, if it has one: a member that never came up has none.
+func (n *Node) record(ctx context.Context, body fleet.Body) error {
+	if _, err := n.commit(ctx, body); fleet.ErrorCode(err) != fleet.NotFound {
+		return err
 	}
-	return err
-}
-
-// member keeps what a person wants of a node.
-func (n *Node) member(ctx context.Context, c change, standsBy bool) error {
-	_, err := n.commit(ctx, fleet.SeatNode{ID: c.ID, StandsBy: standsBy, By: c.By})
-	if fleet.ErrorCode(err) == fleet.NotFound {
-		return nil
-	}
-	return err
+	return nil
 }
 
 func (n *Node) voters() int {
@@ -261,35 +229,4 @@ func (n *Node) voters() int {
 		}
 	}
 	return count
-}
-
-// tookOffice is what a new leader does first: it says so in the record, and makes
-// known where it is reached now.
-func (n *Node) tookOffice(l *raftInstance, term uint64) {
-	ctx, cancel := context.WithTimeout(context.Background(), proposeTimeout)
-	defer cancel()
-	go func() {
-		select {
-		case <-n.stop:
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
-	if n.cfg.Network != nil {
-		own := raft.ServerAddress(n.cfg.Network.Address())
-		if s, ok := n.server(n.dir.id); ok && s.Address != own {
-			if err := n.await(l, l.raft.AddVoter(s.ID, own, 0, memberTime)); err != nil {
-				n.log.Warn("the new address of this node is not recorded", "address", string(own), "error", err)
-			}
-		}
-	}
-	if _, err := n.commit(ctx, fleet.NoteLeader{NodeID: n.dir.id, Name: n.cfg.Name, Term: term}); err != nil && ctx.Err() == nil {
-		n.log.Warn("the change of leader is not in the record", "error", err)
-	}
-	if n.Leads() {
-		n.setReady(true)
-	}
-	if l.wire != nil {
-		n.keepOrder(l, term)
-	}
 }

@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -38,7 +39,11 @@ const callIdle = 2 * time.Minute
 func newCaller(network peernet.Network) *http.Client {
 	return &http.Client{Transport: &http.Transport{
 		DialContext: func(ctx context.Context, _, to string) (net.Conn, error) {
-			return network.Dial(ctx, to, peernet.KindCall)
+			c, err := network.Dial(ctx, to, peernet.KindCall)
+			if err != nil {
+				return nil, dialError{err}
+			}
+			return c, nil
 		},
 		MaxIdleConnsPerHost: 16, IdleConnTimeout: callIdle / 2, DisableCompression: true,
 	}}
@@ -50,26 +55,32 @@ func (n *Node) Call(nodeID string) (*http.Client, string, error) {
 	if n.caller == nil {
 		return nil, "", errors.New("this node has no connections to others")
 	}
-	for _, s := range n.servers() {
-		if string(s.ID) == nodeID {
-			return n.caller, "http://" + string(s.Address), nil
-		}
+	if s, ok := n.server(nodeID); ok {
+		return n.caller, "http://" + string(s.Address), nil
 	}
 	return nil, "", fmt.Errorf("%s is no member of the cluster", nodeID)
 }
 
-// callListener gives an HTTP server the connections of other nodes.
-type callListener struct{ network peernet.Network }
+// listener gives an HTTP server the connections of other nodes.
+type listener struct {
+	network peernet.Network
+	kind    peernet.Kind
+}
 
-func (l callListener) Accept() (net.Conn, error) {
-	c, peer, err := l.network.Accept(peernet.KindCall)
+func (l listener) Accept() (net.Conn, error) {
+	c, peer, err := l.network.Accept(l.kind)
 	if err != nil {
 		return nil, err
 	}
 	return &callConn{Conn: c, peer: peer}, nil
 }
-func (l callListener) Close() error   { return nil } // the Network is closed by whoever opened it
-func (l callListener) Addr() net.Addr { return address(l.network.Address()) }
+func (l listener) Close() error   { return nil } // the Network is closed by whoever opened it
+func (l listener) Addr() net.Addr { return address(l.network.Address()) }
+
+type address string
+
+func (a address) Network() string { return "tcp" }
+func (a address) String() string  { return string(a) }
 
 type callConn struct {
 	net.Conn
@@ -78,9 +89,11 @@ type callConn struct {
 
 type peerKey struct{}
 
+// peerOf is the id of the node that made a call.
+func peerOf(r *http.Request) string { return r.Context().Value(peerKey{}).(string) }
+
 // serveCalls answers other nodes until the node closes.
 func (n *Node) serveCalls() {
-	defer n.wg.Done()
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /propose", n.answerPropose)
 	mux.HandleFunc("POST /verify", n.answerVerify)
@@ -90,10 +103,9 @@ func (n *Node) serveCalls() {
 	if n.cfg.Calls != nil {
 		mux.Handle("/x/", n.cfg.Calls)
 	}
-	srv := &http.Server{
+	n.callServer = http.Server{
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			peer, _ := r.Context().Value(peerKey{}).(string)
-			if !n.mayTalk(peer) && r.URL.Path != "/member" {
+			if !n.mayTalk(peerOf(r)) && r.URL.Path != "/member" {
 				http.Error(w, "this node is no member of the cluster", http.StatusForbidden)
 				return
 			}
@@ -103,16 +115,10 @@ func (n *Node) serveCalls() {
 		ReadHeaderTimeout: 10 * time.Second, IdleTimeout: callIdle, MaxHeaderBytes: 16 << 10,
 		ErrorLog: slog.NewLogLogger(n.log.Handler(), slog.LevelDebug),
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
-			if cc, ok := c.(*callConn); ok {
-				return context.WithValue(ctx, peerKey{}, cc.peer)
-			}
-			return ctx
+			return context.WithValue(ctx, peerKey{}, c.(*callConn).peer)
 		},
 	}
-	n.callServer.Store(srv)
-	if err := srv.Serve(callListener{n.cfg.Network}); err != nil && !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
-		n.log.Error("other nodes are not answered any more", "error", err)
-	}
+	n.wg.Go(func() { _ = n.callServer.Serve(listener{n.cfg.Network, peernet.KindCall}) }) // ends only when the network is closed
 }
 
 // ask makes one call that carries and gives JSON. Either may be nil.
@@ -157,8 +163,25 @@ type callError struct {
 
 func (e *callError) Error() string { return e.text }
 
-// readAll reads a body, which serveCalls has bounded.
-func readAll(r *http.Request) ([]byte, error) { return io.ReadAll(r.Body) }
+// statusOf is the HTTP status of a callError, and 0 for any other error.
+func statusOf(err error) int {
+	if e, ok := errors.AsType[*callError](err); ok {
+		return e.status
+	}
+	return 0
+}
+
+// dialError means that a call has not reached the other node.
+type dialError struct{ error }
+
+// decode reads the JSON body of a call, or answers that it is malformed.
+func decode(w http.ResponseWriter, r *http.Request, into any) bool {
+	raw, err := io.ReadAll(r.Body)
+	if err = cmp.Or(err, json.Unmarshal(raw, into)); err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+	}
+	return err == nil
+}
 
 func reply(w http.ResponseWriter, v any) {
 	w.Header().Set("Content-Type", "application/json")

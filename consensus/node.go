@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"os"
 	"sync"
@@ -16,75 +14,60 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/consensus/peernet"
 )
 
 // Node is one member of the cluster.
 type Node struct {
-	cfg    Config
-	log    *slog.Logger
-	now    func() time.Time
-	random io.Reader
+	cfg Config
+	log *slog.Logger
 
-	dir   *dataDir
-	disk  *disk
-	guard *guard
-	lives atomic.Pointer[raftInstance]
-	// reborn is held while one life takes another's place.
-	reborn turn
+	dir    *dataDir
+	disk   *disk
+	health *diskHealth
+	raft   *raft.Raft
 
-	// mu guards the state and lets readers in between batches. The locks of
+	// mu guards the state and lets readers in between entries. The locks of
 	// progress and feed are taken inside it, in this order.
 	mu         sync.RWMutex
 	state      *fleet.State  // what readers see
-	restored   uint64        // index of the snapshot that replay took next from
-	next       *fleet.State  // of the state machine while readers see an older one (log_replay.go); nil: the same
-	moved      chan struct{} // closed and made anew whenever the state machine moves
+	next       *fleet.State  // the state machine's, while readers see a preview (log_replay.go); otherwise nil
+	moved      chan struct{} // closed and replaced whenever the state machine advances
+	ready      chan struct{} // closed while the state holds every committed command
 	broken     error
 	restoreErr error
 	progress   *progress
 	feed       *feed
 
-	failed     chan error
-	brokenDown chan struct{} // closed when broken is set
-	unsaved    atomic.Int64  // bytes applied since the last snapshot
-	lastSaved  atomic.Int64  // bytes of that snapshot
-	tooLong    chan struct{} // holds a token when a snapshot is due
-	tail       *tail         // sizes of the newest entries
+	unsaved     atomic.Int64 // bytes applied since the last snapshot
+	lastSaved   atomic.Int64 // size of that snapshot
+	snapshotDue chan struct{}
+	tail        *tail
 
-	gate     sync.Mutex // guards closing and the growth of inFlight
+	gate     sync.Mutex // guards closing and additions to inFlight
 	closing  bool
 	inFlight sync.WaitGroup
+	queue    chan proposal
 	waiters  waiters
-	sender   *sender // of what is proposed here
-	inbox    *sender // of a leader
+	deferred *deferred
 
-	leader  *leaderView
-	joining atomic.Bool   // what the others have has not all come yet
-	anew    atomic.Bool   // a new epoch is due, and nothing may go before it (restore_epoch.go)
-	leading atomic.Uint64 // the term in which this node leads and has applied what came before
+	leader   *leaderView
+	joining  atomic.Bool   // the node is still catching up and must not vote
+	epochDue atomic.Bool   // the next entry has to raise the epoch (restore_epoch.go)
+	leading  atomic.Uint64 // the term in which this node leads and has applied all earlier entries
 
-	readyMu sync.Mutex
-	ready   chan struct{} // closed while this node has a state that holds all
-
-	caller     *http.Client // to other nodes; nil: there are none
-	lanes      peerConns    // to the leader
-	callServer atomic.Pointer[http.Server]
-	raftConns  chan net.Conn
-	conns      peernet.Conns
-	peers      *peers
-	order      turn // held by the leader while it changes the members
+	caller     *http.Client // nil without a network
+	callServer http.Server
+	peers      peers
+	changing   chan struct{} // full while the leader changes the members
 	news       news
-	deferred   *deferred
-	figures    figures
+	metrics    metrics
 
-	stop      chan struct{}
-	ending    chan struct{} // closed when nothing more will be written
-	endOnce   sync.Once
-	wg        sync.WaitGroup
-	watching  sync.WaitGroup // what a leader does beside leading
-	closeOnce sync.Once
-	closeErr  error
+	ctx        context.Context // ends when the node closes or fails
+	stop       context.CancelFunc
+	failed     chan error
+	brokenDown chan struct{} // closed when broken is set
+	wg         sync.WaitGroup
+	closeOnce  func() error
 }
 
 // Open opens the data directory, makes it a cluster of one if it is new and
@@ -100,23 +83,26 @@ func Open(cfg Config) (*Node, error) {
 		return nil, err
 	}
 	// The directory first: nobody else may write what we are about to read.
-	dir, err := openDir(cfg.Dir, cfg.NodeID, cfg.Rand)
+	dir, err := openDir(cfg.Dir, cfg.NodeID)
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{cfg: cfg, log: cfg.Logger, now: cfg.Now, random: cfg.Rand, dir: dir,
-		state: fleet.NewState(), moved: make(chan struct{}), progress: newProgress(), feed: newFeed(cfg.RingEvents),
-		failed: make(chan error, 1), brokenDown: make(chan struct{}), tooLong: make(chan struct{}, 1), tail: newTail(cfg.TrailingEntries),
-		ready: make(chan struct{}), stop: make(chan struct{}), ending: make(chan struct{}),
-		leader: newLeaderView(time.Now()), raftConns: make(chan net.Conn), peers: newPeers()}
-	n.reborn, n.order = make(turn, 1), make(turn, 1)
-	n.sender = newSender(onTheWay, n.stop, n.enterLog)
-	n.inbox = newSender(onTheDisk, n.stop, n.append)
-	n.guard = &guard{dir: dir.path, deadline: cfg.WriteDeadline, free: freeBytes, failed: n.cannotStore, stop: n.ending}
+	n := &Node{
+		cfg: cfg, log: cfg.Logger, dir: dir,
+		state: fleet.NewState(), moved: make(chan struct{}), ready: make(chan struct{}),
+		progress: newProgress(), feed: newFeed(cfg.RingEvents),
+		snapshotDue: make(chan struct{}, 1), tail: newTail(cfg.TrailingEntries),
+		queue: make(chan proposal, maxBatch), leader: newLeaderView(), changing: make(chan struct{}, 1),
+		failed: make(chan error, 1), brokenDown: make(chan struct{}),
+	}
+	n.ctx, n.stop = context.WithCancel(context.Background())
+	n.closeOnce = sync.OnceValue(n.close)
+	n.health = &diskHealth{dir: dir.path, deadline: writeDeadline, free: freeBytes, failed: n.cannotStore, stop: n.ctx.Done()}
 	if cfg.Network != nil {
 		n.caller = newCaller(cfg.Network)
 	}
 	if err := n.start(); err != nil {
+		n.stop()
 		if n.disk != nil {
 			err = errors.Join(err, n.disk.bolt.Close())
 		}
@@ -125,119 +111,104 @@ func Open(cfg Config) (*Node, error) {
 	return n, nil
 }
 
-// turn is a lock for what takes long: Raft, disks and other nodes are waited for
-// while it is held. Make it with room for one.
-type turn chan struct{}
-
-// take waits for the turn; what it returns gives it back.
-func (t turn) take() (done func()) {
-	t <- struct{}{}
-	return func() { <-t }
-}
-
 func (n *Node) start() (err error) {
 	if n.disk, err = n.openOrRefill(); err != nil {
 		return err
 	}
-	n.disk.logs = checked{n.disk.bolt, n.guard, &n.figures.fsync, n.corrupted}
+	n.disk.logs = logStore{n.disk.bolt, n.health, &n.metrics.fsync, n.corrupted}
 	n.joining.Store(n.disk.joining)
-	n.anew.Store(n.dir.has(anewFile))
+	n.epochDue.Store(n.dir.has(epochFile))
 	if n.deferred, err = openDeferred(n.dir); err != nil {
 		return err
 	}
-	heartbeat := n.firstTimer()
-	if n.cfg.Network != nil {
-		// What was agreed on last is of use before anybody can be asked.
-		if err := n.replay(); err != nil {
-			return err
-		}
-		// The first life needs its members' connections.
-		n.wg.Add(2)
-		go n.acceptRaft()
-		go n.serveCalls()
-	}
-	if _, err := n.startRaft(heartbeat); err != nil {
-		n.endOnce.Do(func() { close(n.ending) })
-		close(n.stop)
+	if err := n.startRaft(); err != nil {
 		return err
 	}
 	n.noteSnapshot()
-	n.wg.Add(5)
-	go n.live()
-	go n.flushProgress(n.cfg.ProgressInterval)
-	go func() { defer n.wg.Done(); n.sender.run() }()
-	go func() { defer n.wg.Done(); n.inbox.run() }()
-	go n.carryDeferred()
+	n.wg.Go(n.maintain)
+	n.wg.Go(n.sendProposals)
+	n.every(n.cfg.ProgressInterval, n.flushProgress)
+	n.every(time.Second, n.proposeDeferred)
 	if n.cfg.Network != nil {
-		n.wg.Add(2)
-		go n.watchPeers()
-		go n.tellPeers()
+		n.serveCalls()
+		n.every(pollEvery, n.pollPeers)
+		n.every(liveEvery, n.sendLive)
+		n.every(min(time.Second, n.cfg.SettleAfter/2+time.Millisecond), n.reconcileMembers)
 	}
 	return nil
 }
 
-// live does what is due from time to time, and ends Raft when the node has
-// broken down.
-func (n *Node) live() {
-	defer n.wg.Done()
+// every calls f in the background, with a pause before each call, until the node stops.
+func (n *Node) every(pause time.Duration, f func()) {
+	n.wg.Go(func() {
+		for sleep(n.ctx, pause, nil) {
+			f()
+		}
+	})
+}
+
+// sleep waits for d or until wake is closed. It returns false if ctx has ended.
+func sleep(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
+	select {
+	case <-time.After(d):
+	case <-wake:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
+
+// maintain takes snapshots when they are due, and stops Raft when the node stops.
+func (n *Node) maintain() {
 	for {
 		select {
-		case <-n.stop:
-			return
-		case <-n.brokenDown:
-			err := n.failure()
-			n.log.Error("the node stops", "error", err)
-			n.endOnce.Do(func() { close(n.ending) })
-			n.feed.close()
-			n.waiters.failed(fmt.Errorf("%w: %w", ErrUncertain, err))
-			if err := n.cutLast(); err != nil {
-				n.log.Error("raft did not stop cleanly", "error", err)
-			}
-			return
-		case <-n.tooLong:
+		case <-n.snapshotDue:
 			n.save()
+		case <-n.ctx.Done():
+			n.feed.close()
+			n.stopRaft()
+			return
 		}
 	}
 }
 
-func (n *Node) setReady(is bool) {
-	n.readyMu.Lock()
-	defer n.readyMu.Unlock()
+func (n *Node) setReady(ready bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if was := isClosed(n.ready); ready && !was {
+		close(n.ready)
+	} else if was && !ready {
+		n.ready = make(chan struct{})
+	}
+}
+
+func (n *Node) whenReady() <-chan struct{} {
+	n.mu.RLock()
+	defer n.mu.RUnlock()
+	return n.ready
+}
+
+func isClosed(c <-chan struct{}) bool {
 	select {
-	case <-n.ready:
-		if !is {
-			n.ready = make(chan struct{})
-		}
+	case <-c:
+		return true
 	default:
-		if is {
-			close(n.ready)
-		}
+		return false
 	}
 }
 
 // Ready waits until the node can take commands and its state holds every
 // command that was ever acknowledged.
 func (n *Node) Ready(ctx context.Context) error {
-	n.readyMu.Lock()
-	ready := n.ready
-	n.readyMu.Unlock()
 	select {
-	case <-n.brokenDown:
-		return n.failure()
-	case <-n.stop:
-		return n.whyNot()
-	default:
-	}
-	select {
-	case <-ready:
-		return nil
-	case <-n.brokenDown:
-		return n.failure()
-	case <-n.stop:
-		return n.whyNot()
+	case <-n.whenReady():
+	case <-n.ctx.Done():
 	case <-ctx.Done():
 		return fmt.Errorf("%w: %w", ErrNotReady, ctx.Err())
 	}
+	if n.ctx.Err() != nil {
+		return n.whyStopped()
+	}
+	return nil
 }
 
 // cannotStore stops the node when its log cannot be written. The library would
@@ -303,26 +274,24 @@ func (n *Node) ID() string { return n.dir.id }
 // (a report, the progress of all installs), so their number alone does not
 // bound the disk.
 func (n *Node) grown(size int64) {
+	n.tail.add(size)
 	if n.unsaved.Add(size) < max(n.cfg.SnapshotBytes, n.lastSaved.Load()) {
 		return
 	}
 	select {
-	case n.tooLong <- struct{}{}:
+	case n.snapshotDue <- struct{}{}:
 	default:
 	}
 }
 
 // save takes a snapshot now and lets the log before it go.
 func (n *Node) save() {
-	l := n.life()
 	// Enough to reach back to the snapshot before, should this one be damaged.
-	keep := l.raft.ReloadableConfig()
-	keep.TrailingLogs = n.tail.within(2 * max(n.cfg.SnapshotBytes, n.lastSaved.Load()))
-	if err := l.raft.ReloadConfig(keep); err != nil {
-		n.log.Error("the log keeps its length behind a snapshot", "error", err)
-	}
-	err := n.await(l, l.raft.Snapshot())
-	if err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
+	n.reconfigure(func(c *raft.ReloadableConfig) {
+		c.TrailingLogs = n.tail.within(2 * max(n.cfg.SnapshotBytes, n.lastSaved.Load()))
+	})
+	err := n.await(n.raft.Snapshot())
+	if err != nil && n.ctx.Err() == nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		n.log.Error("the log cannot be shortened", "error", err)
 		return
 	}
@@ -344,8 +313,8 @@ func (n *Node) Stats() map[string]any {
 	n.mu.RUnlock()
 	events, watchers := n.feed.count()
 	stats := map[string]any{
-		"node_id": n.dir.id, "role": n.life().raft.State().String(), "term": n.life().raft.CurrentTerm(),
-		"index": index, "log_index": n.life().raft.LastIndex(), "ring_events": events, "watchers": watchers,
+		"node_id": n.dir.id, "role": n.raft.State().String(), "term": n.raft.CurrentTerm(),
+		"index": index, "log_index": n.raft.LastIndex(), "ring_events": events, "watchers": watchers,
 	}
 	if fi, err := os.Stat(n.disk.path); err == nil {
 		stats["log_bytes"] = fi.Size()
@@ -360,58 +329,41 @@ func (n *Node) Stats() map[string]any {
 // keeps the last second of progress and lets go of the directory. A second call
 // returns what the first did.
 func (n *Node) Close() error {
-	n.closeOnce.Do(func() { n.closeErr = n.close() })
-	return n.closeErr
+	return n.closeOnce()
 }
 
+// closeTimeout bounds each step of closing that depends on other nodes or on a broken disk.
+const closeTimeout = 3 * time.Second
+
 func (n *Node) close() error {
-	// 1. The door: commands on their way finish, no new one comes in. Each is
-	//    bounded by its own timeout.
+	// Commands in flight finish, each within its own timeout. New ones are refused.
 	n.gate.Lock()
 	n.closing = true
 	n.gate.Unlock()
 	n.inFlight.Wait()
-	// 2. The last progress, while there is still a log to put it in.
-	var errs []error
-	if n.failure() == nil && n.cutOff() == nil {
-		ctx, cancel := context.WithTimeout(context.Background(), lastWords)
+	if n.unavailable() == nil {
+		ctx, cancel := context.WithTimeout(n.ctx, closeTimeout)
+		defer cancel()
 		if err := n.flush(ctx); err != nil {
-			n.log.Warn("the last progress did not reach the log", "error", err)
+			n.log.Warn("could not record the latest progress", "error", err)
 		}
-		cancel()
-	}
-	// 3. Leadership goes to somebody else while this node can still answer.
-	if l := n.life(); n.failure() == nil && l.raft.State() == raft.Leader && n.hasOtherVoters(l) {
-		if err := n.handOver(l, ""); err != nil {
-			n.log.Info("leadership was not handed over", "reason", err)
+		if n.raft.State() == raft.Leader && n.voters() > 1 {
+			if err := n.handOver(""); err != nil {
+				n.log.Info("could not transfer leadership", "reason", err)
+			}
 		}
 	}
-	// 4. Our own goroutines, and other nodes' calls.
-	close(n.stop)
+	n.stop()
+	var err error
 	if n.cfg.Network != nil {
-		errs = append(errs, n.cfg.Network.Close()) // the server below waits for its listener
+		err = n.cfg.Network.Close() // first, because the server waits for its listener
+		n.callServer.Close()
+		defer n.caller.CloseIdleConnections()
 	}
-	if srv := n.callServer.Load(); srv != nil {
-		srv.Close()
-	}
-	// 5. Raft and its wire; it applies and snapshots until then.
-	n.endOnce.Do(func() { close(n.ending) })
-	errs = append(errs, n.cutLast())
 	n.wg.Wait()
-	n.watching.Wait()
-	if n.caller != nil {
-		n.caller.CloseIdleConnections()
-		n.lanes.close()
-	}
-	// 6. Watchers, after the last event that can come.
-	n.feed.close()
-	// 7. The log, and last the lock: whoever gets it finds all at rest.
-	errs = append(errs, n.disk.bolt.Close(), n.dir.close())
-	if err := errors.Join(errs...); err != nil {
+	// The lock goes last, so that the next process finds everything at rest.
+	if err := errors.Join(err, n.disk.bolt.Close(), n.dir.close()); err != nil {
 		return fmt.Errorf("close node: %w", err)
 	}
 	return nil
 }
-
-// lastWords is how long a node that closes may take for its last entry.
-const lastWords = 3 * time.Second

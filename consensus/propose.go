@@ -2,11 +2,13 @@ package consensus
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"strings"
 	"time"
 
+	"github.com/hashicorp/raft"
 	"github.com/oklog/ulid/v2"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -27,7 +29,7 @@ const proposeTimeout = 10 * time.Second
 // asks is in the context (fleet.WithOrigin) and goes into the log with the command.
 func (n *Node) Propose(ctx context.Context, body fleet.Body) (any, error) {
 	if !n.enter() {
-		return nil, n.whyNot()
+		return nil, n.whyStopped()
 	}
 	defer n.inFlight.Done()
 	if fin, ok := body.(fleet.FinishInstall); ok {
@@ -51,110 +53,54 @@ func (n *Node) enter() bool {
 	return true
 }
 
-func (n *Node) whyNot() error {
+func (n *Node) whyStopped() error {
 	if err := n.failure(); err != nil {
 		return err
 	}
 	return fmt.Errorf("%w: it is closing", ErrNotReady)
 }
 
-// commit proposes a body for as long as it takes. Every try carries the same id,
-// by which the state machine knows a command that it has had: a try whose answer
-// was lost may be repeated.
+// newCommand gives a body an id and the time.
+func (n *Node) newCommand(body fleet.Body) fleet.Command {
+	return fleet.Command{ID: newID(), At: n.cfg.Now(), Body: body}
+}
+
+func newID() string { return strings.ToLower(ulid.MustNew(ulid.Now(), rand.Reader).String()) }
+
+// commit proposes a body until it is applied. Every attempt carries the same id, by which the
+// state machine recognises a repeat, so an attempt whose answer was lost may be made again.
 func (n *Node) commit(ctx context.Context, body fleet.Body) (any, error) {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
 	if err := ctx.Err(); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrNotReady, err)
+		return nil, notReady(err)
 	}
-	now := n.now()
-	id, err := ulid.New(ulid.Timestamp(now), n.random)
-	if err != nil {
-		return nil, fmt.Errorf("make command id: %w", err)
-	}
-	n.mu.RLock()
-	since := n.machine().Index() // what readers see may be ahead of what is agreed on
-	n.mu.RUnlock()
-	c := fleet.Command{ID: strings.ToLower(id.String()), At: now, Since: since, Body: body}.AskedBy(fleet.OriginOf(ctx))
+	c := n.newCommand(body).AskedBy(fleet.OriginOf(ctx))
+	c.Since = n.appliedIndex()
 	raw, err := c.Encode()
 	if err != nil {
 		return nil, err
 	}
 	if len(raw) > maxEntry {
-		return nil, &fleet.Error{Code: fleet.Invalid, Message: fmt.Sprintf("a command of %d bytes; %d at most", len(raw), maxEntry)}
+		return nil, &fleet.Error{Code: fleet.Invalid, Message: fmt.Sprintf("the command has %d bytes; the limit is %d", len(raw), maxEntry)}
 	}
-	told := n.waiters.add(c.ID)
+	applied := n.waiters.add(c.ID)
 	defer n.waiters.drop(c.ID)
-	var why error // why the last try was not taken
-	for {
-		_, _, changed := n.leader.now()
-		err := n.sender.send(ctx, raw, told)
-		var o outcome
-		switch {
-		case errors.As(err, &o):
-			n.figures.commit.observe(time.Since(began))
-			if fleet.ErrorCode(o.err) == fleet.Uncertain {
-				return nil, fmt.Errorf("%w: %v", ErrUncertain, o.err) // it is no refusal, which errors.As would find
-			}
-			return o.result, o.err
-		case errors.Is(err, ErrUncertain):
-			if !c.Retry {
-				c.Retry = true
-				if raw, err = c.Encode(); err != nil {
-					return nil, err
-				}
-			}
-			why = err
-		default:
-			why = err
-		}
-		if failed := n.failure(); failed != nil {
-			return nil, n.giveUp(c.Retry, failed)
-		}
-		select {
-		case <-n.stop:
-			return nil, n.giveUp(c.Retry, n.whyNot())
-		default:
-		}
-		if off := n.cutOff(); off != nil {
-			return nil, n.giveUp(c.Retry, off)
-		}
-		if ctx.Err() != nil {
-			return nil, n.giveUp(c.Retry, errors.Join(why, ctx.Err()))
-		}
-		n.leader.wait(ctx, changed, retryPause)
-	}
-}
-
-// retryPause is the rest before a command is tried again with the same leader.
-const retryPause = 50 * time.Millisecond
-
-func (n *Node) giveUp(maybe bool, why error) error {
-	switch {
-	case maybe:
-		return fmt.Errorf("%w: %w", ErrUncertain, why)
-	case errors.Is(why, ErrNotReady), errors.Is(why, ErrNoSpace):
-		return why
-	}
-	return fmt.Errorf("%w: %w", ErrNotReady, why)
-}
-
-// Error makes an outcome what a try came to.
-func (o outcome) Error() string { return "answered" }
-
-// cutOff is the reason why it makes no sense to wait for a leader; nil while it does.
-func (n *Node) cutOff() error {
-	lost := n.leader.lost()
-	if lost.IsZero() || time.Since(lost) < max(4*n.heartbeat(), patience) {
-		return nil
-	}
-	if err := n.guard.state(); errors.Is(err, ErrNoSpace) {
+	var o outcome
+	err = n.retry(ctx, func(raft.ServerID, string) (err error) {
+		o, err = n.submit(ctx, proposal{c, len(raw), make(chan error, 1)}, applied)
+		c.Retry = c.Retry || errors.Is(err, ErrUncertain)
 		return err
+	})
+	switch {
+	case err != nil && c.Retry:
+		return nil, uncertain(err)
+	case err != nil:
+		return nil, err
+	case fleet.ErrorCode(o.err) == fleet.Uncertain:
+		return nil, fmt.Errorf("%w: %v", ErrUncertain, o.err) // not wrapped, or it would pass for a refusal
 	}
-	return ErrCutOff
+	n.metrics.commit.observe(time.Since(began))
+	return o.result, o.err
 }
-
-// patience is how long a cluster may be without a leader before commands are
-// refused at once; an election takes a fraction of it.
-const patience = 3 * time.Second

@@ -1,16 +1,13 @@
 package consensus
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"sync"
-	"time"
-
-	"github.com/oklog/ulid/v2"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
@@ -74,10 +71,6 @@ func (d *deferred) save() error {
 // reach. It is for what has happened and cannot be refused any more, such as
 // fleet.FinishInstall and fleet.ReportUp, when Propose said ErrNotReady.
 func (n *Node) Defer(body fleet.Body) error {
-	id, err := ulid.New(ulid.Timestamp(n.now()), n.random)
-	if err != nil {
-		return fmt.Errorf("make command id: %w", err)
-	}
 	d := n.deferred
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -93,7 +86,7 @@ func (n *Node) Defer(body fleet.Body) error {
 	if len(d.list) >= maxDeferred {
 		return fmt.Errorf("%d reports wait for a majority already", len(d.list))
 	}
-	d.list = append(d.list, fleet.Command{ID: strings.ToLower(id.String()), At: n.now(), Body: body})
+	d.list = append(d.list, n.newCommand(body))
 	if err := d.save(); err != nil {
 		d.list = d.list[:len(d.list)-1]
 		return err
@@ -101,68 +94,39 @@ func (n *Node) Defer(body fleet.Body) error {
 	return nil
 }
 
-// Deferred are the commands that wait for a majority, oldest first.
-func (n *Node) Deferred() []fleet.Body {
-	n.deferred.mu.Lock()
-	defer n.deferred.mu.Unlock()
-	var out []fleet.Body
-	for _, c := range n.deferred.list {
-		out = append(out, c.Body)
-	}
-	return out
+func (d *deferred) all() []fleet.Command {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Clone(d.list)
 }
 
 // DeferredFor is the end of an install that waits for a majority.
 func (n *Node) DeferredFor(taskID string) (fleet.FinishInstall, bool) {
-	for _, b := range n.Deferred() {
-		if f, ok := b.(fleet.FinishInstall); ok && f.TaskID == taskID {
+	for _, c := range n.deferred.all() {
+		if f, ok := c.Body.(fleet.FinishInstall); ok && f.TaskID == taskID {
 			return f, true
 		}
 	}
 	return fleet.FinishInstall{}, false
 }
 
-// carryDeferred proposes what waits until the node closes.
-func (n *Node) carryDeferred() {
-	defer n.wg.Done()
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	for {
-		select {
-		case <-n.stop:
-			return
-		case <-n.brokenDown:
-			return
-		case <-tick.C:
+// proposeDeferred proposes the waiting commands, oldest first.
+func (n *Node) proposeDeferred() {
+	d := n.deferred
+	for _, c := range d.all() {
+		switch _, err := n.Propose(n.ctx, c.Body); {
+		case err == nil:
+			n.log.Info("recorded a machine's report that was waiting for a majority")
+		case fleet.ErrorCode(err) != "":
+			n.log.Warn("a machine's report that was waiting for a majority is out of date", "reason", err)
+		default:
+			return // try again later
 		}
-		d := n.deferred
-		for {
-			d.mu.Lock()
-			var first *fleet.Command
-			if len(d.list) > 0 {
-				first = &d.list[0]
-			}
-			d.mu.Unlock()
-			if first == nil || !n.leader.lost().IsZero() {
-				break
-			}
-			ctx, cancel := context.WithTimeout(context.Background(), proposeTimeout)
-			_, err := n.Propose(ctx, first.Body)
-			cancel()
-			if err != nil && fleet.ErrorCode(err) == "" {
-				break // the next tick
-			}
-			if err != nil {
-				n.log.Warn("what a machine told while no majority was in reach does not fit any more", "reason", err)
-			} else {
-				n.log.Info("what a machine told while no majority was in reach is in the log now")
-			}
-			d.mu.Lock()
-			d.list = d.list[1:]
-			if err := d.save(); err != nil {
-				n.log.Warn("a report that was taken may be told again after a restart", "error", err)
-			}
-			d.mu.Unlock()
+		d.mu.Lock()
+		d.list = d.list[1:]
+		if err := d.save(); err != nil {
+			n.log.Warn("a recorded report may be proposed again after a restart", "error", err)
 		}
+		d.mu.Unlock()
 	}
 }

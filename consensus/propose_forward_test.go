@@ -37,7 +37,7 @@ func TestALeaderIsGivenNonsenseToPropose(t *testing.T) {
 		{"no upgrade", "", "", false, ""},
 		{"an empty entry", "lpmos-propose", frame(""), true, "decode log entry"},
 		{"no JSON", "lpmos-propose", frame("rubbish"), true, "decode log entry"},
-		{"a kind nobody knows", "lpmos-propose", frame(`{"v":2,"id":"x","at":"2026-01-01T00:00:00Z","type":"burn","data":{}}`), true, "does not know"},
+		{"a kind nobody knows", "lpmos-propose", frame(`{"v":3,"id":"x","at":"2026-01-01T00:00:00Z","type":"burn","data":{}}`), true, "burn"},
 		{"a frame without end", "lpmos-propose", "\xff\xff\xff\xffx", false, ""},
 		{"half a frame", "lpmos-propose", "\x00\x00\x00\x09abc", false, ""},
 	} {
@@ -68,7 +68,7 @@ func TestALeaderIsGivenNonsenseToPropose(t *testing.T) {
 				t.Fatal(err)
 			}
 			if tc.upgrade == "" {
-				if resp.StatusCode != http.StatusUpgradeRequired {
+				if resp.StatusCode != http.StatusConflict {
 					t.Errorf("answered %s", resp.Status)
 				}
 				return
@@ -97,4 +97,26 @@ func TestALeaderIsGivenNonsenseToPropose(t *testing.T) {
 	if _, err := c.Nodes[other].Propose(t.Context(), fleet.PutNode{Node: fleet.Node{ID: "n9", Name: "nine", RegionID: "dc1"}}); err != nil {
 		t.Errorf("the leader does not take a good one any more: %v", err)
 	}
+}
+
+func TestAnEntryIsForwardedAsTheFirstReleaseExpectsIt(t *testing.T) {
+	t.Parallel()
+	c := consensustest.NewCluster(t, 2, nil)
+	leader, follower := c.Nodes[0], c.Nodes[1]
+	members := leader.Status().Members
+	entry, err := fleet.Command{ID: "once", At: time.Now(), Body: putNode("framed")}.Encode()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if status, err := leader.ForwardFramed(t.Context(), members[1].Address, entry); status != http.StatusConflict {
+		t.Errorf("a follower answers %d (%v)", status, err)
+	}
+	if _, err := follower.ForwardFramed(t.Context(), members[0].Address, entry); err != nil {
+		t.Fatal(err)
+	}
+	leader.View(func(s *fleet.State) {
+		if s.Node("framed") == nil {
+			t.Error("the entry was acknowledged and not applied")
+		}
+	})
 }

@@ -62,13 +62,3 @@ func (w *waiters) restored(s *fleet.State) {
 		}
 	}
 }
-
-// failed tells all that the node has stopped.
-func (w *waiters) failed(err error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for id, ch := range w.by {
-		delete(w.by, id)
-		ch <- outcome{err: err}
-	}
-}

@@ -15,37 +15,26 @@ import (
 // one batch after the other, always from the same goroutine.
 type fsm struct{ n *Node }
 
-// Apply applies one entry.
-func (f fsm) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0] }
-
-// ApplyBatch applies entries in order. Readers are kept out once a batch; what
-// can be done without the state is done before. The answer to each is where it
-// stands in the log; what the rules said goes to the waiters.
-func (f fsm) ApplyBatch(logs []*raft.Log) []any {
-	out := make([]any, len(logs))
-	for i, l := range logs {
-		out[i] = entered{Index: l.Index, Term: l.Term}
-	}
-	d := decodeEntries(logs)
+// Apply applies one entry. What its rules answer goes to the waiters.
+func (f fsm) Apply(l *raft.Log) any {
+	cmds, err := fleet.DecodeEntry(l.Data)
 	n := f.n
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for i, l := range logs {
-		n.tail.add(int64(len(l.Data)))
-		switch {
-		case l.Type != raft.LogCommand, n.broken != nil:
-		case l.Index <= n.machine().Index(): // an earlier life of Raft brought it
-		case d.errs[i] != nil:
-			n.breakdown(fmt.Errorf("%w (entry %d): %w", ErrApply, l.Index, d.errs[i]))
-		default:
-			n.apply(l.Index, d.cmds[i])
-		}
+	if err != nil {
+		n.breakdown(fmt.Errorf("%w (entry %d): %w", ErrApply, l.Index, err))
+	} else if n.broken == nil && l.Index > n.machine().Index() {
+		n.apply(l.Index, cmds)
 	}
 	n.overtake()
 	n.move()
-	n.grown(d.size)
-	return out
+	n.grown(int64(len(l.Data)))
+	return nil
 }
+
+// StoreConfiguration has nothing to store. Without it the library would not count a change
+// of the members as applied, and refuse to take a snapshot until the next command.
+func (fsm) StoreConfiguration(uint64, raft.Configuration) {}
 
 // apply changes the state by the commands of one entry and tells the feed. The
 // state's lock is held.
@@ -78,6 +67,13 @@ func (n *Node) machine() *fleet.State {
 	return n.state
 }
 
+// appliedIndex is the index of the state machine, which may be behind the preview that readers see.
+func (n *Node) appliedIndex() uint64 {
+	n.mu.RLock()
+	defer n.mu.RUnlock()
+	return n.machine().Index()
+}
+
 // move wakes who waits for the state machine. n.mu is held.
 func (n *Node) move() {
 	close(n.moved)
@@ -91,6 +87,8 @@ func (n *Node) breakdown(err error) {
 		n.broken = err
 		n.failed <- err
 		close(n.brokenDown)
+		n.stop()
+		n.log.Error("the node is stopping", "error", err)
 	}
 }
 

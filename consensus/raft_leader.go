@@ -2,10 +2,13 @@ package consensus
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
 // leaderView is who leads, as far as this node knows, and wakes who waits for
@@ -18,18 +21,18 @@ type leaderView struct {
 	changed chan struct{}
 }
 
-func newLeaderView(now time.Time) *leaderView {
-	return &leaderView{lostAt: now, changed: make(chan struct{})}
+func newLeaderView() *leaderView {
+	return &leaderView{lostAt: time.Now(), changed: make(chan struct{})}
 }
 
-func (v *leaderView) set(id raft.ServerID, address raft.ServerAddress, now time.Time) {
+func (v *leaderView) set(address raft.ServerAddress, id raft.ServerID) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.id == id && v.address == address {
 		return
 	}
 	if id == "" {
-		v.lostAt = now
+		v.lostAt = time.Now()
 	} else {
 		v.lostAt = time.Time{}
 	}
@@ -52,14 +55,119 @@ func (v *leaderView) lost() time.Time {
 	return v.lostAt
 }
 
-// wait returns when the leader is another than it was, after a moment all the
-// same, or when the context ends.
-func (v *leaderView) wait(ctx context.Context, changed <-chan struct{}, atMost time.Duration) {
-	t := time.NewTimer(atMost)
-	defer t.Stop()
-	select {
-	case <-changed:
-	case <-t.C:
-	case <-ctx.Done():
+func (n *Node) watchLeader(seen <-chan raft.Observation) {
+	defer n.leader.set("", "")
+	for n.ctx.Err() == nil {
+		n.leader.set(n.raft.LeaderWithID())
+		select {
+		case <-seen:
+		case <-n.ctx.Done():
+		}
 	}
+}
+
+const (
+	// retryPause is the pause before the same leader is asked again.
+	retryPause = 50 * time.Millisecond
+	// leaderlessLimit is how long the cluster may be without a leader before commands are refused at once.
+	leaderlessLimit = 3 * time.Second
+)
+
+// retry repeats try, through elections, until it succeeds, a rule refuses it, or there is no point in waiting.
+func (n *Node) retry(ctx context.Context, try func(leader raft.ServerID, address string) error) error {
+	for {
+		id, address, changed := n.leader.now()
+		err := errors.New("there is no leader")
+		if id != "" {
+			if err = try(id, string(address)); err == nil || fleet.ErrorCode(err) != "" {
+				return err
+			}
+		}
+		if why := n.unavailable(); why != nil {
+			return why
+		}
+		if !sleep(ctx, retryPause, changed) {
+			return notReady(errors.Join(err, ctx.Err()))
+		}
+	}
+}
+
+// unavailable returns the reason why there is no point in waiting for a leader, or nil.
+func (n *Node) unavailable() error {
+	lost := n.leader.lost()
+	switch {
+	case n.ctx.Err() != nil:
+		return notReady(n.whyStopped())
+	case lost.IsZero() || time.Since(lost) < max(4*n.cfg.Heartbeat, leaderlessLimit):
+		return nil
+	case errors.Is(n.health.state(), ErrNoSpace):
+		return ErrNoSpace
+	}
+	return ErrCutOff
+}
+
+// lead prepares this node for each term in which it is elected.
+func (n *Node) lead() {
+	for {
+		select {
+		case <-n.ctx.Done():
+			return
+		case elected := <-n.raft.LeaderCh():
+			if elected {
+				n.beginTerm(n.raft.CurrentTerm())
+			} else {
+				n.setReady(false)
+			}
+		}
+	}
+}
+
+// beginTerm makes a new leader ready once it has applied all that its predecessors committed.
+func (n *Node) beginTerm(term uint64) {
+	if n.await(n.raft.Barrier(0)) != nil || n.failure() != nil {
+		return
+	}
+	// Keep trying: the only voter of a cluster is not elected a second time.
+	for err := n.raiseEpoch(); err != nil; err = n.raiseEpoch() {
+		n.log.Error("this node cannot lead until it has started a new epoch", "error", err)
+		if !sleep(n.ctx, time.Second, nil) || n.raft.State() != raft.Leader {
+			return
+		}
+	}
+	n.leading.Store(term)
+	n.caughtUp()
+	n.log.Info("this node leads the cluster", "term", term)
+	if s, ok := n.server(n.dir.id); ok && n.cfg.Network != nil && string(s.Address) != n.cfg.Network.Address() {
+		if err := n.await(n.raft.AddVoter(s.ID, raft.ServerAddress(n.cfg.Network.Address()), 0, memberTime)); err != nil {
+			n.log.Warn("could not record the new address of this node", "error", err)
+		}
+	}
+	n.wg.Go(func() {
+		if _, err := n.commit(n.ctx, fleet.NoteLeader{NodeID: n.dir.id, Name: n.cfg.Name, Term: term}); err != nil && n.ctx.Err() == nil {
+			n.log.Warn("could not record the change of leader", "error", err)
+		}
+		if n.Leads() {
+			n.setReady(true)
+		}
+	})
+}
+
+// Leads reports whether this node is the leader and has applied all entries of earlier terms.
+func (n *Node) Leads() bool {
+	return n.raft.State() == raft.Leader && n.raft.CurrentTerm() == n.leading.Load()
+}
+
+// handOver transfers leadership to the named node, or to any that has caught up.
+// The library allows it one election timeout, which a busy machine may miss.
+func (n *Node) handOver(id string) (err error) {
+	transfer := n.raft.LeadershipTransfer
+	if s, ok := n.server(id); ok {
+		transfer = func() raft.Future { return n.raft.LeadershipTransferToServer(s.ID, s.Address) }
+	}
+	for range 3 {
+		if err = n.await(transfer()); err == nil || n.raft.State() != raft.Leader {
+			return nil
+		}
+	}
+	return err
 }

@@ -12,7 +12,7 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 )
 
-// checked is a log whose entries carry a checksum: bbolt has none for its data,
+// logStore is a log whose entries carry a checksum: bbolt has none for its data,
 // and a flipped bit may well be valid JSON. Without a guard it is one that is
 // made or looked at before there is a node.
 //
@@ -20,9 +20,9 @@ import (
 // of the part. bbolt keeps at least four keys on a page, however large they are,
 // and writes the last page again with every entry: whole entries of many commands
 // were written four times.
-type checked struct {
+type logStore struct {
 	bolt    *raftboltdb.BoltStore
-	guard   *guard
+	health  *diskHealth
 	took    *histogram  // of writes
 	damaged func(error) // told of an entry that is not what was written; does not return
 }
@@ -39,7 +39,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // seal stands in the first part of an entry: a checksum of the whole and how many
 // parts there are.
-func seal(l *raft.Log) []byte {
+func entryHeader(l *raft.Log) []byte {
 	head := make([]byte, 21)
 	binary.BigEndian.PutUint64(head, l.Index)
 	binary.BigEndian.PutUint64(head[8:], l.Term)
@@ -59,26 +59,26 @@ func parts(seal []byte) int {
 }
 
 // FirstIndex is the index of the oldest entry, 0 if there is none.
-func (c checked) FirstIndex() (uint64, error) {
+func (c logStore) FirstIndex() (uint64, error) {
 	key, err := c.bolt.FirstIndex()
 	return key >> partBits, err
 }
 
 // LastIndex is the index of the newest entry, 0 if there is none.
-func (c checked) LastIndex() (uint64, error) {
+func (c logStore) LastIndex() (uint64, error) {
 	key, err := c.bolt.LastIndex()
 	return key >> partBits, err
 }
 
 // StoreLog writes one entry.
-func (c checked) StoreLog(l *raft.Log) error { return c.StoreLogs([]*raft.Log{l}) }
+func (c logStore) StoreLog(l *raft.Log) error { return c.StoreLogs([]*raft.Log{l}) }
 
 // StoreLogs writes entries; all are on disk when it returns, or none counts.
-func (c checked) StoreLogs(logs []*raft.Log) error {
+func (c logStore) StoreLogs(logs []*raft.Log) error {
 	out := make([]*raft.Log, 0, len(logs))
 	for _, l := range logs {
 		first := *l
-		first.Index, first.Extensions = partKey(l.Index, 0), seal(l)
+		first.Index, first.Extensions = partKey(l.Index, 0), entryHeader(l)
 		n := parts(first.Extensions)
 		if n > 1<<partBits {
 			return fmt.Errorf("log entry %d has %d bytes, more than can be kept", l.Index, len(l.Data))
@@ -90,12 +90,12 @@ func (c checked) StoreLogs(logs []*raft.Log) error {
 				Data: l.Data[i*partBytes : min((i+1)*partBytes, len(l.Data))]})
 		}
 	}
-	if c.guard == nil {
+	if c.health == nil {
 		return c.bolt.StoreLogs(out)
 	}
 	began := time.Now()
 	defer func() { c.took.observe(time.Since(began)) }()
-	return c.guard.write(func() error { return c.bolt.StoreLogs(out) },
+	return c.health.write(func() error { return c.bolt.StoreLogs(out) },
 		func() error { return c.DeleteRange(logs[0].Index, logs[len(logs)-1].Index) })
 }
 
@@ -105,7 +105,7 @@ func (c checked) StoreLogs(logs []*raft.Log) error {
 // The parts are read one after the other, and Raft takes entries away while it
 // reads them: what looks damaged is believed only if the first part is still there
 // as it was.
-func (c checked) GetLog(i uint64, l *raft.Log) error {
+func (c logStore) GetLog(i uint64, l *raft.Log) error {
 	for {
 		var e raft.Log
 		if err := c.bolt.GetLog(partKey(i, 0), &e); err != nil {
@@ -135,7 +135,7 @@ func (c checked) GetLog(i uint64, l *raft.Log) error {
 }
 
 // join makes a whole entry of its first part.
-func (c checked) join(i uint64, l *raft.Log) error {
+func (c logStore) join(i uint64, l *raft.Log) error {
 	own := l.Extensions
 	wrong := l.Index != partKey(i, 0)
 	if n := parts(own); n > 1 && n <= 1<<partBits {
@@ -154,13 +154,13 @@ func (c checked) join(i uint64, l *raft.Log) error {
 			l.Data = append(l.Data, p.Data...)
 		}
 	}
-	if l.Index = i; wrong || string(own) != string(seal(l)) {
+	if l.Index = i; wrong || string(own) != string(entryHeader(l)) {
 		return fmt.Errorf("%w: checksum of log entry %d is wrong", ErrCorrupt, i)
 	}
 	return nil
 }
 
 // DeleteRange takes entries away, from one index to another.
-func (c checked) DeleteRange(from, to uint64) error {
+func (c logStore) DeleteRange(from, to uint64) error {
 	return c.bolt.DeleteRange(partKey(from, 0), partKey(to, 1<<partBits-1))
 }

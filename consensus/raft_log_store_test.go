@@ -15,12 +15,12 @@ import (
 // at its index before; and not at all when one of its parts is gone or another's.
 func TestEntriesAreKeptInParts(t *testing.T) {
 	t.Parallel()
-	bolt, err := openBolt(filepath.Join(t.TempDir(), "raft.db"))
+	bolt, err := openBolt(filepath.Join(t.TempDir(), "raft.db"), false)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer bolt.Close()
-	log := checked{bolt: bolt}
+	log := logStore{bolt: bolt}
 	random := rand.New(rand.NewPCG(1, 2))
 	sizes := []int{0, 1, partBytes - 1, partBytes, partBytes + 1, 4 * partBytes, 100*partBytes + 7, 6 << 20}
 	var all []*raft.Log
@@ -99,12 +99,12 @@ func TestEntriesAreKeptInParts(t *testing.T) {
 func TestAnEntryIsReadWhileItIsTakenAway(t *testing.T) {
 	t.Parallel()
 	Slow(t)
-	bolt, err := openBolt(filepath.Join(t.TempDir(), "raft.db"))
+	bolt, err := openBolt(filepath.Join(t.TempDir(), "raft.db"), false)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer bolt.Close()
-	log := checked{bolt: bolt, damaged: func(err error) { t.Error(err) }}
+	log := logStore{bolt: bolt, damaged: func(err error) { t.Error(err) }}
 	entries := func(term uint64) (out []*raft.Log) {
 		for i := range uint64(32) {
 			out = append(out, &raft.Log{Index: i + 1, Term: term, Type: raft.LogCommand, Data: bytes.Repeat([]byte{byte(term)}, 20_000+int(i+term)*1000)})

@@ -25,7 +25,7 @@ func newRaftLogger(l *slog.Logger) hclog.Logger {
 // not sent or not taken is not among it: the fault may be this node's own.
 var silence = []string{"failed to heartbeat to", "failed to appendEntries to", "failed to contact", "failed to make requestVote RPC",
 	"failed to get previous log", "appendEntries rejected, sending older logs", "heartbeat timeout reached, starting election",
-	"Election timeout reached, restarting election", "failed to decode incoming command"}
+	"Election timeout reached, restarting election", "failed to decode incoming command", "failed to accept connection"}
 
 func (l *raftLogger) Log(level hclog.Level, msg string, args ...any) {
 	to := slog.LevelDebug

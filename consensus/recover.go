@@ -1,23 +1,20 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net"
 	"os"
+	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
-	"go.etcd.io/bbolt"
 
-	"github.com/lpmos/lpmos/consensus/boltcheck"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -36,8 +33,6 @@ type Survivor struct {
 	disk  *disk
 	log   *slog.Logger
 	state *fleet.State
-	index uint64 // of the newest entry of any kind
-	found raft.Configuration
 }
 
 // OpenSurvivor reads what a stopped node holds. Nothing is changed.
@@ -64,70 +59,37 @@ func (s *Survivor) Close() error { return errors.Join(s.disk.bolt.Close(), s.dir
 // openStopped opens a directory that holds a log, and changes nothing in it.
 func openStopped(path string, log *slog.Logger) (*dataDir, *disk, error) {
 	for _, name := range []string{formatFile, idFile, dbFile} {
-		if _, err := os.Stat((&dataDir{path: path}).file(name)); err != nil {
+		if _, err := os.Stat(filepath.Join(path, name)); err != nil {
 			return nil, nil, fmt.Errorf("%s is no node's data directory: %w", path, err)
 		}
 	}
-	d, err := openDir(path, "", strings.NewReader(""))
+	d, err := openDir(path, "")
 	if err != nil {
 		return nil, nil, err
 	}
-	k, err := readLog(d, log)
+	k, err := openLog(d, log, true)
 	if err != nil {
 		return nil, nil, errors.Join(err, d.close())
 	}
 	return d, k, nil
 }
 
-// readLog opens a log to be read. Opened to be written, bbolt would write to it
-// at once.
-func readLog(d *dataDir, log *slog.Logger) (k *disk, err error) {
-	path := d.file(dbFile)
-	defer damaged(&err, path)
-	snaps, err := openSnapshots(d, newRaftLogger(log))
-	if err != nil {
-		return nil, fmt.Errorf("open snapshots: %w", err)
-	}
-	if err := boltcheck.CheckLog(path); err != nil {
-		return nil, unreadable(path, err)
-	}
-	bolt, err := raftboltdb.New(raftboltdb.Options{Path: path, MsgpackUseNewTimeFormat: true,
-		BoltOptions: &bbolt.Options{Timeout: time.Second, ReadOnly: true}})
-	if err != nil {
-		return nil, unreadable(path, err)
-	}
-	k = &disk{path: path, bolt: bolt, logs: checked{bolt: bolt}, snaps: snaps}
-	if err := k.verify(); err != nil {
-		return nil, errors.Join(err, bolt.Close())
-	}
-	return k, nil
-}
-
 // read works out the state and who the members are.
 func (s *Survivor) read() error {
-	replay := &replayed{state: fleet.NewState()}
-	config, err := s.disk.walk(replay)
-	if err != nil {
+	r, err := s.disk.replay(s.dir)
+	if err = cmp.Or(err, r.err); err != nil {
 		return err
 	}
-	s.state, s.index, s.found = replay.state, replay.index, config
-	s.Snapshot, s.Last, s.LastAt = replay.base, replay.state.Index(), replay.at
-	for _, server := range config.Servers {
+	s.state, s.Snapshot, s.Last, s.LastAt = r.state, s.disk.base.Index, r.state.Index(), r.at
+	for _, server := range s.disk.members.Servers {
 		m := Member{ID: string(server.ID), Address: string(server.Address), Voter: server.Suffrage == raft.Voter}
 		if node := s.state.Node(m.ID); node != nil {
 			m.Name, m.Region = node.Name, node.RegionID
 		}
 		s.Members = append(s.Members, m)
 	}
-	slices.SortStableFunc(s.Members, func(a, b Member) int { return first(b.ID == s.Node) - first(a.ID == s.Node) })
+	slices.SortStableFunc(s.Members, func(a, b Member) int { return compareBool(a.ID != s.Node, b.ID != s.Node) })
 	return nil
-}
-
-func first(is bool) int {
-	if is {
-		return 1
-	}
-	return 0
 }
 
 // Others are all members but the survivor itself.
@@ -165,137 +127,27 @@ func (s *Survivor) Recover(by, reason string) error {
 	if len(s.Members) == 1 && s.Members[0].ID == s.Node && s.Members[0].Voter {
 		return fmt.Errorf("node %s is a cluster of its own already: start it with lpmos up", s.Node)
 	}
-	own := raft.ServerAddress(s.Node)
+	own := s.Node
 	if s.Members[0].ID == s.Node {
-		own = raft.ServerAddress(s.Members[0].Address)
+		own = s.Members[0].Address
 	}
 	// The note first. Should the rest not come about, the node is still one of its
 	// old cluster, and if it ever leads that, another epoch does no harm.
-	if err := s.dir.putAnew(newEpoch{By: by, Reason: reason}); err != nil {
+	if err := s.dir.scheduleEpoch(newEpoch{By: by, Reason: reason}); err != nil {
 		return fmt.Errorf("recover: %w", err)
 	}
 	rc := raft.DefaultConfig()
 	rc.LocalID = raft.ServerID(s.Node)
 	rc.Logger = newRaftLogger(s.log)
-	_, trans := raft.NewInmemTransport(own)
-	alone := raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: rc.LocalID, Address: own}}}
-	if err := s.writable(); err != nil {
+	alone, trans := clusterOfOne(s.Node, own)
+	s.disk.bolt.Close() // it was only read
+	writable, err := openLog(s.dir, s.log, false)
+	if err != nil {
 		return fmt.Errorf("recover: %w", err)
 	}
+	s.disk = writable
 	if err := raft.RecoverCluster(rc, &replayed{state: fleet.NewState()}, s.disk.logs, s.disk.bolt, s.disk.snaps, trans, alone); err != nil {
 		return fmt.Errorf("recover: %w", err)
 	}
 	return nil
-}
-
-// writable opens the log anew, to be written.
-func (s *Survivor) writable() error {
-	if err := s.disk.bolt.Close(); err != nil {
-		return err
-	}
-	bolt, err := openBolt(s.disk.path)
-	if err != nil {
-		return err
-	}
-	s.disk.bolt, s.disk.logs = bolt, checked{bolt: bolt}
-	return nil
-}
-
-// replayed is a state machine that is filled from a directory and then read, or
-// written as a snapshot.
-type replayed struct {
-	state *fleet.State
-	base  uint64    // index of the snapshot it began with
-	index uint64    // of the newest entry
-	at    time.Time // when the newest command was proposed
-	err   error     // of the first entry that was not understood
-}
-
-// Apply takes an entry. What cannot be understood is not left out: Snapshot
-// refuses then, before anything is written.
-func (r *replayed) Apply(l *raft.Log) any {
-	r.index = l.Index
-	if l.Type != raft.LogCommand || r.err != nil {
-		return nil
-	}
-	cmds, err := fleet.DecodeEntry(l.Data)
-	if err != nil {
-		r.err = fmt.Errorf("%w (entry %d): %w", ErrApply, l.Index, err)
-		return nil
-	}
-	for _, c := range cmds {
-		r.state.Apply(l.Index, c) //nolint:errcheck // a refusal is an outcome like another
-		r.at = c.At
-	}
-	return nil
-}
-
-// Restore begins with a snapshot.
-func (r *replayed) Restore(in io.ReadCloser) error {
-	s, err := unpackState(in)
-	if err != nil {
-		return errors.Join(err, in.Close())
-	}
-	r.state = s
-	return in.Close()
-}
-
-// Snapshot is what the state has become.
-func (r *replayed) Snapshot() (raft.FSMSnapshot, error) {
-	if r.err != nil {
-		return nil, r.err
-	}
-	return stateSnapshot{r.state.Snapshot()}, nil
-}
-
-// walk reads the newest snapshot and the log behind it into a state machine, and
-// gives the configuration they end with.
-func (k *disk) walk(into *replayed) (raft.Configuration, error) {
-	var config raft.Configuration
-	list, err := k.snaps.List()
-	if err != nil {
-		return config, fmt.Errorf("%w: list snapshots: %w", ErrCorrupt, err)
-	}
-	for _, meta := range list {
-		_, r, err := k.snaps.Open(meta.ID)
-		if err != nil {
-			continue // verify has made sure that one can be read
-		}
-		if err := into.Restore(r); err != nil {
-			if errors.Is(err, fleet.ErrNewerSnapshot) {
-				return config, fmt.Errorf("the snapshot was %w: %w", ErrNewer, err)
-			}
-			return config, fmt.Errorf("%w: %w", ErrCorrupt, err)
-		}
-		config, into.base, into.index = meta.Configuration, meta.Index, meta.Index
-		break
-	}
-	last, err := k.logs.LastIndex()
-	if err != nil {
-		return config, fmt.Errorf("%w: %w", ErrCorrupt, err)
-	}
-	for i := into.base + 1; i <= last; i++ {
-		var l raft.Log
-		if err := k.logs.GetLog(i, &l); err != nil {
-			return config, fmt.Errorf("%w: %w", ErrCorrupt, err)
-		}
-		if l.Type == raft.LogConfiguration {
-			config = raft.DecodeConfiguration(l.Data)
-		}
-		into.Apply(&l)
-	}
-	return config, into.err
-}
-
-// membersIn reads who the members are in the directory of a stopped node.
-func membersIn(path string) (m struct {
-	raft.Configuration
-	own string
-}, err error) {
-	s, err := OpenSurvivor(path, slog.New(slog.DiscardHandler))
-	if err != nil {
-		return m, err
-	}
-	m.Configuration, m.own = s.found, s.Node
-	return m, s.Close()
 }

@@ -3,12 +3,9 @@ package consensus
 import (
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
-
-	"github.com/hashicorp/raft"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
@@ -25,7 +22,6 @@ type Restoring struct {
 	NewIdentity bool
 
 	Logger *slog.Logger
-	Rand   io.Reader
 
 	step func(what string) error // called before each step that a crash may come before; tests set it
 }
@@ -83,9 +79,9 @@ func (r Restoring) fill(d *dataDir) error {
 		what string
 		do   func() error
 	}{
-		{"name the node", func() error { return d.prepare(r.NodeID, r.Rand) }},
+		{"name the node", func() error { return d.prepare(r.NodeID) }},
 		{"note the new epoch", func() error {
-			return d.putAnew(newEpoch{By: r.By, Reason: fmt.Sprintf("restored from the backup of %s", r.Info.Created.Format("2006-01-02 15:04:05 MST")), NewIdentity: r.NewIdentity})
+			return d.scheduleEpoch(newEpoch{By: r.By, Reason: fmt.Sprintf("restored from the backup of %s", r.Info.Created.Format("2006-01-02 15:04:05 MST")), NewIdentity: r.NewIdentity})
 		}},
 		{"make the log", func() error { return makeRestoredLog(d.file(dbFile), r.Info.Term) }},
 		{"write the state", func() error { return r.writeState(d) }},
@@ -105,7 +101,7 @@ func (r Restoring) fill(d *dataDir) error {
 // makeRestoredLog makes a log without entries: all that was agreed on is in the
 // snapshot, which is of this term.
 func makeRestoredLog(path string, term uint64) error {
-	bolt, err := openBolt(path)
+	bolt, err := openBolt(path, false)
 	if err != nil {
 		return err
 	}
@@ -114,13 +110,11 @@ func makeRestoredLog(path string, term uint64) error {
 
 // writeState writes the state as a snapshot of a cluster with this node alone.
 func (r Restoring) writeState(d *dataDir) error {
-	snaps, err := openSnapshots(d, newRaftLogger(r.Logger))
+	snaps, err := openSnapshots(d, r.Logger)
 	if err != nil {
 		return err
 	}
-	own := raft.ServerAddress(d.id)
-	_, trans := raft.NewInmemTransport(own)
-	alone := raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: raft.ServerID(d.id), Address: own}}}
+	alone, trans := clusterOfOne(d.id, d.id)
 	sink, err := snaps.Create(1, max(r.State.Index(), 1), max(r.Info.Term, 1), alone, 1, trans)
 	if err != nil {
 		return err
@@ -137,17 +131,20 @@ func CheckBare(dir string) error {
 	if err != nil {
 		return fmt.Errorf("restore: %w", err)
 	}
-	members, err := membersIn(dir)
+	s, err := OpenSurvivor(dir, slog.New(slog.DiscardHandler))
+	if err == nil {
+		err = s.Close()
+	}
 	switch {
 	case errors.Is(err, ErrInUse):
 		return err
 	case err != nil:
 		return fmt.Errorf("%s holds a log already, and it cannot be read (%w): move it away, or restore into another directory", dir, err)
-	case len(members.Servers) > 1:
+	case len(s.Members) > 1:
 		return fmt.Errorf("%s is that of node %s, one of the %d of a cluster: a backup in its place would be a second truth beside theirs. Remove the node from its cluster first (lpmos node remove %s, on another node) and move its directory away, or restore into another directory",
-			dir, members.own, len(members.Servers), members.own)
+			dir, s.Node, len(s.Members), s.Node)
 	}
-	return fmt.Errorf("%s is that of node %s already: move it away, or restore into another directory", dir, members.own)
+	return fmt.Errorf("%s is that of node %s already: move it away, or restore into another directory", dir, s.Node)
 }
 
 // unfinishedRestore refuses to make a new directory where one is being restored:

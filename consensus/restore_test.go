@@ -2,7 +2,6 @@ package consensus_test
 
 import (
 	"bytes"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -24,7 +23,7 @@ import (
 var quiet = slog.New(slog.DiscardHandler)
 
 func restoring(dir string, s *fleet.State) consensus.Restoring {
-	return consensus.Restoring{Dir: dir, State: s, Logger: quiet, Rand: rand.Reader,
+	return consensus.Restoring{Dir: dir, State: s, Logger: quiet,
 		Info: consensus.BackupInfo{Node: "n1", Index: s.Index(), Term: 3, Created: made}}
 }
 

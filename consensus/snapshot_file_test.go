@@ -13,7 +13,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/consensustest"
 )
 
-func TestASnapshotOnDiskIsPackedAndOneThatIsNotIsRead(t *testing.T) {
+func TestASnapshotOnDiskIsPacked(t *testing.T) {
 	t.Parallel()
 	s := consensustest.Fleet(t, 20, 2)
 	dir := filepath.Join(t.TempDir(), "raft")
@@ -32,11 +32,8 @@ func TestASnapshotOnDiskIsPackedAndOneThatIsNotIsRead(t *testing.T) {
 	if len(packed) > len(plain)/2 {
 		t.Errorf("packed it is %d bytes, plain %d", len(packed), len(plain))
 	}
-	for what, b := range map[string][]byte{"packed": packed, "plain": plain} {
-		got, err := consensus.UnpackState(bytes.NewReader(b))
-		if err != nil || !bytes.Equal(snapshotOf(t, got), plain) {
-			t.Errorf("%s: it is another state (%v)", what, err)
-		}
+	if got, err := consensus.UnpackState(bytes.NewReader(packed)); err != nil || !bytes.Equal(snapshotOf(t, got), plain) {
+		t.Errorf("it is another state (%v)", err)
 	}
 }
 

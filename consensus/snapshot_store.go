@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
 
@@ -25,14 +25,14 @@ type snapshots struct {
 
 const (
 	metaFile = "meta.json" // the library's
-	sealFile = "meta.sum"
+	sumFile  = "meta.sum"
 	hidden   = ".tmp" // the library looks at no folder with this ending
 )
 
-func openSnapshots(d *dataDir, log hclog.Logger) (*snapshots, error) {
-	files, err := raft.NewFileSnapshotStoreWithLogger(d.path, keepSnapshots, log)
+func openSnapshots(d *dataDir, log *slog.Logger) (*snapshots, error) {
+	files, err := raft.NewFileSnapshotStoreWithLogger(d.path, keepSnapshots, newRaftLogger(log))
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("open snapshots: %w", err)
 	}
 	return &snapshots{FileSnapshotStore: files, dir: d.file("snapshots")}, nil
 }
@@ -43,24 +43,24 @@ func (s *snapshots) Create(version raft.SnapshotVersion, index, term uint64, mem
 	if err != nil {
 		return nil, err
 	}
-	return &sealing{SnapshotSink: inner, of: s}, nil
+	return &summedSink{SnapshotSink: inner, of: s}, nil
 }
 
-// sealing is a snapshot that is being written.
-type sealing struct {
+// summedSink is a snapshot that is being written.
+type summedSink struct {
 	raft.SnapshotSink
 	of        *snapshots
 	cancelled bool
 }
 
-func (s *sealing) Cancel() error {
+func (s *summedSink) Cancel() error {
 	s.cancelled = true
 	return s.SnapshotSink.Cancel()
 }
 
 // Close completes the snapshot and seals it. After a crash in between it counts as
 // one of the time before there were seals.
-func (s *sealing) Close() error {
+func (s *summedSink) Close() error {
 	aside, err := s.of.setDamagedAside()
 	if err != nil {
 		return errors.Join(err, s.Cancel())
@@ -78,7 +78,7 @@ func (s *sealing) Close() error {
 		return err
 	}
 	d := dataDir{path: filepath.Join(s.of.dir, s.ID())}
-	return d.write(sealFile, sum)
+	return d.write(sumFile, sum)
 }
 
 // setDamagedAside hides snapshots from the library whose description is damaged: it
@@ -98,7 +98,7 @@ func (s *snapshots) setDamagedAside() (aside []string, err error) {
 		if err != nil || json.Unmarshal(b, &meta) != nil {
 			continue // the library leaves out what it cannot read
 		}
-		if meta.ID == e.Name() && s.checkSeal(e.Name()) == nil {
+		if meta.ID == e.Name() && s.checkSum(e.Name()) == nil {
 			continue
 		}
 		path := filepath.Join(s.dir, e.Name()+".damaged"+hidden)
@@ -118,10 +118,10 @@ func (s *snapshots) sum(id string) (string, error) {
 	return fmt.Sprintf("%08x", crc32.Checksum(b, castagnoli)), nil
 }
 
-// checkSeal says what is wrong with a description. One of the time before there were
+// checkSum says what is wrong with a description. One of the time before there were
 // seals has none.
-func (s *snapshots) checkSeal(id string) error {
-	seal, err := os.ReadFile(filepath.Join(s.dir, id, sealFile))
+func (s *snapshots) checkSum(id string) error {
+	seal, err := os.ReadFile(filepath.Join(s.dir, id, sumFile))
 	if os.IsNotExist(err) {
 		return nil
 	}
@@ -140,7 +140,7 @@ func (s *snapshots) checkSeal(id string) error {
 
 // Open gives a snapshot whose seal is whole, and none of another.
 func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	if err := s.checkSeal(id); err != nil {
+	if err := s.checkSum(id); err != nil {
 		return nil, nil, err
 	}
 	return s.FileSnapshotStore.Open(id)

@@ -2,11 +2,11 @@ package consensus
 
 import (
 	"bytes"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"testing"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
 
@@ -22,7 +22,7 @@ func TestADamagedDescriptionCostsOneSnapshot(t *testing.T) {
 }
 
 func testDamagedDescription(t *testing.T, was, is string) {
-	s, err := openSnapshots(&dataDir{path: t.TempDir()}, hclog.NewNullLogger())
+	s, err := openSnapshots(&dataDir{path: t.TempDir()}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

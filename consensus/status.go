@@ -1,6 +1,16 @@
 package consensus
 
-import "time"
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
 
 // Status is how the cluster looks from one node. It is local knowledge, told
 // with its age: a node that is cut off still answers.
@@ -49,4 +59,76 @@ type Described struct {
 type Hold struct {
 	Have  int `json:"have"`  // different chunks
 	Total int `json:"total"` // different chunks
+}
+
+// Status is how the cluster looks from here.
+func (n *Node) Status() Status {
+	id, _, _ := n.leader.now()
+	st := Status{Node: n.dir.id, Role: strings.ToLower(n.raft.State().String()), Leader: string(id), Term: n.raft.CurrentTerm(),
+		Committed: n.raft.CommitIndex(), HeardAt: n.cfg.Now(), Quorum: id != ""}
+	switch {
+	case n.raft.State() == raft.Shutdown:
+		st.Role, st.Quorum = "stopped", false
+	case id == "" && n.joining.Load():
+		st.Role = "starting"
+	case n.raft.State() == raft.Leader:
+		st.Leader, st.Quorum = n.dir.id, true // it may not have been noticed yet
+	default:
+		st.HeardAt = n.raft.LastContact()
+	}
+	n.View(func(s *fleet.State) { st.Applied = s.Index() })
+	for _, s := range n.servers() {
+		st.Members = append(st.Members, n.member(s, st))
+	}
+	slices.SortFunc(st.Members, func(a, b Member) int { return strings.Compare(a.Name+a.ID, b.Name+b.ID) })
+	st.Problem = n.problem(st)
+	return st
+}
+
+func (n *Node) member(s raft.Server, st Status) Member {
+	id := string(s.ID)
+	record, p := n.recordOf(id), n.peers.get(id)
+	if id == n.dir.id {
+		p = peer{status: n.ownStatus(), at: n.cfg.Now(), up: true}
+	}
+	return Member{
+		ID: id, Address: string(s.Address), Voter: s.Suffrage == raft.Voter, Leader: id == st.Leader,
+		Name: cmp.Or(record.Name, id), Region: record.RegionID, Version: record.Version, Dashboard: record.Address,
+		Reachable: p.up, SeenAt: p.at, RoundTrip: p.trip.Seconds() * 1000, ClockOff: p.offset.Seconds(),
+		Applied: p.status.Applied, Lag: st.Applied - min(st.Applied, p.status.Applied),
+		Problem: p.status.Problem, Described: p.status.Described,
+	}
+}
+
+// problem is the sentence for people: what this node cannot do now, and why.
+func (n *Node) problem(st Status) string {
+	lost := n.leader.lost()
+	switch {
+	case st.Role == "stopped":
+		return "This node was taken off the cluster, or has stopped: it goes on booting machines it knows, and nothing can be decided here."
+	case n.health.state() != nil && lost.IsZero():
+		return "This node cannot write its log (" + n.health.state().Error() + "); the others go on."
+	case n.health.state() != nil:
+		return "Nothing can be written: " + n.health.state().Error() + "."
+	case lost.IsZero() || time.Since(lost) < leaderlessLimit:
+		return ""
+	}
+	voters, up := 0, 0
+	var silent []string
+	for _, m := range st.Members {
+		if !m.Voter {
+			continue
+		}
+		voters++
+		if m.Reachable {
+			up++
+		} else {
+			silent = append(silent, m.Name)
+		}
+	}
+	if up > voters/2 {
+		return fmt.Sprintf("The nodes have had no leader for %s; they are choosing one.", time.Since(lost).Round(time.Second))
+	}
+	return fmt.Sprintf("This node reaches %d of %d voting nodes (%s silent), which is no majority: known machines go on booting and installs that have begun go on, but nothing new can be approved or erased until more of them answer.",
+		up, voters, strings.Join(silent, ", "))
 }

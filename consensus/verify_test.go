@@ -158,15 +158,14 @@ func TestTheVerifiedIndexCoversWhatIsBehindASnapshot(t *testing.T) {
 		}
 	}
 	n.Save()
-	got, err := n.Verified(t.Context())
+	got, err := n.Verified()
 	if err != nil || got < want {
 		t.Errorf("it names %d (%v), the newest command is %d", got, err, want)
 	}
 }
 
-// A life of Raft may end between a snapshot that came from the leader being on
-// disk and being taken over. The next one has to take it over.
-func TestASnapshotThatCameAtTheEndOfALifeIsTakenOver(t *testing.T) {
+// A node may stop after it has stored a snapshot from the leader and before it has restored it.
+func TestASnapshotThatCameJustBeforeAStopIsRestored(t *testing.T) {
 	consensus.Slow(t)
 	c := consensustest.NewCluster(t, 3, nil)
 	lead := c.Leader()
@@ -182,7 +181,10 @@ func TestASnapshotThatCameAtTheEndOfALifeIsTakenOver(t *testing.T) {
 	if err := os.CopyFS(filepath.Join(c.Dir(at), "snapshots"), os.DirFS(filepath.Join(c.Dir(lead), "snapshots"))); err != nil {
 		t.Fatal(err)
 	}
-	c.Nodes[at].Retime(60 * time.Millisecond)
+	if err := c.Stop(at); err != nil {
+		t.Fatal(err)
+	}
+	c.Start(at)
 	c.Net.Heal()
 	c.Until("the node verifies its state", func() bool { return c.Nodes[at].Verify(t.Context()) == nil })
 	c.Nodes[at].View(func(s *fleet.State) {
@@ -192,40 +194,4 @@ func TestASnapshotThatCameAtTheEndOfALifeIsTakenOver(t *testing.T) {
 			}
 		}
 	})
-}
-
-// A node that is closed while it starts Raft anew leaves none behind.
-func TestClosingWhileRaftStartsAnew(t *testing.T) {
-	for range 3 {
-		port, err := consensustest.NewNetwork().Join("n1", "")
-		if err != nil {
-			t.Fatal(err)
-		}
-		cfg := consensustest.Config(t.TempDir())
-		cfg.NodeID, cfg.Network = "n1", port
-		n := consensustest.Open(t, cfg)
-		begun, done := make(chan struct{}), make(chan struct{})
-		go func() {
-			defer close(done)
-			for i := range 10 {
-				n.Retime(500 * time.Millisecond)
-				if i == 0 {
-					close(begun)
-				}
-			}
-		}()
-		<-begun
-		if err := n.Close(); err != nil {
-			t.Fatal(err)
-		}
-		<-done
-		if role := n.Status().Role; role != "stopped" {
-			t.Fatalf("it is closed and its Raft is a %s", role)
-		}
-		select {
-		case err := <-n.Failed():
-			t.Fatalf("Raft was started in a node that was closed: %v", err)
-		default:
-		}
-	}
 }

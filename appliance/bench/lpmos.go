@@ -21,6 +21,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/peernet"
 )
 
 // order is what the parent tells a node, as a line of JSON; the answer is one too.
@@ -52,7 +53,7 @@ func node(args []string) error {
 		return err
 	}
 	log := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	network := consensus.NewTLS(consensus.TLSConfig{Listener: l, Cluster: id.Cluster, CA: id.CA, Certificate: id.Certificate,
+	network := peernet.NewTLS(peernet.TLSConfig{Listener: l, Cluster: id.Cluster, CA: id.CA, Certificate: id.Certificate,
 		NodeOf: trust.NodeOf, Now: time.Now, Logger: log})
 	n, err := consensus.Open(consensus.Config{Dir: filepath.Join(dir, "raft"), NodeID: id.Node, Name: id.Node, Logger: log,
 		Network: network, Join: join, SettleAfter: time.Second})

@@ -25,7 +25,7 @@ func number(name string, short int) int {
 }
 
 // bubble runs f in a time of its own. Who asks Raft something as it ends may never
-// be answered (see await in consensus/raft_instance.go), and a goroutine waits for good: that
+// be answered (see await in consensus/raft.go), and a goroutine waits for good: that
 // is known, and no other is let pass.
 func bubble(t *testing.T, f func(t *testing.T)) {
 	t.Helper()

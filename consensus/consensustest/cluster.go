@@ -32,6 +32,7 @@ func NewCluster(t testing.TB, n int, tune func(i int, c *consensus.Config)) *Clu
 	c := &Cluster{Net: NewNetwork(), t: t, tune: tune, Nodes: make([]*consensus.Node, n), addrs: make([]string, n)}
 	root := t.TempDir()
 	for i := range n {
+		c.addrs[i] = Address(t)
 		c.dirs = append(c.dirs, filepath.Join(root, Name(i)))
 	}
 	t.Cleanup(func() {
@@ -79,7 +80,6 @@ func (c *Cluster) Start(i int) {
 	if err != nil {
 		c.t.Fatalf("%s joins the network: %v", Name(i), err)
 	}
-	c.addrs[i] = port.Address()
 	cfg := Config(c.dirs[i])
 	cfg.NodeID, cfg.Name, cfg.Network, cfg.Join = Name(i), Name(i), port, i > 0
 	cfg.SettleAfter = 200 * time.Millisecond
@@ -139,13 +139,7 @@ func (c *Cluster) Others(i int) (out []int) {
 }
 
 // Isolate cuts a node off from all others.
-func (c *Cluster) Isolate(i int) {
-	var others []string
-	for _, j := range c.Others(i) {
-		others = append(others, Name(j))
-	}
-	c.Net.Isolate(Name(i), others...)
-}
+func (c *Cluster) Isolate(i int) { c.Net.Isolate(Name(i)) }
 
 // Until waits for something that the nodes bring about.
 func (c *Cluster) Until(what string, is func() bool) {

@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"time"
 )
@@ -174,25 +176,12 @@ func (t *TLS) Dial(ctx context.Context, address string, kind Kind) (net.Conn, er
 	}
 	// The handshake has checked it.
 	peer, _, _ := t.cfg.NodeOf(conn.ConnectionState().PeerCertificates[0])
-	c := &tlsConn{Conn: conn, network: t, peer: peer, address: address}
+	c := &tlsConn{Conn: conn, network: t, peer: peer}
 	if err := t.keep(c); err != nil {
 		raw.Close()
 		return nil, err
 	}
 	return c, nil
-}
-
-// CloseConnections ends every connection with a peer, named by its id or by the
-// address that was dialled, and says how many there were.
-func (t *TLS) CloseConnections(peer string) int {
-	n := 0
-	for _, c := range t.open() {
-		if c.peer == peer || c.address == peer && peer != "" {
-			c.cut()
-			n++
-		}
-	}
-	return n
 }
 
 // Close ends all connections and calls of Accept.
@@ -223,11 +212,7 @@ func (t *TLS) isClosed() bool {
 func (t *TLS) open() []*tlsConn {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	out := make([]*tlsConn, 0, len(t.conns))
-	for c := range t.conns {
-		out = append(out, c)
-	}
-	return out
+	return slices.Collect(maps.Keys(t.conns))
 }
 
 func (t *TLS) keep(c *tlsConn) error {
@@ -260,7 +245,6 @@ type tlsConn struct {
 	*tls.Conn
 	network *TLS
 	peer    string // id; empty for one that wants to join
-	address string // that was dialled
 	join    bool
 }
 

@@ -113,34 +113,6 @@ func TestThereAreNotManyNewcomersAtOnce(t *testing.T) {
 	}
 }
 
-func TestConnectionsOfAPeerCanBeCut(t *testing.T) {
-	a := newAuthority(t)
-	n1, n2, n3 := newTLS(t, a, a.sign(t, "n1.c1", nil)), newTLS(t, a, a.sign(t, "n2.c1", nil)), newTLS(t, a, a.sign(t, "n3.c1", nil))
-	out := dial(t, n1, n2, peernet.KindRaft)
-	in, _ := accept(t, n2, peernet.KindRaft)
-	other := dial(t, n1, n3, peernet.KindRaft)
-	otherIn, _ := accept(t, n3, peernet.KindRaft)
-	if n := n1.CloseConnections(n2.Address()); n != 1 {
-		t.Errorf("%d connections were cut by address", n)
-	}
-	if _, err := in.Read(make([]byte, 1)); err == nil {
-		t.Error("the peer did not notice")
-	}
-	if _, err := out.Write([]byte("x")); err == nil {
-		t.Error("the connection is still good")
-	}
-	say(t, other, otherIn, "hello")
-	if n := n3.CloseConnections("n1"); n != 1 {
-		t.Errorf("%d connections were cut by id", n)
-	}
-	if _, err := other.Read(make([]byte, 1)); err == nil {
-		t.Error("the peer did not notice")
-	}
-	if n := n1.CloseConnections(""); n != 0 {
-		t.Errorf("nobody's connections: %d", n)
-	}
-}
-
 func TestCloseEndsEverything(t *testing.T) {
 	a := newAuthority(t)
 	n1, n2 := newTLS(t, a, a.sign(t, "n1.c1", nil)), newTLS(t, a, a.sign(t, "n2.c1", nil))

@@ -4,14 +4,11 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"os/exec"
-	"runtime"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/lpmos/lpmos/consensus"
-	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -92,30 +89,6 @@ func TestNobodyIsElectedWithoutNeed(t *testing.T) {
 				}
 			})
 		})
-	}
-}
-
-func TestNobodyIsElectedBecauseTheMachineIsBusy(t *testing.T) {
-	if err := consensus.GoFirst(); err != nil {
-		t.Logf("as any other process: %v", err)
-	}
-	c := consensustest.NewCluster(t, 3, func(_ int, c *consensus.Config) { c.Heartbeat = 0 })
-	for range 2 * runtime.NumCPU() {
-		hog := exec.Command("nice", "-n", "10", "sh", "-c", "while :; do :; done") // it begins with our own priority
-		if err := hog.Start(); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { hog.Process.Kill(); hog.Wait() }) //nolint:errcheck // it is killed
-	}
-	defer load(func() []*consensus.Node { return c.Nodes }, 50*time.Millisecond, func(err error) { t.Errorf("a write failed: %v", err) })()
-	before := terms(c.Nodes)
-	began := time.Now()
-	term := settled(t, c.Nodes, 4*time.Second, time.Minute)
-	t.Logf("settled after %v and %d elections", time.Since(began)-4*time.Second, term-before)
-	calm := time.Duration(number("LPMOS_CALM_SECONDS", 5)) * time.Second
-	time.Sleep(calm)
-	if now := terms(c.Nodes); now != term {
-		t.Errorf("%d elections in %v with every core hogged", now-term, calm)
 	}
 }
 
@@ -204,9 +177,8 @@ func TestClocksThatJumpElectNobody(t *testing.T) {
 	})
 }
 
-// One answer that is late says nothing about the wire. Timers that follow it cost
-// two elections at once, and seconds at the next fail-over.
-func TestAHiccupChangesNoTimers(t *testing.T) {
+// A network that is slow for a moment is no reason for an election.
+func TestAHiccupElectsNobody(t *testing.T) {
 	root := shm(t)
 	bubble(t, func(t *testing.T) {
 		w := newWorld(t, root, 3, rand.New(rand.NewPCG(1, 1)), nil, func(_ *slot, c *consensus.Config) { c.Heartbeat = 0 })

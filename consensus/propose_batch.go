@@ -1,0 +1,60 @@
+package consensus
+
+import (
+	"context"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+const (
+	maxBatch = 256     // commands in one log entry
+	maxEntry = 4 << 20 // bytes of one command; a batch is closed at half of it
+)
+
+// proposal is one attempt to get a command into the log.
+type proposal struct {
+	command fleet.Command
+	size    int
+	failed  chan error // success is reported by the state machine
+}
+
+// submit makes one attempt. Any error but ErrUncertain means that the command was not taken.
+func (n *Node) submit(ctx context.Context, p proposal, applied <-chan outcome) (outcome, error) {
+	select {
+	case n.queue <- p:
+	case <-ctx.Done():
+		return outcome{}, ctx.Err()
+	}
+	select {
+	case o := <-applied:
+		return o, nil
+	case err := <-p.failed:
+		return outcome{}, err
+	case <-ctx.Done():
+	case <-n.ctx.Done():
+	}
+	return outcome{}, ErrUncertain
+}
+
+// sendProposals sends one entry at a time to the leader. Commands that arrive meanwhile share the next one.
+func (n *Node) sendProposals() {
+	for {
+		var batch []proposal
+		select {
+		case <-n.ctx.Done():
+			return
+		case p := <-n.queue:
+			batch = append(batch, p)
+		}
+		commands, size := []fleet.Command{batch[0].command}, batch[0].size
+		for len(n.queue) > 0 && len(batch) < maxBatch && size < maxEntry/2 {
+			p := <-n.queue
+			batch, commands, size = append(batch, p), append(commands, p.command), size+p.size
+		}
+		if err := n.forward(commands); err != nil {
+			for _, p := range batch {
+				p.failed <- err
+			}
+		}
+	}
+}
