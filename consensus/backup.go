@@ -12,12 +12,11 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// A backup is one file: a line of JSON that says what it is (BackupInfo), the
-// state as fleet.Snapshot writes it, packed, and a last line with the length and
-// the SHA-256 of all that stands before it. The last line is always of the same
-// length, so that whatever is cut off, altered or written behind is noticed.
+// A backup is one file: a line of JSON that describes it (BackupInfo), the compressed snapshot, and a
+// last line with the length and SHA-256 of everything before it. The last line has a fixed length, so
+// truncation, changes and appended data are all detected.
 
-// BackupInfo is what a backup says of itself.
+// BackupInfo is the header of a backup.
 type BackupInfo struct {
 	Format   string    `json:"format"`
 	Version  int       `json:"version"`
@@ -30,11 +29,11 @@ type BackupInfo struct {
 	Machines int       `json:"machines"`
 	Tasks    int       `json:"tasks"`
 	Packing  string    `json:"packing"`
-	// Encryption names how the state inside is encrypted, and is empty: a backup is
-	// sealed as a whole, by who keeps it. Any name is one of a version to come.
+	// Encryption is empty, because backups are encrypted as a whole by the caller. Any other value comes
+	// from a future version.
 	Encryption string `json:"encryption"`
 
-	// What is known once all of it was read, and does not stand in the file.
+	// These are computed while reading and are not in the file.
 	Bytes       int64  `json:"bytes,omitempty"`
 	SHA256      string `json:"sha256,omitempty"`       // of the file, as sha256sum prints it
 	StateSHA256 string `json:"state_sha256,omitempty"` // of the state, as it was before it was packed
@@ -46,7 +45,7 @@ const (
 	backupPacking = "zstd"
 )
 
-// ErrBackup says that a file is no backup that could be restored here.
+// ErrBackup means that a file is not a backup that this version can restore.
 var ErrBackup = errors.New("the backup cannot be used")
 
 // backupEnd is the last line. Its length is the same for every backup.
@@ -56,23 +55,22 @@ func backupEnd(length int64, sum []byte) string {
 
 var backupEndBytes = int64(len(backupEnd(0, make([]byte, sha256.Size))))
 
-// Backup writes the state to w: all of it that was acknowledged on any node
-// before the call, at one index. What w has been given is a backup only if there
-// is no error.
+// Backup writes the state to w, including everything acknowledged on any node before the call. After
+// an error, the output is not a valid backup.
 func (n *Node) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
 	if err := n.Verify(ctx); err != nil {
 		return BackupInfo{}, err
 	}
 	info := BackupInfo{Node: n.dir.id, Term: n.raft.CurrentTerm(), Created: n.cfg.Now().UTC()}
-	var picture *fleet.Snapshot
+	var snapshot *fleet.Snapshot
 	n.View(func(s *fleet.State) {
-		picture = s.Snapshot()
+		snapshot = s.Snapshot()
 		info.describe(s)
 	})
-	return writeBackup(w, info, picture)
+	return writeBackup(w, info, snapshot)
 }
 
-// describe takes from the state what a backup says of it.
+// describe fills in the header from the state.
 func (i *BackupInfo) describe(s *fleet.State) {
 	i.Index, i.Machines, i.Tasks = s.Index(), len(s.Machines()), 0
 	for _, n := range s.TaskCounts() {
@@ -83,7 +81,7 @@ func (i *BackupInfo) describe(s *fleet.State) {
 	}
 }
 
-func writeBackup(w io.Writer, info BackupInfo, picture *fleet.Snapshot) (BackupInfo, error) {
+func writeBackup(w io.Writer, info BackupInfo, snapshot *fleet.Snapshot) (BackupInfo, error) {
 	info.Format, info.Version, info.Packing = backupFormat, backupVersion, backupPacking
 	sum, length := sha256.New(), counter(0)
 	out := io.MultiWriter(w, sum, &length)
@@ -95,7 +93,7 @@ func writeBackup(w io.Writer, info BackupInfo, picture *fleet.Snapshot) (BackupI
 		return info, fmt.Errorf("write backup: %w", err)
 	}
 	state := sha256.New()
-	if err := errors.Join(picture.Write(io.MultiWriter(packed, state)), packed.Close()); err != nil {
+	if err := errors.Join(snapshot.Write(io.MultiWriter(packed, state)), packed.Close()); err != nil {
 		return info, fmt.Errorf("write backup: %w", err)
 	}
 	if _, err := io.WriteString(out, backupEnd(int64(length), sum.Sum(nil))); err != nil {

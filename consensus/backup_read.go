@@ -15,14 +15,12 @@ import (
 const (
 	// maxBackupHead bounds the first line, in bytes.
 	maxBackupHead = 64 << 10
-	// maxBackupState is many times the largest fleet: a file that unpacks to more
-	// was made to fill somebody's memory.
+	// maxBackupState is many times the largest fleet. A file that unpacks to more is a decompression bomb.
 	maxBackupState = 16 << 30
 )
 
-// ReadBackup reads a backup and gives its state. Nothing of it is looked at
-// before its checksum was found right, but for the line that says what it is.
-// Errors are ErrBackup, or what reading gave.
+// ReadBackup reads a backup and returns its state. Only the header is parsed before the checksum is
+// verified. Errors are ErrBackup or read errors.
 func ReadBackup(r io.ReadSeeker) (BackupInfo, *fleet.State, error) {
 	info, length, head, err := checkBackup(r)
 	if err != nil {
@@ -47,16 +45,15 @@ func ReadBackup(r io.ReadSeeker) (BackupInfo, *fleet.State, error) {
 	said := info
 	info.describe(s)
 	if info != said {
-		return BackupInfo{}, nil, fmt.Errorf("%w: it does not hold what it says: entry %d with %d machines and %d tasks, not entry %d with %d and %d",
+		return BackupInfo{}, nil, fmt.Errorf("%w: its contents do not match its header: entry %d with %d machines and %d tasks, not entry %d with %d and %d",
 			ErrBackup, info.Index, info.Machines, info.Tasks, said.Index, said.Machines, said.Tasks)
 	}
 	info.StateSHA256 = fmt.Sprintf("%x", sum.Sum(nil))
 	return info, s, nil
 }
 
-// checkBackup makes sure that a backup is whole and of a kind that is known
-// here. It gives how much of it stands before its last line, and how long its
-// first is.
+// checkBackup verifies the checksum and the format. It returns the length without the last line, and
+// the length of the first line.
 func checkBackup(r io.ReadSeeker) (info BackupInfo, length, head int64, err error) {
 	size, err := r.Seek(0, io.SeekEnd)
 	if err == nil {
@@ -89,9 +86,9 @@ func checkBackup(r io.ReadSeeker) (info BackupInfo, length, head int64, err erro
 	}
 	if string(end) != backupEnd(length, sum.Sum(nil)) {
 		if !bytes.HasPrefix(end, []byte(backupFormat+"-end ")) {
-			return info, 0, 0, fmt.Errorf("%w: its last line is not where it belongs: it was cut short, or something was written behind it", ErrBackup)
+			return info, 0, 0, fmt.Errorf("%w: its last line is missing: it was cut short, or something was appended", ErrBackup)
 		}
-		return info, 0, 0, fmt.Errorf("%w: its checksum is wrong: it was altered, or damaged on its way", ErrBackup)
+		return info, 0, 0, fmt.Errorf("%w: its checksum is wrong: it was altered, or damaged in transit", ErrBackup)
 	}
 	sum.Write(end)
 	info.Bytes, info.SHA256 = size, fmt.Sprintf("%x", sum.Sum(nil))
@@ -101,17 +98,17 @@ func checkBackup(r io.ReadSeeker) (info BackupInfo, length, head int64, err erro
 func parseHead(line []byte) (BackupInfo, error) {
 	var info BackupInfo
 	if err := json.Unmarshal(line, &info); err != nil || info.Format != backupFormat || !bytes.HasSuffix(line, []byte("\n")) {
-		return info, fmt.Errorf("%w: the file does not begin like one that lpmos backup has written", ErrBackup)
+		return info, fmt.Errorf("%w: the file was not written by lpmos backup", ErrBackup)
 	}
 	switch {
 	case info.Version > backupVersion:
 		return info, fmt.Errorf("%w: it was %w (version %d); restore it with that one", ErrBackup, ErrNewer, info.Version)
 	case info.Version < 1:
-		return info, fmt.Errorf("%w: it says that it is of version %d", ErrBackup, info.Version)
+		return info, fmt.Errorf("%w: its version, %d, is invalid", ErrBackup, info.Version)
 	case info.Encryption != "":
 		return info, fmt.Errorf("%w: it is encrypted (%.40q), which this version of lpmos cannot read; use a newer one", ErrBackup, info.Encryption)
 	case info.Packing != backupPacking:
-		return info, fmt.Errorf("%w: it is packed as %.40q, which this version of lpmos cannot read; use a newer one", ErrBackup, info.Packing)
+		return info, fmt.Errorf("%w: it is compressed with %.40q, which this version of lpmos cannot read; use a newer one", ErrBackup, info.Packing)
 	}
 	info.Bytes, info.SHA256, info.StateSHA256 = 0, "", ""
 	return info, nil

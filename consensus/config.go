@@ -15,11 +15,10 @@ import (
 // Config is what a Node needs. Dir and Logger are required, the zero value of
 // everything else means the default.
 type Config struct {
-	// Dir is the data directory. It is made with mode 0700 if it does not exist;
-	// its parent has to.
+	// Dir is the data directory. It is created with mode 0700 if necessary; its parent must exist.
 	Dir string
-	// NodeID names this node for ever. Empty means: make one at the first start
-	// and keep it in Dir. One that differs from the kept one is refused.
+	// NodeID is permanent. If it is empty, one is generated at the first start and kept in Dir. An id that
+	// differs from the stored one is refused.
 	NodeID string
 
 	Name    string // for people; recorded by PutNode
@@ -31,15 +30,15 @@ type Config struct {
 	// Network connects this node to others. Nil means that it has no peers. The
 	// node closes it.
 	Network peernet.Network
-	// Join says what a new directory is for: a node of a cluster that exists, which
-	// fills it. Without it a new directory is made a cluster of one.
+	// Join makes a new directory wait for the log of an existing cluster. Without it, a new directory
+	// becomes a cluster of one.
 	Join bool
-	// Calls answers other nodes' HTTP below /x/, and Describe says what they are
-	// told of this node. Both may be nil.
+	// Calls serves other nodes' requests below /x/, and Describe adds to the status that they poll. Both
+	// may be nil.
 	Calls    http.Handler
 	Describe func() Described
-	// Contacts, if set, are the machines whose agents this node has heard since
-	// then, for the others; Heard is told of those that others have heard.
+	// Contacts, if set, returns the machines whose agents contacted this node since a given time. Heard
+	// receives those of other nodes.
 	Contacts func(since time.Time) map[string]time.Time
 	Heard    func(machineID string, at time.Time)
 
@@ -47,8 +46,8 @@ type Config struct {
 	// election. The other Raft timers follow from it. Default 500 ms.
 	Heartbeat time.Duration
 
-	// SettleAfter is how long a node has to be in reach, or out of it, before
-	// members change because of that. Default 10 s.
+	// SettleAfter is how long a node has to be reachable, or unreachable, before the voters change.
+	// Default 10 s.
 	SettleAfter time.Duration
 
 	// ProgressInterval is how often progress goes into the log. Default 1 s.
@@ -62,8 +61,7 @@ type Config struct {
 	// snapshot takes its place. Defaults 8192 and 16 MiB.
 	SnapshotEntries uint64
 	SnapshotBytes   int64
-	// TrailingEntries are kept behind a snapshot, fewer if together they are larger
-	// than twice what may grow. Default 512.
+	// TrailingEntries are kept after a snapshot, or fewer if they exceed twice SnapshotBytes. Default 512.
 	TrailingEntries uint64
 
 	Now func() time.Time // default time.Now
@@ -95,9 +93,8 @@ func (c Config) raftConfig(id string) *raft.Config {
 	rc.LocalID = raft.ServerID(id)
 	rc.HeartbeatTimeout = c.Heartbeat
 	rc.ElectionTimeout = c.Heartbeat
-	// A leader that hears nobody acknowledges nothing either, so its lease may be
-	// as long as the others wait: a shorter one only makes it step down over a
-	// pause that they would not have noticed.
+	// An isolated leader cannot acknowledge anything, so its lease may be as long as the followers'
+	// timeout. A shorter one only makes it step down over pauses that they would not notice.
 	rc.LeaderLeaseTimeout = c.Heartbeat
 	// In a quiet cluster, a follower learns of a commit after one to two of these.
 	rc.CommitTimeout = min(25*time.Millisecond, c.Heartbeat/4)

@@ -15,7 +15,7 @@ import (
 )
 
 // format is the version of the data directory's layout. It is raised when an
-// older node could not read the directory rightly.
+// older node could not read the directory correctly.
 const format = 2
 
 const (
@@ -23,24 +23,24 @@ const (
 	lockFile   = "lock"
 	idFile     = "node-id"
 	dbFile     = "raft.db"
-	// joiningFile is there until something has come from the cluster that is joined.
+	// joiningFile exists until the node has caught up with the cluster that it joins.
 	joiningFile = "joining"
 )
 
-// dataDir is a data directory that this process alone has open.
+// dataDir is a data directory that this process has locked.
 type dataDir struct {
 	path string
 	id   string
 	lock *flock.File
 }
 
-// openDir makes or opens the directory. One of a newer version is not touched.
+// openDir creates or opens the directory. One written by a newer version is not touched.
 func openDir(path, wantID string) (*dataDir, error) {
 	if err := unfinishedRestore(path); err != nil {
 		return nil, err
 	}
 	if err := os.Mkdir(path, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
-		return nil, fmt.Errorf("make data directory: %w", err)
+		return nil, fmt.Errorf("create data directory: %w", err)
 	}
 	if _, err := readFormat(path); err != nil {
 		return nil, err
@@ -103,8 +103,7 @@ func KeptID(dir string) (string, error) {
 
 func (d *dataDir) file(name string) string { return filepath.Join(d.path, name) }
 
-// write puts a small file in place so that it is there whole or not at all,
-// even after a power cut.
+// write replaces a small file atomically and durably.
 func (d *dataDir) write(name, content string) error {
 	tmp, err := os.OpenFile(d.file(name+".new"), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -129,7 +128,7 @@ func (d *dataDir) has(name string) bool {
 	return err == nil
 }
 
-// remove takes a small file away, for good.
+// remove deletes a file durably.
 func (d *dataDir) remove(name string) error {
 	if err := os.Remove(d.file(name)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
@@ -137,7 +136,7 @@ func (d *dataDir) remove(name string) error {
 	return syncDir(d.path)
 }
 
-// notUnderstood words why a snapshot whose checksum is right cannot be read.
+// notUnderstood explains why a snapshot with a valid checksum cannot be read.
 func (d *dataDir) notUnderstood(err error) error {
 	if errors.Is(err, fleet.ErrNewerSnapshot) {
 		return fmt.Errorf("data directory %s was %w: %w", d.path, ErrNewer, err)
@@ -162,7 +161,7 @@ func CheckDir(path string) error {
 	return err
 }
 
-// readFormat gives the version of the directory, 0 for one that is new.
+// readFormat returns the version of the directory, or 0 for a new one.
 func readFormat(path string) (int, error) {
 	name := filepath.Join(path, formatFile)
 	b, err := os.ReadFile(name)
@@ -185,7 +184,7 @@ func readFormat(path string) (int, error) {
 	return v, nil
 }
 
-// lockDir takes the directory for this process. The number inside is for people.
+// lockDir locks the directory. The process id in the file is only for messages.
 func lockDir(path string) (*flock.File, error) {
 	f, err := os.OpenFile(filepath.Join(path, lockFile), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {

@@ -23,7 +23,7 @@ type disk struct {
 	bolt  *raftboltdb.BoltStore
 	logs  raft.LogStore
 	snaps *snapshots
-	// joining says that nothing has come from the others yet.
+	// joining means that the node has not caught up with its cluster yet.
 	joining bool
 
 	// What verify found.
@@ -32,16 +32,11 @@ type disk struct {
 	members raft.Configuration
 }
 
-// keepSnapshots is how many are kept: should the newest turn out unreadable,
-// the one before serves if the log still reaches back to it.
+// keepSnapshots is 2 so that the older one can stand in for a damaged newer one, if the log still
+// reaches back to it.
 const keepSnapshots = 2
 
-// openDisk opens the log and the snapshots. A directory without a log is given
-// one in which this node is the only voter; it takes its name when it is
-// complete, so that a half-made one is never mistaken for a node's memory.
-//
-// A node that is to join others gets an empty log: what it holds will come from
-// them.
+// openDisk opens the log and the snapshots, and creates the log if there is none.
 func openDisk(d *dataDir, c Config) (*disk, error) {
 	if _, err := os.Stat(d.file(dbFile)); errors.Is(err, os.ErrNotExist) {
 		if err := makeLog(d, c); err != nil {
@@ -72,8 +67,8 @@ func openLog(d *dataDir, log *slog.Logger, readOnly bool) (*disk, error) {
 	return k, nil
 }
 
-// makeLog makes a new log: empty for a node that joins, else one in which this
-// node is the only voter.
+// makeLog creates a log: an empty one for a node that joins, otherwise one with this node as the only
+// voter. It is renamed when complete, so a partial one is never used.
 func makeLog(d *dataDir, c Config) error {
 	snaps, err := openSnapshots(d, c.Logger)
 	if err != nil {
@@ -139,7 +134,7 @@ func openBolt(path string, readOnly bool) (store *raftboltdb.BoltStore, err erro
 	return store, nil
 }
 
-// unreadable tells damage from a file that the system would not give us.
+// unreadable distinguishes damage from errors such as missing permissions.
 func unreadable(path string, err error) error {
 	var system *fs.PathError
 	if errors.As(err, &system) && !errors.Is(err, syscall.EIO) {
@@ -148,9 +143,8 @@ func unreadable(path string, err error) error {
 	return fmt.Errorf("%w: read %s: %w", ErrCorrupt, path, err)
 }
 
-// verify reads the whole log once, so that damage is found now and told in one
-// sentence, not met later in the middle of an install. The log is short (see
-// Config.SnapshotBytes), so this costs a fraction of a second.
+// verify reads the whole log, so that damage is reported at the start and not in the middle of an
+// install. The log is short (see Config.SnapshotBytes), so this takes a fraction of a second.
 func (k *disk) verify() (err error) {
 	defer damaged(&err, k.path)
 	first, errFirst := k.logs.FirstIndex()
@@ -177,7 +171,7 @@ func (k *disk) verify() (err error) {
 			k.members = raft.DecodeConfiguration(l.Data)
 		}
 	}
-	// The term is written before any entry of it. Reading panics if it is cut.
+	// A term is stored before any of its entries.
 	promises := stableStore{BoltStore: k.bolt}
 	term, err := promises.GetUint64([]byte(boltcheck.KeyTerm))
 	if k.joining && last == 0 && (err == nil || errors.Is(err, raftboltdb.ErrKeyNotFound)) {

@@ -10,21 +10,20 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// diskHealth stands between Raft and a disk that is full, hangs or is gone. Raft
-// takes a failed write for a reason to step down, which is right for the log, and
-// for a reason to panic when it is its term or vote.
+// diskHealth stands between Raft and a disk that is full, hung or gone. Raft steps down when a log
+// write fails, which is right, but panics when it cannot write its term or vote.
 type diskHealth struct {
 	dir      string
 	deadline time.Duration // of one write of the log
 	free     func(dir string) (uint64, error)
-	failed   func(error) // told when the disk is of no use any more
+	failed   func(error) // called when the disk has failed for good
 	stop     <-chan struct{}
 
 	mu      sync.Mutex
 	problem error     // of the last write; nil when it went well
 	at      time.Time // when that was
 	writing chan struct{}
-	undo    func() error // what a write that was given up may have left behind; nil: nothing
+	undo    func() error // removes what an abandoned write may have left behind
 }
 
 const (
@@ -41,7 +40,7 @@ const (
 )
 
 // errHangs says that the disk has not answered within the deadline.
-var errHangs = errors.New("the disk does not answer")
+var errHangs = errors.New("the disk has not responded")
 
 func freeBytes(dir string) (uint64, error) {
 	var st unix.Statfs_t
@@ -56,10 +55,9 @@ func full(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
-// write does one write of the log. A write that hangs is left to itself and its
-// entries count as not written. Should they land after all, undo takes them away
-// before the next write: Raft may put fewer in their place, and a log must not
-// end with what an older leader had to say.
+// write performs one log write. A write that hangs is abandoned, and its entries count as unwritten.
+// If they land after all, undo removes them before the next write: Raft may replace them with fewer,
+// and a log must not end with entries of an older leader.
 func (g *diskHealth) write(f, undo func() error) error {
 	timer := time.NewTimer(g.deadline)
 	defer timer.Stop()
@@ -111,7 +109,7 @@ func (g *diskHealth) write(f, undo func() error) error {
 	}
 }
 
-// note remembers how a write went. What is neither full nor slow does not mend.
+// note records the result of a write. Any failure but a full or slow disk is permanent.
 func (g *diskHealth) note(err error) error {
 	g.mu.Lock()
 	g.problem, g.at = err, time.Now()
@@ -135,8 +133,8 @@ func (g *diskHealth) state() error {
 	return g.problem
 }
 
-// room waits while the disk is full: an election on it would be won and lost
-// again, and go on for ever. It returns when there is room or the node ends.
+// room waits while the disk is full, because the node would win and lose elections endlessly. It
+// returns false if the node stops.
 func (g *diskHealth) room() bool {
 	for errors.Is(g.state(), ErrNoSpace) {
 		g.mu.Lock()

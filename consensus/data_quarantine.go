@@ -12,10 +12,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A node whose log or snapshots are damaged must not answer out of them, and has
-// no need to: the others have the same. It puts what it has aside and is filled
-// anew. What it must not do is vote meanwhile: it has forgotten whom it voted for
-// and what it has acknowledged. So the others take its vote away first.
+// A node whose log or snapshots are damaged moves them aside and copies the state from the others. It
+// must not vote meanwhile, because it has forgotten its vote and what it has acknowledged. So the
+// leader demotes it first.
 
 // membersFile remembers where the others are, for a node that cannot read its log.
 const membersFile = "members"
@@ -23,8 +22,7 @@ const membersFile = "members"
 // refillTime is how long the others are asked to take a damaged node back.
 const refillTime = 20 * time.Second
 
-// openOrRefill opens the log and the snapshots, or makes them empty, to be
-// filled by the others.
+// openOrRefill opens the log and the snapshots, or replaces damaged ones with an empty log.
 func (n *Node) openOrRefill() (*disk, error) {
 	cfg, others := n.cfg, n.rememberedMembers()
 	var damage error
@@ -36,14 +34,14 @@ func (n *Node) openOrRefill() (*disk, error) {
 		}
 		damage = err
 	} else {
-		damage = fmt.Errorf("%w: %s holds no log any more", ErrCorrupt, n.dir.path)
+		damage = fmt.Errorf("%w: %s has lost its log", ErrCorrupt, n.dir.path)
 	}
 	if len(others) == 0 || n.caller == nil {
 		return nil, damage
 	}
-	n.log.Error("the log of this node is damaged; asking the other nodes to fill it again", "error", damage)
+	n.log.Error("the log of this node is damaged; asking the other nodes for a new copy", "error", damage)
 	if err := n.askForRefill(others); err != nil {
-		return nil, errors.Join(damage, fmt.Errorf("and no other node takes it back yet: %w", err))
+		return nil, errors.Join(damage, fmt.Errorf("and no other node can provide a new copy yet: %w", err))
 	}
 	if err := n.putAside(); err != nil {
 		return nil, fmt.Errorf("put the damaged log aside: %w", err)
@@ -52,7 +50,7 @@ func (n *Node) openOrRefill() (*disk, error) {
 	return openDisk(n.dir, cfg)
 }
 
-// askForRefill has the others take this node's vote away.
+// askForRefill asks the leader to demote this node.
 func (n *Node) askForRefill(others []raft.Server) error {
 	ctx, cancel := context.WithTimeout(context.Background(), refillTime)
 	defer cancel()
@@ -74,8 +72,8 @@ func (n *Node) askForRefill(others []raft.Server) error {
 	}
 }
 
-// putAside moves log and snapshots into a folder of their own, for whoever wants
-// to know what happened. A crash in between leaves a node that joins.
+// putAside moves the log and the snapshots to a folder for later inspection. After a crash in between,
+// the node starts as one that joins.
 func (n *Node) putAside() error {
 	if err := n.dir.write(joiningFile, "to be filled again by the others"); err != nil {
 		return err
@@ -89,11 +87,11 @@ func (n *Node) putAside() error {
 			return err
 		}
 	}
-	n.log.Warn("what was damaged lies aside; it can be deleted", "folder", to)
+	n.log.Warn("the old log was moved aside and can be deleted", "folder", to)
 	return syncDir(n.dir.path)
 }
 
-// rememberMembers keeps where the others are.
+// rememberMembers stores the addresses of the members.
 func (n *Node) rememberMembers(servers []raft.Server) {
 	raw, err := json.Marshal(servers)
 	if err != nil || len(servers) == 0 {
@@ -103,7 +101,7 @@ func (n *Node) rememberMembers(servers []raft.Server) {
 		return
 	}
 	if err := n.dir.write(membersFile, string(raw)); err != nil {
-		n.log.Warn("the addresses of the other nodes are not remembered", "error", err)
+		n.log.Warn("could not store the addresses of the other nodes", "error", err)
 	}
 }
 

@@ -7,8 +7,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// feed hands events to watchers and keeps the newest for those who come back.
-// It is written to inside the state change, so its order is the log's.
+// feed delivers events to watchers and keeps the newest for watchers that resume. It is written during
+// the state change, so it has the order of the log.
 type feed struct {
 	mu       sync.Mutex
 	ring     []fleet.Event // oldest at start
@@ -34,8 +34,8 @@ func (f *feed) reset(index uint64) {
 	}
 }
 
-// publish appends the events of one log entry; told is what watchers see now,
-// which may be ahead of what those who come back later are given.
+// publish appends the events of one log entry. Current watchers get told, whose progress may be ahead
+// of logged.
 func (f *feed) publish(logged, told []fleet.Event) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -133,17 +133,15 @@ type Watcher struct {
 	mu    sync.Mutex
 	queue []fleet.Event
 	limit int
-	// lastLive is the place in the queue of an unread live progress of a task
-	// that nothing about this task has followed: a newer one may take its place,
-	// so that a slow reader costs one event a task and not one an update.
+	// lastLive is the queue position of a task's unread live progress, if that is its last event. A newer
+	// one replaces it, so a slow reader costs one event per task and not one per update.
 	lastLive map[string]int
 	err      error
 }
 
-// Next blocks until there is something to read and returns all of it: events in
-// the order of the log, those of one entry never apart, so that the Index of the
-// last one is a place to resume from. Live events stand between them and are
-// never repeated.
+// Next blocks until there are events and returns all of them, in the order of the log. The events of
+// one entry are never split, so a reader can resume from the Index of the last one. Live events are
+// interleaved and never repeated.
 //
 // ErrSlow means that the watcher was cut, ErrClosed that it or the node was
 // closed; any other error is the context's.
@@ -199,8 +197,7 @@ func (w *Watcher) offer(events []fleet.Event) bool {
 	return true
 }
 
-// end makes Next return why, what is unread is let go: an event may be missing
-// behind it.
+// end makes Next return why. Unread events are dropped, because later ones may be missing.
 func (w *Watcher) end(why error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -18,16 +18,15 @@ import (
 const (
 	// liveEvery is how often news that is ahead of the log goes to the other nodes.
 	liveEvery = 100 * time.Millisecond
-	// liveTimeout is how long one of them may take to hear it. It is long: a message
-	// that is given up takes its connection with it, and a node that is far off or
-	// busy would then hear less and less.
+	// liveTimeout is generous because a message that times out closes its connection, so a distant or busy
+	// node would receive less and less.
 	liveTimeout = 2 * time.Second
 	// contactsEvery is how often others are told which machines' agents were heard.
 	contactsEvery = 2 * time.Second
 )
 
-// news is what this node's machines have told since the others were told last:
-// the newest of each. It is lost without harm: progress follows in the log.
+// news is the newest progress of this node's installs that peers have not been sent. Losing it is
+// harmless, because it also goes into the log.
 type news struct {
 	mu       sync.Mutex
 	progress map[string]fleet.AdvanceItem // by task
@@ -37,7 +36,7 @@ type news struct {
 	contactsAt time.Time
 }
 
-// liveMessage is news on its way. Contacts are ages, for clocks differ.
+// liveMessage is the body of POST /live. Contacts are ages because clocks differ.
 type liveMessage struct {
 	Progress []fleet.AdvanceItem      `json:"progress,omitempty"`
 	Contacts map[string]time.Duration `json:"contacts,omitempty"` // by machine: how long ago
@@ -52,7 +51,7 @@ func (w *news) advance(it fleet.AdvanceItem) {
 	w.progress[it.TaskID] = it
 }
 
-// take gives all news.
+// take returns and clears the news.
 func (w *news) take() map[string]fleet.AdvanceItem {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -61,12 +60,11 @@ func (w *news) take() map[string]fleet.AdvanceItem {
 	return all
 }
 
-// outbox is a node that news goes to, one message after the other. What comes in
-// meanwhile waits for the next one, so that a slow node holds nobody else up and
+// outbox collects news for one peer while a message is in flight, so a slow peer delays no other and
 // misses nothing.
 type outbox struct {
 	busy     atomic.Bool                  // a message is on its way
-	progress map[string]fleet.AdvanceItem // not told yet
+	progress map[string]fleet.AdvanceItem // not sent yet
 	contacts map[string]time.Time
 }
 
@@ -127,15 +125,14 @@ func (n *Node) answerLive(w http.ResponseWriter, r *http.Request) {
 	if n.cfg.Heard != nil {
 		now := n.cfg.Now()
 		for id, ago := range n.ofMachines(m.Contacts) {
-			// None was heard in the future: it would count as alive until then.
+			// A contact in the future would keep the machine alive until then.
 			n.cfg.Heard(id, now.Add(-max(0, ago)))
 		}
 	}
 	reply(w, struct{}{})
 }
 
-// ofMachines leaves out what is said of machines that are not known here, for
-// nothing would ever forget it.
+// ofMachines drops the contacts of unknown machines, which nothing would ever clean up.
 func (n *Node) ofMachines(contacts map[string]time.Duration) map[string]time.Duration {
 	n.mu.RLock()
 	defer n.mu.RUnlock()

@@ -42,9 +42,8 @@ func (p *progress) of(t *fleet.Task) *fleet.Task {
 	return &newer
 }
 
-// applied lets go of what the log has caught up with, and returns the events as
-// they are told now: a progress out of the log is replaced by the newer one that
-// viewers have seen, for no bar may run backwards.
+// applied drops what the log has caught up with, and returns the events for current watchers. Logged
+// progress is replaced by any newer value that they have seen, so that no bar runs backwards.
 func (p *progress) applied(events []fleet.Event) []fleet.Event {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -85,9 +84,8 @@ func (n *Node) Progress(taskID string, generation uint64, p wire.Progress) {
 	n.advance(fleet.AdvanceItem{TaskID: taskID, Generation: generation, Progress: p}, true)
 }
 
-// advance takes the newest progress of an install. One that was told to this
-// node goes into the log by it, and to the other nodes; one that another node
-// tells of does not.
+// advance takes the newest progress of an install. Only the node that the agent reported to (own) logs
+// it and sends it to peers.
 func (n *Node) advance(it fleet.AdvanceItem, own bool) {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
@@ -95,8 +93,7 @@ func (n *Node) advance(it fleet.AdvanceItem, own bool) {
 	if t == nil || n.broken != nil {
 		return
 	}
-	// The lock is kept while the event is told: two values of one task must reach
-	// the watchers in the order they were taken in.
+	// The lock is held while publishing, so that the values of one task reach watchers in order.
 	n.progress.mu.Lock()
 	defer n.progress.mu.Unlock()
 	if !follows(n.progress.of(t), it) {

@@ -91,16 +91,15 @@ func (n *Node) preview() (restored bool, err error) {
 	return len(snaps) > 0 && snaps[0].ID == n.disk.base.ID, err
 }
 
-// overtake lets readers see the state machine once it is as far as what they
-// see. n.mu is held.
+// overtake ends the preview once the state machine has reached it. n.mu is held.
 func (n *Node) overtake() {
 	if n.next != nil && n.next.Index() >= n.state.Index() {
 		n.show()
 	}
 }
 
-// caughtUp lets readers see the state machine whatever they saw before: it holds
-// all that was agreed on, and what went beyond was not.
+// caughtUp ends the preview: the state machine has all committed entries, so any beyond it were not
+// committed.
 func (n *Node) caughtUp() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -113,7 +112,7 @@ func (n *Node) show() {
 	seen := n.state.Index()
 	n.state, n.next = n.next, nil
 	n.progress.reset()
-	// Entries up to seen may have been others than those agreed on, so who has come
-	// that far has to look anew, also later, when the index is reached again.
+	// The preview may have shown entries that were replaced, so its watchers must never resume, even when
+	// the index is reached again.
 	n.feed.reset(max(n.state.Index(), seen+1))
 }

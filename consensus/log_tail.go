@@ -2,9 +2,8 @@ package consensus
 
 import "sync"
 
-// tail remembers how large the newest entries are. Those kept behind a snapshot,
-// from which a follower that lags a little is served, are counted by Raft; but
-// a count of entries bounds no disk when one may be a hundred times another.
+// tail remembers the sizes of the newest entries. Raft keeps a number of entries after a snapshot for
+// followers that lag, but a count does not limit disk use when sizes vary a hundredfold.
 type tail struct {
 	mu    sync.Mutex
 	sizes []int64 // of the newest entries, in a ring
@@ -24,8 +23,8 @@ func (t *tail) add(size int64) {
 	t.next = (t.next + 1) % len(t.sizes)
 }
 
-// within is how many of the newest entries fit into so many bytes; one at least,
-// and as many as are counted at all when nothing larger is known of them.
+// within is how many of the newest entries fit into the given size: at least one, and the capacity of
+// the ring if all of them fit.
 func (t *tail) within(bytes int64) uint64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -15,7 +15,7 @@ import (
 // memberTime bounds one change of the members.
 const memberTime = 10 * time.Second
 
-// change is a wish to change the members, as it goes to the leader.
+// change is a request to the leader to change the members.
 type change struct {
 	Op      string `json:"op"` // one of the op constants
 	ID      string `json:"id"`
@@ -26,7 +26,7 @@ type change struct {
 }
 
 const (
-	opAdmit    = "admit"  // a new node, or one with a new address: it stands by
+	opAdmit    = "admit"  // a new node, or one with a new address: a new one is a standby
 	opRefill   = "refill" // a node that has lost its log: it may not vote until it has one again
 	opRemove   = "remove"
 	opPromote  = "promote"
@@ -34,31 +34,27 @@ const (
 	opTransfer = "transfer" // of leadership, to ID or to anybody
 )
 
-// Admit makes a node a member that stands by. A member whose address has changed
-// is found at the new one from then on.
+// Admit adds a node as a standby, or records the new address of a member.
 func (n *Node) Admit(ctx context.Context, id, address string) error {
 	return n.change(ctx, change{Op: opAdmit, ID: id, Address: address})
 }
 
-// Remove takes a node off the cluster, for good. by is the person who wants it;
-// so it is below.
+// Remove removes a node from the cluster. Here and below, by names the person for the audit.
 func (n *Node) Remove(ctx context.Context, id, by string) error {
 	return n.change(ctx, change{Op: opRemove, ID: id, By: by})
 }
 
-// Promote makes a node that stands by a voter.
+// Promote makes a standby a voter.
 func (n *Node) Promote(ctx context.Context, id, by string) error {
 	return n.change(ctx, change{Op: opPromote, ID: id, By: by})
 }
 
-// Demote makes a voter stand by: it has all state and serves everybody, and has
-// no say in what is agreed on.
+// Demote makes a voter a standby, which has the whole state and serves clients but does not vote.
 func (n *Node) Demote(ctx context.Context, id, by string) error {
 	return n.change(ctx, change{Op: opDemote, ID: id, By: by})
 }
 
-// TransferLeadership lets another voter lead: the named one, or the one that has
-// come furthest. It returns when that is known here.
+// TransferLeadership makes another voter the leader: the named one, or the one with the longest log.
 func (n *Node) TransferLeadership(ctx context.Context, id, by string) error {
 	return n.change(ctx, change{Op: opTransfer, ID: id, By: by})
 }
@@ -89,15 +85,15 @@ func (n *Node) change(ctx context.Context, c change) error {
 	return err
 }
 
-// answerMember takes a change from another node. One that is no member may ask
-// for itself alone.
+// answerMember takes a change from another node. A node that is not a member may only ask for its own
+// refill.
 func (n *Node) answerMember(w http.ResponseWriter, r *http.Request) {
 	var c change
 	if !decode(w, r, &c) {
 		return
 	}
 	if peer := peerOf(r); !n.mayTalk(peer) && (c.ID != peer || c.Op != opRefill) {
-		http.Error(w, "this node is no member of the cluster", http.StatusForbidden)
+		http.Error(w, "this node is not a member of the cluster", http.StatusForbidden)
 		return
 	}
 	ctx, cancel := context.WithTimeout(fleet.WithOrigin(r.Context(), c.Origin), memberTime)
@@ -132,10 +128,10 @@ func (n *Node) changeHere(ctx context.Context, c change) error {
 	}
 	voter := known && s.Suffrage == raft.Voter
 	if voter && n.voters() == 1 && (c.Op == opRemove || c.Op == opDemote || c.Op == opRefill) {
-		return refused("%s is the only voting node: promote another first (lpmos node promote NODE), or nobody could decide anything", name)
+		return refused("%s is the only voting node: promote another first (lpmos node promote NODE)", name)
 	}
 	if c.ID == n.dir.id && (c.Op == opRemove || c.Op == opDemote) {
-		// Whoever is left does it, and answers for it.
+		// The next leader carries it out and answers.
 		if err := n.handOver(""); err != nil {
 			return fmt.Errorf("hand over leadership before leaving: %w", err)
 		}
@@ -157,8 +153,7 @@ func (n *Node) changeHere(ctx context.Context, c change) error {
 			f = n.raft.DemoteVoter(s.ID, 0, memberTime)
 		}
 	case opRemove:
-		// The record first: should the rest not come about, the node is a member still,
-		// and who asks again finds it.
+		// The record goes first. If the rest fails, the node is still a member, and a retry finds it.
 		if err := n.record(ctx, fleet.RemoveNode{ID: c.ID, By: c.By}); err != nil {
 			return err
 		}
@@ -168,14 +163,14 @@ func (n *Node) changeHere(ctx context.Context, c change) error {
 			return n.record(ctx, fleet.SeatNode{ID: c.ID, By: c.By})
 		}
 		if !n.peers.get(c.ID).up {
-			return refused("%s does not answer; a voter that is silent makes the cluster weaker", name)
+			return refused("%s is unreachable; making it a voter would weaken the cluster", name)
 		}
 		if n.peers.get(c.ID).status.Filling {
-			return fmt.Errorf("%w: %s has not got all yet that was agreed on, and gives no vote before", ErrNotReady, name)
+			return fmt.Errorf("%w: %s cannot vote until it has caught up", ErrNotReady, name)
 		}
 		f = n.raft.AddVoter(s.ID, s.Address, 0, memberTime)
 	case opDemote:
-		// The wish first: keepOrder would give the vote back in between.
+		// Record the choice first, or reconcileMembers would promote the node again.
 		if err := n.record(ctx, fleet.SeatNode{ID: c.ID, StandsBy: true, By: c.By}); err != nil {
 			return err
 		}
@@ -187,16 +182,16 @@ func (n *Node) changeHere(ctx context.Context, c change) error {
 		case c.ID == n.dir.id:
 			return nil
 		case c.ID != "" && !voter:
-			return refused("%s stands by and cannot lead; promote it first", name)
+			return refused("%s is a standby and cannot lead; promote it first", name)
 		case n.voters() == 1:
 			return refused("there is no other voting node to lead; promote one first (lpmos node promote NODE)")
 		}
 		if err := n.handOver(c.ID); err != nil {
-			return refused("leadership stays here: %v", err)
+			return refused("could not transfer leadership: %v", err)
 		}
 		return nil
 	default:
-		return &fleet.Error{Code: fleet.Invalid, Message: fmt.Sprintf("there is no change %.20q of members", c.Op)}
+		return &fleet.Error{Code: fleet.Invalid, Message: fmt.Sprintf("unknown membership change %.20q", c.Op)}
 	}
 	if f != nil {
 		if err := n.await(f); err != nil {

@@ -27,10 +27,10 @@ func (n *Node) reconcileMembers() {
 	}
 	name := n.nameOf(s.id)
 	if err := n.carryOut(s); err != nil {
-		n.log.Warn("the members could not be put in order", slog.String("step", string(s.kind)), slog.String("node", name), slog.Any("error", err))
+		n.log.Warn("could not adjust the members", slog.String("step", string(s.kind)), slog.String("node", name), slog.Any("error", err))
 		return
 	}
-	n.log.Info("the members were put in order", slog.String("step", string(s.kind)), slog.String("node", name), slog.String("because", s.why))
+	n.log.Info("adjusted the members", slog.String("step", string(s.kind)), slog.String("node", name), slog.String("because", s.why))
 }
 
 func (n *Node) carryOut(s step) error {
@@ -70,8 +70,8 @@ func (n *Node) voterStates() []voterState {
 	return out
 }
 
-// makeRoom takes the vote of another when there is one too many now: keepOrder
-// might take that of the node a person has just given it to.
+// makeRoom demotes another voter if there is now one too many. Otherwise reconcileMembers might demote
+// the node that a person has just promoted.
 func (n *Node) makeRoom(id string) error {
 	var voters []voterState
 	willing := 0
@@ -89,7 +89,7 @@ func (n *Node) makeRoom(id string) error {
 	in := byRegion(voters)
 	others := slices.DeleteFunc(slices.Clone(voters), func(x voterState) bool { return x.id == id })
 	least, ok := leastNeeded(others, in)
-	if !ok { // there is this node alone, which stands by once the other leads
+	if !ok { // only this node is left; it is demoted once the other leads
 		return n.handOver(id)
 	}
 	if !enough(voters, least.id) {
@@ -98,6 +98,6 @@ func (n *Node) makeRoom(id string) error {
 	if err := n.await(n.raft.DemoteVoter(raft.ServerID(least.id), 0, memberTime)); err != nil {
 		return fmt.Errorf("make room for one more voter: %w", err)
 	}
-	n.log.Info("the members have changed", slog.String("change", opDemote), slog.String("node", n.nameOf(least.id)), slog.String("because", "another was given its vote"))
+	n.log.Info("the members have changed", slog.String("change", opDemote), slog.String("node", n.nameOf(least.id)), slog.String("because", "another node was promoted"))
 	return nil
 }

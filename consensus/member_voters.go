@@ -6,17 +6,17 @@ import (
 	"time"
 )
 
-// The rules by which the leader keeps the members in order, one step at a time.
-// They are pure: member_change.go carries out what they say.
+// The rules by which the leader chooses voters, one step at a time. They are pure functions:
+// member_reconcile.go carries them out.
 //
-//   - Voters are odd, at most five, and as many as there are nodes for: an even
-//     one more makes a majority larger and no failure easier to bear.
+//   - There are one, three or five voters. An even number would need
+//     a larger majority without surviving more failures.
 //   - They are spread over regions, so that losing one loses as few as possible.
 //   - A node votes once it has been in reach for a while and has caught up. A
 //     voter that is out of reach is replaced when there is somebody to replace it.
-//   - A node that has been silent for long is taken off, unless the voters in
-//     reach would then be no majority.
-//   - What a person has said of a node goes before all this.
+//   - A node that has been unreachable for long is removed, unless the reachable
+//     voters would then not be a majority.
+//   - A person's choice overrides these rules.
 
 // voterState is a member as the rules see it.
 type voterState struct {
@@ -26,7 +26,7 @@ type voterState struct {
 	up         bool      // it answers
 	since      time.Time // since when it does or does not
 	behind     uint64    // entries its log lacks
-	filling    bool      // it gives no vote yet
+	filling    bool      // it is catching up and refuses to vote
 	standsBy   bool      // a person wants it not to vote
 }
 
@@ -84,15 +84,15 @@ func nextStep(now time.Time, members []voterState, settle, dead time.Duration) (
 	slices.SortFunc(gone, func(a, b voterState) int { return a.since.Compare(b.since) })
 	for _, x := range gone {
 		if !x.up && !x.leader && now.Sub(x.since) >= dead && enough(voters, x.id) {
-			return step{remove, x.id, "it has been silent for " + now.Sub(x.since).Round(time.Minute).String()}, true
+			return step{remove, x.id, "it has been unreachable for " + now.Sub(x.since).Round(time.Minute).String()}, true
 		}
 	}
 	want := votersFor(willing)
-	// One that leads is never demoted, so one that is to stand by lets another lead.
+	// The leader is never demoted, so it hands over first.
 	if i := slices.IndexFunc(members, func(x voterState) bool { return x.leader && x.standsBy }); i >= 0 {
 		for _, v := range voters {
 			if !v.leader && v.up && !v.standsBy {
-				return step{yield, v.id, "the node that leads is to stand by"}, true
+				return step{yield, v.id, "the leader was made a standby"}, true
 			}
 		}
 	}
@@ -109,11 +109,11 @@ func nextStep(now time.Time, members []voterState, settle, dead time.Duration) (
 		for _, v := range voters {
 			switch {
 			case !v.up && now.Sub(v.since) >= settle:
-				return step{promote, best.id, "it takes the place of a voter that does not answer"}, true
+				return step{promote, best.id, "it replaces an unreachable voter"}, true
 			case in[v.region]-in[best.region] >= 2:
 				return step{promote, best.id, "its region has fewer voters"}, true
 			case v.standsBy:
-				return step{promote, best.id, "it takes the place of a voter that is to stand by"}, true
+				return step{promote, best.id, "it replaces a voter that was made a standby"}, true
 			}
 		}
 	}
@@ -143,8 +143,8 @@ func enough(voters []voterState, without string) bool {
 	return left > 0 && up > left/2
 }
 
-// leastNeeded is the voter to lose: one that is silent, one that is to stand by,
-// or one of the most crowded region; never the leader.
+// leastNeeded is the voter to demote: an unreachable one, one chosen as a standby, or one in the most
+// crowded region. It is never the leader.
 func leastNeeded(voters []voterState, in map[string]int) (voterState, bool) {
 	var others []voterState
 	for _, v := range voters {

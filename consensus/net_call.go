@@ -23,16 +23,16 @@ import (
 //	POST /verify    which index holds everything acknowledged so far, to the leader
 //	POST /live      progress and contacts of machines, ahead of the log
 //	POST /member    a change of the members, to the leader
-//	GET  /status    how the node is
-//	     /x/…       what the rooms above have for each other
+//	GET  /status    the status of the node
+//	     /x/…       calls of other packages
 //
-// Other nodes are trusted with what they say, not with how much: bodies are bounded.
+// Peers are trusted, but the size of their requests is limited.
 
 // maxCall is the largest body of a call, in bytes. An entry is bounded by
 // maxEntry, and a live message by the machines there can be.
 const maxCall = 16 << 20
 
-// callIdle is how long a connection between nodes may have nothing to say.
+// callIdle is how long a connection between nodes may be idle.
 const callIdle = 2 * time.Minute
 
 // newCaller makes the client for calls; hosts in its URLs are addresses of nodes.
@@ -58,10 +58,10 @@ func (n *Node) Call(nodeID string) (*http.Client, string, error) {
 	if s, ok := n.server(nodeID); ok {
 		return n.caller, "http://" + string(s.Address), nil
 	}
-	return nil, "", fmt.Errorf("%s is no member of the cluster", nodeID)
+	return nil, "", fmt.Errorf("%s is not a member of the cluster", nodeID)
 }
 
-// listener gives an HTTP server the connections of other nodes.
+// listener accepts one kind of connection from other nodes.
 type listener struct {
 	network peernet.Network
 	kind    peernet.Kind
@@ -106,7 +106,7 @@ func (n *Node) serveCalls() {
 	n.callServer = http.Server{
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if !n.mayTalk(peerOf(r)) && r.URL.Path != "/member" {
-				http.Error(w, "this node is no member of the cluster", http.StatusForbidden)
+				http.Error(w, "this node is not a member of the cluster", http.StatusForbidden)
 				return
 			}
 			r.Body = http.MaxBytesReader(w, r.Body, maxCall)
@@ -121,7 +121,7 @@ func (n *Node) serveCalls() {
 	n.wg.Go(func() { _ = n.callServer.Serve(listener{n.cfg.Network, peernet.KindCall}) }) // ends only when the network is closed
 }
 
-// ask makes one call that carries and gives JSON. Either may be nil.
+// ask makes one call with a JSON request and answer. Either may be nil.
 func (n *Node) ask(ctx context.Context, method, to, path string, body, into any) error {
 	var r io.Reader
 	if raw, ok := body.([]byte); ok {
@@ -155,7 +155,7 @@ func (n *Node) ask(ctx context.Context, method, to, path string, body, into any)
 	return json.Unmarshal(b, into)
 }
 
-// callError is what another node said instead of doing what it was asked.
+// callError is an error answer of another node.
 type callError struct {
 	status int
 	text   string
@@ -185,5 +185,5 @@ func decode(w http.ResponseWriter, r *http.Request, into any) bool {
 
 func reply(w http.ResponseWriter, v any) {
 	w.Header().Set("Content-Type", "application/json")
-	json.NewEncoder(w).Encode(v) //nolint:errcheck // who asked has gone
+	json.NewEncoder(w).Encode(v) //nolint:errcheck // the caller has gone
 }

@@ -74,9 +74,8 @@ type Node struct {
 // Config.Join does not say otherwise, and starts the node. The state is complete
 // once Ready returns; until then readers see the newest that this node has.
 //
-// ErrInUse, ErrNewer and ErrCorrupt say why a directory cannot be opened; what it
-// holds is then as it was before. A member of a cluster whose log is damaged puts
-// it aside and is filled again by the others (see data_quarantine.go).
+// ErrInUse, ErrNewer and ErrCorrupt say why a directory cannot be opened; it is then left unchanged. A
+// cluster member with a damaged log gets a new copy from the others (see data_quarantine.go).
 func Open(cfg Config) (*Node, error) {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
@@ -219,9 +218,8 @@ func (n *Node) cannotStore(err error) {
 	n.breakdown(fmt.Errorf("%w: %w", ErrStorage, err))
 }
 
-// corrupted stops the node over an entry that is not what was written, and keeps
-// the caller, which is Raft: over an error it would panic. At its next start the
-// node puts its log aside and is filled again by the others.
+// corrupted stops the node over a damaged entry and never returns, because Raft would panic over an
+// error. At its next start the node gets a new copy of the log from the others.
 func (n *Node) corrupted(err error) {
 	n.mu.Lock()
 	n.breakdown(err)
@@ -240,16 +238,15 @@ func (n *Node) failure() error {
 	return n.broken
 }
 
-// View lets f read the state; it holds up changes, so f is to be quick and must
-// not call the node. Values read may be kept and must not be written to.
+// View lets f read the state. It blocks changes, so f must be quick and must not call the node. Values
+// may be kept but not modified.
 func (n *Node) View(f func(s *fleet.State)) {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
 	f(n.state)
 }
 
-// Watch follows everything after index since, which a watcher has been told
-// before. ErrTooOld means to start with SnapshotAndWatch.
+// Watch resumes after index since. After ErrTooOld, use SnapshotAndWatch.
 func (n *Node) Watch(since uint64) (*Watcher, error) {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
@@ -261,7 +258,7 @@ func (n *Node) Watch(since uint64) (*Watcher, error) {
 func (n *Node) SnapshotAndWatch(f func(s *fleet.State)) *Watcher {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
-	// The watcher first: a live progress told while f reads is then not lost.
+	// Watch first, so that live progress that arrives while f reads is not lost.
 	w := n.feed.follow()
 	f(n.state)
 	return w
@@ -284,7 +281,7 @@ func (n *Node) grown(size int64) {
 	}
 }
 
-// save takes a snapshot now and lets the log before it go.
+// save takes a snapshot and compacts the log.
 func (n *Node) save() {
 	// Enough to reach back to the snapshot before, should this one be damaged.
 	n.reconfigure(func(c *raft.ReloadableConfig) {
@@ -292,7 +289,7 @@ func (n *Node) save() {
 	})
 	err := n.await(n.raft.Snapshot())
 	if err != nil && n.ctx.Err() == nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
-		n.log.Error("the log cannot be shortened", "error", err)
+		n.log.Error("could not compact the log", "error", err)
 		return
 	}
 	n.noteSnapshot()
@@ -325,9 +322,8 @@ func (n *Node) Stats() map[string]any {
 	return stats
 }
 
-// Close stops the node. Everything acknowledged is on disk already; closing only
-// keeps the last second of progress and lets go of the directory. A second call
-// returns what the first did.
+// Close stops the node. Everything acknowledged is on disk already, so it only saves the last second
+// of progress and unlocks the directory. It may be called again.
 func (n *Node) Close() error {
 	return n.closeOnce()
 }

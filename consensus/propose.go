@@ -17,16 +17,14 @@ import (
 // proposeTimeout is how long the node's own commands may take.
 const proposeTimeout = 10 * time.Second
 
-// Propose puts a command into the log, stamped with this node's time and a new
-// id; any node takes it, and passes it on to the one that leads. When it returns
-// without error the command is on disk on a majority, agreed on and applied here,
-// and the result is the rule's own. A *fleet.Error is the rule's refusal: nothing
-// was changed. ErrNotReady means the command was not taken; ErrUncertain, also
-// when the context ends first, that it may yet be.
+// Propose puts a command into the log, with this node's time and a new id. Any node takes it and
+// forwards it to the leader. Without an error, the command is on disk on a majority and applied here,
+// and the result is that of its rule. A *fleet.Error is the rule's refusal, and nothing has changed.
+// ErrNotReady means that the command was not taken, ErrUncertain that it may still be.
 //
-// An election is waited out, for as long as the context and proposeTimeout
-// allow. ErrCutOff comes at once when there has been no leader for a while. Who
-// asks is in the context (fleet.WithOrigin) and goes into the log with the command.
+// Propose waits out an election for as long as the context and proposeTimeout allow. It returns
+// ErrCutOff at once when there has been no leader for a while. The caller's identity
+// (fleet.WithOrigin) is logged with the command.
 func (n *Node) Propose(ctx context.Context, body fleet.Body) (any, error) {
 	if !n.enter() {
 		return nil, n.whyStopped()

@@ -12,16 +12,14 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// deferredFile keeps what machines have told a node that could not reach a
-// majority: one command a line.
+// deferredFile holds machines' reports while the node cannot reach a majority, one command per line.
 const deferredFile = "deferred"
 
 // maxDeferred bounds it: more machines than a region installs at once.
 const maxDeferred = 10_000
 
-// deferred are commands that wait for a majority. They state what has happened
-// (an install that is done, a system that came up), so that they can be told
-// later, and twice.
+// deferred are commands that wait for a majority. They record facts (a finished install, a system that
+// came up), so they can be proposed late and more than once.
 type deferred struct {
 	dir  *dataDir
 	mu   sync.Mutex
@@ -35,7 +33,7 @@ func openDeferred(dir *dataDir) (*deferred, error) {
 		return d, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read what waits for a majority: %w", err)
+		return nil, fmt.Errorf("read deferred reports: %w", err)
 	}
 	for line := range strings.Lines(string(b)) {
 		if line = strings.TrimSpace(line); line == "" {
@@ -80,11 +78,11 @@ func (n *Node) Defer(body fleet.Body) error {
 	}
 	for _, c := range d.list {
 		if had, err := json.Marshal(c.Body); err == nil && string(had) == string(raw) {
-			return nil // told twice
+			return nil // a repeat
 		}
 	}
 	if len(d.list) >= maxDeferred {
-		return fmt.Errorf("%d reports wait for a majority already", len(d.list))
+		return fmt.Errorf("%d reports are already waiting for a majority", len(d.list))
 	}
 	d.list = append(d.list, n.newCommand(body))
 	if err := d.save(); err != nil {

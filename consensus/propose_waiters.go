@@ -6,16 +6,14 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// waiters are the proposals of this node that are under way, by the command's
-// id. They are answered by this node's own state machine, wherever the command
-// was put into the log: the result is then of this node's state, and who was
-// answered sees what they wrote.
+// waiters are this node's pending proposals, by command id. The local state machine answers them,
+// whichever node leads, so callers can read their own writes.
 type waiters struct {
 	mu sync.Mutex
 	by map[string]chan outcome
 }
 
-// outcome is what a rule said, on its way back to who proposed.
+// outcome is the answer of a rule.
 type outcome struct {
 	result any
 	err    error
@@ -38,14 +36,14 @@ func (w *waiters) drop(id string) {
 	delete(w.by, id)
 }
 
-// tell answers who waits for a command; it reports whether anybody did.
+// tell answers the waiter of a command and reports whether there was one.
 func (w *waiters) tell(id string, o outcome) bool {
 	w.mu.Lock()
 	ch := w.by[id]
 	delete(w.by, id)
 	w.mu.Unlock()
 	if ch != nil {
-		ch <- o // it holds one, and nobody else has it any more
+		ch <- o // buffered, and this is its only sender
 	}
 	return ch != nil
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// fsm is the Node as the Raft library sees it: committed entries come in here,
-// one batch after the other, always from the same goroutine.
+// fsm is the Node as the Raft library sees it. Committed entries arrive here in order, from one
+// goroutine.
 type fsm struct{ n *Node }
 
 // Apply applies one entry. What its rules answer goes to the waiters.
@@ -54,7 +54,7 @@ func (n *Node) apply(index uint64, cmds []fleet.Command) {
 	case n.next == nil:
 		n.feed.publish(all, n.progress.applied(all))
 	case answered:
-		n.show() // who was answered here sees here what they wrote
+		n.show() // the caller has to be able to read its write
 	}
 	// Else readers see an older state, to which these events do not belong.
 }
@@ -74,14 +74,14 @@ func (n *Node) appliedIndex() uint64 {
 	return n.machine().Index()
 }
 
-// move wakes who waits for the state machine. n.mu is held.
+// move wakes everything that waits for the state machine. n.mu is held.
 func (n *Node) move() {
 	close(n.moved)
 	n.moved = make(chan struct{})
 }
 
-// breakdown stops the node: it may not go on with a state that others do not
-// have, nor write a snapshot of it. The state's lock is held.
+// breakdown stops the node, which must neither serve nor snapshot a state that has diverged. n.mu is
+// held.
 func (n *Node) breakdown(err error) {
 	if n.broken == nil {
 		n.broken = err
@@ -92,7 +92,7 @@ func (n *Node) breakdown(err error) {
 	}
 }
 
-// Snapshot takes a picture of the state; writing it does not hold anybody up.
+// Snapshot captures the state, which can then be written without blocking changes.
 func (f fsm) Snapshot() (raft.FSMSnapshot, error) {
 	f.n.mu.RLock()
 	defer f.n.mu.RUnlock()
@@ -129,7 +129,7 @@ func (f fsm) Restore(r io.ReadCloser) (err error) {
 
 type stateSnapshot struct{ *fleet.Snapshot }
 
-// Persist writes the picture; the sink syncs it to disk before it counts.
+// Persist writes the snapshot; the sink syncs it.
 func (p stateSnapshot) Persist(sink raft.SnapshotSink) error {
 	if err := packState(sink, p.Snapshot); err != nil {
 		return errors.Join(err, sink.Cancel())
@@ -137,5 +137,5 @@ func (p stateSnapshot) Persist(sink raft.SnapshotSink) error {
 	return sink.Close()
 }
 
-// Release has nothing to let go of: the picture holds pointers only.
+// Release has nothing to free.
 func (stateSnapshot) Release() {}

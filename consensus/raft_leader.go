@@ -11,13 +11,12 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// leaderView is who leads, as far as this node knows, and wakes who waits for
-// that to change.
+// leaderView is the leader as far as this node knows.
 type leaderView struct {
 	mu      sync.Mutex
 	id      raft.ServerID
 	address raft.ServerAddress
-	lostAt  time.Time // since when nobody leads; zero while somebody does
+	lostAt  time.Time // zero while there is a leader
 	changed chan struct{}
 }
 
@@ -41,14 +40,14 @@ func (v *leaderView) set(address raft.ServerAddress, id raft.ServerID) {
 	v.changed = make(chan struct{})
 }
 
-// now gives the leader, empty if there is none, and what is closed when it changes.
+// now returns the leader, if any, and a channel that is closed when it changes.
 func (v *leaderView) now() (id raft.ServerID, address raft.ServerAddress, changed <-chan struct{}) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return v.id, v.address, v.changed
 }
 
-// lost is since when nobody leads; zero while somebody does.
+// lost returns when the leader was lost, or zero while there is one.
 func (v *leaderView) lost() time.Time {
 	v.mu.Lock()
 	defer v.mu.Unlock()

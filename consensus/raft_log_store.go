@@ -12,19 +12,17 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 )
 
-// logStore is a log whose entries carry a checksum: bbolt has none for its data,
-// and a flipped bit may well be valid JSON. Without a guard it is one that is
-// made or looked at before there is a node.
+// logStore is a log whose entries carry a checksum: bbolt has none for its data, and a flipped bit may
+// well be valid JSON. health is nil until the node runs.
 //
-// An entry is kept as parts, each under a key of its own: its index and the number
-// of the part. bbolt keeps at least four keys on a page, however large they are,
-// and writes the last page again with every entry: whole entries of many commands
-// were written four times.
+// An entry is stored in parts, keyed by index and part number. bbolt keeps at least four keys on a
+// page, however large, and rewrites the last page with every append, so whole entries would be written
+// four times.
 type logStore struct {
 	bolt    *raftboltdb.BoltStore
 	health  *diskHealth
 	took    *histogram  // of writes
-	damaged func(error) // told of an entry that is not what was written; does not return
+	damaged func(error) // called for a damaged entry; does not return
 }
 
 const (
@@ -37,8 +35,8 @@ func partKey(index uint64, part int) uint64 { return index<<partBits | uint64(pa
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// seal stands in the first part of an entry: a checksum of the whole and how many
-// parts there are.
+// entryHeader is stored with the first part of an entry: the number of parts and a checksum of all of
+// them.
 func entryHeader(l *raft.Log) []byte {
 	head := make([]byte, 21)
 	binary.BigEndian.PutUint64(head, l.Index)
@@ -50,12 +48,12 @@ func entryHeader(l *raft.Log) []byte {
 	return binary.BigEndian.AppendUint32(append(make([]byte, 0, 8), count...), sum)
 }
 
-// parts is how many a seal tells of; 0 if it is none.
-func parts(seal []byte) int {
-	if len(seal) != 8 {
+// parts is the number of parts in a header, or 0 if it is malformed.
+func parts(header []byte) int {
+	if len(header) != 8 {
 		return 0
 	}
-	return int(binary.BigEndian.Uint32(seal))
+	return int(binary.BigEndian.Uint32(header))
 }
 
 // FirstIndex is the index of the oldest entry, 0 if there is none.
@@ -99,12 +97,11 @@ func (c logStore) StoreLogs(logs []*raft.Log) error {
 		func() error { return c.DeleteRange(logs[0].Index, logs[len(logs)-1].Index) })
 }
 
-// GetLog reads an entry. In a running node one that is damaged ends it: Raft
-// would panic over the error, or send the entry to others without it.
+// GetLog reads an entry. A damaged one stops a running node: Raft would panic over an error, and
+// replicate the damage without one.
 //
-// The parts are read one after the other, and Raft takes entries away while it
-// reads them: what looks damaged is believed only if the first part is still there
-// as it was.
+// Raft may delete an entry while its parts are being read, so it counts as damaged only if its first
+// part is unchanged.
 func (c logStore) GetLog(i uint64, l *raft.Log) error {
 	for {
 		var e raft.Log
@@ -160,7 +157,7 @@ func (c logStore) join(i uint64, l *raft.Log) error {
 	return nil
 }
 
-// DeleteRange takes entries away, from one index to another.
+// DeleteRange deletes the entries from one index to another.
 func (c logStore) DeleteRange(from, to uint64) error {
 	return c.bolt.DeleteRange(partKey(from, 0), partKey(to, 1<<partBits-1))
 }

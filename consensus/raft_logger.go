@@ -20,9 +20,8 @@ func newRaftLogger(l *slog.Logger) hclog.Logger {
 	return &raftLogger{Logger: hclog.NewNullLogger(), to: l.With("part", "raft")}
 }
 
-// silence is what the library says again and again of a node that does not
-// answer. We say it once, by the node's name (see member_peers.go). That a snapshot was
-// not sent or not taken is not among it: the fault may be this node's own.
+// silence lists what the library logs over and over about an unreachable node. member_peers.go logs
+// that once, by name. Failed snapshots are not listed, because the fault may be local.
 var silence = []string{"failed to heartbeat to", "failed to appendEntries to", "failed to contact", "failed to make requestVote RPC",
 	"failed to get previous log", "appendEntries rejected, sending older logs", "heartbeat timeout reached, starting election",
 	"Election timeout reached, restarting election", "failed to decode incoming command", "failed to accept connection"}

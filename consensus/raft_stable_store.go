@@ -13,8 +13,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/boltcheck"
 )
 
-// stableStore keeps term and vote. Its writes do not fail: they wait, and with them
-// Raft, which would panic. A node that cannot write these must not vote.
+// stableStore keeps the term and the vote. Its writes block instead of failing, because Raft would
+// panic, and a node that cannot store them must not vote.
 type stableStore struct {
 	*raftboltdb.BoltStore
 	health *diskHealth
@@ -44,7 +44,7 @@ func (v stableStore) Set(key, val []byte) error {
 // Get reads a value.
 func (v stableStore) Get(key []byte) ([]byte, error) {
 	b, err := v.BoltStore.Get(key)
-	if at := len(b) - checksumBytes; err == nil && at >= 0 && b[at] == 0 { // else it is of the time before there were seals
+	if at := len(b) - checksumBytes; err == nil && at >= 0 && b[at] == 0 { // values written while the log is created have no checksum
 		return stripChecksum(key, b)
 	}
 	return b, err
@@ -53,7 +53,7 @@ func (v stableStore) Get(key []byte) ([]byte, error) {
 // GetUint64 reads a number.
 func (v stableStore) GetUint64(key []byte) (uint64, error) {
 	b, err := v.BoltStore.Get(key)
-	if err == nil && len(b) != 8 { // of that time, too
+	if err == nil && len(b) != 8 { // as in Get
 		if b, err = stripChecksum(key, b); err == nil && len(b) != 8 {
 			err = fmt.Errorf("%w: %s has %d bytes", ErrCorrupt, key, len(b))
 		}
@@ -64,8 +64,8 @@ func (v stableStore) GetUint64(key []byte) (uint64, error) {
 	return binary.BigEndian.Uint64(b), nil
 }
 
-// checksumBytes stand behind a value: a zero, which no address holds, and a checksum of
-// key and value. A node that misremembers its vote may give a second.
+// checksumBytes follow a value: a zero, which no address contains, and a checksum of key and value. A
+// node that misremembers its vote could vote twice.
 const checksumBytes = 5
 
 func withChecksum(key, val []byte) []byte {

@@ -18,14 +18,13 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// Survivor is a node that has stopped, whose cluster has lost its majority for
-// ever. It holds the directory: nobody else can open it until it is closed.
+// Survivor is a stopped node whose cluster has lost its majority for good. It locks the directory
+// until it is closed.
 type Survivor struct {
 	Node    string   // id
 	Members []Member // of the cluster as this node last knew it; this node first
-	// Snapshot is an index up to which everything was agreed on for sure. Last is
-	// that of the newest entry here, LastAt when that was proposed. Between the two
-	// may be entries that nobody was told are done.
+	// Everything up to index Snapshot is known to be committed. Last is the newest entry here, and LastAt
+	// when it was proposed. Entries in between may never have been acknowledged.
 	Snapshot, Last uint64
 	LastAt         time.Time
 
@@ -40,7 +39,7 @@ func OpenSurvivor(path string, log *slog.Logger) (*Survivor, error) {
 	if found, err := os.ReadDir(path); err != nil {
 		return nil, fmt.Errorf("recover: %w", err)
 	} else if len(found) == 0 {
-		return nil, fmt.Errorf("recover: %s is empty: it is no node's data directory", path)
+		return nil, fmt.Errorf("recover: %s is empty: it is not a node's data directory", path)
 	}
 	d, k, err := openStopped(path, log)
 	if err != nil {
@@ -53,14 +52,14 @@ func OpenSurvivor(path string, log *slog.Logger) (*Survivor, error) {
 	return s, nil
 }
 
-// Close lets go of the directory.
+// Close unlocks the directory.
 func (s *Survivor) Close() error { return errors.Join(s.disk.bolt.Close(), s.dir.close()) }
 
 // openStopped opens a directory that holds a log, and changes nothing in it.
 func openStopped(path string, log *slog.Logger) (*dataDir, *disk, error) {
 	for _, name := range []string{formatFile, idFile, dbFile} {
 		if _, err := os.Stat(filepath.Join(path, name)); err != nil {
-			return nil, nil, fmt.Errorf("%s is no node's data directory: %w", path, err)
+			return nil, nil, fmt.Errorf("%s is not a node's data directory: %w", path, err)
 		}
 	}
 	d, err := openDir(path, "")
@@ -97,8 +96,8 @@ func (s *Survivor) Others() []Member {
 	return slices.DeleteFunc(slices.Clone(s.Members), func(m Member) bool { return m.ID == s.Node })
 }
 
-// Answering returns those members at whose address somebody is: a cluster that
-// lives must not be parted in two.
+// Answering returns the members whose address accepts connections. A live cluster must not be split in
+// two.
 func Answering(ctx context.Context, members []Member, dial func(ctx context.Context, network, address string) (net.Conn, error)) []Member {
 	answers := make([]bool, len(members))
 	var wg sync.WaitGroup
@@ -120,19 +119,18 @@ func Answering(ctx context.Context, members []Member, dial func(ctx context.Cont
 	return out
 }
 
-// Recover makes the node a cluster of its own: the only voter, with every entry
-// it has, whether the others had agreed on it or not. At its next start it
-// begins a new epoch, for the audit by whom and why. A crash in between is mended by another call.
+// Recover makes the node the only voter and keeps every entry that it has, committed or not. At its
+// next start it begins a new epoch; by and reason go into the audit. After a crash, call it again.
 func (s *Survivor) Recover(by, reason string) error {
 	if len(s.Members) == 1 && s.Members[0].ID == s.Node && s.Members[0].Voter {
-		return fmt.Errorf("node %s is a cluster of its own already: start it with lpmos up", s.Node)
+		return fmt.Errorf("node %s is already a cluster of its own: start it with lpmos up", s.Node)
 	}
 	own := s.Node
 	if s.Members[0].ID == s.Node {
 		own = s.Members[0].Address
 	}
-	// The note first. Should the rest not come about, the node is still one of its
-	// old cluster, and if it ever leads that, another epoch does no harm.
+	// Schedule the epoch first. If the rest fails, the node is still in its old cluster, where another
+	// epoch does no harm.
 	if err := s.dir.scheduleEpoch(newEpoch{By: by, Reason: reason}); err != nil {
 		return fmt.Errorf("recover: %w", err)
 	}

@@ -10,29 +10,27 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// Restoring is a backup on its way into a directory that holds nothing yet.
+// Restoring describes the restore of a backup into an empty directory.
 type Restoring struct {
 	Dir    string // the data directory to be, as Config.Dir; its parent is there
 	NodeID string // of the node to be; empty: one is made
 	Info   BackupInfo
 	State  *fleet.State
 	By     string // who restores it, for the audit
-	// NewIdentity says that the cluster's keys are lost with its nodes, so that the
-	// node makes new ones and others have to join anew.
+	// NewIdentity says that the cluster's keys are lost, so the node creates new ones.
 	NewIdentity bool
 
 	Logger *slog.Logger
 
-	step func(what string) error // called before each step that a crash may come before; tests set it
+	step func(what string) error // called before each step, so that tests can crash there
 }
 
 // restoringSuffix is put behind the name of a directory that is being restored.
 const restoringSuffix = ".restoring"
 
-// Restore makes a data directory for a cluster of one out of a backup. All of it
-// is made under another name first: the directory is there whole or not at all,
-// and a restore that was cut off is begun anew by the next. It returns the id of
-// the node.
+// Restore creates the data directory of a one-node cluster from a backup and returns the node's id. It
+// is built under another name and then renamed, so an interrupted restore leaves nothing that a node
+// would start on.
 func Restore(r Restoring) (nodeID string, err error) {
 	if err := CheckBare(r.Dir); err != nil {
 		return "", err
@@ -59,7 +57,7 @@ func Restore(r Restoring) (nodeID string, err error) {
 		}
 		return "", errors.Join(fmt.Errorf("restore: %w", err), os.RemoveAll(tmp))
 	}
-	// The name of a directory is free, or that of an empty one (rename(2)).
+	// rename(2) also replaces an empty directory.
 	if err := os.Rename(tmp, r.Dir); err != nil {
 		return "", errors.Join(fmt.Errorf("restore: %w", err), os.RemoveAll(tmp))
 	}
@@ -69,8 +67,7 @@ func Restore(r Restoring) (nodeID string, err error) {
 	return d.id, nil
 }
 
-// errCrash is what tests let a step fail with that is to be left as a crash
-// would leave it.
+// errCrash makes a step fail in tests without any cleanup, as a crash would.
 var errCrash = errors.New("crashed")
 
 // fill writes all that a node's directory holds.
@@ -83,7 +80,7 @@ func (r Restoring) fill(d *dataDir) error {
 		{"note the new epoch", func() error {
 			return d.scheduleEpoch(newEpoch{By: r.By, Reason: fmt.Sprintf("restored from the backup of %s", r.Info.Created.Format("2006-01-02 15:04:05 MST")), NewIdentity: r.NewIdentity})
 		}},
-		{"make the log", func() error { return makeRestoredLog(d.file(dbFile), r.Info.Term) }},
+		{"create the log", func() error { return makeRestoredLog(d.file(dbFile), r.Info.Term) }},
 		{"write the state", func() error { return r.writeState(d) }},
 		{"sync", func() error { return syncDir(d.path) }},
 	}
@@ -122,7 +119,7 @@ func (r Restoring) writeState(d *dataDir) error {
 	return stateSnapshot{r.State.Snapshot()}.Persist(sink)
 }
 
-// CheckBare refuses a data directory that holds something, with the way out.
+// CheckBare refuses a data directory that is not empty, and says what to do.
 func CheckBare(dir string) error {
 	found, err := os.ReadDir(dir)
 	if errors.Is(err, os.ErrNotExist) || err == nil && len(found) == 0 {
@@ -139,16 +136,15 @@ func CheckBare(dir string) error {
 	case errors.Is(err, ErrInUse):
 		return err
 	case err != nil:
-		return fmt.Errorf("%s holds a log already, and it cannot be read (%w): move it away, or restore into another directory", dir, err)
+		return fmt.Errorf("%s already holds a log, which cannot be read (%w): move it away, or restore into another directory", dir, err)
 	case len(s.Members) > 1:
-		return fmt.Errorf("%s is that of node %s, one of the %d of a cluster: a backup in its place would be a second truth beside theirs. Remove the node from its cluster first (lpmos node remove %s, on another node) and move its directory away, or restore into another directory",
+		return fmt.Errorf("%s belongs to node %s in a cluster of %d: restoring here would split that cluster in two. Remove the node from its cluster first (lpmos node remove %s, on another node) and move its directory away, or restore into another directory",
 			dir, s.Node, len(s.Members), s.Node)
 	}
-	return fmt.Errorf("%s is that of node %s already: move it away, or restore into another directory", dir, s.Node)
+	return fmt.Errorf("%s already belongs to node %s: move it away, or restore into another directory", dir, s.Node)
 }
 
-// unfinishedRestore refuses to make a new directory where one is being restored:
-// the node would begin with nothing, beside the state that was to be its own.
+// unfinishedRestore keeps a node from starting empty next to an interrupted restore.
 func unfinishedRestore(dir string) error {
 	if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
 		return nil
@@ -156,7 +152,7 @@ func unfinishedRestore(dir string) error {
 	if _, err := os.Stat(dir + restoringSuffix); err != nil {
 		return nil
 	}
-	return fmt.Errorf("a restore into %s has not ended: run lpmos restore again, or remove %s to begin with nothing", dir, dir+restoringSuffix)
+	return fmt.Errorf("a restore into %s did not finish: run lpmos restore again, or remove %s to start empty", dir, dir+restoringSuffix)
 }
 
 func emptyBut(dir, keep string) error {

@@ -8,10 +8,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// A node whose directory was restored from a backup, or that goes on alone
-// because the others are lost, begins anew with the first entry it writes: a new
-// epoch, so that nothing is erased on the word of an approval that somebody may
-// have acted on already, and without the nodes that are gone.
+// The first entry after a restore or a recovery removes the lost nodes and starts a new epoch. That
+// cancels all approvals, since they may have been used already.
 
 // epochFile is there until that entry is agreed on.
 const epochFile = "raise-epoch"

@@ -10,21 +10,19 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// Snapshots are packed on their way to the disk and to other nodes: 10,000
-// machines and 100,000 tasks are a third of what they are in JSON, and packing
-// takes less time than writing what it saves.
+// Snapshots are compressed: 10,000 machines and 100,000 tasks shrink to a third, which saves more time
+// in writing than it costs.
 
 // packState writes a state.
-func packState(w io.Writer, picture *fleet.Snapshot) error {
+func packState(w io.Writer, snapshot *fleet.Snapshot) error {
 	packed, err := packer(w)
 	if err != nil {
 		return fmt.Errorf("write snapshot: %w", err)
 	}
-	return errors.Join(picture.Write(packed), packed.Close())
+	return errors.Join(snapshot.Write(packed), packed.Close())
 }
 
-// packer packs in the goroutine that writes to it, so that it leaves nothing
-// behind.
+// packer compresses in the caller's goroutine, so that none is left behind.
 func packer(w io.Writer) (io.WriteCloser, error) {
 	return zstd.NewWriter(w, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest))
 }

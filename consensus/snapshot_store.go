@@ -14,10 +14,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// snapshots are the library's, with a checksum of their own for what it has none
-// for: the description beside each, which says where in the log it belongs and who
-// the members are. A flipped bit there would make this node believe in other
-// members than the rest does, and tell them when it leads.
+// snapshots is the library's store plus a checksum of each snapshot's metadata, which holds its index
+// and the members. A flipped bit there would give this node wrong members, which it would spread as
+// leader.
 type snapshots struct {
 	*raft.FileSnapshotStore
 	dir string
@@ -58,8 +57,8 @@ func (s *summedSink) Cancel() error {
 	return s.SnapshotSink.Cancel()
 }
 
-// Close completes the snapshot and seals it. After a crash in between it counts as
-// one of the time before there were seals.
+// Close completes the snapshot and writes the checksum. After a crash in between, the snapshot is
+// accepted without one.
 func (s *summedSink) Close() error {
 	aside, err := s.of.setDamagedAside()
 	if err != nil {
@@ -81,9 +80,9 @@ func (s *summedSink) Close() error {
 	return d.write(sumFile, sum)
 }
 
-// setDamagedAside hides snapshots from the library whose description is damaged: it
-// sorts by what stands there, sends the first to other nodes, and deletes the last by the
-// name that it reads. One without a name would take the folder of all snapshots with it.
+// setDamagedAside hides snapshots with damaged metadata. The library sorts by it, sends the first to
+// peers and deletes the last by the name that it reads there. An empty name would delete all
+// snapshots.
 func (s *snapshots) setDamagedAside() (aside []string, err error) {
 	entries, err := os.ReadDir(s.dir)
 	if err != nil {
@@ -118,8 +117,7 @@ func (s *snapshots) sum(id string) (string, error) {
 	return fmt.Sprintf("%08x", crc32.Checksum(b, castagnoli)), nil
 }
 
-// checkSum says what is wrong with a description. One of the time before there were
-// seals has none.
+// checkSum verifies the metadata of a snapshot, if it has a checksum.
 func (s *snapshots) checkSum(id string) error {
 	seal, err := os.ReadFile(filepath.Join(s.dir, id, sumFile))
 	if os.IsNotExist(err) {
@@ -138,7 +136,7 @@ func (s *snapshots) checkSum(id string) error {
 	return nil
 }
 
-// Open gives a snapshot whose seal is whole, and none of another.
+// Open refuses a snapshot with damaged metadata.
 func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	if err := s.checkSum(id); err != nil {
 		return nil, nil, err

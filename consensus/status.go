@@ -12,8 +12,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// Status is how the cluster looks from one node. It is local knowledge, told
-// with its age: a node that is cut off still answers.
+// Status is how the cluster looks from one node. It is local knowledge, so a node that is cut off
+// still answers.
 type Status struct {
 	Node      string    `json:"node"`             // id of the node that tells this
 	Role      string    `json:"role"`             // "leader", "follower", "candidate", "starting" or "stopped"
@@ -44,12 +44,12 @@ type Member struct {
 	Applied   uint64    `json:"applied"`            // index of its state when it last answered
 	Lag       uint64    `json:"lag"`                // entries behind what is committed
 	RoundTrip float64   `json:"round_trip_ms"`      // milliseconds
-	ClockOff  float64   `json:"clock_off_seconds"`  // its clock less ours
+	ClockOff  float64   `json:"clock_off_seconds"`  // its clock minus ours
 	Problem   string    `json:"problem,omitempty"`  // in its own words
 	Described Described `json:"described,omitzero"` // what it says of itself
 }
 
-// Described is what a node says of itself beside Raft.
+// Described is what a node reports about itself apart from Raft.
 type Described struct {
 	FreeBytes uint64          `json:"free_bytes"`       // on the disk of its data directory
 	Images    map[string]Hold `json:"images,omitempty"` // by manifest digest
@@ -105,9 +105,9 @@ func (n *Node) problem(st Status) string {
 	lost := n.leader.lost()
 	switch {
 	case st.Role == "stopped":
-		return "This node was taken off the cluster, or has stopped: it goes on booting machines it knows, and nothing can be decided here."
+		return "This node has stopped or was removed from the cluster. Known machines still boot, but nothing can be changed here."
 	case n.health.state() != nil && lost.IsZero():
-		return "This node cannot write its log (" + n.health.state().Error() + "); the others go on."
+		return "This node cannot write its log (" + n.health.state().Error() + "). The other nodes are not affected."
 	case n.health.state() != nil:
 		return "Nothing can be written: " + n.health.state().Error() + "."
 	case lost.IsZero() || time.Since(lost) < leaderlessLimit:
@@ -127,8 +127,8 @@ func (n *Node) problem(st Status) string {
 		}
 	}
 	if up > voters/2 {
-		return fmt.Sprintf("The nodes have had no leader for %s; they are choosing one.", time.Since(lost).Round(time.Second))
+		return fmt.Sprintf("The nodes have had no leader for %s; they are electing one.", time.Since(lost).Round(time.Second))
 	}
-	return fmt.Sprintf("This node reaches %d of %d voting nodes (%s silent), which is no majority: known machines go on booting and installs that have begun go on, but nothing new can be approved or erased until more of them answer.",
+	return fmt.Sprintf("This node reaches %d of %d voting nodes (unreachable: %s), so it has no majority. Known machines still boot and running installs continue, but nothing can be approved or erased until more nodes are back.",
 		up, voters, strings.Join(silent, ", "))
 }

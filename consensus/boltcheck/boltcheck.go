@@ -1,5 +1,5 @@
 // Package boltcheck reads the pages of a bbolt file before bbolt does, which trusts them:
-// a flipped bit in one would end the program in place of being told.
+// a flipped bit in one would crash the program instead of being reported.
 package boltcheck
 
 import (
@@ -13,12 +13,9 @@ import (
 	"slices"
 )
 
-// CheckLog reads a bbolt file (format 2) page by page and refuses one whose
-// pages do not form the trees it says it holds. bbolt trusts its file: it maps
-// it into memory and follows page numbers in goroutines of its own, where a
-// damaged page, or a key that its parent does not announce, ends the process
-// instead of giving an error; so nothing may be let through that it looks for. Values are not
-// looked at: log entries carry checksums.
+// CheckLog reads a bbolt file (format 2) page by page and refuses it unless the pages form valid
+// trees. bbolt follows page numbers in goroutines of its own, where a damaged page or a misplaced key
+// crashes the process. Values are not checked, because log entries carry checksums.
 func CheckLog(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
@@ -32,8 +29,8 @@ func CheckLog(path string) error {
 	return CheckLogPages(f, fi.Size())
 }
 
-// CheckFile does the same for the file of another package, which holds none but
-// these buckets. One that is not there or empty is about to be made.
+// CheckFile does the same for a file that may hold only the given buckets. A missing or empty file is
+// fine.
 func CheckFile(path string, buckets ...string) error {
 	f, err := os.Open(path)
 	if errors.Is(err, os.ErrNotExist) {
@@ -69,7 +66,7 @@ func CheckLogPages(f io.ReaderAt, size int64) error {
 	if _, err = c.tree(root, nil, nil); err != nil {
 		return err
 	}
-	// A bucket under another name would be made anew, and empty.
+	// A bucket with a damaged name would be created again, empty.
 	slices.Sort(c.buckets)
 	if !slices.Equal(c.buckets, []string{bucketConf, bucketLogs}) {
 		return fmt.Errorf("it holds the buckets %q", c.buckets)
@@ -109,9 +106,9 @@ type checker struct {
 	buckets  []string // their names; the last is the one that is being looked at
 }
 
-// meta finds the newest of the two roots. Both have to be readable: bbolt would go
-// back to the older one without a word, and what was acknowledged last be gone. A
-// write that was cut off is no excuse, for a root lies within one sector.
+// meta finds the newer of the two roots. Both must be readable: bbolt would silently fall back to the
+// older one and lose the last write. A torn write cannot cause this, because a root fits in one
+// sector.
 func (c *checker) meta(fileSize int64) (root uint64, err error) {
 	newest, found := uint64(0), 0
 	places := []int64{0, 4096, 16384, 65536}
@@ -230,7 +227,7 @@ func (c *checker) elements(b []byte, id uint64, min, end []byte) (greatest []byt
 			c.buckets = append(c.buckets, string(key))
 			err = c.bucket(values[i], id)
 		case kind == 0 && c.within(bucketConf) && !slices.Contains([]string{KeyTerm, KeyVoteTerm, KeyVoteCand}, string(key)):
-			err = fmt.Errorf("entry %d of page %d is %q, which nobody has put there", i, id, key)
+			err = fmt.Errorf("entry %d of page %d has the unexpected key %q", i, id, key)
 		case kind != 0:
 			err = fmt.Errorf("entry %d of page %d is of kind %#x", i, id, kind)
 		}

@@ -1,5 +1,5 @@
 // Package peernet connects the nodes of a cluster: one port, TLS by the cluster's own
-// authority, and a protocol for each kind of talk.
+// authority, and a protocol for each kind of connection.
 package peernet
 
 import (
@@ -13,12 +13,11 @@ type Kind string
 // The kinds. Each is an application protocol of its own in the TLS handshake.
 const (
 	KindRaft Kind = "lpmos-raft/1" // Raft itself
-	KindCall Kind = "lpmos-call/1" // HTTP between nodes: progress, status, chunks; entries once upgraded
+	KindCall Kind = "lpmos-call/1" // HTTP between nodes: entries, progress, status, chunks
 )
 
-// Network connects the nodes of a cluster. Whoever is connected has proven which
-// node it is. Two implementations are real: mutual TLS, and one in memory that
-// tests cut, delay and heal.
+// Network connects the nodes of a cluster and authenticates them: by mutual TLS, or in tests by
+// networks that can be cut.
 type Network interface {
 	// Address is where other nodes reach this one.
 	Address() string

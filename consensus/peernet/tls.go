@@ -19,11 +19,11 @@ import (
 const KindJoin Kind = "lpmos-join/1"
 
 const (
-	// handshakeLimit is how long either end may take to prove what it is.
+	// handshakeLimit is how long a handshake may take.
 	handshakeLimit = 5 * time.Second
-	// arrivalsKept is how many proven connections may wait for Accept.
+	// arrivalsKept is how many authenticated connections may wait for Accept.
 	arrivalsKept = 64
-	// joinsOpen is how many that have proven nothing may be open at once.
+	// joinsOpen is how many unauthenticated connections may be open at once.
 	joinsOpen = 32
 )
 
@@ -42,9 +42,8 @@ type TLSConfig struct {
 	Logger *slog.Logger
 }
 
-// TLS is the network of real nodes: TLS 1.3, and both ends prove by a certificate
-// of the cluster's authority which node they are. Whatever else knocks is
-// turned away before anybody hears of it.
+// TLS is the network of real nodes: TLS 1.3, with certificates of the cluster's authority on both
+// ends. All other connections are refused.
 type TLS struct {
 	cfg      TLSConfig
 	roots    *x509.CertPool
@@ -81,9 +80,8 @@ func (t *TLS) Address() string {
 	return t.cfg.Listener.Addr().String()
 }
 
-// listen takes what knocks. Each handshake is done before anybody else sees the
-// connection: Raft's own loop would shake hands with the first word it reads, and
-// a connection that never says one would stay for ever.
+// listen completes each handshake before it hands a connection on. Raft would do it lazily, and keep a
+// connection that never sends anything.
 func (t *TLS) listen() {
 	for {
 		raw, err := t.cfg.Listener.Accept()
@@ -101,7 +99,7 @@ func (t *TLS) listen() {
 	}
 }
 
-// greet shakes hands and hands the connection on, or ends it.
+// greet performs the handshake and hands the connection on, or closes it.
 func (t *TLS) greet(raw net.Conn) {
 	defer t.greeting.end(raw)
 	ctx, cancel := context.WithTimeout(context.Background(), handshakeLimit)
@@ -132,7 +130,7 @@ func (t *TLS) greet(raw net.Conn) {
 	case t.arrivals[kind] <- c:
 	default:
 		c.cut()
-		t.refusals.tell(hostOf(raw), fmt.Errorf("%d connections of its kind wait already", arrivalsKept))
+		t.refusals.tell(hostOf(raw), fmt.Errorf("%d connections of its kind are already waiting", arrivalsKept))
 	}
 }
 
@@ -158,7 +156,7 @@ func (t *TLS) Dial(ctx context.Context, address string, kind Kind) (net.Conn, er
 		return nil, net.ErrClosed
 	}
 	if ends := t.cfg.Certificate().Leaf.NotAfter; t.cfg.Now().After(ends) {
-		return nil, fmt.Errorf("connect to %s: this node's own certificate ended on %s; if that is not long ago, its clock is wrong", address, ends.UTC().Format(time.DateTime))
+		return nil, fmt.Errorf("connect to %s: this node's own certificate expired on %s; check its clock", address, ends.UTC().Format(time.DateTime))
 	}
 	ctx, cancel := context.WithTimeout(ctx, handshakeLimit)
 	defer cancel()
@@ -223,7 +221,7 @@ func (t *TLS) keep(c *tlsConn) error {
 	}
 	if c.join {
 		if t.joins >= joinsOpen {
-			return fmt.Errorf("%d others want to join already", t.joins)
+			return fmt.Errorf("%d other nodes are already trying to join", t.joins)
 		}
 		t.joins++
 	}
@@ -254,14 +252,13 @@ func (c *tlsConn) Close() error {
 	return c.Conn.Close()
 }
 
-// cut ends it without a word: a goodbye would wait for a peer that does not read.
+// cut closes the socket without a TLS alert, which would block on a peer that does not read.
 func (c *tlsConn) cut() {
 	c.network.forget(c)
 	c.NetConn().Close()
 }
 
-// Joins gives the connections of those that want to join. They have proven
-// nothing; this node has proven itself to them.
+// Joins returns the connections of nodes that want to join. Only this end is authenticated.
 func (t *TLS) Joins() net.Listener { return &joinListener{network: t, done: make(chan struct{})} }
 
 type joinListener struct {

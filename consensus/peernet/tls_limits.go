@@ -19,9 +19,8 @@ const (
 	greetingsPerHost = 32
 )
 
-// greeting bounds the handshakes under way. When there are too many the oldest is
-// cut: a node that means it is done within milliseconds, so those that say
-// nothing cannot keep it out.
+// greeting limits concurrent handshakes by closing the oldest. A real node finishes within
+// milliseconds, so idle connections cannot keep it out.
 type greeting struct {
 	mu     sync.Mutex
 	closed bool
@@ -79,8 +78,7 @@ const (
 	refusalHosts = 1024
 )
 
-// refusals tells in the log who was turned away, one line an address and a while,
-// so that a flood of connections is no flood of lines.
+// refusals logs refused connections, rate-limited by address.
 type refusals struct {
 	log *slog.Logger
 	now func() time.Time
@@ -122,8 +120,8 @@ func hostOf(c net.Conn) string {
 	return host
 }
 
-// A peer whose host died or whose cable was cut says nothing any more. These make
-// the kernel end its connections after about five seconds, idle or not.
+// These make the kernel close the connections of a dead or unplugged peer after about five seconds,
+// idle or not.
 var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 2 * time.Second, Interval: time.Second, Count: 3}
 
 const unacknowledgedLimit = 5 * time.Second
@@ -133,7 +131,7 @@ func noticeDeath(c net.Conn) {
 	if !ok {
 		return
 	}
-	// Errors are of a connection that is gone already, which reading will tell.
+	// An error means that the connection is gone, which the next read reports.
 	_ = tcp.SetKeepAliveConfig(keepAlive)
 	if raw, err := tcp.SyscallConn(); err == nil {
 		_ = noticeDeathOf("", "", raw)

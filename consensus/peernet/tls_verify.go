@@ -17,7 +17,7 @@ import (
 func (t *TLS) serverConfig() *tls.Config {
 	members := t.baseConfig()
 	members.NextProtos = []string{string(KindRaft), string(KindCall)}
-	members.ClientAuth = tls.RequireAnyClientCert // what it has to be is for proven to say
+	members.ClientAuth = tls.RequireAnyClientCert // proven checks it
 	members.VerifyConnection = func(cs tls.ConnectionState) error {
 		return t.proven(cs, x509.ExtKeyUsageClientAuth)
 	}
@@ -47,7 +47,7 @@ func (t *TLS) baseConfig() *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, Time: t.cfg.Now,
 		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return t.cfg.Certificate(), nil },
-		// Nobody comes back by a ticket: every connection shows its certificate.
+		// No resumption: every connection shows its certificate.
 		SessionTicketsDisabled: true,
 	}
 }
@@ -56,7 +56,7 @@ func (t *TLS) baseConfig() *tls.Config {
 // cluster, and has spoken a protocol of nodes.
 func (t *TLS) proven(cs tls.ConnectionState, usage x509.ExtKeyUsage) error {
 	if kind := Kind(cs.NegotiatedProtocol); kind != KindRaft && kind != KindCall {
-		return errors.New("it does not say what it wants to speak")
+		return errors.New("it did not name a protocol")
 	}
 	leaf := cs.PeerCertificates[0]
 	node, cluster, err := t.cfg.NodeOf(leaf)
@@ -64,7 +64,7 @@ func (t *TLS) proven(cs tls.ConnectionState, usage x509.ExtKeyUsage) error {
 		return err
 	}
 	if cluster != t.cfg.Cluster {
-		return fmt.Errorf("it is of another cluster: it is node %s of cluster %s, and this is cluster %s", node, cluster, t.cfg.Cluster)
+		return fmt.Errorf("it belongs to another cluster: it is node %s of cluster %s, and this is cluster %s", node, cluster, t.cfg.Cluster)
 	}
 	now := t.cfg.Now()
 	_, err = leaf.Verify(x509.VerifyOptions{Roots: t.roots, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{usage}})
@@ -72,12 +72,12 @@ func (t *TLS) proven(cs tls.ConnectionState, usage x509.ExtKeyUsage) error {
 	var invalid x509.CertificateInvalidError
 	switch {
 	case errors.As(err, &unknown):
-		return fmt.Errorf("it is of another cluster: it calls itself node %s of this one, but this cluster's authority did not sign that", node)
+		return fmt.Errorf("it belongs to another cluster: it claims to be node %s of this one, but this cluster did not sign its certificate", node)
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
-		return fmt.Errorf("the certificate of node %s holds from %s to %s, and the clock here says %s: set the clock that is wrong, or start that node so that it renews its certificate",
+		return fmt.Errorf("the certificate of node %s is valid from %s to %s, and the clock here says %s: set the clock that is wrong, or start that node so that it renews its certificate",
 			node, leaf.NotBefore.UTC().Format(time.DateTime), leaf.NotAfter.UTC().Format(time.DateTime), now.UTC().Format(time.DateTime))
 	case err != nil:
-		return fmt.Errorf("the certificate of node %s does not do: %w", node, err)
+		return fmt.Errorf("the certificate of node %s is invalid: %w", node, err)
 	}
 	return nil
 }
@@ -88,13 +88,13 @@ func handshakeError(err error) error {
 	var network *net.OpError
 	switch {
 	case errors.As(err, &noTLS):
-		return errors.New("it does not speak TLS: it is no node, or that is not its cluster address")
+		return errors.New("it does not speak TLS: it is not a node, or that is not its cluster address")
 	case errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("it did not shake hands within %s", handshakeLimit)
+		return fmt.Errorf("it did not complete the handshake within %s", handshakeLimit)
 	case errors.Is(err, io.EOF):
-		return errors.New("it hung up before it said who it is")
+		return errors.New("it hung up during the handshake")
 	case errors.Is(err, net.ErrClosed):
-		return errors.New("it did not say who it is while others were waiting")
+		return errors.New("its handshake was too slow while others were waiting")
 	case errors.As(err, &network) && network.Op == "remote error": // an alert
 		return fmt.Errorf("the other end refused (%w); its log says why", network.Err)
 	}
