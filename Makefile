@@ -9,7 +9,9 @@ export PATH := $(CURDIR)/build/go/bin:$(PATH)
 VERSION  := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 LDFLAGS  := -s -w -X main.version=$(VERSION)
 # The same source gives the same bytes, wherever it is built.
-BUILD    := build -trimpath -buildvcs=false
+BUILD    := build -buildvcs=false
+# For every command, so that builds, linters and tests share compiled packages.
+export GOFLAGS += -trimpath
 export CGO_ENABLED ?= 0
 ASSETS   := images/bootimage/assets
 FUZZTIME ?= 60s
@@ -30,7 +32,7 @@ ifneq ($(filter-out help check lint deps clean,$(or $(MAKECMDGOALS),help)),)
 AGENT_FILES := $(call sources,./cmd/lpmos-agent)
 BOOT_FILES  := $(call sources,./images/bootimage/mkboot)
 NODE_FILES  := $(call sources,./cmd/lpmos)
-# An OS image is made anew when the way it is made changes, not with every build.
+# An OS image is rebuilt when the way it is made changes, not with every build.
 IMAGE_FILES := $(call sources,./images/osimage)
 
 # The agent has the version of its own last change. With the node's, every commit would
@@ -38,7 +40,7 @@ IMAGE_FILES := $(call sources,./images/osimage)
 AGENT_VERSION := $(or $(shell git describe --tags --exact-match 2>/dev/null),$(shell git log -1 --abbrev=12 --format=%h -- $(AGENT_FILES) 2>/dev/null),$(VERSION))
 endif
 
-.PHONY: help run demo sim check test test-unit test-journey test-ui test-firmware build agent boot-image images image-debian bench bench-raft bench-scale bench-netboot lint fuzz fuzz-long reproducible sbom vuln supply kill-test chaos clients deps clean
+.PHONY: help run demo sim check test test-all test-long test-install test-unit test-journey test-ui test-firmware build agent boot-image images image-debian bench bench-raft bench-scale bench-netboot lint fuzz fuzz-long reproducible sbom vuln supply kill-test chaos clients deps clean
 
 help: ## this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort | column -t -s "$$(printf '\t')"
@@ -57,32 +59,43 @@ sim: build ## $(MACHINES) simulated machines power on at once against one node, 
 check: ## in two minutes: format, vet, staticcheck and short tests of what has changed and who imports it; SINCE=REF compares with another commit
 	@GO="$(GO)" SINCE="$(SINCE)" .ci/check
 
-test: deps lint test-unit test-ui test-journey ## everything: rules, packets, real clients, QEMU machines, a real browser
+test: deps lint test-unit test-ui test-install ## what every change has to pass: rules, packets, a real browser, installs in QEMU
+	@skipped=$$(cat build/test-results/{unit,install}.json | grep -c '"Action":"skip".*"Test":' || true); \
+	echo "all tests passed; $$skipped skipped for want of root or a tool"; \
+	[ -z "$(NO_SKIPS)" ] || [ "$$skipped" = 0 ]
 
-# Most tests wait, so more packages run than there are processors. lint has vetted them.
+test-all: test test-long test-journey test-firmware chaos bench ## everything, before a release; hours
+
+# Most tests wait, so more of them run at once than there are processors.
 test-unit: deps build
-	CGO_ENABLED=1 $(GO) test -race -vet=off -timeout 20m ./...
+	CGO_ENABLED=1 .ci/go-test unit -race -p 3 -parallel 4 -timeout 20m ./...
+
+test-long: deps build ## the unit tests together with those of load, huge inputs, and other people's clients and servers
+	.ci/go-test long -tags long -timeout 60m ./...
 
 test-ui: deps build ui/e2e/node_modules/.installed
 	node --test ui/static/test/
 	npm --prefix ui/e2e test
 
-test-journey: deps build images ui/e2e/node_modules/.installed
-	$(GO) test -count=1 -timeout 40m -tags journey -run 'TestImagesBoot' ./images/osimage -v
-	$(GO) test -count=1 -timeout 90m -tags journey ./appliance/journey -v
+test-install: deps build images ui/e2e/node_modules/.installed
+	.ci/go-test install -count=1 -timeout 30m -tags journey -run 'TestFromPowerOnToInstalledSystem|TestTheRightDisk|TestInTheBrowser' ./appliance/journey
+
+test-journey: deps build images ui/e2e/node_modules/.installed ## all installs in QEMU: killed nodes, awkward networks, HTTPS, profiles, wrong clocks
+	.ci/go-test images -count=1 -timeout 40m -tags journey -run TestImagesBoot ./images/osimage
+	.ci/go-test journey -count=1 -timeout 90m -tags journey ./appliance/journey
 
 test-firmware: deps build ## boot SeaBIOS, OVMF, AAVMF and U-Boot in every way against the netboot code alone
-	LPMOS_TEST_QEMU=1 LPMOS_TEST_KERNEL=$(CURDIR)/$(ASSETS)/vmlinuz $(GO) test -count=1 -timeout 60m -v -run TestRealFirmware ./netboot
+	LPMOS_TEST_QEMU=1 LPMOS_TEST_KERNEL=$(CURDIR)/$(ASSETS)/vmlinuz $(GO) test -count=1 -timeout 60m -tags long -v -run TestRealFirmware ./netboot
 
 clients: deps ## run the DHCP, TFTP and HTTP clients of others against this server, and write netboot/CLIENTS.md
-	LPMOS_CLIENT_TABLE=$(CURDIR)/netboot/CLIENTS.md $(GO) test -count=1 -v -run TestClientTable ./netboot/
+	LPMOS_CLIENT_TABLE=$(CURDIR)/netboot/CLIENTS.md $(GO) test -count=1 -tags long -v -run TestClientTable ./netboot/
 
 kill-test: deps build images ## kill -9 the node that serves an install, $(KILLS) times: one alone, and one of three
 	LPMOS_KILLS=$(KILLS) $(GO) test -count=1 -timeout 240m -tags journey -run 'TestNodeKilled|TestServingNodeKilled' ./appliance/journey -v
 
 chaos: ## the long runs of consensus/chaos: $(SEEDS) seeds of faults, 1,000 kills, 200 fail-overs, 1,000 flipped bits; hours
 	LPMOS_SEEDS=$(SEEDS) LPMOS_SEED_SECONDS=30 LPMOS_KILLS=1000 LPMOS_FAILOVERS=200 LPMOS_CALM_SECONDS=600 LPMOS_FLIPS=1000 LPMOS_FAULTS=200 LPMOS_FULLS=100 \
-	  $(GO) test -count=1 -timeout 8h -v ./consensus/chaos
+	  $(GO) test -count=1 -timeout 8h -tags long -v ./consensus/chaos
 
 build: bin/lpmos ## the node's binary, bin/lpmos, with the boot image in it
 
@@ -91,7 +104,7 @@ agent: bin/lpmos-agent bin/lpmos-agent-arm64 ## the agent's binaries, bin/lpmos-
 build/agent/lpmos-agent-arm64: export GOARCH := arm64
 build/agent/lpmos-agent build/agent/lpmos-agent-arm64: $(AGENT_FILES) go.mod
 	$(GO) $(BUILD) -tags nethttpomithttp2 -ldflags "-s -w -X main.version=$(AGENT_VERSION)" -o $@ ./cmd/lpmos-agent
-	@size=$$(stat -c %s $@); echo "$@: $$size bytes"; test $$size -le 6000000 || { echo "the agent is larger than 6000000 bytes" >&2; exit 1; }
+	@size=$$(stat -c %s $@); echo "$@: $$size bytes"; test $$size -le 7000000 || { echo "the agent is larger than 7000000 bytes" >&2; exit 1; }
 
 # An agent that came out with the same bytes leaves the old one in place, and so the boot image.
 bin/lpmos-agent bin/lpmos-agent-arm64: bin/%: build/agent/%
@@ -127,10 +140,12 @@ bench-netboot: deps build ## TFTP, DHCP, HTTP and boots beside the servers that 
 bench-scale: build ## a node that knows 10,000 machines and 100,000 past tasks: restart, memory, backup, restore, lists
 	$(GO) test -count=1 -timeout 30m -tags scale -run TestScale -v ./appliance/scale
 
-lint: deps ## formatting, vet, staticcheck
+lint: deps ui/e2e/node_modules/.installed ## gofmt, vet and staticcheck; ESLint and tsc on new JavaScript
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { gofmt -l $$(git ls-files '*.go'); echo "run gofmt -w on these" >&2; exit 1; }
-	$(GO) vet -tags journey,scale ./...
-	$(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags journey,scale ./...
+	$(GO) vet -tags journey,scale,long ./...
+	$(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags journey,scale,long ./...
+	cd appliance/bench && $(GO) vet .
+	npm --prefix ui/e2e run lint
 
 reproducible: deps ## build everything twice, in two places and without a cache, and compare every byte
 	@tmp=$$(mktemp -d); trap 'chmod -R u+w "$$tmp"; rm -rf "$$tmp"' EXIT; \

@@ -7,7 +7,8 @@
 // forwarded to the leader over mutual TLS. Those of etcd use its own Go client, a
 // third with each endpoint, without TLS.
 //
-// It is a module of its own: the product needs nothing of etcd.
+// Without it, nobody could check the figures in docs/performance.md. It is a module of its own,
+// so that the product does not depend on etcd.
 package main
 
 import (
@@ -117,7 +118,7 @@ func compare(dir string, rounds int, d time.Duration, list string) error {
 	for text := range strings.SplitSeq(list, ",") {
 		writers, err := strconv.Atoi(strings.TrimSpace(text))
 		if err != nil || writers < 1 || writers > tasks {
-			return fmt.Errorf("writers: %q is no number from 1 to %d", text, tasks)
+			return fmt.Errorf("writers: %q is not a number from 1 to %d", text, tasks)
 		}
 		var a, b []result
 		for range rounds {
