@@ -230,17 +230,17 @@ func TestABackupThatCannotBeUsedSaysWhy(t *testing.T) {
 		what, says string
 		file       []byte
 	}{
-		{"a picture", "does not begin like one that lpmos backup has written", []byte("\x89PNG\r\n\x1a\nIHDR")},
+		{"a picture", "was not written by lpmos backup", []byte("\x89PNG\r\n\x1a\nIHDR")},
 		{"cut", "it was cut short", whole[:len(whole)-9]},
 		{"its first line alone", "it is cut short", whole[:bytes.IndexByte(whole, '\n')+1]},
-		{"appended", "something was written behind it", append(bytes.Clone(whole), "more"...)},
+		{"appended", "something was appended", append(bytes.Clone(whole), "more"...)},
 		{"altered", "its checksum is wrong", append([]byte(strings.Replace(string(whole[:200]), `"n1"`, `"n2"`, 1)), whole[200:]...)},
 		{"newer", "made by a newer lpmos (version 2)", headed(func(m map[string]any) { m["version"] = 2 })},
-		{"no version", "it is of version 0", headed(func(m map[string]any) { delete(m, "version") })},
+		{"no version", "its version, 0, is invalid", headed(func(m map[string]any) { delete(m, "version") })},
 		{"encrypted", `it is encrypted ("age")`, headed(func(m map[string]any) { m["encryption"] = "age" })},
-		{"packed otherwise", `it is packed as "xz"`, headed(func(m map[string]any) { m["packing"] = "xz" })},
-		{"another index", "it does not hold what it says", headed(func(m map[string]any) { m["index"] = 1 })},
-		{"another cluster", "it does not hold what it says", headed(func(m map[string]any) { m["cluster"] = "c9" })},
+		{"packed otherwise", `it is compressed with "xz"`, headed(func(m map[string]any) { m["packing"] = "xz" })},
+		{"another index", "its contents do not match its header", headed(func(m map[string]any) { m["index"] = 1 })},
+		{"another cluster", "its contents do not match its header", headed(func(m map[string]any) { m["cluster"] = "c9" })},
 		{"no state", "snapshot", consensus.SealBackup(bytes.Clone(whole[:bytes.IndexByte(whole, '\n')+1]))},
 	} {
 		_, got, err := consensus.ReadBackup(bytes.NewReader(tc.file))

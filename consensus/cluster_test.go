@@ -15,6 +15,7 @@ import (
 )
 
 func TestAnyNodeTakesACommandAndSeesItAtOnce(t *testing.T) {
+	t.Parallel()
 	c := consensustest.NewCluster(t, 3, nil)
 	for round := range 30 {
 		for i, n := range c.Nodes {
@@ -46,6 +47,7 @@ func TestAnyNodeTakesACommandAndSeesItAtOnce(t *testing.T) {
 }
 
 func TestLosingTheLeaderLosesNothing(t *testing.T) {
+	t.Parallel()
 	c := consensustest.NewCluster(t, 3, nil)
 	var mu sync.Mutex
 	acked := map[string]bool{}
@@ -105,6 +107,7 @@ func TestLosingTheLeaderLosesNothing(t *testing.T) {
 }
 
 func TestHandingOverFailsNoWrite(t *testing.T) {
+	t.Parallel()
 	c := consensustest.NewCluster(t, 3, func(_ int, cfg *consensus.Config) { cfg.Heartbeat = 250 * time.Millisecond })
 	stop := make(chan struct{})
 	var writers sync.WaitGroup
@@ -133,6 +136,7 @@ func TestHandingOverFailsNoWrite(t *testing.T) {
 }
 
 func TestANodeThatStartsWithoutOthersShowsWhatItHas(t *testing.T) {
+	t.Parallel()
 	c := consensustest.NewCluster(t, 3, nil)
 	for i := range 50 {
 		consensustest.Propose[*fleet.Node](t, c.Nodes[i%3], putNode(fmt.Sprint(i)))
@@ -156,6 +160,7 @@ func TestANodeThatStartsWithoutOthersShowsWhatItHas(t *testing.T) {
 }
 
 func TestMembers(t *testing.T) {
+	t.Parallel()
 	consensus.Slow(t)
 	c := consensustest.NewCluster(t, 3, nil)
 	ctx := t.Context()
@@ -205,6 +210,7 @@ func TestMembers(t *testing.T) {
 // A vote that a person gives stays given, and another goes for it. So the only
 // voter of two nodes can be removed, by the way that its refusal names.
 func TestAVoteThatIsGivenStays(t *testing.T) {
+	t.Parallel()
 	voters := func(n *consensus.Node) (out []string) {
 		for _, m := range n.Status().Members {
 			if m.Voter {
@@ -246,6 +252,7 @@ func TestAVoteThatIsGivenStays(t *testing.T) {
 }
 
 func TestADamagedNodeIsFilledAgain(t *testing.T) {
+	t.Parallel()
 	c := consensustest.NewCluster(t, 3, nil)
 	for i := range 20 {
 		consensustest.Propose[*fleet.Node](t, c.Nodes[0], putNode(fmt.Sprint(i)))

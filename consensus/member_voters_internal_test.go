@@ -28,7 +28,7 @@ func carryOut(members []voterState, s step) []voterState {
 
 // Whatever the members are like, the rules come to an end, keep a majority in
 // reach and never take the vote of the node that leads.
-func TestTheRulesOfSeatsComeToAnEnd(t *testing.T) {
+func TestTheRulesForVotersComeToAnEnd(t *testing.T) {
 	t.Parallel()
 	Slow(t)
 	now := time.Now()

@@ -16,6 +16,7 @@ import (
 // A code is used once, however many ask, at whatever node. The compare is
 // where the set is: in the rules, not in who takes the request.
 func TestOneOfAHundredParallelRedeemsSucceeds(t *testing.T) {
+	t.Parallel()
 	c := consensustest.NewCluster(t, 3, nil)
 	expires := time.Now().Add(time.Hour)
 	consensustest.Propose[*fleet.Token](t, c.Nodes[1], fleet.CreateToken{ID: "j", SecretHash: "join", ExpiresAt: expires})
@@ -76,6 +77,7 @@ func TestOneOfAHundredParallelRedeemsSucceeds(t *testing.T) {
 // What a user holds is void at a node as soon as it has the
 // entry, and a node that has verified its state has it.
 func TestWhoIsDisabledHoldsNothingAtAnyNode(t *testing.T) {
+	t.Parallel()
 	c := consensustest.NewCluster(t, 3, nil)
 	now := time.Now()
 	consensustest.Propose[*fleet.User](t, c.Nodes[0], fleet.PutUser{ID: "u-1", Name: "ann", Role: fleet.Admin})
@@ -132,6 +134,7 @@ func TestWhoIsDisabledHoldsNothingAtAnyNode(t *testing.T) {
 }
 
 func TestWhoAsksIsToldWhereverTheLeaderIs(t *testing.T) {
+	t.Parallel()
 	c := consensustest.NewCluster(t, 3, nil)
 	for i, n := range c.Nodes {
 		ctx := fleet.WithOrigin(t.Context(), fleet.Origin{Name: fmt.Sprint("person", i), From: "192.0.2.7"})

@@ -17,6 +17,7 @@ import (
 // What another node sends as an entry is answered in words or not at all: it never
 // reaches the log, and the leader goes on to answer.
 func TestALeaderIsGivenNonsenseToPropose(t *testing.T) {
+	t.Parallel()
 	c := consensustest.NewCluster(t, 3, nil)
 	leader := c.Leader()
 	other := c.Others(leader)[0]

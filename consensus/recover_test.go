@@ -52,7 +52,7 @@ func TestASurvivorGoesOnAlone(t *testing.T) {
 	if err := n.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := survivor(t, cfg.Dir).Recover("ann", "again"); err == nil || !strings.Contains(err.Error(), "a cluster of its own already") {
+	if err := survivor(t, cfg.Dir).Recover("ann", "again"); err == nil || !strings.Contains(err.Error(), "already a cluster of its own") {
 		t.Errorf("the second time it says %v", err)
 	}
 }
@@ -79,7 +79,7 @@ func TestOnlyADirectoryOfANodeCanBeRecovered(t *testing.T) {
 	}
 	running := consensustest.Config(t.TempDir())
 	consensustest.Open(t, running)
-	for dir, says := range map[string]string{empty + "/none": "no such file", empty: "is empty", strange: "is no node's data directory", running.Dir: "in use by process"} {
+	for dir, says := range map[string]string{empty + "/none": "no such file", empty: "is empty", strange: "is not a node's data directory", running.Dir: "in use by process"} {
 		if _, err := consensus.OpenSurvivor(dir, quiet); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: it says %v", dir, err)
 		}
@@ -141,6 +141,7 @@ func TestR19_ARecoverThatWasCutOffIsBegunAnewOrComplete(t *testing.T) {
 }
 
 func TestOneOfThreeGoesOnAndOthersJoinAnew(t *testing.T) {
+	t.Parallel()
 	c := consensustest.NewCluster(t, 3, nil)
 	consensustest.Propose[*fleet.Cluster](t, c.Nodes[1], fleet.PutCluster{Cluster: fleet.Cluster{ID: "c1"}})
 	for i := range 20 {

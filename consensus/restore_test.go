@@ -219,12 +219,12 @@ func TestRestoreTouchesNothingThatIsThere(t *testing.T) {
 	defer release()
 	for _, tc := range []struct{ what, dir, says string }{
 		{"a cluster of three", clusterDir(t, map[string]string{"n2": "127.0.0.1:2", "n3": "127.0.0.1:3"}).Dir,
-			"that of node n1, one of the 3 of a cluster: a backup in its place would be a second truth beside theirs. Remove the node from its cluster first (lpmos node remove n1, on another node)"},
-		{"a node alone", one.Dir, "that of node lonely already: move it away, or restore into another directory"},
+			"belongs to node n1 in a cluster of 3: restoring here would split that cluster in two. Remove the node from its cluster first (lpmos node remove n1, on another node)"},
+		{"a node alone", one.Dir, "already belongs to node lonely: move it away, or restore into another directory"},
 		{"a running node", running.Dir, "data directory is in use by process"},
 		{"another restore", busy, "data directory is in use by process"},
-		{"a damaged log", broken.Dir, "it cannot be read"},
-		{"somebody's papers", strange, "is no node's data directory"},
+		{"a damaged log", broken.Dir, "which cannot be read"},
+		{"somebody's papers", strange, "is not a node's data directory"},
 	} {
 		before := files(t, filepath.Dir(tc.dir))
 		if _, err := consensus.Restore(restoring(tc.dir, s)); err == nil || !strings.Contains(err.Error(), tc.says) {

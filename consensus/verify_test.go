@@ -17,6 +17,7 @@ import (
 // A node that was filled by a snapshot has a log with a hole behind it: what it
 // had before, and what came after. That is no damage.
 func TestANodeFilledByASnapshotStartsAgain(t *testing.T) {
+	t.Parallel()
 	consensus.Slow(t)
 	at := -1
 	c := consensustest.NewCluster(t, 3, func(i int, cfg *consensus.Config) {
@@ -89,6 +90,7 @@ func leavePhantoms(t *testing.T, c *consensustest.Cluster) (was int, last uint64
 // What a dead leader wrote and nobody agreed on is not to be seen by who has
 // verified the state.
 func TestWhoVerifiesSeesNothingThatWasNotAgreedOn(t *testing.T) {
+	t.Parallel()
 	c := consensustest.NewCluster(t, 3, func(_ int, cfg *consensus.Config) { cfg.Heartbeat = 300 * time.Millisecond })
 	was, _ := leavePhantoms(t, c)
 	c.Leader()
@@ -109,6 +111,7 @@ func TestWhoVerifiesSeesNothingThatWasNotAgreedOn(t *testing.T) {
 // Whoever was shown entries that were not agreed on is not let go on behind them:
 // others stand there now.
 func TestWhoSawWhatWasNotAgreedOnLooksAnew(t *testing.T) {
+	t.Parallel()
 	c := consensustest.NewCluster(t, 3, func(_ int, cfg *consensus.Config) { cfg.Heartbeat = 300 * time.Millisecond })
 	was, last := leavePhantoms(t, c)
 	c.Start(was)
@@ -166,6 +169,7 @@ func TestTheVerifiedIndexCoversWhatIsBehindASnapshot(t *testing.T) {
 
 // A node may stop after it has stored a snapshot from the leader and before it has restored it.
 func TestASnapshotThatCameJustBeforeAStopIsRestored(t *testing.T) {
+	t.Parallel()
 	consensus.Slow(t)
 	c := consensustest.NewCluster(t, 3, nil)
 	lead := c.Leader()

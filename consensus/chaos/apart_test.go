@@ -45,8 +45,10 @@ func apart(t *testing.T) bool {
 
 // onEach runs a test on file systems that tell of a full disk each in their own way.
 func onEach(t *testing.T, test func(t *testing.T, kind string)) {
+	t.Parallel()
 	for _, kind := range []string{"tmpfs", "ext4"} {
 		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
 			if _, err := os.Stat("/dev/loop-control"); kind == "ext4" && (err != nil || os.Getuid() != 0) {
 				t.Skip("a file system in a file needs root and the loop device")
 			}

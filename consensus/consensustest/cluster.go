@@ -82,7 +82,7 @@ func (c *Cluster) Start(i int) {
 	}
 	cfg := Config(c.dirs[i])
 	cfg.NodeID, cfg.Name, cfg.Network, cfg.Join = Name(i), Name(i), port, i > 0
-	cfg.SettleAfter = 200 * time.Millisecond
+	cfg.Heartbeat, cfg.SettleAfter = 250*time.Millisecond, 200*time.Millisecond // tests run side by side
 	if c.tune != nil {
 		c.tune(i, &cfg)
 	}

@@ -1,6 +1,6 @@
 // Package consensustest gives tests a consensus.Node on a directory of its own.
 //
-// Cluster is several of them on a Network that can be cut, slowed and healed.
+// Cluster is several of them on a Network that can be cut and healed.
 package consensustest
 
 import (

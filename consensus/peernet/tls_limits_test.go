@@ -108,7 +108,7 @@ func TestThereAreNotManyNewcomersAtOnce(t *testing.T) {
 		t.Errorf("one too many was kept: %v", err)
 	}
 	until(t, 10*time.Second, "a line in the log", func() bool { return n.log.count() > 0 })
-	if n.log.count() != 1 || !strings.Contains(n.log.String(), "32 others want to join already") {
+	if n.log.count() != 1 || !strings.Contains(n.log.String(), "32 other nodes are already trying to join") {
 		t.Errorf("the log says: %s", n.log)
 	}
 }

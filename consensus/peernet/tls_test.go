@@ -224,10 +224,10 @@ func TestACertificateIsLookedUpForEachConnection(t *testing.T) {
 	renewed := a.sign(t, "n2.c1", nil)
 	cert := *a.sign(t, "n2.c1", func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Second) })
 	n2 := newTLS(t, a, &cert)
-	if _, err := n1.Dial(t.Context(), n2.Address(), peernet.KindCall); err == nil || !strings.Contains(err.Error(), "certificate of node n2 holds from") {
+	if _, err := n1.Dial(t.Context(), n2.Address(), peernet.KindCall); err == nil || !strings.Contains(err.Error(), "certificate of node n2 is valid from") {
 		t.Errorf("a server whose certificate has ended: %v", err)
 	}
-	if _, err := n2.Dial(t.Context(), n1.Address(), peernet.KindCall); err == nil || !strings.Contains(err.Error(), "own certificate ended") {
+	if _, err := n2.Dial(t.Context(), n1.Address(), peernet.KindCall); err == nil || !strings.Contains(err.Error(), "own certificate expired") {
 		t.Errorf("a client whose certificate has ended: %v", err)
 	}
 	until(t, 10*time.Second, "n2 tells that it was refused", func() bool { return n2.log.count() == 1 })
@@ -261,10 +261,10 @@ func TestWrongCertificates(t *testing.T) {
 		client     *tls.Config
 	}{
 		{"none", "client didn't provide a certificate", &tls.Config{NextProtos: raft}},
-		{"another authority", "did not sign that", &tls.Config{NextProtos: raft, Certificates: []tls.Certificate{*theirs.sign(t, "n2.c1", nil)}}},
-		{"its own", "did not sign that", &tls.Config{NextProtos: raft,
+		{"another authority", "did not sign its certificate", &tls.Config{NextProtos: raft, Certificates: []tls.Certificate{*theirs.sign(t, "n2.c1", nil)}}},
+		{"its own", "did not sign its certificate", &tls.Config{NextProtos: raft,
 			Certificates: []tls.Certificate{{Certificate: [][]byte{alone.Raw}, PrivateKey: key, Leaf: alone}}}},
-		{"another cluster", "it is of another cluster: it is node n2 of cluster c2, and this is cluster c1", &tls.Config{NextProtos: raft, Certificates: []tls.Certificate{*ours.sign(t, "n2.c2", nil)}}},
+		{"another cluster", "it belongs to another cluster: it is node n2 of cluster c2, and this is cluster c1", &tls.Config{NextProtos: raft, Certificates: []tls.Certificate{*ours.sign(t, "n2.c2", nil)}}},
 		{"no node", "no certificate of a node", &tls.Config{NextProtos: raft, Certificates: []tls.Certificate{*ours.sign(t, "agent", nil)}}},
 		{"ended", "set the clock", &tls.Config{NextProtos: raft, Certificates: []tls.Certificate{
 			*ours.sign(t, "n2.c1", func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) })}}},
@@ -274,7 +274,7 @@ func TestWrongCertificates(t *testing.T) {
 			*ours.sign(t, "n2.c1", func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth} })}}},
 		{"an old TLS", "unsupported versions", &tls.Config{NextProtos: raft, MaxVersion: tls.VersionTLS12, Certificates: []tls.Certificate{*ours.sign(t, "n2.c1", nil)}}},
 		{"another protocol", "unsupported application protocols", &tls.Config{NextProtos: []string{"h2"}, Certificates: []tls.Certificate{*ours.sign(t, "n2.c1", nil)}}},
-		{"no protocol", "does not say what it wants to speak", &tls.Config{Certificates: []tls.Certificate{*ours.sign(t, "n2.c1", nil)}}},
+		{"no protocol", "did not name a protocol", &tls.Config{Certificates: []tls.Certificate{*ours.sign(t, "n2.c1", nil)}}},
 		{"a newcomer that wants more", "client didn't provide a certificate", &tls.Config{NextProtos: []string{string(peernet.KindJoin), string(peernet.KindRaft)}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -372,8 +372,8 @@ func TestDiallingWhatIsNoNodeOfOurs(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ name, address, want string }{
-		{"another cluster", other.Address(), "it is of another cluster: it is node n9 of cluster c9, and this is cluster c1"},
-		{"another authority", forged.Address(), "it is of another cluster"},
+		{"another cluster", other.Address(), "it belongs to another cluster: it is node n9 of cluster c9, and this is cluster c1"},
+		{"another authority", forged.Address(), "it belongs to another cluster"},
 		{"a mail server", plain.Addr().String(), "does not speak TLS"},
 		{"nobody", closed.Address(), "connection refused"},
 	} {
