@@ -3,41 +3,17 @@ package appliance
 import (
 	"cmp"
 	"context"
-	"errors"
-	"io"
-	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/agents"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/images"
-	"github.com/lpmos/lpmos/images/efi"
 	"github.com/lpmos/lpmos/netboot"
-	"github.com/lpmos/lpmos/ui/api"
 )
-
-// Siblings never import each other. Each adapter here gives one room the service
-// it declared, out of another.
-
-// clusterAdapter is the consensus node as the API sees it.
-type clusterAdapter struct{ *consensus.Node }
-
-func (c clusterAdapter) Watch(since uint64) (api.Watcher, error) {
-	w, err := c.Node.Watch(since)
-	if err != nil {
-		return nil, err
-	}
-	return w, nil
-}
-
-func (c clusterAdapter) SnapshotAndWatch(f func(*fleet.State)) api.Watcher {
-	return c.Node.SnapshotAndWatch(f)
-}
 
 // fleetAdapter is what netboot asks of the fleet.
 type fleetAdapter struct {
@@ -144,155 +120,62 @@ func (f fleetAdapter) Taken(addr netip.Addr) bool {
 	return taken
 }
 
-// schedulerAdapter is the image store's scheduler as agents ask it.
-type schedulerAdapter struct{ *images.Scheduler }
-
-func (s schedulerAdapter) Next(ctx context.Context, base string, req wire.NextRequest) (wire.NextResponse, error) {
-	res, err := s.Scheduler.Next(ctx, base, req)
-	return res, chunkError(err)
+// machineStates is what netboot cannot see of a machine on the wire.
+type machineStates struct {
+	cluster *consensus.Node
+	agents  *agents.Server
 }
 
-// chunkError makes what ends an install a refusal. Anything else, an image that is
-// not on this node yet or a disk that cannot be read just now, stays what it is:
-// the agent asks again.
-func chunkError(err error) error {
-	var code fleet.Code
-	switch {
-	case errors.Is(err, images.ErrBadRequest):
-		code = fleet.Invalid
-	case errors.Is(err, images.ErrNotFound):
-		code = fleet.NotFound
-	case errors.Is(err, images.ErrSourceExhausted), errors.Is(err, images.ErrCorrupt):
-		code = fleet.Precondition
-	default:
-		return err
-	}
-	return &fleet.Error{Code: code, Message: err.Error()}
-}
-
-// imageAdapter is the image store as the API sees it.
-type imageAdapter struct {
-	store   *images.Store
-	fetcher *images.Fetcher
-}
-
-func (i imageAdapter) Import(ctx context.Context, r io.Reader, o api.ImportOptions) (api.ImportedImage, error) {
-	opts := images.ImportOptions{SHA256: o.SHA256, SHA512: o.SHA512, FileBytes: o.FileBytes}
-	if o.Progress != nil {
-		opts.Progress = func(p images.ImportProgress) { o.Progress(p.FileRead, p.FileBytes) }
-	}
-	m, digest, err := i.store.Import(ctx, r, opts)
-	if err != nil {
-		return api.ImportedImage{}, imageError(err)
-	}
-	info, err := i.store.Info(digest)
-	if err != nil {
-		return api.ImportedImage{}, err
-	}
-	facts, arch, err := i.store.Facts(digest)
-	if err != nil {
-		return api.ImportedImage{}, err
-	}
-	return api.ImportedImage{Digest: digest, SizeBytes: m.SizeBytes, StoredBytes: info.StoredBytes, SectorBytes: m.SectorBytes, Arch: arch, Facts: &facts}, nil
-}
-
-func (i imageAdapter) ImportFile(ctx context.Context, r io.Reader, o api.ImportOptions) (string, uint64, error) {
-	digest, size, err := i.store.ImportFile(ctx, r, images.ImportOptions{FileBytes: o.FileBytes, MaxBytes: o.MaxBytes})
-	return digest, size, imageError(err)
-}
-
-func (i imageAdapter) SignedBy(ctx context.Context, digest string, size uint64, arch string) []string {
-	f, err := i.store.OpenFile(ctx, digest)
-	if err != nil {
-		return nil
-	}
-	program, err := efi.Read(f, int64(size))
-	if err != nil || arch != "" && arch != program.Arch {
-		return nil
-	}
-	return program.SignedBy
-}
-
-func (i imageAdapter) Fetch(ctx context.Context, url string, o api.ImportOptions) (api.ImportedImage, error) {
-	if o.Sums != "" {
-		digest, err := i.fetcher.StatedSum(ctx, url, o.Sums)
-		if err != nil {
-			return api.ImportedImage{}, err
+func (j machineStates) of(mac string) netboot.MachineState {
+	var m *fleet.Machine
+	var t *fleet.Task
+	var before []*fleet.Evidence
+	toDisk := false
+	j.cluster.View(func(s *fleet.State) {
+		if m = s.MachineByMAC(mac); m != nil {
+			t = s.Task(m.TaskID)
+			toDisk = s.Boot(mac).Action == fleet.BootLocal
 		}
-		if o.SHA256 = digest; len(digest) > 64 {
-			o.SHA256, o.SHA512 = "", digest
+		if t != nil && t.Status == wire.StatusCompleted && t.CameUp == nil {
+			before = s.Evidence(m.ID)
 		}
+	})
+	if m == nil {
+		return netboot.MachineState{}
 	}
-	fetch := i.fetcher.Fetch
-	if o.SHA256 != "" || o.SHA512 != "" {
-		fetch = i.fetcher.FetchKnown
-	}
-	body, size, err := fetch(ctx, url, images.DefaultMaxBytes)
-	if err != nil {
-		return api.ImportedImage{}, imageError(err)
-	}
-	defer body.Close()
-	o.FileBytes = size
-	return i.Import(ctx, body, o)
-}
-
-func (i imageAdapter) Delete(digest string) error {
-	if err := i.store.Delete(digest); err != nil && !errors.Is(err, images.ErrNotFound) {
-		return err
-	}
-	return nil
-}
-
-// imageError makes a refusal of the store one that people get to read.
-func imageError(err error) error {
-	var refused *images.RefusedError
-	var full *images.SpaceError
-	switch {
-	case errors.As(err, &refused):
-		return &fleet.Error{Code: fleet.Invalid, Message: err.Error()}
-	case errors.As(err, &full):
-		return api.NewProblem(http.StatusInsufficientStorage, err.Error())
-	}
-	return err
-}
-
-// leaseAdapter is netboot's book of leases as the API sees it.
-type leaseAdapter struct{ server *netboot.Server }
-
-func lease(h netboot.Holding) api.Lease {
-	return api.Lease{Address: h.Addr.String(), State: h.State, MAC: h.MAC, Until: h.Until, Why: h.Why}
-}
-
-func (s leaseAdapter) Leases() []api.Lease {
-	table := s.server.LeaseTable()
-	out := make([]api.Lease, len(table))
-	for i, h := range table {
-		out[i] = lease(h)
-	}
+	out := machineStateOf(m, t, j.agents.LastContact(m.ID))
+	out.UpTook, out.ToDisk = upTook(before), toDisk
 	return out
 }
 
-func (s leaseAdapter) Release(addr netip.Addr) (api.Lease, bool, error) {
-	was, err := s.server.FreeLease(addr)
-	if errors.Is(err, netboot.ErrNoLease) {
-		return api.Lease{}, false, nil
-	}
-	return lease(was), err == nil, err
-}
-
-func (s leaseAdapter) Objection(addr netip.Addr, macs, ids []string) string {
-	return s.server.AddressConflict(addr, macs, ids)
-}
-
-// netbootInterfaces turns what was configured into what netboot takes.
-func netbootInterfaces(in []config.Interface) ([]netboot.Interface, error) {
-	var out []netboot.Interface
-	for _, c := range in {
-		n, err := c.Netboot()
-		if err != nil {
-			return nil, err
+// upTook is the longest that a machine's systems took from the end of the install to
+// their first word, as far as that is known.
+func upTook(installs []*fleet.Evidence) (longest time.Duration) {
+	for _, e := range installs {
+		if e.CameUp != nil && !e.EndedAt.IsZero() {
+			longest = max(longest, e.CameUp.At.Sub(e.EndedAt))
 		}
-		out = append(out, n)
 	}
-	return out, nil
+	return longest
+}
+
+// machineStateOf is the journey of a machine whose latest task is t, or nil.
+func machineStateOf(m *fleet.Machine, t *fleet.Task, contact time.Time) netboot.MachineState {
+	out := netboot.MachineState{AgentSpoke: m.ReportedAt, Question: m.Question}
+	if contact.After(out.AgentSpoke) {
+		out.AgentSpoke = contact
+	}
+	if t == nil {
+		return out
+	}
+	switch t.Status {
+	case wire.StatusPendingApproval, wire.StatusNeedsReview, wire.StatusApproved, wire.StatusInstalling:
+		out.AgentDue = m.Held == nil && !m.AgentDone
+	case wire.StatusCompleted:
+		out.Installed = t.FinishedAt
+		if t.CameUp != nil {
+			out.CameUp = t.CameUp.At
+		}
+	}
+	return out
 }

@@ -60,3 +60,73 @@ func TestWhoIsKnownByAnId(t *testing.T) {
 		t.Errorf("%v", got)
 	}
 }
+
+// An install that ended at a node that was cut off has ended there: the machine is
+// told to boot its disk, although the state says that it is being written.
+func TestAMachineBootsWhatWasInstalledWithoutTheOthers(t *testing.T) {
+	c := consensustest.NewCluster(t, 3, nil)
+	node := c.Nodes[2]
+	const mac = "52:54:00:aa:bb:01"
+	inv := wire.Inventory{NICs: []wire.NIC{{Name: "eth0", MAC: mac}}, Disks: []wire.Disk{
+		{Name: "sr0", Serial: "CD", SizeBytes: 1 << 30, Removable: true},
+		{Name: "sda", Serial: "D1", SizeBytes: 64 << 20, LogicalSector: 512},
+		{Name: "sdb", Serial: "D2", SizeBytes: 8 << 30, LogicalSector: 512},
+	}}
+	consensustest.Propose[*fleet.Image](t, node, fleet.PutImage{Image: fleet.Image{Name: "tiny", OSType: "tiny", Digest: fmt.Sprintf("%064d", 1), SizeBytes: 128 << 20, Sector: 512}})
+	consensustest.Propose[*fleet.Machine](t, node, fleet.ReportMachine{NewID: "m-1", BootID: "boot-1", SessionHash: "s", MAC: mac, Inventory: inv})
+	task := consensustest.Propose[*fleet.Task](t, node, fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{OSType: "tiny"}, PhoneToken: "x"})
+	consensustest.Propose[*fleet.Task](t, node, fleet.DecideTask{TaskID: "t-1", Approved: true, PlanHash: task.PlanHash, By: "anna"})
+	consensustest.Propose[*fleet.Task](t, node, fleet.StartInstall{TaskID: "t-1", Generation: 1, PlanHash: task.PlanHash, SessionHash: "s"})
+	adapter := fleetAdapter{node, time.Now}
+	if d := adapter.Decide(t.Context(), netboot.Machine{MAC: mac}); d.Action != netboot.BootAgent {
+		t.Errorf("while it installs: %+v", d)
+	}
+	c.Isolate(2)
+	if err := node.Defer(fleet.FinishInstall{TaskID: "t-1", Generation: 1, SessionHash: "s"}); err != nil {
+		t.Fatal(err)
+	}
+	if d := adapter.Decide(t.Context(), netboot.Machine{MAC: mac}); d.Action != netboot.BootLocal || d.LocalDrive != 1 {
+		t.Errorf("after it has ended: %+v", d)
+	}
+}
+
+func TestMachineStates(t *testing.T) {
+	at := func(s int64) time.Time { return time.Unix(s, 0) }
+	for name, c := range map[string]struct {
+		m       fleet.Machine
+		t       *fleet.Task
+		contact time.Time
+		want    netboot.MachineState
+	}{
+		"nothing is asked of it":   {m: fleet.Machine{ReportedAt: at(5)}, want: netboot.MachineState{AgentSpoke: at(5)}},
+		"it speaks":                {m: fleet.Machine{ReportedAt: at(5)}, contact: at(9), want: netboot.MachineState{AgentSpoke: at(9)}},
+		"it waits for approval":    {m: fleet.Machine{ReportedAt: at(5)}, t: &fleet.Task{Status: wire.StatusPendingApproval}, want: netboot.MachineState{AgentSpoke: at(5), AgentDue: true}},
+		"its agent is to leave":    {m: fleet.Machine{ReportedAt: at(5), AgentDone: true}, t: &fleet.Task{Status: wire.StatusInstalling}, want: netboot.MachineState{AgentSpoke: at(5)}},
+		"it is installed":          {m: fleet.Machine{ReportedAt: at(5)}, t: &fleet.Task{Status: wire.StatusCompleted, FinishedAt: at(8)}, want: netboot.MachineState{AgentSpoke: at(5), Installed: at(8)}},
+		"it is up":                 {m: fleet.Machine{ReportedAt: at(5)}, t: &fleet.Task{Status: wire.StatusCompleted, FinishedAt: at(8), CameUp: &fleet.CameUp{At: at(9)}}, want: netboot.MachineState{AgentSpoke: at(5), Installed: at(8), CameUp: at(9)}},
+		"a person has to look":     {m: fleet.Machine{Question: "which?"}, want: netboot.MachineState{Question: "which?"}},
+		"the next task is waiting": {m: fleet.Machine{ReportedAt: at(5)}, t: &fleet.Task{Status: wire.StatusReady, FinishedAt: at(8)}, want: netboot.MachineState{AgentSpoke: at(5)}},
+	} {
+		if got := machineStateOf(&c.m, c.t, c.contact); got != c.want {
+			t.Errorf("%s: %+v, want %+v", name, got, c.want)
+		}
+	}
+}
+
+func TestHowLongASystemTookIsTheLongestThatIsKnown(t *testing.T) {
+	at := func(s int64) time.Time { return time.Unix(s, 0) }
+	up := func(s int64) *fleet.CameUp { return &fleet.CameUp{At: at(s)} }
+	for name, c := range map[string]struct {
+		installs []*fleet.Evidence
+		want     time.Duration
+	}{
+		"none yet":             {},
+		"one that is not up":   {installs: []*fleet.Evidence{{EndedAt: at(100)}}},
+		"several":              {installs: []*fleet.Evidence{{EndedAt: at(500)}, {EndedAt: at(100), CameUp: up(140)}, {EndedAt: at(10), CameUp: up(205)}, {EndedAt: at(1), CameUp: up(2)}}, want: 195 * time.Second},
+		"one that did not end": {installs: []*fleet.Evidence{{CameUp: up(140)}}},
+	} {
+		if got := upTook(c.installs); got != c.want {
+			t.Errorf("%s: %s, want %s", name, got, c.want)
+		}
+	}
+}

@@ -3,10 +3,13 @@ package appliance
 import (
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
 	"testing"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/images"
+	"github.com/lpmos/lpmos/ui/api"
 )
 
 // What an agent is refused ends its install; what it is told to be our trouble is
@@ -28,5 +31,20 @@ func TestWhichTroubleWithChunksEndsAnInstall(t *testing.T) {
 		if got := fleet.ErrorCode(err); got != c.want || (err == nil) != (c.err == nil) {
 			t.Errorf("%v becomes %v (%q), want %q", c.err, err, got, c.want)
 		}
+	}
+}
+
+func TestImageErrorsReachPeople(t *testing.T) {
+	var refused *fleet.Error
+	if err := imageError(&images.RefusedError{Reason: "it is a web page"}); !errors.As(err, &refused) || refused.Code != fleet.Invalid {
+		t.Errorf("a refused image: %#v", err)
+	}
+	var problem *api.Problem
+	full := fmt.Errorf("import: %w", &images.SpaceError{Free: 1 << 30, Need: 2 << 30})
+	if err := imageError(full); !errors.As(err, &problem) || problem.Status != http.StatusInsufficientStorage || problem.Detail != full.Error() {
+		t.Errorf("a full disk: %#v", err)
+	}
+	if err := imageError(io.EOF); err != io.EOF {
+		t.Errorf("anything else: %v", err)
 	}
 }

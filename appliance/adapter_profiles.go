@@ -219,18 +219,3 @@ func (s profileAdapter) File(ctx context.Context, digest, path string) (io.Reade
 	}
 	return within, within.Size(), nil
 }
-
-// lapseBoots writes down which machines did not netboot in time.
-func lapseBoots(ctx context.Context, cluster interface {
-	Propose(context.Context, fleet.Body) (any, error)
-	View(func(*fleet.State))
-}, now time.Time) error {
-	var over []fleet.LapseBoot
-	cluster.View(func(st *fleet.State) { over = st.LapsedBoots(now) })
-	for _, b := range over {
-		if _, err := cluster.Propose(ctx, b); err != nil {
-			return err
-		}
-	}
-	return nil
-}

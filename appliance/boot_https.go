@@ -5,51 +5,47 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"net"
+	"log/slog"
 	"net/netip"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/cluster"
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/netboot"
 )
 
 // httpsBoot is what this node shows firmware that boots over HTTPS: the certificate of the
 // configuration, or one of the cluster's authority for firmware, which lies sealed in the
 // log. Any node can make that; the first is kept.
 type httpsBoot struct {
-	member *member
-	addrs  []netip.Addr       // at which machines reach this node
-	given  *peopleCertificate // nil: the cluster's
+	member *cluster.Member
+	addrs  []netip.Addr   // at which machines reach this node
+	given  *dashboardCert // nil: the cluster's
+	log    *slog.Logger
 
 	mu    sync.Mutex
 	shown *tls.Certificate
 }
 
 // newHTTPSBoot is nil where it is off.
-func newHTTPSBoot(cfg config.Config, m *member, networks []servedNetwork) (*httpsBoot, error) {
+func newHTTPSBoot(cfg config.Config, m *cluster.Member, addrs []netip.Addr, log *slog.Logger) (*httpsBoot, error) {
 	if cfg.HTTPSBoot == "off" || cfg.HTTPSBoot == "" {
 		return nil, nil
 	}
-	h := &httpsBoot{member: m}
-	for _, n := range networks {
-		if n.onWire {
-			h.addrs = append(h.addrs, n.addr)
-		}
-	}
+	h := &httpsBoot{member: m, addrs: addrs, log: log}
 	if cfg.HTTPSBoot != "tls_cert" {
 		return h, nil
 	}
-	h.given = &peopleCertificate{member: m, certFile: cfg.TLSCert, keyFile: cfg.TLSKey, now: time.Now}
+	h.given = &dashboardCert{log: log, certFile: cfg.TLSCert, keyFile: cfg.TLSKey}
 	cert, err := h.given.get(nil)
 	if err == nil && cert.Leaf.PublicKeyAlgorithm != x509.RSA {
-		m.log.Warn("tls_cert has no RSA key, and most firmware knows nothing else: it may refuse to boot over HTTPS", "file", cfg.TLSCert)
+		log.Warn("tls_cert has no RSA key, and most firmware knows nothing else: it may refuse to boot over HTTPS", "file", cfg.TLSCert)
 	}
-	if errors.Is(err, errCertificateEnded) { // other machines boot all the same
-		m.log.Error("firmware cannot boot over HTTPS", "err", err)
+	if errors.Is(err, errCertificateExpired) { // other machines boot all the same
+		log.Error("firmware cannot boot over HTTPS", "err", err)
 		err = nil
 	}
 	return h, err
@@ -59,7 +55,7 @@ func newHTTPSBoot(cfg config.Config, m *member, networks []servedNetwork) (*http
 // for it in the certificate. It is empty while the cluster has none: then no firmware can
 // believe it either, and comes without TLS as before.
 func (h *httpsBoot) host(at netip.Addr) string {
-	if h.given == nil && len(h.member.cluster().FirmwareCert) == 0 {
+	if h.given == nil && len(cluster.Record(h.member.Node).FirmwareCert) == 0 {
 		return ""
 	}
 	if h.given == nil {
@@ -87,11 +83,11 @@ func (h *httpsBoot) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, e
 	if h.shown != nil {
 		return h.shown, nil
 	}
-	record := h.member.cluster()
+	record := cluster.Record(h.member.Node)
 	if len(record.FirmwareCert) == 0 {
 		return nil, errors.New("the cluster has no authority for firmware yet")
 	}
-	ca, err := trust.OpenFirmwareCA(record.ID, record.FirmwareCert, record.FirmwareSealed, h.member.id.Secret)
+	ca, err := trust.OpenFirmwareCA(record.ID, record.FirmwareCert, record.FirmwareSealed, h.member.Identity.Secret)
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +100,7 @@ func (h *httpsBoot) run(ctx context.Context) error {
 	if h == nil || h.given != nil {
 		return nil
 	}
-	for told := false; ; {
+	for logged := false; ; {
 		err := h.make(ctx)
 		if err == nil {
 			_, err = h.certificate(nil)
@@ -112,20 +108,20 @@ func (h *httpsBoot) run(ctx context.Context) error {
 		if err == nil {
 			return nil
 		}
-		if ctx.Err() == nil && !told {
-			h.member.log.Warn("firmware cannot boot over HTTPS yet; it is tried again", "reason", err)
-			told = true
+		if ctx.Err() == nil && !logged {
+			h.log.Warn("firmware cannot boot over HTTPS yet; it is tried again", "reason", err)
+			logged = true
 		}
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(retryTime):
+		case <-time.After(2 * time.Second):
 		}
 	}
 }
 
 func (h *httpsBoot) make(ctx context.Context) error {
-	record, level := h.member.cluster(), 0
+	record, level := cluster.Record(h.member.Node), 0
 	h.member.View(func(s *fleet.State) { level = s.Level() })
 	switch {
 	case len(record.FirmwareCert) > 0:
@@ -137,23 +133,6 @@ func (h *httpsBoot) make(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	_, err = h.member.Propose(ctx, fleet.PutFirmwareKey{ClusterID: record.ID, Cert: ca.Certificate(), Sealed: ca.Seal(h.member.id.Secret)})
+	_, err = h.member.Propose(ctx, fleet.PutFirmwareKey{ClusterID: record.ID, Cert: ca.Certificate(), Sealed: ca.Seal(h.member.Identity.Secret)})
 	return err
-}
-
-// listen opens the port of each address, if it is on.
-func (h *httpsBoot) listen() (out []net.Listener, err error) {
-	if h == nil {
-		return nil, nil
-	}
-	for _, a := range h.addrs {
-		at := netip.AddrPortFrom(a, netboot.HTTPSPort).String()
-		l, err := net.Listen("tcp4", at)
-		if err != nil {
-			closeAll(out)
-			return nil, portError("https_boot", at, err)
-		}
-		out = append(out, l)
-	}
-	return out, nil
 }

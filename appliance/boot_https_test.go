@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/cluster"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
@@ -24,7 +25,7 @@ func TestFirmwareIsSentToANameInTheCertificate(t *testing.T) {
 	t.Parallel()
 	at := netip.MustParseAddr("10.0.0.1")
 	node := consensustest.Node(t)
-	clusters := &httpsBoot{member: &member{Node: node}}
+	clusters := &httpsBoot{member: &cluster.Member{Node: node}}
 	consensustest.Propose[any](t, node, fleet.PutCluster{Cluster: fleet.Cluster{ID: "c1"}})
 	consensustest.Propose[any](t, node, fleet.RaiseLevel{Level: 1})
 	if got := clusters.host(at); got != "" {
@@ -56,7 +57,7 @@ func TestFirmwareIsSentToANameInTheCertificate(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		given := &peopleCertificate{certFile: filepath.Join(t.TempDir(), "cert"), keyFile: filepath.Join(t.TempDir(), "key"), now: time.Now}
+		given := &dashboardCert{certFile: filepath.Join(t.TempDir(), "cert"), keyFile: filepath.Join(t.TempDir(), "key")}
 		for path, block := range map[string]*pem.Block{given.certFile: {Type: "CERTIFICATE", Bytes: der}, given.keyFile: {Type: "PRIVATE KEY", Bytes: secret}} {
 			if err := os.WriteFile(path, pem.EncodeToMemory(block), 0o600); err != nil {
 				t.Fatal(err)

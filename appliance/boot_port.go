@@ -28,8 +28,8 @@ func machineHandler(boot *netboot.Server, server *agents.Server, images http.Han
 	return mux
 }
 
-// bothWays lets a port speak TLS as this node, and plain HTTP.
-func bothWays(l net.Listener, id *trust.Identity) net.Listener {
+// withOptionalTLS lets a port speak TLS as this node, and plain HTTP.
+func withOptionalTLS(l net.Listener, id *trust.Identity) net.Listener {
 	return firstbyte.New(l, firstbyte.Config{TLS: &tls.Config{
 		MinVersion: tls.VersionTLS13,
 		// Every connection shows the certificate, which changes when it is renewed.

@@ -36,7 +36,7 @@ func TestMachinesAreAnsweredAsTheyAsk(t *testing.T) {
 	mux.Handle("/manifest/", agents.OverTLS(ok))
 	mux.Handle("/api/v1/agent/", agents.New(agents.Config{}).Handler())
 	srv := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}
-	l := bothWays(raw, id)
+	l := withOptionalTLS(raw, id)
 	ended := make(chan error, 1)
 	go func() { ended <- srv.Serve(l) }()
 	defer func() { srv.Close(); <-ended }()

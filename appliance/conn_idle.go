@@ -1,53 +1,19 @@
 package appliance
 
 import (
-	"container/list"
 	"fmt"
 	"net"
 	"net/http"
 	"time"
 )
 
-// idleConns are the connections of machines on which nothing is asked at the moment, the
-// one that has been so for the longest first. Firmware, iPXE and the agent each leave some
-// open: a thousand machines that boot at once would hold every seat by them for minutes.
-type idleConns struct {
-	order list.List // of net.Conn
-	at    map[net.Conn]*list.Element
-}
-
-func (i *idleConns) add(c net.Conn) {
-	if i.at == nil {
-		i.at = map[net.Conn]*list.Element{}
-	}
-	i.at[c] = i.order.PushBack(c)
-}
-
-func (i *idleConns) remove(c net.Conn) {
-	if e := i.at[c]; e != nil {
-		i.order.Remove(e)
-		delete(i.at, c)
-	}
-}
-
-// oldest takes out the one that has been idle for the longest; nil if there is none.
-func (i *idleConns) oldest() net.Conn {
-	e := i.order.Front()
-	if e == nil {
-		return nil
-	}
-	c := e.Value.(net.Conn)
-	i.remove(c)
-	return c
-}
-
 // watch is told by the server of the machines' door what each connection does.
 func (s *connLimits) watch(c net.Conn, state http.ConnState) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.idle.remove(c)
+	delete(s.idle, c)
 	if state == http.StateIdle {
-		s.idle.add(c)
+		s.idle[c] = time.Now()
 	}
 }
 
@@ -57,10 +23,16 @@ func (s *connLimits) makeRoom() {
 	for {
 		s.mu.Lock()
 		var c net.Conn
-		if s.full() {
-			c = s.idle.oldest()
+		if s.full(&s.machines) {
+			var oldest time.Time
+			for idle, since := range s.idle {
+				if c == nil || since.Before(oldest) {
+					c, oldest = idle, since
+				}
+			}
 		}
 		if c != nil {
+			delete(s.idle, c)
 			s.events["http.idle.closed"]++
 		}
 		s.mu.Unlock()
@@ -84,14 +56,14 @@ type shortage struct {
 func (s *connLimits) turnedAway(now time.Time) {
 	if now.Sub(s.short.last) > shortTime {
 		s.short = shortage{since: now}
-		s.log.Warn("machines are turned away: every connection that a node may hold is in use; they ask again, and fewer that boot at once, or another node, help", "connections", s.taken+s.came)
+		s.log.Warn("machines are turned away: every connection that a node may hold is in use; they ask again, and fewer that boot at once, or another node, help", "connections", s.machines.open+s.people.open)
 	}
 	s.short.machines++
 	s.short.last = now
 }
 
-// shortOf says what the node is short of; empty if it is of nothing.
-func (s *connLimits) shortOf(now time.Time) string {
+// alarm says what the node is short of; empty if it is of nothing.
+func (s *connLimits) alarm(now time.Time) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.short.machines == 0 || now.Sub(s.short.last) > shortTime {

@@ -31,20 +31,20 @@ func TestIdleConnectionsMakeRoom(t *testing.T) {
 }
 
 // That machines are turned away is logged once, and said for as long as it is so.
-func TestAShortageOfSeatsIsSaid(t *testing.T) {
+func TestRefusedMachinesRaiseAnAlarm(t *testing.T) {
 	var log bytes.Buffer
 	s := newConnLimits(slog.New(slog.NewTextHandler(&log, nil)))
-	if short := s.shortOf(time.Now()); short != "" {
+	if short := s.alarm(time.Now()); short != "" {
 		t.Errorf("a new node is short of seats: %s", short)
 	}
 	come(s.forMachines, machineConns+7)
-	if short := s.shortOf(time.Now()); !strings.HasPrefix(short, "7 connections of machines were refused since ") {
+	if short := s.alarm(time.Now()); !strings.HasPrefix(short, "7 connections of machines were refused since ") {
 		t.Errorf("with 7 turned away it says %q", short)
 	}
 	if n := strings.Count(log.String(), "machines are turned away"); n != 1 {
 		t.Errorf("it was logged %d times:\n%s", n, &log)
 	}
-	if short := s.shortOf(time.Now().Add(2 * shortTime)); short != "" {
+	if short := s.alarm(time.Now().Add(2 * shortTime)); short != "" {
 		t.Errorf("two minutes later it still says %q", short)
 	}
 }

@@ -20,11 +20,11 @@ import (
 // while somebody floods the dashboard machines still boot, and the other way
 // round people still see it. One machine needs a few.
 const (
-	allConns     = 4096
-	peopleConns  = allConns - 1024
-	machineConns = allConns - 256
-	seatsOfOne   = 128 // of one address, at the machines' door
-	peopleOfOne  = 256 // of one address, at the people's: several may come by one proxy
+	allConns            = 4096
+	peopleConns         = allConns - 1024
+	machineConns        = allConns - 256
+	machineConnsPerAddr = 128 // of one address, at the machines' door
+	peopleConnsPerAddr  = 256 // of one address, at the people's: several may come by one proxy
 )
 
 // A machine that takes nothing of an answer for stallTime is given up, and so is
@@ -40,46 +40,76 @@ type connLimits struct {
 	stall, body time.Duration
 	log         *slog.Logger
 
-	mu       sync.Mutex
-	people   map[netip.Addr]int
-	came     int // people
-	machines map[netip.Addr]int
-	taken    int // by machines
-	events   map[string]uint64
-	idle     idleConns
-	short    shortage
+	mu               sync.Mutex
+	people, machines connCount
+	events           map[string]uint64
+	idle             map[net.Conn]time.Time // machines' idle connections, and since when
+	short            shortage
+}
+
+// connCount counts the connections of users or of machines.
+type connCount struct {
+	name                string // prefix of its counters
+	limit, limitPerAddr int
+	open                int
+	byAddr              map[netip.Addr]int
 }
 
 func newConnLimits(log *slog.Logger) *connLimits {
-	return &connLimits{stall: stallTime, body: bodyLimit, log: log, people: map[netip.Addr]int{}, machines: map[netip.Addr]int{}, events: map[string]uint64{}}
+	return &connLimits{stall: stallTime, body: bodyLimit, log: log, events: map[string]uint64{}, idle: map[net.Conn]time.Time{},
+		people:   connCount{name: "people", limit: peopleConns, limitPerAddr: peopleConnsPerAddr, byAddr: map[netip.Addr]int{}},
+		machines: connCount{name: "http", limit: machineConns, limitPerAddr: machineConnsPerAddr, byAddr: map[netip.Addr]int{}}}
 }
 
-// forPeople limits who connects to the dashboard.
-func (s *connLimits) forPeople(l net.Listener) net.Listener {
-	return &limitedListener{l, s, nil, func(c net.Conn) (leave func()) {
-		one := comesFrom(c)
-		switch {
-		case s.people[one] >= peopleOfOne:
-			s.events["people.refused.too many"]++
-			return nil
-		case s.came >= peopleConns || s.came+s.taken >= allConns:
-			s.events["people.refused.full"]++
-			return nil
-		}
-		s.came++
-		s.people[one]++
-		return func() {
-			s.came--
-			if s.people[one]--; s.people[one] == 0 {
-				delete(s.people, one)
-			}
-		}
-	}}
+// forPeople limits connections to the dashboard.
+func (s *connLimits) forPeople(l net.Listener) net.Listener { return &limitedListener{l, s, &s.people} }
+
+// forMachines limits connections to a boot port.
+func (s *connLimits) forMachines(l net.Listener) net.Listener {
+	return &limitedListener{l, s, &s.machines}
 }
 
-// comesFrom is the address at the other end, of IPv6 the network: a host there has
+// admit counts a new connection, unless it would exceed a limit.
+func (s *connLimits) admit(c *connCount, from netip.Addr) bool {
+	machine := c == &s.machines
+	if machine {
+		s.makeRoom()
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case c.byAddr[from] >= c.limitPerAddr:
+		s.events[c.name+".refused.too many"]++
+		return false
+	case s.full(c):
+		s.events[c.name+".refused.full"]++
+		if machine {
+			s.turnedAway(time.Now())
+		}
+		return false
+	}
+	c.open++
+	c.byAddr[from]++
+	return true
+}
+
+func (s *connLimits) release(c *connCount, from netip.Addr) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c.open--
+	if c.byAddr[from]--; c.byAddr[from] == 0 {
+		delete(c.byAddr, from)
+	}
+}
+
+// full reports whether c has no room for another connection. The lock is held.
+func (s *connLimits) full(c *connCount) bool {
+	return c.open >= c.limit || s.people.open+s.machines.open >= allConns
+}
+
+// clientAddr is the address at the other end, of IPv6 the network: a host there has
 // as many addresses as it wants.
-func comesFrom(c net.Conn) netip.Addr {
+func clientAddr(c net.Conn) netip.Addr {
 	ap, _ := netip.ParseAddrPort(c.RemoteAddr().String())
 	one := ap.Addr().Unmap()
 	if one.Is6() {
@@ -88,11 +118,11 @@ func comesFrom(c net.Conn) netip.Addr {
 	return one
 }
 
-// timely keeps a person's request from holding its connection for ever: one whose
+// limitBodyTime keeps a person's request from holding its connection for ever: one whose
 // body does not come is not waited for. A handler that reads long bodies moves the
 // limit as it reads. When all has come there is none: it would look as if whoever
 // waits for the answer had gone.
-func (s *connLimits) timely(h http.Handler) http.Handler {
+func (s *connLimits) limitBodyTime(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.ContentLength != 0 {
 			timed := http.NewResponseController(w)
@@ -117,33 +147,6 @@ func (b *wholeBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// forMachines limits who connects to where machines boot from.
-func (s *connLimits) forMachines(l net.Listener) net.Listener {
-	return &limitedListener{l, s, s.makeRoom, func(c net.Conn) (leave func()) {
-		one := comesFrom(c)
-		switch {
-		case s.machines[one] >= seatsOfOne:
-			s.events["http.refused.too many"]++
-			return nil
-		case s.full():
-			s.events["http.refused.full"]++
-			s.turnedAway(time.Now())
-			return nil
-		}
-		s.taken++
-		s.machines[one]++
-		return func() {
-			s.taken--
-			if s.machines[one]--; s.machines[one] == 0 {
-				delete(s.machines, one)
-			}
-		}
-	}}
-}
-
-// full reports whether no machine more may connect. The lock is held.
-func (s *connLimits) full() bool { return s.taken >= machineConns || s.came+s.taken >= allConns }
-
 // counters are what happened, by name.
 func (s *connLimits) counters() map[string]uint64 {
 	s.mu.Lock()
@@ -151,9 +154,9 @@ func (s *connLimits) counters() map[string]uint64 {
 	return maps.Clone(s.events)
 }
 
-// guard keeps a request of a machine from harming the node: one that panics costs
+// contain keeps a request of a machine from harming the node: one that panics costs
 // its own connection, and one whose body does not come is not waited for.
-func (s *connLimits) guard(h http.Handler) http.Handler {
+func (s *connLimits) contain(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer func() {
 			fault := recover()
@@ -180,9 +183,8 @@ func (s *connLimits) guard(h http.Handler) http.Handler {
 // limitedListener is a listener that shows out at once whom it has no seat for.
 type limitedListener struct {
 	net.Listener
-	limits   *connLimits
-	makeRoom func()                        // before somebody is let in; nil: there is none to be made
-	admit    func(net.Conn) (leave func()) // with the lock held; nil: there is no seat
+	limits *connLimits
+	count  *connCount
 }
 
 // Accept gives the next connection that has a seat.
@@ -192,22 +194,13 @@ func (d *limitedListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		if d.makeRoom != nil {
-			d.makeRoom()
-		}
-		d.limits.mu.Lock()
-		leave := d.admit(c)
-		d.limits.mu.Unlock()
-		if leave == nil {
+		from := clientAddr(c)
+		if !d.limits.admit(d.count, from) {
 			c.Close()
 			continue
 		}
 		d.limits.giveUpAfterStall(c)
-		return &limitedConn{Conn: c, leave: sync.OnceFunc(func() {
-			d.limits.mu.Lock()
-			defer d.limits.mu.Unlock()
-			leave()
-		})}, nil
+		return &limitedConn{Conn: c, leave: sync.OnceFunc(func() { d.limits.release(d.count, from) })}, nil
 	}
 }
 

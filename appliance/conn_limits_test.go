@@ -45,9 +45,9 @@ func filesOf(t *testing.T, bytes int) *netboot.Files {
 	return files
 }
 
-// machinesDoor serves scripts and boot files with the limits of a node. What it
+// bootPort serves scripts and boot files with the limits of a node. What it
 // is told to do at /panic it does.
-func machinesDoor(t *testing.T, s *connLimits) (address string) {
+func bootPort(t *testing.T, s *connLimits) (address string) {
 	t.Helper()
 	files := filesOf(t, 32<<20)
 	id, err := trust.Found(t.TempDir(), "", time.Now())
@@ -73,7 +73,7 @@ func machinesDoor(t *testing.T, s *connLimits) (address string) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
-	go func() { done <- serve(ctx, s.forMachines(l), s.guard(mux), s.watch, slog.New(slog.DiscardHandler)) }()
+	go func() { done <- serve(ctx, s.forMachines(l), s.contain(mux), s.watch, slog.New(slog.DiscardHandler)) }()
 	t.Cleanup(func() {
 		cancel()
 		if err := <-done; err != nil {
@@ -99,7 +99,7 @@ func from(t *testing.T, n int, to string) net.Conn {
 func (s *connLimits) inUse() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.taken
+	return s.machines.open
 }
 
 func until(t *testing.T, what string, ok func() bool) {
@@ -117,7 +117,7 @@ func until(t *testing.T, what string, ok func() bool) {
 func TestSlowSocketsAreCut(t *testing.T) {
 	s := newConnLimits(slog.New(slog.DiscardHandler))
 	s.stall, s.body = 2*time.Second, 2*time.Second
-	address := machinesDoor(t, s)
+	address := bootPort(t, s)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 
@@ -174,13 +174,13 @@ func TestSlowSocketsAreCut(t *testing.T) {
 	until(t, "all are cut", func() bool { return s.inUse() == 0 })
 }
 
-func TestNoMachineTakesAllSeats(t *testing.T) {
+func TestConnectionsPerMachineAreLimited(t *testing.T) {
 	s := newConnLimits(slog.New(slog.DiscardHandler))
-	address := machinesDoor(t, s)
-	for range seatsOfOne {
+	address := bootPort(t, s)
+	for range machineConnsPerAddr {
 		from(t, 1, address)
 	}
-	until(t, "all have a seat", func() bool { return s.inUse() == seatsOfOne })
+	until(t, "all have a seat", func() bool { return s.inUse() == machineConnsPerAddr })
 	late := from(t, 1, address)
 	late.SetDeadline(time.Now().Add(30 * time.Second)) //nolint:errcheck // the read says it
 	if _, err := late.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
@@ -239,7 +239,7 @@ func comeBy(l func(net.Listener) net.Listener, from *pretend) (in []net.Conn) {
 	}
 }
 
-func TestEachDoorKeepsSeatsForTheOther(t *testing.T) {
+func TestUsersAndMachinesLeaveRoomForEachOther(t *testing.T) {
 	s := newConnLimits(slog.New(slog.DiscardHandler))
 	people := come(s.forPeople, 5000)
 	machines := come(s.forMachines, 5000)
@@ -260,11 +260,11 @@ func TestEachDoorKeepsSeatsForTheOther(t *testing.T) {
 	}
 }
 
-func TestOneAddressTakesNotAllOfThePeoplesSeats(t *testing.T) {
+func TestDashboardConnectionsPerAddressAreLimited(t *testing.T) {
 	s := newConnLimits(slog.New(slog.DiscardHandler))
 	in := comeBy(s.forPeople, &pretend{n: 1000, one: true})
-	if len(in) != peopleOfOne || len(come(s.forPeople, 10)) != 10 {
-		t.Errorf("one address got %d seats, want %d, and others their own", len(in), peopleOfOne)
+	if len(in) != peopleConnsPerAddr || len(come(s.forPeople, 10)) != 10 {
+		t.Errorf("one address got %d seats, want %d, and others their own", len(in), peopleConnsPerAddr)
 	}
 	in[0].Close()
 	if again := comeBy(s.forPeople, &pretend{n: 10, one: true}); len(again) != 1 {
@@ -277,7 +277,7 @@ func TestOneAddressTakesNotAllOfThePeoplesSeats(t *testing.T) {
 func TestABodyThatDoesNotComeIsNotWaitedFor(t *testing.T) {
 	s := newConnLimits(slog.New(slog.DiscardHandler))
 	s.body = 200 * time.Millisecond
-	srv := httptest.NewServer(s.timely(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	srv := httptest.NewServer(s.limitBodyTime(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/read" {
 			io.Copy(io.Discard, r.Body) //nolint:errcheck // the client sees it
 		}
@@ -316,7 +316,7 @@ func TestABodyThatDoesNotComeIsNotWaitedFor(t *testing.T) {
 
 func TestAPanicCostsItsConnectionOnly(t *testing.T) {
 	s := newConnLimits(slog.New(slog.DiscardHandler))
-	address := machinesDoor(t, s)
+	address := bootPort(t, s)
 	for range 3 {
 		res, err := http.Get("http://" + address + "/panic")
 		if err == nil {

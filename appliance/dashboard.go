@@ -18,7 +18,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/cluster"
 	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/datadir"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -26,14 +28,14 @@ import (
 	front "github.com/lpmos/lpmos/ui/door"
 )
 
-// listenAtTheNode opens the socket that the command line on this host uses. Who may
+// listenLocal opens the socket that the command line on this host uses. Who may
 // open the file is whoever may read the node's keys anyway. The directory is this
 // process's alone, so a socket that lies there is one of a life that has ended.
-func listenAtTheNode(dataDir string) (net.Listener, error) {
+func listenLocal(dataDir string) (net.Listener, error) {
 	path := client.SocketIn(dataDir)
 	// Made where nobody else gets to and moved when only its owner may open it:
 	// between the two steps it would be open to others.
-	dir := filepath.Join(dataDir, newSocketDir)
+	dir := filepath.Join(dataDir, datadir.NewSocket)
 	if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700)); err != nil {
 		return nil, fmt.Errorf("open the node's socket: %w", err)
 	}
@@ -55,9 +57,6 @@ func listenAtTheNode(dataDir string) (net.Listener, error) {
 	return &nodeSocket{l, path}, nil
 }
 
-// newSocketDir is where a socket is made.
-const newSocketDir = "socket.new"
-
 type nodeSocket struct {
 	net.Listener
 	path string
@@ -67,21 +66,21 @@ func (s *nodeSocket) Close() error {
 	return errors.Join(s.Listener.Close(), os.RemoveAll(s.path))
 }
 
-// serveAtTheNode answers who came by the node's own socket.
-func serveAtTheNode(ctx context.Context, l net.Listener, page http.Handler, log *slog.Logger) error {
+// serveLocal answers who came by the node's own socket.
+func serveLocal(ctx context.Context, l net.Listener, page http.Handler, log *slog.Logger) error {
 	return serve(ctx, l, front.AtTheNode(page), nil, log)
 }
 
-// peopleTLS is how the dashboard is shown over TLS: with the certificate that was
+// dashboardTLS is how the dashboard is shown over TLS: with the certificate that was
 // configured, or one of the cluster's authority.
-func peopleTLS(cfg config.Config, m *member, addr net.Addr) (*tls.Config, error) {
-	shown := &peopleCertificate{member: m, hosts: peopleHosts(cfg, addr), now: time.Now}
+func dashboardTLS(cfg config.Config, m *cluster.Member, addr net.Addr, log *slog.Logger) (*tls.Config, error) {
+	shown := &dashboardCert{member: m, log: log, hosts: dashboardHosts(cfg, addr)}
 	if cfg.TLSCert != "" {
 		shown.certFile, shown.keyFile = cfg.TLSCert, cfg.TLSKey
 		// One that cannot be shown is found out before anybody asks. That it has ended is
 		// no reason to be no node: machines boot, and other nodes count on this one.
-		if _, err := shown.get(nil); errors.Is(err, errCertificateEnded) {
-			m.log.Error("browsers are shown a certificate of the cluster's own", "err", err)
+		if _, err := shown.get(nil); errors.Is(err, errCertificateExpired) {
+			log.Error("browsers are shown a certificate of the cluster's own", "err", err)
 			shown.certFile, shown.keyFile = "", ""
 		} else if err != nil {
 			return nil, err
@@ -90,8 +89,8 @@ func peopleTLS(cfg config.Config, m *member, addr net.Addr) (*tls.Config, error)
 	return &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: []string{"http/1.1"}, GetCertificate: shown.get}, nil
 }
 
-// peopleHosts are the names and addresses people may reach this node by.
-func peopleHosts(cfg config.Config, addr net.Addr) []string {
+// dashboardHosts are the names and addresses people may reach this node by.
+func dashboardHosts(cfg config.Config, addr net.Addr) []string {
 	hosts := append([]string{"localhost", "127.0.0.1", "::1"}, cfg.Hosts...)
 	if name, err := os.Hostname(); err == nil {
 		hosts = append(hosts, strings.ToLower(name))
@@ -112,27 +111,27 @@ func peopleHosts(cfg config.Config, addr net.Addr) []string {
 	return slices.Compact(hosts)
 }
 
-var errCertificateEnded = errors.New("has ended")
+var errCertificateExpired = errors.New("has ended")
 
 // certificateCheck is how long a certificate is shown before it is looked at again.
 const certificateCheck = time.Minute
 
-// peopleCertificate is what browsers are shown.
-type peopleCertificate struct {
-	member            *member
+// dashboardCert is what browsers are shown.
+type dashboardCert struct {
+	member            *cluster.Member
 	hosts             []string
 	certFile, keyFile string // of the configuration; empty for the cluster's own
-	now               func() time.Time
+	log               *slog.Logger
 
 	mu      sync.Mutex
 	shown   *tls.Certificate
 	checked time.Time
 }
 
-func (p *peopleCertificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+func (p *dashboardCert) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	now := p.now()
+	now := time.Now()
 	if p.shown != nil && now.Sub(p.checked) < certificateCheck {
 		return p.shown, nil
 	}
@@ -141,19 +140,19 @@ func (p *peopleCertificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) 
 	if err == nil {
 		p.shown = fresh
 	} else if p.shown != nil {
-		p.member.log.Error("the certificate for people cannot be renewed; the old one is shown", "err", err)
+		p.log.Error("the certificate for people cannot be renewed; the old one is shown", "err", err)
 		err = nil
 	}
 	return p.shown, err
 }
 
-func (p *peopleCertificate) read(now time.Time) (*tls.Certificate, error) {
+func (p *dashboardCert) read(now time.Time) (*tls.Certificate, error) {
 	if p.certFile == "" {
-		record := p.member.cluster()
+		record := cluster.Record(p.member.Node)
 		if record.ID == "" {
 			return nil, fmt.Errorf("%w: it does not know its cluster yet", consensus.ErrNotReady)
 		}
-		return p.member.id.ForPeople(record.CACert, record.Sealed, p.hosts, now)
+		return p.member.Identity.ForPeople(record.CACert, record.Sealed, p.hosts, now)
 	}
 	cert, err := tls.LoadX509KeyPair(p.certFile, p.keyFile)
 	if errors.Is(err, fs.ErrPermission) {
@@ -163,20 +162,20 @@ func (p *peopleCertificate) read(now time.Time) (*tls.Certificate, error) {
 		return nil, fmt.Errorf("tls_cert: %w", err)
 	}
 	if now.After(cert.Leaf.NotAfter) {
-		return nil, fmt.Errorf("tls_cert: %s %w on %s", p.certFile, errCertificateEnded, cert.Leaf.NotAfter.Format(time.DateOnly))
+		return nil, fmt.Errorf("tls_cert: %s %w on %s", p.certFile, errCertificateExpired, cert.Leaf.NotAfter.Format(time.DateOnly))
 	}
 	return &cert, nil
 }
 
-// firstMinute tells who has just made a cluster how to get in. It goes to tell
+// printWelcome tells who has just made a cluster how to get in. It goes to tell
 // alone: what a log keeps and passes on must not let anybody in.
-func firstMinute(ctx context.Context, m *member, d *front.Door, dashboard string, tell Teller, log *slog.Logger) {
+func printWelcome(ctx context.Context, m *cluster.Member, d *front.Door, dashboard string, out Welcome, log *slog.Logger) {
 	var users bool
 	m.View(func(s *fleet.State) { users = s.HasUsers() })
 	if users {
 		return
 	}
-	if !m.founded || tell.To == nil {
+	if !m.Founded || out.To == nil {
 		log.Info("nobody has an account in this cluster yet: lpmos setup-code prints a code to make the first, lpmos login-link a link that signs in once")
 		return
 	}
@@ -184,7 +183,7 @@ func firstMinute(ctx context.Context, m *member, d *front.Door, dashboard string
 	var b strings.Builder
 	b.WriteString("\nA new cluster. Nobody has an account yet.\n\n")
 	// A link signs in whoever has it, so it is shown to a person and not to a file.
-	if tell.Person && strings.HasPrefix(dashboard, "http://") {
+	if out.Person && strings.HasPrefix(dashboard, "http://") {
 		code, _, err := d.NewLoginCode(ctx, "", fleet.LocalName)
 		if err != nil {
 			log.Warn("there is no login link", "err", err)
@@ -200,12 +199,12 @@ func firstMinute(ctx context.Context, m *member, d *front.Door, dashboard string
 		return
 	}
 	fmt.Fprintf(&b, "  setup code   %s\n               makes the first administrator, once, within %d minutes; lpmos setup-code prints another\n", code, int(front.SetupLife.Minutes()))
-	fmt.Fprintf(&b, "  authority    %s\n               SHA-256 of the key of the cluster's authority, to compare when a browser or lpmos login asks\n\n", trust.FingerprintOf(m.id.CA))
-	_, _ = io.WriteString(tell.To, b.String()) // nobody to tell
+	fmt.Fprintf(&b, "  authority    %s\n               SHA-256 of the key of the cluster's authority, to compare when a browser or lpmos login asks\n\n", trust.FingerprintOf(m.Identity.CA))
+	_, _ = io.WriteString(out.To, b.String()) // nobody to tell
 }
 
-// Teller is where a new cluster says how to get in.
-type Teller struct {
+// Welcome is where a new cluster says how to get in.
+type Welcome struct {
 	To     io.Writer // nil: nowhere
 	Person bool      // a person reads it now; otherwise a file keeps it
 }

@@ -41,7 +41,7 @@ func TestANodeWithoutItsSecretDoesNotStart(t *testing.T) {
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 			defer cancel()
-			err := Run(ctx, config.Config{DataDir: dir, Listen: "127.0.0.1:0", ClusterListen: "127.0.0.1:0", Name: "n1", Region: "dc1", BootPort: 80}, "test", slog.New(slog.DiscardHandler), nil, Teller{})
+			err := Run(ctx, config.Config{DataDir: dir, Listen: "127.0.0.1:0", ClusterListen: "127.0.0.1:0", Name: "n1", Region: "dc1", BootPort: 80}, "test", slog.New(slog.DiscardHandler), nil, Welcome{})
 			if err == nil {
 				t.Error("it started")
 			}
@@ -55,7 +55,7 @@ func TestTheSocketIsItsOwnersAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 { // also where one was left
-		l, err := listenAtTheNode(dir)
+		l, err := listenLocal(dir)
 		if err != nil {
 			t.Fatal(err)
 		}

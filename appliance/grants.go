@@ -11,36 +11,21 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/cluster"
 	"github.com/lpmos/lpmos/appliance/trust"
+	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
 // grantor signs the permission to erase with the cluster's key for that, which lies
 // sealed in the log. Any node can; the first of a cluster makes the key.
 type grantor struct {
-	cluster interface {
-		View(func(*fleet.State))
-		Propose(context.Context, fleet.Body) (any, error)
-	}
-	secret trust.Secret
-	now    func() time.Time
-	log    *slog.Logger
+	cluster *consensus.Node
+	secret  trust.Secret
+	log     *slog.Logger
 
 	mu   sync.Mutex
 	open *trust.GrantKey // nil until it is asked for
-}
-
-func (m *member) newGrantor() *grantor {
-	return &grantor{cluster: m, secret: m.id.Secret, now: time.Now, log: m.log}
-}
-
-func (g *grantor) record() (record fleet.Cluster) {
-	g.cluster.View(func(s *fleet.State) {
-		if c := s.Cluster(); c != nil {
-			record = *c
-		}
-	})
-	return record
 }
 
 // sign signs a grant.
@@ -57,7 +42,7 @@ func (g *grantor) sign(grant wire.Grant) (wire.SignedGrant, error) {
 }
 
 func (g *grantor) key() (*trust.GrantKey, error) {
-	record := g.record()
+	record := cluster.Record(g.cluster)
 	if len(record.GrantCert) == 0 {
 		return nil, errors.New("the cluster has no key for grants yet: one is made as soon as a majority of the nodes can be reached")
 	}
@@ -77,7 +62,7 @@ func (g *grantor) key() (*trust.GrantKey, error) {
 // make gives a cluster its key for grants, if it has none: a new one, or one from
 // before there were such keys. Where several nodes make one the first is kept.
 func (g *grantor) make(ctx context.Context) error {
-	record := g.record()
+	record := cluster.Record(g.cluster)
 	if record.ID == "" || len(record.GrantCert) > 0 {
 		return nil
 	}
@@ -85,7 +70,7 @@ func (g *grantor) make(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	key, err := ca.NewGrantKey(g.now())
+	key, err := ca.NewGrantKey(time.Now())
 	if err != nil {
 		return err
 	}
@@ -96,19 +81,17 @@ func (g *grantor) make(ctx context.Context) error {
 // run sees to it that there is a key, and sends approvals that have ended back to
 // people: the machines they were for may never ask again.
 func (g *grantor) run(ctx context.Context) error {
-	tick := time.NewTicker(lapseCheck)
-	defer tick.Stop()
-	for told := false; ; {
+	for logged := false; ; {
 		err := g.make(ctx)
-		if err != nil && ctx.Err() == nil && !told {
+		if err != nil && ctx.Err() == nil && !logged {
 			g.log.Warn("the cluster has no key for grants yet; until it has, nothing new is erased", "err", err)
-			told = true
+			logged = true
 		}
 		g.lapse(ctx)
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick.C:
+		case <-time.After(lapseCheck):
 		}
 	}
 }
@@ -118,15 +101,18 @@ func (g *grantor) run(ctx context.Context) error {
 const lapseCheck = 15 * time.Second
 
 func (g *grantor) lapse(ctx context.Context) {
-	var ended []string
-	g.cluster.View(func(s *fleet.State) { ended = s.LapsedTasks(g.now()) })
-	if err := lapseBoots(ctx, g.cluster, g.now()); err != nil {
-		g.log.Debug("a boot into a profile whose time is over could not be written down as such; it is tried again", "err", err)
-		return
-	}
-	for _, id := range ended {
-		if _, err := g.cluster.Propose(ctx, fleet.LapseApproval{TaskID: id}); err != nil {
-			g.log.Debug("an approval that has ended could not be written down as such; it is tried again", "task", id, "err", err)
+	var expired []fleet.Body
+	g.cluster.View(func(s *fleet.State) {
+		for _, b := range s.LapsedBoots(time.Now()) {
+			expired = append(expired, b)
+		}
+		for _, id := range s.LapsedTasks(time.Now()) {
+			expired = append(expired, fleet.LapseApproval{TaskID: id})
+		}
+	})
+	for _, body := range expired {
+		if _, err := g.cluster.Propose(ctx, body); err != nil {
+			g.log.Debug("could not record an expired approval or boot request; will retry", "which", body, "err", err)
 			return
 		}
 	}

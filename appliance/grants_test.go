@@ -52,7 +52,7 @@ func newGranters(t *testing.T) *granters {
 }
 
 func (g *granters) grantor(n *consensus.Node) *grantor {
-	return &grantor{cluster: n, secret: g.id.Secret, now: time.Now, log: slog.New(slog.DiscardHandler)}
+	return &grantor{cluster: n, secret: g.id.Secret, log: slog.New(slog.DiscardHandler)}
 }
 
 // serve has a node answer agents, anew if it was started again.
@@ -129,7 +129,7 @@ func (g *granters) granted(i int, mac string) bool {
 // again. A grant there is for an approved task alone.
 func TestNoNodeGrantsWhatIsNotApproved(t *testing.T) {
 	g := newGranters(t)
-	machine := newGuarded(g.propose)
+	machine := newTestMachine(g.propose)
 	mac := machine.mac
 	g.propose(fleet.PutImage{Image: fleet.Image{Name: "tiny", OSType: "tiny", Digest: fmt.Sprintf("%064d", 1), SizeBytes: 64 << 20, Sector: 512}})
 	report := func() {

@@ -1,11 +1,9 @@
 package appliance
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"log/slog"
-	"net/http"
-	"sync/atomic"
 
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/consensus"
@@ -66,70 +64,22 @@ func (s replicaAdapter) Confirm(ctx context.Context) error { return s.Verify(ctx
 
 // newReplicator makes what keeps the store as the fleet wants it.
 func newReplicator(cfg config.Config, cluster *consensus.Node, store *images.Store, log *slog.Logger) *images.Replicator {
-	limit := cfg.CopyLimit * 1_000_000
-	if limit == 0 {
-		limit = -1
-	}
+	limit := cmp.Or(cfg.CopyLimit*1_000_000, -1) // -1: unlimited
 	return images.NewReplicator(images.ReplicatorOptions{
 		Store: store, Fleet: replicaAdapter{cluster}, Self: cluster.ID(), BytesPerSecond: limit, Log: log})
 }
 
 // feedReplicator wakes the replicator when the fleet's images or profiles change.
 func feedReplicator(ctx context.Context, cluster *consensus.Node, r *images.Replicator) error {
-	for {
-		w := cluster.SnapshotAndWatch(func(*fleet.State) {})
-		r.Wake() // for what was not watched
-		for {
-			events, err := w.Next(ctx)
-			if ctx.Err() != nil || errors.Is(err, consensus.ErrClosed) {
-				w.Close()
-				return nil
-			}
-			if err != nil {
-				break // cut for lagging: watch anew
-			}
-			for _, ev := range events {
-				switch ev.Type {
-				case fleet.EventImage, fleet.EventImageDeleted, fleet.EventProfile, fleet.EventProfileDeleted:
-					r.Wake()
-				}
+	return followFeed(ctx, cluster, func(events []fleet.Event) {
+		if events == nil {
+			r.Wake()
+		}
+		for _, ev := range events {
+			switch ev.Type {
+			case fleet.EventImage, fleet.EventImageDeleted, fleet.EventProfile, fleet.EventProfileDeleted:
+				r.Wake()
 			}
 		}
-		w.Close()
-	}
-}
-
-// peerImages is where other nodes get parts of images from this one, and learn
-// what it has. It is there before the image store: that is opened only once the
-// log has shown that the directory is this version's, and this cluster's.
-type peerImages struct{ store atomic.Pointer[images.Store] }
-
-// open begins to give.
-func (p *peerImages) open(store *images.Store) { p.store.Store(store) }
-
-// ServeHTTP answers below /x/. Until the store is open it says that it cannot
-// tell, which is not the same as having nothing.
-func (p *peerImages) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	store := p.store.Load()
-	if store == nil {
-		http.Error(w, "this node is starting", http.StatusServiceUnavailable)
-		return
-	}
-	store.PeerHandler().ServeHTTP(w, r)
-}
-
-// describe is what other nodes are told of this one beside Raft.
-func (p *peerImages) describe() (d consensus.Described) {
-	store := p.store.Load()
-	if store == nil {
-		return d
-	}
-	d.Images = map[string]consensus.Hold{}
-	for digest, h := range store.Holdings() {
-		d.Images[digest] = consensus.Hold(h)
-	}
-	if free, err := store.FreeBytes(); err == nil {
-		d.FreeBytes = free
-	}
-	return d
+	})
 }

@@ -35,7 +35,7 @@ func bootable(chunks int) []byte {
 func TestNodesShareTheImagesOfTheFleet(t *testing.T) {
 	log := slog.New(slog.DiscardHandler)
 	var stores [3]*images.Store
-	var given [3]peerImages
+	var given [3]peerService
 	c := consensustest.NewCluster(t, 3, func(i int, cfg *consensus.Config) {
 		store, err := images.OpenStore(t.TempDir(), images.StoreOptions{Reserve: 1})
 		if err != nil {
@@ -60,7 +60,7 @@ func TestNodesShareTheImagesOfTheFleet(t *testing.T) {
 		t.Errorf("a node that starts answers %s", res.Status)
 	}
 	for i, n := range c.Nodes {
-		given[i].open(stores[i])
+		given[i].node.Store(&node{store: stores[i]})
 		r := newReplicator(config.Config{CopyLimit: 100}, n, stores[i], log)
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{}, 2)

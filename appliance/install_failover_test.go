@@ -51,14 +51,14 @@ func newSite(t *testing.T) *site {
 	s.claim = claimAdapter{claims}.make
 	log := slog.New(slog.DiscardHandler)
 	var stores [3]*images.Store
-	var given [3]peerImages
+	var given [3]peerService
 	s.c = consensustest.NewCluster(t, 3, func(i int, cfg *consensus.Config) {
 		store, err := images.OpenStore(t.TempDir(), images.StoreOptions{Reserve: 1})
 		if err != nil {
 			t.Fatal(err)
 		}
 		stores[i] = store
-		given[i].open(store)
+		given[i].node.Store(&node{store: store})
 		cfg.Calls, cfg.Describe = &given[i], given[i].describe
 	})
 	for i, n := range s.c.Nodes {
@@ -82,7 +82,7 @@ func newSite(t *testing.T) *site {
 		var wg sync.WaitGroup
 		wg.Go(func() { replica.Run(ctx) })
 		wg.Go(func() { _ = feedReplicator(ctx, n, replica) })
-		wg.Go(func() { _ = feedAgents(ctx, n, s.agents[i]) })
+		wg.Go(func() { _ = followFeed(ctx, n, s.agents[i].Notify) })
 		t.Cleanup(func() { s.servers[i].CloseClientConnections(); s.servers[i].Close(); cancel(); wg.Wait() })
 	}
 	var err error

@@ -94,27 +94,27 @@ func (b bootsAs) times(n int, want, when string) {
 	}
 }
 
-// guarded is a machine on its way through a fleet.
-type guarded struct {
+// testMachine is a machine on its way through a fleet.
+type testMachine struct {
 	mac     string
 	inv     wire.Inventory
 	boot    int
 	propose func(fleet.Body) any
 }
 
-func newGuarded(propose func(fleet.Body) any) *guarded {
+func newTestMachine(propose func(fleet.Body) any) *testMachine {
 	const mac = "52:54:00:aa:bb:01"
-	return &guarded{mac: mac, propose: propose, inv: wire.Inventory{System: wire.System{Serial: "SER1"}, NICs: []wire.NIC{{Name: "eth0", MAC: mac}},
+	return &testMachine{mac: mac, propose: propose, inv: wire.Inventory{System: wire.System{Serial: "SER1"}, NICs: []wire.NIC{{Name: "eth0", MAC: mac}},
 		Disks: []wire.Disk{{Name: "sda", Serial: "D1", SizeBytes: 8 << 30, LogicalSector: 512}}}}
 }
 
-func (g *guarded) report() {
+func (g *testMachine) report() {
 	g.boot++
 	g.propose(fleet.ReportMachine{NewID: "m-1", RegionID: "dc1", BootID: fmt.Sprint("boot-", g.boot), SessionHash: fmt.Sprint("s", g.boot), MAC: g.mac, Inventory: g.inv})
 }
 
 // approved has an image, the machine, and a task for it that is approved.
-func (g *guarded) approved() *fleet.Task {
+func (g *testMachine) approved() *fleet.Task {
 	g.propose(fleet.PutImage{Image: fleet.Image{Name: "tiny", OSType: "tiny", Digest: fmt.Sprintf("%064d", 1), SizeBytes: 64 << 20, Sector: 512}})
 	g.report()
 	task := g.propose(fleet.CreateTask{ID: "t-1", TargetMAC: g.mac, Spec: fleet.Spec{OSType: "tiny"}, PhoneToken: "x"}).(*fleet.Task)
@@ -122,7 +122,7 @@ func (g *guarded) approved() *fleet.Task {
 }
 
 // install takes the approved task to its end.
-func (g *guarded) install(task *fleet.Task) {
+func (g *testMachine) install(task *fleet.Task) {
 	session := fmt.Sprint("s", g.boot)
 	g.propose(fleet.StartInstall{TaskID: "t-1", Generation: 1, PlanHash: task.PlanHash, SessionHash: session})
 	g.propose(fleet.Advance{Items: []fleet.AdvanceItem{{TaskID: "t-1", Generation: 1, Progress: wire.Progress{Stage: wire.StageConfiguring, Percentage: 95}}}})
@@ -135,7 +135,7 @@ func (g *guarded) install(task *fleet.Task) {
 // backup: it is told to boot its disk each time.
 func TestNetbootingAFinishedMachineNeverStartsTheAgent(t *testing.T) {
 	c := consensustest.NewCluster(t, 3, nil)
-	g := newGuarded(func(b fleet.Body) any { return consensustest.Propose[any](t, c.Nodes[c.Leader()], b) })
+	g := newTestMachine(func(b fleet.Body) any { return consensustest.Propose[any](t, c.Nodes[c.Leader()], b) })
 	g.install(g.approved())
 	var done uint64
 	c.Nodes[c.Leader()].View(func(s *fleet.State) { done = s.Index() })
@@ -171,7 +171,7 @@ func TestARestoredBackupErasesNothing(t *testing.T) {
 	yesterday := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	states := map[string]*fleet.State{} // as backed up, by when
 	s := fleet.NewState()
-	g := newGuarded(func(b fleet.Body) any {
+	g := newTestMachine(func(b fleet.Body) any {
 		res, _, err := s.Apply(s.Index()+1, fleet.Command{At: yesterday, Body: b})
 		if err != nil {
 			t.Fatal(err)

@@ -18,8 +18,8 @@ import (
 	"github.com/lpmos/lpmos/netboot"
 )
 
-// listenPeople opens the dashboard's address, or takes over an inherited socket.
-func listenPeople(addr string) (net.Listener, error) {
+// listenDashboard opens the dashboard's address, or takes over an inherited socket.
+func listenDashboard(addr string) (net.Listener, error) {
 	if fd, ok := strings.CutPrefix(addr, "fd:"); ok {
 		n, err := strconv.ParseUint(fd, 10, 16)
 		if err != nil || n < 3 {
@@ -33,30 +33,54 @@ func listenPeople(addr string) (net.Listener, error) {
 		}
 		return l, nil
 	}
+	return listen("listen", addr)
+}
+
+// listen opens a TCP address. Errors name the configuration key that it comes from.
+func listen(key, addr string) (net.Listener, error) {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
-		return nil, portError("listen", addr, err)
+		return nil, portError(key, addr, err)
 	}
 	return l, nil
 }
 
-// listenMachines opens the boot port at this node's address of each network, and
-// nowhere else.
-func listenMachines(networks []servedNetwork, port int) ([]net.Listener, error) {
-	var out []net.Listener
-	for _, n := range networks {
-		if !n.onWire {
-			continue // its machines come to the address of the interface
-		}
-		addr := net.JoinHostPort(n.addr.String(), fmt.Sprint(port))
-		l, err := net.Listen("tcp4", addr)
+// listenMachines opens a port at this node's address on each network it serves, and nowhere else.
+func (n *node) listenMachines(key string, port int) (out []net.Listener, err error) {
+	for _, a := range n.addrs {
+		l, err := listen(key, net.JoinHostPort(a.String(), strconv.Itoa(port)))
 		if err != nil {
-			closeAll(out)
-			return nil, portError("boot_port", addr, err)
+			return nil, err
 		}
-		out = append(out, l)
+		n.opened = append(n.opened, l)
+		out = append(out, n.limits.forMachines(l))
 	}
 	return out, nil
+}
+
+// findNetworks asks the kernel for the networks of the interfaces on which the node answers.
+func (n *node) findNetworks() error {
+	for _, c := range n.cfg.Interfaces {
+		i, err := c.Netboot()
+		if err != nil {
+			return err
+		}
+		n.interfaces = append(n.interfaces, i)
+		if i.Mode == netboot.ModeOff || i.Mode == netboot.ModeObserve || i.Mode == "" {
+			continue
+		}
+		all, err := netboot.ServedNetworks(i)
+		if err != nil {
+			return err
+		}
+		n.networks = append(n.networks, all...)
+		for _, s := range all {
+			if s.OnWire { // machines behind relays use the address of the interface
+				n.addrs = append(n.addrs, s.Addr)
+			}
+		}
+	}
+	return nil
 }
 
 func portError(key, addr string, err error) error {
@@ -79,11 +103,11 @@ func dashboardURL(addr net.Addr, cfg config.Config) string {
 	if !ok || tcp.IP.IsLoopback() || len(cfg.Hosts) == 0 && !tcp.IP.IsUnspecified() {
 		return scheme(addr.String()) + addr.String()
 	}
-	at := net.JoinHostPort(peopleHost(cfg), strconv.Itoa(tcp.Port))
+	at := net.JoinHostPort(dashboardHost(cfg), strconv.Itoa(tcp.Port))
 	return scheme(at) + at
 }
 
-func peopleHost(cfg config.Config) string {
+func dashboardHost(cfg config.Config) string {
 	if len(cfg.Hosts) > 0 {
 		return cfg.Hosts[0]
 	}
@@ -110,12 +134,6 @@ func scheme(at string) string {
 	return "https://"
 }
 
-func closeAll(ls []net.Listener) {
-	for _, l := range ls {
-		l.Close()
-	}
-}
-
 // serve answers HTTP until ctx ends, then lets running requests finish for a
 // moment; long polls and sockets are cut. watch hears of each connection's state; nil:
 // nobody does.
@@ -138,16 +156,4 @@ func serve(ctx context.Context, l net.Listener, h http.Handler, watch func(net.C
 	}
 	<-stopped
 	return nil
-}
-
-// served is what other nodes and their machines are to know of the networks this
-// node serves: where its boot port is, and which subnets they are.
-func served(all []servedNetwork, boot []net.Listener) (urls, networks []string) {
-	for _, l := range boot {
-		urls = append(urls, "http://"+l.Addr().String())
-	}
-	for _, n := range all {
-		networks = append(networks, n.network.String())
-	}
-	return urls, networks
 }

@@ -7,17 +7,22 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
-	"net/http"
+	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/firstbyte"
 	"github.com/lpmos/lpmos/appliance/agents"
+	"github.com/lpmos/lpmos/appliance/bootevents"
+	"github.com/lpmos/lpmos/appliance/cluster"
 	"github.com/lpmos/lpmos/appliance/config"
-	"github.com/lpmos/lpmos/appliance/memory"
+	"github.com/lpmos/lpmos/appliance/datadir"
 	"github.com/lpmos/lpmos/appliance/systemd"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -33,8 +38,8 @@ import (
 // Run runs a node until ctx ends. It returns nil after an orderly stop, also when
 // ctx ends while the node still starts; an error says what could not be opened,
 // or what broke. A new data directory becomes a cluster of this node alone.
-func Run(ctx context.Context, cfg config.Config, version string, log *slog.Logger, look Examiner, tell Teller) error {
-	return run(ctx, cfg, Invitation{}, version, log, look, tell)
+func Run(ctx context.Context, cfg config.Config, version string, log *slog.Logger, examine Examiner, welcome Welcome) error {
+	return run(ctx, cfg, cluster.Invitation{}, version, log, examine, welcome)
 }
 
 // Examiner looks for what keeps machines from booting off the node's host. It comes from
@@ -44,243 +49,289 @@ type Examiner func(context.Context) api.Examination
 // Join runs a node like Run; a new data directory becomes that of one more node
 // of the cluster it is invited to. A node that is of that cluster already just
 // runs.
-func Join(ctx context.Context, cfg config.Config, inv Invitation, version string, log *slog.Logger, look Examiner) error {
-	return run(ctx, cfg, inv, version, log, look, Teller{})
+func Join(ctx context.Context, cfg config.Config, inv cluster.Invitation, version string, log *slog.Logger, examine Examiner) error {
+	return run(ctx, cfg, inv, version, log, examine, Welcome{})
 }
 
-func run(ctx context.Context, cfg config.Config, inv Invitation, version string, log *slog.Logger, look Examiner, tell Teller) (err error) {
-	started := time.Now()
-	manager, err := systemd.NewTeller(os.Getenv)
-	if err != nil {
-		return err
-	}
-	if err := consensus.GoFirst(); err != nil {
-		log.Debug("this node runs as any other process", "reason", err)
-	}
-	// The directory first: nobody else may write what we are about to read.
-	dir, err := takeDataDir(cfg.DataDir)
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	if err := consensus.CheckDir(raftDir(cfg.DataDir)); err != nil {
-		return err
-	}
+// node holds the parts of a running node, grouped by the step that opens them.
+type node struct {
+	cfg     config.Config
+	version string
+	log     *slog.Logger
+	started time.Time
+	opened  []io.Closer // listeners, closed when the node stops
 
-	heard := &contactAdapter{}
+	// openStore
+	forPeers peerService
+	member   *cluster.Member
+	store    *images.Store
+	replica  *images.Replicator
 
-	// Then this node's place in its cluster: nothing may be answered before there is
-	// a state to answer from.
-	var given peerImages
-	connected := newConnLimits(log)
-	seen := newEventHub(connected)
-	calls := http.NewServeMux()
-	calls.Handle("/x/", &given)
-	calls.Handle("GET "+wirePath, seen)
-	self, err := openMember(ctx, cfg, inv, consensus.Config{Name: cfg.Name, Region: cfg.Region, Version: version, Logger: log,
-		Calls: calls, Describe: given.describe, Contacts: heard.since, Heard: heard.elsewhere})
+	// openPorts
+	limits                *connLimits
+	dashboard             string // URL
+	dashboardPort, socket net.Listener
+	interfaces            []netboot.Interface
+	networks              []netboot.ServedNetwork
+	addrs                 []netip.Addr // at which machines reach this node
+	bootPorts, httpsPorts []net.Listener
+	https                 *httpsBoot // nil if it is off
+
+	// openServers
+	peers  *cluster.Peers
+	grants *grantor
+	agents *agents.Server
+	boot   *netboot.Server
+	events *bootevents.Hub
+	page   *ui.UI
+}
+
+func run(ctx context.Context, cfg config.Config, inv cluster.Invitation, version string, log *slog.Logger, examine Examiner, welcome Welcome) (err error) {
+	manager, err := systemd.NewNotifier(os.Getenv)
 	if err != nil {
+		return err
+	}
+	lock, err := datadir.Lock(cfg.DataDir)
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	n := &node{cfg: cfg, version: version, log: log, started: time.Now()}
+	defer func() { err = errors.Join(err, n.close()) }()
+
+	if err := n.openStore(ctx, inv); err != nil {
 		if ctx.Err() != nil {
-			return nil
+			return nil // stopped while waiting for the cluster
 		}
 		return err
 	}
-	go memory.Tune()
-	cluster := self.Node
-	defer func() { err = errors.Join(err, cluster.Close()) }()
+	if err := n.openPorts(); err != nil {
+		return err
+	}
+	if err := n.openServers(examine); err != nil {
+		return err
+	}
+	return n.serve(ctx, manager, welcome)
+}
 
-	store, err := images.OpenStore(filepath.Join(cfg.DataDir, "images"), images.StoreOptions{Log: log})
+// openStore opens the replicated log and, once that has shown the directory to belong to this
+// cluster, the image store.
+func (n *node) openStore(ctx context.Context, inv cluster.Invitation) error {
+	// Listen first, so that a port in use is noticed before a join token is spent.
+	l, err := listen("cluster_listen", n.cfg.ClusterListen)
 	if err != nil {
 		return err
 	}
-	given.open(store)
-	replica := newReplicator(cfg, cluster, store, log)
+	n.member, err = cluster.Open(ctx, n.cfg, inv, l, consensus.Config{
+		Name: n.cfg.Name, Region: n.cfg.Region, Version: n.version, Logger: n.log,
+		Calls: &n.forPeers, Describe: n.forPeers.describe, Contacts: n.forPeers.contacts, Heard: n.forPeers.contacted})
+	if err != nil {
+		return err
+	}
+	go limitGarbage() // not earlier: it would slow down reading the log
+	if n.store, err = images.OpenStore(filepath.Join(n.cfg.DataDir, "images"), images.StoreOptions{Log: n.log}); err != nil {
+		return err
+	}
+	n.replica = newReplicator(n.cfg, n.member.Node, n.store, n.log)
+	return nil
+}
 
-	people, err := listenPeople(cfg.Listen)
+// openPorts opens the listeners for users and machines. Clients wait in their queues until serve.
+func (n *node) openPorts() error {
+	n.limits = newConnLimits(n.log)
+	l, err := listenDashboard(n.cfg.Listen)
 	if err != nil {
 		return err
 	}
-	defer people.Close()
-	dashboard := dashboardURL(people.Addr(), cfg)
-	secure, err := peopleTLS(cfg, self, people.Addr())
+	secure, err := dashboardTLS(n.cfg, n.member, l.Addr(), n.log)
 	if err != nil {
+		return errors.Join(err, l.Close())
+	}
+	n.dashboard = dashboardURL(l.Addr(), n.cfg)
+	n.dashboardPort = firstbyte.New(n.limits.forPeople(l), firstbyte.Config{TLS: secure})
+	n.opened = append(n.opened, n.dashboardPort)
+	if n.socket, err = listenLocal(n.cfg.DataDir); err != nil {
 		return err
 	}
-	people = firstbyte.New(connected.forPeople(people), firstbyte.Config{TLS: secure})
-	defer people.Close()
-	atTheNode, err := listenAtTheNode(cfg.DataDir)
-	if err != nil {
-		return errors.Join(err, people.Close())
-	}
-	defer atTheNode.Close()
+	n.opened = append(n.opened, n.socket)
 
-	// Agents and firmware.
-	interfaces, err := netbootInterfaces(cfg.Interfaces)
-	if err != nil {
+	if err := n.findNetworks(); err != nil {
 		return err
 	}
-	networks, err := servedNetworks(interfaces)
-	if err != nil {
+	if n.bootPorts, err = n.listenMachines("boot_port", n.cfg.BootPort); err != nil {
 		return err
 	}
-	beside := newClusterPeers(cluster, networks)
-	grants := self.newGrantor()
-	agents := agents.New(agents.Config{
-		Cluster: cluster, Scheduler: schedulerAdapter{images.NewScheduler(replica)}, Region: cfg.Region, Nodes: beside.NodesOf,
-		Claim: claimAdapter{self.id.Claims()}.read, SameNetwork: beside.SameNetwork, Sign: grants.sign,
-		Dashboard: dashboard, ReleaseAfter: cfg.ReleaseAfter, Now: time.Now, Logger: log})
-	heard.agents.Store(agents)
-	firmware, err := newHTTPSBoot(cfg, self, networks)
-	if err != nil {
+	if n.https, err = newHTTPSBoot(n.cfg, n.member, n.addrs, n.log); err != nil || n.https == nil {
 		return err
 	}
-	boot, err := openNetboot(cfg, interfaces, self, beside, seen, profileAdapter{cluster, replica, time.Now}, machineStates{cluster, agents}.of, firmware, log)
-	if err != nil {
-		return err
-	}
-	machines := machineHandler(boot, agents, replica.Handler())
-	bootListeners, err := listenMachines(networks, cfg.BootPort)
-	if err != nil {
-		return errors.Join(err, boot.Close())
-	}
-	for i, l := range bootListeners {
-		bootListeners[i] = bothWays(connected.forMachines(l), self.id)
-	}
-	defer closeAll(bootListeners)
-	secureListeners, err := firmware.listen()
-	if err != nil {
-		return errors.Join(err, boot.Close())
-	}
-	defer closeAll(secureListeners)
+	n.httpsPorts, err = n.listenMachines("https_boot", netboot.HTTPSPort)
+	return err
+}
 
-	// People.
+// openServers creates the servers for agents, firmware and users.
+func (n *node) openServers(examine Examiner) error {
+	cfg, state := n.cfg, n.member.Node
+	n.peers = cluster.NewPeers(state, n.networks)
+	n.grants = &grantor{cluster: state, secret: n.member.Identity.Secret, log: n.log}
+	n.agents = agents.New(agents.Config{
+		Cluster: state, Scheduler: schedulerAdapter{images.NewScheduler(n.replica)}, Region: cfg.Region, Nodes: n.peers.NodesOf,
+		Claim: claimAdapter{n.member.Identity.Claims()}.read, SameNetwork: n.peers.SameNetwork, Sign: n.grants.sign,
+		Dashboard: n.dashboard, ReleaseAfter: cfg.ReleaseAfter, Now: time.Now, Logger: n.log})
+
+	c, err := n.netbootConfig()
+	if err != nil {
+		return err
+	}
+	if n.boot, n.events, err = bootevents.NewServer(c); err != nil {
+		return err
+	}
+
 	static, reload := ui.Static(), false
 	if cfg.UIDir != "" {
 		static, reload = os.DirFS(cfg.UIDir), true
 	}
-	page, err := ui.New(ui.Config{
+	boot := netbootAdapter{n.events, n.boot, n.limits, n.interfaces}
+	n.page, err = ui.New(ui.Config{
 		API: api.Config{
-			Cluster: clusterAdapter{cluster}, Images: imageAdapter{store, images.NewFetcher(cfg.FetchPrefixes())}, Sightings: seen, Contact: agents, Membership: membersOf(self), Leases: leaseAdapter{boot},
-			Name: cfg.Name, Region: cfg.Region, Version: version,
-			Now: time.Now, NewID: newTaskID, NewToken: newToken, Logger: log,
-			Examine: look},
-		Static: static, Reload: reload, Hosts: cfg.Hosts, Figures: cluster.Figures})
+			Cluster: clusterAdapter{state}, Images: imageAdapter{n.store, images.NewFetcher(cfg.FetchPrefixes())},
+			Sightings: boot, Leases: boot, Contact: n.agents, Membership: memberAdapter{n.member}, Examine: examine,
+			Name: cfg.Name, Region: cfg.Region, Version: n.version,
+			Now: time.Now, NewID: newTaskID, NewToken: newToken, Logger: n.log},
+		Static: static, Reload: reload, Hosts: cfg.Hosts, Figures: state.Figures})
 	if err != nil {
-		return errors.Join(err, boot.Close())
+		return errors.Join(err, n.boot.Close()) // otherwise its Run closes it
 	}
-	defer page.Close()
+	return nil
+}
 
-	record := fleet.Node{ID: cluster.ID(), Name: cfg.Name, RegionID: cfg.Region, Address: dashboard, Version: version, Level: fleet.Level, ClusterAddress: self.network.Address()}
-	record.BootURLs, record.Networks = served(networks, bootListeners)
-	pools := newPoolKeeper(cluster, boot, beside, log)
-
+// serve runs every part until ctx ends or one of them fails.
+func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welcome) error {
+	defer n.page.Close()
+	state := n.member.Node
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return manager.Run(ctx, boot.Ready(), func() { cluster.View(func(*fleet.State) {}) }) })
-	group.Go(func() error {
-		if err := announce(ctx, cluster, record, log); err != nil {
-			return err
-		}
-		return raiseLevel(ctx, cluster, record, log)
-	})
-	group.Go(func() error { return describeImages(ctx, cluster, store, log) })
-	group.Go(func() error { return self.keepCertificate(ctx) })
-	group.Go(func() error { return self.letOthersIn(ctx) })
-	group.Go(func() error { return grants.run(ctx) })
-	group.Go(func() error { return pools.run(ctx) })
-	group.Go(func() error {
-		<-pools.begun // a node lends to unknown clients only what it has claimed
-		return boot.Run(ctx)
-	})
-	group.Go(func() error { return feedAgents(ctx, cluster, agents) })
-	group.Go(func() error { return seen.followOthers(ctx, cluster) })
-	group.Go(func() error { return feedReplicator(ctx, cluster, replica) })
-	group.Go(func() error { replica.Run(ctx); return nil })
+
+	// Peers.
+	n.forPeers.node.Store(n)
+	joins, admit := n.member.Joins()
+	group.Go(func() error { return serve(ctx, joins, admit, nil, n.log) })
+	group.Go(func() error { return n.member.Register(ctx, n.record()) })
+	group.Go(func() error { return n.member.KeepCertificate(ctx) })
+	group.Go(func() error { return n.events.PollPeers(ctx, state) })
 	group.Go(func() error {
 		select {
-		case err := <-cluster.Failed():
+		case err := <-state.Failed():
 			return fmt.Errorf("the log stopped: %w", err)
 		case <-ctx.Done():
 			return nil
 		}
 	})
-	for _, l := range bootListeners {
-		group.Go(func() error { return serve(ctx, l, connected.guard(machines), connected.watch, log) })
-	}
-	group.Go(func() error { return firmware.run(ctx) })
-	for _, l := range secureListeners {
-		l = tls.NewListener(connected.forMachines(l), boot.FirmwareTLS(firmware.certificate))
-		group.Go(func() error { return serve(ctx, l, connected.guard(boot.FirmwareHandler()), connected.watch, log) })
-	}
-	group.Go(func() error { return serve(ctx, people, connected.timely(page), nil, log) })
-	group.Go(func() error { return serveAtTheNode(ctx, atTheNode, page, log) })
+
+	// Images.
+	group.Go(func() error { n.replica.Run(ctx); return nil })
+	group.Go(func() error { return feedReplicator(ctx, state, n.replica) })
+	group.Go(func() error { return describeImages(ctx, state, n.store, n.log) })
+
+	// Machines.
 	group.Go(func() error {
-		select {
-		case <-boot.Ready():
-			firstMinute(ctx, self, page.Door(), dashboard, tell, log)
-			log.Info("node is ready", "dashboard", dashboard, "region", cfg.Region, "version", version, "after", time.Since(started).Round(time.Millisecond))
-		case <-ctx.Done():
-		}
-		return nil
+		pools := cluster.NewPoolKeeper(state, n.boot, n.peers, n.log)
+		pools.Claim(ctx) // before DHCP starts: a node leases only addresses that it has claimed
+		group.Go(func() error { return pools.Run(ctx) })
+		return n.boot.Run(ctx)
 	})
+	group.Go(func() error { return n.grants.run(ctx) })
+	group.Go(func() error { return followFeed(ctx, state, n.agents.Notify) })
+	group.Go(func() error { return n.https.run(ctx) })
+	machines := n.limits.contain(machineHandler(n.boot, n.agents, n.replica.Handler()))
+	for _, l := range n.bootPorts {
+		group.Go(func() error {
+			return serve(ctx, withOptionalTLS(l, n.member.Identity), machines, n.limits.watch, n.log)
+		})
+	}
+	for _, l := range n.httpsPorts {
+		l = tls.NewListener(l, n.boot.FirmwareTLS(n.https.certificate))
+		group.Go(func() error { return serve(ctx, l, n.limits.contain(n.boot.FirmwareHandler()), n.limits.watch, n.log) })
+	}
+
+	// Users and systemd.
+	group.Go(func() error { return serve(ctx, n.dashboardPort, n.limits.limitBodyTime(n.page), nil, n.log) })
+	group.Go(func() error { return serveLocal(ctx, n.socket, n.page, n.log) })
+	group.Go(func() error { return manager.Run(ctx, n.boot.Ready(), func() { state.View(func(*fleet.State) {}) }) })
+	select {
+	case <-n.boot.Ready():
+		printWelcome(ctx, n.member, n.page.Door(), n.dashboard, welcome, n.log)
+		n.log.Info("node is ready", "dashboard", n.dashboard, "region", n.cfg.Region, "version", n.version, "after", time.Since(n.started).Round(time.Millisecond))
+	case <-ctx.Done():
+	}
 	return group.Wait()
 }
 
-// openNetboot prepares what firmware is told. Without a boot image a node that
-// serves no interface is still of use; one that does would leave machines stuck.
-func openNetboot(cfg config.Config, interfaces []netboot.Interface, self *member, beside *clusterPeers, seen *eventHub, profiles netboot.Profiles, journey func(string) netboot.MachineState, firmware *httpsBoot, log *slog.Logger) (*netboot.Server, error) {
-	if err := bootimage.Check(); err != nil {
-		if len(interfaces) > 0 {
-			return nil, err
-		}
-		log.Warn("no boot image in this binary", "err", err)
+// close closes the listeners and then the log, as far as they were opened.
+func (n *node) close() error {
+	for _, l := range n.opened {
+		l.Close()
 	}
-	if len(interfaces) > 0 && !bootimage.HasARM64(bootimage.Files()) {
-		log.Warn("this binary was built without the agent for arm64 machines; they cannot be booted")
+	if n.member == nil {
+		return nil
+	}
+	return n.member.Close()
+}
+
+// record is what peers and their machines need to know about this node.
+func (n *node) record() fleet.Node {
+	r := fleet.Node{ID: n.member.ID(), Name: n.cfg.Name, RegionID: n.cfg.Region, Version: n.version, Level: fleet.Level,
+		Address: n.dashboard, ClusterAddress: n.member.Address()}
+	for _, l := range n.bootPorts {
+		r.BootURLs = append(r.BootURLs, "http://"+l.Addr().String())
+	}
+	for _, s := range n.networks {
+		r.Networks = append(r.Networks, s.Prefix.String())
+	}
+	return r
+}
+
+// limitGarbage collects when the heap has grown by 40% instead of 100%, unless GOGC is set, and
+// frees what reading the log took. Without it a node with 10,000 machines needs 70 MB more.
+func limitGarbage() {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(40)
+	}
+	debug.FreeOSMemory()
+}
+
+// netbootConfig configures the boot server. Only a node without interfaces may lack the boot
+// image: any other would leave machines stuck.
+func (n *node) netbootConfig() (c netboot.Config, err error) {
+	cfg, state, serves := n.cfg, n.member.Node, len(n.interfaces) > 0
+	if err := bootimage.Check(); err != nil {
+		if serves {
+			return c, err
+		}
+		n.log.Warn("no boot image in this binary", "err", err)
+	}
+	if serves && !bootimage.HasARM64(bootimage.Files()) {
+		n.log.Warn("this binary was built without the agent for arm64 machines; they cannot be booted")
 	}
 	files, err := netboot.LoadFiles(bootimage.Files())
-	if err != nil && len(interfaces) > 0 {
-		return nil, err
+	if err != nil && serves {
+		return c, err
 	}
-	c := netboot.Config{
-		Interfaces: interfaces, DataDir: cfg.DataDir, BootPort: cfg.BootPort, Files: files, Fleet: fleetAdapter{self.Node, time.Now}, Profiles: profiles, Peers: beside,
-		Log: log, KernelArgs: cfg.KernelArgs, UEFILoader: netboot.UEFILoader(cfg.UEFILoader), NoRouterAdverts: cfg.QuietRouters, TFTPSinglePort: cfg.TFTPOnePort, OnEvent: seen.publish, Journey: journey, Elsewhere: seen.elsewhere}
+	known := fleetAdapter{state, time.Now}
+	c = netboot.Config{
+		Interfaces: n.interfaces, DataDir: cfg.DataDir, BootPort: cfg.BootPort, Files: files, Log: n.log, Peers: n.peers,
+		Fleet: known, Owners: known.owners, Profiles: profileAdapter{state, n.replica, time.Now}, Journey: machineStates{state, n.agents}.of,
+		KernelArgs: cfg.KernelArgs, UEFILoader: netboot.UEFILoader(cfg.UEFILoader), NoRouterAdverts: cfg.QuietRouters, TFTPSinglePort: cfg.TFTPOnePort}
 	for _, r := range cfg.Reservations {
 		kept, err := r.Netboot()
 		if err != nil {
-			return nil, err
+			return c, err
 		}
 		c.Reservations = append(c.Reservations, kept)
 	}
-	if firmware != nil {
-		c.HTTPSHost = firmware.host
+	if n.https != nil {
+		c.HTTPSHost = n.https.host
 	}
-	c.Owners = fleetAdapter{self.Node, time.Now}.owners
-	bootTrust(self.id, &c)
-	boot, err := netboot.New(c)
-	if err != nil {
-		return nil, err
-	}
-	seen.open(boot, interfaces)
-	return boot, nil
-}
-
-// feedAgents wakes the agents' long polls by what the feed tells.
-func feedAgents(ctx context.Context, cluster *consensus.Node, agents *agents.Server) error {
-	for {
-		w := cluster.SnapshotAndWatch(func(*fleet.State) {})
-		for {
-			events, err := w.Next(ctx)
-			if ctx.Err() != nil || errors.Is(err, consensus.ErrClosed) {
-				w.Close()
-				return nil
-			}
-			if err != nil {
-				break // cut for lagging: watch anew, agents ask again by themselves
-			}
-			agents.Notify(events)
-		}
-		w.Close()
-	}
+	bootTrust(n.member.Identity, &c)
+	return c, nil
 }
 
 func newTaskID() string { return "t-" + strings.ToLower(ulid.Make().String()) }

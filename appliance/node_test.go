@@ -20,7 +20,6 @@ import (
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/images"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
@@ -53,7 +52,7 @@ func start(t *testing.T, dir, listen string) (dashboard string, stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	log := readyLog{slog.NewTextHandler(io.Discard, nil), make(chan string, 1)}
 	gone := make(chan error, 1)
-	go func() { gone <- Run(ctx, cfg, "test", slog.New(log), nil, Teller{}) }()
+	go func() { gone <- Run(ctx, cfg, "test", slog.New(log), nil, Welcome{}) }()
 	stop = func() {
 		t.Helper()
 		cancel()
@@ -167,7 +166,7 @@ func TestADirectoryIsOneNodesAlone(t *testing.T) {
 	dir := t.TempDir()
 	dashboard, stop := start(t, dir, "127.0.0.1:0")
 	defer stop()
-	err := Run(t.Context(), config.Config{DataDir: dir, Listen: "127.0.0.1:0", ClusterListen: "127.0.0.1:0", Name: "n2", Region: "dc1", BootPort: 80}, "test", slog.New(slog.DiscardHandler), nil, Teller{})
+	err := Run(t.Context(), config.Config{DataDir: dir, Listen: "127.0.0.1:0", ClusterListen: "127.0.0.1:0", Name: "n2", Region: "dc1", BootPort: 80}, "test", slog.New(slog.DiscardHandler), nil, Welcome{})
 	if !errors.Is(err, consensus.ErrInUse) {
 		t.Errorf("the second node on a directory: %v", err)
 	}
@@ -178,7 +177,7 @@ func TestANodeThatIsStoppedWhileItStartsEndsWell(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	cfg := config.Config{DataDir: filepath.Join(t.TempDir(), "new"), Listen: "127.0.0.1:0", ClusterListen: "127.0.0.1:0", Name: "n1", Region: "dc1", BootPort: 80}
-	if err := Run(ctx, cfg, "test", slog.New(slog.DiscardHandler), nil, Teller{}); err != nil {
+	if err := Run(ctx, cfg, "test", slog.New(slog.DiscardHandler), nil, Welcome{}); err != nil {
 		t.Error(err)
 	}
 }
@@ -223,7 +222,7 @@ func TestAnInheritedSocketIsTakenOver(t *testing.T) {
 	if err := errors.Join(err, f.Close()); err != nil {
 		t.Fatal(err)
 	}
-	taken, err := listenPeople(fmt.Sprintf("fd:%d", fd))
+	taken, err := listenDashboard(fmt.Sprintf("fd:%d", fd))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -232,7 +231,7 @@ func TestAnInheritedSocketIsTakenOver(t *testing.T) {
 		t.Errorf("it listens at %s, want %s", taken.Addr(), opened.Addr())
 	}
 	for _, bad := range []string{"fd:", "fd:1", "fd:-3", "fd:3x", "fd:60000"} {
-		if l, err := listenPeople(bad); err == nil {
+		if l, err := listenDashboard(bad); err == nil {
 			l.Close()
 			t.Errorf("%s was taken", bad)
 		} else if !strings.HasPrefix(err.Error(), "listen: ") {
@@ -253,20 +252,5 @@ func TestPortErrors(t *testing.T) {
 		if got := portError("listen", "127.0.0.1:1", c.err); !strings.Contains(got.Error(), c.want) || !errors.Is(got, c.err) {
 			t.Errorf("%v: %v", c.err, got)
 		}
-	}
-}
-
-func TestImageErrorsReachPeople(t *testing.T) {
-	var refused *fleet.Error
-	if err := imageError(&images.RefusedError{Reason: "it is a web page"}); !errors.As(err, &refused) || refused.Code != fleet.Invalid {
-		t.Errorf("a refused image: %#v", err)
-	}
-	var problem *api.Problem
-	full := fmt.Errorf("import: %w", &images.SpaceError{Free: 1 << 30, Need: 2 << 30})
-	if err := imageError(full); !errors.As(err, &problem) || problem.Status != http.StatusInsufficientStorage || problem.Detail != full.Error() {
-		t.Errorf("a full disk: %#v", err)
-	}
-	if err := imageError(io.EOF); err != io.EOF {
-		t.Errorf("anything else: %v", err)
 	}
 }

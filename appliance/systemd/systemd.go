@@ -17,16 +17,16 @@ import (
 //go:embed lpmos.service
 var Unit string
 
-// Teller tells the service manager how this process is (sd_notify(3)). Without
+// Notifier tells the service manager how this process is (sd_notify(3)). Without
 // one that wants to know, it does nothing.
-type Teller struct {
+type Notifier struct {
 	socket string        // empty: nobody wants to know
 	every  time.Duration // zero: nobody watches
 }
 
-// NewTeller reads from the environment who wants to know, and how often.
-func NewTeller(getenv func(string) string) (Teller, error) {
-	t := Teller{socket: getenv("NOTIFY_SOCKET")}
+// NewNotifier reads from the environment who wants to know, and how often.
+func NewNotifier(getenv func(string) string) (Notifier, error) {
+	t := Notifier{socket: getenv("NOTIFY_SOCKET")}
 	limit, pid := getenv("WATCHDOG_USEC"), getenv("WATCHDOG_PID")
 	if limit == "" || pid != "" && pid != strconv.Itoa(os.Getpid()) {
 		return t, nil
@@ -42,7 +42,7 @@ func NewTeller(getenv func(string) string) (Teller, error) {
 // Run says when the node is ready, from then on now and then that it is alive,
 // and when it is about to stop. alive returns only if it is: what hangs there is
 // heard of by the silence.
-func (t Teller) Run(ctx context.Context, ready <-chan struct{}, alive func()) error {
+func (t Notifier) Run(ctx context.Context, ready <-chan struct{}, alive func()) error {
 	if t.socket == "" {
 		return nil
 	}
@@ -73,7 +73,7 @@ func (t Teller) Run(ctx context.Context, ready <-chan struct{}, alive func()) er
 	}
 }
 
-func (t Teller) tell(what string) error {
+func (t Notifier) tell(what string) error {
 	c, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: t.socket, Net: "unixgram"})
 	if err != nil {
 		return fmt.Errorf("tell systemd %s: %w", what, err)

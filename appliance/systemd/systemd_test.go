@@ -65,9 +65,9 @@ func manager(t *testing.T) (socket string, told func() string) {
 	}
 }
 
-func teller(t *testing.T, env map[string]string) Teller {
+func teller(t *testing.T, env map[string]string) Notifier {
 	t.Helper()
-	out, err := NewTeller(func(k string) string { return env[k] })
+	out, err := NewNotifier(func(k string) string { return env[k] })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -127,7 +127,7 @@ func TestNobodyWantsToKnow(t *testing.T) {
 	if got := teller(t, map[string]string{"NOTIFY_SOCKET": "x", "WATCHDOG_USEC": "20000", "WATCHDOG_PID": "1"}); got.every != 0 {
 		t.Error("another process is watched, and it beats")
 	}
-	if _, err := NewTeller(func(k string) string { return map[string]string{"WATCHDOG_USEC": "soon"}[k] }); err == nil {
+	if _, err := NewNotifier(func(k string) string { return map[string]string{"WATCHDOG_USEC": "soon"}[k] }); err == nil {
 		t.Error("soon is a number of microseconds")
 	}
 }

@@ -1,29 +1,32 @@
-package appliance
+// Package backup encrypts, reads and restores backups, and recovers a node whose cluster has lost
+// its majority. A backup is an age file (https://age-encryption.org/v1), so it can also be
+// decrypted without lpmos.
+package backup
 
 import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 
-	"github.com/lpmos/lpmos/appliance/sealed"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// ErrUnsealed says that a backup lies there for everybody to read, and that
+// ErrUnencrypted says that a backup lies there for everybody to read, and that
 // nobody has said that this is meant so.
-var ErrUnsealed = errors.New("the backup is not encrypted, as lpmos once wrote them: whoever had it in hand may have altered it")
+var ErrUnencrypted = errors.New("the backup is not encrypted, as lpmos once wrote them: whoever had it in hand may have altered it")
 
-// ReadBackup reads a backup as lpmos backup writes it: sealed with a passphrase,
+// Read reads a backup as lpmos backup writes it: sealed with a passphrase,
 // which is asked for once the file is known to be so. What it says of its length
 // and its digest is that of the file.
-func ReadBackup(f *os.File, passphrase func() (sealed.Passphrase, error), unsealed bool) (consensus.BackupInfo, *fleet.State, error) {
+func Read(f *os.File, passphrase func() (Passphrase, error), allowPlain bool) (consensus.BackupInfo, *fleet.State, error) {
 	fail := func(err error) (consensus.BackupInfo, *fleet.State, error) {
 		return consensus.BackupInfo{}, nil, fmt.Errorf("%s: %w", f.Name(), err)
 	}
-	is, err := sealed.Is(f)
+	is, err := isEncrypted(f)
 	if err != nil {
 		return consensus.BackupInfo{}, nil, fmt.Errorf("read backup: %w", err)
 	}
@@ -32,8 +35,8 @@ func ReadBackup(f *os.File, passphrase func() (sealed.Passphrase, error), unseal
 		switch {
 		case err != nil:
 			return fail(err)
-		case !unsealed:
-			return fail(ErrUnsealed)
+		case !allowPlain:
+			return fail(ErrUnencrypted)
 		}
 		return info, state, nil
 	}
@@ -42,14 +45,11 @@ func ReadBackup(f *os.File, passphrase func() (sealed.Passphrase, error), unseal
 		return consensus.BackupInfo{}, nil, err
 	}
 	sum := sha256.New()
-	if _, err := f.Seek(0, io.SeekStart); err != nil {
-		return consensus.BackupInfo{}, nil, fmt.Errorf("read backup: %w", err)
-	}
-	size, err := io.Copy(sum, f)
+	size, err := io.Copy(sum, io.NewSectionReader(f, 0, math.MaxInt64))
 	if err != nil {
 		return consensus.BackupInfo{}, nil, fmt.Errorf("read backup: %w", err)
 	}
-	plain, err := sealed.Open(f, size, p)
+	plain, err := Decrypt(f, size, p)
 	if err != nil {
 		return fail(fmt.Errorf("%w: %w", consensus.ErrBackup, err))
 	}

@@ -1,4 +1,4 @@
-package appliance
+package cluster
 
 import (
 	"encoding/json"
@@ -40,8 +40,6 @@ type joinAnswer struct {
 // String keeps the secret out of logs and messages; so do the others.
 func (r joinRequest) String() string   { return "request of " + r.Name + " to join" }
 func (r joinRequest) GoString() string { return r.String() }
-func (n joiningNode) String() string   { return n.joinRequest.String() }
-func (n joiningNode) GoString() string { return n.String() }
 func (joinAnswer) String() string      { return "answer to a request to join" }
 func (a joinAnswer) GoString() string  { return a.String() }
 

@@ -1,4 +1,4 @@
-package appliance
+package cluster
 
 import (
 	"bytes"
@@ -65,8 +65,8 @@ func (g *gate) Admit(_ context.Context, id, address string) error {
 	return nil
 }
 
-// porch is a door with a clock and a token, and what stands before it.
-type porch struct {
+// joinFixture is a door with a clock and a token, and what stands before it.
+type joinFixture struct {
 	*joinServer
 	gate  *gate
 	token trust.Token
@@ -74,9 +74,9 @@ type porch struct {
 	taken net.Listener // a port that answers, for new nodes
 }
 
-func newPorch(t *testing.T) *porch {
+func newJoinFixture(t *testing.T) *joinFixture {
 	t.Helper()
-	p := &porch{at: time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC)}
+	p := &joinFixture{at: time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC)}
 	p.gate = &gate{now: func() time.Time { return p.at }, state: fleet.NewState(), admitted: map[string]string{}}
 	id, err := trust.Found(t.TempDir(), "n1", p.at)
 	if err != nil {
@@ -105,7 +105,7 @@ func newPorch(t *testing.T) *porch {
 }
 
 // newNode is a node that may come in, and its key.
-func (p *porch) newNode(t testing.TB, name string) (joinRequest, *trust.Joining) {
+func (p *joinFixture) newNode(t testing.TB, name string) (joinRequest, *trust.Joining) {
 	t.Helper()
 	node, err := trust.BeginJoin(t.TempDir())
 	if err != nil {
@@ -120,7 +120,7 @@ func (p *porch) newNode(t testing.TB, name string) (joinRequest, *trust.Joining)
 }
 
 // knock sends a request from an address.
-func (p *porch) knock(t testing.TB, from string, body []byte) (status int, answer joinAnswer, refusal string) {
+func (p *joinFixture) knock(t testing.TB, from string, body []byte) (status int, answer joinAnswer, refusal string) {
 	t.Helper()
 	r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, joinPath, bytes.NewReader(body))
 	r.RemoteAddr = from
@@ -141,7 +141,7 @@ type deadlineWriter struct{ *httptest.ResponseRecorder }
 
 func (*deadlineWriter) SetReadDeadline(time.Time) error { return nil }
 
-func (p *porch) ask(t testing.TB, r joinRequest) (status int, answer joinAnswer, refusal string) {
+func (p *joinFixture) ask(t testing.TB, r joinRequest) (status int, answer joinAnswer, refusal string) {
 	t.Helper()
 	body, err := json.Marshal(r)
 	if err != nil {
@@ -151,7 +151,7 @@ func (p *porch) ask(t testing.TB, r joinRequest) (status int, answer joinAnswer,
 }
 
 func TestANodeWithATokenIsLetIn(t *testing.T) {
-	p := newPorch(t)
+	p := newJoinFixture(t)
 	r, node := p.newNode(t, "n2")
 	for try := range 3 { // it dies before it has kept the answer, and asks again
 		status, answer, refusal := p.ask(t, r)
@@ -191,45 +191,47 @@ func TestANodeWithATokenIsLetIn(t *testing.T) {
 func TestWhoIsNotLetIn(t *testing.T) {
 	for _, c := range []struct {
 		name   string
-		before func(t *testing.T, p *porch, r *joinRequest)
+		before func(t *testing.T, p *joinFixture, r *joinRequest)
 		from   string
 		status int
 		want   string
 		unused bool // the token can be used later
 	}{
-		{name: "unknown token", before: func(_ *testing.T, _ *porch, r *joinRequest) { r.Token = "0000000000000000" }, status: 403, want: "this join token is not known here; print a new one", unused: true},
-		{name: "wrong secret", before: func(_ *testing.T, _ *porch, r *joinRequest) { r.Secret = strings.Repeat("0", 32) }, status: 403, want: "not known here", unused: true},
-		{name: "expired token", before: func(_ *testing.T, p *porch, r *joinRequest) {
+		{name: "unknown token", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Token = "0000000000000000" }, status: 403, want: "this join token is not known here; print a new one", unused: true},
+		{name: "wrong secret", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Secret = strings.Repeat("0", 32) }, status: 403, want: "not known here", unused: true},
+		{name: "expired token", before: func(_ *testing.T, p *joinFixture, r *joinRequest) {
 			p.at = p.at.Add(2 * time.Hour)
 			r.Time = p.at
 		}, status: 403, want: "expired at 2026-05-01T13:00:00Z; print a new one with lpmos node token", unused: true},
-		{name: "used token", before: func(t *testing.T, p *porch, _ *joinRequest) {
+		{name: "used token", before: func(t *testing.T, p *joinFixture, _ *joinRequest) {
 			other, _ := p.newNode(t, "n3")
 			if status, _, refusal := p.ask(t, other); status != http.StatusOK {
 				t.Fatal(refusal)
 			}
 		}, status: 409, want: "was used by node"},
-		{name: "clock ahead", before: func(_ *testing.T, p *porch, r *joinRequest) { r.Time = p.at.Add(3*time.Minute + 12*time.Second) }, status: 400, want: "its clock is 3m12s ahead of that of node n1; set the one that is wrong", unused: true},
-		{name: "clock behind", before: func(_ *testing.T, p *porch, r *joinRequest) { r.Time = p.at.Add(-90 * time.Second) }, status: 400, want: "its clock is 1m30s behind", unused: true},
-		{name: "no clock", before: func(_ *testing.T, _ *porch, r *joinRequest) { r.Time = time.Time{} }, status: 400, want: "behind", unused: true},
-		{name: "a name that is taken", before: func(_ *testing.T, _ *porch, r *joinRequest) { r.Name = "n1" }, status: 409, want: "give this one another name (--name)", unused: true},
-		{name: "an address that is taken", before: func(t *testing.T, p *porch, r *joinRequest) {
+		{name: "clock ahead", before: func(_ *testing.T, p *joinFixture, r *joinRequest) { r.Time = p.at.Add(3*time.Minute + 12*time.Second) }, status: 400, want: "its clock is 3m12s ahead of that of node n1; set the one that is wrong", unused: true},
+		{name: "clock behind", before: func(_ *testing.T, p *joinFixture, r *joinRequest) { r.Time = p.at.Add(-90 * time.Second) }, status: 400, want: "its clock is 1m30s behind", unused: true},
+		{name: "no clock", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Time = time.Time{} }, status: 400, want: "behind", unused: true},
+		{name: "a name that is taken", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Name = "n1" }, status: 409, want: "give this one another name (--name)", unused: true},
+		{name: "an address that is taken", before: func(t *testing.T, p *joinFixture, r *joinRequest) {
 			if _, err := p.gate.Propose(t.Context(), fleet.PutNode{Node: fleet.Node{ID: "n5", Name: "n5", ClusterAddress: r.Address}}); err != nil {
 				t.Fatal(err)
 			}
 		}, status: 409, want: "node n5 of the cluster is at 127.0.0.1:", unused: true},
-		{name: "itself", before: func(_ *testing.T, _ *porch, r *joinRequest) { r.Address = "localhost:4747" }, status: 409, want: "which is the node it asks", unused: true},
+		{name: "itself", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Address = "localhost:4747" }, status: 409, want: "which is the node it asks", unused: true},
 		{name: "loopback of another host", from: "10.1.2.3:40000", status: 400, want: "--cluster-listen 10.1.2.3:4747", unused: true},
-		{name: "no address", before: func(_ *testing.T, _ *porch, r *joinRequest) { r.Address = "n2" }, status: 400, want: "no address with a port", unused: true},
-		{name: "an address where nobody is", before: func(_ *testing.T, p *porch, _ *joinRequest) { p.taken.Close() }, status: 400, want: "cannot be reached there from node n1", unused: true},
-		{name: "no name", before: func(_ *testing.T, _ *porch, r *joinRequest) { r.Name = "" }, status: 400, want: "names no name", unused: true},
-		{name: "a name of two lines", before: func(_ *testing.T, _ *porch, r *joinRequest) { r.Name = "n2\nlevel=ERROR" }, status: 400, want: "cannot be printed", unused: true},
-		{name: "no key", before: func(_ *testing.T, _ *porch, r *joinRequest) { r.Request = nil }, status: 400, want: "certificate request cannot be read", unused: true},
-		{name: "no majority", before: func(_ *testing.T, p *porch, _ *joinRequest) { p.gate.broken = consensus.ErrCutOff }, status: 503, want: "nobody can be let in just now: this node cannot reach a majority"},
-		{name: "a disk that broke", before: func(_ *testing.T, p *porch, _ *joinRequest) { p.gate.broken = fmt.Errorf("disk 7 smells of smoke") }, status: 500, want: "something went wrong at node n1; its log says what"},
+		{name: "no address", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Address = "n2" }, status: 400, want: "no address with a port", unused: true},
+		{name: "an address where nobody is", before: func(_ *testing.T, p *joinFixture, _ *joinRequest) { p.taken.Close() }, status: 400, want: "cannot be reached there from node n1", unused: true},
+		{name: "no name", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Name = "" }, status: 400, want: "names no name", unused: true},
+		{name: "a name of two lines", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Name = "n2\nlevel=ERROR" }, status: 400, want: "cannot be printed", unused: true},
+		{name: "no key", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Request = nil }, status: 400, want: "certificate request cannot be read", unused: true},
+		{name: "no majority", before: func(_ *testing.T, p *joinFixture, _ *joinRequest) { p.gate.broken = consensus.ErrCutOff }, status: 503, want: "nobody can be let in just now: this node cannot reach a majority"},
+		{name: "a disk that broke", before: func(_ *testing.T, p *joinFixture, _ *joinRequest) {
+			p.gate.broken = fmt.Errorf("disk 7 smells of smoke")
+		}, status: 500, want: "something went wrong at node n1; its log says what"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			p := newPorch(t)
+			p := newJoinFixture(t)
 			r, node := p.newNode(t, "n2")
 			if c.before != nil {
 				c.before(t, p, &r)
@@ -258,8 +260,8 @@ func TestWhoIsNotLetIn(t *testing.T) {
 	}
 }
 
-func TestStrangersWriteNothing(t *testing.T) {
-	p := newPorch(t)
+func TestUnknownClientsWriteNothing(t *testing.T) {
+	p := newJoinFixture(t)
 	r, _ := p.newNode(t, "n2")
 	r.Secret = strings.Repeat("f", 32)
 	if status, _, refusal := p.ask(t, r); status != http.StatusForbidden {
@@ -284,7 +286,7 @@ func TestStrangersWriteNothing(t *testing.T) {
 }
 
 func TestOneTokenLetsOneNodeIn(t *testing.T) {
-	p := newPorch(t)
+	p := newJoinFixture(t)
 	p.busy = make(chan struct{}, 100)
 	var wg sync.WaitGroup
 	statuses := make(chan int, 100)
@@ -312,8 +314,8 @@ func TestOneTokenLetsOneNodeIn(t *testing.T) {
 	}
 }
 
-func TestThereIsRoomForFewAtTheDoor(t *testing.T) {
-	p := newPorch(t)
+func TestConcurrentJoinsAreLimited(t *testing.T) {
+	p := newJoinFixture(t)
 	r, _ := p.newNode(t, "n2")
 	for range cap(p.busy) {
 		p.busy <- struct{}{}

@@ -1,4 +1,4 @@
-package appliance
+package cluster
 
 import (
 	"bytes"
@@ -15,12 +15,12 @@ import (
 	"github.com/lpmos/lpmos/consensus/peernet"
 )
 
-// strangersTerm is a term that no cluster comes to by itself.
-const strangersTerm = 1 << 40
+// foreignTerm is a term that no cluster comes to by itself.
+const foreignTerm = 1 << 40
 
 // unknown clients sends what an open Raft port acts on: calls 0 to 4, as Raft itself writes
 // them. How they end is for the caller to find out at the other end.
-func strangers(t *testing.T, through raft.StreamLayer, to string) {
+func sendRaftCalls(t *testing.T, through raft.StreamLayer, to string) {
 	t.Helper()
 	from := raft.NewNetworkTransport(through, 1, 2*time.Second, io.Discard)
 	defer from.Close()
@@ -33,12 +33,12 @@ func strangers(t *testing.T, through raft.StreamLayer, to string) {
 			failed++
 		}
 	}
-	count(from.RequestVote("x", target, &raft.RequestVoteRequest{RPCHeader: header, Term: strangersTerm, LastLogIndex: strangersTerm, LastLogTerm: strangersTerm, LeadershipTransfer: true}, &raft.RequestVoteResponse{}))
-	count(from.RequestPreVote("x", target, &raft.RequestPreVoteRequest{RPCHeader: header, Term: strangersTerm}, &raft.RequestPreVoteResponse{}))
-	count(from.AppendEntries("x", target, &raft.AppendEntriesRequest{RPCHeader: header, Term: strangersTerm, LeaderCommitIndex: strangersTerm}, &raft.AppendEntriesResponse{}))
+	count(from.RequestVote("x", target, &raft.RequestVoteRequest{RPCHeader: header, Term: foreignTerm, LastLogIndex: foreignTerm, LastLogTerm: foreignTerm, LeadershipTransfer: true}, &raft.RequestVoteResponse{}))
+	count(from.RequestPreVote("x", target, &raft.RequestPreVoteRequest{RPCHeader: header, Term: foreignTerm}, &raft.RequestPreVoteResponse{}))
+	count(from.AppendEntries("x", target, &raft.AppendEntriesRequest{RPCHeader: header, Term: foreignTerm, LeaderCommitIndex: foreignTerm}, &raft.AppendEntriesResponse{}))
 	count(from.TimeoutNow("x", target, &raft.TimeoutNowRequest{RPCHeader: header}, &raft.TimeoutNowResponse{}))
-	count(from.InstallSnapshot("x", target, &raft.InstallSnapshotRequest{RPCHeader: header, SnapshotVersion: 1, Term: strangersTerm, Leader: []byte("127.0.0.1:1"),
-		LastLogIndex: strangersTerm, LastLogTerm: strangersTerm, Configuration: raft.EncodeConfiguration(members), ConfigurationIndex: 1, Size: 2}, &raft.InstallSnapshotResponse{}, bytes.NewReader([]byte("{}"))))
+	count(from.InstallSnapshot("x", target, &raft.InstallSnapshotRequest{RPCHeader: header, SnapshotVersion: 1, Term: foreignTerm, Leader: []byte("127.0.0.1:1"),
+		LastLogIndex: foreignTerm, LastLogTerm: foreignTerm, Configuration: raft.EncodeConfiguration(members), ConfigurationIndex: 1, Size: 2}, &raft.InstallSnapshotResponse{}, bytes.NewReader([]byte("{}"))))
 	t.Logf("%d of 5 calls failed for the stranger", failed)
 }
 
@@ -88,8 +88,8 @@ func TestAnOpenPortIsTakenOver(t *testing.T) {
 			t.Fatal("it does not lead")
 		}
 	}
-	strangers(t, plainLayer{loopback(t)}, string(port.LocalAddr()))
-	if term := node.CurrentTerm(); term < strangersTerm {
+	sendRaftCalls(t, plainLayer{loopback(t)}, string(port.LocalAddr()))
+	if term := node.CurrentTerm(); term < foreignTerm {
 		t.Errorf("the term is %d: what is sent has no effect even on an open port", term)
 	}
 }
@@ -134,7 +134,7 @@ func TestNakedRaftRPC(t *testing.T) {
 				return tlsLayer{l, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{string(peernet.KindJoin)}}}
 			},
 		} {
-			strangers(t, through(loopback(t)), address)
+			sendRaftCalls(t, through(loopback(t)), address)
 			if after := look(m); after != before {
 				t.Errorf("%s, %s: it was %+v and is %+v", m.cfg.Name, name, before, after)
 			}

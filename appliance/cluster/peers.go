@@ -1,4 +1,4 @@
-package appliance
+package cluster
 
 import (
 	"cmp"
@@ -13,40 +13,13 @@ import (
 	"github.com/lpmos/lpmos/netboot"
 )
 
-// servedNetwork is a network this node serves.
-type servedNetwork struct {
-	netboot.Interface
-	addr    netip.Addr   // of this node there
-	network netip.Prefix // masked
-	onWire  bool         // and not behind relays
-}
-
-// servedNetworks asks the kernel for the networks of the interfaces on which this
-// node does more than look.
-func servedNetworks(interfaces []netboot.Interface) ([]servedNetwork, error) {
-	var out []servedNetwork
-	for _, i := range interfaces {
-		if i.Mode == netboot.ModeOff || i.Mode == netboot.ModeObserve || i.Mode == "" {
-			continue
-		}
-		all, err := netboot.ServedNetworks(i)
-		if err != nil {
-			return nil, err
-		}
-		for _, n := range all {
-			out = append(out, servedNetwork{Interface: n.Interface, addr: n.Addr, network: n.Prefix, onWire: n.OnWire})
-		}
-	}
-	return out, nil
-}
-
-// clusterPeers is what netboot and the agents' server know of the other nodes: which
+// Peers is what netboot and the agents' server know of the other nodes: which
 // machines may turn to whom, and which node answers and lends what. It answers
 // from memory.
-type clusterPeers struct {
+type Peers struct {
 	self   string
 	view   func(func(*fleet.State))
-	served []servedNetwork
+	served []netboot.ServedNetwork
 
 	soon chan struct{} // an address waits until something newer is heard
 
@@ -63,12 +36,13 @@ type poolShare struct {
 	blocks []netboot.Block
 }
 
-func newClusterPeers(cluster *consensus.Node, served []servedNetwork) *clusterPeers {
-	return &clusterPeers{self: cluster.ID(), view: cluster.View, served: served, soon: make(chan struct{}, 1), alive: map[string]bool{}}
+// NewPeers returns the peers of a node that serves the given networks.
+func NewPeers(cluster *consensus.Node, served []netboot.ServedNetwork) *Peers {
+	return &Peers{self: cluster.ID(), view: cluster.View, served: served, soon: make(chan struct{}, 1), alive: map[string]bool{}}
 }
 
 // look takes over who is alive.
-func (n *clusterPeers) look(st consensus.Status) {
+func (n *Peers) setAlive(st consensus.Status) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	clear(n.alive)
@@ -79,21 +53,21 @@ func (n *clusterPeers) look(st consensus.Status) {
 }
 
 // hear notes that everything agreed on before a time is known here.
-func (n *clusterPeers) hear(upTo time.Time) {
+func (n *Peers) setSynced(upTo time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.heard = upTo
 }
 
 // HearSoon has the keeper of the pool make sure of what was agreed on before its time.
-func (n *clusterPeers) HearSoon() {
+func (n *Peers) HearSoon() {
 	select {
 	case n.soon <- struct{}{}:
 	default:
 	}
 }
 
-func (n *clusterPeers) isAlive(id string) bool {
+func (n *Peers) isAlive(id string) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return id == n.self || n.alive[id]
@@ -102,11 +76,11 @@ func (n *clusterPeers) isAlive(id string) bool {
 // Nodes are the other nodes, one URL each: those on the machine's own network
 // first, which need no router, then those of the same region, and those that
 // answer before those that do not.
-func (n *clusterPeers) Nodes(own netip.AddrPort) []string {
+func (n *Peers) Nodes(own netip.AddrPort) []string {
 	var network netip.Prefix
 	for _, s := range n.served {
-		if s.addr == own.Addr().Unmap() {
-			network = s.network
+		if s.Addr == own.Addr().Unmap() {
+			network = s.Prefix
 		}
 	}
 	type choice struct {
@@ -152,7 +126,7 @@ func (n *clusterPeers) Nodes(own netip.AddrPort) []string {
 }
 
 // Addresses are all by which the other nodes serve machines.
-func (n *clusterPeers) Addresses() (out []netip.Addr) {
+func (n *Peers) Addresses() (out []netip.Addr) {
 	n.view(func(st *fleet.State) {
 		for _, o := range st.Nodes() {
 			if o.ID == n.self {
@@ -169,7 +143,7 @@ func (n *clusterPeers) Addresses() (out []netip.Addr) {
 }
 
 // NodesOf is Nodes for the agents' server, which knows this node by its URL.
-func (n *clusterPeers) NodesOf(own string) []string {
+func (n *Peers) NodesOf(own string) []string {
 	at, err := netip.ParseAddrPort(strings.TrimPrefix(own, "https://"))
 	if err != nil {
 		return nil
@@ -178,7 +152,7 @@ func (n *clusterPeers) NodesOf(own string) []string {
 }
 
 // SameNetwork says whether both addresses are of one network that a node serves.
-func (n *clusterPeers) SameNetwork(a, b netip.Addr) (same bool) {
+func (n *Peers) SameNetwork(a, b netip.Addr) (same bool) {
 	n.view(func(st *fleet.State) {
 		for _, o := range st.Nodes() {
 			for _, text := range o.Networks {
@@ -192,17 +166,17 @@ func (n *clusterPeers) SameNetwork(a, b netip.Addr) (same bool) {
 
 // Answering are, of the nodes that are alive, those that lend addresses on the
 // network or, for a proxy, those that serve it without.
-func (n *clusterPeers) Answering(network netip.Prefix, mode netboot.Mode) (self string, alive []string) {
+func (n *Peers) Answering(network netip.Prefix, mode netboot.Mode) (self string, alive []string) {
 	name := network.String()
 	n.view(func(st *fleet.State) {
-		lends := map[string]bool{}
+		leases := map[string]bool{}
 		if p := st.Pool(name); p != nil {
 			for _, b := range p.Blocks {
-				lends[b.Owner] = lends[b.Owner] || b.Lends(b.Owner)
+				leases[b.Owner] = leases[b.Owner] || b.Lends(b.Owner)
 			}
 		}
 		for _, o := range st.Nodes() {
-			if lends[o.ID] == (mode == netboot.ModeDHCP) && slices.Contains(o.Networks, name) && n.isAlive(o.ID) {
+			if leases[o.ID] == (mode == netboot.ModeDHCP) && slices.Contains(o.Networks, name) && n.isAlive(o.ID) {
 				alive = append(alive, o.ID)
 			}
 		}
@@ -211,7 +185,7 @@ func (n *clusterPeers) Answering(network netip.Prefix, mode netboot.Mode) (self 
 }
 
 // Share is this node's part of the network's range.
-func (n *clusterPeers) Share(network netip.Prefix) netboot.Share {
+func (n *Peers) Share(network netip.Prefix) netboot.Share {
 	n.mu.Lock()
 	heard := n.heard // before the pool: it may not be younger
 	n.mu.Unlock()

@@ -1,4 +1,4 @@
-package sealed
+package backup
 
 import (
 	"bytes"
@@ -15,7 +15,7 @@ const right = Passphrase("correct horse battery staple")
 func seal(t testing.TB, plain []byte) []byte {
 	t.Helper()
 	var b bytes.Buffer
-	w, err := Seal(&b, right, 2)
+	w, err := Encrypt(&b, right, 2)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,7 +29,7 @@ func seal(t testing.TB, plain []byte) []byte {
 }
 
 func open(b []byte, p Passphrase) ([]byte, error) {
-	r, err := Open(bytes.NewReader(b), int64(len(b)), p)
+	r, err := Decrypt(bytes.NewReader(b), int64(len(b)), p)
 	if err != nil {
 		return nil, err
 	}
@@ -41,7 +41,7 @@ func TestWhatIsSealedComesBack(t *testing.T) {
 	for _, n := range []int{0, 1, 64 << 10, 150_000} {
 		plain := bytes.Repeat([]byte("x"), n)
 		b := seal(t, plain)
-		if is, err := Is(bytes.NewReader(b)); err != nil || !is {
+		if is, err := isEncrypted(bytes.NewReader(b)); err != nil || !is {
 			t.Errorf("%d bytes, sealed, are not known again: %v", n, err)
 		}
 		if got, err := open(b, right); err != nil || !bytes.Equal(got, plain) {
@@ -54,7 +54,7 @@ func TestWhatIsSealedComesBack(t *testing.T) {
 		}
 	}
 	for _, other := range []string{"", "age", `{"format":"lpmos-backup"}`} {
-		if is, err := Is(strings.NewReader(other)); err != nil || is {
+		if is, err := isEncrypted(strings.NewReader(other)); err != nil || is {
 			t.Errorf("%q is taken for sealed: %v", other, err)
 		}
 	}

@@ -1,4 +1,4 @@
-package appliance
+package backup
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 
+	"github.com/lpmos/lpmos/appliance/datadir"
 	"github.com/lpmos/lpmos/consensus"
 )
 
@@ -31,14 +32,14 @@ func (r Recover) Run(ctx context.Context) (nodeID string, index uint64, err erro
 	if _, err := os.Stat(r.DataDir); errors.Is(err, fs.ErrNotExist) {
 		return "", 0, fmt.Errorf("data directory: %w", err)
 	}
-	giveBack := ownerOf(r.DataDir)
-	dir, err := takeDataDir(r.DataDir)
+	giveBack := datadir.KeepOwner(r.DataDir)
+	dir, err := datadir.Lock(r.DataDir)
 	if err != nil {
 		return "", 0, err
 	}
 	defer dir.Close()
 	defer func() { err = errors.Join(err, giveBack()) }()
-	s, err := consensus.OpenSurvivor(raftDir(r.DataDir), r.Log)
+	s, err := consensus.OpenSurvivor(datadir.Raft(r.DataDir), r.Log)
 	if err != nil {
 		return "", 0, err
 	}

@@ -1,4 +1,4 @@
-package appliance
+package cluster
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/datadir"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 )
@@ -51,7 +52,7 @@ func identify(ctx context.Context, cfg config.Config, inv Invitation, version st
 		return nil, err
 	}
 	// A directory from before there were clusters has a node's log, and no keys.
-	kept, err := consensus.KeptID(raftDir(cfg.DataDir))
+	kept, err := consensus.KeptID(datadir.Raft(cfg.DataDir))
 	if err != nil {
 		return nil, err
 	}

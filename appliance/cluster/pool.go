@@ -1,4 +1,4 @@
-package appliance
+package cluster
 
 import (
 	"context"
@@ -13,14 +13,14 @@ import (
 
 // Times of the loop that looks after this node's share of addresses.
 const (
-	lookEvery   = time.Second      // who is alive
-	hearEvery   = 10 * time.Second // what was agreed on
-	hearTime    = 5 * time.Second
-	claimEvery  = time.Hour        // a claim that changes nothing costs a log entry
-	clockMayBe  = 10 * time.Minute // off another node's, for this one to judge what has run out
-	yieldTime   = 10 * time.Second
-	beginEvery  = 100 * time.Millisecond
-	firstKeepIn = 3 * time.Second // so that a node which can lend does so from its first packet
+	statusEvery    = time.Second      // who is alive
+	syncEvery      = 10 * time.Second // what was agreed on
+	syncTime       = 5 * time.Second
+	claimEvery     = time.Hour        // a claim that changes nothing costs a log entry
+	maxClockSkew   = 10 * time.Minute // off another node's, for this one to judge what has run out
+	yieldTime      = 10 * time.Second
+	beginEvery     = 100 * time.Millisecond
+	firstClaimTime = 3 * time.Second // so that a node which can lend does so from its first packet
 )
 
 // poolCluster is what the loop needs of the cluster.
@@ -32,52 +32,47 @@ type poolCluster interface {
 	Status() consensus.Status
 }
 
-// poolKeeper claims this node's share of the addresses of each network where it is
+// PoolKeeper claims this node's share of the addresses of each network where it is
 // the DHCP server, gives blocks to nodes that wait for them, and takes over
 // what a removed node has left. The rules are the fleet's; it says when.
-type poolKeeper struct {
+type PoolKeeper struct {
 	cluster poolCluster
 	boot    interface {
 		Yield(self string, pool []netboot.PoolBlock) []int
 	}
-	peers  *clusterPeers
-	served []servedNetwork
-	now    func() time.Time
-	log    *slog.Logger
+	peers *Peers
+	now   func() time.Time
+	log   *slog.Logger
 
 	claimed map[netip.Prefix]time.Time
-	begun   chan struct{} // closed after the first turn
 }
 
-func newPoolKeeper(cluster *consensus.Node, boot *netboot.Server, n *clusterPeers, log *slog.Logger) *poolKeeper {
-	return &poolKeeper{cluster: cluster, boot: boot, peers: n, served: n.served, now: time.Now, log: log, claimed: map[netip.Prefix]time.Time{}, begun: make(chan struct{})}
+// NewPoolKeeper returns a keeper for the networks that this node serves.
+func NewPoolKeeper(cluster *consensus.Node, boot *netboot.Server, n *Peers, log *slog.Logger) *PoolKeeper {
+	return &PoolKeeper{cluster: cluster, boot: boot, peers: n, now: time.Now, log: log, claimed: map[netip.Prefix]time.Time{}}
 }
 
 // begin claims as soon as this node is on record. One that is cut off does not
 // wait for the others: it has known machines to serve.
-func (k *poolKeeper) begin(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, firstKeepIn)
+func (k *PoolKeeper) Claim(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, firstClaimTime)
 	defer cancel()
-	again := time.NewTicker(beginEvery)
-	defer again.Stop()
 	for {
-		k.peers.look(k.cluster.Status())
-		if k.keep(ctx); k.allClaimed() {
+		k.peers.setAlive(k.cluster.Status())
+		if k.reconcile(ctx); k.allClaimed() {
 			return
 		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-again.C:
+		case <-time.After(beginEvery):
 		}
 	}
 }
 
 // run keeps until ctx ends. Packets are answered once begun is closed.
-func (k *poolKeeper) run(ctx context.Context) error {
-	k.begin(ctx)
-	close(k.begun)
-	look := time.NewTicker(lookEvery)
+func (k *PoolKeeper) Run(ctx context.Context) error {
+	look := time.NewTicker(statusEvery)
 	defer look.Stop()
 	kept, soon := k.now(), false
 	for {
@@ -87,13 +82,13 @@ func (k *poolKeeper) run(ctx context.Context) error {
 		case <-look.C:
 		case <-k.peers.soon:
 			soon = true
-			if k.now().Sub(kept) < lookEvery {
+			if k.now().Sub(kept) < statusEvery {
 				continue // unknown clients may ask for it with every packet; the next look is near
 			}
 		}
-		k.peers.look(k.cluster.Status())
-		if since := k.now().Sub(kept); since >= hearEvery || soon && since >= lookEvery || !k.allClaimed() {
-			k.keep(ctx)
+		k.peers.setAlive(k.cluster.Status())
+		if since := k.now().Sub(kept); since >= syncEvery || soon && since >= statusEvery || !k.allClaimed() {
+			k.reconcile(ctx)
 			kept, soon = k.now(), false
 		}
 	}
@@ -101,21 +96,21 @@ func (k *poolKeeper) run(ctx context.Context) error {
 
 // keep makes sure of what was agreed on and does what follows from it. Whatever
 // fails is tried again at the next turn.
-func (k *poolKeeper) keep(ctx context.Context) {
+func (k *PoolKeeper) reconcile(ctx context.Context) {
 	began := k.now()
-	verify, cancel := context.WithTimeout(ctx, hearTime)
+	verify, cancel := context.WithTimeout(ctx, syncTime)
 	err := k.cluster.Verify(verify)
 	cancel()
 	if err != nil {
 		return // cut off: what is known is lent for a day, and nothing changes hands
 	}
-	k.peers.hear(began)
+	k.peers.setSynced(began)
 	recorded := false
 	k.cluster.View(func(st *fleet.State) { recorded = st.Node(k.cluster.ID()) != nil })
-	for _, s := range k.served {
-		if recorded && s.Mode == netboot.ModeDHCP && k.now().Sub(k.claimed[s.network]) >= claimEvery {
-			if k.propose(ctx, "claim", fleet.ClaimPool{NodeID: k.cluster.ID(), Network: s.network.String(), First: s.Range.First.String(), Last: s.Range.Last.String()}) {
-				k.claimed[s.network] = k.now()
+	for _, s := range k.peers.served {
+		if recorded && s.Mode == netboot.ModeDHCP && k.now().Sub(k.claimed[s.Prefix]) >= claimEvery {
+			if k.propose(ctx, "claim", fleet.ClaimPool{NodeID: k.cluster.ID(), Network: s.Prefix.String(), First: s.Range.First.String(), Last: s.Range.Last.String()}) {
+				k.claimed[s.Prefix] = k.now()
 			}
 		}
 	}
@@ -133,9 +128,9 @@ func (k *poolKeeper) keep(ctx context.Context) {
 
 // takable are the blocks that are free by now and fall to this node, of all that
 // lend there.
-func (k *poolKeeper) takable(p *fleet.Pool) (places []int) {
+func (k *PoolKeeper) takable(p *fleet.Pool) (places []int) {
 	network, err := netip.ParsePrefix(p.Network)
-	if err != nil || !k.lendsOn(network) || !k.clockIsRight() {
+	if err != nil || !k.leasesOn(network) || !k.clockIsRight() {
 		return nil
 	}
 	self, alive := k.peers.Answering(network, netboot.ModeDHCP)
@@ -147,9 +142,9 @@ func (k *poolKeeper) takable(p *fleet.Pool) (places []int) {
 	return places
 }
 
-func (k *poolKeeper) lendsOn(network netip.Prefix) bool {
-	for _, s := range k.served {
-		if s.network == network && s.Mode == netboot.ModeDHCP {
+func (k *PoolKeeper) leasesOn(network netip.Prefix) bool {
+	for _, s := range k.peers.served {
+		if s.Prefix == network && s.Mode == netboot.ModeDHCP {
 			return true
 		}
 	}
@@ -158,25 +153,25 @@ func (k *poolKeeper) lendsOn(network netip.Prefix) bool {
 
 // clockIsRight compares this node's clock with the others': whether a lease has run
 // out somewhere must not be judged by one that has jumped.
-func (k *poolKeeper) clockIsRight() bool {
+func (k *PoolKeeper) clockIsRight() bool {
 	for _, m := range k.cluster.Status().Members {
-		if off := time.Duration(m.ClockOff * float64(time.Second)); m.Reachable && m.ID != k.cluster.ID() && off.Abs() > clockMayBe {
+		if off := time.Duration(m.ClockOff * float64(time.Second)); m.Reachable && m.ID != k.cluster.ID() && off.Abs() > maxClockSkew {
 			return false
 		}
 	}
 	return true
 }
 
-func (k *poolKeeper) allClaimed() bool {
-	for _, s := range k.served {
-		if s.Mode == netboot.ModeDHCP && k.claimed[s.network].IsZero() {
+func (k *PoolKeeper) allClaimed() bool {
+	for _, s := range k.peers.served {
+		if s.Mode == netboot.ModeDHCP && k.claimed[s.Prefix].IsZero() {
 			return false
 		}
 	}
 	return true
 }
 
-func (k *poolKeeper) propose(ctx context.Context, what string, body fleet.Body) bool {
+func (k *PoolKeeper) propose(ctx context.Context, what string, body fleet.Body) bool {
 	ctx, cancel := context.WithTimeout(ctx, yieldTime)
 	defer cancel()
 	if _, err := k.cluster.Propose(ctx, body); err != nil {

@@ -1,7 +1,8 @@
-package appliance
+package cluster
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -37,7 +38,7 @@ type join struct {
 // run again with the same token: the node has its key, and so its id, before it
 // asks.
 func (j join) run(ctx context.Context) (*trust.Identity, error) {
-	address := clusterAddress(j.cfg, j.listener)
+	address := cmp.Or(j.cfg.ClusterAddress, j.listener.Addr().String())
 	if err := j.checkAddresses(ctx, address); err != nil {
 		return nil, err
 	}

@@ -1,44 +1,19 @@
-package appliance
+package cluster
 
 import (
 	"context"
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
-
-	"github.com/lpmos/lpmos/appliance/config"
 )
-
-// listenCluster opens the address for other nodes. Those that call before this
-// node answers wait in its queue.
-func listenCluster(cfg config.Config) (net.Listener, error) {
-	if _, _, err := net.SplitHostPort(cfg.ClusterListen); err != nil {
-		return nil, fmt.Errorf("cluster_listen: %w", err)
-	}
-	l, err := net.Listen("tcp", cfg.ClusterListen)
-	if err != nil {
-		return nil, portError("cluster_listen", cfg.ClusterListen, err)
-	}
-	return l, nil
-}
-
-// clusterAddress is where other nodes reach this one.
-func clusterAddress(cfg config.Config, l net.Listener) string {
-	if cfg.ClusterAddress != "" {
-		return cfg.ClusterAddress
-	}
-	return l.Addr().String()
-}
 
 // resolve finds what an address with a port stands for.
 func resolve(ctx context.Context, address string) ([]netip.AddrPort, error) {
 	host, text, err := net.SplitHostPort(address)
-	if err != nil {
-		return nil, fmt.Errorf("%q is no address with a port; write it as 10.0.0.1:4747", address)
-	}
-	port, err := strconv.ParseUint(text, 10, 16)
-	if err != nil || port == 0 || host == "" {
+	port, portErr := strconv.ParseUint(text, 10, 16)
+	if err != nil || portErr != nil || port == 0 || host == "" {
 		return nil, fmt.Errorf("%q is no address with a port; write it as 10.0.0.1:4747", address)
 	}
 	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
@@ -70,20 +45,10 @@ func isOwn(of []netip.AddrPort, l net.Addr) bool {
 			}
 		}
 	}
-	for _, a := range of {
-		if a.Port() == own.Port() && here[a.Addr()] {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(of, func(a netip.AddrPort) bool { return a.Port() == own.Port() && here[a.Addr()] })
 }
 
 // isLoopback says whether an address is of use on its own host only.
 func isLoopback(of []netip.AddrPort) bool {
-	for _, a := range of {
-		if !a.Addr().IsLoopback() {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(of, func(a netip.AddrPort) bool { return !a.Addr().IsLoopback() })
 }

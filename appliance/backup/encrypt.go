@@ -1,8 +1,4 @@
-// Package sealed keeps a backup under a passphrase: what lies on a disk or
-// travels is of no use to who finds it. The file is one of age
-// (https://age-encryption.org/v1), so that age itself opens it too, should
-// there be no lpmos any more.
-package sealed
+package backup
 
 import (
 	"bytes"
@@ -49,8 +45,8 @@ const (
 
 const intro = "age-encryption.org/v1\n"
 
-// Is says whether this is how a sealed file begins.
-func Is(r io.ReaderAt) (bool, error) {
+// isEncrypted says whether this is how a sealed file begins.
+func isEncrypted(r io.ReaderAt) (bool, error) {
 	head := make([]byte, len(intro))
 	n, err := r.ReadAt(head, 0)
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -59,9 +55,9 @@ func Is(r io.ReaderAt) (bool, error) {
 	return bytes.Equal(head[:n], []byte(intro)), nil
 }
 
-// Seal encrypts what is written to w, with so much work for each try. Only
+// Encrypt encrypts what is written to w, with so much work for each try. Only
 // after Close is all of it there.
-func Seal(w io.Writer, p Passphrase, work int) (io.WriteCloser, error) {
+func Encrypt(w io.Writer, p Passphrase, work int) (io.WriteCloser, error) {
 	to, err := age.NewScryptRecipient(string(p))
 	if err != nil {
 		return nil, fmt.Errorf("seal: %w", err)
@@ -80,10 +76,10 @@ var ErrPassphrase = errors.New("it does not open with this passphrase: that is n
 // ErrAltered says that a file is not as it was written.
 var ErrAltered = errors.New("it is cut short, altered or damaged")
 
-// Open gives what was sealed in the size bytes of r. Each part is authenticated
+// Decrypt gives what was sealed in the size bytes of r. Each part is authenticated
 // before it is given: what was altered is an error, never other bytes. A file
 // that was cut short is refused here.
-func Open(r io.ReaderAt, size int64, p Passphrase) (*io.SectionReader, error) {
+func Decrypt(r io.ReaderAt, size int64, p Passphrase) (*io.SectionReader, error) {
 	with, err := age.NewScryptIdentity(string(p))
 	if err != nil {
 		return nil, ErrPassphrase // an empty one

@@ -1,4 +1,4 @@
-package appliance
+package cluster
 
 import (
 	"context"
@@ -107,12 +107,12 @@ func (d *joinServer) answer(r *http.Request) (joinAnswer, error) {
 	default:
 		return joinAnswer{}, refuse(http.StatusServiceUnavailable, "%d other nodes are being let in just now; try again", joinsAtOnce)
 	}
-	return d.letIn(r.Context(), n, from.Addr().Unmap())
+	return d.admit(r.Context(), n, from.Addr().Unmap())
 }
 
-// letIn is the whole way in. An unknown client without a token learns nothing on it and
+// admit is the whole way in. An unknown client without a token learns nothing on it and
 // writes nothing into the log.
-func (d *joinServer) letIn(ctx context.Context, n joiningNode, from netip.Addr) (joinAnswer, error) {
+func (d *joinServer) admit(ctx context.Context, n joiningNode, from netip.Addr) (joinAnswer, error) {
 	if err := d.checkClock(n.Time); err != nil {
 		return joinAnswer{}, err
 	}

@@ -1,6 +1,7 @@
-package appliance
+package backup
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -13,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lpmos/lpmos/appliance/sealed"
+	"github.com/lpmos/lpmos/appliance/datadir"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -25,7 +26,7 @@ type Restore struct {
 	File string // the backup
 	// Passphrase is asked for if the file is sealed with one. Unsealed says that it
 	// may also be one that is not.
-	Passphrase func() (sealed.Passphrase, error)
+	Passphrase func() (Passphrase, error)
 	Unsealed   bool
 	DataDir    string // of a node that has no log yet
 	// Secret is a file with the secret of the cluster, DIR/trust/secret of any of
@@ -68,8 +69,8 @@ func (r Restore) Run(ctx context.Context) (out Restored, err error) {
 		return Restored{}, err
 	}
 
-	giveBack := ownerOf(r.DataDir)
-	dir, err := takeDataDir(r.DataDir)
+	giveBack := datadir.KeepOwner(r.DataDir)
+	dir, err := datadir.Lock(r.DataDir)
 	if err != nil {
 		return Restored{}, err
 	}
@@ -84,7 +85,7 @@ func (r Restore) Run(ctx context.Context) (out Restored, err error) {
 			return Restored{}, err
 		}
 	}
-	out.NodeID, err = consensus.Restore(consensus.Restoring{Dir: raftDir(r.DataDir), NodeID: out.NodeID, Info: info, State: state,
+	out.NodeID, err = consensus.Restore(consensus.Restoring{Dir: datadir.Raft(r.DataDir), NodeID: out.NodeID, Info: info, State: state,
 		NewIdentity: out.NewIdentity, By: r.By, Logger: r.Log, Rand: rand.Reader})
 	return out, err
 }
@@ -95,13 +96,13 @@ func (r Restore) readBackup() (consensus.BackupInfo, *fleet.State, error) {
 		return consensus.BackupInfo{}, nil, fmt.Errorf("read backup: %w", err)
 	}
 	defer f.Close()
-	return ReadBackup(f, r.Passphrase, r.Unsealed)
+	return Read(f, r.Passphrase, r.Unsealed)
 }
 
 // keepable is what may lie in the directory already: images are known by their
 // digests, boot files by their hash, leases belong to the network, a socket to a life that has ended, keys are looked at on their own, and the
 // rest is what an earlier try has left.
-var keepable = []string{"images", "leases.db", netboot.BootFilesDir, "lpmos.sock", newSocketDir, "trust", "trust.joining", "trust.new", "raft", "raft.restoring"}
+var keepable = []string{"images", "leases.db", netboot.BootFilesDir, "lpmos.sock", datadir.NewSocket, "trust", "trust.joining", "trust.new", "raft", "raft.restoring"}
 
 // checkDir refuses a directory that is not a node's, or holds a state.
 func (r Restore) checkDir() error {
@@ -114,7 +115,7 @@ func (r Restore) checkDir() error {
 			return fmt.Errorf("%s is not empty, and not the data directory of a node: it holds %q; restore into a directory of its own", r.DataDir, f.Name())
 		}
 	}
-	return consensus.CheckBare(raftDir(r.DataDir))
+	return consensus.CheckBare(datadir.Raft(r.DataDir))
 }
 
 // checkGone refuses while a node of the cluster is there: it would go on erasing
@@ -152,11 +153,7 @@ type StillThere struct {
 func (e *StillThere) Error() string {
 	var at []string
 	for _, n := range e.Nodes {
-		name := n.Name
-		if name == "" {
-			name = n.ID
-		}
-		at = append(at, fmt.Sprintf("node %s answers at %s", name, n.Address))
+		at = append(at, fmt.Sprintf("node %s answers at %s", cmp.Or(n.Name, n.ID), n.Address))
 	}
 	return fmt.Sprintf("%s: %s; two halves of one cluster would both erase disks, each by its own truth: %s", e.What, strings.Join(at, " and "), e.Instead)
 }

@@ -1,4 +1,4 @@
-package appliance
+package cluster
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,6 +17,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/datadir"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
@@ -25,7 +27,7 @@ import (
 
 // testMember is a member that lets others in until it is closed.
 type testMember struct {
-	*member
+	*Member
 	cfg   config.Config
 	close func()
 }
@@ -38,26 +40,34 @@ func consensusConfig(cfg config.Config, log *slog.Logger) consensus.Config {
 	return consensus.Config{Name: cfg.Name, Region: cfg.Region, Version: "test", Logger: log, Heartbeat: 200 * time.Millisecond}
 }
 
+func listen(t *testing.T, cfg config.Config) net.Listener {
+	t.Helper()
+	l, err := net.Listen("tcp", cfg.ClusterListen)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return l
+}
+
 // enter starts a member; an error is what would have ended the program.
 func enter(t *testing.T, cfg config.Config, inv Invitation) (*testMember, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	log := slog.New(slog.DiscardHandler)
-	m, err := openMember(ctx, cfg, inv, consensusConfig(cfg, log))
+	m, err := Open(ctx, cfg, inv, listen(t, cfg), consensusConfig(cfg, log))
 	if err != nil {
 		return nil, err
 	}
-	running, stop := context.WithCancel(t.Context())
-	gone := make(chan error, 1)
-	go func() { gone <- m.letOthersIn(running) }()
+	joins, handler := m.Joins()
+	server := &http.Server{Handler: handler}
+	go server.Serve(joins) //nolint:errcheck // ends with Close
 	var once atomic.Bool
-	out := &testMember{member: m, cfg: cfg, close: func() {
+	out := &testMember{Member: m, cfg: cfg, close: func() {
 		if once.Swap(true) {
 			return
 		}
-		stop()
-		if err := errors.Join(<-gone, m.Close()); err != nil {
+		if err := errors.Join(server.Close(), m.Close()); err != nil {
 			t.Errorf("close %s: %v", cfg.Name, err)
 		}
 	}}
@@ -80,14 +90,14 @@ func mustEnter(t *testing.T, cfg config.Config, inv Invitation) *testMember {
 
 func (m *testMember) invite(t *testing.T) Invitation {
 	t.Helper()
-	token, err := membersOf(m.member).NewToken(t.Context(), "test")
+	token, expires, err := m.NewToken(t.Context(), "test")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if left := time.Until(token.ExpiresAt); left < 50*time.Minute || left > time.Hour {
+	if left := time.Until(expires); left < 50*time.Minute || left > time.Hour {
 		t.Errorf("the token is good for %s", left)
 	}
-	return Invitation{Token: token.Token, Address: token.Address}
+	return Invitation{Token: token, Address: m.Address()}
 }
 
 // sees waits until a node knows all these by name.
@@ -118,17 +128,19 @@ func (m *testMember) sees(t *testing.T, names ...string) {
 
 func TestThreeNodesBecomeOneCluster(t *testing.T) {
 	n1 := mustEnter(t, memberConfig(t.TempDir(), "n1"), Invitation{})
-	if n1.id.Founding() != nil {
+	if n1.Identity.Founding() != nil {
 		t.Error("the log holds the authority's key, and it still lies beside it")
 	}
 	inv := n1.invite(t)
-	n2 := mustEnter(t, memberConfig(t.TempDir(), "n2"), inv)
+	cfg := memberConfig(t.TempDir(), "n2")
+	cfg.ClusterListen = consensustest.Address(t) // it restarts there
+	n2 := mustEnter(t, cfg, inv)
 	// The third joins at the second: any node lets others in.
 	n3 := mustEnter(t, memberConfig(t.TempDir(), "n3"), n2.invite(t))
 	for _, n := range []*testMember{n1, n2, n3} {
 		n.sees(t, "n1", "n2", "n3")
-		if n.id.Cluster != n1.id.Cluster || n.id.Secret != n1.id.Secret {
-			t.Errorf("%s is of cluster %s", n.cfg.Name, n.id.Cluster)
+		if n.Identity.Cluster != n1.Identity.Cluster || n.Identity.Secret != n1.Identity.Secret {
+			t.Errorf("%s is of cluster %s", n.cfg.Name, n.Identity.Cluster)
 		}
 	}
 
@@ -137,8 +149,6 @@ func TestThreeNodesBecomeOneCluster(t *testing.T) {
 		t.Errorf("a used token: %v", err)
 	}
 	// On a node that is in, the same command only starts it; and so does no token.
-	cfg := n2.cfg
-	cfg.ClusterListen = n2.network.Address()
 	n2.close()
 	again := mustEnter(t, cfg, inv)
 	if again.ID() != n2.ID() {
@@ -169,7 +179,7 @@ func TestJoiningWhatItMayNot(t *testing.T) {
 	}()
 
 	old := t.TempDir() // from before there were clusters
-	node, err := consensus.Open(consensus.Config{Dir: raftDir(old), Logger: slog.New(slog.DiscardHandler)})
+	node, err := consensus.Open(consensus.Config{Dir: datadir.Raft(old), Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -250,7 +260,7 @@ func TestAFakeNodeIsToldNothing(t *testing.T) {
 	if err == nil {
 		t.Fatal("it joined")
 	}
-	for _, f := range []trust.Fingerprint{trust.FingerprintOf(n1.id.CA), trust.FingerprintOf(fake.CA)} {
+	for _, f := range []trust.Fingerprint{trust.FingerprintOf(n1.Identity.CA), trust.FingerprintOf(fake.CA)} {
 		if !strings.Contains(err.Error(), f.String()) {
 			t.Errorf("both fingerprints have to be told: %v", err)
 		}
@@ -262,7 +272,7 @@ func TestAFakeNodeIsToldNothing(t *testing.T) {
 
 // A node that dies while it joins comes back with the same command, whenever that
 // was: before the answer, before it is kept, and before it is used.
-func TestR19_AJoinIsTakenUpAgain(t *testing.T) {
+func TestAnInterruptedJoinResumes(t *testing.T) {
 	n1 := mustEnter(t, memberConfig(t.TempDir(), "n1"), Invitation{})
 	log := slog.New(slog.DiscardHandler)
 	ask := func(t *testing.T, cfg config.Config, inv Invitation) (*trust.Joining, joinAnswer) {
@@ -271,10 +281,7 @@ func TestR19_AJoinIsTakenUpAgain(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		listener, err := listenCluster(cfg)
-		if err != nil {
-			t.Fatal(err)
-		}
+		listener := listen(t, cfg)
 		defer listener.Close()
 		node, err := trust.BeginJoin(cfg.DataDir)
 		if err != nil {
@@ -321,12 +328,7 @@ func TestR19_AJoinIsTakenUpAgain(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			cfg, inv := memberConfig(t.TempDir(), strings.ReplaceAll(c.name, " ", "-")), n1.invite(t)
 			// The address has to stay: the cluster has been told it.
-			l, err := net.Listen("tcp", "127.0.0.1:0")
-			if err != nil {
-				t.Fatal(err)
-			}
-			cfg.ClusterListen = l.Addr().String()
-			l.Close()
+			cfg.ClusterListen = consensustest.Address(t)
 			id := c.die(t, cfg, inv)
 			if _, err := trust.Load(cfg.DataDir); errors.Is(err, fs.ErrNotExist) {
 				// Without the token it says what there is to do.
@@ -344,7 +346,7 @@ func TestR19_AJoinIsTakenUpAgain(t *testing.T) {
 	}
 }
 
-func TestR19_AClusterIsMadeInSpiteOfACrash(t *testing.T) {
+func TestAClusterIsCreatedDespiteACrash(t *testing.T) {
 	// After its keys were kept, before its log knew them.
 	cfg := memberConfig(t.TempDir(), "n1")
 	made, err := trust.Found(cfg.DataDir, "", time.Now())
@@ -352,8 +354,8 @@ func TestR19_AClusterIsMadeInSpiteOfACrash(t *testing.T) {
 		t.Fatal(err)
 	}
 	m := mustEnter(t, cfg, Invitation{})
-	if m.id.Cluster != made.Cluster || m.ID() != made.Node || m.cluster().ID != made.Cluster || m.id.Founding() != nil {
-		t.Errorf("it became cluster %s, it had begun %s", m.cluster().ID, made.Cluster)
+	if m.Identity.Cluster != made.Cluster || m.ID() != made.Node || Record(m.Node).ID != made.Cluster || m.Identity.Founding() != nil {
+		t.Errorf("it became cluster %s, it had begun %s", Record(m.Node).ID, made.Cluster)
 	}
 }
 
@@ -376,8 +378,8 @@ func TestANodeFromBeforeThereWereClustersMakesOne(t *testing.T) {
 		t.Fatal(err)
 	}
 	m := mustEnter(t, cfg, Invitation{})
-	if m.ID() != id || m.id.Node != id || m.cluster().ID == "" {
-		t.Errorf("node %s became %s of cluster %q", id, m.ID(), m.cluster().ID)
+	if m.ID() != id || m.Identity.Node != id || Record(m.Node).ID == "" {
+		t.Errorf("node %s became %s of cluster %q", id, m.ID(), Record(m.Node).ID)
 	}
 	// It is a cluster like any other.
 	mustEnter(t, memberConfig(t.TempDir(), "n2"), m.invite(t)).sees(t, "n0", "n1", "n2")
@@ -385,7 +387,7 @@ func TestANodeFromBeforeThereWereClustersMakesOne(t *testing.T) {
 
 func consensusConfigIn(cfg config.Config) consensus.Config {
 	c := consensusConfig(cfg, slog.New(slog.DiscardHandler))
-	c.Dir = raftDir(cfg.DataDir)
+	c.Dir = datadir.Raft(cfg.DataDir)
 	return c
 }
 
@@ -398,30 +400,30 @@ func TestKeysAndLogOfTwoClusters(t *testing.T) {
 		t.Fatal(err)
 	}
 	// Without its keys the node would make new ones, for a log that is of a cluster.
-	if _, err := enter(t, a, Invitation{}); err == nil || !strings.Contains(err.Error(), "the log of this node is of cluster "+first.id.Cluster) {
+	if _, err := enter(t, a, Invitation{}); err == nil || !strings.Contains(err.Error(), "the log of this node is of cluster "+first.Identity.Cluster) {
 		t.Errorf("a log without its keys: %v", err)
 	}
-	if err := os.RemoveAll(raftDir(b.DataDir)); err != nil {
+	if err := os.RemoveAll(datadir.Raft(b.DataDir)); err != nil {
 		t.Fatal(err)
 	}
 	// Keys whose log is gone begin no second one.
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 	defer cancel()
-	if _, err := openMember(ctx, b, Invitation{}, consensusConfig(b, slog.New(slog.DiscardHandler))); err == nil || !errors.Is(err, consensus.ErrNotReady) {
+	if _, err := Open(ctx, b, Invitation{}, listen(t, b), consensusConfig(b, slog.New(slog.DiscardHandler))); err == nil || !errors.Is(err, consensus.ErrNotReady) {
 		t.Errorf("keys without their log: %v", err)
 	}
 }
 
 func TestACertificateIsRenewedInTime(t *testing.T) {
 	m := mustEnter(t, memberConfig(t.TempDir(), "n1"), Invitation{})
-	before := m.id.Certificate().Leaf.NotAfter
+	before := m.Identity.Certificate().Leaf.NotAfter
 	m.renew(time.Now().AddDate(0, 0, 59))
-	if !m.id.Certificate().Leaf.NotAfter.Equal(before) {
+	if !m.Identity.Certificate().Leaf.NotAfter.Equal(before) {
 		t.Error("it was renewed too early")
 	}
 	later := time.Now().AddDate(0, 0, 61)
 	m.renew(later)
-	if got, want := m.id.Certificate().Leaf.NotAfter, later.AddDate(0, 0, 90); got.Sub(want).Abs() > time.Minute {
+	if got, want := m.Identity.Certificate().Leaf.NotAfter, later.AddDate(0, 0, 90); got.Sub(want).Abs() > time.Minute {
 		t.Errorf("it ends %s, want %s", got, want)
 	}
 }

@@ -1,0 +1,126 @@
+package appliance
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/images"
+	"github.com/lpmos/lpmos/images/efi"
+	"github.com/lpmos/lpmos/ui/api"
+)
+
+// schedulerAdapter is the image store's scheduler as agents ask it.
+type schedulerAdapter struct{ *images.Scheduler }
+
+func (s schedulerAdapter) Next(ctx context.Context, base string, req wire.NextRequest) (wire.NextResponse, error) {
+	res, err := s.Scheduler.Next(ctx, base, req)
+	return res, chunkError(err)
+}
+
+// chunkError makes what ends an install a refusal. Anything else, an image that is
+// not on this node yet or a disk that cannot be read just now, stays what it is:
+// the agent asks again.
+func chunkError(err error) error {
+	var code fleet.Code
+	switch {
+	case errors.Is(err, images.ErrBadRequest):
+		code = fleet.Invalid
+	case errors.Is(err, images.ErrNotFound):
+		code = fleet.NotFound
+	case errors.Is(err, images.ErrSourceExhausted), errors.Is(err, images.ErrCorrupt):
+		code = fleet.Precondition
+	default:
+		return err
+	}
+	return &fleet.Error{Code: code, Message: err.Error()}
+}
+
+// imageAdapter is the image store as the API sees it.
+type imageAdapter struct {
+	store   *images.Store
+	fetcher *images.Fetcher
+}
+
+func (i imageAdapter) Import(ctx context.Context, r io.Reader, o api.ImportOptions) (api.ImportedImage, error) {
+	opts := images.ImportOptions{SHA256: o.SHA256, SHA512: o.SHA512, FileBytes: o.FileBytes}
+	if o.Progress != nil {
+		opts.Progress = func(p images.ImportProgress) { o.Progress(p.FileRead, p.FileBytes) }
+	}
+	m, digest, err := i.store.Import(ctx, r, opts)
+	if err != nil {
+		return api.ImportedImage{}, imageError(err)
+	}
+	info, err := i.store.Info(digest)
+	if err != nil {
+		return api.ImportedImage{}, err
+	}
+	facts, arch, err := i.store.Facts(digest)
+	if err != nil {
+		return api.ImportedImage{}, err
+	}
+	return api.ImportedImage{Digest: digest, SizeBytes: m.SizeBytes, StoredBytes: info.StoredBytes, SectorBytes: m.SectorBytes, Arch: arch, Facts: &facts}, nil
+}
+
+func (i imageAdapter) ImportFile(ctx context.Context, r io.Reader, o api.ImportOptions) (string, uint64, error) {
+	digest, size, err := i.store.ImportFile(ctx, r, images.ImportOptions{FileBytes: o.FileBytes, MaxBytes: o.MaxBytes})
+	return digest, size, imageError(err)
+}
+
+func (i imageAdapter) SignedBy(ctx context.Context, digest string, size uint64, arch string) []string {
+	f, err := i.store.OpenFile(ctx, digest)
+	if err != nil {
+		return nil
+	}
+	program, err := efi.Read(f, int64(size))
+	if err != nil || arch != "" && arch != program.Arch {
+		return nil
+	}
+	return program.SignedBy
+}
+
+func (i imageAdapter) Fetch(ctx context.Context, url string, o api.ImportOptions) (api.ImportedImage, error) {
+	if o.Sums != "" {
+		digest, err := i.fetcher.StatedSum(ctx, url, o.Sums)
+		if err != nil {
+			return api.ImportedImage{}, err
+		}
+		if o.SHA256 = digest; len(digest) > 64 {
+			o.SHA256, o.SHA512 = "", digest
+		}
+	}
+	fetch := i.fetcher.Fetch
+	if o.SHA256 != "" || o.SHA512 != "" {
+		fetch = i.fetcher.FetchKnown
+	}
+	body, size, err := fetch(ctx, url, images.DefaultMaxBytes)
+	if err != nil {
+		return api.ImportedImage{}, imageError(err)
+	}
+	defer body.Close()
+	o.FileBytes = size
+	return i.Import(ctx, body, o)
+}
+
+func (i imageAdapter) Delete(digest string) error {
+	if err := i.store.Delete(digest); err != nil && !errors.Is(err, images.ErrNotFound) {
+		return err
+	}
+	return nil
+}
+
+// imageError makes a refusal of the store one that people get to read.
+func imageError(err error) error {
+	var refused *images.RefusedError
+	var full *images.SpaceError
+	switch {
+	case errors.As(err, &refused):
+		return &fleet.Error{Code: fleet.Invalid, Message: err.Error()}
+	case errors.As(err, &full):
+		return api.NewProblem(http.StatusInsufficientStorage, err.Error())
+	}
+	return err
+}

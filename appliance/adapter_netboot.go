@@ -1,0 +1,85 @@
+package appliance
+
+import (
+	"errors"
+	"maps"
+	"net/netip"
+	"time"
+
+	"github.com/lpmos/lpmos/appliance/bootevents"
+	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/ui/api"
+)
+
+// netbootAdapter gives the API the boot events, alarms, counters and leases of the boot server.
+type netbootAdapter struct {
+	*bootevents.Hub
+	server     *netboot.Server
+	limits     *connLimits // counts the connections that never reached the server
+	interfaces []netboot.Interface
+}
+
+func (s netbootAdapter) Alarms() []string {
+	out := s.server.Alarms()
+	if alarm := s.limits.alarm(time.Now()); alarm != "" {
+		out = append(out, alarm)
+	}
+	return out
+}
+
+func (s netbootAdapter) Counters() map[string]uint64 {
+	all := s.server.Stats()
+	maps.Copy(all, s.limits.counters())
+	return all
+}
+
+func (s netbootAdapter) Transfers() api.Transfers {
+	t := s.server.Transfers()
+	return api.Transfers{Places: t.Places, Running: t.Running, Waiting: t.Waiting}
+}
+
+func (s netbootAdapter) Interfaces() []api.Interface {
+	out := []api.Interface{}
+	for _, i := range s.interfaces {
+		networks, err := netboot.ServedNetworks(i)
+		if err != nil {
+			networks = []netboot.ServedNetwork{{Interface: i, OnWire: true}} // it is shown without its address
+		}
+		for _, n := range networks {
+			one := api.Interface{Name: n.Name, Mode: string(n.Mode), Range: n.Range.String()}
+			if n.OnWire && n.Addr.IsValid() {
+				one.Address = n.Addr.String()
+			}
+			if !n.OnWire {
+				one.BehindRelays = n.Prefix.String()
+			}
+			out = append(out, one)
+		}
+	}
+	return out
+}
+
+func leaseView(h netboot.Holding) api.Lease {
+	return api.Lease{Address: h.Addr.String(), State: h.State, MAC: h.MAC, Until: h.Until, Why: h.Why}
+}
+
+func (s netbootAdapter) Leases() []api.Lease {
+	table := s.server.LeaseTable()
+	out := make([]api.Lease, len(table))
+	for i, h := range table {
+		out[i] = leaseView(h)
+	}
+	return out
+}
+
+func (s netbootAdapter) Release(addr netip.Addr) (api.Lease, bool, error) {
+	was, err := s.server.FreeLease(addr)
+	if errors.Is(err, netboot.ErrNoLease) {
+		return api.Lease{}, false, nil
+	}
+	return leaseView(was), err == nil, err
+}
+
+func (s netbootAdapter) Objection(addr netip.Addr, macs, ids []string) string {
+	return s.server.AddressConflict(addr, macs, ids)
+}

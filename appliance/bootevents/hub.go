@@ -1,0 +1,386 @@
+// Package bootevents merges the boot events of all nodes. Events stay in the memory of the node
+// that saw them and never enter the log. Nodes poll each other every second, so that every
+// dashboard shows them all.
+package bootevents
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/ui/api"
+)
+
+// Path is where peers poll for events.
+const Path = "/x/wire"
+
+const (
+	pollEvery     = time.Second
+	pollTimeout   = 2 * time.Second
+	staleAfter    = 15 * time.Second // then the stalls of an unreachable peer are ignored
+	sameStall     = 20 * time.Second // reports of a stall that are closer than this count as one
+	backlog       = 2048             // events kept for peers that fall behind
+	maxBatchBytes = 8 << 20
+	maxMachines   = 4096 // per peer
+	maxPerMachine = 48
+	maxEvents     = 32768 // of all peers together; netboot keeps as many of its own
+)
+
+// Hub holds the boot events of this node and its peers.
+type Hub struct {
+	server *netboot.Server
+	life   int64 // identifies this process, whose events are numbered from 1
+	now    func() time.Time
+
+	mu          sync.Mutex
+	next        int
+	subscribers map[int]func(api.Sighting)
+	seq         uint64          // number of the last local event
+	kept        []netboot.Event // the latest local events
+	others      map[string]*peer
+}
+
+// peer is what another node has told.
+type peer struct {
+	name   string
+	life   int64
+	seq    uint64
+	seen   *netboot.EventLog
+	stalls map[string]netboot.Stalled // by MAC
+	heard  time.Time
+	asking bool
+}
+
+// eventBatch is what one node tells another.
+type eventBatch struct {
+	Life   int64             `json:"life"`
+	Seq    uint64            `json:"told"` // the number of the last event
+	Seen   []netboot.Event   `json:"seen,omitempty"`
+	Stalls []netboot.Stalled `json:"stalls,omitempty"` // all of now
+}
+
+// NewServer creates a boot server together with the hub of its events. It sets OnEvent and
+// Elsewhere in c.
+func NewServer(c netboot.Config) (*netboot.Server, *Hub, error) {
+	s := &Hub{life: time.Now().UnixNano(), now: time.Now, subscribers: map[int]func(api.Sighting){}, others: map[string]*peer{}}
+	c.OnEvent, c.Elsewhere = s.publish, s.elsewhere
+	var err error
+	s.server, err = netboot.New(c)
+	return s.server, s, err
+}
+
+func eventView(s netboot.Event, node string) api.Sighting {
+	return api.Sighting{At: s.At, MAC: s.MAC, Kind: string(s.Kind), Text: s.Text, Step: string(s.Step), Stage: string(s.Stage),
+		File: s.File, Stall: s.Stall, Hint: s.Hint, Node: node}
+}
+
+func stallView(s netboot.Stall, node string) *api.Stall {
+	return &api.Stall{ID: s.ID, Text: s.Text, Hint: s.Hint, Since: s.Since, At: s.At, Node: node}
+}
+
+// publish tells subscribers what was seen here, and keeps it for other nodes.
+func (s *Hub) publish(seen netboot.Event) {
+	s.mu.Lock()
+	s.seq++
+	if len(s.kept) == backlog {
+		s.kept = append(s.kept[:0], s.kept[backlog/2:]...)
+	}
+	s.kept = append(s.kept, seen)
+	s.mu.Unlock()
+	s.notify(eventView(seen, ""))
+}
+
+// tell tells subscribers; they do not block.
+func (s *Hub) notify(seen api.Sighting) {
+	s.mu.Lock()
+	all := slices.Collect(maps.Values(s.subscribers))
+	s.mu.Unlock()
+	for _, f := range all {
+		f(seen)
+	}
+}
+
+// Subscribe calls f with every new event until cancel is called. f must not block.
+func (s *Hub) Subscribe(f func(api.Sighting)) (cancel func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.next++
+	id := s.next
+	s.subscribers[id] = f
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.subscribers, id)
+	}
+}
+
+// ServeHTTP tells another node what was seen here since it asked last.
+func (s *Hub) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	q := r.URL.Query()
+	news := s.news(q.Get("life"), q.Get("told"))
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(news) // who asked has gone
+}
+
+func (s *Hub) news(life, told string) eventBatch {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n := eventBatch{Life: s.life, Seq: s.seq}
+	since, err := strconv.ParseUint(told, 10, 64)
+	if life != strconv.FormatInt(s.life, 10) || err != nil {
+		since = 0
+	}
+	if since < s.seq {
+		n.Seen = slices.Clone(s.kept[len(s.kept)-int(min(s.seq-since, uint64(len(s.kept)))):])
+	}
+	n.Stalls = s.server.Stalls()
+	return n
+}
+
+// PollPeers asks the other nodes until ctx ends.
+func (s *Hub) PollPeers(ctx context.Context, cluster *consensus.Node) error {
+	tick := time.NewTicker(pollEvery)
+	defer tick.Stop()
+	var all sync.WaitGroup
+	defer all.Wait()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+		}
+		members := map[string]bool{}
+		for _, m := range cluster.Status().Members {
+			if m.ID == cluster.ID() {
+				continue
+			}
+			members[m.ID] = true
+			client, base, err := cluster.Call(m.ID)
+			if !m.Reachable || err != nil || !s.begin(m.ID, m.Name) {
+				continue
+			}
+			all.Go(func() {
+				defer s.end(m.ID)
+				ctx, cancel := context.WithTimeout(ctx, pollTimeout)
+				defer cancel()
+				_ = s.ask(ctx, client, base, m.ID) // it is asked again in a second, and its silence is shown elsewhere
+			})
+		}
+		s.keepOnly(members)
+	}
+}
+
+// begin says whether a node is to be asked now: one that has not answered yet is not
+// asked again.
+func (s *Hub) begin(id, name string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	o := s.others[id]
+	if o == nil {
+		o = &peer{seen: netboot.NewEventLog(maxMachines, maxPerMachine, nil), stalls: map[string]netboot.Stalled{}}
+		s.others[id] = o
+	}
+	if o.asking {
+		return false
+	}
+	o.asking, o.name = true, name
+	return true
+}
+
+func (s *Hub) end(id string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if o := s.others[id]; o != nil {
+		o.asking = false
+	}
+}
+
+// keepOnly forgets nodes that have left the cluster, and shares what may be kept among
+// the others.
+func (s *Hub) keepOnly(members map[string]bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.DeleteFunc(s.others, func(id string, _ *peer) bool { return !members[id] })
+	for _, o := range s.others {
+		o.seen.Bound(maxEvents / len(s.others))
+	}
+}
+
+// ask has a node tell what is new.
+func (s *Hub) ask(ctx context.Context, client *http.Client, base, id string) error {
+	s.mu.Lock()
+	o := s.others[id]
+	if o == nil { // it has left the cluster meanwhile
+		s.mu.Unlock()
+		return nil
+	}
+	q := url.Values{"life": {strconv.FormatInt(o.life, 10)}, "told": {strconv.FormatUint(o.seq, 10)}}
+	s.mu.Unlock()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, base+Path+"?"+q.Encode(), nil)
+	if err != nil {
+		return err
+	}
+	resp, err := client.Do(req)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK { // a node of an older version
+		return fmt.Errorf("ask node %s what it sees on the wire: %s", id, resp.Status)
+	}
+	var n eventBatch
+	if err := json.NewDecoder(io.LimitReader(resp.Body, maxBatchBytes)).Decode(&n); err != nil {
+		return fmt.Errorf("ask node %s what it sees on the wire: %w", id, err)
+	}
+	s.take(o, n)
+	return nil
+}
+
+// take keeps what a node has told, and tells it on.
+func (s *Hub) take(o *peer, n eventBatch) {
+	s.mu.Lock()
+	first := o.life == 0
+	o.life, o.seq, o.heard = n.Life, n.Seq, s.now()
+	clear(o.stalls)
+	for _, st := range n.Stalls[:min(len(n.Stalls), maxMachines)] {
+		o.stalls[st.MAC] = st
+	}
+	name := o.name
+	s.mu.Unlock()
+	for _, seen := range n.Seen {
+		o.seen.Add(seen)
+		if !first { // what was before this node began is no news
+			s.notify(eventView(seen, name))
+		}
+	}
+}
+
+// far are the other nodes that have told anything.
+func (s *Hub) snapshot() []peer {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var out []peer
+	for _, id := range slices.Sorted(maps.Keys(s.others)) {
+		o := *s.others[id]
+		o.stalls = nil
+		if s.now().Sub(o.heard) < staleAfter {
+			o.stalls = maps.Clone(s.others[id].stalls)
+		}
+		out = append(out, o)
+	}
+	return out
+}
+
+// elsewhere is what the other nodes have seen of a machine.
+func (s *Hub) elsewhere(mac string) (out []netboot.Event) {
+	s.mu.Lock()
+	others := slices.Collect(maps.Values(s.others))
+	s.mu.Unlock()
+	for _, o := range others {
+		out = append(out, o.seen.Of(mac)...)
+	}
+	return out
+}
+
+// Of returns the events of one machine, oldest first.
+func (s *Hub) Of(mac string) (out []api.Sighting) {
+	out = convert(out, s.server.Events().Of(mac), "")
+	for _, o := range s.snapshot() {
+		out = convert(out, o.seen.Of(mac), o.name)
+	}
+	slices.SortStableFunc(out, func(a, b api.Sighting) int { return a.At.Compare(b.At) })
+	return onceEach(out)
+}
+
+// onceEach drops what several nodes say of one stall, each when it looked.
+func onceEach(seen []api.Sighting) []api.Sighting {
+	said := map[string]time.Time{}
+	return slices.DeleteFunc(seen, func(s api.Sighting) bool {
+		if s.Kind != string(netboot.KindStall) {
+			return false
+		}
+		what := s.Step + s.Stall
+		again := s.At.Sub(said[what]) < sameStall
+		said[what] = s.At
+		return again
+	})
+}
+
+// Recent returns up to n events of all machines, newest first.
+func (s *Hub) Recent(n int) (out []api.Sighting) {
+	out = convert(out, s.server.Events().Recent(n), "")
+	for _, o := range s.snapshot() {
+		out = convert(out, o.seen.Recent(n), o.name)
+	}
+	slices.SortStableFunc(out, func(a, b api.Sighting) int { return b.At.Compare(a.At) })
+	return out[:min(n, len(out))]
+}
+
+func convert(out []api.Sighting, in []netboot.Event, node string) []api.Sighting {
+	for _, s := range in {
+		out = append(out, eventView(s, node))
+	}
+	return out
+}
+
+// Stall returns why a machine makes no progress, or nil.
+func (s *Hub) Stall(mac string) *api.Stall {
+	if st, ok := s.server.Events().Stall(mac); ok {
+		return stallView(st, "")
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, id := range slices.Sorted(maps.Keys(s.others)) {
+		o := s.others[id]
+		if st, ok := o.stalls[mac]; ok && s.now().Sub(o.heard) < staleAfter {
+			return stallView(st.Stall, o.name)
+		}
+	}
+	return nil
+}
+
+// OnWire returns the n machines seen last, newest first, and all that are stalled.
+func (s *Hub) OnWire(n int) []api.OnWire {
+	by := map[string]api.OnWire{}
+	add := func(seen *netboot.EventLog, stalls []netboot.Stalled, node string) {
+		for _, m := range seen.OnWire(n) {
+			if old, ok := by[m.MAC]; ok && !old.At.Before(m.Last.At) {
+				continue
+			}
+			v := api.OnWire{MAC: m.MAC, At: m.Last.At, Text: m.Last.Text, Node: node}
+			if m.Addr.IsValid() {
+				v.Address = m.Addr.String()
+			}
+			by[m.MAC] = v
+		}
+		for _, st := range stalls {
+			if _, ok := by[st.MAC]; !ok { // it stands for so long that others were seen since
+				by[st.MAC] = api.OnWire{MAC: st.MAC, At: st.Since, Text: st.Text, Node: node}
+			}
+		}
+	}
+	add(s.server.Events(), s.server.Stalls(), "")
+	for _, o := range s.snapshot() {
+		add(o.seen, slices.Collect(maps.Values(o.stalls)), o.name)
+	}
+	out := slices.Collect(maps.Values(by))
+	for i := range out {
+		out[i].Stall = s.Stall(out[i].MAC)
+	}
+	slices.SortFunc(out, func(a, b api.OnWire) int { return cmp.Or(b.At.Compare(a.At), cmp.Compare(a.MAC, b.MAC)) })
+	if len(out) <= n {
+		return out
+	}
+	return append(out[:n], slices.DeleteFunc(out[n:], func(m api.OnWire) bool { return m.Stall == nil })...)
+}

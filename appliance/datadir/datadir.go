@@ -1,0 +1,105 @@
+// Package datadir locks a node's data directory, and checks its contents and owner.
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/lpmos/lpmos/appliance/confine"
+	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/consensus/flock"
+	"github.com/lpmos/lpmos/netboot"
+)
+
+// NewSocket is the subdirectory in which the local socket is created.
+const NewSocket = "socket.new"
+
+// Raft is where consensus keeps its own, below the data directory.
+func Raft(dataDir string) string { return filepath.Join(dataDir, "raft") }
+
+// Lock makes the data directory and takes it for this process. Two that
+// start at once on a new one would make it two nodes. The lock is on the directory
+// itself, so taking it leaves no mark: a directory of a newer version is refused as
+// it was.
+func Lock(path string) (io.Closer, error) {
+	if err := os.MkdirAll(path, 0o700); err != nil {
+		return nil, fmt.Errorf("data directory: %w", err)
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, fmt.Errorf("data directory: %w", err)
+	}
+	held, err := flock.Lock(f)
+	if err == nil {
+		if _, err := consensus.KeptID(Raft(path)); err != nil {
+			return nil, errors.Join(err, held.Close())
+		}
+		return held, nil
+	}
+	f.Close()
+	if !errors.Is(err, flock.ErrHeld) {
+		return nil, fmt.Errorf("lock data directory %s: %w", path, err)
+	}
+	holder := "another process"
+	if b, err := os.ReadFile(filepath.Join(Raft(path), "lock")); err == nil && len(b) > 0 {
+		holder = "process " + strings.TrimSpace(string(b))
+	}
+	return nil, fmt.Errorf("%w by %s (%s): stop it, or give this node another data directory", consensus.ErrInUse, holder, path)
+}
+
+// Check refuses to give away a directory that is not a node's: data_dir may
+// have been mistyped, and all of what it names would be another user's.
+func Check(dir string) error {
+	found, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("data directory: %w", err)
+	}
+	foreign := ""
+	for _, f := range found {
+		switch name := f.Name(); {
+		case slices.Contains([]string{"raft", "raft.restoring", "trust", "trust.new", "trust.joining"}, name):
+			return nil // a node's, whatever else somebody keeps there
+		case !slices.Contains([]string{"images", "leases.db", netboot.BootFilesDir, "lost+found"}, name):
+			foreign = name
+		}
+	}
+	if foreign != "" {
+		return fmt.Errorf("data directory %s is not empty, and no node's: it holds %q, and all of it would be given to another user; choose a directory of its own", dir, foreign)
+	}
+	return nil
+}
+
+// KeepOwner notes whose a data directory is, and gives what root has written there
+// in the meantime to that user: a node that is not root could not open it.
+func KeepOwner(dir string) (giveBack func() error) {
+	info, err := os.Stat(dir)
+	if err != nil || os.Geteuid() != 0 {
+		return func() error { return nil }
+	}
+	owner := info.Sys().(*syscall.Stat_t)
+	u := confine.User{UID: int(owner.Uid), GID: int(owner.Gid)}
+	if u.Root() {
+		return func() error { return nil }
+	}
+	return func() error { return confine.HandOver(dir, u) }
+}
+
+// HandOver gives the directory to the user the node is to be. One that a node runs
+// on is left alone: it would lose its files, and could not come back.
+func HandOver(dir string, u confine.User) error {
+	if _, err := os.Lstat(dir); err == nil {
+		held, err := Lock(dir)
+		if err != nil {
+			return err
+		}
+		defer held.Close()
+	}
+	return confine.HandOver(dir, u)
+}

@@ -1,0 +1,60 @@
+package appliance
+
+import (
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"github.com/lpmos/lpmos/appliance/bootevents"
+	"github.com/lpmos/lpmos/consensus"
+)
+
+// peerService answers other nodes. They connect as soon as the log is open, which is before the
+// rest of the node can be opened.
+type peerService struct {
+	node atomic.Pointer[node] // nil while it starts
+}
+
+// ServeHTTP serves boot events and image chunks. A starting node answers 503, because 404 would
+// mean that it lacks the chunk.
+func (p *peerService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	switch n := p.node.Load(); {
+	case n == nil:
+		http.Error(w, "this node is starting", http.StatusServiceUnavailable)
+	case r.Method == http.MethodGet && r.URL.Path == bootevents.Path:
+		n.events.ServeHTTP(w, r)
+	default:
+		n.store.PeerHandler().ServeHTTP(w, r)
+	}
+}
+
+// describe reports this node's images and free space.
+func (p *peerService) describe() (d consensus.Described) {
+	n := p.node.Load()
+	if n == nil {
+		return d
+	}
+	d.Images = map[string]consensus.Hold{}
+	for digest, h := range n.store.Holdings() {
+		d.Images[digest] = consensus.Hold(h)
+	}
+	if free, err := n.store.FreeBytes(); err == nil {
+		d.FreeBytes = free
+	}
+	return d
+}
+
+// contacts reports which agents have contacted this node.
+func (p *peerService) contacts(since time.Time) map[string]time.Time {
+	if n := p.node.Load(); n != nil {
+		return n.agents.Contacts(since)
+	}
+	return nil
+}
+
+// contacted notes that an agent has contacted a peer.
+func (p *peerService) contacted(machineID string, at time.Time) {
+	if n := p.node.Load(); n != nil {
+		n.agents.Touched(machineID, at)
+	}
+}
