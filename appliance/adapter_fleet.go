@@ -35,14 +35,13 @@ func (f fleetAdapter) Decide(_ context.Context, m netboot.Machine) netboot.Decis
 	}
 	look()
 	if t != nil && t.Status == wire.StatusInstalling {
-		// An install that has ended while the others could not be told: they still
-		// take it to be under way, and this node knows better. What is kept may be on
-		// its way to the disk, so the state is not held for it.
+		// The install may have finished while the peers were unreachable, so that only this node knows.
+		// DeferredFor may wait for the disk, so it is called outside View.
 		if end, kept := f.cluster.DeferredFor(t.ID); kept && end.Error == nil && end.Generation == t.Generation {
-			d.Action, d.Reason = fleet.BootLocal, "task "+t.ID+" has installed it, which the other nodes are told when they can be reached"
+			d.Action, d.Reason = fleet.BootLocal, "task "+t.ID+" has installed it; the other nodes will be updated when they are reachable"
 			d.LocalDrive = driveOf(machine, t.Plan.Erase.DiskID)
 		} else {
-			look() // it may have been told just now
+			look() // the result may have just been committed
 		}
 	}
 	out := netboot.Decision{Action: netboot.Action(d.Action), MachineID: d.MachineID, Name: d.Name,
@@ -72,9 +71,9 @@ func driveOf(m *fleet.Machine, disk wire.DiskID) int {
 	return 0
 }
 
-// BootServed counts that a machine that is known or wanted was told to start the
-// agent, and moves the task that waits for it; of an unknown client nothing is written. A
-// machine that is held asks for as long as it is, which is written once.
+// BootServed records that a known or expected machine was told to start the agent, and advances its
+// task. Nothing is recorded for an unknown client. A held machine keeps asking, but is recorded only
+// once.
 func (f fleetAdapter) BootServed(ctx context.Context, m netboot.Machine, d netboot.Decision) error {
 	if !d.Counted || d.Action != netboot.BootAgent && d.Action != netboot.BootHold {
 		return nil
@@ -99,7 +98,7 @@ func (f fleetAdapter) Address(mac string) (netip.Addr, bool) {
 	return addr, err == nil
 }
 
-// owners are the machines known by the ids, which are in small letters.
+// owners returns the machines that have the given lower-case UUIDs or serial numbers.
 func (f fleetAdapter) owners(ids []string) map[string][]netboot.Owner {
 	out := map[string][]netboot.Owner{}
 	f.cluster.View(func(s *fleet.State) {
@@ -120,7 +119,7 @@ func (f fleetAdapter) Taken(addr netip.Addr) bool {
 	return taken
 }
 
-// machineStates is what netboot cannot see of a machine on the wire.
+// machineStates gives stall detection what the network does not show about a machine.
 type machineStates struct {
 	cluster *consensus.Node
 	agents  *agents.Server
@@ -148,8 +147,7 @@ func (j machineStates) of(mac string) netboot.MachineState {
 	return out
 }
 
-// upTook is the longest that a machine's systems took from the end of the install to
-// their first word, as far as that is known.
+// upTook is the longest known time from the end of an install to the system's first report.
 func upTook(installs []*fleet.Evidence) (longest time.Duration) {
 	for _, e := range installs {
 		if e.CameUp != nil && !e.EndedAt.IsZero() {
@@ -159,7 +157,7 @@ func upTook(installs []*fleet.Evidence) (longest time.Duration) {
 	return longest
 }
 
-// machineStateOf is the journey of a machine whose latest task is t, or nil.
+// machineStateOf returns the state of a machine whose latest task is t, which may be nil.
 func machineStateOf(m *fleet.Machine, t *fleet.Task, contact time.Time) netboot.MachineState {
 	out := netboot.MachineState{AgentSpoke: m.ReportedAt, Question: m.Question}
 	if contact.After(out.AgentSpoke) {

@@ -14,6 +14,7 @@ import (
 
 // What a person has given a machine every node gives it, and nobody else.
 func TestEveryNodeGivesTheAddressThatAPersonHasChosen(t *testing.T) {
+	t.Parallel()
 	c := consensustest.NewCluster(t, 3, nil)
 	const mac = "52:54:00:aa:bb:01"
 	node := c.Nodes[1]
@@ -42,6 +43,7 @@ func TestEveryNodeGivesTheAddressThatAPersonHasChosen(t *testing.T) {
 
 // Whose a reservation by serial number or UUID is, every node reads out of the same.
 func TestWhoIsKnownByAnId(t *testing.T) {
+	t.Parallel()
 	c := consensustest.NewCluster(t, 1, nil)
 	node := c.Nodes[0]
 	report := func(id, uuid, serial, agent string, macs ...string) {
@@ -64,6 +66,7 @@ func TestWhoIsKnownByAnId(t *testing.T) {
 // An install that ended at a node that was cut off has ended there: the machine is
 // told to boot its disk, although the state says that it is being written.
 func TestAMachineBootsWhatWasInstalledWithoutTheOthers(t *testing.T) {
+	t.Parallel()
 	c := consensustest.NewCluster(t, 3, nil)
 	node := c.Nodes[2]
 	const mac = "52:54:00:aa:bb:01"
@@ -91,6 +94,7 @@ func TestAMachineBootsWhatWasInstalledWithoutTheOthers(t *testing.T) {
 }
 
 func TestMachineStates(t *testing.T) {
+	t.Parallel()
 	at := func(s int64) time.Time { return time.Unix(s, 0) }
 	for name, c := range map[string]struct {
 		m       fleet.Machine
@@ -114,6 +118,7 @@ func TestMachineStates(t *testing.T) {
 }
 
 func TestHowLongASystemTookIsTheLongestThatIsKnown(t *testing.T) {
+	t.Parallel()
 	at := func(s int64) time.Time { return time.Unix(s, 0) }
 	up := func(s int64) *fleet.CameUp { return &fleet.CameUp{At: at(s)} }
 	for name, c := range map[string]struct {

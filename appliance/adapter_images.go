@@ -13,7 +13,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api"
 )
 
-// schedulerAdapter is the image store's scheduler as agents ask it.
+// schedulerAdapter gives agents the image store's chunk scheduler.
 type schedulerAdapter struct{ *images.Scheduler }
 
 func (s schedulerAdapter) Next(ctx context.Context, base string, req wire.NextRequest) (wire.NextResponse, error) {
@@ -21,9 +21,8 @@ func (s schedulerAdapter) Next(ctx context.Context, base string, req wire.NextRe
 	return res, chunkError(err)
 }
 
-// chunkError makes what ends an install a refusal. Anything else, an image that is
-// not on this node yet or a disk that cannot be read just now, stays what it is:
-// the agent asks again.
+// chunkError turns errors that must end an install into refusals. Others, such as an image that has
+// not arrived yet or a temporary read error, pass unchanged, and the agent retries.
 func chunkError(err error) error {
 	var code fleet.Code
 	switch {
@@ -112,7 +111,7 @@ func (i imageAdapter) Delete(digest string) error {
 	return nil
 }
 
-// imageError makes a refusal of the store one that people get to read.
+// imageError turns the store's refusals into errors that the API shows to users.
 func imageError(err error) error {
 	var refused *images.RefusedError
 	var full *images.SpaceError

@@ -15,6 +15,7 @@ import (
 // What an agent is refused ends its install; what it is told to be our trouble is
 // asked for again.
 func TestWhichTroubleWithChunksEndsAnInstall(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		err  error
 		want fleet.Code
@@ -35,6 +36,7 @@ func TestWhichTroubleWithChunksEndsAnInstall(t *testing.T) {
 }
 
 func TestImageErrorsReachPeople(t *testing.T) {
+	t.Parallel()
 	var refused *fleet.Error
 	if err := imageError(&images.RefusedError{Reason: "it is a web page"}); !errors.As(err, &refused) || refused.Code != fleet.Invalid {
 		t.Errorf("a refused image: %#v", err)

@@ -18,8 +18,8 @@ import (
 	"github.com/lpmos/lpmos/netboot"
 )
 
-// profileAdapter is what machines may be booted into once, as netboot asks for it: the rules
-// and the templates are the fleet's, the files lie in the image store.
+// profileAdapter gives netboot the profiles for one-time boots. Rules and templates come from the
+// fleet, files from the image store.
 type profileAdapter struct {
 	cluster *consensus.Node
 	files   profileFiles
@@ -34,8 +34,8 @@ type profileFiles interface {
 	Whole(digest string) bool
 }
 
-// Take fills in the profile's templates and looks for its files before the wish is taken:
-// what cannot be filled in or served takes nothing.
+// Take expands the profile's templates and checks its files before it consumes the boot request, so
+// that a failure leaves the request in place.
 func (s profileAdapter) Take(ctx context.Context, m netboot.Machine, d netboot.Decision, node netip.AddrPort) (netboot.Profile, error) {
 	var out netboot.Profile
 	var files []fleet.ProfileFile
@@ -50,7 +50,7 @@ func (s profileAdapter) Take(ctx context.Context, m netboot.Machine, d netboot.D
 	}
 	for _, f := range files {
 		if _, err := s.files.OpenFile(ctx, f.Digest); err != nil {
-			return netboot.Profile{}, fmt.Errorf("file %s of it cannot be had here: %w", f.Name, err)
+			return netboot.Profile{}, fmt.Errorf("its file %s is not available on this node: %w", f.Name, err)
 		}
 	}
 	if _, err := s.cluster.Propose(ctx, fleet.TakeBoot{MAC: m.MAC, ID: d.Wish.ID, UUIDs: m.UUIDs()}); err != nil {
@@ -63,14 +63,14 @@ func (s profileAdapter) Take(ctx context.Context, m netboot.Machine, d netboot.D
 func profileFor(st *fleet.State, m netboot.Machine, d netboot.Decision, node netip.AddrPort) (netboot.Profile, error) {
 	machine := st.MachineByMAC(m.MAC)
 	if machine == nil || machine.NextBoot == nil || machine.NextBoot.ID != d.Wish.ID {
-		return netboot.Profile{}, errors.New("it is not asked for any more")
+		return netboot.Profile{}, errors.New("it is no longer requested")
 	}
 	p := st.Profile(machine.NextBoot.Profile)
 	if p == nil {
 		return netboot.Profile{}, fmt.Errorf("there is no profile %s", machine.NextBoot.Profile)
 	}
 	if m.GRUB && p.Kind == fleet.ProfileScript {
-		return netboot.Profile{}, fmt.Errorf("profile %s is a script of iPXE's, and the machine is booted by GRUB", p.Name)
+		return netboot.Profile{}, fmt.Errorf("profile %s is an iPXE script, but the machine is booted by GRUB", p.Name)
 	}
 	base := "http://" + node.String()
 	values := fleet.Values{Node: base, MAC: m.MAC, Addr: m.Addr.String(), Token: machine.NextBoot.Token}
@@ -111,11 +111,11 @@ func (s profileAdapter) Answer(token, name string, node netip.AddrPort, from net
 	return text, mac, err
 }
 
-// isoSuffix tells an ISO image among the files of an initramfs: installers that look for their
-// disc in memory, as that of Proxmox VE, want it there as a file of its name.
+// isoSuffix marks an ISO image among a profile's initrds. Installers that look for their disc in
+// memory, such as that of Proxmox VE, expect it there under its file name.
 const isoSuffix = ".iso"
 
-// Disc makes an initramfs of an ISO image, which has the answer files in its root folder.
+// Disc wraps an ISO image in an initramfs, with the answer files added to its root folder.
 func (s profileAdapter) Disc(ctx context.Context, token, name string, node netip.AddrPort, from netip.Addr) (io.ReaderAt, int64, error) {
 	var disc fleet.ProfileFile
 	var files []iso9660.Added
@@ -158,7 +158,7 @@ func (s profileAdapter) Disc(ctx context.Context, token, name string, node netip
 // inInitramfs is an archive with one file (Documentation/driver-api/early-userspace/buffer-format.rst).
 func inInitramfs(name string, file iso9660.Piece) (io.ReaderAt, int64, error) {
 	if file.Size > math.MaxUint32 {
-		return nil, 0, fmt.Errorf("file %s has %d bytes, and an initramfs holds files of less than 4 GiB", name, file.Size)
+		return nil, 0, fmt.Errorf("file %s has %d bytes, but files in an initramfs must be under 4 GiB", name, file.Size)
 	}
 	header := func(name string, mode, links int, size int64) iso9660.Piece {
 		text := fmt.Sprintf("070701%08x%08x%08x%08x%08x%08x%08x%08x%08x%08x%08x%08x%08x%s\x00", 0, mode, 0, 0, links, 0, size, 0, 0, 0, 0, len(name)+1, 0, name)
@@ -167,8 +167,8 @@ func inInitramfs(name string, file iso9660.Piece) (io.ReaderAt, int64, error) {
 	return iso9660.Join(header(name, 0o100444, 1, file.Size), file, iso9660.Text(strings.Repeat("\x00", int(-file.Size&3))), header("TRAILER!!!", 0, 1, 0))
 }
 
-// Loaders are what people have brought to start machines with Secure Boot. There are none
-// while one of them is not here, as after a restore: Debian's shim and GRUB always are.
+// Loaders returns the Secure Boot loaders that users have uploaded. If one is missing, as after a
+// restore, it returns none, and Debian's shim and GRUB are used.
 func (s profileAdapter) Loaders(cpu string) (out []netboot.LoaderFile) {
 	s.cluster.View(func(st *fleet.State) {
 		if p := st.Loader(cpu); p != nil {
@@ -183,8 +183,8 @@ func (s profileAdapter) Loaders(cpu string) (out []netboot.LoaderFile) {
 	return out
 }
 
-// File gives a file that some profile is made of, or what lies in one that is an ISO image,
-// and nothing else out of the image store.
+// File opens a file of a profile, or a path inside it if it is an ISO image. It exposes nothing else
+// in the image store.
 func (s profileAdapter) File(ctx context.Context, digest, path string) (io.ReaderAt, int64, error) {
 	size := int64(0)
 	s.cluster.View(func(st *fleet.State) {

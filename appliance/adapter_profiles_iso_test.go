@@ -53,6 +53,7 @@ func isoOf(t *testing.T, files map[string]string) (oneFile, int64) {
 // An installer fetches what lies in its image by the paths it has there, and nobody can
 // fetch what no profile names.
 func TestWhatLiesInAnImageIsServed(t *testing.T) {
+	t.Parallel()
 	store, length := isoOf(t, map[string]string{".treeinfo": "[general]", "Packages/l/libstdc++-11.4.1-3.el9.x86_64.rpm": "a package"})
 	node := consensustest.Node(t)
 	digest := strings.Repeat("cc", 32)
@@ -82,6 +83,7 @@ func TestWhatLiesInAnImageIsServed(t *testing.T) {
 
 // An installer that looks for its disc in memory finds it there, with its own answers in it.
 func TestAnImageGoesIntoMemoryWithItsAnswers(t *testing.T) {
+	t.Parallel()
 	store, length := isoOf(t, map[string]string{"boot/linux26": "a kernel", ".cd-info": "x"})
 	node := consensustest.Node(t)
 	m := profileMachine(t, node)

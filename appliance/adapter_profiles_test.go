@@ -42,6 +42,7 @@ func profileMachine(t *testing.T, n *consensus.Node) *fleet.Machine {
 // Three nodes that a machine may ask at once: one of them gives it the profile, once, and
 // all others leave it to its disk.
 func TestAProfileIsGivenOnceByAllNodesTogether(t *testing.T) {
+	t.Parallel()
 	c := consensustest.NewCluster(t, 3, nil)
 	leader := c.Nodes[c.Leader()]
 	profileMachine(t, leader)
@@ -86,6 +87,7 @@ func TestAProfileIsGivenOnceByAllNodesTogether(t *testing.T) {
 
 // A node without a majority gives out no profile, and its machines boot their disks.
 func TestACutOffNodeGivesOutNoProfile(t *testing.T) {
+	t.Parallel()
 	c := consensustest.NewCluster(t, 3, nil)
 	leader := c.Nodes[c.Leader()]
 	profileMachine(t, leader)
@@ -106,6 +108,7 @@ func TestACutOffNodeGivesOutNoProfile(t *testing.T) {
 // What a node cannot serve it does not hand over: the machine boots its disk, the wish stands,
 // and the machine is given it as soon as the files are there.
 func TestAProfileIsNotGivenWithoutItsFiles(t *testing.T) {
+	t.Parallel()
 	node := consensustest.Node(t)
 	profileMachine(t, node)
 	consensustest.Propose[*fleet.Profile](t, node, fleet.PutProfile{Profile: fleet.Profile{Name: "live", Kind: fleet.ProfileKernel,
@@ -119,7 +122,7 @@ func TestAProfileIsNotGivenWithoutItsFiles(t *testing.T) {
 	for _, s := range b.seen.Of(profileMAC) {
 		said += s.Text + "\n"
 	}
-	if !strings.Contains(said, "was told to boot its own disk: not into profile live: file initrd.gz of it cannot be had here: ") {
+	if !strings.Contains(said, "was told to boot its own disk: not into profile live: its file initrd.gz is not available on this node: ") {
 		t.Errorf("its timeline says\n%s", said)
 	}
 	delete(gone, strings.Repeat("bb", 32))
@@ -130,6 +133,7 @@ func TestAProfileIsNotGivenWithoutItsFiles(t *testing.T) {
 
 // Firmware's UUID goes with the wish, in both orders of its bytes.
 func TestAProfileIsGivenToTheMachineWithTheUUID(t *testing.T) {
+	t.Parallel()
 	const uuid, swapped = "12345678-abcd-cdef-0102-030405060708", "78563412-cdab-efcd-0102-030405060708"
 	for told, given := range map[string]bool{uuid: true, swapped: true, "": true, "22345678-abcd-cdef-0102-030405060708": false} {
 		node := consensustest.Node(t)
@@ -146,6 +150,7 @@ func TestAProfileIsGivenToTheMachineWithTheUUID(t *testing.T) {
 // A whole boot as firmware asks for it: the profile with its URLs filled in, the answer
 // file for this machine, the word from the installed system, and the disk from then on.
 func TestAnInstallerIsGivenItsAnswers(t *testing.T) {
+	t.Parallel()
 	node := consensustest.Node(t)
 	m := profileMachine(t, node)
 	consensustest.Propose[*fleet.Profile](t, node, fleet.PutProfile{Profile: fleet.Profile{Name: "d-i", Kind: fleet.ProfileKernel, Erases: true,
@@ -186,6 +191,7 @@ func TestAnInstallerIsGivenItsAnswers(t *testing.T) {
 
 // A machine that GRUB boots is not given a script of iPXE's, and its wish stands.
 func TestAScriptOfIPXEIsNotForGRUB(t *testing.T) {
+	t.Parallel()
 	node := consensustest.Node(t)
 	profileMachine(t, node)
 	consensustest.Propose[*fleet.Profile](t, node, fleet.PutProfile{Profile: fleet.Profile{Name: "own", Kind: fleet.ProfileScript, Script: "#!ipxe\nshell\n"}})
@@ -205,6 +211,7 @@ func TestAScriptOfIPXEIsNotForGRUB(t *testing.T) {
 // After a restore the files of profiles have to be brought again. Until then machines with
 // Secure Boot are started as if nobody had brought a loader.
 func TestLoadersThatAreNotHereStartNoMachine(t *testing.T) {
+	t.Parallel()
 	node := consensustest.Node(t)
 	there, gone := strings.Repeat("aa", 32), strings.Repeat("bb", 32)
 	consensustest.Propose[any](t, node, fleet.RaiseLevel{Level: 1})
@@ -220,6 +227,7 @@ func TestLoadersThatAreNotHereStartNoMachine(t *testing.T) {
 
 // The store finds who has signed a kernel that was sent to it.
 func TestTheStoreKnowsWhoHasSignedAKernel(t *testing.T) {
+	t.Parallel()
 	if bootimage.Check() != nil {
 		t.Skip("needs the boot image")
 	}

@@ -17,9 +17,9 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// httpsBoot is what this node shows firmware that boots over HTTPS: the certificate of the
-// configuration, or one of the cluster's authority for firmware, which lies sealed in the
-// log. Any node can make that; the first is kept.
+// httpsBoot provides the certificate for firmware that boots over HTTPS: the configured one, or one
+// from the cluster's firmware CA, which the log stores encrypted. Any node can create that CA; the
+// first wins.
 type httpsBoot struct {
 	member *cluster.Member
 	addrs  []netip.Addr   // at which machines reach this node
@@ -30,7 +30,7 @@ type httpsBoot struct {
 	shown *tls.Certificate
 }
 
-// newHTTPSBoot is nil where it is off.
+// newHTTPSBoot returns nil if HTTPS boot is off.
 func newHTTPSBoot(cfg config.Config, m *cluster.Member, addrs []netip.Addr, log *slog.Logger) (*httpsBoot, error) {
 	if cfg.HTTPSBoot == "off" || cfg.HTTPSBoot == "" {
 		return nil, nil
@@ -42,7 +42,7 @@ func newHTTPSBoot(cfg config.Config, m *cluster.Member, addrs []netip.Addr, log 
 	h.given = &dashboardCert{log: log, certFile: cfg.TLSCert, keyFile: cfg.TLSKey}
 	cert, err := h.given.get(nil)
 	if err == nil && cert.Leaf.PublicKeyAlgorithm != x509.RSA {
-		log.Warn("tls_cert has no RSA key, and most firmware knows nothing else: it may refuse to boot over HTTPS", "file", cfg.TLSCert)
+		log.Warn("tls_cert has no RSA key, and most firmware supports only RSA: it may refuse to boot over HTTPS", "file", cfg.TLSCert)
 	}
 	if errors.Is(err, errCertificateExpired) { // other machines boot all the same
 		log.Error("firmware cannot boot over HTTPS", "err", err)
@@ -51,9 +51,8 @@ func newHTTPSBoot(cfg config.Config, m *cluster.Member, addrs []netip.Addr, log 
 	return h, err
 }
 
-// host is by which name firmware is told to come to this node's address: firmware looks
-// for it in the certificate. It is empty while the cluster has none: then no firmware can
-// believe it either, and comes without TLS as before.
+// host returns the host for this address's boot URL, which firmware compares with the certificate. It
+// is empty until the cluster has a firmware CA, and firmware then boots without TLS.
 func (h *httpsBoot) host(at netip.Addr) string {
 	if h.given == nil && len(cluster.Record(h.member.Node).FirmwareCert) == 0 {
 		return ""
@@ -73,7 +72,7 @@ func (h *httpsBoot) host(at netip.Addr) string {
 	return at.String()
 }
 
-// certificate is for every connection.
+// certificate is called for every connection.
 func (h *httpsBoot) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	if h.given != nil {
 		return h.given.get(hello)
@@ -85,7 +84,7 @@ func (h *httpsBoot) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, e
 	}
 	record := cluster.Record(h.member.Node)
 	if len(record.FirmwareCert) == 0 {
-		return nil, errors.New("the cluster has no authority for firmware yet")
+		return nil, errors.New("the cluster has no certificate authority for firmware yet")
 	}
 	ca, err := trust.OpenFirmwareCA(record.ID, record.FirmwareCert, record.FirmwareSealed, h.member.Identity.Secret)
 	if err != nil {
@@ -95,7 +94,7 @@ func (h *httpsBoot) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, e
 	return h.shown, err
 }
 
-// run sees to it that there is an authority, and makes the certificate before it is asked for.
+// run makes sure that there is a firmware CA, and creates the certificate ahead of its first use.
 func (h *httpsBoot) run(ctx context.Context) error {
 	if h == nil || h.given != nil {
 		return nil
@@ -109,7 +108,7 @@ func (h *httpsBoot) run(ctx context.Context) error {
 			return nil
 		}
 		if ctx.Err() == nil && !logged {
-			h.log.Warn("firmware cannot boot over HTTPS yet; it is tried again", "reason", err)
+			h.log.Warn("firmware cannot boot over HTTPS yet; will retry", "reason", err)
 			logged = true
 		}
 		select {
@@ -126,8 +125,8 @@ func (h *httpsBoot) make(ctx context.Context) error {
 	switch {
 	case len(record.FirmwareCert) > 0:
 		return nil
-	case record.ID == "" || level < 1: // nodes of before do not know the command
-		return errors.New("not all nodes of the cluster run a version that knows it")
+	case record.ID == "" || level < 1: // older nodes do not know the command
+		return errors.New("not all nodes of the cluster run a version that supports it")
 	}
 	ca, err := trust.NewFirmwareCA(record.ID)
 	if err != nil {

@@ -15,9 +15,9 @@ import (
 	"github.com/lpmos/lpmos/netboot"
 )
 
-// machineHandler is everything that machines ask a node for. Without TLS it gives
-// what firmware and installed systems ask for, which know no cluster, and chunks,
-// which are named by their own hash and checked by who asks.
+// machineHandler serves everything that machines request. Without TLS it serves only firmware and
+// installed systems, which do not know the cluster's CA, and chunks, which clients verify by their
+// hash.
 func machineHandler(boot *netboot.Server, server *agents.Server, images http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle(netboot.BootPath, boot.Handler())
@@ -38,8 +38,7 @@ func withOptionalTLS(l net.Listener, id *trust.Identity) net.Listener {
 	}})
 }
 
-// claimAdapter is the cluster's claim codes as netboot makes them and as the agents'
-// server reads them.
+// claimAdapter creates claim codes for netboot and parses them for the agents' server.
 type claimAdapter struct{ claims trust.Claims }
 
 func (c claimAdapter) make(mac string, addr netip.Addr) (string, error) {
@@ -58,7 +57,7 @@ func (c claimAdapter) read(code string) (agents.Claim, error) {
 	return agents.Claim{ID: got.ID, MAC: net.HardwareAddr(got.MAC[:]).String(), IP: got.IP, Expires: got.Expires}, nil
 }
 
-// bootTrust is what a boot script says so that the agent knows its cluster.
+// bootTrust sets the values in boot scripts by which an agent recognises its cluster.
 func bootTrust(id *trust.Identity, cfg *netboot.Config) {
 	cfg.Pin = pin.Of(id.CA).String()
 	cfg.Claim = claimAdapter{id.Claims()}.make

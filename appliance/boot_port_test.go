@@ -22,6 +22,7 @@ import (
 // A node's own certificate is one that agents believe, and what it gives without
 // TLS is no more than who knows no cluster needs.
 func TestMachinesAreAnsweredAsTheyAsk(t *testing.T) {
+	t.Parallel()
 	id, err := trust.Found(t.TempDir(), "", time.Now())
 	if err != nil {
 		t.Fatal(err)
@@ -67,6 +68,7 @@ func TestMachinesAreAnsweredAsTheyAsk(t *testing.T) {
 }
 
 func TestClaimsOfANodeAreReadByAnother(t *testing.T) {
+	t.Parallel()
 	secret := trust.NewSecret()
 	one := claimAdapter{(&trust.Identity{Node: "one", Secret: secret}).Claims()}
 	two := claimAdapter{(&trust.Identity{Node: "two", Secret: secret}).Claims()}
@@ -88,6 +90,7 @@ func TestClaimsOfANodeAreReadByAnother(t *testing.T) {
 
 // However many agents show one code at however many nodes, one session begins.
 func TestOneClaimAtThreeNodes(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	inv := apitest.Server()
 	inv.NICs = []wire.NIC{{Name: "eno1", MAC: "52:54:00:00:00:01"}}

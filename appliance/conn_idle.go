@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// watch is told by the server of the machines' door what each connection does.
+// watch is the boot ports' ConnState hook. Firmware, iPXE and the agent each leave connections idle: a
+// thousand machines booting at once would use up the limit for minutes.
 func (s *connLimits) watch(c net.Conn, state http.ConnState) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -17,8 +18,8 @@ func (s *connLimits) watch(c net.Conn, state http.ConnState) {
 	}
 }
 
-// makeRoom closes idle connections while there is no seat. Who asks on one again opens
-// another, as HTTP clients have to (RFC 9112, section 9.3.1).
+// makeRoom closes idle connections, oldest first, while the limit is reached. HTTP clients reconnect
+// when they need to (RFC 9112, section 9.3.1).
 func (s *connLimits) makeRoom() {
 	for {
 		s.mu.Lock()
@@ -43,32 +44,32 @@ func (s *connLimits) makeRoom() {
 	}
 }
 
-// shortTime is how long after the last machine was turned away the node still says so.
+// shortTime is how long the alarm lasts after the last refused machine.
 const shortTime = time.Minute
 
-// shortage is how machines were turned away since that began.
+// shortage counts the machines refused since the limit was reached.
 type shortage struct {
 	machines    int
 	since, last time.Time
 }
 
-// turnedAway notes a machine for which there was no seat, and logs the first. The lock is held.
+// turnedAway notes a refused machine, and logs the first. The lock is held.
 func (s *connLimits) turnedAway(now time.Time) {
 	if now.Sub(s.short.last) > shortTime {
 		s.short = shortage{since: now}
-		s.log.Warn("machines are turned away: every connection that a node may hold is in use; they ask again, and fewer that boot at once, or another node, help", "connections", s.machines.open+s.people.open)
+		s.log.Warn("connection limit reached: machines are turned away and will retry; boot fewer at once, or add a node", "connections", s.machines.open+s.people.open)
 	}
 	s.short.machines++
 	s.short.last = now
 }
 
-// alarm says what the node is short of; empty if it is of nothing.
+// alarm describes recently refused machines; empty if there are none.
 func (s *connLimits) alarm(now time.Time) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.short.machines == 0 || now.Sub(s.short.last) > shortTime {
 		return ""
 	}
-	return fmt.Sprintf("%d connections of machines were refused since %s, because this node holds as many as it may (%d): they try again, but boot slowly. Start fewer machines at once, or add a node",
+	return fmt.Sprintf("%d connections from machines were refused since %s, because this node is at its limit (%d): they try again, but boot slowly. Start fewer machines at once, or add a node",
 		s.short.machines, s.short.since.UTC().Format("15:04:05 MST"), allConns)
 }

@@ -12,6 +12,7 @@ import (
 // Machines that boot at once leave connections open on which nothing is asked. Those make
 // room for the others, the oldest first.
 func TestIdleConnectionsMakeRoom(t *testing.T) {
+	t.Parallel()
 	s := newConnLimits(slog.New(slog.DiscardHandler))
 	in := come(s.forMachines, machineConns)
 	if len(in) != machineConns {
@@ -32,13 +33,14 @@ func TestIdleConnectionsMakeRoom(t *testing.T) {
 
 // That machines are turned away is logged once, and said for as long as it is so.
 func TestRefusedMachinesRaiseAnAlarm(t *testing.T) {
+	t.Parallel()
 	var log bytes.Buffer
 	s := newConnLimits(slog.New(slog.NewTextHandler(&log, nil)))
 	if short := s.alarm(time.Now()); short != "" {
-		t.Errorf("a new node is short of seats: %s", short)
+		t.Errorf("a new node is at its limit: %s", short)
 	}
 	come(s.forMachines, machineConns+7)
-	if short := s.alarm(time.Now()); !strings.HasPrefix(short, "7 connections of machines were refused since ") {
+	if short := s.alarm(time.Now()); !strings.HasPrefix(short, "7 connections from machines were refused since ") {
 		t.Errorf("with 7 turned away it says %q", short)
 	}
 	if n := strings.Count(log.String(), "machines are turned away"); n != 1 {

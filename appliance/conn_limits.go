@@ -16,26 +16,24 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// How many connections a node holds at once. Neither door may take all of them:
-// while somebody floods the dashboard machines still boot, and the other way
-// round people still see it. One machine needs a few.
+// Connection limits of a node. Neither users nor machines can take all connections, so machines still
+// boot while the dashboard is flooded, and vice versa. One machine needs a few.
 const (
 	allConns            = 4096
 	peopleConns         = allConns - 1024
 	machineConns        = allConns - 256
-	machineConnsPerAddr = 128 // of one address, at the machines' door
-	peopleConnsPerAddr  = 256 // of one address, at the people's: several may come by one proxy
+	machineConnsPerAddr = 128 // on the boot ports
+	peopleConnsPerAddr  = 256 // several users may share a proxy
 )
 
-// A machine that takes nothing of an answer for stallTime is given up, and so is
-// one whose request has not come whole after bodyLimit.
+// A client is dropped if it reads nothing for stallTime, or takes longer than bodyLimit to send a
+// request body.
 const (
 	stallTime = 2 * time.Minute
 	bodyLimit = 30 * time.Second
 )
 
-// connLimits counts who is connected to a node. It also counts what went wrong at the
-// machines' door, for the figures.
+// connLimits counts and limits a node's connections. It also counts refusals and panics, for metrics.
 type connLimits struct {
 	stall, body time.Duration
 	log         *slog.Logger
@@ -107,8 +105,7 @@ func (s *connLimits) full(c *connCount) bool {
 	return c.open >= c.limit || s.people.open+s.machines.open >= allConns
 }
 
-// clientAddr is the address at the other end, of IPv6 the network: a host there has
-// as many addresses as it wants.
+// clientAddr returns the remote address or, for IPv6, its /64, in which a host can pick any address.
 func clientAddr(c net.Conn) netip.Addr {
 	ap, _ := netip.ParseAddrPort(c.RemoteAddr().String())
 	one := ap.Addr().Unmap()
@@ -118,22 +115,21 @@ func clientAddr(c net.Conn) netip.Addr {
 	return one
 }
 
-// limitBodyTime keeps a person's request from holding its connection for ever: one whose
-// body does not come is not waited for. A handler that reads long bodies moves the
-// limit as it reads. When all has come there is none: it would look as if whoever
-// waits for the answer had gone.
+// limitBodyTime sets a deadline for the body of a user's request. Handlers of long bodies extend it as
+// they read. It is cleared at the end of the body, or it would cancel requests that wait for a slow
+// response.
 func (s *connLimits) limitBodyTime(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.ContentLength != 0 {
 			timed := http.NewResponseController(w)
-			_ = timed.SetReadDeadline(time.Now().Add(s.body)) // a writer without is no connection
+			_ = timed.SetReadDeadline(time.Now().Add(s.body)) // fails only if w is not a connection
 			r.Body = &wholeBody{r.Body, func() { _ = timed.SetReadDeadline(time.Time{}) }}
 		}
 		h.ServeHTTP(w, r)
 	})
 }
 
-// wholeBody says when it was read to its end.
+// wholeBody calls whole at the end of the body.
 type wholeBody struct {
 	io.ReadCloser
 	whole func()
@@ -147,15 +143,15 @@ func (b *wholeBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// counters are what happened, by name.
+// counters returns a copy of the counters, by name.
 func (s *connLimits) counters() map[string]uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return maps.Clone(s.events)
 }
 
-// contain keeps a request of a machine from harming the node: one that panics costs
-// its own connection, and one whose body does not come is not waited for.
+// contain keeps a machine's request from harming the node: a panic closes only its connection, and the
+// body has a deadline.
 func (s *connLimits) contain(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer func() {
@@ -167,27 +163,27 @@ func (s *connLimits) contain(h http.Handler) http.Handler {
 				s.mu.Lock()
 				s.events["http.panic"]++
 				s.mu.Unlock()
-				s.log.Error("a request of a machine caused a panic; its connection was cut", "from", r.RemoteAddr, "method", r.Method, "panic", fault, "stack", string(debug.Stack()))
+				s.log.Error("panic while serving a machine; its connection was closed", "from", r.RemoteAddr, "method", r.Method, "panic", fault, "stack", string(debug.Stack()))
 			}
-			panic(http.ErrAbortHandler) // half an answer may not look like a whole one
+			panic(http.ErrAbortHandler) // a partial response must not look complete
 		}()
-		// Also the server itself waits for what a handler leaves of a body. Without
-		// one nothing may time out: it would look as if the machine had gone.
+		// The server also waits for any body that the handler leaves unread. A request without a body gets no
+		// deadline, which would cancel long polls.
 		if r.ContentLength != 0 {
-			_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(s.body)) // a writer without is no connection
+			_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(s.body)) // fails only if w is not a connection
 		}
 		h.ServeHTTP(w, r)
 	})
 }
 
-// limitedListener is a listener that shows out at once whom it has no seat for.
+// limitedListener immediately closes connections that exceed a limit.
 type limitedListener struct {
 	net.Listener
 	limits *connLimits
 	count  *connCount
 }
 
-// Accept gives the next connection that has a seat.
+// Accept returns the next connection that is within the limits.
 func (d *limitedListener) Accept() (net.Conn, error) {
 	for {
 		c, err := d.Listener.Accept()
@@ -204,8 +200,8 @@ func (d *limitedListener) Accept() (net.Conn, error) {
 	}
 }
 
-// giveUpAfterStall lets the kernel end a connection whose other end takes nothing
-// any more, or is gone (tcp(7), TCP_USER_TIMEOUT).
+// giveUpAfterStall has the kernel close a connection whose client stops reading or disappears (tcp(7),
+// TCP_USER_TIMEOUT).
 func (s *connLimits) giveUpAfterStall(c net.Conn) {
 	tcp, ok := c.(*net.TCPConn)
 	if !ok {
@@ -219,7 +215,7 @@ func (s *connLimits) giveUpAfterStall(c net.Conn) {
 		err = errors.Join(ctlErr, err)
 	}
 	if err != nil {
-		s.log.Debug("a connection has no limit of how long it may stall", "from", c.RemoteAddr(), "err", err)
+		s.log.Debug("could not set a connection's stall timeout", "from", c.RemoteAddr(), "err", err)
 	}
 }
 
@@ -229,7 +225,7 @@ type limitedConn struct {
 	leave func()
 }
 
-// Close ends the connection and frees the seat.
+// Close closes the connection and stops counting it.
 func (s *limitedConn) Close() error {
 	s.leave()
 	return s.Conn.Close()
@@ -251,5 +247,5 @@ func (s *limitedConn) SyscallConn() (syscall.RawConn, error) {
 	if own, ok := s.Conn.(syscall.Conn); ok {
 		return own.SyscallConn()
 	}
-	return nil, errors.New("the connection is no socket")
+	return nil, errors.New("the connection is not a socket")
 }

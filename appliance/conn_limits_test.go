@@ -47,9 +47,9 @@ func filesOf(t *testing.T, bytes int) *netboot.Files {
 
 // bootPort serves scripts and boot files with the limits of a node. What it
 // is told to do at /panic it does.
-func bootPort(t *testing.T, s *connLimits) (address string) {
+func bootPort(t *testing.T, s *connLimits, fileBytes int) (address string) {
 	t.Helper()
-	files := filesOf(t, 32<<20)
+	files := filesOf(t, fileBytes)
 	id, err := trust.Found(t.TempDir(), "", time.Now())
 	if err != nil {
 		t.Fatal(err)
@@ -115,13 +115,18 @@ func until(t *testing.T, what string, ok func() bool) {
 // now and then, half a body, or read nothing of the answer. All of them are cut,
 // and a machine that asks for its script meanwhile gets it.
 func TestSlowSocketsAreCut(t *testing.T) {
+	t.Parallel()
+	slowSockets(t, 2, 2)
+}
+
+// slowSockets has every machine open the given number of each kind of slow connection.
+func slowSockets(t *testing.T, machines, each int) {
 	s := newConnLimits(slog.New(slog.DiscardHandler))
 	s.stall, s.body = 2*time.Second, 2*time.Second
-	address := bootPort(t, s)
+	address := bootPort(t, s, 8<<20)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 
-	const machines, each = 20, 25 // of each kind
 	kinds := map[string]string{
 		"silent":        "",
 		"slow header":   "GET /boot/script HTTP/1.1\r\nHost: x\r\nX-A: ",
@@ -153,6 +158,7 @@ func TestSlowSocketsAreCut(t *testing.T) {
 			}
 		}
 	}
+	until(t, "the slow ones are connected", func() bool { return s.inUse() > 1 })
 	client := &http.Client{Timeout: 20 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 	served := 0
 	until(t, "only the slow ones are left", func() bool {
@@ -176,15 +182,15 @@ func TestSlowSocketsAreCut(t *testing.T) {
 
 func TestConnectionsPerMachineAreLimited(t *testing.T) {
 	s := newConnLimits(slog.New(slog.DiscardHandler))
-	address := bootPort(t, s)
+	address := bootPort(t, s, 1)
 	for range machineConnsPerAddr {
 		from(t, 1, address)
 	}
-	until(t, "all have a seat", func() bool { return s.inUse() == machineConnsPerAddr })
+	until(t, "all are connected", func() bool { return s.inUse() == machineConnsPerAddr })
 	late := from(t, 1, address)
 	late.SetDeadline(time.Now().Add(30 * time.Second)) //nolint:errcheck // the read says it
 	if _, err := late.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Errorf("one more of the same machine got a seat: %v", err)
+		t.Errorf("one more of the same machine was admitted: %v", err)
 	}
 	other := from(t, 2, address)
 	io.WriteString(other, "GET /boot/script HTTP/1.1\r\nHost: x\r\n\r\n") //nolint:errcheck // the read says it
@@ -240,6 +246,7 @@ func comeBy(l func(net.Listener) net.Listener, from *pretend) (in []net.Conn) {
 }
 
 func TestUsersAndMachinesLeaveRoomForEachOther(t *testing.T) {
+	t.Parallel()
 	s := newConnLimits(slog.New(slog.DiscardHandler))
 	people := come(s.forPeople, 5000)
 	machines := come(s.forMachines, 5000)
@@ -261,10 +268,11 @@ func TestUsersAndMachinesLeaveRoomForEachOther(t *testing.T) {
 }
 
 func TestDashboardConnectionsPerAddressAreLimited(t *testing.T) {
+	t.Parallel()
 	s := newConnLimits(slog.New(slog.DiscardHandler))
 	in := comeBy(s.forPeople, &pretend{n: 1000, one: true})
 	if len(in) != peopleConnsPerAddr || len(come(s.forPeople, 10)) != 10 {
-		t.Errorf("one address got %d seats, want %d, and others their own", len(in), peopleConnsPerAddr)
+		t.Errorf("one address got %d connections, want %d, and others their own", len(in), peopleConnsPerAddr)
 	}
 	in[0].Close()
 	if again := comeBy(s.forPeople, &pretend{n: 10, one: true}); len(again) != 1 {
@@ -315,8 +323,9 @@ func TestABodyThatDoesNotComeIsNotWaitedFor(t *testing.T) {
 }
 
 func TestAPanicCostsItsConnectionOnly(t *testing.T) {
+	t.Parallel()
 	s := newConnLimits(slog.New(slog.DiscardHandler))
-	address := bootPort(t, s)
+	address := bootPort(t, s, 1)
 	for range 3 {
 		res, err := http.Get("http://" + address + "/panic")
 		if err == nil {

@@ -28,13 +28,11 @@ import (
 	front "github.com/lpmos/lpmos/ui/door"
 )
 
-// listenLocal opens the socket that the command line on this host uses. Who may
-// open the file is whoever may read the node's keys anyway. The directory is this
-// process's alone, so a socket that lies there is one of a life that has ended.
+// listenLocal opens the Unix socket for the command line on this host. Anyone who can open it could
+// read the node's keys anyway. The directory is locked, so an existing socket is stale.
 func listenLocal(dataDir string) (net.Listener, error) {
 	path := client.SocketIn(dataDir)
-	// Made where nobody else gets to and moved when only its owner may open it:
-	// between the two steps it would be open to others.
+	// Create it in a private directory and move it after chmod, so that it is never open to others.
 	dir := filepath.Join(dataDir, datadir.NewSocket)
 	if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700)); err != nil {
 		return nil, fmt.Errorf("open the node's socket: %w", err)
@@ -66,21 +64,20 @@ func (s *nodeSocket) Close() error {
 	return errors.Join(s.Listener.Close(), os.RemoveAll(s.path))
 }
 
-// serveLocal answers who came by the node's own socket.
+// serveLocal serves clients of the Unix socket.
 func serveLocal(ctx context.Context, l net.Listener, page http.Handler, log *slog.Logger) error {
 	return serve(ctx, l, front.AtTheNode(page), nil, log)
 }
 
-// dashboardTLS is how the dashboard is shown over TLS: with the certificate that was
-// configured, or one of the cluster's authority.
+// dashboardTLS uses the configured certificate, or one issued by the cluster's CA.
 func dashboardTLS(cfg config.Config, m *cluster.Member, addr net.Addr, log *slog.Logger) (*tls.Config, error) {
 	shown := &dashboardCert{member: m, log: log, hosts: dashboardHosts(cfg, addr)}
 	if cfg.TLSCert != "" {
 		shown.certFile, shown.keyFile = cfg.TLSCert, cfg.TLSKey
-		// One that cannot be shown is found out before anybody asks. That it has ended is
-		// no reason to be no node: machines boot, and other nodes count on this one.
+		// Fail early if it is unusable. Expiry is no reason to stay down, though: machines and peers depend on
+		// this node.
 		if _, err := shown.get(nil); errors.Is(err, errCertificateExpired) {
-			log.Error("browsers are shown a certificate of the cluster's own", "err", err)
+			log.Error("the dashboard falls back to a certificate issued by the cluster", "err", err)
 			shown.certFile, shown.keyFile = "", ""
 		} else if err != nil {
 			return nil, err
@@ -111,9 +108,9 @@ func dashboardHosts(cfg config.Config, addr net.Addr) []string {
 	return slices.Compact(hosts)
 }
 
-var errCertificateExpired = errors.New("has ended")
+var errCertificateExpired = errors.New("expired")
 
-// certificateCheck is how long a certificate is shown before it is looked at again.
+// certificateCheck is how often the certificate is reloaded.
 const certificateCheck = time.Minute
 
 // dashboardCert is what browsers are shown.
@@ -140,7 +137,7 @@ func (p *dashboardCert) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	if err == nil {
 		p.shown = fresh
 	} else if p.shown != nil {
-		p.log.Error("the certificate for people cannot be renewed; the old one is shown", "err", err)
+		p.log.Error("cannot renew the dashboard certificate; still using the old one", "err", err)
 		err = nil
 	}
 	return p.shown, err
@@ -156,7 +153,7 @@ func (p *dashboardCert) read(now time.Time) (*tls.Certificate, error) {
 	}
 	cert, err := tls.LoadX509KeyPair(p.certFile, p.keyFile)
 	if errors.Is(err, fs.ErrPermission) {
-		return nil, fmt.Errorf("tls_cert: %w; user %d, who this node is, has to be able to read it", err, os.Getuid())
+		return nil, fmt.Errorf("tls_cert: %w; it must be readable by the node's user (%d)", err, os.Getuid())
 	}
 	if err != nil {
 		return nil, fmt.Errorf("tls_cert: %w", err)
@@ -167,8 +164,8 @@ func (p *dashboardCert) read(now time.Time) (*tls.Certificate, error) {
 	return &cert, nil
 }
 
-// printWelcome tells who has just made a cluster how to get in. It goes to tell
-// alone: what a log keeps and passes on must not let anybody in.
+// printWelcome tells the creator of a cluster how to sign in. The codes go only to out, because logs
+// are stored and forwarded.
 func printWelcome(ctx context.Context, m *cluster.Member, d *front.Door, dashboard string, out Welcome, log *slog.Logger) {
 	var users bool
 	m.View(func(s *fleet.State) { users = s.HasUsers() })
@@ -176,17 +173,17 @@ func printWelcome(ctx context.Context, m *cluster.Member, d *front.Door, dashboa
 		return
 	}
 	if !m.Founded || out.To == nil {
-		log.Info("nobody has an account in this cluster yet: lpmos setup-code prints a code to make the first, lpmos login-link a link that signs in once")
+		log.Info("nobody has an account in this cluster yet: lpmos setup-code prints a code to create the first, and lpmos login-link prints a one-time sign-in link")
 		return
 	}
 	ctx = fleet.WithOrigin(ctx, fleet.Origin{Name: fleet.LocalName, From: "socket"})
 	var b strings.Builder
-	b.WriteString("\nA new cluster. Nobody has an account yet.\n\n")
+	b.WriteString("\nCreated a new cluster. Nobody has an account yet.\n\n")
 	// A link signs in whoever has it, so it is shown to a person and not to a file.
 	if out.Person && strings.HasPrefix(dashboard, "http://") {
 		code, _, err := d.NewLoginCode(ctx, "", fleet.LocalName)
 		if err != nil {
-			log.Warn("there is no login link", "err", err)
+			log.Warn("could not create a login link", "err", err)
 			return
 		}
 		fmt.Fprintf(&b, "  dashboard    %s\n               signs in once, within %d minutes; lpmos login-link prints another\n", client.LoginLink(dashboard, code), int(front.LinkLife.Minutes()))
@@ -195,16 +192,16 @@ func printWelcome(ctx context.Context, m *cluster.Member, d *front.Door, dashboa
 	}
 	code, _, err := d.NewSetupCode(ctx, fleet.LocalName)
 	if err != nil {
-		log.Warn("there is no setup code", "err", err)
+		log.Warn("could not create a setup code", "err", err)
 		return
 	}
-	fmt.Fprintf(&b, "  setup code   %s\n               makes the first administrator, once, within %d minutes; lpmos setup-code prints another\n", code, int(front.SetupLife.Minutes()))
-	fmt.Fprintf(&b, "  authority    %s\n               SHA-256 of the key of the cluster's authority, to compare when a browser or lpmos login asks\n\n", trust.FingerprintOf(m.Identity.CA))
+	fmt.Fprintf(&b, "  setup code   %s\n               creates the first administrator, once, within %d minutes; lpmos setup-code prints another\n", code, int(front.SetupLife.Minutes()))
+	fmt.Fprintf(&b, "  authority    %s\n               SHA-256 of the certificate authority's key; compare it when a browser or lpmos login asks\n\n", trust.FingerprintOf(m.Identity.CA))
 	_, _ = io.WriteString(out.To, b.String()) // nobody to tell
 }
 
-// Welcome is where a new cluster says how to get in.
+// Welcome is where a new cluster prints how to sign in.
 type Welcome struct {
 	To     io.Writer // nil: nowhere
-	Person bool      // a person reads it now; otherwise a file keeps it
+	Person bool      // it is a terminal, not a file
 }

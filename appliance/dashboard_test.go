@@ -25,6 +25,7 @@ import (
 // A node whose secret is gone, empty or not its own alone does not start: it never
 // goes on with a secret that somebody could guess.
 func TestANodeWithoutItsSecretDoesNotStart(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -33,6 +34,7 @@ func TestANodeWithoutItsSecretDoesNotStart(t *testing.T) {
 		"of anybody": func(p string) error { return os.Chmod(p, 0o644) }, "short": func(p string) error { return os.WriteFile(p, []byte("-1\n"), 0o600) },
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			dir := t.TempDir()
 			_, stop := start(t, dir, "127.0.0.1:0")
 			stop()
@@ -50,6 +52,7 @@ func TestANodeWithoutItsSecretDoesNotStart(t *testing.T) {
 }
 
 func TestTheSocketIsItsOwnersAlone(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), strings.Repeat("a-long-name/", 12)) // longer than a socket's address
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		t.Fatal(err)
@@ -86,6 +89,7 @@ func TestTheSocketIsItsOwnersAlone(t *testing.T) {
 
 // One port speaks TLS and plain HTTP; who says nothing holds up nobody.
 func TestTheFirstByteDecides(t *testing.T) {
+	t.Parallel()
 	id, err := trust.Found(t.TempDir(), "", time.Now())
 	if err != nil {
 		t.Fatal(err)
@@ -143,6 +147,7 @@ func TestTheFirstByteDecides(t *testing.T) {
 // What browsers are shown is kept over a restart and renewed in time, and it is no
 // certificate of a node.
 func TestTheCertificateForPeople(t *testing.T) {
+	t.Parallel()
 	dir, now := t.TempDir(), time.Now()
 	id, err := trust.Found(dir, "", now)
 	if err != nil {

@@ -1,4 +1,3 @@
-// Package appliance is one node put together: it opens what the node is made
-// of in order, hands each part the services of the others, and closes them the
-// other way round. It holds no rule of its own.
+// Package appliance assembles a node: it opens the parts in order (node.go), connects them
+// (adapter_*.go), and closes them. It has no rules of its own.
 package appliance

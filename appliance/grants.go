@@ -17,8 +17,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// grantor signs the permission to erase with the cluster's key for that, which lies
-// sealed in the log. Any node can; the first of a cluster makes the key.
+// grantor signs permissions to erase with the cluster's grant key, which the log stores encrypted. Any
+// node can sign.
 type grantor struct {
 	cluster *consensus.Node
 	secret  trust.Secret
@@ -44,7 +44,7 @@ func (g *grantor) sign(grant wire.Grant) (wire.SignedGrant, error) {
 func (g *grantor) key() (*trust.GrantKey, error) {
 	record := cluster.Record(g.cluster)
 	if len(record.GrantCert) == 0 {
-		return nil, errors.New("the cluster has no key for grants yet: one is made as soon as a majority of the nodes can be reached")
+		return nil, errors.New("the cluster has no grant key yet: one is created as soon as a majority of the nodes can be reached")
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -59,8 +59,7 @@ func (g *grantor) key() (*trust.GrantKey, error) {
 	return key, nil
 }
 
-// make gives a cluster its key for grants, if it has none: a new one, or one from
-// before there were such keys. Where several nodes make one the first is kept.
+// make creates the cluster's grant key if there is none. If several nodes do so, the first wins.
 func (g *grantor) make(ctx context.Context) error {
 	record := cluster.Record(g.cluster)
 	if record.ID == "" || len(record.GrantCert) > 0 {
@@ -78,13 +77,13 @@ func (g *grantor) make(ctx context.Context) error {
 	return err
 }
 
-// run sees to it that there is a key, and sends approvals that have ended back to
-// people: the machines they were for may never ask again.
+// run makes sure that there is a key, and expires approvals and boot requests, whose machines may
+// never ask again.
 func (g *grantor) run(ctx context.Context) error {
 	for logged := false; ; {
 		err := g.make(ctx)
 		if err != nil && ctx.Err() == nil && !logged {
-			g.log.Warn("the cluster has no key for grants yet; until it has, nothing new is erased", "err", err)
+			g.log.Warn("the cluster has no grant key yet; no install can start until it does", "err", err)
 			logged = true
 		}
 		g.lapse(ctx)
@@ -96,8 +95,8 @@ func (g *grantor) run(ctx context.Context) error {
 	}
 }
 
-// lapseCheck is how often approvals are looked at. Every node does, since none
-// knows whether another is at work; who comes second finds nothing to do.
+// lapseCheck is how often expiry is checked. Every node checks, since it cannot rely on the others;
+// repeats change nothing.
 const lapseCheck = 15 * time.Second
 
 func (g *grantor) lapse(ctx context.Context) {

@@ -13,8 +13,8 @@ import (
 // describeAgain is how often the node looks for images that have no facts yet.
 const describeAgain = 30 * time.Second
 
-// describeImages finds out the facts of images that were imported before images had
-// any, once the cluster can keep them and all of an image is here.
+// describeImages inspects images that older versions imported without facts, once the cluster can
+// store facts and the whole image is on this node.
 func describeImages(ctx context.Context, cluster *consensus.Node, store *images.Store, log *slog.Logger) error {
 	failed := map[string]bool{} // by digest: it is damaged, or no machine could start it
 	for {
@@ -38,7 +38,7 @@ func describeImages(ctx context.Context, cluster *consensus.Node, store *images.
 				failed[img.Digest] = true
 			}
 			if err != nil && ctx.Err() == nil {
-				log.Warn("nothing could be found out about an image, so that plans for it say less", "image", img.Name, "err", err)
+				log.Warn("could not inspect an image; plans for it will show less detail", "image", img.Name, "err", err)
 			}
 		}
 		select {

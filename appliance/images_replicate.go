@@ -11,7 +11,7 @@ import (
 	"github.com/lpmos/lpmos/images"
 )
 
-// replicaAdapter is the cluster as copying images sees it.
+// replicaAdapter gives the image replicator its view of the cluster.
 type replicaAdapter struct{ *consensus.Node }
 
 // Peers are all members but this node. One that cannot be called is as good as
@@ -29,9 +29,8 @@ func (s replicaAdapter) Peers() []images.Peer {
 	return out
 }
 
-// Wanted are the images people can choose, and those that open tasks install: an
-// image that was replaced or renamed stays until the last of them has ended; and the files
-// of profiles.
+// Wanted returns the images that users can choose, the files of profiles, and the images of open
+// tasks: a replaced or renamed image stays until its last task ends.
 func (s replicaAdapter) Wanted() (out []images.Want) {
 	s.View(func(st *fleet.State) {
 		known := map[string]bool{}
@@ -62,7 +61,7 @@ func (s replicaAdapter) Wanted() (out []images.Want) {
 // Confirm is asked before images are deleted.
 func (s replicaAdapter) Confirm(ctx context.Context) error { return s.Verify(ctx) }
 
-// newReplicator makes what keeps the store as the fleet wants it.
+// newReplicator creates the replicator that keeps the store in step with the fleet.
 func newReplicator(cfg config.Config, cluster *consensus.Node, store *images.Store, log *slog.Logger) *images.Replicator {
 	limit := cmp.Or(cfg.CopyLimit*1_000_000, -1) // -1: unlimited
 	return images.NewReplicator(images.ReplicatorOptions{

@@ -33,6 +33,10 @@ func bootable(chunks int) []byte {
 }
 
 func TestNodesShareTheImagesOfTheFleet(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	log := slog.New(slog.DiscardHandler)
 	var stores [3]*images.Store
 	var given [3]peerService
@@ -119,6 +123,7 @@ func TestNodesShareTheImagesOfTheFleet(t *testing.T) {
 
 // Bytes that an open task installs stay, whatever becomes of the image's name.
 func TestAnImageStaysForTheTaskThatInstallsIt(t *testing.T) {
+	t.Parallel()
 	cluster := consensustest.Node(t)
 	adapter := replicaAdapter{cluster}
 	old, fresh := strings.Repeat("ab", 32), strings.Repeat("cd", 32)

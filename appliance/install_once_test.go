@@ -134,6 +134,7 @@ func (g *testMachine) install(task *fleet.Task) {
 // lead, when its node was started again, and at a cluster that was restored from a
 // backup: it is told to boot its disk each time.
 func TestNetbootingAFinishedMachineNeverStartsTheAgent(t *testing.T) {
+	t.Parallel()
 	c := consensustest.NewCluster(t, 3, nil)
 	g := newTestMachine(func(b fleet.Body) any { return consensustest.Propose[any](t, c.Nodes[c.Leader()], b) })
 	g.install(g.approved())
@@ -168,6 +169,7 @@ func TestNetbootingAFinishedMachineNeverStartsTheAgent(t *testing.T) {
 
 // It is of before, of during and of after the install.
 func TestARestoredBackupErasesNothing(t *testing.T) {
+	t.Parallel()
 	yesterday := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	states := map[string]*fleet.State{} // as backed up, by when
 	s := fleet.NewState()

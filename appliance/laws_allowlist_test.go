@@ -17,6 +17,7 @@ import (
 // outside of it. A check that is taken away lets the second in; one that lets nothing
 // in refuses the first.
 func TestWhatIsNotOnTheListIsRefused(t *testing.T) {
+	t.Parallel()
 	at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	apply := func(b fleet.Body) bool {
 		s := fleet.NewState()

@@ -20,6 +20,7 @@ var starters = []string{"appliance/lab", "appliance/bench", "appliance/doctor", 
 // Nothing that anybody sends can be run, because nothing is run: what a node
 // and an agent are made of starts no program, and nothing at all asks a shell.
 func TestNothingStartsAShell(t *testing.T) {
+	t.Parallel()
 	calls := 0
 	for pkg, p := range packages(t) {
 		for _, name := range slices.Concat(p.GoFiles, p.IgnoredGoFiles) {
@@ -89,6 +90,7 @@ func TestNothingStartsAShell(t *testing.T) {
 // What a node is links none of the packages that start programs, but for its command
 // line, which has the rack and the building of images.
 func TestANodeStartsNoProgram(t *testing.T) {
+	t.Parallel()
 	all := packages(t)
 	for _, root := range []string{"appliance", "netboot", "images", "agent", "appliance/agents", "consensus", "ui", "ui/api", "cmd/lpmos-agent"} {
 		seen, todo := map[string]bool{}, []string{root}
@@ -116,6 +118,7 @@ func TestANodeStartsNoProgram(t *testing.T) {
 
 // There is no template to inject into: none of the template engines is linked.
 func TestNoTemplates(t *testing.T) {
+	t.Parallel()
 	for pkg, p := range packages(t) {
 		for _, never := range []string{"text/template", "html/template"} {
 			if slices.Contains(p.Imports, never) {
@@ -128,6 +131,7 @@ func TestNoTemplates(t *testing.T) {
 // An archive is never unpacked into files. images reads the one disk out of it, and
 // uses the names in it for messages only, which its own test tries.
 func TestNoArchiveIsUnpacked(t *testing.T) {
+	t.Parallel()
 	for pkg, p := range packages(t) {
 		for _, never := range []string{"archive/tar", "archive/zip"} {
 			if slices.Contains(p.Imports, never) && !slices.Contains(starters, pkg) && pkg != "images" {

@@ -9,15 +9,24 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
 const module = "github.com/lpmos/lpmos"
 
-// packages reads what every package of the house imports, by its folder. It
-// reads the files itself: what a child process finds out, go test would cache.
+// packages returns every package of the module, by its folder.
 func packages(t *testing.T) map[string]*build.Package {
 	t.Helper()
+	all, err := readPackages()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return all
+}
+
+// readPackages reads the files itself: go test would cache what a child process finds.
+var readPackages = sync.OnceValues(func() (map[string]*build.Package, error) {
 	out := map[string]*build.Package{}
 	err := filepath.WalkDir("..", func(path string, d os.DirEntry, err error) error {
 		if err != nil || !d.IsDir() {
@@ -36,11 +45,8 @@ func packages(t *testing.T) map[string]*build.Package {
 		out[filepath.ToSlash(rel)] = p
 		return errors.Join(err, relErr)
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return out
-}
+	return out, err
+})
 
 // room is the part of the house a package belongs to.
 func room(pkg string) string {
@@ -53,7 +59,7 @@ func room(pkg string) string {
 	return ""
 }
 
-// arrows are the rooms each room may lean on, beside itself. They run down only,
+// arrows are the rooms each room may import, beside itself. They run down only,
 // and rooms on one floor do not know each other.
 var arrows = map[string][]string{
 	"cmd":                     {"appliance", "netboot", "appliance/agents", "images", "ui", "consensus", "consensus/fleet", "agent/wire", "agent/disk", "agent"},
@@ -72,6 +78,7 @@ var arrows = map[string][]string{
 }
 
 func TestArrowsRunDownOnly(t *testing.T) {
+	t.Parallel()
 	arrowsSeen := 0
 	for pkg, p := range packages(t) {
 		from := room(pkg)
@@ -86,7 +93,7 @@ func TestArrowsRunDownOnly(t *testing.T) {
 			}
 			arrowsSeen++
 			if to := room(inside); to != from && !slices.Contains(arrows[from], to) {
-				t.Errorf("%s imports %s: %s may lean on %v only", pkg, inside, from, arrows[from])
+				t.Errorf("%s imports %s: %s may import %v only", pkg, inside, from, arrows[from])
 			}
 		}
 	}
@@ -95,7 +102,37 @@ func TestArrowsRunDownOnly(t *testing.T) {
 	}
 }
 
+// layers orders the packages within a room, top first. A package may import only from later layers.
+// Packages that are not listed come after those that are.
+var layers = map[string][]string{
+	"appliance": {"appliance/bench appliance/journey appliance/released appliance/scale", "appliance/lab appliance/doctor", "appliance/lab/sim", "appliance",
+		"appliance/backup appliance/bootevents appliance/cluster", "appliance/datadir"},
+	"netboot":   {"netboot/bench", "netboot/pxeclient", "netboot", "netboot/lease netboot/stall netboot/tftp"},
+	"ui":        {"ui", "ui/api/apitest ui/api/client", "ui/api"},
+	"consensus": {"consensus/chaos", "consensus"},
+}
+
+func TestArrowsRunDownWithinARoom(t *testing.T) {
+	t.Parallel()
+	for pkg, p := range packages(t) {
+		order := layers[room(pkg)]
+		layer := func(pkg string) int {
+			return slices.IndexFunc(order, func(l string) bool { return slices.Contains(strings.Fields(l), pkg) })
+		}
+		if p.Name == "main" {
+			continue // nothing can import it
+		}
+		for _, imported := range p.Imports {
+			inside := strings.TrimPrefix(imported, module+"/")
+			if from, to := layer(pkg), layer(inside); to >= 0 && (from < 0 || to <= from) {
+				t.Errorf("%s imports %s, which is not below it in %q", pkg, inside, order)
+			}
+		}
+	}
+}
+
 func TestTheRulesAreFreeOfTheWorld(t *testing.T) {
+	t.Parallel()
 	p := packages(t)["consensus/fleet"]
 	for _, never := range []string{"net", "net/http", "os", "os/exec", "syscall", "math/rand", "math/rand/v2", "crypto/rand", "log/slog"} {
 		if slices.Contains(p.Imports, never) {
@@ -105,6 +142,7 @@ func TestTheRulesAreFreeOfTheWorld(t *testing.T) {
 }
 
 func TestTrustIsKeysAndNothingElse(t *testing.T) {
+	t.Parallel()
 	for _, imported := range packages(t)["appliance/trust"].Imports {
 		// What is signed has to be known to who signs it.
 		if strings.HasPrefix(imported, module) && imported != module+"/agent/wire" || imported == "net" || imported == "net/http" {
@@ -113,7 +151,8 @@ func TestTrustIsKeysAndNothingElse(t *testing.T) {
 	}
 }
 
-func TestTheAgentLinksTheStandardLibraryAlone(t *testing.T) {
+func TestTheAgentLinksTheStandardLibraryOnly(t *testing.T) {
+	t.Parallel()
 	all := packages(t)
 	seen := map[string]bool{}
 	var visit func(pkg, from string)
@@ -144,6 +183,7 @@ func TestTheAgentLinksTheStandardLibraryAlone(t *testing.T) {
 }
 
 func TestEveryPackageSaysWhatItIsFor(t *testing.T) {
+	t.Parallel()
 	for pkg, p := range packages(t) {
 		want := "Package " + p.Name + " "
 		if p.Name == "main" {

@@ -23,7 +23,7 @@ func listenDashboard(addr string) (net.Listener, error) {
 	if fd, ok := strings.CutPrefix(addr, "fd:"); ok {
 		n, err := strconv.ParseUint(fd, 10, 16)
 		if err != nil || n < 3 {
-			return nil, fmt.Errorf("listen: %q is no inherited socket; write fd:3", addr)
+			return nil, fmt.Errorf("listen: %q is not an inherited socket; write fd:3", addr)
 		}
 		f := os.NewFile(uintptr(n), addr)
 		defer f.Close()
@@ -88,16 +88,16 @@ func portError(key, addr string, err error) error {
 	holder := netboot.PortHolder("tcp", port)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return fmt.Errorf("%s: %s is taken%s: end it, or give this node another port (%w)", key, addr, holder, syscall.EADDRINUSE)
+		return fmt.Errorf("%s: %s is taken%s: stop that process, or give this node another port (%w)", key, addr, holder, syscall.EADDRINUSE)
 	case errors.Is(err, syscall.EACCES):
-		return fmt.Errorf("%s: %s may not be opened: ports below 1024 need root or CAP_NET_BIND_SERVICE (%w)", key, addr, syscall.EACCES)
+		return fmt.Errorf("%s: cannot listen on %s: ports below 1024 need root or CAP_NET_BIND_SERVICE (%w)", key, addr, syscall.EACCES)
 	}
 	return fmt.Errorf("%s: %w", key, err)
 }
 
-// dashboardURL is where people find the dashboard: by the first name it has, and
-// else by an address. A name it was not given it would refuse. One that listens on
-// every address is named by that of the first network it serves, or by any other.
+// dashboardURL returns the dashboard's URL, with its first configured name or else an address; it
+// would refuse any other name. If it listens on all addresses, that of the first served network is
+// preferred.
 func dashboardURL(addr net.Addr, cfg config.Config) string {
 	tcp, ok := addr.(*net.TCPAddr)
 	if !ok || tcp.IP.IsLoopback() || len(cfg.Hosts) == 0 && !tcp.IP.IsUnspecified() {
@@ -125,8 +125,7 @@ func dashboardHost(cfg config.Config) string {
 	return "localhost"
 }
 
-// scheme is how an address of the dashboard is reached: in the clear on this host
-// alone, where nobody listens in and a certificate could prove nothing.
+// scheme is http only on loopback, where nobody can eavesdrop and a certificate would prove nothing.
 func scheme(at string) string {
 	if addr, err := netip.ParseAddrPort(at); err == nil && addr.Addr().Unmap().IsLoopback() {
 		return "http://"
@@ -134,9 +133,8 @@ func scheme(at string) string {
 	return "https://"
 }
 
-// serve answers HTTP until ctx ends, then lets running requests finish for a
-// moment; long polls and sockets are cut. watch hears of each connection's state; nil:
-// nobody does.
+// serve serves HTTP until ctx ends, then gives running requests a moment to finish; long polls and
+// WebSockets are cut. watch is an optional ConnState hook.
 func serve(ctx context.Context, l net.Listener, h http.Handler, watch func(net.Conn, http.ConnState), log *slog.Logger) error {
 	srv := &http.Server{Handler: h, ReadHeaderTimeout: 5 * time.Second, IdleTimeout: 2 * time.Minute,
 		MaxHeaderBytes: 16 << 10, ConnState: watch, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug),

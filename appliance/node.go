@@ -35,20 +35,18 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Run runs a node until ctx ends. It returns nil after an orderly stop, also when
-// ctx ends while the node still starts; an error says what could not be opened,
-// or what broke. A new data directory becomes a cluster of this node alone.
+// Run runs a node until ctx ends. It returns nil after an orderly stop, even during startup. A new
+// data directory becomes a single-node cluster.
 func Run(ctx context.Context, cfg config.Config, version string, log *slog.Logger, examine Examiner, welcome Welcome) error {
 	return run(ctx, cfg, cluster.Invitation{}, version, log, examine, welcome)
 }
 
-// Examiner looks for what keeps machines from booting off the node's host. It comes from
-// outside, because it is made of packages that may start programs, and a node is not.
+// Examiner checks the node's host for problems that keep machines from booting. It is passed in
+// because it uses packages that may start programs, which this one must not import.
 type Examiner func(context.Context) api.Examination
 
-// Join runs a node like Run; a new data directory becomes that of one more node
-// of the cluster it is invited to. A node that is of that cluster already just
-// runs.
+// Join is like Run, but a new data directory joins the cluster of the invitation. A node that is
+// already a member just runs.
 func Join(ctx context.Context, cfg config.Config, inv cluster.Invitation, version string, log *slog.Logger, examine Examiner) error {
 	return run(ctx, cfg, inv, version, log, examine, Welcome{})
 }
@@ -117,6 +115,9 @@ func run(ctx context.Context, cfg config.Config, inv cluster.Invitation, version
 // openStore opens the replicated log and, once that has shown the directory to belong to this
 // cluster, the image store.
 func (n *node) openStore(ctx context.Context, inv cluster.Invitation) error {
+	if _, _, err := net.SplitHostPort(n.cfg.ClusterListen); err != nil { // empty would mean every address
+		return fmt.Errorf("cluster_listen: %w", err)
+	}
 	// Listen first, so that a port in use is noticed before a join token is spent.
 	l, err := listen("cluster_listen", n.cfg.ClusterListen)
 	if err != nil {

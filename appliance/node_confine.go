@@ -10,12 +10,11 @@ import (
 	"github.com/lpmos/lpmos/appliance/datadir"
 )
 
-// Confine takes from this process what a node does not need, before it serves
-// anybody. It is for a process that does nothing else from then on than to be a
-// node: none of it comes back.
+// Confine drops the privileges that a node does not need. Call it before Run, in a process that does
+// nothing else: it cannot be undone.
 func Confine(cfg config.Config, log *slog.Logger) error {
-	// Whatever the node writes is its owner's alone, also where somebody forgot to
-	// say so. Directories above its own are made before, and are for all to pass.
+	// Make the node's files private by default. This is deferred because the data directory's parents must
+	// be created traversable.
 	defer syscall.Umask(0o077)
 	u, err := confine.Find(cfg.User)
 	if err != nil {
@@ -24,7 +23,7 @@ func Confine(cfg config.Config, log *slog.Logger) error {
 	own := confine.Current()
 	switch {
 	case own.Root() && u.Root():
-		log.Warn("this node runs as root, because it is told to (user): whoever takes it over has the whole host")
+		log.Warn("this node runs as root, as configured (user): if it is compromised, so is the whole host")
 	case own.Root():
 		if err := datadir.Check(cfg.DataDir); err != nil {
 			return err
@@ -38,7 +37,7 @@ func Confine(cfg config.Config, log *slog.Logger) error {
 		if err := confine.Passable(cfg.DataDir, u); err != nil {
 			return err
 		}
-		log.Info("this node has given up root", "user", u.UID, "capabilities", "net_bind_service,net_raw")
+		log.Info("dropped root privileges", "user", u.UID, "capabilities", "net_bind_service,net_raw")
 	case cfg.User != "" && own.UID != u.UID:
 		return fmt.Errorf("user: this process runs as user %d and cannot become %s: start it as root or as that user, or leave user out", own.UID, u)
 	default:
@@ -50,7 +49,7 @@ func Confine(cfg config.Config, log *slog.Logger) error {
 		}
 	}
 	if err := confine.ForbidExec(); err != nil {
-		log.Warn("this node could be made to start programs", "reason", err)
+		log.Warn("could not block this node from starting programs", "reason", err)
 	}
 	return nil
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
@@ -131,8 +132,9 @@ func health(t *testing.T, dashboard string) (h api.Health) {
 }
 
 func TestANodeStopsAndStartsAgainWhereItWas(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
-	dashboard, stop := start(t, dir, "127.0.0.1:0")
+	dashboard, stop := start(t, dir, consensustest.Address(t))
 	before := health(t, dashboard)
 	stop()
 
@@ -149,6 +151,7 @@ func TestANodeStopsAndStartsAgainWhereItWas(t *testing.T) {
 }
 
 func TestANodeEndsThoughSomebodyWatches(t *testing.T) {
+	t.Parallel()
 	dashboard, stop := start(t, t.TempDir(), "127.0.0.1:0")
 	res := ask(t, dashboard, "/api/v1/events")
 	defer res.Body.Close()
@@ -163,6 +166,7 @@ func TestANodeEndsThoughSomebodyWatches(t *testing.T) {
 }
 
 func TestADirectoryIsOneNodesAlone(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	dashboard, stop := start(t, dir, "127.0.0.1:0")
 	defer stop()
@@ -174,6 +178,7 @@ func TestADirectoryIsOneNodesAlone(t *testing.T) {
 }
 
 func TestANodeThatIsStoppedWhileItStartsEndsWell(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	cfg := config.Config{DataDir: filepath.Join(t.TempDir(), "new"), Listen: "127.0.0.1:0", ClusterListen: "127.0.0.1:0", Name: "n1", Region: "dc1", BootPort: 80}
@@ -183,6 +188,7 @@ func TestANodeThatIsStoppedWhileItStartsEndsWell(t *testing.T) {
 }
 
 func TestDashboardURL(t *testing.T) {
+	t.Parallel()
 	everywhere := &net.TCPAddr{IP: net.IPv6unspecified, Port: 8080}
 	for _, c := range []struct {
 		name string
@@ -241,6 +247,7 @@ func TestAnInheritedSocketIsTakenOver(t *testing.T) {
 }
 
 func TestPortErrors(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		err  error
 		want string

@@ -57,7 +57,7 @@ func TestAnInstallGoesOnWithoutTheOtherNodes(t *testing.T) {
 			t.Fatalf("completed: %d %s", code, body)
 		}
 	}
-	if v := r.poll(session); v.Verdict != wire.VerdictReboot || !strings.Contains(v.Reason, "is told to the other nodes") {
+	if v := r.poll(session); v.Verdict != wire.VerdictReboot || !strings.Contains(v.Reason, "the other nodes will be updated") {
 		t.Errorf("its agent is told %s: %s", v.Verdict, v.Reason)
 	}
 	if code, body := r.raw("POST", "", "/up/token-1", []byte("hostname=web-1")); code != 204 {
@@ -128,11 +128,11 @@ func TestNothingNewIsErasedWithoutTheOtherNodes(t *testing.T) {
 	session, g := r.approved()
 	r.cut(true)
 	start := wire.StatusRequest{TaskID: g.TaskID, Generation: g.Generation, Status: wire.StatusInstalling, PlanHash: g.PlanHash, Keep: true}
-	if code, body := r.post(session, "/api/v1/agent/status", start); code != 503 || !strings.Contains(body, "nothing new may be erased") || len(r.c.deferred) > 0 {
+	if code, body := r.post(session, "/api/v1/agent/status", start); code != 503 || !strings.Contains(body, "no new install can start") || len(r.c.deferred) > 0 {
 		t.Errorf("installing: %d %s, %d kept", code, body, len(r.c.deferred))
 	}
 	for name, s := range map[string]string{"an approved machine": session, "one that is not known here": "made-up"} {
-		if v := r.poll(s); v.Verdict != wire.VerdictWait || !v.Elsewhere || v.SignedGrant != nil || !strings.Contains(v.Reason, "nothing new may be erased") {
+		if v := r.poll(s); v.Verdict != wire.VerdictWait || !v.Elsewhere || v.SignedGrant != nil || !strings.Contains(v.Reason, "no new install can start") {
 			t.Errorf("%s is told %+v", name, v)
 		}
 	}

@@ -1,13 +1,11 @@
-// Package agents is the node's end of the conversation with agents: it
-// takes their reports, holds their long polls until a person has decided, hands
-// out grants, and passes on how far an install has come.
+// Package agents is the node's side of the agent protocol: it accepts reports, holds long polls until
+// a user has decided, issues grants, and relays install progress.
 //
 // Every decision goes through the cluster and is acknowledged after commit, so
 // an agent that was answered 200 may act on it. Percentages take the fast path.
 //
-// Any node answers any agent. One that does not know what an agent speaks of, or
-// is about to give the permission to erase, first makes sure that it has heard all
-// the others have decided. One that cannot reach a majority sends agents on to
-// other nodes, lets an install that was allowed to begin go on, keeps its end
-// until it can be told, and begins nothing.
+// Any node answers any agent. Before it says that a session or task is unknown, or grants permission
+// to erase, a node catches up with the leader. A node without a majority sends agents to other nodes
+// and starts no install. It lets running installs finish, and stores their results until they can be
+// committed.
 package agents

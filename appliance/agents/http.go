@@ -15,12 +15,12 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// task finds the task and checks that the caller's session is its machine's. The
-// task is one as the request wants it, unless all that was decided says otherwise.
+// task finds the task and checks that the caller's session belongs to its machine. If the task is not
+// in the state that the request expects, it catches up with the leader first.
 func (s *Server) task(w http.ResponseWriter, r *http.Request, id string, wanted func(*fleet.Task) bool) (*fleet.Task, bool) {
 	var t *fleet.Task
 	var m *fleet.Machine
-	err := s.sure(r.Context(), func(st *fleet.State) bool {
+	err := s.lookUp(r.Context(), func(st *fleet.State) bool {
 		t, m = st.Task(id), st.MachineBySession(sessionOf(r))
 		return m != nil && t != nil && t.MachineID == m.ID && wanted(t)
 	})
@@ -41,7 +41,7 @@ func (s *Server) task(w http.ResponseWriter, r *http.Request, id string, wanted 
 	return nil, false
 }
 
-// whole is body, or an answer that says what is wrong with it.
+// whole reads the body, or responds with what is wrong with it.
 func (s *Server) whole(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, bool) {
 	b, err := s.body(w, r, limit)
 	if err != nil {
@@ -80,7 +80,7 @@ func (s *Server) body(w http.ResponseWriter, r *http.Request, limit int64) ([]by
 	return b, err
 }
 
-// refused answers with what a rule said; anything else is ours to look into.
+// refused responds with a rule's refusal. Any other error is the node's fault.
 func (s *Server) refused(w http.ResponseWriter, r *http.Request, what, who string, err error) {
 	status := http.StatusServiceUnavailable
 	switch fleet.ErrorCode(err) {
@@ -130,7 +130,7 @@ func baseURL(r *http.Request) string {
 	return "https://" + r.Host
 }
 
-// nodes are the nodes that who asks may turn to, this one first.
+// nodes lists the nodes that the caller may use, this one first.
 func (s *Server) nodes(r *http.Request) []string {
 	if s.cfg.Nodes == nil {
 		return nil

@@ -8,15 +8,13 @@ import (
 	"time"
 )
 
-// beatEvery is how often a node that has not answered yet says that it is at
-// work. An agent leaves a node that says nothing for five seconds.
+// beatEvery is the interval between interim responses. An agent leaves a node that sends nothing for
+// five seconds.
 const beatEvery = 2 * time.Second
 
-// Alive serves h and, for as long as an answer is not there, sends an interim one
-// (102, RFC 2518 section 10.1) now and then. By that an agent tells a node that
-// waits, for a person or for the other nodes, from one that was stopped or cut
-// off, whose silence looks the same. It is for what agents ask: firmware may not
-// know interim answers.
+// Alive serves h, and sends interim responses (102, RFC 2518 section 10.1) until h responds. They let
+// an agent distinguish a node that is waiting, for a user or for its peers, from one that is stopped
+// or unreachable. Use it only for agents: firmware may not understand them.
 func Alive(h http.Handler) http.Handler { return alive(h, beatEvery) }
 
 func alive(h http.Handler, every time.Duration) http.Handler {
@@ -34,9 +32,8 @@ func alive(h http.Handler, every time.Duration) http.Handler {
 	})
 }
 
-// aliveWriter is a ResponseWriter that may be ticked beside the handler that
-// writes to it. The handler's header is kept apart: an interim answer carries the
-// header there is, in the middle of it being set.
+// aliveWriter is a ResponseWriter whose ticks run concurrently with the handler. The handler gets a
+// separate header, because an interim response would send a half-written one.
 type aliveWriter struct {
 	w      http.ResponseWriter
 	header http.Header
@@ -46,7 +43,7 @@ type aliveWriter struct {
 	begun bool // the answer, or its end
 }
 
-// tick says that the node is at work.
+// tick sends an interim response.
 func (a *aliveWriter) tick(again time.Duration) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -94,7 +91,7 @@ func (a *aliveWriter) ReadFrom(r io.Reader) (int64, error) {
 	return io.Copy(a.w, r)
 }
 
-// Flush sends what is there.
+// Flush sends what is buffered.
 func (a *aliveWriter) Flush() {
 	a.begin()
 	_ = http.NewResponseController(a.w).Flush() // what cannot be flushed is sent at the end

@@ -10,21 +10,20 @@ import (
 )
 
 // cutOff is what machines are told by a node without a majority.
-const cutOff = "this node cannot reach the other nodes, so nothing new may be erased; what was begun goes on, and it asks them again and again"
+const cutOff = "this node cannot reach the other nodes, so no new install can start; running installs continue, and it keeps trying"
 
 const (
-	maxChecking = 32              // questions to the other nodes at once: anybody on the wire may cause one
+	maxChecking = 32              // concurrent leader checks: any client can trigger one
 	checkTime   = 5 * time.Second // for the answer
 )
 
-// notReady reports whether an error is no refusal but the want of a majority, or of
-// a leader with room on its disk. It
-// may be that the command was carried out all the same.
+// notReady reports whether err means that there is no majority, or that the leader's disk is full. The
+// command may have been applied anyway.
 func notReady(err error) bool {
 	return errors.Is(err, consensus.ErrNotReady) || errors.Is(err, consensus.ErrUncertain) || errors.Is(err, consensus.ErrNoSpace)
 }
 
-// verify makes sure that this node knows all that was decided before.
+// verify waits until this node has applied everything committed so far.
 func (s *Server) verify(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTime)
 	defer cancel()
@@ -40,11 +39,10 @@ func (s *Server) verify(ctx context.Context) error {
 	return nil
 }
 
-// sure looks for what a machine says there is: a session, a task, an install under
-// way. What is found is relied on; what is not, only after this node has made
-// sure that it has heard all that another node may have told the machine. An
-// error means that it could not.
-func (s *Server) sure(ctx context.Context, look func(*fleet.State) bool) error {
+// lookUp looks up something that a machine refers to: a session, a task, a running install. A hit is
+// trusted. After a miss it catches up with the leader and looks again, because the machine may have
+// heard it from another node. An error means that it could not catch up.
+func (s *Server) lookUp(ctx context.Context, look func(*fleet.State) bool) error {
 	found := false
 	s.cfg.Cluster.View(func(st *fleet.State) { found = look(st) })
 	if found {
@@ -57,8 +55,7 @@ func (s *Server) sure(ctx context.Context, look func(*fleet.State) bool) error {
 	return nil
 }
 
-// isCutOff reports whether this node cannot reach a majority. An election, which
-// passes, is waited out.
+// isCutOff reports whether this node cannot reach a majority. It waits out an election.
 func (s *Server) isCutOff(ctx context.Context) bool {
 	return !s.cfg.Cluster.Status().Quorum && s.verify(ctx) != nil
 }

@@ -5,47 +5,32 @@ import (
 	"time"
 )
 
-// waiters are the long polls that are held, by machine.
+// waiters wakes long polls. Those of one machine share a channel, which its next event closes.
 type waiters struct {
 	mu   sync.Mutex
-	held map[string]map[chan struct{}]struct{}
+	held map[string]chan struct{}
 }
 
 func (w *waiters) wait(machineID string) chan struct{} {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.held == nil {
-		w.held = map[string]map[chan struct{}]struct{}{}
-	}
 	if w.held[machineID] == nil {
-		w.held[machineID] = map[chan struct{}]struct{}{}
+		w.held[machineID] = make(chan struct{})
 	}
-	ch := make(chan struct{})
-	w.held[machineID][ch] = struct{}{}
-	return ch
-}
-
-func (w *waiters) leave(machineID string, ch chan struct{}) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	delete(w.held[machineID], ch)
-	if len(w.held[machineID]) == 0 {
-		delete(w.held, machineID)
-	}
+	return w.held[machineID]
 }
 
 func (w *waiters) wake(machineID string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for ch := range w.held[machineID] {
+	if ch := w.held[machineID]; ch != nil {
 		close(ch)
 	}
 	delete(w.held, machineID)
 }
 
-// contacts remembers when each machine's agent was last heard: here, and by
-// others. The two are kept apart, or nodes would tell each other for ever what
-// each has from the other.
+// contacts remembers when each machine's agent last contacted this node, and its peers. The two are
+// separate so that nodes do not echo each other's reports forever.
 type contacts struct {
 	mu           sync.Mutex
 	here, others map[string]time.Time
@@ -54,18 +39,12 @@ type contacts struct {
 func (c *contacts) touch(machineID string, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.here == nil {
-		c.here = map[string]time.Time{}
-	}
 	c.here[machineID] = now
 }
 
-func (c *contacts) told(machineID string, at time.Time) {
+func (c *contacts) touchAtPeer(machineID string, at time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.others == nil {
-		c.others = map[string]time.Time{}
-	}
 	if at.After(c.others[machineID]) {
 		c.others[machineID] = at
 	}
@@ -91,35 +70,4 @@ func (c *contacts) since(since time.Time) map[string]time.Time {
 		}
 	}
 	return out
-}
-
-// consoleLines is how much of a machine's console is kept.
-const consoleLines = 400
-
-// consoles keeps the end of what each agent printed.
-type consoles struct {
-	mu   sync.Mutex
-	ring map[string][]string
-}
-
-func (c *consoles) add(machineID string, lines []string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.ring == nil {
-		c.ring = map[string][]string{}
-	}
-	kept := c.ring[machineID]
-	for _, l := range lines {
-		kept = append(kept, cleanString(l))
-	}
-	if n := len(kept) - consoleLines; n > 0 {
-		kept = append([]string(nil), kept[n:]...)
-	}
-	c.ring[machineID] = kept
-}
-
-func (c *consoles) lines(machineID string) []string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return append([]string(nil), c.ring[machineID]...)
 }

@@ -16,16 +16,16 @@ func (s *Server) approval(w http.ResponseWriter, r *http.Request) {
 	defer deadline.Stop()
 	for {
 		var m *fleet.Machine
-		err := s.sure(r.Context(), func(st *fleet.State) bool {
+		err := s.lookUp(r.Context(), func(st *fleet.State) bool {
 			m = st.MachineBySession(session)
 			return m != nil
 		})
 		if err != nil {
-			s.tell(w, r, elsewhere())
+			s.respond(w, r, elsewhere())
 			return
 		}
 		if m == nil || !hasMAC(m, mac) {
-			s.tell(w, r, wire.ApprovalResponse{Verdict: wire.VerdictReport, Reason: "the node does not know this boot"})
+			s.respond(w, r, wire.ApprovalResponse{Verdict: wire.VerdictReport, Reason: "the node does not know this boot"})
 			return
 		}
 		s.contacts.touch(m.ID, s.cfg.Now())
@@ -35,34 +35,28 @@ func (s *Server) approval(w http.ResponseWriter, r *http.Request) {
 			res = elsewhere()
 		}
 		if res.Verdict != wire.VerdictWait || res.Elsewhere {
-			s.waiters.leave(m.ID, woken)
 			res, ok := s.settle(r, m, mac, session, res)
 			if !ok {
 				continue
 			}
-			s.tell(w, r, res)
+			s.respond(w, r, res)
 			return
 		}
-		release := time.NewTimer(until)
 		select {
 		case <-woken:
-			release.Stop()
 			continue
-		case <-release.C:
-			s.waiters.leave(m.ID, woken)
+		case <-time.After(until):
 			continue
 		case <-deadline.C:
 		case <-r.Context().Done():
 		}
-		release.Stop()
-		s.waiters.leave(m.ID, woken)
-		s.tell(w, r, res)
+		s.respond(w, r, res)
 		return
 	}
 }
 
-// tell answers a poll. What is not an order names the nodes to turn to.
-func (s *Server) tell(w http.ResponseWriter, r *http.Request, res wire.ApprovalResponse) {
+// respond answers a poll. Unless the answer is an order, it lists the nodes to use.
+func (s *Server) respond(w http.ResponseWriter, r *http.Request, res wire.ApprovalResponse) {
 	res.Nodes = s.nodes(r)
 	answer(w, res)
 }
@@ -72,13 +66,12 @@ func elsewhere() wire.ApprovalResponse {
 	return wire.ApprovalResponse{Verdict: wire.VerdictWait, Reason: cutOff, Elsewhere: true}
 }
 
-// settle does what has to be done before a verdict may leave. It is false when
-// the verdict does not hold any more and has to be found anew.
+// settle does what must happen before a verdict is sent. It returns false if the verdict is outdated
+// and has to be worked out again.
 func (s *Server) settle(r *http.Request, m *fleet.Machine, mac, session string, res wire.ApprovalResponse) (wire.ApprovalResponse, bool) {
 	switch {
 	case res.Verdict == wire.VerdictInstall:
-		// The permission to erase is given by a node that has heard the last word:
-		// somebody may have cancelled it elsewhere.
+		// Catch up before granting permission to erase: the task may have been cancelled on another node.
 		if s.verify(r.Context()) != nil {
 			return elsewhere(), true
 		}
@@ -90,16 +83,16 @@ func (s *Server) settle(r *http.Request, m *fleet.Machine, mac, session string, 
 		if notReady(err) {
 			err = s.cfg.Cluster.Defer(leave)
 		}
-		// The machine boots its own disk whether or not that can be written down:
-		// all that is lost by it is that a task for it looks as if it could begin.
+		// The machine boots from disk even if this cannot be recorded. The only cost is that a task for it
+		// looks ready to start.
 		if err != nil {
-			s.log.Warn("it could not be kept that an agent leaves", "machine", m.Name, "reason", err)
+			s.log.Warn("could not record that an agent has left", "machine", m.Name, "reason", err)
 		}
 	}
 	return res, true
 }
 
-// verdict says what the agent is to do now; with a wait, how long this holds at most.
+// verdict returns what the agent should do now and, if that is to wait, for how long at most.
 func (s *Server) verdict(mac, session string, r *http.Request) (wire.ApprovalResponse, time.Duration) {
 	var m *fleet.Machine
 	var t *fleet.Task
@@ -120,9 +113,9 @@ func (s *Server) verdict(mac, session string, r *http.Request) (wire.ApprovalRes
 	if t != nil && t.Status == wire.StatusInstalling {
 		if end, kept := s.cfg.Cluster.DeferredFor(t.ID); kept && end.Generation == t.Generation {
 			if end.Error != nil {
-				return wait("task %s failed (%s); that is told to the other nodes when they can be reached", t.ID, end.Error.Message)
+				return wait("task %s failed (%s); the other nodes will be updated when they are reachable", t.ID, end.Error.Message)
 			}
-			return wire.ApprovalResponse{Verdict: wire.VerdictReboot, Reason: "the disk is written; that is told to the other nodes when they can be reached"}, long
+			return wire.ApprovalResponse{Verdict: wire.VerdictReboot, Reason: "the disk is written; the other nodes will be updated when they are reachable"}, long
 		}
 	}
 	switch {
@@ -130,30 +123,30 @@ func (s *Server) verdict(mac, session string, r *http.Request) (wire.ApprovalRes
 		return wire.ApprovalResponse{Verdict: wire.VerdictReport, Reason: "the node does not know this boot"}, long
 	case t != nil && (t.Status == wire.StatusApproved || t.Status == wire.StatusInstalling && t.InstallBootID == m.BootID):
 		if now := s.cfg.Now(); t.Lapsed(now) {
-			return wait("the approval of task %s ended at %s; approve it again at %s", t.ID, t.Approval.Ends().UTC().Format("15:04 UTC"), s.cfg.Dashboard)
+			return wait("the approval of task %s expired at %s; approve it again at %s", t.ID, t.Approval.Ends().UTC().Format("15:04 UTC"), s.cfg.Dashboard)
 		}
 		signed, err := s.cfg.Sign(s.grant(r, m, t, cluster))
 		if err != nil {
-			s.log.Error("a grant cannot be signed", "task", t.ID, "machine", m.Name, "err", err)
-			res, _ := wait("task %s is approved, but this node cannot sign the grant for it: its log says why", t.ID)
+			s.log.Error("cannot sign a grant", "task", t.ID, "machine", m.Name, "err", err)
+			res, _ := wait("task %s is approved, but this node cannot sign the grant for it; see its log", t.ID)
 			return res, signAgain
 		}
 		return wire.ApprovalResponse{Verdict: wire.VerdictInstall, Reason: "approved by " + t.Approval.By, SignedGrant: &signed}, long
 	case t != nil && t.Status == wire.StatusNeedsReview:
-		return wait("task %s needs review, nothing is written: %s; look at it at %s", t.ID, t.Review, s.cfg.Dashboard)
+		return wait("task %s needs review, nothing is written: %s; review it at %s", t.ID, t.Review, s.cfg.Dashboard)
 	case t != nil && t.Open() && t.Problem != "":
-		return wait("task %s cannot go on: %s", t.ID, t.Problem)
+		return wait("task %s cannot continue: %s", t.ID, t.Problem)
 	case t != nil && t.Open():
 		return wait("nobody has approved task %s yet; approve it at %s", t.ID, s.cfg.Dashboard)
 	case boot.Action == fleet.BootOnce:
-		return wire.ApprovalResponse{Verdict: wire.VerdictReboot, Reason: "it is to boot profile " + boot.Once.Profile + ", " + boot.Reason}, long
+		return wire.ApprovalResponse{Verdict: wire.VerdictReboot, Reason: "it will boot profile " + boot.Once.Profile + ", " + boot.Reason}, long
 	case m.NextBoot != nil && m.NextBoot.Agent() && boot.Action == fleet.BootAgent,
 		m.NextBoot != nil && m.NextBoot.Approval != nil && !m.NextBoot.Ready(s.cfg.Now()) && boot.Action == fleet.BootAgent:
-		// It was asked for, or what may be erased was approved, after it had looked.
+		// The boot was requested, or the erase approved, after the agent's last report.
 		return wire.ApprovalResponse{Verdict: wire.VerdictReport, Reason: boot.Reason}, long
 	case boot.Action == fleet.BootLocal && t != nil && t.Error != nil:
-		// Nothing was written, or it would not boot its disk. People get the time to
-		// retry that anybody gets to ask for something.
+		// Nothing was written, or it would not boot from disk. Users get as long to retry as they get to
+		// create a task.
 		left := t.FinishedAt.Add(s.cfg.ReleaseAfter).Sub(s.cfg.Now())
 		if left <= 0 {
 			return wire.ApprovalResponse{Verdict: wire.VerdictReboot, Reason: boot.Reason}, long
@@ -166,9 +159,9 @@ func (s *Server) verdict(mac, session string, r *http.Request) (wire.ApprovalRes
 	case boot.Action == fleet.BootLocal:
 		left := m.ReportedAt.Add(s.cfg.ReleaseAfter).Sub(s.cfg.Now())
 		if left <= 0 {
-			return wire.ApprovalResponse{Verdict: wire.VerdictReboot, Reason: "nothing was asked of this machine"}, long
+			return wire.ApprovalResponse{Verdict: wire.VerdictReboot, Reason: "no task was created for this machine"}, long
 		}
-		res, _ := wait("nothing is asked of this machine; it boots its own disk in %s unless an image is chosen at %s",
+		res, _ := wait("there is no task for this machine; it boots its own disk in %s unless an image is chosen at %s",
 			left.Round(time.Second), s.cfg.Dashboard)
 		return res, left
 	case t != nil && t.Error != nil:
@@ -176,10 +169,10 @@ func (s *Server) verdict(mac, session string, r *http.Request) (wire.ApprovalRes
 	case t != nil:
 		return wait("task %s was %s; retry it at %s", t.ID, t.Status, s.cfg.Dashboard)
 	}
-	return wait("nothing is asked of this machine; choose an image for it at %s", s.cfg.Dashboard)
+	return wait("there is no task for this machine; choose an image for it at %s", s.cfg.Dashboard)
 }
 
-// signAgain is how long a grant that could not be signed is waited with.
+// signAgain is the delay before retrying a grant that could not be signed.
 const signAgain = 2 * time.Second
 
 // grant is the permission that follows from a task's approval, given now.

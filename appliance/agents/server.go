@@ -27,18 +27,17 @@ type Cluster interface {
 	View(func(*fleet.State))
 	Progress(taskID string, generation uint64, p wire.Progress)
 	Latest(taskID string) (wire.Progress, bool)
-	// Verify returns when this node knows all that was decided anywhere before it
-	// was called.
+	// Verify returns once this node has applied everything committed before the call.
 	Verify(ctx context.Context) error
-	// Status says whether a majority is in reach, as far as is known.
+	// Status reports whether a majority is known to be reachable.
 	Status() consensus.Status
-	// Defer keeps on disk what has happened, and proposes it when a majority is in
-	// reach again. DeferredFor is the end of an install that is kept so.
+	// Defer stores a command on disk and proposes it once a majority is reachable again. DeferredFor
+	// returns an install result that is stored this way.
 	Defer(body fleet.Body) error
 	DeferredFor(taskID string) (fleet.FinishInstall, bool)
 }
 
-// Scheduler says where the chunks an agent needs can be had.
+// Scheduler decides where an agent fetches its chunks.
 type Scheduler interface {
 	Next(ctx context.Context, baseURL string, req wire.NextRequest) (wire.NextResponse, error)
 	// Forget drops what is remembered of a task's failures.
@@ -50,21 +49,20 @@ type Config struct {
 	Cluster   Cluster
 	Scheduler Scheduler
 	Region    string
-	// Nodes are the base URLs of the other nodes that a machine may turn to which
-	// reached this one at the given URL, best first. Nil: there are none.
+	// Nodes returns the base URLs of the fallback nodes, best first, for a machine that reached this node
+	// at the given URL. Nil means none.
 	Nodes func(own string) []string
-	// Sign signs grants with the cluster's key for them.
+	// Sign signs grants with the cluster's grant key.
 	Sign func(wire.Grant) (wire.SignedGrant, error)
-	// Claim reads a claim code and checks that a node of the cluster made it. Nil: no
-	// session can be begun.
+	// Claim parses a claim code and checks that the cluster issued it. If nil, no session can start.
 	Claim func(code string) (Claim, error)
-	// SameNetwork says whether two addresses are of one network that the cluster
-	// serves. Nil: a machine has to come from the very address its code was given to.
+	// SameNetwork reports whether two addresses are on the same served network. If nil, a machine must use
+	// the address that its code was issued to.
 	SameNetwork func(a, b netip.Addr) bool
 	// Dashboard is the address people are sent to by the machine's console.
 	Dashboard string
-	// ReleaseAfter is how long a machine that has something on its disks and
-	// nothing asked of it is kept in the agent before it boots its own disk.
+	// ReleaseAfter is how long a machine with data on its disks and no task stays in the agent before it
+	// boots from disk.
 	ReleaseAfter time.Duration
 	// PollHold is how long a long poll is held, 25 s if zero.
 	PollHold time.Duration
@@ -80,8 +78,7 @@ type Server struct {
 	log      *slog.Logger
 	waiters  waiters
 	contacts contacts
-	consoles consoles
-	checking chan struct{} // one for each question to the other nodes under way
+	checking chan struct{} // one per running leader check
 }
 
 // New makes a Server. Notify has to be called with the events of the feed.
@@ -92,7 +89,9 @@ func New(cfg Config) *Server {
 	if cfg.BodyTime == 0 {
 		cfg.BodyTime = 20 * time.Second
 	}
-	return &Server{cfg: cfg, log: cfg.Logger, checking: make(chan struct{}, maxChecking)}
+	return &Server{cfg: cfg, log: cfg.Logger, checking: make(chan struct{}, maxChecking),
+		waiters:  waiters{held: map[string]chan struct{}{}},
+		contacts: contacts{here: map[string]time.Time{}, others: map[string]time.Time{}}}
 }
 
 // Handler serves /api/v1/agent/ and /up/ on the provisioning side.
@@ -110,23 +109,18 @@ func (s *Server) Handler() http.Handler {
 	return mux
 }
 
-// LastContact is when the agent of a machine last said anything to this node or,
-// as far as is known, to another; zero if it never did.
+// LastContact returns when a machine's agent last contacted any node, as far as is known; zero if it
+// never did.
 func (s *Server) LastContact(machineID string) time.Time { return s.contacts.last(machineID) }
 
-// Contacts are the machines whose agents have spoken to this node since then, and
-// when they last did: what other nodes want to be told.
+// Contacts returns, for peers, the machines whose agents have contacted this node since the given
+// time, and when they last did.
 func (s *Server) Contacts(since time.Time) map[string]time.Time { return s.contacts.since(since) }
 
-// Touched notes that the agent of a machine has spoken to another node. A time
-// that lies before one that is known changes nothing.
-func (s *Server) Touched(machineID string, at time.Time) { s.contacts.told(machineID, at) }
+// Touched notes that a machine's agent has contacted a peer. Older times are ignored.
+func (s *Server) Touched(machineID string, at time.Time) { s.contacts.touchAtPeer(machineID, at) }
 
-// Console is what the agent of a machine last printed, oldest first.
-func (s *Server) Console(machineID string) []string { return s.consoles.lines(machineID) }
-
-// Notify wakes the long polls that wait for what the events tell. It is cheap
-// and may be told too much.
+// Notify wakes the long polls that the events concern. It is cheap, and extra events do no harm.
 func (s *Server) Notify(events []fleet.Event) {
 	for _, e := range events {
 		if e.MachineID != "" && e.Type != fleet.EventProgress {
@@ -142,14 +136,14 @@ func (s *Server) report(w http.ResponseWriter, r *http.Request) {
 	}
 	mac, err := net.ParseMAC(req.MAC)
 	if err != nil || len(mac) != 6 {
-		problem(w, http.StatusBadRequest, "mac: %.40q is no MAC address", req.MAC)
+		problem(w, http.StatusBadRequest, "mac: %.40q is not a MAC address", req.MAC)
 		return
 	}
 	if n := len(req.BootID); n < 8 || n > 64 {
-		problem(w, http.StatusBadRequest, "boot_id: a report needs one of 8 to 64 characters")
+		problem(w, http.StatusBadRequest, "boot_id: must be 8 to 64 characters long")
 		return
 	}
-	bootMAC := "" // a word of the kernel command line: one that makes no sense is left out
+	bootMAC := "" // from the kernel command line; ignored if invalid
 	if b, err := net.ParseMAC(req.BootMAC); err == nil && len(b) == 6 {
 		bootMAC = b.String()
 	}
@@ -175,9 +169,9 @@ func (s *Server) report(w http.ResponseWriter, r *http.Request) {
 	answer(w, wire.ReportResponse{MachineID: m.ID, Nodes: s.nodes(r)})
 }
 
-// addressOf is the address a machine asks from, which it keeps for ever: what it says
-// itself might be another's. Over loopback nobody comes but this host, on which test
-// rigs play machines, with addresses they only say they have.
+// addressOf returns the request's source address, which the machine then keeps; the address that it
+// reports might be another machine's. On loopback the reported one is used, because only simulated
+// machines on this host connect that way.
 func addressOf(r *http.Request, said string) string {
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil {
@@ -190,7 +184,7 @@ func addressOf(r *http.Request, said string) string {
 	return ip.String()
 }
 
-// refuseReport tells an agent whether to try again or to start its machine anew.
+// refuseReport tells an agent whether to retry or to restart its machine.
 func (s *Server) refuseReport(w http.ResponseWriter, r *http.Request, c Claim, err error) {
 	if !s.notAccepted(sessionOf(r), c, err) {
 		s.refused(w, r, "report", wire.PairingCode(sessionOf(r)), err)
@@ -200,6 +194,7 @@ func (s *Server) refuseReport(w http.ResponseWriter, r *http.Request, c Claim, e
 	problem(w, http.StatusUnauthorized, "%v", err)
 }
 
+// console accepts an agent's console lines. They count as contact, but are not stored.
 func (s *Server) console(w http.ResponseWriter, r *http.Request) {
 	var req wire.LogRequest
 	if !s.read(w, r, maxReport, &req) {
@@ -212,6 +207,5 @@ func (s *Server) console(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	s.contacts.touch(m.ID, s.cfg.Now())
-	s.consoles.add(m.ID, req.Lines)
 	w.WriteHeader(http.StatusNoContent)
 }

@@ -401,7 +401,7 @@ func TestVerdicts(t *testing.T) {
 			s := r.report(withOS)
 			r.c.now = r.c.now.Add(10 * time.Minute)
 			return s
-		}, wire.VerdictReboot, "nothing was asked"},
+		}, wire.VerdictReboot, "no task was created"},
 		{"to be approved", func(r *rig) string {
 			s := r.report(machineReport())
 			r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{OSType: "tiny"}})

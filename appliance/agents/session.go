@@ -15,8 +15,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// Claim is what a claim code says: who was given it, where, and until when it
-// begins a session.
+// Claim is the content of a claim code: the machine and address it was issued to, and its expiry.
 type Claim struct {
 	ID      string
 	MAC     string // lower case, colons
@@ -30,7 +29,7 @@ func OverTLS(h http.Handler) http.Handler {
 		if r.TLS == nil {
 			w.Header().Set("Upgrade", "TLS/1.3, HTTP/1.1")
 			w.Header().Set("Connection", "Upgrade")
-			problem(w, http.StatusUpgradeRequired, "this is answered over TLS only, on this same port")
+			problem(w, http.StatusUpgradeRequired, "this request needs TLS, on the same port")
 			return
 		}
 		h.ServeHTTP(w, r)
@@ -40,8 +39,8 @@ func OverTLS(h http.Handler) http.Handler {
 // sessionKey is where a request's session is kept in its context.
 type sessionKey struct{}
 
-// signed lets requests through that prove whose they are: signed with a key, over
-// the TLS connection they came on. What they ask for is another matter.
+// signed admits requests whose signature matches their TLS connection. It authenticates; it does not
+// authorise.
 func (s *Server) signed(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, ok := s.whole(w, r, maxReport)
@@ -65,9 +64,9 @@ func (s *Server) signed(h http.Handler) http.Handler {
 	})
 }
 
-// noteDisplaced gives the alarm when an agent asks whose session another took. A
-// machine that started anew has lost that session's key. Only what a request finds
-// when it comes counts: a long poll may outlive the boot that sent it.
+// noteDisplaced raises an alarm when a request comes from a session that was replaced: a restarted
+// machine would have lost that key. It checks only on arrival, because a long poll may outlive the
+// boot that sent it.
 func (s *Server) noteDisplaced(r *http.Request) {
 	session, displaced := sessionOf(r), false
 	s.cfg.Cluster.View(func(st *fleet.State) {
@@ -76,9 +75,9 @@ func (s *Server) noteDisplaced(r *http.Request) {
 	if !displaced {
 		return
 	}
-	s.log.Warn("an agent asks whose session another took", "from", r.RemoteAddr, "pairing_code", wire.PairingCode(session))
+	s.log.Warn("request from an agent whose session was replaced by another", "from", r.RemoteAddr, "pairing_code", wire.PairingCode(session))
 	if _, err := s.cfg.Cluster.Propose(r.Context(), fleet.NoteDisplaced{SessionHash: session}); err != nil {
-		s.log.Warn("it could not be kept that a machine has two agents; it is when the agent asks again", "reason", err)
+		s.log.Warn("could not record that a machine has two agents; will retry on its next request", "reason", err)
 	}
 }
 
@@ -88,14 +87,13 @@ func sessionOf(r *http.Request) string {
 	return session
 }
 
-// errNotAccepted is a report that neither goes on with a session nor may begin one.
+// errNotAccepted refuses a report that neither continues a session nor may start one.
 var errNotAccepted = errors.New("this boot is not accepted")
 
-// admit says how a report may be taken: as one more of a session that there is, or
-// as the first of one, by a claim code. An unknown client without either costs the log
-// nothing.
+// admit decides whether a report continues a session or starts one with a claim code. A client with
+// neither causes no log entry.
 func (s *Server) admit(r *http.Request, req wire.ReportRequest, bootMAC string) (renew bool, c Claim, err error) {
-	err = s.sure(r.Context(), func(st *fleet.State) bool {
+	err = s.lookUp(r.Context(), func(st *fleet.State) bool {
 		renew = st.MachineBySession(sessionOf(r)) != nil
 		return renew
 	})
@@ -106,7 +104,7 @@ func (s *Server) admit(r *http.Request, req wire.ReportRequest, bootMAC string) 
 		return false, Claim{}, fmt.Errorf("%w: %s", errNotAccepted, why)
 	}
 	if s.cfg.Claim == nil || req.Claim == "" {
-		return refuse("it shows no claim code and has no session; start the machine anew")
+		return refuse("it has no claim code and no session; restart the machine")
 	}
 	if c, err = s.cfg.Claim(req.Claim); err != nil {
 		return refuse(err.Error())
@@ -114,25 +112,23 @@ func (s *Server) admit(r *http.Request, req wire.ReportRequest, bootMAC string) 
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
 	switch mac := strings.ToLower(req.MAC); {
 	case err != nil || !s.isNear(c.IP, from.Addr().Unmap()):
-		return refuse("its claim code was given to " + c.IP.String() + ", and it asks from another network; start the machine anew")
+		return refuse("its claim code was given to " + c.IP.String() + ", but it connects from another network; restart the machine")
 	case c.MAC == "" || c.MAC != mac && c.MAC != bootMAC:
-		return refuse("its claim code was given to the machine with MAC " + c.MAC + "; start the machine anew")
+		return refuse("its claim code was given to the machine with MAC " + c.MAC + "; restart the machine")
 	case s.cfg.Now().After(c.Expires):
-		return refuse("its claim code has expired; start the machine anew")
+		return refuse("its claim code has expired; restart the machine")
 	}
 	return false, c, nil
 }
 
-// isNear says whether a machine that was given a code at one address may show it
-// from another. Firmware and agent each ask for an address, and where several nodes
-// lend, two of them may have answered. Whoever is on the machine's own wire could
-// take its address anyway.
+// isNear reports whether a code issued to one address may be used from another. Firmware and agent
+// each request an address, and different nodes may have answered. Anyone on the machine's network
+// could take its address anyway.
 func (s *Server) isNear(given, from netip.Addr) bool {
 	return given == from || s.cfg.SameNetwork != nil && s.cfg.SameNetwork(given, from)
 }
 
-// notAccepted says whether a rule has refused a report for good: however often an
-// agent repeats it, it needs another boot.
+// notAccepted reports whether a rule has refused a report permanently, so that only a reboot helps.
 func (s *Server) notAccepted(session string, c Claim, err error) bool {
 	switch fleet.ErrorCode(err) {
 	case fleet.Precondition:

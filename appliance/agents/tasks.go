@@ -23,41 +23,39 @@ func (s *Server) status(w http.ResponseWriter, r *http.Request) {
 	var err error
 	switch req.Status {
 	case wire.StatusInstalling:
-		// Never on this node's word alone, also not again: only the log knows who
-		// has won.
+		// Always go through the log, even for a repeat: only the log knows which agent won.
 		_, err = s.cfg.Cluster.Propose(r.Context(), fleet.StartInstall{TaskID: t.ID, Generation: req.Generation, PlanHash: req.PlanHash, SessionHash: sessionOf(r), Epoch: req.Epoch})
 	case wire.StatusCompleted:
 		err = s.finish(r.Context(), t, fleet.FinishInstall{TaskID: t.ID, Generation: req.Generation, SessionHash: sessionOf(r)}, req)
 	case wire.StatusFailed:
 		if req.Error == nil {
-			problem(w, http.StatusBadRequest, "error: a failure needs its reason")
+			problem(w, http.StatusBadRequest, "error: a failure needs a reason")
 			return
 		}
 		cleanError(req.Error)
 		err = s.finish(r.Context(), t, fleet.FinishInstall{TaskID: t.ID, Generation: req.Generation, SessionHash: sessionOf(r), Error: req.Error}, req)
 	default:
-		problem(w, http.StatusBadRequest, "status: an agent says installing, completed or failed, not %.20q", req.Status)
+		problem(w, http.StatusBadRequest, "status: must be installing, completed or failed, not %.20q", req.Status)
 		return
 	}
 	if err != nil {
 		s.refused(w, r, "status "+string(req.Status), t.ID, err)
 		return
 	}
-	if req.Status == wire.StatusInstalling { // what failed for an earlier try may be mended
+	if req.Status == wire.StatusInstalling { // sources that failed in an earlier attempt may work now
 		s.cfg.Scheduler.Forget(t.ID)
 	}
-	s.log.Info("task moved", "task", t.ID, "status", req.Status)
+	s.log.Info("task status changed", "task", t.ID, "status", req.Status)
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// finish ends an install: in the log if it can be or, once the agent has asked
-// everybody else, kept here until it can.
+// finish records the result of an install in the log. If that fails and the agent has tried all other
+// nodes, the result is stored here until it can be committed.
 func (s *Server) finish(ctx context.Context, t *fleet.Task, end fleet.FinishInstall, req wire.StatusRequest) error {
 	words := []fleet.Body{end}
 	if p := req.Progress; p != nil && end.Error == nil && (t.Progress == nil || t.Progress.Stage != p.Stage) {
-		// The rule takes no end of an install that is not known to have come to its
-		// last stage. Another node may have been told, which is gone by now or could
-		// not write it down.
+		// The rule accepts a result only after the last stage. The agent may have reported that stage to a
+		// node that has since failed or could not record it.
 		p.Message = cleanString(p.Message)
 		words = []fleet.Body{fleet.Advance{Items: []fleet.AdvanceItem{{TaskID: end.TaskID, Generation: end.Generation, Progress: *p}}}, end}
 	}
@@ -68,11 +66,11 @@ func (s *Server) finish(ctx context.Context, t *fleet.Task, end fleet.FinishInst
 	if !req.Keep || !notReady(err) {
 		return err
 	}
-	s.log.Warn("an install has ended while the other nodes cannot be reached; they are told later", "task", end.TaskID)
+	s.log.Warn("an install ended while the other nodes are unreachable; they will be updated later", "task", end.TaskID)
 	return each(words, s.cfg.Cluster.Defer)
 }
 
-// each does something with one after the other until it fails.
+// each processes the items in order and stops at the first error.
 func each(bodies []fleet.Body, do func(fleet.Body) error) error {
 	for _, b := range bodies {
 		if err := do(b); err != nil {
@@ -82,9 +80,8 @@ func each(bodies []fleet.Body, do func(fleet.Body) error) error {
 	return nil
 }
 
-// progress takes a percentage. A new stage is a decision and goes through the
-// log at once; everything else takes the fast path, and so does a stage while no
-// majority is in reach: an install that was allowed to begin goes on.
+// progress accepts a percentage. A new stage goes through the log at once. Everything else takes the
+// fast path, as does a stage while there is no majority, so that a running install continues.
 func (s *Server) progress(w http.ResponseWriter, r *http.Request) {
 	var req wire.ProgressRequest
 	if !s.read(w, r, maxSmall, &req) {
@@ -97,7 +94,7 @@ func (s *Server) progress(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if t.Status != wire.StatusInstalling || t.Generation != req.Generation {
-		problem(w, http.StatusConflict, "task %s is %s in generation %d: it takes no progress for generation %d", t.ID, t.Status, t.Generation, req.Generation)
+		problem(w, http.StatusConflict, "task %s is %s in generation %d: it accepts no progress for generation %d", t.ID, t.Status, t.Generation, req.Generation)
 		return
 	}
 	req.Message = cleanString(req.Message)
@@ -109,10 +106,9 @@ func (s *Server) progress(w http.ResponseWriter, r *http.Request) {
 	switch err := fleet.CheckProgress(t, req.Progress); fleet.ErrorCode(err) {
 	case "":
 	case fleet.Conflict:
-		// It runs backwards: a late message, or an agent that was started again
-		// within its boot and goes over what is on the disk already. The most that
-		// was reached stays; a refusal would tell the agent that the task is not
-		// its own any more, and the install would end for nothing.
+		// Progress went backwards: a late message, or a restarted agent checking what is already on the disk.
+		// Keep the highest value. A refusal would tell the agent that it has lost the task, and abort the
+		// install needlessly.
 		w.WriteHeader(http.StatusNoContent)
 		return
 	default:
@@ -143,7 +139,7 @@ func (s *Server) next(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if t.Status != wire.StatusInstalling || t.Plan == nil || t.Plan.Image.Digest != req.Image {
-		problem(w, http.StatusConflict, "task %s is %s and asks for no chunks of this image", t.ID, t.Status)
+		problem(w, http.StatusConflict, "task %s is %s and needs no chunks of this image", t.ID, t.Status)
 		return
 	}
 	res, err := s.cfg.Scheduler.Next(r.Context(), wire.PlainURL(baseURL(r)), req)
@@ -154,13 +150,13 @@ func (s *Server) next(w http.ResponseWriter, r *http.Request) {
 	answer(w, res)
 }
 
-// up is the installed system's word from its own disk, as cloud-init's phone_home
-// sends it. The token decides; the body is a courtesy.
+// up receives the installed system's first-boot report, as sent by cloud-init's phone_home. Only the
+// token matters; the body is optional.
 func (s *Server) up(w http.ResponseWriter, r *http.Request) {
 	hostname := ""
 	if body, err := s.body(w, r, maxSmall); err == nil {
 		if form, err := url.ParseQuery(string(body)); err == nil {
-			hostname, _, _ = strings.Cut(form.Get("hostname"), ".") // some systems are called by their whole name
+			hostname, _, _ = strings.Cut(form.Get("hostname"), ".") // some systems send their FQDN
 		}
 	}
 	if !fleet.ValidHostname(hostname) {
@@ -170,12 +166,12 @@ func (s *Server) up(w http.ResponseWriter, r *http.Request) {
 	token := r.PathValue("token")
 	var waiting *fleet.Task
 	var booted *fleet.Machine // or what a profile has installed
-	err := s.sure(r.Context(), func(st *fleet.State) bool {
+	err := s.lookUp(r.Context(), func(st *fleet.State) bool {
 		waiting, booted = st.TaskByPhoneToken(token), st.MachineByBoot(token)
 		return waiting != nil || booted != nil
 	})
 	if err == nil && waiting == nil && booted == nil { // guessing costs no entry in the log
-		problem(w, http.StatusNotFound, "nobody waits for this report")
+		problem(w, http.StatusNotFound, "this report is not expected")
 		return
 	}
 	if err != nil {
@@ -184,7 +180,7 @@ func (s *Server) up(w http.ResponseWriter, r *http.Request) {
 	}
 	word := fleet.ReportUp{PhoneToken: token, Hostname: hostname, IP: ip}
 	res, err := s.cfg.Cluster.Propose(r.Context(), word)
-	// It has happened and is told later, like the end of its install before it.
+	// Commit it later, like the install result before it.
 	if waiting != nil {
 		if _, kept := s.cfg.Cluster.DeferredFor(waiting.ID); notReady(err) || kept && fleet.ErrorCode(err) == fleet.Conflict {
 			err = s.cfg.Cluster.Defer(word)
@@ -201,7 +197,7 @@ func (s *Server) up(w http.ResponseWriter, r *http.Request) {
 		s.log.Info("installed system came up", "task", t.ID, "hostname", hostname, "ip", ip)
 	}
 	if booted != nil {
-		s.log.Info("what a profile started has reported", "machine", booted.Name, "profile", booted.LastBoot.Profile, "hostname", hostname, "ip", ip)
+		s.log.Info("system started by a profile came up", "machine", booted.Name, "profile", booted.LastBoot.Profile, "hostname", hostname, "ip", ip)
 	}
 	w.WriteHeader(http.StatusNoContent)
 }

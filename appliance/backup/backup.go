@@ -15,13 +15,11 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// ErrUnencrypted says that a backup lies there for everybody to read, and that
-// nobody has said that this is meant so.
-var ErrUnencrypted = errors.New("the backup is not encrypted, as lpmos once wrote them: whoever had it in hand may have altered it")
+// ErrUnencrypted refuses a plain backup that the user has not explicitly allowed.
+var ErrUnencrypted = errors.New("the backup is not encrypted (an older format): anyone with access to it may have altered it")
 
-// Read reads a backup as lpmos backup writes it: sealed with a passphrase,
-// which is asked for once the file is known to be so. What it says of its length
-// and its digest is that of the file.
+// Read reads a file written by lpmos backup. It asks for the passphrase only if the file is encrypted.
+// The size and digest returned are those of the file, not of the plaintext.
 func Read(f *os.File, passphrase func() (Passphrase, error), allowPlain bool) (consensus.BackupInfo, *fleet.State, error) {
 	fail := func(err error) (consensus.BackupInfo, *fleet.State, error) {
 		return consensus.BackupInfo{}, nil, fmt.Errorf("%s: %w", f.Name(), err)

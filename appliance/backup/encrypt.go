@@ -10,8 +10,7 @@ import (
 	"filippo.io/age"
 )
 
-// A Passphrase is what a person keeps in mind, or a file in its place. It is
-// never printed.
+// A Passphrase protects a backup. It is never printed.
 type Passphrase string
 
 // String keeps it out of logs and messages.
@@ -23,21 +22,20 @@ func (Passphrase) GoString() string { return "[redacted]" }
 // MarshalText is what JSON gets.
 func (Passphrase) MarshalText() ([]byte, error) { return []byte("[redacted]"), nil }
 
-// shortest is how many characters a passphrase has at least. A file that was
-// taken can be tried on for years, and each try costs about a second.
+// shortest is the minimum length of a passphrase. A stolen file can be attacked for years, at about a
+// second per guess.
 const shortest = 12
 
-// Check refuses a passphrase that would be found soon.
+// Check refuses a passphrase that is too short.
 func (p Passphrase) Check() error {
 	if n := utf8.RuneCountInString(string(p)); n < shortest {
-		return fmt.Errorf("the passphrase has %d characters; take at least %d, for instance four words", n, shortest)
+		return fmt.Errorf("the passphrase has %d characters; use at least %d, for instance four words", n, shortest)
 	}
 	return nil
 }
 
-// Work is the logarithm of how much work a try of a passphrase is: 18 takes a
-// second and 256 MB. Files that want more than maxWork are refused, for what
-// they want is to fill the memory.
+// Work is the scrypt work factor, as a power of two: 18 takes a second and 256 MB per guess. Files
+// above maxWork are refused, because they would exhaust memory.
 const (
 	Work    = 18
 	maxWork = 20
@@ -45,7 +43,7 @@ const (
 
 const intro = "age-encryption.org/v1\n"
 
-// isEncrypted says whether this is how a sealed file begins.
+// isEncrypted reports whether r starts like an age file.
 func isEncrypted(r io.ReaderAt) (bool, error) {
 	head := make([]byte, len(intro))
 	n, err := r.ReadAt(head, 0)
@@ -55,30 +53,29 @@ func isEncrypted(r io.ReaderAt) (bool, error) {
 	return bytes.Equal(head[:n], []byte(intro)), nil
 }
 
-// Encrypt encrypts what is written to w, with so much work for each try. Only
-// after Close is all of it there.
+// Encrypt returns a writer that encrypts to w with the given work factor. The output is complete only
+// after Close.
 func Encrypt(w io.Writer, p Passphrase, work int) (io.WriteCloser, error) {
 	to, err := age.NewScryptRecipient(string(p))
 	if err != nil {
-		return nil, fmt.Errorf("seal: %w", err)
+		return nil, fmt.Errorf("encrypt: %w", err)
 	}
 	to.SetWorkFactor(work)
 	out, err := age.Encrypt(w, to)
 	if err != nil {
-		return nil, fmt.Errorf("seal: %w", err)
+		return nil, fmt.Errorf("encrypt: %w", err)
 	}
 	return out, nil
 }
 
 // ErrPassphrase says that a file does not open with this passphrase.
-var ErrPassphrase = errors.New("it does not open with this passphrase: that is not the one it was made with, or its first lines are altered")
+var ErrPassphrase = errors.New("wrong passphrase, or the file's header was altered")
 
 // ErrAltered says that a file is not as it was written.
 var ErrAltered = errors.New("it is cut short, altered or damaged")
 
-// Decrypt gives what was sealed in the size bytes of r. Each part is authenticated
-// before it is given: what was altered is an error, never other bytes. A file
-// that was cut short is refused here.
+// Decrypt returns the plaintext of the size bytes of r. Each part is authenticated before it is
+// returned, so altered data causes an error. A truncated file is refused at once.
 func Decrypt(r io.ReaderAt, size int64, p Passphrase) (*io.SectionReader, error) {
 	with, err := age.NewScryptIdentity(string(p))
 	if err != nil {
@@ -96,7 +93,7 @@ func Decrypt(r io.ReaderAt, size int64, p Passphrase) (*io.SectionReader, error)
 	return io.NewSectionReader(marked{plain}, 0, n), nil
 }
 
-// marked tells a part that is not as it was written from a disk that fails.
+// marked wraps read errors in ErrAltered.
 type marked struct{ io.ReaderAt }
 
 func (m marked) ReadAt(b []byte, off int64) (int, error) {

@@ -12,19 +12,18 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 )
 
-// Recover is a node that is to go on alone because the majority of its cluster is
-// lost for ever.
+// Recover lets a node continue alone after its cluster has permanently lost its majority.
 type Recover struct {
 	DataDir string
-	Force   bool // also while another node of the cluster answers
+	Force   bool // even if another node of the cluster answers
 	By      string
-	// Confirm is told what is about to be lost, and says no with an error.
+	// Confirm is shown what will be lost, and returns an error to cancel.
 	Confirm func(s *consensus.Survivor) error
 	Log     *slog.Logger
 }
 
-// ErrAlone says that a node has no others to be recovered from.
-var ErrAlone = errors.New("is a cluster of its own already; nothing was changed")
+// ErrAlone means that the node is the only member, so there is nothing to recover.
+var ErrAlone = errors.New("is already a single-node cluster; nothing was changed")
 
 // Run makes the node a cluster of its own. The node must have stopped, and starts
 // as usual afterwards.
@@ -48,7 +47,7 @@ func (r Recover) Run(ctx context.Context) (nodeID string, index uint64, err erro
 		return "", 0, fmt.Errorf("node %s %w", s.Node, ErrAlone)
 	}
 	if !r.Force {
-		err := checkGone(ctx, s.Others(), "the cluster is not lost", "start the nodes that are left and take those that are gone out with lpmos node remove")
+		err := checkGone(ctx, s.Others(), "the cluster is not lost", "start the remaining nodes and remove the lost ones with lpmos node remove")
 		if err != nil {
 			return "", 0, err
 		}
@@ -56,6 +55,6 @@ func (r Recover) Run(ctx context.Context) (nodeID string, index uint64, err erro
 	if err := r.Confirm(s); err != nil {
 		return "", 0, err
 	}
-	err = s.Recover(r.By, fmt.Sprintf("the majority was lost, and node %s goes on alone from entry %d", s.Node, s.Last))
+	err = s.Recover(r.By, fmt.Sprintf("the majority was lost, and node %s continues alone from entry %d", s.Node, s.Last))
 	return s.Node, s.Last, err
 }

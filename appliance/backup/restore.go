@@ -21,30 +21,28 @@ import (
 	"github.com/lpmos/lpmos/netboot"
 )
 
-// Restore is a backup that is to become the state of a node.
+// Restore turns a backup into the state of a node.
 type Restore struct {
 	File string // the backup
-	// Passphrase is asked for if the file is sealed with one. Unsealed says that it
-	// may also be one that is not.
+	// Passphrase is called if the file is encrypted. Unsealed allows a file that is not.
 	Passphrase func() (Passphrase, error)
 	Unsealed   bool
 	DataDir    string // of a node that has no log yet
 	// Secret is a file with the secret of the cluster, DIR/trust/secret of any of
 	// its nodes. With it the restored cluster is the same to its nodes and machines.
 	Secret string
-	Force  bool // also while a node of the cluster answers
+	Force  bool // even if a node of the cluster answers
 	By     string
 	Log    *slog.Logger
 }
 
-// Restored is what was restored, and as what.
+// Restored is the result of a restore.
 type Restored struct {
 	consensus.BackupInfo
 	NodeID string `json:"node_id"` // of the node it is restored on
-	// NewIdentity says that the node begins a cluster with keys of its own, which
-	// the nodes of the old one have to join anew.
+	// NewIdentity means that the cluster has new keys, so the old nodes must join again.
 	NewIdentity bool `json:"new_identity"`
-	// NewFirmwareCA says that machines which boot over HTTPS know the old authority alone.
+	// NewFirmwareCA means that machines that boot over HTTPS still trust only the old CA.
 	NewFirmwareCA bool `json:"new_firmware_ca,omitempty"`
 }
 
@@ -99,9 +97,9 @@ func (r Restore) readBackup() (consensus.BackupInfo, *fleet.State, error) {
 	return Read(f, r.Passphrase, r.Unsealed)
 }
 
-// keepable is what may lie in the directory already: images are known by their
-// digests, boot files by their hash, leases belong to the network, a socket to a life that has ended, keys are looked at on their own, and the
-// rest is what an earlier try has left.
+// keepable lists what the directory may already contain. Images and boot files are named by their
+// hashes, leases belong to the network, the socket is stale, keys are checked separately, and the rest
+// is left from an earlier attempt.
 var keepable = []string{"images", "leases.db", netboot.BootFilesDir, "lpmos.sock", datadir.NewSocket, "trust", "trust.joining", "trust.new", "raft", "raft.restoring"}
 
 // checkDir refuses a directory that is not a node's, or holds a state.
@@ -118,8 +116,8 @@ func (r Restore) checkDir() error {
 	return consensus.CheckBare(datadir.Raft(r.DataDir))
 }
 
-// checkGone refuses while a node of the cluster is there: it would go on erasing
-// by approvals that the restored one takes up, too.
+// checkGone refuses while a node of the old cluster is running: both clusters would erase disks on the
+// same approvals.
 func (r Restore) checkGone(ctx context.Context, s *fleet.State) error {
 	if r.Force {
 		return nil
@@ -130,7 +128,7 @@ func (r Restore) checkGone(ctx context.Context, s *fleet.State) error {
 			members = append(members, consensus.Member{ID: n.ID, Name: n.Name, Address: n.ClusterAddress})
 		}
 	}
-	return checkGone(ctx, members, "the cluster of the backup lives",
+	return checkGone(ctx, members, "the backup's cluster is still running",
 		"remove what it no longer needs with lpmos node remove, or join this node to it with lpmos up --join")
 }
 
@@ -144,7 +142,7 @@ func checkGone(ctx context.Context, members []consensus.Member, what, instead st
 	return nil
 }
 
-// StillThere says that a cluster lives that was to be replaced.
+// StillThere reports that the cluster to be replaced is still running.
 type StillThere struct {
 	Nodes         []consensus.Member
 	What, Instead string
@@ -155,11 +153,11 @@ func (e *StillThere) Error() string {
 	for _, n := range e.Nodes {
 		at = append(at, fmt.Sprintf("node %s answers at %s", cmp.Or(n.Name, n.ID), n.Address))
 	}
-	return fmt.Sprintf("%s: %s; two halves of one cluster would both erase disks, each by its own truth: %s", e.What, strings.Join(at, " and "), e.Instead)
+	return fmt.Sprintf("%s: %s; two halves of one cluster would erase disks independently of each other: %s", e.What, strings.Join(at, " and "), e.Instead)
 }
 
-// keys prepares the identity of the node, if the cluster's can be kept: the
-// function writes it and gives the node's id. It is nil for a new identity.
+// keys returns a function that writes the node's identity in the backup's cluster and returns its id,
+// or nil if the cluster gets a new identity.
 func (r Restore) keys(c *fleet.Cluster) (func() (string, error), error) {
 	own, err := trust.Load(r.DataDir)
 	have := err == nil
@@ -173,7 +171,7 @@ func (r Restore) keys(c *fleet.Cluster) (func() (string, error), error) {
 		return nil, errors.New("the backup is of a cluster without keys: restore it into a directory without any, and leave --secret out")
 	}
 	if have && own.Cluster != c.ID {
-		return nil, fmt.Errorf("%s holds the keys of cluster %s, and the backup is of %s: restore into another directory", r.DataDir, own.Cluster, c.ID)
+		return nil, fmt.Errorf("%s holds the keys of cluster %s, but the backup is from %s: restore into another directory", r.DataDir, own.Cluster, c.ID)
 	}
 	var secret trust.Secret
 	if r.Secret != "" {
@@ -182,12 +180,12 @@ func (r Restore) keys(c *fleet.Cluster) (func() (string, error), error) {
 			return nil, fmt.Errorf("read the cluster's secret: %w", err)
 		}
 		if secret, err = trust.ParseSecret(strings.TrimSpace(string(text))); err != nil {
-			return nil, fmt.Errorf("%s: %w; it is the file trust/secret of a node of the cluster", r.Secret, err)
+			return nil, fmt.Errorf("%s: %w; use the file trust/secret from a node of the cluster", r.Secret, err)
 		}
 	}
 	if have {
 		if r.Secret != "" && secret != own.Secret {
-			return nil, fmt.Errorf("%s holds another secret than %s: leave --secret out, or restore into another directory", r.DataDir, r.Secret)
+			return nil, fmt.Errorf("%s holds a different secret from %s: leave --secret out, or restore into another directory", r.DataDir, r.Secret)
 		}
 		return func() (string, error) { return own.Node, nil }, nil
 	}

@@ -51,7 +51,7 @@ type Hub struct {
 	others      map[string]*peer
 }
 
-// peer is what another node has told.
+// peer holds what another node has reported.
 type peer struct {
 	name   string
 	life   int64
@@ -62,12 +62,12 @@ type peer struct {
 	asking bool
 }
 
-// eventBatch is what one node tells another.
+// eventBatch is the response to a poll.
 type eventBatch struct {
 	Life   int64             `json:"life"`
 	Seq    uint64            `json:"told"` // the number of the last event
 	Seen   []netboot.Event   `json:"seen,omitempty"`
-	Stalls []netboot.Stalled `json:"stalls,omitempty"` // all of now
+	Stalls []netboot.Stalled `json:"stalls,omitempty"` // all current ones
 }
 
 // NewServer creates a boot server together with the hub of its events. It sets OnEvent and
@@ -89,7 +89,7 @@ func stallView(s netboot.Stall, node string) *api.Stall {
 	return &api.Stall{ID: s.ID, Text: s.Text, Hint: s.Hint, Since: s.Since, At: s.At, Node: node}
 }
 
-// publish tells subscribers what was seen here, and keeps it for other nodes.
+// publish sends a local event to subscribers, and keeps it for peers.
 func (s *Hub) publish(seen netboot.Event) {
 	s.mu.Lock()
 	s.seq++
@@ -101,7 +101,7 @@ func (s *Hub) publish(seen netboot.Event) {
 	s.notify(eventView(seen, ""))
 }
 
-// tell tells subscribers; they do not block.
+// notify calls the subscribers, which do not block.
 func (s *Hub) notify(seen api.Sighting) {
 	s.mu.Lock()
 	all := slices.Collect(maps.Values(s.subscribers))
@@ -125,12 +125,12 @@ func (s *Hub) Subscribe(f func(api.Sighting)) (cancel func()) {
 	}
 }
 
-// ServeHTTP tells another node what was seen here since it asked last.
+// ServeHTTP sends a peer the local events since its last poll.
 func (s *Hub) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
 	news := s.news(q.Get("life"), q.Get("told"))
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(news) // who asked has gone
+	_ = json.NewEncoder(w).Encode(news) // the peer has hung up
 }
 
 func (s *Hub) news(life, told string) eventBatch {
@@ -174,15 +174,14 @@ func (s *Hub) PollPeers(ctx context.Context, cluster *consensus.Node) error {
 				defer s.end(m.ID)
 				ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 				defer cancel()
-				_ = s.ask(ctx, client, base, m.ID) // it is asked again in a second, and its silence is shown elsewhere
+				_ = s.ask(ctx, client, base, m.ID) // retried in a second; unreachable peers are reported elsewhere
 			})
 		}
 		s.keepOnly(members)
 	}
 }
 
-// begin says whether a node is to be asked now: one that has not answered yet is not
-// asked again.
+// begin marks a peer as being polled. It returns false if the previous poll is still running.
 func (s *Hub) begin(id, name string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -206,8 +205,7 @@ func (s *Hub) end(id string) {
 	}
 }
 
-// keepOnly forgets nodes that have left the cluster, and shares what may be kept among
-// the others.
+// keepOnly forgets peers that have left the cluster, and divides maxEvents among the rest.
 func (s *Hub) keepOnly(members map[string]bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -217,7 +215,7 @@ func (s *Hub) keepOnly(members map[string]bool) {
 	}
 }
 
-// ask has a node tell what is new.
+// ask polls one peer.
 func (s *Hub) ask(ctx context.Context, client *http.Client, base, id string) error {
 	s.mu.Lock()
 	o := s.others[id]
@@ -237,17 +235,17 @@ func (s *Hub) ask(ctx context.Context, client *http.Client, base, id string) err
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK { // a node of an older version
-		return fmt.Errorf("ask node %s what it sees on the wire: %s", id, resp.Status)
+		return fmt.Errorf("poll node %s for boot events: %s", id, resp.Status)
 	}
 	var n eventBatch
 	if err := json.NewDecoder(io.LimitReader(resp.Body, maxBatchBytes)).Decode(&n); err != nil {
-		return fmt.Errorf("ask node %s what it sees on the wire: %w", id, err)
+		return fmt.Errorf("poll node %s for boot events: %w", id, err)
 	}
 	s.take(o, n)
 	return nil
 }
 
-// take keeps what a node has told, and tells it on.
+// take stores a peer's batch and passes it to subscribers.
 func (s *Hub) take(o *peer, n eventBatch) {
 	s.mu.Lock()
 	first := o.life == 0
@@ -260,13 +258,13 @@ func (s *Hub) take(o *peer, n eventBatch) {
 	s.mu.Unlock()
 	for _, seen := range n.Seen {
 		o.seen.Add(seen)
-		if !first { // what was before this node began is no news
+		if !first { // the first batch is history
 			s.notify(eventView(seen, name))
 		}
 	}
 }
 
-// far are the other nodes that have told anything.
+// snapshot copies the peers, without stale stalls.
 func (s *Hub) snapshot() []peer {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -303,7 +301,7 @@ func (s *Hub) Of(mac string) (out []api.Sighting) {
 	return onceEach(out)
 }
 
-// onceEach drops what several nodes say of one stall, each when it looked.
+// onceEach drops duplicate reports of a stall by several nodes.
 func onceEach(seen []api.Sighting) []api.Sighting {
 	said := map[string]time.Time{}
 	return slices.DeleteFunc(seen, func(s api.Sighting) bool {
@@ -365,7 +363,7 @@ func (s *Hub) OnWire(n int) []api.OnWire {
 			by[m.MAC] = v
 		}
 		for _, st := range stalls {
-			if _, ok := by[st.MAC]; !ok { // it stands for so long that others were seen since
+			if _, ok := by[st.MAC]; !ok { // stalled so long that it is not among the latest n
 				by[st.MAC] = api.OnWire{MAC: st.MAC, At: st.Since, Text: st.Text, Node: node}
 			}
 		}

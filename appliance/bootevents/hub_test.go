@@ -36,6 +36,7 @@ func saw(s *Hub, mac, text string, at time.Time) {
 
 // What one node sees, people see at the other, once.
 func TestNodesTellEachOtherWhatTheySee(t *testing.T) {
+	t.Parallel()
 	const mac = "52:54:00:00:00:0a"
 	now := time.Now()
 	a, b := newHub(t), newHub(t)
@@ -128,6 +129,7 @@ func TestNodesTellEachOtherWhatTheySee(t *testing.T) {
 }
 
 func TestMuchThatANodeMissedIsCut(t *testing.T) {
+	t.Parallel()
 	a := newHub(t)
 	for range 3 * backlog {
 		a.publish(netboot.Event{MAC: "m"})
@@ -145,6 +147,7 @@ func TestMuchThatANodeMissedIsCut(t *testing.T) {
 
 // A node may leave the cluster between being chosen and being polled.
 func TestARemovedPeerIsNotPolled(t *testing.T) {
+	t.Parallel()
 	s := newHub(t)
 	if !s.begin("gone", "node-g") {
 		t.Fatal("it is asked already")
@@ -158,6 +161,7 @@ func TestARemovedPeerIsNotPolled(t *testing.T) {
 
 // All other nodes together may not take more memory than one.
 func TestOtherNodesShareWhatIsKept(t *testing.T) {
+	t.Parallel()
 	s := newHub(t)
 	members := map[string]bool{}
 	kept := func(id string) (n int) {
@@ -175,6 +179,6 @@ func TestOtherNodesShareWhatIsKept(t *testing.T) {
 		s.others["0"].seen.Add(netboot.Event{MAC: strconv.Itoa(i % 1000), At: time.Unix(int64(i), 0)})
 	}
 	if n := kept("0"); n > maxEvents/4 || n < maxEvents/8 {
-		t.Errorf("%d sightings of one of four nodes are kept, want at most %d", n, maxEvents/4)
+		t.Errorf("%d events of one of four nodes are kept, want at most %d", n, maxEvents/4)
 	}
 }

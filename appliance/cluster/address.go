@@ -9,16 +9,16 @@ import (
 	"strconv"
 )
 
-// resolve finds what an address with a port stands for.
+// resolve looks up a host:port address.
 func resolve(ctx context.Context, address string) ([]netip.AddrPort, error) {
 	host, text, err := net.SplitHostPort(address)
 	port, portErr := strconv.ParseUint(text, 10, 16)
 	if err != nil || portErr != nil || port == 0 || host == "" {
-		return nil, fmt.Errorf("%q is no address with a port; write it as 10.0.0.1:4747", address)
+		return nil, fmt.Errorf("%q is not an address with a port; write it as 10.0.0.1:4747", address)
 	}
 	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 	if err != nil {
-		return nil, fmt.Errorf("there is no host %s (%w)", host, err)
+		return nil, fmt.Errorf("cannot resolve host %s (%w)", host, err)
 	}
 	out := make([]netip.AddrPort, len(ips))
 	for i, ip := range ips {
@@ -27,7 +27,7 @@ func resolve(ctx context.Context, address string) ([]netip.AddrPort, error) {
 	return out, nil
 }
 
-// isOwn says whether whoever connects to one of these gets to this listener.
+// isOwn reports whether any of the addresses leads to the listener at l.
 func isOwn(of []netip.AddrPort, l net.Addr) bool {
 	own, err := netip.ParseAddrPort(l.String())
 	if err != nil {
@@ -48,7 +48,7 @@ func isOwn(of []netip.AddrPort, l net.Addr) bool {
 	return slices.ContainsFunc(of, func(a netip.AddrPort) bool { return a.Port() == own.Port() && here[a.Addr()] })
 }
 
-// isLoopback says whether an address is of use on its own host only.
+// isLoopback reports whether all the addresses are loopback addresses.
 func isLoopback(of []netip.AddrPort) bool {
 	return !slices.ContainsFunc(of, func(a netip.AddrPort) bool { return !a.Addr().IsLoopback() })
 }

@@ -34,9 +34,8 @@ type join struct {
 	log      *slog.Logger
 }
 
-// run asks until the answer is kept on disk. Wherever it ends before, it can be
-// run again with the same token: the node has its key, and so its id, before it
-// asks.
+// run joins and saves the answer on disk. If interrupted, it can be repeated with the same token,
+// because the node saves its key, and so its id, first.
 func (j join) run(ctx context.Context) (*trust.Identity, error) {
 	address := cmp.Or(j.cfg.ClusterAddress, j.listener.Addr().String())
 	if err := j.checkAddresses(ctx, address); err != nil {
@@ -67,7 +66,7 @@ func (j join) run(ctx context.Context) (*trust.Identity, error) {
 	return id, nil
 }
 
-// checkAddresses finds out here what could not work, before a token is spent.
+// checkAddresses rejects addresses that cannot work, before a token is spent.
 func (j join) checkAddresses(ctx context.Context, address string) error {
 	to, err := resolve(ctx, j.to)
 	if err != nil {
@@ -79,15 +78,15 @@ func (j join) checkAddresses(ctx context.Context, address string) error {
 	}
 	switch {
 	case isOwn(to, j.listener.Addr()):
-		return fmt.Errorf("%s is the cluster address of this node itself: name that of a node that is in the cluster; if both are on this host, give this one another with --cluster-listen", j.to)
+		return fmt.Errorf("%s is this node's own cluster address: give the address of an existing member; if both are on this host, move this one with --cluster-listen", j.to)
 	case isLoopback(own) && !isLoopback(to):
 		return fmt.Errorf("the cluster address of this node is %s, which nobody else can reach: set cluster_listen to an address of the network that %s is on (--cluster-listen IP:4747)", address, j.to)
 	}
 	return nil
 }
 
-// ask sends the request, and the secret in it, to nobody who has not proven to be
-// of the token's cluster.
+// ask sends the request, which contains the secret, only to a node that proves to be in the token's
+// cluster.
 func (j join) ask(ctx context.Context, r joinRequest) (answer joinAnswer, err error) {
 	ctx, cancel := context.WithTimeout(ctx, joinTime)
 	defer cancel()
@@ -115,7 +114,7 @@ func (j join) ask(ctx context.Context, r joinRequest) (answer joinAnswer, err er
 		if err := json.Unmarshal(raw, &refusal); err != nil || refusal.Error == "" {
 			return answer, fmt.Errorf("join at %s: it answers %s", j.to, res.Status)
 		}
-		return answer, fmt.Errorf("the node at %s does not let this one in: %s", j.to, refusal.Error)
+		return answer, fmt.Errorf("the node at %s refused to admit this node: %s", j.to, refusal.Error)
 	}
 	if err := json.Unmarshal(raw, &answer); err != nil {
 		return answer, fmt.Errorf("the answer of the node at %s: %w", j.to, err)
@@ -126,7 +125,7 @@ func (j join) ask(ctx context.Context, r joinRequest) (answer joinAnswer, err er
 func (j join) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	d := tls.Dialer{Config: &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: []string{string(peernet.KindJoin)},
-		// The library knows no authority of ours; the token does.
+		// The token identifies the CA, so VerifyConnection does the check.
 		InsecureSkipVerify: true,
 		VerifyConnection: func(cs tls.ConnectionState) error {
 			_, err := j.token.Prove(cs.PeerCertificates, j.now())

@@ -127,6 +127,7 @@ func (m *testMember) sees(t *testing.T, names ...string) {
 }
 
 func TestThreeNodesBecomeOneCluster(t *testing.T) {
+	t.Parallel()
 	n1 := mustEnter(t, memberConfig(t.TempDir(), "n1"), Invitation{})
 	if n1.Identity.Founding() != nil {
 		t.Error("the log holds the authority's key, and it still lies beside it")
@@ -159,6 +160,7 @@ func TestThreeNodesBecomeOneCluster(t *testing.T) {
 }
 
 func TestJoiningWhatItMayNot(t *testing.T) {
+	t.Parallel()
 	n1 := mustEnter(t, memberConfig(t.TempDir(), "n1"), Invitation{})
 	stranger := mustEnter(t, memberConfig(t.TempDir(), "x1"), Invitation{})
 	inv, theirs := n1.invite(t), stranger.invite(t)
@@ -201,17 +203,17 @@ func TestJoiningWhatItMayNot(t *testing.T) {
 		change func(*config.Config)
 		want   string
 	}{
-		{name: "no token", inv: Invitation{Token: "hello", Address: inv.Address}, want: "is no join token"},
+		{name: "no token", inv: Invitation{Token: "hello", Address: inv.Address}, want: "is not a join token"},
 		{name: "no address", inv: Invitation{Token: inv.Token, Address: "n1"}, want: "write it as 10.0.0.1:4747"},
-		{name: "a host that is not there", inv: Invitation{Token: inv.Token, Address: "n1.invalid:4747"}, want: "there is no host n1.invalid"},
-		{name: "another cluster", inv: Invitation{Token: inv.Token, Address: theirs.Address}, want: "it is of another cluster"},
+		{name: "a host that is not there", inv: Invitation{Token: inv.Token, Address: "n1..invalid:4747"}, want: "cannot resolve host n1..invalid"},
+		{name: "another cluster", inv: Invitation{Token: inv.Token, Address: theirs.Address}, want: "it belongs to another cluster"},
 		{name: "no node", inv: Invitation{Token: inv.Token, Address: plain.Addr().String()}, want: "does not speak TLS"},
 		{name: "itself", inv: Invitation{Token: inv.Token, Address: own},
-			change: func(c *config.Config) { c.ClusterListen = own }, want: "is the cluster address of this node itself"},
+			change: func(c *config.Config) { c.ClusterListen = own }, want: "is this node's own cluster address"},
 		{name: "from loopback", inv: Invitation{Token: inv.Token, Address: "192.0.2.1:4747"}, want: "which nobody else can reach"},
 		{name: "a name that is taken", inv: inv, change: func(c *config.Config) { c.Name = "n1" }, want: "give this one another name"},
-		{name: "another cluster's directory", dir: foreign, inv: inv, want: "is the data directory of a node of another cluster"},
-		{name: "an old directory", dir: old, inv: inv, want: "holds the log of a node of its own"},
+		{name: "another cluster's directory", dir: foreign, inv: inv, want: "), not the token's: use another data directory"},
+		{name: "an old directory", dir: old, inv: inv, want: "holds the log of a standalone node"},
 		{name: "a directory that is damaged", dir: damaged, inv: inv, want: "cluster is missing"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -233,6 +235,7 @@ func TestJoiningWhatItMayNot(t *testing.T) {
 
 // Whoever stands in the node's place learns nothing.
 func TestAFakeNodeIsToldNothing(t *testing.T) {
+	t.Parallel()
 	n1 := mustEnter(t, memberConfig(t.TempDir(), "n1"), Invitation{})
 	inv := n1.invite(t)
 	fake, err := trust.Found(t.TempDir(), "", time.Now())
@@ -273,6 +276,7 @@ func TestAFakeNodeIsToldNothing(t *testing.T) {
 // A node that dies while it joins comes back with the same command, whenever that
 // was: before the answer, before it is kept, and before it is used.
 func TestAnInterruptedJoinResumes(t *testing.T) {
+	t.Parallel()
 	n1 := mustEnter(t, memberConfig(t.TempDir(), "n1"), Invitation{})
 	log := slog.New(slog.DiscardHandler)
 	ask := func(t *testing.T, cfg config.Config, inv Invitation) (*trust.Joining, joinAnswer) {
@@ -332,7 +336,7 @@ func TestAnInterruptedJoinResumes(t *testing.T) {
 			id := c.die(t, cfg, inv)
 			if _, err := trust.Load(cfg.DataDir); errors.Is(err, fs.ErrNotExist) {
 				// Without the token it says what there is to do.
-				if _, err := enter(t, cfg, Invitation{}); err == nil || !strings.Contains(err.Error(), "a join that did not end: finish it with lpmos up --join") {
+				if _, err := enter(t, cfg, Invitation{}); err == nil || !strings.Contains(err.Error(), "an unfinished join: finish it with lpmos up --join") {
 					t.Errorf("without the token: %v", err)
 				}
 			}
@@ -347,6 +351,7 @@ func TestAnInterruptedJoinResumes(t *testing.T) {
 }
 
 func TestAClusterIsCreatedDespiteACrash(t *testing.T) {
+	t.Parallel()
 	// After its keys were kept, before its log knew them.
 	cfg := memberConfig(t.TempDir(), "n1")
 	made, err := trust.Found(cfg.DataDir, "", time.Now())
@@ -360,6 +365,7 @@ func TestAClusterIsCreatedDespiteACrash(t *testing.T) {
 }
 
 func TestANodeFromBeforeThereWereClustersMakesOne(t *testing.T) {
+	t.Parallel()
 	cfg := memberConfig(t.TempDir(), "n1")
 	old, err := consensus.Open(consensusConfigIn(cfg))
 	if err != nil {
@@ -392,6 +398,7 @@ func consensusConfigIn(cfg config.Config) consensus.Config {
 }
 
 func TestKeysAndLogOfTwoClusters(t *testing.T) {
+	t.Parallel()
 	a, b := memberConfig(t.TempDir(), "a"), memberConfig(t.TempDir(), "b")
 	first := mustEnter(t, a, Invitation{})
 	first.close()
@@ -400,7 +407,7 @@ func TestKeysAndLogOfTwoClusters(t *testing.T) {
 		t.Fatal(err)
 	}
 	// Without its keys the node would make new ones, for a log that is of a cluster.
-	if _, err := enter(t, a, Invitation{}); err == nil || !strings.Contains(err.Error(), "the log of this node is of cluster "+first.Identity.Cluster) {
+	if _, err := enter(t, a, Invitation{}); err == nil || !strings.Contains(err.Error(), "this node's log belongs to cluster "+first.Identity.Cluster) {
 		t.Errorf("a log without its keys: %v", err)
 	}
 	if err := os.RemoveAll(datadir.Raft(b.DataDir)); err != nil {
@@ -415,6 +422,7 @@ func TestKeysAndLogOfTwoClusters(t *testing.T) {
 }
 
 func TestACertificateIsRenewedInTime(t *testing.T) {
+	t.Parallel()
 	m := mustEnter(t, memberConfig(t.TempDir(), "n1"), Invitation{})
 	before := m.Identity.Certificate().Leaf.NotAfter
 	m.renew(time.Now().AddDate(0, 0, 59))
@@ -429,6 +437,7 @@ func TestACertificateIsRenewedInTime(t *testing.T) {
 }
 
 func TestWhatJoiningSaysIsNotPrinted(t *testing.T) {
+	t.Parallel()
 	const secret = "canary-of-redact"
 	request := joinRequest{Name: "n2", Secret: secret}
 	for _, v := range []any{Invitation{Token: secret, Address: "10.0.0.1:4747"}, request, &request, joiningNode{joinRequest: request}, joinAnswer{Secret: secret}} {

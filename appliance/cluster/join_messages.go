@@ -11,8 +11,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/trust"
 )
 
-// What a node that joins and the one that lets it in say to each other: one POST
-// over TLS in which only the second has proven itself. Fields may be added.
+// Joining is one POST over TLS in which only the admitting node is authenticated. Fields may be added.
 
 const (
 	joinPath    = "/join"
@@ -47,7 +46,7 @@ type joinRefusal struct {
 	Error string `json:"error"`
 }
 
-// joiningNode is a request that makes sense.
+// joiningNode is a validated request.
 type joiningNode struct {
 	joinRequest
 	request trust.Request
@@ -57,16 +56,16 @@ type joiningNode struct {
 func parseJoin(body []byte) (joiningNode, error) {
 	var n joiningNode
 	if err := json.Unmarshal(body, &n.joinRequest); err != nil {
-		return n, errors.New("the request cannot be read; are both nodes of the same version?")
+		return n, errors.New("the request cannot be read; do both nodes run the same version?")
 	}
 	for _, f := range []struct{ what, text string }{
 		{"token", n.Token}, {"secret", n.Secret}, {"name", n.Name}, {"region", n.Region}, {"version", n.Version}, {"cluster address", n.Address},
 	} {
 		switch {
 		case f.text == "":
-			return n, fmt.Errorf("the request names no %s", f.what)
+			return n, fmt.Errorf("the request has no %s", f.what)
 		case len(f.text) > 255 || strings.ContainsFunc(f.text, func(r rune) bool { return !unicode.IsPrint(r) }):
-			return n, fmt.Errorf("the %s of the node is too long, or holds what cannot be printed", f.what)
+			return n, fmt.Errorf("the %s of the node is too long or has unprintable characters", f.what)
 		}
 	}
 	var err error

@@ -18,8 +18,7 @@ import (
 )
 
 const (
-	// clockLimit is how far a node's clock may be off. Certificates, approvals and
-	// tokens end by the clock.
+	// clockLimit is how far a node's clock may be off. Certificates, approvals and tokens expire by it.
 	clockLimit = time.Minute
 	// joinsAtOnce bounds what unknown clients can have this node do.
 	joinsAtOnce = 4
@@ -29,7 +28,7 @@ const (
 	reachTime = 3 * time.Second
 )
 
-// membership is what letting a node in takes of the consensus node.
+// membership is what the join server needs of the consensus node.
 type membership interface {
 	ID() string
 	View(func(*fleet.State))
@@ -38,11 +37,11 @@ type membership interface {
 	Admit(ctx context.Context, id, address string) error
 }
 
-// joinServer lets nodes in that bring a token.
+// joinServer admits nodes that present a token.
 type joinServer struct {
 	cluster membership
 	id      *trust.Identity
-	address net.Addr // that this node listens at for others
+	address net.Addr // where this node listens for peers
 	now     func() time.Time
 	log     *slog.Logger
 	busy    chan struct{} // a place for each request under way
@@ -52,7 +51,7 @@ func newJoinServer(c membership, id *trust.Identity, address net.Addr, log *slog
 	return &joinServer{cluster: c, id: id, address: address, now: time.Now, log: log, busy: make(chan struct{}, joinsAtOnce)}
 }
 
-// refusal is a sentence for the node that asks.
+// refusal is an error to send to the joining node.
 type refusal struct {
 	status int
 	text   string
@@ -66,7 +65,7 @@ func refuse(status int, format string, args ...any) error {
 
 // ServeHTTP answers POST /join.
 func (d *joinServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	// An unknown client gets one request a connection, and not long for it.
+	// An unknown client gets one request per connection, with a short deadline.
 	w.Header().Set("Connection", "close")
 	answer, err := joinAnswer{}, http.NewResponseController(w).SetReadDeadline(time.Now().Add(bodyTime))
 	if err == nil {
@@ -76,7 +75,7 @@ func (d *joinServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		said := d.explain(err)
 		status, body = said.status, joinRefusal{said.text}
-		d.log.Warn("a node was not let in", "from", r.RemoteAddr, "err", err)
+		d.log.Warn("refused a join request", "from", r.RemoteAddr, "err", err)
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
@@ -99,19 +98,19 @@ func (d *joinServer) answer(r *http.Request) (joinAnswer, error) {
 	}
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil {
-		return joinAnswer{}, fmt.Errorf("address of the newcomer: %w", err)
+		return joinAnswer{}, fmt.Errorf("address of the joining node: %w", err)
 	}
 	select {
 	case d.busy <- struct{}{}:
 		defer func() { <-d.busy }()
 	default:
-		return joinAnswer{}, refuse(http.StatusServiceUnavailable, "%d other nodes are being let in just now; try again", joinsAtOnce)
+		return joinAnswer{}, refuse(http.StatusServiceUnavailable, "%d other nodes are joining right now; try again", joinsAtOnce)
 	}
 	return d.admit(r.Context(), n, from.Addr().Unmap())
 }
 
-// admit is the whole way in. An unknown client without a token learns nothing on it and
-// writes nothing into the log.
+// admit checks the request, redeems the token and issues the certificate. A client without a token
+// learns nothing and causes no log entry.
 func (d *joinServer) admit(ctx context.Context, n joiningNode, from netip.Addr) (joinAnswer, error) {
 	if err := d.checkClock(n.Time); err != nil {
 		return joinAnswer{}, err
@@ -122,7 +121,7 @@ func (d *joinServer) admit(ctx context.Context, n joiningNode, from netip.Addr) 
 	}
 	redeem := fleet.RedeemToken{ID: n.Token, SecretHash: trust.HashSecret(n.Secret), NodeID: n.request.Node}
 	if token.Open(d.now()) || token.UsedBy == n.request.Node {
-		// What is wrong with the node does not cost it its token.
+		// Check first, so that a misconfigured node does not use up its token.
 		if err := d.checkNode(ctx, n, from); err != nil {
 			return joinAnswer{}, err
 		}
@@ -150,7 +149,7 @@ func (d *joinServer) admit(ctx context.Context, n joiningNode, from netip.Addr) 
 	if err := d.cluster.Admit(ctx, n.request.Node, n.Address); err != nil {
 		return joinAnswer{}, err
 	}
-	d.log.Info("let a node into the cluster", "node", n.request.Node, "name", n.Name, "region", n.Region, "address", n.Address, "token", n.Token)
+	d.log.Info("a node joined the cluster", "node", n.request.Node, "name", n.Name, "region", n.Region, "address", n.Address, "token", n.Token)
 	return answer, nil
 }
 
@@ -163,12 +162,12 @@ func (d *joinServer) checkClock(theirs time.Time) error {
 	if off < 0 {
 		way = "behind"
 	}
-	return refuse(http.StatusBadRequest, "its clock is %s %s that of node %s; set the one that is wrong (timedatectl set-ntp true, or chronyc makestep) and join again, the token is not used up",
+	return refuse(http.StatusBadRequest, "its clock is %s %s that of node %s; set the one that is wrong (timedatectl set-ntp true, or chronyc makestep) and join again; the token is still valid",
 		off.Abs().Round(time.Second), way, d.cluster.ID())
 }
 
-// token finds what was made known of the token. Nobody is asked about one with a
-// wrong secret but this node's own state, unless that may be old.
+// token looks up the token and checks its secret. After a miss it catches up with the leader and looks
+// again.
 func (d *joinServer) token(ctx context.Context, n joiningNode) (*fleet.Token, error) {
 	known := func() (t *fleet.Token) {
 		d.cluster.View(func(s *fleet.State) {
@@ -190,7 +189,7 @@ func (d *joinServer) token(ctx context.Context, n joiningNode) (*fleet.Token, er
 	return nil, refuse(http.StatusForbidden, "this join token is not known here; print a new one with lpmos node token")
 }
 
-// checkNode finds what would make a bad member. Its bearer has a token.
+// checkNode rejects a node that would make a bad member. It has a valid token.
 func (d *joinServer) checkNode(ctx context.Context, n joiningNode, from netip.Addr) error {
 	var clash error
 	d.cluster.View(func(s *fleet.State) {
@@ -198,7 +197,7 @@ func (d *joinServer) checkNode(ctx context.Context, n joiningNode, from netip.Ad
 			switch {
 			case m.ID == n.request.Node:
 			case m.Name == n.Name:
-				clash = refuse(http.StatusConflict, "there is a node %s in the cluster already: give this one another name (--name), or remove the other first if it is gone (lpmos node remove %s)", n.Name, m.Name)
+				clash = refuse(http.StatusConflict, "the cluster already has a node %s: give this one another name (--name), or remove the other first if it is gone (lpmos node remove %s)", n.Name, m.Name)
 			case m.ClusterAddress == n.Address:
 				clash = refuse(http.StatusConflict, "node %s of the cluster is at %s already: give this one another address (--cluster-listen), or remove the other first if it is gone (lpmos node remove %s)", m.Name, n.Address, m.Name)
 			}
@@ -210,15 +209,15 @@ func (d *joinServer) checkNode(ctx context.Context, n joiningNode, from netip.Ad
 	at, err := resolve(ctx, n.Address)
 	switch {
 	case err != nil:
-		return refuse(http.StatusBadRequest, "its cluster address does not do: %v", err)
+		return refuse(http.StatusBadRequest, "its cluster address is unusable: %v", err)
 	case isOwn(at, d.address):
-		return refuse(http.StatusConflict, "it says that it is at %s, which is the node it asks: set cluster_listen of the new node to an address of its own", n.Address)
+		return refuse(http.StatusConflict, "it advertises %s, which is the node it is joining: set cluster_listen of the new node to an address of its own", n.Address)
 	case isLoopback(at) && !from.IsLoopback():
-		return refuse(http.StatusBadRequest, "it says that it is at %s, where no other host can reach it: set its cluster_listen to an address of the network (--cluster-listen %s)", n.Address, net.JoinHostPort(from.String(), "4747"))
+		return refuse(http.StatusBadRequest, "it advertises %s, which no other host can reach: set its cluster_listen to an address of the network (--cluster-listen %s)", n.Address, net.JoinHostPort(from.String(), "4747"))
 	}
 	conn, err := (&net.Dialer{Timeout: reachTime}).DialContext(ctx, "tcp", n.Address)
 	if err != nil {
-		return refuse(http.StatusBadRequest, "it says that it is at %s, and it cannot be reached there from node %s (%v): open that port, or say with cluster_address where it is reached", n.Address, d.cluster.ID(), err)
+		return refuse(http.StatusBadRequest, "it advertises %s, but cannot be reached there from node %s (%v): open that port, or set cluster_address to a reachable address", n.Address, d.cluster.ID(), err)
 	}
 	conn.Close()
 	return nil
@@ -236,7 +235,7 @@ func (d *joinServer) explain(err error) *refusal {
 	case code != "":
 		return &refusal{http.StatusConflict, err.Error()}
 	case errors.Is(err, consensus.ErrNotReady), errors.Is(err, consensus.ErrUncertain), errors.Is(err, consensus.ErrNoSpace):
-		return &refusal{http.StatusServiceUnavailable, "nobody can be let in just now: " + err.Error()}
+		return &refusal{http.StatusServiceUnavailable, "no node can join right now: " + err.Error()}
 	}
-	return &refusal{http.StatusInternalServerError, fmt.Sprintf("something went wrong at node %s; its log says what", d.cluster.ID())}
+	return &refusal{http.StatusInternalServerError, fmt.Sprintf("something went wrong at node %s; see its log", d.cluster.ID())}
 }

@@ -65,7 +65,7 @@ func (g *gate) Admit(_ context.Context, id, address string) error {
 	return nil
 }
 
-// joinFixture is a door with a clock and a token, and what stands before it.
+// joinFixture is a join server with a clock and a token.
 type joinFixture struct {
 	*joinServer
 	gate  *gate
@@ -151,6 +151,7 @@ func (p *joinFixture) ask(t testing.TB, r joinRequest) (status int, answer joinA
 }
 
 func TestANodeWithATokenIsLetIn(t *testing.T) {
+	t.Parallel()
 	p := newJoinFixture(t)
 	r, node := p.newNode(t, "n2")
 	for try := range 3 { // it dies before it has kept the answer, and asks again
@@ -189,6 +190,7 @@ func TestANodeWithATokenIsLetIn(t *testing.T) {
 }
 
 func TestWhoIsNotLetIn(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name   string
 		before func(t *testing.T, p *joinFixture, r *joinRequest)
@@ -218,17 +220,17 @@ func TestWhoIsNotLetIn(t *testing.T) {
 				t.Fatal(err)
 			}
 		}, status: 409, want: "node n5 of the cluster is at 127.0.0.1:", unused: true},
-		{name: "itself", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Address = "localhost:4747" }, status: 409, want: "which is the node it asks", unused: true},
+		{name: "itself", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Address = "localhost:4747" }, status: 409, want: "which is the node it is joining", unused: true},
 		{name: "loopback of another host", from: "10.1.2.3:40000", status: 400, want: "--cluster-listen 10.1.2.3:4747", unused: true},
-		{name: "no address", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Address = "n2" }, status: 400, want: "no address with a port", unused: true},
+		{name: "no address", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Address = "n2" }, status: 400, want: "not an address with a port", unused: true},
 		{name: "an address where nobody is", before: func(_ *testing.T, p *joinFixture, _ *joinRequest) { p.taken.Close() }, status: 400, want: "cannot be reached there from node n1", unused: true},
-		{name: "no name", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Name = "" }, status: 400, want: "names no name", unused: true},
-		{name: "a name of two lines", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Name = "n2\nlevel=ERROR" }, status: 400, want: "cannot be printed", unused: true},
+		{name: "no name", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Name = "" }, status: 400, want: "has no name", unused: true},
+		{name: "a name of two lines", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Name = "n2\nlevel=ERROR" }, status: 400, want: "unprintable characters", unused: true},
 		{name: "no key", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Request = nil }, status: 400, want: "certificate request cannot be read", unused: true},
-		{name: "no majority", before: func(_ *testing.T, p *joinFixture, _ *joinRequest) { p.gate.broken = consensus.ErrCutOff }, status: 503, want: "nobody can be let in just now: this node cannot reach a majority"},
+		{name: "no majority", before: func(_ *testing.T, p *joinFixture, _ *joinRequest) { p.gate.broken = consensus.ErrCutOff }, status: 503, want: "no node can join right now: this node cannot reach a majority"},
 		{name: "a disk that broke", before: func(_ *testing.T, p *joinFixture, _ *joinRequest) {
 			p.gate.broken = fmt.Errorf("disk 7 smells of smoke")
-		}, status: 500, want: "something went wrong at node n1; its log says what"},
+		}, status: 500, want: "something went wrong at node n1; see its log"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := newJoinFixture(t)
@@ -261,6 +263,7 @@ func TestWhoIsNotLetIn(t *testing.T) {
 }
 
 func TestUnknownClientsWriteNothing(t *testing.T) {
+	t.Parallel()
 	p := newJoinFixture(t)
 	r, _ := p.newNode(t, "n2")
 	r.Secret = strings.Repeat("f", 32)
@@ -286,6 +289,7 @@ func TestUnknownClientsWriteNothing(t *testing.T) {
 }
 
 func TestOneTokenLetsOneNodeIn(t *testing.T) {
+	t.Parallel()
 	p := newJoinFixture(t)
 	p.busy = make(chan struct{}, 100)
 	var wg sync.WaitGroup
@@ -315,6 +319,7 @@ func TestOneTokenLetsOneNodeIn(t *testing.T) {
 }
 
 func TestConcurrentJoinsAreLimited(t *testing.T) {
+	t.Parallel()
 	p := newJoinFixture(t)
 	r, _ := p.newNode(t, "n2")
 	for range cap(p.busy) {

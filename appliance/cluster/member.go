@@ -29,9 +29,9 @@ const (
 	majorityTime = 5 * time.Second
 	// stillWaiting is how often a node that has nothing to serve yet says so.
 	stillWaiting = 30 * time.Second
-	// retryTime is between two tries of what the node has to get into the log.
+	// retryTime is the pause between attempts to commit a command.
 	retryTime = 2 * time.Second
-	// renewalCheck is how often the node looks whether its certificate is due.
+	// renewalCheck is how often the node checks whether its certificate is due.
 	renewalCheck = time.Hour
 )
 
@@ -56,8 +56,8 @@ func Open(ctx context.Context, cfg config.Config, inv Invitation, listener net.L
 	m.network = peernet.NewTLS(peernet.TLSConfig{Listener: listener, Address: cmp.Or(cfg.ClusterAddress, listener.Addr().String()), Cluster: m.Identity.Cluster, CA: m.Identity.CA,
 		Certificate: m.Identity.Certificate, NodeOf: trust.NodeOf, Now: time.Now, Logger: c.Logger})
 	c.Dir, c.NodeID, c.Network = datadir.Raft(cfg.DataDir), m.Identity.Node, m.network
-	// Only who makes a cluster begins a log of its own. Any other whose log is gone
-	// waits for the cluster to fill it: a second beginning would be a second truth.
+	// Only a cluster's founder starts a new log. Any other node without one waits for the cluster's: a
+	// second log would split the cluster.
 	c.Join = m.Identity.Founding() == nil
 	if m.Node, err = consensus.Open(c); err != nil {
 		return nil, errors.Join(err, m.network.Close())
@@ -68,11 +68,9 @@ func Open(ctx context.Context, cfg config.Config, inv Invitation, listener net.L
 	return m, nil
 }
 
-// awaitState waits until this node has a state to serve, and finishes the making of a
-// new cluster.
+// awaitState waits until this node has a state to serve, and finishes creating a new cluster.
 func (m *Member) awaitState(ctx context.Context) error {
-	// A certificate that has ended is renewed out of what this node knows itself:
-	// without one it could not ask the others.
+	// Renew an expired certificate from local state first: peers would refuse it.
 	m.renew(time.Now())
 	if m.Identity.Founding() != nil {
 		if err := m.readyWithin(ctx, replayTime); err != nil {
@@ -85,8 +83,8 @@ func (m *Member) awaitState(ctx context.Context) error {
 		if _, err := m.Propose(ctx, fleet.PutCluster{Cluster: record}); err != nil {
 			return fmt.Errorf("record the new cluster: %w", err)
 		}
-		if _, err := m.Propose(ctx, fleet.RaiseLevel{Level: fleet.Level}); err != nil { // nobody else is here who would not know it
-			return fmt.Errorf("begin the new cluster by the newest rules: %w", err)
+		if _, err := m.Propose(ctx, fleet.RaiseLevel{Level: fleet.Level}); err != nil { // there is no older node yet
+			return fmt.Errorf("enable the newest rules in the new cluster: %w", err)
 		}
 		m.Founded = true
 		return m.Identity.Founded()
@@ -99,23 +97,23 @@ func (m *Member) awaitState(ctx context.Context) error {
 		}
 		switch {
 		case err == nil && known == "":
-			return fmt.Errorf("the log of this node is of no cluster, and its keys are of cluster %s: put the log back that belongs to the keys, or take the directory trust away too to begin a new cluster", m.Identity.Cluster)
+			return fmt.Errorf("this node's log belongs to no cluster, but its keys belong to cluster %s: put the matching log back, or remove the trust directory too to create a new cluster", m.Identity.Cluster)
 		case err == nil:
 			return nil
 		case ctx.Err() != nil || !errors.Is(err, consensus.ErrNotReady):
 			return fmt.Errorf("wait for the log: %w", err)
 		case known != "":
-			m.log.Warn("no majority of the cluster answers; this node serves what was agreed on when it last ran, and nothing new can be decided until one does")
+			m.log.Warn("a majority of the cluster is unreachable; this node serves its last known state, and nothing can be changed until a majority is back")
 			return nil
 		}
-		m.log.Info("waiting for the cluster to fill this node; if it was removed there, or the others are gone for ever, it waits in vain", "cluster", m.Identity.Cluster, "node", m.Identity.Node)
+		m.log.Info("waiting for the cluster to send its state; it never will if this node was removed or the other nodes are permanently gone", "cluster", m.Identity.Cluster, "node", m.Identity.Node)
 	}
 }
 
 // checkCluster refuses keys of one cluster with the log of another.
 func (m *Member) checkCluster() error {
 	if known := Record(m.Node).ID; known != "" && known != m.Identity.Cluster {
-		return fmt.Errorf("the log of this node is of cluster %s, and its keys are of cluster %s: put the directory trust back that belongs to the log", known, m.Identity.Cluster)
+		return fmt.Errorf("this node's log belongs to cluster %s, but its keys belong to cluster %s: put the matching trust directory back", known, m.Identity.Cluster)
 	}
 	return nil
 }
@@ -152,7 +150,7 @@ func (m *Member) Register(ctx context.Context, self fleet.Node) error {
 	return raiseLevel(ctx, m.Node, self, m.log)
 }
 
-// announce tells the others what this node is, as soon as that can be agreed on.
+// announce commits this node's record, and retries until there is a majority.
 func announce(ctx context.Context, cluster *consensus.Node, self fleet.Node, log *slog.Logger) error {
 	logged := false
 	for {
@@ -163,7 +161,7 @@ func announce(ctx context.Context, cluster *consensus.Node, self fleet.Node, log
 		case fleet.ErrorCode(err) != "":
 			return fmt.Errorf("record this node: %w", err)
 		case !logged:
-			log.Warn("this node is not on record yet", "err", err)
+			log.Warn("this node is not registered in the cluster yet", "err", err)
 			logged = true
 		}
 		select {
@@ -174,9 +172,9 @@ func announce(ctx context.Context, cluster *consensus.Node, self fleet.Node, log
 	}
 }
 
-// raiseLevel takes the cluster to the newest rules as soon as all of its nodes know them:
-// after the last one was upgraded, or an old one was removed. A snapshot of a node that runs
-// the version before has lost what the others know, so this one says it again then.
+// raiseLevel switches the cluster to the newest rules once all nodes support them, after the last old
+// one is upgraded or removed. A snapshot from an older node drops the nodes' levels, so this node then
+// announces its own again.
 func raiseLevel(ctx context.Context, cluster *consensus.Node, self fleet.Node, log *slog.Logger) error {
 	logged := ""
 	for {
@@ -195,11 +193,11 @@ func raiseLevel(ctx context.Context, cluster *consensus.Node, self fleet.Node, l
 			}
 		case behind == "":
 			if _, err := cluster.Propose(ctx, fleet.RaiseLevel{Level: fleet.Level}); err == nil {
-				log.Info("all nodes know the newest rules, and the cluster goes by them now", "level", fleet.Level)
+				log.Info("all nodes support the newest rules, and the cluster now uses them", "level", fleet.Level)
 				return nil
 			}
 		case behind != logged:
-			log.Info("some of what this version can do waits until every node runs it: upgrade these, or remove those that are gone for ever", "nodes", behind)
+			log.Info("some features stay off until every node runs this version: upgrade these nodes, or remove those that are permanently gone", "nodes", behind)
 			logged = behind
 		}
 		select {
@@ -232,8 +230,8 @@ func (m *Member) renew(now time.Time) {
 	}
 	ends := m.Identity.Certificate().Leaf.NotAfter
 	if err != nil {
-		m.log.Error("the certificate of this node is not renewed; it is tried again every hour", "ends", ends, "err", err)
+		m.log.Error("could not renew this node's certificate; will retry every hour", "ends", ends, "err", err)
 		return
 	}
-	m.log.Info("the certificate of this node is renewed", "ends", ends)
+	m.log.Info("renewed this node's certificate", "ends", ends)
 }

@@ -28,8 +28,8 @@ func (i Invitation) String() string { return "invitation to the node at " + i.Ad
 // GoString is what %#v prints.
 func (i Invitation) GoString() string { return i.String() }
 
-// identify says who this node is: who it was, or the first of a new cluster, or
-// the newest of the one it is invited to.
+// identify loads this node's identity. Without one, it joins the cluster of the invitation or creates
+// a new cluster.
 func identify(ctx context.Context, cfg config.Config, inv Invitation, version string, listener net.Listener, log *slog.Logger) (*trust.Identity, error) {
 	invited := inv != Invitation{}
 	var token trust.Token
@@ -44,10 +44,10 @@ func identify(ctx context.Context, cfg config.Config, inv Invitation, version st
 	case err == nil && !invited:
 		return id, nil
 	case err == nil && trust.FingerprintOf(id.CA) == token.CA:
-		log.Info("this node is of the cluster already; it starts, and its token is not used", "cluster", id.Cluster, "node", id.Node)
+		log.Info("this node is already a member; starting without using the token", "cluster", id.Cluster, "node", id.Node)
 		return id, nil
 	case err == nil:
-		return nil, fmt.Errorf("%s is the data directory of a node of another cluster (%s) than the token is for: give this node another data directory, or take that one away if what it holds is not needed", cfg.DataDir, id.Cluster)
+		return nil, fmt.Errorf("%s belongs to another cluster (%s), not the token's: use another data directory, or delete this one if its data is not needed", cfg.DataDir, id.Cluster)
 	case !errors.Is(err, fs.ErrNotExist):
 		return nil, err
 	}
@@ -58,17 +58,17 @@ func identify(ctx context.Context, cfg config.Config, inv Invitation, version st
 	}
 	if invited {
 		if kept != "" {
-			return nil, fmt.Errorf("%s holds the log of a node of its own: give this node another data directory to join with, or take that one away if what it holds is not needed", cfg.DataDir)
+			return nil, fmt.Errorf("%s holds the log of a standalone node: join with another data directory, or delete this one if its data is not needed", cfg.DataDir)
 		}
 		return join{cfg: cfg, token: token, to: inv.Address, version: version, listener: listener, now: time.Now, log: log}.run(ctx)
 	}
 	if dir, is := trust.Unfinished(cfg.DataDir); is {
-		return nil, fmt.Errorf("%s is a join that did not end: finish it with lpmos up --join TOKEN ADDRESS, with the same token or a new one, or remove that directory to make a cluster of this node alone", dir)
+		return nil, fmt.Errorf("%s holds an unfinished join: finish it with lpmos up --join TOKEN ADDRESS, with the same token or a new one, or remove that directory to create a single-node cluster", dir)
 	}
 	id, err = trust.Found(cfg.DataDir, kept, time.Now())
 	if err != nil {
 		return nil, err
 	}
-	log.Info("made a new cluster of this node alone", "cluster", id.Cluster, "node", id.Node, "fingerprint", trust.FingerprintOf(id.CA).String())
+	log.Info("created a single-node cluster", "cluster", id.Cluster, "node", id.Node, "fingerprint", trust.FingerprintOf(id.CA).String())
 	return id, nil
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"io"
 	"net"
+	"sync"
 	"testing"
 	"time"
 
@@ -18,7 +19,7 @@ import (
 // foreignTerm is a term that no cluster comes to by itself.
 const foreignTerm = 1 << 40
 
-// unknown clients sends what an open Raft port acts on: calls 0 to 4, as Raft itself writes
+// sendRaftCalls sends what an open Raft port acts on: calls 0 to 4, as Raft itself writes
 // them. How they end is for the caller to find out at the other end.
 func sendRaftCalls(t *testing.T, through raft.StreamLayer, to string) {
 	t.Helper()
@@ -69,6 +70,7 @@ func loopback(t *testing.T) net.Listener {
 
 // An open port does act on it, so the other tests try something.
 func TestAnOpenPortIsTakenOver(t *testing.T) {
+	t.Parallel()
 	port, err := raft.NewTCPTransport("127.0.0.1:0", nil, 1, 3*time.Second, io.Discard)
 	if err != nil {
 		t.Fatal(err)
@@ -97,6 +99,7 @@ func TestAnOpenPortIsTakenOver(t *testing.T) {
 // The same, sent to the port of real nodes, plain and over TLS with every
 // certificate an unknown client can have: nothing changes.
 func TestNakedRaftRPC(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -118,6 +121,7 @@ func TestNakedRaftRPC(t *testing.T) {
 		m.View(func(s *fleet.State) { a.nodes = len(s.Nodes()) })
 		return a
 	}
+	var sent sync.WaitGroup // together, since most calls wait for a timeout
 	for _, m := range []*testMember{n1, n2} {
 		before := look(m)
 		address := m.network.Address()
@@ -134,12 +138,16 @@ func TestNakedRaftRPC(t *testing.T) {
 				return tlsLayer{l, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{string(peernet.KindJoin)}}}
 			},
 		} {
-			sendRaftCalls(t, through(loopback(t)), address)
-			if after := look(m); after != before {
-				t.Errorf("%s, %s: it was %+v and is %+v", m.cfg.Name, name, before, after)
-			}
+			layer := through(loopback(t))
+			sent.Go(func() {
+				sendRaftCalls(t, layer, address)
+				if after := look(m); after != before {
+					t.Errorf("%s, %s: it was %+v and is %+v", m.cfg.Name, name, before, after)
+				}
+			})
 		}
 	}
+	sent.Wait()
 	// Both still decide.
 	inv := n2.invite(t)
 	if inv.Token == "" {

@@ -13,24 +13,23 @@ import (
 	"github.com/lpmos/lpmos/netboot"
 )
 
-// Peers is what netboot and the agents' server know of the other nodes: which
-// machines may turn to whom, and which node answers and lends what. It answers
-// from memory.
+// Peers tells netboot and the agents' server about the other nodes: which ones a machine can fall back
+// on, and which one leases which addresses. It answers from memory.
 type Peers struct {
 	self   string
 	view   func(func(*fleet.State))
 	served []netboot.ServedNetwork
 
-	soon chan struct{} // an address waits until something newer is heard
+	soon chan struct{} // asks PoolKeeper for an early sync
 
 	mu    sync.Mutex
 	alive map[string]bool            // ids of the members that answered lately
-	heard time.Time                  // up to when this node knows all that was agreed on
-	pools map[netip.Prefix]poolShare // as they were asked for last
+	heard time.Time                  // everything committed before this is applied here
+	pools map[netip.Prefix]poolShare // cache
 }
 
-// poolShare is what this node lends of a pool, which is asked for with every packet.
-// A pool in the state is never changed, but another takes its place.
+// poolShare caches this node's blocks of a pool, which every packet needs. Pools in the state are
+// immutable, so the pointer identifies the version.
 type poolShare struct {
 	pool   *fleet.Pool
 	blocks []netboot.Block
@@ -41,7 +40,7 @@ func NewPeers(cluster *consensus.Node, served []netboot.ServedNetwork) *Peers {
 	return &Peers{self: cluster.ID(), view: cluster.View, served: served, soon: make(chan struct{}, 1), alive: map[string]bool{}}
 }
 
-// look takes over who is alive.
+// setAlive notes which members are reachable.
 func (n *Peers) setAlive(st consensus.Status) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -52,14 +51,14 @@ func (n *Peers) setAlive(st consensus.Status) {
 	n.alive[n.self] = true
 }
 
-// hear notes that everything agreed on before a time is known here.
+// setSynced notes that everything committed before upTo is applied here.
 func (n *Peers) setSynced(upTo time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.heard = upTo
 }
 
-// HearSoon has the keeper of the pool make sure of what was agreed on before its time.
+// HearSoon asks the PoolKeeper to catch up with the leader ahead of schedule.
 func (n *Peers) HearSoon() {
 	select {
 	case n.soon <- struct{}{}:
@@ -125,7 +124,7 @@ func (n *Peers) Nodes(own netip.AddrPort) []string {
 	return urls
 }
 
-// Addresses are all by which the other nodes serve machines.
+// Addresses returns all addresses at which peers serve machines.
 func (n *Peers) Addresses() (out []netip.Addr) {
 	n.view(func(st *fleet.State) {
 		for _, o := range st.Nodes() {
@@ -151,7 +150,7 @@ func (n *Peers) NodesOf(own string) []string {
 	return n.Nodes(at)
 }
 
-// SameNetwork says whether both addresses are of one network that a node serves.
+// SameNetwork reports whether both addresses are on one network that a node serves.
 func (n *Peers) SameNetwork(a, b netip.Addr) (same bool) {
 	n.view(func(st *fleet.State) {
 		for _, o := range st.Nodes() {
@@ -164,8 +163,8 @@ func (n *Peers) SameNetwork(a, b netip.Addr) (same bool) {
 	return same
 }
 
-// Answering are, of the nodes that are alive, those that lend addresses on the
-// network or, for a proxy, those that serve it without.
+// Answering returns the reachable nodes that lease addresses on the network or, in proxy mode, those
+// that serve it without leasing.
 func (n *Peers) Answering(network netip.Prefix, mode netboot.Mode) (self string, alive []string) {
 	name := network.String()
 	n.view(func(st *fleet.State) {
@@ -187,7 +186,7 @@ func (n *Peers) Answering(network netip.Prefix, mode netboot.Mode) (self string,
 // Share is this node's part of the network's range.
 func (n *Peers) Share(network netip.Prefix) netboot.Share {
 	n.mu.Lock()
-	heard := n.heard // before the pool: it may not be younger
+	heard := n.heard // read first: it must not be newer than the pool
 	n.mu.Unlock()
 	var pool *fleet.Pool
 	n.view(func(st *fleet.State) { pool = st.Pool(network.String()) })
@@ -209,12 +208,12 @@ func poolBlocks(p *fleet.Pool) []netboot.PoolBlock {
 	if p == nil {
 		return nil
 	}
-	out := make([]netboot.PoolBlock, len(p.Blocks)) // places count, so none is left out
+	out := make([]netboot.PoolBlock, len(p.Blocks)) // indexes matter, so none is left out
 	for i, b := range p.Blocks {
 		first, err := netip.ParseAddr(b.First)
 		last, err2 := netip.ParseAddr(b.Last)
 		if err != nil || err2 != nil || !b.Lends(b.Owner) {
-			continue // nobody lends it
+			continue // no node leases from it
 		}
 		out[i] = netboot.PoolBlock{Range: netboot.Range{First: first, Last: last}, Owner: b.Owner, Wanted: b.Wanted}
 	}

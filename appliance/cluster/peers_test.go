@@ -13,6 +13,7 @@ import (
 )
 
 func TestWhomMachinesMayTurnTo(t *testing.T) {
+	t.Parallel()
 	st := fleet.NewState()
 	put := func(id, region string, networks []string, urls ...string) {
 		n := fleet.Node{ID: id, Name: "node-" + id, RegionID: region, BootURLs: urls, Networks: networks}

@@ -14,13 +14,13 @@ import (
 // Times of the loop that looks after this node's share of addresses.
 const (
 	statusEvery    = time.Second      // who is alive
-	syncEvery      = 10 * time.Second // what was agreed on
+	syncEvery      = 10 * time.Second // catch up with the leader
 	syncTime       = 5 * time.Second
 	claimEvery     = time.Hour        // a claim that changes nothing costs a log entry
-	maxClockSkew   = 10 * time.Minute // off another node's, for this one to judge what has run out
+	maxClockSkew   = 10 * time.Minute // beyond this, the node takes over no expired blocks
 	yieldTime      = 10 * time.Second
 	beginEvery     = 100 * time.Millisecond
-	firstClaimTime = 3 * time.Second // so that a node which can lend does so from its first packet
+	firstClaimTime = 3 * time.Second // how long DHCP waits for the first claim
 )
 
 // poolCluster is what the loop needs of the cluster.
@@ -32,9 +32,10 @@ type poolCluster interface {
 	Status() consensus.Status
 }
 
-// PoolKeeper claims this node's share of the addresses of each network where it is
-// the DHCP server, gives blocks to nodes that wait for them, and takes over
-// what a removed node has left. The rules are the fleet's; it says when.
+// PoolKeeper claims this node's share of the addresses on each network where it is the DHCP server,
+// yields blocks to nodes that want them, and takes over those of removed nodes. The fleet has the
+// rules; it decides when. Without shares, a node cut off from the majority could not lease addresses
+// to unknown clients.
 type PoolKeeper struct {
 	cluster poolCluster
 	boot    interface {
@@ -52,8 +53,8 @@ func NewPoolKeeper(cluster *consensus.Node, boot *netboot.Server, n *Peers, log 
 	return &PoolKeeper{cluster: cluster, boot: boot, peers: n, now: time.Now, log: log, claimed: map[netip.Prefix]time.Time{}}
 }
 
-// begin claims as soon as this node is on record. One that is cut off does not
-// wait for the others: it has known machines to serve.
+// Claim makes the first claims as soon as this node is registered. It gives up after a moment, because
+// a node without a majority still has known machines to serve.
 func (k *PoolKeeper) Claim(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, firstClaimTime)
 	defer cancel()
@@ -70,7 +71,7 @@ func (k *PoolKeeper) Claim(ctx context.Context) {
 	}
 }
 
-// run keeps until ctx ends. Packets are answered once begun is closed.
+// Run maintains the shares until ctx ends. Call Claim first.
 func (k *PoolKeeper) Run(ctx context.Context) error {
 	look := time.NewTicker(statusEvery)
 	defer look.Stop()
@@ -83,7 +84,7 @@ func (k *PoolKeeper) Run(ctx context.Context) error {
 		case <-k.peers.soon:
 			soon = true
 			if k.now().Sub(kept) < statusEvery {
-				continue // unknown clients may ask for it with every packet; the next look is near
+				continue // unknown clients may ask for it with every packet; the next tick is near
 			}
 		}
 		k.peers.setAlive(k.cluster.Status())
@@ -94,15 +95,15 @@ func (k *PoolKeeper) Run(ctx context.Context) error {
 	}
 }
 
-// keep makes sure of what was agreed on and does what follows from it. Whatever
-// fails is tried again at the next turn.
+// reconcile catches up with the leader, then claims, yields and takes blocks. Whatever fails is
+// retried next time.
 func (k *PoolKeeper) reconcile(ctx context.Context) {
 	began := k.now()
 	verify, cancel := context.WithTimeout(ctx, syncTime)
 	err := k.cluster.Verify(verify)
 	cancel()
 	if err != nil {
-		return // cut off: what is known is lent for a day, and nothing changes hands
+		return // cut off: the known share stays usable for a day, and nothing changes hands
 	}
 	k.peers.setSynced(began)
 	recorded := false
@@ -126,8 +127,7 @@ func (k *PoolKeeper) reconcile(ctx context.Context) {
 	}
 }
 
-// takable are the blocks that are free by now and fall to this node, of all that
-// lend there.
+// takable returns the blocks that are now free and fall to this node.
 func (k *PoolKeeper) takable(p *fleet.Pool) (places []int) {
 	network, err := netip.ParsePrefix(p.Network)
 	if err != nil || !k.leasesOn(network) || !k.clockIsRight() {
@@ -151,8 +151,8 @@ func (k *PoolKeeper) leasesOn(network netip.Prefix) bool {
 	return false
 }
 
-// clockIsRight compares this node's clock with the others': whether a lease has run
-// out somewhere must not be judged by one that has jumped.
+// clockIsRight compares this node's clock with its peers': a clock that has jumped must not decide
+// that their leases have expired.
 func (k *PoolKeeper) clockIsRight() bool {
 	for _, m := range k.cluster.Status().Members {
 		if off := time.Duration(m.ClockOff * float64(time.Second)); m.Reachable && m.ID != k.cluster.ID() && off.Abs() > maxClockSkew {
@@ -176,7 +176,7 @@ func (k *PoolKeeper) propose(ctx context.Context, what string, body fleet.Body) 
 	defer cancel()
 	if _, err := k.cluster.Propose(ctx, body); err != nil {
 		if ctx.Err() == nil {
-			k.log.Warn("could not change who lends which addresses; trying again", "what", what, "err", err)
+			k.log.Warn("could not update the nodes' address shares; will retry", "what", what, "err", err)
 		}
 		return false
 	}

@@ -66,6 +66,7 @@ func (n *rackNode) lends() (out []netboot.Range) {
 // Three nodes of one network come one after the other and end with a share each; a
 // node that is cut off keeps its own and changes nothing.
 func TestNodesOfOneNetworkShareItsRange(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -131,6 +132,7 @@ func TestNodesOfOneNetworkShareItsRange(t *testing.T) {
 }
 
 func TestWhatANodeTakesOver(t *testing.T) {
+	t.Parallel()
 	node := consensustest.Node(t)
 	n := newRackNode(t, node, 0, netboot.ModeDHCP)
 	now := time.Now()
@@ -166,6 +168,7 @@ func (o offClock) Status() consensus.Status {
 // What was agreed on is heard every ten seconds, and within a second or two when an
 // address waits for that.
 func TestAnAddressThatWaitsIsHeardFor(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}

@@ -21,18 +21,18 @@ func keptSet() (set uint32) {
 	return set
 }
 
-// Become makes this process that of the user, on every thread, with the
-// capabilities in Kept of those it has, and no way to any more. It takes root.
+// Become switches every thread to the user. It retains only the capabilities in Kept, with no way to
+// gain more. It requires root.
 func Become(u User) error {
 	if u.Root() {
-		return errors.New("become an unprivileged user: root is none")
+		return errors.New("become an unprivileged user: root is privileged")
 	}
 	header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
 	var have [2]unix.CapUserData
 	if err := unix.Capget(&header, &have[0]); err != nil {
 		return fmt.Errorf("become %s: read the capabilities: %w", u, err)
 	}
-	// Without this the capabilities go with the user.
+	// Otherwise changing the user drops all capabilities.
 	if err := everyThread(unix.SYS_PRCTL, unix.PR_SET_KEEPCAPS, 1, 0); err != nil {
 		return fmt.Errorf("become %s: keep capabilities: %w", u, err)
 	}
@@ -49,10 +49,10 @@ func Become(u User) error {
 		return fmt.Errorf("become %s: leave root's groups: %w", u, err)
 	}
 	if err := syscall.Setresgid(u.GID, u.GID, u.GID); err != nil {
-		return fmt.Errorf("become %s: take group %d: %w", u, u.GID, err)
+		return fmt.Errorf("become %s: set group %d: %w", u, u.GID, err)
 	}
 	if err := syscall.Setresuid(u.UID, u.UID, u.UID); err != nil {
-		return fmt.Errorf("become %s: %w; where this number may not be used, say with user who the node is to be", u, err)
+		return fmt.Errorf("become %s: %w; if this id cannot be used, choose another with --user", u, err)
 	}
 	kept := have[0].Permitted & keptSet()
 	set := [2]unix.CapUserData{{Effective: kept, Permitted: kept}}
@@ -60,7 +60,7 @@ func Become(u User) error {
 		return fmt.Errorf("become %s: keep the capabilities of a node: %w", u, err)
 	}
 	if err := everyThread(unix.SYS_PRCTL, unix.PR_SET_NO_NEW_PRIVS, 1, 0); err != nil {
-		return fmt.Errorf("become %s: let no right be gained: %w", u, err)
+		return fmt.Errorf("become %s: set no_new_privs: %w", u, err)
 	}
 	var left [2]unix.CapUserData
 	if err := unix.Capget(&header, &left[0]); err != nil || left != set {
@@ -69,17 +69,15 @@ func Become(u User) error {
 	return CloseMemory()
 }
 
-// CloseMemory lets nobody else of the same user look into the memory of this
-// process, which holds keys, and writes none of it to disk should it die.
+// CloseMemory disables ptrace and core dumps, because this process holds keys.
 func CloseMemory() error {
 	if err := unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0); err != nil {
-		return fmt.Errorf("close the memory to others: %w", err)
+		return fmt.Errorf("disable core dumps and ptrace: %w", err)
 	}
 	return nil
 }
 
-// everyThread makes a system call on every thread there is: the kernel keeps
-// rights by thread.
+// everyThread makes a system call on all threads, because privileges are per thread.
 //
 //go:uintptrescapes
 func everyThread(call, a, b, c uintptr) error {
@@ -87,7 +85,7 @@ func everyThread(call, a, b, c uintptr) error {
 	switch errno {
 	case 0:
 		return nil
-	case syscall.ENOTSUP: // so does Go where C code may have made threads
+	case syscall.ENOTSUP: // Go refuses if C code may have created threads
 		return errors.New("this binary is linked with C code; build it with CGO_ENABLED=0, as make build does, or run it with user: root")
 	}
 	return errno

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// What is looked at of a system call (struct seccomp_data of seccomp(2)).
+// Offsets in struct seccomp_data (seccomp(2)).
 const (
 	offsetCall = 0
 	offsetArch = 4
@@ -19,37 +19,36 @@ const (
 // their own.
 const x32 = 0x40000000
 
-// ForbidExec forbids this process, every thread of it and all it may yet make to
-// start a program. A node starts none, ever; who makes it do so is somebody else.
-// It holds until the process ends.
+// ForbidExec permanently forbids all current and future threads to start a program. A node never
+// starts one, so any attempt is an attack.
 func ForbidExec() error {
 	arch, known := map[string]uint32{"amd64": unix.AUDIT_ARCH_X86_64, "arm64": unix.AUDIT_ARCH_AARCH64}[runtime.GOARCH]
 	if !known {
-		return fmt.Errorf("forbid to start programs: %w on %s", errors.ErrUnsupported, runtime.GOARCH)
+		return fmt.Errorf("block exec: %w on %s", errors.ErrUnsupported, runtime.GOARCH)
 	}
 	filter := noExec(arch)
 	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
 
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	// The kernel wants this of who has no rights, and takes it over to the other
-	// threads with the filter.
+	// The kernel requires this of unprivileged processes, and copies it to the other threads with the
+	// filter.
 	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
-		return fmt.Errorf("forbid to start programs: %w", err)
+		return fmt.Errorf("block exec: %w", err)
 	}
 	r, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_TSYNC, uintptr(unsafe.Pointer(&program)))
 	runtime.KeepAlive(filter)
 	switch {
 	case errno != 0:
-		return fmt.Errorf("forbid to start programs: %w", errno)
+		return fmt.Errorf("block exec: %w", errno)
 	case r != 0:
-		return fmt.Errorf("forbid to start programs: thread %d has a filter of its own", r)
+		return fmt.Errorf("block exec: thread %d has a filter of its own", r)
 	}
 	return nil
 }
 
-// noExec refuses execve and execveat with EPERM, and every system call of another
-// architecture: the kernel takes those too, by other numbers.
+// noExec fails execve and execveat with EPERM, and also every system call of another architecture,
+// which the kernel would accept under other numbers.
 func noExec(arch uint32) []unix.SockFilter {
 	const (
 		load    = unix.BPF_LD | unix.BPF_W | unix.BPF_ABS

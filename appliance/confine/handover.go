@@ -11,13 +11,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// HandOver gives a directory and what lies in it to the user, and closes it to
-// everybody else. It is made if it is not there; so are those above it, through
-// which the user has to pass.
+// HandOver gives a directory and its contents to the user, and closes it to everyone else. It creates
+// the directory if needed, with parents that the user can traverse.
 //
-// The user may have been taken over since it had the directory last, and root is
-// at work here: nothing is followed that leads out, and nothing is given that has
-// a second name, which may be anywhere.
+// This runs as root, and the user may have been compromised. So it follows no link out of the
+// directory, and refuses files with a second hard link, which could be anywhere.
 func HandOver(dir string, u User) error {
 	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
 		return fmt.Errorf("data directory: %w", err)
@@ -35,7 +33,7 @@ func HandOver(dir string, u User) error {
 			return err
 		}
 		if !d.IsDir() && !d.Type().IsRegular() {
-			return nil // a socket, which is made anew
+			return nil // a socket, which is recreated
 		}
 		return give(root, path, u)
 	})
@@ -52,7 +50,7 @@ func give(root *os.Root, path string, u User) error {
 	} else if owner := info.Sys().(*syscall.Stat_t); owner.Uid == uint32(u.UID) && owner.Gid == uint32(u.GID) {
 		return nil
 	}
-	// What is looked at and what is given are the same from here on.
+	// Use the open file from here on, so that it cannot be swapped after the check.
 	f, err := root.OpenFile(path, os.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
 	if err != nil {
 		return err
@@ -63,13 +61,13 @@ func give(root *os.Root, path string, u User) error {
 		return err
 	}
 	if is := info.Sys().(*syscall.Stat_t); !info.IsDir() && (!info.Mode().IsRegular() || is.Nlink > 1) {
-		return fmt.Errorf("%s is not the user's, and has another name somewhere: remove it, or make it a file of its own", path)
+		return fmt.Errorf("%s belongs to another user and has a second hard link: remove it, or replace it with a copy", path)
 	}
 	return f.Chown(u.UID, u.GID)
 }
 
-// Passable says why this process cannot use a directory, by the first one on the
-// way to it that is closed.
+// Passable checks that this process can use a directory. The error names the first inaccessible
+// directory on the path.
 func Passable(dir string, u User) error {
 	whole, err := filepath.Abs(dir)
 	if err != nil {
@@ -81,11 +79,11 @@ func Passable(dir string, u User) error {
 		}
 		above := whole[:i]
 		if err := unix.Faccessat(unix.AT_FDCWD, above, unix.X_OK, unix.AT_EACCESS); errors.Is(err, unix.EACCES) {
-			return fmt.Errorf("data directory %s: %s may not pass through %s: open that (chmod o+x %s), or choose another data_dir, for instance /var/lib/lpmos", dir, u, above, above)
+			return fmt.Errorf("data directory %s: %s cannot traverse %s: allow it (chmod o+x %s), or choose another data_dir, for instance /var/lib/lpmos", dir, u, above, above)
 		}
 	}
 	if err := unix.Faccessat(unix.AT_FDCWD, whole, unix.R_OK|unix.W_OK|unix.X_OK, unix.AT_EACCESS); errors.Is(err, unix.EACCES) {
-		return fmt.Errorf("data directory %s is not open to %s: give it to that user (chown -R), or start the node as root, which does", dir, u)
+		return fmt.Errorf("data directory %s is not accessible to %s: change its owner (chown -R), or start the node as root to have that done", dir, u)
 	}
 	return nil
 }

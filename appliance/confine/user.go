@@ -8,15 +8,14 @@ import (
 	"strconv"
 )
 
-// UsualName is the user a node becomes if nobody says.
+// UsualName is the default user of a node.
 const UsualName = "lpmos"
 
-// usualID is who a node is where there is no user of that name. It is of the few
-// that neither Debian nor systemd hands out (65520 to 65533), so that nobody else
-// has files or processes under it.
+// usualID is used if no user has that name. Neither Debian nor systemd allocates ids from 65520 to
+// 65533, so no other files or processes have it.
 const usualID = 65527
 
-// User is who a node is to be.
+// User is the account that a node runs as.
 type User struct {
 	Name     string // for people
 	UID, GID int
@@ -33,7 +32,7 @@ func (u User) String() string {
 	return fmt.Sprintf("user %s (%d)", u.Name, u.UID)
 }
 
-// Find gives the user with this name or number; an empty name is the usual user.
+// Find returns the user with this name or id; an empty name means the default user.
 func Find(name string) (User, error) {
 	asked := name
 	if name == "" {
@@ -47,12 +46,12 @@ func Find(name string) (User, error) {
 		case asked == "":
 			id = usualID
 		case notNumber != nil:
-			return User{}, fmt.Errorf("user: there is no user %q on this host: make it, or write the number of one", asked)
+			return User{}, fmt.Errorf("user: there is no user %q on this host: create it, or give a numeric id", asked)
 		}
 		named, err := user.LookupId(strconv.FormatUint(id, 10))
 		switch {
 		case err == nil && asked == "":
-			return User{}, fmt.Errorf("user: there is no user %s on this host, and %d, which it would get, is %s: make it (useradd --system %s), or say with user who the node is to be", UsualName, id, named.Username, UsualName)
+			return User{}, fmt.Errorf("user: there is no user %s on this host, and the fallback id %d belongs to %s: create the user (useradd --system %s), or choose another with --user", UsualName, id, named.Username, UsualName)
 		case err != nil:
 			return User{UID: int(id), GID: int(id)}, nil
 		}
@@ -68,5 +67,5 @@ func Find(name string) (User, error) {
 	return User{Name: found.Username, UID: uid, GID: gid}, nil
 }
 
-// Current is who this process is.
+// Current returns the user of this process.
 func Current() User { return User{UID: os.Geteuid(), GID: os.Getegid()} }

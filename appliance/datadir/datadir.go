@@ -21,13 +21,12 @@ import (
 // NewSocket is the subdirectory in which the local socket is created.
 const NewSocket = "socket.new"
 
-// Raft is where consensus keeps its own, below the data directory.
+// Raft returns the subdirectory of the replicated log.
 func Raft(dataDir string) string { return filepath.Join(dataDir, "raft") }
 
-// Lock makes the data directory and takes it for this process. Two that
-// start at once on a new one would make it two nodes. The lock is on the directory
-// itself, so taking it leaves no mark: a directory of a newer version is refused as
-// it was.
+// Lock creates the data directory and locks it, so that two processes cannot both initialise it. The
+// lock is on the directory itself and writes nothing: a directory of a newer version is refused
+// unchanged.
 func Lock(path string) (io.Closer, error) {
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
@@ -54,8 +53,8 @@ func Lock(path string) (io.Closer, error) {
 	return nil, fmt.Errorf("%w by %s (%s): stop it, or give this node another data directory", consensus.ErrInUse, holder, path)
 }
 
-// Check refuses to give away a directory that is not a node's: data_dir may
-// have been mistyped, and all of what it names would be another user's.
+// Check refuses a directory that is not a node's. If data_dir is mistyped, HandOver would give
+// everything in it to another user.
 func Check(dir string) error {
 	found, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -71,13 +70,13 @@ func Check(dir string) error {
 		}
 	}
 	if foreign != "" {
-		return fmt.Errorf("data directory %s is not empty, and no node's: it holds %q, and all of it would be given to another user; choose a directory of its own", dir, foreign)
+		return fmt.Errorf("data directory %s is not empty and does not belong to a node: it holds %q, and all of it would be given to another user; choose a directory of its own", dir, foreign)
 	}
 	return nil
 }
 
-// KeepOwner notes whose a data directory is, and gives what root has written there
-// in the meantime to that user: a node that is not root could not open it.
+// KeepOwner notes the directory's owner. The function it returns gives that user everything that root
+// has written since, which the node could not open otherwise.
 func KeepOwner(dir string) (giveBack func() error) {
 	info, err := os.Stat(dir)
 	if err != nil || os.Geteuid() != 0 {
@@ -91,8 +90,8 @@ func KeepOwner(dir string) (giveBack func() error) {
 	return func() error { return confine.HandOver(dir, u) }
 }
 
-// HandOver gives the directory to the user the node is to be. One that a node runs
-// on is left alone: it would lose its files, and could not come back.
+// HandOver gives the directory to the node's user. It refuses one that is in use, because the running
+// node would lose its files.
 func HandOver(dir string, u confine.User) error {
 	if _, err := os.Lstat(dir); err == nil {
 		held, err := Lock(dir)

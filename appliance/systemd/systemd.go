@@ -1,5 +1,4 @@
-// Package systemd is what a node has to do with systemd: its unit, and telling
-// how it is to whoever has started it.
+// Package systemd holds a node's unit file and sends its status notifications.
 package systemd
 
 import (
@@ -12,19 +11,18 @@ import (
 	"time"
 )
 
-// Unit is a node as a service, closed in as far as it can be.
+// Unit is a node's service file, sandboxed as far as possible.
 //
 //go:embed lpmos.service
 var Unit string
 
-// Notifier tells the service manager how this process is (sd_notify(3)). Without
-// one that wants to know, it does nothing.
+// Notifier reports this process's status to the service manager (sd_notify(3)), if there is one.
 type Notifier struct {
-	socket string        // empty: nobody wants to know
-	every  time.Duration // zero: nobody watches
+	socket string        // empty: no service manager
+	every  time.Duration // zero: no watchdog
 }
 
-// NewNotifier reads from the environment who wants to know, and how often.
+// NewNotifier reads the socket and the watchdog interval from the environment.
 func NewNotifier(getenv func(string) string) (Notifier, error) {
 	t := Notifier{socket: getenv("NOTIFY_SOCKET")}
 	limit, pid := getenv("WATCHDOG_USEC"), getenv("WATCHDOG_PID")
@@ -33,15 +31,14 @@ func NewNotifier(getenv func(string) string) (Notifier, error) {
 	}
 	n, err := strconv.ParseInt(limit, 10, 64)
 	if err != nil || n <= 0 {
-		return t, fmt.Errorf("WATCHDOG_USEC: %q is no number of microseconds", limit)
+		return t, fmt.Errorf("WATCHDOG_USEC: %q is not a number of microseconds", limit)
 	}
 	t.every = time.Duration(n) * time.Microsecond / 2 // as sd_watchdog_enabled(3) advises
 	return t, nil
 }
 
-// Run says when the node is ready, from then on now and then that it is alive,
-// and when it is about to stop. alive returns only if it is: what hangs there is
-// heard of by the silence.
+// Run reports when the node is ready, feeds the watchdog, and reports when it stops. It calls alive
+// before each watchdog message, so a hang there triggers the watchdog.
 func (t Notifier) Run(ctx context.Context, ready <-chan struct{}, alive func()) error {
 	if t.socket == "" {
 		return nil
@@ -76,11 +73,11 @@ func (t Notifier) Run(ctx context.Context, ready <-chan struct{}, alive func()) 
 func (t Notifier) tell(what string) error {
 	c, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: t.socket, Net: "unixgram"})
 	if err != nil {
-		return fmt.Errorf("tell systemd %s: %w", what, err)
+		return fmt.Errorf("send %s to systemd: %w", what, err)
 	}
 	defer c.Close()
 	if _, err := c.Write([]byte(what)); err != nil {
-		return fmt.Errorf("tell systemd %s: %w", what, err)
+		return fmt.Errorf("send %s to systemd: %w", what, err)
 	}
 	return nil
 }

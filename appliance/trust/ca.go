@@ -2,6 +2,7 @@ package trust
 
 import (
 	"bytes"
+	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -9,7 +10,6 @@ import (
 	"crypto/x509/pkix"
 	"errors"
 	"fmt"
-	"math/big"
 	"time"
 )
 
@@ -18,50 +18,44 @@ const (
 	nodeLife = 90 * 24 * time.Hour
 	// renewAfter leaves a node that is off or cut off a month to come back.
 	renewAfter = 60 * 24 * time.Hour
-	// backdated is how far a clock may be behind that is shown a new certificate.
+	// backdated is how far behind the clock of a client may be.
 	backdated = 24 * time.Hour
 )
 
-// caPurpose is what the authority's key is sealed for.
+// caPurpose binds the encrypted CA key to its use.
 const caPurpose = "lpmos cluster authority 1 "
 
-// CA is the authority of one cluster with its key. It exists in memory only
-// while something is signed; the key lies sealed in the log.
+// CA is a cluster's certificate authority with its key. It is in memory only while signing; the log
+// stores the key encrypted.
 type CA struct {
 	cluster string
 	cert    *x509.Certificate
 	key     *ecdsa.PrivateKey
 }
 
-// NewCA makes the authority of a new cluster. The cluster's id is made from its
-// key.
+// NewCA creates the certificate authority of a new cluster. The cluster's id derives from its key.
 func NewCA(now time.Time) (*CA, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("make the cluster's key: %w", err)
+		return nil, fmt.Errorf("create the cluster's key: %w", err)
 	}
-	spki, err := x509.MarshalPKIXPublicKey(&key.PublicKey)
+	cluster, err := keyID(key)
 	if err != nil {
-		return nil, fmt.Errorf("make the cluster's key: %w", err)
+		return nil, err
 	}
-	cluster := idOf(spki)
 	template := &x509.Certificate{
-		SerialNumber: newSerial(), Subject: pkix.Name{CommonName: "LPMOS cluster " + cluster},
+		Subject:   pkix.Name{CommonName: "LPMOS cluster " + cluster},
 		NotBefore: now.Add(-backdated), NotAfter: now.Add(caLife),
 		KeyUsage: x509.KeyUsageCertSign, BasicConstraintsValid: true, IsCA: true, MaxPathLenZero: true}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
+	cert, err := issue(template, template, &key.PublicKey, key)
 	if err != nil {
-		return nil, fmt.Errorf("make the cluster's certificate: %w", err)
-	}
-	cert, err := x509.ParseCertificate(der)
-	if err != nil {
-		return nil, fmt.Errorf("make the cluster's certificate: %w", err)
+		return nil, err
 	}
 	return &CA{cluster: cluster, cert: cert, key: key}, nil
 }
 
-// OpenCA unseals the authority that the log holds: the cluster's id, the
-// certificate as DER and what Seal gave.
+// OpenCA decrypts the CA stored in the log, given the cluster's id, the certificate as DER and the
+// result of Seal.
 func OpenCA(cluster string, certDER, sealed []byte, s Secret) (*CA, error) {
 	cert, err := parseCA(certDER)
 	if err != nil {
@@ -69,15 +63,15 @@ func OpenCA(cluster string, certDER, sealed []byte, s Secret) (*CA, error) {
 	}
 	der, err := s.Open(caPurpose+cluster, sealed)
 	if err != nil {
-		return nil, fmt.Errorf("open the cluster's key: %w", err)
+		return nil, fmt.Errorf("decrypt the cluster's key: %w", err)
 	}
 	parsed, err := x509.ParsePKCS8PrivateKey(der)
 	if err != nil {
-		return nil, fmt.Errorf("open the cluster's key: %w", err)
+		return nil, fmt.Errorf("decrypt the cluster's key: %w", err)
 	}
 	key, ok := parsed.(*ecdsa.PrivateKey)
 	if !ok || !key.PublicKey.Equal(cert.PublicKey) {
-		return nil, errors.New("open the cluster's key: it is not the key of the cluster's certificate")
+		return nil, errors.New("decrypt the cluster's key: it does not match the cluster's certificate")
 	}
 	return &CA{cluster: cluster, cert: cert, key: key}, nil
 }
@@ -85,27 +79,26 @@ func OpenCA(cluster string, certDER, sealed []byte, s Secret) (*CA, error) {
 // Cluster is the id of the cluster.
 func (c *CA) Cluster() string { return c.cluster }
 
-// Certificate is the authority's own, as DER.
+// Certificate returns the CA certificate as DER.
 func (c *CA) Certificate() []byte { return c.cert.Raw }
 
-// Seal gives the key as it may stand in the log and in backups.
+// Seal encrypts the key for the log and for backups.
 func (c *CA) Seal(s Secret) ([]byte, error) {
 	der, err := x509.MarshalPKCS8PrivateKey(c.key)
 	if err != nil {
-		return nil, fmt.Errorf("seal the cluster's key: %w", err)
+		return nil, fmt.Errorf("encrypt the cluster's key: %w", err)
 	}
 	return s.Seal(caPurpose+c.cluster, der), nil
 }
 
-// Request is what a node asks its certificate with, checked.
+// Request is a node's verified certificate request.
 type Request struct {
 	Node string // id
 	key  *ecdsa.PublicKey
 }
 
-// ParseRequest reads and checks a request for a certificate, as DER. Of what it
-// says only the key counts, and the id is made from the key: a node can ask for
-// itself alone.
+// ParseRequest parses and verifies a DER certificate request. Only its key is used, and the id derives
+// from the key, so a node can request only its own certificate.
 func ParseRequest(der []byte) (Request, error) {
 	csr, err := x509.ParseCertificateRequest(der)
 	if err != nil {
@@ -121,36 +114,41 @@ func ParseRequest(der []byte) (Request, error) {
 	return Request{Node: idOf(csr.RawSubjectPublicKeyInfo), key: key}, nil
 }
 
-// Certify gives the certificate that was asked for, as DER.
+// Certify issues the requested certificate, as DER.
 func (c *CA) Certify(r Request, now time.Time) ([]byte, error) { return c.sign(r.Node, r.key, now) }
 
 func (c *CA) sign(node string, key *ecdsa.PublicKey, now time.Time) ([]byte, error) {
 	if err := errors.Join(checkID("node", node), checkID("cluster", c.cluster)); err != nil {
 		return nil, err
 	}
-	ends := now.Add(nodeLife)
-	if ends.After(c.cert.NotAfter) {
-		ends = c.cert.NotAfter
-	}
 	template := &x509.Certificate{
-		SerialNumber: newSerial(), Subject: pkix.Name{CommonName: "LPMOS node " + node},
-		DNSNames:  []string{nodeName(node, c.cluster)},
-		NotBefore: now.Add(-backdated), NotAfter: ends,
-		KeyUsage: x509.KeyUsageDigitalSignature, BasicConstraintsValid: true,
+		Subject:     pkix.Name{CommonName: "LPMOS node " + node},
+		DNSNames:    []string{nodeName(node, c.cluster)},
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}}
-	der, err := x509.CreateCertificate(rand.Reader, template, c.cert, key, c.key)
-	if err != nil {
-		return nil, fmt.Errorf("make the certificate of node %s: %w", node, err)
-	}
-	return der, nil
+	return c.certify(template, key, now)
 }
 
-func newSerial() *big.Int {
-	var b [16]byte
-	rand.Read(b[:])
-	b[0] &= 0x7f // a serial is no negative number
-	b[15] |= 1   // nor zero
-	return new(big.Int).SetBytes(b[:])
+// issue signs a certificate, which gets a random serial number.
+func issue(template, parent *x509.Certificate, pub crypto.PublicKey, signer crypto.Signer) (*x509.Certificate, error) {
+	der, err := x509.CreateCertificate(rand.Reader, template, parent, pub, signer)
+	if err != nil {
+		return nil, fmt.Errorf("create certificate %q: %w", template.Subject.CommonName, err)
+	}
+	return x509.ParseCertificate(der)
+}
+
+// certify signs a node or dashboard certificate that is valid for nodeLife, or until the CA expires.
+func (c *CA) certify(template *x509.Certificate, key *ecdsa.PublicKey, now time.Time) ([]byte, error) {
+	template.NotBefore, template.NotAfter = now.Add(-backdated), now.Add(nodeLife)
+	if template.NotAfter.After(c.cert.NotAfter) {
+		template.NotAfter = c.cert.NotAfter
+	}
+	template.KeyUsage, template.BasicConstraintsValid = x509.KeyUsageDigitalSignature, true
+	cert, err := issue(template, c.cert, key, c.key)
+	if err != nil {
+		return nil, err
+	}
+	return cert.Raw, nil
 }
 
 func parseCA(der []byte) (*x509.Certificate, error) {
@@ -159,7 +157,7 @@ func parseCA(der []byte) (*x509.Certificate, error) {
 		return nil, fmt.Errorf("read the cluster's certificate: %w", err)
 	}
 	if !cert.IsCA || !cert.MaxPathLenZero || !bytes.Equal(cert.RawIssuer, cert.RawSubject) {
-		return nil, errors.New("read the cluster's certificate: it is none of a cluster's authority")
+		return nil, errors.New("read the cluster's certificate: it is not a cluster's CA certificate")
 	}
 	return cert, nil
 }

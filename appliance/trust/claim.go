@@ -14,18 +14,17 @@ import (
 	"time"
 )
 
-// ClaimLife is how long a claim code may be shown: a slow machine has to fetch the
-// agent and start it.
+// ClaimLife is how long a claim code is valid: long enough for a slow machine to fetch and start the
+// agent.
 const ClaimLife = 10 * time.Minute
 
-// Claim is what a node says to a machine that boots the agent: that it was this
-// machine, here, and when. With it the agent begins its session. Any node can check
-// it, and making one costs the log nothing.
+// Claim records which machine booted the agent, where and when. The agent starts its session with it.
+// Any node can verify it, and issuing one needs no log entry.
 type Claim struct {
 	ID      string // 128 random bits in hex
 	MAC     [6]byte
 	IP      netip.Addr // IPv4
-	Node    [4]byte    // the beginning of the hash of the node's id: who made it
+	Node    [4]byte    // prefix of the hash of the issuing node's id
 	Expires time.Time
 }
 
@@ -37,12 +36,12 @@ const (
 	claimBytes    = claimIDBytes + 8 + 6 + 4 + 4
 )
 
-// Derive makes a key for one purpose out of the cluster's secret, the same at every
-// node. Purposes do not give each other away.
+// Derive derives a key for one purpose from the cluster's secret. It is the same on every node, and
+// reveals nothing about the keys for other purposes.
 func (s Secret) Derive(purpose string) (key [32]byte) {
 	b, err := hkdf.Key(sha256.New, s[:], nil, purpose, len(key))
 	if err != nil {
-		panic(err) // 32 bytes can always be had
+		panic(err) // cannot fail for 32 bytes
 	}
 	copy(key[:], b)
 	return key
@@ -54,7 +53,7 @@ type Claims struct {
 	node [4]byte
 }
 
-// Claims are those of the node's cluster.
+// Claims returns the issuer of claim codes for the node's cluster.
 func (id *Identity) Claims() Claims {
 	sum := sha256.Sum256([]byte(id.Node))
 	return Claims{key: id.Secret.Derive("lpmos claim"), node: [4]byte(sum[:4])}
@@ -74,7 +73,7 @@ func (c Claims) New(mac [6]byte, ip netip.Addr, now time.Time) (code string, err
 	return base64.RawURLEncoding.EncodeToString(append(b, c.mac(b)...)), nil
 }
 
-// mac is what only who knows the cluster's secret can make.
+// mac authenticates a code with the cluster's secret.
 func (c Claims) mac(b []byte) []byte {
 	h := hmac.New(sha256.New, c.key[:])
 	h.Write(b)
@@ -82,10 +81,9 @@ func (c Claims) mac(b []byte) []byte {
 }
 
 // ErrClaim says that a code was not made by a node of the cluster.
-var ErrClaim = errors.New("its claim code is none of this cluster's; start the machine anew")
+var ErrClaim = errors.New("its claim code is not from this cluster; restart the machine")
 
-// Parse reads a code and checks who made it. Whether it still may be used, and by
-// whom, is for others to say.
+// Parse reads a code and verifies its issuer. The caller checks its expiry and its bearer.
 func (c Claims) Parse(code string) (Claim, error) {
 	if len(code) != base64.RawURLEncoding.EncodedLen(claimBytes+claimMACBytes) {
 		return Claim{}, ErrClaim

@@ -52,7 +52,7 @@ func eachCrash(t *testing.T, try func(d disk, dir string) error, next func(t *te
 	}
 }
 
-func TestR19_ACrashWhileAClusterIsMade(t *testing.T) {
+func TestACrashWhileAClusterIsMade(t *testing.T) {
 	eachCrash(t,
 		func(d disk, dir string) error { _, err := d.found(dir, "", now); return err },
 		func(t *testing.T, dir string) {
@@ -69,7 +69,7 @@ func TestR19_ACrashWhileAClusterIsMade(t *testing.T) {
 		})
 }
 
-func TestR19_ACrashWhileTheMakingEnds(t *testing.T) {
+func TestACrashWhileTheMakingEnds(t *testing.T) {
 	for n := range 2 {
 		dir := t.TempDir()
 		id := found(t, dir)
@@ -89,7 +89,7 @@ func TestR19_ACrashWhileTheMakingEnds(t *testing.T) {
 	}
 }
 
-func TestR19_ACrashWhileANodeJoins(t *testing.T) {
+func TestACrashWhileANodeJoins(t *testing.T) {
 	ca, secret := newCA(t), NewSecret()
 	finish := func(j *Joining) (*Identity, error) {
 		return j.Finish(ca.Certificate(), answer(t, ca, j), secret)

@@ -2,8 +2,6 @@ package trust
 
 import (
 	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
@@ -11,21 +9,20 @@ import (
 	"fmt"
 	"net/netip"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
 
-// The files of what this node shows to browsers, beside its identity.
+// The dashboard's certificate and key, stored beside the identity.
 const (
 	peopleCertFile = "people.pem"
 	peopleKeyFile  = "people.key"
 )
 
-// ForPeople is the certificate this node shows to people: signed by the cluster's
-// authority, for the names and addresses they reach it by. It is no node's: with
-// it nobody can speak to other nodes. The one that is kept is used again as long as
-// it is good for all the hosts, so that who has trusted it by hand need not do so at
-// every start.
+// ForPeople returns the dashboard's certificate for the given names and addresses, signed by the
+// cluster's CA. Peers do not accept it as a node certificate. The stored one is reused while it covers
+// all hosts, so that users need not trust a new one after every start.
 func (id *Identity) ForPeople(caDER, sealed []byte, hosts []string, now time.Time) (*tls.Certificate, error) {
 	if kept, err := id.keptForPeople(); err == nil && now.After(kept.Leaf.NotBefore) && now.Before(kept.Leaf.NotBefore.Add(backdated+renewAfter)) &&
 		covers(kept.Leaf, hosts) {
@@ -35,22 +32,18 @@ func (id *Identity) ForPeople(caDER, sealed []byte, hosts []string, now time.Tim
 	if err != nil {
 		return nil, err
 	}
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	key, keyPEM, err := newKey()
 	if err != nil {
-		return nil, fmt.Errorf("make the key for people: %w", err)
+		return nil, err
 	}
 	der, err := ca.signHosts(id.Node, hosts, &key.PublicKey, now)
 	if err != nil {
 		return nil, err
 	}
-	keyDER, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		return nil, fmt.Errorf("make the key for people: %w", err)
-	}
-	err = errors.Join(id.disk.write(filepath.Join(id.dir, peopleKeyFile), encodePEM("PRIVATE KEY", keyDER)),
+	err = errors.Join(id.disk.write(filepath.Join(id.dir, peopleKeyFile), keyPEM),
 		id.disk.write(filepath.Join(id.dir, peopleCertFile), encodePEM("CERTIFICATE", der)))
 	if err != nil {
-		return nil, fmt.Errorf("keep the certificate for people: %w", err)
+		return nil, fmt.Errorf("save the dashboard certificate: %w", err)
 	}
 	return id.keptForPeople()
 }
@@ -60,50 +53,32 @@ func (id *Identity) keptForPeople() (*tls.Certificate, error) {
 	if err != nil {
 		return nil, err
 	}
-	keyDER, err := readPEM(id.dir, peopleKeyFile, "PRIVATE KEY")
+	key, err := readKey(id.dir, peopleKeyFile)
 	if err != nil {
 		return nil, err
 	}
-	parsed, err := x509.ParsePKCS8PrivateKey(keyDER)
-	if err != nil {
-		return nil, fmt.Errorf("read the key for people: %w", err)
-	}
-	key, ok := parsed.(*ecdsa.PrivateKey)
-	if !ok {
-		return nil, errors.New("the key for people is of another kind")
-	}
 	leaf, err := x509.ParseCertificate(der)
 	if err != nil {
-		return nil, fmt.Errorf("read the certificate for people: %w", err)
+		return nil, fmt.Errorf("read the dashboard certificate: %w", err)
 	}
 	if !key.PublicKey.Equal(leaf.PublicKey) || leaf.CheckSignatureFrom(id.CA) != nil {
-		return nil, errors.New("the certificate for people is not this node's")
+		return nil, errors.New("the dashboard certificate is not this node's")
 	}
 	return &tls.Certificate{Certificate: [][]byte{der, id.CA.Raw}, PrivateKey: key, Leaf: leaf}, nil
 }
 
 func covers(cert *x509.Certificate, hosts []string) bool {
-	for _, h := range hosts {
-		if cert.VerifyHostname(h) != nil {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(hosts, func(h string) bool { return cert.VerifyHostname(h) != nil })
 }
 
 // signHosts certifies a key for names and addresses by which people reach a node.
 func (c *CA) signHosts(node string, hosts []string, key *ecdsa.PublicKey, now time.Time) ([]byte, error) {
-	ends := now.Add(nodeLife)
-	if ends.After(c.cert.NotAfter) {
-		ends = c.cert.NotAfter
-	}
 	template := &x509.Certificate{
-		SerialNumber: newSerial(), Subject: pkix.Name{CommonName: "LPMOS dashboard of node " + node},
-		NotBefore: now.Add(-backdated), NotAfter: ends,
-		KeyUsage: x509.KeyUsageDigitalSignature, BasicConstraintsValid: true, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}
+		Subject:     pkix.Name{CommonName: "LPMOS dashboard of node " + node},
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}
 	for _, h := range hosts {
 		if strings.HasSuffix(strings.ToLower(h), nameSuffix) {
-			return nil, fmt.Errorf("make the certificate for people: %s is a name that nodes know each other by", h)
+			return nil, fmt.Errorf("create the dashboard certificate: %s is a name reserved for nodes", h)
 		}
 		if ip, err := netip.ParseAddr(h); err == nil {
 			template.IPAddresses = append(template.IPAddresses, ip.AsSlice())
@@ -111,9 +86,5 @@ func (c *CA) signHosts(node string, hosts []string, key *ecdsa.PublicKey, now ti
 			template.DNSNames = append(template.DNSNames, h)
 		}
 	}
-	der, err := x509.CreateCertificate(rand.Reader, template, c.cert, key, c.key)
-	if err != nil {
-		return nil, fmt.Errorf("make the certificate for people: %w", err)
-	}
-	return der, nil
+	return c.certify(template, key, now)
 }

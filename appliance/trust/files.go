@@ -13,7 +13,7 @@ import (
 
 // The files of an identity, below the data directory.
 const (
-	dirName     = "trust"         // whole, or not there
+	dirName     = "trust"         // complete or absent
 	foundName   = "trust.new"     // an identity being made; worthless until it is renamed
 	joiningName = "trust.joining" // the key of a node that is about to join
 
@@ -22,13 +22,12 @@ const (
 	keyFile     = "node.key"
 	secretFile  = "secret"
 	clusterFile = "cluster"
-	// sealedFile is there only until the log of a new cluster holds what is in it.
+	// sealedFile exists only until a new cluster's log holds its contents.
 	sealedFile = "ca.sealed"
 )
 
-// disk writes files so that they are there whole or not at all, even after a
-// power cut. Before each step that a crash could part from the next it calls
-// step, which only tests set.
+// disk writes files atomically, even across a power cut. It calls step, which only tests set, at each
+// point where a crash could interrupt it.
 type disk struct{ step func(what string) error }
 
 func (d disk) at(what string) error {
@@ -94,7 +93,7 @@ func (d disk) sync(dir string) error {
 // maxFile is far more than any file of an identity has.
 const maxFile = 64 << 10
 
-// read gives what a file holds that nobody but the node's user may read.
+// read reads a file that must be readable only by the node's user.
 func read(path string) ([]byte, error) {
 	f, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -110,11 +109,11 @@ func read(path string) ([]byte, error) {
 	}
 	switch mode := info.Mode(); {
 	case !mode.IsRegular():
-		return nil, fmt.Errorf("%s is no file", path)
+		return nil, fmt.Errorf("%s is not a regular file", path)
 	case mode.Perm()&0o077 != 0:
-		return nil, fmt.Errorf("%s is open to other users of this host (mode %04o): close it with chmod 600, and think about who may have read it", path, mode.Perm())
+		return nil, fmt.Errorf("%s is open to other users of this host (mode %04o): run chmod 600, and consider who may have read it", path, mode.Perm())
 	case mode.Perm()&0o400 == 0:
-		return nil, fmt.Errorf("%s may not be read by its owner (mode %04o): chmod 600 gives it back", path, mode.Perm())
+		return nil, fmt.Errorf("%s is not readable by its owner (mode %04o): run chmod 600", path, mode.Perm())
 	case info.Size() == 0:
 		return nil, fmt.Errorf("%s is empty", path)
 	}
@@ -125,7 +124,7 @@ func read(path string) ([]byte, error) {
 	return b, err
 }
 
-// exists says whether something has that name; what cannot be looked at counts.
+// exists reports whether path exists, assuming that it does if that cannot be checked.
 func exists(path string) bool {
 	_, err := os.Lstat(path)
 	return !errors.Is(err, fs.ErrNotExist)
@@ -139,7 +138,7 @@ func encodePEM(kind string, der []byte) []byte {
 func decodePEM(kind string, b []byte) ([]byte, error) {
 	block, rest := pem.Decode(b)
 	if block == nil || block.Type != kind || len(bytes.TrimSpace(rest)) > 0 {
-		return nil, fmt.Errorf("it does not hold one %s", kind)
+		return nil, fmt.Errorf("it does not contain exactly one %s", kind)
 	}
 	return block.Bytes, nil
 }

@@ -10,13 +10,11 @@ import (
 	"time"
 )
 
-// Found makes a cluster with this node in it, and keeps the node's identity in
-// the data directory. node is the id of one that had no cluster until now;
-// empty, the id is made from the key.
+// Found creates a cluster with this node in it, and saves the node's identity in the data directory.
+// node is the id of an existing node without a cluster; if empty, the id derives from the key.
 //
-// The identity is there whole or not at all: whatever a crash leaves, the next
-// Found begins anew. The sealed key of the authority lies beside it until the
-// log holds it and Founded is called.
+// The identity is written atomically: after a crash, the next Found starts over. The encrypted CA key
+// is stored beside it until the log holds it and Founded is called.
 func Found(dataDir, node string, now time.Time) (*Identity, error) {
 	return disk{}.found(dataDir, node, now)
 }
@@ -36,7 +34,7 @@ func (d disk) found(dataDir, node string, now time.Time) (*Identity, error) {
 		return nil, err
 	}
 	if node == "" {
-		if node, err = nodeOf(key); err != nil {
+		if node, err = keyID(key); err != nil {
 			return nil, err
 		}
 	}
@@ -63,20 +61,19 @@ func (d disk) found(dataDir, node string, now time.Time) (*Identity, error) {
 		err = d.rename(dir, filepath.Join(dataDir, dirName))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("keep the keys of a new cluster: %w", err)
+		return nil, fmt.Errorf("save the keys of a new cluster: %w", err)
 	}
 	return d.load(dataDir)
 }
 
-// Founding gives the sealed key of a cluster whose log does not hold it yet, or
-// nil. Only a node that still has it may begin a log of its own: any other waits
-// until the members let it in.
+// Founding returns the encrypted CA key if the log does not hold it yet, or nil. Only a node that
+// still has it may start a new log; any other waits to be admitted.
 func (id *Identity) Founding() []byte { return id.sealed }
 
-// Founded is told once the log holds the sealed key.
+// Founded must be called once the log holds the encrypted key.
 func (id *Identity) Founded() error {
 	if err := id.disk.remove(filepath.Join(id.dir, sealedFile)); err != nil {
-		return fmt.Errorf("end the making of the cluster: %w", err)
+		return fmt.Errorf("finish creating the cluster: %w", err)
 	}
 	id.sealed = nil
 	return nil
@@ -85,19 +82,19 @@ func (id *Identity) Founded() error {
 func newKey() (*ecdsa.PrivateKey, []byte, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, nil, fmt.Errorf("make the node's key: %w", err)
+		return nil, nil, fmt.Errorf("create a key: %w", err)
 	}
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
-		return nil, nil, fmt.Errorf("make the node's key: %w", err)
+		return nil, nil, fmt.Errorf("create a key: %w", err)
 	}
 	return key, encodePEM("PRIVATE KEY", der), nil
 }
 
-func nodeOf(key *ecdsa.PrivateKey) (string, error) {
+func keyID(key *ecdsa.PrivateKey) (string, error) {
 	spki, err := x509.MarshalPKIXPublicKey(&key.PublicKey)
 	if err != nil {
-		return "", fmt.Errorf("name the node: %w", err)
+		return "", fmt.Errorf("derive an id from a key: %w", err)
 	}
 	return idOf(spki), nil
 }

@@ -42,7 +42,7 @@ func TestAMachineBelievesAGrantOfItsCluster(t *testing.T) {
 		}
 	}
 	if _, _, err := NodeOf(made.cert); err == nil {
-		t.Error("the certificate for grants is taken for a node's")
+		t.Error("the grant certificate is taken for a node's")
 	}
 }
 

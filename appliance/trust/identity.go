@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// Identity is who a node is, and by what it proves it.
+// Identity is a node's id with the keys that prove it.
 type Identity struct {
 	Node    string // id
 	Cluster string // id
@@ -30,10 +30,10 @@ type Identity struct {
 }
 
 // ErrDamaged says that an identity on disk cannot be used as it is.
-var ErrDamaged = errors.New("the keys of this node cannot be used; put its directory trust back as it was, or give it an empty data directory and let it join anew")
+var ErrDamaged = errors.New("the keys of this node cannot be used; restore its trust directory, or join again with an empty data directory")
 
-// Load reads the identity in a data directory. It is fs.ErrNotExist if there is
-// none; one that is not whole, or not this node's alone, is refused.
+// Load reads the identity in a data directory. It returns fs.ErrNotExist if there is none, and refuses
+// one that is incomplete or accessible to other users.
 func Load(dataDir string) (*Identity, error) { return disk{}.load(dataDir) }
 
 func (d disk) load(dataDir string) (*Identity, error) {
@@ -43,7 +43,7 @@ func (d disk) load(dataDir string) (*Identity, error) {
 		return nil, fmt.Errorf("read the keys of this node: %w", err)
 	}
 	if err == nil && info.Mode().Perm()&0o077 != 0 {
-		err = fmt.Errorf("%s is open to other users of this host (mode %04o): close it with chmod 700, and think about who may have read it", dir, info.Mode().Perm())
+		err = fmt.Errorf("%s is open to other users of this host (mode %04o): run chmod 700, and consider who may have read it", dir, info.Mode().Perm())
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrDamaged, err)
@@ -75,7 +75,7 @@ func (d disk) parse(dir string) (*Identity, error) {
 	if id.CA, err = parseCA(caDER); err != nil {
 		return nil, fmt.Errorf("%s: %w", filepath.Join(dir, caFile), err)
 	}
-	if id.key, err = readKey(dir); err != nil {
+	if id.key, err = readKey(dir, keyFile); err != nil {
 		return nil, err
 	}
 	der, err := readPEM(dir, certFile, "CERTIFICATE")
@@ -86,7 +86,7 @@ func (d disk) parse(dir string) (*Identity, error) {
 		return nil, fmt.Errorf("%s: %w", filepath.Join(dir, certFile), err)
 	}
 	if id.Cluster != cluster {
-		return nil, fmt.Errorf("%s says cluster %.80q, the certificate beside it %s", filepath.Join(dir, clusterFile), cluster, id.Cluster)
+		return nil, fmt.Errorf("%s says cluster %.80q, but the certificate says %s", filepath.Join(dir, clusterFile), cluster, id.Cluster)
 	}
 	if exists(filepath.Join(dir, sealedFile)) {
 		if id.sealed, err = read(filepath.Join(dir, sealedFile)); err != nil {
@@ -96,8 +96,8 @@ func (d disk) parse(dir string) (*Identity, error) {
 	return id, nil
 }
 
-// take makes a certificate the node's, if it is of its key and its cluster. One
-// that has ended is taken: the node can renew it.
+// take adopts a certificate that matches the node's key and cluster. An expired one is accepted,
+// because the node can renew it.
 func (id *Identity) take(der []byte) error {
 	leaf, err := x509.ParseCertificate(der)
 	if err != nil {
@@ -119,14 +119,13 @@ func (id *Identity) take(der []byte) error {
 		id.Node, id.Cluster = node, cluster
 	}
 	if node != id.Node || cluster != id.Cluster {
-		return fmt.Errorf("the certificate is of node %s in cluster %s, and this is node %s in cluster %s", node, cluster, id.Node, id.Cluster)
+		return fmt.Errorf("the certificate is for node %s in cluster %s, but this is node %s in cluster %s", node, cluster, id.Node, id.Cluster)
 	}
 	id.cert.Store(&tls.Certificate{Certificate: [][]byte{der, id.CA.Raw}, PrivateKey: id.key, Leaf: leaf})
 	return nil
 }
 
-// Certificate is the node's, and behind it that of the cluster's authority. It
-// changes when it is renewed.
+// Certificate returns the node's certificate followed by the CA's. It changes on renewal.
 func (id *Identity) Certificate() *tls.Certificate { return id.cert.Load() }
 
 // Due says whether it is time to renew the certificate.
@@ -135,12 +134,11 @@ func (id *Identity) Due(now time.Time) bool {
 	return now.After(leaf.NotBefore.Add(backdated+renewAfter)) || now.After(leaf.NotAfter)
 }
 
-// Renew gives the node a certificate that holds from now on. Any node can: it
-// has the secret, and the log has the authority's certificate and sealed key.
-// The key stays what it is, since the node's id is made from it.
+// Renew issues the node a new certificate. Any node can do so: it has the secret, and the log has the
+// CA's certificate and encrypted key. The node's key stays, since its id derives from it.
 func (id *Identity) Renew(caDER, sealed []byte, now time.Time) error {
 	if !bytes.Equal(caDER, id.CA.Raw) {
-		return errors.New("renew the certificate: the log is of a cluster with another authority than this node's")
+		return errors.New("renew the certificate: the log and this node have different certificate authorities")
 	}
 	ca, err := OpenCA(id.Cluster, caDER, sealed, id.Secret)
 	if err != nil {
@@ -151,7 +149,7 @@ func (id *Identity) Renew(caDER, sealed []byte, now time.Time) error {
 		return err
 	}
 	if err := id.disk.write(filepath.Join(id.dir, certFile), encodePEM("CERTIFICATE", der)); err != nil {
-		return fmt.Errorf("keep the new certificate: %w", err)
+		return fmt.Errorf("save the new certificate: %w", err)
 	}
 	return id.take(der)
 }
@@ -173,18 +171,18 @@ func readPEM(dir, name, kind string) ([]byte, error) {
 	return der, nil
 }
 
-func readKey(dir string) (*ecdsa.PrivateKey, error) {
-	der, err := readPEM(dir, keyFile, "PRIVATE KEY")
+func readKey(dir, name string) (*ecdsa.PrivateKey, error) {
+	der, err := readPEM(dir, name, "PRIVATE KEY")
 	if err != nil {
 		return nil, err
 	}
 	parsed, err := x509.ParsePKCS8PrivateKey(der)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", filepath.Join(dir, keyFile), err)
+		return nil, fmt.Errorf("%s: %w", filepath.Join(dir, name), err)
 	}
 	key, ok := parsed.(*ecdsa.PrivateKey)
 	if !ok {
-		return nil, fmt.Errorf("%s holds no ECDSA key", filepath.Join(dir, keyFile))
+		return nil, fmt.Errorf("%s holds no ECDSA key", filepath.Join(dir, name))
 	}
 	return key, nil
 }

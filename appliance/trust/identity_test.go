@@ -72,7 +72,7 @@ func TestANodeThatIsOlderThanItsClusterKeepsItsID(t *testing.T) {
 	if err != nil || id.Node != "01k0000000000000000000000a" {
 		t.Fatalf("%v", err)
 	}
-	if _, err := Found(t.TempDir(), "Node One", now); err == nil || !strings.Contains(err.Error(), "small letters") {
+	if _, err := Found(t.TempDir(), "Node One", now); err == nil || !strings.Contains(err.Error(), "lower-case letters") {
 		t.Errorf("an id that is no part of a name: %v", err)
 	}
 }
@@ -101,13 +101,13 @@ func TestDamagedIdentitiesAreRefused(t *testing.T) {
 		{"huge secret", overwrite(secretFile, strings.Repeat("a", 1<<20)), "larger than any key"},
 		{"a directory for a file", func(d string) error {
 			return errors.Join(os.Remove(filepath.Join(d, secretFile)), os.Mkdir(filepath.Join(d, secretFile), 0o700))
-		}, "is no file"},
+		}, "is not a regular file"},
 		{"no secret", func(d string) error { return os.Remove(filepath.Join(d, secretFile)) }, "secret is missing"},
 		{"no key", func(d string) error { return os.Remove(filepath.Join(d, keyFile)) }, "node.key is missing"},
 		{"no certificate", func(d string) error { return os.Remove(filepath.Join(d, certFile)) }, "node.pem is missing"},
 		{"no authority", func(d string) error { return os.Remove(filepath.Join(d, caFile)) }, "ca.pem is missing"},
 		{"no cluster", func(d string) error { return os.Remove(filepath.Join(d, clusterFile)) }, "cluster is missing"},
-		{"no PEM", overwrite(keyFile, "hello"), "does not hold one PRIVATE KEY"},
+		{"no PEM", overwrite(keyFile, "hello"), "does not contain exactly one PRIVATE KEY"},
 		{"no key in the PEM", overwrite(keyFile, string(encodePEM("PRIVATE KEY", []byte("x")))), "node.key"},
 		{"another node's key", copied(keyFile), "not for this node's key"},
 		{"another node's certificate", copied(certFile), "unknown authority"},
@@ -152,7 +152,7 @@ func TestRenewal(t *testing.T) {
 	}
 
 	other := found(t, t.TempDir())
-	if err := id.Renew(other.CA.Raw, other.Founding(), later); err == nil || !strings.Contains(err.Error(), "another authority") {
+	if err := id.Renew(other.CA.Raw, other.Founding(), later); err == nil || !strings.Contains(err.Error(), "different certificate authorities") {
 		t.Errorf("another cluster renewed it: %v", err)
 	}
 	if err := id.Renew(id.CA.Raw, other.Founding(), later); err == nil {

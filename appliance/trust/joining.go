@@ -10,9 +10,8 @@ import (
 	"path/filepath"
 )
 
-// Joining is a node that has a key and no cluster yet. The key is kept before
-// anybody is asked: whenever the node dies, it comes back as the same node, for
-// which its token still counts.
+// Joining is a node that has a key but no cluster yet. The key is saved before the request is sent, so
+// after a crash it is the same node and its token is still valid.
 type Joining struct {
 	Node string // id
 
@@ -21,15 +20,14 @@ type Joining struct {
 	key     *ecdsa.PrivateKey
 }
 
-// BeginJoin makes the key of a node that is about to join, or takes up again
-// what an earlier try left.
+// BeginJoin creates the key of a joining node, or reuses that of an earlier attempt.
 func BeginJoin(dataDir string) (*Joining, error) { return disk{}.beginJoin(dataDir) }
 
 func (d disk) beginJoin(dataDir string) (*Joining, error) {
 	j := &Joining{dataDir: dataDir, disk: d}
 	dir := j.dir()
 	fail := func(err error) (*Joining, error) {
-		return nil, fmt.Errorf("keep the key of a node that joins in %s: %w", dir, err)
+		return nil, fmt.Errorf("save the joining node's key in %s: %w", dir, err)
 	}
 	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
 		return fail(err)
@@ -47,10 +45,10 @@ func (d disk) beginJoin(dataDir string) (*Joining, error) {
 		}
 	}
 	var err error
-	if j.key, err = readKey(dir); err != nil {
+	if j.key, err = readKey(dir, keyFile); err != nil {
 		return fail(fmt.Errorf("%w; remove that directory and join with a new token", err))
 	}
-	if j.Node, err = nodeOf(j.key); err != nil {
+	if j.Node, err = keyID(j.key); err != nil {
 		return fail(err)
 	}
 	return j, nil
@@ -58,15 +56,14 @@ func (d disk) beginJoin(dataDir string) (*Joining, error) {
 
 func (j *Joining) dir() string { return filepath.Join(j.dataDir, joiningName) }
 
-// Unfinished says whether a data directory holds a join that did not end, and
-// where.
+// Unfinished reports whether a data directory holds an unfinished join, and where.
 func Unfinished(dataDir string) (dir string, is bool) {
 	dir = filepath.Join(dataDir, joiningName)
 	return dir, exists(dir) && !exists(filepath.Join(dataDir, dirName))
 }
 
-// Request is what the node asks its certificate with: it proves that the key is
-// its own. What the name in it says does not count.
+// Request returns a certificate request, which proves that the node holds its key. The name in it is
+// ignored.
 func (j *Joining) Request() ([]byte, error) {
 	der, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{}, j.key)
 	if err != nil {
@@ -75,8 +72,8 @@ func (j *Joining) Request() ([]byte, error) {
 	return der, nil
 }
 
-// Finish keeps what the cluster answered: the certificates as DER and the secret.
-// From then on the node is a node of that cluster.
+// Finish saves the cluster's answer: the certificates as DER and the secret. From then on the node
+// belongs to that cluster.
 func (j *Joining) Finish(caDER, certDER []byte, secret Secret) (*Identity, error) {
 	ca, err := parseCA(caDER)
 	if err != nil {
@@ -84,10 +81,10 @@ func (j *Joining) Finish(caDER, certDER []byte, secret Secret) (*Identity, error
 	}
 	id := &Identity{CA: ca, key: j.key}
 	if err := id.take(certDER); err != nil {
-		return nil, fmt.Errorf("the certificate that the cluster gave: %w", err)
+		return nil, fmt.Errorf("the certificate issued by the cluster: %w", err)
 	}
 	if id.Node != j.Node {
-		return nil, fmt.Errorf("the cluster gave a certificate for node %s, and this is %s", id.Node, j.Node)
+		return nil, fmt.Errorf("the cluster issued a certificate for node %s, but this is %s", id.Node, j.Node)
 	}
 	for _, f := range []struct {
 		name    string
@@ -97,11 +94,11 @@ func (j *Joining) Finish(caDER, certDER []byte, secret Secret) (*Identity, error
 		{certFile, encodePEM("CERTIFICATE", certDER)},
 	} {
 		if err := j.disk.write(filepath.Join(j.dir(), f.name), f.content); err != nil {
-			return nil, fmt.Errorf("keep what the cluster gave: %w", err)
+			return nil, fmt.Errorf("save the cluster's credentials: %w", err)
 		}
 	}
 	if err := j.disk.rename(j.dir(), filepath.Join(j.dataDir, dirName)); err != nil {
-		return nil, fmt.Errorf("keep what the cluster gave: %w", err)
+		return nil, fmt.Errorf("save the cluster's credentials: %w", err)
 	}
 	return j.disk.load(j.dataDir)
 }

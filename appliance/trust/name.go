@@ -17,15 +17,15 @@ const (
 
 func nodeName(node, cluster string) string { return namePrefix + node + "." + cluster + nameSuffix }
 
-// NodeOf says whose certificate this is: which node of which cluster. It judges
-// neither who signed it nor for how long.
+// NodeOf returns the node and cluster that a certificate names. It checks neither signature nor
+// validity.
 func NodeOf(cert *x509.Certificate) (node, cluster string, err error) {
 	if len(cert.DNSNames) != 1 {
-		return "", "", fmt.Errorf("it is no certificate of a node: it has %d names", len(cert.DNSNames))
+		return "", "", fmt.Errorf("it is not a node certificate: it has %d names", len(cert.DNSNames))
 	}
 	node, cluster, ok := parseName(cert.DNSNames[0])
 	if !ok {
-		return "", "", fmt.Errorf("it is no certificate of a node: it is for %.80q", cert.DNSNames[0])
+		return "", "", fmt.Errorf("it is not a node certificate: it is for %.80q", cert.DNSNames[0])
 	}
 	return node, cluster, nil
 }
@@ -38,8 +38,8 @@ func parseName(name string) (node, cluster string, ok bool) {
 	return node, cluster, ok
 }
 
-// ValidID says whether id can name a node or a cluster: small letters, digits
-// and dashes inside, 63 at most, as a part of a DNS name.
+// ValidID reports whether id can name a node or a cluster. It must be a DNS label: at most 63
+// lower-case letters, digits and inner dashes.
 func ValidID(id string) bool {
 	if id == "" || len(id) > 63 || id[0] == '-' || id[len(id)-1] == '-' {
 		return false
@@ -47,7 +47,7 @@ func ValidID(id string) bool {
 	return strings.Trim(id, "abcdefghijklmnopqrstuvwxyz0123456789-") == ""
 }
 
-// idOf makes an id that is this public key's alone.
+// idOf derives an id from a public key.
 func idOf(spki []byte) string {
 	sum := sha256.Sum256(spki)
 	return strings.ToLower(base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(sum[:16]))
@@ -57,12 +57,12 @@ func idOf(spki []byte) string {
 // key of a certificate.
 type Fingerprint [sha256.Size]byte
 
-// FingerprintOf takes it from a certificate.
+// FingerprintOf returns a certificate's fingerprint.
 func FingerprintOf(cert *x509.Certificate) Fingerprint {
 	return sha256.Sum256(cert.RawSubjectPublicKeyInfo)
 }
 
-// String is in groups that people can compare.
+// String formats it in groups that are easy to compare.
 func (f Fingerprint) String() string {
 	var groups []string
 	for i := 0; i < len(f); i += 4 {
@@ -73,7 +73,7 @@ func (f Fingerprint) String() string {
 
 func checkID(what, id string) error {
 	if !ValidID(id) {
-		return errors.New(what + " id " + fmt.Sprintf("%.80q", id) + " cannot stand in a certificate: it takes small letters, digits and dashes, 63 at most")
+		return errors.New(what + " id " + fmt.Sprintf("%.80q", id) + " is not valid in a certificate: use at most 63 lower-case letters, digits and dashes")
 	}
 	return nil
 }

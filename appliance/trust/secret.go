@@ -9,11 +9,10 @@ import (
 	"fmt"
 )
 
-// Secret is known to every node of a cluster and to nobody else. What the log
-// and backups may hold of keys is sealed under it.
+// Secret is known only to the nodes of a cluster. It encrypts the keys in the log and in backups.
 type Secret [32]byte
 
-// NewSecret makes one.
+// NewSecret creates a random secret.
 func NewSecret() (s Secret) {
 	rand.Read(s[:])
 	return s
@@ -39,29 +38,28 @@ func (Secret) GoString() string { return "[redacted]" }
 // MarshalText is what JSON gets, in logs as in answers.
 func (Secret) MarshalText() ([]byte, error) { return []byte("[redacted]"), nil }
 
-// sealFormat is the first byte of what is sealed.
+// sealFormat is the first byte of a ciphertext.
 const sealFormat = 1
 
-// Seal encrypts b, which only Open with the same secret and the same purpose
-// gives back.
+// Seal encrypts b. Open needs the same secret and purpose to decrypt it.
 func (s Secret) Seal(purpose string, b []byte) []byte {
 	out := []byte{sealFormat}
 	return s.gcm().Seal(out, nil, b, []byte(purpose))
 }
 
-// Open gives back what was sealed for this purpose.
+// Open decrypts what Seal encrypted for this purpose.
 func (s Secret) Open(purpose string, sealed []byte) ([]byte, error) {
 	if len(sealed) == 0 || sealed[0] != sealFormat {
-		return nil, errors.New("it was not sealed by this version of lpmos")
+		return nil, errors.New("it was not encrypted by this version of lpmos")
 	}
 	b, err := s.gcm().Open(nil, nil, sealed[1:], []byte(purpose))
 	if err != nil {
-		return nil, errors.New("it does not open with this node's secret: one of them is of another cluster, or altered")
+		return nil, errors.New("this node's secret does not decrypt it: one of them is from another cluster, or was altered")
 	}
 	return b, nil
 }
 
-// gcm puts a random nonce before what it seals; a cluster seals a handful of keys.
+// gcm prepends a random nonce, which is safe for the handful of keys that a cluster encrypts.
 func (s Secret) gcm() cipher.AEAD {
 	block, err := aes.NewCipher(s[:])
 	if err != nil {

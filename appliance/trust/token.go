@@ -14,18 +14,18 @@ import (
 // tokenFormat begins every token.
 const tokenFormat = "LP1"
 
-// printAnother is the way out of every token that does not do.
+// printAnother is the advice for every unusable token.
 const printAnother = "print a new one on a node of the cluster with: lpmos node token"
 
-// Token lets one node into a cluster. It names the authority, so that the new
-// node tells its secret to nobody else.
+// Token lets one node join a cluster. It identifies the CA, so that the new node sends its secret to
+// no other cluster.
 type Token struct {
 	CA     Fingerprint
 	ID     string // names the token in the cluster's state
 	secret [16]byte
 }
 
-// NewToken makes one for the cluster of this authority, given as DER.
+// NewToken creates a token for the cluster with this CA certificate, given as DER.
 func NewToken(caDER []byte) (Token, error) {
 	ca, err := parseCA(caDER)
 	if err != nil {
@@ -38,7 +38,7 @@ func NewToken(caDER []byte) (Token, error) {
 	return t, nil
 }
 
-// Text is the token as people carry it, with its secret.
+// Text is the token as users copy it, including its secret.
 func (t Token) Text() string {
 	return strings.Join([]string{tokenFormat, hex.EncodeToString(t.CA[:]), t.ID, t.Secret()}, ".")
 }
@@ -66,7 +66,7 @@ func HashSecret(secret string) string {
 func ParseToken(text string) (Token, error) {
 	parts := strings.Split(text, ".")
 	if parts[0] != tokenFormat {
-		return Token{}, errors.New("this is no join token, which begins with " + tokenFormat + ".; " + printAnother)
+		return Token{}, errors.New("this is not a join token: those begin with " + tokenFormat + ".; " + printAnother)
 	}
 	if len(parts) != 4 {
 		return Token{}, fmt.Errorf("the join token has %d parts between its dots instead of 4; copy all of it, or %s", len(parts), printAnother)
@@ -78,7 +78,7 @@ func ParseToken(text string) (Token, error) {
 	return t, nil
 }
 
-// unhex fills to with exactly what small hex digits say.
+// unhex decodes lower-case hex that fills to exactly.
 func unhex(to []byte, digits string) bool {
 	if len(digits) != 2*len(to) || strings.ToLower(digits) != digits {
 		return false
@@ -87,12 +87,11 @@ func unhex(to []byte, digits string) bool {
 	return err == nil
 }
 
-// Prove checks that a node that showed these certificates is of the cluster the
-// token is for, and gives that cluster's id. Nothing of the token may be told to
-// a node before.
+// Prove checks that these certificates belong to a node of the token's cluster, and returns the
+// cluster's id. No part of the token may be sent before that.
 func (t Token) Prove(shown []*x509.Certificate, now time.Time) (cluster string, err error) {
 	if len(shown) < 2 {
-		return "", errors.New("it is no node of a cluster: it does not show the authority it is of")
+		return "", errors.New("it is not a cluster node: it presents no CA certificate")
 	}
 	var ca *x509.Certificate
 	for _, cert := range shown[1:] {
@@ -101,12 +100,12 @@ func (t Token) Prove(shown []*x509.Certificate, now time.Time) (cluster string, 
 		}
 	}
 	if ca == nil {
-		return "", fmt.Errorf("it is of another cluster: the token is for the one with fingerprint\n  %s\nand it shows\n  %s\nask a node of the right cluster, or %s",
+		return "", fmt.Errorf("it belongs to another cluster: the token is for the one with fingerprint\n  %s\nbut it presents\n  %s\nask a node of the right cluster, or %s",
 			t.CA, FingerprintOf(shown[len(shown)-1]), printAnother)
 	}
 	leaf := shown[0]
 	if now.Before(leaf.NotBefore) || now.After(leaf.NotAfter) {
-		return "", fmt.Errorf("its certificate holds from %s to %s, and the clock here says %s: set the clock that is wrong",
+		return "", fmt.Errorf("its certificate is valid from %s to %s, but the clock here says %s: correct whichever clock is wrong",
 			leaf.NotBefore.UTC().Format(time.DateTime), leaf.NotAfter.UTC().Format(time.DateTime), now.UTC().Format(time.DateTime))
 	}
 	roots := x509.NewCertPool()

@@ -31,9 +31,9 @@ func TestBadTokens(t *testing.T) {
 	good := newToken(t, newCA(t)).Text()
 	parts := strings.Split(good, ".")
 	for _, c := range []struct{ name, text, want string }{
-		{"empty", "", "is no join token"},
-		{"something else", "hello", "is no join token"},
-		{"a later format", "LP2" + good[3:], "is no join token"},
+		{"empty", "", "is not a join token"},
+		{"something else", "hello", "is not a join token"},
+		{"a later format", "LP2" + good[3:], "is not a join token"},
 		{"one part missing", strings.Join(parts[:3], "."), "3 parts"},
 		{"one too many", good + ".x", "5 parts"},
 		{"cut short", good[:len(good)-1], "altered or cut short"},
@@ -68,13 +68,13 @@ func TestATokenProvesItsClusterAlone(t *testing.T) {
 		at    time.Time
 		want  string
 	}{
-		{"nothing", nil, now, "does not show the authority"},
-		{"no authority", []*x509.Certificate{leaf}, now, "does not show the authority"},
-		{"another cluster", []*x509.Certificate{strangers, theirs.cert}, now, "it is of another cluster"},
+		{"nothing", nil, now, "presents no CA certificate"},
+		{"no authority", []*x509.Certificate{leaf}, now, "presents no CA certificate"},
+		{"another cluster", []*x509.Certificate{strangers, theirs.cert}, now, "it belongs to another cluster"},
 		{"our authority shown by a stranger", []*x509.Certificate{strangers, ours.cert}, now, "not signed by"},
-		{"the authority itself", []*x509.Certificate{ours.cert, ours.cert}, now, "no certificate of a node"},
+		{"the authority itself", []*x509.Certificate{ours.cert, ours.cert}, now, "not a node certificate"},
 		{"a clock that is behind", []*x509.Certificate{leaf, ours.cert}, now.AddDate(-26, 0, 0), "the clock here says 2000-03-01 12:00:00"},
-		{"a clock that is ahead", []*x509.Certificate{leaf, ours.cert}, now.AddDate(1, 0, 0), "set the clock that is wrong"},
+		{"a clock that is ahead", []*x509.Certificate{leaf, ours.cert}, now.AddDate(1, 0, 0), "correct whichever clock is wrong"},
 	} {
 		if _, err := token.Prove(c.shown, c.at); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v", c.name, err)

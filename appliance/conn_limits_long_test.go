@@ -1,0 +1,7 @@
+//go:build long
+
+package appliance
+
+import "testing"
+
+func TestThousandsOfSlowSocketsAreCut(t *testing.T) { slowSockets(t, 20, 25) }
