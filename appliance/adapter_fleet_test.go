@@ -14,7 +14,6 @@ import (
 
 // What a person has given a machine every node gives it, and nobody else.
 func TestEveryNodeGivesTheAddressThatAPersonHasChosen(t *testing.T) {
-	t.Parallel()
 	c := consensustest.NewCluster(t, 3, nil)
 	const mac = "52:54:00:aa:bb:01"
 	node := c.Nodes[1]
@@ -66,7 +65,6 @@ func TestWhoIsKnownByAnId(t *testing.T) {
 // An install that ended at a node that was cut off has ended there: the machine is
 // told to boot its disk, although the state says that it is being written.
 func TestAMachineBootsWhatWasInstalledWithoutTheOthers(t *testing.T) {
-	t.Parallel()
 	c := consensustest.NewCluster(t, 3, nil)
 	node := c.Nodes[2]
 	const mac = "52:54:00:aa:bb:01"

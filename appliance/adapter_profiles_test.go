@@ -42,7 +42,6 @@ func profileMachine(t *testing.T, n *consensus.Node) *fleet.Machine {
 // Three nodes that a machine may ask at once: one of them gives it the profile, once, and
 // all others leave it to its disk.
 func TestAProfileIsGivenOnceByAllNodesTogether(t *testing.T) {
-	t.Parallel()
 	c := consensustest.NewCluster(t, 3, nil)
 	leader := c.Nodes[c.Leader()]
 	profileMachine(t, leader)
@@ -87,7 +86,9 @@ func TestAProfileIsGivenOnceByAllNodesTogether(t *testing.T) {
 
 // A node without a majority gives out no profile, and its machines boot their disks.
 func TestACutOffNodeGivesOutNoProfile(t *testing.T) {
-	t.Parallel()
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	c := consensustest.NewCluster(t, 3, nil)
 	leader := c.Nodes[c.Leader()]
 	profileMachine(t, leader)

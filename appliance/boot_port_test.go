@@ -90,7 +90,9 @@ func TestClaimsOfANodeAreReadByAnother(t *testing.T) {
 
 // However many agents show one code at however many nodes, one session begins.
 func TestOneClaimAtThreeNodes(t *testing.T) {
-	t.Parallel()
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	s := newSite(t)
 	inv := apitest.Server()
 	inv.NICs = []wire.NIC{{Name: "eno1", MAC: "52:54:00:00:00:01"}}

@@ -115,6 +115,9 @@ func until(t *testing.T, what string, ok func() bool) {
 // now and then, half a body, or read nothing of the answer. All of them are cut,
 // and a machine that asks for its script meanwhile gets it.
 func TestSlowSocketsAreCut(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	t.Parallel()
 	slowSockets(t, 2, 2)
 }

@@ -128,7 +128,6 @@ func (g *granters) granted(i int, mac string) bool {
 // task: the leader, those that follow, one that is cut off and one that was started
 // again. A grant there is for an approved task alone.
 func TestNoNodeGrantsWhatIsNotApproved(t *testing.T) {
-	t.Parallel()
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -222,7 +221,6 @@ func TestNoNodeGrantsWhatIsNotApproved(t *testing.T) {
 
 // However many nodes make a key for grants, all sign with the first.
 func TestAClustersGrantsAreOfOneKey(t *testing.T) {
-	t.Parallel()
 	g := newGranters(t)
 	var first []byte
 	for i, n := range g.c.Nodes {

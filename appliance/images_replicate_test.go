@@ -33,7 +33,6 @@ func bootable(chunks int) []byte {
 }
 
 func TestNodesShareTheImagesOfTheFleet(t *testing.T) {
-	t.Parallel()
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}

@@ -177,7 +177,6 @@ func fetchWhole(ctx context.Context, src agent.Source, url, name string) error {
 // Agents, the nodes' end of the conversation, the scheduler and the cluster as they
 // are: an install goes on when its node is killed, and when its node is left alone.
 func TestAnInstallOutlivesItsNode(t *testing.T) {
-	t.Parallel()
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -192,7 +191,6 @@ func TestAnInstallOutlivesItsNode(t *testing.T) {
 		{"its node is cut off, and all the machine can reach", func(s *site) { s.c.Isolate(0) }, false, true},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			t.Parallel()
 			s := newSite(t)
 			first := 0
 			if strings.Contains(tc.name, "leads") {

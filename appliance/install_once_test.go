@@ -134,7 +134,9 @@ func (g *testMachine) install(task *fleet.Task) {
 // lead, when its node was started again, and at a cluster that was restored from a
 // backup: it is told to boot its disk each time.
 func TestNetbootingAFinishedMachineNeverStartsTheAgent(t *testing.T) {
-	t.Parallel()
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	c := consensustest.NewCluster(t, 3, nil)
 	g := newTestMachine(func(b fleet.Body) any { return consensustest.Propose[any](t, c.Nodes[c.Leader()], b) })
 	g.install(g.approved())

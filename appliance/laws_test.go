@@ -107,7 +107,7 @@ func TestArrowsRunDownOnly(t *testing.T) {
 var layers = map[string][]string{
 	"appliance": {"appliance/bench appliance/journey appliance/released appliance/scale", "appliance/lab appliance/doctor", "appliance/lab/sim", "appliance",
 		"appliance/backup appliance/bootevents appliance/cluster", "appliance/datadir"},
-	"netboot":   {"netboot/bench", "netboot/pxeclient", "netboot", "netboot/lease netboot/stall netboot/tftp"},
+	"netboot":   {"netboot/bench", "netboot/pxeclient", "netboot", "netboot/stall", "netboot/lease netboot/tftp", "netboot/event"},
 	"ui":        {"ui", "ui/api/apitest ui/api/client", "ui/api"},
 	"consensus": {"consensus/chaos", "consensus"},
 }

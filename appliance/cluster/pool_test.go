@@ -66,7 +66,6 @@ func (n *rackNode) lends() (out []netboot.Range) {
 // Three nodes of one network come one after the other and end with a share each; a
 // node that is cut off keeps its own and changes nothing.
 func TestNodesOfOneNetworkShareItsRange(t *testing.T) {
-	t.Parallel()
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
