@@ -8,10 +8,11 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"time"
 
-	"github.com/lpmos/lpmos/agent/http1"
 	"github.com/lpmos/lpmos/agent/pin"
+	"github.com/lpmos/lpmos/agent/transport"
 )
 
 // query is a request that any of the nodes may answer.
@@ -63,7 +64,7 @@ func (s *stranger) Is(target error) bool { return target == errSession }
 
 // isUntrusted reports whether somebody answered who is not believed.
 func isUntrusted(err error) bool {
-	var handshake *http1.HandshakeError
+	var handshake *transport.HandshakeError
 	if !errors.As(err, &handshake) {
 		return false
 	}
@@ -200,25 +201,20 @@ func (t trouble) String() string {
 func (c *client) once(ctx context.Context, node string, q query) error {
 	ctx, cancel := context.WithTimeout(ctx, q.limit)
 	defer cancel()
-	req := http1.Request{Method: q.method, URL: node + q.path, Header: []http1.Field{{Name: "Accept", Value: "application/json"}}}
+	var body []byte
 	if q.body != nil {
-		b, err := json.Marshal(q.body)
-		if err != nil {
+		var err error
+		if body, err = json.Marshal(q.body); err != nil {
 			return &refusal{detail: "cannot be sent: " + err.Error()}
 		}
-		req.Body = b
-		req.Header = append(req.Header, http1.Field{Name: "Content-Type", Value: "application/json"})
 	}
-	req.Sign = func(on tls.ConnectionState, uri string) ([]http1.Field, error) {
-		return c.sign(on, req.Method, uri, req.Body)
-	}
-	resp, err := c.http.Do(ctx, req)
+	resp, err := c.http.Do(ctx, c.cfg.Key, q.method, node+q.path, body)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = resp.Body.Close() }()
 	c.believe()
-	if resp.Status/100 != 2 {
+	if resp.StatusCode/100 != 2 {
 		return failure(resp)
 	}
 	data, err := io.ReadAll(io.LimitReader(resp.Body, maxReply))
@@ -235,7 +231,7 @@ func (c *client) once(ctx context.Context, node string, q query) error {
 }
 
 // failure reads an error reply, a problem document (RFC 9457) if all is well.
-func failure(resp *http1.Response) error {
+func failure(resp *http.Response) error {
 	var problem struct {
 		Title  string `json:"title"`
 		Detail string `json:"detail"`
@@ -246,14 +242,14 @@ func failure(resp *http1.Response) error {
 	}
 	detail := orElse(problem.Detail, problem.Title)
 	switch {
-	case resp.Status == 401:
+	case resp.StatusCode == 401:
 		return &stranger{detail}
-	case resp.Status/100 == 3: // wherever it sends us, nobody is believed there
-		return &unable{status: resp.Status, detail: fmt.Sprintf("the node answered %d, and redirects are not followed", resp.Status)}
-	case resp.Status/100 == 4 && resp.Status != 408 && resp.Status != 425 && resp.Status != 429:
-		return &refusal{status: resp.Status, detail: detail}
+	case resp.StatusCode/100 == 3: // wherever it sends us, nobody is believed there
+		return &unable{status: resp.StatusCode, detail: fmt.Sprintf("the node answered %d, and redirects are not followed", resp.StatusCode)}
+	case resp.StatusCode/100 == 4 && resp.StatusCode != 408 && resp.StatusCode != 425 && resp.StatusCode != 429:
+		return &refusal{status: resp.StatusCode, detail: detail}
 	}
-	return &unable{status: resp.Status, detail: detail}
+	return &unable{status: resp.StatusCode, detail: detail}
 }
 
 // Untrusted ends an agent that was told of no node that it can believe.

@@ -1,10 +1,10 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"crypto/rand"
-	"crypto/tls"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lpmos/lpmos/agent/http1"
+	"github.com/lpmos/lpmos/agent/transport"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -31,7 +31,7 @@ const (
 // not answer. It may be used by several goroutines.
 type client struct {
 	cfg   Config
-	http  *http1.Client
+	http  *transport.Client
 	nodes *nodes
 
 	mu       sync.Mutex
@@ -42,11 +42,7 @@ type client struct {
 }
 
 func newClient(cfg Config) *client {
-	stall := cfg.Silence
-	if stall == 0 {
-		stall = silence
-	}
-	return &client{cfg: cfg, http: &http1.Client{Dial: cfg.Dial, Stall: stall, TLS: cfg.Trust.Config()}, nodes: newNodes(wire.Nodes(cfg.Nodes))}
+	return &client{cfg: cfg, http: transport.New(cfg.Trust.Config(), cmp.Or(cfg.Silence, silence), cfg.Dial), nodes: newNodes(wire.Nodes(cfg.Nodes))}
 }
 
 // isRevoked reports whether the node says that the task is not this agent's any
@@ -126,16 +122,6 @@ func (c *client) log(ctx context.Context, req wire.LogRequest) error {
 	err := c.once(ctx, node, query{method: "POST", path: "/api/v1/agent/log", body: req, limit: requestTime})
 	c.noted(ctx, node, err)
 	return err
-}
-
-// sign proves whose request it is: this agent's, on this connection.
-func (c *client) sign(on tls.ConnectionState, method, uri string, body []byte) ([]http1.Field, error) {
-	exported, err := on.ExportKeyingMaterial(wire.ExporterLabel, nil, wire.ExporterBytes)
-	if err != nil {
-		return nil, err
-	}
-	public, signature := wire.SignRequest(c.cfg.Key, exported, method, uri, body)
-	return []http1.Field{{Name: wire.HeaderKey, Value: public}, {Name: wire.HeaderSignature, Value: signature}}, nil
 }
 
 func wrap(what string, err error) error {

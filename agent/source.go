@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/lpmos/lpmos/agent/http1"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -60,14 +59,14 @@ func (c *client) Fetch(ctx context.Context, where string) (io.ReadCloser, error)
 		// The next request is answered by another node, which names itself.
 		return nil, fmt.Errorf("fetch %s: the node has fallen silent", where)
 	}
-	resp, err := c.http.Do(ctx, http1.Request{Method: "GET", URL: where})
+	resp, err := c.http.Do(ctx, nil, "GET", where, nil)
 	if err != nil {
 		c.noted(ctx, c.nodes.of(where), err)
-		return nil, err
+		return nil, fmt.Errorf("fetch %s: %w", where, err)
 	}
-	if resp.Status != 200 {
+	if resp.StatusCode != 200 {
 		_ = resp.Body.Close()
-		return nil, fmt.Errorf("fetch %s: the node answered %d", where, resp.Status)
+		return nil, fmt.Errorf("fetch %s: the node answered %d", where, resp.StatusCode)
 	}
 	return &chunkBody{ReadCloser: resp.Body, failed: func(err error) { c.noted(ctx, c.nodes.of(where), err) }}, nil
 }

@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/firstbyte"
-	"github.com/lpmos/lpmos/agent/http1"
 	"github.com/lpmos/lpmos/agent/pin"
+	"github.com/lpmos/lpmos/agent/transport"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -103,7 +103,7 @@ func (c *Cluster) Start(s *httptest.Server) {
 // Caller makes requests as an agent does: over pinned TLS, signed with its key.
 type Caller struct {
 	Key  ed25519.PrivateKey // nil: requests are not signed
-	http http1.Client
+	http *transport.Client
 }
 
 // Caller is an agent with a key of its own.
@@ -112,7 +112,7 @@ func (c *Cluster) Caller() *Caller {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	a := &Caller{Key: key, http: http1.Client{TLS: c.Verifier().Config()}}
+	a := &Caller{Key: key, http: transport.New(c.Verifier().Config(), time.Minute, nil)}
 	c.t.Cleanup(a.http.Close)
 	return a
 }
@@ -121,17 +121,6 @@ func (c *Cluster) Caller() *Caller {
 func (a *Caller) Session() string { return wire.SessionOf(a.Key.Public().(ed25519.PublicKey)) }
 
 // Do sends a request. The caller closes the body.
-func (a *Caller) Do(ctx context.Context, method, url string, body []byte) (*http1.Response, error) {
-	req := http1.Request{Method: method, URL: url, Body: body}
-	if a.Key != nil {
-		req.Sign = func(on tls.ConnectionState, uri string) ([]http1.Field, error) {
-			exported, err := on.ExportKeyingMaterial(wire.ExporterLabel, nil, wire.ExporterBytes)
-			if err != nil {
-				return nil, err
-			}
-			public, signature := wire.SignRequest(a.Key, exported, method, uri, body)
-			return []http1.Field{{Name: wire.HeaderKey, Value: public}, {Name: wire.HeaderSignature, Value: signature}}, nil
-		}
-	}
-	return a.http.Do(ctx, req)
+func (a *Caller) Do(ctx context.Context, method, url string, body []byte) (*http.Response, error) {
+	return a.http.Do(ctx, a.Key, method, url, body)
 }
