@@ -79,7 +79,7 @@ func fits(r io.ReaderAt, t *disk.Table, size int64, facts *wire.ImageFacts) erro
 	}
 	const room = 8 << 20 // what fleet.SeedBytes asks of a disk
 	target := (size+room+1<<20-1)>>20<<20 + 1<<20
-	w := disk.Wish{Size: target, Image: size, Seed: int64(wire.SeedStart(uint64(target), t.Kind, t.Sector))}
+	w := disk.Target{Size: target, Image: size, Seed: int64(wire.SeedStart(uint64(target), t.Kind, t.Sector))}
 	_, err := disk.Fit(head, t, w)
 	if errors.Is(err, disk.ErrFull) {
 		facts.NoSeed = "its partition table is full"

@@ -67,9 +67,9 @@ func (v *Volume) FAT() (*FAT, error) {
 	}
 	n := (total*sector - f.data) / f.cluster
 	switch {
-	case n < 4085:
+	case n < fatClusters12:
 		f.kind = 12
-	case n < 65525:
+	case n < fatClusters16:
 		f.kind = 16
 	default:
 		f.kind = 32

@@ -8,8 +8,8 @@ import (
 	"slices"
 )
 
-// Wish is what an image is to get on the disk that it is written to.
-type Wish struct {
+// Target is what an image is to get on the disk that it is written to.
+type Target struct {
 	Size  int64 // of the disk, bytes
 	Image int64 // of the image, bytes
 
@@ -77,7 +77,7 @@ var ErrFull = errors.New("no entry is left for the first-boot data")
 // partition that grows and the one for the first-boot data. head is how the image
 // begins, and t its table. Nothing is written, and import can ask for a disk just large
 // enough to learn what would keep the image from being installed.
-func Fit(head []byte, t *Table, w Wish) (*Fitted, error) {
+func Fit(head []byte, t *Table, w Target) (*Fitted, error) {
 	f := &Fitted{Head: bytes.Clone(head)}
 	switch {
 	case t.Kind == "gpt" && !t.NoHead:
@@ -89,7 +89,7 @@ func Fit(head []byte, t *Table, w Wish) (*Fitted, error) {
 }
 
 // room checks that the partition can become GrowTo bytes long where it is.
-func (t *Table) room(w Wish) error {
+func (t *Table) room(w Target) error {
 	at := slices.IndexFunc(t.Partitions, func(p Partition) bool { return p.Number == w.Grow })
 	if at < 0 {
 		return fmt.Errorf("the image has no partition %d, which is to grow", w.Grow)
@@ -110,7 +110,7 @@ func (t *Table) room(w Wish) error {
 	return nil
 }
 
-func (f *Fitted) fitGPT(t *Table, w Wish) error {
+func (f *Fitted) fitGPT(t *Table, w Target) error {
 	g := t.gpt.clone()
 	sector := uint64(t.Sector)
 	sectors := uint64(w.Size) / sector
@@ -144,7 +144,7 @@ func (f *Fitted) fitGPT(t *Table, w Wish) error {
 			return fmt.Errorf("partition %d begins at sector %d, within the partition table", i+1, e.first)
 		}
 		f.windows = f.windows || e.kind == typeReserved || e.kind == typeBasicData // some images of it have none reserved
-		if e.kind == typeESP && esp < 0 {
+		if e.kind == TypeESP && esp < 0 {
 			esp = i
 		}
 		if e.first >= lastStart {
@@ -229,7 +229,7 @@ func (f *Fitted) fixProtective(sectors uint64) {
 	f.Changed = append(f.Changed, Range{mbrTable, 4 * mbrEntrySize, "protective MBR"})
 }
 
-func (f *Fitted) fitMBR(t *Table, w Wish) error {
+func (f *Fitted) fitMBR(t *Table, w Target) error {
 	if len(f.Head) < 512 {
 		return errors.New("the image's first sector is missing")
 	}

@@ -10,7 +10,7 @@ import (
 const seedFromEnd = 7 * mib
 
 // onDisk fits an image to a disk of size bytes and returns what the disk begins and ends with.
-func onDisk(t testing.TB, image []byte, size int64, w Wish) (*Fitted, []byte, error) {
+func onDisk(t testing.TB, image []byte, size int64, w Target) (*Fitted, []byte, error) {
 	t.Helper()
 	tab, err := ReadTable(bytes.NewReader(image), int64(len(image)), 0)
 	if err != nil {
@@ -40,7 +40,7 @@ func onDisk(t testing.TB, image []byte, size int64, w Wish) (*Fitted, []byte, er
 func TestFit(t *testing.T) {
 	t.Parallel()
 	const size, image = 24 * mib, 16 * mib
-	esp := gptEntry{kind: typeESP, unique: GUID{9}, first: 2048, last: 4095, name: "esp"}
+	esp := gptEntry{kind: TypeESP, unique: GUID{9}, first: 2048, last: 4095, name: "esp"}
 	root := gptEntry{kind: linuxData, unique: GUID{8}, first: 4096, last: 20479, name: "root"}
 	meta := gptEntry{kind: linuxData, unique: GUID{7}, first: 20480, last: 22527, name: "META"}
 	swap := gptEntry{kind: mustGUID("0657fd6d-a4ab-43c4-84e5-0933c84b4f4f"), first: 20480, last: 22527}
@@ -54,44 +54,44 @@ func TestFit(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		image []byte
-		wish  Wish
+		wish  Target
 		want  string
 		err   string
 	}{
-		{"the older way to grow", gptDisk(image, 512, 128, esp, root), Wish{GrowLast: true}, "gpt 1:EFI system:2048+2048 2:Linux:4096+30720 3:" + seed, ""},
-		{"grown as the plan says", gptDisk(image, 512, 128, esp, root), Wish{Grow: 2, GrowTo: 15 * mib}, "gpt 1:EFI system:2048+2048 2:Linux:4096+30720 3:" + seed, ""},
-		{"META stays", gptDisk(image, 512, 128, esp, root, meta), Wish{}, "gpt 1:EFI system:2048+2048 2:Linux:4096+16384 3:Linux:20480+2048 4:" + seed, ""},
-		{"swap is last", gptDisk(image, 512, 128, esp, root, swap), Wish{GrowLast: true}, "gpt 1:EFI system:2048+2048 2:Linux:4096+16384 3:Linux swap:20480+2048 4:" + seed, ""},
-		{"an image of a disk of ours", gptDisk(image, 512, 4, esp, old, root, meta), Wish{}, "gpt 1:EFI system:2048+2048 2:" + seed + " 3:Linux:4096+16384 4:Linux:20480+2048", ""},
-		{"four entries are taken", gptDisk(image, 512, 4, esp, root, meta, root), Wish{}, "", "no entry is left"},
-		{"four entries without the seed", gptDisk(image, 512, 4, esp, root, meta, root), Wish{NoSeed: true},
+		{"the older way to grow", gptDisk(image, 512, 128, esp, root), Target{GrowLast: true}, "gpt 1:EFI system:2048+2048 2:Linux:4096+30720 3:" + seed, ""},
+		{"grown as the plan says", gptDisk(image, 512, 128, esp, root), Target{Grow: 2, GrowTo: 15 * mib}, "gpt 1:EFI system:2048+2048 2:Linux:4096+30720 3:" + seed, ""},
+		{"META stays", gptDisk(image, 512, 128, esp, root, meta), Target{}, "gpt 1:EFI system:2048+2048 2:Linux:4096+16384 3:Linux:20480+2048 4:" + seed, ""},
+		{"swap is last", gptDisk(image, 512, 128, esp, root, swap), Target{GrowLast: true}, "gpt 1:EFI system:2048+2048 2:Linux:4096+16384 3:Linux swap:20480+2048 4:" + seed, ""},
+		{"an image of a disk of ours", gptDisk(image, 512, 4, esp, old, root, meta), Target{}, "gpt 1:EFI system:2048+2048 2:" + seed + " 3:Linux:4096+16384 4:Linux:20480+2048", ""},
+		{"four entries are taken", gptDisk(image, 512, 4, esp, root, meta, root), Target{}, "", "no entry is left"},
+		{"four entries without the seed", gptDisk(image, 512, 4, esp, root, meta, root), Target{NoSeed: true},
 			"gpt 1:EFI system:2048+2048 2:Linux:4096+16384 3:Linux:20480+2048 4:Linux:4096+16384", ""},
-		{"grown without the seed", gptDisk(image, 512, 2, esp, root), Wish{NoSeed: true, Grow: 2, GrowTo: 15 * mib}, "gpt 1:EFI system:2048+2048 2:Linux:4096+30720", ""},
-		{"the primary table is damaged", broken, Wish{Grow: 2, GrowTo: 15 * mib}, "gpt 1:EFI system:2048+2048 2:Linux:4096+30720 3:" + seed, ""},
-		{"the primary table is gone", gone, Wish{Grow: 2, GrowTo: 15 * mib}, "gpt 1:EFI system:2048+2048 2:Linux:4096+30720 3:" + seed, ""},
-		{"a partition beyond the image", gptDisk(image, 512, 128, gptEntry{kind: linuxData, first: 4096, last: image / 512}), Wish{}, "", "outside the image"},
-		{"a partition that ends before it begins", gptDisk(image, 512, 128, gptEntry{kind: linuxData, first: 4096, last: 5}), Wish{}, "", "outside the image"},
-		{"a partition in the table", gptDisk(image, 512, 128, gptEntry{kind: linuxData, first: 3, last: 5}), Wish{}, "", "within the partition table"},
-		{"no such partition", gptDisk(image, 512, 128, root), Wish{Grow: 2, GrowTo: mib}, "", "no partition 2"},
-		{"another behind it", gptDisk(image, 512, 128, esp, root), Wish{Grow: 1, GrowTo: 15 * mib}, "", "partition 2 lies behind it"},
-		{"smaller than it is", gptDisk(image, 512, 128, root), Wish{Grow: 1, GrowTo: mib}, "", "cannot grow"},
-		{"over the seed", gptDisk(image, 512, 128, root), Wish{Grow: 1, GrowTo: 20 * mib}, "", "cannot grow"},
+		{"grown without the seed", gptDisk(image, 512, 2, esp, root), Target{NoSeed: true, Grow: 2, GrowTo: 15 * mib}, "gpt 1:EFI system:2048+2048 2:Linux:4096+30720", ""},
+		{"the primary table is damaged", broken, Target{Grow: 2, GrowTo: 15 * mib}, "gpt 1:EFI system:2048+2048 2:Linux:4096+30720 3:" + seed, ""},
+		{"the primary table is gone", gone, Target{Grow: 2, GrowTo: 15 * mib}, "gpt 1:EFI system:2048+2048 2:Linux:4096+30720 3:" + seed, ""},
+		{"a partition beyond the image", gptDisk(image, 512, 128, gptEntry{kind: linuxData, first: 4096, last: image / 512}), Target{}, "", "outside the image"},
+		{"a partition that ends before it begins", gptDisk(image, 512, 128, gptEntry{kind: linuxData, first: 4096, last: 5}), Target{}, "", "outside the image"},
+		{"a partition in the table", gptDisk(image, 512, 128, gptEntry{kind: linuxData, first: 3, last: 5}), Target{}, "", "within the partition table"},
+		{"no such partition", gptDisk(image, 512, 128, root), Target{Grow: 2, GrowTo: mib}, "", "no partition 2"},
+		{"another behind it", gptDisk(image, 512, 128, esp, root), Target{Grow: 1, GrowTo: 15 * mib}, "", "partition 2 lies behind it"},
+		{"smaller than it is", gptDisk(image, 512, 128, root), Target{Grow: 1, GrowTo: mib}, "", "cannot grow"},
+		{"over the seed", gptDisk(image, 512, 128, root), Target{Grow: 1, GrowTo: 20 * mib}, "", "cannot grow"},
 
-		{"MBR, the older way", mbrDisk(image, linux(2048, 20480)), Wish{GrowLast: true}, "mbr 1:Linux:2048+32768 2:FAT:34816+8192", ""},
-		{"MBR, grown as the plan says", mbrDisk(image, linux(8192, 2048), mbrEntry{kind: 7, first: 2048, count: 2048}), Wish{Grow: 1, GrowTo: 13 * mib},
+		{"MBR, the older way", mbrDisk(image, linux(2048, 20480)), Target{GrowLast: true}, "mbr 1:Linux:2048+32768 2:FAT:34816+8192", ""},
+		{"MBR, grown as the plan says", mbrDisk(image, linux(8192, 2048), mbrEntry{kind: 7, first: 2048, count: 2048}), Target{Grow: 1, GrowTo: 13 * mib},
 			"mbr 1:Linux:8192+26624 2:NTFS/exFAT:2048+2048 3:FAT:34816+8192", ""},
-		{"MBR as it is", mbrDisk(image, linux(2048, 20480)), Wish{}, "mbr 1:Linux:2048+20480 2:FAT:34816+8192", ""},
-		{"MBR, Windows last", mbrDisk(image, linux(2048, 2048), mbrEntry{kind: 7, first: 4096, count: 2048}), Wish{GrowLast: true},
+		{"MBR as it is", mbrDisk(image, linux(2048, 20480)), Target{}, "mbr 1:Linux:2048+20480 2:FAT:34816+8192", ""},
+		{"MBR, Windows last", mbrDisk(image, linux(2048, 2048), mbrEntry{kind: 7, first: 4096, count: 2048}), Target{GrowLast: true},
 			"mbr 1:Linux:2048+2048 2:NTFS/exFAT:4096+2048 3:FAT:34816+8192", ""},
-		{"MBR, four primaries", mbrDisk(image, linux(2048, 8), linux(4096, 8), linux(6144, 8), linux(8192, 8)), Wish{}, "", "no entry is left"},
+		{"MBR, four primaries", mbrDisk(image, linux(2048, 8), linux(4096, 8), linux(6144, 8), linux(8192, 8)), Target{}, "", "no entry is left"},
 		{"MBR, four primaries without the seed", mbrDisk(image, linux(2048, 8), linux(4096, 8), linux(6144, 8), linux(8192, 8)),
-			Wish{NoSeed: true, Grow: 4, GrowTo: 13 * mib}, "mbr 1:Linux:2048+8 2:Linux:4096+8 3:Linux:6144+8 4:Linux:8192+26624", ""},
-		{"MBR without partitions", mbrDisk(image), Wish{}, "", "no partitions"},
-		{"MBR beyond the image", mbrDisk(image, linux(2048, image/512)), Wish{}, "", "outside the image"},
-		{"a CD", mbrDisk(image, mbrEntry{status: 0x80, kind: 0x17, first: 0, count: 2048}), Wish{}, "", "image of a CD"},
-		{"an extended partition does not grow", mbrDisk(image, mbrEntry{kind: 5, first: 2048, count: 8}), Wish{Grow: 1, GrowTo: mib}, "", "extended"},
-		{"a GPT that is not there", mbrDisk(image, mbrEntry{kind: mbrProtective, first: 1, count: 1000}), Wish{}, "", "no GPT header"},
-		{"nothing", make([]byte, image), Wish{}, "", "no disk image"},
+			Target{NoSeed: true, Grow: 4, GrowTo: 13 * mib}, "mbr 1:Linux:2048+8 2:Linux:4096+8 3:Linux:6144+8 4:Linux:8192+26624", ""},
+		{"MBR without partitions", mbrDisk(image), Target{}, "", "no partitions"},
+		{"MBR beyond the image", mbrDisk(image, linux(2048, image/512)), Target{}, "", "outside the image"},
+		{"a CD", mbrDisk(image, mbrEntry{status: 0x80, kind: 0x17, first: 0, count: 2048}), Target{}, "", "image of a CD"},
+		{"an extended partition does not grow", mbrDisk(image, mbrEntry{kind: 5, first: 2048, count: 8}), Target{Grow: 1, GrowTo: mib}, "", "extended"},
+		{"a GPT that is not there", mbrDisk(image, mbrEntry{kind: mbrProtective, first: 1, count: 1000}), Target{}, "", "no GPT header"},
+		{"nothing", make([]byte, image), Target{}, "", "no disk image"},
 	} {
 		_, disk, err := onDisk(t, c.image, size, c.wish)
 		if c.err != "" {
@@ -128,7 +128,7 @@ func TestFit(t *testing.T) {
 // must not answer to one. What kernels look for their root by has to stay.
 func TestWhichGUIDsAreNew(t *testing.T) {
 	t.Parallel()
-	esp := gptEntry{kind: typeESP, unique: GUID{9}, first: 2048, last: 4095}
+	esp := gptEntry{kind: TypeESP, unique: GUID{9}, first: 2048, last: 4095}
 	root := gptEntry{kind: linuxData, unique: GUID{8}, first: 4096, last: 8191}
 	reserved := gptEntry{kind: typeReserved, unique: GUID{7}, first: 8192, last: 8199}
 	flatcar := gptDisk(16*mib, 512, 128, esp, root)
@@ -148,7 +148,7 @@ func TestWhichGUIDsAreNew(t *testing.T) {
 		{"Windows without a reserved partition", gptDisk(16*mib, 512, 128, esp, gptEntry{kind: typeBasicData, unique: GUID{7}, first: 8192, last: 8199}), GUID([]byte("the image's GUID")), GUID{9}},
 		{"Flatcar", flatcar, id, GUID{2}},
 	} {
-		f, disk, err := onDisk(t, c.image, 32*mib, Wish{DiskID: GUID{1}, SeedID: GUID{3}})
+		f, disk, err := onDisk(t, c.image, 32*mib, Target{DiskID: GUID{1}, SeedID: GUID{3}})
 		if err != nil {
 			t.Fatalf("%s: %v", c.name, err)
 		}
@@ -173,7 +173,7 @@ func TestAnESPOfAnMBR(t *testing.T) {
 	t.Parallel()
 	image := mbrDisk(16*mib, mbrEntry{kind: 0x83, first: 8192, count: 8}, mbrEntry{kind: mbrESP, first: 2048, count: 2048})
 	copy(image[mbrDiskID:], "\x01\x02\x03\x04")
-	f, _, err := onDisk(t, image, 32*mib, Wish{DiskID: GUID{1}})
+	f, _, err := onDisk(t, image, 32*mib, Target{DiskID: GUID{1}})
 	if want := (ESP{Number: 2, First: 2048, Count: 2048, Unique: GUID{1, 2, 3, 4}, Format: 1}); err != nil || f.ESP == nil || *f.ESP != want {
 		t.Errorf("%+v, %v", f, err)
 	}
@@ -183,7 +183,7 @@ func TestAnESPOfAnMBR(t *testing.T) {
 func TestMBROnALargeDisk(t *testing.T) {
 	t.Parallel()
 	image := mbrDisk(16*mib, mbrEntry{kind: 0x83, first: 2048, count: 20480})
-	w := Wish{Size: 4 << 40, Image: 16 * mib, Seed: 2<<40 - seedFromEnd, GrowLast: true}
+	w := Target{Size: 4 << 40, Image: 16 * mib, Seed: 2<<40 - seedFromEnd, GrowLast: true}
 	f, err := Fit(image[:mib], tableOf(t, image, 512), w)
 	if err != nil {
 		t.Fatal(err)
@@ -216,7 +216,7 @@ func (d pieces) ReadAt(b []byte, off int64) (int, error) {
 }
 
 func FuzzFit(f *testing.F) {
-	f.Add(gptDisk(mib, 512, 16, gptEntry{kind: typeESP, first: 64, last: 65}, gptEntry{kind: linuxData, first: 66, last: 70})[:40*512], 2, uint32(55), false)
+	f.Add(gptDisk(mib, 512, 16, gptEntry{kind: TypeESP, first: 64, last: 65}, gptEntry{kind: linuxData, first: 66, last: 70})[:40*512], 2, uint32(55), false)
 	f.Add(mbrDisk(1024, mbrEntry{kind: 0x83, first: 63, count: 64}), 0, uint32(0), true)
 	f.Fuzz(func(t *testing.T, head []byte, grow int, to uint32, noSeed bool) {
 		const size, image = 24 * mib, 16 * mib
@@ -226,7 +226,7 @@ func FuzzFit(f *testing.F) {
 		if err != nil {
 			return
 		}
-		w := Wish{Size: size, Image: image, Seed: size - seedFromEnd, Grow: grow, GrowTo: int64(to) * 512, GrowLast: grow == 0, NoSeed: noSeed}
+		w := Target{Size: size, Image: image, Seed: size - seedFromEnd, Grow: grow, GrowTo: int64(to) * 512, GrowLast: grow == 0, NoSeed: noSeed}
 		fit, err := Fit(head, tab, w)
 		if err != nil {
 			return

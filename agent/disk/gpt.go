@@ -3,6 +3,7 @@ package disk
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 	"hash/crc32"
 	"io"
 	"unicode/utf16"
@@ -194,4 +195,37 @@ func (g *gpt) backup(sectors uint64) (off int64, data []byte) {
 	le.PutUint64(h[gptEntryLBA:], start)
 	le.PutUint32(h[gptHeaderCRC:], headerCRC(h))
 	return int64(start) * int64(g.sector), data
+}
+
+// WriteGPT gives a new disk a protective MBR with boot code and a GPT at both ends (UEFI
+// 2.10, sections 5.2.3 and 5.3). It uses Kind, Unique, Label, Start and Size of each partition.
+func WriteGPT(w io.WriterAt, size, sector int64, id GUID, bootCode []byte, parts []Partition) error {
+	const count, entrySize = 128, 128
+	g := &gpt{sector: int(sector), header: make([]byte, sector), entries: make([]byte, count*entrySize), size: entrySize}
+	table := int64(1+g.entrySectors()) * sector
+	for i, p := range parts {
+		if p.Kind == (GUID{}) || p.Start%sector != 0 || p.Size%sector != 0 || p.Start < sector+table || p.End() > size-table {
+			return fmt.Errorf("partition %s needs a type and whole sectors between the two tables", p.Label)
+		}
+		g.setEntry(i, gptEntry{kind: p.Kind, unique: p.Unique, name: p.Label, first: uint64(p.Start / sector), last: uint64(p.End()/sector - 1)})
+	}
+	le := binary.LittleEndian
+	copy(g.header, gptMagic+"\x00\x00\x01\x00") // revision 1.0
+	copy(g.header[gptDiskGUID:], id[:])
+	le.PutUint32(g.header[gptHeaderSize:], gptMinHeader)
+	le.PutUint64(g.header[gptFirstUsable:], 2+g.entrySectors())
+	le.PutUint32(g.header[gptEntryCount:], count)
+	le.PutUint32(g.header[gptEntrySize:], entrySize)
+	g.primary()
+
+	f := Fitted{Head: make([]byte, sector+table), gpt: g, sectors: uint64(size / sector)}
+	f.put()
+	copy(f.Head[:mbrDiskID], bootCode)
+	setMBRPartition(f.Head, 0, mbrEntry{kind: mbrProtective, first: 1, count: uint32(min(f.sectors-1, 0xffffffff))})
+	f.Head[mbrMagic], f.Head[mbrMagic+1] = 0x55, 0xaa
+	if _, err := w.WriteAt(f.Head, 0); err != nil {
+		return err
+	}
+	_, err := w.WriteAt(f.Backup, f.BackupOff)
+	return err
 }

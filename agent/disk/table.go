@@ -50,7 +50,7 @@ type Partition struct {
 func (p Partition) End() int64 { return p.Start + p.Size }
 
 // ESP reports whether UEFI firmware looks for loaders on it.
-func (p Partition) ESP() bool { return p.Kind == typeESP || p.ID == mbrESP }
+func (p Partition) ESP() bool { return p.Kind == TypeESP || p.ID == mbrESP }
 
 // Extended reports whether it holds logical partitions.
 func (p Partition) Extended() bool { return p.ID == 0x05 || p.ID == 0x0f || p.ID == 0x85 }

@@ -171,7 +171,7 @@ func TestWhichTableCounts(t *testing.T) {
 		})},
 		{name: "a hybrid ISO", disk: mbrDisk(size, mbrEntry{status: 0x80, count: 8192}, mbrEntry{kind: mbrESP, first: 1024, count: 100}),
 			want: "mbr 1:0x00:0+8192 2:EFI system:1024+100"},
-		{name: "sectors of 4096 bytes", disk: gptDisk(size, 4096, 128, gptEntry{kind: typeESP, first: 256, last: 511}), want: "gpt 1:EFI system:256+256"},
+		{name: "sectors of 4096 bytes", disk: gptDisk(size, 4096, 128, gptEntry{kind: TypeESP, first: 256, last: 511}), want: "gpt 1:EFI system:256+256"},
 		{name: "four entries", disk: gptDisk(size, 512, 4, root, root, root, root), want: "gpt" + strings.Repeat(" %d:Linux:2048+2048", 4)},
 	} {
 		if strings.Contains(c.want, "%d") {
@@ -295,7 +295,7 @@ func TestGUIDs(t *testing.T) {
 	t.Parallel()
 	const text = "c12a7328-f81f-11d2-ba4b-00a0c93ec93b"
 	g, err := ParseGUID(strings.ToUpper(text))
-	if err != nil || g != typeESP || g.String() != text || g[0] != 0x28 {
+	if err != nil || g != TypeESP || g.String() != text || g[0] != 0x28 {
 		t.Errorf("%v, %v", g, err)
 	}
 	for _, bad := range []string{"", "c12a7328", strings.Replace(text, "c", "x", 1), strings.ReplaceAll(text, "-", "0"), "c12a732-8f81f-11d2-ba4b-00a0c93ec93b"} {

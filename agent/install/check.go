@@ -191,7 +191,7 @@ func (in *installer) checkImage(ctx context.Context) error {
 // chunk.
 func (in *installer) planBoot(first []byte, end io.ReaderAt) error {
 	var err error
-	in.table, err = planTable(first, tableWish{
+	in.table, err = planTable(first, tableSpec{
 		size: in.disk.Size(), sector: in.disk.Sector(), image: int64(in.man.SizeBytes),
 		layout: in.plan.Layout, marker: marker(in.Grant), end: end,
 	})
@@ -205,7 +205,7 @@ func (in *installer) planBoot(first []byte, end io.ReaderAt) error {
 	default:
 		return fail(wire.CodeImageError, err, "the image cannot be made to start from this disk")
 	}
-	for _, n := range in.table.notes {
+	for _, n := range in.table.Notes {
 		in.logf("%s", n)
 	}
 	if in.plan.Layout.NoSeed {

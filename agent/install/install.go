@@ -281,7 +281,7 @@ func (in *installer) download(ctx context.Context, have []int) error {
 // nor kernel takes a disk without it for one with partitions, and a single
 // sector is there or it is not.
 func (in *installer) commit() error {
-	head := in.table.head
+	head := in.table.Head
 	rest := in.disk.Sector()
 	if in.seed != nil {
 		if err := in.put(in.table.seedOff, in.seed); err != nil {
@@ -297,8 +297,8 @@ func (in *installer) commit() error {
 	if err := in.note(stateCommitting); err != nil {
 		return err
 	}
-	if in.table.backup != nil {
-		if err := in.put(in.table.backupOff, in.table.backup); err != nil {
+	if in.table.Backup != nil {
+		if err := in.put(in.table.BackupOff, in.table.Backup); err != nil {
 			return err
 		}
 	}
@@ -319,9 +319,9 @@ func (in *installer) commit() error {
 
 // changed lists where the disk differs from the image on purpose.
 func (in *installer) changed() []Range {
-	list := append(slices.Clone(in.table.changed), Range{journalOffset(in.disk.Size()), journalCopies * journalBytes, "install journal"})
+	list := append(slices.Clone(in.table.Changed), Range{Offset: journalOffset(in.disk.Size()), Length: journalCopies * journalBytes, Reason: "install journal"})
 	if in.seed != nil {
-		list = append(list, Range{in.table.seedOff, int64(len(in.seed)), "first-boot seed"})
+		list = append(list, Range{Offset: in.table.seedOff, Length: int64(len(in.seed)), Reason: "first-boot seed"})
 	}
 	return list
 }

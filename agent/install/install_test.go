@@ -74,7 +74,7 @@ func TestInstallOnAPlainFile(t *testing.T) {
 		t.Errorf("sgdisk -v:\n%s", out)
 	}
 	info := sh(t, tool(t, "sgdisk", "gdisk"), "-p", path)
-	if !strings.Contains(info, SeedName) {
+	if !strings.Contains(info, "LPMOS-SEED") {
 		t.Errorf("no seed partition:\n%s", info)
 	}
 	// The root partition ends where the seed begins.

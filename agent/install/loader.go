@@ -165,7 +165,7 @@ func (in *installer) bootEntry() {
 	if in.EFIVars == "" {
 		return
 	}
-	esp := in.table.esp
+	esp := in.table.ESP
 	if esp == nil {
 		in.logf("no boot entry: the image has no EFI system partition")
 		return
@@ -176,7 +176,7 @@ func (in *installer) bootEntry() {
 	}
 	starts := usualLoader()
 	sector := int64(in.disk.Sector())
-	fat, err := disk.Open(writtenDisk{in.table.head, in.disk}, int64(esp.First)*sector, int64(esp.Count)*sector).FAT()
+	fat, err := disk.Open(writtenDisk{in.table.Head, in.disk}, int64(esp.First)*sector, int64(esp.Count)*sector).FAT()
 	if err != nil {
 		in.logf("the EFI system partition cannot be looked into: %v", err)
 	} else {

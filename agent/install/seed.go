@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/disk"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -27,7 +28,7 @@ const MarkerName = "lpmos.json"
 //
 // What a person gave as user-data is passed on untouched. The host name and
 // the keys then travel as vendor data, which user-data overrides.
-func seedFiles(g wire.Grant, bootMAC string) []fatFile {
+func seedFiles(g wire.Grant, bootMAC string) []disk.File {
 	fb := g.Plan.FirstBoot
 	instance := instanceID(g)
 
@@ -69,13 +70,13 @@ func seedFiles(g wire.Grant, bootMAC string) []fatFile {
 		}
 		network = "version: 2\nethernets:\n  lpmos:\n    match: {" + match + "}\n    dhcp4: true\n"
 	}
-	return []fatFile{
-		{"meta-data", []byte(meta)},
-		{"user-data", []byte(user)},
-		{"vendor-data", []byte(vendor)},
-		{"network-config", []byte(network)},
-		{MarkerName, append(mustJSON(marker(g)), '\n')},
-		{PhoneHomeName, []byte(strings.Join(homes, "\n") + "\n")},
+	return []disk.File{
+		{Name: "meta-data", Data: []byte(meta)},
+		{Name: "user-data", Data: []byte(user)},
+		{Name: "vendor-data", Data: []byte(vendor)},
+		{Name: "network-config", Data: []byte(network)},
+		{Name: MarkerName, Data: append(mustJSON(marker(g)), '\n')},
+		{Name: PhoneHomeName, Data: []byte(strings.Join(homes, "\n") + "\n")},
 	}
 }
 
@@ -168,7 +169,7 @@ func marker(g wire.Grant) wire.Marker {
 // seedVolume is the seed partition, ready to be written at byte off of a disk.
 func seedVolume(g wire.Grant, bootMAC string, off int64, sector int) ([]byte, error) {
 	id := newGUID("seed", marker(g))
-	return makeFAT(seedBytes, sector, uint32(off/int64(sector)), SeedLabel,
+	return disk.MakeFAT(seedBytes, sector, uint32(off/int64(sector)), SeedLabel,
 		binary.LittleEndian.Uint32(id[:]), seedFiles(g, bootMAC))
 }
 

@@ -21,7 +21,7 @@ import (
 func documents(g wire.Grant, mac string) map[string]string {
 	docs := map[string]string{}
 	for _, f := range seedFiles(g, mac) {
-		docs[f.name] = string(f.data)
+		docs[f.Name] = string(f.Data)
 	}
 	return docs
 }

@@ -29,31 +29,18 @@ const (
 	reserveBytes = 8 * mib
 )
 
-// SeedName is the GPT name of the partition that holds the first-boot seed.
-const SeedName = disk.SeedName
-
-// Range is a part of the disk that was changed on purpose, in bytes.
-type Range struct {
-	Offset, Length int64
-	Reason         string
-}
+// Range is a part of the disk that differs from the image on purpose.
+type Range = disk.Range
 
 // table is what becomes of the image's partition table on the disk.
 type table struct {
-	head      []byte // the image's first chunk with the table of this disk
-	backupOff int64
-	backup    []byte // nil for an MBR
-	seedOff   int64
-	changed   []Range
-	esp       *disk.ESP // nil when there is none
-	notes     []string  // for the log
-
-	fit  *disk.Fitted
-	kept string // the GUID of the ESP, as files of the image would name it; "" of an MBR's
+	*disk.Fitted
+	seedOff int64
+	kept    string // the GUID of the ESP, as files of the image would name it; "" of an MBR's
 }
 
-// tableWish is what planTable is to reach.
-type tableWish struct {
+// tableSpec is what planTable is to reach.
+type tableSpec struct {
 	size   int64 // of the disk, bytes
 	sector int
 	image  int64 // size of the image, bytes
@@ -67,32 +54,29 @@ type tableWish struct {
 // planTable reads the table in the image's first chunk and makes the one the
 // disk gets: fitted to the disk's size, with the partition grown that the plan names,
 // and the seed partition added. Nothing is written.
-func planTable(first []byte, w tableWish) (table, error) {
+func planTable(first []byte, w tableSpec) (table, error) {
 	t, err := disk.ReadTable(imageReader{first, w.end}, w.image, w.sector)
 	if err != nil {
 		return table{}, fmt.Errorf("the image's partition table cannot be used: %w", err)
 	}
-	wish := disk.Wish{
+	target := disk.Target{
 		Size: w.size, Image: w.image,
 		Seed:   int64(wire.SeedStart(uint64(w.size), t.Kind, w.sector)),
 		NoSeed: w.layout.NoSeed, SeedID: newGUID("seed", w.marker),
 		DiskID: newGUID("disk", w.marker),
 	}
 	if g := w.layout.Grow; g != nil {
-		wish.Grow, wish.GrowTo = g.Partition, int64(g.ToBytes)
+		target.Grow, target.GrowTo = g.Partition, int64(g.ToBytes)
 	} else {
-		wish.GrowLast = w.layout.GrowRoot
+		target.GrowLast = w.layout.GrowRoot
 	}
-	fit, err := disk.Fit(first, t, wish)
+	fit, err := disk.Fit(first, t, target)
 	if err != nil {
 		return table{}, err
 	}
-	out := table{head: fit.Head, backupOff: fit.BackupOff, backup: fit.Backup, seedOff: wish.Seed, esp: fit.ESP, notes: fit.Notes, fit: fit}
+	out := table{Fitted: fit, seedOff: target.Seed}
 	if fit.ESP != nil && t.Kind == "gpt" {
 		out.kept = fit.ESP.Unique.String()
-	}
-	for _, r := range fit.Changed {
-		out.changed = append(out.changed, Range(r))
 	}
 	return out, nil
 }
@@ -114,9 +98,9 @@ func (in *installer) renewESP() {
 	if in.table.kept == "" || in.espNamed.Load() {
 		return
 	}
-	r := writtenDisk{in.table.head, in.disk}
+	r := writtenDisk{in.table.Head, in.disk}
 	t, err := disk.ReadTable(r, in.disk.Size(), in.disk.Sector())
-	if err != nil || names(in.table.head, in.table.kept) {
+	if err != nil || names(in.table.Head, in.table.kept) {
 		return
 	}
 	for _, p := range t.Partitions {
@@ -124,8 +108,7 @@ func (in *installer) renewESP() {
 			return
 		}
 	}
-	in.table.fit.RenewESP(newGUID("esp", marker(in.Grant)))
-	in.table.backup = in.table.fit.Backup
+	in.table.RenewESP(newGUID("esp", marker(in.Grant)))
 }
 
 // imageReader is an image whose first chunk is here.

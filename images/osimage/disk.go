@@ -8,6 +8,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"github.com/lpmos/lpmos/agent/disk"
+)
+
+const (
+	mib   = 1 << 20
+	align = 4 * mib // partitions start on chunk boundaries
 )
 
 // grubDir is where Debian's grub-pc-bin and grub-efi-amd64-bin put GRUB.
@@ -37,12 +44,15 @@ func (b *builder) makeDisk(ctx context.Context, d diskSpec) error {
 	b.logf("writing the disk, %d MiB", d.size/mib)
 	const biosAt, espAt = align, 2 * align
 	rootAt := espAt + d.esp
-	parts := []partition{
-		{typeESP, b.guid("esp"), "EFI system", espAt, d.esp},
-		{typeLinux, b.guid("root"), "root", rootAt, d.size - align - rootAt},
+	if rootAt%align != 0 {
+		return fmt.Errorf("the size of the EFI system partition, %d, is not a multiple of 4 MiB", d.esp)
+	}
+	parts := []disk.Partition{
+		{Kind: disk.TypeESP, Unique: b.guid("esp"), Label: "EFI system", Start: espAt, Size: d.esp},
+		{Kind: disk.TypeLinux, Unique: b.guid("root"), Label: "root", Start: rootAt, Size: d.size - align - rootAt},
 	}
 	if b.sector == biosSector {
-		parts = slices.Insert(parts, 0, partition{typeBIOSBoot, b.guid("bios boot"), "BIOS boot", biosAt, align})
+		parts = slices.Insert(parts, 0, disk.Partition{Kind: disk.TypeBIOSBoot, Unique: b.guid("bios boot"), Label: "BIOS boot", Start: biosAt, Size: align})
 	}
 	prefix := grubPrefix(len(parts))
 	f, err := os.Create(b.image)
@@ -66,13 +76,13 @@ func (b *builder) makeDisk(ctx context.Context, d diskSpec) error {
 			return err
 		}
 	}
-	if err := writeGPT(f, d.size, b.sector, b.guid("disk"), bootCode, parts); err != nil {
+	if err := disk.WriteGPT(f, d.size, b.sector, b.guid("disk"), bootCode, parts); err != nil {
 		return err
 	}
 	if err := b.makeESP(ctx, prefix, espAt, d); err != nil {
 		return err
 	}
-	if err := b.makeRoot(ctx, rootAt, parts[len(parts)-1].size, d); err != nil {
+	if err := b.makeRoot(ctx, rootAt, parts[len(parts)-1].Size, d); err != nil {
 		return err
 	}
 	return f.Sync()

@@ -11,13 +11,14 @@ package osimage
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/disk"
 )
 
 // Names of the images Build knows.
@@ -138,17 +139,12 @@ func (b *builder) run(ctx context.Context, stdin []byte, program string, args ..
 
 // guid derives a GUID from the image's name and what it is for, in the byte
 // order of the GPT. Two images never share one, two builds of the same do.
-func (b *builder) guid(what string) [16]byte {
+func (b *builder) guid(what string) disk.GUID {
 	if b.sector != 512 {
 		what += fmt.Sprintf(" in sectors of %d", b.sector)
 	}
-	sum := sha256.Sum256([]byte("lpmos image " + b.name + " " + what))
-	var g [16]byte
-	copy(g[:], sum[:])
-	g[7] = g[7]&0x0f | 0x40 // version 4 (RFC 9562 §5.4); the third group is little endian
-	g[8] = g[8]&0x3f | 0x80
-	return g
+	return disk.MakeGUID("lpmos image " + b.name + " " + what)
 }
 
 // uuid is a guid as text.
-func (b *builder) uuid(what string) string { return guidText(b.guid(what)) }
+func (b *builder) uuid(what string) string { return b.guid(what).String() }

@@ -26,16 +26,16 @@ func TestGPTIsAsSgdiskWantsIt(t *testing.T) {
 	if err := f.Truncate(size); err != nil {
 		t.Fatal(err)
 	}
-	err = writeGPT(f, size, 512, b.guid("disk"), make([]byte, 440), []partition{
-		{typeBIOSBoot, b.guid("a"), "BIOS boot", align, align},
-		{typeESP, b.guid("b"), "EFI system", 2 * align, 8 * mib},
-		{typeLinux, b.guid("c"), "root", 16 * mib, 44 * mib},
+	err = disk.WriteGPT(f, size, 512, b.guid("disk"), make([]byte, 440), []disk.Partition{
+		{Kind: disk.TypeBIOSBoot, Unique: b.guid("a"), Label: "BIOS boot", Start: align, Size: align},
+		{Kind: disk.TypeESP, Unique: b.guid("b"), Label: "EFI system", Start: 2 * align, Size: 8 * mib},
+		{Kind: disk.TypeLinux, Unique: b.guid("c"), Label: "root", Start: 16 * mib, Size: 44 * mib},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	out, err := exec.Command("sgdisk", "-v", "-i", "3", path).CombinedOutput()
-	for _, want := range []string{"No problems found", strings.ToUpper(b.uuid("c")), strings.ToUpper(typeLinux), "First sector: 32768", "Partition name: 'root'"} {
+	for _, want := range []string{"No problems found", strings.ToUpper(b.uuid("c")), strings.ToUpper(disk.TypeLinux.String()), "First sector: 32768", "Partition name: 'root'"} {
 		if err != nil || !strings.Contains(string(out), want) {
 			t.Errorf("sgdisk does not say %q: %v\n%s", want, err, out)
 		}
@@ -46,15 +46,15 @@ func TestGPTForLargeSectors(t *testing.T) {
 	const size = 64 * mib
 	b := &builder{name: "test", sector: 4096}
 	image := make(bytesAt, size)
-	root := partition{typeLinux, b.guid("root"), "root", 4 * align, 44 * mib}
-	if err := writeGPT(image, size, 4096, b.guid("disk"), nil, []partition{{typeESP, b.guid("esp"), "EFI system", 2 * align, 8 * mib}, root}); err != nil {
+	root := disk.Partition{Kind: disk.TypeLinux, Unique: b.guid("root"), Label: "root", Start: 4 * align, Size: 44 * mib}
+	if err := disk.WriteGPT(image, size, 4096, b.guid("disk"), nil, []disk.Partition{{Kind: disk.TypeESP, Unique: b.guid("esp"), Label: "EFI system", Start: 2 * align, Size: 8 * mib}, root}); err != nil {
 		t.Fatal(err)
 	}
 	table, err := disk.ReadTable(bytes.NewReader(image), size, 0)
 	if err != nil || table.Sector != 4096 || table.Primary != nil || len(table.Partitions) != 2 {
 		t.Fatalf("it reads as %+v, %v", table, err)
 	}
-	if p := table.Partitions[1]; p.Start != root.offset || p.Size != root.size || p.Unique != disk.GUID(root.guid) {
+	if p := table.Partitions[1]; p.Start != root.Start || p.Size != root.Size || p.Unique != root.Unique {
 		t.Errorf("the root partition reads as %+v", p)
 	}
 	clear(image[4096:8192]) // the backup serves without its first header
@@ -70,17 +70,17 @@ func (b bytesAt) WriteAt(p []byte, off int64) (int, error) { return copy(b[off:]
 
 func TestGPTRefusesWhatDoesNotFit(t *testing.T) {
 	b := &builder{name: "test", sector: 512}
-	for name, p := range map[string]partition{
-		"not aligned":       {typeLinux, b.guid("x"), "x", align + 512, align},
-		"over the backup":   {typeLinux, b.guid("x"), "x", align, 60 * mib},
-		"half a sector":     {typeLinux, b.guid("x"), "x", align, 1000},
-		"no partition type": {"zz", b.guid("x"), "x", align, align},
+	for name, p := range map[string]disk.Partition{
+		"not aligned":       {Kind: disk.TypeLinux, Unique: b.guid("x"), Label: "x", Start: align + 100, Size: align},
+		"over the backup":   {Kind: disk.TypeLinux, Unique: b.guid("x"), Label: "x", Start: align, Size: 60 * mib},
+		"half a sector":     {Kind: disk.TypeLinux, Unique: b.guid("x"), Label: "x", Start: align, Size: 1000},
+		"no partition type": {Start: align, Size: align},
 	} {
 		f, err := os.Create(filepath.Join(t.TempDir(), "disk"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := writeGPT(f, 64*mib, 512, b.guid("disk"), nil, []partition{p}); err == nil {
+		if err := disk.WriteGPT(f, 64*mib, 512, b.guid("disk"), nil, []disk.Partition{p}); err == nil {
 			t.Errorf("%s: accepted", name)
 		}
 		f.Close()
@@ -130,9 +130,9 @@ func TestShellScriptsParse(t *testing.T) {
 }
 
 func TestGUIDTextRoundTrip(t *testing.T) {
-	g, err := parseGUID(typeESP)
-	if err != nil || guidText(g) != typeESP {
-		t.Errorf("%s became %s: %v", typeESP, guidText(g), err)
+	g, err := disk.ParseGUID(disk.TypeESP.String())
+	if err != nil || g != disk.TypeESP {
+		t.Errorf("%s became %s: %v", disk.TypeESP, g, err)
 	}
 	if g[0] != 0x28 || g[8] != 0xba {
 		t.Errorf("bytes %x: the first groups are little endian, the last are not", g)

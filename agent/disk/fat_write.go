@@ -1,4 +1,4 @@
-package install
+package disk
 
 import (
 	"encoding/binary"
@@ -7,10 +7,10 @@ import (
 	"unicode/utf16"
 )
 
-// fatFile is a file of the root directory.
-type fatFile struct {
-	name string // any characters a long name may have, at most 255
-	data []byte
+// File is a file of the root directory.
+type File struct {
+	Name string // any characters a long name may have, at most 255
+	Data []byte
 }
 
 const (
@@ -25,11 +25,11 @@ const (
 	fatClusters16 = 65525
 )
 
-// makeFAT returns a FAT12 or FAT16 volume of size bytes in sectors of sector
+// MakeFAT returns a FAT12 or FAT16 volume of size bytes in sectors of sector
 // bytes, named label, holding files in its root directory. hidden is the number
 // of sectors before the volume on its disk, serial the volume's number. The
 // bytes depend on the arguments alone: files carry the first date FAT knows.
-func makeFAT(size, sector int, hidden uint32, label string, serial uint32, files []fatFile) ([]byte, error) {
+func MakeFAT(size, sector int, hidden uint32, label string, serial uint32, files []File) ([]byte, error) {
 	total := size / sector
 	cluster := max(1, 2048/sector) // sectors
 	for total/cluster >= fatClusters16 {
@@ -125,19 +125,19 @@ func (f *fatVolume) set(n int, v uint16) {
 
 // add stores a file. Its short name is made from its number: everything that
 // reads the seed knows long names, and so two never clash.
-func (f *fatVolume) add(number int, file fatFile) error {
-	long := utf16.Encode([]rune(file.name))
-	if len(long) == 0 || len(long) > 255 || strings.ContainsAny(file.name, "\"*/:<>?\\|\x00") {
-		return fmt.Errorf("%.80q is no name for a file", file.name)
+func (f *fatVolume) add(number int, file File) error {
+	long := utf16.Encode([]rune(file.Name))
+	if len(long) == 0 || len(long) > 255 || strings.ContainsAny(file.Name, "\"*/:<>?\\|\x00") {
+		return fmt.Errorf("%.80q is no name for a file", file.Name)
 	}
-	need := (len(file.data) + f.cluster - 1) / f.cluster
+	need := (len(file.Data) + f.cluster - 1) / f.cluster
 	if f.next+need > f.clusters+2 {
-		return fmt.Errorf("%s: %d bytes are more than the volume holds", file.name, len(file.data))
+		return fmt.Errorf("%s: %d bytes are more than the volume holds", file.Name, len(file.Data))
 	}
 	first := 0
 	if need > 0 {
 		first = f.next
-		copy(f.data[(first-2)*f.cluster:], file.data)
+		copy(f.data[(first-2)*f.cluster:], file.Data)
 		for c := first; c < first+need-1; c++ {
 			f.set(c, uint16(c+1))
 		}
@@ -146,11 +146,11 @@ func (f *fatVolume) add(number int, file fatFile) error {
 	}
 	parts := (len(long) + 12) / 13
 	if f.entries+parts+1 > fatRootEntries {
-		return fmt.Errorf("%s: the directory is full", file.name)
+		return fmt.Errorf("%s: the directory is full", file.Name)
 	}
 	short := padName(fmt.Sprintf("LPMOS~%d", number+1), 11)
 	f.longName(long, parts, shortSum(short))
-	f.dirEntry(short, fatArchive, uint16(first), uint32(len(file.data)))
+	f.dirEntry(short, fatArchive, uint16(first), uint32(len(file.Data)))
 	return nil
 }
 
