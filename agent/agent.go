@@ -104,11 +104,11 @@ func New(cfg Config) (*Agent, error) {
 	case len(wire.Nodes(cfg.Nodes)) == 0:
 		return nil, errors.New("no node to talk to: the kernel command line has no lpmos.node=https://ADDRESS")
 	case cfg.Trust == nil:
-		return nil, errors.New("nobody to believe: the kernel command line has no lpmos.pin")
+		return nil, errors.New("cannot verify any node: the kernel command line has no lpmos.pin")
 	case cfg.MAC == "":
 		return nil, errors.New("no MAC address: the agent does not know which interface it came up on")
 	case cfg.Collect == nil || cfg.Installer == nil:
-		return nil, errors.New("agent: Collect and Installer must be given")
+		return nil, errors.New("agent: Collect and Installer are required")
 	}
 	if cfg.Grants == nil {
 		cfg.Grants = grant.NewChecker(cfg.Trust)
@@ -158,7 +158,7 @@ func (a *Agent) Run(ctx context.Context) (Outcome, error) {
 		}
 		switch answer.Verdict {
 		case wire.VerdictReboot:
-			a.con.Printf("%s", orElse(answer.Reason, "the node says: boot the disk of this machine"))
+			a.con.Printf("%s", orElse(answer.Reason, "the node says to boot from the local disk"))
 			return OutcomeOwnDisk, nil
 		case wire.VerdictReport:
 			a.con.Printf("the node asks for a new report")
@@ -226,7 +226,7 @@ func (a *Agent) report(ctx context.Context) error {
 
 // ErrClaim ends an agent that may not begin a session, or not go on with it: the
 // machine has to be started anew, which gives it another code.
-var ErrClaim = errors.New("this boot is not accepted")
+var ErrClaim = errors.New("the node rejected this boot")
 
 // lookAgain reports anew when the machine has changed while it waited: a disk
 // that came up late, a card that was plugged in.
@@ -254,7 +254,7 @@ const refusedPause = 5 * time.Second
 
 // waiting shows what is awaited, once for each reason the node gives.
 func (a *Agent) waiting(reason string) {
-	reason = orElse(reason, "nobody has approved anything for this machine; approve it at "+a.node.base())
+	reason = orElse(reason, "waiting for approval; approve an install at "+a.node.base())
 	if reason != a.reason {
 		a.reason = reason
 		a.con.Printf("waiting: %s", reason)

@@ -118,7 +118,7 @@ func (c *client) renewSession(ctx context.Context, before int) error {
 	}
 	_, err := c.report(ctx)
 	if errors.Is(err, errSession) {
-		return &refusal{status: 401, detail: "the node does not accept this machine's report: " + err.Error()}
+		return &refusal{status: 401, detail: "the node rejected this machine's report: " + err.Error()}
 	}
 	return err
 }
@@ -170,7 +170,7 @@ func (c *client) retry(ctx context.Context, q query) error {
 			return err
 		}
 		if try == 1 || try%10 == 0 {
-			c.cfg.Console.Printf("the node at %s %v; trying for as long as it takes", node, trouble{err})
+			c.cfg.Console.Printf("the node at %s %v; will keep trying", node, trouble{err})
 		}
 		// Machines that lost the same node must not come back all at once.
 		spread := time.Duration(float64(pause) * (0.75 + 0.5*c.cfg.Rand()))
@@ -190,9 +190,9 @@ type trouble struct{ err error }
 func (t trouble) String() string {
 	var cannot *unable
 	if errors.As(t.err, &cannot) {
-		return "cannot help now (" + t.err.Error() + ")"
+		return "is unavailable (" + t.err.Error() + ")"
 	}
-	return "does not answer (" + t.err.Error() + ")"
+	return "is not responding (" + t.err.Error() + ")"
 }
 
 // once makes one request to one node. The error is a *refusal for a 4xx other
@@ -225,7 +225,7 @@ func (c *client) once(ctx context.Context, node string, q query) error {
 		return nil
 	}
 	if err := json.Unmarshal(data, q.into); err != nil {
-		return fmt.Errorf("the reply is not understood: %w", err)
+		return fmt.Errorf("invalid reply: %w", err)
 	}
 	return nil
 }
@@ -260,7 +260,7 @@ type Untrusted struct {
 
 // Error says what is wrong and what to do about it.
 func (u *Untrusted) Error() string {
-	return "the node at " + u.Node + " is not believed: " + u.Err.Error()
+	return "the node at " + u.Node + " is not trusted: " + u.Err.Error()
 }
 
 // Unwrap gives the reason.

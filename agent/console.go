@@ -84,7 +84,7 @@ func (c *Console) takeLines() wire.LogRequest {
 	req := wire.LogRequest{TaskID: c.task, Lines: c.lines[:n:n]}
 	c.lines = c.lines[n:]
 	if c.missed > 0 {
-		req.Lines = append([]string{fmt.Sprintf("(%d lines before this were lost)", c.missed)}, req.Lines...)
+		req.Lines = append([]string{fmt.Sprintf("(%d earlier lines were lost)", c.missed)}, req.Lines...)
 		c.missed = 0
 	}
 	return req

@@ -17,7 +17,7 @@ const (
 )
 
 // errRevoked stops an install whose task the node has taken back.
-var errRevoked = errors.New("the node has taken this install back")
+var errRevoked = errors.New("the node has cancelled this install")
 
 // progress carries progress from the writer, which must never wait, to the node,
 // which may be away. Values of one stage replace each other; the last value of

@@ -43,7 +43,7 @@ func (c *client) image(ctx context.Context, q query) error {
 func imageFailure(err error) error {
 	var r *refusal
 	if errors.As(err, &r) && (r.status == 400 || r.status == 404 || r.status == 412) {
-		return &wire.TaskError{Code: wire.CodeImageError, Message: "the node cannot give the image: " + r.Error()}
+		return &wire.TaskError{Code: wire.CodeImageError, Message: "the node cannot provide the image: " + r.Error()}
 	}
 	return err
 }
@@ -57,7 +57,7 @@ func (c *client) Fetch(ctx context.Context, where string) (io.ReadCloser, error)
 	}
 	if c.nodes.away(where) {
 		// The next request is answered by another node, which names itself.
-		return nil, fmt.Errorf("fetch %s: the node has fallen silent", where)
+		return nil, fmt.Errorf("fetch %s: the node is not responding", where)
 	}
 	resp, err := c.http.Do(ctx, nil, "GET", where, nil)
 	if err != nil {

@@ -16,7 +16,7 @@ func (a *Agent) work(ctx context.Context, signed *wire.SignedGrant) (done bool, 
 	granted, allowed, err := a.cfg.Grants.Open(signed, a.id)
 	if err != nil {
 		// It is nobody's word, so it is not this task's end either.
-		a.con.Printf("REFUSED: %v; nothing was written, and the node is asked again", err)
+		a.con.Printf("REFUSED: %v; nothing was written; asking the node again", err)
 		return false, a.cfg.Sleep(ctx, refusedPause)
 	}
 	a.con.Printf("approved: task %s, image %s, onto the disk %s",
@@ -34,7 +34,7 @@ func (a *Agent) work(ctx context.Context, signed *wire.SignedGrant) (done bool, 
 	case ctx.Err() != nil:
 		return false, ctx.Err()
 	case err != nil:
-		a.con.Printf("the node does not let the install begin: %v", err)
+		a.con.Printf("the node refused to start the install: %v", err)
 		return false, a.cfg.Sleep(ctx, refusedPause)
 	}
 	// However an install ends short of its end, the node is shown the disks anew: a
@@ -60,7 +60,7 @@ func (a *Agent) work(ctx context.Context, signed *wire.SignedGrant) (done bool, 
 		if ctx.Err() != nil {
 			return false, ctx.Err()
 		}
-		a.con.Printf("the disk is written, but the node does not take the news: %v", err)
+		a.con.Printf("the disk is written, but the node rejected the status update: %v", err)
 		return false, a.report(ctx)
 	}
 	a.con.Printf("installed")
@@ -71,13 +71,13 @@ func (a *Agent) work(ctx context.Context, signed *wire.SignedGrant) (done bool, 
 // what is here.
 func (a *Agent) check(g *wire.Grant) *wire.TaskError {
 	if g.PlanHash != g.Plan.Hash() {
-		return &wire.TaskError{Code: wire.CodePlanMismatch, Message: "the grant does not fit its plan; the agent stopped before it wrote"}
+		return &wire.TaskError{Code: wire.CodePlanMismatch, Message: "the grant does not match its plan; the agent stopped before writing"}
 	}
 	inv := a.cfg.Collect()
 	if got := inv.Hash(); got != g.Plan.InventoryHash {
 		return &wire.TaskError{
 			Code:    wire.CodePlanMismatch,
-			Message: "the machine is not as approved: its disks, cards or memory have changed; the agent stopped before it wrote",
+			Message: "the machine is not as approved: its disks, cards or memory have changed; the agent stopped before writing",
 			Details: "inventory is " + got + ", approved was " + g.Plan.InventoryHash,
 		}
 	}
@@ -118,7 +118,7 @@ func (a *Agent) fail(ctx context.Context, g *wire.Grant, te *wire.TaskError) err
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		a.con.Printf("the node does not take the news: %v", err)
+		a.con.Printf("the node rejected the status update: %v", err)
 		return a.cfg.Sleep(ctx, refusedPause)
 	}
 	a.con.Printf("this machine stays up and asks what to do next")

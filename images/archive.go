@@ -44,7 +44,7 @@ func (a *archive) look(name string, size int64, head []byte) (bool, error) {
 	if err := mayHoldDisk(head); err != nil {
 		a.beside++
 		if a.bytes += min(size, 1<<40); a.beside > maxBeside || a.bytes > maxBesideBytes {
-			return false, refuse("it is a %s archive of many files, or large ones, and not of one disk image; take the vendor's disk (cloud) image instead", a.kind)
+			return false, refuse("it is a %s archive of many files, or large ones, not a single disk image; use the vendor's disk (cloud) image instead", a.kind)
 		}
 		if size >= a.largest {
 			a.largest, a.why = size, fmt.Sprintf("%s: %s", quote(name), strings.TrimPrefix(err.Error(), "image refused: "))
@@ -55,7 +55,7 @@ func (a *archive) look(name string, size int64, head []byte) (bool, error) {
 		return false, refuse("it is a %s archive with several disks, %s and %s; unpack it and import the one with the system", a.kind, quote(a.disk), quote(name))
 	}
 	if size > int64(most(a.limit)) {
-		return false, refuse("%s in it has %s, over the limit of %s", quote(name), binarySize(uint64(size)), binarySize(a.limit))
+		return false, refuse("%s in it is %s, over the limit of %s", quote(name), binarySize(uint64(size)), binarySize(a.limit))
 	}
 	a.disk = name
 	return true, nil
@@ -64,7 +64,7 @@ func (a *archive) look(name string, size int64, head []byte) (bool, error) {
 // none is the error for an archive without a disk.
 func (a *archive) none() error {
 	if a.why == "" {
-		return refuse("it is a %s archive without any file", a.kind)
+		return refuse("it is a %s archive with no files", a.kind)
 	}
 	return refuse("it is a %s archive without a disk image: %s", a.kind, a.why)
 }
@@ -172,7 +172,7 @@ func (l *layers) fromZip(file io.ReaderAt, size int64) (io.Reader, error) {
 	counted := &budget{r: file, left: maxDirectory}
 	z, err := zip.NewReader(counted, size)
 	if counted.left < 0 {
-		return nil, refuse("it is a zip archive of many files and not of one disk image; take the vendor's disk (cloud) image instead")
+		return nil, refuse("it is a zip archive of many files, not a single disk image; use the vendor's disk (cloud) image instead")
 	}
 	if err != nil {
 		return nil, err
@@ -215,11 +215,11 @@ func zipHead(f *zip.File) ([]byte, error) {
 	case f.Flags&encrypted != 0:
 		return nil, refuse("it is an encrypted zip archive; unpack it and import the disk image in it")
 	case f.Method == deflate64:
-		return nil, refuse("it is a zip archive packed with Deflate64, as Windows packs large files; unpack it and import the disk image in it")
+		return nil, refuse("it is a zip archive compressed with Deflate64, which Windows uses for large files; unpack it and import the disk image in it")
 	}
 	r, err := f.Open()
 	if errors.Is(err, zip.ErrAlgorithm) {
-		return nil, refuse("it is a zip archive packed in a way that is not known here (method %d); unpack it and import the disk image in it", f.Method)
+		return nil, refuse("it is a zip archive with unsupported compression (method %d); unpack it and import the disk image in it", f.Method)
 	}
 	if err != nil {
 		return nil, err
@@ -241,7 +241,7 @@ type budget struct {
 
 func (b *budget) ReadAt(p []byte, off int64) (int, error) {
 	if b.left -= int64(len(p)); b.left < 0 {
-		return 0, errors.New("longer than it may be")
+		return 0, errors.New("longer than allowed")
 	}
 	return b.r.ReadAt(p, off)
 }

@@ -18,7 +18,7 @@ const BesideImage = "auto"
 func (f *Fetcher) StatedSum(ctx context.Context, image, list string) (digest string, err error) {
 	u, err := url.Parse(image)
 	if err != nil {
-		return "", errors.New("fetch checksum list: the image's address cannot be read")
+		return "", errors.New("fetch checksum list: the image's URL is invalid")
 	}
 	file := path.Base(u.Path)
 	if list != BesideImage {
@@ -28,7 +28,7 @@ func (f *Fetcher) StatedSum(ctx context.Context, image, list string) (digest str
 		}
 		return digest, nil
 	}
-	found := errors.New("there is none under a usual name; give the address of one, or the digest itself")
+	found := errors.New("none found under the usual names; give its URL, or the digest itself")
 	for _, name := range ListsBeside(file) {
 		beside := &url.URL{Scheme: u.Scheme, User: u.User, Host: u.Host, Path: path.Join("/", path.Dir(u.Path), name)}
 		digest, err := f.sumIn(ctx, beside.String(), file)

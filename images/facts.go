@@ -44,7 +44,7 @@ func (s *Store) factsOf(m wire.Manifest) (wire.ImageFacts, string, error) {
 		return wire.ImageFacts{}, "", err
 	}
 	if len(t.Partitions) > maxPartitions { // every node keeps them, and so does each plan's sight of a disk
-		return wire.ImageFacts{}, "", refuse("it has %d partitions, and an image may have %d", len(t.Partitions), maxPartitions)
+		return wire.ImageFacts{}, "", refuse("it has %d partitions, over the limit of %d", len(t.Partitions), maxPartitions)
 	}
 	facts := wire.ImageFacts{Table: t.Kind, Partitions: []wire.Partition{}}
 	if err := fits(r, t, size, &facts); err != nil {
@@ -71,7 +71,7 @@ func (s *Store) factsOf(m wire.Manifest) (wire.ImageFacts, string, error) {
 // fits has the table made that a disk just large enough for the image would get.
 func fits(r io.ReaderAt, t *disk.Table, size int64, facts *wire.ImageFacts) error {
 	if t.End > size {
-		return refuse("cut short: it has %d bytes, its partition table speaks of %d", size, t.End)
+		return refuse("cut short: it has %d bytes, but its partition table needs %d", size, t.End)
 	}
 	head := make([]byte, min(size, wire.ChunkBytes))
 	if _, err := io.ReadFull(io.NewSectionReader(r, 0, int64(len(head))), head); err != nil {
@@ -87,7 +87,7 @@ func fits(r io.ReaderAt, t *disk.Table, size int64, facts *wire.ImageFacts) erro
 		_, err = disk.Fit(head, t, w)
 	}
 	if err != nil {
-		return refuse("no machine could start from it: %v", err)
+		return refuse("no machine could boot from it: %v", err)
 	}
 	return nil
 }

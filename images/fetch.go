@@ -104,7 +104,7 @@ func (e *strayed) Error() string { return e.how }
 // wander follows redirections to any host, as a mirror's: the bytes are checked.
 func wander(next *http.Request, via []*http.Request) error {
 	if len(via) > maxRedirects {
-		return fmt.Errorf("more than %d redirections", maxRedirects)
+		return fmt.Errorf("more than %d redirects", maxRedirects)
 	}
 	next.Header.Del("Referer") // the query of an address may be a key
 	return checkURL(next.URL)
@@ -125,19 +125,19 @@ func (f *Fetcher) mayReach(ip netip.Addr) error {
 		return nil
 	}
 	if inner, ok := embedded(ip); ok {
-		return fmt.Errorf("%s leads to %s by way of a translation; give that address", ip, inner)
+		return fmt.Errorf("%s leads to %s through address translation; use that address", ip, inner)
 	}
 	switch {
 	case ip.IsLoopback(), ip.IsUnspecified(), zeroNet.Contains(ip):
 		return fmt.Errorf("%s is the node itself, and images are not fetched from there", ip)
 	case ip.IsLinkLocalUnicast(), slices.Contains(metadata, ip):
-		return fmt.Errorf("%s is an address of the link or of a cloud's own services, and images are not fetched from there", ip)
+		return fmt.Errorf("%s is a link-local or cloud metadata address, and images are not fetched from there", ip)
 	case ip.IsMulticast(), ip == netip.AddrFrom4([4]byte{255, 255, 255, 255}):
-		return fmt.Errorf("%s is not the address of one host", ip)
+		return fmt.Errorf("%s is not a unicast address", ip)
 	}
 	own, err := f.own()
 	if err != nil {
-		return fmt.Errorf("find out this node's own addresses: %w", err)
+		return fmt.Errorf("list this node's own addresses: %w", err)
 	}
 	for _, a := range own {
 		if p, err := netip.ParsePrefix(a.String()); err == nil && p.Addr().Unmap() == ip {
@@ -200,7 +200,7 @@ func (f *Fetcher) fetch(ctx context.Context, rawURL string, maxBytes uint64, kno
 	}
 	resp, err := get(ctx, &client, rawURL)
 	if errors.As(err, new(*strayed)) {
-		return nil, 0, fmt.Errorf("fetch image: %w; state the file's SHA-256 or SHA-512 or a checksum list, and it is followed", err)
+		return nil, 0, fmt.Errorf("fetch image: %w; state the file's SHA-256 or SHA-512 or a checksum list to follow the redirect", err)
 	}
 	if err != nil {
 		return nil, 0, fmt.Errorf("fetch image: %w", err)
@@ -212,7 +212,7 @@ func (f *Fetcher) fetch(ctx context.Context, rawURL string, maxBytes uint64, kno
 	size := uint64(max(resp.ContentLength, 0))
 	if maxBytes > 0 && size > maxBytes {
 		resp.Body.Close()
-		return nil, 0, fmt.Errorf("fetch image: %d MiB are over the limit of %d MiB", size>>20, maxBytes>>20)
+		return nil, 0, fmt.Errorf("fetch image: %d MiB is over the limit of %d MiB", size>>20, maxBytes>>20)
 	}
 	whole := newResuming(f, &client, resp, known)
 	if maxBytes == 0 {
@@ -243,7 +243,7 @@ func get(ctx context.Context, client *http.Client, rawURL string) (*http.Respons
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), nil)
 	if err != nil {
-		return nil, errors.New("that is not an address")
+		return nil, errors.New("that is not a valid URL")
 	}
 	return do(client, req)
 }
@@ -266,7 +266,7 @@ func checkURL(u *url.URL) error {
 	case u.Scheme != "http" && u.Scheme != "https":
 		return fmt.Errorf("%.20q is neither http nor https", u.Scheme)
 	case u.Hostname() == "":
-		return errors.New("the address names no host")
+		return errors.New("the URL has no host")
 	}
 	return nil
 }

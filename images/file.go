@@ -123,7 +123,7 @@ type fileReader struct {
 // ReadAt is that of io.ReaderAt, up to the last whole sector.
 func (f *fileReader) ReadAt(b []byte, at int64) (n int, err error) {
 	if at < 0 {
-		return 0, errors.New("images: a place before the file")
+		return 0, errors.New("images: negative file offset")
 	}
 	for n < len(b) {
 		i, within := int((at+int64(n))/wire.ChunkBytes), int((at+int64(n))%wire.ChunkBytes)
@@ -212,7 +212,7 @@ func unpackMember(r io.Reader, name string, length int) ([]byte, error) {
 		return nil, fmt.Errorf("chunk %s: %w: %w", name, ErrCorrupt, err)
 	}
 	if chunkName(raw) != name {
-		return nil, fmt.Errorf("chunk %s: %w: it holds something else", name, ErrCorrupt)
+		return nil, fmt.Errorf("chunk %s: %w: unexpected contents", name, ErrCorrupt)
 	}
 	return raw, nil
 }

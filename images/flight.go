@@ -86,7 +86,7 @@ func (r *Replicator) chunkFlight(name string, urgent bool) *flight {
 		}
 		defer func() {
 			if err := r.store.release(map[string]bool{name: true}); err != nil {
-				r.log.Error("a chunk nobody needs any more cannot be removed", "chunk", name, "error", err)
+				r.log.Error("cannot remove an unused chunk", "chunk", name, "error", err)
 			}
 		}()
 		if member, err = r.findChunk(f.pace, digest, name); err != nil {

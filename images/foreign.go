@@ -28,9 +28,9 @@ var foreign = []struct {
 	{0, "WithouFreSpacExt", "a Parallels disk; convert it first: qemu-img convert -O qcow2 IN OUT"},
 	{0, "7z\xbc\xaf\x27\x1c", "a 7z archive; unpack it and import the disk image in it"},
 	{0, "Rar!", "a rar archive; unpack it and import the disk image in it"},
-	{0, "MSWIM\x00\x00\x00", "a Windows image (WIM), which holds files and no disk; install Windows in a virtual machine and import its disk"},
+	{0, "MSWIM\x00\x00\x00", "a Windows image (WIM), which holds files, not a disk; install Windows in a virtual machine and import its disk"},
 	{0, "LUKS\xba\xbe", "an encrypted file system without a partition table; import the image of a whole disk"},
-	{0, "hsqs", "a squashfs file system, as live systems have it, not a disk; import the vendor's disk (cloud) image"},
+	{0, "hsqs", "a squashfs file system, as used by live systems, not a disk; import the vendor's disk (cloud) image"},
 	{0, "070701", "an initramfs, not a disk; to boot machines with it: lpmos profile add"},
 	{0x202, "HdrS", "a Linux kernel, not a disk; to boot machines with it: lpmos profile add"},
 	{56, "ARMd", "a Linux kernel, not a disk; to boot machines with it: lpmos profile add"},
@@ -67,7 +67,7 @@ func refuseForeign(head []byte, whole bool) error {
 		return len(head) >= offset && bytes.HasPrefix(head[offset:], []byte(magic))
 	}
 	if len(head) == 0 {
-		return refuse("it is empty; was it downloaded to its end?")
+		return refuse("it is empty; did the download finish?")
 	}
 	// An ISO may begin with a partition table, so that it boots from a USB stick as well.
 	// Its volume descriptors begin at 32 KiB (ECMA-119 §6.2.1); UDF has others there.
@@ -138,20 +138,20 @@ func textKind(head []byte) string {
 	trimmed := strings.ToLower(strings.TrimSpace(text))
 	switch {
 	case strings.HasPrefix(trimmed, "<!doctype html"), strings.HasPrefix(trimmed, "<html"):
-		return "a web page, not a disk; check the address it came from"
+		return "a web page, not a disk; check the URL it came from"
 	case torrent.Match(start):
-		return "a torrent, not a disk; download what it names and import that"
+		return "a torrent, not a disk; download its contents and import that"
 	case !isText(text):
 		return ""
 	case strings.HasPrefix(text, "version https://git-lfs"):
-		return "a pointer of Git LFS, not a disk; fetch the file itself: git lfs pull"
+		return "a Git LFS pointer, not a disk; fetch the file itself: git lfs pull"
 	case strings.HasPrefix(trimmed, "<?xml"), strings.HasPrefix(trimmed, "<"):
 		return "an XML document, not a disk; import the disk image that it describes"
 	case checksumLine.MatchString(text):
 		return "a list of checksums, not a disk; import the image that it names"
 	}
 	first, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
-	return "a text, not a disk; it begins " + quote(first)
+	return "a text file, not a disk; it begins " + quote(first)
 }
 
 // isText reports whether s, which may end within a letter, is a text that people or

@@ -42,7 +42,7 @@ func (r *Replicator) forget(ctx context.Context) bool {
 	defer cancel()
 	if err := r.fleet.Confirm(sure); err != nil {
 		if ctx.Err() == nil {
-			r.log.Debug("images the fleet seems not to want are kept until the cluster can be asked", "reason", err)
+			r.log.Debug("keeping images that seem to be deleted until the cluster confirms it", "reason", err)
 		}
 		return false
 	}
@@ -54,11 +54,11 @@ func (r *Replicator) forget(ctx context.Context) bool {
 			continue
 		}
 		if err := r.store.deleteStamped(digest, by.stamp); err != nil {
-			r.log.Error("an image that was deleted in the fleet cannot be deleted here; it is tried again", "digest", digest, "error", err)
+			r.log.Error("cannot remove this node's copy of a deleted image; will retry", "digest", digest, "error", err)
 			done = false
 			continue
 		}
-		r.log.Info("deleted an image that the fleet does not want any more", "digest", digest)
+		r.log.Info("removed this node's copy of a deleted image", "digest", digest)
 		freed = true
 	}
 	if freed { // there may be space now for one that waits

@@ -64,7 +64,7 @@ func (s *Store) Import(ctx context.Context, r io.Reader, opts ImportOptions) (wi
 		return wire.Manifest{}, "", err
 	}
 	if opts.FileBytes > most(s.opts.MaxBytes) {
-		return wire.Manifest{}, "", refuse("it has %s, over the limit of %s", binarySize(opts.FileBytes), binarySize(s.opts.MaxBytes))
+		return wire.Manifest{}, "", refuse("it is %s, over the limit of %s", binarySize(opts.FileBytes), binarySize(s.opts.MaxBytes))
 	}
 	if err := s.checkSpace(0); err != nil {
 		return wire.Manifest{}, "", err
@@ -141,7 +141,7 @@ func (imp *importing) inspect(first []byte) (geometry, error) {
 	}
 	d, err := inspectDisk(first)
 	if limit := imp.store.opts.MaxBytes; err == nil && d.minBytes > limit {
-		return geometry{}, refuse("its partition table speaks of a disk of %s, over the limit of %s", binarySize(d.minBytes), binarySize(limit))
+		return geometry{}, refuse("its partition table describes a disk of %s, over the limit of %s", binarySize(d.minBytes), binarySize(limit))
 	}
 	return d, err
 }
@@ -208,7 +208,7 @@ func (imp *importing) cut(ctx context.Context, raw chunks, report *progress, ins
 		return wire.Manifest{}, failed
 	}
 	if size < d.minBytes {
-		return wire.Manifest{}, refuse("cut short: it has %d bytes, its partition table speaks of %d", size, d.minBytes)
+		return wire.Manifest{}, refuse("cut short: it has %d bytes, but its partition table needs %d", size, d.minBytes)
 	}
 	return wire.Manifest{Version: 1, SizeBytes: size, ChunkBytes: wire.ChunkBytes, SectorBytes: d.sector, Chunks: imp.names}, nil
 }

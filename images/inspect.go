@@ -10,7 +10,7 @@ import (
 // geometry is what the first bytes of a raw disk image say about the whole.
 type geometry struct {
 	sector   int    // bytes of a logical sector: 512 or 4096
-	minBytes uint64 // the partition table speaks of a disk at least this large
+	minBytes uint64 // the partition table describes a disk at least this large
 }
 
 // inspectDisk checks that head begins a raw disk with a partition table and refuses

@@ -83,7 +83,7 @@ func (l *layers) disk(r io.Reader, file io.ReaderAt, size int64) (chunks, error)
 		}
 		file = nil
 	}
-	return nil, refuse("it is packed more than %d times over; unpack it first", maxLayers)
+	return nil, refuse("it has more than %d layers of compression or archives; unpack it first", maxLayers)
 }
 
 // unpack takes off a compression.
@@ -135,7 +135,7 @@ func (l *layers) explain(what string, err error) error {
 	case errors.As(err, &format):
 		return refuse("it is %v", format)
 	case errors.Is(err, zstd.ErrWindowSizeExceeded), errors.Is(err, zstd.ErrDecoderSizeExceeded):
-		return refuse("it was packed by zstd --long with a window over the limit of %d MiB; repack it: zstd -dc --long=31 FILE | zstd > NEW.zst", maxWindow>>20)
+		return refuse("it was compressed by zstd --long with a window over the limit of %d MiB; repack it: zstd -dc --long=31 FILE | zstd > NEW.zst", maxWindow>>20)
 	case errors.Is(err, xz.ErrDamaged), errors.Is(err, xz.ErrCutShort), errors.Is(err, xz.ErrUnsupported):
 		return refuse("%v", err)
 	case what == "raw":

@@ -24,7 +24,7 @@ const (
 )
 
 // errSlow means that a peer let us wait too long for a piece, or for the whole.
-var errSlow = errors.New("it sends nothing, or too slowly")
+var errSlow = errors.New("it is stalled or too slow")
 
 // peerState is what a replicator remembers of a peer.
 type peerState struct {
@@ -136,9 +136,9 @@ func (r *Replicator) search(digest string, ask func(Peer) ([]byte, error)) ([]by
 	case len(peers) == 0:
 		a.reason = "there is no other node to fetch it from"
 	case len(asked) == 0:
-		a.reason = "no other node is in reach"
+		a.reason = "no other node is reachable"
 	default:
-		a.reason = "no node in reach has it"
+		a.reason = "no reachable node has it"
 	}
 	return nil, a
 }
@@ -199,9 +199,9 @@ func (r *Replicator) answered(p Peer, err error) {
 	r.mu.Unlock()
 	switch {
 	case was == 0 && is > 0:
-		r.log.Warn("a node does not give a part of an image; others are asked first for a while", "node", p.ID, "reason", err)
+		r.log.Warn("a node failed to serve image data; preferring other nodes for a while", "node", p.ID, "reason", err)
 	case was > 0 && is == 0:
-		r.log.Info("a node gives parts of images again", "node", p.ID)
+		r.log.Info("a node is serving image data again", "node", p.ID)
 	}
 }
 
@@ -217,7 +217,7 @@ func (r *Replicator) askChunk(pace context.Context, p Peer, name string) ([]byte
 		if err == nil {
 			return member, nil
 		}
-		r.log.Warn("a node sent bytes that are not the chunk they should be", "node", p.ID, "chunk", name, "reason", err)
+		r.log.Warn("a node sent a corrupt chunk", "node", p.ID, "chunk", name, "reason", err)
 		if suspect {
 			return nil, err
 		}

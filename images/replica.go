@@ -257,9 +257,9 @@ func (r *Replicator) explain(w Want, err error) {
 	r.mu.Unlock()
 	switch {
 	case err != nil && (!waited || was.noSpace != is.noSpace):
-		r.log.Warn("an image is not on this node in whole; it is tried again and again", "image", w.Name, "digest", w.Digest, "reason", is.why)
+		r.log.Warn("an image is incomplete on this node; will keep trying", "image", w.Name, "digest", w.Digest, "reason", is.why)
 	case err == nil && waited:
-		r.log.Info("an image is on this node in whole", "image", w.Name, "digest", w.Digest)
+		r.log.Info("an image is now complete on this node", "image", w.Name, "digest", w.Digest)
 	}
 }
 

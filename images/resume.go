@@ -68,7 +68,7 @@ func (r *resuming) resume(cause error) error {
 		return ctx.Err()
 	}
 	if r.version == "" && !r.known {
-		return r.brokeOff(cause, "it does not say which version of the file it has, so that the rest cannot be asked for")
+		return r.brokeOff(cause, "it does not identify the version of the file, so the download cannot be resumed")
 	}
 	for r.tries < resumeTries {
 		wait := time.Second << r.tries
@@ -98,12 +98,12 @@ func (r *resuming) resume(cause error) error {
 		case code >= 500, code == http.StatusTooManyRequests:
 			cause = status
 		case code >= 400 && code != http.StatusRequestedRangeNotSatisfiable: // as for a link that has expired
-			return r.brokeOff(cause, "asked for the rest, "+status.Error())
+			return r.brokeOff(cause, "when asked for the rest, "+status.Error())
 		default:
-			return r.brokeOff(cause, "it does not send the rest alone, or has another file there now")
+			return r.brokeOff(cause, "it does not support range requests, or the file has changed")
 		}
 	}
-	return r.brokeOff(cause, "going on failed several times")
+	return r.brokeOff(cause, "resuming failed several times")
 }
 
 func (r *resuming) brokeOff(cause error, why string) error {

@@ -27,7 +27,7 @@ type route struct {
 func (r *route) RoundTrip(req *http.Request) (*http.Response, error) {
 	proxy, err := r.f.proxy(req.URL)
 	if err != nil {
-		return nil, errors.New("the proxy that the node's environment names cannot be used; check HTTPS_PROXY and HTTP_PROXY")
+		return nil, errors.New("the proxy set in the node's environment cannot be used; check HTTPS_PROXY and HTTP_PROXY")
 	}
 	if proxy == nil {
 		return r.direct.RoundTrip(req)
@@ -52,7 +52,7 @@ var ownNames = []string{"localhost", "localhost.localdomain", "localhost6", "ip6
 func (f *Fetcher) mayAskFor(ctx context.Context, host string) error {
 	// net/http sends a proxy other letters than these: "１２７。0。0。1" becomes an address.
 	if strings.ContainsFunc(host, func(r rune) bool { return r >= utf8.RuneSelf }) {
-		return fmt.Errorf("%.80q has letters that are not sent to a proxy as they are; write the name in its ASCII form, xn--…", host)
+		return fmt.Errorf("%.80q has characters that cannot be sent to a proxy; write the name in its ASCII form, xn--…", host)
 	}
 	host = strings.ToLower(strings.TrimSuffix(host, "."))
 	if ip, err := netip.ParseAddr(host); err == nil {
@@ -61,10 +61,10 @@ func (f *Fetcher) mayAskFor(ctx context.Context, host string) error {
 	last := host[strings.LastIndexByte(host, '.')+1:]
 	if strings.Trim(last, "0123456789") == "" || strings.HasPrefix(last, "0x") {
 		// "127.1" and "0x7f000001" are addresses to some programs (inet_aton(3)).
-		return fmt.Errorf("%.80q is not a name; write an address as four numbers", host)
+		return fmt.Errorf("%.80q is not a host name; write an IPv4 address as four decimal numbers", host)
 	}
 	if slices.Contains(ownNames, host) || last == "localhost" {
-		return fmt.Errorf("%s is the node itself or a cloud's own service, and images are not fetched from there", host)
+		return fmt.Errorf("%s is the node itself or a cloud metadata service, and images are not fetched from there", host)
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupWait)
 	defer cancel()

@@ -171,7 +171,7 @@ func checkRequest(m wire.Manifest, req wire.NextRequest) error {
 	case len(req.Bad) > maxBad:
 		return fmt.Errorf("%w: %d failures at once, at most %d", ErrBadRequest, len(req.Bad), maxBad)
 	case len(req.Got) > len(m.Chunks):
-		return fmt.Errorf("%w: %d chunks got of an image of %d", ErrBadRequest, len(req.Got), len(m.Chunks))
+		return fmt.Errorf("%w: %d chunks received for an image of %d", ErrBadRequest, len(req.Got), len(m.Chunks))
 	}
 	for _, index := range req.Got {
 		if index < 0 || index >= len(m.Chunks) {
@@ -180,7 +180,7 @@ func checkRequest(m wire.Manifest, req wire.NextRequest) error {
 	}
 	for _, bad := range req.Bad {
 		if bad.Index < 0 || bad.Index >= len(m.Chunks) || m.Chunks[bad.Index] == "" {
-			return fmt.Errorf("%w: bad: chunk %d is none to fetch", ErrBadRequest, bad.Index)
+			return fmt.Errorf("%w: bad: chunk %d cannot be fetched", ErrBadRequest, bad.Index)
 		}
 	}
 	for _, index := range req.Need {

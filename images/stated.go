@@ -85,7 +85,7 @@ func (s *Store) hashDisk(m wire.Manifest, h hash.Hash) error {
 			raw, err = unpackMember(f, name, len(raw))
 			f.Close()
 			if err != nil {
-				return fmt.Errorf("read the disk again for its sum: %w", err)
+				return fmt.Errorf("read the disk again for its checksum: %w", err)
 			}
 		}
 		h.Write(raw)

@@ -80,7 +80,7 @@ func (s Sums) Find(file string) (digest string, err error) {
 	}
 	if len(fit) == 0 {
 		if fit = s.called(func(name string) bool { return name == s[0].Name }); len(fit) < len(s) {
-			return "", fmt.Errorf("it does not name %.100s, but %s", file, s.some())
+			return "", fmt.Errorf("it does not list %.100s, only %s", file, s.some())
 		}
 	}
 	for _, sum := range fit {

@@ -42,7 +42,7 @@ func (r *Replicator) serveChunk(w http.ResponseWriter, req *http.Request, digest
 		return
 	}
 	if errors.Is(err, ErrCorrupt) {
-		r.log.Error("a chunk of this node's image store is damaged; it is fetched from another node", "chunk", digest, "error", err)
+		r.log.Error("a chunk in this node's image store is damaged; fetching it from another node", "chunk", digest, "error", err)
 	}
 	ctx, cancel := context.WithTimeoutCause(req.Context(), chunkWait, ErrNotYet)
 	defer cancel()
@@ -58,7 +58,7 @@ func (r *Replicator) serveChunk(w http.ResponseWriter, req *http.Request, digest
 	defer leave()
 	member, err := r.chunkFlight(digest, true).wait(ctx)
 	if member != nil {
-		r.log.Debug("a chunk is given to a machine without being kept", "chunk", digest, "reason", err)
+		r.log.Debug("serving a chunk to a machine without storing it", "chunk", digest, "reason", err)
 		// A machine that was switched off must not keep its place. A writer that
 		// knows no deadlines is no connection that could hang.
 		timed := http.NewResponseController(w)
@@ -110,7 +110,7 @@ func (r *Replicator) unavailable(w http.ResponseWriter, req *http.Request, err e
 		return
 	}
 	if req.Context().Err() == nil {
-		r.log.Debug("what a machine asks for is not here", "path", req.URL.Path, "from", req.RemoteAddr, "reason", err)
+		r.log.Debug("image data requested by a machine is unavailable", "path", req.URL.Path, "from", req.RemoteAddr, "reason", err)
 	}
 	h := w.Header()
 	h.Set("Content-Type", "application/problem+json")

@@ -193,7 +193,7 @@ func (r *readerContext) Read(p []byte) (int, error) {
 		r.err = r.ctx.Err()
 	}
 	if r.err == nil && r.n > most(r.limit) {
-		r.err = refuse("the file is longer than anything within the limit of %s", binarySize(r.limit))
+		r.err = refuse("the file is too large for the limit of %s", binarySize(r.limit))
 	}
 	if r.err != nil {
 		return 0, r.err

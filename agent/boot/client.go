@@ -11,7 +11,7 @@ import (
 
 var (
 	// errNak is a server's refusal of an address that was fine a moment ago.
-	errNak = errors.New("the DHCP server takes the address back")
+	errNak = errors.New("the DHCP server withdrew the address")
 	// errSilent is the end of a wait.
 	errSilent = errors.New("no DHCP server answers")
 )
@@ -43,7 +43,7 @@ func (c *dhcpClient) discover(ctx context.Context, waits []time.Duration) (*Leas
 			kind: dhcpRequest, xid: xid, address: offer.Address.Addr(), server: offer.Server,
 		})
 		if errors.Is(err, errSilent) {
-			err = fmt.Errorf("the DHCP server %s offers %s, and says nothing to who takes it", offer.Server, offer.Address.Addr())
+			err = fmt.Errorf("the DHCP server %s offered %s but did not answer the request for it", offer.Server, offer.Address.Addr())
 		}
 		return l, err
 	}

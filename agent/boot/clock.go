@@ -51,5 +51,5 @@ func SetClock(node time.Time, say Say) {
 		say("clock: cannot be set to %s: %v", node.UTC().Format(time.DateTime), err)
 		return
 	}
-	say("clock: was %s, set to %s UTC as the node says", now.UTC().Format(time.DateTime), node.UTC().Format(time.DateTime))
+	say("clock: was %s, set to %s UTC from the node", now.UTC().Format(time.DateTime), node.UTC().Format(time.DateTime))
 }

@@ -30,11 +30,11 @@ func (c Cmdline) Check() error {
 	case c.badPin != nil:
 		return fmt.Errorf("lpmos.pin on the kernel command line: %w", c.badPin)
 	case c.Pin == pin.Pin{}:
-		return errors.New("the kernel command line has no lpmos.pin, so no node can be believed")
+		return errors.New("the kernel command line has no lpmos.pin, so no node can be verified")
 	case len(c.Nodes) == 0:
 		return errors.New("the kernel command line has no lpmos.node=https://ADDRESS, so there is no node to talk to")
 	case c.Time.IsZero():
-		return errors.New("the kernel command line has no lpmos.time, and the clock of a machine may show any year")
+		return errors.New("the kernel command line has no lpmos.time, and the machine's own clock cannot be trusted")
 	}
 	return nil
 }
@@ -58,7 +58,7 @@ func ParseCmdline(line string) Cmdline {
 			}
 		case "lpmos.pin":
 			if c.Pin != (pin.Pin{}) || c.badPin != nil { // two pins are none: which one is ours?
-				c.Pin, c.badPin = pin.Pin{}, errors.New("it is there twice")
+				c.Pin, c.badPin = pin.Pin{}, errors.New("given twice")
 				continue
 			}
 			c.Pin, c.badPin = pin.Parse(value)

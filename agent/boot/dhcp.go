@@ -155,13 +155,13 @@ func parseDHCP(b []byte) (dhcpReply, error) {
 	}
 	addr := netip.AddrFrom4([4]byte(b[16:20]))
 	if !isHost(addr) {
-		return dhcpReply{}, fmt.Errorf("dhcp: %s is no address for a machine", addr)
+		return dhcpReply{}, fmt.Errorf("dhcp: %s is not a host address", addr)
 	}
 	bits := 24 // a server that gives no mask: RFC 2132 leaves it open, this is the usual rack
 	if m := opts[optMask]; len(m) == 4 {
 		ones, size := net.IPMask(m).Size()
 		if size == 0 || ones == 0 {
-			return dhcpReply{}, fmt.Errorf("dhcp: %v is no subnet mask", m)
+			return dhcpReply{}, fmt.Errorf("dhcp: %v is not a subnet mask", m)
 		}
 		bits = ones
 	}
@@ -223,7 +223,7 @@ func addOptions(opts map[byte][]byte, b []byte) error {
 			return nil
 		}
 		if len(b) == 0 || len(b) < 1+int(b[0]) {
-			return fmt.Errorf("dhcp: option %d is cut off", code)
+			return fmt.Errorf("dhcp: option %d is truncated", code)
 		}
 		n := int(b[0])
 		opts[code] = append(opts[code], b[1:1+n]...)

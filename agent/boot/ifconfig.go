@@ -129,11 +129,11 @@ func addRoute(iface string, to Route) error {
 // talk to a node.
 func (n *Network) configure(l *Lease) error {
 	for _, odd := range l.odd {
-		n.tell("network: %s: the DHCP server %s gives %s; going on without", l.Interface, l.Server, odd)
+		n.tell("network: %s: the DHCP server %s sent %s; ignoring it", l.Interface, l.Server, odd)
 	}
 	if l.MTU != 0 {
 		if err := setMTU(l.Interface, l.MTU); err != nil {
-			n.tell("network: %s does not take the MTU of %d that the DHCP server gives (%v); going on without", l.Interface, l.MTU, err)
+			n.tell("network: %s rejects the MTU of %d from the DHCP server (%v); ignoring it", l.Interface, l.MTU, err)
 		}
 	}
 	if err := setAddress(l.Interface, l.Address.Addr()); err != nil {
@@ -156,7 +156,7 @@ func (n *Network) configure(l *Lease) error {
 			err = addRoute(l.Interface, r)
 		}
 		if err != nil && !errors.Is(err, syscall.EEXIST) {
-			n.tell("network: %s does not take the route %s that the DHCP server gives (%v); going on without", l.Interface, r, err)
+			n.tell("network: %s rejects the route %s from the DHCP server (%v); ignoring it", l.Interface, r, err)
 		}
 	}
 	return nil

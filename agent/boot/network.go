@@ -76,7 +76,7 @@ func (n *Network) Up(ctx context.Context) (*Lease, error) {
 		case len(cards) == 0:
 			n.tell("network: no network card found; is its driver in the boot image?")
 		case !cards[0].first && n.BootMAC != "":
-			n.tell("network: the card booted from, %s, is not there; is its driver, with its firmware, in the boot image?", n.first())
+			n.tell("network: the boot card, %s, was not found; are its driver and firmware in the boot image?", n.first())
 		}
 		for i, c := range cards {
 			if i == 1 && n.found != nil && n.reach(ctx, n.found, true) == nil {
@@ -102,7 +102,7 @@ func (n *Network) Up(ctx context.Context) (*Lease, error) {
 			}
 			n.tell("network: %s (%s%s): %v", c.Name, c.HardwareAddr, role, err)
 		}
-		n.tell("network: going through the cards again, for as long as it takes")
+		n.tell("network: trying all cards again until one works")
 	}
 	return nil, ctx.Err()
 }
@@ -111,7 +111,7 @@ func (n *Network) Up(ctx context.Context) (*Lease, error) {
 // card may still come up, or appear: some drivers take long.
 func (n *Network) try(ctx context.Context, c *card, early bool) (*Lease, error) {
 	if !c.link {
-		return nil, errors.New("no link; look at its cable and its switch port")
+		return nil, errors.New("no link; check its cable and switch port")
 	}
 	waits := otherWaits
 	if c.first {
@@ -119,7 +119,7 @@ func (n *Network) try(ctx context.Context, c *card, early bool) (*Lease, error) 
 	}
 	l, err := n.acquire(ctx, c.Interface, waits)
 	if errors.Is(err, errSilent) {
-		err = fmt.Errorf("%w; the switch port may not forward yet (spanning tree takes 30 s), else look at its VLAN", err)
+		err = fmt.Errorf("%w; the switch port may not be forwarding yet (spanning tree takes 30 s); otherwise check its VLAN", err)
 	}
 	if err != nil {
 		return nil, err
@@ -132,12 +132,12 @@ func (n *Network) try(ctx context.Context, c *card, early bool) (*Lease, error) 
 	case err != nil:
 		advice := ""
 		if c.first {
-			advice = "; does it run, and does a firewall or VLAN keep the machine from it?"
+			advice = "; is the node running, and is a firewall or VLAN blocking it?"
 		}
 		err = fmt.Errorf("has address %s from %s, but no node answers there: %s (%w)%s", l.Address, l.Server, strings.Join(n.Nodes, ", "), err, advice)
 	case early && !c.first && !n.isNear(l):
 		// The claim code is good in the network that the machine booted in.
-		err = errors.New("a node answers there, but behind a router; the card booted from is given more time")
+		err = errors.New("a node answers there, but behind a router; giving the boot card more time")
 	default:
 		return l, nil
 	}

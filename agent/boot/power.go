@@ -24,7 +24,7 @@ func RebootForEver(say Say) {
 	for {
 		say("restarting the machine")
 		if err := Reboot(); err != nil {
-			say("the kernel refuses to restart: %v; switch the machine off and on by hand", err)
+			say("the kernel refused to restart: %v; power-cycle the machine", err)
 		}
 		time.Sleep(10 * time.Second)
 	}

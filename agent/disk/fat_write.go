@@ -128,11 +128,11 @@ func (f *fatVolume) set(n int, v uint16) {
 func (f *fatVolume) add(number int, file File) error {
 	long := utf16.Encode([]rune(file.Name))
 	if len(long) == 0 || len(long) > 255 || strings.ContainsAny(file.Name, "\"*/:<>?\\|\x00") {
-		return fmt.Errorf("%.80q is no name for a file", file.Name)
+		return fmt.Errorf("%.80q is not a valid file name", file.Name)
 	}
 	need := (len(file.Data) + f.cluster - 1) / f.cluster
 	if f.next+need > f.clusters+2 {
-		return fmt.Errorf("%s: %d bytes are more than the volume holds", file.Name, len(file.Data))
+		return fmt.Errorf("%s: %d bytes do not fit on the volume", file.Name, len(file.Data))
 	}
 	first := 0
 	if need > 0 {

@@ -85,26 +85,26 @@ func Fit(head []byte, t *Table, w Target) (*Fitted, error) {
 	case t.Kind == "mbr":
 		return f, f.fitMBR(t, w)
 	}
-	return f, errors.New("the image has neither a GPT nor a boot record with partitions: it is no disk image")
+	return f, errors.New("the image has neither a GPT nor a boot record with partitions: not a disk image")
 }
 
 // room checks that the partition can become GrowTo bytes long where it is.
 func (t *Table) room(w Target) error {
 	at := slices.IndexFunc(t.Partitions, func(p Partition) bool { return p.Number == w.Grow })
 	if at < 0 {
-		return fmt.Errorf("the image has no partition %d, which is to grow", w.Grow)
+		return fmt.Errorf("the image has no partition %d to grow", w.Grow)
 	}
 	p := t.Partitions[at]
 	end := p.Start + w.GrowTo
 	switch {
 	case t.Kind == "mbr" && (p.Number > 4 || p.Extended()):
-		return fmt.Errorf("partition %d is to grow and lies in an extended one, or is one", p.Number)
+		return fmt.Errorf("partition %d cannot grow: it is an extended or logical partition", p.Number)
 	case w.GrowTo < p.Size || w.GrowTo%int64(t.Sector) != 0 || end > w.Seed:
 		return fmt.Errorf("partition %d has %d bytes and cannot grow to %d on this disk", p.Number, p.Size, w.GrowTo)
 	}
 	for _, other := range t.Partitions {
 		if other.Number != p.Number && other.Label != SeedName && other.Start >= p.Start && other.Start < end {
-			return fmt.Errorf("partition %d cannot grow: partition %d lies behind it", p.Number, other.Number)
+			return fmt.Errorf("partition %d cannot grow: partition %d follows it", p.Number, other.Number)
 		}
 	}
 	return nil
@@ -117,7 +117,7 @@ func (f *Fitted) fitGPT(t *Table, w Target) error {
 	seed := gptEntry{kind: typeBasicData, unique: w.SeedID, name: SeedName, first: uint64(w.Seed) / sector}
 	seed.last = seed.first + SeedBytes/sector - 1
 	if t.Primary != nil {
-		f.Notes = append(f.Notes, fmt.Sprintf("the image's backup partition table is used: %v", t.Primary))
+		f.Notes = append(f.Notes, fmt.Sprintf("using the image's backup partition table: %v", t.Primary))
 	}
 	g.primary()
 	table := g.entryOffset() + int64(len(g.entries))
@@ -164,7 +164,7 @@ func (f *Fitted) fitGPT(t *Table, w Target) error {
 	case w.GrowLast && root >= 0:
 		g.setLast(root, seed.first-1)
 	case w.GrowLast:
-		f.Notes = append(f.Notes, "the image's last partition is no Linux partition and is not grown")
+		f.Notes = append(f.Notes, "the image's last partition is not a Linux partition and is not grown")
 	}
 	if !w.NoSeed {
 		if slot < 0 {
@@ -219,7 +219,7 @@ func (f *Fitted) fixProtective(sectors uint64) {
 		case e.kind == mbrProtective && at < 0:
 			at = i
 		case e.kind != 0:
-			f.Notes = append(f.Notes, "the image has a hybrid boot record, which stays as it is")
+			f.Notes = append(f.Notes, "the image has a hybrid boot record, which is left unchanged")
 			return
 		}
 	}
@@ -236,14 +236,14 @@ func (f *Fitted) fitMBR(t *Table, w Target) error {
 	sector := int64(t.Sector)
 	seed := mbrEntry{kind: mbrFAT16LBA, first: uint32(w.Seed / sector), count: uint32(SeedBytes / sector)}
 	if w.Seed < w.Image {
-		return errors.New("the image reaches beyond what a boot record can address; it needs a GPT")
+		return errors.New("the image is larger than an MBR can address; it needs a GPT")
 	}
 	slot, root, lastStart := -1, -1, uint32(0)
 	for i := range 4 {
 		e := mbrPartition(f.Head, i)
 		switch {
 		case e.kind == mbrProtective:
-			return errors.New("the image's boot record announces a GPT that is not there")
+			return errors.New("the image has a protective MBR but no GPT")
 		case !e.used():
 			if slot < 0 {
 				slot = i
@@ -266,7 +266,7 @@ func (f *Fitted) fitMBR(t *Table, w Target) error {
 		}
 	}
 	if lastStart == 0 {
-		return errors.New("the image has no partitions: it is no disk image")
+		return errors.New("the image has no partitions: not a disk image")
 	}
 	switch {
 	case w.Grow != 0:
@@ -277,7 +277,7 @@ func (f *Fitted) fitMBR(t *Table, w Target) error {
 	case w.GrowLast && root >= 0:
 		setMBRCount(f.Head, root, seed.first-mbrPartition(f.Head, root).first)
 	case w.GrowLast:
-		f.Notes = append(f.Notes, "the image's last partition is no primary Linux partition and is not grown")
+		f.Notes = append(f.Notes, "the image's last partition is not a primary Linux partition and is not grown")
 	}
 	if !w.NoSeed {
 		if slot < 0 {

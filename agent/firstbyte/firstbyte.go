@@ -143,7 +143,7 @@ func (l *Listener) introduce(ctx context.Context, raw net.Conn) (net.Conn, error
 func peek(c net.Conn) (byte, error) {
 	sc, ok := c.(syscall.Conn)
 	if !ok {
-		return 0, errors.New("firstbyte: the connection is no socket")
+		return 0, errors.New("firstbyte: the connection is not a socket")
 	}
 	rc, err := sc.SyscallConn()
 	if err != nil {

@@ -28,7 +28,7 @@ const (
 
 // ErrEnded says that a grant was good and is not any more. Nothing is lost by it: the
 // node gives another for as long as the approval stands.
-var ErrEnded = errors.New("the grant has ended")
+var ErrEnded = errors.New("the grant has expired")
 
 // Checker opens the grants for one machine.
 type Checker struct {
@@ -82,7 +82,7 @@ func (c *Checker) checkSignature(s wire.SignedGrant) error {
 	}
 	key, ok := leaf.PublicKey.(ed25519.PublicKey)
 	if !ok || !ed25519.Verify(key, wire.GrantMessage(s.Payload), s.Signature) {
-		return errors.New("the grant is not what the cluster has signed: it was altered on its way")
+		return errors.New("the grant does not match the cluster's signature: it was altered in transit")
 	}
 	return nil
 }
@@ -96,20 +96,20 @@ func (c *Checker) check(g wire.Grant, machineID string, now time.Time) error {
 	case machineID == "" || g.MachineID != machineID || g.Plan.MachineID != machineID:
 		return fmt.Errorf("the grant is for machine %.40q, and this is %.40q", g.MachineID, machineID)
 	case g.InventoryHash == "" || g.InventoryHash != g.Plan.InventoryHash:
-		return errors.New("the grant names other hardware than its plan")
+		return errors.New("the grant and its plan name different hardware")
 	case g.TaskID == "" || g.Generation == 0 || g.PlanHash != g.Plan.Hash():
-		return errors.New("the grant does not fit its plan")
+		return errors.New("the grant does not match its plan")
 	case life <= 0 || life > maxLife:
-		return fmt.Errorf("the grant says that it is good for %s", life)
+		return fmt.Errorf("the grant has an invalid lifetime of %s", life)
 	case issued.After(now.Add(ahead)):
-		return fmt.Errorf("the grant is of %s, which is still to come: the clocks of two nodes differ too much", issued.UTC().Format(time.DateTime))
+		return fmt.Errorf("the grant is dated %s, in the future: the clocks of two nodes differ too much", issued.UTC().Format(time.DateTime))
 	case !now.Before(issued.Add(life)):
-		return fmt.Errorf("the grant of %s has ended", issued.UTC().Format(time.DateTime))
+		return fmt.Errorf("the grant issued at %s has expired", issued.UTC().Format(time.DateTime))
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if g.Epoch < c.epoch {
-		return fmt.Errorf("the grant is of epoch %d, and the cluster has begun epoch %d since", g.Epoch, c.epoch)
+		return fmt.Errorf("the grant is from epoch %d, but the cluster is now in epoch %d", g.Epoch, c.epoch)
 	}
 	c.epoch = g.Epoch
 	return nil

@@ -28,7 +28,7 @@ func (in *installer) check(ctx context.Context) error {
 	}
 	in.journal = journal{Marker: marker(in.Grant), PlanHash: in.Grant.PlanHash}
 	if _, err := in.journal.encode(); err != nil {
-		return fail(wire.CodeInternal, err, "the grant cannot be noted on the disk")
+		return fail(wire.CodeInternal, err, "the grant cannot be recorded on the disk")
 	}
 	return nil
 }
@@ -59,7 +59,7 @@ func (in *installer) openDisk() error {
 	}
 	at := slices.IndexFunc(paths, func(c Candidate) bool { return c.Path == in.cand.Path })
 	if at < 0 {
-		return fail(wire.CodePlanMismatch, nil, "the disks were changed while they were looked at: %s is %s now, it was %s", describe(paths[0].ID()), paths[0].Path, in.cand.Path)
+		return fail(wire.CodePlanMismatch, nil, "the disks changed during the check: %s is now %s, but was %s", describe(paths[0].ID()), paths[0].Path, in.cand.Path)
 	}
 	in.cand = paths[at]
 	if size := in.disk.Size(); uint64(size) != in.plan.Erase.SizeBytes {
@@ -106,7 +106,7 @@ func (in *installer) checkContents() error {
 	if !sameContents(now, in.plan.Erase.Contents) {
 		return &wire.TaskError{
 			Code:    wire.CodePlanMismatch,
-			Message: fmt.Sprintf("the disk %s does not hold what was approved to be erased; approve it anew", describe(in.cand.ID())),
+			Message: fmt.Sprintf("the contents of disk %s have changed since the approval; approve it again", describe(in.cand.ID())),
 			Details: fmt.Sprintf("approved: %s; found: %s", mustJSON(in.plan.Erase.Contents), mustJSON(now)),
 		}
 	}
@@ -151,19 +151,19 @@ func (in *installer) checkImage(ctx context.Context) error {
 	}
 	in.man = man
 	if err := man.Validate(); err != nil {
-		return fail(wire.CodeImageError, err, "the image's manifest is not sound")
+		return fail(wire.CodeImageError, err, "the image's manifest is invalid")
 	}
 	switch disk := in.disk; {
 	case man.Digest() != digest:
-		return fail(wire.CodeImageError, nil, "the manifest is not that of the approved image %s", digest)
+		return fail(wire.CodeImageError, nil, "the manifest does not belong to the approved image %s", digest)
 	case man.SizeBytes != in.plan.Image.SizeBytes:
 		return fail(wire.CodePlanMismatch, nil, "the approved image has %d bytes, its manifest says %d", in.plan.Image.SizeBytes, man.SizeBytes)
 	case disk.Sector() != man.SectorBytes:
-		return fail(wire.CodeImageError, nil, "the disk has sectors of %d bytes and the image is made for %d; it would not start", disk.Sector(), man.SectorBytes)
+		return fail(wire.CodeImageError, nil, "the disk has sectors of %d bytes and the image is made for %d; it would not boot", disk.Sector(), man.SectorBytes)
 	case uint64(disk.Size()) < man.SizeBytes+reserveBytes:
 		return fail(wire.CodeDiskTooSmall, nil, "the image needs %d bytes with its first-boot data, the disk has %d", man.SizeBytes+reserveBytes, disk.Size())
 	case man.Chunks[0] == "":
-		return fail(wire.CodeImageError, nil, "the image begins with %d zeros: it is no disk image", man.ChunkLen(0))
+		return fail(wire.CodeImageError, nil, "the image begins with %d zeros: not a disk image", man.ChunkLen(0))
 	}
 
 	in.fetch = &fetcher{
@@ -203,7 +203,7 @@ func (in *installer) planBoot(first []byte, end io.ReaderAt) error {
 	case errors.Is(err, disk.ErrFull):
 		return fail(wire.CodeBootSetup, err, "the partition table has no room for the first-boot data")
 	default:
-		return fail(wire.CodeImageError, err, "the image cannot be made to start from this disk")
+		return fail(wire.CodeImageError, err, "the image cannot be made bootable on this disk")
 	}
 	for _, n := range in.table.Notes {
 		in.logf("%s", n)

@@ -22,7 +22,7 @@ type Candidate struct {
 // a disk only for a person who named it.
 func find(disks []Candidate, want wire.DiskID) ([]Candidate, error) {
 	if !want.Known() {
-		return nil, fail(wire.CodePlanMismatch, nil, "the plan names its disk by neither a serial number, a WWN nor the place where it is attached; make a new one")
+		return nil, fail(wire.CodePlanMismatch, nil, "the plan has no serial number, WWN or path for its disk; create a new plan")
 	}
 	var found []Candidate
 	for _, c := range disks {
@@ -37,7 +37,7 @@ func find(disks []Candidate, want wire.DiskID) ([]Candidate, error) {
 	// is seen twice, as dual-ported SAS disks and Fibre Channel LUNs are.
 	for _, c := range found[1:] {
 		if c.WWN == "" || c.ID() != found[0].ID() {
-			return nil, fail(wire.CodePlanMismatch, nil, "%d disks answer to %s: %s", len(found), describe(want), describeAll(found))
+			return nil, fail(wire.CodePlanMismatch, nil, "%d disks match %s: %s", len(found), describe(want), describeAll(found))
 		}
 	}
 	return found, nil
@@ -74,7 +74,7 @@ func (in *installer) claim(paths []Candidate) error {
 			return nil
 		}
 		if len(paths) > 1 {
-			in.logf("the path %s to the disk is of no use: %v", c.Name, err)
+			in.logf("the path %s to the disk is unusable: %v", c.Name, err)
 		}
 		if first == nil {
 			first = err

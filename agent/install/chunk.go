@@ -91,7 +91,7 @@ type body struct {
 
 func (b *body) Read(p []byte) (int, error) {
 	if b.n >= b.limit {
-		return 0, fmt.Errorf("%w: more than %d bytes on the wire", errBadChunk, b.limit)
+		return 0, fmt.Errorf("%w: received more than %d bytes", errBadChunk, b.limit)
 	}
 	n, err := b.r.Read(p[:min(uint64(len(p)), b.limit-b.n)])
 	b.n += uint64(n)
@@ -107,7 +107,7 @@ func (b *body) Read(p []byte) (int, error) {
 func fetchChunk(ctx context.Context, s Source, f *inflater, src wire.ChunkSource, name string, raw []byte, stall time.Duration) (uint64, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	timer := time.AfterFunc(stall, func() { cancel(fmt.Errorf("nothing came for %v", stall)) })
+	timer := time.AfterFunc(stall, func() { cancel(fmt.Errorf("no data received for %v", stall)) })
 	defer timer.Stop()
 
 	rc, err := s.Fetch(ctx, src.URL)

@@ -98,7 +98,7 @@ func (d *fileDevice) init(path string) error {
 		d.sector = int(ssz)
 	}
 	if d.sector != 512 && d.sector != 4096 {
-		return fmt.Errorf("%s has sectors of %d bytes; 512 and 4096 are known here", path, d.sector)
+		return fmt.Errorf("%s has sectors of %d bytes; only 512 and 4096 are supported", path, d.sector)
 	}
 	size, err := d.f.Seek(0, io.SeekEnd)
 	if err != nil {

@@ -193,7 +193,7 @@ func (f *fetcher) finish(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	if _, _, err := f.ask(ctx, []int{}); err != nil {
-		f.logf("the node was not told of the last chunks: %v", err)
+		f.logf("could not report the last chunks to the node: %v", err)
 	}
 }
 

@@ -34,12 +34,12 @@ func (in *installer) diskFailed(cause error, did string, at int64) error {
 	if at != noPlace {
 		did += fmt.Sprintf(" at byte %d", at)
 	}
-	return fail(wire.CodeDiskError, cause, "%s fails: it %s; %s, then retry", diskName(in.cand), did, remedy(cause))
+	return fail(wire.CodeDiskError, cause, "%s is failing: it %s; %s, then retry", diskName(in.cand), did, remedy(cause))
 }
 
 // differs says that the disk took what was written and gives something else back.
 func (in *installer) differs(at int64) error {
-	return fail(wire.CodeVerifyFailed, nil, "%s fails: it does not give back what was written at byte %d; replace it, then retry", diskName(in.cand), at)
+	return fail(wire.CodeVerifyFailed, nil, "%s is failing: it does not return what was written at byte %d; replace it, then retry", diskName(in.cand), at)
 }
 
 // remedy tells a broken disk from one that cannot be reached or written by the errors
@@ -49,9 +49,9 @@ func remedy(cause error) string {
 		errno  syscall.Errno
 		advice string
 	}{
-		{syscall.ENOSPC, "make room in the storage it is a part of"},
-		{syscall.EBADE, "end the reservation that another machine has on it"},
-		{syscall.EROFS, "end its write protection"},
+		{syscall.ENOSPC, "free up space in its backing storage"},
+		{syscall.EBADE, "release the reservation that another machine holds on it"},
+		{syscall.EROFS, "remove its write protection"},
 		{syscall.ENODEV, "check its cable and its slot, or replace it"},
 		{syscall.ENXIO, "check its cable and its slot, or replace it"},
 		{syscall.ENOLINK, "check its cable and its slot, or replace it"},

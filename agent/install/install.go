@@ -61,19 +61,19 @@ var (
 	// grant was for: the machine went down before it could tell.
 	ErrInstalled error = &wire.TaskError{
 		Code:    wire.CodePlanMismatch,
-		Message: "this grant was already used: the disk holds the finished install it was for",
+		Message: "this grant was already used: its install has finished on this disk",
 	}
 	// ErrGrantUsed says that the disk holds the work of a later grant of the
 	// same task.
 	ErrGrantUsed error = &wire.TaskError{
 		Code:    wire.CodePlanMismatch,
-		Message: "this grant was already used: the disk holds the work of a later one",
+		Message: "this grant was already used: a later grant has written to the disk",
 	}
 	// ErrGrantLate says that something was installed on the disk since the grant was
 	// given: whoever approved it has not seen that.
 	ErrGrantLate error = &wire.TaskError{
 		Code:    wire.CodePlanMismatch,
-		Message: "this grant is older than what is on the disk: another task has installed it since; approve it anew",
+		Message: "this grant is older than what is on the disk: another task has installed on it since; approve it again",
 	}
 )
 
@@ -172,7 +172,7 @@ func (in *installer) run(ctx context.Context) error {
 		return err
 	}
 	if in.Allowed == nil {
-		return fail(wire.CodeInternal, nil, "nobody has checked the grant")
+		return fail(wire.CodeInternal, nil, "the grant has not been verified")
 	}
 	if err := in.Allowed(); err != nil {
 		return err
@@ -305,7 +305,7 @@ func (in *installer) commit() error {
 	if err := in.put(0, head[:rest]); err != nil {
 		// Nobody shall start from a disk of which this cannot be told.
 		if zerr := errors.Join(in.disk.Zero(0, int64(rest)), in.disk.Sync()); zerr != nil {
-			in.logf("the disk's head cannot be cleared: %v", zerr)
+			in.logf("the start of the disk cannot be cleared: %v", zerr)
 		}
 		return err
 	}

@@ -178,7 +178,7 @@ func (in *installer) bootEntry() {
 	sector := int64(in.disk.Sector())
 	fat, err := disk.Open(writtenDisk{in.table.Head, in.disk}, int64(esp.First)*sector, int64(esp.Count)*sector).FAT()
 	if err != nil {
-		in.logf("the EFI system partition cannot be looked into: %v", err)
+		in.logf("the EFI system partition cannot be read: %v", err)
 	} else {
 		starts = findLoader(fat)
 	}

@@ -124,7 +124,7 @@ func (r imageReader) ReadAt(b []byte, off int64) (int, error) {
 	case r.end != nil:
 		return r.end.ReadAt(b, off)
 	}
-	return 0, errors.New("only the image's first chunk is here")
+	return 0, errors.New("only the image's first chunk is available")
 }
 
 // imageEnd fetches chunks as they are read. Little is read so: a damaged table's backup.

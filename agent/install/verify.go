@@ -150,6 +150,6 @@ func (in *installer) present(ctx context.Context) ([]int, error) {
 			missing++
 		}
 	}
-	in.logf("going on with an earlier attempt: %d chunks are on the disk already", len(have))
+	in.logf("resuming an earlier attempt: %d chunks are already on the disk", len(have))
 	return have, nil
 }

@@ -24,13 +24,13 @@ type Pin [sha256.Size]byte
 func Parse(text string) (Pin, error) {
 	var p Pin
 	if len(text) != hex.EncodedLen(len(p)) || strings.ToLower(text) != text {
-		return Pin{}, fmt.Errorf("the pin of the cluster has to be %d small hex digits", hex.EncodedLen(len(p)))
+		return Pin{}, fmt.Errorf("the pin of the cluster has to be %d lower-case hex digits", hex.EncodedLen(len(p)))
 	}
 	if _, err := hex.Decode(p[:], []byte(text)); err != nil {
-		return Pin{}, fmt.Errorf("the pin of the cluster has to be %d small hex digits", hex.EncodedLen(len(p)))
+		return Pin{}, fmt.Errorf("the pin of the cluster has to be %d lower-case hex digits", hex.EncodedLen(len(p)))
 	}
 	if p == (Pin{}) {
-		return Pin{}, errors.New("the pin of the cluster is all zeros, which is nobody's")
+		return Pin{}, errors.New("the pin of the cluster cannot be all zeros")
 	}
 	return p, nil
 }
@@ -86,7 +86,7 @@ func (v *Verifier) Config() *tls.Config {
 }
 
 // ErrUntrusted begins what is said of a peer that is not believed.
-var ErrUntrusted = errors.New("it does not prove that it is of this machine's cluster")
+var ErrUntrusted = errors.New("it cannot prove that it belongs to this machine's cluster")
 
 // VerifyChain checks that the first of the certificates is for this purpose (Node,
 // Grant), was signed by the pinned authority, which has to be among the others,
@@ -100,7 +100,7 @@ func (v *Verifier) VerifyChain(certs []*x509.Certificate, purpose string) error 
 
 func (v *Verifier) verify(certs []*x509.Certificate, purpose string) error {
 	if len(certs) == 0 {
-		return errors.New("it shows no certificate")
+		return errors.New("it presented no certificate")
 	}
 	leaf := certs[0]
 	var ca *x509.Certificate
@@ -110,11 +110,11 @@ func (v *Verifier) verify(certs []*x509.Certificate, purpose string) error {
 		}
 	}
 	if ca == nil {
-		return fmt.Errorf("it shows no certificate of the authority with the pin %.16s…", v.pin)
+		return fmt.Errorf("it presented no certificate authority with the pin %.16s…", v.pin)
 	}
 	now := v.now()
 	if now.Before(leaf.NotBefore) || now.After(leaf.NotAfter) {
-		return fmt.Errorf("the certificate holds from %s to %s, and it is %s by the time of the boot script",
+		return fmt.Errorf("the certificate is valid from %s to %s, but it is %s according to the boot script",
 			leaf.NotBefore.UTC().Format(time.DateTime), leaf.NotAfter.UTC().Format(time.DateTime), now.UTC().Format(time.DateTime))
 	}
 	roots := x509.NewCertPool()
@@ -145,7 +145,7 @@ func (v *Verifier) checkName(leaf *x509.Certificate, purpose string) error {
 		}
 	}
 	if what != purpose || rest != v.pin.Cluster()+suffix {
-		return fmt.Errorf("the certificate is for %.120q, which is no %s of cluster %s", leaf.DNSNames, purpose, v.pin.Cluster())
+		return fmt.Errorf("the certificate is for %.120q, which is not a %s of cluster %s", leaf.DNSNames, purpose, v.pin.Cluster())
 	}
 	return nil
 }

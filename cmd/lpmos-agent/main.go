@@ -62,7 +62,7 @@ func tool(args []string) int {
 	case "", "-h", "--help":
 		fmt.Print(usage)
 	default:
-		fmt.Fprintf(os.Stderr, "error: %q is not known\nhint: lpmos-agent --help lists what is\n", strings.Join(args, " "))
+		fmt.Fprintf(os.Stderr, "error: unknown argument %q\nhint: see lpmos-agent --help\n", strings.Join(args, " "))
 		return 2
 	}
 	return 0
@@ -108,7 +108,7 @@ func firstProcess() {
 		case errors.Is(err, errUntrusted):
 			stop(con)
 		}
-		con.Printf("the agent has ended (%v); starting it again", err)
+		con.Printf("the agent exited (%v); starting it again", err)
 		time.Sleep(3 * time.Second)
 	}
 }
@@ -116,7 +116,7 @@ func firstProcess() {
 // stop is the end of a boot that nobody can be believed in. Its reason is on the
 // console already.
 func stop(con *agent.Console) {
-	con.Printf("nothing was changed on this machine; it starts anew in %s, or when it is switched off and on", stopTime)
+	con.Printf("nothing was changed on this machine; it reboots in %s, or you can power-cycle it", stopTime)
 	time.Sleep(stopTime)
 	boot.RebootForEver(con.Printf)
 }
@@ -156,14 +156,14 @@ func (l life) hand() (*os.File, error) {
 // takeLife reads what hand gave.
 func takeLife() (l life) {
 	if err := json.NewDecoder(os.NewFile(3, "life")).Decode(&l); err != nil || len(l.Seed) != ed25519.SeedSize {
-		fmt.Fprintln(os.Stderr, "error: the first process has handed nothing over:", err)
+		fmt.Fprintln(os.Stderr, "error: no settings received from process 1:", err)
 		os.Exit(1)
 	}
 	return l
 }
 
 // errUntrusted says that there is nobody that the agent can believe.
-var errUntrusted = errors.New("no node is believed")
+var errUntrusted = errors.New("no node is trusted")
 
 // run starts the agent and waits for its end, which is nil when the machine is
 // to restart.
@@ -199,7 +199,7 @@ func live(l life) {
 
 	rescan := func() {}
 	if drivers, err := boot.OpenDrivers(); err != nil {
-		con.Printf("%v; going on with what the kernel has built in", err)
+		con.Printf("%v; continuing with the kernel's built-in drivers", err)
 	} else {
 		con.Printf("drivers: %d loaded", drivers.Coldplug(con.Printf))
 		for _, name := range []string{"ipmi_si", "ipmi_devintf", "efivarfs"} { // no device asks for these
@@ -247,7 +247,7 @@ func live(l life) {
 		con.Printf("STOPPED: %v", nobody)
 		os.Exit(untrusted)
 	case errors.Is(err, agent.ErrClaim):
-		con.Printf("%v; starting the machine anew, which gives it another claim code", err)
+		con.Printf("%v; rebooting to get a new claim code", err)
 		return
 	case err != nil:
 		con.Printf("%v", err)
@@ -266,6 +266,6 @@ func banner(con *agent.Console, cmd boot.Cmdline, lease *boot.Lease, pairing str
 		[2]string{"MAC", lease.MAC.String()},
 		[2]string{"address", lease.Address.String()},
 		[2]string{"node", strings.Join(cmd.Nodes, " ")},
-		[2]string{"pairing", pairing + " (the same on the screen where you approve)"},
+		[2]string{"pairing", pairing + " (must match the code shown when you approve)"},
 	)
 }

@@ -115,7 +115,7 @@ func Damage(files fs.FS) error {
 		}
 	}
 	if len(bad) > 0 {
-		return fmt.Errorf("the boot image is damaged: %s is not what %s says by its SHA-256", strings.Join(bad, ", "), Sources)
+		return fmt.Errorf("the boot image is damaged: %s does not match its SHA-256 in %s", strings.Join(bad, ", "), Sources)
 	}
 	return nil
 }

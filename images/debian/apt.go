@@ -69,7 +69,7 @@ func (c Cache) foreign(ctx context.Context) (conf string, err error) {
 	c.log("fetching the list of packages for %s", c.Arch)
 	if _, err := run(ctx, "", "apt-get", "-c", conf, "update", "-q"); err != nil {
 		if _, before := os.Stat(fetched); before == nil {
-			c.log("the list of packages for %s stays as it was: %v", c.Arch, err)
+			c.log("could not update the list of packages for %s: %v", c.Arch, err)
 			return conf, nil
 		}
 		return "", fmt.Errorf("the list of packages for %s: %w", c.Arch, err)

@@ -71,7 +71,7 @@ func PreseedFromImage(tree, mirror, rootPassword string, keys []string) (string,
 func fillPreseed(mirror, rootPassword string, keys []string, early, trust, late string) (string, error) {
 	u, err := url.Parse(mirror)
 	if err != nil || u.Scheme != "http" || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" || !plain(u.Host) || !plain(u.Path) {
-		return "", fmt.Errorf("mirror %.100q: give an address like http://deb.debian.org/debian; the installer checks what it fetches by signature", mirror)
+		return "", fmt.Errorf("mirror %.100q: give a URL like http://deb.debian.org/debian; the installer checks what it fetches by signature", mirror)
 	}
 	if err := CheckLogin(rootPassword, keys); err != nil {
 		return "", err
@@ -88,11 +88,11 @@ func fillPreseed(mirror, rootPassword string, keys []string, early, trust, late 
 // shells. rootPassword is a crypt(3) hash or empty, keys are lines of an authorized_keys file.
 func CheckLogin(rootPassword string, keys []string) error {
 	if !hash(rootPassword) {
-		return fmt.Errorf("the root password has to be a crypt(3) hash, as mkpasswd -m yescrypt makes it")
+		return fmt.Errorf("the root password has to be a crypt(3) hash, as mkpasswd -m yescrypt prints it")
 	}
 	for _, k := range keys {
 		if strings.ContainsAny(k, "\r\n\\%'\"$`{}") || len(strings.Fields(k)) < 2 {
-			return fmt.Errorf("%.60q is no line of an authorized_keys file that can stand in an answer file", k)
+			return fmt.Errorf("%.60q is not an authorized_keys line that is safe in an answer file", k)
 		}
 	}
 	return nil

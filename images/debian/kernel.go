@@ -35,7 +35,7 @@ func (c Cache) Kernel(ctx context.Context) (Kernel, error) {
 	name = strings.TrimSuffix(name, ",")
 	version, ok := strings.CutPrefix(name, "linux-image-")
 	if !ok {
-		return Kernel{}, fmt.Errorf("package %s depends on %q, which is no kernel", meta.Name, meta.Depends)
+		return Kernel{}, fmt.Errorf("package %s depends on %q, which is not a kernel", meta.Name, meta.Depends)
 	}
 	p, tree, err := c.Unpack(ctx, name)
 	if err != nil {

@@ -49,7 +49,7 @@ func (c Cache) Lookup(ctx context.Context, name string) (Package, error) {
 	}
 	p := parseControl(out)
 	if p.Name != name || p.Version == "" || len(p.SHA256) != 64 {
-		return Package{}, fmt.Errorf("package %s: apt does not say what it would install; run: apt-get update", name)
+		return Package{}, fmt.Errorf("package %s: apt has no installation candidate; run: apt-get update", name)
 	}
 	return p, nil
 }

@@ -70,14 +70,14 @@ func Open(r io.ReaderAt, size int64) (*Disk, error) {
 		Qcow2: openQcow2, VMDK: openVMDK, VHD: openVHD, VHDX: openVHDX, VDI: openVDI,
 	}[format]
 	if open == nil {
-		return nil, refuse("not an image of a virtual disk that is known here")
+		return nil, refuse("not a supported virtual disk format")
 	}
 	l, diskSize, err := open(f)
 	if err != nil {
 		return nil, err
 	}
 	if diskSize <= 0 {
-		return nil, refuse("a %s image of a disk without any bytes", format)
+		return nil, refuse("a %s image of a zero-size disk", format)
 	}
 	return &Disk{Format: format, Size: diskSize, file: f, layout: l}, nil
 }
@@ -137,7 +137,7 @@ func (d *Disk) account(e extent, n int) error {
 		cost += int64(n)
 	}
 	if d.used.Add(cost) > 4*d.file.size+1<<20 {
-		return refuse("a damaged %s image: its tables lead to the same data again and again", d.Format)
+		return refuse("a damaged %s image: its tables point to the same data too many times", d.Format)
 	}
 	return nil
 }
@@ -151,7 +151,7 @@ type file struct {
 // read fills p with the file's bytes from off on, all of which have to be there.
 func (f file) read(p []byte, off int64) error {
 	if off < 0 || off > f.size || int64(len(p)) > f.size-off {
-		return refuse("damaged or cut short: its tables name byte %d, the file has %d; download it again", uint64(off)+uint64(len(p)), f.size)
+		return refuse("damaged or cut short: its tables point to byte %d, but the file has %d; download it again", uint64(off)+uint64(len(p)), f.size)
 	}
 	n, err := f.r.ReadAt(p, off)
 	if n == len(p) {

@@ -36,7 +36,7 @@ func openQcow2(f file) (layout, int64, error) {
 		return nil, 0, err
 	}
 	if len(h) < 72 {
-		return nil, 0, refuse("a qcow2 image that is cut short within its header")
+		return nil, 0, refuse("a qcow2 image with a truncated header")
 	}
 	be := binary.BigEndian
 	version := be.Uint32(h[4:])
@@ -47,7 +47,7 @@ func openQcow2(f file) (layout, int64, error) {
 	case 2:
 	case 3:
 		if len(h) < 104 {
-			return nil, 0, refuse("a qcow2 image that is cut short within its header")
+			return nil, 0, refuse("a qcow2 image with a truncated header")
 		}
 		features, q.zeroFlag = be.Uint64(h[72:]), true
 		if be.Uint32(h[100:]) > 104 && len(h) > 104 {
@@ -67,7 +67,7 @@ func openQcow2(f file) (layout, int64, error) {
 	case 1:
 		q.inflate = unzstd
 	default:
-		return nil, 0, refuse("a qcow2 image whose clusters are packed in a way that is not known here (%d); convert it: qemu-img convert -O qcow2 IN OUT", compression)
+		return nil, 0, refuse("a qcow2 image with an unsupported compression type (%d); convert it: qemu-img convert -O qcow2 IN OUT", compression)
 	}
 	size := be.Uint64(h[24:])
 	if q.bits < 9 || q.bits > 21 || size > 1<<56 {
@@ -86,19 +86,19 @@ func qcow2Complete(f file, h []byte, features uint64) error {
 	be := binary.BigEndian
 	switch {
 	case features&^qcow2Known != 0:
-		return refuse("a qcow2 image with features that are not known here (bit %d); convert it: qemu-img convert -O qcow2 IN OUT", bits.TrailingZeros64(features&^qcow2Known))
+		return refuse("a qcow2 image with unsupported features (bit %d); convert it: qemu-img convert -O qcow2 IN OUT", bits.TrailingZeros64(features&^qcow2Known))
 	case features&qcow2Corrupt != 0:
 		return refuse("a qcow2 image that QEMU has marked as corrupt; repair it first: qemu-img check -r all FILE")
 	case be.Uint32(h[32:]) != 0:
 		return refuse("an encrypted qcow2 image; decrypt it first with qemu-img convert and its key")
 	case features&qcow2DataFile != 0:
-		return refuse("a qcow2 image whose data are in another file; join them: qemu-img convert -O qcow2 IN OUT")
+		return refuse("a qcow2 image whose data is in another file; merge them: qemu-img convert -O qcow2 IN OUT")
 	case be.Uint64(h[8:]) != 0:
 		name, err := f.part(int64(be.Uint64(h[8:])), int64(min(be.Uint32(h[16:]), 1023)))
 		if err != nil {
 			return err
 		}
-		return refuse("a qcow2 image that holds only what differs from its backing file %s; join them: qemu-img convert -O qcow2 IN OUT", strconv.QuoteToGraphic(strings.ToValidUTF8(string(name), "?")))
+		return refuse("a qcow2 image that holds only the differences from its backing file %s; merge them: qemu-img convert -O qcow2 IN OUT", strconv.QuoteToGraphic(strings.ToValidUTF8(string(name), "?")))
 	}
 	return nil
 }
@@ -170,7 +170,7 @@ func (q *qcow2) packed(descriptor uint64, within, rest int64) (extent, error) {
 	at := int64(descriptor & (1<<x - 1))
 	size := int64(descriptor>>x+1)*512 - at&511
 	if at == 0 {
-		return extent{}, refuse("a damaged qcow2 image: a packed cluster at its header")
+		return extent{}, refuse("a damaged qcow2 image: a compressed cluster overlaps its header")
 	}
 	return extent{length: rest, at: at, block: 1 << q.bits, skip: within, unpack: func(block []byte) error {
 		data, err := q.file.part(at, size) // the file may end within the last sector
@@ -178,7 +178,7 @@ func (q *qcow2) packed(descriptor uint64, within, rest int64) (extent, error) {
 			return err
 		}
 		if err := q.inflate(data, block); err != nil {
-			return refuse("a damaged qcow2 image: the packed cluster at byte %d: %v", at, err)
+			return refuse("a damaged qcow2 image: the compressed cluster at byte %d: %v", at, err)
 		}
 		return nil
 	}}, nil

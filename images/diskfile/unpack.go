@@ -54,7 +54,7 @@ func unzstd(packed, block []byte) error {
 func unzlib(packed, block []byte) error {
 	const deflate = 8
 	if len(packed) < 2 || packed[0]&0xf != deflate {
-		return errors.New("no zlib data")
+		return errors.New("not zlib data")
 	}
 	src := bytes.NewReader(packed[2:])
 	r := inflaters.Get().(io.ReadCloser)
@@ -72,7 +72,7 @@ func unzlib(packed, block []byte) error {
 		return err
 	}
 	if binary.BigEndian.Uint32(sum[:]) != adler32.Checksum(block[:n]) {
-		return errors.New("its sum is wrong")
+		return errors.New("checksum mismatch")
 	}
 	return nil
 }

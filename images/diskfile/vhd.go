@@ -18,13 +18,13 @@ func openVHD(f file) (layout, int64, error) {
 		return nil, 0, err
 	}
 	if len(footer) < sectorBytes {
-		return nil, 0, refuse("a VHD image that is cut short within its header")
+		return nil, 0, refuse("a VHD image with a truncated header")
 	}
 	be := binary.BigEndian
 	switch kind := be.Uint32(footer[60:]); kind {
 	case 3:
 	case 4:
-		return nil, 0, refuse("a differencing VHD, which holds only what differs from another; merge it into its parent in Hyper-V, or with Merge-VHD, and import that")
+		return nil, 0, refuse("a differencing VHD, which holds only the differences from its parent; merge it into its parent in Hyper-V, or with Merge-VHD, and import that")
 	default:
 		return nil, 0, refuse("a VHD image of an unknown kind (%d); convert it: qemu-img convert -O qcow2 IN OUT", kind)
 	}

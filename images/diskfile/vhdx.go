@@ -52,11 +52,11 @@ func openVHDX(f file) (layout, int64, error) {
 		case bytes.Equal(e[:16], vhdxMetadata):
 			metadata = at
 		case e[28]&1 != 0:
-			return nil, 0, refuse("a VHDX image with a part that is not known here; convert it: qemu-img convert -O qcow2 IN OUT")
+			return nil, 0, refuse("a VHDX image with an unsupported region; convert it: qemu-img convert -O qcow2 IN OUT")
 		}
 	}
 	if v.table == 0 || metadata == 0 {
-		return nil, 0, refuse("a damaged VHDX image: its table of regions is not complete")
+		return nil, 0, refuse("a damaged VHDX image: its region table is incomplete")
 	}
 	size, err := v.readMetadata(metadata)
 	return v, size, err
@@ -84,7 +84,7 @@ func vhdxNewest(f file, length int64, signature string, places ...int64) ([]byte
 		}
 	}
 	if best == nil {
-		return nil, refuse("a damaged VHDX image: neither copy of its header is whole")
+		return nil, refuse("a damaged VHDX image: neither copy of its header is intact")
 	}
 	return best, nil
 }
@@ -121,7 +121,7 @@ func (v *vhdx) readMetadata(at int64) (size int64, err error) {
 		return 0, err
 	}
 	if len(table) < 64<<10 || string(table[:8]) != "metadata" {
-		return 0, refuse("a damaged VHDX image: its metadata are missing")
+		return 0, refuse("a damaged VHDX image: its metadata is missing")
 	}
 	le := binary.LittleEndian
 	var flags uint32
@@ -147,7 +147,7 @@ func (v *vhdx) readMetadata(at int64) (size int64, err error) {
 	}
 	const hasParent = 1 << 1
 	if flags&hasParent != 0 {
-		return 0, refuse("a differencing VHDX, which holds only what differs from another; merge it into its parent in Hyper-V, or with Merge-VHD, and import that")
+		return 0, refuse("a differencing VHDX, which holds only the differences from its parent; merge it into its parent in Hyper-V, or with Merge-VHD, and import that")
 	}
 	if v.block < 1<<20 || v.block > 256<<20 || v.block&(v.block-1) != 0 || sector != 512 && sector != 4096 || diskSize > 64<<40 {
 		return 0, refuse("a damaged VHDX image: its header has blocks of %d bytes, sectors of %d, a disk of %d", v.block, sector, diskSize)
@@ -173,5 +173,5 @@ func (v *vhdx) find(off int64) (extent, error) {
 	case 6:
 		return extent{length: v.block - within, at: int64(entry&place) + within}, nil
 	}
-	return extent{}, refuse("a damaged VHDX image: the entry for block %d makes no sense", index)
+	return extent{}, refuse("a damaged VHDX image: the entry for block %d is invalid", index)
 }

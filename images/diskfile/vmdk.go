@@ -34,7 +34,7 @@ func openVMDK(f file) (layout, int64, error) {
 		return nil, 0, vmdkElsewhere(f, 0)
 	}
 	if string(h[:4]) != "KDMV" || len(h) < sectorBytes {
-		return nil, 0, refuse("a VMDK image of a kind that ESX keeps for itself; export the machine as OVA, or convert it: qemu-img convert -O qcow2 IN OUT")
+		return nil, 0, refuse("a VMDK image in a format internal to ESX; export the machine as OVA, or convert it: qemu-img convert -O qcow2 IN OUT")
 	}
 	le := binary.LittleEndian
 	if le.Uint64(h[12:]) == 0 { // the capacity: only a descriptor is in here
@@ -57,7 +57,7 @@ func openVMDK(f file) (layout, int64, error) {
 	entries, directory, packing := le.Uint32(h[44:]), le.Uint64(h[56:]), le.Uint16(h[77:])
 	switch {
 	case version > 3 || packing > 1:
-		return nil, 0, refuse("a VMDK image of version %d with packing %d, which are not known here; convert it: qemu-img convert -O qcow2 IN OUT", version, packing)
+		return nil, 0, refuse("a VMDK image of version %d with compression %d, which is not supported; convert it: qemu-img convert -O qcow2 IN OUT", version, packing)
 	case grain == 0 || grain > maxBlock/sectorBytes || entries == 0 || entries > 1<<16 || capacity > 1<<47 || directory > 1<<47,
 		packing == 1 && flags&vmdkHasMarker == 0:
 		return nil, 0, refuse("a damaged VMDK image: its header has blocks of %d sectors, tables of %d, a disk of %d", grain, entries, capacity)
@@ -80,11 +80,11 @@ func vmdkElsewhere(f file, at int64) error {
 	extents := vmdkExtent.FindAllStringSubmatch(string(text), 100)
 	switch {
 	case len(extents) == 0:
-		return refuse("the description of a VMDK disk, without the data; import the file that holds them")
+		return refuse("the descriptor of a VMDK disk, without the data; import the data file")
 	case len(extents) == 1 && (extents[0][1] == "FLAT" || extents[0][1] == "VMFS"):
-		return refuse("only the description of a VMDK disk; its data are in %q, import that file", clip(extents[0][2]))
+		return refuse("only the descriptor of a VMDK disk; its data is in %q, import that file", clip(extents[0][2]))
 	}
-	return refuse("only the description of a VMDK disk; its data are in other files (%d, beginning with %q); join them: qemu-img convert -O qcow2 IN OUT", len(extents), clip(extents[0][2]))
+	return refuse("only the descriptor of a VMDK disk; its data is in other files (%d, beginning with %q); merge them: qemu-img convert -O qcow2 IN OUT", len(extents), clip(extents[0][2]))
 }
 
 // vmdkComplete refuses a disk that holds only what differs from another.
@@ -100,7 +100,7 @@ func vmdkComplete(f file, h []byte) error {
 	for line := range bytes.Lines(text) {
 		key, value, _ := strings.Cut(strings.ToLower(strings.TrimSpace(string(line))), "=")
 		if strings.TrimSpace(key) == "parentcid" && strings.TrimSpace(value) != "ffffffff" {
-			return refuse("a VMDK image that holds only what differs from another, as snapshots do; delete the machine's snapshots and export it again")
+			return refuse("a VMDK image that holds only the differences from its parent, as snapshots do; delete the machine's snapshots and export it again")
 		}
 	}
 	return nil
@@ -150,14 +150,14 @@ func (v *vmdk) unpack(at int64, block []byte) error {
 	}
 	size := int64(binary.LittleEndian.Uint32(h[8:]))
 	if size == 0 || size > 2*v.grain+1024 {
-		return refuse("a damaged VMDK image: the packed block at byte %d has %d bytes", at, size)
+		return refuse("a damaged VMDK image: the compressed block at byte %d has %d bytes", at, size)
 	}
 	data := make([]byte, size)
 	if err := v.file.read(data, at+marker); err != nil {
 		return err
 	}
 	if err := unzlib(data, block); err != nil {
-		return refuse("a damaged VMDK image: the packed block at byte %d: %v", at, err)
+		return refuse("a damaged VMDK image: the compressed block at byte %d: %v", at, err)
 	}
 	return nil
 }

@@ -17,7 +17,7 @@ import (
 )
 
 // ErrNotEFI says that a file is no program that UEFI firmware could start.
-var ErrNotEFI = errors.New("it is no EFI program")
+var ErrNotEFI = errors.New("it is not an EFI program")
 
 // Program is what is known of one.
 type Program struct {
@@ -65,7 +65,7 @@ func Read(r io.ReaderAt, size int64) (Program, error) {
 		return p, nil
 	}
 	if int64(at.VirtualAddress)+int64(at.Size) > size || at.Size > maxSignatures {
-		return Program{}, errors.New("its signatures are cut off or too long")
+		return Program{}, errors.New("its signatures are truncated or too long")
 	}
 	table := make([]byte, at.Size)
 	if _, err := r.ReadAt(table, int64(at.VirtualAddress)); err != nil && err != io.EOF {
@@ -80,12 +80,12 @@ func signers(table []byte) (names []string, err error) {
 	for len(table) >= 8 {
 		length := int(binary.LittleEndian.Uint32(table))
 		if length < 8 || length > len(table) {
-			return nil, errors.New("its signatures are cut off")
+			return nil, errors.New("its signatures are truncated")
 		}
 		if binary.LittleEndian.Uint16(table[6:]) == signedData {
 			found, err := signersOf(table[8:length])
 			if err != nil {
-				return nil, fmt.Errorf("a signature of it cannot be read: %w", err)
+				return nil, fmt.Errorf("one of its signatures cannot be read: %w", err)
 			}
 			for _, name := range found {
 				if !slices.Contains(names, name) && len(names) < maxNames {

@@ -73,7 +73,7 @@ var families = []family{
 }
 
 // ByHand is how any other installer is made a profile.
-const ByHand = "take the kernel and the initramfs out of it and give them: --kernel FILE --initrd FILE --file IMAGE --args '…' --answer FILE"
+const ByHand = "extract the kernel and the initramfs and pass them: --kernel FILE --initrd FILE --file IMAGE --args '…' --answer FILE"
 
 // Recognise tells what an image installs, by its files.
 func Recognise(image *iso9660.Image) (*Installer, error) {
@@ -92,7 +92,7 @@ func Recognise(image *iso9660.Image) (*Installer, error) {
 	for _, f := range families {
 		looked = append(looked, f.marks[0]+" ("+f.name+")")
 	}
-	return nil, fmt.Errorf("%s holds no installer that is known here: there is no %s. If it can be started over the network, %s",
+	return nil, fmt.Errorf("%s contains no supported installer: there is no %s. If it can be started over the network, %s",
 		labelled(image), strings.Join(looked, ", "), ByHand)
 }
 
@@ -127,7 +127,7 @@ var userData string
 func ubuntu(image *iso9660.Image) (*Installer, error) {
 	title := says(image, ".disk/info")
 	if !strings.Contains(title, "Ubuntu") {
-		return nil, fmt.Errorf("%s (%s) starts a live system as Ubuntu's does, but is not Ubuntu's: whether it can install unattended is not known here. If it can, %s", labelled(image), title, ByHand)
+		return nil, fmt.Errorf("%s (%s) is an Ubuntu-style live system, but not Ubuntu, and may not be able to install unattended. If it can, %s", labelled(image), title, ByHand)
 	}
 	return &Installer{Title: title, Kernel: "casper/vmlinuz", Initrd: "casper/initrd",
 		Args: "ip=dhcp url={{file:" + ISOName + "}} cloud-config-url=/dev/null autoinstall ds=nocloud-net;s={{answers}} root=/dev/ram0 ramdisk_size=3500000 console=tty0",
@@ -160,7 +160,7 @@ var treeFamily = regexp.MustCompile(`(?m)^name *= *(.+)$`)
 // anaconda is the installer of Fedora and all that come from Red Hat's.
 func anaconda(image *iso9660.Image) (*Installer, error) {
 	if !image.Has("images/install.img") && !image.Has(".treeinfo") {
-		return nil, fmt.Errorf("%s is a live system, which installs by hand alone; take the distribution's DVD or network installation image", labelled(image))
+		return nil, fmt.Errorf("%s is a live system, which can only be installed by hand; use the distribution's DVD or network installation image", labelled(image))
 	}
 	title := image.Volume()
 	if b, err := image.ReadFile(".treeinfo", 1<<20); err == nil {
@@ -179,11 +179,11 @@ func anaconda(image *iso9660.Image) (*Installer, error) {
 			switch {
 			case o.Mirror != "":
 				if u, err := url.Parse(o.Mirror); err != nil || u.Host == "" || strings.ContainsAny(o.Mirror, " \t\r\n\"'\\{}") {
-					return nil, fmt.Errorf("mirror %.100q: give an address like http://HOST/rocky/9/BaseOS/x86_64/os/", o.Mirror)
+					return nil, fmt.Errorf("mirror %.100q: give a URL like http://HOST/rocky/9/BaseOS/x86_64/os/", o.Mirror)
 				}
 				from = o.Mirror
 			case !packages && !o.Own:
-				return nil, fmt.Errorf("%s holds no packages; give --mirror with the address of the distribution's tree, as http://HOST/…/BaseOS/x86_64/os/, or take the DVD image", labelled(image))
+				return nil, fmt.Errorf("%s contains no packages; give --mirror with the URL of the distribution's tree, such as http://HOST/…/BaseOS/x86_64/os/, or use the DVD image", labelled(image))
 			}
 			var login strings.Builder
 			login.WriteString("rootpw --lock")
@@ -201,7 +201,7 @@ func anaconda(image *iso9660.Image) (*Installer, error) {
 // suse is AutoYaST's, up to Leap 15 and SLES 15. Its answers are its users' own.
 func suse(image *iso9660.Image) (*Installer, error) {
 	if image.Has("LiveOS/squashfs.img") {
-		return nil, fmt.Errorf("%s starts the installer Agama, which is not known here; %s", labelled(image), ByHand)
+		return nil, fmt.Errorf("%s uses the Agama installer, which is not supported; %s", labelled(image), ByHand)
 	}
 	return &Installer{Title: image.Volume(), Kernel: "boot/x86_64/loader/linux", Initrd: "boot/x86_64/loader/initrd",
 		Args: "install={{tree:" + ISOName + "}} autoyast={{answers}}autoinst.xml ifcfg=*=dhcp textmode=1",
@@ -223,7 +223,7 @@ func proxmox(image *iso9660.Image) (*Installer, error) {
 		Args: "ramdisk_size=16777216 rw quiet splash=silent proxmox-start-auto-installer",
 		answers: func(o Options) ([]Answer, error) {
 			if o.RootPassword == "" && !o.Own {
-				return nil, errors.New("the installer of Proxmox VE wants a password for root: give --root-password with a crypt(3) hash, as mkpasswd -m yescrypt makes it")
+				return nil, errors.New("the Proxmox VE installer needs a root password: give --root-password with a crypt(3) hash, as mkpasswd -m yescrypt prints it")
 			}
 			var keys []string
 			for _, k := range o.Keys {
@@ -262,9 +262,9 @@ func debianCD(image *iso9660.Image) (*Installer, error) {
 	release := debianRelease.FindStringSubmatch(title)
 	switch {
 	case release == nil:
-		return nil, fmt.Errorf("%s (%s) looks like Debian's and does not say which release it holds; %s", labelled(image), title, ByHand)
+		return nil, fmt.Errorf("%s (%s) looks like Debian but does not name its release; %s", labelled(image), title, ByHand)
 	case strings.Contains(title, "NETINST"):
-		return nil, fmt.Errorf("%s is a network installation image, which does not hold all that is installed; take DVD 1, or no image: lpmos profile add NAME --from-debian", title)
+		return nil, fmt.Errorf("%s is a network installation image, which lacks some of the packages; use DVD 1, or no image: lpmos profile add NAME --from-debian", title)
 	}
 	return &Installer{Title: title, Debian: release[1], Args: debian.InstallerArgs,
 		answers: func(o Options) ([]Answer, error) {

@@ -17,7 +17,7 @@ type Added struct{ Name, Text string }
 // It needs Rock Ridge, whose names Linux goes by.
 func (i *Image) With(files []Added) (io.ReaderAt, int64, error) {
 	if i.names != rockRidge {
-		return nil, 0, errors.New("iso9660: files are added to images with Rock Ridge names alone")
+		return nil, 0, errors.New("iso9660: files can only be added to images with Rock Ridge names")
 	}
 	from, size := i.root.parts[0].from, i.root.parts[0].size
 	if size <= 0 || size > maxFolder {
@@ -147,7 +147,7 @@ func Join(pieces ...Piece) (io.ReaderAt, int64, error) {
 	j, size := joined(pieces), int64(0)
 	for _, p := range pieces {
 		if p.Size < 0 {
-			return nil, 0, errors.New("iso9660: a piece of less than nothing")
+			return nil, 0, errors.New("iso9660: negative length")
 		}
 		size += p.Size
 	}

@@ -33,7 +33,7 @@ var (
 	// ErrNotISO is told of what is not an ISO 9660 image.
 	ErrNotISO = errors.New("not an ISO image")
 	// ErrUDF is told of images whose files can be read by UDF alone, as Windows' are.
-	ErrUDF = errors.New("its files are in a UDF file system, as on Windows installation media, which is not read here")
+	ErrUDF = errors.New("its files are in a UDF file system, as on Windows installation media, which is not supported")
 )
 
 // Image is an ISO 9660 image.
@@ -188,7 +188,7 @@ func (i *Image) ReadFile(name string, limit int64) ([]byte, error) {
 		return nil, err
 	}
 	if f.size > limit {
-		return nil, fmt.Errorf("%s has %d bytes; %d at most are read", name, f.size, limit)
+		return nil, fmt.Errorf("%s has %d bytes; the limit is %d", name, f.size, limit)
 	}
 	b := make([]byte, f.size)
 	if _, err := f.ReadAt(b, 0); err != nil && err != io.EOF {

@@ -47,7 +47,7 @@ func parseRecord(b []byte) (e entry, ok bool) {
 func (i *Image) folder(f entry) ([]entry, error) {
 	from, size := f.parts[0].from, f.parts[0].size
 	if size > maxFolder {
-		return nil, fmt.Errorf("a folder of %d bytes; %d at most are read", size, maxFolder)
+		return nil, fmt.Errorf("a folder of %d bytes; the limit is %d", size, maxFolder)
 	}
 	if from < 0 || from > i.size || size > i.size-from {
 		return nil, errors.New("a folder lies outside of the image: it is damaged or cut short")
@@ -157,7 +157,7 @@ func (i *Image) posix(e *entry, continued *int) (name string, err error) {
 			break
 		}
 		if *continued++; *continued > maxContinued {
-			return "", errors.New("the names of a folder go on in too many places: it is damaged")
+			return "", errors.New("a folder has too many continuation areas: it is damaged")
 		}
 		fields = next
 	}
@@ -201,7 +201,7 @@ func (i *Image) relocate(e *entry, from int64) error {
 	}
 	self, ok := parseRecord(head)
 	if !ok {
-		return errors.New("a folder that lies elsewhere is damaged")
+		return errors.New("a relocated folder is damaged")
 	}
 	e.flags |= flagFolder
 	e.parts = []part{{from, self.parts[0].size}}

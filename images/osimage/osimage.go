@@ -49,10 +49,10 @@ func Build(ctx context.Context, name string, sector int, out string, logf func(f
 	case Tiny:
 		build = buildTiny
 	default:
-		return fmt.Errorf("no image is called %q; there are %s", name, strings.Join(Names(), " and "))
+		return fmt.Errorf("unknown image %q; the choices are %s", name, strings.Join(Names(), " and "))
 	}
 	if sector != 512 && sector != 4096 {
-		return fmt.Errorf("disks have sectors of 512 or 4096 bytes, not of %d", sector)
+		return fmt.Errorf("the sector size must be 512 or 4096 bytes, not %d", sector)
 	}
 	if err := checkTools(name); err != nil {
 		return fmt.Errorf("build image %s: %w", name, err)
@@ -100,7 +100,7 @@ func checkTools(name string) error {
 	}
 	if name == Debian12 {
 		if os.Geteuid() != 0 {
-			return errors.New("only root can make files of other users; run it with sudo")
+			return errors.New("only root can create files owned by other users; run it with sudo")
 		}
 		tools = append(tools, struct{ file, pkg string }{"mmdebstrap", "mmdebstrap"})
 	} else {

@@ -109,16 +109,16 @@ func (f *frame) openStream() error {
 	}
 	if !bytes.HasPrefix(magic[:], head[:4]) {
 		if f.streams > 0 {
-			return damaged("something else follows the packed data")
+			return damaged("unexpected bytes follow the compressed data")
 		}
-		return damaged("it does not begin as an xz file")
+		return damaged("it has no xz header")
 	}
 	if _, err := io.ReadFull(f.r, head[4:]); err != nil {
 		return cutShort(err)
 	}
 	switch {
 	case [6]byte(head[:]) != magic:
-		return damaged("it does not begin as an xz file")
+		return damaged("it has no xz header")
 	case crc32.ChecksumIEEE(head[6:8]) != binary.LittleEndian.Uint32(head[8:]):
 		return damaged("its header does not match its checksum")
 	case head[6] != 0 || head[7] > 15:
@@ -328,5 +328,5 @@ func uvarint(r io.ByteReader) (uint64, error) {
 			return n, nil
 		}
 	}
-	return 0, damaged("it has a number of an impossible form")
+	return 0, damaged("it contains a malformed number")
 }

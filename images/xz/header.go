@@ -63,13 +63,13 @@ func parseHeader(b []byte, maxDictionary int64) (*header, error) {
 		}
 	}
 	if last.id != lzma2ID {
-		return nil, fmt.Errorf("%w: data that is not packed with LZMA2", ErrUnsupported)
+		return nil, fmt.Errorf("%w: data that is not compressed with LZMA2", ErrUnsupported)
 	}
 	return h, h.setDictionary(last.props, maxDictionary)
 }
 
 // errHeader is for a header whose checksum is good, and that ends too early.
-var errHeader = damaged("the header of a block makes no sense")
+var errHeader = damaged("the header of a block is invalid")
 
 func readFilter(r *bytes.Reader) (filterFlags, error) {
 	id, err := uvarint(r)

@@ -14,7 +14,7 @@ import (
 var (
 	ErrDamaged     = errors.New("the xz data is damaged")
 	ErrCutShort    = errors.New("the xz data is cut short")
-	ErrUnsupported = errors.New("not supported here")
+	ErrUnsupported = errors.New("not supported")
 )
 
 // memoryAhead is what the decoders of one reader may hold together, in bytes. A

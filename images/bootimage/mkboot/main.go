@@ -89,7 +89,7 @@ func run(ctx context.Context, packages debian.Cache, agent, agentARM64, out stri
 	}
 	err := set.make(ctx, packages, arm64, agentARM64)
 	if unavailable := (*unavailable)(nil); errors.As(err, &unavailable) {
-		fmt.Fprintf(os.Stderr, "warning: this boot image is without arm64, whose packages cannot be had here: %v\n", err)
+		fmt.Fprintf(os.Stderr, "warning: this boot image lacks arm64, whose packages are not available: %v\n", err)
 	} else if err != nil {
 		return err
 	}
