@@ -1,23 +1,20 @@
-// Package agent is the life of the agent on one machine: report what the machine
-// is, wait for a person's decision, install when told to, tell how it went, and
-// hand the machine over to its own disk.
+// Package agent is the agent's main loop: report the hardware, wait for an approval, install,
+// report the result, and boot from the local disk.
 //
-// It knows up to three nodes and talks to one of them. A node that is at work on
-// an answer says so every two seconds; one that has been silent for five, refuses
-// connections or cannot reach the other nodes is left for the next, with session
-// and task as they are: what one node has acknowledged all others know. Chunks
-// that were verified are on the disk and are never fetched again.
+// It knows up to three nodes and talks to one at a time. A busy node sends a keep-alive every two
+// seconds. If a node sends nothing for five, refuses connections or is cut off, the agent fails
+// over with the same session and task: what one node has acknowledged, all others know. Verified
+// chunks are on the disk and are never fetched again.
 //
-// It believes nodes alone that prove to be of the cluster whose pin it was given,
-// whatever time the machine's clock shows. The key it makes is its session: every
-// request is signed with it, for the one connection it is sent on.
+// It trusts only nodes of the pinned cluster, whatever the machine's clock says. Its session is a
+// key that it generates; every request is signed with it, for the connection that carries it.
 //
-// The network, the inventory and the installer are given to it, so that the same
-// life runs as the first process of a bare machine, in a test, and a thousand
-// times over in a simulated fleet.
+// The network, the inventory and the installer are passed in, so that the same code runs on a bare
+// machine, in a test, and a thousand times over in a simulated fleet.
 package agent
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"errors"
@@ -42,44 +39,43 @@ type Source interface {
 	Fetch(ctx context.Context, url string) (io.ReadCloser, error)
 }
 
-// Installer writes an image to a disk as a grant allows. It asks allowed right
-// before the first byte: a grant ends. It fails with a *wire.TaskError.
+// Installer writes an image to a disk as a grant allows. It calls allowed right before the first
+// write, because grants expire. It fails with a *wire.TaskError.
 type Installer interface {
 	Install(ctx context.Context, grant wire.Grant, allowed func() error, src Source, report func(wire.Progress)) error
 }
 
-// Grants opens the permission to erase that a node sends, if it is one for this
-// machine.
+// Grants verifies that a node's permission to erase is valid for this machine.
 type Grants interface {
 	Open(signed *wire.SignedGrant, machineID string) (grant wire.Grant, allowed func() error, err error)
 }
 
-// Config is what an agent lives by. Nodes, Trust, MAC, Collect and Installer are needed.
+// Config configures an agent. Nodes, Trust, MAC, Collect and Installer are required.
 type Config struct {
 	Nodes     []string                                                             // base URLs, wire.MaxNodes at most, tried in order
-	Trust     *pin.Verifier                                                        // whom to believe; nobody else is told anything
+	Trust     *pin.Verifier                                                        // verifies nodes; nothing is sent to anyone else
 	Claim     string                                                               // the code of this boot, which begins a session
 	Key       ed25519.PrivateKey                                                   // of the session; nil makes one
-	Believed  func()                                                               // called once, when a node has proved to be of the cluster; nil: nothing
-	Reported  func(machineID string)                                               // called after every report that a node has taken; nil: nothing
-	ClockOff  int64                                                                // seconds that the machine's clock is ahead, if that is far
+	Trusted   func()                                                               // optional; called once, when the first node is verified
+	Reported  func(machineID string)                                               // optional; called after every accepted report
+	ClockOff  int64                                                                // seconds that the machine's clock is ahead, if it is far off
 	MAC       string                                                               // of the interface the agent came up on; lower case, colons
 	BootMAC   string                                                               // of the interface the firmware booted from; "" if it did not say
 	IP        string                                                               // its address there
 	Version   string                                                               // of the agent
 	BootID    string                                                               // random, new in each start; "" makes one
 	Collect   func() wire.Inventory                                                // looks at the machine
-	Grants    Grants                                                               // opens what a node grants; nil: what Trust stands for
+	Grants    Grants                                                               // nil: grants are verified with Trust
 	Installer Installer                                                            // writes the disk
 	Console   *Console                                                             // nil: silence
 	Rand      func() float64                                                       // 0 to 1, spreads retries; nil: no spread
 	Now       func() time.Time                                                     // nil: time.Now
 	Sleep     func(context.Context, time.Duration) error                           // nil: really sleeps; ends early with ctx's error
 	Dial      func(ctx context.Context, network, address string) (net.Conn, error) // nil: TCP
-	Silence   time.Duration                                                        // after which a node is left for another; 0: 5 s
+	Silence   time.Duration                                                        // fail over when a node sends nothing for this long; 0: 5 s
 }
 
-// Outcome says why Run came back.
+// Outcome says why Run returned.
 type Outcome string
 
 // The outcomes. Both end in a restart of the machine.
@@ -90,12 +86,12 @@ const (
 
 // Agent is one machine's agent.
 type Agent struct {
-	cfg    Config
-	node   *client
-	con    *Console
-	reason string // last sentence shown while waiting
-	known  string // hash of the inventory the node has
-	id     string // of this machine, as the node told
+	cfg         Config
+	node        *client
+	con         *Console
+	reason      string // last sentence shown while waiting
+	withSession string // hash of the inventory the node has
+	id          string // of this machine, assigned by the node
 }
 
 // New checks the configuration.
@@ -134,7 +130,7 @@ func New(cfg Config) (*Agent, error) {
 	return &Agent{cfg: cfg, node: newClient(cfg), con: cfg.Console}, nil
 }
 
-// Run lives until the machine is to restart, or until ctx ends.
+// Run returns when the machine should restart or ctx ends.
 func (a *Agent) Run(ctx context.Context) (Outcome, error) {
 	logs, stop := context.WithCancel(ctx)
 	sent := make(chan struct{})
@@ -151,19 +147,19 @@ func (a *Agent) Run(ctx context.Context) (Outcome, error) {
 	for {
 		answer, err := a.node.approval(ctx)
 		if err != nil {
-			if err := a.setBack(ctx, err); err != nil {
+			if err := a.backOff(ctx, err); err != nil {
 				return "", err
 			}
 			continue
 		}
 		switch answer.Verdict {
 		case wire.VerdictReboot:
-			a.con.Printf("%s", orElse(answer.Reason, "the node says to boot from the local disk"))
+			a.con.Printf("%s", cmp.Or(answer.Reason, "the node says to boot from the local disk"))
 			return OutcomeOwnDisk, nil
 		case wire.VerdictReport:
 			a.con.Printf("the node asks for a new report")
-			// Two machines with the same ids take the session from each other for
-			// ever; without a rest they would do so as fast as they can.
+			// Two machines with the same ids keep taking the session from each other; the pause keeps them
+			// from spinning.
 			if err := a.cfg.Sleep(ctx, refusedPause); err != nil {
 				return "", err
 			}
@@ -193,10 +189,10 @@ func (a *Agent) Run(ctx context.Context) (Outcome, error) {
 	}
 }
 
-// report looks at the machine and tells the node, for as long as it takes.
+// report collects the inventory and sends it, retrying until it is accepted.
 func (a *Agent) report(ctx context.Context) error {
 	inv := a.cfg.Collect()
-	a.known = inv.Hash()
+	a.withSession = inv.Hash()
 	a.node.setReport(wire.ReportRequest{
 		BootID: a.cfg.BootID, MAC: a.cfg.MAC, BootMAC: a.cfg.BootMAC, IP: a.cfg.IP, Version: a.cfg.Version, Inventory: inv,
 		Claim: a.cfg.Claim, ClockOff: a.cfg.ClockOff,
@@ -218,30 +214,29 @@ func (a *Agent) report(ctx context.Context) error {
 		case errors.Is(err, errSession):
 			return fmt.Errorf("%w: %w", ErrClaim, err)
 		}
-		if err := a.setBack(ctx, err); err != nil {
+		if err := a.backOff(ctx, err); err != nil {
 			return err
 		}
 	}
 }
 
-// ErrClaim ends an agent that may not begin a session, or not go on with it: the
-// machine has to be started anew, which gives it another code.
+// ErrClaim means that the agent may not start or continue a session. The machine has to reboot to
+// get a new claim code.
 var ErrClaim = errors.New("the node rejected this boot")
 
-// lookAgain reports anew when the machine has changed while it waited: a disk
+// lookAgain reports again when the machine has changed while it waited: a disk
 // that came up late, a card that was plugged in.
 func (a *Agent) lookAgain(ctx context.Context) error {
 	inv := a.cfg.Collect()
-	if inv.Hash() == a.known {
+	if inv.Hash() == a.withSession {
 		return nil
 	}
 	a.con.Printf("the machine has changed (%d disks, %d network cards now); reporting again", len(inv.Disks), len(inv.NICs))
 	return a.report(ctx)
 }
 
-// setBack is what to do about a request the node refused: say so, and give the
-// node time. It fails only when ctx has ended.
-func (a *Agent) setBack(ctx context.Context, err error) error {
+// backOff logs a refused request and pauses. It fails only when ctx has ended.
+func (a *Agent) backOff(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -249,23 +244,16 @@ func (a *Agent) setBack(ctx context.Context, err error) error {
 	return a.cfg.Sleep(ctx, refusedPause)
 }
 
-// refusedPause is the rest after a refusal that repeating at once cannot mend.
+// refusedPause follows a refusal, which an immediate retry would not fix.
 const refusedPause = 5 * time.Second
 
-// waiting shows what is awaited, once for each reason the node gives.
+// waiting shows what the agent is waiting for, once for each reason the node gives.
 func (a *Agent) waiting(reason string) {
-	reason = orElse(reason, "waiting for approval; approve an install at "+a.node.base())
+	reason = cmp.Or(reason, "waiting for approval; approve an install at "+a.node.base())
 	if reason != a.reason {
 		a.reason = reason
 		a.con.Printf("waiting: %s", reason)
 	}
-}
-
-func orElse(s, other string) string {
-	if s == "" {
-		return other
-	}
-	return s
 }
 
 // sleep waits for d or the end of ctx.

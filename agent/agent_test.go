@@ -163,7 +163,7 @@ func TestAFailedInstallIsToldAndTheMachineStays(t *testing.T) {
 		if out := r.run(r.config()); out != OutcomeOwnDisk {
 			t.Fatalf("outcome %q", out)
 		}
-		// The second report shows what lies on the disks now: a retry plans by it.
+		// The second report shows what is on the disks now: a retry plans by it.
 		r.told("report", "installing t1/2", "install", "failed t1/2 "+want, "report")
 	}
 }
@@ -173,7 +173,7 @@ func TestANodeThatForgetsIsToldAgainInTheMiddle(t *testing.T) {
 	r.verdicts = []wire.ApprovalResponse{install()}
 	r.installs = func(ctx context.Context, _ wire.Grant, src Source, report func(wire.Progress)) error {
 		r.mu.Lock()
-		r.known = "" // the session is void now
+		r.withSession = "" // the session is invalid now
 		r.mu.Unlock()
 		report(wire.Progress{Stage: wire.StageDownloading, Percentage: 30})
 		return nil

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -20,27 +21,24 @@ type query struct {
 	method, path string
 	body, into   any
 	limit        time.Duration // for one node to answer in
-	rounds       int           // how often all nodes are asked before giving up; 0: for ever
+	rounds       int           // how often all nodes are asked before giving up; 0: forever
 }
 
-// refusal is an answer that repeating the request does not mend.
+// refusal is an error reply that retrying will not fix.
 type refusal struct {
 	status int
 	detail string
 }
 
-// Error says what the node said.
 func (r *refusal) Error() string { return said(r.status, r.detail) }
 
-// unable is the answer of a node that is well but cannot help now: it is cut off
-// from the others, starting or busy.
-type unable struct {
+// unavailable is the reply of a node that is up but cut off, starting or busy.
+type unavailable struct {
 	status int
 	detail string
 }
 
-// Error says what the node said.
-func (u *unable) Error() string { return said(u.status, u.detail) }
+func (u *unavailable) Error() string { return said(u.status, u.detail) }
 
 func said(status int, detail string) string {
 	if detail != "" {
@@ -49,37 +47,32 @@ func said(status int, detail string) string {
 	return fmt.Sprintf("the node answered %d", status)
 }
 
-// errSession means the node does not know the session (any more), or does not let
-// one begin.
+// errSession means that the node does not know the session, or refuses to start one.
 var errSession = errors.New("the node does not know this session")
 
-// unknown client is what the node said to that.
-type stranger struct{ detail string }
+// sessionError is errSession with the node's own message.
+type sessionError struct{ detail string }
 
-// Error says what the node said.
-func (s *stranger) Error() string { return orElse(s.detail, errSession.Error()) }
+func (s *sessionError) Error() string { return cmp.Or(s.detail, errSession.Error()) }
 
-// Is makes every one of them an errSession.
-func (s *stranger) Is(target error) bool { return target == errSession }
+func (s *sessionError) Is(target error) bool { return target == errSession }
 
-// isUntrusted reports whether somebody answered who is not believed.
+// isUntrusted reports whether a peer answered but failed verification.
 func isUntrusted(err error) bool {
 	var handshake *transport.HandshakeError
 	if !errors.As(err, &handshake) {
 		return false
 	}
-	// A connection that broke says nothing about who is at its other end; an alert
-	// and what is no TLS do.
+	// A broken connection says nothing about the peer; a TLS alert or a non-TLS reply does.
 	var broken *net.OpError
 	return errors.Is(err, pin.ErrUntrusted) || errors.As(err, new(tls.RecordHeaderError)) ||
 		errors.As(err, &broken) && (broken.Op == "remote error" || broken.Op == "local error")
 }
 
-// known is retry for a node that knows this boot. When none of the nodes knows
-// the session, the report is repeated with the same boot id and the request goes
-// on. One alone may not have heard yet what another was told.
-func (c *client) known(ctx context.Context, q query) error {
-	for strangers := 1; ; strangers++ {
+// withSession is retry for requests that need a session. A single node may lag behind, so only
+// when no node knows the session is the report repeated, with the same boot id.
+func (c *client) withSession(ctx context.Context, q query) error {
+	for asked := 1; ; asked++ {
 		c.mu.Lock()
 		reported := c.reported
 		c.mu.Unlock()
@@ -88,7 +81,7 @@ func (c *client) known(ctx context.Context, q query) error {
 		if !errors.Is(err, errSession) {
 			return err
 		}
-		if strangers < c.nodes.count() {
+		if asked < c.nodes.count() {
 			c.nodes.turn(node)
 			if err := c.cfg.Sleep(ctx, firstPause); err != nil {
 				return err
@@ -98,11 +91,11 @@ func (c *client) known(ctx context.Context, q query) error {
 		if err := c.renewSession(ctx, reported); err != nil {
 			return err
 		}
-		strangers = 0
+		asked = 0
 	}
 }
 
-// renewSession reports again, unless somebody else just has.
+// renewSession reports again, unless another goroutine just has.
 func (c *client) renewSession(ctx context.Context, before int) error {
 	c.renew.Lock()
 	defer c.renew.Unlock()
@@ -112,7 +105,7 @@ func (c *client) renewSession(ctx context.Context, before int) error {
 	if fresh {
 		return nil
 	}
-	// A node that forgets at once is given time.
+	// Do not spin on a node that keeps forgetting the session.
 	if err := c.cfg.Sleep(ctx, firstPause); err != nil {
 		return err
 	}
@@ -123,18 +116,18 @@ func (c *client) renewSession(ctx context.Context, before int) error {
 	return err
 }
 
-// isPassing reports whether an error may pass: no node has answered yet.
-func isPassing(err error) bool {
+// isTransient reports whether a retry may help: no node has given a final answer.
+func isTransient(err error) bool {
 	var refused *refusal
 	return err != nil && !errors.Is(err, errSession) && !errors.As(err, &refused)
 }
 
-// noted draws the conclusions for a node of how a request to it ended.
-func (c *client) noted(ctx context.Context, node string, err error) {
-	var cannot *unable
+// record updates the state of a node with the result of a request to it.
+func (c *client) record(ctx context.Context, node string, err error) {
+	var cannot *unavailable
 	switch {
 	case node == "" || ctx.Err() != nil: // nobody's fault
-	case !isPassing(err):
+	case !isTransient(err):
 		c.nodes.heard(node)
 	case errors.As(err, &cannot):
 		c.nodes.heard(node)
@@ -144,26 +137,25 @@ func (c *client) noted(ctx context.Context, node string, err error) {
 	}
 }
 
-// retry repeats a request until a node answers it: over all nodes, with pauses
-// that double. A refusal is an answer.
+// retry repeats a request across all nodes, with exponential backoff, until one answers or
+// refuses.
 func (c *client) retry(ctx context.Context, q query) error {
 	pause, doubts := firstPause, 0
 	for try := 1; ; try++ {
 		node := c.base()
 		err := c.once(ctx, node, q)
-		c.noted(ctx, node, err)
-		if !isPassing(err) {
+		c.record(ctx, node, err)
+		if !isTransient(err) {
 			return err
 		}
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		all := c.nodes.count()
-		if doubts++; !isUntrusted(err) || c.hasBelieved() {
+		if doubts++; !isUntrusted(err) || c.hasTrusted() {
 			doubts = 0
 		} else if doubts >= all {
-			// Nobody of those that the machine was told of is believed, and nobody ever
-			// was: it was told wrong, or somebody is in between.
+			// No node has ever passed verification: the pin is wrong, or there is a man in the middle.
 			return &Untrusted{node, err}
 		}
 		if q.rounds > 0 && try >= q.rounds*all {
@@ -183,21 +175,21 @@ func (c *client) retry(ctx context.Context, q query) error {
 	}
 }
 
-// trouble words for the console why a node was of no help.
+// trouble explains on the console why a request to a node failed.
 type trouble struct{ err error }
 
 // String continues a sentence that begins with the node.
 func (t trouble) String() string {
-	var cannot *unable
+	var cannot *unavailable
 	if errors.As(t.err, &cannot) {
 		return "is unavailable (" + t.err.Error() + ")"
 	}
 	return "is not responding (" + t.err.Error() + ")"
 }
 
-// once makes one request to one node. The error is a *refusal for a 4xx other
-// than 401, 408 and 429, errSession for 401, *unable for what the node says will
-// pass, and anything else for a node that is not there.
+// once makes one request to one node. The error is a *refusal for a 4xx other than 401, 408 and
+// 429, errSession for 401, *unavailable for a temporary failure, and anything else for an
+// unreachable node.
 func (c *client) once(ctx context.Context, node string, q query) error {
 	ctx, cancel := context.WithTimeout(ctx, q.limit)
 	defer cancel()
@@ -213,7 +205,7 @@ func (c *client) once(ctx context.Context, node string, q query) error {
 		return err
 	}
 	defer func() { _ = resp.Body.Close() }()
-	c.believe()
+	c.markTrusted()
 	if resp.StatusCode/100 != 2 {
 		return failure(resp)
 	}
@@ -230,7 +222,7 @@ func (c *client) once(ctx context.Context, node string, q query) error {
 	return nil
 }
 
-// failure reads an error reply, a problem document (RFC 9457) if all is well.
+// failure reads an error reply, normally a problem document (RFC 9457).
 func failure(resp *http.Response) error {
 	var problem struct {
 		Title  string `json:"title"`
@@ -238,47 +230,45 @@ func failure(resp *http.Response) error {
 	}
 	data, err := io.ReadAll(io.LimitReader(resp.Body, maxProblem))
 	if err == nil {
-		_ = json.Unmarshal(data, &problem) // anything else has no words for us
+		_ = json.Unmarshal(data, &problem) // other bodies carry no message
 	}
-	detail := orElse(problem.Detail, problem.Title)
+	detail := cmp.Or(problem.Detail, problem.Title)
 	switch {
 	case resp.StatusCode == 401:
-		return &stranger{detail}
-	case resp.StatusCode/100 == 3: // wherever it sends us, nobody is believed there
-		return &unable{status: resp.StatusCode, detail: fmt.Sprintf("the node answered %d, and redirects are not followed", resp.StatusCode)}
+		return &sessionError{detail}
+	case resp.StatusCode/100 == 3: // the target would not be trusted
+		return &unavailable{status: resp.StatusCode, detail: fmt.Sprintf("the node answered %d, and redirects are not followed", resp.StatusCode)}
 	case resp.StatusCode/100 == 4 && resp.StatusCode != 408 && resp.StatusCode != 425 && resp.StatusCode != 429:
 		return &refusal{status: resp.StatusCode, detail: detail}
 	}
-	return &unable{status: resp.StatusCode, detail: detail}
+	return &unavailable{status: resp.StatusCode, detail: detail}
 }
 
-// Untrusted ends an agent that was told of no node that it can believe.
+// Untrusted stops an agent that can verify none of its nodes.
 type Untrusted struct {
 	Node string
 	Err  error
 }
 
-// Error says what is wrong and what to do about it.
 func (u *Untrusted) Error() string {
 	return "the node at " + u.Node + " is not trusted: " + u.Err.Error()
 }
 
-// Unwrap gives the reason.
 func (u *Untrusted) Unwrap() error { return u.Err }
 
-// believe notes that a node has proved to be of the cluster.
-func (c *client) believe() {
+// markTrusted records that a node has passed verification.
+func (c *client) markTrusted() {
 	c.mu.Lock()
-	first := !c.believed
-	c.believed = true
+	first := !c.trusted
+	c.trusted = true
 	c.mu.Unlock()
-	if first && c.cfg.Believed != nil {
-		c.cfg.Believed()
+	if first && c.cfg.Trusted != nil {
+		c.cfg.Trusted()
 	}
 }
 
-func (c *client) hasBelieved() bool {
+func (c *client) hasTrusted() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.believed
+	return c.trusted
 }

@@ -22,13 +22,13 @@ const (
 	longestPause = 10 * time.Second
 	requestTime  = 20 * time.Second
 	pollTime     = 40 * time.Second // a node holds a poll for 25 s at most
-	silence      = 5 * time.Second  // more than twice what a node lets pass before it says that it is at work
+	silence      = 5 * time.Second  // more than twice a node's keep-alive interval
 	maxReply     = 64 << 20         // a manifest of the largest image
 	maxProblem   = 64 << 10
 )
 
 // client talks to one of the nodes at a time, and to the next when that one does
-// not answer. It may be used by several goroutines.
+// not answer. It is safe for concurrent use.
 type client struct {
 	cfg   Config
 	http  *transport.Client
@@ -38,7 +38,7 @@ type client struct {
 	reported int                // reports that were taken
 	hello    wire.ReportRequest // repeated when a node has forgotten the session
 	renew    sync.Mutex         // one report at a time
-	believed bool               // a node has proved that it is of the cluster
+	trusted  bool               // a node has passed verification
 }
 
 func newClient(cfg Config) *client {
@@ -87,40 +87,39 @@ func (c *client) report(ctx context.Context) (wire.ReportResponse, error) {
 
 // approval is one long poll.
 func (c *client) approval(ctx context.Context) (resp wire.ApprovalResponse, err error) {
-	err = c.known(ctx, query{method: "GET", path: "/api/v1/agent/approval/" + url.PathEscape(c.cfg.MAC), into: &resp, limit: pollTime})
+	err = c.withSession(ctx, query{method: "GET", path: "/api/v1/agent/approval/" + url.PathEscape(c.cfg.MAC), into: &resp, limit: pollTime})
 	c.nodes.learn(resp.Nodes)
 	return resp, wrap("ask for approval", err)
 }
 
-// status moves a task. Nil means that it is committed or, for an end, that a
-// node keeps it.
+// status changes a task's status. nil means that it is committed or, for a final status, that a
+// node has queued it.
 func (c *client) status(ctx context.Context, req wire.StatusRequest) error {
 	q := query{method: "POST", path: "/api/v1/agent/status", body: req, limit: requestTime}
 	if req.Status == wire.StatusInstalling {
-		return c.known(ctx, q)
+		return c.withSession(ctx, q)
 	}
-	// A node that is cut off from the others keeps the end of an install until it
-	// hears of them again. Until then the others would send this machine back into
-	// the agent, so each is asked to write it down before one is asked to keep it.
+	// A node that is cut off queues the final status until it rejoins. Meanwhile the others would boot
+	// this machine back into the agent, so ask every node to commit it before asking one to queue it.
 	q.rounds = 1
-	err := c.known(ctx, q)
-	if !isPassing(err) || ctx.Err() != nil {
+	err := c.withSession(ctx, q)
+	if !isTransient(err) || ctx.Err() != nil {
 		return err
 	}
 	req.Keep = true
-	return c.known(ctx, query{method: q.method, path: q.path, body: req, limit: q.limit})
+	return c.withSession(ctx, query{method: q.method, path: q.path, body: req, limit: q.limit})
 }
 
-// progress posts how far an install has come.
+// progress posts the progress of an install.
 func (c *client) progress(ctx context.Context, req wire.ProgressRequest) error {
-	return c.known(ctx, query{method: "POST", path: "/api/v1/agent/progress", body: req, limit: requestTime})
+	return c.withSession(ctx, query{method: "POST", path: "/api/v1/agent/progress", body: req, limit: requestTime})
 }
 
 // log posts lines of the console, once.
 func (c *client) log(ctx context.Context, req wire.LogRequest) error {
 	node := c.base()
 	err := c.once(ctx, node, query{method: "POST", path: "/api/v1/agent/log", body: req, limit: requestTime})
-	c.noted(ctx, node, err)
+	c.record(ctx, node, err)
 	return err
 }
 

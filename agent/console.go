@@ -19,9 +19,8 @@ const (
 	lastLogTime  = 2 * time.Second
 )
 
-// Console writes what happens for people before the machine, one line an event
-// with the seconds since the start, and keeps the lines for the node. It may be
-// used by several goroutines.
+// Console prints one line per event, with the seconds since the start, and buffers the lines for
+// the node. It is safe for concurrent use.
 type Console struct {
 	now   func() time.Time
 	start time.Time
@@ -52,8 +51,7 @@ func (c *Console) Printf(format string, args ...any) {
 	c.lines = append(c.lines, line)
 }
 
-// Banner says who this machine is, so that a person standing before it finds it
-// again on the screen.
+// Banner identifies the machine, so that someone at its console can find it in the dashboard.
 func (c *Console) Banner(rows ...[2]string) {
 	var b strings.Builder
 	rule := strings.Repeat("=", 64)
@@ -90,25 +88,25 @@ func (c *Console) takeLines() wire.LogRequest {
 	return req
 }
 
-// putBack takes lines back that were not sent.
+// putBack requeues lines that were not sent.
 func (c *Console) putBack(req wire.LogRequest) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.lines = append(req.Lines, c.lines...)
 }
 
-// logger takes lines to the node.
+// logger sends lines to the node.
 type logger interface {
 	log(ctx context.Context, req wire.LogRequest) error
 }
 
-// ship sends lines now and then until ctx ends, and then the last ones. Lines that do not arrive are
-// lost: they are for reading along, not for the record.
+// ship sends lines periodically until ctx ends, and then the last ones. Lines that do not arrive
+// are lost: they are informational only.
 func (c *Console) ship(ctx context.Context, to logger, sleep func(context.Context, time.Duration) error) {
 	for sleep(ctx, logEvery) == nil {
 		if req := c.takeLines(); len(req.Lines) > 0 {
 			if to.log(ctx, req) != nil && ctx.Err() != nil {
-				c.putBack(req) // the end came while they were on their way
+				c.putBack(req) // cancelled while they were being sent
 			}
 		}
 	}

@@ -7,15 +7,14 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// nodes are those an agent may talk to, and the one it talks to now. It stays
-// with that one until it must leave it: nodes are alike, and an agent that went
-// to and fro would ask each for what only the last was told. It may be used by
-// several goroutines.
+// nodes lists the nodes that an agent may use, and the current one. The agent switches only when
+// it must, because the next node may not yet know what the last one was told. It is safe for
+// concurrent use.
 type nodes struct {
 	mu   sync.Mutex
 	list []string // base URLs, own first
 	at   int
-	gone map[string]bool // fell silent and were not heard since
+	gone map[string]bool // not responding
 }
 
 func newNodes(list []string) *nodes { return &nodes{list: list, gone: map[string]bool{}} }
@@ -55,9 +54,8 @@ func (n *nodes) turn(base string) {
 	n.leave(base)
 }
 
-// leave goes to the next node that is not known to be silent, or to the next if
-// all others are, so that each has its turn. Whoever comes late, after somebody
-// else has left the node already, stays where the other went.
+// leave switches to the next responsive node, or simply to the next if there is none. It does
+// nothing if another goroutine has already switched.
 func (n *nodes) leave(base string) {
 	if n.list[n.at] != base {
 		return
@@ -71,9 +69,8 @@ func (n *nodes) leave(base string) {
 	n.at = (n.at + 1) % len(n.list)
 }
 
-// learn takes a node's word for which nodes there are. The one in use stays, and
-// so do those known before for which there is room: a node that is away now may
-// be the one that is left in the end.
+// learn merges the list of nodes that a node sent. The current node stays, and so do earlier ones
+// if there is room: a node that is down now may end up being the only one left.
 func (n *nodes) learn(told []string) {
 	if len(told) == 0 {
 		return
@@ -85,8 +82,7 @@ func (n *nodes) learn(told []string) {
 	}
 }
 
-// away reports whether the URL is below a node that has fallen silent and that
-// was left for another: asking it once more is time lost.
+// away reports whether the URL belongs to an unresponsive node that the agent has left.
 func (n *nodes) away(where string) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -94,7 +90,7 @@ func (n *nodes) away(where string) bool {
 	return base != "" && n.gone[base] && n.list[n.at] != base
 }
 
-// of is the node whose URL this is below, or "".
+// of returns the node that a URL belongs to, or "".
 func (n *nodes) of(where string) string {
 	n.mu.Lock()
 	defer n.mu.Unlock()

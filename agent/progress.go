@@ -9,19 +9,19 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// progressEvery is the least time between two posts, and consoleEvery between
-// two lines on the console.
+// progressEvery is the minimum time between two posts, and consoleEvery between two lines on the
+// console.
 const (
 	progressEvery = 250 * time.Millisecond
 	consoleEvery  = 5 * time.Second
 )
 
-// errRevoked stops an install whose task the node has taken back.
+// errRevoked stops an install whose task the node has cancelled.
 var errRevoked = errors.New("the node has cancelled this install")
 
-// progress carries progress from the writer, which must never wait, to the node,
-// which may be away. Values of one stage replace each other; the last value of
-// each stage is delivered, in order.
+// progress carries progress from the writer, which must never wait, to the node, which may be
+// unreachable. Values of one stage replace each other; the last value of each stage is delivered,
+// in order.
 type progress struct {
 	taskID string
 	gen    uint64
@@ -77,9 +77,9 @@ func (p *progress) take() (wire.Progress, bool) {
 // close says that no more values come. send returns when all are delivered.
 func (p *progress) close() { close(p.done) }
 
-// send posts values until close, and then what is left. post tries for as long
-// as the node is away; a refusal means the task is no longer this agent's, and
-// revoke is called with the reason.
+// send posts values until close, and then what is left. post retries while the node is
+// unreachable; a refusal means the task is no longer this agent's, and revoke is called with the
+// reason.
 func (p *progress) send(ctx context.Context, post func(context.Context, wire.ProgressRequest) error, sleep func(context.Context, time.Duration) error, revoke context.CancelCauseFunc) {
 	for {
 		v, ok := p.take()

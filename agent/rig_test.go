@@ -22,10 +22,10 @@ import (
 
 // rig is one agent with its node, its machine and its installer.
 type rig struct {
-	t       *testing.T
-	srv     *httptest.Server
-	cluster *pintest.Cluster
-	known   string // the session that the last report began
+	t           *testing.T
+	srv         *httptest.Server
+	cluster     *pintest.Cluster
+	withSession string // the session that the last report began
 
 	mu       sync.Mutex
 	story    []string // what the node was told, in order
@@ -95,7 +95,7 @@ func (r *rig) serve(w http.ResponseWriter, q *http.Request) {
 	if err != nil {
 		r.t.Errorf("%s: %v", path, err)
 	}
-	if path != "report" && session != r.known {
+	if path != "report" && session != r.withSession {
 		w.WriteHeader(401)
 		return
 	}
@@ -103,7 +103,7 @@ func (r *rig) serve(w http.ResponseWriter, q *http.Request) {
 	case "report":
 		var req wire.ReportRequest
 		err = json.NewDecoder(q.Body).Decode(&req)
-		r.reports, r.known = append(r.reports, req), session
+		r.reports, r.withSession = append(r.reports, req), session
 		r.tell("report")
 		_ = json.NewEncoder(w).Encode(wire.ReportResponse{MachineID: "m1"})
 	case "approval/52:54:00:aa:bb:01":

@@ -23,12 +23,11 @@ func (c *client) Next(ctx context.Context, req wire.NextRequest) (resp wire.Next
 	return resp, wrap("ask for the next chunks", err)
 }
 
-// image is known for what an image is made of: what one node lacks, or has found
-// broken, another may have.
+// image is withSession for image data: what one node lacks or has found damaged, another may have.
 func (c *client) image(ctx context.Context, q query) error {
 	for asked := 1; ; asked++ {
 		node := c.base()
-		err := c.known(ctx, q)
+		err := c.withSession(ctx, q)
 		failed := imageFailure(err)
 		if failed == err || asked >= c.nodes.count() {
 			return failed
@@ -38,8 +37,8 @@ func (c *client) image(ctx context.Context, q query) error {
 	}
 }
 
-// imageFailure makes the node's word that an image or a chunk of it cannot be had
-// the end of the install: asking again would be asking for ever.
+// imageFailure fails the install when the node says that an image or chunk is unavailable:
+// retrying would never end.
 func imageFailure(err error) error {
 	var r *refusal
 	if errors.As(err, &r) && (r.status == 400 || r.status == 404 || r.status == 412) {
@@ -48,9 +47,9 @@ func imageFailure(err error) error {
 	return err
 }
 
-// Fetch opens one chunk, once: the installer asks Next again when it fails. A
-// path without a host is one of the node's own. Chunks are named by what is in them
-// and come without TLS, which would be all that a slow machine does.
+// Fetch opens one chunk, once: the installer asks Next again when it fails. A path without a host
+// is one of the node's own. Chunks are content-addressed and come without TLS, which would use all
+// the CPU of a slow machine.
 func (c *client) Fetch(ctx context.Context, where string) (io.ReadCloser, error) {
 	if strings.HasPrefix(where, "/") {
 		where = wire.PlainURL(c.base()) + where
@@ -61,23 +60,22 @@ func (c *client) Fetch(ctx context.Context, where string) (io.ReadCloser, error)
 	}
 	resp, err := c.http.Do(ctx, nil, "GET", where, nil)
 	if err != nil {
-		c.noted(ctx, c.nodes.of(where), err)
+		c.record(ctx, c.nodes.of(where), err)
 		return nil, fmt.Errorf("fetch %s: %w", where, err)
 	}
 	if resp.StatusCode != 200 {
 		_ = resp.Body.Close()
 		return nil, fmt.Errorf("fetch %s: the node answered %d", where, resp.StatusCode)
 	}
-	return &chunkBody{ReadCloser: resp.Body, failed: func(err error) { c.noted(ctx, c.nodes.of(where), err) }}, nil
+	return &chunkBody{ReadCloser: resp.Body, failed: func(err error) { c.record(ctx, c.nodes.of(where), err) }}, nil
 }
 
-// chunkBody notices that the node falls silent in the middle of a chunk.
+// chunkBody notices that the node stops responding in the middle of a chunk.
 type chunkBody struct {
 	io.ReadCloser
 	failed func(error)
 }
 
-// Read reads the chunk.
 func (b *chunkBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	if err != nil && !errors.Is(err, io.EOF) {

@@ -118,10 +118,10 @@ func TestAStrangerAmongTheNodesIsPassedOver(t *testing.T) {
 	foreign := pintest.New(t)
 	cfg := r.config()
 	cfg.Nodes = []string{foreign.Server(http.HandlerFunc(r.serve)).URL, r.srv.URL}
-	believed := 0
-	cfg.Believed = func() { believed++ }
-	if out := r.run(cfg); out != OutcomeInstalled || believed != 1 {
-		t.Errorf("outcome %q, %d nodes believed first", out, believed)
+	trusted := 0
+	cfg.Trusted = func() { trusted++ }
+	if out := r.run(cfg); out != OutcomeInstalled || trusted != 1 {
+		t.Errorf("outcome %q, %d nodes believed first", out, trusted)
 	}
 	if !strings.Contains(r.console.String(), "authority with the pin") {
 		t.Errorf("it is not said:\n%s", r.console.String())

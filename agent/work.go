@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -10,17 +11,17 @@ import (
 )
 
 // work does one install. done says that the disk is written and the node knows;
-// otherwise the agent goes on asking. It fails only when ctx has ended.
+// otherwise the agent keeps polling. It fails only when ctx has ended.
 func (a *Agent) work(ctx context.Context, signed *wire.SignedGrant) (done bool, err error) {
 	a.reason = ""
 	granted, allowed, err := a.cfg.Grants.Open(signed, a.id)
 	if err != nil {
-		// It is nobody's word, so it is not this task's end either.
+		// An invalid grant has no authority, so it does not fail the task either.
 		a.con.Printf("REFUSED: %v; nothing was written; asking the node again", err)
 		return false, a.cfg.Sleep(ctx, refusedPause)
 	}
 	a.con.Printf("approved: task %s, image %s, onto the disk %s",
-		granted.TaskID, orElse(granted.Plan.Image.Name, granted.Plan.Image.Digest), strings.TrimSpace(granted.Plan.Erase.Model+" "+granted.Plan.Erase.String()))
+		granted.TaskID, cmp.Or(granted.Plan.Image.Name, granted.Plan.Image.Digest), strings.TrimSpace(granted.Plan.Erase.Model+" "+granted.Plan.Erase.String()))
 	a.con.setTask(granted.TaskID)
 
 	if refused := a.check(&granted); refused != nil {
@@ -29,7 +30,7 @@ func (a *Agent) work(ctx context.Context, signed *wire.SignedGrant) (done bool, 
 		}
 		return false, a.report(ctx)
 	}
-	// No byte is destroyed before the node has written down that this grant is used.
+	// No byte is destroyed before the node has recorded that this grant is used.
 	switch err := a.status(ctx, &granted, wire.StatusInstalling, nil); {
 	case ctx.Err() != nil:
 		return false, ctx.Err()
@@ -37,8 +38,8 @@ func (a *Agent) work(ctx context.Context, signed *wire.SignedGrant) (done bool, 
 		a.con.Printf("the node refused to start the install: %v", err)
 		return false, a.cfg.Sleep(ctx, refusedPause)
 	}
-	// However an install ends short of its end, the node is shown the disks anew: a
-	// plan made from what lay on them before could be approved but never be done.
+	// After any failed install, report the disks again: a plan based on their old contents could be
+	// approved but never carried out.
 	last, err := a.install(ctx, &granted, allowed)
 	switch {
 	case ctx.Err() != nil:
@@ -84,8 +85,7 @@ func (a *Agent) check(g *wire.Grant) *wire.TaskError {
 	return nil
 }
 
-// install runs the installer with progress going to the node beside it, and gives
-// the last of that.
+// install runs the installer, sends its progress to the node, and returns the last value.
 func (a *Agent) install(ctx context.Context, g *wire.Grant, allowed func() error) (last wire.Progress, err error) {
 	work, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -100,7 +100,7 @@ func (a *Agent) install(ctx context.Context, g *wire.Grant, allowed func() error
 			a.con.Printf("%3.0f %% %s %s", now.Percentage, now.Stage, now.Message)
 		}
 	})
-	p.close() // what is pending is still delivered, before the end of the task is told
+	p.close() // deliver pending progress before the final status
 	<-sent
 	if cause := context.Cause(work); errors.Is(cause, errRevoked) && err != nil {
 		return p.last, cause
@@ -125,7 +125,7 @@ func (a *Agent) fail(ctx context.Context, g *wire.Grant, te *wire.TaskError) err
 	return nil
 }
 
-// status moves the task.
+// status changes the task's status.
 func (a *Agent) status(ctx context.Context, g *wire.Grant, s wire.Status, te *wire.TaskError) error {
 	return a.node.status(ctx, wire.StatusRequest{
 		TaskID: g.TaskID, Generation: g.Generation, Status: s, PlanHash: g.PlanHash, Epoch: g.Epoch, Error: te,

@@ -14,11 +14,10 @@ import (
 	"github.com/lpmos/lpmos/images/diskfile"
 )
 
-// Archives are taken if one of their files is a disk image. What lies beside it, as
-// descriptions, checksums and kernels do, is passed over.
+// An archive is accepted if one of its files is a disk image. Other files, such as descriptions,
+// checksums and kernels, are skipped.
 
-// How many files may lie beside the disk, and how many bytes: an archive of more is one
-// of the files of a system, and takes long to look through.
+// Limits on those other files. A larger archive is a file system tree, and slow to search.
 const (
 	maxBeside      = 100
 	maxBesideBytes = 8 << 30
@@ -28,14 +27,14 @@ func isTar(head []byte) bool { return len(head) >= 512 && string(head[257:262]) 
 
 func isZip(head []byte) bool { return bytes.HasPrefix(head, []byte("PK\x03\x04")) }
 
-// archive is what was seen of an archive while its disk is looked for.
+// archive is the state of the search for the disk in an archive.
 type archive struct {
 	kind    string
 	limit   uint64
 	disk    string // the file that is taken
 	beside  int
 	bytes   int64 // of these
-	largest int64 // of the files that are no disks
+	largest int64 // of the other files
 	why     string
 }
 
@@ -69,8 +68,8 @@ func (a *archive) none() error {
 	return refuse("it is a %s archive without a disk image: %s", a.kind, a.why)
 }
 
-// mayHoldDisk says why a file that begins with head cannot be the image of a disk. Of
-// packed files the beginning is unpacked: notes and kernels are packed, too.
+// mayHoldDisk says why a file that begins with head cannot be the image of a disk. It looks inside
+// compressed files, because notes and kernels are compressed too.
 func mayHoldDisk(head []byte) error {
 	whole := len(head) < lookBytes
 	for range maxLayers {
@@ -79,7 +78,7 @@ func mayHoldDisk(head []byte) error {
 		case kind != packedNot:
 			r, err := unpack(bufio.NewReader(bytes.NewReader(head)), kind)
 			if err != nil {
-				return nil // what is wrong with it is said when it is unpacked
+				return nil // errors are reported when it is unpacked
 			}
 			inside := make([]byte, lookBytes)
 			n, err := io.ReadFull(r, inside)
@@ -111,8 +110,8 @@ func (l *layers) fromTar(in io.Reader) (io.Reader, error) {
 	return &layer{r: t, l: l, what: "tar"}, err
 }
 
-// tarDisk is the disk in a tar archive. Whether it is the only one shows behind it: that
-// is looked at before the end is told.
+// tarDisk reads the disk in a tar archive. Before returning EOF it checks that no second disk
+// follows.
 type tarDisk struct {
 	archive
 	src  io.Reader
@@ -125,7 +124,7 @@ func (t *tarDisk) next() (bool, error) {
 	for {
 		h, err := t.tar.Next()
 		if err == io.EOF {
-			// What is behind the archive is read for the sake of the sums around it.
+			// Read past the end of the archive, so that the outer checksums are verified.
 			_, err = io.Copy(io.Discard, t.src)
 			return false, err
 		}
@@ -153,7 +152,7 @@ func (t *tarDisk) Read(p []byte) (int, error) {
 		return n, err
 	}
 	if n > 0 {
-		return n, nil // whoever hears of the end asks no more, and then nobody looks behind it
+		return n, nil // a caller that sees EOF stops reading, which would skip the check
 	}
 	if _, err := t.next(); err != nil {
 		return 0, err
@@ -166,8 +165,8 @@ func (t *tarDisk) Read(p []byte) (int, error) {
 // kept in memory.
 const maxDirectory = 1 << 20
 
-// fromZip finds the disk in a zip archive by the list at its end, since what is said
-// before each file may be incomplete (APPNOTE 6.3.10 §4.4.4, bit 3).
+// fromZip finds the disk in a zip archive by its central directory, since local headers may be
+// incomplete (APPNOTE 6.3.10 §4.4.4, bit 3).
 func (l *layers) fromZip(file io.ReaderAt, size int64) (io.Reader, error) {
 	counted := &budget{r: file, left: maxDirectory}
 	z, err := zip.NewReader(counted, size)
@@ -181,7 +180,7 @@ func (l *layers) fromZip(file io.ReaderAt, size int64) (io.Reader, error) {
 	a := archive{kind: "zip", limit: l.src.limit}
 	var disk *zip.File
 	for _, f := range z.File {
-		// What was packed out of a pipe says that it is one.
+		// A file that was zipped from a pipe has the mode of a pipe.
 		if f.Mode()&(fs.ModeDir|fs.ModeSymlink) != 0 {
 			continue
 		}

@@ -9,12 +9,11 @@ import (
 	"path"
 )
 
-// BesideImage as a list's address stands for the one beside the image.
+// BesideImage, in place of a list's URL, selects the list next to the image.
 const BesideImage = "auto"
 
-// StatedSum finds the digest of the image at an address in a checksum list, by the list's
-// address or BesideImage. What it says is worth as much as the server of the list: one
-// that has been broken into can serve another image with a list that fits.
+// StatedSum looks up an image's digest in a checksum list, given by URL or as BesideImage. It is
+// only as trustworthy as the list's server, which could serve another image with a matching list.
 func (f *Fetcher) StatedSum(ctx context.Context, image, list string) (digest string, err error) {
 	u, err := url.Parse(image)
 	if err != nil {
@@ -45,7 +44,7 @@ func (f *Fetcher) StatedSum(ctx context.Context, image, list string) (digest str
 	return "", fmt.Errorf("look for a checksum list beside %.100s on %s: %w", file, u.Host, found)
 }
 
-// listError is a list that was read and is of no use.
+// listError is a list that was read but is unusable.
 type listError struct {
 	name string
 	err  error

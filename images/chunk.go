@@ -16,8 +16,8 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// gzipLevel is the trade between bytes on the wire and the seconds an import
-// takes; beyond 6 the gain is under one per cent.
+// gzipLevel is the trade-off between transfer size and import time; beyond 6 the gain is under one
+// per cent.
 const gzipLevel = 6
 
 // chunkSet is the set of different chunks a manifest names, zeros left out.
@@ -53,7 +53,7 @@ func chunkName(raw []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// packers are kept from chunk to chunk: to make one takes more than a MiB.
+// packers are reused: each allocates more than a MiB.
 var packers = sync.Pool{New: func() any {
 	zw, err := gzip.NewWriterLevel(nil, gzipLevel)
 	if err != nil {
@@ -82,7 +82,7 @@ func compressMember(raw []byte) ([]byte, error) {
 // verifyMember checks that r is exactly one gzip member which inflates to the
 // bytes of that name.
 func verifyMember(r io.Reader, name string) error {
-	// The buffer is ours, so that bytes behind the member can be seen: gzip
+	// The buffer is ours, so that bytes after the member can be seen: gzip
 	// does not read ahead of a buffered reader.
 	src := bufio.NewReaderSize(r, 64<<10)
 	zr, err := gzip.NewReader(src)
@@ -107,9 +107,8 @@ func verifyMember(r io.Reader, name string) error {
 	return nil
 }
 
-// putChunk stores the raw bytes of that name unless a good copy lies there
-// already. The caller holds a claim on the name and calls syncDir on its folder
-// before a manifest counts on it.
+// putChunk stores the raw bytes of that name unless a good copy is there already. The caller
+// holds a claim on the name and calls syncDir on its directory before a manifest references it.
 func (s *Store) putChunk(name string, raw []byte) error {
 	if err := s.VerifyChunk(name); err == nil {
 		return nil
@@ -126,7 +125,7 @@ func (s *Store) putChunk(name string, raw []byte) error {
 	return s.putMember(name, member)
 }
 
-// putMember stores a verified gzip member in place of whatever lies there. The
+// putMember stores a verified gzip member in place of whatever is there. The
 // caller holds a claim on the name.
 func (s *Store) putMember(name string, member []byte) error {
 	path := s.chunkPath(name)

@@ -185,7 +185,7 @@ func (n *siteNode) pullAll() (whole, moved bool) {
 	return n.replica.pullAll(n.site.t.Context())
 }
 
-// has checks that an image is here in whole and good.
+// has checks that an image is complete and good.
 func (n *siteNode) has(digest string, raw []byte) {
 	n.site.t.Helper()
 	if err := n.store.Verify(digest); err != nil {

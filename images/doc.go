@@ -7,25 +7,21 @@
 // plain HTTP is good enough to carry them, because whoever receives one checks
 // it against its name.
 //
-// Store keeps chunks and manifests in a directory and survives a crash at any
-// moment. Importer code turns a disk image, in any of the forms that package
-// diskfile lists, into chunks and refuses what no machine could boot. Scheduler tells an installing machine
-// which chunk to fetch next and from where.
+// Store (store_*.go) keeps chunks and manifests in a directory and survives a crash at any moment.
+// Import (import_*.go) turns a disk image into chunks and refuses what no machine could boot. To
+// add a format: compression goes in import_compression.go, archives in import_archive.go, and
+// virtual disks in package diskfile. Fetcher (fetch_*.go) downloads images. Scheduler tells an
+// installing machine which chunk to fetch next and from where.
 //
-// That an image exists, and that it was deleted, the nodes agree on elsewhere;
-// Replicator makes the store follow. It copies what is missing, a manifest first
-// and then its chunks, from whichever node has them: several at a time, each
-// verified before it is kept, within a limit, and never into the space that is
-// kept free for the log. What arrived stays, so that a node that is stopped goes
-// on where it was. It deletes what the fleet does not want any more, but only
-// once the cluster has confirmed it, for the bytes may be the last ones; an
+// The cluster decides which images exist, and Replicator (replica_*.go) makes the store follow. It
+// copies what is missing from any node that has it, manifest first: in parallel, verified,
+// rate-limited, and never into the space reserved for the log. A restarted node resumes. Unwanted
+// images are deleted only after the cluster confirms it, since they may be the last copy; an
 // import is left alone until the fleet knows it.
 //
-// Three kinds of readers are served. Machines get a chunk that is not here by a
-// fetch from another node while they wait, before all copying and without limit,
-// so that any node can install any image at once (Replicator.Handler). Other
-// nodes get what is here and nothing else, or two that lack the same chunk would
-// ask each other for ever (Store.PeerHandler). What is damaged on disk is found
-// when it is first served, when a machine or a node complains, or by Verify; it
-// then counts as missing and is fetched like anything else that is.
+// A chunk that a machine needs is fetched from another node on demand, with priority and no rate
+// limit, so that any node can install any image at once (Replicator.Handler). Other nodes get what
+// is here and nothing else, or two that lack the same chunk would ask each other forever
+// (Store.PeerHandler). What is damaged on disk is found when it is first served, when a machine or
+// a node complains, or by Verify; it then counts as missing and is fetched again.
 package images

@@ -9,14 +9,13 @@ import (
 // ErrNotFound means that no manifest or chunk of that digest is kept here.
 var ErrNotFound = errors.New("not found")
 
-// ErrNotYet means that the fleet wants an image that, or a part of which, is not
-// on this node, and that it could not be had from another just now. Asking again
-// is right.
+// ErrNotYet means that a wanted image, or part of it, is not on this node and could not be fetched
+// from another. The caller should retry.
 var ErrNotYet = errors.New("not on this node yet")
 
-// ErrCorrupt means that bytes are not what their name promises: those of a file
-// of the store, or those another node sent. A damaged chunk is fetched from other
-// nodes; where there are none, importing the image again repairs it.
+// ErrCorrupt means that bytes do not match their digest: those of a file of the store, or those
+// another node sent. A damaged chunk is fetched from other nodes; where there are none, importing
+// the image again repairs it.
 var ErrCorrupt = errors.New("stored bytes do not match their digest")
 
 // RefusedError says why a file was not accepted as a disk image. The store is
@@ -25,7 +24,6 @@ type RefusedError struct {
 	Reason string // a sentence for the person who sent the file
 }
 
-// Error gives the reason.
 func (e *RefusedError) Error() string { return "image refused: " + e.Reason }
 
 // refuse makes a RefusedError.
@@ -33,7 +31,7 @@ func refuse(format string, args ...any) error {
 	return &RefusedError{Reason: fmt.Sprintf(format, args...)}
 }
 
-// binarySize is a number of bytes as people say it.
+// binarySize formats a number of bytes for people.
 func binarySize(n uint64) string {
 	if n < 1<<30 {
 		return fmt.Sprintf("%d MiB", n>>20)
@@ -49,7 +47,6 @@ type SpaceError struct {
 	Need    uint64 // what is needed at least
 }
 
-// Error names the figures and what to do.
 func (e *SpaceError) Error() string {
 	return fmt.Sprintf("not enough space for the image: %d MiB free, %d MiB are kept in reserve, at least %d MiB needed; delete images that are no longer used",
 		e.Free>>20, e.Reserve>>20, e.Need>>20)

@@ -14,11 +14,10 @@ import (
 	"github.com/lpmos/lpmos/images/drivers"
 )
 
-// What a plan has to know of an image is found out once, when it is imported, by the
-// same code that reads and fits partition tables at the machine: what would fail there
-// is refused here.
+// The facts that a plan needs are collected once, at import, by the same code that fits the
+// partition table on the machine: what would fail there is refused here.
 
-// maxPartitions is what a GPT has entries for by custom.
+// maxPartitions is the usual number of GPT entries.
 const maxPartitions = 128
 
 // Facts looks at an image whose chunks are here. arch is the processor (GOARCH) that it
@@ -43,14 +42,14 @@ func (s *Store) factsOf(m wire.Manifest) (wire.ImageFacts, string, error) {
 		}
 		return wire.ImageFacts{}, "", err
 	}
-	if len(t.Partitions) > maxPartitions { // every node keeps them, and so does each plan's sight of a disk
+	if len(t.Partitions) > maxPartitions { // every node stores them, and so does each plan
 		return wire.ImageFacts{}, "", refuse("it has %d partitions, over the limit of %d", len(t.Partitions), maxPartitions)
 	}
 	facts := wire.ImageFacts{Table: t.Kind, Partitions: []wire.Partition{}}
 	if err := fits(r, t, size, &facts); err != nil {
 		return facts, "", err
 	}
-	look := &looker{r: r, table: t, facts: &facts}
+	look := &inspector{r: r, table: t, facts: &facts}
 	for i, p := range t.Partitions {
 		if err := look.at(i, p); err != nil {
 			return facts, "", err
@@ -68,7 +67,7 @@ func (s *Store) factsOf(m wire.Manifest) (wire.ImageFacts, string, error) {
 	return facts, look.arch(), nil
 }
 
-// fits has the table made that a disk just large enough for the image would get.
+// fits tries to fit the table to a disk just large enough for the image.
 func fits(r io.ReaderAt, t *disk.Table, size int64, facts *wire.ImageFacts) error {
 	if t.End > size {
 		return refuse("cut short: it has %d bytes, but its partition table needs %d", size, t.End)
@@ -92,8 +91,8 @@ func fits(r io.ReaderAt, t *disk.Table, size int64, facts *wire.ImageFacts) erro
 	return nil
 }
 
-// looker collects what the partitions of an image tell.
-type looker struct {
+// inspector collects facts from the partitions of an image.
+type inspector struct {
 	r     io.ReaderAt
 	table *disk.Table
 	facts *wire.ImageFacts
@@ -105,7 +104,7 @@ type looker struct {
 }
 
 // at looks at one partition.
-func (l *looker) at(i int, p disk.Partition) error {
+func (l *inspector) at(i int, p disk.Partition) error {
 	part := wire.Partition{Number: p.Number, StartBytes: uint64(p.Start), SizeBytes: uint64(p.Size), Type: p.Type, Label: disk.Clean(p.Label)}
 	defer func() { l.facts.Partitions = append(l.facts.Partitions, part) }()
 	l.biosPart = l.biosPart || p.Type == "BIOS boot" || p.Type == "FreeBSD boot" || p.Active
@@ -136,7 +135,7 @@ func (l *looker) at(i int, p disk.Partition) error {
 }
 
 // system looks for an operating system on an ext file system.
-func (l *looker) system(i int, e *disk.Ext) {
+func (l *inspector) system(i int, e *disk.Ext) {
 	for _, stamp := range []string{"ignition.firstboot", "boot/ignition.firstboot"} {
 		if _, err := e.ReadFile(stamp, 1); err == nil {
 			l.setup = "Ignition"
@@ -166,7 +165,7 @@ func (l *looker) system(i int, e *disk.Ext) {
 	}
 }
 
-// newestKernel is the newest of the kernels that have modules, and the names of these.
+// newestKernel returns the newest kernel that has modules, and the modules' names.
 func newestKernel(e *disk.Ext) (release string, modules map[string]bool) {
 	const dir = "lib/modules"
 	list, err := e.List(dir)
@@ -179,8 +178,8 @@ func newestKernel(e *disk.Ext) (release string, modules map[string]bool) {
 		}
 	}
 	modules = map[string]bool{}
-	// modules.dep has a line for each module, modules.builtin for what is in the kernel
-	// itself: paths that end in .ko, perhaps with that of a packer behind it.
+	// modules.dep has a line for each module, modules.builtin for what is in the kernel itself: paths
+	// that end in .ko, perhaps with a compression suffix.
 	for _, file := range []string{"modules.dep", "modules.builtin"} {
 		b, err := e.ReadFile(dir+"/"+release+"/"+file, 8<<20)
 		if err != nil {
@@ -231,9 +230,9 @@ func lacks(modules map[string]bool) (out []string) {
 	return out
 }
 
-// root is the number of the partition that may grow: the last on the disk, if it holds
-// the root file system. Otherwise why says what stands against it.
-func (l *looker) root() (number int, why string) {
+// root is the number of the partition that may grow: the last on the disk, if it holds the root
+// file system. Otherwise why gives the reason.
+func (l *inspector) root() (number int, why string) {
 	last := -1
 	for i, p := range l.table.Partitions {
 		if !p.Extended() && p.Label != disk.SeedName && (last < 0 || p.Start > l.table.Partitions[last].Start) {
@@ -265,7 +264,7 @@ func (l *looker) root() (number int, why string) {
 }
 
 // only reports whether no other partition could hold the root of a Linux.
-func (l *looker) only(i int) bool {
+func (l *inspector) only(i int) bool {
 	for j, p := range l.table.Partitions {
 		if j != i && strings.HasPrefix(p.Type, "Linux") && p.Type != "Linux swap" {
 			return false
@@ -276,7 +275,7 @@ func (l *looker) only(i int) bool {
 
 // elsewhere is the number of the partition that is marked as the root, or on which a
 // system was seen; 0 if there is none. It is asked when that is not the last one.
-func (l *looker) elsewhere() int {
+func (l *inspector) elsewhere() int {
 	for _, p := range l.table.Partitions {
 		if p.Type == "Linux root" {
 			return p.Number
@@ -288,10 +287,10 @@ func (l *looker) elsewhere() int {
 	return 0
 }
 
-// arch is the processor (GOARCH) that the image is for, by the types of its partitions
-// and the names of its UEFI loaders; empty when they do not say, or say two. The code in
-// its first sector says nothing: some programs write the same for every machine.
-func (l *looker) arch() string {
+// arch is the processor (GOARCH) that the image is for, by the types of its partitions and the
+// names of its UEFI loaders; empty when they are missing or disagree. The code in its first sector
+// says nothing: some programs write the same for every machine.
+func (l *inspector) arch() string {
 	found := map[string]bool{}
 	for _, p := range l.table.Partitions {
 		switch p.Kind.String() {

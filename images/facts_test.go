@@ -108,7 +108,7 @@ func TestAnImageSaysWhichProcessorItIsFor(t *testing.T) {
 	}
 }
 
-// filesystem is what a tool makes of a folder, as large as a partition.
+// filesystem is what a tool makes of a directory, as large as a partition.
 func filesystem(t *testing.T, mib int, files map[string]string, tool string, args ...string) []byte {
 	t.Helper()
 	dir := t.TempDir()

@@ -15,29 +15,26 @@ import (
 )
 
 const (
-	// maxRedirects is how many redirections a fetch follows.
+	// maxRedirects is how many redirects a fetch follows.
 	maxRedirects = 5
-	// fetchWait is how long a server may take for each step: to be reached, to shake
-	// hands, to begin its answer, and to send the next bytes of it.
+	// fetchWait is the timeout of each step: connect, handshake, first byte, and every later read.
 	fetchWait = time.Minute
 )
 
-// Fetcher gets images from other hosts. People choose the address and the node goes
-// there, so it goes where they could go themselves and not where only the node can:
-// not to itself, not to what hangs on its link without being asked for, which is where
-// clouds keep the keys of their machines.
+// Fetcher downloads images. Users choose the URL, so it refuses addresses that only the node can
+// reach: the node itself, and link-local addresses, where clouds serve their machines'
+// credentials.
 type Fetcher struct {
 	allow    []netip.Prefix
 	own      func() ([]net.Addr, error)
-	proxy    func(*url.URL) (*url.URL, error) // nil: the host is asked itself
+	proxy    func(*url.URL) (*url.URL, error) // nil: connect directly
 	resolver *net.Resolver                    // nil: the host's own
 	pause    func(context.Context, time.Duration) error
 	client   *http.Client
 }
 
-// NewFetcher makes one. The addresses of allow may be fetched from although they would
-// be refused. A proxy is used if the environment names one (HTTPS_PROXY, HTTP_PROXY,
-// NO_PROXY).
+// NewFetcher returns a Fetcher. The addresses of allow may be fetched from although they would be
+// refused. A proxy is used if the environment names one (HTTPS_PROXY, HTTP_PROXY, NO_PROXY).
 func NewFetcher(allow []netip.Prefix) *Fetcher {
 	f := &Fetcher{allow: allow, own: net.InterfaceAddrs, pause: pause, proxy: func(u *url.URL) (*url.URL, error) {
 		return http.ProxyFromEnvironment(&http.Request{URL: u})
@@ -58,8 +55,7 @@ func pause(ctx context.Context, d time.Duration) error {
 // clientWith makes the client; a resolver is given by tests.
 func (f *Fetcher) clientWith(resolver *net.Resolver) *http.Client {
 	f.resolver = resolver
-	// The address is checked when it is dialled. Asked for before, a name could have
-	// another one by then.
+	// Check the address when dialling: a name that was resolved earlier could have changed.
 	checked := net.Dialer{Timeout: fetchWait, Resolver: resolver, ControlContext: func(_ context.Context, _, address string, _ syscall.RawConn) error {
 		return f.mayDial(address)
 	}}
@@ -84,8 +80,8 @@ func transport(dialer *net.Dialer) *http.Transport {
 	}
 }
 
-// stay follows redirections within a host. Bytes that nobody has stated a digest of are
-// good only because of where they come from.
+// stay follows redirects within a host. Without a digest, the origin is all that vouches for the
+// bytes.
 func stay(next *http.Request, via []*http.Request) error {
 	if next.URL.Host != via[0].URL.Host {
 		return &strayed{fmt.Sprintf("redirected from %s to another host, %.80s", via[0].URL.Host, next.URL.Host)}
@@ -96,21 +92,21 @@ func stay(next *http.Request, via []*http.Request) error {
 	return wander(next, via)
 }
 
-// strayed is a redirection that was not followed.
+// strayed is a redirect that was not followed.
 type strayed struct{ how string }
 
 func (e *strayed) Error() string { return e.how }
 
-// wander follows redirections to any host, as a mirror's: the bytes are checked.
+// wander follows redirects to any host, as a mirror's: the bytes are checked.
 func wander(next *http.Request, via []*http.Request) error {
 	if len(via) > maxRedirects {
 		return fmt.Errorf("more than %d redirects", maxRedirects)
 	}
-	next.Header.Del("Referer") // the query of an address may be a key
+	next.Header.Del("Referer") // the query may contain a secret
 	return checkURL(next.URL)
 }
 
-// mayDial says why an address is not one to fetch from; nil if it is.
+// mayDial returns an error if an address must not be fetched from.
 func (f *Fetcher) mayDial(address string) error {
 	at, err := netip.ParseAddrPort(address)
 	if err != nil {
@@ -149,9 +145,9 @@ func (f *Fetcher) mayReach(ip netip.Addr) error {
 
 var (
 	zeroNet = netip.MustParsePrefix("0.0.0.0/8")
-	// Where clouds answer their machines, beside 169.254.0.0/16.
+	// Cloud metadata addresses outside 169.254.0.0/16.
 	metadata = []netip.Addr{netip.MustParseAddr("100.100.100.200"), netip.MustParseAddr("192.0.0.192"), netip.MustParseAddr("fd00:ec2::254"), netip.MustParseAddr("fd20:ce::254")}
-	// IPv6 addresses that hold an IPv4 address and, where somebody translates, lead there.
+	// IPv6 prefixes that embed an IPv4 address and may be translated to it.
 	translations = []netip.Prefix{netip.MustParsePrefix("64:ff9b::/96"), netip.MustParsePrefix("::/96"), netip.MustParsePrefix("::ffff:0:0:0/96")}
 )
 
@@ -169,7 +165,7 @@ func embedded(ip netip.Addr) (netip.Addr, bool) {
 	return netip.Addr{}, false
 }
 
-// patientConn waits for bytes as long as some come.
+// patientConn times out only when no bytes arrive.
 type patientConn struct{ net.Conn }
 
 func (c *patientConn) Read(b []byte) (int, error) {
@@ -181,13 +177,13 @@ func (c *patientConn) Read(b []byte) (int, error) {
 
 // Fetch asks for an image at a URL. The body is to be given to Import and
 // closed; size is its length in bytes, 0 when the server does not say. Only
-// http and https are spoken, a redirection may not leave the host it came from,
+// http and https are spoken, a redirect may not leave the host it came from,
 // and more than maxBytes bytes (0: no limit) are an error.
 func (f *Fetcher) Fetch(ctx context.Context, rawURL string, maxBytes uint64) (body io.ReadCloser, size uint64, err error) {
 	return f.fetch(ctx, rawURL, maxBytes, false)
 }
 
-// FetchKnown is Fetch of a file whose digest is known and will be checked: redirections
+// FetchKnown is Fetch of a file whose digest is known and will be checked: redirects
 // may lead to other hosts.
 func (f *Fetcher) FetchKnown(ctx context.Context, rawURL string, maxBytes uint64) (body io.ReadCloser, size uint64, err error) {
 	return f.fetch(ctx, rawURL, maxBytes, true)
@@ -221,7 +217,7 @@ func (f *Fetcher) fetch(ctx context.Context, rawURL string, maxBytes uint64, kno
 	return &limitedBody{ReadCloser: whole, left: maxBytes, limit: maxBytes}, size, nil
 }
 
-// statusError is an answer that is not what was asked for.
+// statusError is an unexpected HTTP status.
 type statusError struct {
 	host string
 	code int
@@ -231,8 +227,8 @@ func (e *statusError) Error() string {
 	return fmt.Sprintf("%s answered %d %s", e.host, e.code, http.StatusText(e.code))
 }
 
-// get asks for a file as it lies there. Its error names the host alone: it is told to
-// everybody who watches, and the rest of the address may hold a key.
+// get requests a file without content encoding. Its error names only the host: all viewers see it,
+// and the rest of the URL may contain a secret.
 func get(ctx context.Context, client *http.Client, rawURL string) (*http.Response, error) {
 	u, err := url.Parse(rawURL)
 	if err != nil {

@@ -14,11 +14,10 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// Files that are no disks, as kernels and programs that machines are booted into, are kept
-// in the same chunks: what is behind their end, up to a whole sector, are zeros, and how
-// long they are is known to who names them.
+// Other files, such as the kernels of profiles, are stored in the same chunks, padded with zeros
+// to a whole sector. Whatever refers to a file records its length.
 
-// fileSector is what a file is filled up to.
+// fileSector is what a file is padded to.
 const fileSector = 512
 
 // ImportFile keeps a file as it is, whatever it holds. It returns its digest, which names
@@ -48,7 +47,7 @@ func (s *Store) ImportFile(ctx context.Context, r io.Reader, opts ImportOptions)
 	return "", 0, errors.Join(err, s.release(imp.claimed))
 }
 
-// filler gives zeros behind the end of what it reads, up to a whole sector.
+// filler pads a reader with zeros to a whole sector.
 type filler struct {
 	r    io.Reader
 	n    uint64 // bytes of r so far
@@ -76,11 +75,11 @@ func (f *filler) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// OpenFile gives a file that the fleet wants, in parts. What is not here yet is fetched
+// OpenFile returns a file that the fleet wants, in parts. What is not here yet is fetched
 // from another node when it is read. ErrNotFound means that the fleet does not want such a
-// file, ErrNotYet that it cannot be had just now.
+// file, ErrNotYet that it is unavailable right now.
 func (r *Replicator) OpenFile(ctx context.Context, digest string) (io.ReaderAt, error) {
-	if !r.wants(digest) { // an import that nobody has named is nobody's to read
+	if !r.wants(digest) { // an import is not readable until the fleet refers to it
 		return nil, fmt.Errorf("file %.64q: %w", digest, ErrNotFound)
 	}
 	m, err := r.Manifest(ctx, digest)
@@ -93,7 +92,7 @@ func (r *Replicator) OpenFile(ctx context.Context, digest string) (io.ReaderAt, 
 // Whole reports whether all of a file is here. It looks at no disk.
 func (r *Replicator) Whole(digest string) bool { return r.store.Holdings()[digest].Whole() }
 
-// OpenFile gives a file that was kept here, whoever wants it.
+// OpenFile opens a stored file, whether or not the fleet wants it.
 func (s *Store) OpenFile(ctx context.Context, digest string) (io.ReaderAt, error) {
 	m, err := s.Manifest(digest)
 	if err != nil {
@@ -107,8 +106,8 @@ type chunkSource interface {
 	rawChunk(ctx context.Context, name string, length int) ([]byte, error)
 }
 
-// fileReader reads a file out of its chunks. It keeps the last, since whoever reads goes
-// on where he was; what others read just now it shares with them.
+// fileReader reads a file from its chunks. It keeps the last chunk for sequential reads, and
+// shares recent ones with other readers.
 type fileReader struct {
 	ctx      context.Context
 	from     chunkSource
@@ -120,7 +119,7 @@ type fileReader struct {
 	raw  []byte
 }
 
-// ReadAt is that of io.ReaderAt, up to the last whole sector.
+// ReadAt implements io.ReaderAt, up to the last whole sector.
 func (f *fileReader) ReadAt(b []byte, at int64) (n int, err error) {
 	if at < 0 {
 		return 0, errors.New("images: negative file offset")
@@ -156,8 +155,7 @@ func (f *fileReader) chunk(i int) ([]byte, error) {
 	return raw, err
 }
 
-// rawChunk is a chunk that is here as it is on a disk, of the length that its manifest
-// says.
+// rawChunk returns a local chunk uncompressed, with the length from its manifest.
 func (s *Store) rawChunk(_ context.Context, name string, length int) ([]byte, error) {
 	if name == "" {
 		return make([]byte, length), nil
@@ -170,8 +168,8 @@ func (s *Store) rawChunk(_ context.Context, name string, length int) ([]byte, er
 	return unpackMember(f, name, length)
 }
 
-// rawChunk is a chunk as it is on a disk, of the length that its manifest says. What is
-// not here is fetched while somebody waits, as for a machine that installs.
+// rawChunk returns a chunk uncompressed, with the length from its manifest. A missing one is
+// fetched on demand, as for an install.
 func (r *Replicator) rawChunk(ctx context.Context, name string, length int) ([]byte, error) {
 	if name == "" {
 		return make([]byte, length), nil

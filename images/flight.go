@@ -5,20 +5,19 @@ import (
 	"fmt"
 )
 
-// flight is one thing on its way from a peer. Whoever wants the same waits for
-// the same flight, so that nothing is fetched twice at a time. It goes on though
-// those who wanted it have left.
+// flight is a fetch from a peer, shared by all callers that want the same thing. It continues even
+// if they have all left.
 type flight struct {
-	done chan struct{} // closed when it has ended; what is below is set then
+	done chan struct{} // closed when the fields below are set
 
 	// member is a chunk that could not be kept, because space is short or the
 	// disk fails: err says so, and yet the bytes are good.
 	member []byte
 	err    error
 
-	urgent bool               // somebody waits for it; under the replicator's lock
-	pace   context.Context    // while it lives the flight keeps to the limit
-	hurry  context.CancelFunc // ends pace
+	urgent     bool               // somebody waits for it; under the replicator's lock
+	throttle   context.Context    // the rate limit applies until this is cancelled
+	unthrottle context.CancelFunc // ends pace
 }
 
 // wait waits for the end of the flight or of ctx.
@@ -39,10 +38,10 @@ func (r *Replicator) fly(key string, urgent bool, here func() bool, fetch func(f
 	f := r.flights[key]
 	if f == nil {
 		f = &flight{done: make(chan struct{})}
-		f.pace, f.hurry = context.WithCancel(r.life)
-		// One that has just landed is seen here: it leaves the table later.
+		f.throttle, f.unthrottle = context.WithCancel(r.life)
+		// A flight stores its result before it leaves the table, so this check sees it.
 		if f.err = r.life.Err(); f.err != nil || here() {
-			f.hurry()
+			f.unthrottle()
 			close(f.done)
 			return f
 		}
@@ -54,9 +53,9 @@ func (r *Replicator) fly(key string, urgent bool, here func() bool, fetch func(f
 	}
 	if urgent && !f.urgent {
 		f.urgent = true
-		f.hurry()
+		f.unthrottle()
 		if r.urgent++; r.urgent == 1 {
-			r.calm = make(chan struct{})
+			r.noUrgent = make(chan struct{})
 		}
 	}
 	return f
@@ -68,11 +67,11 @@ func (r *Replicator) land(key string, f *flight) {
 	delete(r.flights, key)
 	if f.urgent {
 		if r.urgent--; r.urgent == 0 {
-			close(r.calm)
+			close(r.noUrgent)
 		}
 	}
 	r.mu.Unlock()
-	f.hurry()
+	f.unthrottle()
 	close(f.done)
 }
 
@@ -89,7 +88,7 @@ func (r *Replicator) chunkFlight(name string, urgent bool) *flight {
 				r.log.Error("cannot remove an unused chunk", "chunk", name, "error", err)
 			}
 		}()
-		if member, err = r.findChunk(f.pace, digest, name); err != nil {
+		if member, err = r.findChunk(f.throttle, digest, name); err != nil {
 			return nil, err
 		}
 		err = r.store.checkSpace(uint64(len(member)))

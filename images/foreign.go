@@ -16,8 +16,8 @@ const lookBytes = 72 << 10
 
 const bootISO = "an ISO (%s), not a disk; to boot machines from it: lpmos profile add NAME --from-iso FILE"
 
-// foreign are files people mistake for a disk image, told by bytes at an offset. The
-// reasons complete "it is …".
+// foreign are files people mistake for a disk image, recognised by bytes at an offset. The reasons
+// complete "it is …".
 var foreign = []struct {
 	offset int
 	magic  string
@@ -43,7 +43,7 @@ var foreign = []struct {
 	{0, "#!", "a script, not a disk"},
 }
 
-// fileSystems are told by their magic where no partition table is.
+// fileSystems are recognised by their magic if there is no partition table.
 var fileSystems = []struct {
 	offset int
 	magic  string
@@ -131,7 +131,7 @@ var checksumLine = regexp.MustCompile(`(?mi)^(?:[0-9a-f]{32,128}(?:\s+\*?\S.*)?|
 // torrent is how a BitTorrent metainfo file begins: a dictionary with one of its keys.
 var torrent = regexp.MustCompile(`^d\d+:(?:announce|comment|created by|creation date|encoding|info|url-list)`)
 
-// textKind names a text, as completes "it is …"; empty means that it is none.
+// textKind describes a text file, completing "it is …". It is empty for other files.
 func textKind(head []byte) string {
 	start := head[:min(len(head), 1024)]
 	text := strings.TrimPrefix(string(start), "\ufeff")
@@ -154,8 +154,7 @@ func textKind(head []byte) string {
 	return "a text file, not a disk; it begins " + quote(first)
 }
 
-// isText reports whether s, which may end within a letter, is a text that people or
-// programs wrote.
+// isText reports whether s, which may end in the middle of a character, is text.
 func isText(s string) bool {
 	for i, r := range s {
 		switch {

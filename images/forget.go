@@ -30,14 +30,13 @@ func (r *Replicator) forgetLoop(ctx context.Context) {
 	}
 }
 
-// forget deletes the images of the store that the fleet does not want, and
-// reports whether none is left that it could not be sure about.
+// forget deletes the images of the store that the fleet does not want, and reports whether it
+// could decide on all of them.
 func (r *Replicator) forget(ctx context.Context) bool {
 	if len(r.surplus()) == 0 {
 		return true
 	}
-	// Bytes that are deleted may be the last ones. So it is made sure that this is
-	// the newest state, and then asked again.
+	// This may be the last copy, so confirm that the state is current and check again.
 	sure, cancel := context.WithTimeout(ctx, confirmTime)
 	defer cancel()
 	if err := r.fleet.Confirm(sure); err != nil {

@@ -136,7 +136,7 @@ func (c *counted) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// bomb is a disk image that goes on with zeros for ever, packed as it is read.
+// bomb is a disk image that continues zeros forever, packed as it is read.
 func bomb(t *testing.T, kind compression) io.Reader {
 	t.Helper()
 	r, w := io.Pipe()
@@ -220,7 +220,7 @@ func TestBombs(t *testing.T) {
 	// A dictionary of 4 GiB.
 	small := pack(t, packedXz, disk)
 	refusedWith("an xz dictionary of 4 GiB", bytes.NewReader(withLargestDictionary(small)), 2<<20, "dictionary")
-	// Nothing at all, for ever, behind a good image.
+	// Nothing at all, forever, behind a good image.
 	refusedWith("an endless tail", io.MultiReader(bytes.NewReader(pack(t, packedZstd, disk)), endless{}), 128<<20, "limit of 64 MiB", "damaged")
 	refusedWith("an endless xz padding", io.MultiReader(bytes.NewReader(small), endless{}), 128<<20, "limit of 64 MiB", "damaged")
 	refusedWith("endless empty gzip members", io.MultiReader(bytes.NewReader(pack(t, packedGzip, disk)), &repeated{b: pack(t, packedGzip, nil)}), 128<<20, "limit of 64 MiB")

@@ -52,12 +52,11 @@ func (p *progress) at(raw uint64) {
 	}
 }
 
-// Import cuts a disk image into chunks and keeps it, whatever of the forms that package
-// diskfile lists it comes in. An *os.File is read where it is; of a stream a copy may be
-// needed, which lies in the store's folder meanwhile. What is no bootable disk image, is
-// cut short, is over the size limit or does not have the stated sum gets a *RefusedError;
-// a *SpaceError says that the disk of the node is too full. After any error the store is
-// as it was. The image is durable when Import returns.
+// Import splits a disk image, in any format that package diskfile lists, into chunks and stores
+// it. An *os.File is read in place; a stream may need a temporary copy in the store. A file that
+// is not bootable, truncated, too large or fails its checksum gets a *RefusedError; a *SpaceError
+// means that the node's disk is too full. Errors leave the store unchanged. The image is durable
+// when Import returns.
 func (s *Store) Import(ctx context.Context, r io.Reader, opts ImportOptions) (wire.Manifest, string, error) {
 	sums, err := newSums(opts)
 	if err != nil {
@@ -86,7 +85,7 @@ type importing struct {
 	opts  ImportOptions
 
 	mu      sync.Mutex
-	claimed map[string]bool // chunks this import counts on
+	claimed map[string]bool // chunks this import references
 	names   []string        // of the disk's chunks
 }
 
@@ -109,7 +108,7 @@ func (imp *importing) run(ctx context.Context, r io.Reader, sums *sums) (wire.Ma
 	if _, _, err := imp.store.factsOf(m); err != nil {
 		return wire.Manifest{}, err
 	}
-	// Bytes behind the packed data belong to the file whose sum may be stated.
+	// Trailing bytes count towards the file's checksum.
 	if file == nil || sums.stated() {
 		if _, err := io.Copy(io.Discard, all); err != nil {
 			return wire.Manifest{}, errors.Join(src.err, err)
@@ -118,7 +117,7 @@ func (imp *importing) run(ctx context.Context, r io.Reader, sums *sums) (wire.Ma
 	return m, sums.check(func(h hash.Hash) error { return imp.store.hashDisk(m, h) })
 }
 
-// localFile is r if it is a file of this machine at its beginning, and its size.
+// localFile returns r and its size if it is a local file at offset 0.
 func localFile(r io.Reader) (io.ReaderAt, int64) {
 	f, ok := r.(*os.File)
 	if !ok {
@@ -134,7 +133,7 @@ func localFile(r io.Reader) (io.ReaderAt, int64) {
 	return f, info.Size()
 }
 
-// inspect decides by its first chunk whether a disk is taken.
+// inspect decides by its first chunk whether a disk is accepted.
 func (imp *importing) inspect(first []byte) (geometry, error) {
 	if err := refuseForeign(first, len(first) < wire.ChunkBytes); err != nil {
 		return geometry{}, err
@@ -149,7 +148,7 @@ func (imp *importing) inspect(first []byte) (geometry, error) {
 // buffers are chunks as they are read.
 var buffers = sync.Pool{New: func() any { return new([wire.ChunkBytes]byte) }}
 
-// maxWorkers is how many chunks are in hand at once at most: each needs about 8 MiB.
+// maxWorkers limits the chunks in progress: each needs about 8 MiB.
 const maxWorkers = 16
 
 // cut takes the disk chunk by chunk; several are unpacked, named and packed at once.
@@ -200,7 +199,7 @@ func (imp *importing) cut(ctx context.Context, raw chunks, report *progress, ins
 		}
 	}
 	failed := loop()
-	// What a chunk failed with comes first: it is why the loop ended.
+	// A chunk's error takes precedence: it is why the loop ended.
 	if err := workers.Wait(); err != nil {
 		failed = err
 	}
@@ -245,7 +244,7 @@ func (imp *importing) add() {
 	imp.names = append(imp.names, "")
 }
 
-// claim counts on a chunk from now on; false means this import does already.
+// claim takes a reference to a chunk; false means that this import already has one.
 func (imp *importing) claim(index int, name string) bool {
 	imp.mu.Lock()
 	defer imp.mu.Unlock()

@@ -127,7 +127,7 @@ func again(t *testing.T, kind compression, b []byte, times int) []byte {
 	return b
 }
 
-// endless is a bomb: zeros for ever.
+// endless is a bomb: zeros forever.
 type endless struct{}
 
 func (endless) Read(p []byte) (int, error) { clear(p); return len(p), nil }

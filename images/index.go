@@ -18,7 +18,7 @@ const (
 	damaged              // its file does not hold its bytes; a good copy will take its place
 )
 
-// chunk is a chunk that something counts on.
+// chunk is a chunk that something references.
 type chunk struct {
 	state  chunkState
 	claims int      // imports and copies under way
@@ -58,7 +58,7 @@ func (c *chunk) set(state chunkState) {
 	}
 }
 
-// put notes that a good copy of a chunk is here, if anything counts on it.
+// put notes that a good copy of a chunk is here, if anything references it.
 func (s *Store) put(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -67,8 +67,7 @@ func (s *Store) put(name string) {
 	}
 }
 
-// lose notes that a chunk has no file, or that f, which is its file, is damaged;
-// unless a copy has taken that place in the meantime.
+// lose marks a chunk as missing, or its file f as damaged, unless it has been replaced since.
 func (s *Store) lose(name string, f *os.File) {
 	s.mu.Lock()
 	c := s.chunks[name]
@@ -103,8 +102,8 @@ func (s *Store) state(name string) chunkState {
 	return missing
 }
 
-// addImage lets a manifest count on its chunks. The lock is held, or nobody else
-// knows the store yet.
+// addImage adds a manifest's references to its chunks. The lock is held, or the store is not
+// shared yet.
 func (s *Store) addImage(digest string, m wire.Manifest) *image {
 	set := chunkSet(m)
 	img := &image{digest: digest, manifest: m, total: len(set), settled: true}
@@ -123,7 +122,7 @@ func (s *Store) addImage(digest string, m wire.Manifest) *image {
 	return img
 }
 
-// claim counts on a chunk from now on.
+// claim takes a reference to a chunk.
 func (s *Store) claim(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -133,7 +132,7 @@ func (s *Store) claim(name string) {
 	s.chunks[name].claims++
 }
 
-// claimNamed counts on a chunk if an image names it, and returns the digest of
+// claimNamed references a chunk if an image names it, and returns the digest of
 // one that does.
 func (s *Store) claimNamed(name string) (digest string, ok bool) {
 	s.mu.Lock()
@@ -166,7 +165,7 @@ func (s *Store) releaseLocked(names map[string]bool) error {
 	return first
 }
 
-// dropUncounted removes a chunk that nothing counts on. The lock is held.
+// dropUncounted removes a chunk that nothing references. The lock is held.
 func (s *Store) dropUncounted(name string, c *chunk) error {
 	if c.claims > 0 || len(c.images) > 0 {
 		return nil
@@ -179,7 +178,7 @@ func (s *Store) dropUncounted(name string, c *chunk) error {
 }
 
 // Delete removes an image and every chunk that no other image, and no import or
-// copy under way, counts on.
+// copy under way, references.
 func (s *Store) Delete(digest string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

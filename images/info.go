@@ -114,9 +114,9 @@ func (s *Store) OpenChunk(digest string) (*os.File, error) {
 	return f, err
 }
 
-// openChecked is OpenChunk for those who serve: the first time since the store
-// was opened, and whenever somebody suspects it, a chunk is read to its end and
-// compared with its name before a byte of it is given away.
+// openChecked is OpenChunk for serving: the first time since the store was opened, and whenever
+// somebody suspects it, a chunk is read to its end and compared with its name before a byte of it
+// is sent.
 func (s *Store) openChecked(digest string, suspect bool) (*os.File, error) {
 	if state := s.state(digest); state == unchecked || suspect && state == good {
 		_, err, _ := s.checking.Do(digest, func() (any, error) { return nil, s.VerifyChunk(digest) })

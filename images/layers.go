@@ -19,8 +19,7 @@ import (
 // three.
 const maxLayers = 5
 
-// layers takes off what a disk image comes wrapped in: compression, an archive, the
-// format of a virtual machine's disk.
+// layers unwraps a disk image: compression, an archive, the format of a virtual machine's disk.
 type layers struct {
 	store    *Store
 	src      *readerContext
@@ -39,8 +38,7 @@ func (l *layers) close() {
 	l.open = nil
 }
 
-// disk unwraps r until a disk is left. If r can be read anywhere, as a file, nothing of
-// it is copied.
+// disk unwraps r until a disk is left. If r allows random access, it is not copied.
 func (l *layers) disk(r io.Reader, file io.ReaderAt, size int64) (chunks, error) {
 	what := "raw"
 	for depth := range maxLayers + 1 {
@@ -51,7 +49,7 @@ func (l *layers) disk(r io.Reader, file io.ReaderAt, size int64) (chunks, error)
 		}
 		kind := detectCompression(head)
 		if depth == 0 && (kind != packedNot || isZip(head) || diskfile.Detect(head) != "") {
-			// What is packed needs about as much again. Zeros of a raw disk need nothing.
+			// A compressed file needs about its own size in the store. Zeros of a raw disk need nothing.
 			if err := l.store.checkSpace(l.fileBytes); err != nil {
 				return nil, err
 			}
@@ -86,7 +84,7 @@ func (l *layers) disk(r io.Reader, file io.ReaderAt, size int64) (chunks, error)
 	return nil, refuse("it has more than %d layers of compression or archives; unpack it first", maxLayers)
 }
 
-// unpack takes off a compression.
+// unpack removes one layer of compression.
 func (l *layers) unpack(in *bufio.Reader, kind compression) (io.Reader, error) {
 	if kind == packedZstd {
 		if err := checkZstd(in, l.src.limit); err != nil {
@@ -101,8 +99,8 @@ func (l *layers) unpack(in *bufio.Reader, kind compression) (io.Reader, error) {
 	return &layer{r: r, l: l, what: string(kind)}, nil
 }
 
-// layer is what came out of a packed file. It ends where no image is as long, and tells
-// a source that broke off from a file that is damaged.
+// layer reads decompressed data. It enforces the size limit, and tells a broken transfer from a
+// damaged file.
 type layer struct {
 	r    io.Reader
 	l    *layers
@@ -122,7 +120,7 @@ func (y *layer) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// explain makes an error of reading one that says whose fault it is.
+// explain rewrites a read error to say whether the source or the file is at fault.
 func (l *layers) explain(what string, err error) error {
 	var refused *RefusedError
 	var space *SpaceError
@@ -163,8 +161,8 @@ func skipFrame(in *bufio.Reader) error {
 	}
 }
 
-// anywhere makes what is read in order readable anywhere: by a copy in the store's
-// folder, unless it is such a file already.
+// anywhere provides random access to a stream by copying it into the store, unless it is already a
+// file.
 func (l *layers) anywhere(in io.Reader, file io.ReaderAt, size int64) (io.ReaderAt, int64, error) {
 	if file != nil {
 		return file, size, nil
@@ -173,7 +171,7 @@ func (l *layers) anywhere(in io.Reader, file io.ReaderAt, size int64) (io.Reader
 	if err != nil {
 		return nil, 0, fmt.Errorf("copy image: %w", err)
 	}
-	// Without a name its space is free again however this ends.
+	// An unlinked file is freed however this ends.
 	if err := os.Remove(f.Name()); err != nil {
 		f.Close()
 		return nil, 0, fmt.Errorf("copy image: %w", err)
@@ -217,8 +215,8 @@ func (l *layers) fromDiskFile(file io.ReaderAt, size int64) (chunks, error) {
 
 // chunks are the chunks of an unpacked disk, from its first to its last.
 type chunks interface {
-	// next says how long the next chunk is, 0 at the end. What can be done beside other
-	// chunks is left to load: it fills buf, or answers false for a chunk of zeros.
+	// next says how long the next chunk is, 0 at the end. Work that can run in parallel is left to
+	// load: it fills buf, or returns false for a chunk of zeros.
 	next(buf []byte) (n int, load func() (bool, error), err error)
 }
 
@@ -245,7 +243,7 @@ func (s *stream) next(buf []byte) (int, func() (bool, error), error) {
 	return n, func() (bool, error) { return true, nil }, nil
 }
 
-// vhdFooter is how much a fixed VHD has behind its disk.
+// vhdFooter is the size of a fixed VHD's footer.
 const vhdFooter = 512
 
 // blocks is the disk of a virtual machine, all parts of which can be read at once.

@@ -99,8 +99,8 @@ func (s *Store) addManifest(digest string, data []byte) error {
 	if err != nil {
 		return err
 	}
-	// A manifest is a thousandth of its chunks. It may use up some of the reserve,
-	// for with it a node whose disk is full still serves the image, out of memory.
+	// A manifest is a thousandth of its chunks. It may use up some of the reserve: with it, a node
+	// whose disk is full still serves the image, from memory.
 	if err := s.checkSpaceAbove(s.opts.Reserve/2, uint64(len(data))); err != nil {
 		return err
 	}
@@ -123,7 +123,7 @@ func (s *Store) writeManifest(digest string, data []byte) error {
 	}
 	if err := syncDir(s.path("manifests")); err != nil {
 		if s.images[digest] == nil {
-			os.Remove(s.manifestPath(digest)) // it counts on nothing yet
+			os.Remove(s.manifestPath(digest)) // it references nothing yet
 		}
 		return fmt.Errorf("store manifest: %w", err)
 	}

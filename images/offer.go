@@ -10,18 +10,17 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// offerWait is how long other nodes are waited for when it is found out what they
-// have.
+// offerWait is the timeout for asking other nodes what they have.
 const offerWait = 3 * time.Second
 
-// offer is whether a chunk that is not here can be had from another node.
+// offer is whether a chunk that is not here can be fetched from another node.
 type offer struct {
 	yes   bool
 	final bool // no, and every other node was asked
 }
 
-// offers finds out which chunks of an image, none of them here, other nodes in
-// reach have. Nothing is fetched.
+// offers finds out which chunks of an image, none of them here, reachable nodes have. Nothing is
+// fetched.
 func (r *Replicator) offers(ctx context.Context, digest string, names []string) map[string]offer {
 	out := make(map[string]offer, len(names))
 	if len(names) == 0 {
@@ -35,8 +34,8 @@ func (r *Replicator) offers(ctx context.Context, digest string, names []string) 
 			continue
 		}
 		reachable = append(reachable, p)
-		// Its own word will do while nothing speaks against it: should it be wrong,
-		// fetching fails, and the word does not count for a while.
+		// Trust the peer's own report. If it is wrong, the fetch fails and its reports are ignored for a
+		// while.
 		whole = whole || p.Holds != nil && p.Holds(digest).Whole() && r.trusted(p.ID)
 	}
 	ctx, cancel := context.WithTimeout(ctx, offerWait)
@@ -73,11 +72,11 @@ func (r *Replicator) offers(ctx context.Context, digest string, names []string) 
 			})
 		}
 	}
-	_ = probes.Wait() // none gives an error
+	_ = probes.Wait() // none returns an error
 	return out
 }
 
-// trusted reports whether a peer has not failed lately.
+// trusted reports whether a peer has not failed recently.
 func (r *Replicator) trusted(id string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -13,17 +13,17 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// Figures of asking other nodes.
+// Limits for requests to other nodes.
 const (
 	pieceBytes  = 64 << 10                            // read at once; the limiter is asked for each piece
 	maxMember   = wire.ChunkBytes + wire.ChunkBytes/4 // gzip adds a few bytes to what it cannot compress
 	longestRead = 5 * time.Minute                     // of one answer, the limiter's pauses left out: four at once over a slow line
-	absentFor   = time.Second                         // how long it is believed that nobody has a chunk
+	absentFor   = time.Second                         // how long to remember that no peer has a chunk
 	maxAbsent   = 4096                                // chunks of which that is remembered
 	maxPenalty  = time.Minute                         // how long a peer that failed comes last
 )
 
-// errSlow means that a peer let us wait too long for a piece, or for the whole.
+// errSlow means that a peer timed out on a piece or on the whole reply.
 var errSlow = errors.New("it is stalled or too slow")
 
 // peerState is what a replicator remembers of a peer.
@@ -45,21 +45,20 @@ func (p *peerState) penalty() time.Duration {
 type absence struct {
 	at     time.Time
 	reason string
-	final  bool // every other node was asked, and has it not
+	final  bool // all other nodes were asked and lack it
 }
 
-// Error gives the reason.
 func (a *absence) Error() string { return ErrNotYet.Error() + ": " + a.reason }
 
 // Unwrap makes it an ErrNotYet.
 func (a *absence) Unwrap() error { return ErrNotYet }
 
-// findChunk asks peers for a chunk until one sends it, good.
-func (r *Replicator) findChunk(pace context.Context, digest, name string) ([]byte, error) {
+// findChunk asks peers for a chunk until one sends a valid copy.
+func (r *Replicator) findChunk(throttle context.Context, digest, name string) ([]byte, error) {
 	if a := r.absent(name); a != nil {
 		return nil, fmt.Errorf("chunk %.12s: %w", name, a)
 	}
-	member, err := r.search(digest, func(p Peer) ([]byte, error) { return r.askChunk(pace, p, name) })
+	member, err := r.search(digest, func(p Peer) ([]byte, error) { return r.askChunk(throttle, p, name) })
 	var nowhere *absence
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -76,7 +75,7 @@ func (r *Replicator) findChunk(pace context.Context, digest, name string) ([]byt
 	return nil, fmt.Errorf("chunk %.12s: %w", name, err)
 }
 
-// absent returns a moment-old finding that nobody has a chunk, or nil.
+// absent returns a recent finding that nobody has a chunk, or nil.
 func (r *Replicator) absent(name string) *absence {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -91,7 +90,7 @@ func (r *Replicator) absent(name string) *absence {
 // findManifest asks peers for a manifest.
 func (r *Replicator) findManifest(digest string) ([]byte, error) {
 	data, err := r.search(digest, func(p Peer) ([]byte, error) {
-		data, err := r.get(r.hurried(), p, "/x/manifest/"+digest, maxManifest)
+		data, err := r.get(r.unthrottled(), p, "/x/manifest/"+digest, maxManifest)
 		if err == nil {
 			_, err = parseNamed(digest, data)
 		}
@@ -103,9 +102,8 @@ func (r *Replicator) findManifest(digest string) ([]byte, error) {
 	return data, nil
 }
 
-// search asks one peer after the other, each once, the most promising first. The
-// error is an *absence when all that were asked said that they have it not; any
-// other wraps ErrNotYet.
+// search asks one peer after the other, each once, the most promising first. The error is an
+// *absence when all that were asked lack it; any other wraps ErrNotYet.
 func (r *Replicator) search(digest string, ask func(Peer) ([]byte, error)) ([]byte, error) {
 	peers := r.fleet.Peers()
 	var asked []string
@@ -143,9 +141,8 @@ func (r *Replicator) search(digest string, ask func(Peer) ([]byte, error)) ([]by
 	return nil, a
 }
 
-// choose takes the peer to ask next: one that has not failed lately before one
-// that has, then one that is asked little by us and has much of the image. Peers
-// that are alike take turns.
+// choose picks the next peer, preferring one without recent failures, then one with few of our
+// requests and much of the image. Equal peers take turns.
 func (r *Replicator) choose(peers []Peer, digest string, not []string) (best Peer, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -161,8 +158,8 @@ func (r *Replicator) choose(peers []Peer, digest string, not []string) (best Pee
 			state = &peerState{}
 			r.peers[p.ID] = state
 		}
-		// A peer that has nothing costs a round trip to be told so: it is worth
-		// trying when one that has all is asked for two chunks already.
+		// Asking a peer that may have nothing costs a round trip. That is worth it once a complete peer is
+		// busy with two chunks.
 		cost := float64(state.underway)
 		if p.Holds != nil {
 			h := p.Holds(digest)
@@ -206,10 +203,10 @@ func (r *Replicator) answered(p Peer, err error) {
 }
 
 // askChunk asks one peer for a chunk and checks what it sends.
-func (r *Replicator) askChunk(pace context.Context, p Peer, name string) ([]byte, error) {
+func (r *Replicator) askChunk(throttle context.Context, p Peer, name string) ([]byte, error) {
 	path := "/x/chunk/" + name
 	for suspect := false; ; suspect = true {
-		member, err := r.get(pace, p, path, maxMember)
+		member, err := r.get(throttle, p, path, maxMember)
 		if err != nil {
 			return nil, err
 		}
@@ -221,22 +218,21 @@ func (r *Replicator) askChunk(pace context.Context, p Peer, name string) ([]byte
 		if suspect {
 			return nil, err
 		}
-		// It does not know that its copy is damaged. Asked like this it looks, says
-		// that it has none, and fetches a good one itself.
+		// The peer does not know that its copy is damaged. This request makes it verify the chunk and
+		// fetch a good copy.
 		path += "?" + suspected
 	}
 }
 
-// hurried is a pace that has ended: no limit holds.
-func (r *Replicator) hurried() context.Context {
+// unthrottled is a cancelled throttle: no rate limit applies.
+func (r *Replicator) unthrottled() context.Context {
 	ctx, cancel := context.WithCancel(r.life)
 	cancel()
 	return ctx
 }
 
-// get reads one answer of a peer in memory. It keeps to the limit for as long as
-// pace lives.
-func (r *Replicator) get(pace context.Context, p Peer, path string, limit int64) ([]byte, error) {
+// get reads a peer's reply into memory, rate-limited until throttle is cancelled.
+func (r *Replicator) get(throttle context.Context, p Peer, path string, limit int64) ([]byte, error) {
 	ctx, cancel := context.WithCancelCause(r.life)
 	defer cancel(nil)
 	timer := time.AfterFunc(r.opts.Stall, func() { cancel(errSlow) })
@@ -246,10 +242,10 @@ func (r *Replicator) get(pace context.Context, p Peer, path string, limit int64)
 		return nil, causeOf(ctx, err)
 	}
 	defer resp.Body.Close()
-	body := &pacedBody{r: resp.Body, timer: timer, stall: r.opts.Stall, left: longestRead}
-	body.pace = func(n int) {
-		// Its error means that somebody is in a hurry, or that the node stops.
-		_ = r.limiter.WaitN(pace, n)
+	body := &throttledBody{r: resp.Body, timer: timer, stall: r.opts.Stall, left: longestRead}
+	body.throttle = func(n int) {
+		// An error means that the chunk has become urgent, or that the node is stopping.
+		_ = r.limiter.WaitN(throttle, n)
 	}
 	data, err := readAtMost(body, limit)
 	if err != nil {
@@ -264,10 +260,10 @@ func (r *Replicator) send(ctx context.Context, method string, p Peer, path strin
 	if err != nil {
 		return nil, err
 	}
-	// The bytes are wanted as they lie there.
+	// Ask for the bytes as stored.
 	req.Header.Set("Accept-Encoding", "identity")
-	// A copy with rules of our own: a node does not send elsewhere, and a time
-	// limit for the whole would count the limiter's pauses.
+	// Use a copy of the client: nodes do not redirect, and an overall timeout would count the
+	// limiter's pauses.
 	client := *p.Client
 	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	client.Timeout = 0
@@ -287,30 +283,30 @@ func (r *Replicator) send(ctx context.Context, method string, p Peer, path strin
 	return nil, err
 }
 
-// pacedBody reads in pieces, is patient for so long with each and for so long in
-// all, and lets the limiter pause it in between.
-type pacedBody struct {
-	r     io.Reader
-	timer *time.Timer // cancels the request
-	stall time.Duration
-	left  time.Duration
-	pace  func(n int)
+// throttledBody reads in pieces, with timeouts for each and for the total, and lets the limiter
+// pause in between.
+type throttledBody struct {
+	r        io.Reader
+	timer    *time.Timer // cancels the request
+	stall    time.Duration
+	left     time.Duration
+	throttle func(n int)
 }
 
 // Read reads a piece.
-func (b *pacedBody) Read(p []byte) (int, error) {
+func (b *throttledBody) Read(p []byte) (int, error) {
 	b.timer.Reset(min(b.stall, b.left))
 	began := time.Now()
 	n, err := b.r.Read(p[:min(len(p), pieceBytes)])
 	b.timer.Stop()
 	b.left = max(b.left-time.Since(began), time.Millisecond)
 	if n > 0 {
-		b.pace(n)
+		b.throttle(n)
 	}
 	return n, err
 }
 
-// causeOf prefers why a context was cancelled to what came of it.
+// causeOf prefers the cause of a cancellation to the error that resulted from it.
 func causeOf(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); cause != nil {
 		return cause

@@ -7,12 +7,11 @@ import (
 	"sync"
 )
 
-// giveUpAfter is how many chunks in a row may be impossible to have before the
-// image is left for later.
+// giveUpAfter is how many chunks in a row may be unavailable before the image is left for later.
 const giveUpAfter = 8
 
 // pull copies what is missing of an image. It returns how many chunks arrived,
-// and why the image is not here in whole; nil may also mean that it was woken.
+// and why the image is incomplete; nil may also mean that it was woken.
 func (r *Replicator) pull(ctx context.Context, w Want) (arrived int, err error) {
 	if _, err := r.store.Manifest(w.Digest); err != nil {
 		if _, err := r.manifestFlight(w.Digest).wait(ctx); err != nil {
@@ -23,7 +22,7 @@ func (r *Replicator) pull(ctx context.Context, w Want) (arrived int, err error) 
 	if len(names) == 0 {
 		return 0, nil
 	}
-	// Rather nothing of an image than a half of it that fills the disk.
+	// Better no image than half of one that fills the disk.
 	need := w.StoredBytes / uint64(total) * uint64(len(names))
 	if err := r.store.checkSpace(need); err != nil {
 		return 0, err
@@ -45,9 +44,8 @@ func (r *Replicator) pull(ctx context.Context, w Want) (arrived int, err error) 
 	return job.arrived, job.last
 }
 
-// shift begins the list elsewhere. Where depends on the node, so that nodes which
-// begin together soon have something for each other, and on the turn, so that
-// chunks nobody has do not stand in the way of the others for ever.
+// shift rotates the list: by node, so that nodes that start together soon have chunks for each
+// other, and by attempt, so that unavailable chunks do not block the rest.
 func (r *Replicator) shift(digest string, names []string) []string {
 	h := fnv.New32a()
 	h.Write([]byte(r.opts.Self + digest))
@@ -62,10 +60,10 @@ func (r *Replicator) shift(digest string, names []string) []string {
 // waits for, and no faster than is allowed.
 func (r *Replicator) copyChunk(ctx context.Context, name string) error {
 	r.mu.Lock()
-	calm := r.calm
+	noUrgent := r.noUrgent
 	r.mu.Unlock()
 	select {
-	case <-calm:
+	case <-noUrgent:
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -94,7 +92,7 @@ func (c *copying) next() (string, bool) {
 	return name, true
 }
 
-// ended notes how it went.
+// ended records the result of one chunk.
 func (c *copying) ended(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

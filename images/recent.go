@@ -8,15 +8,15 @@ import (
 	"golang.org/x/sync/singleflight"
 )
 
-// maxRecent is how many chunks are kept for who reads next, and recentTime for how long after
-// the last: installers that were started together fetch the same thousands of small packages,
-// of which a chunk holds many.
+// maxRecent is how many chunks are cached, and recentTime for how long after the last read:
+// installers that were started together fetch the same thousands of small packages, of which a
+// chunk holds many.
 const (
 	maxRecent  = 16
 	recentTime = time.Minute
 )
 
-// recentChunks are the last that were read. None is changed. The zero value is ready.
+// recentChunks caches the chunks read last, which are immutable. The zero value is ready.
 type recentChunks struct {
 	reading singleflight.Group
 
@@ -30,7 +30,7 @@ type recentChunk struct {
 	raw  []byte
 }
 
-// get gives a chunk, which one of those who want it reads.
+// get returns a chunk; concurrent callers share one read.
 func (c *recentChunks) get(name string, read func() ([]byte, error)) ([]byte, error) {
 	if name == "" { // zeros, which are kept nowhere
 		return read()

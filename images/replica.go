@@ -13,22 +13,21 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// Figures of copying between nodes.
+// Limits for replication.
 const (
 	DefaultBytesPerSecond = 100_000_000 // of copying in the background
 
 	maxThrough = 32               // chunks fetched at once for machines that wait for them
-	idlePause  = 10 * time.Minute // between two looks when nothing is missing and nobody wakes us
+	idlePause  = 10 * time.Minute // between scans when nothing is missing
 )
 
 // Peer is another node of the cluster, as far as images go.
 type Peer struct {
 	ID        string
-	Reachable bool         // it answered lately; the others are not asked
+	Reachable bool         // it answered recently; the others are not asked
 	Client    *http.Client // speaks to this node and no other
 	Base      string       // what its PeerHandler's paths, /x/chunk/… and /x/manifest/…, are appended to
-	// Holds is how much of an image it has by its own word, with its age; nil
-	// when it has not said.
+	// Holds is how much of an image the peer last reported to have; nil if it has not reported.
 	Holds func(digest string) Holding
 }
 
@@ -39,21 +38,21 @@ type Want struct {
 	StoredBytes uint64 // of its chunks as they are stored; 0 when not known
 }
 
-// Fleet is what copying images asks of the cluster.
+// Fleet is what replication needs from the cluster.
 type Fleet interface {
-	// Peers are all other nodes, also those out of reach.
+	// Peers are all other nodes, including unreachable ones.
 	Peers() []Peer
 	// Wanted are the images of the fleet's state, and those its open tasks
 	// install. Whatever else a store holds is deleted.
 	Wanted() []Want
-	// Confirm returns nil when Wanted tells of everything the cluster had agreed
-	// on when Confirm was called. A node that has just started, or is cut off, may
-	// have an old state in which new images are not wanted yet.
+	// Confirm returns nil when Wanted reflects everything the cluster had agreed on when Confirm was
+	// called. A node that has just started, or is cut off, may have an old state in which new images
+	// are not wanted yet.
 	Confirm(ctx context.Context) error
 }
 
-// Limiter paces copying in the background, in bytes; *rate.Limiter is one. It has
-// to let 64 KiB pass at once.
+// Limiter throttles copying in the background, in bytes; *rate.Limiter is one. It has to let 64
+// KiB pass at once.
 type Limiter interface {
 	WaitN(ctx context.Context, n int) error
 }
@@ -75,8 +74,8 @@ type ReplicatorOptions struct {
 	Parallel int
 	// Stall is how long a peer may send nothing before the next is asked; 0 means 5 s.
 	Stall time.Duration
-	// Retry is the pause after a look that left something missing; it doubles up
-	// to thirty times that. 0 means 2 s.
+	// Retry is the pause after a scan that left something missing; it doubles up to thirty times that.
+	// 0 means 2 s.
 	Retry time.Duration
 	Now   func() time.Time // nil means time.Now
 	Log   *slog.Logger     // nil discards
@@ -103,15 +102,15 @@ type Replicator struct {
 	flights  map[string]*flight    // by what is fetched
 	running  sync.WaitGroup        // of the flights
 	urgent   int                   // flights somebody waits for
-	calm     chan struct{}         // closed while urgent is 0
+	noUrgent chan struct{}         // closed while urgent is 0
 	peers    map[string]*peerState // by id
 	turn     int                   // spreads requests over peers that are alike
-	nowhere  map[string]*absence   // by chunk: lately no peer had it
-	waiting  map[string]waiting    // by digest: images that are not here in whole
+	nowhere  map[string]*absence   // by chunk: recently no peer had it
+	waiting  map[string]waiting    // by digest: images that are incomplete
 	unwanted map[string]unwanted   // by digest: imports the fleet does not know yet
 }
 
-// waiting is why an image is not here in whole.
+// waiting is why an image is incomplete.
 type waiting struct {
 	why     string
 	noSpace bool
@@ -126,7 +125,7 @@ func NewReplicator(opts ReplicatorOptions) *Replicator {
 	r := &Replicator{
 		store: opts.Store, fleet: opts.Fleet, opts: opts, limiter: opts.Limiter, now: opts.Now, log: opts.Log,
 		wakePull: make(chan struct{}, 1), wakeForget: make(chan struct{}, 1),
-		slots: make(chan struct{}, maxThrough), calm: make(chan struct{}),
+		slots: make(chan struct{}, maxThrough), noUrgent: make(chan struct{}),
 		flights: map[string]*flight{}, peers: map[string]*peerState{}, nowhere: map[string]*absence{},
 		waiting: map[string]waiting{}, unwanted: map[string]unwanted{},
 	}
@@ -143,7 +142,7 @@ func NewReplicator(opts ReplicatorOptions) *Replicator {
 		}
 		r.limiter = rate.NewLimiter(bound, 4*pieceBytes)
 	}
-	close(r.calm)
+	close(r.noUrgent)
 	r.life, r.end = context.WithCancel(context.Background())
 	r.store.mu.Lock()
 	r.store.onLoss = r.Wake
@@ -175,8 +174,8 @@ func (r *Replicator) Wake() {
 	}
 }
 
-// Waiting says for each image that the fleet wants and that is not here in whole
-// what it waits for, by digest; being copied is not waiting.
+// Waiting returns the reason, by digest, why each wanted image is still incomplete. Images being
+// copied are not listed.
 func (r *Replicator) Waiting() map[string]string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -187,7 +186,7 @@ func (r *Replicator) Waiting() map[string]string {
 	return out
 }
 
-// pullLoop looks again and again for what is missing.
+// pullLoop keeps scanning for missing data.
 func (r *Replicator) pullLoop(ctx context.Context) {
 	pause := r.opts.Retry
 	for ctx.Err() == nil {
@@ -241,8 +240,8 @@ func (r *Replicator) pullAll(ctx context.Context) (whole, moved bool) {
 	return whole, moved
 }
 
-// explain keeps why an image is not here in whole, and logs it once: figures in
-// it change with every look.
+// explain keeps why an image is incomplete, and logs it once: figures in it change with
+// every scan.
 func (r *Replicator) explain(w Want, err error) {
 	var full *SpaceError
 	is := waiting{noSpace: errors.As(err, &full)}
@@ -263,7 +262,7 @@ func (r *Replicator) explain(w Want, err error) {
 	}
 }
 
-// dropWaiting forgets what images wait for that nobody wants any more.
+// dropWaiting forgets the reasons of images that are no longer wanted.
 func (r *Replicator) dropWaiting(wanted []Want) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -10,17 +10,16 @@ import (
 )
 
 const (
-	// resumeTries is how often a transfer that broke off is taken up again with less
-	// than resumeGain bytes to show for it.
+	// resumeTries limits the attempts to resume that gain less than resumeGain bytes.
 	resumeTries = 5
 	resumeGain  = 1 << 20
 )
 
-// resuming is the body of an answer that is asked for again, from where it broke off.
+// resuming is a response body that resumes where it broke off.
 type resuming struct {
 	f         *Fetcher
 	client    *http.Client
-	req       *http.Request // for where the bytes come from, behind all redirections
+	req       *http.Request // for the final URL, after redirects
 	body      io.ReadCloser
 	at, total uint64 // total is 0 when the server does not say
 	version   string // of the file, for If-Range
@@ -48,7 +47,7 @@ func (r *resuming) Read(p []byte) (int, error) {
 		}
 		if n > 0 || err == nil || err == io.EOF {
 			if err != io.EOF {
-				err = nil // what is wrong, the next Read meets again
+				err = nil // the next Read hits the error again
 			}
 			return n, err
 		}
@@ -114,8 +113,8 @@ func (r *resuming) brokeOff(cause error, why string) error {
 	return fmt.Errorf("%s broke off after %d%s bytes (%w); %s; start the import again", r.req.URL.Host, r.at, of, cause, why)
 }
 
-// rest is where a part of a file begins, and how long the whole is (RFC 9110 §14.4);
-// ok is false for anything else.
+// rest parses the offset and total length of a Content-Range (RFC 9110 §14.4); ok is false if it
+// is invalid.
 func rest(contentRange string) (start, total uint64, ok bool) {
 	span, whole, ok := strings.Cut(strings.TrimPrefix(contentRange, "bytes "), "/")
 	first, _, dash := strings.Cut(span, "-")

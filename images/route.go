@@ -16,7 +16,7 @@ import (
 // look it up anyway.
 const lookupWait = 3 * time.Second
 
-// route sends each request of a fetch, also those of redirections, on its way: to the
+// route sends each request of a fetch, also those of redirects, on its way: to the
 // host itself, or through the proxy that the environment names for it.
 type route struct {
 	f               *Fetcher
@@ -42,15 +42,14 @@ func (r *route) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
-// ownNames are what hosts call themselves, and clouds the service that has their keys.
+// ownNames are names of the local host and of cloud metadata services.
 var ownNames = []string{"localhost", "localhost.localdomain", "localhost6", "ip6-localhost", "ip6-loopback",
 	"metadata", "metadata.google.internal", "metadata.goog", "instance-data", "instance-data.ec2.internal"}
 
-// mayAskFor says why a proxy is not to be asked for a host; nil if it is. The proxy
-// looks the name up and dials, so the address that it takes cannot be checked: the name
-// can, an address in its place, and what the name stands for as far as this node knows.
+// mayAskFor returns an error if a host must not be requested through a proxy. The proxy resolves
+// and dials, so only the name, a literal address, and this node's own resolution can be checked.
 func (f *Fetcher) mayAskFor(ctx context.Context, host string) error {
-	// net/http sends a proxy other letters than these: "１２７。0。0。1" becomes an address.
+	// net/http normalises the name for the proxy: "１２７。0。0。1" becomes an address.
 	if strings.ContainsFunc(host, func(r rune) bool { return r >= utf8.RuneSelf }) {
 		return fmt.Errorf("%.80q has characters that cannot be sent to a proxy; write the name in its ASCII form, xn--…", host)
 	}
@@ -70,7 +69,7 @@ func (f *Fetcher) mayAskFor(ctx context.Context, host string) error {
 	defer cancel()
 	addresses, err := f.resolver.LookupNetIP(ctx, "ip", host)
 	if err != nil {
-		return nil // behind a proxy, many nodes know no names of the world outside
+		return nil // behind a proxy, many nodes cannot resolve external names
 	}
 	for _, ip := range addresses {
 		if err := f.mayReach(ip); err != nil {

@@ -22,10 +22,10 @@ const (
 	maxFailures    = 4096 // failures remembered of one task
 )
 
-// ErrBadRequest means that a NextRequest makes no sense for its image.
+// ErrBadRequest means that a NextRequest is invalid for its image.
 var ErrBadRequest = errors.New("bad request for chunks")
 
-// ErrSourceExhausted means that a chunk could not be had from any source.
+// ErrSourceExhausted means that a chunk could not be fetched from any source.
 var ErrSourceExhausted = errors.New("no source left")
 
 // Scheduler decides which chunk an installing machine fetches next and from
@@ -43,7 +43,7 @@ type Scheduler struct {
 	fails map[string]map[failure]int // by task
 }
 
-// failure is a chunk that could not be had from a source.
+// failure is a chunk that could not be fetched from a source.
 type failure struct {
 	index  int
 	source string // host of the URL
@@ -56,8 +56,8 @@ func NewScheduler(r *Replicator) *Scheduler {
 
 // Next answers a machine. base is the URL under which this node's Handler is
 // reached by it, for instance "http://10.77.0.1:80". The error is ErrBadRequest
-// for a request that makes no sense, ErrNotFound for an image the fleet does not
-// know, ErrSourceExhausted or ErrCorrupt when a wanted chunk cannot be had from
+// for a request that is invalid, ErrNotFound for an image the fleet does not
+// know, ErrSourceExhausted or ErrCorrupt when a wanted chunk is unavailable from
 // any node; these end the install. After ErrNotYet the machine asks again.
 func (s *Scheduler) Next(ctx context.Context, base string, req wire.NextRequest) (wire.NextResponse, error) {
 	m, err := s.replica.Manifest(ctx, req.Image)
@@ -70,9 +70,9 @@ func (s *Scheduler) Next(ctx context.Context, base string, req wire.NextRequest)
 	store := s.replica.store
 	ours := map[int]bool{} // failures that are this node's
 	for _, bad := range req.Bad {
-		// Wrong bytes may be the machine's memory, the wire or this node's disk;
-		// only the last can be looked into from here. A chunk that was not here was
-		// on its way to the machine when something went wrong, and is waited for.
+		// Wrong bytes may be the machine's memory, the network or this node's disk; only the last can be
+		// checked from here. A chunk that was not here was on its way to the machine when something went
+		// wrong, and is waited for.
 		ours[bad.Index] = store.VerifyChunk(m.Chunks[bad.Index]) != nil
 	}
 	s.note(req, ours)
@@ -137,8 +137,7 @@ func (s *Scheduler) note(req wire.NextRequest, ours map[int]bool) {
 		}
 		if fails == nil {
 			if len(s.fails) >= maxTasks {
-				// Rather than grow for ever, begin anew: it costs a few
-				// retries at most.
+				// Start over rather than grow without bound: it costs a few retries at most.
 				clear(s.fails)
 			}
 			fails = map[failure]int{}
@@ -194,7 +193,7 @@ func checkRequest(m wire.Manifest, req wire.NextRequest) error {
 	return nil
 }
 
-// hostOf is the host of a URL, empty for what is none.
+// hostOf is the host of a URL, empty if it is invalid.
 func hostOf(raw string) string {
 	u, err := url.Parse(raw)
 	if err != nil {

@@ -23,7 +23,7 @@ const suspected = "suspect=1"
 //	GET /manifest/<digest>  the manifest as JSON
 //
 // Everything served is immutable and named by what it holds, so it may be
-// cached for ever. Any other path is 404. A digest is 64 lower-case hex digits,
+// cached forever. Any other path is 404. A digest is 64 lower-case hex digits,
 // so no path outside the store can be spelled.
 func (s *Store) Handler() http.Handler {
 	return byDigest(s.serveChunk, s.serveManifest)
@@ -34,7 +34,7 @@ func (s *Store) Handler() http.Handler {
 // ever. With the query suspect=1 a chunk is read and compared first.
 func (s *Store) PeerHandler() http.Handler { return http.StripPrefix("/x", s.Handler()) }
 
-// byDigest takes the paths apart.
+// byDigest parses the request path.
 func byDigest(chunk, manifest func(http.ResponseWriter, *http.Request, string)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		serve := chunk
@@ -78,9 +78,9 @@ func (s *Store) serveFile(w http.ResponseWriter, r *http.Request, digest string,
 
 // serveMember serves the gzip member of a chunk.
 func serveMember(w http.ResponseWriter, r *http.Request, digest string, size int64, member io.ReadSeeker) {
-	// The digest names the raw bytes, a strong tag must name these compressed
-	// ones (RFC 9110 §8.8.3): another node's compressor may differ, then most
-	// likely in length. Should a mixture come about, its hash gives it away.
+	// The digest names the raw bytes, a strong tag must name these compressed ones (RFC 9110 §8.8.3):
+	// another node's compressor may differ, then most likely in length. A mix of two would fail its
+	// hash check.
 	setImmutable(w, "application/gzip", fmt.Sprintf(`"%s-%x"`, digest, size))
 	http.ServeContent(w, r, "", time.Time{}, member)
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// sum is a digest that somebody stated for an image, and that of the file as it comes.
+// sum is an expected digest and the running hash of the file.
 type sum struct {
 	name string
 	want string
@@ -23,7 +23,7 @@ type sum struct {
 // sums are all that were stated.
 type sums []*sum
 
-// newSums checks that what was stated can be digests at all.
+// newSums checks the syntax of the expected digests.
 func newSums(opts ImportOptions) (*sums, error) {
 	var all sums
 	for _, s := range []*sum{
@@ -45,7 +45,7 @@ func newSums(opts ImportOptions) (*sums, error) {
 
 func (s *sums) stated() bool { return len(*s) > 0 }
 
-// reader hashes what is read of a file, if anybody wants to know.
+// reader hashes what is read of a file, if a digest is expected.
 func (s *sums) reader(r io.Reader) io.Reader {
 	for _, one := range *s {
 		r = io.TeeReader(r, one.file)
@@ -53,8 +53,7 @@ func (s *sums) reader(r io.Reader) io.Reader {
 	return r
 }
 
-// check compares with the file, which was read to its end, and if that does not fit with
-// the disk in it.
+// check compares the digests with the whole file or, failing that, with the raw disk in it.
 func (s *sums) check(hashDisk func(hash.Hash) error) error {
 	for _, one := range *s {
 		file := hex.EncodeToString(one.file.Sum(nil))

@@ -42,7 +42,7 @@ type StoreOptions struct {
 //	tmp/                      files being written; emptied by OpenStore
 //
 // A chunk file lives as long as a manifest, or an import or a copy under way,
-// counts on it. Files appear by rename after fsync, so what has its final name
+// references it. Files appear by rename after fsync, so what has its final name
 // is whole. A manifest may be here before its chunks: they are copied from other
 // nodes one by one.
 type Store struct {
@@ -51,7 +51,7 @@ type Store struct {
 	checking singleflight.Group // first reads of chunks that are served
 
 	mu     sync.Mutex
-	chunks map[string]*chunk // by digest: all that something counts on
+	chunks map[string]*chunk // by digest: all that something references
 	images map[string]*image // by digest of the manifest
 	stamps int               // the last given to an import
 	onLoss func()            // told when a chunk turns out to be gone or damaged
@@ -137,7 +137,7 @@ func (s *Store) sweep() error {
 	return err
 }
 
-// checkSpace refuses to go on when writing need bytes more would eat into the
+// checkSpace refuses to continue when writing need bytes more would eat into the
 // reserve.
 func (s *Store) checkSpace(need uint64) error { return s.checkSpaceAbove(s.opts.Reserve, need) }
 
@@ -185,7 +185,7 @@ func (s *Store) writeFile(path string, data []byte) error {
 	return os.Rename(f.Name(), path)
 }
 
-// syncDir makes the names in a folder durable.
+// syncDir makes the names in a directory durable.
 func syncDir(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {

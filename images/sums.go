@@ -29,16 +29,16 @@ var (
 	gnuLine = regexp.MustCompile(`^([0-9A-Fa-f]{64}|[0-9A-Fa-f]{128})(?:[ \t]+\*?(.+))?$`)
 	// bsdLine is what the BSDs' programs, sha256sum --tag and openssl dgst write.
 	bsdLine = regexp.MustCompile(`^([A-Za-z0-9/-]+) ?\((.+)\) ?= ?([0-9A-Fa-f]+)$`)
-	// heading begins the part of a list that is of one algorithm (Flatcar's and Gentoo's).
+	// heading begins the part of a list for one algorithm (Flatcar's and Gentoo's).
 	heading = regexp.MustCompile(`^# ([A-Z0-9]+) HASH$`)
 )
 
-// digits is how long the digests of an algorithm are that is read here. Others have
-// the same lengths: BLAKE2b as SHA-512.
+// digits is the digest length of each supported algorithm. Length is not enough to tell: BLAKE2b
+// matches SHA-512.
 var digits = map[string]int{"SHA256": 64, "SHA2-256": 64, "SHA512": 128, "SHA2-512": 128}
 
-// ParseSums reads a checksum list. Lines that are not one of a file are passed over: sizes,
-// comments, other algorithms, and the armour of a signature, which is not checked.
+// ParseSums reads a checksum list. Other lines are skipped: sizes, comments, other algorithms, and
+// the armour of a signature, which is not checked.
 func ParseSums(list []byte) Sums {
 	var all Sums
 	other := false // below the heading of an algorithm that is not read
@@ -63,7 +63,7 @@ func ParseSums(list []byte) Sums {
 	return all
 }
 
-// Find gives the digest of a file, the longest if there are several kinds. Where the
+// Find returns the digest of a file, the longest if there are several kinds. Where the
 // file is called "latest" and the list has dated names alone, the newest of those counts;
 // and a list of one file is meant for it, whatever name it has there. A wrong guess does
 // no harm: no other bytes have that digest.
@@ -130,7 +130,7 @@ func (s Sums) newest(file string) Sums {
 	return s.called(func(name string) bool { return name == last.Name })
 }
 
-// some are the first names, for one who has to see that it is the wrong list.
+// some lists the first few names, to help the user see that it is the wrong list.
 func (s Sums) some() string {
 	var names []string
 	for _, sum := range s {

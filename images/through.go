@@ -12,8 +12,8 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// How long somebody is kept waiting for what is not here. An agent gives a chunk
-// 30 s to begin and a manifest 20 s, and should hear from us before that.
+// Timeouts for on-demand fetches. An agent gives a chunk 30 s to begin and a manifest 20 s, and
+// should hear from us before that.
 const (
 	chunkWait    = 25 * time.Second
 	manifestWait = 10 * time.Second
@@ -24,7 +24,7 @@ const (
 // Handler serves machines: the store's Handler, and what is not here yet by
 // fetching it from another node while the machine waits. That is done for chunks
 // that an image of the store names and for manifests the fleet wants, and for
-// nothing else: whoever is on the machines' network can ask. What cannot be had
+// nothing else: whoever is on the machines' network can ask. What is unavailable
 // just now is answered with 503 and a sentence, what the fleet does not know with
 // 404.
 func (r *Replicator) Handler() http.Handler {
@@ -46,8 +46,8 @@ func (r *Replicator) serveChunk(w http.ResponseWriter, req *http.Request, digest
 	}
 	ctx, cancel := context.WithTimeoutCause(req.Context(), chunkWait, ErrNotYet)
 	defer cancel()
-	// A chunk on its way is in memory, and one the disk has no room for stays there
-	// until the machine has read it: not more than so many at a time.
+	// A chunk on its way is in memory, and one the disk has no room for stays there until the machine
+	// has read it, so their number is limited.
 	select {
 	case r.slots <- struct{}{}:
 	case <-ctx.Done():
@@ -59,8 +59,8 @@ func (r *Replicator) serveChunk(w http.ResponseWriter, req *http.Request, digest
 	member, err := r.chunkFlight(digest, true).wait(ctx)
 	if member != nil {
 		r.log.Debug("serving a chunk to a machine without storing it", "chunk", digest, "reason", err)
-		// A machine that was switched off must not keep its place. A writer that
-		// knows no deadlines is no connection that could hang.
+		// A machine that was switched off must not keep its slot. A writer without deadlines is not a
+		// connection and cannot hang.
 		timed := http.NewResponseController(w)
 		_ = timed.SetWriteDeadline(time.Now().Add(memberTime))
 		serveMember(w, req, digest, int64(len(member)), bytes.NewReader(member))
@@ -88,7 +88,7 @@ func (r *Replicator) serveManifest(w http.ResponseWriter, req *http.Request, dig
 
 // Manifest returns the manifest of an image, from another node if it is not here.
 // ErrNotFound means that the fleet does not want such an image, ErrNotYet that it
-// cannot be had just now.
+// is unavailable right now.
 func (r *Replicator) Manifest(ctx context.Context, digest string) (wire.Manifest, error) {
 	m, err := r.store.Manifest(digest)
 	if err == nil || !r.wants(digest) {
@@ -102,8 +102,8 @@ func (r *Replicator) Manifest(ctx context.Context, digest string) (wire.Manifest
 	return r.store.Manifest(digest)
 }
 
-// unavailable answers 404 for what is nowhere and never will be, and 503 for what
-// may be here in a moment, with a body the agent can tell people.
+// unavailable answers 404 for unknown data and 503 for data that may arrive soon, with a message
+// that the agent can show.
 func (r *Replicator) unavailable(w http.ResponseWriter, req *http.Request, err error) {
 	if errors.Is(err, ErrNotFound) {
 		http.Error(w, "no such file", http.StatusNotFound)

@@ -73,7 +73,7 @@ func TestWhatMachinesAreToldAboutWhatIsNotHere(t *testing.T) {
 	ask("/chunk/"+m.Chunks[2], 503, "canceled")
 }
 
-// Two nodes that lack the same chunk must not ask each other for ever.
+// Two nodes that lack the same chunk must not ask each other forever.
 func TestPeersAreGivenWhatIsHereAndNothingElse(t *testing.T) {
 	s := newSite(t, 2, nil)
 	m, digest := s.imported(0, diskImage(4*wire.ChunkBytes, 1))
@@ -174,7 +174,7 @@ func TestMachinesComeFirst(t *testing.T) {
 
 	to.open()
 	to.replica.mu.Lock()
-	to.replica.urgent, to.replica.calm = 1, make(chan struct{})
+	to.replica.urgent, to.replica.noUrgent = 1, make(chan struct{})
 	to.replica.mu.Unlock()
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()

@@ -19,8 +19,8 @@ import (
 // --ultra -22, zstd --long=27 and xz -9 stay within it.
 const maxWindow = 128 << 20
 
-// unpack returns a reader of the unpacked bytes of r, which is packed as kind says. What
-// goes wrong is for readerLayer to tell.
+// unpack returns a reader of the unpacked bytes of r, which is packed as kind says. layers.explain
+// interprets its errors.
 func unpack(r *bufio.Reader, kind compression) (io.ReadCloser, error) {
 	switch kind {
 	case packedGzip:
@@ -46,9 +46,8 @@ func unpack(r *bufio.Reader, kind compression) (io.ReadCloser, error) {
 	return nil, fmt.Errorf("images: nobody unpacks %q", kind)
 }
 
-// gzipMembers reads gzip members, one after another, up to what is none: many files have
-// something behind them, as zeros from a tape or, with OpenWrt, a signature (RFC 1952
-// §2.2 knows only members).
+// gzipMembers reads consecutive gzip members and ignores trailing data, such as tape padding or
+// OpenWrt's signature (RFC 1952 §2.2 defines only members).
 type gzipMembers struct {
 	zr  *gzip.Reader
 	src *bufio.Reader
@@ -79,7 +78,7 @@ func (g *gzipMembers) Read(p []byte) (int, error) {
 
 func (g *gzipMembers) Close() error { return g.zr.Close() }
 
-// bzip2Reader ends where the good data do: what follows them is not bzip2's.
+// bzip2Reader ignores trailing data.
 type bzip2Reader struct {
 	r     io.Reader
 	ended bool
@@ -96,7 +95,7 @@ func (b *bzip2Reader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// lz4Frames reads lz4 frames, one after another, up to what is none.
+// lz4Frames reads consecutive lz4 frames and ignores trailing data.
 type lz4Frames struct {
 	zr  *lz4.Reader // nil between frames
 	src *bufio.Reader
@@ -140,8 +139,8 @@ func (f *lz4Frames) open() error {
 	return f.zr.Apply(lz4.ConcurrencyOption(1))
 }
 
-// unended is the source of something that tells its own end. The lz4 decoder would take a
-// file that was cut between two blocks for a whole one.
+// unended makes EOF an error, for formats with an end marker. The lz4 decoder would take a file
+// that was cut between two blocks for a whole one.
 type unended struct{ io.Reader }
 
 func (u unended) Read(p []byte) (int, error) {
@@ -172,9 +171,8 @@ func checkZstd(r *bufio.Reader, limit uint64) error {
 	return nil
 }
 
-// readerContext ends reading when its context does, or when more has come than any
-// image within the limit is packed into, and remembers an error of the source, so that
-// a broken source is not taken for a broken file.
+// readerContext stops when its context ends or the input exceeds the size limit. It remembers
+// errors of the source, so that they are not mistaken for a damaged file.
 type readerContext struct {
 	ctx   context.Context
 	r     io.Reader
@@ -183,8 +181,7 @@ type readerContext struct {
 	err   error
 }
 
-// most is how long a file may be: what cannot be packed grows a little by it, and so
-// does what is kept in blocks.
+// most is the largest file accepted, allowing for the overhead of compression and block formats.
 func most(limit uint64) uint64 { return limit + limit/64 + 1<<20 }
 
 // Read reads unless the context is done.

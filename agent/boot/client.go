@@ -12,12 +12,12 @@ import (
 var (
 	// errNak is a server's refusal of an address that was fine a moment ago.
 	errNak = errors.New("the DHCP server withdrew the address")
-	// errSilent is the end of a wait.
+	// errSilent is a timeout.
 	errSilent = errors.New("no DHCP server answers")
 )
 
-// dhcpClient holds one conversation over one socket. The socket and the servers'
-// address are given, so that a test can stand in for the wire.
+// dhcpClient holds one conversation over one socket. The socket and the servers' address are
+// passed in, so that tests can replace the network.
 type dhcpClient struct {
 	conn  net.PacketConn
 	to    net.Addr // of all servers: broadcast, port 67
@@ -50,7 +50,7 @@ func (c *dhcpClient) discover(ctx context.Context, waits []time.Duration) (*Leas
 	return nil, errors.New("dhcp: no attempt was allowed")
 }
 
-// renew asks for more time for a lease: of its server, and past T2 of all.
+// renew asks the lease's server to extend it, or after T2 any server.
 func (c *dhcpClient) renew(ctx context.Context, l *Lease, to net.Addr) (*Lease, error) {
 	return c.request(ctx, to, dhcpQuery{kind: dhcpRequest, xid: c.rand(), client: l.Address.Addr()})
 }

@@ -5,9 +5,8 @@ import (
 	"time"
 )
 
-// Limits of a clock that is left alone. The node's time on the command line is
-// as old as the boot took since, so a clock may be ahead of it, but no further
-// than a slow boot explains.
+// How far a clock may be off without being set. The time on the command line is as old as the
+// boot, so a clock may be ahead by as much as a slow boot takes.
 const (
 	clockBehind = time.Minute
 	clockAhead  = time.Hour
@@ -18,9 +17,8 @@ func clockIsWrong(now, node time.Time) bool {
 	return now.Before(node.Add(-clockBehind)) || now.After(node.Add(clockAhead))
 }
 
-// Clock is the node's time: what it was when the script was written, and how long
-// the kernel has run since. The machine's own clock, which may show any year, has
-// no part in it.
+// Clock returns the node's time: the time in the boot script plus the kernel's uptime. It ignores
+// the machine's own clock, which may be years off.
 func Clock(script time.Time) func() time.Time {
 	var info syscall.Sysinfo_t
 	if syscall.Sysinfo(&info) == nil { // it never fails
@@ -39,8 +37,8 @@ func ClockOff(now, node time.Time) int64 {
 	return int64(now.Round(0).Sub(node) / time.Second)
 }
 
-// SetClock sets the machine's clock to the node's when it is far off, as it is on
-// a machine whose battery is empty. The zero time changes nothing.
+// SetClock sets the machine's clock to the node's when it is far off, as it is on a machine whose
+// battery is dead. The zero time changes nothing.
 func SetClock(node time.Time, say Say) {
 	now := time.Now()
 	if node.IsZero() || !clockIsWrong(now, node) {

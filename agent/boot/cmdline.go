@@ -23,8 +23,8 @@ type Cmdline struct {
 	badPin error // why Pin is zero
 }
 
-// Check says why nobody can be believed by what stands on the command line. An
-// agent must not begin then: it would talk to anybody, or wait for ever.
+// Check returns an error if the command line is not enough to verify a node. The agent must not
+// start then: it would trust anyone, or wait forever.
 func (c Cmdline) Check() error {
 	switch {
 	case c.badPin != nil:
@@ -39,8 +39,7 @@ func (c Cmdline) Check() error {
 	return nil
 }
 
-// ParseCmdline reads the agent's words out of a kernel command line. What is not
-// for the agent, or is not well formed, is left out.
+// ParseCmdline reads the agent's parameters from a kernel command line, ignoring malformed ones.
 func ParseCmdline(line string) Cmdline {
 	var c Cmdline
 	for _, word := range strings.Fields(line) {
@@ -57,7 +56,7 @@ func ParseCmdline(line string) Cmdline {
 				c.MAC = mac.String()
 			}
 		case "lpmos.pin":
-			if c.Pin != (pin.Pin{}) || c.badPin != nil { // two pins are none: which one is ours?
+			if c.Pin != (pin.Pin{}) || c.badPin != nil { // two pins are ambiguous
 				c.Pin, c.badPin = pin.Pin{}, errors.New("given twice")
 				continue
 			}

@@ -8,13 +8,12 @@ import (
 	"time"
 )
 
-// stuckAfter is how long a console may keep a line waiting: a serial line whose
-// other end has stopped the flow must not stop an install.
+// stuckAfter is the write timeout of a console: serial flow control must not block an install.
 const stuckAfter = time.Second
 
-// Consoles writes to every console the kernel writes to, the screen and the serial
-// line alike, to the line that firmware shows elsewhere, and to the kernel's log.
-// /dev/console alone is only the last one named on the command line.
+// Consoles writes to every console the kernel writes to, the screen and the serial line alike, to
+// the firmware's redirected console, and to the kernel's log. /dev/console is only the last one
+// named on the command line.
 func Consoles() io.Writer {
 	var c consoles
 	list, _ := os.ReadFile("/proc/consoles")
@@ -55,7 +54,7 @@ func (c consoles) Write(b []byte) (int, error) {
 // kept and not shown again on the consoles.
 type kernelLog struct{ f *os.File }
 
-// Write never fails, as the consoles.
+// Write never fails; see consoles.
 func (k kernelLog) Write(b []byte) (int, error) {
 	for line := range strings.Lines(string(b)) {
 		if line = strings.TrimSpace(line); line != "" {

@@ -51,22 +51,22 @@ const (
 
 var dhcpCookie = [4]byte{99, 130, 83, 99}
 
-// Lease is an address with what comes along. Durations count from the reply.
+// Lease is an address with its options. Durations count from the reply.
 type Lease struct {
 	Interface string
 	MAC       net.HardwareAddr
 	Address   netip.Prefix
 	Server    netip.Addr
 	MTU       int           // 0 when none was given
-	Routes    []Route       // the first of two to one network counts
-	Time      time.Duration // 0 means for ever
+	Routes    []Route       // the first route to a network wins
+	Time      time.Duration // 0 means forever
 	Renew     time.Duration // T1
 	Rebind    time.Duration // T2
 
-	odd []string // what the server gave and cannot be meant
+	odd []string // invalid options that the server sent
 }
 
-// String is the lease as it stands on the console.
+// String formats the lease for the console.
 func (l *Lease) String() string {
 	s := fmt.Sprintf("%s has address %s from %s", l.Interface, l.Address, l.Server)
 	if l.MTU != 0 {
@@ -112,8 +112,7 @@ func (q dhcpQuery) marshal() []byte {
 	copy(b[28:34], q.mac)
 	b = append(b, dhcpCookie[:]...)
 	b = append(b, optType, 1, q.kind)
-	// The same identity as iPXE gives, so that a server that goes by it hands
-	// out the same address.
+	// Use the same client id as iPXE, so that the server assigns the same address.
 	b = append(append(b, optClientID, 7, etherHType), q.mac...)
 	b = append(append(b, optVendorClass, byte(len(VendorClass))), VendorClass...)
 	if q.address.Is4() {
@@ -122,7 +121,7 @@ func (q dhcpQuery) marshal() []byte {
 	if q.server.Is4() {
 		b = append(append(b, optServer, 4), q.server.AsSlice()...)
 	}
-	// Routes have to stand before the router (RFC 3442).
+	// Routes have to come before the router (RFC 3442).
 	b = append(b, optWanted, 8, optMask, optRoutes, optRouter, optMTU, optLease, optServer, optRenewal, optRebinding)
 	b = append(b, 255)
 	for len(b) < dhcpMin {
@@ -166,7 +165,7 @@ func parseDHCP(b []byte) (dhcpReply, error) {
 		bits = ones
 	}
 	r.lease.Address = netip.PrefixFrom(addr, bits)
-	r.lease.ways(opts)
+	r.lease.readRouting(opts)
 	r.lease.Time = optionSeconds(opts[optLease])
 	r.lease.Renew, r.lease.Rebind = optionSeconds(opts[optRenewal]), optionSeconds(opts[optRebinding])
 	r.lease.times()

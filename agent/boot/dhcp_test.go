@@ -53,10 +53,10 @@ func TestWhatAnAckGives(t *testing.T) {
 		name string
 		opts []byte
 		want Lease
-		odd  string // part of what is said to be passed over
+		odd  string // part of what is said to be skipped
 	}{
 		{"address, mask, router, lease", slices.Concat(mask, router, []byte{optLease, 4, 0, 0, 14, 16}),
-			Lease{Address: netip.MustParsePrefix("10.77.0.100/16"), Routes: ways("0.0.0.0/0 10.77.0.1"), Time: time.Hour, Renew: 30 * time.Minute, Rebind: 52*time.Minute + 30*time.Second}, ""},
+			Lease{Address: netip.MustParsePrefix("10.77.0.100/16"), Routes: readRouting("0.0.0.0/0 10.77.0.1"), Time: time.Hour, Renew: 30 * time.Minute, Rebind: 52*time.Minute + 30*time.Second}, ""},
 		{"nothing but the address", nil, Lease{Address: own}, ""},
 		{"a lease for ever", []byte{optLease, 4, 255, 255, 255, 255}, Lease{Address: own}, ""},
 		{"an option in two parts", append([]byte{optMask, 2, 255, 255}, optMask, 2, 0, 0), Lease{Address: netip.MustParsePrefix("10.77.0.100/16")}, ""},
@@ -70,15 +70,15 @@ func TestWhatAnAckGives(t *testing.T) {
 		{"an MTU of one byte", []byte{optMTU, 1, 200}, Lease{Address: own}, "an MTU (option 26) of c8"},
 
 		{"a list of routes instead of the router", append(router, optRoutes, 27, 24, 10, 78, 0, 10, 77, 0, 3, 0, 10, 77, 0, 4, 20, 172, 16, 31, 0, 0, 0, 0, 8, 10, 10, 77, 0, 5),
-			Lease{Address: own, Routes: ways("10.78.0.0/24 10.77.0.3", "0.0.0.0/0 10.77.0.4", "172.16.16.0/20 ", "10.0.0.0/8 10.77.0.5")}, ""},
-		{"a list without a way out", append(router, optRoutes, 7, 16, 10, 8, 10, 77, 0, 254), Lease{Address: own, Routes: ways("10.8.0.0/16 10.77.0.254")}, ""},
+			Lease{Address: own, Routes: readRouting("10.78.0.0/24 10.77.0.3", "0.0.0.0/0 10.77.0.4", "172.16.16.0/20 ", "10.0.0.0/8 10.77.0.5")}, ""},
+		{"a list without a way out", append(router, optRoutes, 7, 16, 10, 8, 10, 77, 0, 254), Lease{Address: own, Routes: readRouting("10.8.0.0/16 10.77.0.254")}, ""},
 		{"a gateway on the link, and by it everything", []byte{optRoutes, 14, 32, 172, 31, 1, 1, 0, 0, 0, 0, 0, 172, 31, 1, 1},
-			Lease{Address: own, Routes: ways("172.31.1.1/32 ", "0.0.0.0/0 172.31.1.1")}, ""},
-		{"the own address as a gateway", []byte{optRoutes, 5, 0, 10, 77, 0, 100}, Lease{Address: own, Routes: ways("0.0.0.0/0 ")}, ""},
-		{"two ways to one network", []byte{optRoutes, 10, 0, 10, 77, 0, 3, 0, 10, 77, 0, 4}, Lease{Address: own, Routes: ways("0.0.0.0/0 10.77.0.3")}, ""},
-		{"a gateway that is none", []byte{optRoutes, 12, 0, 224, 0, 0, 1, 16, 10, 8, 10, 77, 0, 254}, Lease{Address: own, Routes: ways("10.8.0.0/16 10.77.0.254")}, "the route 0.0.0.0/0 via 224.0.0.1"},
-		{"a list that breaks off", append(router, optRoutes, 9, 16, 10, 8, 10, 77, 0, 254, 24, 10), Lease{Address: own, Routes: ways("10.8.0.0/16 10.77.0.254")}, "routes (option 121) that end in 18 0a"},
-		{"a list of which nothing can be read", append(router, optRoutes, 5, 33, 1, 2, 3, 4), Lease{Address: own, Routes: ways("0.0.0.0/0 10.77.0.1")}, "routes (option 121) that end in 21 01 02 03 04"},
+			Lease{Address: own, Routes: readRouting("172.31.1.1/32 ", "0.0.0.0/0 172.31.1.1")}, ""},
+		{"the own address as a gateway", []byte{optRoutes, 5, 0, 10, 77, 0, 100}, Lease{Address: own, Routes: readRouting("0.0.0.0/0 ")}, ""},
+		{"two ways to one network", []byte{optRoutes, 10, 0, 10, 77, 0, 3, 0, 10, 77, 0, 4}, Lease{Address: own, Routes: readRouting("0.0.0.0/0 10.77.0.3")}, ""},
+		{"a gateway that is none", []byte{optRoutes, 12, 0, 224, 0, 0, 1, 16, 10, 8, 10, 77, 0, 254}, Lease{Address: own, Routes: readRouting("10.8.0.0/16 10.77.0.254")}, "the route 0.0.0.0/0 via 224.0.0.1"},
+		{"a list that breaks off", append(router, optRoutes, 9, 16, 10, 8, 10, 77, 0, 254, 24, 10), Lease{Address: own, Routes: readRouting("10.8.0.0/16 10.77.0.254")}, "routes (option 121) that end in 18 0a"},
+		{"a list of which nothing can be read", append(router, optRoutes, 5, 33, 1, 2, 3, 4), Lease{Address: own, Routes: readRouting("0.0.0.0/0 10.77.0.1")}, "routes (option 121) that end in 21 01 02 03 04"},
 		{"a router that is none", []byte{optRouter, 4, 127, 0, 0, 1}, Lease{Address: own}, "the route 0.0.0.0/0 via 127.0.0.1"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -96,7 +96,7 @@ func TestWhatAnAckGives(t *testing.T) {
 }
 
 // ways are routes, written as network and gateway.
-func ways(list ...string) (routes []Route) {
+func readRouting(list ...string) (routes []Route) {
 	for _, s := range list {
 		to, via, _ := strings.Cut(s, " ")
 		r := Route{To: netip.MustParsePrefix(to)}
@@ -122,7 +122,7 @@ func TestOptionsInTheNameFields(t *testing.T) {
 	b := reply(query(dhcpRequest), dhcpAck, "10.77.0.100", optOverload, 1, 3)
 	copy(b[108:], []byte{optRouter, 4, 10, 77, 0, 9, 255})
 	copy(b[44:], []byte{optMask, 4, 255, 255, 255, 0, 255})
-	if r, err := parseDHCP(b); err != nil || !slices.Equal(r.lease.Routes, ways("0.0.0.0/0 10.77.0.9")) {
+	if r, err := parseDHCP(b); err != nil || !slices.Equal(r.lease.Routes, readRouting("0.0.0.0/0 10.77.0.9")) {
 		t.Fatalf("%+v %v", r, err)
 	}
 }
@@ -182,13 +182,13 @@ var patient = []time.Duration{5 * time.Second}
 
 func TestAnAddressIsGotAmongStrangers(t *testing.T) {
 	c := onWire(t, func(q []byte) [][]byte {
-		stranger := reply(q, dhcpOffer, "10.77.0.66")
-		stranger[33] = 9 // of another card
+		foreign := reply(q, dhcpOffer, "10.77.0.66")
+		foreign[33] = 9 // of another card
 		old := reply(q, dhcpOffer, "10.77.0.67")
 		old[4] = 9 // of another transaction
 		switch kindOf(q) {
 		case dhcpDiscover:
-			return [][]byte{{1, 2, 3}, stranger, old, reply(q, dhcpAck, "10.77.0.68"), reply(q, dhcpOffer, "10.77.0.100"), reply(q, dhcpOffer, "10.77.0.101")}
+			return [][]byte{{1, 2, 3}, foreign, old, reply(q, dhcpAck, "10.77.0.68"), reply(q, dhcpOffer, "10.77.0.100"), reply(q, dhcpOffer, "10.77.0.101")}
 		default:
 			if !bytes.Contains(q, []byte{optAddress, 4, 10, 77, 0, 100}) || !bytes.Contains(q, []byte{optServer, 4, 10, 77, 0, 1}) {
 				return nil

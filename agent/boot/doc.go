@@ -3,9 +3,8 @@
 // kernel command line, set the clock, get an address by DHCP, and at the end
 // restart the machine.
 //
-// A kernel panics when its first process exits, and nobody stands beside the
-// machine. So nothing here is fatal: what fails says so in a sentence on the
-// console, and is left out or tried again.
+// A kernel panics when its first process exits, and nobody is at the machine. So nothing here is
+// fatal: a failure is printed on the console, then skipped or retried.
 package boot
 
 // Say prints one sentence on the machine's console.

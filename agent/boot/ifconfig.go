@@ -124,9 +124,8 @@ func addRoute(iface string, to Route) error {
 	return err
 }
 
-// configure gives an interface what the lease says: address, mask, MTU and routes. What
-// the kernel does not take of the last two is left out: a machine without it may still
-// talk to a node.
+// configure gives an interface what the lease says: address, mask, MTU and routes. An MTU or route
+// that the kernel rejects is skipped: the machine may still reach a node.
 func (n *Network) configure(l *Lease) error {
 	for _, odd := range l.odd {
 		n.tell("network: %s: the DHCP server %s sent %s; ignoring it", l.Interface, l.Server, odd)
@@ -143,15 +142,15 @@ func (n *Network) configure(l *Lease) error {
 		return fmt.Errorf("set mask of %s to %d bits: %w", l.Interface, l.Address.Bits(), err)
 	}
 	if !slices.ContainsFunc(l.Routes, func(r Route) bool { return r.To.Bits() == 0 }) {
-		// A node of another network on this wire answers to reach, which is bound to the
-		// card. Without a route the agent would not get there.
+		// reach is bound to the card, so it finds a node of another subnet on this link. The agent needs a
+		// route to get there.
 		_ = addRoute(l.Interface, Route{To: netip.PrefixFrom(noAddress, 0)})
 	}
 	for _, r := range l.Routes {
 		err := addRoute(l.Interface, r)
 		if errors.Is(err, syscall.ENETUNREACH) {
-			// The gateway is outside of the machine's network, as those of clouds and
-			// hosters that give addresses of one host (/32). It is on the link all the same.
+			// The gateway is outside the subnet but on the link, as with hosting providers that assign /32
+			// addresses.
 			_ = addRoute(l.Interface, Route{To: netip.PrefixFrom(r.Via, 32)})
 			err = addRoute(l.Interface, r)
 		}

@@ -26,9 +26,8 @@ type Drivers struct {
 	loaded int
 }
 
-// alias is a line of modules.alias: devices whose modalias matches the pattern
-// are driven by the module. The plain text before the first wildcard tells most
-// of the twenty thousand apart without a match.
+// alias is a line of modules.alias: devices whose modalias matches the pattern are driven by the
+// module. The plain text before the first wildcard rules out most of the twenty thousand cheaply.
 type alias struct{ plain, pattern, name string }
 
 // OpenDrivers reads the lists under /lib/modules of the running kernel.
@@ -102,7 +101,7 @@ func parseAlias(r io.Reader) ([]alias, error) {
 // Coldplug loads drivers for the devices there are, and then for those that the
 // new drivers brought to light (a USB stick behind a host controller, a disk
 // behind an adapter), until a round loads nothing. It returns how many modules
-// it has loaded so far; calling it again later finds late comers.
+// it has loaded so far; calling it again later finds late devices.
 func (d *Drivers) Coldplug(say Say) int {
 	for {
 		before := d.loaded
@@ -151,8 +150,8 @@ func (d *Drivers) match(modalias string) []string {
 	return names
 }
 
-// Load loads a module by name with all it needs. A module that this kernel has
-// built in or that the boot image does not carry is passed over in silence.
+// Load loads a module by name with all it needs. A module that this kernel has built in or that
+// the boot image does not carry is silently skipped.
 func (d *Drivers) Load(name string, say Say) {
 	file, ok := d.byName[strings.ReplaceAll(name, "-", "_")]
 	if !ok || d.tried[file] {

@@ -57,8 +57,8 @@ func mount(kind, target, data string, flags uintptr, needs string, say Say) {
 	}
 }
 
-// QuietKernel keeps messages below errors off the console, where they would tear
-// the agent's own lines apart. They stay in the kernel's log.
+// QuietKernel keeps messages below errors off the console, where they would garble the agent's
+// output. They stay in the kernel's log.
 func QuietKernel() {
 	_ = os.WriteFile("/proc/sys/kernel/printk", []byte("4 4 1 7\n"), 0)
 }

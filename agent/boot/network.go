@@ -19,20 +19,20 @@ import (
 type Network struct {
 	BootMAC string        // tried first; "" when the firmware did not say
 	Nodes   []string      // base URLs; the first is that of the node which the machine booted from
-	Trust   *pin.Verifier // tells a node from whoever has its address in another network
+	Trust   *pin.Verifier // tells a node from another host with the same address
 	Rand    func() uint32 // transaction ids
 	Say     Say
-	// Rescan is called before each round, to load drivers of late comers.
+	// Rescan is called before each round, to load drivers of late devices.
 	Rescan func()
 
-	isCard func(name string) bool // nil: there is hardware behind it
+	isCard func(name string) bool // nil: any interface backed by hardware
 	slow   time.Duration          // 0: slowPort
-	found  *Lease                 // by which a node was reached last; nil before
+	found  *Lease                 // the card that last reached a node, or nil
 	told   map[string]bool        // what the console says since
 	since  time.Time
 }
 
-// Transmissions of DISCOVER. Other cards are asked once the boot card was silent.
+// Transmissions of DISCOVER. Other cards are asked if the boot card gets no reply.
 var (
 	bootWaits  = []time.Duration{time.Second, 2 * time.Second, 4 * time.Second}
 	otherWaits = []time.Duration{time.Second, 2 * time.Second}
@@ -44,11 +44,10 @@ const (
 	linkTime = 5 * time.Second
 	// roundPause is the rest between two rounds over all cards.
 	roundPause = 2 * time.Second
-	// slowPort is what the switch port of the boot card may take until it lets packets
-	// through. Spanning tree holds one back for 2 × 15 s (IEEE 802.1D), and makers of
-	// cards tell of ports that take 90 s.
+	// slowPort is how long the boot card's switch port may take to start forwarding. Spanning tree
+	// blocks for 2 × 15 s (IEEE 802.1D), and card vendors report ports that take 90 s.
 	slowPort = 2 * time.Minute
-	// repeatTime is how long the console is silent about what has not changed.
+	// repeatTime is how long repeated console lines are suppressed.
 	repeatTime = time.Minute
 )
 
@@ -59,13 +58,13 @@ type card struct {
 	link  bool
 }
 
-// Up tries the card that the firmware booted from, then every other one, round after
-// round, until a node answers on one of them. Only that one has an address then. A
-// server may stand in several networks, with a DHCP server in each, and the boot card's
-// port is often the slowest. Up fails only when ctx ends.
+// Up tries the card that the firmware booted from, then every other one, round after round, until
+// a node answers on one of them. Only that one has an address then. A server may be on several
+// networks, with a DHCP server in each, and the boot card's port is often the slowest. Up fails
+// only when ctx ends.
 func (n *Network) Up(ctx context.Context) (*Lease, error) {
-	// Each card answers for its own address alone. Else one on the same wire would draw
-	// what is sent to another, where no socket waits for it.
+	// Each card answers ARP only for its own address. Otherwise a card on the same link would attract
+	// another's packets, with no socket to receive them.
 	_ = os.WriteFile("/proc/sys/net/ipv4/conf/all/arp_ignore", []byte("1"), 0)
 	for began := time.Now(); ctx.Err() == nil; pause(ctx, roundPause) {
 		if n.Rescan != nil {
@@ -80,7 +79,7 @@ func (n *Network) Up(ctx context.Context) (*Lease, error) {
 		}
 		for i, c := range cards {
 			if i == 1 && n.found != nil && n.reach(ctx, n.found, true) == nil {
-				break // the install goes on by the lease that has run out; another card's routes would cut it off
+				break // the install still uses the expired lease; another card's routes would cut it off
 			}
 			early := n.first() != "" && time.Since(began) < cmp.Or(n.slow, slowPort)
 			l, err := n.try(ctx, c, early)
@@ -136,14 +135,14 @@ func (n *Network) try(ctx context.Context, c *card, early bool) (*Lease, error) 
 		}
 		err = fmt.Errorf("has address %s from %s, but no node answers there: %s (%w)%s", l.Address, l.Server, strings.Join(n.Nodes, ", "), err, advice)
 	case early && !c.first && !n.isNear(l):
-		// The claim code is good in the network that the machine booted in.
+		// The claim code is only valid in the network that the machine booted in.
 		err = errors.New("a node answers there, but behind a router; giving the boot card more time")
 	default:
 		return l, nil
 	}
 	_ = setAddress(c.Name, noAddress)
 	if n.found != nil && c.Name == n.found.Interface {
-		_ = n.configure(n.found) // it may still lead to a node, and an install goes on by it
+		_ = n.configure(n.found) // it may still reach a node, and an install is using it
 	}
 	return nil, err
 }
@@ -205,8 +204,7 @@ func hasHardware(name string) bool {
 	return err == nil
 }
 
-// tell prints a line that may come up in every round: when it is new, and once a minute
-// for who comes to look.
+// tell prints a recurring line when it is new, and then once a minute.
 func (n *Network) tell(format string, args ...any) {
 	if time.Since(n.since) > repeatTime {
 		n.told, n.since = map[string]bool{}, time.Now()

@@ -223,7 +223,7 @@ func TestMTUAndRoutesAreSet(t *testing.T) {
 	}
 
 	// What the link does not take is left out, and told.
-	l.MTU, l.Routes = 70000, ways("10.10.0.0/16 "+l.Address.Addr().Next().String(), "10.11.0.0/16 255.255.255.255")
+	l.MTU, l.Routes = 70000, readRouting("10.10.0.0/16 "+l.Address.Addr().Next().String(), "10.11.0.0/16 255.255.255.255")
 	if err := n.configure(l); err != nil {
 		t.Fatal(err)
 	}

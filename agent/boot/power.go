@@ -18,9 +18,9 @@ func PowerOff() error {
 	return syscall.Reboot(syscall.LINUX_REBOOT_CMD_POWER_OFF)
 }
 
-// RebootForEver restarts the machine, asking the kernel again as often as it
+// RebootForever restarts the machine, asking the kernel again as often as it
 // takes: the first process must not return.
-func RebootForEver(say Say) {
+func RebootForever(say Say) {
 	for {
 		say("restarting the machine")
 		if err := Reboot(); err != nil {

@@ -14,10 +14,9 @@ import (
 // reachTime is how long the nodes may take to answer on a card.
 const reachTime = 5 * time.Second
 
-// reach asks all nodes at once by way of the lease's card; nil means that one answers.
-// Private addresses are in use in many networks: on another card than the boot card who
-// answers has to prove that it is a node. In the network that the machine booted in
-// whoever is not believed is to be told of.
+// reach probes all nodes at once through the lease's card; nil means that one answered. Private
+// addresses are reused across networks, so on any card but the boot card the peer must prove that
+// it is a node. On the boot network an untrusted peer passes, so that it gets reported.
 func (n *Network) reach(ctx context.Context, l *Lease, prove bool) error {
 	ctx, cancel := context.WithTimeout(ctx, reachTime)
 	defer cancel()
@@ -54,8 +53,7 @@ func (n *Network) ask(ctx context.Context, iface, node string, prove bool) error
 	return tls.Client(conn, n.Trust.Config()).HandshakeContext(ctx)
 }
 
-// isNear says whether the lease is of the network of the node that the machine booted
-// from.
+// isNear reports whether the lease is in the subnet of the node that the machine booted from.
 func (n *Network) isNear(l *Lease) bool {
 	node, err := netip.ParseAddrPort(hostPort(n.Nodes[0]))
 	return err == nil && l.Address.Contains(node.Addr())

@@ -7,15 +7,14 @@ import (
 )
 
 const (
-	// minMTU is what every host takes (RFC 791). RFC 2132 allows for 68, which TCP has no
-	// room in.
+	// minMTU is what every host must accept (RFC 791). RFC 2132 allows 68, which is too small for TCP.
 	minMTU = 576
-	// maxMTU is that of Ethernet. In a network of longer packets TCP works with it, too;
-	// and a switch port that takes no longer ones would lose every chunk.
+	// maxMTU is the Ethernet default. It also works in a jumbo-frame network, whereas a switch port
+	// without jumbo frames would drop every chunk.
 	maxMTU = 1500
 )
 
-// Route is a way to a network: by a router, or on the link itself when Via is zero.
+// Route leads to a network through a router, or directly on the link when Via is zero.
 type Route struct {
 	To  netip.Prefix
 	Via netip.Addr
@@ -29,9 +28,9 @@ func (r Route) String() string {
 	return r.To.String() + " via " + r.Via.String()
 }
 
-// ways reads the MTU and the routes. A list of routes stands in place of the router
-// (RFC 3442), unless nothing of it can be read.
-func (l *Lease) ways(opts map[byte][]byte) {
+// readRouting reads the MTU and the routes. Routes replace the router option (RFC 3442), unless
+// none is valid.
+func (l *Lease) readRouting(opts map[byte][]byte) {
 	if b := opts[optMTU]; len(b) == 2 {
 		l.MTU = min(int(binary.BigEndian.Uint16(b)), maxMTU)
 	}
@@ -44,8 +43,8 @@ func (l *Lease) ways(opts map[byte][]byte) {
 	}
 }
 
-// readRoutes reads option 121: of each network the length of its mask, as many bytes as
-// that covers, and a router. Behind a mistake nobody knows where the next one begins.
+// readRoutes reads option 121: prefix length, prefix and router for each network. Nothing after a
+// malformed entry can be parsed.
 func (l *Lease) readRoutes(b []byte) {
 	for len(b) > 0 {
 		bits := int(b[0])

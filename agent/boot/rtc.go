@@ -13,7 +13,7 @@ import (
 // next boot (CONFIG_RTC_HCTOSYS_DEVICE).
 const rtcDevice = "/dev/rtc0"
 
-// rtcSlack is how far the hardware clock may be off the system's: it tells whole seconds.
+// rtcSlack is how far the hardware clock may be off the system's: it counts whole seconds.
 const rtcSlack = 5 * time.Second
 
 // Requests of linux/rtc.h.
@@ -40,9 +40,9 @@ func (r rtcTime) time() time.Time {
 	return time.Date(int(r.year)+1900, time.Month(r.month+1), int(r.day), int(r.hour), int(r.min), int(r.sec), 0, time.UTC)
 }
 
-// SetHardwareClock sets the machine's hardware clock to the system's time, in UTC, when it
-// is off. An installed system begins with it: under an empty battery its certificates and
-// package lists would not be valid until it has found a time server.
+// SetHardwareClock sets the machine's hardware clock to the system's time, in UTC, when it is off.
+// An installed system starts from it: with a dead battery its certificates and package lists would
+// not be valid until it has found a time server.
 func SetHardwareClock(say Say) {
 	f, err := os.Open(rtcDevice)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -62,7 +62,7 @@ func SetHardwareClock(say Say) {
 }
 
 func setRTC(now func() time.Time, ask func(request uintptr, t *rtcTime) error, say Say) {
-	was := "without a valid time" // what a clock says that has lost its power
+	was := "without a valid time" // the clock has lost power
 	var held rtcTime
 	if err := ask(rtcReadTime, &held); err == nil {
 		if off := held.time().Sub(now()); off.Abs() <= rtcSlack {

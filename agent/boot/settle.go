@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Times of Settle. Adapters scan their ports after their driver is loaded, and
-// say nowhere when they are done.
+// Times of Settle. Adapters scan their ports after their driver is loaded, and do not signal when
+// they are done.
 const (
 	settleStep  = 200 * time.Millisecond
 	settleQuiet = time.Second      // with a disk: no new one for so long
@@ -16,9 +16,8 @@ const (
 	settleMost  = 60 * time.Second
 )
 
-// Settle waits until the disks of the machine have shown themselves: until none
-// was added for a while. rescan is called at each look, to load drivers of what
-// appears.
+// Settle waits until no new disk has appeared for a while. It calls rescan on each poll to load
+// drivers for new devices.
 func Settle(ctx context.Context, rescan func()) {
 	start := time.Now()
 	last, since := "", start

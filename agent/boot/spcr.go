@@ -10,15 +10,14 @@ import (
 // The kernel writes to one serial line, the first on its command line. A BMC may show
 // another: firmware says which in ACPI's table SPCR (Serial Port Console Redirection).
 
-// lines are the serial lines of a PC by their I/O port, and speeds those of the table by
-// its numbers.
+// lines maps I/O ports to a PC's serial lines, and speeds maps the table's codes to baud rates.
 var (
 	lines  = map[uint64]string{0x3f8: "ttyS0", 0x2f8: "ttyS1", 0x3e8: "ttyS2", 0x2e8: "ttyS3"}
 	speeds = map[byte]uint32{3: syscall.B9600, 4: syscall.B19200, 6: syscall.B57600}
 )
 
-// firmwareLine reads which line that is; it is "" for none that a PC has. A speed that is
-// not told, or not known, is 115200.
+// firmwareLine returns that line, or "" if it is not a standard PC port. The speed defaults to
+// 115200.
 func firmwareLine(spcr []byte) (name string, speed uint32) {
 	const address, baud, io = 40, 58, 1
 	if len(spcr) <= baud || spcr[address] != io {
@@ -30,7 +29,7 @@ func firmwareLine(spcr []byte) (name string, speed uint32) {
 	return lines[binary.LittleEndian.Uint64(spcr[address+4:])], speed
 }
 
-// openFirmwareLine opens the line, unless it is among those that are written to already.
+// openFirmwareLine opens the line, unless it is already a console.
 func (c *consoles) openFirmwareLine() {
 	table, _ := os.ReadFile("/sys/firmware/acpi/tables/SPCR") // without one there is none
 	name, speed := firmwareLine(table)
@@ -53,6 +52,6 @@ func (c *consoles) openFirmwareLine() {
 	}
 	t := syscall.Termios{Oflag: syscall.OPOST | syscall.ONLCR, Cflag: speed | syscall.CS8 | syscall.CREAD | syscall.CLOCAL, Ispeed: speed, Ospeed: speed}
 	_ = raw.Control(func(fd uintptr) {
-		_, _, _ = syscall.Syscall(syscall.SYS_IOCTL, fd, syscall.TCSETS, uintptr(unsafe.Pointer(&t))) // a port that is not there says so at every write
+		_, _, _ = syscall.Syscall(syscall.SYS_IOCTL, fd, syscall.TCSETS, uintptr(unsafe.Pointer(&t))) // writes to a missing port just fail
 	})
 }

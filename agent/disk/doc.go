@@ -1,8 +1,7 @@
-// Package disk reads what lies on a disk, or on an image of one: partition tables,
-// the kinds of file systems and arrays, and files of FAT and ext. It also makes the
-// table that an image gets on the disk it is written to.
+// Package disk reads disks and disk images: partition tables, file system and RAID signatures, and
+// files on FAT and ext. It also writes partition tables and FAT volumes.
 //
-// Import, plan, install and inventory go by this one reader, so that none of them
-// sees partitions that the others do not. It goes by what Linux does and links the
-// standard library alone. Every byte it reads is untrusted.
+// Import, plan, install and inventory share it, so they all see the same partitions. It follows
+// Linux and uses only the standard library. Every byte it reads is untrusted. Its names and read
+// errors end up in plans, so rewording them invalidates approvals.
 package disk

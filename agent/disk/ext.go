@@ -58,7 +58,7 @@ func (v *Volume) Ext() (*Ext, error) {
 	return e, nil
 }
 
-// inode is what of one is needed here.
+// inode holds the fields of an inode that are needed here.
 type inode []byte
 
 func (i inode) kind() uint16  { return binary.LittleEndian.Uint16(i) & 0xf000 }
@@ -94,7 +94,7 @@ func (e *Ext) inode(n uint32) (inode, error) {
 	return b, nil
 }
 
-// unread is why a block is not there.
+// unread returns the reason why a block could not be read.
 func (e *Ext) unread() error {
 	if err := e.v.Err(); err != nil {
 		return err
@@ -102,7 +102,7 @@ func (e *Ext) unread() error {
 	return errExt
 }
 
-// read returns up to limit bytes of a file or folder.
+// read returns up to limit bytes of a file or directory.
 func (e *Ext) read(ino inode, limit int64) ([]byte, error) {
 	out := make([]byte, min(ino.size(), limit, e.v.size))
 	const usesExtents, inline = 0x80000, 0x10000000
@@ -113,7 +113,7 @@ func (e *Ext) read(ino inode, limit int64) ([]byte, error) {
 		copy(out, ino[40:100])
 		return out, nil
 	case flags&usesExtents != 0:
-		// A tree that leads to the same blocks again and again ends here.
+		// This bounds a tree that points to the same blocks repeatedly.
 		budget := 2*int64(len(out)) + 8*e.block
 		return out, e.extents(out, ino[40:100], maxDepth, &budget)
 	}
@@ -126,7 +126,7 @@ func (e *Ext) read(ino inode, limit int64) ([]byte, error) {
 	return out, nil
 }
 
-// extents fills out from a node of a tree of extents. What no extent names is zeros.
+// extents fills out from a node of an extent tree. Holes are zeros.
 func (e *Ext) extents(out, node []byte, depth int, budget *int64) error {
 	le := binary.LittleEndian
 	level := int(le.Uint16(node[6:]))
@@ -205,7 +205,7 @@ func (e *Ext) mapped(out []byte, block uint32, indirect int, next *int64) error 
 	return nil
 }
 
-// names lists a folder with the numbers of its inodes.
+// names lists a directory with the numbers of its inodes.
 func (e *Ext) names(dir inode) (list []extName, err error) {
 	b, err := e.read(dir, maxExtFolder)
 	if err != nil {
@@ -299,8 +299,7 @@ func (e *Ext) ReadFile(path string, limit int64) ([]byte, error) {
 	return e.read(ino, limit)
 }
 
-// List returns what is in a folder. A symbolic link counts as what it is, not as what
-// it leads to.
+// List lists a directory without following the symbolic links in it.
 func (e *Ext) List(path string) ([]Entry, error) {
 	dir, err := e.find(path)
 	if err != nil {

@@ -10,15 +10,15 @@ import (
 	"unicode/utf16"
 )
 
-// FAT reads a FAT12, FAT16 or FAT32 file system. Names are found in any case.
+// FAT reads a FAT12, FAT16 or FAT32 file system. Names are case-insensitive.
 type FAT struct {
 	v        *Volume
 	kind     int   // 12, 16 or 32
 	cluster  int64 // bytes
 	fat      int64 // offset of the first table
-	root     int64 // offset of the fixed root folder (12, 16)
+	root     int64 // offset of the fixed root directory (12, 16)
 	rootLen  int64
-	rootAt   uint32 // first cluster of the root folder (32)
+	rootAt   uint32 // first cluster of the root directory (32)
 	data     int64  // offset of cluster 2
 	clusters uint32
 }
@@ -75,7 +75,7 @@ func (v *Volume) FAT() (*FAT, error) {
 		f.kind = 32
 	}
 	if rootEntries == 0 {
-		f.kind = 32 // small ones are made, too: the number of clusters is only a rule of thumb there
+		f.kind = 32 // small FAT32 volumes exist: the cluster count is only a rule of thumb
 	}
 	if f.kind == 32 && rootEntries != 0 || n > 0x0fffffff {
 		return nil, errNotFAT
@@ -117,8 +117,7 @@ func (f *FAT) valid(c uint32) uint32 {
 	return c
 }
 
-// chain reads the clusters from c on, up to limit bytes. A chain that turns back
-// on itself ends at the limit.
+// chain reads the clusters from c on, up to limit bytes. A chain that loops ends at the limit.
 func (f *FAT) chain(c uint32, limit int64) []byte {
 	var out []byte
 	for c = f.valid(c); c != 0 && int64(len(out)) < limit; c = f.next(c) {
@@ -131,10 +130,10 @@ func (f *FAT) chain(c uint32, limit int64) []byte {
 	return out[:min(int64(len(out)), limit)]
 }
 
-// maxFolder bounds how much of a folder is read.
+// maxFolder bounds how much of a directory is read.
 const maxFolder = 64 << 10
 
-// fatEntry is one name in a folder.
+// fatEntry is one name in a directory.
 type fatEntry struct {
 	name    string
 	folder  bool
@@ -143,7 +142,7 @@ type fatEntry struct {
 	size    uint32
 }
 
-// folder reads the entries of the root (cluster 0) or another folder.
+// folder reads the entries of the root (cluster 0) or another directory.
 func (f *FAT) folder(cluster uint32) []fatEntry {
 	var b []byte
 	switch {
@@ -157,8 +156,8 @@ func (f *FAT) folder(cluster uint32) []fatEntry {
 	return fatEntries(b)
 }
 
-// fatEntries decodes a folder. Long names stand in pieces before their entry,
-// the last piece first.
+// fatEntries decodes a directory. Long names are stored in pieces before their entry, the last piece
+// first.
 func fatEntries(b []byte) []fatEntry {
 	var list []fatEntry
 	var long []uint16
@@ -210,7 +209,7 @@ func shortName(e []byte) string {
 		return Clean(string(bytes.TrimRight(e[:11], " ")))
 	}
 	name, ext := strings.TrimRight(string(e[:8]), " "), strings.TrimRight(string(e[8:11]), " ")
-	// Windows NT and Linux say in these bits that a name was given in small letters.
+	// Windows NT and Linux say in these bits that a name was given in lower case.
 	if e[12]&0x08 != 0 {
 		name = strings.ToLower(name)
 	}
@@ -263,13 +262,13 @@ func (f *FAT) ReadFile(path string, limit int64) ([]byte, error) {
 	return b, nil
 }
 
-// Entry is a name in a folder.
+// Entry is a name in a directory.
 type Entry struct {
 	Name   string
 	Folder bool
 }
 
-// List returns what is in a folder, "" being the root.
+// List returns what is in a directory, "" being the root.
 func (f *FAT) List(path string) ([]Entry, error) {
 	e, err := f.find(path)
 	if err != nil {
@@ -287,7 +286,7 @@ func (f *FAT) List(path string) ([]Entry, error) {
 	return list, nil
 }
 
-// Label is the volume's name in the root folder.
+// Label is the volume's name in the root directory.
 func (f *FAT) Label() string {
 	for _, e := range f.folder(0) {
 		if e.volume {

@@ -19,16 +19,16 @@ const (
 	fatLongName    = 0x0f
 	fatVolumeLabel = 0x08
 	fatArchive     = 0x20
-	// fatClusters12 is the number of clusters from which on a volume is FAT16
-	// (Microsoft's FAT specification 1.03, "FAT type determination").
+	// fatClusters12 is the number of clusters at which a volume becomes FAT16 (Microsoft's FAT
+	// specification 1.03, "FAT type determination").
 	fatClusters12 = 4085
 	fatClusters16 = 65525
 )
 
-// MakeFAT returns a FAT12 or FAT16 volume of size bytes in sectors of sector
-// bytes, named label, holding files in its root directory. hidden is the number
-// of sectors before the volume on its disk, serial the volume's number. The
-// bytes depend on the arguments alone: files carry the first date FAT knows.
+// MakeFAT returns a FAT12 or FAT16 volume of size bytes in sectors of sector bytes, named label,
+// holding files in its root directory. hidden is the number of sectors before the volume on its
+// disk, serial the volume's number. The bytes depend only on the arguments: files carry the first
+// date FAT knows.
 func MakeFAT(size, sector int, hidden uint32, label string, serial uint32, files []File) ([]byte, error) {
 	total := size / sector
 	cluster := max(1, 2048/sector) // sectors
@@ -207,7 +207,7 @@ func shortSum(short []byte) byte {
 	return s
 }
 
-// padName fills a name up with spaces, or cuts it.
+// padName pads a name with spaces, or truncates it.
 func padName(s string, n int) []byte {
 	b := []byte(strings.Repeat(" ", n))
 	copy(b, s)

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// put writes a file below dir, with its folders.
+// put writes a file below dir, with its directories.
 func put(t *testing.T, dir, name string, data []byte) {
 	t.Helper()
 	path := filepath.Join(dir, name)

@@ -8,13 +8,13 @@ import (
 	"slices"
 )
 
-// Target is what an image is to get on the disk that it is written to.
+// Target describes the layout that an image should get on a disk.
 type Target struct {
 	Size  int64 // of the disk, bytes
 	Image int64 // of the image, bytes
 
-	// Seed is the byte at which the partition with the first-boot data begins. With
-	// NoSeed the table gets none; what lies from there on is kept free all the same.
+	// Seed is the byte at which the partition with the first-boot data begins. With NoSeed the table
+	// gets none; the space is still kept free.
 	Seed   int64
 	NoSeed bool
 	SeedID GUID
@@ -44,7 +44,7 @@ type Range struct {
 type ESP struct {
 	Number       uint32 // from 1
 	First, Count uint64 // sectors
-	Unique       GUID   // of an MBR its signature, in the first four bytes
+	Unique       GUID   // for an MBR, its signature in the first four bytes
 	Format       byte   // 1: MBR, 2: GPT; of the table and of Unique
 }
 
@@ -62,21 +62,21 @@ type Fitted struct {
 	windows bool // it finds its system and its loader by the GUIDs of disk and partition
 }
 
-// firstBootIDs are the GUIDs by which Flatcar and Fedora CoreOS know that a disk has not
-// been booted from yet. They give it its own then.
+// firstBootIDs are the GUIDs by which Flatcar and Fedora CoreOS know that a disk has not been
+// booted from yet. They replace them on first boot.
 var firstBootIDs = []GUID{
 	mustGUID("00000000-0000-0000-0000-000000000001"),
 	mustGUID("00000000-0000-4000-a000-000000000001"),
 }
 
-// ErrFull says that the table has no entry left for the first-boot data. The image is
-// sound: it can be written without.
+// ErrFull says that the table has no entry left for the first-boot data. The image is valid and
+// can be written without it.
 var ErrFull = errors.New("no entry is left for the first-boot data")
 
-// Fit makes the table that an image gets on a disk: fitted to the disk's size, with the
-// partition that grows and the one for the first-boot data. head is how the image
-// begins, and t its table. Nothing is written, and import can ask for a disk just large
-// enough to learn what would keep the image from being installed.
+// Fit makes the table that an image gets on a disk: fitted to the disk's size, with the partition
+// that grows and the one for the first-boot data. head is the start of the image and t its table.
+// Nothing is written, and import can ask for a disk just large enough to learn what would keep the
+// image from being installed.
 func Fit(head []byte, t *Table, w Target) (*Fitted, error) {
 	f := &Fitted{Head: bytes.Clone(head)}
 	switch {
@@ -143,7 +143,7 @@ func (f *Fitted) fitGPT(t *Table, w Target) error {
 		if e.first*sector < uint64(table) {
 			return fmt.Errorf("partition %d begins at sector %d, within the partition table", i+1, e.first)
 		}
-		f.windows = f.windows || e.kind == typeReserved || e.kind == typeBasicData // some images of it have none reserved
+		f.windows = f.windows || e.kind == typeReserved || e.kind == typeBasicData // some Windows images have no reserved partition
 		if e.kind == TypeESP && esp < 0 {
 			esp = i
 		}
@@ -191,7 +191,7 @@ func (f *Fitted) fitGPT(t *Table, w Target) error {
 	return nil
 }
 
-// put brings the GPT into the head and the backup.
+// put writes the GPT into the head and the backup.
 func (f *Fitted) put() {
 	f.gpt.fit(f.sectors)
 	copy(f.Head[f.gpt.sector:], f.gpt.header)
@@ -199,9 +199,9 @@ func (f *Fitted) put() {
 	f.BackupOff, f.Backup = f.gpt.backup(f.sectors)
 }
 
-// RenewESP gives the EFI system partition of a GPT another GUID. Firmware knows a disk to
-// start from by that alone: two with the same image answer to the same entry otherwise.
-// That of Windows stays.
+// RenewESP gives the EFI system partition of a GPT another GUID. Firmware identifies a boot disk
+// only by this GUID, so two disks with the same image would match the same entry. Windows keeps
+// its GUID.
 func (f *Fitted) RenewESP(id GUID) {
 	if f.gpt != nil && f.ESP != nil && !f.windows {
 		f.ESP.Unique = id

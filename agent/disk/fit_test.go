@@ -52,11 +52,11 @@ func TestFit(t *testing.T) {
 	gone := bytes.Clone(broken)
 	clear(gone[512 : 34*512])
 	for _, c := range []struct {
-		name  string
-		image []byte
-		wish  Target
-		want  string
-		err   string
+		name   string
+		image  []byte
+		target Target
+		want   string
+		err    string
 	}{
 		{"the older way to grow", gptDisk(image, 512, 128, esp, root), Target{GrowLast: true}, "gpt 1:EFI system:2048+2048 2:Linux:4096+30720 3:" + seed, ""},
 		{"grown as the plan says", gptDisk(image, 512, 128, esp, root), Target{Grow: 2, GrowTo: 15 * mib}, "gpt 1:EFI system:2048+2048 2:Linux:4096+30720 3:" + seed, ""},
@@ -93,7 +93,7 @@ func TestFit(t *testing.T) {
 		{"a GPT that is not there", mbrDisk(image, mbrEntry{kind: mbrProtective, first: 1, count: 1000}), Target{}, "", "no GPT header"},
 		{"nothing", make([]byte, image), Target{}, "", "no disk image"},
 	} {
-		_, disk, err := onDisk(t, c.image, size, c.wish)
+		_, disk, err := onDisk(t, c.image, size, c.target)
 		if c.err != "" {
 			if err == nil || !strings.Contains(err.Error(), c.err) {
 				t.Errorf("%s: %v, want %q", c.name, err, c.err)

@@ -11,7 +11,7 @@ import (
 
 const gptMagic = "EFI PART"
 
-// Where the fields of a GPT header lie (UEFI 2.10, table 5.5).
+// Field offsets in a GPT header (UEFI 2.10, table 5.5).
 const (
 	gptMinHeader   = 92
 	gptHeaderSize  = 12
@@ -88,7 +88,8 @@ func headerCRC(h []byte) uint32 {
 
 func (g *gpt) id() GUID { return GUID(g.header[gptDiskGUID : gptDiskGUID+16]) }
 
-// lastSector is that of the disk which the table was made for: the backup header lies there.
+// lastSector is the last sector of the disk that the table was made for, which holds the backup
+// header.
 func (g *gpt) lastSector() uint64 {
 	le := binary.LittleEndian
 	return max(le.Uint64(g.header[gptMyLBA:]), le.Uint64(g.header[gptAlternate:]))
@@ -162,8 +163,8 @@ func (g *gpt) clone() *gpt {
 	return &gpt{sector: g.sector, header: bytes.Clone(g.header), entries: bytes.Clone(g.entries), size: g.size}
 }
 
-// primary makes the table the one at the disk's start. The entries of one that was read
-// from its backup come behind the header, where all programs put them.
+// primary turns the table into the primary copy. If it was not, its entries go right after the
+// header, as is customary.
 func (g *gpt) primary() {
 	if le := binary.LittleEndian; le.Uint64(g.header[gptMyLBA:]) != 1 {
 		le.PutUint64(g.header[gptMyLBA:], 1)
@@ -171,8 +172,7 @@ func (g *gpt) primary() {
 	}
 }
 
-// fit makes a primary table that of a disk of the given number of sectors, and renews
-// its checksums.
+// fit resizes a primary table to a disk of the given number of sectors and updates its checksums.
 func (g *gpt) fit(sectors uint64) {
 	le := binary.LittleEndian
 	le.PutUint64(g.header[gptAlternate:], sectors-1)

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// GUID is a GUID as it lies on disk: the first three fields are little-endian (UEFI
+// GUID is a GUID as stored on disk: the first three fields are little-endian (UEFI
 // 2.10, appendix A).
 type GUID [16]byte
 
@@ -28,7 +28,7 @@ func ParseGUID(s string) (GUID, error) {
 	return g, nil
 }
 
-// swap turns the first three fields round.
+// swap reverses the byte order of the first three fields.
 func (g *GUID) swap() {
 	g[0], g[1], g[2], g[3] = g[3], g[2], g[1], g[0]
 	g[4], g[5], g[6], g[7] = g[5], g[4], g[7], g[6]
@@ -39,7 +39,7 @@ func (g GUID) String() string {
 		binary.LittleEndian.Uint16(g[4:]), binary.LittleEndian.Uint16(g[6:]), g[8:10], g[10:])
 }
 
-// MakeGUID makes a GUID of words: the same words, the same GUID.
+// MakeGUID derives a GUID from a string, deterministically.
 func MakeGUID(words string) GUID {
 	sum := sha256.Sum256([]byte(words))
 	g := GUID(sum[:16])

@@ -8,8 +8,8 @@ import (
 	"unicode/utf16"
 )
 
-// Identify names what a stretch of a disk holds ("ext4", "vfat", "lvm2"), its container
-// first, and its label. The kind is empty when it is none that is known here.
+// Identify names what a range of a disk holds ("ext4", "vfat", "lvm2"), its container first, and
+// its label. The kind is empty if it is unknown.
 func Identify(r io.ReaderAt, base, size int64) (kind, label string, err error) {
 	v := Open(r, base, size)
 	kind, label = v.Identify()
@@ -25,8 +25,7 @@ type magic struct {
 	label func(v *Volume) string
 }
 
-// magics in the order that decides when several match: containers first, for
-// what lies in them may shine through.
+// magics are in order of precedence: containers first, because their contents may match too.
 var magics = []magic{
 	{"luks", 0, "LUKS\xba\xbe", luksLabel},
 	{"lvm2", 24, "LVM2 001", nil}, // its label is in one of the first four sectors
@@ -136,8 +135,8 @@ func luksLabel(v *Volume) string {
 	return fixedLabel(24, 48)(v)
 }
 
-// swap looks at the end of the first page, which is that of the machine it was made on.
-// One with a system asleep in it says so: that system's open files are there.
+// swap checks the end of the first page, whose size depends on the machine that created it. A
+// hibernation image is reported as such: it holds that system's open files.
 func (v *Volume) swap() string {
 	for page := int64(4096); page <= 65536; page *= 2 {
 		switch b := string(v.at(page-10, 10)); b {
@@ -190,7 +189,7 @@ func extKind(v *Volume) string {
 	return "ext2"
 }
 
-// mdMagic begins the superblock of an array of Linux's.
+// mdMagic begins the superblock of a Linux software RAID.
 const mdMagic = "\xfc\x4e\x2b\xa9"
 
 // md looks for the superblocks that lie at the end: that of version 0.90 in the last

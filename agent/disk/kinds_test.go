@@ -164,7 +164,7 @@ func TestTolerant(t *testing.T) {
 	if kind, _, err := Identify(failing{bytes.NewReader(disk), []int64{8191 - 15}}, 0, 4*mib); kind != "lvm2" || !errors.Is(err, errMedium) {
 		t.Errorf("%q, %v", kind, err)
 	}
-	// A dead disk is not asked for ever.
+	// A dead disk is not asked forever.
 	asked := &counting{}
 	dead := &Tolerant{R: asked}
 	if all := Open(dead, 0, 4*mib).Signatures(); len(all) != 0 || asked.n > maxFailed {

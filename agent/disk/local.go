@@ -7,9 +7,8 @@ import (
 	"strings"
 )
 
-// Alone reports whether the volumes of a kind ("lvm2", "md" or "zfs"), which are all of
-// them on one disk, were seen to belong to nothing that reaches beyond that disk: erasing
-// it then harms no other. In doubt they do not.
+// Alone reports whether a disk's volumes of one kind ("lvm2", "md" or "zfs") depend on no other
+// disk, so that erasing it harms no other. If in doubt, it returns false.
 func Alone(kind string, volumes []*Volume) bool {
 	switch kind {
 	case "lvm2":
@@ -68,8 +67,8 @@ func (v *Volume) lvm() (id string, group []string, ok bool) {
 				group = append(group, physicalVolumes(text)...)
 			}
 		}
-		// A group's text may be on its other volumes alone. What follows the lists says
-		// whether the volume is in use (version, flags).
+		// A group's metadata may be only on its other volumes. What follows the lists says whether the
+		// volume is in use (version, flags).
 		inUse := len(list) < 8 || le.Uint32(list) < 2 || le.Uint32(list[4:])&1 != 0
 		return id, group, places > 0 && (len(group) > 0 || !inUse)
 	}
@@ -79,7 +78,7 @@ func (v *Volume) lvm() (id string, group []string, ok bool) {
 // maxText bounds the description of a group.
 const maxText = 1 << 20
 
-// lvmText returns what a metadata area says; it may begin anew behind the area's header.
+// lvmText returns the text of a metadata area, which may wrap around to just after the header.
 func (v *Volume) lvmText(off uint64) (string, bool) {
 	le := binary.LittleEndian
 	h := v.at(int64(min(off, maxBytes)), 512)
@@ -99,11 +98,11 @@ func (v *Volume) lvmText(off uint64) (string, bool) {
 	return string(text), uint64(len(text)) == size && lvmSum(text) == le.Uint32(h[56:])
 }
 
-// lvmSum is a CRC-32 with a beginning of LVM's own, and not turned over at the end.
+// lvmSum is a CRC-32 with LVM's initial value and no final inversion.
 func lvmSum(b []byte) uint32 { return ^crc32.Update(^uint32(0xf597a6cf), crc32.IEEETable, b) }
 
-// physicalVolumes returns the ids in a group's text, as labels have them. Groups that
-// other machines need, too, name a volume that is nowhere.
+// physicalVolumes returns the ids in a group's text, as labels have them. For a group shared with
+// other machines it includes an id that matches no volume.
 func physicalVolumes(text string) (ids []string) {
 	var sections []string
 	var last string // the name before a brace or an equals sign
@@ -191,7 +190,7 @@ func mdAlone(volumes []*Volume) bool {
 	return len(arrays) > 0
 }
 
-// mdSuperblock finds that of version 1 (linux/raid/md_p.h).
+// mdSuperblock finds a version 1 superblock (linux/raid/md_p.h).
 func (v *Volume) mdSuperblock() ([]byte, bool) {
 	for _, at := range []int64{md10(v.size), 0, 4096} {
 		if sb := v.at(at, 1024); sb != nil && string(sb[:8]) == mdMagic+"\x01\x00\x00\x00" && binary.LittleEndian.Uint64(sb[144:]) == uint64(at/512) {

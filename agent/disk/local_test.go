@@ -42,7 +42,7 @@ func TestLVMThatEndsOnOneDisk(t *testing.T) {
 	group := fmt.Sprintf("lpmostest%d", os.Getpid())
 	lvm("vgcreate", group+"a", dev[0])
 	lvm("vgcreate", group+"b", dev[1], dev[2])
-	for range 12 { // the text about a group moves on with each change, and begins anew
+	for range 12 { // the text about a group moves on with each change, and begins again
 		lvm("vgchange", "--addtag", strings.Repeat("x", 100), group+"b")
 		lvm("vgchange", "--deltag", strings.Repeat("x", 100), group+"b")
 	}

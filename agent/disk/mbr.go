@@ -6,7 +6,7 @@ import (
 	"io"
 )
 
-// Where things lie in a master boot record, and the types that matter here.
+// Offsets in a master boot record, and the partition types used here.
 const (
 	mbrDiskID    = 440
 	mbrTable     = 446
@@ -28,8 +28,7 @@ type mbrEntry struct {
 	count  uint32
 }
 
-// used goes by the length alone, as Linux does: the first entry of a hybrid ISO has
-// type 0.
+// used checks only the length, as Linux does: the first entry of a hybrid ISO has type 0.
 func (e mbrEntry) used() bool { return e.count != 0 }
 
 // end is the first sector after the partition.

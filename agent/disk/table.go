@@ -12,11 +12,9 @@ type Table struct {
 	Kind       string // "gpt", "mbr", or "" where there is none
 	Sector     int    // bytes of a logical sector
 	Partitions []Partition
-	// Free is how many more partitions it has entries for. That of first-boot data
-	// which an earlier install has left counts as free.
+	// Free is the number of unused entries, counting the seed partition of an earlier install.
 	Free int
-	// End is the byte of the disk up to which the table speaks of it. A disk or an
-	// image that ends before it was cut short.
+	// End is the disk size that the table needs, in bytes. A smaller disk or image is truncated.
 	End int64
 	// ID is the GUID of a disk with a GPT.
 	ID GUID
@@ -24,10 +22,10 @@ type Table struct {
 	Signature uint32
 
 	// NoHead says that the first sector is all zeros: neither firmware nor kernel sees
-	// the table then. An install of ours wipes that sector before anything else, and
-	// until the rest is gone people have to see what lies there.
+	// the table then. An LPMOS install wipes that sector before anything else, and
+	// until the rest is gone people have to see what is there.
 	NoHead bool
-	// Primary is why the primary GPT does not serve and its backup was read.
+	// Primary is why the primary GPT is unusable and its backup was read.
 	Primary error
 
 	gpt *gpt
@@ -46,7 +44,7 @@ type Partition struct {
 	Active      bool   // MBR: where a BIOS starts
 }
 
-// End is the first byte behind the partition.
+// End is the first byte after the partition.
 func (p Partition) End() int64 { return p.Start + p.Size }
 
 // ESP reports whether UEFI firmware looks for loaders on it.
@@ -56,29 +54,27 @@ func (p Partition) ESP() bool { return p.Kind == TypeESP || p.ID == mbrESP }
 func (p Partition) Extended() bool { return p.ID == 0x05 || p.ID == 0x0f || p.ID == 0x85 }
 
 // SeedName is the GPT name of the partition that holds the first-boot data, and the
-// marker, of an install of ours.
+// marker, of an LPMOS install.
 const SeedName = "LPMOS-SEED"
 
-// ErrDamaged says that a partition table is there and cannot be believed. Errors that
-// are not of its kind say that something could not be read.
+// ErrDamaged means that a partition table is present but invalid. Other errors are read errors.
 var ErrDamaged = errors.New("the partition table is damaged")
 
 func damaged(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrDamaged, fmt.Sprintf(format, args...))
 }
 
-// maxBytes is the largest disk whose sectors are counted here: no sum of two places on
-// it overflows.
+// maxBytes is the largest disk supported, chosen so that adding two offsets cannot overflow.
 const maxBytes = 1 << 60
 
 // ReadTable reads the partition table of a disk of size bytes. With sector 0 it finds
 // out whether the table is one for sectors of 512 or of 4096 bytes.
 //
 // A GPT counts only under a protective MBR (UEFI 2.10, section 5.2.3, and Linux,
-// block/partitions/efi.c), so that one left over from an earlier use never hides the
-// partitions of the MBR that was written over it. Where the primary GPT is damaged the
-// backup counts, as the specification asks (section 5.3.2). The table is never nil,
-// and holds what could be told, with an error, too.
+// block/partitions/efi.c), so that one left over from an earlier use never hides the partitions of
+// the MBR that was written over it. Where the primary GPT is damaged the backup counts, as the
+// specification asks (section 5.3.2). The table is never nil; on error it holds whatever could be
+// read.
 func ReadTable(r io.ReaderAt, size int64, sector int) (*Table, error) {
 	if sector == 0 {
 		t, err := ReadTable(r, size, 512)
@@ -136,8 +132,8 @@ func (t *Table) readGPT(r io.ReaderAt, size int64) error {
 	sectors := uint64(size) / uint64(t.Sector)
 	g, err := parseGPT(r, 1, sectors, t.Sector)
 	if err != nil {
-		// The backup ends the disk; that of an image which was made larger afterwards
-		// lies where the primary header says, if that much of it is whole.
+		// The backup is in the last sector or, in an image that was enlarged, where the primary header
+		// says, if that field is intact.
 		primary := err
 		places := []uint64{sectors - 1}
 		if h, herr := readAt(r, int64(t.Sector), t.Sector); herr == nil && string(h[:8]) == gptMagic {
@@ -178,8 +174,7 @@ func (t *Table) readGPT(r io.ReaderAt, size int64) error {
 	return nil
 }
 
-// Lost reports whether the table says of the partition what cannot be: its end lies
-// before its start, or beyond any disk.
+// Lost reports whether the entry is impossible: it ends before it starts, or beyond any disk.
 func (p Partition) Lost() bool { return p.Size == 0 }
 
 // readAt returns n bytes of a disk, all of them or an error.

@@ -9,7 +9,7 @@ var (
 	TypeBIOSBoot  = mustGUID("21686148-6449-6e6f-744e-656564454649")
 	TypeLinux     = mustGUID("0fc63daf-8483-4772-8e79-3d69d8477de4")
 	typeBasicData = mustGUID("ebd0a0a2-b9e5-4433-87c0-68b6b72699c7")
-	typeReserved  = mustGUID("e3c9e316-0b5c-4db8-817d-f92df00215ae") // every disk of Windows' own has one
+	typeReserved  = mustGUID("e3c9e316-0b5c-4db8-817d-f92df00215ae") // Windows creates one on every disk
 	linuxTypes    = []GUID{
 		TypeLinux,
 		mustGUID("4f68bce3-e8cd-4db1-96e7-fbcaf984b709"), // root x86-64
@@ -19,7 +19,7 @@ var (
 )
 
 // gptTypeName names the types that people know, and gives the GUID of others. The
-// names are parts of plans: changing one voids approvals.
+// names are parts of plans: changing one invalidates approvals.
 func gptTypeName(kind GUID) string {
 	id := kind.String()
 	if name := gptTypes[id]; name != "" {
@@ -129,8 +129,8 @@ func mbrTypeName(kind byte) string {
 	return fmt.Sprintf("0x%02x", kind)
 }
 
-// Member names the storage that a partition belongs to by its type alone: it keeps no
-// signature that is known here, or keeps it elsewhere. Otherwise it is empty.
+// Member identifies storage by partition type, for kinds without a recognisable signature. It is
+// empty for all others.
 func (p Partition) Member() string {
 	switch p.Type {
 	case "GPFS":

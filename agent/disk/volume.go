@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 )
 
-// Volume is a stretch of a disk that may hold a file system: a partition, or all of it.
+// Volume is a range of a disk that may hold a file system: a partition, or all of it.
 type Volume struct {
 	r    io.ReaderAt
 	base int64
@@ -30,12 +30,11 @@ func Open(r io.ReaderAt, base, size int64) *Volume {
 	if b, err := readAt(r, v.base, int(min(v.size, headBytes))); err == nil {
 		v.head = b
 	}
-	// What of the head is needed is read on its own then, and says whether it can be.
+	// On failure, later reads fetch what they need and report their own errors.
 	return v
 }
 
-// Err is the first read that failed. What was found is good all the same, and more may
-// be there.
+// Err returns the first read error. What was found is still valid, but may be incomplete.
 func (v *Volume) Err() error { return v.err }
 
 // at returns n bytes at an offset, nil when they lie outside or cannot be read.
@@ -59,9 +58,9 @@ func (v *Volume) at(off int64, n int) []byte {
 // has reports whether the bytes at an offset are these.
 func (v *Volume) has(off int64, want string) bool { return string(v.at(off, len(want))) == want }
 
-// Tolerant reads a disk that may be failing: zeros stand for what cannot be read, so
-// that the rest can still be told, and Failed says that there is such a place. A disk may
-// take minutes to give up on a sector, so it is not asked for ever.
+// Tolerant reads a disk that may be failing. Unreadable sectors read as zeros, so that the rest
+// can be identified, and Failed reports them. A disk may take minutes to give up on a sector, so
+// attempts are limited.
 type Tolerant struct {
 	R   io.ReaderAt
 	Now func() time.Time // time.Now if nil
@@ -105,9 +104,8 @@ func (t *Tolerant) known(b []byte, off int64) (is bool) {
 	return is
 }
 
-// sectors reads what it can of a page that cannot be read as a whole, and reports whether
-// that is anything. Where the kernel keeps whole pages none of its sectors can be had: two
-// are enough to tell.
+// sectors reads a failed page sector by sector and reports whether any succeeded. If the kernel
+// caches whole pages they all fail, and two attempts are enough to tell.
 func (t *Tolerant) sectors(b []byte, off int64) (some bool) {
 	failed := 0
 	each(b, off, sectorBytes, func(b []byte, off int64) {
@@ -131,7 +129,7 @@ func (t *Tolerant) sectors(b []byte, off int64) (some bool) {
 	return some
 }
 
-// errGivenUp stands for what is not asked for any more.
+// errGivenUp is returned for reads that are no longer attempted.
 var errGivenUp = errors.New("the disk is failing")
 
 func (t *Tolerant) read(b []byte, off int64) error {
@@ -151,7 +149,7 @@ func (t *Tolerant) read(b []byte, off int64) error {
 	return err
 }
 
-// each cuts a stretch of a disk where multiples of size lie.
+// each splits a range at multiples of size.
 func each(b []byte, off, size int64, f func(b []byte, off int64)) {
 	for len(b) > 0 {
 		n := min(size-off%size, int64(len(b)))
@@ -166,9 +164,8 @@ func (t *Tolerant) Failed() (off int64, err error) { return t.place, t.err }
 // MaxString is how much of a string from a disk or firmware is kept, in bytes.
 const MaxString = 128
 
-// Clean makes a string from a disk fit to keep and show: what can be printed, one space
-// between words, capped. Nodes clean what they are told by the same measure: a label
-// that they altered would never again be the approved one.
+// Clean sanitises a string from a disk: printable characters, single spaces, limited length. Nodes
+// apply the same rules: a label that they altered would never match the approved one.
 func Clean(s string) string {
 	var b strings.Builder
 	space := false

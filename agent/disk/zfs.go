@@ -49,7 +49,7 @@ func (l *nvList) read(prefix string, depth int) {
 			l.bad = true
 			return
 		}
-		l.rest = rest[8:size] // a list in it ends with it, or lists would be read again and again
+		l.rest = rest[8:size] // bound nested lists by their parent, or they could be read repeatedly
 		name := prefix + l.text()
 		kind, count := l.word(), l.word()
 		switch {
@@ -85,7 +85,7 @@ func (l *nvList) word() uint32 {
 	return 0
 }
 
-// text is a length and as many bytes, filled up to a multiple of four.
+// text is a length and as many bytes, padded to a multiple of four.
 func (l *nvList) text() string {
 	n := l.word()
 	if n > 4096 {

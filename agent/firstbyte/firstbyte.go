@@ -1,10 +1,9 @@
-// Package firstbyte lets one port speak TLS and plain HTTP: the first byte that
-// comes says which. Firmware knows no certificates and asks without TLS; an agent
-// knows its cluster and asks with it; and neither has to be told a second port.
+// Package firstbyte serves TLS and plain HTTP on one port, telling them apart by the first byte.
+// Firmware has no certificates and uses plain HTTP, agents use TLS, and neither needs a second
+// port.
 //
-// A connection is handed on only when it has said something or, for TLS, when the
-// handshake is done. Until then it is an unknown client's, has a few seconds, and there
-// are so many of one address and no more.
+// A connection is passed on after its first byte or, for TLS, after the handshake. Until then it
+// has a short timeout and counts against a per-address limit.
 package firstbyte
 
 import (
@@ -19,7 +18,7 @@ import (
 	"time"
 )
 
-// What unknown clients get, unless a Config says otherwise.
+// Default limits for pending connections.
 const (
 	patience = 5 * time.Second
 	perIP    = 32
@@ -34,7 +33,7 @@ const handshake = 0x16
 type Config struct {
 	TLS      *tls.Config
 	Patience time.Duration // for the first byte and the handshake; 0: 5 s
-	PerIP    int           // unknown clients of one address at a time; 0: 32
+	PerIP    int           // pending connections per address; 0: 32
 }
 
 // Listener is a net.Listener of *tls.Conn and of plain connections.
@@ -47,9 +46,9 @@ type Listener struct {
 	stop  context.CancelFunc
 	err   error // why it ended; set before done is closed
 
-	mu        sync.Mutex
-	strangers map[netip.Addr]int
-	total     int
+	mu      sync.Mutex
+	pending map[netip.Addr]int
+	total   int
 }
 
 // New takes over a TCP listener.
@@ -60,13 +59,13 @@ func New(l net.Listener, cfg Config) *Listener {
 	if cfg.PerIP == 0 {
 		cfg.PerIP = perIP
 	}
-	b := &Listener{Listener: l, cfg: cfg, ready: make(chan net.Conn), done: make(chan struct{}), strangers: map[netip.Addr]int{}}
+	b := &Listener{Listener: l, cfg: cfg, ready: make(chan net.Conn), done: make(chan struct{}), pending: map[netip.Addr]int{}}
 	b.end, b.stop = context.WithCancel(context.Background())
 	go b.listen()
 	return b
 }
 
-// Accept gives the next connection that has said what it is.
+// Accept returns the next connection whose protocol is known.
 func (l *Listener) Accept() (net.Conn, error) {
 	select {
 	case c := <-l.ready:
@@ -76,13 +75,13 @@ func (l *Listener) Accept() (net.Conn, error) {
 	}
 }
 
-// Close ends the listener, and what has not said anything yet.
+// Close closes the listener and the pending connections.
 func (l *Listener) Close() error {
 	l.stop()
 	return l.Listener.Close()
 }
 
-// listen lets unknown clients in until the listener ends.
+// listen accepts connections until the listener is closed.
 func (l *Listener) listen() {
 	defer close(l.done)
 	for {
@@ -109,7 +108,7 @@ func (l *Listener) listen() {
 	}
 }
 
-// greet finds out what an unknown client speaks, and hands it on.
+// greet detects the protocol of a connection and passes it on.
 func (l *Listener) greet(raw net.Conn, from netip.Addr) {
 	ctx, cancel := context.WithTimeout(l.end, l.cfg.Patience)
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
@@ -138,8 +137,8 @@ func (l *Listener) introduce(ctx context.Context, raw net.Conn) (net.Conn, error
 	return c, c.HandshakeContext(ctx)
 }
 
-// peek looks at the first byte. It stays where it is, so that a plain connection is
-// the kernel's own, which sends files without our copying them.
+// peek reads the first byte without consuming it, so that a plain connection needs no wrapper and
+// can use sendfile.
 func peek(c net.Conn) (byte, error) {
 	sc, ok := c.(syscall.Conn)
 	if !ok {
@@ -167,15 +166,15 @@ func peek(c net.Conn) (byte, error) {
 	return b[0], nil
 }
 
-// enter takes a place among the unknown clients, if there is one for this address.
+// enter registers a pending connection, unless its address is over the limit.
 func (l *Listener) enter(from netip.Addr) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.total >= overall || l.strangers[from] >= l.cfg.PerIP {
+	if l.total >= overall || l.pending[from] >= l.cfg.PerIP {
 		return false
 	}
 	l.total++
-	l.strangers[from]++
+	l.pending[from]++
 	return true
 }
 
@@ -183,8 +182,8 @@ func (l *Listener) leave(from netip.Addr) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.total--
-	if l.strangers[from]--; l.strangers[from] == 0 {
-		delete(l.strangers, from)
+	if l.pending[from]--; l.pending[from] == 0 {
+		delete(l.pending, from)
 	}
 }
 

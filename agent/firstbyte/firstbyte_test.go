@@ -132,7 +132,7 @@ func TestSilentConnectionsAreCut(t *testing.T) {
 			_, _ = io.WriteString(c, says) // it may have been cut already
 			all = append(all, c)
 			if n := l.count(); n > perIP {
-				t.Fatalf("%d strangers of one address are let in", n)
+				t.Fatalf("%d pending connections of one address are let in", n)
 			}
 		}
 		for i, c := range all {

@@ -1,8 +1,7 @@
-// Package grant is the permission to erase, as a machine checks it before it
-// believes it. A node sends it signed by a key that the cluster's authority has
-// certified for this alone; the machine knows that authority by its pin. So what a
-// disk is erased on is the cluster's word, whoever carries it: neither a node's
-// certificate nor what was overheard an hour ago makes a grant.
+// Package grant verifies the permission to erase on the machine. A grant is signed with a key that
+// the cluster's pinned certificate authority has certified for only this purpose. So only the
+// cluster can have a disk erased, whoever delivers the grant: neither a node's certificate nor a
+// replay of an old grant will do.
 package grant
 
 import (
@@ -19,15 +18,14 @@ import (
 )
 
 const (
-	// ahead is how far the clock of the node that signed may be before the machine's,
-	// which it has from the node that it booted from.
+	// ahead is how far the signing node's clock may be ahead of the time that the machine got at boot.
 	ahead = 15 * time.Minute
 	// maxLife is more than any node gives.
 	maxLife = time.Hour
 )
 
-// ErrEnded says that a grant was good and is not any more. Nothing is lost by it: the
-// node gives another for as long as the approval stands.
+// ErrEnded means that a grant has expired. The node issues a new one as long as the approval is
+// valid.
 var ErrEnded = errors.New("the grant has expired")
 
 // Checker opens the grants for one machine.
@@ -35,16 +33,14 @@ type Checker struct {
 	verify *pin.Verifier
 
 	mu    sync.Mutex
-	epoch uint64 // the newest that a good grant was of
+	epoch uint64 // the newest seen in a valid grant
 }
 
-// NewChecker believes what the authority of the verifier stands for.
+// NewChecker returns a checker that trusts the verifier's certificate authority.
 func NewChecker(v *pin.Verifier) *Checker { return &Checker{verify: v} }
 
-// Open gives the grant, if it is one for this machine at this time. Whoever is
-// about to write the first byte asks allowed, which says when the grant has ended
-// since: time goes on while an image is waited for. It goes by the clock that
-// nobody can set.
+// Open returns the grant if it is valid for this machine now. Call allowed before the first write:
+// the grant may expire while waiting for an image. It uses the monotonic clock.
 func (c *Checker) Open(signed *wire.SignedGrant, machineID string) (g wire.Grant, allowed func() error, err error) {
 	received := c.verify.Now()
 	if signed == nil {
@@ -87,7 +83,7 @@ func (c *Checker) checkSignature(s wire.SignedGrant) error {
 	return nil
 }
 
-// check compares a grant that is the cluster's with this machine and this time.
+// check compares an authentic grant with this machine and the current time.
 func (c *Checker) check(g wire.Grant, machineID string, now time.Time) error {
 	issued, life := time.Unix(g.Issued, 0), time.Duration(g.Lifetime)*time.Second
 	switch {

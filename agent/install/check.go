@@ -52,8 +52,8 @@ func (in *installer) openDisk() error {
 	if err := in.claim(paths); err != nil {
 		return err
 	}
-	// The list is older than the claim: a disk may have been changed for another
-	// under its name. From here on the name is held, so looking again is final.
+	// A disk may have been swapped between listing and claiming it. The claim pins the name, so this
+	// second check is final.
 	if paths, err = in.paths(); err != nil {
 		return err
 	}
@@ -71,7 +71,7 @@ func (in *installer) openDisk() error {
 	return nil
 }
 
-// checkContents compares what lies on the disk with the plan, unless it is this
+// checkContents compares what is on the disk with the plan, unless it is this
 // very grant that has begun to overwrite it.
 func (in *installer) checkContents() error {
 	old, found, err := readJournal(in.disk)
@@ -89,8 +89,8 @@ func (in *installer) checkContents() error {
 		}
 	}
 	if found && sameWork(old.Marker, mine) && old.PlanHash == in.Grant.PlanHash && headClean {
-		// Nothing but this install makes a disk with this journal and no
-		// head, and it did so with the contents compared.
+		// Only this install leaves this journal with a zeroed first sector, and it compared the contents
+		// first.
 		in.begun, in.resume = true, old.State != stateWiping
 		return nil
 	}
@@ -113,17 +113,15 @@ func (in *installer) checkContents() error {
 	return nil
 }
 
-// sameWork reports whether two grants are for the same run of the same task. A
-// machine that is started again while it installs gets another for it, which is
-// issued later.
+// sameWork reports whether two grants are for the same run of the same task. A machine that
+// reboots during an install gets a newer grant for it.
 func sameWork(a, b wire.Marker) bool {
 	a.Issued, b.Issued = 0, 0
 	return a == b
 }
 
-// spent tells whether what an earlier grant left on the disk, finished or not,
-// shows that mine is no longer good. What the person saw who approved is not later
-// than the approval, whatever the clock said when it was installed.
+// spent checks whether what another grant left on the disk, finished or not, invalidates mine. An
+// install that the approver saw predates the approval, whatever its timestamp.
 func (in *installer) spent(left, mine wire.Marker, finished bool) error {
 	seen := in.plan.Erase.Contents.Marker
 	switch {
@@ -169,7 +167,7 @@ func (in *installer) checkImage(ctx context.Context) error {
 	in.fetch = &fetcher{
 		src: in.Source, task: in.Grant.TaskID, image: digest, man: man,
 		workers: in.workers, stall: in.StallTimeout, after: in.after,
-		meter: in.meter, pool: in.pool, logf: in.logf,
+		meter: in.meter, buffers: in.buffers, logf: in.logf,
 	}
 	var first []byte
 	for _, name := range man.Chunks {
@@ -187,7 +185,7 @@ func (in *installer) checkImage(ctx context.Context) error {
 	return in.planBoot(first, in.imageEnd(ctx))
 }
 
-// planBoot makes the partition table and the seed. end reads the image behind its first
+// planBoot makes the partition table and the seed. end reads the image after its first
 // chunk.
 func (in *installer) planBoot(first []byte, end io.ReaderAt) error {
 	var err error

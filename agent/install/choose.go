@@ -14,7 +14,7 @@ import (
 type Candidate struct {
 	wire.Disk
 	Path  string // to open it by: "/dev/sda"
-	InUse string // why it must not be written: "mounted on /mnt"; empty if nothing speaks against it
+	InUse string // why it must not be written ("mounted on /mnt"), or empty
 }
 
 // find returns the paths to the one disk that has the approved identity. Where the
@@ -33,8 +33,8 @@ func find(disks []Candidate, want wire.DiskID) ([]Candidate, error) {
 	if len(found) == 0 {
 		return nil, fail(wire.CodePlanMismatch, nil, "the approved disk %s is not in this machine; it has %s", describe(want), describeAll(disks))
 	}
-	// A WWN belongs to one disk (T10 SPC, VPD page 83h): whoever shows the same one twice
-	// is seen twice, as dual-ported SAS disks and Fibre Channel LUNs are.
+	// A WWN belongs to one disk (T10 SPC, VPD page 83h): a duplicate is a second path, as with
+	// dual-ported SAS disks and Fibre Channel LUNs.
 	for _, c := range found[1:] {
 		if c.WWN == "" || c.ID() != found[0].ID() {
 			return nil, fail(wire.CodePlanMismatch, nil, "%d disks match %s: %s", len(found), describe(want), describeAll(found))
@@ -92,7 +92,7 @@ func matches(have, want wire.DiskID) bool {
 		(want.Path == "" || have.Path == want.Path)
 }
 
-// diskName is a disk as people look for it: where the kernel has it, and what its label says.
+// diskName names a disk for people: its kernel name and what is printed on its label.
 func diskName(c Candidate) string {
 	switch id := c.ID(); {
 	case id.Serial != "":
@@ -131,7 +131,7 @@ func describeAll(disks []Candidate) string {
 	return strings.Join(parts, "; ")
 }
 
-// openFailed words why a disk could not be opened.
+// openFailed explains why a disk could not be opened.
 func openFailed(c Candidate, err error) error {
 	if errors.Is(err, syscall.EBUSY) || errors.Is(err, syscall.EWOULDBLOCK) {
 		return fail(wire.CodeDiskBusy, err, "%s is in use (mounted, in an array or being installed)", diskName(c))
@@ -139,12 +139,10 @@ func openFailed(c Candidate, err error) error {
 	return fail(wire.CodeDiskError, err, "%s cannot be opened for writing", diskName(c))
 }
 
-// sameContents compares what lies on the disk with what the person approving
-// was shown. Both come as JSON, which knows no difference between an empty list
-// and none.
+// sameContents compares what is on the disk with what the person approving was shown. Both come
+// as JSON, which does not distinguish between an empty list and none.
 func sameContents(now, then wire.Contents) bool {
-	// What ends on the disk is seen by looking at the rest; nodes of the release before this
-	// do not keep it.
+	// Local is derived from the rest, and nodes of the previous release do not store it.
 	now.Local, then.Local = nil, nil
 	return bytes.Equal(mustJSON(now), mustJSON(then))
 }

@@ -16,11 +16,11 @@ import (
 
 const chunkBytes = wire.ChunkBytes
 
-// maxWire bounds the bytes read for one chunk: gzip adds a few bytes to what it
+// maxTransfer bounds the bytes read for one chunk: gzip adds a few bytes to what it
 // cannot compress, never a quarter.
-const maxWire = chunkBytes + chunkBytes/4
+const maxTransfer = chunkBytes + chunkBytes/4
 
-// errBadChunk marks bytes that are not the chunk they were said to be.
+// errBadChunk marks data that does not match the chunk's digest.
 var errBadChunk = errors.New("bad chunk")
 
 // inflater turns gzip members into chunks; a worker keeps one.
@@ -29,9 +29,9 @@ type inflater struct {
 	z  gzip.Reader
 }
 
-// chunk reads one gzip member from r into raw, which is as long as the chunk,
-// and checks it against the chunk's name. Anything else than exactly this chunk
-// is an error that wraps errBadChunk, or the error of r.
+// chunk reads one gzip member from r into raw, which is as long as the chunk, and checks it
+// against the chunk's name. Anything other than exactly this chunk is an error that wraps
+// errBadChunk, or the error of r.
 func (f *inflater) chunk(r io.Reader, name string, raw []byte) error {
 	if f.in == nil {
 		f.in = bufio.NewReaderSize(nil, 64<<10)
@@ -63,7 +63,7 @@ func (f *inflater) chunk(r io.Reader, name string, raw []byte) error {
 	return nil
 }
 
-// inflateError words what is wrong with a member.
+// inflateError explains what is wrong with a member.
 func inflateError(err error) error {
 	switch {
 	case errors.Is(err, errBadChunk):
@@ -80,8 +80,7 @@ func digest(raw []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// body reads from a source, counts, gives up when nothing comes for a while and
-// refuses to read for ever.
+// body counts the bytes of a source and enforces a stall timeout and a size limit.
 type body struct {
 	r     io.Reader
 	n     uint64
@@ -102,7 +101,7 @@ func (b *body) Read(p []byte) (int, error) {
 }
 
 // fetchChunk gets one chunk from src into raw and returns the bytes that came
-// over the wire, also with an error. A source that sends nothing for stall is
+// over the network, also with an error. A source that sends nothing for stall is
 // given up.
 func fetchChunk(ctx context.Context, s Source, f *inflater, src wire.ChunkSource, name string, raw []byte, stall time.Duration) (uint64, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -121,14 +120,14 @@ func fetchChunk(ctx context.Context, s Source, f *inflater, src wire.ChunkSource
 			rc.Close()
 		}
 	}()
-	b := &body{r: rc, limit: maxWire, alive: func() { timer.Reset(stall) }}
+	b := &body{r: rc, limit: maxTransfer, alive: func() { timer.Reset(stall) }}
 	if err := f.chunk(b, name, raw); err != nil {
 		return b.n, causeOf(ctx, err)
 	}
 	return b.n, nil
 }
 
-// causeOf prefers the reason a context was given up over what followed from it.
+// causeOf prefers the cause of a cancellation to the error that resulted from it.
 func causeOf(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); cause != nil {
 		return cause

@@ -24,7 +24,7 @@ type Device interface {
 	// DropCache makes later reads come from the medium, as far as the kernel
 	// can be made to.
 	DropCache()
-	// Reread has the kernel read the partition table anew.
+	// Reread has the kernel read the partition table again.
 	Reread() error
 	// Size is the capacity in bytes and Sector the logical sector size.
 	Size() int64
@@ -57,10 +57,9 @@ type fileDevice struct {
 	noPunch  atomic.Bool // the disk cannot zero by itself
 }
 
-// OpenDevice opens the disk at path for itself alone: a block device that is
-// mounted, part of an array or otherwise claimed is refused, and a lock keeps
-// well-behaved others away. sector is the logical sector size to assume for a
-// plain file; a block device is asked for its own.
+// OpenDevice opens the disk at path exclusively: a block device that is mounted, part of an array
+// or otherwise claimed is refused, and a lock keeps well-behaved others away. sector is the
+// logical sector size to assume for a plain file; a block device is asked for its own.
 func OpenDevice(path string, sector int) (Device, error) {
 	st, err := os.Stat(path)
 	if err != nil {
@@ -123,7 +122,7 @@ func (d *fileDevice) Close() error {
 	return d.f.Close() // drops the claim and the lock
 }
 
-// canDirect reports whether a transfer may go past the page cache.
+// canDirect reports whether a transfer may bypass the page cache.
 func (d *fileDevice) canDirect(p []byte, off int64) bool {
 	return d.direct != nil && !d.noDirect.Load() && len(p) > 0 &&
 		len(p)%directAlign == 0 && off%directAlign == 0 &&
@@ -230,17 +229,17 @@ func alignedBuffer(n int) []byte {
 	return b[skip : skip+n : skip+n]
 }
 
-// chunkPool keeps chunk buffers for reuse.
-type chunkPool struct{ p sync.Pool }
+// chunkBuffers keeps chunk buffers for reuse.
+type chunkBuffers struct{ p sync.Pool }
 
-func (c *chunkPool) get(n int) []byte {
+func (c *chunkBuffers) get(n int) []byte {
 	if b, ok := c.p.Get().(*[]byte); ok {
 		return (*b)[:n]
 	}
 	return alignedBuffer(max(n, chunkBytes))[:n]
 }
 
-func (c *chunkPool) put(b []byte) {
+func (c *chunkBuffers) put(b []byte) {
 	b = b[:cap(b)]
 	c.p.Put(&b)
 }

@@ -30,8 +30,8 @@ type Source interface {
 	Fetch(ctx context.Context, url string) (io.ReadCloser, error)
 }
 
-// fetcher gets chunks by number. It lives as long as the install, since what is
-// here and what was bad is told with the next request.
+// fetcher gets chunks by number. It lives as long as the install, because each request reports the
+// chunks received and failed since the last.
 type fetcher struct {
 	src     Source
 	task    string
@@ -41,7 +41,7 @@ type fetcher struct {
 	stall   time.Duration
 	after   func(time.Duration) <-chan time.Time
 	meter   *meter
-	pool    *chunkPool
+	buffers *chunkBuffers
 	logf    func(string, ...any)
 
 	got []int
@@ -107,7 +107,7 @@ func (f *fetcher) run(ctx context.Context, want []int, sink func(i int, raw []by
 				f.trouble(fmt.Sprintf("waiting for the node: %v", err))
 				pause = max(backoff(failures), 250*time.Millisecond)
 			case len(sources) == 0:
-				failures++ // so that the next chunk takes the message back
+				failures++ // so that the next chunk clears the message
 				f.meter.message(fmt.Sprintf("waiting for chunk %d: the node knows no source for it", need[0]))
 			}
 			if err == nil {
@@ -134,8 +134,7 @@ func (f *fetcher) run(ctx context.Context, want []int, sink func(i int, raw []by
 			case r.err != nil && ctx.Err() != nil:
 				return ctx.Err()
 			case r.err != nil:
-				// What a node named that is gone by now says nothing about the sources
-				// another has named since, which need no rest.
+				// A failure of a source from an earlier round is no reason to delay sources named since.
 				if r.round == round {
 					failures++
 				}
@@ -171,7 +170,7 @@ func (f *fetcher) ask(ctx context.Context, need []int) ([]wire.ChunkSource, time
 	f.got, f.bad = nil, nil
 	var use []wire.ChunkSource
 	for _, s := range resp.Fetch {
-		// What was not asked for is not taken, and nothing twice.
+		// Ignore duplicates and chunks that were not requested.
 		if at := slices.Index(need, s.Index); at >= 0 {
 			use = append(use, s)
 			need = slices.Delete(need, at, at+1)
@@ -203,8 +202,8 @@ func (f *fetcher) one(ctx context.Context, z *inflater, src wire.ChunkSource, si
 	if err := ctx.Err(); err != nil {
 		return err, nil
 	}
-	raw := f.pool.get(f.man.ChunkLen(src.Index))
-	defer f.pool.put(raw)
+	raw := f.buffers.get(f.man.ChunkLen(src.Index))
+	defer f.buffers.put(raw)
 	n, err := fetchChunk(ctx, f.src, z, src, f.man.Chunks[src.Index], raw, f.stall)
 	f.meter.fetched(n, err == nil)
 	if err != nil {
@@ -213,7 +212,7 @@ func (f *fetcher) one(ctx context.Context, z *inflater, src wire.ChunkSource, si
 	return nil, sink(src.Index, raw)
 }
 
-// trouble tells people why it takes longer.
+// trouble reports the reason for a delay.
 func (f *fetcher) trouble(message string) {
 	f.logf("%s", message)
 	f.meter.message(message)

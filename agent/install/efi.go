@@ -22,7 +22,7 @@ func loadOption(name string, esp disk.ESP, starts loader) []byte {
 	le.PutUint64(hd[8:], esp.First)
 	le.PutUint64(hd[16:], esp.Count)
 	copy(hd[24:], esp.Unique[:])
-	hd[40], hd[41] = esp.Format, esp.Format // the table's, and what it is known by
+	hd[40], hd[41] = esp.Format, esp.Format // table format and signature type
 
 	file := append([]byte{4, 4, 0, 0}, ucs2(starts.path)...) // media, file path
 	le.PutUint16(file[2:], uint16(len(file)))
@@ -45,7 +45,7 @@ func ucs2(s string) []byte {
 	return append(b, 0, 0)
 }
 
-// bootOption is what has to be known of an entry somebody made.
+// bootOption holds the relevant fields of an existing boot entry.
 type bootOption struct {
 	name    string
 	network bool
@@ -90,9 +90,9 @@ func parseLoadOption(b []byte) (o bootOption, ok bool) {
 	return o, true
 }
 
-// bootOrder puts our entry behind the entry that netbooted this machine, so
-// that the node decides every start, and before everything else. A machine that was
-// started in another way, such as from a stick, keeps the network first if it was so.
+// bootOrder puts our entry after the entry that netbooted this machine, so that the node decides
+// every boot, and before everything else. A machine that was started in another way, such as from
+// a stick, keeps the network first if it was so.
 func bootOrder(order []uint16, current uint16, network func(uint16) bool, ours uint16) []uint16 {
 	order = slices.DeleteFunc(slices.Clone(order), func(n uint16) bool { return n == ours })
 	first := 0

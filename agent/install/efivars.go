@@ -31,9 +31,8 @@ const (
 	fsImmutable = 0x10
 )
 
-// writeBootEntry makes the firmware know the installed system and start it
-// after the network. It uses our own entry again if there is one, and writes
-// nothing that is already as it should be. It returns the entry's name.
+// writeBootEntry registers the installed system with the firmware, after the network entry, and
+// returns the entry's name. It reuses our own entry and skips unchanged variables.
 func writeBootEntry(dir string, esp disk.ESP, starts loader) (string, error) {
 	options, err := readBootOptions(dir)
 	if err != nil {
@@ -82,8 +81,7 @@ func writeBootEntry(dir string, esp disk.ESP, starts loader) (string, error) {
 	return entry, nil
 }
 
-// readBootOptions reads all Boot#### variables. One that is no load option
-// still takes its number.
+// readBootOptions reads all Boot#### variables. An invalid one still occupies its number.
 func readBootOptions(dir string) (map[uint16]bootOption, error) {
 	files, err := os.ReadDir(dir)
 	if err != nil {
@@ -137,8 +135,7 @@ func writeVar(dir, name string, data []byte) error {
 	return errors.Join(err, f.Close())
 }
 
-// clearImmutable is done on a best guess: the variables written here are mostly
-// free to write, and the write itself tells if this one is not.
+// clearImmutable is best effort: most of these variables are writable, and the write fails if not.
 func clearImmutable(path string) {
 	f, err := os.Open(path)
 	if err != nil {

@@ -8,17 +8,17 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// What a disk did not do.
+// The operations that can fail.
 const (
 	cannotRead  = "cannot be read"
 	cannotWrite = "cannot be written"
 	cannotWipe  = "cannot be wiped"
 )
 
-// noPlace stands for a byte where the disk as a whole is meant.
+// noPlace is the offset of an error that concerns the whole disk.
 const noPlace = -1
 
-// ioError is a piece of work that the disk refused, and the byte it was for.
+// ioError is a failed disk operation and its offset.
 type ioError struct {
 	did string
 	at  int64
@@ -28,8 +28,8 @@ type ioError struct {
 func (e *ioError) Error() string { return fmt.Sprintf("byte %d %s: %v", e.at, e.did, e.err) }
 func (e *ioError) Unwrap() error { return e.err }
 
-// diskFailed says that it is the disk that fails, which one, where, and what to do. To try
-// again is no help before that: it would write to the same disk.
+// diskFailed says which disk is failing, where, and what to do first: a retry would write to the
+// same disk.
 func (in *installer) diskFailed(cause error, did string, at int64) error {
 	if at != noPlace {
 		did += fmt.Sprintf(" at byte %d", at)
@@ -37,7 +37,7 @@ func (in *installer) diskFailed(cause error, did string, at int64) error {
 	return fail(wire.CodeDiskError, cause, "%s is failing: it %s; %s, then retry", diskName(in.cand), did, remedy(cause))
 }
 
-// differs says that the disk took what was written and gives something else back.
+// differs is the error for data that reads back differently.
 func (in *installer) differs(at int64) error {
 	return fail(wire.CodeVerifyFailed, nil, "%s is failing: it does not return what was written at byte %d; replace it, then retry", diskName(in.cand), at)
 }

@@ -145,7 +145,7 @@ func TestWhatWasSeenIsNotLaterThanTheGrant(t *testing.T) {
 }
 
 // A machine that is started again within its install gets another grant for it,
-// which is younger, and goes on with it.
+// which is younger, and continues it.
 func TestALaterGrantForTheSameWorkGoesOn(t *testing.T) {
 	src := newSource(t, gptImage(t, 17*mib), 512)
 	disk := newMemDisk(32*mib, 512)

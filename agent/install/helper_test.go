@@ -237,7 +237,7 @@ type memDisk struct {
 	medium     []byte // what has been synced
 	pending    []memWrite
 	writes     int
-	writesLeft int // negative: for ever
+	writesLeft int // negative: forever
 	dead       bool
 	// spoil may change what a write puts on the disk.
 	spoil func(off int64, p []byte) []byte

@@ -11,20 +11,19 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// Options is what an install needs from its surroundings. Grant, Allowed, Source
-// and Disks have to be there; the rest has defaults.
+// Options is what an install needs from its surroundings. Grant, Allowed, Source and Disks are
+// required; the rest has defaults.
 type Options struct {
 	Grant  wire.Grant
 	Source Source
 
-	// Allowed is asked right before the first byte is written, after all that may
-	// take long: an error says that the grant has ended. Without somebody who has
-	// checked the grant nothing is written.
+	// Allowed is called right before the first write, after all slow steps. An error means that the
+	// grant has expired. If it is nil, nothing is written.
 	Allowed func() error
 
 	// Disks lists the machine's disks as they are at the time of the call.
 	Disks func() ([]Candidate, error)
-	// Inspect looks at what lies on a disk; without it a candidate's own
+	// Inspect looks at what is on a disk; without it a candidate's own
 	// Contents count.
 	Inspect func(Candidate) (wire.Contents, error)
 	// Open opens a disk for writing; OpenDevice if nil.
@@ -42,23 +41,21 @@ type Options struct {
 	// StallTimeout is how long a source may send nothing; 30 s if zero.
 	StallTimeout time.Duration
 
-	// Report is told of progress, from one goroutine at a time, and must not
-	// block.
+	// Report receives progress, from one goroutine at a time, and must not block.
 	Report func(wire.Progress)
 	// Logf is given lines for the machine's console.
 	Logf func(format string, args ...any)
-	// Changed is told, after a success, in which places the disk differs from
-	// the image on purpose.
+	// Changed receives, on success, the ranges where the disk differs from the image on purpose.
 	Changed func([]Range)
 
 	Now   func() time.Time                       // time.Now if nil
 	After func(d time.Duration) <-chan time.Time // time.After if nil
 }
 
-// Why a grant is refused that was good once. Nothing was written.
+// Reasons for refusing a grant that was once valid. Nothing was written.
 var (
-	// ErrInstalled says that the disk holds the finished install this very
-	// grant was for: the machine went down before it could tell.
+	// ErrInstalled says that the disk holds the finished install this very grant was for: the machine
+	// went down before it could report it.
 	ErrInstalled error = &wire.TaskError{
 		Code:    wire.CodePlanMismatch,
 		Message: "this grant was already used: its install has finished on this disk",
@@ -93,7 +90,7 @@ type installer struct {
 	espNamed atomic.Bool
 	seed     []byte
 	meter    *meter
-	pool     *chunkPool
+	buffers  *chunkBuffers
 	workers  int
 	logf     func(string, ...any)
 	after    func(time.Duration) <-chan time.Time
@@ -102,11 +99,10 @@ type installer struct {
 // Run installs what the grant says. The caller has already moved the task to
 // installing, and nobody else writes the disk.
 //
-// The error is a *wire.TaskError that says why the task failed, or the
-// context's error when it ended first: the same grant may then be run again and
-// goes on where it stopped. plan_mismatch, disk_too_small and disk_busy mean that
-// this run has written nothing; one before it may have. grant.ErrEnded means that
-// too, and that another grant may be had.
+// The error is a *wire.TaskError that says why the task failed, or the context's error when it
+// ended first: the same grant may then be run again and resumes where it stopped. plan_mismatch,
+// disk_too_small and disk_busy mean that this run has written nothing; one before it may have.
+// grant.ErrEnded means that too, and that another grant can be requested.
 func Run(ctx context.Context, opt Options) error {
 	in := newInstaller(opt)
 	defer func() {
@@ -126,17 +122,17 @@ func Run(ctx context.Context, opt Options) error {
 		err = fail(wire.CodeInternal, err, "the install failed")
 		errors.As(err, &failed)
 	}
-	// The code plan_mismatch says so by itself, and errors of it are told apart.
+	// plan_mismatch already implies this, and its errors are compared by identity.
 	if in.begun || failed.Code == wire.CodePlanMismatch {
 		return err
 	}
-	said := *failed // it may be the source's, which hands it out again
+	said := *failed // copy it: the source may return it again
 	said.Untouched = true
 	return &said
 }
 
 func newInstaller(opt Options) *installer {
-	in := &installer{Options: opt, plan: opt.Grant.Plan, pool: new(chunkPool)}
+	in := &installer{Options: opt, plan: opt.Grant.Plan, buffers: new(chunkBuffers)}
 	in.workers = opt.Workers
 	if in.workers <= 0 {
 		in.workers = 4
@@ -241,7 +237,7 @@ func (in *installer) wipe() error {
 	return nil
 }
 
-// note moves the journal on.
+// note advances the journal.
 func (in *installer) note(s journalState) error {
 	in.journal.State = s
 	if err := in.journal.write(in.disk); err != nil {
@@ -276,10 +272,9 @@ func (in *installer) download(ctx context.Context, have []int) error {
 	return nil
 }
 
-// commit makes the disk one that starts. Everything goes in the order in which
-// it may be cut. The boot record in the first sector is last: neither firmware
-// nor kernel takes a disk without it for one with partitions, and a single
-// sector is there or it is not.
+// commit makes the disk bootable, in an order that is safe to interrupt. The first sector is last:
+// without it neither firmware nor kernel sees partitions, and a single sector is written
+// atomically.
 func (in *installer) commit() error {
 	head := in.table.Head
 	rest := in.disk.Sector()
@@ -303,7 +298,7 @@ func (in *installer) commit() error {
 		}
 	}
 	if err := in.put(0, head[:rest]); err != nil {
-		// Nobody shall start from a disk of which this cannot be told.
+		// A disk that failed verification must not boot.
 		if zerr := errors.Join(in.disk.Zero(0, int64(rest)), in.disk.Sync()); zerr != nil {
 			in.logf("the start of the disk cannot be cleared: %v", zerr)
 		}

@@ -25,7 +25,7 @@ type journalState string
 
 // The states, in their order. Each is on the medium before its work begins.
 const (
-	stateWiping     journalState = "wiping"     // old signatures go; no byte of the image is there
+	stateWiping     journalState = "wiping"     // wiping old signatures; nothing of the image is written
 	stateWriting    journalState = "writing"    // chunks are written; the disk's first sector is zero
 	stateCommitting journalState = "committing" // only the first sector is missing; once it is there, the grant is used
 )
@@ -93,9 +93,8 @@ func readJournal(d Device) (j journal, ok bool, err error) {
 	return j, false, nil
 }
 
-// Finished returns the marker of the install that has made the disk what it is, by the
-// journal alone: where the image's table had no room for the first-boot data, nothing else
-// keeps one. A boot record that somebody has changed since is no longer that install's.
+// Finished returns the marker of the last install from the journal, which is its only record if
+// the table had no room for the seed. It does not count if the boot record has changed since.
 func Finished(r io.ReaderAt, size int64, sector int) *wire.Marker {
 	record := make([]byte, sector)
 	if _, err := r.ReadAt(record, 0); size < reserveBytes || err != nil {

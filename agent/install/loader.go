@@ -38,13 +38,12 @@ const (
 	maxBootCSV = 4 << 10 // bytes of a list; a line has some 150
 )
 
-// findLoader returns what the installed system is to be started by.
+// findLoader returns the boot loader of the installed system.
 //
-// Many distributions have shim under the usual name, and its fallback loader beside it.
-// Started from there, that makes an entry of the distribution's own and puts it first: the
-// machine never asks a node again. The loader in the distribution's own folder leaves the
-// order alone, and the list beside it, made for the fallback, names it (rhboot/shim,
-// fallback.c). Of several the first counts, as there.
+// Many distributions have shim under the usual name, and its fallback loader beside it. The
+// fallback creates its own boot entry and puts it first: the machine never asks a node again. The
+// loader in the distribution's own directory leaves the order alone, and the list beside it, made for
+// the fallback, names it (rhboot/shim, fallback.c). As in shim, the first entry wins.
 func findLoader(esp *disk.FAT) loader {
 	entries, err := esp.List("EFI")
 	if err != nil {
@@ -72,7 +71,7 @@ func findLoader(esp *disk.FAT) loader {
 	if isProgram(esp, "EFI/BOOT/BOOT"+archSuffix()+".EFI") {
 		return usualLoader()
 	}
-	// An image taken from a running machine may have its loader in the vendor's folder alone.
+	// An image taken from a running machine may have its loader only in the vendor's directory.
 	for _, vendor := range vendors {
 		for _, name := range []string{"shim" + archSuffix() + ".efi", "grub" + archSuffix() + ".efi", "systemd-boot" + archSuffix() + ".efi"} {
 			if isProgram(esp, "EFI/"+vendor+"/"+name) {
@@ -83,7 +82,7 @@ func findLoader(esp *disk.FAT) loader {
 	return usualLoader()
 }
 
-// parseBootCSV reads a list: each line has the name of a file in the list's own folder, a
+// parseBootCSV reads a list: each line has the name of a file in the list's own directory, a
 // label, arguments and a comment.
 func parseBootCSV(b []byte) (list []loader) {
 	for line := range strings.FieldsFuncSeq(decodeCSV(b), func(r rune) bool { return r == '\r' || r == '\n' }) {
@@ -158,9 +157,8 @@ func (w writtenDisk) ReadAt(p []byte, off int64) (int, error) {
 	return n, nil
 }
 
-// bootEntry tells UEFI firmware of the system. Where that fails the firmware
-// still finds the loader by its removable-media name, so it is no reason to
-// fail.
+// bootEntry creates the UEFI boot entry. Where that fails the firmware still finds the loader by
+// its removable-media name, so it is no reason to fail.
 func (in *installer) bootEntry() {
 	if in.EFIVars == "" {
 		return

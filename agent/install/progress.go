@@ -7,7 +7,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// speedWindow is the stretch of time a speed is the mean of.
+// speedWindow is the period over which the speed is averaged.
 const speedWindow = 5 * time.Second
 
 // meter keeps the figures of one install and reports them. Its methods may be
@@ -56,7 +56,7 @@ func (m *meter) message(s string) {
 	m.report(m.current)
 }
 
-// recovered takes a message of trouble back.
+// recovered clears the error message.
 func (m *meter) recovered() { m.message(m.doing) }
 
 // at moves the percentage and reports; the caller holds the lock.
@@ -74,9 +74,8 @@ func (m *meter) expect(chunks int) {
 	m.chunks += chunks
 }
 
-// fetched counts bytes that came over the wire, for a chunk that was good or
-// for one that was not. The total is an estimate until the last chunk is here:
-// how far the missing ones were compressed shows only then.
+// fetched counts received bytes, including those of bad chunks. The total is an estimate until the
+// last chunk arrives, because compressed sizes are not known in advance.
 func (m *meter) fetched(bytes uint64, good bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -10,13 +10,13 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// SeedLabel is the volume label by which the seed is found. cloud-init's NoCloud source
-// takes it in small letters and, since 2018, in capitals; FreeBSD's nuageinit looks for
-// /dev/msdosfs/cidata alone.
+// SeedLabel is the volume label by which the seed is found. cloud-init's NoCloud source takes it
+// in lower case and, since 2018, in upper case; FreeBSD's nuageinit looks only for
+// /dev/msdosfs/cidata.
 const SeedLabel = "cidata"
 
-// PhoneHomeName is the file of the seed that holds the URLs the system reports to,
-// one a line, for systems that cloud-init has no part in.
+// PhoneHomeName is the file of the seed that holds the URLs the system reports to, one per line,
+// for systems without cloud-init.
 const PhoneHomeName = "phone-home"
 
 // MarkerName is the file of the seed that holds the wire.Marker.
@@ -83,7 +83,7 @@ func seedFiles(g wire.Grant, bootMAC string) []disk.File {
 // keepOrder keeps the packages of GRUB on Debian and Ubuntu from putting the disk first in
 // the firmware's boot order at each update: the machine would never ask a node again.
 // The question belongs to a package that is not installed, or cloud-init would warn that it
-// cannot configure that one anew.
+// cannot configure that one again.
 const keepOrder = "apt:\n  debconf_selections:\n    lpmos: \"grub2 grub2/update_nvram boolean false\"\n"
 
 // cloudConfig makes a document of keys. cloud-init warns of one without any: its schema
@@ -103,12 +103,10 @@ func homes(g wire.Grant) []string {
 	return append([]string{g.PhoneHome}, g.PhoneAlso...)
 }
 
-// upScript is the installed system's word to whichever node answers first.
-// cloud-init's phone_home knows one URL, and the node behind it may be gone by
-// now. A part of the vendor data that is a script is run whatever the user data
-// says, and what cloud-init itself is written in is the one HTTP client that is
-// there on every system that has it. It stays behind on its own, so that the boot
-// does not wait for a network without nodes.
+// upScript reports the first boot to whichever node answers first; cloud-init's phone_home takes
+// only one URL, and that node may be gone. A script in the vendor data runs whatever the user data
+// says, and Python is the one HTTP client on every system with cloud-init. It runs in the
+// background, so that the boot does not wait on a network without nodes.
 func upScript(instance string, homes []string) string {
 	return `#!/bin/sh
 # Tells a node of LPMOS that this system has come up from its own disk.
@@ -130,16 +128,15 @@ EOF
 `
 }
 
-// quoteAll makes a list that YAML, and Python, take for one of strings.
+// quoteAll formats a list of strings that is valid in both YAML and Python.
 func quoteAll(list []string) string { return string(mustJSON(list)) }
 
-// identity is the part of a cloud-config that says who the system is and who
-// may enter.
+// identity is the part of a cloud-config with the host name and the SSH keys.
 func identity(fb wire.FirstBoot) string {
 	var s string
 	if fb.Hostname != "" {
-		// Distributions differ in which of the two becomes the system's name. With both
-		// each does what its users know.
+		// Distributions differ in which of the two becomes the system's name. Setting both gives each its
+		// usual behaviour.
 		short, _, qualified := strings.Cut(fb.Hostname, ".")
 		s += "hostname: " + quote(short) + "\n"
 		if qualified {
@@ -155,7 +152,7 @@ func identity(fb wire.FirstBoot) string {
 	return s
 }
 
-// instanceID changes with every install, so that cloud-init runs anew.
+// instanceID changes with every install, so that cloud-init runs again.
 func instanceID(g wire.Grant) string { return fmt.Sprintf("%s-%d", g.TaskID, g.Generation) }
 
 // marker is what this grant leaves on the disk.

@@ -95,7 +95,7 @@ type broken struct{}
 
 func (broken) Read([]byte) (int, error) { return 0, errors.New("connection reset by peer") }
 
-// emptyBlocks is a gzip member that goes on for ever without giving a byte.
+// emptyBlocks is a gzip member that goes on forever without giving a byte.
 type emptyBlocks struct{ header bool }
 
 func (e *emptyBlocks) Read(p []byte) (int, error) {
@@ -190,7 +190,7 @@ func TestNoRequestAsksForMoreThanAWindow(t *testing.T) {
 		return wire.NextResponse{}, nil
 	}
 	f := &fetcher{
-		src: src, man: src.man, workers: 3, stall: time.Minute, after: atOnce, pool: new(chunkPool), logf: t.Logf,
+		src: src, man: src.man, workers: 3, stall: time.Minute, after: atOnce, buffers: new(chunkBuffers), logf: t.Logf,
 		meter: &meter{report: func(wire.Progress) {}, now: time.Now},
 	}
 	var sunk atomic.Int64

@@ -36,18 +36,18 @@ type Range = disk.Range
 type table struct {
 	*disk.Fitted
 	seedOff int64
-	kept    string // the GUID of the ESP, as files of the image would name it; "" of an MBR's
+	kept    string // the ESP's GUID as files in the image would spell it; "" for an MBR
 }
 
-// tableSpec is what planTable is to reach.
+// tableSpec is the input of planTable.
 type tableSpec struct {
 	size   int64 // of the disk, bytes
 	sector int
 	image  int64 // size of the image, bytes
 	layout wire.Layout
-	marker wire.Marker // of the install, after which it names what is new
-	// end reads the image where its first chunk does not serve: a damaged table has a
-	// backup in the image's last sectors. It may be nil.
+	marker wire.Marker // of the install; new GUIDs are derived from it
+	// end reads the image beyond its first chunk: a damaged table has a backup in the image's last
+	// sectors. It may be nil.
 	end io.ReaderAt
 }
 
@@ -84,16 +84,16 @@ func planTable(first []byte, w tableSpec) (table, error) {
 // compressing are file systems whose files may not be found by reading the disk.
 var compressing = []string{"btrfs", "bcachefs", "erofs", "f2fs", "luks", "squashfs", "zfs"}
 
-// names reports whether the bytes have a GUID as text: in small letters as udev writes it,
-// or in capitals as loaders do.
+// names reports whether the bytes have a GUID as text: in lower case as udev writes it,
+// or in upper case as loaders do.
 func names(b []byte, id string) bool {
 	return bytes.Contains(b, []byte(id)) || bytes.Contains(b, []byte(strings.ToUpper(id)))
 }
 
-// renewESP gives the EFI system partition a GUID of its own, so that an entry in the
-// firmware for another disk with the same image does not start this one, nor the other way
-// round. It stays where the system names it, as Debian's cloud images do in their
-// /etc/fstab, or may do so where nobody can read it: it would not come up.
+// renewESP gives the EFI system partition a GUID of its own, so that an entry in the firmware for
+// another disk with the same image does not start this one, nor the other way round. The GUID is
+// kept if the system refers to it, as Debian's cloud images do in /etc/fstab, or might in a file
+// system that cannot be searched: it would not boot otherwise.
 func (in *installer) renewESP() {
 	if in.table.kept == "" || in.espNamed.Load() {
 		return
@@ -127,7 +127,7 @@ func (r imageReader) ReadAt(b []byte, off int64) (int, error) {
 	return 0, errors.New("only the image's first chunk is available")
 }
 
-// imageEnd fetches chunks as they are read. Little is read so: a damaged table's backup.
+// imageEnd fetches chunks as they are read. It is only used for a damaged table's backup.
 func (in *installer) imageEnd(ctx context.Context) io.ReaderAt {
 	return &chunkReader{ctx: ctx, in: in, have: map[int][]byte{}}
 }
@@ -171,8 +171,7 @@ func (r *chunkReader) fetch(i int) error {
 	})
 }
 
-// newGUID names a part of the disk after the install that made it: one that goes on
-// after a power cut gives the same.
+// newGUID derives a GUID from the install, so that resuming after a power cut gives the same one.
 func newGUID(what string, m wire.Marker) disk.GUID {
 	return disk.MakeGUID(fmt.Sprintf("lpmos %s %s %d", what, m.TaskID, m.Generation))
 }

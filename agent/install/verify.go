@@ -10,8 +10,8 @@ import (
 
 // chunkOnDisk reads chunk i and reports whether the disk holds it.
 func (in *installer) chunkOnDisk(i int) (bool, error) {
-	raw := in.pool.get(in.man.ChunkLen(i))
-	defer in.pool.put(raw)
+	raw := in.buffers.get(in.man.ChunkLen(i))
+	defer in.buffers.put(raw)
 	if _, err := in.disk.ReadAt(raw, int64(i)*chunkBytes); err != nil {
 		return false, in.diskFailed(err, cannotRead, int64(i)*chunkBytes)
 	}
@@ -65,7 +65,7 @@ func (in *installer) verify(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// put writes bytes for good and reads them back.
+// put writes bytes durably and reads them back.
 func (in *installer) put(off int64, data []byte) error {
 	buf := alignedBuffer(len(data))
 	copy(buf, data)

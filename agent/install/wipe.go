@@ -12,10 +12,9 @@ import (
 // span is a part of the disk, in bytes.
 type span struct{ off, n int64 }
 
-// wipeSpans lists what has to go so that nothing finds an old file system,
-// array or table: both ends of the disk and of every partition that was on it.
-// A MiB holds every signature in use, ZFS's four labels included (two at each
-// end, 512 KiB together). The journal is left alone.
+// wipeSpans lists what must be zeroed so that nothing finds an old file system, array or table:
+// both ends of the disk and of every partition that was on it. A MiB holds every signature in use,
+// ZFS's four labels included (two at each end, 512 KiB together). The journal is left alone.
 func wipeSpans(size int64, old []wire.Partition) []span {
 	journalAt := journalOffset(size)
 	ends := []span{{0, mib}, {size - reserveBytes, reserveBytes}}
@@ -43,14 +42,14 @@ func wipeSpans(size int64, old []wire.Partition) []span {
 	return slices.Compact(out)
 }
 
-// wipe zeroes the spans and looks whether it took. The first sector goes before
-// anything else: a wipe that was cut is known by it.
+// wipe zeroes the spans and verifies them. It starts with the first sector, which is how an
+// interrupted wipe is recognised.
 func wipe(d Device, spans []span, done func(part float64)) error {
 	if err := errors.Join(d.Zero(0, int64(d.Sector())), d.Sync()); err != nil {
 		return &ioError{cannotWipe, 0, err}
 	}
 	for i, s := range spans {
-		// Old tables may name odd places; the disk wants whole sectors.
+		// Old tables may have unaligned offsets; the disk needs whole sectors.
 		sector := int64(d.Sector())
 		end := min((s.off+s.n+sector-1)/sector*sector, d.Size())
 		start := s.off / sector * sector

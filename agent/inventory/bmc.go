@@ -106,7 +106,7 @@ func openIPMI(path string) (*ipmiDevice, error) {
 	return &ipmiDevice{fd: fd}, nil
 }
 
-// ask sends one command to the controller and returns the data behind the
+// ask sends one command to the controller and returns the data after the
 // completion code. It waits no longer than ipmiWait.
 func (d *ipmiDevice) ask(netfn, cmd byte, data []byte) ([]byte, error) {
 	d.msgid++

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Where firmware and shim keep whose signatures they take.
+// The variables in which firmware and shim keep their trusted certificates.
 const (
 	firmwareKeys = "db-d719b2cb-3d3a-4596-a3bc-dad00e67656f"
 	shimKeys     = "MokListRT-605dab50-e046-4300-abb6-3dd810dd8b23" // of the machine's owner, and shim's own
@@ -17,7 +17,7 @@ const x509Signature = "\xa1\x59\xc0\xa5\xe4\x94\xa7\x4a\x87\xb5\xab\x15\x5c\x2b\
 
 const maxBootKeys = 32
 
-// bootKeys are the names of those whose signatures Secure Boot takes on this machine.
+// bootKeys returns the names of the signers that Secure Boot trusts on this machine.
 func (m machine) bootKeys() (names []string) {
 	for _, name := range []string{firmwareKeys, shimKeys} {
 		if v := m.bytes("sys/firmware/efi/efivars/"+name, 128<<10); len(v) > 4 {

@@ -17,14 +17,13 @@ import (
 // headBytes is how much of a disk's start has to be zeros for it to be blank.
 const headBytes = 1 << 20
 
-// unknownData stands among the signatures of a disk that begins with bytes of no
-// kind known here.
+// unknownData is the signature of a disk that starts with unrecognised data.
 const unknownData = "unknown data"
 
-// Contents looks at what lies on a disk of size bytes with the given sector size
-// (0 means 512). It reads the disk's first and last sectors and the start and end of
-// each partition, and never writes. Wherever a signature may lie a sector that cannot be
-// read is said in Unreadable: the disk may hold more than what was found.
+// Contents looks at what is on a disk of size bytes with the given sector size (0 means 512). It
+// reads the disk's first and last sectors and the start and end of each partition, and never
+// writes. An unreadable sector that could hold a signature is reported in Unreadable: the disk may
+// hold more than what was found.
 func Contents(r io.ReaderAt, size int64, sector int) wire.Contents {
 	if sector < 512 || sector > 65536 || sector&(sector-1) != 0 {
 		sector = 512
@@ -42,7 +41,7 @@ func Contents(r io.ReaderAt, size int64, sector int) wire.Contents {
 	return l.Contents
 }
 
-// look is one look at a disk.
+// look is the state of one disk scan.
 type look struct {
 	wire.Contents
 	r    *disk.Tolerant
@@ -51,16 +50,16 @@ type look struct {
 	members map[string][]*disk.Volume // of storage that may reach beyond the disk, by its kind
 }
 
-// whole looks at the table, the partitions and then the disk itself: of a disk that fails,
-// what tells most is read first.
+// whole scans the table, the partitions and then the disk itself, so that on a failing disk the
+// most useful parts are read first.
 func (l *look) whole(sector int) {
 	l.members = map[string][]*disk.Volume{}
 	head := make([]byte, min(headBytes, l.size))
 	_, _ = l.r.ReadAt(head, 0) // it keeps what fails
 	first := disk.Open(l.r, 0, int64(len(head)))
 
-	// A table that is damaged, or announced and not there, is shown as what the boot
-	// record has. The backup of a GPT behind a file system is left from an older use.
+	// A damaged or missing GPT is shown as the MBR has it. A backup GPT after a file system is a
+	// leftover.
 	t, _ := disk.ReadTable(l.r, l.size, sector)
 	if !t.NoHead || t.Primary == nil || len(first.Signatures()) == 0 {
 		l.table(t)
@@ -80,8 +79,8 @@ func (l *look) whole(sector int) {
 	for _, kind := range l.Signatures {
 		l.members[kind] = append(l.members[kind], v)
 	}
-	// Bytes that are of no kind known here are somebody's all the same: a database
-	// on the raw disk, a volume whose header lies elsewhere.
+	// Unrecognised bytes may still be data: a database on the raw disk, or a volume with a detached
+	// header.
 	if l.Table == "" && len(l.Signatures) == 0 && !allBytes(head, 0) {
 		l.Signatures = []string{unknownData}
 	}
@@ -133,7 +132,7 @@ func (l *look) partition(t *disk.Table, p *wire.Partition, os *guess) {
 	l.members[p.Filesystem] = append(l.members[p.Filesystem], v)
 }
 
-// mark keeps what an install of ours has left.
+// mark keeps what an LPMOS install has left.
 func (l *look) mark(m *wire.Marker) {
 	if m != nil {
 		m.MachineID, m.TaskID, m.Image = clean(m.MachineID), clean(m.TaskID), clean(m.Image)
@@ -141,8 +140,8 @@ func (l *look) mark(m *wire.Marker) {
 	}
 }
 
-// unreadable names the first place that could not be read as people look for it. What
-// the kernel calls the disk is no part of it: the same disk has other names next time.
+// unreadable describes the first unreadable location. It omits the kernel's name for the disk,
+// which may change between boots.
 func unreadable(partitions []wire.Partition, place int64, sector int, err error) string {
 	where := fmt.Sprintf("sector %d", place/int64(sector))
 	for _, p := range partitions {
@@ -158,8 +157,8 @@ func unreadable(partitions []wire.Partition, place int64, sector int, err error)
 	return fmt.Sprintf("%s cannot be read: %v", where, err)
 }
 
-// readMarker reads the marker on a seed. That of a disk with an MBR, whose partitions have
-// no names, is known by its label.
+// readMarker reads the marker on a seed. On an MBR disk, whose partitions have no names, the seed
+// is found by its label.
 func readMarker(v *disk.Volume) *wire.Marker {
 	f, err := v.FAT()
 	if err != nil {
@@ -183,7 +182,7 @@ type guess struct {
 	freebsd bool
 }
 
-// look takes what one partition tells.
+// look collects evidence from one partition.
 func (g *guess) look(kind string, v *disk.Volume) {
 	switch kind {
 	case "ntfs", "refs", "bitlocker":
@@ -228,7 +227,7 @@ func osRelease(v *disk.Volume) string {
 	return ""
 }
 
-// loaders are the folders under EFI that installers make for themselves.
+// loaders are the directories under EFI that installers make for themselves.
 var loaders = []struct{ dir, os string }{
 	{"microsoft", "Windows"}, {"debian", "Debian"}, {"ubuntu", "Ubuntu"}, {"fedora", "Fedora"}, {"rocky", "Rocky Linux"},
 	{"almalinux", "AlmaLinux"}, {"centos", "CentOS"}, {"redhat", "Red Hat Enterprise Linux"}, {"oracle", "Oracle Linux"},

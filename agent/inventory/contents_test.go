@@ -250,7 +250,7 @@ func TestOurOwnMarkAndTheSystemBesideIt(t *testing.T) {
 			t.Errorf("marker %+v", c.Marker)
 		}
 	}
-	// Without its root file system the loader's folder tells.
+	// Without its root file system the loader's directory tells.
 	f, err := os.OpenFile(name, os.O_RDWR, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -337,7 +337,7 @@ func TestADeadTableDoesNotHideALivingOne(t *testing.T) {
 	if c := lookAt(t, name); c.Table != "" || len(c.Partitions) != 0 || !slices.Equal(c.Signatures, []string{"lvm2"}) {
 		t.Errorf("under LVM: %+v", c)
 	}
-	// What an install of ours has begun to wipe is shown until it is gone.
+	// What an LPMOS install has begun to wipe is shown until it is gone.
 	write(0, make([]byte, 1<<20))
 	if c := lookAt(t, name); c.Table != "gpt" || len(c.Partitions) != 2 || !c.NoHead {
 		t.Errorf("half wiped: %+v", c)

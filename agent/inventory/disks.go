@@ -10,11 +10,10 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// notDisks are block devices that are made of others, of memory, or of media
-// that come and go: nothing to install on.
+// notDisks are virtual, RAM-backed and removable-media devices, which cannot be installed on.
 var notDisks = []string{"loop", "ram", "zram", "sr", "fd", "dm-", "md", "nbd", "mtdblock", "drbd", "bcache", "zd", "rbd"}
 
-// disks lists whole block devices with what lies on them.
+// disks lists whole block devices with what is on them.
 func (m machine) disks() []wire.Disk {
 	list := []wire.Disk{}
 	names := m.list("sys/block")
@@ -27,15 +26,15 @@ func (m machine) disks() []wire.Disk {
 	return list
 }
 
-// isDisk leaves out what is no disk, or has no medium in it.
+// isDisk excludes other block devices and drives without a medium.
 func (m machine) isDisk(name string) bool {
 	for _, p := range notDisks {
 		if strings.HasPrefix(name, p) {
 			return false
 		}
 	}
-	// Boot areas and keys of eMMC, and the paths of a multipath NVMe, which
-	// stand beside the disk itself.
+	// Boot areas and keys of eMMC, and the paths of a multipath NVMe, which appear next to the disk
+	// itself.
 	if strings.HasPrefix(name, "mmcblk") && (strings.Contains(name, "boot") || strings.Contains(name, "rpmb")) {
 		return false
 	}
@@ -99,7 +98,7 @@ func (m machine) serial(dir string) string {
 }
 
 // wwn is the name the disk's maker gave it. NVMe and SCSI know it by names like
-// "eui.…", "naa.…"; a name made up of vendor and serial is no WWN.
+// "eui.…", "naa.…"; a name made up of vendor and serial is not a WWN.
 func (m machine) wwn(dir string) string {
 	id := m.firstText(dir+"wwid", dir+"device/wwid")
 	for _, prefix := range []string{"naa.", "eui.", "uuid."} {
@@ -110,7 +109,7 @@ func (m machine) wwn(dir string) string {
 	return parseVPD83(m.bytes(dir+"device/vpd_pg83", 4096))
 }
 
-// transport goes by the way the device hangs in the tree.
+// transport is derived from the device's position in the sysfs tree.
 func (m machine) transport(name string) string {
 	if strings.HasPrefix(name, "nvme") {
 		return "nvme"

@@ -1,5 +1,5 @@
 // Package inventory finds out what a machine is: processor, memory modules,
-// disks and what lies on them, network cards, firmware, management controller.
+// disks and what is on them, network cards, firmware, management controller.
 //
 // It reads /proc, /sys, the SMBIOS tables and the first and last sectors of
 // disks, with no help from other programs, and writes nothing. Every string
@@ -30,8 +30,8 @@ const (
 
 // Options say where to look.
 type Options struct {
-	// Root stands before every path: "" on a machine, a directory in tests.
-	// With a Root no ioctl is made, and disks are the files under Root/dev.
+	// Root is prefixed to every path: "" on a machine, a directory in tests. With a Root no ioctl is
+	// made, and disks are the files under Root/dev.
 	Root string
 	// BootMAC marks the interface the agent talks through.
 	BootMAC string
@@ -63,9 +63,9 @@ func Collect(o Options) wire.Inventory {
 	return inv
 }
 
-// fit drops what people miss least when a very large machine would make a report
-// larger than a node takes: PCI devices, then the partitions of disks that have
-// the most. The disks themselves always stay.
+// fit drops the least useful details when a very large machine would make a report larger than a
+// node accepts: PCI devices, then the partitions of disks that have the most. The disks themselves
+// always stay.
 func fit(inv *wire.Inventory) {
 	size := 0
 	for _, d := range inv.Disks {
@@ -165,13 +165,13 @@ func (m machine) link(name string) string {
 	return clean(filepath.Base(target))
 }
 
-// clean makes a string from firmware fit to keep and show.
+// clean sanitises a string from firmware.
 func clean(s string) string { return disk.Clean(s) }
 
 // arch is what the agent was built for, and so what the processor runs.
 const arch = runtime.GOARCH
 
-// Identity reads who the machine is, and nothing else.
+// Identity reads only the machine's identifiers.
 func Identity(root string) wire.System {
 	m := machine{root: root}
 	return m.system(parseSMBIOS(m.bytes("sys/firmware/dmi/tables/DMI", 1<<20)))

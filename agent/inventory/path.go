@@ -8,9 +8,9 @@ import (
 	"strings"
 )
 
-// diskPath is where a disk is attached, as udev names it below /dev/disk/by-path on the
-// installed system (systemd, src/udev/udev-builtin-path_id.c). It is put together from
-// the disk upwards, of those buses alone whose addresses stay: empty for others.
+// diskPath is where a disk is attached, as udev names it below /dev/disk/by-path on the installed
+// system (systemd, src/udev/udev-builtin-path_id.c). It is built from the disk upwards, and is
+// empty for buses without stable addresses.
 func (m machine) diskPath(name string) string {
 	link, err := os.Readlink(m.path("sys/block/" + name))
 	if err != nil {
@@ -57,7 +57,7 @@ func (m machine) diskPath(name string) string {
 		default:
 			continue
 		}
-		// Of several devices of a bus, one behind the other, the nearest to the disk names them.
+		// In a chain of devices on one bus, the one nearest to the disk provides the name.
 		for m.link(path.Dir(at)+"/subsystem") == bus {
 			at = path.Dir(at)
 		}
@@ -71,7 +71,7 @@ func (m machine) diskPath(name string) string {
 	return clean(strings.Join(parts, "-"))
 }
 
-// scsiPath names a SCSI device by what it hangs on, and says where above it to go on.
+// scsiPath names a SCSI device by its transport, and returns the ancestor to continue from.
 func (m machine) scsiPath(at string) (part, up string, ok bool) {
 	target := path.Dir(at) // ".../hostN/.../targetN:C:T/N:C:T:L"
 	var address [4]int
@@ -116,8 +116,7 @@ func (m machine) scsiPath(at string) (part, up string, ok bool) {
 		guid := strings.ReplaceAll(strings.Trim(m.text(above+"/device_id"), "{}"), "-", "")
 		return "vmbus-" + guid + "-" + lunName(lun), at, guid != ""
 	}
-	// Hosts are numbered over the whole machine: what stays is the number among those of
-	// one controller.
+	// Host numbers are machine-wide; only the index within one controller is stable.
 	first := host
 	for _, name := range m.list(above) {
 		if n, err := strconv.Atoi(strings.TrimPrefix(name, "host")); err == nil && strings.HasPrefix(name, "host") {

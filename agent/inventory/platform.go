@@ -15,7 +15,7 @@ func (m machine) firmware(tables []structure) wire.Firmware {
 	f := wire.Firmware{Mode: "bios", Vendor: bios.str(4), Version: bios.str(5), Date: bios.str(8)}
 	if m.exists("sys/firmware/efi") {
 		f.Mode = "uefi"
-		// Four bytes of attributes stand before the value.
+		// Four bytes of attributes precede the value.
 		v := m.bytes("sys/firmware/efi/efivars/SecureBoot-"+globalVariable, 8)
 		f.SecureBoot = len(v) == 5 && v[4] == 1
 	}

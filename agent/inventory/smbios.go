@@ -143,7 +143,7 @@ func (m machine) smbiosVersion() int {
 		return int(b[7])<<8 | int(b[8])
 	case len(b) > 7 && string(b[:4]) == "_SM_":
 		switch version := int(b[6])<<8 | int(b[7]); version {
-		case 0x021f, 0x0221: // what some firmware says, put right as Linux does
+		case 0x021f, 0x0221: // wrong versions in some firmware, corrected as Linux does
 			return 0x0203
 		case 0x0233:
 			return 0x0206
@@ -157,7 +157,7 @@ func (m machine) smbiosVersion() int {
 }
 
 // smbiosUUID formats the UUID as Linux prints it: with its first three fields
-// little-endian as SMBIOS 2.6 has it, and before that as it lies there (dmi_save_uuid in
+// little-endian as SMBIOS 2.6 has it, and before that as stored (dmi_save_uuid in
 // drivers/firmware/dmi_scan.c). All zeros and all ones mean none.
 func smbiosUUID(s structure, version int) string {
 	if len(s.data) < 24 {

@@ -1,7 +1,6 @@
-// Package pin is how a machine knows its cluster: by the hash of the public key of
-// the cluster's authority, which it was told when it booted, and by nothing else.
-// There is no list of authorities in it, and no clock of the machine's own, which
-// may show any year when its battery is empty.
+// Package pin identifies a machine's cluster by the hash of its certificate authority's public
+// key, which the machine gets at boot. It uses neither a trust store nor the machine's clock,
+// which may be years off if the battery is dead.
 package pin
 
 import (
@@ -20,7 +19,7 @@ import (
 // authority.
 type Pin [sha256.Size]byte
 
-// Parse reads a pin as String writes it: 64 hex digits, small ones.
+// Parse reads a pin as String writes it: 64 lower-case hex digits.
 func Parse(text string) (Pin, error) {
 	var p Pin
 	if len(text) != hex.EncodedLen(len(p)) || strings.ToLower(text) != text {
@@ -38,7 +37,7 @@ func Parse(text string) (Pin, error) {
 // Of takes the pin from the certificate of an authority.
 func Of(ca *x509.Certificate) Pin { return sha256.Sum256(ca.RawSubjectPublicKeyInfo) }
 
-// String is the pin as it stands on a kernel command line.
+// String formats the pin for the kernel command line.
 func (p Pin) String() string { return hex.EncodeToString(p[:]) }
 
 // Cluster is the id of the cluster, which is made from its authority's key.
@@ -55,20 +54,20 @@ const (
 // suffix ends every name that an authority of ours certifies.
 const suffix = ".lpmos.internal"
 
-// Verifier decides whom to believe.
+// Verifier decides which peers to trust.
 type Verifier struct {
 	pin Pin
 	now func() time.Time
 }
 
-// NewVerifier believes what the authority with this pin has signed, as far as it
-// holds at the time that now gives.
+// NewVerifier trusts certificates that the pinned authority has signed and that are valid at
+// now().
 func NewVerifier(p Pin, now func() time.Time) *Verifier { return &Verifier{pin: p, now: now} }
 
-// Pin is the authority that is believed.
+// Pin identifies the trusted authority.
 func (v *Verifier) Pin() Pin { return v.pin }
 
-// Now is the time that certificates have to hold at.
+// Now is the time at which certificates must be valid.
 func (v *Verifier) Now() time.Time { return v.now() }
 
 // Config is for talking to a node: TLS 1.3 with a node of the pinned cluster, or
@@ -85,12 +84,11 @@ func (v *Verifier) Config() *tls.Config {
 	}
 }
 
-// ErrUntrusted begins what is said of a peer that is not believed.
+// ErrUntrusted is wrapped by every verification error.
 var ErrUntrusted = errors.New("it cannot prove that it belongs to this machine's cluster")
 
-// VerifyChain checks that the first of the certificates is for this purpose (Node,
-// Grant), was signed by the pinned authority, which has to be among the others,
-// and holds now.
+// VerifyChain checks that the first of the certificates is for this purpose (Node, Grant), was
+// signed by the pinned authority, which has to be among the others, and is valid now.
 func (v *Verifier) VerifyChain(certs []*x509.Certificate, purpose string) error {
 	if err := v.verify(certs, purpose); err != nil {
 		return fmt.Errorf("%w: %w", ErrUntrusted, err)
@@ -119,7 +117,7 @@ func (v *Verifier) verify(certs []*x509.Certificate, purpose string) error {
 	}
 	roots := x509.NewCertPool()
 	roots.AddCert(ca)
-	usage := x509.ExtKeyUsageAny // a name says what others than nodes are for
+	usage := x509.ExtKeyUsageAny // other purposes are checked by name
 	if purpose == Node {
 		usage = x509.ExtKeyUsageServerAuth
 	}

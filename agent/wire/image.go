@@ -19,10 +19,9 @@ type ImageFacts struct {
 	// NoSeed says why the partition table has no room for the first-boot data.
 	NoSeed string `json:"no_seed,omitempty"`
 
-	// Kernel is the release that its newest kernel calls itself, and Lacks are the
-	// drivers of disk controllers and network cards that it has no module for, by the
-	// names that the agent's inventory gives them. Both are empty where the root file
-	// system cannot be read.
+	// Kernel is the release of its newest kernel, and Lacks are the drivers of disk controllers and
+	// network cards that it has no module for, by the names that the agent's inventory gives them.
+	// Both are empty where the root file system cannot be read.
 	Kernel string   `json:"kernel,omitempty"`
 	Lacks  []string `json:"lacks,omitempty"`
 	OS     string   `json:"os,omitempty"` // PRETTY_NAME of its os-release

@@ -22,14 +22,14 @@ type Inventory struct {
 	BMC            *BMC        `json:"bmc,omitempty"`
 	TPM            *TPM        `json:"tpm,omitempty"`
 	Virtualization string      `json:"virtualization,omitempty"` // "kvm", "vmware", ...; empty on bare metal
-	BootKeys       []string    `json:"boot_keys,omitempty"`      // whose signatures Secure Boot takes here, by name
+	BootKeys       []string    `json:"boot_keys,omitempty"`      // names of the signers that Secure Boot trusts
 	Truncated      bool        `json:"truncated,omitempty"`      // the node dropped entries over its limits
-	// Version is what the agent that made it understands: 0 of plans without Layout.Grow,
-	// InventoryVersion of all that there is today.
+	// Version says which plans the agent understands: 0 only those without Layout.Grow,
+	// InventoryVersion all current ones.
 	Version int `json:"version,omitempty"`
 }
 
-// InventoryVersion is that of agents of this build.
+// InventoryVersion is the version of agents of this build.
 const InventoryVersion = 1
 
 // System identifies the computer as SMBIOS types 1, 2 and 3 give it.
@@ -131,16 +131,16 @@ func (id DiskID) Known() bool { return id.WWN != "" || id.Serial != "" || id.Pat
 // String is the identity as people read it: the serial, else the WWN, else the path.
 func (id DiskID) String() string { return cmp.Or(id.Serial, id.WWN, id.Path) }
 
-// Contents is what lies on a disk now, as far as its first and last sectors and
+// Contents is what is on a disk now, as far as its first and last sectors and
 // the start of each partition tell.
 type Contents struct {
 	Table      string      `json:"table,omitempty"` // "gpt", "mbr" or empty
 	Partitions []Partition `json:"partitions,omitempty"`
 	Signatures []string    `json:"signatures,omitempty"` // on the whole disk: "lvm2", "zfs", "md", "luks", "ext4", ...
 	OS         string      `json:"os,omitempty"`         // best guess, in words: "Debian 12", "Windows", "unknown Linux"
-	Marker     *Marker     `json:"marker,omitempty"`     // left by an earlier install of ours
-	// Local are the kinds among the signatures and file systems ("lvm2", "md", "zfs")
-	// whose volume was seen to lie on this disk alone: erasing it harms no other disk.
+	Marker     *Marker     `json:"marker,omitempty"`     // left by an earlier LPMOS install
+	// Local are the kinds among the signatures and file systems ("lvm2", "md", "zfs") whose volume is
+	// entirely on this disk: erasing it harms no other disk.
 	Local []string `json:"local,omitempty"`
 	// NoHead says that there is a table though the first sector is all zeros: an
 	// install of ours wipes that first, and a GPT is found without it.
@@ -170,8 +170,8 @@ type Marker struct {
 	TaskID     string `json:"task_id"`
 	Generation uint64 `json:"generation"`
 	Image      string `json:"image"` // digest
-	// Issued is that of the grant (Unix seconds): a grant that is not younger than an
-	// install on the disk was used already or came too late.
+	// Issued is the grant's issue time (Unix seconds). A grant that is not newer than the install on
+	// the disk is used up or too late.
 	Issued int64 `json:"issued,omitempty"`
 }
 
@@ -213,7 +213,7 @@ type TPM struct {
 
 // Hash names the parts of the inventory that must not change between what a
 // person approved and what is erased: who the machine is and which disks and
-// cards it has. Order of discovery, kernel names, link state and what lies on
+// cards it has. Order of discovery, kernel names, link state and what is on
 // the disks do not take part (contents are in the plan itself).
 func (inv Inventory) Hash() string {
 	type identity struct {

@@ -6,15 +6,15 @@ import (
 	"unicode"
 )
 
-// macForm ends the refusals of what is not a MAC address.
+// macForm is the hint at the end of every parse error.
 const macForm = "write it as 52:54:00:12:34:56"
 
-// ParseMAC reads the Ethernet address of a network card as people have it, and gives
-// it in lower case with colons: 52:54:00:AB:CD:0E, 52-54-00-ab-cd-0e as Windows
-// writes it, 5254.00ab.cd0e as Cisco does, 5254-00ab-cd0e, 525400-abcd0e, and
-// 525400ABCD0E as on a label. Group addresses and the zero address are no card's.
+// ParseMAC reads the Ethernet address of a network card in any common notation, and gives it in
+// lower case with colons: 52:54:00:AB:CD:0E, 52-54-00-ab-cd-0e as Windows writes it,
+// 5254.00ab.cd0e as Cisco does, 5254-00ab-cd0e, 525400-abcd0e, and 525400ABCD0E as on a label.
+// Multicast and zero addresses are rejected.
 func ParseMAC(s string) (string, error) {
-	// What is copied out of a window or a mail has invisible characters around it.
+	// Pasted text often has invisible characters around it.
 	text := strings.TrimFunc(s, func(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) })
 	fault := func(format string, args ...any) (string, error) {
 		return "", fmt.Errorf("%.60q is not a MAC address: %s; %s", s, fmt.Sprintf(format, args...), macForm)
@@ -51,10 +51,9 @@ func ParseMAC(s string) (string, error) {
 	return out.String(), nil
 }
 
-// MeansMAC reports whether whoever wrote s meant a MAC address, a right one or one
-// with a mistake in it, where other names of machines may stand, too. Twelve digits
-// without anything between them may be a serial number as well: they count when they
-// are right.
+// MeansMAC reports whether s was meant as a MAC address, valid or not, where other machine names
+// are allowed too. Twelve digits without separators could be a serial number, so they count only
+// if valid.
 func MeansMAC(s string) bool {
 	if _, err := ParseMAC(s); err == nil {
 		return true
@@ -65,7 +64,7 @@ func MeansMAC(s string) bool {
 		groups, width int
 	}{{":", 6, 2}, {"-", 6, 2}, {".", 3, 4}} {
 		groups := strings.Split(s, form.separator)
-		// One group or one character too many or too few is a slip of the hand.
+		// One group or one character too many or too few is a typo.
 		if n := len(groups) - form.groups; n < -1 || n > 2 || len(groups) < 3 {
 			continue
 		}
@@ -82,8 +81,8 @@ func MeansMAC(s string) bool {
 	return false
 }
 
-// evenlySpaced reports whether one kind of separator, or none, parts the digits into
-// groups of the same length.
+// evenlySpaced reports whether one kind of separator, or none, splits the digits into groups of
+// the same length.
 func evenlySpaced(s string) bool {
 	i := strings.IndexFunc(s, isSeparator)
 	if i < 0 {

@@ -3,8 +3,8 @@ package wire
 // Status is the state of a task.
 type Status string
 
-// The life of a task. Installing is entered by compare-and-set before the first
-// destructive byte; the five last are ends, from which a retry starts anew.
+// The life of a task. Installing is entered by compare-and-set before the first destructive byte;
+// the last five are final, and a retry starts over.
 const (
 	StatusPending         Status = "pending"          // the machine has not been seen
 	StatusReady           Status = "ready"            // the machine is known and has to netboot
@@ -89,8 +89,8 @@ const (
 	CodeInternal     = "internal"
 )
 
-// ReportRequest is an agent's first word in a boot, repeated until answered:
-// POST /api/v1/agent/report.
+// ReportRequest is an agent's first message in a boot, repeated until answered: POST
+// /api/v1/agent/report.
 type ReportRequest struct {
 	BootID string `json:"boot_id"` // random, new each time the agent starts
 	MAC    string `json:"mac"`     // of the interface the agent came up on
@@ -142,9 +142,9 @@ type ApprovalResponse struct {
 	Elsewhere bool `json:"elsewhere,omitempty"`
 }
 
-// StatusRequest moves a task: POST /api/v1/agent/status. "installing" is the
-// compare-and-set that must be answered 204 before the first destructive byte;
-// "completed" and "failed" end the task. Repeating one is harmless.
+// StatusRequest changes a task's status: POST /api/v1/agent/status. "installing" is the
+// compare-and-set that must be answered 204 before the first destructive byte; "completed" and
+// "failed" end the task. Repeating one is harmless.
 type StatusRequest struct {
 	TaskID     string     `json:"task_id"`
 	Generation uint64     `json:"generation"`
@@ -152,11 +152,11 @@ type StatusRequest struct {
 	PlanHash   string     `json:"plan_hash,omitempty"` // with "installing"
 	Epoch      uint64     `json:"epoch,omitempty"`     // of the grant, with "installing"
 	Error      *TaskError `json:"error,omitempty"`     // with "failed"
-	// Progress is, with "completed", the last there was: the node that takes the
-	// end need not be the one that was told.
+	// Progress is the last progress, sent with "completed": this node may not be the one that received
+	// it.
 	Progress *Progress `json:"progress,omitempty"`
-	// Keep says, with an end, that no node the machine knows could write it down:
-	// a node that is cut off from the others then keeps it and tells it later.
+	// Keep, with a final status, means that no known node could commit it. A node that is cut off then
+	// queues it for later.
 	Keep bool `json:"keep,omitempty"`
 }
 
@@ -190,7 +190,7 @@ type NextResponse struct {
 	RetryAfterMS int           `json:"retry_after_ms,omitempty"`
 }
 
-// ChunkSource is where a chunk can be had: a GET answered with one gzip member
+// ChunkSource is where a chunk can be fetched: a GET answered with one gzip member
 // that inflates to the chunk's raw bytes.
 type ChunkSource struct {
 	Index int    `json:"index"`

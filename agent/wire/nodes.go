@@ -8,8 +8,7 @@ import (
 // MaxNodes is how many nodes an agent knows: its own and two to turn to.
 const MaxNodes = 3
 
-// NodeURL gives the base URL of a node as everybody writes it; ok is false for
-// what is none: an agent speaks HTTPS to a host, below no path.
+// NodeURL normalises a node's base URL. ok is false unless it is HTTPS to a host, without a path.
 func NodeURL(s string) (base string, ok bool) {
 	u, err := url.Parse(strings.TrimSuffix(s, "/"))
 	if err != nil || u.Scheme != "https" || u.Hostname() == "" || u.Opaque != "" || u.User != nil ||
@@ -19,8 +18,8 @@ func NodeURL(s string) (base string, ok bool) {
 	return "https://" + strings.ToLower(u.Host), true
 }
 
-// Nodes joins lists of base URLs into one: those of the first list first, none
-// twice, MaxNodes at most. What is no base URL is left out.
+// Nodes joins lists of base URLs into one: those of the first list first, none twice, MaxNodes at
+// most. Invalid URLs are skipped.
 func Nodes(lists ...[]string) []string {
 	var out []string
 	seen := map[string]bool{}
@@ -37,9 +36,8 @@ func Nodes(lists ...[]string) []string {
 	return out
 }
 
-// PlainURL is where a node at this base URL answers without TLS: on the same port,
-// where the first byte decides. It is for what proves itself, and for who cannot
-// know the cluster.
+// PlainURL is where a node at this base URL answers without TLS: on the same port, where the first
+// byte decides. It is for content-addressed data, and for clients that cannot verify the cluster.
 func PlainURL(base string) string {
 	host, ok := strings.CutPrefix(base, "https://")
 	if !ok {

@@ -3,7 +3,7 @@ package wire
 import "time"
 
 // Plan is what would be destroyed and written. People approve a plan, not a
-// machine: its hash is what an approval binds, and any difference voids it.
+// machine: its hash is what an approval binds, and any difference invalidates it.
 type Plan struct {
 	MachineID     string     `json:"machine_id"`
 	SystemUUID    string     `json:"system_uuid,omitempty"`
@@ -19,7 +19,7 @@ type Plan struct {
 	Warnings      []string   `json:"warnings,omitempty"` // sentences for the person approving
 }
 
-// PlanDisk is a disk with what lies on it when the plan was made.
+// PlanDisk is a disk with what is on it when the plan was made.
 type PlanDisk struct {
 	DiskID
 	Name          string   `json:"name"`
@@ -43,8 +43,8 @@ type Layout struct {
 	// image's last partition if its type is Linux.
 	GrowRoot bool    `json:"grow_root"`
 	Grow     *Growth `json:"grow,omitempty"`
-	// NoSeed says that the image's partition table has no room for the first-boot data:
-	// the system is written without.
+	// NoSeed says that the image's partition table has no room for the first-boot data: the system is
+	// written without it.
 	NoSeed bool `json:"no_seed,omitempty"`
 }
 
@@ -57,7 +57,7 @@ type Growth struct {
 
 // SeedStart is the byte of a disk at which the first-boot data lies, and up to which
 // a partition of the image can grow: 7 MiB before the last whole one of the disk, or of
-// what its table can address. Behind it are the install's journal and the backup table.
+// what its table can address. After it come the install's journal and the backup table.
 func SeedStart(diskBytes uint64, table string, sector int) uint64 {
 	const mib = 1 << 20
 	if table == "mbr" { // 32 bits of sectors
@@ -92,18 +92,18 @@ func (p Plan) Hash() string {
 // Grant is the one-use permission to erase that follows from an approval.
 type Grant struct {
 	TaskID     string `json:"task_id"`
-	Generation uint64 `json:"generation"` // of the task; a retry raises it, so an old grant is void
+	Generation uint64 `json:"generation"` // of the task; a retry raises it, so an old grant is invalid
 	Plan       Plan   `json:"plan"`
 	PlanHash   string `json:"plan_hash"`
 
-	// Cluster and Epoch say who grants and in which of its ages: what was lent to
-	// another cluster, or before a backup was restored, is void.
+	// Cluster and Epoch identify the issuer. A grant from another cluster, or from before a restore,
+	// is invalid.
 	Cluster       string `json:"cluster"`
 	Epoch         uint64 `json:"epoch"`
 	MachineID     string `json:"machine_id"`
 	InventoryHash string `json:"inventory_hash"`
 	Issued        int64  `json:"issued"`   // Unix seconds
-	Lifetime      int64  `json:"lifetime"` // seconds, by a clock that nobody sets
+	Lifetime      int64  `json:"lifetime"` // seconds, by the monotonic clock
 
 	// PhoneHome is the URL the installed system reports to from its own disk, and
 	// PhoneAlso are those of other nodes, should that one be gone by then.
@@ -111,8 +111,8 @@ type Grant struct {
 	PhoneAlso []string `json:"phone_also,omitempty"`
 }
 
-// GrantLife is how long a grant is good from the moment it is signed. Each poll of
-// a machine gets a new one.
+// GrantLife is how long a grant is valid from the moment it is signed. Each poll of a machine gets
+// a new one.
 const GrantLife = 15 * time.Minute
 
 // SignedGrant is a grant as it travels.
@@ -123,6 +123,6 @@ type SignedGrant struct {
 	CA          []byte `json:"ca"`          // DER, of the authority that has certified it
 }
 
-// GrantMessage is what is signed for a payload. Its first line keeps a signature
-// from being one of anything else.
+// GrantMessage is what is signed for a payload. Its first line keeps the signature from being
+// valid for anything else.
 func GrantMessage(payload []byte) []byte { return append([]byte("lpmos grant 1\n"), payload...) }

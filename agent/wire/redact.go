@@ -11,7 +11,7 @@ func (g Grant) String() string {
 // GoString is what %#v prints.
 func (g Grant) GoString() string { return g.String() }
 
-// String leaves out the grant, in which that secret stands too.
+// String leaves out the grant, which also contains that secret.
 func (g SignedGrant) String() string { return "signed grant" }
 
 // GoString is what %#v prints.

@@ -44,8 +44,8 @@ func (i installer) tellChanged(ranges []install.Range) {
 	}
 }
 
-// outcome is how an install ended. A disk that holds the finished install of this
-// very grant is a success: an agent before this one ended before it could tell.
+// outcome is how an install ended. A disk that holds the finished install of this very grant is a
+// success: the previous agent died before it could report it.
 func outcome(err error, report func(wire.Progress)) error {
 	if !errors.Is(err, install.ErrInstalled) {
 		return err

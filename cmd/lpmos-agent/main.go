@@ -26,14 +26,14 @@ import (
 // version is set by the linker.
 var version = "dev"
 
-// handedVar says that the first process has handed a life over, on descriptor 3.
+// handedVar says that process 1 has passed the boot state on descriptor 3.
 const handedVar = "LPMOS_AGENT"
 
-// untrusted is what the agent ends with when there is nobody that it can believe.
+// untrusted is the agent's exit code when it can verify no node.
 const untrusted = 3
 
-// stopTime is how long a machine stands still that can believe nobody, for people
-// to read why. Then it starts anew: what its node says may have been put right.
+// stopTime is how long a machine that can verify no node waits, so that people can read why. Then
+// it reboots, in case the node has been fixed.
 const stopTime = 10 * time.Minute
 
 func main() {
@@ -41,7 +41,7 @@ func main() {
 		firstProcess()
 	}
 	if os.Getenv(handedVar) != "" && os.Getppid() == 1 {
-		live(takeLife())
+		live(takeBootState())
 		return
 	}
 	os.Exit(tool(os.Args[1:]))
@@ -81,10 +81,10 @@ As process 1 it reads the kernel command line:
   lpmos.time=N      the node's time in seconds since 1970
 `
 
-// firstProcess prepares the machine and keeps an agent running. It never
-// returns: the kernel panics when its first process ends, so the work is done in
-// a second one that may crash, or be killed when memory is short, and is begun
-// again with the same boot id, which lets an install go on.
+// firstProcess prepares the machine and keeps an agent running. It never returns: the kernel
+// panics when its first process ends, so the work is done in a second one that may crash, or be
+// killed when memory is short, and is restarted with the same boot id, which lets an install
+// resume.
 func firstProcess() {
 	var early []string // there is no console before /dev and /proc are there
 	boot.Mount(func(format string, args ...any) { early = append(early, fmt.Sprintf(format, args...)) })
@@ -104,7 +104,7 @@ func firstProcess() {
 		err := run(l)
 		switch {
 		case err == nil:
-			boot.RebootForEver(con.Printf)
+			boot.RebootForever(con.Printf)
 		case errors.Is(err, errUntrusted):
 			stop(con)
 		}
@@ -113,12 +113,11 @@ func firstProcess() {
 	}
 }
 
-// stop is the end of a boot that nobody can be believed in. Its reason is on the
-// console already.
+// stop ends a boot in which no node can be verified. The reason is already on the console.
 func stop(con *agent.Console) {
 	con.Printf("nothing was changed on this machine; it reboots in %s, or you can power-cycle it", stopTime)
 	time.Sleep(stopTime)
-	boot.RebootForEver(con.Printf)
+	boot.RebootForever(con.Printf)
 }
 
 func commandLine() boot.Cmdline {
@@ -126,21 +125,19 @@ func commandLine() boot.Cmdline {
 	return boot.ParseCmdline(string(line))
 }
 
-// life is what outlives an agent that crashes: a boot has one id, one key and one
-// clock that was found wrong.
-type life struct {
+// bootState survives a crash of the agent: the boot id, the key and the clock offset.
+type bootState struct {
 	BootID   string
 	Seed     []byte // of the session's key
 	ClockOff int64
 }
 
-func newLife(cmd boot.Cmdline) life {
-	return life{BootID: agent.NewBootID(), Seed: agent.NewKey().Seed(), ClockOff: boot.ClockOff(time.Now(), boot.Clock(cmd.Time)())}
+func newLife(cmd boot.Cmdline) bootState {
+	return bootState{BootID: agent.NewBootID(), Seed: agent.NewKey().Seed(), ClockOff: boot.ClockOff(time.Now(), boot.Clock(cmd.Time)())}
 }
 
-// hand gives the life to a process that is about to start. The key stands in no
-// environment and on no command line.
-func (l life) hand() (*os.File, error) {
+// hand passes the state to a new process, keeping the key out of its environment and command line.
+func (l bootState) hand() (*os.File, error) {
 	b, err := json.Marshal(l)
 	if err != nil {
 		return nil, err
@@ -153,8 +150,8 @@ func (l life) hand() (*os.File, error) {
 	return r, errors.Join(err, w.Close())
 }
 
-// takeLife reads what hand gave.
-func takeLife() (l life) {
+// takeBootState reads what hand wrote.
+func takeBootState() (l bootState) {
 	if err := json.NewDecoder(os.NewFile(3, "life")).Decode(&l); err != nil || len(l.Seed) != ed25519.SeedSize {
 		fmt.Fprintln(os.Stderr, "error: no settings received from process 1:", err)
 		os.Exit(1)
@@ -162,12 +159,12 @@ func takeLife() (l life) {
 	return l
 }
 
-// errUntrusted says that there is nobody that the agent can believe.
+// errUntrusted means that the agent can verify no node.
 var errUntrusted = errors.New("no node is trusted")
 
 // run starts the agent and waits for its end, which is nil when the machine is
 // to restart.
-func run(l life) error {
+func run(l bootState) error {
 	handed, err := l.hand()
 	if err != nil {
 		return err
@@ -190,8 +187,8 @@ func run(l life) error {
 	return err
 }
 
-// live is one agent's life; returning from it restarts the machine.
-func live(l life) {
+// live runs the agent; returning from it restarts the machine.
+func live(l bootState) {
 	ctx := context.Background()
 	con := agent.NewConsole(boot.Consoles(), time.Now)
 	cmd, key := commandLine(), ed25519.NewKeyFromSeed(l.Seed)
@@ -226,8 +223,8 @@ func live(l life) {
 	a, err := agent.New(agent.Config{
 		Nodes: cmd.Nodes, MAC: mac, BootMAC: cmd.MAC, IP: lease.Address.Addr().String(), Version: version, BootID: l.BootID,
 		Trust: trust, Claim: cmd.Claim, Key: key, ClockOff: l.ClockOff,
-		// Not before: until then nobody has proved that this is the time.
-		Believed: func() { boot.SetClock(clock(), con.Printf) },
+		// Only now has a verified node vouched for this time.
+		Trusted: func() { boot.SetClock(clock(), con.Printf) },
 		Collect: func() wire.Inventory {
 			rescan()
 			return inventory.Collect(inventory.Options{BootMAC: mac})

@@ -29,8 +29,8 @@ const (
 	Initrd   = "initrd"
 	Sources  = "SOURCES.json"
 
-	// The same for arm64. Debian packs every kernel but this one, which is four
-	// times as long as it has to be, and so it is packed here.
+	// The same for arm64. Debian ships this kernel uncompressed, at four times the size, so it is
+	// compressed here.
 	ShimARM64   = "shimaa64.efi"
 	GRUBARM64   = "grubaa64.efi"
 	KernelARM64 = "vmlinuz-arm64.zst"
@@ -42,8 +42,8 @@ func Names() []string {
 	return append([]string{Undionly, SNPOnly, IPXE, Shim, GRUB, Stub, Kernel, Initrd}, profileNames()...)
 }
 
-// NamesARM64 are those that are here only if the packages of arm64 could be had when
-// this was built: all of them or none.
+// NamesARM64 lists the files that are present, all or none, if arm64 packages were available at
+// build time.
 func NamesARM64() []string { return []string{ShimARM64, GRUBARM64, KernelARM64, InitrdARM64} }
 
 // Source says where a file came from. It is part of SOURCES.json.
@@ -67,7 +67,7 @@ func Files() fs.FS {
 	return sub
 }
 
-// Check says what is missing in this binary and how it is made.
+// Check reports what is missing from this binary and how to build it.
 func Check() error { return check(Files()) }
 
 func check(files fs.FS) error {
@@ -83,8 +83,7 @@ func check(files fs.FS) error {
 	return nil
 }
 
-// Damage says which of the files are not there or not what SOURCES.json says of
-// them, by their SHA-256. Tests hand in files of their own.
+// Damage reports files that are missing or do not match their SHA-256 in SOURCES.json.
 func Damage(files fs.FS) error {
 	if err := check(files); err != nil {
 		return err

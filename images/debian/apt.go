@@ -20,10 +20,8 @@ func (c Cache) apt(ctx context.Context, dir, program string, args ...string) ([]
 	return run(ctx, dir, program, append([]string{"-c", conf}, args...)...)
 }
 
-// foreignConf makes an apt that knows one architecture, and keeps what it knows
-// below a folder of its own. Sources and keys are the machine's, so that
-// signatures are checked as ever. What is to be run after an update is for the
-// machine's own lists.
+// foreignConf configures an apt for one architecture, with its own state directory. It uses the
+// host's sources and keys, so signatures are checked as usual, but not its post-update hooks.
 const foreignConf = `#clear APT::Architectures;
 #clear APT::Update::Pre-Invoke;
 #clear APT::Update::Post-Invoke;
@@ -38,13 +36,13 @@ Dir::State::status %[3]q;
 Dir::Cache %[4]q;
 `
 
-// hostLists is where the machine's own apt keeps what there is.
+// hostLists is where the machine's own apt keeps its package lists.
 const hostLists = "/var/lib/apt/lists"
 
 // foreign is the configuration of an apt for another architecture: adding that to
 // the machine's own ("dpkg --add-architecture") would change what the machine may
 // install. Its lists are fetched when there are none, or when the machine has
-// fetched its own anew since.
+// fetched its own again since.
 func (c Cache) foreign(ctx context.Context) (conf string, err error) {
 	base, err := filepath.Abs(filepath.Join(c.Dir, "apt-"+c.Arch))
 	if err != nil {

@@ -17,7 +17,7 @@ type Installer struct {
 	Initrd  string // path
 }
 
-// Installer fetches and unpacks that of a release, as "12".
+// Installer fetches and unpacks the installer of a release, such as "12".
 func (c Cache) Installer(ctx context.Context, release string) (Installer, error) {
 	installerPackage := "debian-installer-" + release + "-netboot-amd64"
 	p, tree, err := c.Unpack(ctx, installerPackage)
@@ -34,22 +34,23 @@ func (c Cache) Installer(ctx context.Context, release string) (Installer, error)
 	return i, nil
 }
 
-// InstallerArgs is the template of the installer's kernel line: it asks nothing, not even
-// whether a network without a way out or names is meant, and gets its answers from the node. In {{braces}} stands what is filled in for each machine.
+// InstallerArgs is the template of the installer's kernel command line. It suppresses all
+// questions, even about a missing gateway or DNS, and gets its answers from the node.
+// {{Placeholders}} are filled in per machine.
 const InstallerArgs = "auto=true priority=critical url={{answers}}preseed.cfg interface=auto netcfg/no_default_route=true netcfg/get_nameservers= hostname={{name}} domain= console=tty0 console=ttyS0,115200"
 
 //go:embed preseed.cfg
 var preseed string
 
-// Preseed is the template of a preseed that installs onto the one disk that was approved,
-// from the mirror, and asks nothing. rootPassword is a crypt(3) hash, or empty: then nobody can log in
-// as root but by what keys hold, lines of an authorized_keys file.
+// Preseed is the template of a preseed that installs onto the one disk that was approved, from the
+// mirror, and asks nothing. rootPassword is a crypt(3) hash, or empty: then root can only log in
+// with keys, which are lines of an authorized_keys file.
 func Preseed(mirror, rootPassword string, keys []string) (string, error) {
 	return fillPreseed(mirror, rootPassword, keys, "", "", "")
 }
 
 // PreseedFromImage is Preseed for what is installed out of Debian's DVD image, whose tree is
-// served at a URL. What lies there is not signed. The installed system is told the mirror.
+// served at a URL. What is there is not signed. The installed system is told the mirror.
 func PreseedFromImage(tree, mirror, rootPassword string, keys []string) (string, error) {
 	if mirror == "" {
 		mirror = "http://deb.debian.org/debian"
@@ -84,8 +85,8 @@ func fillPreseed(mirror, rootPassword string, keys []string, early, trust, late 
 		"@KEYS@", strings.Join(keys, `\n`), "@EARLY@", early, "@TRUST@", trust, "@LATE@", late).Replace(preseed), nil
 }
 
-// CheckLogin refuses what cannot stand in answer files: they are read by installers and by
-// shells. rootPassword is a crypt(3) hash or empty, keys are lines of an authorized_keys file.
+// CheckLogin refuses what is unsafe in answer files: they are read by installers and by shells.
+// rootPassword is a crypt(3) hash or empty, keys are lines of an authorized_keys file.
 func CheckLogin(rootPassword string, keys []string) error {
 	if !hash(rootPassword) {
 		return fmt.Errorf("the root password has to be a crypt(3) hash, as mkpasswd -m yescrypt prints it")
@@ -98,7 +99,7 @@ func CheckLogin(rootPassword string, keys []string) error {
 	return nil
 }
 
-// plain reports whether a part of an address means nothing to a preseed or a shell.
+// plain reports whether part of a URL is free of preseed and shell metacharacters.
 func plain(s string) bool {
 	return strings.Trim(s, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.:/_-") == ""
 }

@@ -32,7 +32,7 @@ type Package struct {
 type Cache struct {
 	Dir  string
 	Arch string                           // of the packages, as Debian calls it; empty: this machine's
-	Log  func(format string, args ...any) // tells what is being done; nil: nothing is
+	Log  func(format string, args ...any) // logs progress; may be nil
 }
 
 func (c Cache) log(format string, args ...any) {
@@ -79,7 +79,7 @@ func parseControl(data []byte) Package {
 	return p
 }
 
-// Unpack returns a folder with the files of a package, fetching it when it is
+// Unpack returns a directory with the files of a package, fetching it when it is
 // not in the cache.
 func (c Cache) Unpack(ctx context.Context, name string) (Package, string, error) {
 	p, err := c.Lookup(ctx, name)
@@ -136,8 +136,7 @@ func checkSum(path, want string) error {
 	return nil
 }
 
-// run runs a program and returns what it prints; what it complains about
-// becomes part of the error.
+// run returns a program's output; its stderr becomes part of the error.
 func run(ctx context.Context, dir, program string, args ...string) ([]byte, error) {
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Dir = dir

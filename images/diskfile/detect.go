@@ -21,7 +21,7 @@ const (
 // headBytes is as much of a file as Detect looks at.
 const headBytes = 512
 
-// Detect tells by its first bytes which format a file has; empty means none of these.
+// Detect recognises a format by the first bytes of a file; empty means unknown.
 func Detect(head []byte) Format {
 	is := func(magic string, at int) bool {
 		return len(head) >= at && bytes.HasPrefix(head[at:], []byte(magic))
@@ -48,9 +48,8 @@ func isDescriptor(head []byte) bool {
 	return strings.HasPrefix(first, "#diskdescriptorfile")
 }
 
-// FixedVHD reports whether the 512 bytes at the end of a raw disk of size bytes, these
-// left out, are what makes it a fixed VHD (Virtual Hard Disk Image Format Specification
-// 1.0, "Hard Disk Footer Format"), and so no part of the disk.
+// FixedVHD reports whether the 512 bytes after a raw disk of size bytes are the footer of a fixed
+// VHD (Virtual Hard Disk Image Format Specification 1.0, "Hard Disk Footer Format").
 func FixedVHD(footer []byte, size uint64) bool {
 	const fixed = 2
 	return len(footer) == sectorBytes && string(footer[:8]) == "conectix" &&

@@ -17,7 +17,6 @@ const maxBlock = 4 << 20
 // completes "the file is …".
 type FormatError struct{ Reason string }
 
-// Error gives the reason.
 func (e *FormatError) Error() string { return e.Reason }
 
 func refuse(format string, args ...any) error {
@@ -34,17 +33,17 @@ type Disk struct {
 	used   atomic.Int64 // bytes of the file that reading the disk took so far
 }
 
-// layout is how a format finds its data. It keeps no table in memory: what a header
-// says of their size costs nothing.
+// layout is how a format finds its data. It keeps no table in memory: a huge table size in a
+// header costs nothing.
 type layout interface {
-	// find tells where the bytes of the disk from off on are.
+	// find tells where the bytes of the disk starting at off are.
 	find(off int64) (extent, error)
 }
 
 // extent is a run of bytes of the disk that the file has in one place.
 type extent struct {
-	length int64 // how many there are, from the place that was asked for
-	at     int64 // where in the file they are; 0 means nowhere: they are zeros
+	length int64 // length from the requested offset
+	at     int64 // file offset; 0 for zeros
 
 	// unpack fills a whole block of the disk, if the file has it compressed. The bytes
 	// that were asked for begin skip bytes into it.
@@ -53,12 +52,11 @@ type extent struct {
 	skip   int64
 }
 
-// hole is an extent of zeros that take no place in the file.
+// hole is an extent of zeros that take no space in the file.
 func hole(length int64) extent { return extent{length: length} }
 
-// Open looks at a file of size bytes and readies the disk in it for reading. What is
-// wrong with the file, or cannot be read here, is a *FormatError; any other error is
-// one of reading.
+// Open opens the disk in a file of size bytes. A damaged or unsupported file gives a *FormatError;
+// any other error is a read error.
 func Open(r io.ReaderAt, size int64) (*Disk, error) {
 	f := file{r: r, size: size}
 	head := make([]byte, min(size, headBytes))
@@ -82,9 +80,8 @@ func Open(r io.ReaderAt, size int64) (*Disk, error) {
 	return &Disk{Format: format, Size: diskSize, file: f, layout: l}, nil
 }
 
-// Read fills p with the bytes of the disk from off on. If the file holds nothing there,
-// the answer is false and p is as it was: those bytes are zeros. The bytes must be within
-// the disk.
+// Read fills p with the bytes of the disk starting at off. If the file holds nothing there, it returns
+// false and leaves p unchanged: those bytes are zeros. The bytes must be within the disk.
 func (d *Disk) Read(p []byte, off int64) (held bool, err error) {
 	for n := 0; n < len(p); {
 		e, err := d.layout.find(off + int64(n))
@@ -125,9 +122,9 @@ func (d *Disk) fill(part []byte, e extent) error {
 	return err
 }
 
-// account ends reading a disk that takes more bytes than the file has. Tables that lead
-// to the same few bytes again and again would keep a node busy for hours. An entry of a
-// table has four bytes at least, and a packed block ten; a disk may be read a few times.
+// account stops reading a disk that uses more bytes than the file has. Tables that lead to the
+// same few bytes again and again would keep a node busy for hours. An entry of a table has four
+// bytes at least, and a packed block ten; a disk may be read a few times.
 func (d *Disk) account(e extent, n int) error {
 	cost := int64(4)
 	switch {
@@ -148,7 +145,7 @@ type file struct {
 	size int64
 }
 
-// read fills p with the file's bytes from off on, all of which have to be there.
+// read fills p with the file's bytes starting at off, all of which have to be there.
 func (f file) read(p []byte, off int64) error {
 	if off < 0 || off > f.size || int64(len(p)) > f.size-off {
 		return refuse("damaged or cut short: its tables point to byte %d, but the file has %d; download it again", uint64(off)+uint64(len(p)), f.size)
@@ -163,9 +160,9 @@ func (f file) read(p []byte, off int64) error {
 	return fmt.Errorf("read at byte %d: %w", off, err)
 }
 
-// part gives n bytes of the file from off on, or as many as there are. It is for what is
+// part gives n bytes of the file starting at off, or as many as there are. It is for what is
 // small, or was compared with the size of a block.
 func (f file) part(off, n int64) ([]byte, error) {
-	p := make([]byte, max(1, min(n, f.size-off))) // one byte at least, so that a place behind the end is an error
+	p := make([]byte, max(1, min(n, f.size-off))) // at least one byte, so that an offset past the end is an error
 	return p, f.read(p, off)
 }

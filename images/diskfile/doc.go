@@ -1,17 +1,16 @@
-// Package diskfile reads the disk out of the files that virtual machines keep their disks
-// in. It reads what it needs when it needs it, from anything that can be read at any
-// place, and never another file that a header names.
+// Package diskfile reads virtual disk formats. It reads on demand from any io.ReaderAt, and never
+// opens another file that a header names. A new format is a layout in a file of its own, with a
+// case in Detect and in Open.
 //
-// What an import takes (package images puts these forms together, up to five of them
-// around each other, as in a qcow2 in an xz):
+// An import accepts these formats, nested up to five deep (such as a qcow2 in an xz):
 //
-//   - A raw disk with a partition table, whatever its file is called. A length that is no
-//     whole number of sectors is filled up with zeros.
+//   - A raw disk with a partition table, whatever its file is called. A length that is not a
+//     whole number of sectors is padded with zeros.
 //   - qcow2, versions 2 and 3, its clusters packed with zlib or zstd or not at all, also
 //     when the file is called .img. VMDK in one file: monolithic sparse and
 //     stream-optimized. VHD, fixed and dynamic. VHDX, fixed and dynamic, with sectors of
 //     512 and 4096 bytes. VDI, fixed and dynamic.
-//   - Packed with gzip, xz, zstd, bzip2 or lz4, in one part or several. What lies behind
+//   - Packed with gzip, xz, zstd, bzip2 or lz4, in one part or several. Anything after
 //     good gzip or bzip2 data does no harm.
 //   - An archive that holds one disk image, in any of these forms, and up to 100 other
 //     files: tar, also packed, OVA, and zip (stored or deflated, also beyond 4 GB).

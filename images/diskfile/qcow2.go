@@ -13,14 +13,14 @@ type qcow2 struct {
 	bits     uint  // of an offset within a cluster
 	size     int64 // of the disk
 	l1       int64 // where the first table is
-	extended bool  // entries of the second tables have 16 bytes, and speak of 32 parts of a cluster each
+	extended bool  // L2 entries have 16 bytes and describe 32 subclusters each
 	zeroFlag bool  // bit 0 of an entry means zeros: from version 3 on
 	inflate  func(packed, block []byte) error
 }
 
 // Bits of incompatible_features.
 const (
-	qcow2Dirty       = 1 << 0 // counts of references may be wrong: they matter to who writes
+	qcow2Dirty       = 1 << 0 // reference counts may be wrong, which only matters for writing
 	qcow2Corrupt     = 1 << 1
 	qcow2DataFile    = 1 << 2
 	qcow2Compression = 1 << 3
@@ -28,7 +28,7 @@ const (
 	qcow2Known       = qcow2Dirty | qcow2Corrupt | qcow2DataFile | qcow2Compression | qcow2ExtendedL2
 )
 
-const qcow2Offset = 1<<56 - 1<<9 // the bits of an entry that are a place in the file
+const qcow2Offset = 1<<56 - 1<<9 // the bits of an entry that are a file offset
 
 func openQcow2(f file) (layout, int64, error) {
 	h, err := f.part(0, 112)
@@ -103,7 +103,7 @@ func qcow2Complete(f file, h []byte, features uint64) error {
 	return nil
 }
 
-// entries is how many clusters one table of the second level speaks of.
+// entries is the number of clusters that one L2 table covers.
 func (q *qcow2) entries() int64 {
 	if q.extended {
 		return 1 << q.bits / 16
@@ -154,7 +154,7 @@ func (q *qcow2) find(off int64) (extent, error) {
 	}
 }
 
-// part finds the rest of one of the 32 parts of a cluster, of which some are in the file.
+// part finds the rest of a subcluster in a partly allocated cluster.
 func (q *qcow2) part(at, within int64, there uint32) extent {
 	partBits := q.bits - 5
 	rest := 1<<partBits - within&(1<<partBits-1)

@@ -12,8 +12,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// inflaters and unzstders are decoders that have been used: to make one costs more than
-// to unpack a cluster.
+// inflaters and unzstders are reused: creating a decoder costs more than unpacking a cluster.
 var (
 	inflaters = sync.Pool{New: func() any { return flate.NewReader(nil) }}
 	unzstders = sync.Pool{New: func() any {
@@ -67,7 +66,7 @@ func unzlib(packed, block []byte) error {
 		return err
 	}
 	clear(block[n:])
-	var sum [4]byte // behind the data, of which the decoder has not read a byte too many
+	var sum [4]byte // right after the data: the decoder does not read ahead
 	if _, err := io.ReadFull(src, sum[:]); err != nil {
 		return err
 	}

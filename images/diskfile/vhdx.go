@@ -16,7 +16,7 @@ type vhdx struct {
 	ratio int64 // payload blocks between two entries for sector bitmaps (§2.5)
 }
 
-// GUIDs as they lie in the file, §2.2.3.2 and §2.6.2.
+// GUIDs as stored in the file, §2.2.3.2 and §2.6.2.
 var (
 	vhdxTable      = guid("6677c22d23f600429d64115e9bfd4a08")
 	vhdxMetadata   = guid("06a27c8b90479a4bb8fe575f050f886e")
@@ -62,8 +62,8 @@ func openVHDX(f file) (layout, int64, error) {
 	return v, size, err
 }
 
-// vhdxNewest gives the valid one of two copies of a structure, or the newer of both:
-// its first field after signature and checksum is a running number.
+// vhdxNewest returns the valid one of two copies of a structure, or the newer if both are: its first
+// field after signature and checksum is a sequence number.
 func vhdxNewest(f file, length int64, signature string, places ...int64) ([]byte, error) {
 	var best []byte
 	for _, at := range places {
@@ -89,8 +89,7 @@ func vhdxNewest(f file, length int64, signature string, places ...int64) ([]byte
 	return best, nil
 }
 
-// vhdxLog refuses a file that was not closed: what its log holds belongs into the disk
-// (§2.3).
+// vhdxLog refuses a file that was not closed: its log has not been replayed (§2.3).
 func vhdxLog(f file) error {
 	h, err := vhdxNewest(f, 4<<10, "head", 64<<10, 128<<10)
 	if err != nil {

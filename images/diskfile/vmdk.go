@@ -22,7 +22,7 @@ type vmdk struct {
 const (
 	vmdkHasZeros  = 1 << 2
 	vmdkHasMarker = 1 << 17
-	vmdkAtEnd     = 1<<64 - 1 // instead of a place: the last header of the file has it
+	vmdkAtEnd     = 1<<64 - 1 // the real offset is in the footer
 )
 
 func openVMDK(f file) (layout, int64, error) {
@@ -109,7 +109,7 @@ func vmdkComplete(f file, h []byte) error {
 // clip shortens a name out of a file for a message.
 func clip(s string) string { return fmt.Sprintf("%.100s", s) }
 
-// entry reads one of the tables' entries, a place in sectors.
+// entry reads one of the tables' entries, an offset in sectors.
 func (v *vmdk) entry(at int64) (int64, error) {
 	var b [4]byte
 	err := v.file.read(b[:], at)
@@ -140,8 +140,7 @@ func (v *vmdk) find(off int64) (extent, error) {
 	return extent{length: rest, at: at + within}, nil
 }
 
-// unpack fills a block from a grain marker: its place on the disk, how long the data
-// are, and they themselves.
+// unpack fills a block from a grain marker: disk offset, length and data.
 func (v *vmdk) unpack(at int64, block []byte) error {
 	const marker = 12
 	var h [marker]byte

@@ -3,7 +3,7 @@
 // a machine needs does not start there.
 package drivers
 
-// Cards are those of network cards, real and virtual.
+// Cards are the drivers of network cards, real and virtual.
 var Cards = []string{
 	"virtio_net", "vmxnet3", "hv_netvsc", "xen_netfront",
 	"e1000", "e1000e", "igb", "igbvf", "igc", "ixgbe", "ixgbevf", "i40e", "iavf", "ice",
@@ -12,7 +12,7 @@ var Cards = []string{
 	"r8169", "8139too", "8139cp", "pcnet32", "ne2k_pci",
 }
 
-// Disks are those of what disks are attached to.
+// Disks are the drivers of storage controllers.
 var Disks = []string{
 	"virtio_blk", "virtio_scsi", "hv_storvsc", "xen_blkfront",
 	"nvme", "ahci", "ata_piix", "ata_generic", "sata_sil24", "sata_nv", "sata_via", "sata_mv",

@@ -16,14 +16,13 @@ import (
 	"slices"
 )
 
-// ErrNotEFI says that a file is no program that UEFI firmware could start.
+// ErrNotEFI says that a file is not a program that UEFI firmware could start.
 var ErrNotEFI = errors.New("it is not an EFI program")
 
-// Program is what is known of one.
+// Program describes an EFI program.
 type Program struct {
 	Arch string // GOARCH; empty for a processor that LPMOS does not know
-	// SignedBy are the names of those whose certificates are in its signatures, and of those
-	// who have issued them. It is empty if nobody has signed it.
+	// SignedBy lists the subjects and issuers of its signing certificates. It is empty if unsigned.
 	SignedBy []string
 }
 
@@ -33,8 +32,8 @@ const (
 	signedData    = 2 // WIN_CERT_TYPE_PKCS_SIGNED_DATA
 )
 
-// headers are what a PE file begins with, from where its MS-DOS header says. debug/pe reads
-// the table of symbols, too, which a file may say to be of any length.
+// headers are the PE headers that the MS-DOS header points to. debug/pe is avoided because it also
+// reads the symbol table, which can claim any length.
 type headers struct {
 	Signature [4]byte
 	pe.FileHeader
@@ -141,7 +140,7 @@ func signersOf(der []byte) (names []string, err error) {
 	return names, nil
 }
 
-// nameOf is how people know a name: in printable ASCII, since it is shown.
+// nameOf formats a name for display, in printable ASCII.
 func nameOf(n pkix.Name) string {
 	name := n.CommonName
 	if name == "" {

@@ -39,10 +39,10 @@ const (
 // New returns an empty archive.
 func New() *Archive { return &Archive{entries: map[string]entry{}} }
 
-// Dir adds a folder, with its parents, mode 0755.
+// Dir adds a directory, with its parents, mode 0755.
 func (a *Archive) Dir(name string) { a.add(name, entry{mode: typeDir | 0o755}) }
 
-// File adds a file, and its folders.
+// File adds a file, and its directories.
 func (a *Archive) File(name string, perm fs.FileMode, data []byte) {
 	a.add(name, entry{mode: typeFile | uint32(perm.Perm()), data: data})
 }
@@ -75,7 +75,7 @@ func (a *Archive) WriteTo(w io.Writer) (int64, error) {
 	for name := range a.entries {
 		names = append(names, name)
 	}
-	slices.Sort(names) // a folder sorts before what is in it
+	slices.Sort(names) // a directory sorts before what is in it
 	out := &counter{w: bufio.NewWriterSize(w, 1<<20)}
 	for i, name := range names {
 		out.entry(i+1, name, a.entries[name])

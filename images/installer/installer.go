@@ -1,6 +1,5 @@
-// Package installer knows the installers that distributions publish as ISO images: what is
-// started of them, what they are told on the kernel's command line, and answers with which
-// they install onto the disk that was approved and ask nothing.
+// Package installer knows the installers that distributions publish as ISO images: what to boot,
+// the kernel command line, and answer files for an unattended install on the approved disk.
 package installer
 
 import (
@@ -20,7 +19,7 @@ import (
 // ISOName is what the image is called in a profile, whose templates name it.
 const ISOName = "installer.iso"
 
-// Installer is one that was recognised.
+// Installer describes a recognised installer.
 type Installer struct {
 	Title string // as the image says it
 
@@ -62,8 +61,8 @@ type family struct {
 	read  func(*iso9660.Image) (*Installer, error)
 }
 
-// families in the order in which they are looked for. Proxmox VE is made of Debian, and
-// Ubuntu's images have Debian's .disk/info.
+// families in the order in which they are looked for. Proxmox VE is based on Debian, and Ubuntu's
+// images have Debian's .disk/info.
 var families = []family{
 	{"Proxmox VE", []string{"boot/linux26", "boot/initrd.img"}, proxmox},
 	{"Ubuntu", []string{"casper/vmlinuz", "casper/initrd"}, ubuntu},
@@ -72,7 +71,7 @@ var families = []family{
 	{"Debian", []string{"install.amd/vmlinuz"}, debianCD},
 }
 
-// ByHand is how any other installer is made a profile.
+// ByHand explains how to create a profile for any other installer.
 const ByHand = "extract the kernel and the initramfs and pass them: --kernel FILE --initrd FILE --file IMAGE --args '…' --answer FILE"
 
 // Recognise tells what an image installs, by its files.
@@ -133,7 +132,7 @@ func ubuntu(image *iso9660.Image) (*Installer, error) {
 		Args: "ip=dhcp url={{file:" + ISOName + "}} cloud-config-url=/dev/null autoinstall ds=nocloud-net;s={{answers}} root=/dev/ram0 ramdisk_size=3500000 console=tty0",
 		answers: func(o Options) ([]Answer, error) {
 			var keys strings.Builder
-			if len(o.Keys) > 0 { // an empty list is none to cloud-init
+			if len(o.Keys) > 0 { // cloud-init does not accept an empty list
 				keys.WriteString("\n        ssh_authorized_keys:")
 			}
 			for _, k := range o.Keys {
@@ -198,7 +197,7 @@ func anaconda(image *iso9660.Image) (*Installer, error) {
 		}}, nil
 }
 
-// suse is AutoYaST's, up to Leap 15 and SLES 15. Its answers are its users' own.
+// suse handles AutoYaST, up to Leap 15 and SLES 15. Users supply the answer file.
 func suse(image *iso9660.Image) (*Installer, error) {
 	if image.Has("LiveOS/squashfs.img") {
 		return nil, fmt.Errorf("%s uses the Agama installer, which is not supported; %s", labelled(image), ByHand)
@@ -236,8 +235,8 @@ func proxmox(image *iso9660.Image) (*Installer, error) {
 		}}, nil
 }
 
-// KernelRelease is what a kernel for x86 calls itself, as "6.1.0-50-amd64"; "" where it does
-// not say (Documentation/arch/x86/boot.rst, kernel_version).
+// KernelRelease is the release of an x86 kernel, such as "6.1.0-50-amd64"; "" where it does not
+// say (Documentation/arch/x86/boot.rst, kernel_version).
 func KernelRelease(kernel io.ReaderAt) string {
 	b := make([]byte, 2)
 	if _, err := kernel.ReadAt(b, 0x20e); err != nil {

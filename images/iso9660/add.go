@@ -9,11 +9,11 @@ import (
 	"strings"
 )
 
-// Added is a file that an image has not.
+// Added is a file to add to an image.
 type Added struct{ Name, Text string }
 
-// With gives the image with more files in its root folder, and its size. Nothing is copied:
-// the root folder is written anew behind the end of the image, and the files behind that.
+// With returns the image with more files in its root directory, and its size. Nothing is copied:
+// the root directory is written again after the end of the image, and the files behind that.
 // It needs Rock Ridge, whose names Linux goes by.
 func (i *Image) With(files []Added) (io.ReaderAt, int64, error) {
 	if i.names != rockRidge {
@@ -33,7 +33,7 @@ func (i *Image) With(files []Added) (io.ReaderAt, int64, error) {
 	}
 	date := bytes.Clone(folder[18:25])
 
-	start := (i.size + sectorBytes - 1) / sectorBytes // of the new root folder
+	start := (i.size + sectorBytes - 1) / sectorBytes // of the new root directory
 	var records [][]byte
 	for n, f := range files {
 		records = append(records, newRecord(fmt.Sprintf("LPMOS%d.;1", n), f, date, i.skip))
@@ -91,8 +91,8 @@ func newRecord(id string, f Added, date []byte, skip int) []byte {
 	return b
 }
 
-// appendRecords puts records behind those of a folder. None crosses the end of a sector. The
-// records are parts of the folder then.
+// appendRecords appends records to a directory without crossing sector boundaries. The records
+// then alias the directory's bytes.
 func appendRecords(folder []byte, records [][]byte) []byte {
 	end := 0
 	for at := 0; at < len(folder); {
@@ -142,7 +142,7 @@ type Piece struct {
 // Text is a piece that is in memory.
 func Text(s string) Piece { return Piece{strings.NewReader(s), int64(len(s))} }
 
-// Join gives pieces as one, and its size.
+// Join concatenates pieces and returns the total size.
 func Join(pieces ...Piece) (io.ReaderAt, int64, error) {
 	j, size := joined(pieces), int64(0)
 	for _, p := range pieces {
@@ -156,7 +156,7 @@ func Join(pieces ...Piece) (io.ReaderAt, int64, error) {
 
 type joined []Piece
 
-// ReadAt is that of io.ReaderAt.
+// ReadAt implements io.ReaderAt.
 func (j joined) ReadAt(b []byte, at int64) (n int, err error) {
 	for _, p := range j {
 		if at >= p.Size {

@@ -18,11 +18,11 @@ const (
 	sectorBytes = 2048
 	firstVolume = 16 // sector of the first volume descriptor (ECMA-119 6.2.1)
 
-	// Limits. Installers stay far below them: Ubuntu's largest folder has some hundred
-	// names, Fedora's and Red Hat's package folders some thousand.
+	// Limits. Installers stay far below them: Ubuntu's largest directory has some hundred
+	// names, Fedora's and Red Hat's package directories some thousand.
 	maxDescriptors = 64
-	maxFolder      = 16 << 20 // bytes of one folder
-	maxContinued   = 100_000  // places where the names of one folder go on
+	maxFolder      = 16 << 20 // bytes of one directory
+	maxContinued   = 100_000  // continuation areas per directory
 	maxExtents     = 1024     // parts of one file
 	maxLinks       = 16       // symbolic links on the way to one file
 	maxDepth       = 64       // folders in a path, with those that links add
@@ -30,9 +30,9 @@ const (
 
 // Reasons why an image cannot be read.
 var (
-	// ErrNotISO is told of what is not an ISO 9660 image.
+	// ErrNotISO means that the file is not an ISO 9660 image.
 	ErrNotISO = errors.New("not an ISO image")
-	// ErrUDF is told of images whose files can be read by UDF alone, as Windows' are.
+	// ErrUDF means that the files are only in UDF, as on Windows media.
 	ErrUDF = errors.New("its files are in a UDF file system, as on Windows installation media, which is not supported")
 )
 
@@ -55,7 +55,7 @@ const (
 	rockRidge               // POSIX names beside the standard ones
 )
 
-// Open reads what an image says of itself. The error is ErrNotISO, ErrUDF, or one of r.
+// Open reads the volume descriptors. The error is ErrNotISO, ErrUDF, or one of r.
 func Open(r io.ReaderAt, size int64) (*Image, error) {
 	i := &Image{r: r, size: size}
 	var second *entry
@@ -114,7 +114,7 @@ func (i *Image) chooseNames(second *entry) error {
 	if err != nil {
 		return err
 	}
-	if len(list) > 0 { // the first is the folder itself; SP begins what it says (SUSP 5.3)
+	if len(list) > 0 { // the first is the directory itself; SP begins what it says (SUSP 5.3)
 		if at := bytes.Index(list[0].system, []byte{'S', 'P', 7, 1, 0xbe, 0xef}); at >= 0 && at+7 <= len(list[0].system) {
 			i.names, i.skip = rockRidge, int(list[0].system[at+6])
 			return nil
@@ -126,7 +126,7 @@ func (i *Image) chooseNames(second *entry) error {
 	return nil
 }
 
-// onlyReadme knows images that are for readers of UDF: others find a note there.
+// onlyReadme detects UDF images whose ISO 9660 tree holds only a note.
 func (i *Image) onlyReadme() bool {
 	list, err := i.folder(i.root)
 	if err != nil {
@@ -197,7 +197,7 @@ func (i *Image) ReadFile(name string, limit int64) ([]byte, error) {
 	return b, nil
 }
 
-// Has reports whether there is a file or folder of that path.
+// Has reports whether there is a file or directory of that path.
 func (i *Image) Has(name string) bool {
 	_, err := i.find(name)
 	return err == nil
@@ -241,7 +241,7 @@ func (i *Image) find(name string) (entry, error) {
 	return stack[len(stack)-1], nil
 }
 
-// lookUp finds a name in a folder. Plain names of the standard know no lower case.
+// lookUp finds a name in a directory. Plain ISO 9660 names have no lower case.
 func (i *Image) lookUp(folder entry, name string) (entry, error) {
 	list, err := i.folder(folder)
 	if err != nil {
@@ -263,7 +263,7 @@ func (i *Image) lookUp(folder entry, name string) (entry, error) {
 	return entry{}, fs.ErrNotExist
 }
 
-// readAt fills b, or says that the image ends before.
+// readAt fills b, or reports that the image is truncated.
 func (i *Image) readAt(b []byte, at int64) error {
 	if at < 0 || at > i.size-int64(len(b)) {
 		return io.ErrUnexpectedEOF

@@ -190,7 +190,7 @@ func TestFilesAreAdded(t *testing.T) {
 		added = append(added, Added{name, text})
 	}
 	crowded := maps.Clone(files)
-	for n := range 40 { // so that the root folder has no room in its last sector, or has
+	for n := range 40 { // so that the root directory has no room in its last sector, or has
 		crowded[fmt.Sprintf("file-%02d", n)] = "x"
 		if n < 30 {
 			continue

@@ -7,23 +7,23 @@ import (
 	"unicode/utf16"
 )
 
-// entry is a record of a folder (ECMA-119 9.1).
+// entry is a record of a directory (ECMA-119 9.1).
 type entry struct {
 	parts  []part
 	flags  byte
-	id     string // as it is written; "\x00" is the folder itself, "\x01" the one above
+	id     string // as it is written; "\x00" is the directory itself, "\x01" the one above
 	system []byte // what Rock Ridge says
 	link   string // where a symbolic link leads
 }
 
 const (
 	flagFolder = 1 << 1
-	flagMore   = 1 << 7 // another record of the same name goes on with the file (9.1.6)
+	flagMore   = 1 << 7 // the file continues in the next record (9.1.6)
 )
 
 func (e *entry) isFolder() bool { return e.flags&flagFolder != 0 }
 
-// special reports whether it is the folder itself or the one above.
+// special reports whether it is the directory itself or the one above.
 func (e *entry) special() bool { return e.id == "\x00" || e.id == "\x01" }
 
 // parseRecord reads one record; b begins with it. ok is false where there is none.
@@ -34,7 +34,7 @@ func parseRecord(b []byte) (e entry, ok bool) {
 	b = b[:b[0]]
 	end := 33 + int(b[32])
 	e = entry{flags: b[25], id: string(b[33:end]), parts: []part{{(le32(b[2:]) + int64(b[1])) * sectorBytes, le32(b[10:])}}}
-	if end%2 != 0 { // names are filled up to an even place (9.1.12)
+	if end%2 != 0 { // names are padded to an even offset (9.1.12)
 		end++
 	}
 	if end < len(b) {
@@ -43,7 +43,7 @@ func parseRecord(b []byte) (e entry, ok bool) {
 	return e, true
 }
 
-// folder reads the records of a folder, with the parts of long files put together.
+// folder reads the records of a directory, with the parts of long files put together.
 func (i *Image) folder(f entry) ([]entry, error) {
 	from, size := f.parts[0].from, f.parts[0].size
 	if size > maxFolder {
@@ -80,9 +80,8 @@ func (i *Image) folder(f entry) ([]entry, error) {
 	return list, nil
 }
 
-// named is the name that people know the record by. What Rock Ridge says of links, and of
-// folders that lie elsewhere because they are too deep, is put into the entry. It counts in
-// continued how often it had to look elsewhere.
+// named returns the record's display name, and adds Rock Ridge links and relocations to the entry.
+// continued counts the continuation areas read.
 func (i *Image) named(e *entry, continued *int) (string, error) {
 	switch i.names {
 	case joliet:
@@ -111,8 +110,8 @@ func ucs2(id string) string {
 	return withoutVersion(string(utf16.Decode(units)))
 }
 
-// posix reads the fields of Rock Ridge: NM is the name, SL a link, CL a folder that lies
-// elsewhere, CE where the fields go on (SUSP 5.1, RRIP 4.1).
+// posix reads the fields of Rock Ridge: NM is the name, SL a link, CL a relocated directory, CE a
+// continuation area (SUSP 5.1, RRIP 4.1).
 func (i *Image) posix(e *entry, continued *int) (name string, err error) {
 	var target strings.Builder
 	joined := true // whether the next part of a link's target needs no slash before it
@@ -192,8 +191,7 @@ func linkParts(to *strings.Builder, b []byte, joined bool) bool {
 	return joined
 }
 
-// relocate makes of a record the folder that it stands for; how long that is its own first
-// record says.
+// relocate points a record at its relocated directory, whose first record has the length.
 func (i *Image) relocate(e *entry, from int64) error {
 	head := make([]byte, sectorBytes)
 	if err := i.readAt(head, from); err != nil {

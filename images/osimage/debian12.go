@@ -67,8 +67,8 @@ cloud_final_modules:
   - power-state-change
 `
 
-// buildDebian makes Debian 12 with cloud-init. It has no password at all: who
-// may enter is told by the seed.
+// buildDebian makes Debian 12 with cloud-init. It has no password at all: logins come from the
+// seed.
 func buildDebian(ctx context.Context, b *builder) error {
 	sources, err := debianSources(ctx, "bookworm")
 	if err != nil {
@@ -134,8 +134,8 @@ func finishDebian(root, uuid string) error {
 	}
 	for _, pattern := range []string{
 		"etc/ssh/ssh_host_*", "etc/machine-id", "var/lib/dbus/machine-id", "etc/hostname", "var/lib/systemd/random-seed",
-		// Where the packages came from is this machine's affair; cloud-init
-		// writes Debian's own sources on first boot.
+		// The build host's package sources stay out of the image; cloud-init writes Debian's own sources
+		// on first boot.
 		"etc/apt/sources.list", "etc/apt/sources.list.d/*", "var/lib/apt/lists/*",
 		"etc/cloud/cloud.cfg.d/90_dpkg.cfg", "var/log/*.log", "var/log/apt/*", "var/cache/apt/*.bin", "vmlinuz.old", "initrd.img.old",
 	} {

@@ -20,8 +20,7 @@ const (
 // grubDir is where Debian's grub-pc-bin and grub-efi-amd64-bin put GRUB.
 const grubDir = "/usr/lib/grub"
 
-// biosSector is the size of a sector where a BIOS boots. It has no way to start from a
-// disk with others.
+// biosSector is the only sector size that a BIOS can boot from.
 const biosSector = 512
 
 // grubPrefix is where GRUB finds its configuration: the root partition of the disk it
@@ -38,8 +37,8 @@ type diskSpec struct {
 	rootUID string // UUID of the root file system
 }
 
-// makeDisk lays out the disk: GRUB for BIOS if one can start it, EFI system partition,
-// root. The last 4 MiB hold the backup GPT alone.
+// makeDisk lays out the disk: GRUB for BIOS if one can start it, EFI system partition, root. The
+// last 4 MiB hold only the backup GPT.
 func (b *builder) makeDisk(ctx context.Context, d diskSpec) error {
 	b.logf("writing the disk, %d MiB", d.size/mib)
 	const biosAt, espAt = align, 2 * align
@@ -132,7 +131,7 @@ func (b *builder) makeESP(ctx context.Context, prefix string, at int64, d diskSp
 		"-H", fmt.Sprint(at / b.sector), "-N", b.uuid("esp volume")[:8], "-v", "ESP"}
 	switch {
 	case b.sector != biosSector:
-		// The size is said as its power of two less 7. Too few clusters are left for FAT32.
+		// The size is given as log2 minus 7. Too few clusters are left for FAT32.
 		format = append(format, "-S", fmt.Sprint(bits.Len64(uint64(b.sector))-1-7), "-c", "1")
 	case d.fat == 32:
 		// One sector a cluster: 64 MiB have enough clusters for FAT32 only then.
@@ -147,7 +146,7 @@ func (b *builder) makeESP(ctx context.Context, prefix string, at int64, d diskSp
 	return b.run(ctx, nil, "mcopy", "-i", volume, loader, "::/EFI/BOOT/BOOTX64.EFI")
 }
 
-// makeRoot makes the root file system from a folder. Features that GRUB 2.06
+// makeRoot makes the root file system from a directory. Features that GRUB 2.06
 // cannot read, or that older kernels refuse, are left out.
 func (b *builder) makeRoot(ctx context.Context, at, size int64, d diskSpec) error {
 	return b.run(ctx, nil, "mke2fs", "-q", "-F", "-t", "ext4", "-b", "4096", "-L", "root", "-U", d.rootUID, "-m", "1",
@@ -156,7 +155,7 @@ func (b *builder) makeRoot(ctx context.Context, at, size int64, d diskSpec) erro
 		"-d", d.root, b.image, fmt.Sprintf("%dk", size/1024))
 }
 
-// writeFiles writes small files below a folder.
+// writeFiles writes small files below a directory.
 func writeFiles(root string, files map[string]string) error {
 	for name, text := range files {
 		path := filepath.Join(root, name)

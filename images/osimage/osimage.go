@@ -1,11 +1,10 @@
 // Package osimage builds raw disk images from Debian packages: a small, real
 // Debian for machines and a tiny system for tests.
 //
-// Both boot by BIOS and by UEFI, or with sectors of 4096 bytes by UEFI alone, and are
-// laid out for this project's installer: GPT, partitions that begin at multiples of 4 MiB so that equal file systems
-// give equal chunks, the root partition last so that it can grow. Nothing here
-// needs a loop device or a mounted image: file systems are written at an offset
-// of an ordinary file.
+// Both boot by BIOS and by UEFI, or with sectors of 4096 bytes only by UEFI, and are laid out for
+// this project's installer: GPT, partitions that begin at multiples of 4 MiB so that equal file
+// systems give equal chunks, the root partition last so that it can grow. Nothing here needs a
+// loop device or a mounted image: file systems are written at an offset of an ordinary file.
 package osimage
 
 import (
@@ -36,7 +35,7 @@ const epoch = "1672531200"
 
 // Build writes the image of that name, for disks with sectors of sector bytes (512 or
 // 4096), to the file out, which appears when it is whole. Packages come from the source this machine's apt is configured with
-// and are kept in the folder ".packages" beside out. logf tells the steps and
+// and are kept in the directory ".packages" beside out. logf tells the steps and
 // may be nil. Building debian-12 needs root: its files belong to many users.
 func Build(ctx context.Context, name string, sector int, out string, logf func(format string, args ...any)) error {
 	if logf == nil {
@@ -122,7 +121,7 @@ func checkTools(name string) error {
 	return nil
 }
 
-// run runs a program; its last words become part of the error.
+// run runs a program; the end of its output becomes part of the error.
 func (b *builder) run(ctx context.Context, stdin []byte, program string, args ...string) error {
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Dir = b.work

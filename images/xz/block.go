@@ -50,8 +50,8 @@ func (b *block) noMore() {
 	}
 }
 
-// run decodes the parts of the block as they come. A block whose end does not come
-// ends quietly: the frame knows why.
+// run decodes the parts of the block as they come. A block that is truncated ends quietly: the
+// frame knows why.
 func (b *block) run() {
 	defer close(b.out)
 	b.sum, _ = newCheck(b.header.check) // known since the stream began

@@ -11,7 +11,7 @@ type coder struct {
 	n         int    // bytes taken
 }
 
-// fill sees that there are bits enough for the next one.
+// fill ensures that there is enough input for the next bit.
 func (c coder) fill(in *packed) coder {
 	if c.rng < 1<<24 {
 		return coder{c.rng << 8, c.code<<8 | uint64(in[uint16(c.n)]), c.n + 1}
@@ -19,8 +19,8 @@ func (c coder) fill(in *packed) coder {
 	return c
 }
 
-// zero decodes a bit that can mostly be foreseen, and reports whether it is 0. p is the
-// probability of that, out of 2048, and learns.
+// zero decodes a mostly predictable bit, and reports whether it is 0. p is the probability of
+// that, out of 2048, and is updated.
 func (c coder) zero(p *uint16) (coder, bool) {
 	v := uint64(*p)
 	bound := c.rng >> 11 * v
@@ -32,8 +32,7 @@ func (c coder) zero(p *uint16) (coder, bool) {
 	return coder{c.rng - bound, c.code - bound, c.n}, false
 }
 
-// bit decodes a bit that nobody can foresee, and so without a branch: it returns all
-// ones for 0, and 0 for 1.
+// bit decodes an unpredictable bit without a branch: it returns all ones for 0, and 0 for 1.
 func (c coder) bit(p *uint16) (coder, uint64) {
 	v := uint64(*p)
 	bound := c.rng >> 11 * v

@@ -53,7 +53,7 @@ func newFilter(f filterFlags) (filter, error) {
 	return nil, fmt.Errorf("%w: xz filter %#x with %d bytes of properties", ErrUnsupported, f.id, len(f.props))
 }
 
-// delta adds to each byte the one that stood some bytes before it (§5.3.3).
+// delta adds to each byte the one a fixed distance before it (§5.3.3).
 type delta struct {
 	distance int
 	last     [256]byte
@@ -89,8 +89,8 @@ func (x *x86) undo(p []byte) int {
 			i++
 			continue
 		}
-		// An opcode within what may be the target of another one: the encoder left
-		// it alone unless that target was none.
+		// An opcode within what may be the target of another one: the encoder left it alone unless that
+		// target was invalid.
 		inside := x.seen != 0 && (bits.OnesCount32(x.seen) > 1 || signByte(p[i+4-bits.Len32(x.seen)]))
 		if inside || !signByte(p[i+4]) {
 			x.seen = (x.seen<<1 | 1) & 7
@@ -105,7 +105,7 @@ func (x *x86) undo(p []byte) int {
 	return i
 }
 
-// target changes the four bytes behind an opcode; after is the address behind them.
+// target changes the four bytes after an opcode; after is the address behind them.
 func (x *x86) target(p []byte, after uint32) {
 	to := binary.LittleEndian.Uint32(p)
 	for {

@@ -197,7 +197,7 @@ func (f *frame) chunk() (*part, error) {
 	return p, nil
 }
 
-// closeBlock reads the padding and the check behind the data of a block (§3.3, §3.4).
+// closeBlock reads the padding and the check after the data of a block (§3.3, §3.4).
 func (f *frame) closeBlock() (*part, error) {
 	h := f.block
 	size := f.unpadded - h.size

@@ -155,8 +155,8 @@ func (d *lzma) decode(win []byte, pos, dictionary int, in *packed, size int) boo
 	return c.code == 0 && c.n == size
 }
 
-// copyMatch repeats what lies at from until pos has come to to. Eight bytes at a time go
-// beyond the end, where nothing lies yet, and need that much distance.
+// copyMatch copies from the offset from until pos reaches to. Copying eight bytes at a time
+// overshoots into unused space, and needs a distance of at least eight.
 func copyMatch(win []byte, from, pos, to int) {
 	if pos-from < 8 {
 		for ; pos < to; pos++ {

@@ -27,8 +27,8 @@ func (d *decoder) begin(h *header) {
 	d.windowSize, d.dictionary = h.windowSize(), h.dictionary
 }
 
-// decode returns what a chunk unpacks to, good until the next call; false means that
-// the chunk is damaged.
+// decode returns what a chunk unpacks to, valid until the next call; false means that the chunk is
+// damaged.
 func (d *decoder) decode(p *part) ([]byte, bool) {
 	if p.control >= 0xe0 || p.control == 1 {
 		d.needsReset, d.needsProps = false, true
@@ -61,8 +61,8 @@ func (d *decoder) decode(p *part) ([]byte, bool) {
 	return d.window[from:d.pos], ok
 }
 
-// makeRoom sees that n more bytes fit into the window: it grows with what has come,
-// and once it is as large as it may be, the oldest bytes go.
+// makeRoom makes room for n more bytes. The window grows with the data up to its maximum, then
+// drops the oldest bytes.
 func (d *decoder) makeRoom(n int) {
 	need := d.pos + n + copySlack
 	if need <= len(d.window) {

@@ -1,6 +1,6 @@
-// Package xz unpacks files in the xz format (The .xz File Format 1.1.0). It is made
-// for images of many gigabytes: blocks are decoded side by side where a file has
-// several, ahead of the reader, and memory grows only with data that has come.
+// Package xz unpacks files in the xz format (The .xz File Format 1.1.0). It is made for images of
+// many gigabytes: blocks are decoded in parallel where a file has several, ahead of the reader,
+// and memory grows only with the data actually read.
 package xz
 
 import (
@@ -21,8 +21,8 @@ var (
 // single one may always run.
 const memoryAhead = 256 << 20
 
-// Reader unpacks one file of one stream or several. Its source is read by Read
-// alone, never behind the caller's back.
+// Reader unpacks one file of one stream or several. Its source is read only during Read, never in
+// the background.
 type Reader struct {
 	frame  frame
 	next   *part // the next part of the file, if no decoder had room for it yet
@@ -45,7 +45,7 @@ func NewReader(r io.Reader, maxDictionary int64) (*Reader, error) {
 		frame: frame{r: bufio.NewReaderSize(r, 64<<10), maxDictionary: maxDictionary},
 		stop:  make(chan struct{}),
 	}
-	// The first header is where most refusals come from: those are told at once.
+	// The first header is where most refusals come from: those are returned immediately.
 	z.next, z.srcErr = z.frame.next()
 	if z.srcErr != nil && z.srcErr != io.EOF {
 		return nil, z.srcErr
@@ -53,7 +53,7 @@ func NewReader(r io.Reader, maxDictionary int64) (*Reader, error) {
 	return z, nil
 }
 
-// Read returns unpacked bytes; all that came before a fault of the file, then the fault.
+// Read returns unpacked bytes; on a damaged file, everything before the damage and then the error.
 func (z *Reader) Read(p []byte) (int, error) {
 	if len(p) == 0 {
 		return 0, nil

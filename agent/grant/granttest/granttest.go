@@ -1,5 +1,4 @@
-// Package granttest is a cluster's authority with its key for grants, for the tests
-// of who gives grants and who believes them.
+// Package granttest gives tests a certificate authority and a key for signing grants.
 package granttest
 
 import (
@@ -20,7 +19,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// Authority is a cluster's.
+// Authority is a cluster's certificate authority.
 type Authority struct {
 	Pin pin.Pin
 	now func() time.Time
@@ -29,7 +28,7 @@ type Authority struct {
 	key      ed25519.PrivateKey
 }
 
-// New makes an authority whose certificates hold at the time that now gives.
+// New creates an authority whose certificates are valid at now().
 func New(t testing.TB, now func() time.Time) *Authority {
 	t.Helper()
 	caKey, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -64,7 +63,7 @@ func sign(t testing.TB, template, parent *x509.Certificate, pub crypto.PublicKey
 	return cert
 }
 
-// Fill gives the grant what makes it one of this cluster, given now.
+// Fill completes the grant as if this cluster had just issued it.
 func (a *Authority) Fill(g wire.Grant) wire.Grant {
 	g.Cluster, g.MachineID, g.InventoryHash = a.Pin.Cluster(), g.Plan.MachineID, g.Plan.InventoryHash
 	g.Issued, g.Lifetime = a.now().Unix(), int64(wire.GrantLife/time.Second)
@@ -80,5 +79,5 @@ func (a *Authority) Sign(g wire.Grant) wire.SignedGrant {
 	return wire.SignedGrant{Payload: payload, Signature: ed25519.Sign(a.key, wire.GrantMessage(payload)), Certificate: a.cert, CA: a.ca}
 }
 
-// Checker is what a machine of the cluster has, whose clock is now.
+// Checker returns the checker of a machine of this cluster, with now as its clock.
 func (a *Authority) Checker() *grant.Checker { return grant.NewChecker(pin.NewVerifier(a.Pin, a.now)) }

@@ -1,5 +1,4 @@
-// Package pintest gives tests a cluster's authority: nodes that agents believe, and
-// what agents need to believe them.
+// Package pintest gives tests a certificate authority, servers that agents trust, and clients.
 package pintest
 
 import (
@@ -62,13 +61,13 @@ func (c *Cluster) sign(template, parent *x509.Certificate, public any) *x509.Cer
 	return cert
 }
 
-// Pin is the cluster's.
+// Pin returns the cluster's pin.
 func (c *Cluster) Pin() pin.Pin { return pin.Of(c.CA) }
 
-// Verifier believes the cluster, by this host's clock.
+// Verifier trusts the cluster, using this host's clock.
 func (c *Cluster) Verifier() *pin.Verifier { return pin.NewVerifier(c.Pin(), time.Now) }
 
-// Certificate is a node's. change may spoil it before it is signed.
+// Certificate issues a node certificate. change may alter it before it is signed.
 func (c *Cluster) Certificate(change func(*x509.Certificate)) tls.Certificate {
 	c.t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

@@ -6,9 +6,8 @@ import (
 	"github.com/lpmos/lpmos/images/drivers"
 )
 
-// common are the modules of the agent's kernel, as patterns of names; what
-// they need comes along. The agent loads those the machine's devices ask for. These
-// are for machines of any architecture.
+// common are the modules of the agent's kernel, as patterns of names; dependencies are added. The
+// agent loads those the machine's devices ask for. These are for machines of any architecture.
 var common = slices.Concat(drivers.Cards, drivers.Disks, []string{
 	// Virtual machines.
 	"virtio", "virtio_ring", "virtio_pci", "virtio_mmio", "virtio_console", "virtio_rng", "hv_vmbus",
@@ -33,8 +32,7 @@ var common = slices.Concat(drivers.Cards, drivers.Disks, []string{
 // driversAMD64 are those that only x86 machines need.
 var driversAMD64 = append(slices.Clone(drivers.OnlyAMD64), "uhci_hcd", "i8042", "tpm_tis", "i2c_i801", "i2c_piix4", "iTCO_wdt")
 
-// driversARM64 are those of arm64 boards: network ports and disks that are parts of
-// the processor's chip, and what is between these and the bus.
+// driversARM64 are those of arm64 boards: network ports and disks on the SoC, and their bus glue.
 var driversARM64 = []string{
 	"hns3", "hclge", "hns_dsaf", "hns_enet_drv", "hisi_sas_v3_hw", "hisi_sas_v2_hw", // Huawei Kunpeng
 	"xgene_enet", "xgene_enet_v2", "ahci_xgene", // Ampere, Applied Micro

@@ -1,7 +1,7 @@
-// Command mkboot makes the files a netbooting machine is given: Debian's
-// generic kernel, an initramfs with the agent as /init and drivers for common
-// servers, and the loaders: iPXE, and the signed ones; the same again for arm64, if
-// its packages can be had. Run it through "make boot-image".
+// Command mkboot makes the files a netbooting machine is given: Debian's generic kernel, an
+// initramfs with the agent as /init and drivers for common servers, and the loaders: iPXE, and the
+// signed ones; the same again for arm64, if its packages are available. Run it through "make
+// boot-image".
 //
 // The same packages and the same agent give the same bytes.
 package main
@@ -102,7 +102,7 @@ func run(ctx context.Context, packages debian.Cache, agent, agentARM64, out stri
 	return nil
 }
 
-// unavailable says that a package of an architecture cannot be had.
+// unavailable says that a package of an architecture is unavailable.
 type unavailable struct{ error }
 
 func (u *unavailable) Unwrap() error { return u.error }
@@ -155,7 +155,7 @@ func (s *fileSet) make(ctx context.Context, packages debian.Cache, a arch, agent
 	return nil
 }
 
-// pack packs a kernel. The same bytes make the same bytes.
+// pack compresses a kernel reproducibly.
 func pack(kernel []byte) ([]byte, error) {
 	zw, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedBestCompression), zstd.WithEncoderConcurrency(1))
 	if err != nil {
@@ -219,7 +219,7 @@ func (s *fileSet) write(dir string) error {
 			continue
 		}
 		if err := os.Remove(filepath.Join(dir, name)); err != nil && !os.IsNotExist(err) {
-			return err // one of an earlier build would be embedded, and nobody would know it
+			return err // a stale file would be embedded unnoticed
 		}
 	}
 	for name, data := range s.data {
