@@ -296,7 +296,7 @@ func TestAnInstallTakenBackStops(t *testing.T) {
 			t.Fatalf("%d: outcome %q", status, out)
 		}
 		r.told("report", "installing t1/2", "install", "report")
-		if !strings.Contains(r.console.String(), "taken this install back") {
+		if !strings.Contains(r.console.String(), "cancelled this install") {
 			t.Errorf("%d: console:\n%s", status, r.console.String())
 		}
 	}

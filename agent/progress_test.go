@@ -92,7 +92,7 @@ func TestConsoleKeepsTheNewestLines(t *testing.T) {
 		c.Printf("line %d", i)
 	}
 	req := c.takeLines()
-	if len(req.Lines) != maxSentLines+1 || !strings.Contains(req.Lines[0], "5 lines before") || !strings.HasSuffix(req.Lines[1], "line 5") {
+	if len(req.Lines) != maxSentLines+1 || !strings.Contains(req.Lines[0], "5 earlier lines") || !strings.HasSuffix(req.Lines[1], "line 5") {
 		t.Fatalf("%q", req.Lines[:2])
 	}
 }

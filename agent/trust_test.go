@@ -74,10 +74,10 @@ func TestAnAgentBelievesThePinAlone(t *testing.T) {
 				c.DNSNames = []string{"grant." + r.cluster.Pin().Cluster() + ".lpmos.internal"}
 			})
 			c.Nodes = []string{r.behind(&tls.Config{Certificates: []tls.Certificate{cert}}).URL}
-		}, "no node of cluster"},
+		}, "not a node of cluster"},
 		"a certificate that has ended": {func(r *rig, c *Config) {
 			c.Trust = pin.NewVerifier(r.cluster.Pin(), func() time.Time { return time.Now().AddDate(1, 0, 0) })
-		}, "holds from"},
+		}, "is valid from"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t)

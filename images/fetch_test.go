@@ -85,14 +85,14 @@ func TestABrokenTransferGoesOn(t *testing.T) {
 			w.Header().Set("ETag", `"1"`)
 			w.Header().Set("Content-Length", fmt.Sprint(len(file)))
 			sent(w, file[:1000])
-		}, true, 2, "does not send the rest alone"},
+		}, true, 2, "does not support range requests"},
 		"another file by then": {func(w http.ResponseWriter, r *http.Request, n int32) {
 			w.Header().Set("ETag", fmt.Sprintf(`"%d"`, n))
 			if n == 1 {
 				w = &cutting{ResponseWriter: w, left: 1000}
 			}
 			http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(file))
-		}, false, 2, "another file there now"},
+		}, false, 2, "the file has changed"},
 		"a link that has expired": {func(w http.ResponseWriter, r *http.Request, n int32) {
 			if n > 1 {
 				http.Error(w, "expired", http.StatusForbidden)
@@ -102,7 +102,7 @@ func TestABrokenTransferGoesOn(t *testing.T) {
 		}, true, 2, "answered 403 Forbidden"},
 		"a version that nobody knows": {func(w http.ResponseWriter, r *http.Request, _ int32) {
 			http.ServeContent(&cutting{ResponseWriter: w, left: 1000}, r, "", time.Time{}, bytes.NewReader(file))
-		}, false, 1, "which version"},
+		}, false, 1, "identify the version"},
 		"hardly a byte at a time": {func(w http.ResponseWriter, r *http.Request, _ int32) {
 			http.ServeContent(&cutting{ResponseWriter: w, left: 1}, r, "", time.Time{}, bytes.NewReader(file))
 		}, true, 1 + resumeTries, "failed several times"},
@@ -207,8 +207,8 @@ func TestChecksumListBesideTheImage(t *testing.T) {
 		{"/rocky/Rocky.qcow2", "auto", a256("3"), ""},
 		{"/fedora/Fedora-Cloud-Base-Generic-44-1.7.x86_64.qcow2", "auto", a256("4"), ""},
 		{"/page/a.img", "auto", a256("7"), ""},
-		{"/other/a.img", "auto", "", "SHA256SUMS: it does not name a.img"},
-		{"/none/a.img", "auto", "", "give the address of one"},
+		{"/other/a.img", "auto", "", "SHA256SUMS: it does not list a.img"},
+		{"/none/a.img", "auto", "", "give its URL"},
 		{"/none/b.img", "http://" + host + "/other/SHA256SUMS", a256("5"), ""},
 		{"/none/b.img", "http://" + host + "/none", "", "404"},
 	} {

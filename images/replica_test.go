@@ -126,7 +126,7 @@ func TestADamagedCopyIsReplacedAndItsNodeNamed(t *testing.T) {
 				t.Fatalf("waits: %v", reader.replica.Waiting())
 			}
 			reader.has(digest, raw)
-			if got := reader.log.count("not the chunk", "node="+bad.id); (got > 0) == tt.restart {
+			if got := reader.log.count("sent a corrupt chunk", "node="+bad.id); (got > 0) == tt.restart {
 				t.Errorf("%d complaints about %s in %q", got, bad.id, reader.log.lines)
 			}
 			h := bad.store.Holdings()[digest]
@@ -150,7 +150,7 @@ func TestANodeThatSendsRubbishIsPassedOver(t *testing.T) {
 		case strings.HasPrefix(r.URL.Path, "/x/manifest/"):
 			w.Write([]byte(`{"version":1,"size_bytes":512,"chunk_bytes":4194304,"sector_bytes":512,"chunks":[""]}`))
 		case len(r.URL.Path)%2 == 0:
-			http.Redirect(w, r, "http://127.0.0.1:1/", http.StatusFound)
+			http.Redirect(w, r, "/elsewhere", http.StatusFound)
 		default:
 			w.Write(make([]byte, maxMember+1))
 		}
@@ -200,7 +200,7 @@ func TestAChunkThatIsNowhereIsWaitedFor(t *testing.T) {
 	if h := to.store.Holdings()[digest]; h.Have != 4 || h.Total != 5 {
 		t.Errorf("holds %+v, want all but one", h)
 	}
-	if why := to.replica.Waiting()[digest]; !strings.Contains(why, "no node in reach has it") {
+	if why := to.replica.Waiting()[digest]; !strings.Contains(why, "no reachable node has it") {
 		t.Errorf("waits because of %q", why)
 	}
 	if h := s.nodes[0].store.Holdings()[digest]; h.Have != 4 {
@@ -210,7 +210,7 @@ func TestAChunkThatIsNowhereIsWaitedFor(t *testing.T) {
 		n.setDown(true)
 	}
 	to.replica.nowhere = map[string]*absence{} // as a second later
-	if to.pullAll(); !strings.Contains(to.replica.Waiting()[digest], "no other node is in reach") {
+	if to.pullAll(); !strings.Contains(to.replica.Waiting()[digest], "no other node is reachable") {
 		t.Errorf("waits because of %v", to.replica.Waiting())
 	}
 	for _, n := range s.nodes {

@@ -105,6 +105,7 @@ func TestFetch(t *testing.T) {
 	raw := diskImage(3*wire.ChunkBytes, 5)
 	elsewhere := httptest.NewServer(http.NotFoundHandler())
 	defer elsewhere.Close()
+localFile := "file://" + t.TempDir() + "/disk.raw"
 	mux := http.NewServeMux()
 	mux.HandleFunc("/disk.raw", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Length", fmt.Sprint(len(raw)))
@@ -112,7 +113,7 @@ func TestFetch(t *testing.T) {
 	})
 	mux.Handle("/moved", http.RedirectHandler("/disk.raw", http.StatusFound))
 	mux.Handle("/away", http.RedirectHandler(elsewhere.URL, http.StatusFound))
-	mux.Handle("/file", http.RedirectHandler("file:///etc/passwd", http.StatusFound))
+	mux.Handle("/file", http.RedirectHandler(localFile, http.StatusFound))
 	mux.Handle("/loop", http.RedirectHandler("/loop", http.StatusFound))
 	mux.HandleFunc("/chatty", func(w http.ResponseWriter, r *http.Request) {
 		w.(http.Flusher).Flush() // no length is announced
@@ -137,11 +138,11 @@ func TestFetch(t *testing.T) {
 		{"/chatty", "more than the limit", 1 << 20},
 		{"/away", "another host", 0},
 		{"/file", "another host", 0},
-		{"/loop", "redirections", 0},
+		{"/loop", "redirects", 0},
 		{"/missing", "404", 0},
 		{"/broken", "unexpected EOF", 0},
-		{"ftp://host/file", "neither http nor https", 0},
-		{"file:///etc/passwd", "neither http nor https", 0},
+		{"ftp://" + srv.Listener.Addr().String() + "/file", "neither http nor https", 0},
+		{localFile, "neither http nor https", 0},
 		{"http:///x", "no host", 0},
 		{"http://[", "fetch image", 0},
 	} {

@@ -61,11 +61,11 @@ func TestWhatMachinesAreToldAboutWhatIsNotHere(t *testing.T) {
 		t.Errorf("the other node was asked %d times", n)
 	}
 	s.nodes[0].setDown(true)
-	ask("/manifest/"+digest, 503, "not on this node yet: no other node is in reach")
+	ask("/manifest/"+digest, 503, "not on this node yet: no other node is reachable")
 	s.nodes[0].setDown(false)
 	ask("/manifest/"+digest, 200, m.Chunks[3])
 	s.nodes[0].setDown(true)
-	ask("/chunk/"+m.Chunks[3], 503, "not on this node yet: no other node is in reach")
+	ask("/chunk/"+m.Chunks[3], 503, "not on this node yet: no other node is reachable")
 	to.replica.nowhere = map[string]*absence{} // as a second later
 	s.nodes[0].setDown(false)
 	ask("/chunk/"+m.Chunks[3], 200, "")
@@ -84,7 +84,7 @@ func TestPeersAreGivenWhatIsHereAndNothingElse(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if w := b.machine("/chunk/" + m.Chunks[3]); w.Code != 503 || !strings.Contains(w.Body.String(), "no node in reach has it") {
+	if w := b.machine("/chunk/" + m.Chunks[3]); w.Code != 503 || !strings.Contains(w.Body.String(), "no reachable node has it") {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
 	if n := b.timesAsked("/x/chunk/" + m.Chunks[3]); n != 0 {

@@ -43,7 +43,7 @@ func unpack(r *bufio.Reader, kind compression) (io.ReadCloser, error) {
 	case packedLz4:
 		return io.NopCloser(&lz4Frames{src: r}), nil
 	}
-	return nil, fmt.Errorf("images: nobody unpacks %q", kind)
+	return nil, fmt.Errorf("images: unknown compression %q", kind)
 }
 
 // gzipMembers reads consecutive gzip members and ignores trailing data, such as tape padding or

@@ -86,7 +86,7 @@ func TestANodeBehindARouterIsNotTakenAtOnce(t *testing.T) {
 	if l, err := n.Up(t.Context()); err != nil || l.Interface != "boot0" {
 		t.Fatalf("with a driver that takes long, up on %s, %v", l, err)
 	}
-	n.said("the card booted from", "is not there")
+	n.said("the boot card", "was not found")
 
 	boot.run("ip link set srv down")
 	n = network(t, c, boot)
@@ -159,7 +159,7 @@ func TestALostLeaseDoesNotCutOffAnInstall(t *testing.T) {
 		t.Fatal(err)
 	}
 	stop()
-	n.on("going through the cards again", "", func() { boot.dnsmasq("--dhcp-range=192.168.7.100,192.168.7.150,10m") })
+	n.on("trying all cards again", "", func() { boot.dnsmasq("--dhcp-range=192.168.7.100,192.168.7.150,10m") })
 	if l, err := n.Up(t.Context()); err != nil || l.Interface != "boot0" {
 		t.Fatalf("up on %s, %v", l, err)
 	}
@@ -227,8 +227,8 @@ func TestMTUAndRoutesAreSet(t *testing.T) {
 	if err := n.configure(l); err != nil {
 		t.Fatal(err)
 	}
-	n.said("does not take the MTU of 70000", "")
-	n.said("does not take the route 10.11.0.0/16 via 255.255.255.255", "")
+	n.said("rejects the MTU of 70000", "")
+	n.said("rejects the route 10.11.0.0/16 via 255.255.255.255", "")
 	if have := routes(t); !slices.ContainsFunc(have, func(r string) bool { return strings.HasPrefix(r, "10.10.0.0/16") }) {
 		t.Errorf("routes %q", have)
 	}

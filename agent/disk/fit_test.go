@@ -73,7 +73,7 @@ func TestFit(t *testing.T) {
 		{"a partition that ends before it begins", gptDisk(image, 512, 128, gptEntry{kind: linuxData, first: 4096, last: 5}), Target{}, "", "outside the image"},
 		{"a partition in the table", gptDisk(image, 512, 128, gptEntry{kind: linuxData, first: 3, last: 5}), Target{}, "", "within the partition table"},
 		{"no such partition", gptDisk(image, 512, 128, root), Target{Grow: 2, GrowTo: mib}, "", "no partition 2"},
-		{"another behind it", gptDisk(image, 512, 128, esp, root), Target{Grow: 1, GrowTo: 15 * mib}, "", "partition 2 lies behind it"},
+		{"another behind it", gptDisk(image, 512, 128, esp, root), Target{Grow: 1, GrowTo: 15 * mib}, "", "partition 2 follows it"},
 		{"smaller than it is", gptDisk(image, 512, 128, root), Target{Grow: 1, GrowTo: mib}, "", "cannot grow"},
 		{"over the seed", gptDisk(image, 512, 128, root), Target{Grow: 1, GrowTo: 20 * mib}, "", "cannot grow"},
 
@@ -91,7 +91,7 @@ func TestFit(t *testing.T) {
 		{"a CD", mbrDisk(image, mbrEntry{status: 0x80, kind: 0x17, first: 0, count: 2048}), Target{}, "", "image of a CD"},
 		{"an extended partition does not grow", mbrDisk(image, mbrEntry{kind: 5, first: 2048, count: 8}), Target{Grow: 1, GrowTo: mib}, "", "extended"},
 		{"a GPT that is not there", mbrDisk(image, mbrEntry{kind: mbrProtective, first: 1, count: 1000}), Target{}, "", "no GPT header"},
-		{"nothing", make([]byte, image), Target{}, "", "no disk image"},
+		{"nothing", make([]byte, image), Target{}, "", "not a disk image"},
 	} {
 		_, disk, err := onDisk(t, c.image, size, c.target)
 		if c.err != "" {

@@ -47,12 +47,12 @@ func TestADiskThatFailsIsNamed(t *testing.T) {
 		{"a bad sector", brokenDisk{from: 3 * chunkBytes, write: failing(syscall.EIO)}, "it cannot be written at byte 12582912; replace it, then retry"},
 		{"it cannot be read at all", brokenDisk{read: failing(syscall.ENODATA)}, "it cannot be read at byte 0; replace it, then retry"},
 		{"its cable is loose", brokenDisk{from: 3 * chunkBytes, write: failing(syscall.ENODEV)}, "it cannot be written at byte 12582912; check its cable and its slot, or replace it, then retry"},
-		{"a thin volume", brokenDisk{from: 3 * chunkBytes, write: failing(syscall.ENOSPC)}, "make room in the storage"},
+		{"a thin volume", brokenDisk{from: 3 * chunkBytes, write: failing(syscall.ENOSPC)}, "free up space in its backing storage"},
 	} {
 		c.disk.memDisk = newMemDisk(size, 512)
 		err := installTo(t.Context(), g, src.again(), c.disk, nil)
 		var told *wire.TaskError
-		if !errors.As(err, &told) || told.Code != wire.CodeDiskError || !strings.HasPrefix(told.Message, "disk sdb (serial SN1) fails: ") ||
+		if !errors.As(err, &told) || told.Code != wire.CodeDiskError || !strings.HasPrefix(told.Message, "disk sdb (serial SN1) is failing: ") ||
 			!strings.Contains(told.Message, c.want) || !strings.Contains(told.Details, "/dev/sdb") {
 			t.Errorf("%s: %v, want %q", c.name, told, c.want)
 		}

@@ -126,7 +126,7 @@ func TestRefuses(t *testing.T) {
 					return []Candidate{c}, nil
 				}
 			}},
-		{name: "another disk under its name once it is open", grant: good, code: wire.CodePlanMismatch, says: "changed while they were looked at",
+		{name: "another disk under its name once it is open", grant: good, code: wire.CodePlanMismatch, says: "changed during the check",
 			change: func(o *Options) {
 				looks := 0
 				o.Disks = func() ([]Candidate, error) {
@@ -138,7 +138,7 @@ func TestRefuses(t *testing.T) {
 					return []Candidate{other, approved(good, "/dev/sdb")}, nil
 				}
 			}},
-		{name: "other contents once it is open", grant: good, code: wire.CodePlanMismatch, says: "approve it anew",
+		{name: "other contents once it is open", grant: good, code: wire.CodePlanMismatch, says: "approve it again",
 			change: func(o *Options) {
 				looks := 0
 				o.Disks = func() ([]Candidate, error) {
@@ -149,7 +149,7 @@ func TestRefuses(t *testing.T) {
 					return []Candidate{c}, nil
 				}
 			}},
-		{name: "other contents", grant: good, code: wire.CodePlanMismatch, says: "approve it anew",
+		{name: "other contents", grant: good, code: wire.CodePlanMismatch, says: "approve it again",
 			change: func(o *Options) {
 				o.Inspect = func(Candidate) (wire.Contents, error) { return wire.Contents{Table: "gpt"}, nil }
 			}},
@@ -163,7 +163,7 @@ func TestRefuses(t *testing.T) {
 		{name: "a 4Kn disk and an image that is not", grant: good, disk: newMemDisk(size, 4096), code: wire.CodeImageError, says: "sectors of 4096"},
 		{name: "another image", grant: regrant(func(p *wire.Plan) { p.Image.Digest = strings.Repeat("0", 64) }), code: wire.CodeImageError},
 		{name: "another image size", grant: regrant(func(p *wire.Plan) { p.Image.SizeBytes++ }), code: wire.CodePlanMismatch},
-		{name: "no table", grant: grantFor(noTable.man, size, wire.Contents{Table: "mbr"}), src: noTable, code: wire.CodeImageError, says: "cannot be made to start"},
+		{name: "no table", grant: grantFor(noTable.man, size, wire.Contents{Table: "mbr"}), src: noTable, code: wire.CodeImageError, says: "cannot be made bootable"},
 		{name: "nothing but zeros", grant: grantFor(zeros.man, size, wire.Contents{Table: "mbr"}), src: zeros, code: wire.CodeImageError},
 		{name: "a broken table", grant: grantFor(brokenSrc.man, size, wire.Contents{Table: "mbr"}), src: brokenSrc, code: wire.CodeImageError},
 		{name: "user-data too large", grant: regrant(func(p *wire.Plan) { p.FirstBoot.UserData = strings.Repeat("#", 5*mib) }), code: wire.CodeBootSetup},

@@ -57,8 +57,8 @@ func TestSourceFaults(t *testing.T) {
 			m[len(m)-8]++
 			return member(m)
 		}, "checksum"},
-		{"no end", func([]byte) (io.ReadCloser, error) { return io.NopCloser(new(emptyBlocks)), nil }, "on the wire"},
-		{"silence", func([]byte) (io.ReadCloser, error) { return silent{make(chan struct{})}, nil }, "nothing came for"},
+		{"no end", func([]byte) (io.ReadCloser, error) { return io.NopCloser(new(emptyBlocks)), nil }, "received more than"},
+		{"silence", func([]byte) (io.ReadCloser, error) { return silent{make(chan struct{})}, nil }, "no data received for"},
 	} {
 		src := sound.again()
 		src.fault = func(i, attempt int, m []byte) (io.ReadCloser, error) {
@@ -229,7 +229,7 @@ func TestADiskThatFails(t *testing.T) {
 			return p
 		}
 		err := installTo(context.Background(), g, src, d, nil)
-		says := fmt.Sprintf("disk sdb (serial SN1) fails: it does not give back what was written at byte %d; replace it", c.off)
+		says := fmt.Sprintf("disk sdb (serial SN1) is failing: it does not return what was written at byte %d; replace it", c.off)
 		if code(err) != wire.CodeVerifyFailed || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v, want %q", c.name, err, says)
 		}

@@ -183,9 +183,9 @@ func TestWhatCannotInstallIsRefusedWithTheWayOn(t *testing.T) {
 		want  string
 	}{
 		"nothing known": {map[string]string{"live/vmlinuz": "k"}, Options{}, "there is no boot/linux26 (Proxmox VE), casper/vmlinuz (Ubuntu), "},
-		"Mint":          {map[string]string{".disk/info": "Linux Mint 21", "casper/vmlinuz": "k", "casper/initrd": "i"}, Options{}, "is not Ubuntu's"},
+		"Mint":          {map[string]string{".disk/info": "Linux Mint 21", "casper/vmlinuz": "k", "casper/initrd": "i"}, Options{}, "but not Ubuntu"},
 		"netinst":       {map[string]string{".disk/info": "Debian GNU/Linux 12.5.0 \"Bookworm\" - Official amd64 NETINST", "install.amd/vmlinuz": "k"}, Options{}, "--from-debian"},
-		"boot alone":    {map[string]string{"images/install.img": "s", "images/pxeboot/vmlinuz": "k", "images/pxeboot/initrd.img": "i"}, Options{}, "holds no packages; give --mirror"},
+		"boot alone":    {map[string]string{"images/install.img": "s", "images/pxeboot/vmlinuz": "k", "images/pxeboot/initrd.img": "i"}, Options{}, "contains no packages; give --mirror"},
 		"openSUSE":      {map[string]string{"boot/x86_64/loader/linux": "k", "boot/x86_64/loader/initrd": "i"}, Options{}, "give --answer autoinst.xml"},
 		"a password":    {layouts["Ubuntu"].files, Options{RootPassword: "secret"}, "crypt(3)"},
 		"a key":         {layouts["Rocky"].files, Options{Keys: []string{`ssh-ed25519 AAAA "x`}}, "authorized_keys"},
