@@ -249,7 +249,7 @@ const refusedPause = 5 * time.Second
 
 // waiting shows what the agent is waiting for, once for each reason the node gives.
 func (a *Agent) waiting(reason string) {
-	reason = cmp.Or(reason, "waiting for approval; approve an install at "+a.node.base())
+	reason = cmp.Or(reason, "no install is approved for this machine; approve one at "+a.node.base())
 	if reason != a.reason {
 		a.reason = reason
 		a.con.Printf("waiting: %s", reason)

@@ -12,12 +12,6 @@ func Reboot() error {
 	return syscall.Reboot(syscall.LINUX_REBOOT_CMD_RESTART)
 }
 
-// PowerOff writes what is buffered and switches the machine off.
-func PowerOff() error {
-	syscall.Sync()
-	return syscall.Reboot(syscall.LINUX_REBOOT_CMD_POWER_OFF)
-}
-
 // RebootForever restarts the machine, asking the kernel again as often as it
 // takes: the first process must not return.
 func RebootForever(say Say) {

@@ -166,7 +166,7 @@ func (in *installer) checkImage(ctx context.Context) error {
 
 	in.fetch = &fetcher{
 		src: in.Source, task: in.Grant.TaskID, image: digest, man: man,
-		workers: in.workers, stall: in.StallTimeout, after: in.after,
+		workers: workers, stall: in.StallTimeout, after: in.after,
 		meter: in.meter, buffers: in.buffers, logf: in.logf,
 	}
 	var first []byte

@@ -12,6 +12,9 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
+// workers is how many chunks are fetched, verified and written at once.
+const workers = 4
+
 // window is how many chunks are asked for at once, the most a request may name.
 // None beyond the first window of missing chunks is ever fetched, which is what
 // tells a resumed install where it may stop looking.

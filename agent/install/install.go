@@ -36,8 +36,6 @@ type Options struct {
 	// system gets an address on it unless the plan says otherwise.
 	BootMAC string
 
-	// Workers fetch, verify and write at the same time; 4 if zero.
-	Workers int
 	// StallTimeout is how long a source may send nothing; 30 s if zero.
 	StallTimeout time.Duration
 
@@ -91,7 +89,6 @@ type installer struct {
 	seed     []byte
 	meter    *meter
 	buffers  *chunkBuffers
-	workers  int
 	logf     func(string, ...any)
 	after    func(time.Duration) <-chan time.Time
 }
@@ -133,10 +130,6 @@ func Run(ctx context.Context, opt Options) error {
 
 func newInstaller(opt Options) *installer {
 	in := &installer{Options: opt, plan: opt.Grant.Plan, buffers: new(chunkBuffers)}
-	in.workers = opt.Workers
-	if in.workers <= 0 {
-		in.workers = 4
-	}
 	if in.StallTimeout <= 0 {
 		in.StallTimeout = 30 * time.Second
 	}

@@ -38,7 +38,7 @@ func (in *installer) verify(ctx context.Context) error {
 	var wg sync.WaitGroup
 	var mu sync.Mutex
 	done := 0
-	for range in.workers {
+	for range workers {
 		wg.Go(func() {
 			for i := range next {
 				switch held, err := in.chunkOnDisk(i); {

@@ -68,9 +68,9 @@ func tool(args []string) int {
 	return 0
 }
 
-const usage = `lpmos-agent installs bare machines; a node of LPMOS boots it over the network.
+const usage = `lpmos-agent installs bare-metal machines; an LPMOS node boots it over the network.
 
-  lpmos-agent --inventory   print what this machine is, as JSON (root sees more)
+  lpmos-agent --inventory   print this machine's hardware as JSON (root sees more)
   lpmos-agent --version     print the version
 
 As process 1 it reads the kernel command line:
