@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -105,10 +106,16 @@ func fixedVHD(raw []byte) []byte {
 	return append(bytes.Clone(raw), footer...)
 }
 
+// largeDisks, set by the build tag long, tries every format with a disk of several chunks.
+var largeDisks bool
+
 // An image has the digest of the raw disk in it, whatever it comes in, whether the file
 // is sent or lies on this machine.
 func TestImportTakesEveryForm(t *testing.T) {
 	raw := diskImage(2*wire.ChunkBytes+8192, 3)
+	if !largeDisks {
+		raw = slices.Concat(diskImage(512<<10, 3)[:504<<10], raw[len(raw)-8192:])
+	}
 	whole := diskImage(2*wire.ChunkBytes, 3)
 	note := member{"README", []byte("Write this to a disk.\n")}
 	kernel := member{"vmlinuz.gz", pack(t, packedGzip, append(make([]byte, 0x202), "HdrS"...))}
@@ -148,6 +155,7 @@ func TestImportTakesEveryForm(t *testing.T) {
 		}},
 		{"zip", raw, func(t *testing.T) []byte { return zipOf(t, zip.Deflate, note, disk, kernel) }},
 		{"zip, stored", raw, func(t *testing.T) []byte { return zipOf(t, zip.Store, disk) }},
+		{"qcow2 of several chunks", whole, func(t *testing.T) []byte { return qemuImg(t, whole, "-O", "qcow2") }},
 		{"qcow2", raw, func(t *testing.T) []byte { return qemuImg(t, raw, "-c", "-O", "qcow2") }},
 		{"qcow2 in xz", raw, func(t *testing.T) []byte { return pack(t, packedXz, qemuImg(t, raw, "-O", "qcow2")) }},
 		{"VHDX in zip", raw, func(t *testing.T) []byte {

@@ -136,7 +136,7 @@ func (c *counted) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// bomb is a disk image that continues zeros forever, packed as it is read.
+// bomb is a disk image that continues with zeros forever, packed as it is read.
 func bomb(t *testing.T, kind compression) io.Reader {
 	t.Helper()
 	r, w := io.Pipe()
@@ -176,9 +176,11 @@ func TestBombs(t *testing.T) {
 	refusedWith := func(name string, file io.Reader, mostRead int64, want ...string) {
 		t.Helper()
 		dir := t.TempDir()
-		s := openStore(t, dir) // 64 MiB at most
+		s, err := OpenStore(dir, StoreOptions{MaxBytes: 8 << 20, Reserve: 1})
+		if err != nil {
+			t.Fatal(err)
+		}
 		c := &counted{r: file}
-		var err error
 		grown := peak(func() { _, _, err = s.Import(t.Context(), c, ImportOptions{}) })
 		var refused *RefusedError
 		if !errors.As(err, &refused) {
@@ -202,7 +204,7 @@ func TestBombs(t *testing.T) {
 		}
 	}
 	for _, kind := range []compression{packedGzip, packedZstd, packedXz} {
-		refusedWith("endless zeros in "+string(kind), bomb(t, kind), 4<<20, "limit of 64 MiB")
+		refusedWith("endless zeros in "+string(kind), bomb(t, kind), 4<<20, "limit of 8 MiB")
 	}
 	// Frames that state a window of 2 GiB, or, in one segment, of their whole length.
 	disk := diskImage(1<<20, 1)
@@ -221,9 +223,9 @@ func TestBombs(t *testing.T) {
 	small := pack(t, packedXz, disk)
 	refusedWith("an xz dictionary of 4 GiB", bytes.NewReader(withLargestDictionary(small)), 2<<20, "dictionary")
 	// Nothing at all, forever, behind a good image.
-	refusedWith("an endless tail", io.MultiReader(bytes.NewReader(pack(t, packedZstd, disk)), endless{}), 128<<20, "limit of 64 MiB", "damaged")
-	refusedWith("an endless xz padding", io.MultiReader(bytes.NewReader(small), endless{}), 128<<20, "limit of 64 MiB", "damaged")
-	refusedWith("endless empty gzip members", io.MultiReader(bytes.NewReader(pack(t, packedGzip, disk)), &repeated{b: pack(t, packedGzip, nil)}), 128<<20, "limit of 64 MiB")
+	refusedWith("an endless tail", io.MultiReader(bytes.NewReader(pack(t, packedZstd, disk)), endless{}), 32<<20, "limit of 8 MiB", "damaged")
+	refusedWith("an endless xz padding", io.MultiReader(bytes.NewReader(small), endless{}), 32<<20, "limit of 8 MiB", "damaged")
+	refusedWith("endless empty gzip members", io.MultiReader(bytes.NewReader(pack(t, packedGzip, disk)), &repeated{b: pack(t, packedGzip, nil)}), 32<<20, "limit of 8 MiB")
 }
 
 // repeated is the same bytes again and again.
@@ -255,7 +257,7 @@ func (n *noisy) Read(p []byte) (int, error) {
 
 // Whatever is stored, the room of the log stays, and nothing of what did not fit.
 func TestTheLogKeepsItsRoom(t *testing.T) {
-	const disk, reserve = 300 << 20, 100 << 20
+	const disk, reserve = 116 << 20, 100 << 20
 	dir := t.TempDir()
 	used := func() (n uint64) {
 		for _, f := range files(t, dir) {
@@ -274,7 +276,7 @@ func TestTheLogKeepsItsRoom(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, kept := mustImport(t, s, diskImage(5*wire.ChunkBytes, 1))
+	_, kept := mustImport(t, s, diskImage(3*wire.ChunkBytes, 1))
 	head := diskImage(wire.ChunkBytes, 1)
 	_, _, err = s.Import(context.Background(), &noisy{head: head, rng: rand.NewChaCha8([32]byte{42})}, ImportOptions{})
 	var full *SpaceError

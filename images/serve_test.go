@@ -105,7 +105,7 @@ func TestFetch(t *testing.T) {
 	raw := diskImage(3*wire.ChunkBytes, 5)
 	elsewhere := httptest.NewServer(http.NotFoundHandler())
 	defer elsewhere.Close()
-localFile := "file://" + t.TempDir() + "/disk.raw"
+	localFile := "file://" + t.TempDir() + "/disk.raw"
 	mux := http.NewServeMux()
 	mux.HandleFunc("/disk.raw", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Length", fmt.Sprint(len(raw)))

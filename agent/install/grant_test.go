@@ -1,6 +1,7 @@
 package install
 
 import (
+	"bytes"
 	"errors"
 	"math/rand/v2"
 	"strings"
@@ -48,6 +49,8 @@ func TestWithoutAGoodGrantNotAByteIsWritten(t *testing.T) {
 		c.Contents.Marker = &wire.Marker{MachineID: "m1", TaskID: "another", Generation: 1, Issued: issued}
 		return []Candidate{c}
 	}
+	was, view, medium := make([]byte, size), make([]byte, size), make([]byte, size)
+	noise(was, 9)
 	for _, c := range []struct {
 		name   string
 		change func(*world)
@@ -85,10 +88,7 @@ func TestWithoutAGoodGrantNotAByteIsWritten(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			w = &world{now: noon, signed: ours.Sign(approvedGrant), id: approvedGrant.Plan.MachineID, disks: []Candidate{approved(approvedGrant, "")}}
 			c.change(w)
-			disk := newMemDisk(size, 512)
-			noise(disk.view, 9)
-			copy(disk.medium, disk.view)
-			was := digest(disk.view)
+			disk := &memDisk{sector: 512, view: append(view[:0], was...), medium: append(medium[:0], was...), writesLeft: -1}
 			g, allowed, err := ours.Checker().Open(&w.signed, w.id)
 			if err == nil {
 				w.now = w.now.Add(w.wait)
@@ -100,7 +100,7 @@ func TestWithoutAGoodGrantNotAByteIsWritten(t *testing.T) {
 			if (err == nil) != c.writes {
 				t.Errorf("it ended with %v", err)
 			}
-			if (disk.writes > 0) != c.writes || (digest(disk.view) != was) != c.writes {
+			if (disk.writes > 0) != c.writes || bytes.Equal(disk.view, was) == c.writes {
 				t.Errorf("%d writes after %v", disk.writes, err)
 			}
 		})

@@ -216,6 +216,9 @@ func (m *machine) Install(ctx context.Context, g wire.Grant, allowed func() erro
 	})
 }
 
+// everyMoment, set by the build tag long, also fails the node early and late in the download.
+var everyMoment bool
+
 // An install outlives its node, whatever the node was doing when it went and
 // however it went: it ends well, quickly, and no chunk that was verified is
 // fetched again.
@@ -241,6 +244,9 @@ func TestAnInstallOutlivesItsNode(t *testing.T) {
 		{"all but the last gone, one way and the other", 5, func(c *cluster) { kill(c); c.nodes[1].frozen.Store(true) }},
 		{"the rest cut off from each other", 5, func(c *cluster) { kill(c); c.nodes[1].cut.Store(true); c.nodes[2].cut.Store(true) }},
 	} {
+		if !everyMoment && tc.chunk != 0 && tc.chunk != 5 {
+			continue
+		}
 		t.Run(tc.name, func(t *testing.T) {
 			c := newCluster(t, src, 3)
 			m := &machine{c: c, disk: newMemDisk(64*mib, 512), whole: map[string]int{}}

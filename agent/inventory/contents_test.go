@@ -109,6 +109,7 @@ func (s sparse) ReadAt(p []byte, off int64) (int, error) {
 }
 
 func TestGPTMadeBySgdisk(t *testing.T) {
+	t.Parallel()
 	name := image(t)
 	tool(t, "sgdisk", "-o", "-n1:2048:+1M", "-t1:ef02", "-c1:grub", "-n2:0:+8M", "-t2:ef00", "-c2:Grüße", "-n5:0:+20M", "-t5:8300", name)
 	check := func(t *testing.T) {
@@ -220,6 +221,7 @@ func TestLargeSectorsAndFormatsKnownByTypeAlone(t *testing.T) {
 }
 
 func TestOurOwnMarkAndTheSystemBesideIt(t *testing.T) {
+	t.Parallel()
 	name := image(t)
 	tool(t, "sgdisk", "-o", "-n1:2048:+8M", "-t1:ef00", "-n2:0:+24M", "-t2:8300", "-n3:0:+4M", "-t3:0700", "-c3:LPMOS-SEED", name)
 	dir := t.TempDir()
@@ -312,6 +314,7 @@ func (d badSector) ReadAt(p []byte, off int64) (int, error) {
 }
 
 func TestADeadTableDoesNotHideALivingOne(t *testing.T) {
+	t.Parallel()
 	name := image(t)
 	tool(t, "sgdisk", "-o", "-n1:2048:+20M", "-c1:OLD-DATA-GONE", "-n2:0:+20M", name)
 	f, err := os.OpenFile(name, os.O_RDWR, 0)
@@ -392,6 +395,7 @@ func TestWhatEndsOnThisDisk(t *testing.T) {
 
 // On a disk with an MBR partitions have no names, and the marker is found all the same.
 func TestOurOwnMarkOnADiskWithAnMBR(t *testing.T) {
+	t.Parallel()
 	name := image(t)
 	tool(t, "mkfs.vfat", "--offset=64", "-n", "CIDATA", name, "4096")
 	mark := filepath.Join(t.TempDir(), "lpmos.json")

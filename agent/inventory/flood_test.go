@@ -11,12 +11,12 @@ import (
 // marked as not whole.
 func TestAFloodOfHardware(t *testing.T) {
 	files := map[string]string{}
-	for i := range 2000 {
+	for i := range 2 * maxNICs {
 		d := fmt.Sprintf("sys/class/net/e%d%s/", i, strings.Repeat("x", 200))
 		files[d+"address"] = fmt.Sprintf("52:54:00:00:%02x:%02x", i>>8, i&255)
 		files[d+"device/vendor"] = "0x8086"
 	}
-	for i := range 600 {
+	for i := range maxDisks + 50 {
 		d := fmt.Sprintf("sys/block/sd%d/", i)
 		files[d+"size"] = "2048"
 		files[d+"device/model"] = strings.Repeat("M\x1b[2J\u202e", 2000)

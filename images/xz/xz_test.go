@@ -13,6 +13,9 @@ import (
 	"testing/iotest"
 )
 
+// exhaustive is set by the build tag long.
+var exhaustive bool
+
 const testDictionary = 64 << 20
 
 // pack has the xz tool pack data.
@@ -62,9 +65,13 @@ func mixed(t testing.TB, size int) []byte {
 
 func TestUnpacksWhatXzPacks(t *testing.T) {
 	t.Parallel()
-	data := mixed(t, 600_000)
+	size, levels := 150_000, []int{0, 6}
+	if exhaustive {
+		size, levels = 600_000, []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}
+	}
+	data := mixed(t, size)
 	var all [][]string
-	for level := range 10 {
+	for _, level := range levels {
 		all = append(all, []string{fmt.Sprintf("-%d", level)})
 	}
 	for _, check := range []string{"none", "crc32", "crc64", "sha256"} {
@@ -164,6 +171,9 @@ func TestEveryFlippedBitIsFound(t *testing.T) {
 	_, file := small(t)
 	for i := range file {
 		for bit := range 8 {
+			if !exhaustive && bit != i%8 {
+				continue
+			}
 			file[i] ^= 1 << bit
 			_, err := unpack(file)
 			file[i] ^= 1 << bit
@@ -202,7 +212,7 @@ func TestABrokenSourceIsNoDamage(t *testing.T) {
 
 func TestCloseEndsTheDecoders(t *testing.T) {
 	t.Parallel()
-	file := pack(t, make([]byte, 100<<20), "-0", "--block-size=40MiB")
+	file := bytes.Repeat(pack(t, make([]byte, 40<<20), "-0"), 3)
 	r, err := NewReader(bytes.NewReader(file), testDictionary)
 	if err != nil {
 		t.Fatal(err)

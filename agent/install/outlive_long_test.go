@@ -1,0 +1,5 @@
+//go:build long
+
+package install
+
+func init() { everyMoment = true }

@@ -1,0 +1,5 @@
+//go:build long
+
+package images
+
+func init() { largeDisks = true }

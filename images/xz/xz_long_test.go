@@ -1,0 +1,5 @@
+//go:build long
+
+package xz
+
+func init() { exhaustive = true }
