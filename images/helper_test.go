@@ -132,7 +132,7 @@ func pack(t testing.TB, kind compression, b []byte) []byte {
 	case packedZstd:
 		w, err = zstd.NewWriter(&out)
 	case packedXz:
-		cmd := exec.Command("xz", "-c")
+		cmd := exec.Command("xz", "-0c")
 		cmd.Stdin, cmd.Stdout = bytes.NewReader(b), &out
 		if err := cmd.Run(); err != nil {
 			t.Fatal(err)

@@ -176,7 +176,7 @@ func TestBombs(t *testing.T) {
 	refusedWith := func(name string, file io.Reader, mostRead int64, want ...string) {
 		t.Helper()
 		dir := t.TempDir()
-		s, err := OpenStore(dir, StoreOptions{MaxBytes: 8 << 20, Reserve: 1})
+		s, err := OpenStore(dir, StoreOptions{MaxBytes: 4 << 20, Reserve: 1})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -204,7 +204,7 @@ func TestBombs(t *testing.T) {
 		}
 	}
 	for _, kind := range []compression{packedGzip, packedZstd, packedXz} {
-		refusedWith("endless zeros in "+string(kind), bomb(t, kind), 4<<20, "limit of 8 MiB")
+		refusedWith("endless zeros in "+string(kind), bomb(t, kind), 4<<20, "limit of 4 MiB")
 	}
 	// Frames that state a window of 2 GiB, or, in one segment, of their whole length.
 	disk := diskImage(1<<20, 1)
@@ -223,9 +223,9 @@ func TestBombs(t *testing.T) {
 	small := pack(t, packedXz, disk)
 	refusedWith("an xz dictionary of 4 GiB", bytes.NewReader(withLargestDictionary(small)), 2<<20, "dictionary")
 	// Nothing at all, forever, behind a good image.
-	refusedWith("an endless tail", io.MultiReader(bytes.NewReader(pack(t, packedZstd, disk)), endless{}), 32<<20, "limit of 8 MiB", "damaged")
-	refusedWith("an endless xz padding", io.MultiReader(bytes.NewReader(small), endless{}), 32<<20, "limit of 8 MiB", "damaged")
-	refusedWith("endless empty gzip members", io.MultiReader(bytes.NewReader(pack(t, packedGzip, disk)), &repeated{b: pack(t, packedGzip, nil)}), 32<<20, "limit of 8 MiB")
+	refusedWith("an endless tail", io.MultiReader(bytes.NewReader(pack(t, packedZstd, disk)), endless{}), 32<<20, "limit of 4 MiB", "damaged")
+	refusedWith("an endless xz padding", io.MultiReader(bytes.NewReader(small), endless{}), 32<<20, "limit of 4 MiB", "damaged")
+	refusedWith("endless empty gzip members", io.MultiReader(bytes.NewReader(pack(t, packedGzip, disk)), &repeated{b: pack(t, packedGzip, nil)}), 32<<20, "limit of 4 MiB")
 }
 
 // repeated is the same bytes again and again.

@@ -52,10 +52,10 @@ func TestWhatAnAgentMustBeTold(t *testing.T) {
 	}
 	for line, says := range map[string]string{
 		rest:                         "no lpmos.pin",
-		rest + " lpmos.pin=":         "64 small hex digits",
-		rest + " lpmos.pin=" + p[1:]: "64 small hex digits",
-		rest + " lpmos.pin=" + strings.ToUpper(p):                    "64 small hex digits",
-		rest + " lpmos.pin=" + strings.Repeat("0", 64):               "nobody's",
+		rest + " lpmos.pin=":         "64 lower-case hex digits",
+		rest + " lpmos.pin=" + p[1:]: "64 lower-case hex digits",
+		rest + " lpmos.pin=" + strings.ToUpper(p):                    "64 lower-case hex digits",
+		rest + " lpmos.pin=" + strings.Repeat("0", 64):               "all zeros",
 		rest + " lpmos.pin=" + p + " lpmos.pin=" + p:                 "twice",
 		rest + " lpmos.pin=x lpmos.pin=" + p:                         "twice",
 		"lpmos.time=1 lpmos.pin=" + p:                                "no lpmos.node",

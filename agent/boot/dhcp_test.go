@@ -229,7 +229,7 @@ func TestSilenceAndRefusalsAreTold(t *testing.T) {
 		}
 		return nil
 	})
-	if _, err := offers.discover(context.Background(), patient); err == nil || errors.Is(err, errSilent) || !strings.Contains(err.Error(), "10.77.0.1 offers 10.77.0.100") {
+	if _, err := offers.discover(context.Background(), patient); err == nil || errors.Is(err, errSilent) || !strings.Contains(err.Error(), "10.77.0.1 offered 10.77.0.100") {
 		t.Errorf("an offer alone: %v", err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())

@@ -165,6 +165,7 @@ func TestAFinalAnswerEndsTheInstall(t *testing.T) {
 
 func TestNoRequestAsksForMoreThanAWindow(t *testing.T) {
 	t.Parallel()
+	const chunkBytes = 4096 // only the number of chunks matters
 	raw := make([]byte, chunkBytes)
 	raw[7] = 7
 	const chunks = 3*window + 5
