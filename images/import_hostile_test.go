@@ -8,14 +8,10 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
-	"os/exec"
 	"runtime"
 	"runtime/debug"
 	"strings"
 	"testing"
-
-	"github.com/klauspost/compress/gzip"
-	"github.com/klauspost/compress/zstd"
 
 	"github.com/lpmos/lpmos/agent/wire"
 )
@@ -136,35 +132,10 @@ func (c *counted) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// bomb is a disk image that continues with zeros forever, packed as it is read.
+// bomb is a disk image followed by 16 MiB of zeros, compressed and repeated forever.
 func bomb(t *testing.T, kind compression) io.Reader {
 	t.Helper()
-	r, w := io.Pipe()
-	t.Cleanup(func() { r.Close() })
-	go func() {
-		var z io.WriteCloser
-		var err error
-		switch kind {
-		case packedGzip:
-			z = gzip.NewWriter(w)
-		case packedZstd:
-			z, err = zstd.NewWriter(w, zstd.WithEncoderConcurrency(1))
-		case packedXz:
-			cmd := exec.Command("xz", "-0c")
-			cmd.Stdout = w
-			if z, err = cmd.StdinPipe(); err == nil {
-				err = cmd.Start()
-				defer cmd.Wait()
-			}
-		}
-		if err == nil {
-			_, err = z.Write(diskImage(wire.ChunkBytes, 1))
-		}
-		for zeros := make([]byte, 1<<20); err == nil; {
-			_, err = z.Write(zeros)
-		}
-	}()
-	return r
+	return &repeated{b: pack(t, kind, append(diskImage(wire.ChunkBytes, 1), make([]byte, 16<<20)...))}
 }
 
 // What unpacks to more than is allowed ends there, and so does what asks for more
