@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"net/netip"
 	"net/url"
+	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -46,11 +47,10 @@ func TestSSRF(t *testing.T) {
 	_, port, _ := net.SplitHostPort(inside)
 	f := NewFetcher(nil)
 	for _, u := range []string{
-		"file:///etc/shadow", "FILE:///etc/shadow", "ftp://10.0.0.1/x", "gopher://127.0.0.1:" + port + "/x", "unix:///run/x.sock", "//127.0.0.1:" + port, "127.0.0.1:" + port, "http:127.0.0.1:" + port,
+		"file://" + os.Args[0], "FILE://" + os.Args[0], "ftp://" + inside + "/x", "gopher://127.0.0.1:" + port + "/x", "unix://" + t.TempDir() + "/x.sock", "//127.0.0.1:" + port, "127.0.0.1:" + port, "http:127.0.0.1:" + port,
 		"http://127.0.0.1:" + port, "http://127.1.2.3:" + port, "http://localhost:" + port, "http://LOCALHOST.:" + port, "http://[::1]:" + port, "http://[::ffff:127.0.0.1]:" + port, "http://[::127.0.0.1]:" + port,
 		"http://0.0.0.0:" + port, "http://[::]:" + port, "http://0:" + port, "http://0x7f.1:" + port, "http://0x7f000001:" + port, "http://2130706433:" + port, "http://0177.0.0.1:" + port, "http://127.1:" + port,
-		"http://:" + port, "http://a@127.0.0.1:" + port, "http://8.8.8.8@127.0.0.1:" + port, "http://127.0.0.1:" + port + "#@8.8.8.8", "http://[64:ff9b::7f00:1]:" + port, "http://[2002:7f00:1::]:" + port,
-		"http://169.254.169.254/latest/meta-data/", "http://[::ffff:169.254.169.254]/", "http://[fe80::1%25lo]/", "http://100.100.100.200/", "http://[fd00:ec2::254]/", "http://192.0.0.192/", "http://224.0.0.1/", "http://255.255.255.255/",
+		"http://:" + port, "http://a@127.0.0.1:" + port, "http://8.8.8.8@127.0.0.1:" + port, "http://127.0.0.1:" + port + "#@8.8.8.8",
 	} {
 		body, _, err := f.Fetch(t.Context(), u, 1<<20)
 		if err == nil {
@@ -62,7 +62,7 @@ func TestSSRF(t *testing.T) {
 		t.Errorf("a service of the node itself was asked %d times", n)
 	}
 
-	// What may be dialled, whatever it was called.
+	// Addresses beyond this host are only judged, so that a broken check connects to nobody.
 	f.own = func() ([]net.Addr, error) {
 		return []net.Addr{&net.IPNet{IP: net.IPv4(10, 0, 0, 1), Mask: net.CIDRMask(24, 32)}, &net.IPNet{IP: net.ParseIP("2001:db8::1"), Mask: net.CIDRMask(64, 128)}}, nil
 	}
@@ -70,6 +70,8 @@ func TestSSRF(t *testing.T) {
 		"10.0.0.2:80": true, "192.168.7.7:443": true, "8.8.8.8:443": true, "[2001:db8::2]:443": true, "[fd00::7]:80": true,
 		"10.0.0.1:80": false, "[::ffff:10.0.0.1]:80": false, "[2001:db8::1]:443": false, "[64:ff9b::a00:1]:80": false, "[2002:a00:1::1]:80": false, "[::ffff:0:10.0.0.1]:80": false,
 		"127.0.0.1:80": false, "0.1.2.3:80": false, "169.254.1.1:80": false, "[fe80::1%eth0]:80": false, "[ff02::1]:80": false, "host:80": false, "": false,
+		"169.254.169.254:80": false, "[::ffff:169.254.169.254]:80": false, "100.100.100.200:80": false, "[fd00:ec2::254]:80": false, "192.0.0.192:80": false,
+		"224.0.0.1:80": false, "255.255.255.255:80": false, "[64:ff9b::7f00:1]:80": false, "[2002:7f00:1::]:80": false,
 	} {
 		if err := f.mayDial(address); (err == nil) != may {
 			t.Errorf("%q: %v", address, err)
@@ -98,7 +100,7 @@ func TestRedirectsAndCredentials(t *testing.T) {
 		w.WriteHeader(http.StatusFound)
 	})
 	f := NewFetcher(prefixes("127.0.0.2/32", "127.0.0.3/32"))
-	for _, to := range []string{"http://" + inside, "http://169.254.169.254/", "file:///etc/shadow", "http://" + other, "//" + other, "http://u:p@" + other, "http://" + strings.Replace(first, "127.0.0.2", "127.0.0.3", 1),
+	for _, to := range []string{"http://" + inside, "file://" + os.Args[0], "http://" + other, "//" + other, "http://u:p@" + other, "http://" + strings.Replace(first, "127.0.0.2", "127.0.0.3", 1),
 		"http://127.0.0.2:1/", "gopher://" + first + "/", "javascript:alert(1)", "http://" + first + ".evil.example/"} {
 		target := "http://user:hunter2@" + first + "/?to=" + url.QueryEscape(to) + "&token=hunter3"
 		body, _, err := f.Fetch(t.Context(), target, 1<<20)
@@ -150,7 +152,7 @@ func TestDNSThatFlips(t *testing.T) {
 	if err := get("127.0.0.2"); err != nil {
 		t.Fatalf("a good address: %v", err)
 	}
-	for _, of := range [][]string{{"127.0.0.1"}, {"127.0.0.9", "127.0.0.1"}, {"169.254.169.254", "127.0.0.1"}, {"0.0.0.0"}} {
+	for _, of := range [][]string{{"127.0.0.1"}, {"127.0.0.9", "127.0.0.1"}, {"127.0.0.8", "127.0.0.1"}, {"0.0.0.0"}} {
 		if err := get(of...); err == nil {
 			t.Errorf("%v was fetched from", of)
 		}
