@@ -57,17 +57,17 @@ func TestInstallSeenOverARealNode(t *testing.T) {
 	if f := e.until("hardware"); f.Machine.Phase != api.PhaseDiscovered {
 		t.Errorf("a new machine is %s", f.Machine.Phase)
 	}
-	wish := api.Wish{MachineID: "m-1", OSType: "tiny"}
-	plan, err := c.Plan(ctx, wish)
+	order := api.Wish{MachineID: "m-1", OSType: "tiny"}
+	plan, err := c.Plan(ctx, order)
 	if err != nil || plan.Plan == nil || plan.Plan.Erase.Serial != "D1" {
 		t.Fatalf("the plan is %+v (%v)", plan, err)
 	}
-	wish.Approve = &api.WishApproval{PlanHash: "another"}
-	if _, err := c.CreateTask(ctx, wish); client.StatusOf(err) != 412 {
+	order.Approve = &api.WishApproval{PlanHash: "another"}
+	if _, err := c.CreateTask(ctx, order); client.StatusOf(err) != 412 {
 		t.Errorf("another plan was answered: %v", err)
 	}
-	wish.Approve.PlanHash = plan.PlanHash
-	task, err := c.CreateTask(ctx, wish)
+	order.Approve.PlanHash = plan.PlanHash
+	task, err := c.CreateTask(ctx, order)
 	if err != nil {
 		t.Fatal(err)
 	}

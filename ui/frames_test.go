@@ -35,13 +35,13 @@ func TestFrameFixtures(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, e := range events {
-			v.pour(e)
+			v.enqueue(e)
 		}
-		if err := v.tellPace(ctx, false); err != nil {
+		if err := v.sendTick(ctx, false); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := v.tell(ctx, api.Frame{Type: api.FrameHello, Node: "n1", Version: "test", Time: node.Clock.Now()}); err != nil {
+	if err := v.sendFrame(ctx, api.Frame{Type: api.FrameHello, Node: "n1", Version: "test", Time: node.Clock.Now()}); err != nil {
 		t.Fatal(err)
 	}
 	propose(t, node, fleet.CreateTask{ID: "t-99", RegionID: "dc1", TargetMAC: "52:54:00:12:00:01", PhoneToken: "x", Spec: fleet.Spec{OSType: "tiny"}})
@@ -59,7 +59,7 @@ func TestFrameFixtures(t *testing.T) {
 	propose(t, node, fleet.PutNode{Node: fleet.Node{ID: "n-1", Name: "n1", RegionID: "dc1", Version: "next"}})
 	tell()
 	node.Membership.Silence()
-	if err := v.tellPulse(ctx); err != nil {
+	if err := v.sendPulse(ctx); err != nil {
 		t.Fatal(err)
 	}
 	if err := node.Membership.Remove(ctx, "n-3", "operator at 127.0.0.1"); err != nil {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/ui/api"
-	"github.com/lpmos/lpmos/ui/door"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // hub knows the viewers. It feeds none of them: each follows the cluster itself,
@@ -53,7 +53,7 @@ func (h *hub) open(server *api.Server) {
 	})
 }
 
-func (h *hub) door() *door.Door { return h.api.Door() }
+func (h *hub) auth() *auth.Authenticator { return h.api.Auth() }
 
 // join lets a viewer in, unless there are too many.
 func (h *hub) join(v *viewer) bool {
@@ -92,13 +92,13 @@ func (h *hub) pulse() pulse {
 	if !h.pulsed.IsZero() && now.Sub(h.pulsed) < h.limits.Slow*9/10 && now.After(h.pulsed) {
 		return h.last
 	}
-	p, lens := h.api.Picture(), h.api.Lens()
+	p, present := h.api.Picture(), h.api.Presenter()
 	next := pulse{stats: h.api.Count(p), lost: map[string]string{}, cluster: h.api.Cluster()}
 	for _, m := range p.Machines {
-		if t := p.Task(m.TaskID); lens.Lost(m, t) {
-			next.lost[m.ID] = lens.Machine(m, t).PhaseText
+		if t := p.Task(m.TaskID); present.Lost(m, t) {
+			next.lost[m.ID] = present.Machine(m, t).PhaseText
 		}
-		if stall := lens.StallOf(m.IDs.MACs...); stall != nil {
+		if stall := present.StallOf(m.IDs.MACs...); stall != nil {
 			next.lost[m.ID] += "; " + stall.ID + " since " + stall.At.String()
 		}
 	}
@@ -106,7 +106,7 @@ func (h *hub) pulse() pulse {
 		if !t.Open() || t.MachineID != "" {
 			continue
 		}
-		if stall := lens.StallOf(t.TargetMAC); stall != nil {
+		if stall := present.StallOf(t.TargetMAC); stall != nil {
 			next.lost[taskMark+t.ID] = stall.ID + " since " + stall.At.String()
 		}
 	}

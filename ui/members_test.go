@@ -77,7 +77,7 @@ func TestAnAlarmIsToldOnEveryPage(t *testing.T) {
 // and nothing comes twice.
 func TestFiguresOfTheClusterWait(t *testing.T) {
 	node, u := newUI(t)
-	var told clusterTold
+	var told clusterSent
 	view := func() *api.ClusterView { return u.hub.api.Cluster() }
 	if !told.news(view()) {
 		t.Fatal("the first view is no news")

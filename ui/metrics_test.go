@@ -67,7 +67,7 @@ func TestMetricsTellHowTheNodeIs(t *testing.T) {
 	}
 	v.mu.Lock()
 	for _, id := range []string{"t-01", "t-02", "t-02"} {
-		v.pour(fleet.Event{Type: fleet.EventTaskDeleted, TaskID: id})
+		v.enqueue(fleet.Event{Type: fleet.EventTaskDeleted, TaskID: id})
 	}
 	v.mu.Unlock()
 	all := scrape(t, u)

@@ -14,7 +14,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/lpmos/lpmos/ui/api"
-	"github.com/lpmos/lpmos/ui/door"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // maxIDs is how many tasks, machines or rows one subscription may name.
@@ -32,7 +32,7 @@ func (h *hub) socket(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	var conn *websocket.Conn
-	v := h.newViewer(door.CallerOf(r.Context()), func(ctx context.Context, frame []byte) error {
+	v := h.newViewer(auth.CallerOf(r.Context()), func(ctx context.Context, frame []byte) error {
 		// A frame begun is finished or times out: the library closes a connection
 		// whose write is cancelled, and then no goodbye could be said.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), h.limits.Write)
@@ -154,7 +154,7 @@ func (v *viewer) hear(frame []byte) error {
 		}
 		v.wants = next
 		v.poke()
-		v.hub.door().Used(v.caller) // somebody scrolls
+		v.hub.auth().Used(v.caller) // somebody scrolls
 	default:
 		v.reply(api.Frame{Type: api.FrameError, Time: v.hub.cfg.API.Now(), Text: "frames are of type subscribe or ping"})
 	}

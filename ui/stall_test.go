@@ -30,7 +30,7 @@ func TestStallsAreTold(t *testing.T) {
 		t.Helper()
 		frames = nil
 		u.hub.pulsed = time.Time{}
-		if err := v.tellPulse(t.Context()); err != nil {
+		if err := v.sendPulse(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		got := map[string]string{}

@@ -1,5 +1,5 @@
 // Package ui is the dashboard of a node: its static files, the socket that feeds
-// them, and the door both stand behind together with the REST API.
+// them, and authentication both stand behind together with the REST API.
 //
 // A browser gets a snapshot with its index first, then what changes. Changes of
 // state are told at once; percentages are conflated per viewer, so that the
@@ -18,7 +18,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/ui/api"
-	"github.com/lpmos/lpmos/ui/door"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // Config is what a dashboard is made of. API and Static must be set.
@@ -71,12 +71,12 @@ func set[T comparable](v *T, def T) {
 type UI struct {
 	handler http.Handler
 	hub     *hub
-	door    *door.Door
+	auth    *auth.Authenticator
 	api     *api.Server
-	mux     *door.Mux
+	mux     *auth.Mux
 }
 
-// New puts static files, API and socket together behind one door.
+// New puts static files, API and socket together behind one auth.
 func New(cfg Config) (*UI, error) {
 	if cfg.Static == nil {
 		return nil, errors.New("ui: no static files given")
@@ -99,28 +99,28 @@ func New(cfg Config) (*UI, error) {
 		return nil, err
 	}
 	h.open(server)
-	mux := door.NewMux(api.Refuse)
-	mux.Handle("/api/", door.Inside, server)
-	mux.Handle("/openapi.json", door.Inside, server)
-	mux.Handle("/healthz", door.Inside, server)
-	mux.Handle("GET /api/v1/events", door.Viewer, http.HandlerFunc(h.events))
-	mux.Handle("/api/v1/events", door.Anyone, readOnly{})
-	mux.Handle("GET /ws", door.Viewer, http.HandlerFunc(h.socket))
-	mux.Handle("GET /metrics", door.Viewer, figures)
-	mux.Handle("/metrics", door.Anyone, readOnly{})
-	mux.Handle("/", door.Anyone, files) // the page that asks who one is
-	return &UI{handler: guard(cfg, server.Door().Enter(mux)), hub: h, door: server.Door(), api: server, mux: mux}, nil
+	mux := auth.NewMux(api.Refuse)
+	mux.Handle("/api/", auth.Inside, server)
+	mux.Handle("/openapi.json", auth.Inside, server)
+	mux.Handle("/healthz", auth.Inside, server)
+	mux.Handle("GET /api/v1/events", auth.Viewer, http.HandlerFunc(h.events))
+	mux.Handle("/api/v1/events", auth.Anyone, readOnly{})
+	mux.Handle("GET /ws", auth.Viewer, http.HandlerFunc(h.socket))
+	mux.Handle("GET /metrics", auth.Viewer, figures)
+	mux.Handle("/metrics", auth.Anyone, readOnly{})
+	mux.Handle("/", auth.Anyone, files) // the page that asks who one is
+	return &UI{handler: secure(cfg, server.Auth().Middleware(mux)), hub: h, auth: server.Auth(), api: server, mux: mux}, nil
 }
 
 // Routes are all patterns of the listener with what they need.
-func (u *UI) Routes() map[string]door.Need {
+func (u *UI) Routes() map[string]auth.Need {
 	all := u.mux.Routes()
 	maps.Copy(all, u.api.Routes())
 	return all
 }
 
-// Door is who lets people in.
-func (u *UI) Door() *door.Door { return u.door }
+// Auth is who lets people in.
+func (u *UI) Auth() *auth.Authenticator { return u.auth }
 
 // ServeHTTP answers a request of a browser or a script.
 func (u *UI) ServeHTTP(w http.ResponseWriter, r *http.Request) { u.handler.ServeHTTP(w, r) }
@@ -129,5 +129,5 @@ func (u *UI) ServeHTTP(w http.ResponseWriter, r *http.Request) { u.handler.Serve
 // them once their connections are sockets.
 func (u *UI) Close() {
 	u.hub.close()
-	u.door.Close()
+	u.auth.Close()
 }

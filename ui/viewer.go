@@ -14,24 +14,24 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
-	"github.com/lpmos/lpmos/ui/door"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // maxSightings is how many events wait for a viewer; the oldest go first.
 const maxSightings = 50
 
-// viewer is one who looks. Events are poured in as they come and leave as
+// viewer is one who looks. Events are queued in as they come and leave as
 // frames at the viewer's own pace: of each thing only the newest is kept.
 type viewer struct {
 	hub    *hub
-	caller door.Caller
+	caller auth.Caller
 	send   func(ctx context.Context, frame []byte) error
 
 	wake chan struct{} // something has to be told at once
 
 	mu        sync.Mutex
 	changes   map[thing]change
-	poured    uint64                 // events so far
+	queued    uint64                 // events so far
 	progress  map[string]*fleet.Task // task → as of its newest progress
 	wants     wants
 	again     bool // a fresh snapshot is wanted
@@ -43,7 +43,7 @@ type viewer struct {
 	// Touched by run alone.
 	stats    api.Stats
 	lost     map[string]string
-	cluster  clusterTold
+	cluster  clusterSent
 	complete uint64 // everything up to this index was told
 }
 
@@ -72,7 +72,7 @@ func (w wants) has(taskID, machineID string) bool {
 
 func (w wants) onScreen(machineID string) bool { return w.rows == nil || w.rows[machineID] }
 
-func (h *hub) newViewer(caller door.Caller, send func(context.Context, []byte) error) *viewer {
+func (h *hub) newViewer(caller auth.Caller, send func(context.Context, []byte) error) *viewer {
 	return &viewer{hub: h, caller: caller, send: send, wake: make(chan struct{}, 1),
 		changes: map[thing]change{}, progress: map[string]*fleet.Task{}, importing: map[string]api.ImportProgress{}}
 }
@@ -99,7 +99,7 @@ func (v *viewer) run(ctx context.Context, since *uint64) error {
 	defer cancel()
 	cfg := v.hub.cfg.API
 	who := v.hub.api.WhoIs(v.caller)
-	if err := v.tell(ctx, api.Frame{Type: api.FrameHello, Node: cfg.Name, Version: cfg.Version, Time: cfg.Now(), Who: &who}); err != nil {
+	if err := v.sendFrame(ctx, api.Frame{Type: api.FrameHello, Node: cfg.Name, Version: cfg.Version, Time: cfg.Now(), Who: &who}); err != nil {
 		return err
 	}
 	w, err := v.begin(ctx, since)
@@ -124,7 +124,7 @@ func (v *viewer) run(ctx context.Context, since *uint64) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-v.wake:
-			if err := v.tellChanges(ctx); err != nil {
+			if err := v.sendChanges(ctx); err != nil {
 				return err
 			}
 		case now := <-fast.C:
@@ -133,10 +133,10 @@ func (v *viewer) run(ctx context.Context, since *uint64) error {
 				slow = now
 			}
 			// A session may end by the clock alone, of which there is no event.
-			if all && !v.hub.door().Still(v.caller) {
+			if all && !v.hub.auth().StillValid(v.caller) {
 				return errSignedOut
 			}
-			if err := v.tellPace(ctx, all); err != nil {
+			if err := v.sendTick(ctx, all); err != nil {
 				return err
 			}
 		}
@@ -157,7 +157,7 @@ func (v *viewer) begin(ctx context.Context, since *uint64) (api.Watcher, error) 
 	}
 	var p *api.Picture
 	w := v.hub.cluster.SnapshotAndWatch(func(s *fleet.State) { p = api.PictureOf(s) })
-	if err := v.tellSnapshot(ctx, p); err != nil {
+	if err := v.sendSnapshot(ctx, p); err != nil {
 		w.Close()
 		return nil, err
 	}
@@ -176,10 +176,10 @@ func (v *viewer) resume(ctx context.Context, since uint64) error {
 		}
 	}
 	v.mu.Unlock()
-	return v.tell(ctx, api.Frame{Type: api.FrameResumed, Index: since, Time: v.hub.cfg.API.Now()})
+	return v.sendFrame(ctx, api.Frame{Type: api.FrameResumed, Index: since, Time: v.hub.cfg.API.Now()})
 }
 
-func (v *viewer) tellSnapshot(ctx context.Context, p *api.Picture) error {
+func (v *viewer) sendSnapshot(ctx context.Context, p *api.Picture) error {
 	v.mu.Lock()
 	keep := v.wants.has
 	v.mu.Unlock()
@@ -194,7 +194,7 @@ func (v *viewer) tellSnapshot(ctx context.Context, p *api.Picture) error {
 	return v.send(ctx, b)
 }
 
-func (v *viewer) tell(ctx context.Context, f api.Frame) error {
+func (v *viewer) sendFrame(ctx context.Context, f api.Frame) error {
 	b, err := json.Marshal(f)
 	if err != nil {
 		return fmt.Errorf("encode frame %s: %w", f.Type, err)
@@ -207,12 +207,12 @@ func (v *viewer) tell(ctx context.Context, f api.Frame) error {
 func (v *viewer) drain(ctx context.Context, w api.Watcher) {
 	for {
 		events, err := w.Next(ctx)
-		if err == nil && slices.ContainsFunc(events, ofPeople) && !v.hub.door().Still(v.caller) {
+		if err == nil && slices.ContainsFunc(events, ofPeople) && !v.hub.auth().StillValid(v.caller) {
 			err = errSignedOut
 		}
 		v.mu.Lock()
 		for _, e := range events {
-			v.pour(e)
+			v.enqueue(e)
 		}
 		v.err = err
 		urgent := len(v.changes) > 0 || err != nil
@@ -238,8 +238,8 @@ func ofPeople(e fleet.Event) bool {
 	return false
 }
 
-// pour keeps what is new in an event. v.mu is held.
-func (v *viewer) pour(e fleet.Event) {
+// enqueue keeps what is new in an event. v.mu is held.
+func (v *viewer) enqueue(e fleet.Event) {
 	var k thing
 	switch e.Type {
 	case fleet.EventProgress:
@@ -256,7 +256,7 @@ func (v *viewer) pour(e fleet.Event) {
 	case fleet.EventNode, fleet.EventNodeDeleted:
 		k = thing{'n', e.ID}
 	case fleet.EventAudit:
-		k = thing{'a', strconv.FormatUint(v.poured, 10)} // none takes another's place
+		k = thing{'a', strconv.FormatUint(v.queued, 10)} // none takes another's place
 	default:
 		return
 	}
@@ -267,8 +267,8 @@ func (v *viewer) pour(e fleet.Event) {
 		delete(v.progress, e.TaskID) // the task tells it
 	}
 	old, waiting := v.changes[k]
-	v.poured++
-	c := change{event: e, order: v.poured, created: e.Type == fleet.EventTaskCreated || waiting && old.created}
+	v.queued++
+	c := change{event: e, order: v.queued, created: e.Type == fleet.EventTaskCreated || waiting && old.created}
 	if c.created && e.Type == fleet.EventStatus {
 		c.event.Type = fleet.EventTaskCreated
 	}
@@ -278,8 +278,8 @@ func (v *viewer) pour(e fleet.Event) {
 	v.changes[k] = c
 }
 
-// tellChanges sends every change that waits, in the order of the log.
-func (v *viewer) tellChanges(ctx context.Context) error {
+// sendChanges sends every change that waits, in the order of the log.
+func (v *viewer) sendChanges(ctx context.Context) error {
 	v.mu.Lock()
 	waiting := slices.Collect(maps.Values(v.changes))
 	clear(v.changes)
@@ -287,18 +287,18 @@ func (v *viewer) tellChanges(ctx context.Context) error {
 	v.replies, v.again = nil, false
 	v.mu.Unlock()
 	for _, f := range replies {
-		if err := v.tell(ctx, f); err != nil {
+		if err := v.sendFrame(ctx, f); err != nil {
 			return err
 		}
 	}
 	if again {
-		if err := v.tellSnapshot(ctx, v.hub.api.Picture()); err != nil {
+		if err := v.sendSnapshot(ctx, v.hub.api.Picture()); err != nil {
 			return err
 		}
 	}
 	slices.SortFunc(waiting, func(a, b change) int { return cmp.Compare(a.order, b.order) })
 	for _, f := range v.frames(waiting) {
-		if err := v.tell(ctx, f); err != nil {
+		if err := v.sendFrame(ctx, f); err != nil {
 			return err
 		}
 		v.complete = max(v.complete, f.Index)
@@ -323,10 +323,10 @@ func (v *viewer) frames(changes []change) []api.Frame {
 			drawn[i] = pairOf(s, c.event)
 		}
 	})
-	lens, out := v.hub.api.Lens(), make([]api.Frame, 0, len(changes))
+	present, out := v.hub.api.Presenter(), make([]api.Frame, 0, len(changes))
 	for i, c := range changes {
 		e, d := c.event, drawn[i]
-		f := api.Frame{Type: string(e.Type), Index: e.Index, Time: lens.Now, TaskID: e.TaskID, MachineID: e.MachineID, Name: e.Name}
+		f := api.Frame{Type: string(e.Type), Index: e.Index, Time: present.Now, TaskID: e.TaskID, MachineID: e.MachineID, Name: e.Name}
 		switch e.Type {
 		case fleet.EventTaskDeleted, fleet.EventMachineDeleted, fleet.EventImageDeleted:
 		case fleet.EventNodeDeleted:
@@ -343,11 +343,11 @@ func (v *viewer) frames(changes []change) []api.Frame {
 				continue // deleted since; that is told next
 			}
 			if d.task != nil && e.Type != fleet.EventMachine && e.Type != fleet.EventHardware {
-				t := lens.Task(d.task, d.machine)
+				t := present.Task(d.task, d.machine)
 				f.Task = &t
 			}
 			if d.machine != nil {
-				m := lens.Machine(d.machine, d.latest)
+				m := present.Machine(d.machine, d.latest)
 				f.Machine = &m
 			}
 		}

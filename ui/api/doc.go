@@ -4,7 +4,7 @@
 //
 // It holds no rule of its own. A request becomes a command, the fleet's rules
 // answer it, and what the rules refuse is told with the status that fits. What
-// is shown comes from one place too: the Lens turns the fleet's values into the
+// is shown comes from one place too: the Presenter turns the fleet's values into the
 // views that the REST answers and the dashboard's socket share, with the
 // actions a person may take, so that no screen has to know a rule.
 package api

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/lpmos/lpmos/ui/door"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // Examination is what lpmos doctor finds from inside of a node: the checks in the
@@ -43,5 +43,5 @@ func (s *Server) getDoctor(ctx context.Context, _ *struct{}) (*struct{ Body Exam
 }
 
 func (s *Server) doctorRoutes() {
-	route(s, http.MethodGet, "/doctor", 200, door.Operator, "What this node's host lacks to boot machines", s.getDoctor)
+	route(s, http.MethodGet, "/doctor", 200, auth.Operator, "What this node's host lacks to boot machines", s.getDoctor)
 }

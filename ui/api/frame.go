@@ -100,7 +100,7 @@ const newestTasks = 200
 // Snapshot is what a viewer is told first. keep says which tasks and machines it
 // wants; nil means all.
 func (s *Server) Snapshot(p *Picture, keep func(taskID, machineID string) bool) Snapshot {
-	present := s.Lens()
+	present := s.Presenter()
 	snap := Snapshot{Type: FrameSnapshot, Index: p.Index, Time: present.Now, Machines: []Machine{}, Tasks: []Task{}, Images: []Image{}, Nodes: p.Nodes, Stats: s.Count(p), Cluster: s.Cluster()}
 	for _, m := range p.Machines {
 		if keep == nil || keep(m.TaskID, m.ID) {

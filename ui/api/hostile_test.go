@@ -96,8 +96,8 @@ func TestNamesThatArePaths(t *testing.T) {
 	}
 }
 
-// What a wish carries is kept for ever and sent to everybody: it has bounds.
-func TestWhatAWishCarriesIsBounded(t *testing.T) {
+// What a order carries is kept for ever and sent to everybody: it has bounds.
+func TestTaskRequestsAreBounded(t *testing.T) {
 	_, s := newGallery(t)
 	long := strings.Repeat("a", 257)
 	for name, part := range map[string]string{

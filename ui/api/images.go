@@ -15,7 +15,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/door"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // ImageList is every image, by name.
@@ -24,8 +24,8 @@ type ImageList struct {
 }
 
 func (s *Server) imageRoutes() {
-	route(s, http.MethodGet, "/images", 200, door.Viewer, "List images", s.listImages)
-	route(s, http.MethodDelete, "/images/{name}", 204, door.Admin, "Forget an image", s.deleteImage)
+	route(s, http.MethodGet, "/images", 200, auth.Viewer, "List images", s.listImages)
+	route(s, http.MethodDelete, "/images/{name}", 204, auth.Admin, "Forget an image", s.deleteImage)
 
 	reg := s.api.OpenAPI().Components.Schemas
 	text := &huma.Schema{Type: huma.TypeString}
@@ -44,7 +44,7 @@ func (s *Server) imageRoutes() {
 		Responses: map[string]*huma.Response{"201": {Description: "Created",
 			Content: map[string]*huma.MediaType{"application/json": {Schema: reg.Schema(imageType, true, "Image")}}}},
 	}
-	s.raw(&op, door.Admin, func(ctx huma.Context) {
+	s.raw(&op, auth.Admin, func(ctx huma.Context) {
 		r, w := humago.Unwrap(ctx)
 		img, err := s.importImage(w, r)
 		if err != nil {
@@ -133,7 +133,7 @@ func (s *Server) importImage(w http.ResponseWriter, r *http.Request) (*Image, er
 	source := "upload"
 	if upload != nil {
 		opts.FileBytes = uint64(max(r.ContentLength, 0))
-		got, err = s.cfg.Images.Import(r.Context(), patient{upload, rc}, opts)
+		got, err = s.cfg.Images.Import(r.Context(), idleReader{upload, rc}, opts)
 	} else {
 		source = sourceOf(order.URL)
 		got, err = s.cfg.Images.Fetch(r.Context(), order.URL, opts)
@@ -143,7 +143,7 @@ func (s *Server) importImage(w http.ResponseWriter, r *http.Request) (*Image, er
 		return nil, importProblem(err)
 	}
 	// An image can take hours to come, and who was let in then may be nobody now.
-	if !s.door.Still(door.CallerOf(r.Context())) {
+	if !s.auth.StillValid(auth.CallerOf(r.Context())) {
 		err = NewProblem(http.StatusUnauthorized, "you may not any more: your session or token has ended; the image was not kept")
 		report.end(err)
 		return nil, errors.Join(err, s.release(got.Digest))
@@ -194,14 +194,14 @@ func importProblem(err error) error {
 	return NewProblem(http.StatusBadRequest, err.Error())
 }
 
-// patient reads a body that takes as long as it takes, but never stands still
+// idleReader reads a body that takes as long as it takes, but never stands still
 // for more than a minute.
-type patient struct {
+type idleReader struct {
 	io.Reader
 	rc *http.ResponseController
 }
 
-func (p patient) Read(b []byte) (int, error) {
+func (p idleReader) Read(b []byte) (int, error) {
 	// A connection without deadlines is waited for as it is.
 	_ = p.rc.SetReadDeadline(time.Now().Add(time.Minute))
 	n, err := p.Reader.Read(b)

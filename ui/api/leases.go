@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/door"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // The states of a Lease.
@@ -50,8 +50,8 @@ type leaseAddress struct {
 }
 
 func (s *Server) leaseRoutes() {
-	route(s, http.MethodGet, "/leases", 200, door.Viewer, "List addresses in use: lent by this node, and kept for known machines", s.listLeases)
-	route(s, http.MethodPost, "/leases/{address}/release", 200, door.Operator, "Take an address back that this node has lent or lets rest", s.releaseLease)
+	route(s, http.MethodGet, "/leases", 200, auth.Viewer, "List addresses in use: lent by this node, and kept for known machines", s.listLeases)
+	route(s, http.MethodPost, "/leases/{address}/release", 200, auth.Operator, "Take an address back that this node has lent or lets rest", s.releaseLease)
 }
 
 func (s *Server) listLeases(_ context.Context, in *listLeasesIn) (*struct{ Body LeaseList }, error) {
@@ -116,7 +116,7 @@ func (s *Server) releaseLease(ctx context.Context, in *leaseAddress) (*struct{ B
 	if !ok {
 		return nil, NewProblem(http.StatusNotFound, fmt.Sprintf("node %s has not lent %s to anybody; a lease is ended at the node that gave it", s.cfg.Name, addr))
 	}
-	c := door.CallerOf(ctx)
+	c := auth.CallerOf(ctx)
 	s.log.Info("an address was taken back by hand", slog.String("address", was.Address), slog.String("was", was.State), slog.String("mac", was.MAC),
 		slog.String("by", c.Name), slog.String("from", c.From))
 	was.Node = s.cfg.Name

@@ -7,7 +7,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
-	"github.com/lpmos/lpmos/ui/door"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // What is kept for a known machine is no node's to take back, and viewers take
@@ -40,7 +40,7 @@ func TestLeasesAreTakenBackByWhoMay(t *testing.T) {
 			t.Errorf("%s: %v", c.address, got)
 		}
 	}
-	for need, n := range map[string]door.Need{"GET /api/v1/leases": door.Viewer, "POST /api/v1/leases/{address}/release": door.Operator} {
+	for need, n := range map[string]auth.Need{"GET /api/v1/leases": auth.Viewer, "POST /api/v1/leases/{address}/release": auth.Operator} {
 		if s.Routes()[need] != n {
 			t.Errorf("%s needs %q, want %q", need, s.Routes()[need], n)
 		}

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/door"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // Answer settles a clash of ids: the body of POST /machines/{id}/settle.
@@ -37,15 +37,15 @@ type settleIn struct {
 }
 
 func (s *Server) machineRoutes() {
-	route(s, http.MethodGet, "/machines", 200, door.Viewer, "List machines", s.listMachines)
-	route(s, http.MethodGet, "/machines/{id}", 200, door.Viewer, "One machine, its hardware and what it did on the wire", s.getMachine)
-	route(s, http.MethodDelete, "/machines/{id}", 204, door.Operator, "Forget a machine", s.deleteMachine)
-	route(s, http.MethodPost, "/machines/{id}/settle", 200, door.Operator, "Settle a clash of ids", s.settle)
+	route(s, http.MethodGet, "/machines", 200, auth.Viewer, "List machines", s.listMachines)
+	route(s, http.MethodGet, "/machines/{id}", 200, auth.Viewer, "One machine, its hardware and what it did on the wire", s.getMachine)
+	route(s, http.MethodDelete, "/machines/{id}", 204, auth.Operator, "Forget a machine", s.deleteMachine)
+	route(s, http.MethodPost, "/machines/{id}/settle", 200, auth.Operator, "Settle a clash of ids", s.settle)
 }
 
 func (s *Server) listMachines(_ context.Context, in *listMachinesIn) (*struct{ Body MachineList }, error) {
 	list := MachineList{Machines: []Machine{}}
-	p, present := s.Picture(), s.Lens()
+	p, present := s.Picture(), s.Presenter()
 	for _, m := range p.Machines {
 		if m.ID <= in.Cursor || in.RegionID != "" && m.RegionID != in.RegionID {
 			continue
@@ -74,7 +74,7 @@ func (s *Server) getMachine(_ context.Context, in *machineID) (*struct{ Body Mac
 	if m == nil {
 		return nil, NewProblem(http.StatusNotFound, "there is no machine "+clip(in.ID))
 	}
-	return &struct{ Body Machine }{s.Lens().FullMachine(m, t, s.events(m.IDs.MACs))}, nil
+	return &struct{ Body Machine }{s.Presenter().FullMachine(m, t, s.events(m.IDs.MACs))}, nil
 }
 
 // events of all the machine's cards, oldest first.

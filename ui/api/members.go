@@ -15,7 +15,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/door"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // Membership is who is of the cluster, and how that is changed. A *fleet.Error
@@ -172,15 +172,15 @@ type memberID struct {
 type handoverIn struct{ Body Handover }
 
 func (s *Server) memberRoutes() {
-	route(s, http.MethodGet, "/cluster", 200, door.Viewer, "How the cluster looks from this node", s.getCluster)
-	route(s, http.MethodGet, "/cluster/firmware-ca", 200, door.Viewer, "The certificate that machines' firmware has to trust for HTTPS boot", s.getFirmwareCA)
-	route(s, http.MethodPost, "/cluster/tokens", 201, door.Admin, "Let one more node join", s.newToken)
-	route(s, http.MethodPost, "/cluster/nodes/{id}/promote", 204, door.Admin, "Give a node a vote", s.changeMember(Membership.Promote))
-	route(s, http.MethodPost, "/cluster/nodes/{id}/demote", 204, door.Admin, "Take a node's vote away", s.changeMember(Membership.Demote))
-	route(s, http.MethodDelete, "/cluster/nodes/{id}", 204, door.Admin, "Take a node out of the cluster", s.changeMember(Membership.Remove))
-	route(s, http.MethodPost, "/cluster/transfer", 204, door.Admin, "Let another node lead", s.transfer)
+	route(s, http.MethodGet, "/cluster", 200, auth.Viewer, "How the cluster looks from this node", s.getCluster)
+	route(s, http.MethodGet, "/cluster/firmware-ca", 200, auth.Viewer, "The certificate that machines' firmware has to trust for HTTPS boot", s.getFirmwareCA)
+	route(s, http.MethodPost, "/cluster/tokens", 201, auth.Admin, "Let one more node join", s.newToken)
+	route(s, http.MethodPost, "/cluster/nodes/{id}/promote", 204, auth.Admin, "Give a node a vote", s.changeMember(Membership.Promote))
+	route(s, http.MethodPost, "/cluster/nodes/{id}/demote", 204, auth.Admin, "Take a node's vote away", s.changeMember(Membership.Demote))
+	route(s, http.MethodDelete, "/cluster/nodes/{id}", 204, auth.Admin, "Take a node out of the cluster", s.changeMember(Membership.Remove))
+	route(s, http.MethodPost, "/cluster/transfer", 204, auth.Admin, "Let another node lead", s.transfer)
 
-	route(s, http.MethodGet, "/audit", 200, door.Viewer, "What people and nodes have done, newest first", s.listAudit)
+	route(s, http.MethodGet, "/audit", 200, auth.Viewer, "What people and nodes have done, newest first", s.listAudit)
 
 	s.raw(&huma.Operation{
 		OperationID: "get-audit-export", Method: http.MethodGet, Path: "/api/v1/audit/export", Tags: []string{"audit"}, DefaultStatus: 200,
@@ -188,7 +188,7 @@ func (s *Server) memberRoutes() {
 		Description: "Each record holds the hash of the one before it; lpmos audit verify checks them.",
 		Responses: map[string]*huma.Response{"200": {Description: "The records",
 			Content: map[string]*huma.MediaType{"application/x-ndjson": {Schema: &huma.Schema{Type: huma.TypeString}}}}},
-	}, door.Viewer, func(ctx huma.Context) {
+	}, auth.Viewer, func(ctx huma.Context) {
 		_, w := humago.Unwrap(ctx)
 		s.exportAudit(w)
 	})
@@ -201,28 +201,28 @@ func (s *Server) memberRoutes() {
 		Responses: map[string]*huma.Response{"200": {Description: "The file",
 			Content: map[string]*huma.MediaType{"application/octet-stream": {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}}}},
 	}
-	s.raw(&op, door.Admin, func(ctx huma.Context) {
+	s.raw(&op, auth.Admin, func(ctx huma.Context) {
 		r, w := humago.Unwrap(ctx)
 		s.backup(w, r)
 	})
 }
 
-// errAlone is met where a node was put together without a cluster.
-func errAlone() *Problem {
+// errNoCluster is met where a node was put together without a cluster.
+func errNoCluster() *Problem {
 	return NewProblem(http.StatusNotImplemented, "this node is of no cluster")
 }
 
 func (s *Server) getCluster(context.Context, *struct{}) (*struct{ Body ClusterView }, error) {
 	v := s.Cluster()
 	if v == nil {
-		return nil, errAlone()
+		return nil, errNoCluster()
 	}
 	return &struct{ Body ClusterView }{*v}, nil
 }
 
 func (s *Server) newToken(ctx context.Context, _ *struct{}) (*struct{ Body JoinToken }, error) {
 	if s.cfg.Membership == nil {
-		return nil, errAlone()
+		return nil, errNoCluster()
 	}
 	t, err := s.cfg.Membership.NewToken(ctx, who(ctx))
 	if err != nil {
@@ -234,7 +234,7 @@ func (s *Server) newToken(ctx context.Context, _ *struct{}) (*struct{ Body JoinT
 func (s *Server) changeMember(f func(m Membership, ctx context.Context, id, by string) error) func(context.Context, *memberID) (*nothing, error) {
 	return func(ctx context.Context, in *memberID) (*nothing, error) {
 		if s.cfg.Membership == nil {
-			return nil, errAlone()
+			return nil, errNoCluster()
 		}
 		return nil, f(s.cfg.Membership, ctx, in.ID, who(ctx))
 	}
@@ -242,7 +242,7 @@ func (s *Server) changeMember(f func(m Membership, ctx context.Context, id, by s
 
 func (s *Server) transfer(ctx context.Context, in *handoverIn) (*nothing, error) {
 	if s.cfg.Membership == nil {
-		return nil, errAlone()
+		return nil, errNoCluster()
 	}
 	return nil, s.cfg.Membership.Transfer(ctx, in.Body.To, who(ctx))
 }
@@ -271,7 +271,7 @@ func (s *Server) exportAudit(w http.ResponseWriter) {
 // is told; after it, only a cut connection says that the file is not whole.
 func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 	if s.cfg.Membership == nil {
-		errAlone().WriteTo(w)
+		errNoCluster().WriteTo(w)
 		return
 	}
 	// The server's time limits are for answers that fit in memory. A writer

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/door"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // User is a person with an account. The hash of the password is not part of it.
@@ -94,24 +94,24 @@ type userID struct {
 type userOut struct{ Body User }
 
 func (s *Server) peopleRoutes() {
-	route(s, http.MethodGet, "/users", 200, door.Admin, "List users", s.listUsers)
-	route(s, http.MethodPost, "/users", 201, door.Admin, "Make a user", s.createUser)
-	route(s, http.MethodPatch, "/users/{id}", 200, door.Admin, "Change a user's role or password, disable or enable", s.changeUser)
-	route(s, http.MethodDelete, "/users/{id}", 204, door.Admin, "Forget a user", s.deleteUser)
-	route(s, http.MethodGet, "/sessions", 200, door.Admin, "List who is signed in", s.listSessions)
-	route(s, http.MethodDelete, "/sessions/{id}", 204, door.Admin, "End a session, on every node at once", s.endSession)
-	route(s, http.MethodGet, "/tokens", 200, door.Admin, "List API tokens", s.listTokens)
-	route(s, http.MethodPost, "/tokens", 201, door.Admin, "Make an API token", s.createToken)
-	route(s, http.MethodDelete, "/tokens/{id}", 204, door.Admin, "Revoke an API token", s.deleteToken)
+	route(s, http.MethodGet, "/users", 200, auth.Admin, "List users", s.listUsers)
+	route(s, http.MethodPost, "/users", 201, auth.Admin, "Make a user", s.createUser)
+	route(s, http.MethodPatch, "/users/{id}", 200, auth.Admin, "Change a user's role or password, disable or enable", s.changeUser)
+	route(s, http.MethodDelete, "/users/{id}", 204, auth.Admin, "Forget a user", s.deleteUser)
+	route(s, http.MethodGet, "/sessions", 200, auth.Admin, "List who is signed in", s.listSessions)
+	route(s, http.MethodDelete, "/sessions/{id}", 204, auth.Admin, "End a session, on every node at once", s.endSession)
+	route(s, http.MethodGet, "/tokens", 200, auth.Admin, "List API tokens", s.listTokens)
+	route(s, http.MethodPost, "/tokens", 201, auth.Admin, "Make an API token", s.createToken)
+	route(s, http.MethodDelete, "/tokens/{id}", 204, auth.Admin, "Revoke an API token", s.deleteToken)
 }
 
-// goodAccount refuses a name or a password that no account may have. What a name
+// checkAccount refuses a name or a password that no account may have. What a name
 // may look like is the fleet's rule; that it is nobody else's is asked here.
-func goodAccount(name, password string) error {
+func checkAccount(name, password string) error {
 	if name == "" {
 		return fieldProblem("name", "say who: name is empty")
 	}
-	if err := door.CheckPassword(name, password); err != nil {
+	if err := auth.CheckPassword(name, password); err != nil {
 		return fieldProblem("password", err.Error())
 	}
 	return nil
@@ -162,7 +162,7 @@ func (s *Server) showUser(result any) (*userOut, error) {
 
 // noToken refuses what would let in who holds a token after it was revoked.
 func noToken(ctx context.Context, what string) error {
-	if door.CallerOf(ctx).Token == "" {
+	if auth.CallerOf(ctx).Token == "" {
 		return nil
 	}
 	return NewProblem(http.StatusForbidden, "a token cannot "+what+"; sign in")
@@ -172,14 +172,14 @@ func (s *Server) createUser(ctx context.Context, in *struct{ Body NewUser }) (*u
 	if err := noToken(ctx, "make a user"); err != nil {
 		return nil, err
 	}
-	if err := goodAccount(in.Body.Name, in.Body.Password); err != nil {
+	if err := checkAccount(in.Body.Name, in.Body.Password); err != nil {
 		return nil, err
 	}
-	phc, err := s.door.Hash(ctx, in.Body.Password)
+	phc, err := s.auth.Hash(ctx, in.Body.Password)
 	if err != nil {
 		return nil, err
 	}
-	out, err := s.cfg.Cluster.Propose(ctx, fleet.PutUser{ID: door.NewID("u-"), Name: in.Body.Name, Role: fleet.Role(in.Body.Role), PasswordHash: phc, By: who(ctx)})
+	out, err := s.cfg.Cluster.Propose(ctx, fleet.PutUser{ID: auth.NewID("u-"), Name: in.Body.Name, Role: fleet.Role(in.Body.Role), PasswordHash: phc, By: who(ctx)})
 	if err != nil {
 		return nil, err
 	}
@@ -206,10 +206,10 @@ func (s *Server) changeUser(ctx context.Context, in *struct {
 		c.Role = &role
 	}
 	if in.Body.Password != nil {
-		if err := door.CheckPassword(u.Name, *in.Body.Password); err != nil {
+		if err := auth.CheckPassword(u.Name, *in.Body.Password); err != nil {
 			return nil, fieldProblem("password", err.Error())
 		}
-		phc, err := s.door.Hash(ctx, *in.Body.Password)
+		phc, err := s.auth.Hash(ctx, *in.Body.Password)
 		if err != nil {
 			return nil, err
 		}
@@ -236,7 +236,7 @@ func (s *Server) deleteUser(ctx context.Context, in *userID) (*nothing, error) {
 
 func (s *Server) listSessions(ctx context.Context, _ *struct{}) (*struct{ Body SessionList }, error) {
 	list := SessionList{Sessions: []Session{}}
-	own := door.CallerOf(ctx).Session
+	own := auth.CallerOf(ctx).Session
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		for _, e := range st.Sessions(s.cfg.Now()) {
 			v := Session{ID: e.ID, User: fleet.LocalName, Role: e.Role, From: e.From, Own: e.ID == own, CreatedAt: e.CreatedAt, SeenAt: e.SeenAt, ExpiresAt: e.ExpiresAt}
@@ -288,12 +288,12 @@ func (s *Server) createToken(ctx context.Context, in *struct{ Body NewAPIToken }
 	if !printable(in.Body.Name, 64) {
 		return nil, fieldProblem("name", "the name of a token has 64 bytes at most, of what can be shown")
 	}
-	life := door.TokenLife
+	life := auth.TokenLife
 	if in.Body.Days > 0 {
 		life = time.Duration(in.Body.Days) * 24 * time.Hour
 	}
-	key, id := door.NewToken()
-	out, err := s.cfg.Cluster.Propose(ctx, fleet.CreateAPIToken{ID: id, Name: in.Body.Name, SecretHash: fleet.HashSecret(key), Role: fleet.Role(in.Body.Role), UserID: door.CallerOf(ctx).UserID,
+	key, id := auth.NewToken()
+	out, err := s.cfg.Cluster.Propose(ctx, fleet.CreateAPIToken{ID: id, Name: in.Body.Name, SecretHash: fleet.HashSecret(key), Role: fleet.Role(in.Body.Role), UserID: auth.CallerOf(ctx).UserID,
 		ExpiresAt: s.cfg.Now().Add(life).UTC(), By: who(ctx)})
 	if err != nil {
 		return nil, err

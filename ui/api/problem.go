@@ -124,10 +124,10 @@ const (
 	maxEcho   = 200 // bytes of a value
 )
 
-// tame is a huma transformer: it gives huma's own errors our shape. Huma answers
+// asProblem is a huma transformer: it gives huma's own errors our shape. Huma answers
 // what does not fit the schema with 422 and with all of the body; here that is
 // 400, with a few fields and short values.
-func tame(_ huma.Context, _ string, v any) (any, error) {
+func asProblem(_ huma.Context, _ string, v any) (any, error) {
 	m, ok := v.(*huma.ErrorModel)
 	if !ok {
 		return v, nil

@@ -14,7 +14,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/door"
+	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/textfile"
 )
 
@@ -79,7 +79,7 @@ type BootPreview struct {
 	Preview
 }
 
-// NextBoot is a wish that a machine boots a profile at its next netboot.
+// NextBoot is a order that a machine boots a profile at its next netboot.
 type NextBoot struct {
 	Profile   string          `json:"profile"`
 	Erases    bool            `json:"erases"`
@@ -145,13 +145,13 @@ type askBootIn struct {
 }
 
 func (s *Server) profileRoutes() {
-	route(s, http.MethodGet, "/profiles", 200, door.Viewer, "List what machines can be booted into once", s.listProfiles)
-	route(s, http.MethodPost, "/profiles", 201, door.Admin, "Make a profile, or another of the same name in its place", s.putProfile)
-	route(s, http.MethodGet, "/profiles/{name}", 200, door.Viewer, "One profile", s.getProfile)
-	route(s, http.MethodDelete, "/profiles/{name}", 204, door.Admin, "Remove a profile", s.deleteProfile)
-	route(s, http.MethodGet, "/machines/{id}/boot", 200, door.Operator, "What booting a profile would take, making nothing", s.previewBoot)
-	route(s, http.MethodPost, "/machines/{id}/boot", 200, door.Operator, "Have a machine boot a profile once, at its next netboot", s.askBoot)
-	route(s, http.MethodDelete, "/machines/{id}/boot", 200, door.Operator, "Take such a wish back", s.cancelBoot)
+	route(s, http.MethodGet, "/profiles", 200, auth.Viewer, "List what machines can be booted into once", s.listProfiles)
+	route(s, http.MethodPost, "/profiles", 201, auth.Admin, "Make a profile, or another of the same name in its place", s.putProfile)
+	route(s, http.MethodGet, "/profiles/{name}", 200, auth.Viewer, "One profile", s.getProfile)
+	route(s, http.MethodDelete, "/profiles/{name}", 204, auth.Admin, "Remove a profile", s.deleteProfile)
+	route(s, http.MethodGet, "/machines/{id}/boot", 200, auth.Operator, "What booting a profile would take, making nothing", s.previewBoot)
+	route(s, http.MethodPost, "/machines/{id}/boot", 200, auth.Operator, "Have a machine boot a profile once, at its next netboot", s.askBoot)
+	route(s, http.MethodDelete, "/machines/{id}/boot", 200, auth.Operator, "Take such a order back", s.cancelBoot)
 
 	reg := s.api.OpenAPI().Components.Schemas
 	op := huma.Operation{
@@ -164,7 +164,7 @@ func (s *Server) profileRoutes() {
 		Responses: map[string]*huma.Response{"201": {Description: "Created",
 			Content: map[string]*huma.MediaType{"application/json": {Schema: reg.Schema(profileFileType, true, "ProfileFile")}}}},
 	}
-	s.raw(&op, door.Admin, func(ctx huma.Context) {
+	s.raw(&op, auth.Admin, func(ctx huma.Context) {
 		r, w := humago.Unwrap(ctx)
 		f, err := s.keepFile(w, r)
 		if err != nil {
@@ -189,11 +189,11 @@ func (s *Server) keepFile(w http.ResponseWriter, r *http.Request) (*fleet.Profil
 	}
 	rc := http.NewResponseController(w)
 	_ = rc.SetWriteDeadline(time.Time{}) // as for an image: any time is right as long as bytes come
-	digest, size, err := s.cfg.Images.ImportFile(r.Context(), patient{r.Body, rc}, ImportOptions{FileBytes: uint64(max(r.ContentLength, 0)), MaxBytes: maxProfileFile})
+	digest, size, err := s.cfg.Images.ImportFile(r.Context(), idleReader{r.Body, rc}, ImportOptions{FileBytes: uint64(max(r.ContentLength, 0)), MaxBytes: maxProfileFile})
 	if err != nil {
 		return nil, importProblem(err)
 	}
-	if !s.door.Still(door.CallerOf(r.Context())) {
+	if !s.auth.StillValid(auth.CallerOf(r.Context())) {
 		err = NewProblem(http.StatusUnauthorized, "you may not any more: your session or token has ended; the file was not kept")
 		return nil, errors.Join(err, s.release(digest))
 	}
@@ -242,7 +242,7 @@ func (s *Server) getProfile(ctx context.Context, in *profileName) (*profileOut, 
 	if p == nil {
 		return nil, NewProblem(http.StatusNotFound, "there is no profile "+clip(in.Name))
 	}
-	return &profileOut{profileView(p, door.Operator.Met(door.CallerOf(ctx)))}, nil
+	return &profileOut{profileView(p, auth.Operator.Met(auth.CallerOf(ctx)))}, nil
 }
 
 // CleanScript takes a script of iPXE's as people save it. iPXE itself takes spaces behind the
@@ -370,7 +370,7 @@ func (s *Server) askBoot(ctx context.Context, in *askBootIn) (*struct{ Body Mach
 		}
 	})
 	if erases {
-		if err := checkWord(b.PlanHash); err != nil {
+		if err := requirePlanHash(b.PlanHash); err != nil {
 			return nil, err
 		}
 		cmd.Approve = &fleet.Decision{PlanHash: b.PlanHash, Notes: b.Notes, By: who(ctx), ConfirmSerial: b.ConfirmSerial, CheckSerial: true}

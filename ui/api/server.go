@@ -16,7 +16,7 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/door"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // maxBody is the size of a JSON body, in bytes.
@@ -28,8 +28,8 @@ type Server struct {
 	cfg     Config
 	log     *slog.Logger
 	started time.Time
-	mux     *door.Mux
-	door    *door.Door
+	mux     *auth.Mux
+	auth    *auth.Authenticator
 	api     huma.API
 	openapi []byte
 	plans   planMemory
@@ -42,11 +42,11 @@ func New(cfg Config) (*Server, error) {
 	if cfg.Cluster == nil || cfg.Images == nil || cfg.Sightings == nil || cfg.Contact == nil || cfg.Now == nil || cfg.NewID == nil || cfg.NewToken == nil {
 		return nil, errors.New("api: the configuration is not complete")
 	}
-	s := &Server{cfg: cfg, log: cfg.Logger, started: cfg.Now(), mux: door.NewMux(Refuse), examining: make(chan struct{}, 1)}
+	s := &Server{cfg: cfg, log: cfg.Logger, started: cfg.Now(), mux: auth.NewMux(Refuse), examining: make(chan struct{}, 1)}
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
-	s.door = door.New(door.Config{Cluster: cfg.Cluster, Now: cfg.Now, Logger: s.log})
+	s.auth = auth.New(auth.Config{Cluster: cfg.Cluster, Now: cfg.Now, Logger: s.log})
 	format := huma.Format{Marshal: huma.DefaultJSONFormat.Marshal, Unmarshal: decodeJSON}
 	s.api = huma.NewAPI(huma.Config{
 		OpenAPI: &huma.OpenAPI{
@@ -60,13 +60,13 @@ func New(cfg Config) (*Server, error) {
 		// The short name is what huma makes of application/problem+json.
 		Formats:                      map[string]huma.Format{"application/json": format, "json": format},
 		DefaultFormat:                "application/json",
-		Transformers:                 []huma.Transformer{tame},
+		Transformers:                 []huma.Transformer{asProblem},
 		RejectUnknownQueryParameters: true,
 	}, ownStatuses{humago.NewAdapter(s.mux, "")})
 	s.taskRoutes()
 	s.machineRoutes()
 	s.addressRoutes()
-	s.guardRoutes()
+	s.policyRoutes()
 	s.leaseRoutes()
 	s.imageRoutes()
 	s.profileRoutes()
@@ -75,7 +75,7 @@ func New(cfg Config) (*Server, error) {
 	s.memberRoutes()
 	s.signInRoutes()
 	s.peopleRoutes()
-	for _, unused := range []string{"ErrorModel", "ErrorDetail"} { // huma's, which tame replaces
+	for _, unused := range []string{"ErrorModel", "ErrorDetail"} { // huma's, which asProblem replaces
 		delete(s.api.OpenAPI().Components.Schemas.Map(), unused)
 	}
 	doc, err := json.MarshalIndent(s.api.OpenAPI(), "", "  ")
@@ -83,30 +83,30 @@ func New(cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("write the OpenAPI document: %w", err)
 	}
 	s.openapi = append(doc, '\n')
-	s.mux.Handle("GET /openapi.json", door.Anyone, http.HandlerFunc(s.getOpenAPI))
-	s.mux.Handle("GET /healthz", door.Anyone, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	s.mux.Handle("GET /openapi.json", auth.Anyone, http.HandlerFunc(s.getOpenAPI))
+	s.mux.Handle("GET /healthz", auth.Anyone, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 		fmt.Fprintln(w, "ok")
 	}))
 	return s, nil
 }
 
-// Door is who lets people and programs in.
-func (s *Server) Door() *door.Door { return s.door }
+// Auth is who lets people and programs in.
+func (s *Server) Auth() *auth.Authenticator { return s.auth }
 
 // Routes are all patterns with what they need.
-func (s *Server) Routes() map[string]door.Need { return s.mux.Routes() }
+func (s *Server) Routes() map[string]auth.Need { return s.mux.Routes() }
 
 // Refuse answers who may not: 401 to who is not signed in, else 403.
-func Refuse(w http.ResponseWriter, r *http.Request, need door.Need) {
+func Refuse(w http.ResponseWriter, r *http.Request, need auth.Need) {
 	w.Header().Set("Cache-Control", "no-store")
-	c := door.CallerOf(r.Context())
+	c := auth.CallerOf(r.Context())
 	switch {
 	case !c.SignedIn():
 		p := NewProblem(http.StatusUnauthorized, "sign in first")
 		p.header = http.Header{"WWW-Authenticate": {`Bearer realm="lpmos"`}}
 		p.WriteTo(w)
-	case need == door.Local:
+	case need == auth.Local:
 		NewProblem(http.StatusForbidden, "this is done on the node's own host alone, by who may read its data directory").WriteTo(w)
 	default:
 		NewProblem(http.StatusForbidden, fmt.Sprintf("%s is %s, and this needs %s", c.Name, c.Role, need)).WriteTo(w)
@@ -179,10 +179,10 @@ func describeErrors(oapi *huma.OpenAPI, op *huma.Operation) {
 }
 
 // who names who asks, for approvals and the audit.
-func who(ctx context.Context) string { return door.CallerOf(ctx).Name }
+func who(ctx context.Context) string { return auth.CallerOf(ctx).Name }
 
-// Lens is what is known beside the log now.
-func (s *Server) Lens() Presenter {
+// Presenter is what is known beside the log now.
+func (s *Server) Presenter() Presenter {
 	return Presenter{Now: s.cfg.Now(), Started: s.started, Contact: s.cfg.Contact.LastContact,
 		Latest: s.cfg.Cluster.Latest, Stall: s.cfg.Sightings.Stall, Plan: s.plans.remember}
 }
@@ -195,13 +195,13 @@ func (s *Server) Picture() (p *Picture) {
 
 // Count is the fleet in numbers as this node sees it.
 func (s *Server) Count(p *Picture) Stats {
-	stats := s.Lens().Count(p)
+	stats := s.Presenter().Count(p)
 	stats.Node, stats.Region = s.cfg.Name, s.cfg.Region
 	return stats
 }
 
 // route registers an operation under /api/v1, for those who meet the need.
-func route[I, O any](s *Server, method, path string, status int, need door.Need, summary string, f func(context.Context, *I) (*O, error)) {
+func route[I, O any](s *Server, method, path string, status int, need auth.Need, summary string, f func(context.Context, *I) (*O, error)) {
 	op := huma.Operation{
 		OperationID: operationID(method, path), Method: method, Path: "/api/v1" + path, Summary: summary, Description: needText(need),
 		Tags: []string{firstSegment(path)}, DefaultStatus: status, MaxBodyBytes: maxBody, BodyReadTimeout: 10 * time.Second,
@@ -217,7 +217,7 @@ func route[I, O any](s *Server, method, path string, status int, need door.Need,
 }
 
 // raw registers an operation that reads and writes on its own.
-func (s *Server) raw(op *huma.Operation, need door.Need, f func(huma.Context)) {
+func (s *Server) raw(op *huma.Operation, need auth.Need, f func(huma.Context)) {
 	op.Description = strings.TrimSpace(op.Description + " " + needText(need))
 	s.mux.Need(op.Method+" "+op.Path, need)
 	s.api.OpenAPI().AddOperation(op)
@@ -225,11 +225,11 @@ func (s *Server) raw(op *huma.Operation, need door.Need, f func(huma.Context)) {
 }
 
 // needText says in the document who may call an operation.
-func needText(need door.Need) string {
+func needText(need auth.Need) string {
 	switch need {
-	case door.Anyone:
+	case auth.Anyone:
 		return "For everybody."
-	case door.Local:
+	case auth.Local:
 		return "On the node's own socket alone."
 	}
 	return fmt.Sprintf("Needs the role %s.", need)

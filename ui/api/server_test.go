@@ -245,9 +245,9 @@ func TestRefusalsNameTheField(t *testing.T) {
 // and no plan for it.
 func TestPlanSaysWhatIsInTheWay(t *testing.T) {
 	_, s := newGallery(t)
-	wish := `{"target_mac":"52:54:00:12:00:03","os_type":"debian","os_version":"12"}`
-	refused := answer(t, s, "POST", "/api/v1/tasks", wish, 409)
-	plan := answer(t, s, "POST", "/api/v1/plan", wish, 200)
+	order := `{"target_mac":"52:54:00:12:00:03","os_type":"debian","os_version":"12"}`
+	refused := answer(t, s, "POST", "/api/v1/tasks", order, 409)
+	plan := answer(t, s, "POST", "/api/v1/plan", order, 200)
 	if plan["plan"] != nil || plan["plan_hash"] != "" || plan["problem"] != refused["detail"] {
 		t.Errorf("the plan is %v, the task is refused with %q", plan, refused["detail"])
 	}
@@ -255,16 +255,16 @@ func TestPlanSaysWhatIsInTheWay(t *testing.T) {
 
 func TestCreateAndApproveInOneClick(t *testing.T) {
 	node, s := newGallery(t)
-	wish := `{"machine_id":"m-01","os_type":"debian","os_version":"12","network_config":{"hostname":"db-1"}%s}`
-	plan := answer(t, s, "POST", "/api/v1/plan", fmt.Sprintf(wish, ""), 200)
+	order := `{"machine_id":"m-01","os_type":"debian","os_version":"12","network_config":{"hostname":"db-1"}%s}`
+	plan := answer(t, s, "POST", "/api/v1/plan", fmt.Sprintf(order, ""), 200)
 	hash := plan["plan_hash"].(string)
 	before := len(s.Picture().Tasks)
 
-	answer(t, s, "POST", "/api/v1/tasks", fmt.Sprintf(wish, `,"approve":{"plan_hash":"`+strings.Repeat("a", 64)+`"}`), 412)
+	answer(t, s, "POST", "/api/v1/tasks", fmt.Sprintf(order, `,"approve":{"plan_hash":"`+strings.Repeat("a", 64)+`"}`), 412)
 	if got := len(s.Picture().Tasks); got != before {
 		t.Fatalf("a refused click left %d tasks, there were %d", got, before)
 	}
-	v := answer(t, s, "POST", "/api/v1/tasks", fmt.Sprintf(wish, `,"approve":{"plan_hash":"`+hash+`","notes":"go"}`), 201)
+	v := answer(t, s, "POST", "/api/v1/tasks", fmt.Sprintf(order, `,"approve":{"plan_hash":"`+hash+`","notes":"go"}`), 201)
 	if v["status"] != "approved" || v["plan_hash"] != hash || v["approval"].(map[string]any)["by"] != "anna" {
 		t.Errorf("the task is %v", v)
 	}

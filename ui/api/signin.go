@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/door"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // Who is the caller, as the page asks for itself.
@@ -69,13 +69,13 @@ type noCookieOut struct {
 }
 
 func (s *Server) signInRoutes() {
-	route(s, http.MethodGet, "/session", 200, door.Anyone, "Who am I", s.whoAmI)
-	route(s, http.MethodPost, "/session", 200, door.Anyone, "Sign in", s.signIn)
-	route(s, http.MethodDelete, "/session", 204, door.Anyone, "Sign out", s.signOut)
-	route(s, http.MethodPost, "/setup", 200, door.Anyone, "Make the first administrator", s.setUp)
-	route(s, http.MethodPost, "/me/password", 204, door.Viewer, "Change one's own password", s.changeOwn)
-	route(s, http.MethodPost, "/login-links", 201, door.Local, "Make a link that signs in once", s.newLink)
-	route(s, http.MethodPost, "/setup-codes", 201, door.Local, "Make a setup code, while nobody has an account", s.newSetupCode)
+	route(s, http.MethodGet, "/session", 200, auth.Anyone, "Who am I", s.whoAmI)
+	route(s, http.MethodPost, "/session", 200, auth.Anyone, "Sign in", s.signIn)
+	route(s, http.MethodDelete, "/session", 204, auth.Anyone, "Sign out", s.signOut)
+	route(s, http.MethodPost, "/setup", 200, auth.Anyone, "Make the first administrator", s.setUp)
+	route(s, http.MethodPost, "/me/password", 204, auth.Viewer, "Change one's own password", s.changeOwn)
+	route(s, http.MethodPost, "/login-links", 201, auth.Local, "Make a link that signs in once", s.newLink)
+	route(s, http.MethodPost, "/setup-codes", 201, auth.Local, "Make a setup code, while nobody has an account", s.newSetupCode)
 }
 
 // withRequest lets handlers see the request itself.
@@ -89,17 +89,17 @@ func requestOf(ctx context.Context) *http.Request {
 }
 
 // WhoIs is a caller as the page shows them.
-func (s *Server) WhoIs(c door.Caller) Who {
-	return Who{Name: c.Name, Role: c.Role, Account: c.HasAccount(), Setup: !s.door.HasUsers()}
+func (s *Server) WhoIs(c auth.Caller) Who {
+	return Who{Name: c.Name, Role: c.Role, Account: c.HasAccount(), Setup: !s.auth.HasUsers()}
 }
 
 func (s *Server) whoAmI(ctx context.Context, _ *struct{}) (*struct{ Body Who }, error) {
-	return &struct{ Body Who }{s.WhoIs(door.CallerOf(ctx))}, nil
+	return &struct{ Body Who }{s.WhoIs(auth.CallerOf(ctx))}, nil
 }
 
 func (s *Server) signIn(ctx context.Context, in *struct{ Body SignIn }) (*cookieOut, error) {
 	r := requestOf(ctx)
-	from := door.AddressOf(r)
+	from := auth.AddressOf(r)
 	var secret string
 	var session *fleet.Session
 	var err error
@@ -107,16 +107,16 @@ func (s *Server) signIn(ctx context.Context, in *struct{ Body SignIn }) (*cookie
 	case b.Code != "" && (b.Name != "" || b.Password != ""):
 		return nil, fieldProblem("code", "give a name with its password, or a code, and not both")
 	case b.Code != "":
-		secret, session, err = s.door.Redeem(ctx, from, b.Code)
+		secret, session, err = s.auth.Redeem(ctx, from, b.Code)
 	default:
-		secret, session, err = s.door.Login(ctx, from, b.Name, b.Password)
+		secret, session, err = s.auth.Login(ctx, from, b.Name, b.Password)
 	}
 	return s.signedIn(r, secret, session, err)
 }
 
 // signedIn answers who has a session now, or why there is none.
 func (s *Server) signedIn(r *http.Request, secret string, session *fleet.Session, err error) (*cookieOut, error) {
-	if p := doorProblem(err); p != nil {
+	if p := authProblem(err); p != nil {
 		return nil, p
 	}
 	if err != nil {
@@ -132,22 +132,22 @@ func (s *Server) signedIn(r *http.Request, secret string, session *fleet.Session
 		}
 		who.Setup = !st.HasUsers()
 	})
-	return &cookieOut{SetCookie: s.door.Cookie(r, secret), Body: who}, nil
+	return &cookieOut{SetCookie: s.auth.Cookie(r, secret), Body: who}, nil
 }
 
 func (s *Server) signOut(ctx context.Context, _ *struct{}) (*noCookieOut, error) {
-	if err := s.door.End(ctx, door.CallerOf(ctx)); err != nil {
+	if err := s.auth.End(ctx, auth.CallerOf(ctx)); err != nil {
 		return nil, err
 	}
-	return &noCookieOut{s.door.Cookie(requestOf(ctx), "")}, nil
+	return &noCookieOut{s.auth.Cookie(requestOf(ctx), "")}, nil
 }
 
 func (s *Server) setUp(ctx context.Context, in *struct{ Body SetUp }) (*cookieOut, error) {
 	r := requestOf(ctx)
-	if err := goodAccount(in.Body.Name, in.Body.Password); err != nil {
+	if err := checkAccount(in.Body.Name, in.Body.Password); err != nil {
 		return nil, err
 	}
-	secret, session, err := s.door.Setup(ctx, door.AddressOf(r), in.Body.Code, in.Body.Name, in.Body.Password)
+	secret, session, err := s.auth.Setup(ctx, auth.AddressOf(r), in.Body.Code, in.Body.Name, in.Body.Password)
 	return s.signedIn(r, secret, session, err)
 }
 
@@ -155,15 +155,15 @@ func (s *Server) changeOwn(ctx context.Context, in *struct{ Body NewPassword }) 
 	if err := noToken(ctx, "change a password"); err != nil {
 		return nil, err
 	}
-	c := door.CallerOf(ctx)
+	c := auth.CallerOf(ctx)
 	if !c.HasAccount() {
 		return nil, NewProblem(http.StatusConflict, "there is no password to change: you have not come by an account")
 	}
-	if err := door.CheckPassword(c.Name, in.Body.New); err != nil {
+	if err := auth.CheckPassword(c.Name, in.Body.New); err != nil {
 		return nil, fieldProblem("new", err.Error())
 	}
-	err := s.door.CheckOwn(ctx, c, in.Body.Old)
-	switch p := doorProblem(err); {
+	err := s.auth.CheckOwn(ctx, c, in.Body.Old)
+	switch p := authProblem(err); {
 	case p != nil && p.Status == http.StatusUnauthorized:
 		return nil, fieldProblem("old", "the old password is another one")
 	case p != nil:
@@ -171,7 +171,7 @@ func (s *Server) changeOwn(ctx context.Context, in *struct{ Body NewPassword }) 
 	case err != nil:
 		return nil, err
 	}
-	phc, err := s.door.Hash(ctx, in.Body.New)
+	phc, err := s.auth.Hash(ctx, in.Body.New)
 	if err != nil {
 		return nil, err
 	}
@@ -179,7 +179,7 @@ func (s *Server) changeOwn(ctx context.Context, in *struct{ Body NewPassword }) 
 		return nil, err
 	}
 	// The change has ended every session of the account, this one too.
-	return &noCookieOut{s.door.Cookie(requestOf(ctx), "")}, nil
+	return &noCookieOut{s.auth.Cookie(requestOf(ctx), "")}, nil
 }
 
 func (s *Server) newLink(ctx context.Context, in *struct{ Body LinkFor }) (*struct{ Body OneCode }, error) {
@@ -191,23 +191,23 @@ func (s *Server) newLink(ctx context.Context, in *struct{ Body LinkFor }) (*stru
 		}
 		id = u.ID
 	}
-	code, expires, err := s.door.NewLoginCode(ctx, id, who(ctx))
+	code, expires, err := s.auth.NewLoginCode(ctx, id, who(ctx))
 	return &struct{ Body OneCode }{OneCode{code, expires}}, err
 }
 
 func (s *Server) newSetupCode(ctx context.Context, _ *struct{}) (*struct{ Body OneCode }, error) {
-	if s.door.HasUsers() {
-		return nil, NewProblem(http.StatusConflict, door.ErrSetUp.Error())
+	if s.auth.HasUsers() {
+		return nil, NewProblem(http.StatusConflict, auth.ErrSetUp.Error())
 	}
-	code, expires, err := s.door.NewSetupCode(ctx, who(ctx))
+	code, expires, err := s.auth.NewSetupCode(ctx, who(ctx))
 	return &struct{ Body OneCode }{OneCode{code, expires}}, err
 }
 
-// doorProblem tells a refusal of the door; anything else stays what it is.
-func doorProblem(err error) *Problem {
-	var refused *door.Refused
+// authProblem tells a refusal of authentication; anything else stays what it is.
+func authProblem(err error) *Problem {
+	var refused *auth.Refused
 	switch {
-	case errors.Is(err, door.ErrSetUp):
+	case errors.Is(err, auth.ErrSetUp):
 		return NewProblem(http.StatusConflict, err.Error())
 	case errors.As(err, &refused) && refused.Wait > 0:
 		p := NewProblem(http.StatusTooManyRequests, err.Error())

@@ -9,7 +9,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/door"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // Wish is what a person asks for: the body of POST /tasks and POST /plan.
@@ -42,7 +42,7 @@ type Decision struct {
 	ConfirmSerial string `json:"confirm_serial,omitempty" maxLength:"128" doc:"The last 4 characters of the task's confirm, if it has one; needed to approve"`
 }
 
-// Preview is what a wish would do, with nothing made.
+// Preview is what a order would do, with nothing made.
 type Preview struct {
 	Plan     *wire.Plan `json:"plan"`
 	PlanHash string     `json:"plan_hash"`
@@ -77,7 +77,7 @@ type listTasksIn struct {
 	Cursor    string `query:"cursor" maxLength:"64"`
 }
 
-type wishIn struct{ Body Wish }
+type taskIn struct{ Body Wish }
 
 type decideIn struct {
 	ID      string `path:"id" maxLength:"64"`
@@ -86,14 +86,14 @@ type decideIn struct {
 }
 
 func (s *Server) taskRoutes() {
-	route(s, http.MethodGet, "/tasks", 200, door.Viewer, "List tasks, newest first", s.listTasks)
-	route(s, http.MethodPost, "/tasks", 201, door.Operator, "Make a task, approved too if asked", s.createTask)
-	route(s, http.MethodGet, "/tasks/{id}", 200, door.Viewer, "One task", s.getTask)
-	route(s, http.MethodDelete, "/tasks/{id}", 204, door.Operator, "Forget a task", s.deleteTask)
-	route(s, http.MethodPut, "/tasks/{id}/approve", 200, door.Operator, "Approve or reject what a task would erase", s.decideTask)
-	route(s, http.MethodPost, "/tasks/{id}/cancel", 200, door.Operator, "Stop a task", s.cancelTask)
-	route(s, http.MethodPost, "/tasks/{id}/retry", 200, door.Operator, "Start an ended task anew", s.retryTask)
-	route(s, http.MethodPost, "/plan", 200, door.Operator, "What a task would erase and write, making nothing", s.preview)
+	route(s, http.MethodGet, "/tasks", 200, auth.Viewer, "List tasks, newest first", s.listTasks)
+	route(s, http.MethodPost, "/tasks", 201, auth.Operator, "Make a task, approved too if asked", s.createTask)
+	route(s, http.MethodGet, "/tasks/{id}", 200, auth.Viewer, "One task", s.getTask)
+	route(s, http.MethodDelete, "/tasks/{id}", 204, auth.Operator, "Forget a task", s.deleteTask)
+	route(s, http.MethodPut, "/tasks/{id}/approve", 200, auth.Operator, "Approve or reject what a task would erase", s.decideTask)
+	route(s, http.MethodPost, "/tasks/{id}/cancel", 200, auth.Operator, "Stop a task", s.cancelTask)
+	route(s, http.MethodPost, "/tasks/{id}/retry", 200, auth.Operator, "Start an ended task anew", s.retryTask)
+	route(s, http.MethodPost, "/plan", 200, auth.Operator, "What a task would erase and write, making nothing", s.preview)
 }
 
 func (s *Server) listTasks(_ context.Context, in *listTasksIn) (*struct{ Body TaskPage }, error) {
@@ -105,7 +105,7 @@ func (s *Server) listTasks(_ context.Context, in *listTasksIn) (*struct{ Body Ta
 			machines[id] = st.Machine(id)
 		}
 	})
-	page, present := TaskPage{Tasks: []Task{}}, s.Lens()
+	page, present := TaskPage{Tasks: []Task{}}, s.Presenter()
 	for _, t := range found.Tasks() {
 		page.Tasks = append(page.Tasks, present.Task(t, machines[t.MachineID]))
 	}
@@ -120,7 +120,7 @@ func (s *Server) getTask(ctx context.Context, in *taskID) (*taskOut, error) {
 	if out == nil {
 		return nil, noTask(in.ID)
 	}
-	if !door.Operator.Met(door.CallerOf(ctx)) {
+	if !auth.Operator.Met(auth.CallerOf(ctx)) {
 		out.Body.UserData, out.Body.Warnings = "", nil // passwords and keys are found in it
 	}
 	return out, nil
@@ -138,7 +138,7 @@ func (s *Server) showTask(id string) *taskOut {
 	if t == nil {
 		return nil
 	}
-	out := &taskOut{ETag: etag(t), Body: s.Lens().FullTask(t, m)}
+	out := &taskOut{ETag: etag(t), Body: s.Presenter().FullTask(t, m)}
 	if t.Open() {
 		// A task that an earlier release made may hold what is refused now.
 		warnings, err := firstBoot(t.Spec.UserData, t.Spec.NetworkConfig.Config)
@@ -163,21 +163,21 @@ func noTask(id string) *Problem {
 	return NewProblem(http.StatusNotFound, "there is no task "+clip(id))
 }
 
-func (s *Server) createTask(ctx context.Context, in *wishIn) (*taskOut, error) {
-	wish, _, err := in.Body.tidy()
+func (s *Server) createTask(ctx context.Context, in *taskIn) (*taskOut, error) {
+	order, _, err := in.Body.tidy()
 	if err != nil {
 		return nil, err
 	}
-	m, mac, region, err := s.target(wish)
+	m, mac, region, err := s.target(order)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.chooseImage(&wish, m); err != nil {
+	if err := s.chooseImage(&order, m); err != nil {
 		return nil, err
 	}
-	cmd := fleet.CreateTask{ID: s.cfg.NewID(), RegionID: region, TargetMAC: mac, Spec: wish.spec(), PhoneToken: s.cfg.NewToken()}
-	if a := wish.Approve; a != nil {
-		if err := checkWord(a.PlanHash); err != nil {
+	cmd := fleet.CreateTask{ID: s.cfg.NewID(), RegionID: region, TargetMAC: mac, Spec: order.spec(), PhoneToken: s.cfg.NewToken()}
+	if a := order.Approve; a != nil {
+		if err := requirePlanHash(a.PlanHash); err != nil {
 			return nil, err
 		}
 		cmd.Approve = &fleet.Decision{PlanHash: a.PlanHash, Notes: a.Notes, By: who(ctx), ConfirmSerial: a.ConfirmSerial, CheckSerial: true}
@@ -185,7 +185,7 @@ func (s *Server) createTask(ctx context.Context, in *wishIn) (*taskOut, error) {
 	_, err = s.cfg.Cluster.Propose(ctx, cmd)
 	if fleet.ErrorCode(err) == fleet.Precondition {
 		// Why there is no plan now, if there is none, the refusal says already.
-		now, _ := s.planFor(m, mac, wish)
+		now, _ := s.planFor(m, mac, order)
 		return nil, s.stale(err, cmd.Approve.PlanHash, now.Plan)
 	}
 	return s.result(cmd.ID, err)
@@ -214,7 +214,7 @@ func (s *Server) stale(err error, seen string, now *wire.Plan) *Problem {
 	return p
 }
 
-// target finds the machine a wish is for. The machine is nil if only its MAC is
+// target finds the machine a order is for. The machine is nil if only its MAC is
 // known so far.
 func (s *Server) target(w Wish) (m *fleet.Machine, mac, region string, err error) {
 	if err := w.check(); err != nil {
@@ -295,19 +295,19 @@ func (w Wish) spec() fleet.Spec {
 	return sp
 }
 
-func (s *Server) preview(_ context.Context, in *wishIn) (*struct{ Body Preview }, error) {
-	wish, warnings, err := in.Body.tidy()
+func (s *Server) preview(_ context.Context, in *taskIn) (*struct{ Body Preview }, error) {
+	order, warnings, err := in.Body.tidy()
 	if err != nil {
 		return nil, err
 	}
-	m, mac, _, err := s.target(wish)
+	m, mac, _, err := s.target(order)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.chooseImage(&wish, m); err != nil {
+	if err := s.chooseImage(&order, m); err != nil {
 		return nil, err
 	}
-	p, err := s.planFor(m, mac, wish)
+	p, err := s.planFor(m, mac, order)
 	if err != nil {
 		return nil, err
 	}
@@ -315,8 +315,8 @@ func (s *Server) preview(_ context.Context, in *wishIn) (*struct{ Body Preview }
 	return &struct{ Body Preview }{p}, nil
 }
 
-// planFor works out what a wish would do: the plan, or why there is none. The
-// error is a wish that no machine could fulfil.
+// planFor works out what a order would do: the plan, or why there is none. The
+// error is a order that no machine could fulfil.
 func (s *Server) planFor(m *fleet.Machine, mac string, w Wish) (Preview, error) {
 	spec := w.spec()
 	var img *fleet.Image
@@ -351,7 +351,7 @@ func (s *Server) decideTask(ctx context.Context, in *decideIn) (*taskOut, error)
 		}
 	}
 	if in.Body.Approved {
-		if err := checkWord(in.Body.PlanHash); err != nil {
+		if err := requirePlanHash(in.Body.PlanHash); err != nil {
 			return nil, err
 		}
 	}

@@ -285,7 +285,7 @@ func span(d time.Duration) string {
 // phase is where a machine stands, and in a sentence.
 func (l Presenter) phase(m *fleet.Machine, t *fleet.Task) (Phase, string) {
 	if l.Lost(m, t) {
-		return PhaseLost, lostText(l.Now.Sub(l.lastWord(m)), t)
+		return PhaseLost, lostText(l.Now.Sub(l.lastHeard(m)), t)
 	}
 	var p *wire.Progress
 	if t != nil {

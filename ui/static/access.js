@@ -3,7 +3,7 @@
 // tokens of programs.
 
 import { api } from './api.js';
-import { complaint, show } from './dialogs.js';
+import { errorNote, show } from './dialogs.js';
 import { h, keep } from './html.js';
 import { plural, stamp, text } from './text.js';
 
@@ -134,7 +134,7 @@ export class Page {
         d.close();
         this.load();
       } catch (e) {
-        wrong.replaceChildren(complaint(e));
+        wrong.replaceChildren(errorNote(e));
         yes.disabled = false;
       }
     });

@@ -4,7 +4,7 @@
 
 import { api, Refused } from './api.js';
 import { planDisks } from './disks.js';
-import { complaint, show } from './dialogs.js';
+import { errorNote, show } from './dialogs.js';
 import { h, keep } from './html.js';
 import { contents, diskIDKind, diskName } from './text.js';
 
@@ -49,7 +49,7 @@ class BootDialog {
       this.choice.focus();
       await this.look();
     } catch (e) {
-      this.wrong.replaceChildren(complaint(e));
+      this.wrong.replaceChildren(errorNote(e));
     }
   }
 
@@ -66,7 +66,7 @@ class BootDialog {
       const offer = await api.bootOffer(this.row.machine.id, this.choice.value, this.disk.value);
       if (this.asked === asked) this.offer = offer;
     } catch (e) {
-      if (this.asked === asked) this.wrong.replaceChildren(complaint(e));
+      if (this.asked === asked) this.wrong.replaceChildren(errorNote(e));
     }
     if (this.asked === asked) this.paint();
   }
@@ -111,7 +111,7 @@ class BootDialog {
     } catch (e) {
       if (e instanceof Refused && e.status === 412) return this.look(e.changed.length ? e.changed : [e.message]);
       this.busy = false;
-      this.wrong.replaceChildren(complaint(e));
+      this.wrong.replaceChildren(errorNote(e));
       this.buttons();
     }
   }

@@ -4,7 +4,7 @@
 // focus stays where it is.
 
 import { api } from './api.js';
-import { complaint, show } from './dialogs.js';
+import { errorNote, show } from './dialogs.js';
 import { setText } from './fleet.js';
 import { h, keep, state } from './html.js';
 import { bytes, plural, stamp, text, when } from './text.js';
@@ -114,7 +114,7 @@ export class Page {
         h('p', null, `The token is good for one node, once, until ${stamp(t.expires_at, this.app.store.now())}. The node stands by until it knows everything, then it is given a vote if one is needed.`));
       getSelection()?.selectAllChildren(command);
     } catch (e) {
-      inside.replaceChildren(complaint(e));
+      inside.replaceChildren(errorNote(e));
     }
   }
 
@@ -141,7 +141,7 @@ export class Page {
         await q.run();
         d.close();
       } catch (e) {
-        wrong.replaceChildren(complaint(e));
+        wrong.replaceChildren(errorNote(e));
         yes.disabled = false;
       }
     } }, q.button);

@@ -30,7 +30,7 @@ export function show(o) {
 }
 
 /** What went wrong, why, and what now. @param {unknown} e */
-export function complaint(e) {
+export function errorNote(e) {
   const r = e instanceof Refused ? e : new Refused(0, { detail: String(e) });
   return h('div.note.bad', { role: 'alert' }, h('p', null, r.message),
     r.changed.length > 0 && h('ul', null, r.changed.map((c) => h('li', null, c))));
@@ -102,7 +102,7 @@ export function open(app, action, row) {
       await q.run(second);
       d.close();
     } catch (e) {
-      wrong.replaceChildren(complaint(e));
+      wrong.replaceChildren(errorNote(e));
       buttons.forEach((b) => { b.disabled = false; });
     }
   };

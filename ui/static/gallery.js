@@ -7,7 +7,7 @@ import { Page as Cluster } from './cluster.js';
 import { Store, phases } from './feed.js';
 import { Fleet } from './fleet.js';
 import { planDisks } from './disks.js';
-import { complaint } from './dialogs.js';
+import { errorNote } from './dialogs.js';
 import { Refused } from './api.js';
 import { h, state } from './html.js';
 import { text } from './text.js';
@@ -27,7 +27,7 @@ async function draw() {
   main.append(
     h('section.card', null, h('h2', null, 'States'), h('dl.facts', null, phases.map((p) => [h('dt', null, state(p)), h('dd', null, text.phaseMeans[p])]))),
     h('section.card', null, h('h2', null, 'A plan'), planDisks(preview.plan)),
-    h('section.card', null, h('h2', null, 'A refusal'), complaint(new Refused(refusal.status, refusal))));
+    h('section.card', null, h('h2', null, 'A refusal'), errorNote(new Refused(refusal.status, refusal))));
   for (const [title, cluster] of [['all is well', snapshot.cluster], ['one is silent', silent], ['cut off', cutOff]]) {
     const seen = new Store(() => Date.parse(snapshot.time));
     seen.take({ ...snapshot, cluster });
@@ -44,4 +44,4 @@ async function draw() {
   paint();
 }
 
-draw().catch((e) => main.append(complaint(e)));
+draw().catch((e) => main.append(errorNote(e)));

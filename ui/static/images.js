@@ -3,7 +3,7 @@
 // a bar, or fetched by the node.
 
 import { api, Refused } from './api.js';
-import { complaint, show } from './dialogs.js';
+import { errorNote, show } from './dialogs.js';
 import { h, keep } from './html.js';
 import { imageName } from './imagename.js';
 import { bytes, plural, stamp, text } from './text.js';
@@ -108,7 +108,7 @@ export class Page {
       field.wrong.textContent = f.message;
       placed = true;
     }
-    if (!placed) this.wrong.replaceChildren(complaint(e));
+    if (!placed) this.wrong.replaceChildren(errorNote(e));
   }
 
   paint() {
@@ -129,7 +129,7 @@ export class Page {
   remove(image) {
     const wrong = h('div');
     const yes = h('button.danger', { type: 'button', onclick: async () => {
-      try { await api.removeImage(image.name); d.close(); } catch (e) { wrong.replaceChildren(complaint(e)); }
+      try { await api.removeImage(image.name); d.close(); } catch (e) { wrong.replaceChildren(errorNote(e)); }
     } }, `Delete ${image.name}`);
     const d = show({ title: `Delete image ${image.name}?`, narrow: true, body: [h('p', null, 'Machines installed from it stay as they are. To install it again it has to be added again.'), wrong], buttons: [yes] });
   }

@@ -5,7 +5,7 @@
 
 import { api, Refused } from './api.js';
 import { planDisks } from './disks.js';
-import { complaint, show } from './dialogs.js';
+import { errorNote, show } from './dialogs.js';
 import { h, keep } from './html.js';
 import { bytes, contents, diskIDKind, diskName, plural, text } from './text.js';
 
@@ -298,7 +298,7 @@ class InstallDialog {
       if (this.more?.contains(field.input)) this.more.open = true;
       placed = true;
     }
-    if (!placed) this.wrong.replaceChildren(complaint(e));
+    if (!placed) this.wrong.replaceChildren(errorNote(e));
     this.buttons();
   }
 }

@@ -17,7 +17,7 @@ export class Page {
     this.id = id;
     /** @type {any} */ this.full = null;
     /** @type {any} */ this.task = null;
-    /** What its MAC did, of a machine that nobody knows yet. @type {any} */ this.wire = null;
+    /** What its MAC did, of a machine that nobody knows yet. @type {any} */ this.activity = null;
     /** @type {any[]} */ this.earlier = [];
     this.problem = '';
     this.part = {};
@@ -51,7 +51,7 @@ export class Page {
   async load() {
     try {
       const row = this.row;
-      if (row && !row.machine) [this.task, this.wire] = await Promise.all([api.task(row.task.id), api.wire(row.mac).catch(() => null)]);
+      if (row && !row.machine) [this.task, this.activity] = await Promise.all([api.task(row.task.id), api.bootEvents(row.mac).catch(() => null)]);
       else {
         this.full = await api.machine(this.id);
         [this.task, this.earlier] = await Promise.all([
@@ -91,7 +91,7 @@ export class Page {
     this.show('disks', [inv?.disks, dies], () => inv?.disks && [h('h2', null, 'Disks'), inv.disks.length ? disks(inv.disks, dies) : h('p.soft', null, 'The agent found no disk.')]);
     this.show('plan', [row.task, row.machine?.installed, tick && row.working], () => this.plan(row));
     this.show('log', [row.task?.logs, this.task?.logs?.length], () => this.log(row));
-    this.show('timeline', [(this.full ?? this.wire)?.timeline], () => { const known = this.full ?? this.wire; return known && timeline(known.timeline ?? []); });
+    this.show('timeline', [(this.full ?? this.activity)?.timeline], () => { const known = this.full ?? this.activity; return known && timeline(known.timeline ?? []); });
     this.show('hardware', [inv, row.machine?.ids], () => inv && this.hardware(inv, row));
     this.show('memory', [inv?.memory], () => inv?.memory?.dimms?.length && this.memory(inv.memory));
     this.show('nics', [inv?.nics], () => inv?.nics?.length && this.nics(inv.nics));

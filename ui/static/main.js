@@ -217,7 +217,7 @@ store.addEventListener('moved', (/** @type {any} */ e) => {
 // Addresses: #/ , #/m/ID , #/t/ID , #/images , #/network , #/w/MAC , #/c , #/a , #/u; the search and the order are in them too.
 const places = {
   m: () => import('./machine.js'), t: () => import('./machine.js'),
-  images: () => import('./images.js'), network: () => import('./network.js'), w: () => import('./wire.js'),
+  images: () => import('./images.js'), network: () => import('./network.js'), w: () => import('./unknown.js'),
   c: () => import('./cluster.js'), a: () => import('./audit.js'), u: () => import('./access.js'),
   doctor: () => import('./doctor.js'),
 };

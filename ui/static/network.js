@@ -16,11 +16,11 @@ export class Page {
     /** @type {any[]} */ this.lines = [];
     this.problem = '';
     this.top = h('section.card');
-    this.wire = h('section.card');
+    this.activity = h('section.card');
     this.list = h('section.card');
     this.used = h('section.card');
     /** @type {any[]} */ this.leases = [];
-    root.replaceChildren(h('article.sheet', null, h('header', null, h('h1', null, 'Network')), this.top, this.wire, this.list, this.used));
+    root.replaceChildren(h('article.sheet', null, h('header', null, h('h1', null, 'Network')), this.top, this.activity, this.list, this.used));
     this.onframe = (/** @type {any} */ e) => {
       const f = e.detail;
       if (f.type === 'sighting') {
@@ -62,7 +62,7 @@ export class Page {
     /** Those that stand come first. @type {any[]} */ const machines = [...(n?.machines ?? [])].sort((a, b) => Number(Boolean(b.stall)) - Number(Boolean(a.stall)));
     if (tick || this.painted !== n) {
       this.painted = n;
-      keep(this.wire, machines.map((m) => [m, span(now - when(m.at))]), () => n && [h('h2', null, text.wire.title), machines.length ? this.onwire(machines, now) : h('p.soft', null, text.wire.none)]);
+      keep(this.activity, machines.map((m) => [m, span(now - when(m.at))]), () => n && [h('h2', null, text.activity.title), machines.length ? this.clients(machines, now) : h('p.soft', null, text.activity.none)]);
     }
     keep(this.top, [n?.interfaces, n?.counters, this.problem], () => [
       this.problem && h('p.note.bad', null, this.problem),
@@ -85,8 +85,8 @@ export class Page {
   }
 
   /** Known or not: who was seen last, and who stands. @param {any[]} machines @param {number} now */
-  onwire(machines, now) {
-    const w = text.wire;
+  clients(machines, now) {
+    const w = text.activity;
     return h('div.wide.tall', { tabIndex: 0, role: 'region', aria: { label: w.title } }, h('table.plain', null,
       h('thead', null, h('tr', null, [w.machine, w.address, w.last, w.ago].map((x) => h('th', { scope: 'col' }, x)))),
       h('tbody', null, machines.map((m) => h('tr', { data: { mac: m.mac } },

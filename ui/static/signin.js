@@ -34,7 +34,7 @@ export async function redeem(code) {
  * @param {string} [says] why
  */
 export async function open(says = '') {
-  if (document.getElementById('door')) return;
+  if (document.getElementById('signin')) return;
   document.body.dataset.link = 'signed-out';
   document.title = text.title;
   const setup = await api.whoAmI().then((w) => w.setup, () => false);
@@ -65,7 +65,7 @@ export async function open(says = '') {
   field('name', words.name, { autocomplete: 'username', autocapitalize: 'none', maxLength: 64 }),
   field('password', words.password, { type: 'password', autocomplete: setup ? 'new-password' : 'current-password', maxLength: 1024 }, setup ? words.passwordHint : ''),
   wrong, h('div.actions', null, button));
-  document.body.replaceChildren(h('main.door', { id: 'door' }, h('article.sheet', null,
+  document.body.replaceChildren(h('main.signin', { id: 'signin' }, h('article.sheet', null,
     h('header', null, h('h1', null, setup ? words.setUpTitle : words.title)),
     h('section.card', null, form), h('p.soft', null, words.lost))));
   fields[0].focus();

@@ -83,14 +83,14 @@ export const text = {
   mayNot: (name, role, need) => `${name} is ${role}, and this needs ${need}.`,
   stalled: 'stalled', whatToDo: 'What to do',
   /** @param {string} at */
-  standsSince: (at) => `It stands since ${at}.`,
+  stalledSince: (at) => `It stands since ${at}.`,
   timeline: {
     title: 'Timeline', slowest: 'slowest', waited: 'a person’s time', every: 'Everything that was seen', before: 'Its boots before',
     asks: 'first word', address: 'has an address', loader: 'has the loader', ipxe: 'iPXE runs', script: 'has its script', kernel: 'has the kernel', initrd: 'has the agent',
     agent: 'agent reported', task: 'task made', approved: 'approved', erasing: 'erasing', downloading: 'writing', installing: 'verifying', configuring: 'made bootable', written: 'installed', failed: 'failed', up: 'came up',
     stalled: 'stalled', 'goes-on': 'goes on',
   },
-  wire: { title: 'Machines on the wire', machine: 'Machine', address: 'Address', last: 'The last that it did', ago: 'Ago', none: 'No machine was seen on the wire since this node started.', stranger: 'No agent has reported from it yet.' },
+  activity: { title: 'Machines on the wire', machine: 'Machine', address: 'Address', last: 'The last that it did', ago: 'Ago', none: 'No machine was seen on the wire since this node started.', unknown: 'No agent has reported from it yet.' },
   paused: 'paused: what you see stands still',
   all: 'All',
   /** @param {number} n @param {number} of */

@@ -33,10 +33,10 @@ func Gallery(n *Node) error {
 		s.At, s.MAC = n.Clock.Tick(), mac(3)
 		n.Sightings.Add(s)
 	}
-	stranger := api.Sighting{At: n.Clock.Tick(), MAC: "52:54:00:ff:ff:01", Kind: "tftp", Step: "served", File: "snponly.efi", Text: "fetched snponly.efi over TFTP (173792 bytes)"}
-	n.Sightings.Add(stranger)
-	n.Sightings.Stalls(stranger.MAC, &api.Stall{ID: "loader-silent", Text: "took snponly.efi, then silence for 40 s: did Secure Boot refuse it?",
-		Hint: "switch Secure Boot off in the machine's setup: snponly.efi is not signed. If it is off, look at the screen", Since: stranger.At, At: stranger.At.Add(40 * time.Second)})
+	unknown := api.Sighting{At: n.Clock.Tick(), MAC: "52:54:00:ff:ff:01", Kind: "tftp", Step: "served", File: "snponly.efi", Text: "fetched snponly.efi over TFTP (173792 bytes)"}
+	n.Sightings.Add(unknown)
+	n.Sightings.Stalls(unknown.MAC, &api.Stall{ID: "loader-silent", Text: "took snponly.efi, then silence for 40 s: did Secure Boot refuse it?",
+		Hint: "switch Secure Boot off in the machine's setup: snponly.efi is not signed. If it is off, look at the screen", Since: unknown.At, At: unknown.At.Add(40 * time.Second)})
 	for _, m := range n.Membership.Status().Members[1:] {
 		g.do(fleet.PutNode{Node: fleet.Node{ID: m.ID, Name: m.Name, RegionID: m.Region, Address: m.Dashboard, Version: m.Version}})
 	}

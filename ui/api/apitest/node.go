@@ -17,14 +17,14 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
-	"github.com/lpmos/lpmos/ui/door"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // Anna is who asks in tests that are about something else.
-var Anna = door.Caller{Name: "anna", Role: fleet.Admin, From: "192.0.2.1"}
+var Anna = auth.Caller{Name: "anna", Role: fleet.Admin, From: "192.0.2.1"}
 
 // SignedIn lets a handler take every request for one of Anna's.
-func SignedIn(h http.Handler) http.Handler { return door.As(Anna, h) }
+func SignedIn(h http.Handler) http.Handler { return auth.As(Anna, h) }
 
 // Node is everything an API stands on, in memory.
 type Node struct {

@@ -136,8 +136,8 @@ func (c *Client) Protect(ctx context.Context, id string, protected bool) (m api.
 
 // AssignAddress gives a machine an address for good, on the card with the MAC or, if that
 // is empty, on the one that it boots from.
-func (c *Client) AssignAddress(ctx context.Context, id string, wish api.AddressWish) (m api.Machine, err error) {
-	err = c.request(ctx, http.MethodPut, segment("machines", id, "address"), nil, wish, &m)
+func (c *Client) AssignAddress(ctx context.Context, id string, order api.AddressWish) (m api.Machine, err error) {
+	err = c.request(ctx, http.MethodPut, segment("machines", id, "address"), nil, order, &m)
 	return m, err
 }
 

@@ -56,7 +56,7 @@ func (c *Client) AskBoot(ctx context.Context, machine string, w api.BootWish) (m
 	return m, err
 }
 
-// CancelBoot takes such a wish back.
+// CancelBoot takes such a order back.
 func (c *Client) CancelBoot(ctx context.Context, machine string) (m api.Machine, err error) {
 	err = c.request(ctx, http.MethodDelete, segment("machines", machine, "boot"), nil, nil, &m)
 	return m, err

@@ -9,7 +9,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/door"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // Health is a node's word on itself.
@@ -55,12 +55,12 @@ type wireMAC struct {
 }
 
 func (s *Server) clusterRoutes() {
-	route(s, http.MethodGet, "/regions", 200, door.Viewer, "List regions", s.listRegions)
-	route(s, http.MethodGet, "/stats", 200, door.Viewer, "The fleet in numbers", s.getStats)
-	route(s, http.MethodGet, "/health", 200, door.Viewer, "How this node is", s.getHealth)
-	route(s, http.MethodGet, "/network", 200, door.Viewer, "What this node does on the wire", s.getNetwork)
+	route(s, http.MethodGet, "/regions", 200, auth.Viewer, "List regions", s.listRegions)
+	route(s, http.MethodGet, "/stats", 200, auth.Viewer, "The fleet in numbers", s.getStats)
+	route(s, http.MethodGet, "/health", 200, auth.Viewer, "How this node is", s.getHealth)
+	route(s, http.MethodGet, "/network", 200, auth.Viewer, "What this node does on the wire", s.getNetwork)
 
-	route(s, http.MethodGet, "/wire/{mac}", 200, door.Viewer, "What one hardware address did, also if nobody knows it", s.getWire)
+	route(s, http.MethodGet, "/wire/{mac}", 200, auth.Viewer, "What one hardware address did, also if nobody knows it", s.getWire)
 
 	// Served by the dashboard's hub, which has the frames; described with the rest.
 	s.api.OpenAPI().AddOperation(&huma.Operation{
@@ -144,7 +144,7 @@ func (s *Server) getWire(_ context.Context, in *wireMAC) (*struct{ Body Wire }, 
 	if m == nil && t == nil && len(seen) == 0 {
 		return nil, NewProblem(http.StatusNotFound, "nothing was seen of "+clip(in.MAC)+" on the networks of this cluster, and no machine or task has it")
 	}
-	w := Wire{OnWire: OnWire{MAC: mac, Stall: s.Lens().StallOf(macs...)}, Timeline: Timeline(seen, m, t)}
+	w := Wire{OnWire: OnWire{MAC: mac, Stall: s.Presenter().StallOf(macs...)}, Timeline: Timeline(seen, m, t)}
 	if m != nil {
 		w.MachineID, w.Name, w.Address = m.ID, m.Name, m.AddressOf(mac)
 	}

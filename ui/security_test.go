@@ -31,7 +31,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/api/client"
-	"github.com/lpmos/lpmos/ui/door"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // password of every user of these tests.
@@ -49,7 +49,7 @@ func newHouse(t testing.TB, change ...func(*Config)) *house {
 	node, u := newUI(t, change...)
 	h := &house{t, node, u}
 	propose(t, node, fleet.PutCluster{Cluster: fleet.Cluster{ID: "clusteroftests", CACert: []byte("ca"), Sealed: []byte("sealed")}})
-	phc, err := u.Door().Hash(t.Context(), password)
+	phc, err := u.Auth().Hash(t.Context(), password)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,7 +89,7 @@ func (h *house) status(method, path, body string, header ...string) int {
 // session is the cookie of a user who has signed in.
 func (h *house) session(name string) string {
 	h.t.Helper()
-	secret, _, err := h.Door().Login(context.Background(), "203.0.113."+fmt.Sprint(len(name)), name, password)
+	secret, _, err := h.Auth().Login(context.Background(), "203.0.113."+fmt.Sprint(len(name)), name, password)
 	if err != nil {
 		h.t.Fatalf("%s cannot sign in: %v", name, err)
 	}
@@ -131,7 +131,7 @@ func TestDefaultCredentials(t *testing.T) {
 	if res := setup("00000-00000-00000-00000", "198.51.100.50:1"); res.StatusCode != 401 {
 		t.Errorf("a guessed code was answered %d", res.StatusCode)
 	}
-	code, _, err := u.Door().NewSetupCode(t.Context(), "test")
+	code, _, err := u.Auth().NewSetupCode(t.Context(), "test")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -145,7 +145,7 @@ func TestDefaultCredentials(t *testing.T) {
 	if res := setup(code, "198.51.100.52:1"); res.StatusCode != 409 {
 		t.Errorf("the second use was answered %d", res.StatusCode)
 	}
-	if _, _, err := u.Door().NewSetupCode(t.Context(), "test"); err == nil {
+	if _, _, err := u.Auth().NewSetupCode(t.Context(), "test"); err == nil {
 		t.Error("a cluster with users gives another setup code")
 	}
 }
@@ -178,7 +178,7 @@ func TestNoRouteIsForgotten(t *testing.T) {
 		t.Fatalf("only %d routes are walked", len(routes))
 	}
 	for pattern, need := range routes {
-		if need == door.Anyone != slices.Contains(open, pattern) {
+		if need == auth.Anyone != slices.Contains(open, pattern) {
 			t.Errorf("%s needs %s; the list of what is open to all says otherwise", pattern, need)
 		}
 		_, path, found := strings.Cut(pattern, " ")
@@ -443,7 +443,7 @@ func TestOneUseRace(t *testing.T) {
 		}
 	}
 	setup := made(func(ctx context.Context) (string, error) {
-		code, _, err := houses[0].Door().NewSetupCode(ctx, "test")
+		code, _, err := houses[0].Auth().NewSetupCode(ctx, "test")
 		return code, err
 	})
 	// Each of these hashes a password; a hundred at once are for three computers.
@@ -455,7 +455,7 @@ func TestOneUseRace(t *testing.T) {
 		}
 	})
 	link := made(func(ctx context.Context) (string, error) {
-		code, _, err := houses[1].Door().NewLoginCode(ctx, "", "test")
+		code, _, err := houses[1].Auth().NewLoginCode(ctx, "", "test")
 		return code, err
 	})
 	var before int
@@ -473,18 +473,18 @@ func TestOneUseRace(t *testing.T) {
 // sessions, sockets, streams and API tokens.
 func TestDisabledUser(t *testing.T) {
 	nodes, houses := threeHouses(t)
-	phc, err := houses[0].Door().Hash(t.Context(), password)
+	phc, err := houses[0].Auth().Hash(t.Context(), password)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i, name := range []string{"anna", "otto"} {
 		consensustest.Propose[*fleet.User](t, nodes.Nodes[0], fleet.PutUser{ID: fmt.Sprintf("u-%016d", i), Name: name, Role: fleet.Admin, PasswordHash: phc})
 	}
-	secret, session, err := houses[0].Door().Login(t.Context(), "192.0.2.1", "otto", password)
+	secret, session, err := houses[0].Auth().Login(t.Context(), "192.0.2.1", "otto", password)
 	if err != nil {
 		t.Fatal(err)
 	}
-	key, id := door.NewToken()
+	key, id := auth.NewToken()
 	consensustest.Propose[*fleet.APIToken](t, nodes.Nodes[0], fleet.CreateAPIToken{ID: id, Name: "ci", SecretHash: fleet.HashSecret(key), Role: fleet.Operator,
 		UserID: session.UserID, ExpiresAt: time.Now().Add(time.Hour)})
 	type open struct {
@@ -522,7 +522,7 @@ func TestDisabledUser(t *testing.T) {
 		t.Cleanup(srv.Close)
 		t.Cleanup(h.Close)
 		urls = append(urls, srv.URL)
-		cookie := h.Door().Cookie(httptest.NewRequest("GET", "/", nil), secret)
+		cookie := h.Auth().Cookie(httptest.NewRequest("GET", "/", nil), secret)
 		watch(fmt.Sprintf("the session's socket at node %d", i), srv.URL, client.Key{Cookie: cookie})
 		watch(fmt.Sprintf("the token's socket at node %d", i), srv.URL, client.Key{Token: key})
 		req, _ := http.NewRequestWithContext(t.Context(), "GET", srv.URL+"/api/v1/events", nil)
@@ -553,7 +553,7 @@ func TestDisabledUser(t *testing.T) {
 	for i, url := range urls {
 		for _, set := range []func(*http.Request){
 			func(r *http.Request) {
-				r.AddCookie(houses[i].Door().Cookie(httptest.NewRequest("GET", "/", nil), secret))
+				r.AddCookie(houses[i].Auth().Cookie(httptest.NewRequest("GET", "/", nil), secret))
 			},
 			func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+key) },
 		} {

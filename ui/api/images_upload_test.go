@@ -20,7 +20,7 @@ func (d *deadlines) SetReadDeadline(t time.Time) error { d.last = t; return nil 
 // What is made of a body may take as long as it takes: the minute is for its bytes.
 func TestPatientLiftsTheDeadlineAtTheEnd(t *testing.T) {
 	w := &deadlines{ResponseRecorder: httptest.NewRecorder()}
-	p := patient{strings.NewReader("an image"), http.NewResponseController(w)}
+	p := idleReader{strings.NewReader("an image"), http.NewResponseController(w)}
 	if _, err := p.Read(make([]byte, 4)); err != nil || w.last.IsZero() {
 		t.Errorf("within the body: %v, deadline %v", err, w.last)
 	}

@@ -168,7 +168,7 @@ func (l Presenter) Lost(m *fleet.Machine, t *fleet.Task) bool {
 	}
 	switch t.Status {
 	case wire.StatusPendingApproval, wire.StatusNeedsReview, wire.StatusApproved, wire.StatusInstalling:
-		return l.Now.Sub(l.lastWord(m)) > silence
+		return l.Now.Sub(l.lastHeard(m)) > silence
 	}
 	return false
 }
@@ -184,9 +184,9 @@ func (l Presenter) contact(m *fleet.Machine) time.Time {
 	return at
 }
 
-// lastWord is the contact, or the start of this node when that was later: what
+// lastHeard is the contact, or the start of this node when that was later: what
 // was said before it began to listen, it cannot know.
-func (l Presenter) lastWord(m *fleet.Machine) time.Time {
+func (l Presenter) lastHeard(m *fleet.Machine) time.Time {
 	if c := l.contact(m); c.After(l.Started) {
 		return c
 	}

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/ui/api"
-	"github.com/lpmos/lpmos/ui/door"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // policy lets the page load nothing from anywhere else, run no script but its
@@ -17,9 +17,9 @@ import (
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self'; " +
 	"base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
 
-// guard is the door: which names this node answers to, who may change anything,
+// secure is authentication: which names this node answers to, who may change anything,
 // and what a browser is told to be careful about.
-func guard(cfg Config, next http.Handler) http.Handler {
+func secure(cfg Config, next http.Handler) http.Handler {
 	cross := http.NewCrossOriginProtection()
 	cross.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		api.NewProblem(http.StatusForbidden, "a page of another site asked for this; open this node's own dashboard").WriteTo(w)
@@ -42,7 +42,7 @@ func guard(cfg Config, next http.Handler) http.Handler {
 			api.NewProblem(http.StatusMisdirectedRequest, "this node does not answer to that name; use its address, or add the name to its configuration").WriteTo(w)
 			return
 		}
-		if door.Exposed(r) {
+		if auth.Exposed(r) {
 			toTLS(w, r)
 			return
 		}

@@ -1,4 +1,4 @@
-package door
+package auth
 
 import (
 	"fmt"
@@ -57,7 +57,7 @@ func (m *Mux) Need(pattern string, need Need) {
 	case Anyone, Viewer, Operator, Admin, Local, Inside:
 		m.needs[pattern] = need
 	default:
-		panic(fmt.Sprintf("door: route %q needs %q, which is no need", pattern, need))
+		panic(fmt.Sprintf("auth: route %q needs %q, which is no need", pattern, need))
 	}
 }
 
@@ -65,7 +65,7 @@ func (m *Mux) Need(pattern string, need Need) {
 func (m *Mux) HandleFunc(pattern string, f func(http.ResponseWriter, *http.Request)) {
 	need, said := m.needs[pattern]
 	if !said {
-		panic(fmt.Sprintf("door: route %q says not who may call it", pattern))
+		panic(fmt.Sprintf("auth: route %q says not who may call it", pattern))
 	}
 	m.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 		if !need.Met(CallerOf(r.Context())) {

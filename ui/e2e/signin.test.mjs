@@ -19,7 +19,7 @@ const lpmos = (...args) => execFileSync(program, args, { env: { ...process.env, 
 
 before(async () => {
   browser = await launch();
-  dir = await mkdtemp(path.join(tmpdir(), 'lpmos-door-'));
+  dir = await mkdtemp(path.join(tmpdir(), 'lpmos-signin-'));
   node = spawn(program, ['up', '--data-dir', dir, '--listen', '127.0.0.1:0', '--cluster-listen', '127.0.0.1:0'], { stdio: ['ignore', 'ignore', 'pipe'] });
   let said = '';
   await new Promise((ok, no) => {
@@ -51,11 +51,11 @@ async function visit(t, url) {
   return page;
 }
 const live = (page) => page.waitForSelector('body[data-link=live]', { state: 'attached' });
-const asked = (page) => page.waitForSelector('#door');
+const asked = (page) => page.waitForSelector('#signin');
 async function signIn(page, name, password) {
   await page.fill('#d-name', name);
   await page.fill('#d-password', password);
-  await page.click('#door button');
+  await page.click('#signin button');
 }
 
 /** Everybody can use what is on the page. */
@@ -71,9 +71,9 @@ test('the setup code makes the first administrator, who lets others in', async (
   await usable(page);
   await page.fill('#d-code', '00000-00000-00000-00000');
   await signIn(page, 'anna', 'correct horse battery');
-  await page.waitForSelector('#door .note.bad');
+  await page.waitForSelector('#signin .note.bad');
   await page.fill('#d-code', code.toLowerCase());
-  await page.click('#door button');
+  await page.click('#signin button');
   await live(page);
   const [cookie] = await page.context().cookies();
   assert.ok(cookie.httpOnly && cookie.sameSite === 'Strict', JSON.stringify(cookie));
@@ -105,7 +105,7 @@ test('who is disabled is sent away at once, whatever the page shows', async (t) 
   const page = await visit(t, base);
   await asked(page);
   await signIn(page, 'vera', 'wrong horse battery');
-  await page.waitForSelector('#door .note.bad');
+  await page.waitForSelector('#signin .note.bad');
   await signIn(page, 'vera', 'another horse battery');
   await live(page);
   await page.waitForFunction(() => document.querySelector('#new-task').disabled);
@@ -115,7 +115,7 @@ test('who is disabled is sent away at once, whatever the page shows', async (t) 
   await asked(page);
   t.diagnostic(`asked again ${Date.now() - began} ms after the command was begun`);
   await signIn(page, 'vera', 'another horse battery');
-  await page.waitForSelector('#door .note.bad');
+  await page.waitForSelector('#signin .note.bad');
 });
 
 test('a login link signs in once', async (t) => {
@@ -126,7 +126,7 @@ test('a login link signs in once', async (t) => {
   assert.equal(await page.textContent('#who'), 'local');
   const other = await visit(t, link);
   await asked(other);
-  assert.match(await other.textContent('#door'), /has been used or has expired/);
+  assert.match(await other.textContent('#signin'), /has been used or has expired/);
   await other.goto(lpmos('login-link')); // in the tab where the page is open
   await live(other);
 });

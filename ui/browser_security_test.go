@@ -28,7 +28,7 @@ func hostile(t *testing.T, h *house, met http.Handler, saw any, env string, args
 	srv := httptest.NewServer(met)
 	t.Cleanup(srv.Close)
 	t.Cleanup(h.Close)
-	code, _, err := h.Door().NewLoginCode(t.Context(), "u-0000000000000000", "test")
+	code, _, err := h.Auth().NewLoginCode(t.Context(), "u-0000000000000000", "test")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,7 +103,7 @@ func TestHostilePagesInChromium(t *testing.T) {
 	sent := map[string]int{}
 	counted := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if origin, err := url.Parse(r.Header.Get("Origin")); err == nil && origin.Host != r.Host {
-			_, err := r.Cookie(h.Door().CookieName(r))
+			_, err := r.Cookie(h.Auth().CookieName(r))
 			mu.Lock()
 			sent[fmt.Sprintf("%s from %s, with the cookie: %v", r.Method, origin.Hostname(), err == nil)]++
 			mu.Unlock()

@@ -8,7 +8,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/door"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // AddressWish is the body of PUT /machines/{id}/address.
@@ -28,8 +28,8 @@ type unassignIn struct {
 }
 
 func (s *Server) addressRoutes() {
-	route(s, http.MethodPut, "/machines/{id}/address", 200, door.Operator, "Give a machine an address for good", s.assign)
-	route(s, http.MethodDelete, "/machines/{id}/address", 200, door.Operator, "Take back the address that a machine was given", s.unassign)
+	route(s, http.MethodPut, "/machines/{id}/address", 200, auth.Operator, "Give a machine an address for good", s.assign)
+	route(s, http.MethodDelete, "/machines/{id}/address", 200, auth.Operator, "Take back the address that a machine was given", s.unassign)
 }
 
 // assign asks this node first for what only nodes know: its configuration and its book.

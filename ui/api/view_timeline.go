@@ -37,22 +37,22 @@ func Timeline(seen []Sighting, m *fleet.Machine, t *fleet.Task) []Moment {
 	for _, s := range seen {
 		out = append(out, Moment{At: s.At, Source: s.Kind, Text: s.Text, Hint: s.Hint, Stall: s.Stall, Step: s.Step, Node: s.Node})
 	}
-	var boot bootWay
+	var boot bootProgress
 	for i, s := range seen {
 		out[i].Milestone = boot.milestone(s)
 	}
-	out = append(out, toldByTask(t)...)
+	out = append(out, taskMoments(t)...)
 	if m != nil && (t == nil || !m.ReportedAt.Equal(t.ReportedAt)) && !m.ReportedAt.IsZero() {
 		out = append(out, Moment{At: m.ReportedAt, Source: "machine", Milestone: "agent", Text: "its agent reported what the machine is"})
 	}
-	out = append(out, toldByBoots(m)...)
+	out = append(out, bootMoments(m)...)
 	slices.SortStableFunc(out, func(a, b Moment) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(rank(a), rank(b))) })
 	measure(out)
 	return out
 }
 
-// toldByBoots are the lines of what the machine was asked to boot.
-func toldByBoots(m *fleet.Machine) (out []Moment) {
+// bootMoments are the lines of what the machine was asked to boot.
+func bootMoments(m *fleet.Machine) (out []Moment) {
 	if m == nil {
 		return nil
 	}
@@ -78,13 +78,13 @@ func toldByBoots(m *fleet.Machine) (out []Moment) {
 	return out
 }
 
-// bootWay follows one boot, so that what is asked twice is a milestone once.
-type bootWay struct{ passed int }
+// bootProgress follows one boot, so that what is asked twice is a milestone once.
+type bootProgress struct{ passed int }
 
 // The steps of a boot on the wire, in their order.
-var wireMilestones = [...]string{"asks", "address", "loader", "ipxe", "script", "kernel", "initrd"}
+var bootMilestones = [...]string{"asks", "address", "loader", "ipxe", "script", "kernel", "initrd"}
 
-func (b *bootWay) milestone(s Sighting) string {
+func (b *bootProgress) milestone(s Sighting) string {
 	firmware := s.Stage == "pxe" || s.Stage == "http"
 	step := -1
 	switch s.Step {
@@ -92,7 +92,7 @@ func (b *bootWay) milestone(s Sighting) string {
 		// iPXE asks again after firmware has; when it is in the card it asks first.
 		if firmware && b.passed != 1 || s.Stage == "ipxe" && (b.passed == 0 || b.passed > 4) {
 			b.passed = 1
-			return wireMilestones[0]
+			return bootMilestones[0]
 		}
 	case "ack", "proxy-ack", "beside":
 		switch {
@@ -117,11 +117,11 @@ func (b *bootWay) milestone(s Sighting) string {
 		return ""
 	}
 	b.passed = step + 1
-	return wireMilestones[step]
+	return bootMilestones[step]
 }
 
-// toldByTask are the lines of the task's log, with the milestones among them.
-func toldByTask(t *fleet.Task) []Moment {
+// taskMoments are the lines of the task's log, with the milestones among them.
+func taskMoments(t *fleet.Task) []Moment {
 	if t == nil {
 		return nil
 	}

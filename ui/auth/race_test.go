@@ -1,4 +1,4 @@
-package door_test
+package auth_test
 
 import (
 	"context"
@@ -8,7 +8,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/apitest"
-	"github.com/lpmos/lpmos/ui/door"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // counted is a cluster that counts what is proposed, and lets something happen before.
@@ -26,25 +26,25 @@ func (c *counted) Propose(ctx context.Context, body fleet.Body) (any, error) {
 	return c.Cluster.Propose(ctx, body)
 }
 
-func newDoor(t *testing.T) (*counted, *door.Door) {
+func newAuth(t *testing.T) (*counted, *auth.Authenticator) {
 	t.Helper()
 	node := apitest.NewNode()
 	c := &counted{Cluster: node.Cluster}
-	d := door.New(door.Config{Cluster: c, Now: node.Clock.Now, Logger: slog.New(slog.DiscardHandler)})
+	d := auth.New(auth.Config{Cluster: c, Now: node.Clock.Now, Logger: slog.New(slog.DiscardHandler)})
 	t.Cleanup(d.Close)
 	return c, d
 }
 
 // Who tries codes writes nothing into the log, and keeps nobody out who has a good one.
 func TestACodeThatIsNotKnownIsNotProposed(t *testing.T) {
-	c, d := newDoor(t)
+	c, d := newAuth(t)
 	const from = "192.0.2.7"
 	code, _, err := d.NewLoginCode(t.Context(), "", "local")
 	if err != nil {
 		t.Fatal(err)
 	}
 	before, waits := c.proposed, 0
-	var refused *door.Refused
+	var refused *auth.Refused
 	for range 100 {
 		if _, _, err := d.Redeem(t.Context(), from, "AAAAA-BBBBB-CCCCC-DDDDD"); !errors.As(err, &refused) {
 			t.Fatalf("a wrong code: %v", err)
@@ -66,7 +66,7 @@ func TestACodeThatIsNotKnownIsNotProposed(t *testing.T) {
 
 // A password that is changed while it is checked begins no session.
 func TestAPasswordOfBeforeBeginsNoSession(t *testing.T) {
-	c, d := newDoor(t)
+	c, d := newAuth(t)
 	phc, err := d.Hash(t.Context(), "correct horse battery")
 	if err != nil {
 		t.Fatal(err)
@@ -88,7 +88,7 @@ func TestAPasswordOfBeforeBeginsNoSession(t *testing.T) {
 			}
 		}
 	}
-	var refused *door.Refused
+	var refused *auth.Refused
 	if _, _, err := d.Login(t.Context(), "192.0.2.7", "ann", "correct horse battery"); !errors.As(err, &refused) {
 		t.Errorf("the password of before: %v", err)
 	}

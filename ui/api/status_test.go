@@ -8,7 +8,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api"
 )
 
-func TestWireTellsOfStrangersToo(t *testing.T) {
+func TestBootEventsOfUnknownClients(t *testing.T) {
 	node, s := newGallery(t)
 	node.Sightings.Add(api.Sighting{At: node.Clock.Tick(), MAC: "52:54:00:13:00:03", Kind: "dhcp", Text: "its other card", Node: "n2"})
 	for _, c := range []struct {

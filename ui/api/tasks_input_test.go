@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// wish is the body of POST /tasks with these members beside an image.
-func wish(t *testing.T, members map[string]any) string {
+// order is the body of POST /tasks with these members beside an image.
+func order(t *testing.T, members map[string]any) string {
 	t.Helper()
 	members["os_type"], members["os_version"] = "debian", "12"
 	b, err := json.Marshal(members)
@@ -23,7 +23,7 @@ func TestPastedTextIsTidied(t *testing.T) {
 	t.Parallel()
 	_, s := newGallery(t)
 	for i, mac := range []string{"52-54-00-AA-07-01", "5254.00aa.0702", "525400AA0703", " 52:54:00:aa:07:04 "} {
-		made := answer(t, s, "POST", "/api/v1/tasks", wish(t, map[string]any{
+		made := answer(t, s, "POST", "/api/v1/tasks", order(t, map[string]any{
 			"target_mac":     mac,
 			"user_data":      "\ufeff#cloud-config\r\nhostname: web-1\r\n",
 			"network_config": map[string]any{"config": "version: 2\r\n", "ssh_keys": []string{"\ufeffssh-ed25519 AAAA a@b\r\n# two\r\nssh-rsa BBBB c@d", ""}},
@@ -59,7 +59,7 @@ func TestWhatTheSystemCannotUseIsRefused(t *testing.T) {
 			c.members["target_mac"] = "52:54:00:aa:08:01" // not seen yet
 		}
 		for _, path := range []string{"/api/v1/tasks", "/api/v1/plan"} {
-			got := answer(t, s, "POST", path, wish(t, c.members), 400)
+			got := answer(t, s, "POST", path, order(t, c.members), 400)
 			field := got["errors"].([]any)[0].(map[string]any)
 			if field["location"] != c.location || !strings.Contains(field["message"].(string), c.says) {
 				t.Errorf("%v: %v", c.members, field)
@@ -71,7 +71,7 @@ func TestWhatTheSystemCannotUseIsRefused(t *testing.T) {
 func TestWhatItMayIgnoreIsWarnedOf(t *testing.T) {
 	t.Parallel()
 	_, s := newGallery(t)
-	body := wish(t, map[string]any{"target_mac": "52:54:00:aa:09:01", "user_data": "#cloud-config\nrun_cmd: [a]\nfinal_message: sch\ufffdn\n"})
+	body := order(t, map[string]any{"target_mac": "52:54:00:aa:09:01", "user_data": "#cloud-config\nrun_cmd: [a]\nfinal_message: sch\ufffdn\n"})
 	const want = `[user data, line 2: cloud-init has no key "run_cmd", and ignores it user data, line 3: a letter was lost, for the file was not saved as UTF-8]`
 	for path, code := range map[string]int{"/api/v1/plan": 200, "/api/v1/tasks": 201} {
 		if got := fmt.Sprint(answer(t, s, "POST", path, body, code)["warnings"]); got != want {

@@ -11,32 +11,32 @@ import (
 	"github.com/lpmos/lpmos/ui/api"
 )
 
-// tellPace sends what may wait: progress of the rows on the screen, and if all,
+// sendTick sends what may wait: progress of the rows on the screen, and if all,
 // of the others too, with the counts and who is lost.
-func (v *viewer) tellPace(ctx context.Context, all bool) error {
+func (v *viewer) sendTick(ctx context.Context, all bool) error {
 	// Changes first, so that no progress is told of a task not heard of.
-	if err := v.tellChanges(ctx); err != nil {
+	if err := v.sendChanges(ctx); err != nil {
 		return err
 	}
 	due, seen, importing := v.due(all)
-	if err := v.tellProgress(ctx, due); err != nil {
+	if err := v.sendProgress(ctx, due); err != nil {
 		return err
 	}
 	now := v.hub.cfg.API.Now()
 	for _, s := range seen {
-		if err := v.tell(ctx, api.Frame{Type: api.FrameSighting, Time: now, At: s.At, MAC: s.MAC, Kind: s.Kind, Text: s.Text, Step: s.Step, Stall: s.Stall, Hint: s.Hint, Seen: s.Node}); err != nil {
+		if err := v.sendFrame(ctx, api.Frame{Type: api.FrameSighting, Time: now, At: s.At, MAC: s.MAC, Kind: s.Kind, Text: s.Text, Step: s.Step, Stall: s.Stall, Hint: s.Hint, Seen: s.Node}); err != nil {
 			return err
 		}
 	}
 	for _, p := range importing {
-		if err := v.tell(ctx, api.Frame{Type: api.FrameImport, Time: now, Name: p.Name, Import: &p}); err != nil {
+		if err := v.sendFrame(ctx, api.Frame{Type: api.FrameImport, Time: now, Name: p.Name, Import: &p}); err != nil {
 			return err
 		}
 	}
 	if !all {
 		return nil
 	}
-	return v.tellPulse(ctx)
+	return v.sendPulse(ctx)
 }
 
 // due takes out what is to be told now.
@@ -55,44 +55,44 @@ func (v *viewer) due(all bool) (progress []*fleet.Task, seen []api.Sighting, imp
 	return progress, seen, importing
 }
 
-// tellProgress sends the newest progress of tasks: one by itself, several in one
+// sendProgress sends the newest progress of tasks: one by itself, several in one
 // frame. The index is that of the changes told before: progress needs none of
 // its own, since a viewer that resumes is told where every install is.
-func (v *viewer) tellProgress(ctx context.Context, tasks []*fleet.Task) error {
+func (v *viewer) sendProgress(ctx context.Context, tasks []*fleet.Task) error {
 	if len(tasks) == 0 {
 		return nil
 	}
-	lens := v.hub.api.Lens()
+	present := v.hub.api.Presenter()
 	items := make([]api.ProgressItem, 0, len(tasks))
 	for _, t := range tasks {
 		// Asked for again here: what the log says may be behind what was told.
-		p := lens.Progress(t)
+		p := present.Progress(t)
 		phase, text := api.TaskPhase(t, p)
 		items = append(items, api.ProgressItem{TaskID: t.ID, MachineID: t.MachineID, Progress: p, Phase: phase, PhaseText: text})
 	}
-	f := api.Frame{Type: api.FrameProgressBatch, Index: v.complete, Time: lens.Now, Items: items}
+	f := api.Frame{Type: api.FrameProgressBatch, Index: v.complete, Time: present.Now, Items: items}
 	if len(items) == 1 {
 		i := items[0]
-		f = api.Frame{Type: string(fleet.EventProgress), Index: v.complete, Time: lens.Now, TaskID: i.TaskID, MachineID: i.MachineID,
+		f = api.Frame{Type: string(fleet.EventProgress), Index: v.complete, Time: present.Now, TaskID: i.TaskID, MachineID: i.MachineID,
 			Progress: i.Progress, Phase: i.Phase, PhaseText: i.PhaseText}
 	}
-	return v.tell(ctx, f)
+	return v.sendFrame(ctx, f)
 }
 
-// tellPulse sends the counts and the cluster if they are others now, and the
+// sendPulse sends the counts and the cluster if they are others now, and the
 // machines that were lost or found.
-func (v *viewer) tellPulse(ctx context.Context) error {
+func (v *viewer) sendPulse(ctx context.Context) error {
 	p := v.hub.pulse()
 	before, after := v.stats, p.stats
 	before.Index, after.Index = 0, 0
 	if !reflect.DeepEqual(before, after) {
 		v.stats = p.stats
-		if err := v.tell(ctx, api.Frame{Type: api.FrameStats, Index: v.complete, Time: v.hub.cfg.API.Now(), Stats: &p.stats}); err != nil {
+		if err := v.sendFrame(ctx, api.Frame{Type: api.FrameStats, Index: v.complete, Time: v.hub.cfg.API.Now(), Stats: &p.stats}); err != nil {
 			return err
 		}
 	}
 	if v.cluster.news(p.cluster) {
-		if err := v.tell(ctx, api.Frame{Type: api.FrameCluster, Index: v.complete, Time: v.hub.cfg.API.Now(), Cluster: p.cluster}); err != nil {
+		if err := v.sendFrame(ctx, api.Frame{Type: api.FrameCluster, Index: v.complete, Time: v.hub.cfg.API.Now(), Cluster: p.cluster}); err != nil {
 			return err
 		}
 	}
@@ -112,7 +112,7 @@ func (v *viewer) tellPulse(ctx context.Context) error {
 		if f.Index = v.complete; !v.wanted(f) {
 			continue
 		}
-		if err := v.tell(ctx, f); err != nil {
+		if err := v.sendFrame(ctx, f); err != nil {
 			return err
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/door"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // ErasePolicyWish is the body of PUT /policy.
@@ -27,13 +27,13 @@ type policyOut struct{ Body ErasePolicy }
 
 type policyIn struct{ Body ErasePolicyWish }
 
-func (s *Server) guardRoutes() {
-	route(s, http.MethodPost, "/machines/{id}/protect", 200, door.Operator, "Protect a machine: nothing is approved for it", s.protect(true))
-	route(s, http.MethodPost, "/machines/{id}/unprotect", 200, door.Admin, "Take the protection off a machine", s.protect(false))
-	route(s, http.MethodPost, "/machines/{id}/release", 200, door.Operator, "Let a machine that is held netboot again", s.letGo)
-	route(s, http.MethodPost, "/tasks/{id}/release", 200, door.Operator, "Let the machine netboot again that a task waits for", s.releaseTask)
-	route(s, http.MethodGet, "/policy", 200, door.Viewer, "How much may be erased on one person's word", s.getPolicy)
-	route(s, http.MethodPut, "/policy", 200, door.Admin, "Change how much may be erased on one person's word", s.putPolicy)
+func (s *Server) policyRoutes() {
+	route(s, http.MethodPost, "/machines/{id}/protect", 200, auth.Operator, "Protect a machine: nothing is approved for it", s.protect(true))
+	route(s, http.MethodPost, "/machines/{id}/unprotect", 200, auth.Admin, "Take the protection off a machine", s.protect(false))
+	route(s, http.MethodPost, "/machines/{id}/release", 200, auth.Operator, "Let a machine that is held netboot again", s.releaseMachine)
+	route(s, http.MethodPost, "/tasks/{id}/release", 200, auth.Operator, "Let the machine netboot again that a task waits for", s.releaseTask)
+	route(s, http.MethodGet, "/policy", 200, auth.Viewer, "How much may be erased on one person's word", s.getPolicy)
+	route(s, http.MethodPut, "/policy", 200, auth.Admin, "Change how much may be erased on one person's word", s.putPolicy)
 }
 
 func (s *Server) protect(protected bool) func(context.Context, *machineID) (*struct{ Body Machine }, error) {
@@ -45,7 +45,7 @@ func (s *Server) protect(protected bool) func(context.Context, *machineID) (*str
 	}
 }
 
-func (s *Server) letGo(ctx context.Context, in *machineID) (*struct{ Body Machine }, error) {
+func (s *Server) releaseMachine(ctx context.Context, in *machineID) (*struct{ Body Machine }, error) {
 	if _, err := s.cfg.Cluster.Propose(ctx, fleet.ReleaseHold{MachineID: in.ID, By: who(ctx)}); err != nil {
 		return nil, err
 	}
@@ -72,9 +72,9 @@ func (s *Server) putPolicy(ctx context.Context, in *policyIn) (*policyOut, error
 	return s.getPolicy(ctx, nil)
 }
 
-// checkWord refuses an approval of nothing in particular. The rest is the rule's,
+// requirePlanHash refuses an approval of nothing in particular. The rest is the rule's,
 // which has the plan that is approved, while what this node sees may be older.
-func checkWord(planHash string) error {
+func requirePlanHash(planHash string) error {
 	if planHash == "" {
 		return NewProblem(http.StatusPreconditionRequired, "say which plan is approved: plan_hash is the plan's hash as you saw it; nothing was approved")
 	}

@@ -122,7 +122,7 @@ func TestSocketIsForOurPagesAlone(t *testing.T) {
 			t.Errorf("origin %q was answered %d", origin, res.StatusCode)
 		}
 	}
-	// Ours get past the door; that it is no real connection is another matter.
+	// Ours get past authentication; that it is no real connection is another matter.
 	for _, origin := range []string{"http://127.0.0.1:8080", "https://lpmos.example"} {
 		if res := get(u, "GET", "/ws", "Origin", origin); res.StatusCode != http.StatusUpgradeRequired {
 			t.Errorf("origin %q was answered %d", origin, res.StatusCode)

@@ -1,4 +1,4 @@
-package door
+package auth
 
 import (
 	"net"
@@ -14,12 +14,12 @@ const secureCookie = "__Host-lpmos"
 // CookieName is the name of the session's cookie for a request. Over plain HTTP,
 // which is answered on loopback alone, it bears the cluster's id: browsers do not
 // tell ports apart, and several clusters may be tried on one host.
-func (d *Door) CookieName(r *http.Request) string {
+func (a *Authenticator) CookieName(r *http.Request) string {
 	if r.TLS != nil {
 		return secureCookie
 	}
 	id := "00000000"
-	d.cfg.Cluster.View(func(s *fleet.State) {
+	a.cfg.Cluster.View(func(s *fleet.State) {
 		if c := s.Cluster(); c != nil && len(c.ID) >= 8 {
 			id = c.ID[:8]
 		}
@@ -28,8 +28,8 @@ func (d *Door) CookieName(r *http.Request) string {
 }
 
 // Cookie gives a browser its session, or with an empty secret takes it away.
-func (d *Door) Cookie(r *http.Request, secret string) *http.Cookie {
-	c := &http.Cookie{Name: d.CookieName(r), Value: secret, Path: "/", HttpOnly: true, Secure: r.TLS != nil, SameSite: http.SameSiteStrictMode}
+func (a *Authenticator) Cookie(r *http.Request, secret string) *http.Cookie {
+	c := &http.Cookie{Name: a.CookieName(r), Value: secret, Path: "/", HttpOnly: true, Secure: r.TLS != nil, SameSite: http.SameSiteStrictMode}
 	if secret == "" {
 		c.MaxAge = -1
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
-	"github.com/lpmos/lpmos/ui/door"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // What is approved is what was seen. No plan is named: 428. Another than there
@@ -65,17 +65,17 @@ func TestOnlyWhatWasSeenIsApproved(t *testing.T) {
 	}
 
 	// In one click with making it, the same.
-	wish := `{"machine_id":"m-02","os_type":"debian","os_version":"12","approve":{%s}}`
+	order := `{"machine_id":"m-02","os_type":"debian","os_version":"12","approve":{%s}}`
 	plan := answer(t, s, "POST", "/api/v1/plan", `{"machine_id":"m-02","os_type":"debian","os_version":"12"}`, 200)
 	serial = plan["confirm"].(string)
 	before := len(s.Picture().Tasks)
-	answer(t, s, "POST", "/api/v1/tasks", fmt.Sprintf(wish, ""), 428)
-	answer(t, s, "POST", "/api/v1/tasks", fmt.Sprintf(wish, `"plan_hash":"`+strings.Repeat("0", 64)+`"`), 412)
-	answer(t, s, "POST", "/api/v1/tasks", fmt.Sprintf(wish, `"plan_hash":"`+plan["plan_hash"].(string)+`"`), 400)
+	answer(t, s, "POST", "/api/v1/tasks", fmt.Sprintf(order, ""), 428)
+	answer(t, s, "POST", "/api/v1/tasks", fmt.Sprintf(order, `"plan_hash":"`+strings.Repeat("0", 64)+`"`), 412)
+	answer(t, s, "POST", "/api/v1/tasks", fmt.Sprintf(order, `"plan_hash":"`+plan["plan_hash"].(string)+`"`), 400)
 	if got := len(s.Picture().Tasks); got != before {
 		t.Errorf("refused clicks left %d tasks, there were %d", got, before)
 	}
-	answer(t, s, "POST", "/api/v1/tasks", fmt.Sprintf(wish, `"plan_hash":"`+plan["plan_hash"].(string)+`","confirm_serial":"`+serial[len(serial)-4:]+`"`), 201)
+	answer(t, s, "POST", "/api/v1/tasks", fmt.Sprintf(order, `"plan_hash":"`+plan["plan_hash"].(string)+`","confirm_serial":"`+serial[len(serial)-4:]+`"`), 201)
 }
 
 // Beyond the cap a click is a first word, and a second one by
@@ -174,7 +174,7 @@ func (p *people) must(body fleet.Body) {
 // token gives somebody a token, and the key of it.
 func (p *people) token(name, userID string, role fleet.Role) string {
 	p.t.Helper()
-	key, id := door.NewToken()
+	key, id := auth.NewToken()
 	p.must(fleet.CreateAPIToken{ID: id, Name: name, SecretHash: fleet.HashSecret(key), Role: role, UserID: userID, ExpiresAt: p.node.Config().Now().Add(time.Hour)})
 	return key
 }
@@ -189,10 +189,10 @@ func (p *people) ask(who, method, path, body string, header ...string) *httptest
 	if strings.HasPrefix(who, "lpat_") {
 		r.Header.Set("Authorization", "Bearer "+who)
 	} else {
-		r.AddCookie(&http.Cookie{Name: p.s.Door().CookieName(r), Value: secretOf(who)})
+		r.AddCookie(&http.Cookie{Name: p.s.Auth().CookieName(r), Value: secretOf(who)})
 	}
 	w := httptest.NewRecorder()
-	p.s.Door().Enter(p.s).ServeHTTP(w, r)
+	p.s.Auth().Middleware(p.s).ServeHTTP(w, r)
 	return w
 }
 

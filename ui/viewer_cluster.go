@@ -13,14 +13,14 @@ import (
 // the next one.
 const figuresEvery = 5
 
-// clusterTold is what a viewer was last told of the cluster.
-type clusterTold struct {
+// clusterSent is what a viewer was last told of the cluster.
+type clusterSent struct {
 	view *api.ClusterView // without its figures
 	beat int              // slow intervals since figures were told
 }
 
 // news reports whether the viewer has to be told, and takes it that it then is.
-func (c *clusterTold) news(now *api.ClusterView) bool {
+func (c *clusterSent) news(now *api.ClusterView) bool {
 	if now == nil {
 		return false
 	}

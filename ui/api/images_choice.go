@@ -10,9 +10,9 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// chooseImage finds the image that a wish means. The rules know images by their whole
+// chooseImage finds the image that a order means. The rules know images by their whole
 // names; people say "rocky" and "9". An image of exactly the name asked for always
-// wins. Where none fits the wish stays as it is, and the rules refuse it.
+// wins. Where none fits the order stays as it is, and the rules refuse it.
 func (s *Server) chooseImage(w *Wish, m *fleet.Machine) error {
 	var all []*fleet.Image
 	s.cfg.Cluster.View(func(st *fleet.State) { all = st.Images() })

@@ -55,8 +55,8 @@ func threeNodes(t *testing.T) (*consensustest.Cluster, []*client.Client, []strin
 	return nodes, clients, urls
 }
 
-// wish is a task for a MAC nobody has seen.
-func wish(i int) api.Wish {
+// order is a task for a MAC nobody has seen.
+func order(i int) api.Wish {
 	return api.Wish{TargetMAC: fmt.Sprintf("52:54:00:cc:00:%02x", i), OSType: "tiny"}
 }
 
@@ -97,7 +97,7 @@ func TestRealNodesAreOneFeed(t *testing.T) {
 		t.Fatal("no snapshot came")
 	}
 	// Written on one node, heard on another.
-	seen, err := clients[second].CreateTask(ctx, wish(1))
+	seen, err := clients[second].CreateTask(ctx, order(1))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -105,7 +105,7 @@ func TestRealNodesAreOneFeed(t *testing.T) {
 	if err := nodes.Stop(first); err != nil {
 		t.Fatal(err)
 	}
-	missed, err := clients[third].CreateTask(ctx, wish(2))
+	missed, err := clients[third].CreateTask(ctx, order(2))
 	if err != nil {
 		t.Fatalf("after the leader was lost: %v", err)
 	}

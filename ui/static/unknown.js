@@ -10,7 +10,7 @@ export class Page {
   constructor(root, app, mac) {
     this.app = app;
     this.mac = mac;
-    /** @type {any} */ this.wire = null;
+    /** @type {any} */ this.activity = null;
     this.problem = '';
     this.notes = h('div');
     this.card = h('section.card');
@@ -35,9 +35,9 @@ export class Page {
 
   async load() {
     try {
-      this.wire = await api.wire(this.mac);
+      this.activity = await api.bootEvents(this.mac);
       this.problem = '';
-      if (this.wire.machine_id) return this.app.go(`#/m/${this.wire.machine_id}`); // its agent has reported
+      if (this.activity.machine_id) return this.app.go(`#/m/${this.activity.machine_id}`); // its agent has reported
     } catch (e) {
       this.problem = e instanceof Error ? e.message : String(e);
     }
@@ -45,8 +45,8 @@ export class Page {
   }
 
   paint() {
-    const w = this.wire;
-    keep(this.notes, [w?.stall, this.problem], () => [w?.stall && stallNote(w.stall, this.app.store.now()), this.problem && h('p.note.bad', null, this.problem), w && !w.machine_id && h('p.soft', null, text.wire.stranger)]);
+    const w = this.activity;
+    keep(this.notes, [w?.stall, this.problem], () => [w?.stall && stallNote(w.stall, this.app.store.now()), this.problem && h('p.note.bad', null, this.problem), w && !w.machine_id && h('p.soft', null, text.activity.unknown)]);
     this.card.hidden = !w;
     keep(this.card, w?.timeline, () => w && timeline(w.timeline ?? []));
   }
