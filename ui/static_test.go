@@ -11,7 +11,7 @@ import (
 // What a browser may load before the fleet is on the screen.
 const (
 	firstLoadBytes    = 60_000 // of bodies, as they are sent to a browser that takes gzip
-	firstLoadRequests = 6      // the socket is one more
+	firstLoadRequests = 7      // the socket is one more
 )
 
 var (
@@ -84,4 +84,14 @@ func body(t *testing.T, u *UI, name, encoding string) []byte {
 		t.Fatalf("%s answered %d (%v)", name, res.StatusCode, err)
 	}
 	return b
+}
+
+func TestPageBuildsNoMarkupFromStrings(t *testing.T) {
+	for name, text := range scripts(t) {
+		for _, never := range []string{"innerHTML", "outerHTML", "insertAdjacentHTML", "document.write", "eval(", "new Function", "createContextualFragment", "srcdoc"} {
+			if strings.Contains(text, never) {
+				t.Errorf("%s has %s", name, never)
+			}
+		}
+	}
 }

@@ -3,8 +3,8 @@
 // tokens of programs.
 
 import { api } from './api.js';
-import { errorNote, show } from './dialogs.js';
-import { h, keep } from './html.js';
+import { ask, show } from './dialogs.js';
+import { h, keep, table } from './html.js';
 import { plural, stamp, text } from './text.js';
 
 const words = text.access;
@@ -74,9 +74,9 @@ export class Page {
       [words.setRole, () => this.changeRole(u)],
       [words.setPassword, () => this.setPassword(u)],
       [u.disabled ? words.enable : words.disable, () => this.ask({
-        title: u.disabled ? `Let ${u.name} in again?` : `Let ${u.name} in no more?`, button: u.disabled ? words.enable : words.disable, danger: !u.disabled,
-        says: u.disabled ? '' : 'Every session ends at once, on every node, and so do the API tokens of the account.', run: () => api.changeUser(u.id, { disabled: !u.disabled }) })],
-      [words.remove, () => this.ask({ title: `Forget ${u.name}?`, button: words.remove, danger: true, says: 'Sessions and API tokens of the account end at once. The audit keeps the name.', run: () => api.removeUser(u.id) })],
+        title: u.disabled ? `Enable ${u.name}?` : `Disable ${u.name}?`, button: u.disabled ? words.enable : words.disable, danger: !u.disabled,
+        says: u.disabled ? '' : 'The account’s sessions and API tokens stop working immediately, on every node.', run: () => api.changeUser(u.id, { disabled: !u.disabled }) })],
+      [words.remove, () => this.ask({ title: `Remove ${u.name}?`, button: words.remove, danger: true, says: 'The account’s sessions and API tokens stop working immediately. The audit keeps the name.', run: () => api.removeUser(u.id) })],
     ];
   }
 
@@ -90,12 +90,12 @@ export class Page {
 
   changeRole(u) {
     const role = choice('u-role', words.may, u.role);
-    this.ask({ title: `What may ${u.name} do?`, button: words.setRole, says: words.endsSessions, body: [role.field], run: () => api.changeUser(u.id, { role: role.input.value }) });
+    this.ask({ title: `Change the role of ${u.name}`, button: 'Change role', says: words.endsSessions, body: [role.field], run: () => api.changeUser(u.id, { role: role.input.value }) });
   }
 
   setPassword(u) {
     const password = input('u-password', words.newPassword, { type: 'password', autocomplete: 'new-password', maxLength: 1024 }, words.passwordHint);
-    this.ask({ title: `New password of ${u.name}`, button: words.setPassword, says: words.endsSessions, body: [password.field], run: () => api.changeUser(u.id, { password: password.input.value }) });
+    this.ask({ title: `New password for ${u.name}`, button: 'Set password', says: words.endsSessions, body: [password.field], run: () => api.changeUser(u.id, { password: password.input.value }) });
   }
 
   ownPassword() {
@@ -118,28 +118,11 @@ export class Page {
   }
 
   revoke(t) {
-    this.ask({ title: `Revoke API token ${t.name}?`, button: words.revoke, danger: true, says: 'Programs that use it are let in no more, at once.', run: () => api.removeToken(t.id) });
+    this.ask({ title: `Revoke API token ${t.name}?`, button: words.revoke, danger: true, says: 'Programs that use it lose access immediately.', run: () => api.removeToken(t.id) });
   }
 
-  /** A dialog that does one thing. @param {{title: string, button: string, says?: string, body?: any[], danger?: boolean, run: () => Promise<any>}} q */
-  ask(q) {
-    if (document.querySelector('dialog[open]')) return;
-    const wrong = h('div');
-    const yes = h(q.danger ? 'button.danger' : 'button.primary', { type: 'submit', data: { confirm: 'access' } }, q.button);
-    const d = show({ title: q.title, narrow: true, body: [q.says && h('p', null, q.says), q.body, wrong], buttons: [yes] });
-    d.querySelector('form')?.addEventListener('submit', async () => {
-      yes.disabled = true;
-      try {
-        await q.run();
-        d.close();
-        this.load();
-      } catch (e) {
-        wrong.replaceChildren(errorNote(e));
-        yes.disabled = false;
-      }
-    });
-    /** @type {any} */ (d.querySelector('input, select') ?? yes).focus();
-  }
+  /** Reloads the lists after the change. @param {import('./dialogs.js').Question} q */
+  ask(q) { ask('access', { ...q, run: () => q.run(false).then(() => this.load()) }); }
 }
 
 async function signOut() {
@@ -156,10 +139,4 @@ function input(id, label, props, hint = '') {
 function choice(id, label, now) {
   const input = h('select', { id }, roles.map((r) => h('option', { value: r, selected: r === now }, words.role[r])));
   return { input, field: h('div.field', null, h('label', { htmlFor: id }, label), input) };
-}
-
-/** @param {string[]} heads @param {any[][]} rows */
-function table(heads, rows) {
-  return h('table.plain', null, h('thead', null, h('tr', null, heads.map((x) => h('th', { scope: 'col' }, x || h('span.vh', null, 'Actions'))))),
-    h('tbody', null, rows.map((r) => h('tr', null, r.map((c) => h('td', null, c))))));
 }

@@ -101,8 +101,8 @@ export const api = {
         if (x.status >= 200 && x.status < 300) resolve(data);
         else reject(new Refused(x.status, data));
       };
-      x.onerror = () => reject(new Refused(0, { detail: 'The upload was cut. Nothing of it was kept. Send the file again.' }));
-      x.onabort = () => reject(new Refused(0, { detail: 'The upload was stopped. Nothing of it was kept.' }));
+      x.onerror = () => reject(new Refused(0, { detail: 'The upload was interrupted and nothing was saved. Upload the file again.' }));
+      x.onabort = () => reject(new Refused(0, { detail: 'The upload was stopped and nothing was saved.' }));
       signal.addEventListener('abort', () => x.abort());
       x.send(file);
     });

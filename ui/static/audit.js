@@ -52,7 +52,7 @@ export class Page {
     keep(this.list, [this.problem, this.records?.map((r) => [r, there(r)])], () => [
       this.problem && h('p.note.bad', null, this.problem),
       this.records?.length
-        ? h('ol.lines.deeds', { tabIndex: 0, aria: { label: 'What was done, newest first' } }, this.records.map((r) => h('li', null,
+        ? h('ol.lines.deeds', { tabIndex: 0, aria: { label: 'Audit records, newest first' } }, this.records.map((r) => h('li', null,
           h('time', { title: r.at }, stamp(r.at, this.app.store.now())), h('span', null, this.sentence(r)))))
         : this.records && h('p.soft', null, text.empty.audit)]);
   }

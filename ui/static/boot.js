@@ -35,7 +35,7 @@ class BootDialog {
     app.socket.addEventListener('link', this.onlink);
     this.dialog = show({
       title: `Boot ${row.name} once into…`, cancel: 'Close', buttons: [this.go],
-      body: [h('p', null, 'At its next netboot within an hour, and once: after that it boots its own disk. If it runs now, restart it yourself.'),
+      body: [h('p', null, 'Applies to its next netboot within an hour. After that it boot interfaces own disk. If it is running, restart it yourself.'),
         h('div.field', null, h('label', { htmlFor: 'f-profile' }, 'Profile'), this.choice), this.diskField, this.place, this.proofField, this.wrong],
       closed: () => app.socket.removeEventListener('link', this.onlink),
     });
@@ -75,8 +75,8 @@ class BootDialog {
     const o = this.offer;
     this.diskField.hidden = !o?.profile.erases;
     keep(this.place, [o, this.changed], () => [
-      this.changed.length > 0 && h('div.note', { role: 'alert' }, h('p', null, 'Nothing was done, because the plan has changed. Read it again:'), h('ul', null, this.changed.map((c) => h('li', null, c)))),
-      o && !o.profile.erases && h('p.note', null, 'It erases nothing by itself. Who sits at its console can do anything.'),
+      this.changed.length > 0 && h('div.note', { role: 'alert' }, h('p', null, 'Nothing was done, because the plan has changed. Review it again:'), h('ul', null, this.changed.map((c) => h('li', null, c)))),
+      o && !o.profile.erases && h('p.note', null, 'It erases nothing by itself. Anyone at its console can do anything.'),
       o?.problem && h('p.note', null, o.problem),
       o?.plan && [h('h3', null, 'Disks'), planDisks(o.plan)],
       o?.plan?.warnings?.length && h('div.note', null, o.plan.warnings.map((/** @type {string} */ w) => h('p', null, w))),

@@ -4,13 +4,13 @@
 // focus stays where it is.
 
 import { api } from './api.js';
-import { errorNote, show } from './dialogs.js';
-import { setText } from './fleet.js';
+import { ask, errorNote, show } from './dialogs.js';
+import { setText } from './columns.js';
 import { h, keep, state } from './html.js';
 import { bytes, plural, stamp, text, when } from './text.js';
 
 const words = text.cluster;
-const heads = ['Node', 'Region', 'Role', 'Reached', 'Behind', 'Round trip', 'Clock', 'Version', 'Free', ''];
+const heads = ['Node', 'Region', 'Role', 'Connection', 'Lag', 'Round trip', 'Clock', 'Version', 'Free', ''];
 
 /** @param {any} m */
 const roleOf = (m) => m.leader ? 'leader' : m.voter ? 'voter' : 'standby';
@@ -27,12 +27,12 @@ export class Page {
     this.body = h('tbody', { role: 'rowgroup' });
     this.held = h('div.wide', { tabIndex: 0, role: 'region', aria: { label: 'Images on the nodes' } });
     root.replaceChildren(h('article.sheet.broad', null,
-      h('header', null, h('h1', null, 'Cluster'), this.says, h('div.actions', null, h('a', { href: '#/doctor' }, 'What keeps machines from booting off this node?'), this.add)),
+      h('header', null, h('h1', null, 'Cluster'), this.says, h('div.actions', null, h('a', { href: '#/doctor' }, 'Check this node'), this.add)),
       h('section.card', null, h('div.wide', { tabIndex: 0, role: 'region', aria: { label: 'Nodes' } },
         // Named as what they are: on a narrow screen they are not laid out as a table.
         h('table.plain.nodes', { role: 'table' }, h('thead', { role: 'rowgroup' }, h('tr', { role: 'row' }, heads.map((x) => h('th', { role: 'columnheader', scope: 'col' }, x || h('span.vh', null, 'Actions'))))), this.body))),
       h('section.card', null, h('h2', null, 'Images on the nodes'), this.held),
-      h('section.card', null, h('h2', null, 'Signs'), h('dl.facts', null, Object.keys(words.role).map((r) => [h('dt', null, roleSign(r)), h('dd', null, words.roleMeans[r])])))));
+      h('section.card', null, h('h2', null, 'Roles'), h('dl.facts', null, Object.keys(words.role).map((r) => [h('dt', null, roleSign(r)), h('dd', null, words.roleMeans[r])])))));
   }
 
   get view() { return this.app.store.cluster; }
@@ -105,13 +105,13 @@ export class Page {
   /** The command for one more node, with a token made now. */
   async token() {
     if (document.querySelector('dialog[open]')) return;
-    const inside = h('div', { aria: { live: 'polite' } }, h('p.soft', null, 'Asking for a token…'));
+    const inside = h('div', { aria: { live: 'polite' } }, h('p.soft', null, 'Creating a token…'));
     show({ title: 'Add a node', cancel: 'Close', body: [inside] });
     try {
       const t = await api.token();
       const command = h('pre', { tabIndex: 0 }, `lpmos up --join ${t.token} ${t.address}`);
       inside.replaceChildren(h('p', null, 'Run this on the new node:'), command,
-        h('p', null, `The token is good for one node, once, until ${stamp(t.expires_at, this.app.store.now())}. The node stands by until it knows everything, then it is given a vote if one is needed.`));
+        h('p', null, `The token admits one node and is valid until ${stamp(t.expires_at, this.app.store.now())}. The node is a standby until it has caught up, then becomes a voter if one is needed.`));
       getSelection()?.selectAllChildren(command);
     } catch (e) {
       inside.replaceChildren(errorNote(e));
@@ -122,31 +122,18 @@ export class Page {
   ask(action, m) {
     const here = m.id === this.view.node;
     const q = {
-      promote: { title: `Give ${m.name} a vote?`, button: `Give ${m.name} a vote`, says: ['It takes part in what is decided.', words.odd], run: () => api.promote(m.id) },
-      demote: { title: `Take the vote of ${m.name}?`, button: `Take its vote`, says: ['It goes on serving machines and people, and knows everything; it has no say in what is decided.', words.odd], run: () => api.demote(m.id) },
+      promote: { title: `Make ${m.name} a voter?`, button: `Make ${m.name} a voter`, says: ['It will vote on the cluster’s decisions.', words.odd], run: () => api.promote(m.id) },
+      demote: { title: `Make ${m.name} a standby?`, button: 'Make standby', says: ['It keeps all the data and still serves machines and users, but no longer votes.', words.odd], run: () => api.demote(m.id) },
       transfer: m.leader
-        ? { title: `Hand over the lead of ${m.name}?`, button: 'Hand over', says: ['Another voter leads. Nothing is lost, and nothing fails; what is asked for meanwhile waits for a moment.'], run: () => api.transfer('') }
-        : { title: `Let ${m.name} lead?`, button: `Let ${m.name} lead`, says: ['It puts what is decided into the log from then on. Nothing is lost, and nothing fails; what is asked for meanwhile waits for a moment.'], run: () => api.transfer(m.id) },
+        ? { title: `Should ${m.name} step down as leader?`, button: 'Step down', says: ['Another voter becomes the leader. Nothing is lost. Requests wait briefly during the handover.'], run: () => api.transfer('') }
+        : { title: `Make ${m.name} the leader?`, button: `Make ${m.name} the leader`, says: ['It will record the cluster’s decisions. Nothing is lost. Requests wait briefly during the handover.'], run: () => api.transfer(m.id) },
       remove: { title: `Remove ${m.name} from the cluster?`, button: `Remove ${m.name}`, danger: true, run: () => api.removeNode(m.id), says: [
-        here && 'It is the node whose dashboard this is: the page goes on at another one.',
-        `It hears of nothing any more. Machines on networks that ${m.name} alone serves are not booted, and installs that run there go on at another node only if that one can be reached from them.`,
-        'To come back it has to join anew, with an empty data directory.',
+        here && 'This node serves the page you are using. You will have to continue on another node.',
+        `It gets no more updates. Machines on networks that only ${m.name} serves cannot netboot, and their running installs continue only if they can reach another node.`,
+        'To come back it has to join again, with an empty data directory.',
         m.voter && words.odd] },
     }[action];
-    if (!q || document.querySelector('dialog[open]')) return;
-    const wrong = h('div');
-    const yes = h(q.danger ? 'button.danger' : 'button.primary', { type: 'button', data: { confirm: action }, onclick: async () => {
-      yes.disabled = true;
-      try {
-        await q.run();
-        d.close();
-      } catch (e) {
-        wrong.replaceChildren(errorNote(e));
-        yes.disabled = false;
-      }
-    } }, q.button);
-    const d = show({ title: q.title, narrow: true, body: [q.says.filter(Boolean).map((s) => h('p', null, s)), wrong], buttons: [yes] });
-    yes.focus();
+    if (q) ask(action, q);
   }
 }
 

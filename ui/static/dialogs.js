@@ -2,9 +2,8 @@
 // Dialogs: plain questions with a button that says what it does, and the help.
 
 import { api, Refused } from './api.js';
-import { h } from './html.js';
 import { phases } from './feed.js';
-import { state } from './html.js';
+import { h, state } from './html.js';
 import { text } from './text.js';
 
 let serial = 0;
@@ -22,7 +21,7 @@ export function show(o) {
     h('form', { method: 'dialog', onsubmit: (/** @type {Event} */ e) => e.preventDefault() },
       h('header', null, h('h2', { id }, o.title)),
       h('div.inside', null, o.body),
-      h('footer', null, h('button', { type: 'button', onclick: () => d.close() }, o.cancel ?? 'Keep as it is'), o.buttons)));
+      h('footer', null, h('button', { type: 'button', onclick: () => d.close() }, o.cancel ?? 'Cancel'), o.buttons)));
   d.addEventListener('close', () => { d.remove(); o.closed?.(); });
   document.body.append(d);
   d.showModal();
@@ -36,7 +35,7 @@ export function errorNote(e) {
     r.changed.length > 0 && h('ul', null, r.changed.map((c) => h('li', null, c))));
 }
 
-/** @typedef {{title: string, says: string|string[], button: string, danger?: boolean, second?: string, run: (second: boolean) => Promise<any>}} Question */
+/** @typedef {{title: string, says?: any, body?: any[], cancel?: string, button: string, danger?: boolean, second?: string, run: (second: boolean) => Promise<any>}} Question */
 
 /** @type {Record<string, (row: any) => Question>} */
 const questions = {
@@ -45,41 +44,41 @@ const questions = {
     run: () => api.decide(r.task.id, { approved: false, plan_hash: r.task.plan_hash || undefined }),
   }),
   retry: (r) => ({
-    title: `Try ${r.name} again?`, button: 'Retry', says: [r.task.error?.message ? `Last time: ${r.task.error.message}.` : '', 'The machine looks at its disks anew, and waits for you to approve before anything is erased.'],
+    title: `Try ${r.name} again?`, button: 'Retry', says: [r.task.error?.message ? `Last time: ${r.task.error.message}.` : '', 'The machine scans its disks again and waits for you to approve before anything is erased.'],
     run: () => api.retry(r.task.id),
   }),
   cancel: (r) => (r.working ? {
-    title: `Cancel the install of ${r.name} half way?`, button: 'Cancel and leave it half written', danger: true,
-    says: 'Its disk is being written now. If you stop, the disk does not boot until the task is retried.', run: () => api.cancel(r.task.id),
+    title: `Cancel the install of ${r.name} halfway?`, button: 'Cancel and leave it half written', cancel: 'Go back', danger: true,
+    says: 'Its disk is being written now. If you stop, the disk will not boot until the task is retried.', run: () => api.cancel(r.task.id),
   } : {
-    title: `Cancel the task for ${r.name}?`, button: 'Cancel task', says: 'Nothing has been written. The task can be retried later.', run: () => api.cancel(r.task.id),
+    title: `Cancel the task for ${r.name}?`, button: 'Cancel task', cancel: 'Go back', says: 'Nothing has been written. The task can be retried later.', run: () => api.cancel(r.task.id),
   }),
   delete: (r) => ({
-    title: `Delete the task for ${r.name}?`, button: 'Delete task', says: 'The task and its log go. The machine and its disks stay as they are.', run: () => api.remove(r.task.id),
+    title: `Delete the task for ${r.name}?`, button: 'Delete task', says: 'The task and its log are deleted. The machine and its disks are not touched.', run: () => api.remove(r.task.id),
   }),
   forget: (r) => ({
-    title: `Forget ${r.name}?`, button: 'Forget machine', says: 'What is known of it goes, with the address kept for it. Its disks stay as they are. If it boots from the network again, it is a new machine.',
+    title: `Forget ${r.name}?`, button: 'Forget machine', says: 'Its record and its reserved address are deleted. Its disks are not touched. If it netboots again, it appears as a new machine.',
     run: () => api.forget(r.machine.id),
   }),
   release: (r) => ({
-    title: `Let ${r.name} netboot again?`, button: 'Release', says: ['It was told several times to start the agent, and never reported. Look at its console first: if the agent stops again, it is held again.'],
+    title: `Let ${r.name} netboot again?`, button: 'Release', says: ['It was sent the agent several times but never reported. Check its console first: if the agent fails again, the machine is held again.'],
     run: () => (r.machine?.held ? api.release(r.machine.id) : api.releaseTask(r.task.id)),
   }),
   cancel_boot: (r) => ({
-    title: `Not boot ${r.name} into ${r.machine.next_boot?.profile}?`, button: 'Do not boot it', says: 'The wish goes, and an approval with it. At its next netboot the machine boots its own disk.',
+    title: `Cancel booting ${r.name} into ${r.machine.next_boot?.profile}?`, button: 'Cancel one-time boot', cancel: 'Go back', says: 'The request and its approval are removed. At its next netboot the machine boots its own disk.',
     run: () => api.cancelBoot(r.machine.id),
   }),
   protect: (r) => ({
-    title: `Protect ${r.name}?`, button: 'Protect', says: 'Nothing is approved for it, and it is not forgotten, until an admin takes the protection off. An approval that waits for the machine is void.',
+    title: `Protect ${r.name}?`, button: 'Protect', says: 'Nobody can install on it or remove it until an admin unprotects it. A waiting approval is cancelled.',
     run: () => api.protect(r.machine.id),
   }),
   unprotect: (r) => ({
-    title: `Take the protection off ${r.name}?`, button: 'Take it off', danger: true, says: 'From then on its disk can be erased by an approval, as that of any other machine.',
+    title: `Unprotect ${r.name}?`, button: 'Unprotect', danger: true, says: 'An approved install can then erase its disk, as on any other machine.',
     run: () => api.unprotect(r.machine.id),
   }),
   resolve: (r) => ({
-    title: `Which machine is ${r.name}?`, button: 'It is the same, take the new ids', second: 'Keep the ids it had',
-    says: [`${r.question}.`, `Known so far: ${ids(r.machine.ids)}`, r.machine.rival ? `Reported now: ${ids(r.machine.rival)}` : '', 'If a board or a network card was replaced, take the new ids. If it is another computer, keep them: it is asked again when that one reports.'],
+    title: `Which machine is ${r.name}?`, button: 'Same machine: use the new IDs', second: 'Keep the old IDs',
+    says: [`${r.question}.`, `Known so far: ${ids(r.machine.ids)}`, r.machine.rival ? `Reported now: ${ids(r.machine.rival)}` : '', 'If a board or a network card was replaced, use the new IDs. If it is a different computer, keep the old ones; you are asked again when it next reports.'],
     run: (second) => api.settle(r.machine.id, !second),
   }),
 };
@@ -93,7 +92,12 @@ function ids(i) {
 /** Asks before it acts. @param {any} app @param {string} action @param {any} row */
 export function open(app, action, row) {
   const q = questions[action]?.(row);
-  if (!q) return;
+  if (q) ask(action, q);
+}
+
+/** Opens a dialog that does one thing once it is confirmed, and stays open if that fails. @param {string} action @param {Question} q */
+export function ask(action, q) {
+  if (document.querySelector('dialog[open]')) return;
   const wrong = h('div');
   const say = [q.says].flat().filter(Boolean).map((s) => h('p', null, s));
   const run = async (/** @type {boolean} */ second) => {
@@ -107,16 +111,17 @@ export function open(app, action, row) {
     }
   };
   const buttons = [q.second && h('button', { type: 'button', onclick: () => run(true) }, q.second),
-    h(q.danger ? 'button.danger' : 'button.primary', { type: 'button', data: { confirm: action }, onclick: () => run(false) }, q.button)].filter(Boolean);
-  const d = show({ title: q.title, narrow: true, body: [say, wrong], buttons });
-  buttons[buttons.length - 1].focus();
+    h(q.danger ? 'button.danger' : 'button.primary', { type: 'submit', data: { confirm: action } }, q.button)].filter(Boolean);
+  const d = show({ title: q.title, narrow: true, cancel: q.cancel, body: [say, q.body, wrong], buttons });
+  d.addEventListener('submit', () => run(false));
+  (d.querySelector('input, select') ?? buttons.at(-1)).focus();
 }
 
 /** The keys, and what the signs mean. */
 export function help() {
   if (document.querySelector('dialog[open]')) return;
   show({
-    title: 'Keys and signs', cancel: 'Close',
+    title: 'Shortcuts and states', cancel: 'Close',
     body: [
       h('div.two', null,
         h('table.plain', null, h('caption.vh', null, 'Keys'), h('tbody', null, text.keys.map(([k, what]) => h('tr', null, h('td', null, k.split(/\s+(?:then\s+)?/).map((x, i) => [i ? ' ' : '', h('kbd', null, x)])), h('td', null, what))))),

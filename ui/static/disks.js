@@ -59,5 +59,5 @@ export function disks(disks, eraseID) {
 export function planDisks(plan) {
   const others = plan.untouched ?? [];
   const largest = Math.max(plan.erase.size_bytes, ...others.map((/** @type {any} */ d) => d.size_bytes));
-  return h('ul.disks', null, disk(plan.erase, largest, 'dies', 'Will be erased'), others.map((/** @type {any} */ d) => disk(d, largest, 'stays', 'Stays as it is')));
+  return h('ul.disks', null, disk(plan.erase, largest, 'dies', 'Will be erased'), others.map((/** @type {any} */ d) => disk(d, largest, 'stays', 'Not touched')));
 }

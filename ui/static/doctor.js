@@ -6,7 +6,7 @@ import { api } from './api.js';
 import { h, keep } from './html.js';
 
 /** @type {Record<string, [string, string]>} sign and word, never colour alone */
-const signs = { ok: ['✔', 'ok'], warn: ['!', 'warning'], fail: ['✘', 'fails'], skip: ['-', 'left out'] };
+const signs = { ok: ['✔', 'ok'], warn: ['!', 'warning'], fail: ['✘', 'failed'], skip: ['-', 'skipped'] };
 
 export class Page {
   constructor(root, app) {
@@ -14,13 +14,11 @@ export class Page {
     /** @type {any} */ this.found = null;
     this.problem = '';
     this.busy = false;
-    this.again = h('button', { type: 'button', onclick: () => this.load() }, 'Look again');
+    this.again = h('button', { type: 'button', onclick: () => this.load() }, 'Check again');
     this.body = h('section.card');
     root.replaceChildren(h('article.sheet', null, h('header', null, h('h1', null, 'Doctor'), h('div.actions', null, this.again)), this.body));
     this.load();
   }
-
-  leave() {}
 
   async load() {
     if (this.busy) return;
@@ -43,11 +41,11 @@ export class Page {
       const cause = checks.find((/** @type {any} */ c) => c.verdict === 'fail');
       return [
         this.problem && h('p.note.bad', null, this.problem),
-        !this.found && this.busy && h('p.soft', null, 'Looking …'),
+        !this.found && this.busy && h('p.soft', null, 'Checking…'),
         cause && h('p.note.bad', null, `The cause: ${title(cause)}: ${cause.reason}`),
-        cause?.fix && h('p', null, 'What mends it: ', h('code', null, cause.fix)),
-        this.found && h('ol.lines.checks', { tabIndex: 0, aria: { label: 'Checks, what rests on what is above it further in' } }, checks.map(line)),
-        this.found && h('p.soft', null, 'On the host itself, sudo lpmos doctor sees more: who holds a port, the firewall, and a boot of itself.'),
+        cause?.fix && h('p', null, 'Fix: ', h('code', null, cause.fix)),
+        this.found && h('ol.lines.checks', { tabIndex: 0, aria: { label: 'Checks, indented under those they depend on' } }, checks.map(line)),
+        this.found && h('p.soft', null, 'Run sudo lpmos doctor on the host for more checks: which program holds a port, the firewall, and a test boot.'),
       ];
     });
   }
@@ -60,5 +58,5 @@ function title(c) { return c.of ? `${c.of} ${c.id}` : c.id; }
 function line(c) {
   const [sign, word] = signs[c.verdict] ?? ['?', c.verdict];
   return h('li', { data: { verdict: c.verdict, depth: Math.min(c.depth, 4) } }, h('span.kind', null, `${sign} ${word}`), h('span', null, h('b', null, title(c)), `: ${c.reason}`,
-    c.fix && c.verdict !== 'ok' && [h('br'), 'What mends it: ', h('code', null, c.fix)]));
+    c.fix && c.verdict !== 'ok' && [h('br'), 'Fix: ', h('code', null, c.fix)]));
 }

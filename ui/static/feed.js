@@ -4,6 +4,7 @@
 // counted and put in order. No DOM, so that Node tests it. The node decides
 // phases and actions; nothing here knows a rule of the fleet.
 
+import { byUrgency, columns, compare } from './columns.js';
 import { text, when } from './text.js';
 
 export const phases = ['discovered', 'waiting', 'queued', 'erasing', 'installing', 'installed', 'failed', 'lost'];
@@ -12,10 +13,9 @@ const groupOf = {
   waiting: 'needs', failed: 'needs', lost: 'needs', discovered: 'fresh',
   queued: 'working', erasing: 'working', installing: 'working', installed: 'rest',
 };
-const urgency = ['waiting', 'failed', 'lost', 'erasing', 'installing', 'queued', 'discovered', 'installed'];
 /** What one press of the row's button does, the first that the node allows. */
 const primary = ['release', 'resolve', 'settle', 'approve', 'retry', 'install'];
-const compare = new Intl.Collator('en', { numeric: true }).compare;
+const searchable = columns.filter((c) => c.search);
 
 /** One line of the fleet: a machine with its task, or a task whose machine has not been seen. */
 export class Row {
@@ -38,7 +38,7 @@ export class Row {
     this.name = m?.name || t?.network_config?.hostname || text.newMachineName(t?.target_mac ?? '');
     this.phase = (m ?? t).phase;
     this.group = this.question || this.stall ? 'needs' : groupOf[this.phase] ?? 'rest';
-    this.words = [this.name, this.serial, this.mac, this.ip, this.image, m?.ids?.uuid, ...(m?.ids?.macs ?? []),
+    this.words = [...searchable.map((c) => c.search(this)), m?.ids?.uuid,
       m?.summary?.vendor, m?.summary?.product, this.key.slice(2), t?.id].filter(Boolean).join('\n').toLowerCase();
   }
 
@@ -46,7 +46,6 @@ export class Row {
   get question() { return this.machine?.question ?? ''; }
   /** Why it does not go on, or null. @returns {any} */
   get stall() { return (this.machine ?? this.task)?.stall ?? null; }
-  get serial() { return this.machine?.ids?.serial ?? ''; }
   get mac() { return this.task?.target_mac || this.machine?.ids?.macs?.[0] || ''; }
   get ip() { return this.machine ? this.machine.assigned?.[this.mac] || this.machine.addresses?.[this.mac] || this.machine.agent_ip || '' : ''; }
   get image() { return (this.working || this.task?.phase === 'waiting' ? this.task?.image : '') || this.machine?.installed?.image || this.task?.image || ''; }
@@ -238,7 +237,7 @@ export class Store extends EventTarget {
   /**
    * The lines of the table in order: rows that match, and with the default
    * order a heading before each group.
-   * @param {string} query @param {string} sort "" | "name" | "image" | "seen" | "state", "-" in front turns it round
+   * @param {string} query @param {string} sort "" or the id of a column; a leading "-" reverses it
    * @returns {(Row|{group:string, n:number})[]}
    */
   lines(query, sort) {
@@ -246,12 +245,12 @@ export class Store extends EventTarget {
     const rows = [...this.rows.values()].filter(match);
     const down = sort.startsWith('-');
     const key = down ? sort.slice(1) : sort;
-    const by = orders[key];
+    const by = columns.find((c) => c.id === key)?.order;
     if (by) {
       rows.sort((a, b) => (down ? -1 : 1) * by(a, b) || compare(a.name, b.name));
       return rows;
     }
-    rows.sort((a, b) => groups.indexOf(a.group) - groups.indexOf(b.group) || orders.state(a, b) || compare(a.name, b.name) || compare(a.key, b.key));
+    rows.sort((a, b) => groups.indexOf(a.group) - groups.indexOf(b.group) || byUrgency(a, b) || compare(a.name, b.name) || compare(a.key, b.key));
     const out = [];
     let head = null;
     for (const r of rows) {
@@ -263,25 +262,12 @@ export class Store extends EventTarget {
   }
 }
 
-/** @type {Record<string, (a: Row, b: Row) => number>} */
-const orders = {
-  state: (a, b) => urgency.indexOf(a.phase) - urgency.indexOf(b.phase),
-  name: (a, b) => compare(a.name, b.name),
-  image: (a, b) => compare(a.image, b.image),
-  serial: (a, b) => compare(a.serial, b.serial),
-  seen: (a, b) => (b.seen || 0) - (a.seen || 0),
-};
-
 /** @type {Record<string, (r: Row, v: string) => boolean>} */
 const fields = {
+  ...Object.fromEntries(searchable.map((c) => [c.id, (r, v) => c.search(r).toLowerCase().includes(v)])),
   state: (r, v) => r.phase === v,
   needs: (r) => r.group === 'needs',
   is: (r, v) => v === 'stalled' && Boolean(r.stall),
-  name: (r, v) => r.name.toLowerCase().includes(v),
-  mac: (r, v) => [r.mac, ...(r.machine?.ids?.macs ?? [])].some((m) => m.includes(v)),
-  serial: (r, v) => r.serial.toLowerCase().includes(v),
-  image: (r, v) => r.image.toLowerCase().includes(v),
-  ip: (r, v) => r.ip.includes(v),
   vendor: (r, v) => `${r.machine?.summary?.vendor} ${r.machine?.summary?.product}`.toLowerCase().includes(v),
   region: (r, v) => (r.machine ?? r.task)?.region_id === v,
   task: (r, v) => r.task?.id === v,

@@ -4,87 +4,52 @@
 // line belongs to its row by key, so focus travels with a machine when the order
 // changes.
 
-import { text, memory, plural, rate, span } from './text.js';
+import { add, columns, setAttrs, setText } from './columns.js';
+import { text } from './text.js';
 
 const overscan = 4;
 /** More lines than any screen shows; it bounds the page on a wall of monitors. */
 const mostLines = 60;
 
-/** Sets a text only if it is another. @param {Node} el @param {string} s */
-export function setText(el, s) {
-  if (el.textContent !== s) el.textContent = s;
-}
-
-/** @param {Element} el @param {string} name @param {string} v */
-function setAttr(el, name, v) {
-  if (el.getAttribute(name) !== v) el.setAttribute(name, v);
-}
+/** @param {import('./columns.js').Column} c */
+const classes = (c) => `c-${c.id} ${c.classes ?? ''}`;
 
 /** A row on the screen: its cells and what they last showed. */
 class Line {
-  /** @param {HTMLTemplateElement} template */
-  constructor(template) {
-    this.tr = /** @type {HTMLTableRowElement} */ (template.content.firstElementChild?.cloneNode(true));
-    const cell = (/** @type {string} */ c) => /** @type {HTMLElement} */ (this.tr.querySelector(c));
-    this.word = cell('.c-state span');
-    this.link = /** @type {HTMLAnchorElement} */ (cell('.c-name a'));
-    this.track = cell('.track');
-    this.fill = cell('.track i');
-    this.says = cell('.c-doing span');
-    this.stalled = cell('.stalled');
-    this.cells = ['rate', 'image', 'serial', 'mac', 'ip', 'hw'].map((c) => cell(`.c-${c}`));
-    this.age = cell('.c-seen');
-    this.button = /** @type {HTMLButtonElement} */ (cell('button'));
-    this.top = -1;
-    this.key = '';
-    this.version = -1;
+  constructor() {
+    this.tr = setAttrs(document.createElement('tr'), { role: 'row' });
+    this.updates = columns.map((c) => {
+      const td = add(this.tr, 'td', { role: 'cell', class: classes(c) });
+      return c.cell?.(td) ?? ((row, context) => setText(td, c.text(row, context)));
+    });
+    this.link = /** @type {HTMLAnchorElement} */ (this.tr.querySelector('.c-name a'));
+    this.top = this.version = -1;
   }
 
-  /** @param {import('./feed.js').Row} row @param {string} why nothing can be done now */
-  patch(row, why) {
-    const tr = this.tr;
-    if (this.version === row.version && this.key === row.key && this.why === why) return;
+  /** @param {import('./feed.js').Row} row @param {import('./columns.js').Context} context @param {boolean} tick */
+  patch(row, context, tick) {
+    if (!tick && this.version === row.version && this.why === context.why) return;
     this.version = row.version;
-    this.key = row.key;
-    this.why = why;
-    tr.dataset.key = row.key;
-    if (tr.dataset.phase !== row.phase) tr.dataset.phase = row.phase;
-    setText(this.word, row.question ? 'question' : text.phase[row.phase] ?? row.phase);
-    setText(this.link, row.name);
-    setAttr(this.link, 'href', `#/${row.key}`);
-    const bar = row.bar;
-    this.track.hidden = bar === null;
-    if (bar !== null) {
-      this.fill.style.transform = `scaleX(${(bar / 100).toFixed(4)})`;
-      setAttr(this.track, 'aria-valuenow', String(Math.round(bar)));
-      setAttr(this.track, 'aria-valuetext', row.says);
-      setAttr(this.track, 'aria-label', row.name);
-    }
-    const says = row.stall?.text ?? row.says;
-    this.stalled.hidden = !row.stall;
-    setText(this.says, says);
-    const whole = row.stall ? `${says}. ${row.stall.hint}` : row.working ? '' : says;
-    if (this.says.title !== whole) this.says.title = whole;
-    const values = [rate(row.speed), row.image, row.serial, row.mac, row.ip, hardware(row.machine?.summary)];
-    this.cells.forEach((c, i) => setText(c, values[i]));
-    const act = row.button;
-    this.button.hidden = !act;
-    if (act) {
-      const label = text.action[act] ?? act;
-      setText(this.button, label);
-      setAttr(this.button, 'aria-label', `${label} ${row.name}`);
-      this.button.dataset.act = act;
-      this.button.disabled = Boolean(why);
-      this.button.title = why;
-    }
+    this.why = context.why;
+    setAttrs(this.tr, { 'data-key': row.key, 'data-phase': row.phase });
+    for (const update of this.updates) update(row, context);
   }
 }
 
-/** @param {any} s */
-export function hardware(s) {
-  if (!s) return '';
-  const disks = s.disks?.length ?? 0;
-  return [s.threads && `${s.cores || s.threads} c`, memory(s.memory_bytes), disks && plural(disks, 'disk', 'disks')].filter(Boolean).join(' · ');
+/** Builds the header, and a CSS rule for each window width at which columns are hidden. @param {HTMLTableElement} table */
+function layOut(table) {
+  for (const c of columns) {
+    const th = add(table.rows[0], 'th', { role: 'columnheader', scope: 'col', class: classes(c) });
+    if (c.order) th.dataset.sort = c.id;
+    setText(c.order ? add(th, 'button', { type: 'button' }) : th, c.title);
+  }
+  const sheet = /** @type {any} */ (document.querySelector('link[href="style.css"]')).sheet;
+  const rule = (css) => sheet.insertRule(css, sheet.cssRules.length);
+  const tracks = (px) => `.grid { --cols: ${columns.filter((c) => (c.hideAt ?? 0) < px).map((c) => c.width).join(' ')}; }`;
+  rule(tracks(Infinity));
+  for (const c of columns.filter((c) => c.hideAt).sort((a, b) => b.hideAt - a.hideAt)) {
+    rule(`@media (max-width: ${c.hideAt}px) { ${tracks(c.hideAt)} .grid tr .c-${c.id} { display: none; } }`);
+  }
 }
 
 export class Fleet {
@@ -100,7 +65,7 @@ export class Fleet {
     this.table = /** @type {HTMLTableElement} */ (root.querySelector('table'));
     this.body = this.table.tBodies[0];
     this.empty = /** @type {HTMLElement} */ (root.querySelector('#empty'));
-    this.rowTemplate = /** @type {any} */ (document.getElementById('row'));
+    layOut(this.table);
     this.groupTemplate = /** @type {any} */ (document.getElementById('group'));
     this.query = '';
     this.sort = '';
@@ -167,8 +132,7 @@ export class Fleet {
     const last = Math.min(this.lines.length, this.#at(innerHeight - top) + 1 + overscan, first + mostLines);
     const keep = this.#visible(first, last);
     this.#recycle(keep);
-    const why = this.env.why();
-    const now = this.store.now();
+    const context = { why: this.env.why(), now: this.store.now() };
     const ids = [];
     /** @type {Element|null} */ let before = null;
     for (const [key, i] of keep) {
@@ -177,9 +141,7 @@ export class Fleet {
       this.#put(line, i, before);
       before = line.tr;
       if (!('key' in item)) continue;
-      const age = tick || line.version !== item.version;
-      line.patch(item, why);
-      if (age) setText(line.age, Number.isFinite(item.seen) ? span(now - item.seen) : '');
+      line.patch(item, context, tick);
       const tab = key === this.cursor ? 0 : -1;
       if (line.link.tabIndex !== tab) line.link.tabIndex = tab;
       if (item.machine) ids.push(item.machine.id);
@@ -194,7 +156,7 @@ export class Fleet {
       line.top = this.tops[i];
       tr.style.transform = `translateY(${line.top}px)`;
     }
-    setAttr(tr, 'aria-rowindex', String(i + 2));
+    setAttrs(tr, { 'aria-rowindex': String(i + 2) });
     if (tr.parentNode === this.body && tr.previousElementSibling === before) return;
     const next = before ? before.nextElementSibling : this.body.firstElementChild;
     const focus = tr.contains(document.activeElement) ? /** @type {HTMLElement} */ (document.activeElement) : null;
@@ -235,7 +197,7 @@ export class Fleet {
   #row(key) {
     let line = this.used.get(key);
     if (!line) {
-      line = this.free.pop() ?? new Line(this.rowTemplate);
+      line = this.free.pop() ?? new Line();
       this.used.set(key, line);
     }
     return line;

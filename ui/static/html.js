@@ -26,6 +26,12 @@ export function h(tag, props, ...kids) {
   return el;
 }
 
+/** A plain table; an empty heading is that of the buttons. @param {string[]} heads @param {any[][]} rows */
+export function table(heads, rows) {
+  return h('table.plain', null, h('thead', null, h('tr', null, heads.map((x) => h('th', { scope: 'col' }, x || h('span.vh', null, 'Actions'))))),
+    h('tbody', null, rows.map((r) => h('tr', null, r.map((c) => h('td', null, c))))));
+}
+
 /** A state as shape, word and colour. @param {string} phase */
 export function state(phase, word = phase) {
   return h('span.state', { data: { phase } }, h('i.sign', { aria: { hidden: 'true' } }), word);

@@ -42,9 +42,9 @@ export class Page {
       return h('div.field', null, h('label', { htmlFor: input.id }, label), input, h('span.hint', { id: `ih-${name}` }, hint), wrong);
     };
     const rows = [
-      h('div.pair', null, field('file', 'File on this computer', { type: 'file', onchange: () => this.guess() }, 'A disk image, as its publisher offers it'), field('url', 'Or an address the node fetches it from', { type: 'url', placeholder: 'https://…', onchange: () => this.guess() })),
-      h('div.pair', null, field('name', 'Name', { type: 'text', placeholder: 'debian-12', oninput: () => this.sayReplaced() }, 'a-z, 0-9, dot, dash and underscore'), field('digest', 'SHA-256 or SHA-512', { type: 'text', className: 'mono' }, 'If given, other bytes are refused.')),
-      field('sums', 'Checksum list, for an address', { type: 'text', placeholder: 'auto, or https://…' }, 'auto takes the list beside the image. It shows that the image arrived as its publisher listed it, and not that the server is honest.'),
+      h('div.pair', null, field('file', 'File on this computer', { type: 'file', onchange: () => this.guess() }, 'A disk image, as its publisher ships it'), field('url', 'Or download from a URL', { type: 'url', placeholder: 'https://…', onchange: () => this.guess() })),
+      h('div.pair', null, field('name', 'Name', { type: 'text', placeholder: 'debian-12', oninput: () => this.sayReplaced() }, 'Use a–z, digits and . - _ only.'), field('digest', 'SHA-256 or SHA-512', { type: 'text', className: 'mono' }, 'Optional. Checked after the upload.')),
+      field('sums', 'Checksum list (for a URL)', { type: 'text', placeholder: 'auto, or https://…' }, 'auto uses the list next to the image. It shows that the download is intact, not that the server can be trusted.'),
     ];
     this.bar = h('i');
     this.track = h('div.track', { hidden: true, role: 'progressbar', aria: { label: 'Upload', valuemin: '0', valuemax: '100' } }, this.bar);
@@ -63,7 +63,7 @@ export class Page {
 
   sayReplaced() {
     const name = this.fields.name.input.value.trim();
-    this.replaces.textContent = this.app.store.images.has(name) ? `This replaces the image ${name} that is here.` : '';
+    this.replaces.textContent = this.app.store.images.has(name) ? `This replaces the existing image ${name}.` : '';
   }
 
   async send() {
@@ -71,10 +71,10 @@ export class Page {
     const file = this.fields.file.input.files[0];
     for (const { input, wrong } of Object.values(this.fields)) { input.removeAttribute('aria-invalid'); wrong.textContent = ''; }
     this.wrong.replaceChildren();
-    if (!file && !v('url')) return this.fail(new Refused(400, { errors: [{ location: 'file', message: 'choose a file, or give an address' }] }));
-    if (file && file.size > largest) return this.fail(new Refused(400, { errors: [{ location: 'file', message: `This file has ${bytes(file.size)}, and an image may have ${bytes(largest)} at most.` }] }));
-    if (file && v('sums')) return this.fail(new Refused(400, { errors: [{ location: 'sums', message: 'A list is read for an address only. For a file, give its SHA-256 or SHA-512 out of the list.' }] }));
-    if (!v('name')) return this.fail(new Refused(400, { errors: [{ location: 'name', message: 'give the image a name' }] }));
+    if (!file && !v('url')) return this.fail(new Refused(400, { errors: [{ location: 'file', message: 'Choose a file or enter a URL.' }] }));
+    if (file && file.size > largest) return this.fail(new Refused(400, { errors: [{ location: 'file', message: `This file is ${bytes(file.size)}. The limit is ${bytes(largest)}.` }] }));
+    if (file && v('sums')) return this.fail(new Refused(400, { errors: [{ location: 'sums', message: 'A checksum list only works with a URL. For a file, enter its SHA-256 or SHA-512.' }] }));
+    if (!v('name')) return this.fail(new Refused(400, { errors: [{ location: 'name', message: 'Enter a name for the image.' }] }));
     this.sending = new AbortController();
     this.add.disabled = true;
     this.stop.hidden = this.track.hidden = !file;
@@ -118,7 +118,7 @@ export class Page {
     this.add.disabled = Boolean(why) || this.sending !== null;
     this.add.title = why;
     keep(this.list, [images, nodes, why, this.app.store.known], () => images.length
-      ? h('table.plain', null, h('thead', null, h('tr', null, ['Name', 'System', 'Size', 'Stored', 'Digest', 'Source', 'Added', 'Used by', 'On', ''].map((x) => h(x ? 'th' : 'td', x ? { scope: 'col' } : null, x)))),
+      ? h('table.plain', null, h('thead', null, h('tr', null, ['Name', 'System', 'Size', 'Stored', 'Digest', 'Source', 'Added', 'Used by', 'Nodes', ''].map((x) => h(x ? 'th' : 'td', x ? { scope: 'col' } : null, x)))),
         h('tbody', null, images.map((i) => h('tr', null, h('td', null, h('b', null, i.name)), h('td', null, system(i)), h('td', null, bytes(i.size_bytes)), h('td', null, bytes(i.stored_bytes)), h('td.mono', { title: i.digest }, i.digest.slice(0, 12)), h('td', null, i.source), h('td', null, stamp(i.created_at, this.app.store.now())), h('td', null, i.used_by ? plural(i.used_by, 'task', 'tasks') : ''), h('td', null, holders(i.digest, nodes)),
           h('td.right', null, h('button.small', { type: 'button', disabled: Boolean(why), title: why, aria: { label: `Delete ${i.name}` }, onclick: () => this.remove(i) }, 'Delete'))))))
       : this.app.store.known && [h('p', null, text.empty.images), h('p.soft', null, text.empty.imagesHow)]);
@@ -131,7 +131,7 @@ export class Page {
     const yes = h('button.danger', { type: 'button', onclick: async () => {
       try { await api.removeImage(image.name); d.close(); } catch (e) { wrong.replaceChildren(errorNote(e)); }
     } }, `Delete ${image.name}`);
-    const d = show({ title: `Delete image ${image.name}?`, narrow: true, body: [h('p', null, 'Machines installed from it stay as they are. To install it again it has to be added again.'), wrong], buttons: [yes] });
+    const d = show({ title: `Delete image ${image.name}?`, narrow: true, body: [h('p', null, 'Machines installed from it are not affected. To install it later, add it again.'), wrong], buttons: [yes] });
   }
 }
 
@@ -140,7 +140,7 @@ function system(image) {
   const f = image.facts;
   const parts = [image.os_type, image.os_version].filter(Boolean);
   const name = f?.os || (parts.join('-') === image.name ? '' : parts.join(' '));
-  return [name, image.arch, f && ([f.bios && 'BIOS', f.uefi && 'UEFI'].filter(Boolean).join(' and ') || 'starts on no firmware')].filter(Boolean).join(', ');
+  return [name, image.arch, f && ([f.bios && 'BIOS', f.uefi && 'UEFI'].filter(Boolean).join(' and ') || 'not bootable')].filter(Boolean).join(', ');
 }
 
 /** How far an import is. @param {any} r */

@@ -44,7 +44,7 @@ class InstallDialog {
     this.later = h('button', { type: 'button', onclick: () => this.send(false) }, 'Create task, approve later');
     this.go = h('button.danger', { type: 'button', data: { confirm: 'erase' }, onclick: () => this.send(true) });
     this.form = action === 'approve' ? null : this.makeForm();
-    const title = { install: `Install ${row?.name}`, approve: `Approve the install of ${row?.name}?`, create: 'New task' }[action];
+    const title = { install: `Install ${row?.name}`, approve: `Approve the install of ${row?.name}?`, create: 'New install' }[action];
     this.onframe = () => this.follow();
     app.store.addEventListener('frame', this.onframe);
     app.socket.addEventListener('link', this.onframe);
@@ -82,19 +82,19 @@ class InstallDialog {
       return h('div.field', null, h('label', { htmlFor: input.id }, label), input, h('span.hint', { id: `h-${name}` }, hint), wrong);
     };
     const spot = (/** @type {any} */ p) => h('input', { type: 'text', autocomplete: 'off', spellcheck: false, ...p });
-    const target = this.action === 'create' && field('target_mac', 'Machine', spot({ placeholder: '52:54:00:12:34:56', list: 'known' }), 'A MAC address, seen or not yet, or the name or serial of a machine here.');
+    const target = this.action === 'create' && field('target_mac', 'Machine', spot({ placeholder: '52:54:00:12:34:56', list: 'known' }), 'Any MAC address, or the name or serial number of a known machine.');
     const image = field('os_type', 'Image', h('select', null, images.map((i) => h('option', { value: i.name, selected: i.name === before?.image }, `${i.name}  (${bytes(i.size_bytes)})`))),
-      images.length ? '' : 'There is no image yet: add one under Images, or on the node with lpmos image import.');
-    const host = field('network_config.hostname', 'Host name', spot({ value: before?.network_config?.hostname ?? '', placeholder: m?.name ?? 'the machine\'s serial' }), 'Empty: as the machine is named.');
-    const keys = field('network_config.ssh_keys', 'SSH keys', h('textarea', { rows: 2, placeholder: 'ssh-ed25519 AAAA… one a line', spellcheck: false, value: (before?.network_config?.ssh_keys ?? []).join('\n') }));
+      images.length ? '' : 'No images yet: add one under Images, or on the node with lpmos image import.');
+    const host = field('network_config.hostname', 'Host name', spot({ value: before?.network_config?.hostname ?? '', placeholder: m?.name ?? 'the machine\'s serial' }), 'Leave empty to use the machine’s name.');
+    const keys = field('network_config.ssh_keys', 'SSH keys', h('textarea', { rows: 2, placeholder: 'ssh-ed25519 AAAA… one per line', spellcheck: false, value: (before?.network_config?.ssh_keys ?? []).join('\n') }));
     const disk = m
       ? field('disk_layout.disk', 'Disk', h('select', null, h('option', { value: '' }, 'The smallest that fits'), (m.summary?.disks ?? []).map((/** @type {any} */ d) => h('option', { value: d.id }, [bytes(d.size_bytes), d.model, d.id, d.contents_text && `(${d.contents_text})`].filter(Boolean).join(' ')))))
-      : field('disk_layout.disk', 'Disk', spot({ placeholder: 'serial number, WWN or a rule' }), 'Empty: the smallest that fits. A rule: largest, nvme, ssd <1TB, model=BOSS, not usb. You approve when the disk is known.');
-    const keepRoot = field('disk_layout.keep_root_size', 'Keep the root partition as small as the image has it', h('input', { type: 'checkbox' }));
+      : field('disk_layout.disk', 'Disk', spot({ placeholder: 'serial number, WWN or a rule' }), 'Leave empty for the smallest that fits. Example rules: largest, nvme, ssd <1TB, model=BOSS, not usb. You approve when the disk is known.');
+    const keepRoot = field('disk_layout.keep_root_size', 'Do not grow the root partition', h('input', { type: 'checkbox' }));
     keepRoot.className = 'check';
     keepRoot.prepend(keepRoot.querySelector('input'));
-    const net = field('network_config.config', 'Network configuration', h('textarea', { rows: 3, spellcheck: false, placeholder: 'version: 2\nethernets: …' }), 'cloud-init, version 2. Empty: DHCP.');
-    const user = field('user_data', 'User data', h('textarea', { rows: 3, spellcheck: false, placeholder: '#cloud-config' }), 'cloud-init, as it is.');
+    const net = field('network_config.config', 'Network configuration', h('textarea', { rows: 3, spellcheck: false, placeholder: 'version: 2\nethernets: …' }), 'cloud-init, version 2. Leave empty for DHCP.');
+    const user = field('user_data', 'User data', h('textarea', { rows: 3, spellcheck: false, placeholder: '#cloud-config' }), 'Passed to cloud-init unchanged.');
     this.more = h('details', null, h('summary', null, 'Network and first boot'), h('div.inside-more', null, h('div.pair', null, net, user), keepRoot));
     const known = this.action === 'create' && h('datalist', { id: 'known' }, [...this.app.store.machines.values()].slice(0, 200).map((x) => h('option', { value: x.ids?.macs?.[0] ?? x.name }, x.name)));
     return [target, known, h('div.pair', null, image, disk), h('div.pair', null, host, keys), this.more];
@@ -176,10 +176,10 @@ class InstallDialog {
   follow() {
     const t = this.action === 'approve' ? this.app.store.tasks.get(this.row.task.id) : null;
     if (this.action === 'approve' && !this.busy) {
-      if (!t) this.moved = 'This task has been deleted meanwhile.';
-      else if (!t.actions.includes('approve')) this.moved = `This task has moved on meanwhile: ${t.phase_text}.`;
+      if (!t) this.moved = 'This task has just been deleted.';
+      else if (!t.actions.includes('approve')) this.moved = `This task can no longer be approved: ${t.phase_text}.`;
       else if (t.plan_hash !== this.hash) {
-        this.changed = ['the machine reported again and its plan is another now'];
+        this.changed = ['the machine reported again and its plan has changed'];
         this.read(t);
         return;
       }
@@ -193,7 +193,7 @@ class InstallDialog {
   paint() {
     keep(this.notice, [this.moved, this.changed], () => [
       this.moved && h('p.note', { role: 'alert' }, this.moved),
-      this.changed.length > 0 && h('div.note', { role: 'alert' }, h('p', null, 'Nothing was done, because the plan has changed. Read it again:'), h('ul', null, this.changed.map((c) => h('li', null, c)))),
+      this.changed.length > 0 && h('div.note', { role: 'alert' }, h('p', null, 'Nothing was done, because the plan has changed. Review it again:'), h('ul', null, this.changed.map((c) => h('li', null, c)))),
     ]);
     keep(this.place, [this.plan, this.problem, this.action, this.warnings], () => [
       this.warnings.length > 0 && h('div.note', null, this.warnings.map((w) => h('p', null, w))),
@@ -212,13 +212,13 @@ class InstallDialog {
     const fb = p.first_boot ?? {};
     const m = this.row?.machine;
     const facts = [
-      ['Pairing code', m?.pairing_code && `${m.pairing_code}, as on its console`],
+      ['Pairing code', m?.pairing_code && `${m.pairing_code}, should match its console`],
       ['Image', `${p.image.name}, ${bytes(p.image.size_bytes)}, ${p.image.digest.slice(0, 12)}`],
       ['Host name', fb.hostname],
       ['SSH keys', fb.ssh_keys?.length ? plural(fb.ssh_keys.length, 'key', 'keys') : 'none'],
-      ['Network', fb.network_config ? 'as given' : 'DHCP'],
-      ['User data', fb.user_data ? 'as given' : ''],
-      ['Root partition', p.notes?.length ? '' : p.layout?.grow_root ? 'grows to the end of the disk' : 'as the image has it'],
+      ['Network', fb.network_config ? 'custom' : 'DHCP'],
+      ['User data', fb.user_data ? 'custom' : ''],
+      ['Root partition', p.notes?.length ? '' : p.layout?.grow_root ? 'grows to the end of the disk' : 'same size as in the image'],
     ].filter(([, v]) => v);
     return [
       h('h3', null, 'Disks'), planDisks(p),

@@ -4,12 +4,11 @@
 
 import { api } from './api.js';
 import { disks } from './disks.js';
-import { h, keep, state } from './html.js';
+import { h, keep, state, table } from './html.js';
 import { stallNote, timeline } from './timeline.js';
 import { bytes, clock, diskID, duration, memory, plural, rate, stamp, text, when } from './text.js';
 
 const stages = [['partitioning', 20], ['downloading', 60], ['installing', 90], ['configuring', 100]];
-const quiet = ['reject', 'cancel', 'delete', 'forget', 'protect', 'unprotect'];
 
 export class Page {
   constructor(root, app, id) {
@@ -75,7 +74,7 @@ export class Page {
     const t = this.app.store.tasks.get(this.id);
     if (!row && t?.machine_id) return this.app.go(`#/m/${t.machine_id}`);
     if (!row) {
-      this.show('head', [this.problem, this.app.store.known], () => this.app.store.known && [h('h1', null, 'Not here any more'), h('p', null, this.problem || 'This machine was forgotten, or the address is wrong.')]);
+      this.show('head', [this.problem, this.app.store.known], () => this.app.store.known && [h('h1', null, 'Not found'), h('p', null, this.problem || 'This machine was removed, or the link is wrong.')]);
       return;
     }
     const why = this.app.why();
@@ -111,13 +110,13 @@ export class Page {
     return [
       s && stallNote(s, this.app.store.now()),
       t?.error && h('div.note.bad', null, h('p', null, h('b', null, t.error.message)), t.error.details && h('p.mono', null, t.error.details), h('p.soft', null, t.error.code)),
-      (m?.held ?? t?.held) && h('div.note.bad', { role: 'alert' }, h('p', null, h('b', null, 'Held: '), `${(m?.held ?? t?.held).reason}.`), h('p', null, `It waits since ${stamp((m?.held ?? t?.held).since, this.app.store.now())}, with its screen saying so. Look at the console of the machine, then release it.`)),
-      t?.review && t.status === 'needs_review' && h('p.note.bad', null, h('b', null, 'Nothing is written until you look again: '), t.review),
-      t?.first_word && h('p.note', null, `${t.first_word.by || 'Somebody'} has approved this plan at ${stamp(t.first_word.at, this.app.store.now())}. It takes a second person.`),
-      m?.next_boot && h('p.note', null, h('b', null, `Boots ${m.next_boot.profile} once: `), `asked by ${m.next_boot.by || 'somebody'}; ${m.next_boot.waits}. Until ${stamp(m.next_boot.expires, this.app.store.now())}.`, m.next_boot.erases && ` It may erase disk ${m.next_boot.disk}.`),
+      (m?.held ?? t?.held) && h('div.note.bad', { role: 'alert' }, h('p', null, h('b', null, 'Held: '), `${(m?.held ?? t?.held).reason}.`), h('p', null, `It has been waiting since ${stamp((m?.held ?? t?.held).since, this.app.store.now())}, as its screen shows. Check its console, then release it.`)),
+      t?.review && t.status === 'needs_review' && h('p.note.bad', null, h('b', null, 'Nothing is written until you review it: '), t.review),
+      t?.first_word && h('p.note', null, `${t.first_word.by || 'Somebody'} approved this plan at ${stamp(t.first_word.at, this.app.store.now())}. A second person has to approve it too.`),
+      m?.next_boot && h('p.note', null, h('b', null, `Boots ${m.next_boot.profile} once: `), `requested by ${m.next_boot.by || 'somebody'}; ${m.next_boot.waits}. Until ${stamp(m.next_boot.expires, this.app.store.now())}.`, m.next_boot.erases && ` It may erase disk ${m.next_boot.disk}.`),
       m?.not_booted && h('p.note', null, `${m.not_booted.reason[0].toUpperCase()}${m.not_booted.reason.slice(1)}.`),
-      m?.last_boot && h('p.note', null, `Booted ${m.last_boot.profile} at ${stamp(m.last_boot.at, this.app.store.now())}, as asked by ${m.last_boot.by || 'somebody'}${m.last_boot.disk ? `, which was allowed to erase disk ${m.last_boot.disk}` : ''}.`),
-      m?.protected && h('p.note.good', null, 'Protected: nothing is approved for this machine.'),
+      m?.last_boot && h('p.note', null, `Booted ${m.last_boot.profile} at ${stamp(m.last_boot.at, this.app.store.now())}, as requested by ${m.last_boot.by || 'somebody'}${m.last_boot.disk ? `, which was allowed to erase disk ${m.last_boot.disk}` : ''}.`),
+      m?.protected && h('p.note.good', null, 'Protected: nothing can be installed on this machine.'),
       m?.unfinished && !row.working && h('p.note.bad', null, 'Its disk holds an unfinished install and does not boot.'),
       m?.troubles?.map((/** @type {string} */ s) => h('p.note', null, s)),
       t?.problem && t.problem !== row.says && h('p.note', null, t.problem),
@@ -160,10 +159,10 @@ export class Page {
     const fb = t?.plan?.first_boot ?? t?.network_config ?? {};
     return [h('h2', null, t ? 'Task' : 'Installed'), facts([
       ['Image', t?.image ?? m.installed.image], ['Disk', t?.plan ? [bytes(t.plan.erase.size_bytes), t.plan.erase.model, diskID(t.plan.erase)].filter(Boolean).join(' ') : t?.disk_layout?.disk],
-      ['Stays as it is', t?.plan?.untouched?.length ? t.plan.untouched.map((/** @type {any} */ d) => `${bytes(d.size_bytes)} ${diskID(d)}`).join(', ') : ''],
+      ['Not touched', t?.plan?.untouched?.length ? t.plan.untouched.map((/** @type {any} */ d) => `${bytes(d.size_bytes)} ${diskID(d)}`).join(', ') : ''],
       ['Host name', fb.hostname], ['SSH keys', fb.ssh_keys?.length ? plural(fb.ssh_keys.length, 'key', 'keys') : ''],
       ['Approved', t?.approval ? `${t.approval.approved ? 'by' : 'rejected by'} ${t.approval.by || 'operator'} at ${stamp(t.approval.at, now)}${t.approval.notes ? `: ${t.approval.notes}` : ''}` : ''],
-      ['Created', t && stamp(t.created_at, now)], ['Began to write', t && stamp(t.started_at, now)], ['Ended', t && stamp(t.finished_at, now) + (took > 0 ? `, after ${duration(took)}` : '')],
+      ['Created', t && stamp(t.created_at, now)], ['Started writing', t && stamp(t.started_at, now)], ['Ended', t && stamp(t.finished_at, now) + (took > 0 ? `, after ${duration(took)}` : '')],
       ['On this machine', m?.installed && `${m.installed.image} since ${stamp(m.installed.at, now)}`], ['Task', t && h('span.mono', null, `${t.id}, generation ${t.generation}`)],
     ])];
   }
@@ -187,26 +186,26 @@ export class Page {
       ['BMC', inv.bmc && [inv.bmc.interface, inv.bmc.firmware, inv.bmc.ip].filter(Boolean).join(', ')], ['TPM', inv.tpm && `${inv.tpm.version} ${inv.tpm.description ?? ''}`],
       ['PCI', inv.pci?.length && plural(inv.pci.length, 'function', 'functions')], ['Virtual', inv.virtualization],
       ['Pairing code', mono(row.machine?.pairing_code)],
-      ['Trust', row.machine && `tier ${row.machine.trust_tier}${row.machine.trust_tier === 0 ? ": by the rack's network alone" : ''}`],
+      ['Trust', row.machine && `tier ${row.machine.trust_tier}${row.machine.trust_tier === 0 ? ": relies only on the rack's network" : ''}`],
       ['First seen', stamp(row.machine?.first_seen, this.app.store.now())], ['Reported', stamp(row.machine?.reported_at, this.app.store.now())],
-    ]), inv.truncated && h('p.note', null, 'It reported more than the node keeps; the lists are cut.')];
+    ]), inv.truncated && h('p.note', null, 'It reported more than the node keeps; the lists are truncated.')];
   }
 
   memory(mem) {
-    return [h('h2', null, 'Memory modules'), table(['Slot', 'Size', 'Type', 'Part'], mem.dimms.map((/** @type {any} */ d) => [d.slot, memory(d.size_bytes) || 'unknown', [d.type, d.speed_mts && `${d.speed_mts} MT/s`].filter(Boolean).join(' '), [d.manufacturer, d.part].filter(Boolean).join(' ')]))];
+    return [h('h2', null, 'Memory modules'), wideTable(['Slot', 'Size', 'Type', 'Part'], mem.dimms.map((/** @type {any} */ d) => [d.slot, memory(d.size_bytes) || 'unknown', [d.type, d.speed_mts && `${d.speed_mts} MT/s`].filter(Boolean).join(' '), [d.manufacturer, d.part].filter(Boolean).join(' ')]))];
   }
 
   nics(nics) {
-    return [h('h2', null, 'Network cards'), table(['Name', 'MAC', 'Link', 'Driver', 'Address'], nics.map((/** @type {any} */ n) => [n.name, mono(n.mac), n.link ? (n.speed_mbps ? `${n.speed_mbps / 1000} Gbit/s` : 'up') : 'down', n.driver, [n.ip || this.full?.assigned?.[n.mac] || this.full?.addresses?.[n.mac], n.boot && 'boots from it'].filter(Boolean).join(', ')]))];
+    return [h('h2', null, 'Network cards'), wideTable(['Name', 'MAC', 'Link', 'Driver', 'Address'], nics.map((/** @type {any} */ n) => [n.name, mono(n.mac), n.link ? (n.speed_mbps ? `${n.speed_mbps / 1000} Gbit/s` : 'up') : 'down', n.driver, [n.ip || this.full?.assigned?.[n.mac] || this.full?.addresses?.[n.mac], n.boot && 'boot interface'].filter(Boolean).join(', ')]))];
   }
 
   others() {
-    return [h('h2', null, 'Tasks of this machine'), table(['State', 'Image', 'Created', 'What happened'], this.earlier.map((t) => [state(t.phase, t.status.replaceAll('_', ' ')), t.image, stamp(t.created_at, this.app.store.now()), t.phase_text]))];
+    return [h('h2', null, 'Task history'), wideTable(['State', 'Image', 'Created', 'What happened'], this.earlier.map((t) => [state(t.phase, t.status.replaceAll('_', ' ')), t.image, stamp(t.created_at, this.app.store.now()), t.phase_text]))];
   }
 
   raw() {
     const pre = h('pre', { tabIndex: 0 });
-    return h('details', { ontoggle: (/** @type {any} */ e) => { if (e.target.open) pre.textContent = JSON.stringify({ machine: this.full ?? undefined, task: this.task ?? undefined }, null, 2); } }, h('summary', null, 'Everything, as the API tells it'), pre);
+    return h('details', { ontoggle: (/** @type {any} */ e) => { if (e.target.open) pre.textContent = JSON.stringify({ machine: this.full ?? undefined, task: this.task ?? undefined }, null, 2); } }, h('summary', null, 'Raw data (JSON)'), pre);
   }
 }
 
@@ -219,7 +218,6 @@ function facts(pairs) {
 function mono(s) { return s ? h('span.mono', null, s) : ''; }
 
 /** @param {string[]} heads @param {any[][]} rows */
-function table(heads, rows) {
-  return h('div.wide', { tabIndex: 0, role: 'region', aria: { label: heads.join(', ') } }, h('table.plain', null,
-    h('thead', null, h('tr', null, heads.map((x) => h('th', { scope: 'col' }, x)))), h('tbody', null, rows.map((r) => h('tr', null, r.map((c) => h('td', null, c)))))));
+function wideTable(heads, rows) {
+  return h('div.wide', { tabIndex: 0, role: 'region', aria: { label: heads.join(', ') } }, table(heads, rows));
 }

@@ -2,8 +2,9 @@
 // Wires the page: the socket to the store, the store to what is on the screen,
 // addresses and keys to the views. Dialogs and pages are fetched when first used.
 
+import { setText } from './columns.js';
 import { Socket, Store } from './feed.js';
-import { Fleet, setText } from './fleet.js';
+import { Fleet } from './fleet.js';
 import { clock, plural, text } from './text.js';
 
 const $ = (/** @type {string} */ id) => /** @type {any} */ (document.getElementById(id));
@@ -28,7 +29,7 @@ const ranks = ['viewer', 'operator', 'admin'];
 function why(need = 'operator') {
   if (!socket.live) return text.noServer;
   const who = socket.who;
-  if (who && ranks.indexOf(who.role) < ranks.indexOf(need)) return text.mayNot(who.name, who.role, need);
+  if (who && ranks.indexOf(who.role) < ranks.indexOf(need)) return text.mayNot(need);
   return cutOff() ? text.noMajority : '';
 }
 
@@ -320,11 +321,11 @@ $('new-task').onclick = newTask;
 $('help').onclick = help;
 $('pause').onclick = pause;
 
-// Colours: as the system, or as chosen here.
+// Theme: system, or as chosen here.
 const themes = ['', 'light', 'dark'];
 function theme(/** @type {string} */ t) {
   document.documentElement.dataset.theme = t;
-  const label = `Colours: ${t || 'as the system'}`;
+  const label = `Theme: ${t || 'system'}`;
   $('theme').title = label;
   $('theme').setAttribute('aria-label', label);
 }

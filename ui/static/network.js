@@ -7,7 +7,8 @@ import { stalledSign } from './timeline.js';
 import { clock, span, text, when } from './text.js';
 
 const most = 200;
-const modes = { dhcp: 'gives addresses and boots machines', proxy: 'boots machines beside another DHCP server', observe: 'answers nothing, shows everything', off: 'silent' };
+const modes = { dhcp: 'assigns addresses and boots machines', proxy: 'boots machines alongside another DHCP server', observe: 'only listens', off: 'not in use' };
+const leaseStates = { kept: 'assigned', lent: 'leased', ended: 'expired', resting: 'on hold' };
 
 export class Page {
   constructor(root, app) {
@@ -67,20 +68,20 @@ export class Page {
     keep(this.top, [n?.interfaces, n?.counters, this.problem], () => [
       this.problem && h('p.note.bad', null, this.problem),
       n && h('h2', null, 'Listening'),
-      n && h('dl.facts', null, (n.interfaces ?? []).map((/** @type {any} */ i) => [h('dt.mono', null, i.name), h('dd', null, [i.mode && `${i.mode}: ${modes[i.mode] ?? ''}`, i.address, i.behind_relays && `${i.behind_relays} behind relays`, i.range && `gives ${i.range}`].filter(Boolean).join(' · '))])),
+      n && h('dl.facts', null, (n.interfaces ?? []).map((/** @type {any} */ i) => [h('dt.mono', null, i.name), h('dd', null, [i.mode && `${i.mode}: ${modes[i.mode] ?? ''}`, i.address, i.behind_relays && `${i.behind_relays} behind relays`, i.range && `range ${i.range}`].filter(Boolean).join(' · '))])),
       n?.counters && h('details', null, h('summary', null, 'Counters'), h('dl.facts', null, Object.entries(n.counters).sort().map(([k, v]) => [h('dt.mono', null, k), h('dd', null, Number(v).toLocaleString('en'))]))),
     ]);
-    keep(this.list, [this.lines, Boolean(n)], () => [h('h2', null, 'Boot requests'), this.lines.length
-      ? h('ol.lines.macs', { tabIndex: 0, aria: { label: 'Boot requests, newest first' } }, this.lines.map((s) => h('li', null, h('time', { title: s.at }, clock(s.at)), this.who(s.mac), h('span.kind', null, s.kind), h('span', null, s.text))))
+    keep(this.list, [this.lines, Boolean(n)], () => [h('h2', null, 'Boot events'), this.lines.length
+      ? h('ol.lines.macs', { tabIndex: 0, aria: { label: 'Boot events, newest first' } }, this.lines.map((s) => h('li', null, h('time', { title: s.at }, clock(s.at)), this.who(s.mac), h('span.kind', null, s.kind), h('span', null, s.text))))
       : n && h('p.soft', null, text.empty.network)]);
     keep(this.used, [this.leases], () => [h('h2', null, 'Addresses in use'), this.leases.length ? this.addresses() : h('p.soft', null, text.empty.leases)]);
   }
 
   /** Who has which address: what all nodes know, and what this one has lent. */
   addresses() {
-    const head = ['Address', 'State', 'Who', 'Until', ''];
+    const head = ['Address', 'State', 'Machine', 'Until', ''];
     return h('div.wide', { tabIndex: 0, role: 'region', aria: { label: 'Addresses in use' } }, h('table.plain', null, h('thead', null, h('tr', null, head.map((x) => h(x ? 'th' : 'td', x ? { scope: 'col' } : null, x)))),
-      h('tbody', null, this.leases.map((l) => h('tr', null, h('td.mono', null, l.address), h('td', null, l.state), h('td', null, l.mac ? this.who(l.mac) : null),
+      h('tbody', null, this.leases.map((l) => h('tr', null, h('td.mono', null, l.address), h('td', null, leaseStates[l.state] ?? l.state), h('td', null, l.mac ? this.who(l.mac) : null),
         h('td', null, l.until ? h('time', { title: l.until }, clock(l.until)) : null), h('td', null, l.why ?? ''))))));
   }
 

@@ -11,7 +11,7 @@ export function stalledSign() { return h('b.stalled', null, h('i', { aria: { hid
 /** Why it stands and what to do. @param {any} s @param {number} now */
 export function stallNote(s, now) {
   return h('div.note.bad.stall', { role: 'alert' }, h('p', null, stalledSign(), ' ', h('b', null, s.text)), h('p', null, h('b', null, `${text.whatToDo}: `), s.hint),
-    h('p.soft', null, text.stalledSince(stamp(s.since, now)), s.node && ` Node ${s.node} has seen it.`));
+    h('p.soft', null, text.stalledSince(stamp(s.since, now)), s.node && ` Seen by node ${s.node}.`));
 }
 
 /** The newest boot as a line of milestones; all that was seen, and the boots before, on demand. @param {any[]} all oldest first */
