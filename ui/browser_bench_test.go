@@ -121,7 +121,7 @@ func needBrowser(b testing.TB) {
 	}
 	for _, need := range []string{chromium, "e2e/node_modules/playwright-core"} {
 		if _, err := os.Stat(need); err != nil {
-			b.Skipf("%v; a browser is needed: make deps ui/e2e/node_modules/.installed", err)
+			b.Fatalf("%v; a browser is needed: make deps ui/e2e/node_modules/.installed", err)
 		}
 	}
 }

@@ -52,6 +52,7 @@ func hostile(t *testing.T, h *house, met http.Handler, saw any, env string, args
 
 // What a machine says of itself is shown as it is, and nothing of it runs.
 func TestStoredXSSInChromium(t *testing.T) {
+	t.Parallel()
 	needBrowser(t)
 	for i, evil := range []string{`"><img src=x onerror=fetch('/api/v1/x')>`, `</script><svg onload=window.ran=1>`, `javascript:window.ran=1`} {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
@@ -89,6 +90,7 @@ func TestStoredXSSInChromium(t *testing.T) {
 // Pages of others that the same browser has open change nothing, read nothing and
 // open no socket: another port, another site, and a name that leads here.
 func TestHostilePagesInChromium(t *testing.T) {
+	t.Parallel()
 	needBrowser(t)
 	h := newHouse(t, func(c *Config) { c.Static = Static() })
 	// A browser does not tell a page what became of what it sent, so it is counted here.

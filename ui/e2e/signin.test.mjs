@@ -89,7 +89,7 @@ test('the setup code makes the first administrator, who lets others in', async (
   await page.fill('#u-password', 'another horse battery');
   await page.click('[data-confirm=access]');
   await page.waitForSelector('td:text-is("vera")');
-  await page.click('text=Make an API token');
+  await page.click('text=Create an API token');
   await page.fill('#t-name', 'ci');
   await page.click('[data-confirm=access]');
   assert.match(await page.textContent('#t-key'), /^lpat_[0-9a-f]{16}_[0-9a-f]{32}$/);
@@ -109,7 +109,7 @@ test('who is disabled is sent away at once, whatever the page shows', async (t) 
   await signIn(page, 'vera', 'another horse battery');
   await live(page);
   await page.waitForFunction(() => document.querySelector('#new-task').disabled);
-  assert.match(await page.getAttribute('#new-task', 'title'), /vera is viewer, and this needs operator/);
+  assert.match(await page.getAttribute('#new-task', 'title'), /Only an operator or admin can do this/);
   const began = Date.now();
   lpmos('user', 'disable', 'vera');
   await asked(page);

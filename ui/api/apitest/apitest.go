@@ -1,4 +1,4 @@
-// Package apitest is a fleet in memory for tests of what stands on the cluster:
+// Package apitest is a fleet in memory for tests of the API and its clients:
 // the real rules, with a lock in place of the log.
 package apitest
 
@@ -14,7 +14,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api"
 )
 
-// ErrTooOld is met by a watcher that asks for events that are not kept.
+// ErrTooOld is returned to a watcher that asks for events that are not kept.
 var ErrTooOld = errors.New("the events asked for are not kept any more")
 
 // Cluster is an api.Cluster in memory.

@@ -47,7 +47,7 @@ func NewMembership(now func() time.Time, cluster *Cluster) *Membership {
 	return m
 }
 
-// Silence makes node n3 silent for a minute and a half, with its clock off.
+// Silence makes node n3 unreachable for a minute and a half, with its clock off.
 func (m *Membership) Silence() {
 	m.Set(func(s *consensus.Status) {
 		n := &s.Members[2]

@@ -20,13 +20,13 @@ import (
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
-// Anna is who asks in tests that are about something else.
+// Anna is the caller in tests that are about something else.
 var Anna = auth.Caller{Name: "anna", Role: fleet.Admin, From: "192.0.2.1"}
 
-// SignedIn lets a handler take every request for one of Anna's.
+// SignedIn treats every request as Anna's.
 func SignedIn(h http.Handler) http.Handler { return auth.As(Anna, h) }
 
-// Node is everything an API stands on, in memory.
+// Node is everything an API depends on, in memory.
 type Node struct {
 	Cluster    *Cluster
 	Images     *Images
@@ -46,7 +46,7 @@ func NewNode() *Node {
 		Membership: NewMembership(clock.Now, cluster), Leases: &Leases{}, Clock: clock}
 }
 
-// Config of an API that stands on the node.
+// Config of an API backed by the node.
 func (n *Node) Config() api.Config {
 	return api.Config{
 		Cluster: n.Cluster, Images: n.Images, Sightings: n.Sightings, Contact: n.Contact, Membership: n.Membership, Leases: n.Leases,
@@ -145,7 +145,7 @@ func (i *Images) ImportFile(_ context.Context, r io.Reader, _ api.ImportOptions)
 	return digest, uint64(len(b)), nil
 }
 
-// SignedBy says that of no file.
+// SignedBy reports no signers.
 func (i *Images) SignedBy(context.Context, string, uint64, string) []string { return nil }
 
 // Fetch is not connected to anything.
@@ -168,22 +168,23 @@ func (i *Images) Stored() int {
 	return len(i.stored)
 }
 
-// Events in memory.
+// Sightings is a log of boot events in memory.
 type Sightings struct {
 	mu     sync.Mutex
 	all    []api.Sighting
 	alarms []string
 	stalls map[string]*api.Stall
+	addrs  map[string]string
 	subs   map[int]func(api.Sighting)
 	next   int
 }
 
 // NewSightings has seen nothing.
 func NewSightings() *Sightings {
-	return &Sightings{stalls: map[string]*api.Stall{}, subs: map[int]func(api.Sighting){}}
+	return &Sightings{stalls: map[string]*api.Stall{}, addrs: map[string]string{}, subs: map[int]func(api.Sighting){}}
 }
 
-// Add tells an event.
+// Add publishes an event.
 func (s *Sightings) Add(sg api.Sighting) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -215,11 +216,18 @@ func (s *Sightings) Recent(n int) (out []api.Sighting) {
 	return out
 }
 
-// Stalls has a machine stand still, or go on again if there is no stall.
+// Stalls sets the stall of a machine; nil clears it.
 func (s *Sightings) Stalls(mac string, stall *api.Stall) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.stalls[mac] = stall
+}
+
+// SetAddress sets the IP address that a client is listed with.
+func (s *Sightings) SetAddress(mac, addr string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.addrs[mac] = addr
 }
 
 // Stall of one hardware address.
@@ -237,9 +245,9 @@ func (s *Sightings) OnWire(n int) (out []api.OnWire) {
 	for i := len(s.all) - 1; i >= 0 && len(out) < n; i-- {
 		sg := s.all[i]
 		if !seen[sg.MAC] && sg.Kind != "stall" {
-			out = append(out, api.OnWire{MAC: sg.MAC, At: sg.At, Text: sg.Text, Stall: s.stalls[sg.MAC], Node: sg.Node})
+			out = append(out, api.OnWire{MAC: sg.MAC, Address: s.addrs[sg.MAC], At: sg.At, Text: sg.Text, Stall: s.stalls[sg.MAC], Node: sg.Node})
+			seen[sg.MAC] = true
 		}
-		seen[sg.MAC] = true
 	}
 	return out
 }
@@ -285,13 +293,13 @@ func (s *Sightings) Interfaces() []api.Interface {
 	return []api.Interface{{Name: "br0", Mode: "dhcp", Address: "10.77.0.1/24", Range: "10.77.0.100-10.77.0.199"}}
 }
 
-// Leases is a book of leases in memory.
+// Leases is a lease table in memory.
 type Leases struct {
 	mu  sync.Mutex
 	all []api.Lease
 }
 
-// Lend puts a lease into the book.
+// Lend adds a lease.
 func (l *Leases) Lend(lease api.Lease) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -315,7 +323,7 @@ func (l *Leases) Objection(addr netip.Addr, macs, _ []string) string {
 	return ""
 }
 
-// Release takes a lease out of the book.
+// Release removes a lease.
 func (l *Leases) Release(addr netip.Addr) (api.Lease, bool, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

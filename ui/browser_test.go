@@ -1,0 +1,291 @@
+//go:build browser
+
+package ui
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/apitest"
+)
+
+var script = flag.String("script", "--test-reporter=spec dashboard.test.mjs", "arguments of node, which runs in ui/e2e")
+
+// TestDashboardInChromium runs a script against nodes in memory: the real handlers and
+// rules over apitest. The script starts and controls the nodes through e2e/node.mjs.
+func TestDashboardInChromium(t *testing.T) {
+	t.Parallel()
+	needBrowser(t)
+	starter := httptest.NewServer(command(func(_ *http.Request, a rackArgs) any { return startRack(t, a) }))
+	defer starter.Close()
+	cmd := exec.CommandContext(t.Context(), "node", strings.Fields(*script)...)
+	cmd.Dir, cmd.Env = "e2e", append(os.Environ(), "LPMOS_TEST_NODES="+starter.URL)
+	cmd.Stdout, cmd.Stderr = t.Output(), t.Output()
+	if err := cmd.Run(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// rackArgs are the arguments of all commands; each uses a few.
+type rackArgs struct {
+	Machines    int
+	Machine     int // its number, from 1
+	Phase       api.Phase
+	Percent     float64
+	Contents    wire.Contents // of the first disk
+	Status      *consensus.Status
+	Examination *api.Examination
+}
+
+func command(run func(*http.Request, rackArgs) any) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		var a rackArgs
+		if err := json.NewDecoder(r.Body).Decode(&a); err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
+		_ = json.NewEncoder(w).Encode(run(r, a))
+	}
+}
+
+// rack is one node with its machines.
+type rack struct {
+	*apitest.Node
+	t           *testing.T
+	lost        sync.Map // ids of machines
+	sockets     sync.Map // net.Conn
+	requests    sync.Map // paths
+	offline     atomic.Bool
+	examination atomic.Pointer[api.Examination]
+}
+
+// rackPhases are the phases of machines 1 to 12; further machines repeat them.
+var rackPhases = []api.Phase{"installed", "installed", "installing", "waiting", "installed", "queued", "discovered", "installed", "failed", "installing", "lost", "erasing"}
+
+// startRack serves a new node until the test ends, and returns its URL.
+func startRack(t *testing.T, a rackArgs) string {
+	r := &rack{Node: apitest.NewNode(), t: t}
+	r.examination.Store(&api.Examination{Verdict: "fail", Checks: []api.Check{
+		{ID: "configuration", Verdict: "ok", Reason: "the node was started with it"},
+		{ID: "clock", Depth: 1, Verdict: "warn", Reason: "not synchronised", Fix: "sudo timedatectl set-ntp true"},
+		{ID: "link", Of: "eno2", Depth: 2, Verdict: "fail", Reason: "no carrier: nothing is plugged in, or the other end is off", Fix: "ip link show eno2"},
+		{ID: "bmc", Verdict: "skip", Reason: "this version does not power machines on"},
+	}})
+	cfg := Config{API: r.Config(), Static: Static(), Limits: Limits{Slow: 300 * time.Millisecond}}
+	cfg.API.Contact = r
+	cfg.API.Examine = func(context.Context) api.Examination { return *r.examination.Load() }
+	u, err := New(cfg)
+	if err != nil {
+		t.Error(err)
+		return ""
+	}
+	r.fill(a)
+	mux, page := http.NewServeMux(), apitest.SignedIn(u)
+	mux.Handle("POST /test/{command}", command(r.control))
+	mux.HandleFunc("/", func(w http.ResponseWriter, q *http.Request) {
+		r.requests.Store(q.URL.Path, true)
+		if q.URL.Path == "/ws" && r.offline.Load() {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		page.ServeHTTP(w, q)
+	})
+	srv := httptest.NewUnstartedServer(mux)
+	srv.Config.ConnState = func(c net.Conn, s http.ConnState) {
+		if s == http.StateHijacked {
+			r.sockets.Store(c, true)
+		}
+	}
+	srv.Start()
+	t.Cleanup(srv.Close)
+	t.Cleanup(u.Close)
+	return srv.URL + "/"
+}
+
+// control does what machines, peers and the network would do to a real node.
+func (r *rack) control(q *http.Request, a rackArgs) any {
+	i := a.Machine
+	switch name := q.PathValue("command"); name {
+	case "add":
+		r.add(i, a.Phase)
+	case "report":
+		r.report(i, a.Contents)
+	case "progress": // of all machines up to this one
+		for ; i > 0; i-- {
+			r.Cluster.Progress(rackID("t", i), downloaded(a.Percent))
+		}
+	case "finish":
+		r.finish(i)
+	case "stall":
+		r.firmware(i)
+		since := r.Clock.Now()
+		s := &api.Stall{ID: "loader-silent", Text: "loaded snponly.efi, then silent for 40 s: did Secure Boot refuse it?",
+			Hint: "switch Secure Boot off in the machine's setup", Since: since, At: r.Clock.Move(40 * time.Second)}
+		r.Sightings.Stalls(rackMAC(i), s)
+		r.event(i, 0, api.Sighting{Kind: "stall", Step: "stalled", Stall: s.ID, Text: s.Text, Hint: s.Hint})
+		return s
+	case "reboot":
+		r.Sightings.Stalls(rackMAC(i), nil)
+		r.firmware(i)
+	case "status":
+		if a.Status != nil {
+			r.Membership.Set(func(s *consensus.Status) { *s = *a.Status })
+		}
+		return r.Membership.Status()
+	case "peer-down":
+		r.Membership.Silence()
+	case "cut-off":
+		r.Membership.CutOff()
+	case "doctor":
+		r.examination.Store(a.Examination)
+	case "offline":
+		r.offline.Store(true)
+		for c := range r.sockets.Range {
+			_ = c.(net.Conn).Close()
+		}
+	case "requests":
+		var paths []any
+		for p := range r.requests.Range {
+			paths = append(paths, p)
+		}
+		return paths
+	case "online":
+		r.offline.Store(false)
+	default:
+		r.t.Errorf("unknown command %q", name)
+	}
+	return nil
+}
+
+// LastContact has every agent in contact but those of lost machines.
+func (r *rack) LastContact(id string) time.Time {
+	if _, lost := r.lost.Load(id); lost {
+		return time.Time{}
+	}
+	return r.Clock.Now()
+}
+
+func rackID(kind string, i int) string { return fmt.Sprintf("%s-%d", kind, i) }
+func rackMAC(i int) string             { return fmt.Sprintf("52:54:00:00:%02x:%02x", i>>8, i&255) }
+func rackIP(i int) string              { return fmt.Sprintf("10.77.%d.%d", i/100, 100+i%100) }
+
+func downloaded(percent float64) wire.Progress {
+	return wire.Progress{Stage: wire.StageDownloading, Percentage: percent, Details: wire.ProgressDetails{SpeedMbps: 700 + 3*percent}}
+}
+
+func (r *rack) do(body fleet.Body) any {
+	out, err := r.Cluster.Propose(context.Background(), body)
+	if err != nil {
+		r.t.Errorf("%T: %v", body, err)
+	}
+	return out
+}
+
+func (r *rack) fill(a rackArgs) {
+	r.do(fleet.RaiseLevel{Level: fleet.Level})
+	r.do(fleet.PutPolicy{ApprovalCap: 1000, ApprovalWindow: time.Minute, SecondApprover: fleet.SecondOverCap, By: "anna"})
+	for _, m := range r.Membership.Status().Members {
+		r.do(fleet.PutNode{Node: fleet.Node{ID: m.ID, Name: m.Name, RegionID: m.Region, Address: m.Dashboard, Version: m.Version}})
+	}
+	r.do(fleet.PutImage{Image: fleet.Image{Name: "debian-12", OSType: "debian", OSVersion: "12", Digest: strings.Repeat("d", 64), SizeBytes: 2 << 30, Stored: 340 << 20, Sector: 512}})
+	r.do(fleet.PutImage{Image: fleet.Image{Name: "tiny", OSType: "tiny", Digest: strings.Repeat("7", 64), SizeBytes: 64 << 20, Stored: 9 << 20, Sector: 512}})
+	r.Leases.Lend(api.Lease{Address: "10.77.0.50", State: api.LeaseLent, MAC: "52:54:00:ff:ff:01", Until: r.Clock.Now().Add(24 * time.Hour)})
+	for i := 1; i <= a.Machines; i++ {
+		r.add(i, cmp.Or(a.Phase, rackPhases[(i-1)%len(rackPhases)]))
+	}
+	r.Clock.Move(2 * time.Minute) // long enough for a machine to count as lost
+}
+
+func (r *rack) event(i int, after time.Duration, s api.Sighting) {
+	s.At, s.MAC, s.Node = r.Clock.Move(after), rackMAC(i), "n2"
+	r.Sightings.Add(s)
+}
+
+// firmware boots a machine as far as its loader.
+func (r *rack) firmware(i int) {
+	r.Sightings.SetAddress(rackMAC(i), rackIP(i))
+	r.event(i, time.Second, api.Sighting{Kind: "dhcp", Step: "offer", Stage: "pxe", Text: "PXE firmware (UEFI) asked for an address"})
+	r.event(i, 4*time.Second, api.Sighting{Kind: "dhcp", Step: "ack", Stage: "pxe", Text: "PXE firmware (UEFI) got an address"})
+	r.event(i, 100*time.Millisecond, api.Sighting{Kind: "tftp", Step: "served", File: "snponly.efi", Text: "fetched snponly.efi over TFTP"})
+	r.event(i, 900*time.Millisecond, api.Sighting{Kind: "router", Text: "asked for an IPv6 router"})
+}
+
+func (r *rack) report(i int, first wire.Contents) {
+	inv := apitest.Server()
+	inv.System.UUID, inv.System.Serial = fmt.Sprintf("4c4c4544-0035-4d10-8052-%012x", i), rackID("LAB", i)
+	inv.NICs = []wire.NIC{{Name: "eno1", MAC: rackMAC(i), IP: rackIP(i), Link: true, Boot: true}}
+	for n := range inv.Disks {
+		inv.Disks[n].Serial, inv.Disks[n].WWN = fmt.Sprintf("LAB-%d-D%d", i, n+1), fmt.Sprintf("0x5002538e%06x%02x", i, n)
+	}
+	inv.Disks[0].Contents = first
+	inv.Disks[1].Contents.Partitions[1].FSLabel = "keep-me"
+	r.do(fleet.ReportMachine{NewID: rackID("m", i), RegionID: "dc1", BootID: rackID("b", i), SessionHash: rackID("s", i), MAC: rackMAC(i), IP: rackIP(i), Inventory: inv})
+}
+
+// add takes a new machine through an install as far as a phase. Machine 1 has a whole
+// timeline: two boots, 15 s for the agent to start and 38 s until the approval.
+func (r *rack) add(i int, phase api.Phase) {
+	if i == 1 {
+		r.firmware(i)
+		r.firmware(i)
+		r.Clock.Move(13100 * time.Millisecond)
+	}
+	r.report(i, wire.Contents{})
+	if phase == api.PhaseDiscovered {
+		return
+	}
+	task, _ := r.do(fleet.CreateTask{ID: rackID("t", i), RegionID: "dc1", TargetMAC: rackMAC(i), PhoneToken: rackID("token", i),
+		Spec: fleet.Spec{OSType: "debian", OSVersion: "12", NetworkConfig: fleet.NetworkConfig{Hostname: rackID("web", i)}}}).(*fleet.Task)
+	if task == nil || phase == api.PhaseWaiting {
+		return
+	}
+	if i == 1 {
+		r.Clock.Move(37 * time.Second)
+	}
+	r.do(fleet.DecideTask{TaskID: task.ID, Approved: true, PlanHash: task.PlanHash, By: "anna"})
+	if phase == api.PhaseQueued {
+		return
+	}
+	r.do(fleet.StartInstall{TaskID: task.ID, Generation: 1, PlanHash: task.PlanHash, SessionHash: rackID("s", i)})
+	if phase == api.PhaseErasing {
+		r.Cluster.Progress(task.ID, wire.Progress{Stage: wire.StagePartitioning, Percentage: float64(3 + i%15)})
+		return
+	}
+	r.do(fleet.Advance{Items: []fleet.AdvanceItem{{TaskID: task.ID, Generation: 1, Progress: downloaded(20)}}})
+	switch phase {
+	case api.PhaseInstalling:
+		r.Cluster.Progress(task.ID, downloaded(float64(20+i*7%40)))
+	case api.PhaseLost:
+		r.lost.Store(rackID("m", i), true)
+	case api.PhaseFailed:
+		r.do(fleet.FinishInstall{TaskID: task.ID, Generation: 1, SessionHash: rackID("s", i),
+			Error: &wire.TaskError{Code: wire.CodeVerifyFailed, Message: "read at 1.2 GB: input/output error", Details: "sector 2344960 of sda"}})
+	case api.PhaseInstalled:
+		r.finish(i)
+	}
+}
+
+func (r *rack) finish(i int) {
+	for _, p := range []wire.Progress{{Stage: wire.StageInstalling, Percentage: 71}, {Stage: wire.StageConfiguring, Percentage: 97}} {
+		r.do(fleet.Advance{Items: []fleet.AdvanceItem{{TaskID: rackID("t", i), Generation: 1, Progress: p}}})
+	}
+	r.do(fleet.FinishInstall{TaskID: rackID("t", i), Generation: 1, SessionHash: rackID("s", i)})
+	r.do(fleet.ReportUp{PhoneToken: rackID("token", i), Hostname: rackID("web", i), IP: rackIP(i)})
+}

@@ -1,0 +1,34 @@
+// Starts and controls nodes in memory. They are served by the Go test that runs this
+// script; ../browser_test.go has the commands.
+const starter = process.env.LPMOS_TEST_NODES;
+if (!starter) throw new Error('run this through Go: go test -tags browser ./ui -run Dashboard [-script "FILE ARGUMENTS"]');
+
+async function call(url, body) {
+  const res = await fetch(url, body && { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) });
+  if (!res.ok) throw new Error(`${url}: ${res.status} ${await res.text()}`);
+  return res.json();
+}
+
+/** A machine that is in no rack until it reports. */
+export const unknown = { machine: 4080, mac: '52:54:00:00:0f:f0', address: '10.77.40.180' };
+
+/** Starts a node with machines m-1, m-2, …: all in one phase, or else in every phase by turns. */
+export async function startNode({ machines, phase }) {
+  const url = await call(starter, { machines, phase });
+  const run = (command, args = {}) => call(`${url}test/${command}`, args);
+  const api = (path, body) => call(`${url}api/v1/${path}`, body);
+  return {
+    url, run, api,
+    async taskOf(id) { return api(`tasks/${(await api(`machines/${id}`)).task_id}`); },
+    async changeMembers(change) {
+      const status = await run('status');
+      change(status.members);
+      await run('status', { status });
+    },
+    /** Stalls m-4 and the unknown machine. */
+    async stallTwo() {
+      await run('stall', unknown);
+      await run('stall', { machine: 4 });
+    },
+  };
+}
