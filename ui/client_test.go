@@ -14,6 +14,7 @@ import (
 
 // TestClientReadsEverything asks for all there is to see, over a real connection.
 func TestClientReadsEverything(t *testing.T) {
+	t.Parallel()
 	_, _, c, _ := newNode(t)
 	ctx := t.Context()
 	if tasks, err := c.Tasks(ctx, client.TaskFilter{Status: string(wire.StatusInstalling), RegionID: "dc1"}); err != nil || len(tasks) != 5 {
@@ -50,6 +51,7 @@ func TestClientReadsEverything(t *testing.T) {
 
 // TestClientChangesThings, and hears refusals in the node's words.
 func TestClientChangesThings(t *testing.T) {
+	t.Parallel()
 	_, _, c, _ := newNode(t)
 	ctx := t.Context()
 	if task, err := c.CancelTask(ctx, "t-05"); err != nil || task.Status != wire.StatusCancelled {
@@ -82,6 +84,7 @@ func TestClientChangesThings(t *testing.T) {
 
 // TestUploadIsToldOnTheSocket: how far it is, then the image itself.
 func TestUploadIsToldOnTheSocket(t *testing.T) {
+	t.Parallel()
 	_, _, c, _ := newNode(t)
 	e := look(t, c, 0)
 	e.snapshot()

@@ -20,11 +20,10 @@ func (h *hub) events(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	rc := http.NewResponseController(w)
-	// The server's limit for reading a request would end the answer to it. A
-	// request without deadlines has none to lift.
+	// The server's read timeout would end the stream. A request without deadlines has none to lift.
 	_ = rc.SetReadDeadline(time.Time{})
 	v := h.newViewer(auth.CallerOf(r.Context()), func(_ context.Context, frame []byte) error {
-		// A writer without deadlines is a test's; a connection has them.
+		// Only writers in tests lack deadlines.
 		_ = rc.SetWriteDeadline(time.Now().Add(h.limits.Write))
 		if _, err := fmt.Fprintf(w, "data: %s\n\n", frame); err != nil {
 			return err
@@ -32,7 +31,7 @@ func (h *hub) events(w http.ResponseWriter, r *http.Request) {
 		return rc.Flush()
 	})
 	if !h.join(v) {
-		api.NewProblem(http.StatusServiceUnavailable, "too many are looking already; close another dashboard").WriteTo(w)
+		api.NewProblem(http.StatusServiceUnavailable, "too many viewers; close another dashboard").WriteTo(w)
 		return
 	}
 	defer h.leave(v)

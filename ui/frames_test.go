@@ -14,10 +14,11 @@ import (
 	"github.com/lpmos/lpmos/ui/api/apitest"
 )
 
-var update = flag.Bool("update", false, "write the golden files anew")
+var update = flag.Bool("update", false, "rewrite the golden files")
 
 // TestFrameFixtures writes one frame of each kind for the dashboard's tests.
 func TestFrameFixtures(t *testing.T) {
+	t.Parallel()
 	node, u := newUI(t)
 	v := u.hub.newViewer(apitest.Anna, func(context.Context, []byte) error { return nil })
 	var frames []json.RawMessage
@@ -81,6 +82,6 @@ func TestFrameFixtures(t *testing.T) {
 	}
 	want, err := os.ReadFile(path)
 	if err != nil || string(want) != string(got)+"\n" {
-		t.Errorf("%s differs (%v); go test ./ui/... -update writes it anew", path, err)
+		t.Errorf("%s differs (%v); go test ./ui/... -update rewrites it", path, err)
 	}
 }

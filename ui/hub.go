@@ -10,8 +10,7 @@ import (
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
-// hub knows the viewers. It feeds none of them: each follows the cluster itself,
-// at its own pace.
+// hub tracks the viewers. Each follows the cluster itself, at its own speed.
 type hub struct {
 	cluster api.Cluster
 	api     *api.Server
@@ -29,10 +28,10 @@ type hub struct {
 	last    pulse
 }
 
-// pulse is what time alone may change.
+// pulse is what can change without an event.
 type pulse struct {
 	stats   api.Stats
-	lost    map[string]string // machine, or task of one never seen → why it is lost or does not go on
+	lost    map[string]string // machine, or task without one → why it is lost or stalled
 	cluster *api.ClusterView
 }
 
@@ -40,8 +39,7 @@ func newHub(cfg Config) *hub {
 	return &hub{cluster: cfg.API.Cluster, cfg: cfg, limits: cfg.Limits.withDefaults(), log: cfg.API.Logger, viewers: map[*viewer]struct{}{}}
 }
 
-// open begins to listen to what machines do on the wire; close ends it and sends
-// every viewer away.
+// open subscribes to boot events; close unsubscribes and disconnects every viewer.
 func (h *hub) open(server *api.Server) {
 	h.api = server
 	ctx, cancel := context.WithCancel(context.Background())

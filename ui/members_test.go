@@ -22,6 +22,7 @@ func quick(c *Config) { c.Limits.Fast, c.Limits.Slow = 10*time.Millisecond, 20*t
 // TestClusterIsToldWhenItChanges: at once what people act on, with the sentence
 // on what cannot be done.
 func TestClusterIsToldWhenItChanges(t *testing.T) {
+	t.Parallel()
 	node, _, c, _ := newNode(t, quick)
 	e := look(t, c, 0)
 	if snap := e.snapshot(); snap.Cluster.Leader != "n-1" || len(snap.Cluster.Members[0].Actions) == 0 {
@@ -52,6 +53,7 @@ func TestClusterIsToldWhenItChanges(t *testing.T) {
 // TestAnAlarmIsToldOnEveryPage: what netboot has noticed stands in the banner's
 // frame, and in what a page that comes later is given.
 func TestAnAlarmIsToldOnEveryPage(t *testing.T) {
+	t.Parallel()
 	const alarm = "another DHCP server answers: 10.77.0.66 (card 52:54:00:66:66:66) on br0; find it and stop it"
 	node, _, c, _ := newNode(t, quick)
 	e := look(t, c, 0)
@@ -76,6 +78,7 @@ func TestAnAlarmIsToldOnEveryPage(t *testing.T) {
 // TestFiguresOfTheClusterWait: what changes all the time comes every fifth time,
 // and nothing comes twice.
 func TestFiguresOfTheClusterWait(t *testing.T) {
+	t.Parallel()
 	node, u := newUI(t)
 	var told clusterSent
 	view := func() *api.ClusterView { return u.hub.api.Cluster() }
@@ -121,6 +124,7 @@ func TestFiguresOfTheClusterWait(t *testing.T) {
 
 // TestAuditAndRemovalAreTold to those who look, each record once.
 func TestAuditAndRemovalAreTold(t *testing.T) {
+	t.Parallel()
 	_, _, c, _ := newNode(t)
 	e := look(t, c, 0)
 	e.snapshot()
@@ -157,6 +161,7 @@ func TestAuditAndRemovalAreTold(t *testing.T) {
 // TestResumeOnAnotherNode: the index is the cluster's, so whoever goes to another
 // node hears there what was missed, by the socket and by plain HTTP.
 func TestResumeOnAnotherNode(t *testing.T) {
+	t.Parallel()
 	// Both have agreed on the same: the same commands in the same order.
 	first, _, c, _ := newNode(t)
 	second, _, other, otherURL := newNode(t)

@@ -11,7 +11,7 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 )
 
-// scrapes is how many may read the figures at once.
+// scrapes limits concurrent scrapes.
 const scrapes = 4
 
 // metrics serves a node's figures as Prometheus reads them, out of a registry of
@@ -36,30 +36,30 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 	return prometheus.NewDesc("lpmos_"+name, help, labels, nil)
 }
 
-// What is told, under names that are kept: people build graphs and alarms on them.
+// Metric names are stable: graphs and alerts depend on them.
 var (
 	descBuild     = describe("build_info", "Always 1; says which version this node runs.", "version", "node", "region")
 	descTerm      = describe("raft_term", "The election term; it rises with every change of the leader.")
 	descLeads     = describe("raft_is_leader", "1 on the node that leads.")
-	descApplied   = describe("raft_applied_index", "Index of the state that people see on this node.")
-	descCommitted = describe("raft_commit_index", "Highest index known to be agreed on.")
-	descQuorum    = describe("raft_quorum", "1 while a majority is in reach.")
-	descPeerLag   = describe("raft_peer_lag_entries", "Entries a node is behind what is agreed on.", "peer", "name")
+	descApplied   = describe("raft_applied_index", "Index of the last entry applied on this node.")
+	descCommitted = describe("raft_commit_index", "Highest index known to be committed.")
+	descQuorum    = describe("raft_quorum", "1 while a majority is reachable.")
+	descPeerLag   = describe("raft_peer_lag_entries", "Entries that a peer is behind the commit index.", "peer", "name")
 	descPeerTrip  = describe("raft_peer_round_trip_seconds", "How long a node takes to answer.", "peer", "name")
-	descPeerClock = describe("raft_peer_clock_offset_seconds", "A node's clock less the one of this node.", "peer", "name")
+	descPeerClock = describe("raft_peer_clock_offset_seconds", "A peer's clock minus this node's.", "peer", "name")
 	descPeerThere = describe("raft_peer_reachable", "1 while a node answers.", "peer", "name")
-	descCommit    = describe("commit_seconds", "How long commands proposed on this node took until they were agreed on and applied.")
-	descFsync     = describe("fsync_seconds", "How long a write of the log took with its fsync.")
-	descProgress  = describe("progress_entries_total", "Entries with progress of installs that this node gave to the log.")
+	descCommit    = describe("commit_seconds", "Time to commit and apply commands proposed on this node.")
+	descFsync     = describe("fsync_seconds", "Time to write and fsync the log.")
+	descProgress  = describe("progress_entries_total", "Install progress entries proposed by this node.")
 	descWatchers  = describe("feed_watchers", "Dashboards and scripts that follow the feed on this node.")
-	descFeedLag   = describe("feed_lag", "Changes that the slowest of those who follow the feed has not been told yet.")
+	descFeedLag   = describe("feed_lag", "Changes not yet sent to the slowest watcher.")
 	descMachines  = describe("machines", "Machines by phase.", "phase")
 	descTasks     = describe("tasks", "Tasks by status.", "status")
-	descTransfers = describe("boot_transfers", "Kernels and initramfs on their way to machines, and those that wait for their turn.", "state")
-	descNetboot   = describe("netboot_events_total", "What was heard and answered on the networks this node boots machines on.", "event")
+	descTransfers = describe("boot_transfers", "Running and queued transfers of kernels and initramfs.", "state")
+	descNetboot   = describe("netboot_events_total", "Requests and replies on this node's boot networks.", "event")
 )
 
-// Describe names all that Collect may tell.
+// Describe implements prometheus.Collector.
 func (f figures) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{descBuild, descTerm, descLeads, descApplied, descCommitted, descQuorum,
 		descPeerLag, descPeerTrip, descPeerClock, descPeerThere, descCommit, descFsync, descProgress,
@@ -68,7 +68,7 @@ func (f figures) Describe(out chan<- *prometheus.Desc) {
 	}
 }
 
-// Collect tells how things are now.
+// Collect implements prometheus.Collector.
 func (f figures) Collect(out chan<- prometheus.Metric) {
 	cfg := f.hub.cfg.API
 	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
@@ -141,8 +141,8 @@ func histogram(d *prometheus.Desc, h consensus.Histogram) prometheus.Metric {
 	return valid(d)(prometheus.NewConstHistogram(d, h.Count, h.Sum, buckets))
 }
 
-// valid turns a figure that cannot be told, as one with a name that is no text,
-// into an error of this reading. It may not end the node.
+// valid turns a bad metric, such as one with a label that is not UTF-8, into a scrape error instead of
+// a panic.
 func valid(d *prometheus.Desc) func(prometheus.Metric, error) prometheus.Metric {
 	return func(m prometheus.Metric, err error) prometheus.Metric {
 		if err != nil {

@@ -17,12 +17,11 @@ import (
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self'; " +
 	"base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
 
-// secure is authentication: which names this node answers to, who may change anything,
-// and what a browser is told to be careful about.
+// secure checks the Host header, refuses cross-site writes and sets the security headers.
 func secure(cfg Config, next http.Handler) http.Handler {
 	cross := http.NewCrossOriginProtection()
 	cross.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		api.NewProblem(http.StatusForbidden, "a page of another site asked for this; open this node's own dashboard").WriteTo(w)
+		api.NewProblem(http.StatusForbidden, "cross-site request refused; use this node's own dashboard").WriteTo(w)
 	}))
 	inner := cross.Handler(noForms(next))
 	hosts := make([]string, len(cfg.Hosts))
@@ -36,8 +35,8 @@ func secure(cfg Config, next http.Handler) http.Handler {
 		h.Set("Referrer-Policy", "no-referrer")
 		h.Set("Cross-Origin-Opener-Policy", "same-origin")
 		h.Set("Cross-Origin-Resource-Policy", "same-origin")
-		// A name that is not ours may be a page elsewhere whose name was made to
-		// point here (DNS rebinding); no such page can have an address for a name.
+		// An unknown name may be another site's, pointed at this node (DNS rebinding). An IP address cannot
+		// be.
 		if !ourHost(r.Host, hosts) {
 			api.NewProblem(http.StatusMisdirectedRequest, "this node does not answer to that name; use its address, or add the name to its configuration").WriteTo(w)
 			return
@@ -53,23 +52,22 @@ func secure(cfg Config, next http.Handler) http.Handler {
 	})
 }
 
-// noForms refuses to change anything for what a form could have sent.
+// noForms refuses writes that an HTML form could have sent.
 func noForms(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if writes(r.Method) && formType(r.Header.Get("Content-Type")) {
-			api.NewProblem(http.StatusUnsupportedMediaType, "that is how a form of a page sends; send JSON as application/json, or an image as application/octet-stream").WriteTo(w)
+			api.NewProblem(http.StatusUnsupportedMediaType, "form submissions are not accepted; send JSON as application/json, or an image as application/octet-stream").WriteTo(w)
 			return
 		}
 		next.ServeHTTP(w, r)
 	})
 }
 
-// toTLS answers what came in the clear from another host. A page is shown where it
-// is; what may carry a password or a token is refused, so that whoever sends it
-// finds out that it was sent in the clear.
+// toTLS handles plain HTTP from another host. Pages are redirected. Requests that may carry
+// credentials are refused, so that the sender learns that they were unencrypted.
 func toTLS(w http.ResponseWriter, r *http.Request) {
 	if writes(r.Method) || r.Header.Get("Authorization") != "" {
-		api.NewProblem(http.StatusUpgradeRequired, "this node is reached by https from other hosts; what you sent went over the network in the clear: change the password or the token if there was one in it").WriteTo(w)
+		api.NewProblem(http.StatusUpgradeRequired, "use https to reach this node from other hosts; this request was sent in the clear, so change any password or token it contained").WriteTo(w)
 		return
 	}
 	w.Header().Set("Location", "https://"+r.Host+r.URL.RequestURI())
@@ -80,8 +78,8 @@ func writes(method string) bool {
 	return method != http.MethodGet && method != http.MethodHead && method != http.MethodOptions && method != http.MethodTrace
 }
 
-// formType reports whether a form of any page could send this type without asking
-// (the Fetch standard's CORS-safelisted types).
+// formType reports whether any site can send this type without a preflight (the Fetch standard's
+// CORS-safelisted types).
 func formType(header string) bool {
 	kind, _, _ := mime.ParseMediaType(header)
 	return kind == "text/plain" || kind == "multipart/form-data" || kind == "application/x-www-form-urlencoded"
@@ -101,17 +99,11 @@ func ourHost(host string, hosts []string) bool {
 	return err == nil && (addr.IsLoopback() || len(hosts) == 0)
 }
 
-// ourOrigin reports whether the page that opens a socket is this node's own or
-// one of the origins that were configured. The comparison is exact: no pattern,
-// and a missing origin is none of ours.
-func ourOrigin(r *http.Request, origins []string) bool {
-	origin := r.Header.Get("Origin")
-	if origin == "" {
-		return false
-	}
+// ourOrigin reports whether the Origin header is present and exactly this node's.
+func ourOrigin(r *http.Request) bool {
 	scheme := "http://"
 	if r.TLS != nil {
 		scheme = "https://"
 	}
-	return strings.EqualFold(origin, scheme+r.Host) || slices.Contains(origins, origin)
+	return strings.EqualFold(r.Header.Get("Origin"), scheme+r.Host)
 }

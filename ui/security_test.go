@@ -37,6 +37,11 @@ import (
 // password of every user of these tests.
 const password = "correct horse battery"
 
+// passwordHash is computed once, because hashing is slow by design.
+var passwordHash = sync.OnceValues(func() (fleet.Secret, error) {
+	return auth.New(auth.Config{}).Hash(context.Background(), password)
+})
+
 // house is a dashboard that asks who is there. anna is admin, otto operator, vera viewer.
 type house struct {
 	t    testing.TB
@@ -49,7 +54,7 @@ func newHouse(t testing.TB, change ...func(*Config)) *house {
 	node, u := newUI(t, change...)
 	h := &house{t, node, u}
 	propose(t, node, fleet.PutCluster{Cluster: fleet.Cluster{ID: "clusteroftests", CACert: []byte("ca"), Sealed: []byte("sealed")}})
-	phc, err := u.Auth().Hash(t.Context(), password)
+	phc, err := passwordHash()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -708,7 +713,7 @@ func TestCSRF(t *testing.T) {
 }
 
 func TestSocketHijack(t *testing.T) {
-	h := newHouse(t, func(c *Config) { c.Origins = []string{"https://lpmos.example"} })
+	h := newHouse(t)
 	anna := h.session("anna")
 	upgrade := func(origin ...string) int {
 		return h.status("GET", "/ws", "", append(origin, "Cookie", anna, "Connection", "Upgrade", "Upgrade", "websocket", "Sec-WebSocket-Version", "13", "Sec-WebSocket-Key", "dGhlIHNhbXBsZSBub25jZQ==")...)

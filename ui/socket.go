@@ -17,13 +17,16 @@ import (
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
-// maxIDs is how many tasks, machines or rows one subscription may name.
-const maxIDs = 2000
+const (
+	maxIDs    = 2000     // tasks, machines or rows in one subscription
+	maxFrame  = 32 << 10 // bytes of a frame from a viewer
+	pingEvery = 20 * time.Second
+)
 
 // socket is GET /ws: frames of JSON, one document each (RFC 6455).
 func (h *hub) socket(w http.ResponseWriter, r *http.Request) {
-	if !ourOrigin(r, h.cfg.Origins) {
-		api.NewProblem(http.StatusForbidden, "a page of another site may not open this socket").WriteTo(w)
+	if !ourOrigin(r) {
+		api.NewProblem(http.StatusForbidden, "cross-site WebSocket refused").WriteTo(w)
 		return
 	}
 	since, err := sinceOf(r)
@@ -33,14 +36,14 @@ func (h *hub) socket(w http.ResponseWriter, r *http.Request) {
 	}
 	var conn *websocket.Conn
 	v := h.newViewer(auth.CallerOf(r.Context()), func(ctx context.Context, frame []byte) error {
-		// A frame begun is finished or times out: the library closes a connection
-		// whose write is cancelled, and then no goodbye could be said.
+		// A started frame finishes or times out: cancelling a write makes the library close the connection
+		// without a close frame.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), h.limits.Write)
 		defer cancel()
 		return conn.Write(ctx, websocket.MessageText, frame)
 	})
 	if !h.join(v) {
-		api.NewProblem(http.StatusServiceUnavailable, "too many are looking already; close another dashboard").WriteTo(w)
+		api.NewProblem(http.StatusServiceUnavailable, "too many viewers; close another dashboard").WriteTo(w)
 		return
 	}
 	defer h.leave(v)
@@ -50,12 +53,11 @@ func (h *hub) socket(w http.ResponseWriter, r *http.Request) {
 		return // answered by Accept
 	}
 	defer conn.CloseNow()
-	conn.SetReadLimit(h.limits.FrameBytes)
+	conn.SetReadLimit(maxFrame)
 
 	ctx, cancel := context.WithCancelCause(h.ctx)
 	defer cancel(nil)
-	// The library closes a connection whose read is cancelled, without a word. The
-	// reader goes on until the goodbye has been said.
+	// Cancelling a read also closes the connection, so the reader runs until the close frame is sent.
 	reading, stopReading := context.WithCancel(context.Background())
 	defer stopReading()
 	heard := make(chan struct{})
@@ -63,7 +65,7 @@ func (h *hub) socket(w http.ResponseWriter, r *http.Request) {
 		defer close(heard)
 		cancel(v.listen(reading, conn))
 	}()
-	go keepAlive(ctx, conn, h.limits.KeepAlive, cancel)
+	go keepAlive(ctx, conn, pingEvery, cancel)
 	err = v.run(ctx, since)
 	if cause := context.Cause(ctx); cause != nil {
 		err = cause
@@ -76,7 +78,7 @@ func (h *hub) socket(w http.ResponseWriter, r *http.Request) {
 	<-heard
 }
 
-// statusSignedOut tells the page to ask who is there (codes from 4000 on are ours).
+// statusSignedOut makes the page show the sign-in form (codes from 4000 are for applications).
 const statusSignedOut websocket.StatusCode = 4401
 
 // goodbye is the close code for a reason (RFC 6455 section 7.4.1).
@@ -90,11 +92,11 @@ func goodbye(err error, closing bool) (websocket.StatusCode, string) {
 	case errors.As(err, &bad):
 		return websocket.StatusPolicyViolation, bad.reason
 	default:
-		return websocket.StatusTryAgainLater, "come back with the last index you have seen"
+		return websocket.StatusTryAgainLater, "reconnect with the last index you have seen"
 	}
 }
 
-// keepAlive finds out that a viewer has gone without a word.
+// keepAlive detects a viewer that has disappeared.
 func keepAlive(ctx context.Context, conn *websocket.Conn, every time.Duration, cancel context.CancelCauseFunc) {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
@@ -114,7 +116,7 @@ func keepAlive(ctx context.Context, conn *websocket.Conn, every time.Duration, c
 	}
 }
 
-// badFrame is a frame that is none of ours.
+// badFrame is a protocol error by the viewer.
 type badFrame struct{ reason string }
 
 func (e *badFrame) Error() string { return e.reason }
@@ -127,7 +129,7 @@ func (v *viewer) listen(ctx context.Context, conn *websocket.Conn) error {
 			return err
 		}
 		if kind != websocket.MessageText {
-			return &badFrame{"frames are JSON in text"}
+			return &badFrame{"frames must be JSON text"}
 		}
 		if err := v.hear(frame); err != nil {
 			return err
@@ -148,13 +150,13 @@ func (v *viewer) hear(frame []byte) error {
 		v.reply(api.Frame{Type: api.FramePong, Time: v.hub.cfg.API.Now()})
 	case "subscribe":
 		next := wants{tasks: setOf(sub.Tasks), machines: setOf(sub.Machines), rows: setOf(sub.Rows)}
-		// Whoever wants other things has not been told those yet.
+		// A changed subscription needs a new snapshot.
 		if !sameSet(v.wants.tasks, next.tasks) || !sameSet(v.wants.machines, next.machines) {
 			v.again = true
 		}
 		v.wants = next
 		v.poke()
-		v.hub.auth().Used(v.caller) // somebody scrolls
+		v.hub.auth().Used(v.caller) // scrolling counts as activity
 	default:
 		v.reply(api.Frame{Type: api.FrameError, Time: v.hub.cfg.API.Now(), Text: "frames are of type subscribe or ping"})
 	}
@@ -172,15 +174,14 @@ func (v *viewer) reply(f api.Frame) {
 	v.poke()
 }
 
-// parseSubscribe reads a frame of a viewer. Fields not known here are let pass:
-// a newer page may say more.
+// parseSubscribe parses a viewer's frame. Unknown fields are ignored, as a newer page may send more.
 func parseSubscribe(frame []byte) (api.Subscribe, error) {
 	var sub api.Subscribe
 	if err := api.CheckJSON(frame); err != nil {
-		return sub, &badFrame{"that frame is not the JSON we take"}
+		return sub, &badFrame{"the frame is not valid JSON"}
 	}
 	if err := json.Unmarshal(frame, &sub); err != nil {
-		return sub, &badFrame{"that frame is no object with a type"}
+		return sub, &badFrame{"the frame is not an object with a type"}
 	}
 	if len(sub.Tasks) > maxIDs || len(sub.Machines) > maxIDs || len(sub.Rows) > maxIDs {
 		return sub, &badFrame{fmt.Sprintf("a subscription names at most %d ids", maxIDs)}

@@ -91,6 +91,7 @@ func propose(t testing.TB, n *apitest.Node, body fleet.Body) {
 }
 
 func TestSnapshotFirstThenWhatChanges(t *testing.T) {
+	t.Parallel()
 	node, _, c, _ := newNode(t)
 	e := look(t, c, 0)
 	snap := e.snapshot()
@@ -130,6 +131,7 @@ func TestSnapshotFirstThenWhatChanges(t *testing.T) {
 // TestResumeMissesNothing: whoever comes back hears each change that was made
 // meanwhile, in order, and none from before.
 func TestResumeMissesNothing(t *testing.T) {
+	t.Parallel()
 	node, _, c, _ := newNode(t)
 	e := look(t, c, 0)
 	since := e.snapshot().Index
@@ -174,6 +176,7 @@ func TestResumeMissesNothing(t *testing.T) {
 }
 
 func TestTooOldGetsASnapshot(t *testing.T) {
+	t.Parallel()
 	node, _, c, _ := newNode(t)
 	for range 1100 {
 		propose(t, node, fleet.PutNode{Node: fleet.Node{ID: "n-1", Name: "n1", RegionID: "dc1"}})
@@ -186,6 +189,7 @@ func TestTooOldGetsASnapshot(t *testing.T) {
 // TestProgressIsConflated: of a thousand values the viewer is told few, and the
 // last of them.
 func TestProgressIsConflated(t *testing.T) {
+	t.Parallel()
 	node, _, c, _ := newNode(t)
 	e := look(t, c, 0)
 	e.snapshot()
@@ -223,6 +227,7 @@ func TestProgressIsConflated(t *testing.T) {
 
 // TestRowsOnTheScreenComeFirst: the others come at the slow pace.
 func TestRowsOnTheScreenComeFirst(t *testing.T) {
+	t.Parallel()
 	node, _, c, _ := newNode(t, func(c *Config) { c.Limits.Fast, c.Limits.Slow = 20*time.Millisecond, 24*time.Hour })
 	e := look(t, c, 0)
 	e.snapshot()
@@ -255,6 +260,7 @@ func synced(t *testing.T, e eye) {
 }
 
 func TestSubscribedToOneTask(t *testing.T) {
+	t.Parallel()
 	node, _, c, _ := newNode(t)
 	e := look(t, c, 0)
 	e.snapshot()
@@ -277,6 +283,7 @@ func TestSubscribedToOneTask(t *testing.T) {
 
 // TestLostIsToldWithoutAnEvent: silence changes a machine, and so does its end.
 func TestLostIsToldWithoutAnEvent(t *testing.T) {
+	t.Parallel()
 	node, _, c, _ := newNode(t, func(c *Config) { c.Limits.Slow = 20 * time.Millisecond; c.Limits.Fast = 10 * time.Millisecond })
 	e := look(t, c, 0)
 	e.snapshot()
@@ -303,6 +310,7 @@ func TestLostIsToldWithoutAnEvent(t *testing.T) {
 
 // TestEventsOverPlainHTTP: the same frames, for a script with curl.
 func TestEventsOverPlainHTTP(t *testing.T) {
+	t.Parallel()
 	node, _, _, url := newNode(t)
 	res, err := http.Get(url + "/api/v1/events")
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 // A machine that stands changes no state that is agreed on: viewers are told by the
 // pulse, when it begins and when it ends, of machines and of tasks that wait for one.
 func TestStallsAreTold(t *testing.T) {
+	t.Parallel()
 	node, u := newUI(t)
 	const known, expected = "52:54:00:12:00:03", "52:54:00:12:00:77"
 	propose(t, node, fleet.CreateTask{ID: "t-99", RegionID: "dc1", TargetMAC: expected, PhoneToken: "x", Spec: fleet.Spec{OSType: "tiny"}})

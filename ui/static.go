@@ -2,16 +2,17 @@ package ui
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"crypto/sha256"
 	"embed"
 	"encoding/hex"
 	"fmt"
 	"io/fs"
-	"mime"
 	"net/http"
 	"path"
 	"strings"
+	"time"
 
 	"github.com/lpmos/lpmos/ui/api"
 )
@@ -19,7 +20,7 @@ import (
 //go:embed static/*.html static/*.js static/*.css static/*.svg
 var embedded embed.FS
 
-// Static is the dashboard as it was when the binary was made.
+// Static returns the embedded dashboard.
 func Static() fs.FS {
 	sub, err := fs.Sub(embedded, "static")
 	if err != nil {
@@ -33,7 +34,7 @@ type file struct {
 	kind string // content type
 	etag string
 	body []byte
-	gzip []byte // nil if packing does not pay
+	gzip []byte // nil if compression saves too little
 }
 
 // static serves files by their exact names. There are no directories.
@@ -68,12 +69,9 @@ func readStatic(fsys fs.FS, name string) (*file, error) {
 		return nil, err
 	}
 	sum := sha256.Sum256(body)
-	f := &file{kind: contentType(name), etag: hex.EncodeToString(sum[:12]), body: body}
+	f := &file{kind: cmp.Or(contentTypes[path.Ext(name)], "application/octet-stream"), etag: hex.EncodeToString(sum[:12]), body: body}
 	var packed bytes.Buffer
-	z, err := gzip.NewWriterLevel(&packed, gzip.BestCompression)
-	if err != nil {
-		return nil, err
-	}
+	z := gzip.NewWriter(&packed)
 	if _, err := z.Write(body); err != nil {
 		return nil, err
 	}
@@ -86,26 +84,12 @@ func readStatic(fsys fs.FS, name string) (*file, error) {
 	return f, nil
 }
 
-// contentType goes by the name. The few kinds we have are named here, so that a
-// host's own list of types cannot turn a module into text.
-func contentType(name string) string {
-	switch ext := path.Ext(name); ext {
-	case ".html":
-		return "text/html; charset=utf-8"
-	case ".js", ".mjs":
-		return "text/javascript; charset=utf-8"
-	case ".css":
-		return "text/css; charset=utf-8"
-	case ".svg":
-		return "image/svg+xml"
-	case ".json":
-		return "application/json"
-	default:
-		if t := mime.TypeByExtension(ext); t != "" {
-			return t
-		}
-		return "application/octet-stream"
-	}
+// contentTypes is used instead of the host's MIME table, which could turn a module into text.
+var contentTypes = map[string]string{
+	".html": "text/html; charset=utf-8",
+	".js":   "text/javascript; charset=utf-8",
+	".css":  "text/css; charset=utf-8",
+	".svg":  "image/svg+xml",
 }
 
 // find gives the file of a URL path, or nil.
@@ -127,12 +111,12 @@ func (s *static) find(urlPath string) *file {
 	return f
 }
 
-// readOnly refuses what would change what can only be read.
+// readOnly answers 405 to writes.
 type readOnly struct{}
 
 func (readOnly) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Allow", "GET, HEAD")
-	api.NewProblem(http.StatusMethodNotAllowed, "this can only be read").WriteTo(w)
+	api.NewProblem(http.StatusMethodNotAllowed, "this resource is read-only").WriteTo(w)
 }
 
 func (s *static) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -142,7 +126,7 @@ func (s *static) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	f := s.find(r.URL.Path)
 	if f == nil {
-		http.Error(w, "there is no such page", http.StatusNotFound)
+		http.Error(w, "page not found", http.StatusNotFound)
 		return
 	}
 	h := w.Header()
@@ -155,21 +139,10 @@ func (s *static) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	h.Set("ETag", tag)
-	// Kept by the browser, asked about each time: a new version of the node is
-	// seen at the next load.
+	// Browsers revalidate each time, so an upgrade shows at the next load.
 	h.Set("Cache-Control", "no-cache")
-	if matches(r.Header.Get("If-None-Match"), tag) {
-		h.Del("Content-Encoding")
-		w.WriteHeader(http.StatusNotModified)
-		return
-	}
 	h.Set("Content-Type", f.kind)
-	h.Set("Content-Length", fmt.Sprint(len(body)))
-	if r.Method == http.MethodHead {
-		return
-	}
-	// An error here means that nobody reads the answer any more.
-	_, _ = w.Write(body)
+	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(body))
 }
 
 // takesGzip reads Accept-Encoding (RFC 9110 section 12.5.3) as far as gzip goes.
@@ -179,17 +152,6 @@ func takesGzip(accept string) bool {
 		if strings.EqualFold(strings.TrimSpace(coding), "gzip") {
 			q := strings.ReplaceAll(params, " ", "")
 			return q != "q=0" && q != "q=0.0" && q != "q=0.00" && q != "q=0.000"
-		}
-	}
-	return false
-}
-
-// matches reads If-None-Match (RFC 9110 section 13.1.2).
-func matches(header, tag string) bool {
-	for part := range strings.SplitSeq(header, ",") {
-		part = strings.TrimPrefix(strings.TrimSpace(part), "W/")
-		if part == tag || part == "*" {
-			return true
 		}
 	}
 	return false

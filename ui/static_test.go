@@ -27,6 +27,7 @@ var (
 // TestFirstLoadIsSmall walks from the page to everything that it and its modules
 // name, as a browser does, and adds up what is sent.
 func TestFirstLoadIsSmall(t *testing.T) {
+	t.Parallel()
 	_, u := newUI(t, func(c *Config) { c.Static = Static() })
 	loaded := map[string]int{}
 	load(t, u, "/", loaded)
@@ -87,6 +88,7 @@ func body(t *testing.T, u *UI, name, encoding string) []byte {
 }
 
 func TestPageBuildsNoMarkupFromStrings(t *testing.T) {
+	t.Parallel()
 	for name, text := range scripts(t) {
 		for _, never := range []string{"innerHTML", "outerHTML", "insertAdjacentHTML", "document.write", "eval(", "new Function", "createContextualFragment", "srcdoc"} {
 			if strings.Contains(text, never) {

@@ -55,6 +55,7 @@ func get(u http.Handler, method, path string, header ...string) *http.Response {
 }
 
 func TestEveryAnswerTellsTheBrowserToBeCareful(t *testing.T) {
+	t.Parallel()
 	_, u := newUI(t)
 	for _, path := range []string{"/", "/main.js", "/api/v1/health", "/nothing", "/openapi.json", "/ws"} {
 		h := get(u, "GET", path).Header
@@ -72,6 +73,7 @@ func TestEveryAnswerTellsTheBrowserToBeCareful(t *testing.T) {
 }
 
 func TestHosts(t *testing.T) {
+	t.Parallel()
 	_, free := newUI(t)
 	_, bound := newUI(t, func(c *Config) { c.Hosts = []string{"lpmos.example", "10.77.0.1"} })
 	for _, c := range []struct {
@@ -93,6 +95,7 @@ func TestHosts(t *testing.T) {
 }
 
 func TestPagesOfOtherSitesChangeNothing(t *testing.T) {
+	t.Parallel()
 	node, u := newUI(t)
 	before := node.Cluster
 	for _, header := range [][]string{
@@ -115,22 +118,22 @@ func TestPagesOfOtherSitesChangeNothing(t *testing.T) {
 }
 
 func TestSocketIsForOurPagesAlone(t *testing.T) {
-	_, u := newUI(t, func(c *Config) { c.Origins = []string{"https://lpmos.example"} })
+	t.Parallel()
+	_, u := newUI(t)
 	for _, origin := range []string{"https://evil.example", "null", "https://127.0.0.1.evil", "http://127.0.0.1:8081", "https://127.0.0.1:8080", "http://127.0.0.1:8080.evil.example", "https://x.lpmos.example", ""} {
 		res := get(u, "GET", "/ws", "Origin", origin, "Connection", "Upgrade", "Upgrade", "websocket", "Sec-WebSocket-Version", "13", "Sec-WebSocket-Key", "dGhlIHNhbXBsZSBub25jZQ==")
 		if res.StatusCode != 403 {
 			t.Errorf("origin %q was answered %d", origin, res.StatusCode)
 		}
 	}
-	// Ours get past authentication; that it is no real connection is another matter.
-	for _, origin := range []string{"http://127.0.0.1:8080", "https://lpmos.example"} {
-		if res := get(u, "GET", "/ws", "Origin", origin); res.StatusCode != http.StatusUpgradeRequired {
-			t.Errorf("origin %q was answered %d", origin, res.StatusCode)
-		}
+	// Our own passes the check, and fails only because it is not a real upgrade.
+	if res := get(u, "GET", "/ws", "Origin", "http://127.0.0.1:8080"); res.StatusCode != http.StatusUpgradeRequired {
+		t.Errorf("our own origin was answered %d", res.StatusCode)
 	}
 }
 
 func TestStaticFiles(t *testing.T) {
+	t.Parallel()
 	_, u := newUI(t)
 	res := get(u, "GET", "/", "Accept-Encoding", "br, gzip;q=0.8")
 	if res.StatusCode != 200 || res.Header.Get("Content-Encoding") != "gzip" || res.Header.Get("Content-Type") != "text/html; charset=utf-8" {
@@ -174,6 +177,7 @@ func TestStaticFiles(t *testing.T) {
 }
 
 func TestFilesAreReadAnewWhileTheyAreEdited(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	write := func(name, text string) {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
@@ -208,6 +212,7 @@ func TestFilesAreReadAnewWhileTheyAreEdited(t *testing.T) {
 
 // TestEmbeddedPageIsWhole: every file that the page names is in the binary.
 func TestEmbeddedPageIsWhole(t *testing.T) {
+	t.Parallel()
 	files := Static()
 	page, err := fs.ReadFile(files, "index.html")
 	if err != nil {

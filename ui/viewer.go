@@ -20,14 +20,14 @@ import (
 // maxSightings is how many events wait for a viewer; the oldest go first.
 const maxSightings = 50
 
-// viewer is one who looks. Events are queued in as they come and leave as
-// frames at the viewer's own pace: of each thing only the newest is kept.
+// viewer is one client of the feed. Events are queued as they come and sent as fast as it reads; only
+// the newest event of each thing is kept.
 type viewer struct {
 	hub    *hub
 	caller auth.Caller
 	send   func(ctx context.Context, frame []byte) error
 
-	wake chan struct{} // something has to be told at once
+	wake chan struct{} // something has to be sent at once
 
 	mu        sync.Mutex
 	changes   map[thing]change
@@ -40,11 +40,11 @@ type viewer struct {
 	replies   []api.Frame
 	err       error // the feed has ended
 
-	// Touched by run alone.
+	// Used only by run.
 	stats    api.Stats
 	lost     map[string]string
 	cluster  clusterSent
-	complete uint64 // everything up to this index was told
+	complete uint64 // everything up to this index was sent
 }
 
 // thing is what a change is about.
@@ -53,11 +53,11 @@ type thing struct {
 	id   string
 }
 
-// change is the newest event of a thing that was not told yet.
+// change is the newest unsent event of a thing.
 type change struct {
 	event fleet.Event
 	order uint64 // in which the events came
-	// created stays until it is told, whatever happens to the task meanwhile.
+	// created stays set until it is sent, whatever happens to the task meanwhile.
 	created bool
 }
 
@@ -85,15 +85,14 @@ func (v *viewer) poke() {
 	}
 }
 
-// waiting is how many changes have not been told yet.
+// waiting counts the unsent changes.
 func (v *viewer) waiting() int {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return len(v.changes)
 }
 
-// run tells the viewer everything from since on, or from a snapshot, until the
-// context ends or the viewer cannot be told. The error says why it ended.
+// run sends everything after since, or from a snapshot, until the context ends or a write fails.
 func (v *viewer) run(ctx context.Context, since *uint64) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -132,7 +131,7 @@ func (v *viewer) run(ctx context.Context, since *uint64) error {
 			if all {
 				slow = now
 			}
-			// A session may end by the clock alone, of which there is no event.
+			// A session can expire without an event.
 			if all && !v.hub.auth().StillValid(v.caller) {
 				return errSignedOut
 			}
@@ -164,8 +163,8 @@ func (v *viewer) begin(ctx context.Context, since *uint64) (api.Watcher, error) 
 	return w, nil
 }
 
-// resume says so, and tells how far the installs are: progress that was missed is
-// not among the events.
+// resume confirms the resume and queues the progress of all installs, which the kept events do not
+// include.
 func (v *viewer) resume(ctx context.Context, since uint64) error {
 	v.complete = since
 	p := v.hub.api.Picture()
@@ -202,8 +201,8 @@ func (v *viewer) sendFrame(ctx context.Context, f api.Frame) error {
 	return v.send(ctx, b)
 }
 
-// drain pours events in until the watcher ends. It never waits for the viewer,
-// so the watcher is not cut because a browser is slow.
+// drain queues events until the watcher ends. It never waits for the viewer, so a slow browser does
+// not get the watcher dropped.
 func (v *viewer) drain(ctx context.Context, w api.Watcher) {
 	for {
 		events, err := w.Next(ctx)
@@ -229,7 +228,7 @@ func (v *viewer) drain(ctx context.Context, w api.Watcher) {
 // errSignedOut ends a viewer whose session has ended.
 var errSignedOut = errors.New("the session has ended")
 
-// ofPeople reports whether somebody may have been let in or sent away.
+// ofPeople reports whether an event may change someone's access.
 func ofPeople(e fleet.Event) bool {
 	switch e.Type {
 	case fleet.EventUser, fleet.EventUserDeleted, fleet.EventSessionEnded, fleet.EventAPIToken, fleet.EventAPITokenDeleted:
@@ -238,7 +237,7 @@ func ofPeople(e fleet.Event) bool {
 	return false
 }
 
-// enqueue keeps what is new in an event. v.mu is held.
+// enqueue queues an event. v.mu is held.
 func (v *viewer) enqueue(e fleet.Event) {
 	var k thing
 	switch e.Type {
@@ -256,7 +255,7 @@ func (v *viewer) enqueue(e fleet.Event) {
 	case fleet.EventNode, fleet.EventNodeDeleted:
 		k = thing{'n', e.ID}
 	case fleet.EventAudit:
-		k = thing{'a', strconv.FormatUint(v.queued, 10)} // none takes another's place
+		k = thing{'a', strconv.FormatUint(v.queued, 10)} // never coalesced
 	default:
 		return
 	}
@@ -264,7 +263,7 @@ func (v *viewer) enqueue(e fleet.Event) {
 		return
 	}
 	if k.kind == 't' {
-		delete(v.progress, e.TaskID) // the task tells it
+		delete(v.progress, e.TaskID) // the task's frame includes it
 	}
 	old, waiting := v.changes[k]
 	v.queued++
@@ -312,7 +311,7 @@ func (v *viewer) sendChanges(ctx context.Context) error {
 	return nil
 }
 
-// frames draws changes as things are now.
+// frames builds the frames for changes from the current state.
 func (v *viewer) frames(changes []change) []api.Frame {
 	if len(changes) == 0 {
 		return nil
@@ -340,7 +339,7 @@ func (v *viewer) frames(changes []change) []api.Frame {
 			f.Node = e.Node
 		default:
 			if d.task == nil && d.machine == nil {
-				continue // deleted since; that is told next
+				continue // deleted since; that event follows
 			}
 			if d.task != nil && e.Type != fleet.EventMachine && e.Type != fleet.EventHardware {
 				t := present.Task(d.task, d.machine)
@@ -356,7 +355,7 @@ func (v *viewer) frames(changes []change) []api.Frame {
 	return out
 }
 
-// pair is what a change is drawn from.
+// pair is the state that a frame is built from.
 type pair struct {
 	task    *fleet.Task // the event's
 	machine *fleet.Machine

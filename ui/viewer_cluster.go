@@ -8,18 +8,17 @@ import (
 	"github.com/lpmos/lpmos/ui/api"
 )
 
-// figuresEvery is how many times the slow interval figures of the cluster wait
-// that change all the time, such as round trips. What people act on is told in
-// the next one.
+// figuresEvery is the number of slow intervals between updates of figures that change constantly, such
+// as round trips. Other changes are sent in the next interval.
 const figuresEvery = 5
 
-// clusterSent is what a viewer was last told of the cluster.
+// clusterSent is the cluster view that a viewer was last sent.
 type clusterSent struct {
 	view *api.ClusterView // without its figures
-	beat int              // slow intervals since figures were told
+	beat int              // slow intervals since figures were sent
 }
 
-// news reports whether the viewer has to be told, and takes it that it then is.
+// news reports whether the view has to be sent, and if so records it as sent.
 func (c *clusterSent) news(now *api.ClusterView) bool {
 	if now == nil {
 		return false
@@ -39,7 +38,7 @@ func withoutFigures(v api.ClusterView) api.ClusterView {
 	members := make([]api.Member, len(v.Members))
 	for i, m := range v.Members {
 		m.Applied, m.Lag, m.RoundTrip, m.SeenAt = 0, 0, 0, time.Time{}
-		m.Warnings = nil // of what is here already, with figures in the words
+		m.Warnings = nil // derived from the other fields, and they contain figures
 		m.ClockOff = math.Round(m.ClockOff)
 		m.Described.FreeBytes = 0
 		members[i] = m

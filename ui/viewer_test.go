@@ -18,6 +18,7 @@ import (
 
 // TestSlowViewerIsCut: one who does not read holds up nobody, and is sent away.
 func TestSlowViewerIsCut(t *testing.T) {
+	t.Parallel()
 	node, u, c, url := newNode(t, func(c *Config) { c.Limits.Write = 100 * time.Millisecond })
 	quick := look(t, c, 0)
 	quick.snapshot()
@@ -46,6 +47,7 @@ func TestSlowViewerIsCut(t *testing.T) {
 }
 
 func TestTooManyViewersAreTurnedAway(t *testing.T) {
+	t.Parallel()
 	_, _, c, _ := newNode(t, func(c *Config) { c.Limits.Viewers = 1 })
 	look(t, c, 0).snapshot()
 	if _, err := c.Watch(t.Context(), 0); client.StatusOf(err) != http.StatusServiceUnavailable {
@@ -54,6 +56,7 @@ func TestTooManyViewersAreTurnedAway(t *testing.T) {
 }
 
 func TestBadFramesEndTheConnection(t *testing.T) {
+	t.Parallel()
 	_, _, c, url := newNode(t)
 	for name, frame := range map[string]string{
 		"no JSON": "hello", "an array": "[]", "deep": strings.Repeat("[", 1000), "twice": `{"type":"ping","type":"subscribe"}`, "wrong type": `{"type":"subscribe","rows":"m-1"}`,
@@ -87,6 +90,7 @@ func TestBadFramesEndTheConnection(t *testing.T) {
 }
 
 func TestStoppingNodeSaysGoodbye(t *testing.T) {
+	t.Parallel()
 	node, u, _, url := newNode(t)
 	conn, _, err := websocket.Dial(t.Context(), url+"/ws", &websocket.DialOptions{HTTPHeader: http.Header{"Origin": {url}}})
 	if err != nil {

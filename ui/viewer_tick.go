@@ -11,10 +11,10 @@ import (
 	"github.com/lpmos/lpmos/ui/api"
 )
 
-// sendTick sends what may wait: progress of the rows on the screen, and if all,
-// of the others too, with the counts and who is lost.
+// sendTick sends the throttled updates: progress of the visible rows and, if all is set, of the others
+// too, with the counts and lost machines.
 func (v *viewer) sendTick(ctx context.Context, all bool) error {
-	// Changes first, so that no progress is told of a task not heard of.
+	// Changes go first, so that progress never refers to an unknown task.
 	if err := v.sendChanges(ctx); err != nil {
 		return err
 	}
@@ -39,7 +39,7 @@ func (v *viewer) sendTick(ctx context.Context, all bool) error {
 	return v.sendPulse(ctx)
 }
 
-// due takes out what is to be told now.
+// due takes the updates to send now.
 func (v *viewer) due(all bool) (progress []*fleet.Task, seen []api.Sighting, importing []api.ImportProgress) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -55,9 +55,8 @@ func (v *viewer) due(all bool) (progress []*fleet.Task, seen []api.Sighting, imp
 	return progress, seen, importing
 }
 
-// sendProgress sends the newest progress of tasks: one by itself, several in one
-// frame. The index is that of the changes told before: progress needs none of
-// its own, since a viewer that resumes is told where every install is.
+// sendProgress sends the latest progress of tasks, batched if there are several. It needs no index of
+// its own, because a resuming viewer gets the progress of every install.
 func (v *viewer) sendProgress(ctx context.Context, tasks []*fleet.Task) error {
 	if len(tasks) == 0 {
 		return nil
@@ -65,7 +64,7 @@ func (v *viewer) sendProgress(ctx context.Context, tasks []*fleet.Task) error {
 	present := v.hub.api.Presenter()
 	items := make([]api.ProgressItem, 0, len(tasks))
 	for _, t := range tasks {
-		// Asked for again here: what the log says may be behind what was told.
+		// Look it up again: the log may be behind what was already sent.
 		p := present.Progress(t)
 		phase, text := api.TaskPhase(t, p)
 		items = append(items, api.ProgressItem{TaskID: t.ID, MachineID: t.MachineID, Progress: p, Phase: phase, PhaseText: text})
@@ -79,8 +78,7 @@ func (v *viewer) sendProgress(ctx context.Context, tasks []*fleet.Task) error {
 	return v.sendFrame(ctx, f)
 }
 
-// sendPulse sends the counts and the cluster if they are others now, and the
-// machines that were lost or found.
+// sendPulse sends the counts and the cluster if they changed, and machines that were lost or found.
 func (v *viewer) sendPulse(ctx context.Context) error {
 	p := v.hub.pulse()
 	before, after := v.stats, p.stats
@@ -129,7 +127,7 @@ func movedBy(id string) change {
 	return change{event: fleet.Event{Type: fleet.EventMachine, MachineID: id}}
 }
 
-// wanted says whether the viewer has asked for what a pulse has moved.
+// wanted reports whether the viewer has subscribed to a frame's subject.
 func (v *viewer) wanted(f api.Frame) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -139,7 +137,7 @@ func (v *viewer) wanted(f api.Frame) bool {
 	return f.Task != nil && v.wants.has(f.TaskID, f.Task.MachineID)
 }
 
-// event keeps what a machine did until the next pace.
+// sighting queues a boot event for the next tick.
 func (v *viewer) sighting(s api.Sighting) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -149,7 +147,7 @@ func (v *viewer) sighting(s api.Sighting) {
 	v.seen = append(v.seen, s)
 }
 
-// imports keeps how far an import is until the next pace.
+// imports queues an import's progress for the next tick.
 func (v *viewer) imports(p api.ImportProgress) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

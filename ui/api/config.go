@@ -36,17 +36,16 @@ type Watcher interface {
 	Close()
 }
 
-// Images is the node's store of OS images. A *Problem or *fleet.Error is told as
-// it is; any other error of an import is told as the fault of the image (400).
+// Images is the node's store of OS images. A *Problem or *fleet.Error is passed on unchanged; any
+// other import error is blamed on the image (400).
 type Images interface {
 	// Import reads a disk image, packed or not, to its end. On an error nothing
 	// is kept.
 	Import(ctx context.Context, r io.Reader, opts ImportOptions) (ImportedImage, error)
 	// ImportFile keeps a file as it is, whatever it holds.
 	ImportFile(ctx context.Context, r io.Reader, opts ImportOptions) (digest string, size uint64, err error)
-	// SignedBy is who has signed the EFI program that was kept as a file of that size. It is
-	// empty for what nobody has signed, is no such program or is not here; and, where arch
-	// (GOARCH) is given, for a program of another processor.
+	// SignedBy returns the signers of a stored EFI program. It is empty if the file is unsigned, missing,
+	// not an EFI program or, when arch (GOARCH) is given, for another architecture.
 	SignedBy(ctx context.Context, digest string, size uint64, arch string) []string
 	// Fetch imports what a URL gives.
 	Fetch(ctx context.Context, url string, opts ImportOptions) (ImportedImage, error)
@@ -63,11 +62,11 @@ type ImportOptions struct {
 	// Sums, for Fetch, is the address of a list that has the digest of the file, or
 	// BesideImage.
 	Sums string
-	// FileBytes is how much will come, or 0 if nobody knows.
+	// FileBytes is the expected size, or 0 if unknown.
 	FileBytes uint64
-	// MaxBytes is how much is taken, for ImportFile; 0 for as much as an image.
+	// MaxBytes limits ImportFile; 0 means the limit for images.
 	MaxBytes uint64
-	// Progress, if set, is called as bytes arrive; total is 0 if nobody knows.
+	// Progress, if set, is called as data arrives; total is 0 if unknown.
 	Progress func(read, total uint64)
 }
 
@@ -81,7 +80,7 @@ type ImportedImage struct {
 	Facts       *wire.ImageFacts
 }
 
-// Events is what machines did on the wire, from netboot.
+// Sightings is the log of boot events, from netboot.
 type Sightings interface {
 	// Of returns what is remembered of one hardware address, oldest first.
 	Of(mac string) []Sighting
@@ -91,72 +90,70 @@ type Sightings interface {
 	Subscribe(f func(Sighting)) (cancel func())
 	// Counters since the start, by name.
 	Counters() map[string]uint64
-	// Transfers is how the boot files over HTTP stand now.
+	// Transfers counts the current HTTP transfers of boot files.
 	Transfers() Transfers
 	// Interfaces the node boots machines on.
 	Interfaces() []Interface
 	// Alarms is what is wrong on their networks now, in sentences.
 	Alarms() []string
-	// Stall is why the machine with a hardware address does not go on; nil if it does.
+	// Stall returns why the machine with this MAC is stalled, or nil.
 	Stall(mac string) *Stall
-	// OnWire are the machines that were seen last, up to n, newest first, and those
-	// that do not go on.
+	// OnWire returns up to n recently seen machines, newest first, and all stalled ones.
 	OnWire(n int) []OnWire
 }
 
-// Leases are the addresses this node lends to machines the fleet does not know.
+// Leases are the addresses that this node leases to unknown clients.
 type Leases interface {
-	// Leases are all in the node's book, those that have ended, too.
+	// Leases returns all of them, including expired ones.
 	Leases() []Lease
-	// Release ends a lease or the rest of an address, and says what it was; false if
-	// there is none.
+	// Release ends a lease or a hold and returns it; false if there is none.
 	Release(addr netip.Addr) (Lease, bool, error)
-	// Objection says what the node knows against giving an address to a machine, in
-	// words that follow the address; empty if that is nothing.
+	// Objection says why a machine cannot have an address, as a phrase that follows the address; empty if
+	// it can.
 	Objection(addr netip.Addr, macs, ids []string) string
 }
 
-// Sighting is one thing a machine did on the wire.
+// Sighting is a boot event.
 type Sighting struct {
 	At    time.Time `json:"at"`
 	MAC   string    `json:"mac"`
 	Kind  string    `json:"kind"`
 	Text  string    `json:"text"` // a sentence
-	Step  string    `json:"step,omitempty" doc:"How far it shows the machine to be: offer, ack, asked, served, stopped, missing, script, stalled, goes-on and others"`
-	Stage string    `json:"stage,omitempty" doc:"What asked: pxe, http, ipxe or system"`
+	Step  string    `json:"step,omitempty" doc:"The boot step: offer, ack, asked, served, stopped, missing, script, stalled, goes-on and others"`
+	Stage string    `json:"stage,omitempty" doc:"The kind of client: pxe, http, ipxe or system"`
 	File  string    `json:"file,omitempty"`
 	Stall string    `json:"stall,omitempty" doc:"Id of the stall that begins or ends"`
 	Hint  string    `json:"hint,omitempty" doc:"What to do about it"`
-	Node  string    `json:"node,omitempty" doc:"The node that saw it, if that is another"`
+	Node  string    `json:"node,omitempty" doc:"The node that saw it, if not this one"`
 }
 
-// Stall is why a machine does not go on, as far as that can be told from outside.
+// Stall is why a machine makes no progress, as far as the network shows.
 type Stall struct {
-	ID    string    `json:"id" doc:"As loader-silent; docs/not-booting.md has them all"`
+	ID    string    `json:"id" doc:"Such as loader-silent; docs/not-booting.md lists them all"`
 	Text  string    `json:"text" doc:"The reason in a sentence"`
 	Hint  string    `json:"hint" doc:"What to do"`
-	Since time.Time `json:"since" doc:"When it did its last step"`
-	At    time.Time `json:"at" doc:"When it was named"`
-	Node  string    `json:"node,omitempty" doc:"The node that named it, if that is another"`
+	Since time.Time `json:"since" doc:"When the machine last made progress"`
+	At    time.Time `json:"at" doc:"When the stall was detected"`
+	Node  string    `json:"node,omitempty" doc:"The node that detected it, if not this one"`
 }
 
-// OnWire is a machine as the wire shows it, known or not.
+// OnWire is a client seen on the network, known or not.
 type OnWire struct {
 	MAC       string    `json:"mac"`
 	Address   string    `json:"address,omitempty"`
 	MachineID string    `json:"machine_id,omitempty" doc:"If its agent has reported"`
 	Name      string    `json:"name,omitempty"`
 	At        time.Time `json:"at"`
-	Text      string    `json:"text" doc:"The last that it did"`
+	Text      string    `json:"text" doc:"Its last event"`
 	Stall     *Stall    `json:"stall,omitempty"`
-	Node      string    `json:"node,omitempty" doc:"The node that saw it, if that is another"`
+	Node      string    `json:"node,omitempty" doc:"The node that saw it, if not this one"`
 }
 
-// Transfers is how the kernels and initramfs that machines boot from stand now.
+// Transfers counts the kernels and initramfs being sent.
 type Transfers struct {
-	Places  int `json:"places" doc:"So many are sent at once"`
+	Places  int `json:"places" doc:"Maximum number of concurrent transfers"`
 	Running int `json:"running"`
-	Waiting int `json:"waiting" doc:"For their turn"`
+	Waiting int `json:"waiting" doc:"Queued transfers"`
 }
 
 // Interface is a network the node boots machines on.
@@ -165,7 +162,7 @@ type Interface struct {
 	Mode    string `json:"mode"` // "dhcp", "proxy", "observe" or "off"
 	Address string `json:"address,omitempty"`
 	Range   string `json:"range,omitempty"` // of the addresses given out
-	// BehindRelays is the network, if its machines are not on the wire itself.
+	// BehindRelays is the subnet, if it is reached through DHCP relays.
 	BehindRelays string `json:"behind_relays,omitempty"`
 }
 
@@ -176,17 +173,14 @@ type Contact interface {
 	LastContact(machineID string) time.Time
 }
 
-// Config is what a Server is made of. All but Membership, Leases, OnImport and
-// Logger must be set.
+// Config configures a Server. Membership, Leases, OnImport, Logger and Examine are optional.
 type Config struct {
-	Cluster   Cluster
-	Images    Images
-	Sightings Sightings
-	Contact   Contact
-	// Membership, if set, is who is of the cluster.
+	Cluster    Cluster
+	Images     Images
+	Sightings  Sightings
+	Contact    Contact
 	Membership Membership
-	// Leases, if set, is the node's book of them.
-	Leases Leases
+	Leases     Leases
 
 	Name    string // of this node
 	Region  string // of this node; the region of a task that names none
@@ -196,10 +190,10 @@ type Config struct {
 	NewID    func() string // a task's id: sortable by time, unique
 	NewToken func() string // a secret of 128 bits in hex
 
-	// OnImport, if set, hears how an image import goes.
+	// OnImport receives the progress of image imports.
 	OnImport func(ImportProgress)
 	Logger   *slog.Logger
 
-	// Examine, if set, looks for what keeps machines from booting off this node's host.
+	// Examine checks that this node's host can boot machines.
 	Examine func(context.Context) Examination
 }

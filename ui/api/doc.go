@@ -2,9 +2,8 @@
 // command line: JSON under /api/v1, described by the OpenAPI 3.1 document at
 // /openapi.json, errors as RFC 9457 problems.
 //
-// It holds no rule of its own. A request becomes a command, the fleet's rules
-// answer it, and what the rules refuse is told with the status that fits. What
-// is shown comes from one place too: the Presenter turns the fleet's values into the
-// views that the REST answers and the dashboard's socket share, with the
-// actions a person may take, so that no screen has to know a rule.
+// It has no rules of its own. A request becomes a command, the fleet's rules decide, and a refusal is
+// returned with the matching status. The Presenter builds the views that REST responses and the
+// dashboard's socket share, including the actions allowed, so that no client has to know a rule. Type
+// names are schema names in the OpenAPI document: renaming one breaks generated clients.
 package api

@@ -7,27 +7,26 @@ import (
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
-// Examination is what lpmos doctor finds from inside of a node: the checks in the
-// order of their tree.
+// Examination is the result of the checks of lpmos doctor that a node can run itself, in tree order.
 type Examination struct {
-	Verdict string  `json:"verdict" enum:"ok,warn,fail" doc:"The worst of all"`
+	Verdict string  `json:"verdict" enum:"ok,warn,fail" doc:"The worst verdict of all checks"`
 	Checks  []Check `json:"checks" doc:"The first that failed is the cause"`
 }
 
-// Check is one thing that was looked at.
+// Check is the result of one check.
 type Check struct {
 	ID      string `json:"id"`
-	Of      string `json:"of,omitempty" doc:"Which of several: an interface"`
-	Depth   int    `json:"depth" doc:"How deep in the tree; what is below one that failed is left out"`
+	Of      string `json:"of,omitempty" doc:"What was checked, such as an interface"`
+	Depth   int    `json:"depth" doc:"Depth in the tree; checks below a failed one are skipped"`
 	Verdict string `json:"verdict" enum:"ok,warn,fail,skip"`
 	Reason  string `json:"reason"`
-	Fix     string `json:"fix,omitempty" doc:"The command that mends it, or what to change where"`
+	Fix     string `json:"fix,omitempty" doc:"The command or change that fixes it"`
 }
 
-// getDoctor makes the checks, one request after the other: they measure the disk.
+// getDoctor runs the checks for one request at a time, because they measure the disk.
 func (s *Server) getDoctor(ctx context.Context, _ *struct{}) (*struct{ Body Examination }, error) {
 	if s.cfg.Examine == nil {
-		return nil, NewProblem(http.StatusNotImplemented, "this node cannot look at its host")
+		return nil, NewProblem(http.StatusNotImplemented, "this node cannot check its host")
 	}
 	select {
 	case s.examining <- struct{}{}:
@@ -43,5 +42,5 @@ func (s *Server) getDoctor(ctx context.Context, _ *struct{}) (*struct{ Body Exam
 }
 
 func (s *Server) doctorRoutes() {
-	route(s, http.MethodGet, "/doctor", 200, auth.Operator, "What this node's host lacks to boot machines", s.getDoctor)
+	route(s, http.MethodGet, "/doctor", 200, auth.Operator, "Check that this node's host can boot machines", s.getDoctor)
 }

@@ -13,7 +13,7 @@ func TestTheAuthorityForFirmwareIsShown(t *testing.T) {
 	const path = "/api/v1/cluster/firmware-ca"
 	p.wants(404, "upgrade them first", "oli", "GET", path, "")
 	p.must(fleet.RaiseLevel{Level: 1})
-	p.wants(404, "started with https_boot: cluster", "oli", "GET", path, "")
+	p.wants(404, "start a node with https_boot: cluster", "oli", "GET", path, "")
 	var id string
 	p.node.Cluster.View(func(st *fleet.State) {
 		if c := st.Cluster(); c != nil {

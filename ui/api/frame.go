@@ -7,23 +7,22 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// The types of frames a node sends that are not those of the fleet's events.
+// Frame types other than the fleet's events.
 const (
 	FrameHello         = "hello"
 	FrameSnapshot      = "snapshot"
 	FrameResumed       = "resumed" // in place of a snapshot: what was missed follows
 	FrameProgressBatch = "progress_batch"
 	FrameStats         = "stats"
-	FrameCluster       = "cluster" // how the cluster looks from the node that tells this
+	FrameCluster       = "cluster" // the cluster as the sending node sees it
 	FrameSighting      = "sighting"
 	FrameImport        = "import"
 	FramePong          = "pong"
 	FrameError         = "error"
 )
 
-// Frame is one JSON document on the socket, node to viewer, except for the
-// snapshot. Which fields are set follows from Type. Index is the place in the
-// log up to which the viewer has been told everything: it resumes from there.
+// Frame is one JSON document from node to viewer, other than the snapshot. Type determines which
+// fields are set. The viewer has every change up to Index and resumes from there.
 type Frame struct {
 	Type      string         `json:"type"`
 	Index     uint64         `json:"index,omitempty"`
@@ -44,14 +43,14 @@ type Frame struct {
 
 	Version string          `json:"version,omitempty"` // in hello
 	Who     *Who            `json:"who,omitempty"`     // in hello: the viewer
-	At      time.Time       `json:"at,omitzero"`       // with those up to seen: an event
+	At      time.Time       `json:"at,omitzero"`       // At to Seen describe a boot event
 	MAC     string          `json:"mac,omitempty"`
 	Kind    string          `json:"kind,omitempty"`
 	Text    string          `json:"text,omitempty"` // of an event or error
 	Step    string          `json:"step,omitempty"`
 	Stall   string          `json:"stall,omitempty"`
 	Hint    string          `json:"hint,omitempty"`
-	Seen    string          `json:"seen,omitempty"` // the node that saw it, if that is another
+	Seen    string          `json:"seen,omitempty"` // the node that saw it, if not this one
 	Import  *ImportProgress `json:"import,omitempty"`
 	Cluster *ClusterView    `json:"cluster,omitempty"`
 
@@ -67,7 +66,7 @@ type ProgressItem struct {
 	PhaseText string         `json:"phase_text"`
 }
 
-// Snapshot is the frame that everything after it changes.
+// Snapshot is the full state that later frames update.
 type Snapshot struct {
 	Type     string        `json:"type"`
 	Index    uint64        `json:"index"`
@@ -80,8 +79,7 @@ type Snapshot struct {
 	Cluster  *ClusterView  `json:"cluster,omitempty"`
 }
 
-// Subscribe is a frame a viewer sends: what it wants to be told, and how fast.
-// Lists that are absent mean all.
+// Subscribe is a viewer's choice of what it is sent, and how often. An absent list means all.
 type Subscribe struct {
 	Type string `json:"type"` // "subscribe", or "ping" with nothing else
 	// Since resumes after an index; it counts in the first frame of a connection.
@@ -93,12 +91,10 @@ type Subscribe struct {
 	Rows []string `json:"rows,omitempty"`
 }
 
-// newestTasks is how many tasks a viewer is told of that matter to no machine any
-// more. Those that are past are very many.
+// newestTasks limits the past tasks in a snapshot, of which there can be very many.
 const newestTasks = 200
 
-// Snapshot is what a viewer is told first. keep says which tasks and machines it
-// wants; nil means all.
+// Snapshot builds a viewer's first frame. keep selects tasks and machines; nil means all.
 func (s *Server) Snapshot(p *Picture, keep func(taskID, machineID string) bool) Snapshot {
 	present := s.Presenter()
 	snap := Snapshot{Type: FrameSnapshot, Index: p.Index, Time: present.Now, Machines: []Machine{}, Tasks: []Task{}, Images: []Image{}, Nodes: p.Nodes, Stats: s.Count(p), Cluster: s.Cluster()}

@@ -13,7 +13,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/apitest"
 )
 
-var update = flag.Bool("update", false, "write the golden files anew")
+var update = flag.Bool("update", false, "rewrite the golden files")
 
 // fixtures are read by the dashboard's gallery and its own tests too: one diff
 // shows both ends.
@@ -39,7 +39,7 @@ func golden(t *testing.T, path string, got []byte) {
 		for at < min(len(got), len(want)) && got[at] == want[at] {
 			at++
 		}
-		t.Errorf("%s differs from byte %d on (go test ./ui/... -update writes it anew)\n got …%.200s\nwant …%.200s", path, at, got[max(0, at-60):], want[max(0, at-60):])
+		t.Errorf("%s differs from byte %d on (go test ./ui/... -update rewrites it)\n got …%.200s\nwant …%.200s", path, at, got[max(0, at-60):], want[max(0, at-60):])
 	}
 }
 
@@ -106,24 +106,24 @@ func TestGalleryShowsEveryPhase(t *testing.T) {
 		text    string
 		actions string // of the task, or of a machine without one
 	}{
-		{"lab-01", api.PhaseDiscovered, "choose what to install", "install boot forget protect"},
+		{"lab-01", api.PhaseDiscovered, "ready to install", "install boot forget protect"},
 		{"waiting", api.PhaseWaiting, "waits for you to approve", "approve reject cancel delete"},
 		{"too-small", api.PhaseWaiting, "no disk can take image debian-12", "reject cancel delete"},
-		{"ready", api.PhaseQueued, "power it on to netboot", "cancel delete"},
+		{"ready", api.PhaseQueued, "restart it to begin the install", "cancel delete"},
 		{"booting", api.PhaseQueued, "netbooting", "cancel delete"},
 		{"approved", api.PhaseQueued, "approved, the agent is about to begin", "cancel"},
 		{"erasing", api.PhaseErasing, "erasing 12 %", "cancel"},
 		{"downloading", api.PhaseInstalling, "downloading 43 %", "cancel"},
 		{"verifying", api.PhaseInstalling, "verifying 71 %", "cancel"},
 		{"configuring", api.PhaseInstalling, "configuring 97 %", "cancel"},
-		{"written", api.PhaseInstalled, "written, waits for it to come up", "delete"},
+		{"written", api.PhaseInstalled, "installed, waiting for first boot", "delete"},
 		{"web-1", api.PhaseInstalled, "came up 12:", "delete"},
 		{"failed", api.PhaseFailed, "chunk 17 read back differs", "retry delete"},
 		{"interrupted", api.PhaseFailed, "interrupted while the disk was being written", "retry delete"},
 		{"rejected", api.PhaseDiscovered, "rejected by operator", "retry delete"},
-		{"cancelled", api.PhaseFailed, "an install was stopped, its disk does not boot", "retry delete"},
+		{"cancelled", api.PhaseFailed, "the install was stopped and its disk will not boot", "retry delete"},
 		{"lab-18", api.PhaseWaiting, "reported with a MAC of this machine", "resolve forget protect"},
-		{"lost", api.PhaseLost, "silent for 2 min while its disk was being written", "cancel"},
+		{"lost", api.PhaseLost, "no response for 2 min while its disk was being written", "cancel"},
 	} {
 		var m *api.Machine
 		for i := range snap.Machines {

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
-	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -25,14 +24,14 @@ type ImageList struct {
 
 func (s *Server) imageRoutes() {
 	route(s, http.MethodGet, "/images", 200, auth.Viewer, "List images", s.listImages)
-	route(s, http.MethodDelete, "/images/{name}", 204, auth.Admin, "Forget an image", s.deleteImage)
+	route(s, http.MethodDelete, "/images/{name}", 204, auth.Admin, "Delete an image", s.deleteImage)
 
 	reg := s.api.OpenAPI().Components.Schemas
 	text := &huma.Schema{Type: huma.TypeString}
 	op := huma.Operation{
 		OperationID: "post-images", Method: http.MethodPost, Path: "/api/v1/images", Tags: []string{"images"}, DefaultStatus: 201,
 		Summary:     "Import an image",
-		Description: "The body is the image itself, as its publisher packed it, named by the query; or JSON that names a URL to fetch.",
+		Description: "The body is either the image as published, with its name in the query, or JSON with a URL to download.",
 		Parameters: []*huma.Param{
 			{Name: "name", In: "query", Schema: text}, {Name: "os_type", In: "query", Schema: text},
 			{Name: "os_version", In: "query", Schema: text}, {Name: "sha256", In: "query", Schema: text}, {Name: "sha512", In: "query", Schema: text},
@@ -41,21 +40,8 @@ func (s *Server) imageRoutes() {
 			"application/octet-stream": {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}},
 			"application/json":         {Schema: reg.Schema(orderType, true, "ImageOrder")},
 		}},
-		Responses: map[string]*huma.Response{"201": {Description: "Created",
-			Content: map[string]*huma.MediaType{"application/json": {Schema: reg.Schema(imageType, true, "Image")}}}},
 	}
-	s.raw(&op, auth.Admin, func(ctx huma.Context) {
-		r, w := humago.Unwrap(ctx)
-		img, err := s.importImage(w, r)
-		if err != nil {
-			s.problem(err).WriteTo(w)
-			return
-		}
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(http.StatusCreated)
-		// An error here means that nobody reads the answer any more.
-		_ = huma.DefaultJSONFormat.Marshal(w, img)
-	})
+	upload(s, &op, s.importImage)
 }
 
 func (s *Server) listImages(context.Context, *struct{}) (*struct{ Body ImageList }, error) {
@@ -105,13 +91,13 @@ func (s *Server) release(digest string) error {
 		return nil
 	}
 	if err := s.cfg.Images.Delete(digest); err != nil {
-		return fmt.Errorf("delete the bytes of image %s: %w", digest, err)
+		return fmt.Errorf("delete the data of image %s: %w", digest, err)
 	}
 	return nil
 }
 
-// importImage takes an image in, from the request's body or from a URL, and
-// makes it known. Whatever is refused leaves nothing behind.
+// importImage stores an image from the request body or a URL and registers it. A refused image leaves
+// nothing behind.
 func (s *Server) importImage(w http.ResponseWriter, r *http.Request) (*Image, error) {
 	order, upload, err := imageOrder(w, r)
 	if err != nil {
@@ -124,8 +110,8 @@ func (s *Server) importImage(w http.ResponseWriter, r *http.Request) (*Image, er
 		}
 	})
 	rc := http.NewResponseController(w)
-	// The server's own time limits are for requests that fit in memory; here any
-	// time is right as long as bytes come. A writer without deadlines has none to lift.
+	// The server's timeouts suit small requests; an upload may take any time as long as data arrives. A
+	// writer without deadlines returns an error that does not matter.
 	_ = rc.SetWriteDeadline(time.Time{})
 	report := s.importReport(order.Name)
 	opts := ImportOptions{SHA256: order.SHA256, SHA512: order.SHA512, Sums: order.Sums, Progress: report.progress}
@@ -142,9 +128,9 @@ func (s *Server) importImage(w http.ResponseWriter, r *http.Request) (*Image, er
 		report.end(err)
 		return nil, importProblem(err)
 	}
-	// An image can take hours to come, and who was let in then may be nobody now.
+	// An upload can take hours, and the caller may have lost access since it began.
 	if !s.auth.StillValid(auth.CallerOf(r.Context())) {
-		err = NewProblem(http.StatusUnauthorized, "you may not any more: your session or token has ended; the image was not kept")
+		err = NewProblem(http.StatusUnauthorized, "your session or token is no longer valid; the image was not saved")
 		report.end(err)
 		return nil, errors.Join(err, s.release(got.Digest))
 	}
@@ -152,7 +138,7 @@ func (s *Server) importImage(w http.ResponseWriter, r *http.Request) (*Image, er
 		Digest: got.Digest, SizeBytes: got.SizeBytes, Stored: got.StoredBytes, Sector: got.SectorBytes, Arch: got.Arch, Facts: got.Facts, Source: source}})
 	report.end(err)
 	if errors.Is(err, consensus.ErrUncertain) {
-		return nil, err // it may be known yet, and then needs its bytes
+		return nil, err // the command may still commit, so the data has to stay
 	}
 	if err != nil {
 		return nil, errors.Join(err, s.release(got.Digest))
@@ -170,8 +156,7 @@ func (s *Server) importImage(w http.ResponseWriter, r *http.Request) (*Image, er
 	return &v, nil
 }
 
-// sourceOf is where an image came from, as everybody may read it: the name, the
-// password and the query of an address can be keys.
+// sourceOf is an image's origin without the user, password and query of the URL, which may be secrets.
 func sourceOf(address string) string {
 	u, err := url.Parse(address)
 	if err != nil {
@@ -180,7 +165,7 @@ func sourceOf(address string) string {
 	return (&url.URL{Scheme: u.Scheme, Host: u.Host, Path: u.Path, RawPath: u.RawPath}).String()
 }
 
-// importProblem tells a failed import: nearly always it is the image's fault.
+// importProblem describes a failed import, which is nearly always the image's fault.
 func importProblem(err error) error {
 	var p *Problem
 	var refused *fleet.Error
@@ -194,21 +179,19 @@ func importProblem(err error) error {
 	return NewProblem(http.StatusBadRequest, err.Error())
 }
 
-// idleReader reads a body that takes as long as it takes, but never stands still
-// for more than a minute.
+// idleReader reads a body of any duration, but fails after a minute without data.
 type idleReader struct {
 	io.Reader
 	rc *http.ResponseController
 }
 
 func (p idleReader) Read(b []byte) (int, error) {
-	// A connection without deadlines is waited for as it is.
+	// A connection without deadlines has no timeout.
 	_ = p.rc.SetReadDeadline(time.Now().Add(time.Minute))
 	n, err := p.Reader.Read(b)
 	if err == io.EOF {
-		// All has come, and what is made of it may take longer than a minute. Go's server
-		// goes on reading, to learn whether the client is still there, and a deadline that
-		// passes would look as if it had gone.
+		// The body is complete, and processing may take more than a minute. Go's server keeps reading to
+		// detect a disconnect, and would take an expired deadline for one.
 		_ = p.rc.SetReadDeadline(time.Time{})
 	}
 	return n, err

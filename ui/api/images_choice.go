@@ -10,9 +10,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// chooseImage finds the image that a order means. The rules know images by their whole
-// names; people say "rocky" and "9". An image of exactly the name asked for always
-// wins. Where none fits the order stays as it is, and the rules refuse it.
+// chooseImage finds the image that a request means. The rules need the full name; people say "rocky"
+// and "9". An exact match always wins. Without any match the request is left for the rules to refuse.
 func (s *Server) chooseImage(w *Wish, m *fleet.Machine) error {
 	var all []*fleet.Image
 	s.cfg.Cluster.View(func(st *fleet.State) { all = st.Images() })
@@ -37,15 +36,15 @@ func (s *Server) chooseImage(w *Wish, m *fleet.Machine) error {
 	for i, img := range fit {
 		names[i] = img.Name
 	}
-	return fieldProblem("os_type", fmt.Sprintf("%d images fit %s: %s; give the whole name of one as os_type (--os %s)",
+	return fieldProblem("os_type", fmt.Sprintf("%d images fit %s: %s; give the full name of one as os_type (--os %s)",
 		len(fit), clip(strings.TrimSpace(w.OSType+" "+w.OSVersion)), strings.Join(names, ", "), names[0]))
 }
 
-// askedSystem is how people ask for what recognise knows: "opensuse-leap-15.6", "rocky9",
-// "jammy". What has more words than that is the name of an image that is not there.
+// askedSystem parses a short name such as "opensuse-leap-15.6", "rocky9" or "jammy". Anything longer
+// is the name of an image that does not exist.
 var askedSystem = regexp.MustCompile(`^[a-z]+(-(linux|leap|stream|coreos))?(-?(\d+(\.\d+)*((u|-?sp)\d+)?|` + strings.Join(slices.Sorted(maps.Keys(releases)), "|") + `))?$`)
 
-// fitting are the images of a system, and of a version if one is given: 9 fits 9.8.
+// fitting returns the images of a system, and of a version if one is given: 9 matches 9.8.
 func fitting(all []*fleet.Image, osType, osVersion string) (fit []*fleet.Image) {
 	asked := []system{{osType, osVersion}}
 	if whole := (fleet.Spec{OSType: osType, OSVersion: osVersion}).ImageName(); askedSystem.MatchString(whole) {
@@ -55,7 +54,7 @@ func fitting(all []*fleet.Image, osType, osVersion string) (fit []*fleet.Image) 
 	}
 	for _, img := range all {
 		has := []system{{img.OSType, img.OSVersion}}
-		if (fleet.Spec{OSType: img.OSType, OSVersion: img.OSVersion}).ImageName() == img.Name { // nobody has said what it is
+		if (fleet.Spec{OSType: img.OSType, OSVersion: img.OSVersion}).ImageName() == img.Name { // no system was given at import
 			if known, ok := recognise(img.Name); ok {
 				has = append(has, known)
 			}
@@ -67,7 +66,7 @@ func fitting(all []*fleet.Image, osType, osVersion string) (fit []*fleet.Image) 
 	return fit
 }
 
-// covers reports whether one who asks for s can mean other.
+// covers reports whether other satisfies a request for s.
 func (s system) covers(other system) bool {
 	if s.name != other.name {
 		return false

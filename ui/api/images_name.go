@@ -11,7 +11,7 @@ import (
 )
 
 var (
-	// plainEndings never belonged to a name: they say that a raw disk is packed.
+	// plainEndings are the extensions of raw disks and their compression.
 	plainEndings = []string{".gz", ".xz", ".zst", ".raw", ".img"}
 	// otherEndings are those of disk formats, archives and other ways to pack a file.
 	otherEndings = []string{".qcow2", ".qcow", ".vmdk", ".vhd", ".vhdx", ".vdi", ".bz2", ".zstd", ".tar", ".tgz", ".txz", ".tbz", ".tbz2", ".tzst", ".zip", ".lz4", ".ova"}
@@ -24,7 +24,7 @@ var (
 // Rocky-9-GenericCloud-Base.latest.x86_64.qcow2. It is empty if nothing is left.
 func ImageName(from string) string {
 	file := FileOf(from)
-	// Scripts know images by the names that were always made so. In those, a .bin stays.
+	// Scripts rely on these names, so a name that is already valid keeps its .bin.
 	name := trimEndings(file, plainEndings)
 	if fleet.ValidName(name) && !slices.Contains(otherEndings, path.Ext(name)) {
 		return name
@@ -34,7 +34,7 @@ func ImageName(from string) string {
 	return strings.TrimRight(name[:min(len(name), 64)], "._-")
 }
 
-// FileOf is the last word of a path or an address.
+// FileOf returns the last element of a path or URL.
 func FileOf(from string) string {
 	if u, err := url.Parse(from); err == nil && u.Host != "" {
 		from = u.Path
@@ -63,7 +63,7 @@ var systems = map[string]string{
 	"openeuler": "openeuler", "cirros": "cirros", "haos": "haos",
 }
 
-// releases are the names that versions have, too.
+// releases maps code names to versions.
 var releases = map[string]system{
 	"bionic": {"ubuntu", "18.04"}, "focal": {"ubuntu", "20.04"}, "jammy": {"ubuntu", "22.04"}, "noble": {"ubuntu", "24.04"},
 	"oracular": {"ubuntu", "24.10"}, "plucky": {"ubuntu", "25.04"}, "questing": {"ubuntu", "25.10"}, "resolute": {"ubuntu", "26.04"},
@@ -72,11 +72,11 @@ var releases = map[string]system{
 }
 
 var (
-	// Processors are taken out of a name first: their digits are no version.
+	// Architectures are removed first: their digits are not a version.
 	processors = regexp.MustCompile(`x86[-_]64([-_]?v\d)?|amd64(v\d)?|arm64|aarch64|ppc64(le|el)?|s390x|riscv64|i[3-6]86`)
 	nameWords  = regexp.MustCompile(`[a-z]+|\d+(\.\d+)*`)
 	talosFile  = regexp.MustCompile(`^(metal|nocloud)-(amd64|arm64)(-secureboot)?$`)
-	// Alpine's files begin with where they are to run.
+	// Alpine's file names begin with the target platform.
 	places = []string{"nocloud", "generic", "aws", "azure", "gcp", "oci"}
 )
 
@@ -120,8 +120,8 @@ func recognise(name string) (s system, known bool) {
 	return s, true
 }
 
-// systemOf is what an image is by its name if nobody says it: a vendor's name is
-// recognised, and any other is taken apart at its first dash.
+// systemOf guesses the system from an image's name. A vendor's name is recognised; any other is split
+// at its first dash.
 func systemOf(name string) system {
 	var s system
 	s.name, s.version, _ = strings.Cut(name, "-")
@@ -134,15 +134,14 @@ func systemOf(name string) system {
 	return s
 }
 
-// System is what an image installs, as it says itself or else as its name does; empty if
-// neither says it.
+// System returns what an image installs, by its contents or else its name; empty if unknown.
 func (i Image) System() string {
 	if i.Facts != nil && i.Facts.OS != "" {
 		return i.Facts.OS
 	}
 	_, known := recognise(i.Name)
 	if !known && (fleet.Spec{OSType: i.OSType, OSVersion: i.OSVersion}).ImageName() == i.Name {
-		return "" // its name, taken apart
+		return "" // just its name, split
 	}
 	return strings.TrimSpace(i.OSType + " " + i.OSVersion)
 }

@@ -9,12 +9,12 @@ import (
 type ImportProgress struct {
 	Name       string `json:"name"`
 	BytesRead  uint64 `json:"bytes_read"`
-	BytesTotal uint64 `json:"bytes_total,omitempty"` // of the file; 0 when nobody knows
+	BytesTotal uint64 `json:"bytes_total,omitempty"` // of the file; 0 if unknown
 	Done       bool   `json:"done"`
 	Error      string `json:"error,omitempty"`
 }
 
-// importReport tells how an import goes, four times a second at most.
+// importReport reports progress at most four times a second.
 type importReport struct {
 	mu   sync.Mutex
 	send func(ImportProgress)

@@ -15,28 +15,25 @@ import (
 )
 
 var (
-	orderType       = reflect.TypeFor[ImageOrder]()
-	profileFileType = reflect.TypeFor[fleet.ProfileFile]()
-	imageType       = reflect.TypeFor[Image]()
+	orderType = reflect.TypeFor[ImageOrder]()
 )
 
-// BesideImage as the checksum list of an order is the one that the publisher has put
-// beside the image.
+// BesideImage selects the checksum list that is published next to the image.
 const BesideImage = "auto"
 
 // ImageOrder asks for an image: as the query of an upload, or as the JSON body
 // that names a URL to fetch.
 type ImageOrder struct {
 	Name      string `json:"name" maxLength:"64" pattern:"^[a-z0-9][a-z0-9._-]*$"`
-	OSType    string `json:"os_type,omitempty" maxLength:"64" doc:"As the name says, if not given"`
-	OSVersion string `json:"os_version,omitempty" maxLength:"64" doc:"As the name says, if not given"`
-	SHA256    string `json:"sha256,omitempty" maxLength:"64" doc:"Of the file or of the disk inside; others are refused"`
-	SHA512    string `json:"sha512,omitempty" maxLength:"128" doc:"Of the file; others are refused"`
+	OSType    string `json:"os_type,omitempty" maxLength:"64" doc:"Derived from the name by default"`
+	OSVersion string `json:"os_version,omitempty" maxLength:"64" doc:"Derived from the name by default"`
+	SHA256    string `json:"sha256,omitempty" maxLength:"64" doc:"Expected digest of the file or of the disk inside it"`
+	SHA512    string `json:"sha512,omitempty" maxLength:"128" doc:"Expected digest of the file"`
 	URL       string `json:"url,omitempty" maxLength:"2048" doc:"http or https"`
-	Sums      string `json:"sums,omitempty" maxLength:"2048" doc:"The https address of a checksum list that names the file at url, or auto for the list beside it"`
+	Sums      string `json:"sums,omitempty" maxLength:"2048" doc:"The https URL of a checksum list that includes the file, or auto for the list next to it"`
 }
 
-// stated reports whether it is known which bytes have to come.
+// stated reports whether the expected digest is known.
 func (o *ImageOrder) stated() bool { return o.SHA256 != "" || o.SHA512 != "" }
 
 // decodeOrder reads the JSON form of an order, as strictly as every other body.
@@ -47,7 +44,7 @@ func decodeOrder(body []byte) (o ImageOrder, err error) {
 	dec := json.NewDecoder(bytes.NewReader(body))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(&o); err != nil {
-		return o, fieldProblem("", "the body is not an image order: "+clip(err.Error()))
+		return o, fieldProblem("", "the body is not a valid image request: "+clip(err.Error()))
 	}
 	return o, nil
 }
@@ -59,7 +56,7 @@ func imageOrder(w http.ResponseWriter, r *http.Request) (o ImageOrder, upload io
 	case "application/json":
 		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
 		if err != nil {
-			return o, nil, NewProblem(http.StatusRequestEntityTooLarge, "the JSON body is cut or larger than 1 MiB; send an image as application/octet-stream")
+			return o, nil, NewProblem(http.StatusRequestEntityTooLarge, "the JSON body is truncated or larger than 1 MiB; send an image as application/octet-stream")
 		}
 		if o, err = decodeOrder(body); err != nil {
 			return o, nil, err
@@ -107,29 +104,28 @@ func (o *ImageOrder) complete() error {
 	return nil
 }
 
-// checkDigest refuses what is not a digest of so many digits, and knows one of the other kind.
+// checkDigest refuses a digest of the wrong length, and recognises one of the other algorithm.
 func checkDigest(field, digest string, digits int, other string, otherDigits int) error {
 	switch {
 	case digest == "" || len(digest) == digits && isHex(digest):
 		return nil
 	case len(digest) == otherDigits && isHex(digest):
-		return fieldProblem(field, fmt.Sprintf("%s has %d hex digits, and these are %d: give it as %s", field, digits, otherDigits, other))
+		return fieldProblem(field, fmt.Sprintf("%s has %d hex digits, but this has %d: give it as %s", field, digits, otherDigits, other))
 	}
 	return fieldProblem(field, fmt.Sprintf("%s has to be %d hex digits", field, digits))
 }
 
 func isHex(s string) bool { return strings.Trim(s, "0123456789abcdef") == "" }
 
-// checkSource refuses an address that cannot be fetched from, or whose bytes nobody
-// could vouch for.
+// checkSource refuses a URL that cannot be fetched or whose content cannot be verified.
 func (o *ImageOrder) checkSource() error {
 	u, err := url.Parse(o.URL)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		return fieldProblem("url", "url has to be an http or https address")
+		return fieldProblem("url", "url must be an http or https URL")
 	}
 	if o.Sums == "" {
 		if u.Scheme == "http" && !o.stated() {
-			return fieldProblem("sha256", "over plain http anybody on the way can put another image in its place: give the sha256 of this one, or an https address")
+			return fieldProblem("sha256", "an image can be tampered with over plain http: give its sha256, or an https URL")
 		}
 		return nil
 	}
@@ -139,11 +135,11 @@ func (o *ImageOrder) checkSource() error {
 	list := u
 	if o.Sums != BesideImage {
 		if list, err = url.Parse(o.Sums); err != nil || list.Scheme != "http" && list.Scheme != "https" || list.Host == "" {
-			return fieldProblem("sums", "sums has to be the https address of a checksum list, or auto for the one beside the image")
+			return fieldProblem("sums", "sums must be the https URL of a checksum list, or auto for the list next to the image")
 		}
 	}
 	if list.Scheme == "http" {
-		return fieldProblem("sums", "over plain http anybody on the way can put another checksum list in its place: give the https address of one, or the sha256 of this image")
+		return fieldProblem("sums", "a checksum list can be tampered with over plain http: give its https URL, or the sha256 of the image")
 	}
 	return nil
 }

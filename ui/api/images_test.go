@@ -161,7 +161,7 @@ func TestWhoIsSentAwayDuringAnUploadPutsNoImage(t *testing.T) {
 				t.Fatal(err)
 			}
 			meanwhile = func() { p.must(disable(true)) }
-			if w := ask(p, who); w.Code != http.StatusUnauthorized || !strings.Contains(w.Body.String(), "was not kept") {
+			if w := ask(p, who); w.Code != http.StatusUnauthorized || !strings.Contains(w.Body.String(), "was not saved") {
 				t.Errorf("%s (token %v) was answered %d: %s", name, byToken, w.Code, w.Body)
 			}
 			p.node.Cluster.View(func(st *fleet.State) {
@@ -206,7 +206,7 @@ func TestATaskFindsItsImageBySystem(t *testing.T) {
 	if got := plan(known, "Rocky", "9", 200); got != "rocky-9-genericcloud.x86_64" {
 		t.Errorf("a machine whose processor is known gets %q", got)
 	}
-	if got := plan(unknown, "rocky", "", 400); !strings.Contains(got, "2 images fit rocky: rocky-9-genericcloud.aarch64, rocky-9-genericcloud.x86_64; give the whole name") {
+	if got := plan(unknown, "rocky", "", 400); !strings.Contains(got, "2 images fit rocky: rocky-9-genericcloud.aarch64, rocky-9-genericcloud.x86_64; give the full name") {
 		t.Errorf("one that is not: %q", got)
 	}
 	if got := plan(unknown, "rocky", "8", 400); !strings.Contains(got, "there is no image rocky-8") {

@@ -16,10 +16,10 @@ import (
 
 // The states of a Lease.
 const (
-	LeaseKept    = "kept"    // a known machine's for ever; every node gives it
-	LeaseLent    = "lent"    // a machine has it until its time is over
-	LeaseEnded   = "ended"   // its time is over; the machine gets it back if it asks soon
-	LeaseResting = "resting" // nobody gets it for a while: somebody else was found to use it, or it was only just given back
+	LeaseKept    = "kept"    // permanently assigned to a known machine, by every node
+	LeaseLent    = "lent"    // leased until it expires
+	LeaseEnded   = "ended"   // expired; the machine gets it back if it asks soon
+	LeaseResting = "resting" // on hold: another host was found using it, or it was just released
 	// LeaseReserved is kept for a machine because the node's configuration says so.
 	LeaseReserved = "reserved"
 )
@@ -31,9 +31,9 @@ type Lease struct {
 	MAC       string    `json:"mac,omitempty"`
 	MachineID string    `json:"machine_id,omitempty" doc:"If the machine is known"`
 	Machine   string    `json:"machine,omitempty" doc:"Its name"`
-	Until     time.Time `json:"until,omitzero" doc:"When it ends or has ended; kept addresses do not"`
-	Node      string    `json:"node,omitempty" doc:"The node that lent it and alone knows of it; empty for what all nodes know"`
-	Why       string    `json:"why,omitempty" doc:"Why it rests or is kept, or for whom it is reserved"`
+	Until     time.Time `json:"until,omitzero" doc:"When it expires or expired; absent for permanent addresses"`
+	Node      string    `json:"node,omitempty" doc:"The node that leased it, which is the only one that knows; empty for addresses all nodes know"`
+	Why       string    `json:"why,omitempty" doc:"Why it is on hold or permanent, or who it is reserved for"`
 }
 
 // LeaseList is every address in use as this node knows it.
@@ -42,7 +42,7 @@ type LeaseList struct {
 }
 
 type listLeasesIn struct {
-	All bool `query:"all" doc:"Those that have ended, too"`
+	All bool `query:"all" doc:"Include expired leases"`
 }
 
 type leaseAddress struct {
@@ -50,8 +50,8 @@ type leaseAddress struct {
 }
 
 func (s *Server) leaseRoutes() {
-	route(s, http.MethodGet, "/leases", 200, auth.Viewer, "List addresses in use: lent by this node, and kept for known machines", s.listLeases)
-	route(s, http.MethodPost, "/leases/{address}/release", 200, auth.Operator, "Take an address back that this node has lent or lets rest", s.releaseLease)
+	route(s, http.MethodGet, "/leases", 200, auth.Viewer, "List this node's leases and the addresses of known machines", s.listLeases)
+	route(s, http.MethodPost, "/leases/{address}/release", 200, auth.Operator, "Release an address that this node has leased or put on hold", s.releaseLease)
 }
 
 func (s *Server) listLeases(_ context.Context, in *listLeasesIn) (*struct{ Body LeaseList }, error) {
@@ -68,12 +68,12 @@ func (s *Server) listLeases(_ context.Context, in *listLeasesIn) (*struct{ Body 
 				}
 			}
 			for mac, addr := range m.Assigned {
-				list.Leases = append(list.Leases, Lease{Address: addr, State: LeaseKept, MAC: mac, MachineID: m.ID, Machine: m.Name, Why: "given by hand"})
+				list.Leases = append(list.Leases, Lease{Address: addr, State: LeaseKept, MAC: mac, MachineID: m.ID, Machine: m.Name, Why: "assigned manually"})
 			}
 		}
 		for _, l := range lent {
 			if l.State == LeaseReserved && st.MachineByAddress(l.Address) != nil {
-				continue // told already
+				continue // already listed
 			}
 			if m := st.MachineByMAC(l.MAC); m != nil {
 				l.MachineID, l.Machine = m.ID, m.Name
@@ -94,17 +94,17 @@ func (s *Server) listLeases(_ context.Context, in *listLeasesIn) (*struct{ Body 
 	return &struct{ Body LeaseList }{list}, nil
 }
 
-// releaseLease acts on this node's own book, which is no part of the log: an unknown client's
-// lease costs the cluster nothing. Who did it is therefore told in the log of the node.
+// releaseLease changes this node's lease table, which is not replicated so that unknown clients cost
+// the cluster nothing. The action therefore goes to the node's log, not the audit.
 func (s *Server) releaseLease(ctx context.Context, in *leaseAddress) (*struct{ Body Lease }, error) {
 	addr, err := netip.ParseAddr(in.Address)
 	if err != nil || !addr.Is4() {
-		return nil, NewProblem(http.StatusBadRequest, fmt.Sprintf("%.60q is no IPv4 address", in.Address))
+		return nil, NewProblem(http.StatusBadRequest, fmt.Sprintf("%.60q is not an IPv4 address", in.Address))
 	}
 	var owner *fleet.Machine
 	s.cfg.Cluster.View(func(st *fleet.State) { owner = st.MachineByAddress(addr.String()) })
 	if owner != nil {
-		return nil, NewProblem(http.StatusConflict, fmt.Sprintf("%s is kept for machine %s as long as that is known; forget the machine to free it", addr, owner.Name))
+		return nil, NewProblem(http.StatusConflict, fmt.Sprintf("%s is assigned to machine %s; forget the machine to free it", addr, owner.Name))
 	}
 	var was Lease
 	ok := false
@@ -114,16 +114,16 @@ func (s *Server) releaseLease(ctx context.Context, in *leaseAddress) (*struct{ B
 		}
 	}
 	if !ok {
-		return nil, NewProblem(http.StatusNotFound, fmt.Sprintf("node %s has not lent %s to anybody; a lease is ended at the node that gave it", s.cfg.Name, addr))
+		return nil, NewProblem(http.StatusNotFound, fmt.Sprintf("node %s has not leased %s; release it on the node that did", s.cfg.Name, addr))
 	}
 	c := auth.CallerOf(ctx)
-	s.log.Info("an address was taken back by hand", slog.String("address", was.Address), slog.String("was", was.State), slog.String("mac", was.MAC),
+	s.log.Info("address released manually", slog.String("address", was.Address), slog.String("was", was.State), slog.String("mac", was.MAC),
 		slog.String("by", c.Name), slog.String("from", c.From))
 	was.Node = s.cfg.Name
 	return &struct{ Body Lease }{was}, nil
 }
 
 func parsed(addr string) netip.Addr {
-	a, _ := netip.ParseAddr(addr) // what is none comes first
+	a, _ := netip.ParseAddr(addr) // invalid addresses sort first
 	return a
 }

@@ -31,10 +31,10 @@ func TestLeasesAreTakenBackByWhoMay(t *testing.T) {
 		status  int
 		says    string
 	}{
-		{kept, http.StatusConflict, "is kept for machine"},
-		{"10.9.9.8", http.StatusNotFound, "has not lent 10.9.9.8"},
-		{"10.9.9", http.StatusBadRequest, "is no IPv4 address"},
-		{"::1", http.StatusBadRequest, "is no IPv4 address"},
+		{kept, http.StatusConflict, "is assigned to machine"},
+		{"10.9.9.8", http.StatusNotFound, "has not leased 10.9.9.8"},
+		{"10.9.9", http.StatusBadRequest, "is not an IPv4 address"},
+		{"::1", http.StatusBadRequest, "is not an IPv4 address"},
 	} {
 		if got := answer(t, s, http.MethodPost, "/api/v1/leases/"+c.address+"/release", "", c.status); !strings.Contains(got["detail"].(string), c.says) {
 			t.Errorf("%s: %v", c.address, got)

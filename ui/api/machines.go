@@ -9,15 +9,15 @@ import (
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
-// Answer settles a clash of ids: the body of POST /machines/{id}/settle.
+// Answer resolves an ID conflict: the body of POST /machines/{id}/settle.
 type Answer struct {
-	Accept bool `json:"accept" doc:"The machine takes the new ids; otherwise they are forgotten"`
+	Accept bool `json:"accept" doc:"Use the new IDs for the machine; otherwise discard them"`
 }
 
 // MachineList is a part of the list of machines, in the order they were first seen.
 type MachineList struct {
 	Machines   []Machine `json:"machines"`
-	NextCursor string    `json:"next_cursor,omitempty" doc:"Give it as cursor for the next page; absent on the last"`
+	NextCursor string    `json:"next_cursor,omitempty" doc:"Pass as cursor to get the next page; absent on the last page"`
 }
 
 type machineID struct {
@@ -38,9 +38,9 @@ type settleIn struct {
 
 func (s *Server) machineRoutes() {
 	route(s, http.MethodGet, "/machines", 200, auth.Viewer, "List machines", s.listMachines)
-	route(s, http.MethodGet, "/machines/{id}", 200, auth.Viewer, "One machine, its hardware and what it did on the wire", s.getMachine)
+	route(s, http.MethodGet, "/machines/{id}", 200, auth.Viewer, "Get a machine with its hardware and boot events", s.getMachine)
 	route(s, http.MethodDelete, "/machines/{id}", 204, auth.Operator, "Forget a machine", s.deleteMachine)
-	route(s, http.MethodPost, "/machines/{id}/settle", 200, auth.Operator, "Settle a clash of ids", s.settle)
+	route(s, http.MethodPost, "/machines/{id}/settle", 200, auth.Operator, "Resolve an ID conflict", s.settle)
 }
 
 func (s *Server) listMachines(_ context.Context, in *listMachinesIn) (*struct{ Body MachineList }, error) {

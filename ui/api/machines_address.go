@@ -13,8 +13,8 @@ import (
 
 // AddressWish is the body of PUT /machines/{id}/address.
 type AddressWish struct {
-	Address string `json:"address" maxLength:"45" doc:"An IPv4 address of a network on which nodes lend addresses, outside of the range that new machines draw from"`
-	MAC     string `json:"mac,omitempty" maxLength:"64" doc:"The card that gets it; by default the one that the machine's agent spoke from last"`
+	Address string `json:"address" maxLength:"45" doc:"An IPv4 address in a network where the nodes serve DHCP, outside the dynamic range"`
+	MAC     string `json:"mac,omitempty" maxLength:"64" doc:"The interface that gets it; by default the one that the agent last used"`
 }
 
 type assignIn struct {
@@ -24,19 +24,19 @@ type assignIn struct {
 
 type unassignIn struct {
 	ID  string `path:"id" maxLength:"64"`
-	MAC string `query:"mac" maxLength:"64" doc:"Of this card alone"`
+	MAC string `query:"mac" maxLength:"64" doc:"Only this interface"`
 }
 
 func (s *Server) addressRoutes() {
-	route(s, http.MethodPut, "/machines/{id}/address", 200, auth.Operator, "Give a machine an address for good", s.assign)
-	route(s, http.MethodDelete, "/machines/{id}/address", 200, auth.Operator, "Take back the address that a machine was given", s.unassign)
+	route(s, http.MethodPut, "/machines/{id}/address", 200, auth.Operator, "Assign a fixed address to a machine", s.assign)
+	route(s, http.MethodDelete, "/machines/{id}/address", 200, auth.Operator, "Remove a machine's fixed address", s.unassign)
 }
 
-// assign asks this node first for what only nodes know: its configuration and its book.
+// assign first checks what only this node knows: its configuration and its leases.
 func (s *Server) assign(ctx context.Context, in *assignIn) (*struct{ Body Machine }, error) {
 	addr, err := netip.ParseAddr(in.Body.Address)
 	if err != nil || !addr.Is4() {
-		return nil, NewProblem(http.StatusBadRequest, fmt.Sprintf("%.60q is no IPv4 address", in.Body.Address))
+		return nil, NewProblem(http.StatusBadRequest, fmt.Sprintf("%.60q is not an IPv4 address", in.Body.Address))
 	}
 	mac, err := cardMAC(in.Body.MAC)
 	if err != nil {
@@ -66,7 +66,7 @@ func (s *Server) unassign(ctx context.Context, in *unassignIn) (*struct{ Body Ma
 	return s.getMachine(ctx, &machineID{ID: in.ID})
 }
 
-// cardMAC is the card that is meant, in the form that the rules take; none may be named.
+// cardMAC normalises an optional MAC address for the rules.
 func cardMAC(s string) (string, error) {
 	if s == "" {
 		return "", nil

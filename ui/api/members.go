@@ -18,13 +18,12 @@ import (
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
-// Membership is who is of the cluster, and how that is changed. A *fleet.Error
-// or *Problem says that a change was refused, and what to do instead.
+// Membership lists and changes the cluster's nodes. A *fleet.Error or *Problem means that a change was
+// refused, and says what to do instead.
 type Membership interface {
 	// Status is how the cluster looks from here now.
 	Status() consensus.Status
-	// NewToken lets one node join, once. by is the person who asks, here as in
-	// what follows.
+	// NewToken creates a token for one node to join. Here and below, by names the caller.
 	NewToken(ctx context.Context, by string) (JoinToken, error)
 	// Promote gives a node a vote, Demote takes it away.
 	Promote(ctx context.Context, id, by string) error
@@ -39,7 +38,7 @@ type Membership interface {
 
 // JoinToken lets one node into the cluster.
 type JoinToken struct {
-	Token     string    `json:"token" doc:"For one node, once: lpmos up --join TOKEN ADDRESS"`
+	Token     string    `json:"token" doc:"Single use: lpmos up --join TOKEN ADDRESS"`
 	ExpiresAt time.Time `json:"expires_at"`
 	Address   string    `json:"address" doc:"Where the new node reaches this one"`
 }
@@ -48,27 +47,27 @@ type JoinToken struct {
 type ClusterView struct {
 	consensus.Status
 	Summary string   `json:"summary" doc:"The cluster in one sentence"`
-	Members []Member `json:"members" doc:"By name, the node that tells this among them"`
+	Members []Member `json:"members" doc:"All nodes, including this one, sorted by name"`
 	Alarms  []string `json:"alarms,omitempty" doc:"What is wrong on the networks this node serves, such as another DHCP server"`
 }
 
 // Member is a node of the cluster as people see it.
 type Member struct {
 	consensus.Member
-	Warnings []string `json:"warnings" doc:"What is not as it should be with it, in short sentences"`
-	Actions  []string `json:"actions" doc:"What a person may do with it now: promote, demote, transfer, remove"`
+	Warnings []string `json:"warnings" doc:"Problems with the node, in short sentences"`
+	Actions  []string `json:"actions" doc:"Actions available now: promote, demote, transfer, remove"`
 }
 
 // Handover is the body of POST /cluster/transfer.
 type Handover struct {
-	To string `json:"to" maxLength:"64" doc:"Id of the voter that shall lead; empty for any other"`
+	To string `json:"to" maxLength:"64" doc:"ID of the voter to make leader; empty for any other voter"`
 }
 
-// clockWarning is how far a node's clock may be off until people are told: what
-// is written into the log bears the time of the node that was asked.
+// clockWarning is the clock offset that causes a warning. It matters because log entries carry the
+// time of the node that proposed them.
 const clockWarning = 2 // seconds
 
-// Cluster is how the cluster looks from this node, or nil if it is of none.
+// Cluster returns the cluster as this node sees it, or nil without one.
 func (s *Server) Cluster() *ClusterView {
 	if s.cfg.Membership == nil {
 		return nil
@@ -89,14 +88,13 @@ func viewCluster(st consensus.Status) ClusterView {
 	for _, m := range st.Members {
 		v.Members = append(v.Members, Member{Member: m, Warnings: warnings(m), Actions: memberActions(m, voters)})
 	}
-	v.Status.Members = nil // told once, with what may be done
+	v.Status.Members = nil // v.Members has them, with their actions
 	return v
 }
 
-// clusterSummary says how many nodes there are, who leads, and how many more may
-// be lost until nothing can be decided.
+// clusterSummary says how many nodes there are, which leads, and how many more voters may fail.
 func clusterSummary(st consensus.Status) string {
-	voters, up, upVoters, leads := 0, 0, 0, "nobody leads"
+	voters, up, upVoters, leads := 0, 0, 0, "no leader"
 	for _, m := range st.Members {
 		if m.Voter {
 			voters++
@@ -112,14 +110,14 @@ func clusterSummary(st consensus.Status) string {
 		}
 	}
 	if len(st.Members) == 1 {
-		return "one node, alone: if it is lost, so is everything it knows"
+		return "single node: if it is lost, so is all its data"
 	}
-	text := fmt.Sprintf("%d nodes, %d of them in reach, %s, %s", len(st.Members), up, counted(voters, "voter"), leads)
+	text := fmt.Sprintf("%d nodes, %d reachable, %s, %s", len(st.Members), up, counted(voters, "voter"), leads)
 	switch spare := upVoters - (voters/2 + 1); {
 	case spare == 0:
-		text += "; no voter may be lost now"
+		text += ". The cluster cannot afford to lose a voter."
 	case spare > 0:
-		text += "; " + counted(spare, "voter") + " may be lost"
+		text += ". The cluster survives losing " + counted(spare, "voter") + "."
 	}
 	return text
 }
@@ -139,15 +137,15 @@ func warnings(m consensus.Member) []string {
 	return out
 }
 
-// memberActions are what makes sense with a node. Whether it can be done just
-// now is for consensus to say, which is asked when somebody does it.
+// memberActions lists the actions that make sense for a node. Consensus decides whether one is
+// possible when it is tried.
 func memberActions(m consensus.Member, voters int) []string {
 	out := []string{}
 	if !m.Voter {
 		return append(out, "promote", "remove")
 	}
 	if voters > 1 {
-		// On the leader it means: to any other.
+		// For the leader this means stepping down.
 		if m.Leader || m.Reachable {
 			out = append(out, "transfer")
 		}
@@ -172,19 +170,19 @@ type memberID struct {
 type handoverIn struct{ Body Handover }
 
 func (s *Server) memberRoutes() {
-	route(s, http.MethodGet, "/cluster", 200, auth.Viewer, "How the cluster looks from this node", s.getCluster)
-	route(s, http.MethodGet, "/cluster/firmware-ca", 200, auth.Viewer, "The certificate that machines' firmware has to trust for HTTPS boot", s.getFirmwareCA)
-	route(s, http.MethodPost, "/cluster/tokens", 201, auth.Admin, "Let one more node join", s.newToken)
-	route(s, http.MethodPost, "/cluster/nodes/{id}/promote", 204, auth.Admin, "Give a node a vote", s.changeMember(Membership.Promote))
-	route(s, http.MethodPost, "/cluster/nodes/{id}/demote", 204, auth.Admin, "Take a node's vote away", s.changeMember(Membership.Demote))
-	route(s, http.MethodDelete, "/cluster/nodes/{id}", 204, auth.Admin, "Take a node out of the cluster", s.changeMember(Membership.Remove))
-	route(s, http.MethodPost, "/cluster/transfer", 204, auth.Admin, "Let another node lead", s.transfer)
+	route(s, http.MethodGet, "/cluster", 200, auth.Viewer, "Get the cluster as this node sees it", s.getCluster)
+	route(s, http.MethodGet, "/cluster/firmware-ca", 200, auth.Viewer, "Get the certificate that firmware must trust for HTTPS boot", s.getFirmwareCA)
+	route(s, http.MethodPost, "/cluster/tokens", 201, auth.Admin, "Create a join token", s.newToken)
+	route(s, http.MethodPost, "/cluster/nodes/{id}/promote", 204, auth.Admin, "Make a node a voter", s.changeMember(Membership.Promote))
+	route(s, http.MethodPost, "/cluster/nodes/{id}/demote", 204, auth.Admin, "Make a node a standby", s.changeMember(Membership.Demote))
+	route(s, http.MethodDelete, "/cluster/nodes/{id}", 204, auth.Admin, "Remove a node from the cluster", s.changeMember(Membership.Remove))
+	route(s, http.MethodPost, "/cluster/transfer", 204, auth.Admin, "Transfer leadership", s.transfer)
 
-	route(s, http.MethodGet, "/audit", 200, auth.Viewer, "What people and nodes have done, newest first", s.listAudit)
+	route(s, http.MethodGet, "/audit", 200, auth.Viewer, "List audit records, newest first", s.listAudit)
 
 	s.raw(&huma.Operation{
 		OperationID: "get-audit-export", Method: http.MethodGet, Path: "/api/v1/audit/export", Tags: []string{"audit"}, DefaultStatus: 200,
-		Summary:     "The whole audit, oldest first, one JSON document a line",
+		Summary:     "Export the audit, oldest first, one JSON document per line",
 		Description: "Each record holds the hash of the one before it; lpmos audit verify checks them.",
 		Responses: map[string]*huma.Response{"200": {Description: "The records",
 			Content: map[string]*huma.MediaType{"application/x-ndjson": {Schema: &huma.Schema{Type: huma.TypeString}}}}},
@@ -195,9 +193,9 @@ func (s *Server) memberRoutes() {
 
 	op := huma.Operation{
 		OperationID: "get-backup", Method: http.MethodGet, Path: "/api/v1/backup", Tags: []string{"backup"}, DefaultStatus: 200,
-		Summary: "Everything the cluster has agreed on, as one file",
-		Description: "The file is whole if the answer ends as HTTP says it has to; a connection that is cut before means that it is not. " +
-			"It checks itself when it is restored.",
+		Summary: "Download a backup of the cluster's state",
+		Description: "The file is complete only if the HTTP response ends normally. " +
+			"Its integrity is checked on restore.",
 		Responses: map[string]*huma.Response{"200": {Description: "The file",
 			Content: map[string]*huma.MediaType{"application/octet-stream": {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}}}},
 	}
@@ -207,9 +205,9 @@ func (s *Server) memberRoutes() {
 	})
 }
 
-// errNoCluster is met where a node was put together without a cluster.
+// errNoCluster is returned by a server configured without Membership.
 func errNoCluster() *Problem {
-	return NewProblem(http.StatusNotImplemented, "this node is of no cluster")
+	return NewProblem(http.StatusNotImplemented, "this node is not part of a cluster")
 }
 
 func (s *Server) getCluster(context.Context, *struct{}) (*struct{ Body ClusterView }, error) {
@@ -262,20 +260,19 @@ func (s *Server) exportAudit(w http.ResponseWriter) {
 	enc := json.NewEncoder(w)
 	for _, r := range all {
 		if enc.Encode(r) != nil {
-			return // nobody reads the answer any more
+			return // the client has gone
 		}
 	}
 }
 
-// backup sends the file as it is written. What goes wrong before its first byte
-// is told; after it, only a cut connection says that the file is not whole.
+// backup streams the file. An error before the first byte becomes a problem response; after it, only
+// an aborted connection can signal that the file is incomplete.
 func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 	if s.cfg.Membership == nil {
 		errNoCluster().WriteTo(w)
 		return
 	}
-	// The server's time limits are for answers that fit in memory. A writer
-	// without deadlines has none to lift.
+	// The server's timeouts suit small responses. A writer without deadlines has none to lift.
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
 	out := &backupWriter{w: w, name: "lpmos-" + s.cfg.Now().UTC().Format("20060102-150405") + ".backup"}
 	err := s.cfg.Membership.Backup(r.Context(), out)
@@ -287,12 +284,12 @@ func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if !errors.Is(err, context.Canceled) {
-		s.log.Error("a backup was cut", "error", err)
+		s.log.Error("backup interrupted", "error", err)
 	}
 	panic(http.ErrAbortHandler)
 }
 
-// backupWriter says what is sent when the first of it comes.
+// backupWriter sends the headers with the first data.
 type backupWriter struct {
 	w     http.ResponseWriter
 	name  string
@@ -301,7 +298,7 @@ type backupWriter struct {
 
 func (b *backupWriter) Write(p []byte) (int, error) {
 	if len(p) == 0 {
-		return 0, nil // nothing of it has come, and what goes wrong can still be told
+		return 0, nil // nothing is sent yet, so an error can still be reported
 	}
 	if !b.begun {
 		b.begun = true

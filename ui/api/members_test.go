@@ -68,13 +68,13 @@ func TestClusterInOneSentence(t *testing.T) {
 		set  func(*consensus.Status)
 		want string
 	}{
-		{func(*consensus.Status) {}, "3 nodes, 3 of them in reach, 3 voters, n1 leads; 1 voter may be lost"},
-		{func(s *consensus.Status) { s.Members[2].Reachable = false }, "3 nodes, 2 of them in reach, 3 voters, n1 leads; no voter may be lost now"},
-		{func(s *consensus.Status) { s.Members[1].Voter, s.Members[2].Voter = false, false }, "3 nodes, 3 of them in reach, 1 voter, n1 leads; no voter may be lost now"},
+		{func(*consensus.Status) {}, "3 nodes, 3 reachable, 3 voters, n1 leads. The cluster survives losing 1 voter."},
+		{func(s *consensus.Status) { s.Members[2].Reachable = false }, "3 nodes, 2 reachable, 3 voters, n1 leads. The cluster cannot afford to lose a voter."},
+		{func(s *consensus.Status) { s.Members[1].Voter, s.Members[2].Voter = false, false }, "3 nodes, 3 reachable, 1 voter, n1 leads. The cluster cannot afford to lose a voter."},
 		{func(s *consensus.Status) {
 			s.Leader, s.Members[1].Reachable, s.Members[2].Reachable = "", false, false
-		}, "3 nodes, 1 of them in reach, 3 voters, nobody leads"},
-		{func(s *consensus.Status) { s.Members = s.Members[:1] }, "one node, alone: if it is lost, so is everything it knows"},
+		}, "3 nodes, 1 reachable, 3 voters, no leader"},
+		{func(s *consensus.Status) { s.Members = s.Members[:1] }, "single node: if it is lost, so is all its data"},
 	} {
 		node, s := newGallery(t)
 		node.Membership.Set(c.set)

@@ -19,7 +19,7 @@ type User struct {
 	Disabled  bool       `json:"disabled"`
 	CreatedAt time.Time  `json:"created_at"`
 	ChangedAt time.Time  `json:"changed_at"`
-	Sessions  int        `json:"sessions" doc:"How many are open"`
+	Sessions  int        `json:"sessions" doc:"Number of open sessions"`
 }
 
 // UserList is every user, by name.
@@ -34,25 +34,25 @@ type NewUser struct {
 	Password string `json:"password" maxLength:"1024"`
 }
 
-// UserChange is the body of PATCH /users/{id}: what is absent stays.
+// UserChange is the body of PATCH /users/{id}; absent fields are unchanged.
 type UserChange struct {
 	Role     *string `json:"role,omitempty" enum:"viewer,operator,admin"`
 	Disabled *bool   `json:"disabled,omitempty" doc:"Ends every session at once, on every node"`
 	Password *string `json:"password,omitempty" maxLength:"1024" doc:"Ends every session, too"`
 }
 
-// APIToken is a key of a program. The key itself is shown once, when it is made.
+// APIToken is a program's credential. Its key is shown only when it is created.
 type APIToken struct {
 	ID        string     `json:"id"`
 	Name      string     `json:"name"`
 	Role      fleet.Role `json:"role" enum:"viewer,operator,admin"`
-	By        string     `json:"by" doc:"Who made it"`
-	User      string     `json:"user" doc:"Whose it is: it goes with the account. Empty for one made at the node itself"`
+	By        string     `json:"by" doc:"Who created it"`
+	User      string     `json:"user" doc:"Its owner, with whose account it is deleted; empty if it was created on the node's host"`
 	CreatedAt time.Time  `json:"created_at"`
 	ExpiresAt time.Time  `json:"expires_at"`
 }
 
-// APITokenList is every API token that is good, by name.
+// APITokenList is every valid API token, by name.
 type APITokenList struct {
 	Tokens []APIToken `json:"tokens"`
 }
@@ -60,16 +60,16 @@ type APITokenList struct {
 // Session is one browser or command line that somebody has signed in at.
 type Session struct {
 	ID        string     `json:"id"`
-	User      string     `json:"user" doc:"Its name; local for who signed in with a link of no account"`
+	User      string     `json:"user" doc:"The user's name; local for a login link without an account"`
 	Role      fleet.Role `json:"role" enum:"viewer,operator,admin"`
-	From      string     `json:"from" doc:"The address it was begun from"`
-	Own       bool       `json:"own" doc:"The one that this was asked with"`
+	From      string     `json:"from" doc:"The address it was opened from"`
+	Own       bool       `json:"own" doc:"Whether this request used it"`
 	CreatedAt time.Time  `json:"created_at"`
-	SeenAt    time.Time  `json:"seen_at" doc:"To five minutes or so"`
-	ExpiresAt time.Time  `json:"expires_at" doc:"Sooner if nobody uses it"`
+	SeenAt    time.Time  `json:"seen_at" doc:"Accurate to about five minutes"`
+	ExpiresAt time.Time  `json:"expires_at" doc:"It expires sooner if idle"`
 }
 
-// SessionList is every session that is good.
+// SessionList is every valid session.
 type SessionList struct {
 	Sessions []Session `json:"sessions"`
 }
@@ -78,13 +78,13 @@ type SessionList struct {
 type NewAPIToken struct {
 	Name string `json:"name" maxLength:"64"`
 	Role string `json:"role" enum:"viewer,operator,admin"`
-	Days int    `json:"days,omitempty" minimum:"1" maximum:"366" doc:"How long it is good; 90 if not given"`
+	Days int    `json:"days,omitempty" minimum:"1" maximum:"366" doc:"Days until it expires; 90 by default"`
 }
 
 // MadeAPIToken is a token with its key, which is shown this once.
 type MadeAPIToken struct {
 	APIToken
-	Key string `json:"key" doc:"Shown this once. Send it as Authorization: Bearer KEY"`
+	Key string `json:"key" doc:"Shown only once. Send it as Authorization: Bearer KEY"`
 }
 
 type userID struct {
@@ -95,21 +95,20 @@ type userOut struct{ Body User }
 
 func (s *Server) peopleRoutes() {
 	route(s, http.MethodGet, "/users", 200, auth.Admin, "List users", s.listUsers)
-	route(s, http.MethodPost, "/users", 201, auth.Admin, "Make a user", s.createUser)
-	route(s, http.MethodPatch, "/users/{id}", 200, auth.Admin, "Change a user's role or password, disable or enable", s.changeUser)
-	route(s, http.MethodDelete, "/users/{id}", 204, auth.Admin, "Forget a user", s.deleteUser)
-	route(s, http.MethodGet, "/sessions", 200, auth.Admin, "List who is signed in", s.listSessions)
+	route(s, http.MethodPost, "/users", 201, auth.Admin, "Create a user", s.createUser)
+	route(s, http.MethodPatch, "/users/{id}", 200, auth.Admin, "Change a user's role or password, or disable or enable the user", s.changeUser)
+	route(s, http.MethodDelete, "/users/{id}", 204, auth.Admin, "Delete a user", s.deleteUser)
+	route(s, http.MethodGet, "/sessions", 200, auth.Admin, "List sessions", s.listSessions)
 	route(s, http.MethodDelete, "/sessions/{id}", 204, auth.Admin, "End a session, on every node at once", s.endSession)
 	route(s, http.MethodGet, "/tokens", 200, auth.Admin, "List API tokens", s.listTokens)
-	route(s, http.MethodPost, "/tokens", 201, auth.Admin, "Make an API token", s.createToken)
+	route(s, http.MethodPost, "/tokens", 201, auth.Admin, "Create an API token", s.createToken)
 	route(s, http.MethodDelete, "/tokens/{id}", 204, auth.Admin, "Revoke an API token", s.deleteToken)
 }
 
-// checkAccount refuses a name or a password that no account may have. What a name
-// may look like is the fleet's rule; that it is nobody else's is asked here.
+// checkAccount refuses an empty name or a weak password. The fleet's rules check the form of the name.
 func checkAccount(name, password string) error {
 	if name == "" {
-		return fieldProblem("name", "say who: name is empty")
+		return fieldProblem("name", "name is required")
 	}
 	if err := auth.CheckPassword(name, password); err != nil {
 		return fieldProblem("password", err.Error())
@@ -160,7 +159,7 @@ func (s *Server) showUser(result any) (*userOut, error) {
 	return &out, nil
 }
 
-// noToken refuses what would let in who holds a token after it was revoked.
+// noToken refuses actions that would let a token's holder keep access after it is revoked.
 func noToken(ctx context.Context, what string) error {
 	if auth.CallerOf(ctx).Token == "" {
 		return nil
@@ -169,7 +168,7 @@ func noToken(ctx context.Context, what string) error {
 }
 
 func (s *Server) createUser(ctx context.Context, in *struct{ Body NewUser }) (*userOut, error) {
-	if err := noToken(ctx, "make a user"); err != nil {
+	if err := noToken(ctx, "create a user"); err != nil {
 		return nil, err
 	}
 	if err := checkAccount(in.Body.Name, in.Body.Password); err != nil {
@@ -194,9 +193,9 @@ func (s *Server) changeUser(ctx context.Context, in *struct {
 	if err != nil {
 		return nil, err
 	}
-	// To disable somebody is all that a program may do: it lets nobody in.
+	// A token may only disable a user, which gives nobody access.
 	if b := in.Body; b.Role != nil || b.Password != nil || b.Disabled != nil && !*b.Disabled {
-		if err := noToken(ctx, "let a user do more or change a password"); err != nil {
+		if err := noToken(ctx, "enable a user or change a role or password"); err != nil {
 			return nil, err
 		}
 	}
@@ -216,7 +215,7 @@ func (s *Server) changeUser(ctx context.Context, in *struct {
 		c.PasswordHash = &phc
 	}
 	if c.Role == nil && c.Disabled == nil && c.PasswordHash == nil {
-		return nil, fieldProblem("", "say what is to change: role, disabled or password")
+		return nil, fieldProblem("", "nothing to change: give role, disabled or password")
 	}
 	out, err := s.cfg.Cluster.Propose(ctx, c)
 	if err != nil {
@@ -282,11 +281,11 @@ func (s *Server) listTokens(context.Context, *struct{}) (*struct{ Body APITokenL
 }
 
 func (s *Server) createToken(ctx context.Context, in *struct{ Body NewAPIToken }) (*struct{ Body MadeAPIToken }, error) {
-	if err := noToken(ctx, "make another"); err != nil {
+	if err := noToken(ctx, "create another token"); err != nil {
 		return nil, err
 	}
 	if !printable(in.Body.Name, 64) {
-		return nil, fieldProblem("name", "the name of a token has 64 bytes at most, of what can be shown")
+		return nil, fieldProblem("name", "a token's name must be printable and at most 64 bytes long")
 	}
 	life := auth.TokenLife
 	if in.Body.Days > 0 {
@@ -320,8 +319,8 @@ func (s *Server) deleteToken(ctx context.Context, in *userID) (*nothing, error) 
 	})
 	id := in.ID
 	if !exact && len(named) > 0 {
-		if id = named[0]; len(named) > 1 { // of a time when names could be the same
-			return nil, NewProblem(http.StatusConflict, fmt.Sprintf("there are %d tokens named %s: %s; say by its id which one", len(named), clip(in.ID), strings.Join(named, ", ")))
+		if id = named[0]; len(named) > 1 { // old data may have duplicate names
+			return nil, NewProblem(http.StatusConflict, fmt.Sprintf("there are %d tokens named %s: %s; choose one by its ID", len(named), clip(in.ID), strings.Join(named, ", ")))
 		}
 	}
 	_, err := s.cfg.Cluster.Propose(ctx, fleet.DeleteAPIToken{ID: id, By: who(ctx)})

@@ -13,8 +13,8 @@ func TestATokenMakesNoOtherWayIn(t *testing.T) {
 	p := newPeople(t)
 	key := p.token("anns", "u-ann", fleet.Admin)
 	for _, c := range []struct{ method, path, body, words string }{
-		{"POST", "/api/v1/tokens", `{"name":"another","role":"admin"}`, "a token cannot make another; sign in"},
-		{"POST", "/api/v1/users", `{"name":"eve","role":"admin","password":"correct horse battery"}`, "a token cannot make a user; sign in"},
+		{"POST", "/api/v1/tokens", `{"name":"another","role":"admin"}`, "a token cannot create another token; sign in"},
+		{"POST", "/api/v1/users", `{"name":"eve","role":"admin","password":"correct horse battery"}`, "a token cannot create a user; sign in"},
 		{"POST", "/api/v1/me/password", `{"old":"x","new":"correct horse battery"}`, "a token cannot change a password; sign in"},
 		{"PATCH", "/api/v1/users/bob", `{"password":"correct horse battery"}`, "a token cannot"},
 		{"PATCH", "/api/v1/users/oli", `{"role":"admin"}`, "a token cannot"},
@@ -51,8 +51,8 @@ func TestTheRightTokenIsRevoked(t *testing.T) {
 	first := left()[0]
 	p.token(first, "u-ann", fleet.Viewer) // named like the first one's id
 	p.wants(409, "take another name", "ann", "POST", "/api/v1/tokens", `{"name":"ci","role":"viewer"}`)
-	p.wants(400, "can be shown", "ann", "POST", "/api/v1/tokens", `{"name":"a\u001b[2K","role":"viewer"}`)
-	p.wants(400, "can be shown", "ann", "POST", "/api/v1/tokens", `{"name":"a\u202eb","role":"viewer"}`)
+	p.wants(400, "must be printable", "ann", "POST", "/api/v1/tokens", `{"name":"a\u001b[2K","role":"viewer"}`)
+	p.wants(400, "must be printable", "ann", "POST", "/api/v1/tokens", `{"name":"a\u202eb","role":"viewer"}`)
 	p.wants(204, "", "ann", "DELETE", "/api/v1/tokens/"+first, "")
 	if got := left(); len(got) != 1 || got[0] == first {
 		t.Fatalf("the id revoked another, left is %v", got)

@@ -7,8 +7,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// Picture is what lies in the fleet's state at one index: values that never
-// change, gathered under the lock to be drawn outside of it.
+// Picture is the fleet's state at one index: immutable values, collected under the lock and presented
+// outside it.
 type Picture struct {
 	Index    uint64
 	Machines []*fleet.Machine // in the order first seen
@@ -38,7 +38,7 @@ func PictureOf(s *fleet.State) *Picture {
 // Machine by id, or nil.
 func (p *Picture) Machine(id string) *fleet.Machine { return p.machine[id] }
 
-// Task by id, or nil; of those that are long past there is none.
+// Task returns a task by ID, or nil. Old tasks are not included.
 func (p *Picture) Task(id string) *fleet.Task { return p.task[id] }
 
 // ImageUse counts, by name, the open tasks that want an image and the machines
@@ -58,7 +58,7 @@ func (p *Picture) ImageUse() map[string]int {
 	return use
 }
 
-// Count is the fleet in numbers. Every phase is named, also with nobody in it.
+// Count returns the fleet's statistics, including empty phases.
 func (l Presenter) Count(p *Picture) Stats {
 	st := Stats{Machines: make(map[Phase]int, len(phases)), Tasks: maps.Clone(p.counts), Index: p.Index, Images: len(p.Images)}
 	for _, phase := range phases {

@@ -11,12 +11,12 @@ import (
 
 // ErasePolicyWish is the body of PUT /policy.
 type ErasePolicyWish struct {
-	ApprovalCap           int    `json:"approval_cap" minimum:"1" maximum:"1000" doc:"How many plans may be approved in the window before a second person is asked"`
+	ApprovalCap           int    `json:"approval_cap" minimum:"1" maximum:"1000" doc:"How many plans may be approved in the window before a second approver is required"`
 	ApprovalWindowMinutes int    `json:"approval_window_minutes" minimum:"1" maximum:"1440"`
-	SecondApprover        string `json:"second_approver" enum:"cap,always,never" doc:"When a second person has to approve: beyond the cap, every plan, or never"`
+	SecondApprover        string `json:"second_approver" enum:"cap,always,never" doc:"When a second approver is required: above the cap, always, or never"`
 }
 
-// ErasePolicy says how much may be erased on one person's word.
+// ErasePolicy limits how much one person can approve.
 type ErasePolicy struct {
 	ErasePolicyWish
 	By        string    `json:"by,omitempty" doc:"Who changed it last"`
@@ -28,12 +28,12 @@ type policyOut struct{ Body ErasePolicy }
 type policyIn struct{ Body ErasePolicyWish }
 
 func (s *Server) policyRoutes() {
-	route(s, http.MethodPost, "/machines/{id}/protect", 200, auth.Operator, "Protect a machine: nothing is approved for it", s.protect(true))
-	route(s, http.MethodPost, "/machines/{id}/unprotect", 200, auth.Admin, "Take the protection off a machine", s.protect(false))
-	route(s, http.MethodPost, "/machines/{id}/release", 200, auth.Operator, "Let a machine that is held netboot again", s.releaseMachine)
-	route(s, http.MethodPost, "/tasks/{id}/release", 200, auth.Operator, "Let the machine netboot again that a task waits for", s.releaseTask)
-	route(s, http.MethodGet, "/policy", 200, auth.Viewer, "How much may be erased on one person's word", s.getPolicy)
-	route(s, http.MethodPut, "/policy", 200, auth.Admin, "Change how much may be erased on one person's word", s.putPolicy)
+	route(s, http.MethodPost, "/machines/{id}/protect", 200, auth.Operator, "Protect a machine from installs and removal", s.protect(true))
+	route(s, http.MethodPost, "/machines/{id}/unprotect", 200, auth.Admin, "Unprotect a machine", s.protect(false))
+	route(s, http.MethodPost, "/machines/{id}/release", 200, auth.Operator, "Let a held machine netboot again", s.releaseMachine)
+	route(s, http.MethodPost, "/tasks/{id}/release", 200, auth.Operator, "Let a task's held machine netboot again", s.releaseTask)
+	route(s, http.MethodGet, "/policy", 200, auth.Viewer, "Get the approval policy", s.getPolicy)
+	route(s, http.MethodPut, "/policy", 200, auth.Admin, "Change the approval policy", s.putPolicy)
 }
 
 func (s *Server) protect(protected bool) func(context.Context, *machineID) (*struct{ Body Machine }, error) {
@@ -72,11 +72,11 @@ func (s *Server) putPolicy(ctx context.Context, in *policyIn) (*policyOut, error
 	return s.getPolicy(ctx, nil)
 }
 
-// requirePlanHash refuses an approval of nothing in particular. The rest is the rule's,
-// which has the plan that is approved, while what this node sees may be older.
+// requirePlanHash refuses an approval that names no plan. The rule compares the hash, because this
+// node's state may be out of date.
 func requirePlanHash(planHash string) error {
 	if planHash == "" {
-		return NewProblem(http.StatusPreconditionRequired, "say which plan is approved: plan_hash is the plan's hash as you saw it; nothing was approved")
+		return NewProblem(http.StatusPreconditionRequired, "nothing was approved: set plan_hash to the hash of the plan you reviewed")
 	}
 	return nil
 }

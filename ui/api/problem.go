@@ -15,15 +15,15 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// Problem is an error as RFC 9457 has it.
+// Problem is an RFC 9457 error.
 type Problem struct {
-	Type   string       `json:"type" doc:"about:blank: the status says it all"`
+	Type   string       `json:"type" doc:"Always about:blank"`
 	Title  string       `json:"title"`
 	Status int          `json:"status"`
 	Detail string       `json:"detail" doc:"What happened, in a sentence"`
 	Errors []FieldError `json:"errors,omitempty" doc:"The fields at fault"`
 	// Changed comes with 412: what is different from what was approved.
-	Changed []string `json:"changed,omitempty" doc:"With 412: what is not as it was seen"`
+	Changed []string `json:"changed,omitempty" doc:"With 412: what has changed since it was reviewed"`
 
 	header http.Header // sent with it; nil for none
 }
@@ -35,7 +35,7 @@ type FieldError struct {
 	Value    any    `json:"value,omitempty"`
 }
 
-// NewProblem is a problem with the sentence that tells it.
+// NewProblem returns a problem with a status and a detail.
 func NewProblem(status int, detail string) *Problem {
 	return &Problem{Type: "about:blank", Title: http.StatusText(status), Status: status, Detail: detail}
 }
@@ -58,12 +58,11 @@ func (p *Problem) WriteTo(w http.ResponseWriter) {
 	w.Header().Set("Content-Type", p.ContentType(""))
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(p.Status)
-	// An error here means that nobody reads the answer any more.
-	_ = json.NewEncoder(w).Encode(p)
+	_ = json.NewEncoder(w).Encode(p) // fails only if the client has gone
 }
 
-// problem turns any error into what a person is told. What is not a refusal is
-// logged here, once, and told without its detail.
+// problem converts any error into a response. Unexpected errors are logged here, once, and their
+// detail is withheld.
 func (s *Server) problem(err error) *Problem {
 	var p *Problem
 	var refused *fleet.Error
@@ -77,33 +76,32 @@ func (s *Server) problem(err error) *Problem {
 			p.Errors = []FieldError{{Location: "body." + refused.Field, Message: refused.Message}}
 		}
 		return p
-	// Those of consensus go first: they may wrap the end of a context. What is not
-	// known to have been done may wrap why no answer came.
+	// Consensus errors come first because they may wrap a context error, and an uncertain outcome may wrap
+	// its cause.
 	case errors.Is(err, consensus.ErrUncertain):
 		s.log.Warn("a command may or may not have been carried out", slog.Any("error", err))
-		return NewProblem(http.StatusServiceUnavailable, "it may have been done; look before you repeat it")
+		return NewProblem(http.StatusServiceUnavailable, "the change may have been made; check before you try again")
 	case errors.Is(err, consensus.ErrNoSpace):
 		return NewProblem(http.StatusInsufficientStorage, consensus.ErrNoSpace.Error())
 	case errors.Is(err, consensus.ErrCutOff):
-		return notNow("this node cannot reach a majority of the cluster, so nothing was done: machines it knows go on booting and approved installs go on, and nothing new can be decided until more nodes answer")
+		return notNow("this node cannot reach a majority of the cluster, so nothing was done: known machines still boot and approved installs continue, but nothing can be changed until more nodes are reachable")
 	case errors.Is(err, consensus.ErrNotReady):
-		return notNow("this node cannot take commands now, so nothing was done; try again")
+		return notNow("this node cannot accept changes now, so nothing was done; try again")
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return NewProblem(http.StatusServiceUnavailable, "the cluster did not answer in time; try again")
 	}
 	s.log.Error("request failed", slog.Any("error", err))
-	return NewProblem(http.StatusInternalServerError, "the node could not do this; its log says why")
+	return NewProblem(http.StatusInternalServerError, "internal error; see the node's log")
 }
 
-// notNow refuses what may be asked again: nothing was done.
+// notNow refuses a request that had no effect and can be retried.
 func notNow(detail string) *Problem {
 	p := NewProblem(http.StatusServiceUnavailable, detail)
 	p.header = http.Header{"Retry-After": {retryAfter}}
 	return p
 }
 
-// retryAfter is how many seconds a node needs as a rule to find a leader (RFC
-// 9110 section 10.2.3).
+// retryAfter is how many seconds a node usually needs to find a leader (RFC 9110 section 10.2.3).
 const retryAfter = "2"
 
 func statusOf(code fleet.Code) int {
@@ -118,7 +116,7 @@ func statusOf(code fleet.Code) int {
 	return http.StatusBadRequest
 }
 
-// The limits of what a refused request is told about itself.
+// Limits on how much of a refused request is echoed.
 const (
 	maxErrors = 10
 	maxEcho   = 200 // bytes of a value
@@ -154,8 +152,7 @@ func asProblem(_ huma.Context, _ string, v any) (any, error) {
 	return p, nil
 }
 
-// secret says whether a field holds what may not be repeated: an answer to a
-// request that was refused ends up in logs.
+// secret reports whether a field must not be echoed: error responses end up in logs.
 func secret(location string) bool {
 	_, field, _ := strings.Cut(location, ".")
 	for _, word := range []string{"user_data", "network_config.config", "password", "passphrase", "secret", "token", "code"} {

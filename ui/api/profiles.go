@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
-	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -25,17 +24,17 @@ const maxProfileFile = 64 << 30
 // ProfileWish is the body of POST /profiles.
 type ProfileWish struct {
 	Name    string              `json:"name" maxLength:"64"`
-	Kind    fleet.ProfileKind   `json:"kind" enum:"kernel,script,program,loader" doc:"What it is made of: a kernel with its initramfs, a script of iPXE's, or a program that firmware starts. A loader is what machines with Secure Boot are started by"`
-	Text    string              `json:"text,omitempty" maxLength:"200" doc:"What it is, in a sentence"`
+	Kind    fleet.ProfileKind   `json:"kind" enum:"kernel,script,program,loader" doc:"A kernel with its initramfs, an iPXE script, a program that firmware starts, or a loader for machines with Secure Boot"`
+	Text    string              `json:"text,omitempty" maxLength:"200" doc:"A one-line description"`
 	Kernel  *fleet.ProfileFile  `json:"kernel,omitempty"`
 	Initrds []fleet.ProfileFile `json:"initrds,omitempty" maxItems:"16"`
 	Args    string              `json:"args,omitempty" maxLength:"1024" doc:"Template of the kernel's command line"`
-	Script  string              `json:"script,omitempty" maxLength:"65536" doc:"Template of a script of iPXE's"`
+	Script  string              `json:"script,omitempty" maxLength:"65536" doc:"Template of an iPXE script"`
 	BIOS    *fleet.ProfileFile  `json:"bios,omitempty"`
 	UEFI    *fleet.ProfileFile  `json:"uefi,omitempty"`
-	Files   []fleet.ProfileFile `json:"files,omitempty" maxItems:"16" doc:"Files that the templates of a kernel or a script name as {{file:NAME}}; what is in an ISO image lies below {{tree:NAME}}"`
-	Answers []fleet.AnswerFile  `json:"answers,omitempty" maxItems:"16" doc:"Templates of files that are made for each machine: preseed, kickstart, user-data"`
-	Erases  *bool               `json:"erases,omitempty" doc:"Whether what it starts may write to a disk; true if not given. Asking for it takes a plan then"`
+	Files   []fleet.ProfileFile `json:"files,omitempty" maxItems:"16" doc:"Files that templates refer to as {{file:NAME}}; the contents of an ISO image are under {{tree:NAME}}"`
+	Answers []fleet.AnswerFile  `json:"answers,omitempty" maxItems:"16" doc:"Templates rendered for each machine: preseed, kickstart, user-data"`
+	Erases  *bool               `json:"erases,omitempty" doc:"Whether it may write to a disk, in which case booting it needs an approved plan; true by default"`
 }
 
 // Profile is what a machine can be booted into once.
@@ -45,53 +44,53 @@ type Profile struct {
 	Text      string              `json:"text"`
 	BuiltIn   bool                `json:"built_in" doc:"Every node has it, and it cannot be removed"`
 	Erases    bool                `json:"erases"`
-	Kernel    *fleet.ProfileFile  `json:"kernel,omitempty" doc:"The digests of files are empty but when one profile is asked for, by an operator: who knows them can fetch the files"`
+	Kernel    *fleet.ProfileFile  `json:"kernel,omitempty" doc:"File digests allow downloading the files, so they are included only when an operator gets a single profile"`
 	Initrds   []fleet.ProfileFile `json:"initrds,omitempty"`
-	Args      string              `json:"args,omitempty" doc:"When one profile is asked for, by an operator"`
-	Script    string              `json:"script,omitempty" doc:"When one profile is asked for, by an operator"`
+	Args      string              `json:"args,omitempty" doc:"Only when an operator gets a single profile"`
+	Script    string              `json:"script,omitempty" doc:"Only when an operator gets a single profile"`
 	BIOS      *fleet.ProfileFile  `json:"bios,omitempty"`
 	UEFI      *fleet.ProfileFile  `json:"uefi,omitempty"`
 	Files     []fleet.ProfileFile `json:"files,omitempty"`
-	Answers   []fleet.AnswerFile  `json:"answers,omitempty" doc:"Their texts when one profile is asked for, by an operator: passwords are found in them"`
-	Digest    string              `json:"digest" doc:"Names all of it but the text"`
+	Answers   []fleet.AnswerFile  `json:"answers,omitempty" doc:"The texts may contain passwords, so they are included only when an operator gets a single profile"`
+	Digest    string              `json:"digest" doc:"Digest of everything but the description"`
 	By        string              `json:"by,omitempty"`
 	CreatedAt time.Time           `json:"created_at,omitzero"`
 }
 
-// ProfileList is every profile, those of every node first.
+// ProfileList is every profile, built-in ones first.
 type ProfileList struct {
 	Profiles []Profile `json:"profiles"`
 }
 
-// BootWish asks that a machine boots a profile once: the body of POST /machines/{id}/boot.
+// BootWish requests a one-time boot: the body of POST /machines/{id}/boot.
 type BootWish struct {
 	Profile       string `json:"profile" maxLength:"64"`
-	Digest        string `json:"digest,omitempty" maxLength:"64" doc:"Of the profile as it was seen; any if not given"`
+	Digest        string `json:"digest,omitempty" maxLength:"64" doc:"Digest of the profile as reviewed; not checked if absent"`
 	Disk          string `json:"disk,omitempty" maxLength:"256" doc:"Serial or WWN of the disk that may be erased; the smallest that fits if not given"`
-	PlanHash      string `json:"plan_hash,omitempty" maxLength:"64" doc:"Of the plan that was seen; needed where the profile erases"`
+	PlanHash      string `json:"plan_hash,omitempty" maxLength:"64" doc:"Hash of the reviewed plan; required if the profile erases"`
 	ConfirmSerial string `json:"confirm_serial,omitempty" maxLength:"128" doc:"The last 4 characters of the plan's confirm, if it has one"`
 	Notes         string `json:"notes,omitempty" maxLength:"4096"`
 }
 
-// BootPreview is what booting a profile would take, with nothing made.
+// BootPreview is a dry run of a one-time boot.
 type BootPreview struct {
 	Profile Profile `json:"profile"`
 	Preview
 }
 
-// NextBoot is a order that a machine boots a profile at its next netboot.
+// NextBoot is a pending one-time boot.
 type NextBoot struct {
 	Profile   string          `json:"profile"`
 	Erases    bool            `json:"erases"`
 	By        string          `json:"by"`
 	At        time.Time       `json:"at"`
 	Expires   time.Time       `json:"expires"`
-	Waits     string          `json:"waits" doc:"What it waits for, in half a sentence"`
-	Disk      string          `json:"disk,omitempty" doc:"That it may erase: serial, or else WWN"`
+	Waits     string          `json:"waits" doc:"What it is waiting for, as a phrase"`
+	Disk      string          `json:"disk,omitempty" doc:"Serial or WWN of the disk it may erase"`
 	PlanHash  string          `json:"plan_hash,omitempty"`
-	FirstWord *fleet.Approval `json:"first_word,omitempty" doc:"An approval that waits for a second person's"`
+	FirstWord *fleet.Approval `json:"first_word,omitempty" doc:"The first approval, while a second is needed"`
 	Approval  *fleet.Approval `json:"approval,omitempty"`
-	CheckedAt time.Time       `json:"checked_at,omitzero" doc:"When its agent has shown, after the approval, that the plan is still true"`
+	CheckedAt time.Time       `json:"checked_at,omitzero" doc:"When the agent confirmed, after the approval, that the plan still holds"`
 }
 
 // LastBoot is the profile that a machine booted last.
@@ -100,8 +99,8 @@ type LastBoot struct {
 	Erases  bool          `json:"erases"`
 	By      string        `json:"by"`
 	At      time.Time     `json:"at" doc:"When it was given the profile's script"`
-	Disk    string        `json:"disk,omitempty" doc:"That it might erase: serial, or else WWN"`
-	CameUp  *fleet.CameUp `json:"came_up,omitempty" doc:"The word of what it started, if it has reported"`
+	Disk    string        `json:"disk,omitempty" doc:"Serial or WWN of the disk it was allowed to erase"`
+	CameUp  *fleet.CameUp `json:"came_up,omitempty" doc:"The report of the booted system, if any"`
 }
 
 func nextBoot(n *fleet.NextBoot) *NextBoot {
@@ -145,63 +144,49 @@ type askBootIn struct {
 }
 
 func (s *Server) profileRoutes() {
-	route(s, http.MethodGet, "/profiles", 200, auth.Viewer, "List what machines can be booted into once", s.listProfiles)
-	route(s, http.MethodPost, "/profiles", 201, auth.Admin, "Make a profile, or another of the same name in its place", s.putProfile)
-	route(s, http.MethodGet, "/profiles/{name}", 200, auth.Viewer, "One profile", s.getProfile)
+	route(s, http.MethodGet, "/profiles", 200, auth.Viewer, "List boot profiles", s.listProfiles)
+	route(s, http.MethodPost, "/profiles", 201, auth.Admin, "Create or replace a profile", s.putProfile)
+	route(s, http.MethodGet, "/profiles/{name}", 200, auth.Viewer, "Get a profile", s.getProfile)
 	route(s, http.MethodDelete, "/profiles/{name}", 204, auth.Admin, "Remove a profile", s.deleteProfile)
-	route(s, http.MethodGet, "/machines/{id}/boot", 200, auth.Operator, "What booting a profile would take, making nothing", s.previewBoot)
-	route(s, http.MethodPost, "/machines/{id}/boot", 200, auth.Operator, "Have a machine boot a profile once, at its next netboot", s.askBoot)
-	route(s, http.MethodDelete, "/machines/{id}/boot", 200, auth.Operator, "Take such a order back", s.cancelBoot)
+	route(s, http.MethodGet, "/machines/{id}/boot", 200, auth.Operator, "Preview a one-time boot", s.previewBoot)
+	route(s, http.MethodPost, "/machines/{id}/boot", 200, auth.Operator, "Boot a machine into a profile once, at its next netboot", s.askBoot)
+	route(s, http.MethodDelete, "/machines/{id}/boot", 200, auth.Operator, "Cancel a one-time boot", s.cancelBoot)
 
-	reg := s.api.OpenAPI().Components.Schemas
 	op := huma.Operation{
 		OperationID: "post-profile-files", Method: http.MethodPost, Path: "/api/v1/profile-files", Tags: []string{"profiles"}, DefaultStatus: 201,
-		Summary:     "Keep a file for a profile",
-		Description: "The body is the file as it is. It is kept for the profile that names it; if none does, it is forgotten.",
+		Summary:     "Upload a file for a profile",
+		Description: "The body is the raw file. It is deleted again unless a profile refers to it.",
 		Parameters:  []*huma.Param{{Name: "name", In: "query", Required: true, Schema: &huma.Schema{Type: huma.TypeString}}},
 		RequestBody: &huma.RequestBody{Required: true, Content: map[string]*huma.MediaType{
 			"application/octet-stream": {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}}},
-		Responses: map[string]*huma.Response{"201": {Description: "Created",
-			Content: map[string]*huma.MediaType{"application/json": {Schema: reg.Schema(profileFileType, true, "ProfileFile")}}}},
 	}
-	s.raw(&op, auth.Admin, func(ctx huma.Context) {
-		r, w := humago.Unwrap(ctx)
-		f, err := s.keepFile(w, r)
-		if err != nil {
-			s.problem(err).WriteTo(w)
-			return
-		}
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(http.StatusCreated)
-		// An error here means that nobody reads the answer any more.
-		_ = huma.DefaultJSONFormat.Marshal(w, f)
-	})
+	upload(s, &op, s.keepFile)
 }
 
-// keepFile takes a file in.
+// keepFile stores an uploaded file.
 func (s *Server) keepFile(w http.ResponseWriter, r *http.Request) (*fleet.ProfileFile, error) {
 	name := r.URL.Query().Get("name")
 	if err := fleet.CheckFileName(name); err != nil {
 		return nil, err
 	}
 	if r.ContentLength > maxProfileFile {
-		return nil, NewProblem(http.StatusRequestEntityTooLarge, fmt.Sprintf("file %s has %d bytes; %d at most", name, r.ContentLength, maxProfileFile))
+		return nil, NewProblem(http.StatusRequestEntityTooLarge, fmt.Sprintf("file %s is %d bytes; the limit is %d", name, r.ContentLength, maxProfileFile))
 	}
 	rc := http.NewResponseController(w)
-	_ = rc.SetWriteDeadline(time.Time{}) // as for an image: any time is right as long as bytes come
+	_ = rc.SetWriteDeadline(time.Time{}) // as for an image, no time limit while data arrives
 	digest, size, err := s.cfg.Images.ImportFile(r.Context(), idleReader{r.Body, rc}, ImportOptions{FileBytes: uint64(max(r.ContentLength, 0)), MaxBytes: maxProfileFile})
 	if err != nil {
 		return nil, importProblem(err)
 	}
 	if !s.auth.StillValid(auth.CallerOf(r.Context())) {
-		err = NewProblem(http.StatusUnauthorized, "you may not any more: your session or token has ended; the file was not kept")
+		err = NewProblem(http.StatusUnauthorized, "your session or token is no longer valid; the file was not saved")
 		return nil, errors.Join(err, s.release(digest))
 	}
 	return &fleet.ProfileFile{Name: name, Digest: digest, SizeBytes: size}, nil
 }
 
-// profileView is a profile as it may be shown; whole adds what may hold passwords, and the
-// digests of files, with which machines fetch them and so can anybody.
+// profileView is the view of a profile. whole adds the texts, which may contain passwords, and the
+// file digests, which let anyone download the files.
 func profileView(p *fleet.Profile, whole bool) Profile {
 	v := Profile{Name: p.Name, Kind: p.Kind, Text: p.Text, BuiltIn: p.BuiltIn(), Erases: p.Erases, Kernel: p.Kernel, Initrds: p.Initrds,
 		BIOS: p.BIOS, UEFI: p.UEFI, Files: p.Files, Digest: p.Digest, By: p.By, CreatedAt: p.CreatedAt}
@@ -215,7 +200,7 @@ func profileView(p *fleet.Profile, whole bool) Profile {
 		}
 	}
 	for _, list := range []*[]fleet.ProfileFile{&v.Initrds, &v.Files} {
-		*list = slices.Clone(*list) // the state's own stays as it is
+		*list = slices.Clone(*list) // do not modify the state
 		for i := range *list {
 			(*list)[i].Digest = ""
 		}
@@ -245,8 +230,8 @@ func (s *Server) getProfile(ctx context.Context, in *profileName) (*profileOut, 
 	return &profileOut{profileView(p, auth.Operator.Met(auth.CallerOf(ctx)))}, nil
 }
 
-// CleanScript takes a script of iPXE's as people save it. iPXE itself takes spaces behind the
-// first line, and no carriage return there.
+// CleanScript normalises an iPXE script. iPXE accepts trailing spaces on the first line, but not a
+// carriage return.
 func CleanScript(script string) string {
 	first, rest, more := strings.Cut(textfile.Clean(script), "\n")
 	first = strings.TrimRight(first, " \t")
@@ -261,7 +246,7 @@ func (s *Server) putProfile(ctx context.Context, in *struct{ Body ProfileWish })
 	b.Script = CleanScript(b.Script)
 	p := fleet.Profile{Name: b.Name, Kind: b.Kind, Text: b.Text, Kernel: b.Kernel, Initrds: b.Initrds, Args: b.Args, Script: b.Script,
 		BIOS: b.BIOS, UEFI: b.UEFI, Files: b.Files, Answers: b.Answers, Erases: b.Erases == nil || *b.Erases, By: who(ctx)}
-	signers := func(f *fleet.ProfileFile, matter bool, arch string) { // what the caller says of them does not count
+	signers := func(f *fleet.ProfileFile, matter bool, arch string) { // the caller's claim is ignored
 		if f == nil {
 			return
 		}
@@ -290,7 +275,7 @@ func (s *Server) putProfile(ctx context.Context, in *struct{ Body ProfileWish })
 	}
 	put, ok := result.(*fleet.Profile)
 	if !ok {
-		return nil, fmt.Errorf("make profile %s: the cluster answered with %T", b.Name, result)
+		return nil, fmt.Errorf("create profile %s: the cluster answered with %T", b.Name, result)
 	}
 	return &profileOut{profileView(put, true)}, s.releaseFiles(before)
 }
@@ -325,7 +310,7 @@ func (s *Server) previewBoot(_ context.Context, in *previewBootIn) (*struct{ Bod
 	return &struct{ Body BootPreview }{BootPreview{profileView(p, false), preview}}, nil
 }
 
-// bootPlan is what booting a profile would be approved for, or why it cannot be.
+// bootPlan returns the plan for booting a profile, or why there is none.
 func (s *Server) bootPlan(machine, profile, disk string) (*fleet.Profile, Preview, error) {
 	var m *fleet.Machine
 	var p *fleet.Profile
@@ -377,7 +362,7 @@ func (s *Server) askBoot(ctx context.Context, in *askBootIn) (*struct{ Body Mach
 	}
 	_, err := s.cfg.Cluster.Propose(ctx, cmd)
 	if erases && fleet.ErrorCode(err) == fleet.Precondition {
-		_, now, _ := s.bootPlan(in.ID, b.Profile, b.Disk) // why there is none now the refusal says already
+		_, now, _ := s.bootPlan(in.ID, b.Profile, b.Disk) // if there is no plan, the refusal already says why
 		return nil, s.stale(err, b.PlanHash, now.Plan)
 	}
 	if err != nil {

@@ -30,8 +30,8 @@ func TestProfilesAreMadeByAdmins(t *testing.T) {
 	p := newPeople(t)
 	stored := p.node.Images.Stored()
 	p.wants(200, `"name":"rescue","kind":"rescue"`, "oli", "GET", "/api/v1/profiles", "")
-	p.wants(403, "needs admin", "oli", "POST", "/api/v1/profile-files?name=linux", "x")
-	p.wants(403, "needs admin", "oli", "POST", "/api/v1/profiles", p.installer(""))
+	p.wants(403, "only an admin", "oli", "POST", "/api/v1/profile-files?name=linux", "x")
+	p.wants(403, "only an admin", "oli", "POST", "/api/v1/profiles", p.installer(""))
 	p.wants(201, `"erases":true`, "ann", "POST", "/api/v1/profiles", p.installer(""))
 	p.wants(201, `"erases":false`, "ann", "POST", "/api/v1/profiles", p.installer(`,"erases":false`))
 	p.wants(201, `"by":"ann"`, "ann", "POST", "/api/v1/profiles", p.installer(""))
@@ -44,7 +44,7 @@ func TestProfilesAreMadeByAdmins(t *testing.T) {
 	p.wants(400, "file name", "ann", "POST", "/api/v1/profile-files?name=../x", "x")
 	p.wants(400, "refused", "ann", "POST", "/api/v1/profile-files?name=x", "")
 	p.wants(404, "there is no profile none", "oli", "GET", "/api/v1/profiles/none", "")
-	p.wants(403, "needs admin", "oli", "DELETE", "/api/v1/profiles/d-i", "")
+	p.wants(403, "only an admin", "oli", "DELETE", "/api/v1/profiles/d-i", "")
 	p.wants(204, "", "ann", "DELETE", "/api/v1/profiles/d-i", "")
 	p.wants(409, "cannot be removed", "ann", "DELETE", "/api/v1/profiles/rescue", "")
 	if n := p.node.Images.Stored(); n != stored {
@@ -77,7 +77,7 @@ func TestProfilesAreMadeByAdmins(t *testing.T) {
 		t.Errorf("the profile itself is changed: %+v", files)
 	}
 	p.wants(200, files[1].Digest, "ann", "GET", "/api/v1/profiles/d-i", "")
-	p.wants(403, "needs operator", "oli2", "POST", "/api/v1/machines/m-01/boot", `{"profile":"rescue"}`)
+	p.wants(403, "only an operator", "oli2", "POST", "/api/v1/machines/m-01/boot", `{"profile":"rescue"}`)
 	p.must(fleet.RaiseLevel{Level: 1})
 	p.wants(201, "", "ann", "POST", "/api/v1/profiles", strings.ReplaceAll(p.installer(""), `"digest":`, `"signed_by":["Eve"],"digest":`))
 	if w := p.ask("ann", "GET", "/api/v1/profiles/d-i", ""); strings.Contains(w.Body.String(), "Eve") {
@@ -109,7 +109,7 @@ func TestAMachineIsAskedToBootAProfile(t *testing.T) {
 	word := func(hash any, serial string) string {
 		return fmt.Sprintf(`{"profile":"d-i","plan_hash":%q,"confirm_serial":%q}`, hash, serial)
 	}
-	p.wants(428, "say which plan is approved", "oli", "POST", path, `{"profile":"d-i"}`)
+	p.wants(428, "set plan_hash", "oli", "POST", path, `{"profile":"d-i"}`)
 	p.wants(412, "not the one you saw", "oli", "POST", path, word(strings.Repeat("0", 64), "2-D1"))
 	p.wants(400, "confirm_serial", "oli", "POST", path, word(seen["plan_hash"], "0000"))
 	p.must(fleet.ProtectMachine{MachineID: "m-02", Protected: true})
@@ -119,7 +119,7 @@ func TestAMachineIsAskedToBootAProfile(t *testing.T) {
 	w := p.ask("oli", "GET", "/api/v1/machines/m-02", "")
 	var token string
 	p.node.Cluster.View(func(st *fleet.State) { token = st.Machine("m-02").NextBoot.Token })
-	if token == "" || strings.Contains(w.Body.String(), token) || !strings.Contains(w.Body.String(), "oli asked that it boots profile d-i once") {
+	if token == "" || strings.Contains(w.Body.String(), token) || !strings.Contains(w.Body.String(), "oli requested a one-time boot into d-i") {
 		t.Errorf("the machine tells its token or not who asked: %s", w.Body)
 	}
 }

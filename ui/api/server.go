@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"slices"
+	"reflect"
 	"strconv"
 	"strings"
 	"time"
@@ -34,10 +34,10 @@ type Server struct {
 	openapi []byte
 	plans   planMemory
 
-	examining chan struct{} // a place for the one examination under way
+	examining chan struct{} // allows one examination at a time
 }
 
-// New makes a server. It fails if something it stands on is not given.
+// New returns a server, or an error if a required part of cfg is missing.
 func New(cfg Config) (*Server, error) {
 	if cfg.Cluster == nil || cfg.Images == nil || cfg.Sightings == nil || cfg.Contact == nil || cfg.Now == nil || cfg.NewID == nil || cfg.NewToken == nil {
 		return nil, errors.New("api: the configuration is not complete")
@@ -53,7 +53,7 @@ func New(cfg Config) (*Server, error) {
 			OpenAPI: "3.1.0",
 			Info: &huma.Info{Title: "LPMOS", Version: "v1",
 				Description: "Machines, tasks and images of a fleet. Every change is a command that the cluster agrees on; " +
-					"the answer says heard or refused, and what changed is told on the socket /ws."},
+					"the response says whether it was accepted, and the changes are sent on the WebSocket /ws."},
 			Components:     &huma.Components{Schemas: huma.NewMapRegistry("#/components/schemas/", huma.DefaultSchemaNamer)},
 			OnAddOperation: []huma.AddOpFunc{describeErrors},
 		},
@@ -91,13 +91,13 @@ func New(cfg Config) (*Server, error) {
 	return s, nil
 }
 
-// Auth is who lets people and programs in.
+// Auth returns the server's authenticator.
 func (s *Server) Auth() *auth.Authenticator { return s.auth }
 
 // Routes are all patterns with what they need.
 func (s *Server) Routes() map[string]auth.Need { return s.mux.Routes() }
 
-// Refuse answers who may not: 401 to who is not signed in, else 403.
+// Refuse denies a request: 401 if the caller is not signed in, else 403.
 func Refuse(w http.ResponseWriter, r *http.Request, need auth.Need) {
 	w.Header().Set("Cache-Control", "no-store")
 	c := auth.CallerOf(r.Context())
@@ -107,9 +107,11 @@ func Refuse(w http.ResponseWriter, r *http.Request, need auth.Need) {
 		p.header = http.Header{"WWW-Authenticate": {`Bearer realm="lpmos"`}}
 		p.WriteTo(w)
 	case need == auth.Local:
-		NewProblem(http.StatusForbidden, "this is done on the node's own host alone, by who may read its data directory").WriteTo(w)
+		NewProblem(http.StatusForbidden, "this only works on the node's host, with access to its data directory").WriteTo(w)
+	case need == auth.Admin:
+		NewProblem(http.StatusForbidden, "only an admin can do this").WriteTo(w)
 	default:
-		NewProblem(http.StatusForbidden, fmt.Sprintf("%s is %s, and this needs %s", c.Name, c.Role, need)).WriteTo(w)
+		NewProblem(http.StatusForbidden, "only an operator or admin can do this").WriteTo(w)
 	}
 }
 
@@ -118,11 +120,10 @@ func (s *Server) OpenAPI() []byte { return s.openapi }
 
 func (s *Server) getOpenAPI(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "application/openapi+json")
-	// An error here means that nobody reads the answer any more.
-	_, _ = w.Write(s.openapi)
+	_, _ = w.Write(s.openapi) // fails only if the client has gone
 }
 
-// ServeHTTP answers a request; also one that fits no route gets a problem.
+// ServeHTTP answers a request, with a problem if no route matches.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	defer func() {
@@ -134,7 +135,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			panic(fault)
 		}
 		s.log.Error("request panicked", slog.String("method", r.Method), slog.String("path", r.URL.Path), slog.Any("panic", fault))
-		NewProblem(http.StatusInternalServerError, "the node could not do this; its log says why").WriteTo(w)
+		NewProblem(http.StatusInternalServerError, "internal error; see the node's log").WriteTo(w)
 	}()
 	if _, pattern := s.mux.Handler(r); pattern == "" {
 		s.noRoute(w, r)
@@ -150,7 +151,7 @@ func (s *Server) noRoute(w http.ResponseWriter, r *http.Request) {
 	if rec.status == http.StatusMethodNotAllowed {
 		allow := rec.header.Get("Allow")
 		w.Header().Set("Allow", allow)
-		NewProblem(rec.status, fmt.Sprintf("%s does not take %.20s; it takes %s", clip(r.URL.Path), r.Method, allow)).WriteTo(w)
+		NewProblem(rec.status, fmt.Sprintf("%s does not allow %.20s; it allows %s", clip(r.URL.Path), r.Method, allow)).WriteTo(w)
 		return
 	}
 	NewProblem(http.StatusNotFound, "there is nothing at "+clip(r.URL.Path)).WriteTo(w)
@@ -174,14 +175,14 @@ func describeErrors(oapi *huma.OpenAPI, op *huma.Operation) {
 			delete(op.Responses, status)
 		}
 	}
-	op.Responses["default"] = &huma.Response{Description: "A problem as RFC 9457 has it",
+	op.Responses["default"] = &huma.Response{Description: "An RFC 9457 problem",
 		Content: map[string]*huma.MediaType{"application/problem+json": {Schema: schema}}}
 }
 
-// who names who asks, for approvals and the audit.
+// who names the caller, for approvals and the audit.
 func who(ctx context.Context) string { return auth.CallerOf(ctx).Name }
 
-// Presenter is what is known beside the log now.
+// Presenter returns a presenter for the current moment.
 func (s *Server) Presenter() Presenter {
 	return Presenter{Now: s.cfg.Now(), Started: s.started, Contact: s.cfg.Contact.LastContact,
 		Latest: s.cfg.Cluster.Latest, Stall: s.cfg.Sightings.Stall, Plan: s.plans.remember}
@@ -204,7 +205,7 @@ func (s *Server) Count(p *Picture) Stats {
 func route[I, O any](s *Server, method, path string, status int, need auth.Need, summary string, f func(context.Context, *I) (*O, error)) {
 	op := huma.Operation{
 		OperationID: operationID(method, path), Method: method, Path: "/api/v1" + path, Summary: summary, Description: needText(need),
-		Tags: []string{firstSegment(path)}, DefaultStatus: status, MaxBodyBytes: maxBody, BodyReadTimeout: 10 * time.Second,
+		Tags: []string{strings.Split(path, "/")[1]}, DefaultStatus: status, MaxBodyBytes: maxBody, BodyReadTimeout: 10 * time.Second,
 	}
 	s.mux.Need(method+" "+op.Path, need)
 	huma.Register(s.api, op, func(ctx context.Context, in *I) (*O, error) {
@@ -224,37 +225,35 @@ func (s *Server) raw(op *huma.Operation, need auth.Need, f func(huma.Context)) {
 	s.api.Adapter().Handle(op, f)
 }
 
+// upload registers an admin's operation that reads its own body and answers 201 with a T.
+func upload[T any](s *Server, op *huma.Operation, f func(http.ResponseWriter, *http.Request) (*T, error)) {
+	schema := s.api.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[T](), true, "")
+	op.Responses = map[string]*huma.Response{"201": {Description: "Created", Content: map[string]*huma.MediaType{"application/json": {Schema: schema}}}}
+	s.raw(op, auth.Admin, func(ctx huma.Context) {
+		r, w := humago.Unwrap(ctx)
+		created, err := f(w, r)
+		if err != nil {
+			s.problem(err).WriteTo(w)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(http.StatusCreated)
+		_ = huma.DefaultJSONFormat.Marshal(w, created) // fails only if the client has gone
+	})
+}
+
 // needText says in the document who may call an operation.
 func needText(need auth.Need) string {
 	switch need {
 	case auth.Anyone:
-		return "For everybody."
+		return "No sign-in required."
 	case auth.Local:
-		return "On the node's own socket alone."
+		return "Only on the node's local socket."
 	}
 	return fmt.Sprintf("Needs the role %s.", need)
 }
 
-// operationID names an operation for makers of clients: "put-tasks-id-approve".
+// operationID names an operation for client generators: "put-tasks-id-approve".
 func operationID(method, path string) string {
-	var id []byte
-	for _, c := range []byte(method + path) {
-		switch {
-		case c >= 'A' && c <= 'Z':
-			id = append(id, c+'a'-'A')
-		case c == '/':
-			id = append(id, '-')
-		case c != '{' && c != '}':
-			id = append(id, c)
-		}
-	}
-	return string(id)
-}
-
-func firstSegment(path string) string {
-	path = path[1:]
-	if i := slices.Index([]byte(path), '/'); i >= 0 {
-		return path[:i]
-	}
-	return path
+	return strings.NewReplacer("/", "-", "{", "", "}", "").Replace(strings.ToLower(method + path))
 }

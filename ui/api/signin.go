@@ -12,13 +12,13 @@ import (
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
-// Who is the caller, as the page asks for itself.
+// Who describes the caller.
 type Who struct {
-	Name string     `json:"name" doc:"Empty for who is not signed in"`
-	Role fleet.Role `json:"role" enum:"viewer,operator,admin" doc:"Empty for who is not signed in"`
+	Name string     `json:"name" doc:"Empty if not signed in"`
+	Role fleet.Role `json:"role" enum:"viewer,operator,admin" doc:"Empty if not signed in"`
 	// Account says whether there is a password to change.
 	Account bool `json:"account" doc:"A person with an account, and not a login link, a token or the node's own socket"`
-	Setup   bool `json:"setup" doc:"Nobody has an account yet: the setup code makes the first"`
+	Setup   bool `json:"setup" doc:"No accounts exist yet; the setup code creates the first"`
 }
 
 // SignIn is the body of POST /session: a name with its password, or the code of a
@@ -26,13 +26,13 @@ type Who struct {
 type SignIn struct {
 	Name     string `json:"name,omitempty" maxLength:"64"`
 	Password string `json:"password,omitempty" maxLength:"1024"`
-	Code     string `json:"code,omitempty" maxLength:"64" doc:"Of a login link; in place of name and password"`
+	Code     string `json:"code,omitempty" maxLength:"64" doc:"The code of a login link, instead of name and password"`
 }
 
 // SetUp is the body of POST /setup.
 type SetUp struct {
-	Code     string `json:"code" maxLength:"64" doc:"As lpmos up or lpmos setup-code prints it"`
-	Name     string `json:"name" maxLength:"64" doc:"Of the first administrator"`
+	Code     string `json:"code" maxLength:"64" doc:"Printed by lpmos up or lpmos setup-code"`
+	Name     string `json:"name" maxLength:"64" doc:"Name of the first administrator"`
 	Password string `json:"password" maxLength:"1024"`
 }
 
@@ -44,7 +44,7 @@ type NewPassword struct {
 
 // LinkFor is the body of POST /login-links.
 type LinkFor struct {
-	User string `json:"user,omitempty" maxLength:"64" doc:"Name of whom the link signs in; without one it is an administrator without an account"`
+	User string `json:"user,omitempty" maxLength:"64" doc:"The user to sign in as; by default an administrator without an account"`
 }
 
 // OneCode is a code that works once.
@@ -72,10 +72,10 @@ func (s *Server) signInRoutes() {
 	route(s, http.MethodGet, "/session", 200, auth.Anyone, "Who am I", s.whoAmI)
 	route(s, http.MethodPost, "/session", 200, auth.Anyone, "Sign in", s.signIn)
 	route(s, http.MethodDelete, "/session", 204, auth.Anyone, "Sign out", s.signOut)
-	route(s, http.MethodPost, "/setup", 200, auth.Anyone, "Make the first administrator", s.setUp)
-	route(s, http.MethodPost, "/me/password", 204, auth.Viewer, "Change one's own password", s.changeOwn)
-	route(s, http.MethodPost, "/login-links", 201, auth.Local, "Make a link that signs in once", s.newLink)
-	route(s, http.MethodPost, "/setup-codes", 201, auth.Local, "Make a setup code, while nobody has an account", s.newSetupCode)
+	route(s, http.MethodPost, "/setup", 200, auth.Anyone, "Create the administrator account", s.setUp)
+	route(s, http.MethodPost, "/me/password", 204, auth.Viewer, "Change your own password", s.changeOwn)
+	route(s, http.MethodPost, "/login-links", 201, auth.Local, "Create a one-time login link", s.newLink)
+	route(s, http.MethodPost, "/setup-codes", 201, auth.Local, "Create a setup code, while no accounts exist", s.newSetupCode)
 }
 
 // withRequest lets handlers see the request itself.
@@ -105,7 +105,7 @@ func (s *Server) signIn(ctx context.Context, in *struct{ Body SignIn }) (*cookie
 	var err error
 	switch b := in.Body; {
 	case b.Code != "" && (b.Name != "" || b.Password != ""):
-		return nil, fieldProblem("code", "give a name with its password, or a code, and not both")
+		return nil, fieldProblem("code", "give either a name and password or a code, not both")
 	case b.Code != "":
 		secret, session, err = s.auth.Redeem(ctx, from, b.Code)
 	default:
@@ -114,7 +114,7 @@ func (s *Server) signIn(ctx context.Context, in *struct{ Body SignIn }) (*cookie
 	return s.signedIn(r, secret, session, err)
 }
 
-// signedIn answers who has a session now, or why there is none.
+// signedIn responds with the new session's user, or why signing in failed.
 func (s *Server) signedIn(r *http.Request, secret string, session *fleet.Session, err error) (*cookieOut, error) {
 	if p := authProblem(err); p != nil {
 		return nil, p
@@ -123,7 +123,7 @@ func (s *Server) signedIn(r *http.Request, secret string, session *fleet.Session
 		return nil, err
 	}
 	if session == nil {
-		return nil, errors.New("the cluster did not say which session was made")
+		return nil, errors.New("the cluster did not return the new session")
 	}
 	who := Who{Name: fleet.LocalName, Role: session.Role, Account: session.UserID != ""}
 	s.cfg.Cluster.View(func(st *fleet.State) {
@@ -157,7 +157,7 @@ func (s *Server) changeOwn(ctx context.Context, in *struct{ Body NewPassword }) 
 	}
 	c := auth.CallerOf(ctx)
 	if !c.HasAccount() {
-		return nil, NewProblem(http.StatusConflict, "there is no password to change: you have not come by an account")
+		return nil, NewProblem(http.StatusConflict, "there is no password to change: you are not signed in to an account")
 	}
 	if err := auth.CheckPassword(c.Name, in.Body.New); err != nil {
 		return nil, fieldProblem("new", err.Error())
@@ -165,7 +165,7 @@ func (s *Server) changeOwn(ctx context.Context, in *struct{ Body NewPassword }) 
 	err := s.auth.CheckOwn(ctx, c, in.Body.Old)
 	switch p := authProblem(err); {
 	case p != nil && p.Status == http.StatusUnauthorized:
-		return nil, fieldProblem("old", "the old password is another one")
+		return nil, fieldProblem("old", "the current password is wrong")
 	case p != nil:
 		return nil, p
 	case err != nil:
@@ -203,7 +203,7 @@ func (s *Server) newSetupCode(ctx context.Context, _ *struct{}) (*struct{ Body O
 	return &struct{ Body OneCode }{OneCode{code, expires}}, err
 }
 
-// authProblem tells a refusal of authentication; anything else stays what it is.
+// authProblem converts a failed sign-in into a problem and leaves other errors unchanged.
 func authProblem(err error) *Problem {
 	var refused *auth.Refused
 	switch {

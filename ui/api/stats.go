@@ -11,7 +11,7 @@ type Stats struct {
 	Tasks    map[wire.Status]int `json:"tasks" doc:"Count by status"`
 	NeedsYou int                 `json:"needs_you" doc:"Machines that wait for a person, failed or are lost"`
 	Images   int                 `json:"images"`
-	Index    uint64              `json:"index" doc:"Of the last change"`
+	Index    uint64              `json:"index" doc:"Log index of the last change"`
 	Node     string              `json:"node" doc:"The node that counted"`
 	Region   string              `json:"region"`
 }
@@ -22,7 +22,7 @@ type Region struct {
 	Name     string `json:"name"`
 	Nodes    int    `json:"nodes"`
 	Machines int    `json:"machines"`
-	Tasks    int    `json:"tasks" doc:"Open ones"`
+	Tasks    int    `json:"tasks" doc:"Number of open tasks"`
 }
 
 // Regions lists every region anything is in, this node's own first.

@@ -12,13 +12,13 @@ import (
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
-// Health is a node's word on itself.
+// Health is a node's own status.
 type Health struct {
 	Status        string    `json:"status" doc:"ok"`
 	Node          string    `json:"node"`
 	Region        string    `json:"region"`
 	Version       string    `json:"version"`
-	Leader        string    `json:"leader" doc:"Id of the node that leads; empty while there is none"`
+	Leader        string    `json:"leader" doc:"ID of the leader; empty while there is none"`
 	Index         uint64    `json:"index"`
 	UptimeSeconds int64     `json:"uptime_seconds"`
 	Time          time.Time `json:"time"`
@@ -29,16 +29,16 @@ type RegionList struct {
 	Regions []Region `json:"regions"`
 }
 
-// Network is what the node does on the wire.
+// Network is the node's netboot activity.
 type Network struct {
 	Interfaces []Interface       `json:"interfaces"`
-	Counters   map[string]uint64 `json:"counters" doc:"Packets since the start, by what became of them"`
-	Transfers  Transfers         `json:"transfers" doc:"Boot files on their way to machines over HTTP"`
-	Sightings  []Sighting        `json:"sightings" doc:"The last 200 of all machines, newest first"`
-	Machines   []OnWire          `json:"machines" doc:"The machines seen last and those that do not go on, newest first"`
+	Counters   map[string]uint64 `json:"counters" doc:"Packets since the node started, by outcome"`
+	Transfers  Transfers         `json:"transfers" doc:"Boot files being sent over HTTP"`
+	Sightings  []Sighting        `json:"sightings" doc:"The last 200 boot events, newest first"`
+	Machines   []OnWire          `json:"machines" doc:"Recently seen and stalled machines, newest first"`
 }
 
-// Wire is what one hardware address did, and what was done to its machine.
+// Wire is the timeline of one MAC address: the response of GET /wire/{mac}.
 type Wire struct {
 	OnWire
 	Timeline []Moment `json:"timeline" doc:"Oldest first"`
@@ -51,24 +51,24 @@ const (
 )
 
 type wireMAC struct {
-	MAC string `path:"mac" maxLength:"64" doc:"As 52:54:00:12:34:56, or in another usual form"`
+	MAC string `path:"mac" maxLength:"64" doc:"Such as 52:54:00:12:34:56; other common notations work too"`
 }
 
 func (s *Server) clusterRoutes() {
 	route(s, http.MethodGet, "/regions", 200, auth.Viewer, "List regions", s.listRegions)
-	route(s, http.MethodGet, "/stats", 200, auth.Viewer, "The fleet in numbers", s.getStats)
-	route(s, http.MethodGet, "/health", 200, auth.Viewer, "How this node is", s.getHealth)
-	route(s, http.MethodGet, "/network", 200, auth.Viewer, "What this node does on the wire", s.getNetwork)
+	route(s, http.MethodGet, "/stats", 200, auth.Viewer, "Get fleet statistics", s.getStats)
+	route(s, http.MethodGet, "/health", 200, auth.Viewer, "Get this node's health", s.getHealth)
+	route(s, http.MethodGet, "/network", 200, auth.Viewer, "Get this node's network activity", s.getNetwork)
 
-	route(s, http.MethodGet, "/wire/{mac}", 200, auth.Viewer, "What one hardware address did, also if nobody knows it", s.getWire)
+	route(s, http.MethodGet, "/wire/{mac}", 200, auth.Viewer, "Get the boot events of a MAC address, known or not", s.getWire)
 
 	// Served by the dashboard's hub, which has the frames; described with the rest.
 	s.api.OpenAPI().AddOperation(&huma.Operation{
 		OperationID: "get-events", Method: http.MethodGet, Path: "/api/v1/events", Tags: []string{"events"},
-		Summary:     "What changes, as server-sent events",
-		Description: "The frames of the socket /ws, one JSON document an event: hello, a snapshot, then what changes. With since, the changes after that index in place of a snapshot, if they are still kept.",
+		Summary:     "Stream changes as server-sent events",
+		Description: "The frames of the WebSocket /ws, one JSON document per event: hello, a snapshot, then changes. With since, the changes after that index replace the snapshot, if the node still has them.",
 		Parameters:  []*huma.Param{{Name: "since", In: "query", Schema: &huma.Schema{Type: huma.TypeInteger}}},
-		Responses: map[string]*huma.Response{"200": {Description: "A stream that does not end",
+		Responses: map[string]*huma.Response{"200": {Description: "An endless stream",
 			Content: map[string]*huma.MediaType{"text/event-stream": {Schema: &huma.Schema{Type: huma.TypeString}}}}},
 	})
 }
@@ -109,7 +109,7 @@ func (s *Server) getNetwork(context.Context, *struct{}) (*struct{ Body Network }
 	return &struct{ Body Network }{n}, nil
 }
 
-// named says which of them are known, and as what.
+// named adds the ID and name of each known machine.
 func (s *Server) named(seen []OnWire) []OnWire {
 	out := append([]OnWire{}, seen...)
 	s.cfg.Cluster.View(func(st *fleet.State) {
@@ -142,7 +142,7 @@ func (s *Server) getWire(_ context.Context, in *wireMAC) (*struct{ Body Wire }, 
 	}
 	seen := s.events(macs)
 	if m == nil && t == nil && len(seen) == 0 {
-		return nil, NewProblem(http.StatusNotFound, "nothing was seen of "+clip(in.MAC)+" on the networks of this cluster, and no machine or task has it")
+		return nil, NewProblem(http.StatusNotFound, "no activity from "+clip(in.MAC)+" on this cluster's networks, and no machine or task has that address")
 	}
 	w := Wire{OnWire: OnWire{MAC: mac, Stall: s.Presenter().StallOf(macs...)}, Timeline: Timeline(seen, m, t)}
 	if m != nil {

@@ -41,7 +41,7 @@ func CheckJSON(data []byte) error {
 		return err
 	}
 	if _, err := dec.Token(); err != io.EOF {
-		return errors.New("there is something after the end of the JSON")
+		return errors.New("unexpected data after the end of the JSON")
 	}
 	return nil
 }

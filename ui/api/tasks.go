@@ -12,10 +12,10 @@ import (
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
-// Wish is what a person asks for: the body of POST /tasks and POST /plan.
+// Wish is a task request: the body of POST /tasks and POST /plan.
 type Wish struct {
-	RegionID      string               `json:"region_id,omitempty" maxLength:"64" doc:"The machine's, or else this node's, if not given"`
-	TargetMAC     string               `json:"target_mac,omitempty" maxLength:"64" doc:"The machine's MAC, in any usual form, or give machine_id"`
+	RegionID      string               `json:"region_id,omitempty" maxLength:"64" doc:"Defaults to the machine's region, or else this node's"`
+	TargetMAC     string               `json:"target_mac,omitempty" maxLength:"64" doc:"The machine's MAC in any common notation; or give machine_id"`
 	MachineID     string               `json:"machine_id,omitempty" maxLength:"64"`
 	OSType        string               `json:"os_type" maxLength:"64" example:"debian"`
 	OSVersion     string               `json:"os_version,omitempty" maxLength:"64" example:"12"`
@@ -23,12 +23,12 @@ type Wish struct {
 	NetworkConfig *fleet.NetworkConfig `json:"network_config,omitempty"`
 	UserData      string               `json:"user_data,omitempty" doc:"cloud-init user-data; 64 KiB at most"`
 	Tags          map[string]string    `json:"tags,omitempty" maxProperties:"64"`
-	Approve       *WishApproval        `json:"approve,omitempty" doc:"Make and approve in one step; if the plan is another, nothing is made"`
+	Approve       *WishApproval        `json:"approve,omitempty" doc:"Create and approve in one step; nothing is created if the plan has changed"`
 }
 
 // WishApproval approves the plan that POST /plan has shown.
 type WishApproval struct {
-	PlanHash      string `json:"plan_hash,omitempty" maxLength:"64" doc:"Of the plan that was seen; needed"`
+	PlanHash      string `json:"plan_hash,omitempty" maxLength:"64" doc:"Hash of the reviewed plan; required"`
 	ConfirmSerial string `json:"confirm_serial,omitempty" maxLength:"128" doc:"The last 4 characters of the plan's confirm, if it has one"`
 	Notes         string `json:"notes,omitempty" maxLength:"4096"`
 }
@@ -37,25 +37,25 @@ type WishApproval struct {
 type Decision struct {
 	Approved bool   `json:"approved"`
 	Notes    string `json:"notes,omitempty" maxLength:"4096"`
-	PlanHash string `json:"plan_hash,omitempty" maxLength:"64" doc:"The task's plan_hash as it was seen; needed to approve"`
-	// ConfirmSerial shows that the person knows which disk dies.
+	PlanHash string `json:"plan_hash,omitempty" maxLength:"64" doc:"The task's plan_hash as reviewed; required to approve"`
+	// ConfirmSerial shows that the approver knows which disk is erased.
 	ConfirmSerial string `json:"confirm_serial,omitempty" maxLength:"128" doc:"The last 4 characters of the task's confirm, if it has one; needed to approve"`
 }
 
-// Preview is what a order would do, with nothing made.
+// Preview is a dry run of a task.
 type Preview struct {
 	Plan     *wire.Plan `json:"plan"`
 	PlanHash string     `json:"plan_hash"`
 	Problem  string     `json:"problem" doc:"Why there is no plan"`
 	Confirm  string     `json:"confirm" doc:"The serial whose last 4 characters an approval has to give; empty when nothing would be lost"`
 	// Warnings are not part of the plan, whose hash all nodes have to agree on.
-	Warnings []string `json:"warnings,omitempty" doc:"What of the user data and the network configuration the installed system may ignore"`
+	Warnings []string `json:"warnings,omitempty" doc:"Parts of the user data and network configuration that the installed system may ignore"`
 }
 
 // TaskPage is a part of the list of tasks, newest first.
 type TaskPage struct {
 	Tasks      []Task `json:"tasks"`
-	NextCursor string `json:"next_cursor,omitempty" doc:"Give it as cursor for the next page; absent on the last"`
+	NextCursor string `json:"next_cursor,omitempty" doc:"Pass as cursor to get the next page; absent on the last page"`
 }
 
 type taskID struct {
@@ -87,13 +87,13 @@ type decideIn struct {
 
 func (s *Server) taskRoutes() {
 	route(s, http.MethodGet, "/tasks", 200, auth.Viewer, "List tasks, newest first", s.listTasks)
-	route(s, http.MethodPost, "/tasks", 201, auth.Operator, "Make a task, approved too if asked", s.createTask)
-	route(s, http.MethodGet, "/tasks/{id}", 200, auth.Viewer, "One task", s.getTask)
-	route(s, http.MethodDelete, "/tasks/{id}", 204, auth.Operator, "Forget a task", s.deleteTask)
+	route(s, http.MethodPost, "/tasks", 201, auth.Operator, "Create a task, and optionally approve it", s.createTask)
+	route(s, http.MethodGet, "/tasks/{id}", 200, auth.Viewer, "Get a task", s.getTask)
+	route(s, http.MethodDelete, "/tasks/{id}", 204, auth.Operator, "Delete a task", s.deleteTask)
 	route(s, http.MethodPut, "/tasks/{id}/approve", 200, auth.Operator, "Approve or reject what a task would erase", s.decideTask)
-	route(s, http.MethodPost, "/tasks/{id}/cancel", 200, auth.Operator, "Stop a task", s.cancelTask)
-	route(s, http.MethodPost, "/tasks/{id}/retry", 200, auth.Operator, "Start an ended task anew", s.retryTask)
-	route(s, http.MethodPost, "/plan", 200, auth.Operator, "What a task would erase and write, making nothing", s.preview)
+	route(s, http.MethodPost, "/tasks/{id}/cancel", 200, auth.Operator, "Cancel a task", s.cancelTask)
+	route(s, http.MethodPost, "/tasks/{id}/retry", 200, auth.Operator, "Retry a task that has ended", s.retryTask)
+	route(s, http.MethodPost, "/plan", 200, auth.Operator, "Preview what a task would erase and write", s.preview)
 }
 
 func (s *Server) listTasks(_ context.Context, in *listTasksIn) (*struct{ Body TaskPage }, error) {
@@ -121,7 +121,7 @@ func (s *Server) getTask(ctx context.Context, in *taskID) (*taskOut, error) {
 		return nil, noTask(in.ID)
 	}
 	if !auth.Operator.Met(auth.CallerOf(ctx)) {
-		out.Body.UserData, out.Body.Warnings = "", nil // passwords and keys are found in it
+		out.Body.UserData, out.Body.Warnings = "", nil // it may contain passwords and keys
 	}
 	return out, nil
 }
@@ -184,7 +184,7 @@ func (s *Server) createTask(ctx context.Context, in *taskIn) (*taskOut, error) {
 	}
 	_, err = s.cfg.Cluster.Propose(ctx, cmd)
 	if fleet.ErrorCode(err) == fleet.Precondition {
-		// Why there is no plan now, if there is none, the refusal says already.
+		// If there is no plan, the refusal already says why.
 		now, _ := s.planFor(m, mac, order)
 		return nil, s.stale(err, cmd.Approve.PlanHash, now.Plan)
 	}
@@ -198,7 +198,7 @@ func (s *Server) result(id string, err error) (*taskOut, error) {
 	}
 	out := s.showTask(id)
 	if out == nil {
-		return nil, NewProblem(http.StatusNotFound, "task "+clip(id)+" was deleted in the same moment")
+		return nil, NewProblem(http.StatusNotFound, "task "+clip(id)+" has just been deleted")
 	}
 	return out, nil
 }
@@ -214,8 +214,7 @@ func (s *Server) stale(err error, seen string, now *wire.Plan) *Problem {
 	return p
 }
 
-// target finds the machine a order is for. The machine is nil if only its MAC is
-// known so far.
+// target finds the machine that a request is for; nil if only its MAC is known so far.
 func (s *Server) target(w Wish) (m *fleet.Machine, mac, region string, err error) {
 	if err := w.check(); err != nil {
 		return nil, "", "", err
@@ -227,12 +226,12 @@ func (s *Server) target(w Wish) (m *fleet.Machine, mac, region string, err error
 			if m = st.Machine(w.MachineID); m == nil {
 				err = NewProblem(http.StatusNotFound, "there is no machine "+clip(w.MachineID))
 			} else if other := st.MachineByMAC(mac); mac != "" && other != m {
-				err = fieldProblem("target_mac", "MAC "+clip(mac)+" is not one of machine "+m.Name)
+				err = fieldProblem("target_mac", "MAC "+clip(mac)+" does not belong to machine "+m.Name)
 			}
 		case mac != "":
 			m = st.MachineByMAC(mac)
 		default:
-			err = fieldProblem("target_mac", "say for which machine: target_mac or machine_id")
+			err = fieldProblem("target_mac", "no machine given: set target_mac or machine_id")
 		}
 	})
 	if err != nil {
@@ -256,11 +255,11 @@ func (s *Server) target(w Wish) (m *fleet.Machine, mac, region string, err error
 // is kept, and sent to every viewer. The rules refuse the rest.
 func (w Wish) check() error {
 	if !printable(w.RegionID, 64) {
-		return fieldProblem("region_id", "region_id has characters that cannot be shown")
+		return fieldProblem("region_id", "region_id contains unprintable characters")
 	}
 	for k, v := range w.Tags {
 		if k == "" || !printable(k, 64) || !printable(v, 256) {
-			return fieldProblem("tags", fmt.Sprintf("tag %.64q: names have 64 bytes at most and values 256, of what can be shown", k))
+			return fieldProblem("tags", fmt.Sprintf("tag %.64q: must be printable, with at most 64 bytes in the name and 256 in the value", k))
 		}
 	}
 	if w.DiskLayout != nil && !printable(w.DiskLayout.Disk, 256) {
@@ -272,8 +271,7 @@ func (w Wish) check() error {
 	return nil
 }
 
-// printable reports whether s is short enough and has nothing in it that steers a
-// screen or a terminal.
+// printable reports whether s is short enough and free of control characters.
 func printable(s string, most int) bool {
 	return len(s) <= most && strings.IndexFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }) < 0
 }
@@ -315,21 +313,21 @@ func (s *Server) preview(_ context.Context, in *taskIn) (*struct{ Body Preview }
 	return &struct{ Body Preview }{p}, nil
 }
 
-// planFor works out what a order would do: the plan, or why there is none. The
-// error is a order that no machine could fulfil.
+// planFor returns the plan for a request, or why there is none. An error means that no machine could
+// satisfy it.
 func (s *Server) planFor(m *fleet.Machine, mac string, w Wish) (Preview, error) {
 	spec := w.spec()
 	var img *fleet.Image
 	var err error
 	s.cfg.Cluster.View(func(st *fleet.State) {
-		err = st.CheckTask(mac, spec) // what making the task would be refused for
+		err = st.CheckTask(mac, spec) // would creating the task be refused?
 		img = st.Image(spec.ImageName())
 	})
 	var plan wire.Plan
 	switch {
 	case err != nil:
 	case m == nil:
-		return Preview{Problem: "machine " + mac + " has not been seen yet; the plan is made when it has netbooted"}, nil
+		return Preview{Problem: "machine " + mac + " has not been seen yet; the plan is created when it netboots"}, nil
 	default:
 		s.cfg.Cluster.View(func(st *fleet.State) { plan, err = st.MakePlan(m, spec, img) })
 	}
@@ -363,8 +361,8 @@ func (s *Server) decideTask(ctx context.Context, in *decideIn) (*taskOut, error)
 	return s.result(in.ID, err)
 }
 
-// checkMatch refuses a decision on another task than was seen. What decides in
-// the end is the plan's hash, which the rule compares inside the command.
+// checkMatch refuses a decision on a task that has changed. The final check is the plan's hash, which
+// the rule compares.
 func (s *Server) checkMatch(in *decideIn) error {
 	var now string
 	s.cfg.Cluster.View(func(st *fleet.State) {
@@ -378,7 +376,7 @@ func (s *Server) checkMatch(in *decideIn) error {
 	case in.IfMatch:
 		return nil
 	}
-	return s.stale(&fleet.Error{Code: fleet.Precondition, Message: "task " + in.ID + " is not as you saw it; look at it again",
+	return s.stale(&fleet.Error{Code: fleet.Precondition, Message: "task " + in.ID + " has changed; review it again",
 		Changed: []string{"its ETag is " + now}}, in.Body.PlanHash, s.planOf(in.ID))
 }
 

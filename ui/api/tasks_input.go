@@ -10,10 +10,9 @@ import (
 	"github.com/lpmos/lpmos/ui/textfile"
 )
 
-// tidy brings what a person typed or pasted into the one form that the rules take: a
-// MAC address in its usual form, text without what Windows puts into it. What the
-// installed system could not use is refused here, while nothing is erased yet, and what
-// it may not use is warned of.
+// tidy normalises typed or pasted input for the rules: the MAC's notation, byte-order marks, line
+// endings. Before anything is erased, it refuses what the installed system cannot use and warns of
+// what it may ignore.
 func (w Wish) tidy() (_ Wish, warnings []string, err error) {
 	if w.TargetMAC != "" {
 		if w.TargetMAC, err = wire.ParseMAC(w.TargetMAC); err != nil {
@@ -46,8 +45,7 @@ func (w Wish) tidy() (_ Wish, warnings []string, err error) {
 	return w, warnings, err
 }
 
-// firstBoot looks into the texts that the installed system is given: it refuses what that
-// would ignore, and warns of what it may.
+// firstBoot checks the user data and the network configuration.
 func firstBoot(userData, network string) (warnings []string, err error) {
 	for _, text := range []struct {
 		field, name, text string
@@ -64,7 +62,7 @@ func firstBoot(userData, network string) (warnings []string, err error) {
 			return nil, fieldProblem(text.field, text.name+", "+err.Error())
 		}
 		if i := strings.IndexRune(text.text, '\uFFFD'); i >= 0 {
-			found = append(found, fmt.Sprintf("line %d: a letter was lost, for the file was not saved as UTF-8", strings.Count(text.text[:i], "\n")+1))
+			found = append(found, fmt.Sprintf("line %d: a character was lost because the file was not saved as UTF-8", strings.Count(text.text[:i], "\n")+1))
 		}
 		for _, w := range found {
 			warnings = append(warnings, text.name+", "+w)

@@ -49,8 +49,8 @@ func TestWhatTheSystemCannotUseIsRefused(t *testing.T) {
 		says     string
 	}{
 		{map[string]any{"user_data": "#cloud-config\na: [b\n"}, "body.user_data", "user data, line 2, column "},
-		{map[string]any{"user_data": "hostname: web-1\n"}, "body.user_data", "the first line has to be #cloud-config"},
-		{map[string]any{"user_data": "\x1f\ufffd\b"}, "body.user_data", "user data is packed with gzip"},
+		{map[string]any{"user_data": "hostname: web-1\n"}, "body.user_data", "the first line must be exactly #cloud-config"},
+		{map[string]any{"user_data": "\x1f\ufffd\b"}, "body.user_data", "user data is compressed with gzip"},
 		{map[string]any{"network_config": map[string]any{"config": "version: 2\nethernets: [a: {}]\n"}}, "body.network_config.config", "network configuration, line 2, column "},
 		{map[string]any{"disk_layout": map[string]any{"disk": "ssd <many"}}, "body.disk_layout.disk", "many"},
 		{map[string]any{"target_mac": "52:54:00:12:34:6O"}, "body.target_mac", "character 17 is the letter O, not a zero"},
@@ -72,7 +72,7 @@ func TestWhatItMayIgnoreIsWarnedOf(t *testing.T) {
 	t.Parallel()
 	_, s := newGallery(t)
 	body := order(t, map[string]any{"target_mac": "52:54:00:aa:09:01", "user_data": "#cloud-config\nrun_cmd: [a]\nfinal_message: sch\ufffdn\n"})
-	const want = `[user data, line 2: cloud-init has no key "run_cmd", and ignores it user data, line 3: a letter was lost, for the file was not saved as UTF-8]`
+	const want = `[user data, line 2: cloud-init has no key "run_cmd", and ignores it user data, line 3: a character was lost because the file was not saved as UTF-8]`
 	for path, code := range map[string]int{"/api/v1/plan": 200, "/api/v1/tasks": 201} {
 		if got := fmt.Sprint(answer(t, s, "POST", path, body, code)["warnings"]); got != want {
 			t.Errorf("%s: %s", path, got)

@@ -13,8 +13,8 @@ var problemType = reflect.TypeFor[Problem]()
 // for as long as that has it too.
 const keptPlans = 4096
 
-// planMemory keeps the plans that were shown, so that a person who approves one
-// that is no longer true can be told what has changed.
+// planMemory keeps the plans that were shown, so that approving an outdated one can report what
+// changed.
 type planMemory struct {
 	mu     sync.Mutex
 	byHash map[string]*wire.Plan

@@ -49,12 +49,12 @@ func TestTroubleSaysWhetherToRepeat(t *testing.T) {
 	}{
 		"no leader":           {fmt.Errorf("%w: no leader", consensus.ErrNotReady), "nothing was done; try again", "2", 0},
 		"gone before it":      {fmt.Errorf("%w: %w", consensus.ErrNotReady, context.Canceled), "nothing was done; try again", "2", 0},
-		"gone during it":      {fmt.Errorf("%w: %w", consensus.ErrUncertain, context.DeadlineExceeded), "it may have been done; look before you repeat it", "", 0},
-		"leader lost":         {fmt.Errorf("%w: leadership lost", consensus.ErrUncertain), "it may have been done; look before you repeat it", "", 0},
+		"gone during it":      {fmt.Errorf("%w: %w", consensus.ErrUncertain, context.DeadlineExceeded), "the change may have been made; check before you try again", "", 0},
+		"leader lost":         {fmt.Errorf("%w: leadership lost", consensus.ErrUncertain), "the change may have been made; check before you try again", "", 0},
 		"cut off":             {consensus.ErrCutOff, "cannot reach a majority of the cluster, so nothing was done", "2", 0},
-		"cut off during it":   {fmt.Errorf("%w: %w", consensus.ErrUncertain, consensus.ErrCutOff), "it may have been done; look before you repeat it", "", 0},
+		"cut off during it":   {fmt.Errorf("%w: %w", consensus.ErrUncertain, consensus.ErrCutOff), "the change may have been made; check before you try again", "", 0},
 		"disk full":           {consensus.ErrNoSpace, "no room for its log", "", http.StatusInsufficientStorage},
-		"disk full during it": {fmt.Errorf("%w: %w", consensus.ErrUncertain, consensus.ErrNoSpace), "it may have been done; look before you repeat it", "", 0},
+		"disk full during it": {fmt.Errorf("%w: %w", consensus.ErrUncertain, consensus.ErrNoSpace), "the change may have been made; check before you try again", "", 0},
 	} {
 		_, s := withTrouble(t, c.err)
 		status := cmp.Or(c.status, http.StatusServiceUnavailable)

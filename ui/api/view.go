@@ -21,30 +21,29 @@ type Task struct {
 	Image         string              `json:"image" doc:"Name of the image"`
 	DiskLayout    fleet.DiskLayout    `json:"disk_layout"`
 	NetworkConfig fleet.NetworkConfig `json:"network_config"`
-	UserData      string              `json:"user_data,omitempty" doc:"When one task is asked for, by an operator"`
+	UserData      string              `json:"user_data,omitempty" doc:"Only when an operator gets a single task"`
 	Tags          map[string]string   `json:"tags"`
 
 	Status    wire.Status `json:"status"`
 	Phase     Phase       `json:"phase"`
 	PhaseText string      `json:"phase_text" doc:"The phase in a short sentence"`
-	Actions   []string    `json:"actions" doc:"What a person may do with the task now"`
+	Actions   []string    `json:"actions" doc:"Actions available now"`
 
-	Plan     *wire.Plan  `json:"plan" doc:"What would be erased and written"`
-	PlanHash string      `json:"plan_hash"`
-	Problem  string      `json:"problem" doc:"Why there is no plan"`
-	Confirm  string      `json:"confirm" doc:"The serial whose last 4 characters an approval has to give; empty when nothing would be lost"`
-	Warnings []string    `json:"warnings,omitempty" doc:"When one open task is asked for, by an operator: what of its user data and network configuration the installed system may ignore"`
-	Review   string      `json:"review" doc:"Why a person has to look at it again"`
-	Held     *fleet.Held `json:"held" doc:"Why the machine, which was never seen, waits before it starts the agent again"`
-	// FirstWord is the approval that a second person has to join.
-	FirstWord *fleet.Approval `json:"first_word" doc:"An approval that waits for a second person's"`
+	Plan      *wire.Plan      `json:"plan" doc:"What would be erased and written"`
+	PlanHash  string          `json:"plan_hash"`
+	Problem   string          `json:"problem" doc:"Why there is no plan"`
+	Confirm   string          `json:"confirm" doc:"The serial whose last 4 characters an approval has to give; empty when nothing would be lost"`
+	Warnings  []string        `json:"warnings,omitempty" doc:"Parts of the user data and network configuration that the installed system may ignore; only when an operator gets a single open task"`
+	Review    string          `json:"review" doc:"Why it needs another review"`
+	Held      *fleet.Held     `json:"held" doc:"Why its machine, which has never reported, is held back from starting the agent again"`
+	FirstWord *fleet.Approval `json:"first_word" doc:"The first approval, while a second is needed"`
 	Approval  *fleet.Approval `json:"approval"`
 	Progress  *wire.Progress  `json:"progress"`
 	Logs      []fleet.LogLine `json:"logs"`
 	Error     *wire.TaskError `json:"error"`
-	CameUp    *fleet.CameUp   `json:"came_up" doc:"The installed system's own word that it runs"`
-	Stall     *Stall          `json:"stall,omitempty" doc:"Why the machine it waits for, which was never seen by its agent, does not go on"`
-	Hardware  *wire.Inventory `json:"hardware,omitempty" doc:"When one task is asked for"`
+	CameUp    *fleet.CameUp   `json:"came_up" doc:"The installed system's report that it is running"`
+	Stall     *Stall          `json:"stall,omitempty" doc:"Why its machine, which has never reported, is stalled"`
+	Hardware  *wire.Inventory `json:"hardware,omitempty" doc:"Only when getting a single task"`
 
 	CreatedAt  time.Time `json:"created_at"`
 	UpdatedAt  time.Time `json:"updated_at"`
@@ -60,34 +59,34 @@ type Machine struct {
 	RegionID   string            `json:"region_id"`
 	IDs        fleet.IDs         `json:"ids"`
 	Addresses  map[string]string `json:"addresses" doc:"IPv4 addresses by MAC"`
-	Assigned   map[string]string `json:"assigned,omitempty" doc:"Those that a person has given it, which go before the others"`
+	Assigned   map[string]string `json:"assigned,omitempty" doc:"Manually assigned addresses, which take precedence"`
 	Phase      Phase             `json:"phase"`
 	PhaseText  string            `json:"phase_text"`
 	Actions    []string          `json:"actions"`
 	TaskID     string            `json:"task_id" doc:"Its open task, or else its last one"`
 	Installed  *fleet.Installed  `json:"installed"`
-	Protected  bool              `json:"protected" doc:"Nothing is approved for it"`
-	Held       *fleet.Held       `json:"held" doc:"Why it waits before it starts the agent again"`
-	Unfinished bool              `json:"unfinished" doc:"An install began and did not end: the disk does not boot"`
-	Question   string            `json:"question" doc:"A clash of ids that a person has to settle"`
+	Protected  bool              `json:"protected" doc:"Nothing can be installed on it"`
+	Held       *fleet.Held       `json:"held" doc:"Why it is held back from starting the agent again"`
+	Unfinished bool              `json:"unfinished" doc:"An install started but did not finish, so the disk will not boot"`
+	Question   string            `json:"question" doc:"An ID conflict that a person has to resolve"`
 	Rival      *fleet.IDs        `json:"rival"`
 	FirstSeen  time.Time         `json:"first_seen"`
 	ReportedAt time.Time         `json:"reported_at"`
 	AgentIP    string            `json:"agent_ip"`
-	TrustTier  int               `json:"trust_tier" doc:"How far its netboot can be trusted: 0 means by the rack's network alone (see SECURITY.md)"`
+	TrustTier  int               `json:"trust_tier" doc:"How far its netboot can be trusted: 0 means only as far as the rack's network (see SECURITY.md)"`
 	// PairingCode and Troubles are there when there is something to say.
-	PairingCode string          `json:"pairing_code,omitempty" doc:"What its console shows: compare both before you approve"`
-	Troubles    []string        `json:"troubles,omitempty" doc:"What a person should know about it, in sentences"`
-	ContactAt   time.Time       `json:"contact_at,omitzero" doc:"When its agent last said anything"`
-	Lost        bool            `json:"lost" doc:"Its agent should be talking and is silent"`
-	NextBoot    *NextBoot       `json:"next_boot,omitempty" doc:"The profile it is asked to boot once"`
-	NotBooted   *fleet.Held     `json:"not_booted,omitempty" doc:"Why it did not boot the profile it was asked to"`
+	PairingCode string          `json:"pairing_code,omitempty" doc:"Also shown on its console; compare the two before you approve"`
+	Troubles    []string        `json:"troubles,omitempty" doc:"Warnings about it, as sentences"`
+	ContactAt   time.Time       `json:"contact_at,omitzero" doc:"When its agent was last heard from"`
+	Lost        bool            `json:"lost" doc:"Its agent is not responding"`
+	NextBoot    *NextBoot       `json:"next_boot,omitempty" doc:"The pending one-time boot"`
+	NotBooted   *fleet.Held     `json:"not_booted,omitempty" doc:"Why the requested one-time boot did not happen"`
 	LastBoot    *LastBoot       `json:"last_boot,omitempty" doc:"The profile it booted last"`
 	Summary     Summary         `json:"summary"`
-	Inventory   *wire.Inventory `json:"inventory,omitempty" doc:"When one machine is asked for"`
-	Sightings   []Sighting      `json:"sightings,omitempty" doc:"When one machine is asked for"`
-	Timeline    []Moment        `json:"timeline,omitempty" doc:"When one machine is asked for: what it did and what was done to it, oldest first"`
-	Stall       *Stall          `json:"stall,omitempty" doc:"Why it does not go on"`
+	Inventory   *wire.Inventory `json:"inventory,omitempty" doc:"Only when getting a single machine"`
+	Sightings   []Sighting      `json:"sightings,omitempty" doc:"Only when getting a single machine"`
+	Timeline    []Moment        `json:"timeline,omitempty" doc:"Its history, oldest first; only when getting a single machine"`
+	Stall       *Stall          `json:"stall,omitempty" doc:"Why it is stalled"`
 }
 
 // Summary is a machine's hardware on one line.
@@ -123,24 +122,23 @@ type Image struct {
 	CreatedAt   time.Time `json:"created_at"`
 	UsedBy      int       `json:"used_by" doc:"Open tasks that want it and machines that run it"`
 
-	SectorBytes int              `json:"sector_bytes,omitempty" doc:"The logical sectors of the disks that it is made for"`
-	Arch        string           `json:"arch,omitempty" doc:"As GOARCH; absent when the image does not say"`
+	SectorBytes int              `json:"sector_bytes,omitempty" doc:"The logical sector size it is built for"`
+	Arch        string           `json:"arch,omitempty" doc:"A GOARCH value; absent if unknown"`
 	Facts       *wire.ImageFacts `json:"facts,omitempty" doc:"What was found on it when it was imported"`
 }
 
-// Presenter turns the fleet's values into views. It is a moment: now, and what is
-// known beside the log at that moment. Its methods ask Contact and Latest, which
-// may take the cluster's lock, so they are called outside of Cluster.View.
+// Presenter turns the fleet's values into views, adding what this node knows outside the log at one
+// moment. Contact and Latest may take the cluster's lock, so call its methods outside Cluster.View.
 type Presenter struct {
 	Now     time.Time
-	Started time.Time // of this node: nobody is lost before it had time to speak
-	// Contact gives the last word of a machine's agent.
+	Started time.Time // of this node; agents get time to reach it before they count as lost
+	// Contact returns when a machine's agent was last heard from.
 	Contact func(machineID string) time.Time
 	// Latest gives the newest progress of a task, ahead of the log.
 	Latest func(taskID string) (wire.Progress, bool)
-	// Stall, if set, says why the machine with a MAC does not go on.
+	// Stall, if set, returns why the machine with a MAC is stalled.
 	Stall func(mac string) *Stall
-	// Plan, if set, is told every plan that is shown.
+	// Plan, if set, is called with every plan that is shown.
 	Plan func(hash string, p *wire.Plan)
 }
 
@@ -177,13 +175,13 @@ func (l Presenter) Task(t *fleet.Task, m *fleet.Machine) Task {
 	return v
 }
 
-// tier is how far a machine's netboot can be trusted. What its firmware would have taken in
-// place of HTTPS boot cannot be seen from here, and nothing that is higher is built:
-// they need keys in its firmware, or a TPM.
+// tier is how far a machine's netboot can be trusted. A node cannot see what the firmware would have
+// accepted instead of HTTPS boot, and higher tiers, which need keys in the firmware or a TPM, are not
+// implemented.
 func tier(*fleet.Machine) int { return 0 }
 
-// withoutUserData is the plan as everybody may see it: passwords and keys are found
-// in what the installed system is given. The plan's hash stands for it, too.
+// withoutUserData hides the plan's user data, which may contain passwords and keys. The plan's hash
+// still covers it.
 func withoutUserData(p *wire.Plan) *wire.Plan {
 	if p == nil || p.FirstBoot.UserData == "" {
 		return p
@@ -241,7 +239,7 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) Machine {
 	return v
 }
 
-// StallOf is the first that one of a machine's cards has.
+// StallOf returns the first stall among a machine's interfaces.
 func (l Presenter) StallOf(macs ...string) *Stall {
 	for _, mac := range macs {
 		if l.Stall == nil {
@@ -254,23 +252,23 @@ func (l Presenter) StallOf(macs ...string) *Stall {
 	return nil
 }
 
-// troubles are what is odd about a machine and keeps nobody from using it.
+// troubles are warnings about a machine that do not prevent its use.
 func troubles(m *fleet.Machine) (out []string) {
 	if !m.Doubled.IsZero() {
 		out = append(out, "A second agent reported as this machine at "+m.Doubled.UTC().Format("2006-01-02 15:04:05")+
-			" UTC: either there are two with its ids, or somebody pretends to be it. Compare the pairing code with the one on its console.")
+			" UTC: either two machines share its IDs, or something is impersonating it. Compare the pairing code with the one on its console.")
 	}
 	if off := time.Duration(m.ClockOff) * time.Second; off != 0 {
 		way := "ahead of"
 		if off < 0 {
 			way = "behind"
 		}
-		out = append(out, "Its clock was "+span(off.Abs())+" "+way+" the node's when it started: its battery may be empty.")
+		out = append(out, "Its clock was "+span(off.Abs())+" "+way+" the node's when it started: its battery may be dead.")
 	}
 	return out
 }
 
-// span words a time that need not be exact.
+// span formats an approximate duration.
 func span(d time.Duration) string {
 	const day = 24 * time.Hour
 	switch {
@@ -282,7 +280,7 @@ func span(d time.Duration) string {
 	return d.Round(time.Second).String()
 }
 
-// phase is where a machine stands, and in a sentence.
+// phase returns a machine's phase and its description.
 func (l Presenter) phase(m *fleet.Machine, t *fleet.Task) (Phase, string) {
 	if l.Lost(m, t) {
 		return PhaseLost, lostText(l.Now.Sub(l.lastHeard(m)), t)
@@ -294,14 +292,14 @@ func (l Presenter) phase(m *fleet.Machine, t *fleet.Task) (Phase, string) {
 	return machinePhase(m, t, p)
 }
 
-// FullMachine is the view of one machine, with what it did on the wire.
+// FullMachine is the view of one machine with its boot events.
 func (l Presenter) FullMachine(m *fleet.Machine, t *fleet.Task, events []Sighting) Machine {
 	v := l.Machine(m, t)
 	v.Inventory, v.Sightings, v.Timeline = m.Inventory, events, Timeline(events, m, t)
 	return v
 }
 
-// ImageView is the view of an image that is used by so many.
+// ImageView is the view of an image with its use count.
 func ImageView(img *fleet.Image, usedBy int) Image {
 	return Image{Name: img.Name, OSType: img.OSType, OSVersion: img.OSVersion, Digest: img.Digest,
 		SizeBytes: img.SizeBytes, StoredBytes: img.Stored, Source: img.Source, CreatedAt: img.CreatedAt, UsedBy: usedBy,

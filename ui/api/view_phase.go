@@ -9,19 +9,19 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// Phase is where a task or machine stands, as people sort them.
+// Phase is the coarse state of a task or machine.
 type Phase string
 
 // The phases.
 const (
-	PhaseDiscovered Phase = "discovered" // seen; nothing is asked of it
+	PhaseDiscovered Phase = "discovered" // seen, with no task
 	PhaseWaiting    Phase = "waiting"    // for a person
 	PhaseQueued     Phase = "queued"     // for the machine
-	PhaseErasing    Phase = "erasing"    // past the point of return
+	PhaseErasing    Phase = "erasing"    // cannot be undone
 	PhaseInstalling Phase = "installing"
 	PhaseInstalled  Phase = "installed"
 	PhaseFailed     Phase = "failed"
-	PhaseLost       Phase = "lost" // should be talking to us and is silent
+	PhaseLost       Phase = "lost" // its agent is not responding
 )
 
 // Phases in the order of an install, the odd ones last.
@@ -31,17 +31,16 @@ var phases = []Phase{PhaseDiscovered, PhaseWaiting, PhaseQueued, PhaseErasing, P
 // its approval every 25 s and reports progress more often.
 const silence = 90 * time.Second
 
-// TaskPhase says where a task stands, by the newest progress known of it, and
-// puts it in a short sentence.
+// TaskPhase returns a task's phase, given its latest progress, and a short description.
 func TaskPhase(t *fleet.Task, p *wire.Progress) (Phase, string) {
 	if t.Held != nil {
 		return PhaseWaiting, heldText(t.Held)
 	}
 	switch t.Status {
 	case wire.StatusPending:
-		return PhaseQueued, "waits for the machine to netboot"
+		return PhaseQueued, "waiting for the machine to netboot"
 	case wire.StatusReady:
-		return PhaseQueued, "power it on to netboot"
+		return PhaseQueued, "restart it to begin the install"
 	case wire.StatusBooting:
 		return PhaseQueued, "netbooting"
 	case wire.StatusPendingApproval:
@@ -49,7 +48,7 @@ func TaskPhase(t *fleet.Task, p *wire.Progress) (Phase, string) {
 			return PhaseWaiting, t.Problem
 		}
 		if w := t.FirstWord; w != nil {
-			return PhaseWaiting, "approved by " + w.By + "; a second person has to approve it, too"
+			return PhaseWaiting, "approved by " + w.By + "; a second person has to approve it too"
 		}
 		return PhaseWaiting, "waits for you to approve"
 	case wire.StatusNeedsReview:
@@ -57,9 +56,9 @@ func TaskPhase(t *fleet.Task, p *wire.Progress) (Phase, string) {
 			return PhaseWaiting, t.Problem
 		}
 		if w := t.FirstWord; w != nil {
-			return PhaseWaiting, "looked at again and approved by " + w.By + "; a second person has to, too"
+			return PhaseWaiting, "reviewed and approved by " + w.By + "; a second person has to approve it too"
 		}
-		return PhaseWaiting, "look again: " + t.Review
+		return PhaseWaiting, "needs review: " + t.Review
 	case wire.StatusApproved:
 		return PhaseQueued, "approved, the agent is about to begin"
 	case wire.StatusInstalling:
@@ -108,7 +107,7 @@ func installing(p *wire.Progress) (Phase, string) {
 
 func installedText(t *fleet.Task) string {
 	if t.CameUp == nil {
-		return "written, waits for it to come up"
+		return "installed, waiting for first boot"
 	}
 	return cameUpText(t.CameUp)
 }
@@ -121,7 +120,7 @@ func cameUpText(up *fleet.CameUp) string {
 	return text
 }
 
-// bootPhase is where a machine stands that is asked to boot a profile.
+// bootPhase is the phase of a machine with a boot request.
 func bootPhase(n *fleet.NextBoot) (Phase, string) {
 	if n.Erases && n.Approval == nil {
 		return PhaseWaiting, "profile " + n.Profile + ": " + n.Waits()
@@ -129,8 +128,7 @@ func bootPhase(n *fleet.NextBoot) (Phase, string) {
 	return PhaseQueued, "boots profile " + n.Profile + " once, " + n.Waits() + " (until " + n.Expires.UTC().Format("15:04") + " UTC)"
 }
 
-// machinePhase says where a machine stands: with its task if that says
-// anything, or else by what is on its disk.
+// machinePhase derives a machine's phase from its task or, failing that, from its disk.
 func machinePhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress) (Phase, string) {
 	if m.Held != nil {
 		return PhaseWaiting, heldText(m.Held)
@@ -149,15 +147,15 @@ func machinePhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress) (Phase, str
 	case b != nil && b.Erases && b.CameUp != nil:
 		return PhaseInstalled, "was installed by profile " + b.Profile + ", and " + cameUpText(b.CameUp)
 	case b != nil && b.Erases:
-		return PhaseInstalling, "being installed by profile " + b.Profile + " since " + b.At.UTC().Format("15:04:05") + " UTC, and has not reported"
+		return PhaseInstalling, "being installed by profile " + b.Profile + " since " + b.At.UTC().Format("15:04:05") + " UTC, no report yet"
 	case m.Unfinished:
-		return PhaseFailed, "an install was stopped, its disk does not boot"
+		return PhaseFailed, "the install was stopped and its disk will not boot"
 	case m.Installed != nil:
 		return PhaseInstalled, "runs " + m.Installed.Image
 	case t != nil:
 		return TaskPhase(t, p)
 	}
-	return PhaseDiscovered, "choose what to install"
+	return PhaseDiscovered, "ready to install"
 }
 
 // Lost reports whether the machine's agent should be talking to us and has
@@ -173,7 +171,7 @@ func (l Presenter) Lost(m *fleet.Machine, t *fleet.Task) bool {
 	return false
 }
 
-// contact is the machine's last word, as far as anybody has heard it.
+// contact is when the machine's agent was last heard from.
 func (l Presenter) contact(m *fleet.Machine) time.Time {
 	at := m.ReportedAt
 	if l.Contact != nil {
@@ -184,8 +182,8 @@ func (l Presenter) contact(m *fleet.Machine) time.Time {
 	return at
 }
 
-// lastHeard is the contact, or the start of this node when that was later: what
-// was said before it began to listen, it cannot know.
+// lastHeard is the last contact, or this node's start if that is later: it cannot know of earlier
+// contact.
 func (l Presenter) lastHeard(m *fleet.Machine) time.Time {
 	if c := l.contact(m); c.After(l.Started) {
 		return c
@@ -193,17 +191,16 @@ func (l Presenter) lastHeard(m *fleet.Machine) time.Time {
 	return l.Started
 }
 
-// lostText names the silence in minutes, so that the sentence stays true for a
-// while and need not be told every second.
+// lostText counts in minutes so that the text need not be sent again every second.
 func lostText(quiet time.Duration, t *fleet.Task) string {
-	text := fmt.Sprintf("silent for %d min", int(quiet.Minutes()))
+	text := fmt.Sprintf("no response for %d min", int(quiet.Minutes()))
 	if t.Status == wire.StatusInstalling {
 		text += " while its disk was being written"
 	}
 	return text
 }
 
-// contentsText is what lies on a disk in a few words.
+// contentsText summarises a disk's contents.
 func contentsText(c wire.Contents) string {
 	switch {
 	case c.Unreadable != "":
@@ -225,7 +222,7 @@ func contentsText(c wire.Contents) string {
 		if c.Table != "" {
 			return "an empty " + strings.ToUpper(c.Table) + " table"
 		}
-		return "an earlier install of ours"
+		return "an earlier LPMOS install"
 	}
 	return strings.Join(parts, ", ")
 }

@@ -10,9 +10,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// Moment is one line of a machine's time: what it did on the wire, or what its task
-// tells. What every install goes through is a milestone, and says how long it took
-// to come to it from the one before.
+// Moment is one line of a machine's timeline: a boot event or an entry of its task's log. Steps common
+// to all installs are milestones, timed from the previous one.
 type Moment struct {
 	At     time.Time `json:"at"`
 	Source string    `json:"source" doc:"Where it was seen: dhcp, tftp, http, script, router, stall, alarm; or task or machine, which every node knows"`
@@ -20,18 +19,17 @@ type Moment struct {
 	Hint   string    `json:"hint,omitempty" doc:"What to do about a stall"`
 	Stall  string    `json:"stall,omitempty" doc:"Id of the stall that begins or ends"`
 	Step   string    `json:"step,omitempty"`
-	Node   string    `json:"node,omitempty" doc:"The node that saw it, if that is another"`
+	Node   string    `json:"node,omitempty" doc:"The node that saw it, if not this one"`
 
 	Milestone string `json:"milestone,omitempty" doc:"asks, address, loader, ipxe, script, kernel, initrd, agent, task, approved, erasing, downloading, installing, configuring, written, failed or up"`
-	TookMS    int64  `json:"took_ms,omitempty" doc:"Since the milestone before it"`
+	TookMS    int64  `json:"took_ms,omitempty" doc:"Time since the previous milestone"`
 	Begins    bool   `json:"begins,omitempty" doc:"The first milestone of a boot"`
-	Waited    bool   `json:"waited,omitempty" doc:"The time was a person's"`
+	Waited    bool   `json:"waited,omitempty" doc:"The time was spent waiting for a person"`
 	Slowest   bool   `json:"slowest,omitempty" doc:"No other milestone of its boot took longer"`
 }
 
-// Timeline joins what a machine did on the wire, oldest first, with what the fleet
-// knows of it: m and its latest task t may be nil. The fleet's part is replicated;
-// what this node heard on the wire is its own, and what others told it.
+// Timeline merges a machine's boot events, oldest first, with its replicated history. m and its latest
+// task t may be nil.
 func Timeline(seen []Sighting, m *fleet.Machine, t *fleet.Task) []Moment {
 	out := make([]Moment, 0, len(seen)+16)
 	for _, s := range seen {
@@ -43,7 +41,7 @@ func Timeline(seen []Sighting, m *fleet.Machine, t *fleet.Task) []Moment {
 	}
 	out = append(out, taskMoments(t)...)
 	if m != nil && (t == nil || !m.ReportedAt.Equal(t.ReportedAt)) && !m.ReportedAt.IsZero() {
-		out = append(out, Moment{At: m.ReportedAt, Source: "machine", Milestone: "agent", Text: "its agent reported what the machine is"})
+		out = append(out, Moment{At: m.ReportedAt, Source: "machine", Milestone: "agent", Text: "agent sent the hardware list"})
 	}
 	out = append(out, bootMoments(m)...)
 	slices.SortStableFunc(out, func(a, b Moment) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(rank(a), rank(b))) })
@@ -51,34 +49,34 @@ func Timeline(seen []Sighting, m *fleet.Machine, t *fleet.Task) []Moment {
 	return out
 }
 
-// bootMoments are the lines of what the machine was asked to boot.
+// bootMoments are the lines about one-time boots.
 func bootMoments(m *fleet.Machine) (out []Moment) {
 	if m == nil {
 		return nil
 	}
 	if n := m.NextBoot; n != nil {
-		out = append(out, Moment{At: n.At, Source: "machine", Text: n.By + " asked that it boots profile " + n.Profile + " once"})
+		out = append(out, Moment{At: n.At, Source: "machine", Text: n.By + " requested a one-time boot into " + n.Profile})
 		if !n.CheckedAt.IsZero() {
-			out = append(out, Moment{At: n.CheckedAt, Source: "machine", Text: "its agent has shown that its disks are those that were approved"})
+			out = append(out, Moment{At: n.CheckedAt, Source: "machine", Text: "agent confirmed that the disks match the approval"})
 		}
 	}
 	if n := m.NotBooted; n != nil {
 		out = append(out, Moment{At: n.Since, Source: "machine", Text: n.Reason})
 	}
 	if b := m.LastBoot; b != nil {
-		text := "was given profile " + b.Profile + ", as asked by " + b.By
+		text := "booted profile " + b.Profile + ", as requested by " + b.By
 		if b.Disk != nil {
 			text += ", which may erase disk " + b.Disk.String()
 		}
 		out = append(out, Moment{At: b.At, Source: "machine", Text: text})
 		if b.CameUp != nil {
-			out = append(out, Moment{At: b.CameUp.At, Source: "machine", Milestone: "up", Text: "what profile " + b.Profile + " started " + cameUpText(b.CameUp)})
+			out = append(out, Moment{At: b.CameUp.At, Source: "machine", Milestone: "up", Text: "the system booted by profile " + b.Profile + " " + cameUpText(b.CameUp)})
 		}
 	}
 	return out
 }
 
-// bootProgress follows one boot, so that what is asked twice is a milestone once.
+// bootProgress follows one boot, so that a repeated request is only one milestone.
 type bootProgress struct{ passed int }
 
 // The steps of a boot on the wire, in their order.
@@ -89,7 +87,7 @@ func (b *bootProgress) milestone(s Sighting) string {
 	step := -1
 	switch s.Step {
 	case "discover", "offer", "proxy", "elsewhere":
-		// iPXE asks again after firmware has; when it is in the card it asks first.
+		// iPXE asks again after the firmware, or first if it is the card's ROM.
 		if firmware && b.passed != 1 || s.Stage == "ipxe" && (b.passed == 0 || b.passed > 4) {
 			b.passed = 1
 			return bootMilestones[0]
@@ -125,7 +123,7 @@ func taskMoments(t *fleet.Task) []Moment {
 	if t == nil {
 		return nil
 	}
-	// What is made and approved with one click has one time, and a line for each.
+	// Creating and approving in one step gives two lines with the same time.
 	marks := map[time.Time][]string{}
 	mark := func(at time.Time, milestone string) {
 		if !at.IsZero() {
@@ -151,11 +149,11 @@ func taskMoments(t *fleet.Task) []Moment {
 		mo := Moment{At: l.At, Source: "task", Text: l.Text}
 		switch wire.Stage(l.Text) {
 		case wire.StagePartitioning:
-			mo.Text = "the disk is being erased" // a moment after it was let
+			mo.Text = "the disk is being erased" // just after the grant
 		case wire.StageDownloading:
 			mo.Milestone, mo.Text = "downloading", "the image is being written"
 		case wire.StageInstalling:
-			mo.Milestone, mo.Text = "installing", "what was written is being verified"
+			mo.Milestone, mo.Text = "installing", "the disk is being verified"
 		case wire.StageConfiguring:
 			mo.Milestone, mo.Text = "configuring", "the disk is being made bootable"
 		default:
@@ -165,8 +163,8 @@ func taskMoments(t *fleet.Task) []Moment {
 		}
 		out = append(out, mo)
 	}
-	// The log of a task keeps a hundred lines; what was said first may be gone from it.
-	words := map[string]string{"task": "task made", "agent": "its agent reported what the machine is", "approved": "approved", "erasing": "the agent may erase the disk", "written": "installed", "failed": "failed", "up": "the installed system came up"}
+	// A task's log keeps a hundred lines, so the earliest may be gone.
+	words := map[string]string{"task": "task created", "agent": "agent sent the hardware list", "approved": "approved", "erasing": "the agent may erase the disk", "written": "installed", "failed": "failed", "up": "the installed system came up"}
 	for at, waiting := range marks {
 		for _, milestone := range waiting {
 			out = append(out, Moment{At: at, Source: "task", Milestone: milestone, Text: words[milestone]})
@@ -175,7 +173,7 @@ func taskMoments(t *fleet.Task) []Moment {
 	return out
 }
 
-// rank orders what has the same time: the wire before what follows from it.
+// rank orders moments with the same time: boot events before their consequences.
 func rank(m Moment) int {
 	switch m.Source {
 	case "machine":
@@ -186,8 +184,7 @@ func rank(m Moment) int {
 	return 0
 }
 
-// measure sets how long it took from each milestone to the next, and marks the
-// slowest of each boot. A person's time is nobody's fault.
+// measure times each milestone and marks the slowest of each boot, ignoring waits for a person.
 func measure(all []Moment) {
 	before := -1
 	slowest := -1
@@ -202,7 +199,7 @@ func measure(all []Moment) {
 		if m.Milestone == "" {
 			continue
 		}
-		// After an install the machine starts anew, and that belongs to it.
+		// The reboot after an install is part of that install.
 		if before < 0 || m.Milestone == "asks" && all[before].Milestone != "written" {
 			end()
 			m.Begins = true

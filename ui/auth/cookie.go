@@ -7,13 +7,11 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// secureCookie is sent by browsers to this very host over TLS alone (RFC 6265bis
-// section 4.1.3.2).
+// Browsers send secureCookie only to this exact host, and only over TLS (RFC 6265bis section 4.1.3.2).
 const secureCookie = "__Host-lpmos"
 
-// CookieName is the name of the session's cookie for a request. Over plain HTTP,
-// which is answered on loopback alone, it bears the cluster's id: browsers do not
-// tell ports apart, and several clusters may be tried on one host.
+// CookieName is the name of the session cookie. Over plain HTTP, which is only served on loopback, it
+// includes the cluster's ID: cookies ignore ports, and one host may run several test clusters.
 func (a *Authenticator) CookieName(r *http.Request) string {
 	if r.TLS != nil {
 		return secureCookie

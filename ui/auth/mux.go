@@ -4,27 +4,26 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"slices"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// Need is what a route asks of who calls it.
+// Need is what a route requires of its caller.
 type Need string
 
 // The needs. A route has exactly one.
 const (
-	Anyone   Need = "anyone" // also who is not signed in
+	Anyone   Need = "anyone" // including anonymous callers
 	Viewer   Need = "viewer"
 	Operator Need = "operator"
 	Admin    Need = "admin"
-	// Local is who holds the node's data directory, and nobody over the network.
+	// Local requires the node's local socket.
 	Local Need = "local"
 	// Inside says that the handler is another Mux, which has the needs.
 	Inside Need = "inside"
 )
 
-// Met reports whether the caller may.
+// Met reports whether the caller meets the need.
 func (n Need) Met(c Caller) bool {
 	switch n {
 	case Anyone, Inside:
@@ -37,12 +36,11 @@ func (n Need) Met(c Caller) bool {
 	return false
 }
 
-// Mux is a mux of which each route says what it needs: a route that does not is a
-// mistake, which is found when the program starts, and nobody is let in by it.
+// Mux is a ServeMux on which every route declares its Need. One that does not panics at startup.
 type Mux struct {
 	mux   *http.ServeMux
 	needs map[string]Need // by pattern
-	// Refuse answers who may not: 401 to who is not signed in, else 403.
+	// Refuse denies a request: 401 if the caller is not signed in, else 403.
 	Refuse func(w http.ResponseWriter, r *http.Request, need Need)
 }
 
@@ -51,21 +49,21 @@ func NewMux(refuse func(w http.ResponseWriter, r *http.Request, need Need)) *Mux
 	return &Mux{mux: http.NewServeMux(), needs: map[string]Need{}, Refuse: refuse}
 }
 
-// Need says what a pattern needs. It has to be said before the pattern is handled.
+// Need declares what a pattern requires. Call it before HandleFunc.
 func (m *Mux) Need(pattern string, need Need) {
 	switch need {
 	case Anyone, Viewer, Operator, Admin, Local, Inside:
 		m.needs[pattern] = need
 	default:
-		panic(fmt.Sprintf("auth: route %q needs %q, which is no need", pattern, need))
+		panic(fmt.Sprintf("auth: route %q has the unknown need %q", pattern, need))
 	}
 }
 
-// HandleFunc is http.ServeMux's. It panics for a pattern whose need nobody said.
+// HandleFunc is like http.ServeMux's, but panics for a pattern without a declared need.
 func (m *Mux) HandleFunc(pattern string, f func(http.ResponseWriter, *http.Request)) {
 	need, said := m.needs[pattern]
 	if !said {
-		panic(fmt.Sprintf("auth: route %q says not who may call it", pattern))
+		panic(fmt.Sprintf("auth: route %q does not declare who may call it", pattern))
 	}
 	m.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 		if !need.Met(CallerOf(r.Context())) {
@@ -90,6 +88,3 @@ func (m *Mux) ServeHTTP(w http.ResponseWriter, r *http.Request) { m.mux.ServeHTT
 
 // Routes are all patterns with what they need, for tests that walk them.
 func (m *Mux) Routes() map[string]Need { return maps.Clone(m.needs) }
-
-// Patterns are all patterns in order.
-func (m *Mux) Patterns() []string { return slices.Sorted(maps.Keys(m.needs)) }

@@ -50,15 +50,15 @@ func (h hasher) enter(ctx context.Context) error {
 	}
 }
 
-// leave gives the slot back, and first the memory of the hash: left to itself it
-// would lie until the heap has doubled, some 20 MB for each.
+// leave frees the hash's memory, then the slot. Otherwise about 20 MB per hash would stay until the
+// heap has doubled.
 func (h hasher) leave() {
 	runtime.GC()
 	<-h.slots
 }
 
-// hash gives the PHC text of a password, with a salt of its own. still, if set, is
-// asked when it is this one's turn: nothing costly is done in vain.
+// hash returns a password's salted hash in PHC format. still, if set, is called once a slot is free,
+// and can cancel work that is no longer needed.
 func (h hasher) hash(ctx context.Context, password string, still func() error) (fleet.Secret, error) {
 	if err := h.enter(ctx); err != nil {
 		return "", err
@@ -77,9 +77,8 @@ func (h hasher) hash(ctx context.Context, password string, still func() error) (
 		base64.RawStdEncoding.EncodeToString(salt), base64.RawStdEncoding.EncodeToString(key))), nil
 }
 
-// matches reports whether a password is the one that was hashed. A text that is
-// no hash costs as much as one that is, and matches nothing: who asks must not
-// learn from the time it takes whether there is such a user.
+// matches reports whether a password matches a hash. An invalid hash matches nothing but takes as
+// long, so that timing does not reveal whether a user exists.
 func (h hasher) matches(ctx context.Context, phc, password string) (bool, error) {
 	if err := h.enter(ctx); err != nil {
 		return false, err
@@ -99,7 +98,7 @@ type parsedHash struct {
 	salt, key      []byte
 }
 
-var errNoHash = errors.New("this is no hash of a password")
+var errNoHash = errors.New("not a password hash")
 
 // parsePHC reads what hash writes. What it may cost is bounded: the text comes
 // out of the log, and a log may have been written by another version.
@@ -124,8 +123,8 @@ func parsePHC(text string) (p parsedHash, err error) {
 	return p, nil
 }
 
-// common are the words that long passwords are most often made of by adding to
-// them. A list of whole passwords would hardly hold one of twelve characters.
+// common are the words that people most often pad into long passwords. Lists of whole passwords have
+// few of twelve characters.
 var common = []string{
 	"password", "passwort", "passw0rd", "p@ssw0rd", "p@ssword", "motdepasse", "contraseña", "contrasena", "senha",
 	"qwertyuiop", "qwerty", "qwertz", "azerty", "asdfghjkl", "asdfgh", "zxcvbnm", "1q2w3e4r5t", "1qaz2wsx3edc", "1qaz2wsx", "q1w2e3r4",
@@ -134,13 +133,13 @@ var common = []string{
 	"server", "system", "install", "lpmos", "cobbler", "foreman", "maas",
 }
 
-// CheckPassword says why a password is not taken for a user of this name, or nil.
+// CheckPassword returns why a password is unacceptable for this user, or nil.
 func CheckPassword(name, password string) error {
 	switch {
 	case !utf8.ValidString(password):
-		return errors.New("the password is no text")
+		return errors.New("the password is not valid text")
 	case utf8.RuneCountInString(password) < minPassword:
-		return fmt.Errorf("the password is too short: take %d characters or more; a few words are good", minPassword)
+		return fmt.Errorf("the password is too short: use at least %d characters; a few random words work well", minPassword)
 	case len(password) > maxPassword:
 		return fmt.Errorf("the password is longer than %d bytes", maxPassword)
 	}
@@ -149,9 +148,9 @@ func CheckPassword(name, password string) error {
 		distinct[c] = true
 	}
 	if len(distinct) < 5 || isRun(low) {
-		return errors.New("the password is one of the first that are tried: the same few characters, or in a row")
+		return errors.New("the password is too easy to guess: repeated or consecutive characters")
 	}
-	// Without the words everybody takes, and what is put around them.
+	// Strip common words and the padding around them.
 	rest := low
 	for _, w := range append([]string{strings.ToLower(name)}, common...) {
 		if len(w) >= 3 {
@@ -162,7 +161,7 @@ func CheckPassword(name, password string) error {
 		return unicode.IsDigit(c) || unicode.IsPunct(c) || unicode.IsSymbol(c) || unicode.IsSpace(c)
 	})
 	if utf8.RuneCountInString(rest) < 4 {
-		return errors.New("the password is one of the first that are tried: a common word or the name, with digits and signs around it")
+		return errors.New("the password is too easy to guess: a common word or the user name, padded with digits and symbols")
 	}
 	return nil
 }

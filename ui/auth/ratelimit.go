@@ -14,7 +14,7 @@ const (
 	loginsPerMinute = 5
 	// triesPerMinute is how often one address may try anything: names, codes.
 	triesPerMinute = 20
-	// keptLimits bounds what is remembered of who tried; the longest silent go first.
+	// keptLimits limits the keys tracked; the least recently used are dropped first.
 	keptLimits = 8192
 )
 
@@ -35,7 +35,7 @@ func newLimits(perMinute int) *limits {
 	return &limits{perMinute: perMinute, byKey: map[string]*list.Element{}, order: list.New()}
 }
 
-// try takes one try of a key, or says how long to wait for the next.
+// try counts an attempt, or returns how long to wait for the next.
 func (l *limits) try(key string, now time.Time) (wait time.Duration, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -57,7 +57,7 @@ func (l *limits) try(key string, now time.Time) (wait time.Duration, ok bool) {
 	return 0, true
 }
 
-// forget forgives a key its tries.
+// forget resets a key's attempts.
 func (l *limits) forget(key string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -67,8 +67,7 @@ func (l *limits) forget(key string) {
 	}
 }
 
-// sourceOf is the address that tries are counted by: of IPv6 the network that one
-// host can have whole.
+// sourceOf is the address that attempts are counted by: for IPv6, the prefix that one host may own.
 func sourceOf(address string) string {
 	addr, err := netip.ParseAddr(address)
 	if err != nil {

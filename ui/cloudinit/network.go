@@ -9,9 +9,8 @@ import (
 	"github.com/goccy/go-yaml/token"
 )
 
-// CheckNetwork refuses a network configuration with which a machine would come up
-// without a network, and warns of what may have this end. It is the one that
-// cloud-init takes, version 1 or 2, or a file of netplan's.
+// CheckNetwork refuses a configuration that would leave a machine without a network, and warns of one
+// that might. It accepts cloud-init's versions 1 and 2, and netplan files.
 func CheckNetwork(text string) (warnings []string, err error) {
 	return orUnchecked(checkNetwork(text))
 }
@@ -30,7 +29,7 @@ func checkNetwork(text string) (warnings []string, err error) {
 		return nil, nil
 	case isMapping:
 	default:
-		return nil, faultAt(tokenOf(root), "a network configuration is a set of keys with values, as version: 2, and this is a %s", k)
+		return nil, faultAt(tokenOf(root), "a network configuration must be a mapping, such as version: 2, but this is a %s", k)
 	}
 	version, ok := find(top, "version")
 	config, listed := find(top, "config")
@@ -40,7 +39,7 @@ func checkNetwork(text string) (warnings []string, err error) {
 	case !ok:
 		return []string{"the network configuration has no version: cloud-init ignores it without version: 2 (or 1)"}, nil
 	case isQuoted(version):
-		return nil, faultAt(tokenOf(version), "the version has to be a number, without quotation marks: cloud-init knows no other")
+		return nil, faultAt(tokenOf(version), "cloud-init needs the version as a number, without quotation marks")
 	case scalar(version) == "1":
 		return nil, checkVersion1(config)
 	case scalar(version) == "2":
@@ -63,7 +62,7 @@ var needed = map[string][]string{
 
 func checkVersion1(config ast.Node) error {
 	if _, k := look(config); k != isList && k != isAlias {
-		return faultAt(tokenOf(config), "version 1 has its interfaces in a list, config: [{type: physical, name: eno1}], and here is a %s", k)
+		return faultAt(tokenOf(config), "version 1 needs a list of interfaces, such as config: [{type: physical, name: eno1}], but this is a %s", k)
 	}
 	for _, item := range items(config) {
 		if _, k := look(item); k == isAlias {
@@ -73,11 +72,11 @@ func checkVersion1(config ast.Node) error {
 		name, _ := find(all, "type")
 		keys, ok := needed[scalar(name)]
 		if !ok {
-			return faultAt(tokenOf(item), "type %.40q is none of physical, bond, bridge, vlan, nameserver, route, loopback and infiniband", scalar(name))
+			return faultAt(tokenOf(item), "type %.40q is not one of physical, bond, bridge, vlan, nameserver, route, loopback and infiniband", scalar(name))
 		}
 		for _, key := range keys {
 			if !has(all, key) && !has(all, "<<") {
-				return faultAt(tokenOf(item), "what is of type %s needs %s", scalar(name), key)
+				return faultAt(tokenOf(item), "an entry of type %s needs %s", scalar(name), key)
 			}
 		}
 	}
@@ -104,17 +103,17 @@ func checkVersion2(top []entry) (warnings []string, err error) {
 
 func checkDevices(kind entry) (warnings []string, err error) {
 	if _, k := look(kind.value); k != isMapping && k != isNothing && k != isAlias {
-		return nil, faultAt(tokenOf(kind.value), "%s takes interfaces by their names, as eno1: {dhcp4: true}, and here is a %s", kind.key, k)
+		return nil, faultAt(tokenOf(kind.value), "%s must map names to interfaces, such as eno1: {dhcp4: true}, but this is a %s", kind.key, k)
 	}
 	for _, device := range entries(kind.value) {
 		if _, k := look(device.value); k != isMapping && k != isNothing && k != isAlias {
-			return nil, faultAt(device.at, "%s takes keys with values, as dhcp4: true, and here is a %s", device.key, k)
+			return nil, faultAt(device.at, "%s must be a mapping, such as dhcp4: true, but this is a %s", device.key, k)
 		}
 		settings := entries(device.value)
 		addresses, _ := find(settings, "addresses")
 		for _, a := range items(addresses) {
 			if _, err := netip.ParseAddr(scalar(a)); err == nil {
-				warnings = append(warnings, fmt.Sprintf("line %d: the address %s needs the length of its network, as %s/24", tokenOf(a).Position.Line, scalar(a), scalar(a)))
+				warnings = append(warnings, fmt.Sprintf("line %d: the address %s needs a prefix length, such as %s/24", tokenOf(a).Position.Line, scalar(a), scalar(a)))
 			}
 		}
 		for _, key := range map[string][]string{"vlans": {"id", "link"}}[kind.key] {

@@ -1,7 +1,6 @@
-// Package cloudinit reads what a machine's first boot is given as the programs will
-// that get it there, while nothing is erased yet: cloud-init says nothing of a file
-// that it ignores, and the machine comes up without users or without a network.
-// Formats of other programs pass.
+// Package cloudinit checks first-boot files the way cloud-init will read them, before anything is
+// erased. cloud-init silently ignores a bad file, and the machine comes up without users or network.
+// Other programs' formats are accepted.
 package cloudinit
 
 import (
@@ -22,8 +21,8 @@ import (
 	"github.com/goccy/go-yaml/token"
 )
 
-// headers are the beginnings by which cloud-init knows user data, in any case; of two
-// that fit the longer one counts.
+// headers are the prefixes by which cloud-init recognises user data, ignoring case. The longest match
+// wins.
 var headers = []string{"#cloud-config-archive", "#cloud-config-jsonp", "#cloud-config", "#include-once", "#include", "#!",
 	"#cloud-boothook", "#part-handler", "#upstart-job", "## template: jinja"}
 
@@ -43,7 +42,7 @@ func CheckUserData(text string) (warnings []string, err error) {
 	return orUnchecked(checkUserData(text))
 }
 
-// orUnchecked makes a warning of what is too much to be looked into.
+// orUnchecked turns "cannot be checked" into a warning.
 func orUnchecked(warnings []string, err error) ([]string, error) {
 	if errors.Is(err, errTooMany) || errors.Is(err, errQuotedTab) {
 		return append(warnings, "this was not checked: "+err.Error()), nil
@@ -64,13 +63,13 @@ func checkUserData(text string) (warnings []string, err error) {
 		return checkUnknown(text)
 	}
 	if strings.TrimLeft(text, " \t\r\n") != text {
-		warnings = append(warnings, fmt.Sprintf("something blank stands before %q: older versions of cloud-init ignore all of it then", header))
+		warnings = append(warnings, fmt.Sprintf("there is whitespace before %q: older versions of cloud-init then ignore the whole file", header))
 	}
 	more, err := checkPart(header, text)
 	return append(warnings, more...), err
 }
 
-// checkPart looks into a text of which cloud-init knows the kind.
+// checkPart checks a text of a kind that cloud-init knows.
 func checkPart(header, text string) ([]string, error) {
 	switch header {
 	case "#cloud-config":
@@ -78,10 +77,10 @@ func checkPart(header, text string) ([]string, error) {
 	case "#cloud-config-archive":
 		return checkArchive(text)
 	case "## template: jinja":
-		// What the template makes of it nobody knows before the machine does.
+		// The template's output is only known on the machine.
 		_, rest, _ := strings.Cut(strings.TrimSpace(text), "\n")
 		if known(rest) == "" && !strings.HasPrefix(strings.TrimSpace(rest), "{") { // {% set … %} leaves nothing before the header
-			return nil, &Error{2, 1, `a template has to go on with #cloud-config or #! in its second line`}
+			return nil, &Error{2, 1, `the second line of a template must start with #cloud-config or #!`}
 		}
 	}
 	return nil, nil
@@ -93,7 +92,7 @@ func checkConfig(text string) (warnings []string, err error) {
 		return nil, err
 	}
 	if _, k := look(root); k != isMapping && k != isNothing {
-		return nil, faultAt(root.GetToken(), "a cloud-config is a set of keys with values, as hostname: web-1, and this is a %s", k)
+		return nil, faultAt(root.GetToken(), "a cloud-config must be a mapping, such as hostname: web-1, but this is a %s", k)
 	}
 	for _, e := range entries(root) {
 		if !configKeys[e.key] {
@@ -103,14 +102,14 @@ func checkConfig(text string) (warnings []string, err error) {
 	return warnings, nil
 }
 
-// checkArchive looks into the texts that a list holds.
+// checkArchive checks each part of an archive.
 func checkArchive(text string) (warnings []string, err error) {
 	root, err := parse(text)
 	if err != nil {
 		return nil, err
 	}
 	if _, k := look(root); k != isList {
-		return nil, faultAt(tokenOf(root), "an archive is a list of parts, and this is a %s", k)
+		return nil, faultAt(tokenOf(root), "an archive must be a list of parts, but this is a %s", k)
 	}
 	for i, item := range items(root) {
 		content, kind := item, ""
@@ -128,7 +127,7 @@ func checkArchive(text string) (warnings []string, err error) {
 		}
 		more, err := checkPart(header, inside)
 		if guessed && err != nil { // the other parts count all the same
-			more, err = append(more, "cloud-init takes it for a cloud-config and ignores it: "+err.Error()), nil
+			more, err = append(more, "cloud-init treats it as a cloud-config and ignores it: "+err.Error()), nil
 		}
 		if warnings = append(warnings, of(i, more)...); err != nil {
 			return warnings, fmt.Errorf("part %d: %w", i+1, err)
@@ -149,7 +148,7 @@ func of(part int, warnings []string) []string {
 func checkMIME(text string) (warnings []string, err error) {
 	msg, err := mail.ReadMessage(strings.NewReader(text))
 	if err != nil {
-		return []string{"this looks like a MIME message and cannot be read as one: " + err.Error()}, nil
+		return []string{"this looks like a MIME message but cannot be read as one: " + err.Error()}, nil
 	}
 	kind, params, err := mime.ParseMediaType(msg.Header.Get("Content-Type"))
 	if err != nil || !strings.HasPrefix(kind, "multipart/") {
@@ -202,7 +201,7 @@ func checkUnknown(text string) ([]string, error) {
 	case begins("<!doctype", "<html"):
 		return nil, &Error{1, 1, "this is a web page, not user data: download the file itself"}
 	case begins("```"):
-		return nil, &Error{1, 1, "this line belongs to the page that the text was copied from: take it out, and the last one too"}
+		return nil, &Error{1, 1, "this line belongs to the page that the text was copied from: remove it and the last line"}
 	case begins("#ps1", "rem cmd", "<powershell>", "<script>"): // cloudbase-init, on Windows
 		return nil, nil
 	case begins("{") && strings.Contains(text, `"ignition"`):
@@ -224,9 +223,9 @@ func checkUnknown(text string) ([]string, error) {
 	}
 	meant := slices.ContainsFunc(all, func(e entry) bool { return configKeys[e.key] && e.key != "version" })
 	if meant || begins("#cloud", "# cloud-config", "cloud-config") {
-		return nil, &Error{1, 1, "the first line has to be #cloud-config, exactly so: cloud-init ignores everything without it"}
+		return nil, &Error{1, 1, "the first line must be exactly #cloud-config: cloud-init ignores everything without it"}
 	}
-	return []string{"this begins with nothing that cloud-init knows, as #cloud-config or #!/bin/sh: an image that uses cloud-init ignores it"}, nil
+	return []string{"this has no header that cloud-init knows, such as #cloud-config or #!/bin/sh: an image that uses cloud-init ignores it"}, nil
 }
 
 func has(all []entry, key string) bool {

@@ -13,7 +13,7 @@ import (
 	"github.com/lpmos/lpmos/ui/textfile"
 )
 
-// Error is a fault in a text with its place.
+// Error is a mistake in a text, with its position.
 type Error struct {
 	Line, Column int
 	Text         string
@@ -31,23 +31,22 @@ func faultAt(t *token.Token, format string, args ...any) error {
 	return e
 }
 
-// errTooMany is why a text is not looked into.
+// errTooMany means that a text is too large to check.
 var errTooMany = fmt.Errorf("it has more than %d keys and list entries", mostParts)
 
 // mostParts bounds the time that parsing takes, which grows with the square of them:
 // half a second at this many, and minutes at what 64 KiB can hold.
 const mostParts = 3000
 
-// errQuotedTab is another: PyYAML takes such a tab for a space, and the parser here does not.
+// errQuotedTab also prevents checking: PyYAML treats such a tab as a space, and this parser does not.
 var errQuotedTab = errors.New("a line between quotation marks begins with a tab")
 
-// parse reads one YAML document by the rules of cloud-init's parser, PyYAML. The
-// document is not decoded: aliases that multiply each other stay small. It is nil if
-// there are comments alone.
+// parse reads one YAML document by the rules of cloud-init's parser, PyYAML. It is not decoded, so
+// nested aliases do not expand. The result is nil if there are only comments.
 func parse(text string) (root ast.Node, err error) {
 	defer func() {
-		if recover() != nil { // the parser does on some tags
-			root, err = nil, &Error{1, 1, "this is not YAML that can be read"}
+		if recover() != nil { // the parser panics on some tags
+			root, err = nil, &Error{1, 1, "this is not valid YAML"}
 		}
 	}()
 	tokens := joinLines(lexer.Tokenize(text))
@@ -78,7 +77,7 @@ func parse(text string) (root ast.Node, err error) {
 	for _, doc := range file.Docs {
 		blank := doc.Body == nil || doc.Body.Type() == ast.CommentType || doc.Body.Type() == ast.DirectiveType
 		if root != nil && (doc.Start != nil || !blank) {
-			return nil, faultAt(doc.Start, "a second document begins here, and cloud-init reads neither of two")
+			return nil, faultAt(doc.Start, "a second document begins here, and cloud-init then reads neither")
 		}
 		if !blank {
 			root = doc.Body
@@ -87,8 +86,8 @@ func parse(text string) (root ast.Node, err error) {
 	return root, nil
 }
 
-// joinLines puts together what goes on in the next line between braces, as programs write
-// long keys. The lexer does so between brackets alone.
+// joinLines joins a value that continues on the next line inside braces, as programs write long keys.
+// The lexer does this only inside brackets.
 func joinLines(tokens token.Tokens) token.Tokens {
 	var out token.Tokens
 	braces := 0
@@ -112,13 +111,13 @@ func joinLines(tokens token.Tokens) token.Tokens {
 	return out
 }
 
-// lookalike blames what nobody sees, if it stands in the line at fault.
+// lookalike blames an invisible character if the faulty line has one.
 func lookalike(text string, err error) error {
 	var fault *Error
 	if lines := strings.Split(text, "\n"); errors.As(err, &fault) && fault.Line <= len(lines) {
 		for i, r := range []rune(lines[fault.Line-1]) {
 			if name := textfile.Lookalike(r); name != "" {
-				return &Error{fault.Line, i + 1, "there is " + name + ": write an ordinary one in its place"}
+				return &Error{fault.Line, i + 1, "there is " + name + ": replace it with an ordinary one"}
 			}
 		}
 	}
@@ -144,7 +143,7 @@ func checkTabs(text string, tokens token.Tokens) error {
 		last := t.Next == nil || t.Next.Position.Line > t.Position.Line
 		if strings.Contains(before, "\t") || !quoted && strings.Contains(origin, "\t") ||
 			last && strings.HasSuffix(line, "\t") && !strings.Contains(strings.TrimSpace(origin), "\n") {
-			return &Error{t.Position.Line, strings.Index(line, "\t") + 1, "there is a tab, and YAML has spaces between its words"}
+			return &Error{t.Position.Line, strings.Index(line, "\t") + 1, "there is a tab where YAML needs spaces"}
 		}
 	}
 	return nil
@@ -157,7 +156,7 @@ type entry struct {
 	value ast.Node
 }
 
-// kind is what a value is, in the words of a refusal.
+// kind is a value's type, as error messages name it.
 type kind string
 
 const (
@@ -190,7 +189,7 @@ func look(n ast.Node) (ast.Node, kind) {
 	}
 }
 
-// entries are a mapping's, and of anything else none.
+// entries returns a mapping's entries, or nil for any other node.
 func entries(n ast.Node) (out []entry) {
 	n, _ = look(n)
 	var values []*ast.MappingValueNode
@@ -208,7 +207,7 @@ func entries(n ast.Node) (out []entry) {
 	return out
 }
 
-// items are a list's, and of anything else none.
+// items returns a list's items, or nil for any other node.
 func items(n ast.Node) []ast.Node {
 	n, _ = look(n)
 	if list, ok := n.(*ast.SequenceNode); ok {

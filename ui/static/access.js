@@ -1,5 +1,5 @@
 // @ts-check
-// Who may come in: one's own account, and for administrators the users and the API
+// Access: the user's own account, and for administrators the users and the API
 // tokens of programs.
 
 import { api } from './api.js';

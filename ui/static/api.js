@@ -1,5 +1,5 @@
 // @ts-check
-// The only output: what people ask of the node. An answer says heard or
+// The only output: what people ask of the node. A response says accepted or
 // refused; the screen changes when the event comes, as on every other screen.
 
 /** A refusal in the node's words (RFC 9457). */
@@ -84,7 +84,7 @@ export const api = {
   removeImage: (/** @type {string} */ name) => call('DELETE', `/images/${id(name)}`),
 
   /**
-   * Sends an image as it lies on this computer. fetch() tells nothing of how far
+   * Uploads a local image. fetch() does not report how far
    * an upload is, XMLHttpRequest does.
    * @param {File} file @param {Record<string, string>} query @param {(share: number) => void} onshare
    * @param {AbortSignal} signal
@@ -97,7 +97,7 @@ export const api = {
       x.upload.onprogress = (e) => { if (e.lengthComputable) onshare(e.loaded / e.total); };
       x.onload = () => {
         let data = null;
-        try { data = JSON.parse(x.responseText); } catch { /* a refusal without words */ }
+        try { data = JSON.parse(x.responseText); } catch { /* an error without a body */ }
         if (x.status >= 200 && x.status < 300) resolve(data);
         else reject(new Refused(x.status, data));
       };

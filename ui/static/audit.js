@@ -11,7 +11,7 @@ export class Page {
   constructor(root, app) {
     this.app = app;
     /** @type {any[]|null} */ this.records = null;
-    /** Told while the list was on its way. @type {any[]} */ this.fresh = [];
+    /** Records that arrived while the list was loading. @type {any[]} */ this.fresh = [];
     this.problem = '';
     this.list = h('section.card');
     root.replaceChildren(h('article.sheet', null, h('header', null, h('h1', null, 'Audit')), this.list));
@@ -57,7 +57,7 @@ export class Page {
         : this.records && h('p.soft', null, text.empty.audit)]);
   }
 
-  /** What was done, who did it standing out, and where to look. @param {any} r */
+  /** A record with its author in bold and a link. @param {any} r */
   sentence(r) {
     const who = r.by && r.what.startsWith(r.by) ? r.by : '';
     const m = this.app.store.machines.get(r.machine), t = this.app.store.tasks.get(r.task);

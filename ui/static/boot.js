@@ -1,6 +1,6 @@
 // @ts-check
 // A dialog to boot a machine into a profile, once. Where the profile may erase, it
-// shows what the node says would die, and wants the serial as for an install.
+// shows which disk would be erased, and asks for the serial as for an install.
 
 import { api, Refused } from './api.js';
 import { planDisks } from './disks.js';
@@ -17,7 +17,7 @@ class BootDialog {
   constructor(app, row) {
     this.app = app;
     this.row = row;
-    /** What the node says it would take. @type {any} */ this.offer = null;
+    /** The node's preview. @type {any} */ this.offer = null;
     /** @type {string[]} */ this.changed = [];
     this.busy = true;
     this.wrong = h('div');
@@ -53,7 +53,7 @@ class BootDialog {
     }
   }
 
-  /** Asks the node what the choice would take. */
+  /** Fetches the preview of the choice. */
   async look(changed = []) {
     const asked = this.asked = {};
     this.offer = null;

@@ -1,6 +1,6 @@
 // @ts-check
-// The nodes: who leads, who has a vote, who is silent, who holds what; and how
-// that is changed. The rows stand still while figures move in them, so that the
+// The nodes: who leads, who has a vote, who is unreachable, who has which image; and how
+// that is changed. Rows are updated in place, so that the
 // focus stays where it is.
 
 import { api } from './api.js';
@@ -29,7 +29,7 @@ export class Page {
     root.replaceChildren(h('article.sheet.broad', null,
       h('header', null, h('h1', null, 'Cluster'), this.says, h('div.actions', null, h('a', { href: '#/doctor' }, 'Check this node'), this.add)),
       h('section.card', null, h('div.wide', { tabIndex: 0, role: 'region', aria: { label: 'Nodes' } },
-        // Named as what they are: on a narrow screen they are not laid out as a table.
+        // Explicit roles: on a narrow screen they are not laid out as a table.
         h('table.plain.nodes', { role: 'table' }, h('thead', { role: 'rowgroup' }, h('tr', { role: 'row' }, heads.map((x) => h('th', { role: 'columnheader', scope: 'col' }, x || h('span.vh', null, 'Actions'))))), this.body))),
       h('section.card', null, h('h2', null, 'Images on the nodes'), this.held),
       h('section.card', null, h('h2', null, 'Roles'), h('dl.facts', null, Object.keys(words.role).map((r) => [h('dt', null, roleSign(r)), h('dd', null, words.roleMeans[r])])))));
@@ -137,7 +137,7 @@ export class Page {
   }
 }
 
-/** How much of an image a node holds, with a bar while it is a part. @param {{have: number, total: number}} p */
+/** How much of an image a node holds, with a bar while it is incomplete. @param {{have: number, total: number}} p */
 function holds(p) {
   if (p.have === 0) return h('span.soft', null, words.none);
   if (p.have >= p.total) return state('installed', words.chunks(p.have, p.total));

@@ -9,7 +9,7 @@ import { text } from './text.js';
 let serial = 0;
 
 /**
- * Opens a dialog. It goes away by Escape or its first button; a click beside it
+ * Opens a dialog. Escape or its first button closes it; a click outside it
  * does nothing, because typed text would be lost.
  * @param {{title: string, body: any, buttons?: any[], narrow?: boolean, closed?: () => void, cancel?: string}} o
  * @returns {HTMLDialogElement}

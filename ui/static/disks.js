@@ -1,17 +1,17 @@
 // @ts-check
-// Disks drawn to scale, with what lies on them. The worst mistake of this kind
+// Disks drawn to scale, with their contents. The worst mistake of this kind
 // of tool is the wrong disk, so each is named by what is printed on it.
 
 import { h } from './html.js';
 import { blank, bytes, contents, diskID, partition } from './text.js';
 
-/** What lies on a disk in order of place: partitions, and the gaps between them. @param {any} d */
+/** A disk's contents in order of position: partitions, and the gaps between them. @param {any} d */
 export function segments(d) {
   const parts = [...(d.contents?.partitions ?? [])].sort((a, b) => a.start_bytes - b.start_bytes);
   const out = [];
   let at = 0;
   for (const p of parts) {
-    // Less than a thousandth of the disk is alignment and no space of its own.
+    // Less than a thousandth of the disk is alignment, not free space.
     if (p.start_bytes - at > d.size_bytes / 1000) out.push({ size: p.start_bytes - at, part: null });
     out.push({ size: p.size_bytes, part: p });
     at = Math.max(at, p.start_bytes + p.size_bytes);
@@ -55,7 +55,7 @@ export function disks(disks, eraseID) {
   }));
 }
 
-/** The disks of a plan: the one that dies, then those that stay. @param {any} plan */
+/** The disks of a plan: the one to erase, then the untouched ones. @param {any} plan */
 export function planDisks(plan) {
   const others = plan.untouched ?? [];
   const largest = Math.max(plan.erase.size_bytes, ...others.map((/** @type {any} */ d) => d.size_bytes));

@@ -1,11 +1,11 @@
 // @ts-check
-// What keeps machines from booting off this node's host: the checks of lpmos doctor,
+// Whether this node's host can boot machines: the checks of lpmos doctor,
 // as far as a node can see from inside. The first that failed is the cause.
 
 import { api } from './api.js';
 import { h, keep } from './html.js';
 
-/** @type {Record<string, [string, string]>} sign and word, never colour alone */
+/** @type {Record<string, [string, string]>} sign and word, never just colour */
 const signs = { ok: ['✔', 'ok'], warn: ['!', 'warning'], fail: ['✘', 'failed'], skip: ['-', 'skipped'] };
 
 export class Page {

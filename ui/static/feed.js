@@ -1,6 +1,6 @@
 // @ts-check
 // What the page hears and knows: one socket is the only input, and a store keeps
-// machines and tasks as the node last told them, joined into rows, searched,
+// machines and tasks as the node last sent them, joined into rows, searched,
 // counted and put in order. No DOM, so that Node tests it. The node decides
 // phases and actions; nothing here knows a rule of the fleet.
 
@@ -44,7 +44,7 @@ export class Row {
 
   get says() { return this.question || (this.machine ?? this.task)?.phase_text || ''; }
   get question() { return this.machine?.question ?? ''; }
-  /** Why it does not go on, or null. @returns {any} */
+  /** Why it is stalled, or null. @returns {any} */
   get stall() { return (this.machine ?? this.task)?.stall ?? null; }
   get mac() { return this.task?.target_mac || this.machine?.ids?.macs?.[0] || ''; }
   get ip() { return this.machine ? this.machine.assigned?.[this.mac] || this.machine.addresses?.[this.mac] || this.machine.agent_ip || '' : ''; }
@@ -56,7 +56,7 @@ export class Row {
   /** Megabits a second, while there are any. */
   get speed() { return this.phase === 'installing' ? this.task?.progress?.details?.speed_mbps ?? 0 : 0; }
   get seen() { return this.machine ? latest(this.machine.contact_at, this.machine.reported_at) : when(this.task?.created_at); }
-  /** What a person may do, as the node says, without doubles. @returns {string[]} */
+  /** What a person may do, as the node says, without duplicates. @returns {string[]} */
   get actions() { return [...new Set([...(this.task?.actions ?? []), ...(this.machine?.actions ?? [])])]; }
   get primary() { return primary.find((a) => this.actions.includes(a)) ?? ''; }
   /** The button in the table: a system that runs is not one slip away from being installed again. */
@@ -82,7 +82,7 @@ export class Store extends EventTarget {
     /** @type {Map<string, any>} */ this.tasks = new Map();
     /** @type {Map<string, any>} */ this.images = new Map();
     /** @type {any[]} */ this.nodes = [];
-    /** How the cluster looks from the node, null if it is of none. @type {any} */ this.cluster = null;
+    /** How the cluster looks from the node, null without one. @type {any} */ this.cluster = null;
     this.stats = {};
     this.index = 0;
     this.offset ??= 0;
@@ -293,7 +293,7 @@ export function matcher(query) {
   return (r) => tests.every((t) => t(r));
 }
 
-/** Waits before the n-th new attempt, in ms: 0.5 s doubling to 15 s, half of it by chance. @param {number} n */
+/** Waits before the n-th new attempt, in ms: 0.5 s doubling to 15 s, half of it random. @param {number} n */
 export function backoff(n, random = Math.random) {
   const top = Math.min(15000, 500 * 2 ** n);
   return top / 2 + random() * top / 2;
@@ -353,7 +353,7 @@ export class Socket extends EventTarget {
 
   get live() { return this.link === 'live'; }
 
-  /** Gives up: the page is about to ask who is there. */
+  /** Gives up: the page is about to show the sign-in form. */
   stop() {
     clearTimeout(this.timer);
     const ws = this.ws;
@@ -362,7 +362,7 @@ export class Socket extends EventTarget {
     ws?.close();
   }
 
-  /** The browser woke up: try at once, or find out whether the socket still is one. */
+  /** The browser woke up: try at once, or find out whether the socket is still alive. */
   nudge() {
     const ws = this.ws;
     if (!ws) {
@@ -376,7 +376,7 @@ export class Socket extends EventTarget {
     this.env.later(() => { if (this.ws === ws && this.store.heard === heard) { ws.close(); this.#lost(ws); } }, 5000);
   }
 
-  /** A node tells how the cluster is every few seconds. One that says nothing is asked whether it is there. */
+  /** A node sends the cluster's state every few seconds. If nothing comes, ping it. */
   listen() { if (this.live && this.store.clock() - this.store.heard > 10000) this.nudge(); }
 
   /** Tells the node which machines are on the screen. @param {string[]} ids */

@@ -1,5 +1,5 @@
 // @ts-check
-// Names for images out of the names of their files, as the node makes them on the command line.
+// Derives an image's name from its file name, as the command line does.
 
 const plain = ['.gz', '.xz', '.zst', '.raw', '.img'];
 const other = ['.qcow2', '.qcow', '.vmdk', '.vhd', '.vhdx', '.vdi', '.bz2', '.zstd', '.tar', '.tgz', '.txz', '.tbz', '.tbz2', '.tzst', '.zip', '.lz4', '.ova'];
@@ -14,7 +14,7 @@ function trim(name, endings) {
 }
 
 /**
- * The last word of a path or an address.
+ * The last element of a path or URL.
  * @param {string} from
  */
 function fileOf(from) {

@@ -1,6 +1,6 @@
 // @ts-check
 // One dialog from a machine to an install: choose an image, read which disk
-// dies, approve exactly that. It also reviews a task that waits, and makes tasks
+// is erased, approve exactly that. It also reviews a task that waits, and makes tasks
 // for machines that have not been seen.
 
 import { api, Refused } from './api.js';
@@ -11,7 +11,7 @@ import { bytes, contents, diskIDKind, diskName, plural, text } from './text.js';
 
 const macLike = /^([0-9a-f]{2}[:. -]?){5}[0-9a-f]{2}$/i;
 
-/** A MAC address in any usual form as machines have it, and any other word in small letters. @param {string} word */
+/** Normalises a MAC address; lowercases anything else. @param {string} word */
 const asMAC = (word) => (macLike.test(word) ? word.match(/[0-9a-f]{2}/gi).join(':') : word).toLowerCase();
 
 /** @param {any} app @param {"install"|"approve"|"create"} action @param {any} row */
@@ -66,7 +66,7 @@ class InstallDialog {
     const images = [...this.app.store.images.values()];
     const m = this.row?.machine;
     const before = this.row?.task;
-    // What is on the screen is not what is asked for any more, until the node has answered.
+    // The plan shown is out of date until the node answers.
     const change = () => {
       clearTimeout(this.timer);
       this.stale = true;
@@ -128,7 +128,7 @@ class InstallDialog {
     };
   }
 
-  /** Asks the node what would be destroyed and written, without making anything. */
+  /** Asks the node what would be destroyed and written, without creating a task. */
   async preview(changed = []) {
     this.asking?.abort();
     const asking = this.asking = new AbortController();
@@ -153,7 +153,7 @@ class InstallDialog {
     this.set(task.plan, task.plan_hash, task.problem, task.confirm, this.warnings);
   }
 
-  /** What the installed system may ignore is said of one task alone, not of a list. */
+  /** Warnings come only with a single task, not with lists. */
   async doubts() {
     try {
       this.warnings = (await api.task(this.row.task.id)).warnings ?? [];
@@ -172,7 +172,7 @@ class InstallDialog {
     this.paint();
   }
 
-  /** The screen moved on while the dialog was open. */
+  /** Handles changes that arrive while the dialog is open. */
   follow() {
     const t = this.action === 'approve' ? this.app.store.tasks.get(this.row.task.id) : null;
     if (this.action === 'approve' && !this.busy) {
@@ -187,7 +187,7 @@ class InstallDialog {
     this.paint();
   }
 
-  /** Whether something would be lost, as the node says: then it wants the serial, too. */
+  /** Whether something would be lost, as the node says: then the serial has to be typed. */
   get needsProof() { return Boolean(this.plan) && Boolean(this.confirm); }
 
   paint() {
@@ -264,7 +264,7 @@ class InstallDialog {
     }
   }
 
-  /** What was read is not so any more: read it again, approve again. */
+  /** The plan has changed: show the new one for approval. */
   async again(changed) {
     if (this.action !== 'approve') return this.preview(changed);
     this.changed = changed;

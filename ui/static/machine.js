@@ -1,6 +1,6 @@
 // @ts-check
 // One machine, or one task whose machine has not been seen: what it is, what
-// lies on its disks, what is planned, and what happened so far.
+// is on its disks, what is planned, and what happened so far.
 
 import { api } from './api.js';
 import { disks } from './disks.js';
@@ -16,7 +16,7 @@ export class Page {
     this.id = id;
     /** @type {any} */ this.full = null;
     /** @type {any} */ this.task = null;
-    /** What its MAC did, of a machine that nobody knows yet. @type {any} */ this.activity = null;
+    /** Boot events of a machine that has not reported yet. @type {any} */ this.activity = null;
     /** @type {any[]} */ this.earlier = [];
     this.problem = '';
     this.part = {};
@@ -41,7 +41,7 @@ export class Page {
     if (f.type === 'sighting' && (this.full?.ids?.macs?.includes(f.mac) || f.mac === this.row?.mac) || (mine && f.type !== 'progress') || f.type === 'snapshot' || f.type === 'resumed') this.later();
   }
 
-  /** Asks for what only GET one tells, once for a burst of events. */
+  /** Fetches the details that frames leave out, once for a burst of events. */
   later() {
     clearTimeout(this.timer);
     this.timer = setTimeout(() => this.load(), 250);
@@ -60,7 +60,7 @@ export class Page {
       }
       this.problem = '';
     } catch (e) {
-      // A task that found its machine goes on as that machine.
+      // A task that found its machine redirects to it.
       const t = this.app.store.tasks.get(this.id);
       if (t?.machine_id) return this.app.go(`#/m/${t.machine_id}`);
       this.problem = e instanceof Error ? e.message : String(e);

@@ -25,7 +25,7 @@ const fleet = new Fleet($('fleet'), store, { act, go, dirty, why, show: (ids) =>
 
 const ranks = ['viewer', 'operator', 'admin'];
 
-/** Why nothing can be changed now by who is signed in, or "" when it can. @param {string} need the least role */
+/** Why the user cannot change anything now, or "". @param {string} need the least role */
 function why(need = 'operator') {
   if (!socket.live) return text.noServer;
   const who = socket.who;
@@ -33,7 +33,7 @@ function why(need = 'operator') {
   return cutOff() ? text.noMajority : '';
 }
 
-/** Whoever is not signed in is asked who they are, and what was on the page goes. @param {string} says */
+/** Replaces the page with the sign-in form. @param {string} says */
 async function signedOut(says) {
   socket.stop();
   paused = true;
@@ -97,7 +97,7 @@ function header() {
   emptyState();
 }
 
-/** The tab's picture says whether somebody is waited for. It comes when all else has. @param {boolean} needs */
+/** The favicon shows whether a machine needs attention. It is loaded last. @param {boolean} needs */
 function mark(needs) {
   const href = needs ? 'icon-needs.svg' : 'icon.svg';
   clearTimeout(marking);
@@ -144,7 +144,7 @@ function linkLight() {
   $('new-task').title = why();
 }
 
-/** What cannot be done and why, and what is wrong on the wire, on every page; or where to look when this node is lost. */
+/** What cannot be done and why, and network alarms, on every page; or where to look when this node is lost. */
 function banner() {
   const c = store.cluster;
   let says = '';
@@ -175,7 +175,7 @@ function elsewhere(c) {
   return c.members.filter((/** @type {any} */ m) => m.id !== c.node && m.reachable).flatMap((/** @type {any} */ m) => {
     if (!/^https?:/.test(m.dashboard ?? '') || !URL.canParse(m.dashboard)) return [];
     const u = new URL(m.dashboard);
-    // An address that is good on its own host alone leads nowhere from another.
+    // A loopback address is useless from another host.
     return u.origin === location.origin || (local(u.host) && !local(location.host)) ? [] : [{ name: m.name, url: u.href }];
   });
 }
@@ -200,7 +200,7 @@ addEventListener('visibilitychange', () => { if (!document.hidden) socket.nudge(
 addEventListener('offline', () => { ticked = true; dirty(); });
 $('now').onclick = () => socket.nudge();
 
-// At most one sentence every 5 s for those who listen instead of look.
+// At most one sentence every 5 s for screen readers.
 /** @type {any[]} */ let moved = [];
 let speaking = 0;
 store.addEventListener('moved', (/** @type {any} */ e) => {
@@ -321,7 +321,7 @@ $('new-task').onclick = newTask;
 $('help').onclick = help;
 $('pause').onclick = pause;
 
-// Theme: system, or as chosen here.
+// The theme: the system's, or the one chosen here.
 const themes = ['', 'light', 'dark'];
 function theme(/** @type {string} */ t) {
   document.documentElement.dataset.theme = t;

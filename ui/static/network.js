@@ -1,5 +1,5 @@
 // @ts-check
-// What this node hears on the wire, and what each machine was told.
+// This node's network activity: interfaces, clients, boot events and leases.
 
 import { api } from './api.js';
 import { h, keep } from './html.js';
@@ -39,7 +39,7 @@ export class Page {
     clearTimeout(this.timer);
   }
 
-  /** Asks who stands where, once for a burst of sightings. */
+  /** Reloads once for a burst of boot events. */
   later() {
     this.timer ??= setTimeout(() => { this.timer = undefined; this.load(); }, 1000);
   }
@@ -60,7 +60,7 @@ export class Page {
   paint(tick) {
     const n = this.network;
     const now = this.app.store.now();
-    /** Those that stand come first. @type {any[]} */ const machines = [...(n?.machines ?? [])].sort((a, b) => Number(Boolean(b.stall)) - Number(Boolean(a.stall)));
+    /** Stalled machines come first. @type {any[]} */ const machines = [...(n?.machines ?? [])].sort((a, b) => Number(Boolean(b.stall)) - Number(Boolean(a.stall)));
     if (tick || this.painted !== n) {
       this.painted = n;
       keep(this.activity, machines.map((m) => [m, span(now - when(m.at))]), () => n && [h('h2', null, text.activity.title), machines.length ? this.clients(machines, now) : h('p.soft', null, text.activity.none)]);
@@ -77,7 +77,7 @@ export class Page {
     keep(this.used, [this.leases], () => [h('h2', null, 'Addresses in use'), this.leases.length ? this.addresses() : h('p.soft', null, text.empty.leases)]);
   }
 
-  /** Who has which address: what all nodes know, and what this one has lent. */
+  /** Who has which address: what all nodes know, and what this one has leased. */
   addresses() {
     const head = ['Address', 'State', 'Machine', 'Until', ''];
     return h('div.wide', { tabIndex: 0, role: 'region', aria: { label: 'Addresses in use' } }, h('table.plain', null, h('thead', null, h('tr', null, head.map((x) => h(x ? 'th' : 'td', x ? { scope: 'col' } : null, x)))),
@@ -85,7 +85,7 @@ export class Page {
         h('td', null, l.until ? h('time', { title: l.until }, clock(l.until)) : null), h('td', null, l.why ?? ''))))));
   }
 
-  /** Known or not: who was seen last, and who stands. @param {any[]} machines @param {number} now */
+  /** Recently seen and stalled clients, known or not. @param {any[]} machines @param {number} now */
   clients(machines, now) {
     const w = text.activity;
     return h('div.wide.tall', { tabIndex: 0, role: 'region', aria: { label: w.title } }, h('table.plain', null,

@@ -1,5 +1,5 @@
 // @ts-check
-// The page of who is not signed in: name and password, a code that came by a link,
+// The sign-in page: name and password, a code that came by a link,
 // or the first administrator of a new cluster.
 
 import { api, Refused } from './api.js';
@@ -30,7 +30,7 @@ export async function redeem(code) {
 }
 
 /**
- * Takes the page away, with all that was on it, and asks who is there.
+ * Replaces the whole page with the sign-in form.
  * @param {string} [says] why
  */
 export async function open(says = '') {

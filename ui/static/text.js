@@ -160,7 +160,7 @@ export function memory(n) {
   return gib >= 1 ? `${+gib.toFixed(gib < 10 ? 1 : 0)} GiB` : `${Math.round(n / 2 ** 20)} MiB`;
 }
 
-/** Megabits on the wire, told as bytes. @param {number|undefined} mbps */
+/** Megabits a second, shown as bytes. @param {number|undefined} mbps */
 export function rate(mbps) {
   return mbps ? `${bytes(mbps * 125000)}/s` : '';
 }
@@ -224,7 +224,7 @@ export function blank(c) {
   return !c || !(c.table || c.partitions?.length || c.signatures?.length || c.marker || c.unreadable || c.os);
 }
 
-/** What lies on a disk, in one sentence. @param {any} c */
+/** A disk's contents, in one sentence. @param {any} c */
 export function contents(c) {
   if (blank(c)) return 'blank';
   if (c.unreadable) return `could not be read: ${c.unreadable}`;

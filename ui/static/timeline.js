@@ -1,14 +1,14 @@
 // @ts-check
-// What a machine did, as a line of time with the newest boot's milestones, and
-// why it stands, if it does.
+// What a machine did, as a timeline with the newest boot's milestones, and
+// why it is stalled, if it is.
 
 import { h } from './html.js';
 import { clock, duration, stamp, text } from './text.js';
 
-/** The sign and the word of what stands. */
+/** The "stalled" badge. */
 export function stalledSign() { return h('b.stalled', null, h('i', { aria: { hidden: 'true' } }), text.stalled); }
 
-/** Why it stands and what to do. @param {any} s @param {number} now */
+/** Why it is stalled and what to do. @param {any} s @param {number} now */
 export function stallNote(s, now) {
   return h('div.note.bad.stall', { role: 'alert' }, h('p', null, stalledSign(), ' ', h('b', null, s.text)), h('p', null, h('b', null, `${text.whatToDo}: `), s.hint),
     h('p.soft', null, text.stalledSince(stamp(s.since, now)), s.node && ` Seen by node ${s.node}.`));
@@ -46,8 +46,8 @@ function seen(all) {
   return h('ol.lines.kinds', { tabIndex: 0, aria: { label: text.timeline.every } }, [...all].reverse().map((m) => h('li', null, h('time', { title: m.at }, clock(m.at)), h('span.kind', null, m.source), h('span', null, m.text, node(m)))));
 }
 
-/** The node that saw it, if that is another. @param {any} m */
+/** The node that saw it, if not this one. @param {any} m */
 function node(m) { return m.node && h('span.soft', null, ` (${m.node})`); }
 
-/** A time that is over, to a tenth of a second if it was short. @param {number} ms */
+/** An elapsed time, to a tenth of a second if it was short. @param {number} ms */
 function took(ms) { return ms < 9950 ? `${(ms / 1000).toFixed(1)} s` : duration(ms); }

@@ -1,5 +1,5 @@
 // @ts-check
-// A machine that nobody knows but the wire: what one hardware address did.
+// An unknown client: the boot events of one MAC address.
 
 import { api } from './api.js';
 import { h, keep } from './html.js';

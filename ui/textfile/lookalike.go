@@ -5,9 +5,8 @@ import (
 	"unicode"
 )
 
-// Lookalike names a character that looks like a space, like nothing or like a quotation
-// mark and is none to a program: it comes with what is copied from a web page or a text
-// processor. Other characters have no such name.
+// Lookalike names a character that is invisible or only looks like a space or a quotation mark, as
+// pasted from web pages and word processors. It is empty for all others.
 func Lookalike(r rune) string {
 	switch {
 	case r == ' ' || r == '\t' || r == '\r' || r == '\n':

@@ -15,7 +15,7 @@ import (
 	"unicode/utf8"
 )
 
-// Limit is how many bytes a file of text may have, as it lies there and unpacked.
+// Limit is the maximum size of a text file, both on disk and decompressed.
 const Limit = 4 << 20
 
 // mark is U+FEFF, which Windows puts before UTF-8 and UTF-16.
@@ -77,7 +77,7 @@ func DecodePacked(name string, data []byte) (string, error) {
 	}
 	data, err = io.ReadAll(io.LimitReader(unpack, Limit+1))
 	if err != nil {
-		return "", fmt.Errorf("%s cannot be unpacked, it may be cut short: %w", name, err)
+		return "", fmt.Errorf("%s cannot be unpacked and may be truncated: %w", name, err)
 	}
 	return Decode(name, data)
 }
@@ -89,7 +89,7 @@ func Clean(s string) string {
 	s = strings.TrimSuffix(s, "\x1a")
 	if strings.Contains(s, "\r") {
 		s = strings.ReplaceAll(s, "\r\n", "\n")
-		// Beside "\n" a "\r" is meant, as in a script that redraws its line.
+		// In a text that has "\n", a lone "\r" is intentional, as in a script that redraws its line.
 		if !strings.Contains(s, "\n") {
 			s = strings.ReplaceAll(s, "\r", "\n")
 		}
@@ -108,14 +108,14 @@ func Clean(s string) string {
 // binaryKind names the kinds of file that are given in place of text.
 func binaryKind(data []byte) string {
 	for _, k := range []struct{ start, kind string }{
-		{"\x1f\x8b", "packed with gzip"},
-		{"\x1f\uFFFD", "packed with gzip, and was taken for text on its way"},
-		{"BZh", "packed with bzip2"},
-		{"\xfd7zXZ\x00", "packed with xz"},
-		{"\x28\xb5\x2f\xfd", "packed with zstd"},
+		{"\x1f\x8b", "compressed with gzip"},
+		{"\x1f\uFFFD", "compressed with gzip and corrupted by a text conversion"},
+		{"BZh", "compressed with bzip2"},
+		{"\xfd7zXZ\x00", "compressed with xz"},
+		{"\x28\xb5\x2f\xfd", "compressed with zstd"},
 		{"PK\x03\x04", "a ZIP archive or an office document"},
 		{"\xd0\xcf\x11\xe0", "an office document"},
-		{"{\\rtf", "a document in RTF"},
+		{"{\\rtf", "an RTF document"},
 		{"%PDF-", "a PDF document"},
 		{"\x7fELF", "a program"},
 		{"\xff\xfe\x00\x00", "in UTF-32"},
@@ -128,8 +128,8 @@ func binaryKind(data []byte) string {
 	return ""
 }
 
-// notUTF8 says where text stops being UTF-8. Which of the old code pages it is in
-// nothing in the file tells, and a guess would put wrong letters into a password.
+// notUTF8 reports where a text stops being UTF-8. The code page cannot be detected, and a wrong guess
+// would corrupt passwords.
 func notUTF8(name string, data []byte) error {
 	at := 0
 	for at < len(data) {
@@ -144,7 +144,7 @@ func notUTF8(name string, data []byte) error {
 }
 
 func tooLong(name string) error {
-	return fmt.Errorf("%s has more than %d MiB, which is too long for a file of text", name, Limit>>20)
+	return fmt.Errorf("%s is larger than %d MiB, too long for a text file", name, Limit>>20)
 }
 
 // place is "NAME:LINE:COLUMN" of what follows before.
@@ -155,8 +155,7 @@ func place(name, before string) string {
 	return fmt.Sprintf("%s:%d:%d", name, line, column)
 }
 
-// Lines are the lines of a list that say something, as the keys of an authorized_keys
-// file: without blank ones and comments.
+// Lines returns the lines of a list such as authorized_keys, without blank lines and comments.
 func Lines(s string) (out []string) {
 	for line := range strings.FieldsFuncSeq(Clean(s), func(r rune) bool { return r == '\n' || r == '\r' }) {
 		if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") {

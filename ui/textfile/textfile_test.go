@@ -75,12 +75,12 @@ func TestWhatIsNotTextIsRefusedByName(t *testing.T) {
 		want string
 	}{
 		{[]byte("# one\r\nlang: f\xfcr\r\n"), "f:2:8: the byte 0xFC is not UTF-8; the file may be in an older encoding such as Windows-1252: save it as UTF-8"},
-		{packed(t, plain), "f is packed with gzip, not plain text"},
-		{[]byte(strings.ToValidUTF8(string(packed(t, plain)), "\uFFFD")), "f is packed with gzip, and was taken for text on its way, not plain text"},
+		{packed(t, plain), "f is compressed with gzip, not plain text"},
+		{[]byte(strings.ToValidUTF8(string(packed(t, plain)), "\uFFFD")), "f is compressed with gzip and corrupted by a text conversion, not plain text"},
 		{[]byte("PK\x03\x04…"), "f is a ZIP archive or an office document, not plain text"},
 		{[]byte("a\nb\x00c"), "f:2:2: not text: there is a zero byte"},
-		{append(in16("\uFEFFone\n", binary.LittleEndian), "two\n\n"...), "f:2:3: the file begins in UTF-16 and does not go on so; save it as UTF-8"},
-		{bytes.Repeat([]byte("a"), Limit+1), "f has more than 4 MiB, which is too long for a file of text"},
+		{append(in16("\uFEFFone\n", binary.LittleEndian), "two\n\n"...), "f:2:3: the file begins in UTF-16 but changes encoding; save it as UTF-8"},
+		{bytes.Repeat([]byte("a"), Limit+1), "f is larger than 4 MiB, too long for a text file"},
 	} {
 		if got, err := Decode("f", c.data); err == nil || err.Error() != c.want || got != "" {
 			t.Errorf("%.40q: %q, %v, want %q", c.data, got, err, c.want)
@@ -90,7 +90,7 @@ func TestWhatIsNotTextIsRefusedByName(t *testing.T) {
 	if _, err := DecodePacked("f", bomb); err == nil || !strings.Contains(err.Error(), "too long") {
 		t.Errorf("what unpacks to 8 MiB: %v", err)
 	}
-	if _, err := DecodePacked("f", bomb[:100]); err == nil || !strings.Contains(err.Error(), "cut short") {
+	if _, err := DecodePacked("f", bomb[:100]); err == nil || !strings.Contains(err.Error(), "truncated") {
 		t.Errorf("half of a packed file: %v", err)
 	}
 }

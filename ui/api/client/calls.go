@@ -40,42 +40,36 @@ func (c *Client) Tasks(ctx context.Context, f TaskFilter) ([]api.Task, error) {
 }
 
 // Task is one task with its hardware and user data.
-func (c *Client) Task(ctx context.Context, id string) (t api.Task, err error) {
-	err = c.request(ctx, http.MethodGet, segment("tasks", id), nil, nil, &t)
-	return t, err
+func (c *Client) Task(ctx context.Context, id string) (api.Task, error) {
+	return get[api.Task](ctx, c, segment("tasks", id))
 }
 
-// CreateTask makes a task.
-func (c *Client) CreateTask(ctx context.Context, w api.Wish) (t api.Task, err error) {
-	err = c.request(ctx, http.MethodPost, "tasks", nil, w, &t)
-	return t, err
+// CreateTask creates a task.
+func (c *Client) CreateTask(ctx context.Context, w api.Wish) (api.Task, error) {
+	return call[api.Task](ctx, c, http.MethodPost, "tasks", nil, w)
 }
 
 // Plan says what a task would erase and write.
-func (c *Client) Plan(ctx context.Context, w api.Wish) (p api.Preview, err error) {
-	err = c.request(ctx, http.MethodPost, "plan", nil, w, &p)
-	return p, err
+func (c *Client) Plan(ctx context.Context, w api.Wish) (api.Preview, error) {
+	return call[api.Preview](ctx, c, http.MethodPost, "plan", nil, w)
 }
 
 // Decide approves or rejects a task.
-func (c *Client) Decide(ctx context.Context, id string, d api.Decision) (t api.Task, err error) {
-	err = c.request(ctx, http.MethodPut, segment("tasks", id, "approve"), nil, d, &t)
-	return t, err
+func (c *Client) Decide(ctx context.Context, id string, d api.Decision) (api.Task, error) {
+	return call[api.Task](ctx, c, http.MethodPut, segment("tasks", id, "approve"), nil, d)
 }
 
 // CancelTask stops a task.
-func (c *Client) CancelTask(ctx context.Context, id string) (t api.Task, err error) {
-	err = c.request(ctx, http.MethodPost, segment("tasks", id, "cancel"), nil, nil, &t)
-	return t, err
+func (c *Client) CancelTask(ctx context.Context, id string) (api.Task, error) {
+	return call[api.Task](ctx, c, http.MethodPost, segment("tasks", id, "cancel"), nil, nil)
 }
 
-// RetryTask starts an ended task anew.
-func (c *Client) RetryTask(ctx context.Context, id string) (t api.Task, err error) {
-	err = c.request(ctx, http.MethodPost, segment("tasks", id, "retry"), nil, nil, &t)
-	return t, err
+// RetryTask restarts a task that has ended.
+func (c *Client) RetryTask(ctx context.Context, id string) (api.Task, error) {
+	return call[api.Task](ctx, c, http.MethodPost, segment("tasks", id, "retry"), nil, nil)
 }
 
-// DeleteTask forgets a task.
+// DeleteTask deletes a task.
 func (c *Client) DeleteTask(ctx context.Context, id string) error {
 	return c.request(ctx, http.MethodDelete, segment("tasks", id), nil, nil, nil)
 }
@@ -97,20 +91,14 @@ func (c *Client) Machines(ctx context.Context) ([]api.Machine, error) {
 	}
 }
 
-func (c *Client) list(ctx context.Context, path string, out any) error {
-	return c.request(ctx, http.MethodGet, path, nil, nil, out)
-}
-
 // Machine is one machine with its inventory and events.
-func (c *Client) Machine(ctx context.Context, id string) (m api.Machine, err error) {
-	err = c.request(ctx, http.MethodGet, segment("machines", id), nil, nil, &m)
-	return m, err
+func (c *Client) Machine(ctx context.Context, id string) (api.Machine, error) {
+	return get[api.Machine](ctx, c, segment("machines", id))
 }
 
-// Wire is what one hardware address did, also if nobody knows it.
-func (c *Client) Wire(ctx context.Context, mac string) (w api.Wire, err error) {
-	err = c.request(ctx, http.MethodGet, segment("wire", mac), nil, nil, &w)
-	return w, err
+// Wire returns the boot events of a MAC address, known or not.
+func (c *Client) Wire(ctx context.Context, mac string) (api.Wire, error) {
+	return get[api.Wire](ctx, c, segment("wire", mac))
 }
 
 // DeleteMachine forgets a machine.
@@ -118,67 +106,58 @@ func (c *Client) DeleteMachine(ctx context.Context, id string) error {
 	return c.request(ctx, http.MethodDelete, segment("machines", id), nil, nil, nil)
 }
 
-// Settle answers a clash of ids.
-func (c *Client) Settle(ctx context.Context, id string, accept bool) (m api.Machine, err error) {
-	err = c.request(ctx, http.MethodPost, segment("machines", id, "settle"), nil, api.Answer{Accept: accept}, &m)
-	return m, err
+// Settle resolves an ID conflict.
+func (c *Client) Settle(ctx context.Context, id string, accept bool) (api.Machine, error) {
+	return call[api.Machine](ctx, c, http.MethodPost, segment("machines", id, "settle"), nil, api.Answer{Accept: accept})
 }
 
 // Protect sets or clears the protection of a machine.
-func (c *Client) Protect(ctx context.Context, id string, protected bool) (m api.Machine, err error) {
+func (c *Client) Protect(ctx context.Context, id string, protected bool) (api.Machine, error) {
 	verb := "unprotect"
 	if protected {
 		verb = "protect"
 	}
-	err = c.request(ctx, http.MethodPost, segment("machines", id, verb), nil, nil, &m)
-	return m, err
+	return call[api.Machine](ctx, c, http.MethodPost, segment("machines", id, verb), nil, nil)
 }
 
-// AssignAddress gives a machine an address for good, on the card with the MAC or, if that
-// is empty, on the one that it boots from.
-func (c *Client) AssignAddress(ctx context.Context, id string, order api.AddressWish) (m api.Machine, err error) {
-	err = c.request(ctx, http.MethodPut, segment("machines", id, "address"), nil, order, &m)
-	return m, err
+// AssignAddress assigns a fixed address to the interface with the given MAC, or else to the boot
+// interface.
+func (c *Client) AssignAddress(ctx context.Context, id string, order api.AddressWish) (api.Machine, error) {
+	return call[api.Machine](ctx, c, http.MethodPut, segment("machines", id, "address"), nil, order)
 }
 
-// ClearAddress takes back what a machine was given, of one card or of all.
-func (c *Client) ClearAddress(ctx context.Context, id, mac string) (m api.Machine, err error) {
+// ClearAddress removes the fixed address of one interface, or of all.
+func (c *Client) ClearAddress(ctx context.Context, id, mac string) (api.Machine, error) {
 	q := url.Values{}
 	if mac != "" {
 		q.Set("mac", mac)
 	}
-	err = c.request(ctx, http.MethodDelete, segment("machines", id, "address"), q, nil, &m)
-	return m, err
+	return call[api.Machine](ctx, c, http.MethodDelete, segment("machines", id, "address"), q, nil)
 }
 
 // Release lets a machine that is held netboot again.
-func (c *Client) Release(ctx context.Context, id string) (m api.Machine, err error) {
-	err = c.request(ctx, http.MethodPost, segment("machines", id, "release"), nil, nil, &m)
-	return m, err
+func (c *Client) Release(ctx context.Context, id string) (api.Machine, error) {
+	return call[api.Machine](ctx, c, http.MethodPost, segment("machines", id, "release"), nil, nil)
 }
 
 // ReleaseTask does so for the machine a task waits for, which was never seen.
-func (c *Client) ReleaseTask(ctx context.Context, id string) (t api.Task, err error) {
-	err = c.request(ctx, http.MethodPost, segment("tasks", id, "release"), nil, nil, &t)
-	return t, err
+func (c *Client) ReleaseTask(ctx context.Context, id string) (api.Task, error) {
+	return call[api.Task](ctx, c, http.MethodPost, segment("tasks", id, "release"), nil, nil)
 }
 
-// Policy is how much may be erased on one person's word.
-func (c *Client) Policy(ctx context.Context) (p api.ErasePolicy, err error) {
-	err = c.list(ctx, "policy", &p)
-	return p, err
+// Policy returns the approval policy.
+func (c *Client) Policy(ctx context.Context) (api.ErasePolicy, error) {
+	return get[api.ErasePolicy](ctx, c, "policy")
 }
 
 // SetPolicy changes it.
-func (c *Client) SetPolicy(ctx context.Context, p api.ErasePolicyWish) (now api.ErasePolicy, err error) {
-	err = c.request(ctx, http.MethodPut, "policy", nil, p, &now)
-	return now, err
+func (c *Client) SetPolicy(ctx context.Context, p api.ErasePolicyWish) (api.ErasePolicy, error) {
+	return call[api.ErasePolicy](ctx, c, http.MethodPut, "policy", nil, p)
 }
 
 // Images lists every image.
 func (c *Client) Images(ctx context.Context) ([]api.Image, error) {
-	var l api.ImageList
-	err := c.list(ctx, "images", &l)
+	l, err := get[api.ImageList](ctx, c, "images")
 	return l.Images, err
 }
 
@@ -195,71 +174,66 @@ func (c *Client) UploadImage(ctx context.Context, o api.ImageOrder, image io.Rea
 }
 
 // FetchImage lets the node import an image from o.URL.
-func (c *Client) FetchImage(ctx context.Context, o api.ImageOrder) (img api.Image, err error) {
-	err = c.request(ctx, http.MethodPost, "images", nil, o, &img)
-	return img, err
+func (c *Client) FetchImage(ctx context.Context, o api.ImageOrder) (api.Image, error) {
+	return call[api.Image](ctx, c, http.MethodPost, "images", nil, o)
 }
 
-// DeleteImage forgets an image.
+// DeleteImage deletes an image.
 func (c *Client) DeleteImage(ctx context.Context, name string) error {
 	return c.request(ctx, http.MethodDelete, segment("images", name), nil, nil, nil)
 }
 
 // Regions lists every region.
 func (c *Client) Regions(ctx context.Context) ([]api.Region, error) {
-	var l api.RegionList
-	err := c.list(ctx, "regions", &l)
+	l, err := get[api.RegionList](ctx, c, "regions")
 	return l.Regions, err
 }
 
 // Stats are the fleet in numbers.
-func (c *Client) Stats(ctx context.Context) (s api.Stats, err error) {
-	err = c.list(ctx, "stats", &s)
-	return s, err
+func (c *Client) Stats(ctx context.Context) (api.Stats, error) {
+	return get[api.Stats](ctx, c, "stats")
 }
 
-// Health is how the node is.
-func (c *Client) Health(ctx context.Context) (h api.Health, err error) {
-	err = c.list(ctx, "health", &h)
-	return h, err
+// Health returns the node's status.
+func (c *Client) Health(ctx context.Context) (api.Health, error) {
+	return get[api.Health](ctx, c, "health")
 }
 
-// Network is what the node does on the wire.
-func (c *Client) Network(ctx context.Context) (n api.Network, err error) {
-	err = c.list(ctx, "network", &n)
-	return n, err
+// Examine has the node check its own host.
+func (c *Client) Examine(ctx context.Context) (api.Examination, error) {
+	return get[api.Examination](ctx, c, "doctor")
+}
+
+// Network returns the node's netboot activity.
+func (c *Client) Network(ctx context.Context) (api.Network, error) {
+	return get[api.Network](ctx, c, "network")
 }
 
 // Leases are the addresses in use as the node knows them; all adds those that have
 // ended.
 func (c *Client) Leases(ctx context.Context, all bool) ([]api.Lease, error) {
-	var l api.LeaseList
-	err := c.request(ctx, http.MethodGet, "leases", url.Values{"all": {strconv.FormatBool(all)}}, nil, &l)
+	l, err := call[api.LeaseList](ctx, c, http.MethodGet, "leases", url.Values{"all": {strconv.FormatBool(all)}}, nil)
 	return l.Leases, err
 }
 
-// ReleaseLease takes an address back that the node has lent.
-func (c *Client) ReleaseLease(ctx context.Context, addr string) (l api.Lease, err error) {
-	err = c.request(ctx, http.MethodPost, segment("leases", addr, "release"), nil, nil, &l)
-	return l, err
+// ReleaseLease ends a lease of this node.
+func (c *Client) ReleaseLease(ctx context.Context, addr string) (api.Lease, error) {
+	return call[api.Lease](ctx, c, http.MethodPost, segment("leases", addr, "release"), nil, nil)
 }
 
 // Cluster is how the cluster looks from the node.
-func (c *Client) Cluster(ctx context.Context) (v api.ClusterView, err error) {
-	err = c.list(ctx, "cluster", &v)
-	return v, err
+func (c *Client) Cluster(ctx context.Context) (api.ClusterView, error) {
+	return get[api.ClusterView](ctx, c, "cluster")
 }
 
-// FirmwareCA is the authority that machines' firmware has to trust for HTTPS boot.
-func (c *Client) FirmwareCA(ctx context.Context) (ca api.FirmwareCA, err error) {
-	err = c.request(ctx, http.MethodGet, "cluster/firmware-ca", nil, nil, &ca)
-	return ca, err
+// FirmwareCA returns the certificate authority that firmware must trust for HTTPS boot.
+func (c *Client) FirmwareCA(ctx context.Context) (api.FirmwareCA, error) {
+	return get[api.FirmwareCA](ctx, c, "cluster/firmware-ca")
 }
 
 // NewToken lets one more node join.
-func (c *Client) NewToken(ctx context.Context) (t api.JoinToken, err error) {
-	err = c.request(ctx, http.MethodPost, "cluster/tokens", nil, nil, &t)
-	return t, err
+func (c *Client) NewToken(ctx context.Context) (api.JoinToken, error) {
+	return call[api.JoinToken](ctx, c, http.MethodPost, "cluster/tokens", nil, nil)
 }
 
 // Promote gives a node a vote.
@@ -284,13 +258,11 @@ func (c *Client) Transfer(ctx context.Context, to string) error {
 
 // Audit gives the newest records of what was done, at most limit of them.
 func (c *Client) Audit(ctx context.Context, limit int) ([]fleet.AuditRecord, error) {
-	var l api.AuditList
-	err := c.request(ctx, http.MethodGet, "audit", url.Values{"limit": {strconv.Itoa(limit)}}, nil, &l)
+	l, err := call[api.AuditList](ctx, c, http.MethodGet, "audit", url.Values{"limit": {strconv.Itoa(limit)}}, nil)
 	return l.Audit, err
 }
 
-// Backup writes everything the cluster has agreed on to w. After an error, what
-// was written is no backup.
+// Backup writes the cluster's state to w. After an error the output is unusable.
 func (c *Client) Backup(ctx context.Context, w io.Writer) error {
 	res, err := c.open(ctx, http.MethodGet, "backup", nil, "", nil)
 	if err != nil {

@@ -49,7 +49,7 @@ func (c *Client) Name() string { return c.name }
 // Address of the node.
 func (c *Client) Address() string { return c.base.String() }
 
-// Error is a refusal of the node, in its words.
+// Error is a problem returned by the node.
 type Error struct{ api.Problem }
 
 // Error is the detail and what goes with it.
@@ -71,6 +71,16 @@ func StatusOf(err error) int {
 		return e.Status
 	}
 	return 0
+}
+
+// call makes a request that is answered with a T.
+func call[T any](ctx context.Context, c *Client, method, path string, query url.Values, in any) (out T, err error) {
+	err = c.request(ctx, method, path, query, in, &out)
+	return out, err
+}
+
+func get[T any](ctx context.Context, c *Client, path string) (T, error) {
+	return call[T](ctx, c, http.MethodGet, path, nil, nil)
 }
 
 // request is one call: in is a JSON body, out where the answer goes; both may be nil.
@@ -98,7 +108,7 @@ func (c *Client) send(ctx context.Context, method, path string, query url.Values
 		return err
 	}
 	if err := json.Unmarshal(answer, out); err != nil {
-		return fmt.Errorf("read the answer of node %s to %s %s: %w", c.name, method, path, err)
+		return fmt.Errorf("read the response from node %s to %s %s: %w", c.name, method, path, err)
 	}
 	return nil
 }
@@ -116,8 +126,7 @@ func (c *Client) open(ctx context.Context, method, path string, query url.Values
 		req.Header.Set("Content-Type", kind)
 	}
 	c.show(req.Header)
-	// A file says how long it is, so that the node can refuse early what it has no
-	// space for.
+	// Send a file's size, so that a node without space can refuse it early.
 	if f, ok := body.(interface{ Stat() (fs.FileInfo, error) }); ok {
 		if fi, err := f.Stat(); err == nil && fi.Mode().IsRegular() {
 			req.ContentLength = fi.Size()
@@ -145,12 +154,12 @@ func (c *Client) open(ctx context.Context, method, path string, query url.Values
 func (c *Client) readAll(body io.Reader) ([]byte, error) {
 	answer, err := io.ReadAll(io.LimitReader(body, maxAnswer))
 	if err != nil {
-		return nil, fmt.Errorf("read the answer of node %s: %w", c.name, err)
+		return nil, fmt.Errorf("read the response from node %s: %w", c.name, err)
 	}
 	return answer, nil
 }
 
-// segment makes a path of words that may hold anything.
+// segment escapes path elements and joins them.
 func segment(words ...string) string {
 	for i, w := range words {
 		words[i] = url.PathEscape(w)

@@ -12,15 +12,14 @@ import (
 	"strings"
 )
 
-// SocketIn is the file of a node's own socket, in its data directory. Who may open
-// it is an administrator.
+// SocketIn returns the path of a node's local socket. Anyone who can open it is an administrator.
 func SocketIn(dataDir string) string { return filepath.Join(dataDir, "lpmos.sock") }
 
 // maxSocketPath is what sun_path holds (unix(7)).
 const maxSocketPath = 107
 
-// ShortPath is a name of a socket's file that fits into its address, good until
-// done is called.
+// ShortPath returns a path to the socket that fits in a socket address. It is valid until done is
+// called.
 func ShortPath(path string) (short string, done func(), err error) {
 	if len(path) <= maxSocketPath {
 		return path, func() {}, nil
@@ -32,8 +31,7 @@ func ShortPath(path string) (short string, done func(), err error) {
 	return fmt.Sprintf("/proc/self/fd/%d/%s", dir.Fd(), filepath.Base(path)), func() { dir.Close() }, nil
 }
 
-// AtTheNode makes a client that comes by the socket of the node with this data
-// directory.
+// AtTheNode returns a client that uses the local socket in this data directory.
 func AtTheNode(dataDir string) *Client {
 	path := SocketIn(dataDir)
 	return &Client{base: &url.URL{Scheme: "http", Host: "localhost"}, name: path, local: true,
@@ -54,22 +52,22 @@ func DialAtTheNode(dataDir string) func(ctx context.Context, network, address st
 	}
 }
 
-// Local reports whether the client comes by a node's own socket.
+// Local reports whether the client uses a node's local socket.
 func (c *Client) Local() bool { return c.local }
 
-// LoginLink is the address that signs a browser in with a code. The code is in the
-// part that browsers keep to themselves.
+// LoginLink is the URL that signs a browser in. The code is in the fragment, which browsers do not
+// send.
 func LoginLink(dashboard, code string) string {
 	return strings.TrimSuffix(dashboard, "/") + "/#login=" + code
 }
 
-// Key is what a client shows to be let in: an API token, or the cookie of a session.
+// Key is a client's credential: an API token or a session cookie.
 type Key struct {
 	Token  string       // lpat_…
 	Cookie *http.Cookie // its name and value count
 }
 
-// With is the same client showing a key.
+// With returns a copy of the client that uses a key.
 func (c *Client) With(k Key) *Client {
 	other := *c
 	other.key = k
@@ -79,14 +77,14 @@ func (c *Client) With(k Key) *Client {
 // At is a client of another node of the same cluster, which takes the same key.
 func (c *Client) At(address string) (*Client, error) {
 	if c.local {
-		return nil, errors.New("a node's own socket leads to no other node")
+		return nil, errors.New("other nodes cannot be reached through the local socket")
 	}
 	other, err := New(address, c.http)
 	if err != nil {
 		return nil, err
 	}
 	if other.base.Scheme == "http" && c.base.Scheme == "https" {
-		return nil, fmt.Errorf("node address %q is not one for a key that was given over https", address)
+		return nil, fmt.Errorf("node address %q: credentials obtained over https are only sent over https", address)
 	}
 	return other.With(c.key), nil
 }

@@ -18,7 +18,7 @@ func (c *Client) SignIn(ctx context.Context, s api.SignIn) (api.Who, Key, error)
 	return c.enter(ctx, "session", s)
 }
 
-// SetUp makes the first administrator and opens a session.
+// SetUp creates the first administrator and opens a session.
 func (c *Client) SetUp(ctx context.Context, s api.SetUp) (api.Who, Key, error) {
 	return c.enter(ctx, "setup", s)
 }
@@ -38,14 +38,14 @@ func (c *Client) enter(ctx context.Context, path string, in any) (who api.Who, k
 		return who, k, err
 	}
 	if err := json.Unmarshal(answer, &who); err != nil {
-		return who, k, fmt.Errorf("read the answer of node %s: %w", c.Name(), err)
+		return who, k, fmt.Errorf("read the response from node %s: %w", c.Name(), err)
 	}
 	for _, cookie := range res.Cookies() {
 		if strings.Contains(cookie.Name, "lpmos") && cookie.Value != "" {
 			return who, Key{Cookie: cookie}, nil
 		}
 	}
-	return who, k, errors.New("the node gave no session")
+	return who, k, errors.New("the node returned no session")
 }
 
 // SignOut ends the session.
@@ -54,41 +54,35 @@ func (c *Client) SignOut(ctx context.Context) error {
 }
 
 // WhoAmI is who the node takes the client for.
-func (c *Client) WhoAmI(ctx context.Context) (w api.Who, err error) {
-	err = c.list(ctx, "session", &w)
-	return w, err
+func (c *Client) WhoAmI(ctx context.Context) (api.Who, error) {
+	return get[api.Who](ctx, c, "session")
 }
 
 // NewLoginCode makes a code that signs in once: the user of this name, or an
 // administrator without an account.
-func (c *Client) NewLoginCode(ctx context.Context, user string) (code api.OneCode, err error) {
-	err = c.request(ctx, http.MethodPost, "login-links", nil, api.LinkFor{User: user}, &code)
-	return code, err
+func (c *Client) NewLoginCode(ctx context.Context, user string) (api.OneCode, error) {
+	return call[api.OneCode](ctx, c, http.MethodPost, "login-links", nil, api.LinkFor{User: user})
 }
 
-// NewSetupCode makes a code that makes the first administrator.
-func (c *Client) NewSetupCode(ctx context.Context) (code api.OneCode, err error) {
-	err = c.request(ctx, http.MethodPost, "setup-codes", nil, nil, &code)
-	return code, err
+// NewSetupCode returns a code for creating the first administrator.
+func (c *Client) NewSetupCode(ctx context.Context) (api.OneCode, error) {
+	return call[api.OneCode](ctx, c, http.MethodPost, "setup-codes", nil, nil)
 }
 
 // Users lists every user.
 func (c *Client) Users(ctx context.Context) ([]api.User, error) {
-	var l api.UserList
-	err := c.list(ctx, "users", &l)
+	l, err := get[api.UserList](ctx, c, "users")
 	return l.Users, err
 }
 
-// CreateUser makes a user.
-func (c *Client) CreateUser(ctx context.Context, n api.NewUser) (u api.User, err error) {
-	err = c.request(ctx, http.MethodPost, "users", nil, n, &u)
-	return u, err
+// CreateUser creates a user.
+func (c *Client) CreateUser(ctx context.Context, n api.NewUser) (api.User, error) {
+	return call[api.User](ctx, c, http.MethodPost, "users", nil, n)
 }
 
 // ChangeUser changes the user of this name or id.
-func (c *Client) ChangeUser(ctx context.Context, user string, change api.UserChange) (u api.User, err error) {
-	err = c.request(ctx, http.MethodPatch, segment("users", user), nil, change, &u)
-	return u, err
+func (c *Client) ChangeUser(ctx context.Context, user string, change api.UserChange) (api.User, error) {
+	return call[api.User](ctx, c, http.MethodPatch, segment("users", user), nil, change)
 }
 
 // ChangePassword changes the caller's own password, which ends the session.
@@ -96,22 +90,20 @@ func (c *Client) ChangePassword(ctx context.Context, p api.NewPassword) error {
 	return c.request(ctx, http.MethodPost, "me/password", nil, p, nil)
 }
 
-// DeleteUser forgets a user.
+// DeleteUser deletes a user.
 func (c *Client) DeleteUser(ctx context.Context, user string) error {
 	return c.request(ctx, http.MethodDelete, segment("users", user), nil, nil, nil)
 }
 
 // APITokens lists every API token.
 func (c *Client) APITokens(ctx context.Context) ([]api.APIToken, error) {
-	var l api.APITokenList
-	err := c.list(ctx, "tokens", &l)
+	l, err := get[api.APITokenList](ctx, c, "tokens")
 	return l.Tokens, err
 }
 
-// CreateAPIToken makes an API token.
-func (c *Client) CreateAPIToken(ctx context.Context, n api.NewAPIToken) (t api.MadeAPIToken, err error) {
-	err = c.request(ctx, http.MethodPost, "tokens", nil, n, &t)
-	return t, err
+// CreateAPIToken creates an API token.
+func (c *Client) CreateAPIToken(ctx context.Context, n api.NewAPIToken) (api.MadeAPIToken, error) {
+	return call[api.MadeAPIToken](ctx, c, http.MethodPost, "tokens", nil, n)
 }
 
 // RevokeAPIToken ends the API token of this id or name.
@@ -121,8 +113,7 @@ func (c *Client) RevokeAPIToken(ctx context.Context, token string) error {
 
 // Sessions lists who is signed in.
 func (c *Client) Sessions(ctx context.Context) ([]api.Session, error) {
-	var l api.SessionList
-	err := c.list(ctx, "sessions", &l)
+	l, err := get[api.SessionList](ctx, c, "sessions")
 	return l.Sessions, err
 }
 

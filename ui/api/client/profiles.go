@@ -12,15 +12,13 @@ import (
 
 // Profiles lists what machines can be booted into once.
 func (c *Client) Profiles(ctx context.Context) ([]api.Profile, error) {
-	var l api.ProfileList
-	err := c.list(ctx, "profiles", &l)
+	l, err := get[api.ProfileList](ctx, c, "profiles")
 	return l.Profiles, err
 }
 
 // Profile is one of them.
-func (c *Client) Profile(ctx context.Context, name string) (p api.Profile, err error) {
-	err = c.list(ctx, segment("profiles", name), &p)
-	return p, err
+func (c *Client) Profile(ctx context.Context, name string) (api.Profile, error) {
+	return get[api.Profile](ctx, c, segment("profiles", name))
 }
 
 // UploadProfileFile sends a file for a profile.
@@ -29,10 +27,9 @@ func (c *Client) UploadProfileFile(ctx context.Context, name string, file io.Rea
 	return f, err
 }
 
-// PutProfile makes a profile.
-func (c *Client) PutProfile(ctx context.Context, w api.ProfileWish) (p api.Profile, err error) {
-	err = c.request(ctx, http.MethodPost, "profiles", nil, w, &p)
-	return p, err
+// PutProfile creates or replaces a profile.
+func (c *Client) PutProfile(ctx context.Context, w api.ProfileWish) (api.Profile, error) {
+	return call[api.Profile](ctx, c, http.MethodPost, "profiles", nil, w)
 }
 
 // DeleteProfile removes one.
@@ -40,24 +37,21 @@ func (c *Client) DeleteProfile(ctx context.Context, name string) error {
 	return c.request(ctx, http.MethodDelete, segment("profiles", name), nil, nil, nil)
 }
 
-// PreviewBoot says what booting a machine into a profile would take.
-func (c *Client) PreviewBoot(ctx context.Context, machine, profile, disk string) (p api.BootPreview, err error) {
+// PreviewBoot is a dry run of a one-time boot.
+func (c *Client) PreviewBoot(ctx context.Context, machine, profile, disk string) (api.BootPreview, error) {
 	q := url.Values{"profile": {profile}}
 	if disk != "" {
 		q.Set("disk", disk)
 	}
-	err = c.request(ctx, http.MethodGet, segment("machines", machine, "boot"), q, nil, &p)
-	return p, err
+	return call[api.BootPreview](ctx, c, http.MethodGet, segment("machines", machine, "boot"), q, nil)
 }
 
 // AskBoot has a machine boot a profile once.
-func (c *Client) AskBoot(ctx context.Context, machine string, w api.BootWish) (m api.Machine, err error) {
-	err = c.request(ctx, http.MethodPost, segment("machines", machine, "boot"), nil, w, &m)
-	return m, err
+func (c *Client) AskBoot(ctx context.Context, machine string, w api.BootWish) (api.Machine, error) {
+	return call[api.Machine](ctx, c, http.MethodPost, segment("machines", machine, "boot"), nil, w)
 }
 
-// CancelBoot takes such a order back.
-func (c *Client) CancelBoot(ctx context.Context, machine string) (m api.Machine, err error) {
-	err = c.request(ctx, http.MethodDelete, segment("machines", machine, "boot"), nil, nil, &m)
-	return m, err
+// CancelBoot cancels a one-time boot.
+func (c *Client) CancelBoot(ctx context.Context, machine string) (api.Machine, error) {
+	return call[api.Machine](ctx, c, http.MethodDelete, segment("machines", machine, "boot"), nil, nil)
 }

@@ -25,13 +25,13 @@ type Watch struct{ conn *websocket.Conn }
 func (c *Client) Watch(ctx context.Context, since uint64) (*Watch, error) {
 	u := c.base.JoinPath("/ws")
 	u.RawQuery = sinceQuery(since)
-	// The node opens its socket to its own pages alone; this is one of them.
+	// The node accepts only its own origin.
 	header := http.Header{"Origin": {c.base.Scheme + "://" + c.base.Host}}
 	c.show(header)
 	conn, res, err := websocket.Dial(ctx, u.String(), &websocket.DialOptions{HTTPClient: c.http, HTTPHeader: header})
 	if err != nil {
 		if res != nil && res.StatusCode != http.StatusSwitchingProtocols {
-			return nil, &Error{Problem: *api.NewProblem(res.StatusCode, "the node would not open its socket: "+res.Status)}
+			return nil, &Error{Problem: *api.NewProblem(res.StatusCode, "the node refused the WebSocket: "+res.Status)}
 		}
 		return nil, fmt.Errorf("open the socket of node %s: %w", c.name, err)
 	}
@@ -39,7 +39,7 @@ func (c *Client) Watch(ctx context.Context, since uint64) (*Watch, error) {
 	return &Watch{conn: conn}, nil
 }
 
-// Subscribe says what to be told; see api.Subscribe.
+// Subscribe chooses what is sent; see api.Subscribe.
 func (w *Watch) Subscribe(ctx context.Context, s api.Subscribe) error {
 	s.Type = "subscribe"
 	b, err := json.Marshal(s)

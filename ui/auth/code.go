@@ -1,0 +1,109 @@
+package auth
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// Redeem gives a session for the code of a login link, once.
+func (a *Authenticator) Redeem(ctx context.Context, from, code string) (secret string, s *fleet.Session, err error) {
+	// Check before proposing, so that guessing cannot flood the log. A valid code does not count as an
+	// attempt, so others at the same address cannot lock its owner out.
+	hash := fleet.HashSecret(plainCode(code))
+	var known bool
+	a.cfg.Cluster.View(func(st *fleet.State) {
+		c := st.CodeByHash(hash, a.cfg.Now())
+		known = c != nil && c.Kind == fleet.CodeLogin
+	})
+	if !known {
+		if wait, ok := a.byAddress.try(sourceOf(from), a.cfg.Now()); !ok {
+			return "", nil, &Refused{Wait: wait}
+		}
+		a.failure(from, "login link")
+		return "", nil, &Refused{}
+	}
+	secret = newSecret()
+	out, err := a.cfg.Cluster.Propose(ctx, fleet.RedeemLogin{SecretHash: hash,
+		Session: fleet.CreateSession{SecretHash: fleet.HashSecret(secret), From: from, ExpiresAt: a.cfg.Now().Add(fleet.SessionLife)}})
+	if fleet.ErrorCode(err) != "" {
+		a.failure(from, "login link")
+		return "", nil, &Refused{}
+	}
+	if err != nil {
+		return "", nil, err
+	}
+	s, _ = out.(*fleet.Session)
+	return secret, s, nil
+}
+
+// ErrSetUp says that the cluster has an administrator already.
+var ErrSetUp = errors.New("this cluster is already set up: sign in, or ask an admin for an account")
+
+// Setup redeems the setup code for the first administrator and a session.
+func (a *Authenticator) Setup(ctx context.Context, from, code, name, password string) (secret string, s *fleet.Session, err error) {
+	if wait, ok := a.byAddress.try(sourceOf(from), a.cfg.Now()); !ok {
+		return "", nil, &Refused{Wait: wait}
+	}
+	if a.HasUsers() {
+		return "", nil, ErrSetUp
+	}
+	// Check before the expensive hash. The rule makes the final decision.
+	var known bool
+	hash := fleet.HashSecret(plainCode(code))
+	a.cfg.Cluster.View(func(st *fleet.State) { known = st.CodeByHash(hash, a.cfg.Now()) != nil })
+	if !known {
+		a.failure(from, "setup code")
+		return "", nil, &Refused{}
+	}
+	phc, err := a.hasher.hash(ctx, password, func() error {
+		if a.HasUsers() {
+			return ErrSetUp
+		}
+		return nil
+	})
+	if err != nil {
+		return "", nil, err
+	}
+	ctx = fleet.WithOrigin(ctx, fleet.Origin{Name: name, From: from})
+	out, err := a.cfg.Cluster.Propose(ctx, fleet.RedeemSetup{SecretHash: hash,
+		User: fleet.PutUser{ID: NewID("u-"), Name: name, Role: fleet.Admin, PasswordHash: phc}})
+	if err != nil {
+		return "", nil, err
+	}
+	u, ok := out.(*fleet.User)
+	if !ok {
+		return "", nil, errors.New("the cluster did not return the new user")
+	}
+	return a.begin(ctx, from, u.ID, phc)
+}
+
+// HasUsers reports whether anybody has an account.
+func (a *Authenticator) HasUsers() (has bool) {
+	a.cfg.Cluster.View(func(s *fleet.State) { has = s.HasUsers() })
+	return has
+}
+
+// NewSetupCode returns a code for creating the first administrator.
+func (a *Authenticator) NewSetupCode(ctx context.Context, by string) (string, time.Time, error) {
+	return a.newCode(ctx, fleet.CreateCode{Kind: fleet.CodeSetup, By: by}, SetupLife)
+}
+
+// NewLoginCode returns a code for one session of a user or, if userID is empty, of the local
+// administrator.
+func (a *Authenticator) NewLoginCode(ctx context.Context, userID, by string) (string, time.Time, error) {
+	c := fleet.CreateCode{Kind: fleet.CodeLogin, UserID: userID, By: by}
+	if userID == "" {
+		c.Role = fleet.Admin
+	}
+	return a.newCode(ctx, c, LinkLife)
+}
+
+func (a *Authenticator) newCode(ctx context.Context, c fleet.CreateCode, life time.Duration) (string, time.Time, error) {
+	code := newCodeText()
+	c.ID, c.SecretHash, c.ExpiresAt = NewID("c-"), fleet.HashSecret(plainCode(code)), a.cfg.Now().Add(life).UTC()
+	_, err := a.cfg.Cluster.Propose(ctx, c)
+	return code, c.ExpiresAt, err
+}
