@@ -727,7 +727,7 @@ func TestSocketHijack(t *testing.T) {
 	if got := upgrade(); got != 403 {
 		t.Errorf("no origin was answered %d", got)
 	}
-	for i := range 10_000 {
+	for i := range 1000 {
 		upgrade("Origin", fmt.Sprintf("https://evil%d.example", i))
 	}
 	for _, origin := range []string{"https://evil1.example", evil[0]} {

@@ -152,7 +152,8 @@ test('a machine is booted once into what is chosen, and what erases wants the se
   await page.selectOption('#f-profile', 'd-i');
   await page.waitForSelector('.disk.dies');
   assert.equal(await go.textContent(), 'Let d-i erase 480 GB MZ7LH480HAHQ0D3 LAB-7-D1');
-  assert.match(await page.textContent('dialog'), /LPMOS (does not|cannot) /, 'the warning that a profile is not supervised');
+  const warning = (await node.api(`machines/${id}/boot?profile=d-i`)).plan.warnings.find((w) => w.includes('LPMOS'));
+  assert.ok((await page.textContent('dialog')).includes(warning), 'the warning that a profile is not supervised');
   assert.ok(await go.isDisabled());
   await page.fill('#proof', '7-D2');
   assert.ok(await go.isDisabled(), 'another disk\'s serial opens nothing');
@@ -486,7 +487,7 @@ for (const scheme of ['light', 'dark']) {
     await page.reload();
     await live(page);
     const check = async (what) => {
-      const found = await page.evaluate(() => window.axe.run(document, { runOnly: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice'] }));
+      const found = await page.evaluate(() => window.axe.run(document, { runOnly: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice'], resultTypes: ['violations'] }));
       assert.deepEqual(found.violations.map((v) => `${what}: ${v.id}: ${v.nodes.map((n) => `${n.html.slice(0, 160)} ${n.failureSummary}`).slice(0, 3).join(' | ')}`), []);
     };
     await page.waitForSelector('tr[data-key]');
@@ -591,9 +592,10 @@ test('at 320 pixels nothing runs off the side', async (t) => {
 test('columns fit the window at every width, and sort by their header', async (t) => {
   const { page } = await visit(t, { machines: 12 });
   await page.waitForSelector('tr[data-key]');
-  for (const width of new Set(columns.flatMap((c) => c.hideAt ? c.hideAt + 1 : []))) {
+  for (const width of new Set(columns.map((c) => (c.hideAt ?? 720) + 1))) {
     await page.setViewportSize({ width, height: 800 });
     assert.deepEqual(await page.locator('#table th:visible').allTextContents(), columns.filter((c) => (c.hideAt ?? 0) < width).map((c) => c.title));
+    assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `overflow at ${width} px`);
     const last = await page.locator(`${row('m-4')} td:last-child`).boundingBox();
     assert.ok(last.x > width / 2 && last.x + last.width <= width, `at ${width} px the last cell is at ${JSON.stringify(last)}`);
   }

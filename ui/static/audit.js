@@ -61,7 +61,9 @@ export class Page {
   sentence(r) {
     const who = r.by && r.what.startsWith(r.by) ? r.by : '';
     const m = this.app.store.machines.get(r.machine), t = this.app.store.tasks.get(r.task);
-    return [who && h('b', null, who), r.what.slice(who.length),
-      m ? [' · ', h('a', { href: `#/m/${m.id}` }, m.name)] : t && [' · ', h('a', { href: `#/t/${t.id}` }, t.machine_name || t.target_mac)]];
+    const name = m ? m.name : t?.machine_name || t?.target_mac;
+    let rest = r.what.slice(who.length);
+    if (name) rest = rest.endsWith(` ${name}`) ? rest.slice(0, -name.length) : `${rest} · `;
+    return [who && h('b', null, who), rest, name && h('a', { href: m ? `#/m/${m.id}` : `#/t/${t.id}` }, name)];
   }
 }

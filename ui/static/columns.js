@@ -11,7 +11,7 @@ import { memory, plural, rate, span, text } from './text.js';
  * @property {string} id Its name in `?sort=ID`, in the search `ID:value` and in the class `c-ID`.
  * @property {string} title
  * @property {string} width A CSS grid track.
- * @property {number} [hideAt] Hidden in windows of this many pixels or fewer. At 720 a row becomes a card, laid out in style.css.
+ * @property {number} [hideAt] Hidden in windows of this many pixels or fewer. Give a new column 720 or more: from there down, a row is a card laid out in style.css.
  * @property {string} [classes] Any of `soft`, `code` and `right`.
  * @property {(row: Row, context: Context) => string} [text] The content of a plain cell.
  * @property {(td: HTMLElement) => (row: Row, context: Context) => void} [cell] In place of `text`: builds a cell and returns what updates it.
@@ -34,7 +34,7 @@ export const columns = [
   { id: 'name', title: 'Machine', width: 'minmax(8rem, 1fr)', ...value((r) => r.name), cell: nameCell },
   { id: 'doing', title: 'Status', width: 'minmax(12rem, 3fr)', cell: statusCell },
   { id: 'rate', title: 'Speed', width: '5.4rem', hideAt: 1000, classes: 'soft right', text: (r) => rate(r.speed) },
-  { id: 'image', title: 'Image', width: 'minmax(5.5rem, .6fr)', hideAt: 720, ...value((r) => r.image) },
+  { id: 'image', title: 'Image', width: 'minmax(5.5rem, .6fr)', hideAt: 900, ...value((r) => r.image) },
   { id: 'serial', title: 'Serial', width: 'minmax(6rem, .8fr)', hideAt: 1000, classes: 'soft code', ...value((r) => r.machine?.ids?.serial ?? '') },
   { id: 'mac', title: 'MAC', width: '9rem', hideAt: 1100, classes: 'soft code', text: (r) => r.mac, search: (r) => [r.mac, ...r.machine?.ids?.macs ?? []].join(' ') },
   { id: 'ip', title: 'Address', width: '6.6rem', hideAt: 1240, classes: 'soft code', ...value((r) => r.ip) },
