@@ -96,7 +96,7 @@ func TestNamesThatArePaths(t *testing.T) {
 	}
 }
 
-// What a order carries is kept for ever and sent to everybody: it has bounds.
+// A task is stored permanently and sent to every viewer, so its size is limited.
 func TestTaskRequestsAreBounded(t *testing.T) {
 	_, s := newGallery(t)
 	long := strings.Repeat("a", 257)
