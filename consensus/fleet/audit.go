@@ -24,7 +24,7 @@ type AuditRecord struct {
 	Machine string    `json:"machine,omitempty"` // id
 	Task    string    `json:"task,omitempty"`    // id
 
-	Seq      uint64   `json:"seq,omitempty"`    // counts from 1; 0 before there was a chain
+	Seq      uint64   `json:"seq,omitempty"`    // counts from 1
 	From     string   `json:"from,omitempty"`   // the address it was asked from, or "socket"
 	User     string   `json:"user,omitempty"`   // the name of the user it was done to
 	Serial   string   `json:"serial,omitempty"` // of the machine
@@ -36,13 +36,7 @@ type AuditRecord struct {
 	Hash     string   `json:"hash,omitempty"` // stays the last
 }
 
-const (
-	// maxAudit is how many records the state keeps; the oldest go first.
-	maxAudit = 10_000
-	// maxPlainAudit is how many it keeps before there is a chain: those logs are read
-	// for ever, and give what they gave.
-	maxPlainAudit = 1000
-)
+const maxAudit = 10_000
 
 // maxSentence bounds, in bytes, a sentence the state keeps that may quote what
 // people or machines have said.
@@ -62,46 +56,25 @@ func (s *State) Audit(n int) []AuditRecord {
 // first holds in Prev the hash of the one that has gone before it.
 func (s *State) AuditTrail() []*AuditRecord { return slices.Clone(s.audit) }
 
-// chained reports whether what a command does is told in full. Logs of before know
-// less, and give what they gave.
-func chained(c Command) bool { return c.Version == 0 || c.Version >= 3 }
-
 // note puts a record into the audit. Index and time are the command's. A log of
 // version 1 knew no audit, nor does a snapshot made of it.
 func (s *State) note(c Command, r AuditRecord) {
-	if c.Version == 1 {
-		return
-	}
 	r.Index, r.At, r.What, r.By = s.index, c.At, cut(r.What), cut(c.by(r.By))
 	if r.From == "" {
 		r.From = c.From
 	}
 	r.From = cut(r.From)
-	var last *AuditRecord
+	r.Seq = 1
 	if len(s.audit) > 0 {
-		last = s.audit[len(s.audit)-1]
+		last := s.audit[len(s.audit)-1]
+		r.Seq, r.Prev = last.Seq+1, last.Hash
 	}
-	most := maxPlainAudit
-	// A chain that has begun goes on, whoever wrote the entry.
-	if begun := last != nil && last.Seq > 0; begun || chained(c) {
-		r.Seq, most = 1, maxAudit
-		if begun {
-			r.Seq, r.Prev = last.Seq+1, last.Hash
-		}
-		r.Hash = r.sum()
-	}
+	r.Hash = r.sum()
 	s.audit = append(s.audit, &r)
-	if n := len(s.audit) - most; n > 0 {
+	if n := len(s.audit) - maxAudit; n > 0 {
 		s.audit = s.audit[n:]
 	}
 	s.events = append(s.events, Event{Type: EventAudit, Audit: &r})
-}
-
-// noteAct is note for what only newer logs tell.
-func (s *State) noteAct(c Command, r AuditRecord) {
-	if chained(c) {
-		s.note(c, r)
-	}
 }
 
 // noteTask puts what was done about a task into the audit.
@@ -112,29 +85,20 @@ func (s *State) noteTask(c Command, t *Task, by, did string) {
 		name = m.Name
 	}
 	r := AuditRecord{By: by, Machine: t.MachineID, Task: t.ID, What: "machine " + name + ", task " + t.ID + ": " + did}
-	if chained(c) {
-		r.Result = string(t.Status)
-		if m != nil {
-			r.Serial = m.IDs.Serial
-		}
-		if t.Plan != nil {
-			r.Disks, r.PlanHash, r.Image = []string{t.Plan.Erase.String()}, t.PlanHash, t.Plan.Image.Digest
-		}
+	r.Result = string(t.Status)
+	if m != nil {
+		r.Serial = m.IDs.Serial
+	}
+	if t.Plan != nil {
+		r.Disks, r.PlanHash, r.Image = []string{t.Plan.Erase.String()}, t.PlanHash, t.Plan.Image.Digest
 	}
 	s.note(c, r)
-}
-
-// noteTaskAct is noteTask for what only newer logs tell.
-func (s *State) noteTaskAct(c Command, t *Task, by, did string) {
-	if chained(c) {
-		s.noteTask(c, t, by, did)
-	}
 }
 
 // noteMachine puts what a person did to a machine into the audit, unless the log
 // is of before.
 func (s *State) noteMachine(c Command, m *Machine, did string) {
-	s.noteAct(c, AuditRecord{Machine: m.ID, Serial: m.IDs.Serial, What: "machine " + m.Name + ": " + who(c.Actor) + did})
+	s.note(c, AuditRecord{Machine: m.ID, Serial: m.IDs.Serial, What: "machine " + m.Name + ": " + who(c.Actor) + did})
 }
 
 // answered says how a person has settled a question.
@@ -177,10 +141,8 @@ func (r *AuditRecord) broken(why string) error {
 // many at a time.
 func (r *AuditRecord) whole() error {
 	switch {
-	case r.Seq == 0 && (r.Hash != "" || r.Prev != ""):
-		return r.broken("it has a hash and no number")
 	case r.Seq == 0:
-		return nil
+		return r.broken("it has no number")
 	case r.Hash != r.sum():
 		return r.broken("it is not what was written")
 	case r.Seq == 1 && r.Prev != "":
@@ -194,10 +156,8 @@ func (r *AuditRecord) whole() error {
 // follows checks a record against the one before it, nil if that is not known.
 func (r *AuditRecord) follows(last *AuditRecord) error {
 	switch {
-	case last == nil, r.Seq == 0 && last.Seq == 0:
+	case last == nil:
 		return nil
-	case r.Seq == 0:
-		return r.broken("it has no number and stands behind one that has")
 	case r.Seq != last.Seq+1:
 		return r.broken(fmt.Sprintf("it stands behind record %d", last.Seq))
 	case r.Prev != last.Hash:

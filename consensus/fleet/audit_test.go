@@ -40,18 +40,6 @@ func TestACommandSaysWhoAskedForIt(t *testing.T) {
 		if got := (Origin{c.Actor, c.From, c.ActorID, c.ActorRole, c.ByToken}); got != o {
 			t.Errorf("%+v is read as %+v", o, got)
 		}
-		c.Retry, c.Since = true, 7
-		raw, err := c.Encode()
-		if err != nil {
-			t.Fatal(err)
-		}
-		var want envelope
-		if err := json.Unmarshal(raw, &want); err != nil {
-			t.Fatalf("%s is no JSON: %v", raw, err)
-		}
-		if got, quick := decodeEnvelope(raw); quick && !reflect.DeepEqual(got, want) || !quick && !strings.ContainsAny(o.Name, `"\`) {
-			t.Errorf("%s is read quickly (%v) as %+v, want %+v", raw, quick, got, want)
-		}
 	}
 	if got := OriginOf(context.Background()); got != (Origin{}) {
 		t.Errorf("nobody is %+v", got)
@@ -144,7 +132,7 @@ func TestAnAuditThatWasChangedIsNamed(t *testing.T) {
 		"whole":                {func(rs []*AuditRecord) []*AuditRecord { return rs }, ""},
 		"empty":                {func([]*AuditRecord) []*AuditRecord { return nil }, ""},
 		"without the first":    {func(rs []*AuditRecord) []*AuditRecord { return rs[2:] }, ""},
-		"with older ones":      {func(rs []*AuditRecord) []*AuditRecord { return append([]*AuditRecord{{What: "x"}}, rs...) }, ""},
+		"an unchained record":  {func(rs []*AuditRecord) []*AuditRecord { return append([]*AuditRecord{{What: "x"}}, rs...) }, "record 0"},
 		"another name":         {func(rs []*AuditRecord) []*AuditRecord { rs[2].By = "eve"; return rs }, "record 3"},
 		"another disk":         {func(rs []*AuditRecord) []*AuditRecord { rs[2].Disks = []string{"DISK-B"}; return rs }, "record 3"},
 		"another time":         {func(rs []*AuditRecord) []*AuditRecord { rs[2].At = rs[2].At.Add(1); return rs }, "record 3"},
@@ -203,41 +191,6 @@ func TestAHashIsThatOfTheLineWithoutIt(t *testing.T) {
 		if err := json.Unmarshal(line, &back); err != nil || back.sum() != back.Hash {
 			t.Errorf("read again it has another hash: %v", err)
 		}
-	}
-}
-
-// The chain begins with the first entry that knows of it, and goes on whoever
-// writes after that. What came before stays as it was.
-func TestTheChainBeginsBehindOldRecords(t *testing.T) {
-	r := newRig(t)
-	apply := func(version int, term uint64) {
-		c := r.command(NoteLeader{NodeID: "n1", Term: term})
-		c.Version = version
-		if _, _, err := r.s.Apply(r.index, c); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for i := range maxPlainAudit + 5 {
-		apply(2, uint64(i)+1)
-	}
-	if n := len(r.s.audit); n != maxPlainAudit || r.s.audit[0].Seq != 0 {
-		t.Fatalf("a log of before gives %d records, the first %+v", n, r.s.audit[0])
-	}
-	for i, version := range []int{3, 2, 3} {
-		apply(version, uint64(5000+i))
-		if a := r.s.Audit(1)[0]; a.Seq != uint64(i)+1 {
-			t.Errorf("the record is %+v", a)
-		}
-	}
-	if n := len(r.s.audit); n != maxPlainAudit+3 {
-		t.Errorf("there are %d records", n)
-	}
-	if err := VerifyAudit(r.s.AuditTrail()); err != nil {
-		t.Error(err)
-	}
-	restored, err := Restore(bytes.NewReader(snapshotOf(t, r.s)))
-	if err != nil || asJSON(restored.AuditTrail()) != asJSON(r.s.AuditTrail()) {
-		t.Errorf("restored it is another: %v", err)
 	}
 }
 

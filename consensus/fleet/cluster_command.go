@@ -84,14 +84,3 @@ type (
 		Blocks  []int // places in Pool.Blocks
 	}
 )
-
-func (PutCluster) commandType() string  { return "put_cluster" }
-func (RaiseEpoch) commandType() string  { return "raise_epoch" }
-func (CreateToken) commandType() string { return "create_token" }
-func (RedeemToken) commandType() string { return "redeem_token" }
-func (SeatNode) commandType() string    { return "seat_node" }
-func (RemoveNode) commandType() string  { return "remove_node" }
-func (NoteLeader) commandType() string  { return "note_leader" }
-func (ClaimPool) commandType() string   { return "claim_pool" }
-func (YieldPool) commandType() string   { return "yield_pool" }
-func (TakePool) commandType() string    { return "take_pool" }

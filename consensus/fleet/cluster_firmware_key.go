@@ -9,8 +9,6 @@ type PutFirmwareKey struct {
 	Sealed    []byte
 }
 
-func (PutFirmwareKey) commandType() string { return "put_firmware_key" }
-
 func (b PutFirmwareKey) apply(s *State, _ Command) (any, error) {
 	switch {
 	case s.level < 1:

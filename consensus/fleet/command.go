@@ -1,8 +1,8 @@
 package fleet
 
 import (
-	"encoding/json"
 	"errors"
+	"reflect"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -11,9 +11,8 @@ import (
 // Command is one change that was asked for. Its JSON form is kept for ever: a
 // type or a field may be added, never changed.
 type Command struct {
-	Version int       `json:"v"` // 3; 1 in logs that know no repeats, 2 in those that know no people, nor what guards a disk
-	ID      string    `json:"id"`
-	At      time.Time `json:"at"` // the proposing node's time, the only clock the rules know
+	ID string    `json:"id"`
+	At time.Time `json:"at"` // the proposing node's time, the only clock the rules know
 
 	// Retry says that the command may be in the log already, under the same ID.
 	// Since is the index of the state its node had when it asked first: the first
@@ -38,7 +37,6 @@ type Command struct {
 
 // Body is what a command does.
 type Body interface {
-	commandType() string
 	apply(s *State, c Command) (any, error)
 }
 
@@ -189,82 +187,73 @@ type AdvanceItem struct {
 	Progress   wire.Progress
 }
 
-func (PutNode) commandType() string        { return "put_node" }
-func (PutImage) commandType() string       { return "put_image" }
-func (DeleteImage) commandType() string    { return "delete_image" }
-func (ReportMachine) commandType() string  { return "report_machine" }
-func (LeaveAgent) commandType() string     { return "leave_agent" }
-func (NoteDisplaced) commandType() string  { return "note_displaced" }
-func (ServeBoot) commandType() string      { return "serve_boot" }
-func (CreateTask) commandType() string     { return "create_task" }
-func (DecideTask) commandType() string     { return "decide_task" }
-func (StartInstall) commandType() string   { return "start_install" }
-func (Advance) commandType() string        { return "advance" }
-func (FinishInstall) commandType() string  { return "finish_install" }
-func (ReportUp) commandType() string       { return "report_up" }
-func (CancelTask) commandType() string     { return "cancel_task" }
-func (RetryTask) commandType() string      { return "retry_task" }
-func (DeleteTask) commandType() string     { return "delete_task" }
-func (SettleQuestion) commandType() string { return "settle_question" }
-func (DeleteMachine) commandType() string  { return "delete_machine" }
+// bodies lists every command under its name in the log. Names never change.
+var bodies = map[string]Body{
+	"put_node":        PutNode{},
+	"put_image":       PutImage{},
+	"delete_image":    DeleteImage{},
+	"report_machine":  ReportMachine{},
+	"leave_agent":     LeaveAgent{},
+	"note_displaced":  NoteDisplaced{},
+	"serve_boot":      ServeBoot{},
+	"create_task":     CreateTask{},
+	"decide_task":     DecideTask{},
+	"start_install":   StartInstall{},
+	"advance":         Advance{},
+	"finish_install":  FinishInstall{},
+	"report_up":       ReportUp{},
+	"cancel_task":     CancelTask{},
+	"retry_task":      RetryTask{},
+	"delete_task":     DeleteTask{},
+	"settle_question": SettleQuestion{},
+	"delete_machine":  DeleteMachine{},
+	"put_cluster":     PutCluster{},
+	"raise_epoch":     RaiseEpoch{},
+	"create_token":    CreateToken{},
+	"redeem_token":    RedeemToken{},
+	"seat_node":       SeatNode{},
+	"remove_node":     RemoveNode{},
+	"note_leader":     NoteLeader{},
+	"claim_pool":      ClaimPool{},
+	"yield_pool":      YieldPool{},
+	"take_pool":       TakePool{},
+	"put_policy":      PutPolicy{},
+	"raise_level":     RaiseLevel{},
+	"describe_image":  DescribeImage{},
+	"protect_machine": ProtectMachine{},
+	"lapse_approval":  LapseApproval{},
+	"put_grant_key":   PutGrantKey{},
+	"release_hold":    ReleaseHold{},
+	"assign_address":  AssignAddress{},
+	"put_profile":     PutProfile{},
+	"delete_profile":  DeleteProfile{},
+	"ask_boot":        AskBoot{},
+	"cancel_boot":     CancelBoot{},
+	"lapse_boot":      LapseBoot{},
+	"take_boot":       TakeBoot{},
 
-// bodies decodes each kind of body.
-var bodies = map[string]func(json.RawMessage) (Body, error){
-	"put_node":        decode[PutNode],
-	"put_image":       decode[PutImage],
-	"delete_image":    decode[DeleteImage],
-	"report_machine":  decode[ReportMachine],
-	"leave_agent":     decode[LeaveAgent],
-	"note_displaced":  decode[NoteDisplaced],
-	"serve_boot":      decode[ServeBoot],
-	"create_task":     decode[CreateTask],
-	"decide_task":     decode[DecideTask],
-	"start_install":   decode[StartInstall],
-	"advance":         quickly(decodeAdvance),
-	"finish_install":  decode[FinishInstall],
-	"report_up":       decode[ReportUp],
-	"cancel_task":     decode[CancelTask],
-	"retry_task":      decode[RetryTask],
-	"delete_task":     decode[DeleteTask],
-	"settle_question": decode[SettleQuestion],
-	"delete_machine":  decode[DeleteMachine],
-	"put_cluster":     decode[PutCluster],
-	"raise_epoch":     decode[RaiseEpoch],
-	"create_token":    decode[CreateToken],
-	"redeem_token":    decode[RedeemToken],
-	"seat_node":       decode[SeatNode],
-	"remove_node":     decode[RemoveNode],
-	"note_leader":     decode[NoteLeader],
-	"claim_pool":      decode[ClaimPool],
-	"yield_pool":      decode[YieldPool],
-	"take_pool":       decode[TakePool],
-	"put_policy":      decode[PutPolicy],
-	"raise_level":     decodeRaiseLevel,
-	"describe_image":  decode[DescribeImage],
-	"protect_machine": decode[ProtectMachine],
-	"lapse_approval":  decode[LapseApproval],
-	"put_grant_key":   decode[PutGrantKey],
-	"release_hold":    decode[ReleaseHold],
-	"assign_address":  decode[AssignAddress],
-	"put_profile":     decode[PutProfile],
-	"delete_profile":  decode[DeleteProfile],
-	"ask_boot":        decode[AskBoot],
-	"cancel_boot":     decode[CancelBoot],
-	"lapse_boot":      decode[LapseBoot],
-	"take_boot":       decode[TakeBoot],
+	"put_firmware_key": PutFirmwareKey{},
 
-	"put_firmware_key": decode[PutFirmwareKey],
+	"put_user":           PutUser{},
+	"change_user":        ChangeUser{},
+	"delete_user":        DeleteUser{},
+	"create_session":     CreateSession{},
+	"touch_session":      TouchSession{},
+	"end_session":        EndSession{},
+	"create_api_token":   CreateAPIToken{},
+	"delete_api_token":   DeleteAPIToken{},
+	"create_code":        CreateCode{},
+	"redeem_setup":       RedeemSetup{},
+	"redeem_login":       RedeemLogin{},
+	"note_failed_logins": NoteFailedLogins{},
+}
 
-	"put_user":           decode[PutUser],
-	"change_user":        decode[ChangeUser],
-	"delete_user":        decode[DeleteUser],
-	"create_session":     decode[CreateSession],
-	"touch_session":      decode[TouchSession],
-	"end_session":        decode[EndSession],
-	"create_api_token":   decode[CreateAPIToken],
-	"delete_api_token":   decode[DeleteAPIToken],
-	"create_code":        decode[CreateCode],
-	"redeem_setup":       decode[RedeemSetup],
-	"redeem_login":       decode[RedeemLogin],
-	"note_failed_logins": decode[NoteFailedLogins],
+// commandType returns the name of a body in the log, or "".
+func commandType(b Body) string {
+	for name, known := range bodies {
+		if reflect.TypeOf(known) == reflect.TypeOf(b) {
+			return name
+		}
+	}
+	return ""
 }

@@ -349,11 +349,11 @@ func TestNoSequenceOfCommandsBreaksAnInvariant(t *testing.T) {
 			if twin != nil {
 				result2, events2, err2 := twin.Apply(r.index, c)
 				if asJSON(result2) != asJSON(result) || asJSON(events2) != asJSON(events) || asJSON(err2) != asJSON(err) {
-					rt.Fatalf("%s gives %s, %s, %v;\nwho began with a snapshot gives %s, %s, %v", b.commandType(),
+					rt.Fatalf("%s gives %s, %s, %v;\nwho began with a snapshot gives %s, %s, %v", commandType(b),
 						asJSON(result), asJSON(events), err, asJSON(result2), asJSON(events2), err2)
 				}
 				if !bytes.Equal(snapshotOf(t, twin), snapshotOf(t, r.s)) {
-					rt.Fatalf("after %s who began with a snapshot has another state", b.commandType())
+					rt.Fatalf("after %s who began with a snapshot has another state", commandType(b))
 				}
 			}
 			if twin == nil || rapid.IntRange(0, 9).Draw(rt, "snapshot") == 0 {
@@ -369,7 +369,7 @@ func TestNoSequenceOfCommandsBreaksAnInvariant(t *testing.T) {
 					ev.Machine.NotBooted != nil && ev.Machine.NotBooted.Since.Equal(r.at))
 			}
 			if err != nil && ErrorCode(err) == "" {
-				rt.Fatalf("%s: %v is no refusal", b.commandType(), err)
+				rt.Fatalf("%s: %v is no refusal", commandType(b), err)
 			}
 			lapsed := false
 			if start, is := b.(StartInstall); is && err != nil && len(r.events) > 0 {
@@ -380,11 +380,11 @@ func TestNoSequenceOfCommandsBreaksAnInvariant(t *testing.T) {
 				leaves = true
 			}
 			if err != nil && !(leaves && question) && !lapsed && content(t, r.s) != before {
-				rt.Fatalf("%s was refused (%v) and changed the state", b.commandType(), err)
+				rt.Fatalf("%s was refused (%v) and changed the state", commandType(b), err)
 			}
 			for v, was := range handedOut {
 				if got := asJSON(v); got != was {
-					rt.Fatalf("%s changed a value that was handed out\nfrom %s\nto   %s", b.commandType(), was, got)
+					rt.Fatalf("%s changed a value that was handed out\nfrom %s\nto   %s", commandType(b), was, got)
 				}
 			}
 			clear(handedOut)
@@ -404,7 +404,7 @@ func TestNoSequenceOfCommandsBreaksAnInvariant(t *testing.T) {
 				handedOut[v] = asJSON(v)
 			}
 			if want := mirrorOf(r.s); !reflect.DeepEqual(seen, want) {
-				rt.Fatalf("after %s somebody who got every event does not know the state", b.commandType())
+				rt.Fatalf("after %s somebody who got every event does not know the state", commandType(b))
 			}
 			checkInvariants(rt, r.s)
 		}

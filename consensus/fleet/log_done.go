@@ -37,12 +37,6 @@ type refusal struct {
 	Changed []string `json:"changed,omitempty"`
 }
 
-// counts reports whether the command's id is kept. A log of version 1 was
-// written by a node that was alone and repeated nothing. Leaving its ids out by
-// what the log says gives the same state to a node that reads that log and to one
-// that begins with a snapshot made then.
-func (c Command) counts() bool { return c.ID != "" && c.Version != 1 }
-
 func (w *doneCommands) keep(d *doneCommand) {
 	w.byID[d.ID] = d
 	w.order = append(w.order, d)

@@ -18,7 +18,7 @@ func (r *rig) again(c Command) (any, error) {
 	before := content(r.t, r.s)
 	result, events, err := r.s.Apply(r.index, c)
 	if len(events) > 0 || content(r.t, r.s) != before {
-		r.t.Errorf("%s was done twice: %v", c.Body.commandType(), events)
+		r.t.Errorf("%s was done twice: %v", commandType(c.Body), events)
 	}
 	if r.s.Index() != r.index {
 		r.t.Errorf("the state is at %d, not %d", r.s.Index(), r.index)
@@ -139,14 +139,11 @@ func TestARepeatThatComesTooLateIsUncertain(t *testing.T) {
 
 func TestAnIDIsNotKeptWithoutNeed(t *testing.T) {
 	r := newRig(t)
-	old := Command{Version: 1, ID: "x", At: r.at, Body: PutNode{Node{ID: "n1"}}}
-	nameless := Command{Version: commandVersion, At: r.at, Body: PutNode{Node{ID: "n1"}}}
-	for _, c := range []Command{old, nameless} {
-		for range 2 {
-			r.index++
-			if _, events, err := r.s.Apply(r.index, c); err != nil || len(events) == 0 {
-				t.Errorf("%+v gives %v (%v)", c, events, err)
-			}
+	c := Command{At: r.at, Body: PutNode{Node{ID: "n1"}}}
+	for range 2 {
+		r.index++
+		if _, events, err := r.s.Apply(r.index, c); err != nil || len(events) == 0 {
+			t.Errorf("%+v gives %v (%v)", c, events, err)
 		}
 	}
 	if len(r.s.done.order) > 0 {

@@ -1,7 +1,6 @@
 package fleet
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -26,20 +25,6 @@ const Level = 1
 // RaiseLevel takes the cluster to a level that all of its nodes know. It does nothing
 // when the cluster is there already, so each node may ask for it.
 type RaiseLevel struct{ Level int }
-
-func (RaiseLevel) commandType() string { return "raise_level" }
-
-// decodeRaiseLevel has a node stop that would go on by rules that others have left.
-func decodeRaiseLevel(raw json.RawMessage) (Body, error) {
-	var b RaiseLevel
-	if err := json.Unmarshal(raw, &b); err != nil {
-		return nil, err
-	}
-	if b.Level > Level {
-		return nil, fmt.Errorf("%w (level %d)", ErrUnknownCommand, b.Level)
-	}
-	return b, nil
-}
 
 func (b RaiseLevel) apply(s *State, c Command) (any, error) {
 	if b.Level > s.level {
@@ -81,8 +66,6 @@ type DescribeImage struct {
 	Digest string
 	Facts  wire.ImageFacts
 }
-
-func (DescribeImage) commandType() string { return "describe_image" }
 
 func (b DescribeImage) apply(s *State, _ Command) (any, error) {
 	old := s.images[b.Name]

@@ -25,8 +25,6 @@ type AssignAddress struct {
 	By        string
 }
 
-func (AssignAddress) commandType() string { return "assign_address" }
-
 func (b AssignAddress) apply(s *State, c Command) (any, error) {
 	b.By, b.MAC = c.by(b.By), strings.ToLower(b.MAC)
 	old := s.machines[b.MachineID]

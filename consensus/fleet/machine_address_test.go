@@ -1,10 +1,7 @@
 package fleet
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 )
@@ -145,34 +142,5 @@ func TestAnAddressIsForTheCardThatBoots(t *testing.T) {
 	r.must(AssignAddress{MachineID: "m2", MAC: "52:54:00:00:00:03", Address: "10.0.0.31"}, AssignAddress{MachineID: "m2", MAC: mac2})
 	if got := r.machine("m2").Assigned; len(got) != 1 || got["52:54:00:00:00:03"] != "10.0.0.31" {
 		t.Errorf("one was taken back and %v is left", got)
-	}
-}
-
-// It makes the log of what is about addresses alone, if -update is given.
-func TestTheLogOfAddresses(t *testing.T) {
-	if !*update {
-		t.Skip("written with -update")
-	}
-	r := newRig(t)
-	var out bytes.Buffer
-	for _, b := range []Body{
-		PutNode{Node{ID: "n1", Name: "first", BootURLs: []string{"http://10.0.0.1:8081"}, Networks: []string{lan}}}, claim("n1", "100", "199"),
-		report("boot-1"), seen("m2", uuid2, "SER2", mac2),
-		AssignAddress{MachineID: "m1", Address: "10.0.0.20", By: "ann"},
-		AssignAddress{MachineID: "m2", MAC: mac2, Address: "10.0.0.20", By: "ann"}, // refused
-		AssignAddress{MachineID: "m2", MAC: mac2, Address: "10.0.0.21", By: "ann"},
-		AssignAddress{MachineID: "m2", MAC: mac2, By: "bob"},
-	} {
-		c := r.command(b)
-		raw, err := EncodeEntry([]Command{c})
-		if err != nil {
-			t.Fatal(err)
-		}
-		out.Write(append(raw, '\n'))
-		r.s.Apply(r.index, c) //nolint:errcheck // refusals belong to a log
-	}
-	name := "testdata/log-v3-addresses"
-	if err := errors.Join(os.WriteFile(name+".jsonl", out.Bytes(), 0o644), os.WriteFile(name+".snapshot", snapshotOf(t, r.s), 0o644)); err != nil {
-		t.Fatal(err)
 	}
 }

@@ -104,14 +104,10 @@ func (s *State) liveClaims(at time.Time) int {
 // useClaim remembers with which code a session was begun, and forgets those that
 // are of no use to anybody any more.
 func (s *State) useClaim(b ReportMachine, m *Machine, c Command) {
-	rest := claimRest
-	if !c.guarded() {
-		rest = 0
-	}
 	var oldest *UsedClaim
 	for id, u := range s.claims {
 		switch {
-		case c.At.After(u.ExpiresAt.Add(rest)):
+		case c.At.After(u.ExpiresAt.Add(claimRest)):
 			delete(s.claims, id)
 		case oldest == nil || u.ExpiresAt.Before(oldest.ExpiresAt) || u.ExpiresAt.Equal(oldest.ExpiresAt) && id < oldest.ID:
 			oldest = u

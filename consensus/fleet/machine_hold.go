@@ -27,8 +27,6 @@ type ReleaseHold struct {
 	By        string
 }
 
-func (ReleaseHold) commandType() string { return "release_hold" }
-
 // holdReason is shown by firmware, which takes few characters and no long line.
 var holdReason = fmt.Sprintf("told %d times to start the agent, which never reported; it waits until somebody releases it", maxNetboots)
 

@@ -104,13 +104,6 @@ type (
 	}
 )
 
-func (PutProfile) commandType() string    { return "put_profile" }
-func (DeleteProfile) commandType() string { return "delete_profile" }
-func (AskBoot) commandType() string       { return "ask_boot" }
-func (CancelBoot) commandType() string    { return "cancel_boot" }
-func (LapseBoot) commandType() string     { return "lapse_boot" }
-func (TakeBoot) commandType() string      { return "take_boot" }
-
 // Lapsed reports whether its time is over. One from times to come was asked for by way
 // of a node whose clock was wrong.
 func (n *NextBoot) Lapsed(at time.Time) bool {

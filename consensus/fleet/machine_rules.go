@@ -52,11 +52,11 @@ func (b ReportMachine) apply(s *State, c Command) (any, error) {
 	if err := s.checkClaim(b, c); err != nil {
 		return nil, err
 	}
-	known, question := s.recognise(ids, c)
+	known, question := s.recognise(ids)
 	if err := s.checkRenewal(b, known); err != nil {
 		return nil, err
 	}
-	if question == "" && known != nil && c.guarded() {
+	if question == "" && known != nil {
 		question = doubt(known, ids, b)
 	}
 	if question != "" {
@@ -83,10 +83,10 @@ func (b ReportMachine) apply(s *State, c Command) (any, error) {
 	} else if len(s.machines) >= maxMachines {
 		return nil, refuse(Conflict, "%d machines are known and there is no room for another; forget those that are gone", maxMachines)
 	}
-	if other := s.MachineBySession(b.SessionHash); c.guarded() && other != nil && other != known {
+	if other := s.MachineBySession(b.SessionHash); other != nil && other != known {
 		return nil, refuse(Conflict, "the session is machine %s's, and what was reported is another; start the machine anew", other.Name)
 	}
-	if other := s.MachineByFormerSession(b.SessionHash); c.guarded() && other != nil && other != known {
+	if other := s.MachineByFormerSession(b.SessionHash); other != nil && other != known {
 		return nil, refuse(Conflict, "the session was machine %s's, and what was reported is another; start the machine anew", other.Name)
 	}
 	inv := b.Inventory
@@ -94,9 +94,7 @@ func (b ReportMachine) apply(s *State, c Command) (any, error) {
 	interrupted := m.BootID != "" && m.BootID != b.BootID
 	m.IDs, m.RegionID = ids, b.RegionID
 	m.Inventory, m.InventoryHash = &inv, inv.Hash()
-	if c.guarded() {
-		m.displace(b.SessionHash)
-	}
+	m.displace(b.SessionHash)
 	m.BootID, m.SessionHash = b.BootID, b.SessionHash
 	m.AgentMAC, m.AgentIP, m.AgentDone, m.ReportedAt = b.MAC, b.IP, false, c.At
 	m.Addresses, m.ClockOff = s.keepAddress(m, b.MAC, b.IP, c.At), b.ClockOff
@@ -120,7 +118,7 @@ func (b ReportMachine) apply(s *State, c Command) (any, error) {
 		s.cancelRivals(t, ids.MACs, c.At)
 		m = s.reportToTask(t, m, interrupted, c)
 	}
-	if now := s.tasks[m.TaskID]; c.guarded() && m.spared() && (now == nil || now.Status != wire.StatusInstalling) {
+	if now := s.tasks[m.TaskID]; m.spared() && (now == nil || now.Status != wire.StatusInstalling) {
 		m = s.spare(m, c)
 	}
 	return m, nil
@@ -141,7 +139,7 @@ func (s *State) cancelRivals(of *Task, macs []string, at time.Time) {
 
 // recognise finds the known machine that the ids belong to, or the question
 // they raise about it.
-func (s *State) recognise(ids IDs, c Command) (*Machine, string) {
+func (s *State) recognise(ids IDs) (*Machine, string) {
 	found := s.machinesWith(ids)
 	for _, m := range found {
 		known := m.IDs
@@ -149,7 +147,7 @@ func (s *State) recognise(ids IDs, c Command) (*Machine, string) {
 			known.UUID = ids.UUID
 		}
 		q := clash(known, ids)
-		if q == "" && c.guarded() {
+		if q == "" {
 			q = missing(m.IDs, ids)
 		}
 		if q != "" {
@@ -222,7 +220,7 @@ func (s *State) reportToTask(old *Task, m *Machine, newBoot bool, c Command) *Ma
 	t, at := old.clone(), c.At
 	t.MachineID, t.ReportedAt = m.ID, at
 	t.Netboots, t.Held = 0, nil
-	if (t.Status != wire.StatusInstalling || newBoot) && c.guarded() && t.finished(m) {
+	if (t.Status != wire.StatusInstalling || newBoot) && t.finished(m) {
 		done := *m
 		t.complete(&done, wire.Progress{Stage: wire.StageConfiguring}, at)
 		t.log(at, "its disk holds the finished install of this very task already; there is nothing left to do")
@@ -236,7 +234,7 @@ func (s *State) reportToTask(old *Task, m *Machine, newBoot bool, c Command) *Ma
 			// An agent that was started again within its boot goes on. From here on
 			// none of its errors proves the disk untouched, the one before it may
 			// have written; unless the disk itself shows that it has not.
-			t.WasUnfinished = t.WasUnfinished || !c.guarded() || !m.spared()
+			t.WasUnfinished = t.WasUnfinished || !m.spared()
 			t.log(at, "the agent was started again and goes on")
 			s.putTask(t, EventStatus)
 			return m
@@ -244,7 +242,7 @@ func (s *State) reportToTask(old *Task, m *Machine, newBoot bool, c Command) *Ma
 		t.Status = wire.StatusInterrupted
 		t.FinishedAt = at
 		text := "the machine started anew while its disk was being written; the disk does not boot until the task is retried"
-		if c.guarded() && m.spared() {
+		if m.spared() {
 			text = "the machine started anew before its disk was written"
 		}
 		t.log(at, text)
@@ -268,14 +266,9 @@ func (s *State) reportToTask(old *Task, m *Machine, newBoot bool, c Command) *Ma
 		for _, ch := range PlanChanges(before, t.Plan) {
 			text += "; " + ch
 		}
-		if c.guarded() {
-			t.needsReview(text, at)
-			s.noteTask(c, t, "", "nothing is written until a person looks again: "+text)
-			break
-		}
-		t.Status, t.Approval = wire.StatusPendingApproval, nil
-		t.log(at, text)
-	case c.guarded() && t.Lapsed(at):
+		t.needsReview(text, at)
+		s.noteTask(c, t, "", "nothing is written until a person looks again: "+text)
+	case t.Lapsed(at):
 		s.lapse(t, c)
 		return m
 	}
@@ -331,12 +324,9 @@ func (b NoteDisplaced) apply(s *State, c Command) (any, error) {
 }
 
 func (b ServeBoot) apply(s *State, c Command) (any, error) {
-	held := c.guarded() && s.countNetboot(b.MAC, c)
+	held := s.countNetboot(b.MAC, c)
 	t := s.TaskForMAC(b.MAC)
-	if held {
-		return t, nil
-	}
-	if t == nil || (t.Status != wire.StatusPending && t.Status != wire.StatusReady) {
+	if held || t == nil || (t.Status != wire.StatusPending && t.Status != wire.StatusReady) {
 		return t, nil
 	}
 	t = t.clone()

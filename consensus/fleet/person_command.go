@@ -99,16 +99,3 @@ type (
 		Count int
 	}
 )
-
-func (PutUser) commandType() string          { return "put_user" }
-func (ChangeUser) commandType() string       { return "change_user" }
-func (DeleteUser) commandType() string       { return "delete_user" }
-func (CreateSession) commandType() string    { return "create_session" }
-func (TouchSession) commandType() string     { return "touch_session" }
-func (EndSession) commandType() string       { return "end_session" }
-func (CreateAPIToken) commandType() string   { return "create_api_token" }
-func (DeleteAPIToken) commandType() string   { return "delete_api_token" }
-func (CreateCode) commandType() string       { return "create_code" }
-func (RedeemSetup) commandType() string      { return "redeem_setup" }
-func (RedeemLogin) commandType() string      { return "redeem_login" }
-func (NoteFailedLogins) commandType() string { return "note_failed_logins" }

@@ -554,10 +554,8 @@ func TestANewEpochKeepsNoAPIToken(t *testing.T) {
 	r := people(t)
 	r.must(PutCluster{Cluster{ID: "c1"}})
 	before := r.s.Clone()
-	old := r.command(RaiseEpoch{Reason: "restored", By: "ann"})
-	old.Version = 2
-	if _, _, err := before.Apply(r.index, old); err != nil || len(before.apiTokens) == 0 {
-		t.Fatalf("an entry of before leaves %d tokens (%v)", len(before.apiTokens), err)
+	if len(before.apiTokens) == 0 {
+		t.Fatal("no tokens to begin with")
 	}
 	r.must(RaiseEpoch{Reason: "restored", By: "ann"})
 	if n := len(r.s.apiTokens); n != 0 {

@@ -43,8 +43,6 @@ type PutPolicy struct {
 	By             string
 }
 
-func (PutPolicy) commandType() string { return "put_policy" }
-
 // Policy is what holds now.
 func (s *State) Policy() Policy {
 	if s.policy == nil {

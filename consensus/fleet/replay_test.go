@@ -19,7 +19,7 @@ var update = flag.Bool("update", false, "write the newest log of testdata anew; 
 
 // keptLogs are logs as releases have written them, each with the state it gives.
 // A kind that comes later goes into the newest, or into one more.
-var keptLogs = []string{"testdata/log-v1", "testdata/log-v2", "testdata/log-v3-addresses", "testdata/log-v3", "testdata/log-level1"}
+var keptLogs = []string{"testdata/log-v3-addresses", "testdata/log-v3", "testdata/log-level1"}
 
 // writeLog makes the newest log: what came with level 1, before and after the cluster
 // is there.
@@ -97,7 +97,7 @@ func TestAnOldLogGivesTheStateItGaveThen(t *testing.T) {
 				t.Fatalf("%s entry %d: %v", name, i+1, err)
 			}
 			for _, c := range cmds {
-				kinds[c.Body.commandType()] = true
+				kinds[commandType(c.Body)] = true
 				s.Apply(uint64(i+1), c) //nolint:errcheck // refusals belong to a log
 			}
 		}
@@ -128,13 +128,13 @@ func TestAnOldLogGivesTheStateItGaveThen(t *testing.T) {
 }
 
 func TestAnEntryOfANewerNodeIsRecognised(t *testing.T) {
-	for _, entry := range []string{`{"v":1,"id":"x","at":"2026-01-01T00:00:00Z","type":"teleport","data":{}}`,
+	for _, entry := range []string{`{"v":3,"id":"x","at":"2026-01-01T00:00:00Z","type":"teleport","data":{}}`,
 		`{"v":4,"id":"x","at":"2026-01-01T00:00:00Z","type":"put_node","data":{}}`, `{}`} {
 		if _, err := DecodeCommand([]byte(entry)); !errors.Is(err, ErrUnknownCommand) {
 			t.Errorf("%s gives %v", entry, err)
 		}
 	}
-	for _, entry := range []string{``, `[]`, `{"v":1,"type":"put_node"}`, `{"v":1,"type":"put_node","data":[]}`} {
+	for _, entry := range []string{``, `[]`, `{"v":3,"type":"put_node"}`, `{"v":3,"type":"put_node","data":[]}`} {
 		if _, err := DecodeCommand([]byte(entry)); err == nil || errors.Is(err, ErrUnknownCommand) {
 			t.Errorf("%q gives %v", entry, err)
 		}
@@ -176,7 +176,7 @@ func TestASnapshotWithWhatIsNewIsNotForOlderNodes(t *testing.T) {
 	}
 }
 
-const oneRecord = `{"format":"lpmos-fleet","version":1,"records":1}` + "\n"
+const oneRecord = `{"format":"lpmos-fleet","version":3,"records":1}` + "\n"
 
 func TestASnapshotThatIsNotWholeIsRefused(t *testing.T) {
 	whole, err := os.ReadFile(keptLogs[0] + ".snapshot")
@@ -187,11 +187,11 @@ func TestASnapshotThatIsNotWholeIsRefused(t *testing.T) {
 	last := lines[len(lines)-2]
 	cases := map[string][]byte{
 		"empty":              nil,
-		"another format":     []byte(`{"format":"tar","version":1,"records":0}`),
+		"another format":     []byte(`{"format":"tar","version":3,"records":0}`),
 		"cut at a record":    whole[:len(whole)-len(last)],
 		"cut in a record":    whole[:len(whole)-5],
 		"a record more":      append(bytes.Clone(whole), last...),
-		"a record twice":     bytes.Replace(append(bytes.Clone(whole), last...), []byte(`"records":4`), []byte(`"records":5`), 1),
+		"a record twice":     bytes.Replace(append(bytes.Clone(whole), last...), []byte(`"records":9`), []byte(`"records":10`), 1),
 		"a null record":      []byte(oneRecord + `{"kind":"task","value":null}`),
 		"a record of no use": []byte(oneRecord + `{"kind":"task","value":[]}`),
 	}

@@ -54,7 +54,7 @@ func (r *rig) must(bodies ...Body) {
 	r.t.Helper()
 	for _, b := range bodies {
 		if _, err := r.do(b); err != nil {
-			r.t.Fatalf("%s: %v", b.commandType(), err)
+			r.t.Fatalf("%s: %v", commandType(b), err)
 		}
 	}
 }
@@ -65,13 +65,13 @@ func (r *rig) refused(code Code, b Body) *Error {
 	before := content(r.t, r.s)
 	_, err := r.do(b)
 	if ErrorCode(err) != code {
-		r.t.Fatalf("%s: error %v (code %q), want code %q", b.commandType(), err, ErrorCode(err), code)
+		r.t.Fatalf("%s: error %v (code %q), want code %q", commandType(b), err, ErrorCode(err), code)
 	}
 	if after := content(r.t, r.s); after != before {
-		r.t.Fatalf("%s was refused (%v) and changed the state:\n%s\nbefore:\n%s", b.commandType(), err, after, before)
+		r.t.Fatalf("%s was refused (%v) and changed the state:\n%s\nbefore:\n%s", commandType(b), err, after, before)
 	}
 	if len(r.events) > 0 {
-		r.t.Fatalf("%s was refused and told %v", b.commandType(), r.events)
+		r.t.Fatalf("%s was refused and told %v", commandType(b), r.events)
 	}
 	return err.(*Error)
 }

@@ -64,9 +64,9 @@ func largeFleet(t testing.TB, machines, tasks int) *State {
 	do := func(b Body) {
 		index++
 		at = at.Add(1234567891 * time.Nanosecond)
-		c := Command{Version: commandVersion, ID: fmt.Sprintf("01jc%022d", index), At: at, Body: b}
+		c := Command{ID: fmt.Sprintf("01jc%022d", index), At: at, Body: b}
 		if _, _, err := s.Apply(index, c); err != nil {
-			t.Fatalf("%s: %v", b.commandType(), err)
+			t.Fatalf("%s: %v", commandType(b), err)
 		}
 	}
 	do(PutCluster{Cluster{ID: "c1"}})

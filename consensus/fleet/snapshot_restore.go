@@ -90,6 +90,9 @@ func readHeader(lines *bufio.Scanner) (h snapshotHeader, err error) {
 	if h.Version > snapshotVersion {
 		return h, fmt.Errorf("%w (version %d)", ErrNewerSnapshot, h.Version)
 	}
+	if h.Version < snapshotNoBoots {
+		return h, fmt.Errorf("snapshot of version %d: %w", h.Version, ErrOldFormat)
+	}
 	return h, nil
 }
 
@@ -256,9 +259,6 @@ func (s *State) put(record any) error {
 	case *Task:
 		if err := putOnce("task", s.tasks, v.ID, v); err != nil {
 			return err
-		}
-		if !v.Open() {
-			v.ended()
 		}
 		s.shared.task(v)
 		s.indexTask(v)

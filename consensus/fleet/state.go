@@ -94,7 +94,7 @@ func (s *State) ApplyAll(index uint64, cmds []Command, answer func(c Command, re
 
 // once does a command unless it was done before.
 func (s *State) once(index uint64, c Command) (any, error) {
-	if c.counts() {
+	if c.ID != "" {
 		if d := s.done.byID[c.ID]; d != nil {
 			return s.answer(d)
 		}
@@ -106,7 +106,7 @@ func (s *State) once(index uint64, c Command) (any, error) {
 	if err != nil {
 		result = nil
 	}
-	if c.counts() {
+	if c.ID != "" {
 		s.done.keep(deedOf(index, c, result, err))
 	}
 	return result, err

@@ -39,14 +39,6 @@ type (
 	}
 )
 
-func (ProtectMachine) commandType() string { return "protect_machine" }
-func (LapseApproval) commandType() string  { return "lapse_approval" }
-func (PutGrantKey) commandType() string    { return "put_grant_key" }
-
-// guarded reports whether the command was written by a node that knows these
-// rules. What a log holds from before does what it did then.
-func (c Command) guarded() bool { return c.Version != 1 && c.Version != 2 }
-
 // checkApproval refuses a word that is not for the plan the task has now.
 func checkApproval(what string, t *Task, d Decision) error {
 	if t.Plan == nil {
@@ -78,31 +70,29 @@ func (s *State) approveAs(what string, t *Task, d Decision, c Command) error {
 	if err := checkApproval(what, t, d); err != nil {
 		return err
 	}
-	if c.guarded() && d.CheckSerial { // of the plan that is approved here, whatever a node has seen
+	if d.CheckSerial { // of the plan that is approved here, whatever a node has seen
 		if err := CheckConfirm(t.Plan, d.ConfirmSerial); err != nil {
 			return err
 		}
 	}
 	word := Approval{Approved: true, By: d.By, Notes: d.Notes, PlanHash: d.PlanHash, At: c.At, From: c.From, ByID: c.ActorID}
-	if c.guarded() {
-		word.ExpiresAt = c.At.Add(ApprovalLife)
-		if m := s.machines[t.MachineID]; m != nil && m.Protected {
-			return refuse(Conflict, "machine %s is protected, so nothing is approved for it; an admin can take the protection off: lpmos machine unprotect %s", m.Name, m.Name)
-		}
-		if s.needsSecond(c.At) {
-			first := t.FirstWord
-			if first == nil || first.PlanHash != d.PlanHash || first.Lapsed(c.At) {
-				t.FirstWord = &word
-				t.log(c.At, cut("approved by "+who(d.By)+"; a second person has to approve it too: "+s.whySecond()))
-				return nil
-			}
-			if err := s.checkSecond(what, t, &word, c); err != nil {
-				return err
-			}
-			word.First = first.By
-		}
-		s.countApproval(c.At)
+	word.ExpiresAt = c.At.Add(ApprovalLife)
+	if m := s.machines[t.MachineID]; m != nil && m.Protected {
+		return refuse(Conflict, "machine %s is protected, so nothing is approved for it; an admin can take the protection off: lpmos machine unprotect %s", m.Name, m.Name)
 	}
+	if s.needsSecond(c.At) {
+		first := t.FirstWord
+		if first == nil || first.PlanHash != d.PlanHash || first.Lapsed(c.At) {
+			t.FirstWord = &word
+			t.log(c.At, cut("approved by "+who(d.By)+"; a second person has to approve it too: "+s.whySecond()))
+			return nil
+		}
+		if err := s.checkSecond(what, t, &word, c); err != nil {
+			return err
+		}
+		word.First = first.By
+	}
+	s.countApproval(c.At)
 	t.FirstWord, t.Review = nil, ""
 	t.Approval = &word
 	t.Status = wire.StatusApproved
@@ -178,8 +168,8 @@ func (a *Approval) peopleOr(by string) string {
 
 // unprotected refuses a task for a protected machine: it would take it off its disk
 // to wait for an approval that nobody can give.
-func (s *State) unprotected(c Command, mac string) error {
-	if m := s.MachineByMAC(mac); c.guarded() && m != nil && m.Protected {
+func (s *State) unprotected(mac string) error {
+	if m := s.MachineByMAC(mac); m != nil && m.Protected {
 		return refuse(Conflict, "machine %s is protected, so nothing is installed on it; an admin can take the protection off: lpmos machine unprotect %s", m.Name, m.Name)
 	}
 	return nil

@@ -61,12 +61,10 @@ func evidenceOf(t *Task) *Evidence {
 
 // keepEvidence keeps what a task has done before a rule forgets it. All other
 // evidence stands in the tasks themselves.
-func (s *State) keepEvidence(c Command, t *Task) {
-	e := evidenceOf(t)
-	if e == nil || !chained(c) {
-		return
+func (s *State) keepEvidence(t *Task) {
+	if e := evidenceOf(t); e != nil {
+		s.addEvidence(e)
 	}
-	s.addEvidence(e)
 }
 
 // addEvidence keeps it, and not more of one machine or of all than there is room for.

@@ -35,7 +35,7 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := b.checkEpoch(s, t); err != nil && c.guarded() {
+	if err := b.checkEpoch(s, t); err != nil {
 		return nil, err
 	}
 	if t.Status == wire.StatusInstalling && t.InstallBootID == m.BootID {
@@ -47,10 +47,7 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 	if b.PlanHash != t.PlanHash || t.Approval == nil || t.Approval.PlanHash != t.PlanHash {
 		return nil, &Error{Code: Precondition, Message: "the plan of task " + t.ID + " is not the one that was approved"}
 	}
-	if err := b.checkEpoch(s, t); err != nil {
-		return nil, err // here, as logs of before have it
-	}
-	if c.guarded() && t.Lapsed(c.At) {
+	if t.Lapsed(c.At) {
 		s.lapse(t, c)
 		return nil, refuse(Precondition, "the approval of task %s has ended, %s after it was given; approve it again", t.ID, minutes(ApprovalLife))
 	}
@@ -62,7 +59,7 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 	changed := *m
 	t.WasUnfinished = m.Unfinished
 	changed.Unfinished, changed.Erasing, changed.LastBoot = true, nil, nil // what a profile put there has no more to say
-	if c.guarded() && !m.Unfinished {
+	if !m.Unfinished {
 		disk := t.Plan.Erase
 		changed.Erasing = &disk
 	}
@@ -145,7 +142,7 @@ func (b FinishInstall) apply(s *State, c Command) (any, error) {
 	if b.Error != nil {
 		t.Status, t.Error = wire.StatusFailed, b.Error
 		t.log(c.At, "failed: "+b.Error.Message)
-		if untouched(b.Error.Code) || c.guarded() && b.Error.Untouched {
+		if untouched(b.Error.Code) || b.Error.Untouched {
 			changed.Unfinished = m.Unfinished && (t.WasUnfinished || t.StartedAt.IsZero())
 		}
 		if !changed.Unfinished {

@@ -1,7 +1,6 @@
 package fleet
 
 import (
-	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"reflect"
@@ -147,7 +146,7 @@ func TestAPastTaskThatCannotBeReadIsToldAndNotMissing(t *testing.T) {
 		"is packed otherwise":  `{"kind":"past","value":{"tasks":[{"id":"t1","status":"failed"}],"packed":7}}`,
 		"is packed wrongly":    `{"kind":"past","value":{"tasks":[{"id":"t1","status":"failed"}],"packed":"!"}}`,
 	} {
-		head := fmt.Sprintf(`{"format":"lpmos-fleet","version":2,"records":%d}`+"\n", strings.Count(lines, "\n")+1)
+		head := fmt.Sprintf(`{"format":"lpmos-fleet","version":3,"records":%d}`+"\n", strings.Count(lines, "\n")+1)
 		if _, err := Restore(strings.NewReader(head + lines)); err == nil {
 			t.Errorf("a past task that %s was taken", name)
 		}
@@ -203,31 +202,5 @@ func TestTasksArePackedAlikeWhateverTheirOrder(t *testing.T) {
 	}
 	if len(inOrder.list) > 0 || len(inOrder.of) > 0 {
 		t.Errorf("all were removed, and there are %d tasks and packs of %d machines", len(inOrder.list), len(inOrder.of))
-	}
-}
-
-// A state of version 1 had no past tasks of their own.
-func TestAnOldSnapshotOfManyTasksIsRestored(t *testing.T) {
-	r := history(t, 5)
-	var old bytes.Buffer
-	old.WriteString(`{"format":"lpmos-fleet","version":1,"index":9,"records":6}` + "\n")
-	for _, m := range r.s.Machines() {
-		fmt.Fprintf(&old, `{"kind":"machine","value":%s}`+"\n", asJSON(m))
-	}
-	for _, task := range r.s.Tasks() {
-		former := *task
-		former.FormerPlan = task.Plan // which version 1 kept
-		fmt.Fprintf(&old, `{"kind":"task","value":%s}`+"\n", asJSON(former))
-	}
-	s := NewState()
-	s.past.unpacked = 2
-	if _, err := restore(&old, s); err != nil {
-		t.Fatal(err)
-	}
-	if got, want := asJSON(s.Tasks()), asJSON(r.s.Tasks()); got != want {
-		t.Errorf("the tasks are\n%s\nwant\n%s", got, want)
-	}
-	if _, want, _ := strings.Cut(content(t, r.s), `{"kind":"task"`); !strings.Contains(content(t, s), want[:strings.Index(want, `{"kind":"audit"`)]) {
-		t.Errorf("restored, it is written as\n%s\nwant\n%s", content(t, s), want)
 	}
 }

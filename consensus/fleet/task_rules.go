@@ -17,7 +17,7 @@ func (b CreateTask) apply(s *State, c Command) (any, error) {
 	}
 	t := &Task{ID: b.ID, Generation: 1, RegionID: b.RegionID, TargetMAC: mac, Spec: b.Spec,
 		Status: wire.StatusPending, PhoneToken: b.PhoneToken, CreatedAt: c.At, UpdatedAt: c.At}
-	if err := s.unprotected(c, mac); err != nil {
+	if err := s.unprotected(mac); err != nil {
 		return nil, err
 	}
 	if err := s.notAsked(mac, c.At); err != nil {
@@ -37,7 +37,7 @@ func (b CreateTask) apply(s *State, c Command) (any, error) {
 		s.putMachine(m, EventMachine)
 	}
 	s.putTask(t, EventTaskCreated)
-	s.noteTaskAct(c, t, "", who(c.Actor)+" asked to install "+b.Spec.ImageName())
+	s.noteTask(c, t, "", who(c.Actor)+" asked to install "+b.Spec.ImageName())
 	if b.Approve != nil {
 		s.noteApproval(c, t, c.by(b.Approve.By))
 	}
@@ -86,7 +86,7 @@ func (b DecideTask) apply(s *State, c Command) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if lapsed := c.guarded() && t.Lapsed(c.At); lapsed {
+	if t.Lapsed(c.At) {
 		t.Status = wire.StatusPendingApproval // as it would be, had its machine asked
 		t.Approval = nil
 	}
@@ -160,8 +160,8 @@ func (b RetryTask) apply(s *State, c Command) (any, error) {
 	if open := s.TaskForMAC(t.TargetMAC); open != nil {
 		return nil, refuse(Conflict, "machine %s already has open task %s", t.TargetMAC, open.ID)
 	}
-	s.keepEvidence(c, t)
-	if err := s.unprotected(c, t.TargetMAC); err != nil {
+	s.keepEvidence(t)
+	if err := s.unprotected(t.TargetMAC); err != nil {
 		return nil, err
 	}
 	if err := s.notAsked(t.TargetMAC, c.At); err != nil {
@@ -191,7 +191,7 @@ func (b DeleteTask) apply(s *State, c Command) (any, error) {
 	if t.Status == wire.StatusInstalling || t.Status == wire.StatusApproved {
 		return nil, refuse(Conflict, "task %s is %s; cancel it before you delete it", t.ID, t.Status)
 	}
-	s.keepEvidence(c, t)
+	s.keepEvidence(t)
 	delete(s.tasks, t.ID)
 	s.past.remove(t.ID)
 	delete(s.byToken, t.PhoneToken)
@@ -204,6 +204,6 @@ func (b DeleteTask) apply(s *State, c Command) (any, error) {
 		changed.TaskID = ""
 		s.putMachine(&changed, EventMachine)
 	}
-	s.noteTaskAct(c, t, "", who(c.Actor)+" deleted the task")
+	s.noteTask(c, t, "", who(c.Actor)+" deleted the task")
 	return nil, nil
 }
