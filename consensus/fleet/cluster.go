@@ -1,7 +1,6 @@
 package fleet
 
 import (
-	"fmt"
 	"time"
 )
 
@@ -57,7 +56,21 @@ func (s *State) Tokens() []*Token { return sorted(s.tokens) }
 // Leader is who was noted last to lead; its zero value if nobody was.
 func (s *State) Leader() Leader { return s.leader }
 
-// erasing says what the approved plan of a task does to its disk.
-func erasing(t *Task) string {
-	return fmt.Sprintf("erase disk %s (%s) and write %s", t.Plan.Erase, Bytes(t.Plan.Erase.SizeBytes), t.Plan.Image.Name)
+// Node is one running appliance.
+type Node struct {
+	ID       string    `json:"id"`
+	Name     string    `json:"name"`
+	RegionID string    `json:"region_id"`
+	Address  string    `json:"address,omitempty"` // of its dashboard
+	Version  string    `json:"version,omitempty"`
+	Level    int       `json:"level,omitempty"` // the highest that it knows, see Level
+	SeenAt   time.Time `json:"seen_at"`
+
+	ClusterAddress string   `json:"cluster_address,omitempty"` // where other nodes reach it
+	BootURLs       []string `json:"boot_urls,omitempty"`       // http://IP:PORT of each interface it serves machines on
+	Networks       []string `json:"networks,omitempty"`        // the subnets it serves, in CIDR form
+
+	// StandsBy says that a person wants it to have no vote. It is changed by
+	// SeatNode alone.
+	StandsBy bool `json:"stands_by,omitempty"`
 }

@@ -205,3 +205,20 @@ func (b NoteLeader) apply(s *State, c Command) (any, error) {
 	s.note(c, AuditRecord{Node: b.NodeID, What: fmt.Sprintf("node %s leads since term %d", name, b.Term)})
 	return nil, nil
 }
+
+func (b PutNode) apply(s *State, c Command) (any, error) {
+	n := b.Node
+	if n.ID == "" {
+		return nil, invalid("id", "a node needs an id")
+	}
+	n.SeenAt = c.At
+	old := s.nodes[n.ID]
+	known := old != nil
+	n.StandsBy = known && old.StandsBy
+	s.nodes[n.ID] = &n
+	s.events = append(s.events, Event{Type: EventNode, ID: n.ID, Name: n.Name, Node: &n})
+	if !known {
+		s.note(c, AuditRecord{Node: n.ID, What: "node " + s.nodeName(n.ID) + " came to the cluster"})
+	}
+	return &n, nil
+}

@@ -22,22 +22,3 @@ type Image struct {
 	Facts     *wire.ImageFacts `json:"facts,omitempty"`
 	CreatedAt time.Time        `json:"created_at"`
 }
-
-// Node is one running appliance.
-type Node struct {
-	ID       string    `json:"id"`
-	Name     string    `json:"name"`
-	RegionID string    `json:"region_id"`
-	Address  string    `json:"address,omitempty"` // of its dashboard
-	Version  string    `json:"version,omitempty"`
-	Level    int       `json:"level,omitempty"` // the highest that it knows, see Level
-	SeenAt   time.Time `json:"seen_at"`
-
-	ClusterAddress string   `json:"cluster_address,omitempty"` // where other nodes reach it
-	BootURLs       []string `json:"boot_urls,omitempty"`       // http://IP:PORT of each interface it serves machines on
-	Networks       []string `json:"networks,omitempty"`        // the subnets it serves, in CIDR form
-
-	// StandsBy says that a person wants it to have no vote. It is changed by
-	// SeatNode alone.
-	StandsBy bool `json:"stands_by,omitempty"`
-}

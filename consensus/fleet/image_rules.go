@@ -37,3 +37,23 @@ func (b DeleteImage) apply(s *State, c Command) (any, error) {
 	s.note(c, AuditRecord{Image: img.Digest, What: who(c.Actor) + " deleted image " + img.Name})
 	return img, nil
 }
+
+// DescribeImage adds the facts of an image that was imported before images had any.
+// It does nothing when another has taken its place. The result is the *Image.
+type DescribeImage struct {
+	Name   string
+	Digest string
+	Facts  wire.ImageFacts
+}
+
+func (b DescribeImage) apply(s *State, _ Command) (any, error) {
+	old := s.images[b.Name]
+	if old == nil || old.Digest != b.Digest || old.Facts != nil || s.level < 1 {
+		return old, nil
+	}
+	img := *old
+	img.Facts = &b.Facts
+	s.images[img.Name] = &img
+	s.events = append(s.events, Event{Type: EventImage, Name: img.Name, Image: &img})
+	return &img, nil
+}

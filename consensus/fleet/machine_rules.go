@@ -10,23 +10,6 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-func (b PutNode) apply(s *State, c Command) (any, error) {
-	n := b.Node
-	if n.ID == "" {
-		return nil, invalid("id", "a node needs an id")
-	}
-	n.SeenAt = c.At
-	old := s.nodes[n.ID]
-	known := old != nil
-	n.StandsBy = known && old.StandsBy
-	s.nodes[n.ID] = &n
-	s.events = append(s.events, Event{Type: EventNode, ID: n.ID, Name: n.Name, Node: &n})
-	if !known {
-		s.note(c, AuditRecord{Node: n.ID, What: "node " + s.nodeName(n.ID) + " came to the cluster"})
-	}
-	return &n, nil
-}
-
 // maxMachines bounds what an unknown client on the wire can make a node keep: a report
 // needs no leave from anybody. It is many times what a region has.
 const maxMachines = 20_000

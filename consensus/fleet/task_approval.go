@@ -29,14 +29,6 @@ type (
 	// LapseApproval sends a task whose approval has ended back to a person. It does
 	// nothing to any other, so it may be repeated. The result is a *Task.
 	LapseApproval struct{ TaskID string }
-
-	// PutGrantKey makes known the key that signs grants: its certificate, and the key
-	// sealed under the cluster's secret. The first wins. The result is a *Cluster.
-	PutGrantKey struct {
-		ClusterID string
-		Cert      []byte // DER
-		Sealed    []byte
-	}
 )
 
 // checkApproval refuses a word that is not for the plan the task has now.
@@ -275,21 +267,6 @@ func (b ProtectMachine) apply(s *State, c Command) (any, error) {
 	return s.machines[m.ID], nil
 }
 
-func (b PutGrantKey) apply(s *State, c Command) (any, error) {
-	switch {
-	case s.cluster == nil || s.cluster.ID != b.ClusterID:
-		return nil, refuse(Conflict, "this is not cluster %s, so it takes no key of it", b.ClusterID)
-	case len(b.Cert) == 0 || len(b.Sealed) == 0:
-		return nil, invalid("cert", "a key for grants needs its certificate and itself, sealed")
-	case len(s.cluster.GrantCert) > 0:
-		return s.cluster, nil
-	}
-	cl := *s.cluster
-	cl.GrantCert, cl.GrantSealed = b.Cert, b.Sealed
-	s.putCluster(&cl)
-	return &cl, nil
-}
-
 // Confirm is the serial whose last characters a person types who approves the
 // plan, because something lies on the disk that would be lost; "" for a blank disk.
 func Confirm(p *wire.Plan) string {
@@ -326,4 +303,9 @@ func (t *Task) finished(m *Machine) bool {
 		}
 	}
 	return false
+}
+
+// erasing says what the approved plan of a task does to its disk.
+func erasing(t *Task) string {
+	return fmt.Sprintf("erase disk %s (%s) and write %s", t.Plan.Erase, Bytes(t.Plan.Erase.SizeBytes), t.Plan.Image.Name)
 }

@@ -25,3 +25,26 @@ func (b PutFirmwareKey) apply(s *State, _ Command) (any, error) {
 	s.putCluster(&cl)
 	return &cl, nil
 }
+
+// PutGrantKey stores the key that signs grants, encrypted with the cluster's secret, and its
+// certificate. The first one wins. The result is a *Cluster.
+type PutGrantKey struct {
+	ClusterID string
+	Cert      []byte // DER
+	Sealed    []byte
+}
+
+func (b PutGrantKey) apply(s *State, c Command) (any, error) {
+	switch {
+	case s.cluster == nil || s.cluster.ID != b.ClusterID:
+		return nil, refuse(Conflict, "this is not cluster %s, so it takes no key of it", b.ClusterID)
+	case len(b.Cert) == 0 || len(b.Sealed) == 0:
+		return nil, invalid("cert", "a key for grants needs its certificate and itself, sealed")
+	case len(s.cluster.GrantCert) > 0:
+		return s.cluster, nil
+	}
+	cl := *s.cluster
+	cl.GrantCert, cl.GrantSealed = b.Cert, b.Sealed
+	s.putCluster(&cl)
+	return &cl, nil
+}

@@ -1,0 +1,193 @@
+package fleet
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// ProfileBoot is a boot into a profile that a machine took.
+type ProfileBoot struct {
+	ID      string    `json:"id"`
+	Profile string    `json:"profile"`
+	Digest  string    `json:"digest"`
+	Erases  bool      `json:"erases,omitempty"`
+	Token   string    `json:"token"`
+	MAC     string    `json:"mac"`
+	By      string    `json:"by"`
+	At      time.Time `json:"at"` // when its script was given out
+
+	Disk     *wire.PlanDisk `json:"disk,omitempty"` // that may be erased
+	PlanHash string         `json:"plan_hash,omitempty"`
+	CameUp   *CameUp        `json:"came_up,omitempty"`
+}
+
+// apply hands the wish over to the one who asked first: of two nodes that would both
+// serve the script, one is refused, and so is whoever asks again.
+func (b TakeBoot) apply(s *State, c Command) (any, error) {
+	old := s.MachineByMAC(b.MAC)
+	if old == nil || old.NextBoot == nil || old.NextBoot.ID != b.ID {
+		return nil, refuse(Conflict, "the machine with MAC %s is not asked to boot that any more", b.MAC)
+	}
+	n := old.NextBoot
+	p, err := s.CheckBoot(old, n.Profile)
+	switch {
+	case err != nil:
+		return nil, err
+	case p.Digest != n.Digest:
+		return nil, refuse(Precondition, "profile %s is not the one that was asked for", n.Profile)
+	case b.another(old.IDs):
+		return nil, s.refuseAnother(old, b, c)
+	case n.Lapsed(c.At):
+		return nil, refuse(Precondition, "machine %s was to boot profile %s within %s", old.Name, n.Profile, minutes(NextBootLife))
+	case n.Erases && (n.Approval == nil || n.Approval.PlanHash != n.PlanHash || n.Approval.Lapsed(c.At)):
+		return nil, refuse(Precondition, "what profile %s would erase on machine %s is not approved", n.Profile, old.Name)
+	case !n.Ready(c.At):
+		return nil, refuse(Precondition, "machine %s has not shown within the last %s that its disks are those that were approved", old.Name, minutes(lookLife))
+	}
+	if n.Erases { // whatever was missed since: what dies is what was approved, on the machine that was
+		plan, err := s.ProfilePlan(old, p, n.Disk)
+		if err == nil && plan.Hash() != n.PlanHash {
+			err = refuse(Precondition, "%s", strings.Join(PlanChanges(n.Plan, &plan), "; "))
+		}
+		if err != nil {
+			return nil, refuse(Precondition, "what profile %s would erase on machine %s is not what was approved: %v", n.Profile, old.Name, err)
+		}
+	}
+	m := *old
+	m.NextBoot = nil
+	taken := &ProfileBoot{ID: n.ID, Profile: n.Profile, Digest: n.Digest, Erases: n.Erases, Token: n.Token, MAC: strings.ToLower(b.MAC), By: n.By, At: c.At}
+	did := "it was told to boot into profile " + n.Profile + ", as asked by " + who(n.By)
+	if n.Erases {
+		disk := n.Plan.Erase
+		taken.Disk, taken.PlanHash = &disk, n.PlanHash
+		did += ", which may erase disk " + disk.String() + " now"
+		// From here on nobody knows what lies there but who writes it.
+		m.Installed, m.Unfinished, m.Erasing = nil, false, nil
+		m.Unseen, m.AgentDone = p.Name, true // its firmware has asked, so its agent is gone
+		m.Inventory = withContents(m.Inventory, disk.DiskID, wire.Contents{Table: "gpt", OS: p.planName()})
+		s.keepBootEvidence(c, &m, n)
+		m.TaskID = "" // what a task has put there is gone
+	}
+	m.LastBoot = taken
+	s.putMachine(&m, EventMachine)
+	if old.TaskID != m.TaskID {
+		s.settle(old.TaskID)
+	}
+	s.noteBoot(c, &m, n, "", did)
+	return &m, nil
+}
+
+// another reports whether the firmware says to be another machine, by its UUID. None says
+// nothing: a known machine that has one may boot by firmware that does not tell it.
+func (b TakeBoot) another(ids IDs) bool {
+	return ids.UUID != "" && len(b.UUIDs) > 0 && !slices.Contains(b.UUIDs, ids.UUID)
+}
+
+// refuseAnother is for a machine that has a known one's MAC and not its UUID. A word for what
+// erases is void by it; what erases nothing stays for the machine it is meant for.
+func (s *State) refuseAnother(m *Machine, b TakeBoot, c Command) error {
+	what := fmt.Sprintf("a machine with UUID %.40s netbooted with MAC %s of this machine, whose UUID is %s", b.UUIDs[0], strings.ToLower(b.MAC), m.IDs.UUID)
+	if m.NextBoot.Erases {
+		s.note(c, AuditRecord{Machine: m.ID, What: "ALARM: machine " + m.Name + ": " + what})
+		s.dropErasing(m, c, what)
+	}
+	return refuse(Conflict, "%s", what)
+}
+
+// keepBootEvidence keeps which disk was given to a profile, on whose word.
+func (s *State) keepBootEvidence(c Command, m *Machine, n *NextBoot) {
+	s.addEvidence(&Evidence{MachineID: m.ID, TaskID: n.ID, Serial: m.IDs.Serial, Disks: []string{n.Plan.Erase.String()},
+		Held: n.Plan.Erase.Contents.OS, PlanHash: n.PlanHash, ApprovedBy: n.Approval.people(), ApprovedFrom: n.Approval.From, ApprovedAt: n.Approval.At,
+		Image: n.Plan.Image.Name, Digest: n.Digest, StartedAt: c.At, Result: ResultHandedOver})
+}
+
+// ResultHandedOver is how the evidence of a profile that erases ends: what its
+// installer did, nobody has watched.
+const ResultHandedOver wire.Status = "handed_over"
+
+// MachineByBoot finds the machine that took the boot with this token, or nil.
+func (s *State) MachineByBoot(token string) *Machine {
+	if m := s.machines[s.byBoot[token]]; m != nil && m.LastBoot != nil && m.LastBoot.Token == token {
+		return m
+	}
+	return nil
+}
+
+// AnswerFor is an answer file for the machine that took the boot with this token. It is
+// made anew for each who asks; nothing is told once the time is over, or when the
+// profile is not the one any more that was asked for.
+func (s *State) AnswerFor(token, name, node, addr string, at time.Time) (text string, m *Machine, err error) {
+	m = s.MachineByBoot(token)
+	if m == nil {
+		return "", nil, refuse(NotFound, "nobody booted a profile with this token")
+	}
+	b := m.LastBoot
+	p := s.Profile(b.Profile)
+	switch {
+	case p == nil || p.Digest != b.Digest:
+		return "", m, refuse(NotFound, "profile %s is not the one any more that machine %s booted", b.Profile, m.Name)
+	case b.CameUp != nil || at.Sub(b.At) > answerLife:
+		return "", m, refuse(NotFound, "machine %s booted profile %s too long ago to be given its answers", m.Name, b.Profile)
+	}
+	for _, a := range p.Answers {
+		if a.Name == name {
+			text, err = p.Expand(a.Text, m, Values{Node: node, MAC: b.MAC, Addr: addr, Token: token}, b.Disk)
+			return text, m, err
+		}
+	}
+	return "", m, refuse(NotFound, "profile %s has no answer file %.64q", p.Name, name)
+}
+
+// installing reports whether what a profile started may be writing to the machine's disk
+// still: it has not reported, nor has the agent, in as long as answers are given out.
+func (m *Machine) installing(at time.Time) bool {
+	b := m.LastBoot
+	return b != nil && b.Erases && b.CameUp == nil && m.Unseen != "" && at.Sub(b.At) <= answerLife
+}
+
+func (m *Machine) refuseInstalling() error {
+	return refuse(Conflict, "machine %s may be being installed by profile %s, which has not reported; if it is not, give that up first: lpmos machine boot %s --cancel", m.Name, m.LastBoot.Profile, m.Name)
+}
+
+// bootUp is an installed system's word where a profile has installed it.
+func (s *State) bootUp(b ReportUp, c Command) (any, error) {
+	old := s.MachineByBoot(b.PhoneToken)
+	if old == nil {
+		return nil, refuse(NotFound, "nobody waits for this report")
+	}
+	if old.LastBoot.CameUp != nil {
+		return old, nil
+	}
+	if c.At.Sub(old.LastBoot.At) > answerLife {
+		return nil, refuse(Conflict, "machine %s booted profile %s too long ago to report for it", old.Name, old.LastBoot.Profile)
+	}
+	m, boot := *old, *old.LastBoot
+	boot.CameUp = &CameUp{At: c.At, Hostname: b.Hostname, IP: b.IP}
+	m.LastBoot = &boot
+	but := ""
+	switch other := s.named(b.Hostname); {
+	case !boot.Erases || !ValidHostname(b.Hostname):
+	case other != nil && other.ID != m.ID: // whoever approves for that one must not mean this
+		but = ", which is machine " + other.ID + "'s name, so it keeps its own"
+	default:
+		m.Name = b.Hostname
+	}
+	s.putMachine(&m, EventMachine)
+	s.note(c, AuditRecord{Machine: m.ID, Serial: m.IDs.Serial, Image: boot.Digest, PlanHash: boot.PlanHash,
+		What: "machine " + m.Name + ": what profile " + boot.Profile + " started reported as " + quoteOrNone(b.Hostname) + but})
+	return &m, nil
+}
+
+// named is a machine with that name, or nil.
+func (s *State) named(name string) *Machine {
+	for _, m := range s.Machines() {
+		if strings.EqualFold(m.Name, name) {
+			return m
+		}
+	}
+	return nil
+}

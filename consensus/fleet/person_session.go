@@ -1,0 +1,161 @@
+package fleet
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+// check refuses a session that cannot be made, for a user or for none.
+func (b CreateSession) check(s *State, c Command) error {
+	switch {
+	case !b.SecretHash.isHash():
+		return invalid("secret_hash", "a session is known by the SHA-256 of its secret")
+	case s.sessions[sessionID(b.SecretHash)] != nil:
+		return invalid("secret_hash", "a new session needs a new secret")
+	case !b.ExpiresAt.IsZero() && !c.At.Before(b.ExpiresAt):
+		return invalid("expires_at", "a session has to be of use for a while")
+	}
+	return nil
+}
+
+// make makes the session of a user, or with a role of its own. It has been checked.
+func (b CreateSession) make(s *State, c Command, userID string, role Role) *Session {
+	v := &Session{ID: sessionID(b.SecretHash), SecretHash: b.SecretHash, UserID: userID, Role: role, From: cut(b.From),
+		CreatedAt: c.At, SeenAt: c.At, ExpiresAt: c.At.Add(SessionLife)}
+	if !b.ExpiresAt.IsZero() && b.ExpiresAt.Before(v.ExpiresAt) {
+		v.ExpiresAt = b.ExpiresAt.UTC()
+	}
+	for _, old := range sorted(s.sessions) {
+		if !old.Open(c.At) {
+			s.dropSession(old)
+		}
+	}
+	// Who signs in is never kept out by sessions that were forgotten somewhere.
+	s.dropLeastSeen(maxUserSessions, func(o *Session) bool { return o.UserID == userID })
+	s.dropLeastSeen(maxSessions, func(*Session) bool { return true })
+	s.putSession(v)
+	return v
+}
+
+// dropLeastSeen makes room for one more session of a sort.
+func (s *State) dropLeastSeen(most int, of func(*Session) bool) {
+	all := slices.DeleteFunc(sorted(s.sessions), func(v *Session) bool { return !of(v) })
+	if len(all) < most {
+		return
+	}
+	slices.SortStableFunc(all, func(a, b *Session) int { return cmp.Or(a.SeenAt.Compare(b.SeenAt), cmp.Compare(a.ID, b.ID)) })
+	for _, v := range all[:len(all)-most+1] {
+		s.dropSession(v)
+	}
+}
+
+func (s *State) putSession(v *Session) {
+	s.sessions[v.ID] = v
+	s.events = append(s.events, Event{Type: EventSession, ID: v.ID, Session: v})
+}
+
+func (s *State) dropSession(v *Session) {
+	delete(s.sessions, v.ID)
+	s.events = append(s.events, Event{Type: EventSessionEnded, ID: v.ID})
+}
+
+func (b CreateSession) apply(s *State, c Command) (any, error) {
+	u := s.users[b.UserID]
+	switch {
+	case u == nil:
+		return nil, refuse(NotFound, "there is no user %.40s", b.UserID)
+	case u.Disabled:
+		return nil, refuse(Conflict, "user %s is disabled; an admin can enable the user again", u.Name)
+	}
+	if b.Checked != "" && b.Checked != HashSecret(string(u.PasswordHash)) {
+		return nil, refuse(Conflict, "the password of user %s was changed meanwhile; %s", u.Name, signIn)
+	}
+	if err := b.check(s, c); err != nil {
+		return nil, err
+	}
+	v := b.make(s, c, u.ID, "")
+	s.note(c, AuditRecord{By: u.Name, User: u.Name, From: v.From, What: u.Name + " signed in", Result: "signed_in"})
+	return v, nil
+}
+
+const signIn = "sign in again"
+
+func (b TouchSession) apply(s *State, c Command) (any, error) {
+	old := s.SessionByHash(b.SecretHash, c.At)
+	if old == nil {
+		return nil, refuse(NotFound, "the session has ended; %s", signIn)
+	}
+	if c.At.Before(old.SeenAt.Add(touchPause)) {
+		return old, nil
+	}
+	v := *old
+	v.SeenAt = c.At
+	s.putSession(&v)
+	return &v, nil
+}
+
+func (b EndSession) apply(s *State, c Command) (any, error) {
+	b.By = c.by(b.By)
+	id := b.ID
+	if b.SecretHash.isHash() {
+		id = sessionID(b.SecretHash)
+	}
+	v := s.sessions[id]
+	if v == nil || b.SecretHash != "" && v.SecretHash != b.SecretHash {
+		return nil, nil
+	}
+	s.dropSession(v)
+	whose, by := s.holder(v.UserID), b.By
+	did := who(by) + " ended a session of " + whose
+	if by == "" || by == whose {
+		by, did = whose, whose+" signed out"
+	}
+	s.note(c, AuditRecord{By: by, User: whose, What: did, Result: "signed_out"})
+	return nil, nil
+}
+
+// holder is the name of a user, or of who is none.
+func (s *State) holder(userID string) string {
+	if u := s.users[userID]; u != nil {
+		return u.Name
+	}
+	return LocalName
+}
+
+// failedSignIn is the result of the records of NoteFailedLogins.
+const failedSignIn = "sign_in_refused"
+
+// apply tells names that are known alone: what else people type where a name is
+// asked for may be a password.
+func (b NoteFailedLogins) apply(s *State, c Command) (any, error) {
+	unknown := FailedLogins{}
+	for _, it := range b.Items {
+		if it.Count < 1 {
+			continue
+		}
+		if u := s.UserByName(it.Name); u != nil {
+			s.noteFailed(c, u.Name, it)
+			continue
+		}
+		unknown.Count += it.Count
+		unknown.From = it.From
+	}
+	if unknown.Count > 0 {
+		s.noteFailed(c, "", unknown)
+	}
+	return nil, nil
+}
+
+func (s *State) noteFailed(c Command, name string, it FailedLogins) {
+	for i := len(s.audit) - 1; i >= 0 && s.audit[i].At.After(c.At.Add(-failuresPause)); i-- {
+		if s.audit[i].Result == failedSignIn && s.audit[i].User == name {
+			return
+		}
+	}
+	whose := "user " + name
+	if name == "" {
+		whose = "names that nobody has"
+	}
+	s.note(c, AuditRecord{User: name, From: it.From, Result: failedSignIn, What: fmt.Sprintf("sign-ins refused for %s: %d, the last from %s", whose, it.Count, quoteOrNone(it.From))})
+}

@@ -1,0 +1,196 @@
+package fleet
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+func (b CreateAPIToken) apply(s *State, c Command) (any, error) {
+	b.By = c.by(b.By)
+	u := s.users[b.UserID]
+	switch {
+	case b.ID == "" || s.apiTokens[b.ID] != nil:
+		return nil, invalid("id", "a new API token needs a new id")
+	case !validTokenName(b.Name):
+		return nil, invalid("name", "an API token needs a name, by which people know what it is for: 100 bytes that can be printed at most, with no space at its ends")
+	case !b.SecretHash.isHash() || s.secretInUse(b.SecretHash):
+		return nil, invalid("secret_hash", "an API token is known by the SHA-256 of its secret, a new one")
+	case !b.Role.Valid():
+		return nil, invalid("role", "%.40q is no role; there are viewer, operator and admin", b.Role)
+	case b.UserID != "" && u == nil:
+		return nil, refuse(NotFound, "there is no user %.40s", b.UserID)
+	case u != nil && u.Disabled:
+		return nil, refuse(Conflict, "user %s is disabled; an admin can enable the user again", u.Name)
+	case u != nil && !u.Role.AtLeast(b.Role):
+		return nil, invalid("role", "user %s is %s, and a token may not do more", u.Name, u.Role)
+	case !c.At.Before(b.ExpiresAt) || b.ExpiresAt.After(c.At.Add(maxTokenLife)):
+		return nil, invalid("expires_at", "an API token has to expire, within a year")
+	case len(open(s.apiTokens, c.At)) >= maxAPITokens:
+		return nil, refuse(Conflict, "there are %d API tokens already; delete those that nobody uses", maxAPITokens)
+	}
+	for _, old := range sorted(s.apiTokens) {
+		if !old.Open(c.At) {
+			s.dropAPIToken(old)
+		}
+	}
+	for _, old := range sorted(s.apiTokens) {
+		if old.Name == b.Name { // who revokes one by name shall not revoke another
+			return nil, &Error{Code: Conflict, Field: "name", Message: fmt.Sprintf("there is an API token %q already, %s; take another name, or revoke that one", old.Name, old.ID)}
+		}
+	}
+	v := &APIToken{ID: b.ID, Name: b.Name, SecretHash: b.SecretHash, Role: b.Role, UserID: b.UserID, By: b.By, CreatedAt: c.At, ExpiresAt: b.ExpiresAt.UTC()}
+	s.putAPIToken(v)
+	s.note(c, AuditRecord{By: b.By, What: fmt.Sprintf("%s made API token %s (%q), %s, good until %s", who(b.By), v.ID, v.Name, v.Role, v.ExpiresAt.Format(time.RFC3339))})
+	return v, nil
+}
+
+// validTokenName reports whether people can read the name as it is. Which letters
+// there are beyond ASCII is no rule, since nodes may know different ones: the API asks.
+func validTokenName(name string) bool {
+	return name != "" && len(name) <= 100 && strings.Trim(name, " ") == name &&
+		!strings.ContainsFunc(name, func(r rune) bool { return r < ' ' || r == 0x7f || r == '\ufffd' })
+}
+
+// secretInUse reports whether a token or a code is known by the hash.
+func (s *State) secretInUse(h Secret) bool {
+	for _, v := range s.apiTokens {
+		if v.SecretHash == h {
+			return true
+		}
+	}
+	for _, v := range s.codes {
+		if v.SecretHash == h {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *State) putAPIToken(v *APIToken) {
+	s.apiTokens[v.ID] = v
+	s.events = append(s.events, Event{Type: EventAPIToken, ID: v.ID, Name: v.Name, APIToken: v})
+}
+
+func (s *State) dropAPIToken(v *APIToken) {
+	delete(s.apiTokens, v.ID)
+	s.events = append(s.events, Event{Type: EventAPITokenDeleted, ID: v.ID, Name: v.Name})
+}
+
+func (b DeleteAPIToken) apply(s *State, c Command) (any, error) {
+	b.By = c.by(b.By)
+	v := s.apiTokens[b.ID]
+	if v == nil {
+		return nil, refuse(NotFound, "there is no API token %.40s", b.ID)
+	}
+	s.dropAPIToken(v)
+	s.note(c, AuditRecord{By: b.By, What: fmt.Sprintf("%s deleted API token %s (%q)", who(b.By), v.ID, v.Name)})
+	return nil, nil
+}
+
+func (b CreateCode) apply(s *State, c Command) (any, error) {
+	b.By = c.by(b.By)
+	u := s.users[b.UserID]
+	switch {
+	case b.ID == "" || s.codes[b.ID] != nil:
+		return nil, invalid("id", "a new code needs a new id")
+	case b.Kind != CodeSetup && b.Kind != CodeLogin:
+		return nil, invalid("kind", "%.40q is no kind of code; there are setup and login", b.Kind)
+	case !b.SecretHash.isHash() || s.secretInUse(b.SecretHash):
+		return nil, invalid("secret_hash", "a code is known by the SHA-256 of its secret, a new one")
+	case !c.At.Before(b.ExpiresAt) || b.ExpiresAt.After(c.At.Add(maxCodeLife)):
+		return nil, invalid("expires_at", "a code has to expire, within a day")
+	case b.Kind == CodeSetup && s.HasUsers():
+		return nil, refuse(Conflict, "this cluster has users already; sign in, or print a login link with lpmos login-link")
+	case b.Kind == CodeSetup && (b.UserID != "" || b.Role != ""):
+		return nil, invalid("user_id", "a setup code makes the first admin, and is for nobody yet")
+	case b.Kind == CodeLogin && b.UserID != "" && u == nil:
+		return nil, refuse(NotFound, "there is no user %.40s", b.UserID)
+	case b.Kind == CodeLogin && u != nil && u.Disabled:
+		return nil, refuse(Conflict, "user %s is disabled; an admin can enable the user again", u.Name)
+	case b.Kind == CodeLogin && (u == nil) != b.Role.Valid():
+		return nil, invalid("role", "a login link is for a user, or says by a role what it gives")
+	case len(open(s.codes, c.At)) >= maxCodes:
+		return nil, refuse(Conflict, "there are %d unused codes already; wait until some have expired", maxCodes)
+	}
+	for _, old := range sorted(s.codes) {
+		if !c.At.Before(old.ExpiresAt) {
+			s.dropCode(old)
+		}
+	}
+	for len(s.codes) >= maxCodes { // those that were used make room
+		used := slices.DeleteFunc(sorted(s.codes), func(v *OneUseCode) bool { return v.UsedAt.IsZero() })
+		s.dropCode(slices.MinFunc(used, func(a, b *OneUseCode) int { return a.UsedAt.Compare(b.UsedAt) }))
+	}
+	v := &OneUseCode{ID: b.ID, Kind: b.Kind, SecretHash: b.SecretHash, UserID: b.UserID, Role: b.Role, By: b.By, CreatedAt: c.At, ExpiresAt: b.ExpiresAt.UTC()}
+	s.putCode(v)
+	what, name := "a setup code", ""
+	if v.Kind == CodeLogin {
+		what, name = "a login link for "+s.holder(v.UserID), s.holder(v.UserID)
+	}
+	s.note(c, AuditRecord{By: b.By, User: name, What: who(v.By) + " made " + what + ", good until " + v.ExpiresAt.Format(time.RFC3339)})
+	return v, nil
+}
+
+func (s *State) putCode(v *OneUseCode) {
+	s.codes[v.ID] = v
+	s.events = append(s.events, Event{Type: EventCode, ID: v.ID, Code: v})
+}
+
+func (s *State) dropCode(v *OneUseCode) {
+	delete(s.codes, v.ID)
+	s.events = append(s.events, Event{Type: EventCodeDeleted, ID: v.ID})
+}
+
+// code finds a code that can be used. A wrong one, one that was used and one that
+// has expired read the same: who tries codes learns nothing.
+func (s *State) code(kind string, h Secret, at time.Time) (*OneUseCode, error) {
+	if v := s.CodeByHash(h, at); v != nil && v.Kind == kind {
+		return v, nil
+	}
+	again := "print a new one with lpmos setup-code"
+	if kind == CodeLogin {
+		again = "print a new one with lpmos login-link"
+	}
+	return nil, refuse(Precondition, "this code is not good: it is not known, was used or has expired; %s", again)
+}
+
+// use marks a code. It is the compare-and-set: whoever finds it open here is the first.
+func (s *State) use(v *OneUseCode, at time.Time) {
+	used := *v
+	used.UsedAt = at
+	s.putCode(&used)
+}
+
+func (b RedeemSetup) apply(s *State, c Command) (any, error) {
+	v, err := s.code(CodeSetup, b.SecretHash, c.At)
+	if err != nil {
+		return nil, err
+	}
+	first := b.User
+	first.Role = Admin
+	if err := first.check(s); err != nil {
+		return nil, err
+	}
+	s.use(v, c.At)
+	u := first.make(s, c)
+	s.note(c, AuditRecord{By: u.Name, User: u.Name, What: u.Name + " is the first user, admin, by setup code " + v.ID})
+	return u, nil
+}
+
+func (b RedeemLogin) apply(s *State, c Command) (any, error) {
+	v, err := s.code(CodeLogin, b.SecretHash, c.At)
+	if err != nil {
+		return nil, err
+	}
+	if err := b.Session.check(s, c); err != nil {
+		return nil, err
+	}
+	s.use(v, c.At)
+	got := b.Session.make(s, c, v.UserID, v.Role)
+	whose := s.holder(v.UserID)
+	s.note(c, AuditRecord{By: whose, User: whose, From: got.From, Result: "signed_in",
+		What: whose + " signed in with a login link that " + who(v.By) + " made"})
+	return got, nil
+}

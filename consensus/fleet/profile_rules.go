@@ -1,0 +1,122 @@
+package fleet
+
+import (
+	"strings"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// PutProfile creates or replaces a profile. The result is a *Profile.
+type PutProfile struct{ Profile Profile }
+
+// DeleteProfile deletes a profile that no machine is due to boot.
+type DeleteProfile struct{ Name string }
+
+func (b PutProfile) apply(s *State, c Command) (any, error) {
+	p := b.Profile
+	if s.level < 1 {
+		if p.Kind == ProfileLoader { // older nodes refuse it, too
+			return nil, refuse(Conflict, "not all nodes of the cluster know loaders of your own yet: upgrade them first")
+		}
+		p = p.beforeSigners()
+	}
+	if err := p.check(s.level); err != nil {
+		return nil, err
+	}
+	switch old := s.profiles[p.Name]; {
+	case old == nil && len(s.profiles) >= maxProfiles:
+		return nil, refuse(Conflict, "there are %d profiles and no room for another; remove one", maxProfiles)
+	case old != nil && s.level >= 1 && (old.Kind == ProfileLoader) != (p.Kind == ProfileLoader):
+		return nil, refuse(Conflict, "there is a profile %s of kind %s already; remove that first: lpmos profile remove %s", p.Name, old.Kind, p.Name)
+	}
+	if err := s.unused(p.Name, c.At); err != nil {
+		return nil, err
+	}
+	p.By, p.CreatedAt, p.Digest = c.by(p.By), c.At, ""
+	p.Digest = p.sum()
+	s.profiles[p.Name] = &p
+	s.events = append(s.events, Event{Type: EventProfile, Name: p.Name, Profile: &p})
+	does := "erases nothing"
+	if p.Erases {
+		does = "erases"
+	}
+	s.note(c, AuditRecord{By: p.By, Image: p.Digest, What: who(p.By) + " made profile " + p.Name + ", which " + does})
+	return &p, nil
+}
+
+func (b DeleteProfile) apply(s *State, c Command) (any, error) {
+	p := s.profiles[b.Name]
+	switch {
+	case builtin(b.Name) != nil:
+		return nil, refuse(Conflict, "profile %s is part of every node and cannot be removed", b.Name)
+	case p == nil:
+		return nil, refuse(NotFound, "there is no profile %s", b.Name)
+	}
+	if err := s.unused(b.Name, c.At); err != nil {
+		return nil, err
+	}
+	delete(s.profiles, p.Name)
+	s.events = append(s.events, Event{Type: EventProfileDeleted, Name: p.Name})
+	s.note(c, AuditRecord{Image: p.Digest, What: who(c.Actor) + " removed profile " + p.Name})
+	return nil, nil
+}
+
+// unused refuses while a machine is asked to boot the profile, or may be fetching what it is
+// made of.
+func (s *State) unused(profile string, at time.Time) error {
+	for _, m := range s.Machines() {
+		if m.NextBoot != nil && m.NextBoot.Profile == profile {
+			return refuse(Conflict, "machine %s is asked to boot profile %s as it is; cancel that first: lpmos machine boot %s --cancel", m.Name, profile, m.Name)
+		}
+		if m.installing(at) && m.LastBoot.Profile == profile {
+			return m.refuseInstalling()
+		}
+	}
+	return nil
+}
+
+// fits says why the machine's firmware cannot start the profile, as far as its agent has
+// found out.
+func (p *Profile) fits(m *Machine, s *State) error {
+	if m.Inventory == nil {
+		return nil
+	}
+	switch f, arch := m.Inventory.Firmware, m.Inventory.CPU.Arch; {
+	case p.Kind == ProfileAgent:
+		return nil // it has reported from there
+	case p.BuiltIn() && arch != "" && arch != "amd64":
+		return refuse(Conflict, "machine %s has a processor of kind %s, and profile %s is for amd64 alone", m.Name, arch, p.Name)
+	case f.SecureBoot && s.level >= 1:
+		return p.startsSigned(m, s.Loader(arch) != nil)
+	case f.SecureBoot:
+		return refuse(Conflict, "machine %s has Secure Boot on, and profiles are started by iPXE, which is not signed; switch it off in the machine's setup", m.Name)
+	case p.Kind == ProfileProgram && f.Mode == "bios" && p.BIOS == nil, p.Kind == ProfileProgram && f.Mode == "uefi" && p.UEFI == nil:
+		return refuse(Conflict, "machine %s has %s firmware, and profile %s has no program for that", m.Name, strings.ToUpper(f.Mode), p.Name)
+	}
+	return nil
+}
+
+// ProfilePlan works out what booting a profile that erases would be approved for: the
+// disk it may erase, with what lies on it. What is written there only the profile knows.
+func (s *State) ProfilePlan(m *Machine, p *Profile, disk string) (wire.Plan, error) {
+	if m.Unseen != "" {
+		return wire.Plan{}, refuse(Conflict, "boot the agent first: nobody has seen what profile %s left on the disk of machine %s: lpmos machine boot %s agent, and start it anew", m.Unseen, m.Name, m.Name)
+	}
+	plan, err := s.MakePlan(m, Spec{DiskLayout: DiskLayout{Disk: disk, KeepRoot: true}}, &Image{Name: p.planName(), Digest: p.Digest})
+	if err != nil {
+		return wire.Plan{}, err
+	}
+	if err := p.CheckValues(m, &plan.Erase); err != nil {
+		return wire.Plan{}, err
+	}
+	warning := "what profile " + p.Name + " starts writes by itself, and LPMOS does not watch it: it is told the disk, and has to keep to it"
+	if !p.names("disk") && !p.names("disk_id") {
+		warning = "profile " + p.Name + " names no disk: what it starts, or who sits at the console, chooses which is erased"
+	}
+	plan.Warnings = append(plan.Warnings, warning)
+	return plan, nil
+}
+
+// planName is what stands in a plan where an install has its image.
+func (p *Profile) planName() string { return "profile " + p.Name }
