@@ -30,18 +30,6 @@ type PoolBlock struct {
 	FreedAt time.Time `json:"freed_at,omitzero"`
 }
 
-// poolBlocks is how many blocks a range is cut into if it is large enough.
-const poolBlocks = 16
-
-// poolRest is how long a freed block rests: its owner may go on for 24 hours
-// without hearing of the others, and a lease runs 2 hours.
-const poolRest = aloneRest + leaseRest
-
-const (
-	aloneRest = 24 * time.Hour
-	leaseRest = 2 * time.Hour
-)
-
 // Pool of a network in CIDR form, or nil.
 func (s *State) Pool(network string) *Pool { return s.pools[network] }
 
@@ -53,7 +41,7 @@ func (b PoolBlock) Lends(node string) bool { return b.Owner == node && b.FreedAt
 
 // Free reports whether a node may take the block at that time.
 func (b PoolBlock) Free(at time.Time) bool {
-	return !b.FreedAt.IsZero() && !at.Before(b.FreedAt.Add(poolRest))
+	return !b.FreedAt.IsZero() && !at.Before(b.FreedAt.Add(blockGrace))
 }
 
 // Lender is the id of the node that may lend the address, or "".

@@ -252,7 +252,7 @@ func (b TakePool) apply(s *State, c Command) (any, error) {
 			return nil, refuse(Conflict, "%s to %s are lent by node %s", bl.First, bl.Last, s.nodeName(bl.Owner))
 		case !bl.Free(c.At):
 			return nil, refuse(Conflict, "node %s may have lent %s to %s until lately; they are free at %s",
-				s.nodeName(bl.Owner), bl.First, bl.Last, bl.FreedAt.Add(poolRest).Format(time.RFC3339))
+				s.nodeName(bl.Owner), bl.First, bl.Last, bl.FreedAt.Add(blockGrace).Format(time.RFC3339))
 		default:
 			taken[bl.Owner]++
 			*bl = PoolBlock{First: bl.First, Last: bl.Last, Owner: b.NodeID}

@@ -154,7 +154,7 @@ func TestABlockOfANodeThatIsGoneRestsBeforeAnotherTakesIt(t *testing.T) {
 	r.lent("(a):1-1 (a):2-2 (a):3-3 (a):4-4")
 	r.refused(Conflict, claim("a", "1", "4"))
 	r.must(YieldPool{NodeID: "a", Network: lan, Blocks: []int{0}}) // is not its any more
-	r.at = r.s.Pool(lan).Blocks[0].FreedAt.Add(poolRest - 2*time.Second)
+	r.at = r.s.Pool(lan).Blocks[0].FreedAt.Add(blockGrace - 2*time.Second)
 	if err := r.refused(Conflict, take); !strings.Contains(err.Message, "free at 2026-03-02T14:00:06Z") {
 		t.Errorf("too early it says %q", err.Message)
 	}

@@ -36,12 +36,6 @@ type AuditRecord struct {
 	Hash     string   `json:"hash,omitempty"` // stays the last
 }
 
-const maxAudit = 10_000
-
-// maxSentence bounds, in bytes, a sentence the state keeps that may quote what
-// people or machines have said.
-const maxSentence = 1000
-
 // Audit gives the newest n records, the newest first.
 func (s *State) Audit(n int) []AuditRecord {
 	n = max(0, min(n, len(s.audit)))

@@ -76,13 +76,6 @@ func (s *State) forgetCluster() {
 	}
 }
 
-// tokenRest is how long a token that is of no use any more is still known, so
-// that who tries it is told why it does not work.
-const tokenRest = 24 * time.Hour
-
-// maxTokens bounds the tokens that are known at once.
-const maxTokens = 1000
-
 const newToken = "print a new one with lpmos node token"
 
 func (b CreateToken) apply(s *State, c Command) (any, error) {
@@ -97,12 +90,12 @@ func (b CreateToken) apply(s *State, c Command) (any, error) {
 	}
 	var old []*Token
 	for _, t := range s.Tokens() {
-		if gone := c.At.Add(-tokenRest); t.ExpiresAt.Before(gone) || t.UsedBy != "" && t.UsedAt.Before(gone) {
+		if gone := c.At.Add(-joinTokenRetention); t.ExpiresAt.Before(gone) || t.UsedBy != "" && t.UsedAt.Before(gone) {
 			old = append(old, t)
 		}
 	}
-	if len(s.tokens)-len(old) >= maxTokens {
-		return nil, refuse(Conflict, "%d join tokens are known already; wait until some have expired", maxTokens)
+	if len(s.tokens)-len(old) >= maxJoinTokens {
+		return nil, refuse(Conflict, "%d join tokens are known already; wait until some have expired", maxJoinTokens)
 	}
 	for _, t := range old {
 		delete(s.tokens, t.ID)
@@ -160,7 +153,7 @@ func (b RemoveNode) apply(s *State, c Command) (any, error) {
 	s.events = append(s.events, Event{Type: EventNodeDeleted, ID: n.ID, Name: n.Name})
 	freed := c.At
 	if b.Gone {
-		freed = freed.Add(-aloneRest)
+		freed = freed.Add(-cutOffGrace)
 	}
 	s.freePools(n.ID, freed)
 	s.note(c, AuditRecord{By: b.By, Node: n.ID, What: what})

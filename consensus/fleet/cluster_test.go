@@ -121,7 +121,7 @@ func TestTokensThatAreOfNoUseAreForgottenAfterADay(t *testing.T) {
 		{ID: "k9", ExpiresAt: r.at.Add(time.Hour)}, {ID: "k9", SecretHash: "h", ExpiresAt: r.at}} {
 		r.refused(Invalid, bad)
 	}
-	for i := len(r.s.Tokens()); i < maxTokens; i++ {
+	for i := len(r.s.Tokens()); i < maxJoinTokens; i++ {
 		made(fmt.Sprint("many", i))
 	}
 	r.refused(Conflict, CreateToken{ID: "k9", SecretHash: "h", ExpiresAt: r.at.Add(time.Hour)})

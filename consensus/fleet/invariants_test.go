@@ -33,7 +33,7 @@ func anyBody(t *rapid.T, r *rig) Body {
 	switch rapid.IntRange(0, 33).Draw(t, "kind") {
 	case 0:
 		if rapid.IntRange(0, 3).Draw(t, "level") == 0 {
-			return RaiseLevel{Level: Level}
+			return RaiseLevel{Level: rapid.IntRange(1, Level).Draw(t, "to")}
 		}
 		node := rapid.SampledFrom([]string{"", "n1", "n2"}).Draw(t, "node")
 		if rapid.IntRange(0, 3).Draw(t, "seat") == 0 {
@@ -151,6 +151,7 @@ func anyGuardBody(t *rapid.T, task, machine string) Body {
 		return ServeBoot{MAC: mac1} // often enough for a hold
 	default:
 		return PutPolicy{ApprovalCap: rapid.IntRange(0, 3).Draw(t, "cap"), ApprovalWindow: time.Minute,
+			ApprovalLife:   rapid.SampledFrom([]time.Duration{0, time.Second, minApprovalLife, maxApprovalLife}).Draw(t, "life"),
 			SecondApprover: rapid.SampledFrom([]string{SecondOverCap, SecondAlways, SecondNever}).Draw(t, "second"), By: "ann"}
 	}
 }
@@ -331,7 +332,7 @@ func TestNoSequenceOfCommandsBreaksAnInvariant(t *testing.T) {
 		var done []Command
 		step := func(b Body) {
 			if rapid.IntRange(0, 19).Draw(rt, "a day passes") == 0 {
-				r.at = r.at.Add(poolRest)
+				r.at = r.at.Add(blockGrace)
 			}
 			before := content(t, r.s)
 			c := r.command(b)

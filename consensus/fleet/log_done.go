@@ -5,9 +5,6 @@ import (
 	"strings"
 )
 
-// maxDone is how many commands the state remembers to have done.
-const maxDone = 16_384
-
 // doneCommands remembers the newest commands by their id, with what was answered. A
 // node that did not hear the answer asks again under the same id, on another
 // node or after an election, and the effect is not doubled.

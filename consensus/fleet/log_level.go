@@ -13,14 +13,15 @@ import (
 // the highest that all of its nodes know: what was decided at a lower level stays as
 // it is, and the rules of that level stay in the code.
 
-// Level is the highest that this build knows.
+// Level is the highest level that this build supports.
 //
-//	0  what the log of a cluster begins with
-//	1  images have facts, and plans are made by MakePlan; disks may be known by their path
-//	   and chosen by a rule; host names may be fully qualified; templates of profiles may
-//	   hold the braces of others, and a kernel may come with more files; machines with
-//	   Secure Boot boot profiles that are signed; the cluster has an authority for firmware
-const Level = 1
+//	0  the rules that every log starts with
+//	1  images have facts, and plans come from MakePlan; disks can be identified by path and
+//	   chosen by a rule; host names can be fully qualified; profile templates can contain other
+//	   languages' braces, and a kernel can come with more files; machines with Secure Boot boot
+//	   signed profiles; the cluster has a certificate authority for firmware
+//	2  the policy says how long approvals last; the audit is reworded (audit_wording.go)
+const Level = 2
 
 // RaiseLevel takes the cluster to a level that all of its nodes know. It does nothing
 // when the cluster is there already, so each node may ask for it.

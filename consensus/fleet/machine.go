@@ -145,9 +145,6 @@ func placeholderSerial(s string) bool {
 	return false
 }
 
-// maxFormerSessions bounds what is remembered of a machine's agents.
-const maxFormerSessions = 4
-
 // displace has the agent with a session take the place of the one there was.
 func (m *Machine) displace(session string) {
 	former := without(m.FormerSessions, session)

@@ -81,7 +81,7 @@ func (s *State) unassign(old *Machine, b AssignAddress, c Command) (any, error) 
 // leave notes what the machine has been given before and now is not any more.
 func (m *Machine) leave(old *Machine, at time.Time) {
 	m.Left = maps.Clone(old.Left)
-	maps.DeleteFunc(m.Left, func(_ string, since time.Time) bool { return !at.Before(since.Add(leaseRest)) })
+	maps.DeleteFunc(m.Left, func(_ string, since time.Time) bool { return !at.Before(since.Add(leaseGrace)) })
 	if m.Left == nil {
 		m.Left = map[string]time.Time{}
 	}
@@ -110,7 +110,7 @@ func (s *State) mayAssign(m *Machine, mac, text string, now time.Time) error {
 		}
 	}
 	for _, other := range s.Machines() {
-		if until := other.Left[text].Add(leaseRest); other.ID != m.ID && now.Before(until) && !other.Left[text].IsZero() {
+		if until := other.Left[text].Add(leaseGrace); other.ID != m.ID && now.Before(until) && !other.Left[text].IsZero() {
 			return refuse(Conflict, "%s was taken back from machine %s, which may use it until %s; wait, or forget that machine if it is gone", text, other.Name, until.UTC().Format("15:04 MST"))
 		}
 	}

@@ -55,7 +55,7 @@ func TestAPersonGivesAMachineAnAddress(t *testing.T) {
 	}
 	r.refused(Conflict, AssignAddress{MachineID: "m2", MAC: mac2, Address: "10.0.0.20"})
 	r.must(give("10.0.0.21"), give(""), give("")) // the machine itself may have it back
-	r.at = r.at.Add(leaseRest)
+	r.at = r.at.Add(leaseGrace)
 	r.must(take, AssignAddress{MachineID: "m2"}, give("10.0.0.22"))
 	if left := r.machine("m1").Left; left != nil {
 		t.Errorf("what is over is remembered: %v", left)
@@ -75,7 +75,7 @@ func TestAnAddressThatWasTakenBackDoesNotComeBack(t *testing.T) {
 	if got := r.machine("m1").AddressOf(mac1); got != kept || kept == "10.0.0.20" {
 		t.Errorf("it has %s, and kept %s before", got, kept)
 	}
-	r.at = r.at.Add(leaseRest)
+	r.at = r.at.Add(leaseGrace)
 	r.must(still) // by now it was lent it, or set up with it
 	if got := r.machine("m1").AddressOf(mac1); got != "10.0.0.20" {
 		t.Errorf("it has %s", got)

@@ -20,14 +20,6 @@ type UsedClaim struct {
 	Doubled bool `json:"doubled,omitempty"`
 }
 
-const (
-	// maxClaims bounds the codes that are remembered; the oldest are forgotten first.
-	maxClaims = maxMachines
-	// claimRest is for how long after its end a code is remembered. If one node with a
-	// fast clock had it forgotten at its end, the others would let it be used again.
-	claimRest = 24 * time.Hour
-)
-
 // UsedClaim is a claim code that was used lately, or nil.
 func (s *State) UsedClaim(id string) *UsedClaim { return s.claims[id] }
 
@@ -107,7 +99,7 @@ func (s *State) useClaim(b ReportMachine, m *Machine, c Command) {
 	var oldest *UsedClaim
 	for id, u := range s.claims {
 		switch {
-		case c.At.After(u.ExpiresAt.Add(claimRest)):
+		case c.At.After(u.ExpiresAt.Add(claimRetention)):
 			delete(s.claims, id)
 		case oldest == nil || u.ExpiresAt.Before(oldest.ExpiresAt) || u.ExpiresAt.Equal(oldest.ExpiresAt) && id < oldest.ID:
 			oldest = u

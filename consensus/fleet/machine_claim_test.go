@@ -95,7 +95,7 @@ func TestAClaimIsOfUseOnceAndForAWhile(t *testing.T) {
 	nobody := r.claimed("boot-3", "c3", "")
 	r.refused(Invalid, nobody)
 	r.must(r.claimed("boot-4", "c4", "next"))
-	r.at = r.at.Add(claimRest)
+	r.at = r.at.Add(claimRetention)
 	r.must(r.claimed("boot-4", "c5", "next"))
 	if r.s.UsedClaim("c1") != nil || r.s.UsedClaim("c4") == nil {
 		t.Errorf("claims kept: %+v", r.s.claims)

@@ -8,10 +8,6 @@ import (
 // A machine whose agent dies before it can say a word starts it again, and again.
 // After a few times it is held: it waits, visibly, until a person has looked.
 
-// maxNetboots is how often a machine is told to start the agent without a word
-// from it.
-const maxNetboots = 5
-
 // Held says why a machine is kept from netbooting, and since when.
 type Held struct {
 	Reason string    `json:"reason"`

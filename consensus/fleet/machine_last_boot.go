@@ -42,11 +42,11 @@ func (b TakeBoot) apply(s *State, c Command) (any, error) {
 	case b.another(old.IDs):
 		return nil, s.refuseAnother(old, b, c)
 	case n.Lapsed(c.At):
-		return nil, refuse(Precondition, "machine %s was to boot profile %s within %s", old.Name, n.Profile, minutes(NextBootLife))
+		return nil, refuse(Precondition, "machine %s was to boot profile %s within %s", old.Name, n.Profile, minutes(n.life()))
 	case n.Erases && (n.Approval == nil || n.Approval.PlanHash != n.PlanHash || n.Approval.Lapsed(c.At)):
 		return nil, refuse(Precondition, "what profile %s would erase on machine %s is not approved", n.Profile, old.Name)
 	case !n.Ready(c.At):
-		return nil, refuse(Precondition, "machine %s has not shown within the last %s that its disks are those that were approved", old.Name, minutes(lookLife))
+		return nil, refuse(Precondition, "machine %s has not shown within the last %s that its disks are those that were approved", old.Name, minutes(diskCheckLife))
 	}
 	if n.Erases { // whatever was missed since: what dies is what was approved, on the machine that was
 		plan, err := s.ProfilePlan(old, p, n.Disk)

@@ -8,20 +8,6 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// NextBootLife is how long a machine that is asked to boot a profile may take until it
-// netboots: nobody shall find a machine in an installer that was powered on a week
-// after the click.
-const NextBootLife = time.Hour
-
-// answerLife is how long after its boot a machine is given its answer files. Installers
-// fetch them within minutes; what stands in them may be secret.
-const answerLife = 6 * time.Hour
-
-// lookLife is how long it counts that a machine's agent has found what was approved to be
-// erased: as long as a large server needs to start anew (its memory is counted for a quarter
-// of an hour), or it would go round between the agent and its firmware.
-const lookLife = 20 * time.Minute
-
 // NextBoot is a wish that a machine boots a profile once, at its next netboot.
 type NextBoot struct {
 	ID      string    `json:"id"`
@@ -84,14 +70,22 @@ type (
 // Lapsed reports whether its time is over. One from times to come was asked for by way
 // of a node whose clock was wrong.
 func (n *NextBoot) Lapsed(at time.Time) bool {
-	return !at.Before(n.Expires) || at.Before(n.At.Add(-clocksApart))
+	return !at.Before(n.Expires) || at.Before(n.At.Add(-maxClockSkew))
+}
+
+// life is how long the machine has to netboot. An approved request lasts as long as its approval.
+func (n *NextBoot) life() time.Duration {
+	if n.Approval != nil {
+		return n.Approval.life()
+	}
+	return NextBootLife
 }
 
 // Ready reports whether the machine may be given the profile: it erases nothing, or
 // what it erases was approved, and looked at again after that and lately. At no time,
 // any look will do.
 func (n *NextBoot) Ready(at time.Time) bool {
-	fresh := at.IsZero() || at.Sub(n.CheckedAt) < lookLife && !at.Before(n.CheckedAt.Add(-clocksApart))
+	fresh := at.IsZero() || at.Sub(n.CheckedAt) < diskCheckLife && !at.Before(n.CheckedAt.Add(-maxClockSkew))
 	return !n.Erases || n.Approval != nil && !n.CheckedAt.IsZero() && fresh
 }
 
@@ -235,7 +229,7 @@ func (s *State) approveBoot(m *Machine, n *NextBoot, p *Profile, b AskBoot, c Co
 	}
 	n.Plan, n.PlanHash, n.FirstWord, n.Approval = t.Plan, t.PlanHash, t.FirstWord, t.Approval
 	if n.Approval != nil {
-		n.Expires = n.Approval.Ends()
+		n.Expires = n.Approval.ExpiresAt
 	}
 	return nil
 }
@@ -274,7 +268,7 @@ func (b LapseBoot) apply(s *State, c Command) (any, error) {
 		return nil, refuse(NotFound, "there is no machine %s", b.MachineID)
 	}
 	if n := m.NextBoot; n != nil && n.ID == b.ID && n.Lapsed(c.At) {
-		m = s.dropBoot(m, c, "", fmt.Sprintf("it did not netboot within %s, so it does not boot into profile %s", minutes(NextBootLife), n.Profile))
+		m = s.dropBoot(m, c, "", fmt.Sprintf("it did not netboot within %s, so it does not boot into profile %s", minutes(n.life()), n.Profile))
 	}
 	return m, nil
 }

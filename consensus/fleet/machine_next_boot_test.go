@@ -235,7 +235,7 @@ func TestAWishToEraseEnds(t *testing.T) {
 func TestWhatErasesIsGivenSoonAfterTheLook(t *testing.T) {
 	r := reported(t)
 	r.must(r.askErase("ann"), report("boot-2", withDebian(sda())))
-	r.at = r.at.Add(lookLife - 3*time.Second)
+	r.at = r.at.Add(diskCheckLife - 3*time.Second)
 	r.bootsAt(BootOnce)
 	r.at = r.at.Add(4 * time.Second)
 	r.bootsAt(BootAgent)
@@ -243,7 +243,7 @@ func TestWhatErasesIsGivenSoonAfterTheLook(t *testing.T) {
 	r.must(report("boot-3", withDebian(sda())))
 	r.bootsAt(BootOnce)
 	n := r.machine("m1").NextBoot
-	if n.Ready(n.CheckedAt.Add(-clocksApart - time.Second)) {
+	if n.Ready(n.CheckedAt.Add(-maxClockSkew - time.Second)) {
 		t.Error("a look of times to come counts")
 	}
 	r.must(TakeBoot{MAC: mac1, ID: "b1"})

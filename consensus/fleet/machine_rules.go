@@ -10,10 +10,6 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// maxMachines bounds what an unknown client on the wire can make a node keep: a report
-// needs no leave from anybody. It is many times what a region has.
-const maxMachines = 20_000
-
 // apply finds which machine reports, or makes a new one. Ids that clash raise a
 // question and overwrite nothing.
 func (b ReportMachine) apply(s *State, c Command) (any, error) {
@@ -186,7 +182,7 @@ func (s *State) keepAddress(m *Machine, mac, ip string, at time.Time) map[string
 		// has not heard of that yet may give it to it still.
 		return m.Addresses
 	}
-	if since, left := m.Left[ip]; left && at.Before(since.Add(leaseRest)) {
+	if since, left := m.Left[ip]; left && at.Before(since.Add(leaseGrace)) {
 		return m.Addresses // it was taken back, and the agent has not heard of that yet
 	}
 	out := maps.Clone(m.Addresses)

@@ -83,14 +83,8 @@ type Session struct {
 	ExpiresAt time.Time `json:"expires_at"`
 }
 
-const (
-	// SessionIdle is how long a session lasts that nobody uses.
-	SessionIdle = 30 * time.Minute
-	// SessionLife is how long one lasts at most.
-	SessionLife = 12 * time.Hour
-	// TouchEvery is how often the use of a session is worth an entry of the log.
-	TouchEvery = 5 * time.Minute
-)
+// TouchEvery is how often the use of a session is recorded in the log.
+const TouchEvery = 5 * time.Minute
 
 // Open reports whether the session is good at that time.
 func (v *Session) Open(at time.Time) bool {

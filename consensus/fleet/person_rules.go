@@ -3,28 +3,6 @@ package fleet
 import (
 	"fmt"
 	"strings"
-	"time"
-)
-
-// How many there may be at once. A state that anybody could let grow would be a
-// way to stop every node.
-const (
-	maxUsers        = 1000
-	maxSessions     = 1000
-	maxUserSessions = 100
-	maxAPITokens    = 1000
-	maxCodes        = 100
-)
-
-const (
-	// maxTokenLife is how long an API token is good at most.
-	maxTokenLife = 366 * 24 * time.Hour
-	// maxCodeLife is how long a code is good at most.
-	maxCodeLife = 24 * time.Hour
-	// touchPause is how soon after the last a touch changes nothing.
-	touchPause = time.Minute
-	// failuresPause is how long no more is told of failed sign-ins with a name.
-	failuresPause = time.Minute
 )
 
 // LocalName is how who holds a node's data directory is called; no user is.

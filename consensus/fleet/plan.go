@@ -9,10 +9,6 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// SeedBytes is kept free at the end of the disk for the seed partition and the
-// backup partition table.
-const SeedBytes = 8 << 20
-
 // MakePlan works out what an install of the image would destroy and write, by the
 // rules that the cluster goes by.
 func (s *State) MakePlan(m *Machine, spec Spec, img *Image) (wire.Plan, error) {

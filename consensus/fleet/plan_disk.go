@@ -191,10 +191,6 @@ func removable(d wire.Disk) bool { return d.Removable || d.Transport == "usb" }
 // blank or small here may be another machine's.
 func networked(d wire.Disk) bool { return d.Transport == "fc" || d.Transport == "iscsi" }
 
-// spanning are signatures of storage that spans disks or belongs to a cluster, beside
-// the RAID of controllers and boards, whose signatures end in "-raid".
-var spanning = []string{"vmfs", "gpfs", "zfs", "ceph", "lvm2", "md", "bcache", "luks", "vsan", "storage-spaces", "ldm", "bcachefs"}
-
 // spans names what makes the disk a part of something larger, or "". LVM, md and ZFS are
 // ordinary data where the agent has seen that they end on this disk.
 func spans(d wire.Disk) string {

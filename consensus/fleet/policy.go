@@ -1,8 +1,10 @@
 package fleet
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -21,34 +23,44 @@ type Policy struct {
 	ApprovalCap    int           `json:"approval_cap"`
 	ApprovalWindow time.Duration `json:"approval_window"`
 	SecondApprover string        `json:"second_approver"`
+	// ApprovalLife is how long an unused approval stays valid, so that a machine powered on a week
+	// later is not erased. It is stored as 0 until someone sets it.
+	ApprovalLife time.Duration `json:"approval_life,omitempty"`
 
 	By        string    `json:"by,omitempty"` // who changed it last
 	ChangedAt time.Time `json:"changed_at,omitzero"`
 }
-
-// defaultPolicy holds until somebody has decided otherwise.
-var defaultPolicy = Policy{ApprovalCap: 10, ApprovalWindow: 10 * time.Minute, SecondApprover: SecondOverCap}
-
-// Bounds of a policy. The cap bounds what the state remembers of approvals, too.
-const (
-	maxCap    = 1000
-	maxWindow = 24 * time.Hour
-)
 
 // PutPolicy changes the policy. The result is a *Policy.
 type PutPolicy struct {
 	ApprovalCap    int
 	ApprovalWindow time.Duration
 	SecondApprover string
+	ApprovalLife   time.Duration `json:",omitempty"` // 0 keeps the current value; see CheckApprovalLife
 	By             string
 }
 
 // Policy is what holds now.
 func (s *State) Policy() Policy {
-	if s.policy == nil {
-		return defaultPolicy
+	p := *cmp.Or(s.policy, &defaultPolicy)
+	p.ApprovalLife = cmp.Or(p.ApprovalLife, defaultApprovalLife)
+	return p
+}
+
+// CheckApprovalLife reports why the policy cannot be given this approval life. Call it before
+// proposing PutPolicy: below level 2 the rule has to ignore the field, as older nodes do.
+func (s *State) CheckApprovalLife(life time.Duration) error {
+	switch {
+	case life == 0 || life == s.Policy().ApprovalLife:
+		return nil
+	case life < minApprovalLife || life > maxApprovalLife:
+		return invalid("approval_life", "an approval must last between 5 minutes and 24 hours")
+	case s.level >= 2:
+		return nil
+	case len(s.Behind(2)) == 0:
+		return refuse(Conflict, "the cluster is still finishing its upgrade; try again in a moment")
 	}
-	return *s.policy
+	return refuse(Conflict, "to change how long approvals last, first upgrade these nodes: %s", strings.Join(s.Behind(2), ", "))
 }
 
 func (b PutPolicy) apply(s *State, c Command) (any, error) {
@@ -61,12 +73,25 @@ func (b PutPolicy) apply(s *State, c Command) (any, error) {
 	case !slices.Contains([]string{SecondOverCap, SecondAlways, SecondNever}, b.SecondApprover):
 		return nil, invalid("second_approver", "a second person is asked %q: say cap, always or never", b.SecondApprover)
 	}
-	p := &Policy{ApprovalCap: b.ApprovalCap, ApprovalWindow: b.ApprovalWindow, SecondApprover: b.SecondApprover, By: b.By, ChangedAt: c.At}
-	s.policy = p
-	s.events = append(s.events, Event{Type: EventPolicy, Policy: p})
-	s.note(c, AuditRecord{By: b.By, What: fmt.Sprintf("%s changed the policy: %d approvals in %s before a second person is asked, which is done: %s",
-		who(b.By), p.ApprovalCap, p.ApprovalWindow, p.SecondApprover)})
-	return p, nil
+	life := cmp.Or(s.policy, &defaultPolicy).ApprovalLife
+	if s.level >= 2 && b.ApprovalLife != 0 {
+		if err := s.CheckApprovalLife(b.ApprovalLife); err != nil {
+			return nil, err
+		}
+		life = b.ApprovalLife
+	}
+	s.policy = &Policy{ApprovalCap: b.ApprovalCap, ApprovalWindow: b.ApprovalWindow, SecondApprover: b.SecondApprover,
+		ApprovalLife: life, By: b.By, ChangedAt: c.At}
+	p := s.Policy()
+	s.events = append(s.events, Event{Type: EventPolicy, Policy: &p})
+	what := fmt.Sprintf("%s changed the policy: %d approvals in %s before a second person is asked, which is done: %s",
+		who(b.By), p.ApprovalCap, p.ApprovalWindow, p.SecondApprover)
+	if s.level >= 2 {
+		what = fmt.Sprintf("%s changed the policy: cap of %d in %s; second approver: %s; approvals last %s",
+			who(b.By), p.ApprovalCap, minutes(p.ApprovalWindow), p.SecondApprover, minutes(p.ApprovalLife))
+	}
+	s.note(c, AuditRecord{By: b.By, What: what})
+	return &p, nil
 }
 
 // needsSecond says whether the next approval takes two people.

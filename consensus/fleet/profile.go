@@ -74,15 +74,6 @@ type AnswerFile struct {
 	Text string `json:"text"`
 }
 
-// Limits of a profile: it is in the log and in the memory of every node.
-const (
-	maxProfiles     = 200
-	maxProfileFiles = 16
-	maxAnswers      = 16
-	maxTemplate     = 64 << 10
-	maxArgs         = 1024
-)
-
 // builtin is the profile of every node with that name, or nil. Nodes of all versions
 // have to agree on name, kind and whether it erases: rules go by them.
 func builtin(name string) *Profile {

@@ -10,19 +10,8 @@ import (
 // trusts, and stop at everything else with a message that only the machine's screen shows. So
 // it is refused before.
 
-// trusted are the authorities whose signatures such machines take: Debian's is in shim, and
-// Microsoft's are in nearly all firmware. Whom else a machine trusts its agent has found out.
-var trusted = []string{
-	"Debian Secure Boot CA",
-	"Microsoft Corporation UEFI CA 2011", "Microsoft UEFI CA 2023",
-	"Microsoft Windows Production PCA 2011", "Windows UEFI CA 2023",
-}
-
 // loaderPrefix and a processor (GOARCH) name the profile that holds its loaders.
 const loaderPrefix = "loader-"
-
-// maxLoader is the size of the largest: a loader is in memory before anything else is.
-const maxLoader = 16 << 20
 
 // Loader is what people have brought for machines with Secure Boot to be started by, an
 // iPXE that is signed and its shim, or nil: then it is Debian's shim and GRUB.

@@ -107,9 +107,6 @@ type LogLine struct {
 	Text string    `json:"text"`
 }
 
-// maxLogLines bounds the milestones a task keeps; the oldest go first.
-const maxLogLines = 100
-
 // Open reports whether the task still wants something of its machine.
 func (t *Task) Open() bool {
 	switch t.Status {

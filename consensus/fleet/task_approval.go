@@ -13,10 +13,6 @@ import (
 // one plan and ends after an hour, a protected machine takes none, beyond a cap
 // it takes two people, and what differs from what was seen goes back to a person.
 
-// ApprovalLife is how long an approval is good: nobody shall find a disk erased
-// by a machine that was powered on a week after the click.
-const ApprovalLife = time.Hour
-
 type (
 	// ProtectMachine sets or clears the protection of a machine: while it is
 	// protected nothing is approved for it. The result is a *Machine.
@@ -68,7 +64,7 @@ func (s *State) approveAs(what string, t *Task, d Decision, c Command) error {
 		}
 	}
 	word := Approval{Approved: true, By: d.By, Notes: d.Notes, PlanHash: d.PlanHash, At: c.At, From: c.From, ByID: c.ActorID}
-	word.ExpiresAt = c.At.Add(ApprovalLife)
+	word.ExpiresAt = c.At.Add(s.Policy().ApprovalLife)
 	if m := s.machines[t.MachineID]; m != nil && m.Protected {
 		return refuse(Conflict, "machine %s is protected, so nothing is approved for it; an admin can take the protection off: lpmos machine unprotect %s", m.Name, m.Name)
 	}
@@ -167,23 +163,15 @@ func (s *State) unprotected(mac string) error {
 	return nil
 }
 
-// clocksApart is how far the clocks of two nodes may be from each other.
-const clocksApart = 2 * time.Minute
-
 // Lapsed reports whether the approval has ended. One from a log that knows no end
 // ends like any other; so does one that was given in times to come, by way of a
 // node whose clock was wrong: it would stand for longer than its hour.
 func (a *Approval) Lapsed(at time.Time) bool {
-	return !at.Before(a.Ends()) || at.Before(a.At.Add(-clocksApart))
+	return !at.Before(a.ExpiresAt) || at.Before(a.At.Add(-maxClockSkew))
 }
 
-// Ends is when the approval ends of which no use was made.
-func (a *Approval) Ends() time.Time {
-	if a.ExpiresAt.IsZero() {
-		return a.At.Add(ApprovalLife)
-	}
-	return a.ExpiresAt
-}
+// life is how long the approval was given for.
+func (a *Approval) life() time.Duration { return a.ExpiresAt.Sub(a.At) }
 
 // Lapsed reports whether the task is approved by a word that has ended.
 func (t *Task) Lapsed(at time.Time) bool {
@@ -205,7 +193,7 @@ func (s *State) LapsedTasks(at time.Time) (ids []string) {
 func (s *State) lapse(t *Task, c Command) {
 	said := t.Approval
 	t.Status, t.Approval = wire.StatusPendingApproval, nil
-	t.log(c.At, "the approval by "+said.people()+" has ended, "+minutes(ApprovalLife)+" after it was given; approve it again")
+	t.log(c.At, "the approval by "+said.people()+" has ended, "+minutes(said.life())+" after it was given; approve it again")
 	s.putTask(t, EventStatus)
 	s.noteTask(c, t, "", "the approval by "+said.people()+" ended without an install")
 }
@@ -275,9 +263,6 @@ func Confirm(p *wire.Plan) string {
 	}
 	return p.Erase.String()
 }
-
-// confirmChars is how much of a serial is typed.
-const confirmChars = 4
 
 // CheckConfirm refuses an approval of the plan without the serial that it asks for.
 func CheckConfirm(p *wire.Plan, typed string) error {

@@ -80,7 +80,7 @@ func TestATaskThatNeedsReviewCanBeLeft(t *testing.T) {
 func TestAnApprovalEndsAfterAnHour(t *testing.T) {
 	late := func(t *testing.T) *rig {
 		r := at(t, wire.StatusApproved)
-		r.at = r.task("t1").Approval.At.Add(ApprovalLife - time.Second) // the next command comes a second later
+		r.at = r.task("t1").Approval.At.Add(defaultApprovalLife - time.Second) // the next command comes a second later
 		return r
 	}
 	pending := func(t *testing.T, r *rig) {
@@ -124,7 +124,7 @@ func TestAnApprovalEndsAfterAnHour(t *testing.T) {
 	t.Run("when it is given again", func(t *testing.T) {
 		r := late(t)
 		r.must(r.approve("t1"))
-		r.at = r.at.Add(ApprovalLife - 10*time.Second)
+		r.at = r.at.Add(defaultApprovalLife - 10*time.Second)
 		r.must(r.start("t1"))
 	})
 	t.Run("what is under way goes on", func(t *testing.T) {
@@ -258,7 +258,7 @@ func TestSecondApproverAlwaysAndNever(t *testing.T) {
 	r.must(PutPolicy{ApprovalCap: 1000, ApprovalWindow: time.Minute, SecondApprover: SecondAlways, By: "ann"})
 	r.must(r.approveAs("t020", "ann"))
 	r.refused(Conflict, r.approveAs("t020", "ann"))
-	r.at = r.at.Add(ApprovalLife)
+	r.at = r.at.Add(defaultApprovalLife)
 	r.must(r.approveAs("t020", "bob")) // ann's word has ended: bob's is the first now
 	if w := r.task("t020").FirstWord; w == nil || w.By != "bob" {
 		t.Fatalf("the first word is %+v", w)

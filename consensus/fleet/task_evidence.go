@@ -35,15 +35,8 @@ type Evidence struct {
 	CameUp    *CameUp         `json:"came_up,omitempty"`
 }
 
-const (
-	// maxEvidence is how many installs of a machine are told.
-	maxEvidence = 20
-	// maxKeptEvidence is how many are kept in all of those whose tasks are gone.
-	maxKeptEvidence = 10_000
-	// evidenceTasks is how many tasks of a machine are looked at: people cancel some
-	// before anything is erased.
-	evidenceTasks = 200
-)
+// evidenceTasks is how many of a machine's tasks are searched; some never erased anything.
+const evidenceTasks = 200
 
 // evidenceOf is what a task has done to its disk; nil if it never might.
 func evidenceOf(t *Task) *Evidence {

@@ -48,8 +48,9 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 		return nil, &Error{Code: Precondition, Message: "the plan of task " + t.ID + " is not the one that was approved"}
 	}
 	if t.Lapsed(c.At) {
+		life := t.Approval.life()
 		s.lapse(t, c)
-		return nil, refuse(Precondition, "the approval of task %s has ended, %s after it was given; approve it again", t.ID, minutes(ApprovalLife))
+		return nil, refuse(Precondition, "the approval of task %s has ended, %s after it was given; approve it again", t.ID, minutes(life))
 	}
 	t.Status = wire.StatusInstalling
 	t.InstallBootID = m.BootID

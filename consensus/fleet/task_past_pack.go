@@ -10,11 +10,6 @@ import (
 	"strings"
 )
 
-// packSize is how many past tasks of a machine are packed together. They are much
-// alike: eight together are a third of what they are one by one, and more would
-// gain little and make it slow to take one out.
-const packSize = 8
-
 // pack holds some past tasks of one machine, in the order of their ids. Like every
 // value of the state it is never changed.
 type pack struct {

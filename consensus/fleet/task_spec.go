@@ -75,14 +75,14 @@ func (s *State) checkSpec(sp Spec) error {
 		return invalid("network_config.hostname", "hostname %q: use letters, digits and dashes, 63 at most", h)
 	}
 	for i, k := range sp.NetworkConfig.SSHKeys {
-		if strings.ContainsAny(k, "\r\n\x00") || len(k) > 8192 || len(strings.Fields(k)) < 2 {
+		if strings.ContainsAny(k, "\r\n\x00") || len(k) > maxSSHKey || len(strings.Fields(k)) < 2 {
 			return invalid(fmt.Sprintf("network_config.ssh_keys[%d]", i), "this is no line of an authorized_keys file")
 		}
 	}
-	if len(sp.UserData) > 64<<10 {
+	if len(sp.UserData) > maxFirstBootFile {
 		return invalid("user_data", "user data of %d bytes; 65536 at most", len(sp.UserData))
 	}
-	if len(sp.NetworkConfig.Config) > 64<<10 {
+	if len(sp.NetworkConfig.Config) > maxFirstBootFile {
 		return invalid("network_config.config", "network config of %d bytes; 65536 at most", len(sp.NetworkConfig.Config))
 	}
 	return nil

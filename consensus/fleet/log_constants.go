@@ -1,0 +1,99 @@
+package fleet
+
+import "time"
+
+// Everything in this file is part of the log's meaning. Rules read these values, so a build with
+// other values would compute a different state from the same log. To change one, add a Level and
+// keep the old value for lower levels, or make it a field of Policy. The same goes for the
+// grammars inside the rules: names, placeholder ids, disk rules and templates.
+
+// Approvals.
+const (
+	defaultApprovalLife = time.Hour
+	minApprovalLife     = 5 * time.Minute
+	maxApprovalLife     = 24 * time.Hour
+	maxCap              = 1000 // also bounds how many approval times the state remembers
+	maxWindow           = 24 * time.Hour
+	maxClockSkew        = 2 * time.Minute // between nodes
+	confirmChars        = 4               // of a disk's serial number, typed to confirm
+)
+
+// defaultPolicy applies until an admin changes it.
+var defaultPolicy = Policy{ApprovalCap: 10, ApprovalWindow: 10 * time.Minute, SecondApprover: SecondOverCap}
+
+// Machines and tasks.
+const (
+	maxMachines       = 20_000 // any client on the network can report, so there has to be a limit
+	maxNetboots       = 5      // boots into the agent without a report before a machine is held
+	maxFormerSessions = 4
+	maxClaims         = maxMachines
+	// claimRetention is how long a used claim code is remembered after it expires. Otherwise one
+	// node with a fast clock could drop it while the others still accept it.
+	claimRetention   = 24 * time.Hour
+	SeedBytes        = 8 << 20 // kept free at the end of a disk for the seed partition and backup GPT
+	maxFirstBootFile = 64 << 10
+	maxSSHKey        = 8192
+)
+
+// spanning lists signatures of storage that spans disks or belongs to a cluster, in addition to
+// controller and firmware RAID, whose signatures end in "-raid".
+var spanning = []string{"vmfs", "gpfs", "zfs", "ceph", "lvm2", "md", "bcache", "luks", "vsan", "storage-spaces", "ldm", "bcachefs"}
+
+// Profiles and one-time boots. Profiles live in the log and in every node's memory.
+const (
+	NextBootLife = time.Hour     // a machine powered on a week later must not end up in an installer
+	answerLife   = 6 * time.Hour // installers fetch answer files within minutes, and they may hold secrets
+	// diskCheckLife is how long the agent's check of the approved disk stays valid. A large server
+	// needs 15 minutes to restart and would otherwise loop between agent and firmware.
+	diskCheckLife   = 20 * time.Minute
+	maxProfiles     = 200
+	maxProfileFiles = 16
+	maxAnswers      = 16
+	maxTemplate     = 64 << 10
+	maxArgs         = 1024
+	maxLoader       = 16 << 20
+)
+
+// trusted lists the authorities that machines with Secure Boot accept: Debian's is in shim and
+// Microsoft's are in nearly all firmware. A machine's agent reports any others.
+var trusted = []string{
+	"Debian Secure Boot CA",
+	"Microsoft Corporation UEFI CA 2011", "Microsoft UEFI CA 2023",
+	"Microsoft Windows Production PCA 2011", "Windows UEFI CA 2023",
+}
+
+// Address pools.
+const (
+	poolBlocks  = 16                       // per range, if it is large enough
+	cutOffGrace = 24 * time.Hour           // how long a node that is cut off keeps leasing addresses
+	leaseGrace  = 2 * time.Hour            // until its last lease has expired
+	blockGrace  = cutOffGrace + leaseGrace // until another node may take a freed block
+)
+
+// Users and credentials. A state that could grow without limit could stop every node.
+const (
+	maxUsers           = 1000
+	maxSessions        = 1000
+	maxUserSessions    = 100
+	SessionIdle        = 30 * time.Minute
+	SessionLife        = 12 * time.Hour
+	touchPause         = time.Minute // between recorded uses of a session
+	failuresPause      = time.Minute // between audit records of failed sign-ins with one name
+	maxAPITokens       = 1000
+	maxTokenLife       = 366 * 24 * time.Hour
+	maxCodes           = 100
+	maxCodeLife        = 24 * time.Hour
+	maxJoinTokens      = 1000
+	joinTokenRetention = 24 * time.Hour // after use or expiry, so that a refusal can say why
+)
+
+// History. The oldest records are dropped first.
+const (
+	maxDone         = 16_384 // commands whose outcome is remembered
+	maxAudit        = 10_000
+	maxSentence     = 1000   // bytes of stored text that may quote a person or machine
+	maxLogLines     = 100    // per task
+	maxEvidence     = 20     // installs per machine
+	maxKeptEvidence = 10_000 // installs whose tasks are gone
+	packSize        = 8      // past tasks compressed together, to a third of their separate size
+)
