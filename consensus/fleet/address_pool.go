@@ -44,20 +44,6 @@ func (b PoolBlock) Free(at time.Time) bool {
 	return !b.FreedAt.IsZero() && !at.Before(b.FreedAt.Add(blockGrace))
 }
 
-// Lender is the id of the node that may lend the address, or "".
-func (p *Pool) Lender(addr netip.Addr) string {
-	addr = addr.Unmap()
-	if !addr.Is4() {
-		return ""
-	}
-	for _, b := range p.Blocks {
-		if sp := b.span(); b.FreedAt.IsZero() && sp.first <= number(addr) && number(addr) <= sp.last {
-			return b.Owner
-		}
-	}
-	return ""
-}
-
 // span is a run of IPv4 addresses as numbers, both ends in it.
 type span struct{ first, last uint32 }
 

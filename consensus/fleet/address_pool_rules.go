@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -117,7 +118,7 @@ func (p *Pool) gaps(r span) []span {
 	for _, b := range p.Blocks {
 		covered = append(covered, b.span())
 	}
-	slices.SortFunc(covered, func(a, b span) int { return compare(a.first, b.first) })
+	slices.SortFunc(covered, func(a, b span) int { return cmp.Compare(a.first, b.first) })
 	var out []span
 	next := uint64(r.first) // may come to lie behind the last address there is
 	for _, c := range covered {
@@ -130,15 +131,6 @@ func (p *Pool) gaps(r span) []span {
 		out = append(out, span{uint32(next), r.last})
 	}
 	return out
-}
-
-func compare(a, b uint32) int {
-	if a < b {
-		return -1
-	} else if a > b {
-		return 1
-	}
-	return 0
 }
 
 func (sp span) size() uint64 { return uint64(sp.last) - uint64(sp.first) + 1 }
@@ -191,12 +183,7 @@ func (p *Pool) share(claimer string) {
 }
 
 // holder is who has the block, or is about to have it.
-func (b PoolBlock) holder() string {
-	if b.Wanted != "" {
-		return b.Wanted
-	}
-	return b.Owner
-}
+func (b PoolBlock) holder() string { return cmp.Or(b.Wanted, b.Owner) }
 
 // pool gives a copy of a known pool, with all places in it.
 func (s *State) pool(network string, places []int) (*Pool, error) {

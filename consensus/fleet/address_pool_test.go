@@ -258,3 +258,17 @@ func checkPool(t interface{ Fatalf(string, ...any) }, s *State, p *Pool) {
 		}
 	}
 }
+
+// Lender is the id of the node that may lend the address, or "".
+func (p *Pool) Lender(addr netip.Addr) string {
+	addr = addr.Unmap()
+	if !addr.Is4() {
+		return ""
+	}
+	for _, b := range p.Blocks {
+		if sp := b.span(); b.FreedAt.IsZero() && sp.first <= number(addr) && number(addr) <= sp.last {
+			return b.Owner
+		}
+	}
+	return ""
+}

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -161,9 +162,4 @@ func (r *AuditRecord) follows(last *AuditRecord) error {
 }
 
 // who begins a sentence about what a person did.
-func who(by string) string {
-	if by == "" {
-		return "somebody"
-	}
-	return by
-}
+func who(by string) string { return cmp.Or(by, "somebody") }

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -190,10 +191,7 @@ func (b NoteLeader) apply(s *State, c Command) (any, error) {
 	}
 	leader := Leader(b)
 	s.leader = leader
-	name := b.Name
-	if name == "" {
-		name = s.nodeName(b.NodeID)
-	}
+	name := cmp.Or(b.Name, s.nodeName(b.NodeID))
 	s.events = append(s.events, Event{Type: EventLeader, ID: b.NodeID, Name: b.Name, Leader: &leader})
 	s.note(c, AuditRecord{Node: b.NodeID, What: fmt.Sprintf("node %s leads since term %d", name, b.Term)})
 	return nil, nil

@@ -29,8 +29,7 @@ func (e *Error) Error() string { return e.Message }
 
 // ErrorCode is the code of a refusal, or "" for any other error.
 func ErrorCode(err error) Code {
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Code
 	}
 	return ""

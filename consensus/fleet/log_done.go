@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 )
@@ -63,8 +64,7 @@ func deedOf(index uint64, c Command, result any, err error) *doneCommand {
 	d := &doneCommand{ID: c.ID, Index: index}
 	if err != nil {
 		d.Error = &refusal{Message: cut(err.Error())}
-		var e *Error
-		if errors.As(err, &e) {
+		if e, ok := errors.AsType[*Error](err); ok {
 			d.Error.Code, d.Error.Field = e.Code, cut(e.Field)
 			for _, ch := range e.Changed {
 				d.Error.Changed = append(d.Error.Changed, cut(ch))
@@ -78,41 +78,33 @@ func deedOf(index uint64, c Command, result any, err error) *doneCommand {
 	}
 	switch v := result.(type) {
 	case *Task:
-		d.Kind, d.Name = "task", nameOf(v, func() string { return v.ID })
+		d.Kind, d.Name = "task", cmp.Or(v, &Task{}).ID
 	case *Machine:
-		d.Kind, d.Name = "machine", nameOf(v, func() string { return v.ID })
+		d.Kind, d.Name = "machine", cmp.Or(v, &Machine{}).ID
 	case *Profile:
-		d.Kind, d.Name = "profile", nameOf(v, func() string { return v.Name })
+		d.Kind, d.Name = "profile", cmp.Or(v, &Profile{}).Name
 	case *Image:
-		d.Kind, d.Name = "image", nameOf(v, func() string { return v.Name })
+		d.Kind, d.Name = "image", cmp.Or(v, &Image{}).Name
 	case *Node:
-		d.Kind, d.Name = "node", nameOf(v, func() string { return v.ID })
+		d.Kind, d.Name = "node", cmp.Or(v, &Node{}).ID
 	case *Cluster:
-		d.Kind, d.Name = "cluster", nameOf(v, func() string { return v.ID })
+		d.Kind, d.Name = "cluster", cmp.Or(v, &Cluster{}).ID
 	case *Token:
-		d.Kind, d.Name = "token", nameOf(v, func() string { return v.ID })
+		d.Kind, d.Name = "token", cmp.Or(v, &Token{}).ID
 	case *Policy:
 		d.Kind = "policy"
 	case *Pool:
-		d.Kind, d.Name = "pool", nameOf(v, func() string { return v.Network })
+		d.Kind, d.Name = "pool", cmp.Or(v, &Pool{}).Network
 	case *User:
-		d.Kind, d.Name = "user", nameOf(v, func() string { return v.ID })
+		d.Kind, d.Name = "user", cmp.Or(v, &User{}).ID
 	case *Session:
-		d.Kind, d.Name = "session", nameOf(v, func() string { return v.ID })
+		d.Kind, d.Name = "session", cmp.Or(v, &Session{}).ID
 	case *APIToken:
-		d.Kind, d.Name = "API token", nameOf(v, func() string { return v.ID })
+		d.Kind, d.Name = "API token", cmp.Or(v, &APIToken{}).ID
 	case *OneUseCode:
-		d.Kind, d.Name = "code", nameOf(v, func() string { return v.ID })
+		d.Kind, d.Name = "code", cmp.Or(v, &OneUseCode{}).ID
 	}
 	return d
-}
-
-// nameOf is the name of a result, "" for none.
-func nameOf[T any](v *T, name func() string) string {
-	if v == nil {
-		return ""
-	}
-	return name()
 }
 
 // Outcome is what was answered to the command of that id, if it was done lately.

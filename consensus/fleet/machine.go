@@ -165,12 +165,7 @@ func without(sessions []string, session string) []string {
 // clash says why two sets of ids that share one cannot be the same machine, or
 // "" when they can.
 func clash(known, seen IDs) string {
-	shared := false
-	for _, m := range seen.MACs {
-		if slices.Contains(known.MACs, m) {
-			shared = true
-		}
-	}
+	shared := slices.ContainsFunc(seen.MACs, func(mac string) bool { return slices.Contains(known.MACs, mac) })
 	switch {
 	case shared && known.UUID != "" && seen.UUID != "" && known.UUID != seen.UUID:
 		return "a machine with UUID " + seen.UUID + " reported with a MAC of this machine, whose UUID is " + known.UUID

@@ -232,9 +232,4 @@ func OriginOf(ctx context.Context) Origin {
 }
 
 // by is who did it: the one the door has let in, else who the command names.
-func (c Command) by(named string) string {
-	if c.Actor != "" {
-		return c.Actor
-	}
-	return named
-}
+func (c Command) by(named string) string { return cmp.Or(c.Actor, named) }

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -49,7 +50,7 @@ func MakePlan(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
 		Erase:         planDisk(disk),
 		Image:         wire.PlanImage{Name: img.Name, Digest: img.Digest, SizeBytes: img.SizeBytes},
 		FirstBoot: wire.FirstBoot{
-			Hostname:      spec.NetworkConfig.Hostname,
+			Hostname:      cmp.Or(spec.NetworkConfig.Hostname, m.Name),
 			SSHKeys:       spec.NetworkConfig.SSHKeys,
 			NetworkConfig: spec.NetworkConfig.Config,
 			UserData:      spec.UserData,
@@ -57,9 +58,6 @@ func MakePlan(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
 		Untouched: []wire.PlanDisk{},
 		Notes:     choice.notes,
 		Warnings:  choice.warnings,
-	}
-	if p.FirstBoot.Hostname == "" {
-		p.FirstBoot.Hostname = m.Name
 	}
 	for _, d := range m.Inventory.Disks {
 		if d.ID() != disk.ID() { // other paths to the disk have its identity

@@ -64,7 +64,7 @@ func chooseDisk(disks []wire.Disk, want string, img *Image) (choice, error) {
 	}
 	c := choice{}
 	if rule == nil {
-		c.disk, c.warnings = fit[0], cautions(fit[0])
+		c.disk, c.warnings = fit[0], cautions(fit[0], spans(fit[0]))
 	} else {
 		slices.SortStableFunc(fit, rule.order)
 		c.disk = fit[0]
@@ -169,12 +169,12 @@ func reserved(d wire.Disk, rule *diskRule) string {
 }
 
 // cautions are what reserved would say of a disk that was named all the same.
-func cautions(d wire.Disk) (w []string) {
+func cautions(d wire.Disk, storage string) (w []string) {
 	if networked(d) {
 		w = append(w, "this disk is on a storage network, where other machines may use it")
 	}
-	if g := spans(d); g != "" {
-		w = append(w, "this disk holds "+g+", which may span other disks")
+	if storage != "" {
+		w = append(w, "this disk holds "+storage+", which may span other disks")
 	}
 	if removable(d) {
 		w = append(w, "this disk is removable")

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -40,16 +41,7 @@ func layOut(p *wire.Plan, want DiskLayout, img *Image) {
 
 // partition names a partition of an image: "partition 1 (ext4 cloudimg-rootfs)".
 func partition(p wire.Partition) string {
-	what := p.Filesystem
-	if what == "" {
-		what = p.Type
-	}
-	for _, label := range []string{p.FSLabel, p.Label} {
-		if label != "" {
-			what += " " + label
-			break
-		}
-	}
+	what := cmp.Or(p.Filesystem, p.Type) + " " + cmp.Or(p.FSLabel, p.Label)
 	return fmt.Sprintf("partition %d (%s)", p.Number, strings.TrimSpace(what))
 }
 

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -41,16 +42,13 @@ func planBefore(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
 		Image:         wire.PlanImage{Name: img.Name, Digest: img.Digest, SizeBytes: img.SizeBytes},
 		Layout:        wire.Layout{GrowRoot: !spec.DiskLayout.KeepRoot},
 		FirstBoot: wire.FirstBoot{
-			Hostname:      spec.NetworkConfig.Hostname,
+			Hostname:      cmp.Or(spec.NetworkConfig.Hostname, m.Name),
 			SSHKeys:       spec.NetworkConfig.SSHKeys,
 			NetworkConfig: spec.NetworkConfig.Config,
 			UserData:      spec.UserData,
 		},
 		Untouched: []wire.PlanDisk{},
 		Warnings:  warnings,
-	}
-	if p.FirstBoot.Hostname == "" {
-		p.FirstBoot.Hostname = m.Name
 	}
 	for _, d := range m.Inventory.Disks {
 		if d.ID() != disk.ID() {
@@ -107,16 +105,10 @@ func chooseDiskBefore(disks []wire.Disk, want string, img *Image) (wire.Disk, []
 		return wire.Disk{}, nil, refuse(Conflict, "%s", what)
 	}
 	if want != "" {
-		return fit[0], guardWarningsBefore(fit[0]), nil
+		return fit[0], cautions(fit[0], guardedByBefore(fit[0])), nil
 	}
 	slices.SortStableFunc(fit, func(a, b wire.Disk) int {
-		if a.SizeBytes != b.SizeBytes {
-			if a.SizeBytes < b.SizeBytes {
-				return -1
-			}
-			return 1
-		}
-		return strings.Compare(a.WWN+"/"+a.Serial, b.WWN+"/"+b.Serial)
+		return cmp.Or(cmp.Compare(a.SizeBytes, b.SizeBytes), strings.Compare(a.WWN+"/"+a.Serial, b.WWN+"/"+b.Serial))
 	})
 	var warnings []string
 	if len(fit) > 1 {
@@ -170,22 +162,6 @@ func guardedByBefore(d wire.Disk) string {
 	return ""
 }
 
-func guardWarningsBefore(d wire.Disk) []string {
-	var w []string
-	if networked(d) {
-		w = append(w, "this disk is on a storage network, where other machines may use it")
-	}
-	if g := guardedByBefore(d); g != "" {
-		w = append(w, "this disk holds "+g+", which may span other disks")
-	}
-	if d.Removable || d.Transport == "usb" {
-		w = append(w, "this disk is removable")
-	}
-	if d.Contents.Unreadable != "" {
-		w = append(w, "what lies on this disk could not be read: "+d.Contents.Unreadable)
-	}
-	return w
-}
 func matches(d wire.Disk, want string) bool {
 	return want != "" && (strings.EqualFold(d.Serial, want) || strings.EqualFold(d.WWN, want))
 }

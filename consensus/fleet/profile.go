@@ -204,32 +204,21 @@ func CheckFileName(name string) error {
 
 // checkKind wants what a profile of its kind is made of, and nothing else.
 func (p Profile) checkKind(level int) error {
-	other := func(field string, there bool) error {
-		if there {
-			return invalid(field, "profile %s: a profile of kind %s has no %s", p.Name, p.Kind, field)
-		}
-		return nil
+	extra := ""
+	switch {
+	case p.Kind != ProfileKernel && (p.Kernel != nil || len(p.Initrds) > 0 || p.Args != ""):
+		extra = "kernel"
+	case p.Kind != ProfileScript && p.Script != "":
+		extra = "script"
+	case p.Kind != ProfileScript && p.Kind != ProfileLoader && (level < 1 || p.Kind != ProfileKernel) && len(p.Files) > 0:
+		extra = "files"
+	case p.Kind != ProfileProgram && (p.BIOS != nil || p.UEFI != nil):
+		extra = "program"
+	case p.Kind == ProfileProgram && len(p.Answers) > 0:
+		extra = "answers"
 	}
-	var err error
-	first := func(e error) {
-		if err == nil {
-			err = e
-		}
-	}
-	if p.Kind != ProfileKernel {
-		first(other("kernel", p.Kernel != nil || len(p.Initrds) > 0 || p.Args != ""))
-	}
-	if p.Kind != ProfileScript {
-		first(other("script", p.Script != ""))
-		first(other("files", len(p.Files) > 0 && p.Kind != ProfileLoader && (level < 1 || p.Kind != ProfileKernel)))
-	}
-	if p.Kind != ProfileProgram {
-		first(other("program", p.BIOS != nil || p.UEFI != nil))
-	} else {
-		first(other("answers", len(p.Answers) > 0))
-	}
-	if err != nil {
-		return err
+	if extra != "" {
+		return invalid(extra, "profile %s: a profile of kind %s has no %s", p.Name, p.Kind, extra)
 	}
 	switch p.Kind {
 	case ProfileLoader:

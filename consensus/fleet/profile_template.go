@@ -3,6 +3,7 @@ package fleet
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -34,13 +35,7 @@ var variables = map[string]string{
 }
 
 // TemplateVariables are what a template may name, with what each is.
-func TemplateVariables() map[string]string {
-	out := map[string]string{}
-	for name, what := range variables {
-		out[name] = what
-	}
-	return out
-}
+func TemplateVariables() map[string]string { return maps.Clone(variables) }
 
 // expand puts values in. The error names the place in the text.
 func expand(text string, value func(name string) (string, error)) (string, error) {

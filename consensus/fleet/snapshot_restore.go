@@ -152,51 +152,37 @@ func decodeRecord(line []byte) (any, error) {
 	if !ok || !ok2 || !ok3 {
 		return nil, fmt.Errorf("%.40q is no record", line)
 	}
-	switch string(kind) {
-	case "cluster":
-		return decodeValue[Cluster](rest)
-	case "leader":
-		return decodeValue[Leader](rest)
-	case "token":
-		return decodeValue[Token](rest)
-	case "user":
-		return decodeValue[keptUser](rest)
-	case "session":
-		return decodeValue[keptSession](rest)
-	case "api_token":
-		return decodeValue[keptAPIToken](rest)
-	case "code":
-		return decodeValue[keptCode](rest)
-	case "node":
-		return decodeValue[Node](rest)
-	case "image":
-		return decodeValue[Image](rest)
-	case "profile":
-		return decodeValue[Profile](rest)
-	case "pool":
-		return decodeValue[Pool](rest)
-	case "machine":
-		return decodeValue[Machine](rest)
-	case "claim":
-		return decodeValue[UsedClaim](rest)
-	case "task":
-		return decodeValue[Task](rest)
-	case "past":
-		return decodePast(rest)
-	case "evidence":
-		return decodeValue[Evidence](rest)
-	case "audit":
-		v := new(AuditRecord)
-		if err := json.Unmarshal(rest, v); err != nil {
-			return nil, err
-		}
-		return v, v.whole()
-	case "guard":
-		return decodeValue[guardRecord](rest)
-	case "done":
-		return decodeValue[doneRecord](rest)
+	decode := recordKinds[string(kind)]
+	if decode == nil {
+		return nil, fmt.Errorf("%w (record %.40q)", ErrNewerSnapshot, kind)
 	}
-	return nil, fmt.Errorf("%w (record %.40q)", ErrNewerSnapshot, kind)
+	v, err := decode(rest)
+	if r, ok := v.(*AuditRecord); ok && err == nil {
+		err = r.whole()
+	}
+	return v, err
+}
+
+var recordKinds = map[string]func([]byte) (any, error){
+	"cluster":   decodeValue[Cluster],
+	"leader":    decodeValue[Leader],
+	"token":     decodeValue[Token],
+	"user":      decodeValue[keptUser],
+	"session":   decodeValue[keptSession],
+	"api_token": decodeValue[keptAPIToken],
+	"code":      decodeValue[keptCode],
+	"node":      decodeValue[Node],
+	"image":     decodeValue[Image],
+	"profile":   decodeValue[Profile],
+	"pool":      decodeValue[Pool],
+	"machine":   decodeValue[Machine],
+	"claim":     decodeValue[UsedClaim],
+	"task":      decodeValue[Task],
+	"past":      decodePast,
+	"evidence":  decodeValue[Evidence],
+	"guard":     decodeValue[guardRecord],
+	"done":      decodeValue[doneRecord],
+	"audit":     decodeValue[AuditRecord],
 }
 
 func decodeValue[T any](raw []byte) (any, error) {

@@ -140,18 +140,10 @@ func (a *Approval) people() string {
 func (s *State) noteApproval(c Command, t *Task, by string) {
 	by = c.by(by)
 	if t.Status == wire.StatusApproved {
-		s.noteTask(c, t, by, t.Approval.peopleOr(by)+" approved to "+erasing(t))
+		s.noteTask(c, t, by, who(t.Approval.people())+" approved to "+erasing(t))
 		return
 	}
 	s.noteTask(c, t, by, who(by)+" approved to "+erasing(t)+"; a second person has to approve it, too")
-}
-
-// peopleOr begins a sentence about what they did.
-func (a *Approval) peopleOr(by string) string {
-	if a.First == "" {
-		return who(by)
-	}
-	return a.people()
 }
 
 // unprotected refuses a task for a protected machine: it would take it off its disk

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -85,12 +86,7 @@ type packs struct {
 
 // all are the packs in a fixed order.
 func (p *packs) all() (out []*pack) {
-	machines := make([]string, 0, len(p.of))
-	for id := range p.of {
-		machines = append(machines, id)
-	}
-	slices.Sort(machines)
-	for _, id := range machines {
+	for _, id := range slices.Sorted(maps.Keys(p.of)) {
 		out = append(out, p.of[id]...)
 	}
 	return out

@@ -116,12 +116,7 @@ func (b DecideTask) apply(s *State, c Command) (any, error) {
 	return t, nil
 }
 
-func short(hash string) string {
-	if len(hash) > 12 {
-		return hash[:12]
-	}
-	return hash
-}
+func short(hash string) string { return hash[:min(len(hash), 12)] }
 
 func (b CancelTask) apply(s *State, c Command) (any, error) {
 	b.By = c.by(b.By)
