@@ -250,7 +250,7 @@ func (b TakePool) apply(s *State, c Command) (any, error) {
 	}
 	s.putPool(p)
 	for _, from := range slices.Sorted(maps.Keys(taken)) {
-		s.note(c, AuditRecord{Node: b.NodeID, What: fmt.Sprintf("node %s took %d of the %d blocks of %s, which node %s does not lend any more",
+		s.note(c, AuditRecord{Node: b.NodeID, What: s.say("node %s took over %d of the %d blocks of %s, which node %s no longer uses",
 			s.nodeName(b.NodeID), taken[from], len(p.Blocks), p.Network, s.nodeName(from))})
 	}
 	return p, nil

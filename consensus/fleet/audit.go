@@ -79,7 +79,7 @@ func (s *State) noteTask(c Command, t *Task, by, did string) {
 	if m != nil {
 		name = m.Name
 	}
-	r := AuditRecord{By: by, Machine: t.MachineID, Task: t.ID, What: "machine " + name + ", task " + t.ID + ": " + did}
+	r := AuditRecord{By: by, Machine: t.MachineID, Task: t.ID, What: s.say("%[3]s (machine %[1]s, task %[2]s)", name, t.ID, did)}
 	r.Result = string(t.Status)
 	if m != nil {
 		r.Serial = m.IDs.Serial
@@ -93,15 +93,15 @@ func (s *State) noteTask(c Command, t *Task, by, did string) {
 // noteMachine puts what a person did to a machine into the audit, unless the log
 // is of before.
 func (s *State) noteMachine(c Command, m *Machine, did string) {
-	s.note(c, AuditRecord{Machine: m.ID, Serial: m.IDs.Serial, What: "machine " + m.Name + ": " + who(c.Actor) + did})
+	s.note(c, AuditRecord{Machine: m.ID, Serial: m.IDs.Serial, What: s.say("%[2]s%[3]s (machine %[1]s)", m.Name, who(c.Actor), did)})
 }
 
 // answered says how a person has settled a question.
-func answered(yes bool) string {
+func (s *State) answered(yes bool) string {
 	if yes {
-		return " said that the machine that raised the question is this one"
+		return s.say(" confirmed that the conflicting report came from this machine")
 	}
-	return " said that the machine that raised the question is another"
+	return s.say(" said that the conflicting report came from another machine")
 }
 
 // sum is what the record's Hash has to be.

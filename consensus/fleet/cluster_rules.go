@@ -2,7 +2,6 @@ package fleet
 
 import (
 	"cmp"
-	"fmt"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -52,7 +51,7 @@ func (b RaiseEpoch) apply(s *State, c Command) (any, error) {
 	}
 	for _, m := range s.Machines() {
 		if m.NextBoot != nil {
-			s.dropBoot(m, c, b.By, "the cluster began a new epoch, so it does not boot into profile "+m.NextBoot.Profile)
+			s.dropBoot(m, c, b.By, s.say("the boot into profile %s was cancelled because the cluster started a new epoch", m.NextBoot.Profile))
 			voided++
 		}
 	}
@@ -60,7 +59,7 @@ func (b RaiseEpoch) apply(s *State, c Command) (any, error) {
 	for _, v := range sorted(s.apiTokens) { // the backup may know one that was revoked since
 		s.dropAPIToken(v)
 	}
-	s.note(c, AuditRecord{By: b.By, What: fmt.Sprintf("%s began epoch %d (%s); approvals that are void by it: %d", who(b.By), cl.Epoch, b.Reason, voided)})
+	s.note(c, AuditRecord{By: b.By, What: s.say("%s started epoch %d (%s); approvals cancelled: %d", who(b.By), cl.Epoch, b.Reason, voided)})
 	if b.NewIdentity {
 		s.forgetCluster()
 	}
@@ -104,7 +103,7 @@ func (b CreateToken) apply(s *State, c Command) (any, error) {
 	}
 	t := &Token{ID: b.ID, SecretHash: b.SecretHash, ExpiresAt: b.ExpiresAt.UTC(), By: b.By, CreatedAt: c.At}
 	s.putToken(t)
-	s.note(c, AuditRecord{By: b.By, What: who(b.By) + " made join token " + t.ID + ", good until " + t.ExpiresAt.Format(time.RFC3339)})
+	s.note(c, AuditRecord{By: b.By, What: s.say("%s created join token %s, valid until %s", who(b.By), t.ID, t.ExpiresAt.Format(time.RFC3339))})
 	return t, nil
 }
 
@@ -174,9 +173,9 @@ func (b SeatNode) apply(s *State, c Command) (any, error) {
 	n.StandsBy = b.StandsBy
 	s.nodes[n.ID] = &n
 	s.events = append(s.events, Event{Type: EventNode, ID: n.ID, Name: n.Name, Node: &n})
-	did := " gave node " + s.nodeName(n.ID) + " a vote"
+	did := s.say(" made node %s a voter", s.nodeName(n.ID))
 	if b.StandsBy {
-		did = " took the vote of node " + s.nodeName(n.ID)
+		did = s.say(" made node %s a standby", s.nodeName(n.ID))
 	}
 	s.note(c, AuditRecord{By: b.By, Node: n.ID, What: who(b.By) + did})
 	return &n, nil
@@ -193,7 +192,7 @@ func (b NoteLeader) apply(s *State, c Command) (any, error) {
 	s.leader = leader
 	name := cmp.Or(b.Name, s.nodeName(b.NodeID))
 	s.events = append(s.events, Event{Type: EventLeader, ID: b.NodeID, Name: b.Name, Leader: &leader})
-	s.note(c, AuditRecord{Node: b.NodeID, What: fmt.Sprintf("node %s leads since term %d", name, b.Term)})
+	s.note(c, AuditRecord{Node: b.NodeID, What: s.say("node %s became leader in term %d", name, b.Term)})
 	return nil, nil
 }
 
@@ -209,7 +208,7 @@ func (b PutNode) apply(s *State, c Command) (any, error) {
 	s.nodes[n.ID] = &n
 	s.events = append(s.events, Event{Type: EventNode, ID: n.ID, Name: n.Name, Node: &n})
 	if !known {
-		s.note(c, AuditRecord{Node: n.ID, What: "node " + s.nodeName(n.ID) + " came to the cluster"})
+		s.note(c, AuditRecord{Node: n.ID, What: s.say("node %s joined", s.nodeName(n.ID))})
 	}
 	return &n, nil
 }

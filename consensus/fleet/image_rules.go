@@ -18,7 +18,7 @@ func (b PutImage) apply(s *State, c Command) (any, error) {
 	}
 	s.images[img.Name] = &img
 	s.events = append(s.events, Event{Type: EventImage, Name: img.Name, Image: &img})
-	s.note(c, AuditRecord{Image: img.Digest, What: who(c.Actor) + " put image " + img.Name + " in place"})
+	s.note(c, AuditRecord{Image: img.Digest, What: s.say("%s added image %s", who(c.Actor), img.Name)})
 	return &img, nil
 }
 

@@ -1,7 +1,6 @@
 package fleet
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -30,7 +29,7 @@ type RaiseLevel struct{ Level int }
 func (b RaiseLevel) apply(s *State, c Command) (any, error) {
 	if b.Level > s.level {
 		s.level = b.Level
-		s.note(c, AuditRecord{What: fmt.Sprintf("the cluster went to level %d, which all of its nodes know", b.Level)})
+		s.note(c, AuditRecord{What: s.say("the cluster moved to level %d, which all of its nodes support", b.Level)})
 	}
 	return nil, nil
 }

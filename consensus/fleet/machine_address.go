@@ -56,7 +56,7 @@ func (b AssignAddress) apply(s *State, c Command) (any, error) {
 	m.Assigned[b.MAC] = b.Address
 	m.leave(old, c.At)
 	s.putMachine(&m, EventMachine)
-	s.note(c, AuditRecord{By: b.By, Machine: m.ID, What: who(b.By) + " gave machine " + m.Name + " the address " + b.Address + " on card " + b.MAC})
+	s.note(c, AuditRecord{By: b.By, Machine: m.ID, What: s.say("%s assigned machine %s the address %s on card %s", who(b.By), m.Name, b.Address, b.MAC)})
 	return &m, nil
 }
 
@@ -74,7 +74,7 @@ func (s *State) unassign(old *Machine, b AssignAddress, c Command) (any, error) 
 	}
 	m.leave(old, c.At)
 	s.putMachine(&m, EventMachine)
-	s.note(c, AuditRecord{By: b.By, Machine: m.ID, What: who(b.By) + " took back the address that machine " + m.Name + " was given"})
+	s.note(c, AuditRecord{By: b.By, Machine: m.ID, What: s.say("%s removed the address assigned to machine %s", who(b.By), m.Name)})
 	return &m, nil
 }
 

@@ -64,13 +64,13 @@ func (s *State) alarm(c Command, m *Machine, session string) {
 		m.FormerSessions = former
 	}
 	s.putMachine(m, EventMachine)
-	const what = "a second agent reported as this machine: either there are two with its ids, or somebody pretends to be it"
+	what := s.say("a second agent reported as this machine: either two machines share its ids, or one is impersonating it")
 	did := what
 	if t := s.tasks[m.TaskID]; t != nil && t.Open() {
 		t = t.clone()
 		if t.Status == wire.StatusApproved {
 			t.Status, t.Approval, t.Review = wire.StatusNeedsReview, nil, what
-			did += "; the approval of task " + t.ID + " is held until a person looks again"
+			did += s.say("; the approval of task %s is suspended until someone reviews it", t.ID)
 		}
 		t.log(c.At, did)
 		s.putTask(t, EventStatus)

@@ -51,7 +51,7 @@ func (b TakeBoot) apply(s *State, c Command) (any, error) {
 	if n.Erases { // whatever was missed since: what dies is what was approved, on the machine that was
 		plan, err := s.ProfilePlan(old, p, n.Disk)
 		if err == nil && plan.Hash() != n.PlanHash {
-			err = refuse(Precondition, "%s", strings.Join(PlanChanges(n.Plan, &plan), "; "))
+			err = refuse(Precondition, "%s", strings.Join(s.planChanges(n.Plan, &plan), "; "))
 		}
 		if err != nil {
 			return nil, refuse(Precondition, "what profile %s would erase on machine %s is not what was approved: %v", n.Profile, old.Name, err)
@@ -60,7 +60,7 @@ func (b TakeBoot) apply(s *State, c Command) (any, error) {
 	m := *old
 	m.NextBoot = nil
 	taken := &ProfileBoot{ID: n.ID, Profile: n.Profile, Digest: n.Digest, Erases: n.Erases, Token: n.Token, MAC: strings.ToLower(b.MAC), By: n.By, At: c.At}
-	did := "it was told to boot into profile " + n.Profile + ", as asked by " + who(n.By)
+	did := s.say("booting into profile %s, as requested by %s", n.Profile, who(n.By))
 	if n.Erases {
 		disk := n.Plan.Erase
 		taken.Disk, taken.PlanHash = &disk, n.PlanHash
@@ -178,7 +178,7 @@ func (s *State) bootUp(b ReportUp, c Command) (any, error) {
 	}
 	s.putMachine(&m, EventMachine)
 	s.note(c, AuditRecord{Machine: m.ID, Serial: m.IDs.Serial, Image: boot.Digest, PlanHash: boot.PlanHash,
-		What: "machine " + m.Name + ": what profile " + boot.Profile + " started reported as " + quoteOrNone(b.Hostname) + but})
+		What: s.say("the system started by profile %[2]s reported as %[3]s%[4]s (machine %[1]s)", m.Name, boot.Profile, quoteOrNone(b.Hostname), but)})
 	return &m, nil
 }
 

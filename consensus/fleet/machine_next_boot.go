@@ -1,7 +1,6 @@
 package fleet
 
 import (
-	"fmt"
 	"strings"
 	"time"
 
@@ -163,19 +162,19 @@ func (b AskBoot) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	s.putMachine(&m, EventMachine)
-	s.noteBoot(c, &m, n, b.By, who(b.By)+" asked to boot it into profile "+n.Profile+" once"+n.what())
+	s.noteBoot(c, &m, n, b.By, s.say("%s requested a one-time boot into profile %s%s", who(b.By), n.Profile, s.bootEffect(n)))
 	return &m, nil
 }
 
 // what says what a boot may erase.
-func (n *NextBoot) what() string {
+func (s *State) bootEffect(n *NextBoot) string {
 	switch {
 	case !n.Erases:
 		return ", which erases nothing"
 	case n.Approval == nil:
-		return ", and approved to erase disk " + n.Plan.Erase.String() + "; a second person has to approve it, too"
+		return s.say(" and approved erasing disk %s; a second person has to approve it too", n.Plan.Erase.String())
 	}
-	return ", and approved to erase disk " + n.Plan.Erase.String() + " (" + n.Approval.people() + ")"
+	return s.say(" and approved erasing disk %s (%s)", n.Plan.Erase.String(), n.Approval.people())
 }
 
 // CheckBoot says why the machine cannot be asked to boot the profile now.
@@ -254,12 +253,12 @@ func (b CancelBoot) apply(s *State, c Command) (any, error) {
 		m.LastBoot = nil // and with it the secret of its answers and of its report
 		s.putMachine(&m, EventMachine)
 		s.note(c, AuditRecord{By: b.By, Machine: m.ID, Serial: m.IDs.Serial, Image: old.LastBoot.Digest,
-			What: "machine " + m.Name + ": " + who(b.By) + " gave up what profile " + old.LastBoot.Profile + " had begun"})
+			What: s.say("%[2]s abandoned the install by profile %[3]s (machine %[1]s)", s.say("%[2]s (machine %[1]s)", m.Name, who(b.By)), old.LastBoot.Profile)})
 		return &m, nil
 	case old.NextBoot == nil:
 		return nil, refuse(Conflict, "machine %s is not asked to boot any profile", old.Name)
 	}
-	return s.dropBoot(old, c, b.By, who(b.By)+" took back that it boots into profile "+old.NextBoot.Profile), nil
+	return s.dropBoot(old, c, b.By, s.say("%s cancelled the one-time boot into %s", who(b.By), old.NextBoot.Profile)), nil
 }
 
 func (b LapseBoot) apply(s *State, c Command) (any, error) {
@@ -268,7 +267,7 @@ func (b LapseBoot) apply(s *State, c Command) (any, error) {
 		return nil, refuse(NotFound, "there is no machine %s", b.MachineID)
 	}
 	if n := m.NextBoot; n != nil && n.ID == b.ID && n.Lapsed(c.At) {
-		m = s.dropBoot(m, c, "", fmt.Sprintf("it did not netboot within %s, so it does not boot into profile %s", minutes(n.life()), n.Profile))
+		m = s.dropBoot(m, c, "", s.say("the machine did not netboot within %s, so the boot into profile %s expired", minutes(n.life()), n.Profile))
 	}
 	return m, nil
 }
@@ -289,7 +288,7 @@ func (s *State) dropErasing(m *Machine, c Command, why string) *Machine {
 	if n == nil || !n.Erases {
 		return m
 	}
-	return s.dropBoot(m, c, "", "it does not boot into profile "+n.Profile+", which may erase: "+why)
+	return s.dropBoot(m, c, "", s.say("the boot into profile %s, which may erase a disk, was cancelled: %s", n.Profile, why))
 }
 
 // checkNextBoot compares what a machine's agent reports with what was approved to be
@@ -300,7 +299,7 @@ func (s *State) checkNextBoot(m *Machine, c Command) *Machine {
 		looked := *m
 		looked.NextBoot = nil
 		s.putMachine(&looked, EventMachine)
-		s.noteBoot(c, &looked, n, "", "its agent has looked at it anew, as "+who(n.By)+" asked")
+		s.noteBoot(c, &looked, n, "", s.say("the agent reported the hardware again, as %s requested", who(n.By)))
 		return &looked
 	}
 	if n == nil || !n.Erases || n.Approval == nil {
@@ -320,11 +319,11 @@ func (s *State) checkNextBoot(m *Machine, c Command) *Machine {
 		s.putMachine(&changed, EventMachine)
 		return &changed
 	}
-	why := "it does not boot into profile " + n.Profile + ", for it is not what was approved"
+	why := s.say("the boot into profile %s was cancelled because the approved plan no longer applies", n.Profile)
 	if err != nil {
 		why += ": " + err.Error()
 	} else {
-		why += ": " + strings.Join(PlanChanges(n.Plan, &plan), "; ")
+		why += ": " + strings.Join(s.planChanges(n.Plan, &plan), "; ")
 	}
 	return s.dropBoot(m, c, "", why)
 }

@@ -90,7 +90,7 @@ func (b ReportMachine) apply(s *State, c Command) (any, error) {
 	}
 	s.putMachine(m, EventHardware)
 	if m.NextBoot != nil && t != nil && t.Open() {
-		m = s.dropBoot(m, c, "", "it has task "+t.ID+", so it does not boot into profile "+m.NextBoot.Profile)
+		m = s.dropBoot(m, c, "", s.say("task %s replaced the one-time boot into profile %s", t.ID, m.NextBoot.Profile))
 	}
 	m = s.checkNextBoot(m, c)
 	if t != nil && t.Open() {
@@ -205,7 +205,7 @@ func (s *State) reportToTask(old *Task, m *Machine, newBoot bool, c Command) *Ma
 		t.log(at, "its disk holds the finished install of this very task already; there is nothing left to do")
 		s.putTask(t, EventStatus)
 		s.putMachine(&done, EventMachine)
-		s.noteTask(c, t, "", "its disk holds the finished install already")
+		s.noteTask(c, t, "", s.say("the disk already holds the finished install"))
 		return &done
 	}
 	if t.Status == wire.StatusInstalling {
@@ -241,12 +241,12 @@ func (s *State) reportToTask(old *Task, m *Machine, newBoot bool, c Command) *Ma
 		}
 		t.Status = wire.StatusPendingApproval
 	case t.Approval == nil || t.PlanHash != t.Approval.PlanHash:
-		text := "the approval is void, the machine has changed"
-		for _, ch := range PlanChanges(before, t.Plan) {
+		text := s.say("the approval was cancelled because the machine has changed")
+		for _, ch := range s.planChanges(before, t.Plan) {
 			text += "; " + ch
 		}
 		t.needsReview(text, at)
-		s.noteTask(c, t, "", "nothing is written until a person looks again: "+text)
+		s.noteTask(c, t, "", s.say("nothing will be written until someone reviews the task: %s", text))
 	case t.Lapsed(at):
 		s.lapse(t, c)
 		return m
@@ -341,8 +341,8 @@ func (b SettleQuestion) apply(s *State, c Command) (any, error) {
 	}
 	m.Question, m.Rival = "", nil
 	s.putMachine(&m, EventMachine)
-	s.noteMachine(c, &m, answered(b.Accept))
-	return s.dropErasing(&m, c, "a person has said which of two machines it is"), nil
+	s.noteMachine(c, &m, s.answered(b.Accept))
+	return s.dropErasing(&m, c, s.say("an id conflict was resolved")), nil
 }
 
 func (b DeleteMachine) apply(s *State, c Command) (any, error) {

@@ -1,7 +1,6 @@
 package fleet
 
 import (
-	"fmt"
 	"strings"
 )
 
@@ -60,7 +59,7 @@ func (b PutUser) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	u := b.make(s, c)
-	s.note(c, AuditRecord{By: b.By, User: u.Name, What: fmt.Sprintf("%s made user %s, %s", who(b.By), u.Name, u.Role)})
+	s.note(c, AuditRecord{By: b.By, User: u.Name, What: s.say("%s created user %s with role %s", who(b.By), u.Name, u.Role)})
 	return u, nil
 }
 
@@ -95,7 +94,7 @@ func (b ChangeUser) apply(s *State, c Command) (any, error) {
 			return nil, invalid("role", "%.40q is no role; there are viewer, operator and admin", *b.Role)
 		}
 		u.Role = *b.Role
-		did = append(did, "made user "+u.Name+" "+string(u.Role))
+		did = append(did, s.say("changed the role of user %s to %s", u.Name, string(u.Role)))
 	}
 	if b.PasswordHash != nil && *b.PasswordHash != u.PasswordHash {
 		if !validPassword(*b.PasswordHash) {
@@ -126,7 +125,7 @@ func (b ChangeUser) apply(s *State, c Command) (any, error) {
 	} else {
 		s.lowerTokensOf(&u)
 	}
-	s.note(c, AuditRecord{By: b.By, User: u.Name, What: fmt.Sprintf("%s %s; sessions ended by it: %d", who(b.By), strings.Join(did, " and "), sessions)})
+	s.note(c, AuditRecord{By: b.By, User: u.Name, What: s.say("%s %s; sessions ended: %d", who(b.By), strings.Join(did, " and "), sessions)})
 	return &u, nil
 }
 

@@ -2,7 +2,6 @@ package fleet
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 )
 
@@ -155,7 +154,11 @@ func (s *State) noteFailed(c Command, name string, it FailedLogins) {
 	}
 	whose := "user " + name
 	if name == "" {
-		whose = "names that nobody has"
+		whose = s.say("unknown users")
 	}
-	s.note(c, AuditRecord{User: name, From: it.From, Result: failedSignIn, What: fmt.Sprintf("sign-ins refused for %s: %d, the last from %s", whose, it.Count, quoteOrNone(it.From))})
+	what := s.say("%[2]d failed sign-ins for %[1]s, the last from %[3]s", whose, it.Count, quoteOrNone(it.From))
+	if it.Count == 1 {
+		what = s.say("1 failed sign-in for %s, from %s", whose, quoteOrNone(it.From))
+	}
+	s.note(c, AuditRecord{User: name, From: it.From, Result: failedSignIn, What: what})
 }

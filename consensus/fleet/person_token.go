@@ -42,7 +42,7 @@ func (b CreateAPIToken) apply(s *State, c Command) (any, error) {
 	}
 	v := &APIToken{ID: b.ID, Name: b.Name, SecretHash: b.SecretHash, Role: b.Role, UserID: b.UserID, By: b.By, CreatedAt: c.At, ExpiresAt: b.ExpiresAt.UTC()}
 	s.putAPIToken(v)
-	s.note(c, AuditRecord{By: b.By, What: fmt.Sprintf("%s made API token %s (%q), %s, good until %s", who(b.By), v.ID, v.Name, v.Role, v.ExpiresAt.Format(time.RFC3339))})
+	s.note(c, AuditRecord{By: b.By, What: s.say("%s created API token %s (%q) with role %s, valid until %s", who(b.By), v.ID, v.Name, v.Role, v.ExpiresAt.Format(time.RFC3339))})
 	return v, nil
 }
 
@@ -129,7 +129,7 @@ func (b CreateCode) apply(s *State, c Command) (any, error) {
 	if v.Kind == CodeLogin {
 		what, name = "a login link for "+s.holder(v.UserID), s.holder(v.UserID)
 	}
-	s.note(c, AuditRecord{By: b.By, User: name, What: who(v.By) + " made " + what + ", good until " + v.ExpiresAt.Format(time.RFC3339)})
+	s.note(c, AuditRecord{By: b.By, User: name, What: s.say("%s created %s, valid until %s", who(v.By), what, v.ExpiresAt.Format(time.RFC3339))})
 	return v, nil
 }
 
@@ -175,7 +175,7 @@ func (b RedeemSetup) apply(s *State, c Command) (any, error) {
 	}
 	s.use(v, c.At)
 	u := first.make(s, c)
-	s.note(c, AuditRecord{By: u.Name, User: u.Name, What: u.Name + " is the first user, admin, by setup code " + v.ID})
+	s.note(c, AuditRecord{By: u.Name, User: u.Name, What: s.say("%s became the first admin with setup code %s", u.Name, v.ID)})
 	return u, nil
 }
 
@@ -191,6 +191,6 @@ func (b RedeemLogin) apply(s *State, c Command) (any, error) {
 	got := b.Session.make(s, c, v.UserID, v.Role)
 	whose := s.holder(v.UserID)
 	s.note(c, AuditRecord{By: whose, User: whose, From: got.From, Result: "signed_in",
-		What: whose + " signed in with a login link that " + who(v.By) + " made"})
+		What: s.say("%s signed in with a login link created by %s", whose, who(v.By))})
 	return got, nil
 }

@@ -78,25 +78,27 @@ func planDisk(d wire.Disk) wire.PlanDisk {
 }
 
 // PlanChanges says in sentences how two plans differ.
-func PlanChanges(old, new *wire.Plan) []string {
+func PlanChanges(old, new *wire.Plan) []string { return (&State{level: Level}).planChanges(old, new) }
+
+func (s *State) planChanges(old, new *wire.Plan) []string {
 	if old == nil || new == nil {
 		return []string{"there was no plan to compare with"}
 	}
 	var out []string
 	add := func(changed bool, format string, args ...any) {
 		if changed {
-			out = append(out, fmt.Sprintf(format, args...))
+			out = append(out, s.say(format, args...))
 		}
 	}
 	add(old.MachineID != new.MachineID, "it is another machine")
-	add(old.InventoryHash != new.InventoryHash, "the machine's hardware is not what it was")
+	add(old.InventoryHash != new.InventoryHash, "the machine's hardware has changed")
 	add(old.Erase.DiskID != new.Erase.DiskID, "the disk to erase is %s (%s), it was %s (%s)",
 		new.Erase, Bytes(new.Erase.SizeBytes), old.Erase, Bytes(old.Erase.SizeBytes))
 	sameDisk := old.Erase.DiskID == new.Erase.DiskID
-	add(sameDisk && asJSON(old.Erase.Contents) != asJSON(new.Erase.Contents), "what lies on disk %s has changed", new.Erase)
+	add(sameDisk && asJSON(old.Erase.Contents) != asJSON(new.Erase.Contents), "the contents of disk %s have changed", new.Erase)
 	add(asJSON(withoutNames(old.Untouched)) != asJSON(withoutNames(new.Untouched)), "the other disks have changed")
-	add(old.Image.Digest != new.Image.Digest, "image %s has other bytes", new.Image.Name)
-	add(asJSON(old.FirstBoot) != asJSON(new.FirstBoot) || asJSON(old.Layout) != asJSON(new.Layout), "what the installed system is told has changed")
+	add(old.Image.Digest != new.Image.Digest, "image %s has been replaced", new.Image.Name)
+	add(asJSON(old.FirstBoot) != asJSON(new.FirstBoot) || asJSON(old.Layout) != asJSON(new.Layout), "the first-boot settings or the layout have changed")
 	if len(out) == 0 && old.Hash() != new.Hash() {
 		out = append(out, "the machine's ids have changed")
 	}

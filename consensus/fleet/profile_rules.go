@@ -39,9 +39,9 @@ func (b PutProfile) apply(s *State, c Command) (any, error) {
 	s.events = append(s.events, Event{Type: EventProfile, Name: p.Name, Profile: &p})
 	does := "erases nothing"
 	if p.Erases {
-		does = "erases"
+		does = s.say("erases a disk")
 	}
-	s.note(c, AuditRecord{By: p.By, Image: p.Digest, What: who(p.By) + " made profile " + p.Name + ", which " + does})
+	s.note(c, AuditRecord{By: p.By, Image: p.Digest, What: s.say("%s created profile %s, which %s", who(p.By), p.Name, does)})
 	return &p, nil
 }
 

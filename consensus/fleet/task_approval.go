@@ -140,10 +140,10 @@ func (a *Approval) people() string {
 func (s *State) noteApproval(c Command, t *Task, by string) {
 	by = c.by(by)
 	if t.Status == wire.StatusApproved {
-		s.noteTask(c, t, by, who(t.Approval.people())+" approved to "+erasing(t))
+		s.noteTask(c, t, by, who(t.Approval.people())+" approved to "+s.erasing(t))
 		return
 	}
-	s.noteTask(c, t, by, who(by)+" approved to "+erasing(t)+"; a second person has to approve it, too")
+	s.noteTask(c, t, by, s.say("%s approved %s", who(by), s.erasing(t))+"; a second person has to approve it, too")
 }
 
 // unprotected refuses a task for a protected machine: it would take it off its disk
@@ -187,7 +187,7 @@ func (s *State) lapse(t *Task, c Command) {
 	t.Status, t.Approval = wire.StatusPendingApproval, nil
 	t.log(c.At, "the approval by "+said.people()+" has ended, "+minutes(said.life())+" after it was given; approve it again")
 	s.putTask(t, EventStatus)
-	s.noteTask(c, t, "", "the approval by "+said.people()+" ended without an install")
+	s.noteTask(c, t, "", s.say("the approval by %s expired unused", said.people()))
 }
 
 func (b LapseApproval) apply(s *State, c Command) (any, error) {
@@ -212,7 +212,7 @@ func (s *State) review(old *Task, why string, c Command) {
 		t.needsReview(why, c.At)
 	}
 	s.putTask(t, EventStatus)
-	s.noteTask(c, t, "", "a person has to look at it again: "+why)
+	s.noteTask(c, t, "", s.say("the task needs review: %s", why))
 }
 
 func (t *Task) needsReview(why string, at time.Time) {
@@ -233,16 +233,16 @@ func (b ProtectMachine) apply(s *State, c Command) (any, error) {
 	m := *old
 	m.Protected = b.Protected
 	s.putMachine(&m, EventMachine)
-	did := " took the protection off machine "
+	did := s.say(" unprotected machine ")
 	if b.Protected {
 		did = " protected machine "
 	}
 	s.note(c, AuditRecord{By: b.By, Machine: m.ID, What: who(b.By) + did + m.Name})
 	if b.Protected && m.NextBoot != nil && m.NextBoot.Erases {
-		s.dropBoot(&m, c, b.By, who(b.By)+" protected the machine, so it does not boot into profile "+m.NextBoot.Profile)
+		s.dropBoot(&m, c, b.By, s.say("%s protected the machine, which cancelled its boot into profile %s", who(b.By), m.NextBoot.Profile))
 	}
 	if t := s.tasks[m.TaskID]; b.Protected && t != nil && t.Status == wire.StatusApproved {
-		s.review(t, "the approval is void, "+who(b.By)+" protected the machine", c)
+		s.review(t, s.say("the approval was cancelled because %s protected the machine", who(b.By)), c)
 	}
 	return s.machines[m.ID], nil
 }
@@ -283,6 +283,6 @@ func (t *Task) finished(m *Machine) bool {
 }
 
 // erasing says what the approved plan of a task does to its disk.
-func erasing(t *Task) string {
-	return fmt.Sprintf("erase disk %s (%s) and write %s", t.Plan.Erase, Bytes(t.Plan.Erase.SizeBytes), t.Plan.Image.Name)
+func (s *State) erasing(t *Task) string {
+	return s.say("erasing disk %s (%s) and installing %s", t.Plan.Erase, Bytes(t.Plan.Erase.SizeBytes), t.Plan.Image.Name)
 }

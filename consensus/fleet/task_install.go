@@ -66,7 +66,7 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 	}
 	s.putTask(t, EventStatus)
 	s.putMachine(&changed, EventMachine)
-	s.noteTask(c, t, "", "the agent was allowed to "+erasing(t)+", as approved by "+who(t.Approval.By))
+	s.noteTask(c, t, "", s.say("the agent was cleared to start %s, as approved by %s", s.erasing(t), who(t.Approval.By)))
 	return t, nil
 }
 

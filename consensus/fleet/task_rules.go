@@ -174,7 +174,7 @@ func (b RetryTask) apply(s *State, c Command) (any, error) {
 		s.putMachine(m, EventMachine)
 	}
 	s.putTask(t, EventStatus)
-	s.noteTask(c, t, b.By, who(b.By)+" had the task tried again")
+	s.noteTask(c, t, b.By, s.say("%s retried the task", who(b.By)))
 	return t, nil
 }
 
