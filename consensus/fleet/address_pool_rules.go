@@ -13,18 +13,18 @@ import (
 func (b ClaimPool) checkRange() (span, error) {
 	network, err := netip.ParsePrefix(b.Network)
 	if err != nil || !network.Addr().Is4() || network != network.Masked() {
-		return span{}, invalid("network", "%q is no IPv4 network as in 10.0.0.0/24", b.Network)
+		return span{}, invalid("network", "%q is not an IPv4 network such as 10.0.0.0/24", b.Network)
 	}
 	first, err := netip.ParseAddr(b.First)
 	if err != nil || !network.Contains(first) {
-		return span{}, invalid("first", "%q is no address of %s", b.First, network)
+		return span{}, invalid("first", "%q is not an address in %s", b.First, network)
 	}
 	last, err := netip.ParseAddr(b.Last)
 	if err != nil || !network.Contains(last) {
-		return span{}, invalid("last", "%q is no address of %s", b.Last, network)
+		return span{}, invalid("last", "%q is not an address in %s", b.Last, network)
 	}
 	if last.Less(first) {
-		return span{}, invalid("last", "%s lies before %s, where the range begins", last, first)
+		return span{}, invalid("last", "%s comes before %s, the start of the range", last, first)
 	}
 	return span{number(first), number(last)}, nil
 }
@@ -33,7 +33,7 @@ func (b ClaimPool) checkRange() (span, error) {
 // and asks for its share. What others own is theirs until they yield it.
 func (b ClaimPool) apply(s *State, c Command) (any, error) {
 	if s.nodes[b.NodeID] == nil {
-		return nil, refuse(Conflict, "node %s is no member and lends nothing", b.NodeID)
+		return nil, refuse(Conflict, "node %s is not a member and cannot lease addresses", b.NodeID)
 	}
 	r, err := b.checkRange()
 	if err != nil {
@@ -189,11 +189,11 @@ func (b PoolBlock) holder() string { return cmp.Or(b.Wanted, b.Owner) }
 func (s *State) pool(network string, places []int) (*Pool, error) {
 	old := s.pools[network]
 	if old == nil {
-		return nil, refuse(NotFound, "nobody lends addresses of %s", network)
+		return nil, refuse(NotFound, "no node leases addresses in %s", network)
 	}
 	for _, i := range places {
 		if i < 0 || i >= len(old.Blocks) {
-			return nil, invalid("blocks", "the pool of %s has %d blocks and none at place %d", network, len(old.Blocks), i)
+			return nil, invalid("blocks", "the pool of %s has %d blocks and none at index %d", network, len(old.Blocks), i)
 		}
 	}
 	return old.clone(), nil
@@ -224,7 +224,7 @@ func (b YieldPool) apply(s *State, c Command) (any, error) {
 
 func (b TakePool) apply(s *State, c Command) (any, error) {
 	if s.nodes[b.NodeID] == nil {
-		return nil, refuse(Conflict, "node %s is no member and lends nothing", b.NodeID)
+		return nil, refuse(Conflict, "node %s is not a member and cannot lease addresses", b.NodeID)
 	}
 	p, err := s.pool(b.Network, b.Blocks)
 	if err != nil {
@@ -236,9 +236,9 @@ func (b TakePool) apply(s *State, c Command) (any, error) {
 		switch {
 		case bl.Lends(b.NodeID):
 		case bl.FreedAt.IsZero():
-			return nil, refuse(Conflict, "%s to %s are lent by node %s", bl.First, bl.Last, s.nodeName(bl.Owner))
+			return nil, refuse(Conflict, "%s to %s belong to node %s", bl.First, bl.Last, s.nodeName(bl.Owner))
 		case !bl.Free(c.At):
-			return nil, refuse(Conflict, "node %s may have lent %s to %s until lately; they are free at %s",
+			return nil, refuse(Conflict, "node %s may still have leases from %s to %s; they become free at %s",
 				s.nodeName(bl.Owner), bl.First, bl.Last, bl.FreedAt.Add(blockGrace).Format(time.RFC3339))
 		default:
 			taken[bl.Owner]++

@@ -139,11 +139,11 @@ func (r *AuditRecord) whole() error {
 	case r.Seq == 0:
 		return r.broken("it has no number")
 	case r.Hash != r.sum():
-		return r.broken("it is not what was written")
+		return r.broken("it has been altered")
 	case r.Seq == 1 && r.Prev != "":
-		return r.broken("it is the first and names one before it")
+		return r.broken("it is the first but names a predecessor")
 	case r.Seq > 1 && r.Prev == "":
-		return r.broken("it does not name the one before it")
+		return r.broken("it names no predecessor")
 	}
 	return nil
 }
@@ -154,9 +154,9 @@ func (r *AuditRecord) follows(last *AuditRecord) error {
 	case last == nil:
 		return nil
 	case r.Seq != last.Seq+1:
-		return r.broken(fmt.Sprintf("it stands behind record %d", last.Seq))
+		return r.broken(fmt.Sprintf("it follows record %d", last.Seq))
 	case r.Prev != last.Hash:
-		return r.broken("it was written behind another record than the one before it")
+		return r.broken("it names a different predecessor")
 	}
 	return nil
 }

@@ -12,11 +12,11 @@ type PutFirmwareKey struct {
 func (b PutFirmwareKey) apply(s *State, _ Command) (any, error) {
 	switch {
 	case s.level < 1:
-		return nil, refuse(Conflict, "not all nodes of the cluster know HTTPS boot yet: upgrade them first")
+		return nil, refuse(Conflict, "not all nodes support HTTPS boot yet: upgrade them first")
 	case s.cluster == nil || s.cluster.ID != b.ClusterID:
-		return nil, refuse(Conflict, "this is not cluster %s, so it takes no key of it", b.ClusterID)
+		return nil, refuse(Conflict, "the key belongs to another cluster, %s", b.ClusterID)
 	case len(b.Cert) == 0 || len(b.Sealed) == 0:
-		return nil, invalid("cert", "an authority for firmware needs its certificate and its key, sealed")
+		return nil, invalid("cert", "the certificate authority for firmware needs a certificate and an encrypted key")
 	case len(s.cluster.FirmwareCert) > 0:
 		return s.cluster, nil
 	}
@@ -37,9 +37,9 @@ type PutGrantKey struct {
 func (b PutGrantKey) apply(s *State, c Command) (any, error) {
 	switch {
 	case s.cluster == nil || s.cluster.ID != b.ClusterID:
-		return nil, refuse(Conflict, "this is not cluster %s, so it takes no key of it", b.ClusterID)
+		return nil, refuse(Conflict, "the key belongs to another cluster, %s", b.ClusterID)
 	case len(b.Cert) == 0 || len(b.Sealed) == 0:
-		return nil, invalid("cert", "a key for grants needs its certificate and itself, sealed")
+		return nil, invalid("cert", "signing grants needs a certificate and an encrypted key")
 	case len(s.cluster.GrantCert) > 0:
 		return s.cluster, nil
 	}

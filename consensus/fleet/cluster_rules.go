@@ -15,7 +15,7 @@ func (b PutCluster) apply(s *State, c Command) (any, error) {
 	case s.cluster != nil && s.cluster.ID == cl.ID:
 		return s.cluster, nil
 	case s.cluster != nil:
-		return nil, refuse(Conflict, "this is cluster %s, not %s; take the data directory away to begin a new one", s.cluster.ID, cl.ID)
+		return nil, refuse(Conflict, "this is cluster %s, not %s; remove the data directory to start a new one", s.cluster.ID, cl.ID)
 	}
 	cl.Epoch, cl.CreatedAt = max(cl.Epoch, 1), c.At // an epoch that is missing somewhere reads as 0 and is never valid
 	s.putCluster(&cl)
@@ -45,7 +45,7 @@ func (b RaiseEpoch) apply(s *State, c Command) (any, error) {
 		if t.Status == wire.StatusApproved {
 			t.Status, t.Approval = wire.StatusPendingApproval, nil
 		}
-		t.log(c.At, cut("the approval is void, the cluster began a new epoch: "+b.Reason))
+		t.log(c.At, cut("the approval was cancelled because the cluster started a new epoch: "+b.Reason))
 		s.putTask(t, EventStatus)
 		voided++
 	}
@@ -86,7 +86,7 @@ func (b CreateToken) apply(s *State, c Command) (any, error) {
 	case b.SecretHash == "":
 		return nil, invalid("secret_hash", "a join token needs a secret")
 	case !c.At.Before(b.ExpiresAt):
-		return nil, invalid("expires_at", "a join token has to be of use for a while")
+		return nil, invalid("expires_at", "a join token must expire in the future")
 	}
 	var old []*Token
 	for _, t := range s.Tokens() {
@@ -95,7 +95,7 @@ func (b CreateToken) apply(s *State, c Command) (any, error) {
 		}
 	}
 	if len(s.tokens)-len(old) >= maxJoinTokens {
-		return nil, refuse(Conflict, "%d join tokens are known already; wait until some have expired", maxJoinTokens)
+		return nil, refuse(Conflict, "there are already %d join tokens; wait until some have expired", maxJoinTokens)
 	}
 	for _, t := range old {
 		delete(s.tokens, t.ID)
@@ -123,7 +123,7 @@ func (b RedeemToken) apply(s *State, c Command) (any, error) {
 	case old.UsedBy == b.NodeID:
 		return old, nil // the answer was lost, the question is repeated
 	case old.UsedBy != "":
-		return nil, refuse(Conflict, "this join token was used by node %s already; %s", s.nodeName(old.UsedBy), newToken)
+		return nil, refuse(Conflict, "this join token was already used by node %s; %s", s.nodeName(old.UsedBy), newToken)
 	case !c.At.Before(old.ExpiresAt):
 		return nil, refuse(Precondition, "this join token expired at %s; %s", old.ExpiresAt.Format(time.RFC3339), newToken)
 	}
@@ -183,7 +183,7 @@ func (b SeatNode) apply(s *State, c Command) (any, error) {
 
 func (b NoteLeader) apply(s *State, c Command) (any, error) {
 	if b.NodeID == "" {
-		return nil, invalid("node_id", "a leader is a node")
+		return nil, invalid("node_id", "a leader needs a node id")
 	}
 	if b.Term <= s.leader.Term {
 		return nil, nil // noted already, or somebody later was

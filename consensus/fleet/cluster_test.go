@@ -74,7 +74,7 @@ func TestAJoinTokenIsUsedOnce(t *testing.T) {
 		{"another secret", func(r *rig) { r.must(hour(r)) }, RedeemToken{ID: "k1", SecretHash: "h2", NodeID: "n2"}, Precondition, "not known here"},
 		{"another secret of one used", func(r *rig) { r.must(hour(r), redeem) }, RedeemToken{ID: "k1", SecretHash: "h2", NodeID: "n2"}, Precondition, "not known here"},
 		{"another node", func(r *rig) { r.must(hour(r), PutNode{Node{ID: "n2", Name: "second"}}, redeem) },
-			RedeemToken{ID: "k1", SecretHash: "h1", NodeID: "n3"}, Conflict, "by node second already"},
+			RedeemToken{ID: "k1", SecretHash: "h1", NodeID: "n3"}, Conflict, "already used by node second"},
 		{"expired", func(r *rig) { r.must(hour(r)); r.at = r.at.Add(time.Hour) }, redeem, Precondition, "expired at 2026-03-01T13:00:00Z"},
 		{"nobody", func(r *rig) { r.must(hour(r)) }, RedeemToken{ID: "k1", SecretHash: "h1"}, Invalid, ""},
 	}

@@ -237,7 +237,7 @@ type mirror struct {
 	pools    map[string]*Pool
 	leader   Leader
 	audit    []*AuditRecord
-	policy   *Policy
+	policy   Policy
 	profiles map[string]*Profile
 
 	evidence  []*Evidence
@@ -248,7 +248,7 @@ type mirror struct {
 }
 
 func newMirror() *mirror {
-	return &mirror{profiles: map[string]*Profile{}, tasks: map[string]*Task{}, machines: map[string]*Machine{}, images: map[string]*Image{},
+	return &mirror{policy: NewState().Policy(), profiles: map[string]*Profile{}, tasks: map[string]*Task{}, machines: map[string]*Machine{}, images: map[string]*Image{},
 		nodes: map[string]*Node{}, tokens: map[string]*Token{}, pools: map[string]*Pool{},
 		users: map[string]*User{}, sessions: map[string]*Session{}, apiTokens: map[string]*APIToken{}, codes: map[string]*OneUseCode{}}
 }
@@ -259,7 +259,7 @@ func mirrorOf(s *State) *mirror {
 		tasks[t.ID] = t
 	}
 	return &mirror{profiles: s.profiles, tasks: tasks, machines: s.machines, images: s.images, nodes: s.nodes, cluster: s.cluster,
-		tokens: s.tokens, pools: s.pools, leader: s.leader, audit: s.audit, policy: s.policy,
+		tokens: s.tokens, pools: s.pools, leader: s.leader, audit: s.audit, policy: s.Policy(),
 		evidence: s.evidence, users: s.users, sessions: s.sessions, apiTokens: s.apiTokens, codes: s.codes}
 }
 
@@ -280,7 +280,7 @@ func (m *mirror) see(ev Event) {
 	case EventAudit:
 		m.audit = append(m.audit, ev.Audit)
 	case EventPolicy:
-		m.policy = ev.Policy
+		m.policy = *ev.Policy
 	case EventProfile:
 		m.profiles[ev.Name] = ev.Profile
 	case EventProfileDeleted:
@@ -568,7 +568,7 @@ func TestNothingErasesAMachineThatWasNotApproved(t *testing.T) {
 			checkInvariants(rt, r.s)
 		}
 	})
-	if taken == 0 {
+	if taken == 0 && !testing.Short() { // -short tries too few sequences to be sure of one
 		t.Error("no machine was given anything that erases, so this has shown nothing")
 	}
 }

@@ -51,7 +51,7 @@ func (w *doneCommands) keep(d *doneCommand) {
 func (w *doneCommands) restore(r *doneRecord) error {
 	for _, d := range r.Deeds {
 		if d == nil || d.ID == "" || w.byID[d.ID] != nil || len(w.order) == maxDone {
-			return errors.New("a command that was done is nameless, there twice or one too many")
+			return errors.New("a recorded command has no id, appears twice or exceeds the limit")
 		}
 		w.byID[d.ID] = d
 		w.order = append(w.order, d)
@@ -170,7 +170,7 @@ func present[T any](m map[string]*T, d *doneCommand) (any, error) {
 }
 
 func gone(d *doneCommand) error {
-	return refuse(NotFound, "this was done before, and %s %s has been deleted since", d.Kind, d.Name)
+	return refuse(NotFound, "this was already done, and %s %s has since been deleted", d.Kind, d.Name)
 }
 
 // cut bounds a sentence that is kept.

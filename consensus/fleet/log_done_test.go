@@ -88,7 +88,7 @@ func TestAResultThatIsGoneIsToldSo(t *testing.T) {
 	cmd := r.command(create("t1"))
 	r.s.Apply(r.index, cmd) //nolint:errcheck // what it gives is in other tests
 	r.must(DeleteTask{TaskID: "t1"})
-	if _, err := r.again(cmd); ErrorCode(err) != NotFound || !strings.Contains(err.Error(), "task t1 has been deleted since") {
+	if _, err := r.again(cmd); ErrorCode(err) != NotFound || !strings.Contains(err.Error(), "task t1 has since been deleted") {
 		t.Errorf("it gives %v", err)
 	}
 }

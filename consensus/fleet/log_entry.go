@@ -95,7 +95,7 @@ func DecodeEntry(b []byte) ([]Command, error) {
 		out, rest = append(out, c), after[n:]
 	}
 	if len(out) < 2 {
-		return nil, errors.New("decode log entry: fewer than two commands where several should be")
+		return nil, errors.New("decode log entry: a batch has fewer than two commands")
 	}
 	return out, nil
 }

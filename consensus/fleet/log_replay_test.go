@@ -11,17 +11,18 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
-	"github.com/lpmos/lpmos/agent/wire"
+	gocmp "github.com/google/go-cmp/cmp"
 )
 
 var update = flag.Bool("update", false, "write the newest log of testdata anew; one that a release has written must never be")
 
 // keptLogs are logs as releases have written them, each with the state it gives.
 // A kind that comes later goes into the newest, or into one more.
-var keptLogs = []string{"testdata/log-v3-addresses", "testdata/log-v3", "testdata/log-level1"}
+var keptLogs = []string{"testdata/log-v3-addresses", "testdata/log-v3", "testdata/log-level1", "testdata/log-level2"}
 
-// writeLog makes the newest log: what came with level 1, before and after the cluster
+// writeLog makes the newest log: what came with level 2, before and after the cluster
 // is there.
 func writeLog(t *testing.T, name string) {
 	r := newRig(t)
@@ -35,40 +36,27 @@ func writeLog(t *testing.T, name string) {
 		out.Write(append(raw, '\n'))
 		r.s.Apply(r.index, c) //nolint:errcheck // refusals belong to a log
 	}
-	disks := []wire.Disk{pathOnly("vda", "pci-0000:00:04.0", 50), disk("LVM", 40, func(d *wire.Disk) {
-		d.Contents = wire.Contents{Signatures: []string{"lvm2"}, Local: []string{"lvm2"}}
-	})}
-	facts := wire.ImageFacts{Table: "gpt", UEFI: true, Root: 1, Partitions: []wire.Partition{{Number: 1, StartBytes: 1 << 20, SizeBytes: gb, Filesystem: "ext4", FSLabel: "root"}}}
-	img := debian()
-	img.Image.Facts = &facts
-	do(img)
+	do(debian())
+	do(lasting(4 * time.Hour)) // ignored
+	do(RaiseLevel{Level: 2})
+	do(PutNode{Node{ID: "n1", Name: "first", Level: 2}})
+	do(lasting(time.Second)) // refused
+	do(lasting(2 * time.Hour))
+	do(lasting(0))
 	do(create("t1"))
-	do(report("boot-1", disks...)) // by the rules of before
-	signed := PutProfile{Profile{Name: "signed", Kind: ProfileKernel, By: "ann",
-		Kernel: &ProfileFile{Name: "linux", Digest: strings.Repeat("aa", 32), SizeBytes: 1, SignedBy: []string{"Debian Secure Boot CA"}}}}
-	do(signed)
-	do(PutNode{Node{ID: "n1", Name: "first", Level: Level}})
-	do(RaiseLevel{Level: 1})
-	do(RaiseLevel{Level: 1})
-	do(DescribeImage{Name: "debian-12", Digest: "another", Facts: facts})
-	do(DescribeImage{Name: "debian-12", Digest: img.Image.Digest, Facts: facts})
-	again := report("boot-2", disks...)
-	again.Inventory.Version = wire.InventoryVersion
-	do(again)
+	do(report("boot-1"))
+	do(r.approve("t1"))
+	r.at = r.at.Add(2 * time.Hour)
+	do(LapseApproval{TaskID: "t1"})
+	do(r.approve("t1"))
+	do(report("boot-2", withDebian(sda())))
+	do(r.approve("t1"))
+	r.at = r.at.Add(90 * time.Minute)
+	do(r.start("t1"))
 	do(CancelTask{TaskID: "t1", By: "ann"})
-	byRule := create("t2")
-	byRule.Spec.DiskLayout.Disk, byRule.Spec.NetworkConfig.Hostname = "largest not usb", "web-1.rack.example"
-	do(byRule)
-	do(r.approve("t2"))
-	do(PutCluster{Cluster{ID: "c1", CACert: []byte{1}}})
-	do(PutFirmwareKey{ClusterID: "c1", Cert: []byte{2}, Sealed: []byte{3}})
-	do(signed)
-	secure := report("boot-3")
-	secure.NewID, secure.MAC, secure.Inventory = "m2", mac2, inventory(uuid2, "SER2", []string{mac2}, disk("DISK-A", 500))
-	secure.Inventory.Firmware.SecureBoot, secure.Inventory.BootKeys = true, []string{"Acme"}
-	do(secure)
-	do(AskBoot{ID: "b1", MachineID: "m2", Profile: "memtest", Token: "tok1", By: "ann"})
-	do(AskBoot{ID: "b2", MachineID: "m2", Profile: "signed", Token: "tok2", By: "ann"})
+	do(ask("rescue"))
+	do(CancelBoot{MachineID: "m1", By: "ann"})
+	do(NoteFailedLogins{[]FailedLogins{{Name: "x", From: "192.0.2.1", Count: 2}}})
 	if err := errors.Join(os.WriteFile(name+".jsonl", out.Bytes(), 0o644), os.WriteFile(name+".snapshot", snapshotOf(t, r.s), 0o644)); err != nil {
 		t.Fatal(err)
 	}
@@ -82,6 +70,45 @@ func readLog(t testing.TB, name string) [][]byte {
 		t.Fatal(err)
 	}
 	return bytes.Split(bytes.TrimSpace(b), []byte("\n"))
+}
+
+const needsALevel = `Nodes of two builds would reach different states from the same log.
+Keep the old behaviour for the existing levels and put the new one behind a new Level
+(log_level.go). Then add a log to keptLogs, describe it in writeLog and run go test -update.
+Never rewrite the test data of a level that has been released.`
+
+// freeText matches the parts of a snapshot that may be reworded (see audit_wording.go).
+var freeText = regexp.MustCompile(`^done\.deeds\.e\.(message|changed)$|^task\.logs\.text$|plan\.(notes|warnings)$`)
+
+// meaning returns the lines of a snapshot with their free text blanked.
+func meaning(t testing.TB, snapshot []byte) (lines []map[string]any) {
+	var blank func(path string, v any) any
+	blank = func(path string, v any) any {
+		switch v := v.(type) {
+		case map[string]any:
+			for key := range v {
+				v[key] = blank(path+"."+key, v[key])
+			}
+		case []any:
+			for i := range v {
+				v[i] = blank(path, v[i])
+			}
+		case string:
+			if freeText.MatchString(path) {
+				return ""
+			}
+		}
+		return v
+	}
+	for line := range bytes.Lines(snapshot) {
+		var record map[string]any
+		if err := json.Unmarshal(line, &record); err != nil {
+			t.Fatal(err)
+		}
+		blank(fmt.Sprint(record["kind"]), record["value"])
+		lines = append(lines, record)
+	}
+	return lines
 }
 
 func TestAnOldLogGivesTheStateItGaveThen(t *testing.T) {
@@ -109,15 +136,15 @@ func TestAnOldLogGivesTheStateItGaveThen(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		// Of the header, the version is the writer's.
+		// The version in the header is the writer's.
 		header, rest, _ := bytes.Cut(want, []byte("\n"))
 		header = regexp.MustCompile(`"version":\d+,`).ReplaceAll(header, fmt.Appendf(nil, `"version":%d,`, s.Snapshot().version()))
 		want = slices.Concat(header, []byte("\n"), rest)
-		if got := snapshotOf(t, s); !bytes.Equal(got, want) {
-			t.Errorf("%s: the state is\n%s\nit was\n%s", name, got, want)
+		if diff := gocmp.Diff(meaning(t, want), meaning(t, snapshotOf(t, s))); diff != "" {
+			t.Errorf("%s now gives a different state (-then +now):\n%s\n%s", name, diff, needsALevel)
 		}
-		if got := snapshotOf(t, restored); !bytes.Equal(got, want) {
-			t.Errorf("%s: restored, the state is\n%s\nit was\n%s", name, got, want)
+		if diff := gocmp.Diff(string(want), string(snapshotOf(t, restored))); diff != "" {
+			t.Errorf("%s changes when it is restored; stored fields must keep their names (-then +now):\n%s", name, diff)
 		}
 	}
 	for kind := range bodies {

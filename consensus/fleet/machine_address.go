@@ -40,7 +40,7 @@ func (b AssignAddress) apply(s *State, c Command) (any, error) {
 	case b.MAC == "" && len(old.IDs.MACs) == 1:
 		b.MAC = old.IDs.MACs[0]
 	case b.MAC == "":
-		return nil, invalid("mac", "machine %s has several cards: say which by its MAC (%s)", old.Name, strings.Join(old.IDs.MACs, ", "))
+		return nil, invalid("mac", "machine %s has several cards: choose one by its MAC (%s)", old.Name, strings.Join(old.IDs.MACs, ", "))
 	}
 	if old.Assigned[b.MAC] == b.Address {
 		return old, nil
@@ -99,25 +99,25 @@ func (m *Machine) leave(old *Machine, at time.Time) {
 func (s *State) mayAssign(m *Machine, mac, text string, now time.Time) error {
 	addr, err := netip.ParseAddr(text)
 	if err != nil || !addr.Is4() || addr.String() != text {
-		return invalid("address", "%.60q is no IPv4 address", text)
+		return invalid("address", "%.60q is not an IPv4 address", text)
 	}
 	if other := s.machines[s.byAddress[text]]; other != nil && other.ID != m.ID {
-		return refuse(Conflict, "%s is machine %s's", text, other.Name)
+		return refuse(Conflict, "%s belongs to machine %s", text, other.Name)
 	}
 	for _, card := range slices.Sorted(maps.Keys(m.Assigned)) { // no map's order decides a refusal's words
 		if m.Assigned[card] == text && card != mac {
-			return refuse(Conflict, "%s is given to another card of the machine, %s; take it back there first", text, card)
+			return refuse(Conflict, "%s is assigned to another card of the machine, %s; unassign it there first", text, card)
 		}
 	}
 	for _, other := range s.Machines() {
 		if until := other.Left[text].Add(leaseGrace); other.ID != m.ID && now.Before(until) && !other.Left[text].IsZero() {
-			return refuse(Conflict, "%s was taken back from machine %s, which may use it until %s; wait, or forget that machine if it is gone", text, other.Name, until.UTC().Format("15:04 MST"))
+			return refuse(Conflict, "%s was unassigned from machine %s, which may use it until %s; wait, or forget that machine if it is gone", text, other.Name, until.UTC().Format("15:04 MST"))
 		}
 	}
 	for _, n := range s.Nodes() {
 		for _, u := range n.BootURLs {
 			if at, err := netip.ParseAddrPort(strings.TrimPrefix(u, "http://")); err == nil && at.Addr() == addr {
-				return refuse(Conflict, "%s is node %s's", text, n.Name)
+				return refuse(Conflict, "%s belongs to node %s", text, n.Name)
 			}
 		}
 	}
@@ -131,13 +131,13 @@ func (s *State) mayAssign(m *Machine, mac, text string, now time.Time) error {
 	}
 	switch {
 	case pool == nil && networks == nil:
-		return refuse(Conflict, "no node lends addresses: one in mode dhcp gives machines what is kept for them")
+		return refuse(Conflict, "no node leases addresses; assigning one needs a node in mode dhcp")
 	case pool == nil:
-		return invalid("address", "%s is of no network on which nodes lend addresses (%s)", text, strings.Join(networks, ", "))
+		return invalid("address", "%s is not in a network where nodes lease addresses (%s)", text, strings.Join(networks, ", "))
 	case isEnd(pool.Network, addr):
-		return invalid("address", "%s is network %s itself, or everybody in it", text, pool.Network)
+		return invalid("address", "%s is the network or broadcast address of %s", text, pool.Network)
 	case m.Addresses[mac] != text && s.drawnFrom(text) != nil:
-		return refuse(Conflict, "%s may be lent to another machine: new ones draw from %s-%s; give one outside of that, or the one that the card has", text, pool.First, pool.Last)
+		return refuse(Conflict, "%s may be leased to another machine from the range %s-%s; choose an address outside it, or the card's current one", text, pool.First, pool.Last)
 	}
 	return nil
 }

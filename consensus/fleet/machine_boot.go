@@ -49,18 +49,18 @@ func (s *State) BootAt(mac string, now time.Time) BootDecision {
 			return BootDecision{Action: BootHold, Reason: holdReason}
 		}
 		if t != nil {
-			return BootDecision{Action: BootAgent, Reason: "task " + t.ID + " waits for it"}
+			return BootDecision{Action: BootAgent, Reason: "task " + t.ID + " is waiting for it"}
 		}
-		return BootDecision{Action: BootAgent, Reason: "not known here: the agent looks at what it is and changes nothing"}
+		return BootDecision{Action: BootAgent, Reason: "not known here: the agent lists its hardware and changes nothing"}
 	}
 	d := BootDecision{MachineID: m.ID, Name: m.Name, LocalDrive: localDrive(m), SecureBoot: m.Inventory != nil && m.Inventory.Firmware.SecureBoot}
 	switch {
 	case t != nil:
 		d.Action, d.Reason = BootAgent, "task "+t.ID+" is "+string(t.Status)
 	case m.asked(now) && !m.NextBoot.Ready(now):
-		d.Action, d.Reason = BootAgent, "its disks are looked at once more before profile "+m.NextBoot.Profile+" may erase one"
+		d.Action, d.Reason = BootAgent, "its disks are checked again before profile "+m.NextBoot.Profile+" may erase one"
 	case m.asked(now) && m.NextBoot.Agent():
-		d.Action, d.Reason = BootAgent, who(m.NextBoot.By)+" asked for a look at it, once"
+		d.Action, d.Reason = BootAgent, who(m.NextBoot.By)+" asked for a new hardware report"
 	case m.asked(now):
 		d.Action, d.Reason, d.Once = BootOnce, "asked by "+who(m.NextBoot.By)+", once", m.NextBoot
 	case m.Unfinished:
@@ -68,13 +68,13 @@ func (s *State) BootAt(mac string, now time.Time) BootDecision {
 	case m.Installed != nil:
 		d.Action, d.Reason = BootLocal, m.Installed.Image+" was installed by task "+m.Installed.TaskID
 	case m.LastBoot != nil && m.LastBoot.Erases:
-		d.Action, d.Reason = BootLocal, "profile "+m.LastBoot.Profile+" was to install it"
+		d.Action, d.Reason = BootLocal, "profile "+m.LastBoot.Profile+" was booted to install it"
 	case m.Unseen != "":
-		d.Action, d.Reason = BootLocal, "profile "+m.Unseen+" was to install it"
+		d.Action, d.Reason = BootLocal, "profile "+m.Unseen+" was booted to install it"
 	case m.Inventory != nil && allBlank(m.Inventory.Disks):
-		d.Action, d.Reason = BootAgent, "nothing is asked of it and nothing lies on its disks"
+		d.Action, d.Reason = BootAgent, "it has no task and its disks are empty"
 	default:
-		d.Action, d.Reason = BootLocal, "nothing is asked of it"
+		d.Action, d.Reason = BootLocal, "it has no task"
 	}
 	if d.Action == BootAgent && m.Netboots >= maxNetboots {
 		d.Action, d.Reason = BootHold, holdReason

@@ -33,11 +33,11 @@ func (s *State) checkClaim(b ReportMachine, c Command) error {
 	used := s.claims[b.Claim]
 	switch {
 	case b.SessionHash == "":
-		return invalid("session_hash", "a claim code begins a session, and there is none")
+		return invalid("session_hash", "a claim code needs a session")
 	case c.At.After(b.ClaimExpires):
-		return refuse(Precondition, "the claim code has expired; start the machine anew")
+		return refuse(Precondition, "the claim code has expired; restart the machine")
 	case used == nil && s.liveClaims(c.At) >= maxClaims:
-		return refuse(Conflict, "%d machines have reported in the last minutes and there is no room for another; try again later", maxClaims)
+		return refuse(Conflict, "%d machines have reported in the last few minutes, which is the limit; try again later", maxClaims)
 	case used == nil:
 		return nil
 	}
@@ -52,7 +52,7 @@ func (s *State) checkClaim(b ReportMachine, c Command) error {
 		doubled := *m
 		s.alarm(c, &doubled, b.SessionHash)
 	}
-	return refuse(Conflict, "the claim code of this boot was used by another agent; start the machine anew, and look which machines there are with its ids")
+	return refuse(Conflict, "the claim code of this boot was used by another agent; restart the machine, and check for other machines with its ids")
 }
 
 // alarm holds a machine's approval back: two agents say that they are this
@@ -123,11 +123,11 @@ func (s *State) checkRenewal(b ReportMachine, known *Machine) error {
 	m := s.MachineBySession(b.SessionHash)
 	switch {
 	case m == nil:
-		return refuse(Precondition, "nobody knows this session any more; start the machine anew")
+		return refuse(Precondition, "this session is no longer known; restart the machine")
 	case known != m:
-		return refuse(Precondition, "the session is machine %s's, and what was reported is not; start the machine anew", m.Name)
+		return refuse(Precondition, "the session belongs to machine %s, but the report does not; restart the machine", m.Name)
 	case m.BootID != b.BootID:
-		return refuse(Precondition, "the session is of another boot of machine %s; start the machine anew", m.Name)
+		return refuse(Precondition, "the session belongs to another boot of machine %s; restart the machine", m.Name)
 	}
 	return nil
 }

@@ -101,7 +101,7 @@ func TestAHoldIsForTheAgentAlone(t *testing.T) {
 	r.netboots(maxNetboots)
 	r.boots(BootHold)
 	r.must(CancelTask{TaskID: "t1", By: "ann"})
-	r.boots(BootLocal) // nothing is asked of it: it boots its disk whatever the agent does
+	r.boots(BootLocal) // it has no task: it boots its disk whatever the agent does
 }
 
 func TestWhatIsNotHeldIsReleasedAllTheSame(t *testing.T) {

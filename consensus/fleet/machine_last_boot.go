@@ -30,7 +30,7 @@ type ProfileBoot struct {
 func (b TakeBoot) apply(s *State, c Command) (any, error) {
 	old := s.MachineByMAC(b.MAC)
 	if old == nil || old.NextBoot == nil || old.NextBoot.ID != b.ID {
-		return nil, refuse(Conflict, "the machine with MAC %s is not asked to boot that any more", b.MAC)
+		return nil, refuse(Conflict, "the machine with MAC %s no longer has that boot request", b.MAC)
 	}
 	n := old.NextBoot
 	p, err := s.CheckBoot(old, n.Profile)
@@ -38,11 +38,11 @@ func (b TakeBoot) apply(s *State, c Command) (any, error) {
 	case err != nil:
 		return nil, err
 	case p.Digest != n.Digest:
-		return nil, refuse(Precondition, "profile %s is not the one that was asked for", n.Profile)
+		return nil, refuse(Precondition, "profile %s has changed since the boot was requested", n.Profile)
 	case b.another(old.IDs):
 		return nil, s.refuseAnother(old, b, c)
 	case n.Lapsed(c.At):
-		return nil, refuse(Precondition, "machine %s was to boot profile %s within %s", old.Name, n.Profile, minutes(n.life()))
+		return nil, refuse(Precondition, "machine %s did not boot profile %s within %s", old.Name, n.Profile, minutes(n.life()))
 	case n.Erases && (n.Approval == nil || n.Approval.PlanHash != n.PlanHash || n.Approval.Lapsed(c.At)):
 		return nil, refuse(Precondition, "what profile %s would erase on machine %s is not approved", n.Profile, old.Name)
 	case !n.Ready(c.At):
@@ -123,15 +123,15 @@ func (s *State) MachineByBoot(token string) *Machine {
 func (s *State) AnswerFor(token, name, node, addr string, at time.Time) (text string, m *Machine, err error) {
 	m = s.MachineByBoot(token)
 	if m == nil {
-		return "", nil, refuse(NotFound, "nobody booted a profile with this token")
+		return "", nil, refuse(NotFound, "no machine booted a profile with this token")
 	}
 	b := m.LastBoot
 	p := s.Profile(b.Profile)
 	switch {
 	case p == nil || p.Digest != b.Digest:
-		return "", m, refuse(NotFound, "profile %s is not the one any more that machine %s booted", b.Profile, m.Name)
+		return "", m, refuse(NotFound, "profile %s has changed since machine %s booted it", b.Profile, m.Name)
 	case b.CameUp != nil || at.Sub(b.At) > answerLife:
-		return "", m, refuse(NotFound, "machine %s booted profile %s too long ago to be given its answers", m.Name, b.Profile)
+		return "", m, refuse(NotFound, "machine %s booted profile %s too long ago to fetch its answer files", m.Name, b.Profile)
 	}
 	for _, a := range p.Answers {
 		if a.Name == name {
@@ -150,14 +150,14 @@ func (m *Machine) installing(at time.Time) bool {
 }
 
 func (m *Machine) refuseInstalling() error {
-	return refuse(Conflict, "machine %s may be being installed by profile %s, which has not reported; if it is not, give that up first: lpmos machine boot %s --cancel", m.Name, m.LastBoot.Profile, m.Name)
+	return refuse(Conflict, "machine %s may still be installing from profile %s, which has not reported; if it is not, cancel that first: lpmos machine boot %s --cancel", m.Name, m.LastBoot.Profile, m.Name)
 }
 
 // bootUp is an installed system's word where a profile has installed it.
 func (s *State) bootUp(b ReportUp, c Command) (any, error) {
 	old := s.MachineByBoot(b.PhoneToken)
 	if old == nil {
-		return nil, refuse(NotFound, "nobody waits for this report")
+		return nil, refuse(NotFound, "no install is waiting for this report")
 	}
 	if old.LastBoot.CameUp != nil {
 		return old, nil

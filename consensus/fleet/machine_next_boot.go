@@ -95,9 +95,9 @@ func (n *NextBoot) Agent() bool { return n.Profile == agentProfile }
 func (n *NextBoot) Waits() string {
 	switch {
 	case n.Erases && n.Approval == nil:
-		return "approved by " + who(n.By) + "; a second person has to approve it, too"
+		return "approved by " + who(n.By) + "; a second person has to approve it too"
 	case !n.Ready(time.Time{}):
-		return "its disks are looked at once more first"
+		return "its disks are checked again first"
 	}
 	return "at its next netboot"
 }
@@ -131,7 +131,7 @@ func (b AskBoot) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	if b.Digest != "" && b.Digest != p.Digest {
-		return nil, refuse(Precondition, "profile %s is not the one you saw; look at it again", p.Name)
+		return nil, refuse(Precondition, "profile %s has changed since you saw it; review it again", p.Name)
 	}
 	asked := old.NextBoot
 	if asked != nil && asked.Lapsed(c.At) {
@@ -140,11 +140,11 @@ func (b AskBoot) apply(s *State, c Command) (any, error) {
 	second := asked != nil && asked.Profile == p.Name && asked.Erases && asked.Approval == nil && b.Approve != nil
 	switch {
 	case asked != nil && !second:
-		return nil, refuse(Conflict, "machine %s is asked to boot profile %s already; cancel that first: lpmos machine boot %s --cancel", old.Name, asked.Profile, old.Name)
+		return nil, refuse(Conflict, "machine %s is already due to boot profile %s; cancel that first: lpmos machine boot %s --cancel", old.Name, asked.Profile, old.Name)
 	case old.installing(c.At) && !p.Erases && p.Kind != ProfileAgent: // what erases takes a plan, and so a look of the agent's
 		return nil, old.refuseInstalling()
 	case !second && (b.ID == "" || b.Token == "" || s.machines[s.byBoot[b.Token]] != nil):
-		return nil, invalid("id", "a new wish needs a new id and a new token")
+		return nil, invalid("id", "a new boot request needs a new id and a new token")
 	}
 	m := *old
 	n := &NextBoot{ID: b.ID, Profile: p.Name, Digest: p.Digest, Erases: p.Erases, Token: b.Token, By: b.By, From: c.From,
@@ -189,14 +189,14 @@ func (s *State) CheckBoot(m *Machine, profile string) (*Profile, error) {
 	}
 	switch t := s.tasks[m.TaskID]; {
 	case m.Question != "":
-		return nil, refuse(Conflict, "machine %s has an open question; settle it first: %s", m.Name, m.Question)
+		return nil, refuse(Conflict, "machine %s has an id conflict; resolve it first: %s", m.Name, m.Question)
 	case t != nil && t.Open():
 		return nil, refuse(Conflict, "machine %s has open task %s (%s); cancel it first", m.Name, t.ID, t.Status)
 	case p.Erases && m.Protected:
-		return nil, refuse(Conflict, "machine %s is protected, so nothing that erases is booted on it; an admin can take the protection off: lpmos machine unprotect %s", m.Name, m.Name)
+		return nil, refuse(Conflict, "machine %s is protected, so it cannot boot a profile that erases; an admin can unprotect it: lpmos machine unprotect %s", m.Name, m.Name)
 	}
 	if p.Kind == ProfileLoader {
-		return nil, refuse(Conflict, "%s is what machines with Secure Boot are started by, and nothing to boot into", p.Name)
+		return nil, refuse(Conflict, "%s is a Secure Boot loader, not a profile to boot into", p.Name)
 	}
 	return p, p.fits(m, s)
 }
@@ -204,7 +204,7 @@ func (s *State) CheckBoot(m *Machine, profile string) (*Profile, error) {
 // notAsked refuses a task for a machine that is about to boot a profile.
 func (s *State) notAsked(mac string, at time.Time) error {
 	if m := s.MachineByMAC(mac); m != nil && m.NextBoot != nil && !m.NextBoot.Lapsed(at) {
-		return refuse(Conflict, "machine %s is asked to boot profile %s; cancel that first: lpmos machine boot %s --cancel", m.Name, m.NextBoot.Profile, m.Name)
+		return refuse(Conflict, "machine %s is due to boot profile %s; cancel that first: lpmos machine boot %s --cancel", m.Name, m.NextBoot.Profile, m.Name)
 	}
 	return nil
 }
@@ -235,7 +235,7 @@ func (s *State) approveBoot(m *Machine, n *NextBoot, p *Profile, b AskBoot, c Co
 
 // noteBoot puts what became of a wish into the audit.
 func (s *State) noteBoot(c Command, m *Machine, n *NextBoot, by, did string) {
-	r := AuditRecord{By: by, Machine: m.ID, Serial: m.IDs.Serial, Image: n.Digest, What: "machine " + m.Name + ": " + did}
+	r := AuditRecord{By: by, Machine: m.ID, Serial: m.IDs.Serial, Image: n.Digest, What: s.say("%[2]s (machine %[1]s)", m.Name, did)}
 	if n.Plan != nil {
 		r.Disks, r.PlanHash = []string{n.Plan.Erase.String()}, n.PlanHash
 	}
@@ -253,10 +253,10 @@ func (b CancelBoot) apply(s *State, c Command) (any, error) {
 		m.LastBoot = nil // and with it the secret of its answers and of its report
 		s.putMachine(&m, EventMachine)
 		s.note(c, AuditRecord{By: b.By, Machine: m.ID, Serial: m.IDs.Serial, Image: old.LastBoot.Digest,
-			What: s.say("%[2]s abandoned the install by profile %[3]s (machine %[1]s)", s.say("%[2]s (machine %[1]s)", m.Name, who(b.By)), old.LastBoot.Profile)})
+			What: s.say("%[2]s abandoned the install by profile %[3]s (machine %[1]s)", m.Name, who(b.By), old.LastBoot.Profile)})
 		return &m, nil
 	case old.NextBoot == nil:
-		return nil, refuse(Conflict, "machine %s is not asked to boot any profile", old.Name)
+		return nil, refuse(Conflict, "machine %s has no one-time boot to cancel", old.Name)
 	}
 	return s.dropBoot(old, c, b.By, s.say("%s cancelled the one-time boot into %s", who(b.By), old.NextBoot.Profile)), nil
 }

@@ -93,13 +93,13 @@ func TestAWishToBootIsRefused(t *testing.T) {
 		{"for a machine nobody knows", nil, func(*rig) AskBoot { b := ask("rescue"); b.MachineID = "m9"; return b }, NotFound, "no machine m9"},
 		{"for a profile nobody knows", nil, func(*rig) AskBoot { return ask("nonsense") }, NotFound, "there are: agent, memtest, rescue, d-i"},
 		{"beside a task", func(r *rig) { r.must(create("t1")) }, func(*rig) AskBoot { return ask("rescue") }, Conflict, "open task t1"},
-		{"beside another wish", func(r *rig) { r.must(ask("memtest")) }, func(*rig) AskBoot { b := ask("rescue"); b.ID = "b2"; return b }, Conflict, "asked to boot profile memtest already"},
-		{"with an open question", func(r *rig) { _, _ = r.do(seen("m2", uuid2, "SER2", mac1)) }, func(*rig) AskBoot { return ask("rescue") }, Conflict, "open question"},
+		{"beside another wish", func(r *rig) { r.must(ask("memtest")) }, func(*rig) AskBoot { b := ask("rescue"); b.ID = "b2"; return b }, Conflict, "already due to boot profile memtest"},
+		{"with an open question", func(r *rig) { _, _ = r.do(seen("m2", uuid2, "SER2", mac1)) }, func(*rig) AskBoot { return ask("rescue") }, Conflict, "id conflict"},
 		{"without an id", nil, func(*rig) AskBoot { b := ask("rescue"); b.ID = ""; return b }, Invalid, "new id"},
 		{"with a token in use", func(r *rig) { r.must(ask("rescue"), TakeBoot{MAC: mac1, ID: "b1"}) }, func(*rig) AskBoot { return ask("rescue") }, Invalid, "new token"},
-		{"of a profile that was another", nil, func(*rig) AskBoot { b := ask("rescue"); b.Digest = "x"; return b }, Precondition, "not the one you saw"},
+		{"of a profile that was another", nil, func(*rig) AskBoot { b := ask("rescue"); b.Digest = "x"; return b }, Precondition, "changed since you saw it"},
 		{"that erases, without a word", nil, func(*rig) AskBoot { return ask("d-i") }, Precondition, "say which plan is approved"},
-		{"that erases, of a plan that is not true", nil, func(r *rig) AskBoot { b := r.askErase("ann"); b.Approve.PlanHash = "x"; return b }, Precondition, "the plan of the boot of machine ser1 into profile d-i is not the one you saw"},
+		{"that erases, of a plan that is not true", nil, func(r *rig) AskBoot { b := r.askErase("ann"); b.Approve.PlanHash = "x"; return b }, Precondition, "the plan of the boot of machine ser1 into profile d-i has changed since you saw it"},
 		{"that erases, without the disk's serial", nil, func(r *rig) AskBoot { b := r.askErase("ann"); b.Approve.ConfirmSerial = "SK-B"; return b }, Invalid, "confirm_serial"},
 		{"that erases, of a disk that is not there", nil, func(r *rig) AskBoot { b := r.askErase("ann"); b.Disk = "DISK-Z"; return b }, Invalid, "no disk of this machine"},
 		{"that erases, of a protected machine", func(r *rig) { r.must(ProtectMachine{MachineID: "m1", Protected: true}) }, func(r *rig) AskBoot { return r.askErase("ann") }, Conflict, "protected"},
@@ -108,7 +108,7 @@ func TestAWishToBootIsRefused(t *testing.T) {
 			d.WWN = ""
 			r.must(report("boot-2", d))
 		}, func(r *rig) AskBoot { b := ask("d-i"); b.Approve = &Decision{PlanHash: "x"}; return b }, Conflict, "no name that stays the same"},
-		{"of what its processor cannot run", func(r *rig) { r.must(reportOf(func(i *wire.Inventory) { i.CPU.Arch = "arm64" })) }, func(*rig) AskBoot { return ask("rescue") }, Conflict, "for amd64 alone"},
+		{"of what its processor cannot run", func(r *rig) { r.must(reportOf(func(i *wire.Inventory) { i.CPU.Arch = "arm64" })) }, func(*rig) AskBoot { return ask("rescue") }, Conflict, "for amd64 only"},
 		{"under Secure Boot", func(r *rig) { r.must(reportOf(func(i *wire.Inventory) { i.Firmware.SecureBoot = true })) }, func(*rig) AskBoot { return ask("rescue") }, Conflict, "Secure Boot"},
 		{"of what its firmware cannot start", func(r *rig) {
 			r.must(PutProfile{Profile{Name: "tool", Kind: ProfileProgram, UEFI: &ProfileFile{Name: "tool.efi", Digest: strings.Repeat("cc", 32), SizeBytes: 1}}},
@@ -285,7 +285,7 @@ func TestWhatErasedOnceErasesAgainAfterALook(t *testing.T) {
 	again := r.askErase("ann")
 	again.ID, again.Token = "b2", "tok2"
 	r.must(TakeBoot{MAC: mac1, ID: "b1"})
-	if _, err := r.s.ProfilePlan(r.machine("m1"), r.s.Profile("d-i"), ""); ErrorCode(err) != Conflict || !strings.Contains(err.Error(), "boot the agent first: nobody has seen what profile d-i left") {
+	if _, err := r.s.ProfilePlan(r.machine("m1"), r.s.Profile("d-i"), ""); ErrorCode(err) != Conflict || !strings.Contains(err.Error(), "boot the agent first: profile d-i may have changed the disk") {
 		t.Errorf("there is a plan, or none for this: %v", err)
 	}
 	if err := r.refused(Conflict, again); !strings.Contains(err.Message, "boot the agent first") {
@@ -319,7 +319,7 @@ func TestAMachineWhoseDiskNobodyHasSeenBootsIt(t *testing.T) {
 	rescue.ID, rescue.Token = "b2", "tok2"
 	r.at = r.at.Add(answerLife)
 	r.must(rescue, TakeBoot{MAC: mac1, ID: "b2"})
-	if d := r.bootsAt(BootLocal); !strings.Contains(d.Reason, "profile d-i was to install it") {
+	if d := r.bootsAt(BootLocal); !strings.Contains(d.Reason, "profile d-i was booted to install it") {
 		t.Error(d.Reason)
 	}
 }
@@ -332,7 +332,7 @@ func TestTheAgentIsBootedForALook(t *testing.T) {
 	look := ask("agent")
 	look.ID, look.Token = "b2", "tok2"
 	r.must(look)
-	if d := r.bootsAt(BootAgent); d.Reason != "ann asked for a look at it, once" {
+	if d := r.bootsAt(BootAgent); d.Reason != "ann asked for a new hardware report" {
 		t.Error(d.Reason)
 	}
 	r.must(report("boot-3", withDebian(sda())))
@@ -525,25 +525,25 @@ func TestWhatErasesCountsForTheCap(t *testing.T) {
 
 func TestAProfileIsChecked(t *testing.T) {
 	for name, change := range map[string]func(p *Profile){
-		"name":                     func(p *Profile) { p.Name = "../x" },
-		"rescue":                   func(p *Profile) { p.Name = "rescue" },
-		"text":                     func(p *Profile) { p.Text = "a\nb" },
-		"kind":                     func(p *Profile) { p.Kind = ProfileRescue },
-		"no kernel":                func(p *Profile) { p.Kernel = nil },
-		"a script, too":            func(p *Profile) { p.Script = "#!ipxe\n" },
-		"a file that is no digest": func(p *Profile) { p.Kernel.Digest = "x" },
-		"a file's name":            func(p *Profile) { p.Kernel.Name = "a b" },
-		"two files of one name":    func(p *Profile) { p.Initrds[0].Name = "linux" },
-		"a newline in args":        func(p *Profile) { p.Args = "a\nboot" },
-		"iPXE's variables in args": func(p *Profile) { p.Args = "a=${net0/mac}" },
-		"initrd= in args":          func(p *Profile) { p.Args = "initrd=x" },
-		"args of lpmos":            func(p *Profile) { p.Args = "lpmos.node=https://10.0.0.1" },
-		"an unknown variable":      func(p *Profile) { p.Answers[0].Text = "{{password}}" },
-		"a variable without end":   func(p *Profile) { p.Answers[0].Text = "{{name" },
-		"an unknown file":          func(p *Profile) { p.Args = "{{file:other}}" },
-		"a disk without a plan":    func(p *Profile) { p.Erases = false },
-		"an answer's name":         func(p *Profile) { p.Answers[0].Name = "a/b" },
-		"a long answer":            func(p *Profile) { p.Answers[0].Text = strings.Repeat("x", maxTemplate+1) },
+		"name":                        func(p *Profile) { p.Name = "../x" },
+		"rescue":                      func(p *Profile) { p.Name = "rescue" },
+		"text":                        func(p *Profile) { p.Text = "a\nb" },
+		"kind":                        func(p *Profile) { p.Kind = ProfileRescue },
+		"no kernel":                   func(p *Profile) { p.Kernel = nil },
+		"a script, too":               func(p *Profile) { p.Script = "#!ipxe\n" },
+		"a file that is not a digest": func(p *Profile) { p.Kernel.Digest = "x" },
+		"a file's name":               func(p *Profile) { p.Kernel.Name = "a b" },
+		"two files of one name":       func(p *Profile) { p.Initrds[0].Name = "linux" },
+		"a newline in args":           func(p *Profile) { p.Args = "a\nboot" },
+		"iPXE's variables in args":    func(p *Profile) { p.Args = "a=${net0/mac}" },
+		"initrd= in args":             func(p *Profile) { p.Args = "initrd=x" },
+		"args of lpmos":               func(p *Profile) { p.Args = "lpmos.node=https://10.0.0.1" },
+		"an unknown variable":         func(p *Profile) { p.Answers[0].Text = "{{password}}" },
+		"a variable without end":      func(p *Profile) { p.Answers[0].Text = "{{name" },
+		"an unknown file":             func(p *Profile) { p.Args = "{{file:other}}" },
+		"a disk without a plan":       func(p *Profile) { p.Erases = false },
+		"an answer's name":            func(p *Profile) { p.Answers[0].Name = "a/b" },
+		"a long answer":               func(p *Profile) { p.Answers[0].Text = strings.Repeat("x", maxTemplate+1) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t)

@@ -44,14 +44,14 @@ func (b ReportMachine) apply(s *State, c Command) (any, error) {
 		}
 		known = s.machines[known.ID]
 		if known.Dismissed == question {
-			return nil, refuse(Conflict, "%s; a person has said that they are two machines: forget %s on the dashboard if that was wrong", question, known.Name)
+			return nil, refuse(Conflict, "%s; they were marked as two machines: forget %s on the dashboard if that was wrong", question, known.Name)
 		}
 		if known.Question != question {
 			m := *known
 			m.Question, m.Rival = question, &ids
 			s.putMachine(&m, EventMachine)
 		}
-		return nil, refuse(Conflict, "%s; a person has to say on the dashboard which is right", question)
+		return nil, refuse(Conflict, "%s; resolve the conflict on the dashboard", question)
 	}
 	m := &Machine{ID: b.NewID, FirstSeen: c.At, Name: machineName(ids)}
 	if known != nil {
@@ -60,13 +60,13 @@ func (b ReportMachine) apply(s *State, c Command) (any, error) {
 	} else if b.NewID == "" || s.machines[b.NewID] != nil {
 		return nil, invalid("id", "a new machine needs a new id")
 	} else if len(s.machines) >= maxMachines {
-		return nil, refuse(Conflict, "%d machines are known and there is no room for another; forget those that are gone", maxMachines)
+		return nil, refuse(Conflict, "the limit of %d machines has been reached; forget those that are gone", maxMachines)
 	}
 	if other := s.MachineBySession(b.SessionHash); other != nil && other != known {
-		return nil, refuse(Conflict, "the session is machine %s's, and what was reported is another; start the machine anew", other.Name)
+		return nil, refuse(Conflict, "the session belongs to machine %s, but the report describes another; restart the machine", other.Name)
 	}
 	if other := s.MachineByFormerSession(b.SessionHash); other != nil && other != known {
-		return nil, refuse(Conflict, "the session was machine %s's, and what was reported is another; start the machine anew", other.Name)
+		return nil, refuse(Conflict, "the session belonged to machine %s, but the report describes another; restart the machine", other.Name)
 	}
 	inv := b.Inventory
 	s.shared.inventory(&inv)
@@ -202,7 +202,7 @@ func (s *State) reportToTask(old *Task, m *Machine, newBoot bool, c Command) *Ma
 	if (t.Status != wire.StatusInstalling || newBoot) && t.finished(m) {
 		done := *m
 		t.complete(&done, wire.Progress{Stage: wire.StageConfiguring}, at)
-		t.log(at, "its disk holds the finished install of this very task already; there is nothing left to do")
+		t.log(at, "its disk already holds this task's finished install; there is nothing left to do")
 		s.putTask(t, EventStatus)
 		s.putMachine(&done, EventMachine)
 		s.noteTask(c, t, "", s.say("the disk already holds the finished install"))
@@ -214,15 +214,15 @@ func (s *State) reportToTask(old *Task, m *Machine, newBoot bool, c Command) *Ma
 			// none of its errors proves the disk untouched, the one before it may
 			// have written; unless the disk itself shows that it has not.
 			t.WasUnfinished = t.WasUnfinished || !m.spared()
-			t.log(at, "the agent was started again and goes on")
+			t.log(at, "the agent restarted and is continuing")
 			s.putTask(t, EventStatus)
 			return m
 		}
 		t.Status = wire.StatusInterrupted
 		t.FinishedAt = at
-		text := "the machine started anew while its disk was being written; the disk does not boot until the task is retried"
+		text := "the machine restarted while its disk was being written; the disk does not boot until the task is retried"
 		if m.spared() {
-			text = "the machine started anew before its disk was written"
+			text = "the machine restarted before its disk was written"
 		}
 		t.log(at, text)
 		s.putTask(t, EventStatus)
@@ -310,7 +310,7 @@ func (b ServeBoot) apply(s *State, c Command) (any, error) {
 	}
 	t = t.clone()
 	t.Status = wire.StatusBooting
-	t.log(c.At, "the machine asked what to boot and was told: the agent")
+	t.log(c.At, "the machine was told to boot the agent")
 	s.putTask(t, EventStatus)
 	return t, nil
 }
@@ -321,7 +321,7 @@ func (b SettleQuestion) apply(s *State, c Command) (any, error) {
 		return nil, refuse(NotFound, "there is no machine %s", b.MachineID)
 	}
 	if old.Question == "" {
-		return nil, refuse(Conflict, "machine %s has no open question", old.Name)
+		return nil, refuse(Conflict, "machine %s has no id conflict to resolve", old.Name)
 	}
 	m := *old
 	if b.Accept && m.Rival != nil {
@@ -354,7 +354,7 @@ func (b DeleteMachine) apply(s *State, c Command) (any, error) {
 		return nil, refuse(Conflict, "machine %s has open task %s; cancel it first", m.Name, t.ID)
 	}
 	if m.Protected {
-		return nil, refuse(Conflict, "machine %s is protected and is not forgotten, nor is that it is; an admin can take the protection off: lpmos machine unprotect %s", m.Name, m.Name)
+		return nil, refuse(Conflict, "machine %s is protected, so it cannot be forgotten; an admin can unprotect it: lpmos machine unprotect %s", m.Name, m.Name)
 	}
 	s.unindexMachine(m)
 	delete(s.machines, m.ID)

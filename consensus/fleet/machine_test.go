@@ -103,7 +103,7 @@ func TestStrangersCannotMakeAnyNumberOfMachines(t *testing.T) {
 		id := fmt.Sprint("stranger-", i)
 		r.s.machines[id] = &Machine{ID: id}
 	}
-	if _, err := r.do(seen("m9", uuid2, "B", mac2)); ErrorCode(err) != Conflict || !strings.Contains(err.Error(), "no room") {
+	if _, err := r.do(seen("m9", uuid2, "B", mac2)); ErrorCode(err) != Conflict || !strings.Contains(err.Error(), "limit of 20000 machines") {
 		t.Errorf("one more is answered %v", err)
 	}
 	r.must(seen("", uuid1, "A", mac1)) // who is known is heard

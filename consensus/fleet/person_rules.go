@@ -26,17 +26,17 @@ func (b PutUser) check(s *State) error {
 	case b.ID == "" || s.users[b.ID] != nil:
 		return invalid("id", "a new user needs a new id")
 	case !validUserName(name):
-		return invalid("name", "%.80q is no name for a user: use letters a-z, digits, dot, dash, underscore and @, beginning with a letter or digit, 64 at most; %q is taken by the node's own socket", b.Name, LocalName)
+		return invalid("name", "%.80q is not a valid user name: use a-z, digits and . - _ @ only, starting with a letter or digit, 64 at most; %q is reserved", b.Name, LocalName)
 	case !b.Role.Valid():
-		return invalid("role", "%.40q is no role; there are viewer, operator and admin", b.Role)
+		return invalid("role", "%.40q is not a role; use viewer, operator or admin", b.Role)
 	case !validPassword(b.PasswordHash):
-		return invalid("password", "the password of user %s has no hash in PHC text", name)
+		return invalid("password", "the password of user %s is not a hash in PHC format", name)
 	case s.UserByName(name) != nil:
-		return &Error{Code: Conflict, Field: "name", Message: "there is a user " + name + " already; take another name"}
+		return &Error{Code: Conflict, Field: "name", Message: "user " + name + " already exists; choose another name"}
 	case !s.HasUsers() && b.Role != Admin:
-		return invalid("role", "the first user has to be an admin, or nobody could make others")
+		return invalid("role", "the first user has to be an admin, or nobody could create others")
 	case len(s.users) >= maxUsers:
-		return refuse(Conflict, "there are %d users already; delete those that have left", maxUsers)
+		return refuse(Conflict, "there are already %d users; delete those that have left", maxUsers)
 	}
 	return nil
 }
@@ -91,14 +91,14 @@ func (b ChangeUser) apply(s *State, c Command) (any, error) {
 	var did []string
 	if b.Role != nil && *b.Role != u.Role {
 		if !b.Role.Valid() {
-			return nil, invalid("role", "%.40q is no role; there are viewer, operator and admin", *b.Role)
+			return nil, invalid("role", "%.40q is not a role; use viewer, operator or admin", *b.Role)
 		}
 		u.Role = *b.Role
 		did = append(did, s.say("changed the role of user %s to %s", u.Name, string(u.Role)))
 	}
 	if b.PasswordHash != nil && *b.PasswordHash != u.PasswordHash {
 		if !validPassword(*b.PasswordHash) {
-			return nil, invalid("password", "the password of user %s has no hash in PHC text", u.Name)
+			return nil, invalid("password", "the password of user %s is not a hash in PHC format", u.Name)
 		}
 		u.PasswordHash = *b.PasswordHash
 		did = append(did, "changed the password of user "+u.Name)

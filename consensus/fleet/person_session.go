@@ -9,11 +9,11 @@ import (
 func (b CreateSession) check(s *State, c Command) error {
 	switch {
 	case !b.SecretHash.isHash():
-		return invalid("secret_hash", "a session is known by the SHA-256 of its secret")
+		return invalid("secret_hash", "a session needs the SHA-256 of its secret")
 	case s.sessions[sessionID(b.SecretHash)] != nil:
 		return invalid("secret_hash", "a new session needs a new secret")
 	case !b.ExpiresAt.IsZero() && !c.At.Before(b.ExpiresAt):
-		return invalid("expires_at", "a session has to be of use for a while")
+		return invalid("expires_at", "a session must expire in the future")
 	}
 	return nil
 }
@@ -68,7 +68,7 @@ func (b CreateSession) apply(s *State, c Command) (any, error) {
 		return nil, refuse(Conflict, "user %s is disabled; an admin can enable the user again", u.Name)
 	}
 	if b.Checked != "" && b.Checked != HashSecret(string(u.PasswordHash)) {
-		return nil, refuse(Conflict, "the password of user %s was changed meanwhile; %s", u.Name, signIn)
+		return nil, refuse(Conflict, "the password of user %s has just changed; %s", u.Name, signIn)
 	}
 	if err := b.check(s, c); err != nil {
 		return nil, err

@@ -53,19 +53,19 @@ func TestTheRulesAboutPeople(t *testing.T) {
 		{"a user without id", func(*rig) Body { return PutUser{Name: "eve", Role: Admin} }, Invalid, "new id"},
 		{"a user with an id of another", func(*rig) Body { return PutUser{ID: "u-ann", Name: "eve", Role: Admin} }, Invalid, "new id"},
 		{"a user with a name of another", func(*rig) Body { return named("ANN") }, Conflict, "user ann already"},
-		{"a user without name", func(*rig) Body { return named("") }, Invalid, "no name"},
-		{"a user with a space", func(*rig) Body { return named("ann b") }, Invalid, "no name"},
-		{"a user with a letter that looks like another", func(*rig) Body { return named("аnn") }, Invalid, "no name"},
-		{"a user with a long name", func(*rig) Body { return named(long) }, Invalid, "no name"},
-		{"a user who begins with a dash", func(*rig) Body { return named("-f") }, Invalid, "no name"},
-		{"a user called like the socket", func(*rig) Body { return named("Local") }, Invalid, "no name"},
-		{"a user with a made-up role", func(*rig) Body { return user("eve", "king") }, Invalid, "no role"},
+		{"a user without name", func(*rig) Body { return named("") }, Invalid, "not a valid user name"},
+		{"a user with a space", func(*rig) Body { return named("ann b") }, Invalid, "not a valid user name"},
+		{"a user with a letter that looks like another", func(*rig) Body { return named("аnn") }, Invalid, "not a valid user name"},
+		{"a user with a long name", func(*rig) Body { return named(long) }, Invalid, "not a valid user name"},
+		{"a user who begins with a dash", func(*rig) Body { return named("-f") }, Invalid, "not a valid user name"},
+		{"a user called like the socket", func(*rig) Body { return named("Local") }, Invalid, "not a valid user name"},
+		{"a user with a made-up role", func(*rig) Body { return user("eve", "king") }, Invalid, "not a role"},
 		{"a user with a password that is not hashed", func(*rig) Body {
 			return PutUser{ID: "u-eve", Name: "eve", Role: Viewer, PasswordHash: "correct horse"}
 		}, Invalid, "PHC"},
 
 		{"another role", func(*rig) Body { return ChangeUser{ID: "u-vic", Role: ptr(Operator)} }, "", ""},
-		{"a made-up role", func(*rig) Body { return ChangeUser{ID: "u-vic", Role: ptr(Role("king"))} }, Invalid, "no role"},
+		{"a made-up role", func(*rig) Body { return ChangeUser{ID: "u-vic", Role: ptr(Role("king"))} }, Invalid, "not a role"},
 		{"a plain password", func(*rig) Body { return ChangeUser{ID: "u-vic", PasswordHash: ptr(Secret("hunter2"))} }, Invalid, "PHC"},
 		{"nothing of a user", func(*rig) Body { return ChangeUser{ID: "u-vic"} }, "", ""},
 		{"a user nobody knows", func(*rig) Body { return ChangeUser{ID: "u-nobody"} }, NotFound, "no user u-nobody"},
@@ -92,7 +92,7 @@ func TestTheRulesAboutPeople(t *testing.T) {
 			b.Checked = HashSecret(string(phc))
 			r.must(ChangeUser{ID: "u-vic", PasswordHash: ptr(phc + "x")})
 			return b
-		}, Conflict, "changed meanwhile"},
+		}, Conflict, "has just changed"},
 		{"a session of nobody", func(*rig) Body { return session("", "new") }, NotFound, "no user"},
 		{"a session of a user who is disabled", func(r *rig) Body {
 			r.must(ChangeUser{ID: "u-vic", Disabled: ptr(true)})
@@ -104,46 +104,46 @@ func TestTheRulesAboutPeople(t *testing.T) {
 			b := session("u-vic", "new")
 			b.ExpiresAt = r.at
 			return b
-		}, Invalid, "for a while"},
+		}, Invalid, "in the future"},
 		{"a session in use", func(*rig) Body { return TouchSession{HashSecret("ann's session")} }, "", ""},
 		{"a session nobody knows in use", func(*rig) Body { return TouchSession{HashSecret("x")} }, NotFound, "sign in again"},
 		{"a session ended", func(*rig) Body { return EndSession{SecretHash: HashSecret("ann's session")} }, "", ""},
 		{"no session ended", func(*rig) Body { return EndSession{SecretHash: HashSecret("x")} }, "", ""},
 
 		{"a token", func(r *rig) Body { return r.apiToken("new", "", Admin) }, "", ""},
-		{"a token that may more than its user", func(r *rig) Body { return r.apiToken("new", "u-vic", Operator) }, Invalid, "may not do more"},
+		{"a token that may more than its user", func(r *rig) Body { return r.apiToken("new", "u-vic", Operator) }, Invalid, "cannot have a higher one"},
 		{"a token of nobody there is", func(r *rig) Body { return r.apiToken("new", "u-nobody", Viewer) }, NotFound, "no user"},
 		{"a token of a user who is disabled", func(r *rig) Body {
 			r.must(ChangeUser{ID: "u-vic", Disabled: ptr(true)})
 			return r.apiToken("new", "u-vic", Viewer)
 		}, Conflict, "disabled"},
-		{"a token with a made-up role", func(r *rig) Body { return r.apiToken("new", "", "king") }, Invalid, "no role"},
+		{"a token with a made-up role", func(r *rig) Body { return r.apiToken("new", "", "king") }, Invalid, "not a role"},
 		{"a token without a name", func(r *rig) Body { b := r.apiToken("new", "", Viewer); b.Name = ""; return b }, Invalid, "needs a name"},
-		{"a token with an escape in its name", func(r *rig) Body { b := r.apiToken("new", "", Viewer); b.Name = "ci\x1b[2K"; return b }, Invalid, "can be printed"},
-		{"a token with a space at its end", func(r *rig) Body { b := r.apiToken("new", "", Viewer); b.Name = "ci "; return b }, Invalid, "no space at its ends"},
-		{"a token with the name of another", func(r *rig) Body { b := r.apiToken("new", "", Viewer); b.Name = "ci"; return b }, Conflict, "API token \"ci\" already, k-ci"},
+		{"a token with an escape in its name", func(r *rig) Body { b := r.apiToken("new", "", Viewer); b.Name = "ci\x1b[2K"; return b }, Invalid, "printable"},
+		{"a token with a space at its end", func(r *rig) Body { b := r.apiToken("new", "", Viewer); b.Name = "ci "; return b }, Invalid, "trailing spaces"},
+		{"a token with the name of another", func(r *rig) Body { b := r.apiToken("new", "", Viewer); b.Name = "ci"; return b }, Conflict, "API token \"ci\" already exists (k-ci)"},
 		{"a token without an end", func(r *rig) Body { b := r.apiToken("new", "", Viewer); b.ExpiresAt = time.Time{}; return b }, Invalid, "within a year"},
 		{"a token for two years", func(r *rig) Body {
 			b := r.apiToken("new", "", Viewer)
 			b.ExpiresAt = r.at.AddDate(2, 0, 0)
 			return b
 		}, Invalid, "within a year"},
-		{"a token with the secret of another", func(r *rig) Body { b := r.apiToken("new", "", Viewer); b.SecretHash = HashSecret("ci"); return b }, Invalid, "a new one"},
+		{"a token with the secret of another", func(r *rig) Body { b := r.apiToken("new", "", Viewer); b.SecretHash = HashSecret("ci"); return b }, Invalid, "a new secret"},
 		{"a token with the id of another", func(r *rig) Body { b := r.apiToken("new", "", Viewer); b.ID = "k-ci"; return b }, Invalid, "new id"},
 		{"a token deleted", func(*rig) Body { return DeleteAPIToken{ID: "k-ci"} }, "", ""},
 		{"no token deleted", func(*rig) Body { return DeleteAPIToken{ID: "k-x"} }, NotFound, "no API token"},
 
 		{"a login link", func(r *rig) Body { return r.loginCode("new", "u-vic", "") }, "", ""},
 		{"a login link for nobody with a role", func(r *rig) Body { return r.loginCode("new", "", Viewer) }, "", ""},
-		{"a login link for nobody", func(r *rig) Body { return r.loginCode("new", "", "") }, Invalid, "says by a role"},
-		{"a login link that gives a user another role", func(r *rig) Body { return r.loginCode("new", "u-vic", Admin) }, Invalid, "says by a role"},
+		{"a login link for nobody", func(r *rig) Body { return r.loginCode("new", "", "") }, Invalid, "either a user or a role"},
+		{"a login link that gives a user another role", func(r *rig) Body { return r.loginCode("new", "u-vic", Admin) }, Invalid, "either a user or a role"},
 		{"a login link for nobody there is", func(r *rig) Body { return r.loginCode("new", "u-nobody", "") }, NotFound, "no user"},
 		{"a login link for a user who is disabled", func(r *rig) Body {
 			r.must(ChangeUser{ID: "u-vic", Disabled: ptr(true)})
 			return r.loginCode("new", "u-vic", "")
 		}, Conflict, "disabled"},
-		{"a setup code where there are users", func(r *rig) Body { return r.setupCode("new") }, Conflict, "users already"},
-		{"a code of another kind", func(r *rig) Body { b := r.loginCode("new", "u-vic", ""); b.Kind = "back door"; return b }, Invalid, "no kind"},
+		{"a setup code where there are users", func(r *rig) Body { return r.setupCode("new") }, Conflict, "already has users"},
+		{"a code of another kind", func(r *rig) Body { b := r.loginCode("new", "u-vic", ""); b.Kind = "back door"; return b }, Invalid, "not a kind"},
 		{"a code for two days", func(r *rig) Body {
 			b := r.loginCode("new", "u-vic", "")
 			b.ExpiresAt = r.at.AddDate(0, 0, 2)
@@ -153,7 +153,7 @@ func TestTheRulesAboutPeople(t *testing.T) {
 			b := r.loginCode("new", "u-vic", "")
 			b.SecretHash = HashSecret("link")
 			return b
-		}, Invalid, "a new one"},
+		}, Invalid, "a new secret"},
 		{"a login", func(*rig) Body {
 			return RedeemLogin{SecretHash: HashSecret("link of vic"), Session: session("u-ann", "new")}
 		}, "", ""},
@@ -162,7 +162,7 @@ func TestTheRulesAboutPeople(t *testing.T) {
 		}, Invalid, "new secret"},
 		{"a setup with a login link", func(*rig) Body {
 			return RedeemSetup{SecretHash: HashSecret("link"), User: user("eve", Admin)}
-		}, Precondition, "this code is not good"},
+		}, Precondition, "unknown, already used or expired"},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {

@@ -14,21 +14,21 @@ func (b CreateAPIToken) apply(s *State, c Command) (any, error) {
 	case b.ID == "" || s.apiTokens[b.ID] != nil:
 		return nil, invalid("id", "a new API token needs a new id")
 	case !validTokenName(b.Name):
-		return nil, invalid("name", "an API token needs a name, by which people know what it is for: 100 bytes that can be printed at most, with no space at its ends")
+		return nil, invalid("name", "an API token needs a name: at most 100 bytes of printable text, without leading or trailing spaces")
 	case !b.SecretHash.isHash() || s.secretInUse(b.SecretHash):
-		return nil, invalid("secret_hash", "an API token is known by the SHA-256 of its secret, a new one")
+		return nil, invalid("secret_hash", "an API token needs the SHA-256 of a new secret")
 	case !b.Role.Valid():
-		return nil, invalid("role", "%.40q is no role; there are viewer, operator and admin", b.Role)
+		return nil, invalid("role", "%.40q is not a role; use viewer, operator or admin", b.Role)
 	case b.UserID != "" && u == nil:
 		return nil, refuse(NotFound, "there is no user %.40s", b.UserID)
 	case u != nil && u.Disabled:
 		return nil, refuse(Conflict, "user %s is disabled; an admin can enable the user again", u.Name)
 	case u != nil && !u.Role.AtLeast(b.Role):
-		return nil, invalid("role", "user %s is %s, and a token may not do more", u.Name, u.Role)
+		return nil, invalid("role", "user %s has the role %s, and a token cannot have a higher one", u.Name, u.Role)
 	case !c.At.Before(b.ExpiresAt) || b.ExpiresAt.After(c.At.Add(maxTokenLife)):
-		return nil, invalid("expires_at", "an API token has to expire, within a year")
+		return nil, invalid("expires_at", "an API token must expire within a year")
 	case len(open(s.apiTokens, c.At)) >= maxAPITokens:
-		return nil, refuse(Conflict, "there are %d API tokens already; delete those that nobody uses", maxAPITokens)
+		return nil, refuse(Conflict, "there are already %d API tokens; delete those that nobody uses", maxAPITokens)
 	}
 	for _, old := range sorted(s.apiTokens) {
 		if !old.Open(c.At) {
@@ -37,7 +37,7 @@ func (b CreateAPIToken) apply(s *State, c Command) (any, error) {
 	}
 	for _, old := range sorted(s.apiTokens) {
 		if old.Name == b.Name { // who revokes one by name shall not revoke another
-			return nil, &Error{Code: Conflict, Field: "name", Message: fmt.Sprintf("there is an API token %q already, %s; take another name, or revoke that one", old.Name, old.ID)}
+			return nil, &Error{Code: Conflict, Field: "name", Message: fmt.Sprintf("API token %q already exists (%s); choose another name, or revoke that one", old.Name, old.ID)}
 		}
 	}
 	v := &APIToken{ID: b.ID, Name: b.Name, SecretHash: b.SecretHash, Role: b.Role, UserID: b.UserID, By: b.By, CreatedAt: c.At, ExpiresAt: b.ExpiresAt.UTC()}
@@ -96,23 +96,23 @@ func (b CreateCode) apply(s *State, c Command) (any, error) {
 	case b.ID == "" || s.codes[b.ID] != nil:
 		return nil, invalid("id", "a new code needs a new id")
 	case b.Kind != CodeSetup && b.Kind != CodeLogin:
-		return nil, invalid("kind", "%.40q is no kind of code; there are setup and login", b.Kind)
+		return nil, invalid("kind", "%.40q is not a kind of code; use setup or login", b.Kind)
 	case !b.SecretHash.isHash() || s.secretInUse(b.SecretHash):
-		return nil, invalid("secret_hash", "a code is known by the SHA-256 of its secret, a new one")
+		return nil, invalid("secret_hash", "a code needs the SHA-256 of a new secret")
 	case !c.At.Before(b.ExpiresAt) || b.ExpiresAt.After(c.At.Add(maxCodeLife)):
-		return nil, invalid("expires_at", "a code has to expire, within a day")
+		return nil, invalid("expires_at", "a code must expire within a day")
 	case b.Kind == CodeSetup && s.HasUsers():
-		return nil, refuse(Conflict, "this cluster has users already; sign in, or print a login link with lpmos login-link")
+		return nil, refuse(Conflict, "this cluster already has users; sign in, or print a login link with lpmos login-link")
 	case b.Kind == CodeSetup && (b.UserID != "" || b.Role != ""):
-		return nil, invalid("user_id", "a setup code makes the first admin, and is for nobody yet")
+		return nil, invalid("user_id", "a setup code creates the first admin and cannot name a user or role")
 	case b.Kind == CodeLogin && b.UserID != "" && u == nil:
 		return nil, refuse(NotFound, "there is no user %.40s", b.UserID)
 	case b.Kind == CodeLogin && u != nil && u.Disabled:
 		return nil, refuse(Conflict, "user %s is disabled; an admin can enable the user again", u.Name)
 	case b.Kind == CodeLogin && (u == nil) != b.Role.Valid():
-		return nil, invalid("role", "a login link is for a user, or says by a role what it gives")
+		return nil, invalid("role", "a login link needs either a user or a role")
 	case len(open(s.codes, c.At)) >= maxCodes:
-		return nil, refuse(Conflict, "there are %d unused codes already; wait until some have expired", maxCodes)
+		return nil, refuse(Conflict, "there are already %d unused codes; wait until some have expired", maxCodes)
 	}
 	for _, old := range sorted(s.codes) {
 		if !c.At.Before(old.ExpiresAt) {
@@ -153,7 +153,7 @@ func (s *State) code(kind string, h Secret, at time.Time) (*OneUseCode, error) {
 	if kind == CodeLogin {
 		again = "print a new one with lpmos login-link"
 	}
-	return nil, refuse(Precondition, "this code is not good: it is not known, was used or has expired; %s", again)
+	return nil, refuse(Precondition, "this code is unknown, already used or expired; %s", again)
 }
 
 // use marks a code. It is the compare-and-set: whoever finds it open here is the first.

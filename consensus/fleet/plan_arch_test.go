@@ -18,7 +18,7 @@ func TestAnImageOfAnotherArchitectureIsRefused(t *testing.T) {
 		{"arm64", "arm64", "", ""},
 		{"arm64", "amd64", Conflict, "image debian-12 is for amd64 machines and web1 is an arm64 machine: it would not start"},
 		{"amd64", "arm64", Conflict, "image debian-12 is for arm64 machines and web1 is an amd64 machine"},
-		{"arm64", "", "", "its partition table does not say which processor image debian-12 is for, and this is an arm64 machine"},
+		{"arm64", "", "", "the partition table of image debian-12 does not say which processor it is for, and this is an arm64 machine"},
 	} {
 		inv := inventory(uuid1, "SER1", []string{mac1}, sda())
 		inv.CPU.Arch = c.machine

@@ -73,7 +73,7 @@ func chooseDisk(disks []wire.Disk, want string, img *Image) (choice, error) {
 		}
 	}
 	if id := c.disk.ID(); id.Path != "" {
-		known := fmt.Sprintf("disk %s has neither a serial number nor a WWN: it is known by where it is attached (%s) and by its size", c.disk.Name, id.Path)
+		known := fmt.Sprintf("disk %s has neither a serial number nor a WWN: it is identified by where it is attached (%s) and by its size", c.disk.Name, id.Path)
 		if len(disks) == 1 {
 			c.notes = append(c.notes, known)
 		} else {
@@ -81,7 +81,7 @@ func chooseDisk(disks []wire.Disk, want string, img *Image) (choice, error) {
 		}
 	}
 	if others := paths[c.disk.Name]; len(others) > 0 {
-		c.notes = append(c.notes, fmt.Sprintf("%s and %s are paths to one disk, which is written by one of them", c.disk.Name, strings.Join(others, ", ")))
+		c.notes = append(c.notes, fmt.Sprintf("%s and %s are paths to one disk, which is written through one of them", c.disk.Name, strings.Join(others, ", ")))
 	}
 	return c, nil
 }
@@ -180,7 +180,7 @@ func cautions(d wire.Disk, storage string) (w []string) {
 		w = append(w, "this disk is removable")
 	}
 	if d.Contents.Unreadable != "" {
-		w = append(w, "what lies on this disk could not be read: "+d.Contents.Unreadable)
+		w = append(w, "the contents of this disk could not be read: "+d.Contents.Unreadable)
 	}
 	return w
 }

@@ -210,7 +210,7 @@ func (r *diskRule) explain(want string, d wire.Disk, of int) string {
 	case want != "":
 		return fmt.Sprintf("%s was chosen by the rule %q, as the %s of %d that fit", d.ID(), want, which, of)
 	case of > 1:
-		return fmt.Sprintf("no disk was named: %s was chosen as the %s of %d that fit", d.ID(), which, of)
+		return fmt.Sprintf("no disk selected; the %s of %d that fit will be used: %s", which, of, d.ID())
 	}
 	return ""
 }

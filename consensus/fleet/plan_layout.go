@@ -18,7 +18,7 @@ func layOut(p *wire.Plan, want DiskLayout, img *Image) {
 	}
 	if f.NoSeed != "" {
 		p.Layout.NoSeed = true
-		p.Warnings = append(p.Warnings, fmt.Sprintf("image %s has no room for first-boot data (%s): its system is told neither its name nor keys nor network, and does not report when it is up", img.Name, f.NoSeed))
+		p.Warnings = append(p.Warnings, fmt.Sprintf("image %s has no room for first-boot data (%s): the system gets no host name, keys or network settings, and will not report when it is up", img.Name, f.NoSeed))
 	}
 	at := slices.IndexFunc(f.Partitions, func(part wire.Partition) bool { return part.Number == f.Root })
 	if f.Root == 0 || at < 0 {
@@ -51,11 +51,11 @@ func doubts(m *Machine, p *wire.Plan, img *Image) (out []string) {
 	inv := m.Inventory
 	if img.Arch == "" && inv.CPU.Arch == "arm64" {
 		// Images that say nothing are for x86 as a rule, and some are for arm64: a person has to know.
-		add("its partition table does not say which processor image %s is for, and this is an arm64 machine", img.Name)
+		add("the partition table of image %s does not say which processor it is for, and this is an arm64 machine", img.Name)
 	}
 	for _, d := range p.Untouched {
 		if k := d.Contents.Marker; k != nil && k.Image == img.Digest {
-			add("disk %s (%s) holds a system of the same image: the old one may start in place of the new; wipe or remove it", d.Name, d)
+			add("disk %s (%s) holds an install of the same image, which may boot instead of the new one; wipe or remove it", d.Name, d)
 		}
 	}
 	f := img.Facts
@@ -64,15 +64,15 @@ func doubts(m *Machine, p *wire.Plan, img *Image) (out []string) {
 	}
 	switch {
 	case inv.Firmware.Mode == "uefi" && !f.UEFI:
-		add("this machine starts by UEFI, and image %s has no loader for it: it would not start unless its firmware can be set to BIOS (CSM)", img.Name)
+		add("this machine boots with UEFI, and image %s has no loader for it: it would not start unless its firmware can be set to BIOS (CSM)", img.Name)
 	case inv.Firmware.Mode == "bios" && !f.BIOS:
-		add("this machine starts by BIOS, and image %s has no loader for it: it would not start unless its firmware can be set to UEFI", img.Name)
+		add("this machine boots with BIOS, and image %s has no loader for it: it would not start unless its firmware can be set to UEFI", img.Name)
 	}
 	if label := rootLabel(f); label != "" {
 		for _, d := range p.Untouched {
 			same := func(part wire.Partition) bool { return part.FSLabel == label }
 			if k := d.Contents.Marker; (k == nil || k.Image != img.Digest) && slices.ContainsFunc(d.Contents.Partitions, same) {
-				add("disk %s (%s) has a file system labelled %s, as the root of image %s has: a system that looks for its root by that label may take the old one", d.Name, d, label, img.Name)
+				add("disk %s (%s) has a file system labelled %s, like the root of image %s: a system that finds its root by label may mount the old one", d.Name, d, label, img.Name)
 			}
 		}
 	}
@@ -93,7 +93,7 @@ func rootLabel(f *wire.ImageFacts) string {
 // does not have: kernels for clouds leave out most.
 func lacking(inv *wire.Inventory, p *wire.Plan, f *wire.ImageFacts, img *Image) (out []string) {
 	lacks := func(driver string) bool { return driver != "" && slices.Contains(f.Lacks, driver) }
-	const better = "take the vendor's image for bare metal (often called generic or metal)"
+	const better = "use the vendor's image for bare metal (often called generic or metal)"
 	if driver := controller(inv, p.Erase.DiskID); lacks(driver) {
 		out = append(out, fmt.Sprintf("the kernel of image %s (%s) has no driver for the controller of disk %s (%s): it would not find its root; %s", img.Name, f.Kernel, p.Erase.Name, driver, better))
 	}

@@ -30,7 +30,7 @@ func planBefore(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
 	}
 	if img.Arch == "" && cpu == "arm64" {
 		// Images that say nothing are for x86 as a rule, and some are for arm64: a person has to know.
-		warnings = append(warnings, fmt.Sprintf("its partition table does not say which processor image %s is for, and this is an arm64 machine", img.Name))
+		warnings = append(warnings, fmt.Sprintf("the partition table of image %s does not say which processor it is for, and this is an arm64 machine", img.Name))
 	}
 	p := wire.Plan{
 		MachineID:     m.ID,
@@ -112,7 +112,7 @@ func chooseDiskBefore(disks []wire.Disk, want string, img *Image) (wire.Disk, []
 	})
 	var warnings []string
 	if len(fit) > 1 {
-		warnings = append(warnings, fmt.Sprintf("no disk was named: %s was chosen as the smallest of %d that fit", fit[0].ID(), len(fit)))
+		warnings = append(warnings, fmt.Sprintf("no disk selected; the smallest of %d that fit will be used: %s", len(fit), fit[0].ID()))
 	}
 	return fit[0], warnings, nil
 }

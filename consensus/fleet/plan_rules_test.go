@@ -185,15 +185,15 @@ func TestThePlanSaysWhyASystemMightNotStart(t *testing.T) {
 		says   []string
 	}{
 		"all is well":     {func(*wire.Inventory, *wire.ImageFacts) {}, nil},
-		"UEFI, no ESP":    {func(_ *wire.Inventory, f *wire.ImageFacts) { f.UEFI = false }, []string{"starts by UEFI"}},
-		"BIOS, UEFI only": {func(i *wire.Inventory, f *wire.ImageFacts) { i.Firmware.Mode, f.BIOS = "bios", false }, []string{"starts by BIOS"}},
+		"UEFI, no ESP":    {func(_ *wire.Inventory, f *wire.ImageFacts) { f.UEFI = false }, []string{"boots with UEFI"}},
+		"BIOS, UEFI only": {func(i *wire.Inventory, f *wire.ImageFacts) { i.Firmware.Mode, f.BIOS = "bios", false }, []string{"boots with BIOS"}},
 		"the controller's driver": {func(i *wire.Inventory, _ *wire.ImageFacts) {
 			i.PCI = []wire.PCIDevice{{Address: "0000:02:00.0", Driver: "megaraid_sas"}}
 		}, []string{"megaraid_sas", "would not find its root", "generic"}},
 		"the card's driver": {func(i *wire.Inventory, _ *wire.ImageFacts) { i.NICs[0].Driver = "igb" }, []string{"eth0 (igb)", "no network"}},
 		"the same image on another disk": {func(i *wire.Inventory, _ *wire.ImageFacts) {
 			i.Disks = append(i.Disks, disk("B", 90, func(d *wire.Disk) { d.Contents.Marker = &wire.Marker{Image: img.Digest} }))
-		}, []string{"holds a system of the same image"}},
+		}, []string{"holds an install of the same image"}},
 		"its root's label on another disk": {func(i *wire.Inventory, _ *wire.ImageFacts) {
 			i.Disks = append(i.Disks, disk("B", 90, func(d *wire.Disk) {
 				d.Contents.Partitions = []wire.Partition{{Number: 1, Filesystem: "ext4", FSLabel: "cloudimg-rootfs"}}

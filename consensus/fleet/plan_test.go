@@ -152,7 +152,7 @@ func TestAnApprovalHoldsForThePlanThatWasSeen(t *testing.T) {
 	}{
 		"another disk": {func() ReportMachine { return report("boot-2", disk("Z", 100)) }, "disk to erase is Z"},
 		"data where nothing was": {func() ReportMachine { return report("boot-2", withDebian(sda())) },
-			"what lies on disk DISK-A has changed"},
+			"the contents of disk DISK-A have changed"},
 		"a disk more": {func() ReportMachine { return report("boot-2", sda(), disk("Z", 900)) }, "the other disks have changed"},
 		"no disk":     {func() ReportMachine { return report("boot-2", disk("Z", 1)) }, "no plan to compare"},
 	}
@@ -174,7 +174,7 @@ func TestAnApprovalHoldsForThePlanThatWasSeen(t *testing.T) {
 		t.Run(name+", after the approval", func(t *testing.T) {
 			r := at(t, wire.StatusApproved)
 			old := r.start("t1")
-			r.must(c.report())
+			r.must(RaiseLevel{Level: Level}, c.report())
 			task := r.task("t1")
 			if task.Status != wire.StatusNeedsReview || task.Approval != nil {
 				t.Fatalf("the task is %s with approval %+v", task.Status, task.Approval)
@@ -231,14 +231,14 @@ func TestOneClickMakesAndApprovesOrMakesNothing(t *testing.T) {
 func TestPlanChangesNamesEveryDifference(t *testing.T) {
 	base := wire.Plan{MachineID: "m1", Erase: wire.PlanDisk{DiskID: wire.DiskID{Serial: "A", SizeBytes: gb}}}
 	cases := map[string]func(*wire.Plan){
-		"another machine": func(p *wire.Plan) { p.MachineID = "m2" },
-		"hardware":        func(p *wire.Plan) { p.InventoryHash = "x" },
-		"disk to erase":   func(p *wire.Plan) { p.Erase.Serial = "B" },
-		"what lies on":    func(p *wire.Plan) { p.Erase.Contents.Table = "gpt" },
-		"other disks":     func(p *wire.Plan) { p.Untouched = []wire.PlanDisk{{Name: "sdb"}} },
-		"other bytes":     func(p *wire.Plan) { p.Image.Digest = "x" },
-		"is told":         func(p *wire.Plan) { p.FirstBoot.Hostname = "x" },
-		"ids":             func(p *wire.Plan) { p.SystemUUID = "x" },
+		"another machine":     func(p *wire.Plan) { p.MachineID = "m2" },
+		"hardware":            func(p *wire.Plan) { p.InventoryHash = "x" },
+		"disk to erase":       func(p *wire.Plan) { p.Erase.Serial = "B" },
+		"contents of disk":    func(p *wire.Plan) { p.Erase.Contents.Table = "gpt" },
+		"other disks":         func(p *wire.Plan) { p.Untouched = []wire.PlanDisk{{Name: "sdb"}} },
+		"has been replaced":   func(p *wire.Plan) { p.Image.Digest = "x" },
+		"first-boot settings": func(p *wire.Plan) { p.FirstBoot.Hostname = "x" },
+		"ids":                 func(p *wire.Plan) { p.SystemUUID = "x" },
 	}
 	for want, change := range cases {
 		changed := base

@@ -67,11 +67,11 @@ func (b PutPolicy) apply(s *State, c Command) (any, error) {
 	b.By = c.by(b.By)
 	switch {
 	case b.ApprovalCap < 1 || b.ApprovalCap > maxCap:
-		return nil, invalid("approval_cap", "the cap is a number from 1 to %d", maxCap)
+		return nil, invalid("approval_cap", "the cap must be from 1 to %d", maxCap)
 	case b.ApprovalWindow < time.Minute || b.ApprovalWindow > maxWindow:
-		return nil, invalid("approval_window", "the window is from 1 minute to 24 hours")
+		return nil, invalid("approval_window", "the window must be from 1 minute to 24 hours")
 	case !slices.Contains([]string{SecondOverCap, SecondAlways, SecondNever}, b.SecondApprover):
-		return nil, invalid("second_approver", "a second person is asked %q: say cap, always or never", b.SecondApprover)
+		return nil, invalid("second_approver", "the second approver must be cap, always or never, not %q", b.SecondApprover)
 	}
 	life := cmp.Or(s.policy, &defaultPolicy).ApprovalLife
 	if s.level >= 2 && b.ApprovalLife != 0 {
@@ -141,7 +141,7 @@ func (s *State) guardRecords() []*guardRecord {
 
 func (s *State) restoreGuard(r *guardRecord) error {
 	if s.policy != nil || len(s.words) > 0 || s.level > 0 || len(r.Words) > maxCap {
-		return fmt.Errorf("the policy is there twice, or with more than %d approvals", maxCap)
+		return fmt.Errorf("the policy appears twice, or has more than %d approvals", maxCap)
 	}
 	if r.Level > Level {
 		return fmt.Errorf("%w (level %d)", ErrNewerSnapshot, r.Level)

@@ -90,7 +90,7 @@ const agentProfile = "agent"
 
 func builtins() []*Profile {
 	list := []*Profile{
-		{Name: agentProfile, Kind: ProfileAgent, Text: "the agent looks at the machine anew, and changes nothing"},
+		{Name: agentProfile, Kind: ProfileAgent, Text: "the agent lists the hardware again and changes nothing"},
 		{Name: "memtest", Kind: ProfileMemtest, Text: "tests the memory (Memtest86+), until somebody stops it"},
 		{Name: "rescue", Kind: ProfileRescue, Text: "a shell on the console, with network; no disk is mounted and nothing is written"},
 	}
@@ -155,9 +155,9 @@ func (p Profile) check(level int) error {
 	case !ValidName(p.Name):
 		return invalid("name", "profile name %q: use a-z, 0-9, dot, dash and underscore, 64 at most", p.Name)
 	case builtin(p.Name) != nil:
-		return invalid("name", "profile %s is part of every node; choose another name", p.Name)
+		return invalid("name", "profile %s is built in; choose another name", p.Name)
 	case len(p.Text) > 200 || strings.ContainsFunc(p.Text, func(r rune) bool { return r < ' ' || r == 0x7f }):
-		return invalid("text", "profile %s: its text is a sentence of 200 bytes at most", p.Name)
+		return invalid("text", "profile %s: its description must be one line of at most 200 bytes", p.Name)
 	case len(p.AllFiles()) > maxProfileFiles:
 		return invalid("files", "profile %s: %d files; %d at most", p.Name, len(p.AllFiles()), maxProfileFiles)
 	case len(p.Answers) > maxAnswers:
@@ -174,7 +174,7 @@ func (p Profile) check(level int) error {
 		case names[f.Name]:
 			return invalid("files", "profile %s: two files are called %s", p.Name, f.Name)
 		case !wire.IsDigest(f.Digest) || f.SizeBytes == 0:
-			return invalid("files", "profile %s: file %s is empty or %q is no digest", p.Name, f.Name, f.Digest)
+			return invalid("files", "profile %s: file %s is empty or %q is not a digest", p.Name, f.Name, f.Digest)
 		}
 		names[f.Name] = true
 	}
@@ -225,7 +225,7 @@ func (p Profile) checkKind(level int) error {
 		return p.checkLoader()
 	case ProfileKernel:
 		if p.Kernel == nil {
-			return invalid("kernel", "profile %s: which kernel does it start?", p.Name)
+			return invalid("kernel", "profile %s needs a kernel", p.Name)
 		}
 		if err := p.checkTemplate(level, "args", p.Args, maxArgs); err != nil {
 			return err
@@ -236,7 +236,7 @@ func (p Profile) checkKind(level int) error {
 		return p.checkArgs()
 	case ProfileScript:
 		if !strings.HasPrefix(p.Script, "#!ipxe\n") {
-			return invalid("script", "profile %s: a script of iPXE's begins with the line #!ipxe", p.Name)
+			return invalid("script", "profile %s: an iPXE script must begin with the line #!ipxe", p.Name)
 		}
 		for i, r := range p.Script {
 			if r != '\n' && r != '\t' && (r < ' ' || r > '~') {
@@ -246,11 +246,11 @@ func (p Profile) checkKind(level int) error {
 		return p.checkTemplate(level, "script", p.Script, maxTemplate)
 	case ProfileProgram:
 		if p.BIOS == nil && p.UEFI == nil {
-			return invalid("program", "profile %s: which program does it start, under BIOS or under UEFI?", p.Name)
+			return invalid("program", "profile %s needs a program for BIOS or UEFI", p.Name)
 		}
 		return nil
 	}
-	return invalid("kind", "profile %s: kind %q; there are kernel, script and program", p.Name, p.Kind)
+	return invalid("kind", "profile %s: unknown kind %q; use kernel, script or program", p.Name, p.Kind)
 }
 
 // checkArgs refuses a kernel's command line that no machine could be given.
@@ -281,7 +281,7 @@ func (p Profile) checkTemplate(level int, field, text string, most int) error {
 		case kind == "file" || kind == "tree":
 			return "", fmt.Errorf("the profile has no file %.64q", file)
 		case strings.HasPrefix(name, "disk") && variables[name] != "" && !p.Erases:
-			return "", errors.New("a profile that erases nothing is told no disk")
+			return "", errors.New("only a profile that erases can refer to a disk")
 		case variables[name] == "":
 			return "", fmt.Errorf(`there is no such variable; there are %s. If the braces are not meant for LPMOS, write {{"{{"}}%.40s}}`, variableList(), name)
 		}

@@ -15,7 +15,7 @@ import (
 func KernelLine(args string) (string, error) {
 	for i, r := range args {
 		if r < ' ' || r > '~' {
-			return "", fmt.Errorf("character %q at %d cannot be handed to a kernel", r, i+1)
+			return "", fmt.Errorf("character %q at %d cannot be passed to a kernel", r, i+1)
 		}
 	}
 	if at := strings.Index(args, "${"); at >= 0 {
@@ -34,7 +34,7 @@ func KernelLine(args string) (string, error) {
 		case strings.HasPrefix(key, "lpmos."):
 			return "", fmt.Errorf("%q may not be set here", word)
 		case strings.Contains(word, "  "):
-			return "", fmt.Errorf("%q has several spaces in a row, of which iPXE leaves one", word)
+			return "", fmt.Errorf("%q has several spaces in a row, which iPXE would collapse into one", word)
 		case strings.Contains(key, " "):
 			word = `"` + word + `"`
 		case strings.Contains(value, " "):
@@ -45,7 +45,7 @@ func KernelLine(args string) (string, error) {
 	line := strings.Join(out, " ")
 	for _, word := range strings.Fields(line) {
 		if word == "||" || word == "&&" || word == ";" || word[0] == '#' {
-			return "", fmt.Errorf("iPXE takes the word %q for its own and ends the line there", word)
+			return "", fmt.Errorf("iPXE treats %q as its own syntax and ends the line there", word)
 		}
 	}
 	return line, nil

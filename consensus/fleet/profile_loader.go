@@ -27,23 +27,23 @@ func (p Profile) LoaderArch() string { return strings.TrimPrefix(p.Name, loaderP
 
 func (p Profile) checkLoader() error {
 	if arch := p.LoaderArch(); arch != "amd64" && arch != "arm64" || arch == p.Name {
-		return invalid("name", "loaders are kept as loader-amd64 or loader-arm64, and not as %s", p.Name)
+		return invalid("name", "loaders must be named loader-amd64 or loader-arm64, not %s", p.Name)
 	}
 	if p.Erases || len(p.Answers) > 0 || len(p.Files) == 0 {
-		return invalid("files", "%s: loaders are files alone, and erase nothing", p.Name)
+		return invalid("files", "%s: loaders consist of files only and erase nothing", p.Name)
 	}
 	for _, f := range p.Files {
 		switch {
 		case !strings.HasSuffix(strings.ToLower(f.Name), ".efi"): // by which it is known on its way to the machine
-			return invalid("files", "%s: the name of a loader ends in .efi", f.Name)
+			return invalid("files", "%s: the name of a loader must end in .efi", f.Name)
 		case f.SizeBytes > maxLoader:
 			return invalid("files", "%s has %d bytes; a loader has %d at most", f.Name, f.SizeBytes, maxLoader)
 		case len(f.SignedBy) == 0:
-			return invalid("files", "%s is no EFI program for %s that somebody has signed, and firmware with Secure Boot starts nothing else", f.Name, p.LoaderArch())
+			return invalid("files", "%s is not a signed EFI program for %s, and firmware with Secure Boot starts nothing else", f.Name, p.LoaderArch())
 		}
 	}
 	if !slices.ContainsFunc(p.Files, func(f ProfileFile) bool { return !strings.Contains(f.Name, "shim") }) {
-		return invalid("files", "a shim starts a loader beside it: give that, too")
+		return invalid("files", "a shim needs a loader to start; add that file too")
 	}
 	return nil
 }
@@ -52,16 +52,16 @@ func (p Profile) checkLoader() error {
 // is signed or without.
 func (p *Profile) startsSigned(m *Machine, ipxe bool) error {
 	no := func(why string) error {
-		return refuse(Conflict, "machine %s has Secure Boot on, and %s; switch it off in the machine's setup for that", m.Name, why)
+		return refuse(Conflict, "machine %s has Secure Boot on, and %s; switch it off in the machine's setup", m.Name, why)
 	}
 	signed := func(f *ProfileFile) error {
 		switch {
 		case len(f.SignedBy) == 0:
-			return no("LPMOS has found no signature on " + f.Name + " of profile " + p.Name + " (if an older version made the profile, make it anew)")
+			return no("LPMOS has found no signature on " + f.Name + " of profile " + p.Name + " (if an older version created the profile, create it again)")
 		case !slices.ContainsFunc(f.SignedBy, func(name string) bool {
 			return slices.Contains(trusted, name) || slices.Contains(m.Inventory.BootKeys, name)
 		}):
-			return no(f.Name + " of profile " + p.Name + " is signed by " + strings.Join(f.SignedBy, ", ") + ", whom neither its firmware nor Debian's shim trusts")
+			return no(f.Name + " of profile " + p.Name + " is signed by " + strings.Join(f.SignedBy, ", ") + ", which neither its firmware nor Debian's shim trusts")
 		}
 		return nil
 	}
@@ -69,12 +69,12 @@ func (p *Profile) startsSigned(m *Machine, ipxe bool) error {
 	case ProfileRescue: // our own kernel, which is Debian's
 		return nil
 	case ProfileMemtest:
-		return no("nobody has signed Memtest86+")
+		return no("Memtest86+ is not signed")
 	case ProfileScript:
 		if ipxe {
 			return nil
 		}
-		return no("profile " + p.Name + " is a script of iPXE's, which is not signed")
+		return no("profile " + p.Name + " is an iPXE script, and iPXE is not signed")
 	case ProfileKernel:
 		if i := strings.IndexAny(p.Args, `\'`); i >= 0 && !ipxe {
 			return no("GRUB, which starts it, changes the character " + p.Args[i:i+1] + " on the kernel's command line of profile " + p.Name)

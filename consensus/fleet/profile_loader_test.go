@@ -25,7 +25,7 @@ func TestMachinesWithSecureBootBootWhatIsSigned(t *testing.T) {
 	}{
 		{"rescue", Profile{}, ""},
 		{"agent", Profile{}, ""},
-		{"memtest", Profile{}, "nobody has signed Memtest86+"},
+		{"memtest", Profile{}, "Memtest86+ is not signed"},
 		{"Debian's kernel", linux("Debian Secure Boot Signer 2022 - linux", "Debian Secure Boot CA"), ""},
 		{"a kernel of the machine's owner", linux("Acme Kernels"), ""},
 		{"another's kernel", linux("Canonical Ltd. Secure Boot Signing", "Canonical Ltd. Master Certificate Authority"), "linux of profile own is signed by Canonical Ltd. Secure Boot Signing, Canonical"},
@@ -33,7 +33,7 @@ func TestMachinesWithSecureBootBootWhatIsSigned(t *testing.T) {
 		{"quotes that GRUB changes", withArgs, "the character ' on the kernel's command line"},
 		{"a signed program", program, ""},
 		{"a program for BIOS", bios, "no program for UEFI"},
-		{"a script", Profile{Name: "own", Kind: ProfileScript, Script: "#!ipxe\nshell\n"}, "script of iPXE's"},
+		{"a script", Profile{Name: "own", Kind: ProfileScript, Script: "#!ipxe\nshell\n"}, "an iPXE script"},
 	} {
 		r := reported(t)
 		r.must(RaiseLevel{Level: 1}, reportOf(func(i *wire.Inventory) {
@@ -60,13 +60,13 @@ func TestLoadersThatPeopleBring(t *testing.T) {
 	}
 	good := Profile{Name: "loader-amd64", Kind: ProfileLoader, Files: []ProfileFile{file("ipxe-shim.efi", "Microsoft UEFI CA 2023"), file("ipxe.efi", "iPXE Secure Boot CA")}}
 	for because, change := range map[string]func(p *Profile){
-		"kept as loader-amd64 or loader-arm64": func(p *Profile) { p.Name = "ipxe" },
-		"ipxe.efi is no EFI program for amd64": func(p *Profile) { p.Files[1].SignedBy = nil },
-		"ends in .efi":                         func(p *Profile) { p.Files[1].Name = "autoexec.ipxe" },
-		"16777216 at most":                     func(p *Profile) { p.Files[1].SizeBytes = maxLoader + 1 },
-		"give that, too":                       func(p *Profile) { p.Files = p.Files[:1] },
-		"erase nothing":                        func(p *Profile) { p.Erases = true },
-		"has no script":                        func(p *Profile) { p.Script = "#!ipxe\n" },
+		"named loader-amd64 or loader-arm64":             func(p *Profile) { p.Name = "ipxe" },
+		"ipxe.efi is not a signed EFI program for amd64": func(p *Profile) { p.Files[1].SignedBy = nil },
+		"end in .efi":       func(p *Profile) { p.Files[1].Name = "autoexec.ipxe" },
+		"16777216 at most":  func(p *Profile) { p.Files[1].SizeBytes = maxLoader + 1 },
+		"add that file too": func(p *Profile) { p.Files = p.Files[:1] },
+		"erase nothing":     func(p *Profile) { p.Erases = true },
+		"has no script":     func(p *Profile) { p.Script = "#!ipxe\n" },
 	} {
 		bad := good
 		bad.Files = []ProfileFile{good.Files[0], good.Files[1]}

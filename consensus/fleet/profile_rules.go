@@ -17,7 +17,7 @@ func (b PutProfile) apply(s *State, c Command) (any, error) {
 	p := b.Profile
 	if s.level < 1 {
 		if p.Kind == ProfileLoader { // older nodes refuse it, too
-			return nil, refuse(Conflict, "not all nodes of the cluster know loaders of your own yet: upgrade them first")
+			return nil, refuse(Conflict, "not all nodes support custom loaders yet: upgrade them first")
 		}
 		p = p.beforeSigners()
 	}
@@ -26,9 +26,9 @@ func (b PutProfile) apply(s *State, c Command) (any, error) {
 	}
 	switch old := s.profiles[p.Name]; {
 	case old == nil && len(s.profiles) >= maxProfiles:
-		return nil, refuse(Conflict, "there are %d profiles and no room for another; remove one", maxProfiles)
+		return nil, refuse(Conflict, "the limit of %d profiles has been reached; remove one", maxProfiles)
 	case old != nil && s.level >= 1 && (old.Kind == ProfileLoader) != (p.Kind == ProfileLoader):
-		return nil, refuse(Conflict, "there is a profile %s of kind %s already; remove that first: lpmos profile remove %s", p.Name, old.Kind, p.Name)
+		return nil, refuse(Conflict, "a profile %s of kind %s already exists; remove it first: lpmos profile remove %s", p.Name, old.Kind, p.Name)
 	}
 	if err := s.unused(p.Name, c.At); err != nil {
 		return nil, err
@@ -49,7 +49,7 @@ func (b DeleteProfile) apply(s *State, c Command) (any, error) {
 	p := s.profiles[b.Name]
 	switch {
 	case builtin(b.Name) != nil:
-		return nil, refuse(Conflict, "profile %s is part of every node and cannot be removed", b.Name)
+		return nil, refuse(Conflict, "profile %s is built in and cannot be removed", b.Name)
 	case p == nil:
 		return nil, refuse(NotFound, "there is no profile %s", b.Name)
 	}
@@ -67,7 +67,7 @@ func (b DeleteProfile) apply(s *State, c Command) (any, error) {
 func (s *State) unused(profile string, at time.Time) error {
 	for _, m := range s.Machines() {
 		if m.NextBoot != nil && m.NextBoot.Profile == profile {
-			return refuse(Conflict, "machine %s is asked to boot profile %s as it is; cancel that first: lpmos machine boot %s --cancel", m.Name, profile, m.Name)
+			return refuse(Conflict, "machine %s is due to boot the current profile %s; cancel that first: lpmos machine boot %s --cancel", m.Name, profile, m.Name)
 		}
 		if m.installing(at) && m.LastBoot.Profile == profile {
 			return m.refuseInstalling()
@@ -86,7 +86,7 @@ func (p *Profile) fits(m *Machine, s *State) error {
 	case p.Kind == ProfileAgent:
 		return nil // it has reported from there
 	case p.BuiltIn() && arch != "" && arch != "amd64":
-		return refuse(Conflict, "machine %s has a processor of kind %s, and profile %s is for amd64 alone", m.Name, arch, p.Name)
+		return refuse(Conflict, "machine %s has an %s processor, and profile %s is for amd64 only", m.Name, arch, p.Name)
 	case f.SecureBoot && s.level >= 1:
 		return p.startsSigned(m, s.Loader(arch) != nil)
 	case f.SecureBoot:
@@ -101,7 +101,7 @@ func (p *Profile) fits(m *Machine, s *State) error {
 // disk it may erase, with what lies on it. What is written there only the profile knows.
 func (s *State) ProfilePlan(m *Machine, p *Profile, disk string) (wire.Plan, error) {
 	if m.Unseen != "" {
-		return wire.Plan{}, refuse(Conflict, "boot the agent first: nobody has seen what profile %s left on the disk of machine %s: lpmos machine boot %s agent, and start it anew", m.Unseen, m.Name, m.Name)
+		return wire.Plan{}, refuse(Conflict, "boot the agent first: profile %s may have changed the disk of machine %s; run lpmos machine boot %s agent, then restart it", m.Unseen, m.Name, m.Name)
 	}
 	plan, err := s.MakePlan(m, Spec{DiskLayout: DiskLayout{Disk: disk, KeepRoot: true}}, &Image{Name: p.planName(), Digest: p.Digest})
 	if err != nil {
@@ -110,9 +110,9 @@ func (s *State) ProfilePlan(m *Machine, p *Profile, disk string) (wire.Plan, err
 	if err := p.CheckValues(m, &plan.Erase); err != nil {
 		return wire.Plan{}, err
 	}
-	warning := "what profile " + p.Name + " starts writes by itself, and LPMOS does not watch it: it is told the disk, and has to keep to it"
+	warning := "profile " + p.Name + " does its own writing: LPMOS tells it which disk to use but cannot enforce that"
 	if !p.names("disk") && !p.names("disk_id") {
-		warning = "profile " + p.Name + " names no disk: what it starts, or who sits at the console, chooses which is erased"
+		warning = "profile " + p.Name + " names no disk: the installer or the person at the console chooses which one to erase"
 	}
 	plan.Warnings = append(plan.Warnings, warning)
 	return plan, nil

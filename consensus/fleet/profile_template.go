@@ -24,14 +24,14 @@ var variables = map[string]string{
 	"mac":        "the card it boots with",
 	"serial":     "the machine's serial number",
 	"uuid":       "the machine's UUID",
-	"address":    "the machine's address, as it asks",
+	"address":    "the address the machine connects from",
 	"node":       "the node, as http://ADDRESS:PORT",
 	"answers":    "where its answer files are, as a URL that ends with a slash",
 	"up":         "the URL that the installed system reports to with a POST",
 	"disk":       "the disk that was approved, as /dev/disk/by-id/…",
 	"disk_bytes": "the size of that disk in bytes",
-	"disk_key":   "the name of a property that tells that disk, as ID_WWN",
-	"disk_id":    "what udev's property disk_key says of that disk, and of no other",
+	"disk_key":   "the udev property that identifies that disk, such as ID_WWN",
+	"disk_id":    "that disk's unique value of the property disk_key",
 }
 
 // TemplateVariables are what a template may name, with what each is.

@@ -43,7 +43,7 @@ func expandBefore(text string, value func(name string) (string, bool)) (string, 
 		name := strings.TrimSpace(text[at+2 : at+end])
 		v, ok := value(name)
 		if !ok {
-			return "", errTemplateBefore(at, "nobody knows {{%.40s}} here; there are name, mac, serial, uuid, address, node, answers, up, and where it erases disk and disk_bytes; file:NAME for one of its files", name)
+			return "", errTemplateBefore(at, "unknown variable {{%.40s}}; use name, mac, serial, uuid, address, node, answers, up, and, if it erases, disk and disk_bytes; file:NAME for one of its files", name)
 		}
 		out.WriteString(v)
 		at += end + 2

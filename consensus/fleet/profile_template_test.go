@@ -79,10 +79,10 @@ func TestKernelLines(t *testing.T) {
 		"a\nboot":                "character '\\n' at 2",
 		"a=ä":                    "character 'ä' at 3",
 		"a=${net0/mac}":          "iPXE would replace",
-		"a ; chain http://x":     `the word ";"`,
-		`x="a || b"`:             `the word "||"`,
-		"a && b":                 `the word "&&"`,
-		"a #b":                   `the word "#b"`,
+		"a ; chain http://x":     `treats ";"`,
+		`x="a || b"`:             `treats "||"`,
+		"a && b":                 `treats "&&"`,
+		"a #b":                   `treats "#b"`,
 		`a "b c`:                 "the quote at 3 is not closed",
 		`x="a  b"`:               "several spaces",
 		"lpmos.node=https://1.2": "may not be set here",
@@ -138,7 +138,7 @@ func TestProfilesAreCheckedByTheClustersLevel(t *testing.T) {
 	b := installer()
 	b.Profile.Answers[0].Text = "{{password}}"
 	r := newRig(t)
-	if _, err := r.do(b); err == nil || !strings.HasSuffix(err.Error(), "at byte 1: nobody knows {{password}} here; there are name, mac, serial, uuid, address, node, answers, up, and where it erases disk and disk_bytes; file:NAME for one of its files") {
+	if _, err := r.do(b); err == nil || !strings.HasSuffix(err.Error(), "at byte 1: unknown variable {{password}}; use name, mac, serial, uuid, address, node, answers, up, and, if it erases, disk and disk_bytes; file:NAME for one of its files") {
 		t.Errorf("at level 0 it says %v", err)
 	}
 }

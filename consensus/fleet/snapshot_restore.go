@@ -150,7 +150,7 @@ func decodeRecord(line []byte) (any, error) {
 	kind, rest, ok2 := bytes.Cut(rest, []byte(`","value":`))
 	rest, ok3 := bytes.CutSuffix(rest, []byte("}"))
 	if !ok || !ok2 || !ok3 {
-		return nil, fmt.Errorf("%.40q is no record", line)
+		return nil, fmt.Errorf("%.40q is not a record", line)
 	}
 	decode := recordKinds[string(kind)]
 	if decode == nil {
@@ -196,7 +196,7 @@ func decodePast(raw []byte) (any, error) {
 	head, packed, ok := bytes.Cut(raw, []byte(`,"packed":"`))
 	packed, ok2 := bytes.CutSuffix(packed, []byte(`"}`))
 	if !ok || !ok2 {
-		return nil, fmt.Errorf("%.40q are no past tasks", raw)
+		return nil, fmt.Errorf("%.40q is not a list of past tasks", raw)
 	}
 	v := new(pack)
 	if err := json.Unmarshal(slices.Concat(head, []byte("}")), v); err != nil {
@@ -213,12 +213,12 @@ func (s *State) put(record any) error {
 	switch v := record.(type) {
 	case *Cluster:
 		if v.ID == "" || s.cluster != nil {
-			return fmt.Errorf("cluster %q is nameless or there twice", v.ID)
+			return fmt.Errorf("cluster %q has no name or appears twice", v.ID)
 		}
 		s.cluster = v
 	case *Leader:
 		if v.Term == 0 || s.leader.Term != 0 {
-			return fmt.Errorf("leader %q is without a term or there twice", v.NodeID)
+			return fmt.Errorf("leader %q has no term or appears twice", v.NodeID)
 		}
 		s.leader = *v
 	case *Token:
@@ -229,7 +229,7 @@ func (s *State) put(record any) error {
 		return putOnce("image", s.images, v.Name, v)
 	case *Profile:
 		if v.Digest != v.sum() {
-			return fmt.Errorf("profile %.64q is not what its digest says", v.Name)
+			return fmt.Errorf("profile %.64q does not match its digest", v.Name)
 		}
 		return putOnce("profile", s.profiles, v.Name, v)
 	case *Pool:
@@ -298,7 +298,7 @@ func (s *State) put(record any) error {
 
 func putOnce[T any](kind string, m map[string]*T, name string, v *T) error {
 	if name == "" || m[name] != nil {
-		return fmt.Errorf("%s %q is nameless or there twice", kind, name)
+		return fmt.Errorf("%s %q has no name or appears twice", kind, name)
 	}
 	m[name] = v
 	return nil
@@ -317,7 +317,7 @@ func (s *State) restored() error {
 	}
 	for _, p := range s.past.list {
 		if s.tasks[p.ID] != nil {
-			return fmt.Errorf("read snapshot: task %q is there twice", p.ID)
+			return fmt.Errorf("read snapshot: task %q appears twice", p.ID)
 		}
 	}
 	for _, m := range s.machines {

@@ -99,7 +99,7 @@ func (s *State) once(index uint64, c Command) (any, error) {
 			return s.answer(d)
 		}
 		if c.Retry && c.Since < s.done.floor {
-			return nil, refuse(Uncertain, "it is not known any more whether this was done before; look before you ask again")
+			return nil, refuse(Uncertain, "it is no longer known whether this was already done; check before you try again")
 		}
 	}
 	result, err := c.Body.apply(s, c)

@@ -41,7 +41,7 @@ func checkApproval(what string, t *Task, d Decision) error {
 			changed = PlanChanges(t.FormerPlan, t.Plan)
 		}
 		return &Error{Code: Precondition, Field: "plan_hash", Changed: changed,
-			Message: fmt.Sprintf("the plan of %s is not the one you saw; look at it again", what)}
+			Message: fmt.Sprintf("the plan of %s has changed since you saw it; review it again", what)}
 	}
 	return nil
 }
@@ -66,7 +66,7 @@ func (s *State) approveAs(what string, t *Task, d Decision, c Command) error {
 	word := Approval{Approved: true, By: d.By, Notes: d.Notes, PlanHash: d.PlanHash, At: c.At, From: c.From, ByID: c.ActorID}
 	word.ExpiresAt = c.At.Add(s.Policy().ApprovalLife)
 	if m := s.machines[t.MachineID]; m != nil && m.Protected {
-		return refuse(Conflict, "machine %s is protected, so nothing is approved for it; an admin can take the protection off: lpmos machine unprotect %s", m.Name, m.Name)
+		return refuse(Conflict, "machine %s is protected, so nothing can be approved for it; an admin can unprotect it: lpmos machine unprotect %s", m.Name, m.Name)
 	}
 	if s.needsSecond(c.At) {
 		first := t.FirstWord
@@ -103,11 +103,11 @@ func (s *State) checkSecond(what string, t *Task, word *Approval, c Command) err
 	}
 	switch {
 	case one:
-		return refuse(Conflict, "%s has approved %s already and a second person has to, too: %s", who(first.By), what, s.whySecond())
+		return refuse(Conflict, "%s has already approved %s; a second person has to approve it too: %s", who(first.By), what, s.whySecond())
 	case c.ByToken:
-		return refuse(Conflict, "the second word for %s has to be a person's, and %s is a program: %s", what, word.By, s.whySecond())
+		return refuse(Conflict, "a person has to approve %s too, and %s is a program: %s", what, word.By, s.whySecond())
 	case !admin:
-		return refuse(Conflict, "the second word for %s has to be an admin's, and %s is none: %s", what, word.By, s.whySecond())
+		return refuse(Conflict, "an admin has to approve %s too, and %s is not one: %s", what, word.By, s.whySecond())
 	}
 	return nil
 }
@@ -116,9 +116,9 @@ func (s *State) checkSecond(what string, t *Task, word *Approval, c Command) err
 func (s *State) whySecond() string {
 	p := s.Policy()
 	if p.SecondApprover == SecondAlways {
-		return "the policy asks two people for every plan"
+		return "the policy requires two people for every plan"
 	}
-	return fmt.Sprintf("%d plans were approved within %s, and beyond that the policy asks for two people", p.ApprovalCap, minutes(p.ApprovalWindow))
+	return fmt.Sprintf("approvals have reached the policy's cap of %d in %s", p.ApprovalCap, minutes(p.ApprovalWindow))
 }
 
 func minutes(d time.Duration) string {
@@ -140,17 +140,17 @@ func (a *Approval) people() string {
 func (s *State) noteApproval(c Command, t *Task, by string) {
 	by = c.by(by)
 	if t.Status == wire.StatusApproved {
-		s.noteTask(c, t, by, who(t.Approval.people())+" approved to "+s.erasing(t))
+		s.noteTask(c, t, by, s.say("%s approved %s", who(t.Approval.people()), s.erasing(t)))
 		return
 	}
-	s.noteTask(c, t, by, s.say("%s approved %s", who(by), s.erasing(t))+"; a second person has to approve it, too")
+	s.noteTask(c, t, by, s.say("%s approved %s", who(by), s.erasing(t))+s.say("; a second person has to approve it too"))
 }
 
 // unprotected refuses a task for a protected machine: it would take it off its disk
 // to wait for an approval that nobody can give.
 func (s *State) unprotected(mac string) error {
 	if m := s.MachineByMAC(mac); m != nil && m.Protected {
-		return refuse(Conflict, "machine %s is protected, so nothing is installed on it; an admin can take the protection off: lpmos machine unprotect %s", m.Name, m.Name)
+		return refuse(Conflict, "machine %s is protected, so nothing can be installed on it; an admin can unprotect it: lpmos machine unprotect %s", m.Name, m.Name)
 	}
 	return nil
 }
@@ -185,7 +185,7 @@ func (s *State) LapsedTasks(at time.Time) (ids []string) {
 func (s *State) lapse(t *Task, c Command) {
 	said := t.Approval
 	t.Status, t.Approval = wire.StatusPendingApproval, nil
-	t.log(c.At, "the approval by "+said.people()+" has ended, "+minutes(said.life())+" after it was given; approve it again")
+	t.log(c.At, "the approval by "+said.people()+" expired "+minutes(said.life())+" after it was given; approve it again")
 	s.putTask(t, EventStatus)
 	s.noteTask(c, t, "", s.say("the approval by %s expired unused", said.people()))
 }
@@ -263,7 +263,7 @@ func CheckConfirm(p *wire.Plan, typed string) error {
 	if typed = strings.TrimSpace(typed); serial == "" || strings.EqualFold(typed, tail) || strings.EqualFold(typed, serial) {
 		return nil
 	}
-	return invalid("confirm_serial", "what lies on disk %s would be lost: give the last %d characters of its serial as confirm_serial", p.Erase, len(tail))
+	return invalid("confirm_serial", "the data on disk %s would be lost: give the last %d characters of its serial as confirm_serial", p.Erase, len(tail))
 }
 
 // finished reports whether a disk of the machine holds the finished install of

@@ -227,7 +227,7 @@ func TestOnePersonsWordErasesTenMachinesAtOnce(t *testing.T) {
 	}
 	r.refused(Conflict, r.start("t010"))
 	err := r.refused(Conflict, r.approveAs("t010", "mallory"))
-	if !strings.Contains(err.Message, "mallory has approved task t010 already and a second person has to, too") {
+	if !strings.Contains(err.Message, "mallory has already approved task t010; a second person has to approve it too") {
 		t.Errorf("it says %q", err.Message)
 	}
 	r.refused(Precondition, DecideTask{TaskID: "t010", Approved: true, PlanHash: r.task("t011").PlanHash, By: "ann"})
@@ -451,7 +451,7 @@ func TestTheSecondWordIsAnAdmins(t *testing.T) {
 	}
 	r.must(r.approveAs("t000", "boss"))
 	err := r.refused(Conflict, r.approveAs("t000", "op"))
-	if !strings.Contains(err.Message, "has to be an admin's, and op is none") {
+	if !strings.Contains(err.Message, "an admin has to approve task t000 too, and op is not one") {
 		t.Errorf("it says %q", err.Message)
 	}
 	r.must(r.approveAs("t000", "local"))
@@ -473,16 +473,16 @@ func TestASecondWordIsAnotherPersonsAndNoProgram(t *testing.T) {
 		{"an operator, then an admin", oli, ann, ""},
 		{"an operator, then who holds the node's files", oli, local, ""},
 		{"a program, then another admin", token(oli), ann, ""},
-		{"one under two names", ann, Origin{Name: "anna", ActorID: "u-ann", ActorRole: Admin}, "has approved task t000 already"},
+		{"one under two names", ann, Origin{Name: "anna", ActorID: "u-ann", ActorRole: Admin}, "has already approved task t000"},
 		{"two of one name", ann, Origin{Name: "ann", ActorID: "u-ann2", ActorRole: Admin}, ""},
-		{"an admin, then an operator", ann, oli, "has to be an admin's, and oli is none"},
-		{"an operator's token, then the operator", token(oli), oli, "token of oli has approved task t000 already"},
-		{"an operator, then the operator's token", oli, token(oli), "oli has approved task t000 already"},
-		{"an admin, then the admin's token", ann, token(ann), "ann has approved task t000 already"},
-		{"an admin's token, then the admin", token(ann), ann, "token of ann has approved task t000 already"},
-		{"an admin's token, then another of hers", token(ann), Origin{Name: "token x", ActorID: "u-ann", ActorRole: Admin, ByToken: true}, "token of ann has approved task t000 already"},
-		{"an operator, then an admin's token", oli, token(ann), "has to be a person's, and token of ann is a program"},
-		{"a name from before, then the same", Origin{Name: "ann"}, ann, "ann has approved task t000 already"},
+		{"an admin, then an operator", ann, oli, "an admin has to approve task t000 too, and oli is not one"},
+		{"an operator's token, then the operator", token(oli), oli, "token of oli has already approved task t000"},
+		{"an operator, then the operator's token", oli, token(oli), "oli has already approved task t000"},
+		{"an admin, then the admin's token", ann, token(ann), "ann has already approved task t000"},
+		{"an admin's token, then the admin", token(ann), ann, "token of ann has already approved task t000"},
+		{"an admin's token, then another of hers", token(ann), Origin{Name: "token x", ActorID: "u-ann", ActorRole: Admin, ByToken: true}, "token of ann has already approved task t000"},
+		{"an operator, then an admin's token", oli, token(ann), "a person has to approve task t000 too, and token of ann is a program"},
+		{"a name from before, then the same", Origin{Name: "ann"}, ann, "ann has already approved task t000"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := fleetOf(t, 1)

@@ -102,9 +102,9 @@ func (s *State) Evidence(machineID string) []*Evidence {
 func (s *State) restoreEvidence(e *Evidence) error {
 	switch {
 	case e.MachineID == "" || e.TaskID == "" || e.StartedAt.IsZero() || len(e.Disks) == 0:
-		return errors.New("an install is kept that says not what was erased where and when")
+		return errors.New("an install record does not say what was erased, where and when")
 	case len(s.evidence) == maxKeptEvidence:
-		return errors.New("more installs are kept than there may be")
+		return errors.New("too many install records")
 	}
 	s.evidence = append(s.evidence, e)
 	return nil

@@ -50,7 +50,7 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 	if t.Lapsed(c.At) {
 		life := t.Approval.life()
 		s.lapse(t, c)
-		return nil, refuse(Precondition, "the approval of task %s has ended, %s after it was given; approve it again", t.ID, minutes(life))
+		return nil, refuse(Precondition, "the approval of task %s expired %s after it was given; approve it again", t.ID, minutes(life))
 	}
 	t.Status = wire.StatusInstalling
 	t.InstallBootID = m.BootID
@@ -74,7 +74,7 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 // what the agent holds is void, and it is given another.
 func (b StartInstall) checkEpoch(s *State, t *Task) error {
 	if b.Epoch != 0 && (s.cluster == nil || b.Epoch != s.cluster.Epoch) {
-		return &Error{Code: Precondition, Message: fmt.Sprintf("the grant for task %s is of epoch %d, and another has begun since; ask for a new one", t.ID, b.Epoch)}
+		return &Error{Code: Precondition, Message: fmt.Sprintf("the grant for task %s is from epoch %d, which has ended; ask for a new one", t.ID, b.Epoch)}
 	}
 	return nil
 }
@@ -113,7 +113,7 @@ func CheckProgress(t *Task, p wire.Progress) error {
 		return invalid("percentage", "%v is not in stage %s, which runs from %v to %v", p.Percentage, p.Stage, from, to)
 	}
 	if v := p.Details.SpeedMbps; math.IsNaN(v) || math.IsInf(v, 0) || v < 0 {
-		return invalid("details.speed_mbps", "%v is no speed", v)
+		return invalid("details.speed_mbps", "%v is not a valid speed", v)
 	}
 	if last := t.Progress; last != nil {
 		if slices.Index(wire.Stages, p.Stage) < slices.Index(wire.Stages, last.Stage) || p.Percentage < last.Percentage {
@@ -220,7 +220,7 @@ func (m *Machine) spared() bool {
 
 // spare takes back that the machine's disk does not boot, and says so in the task.
 func (s *State) spare(m *Machine, c Command) *Machine {
-	text := "disk " + m.Erasing.String() + " holds what it held before the install, which had not begun to erase it"
+	text := "disk " + m.Erasing.String() + " is unchanged: the install had not begun to erase it"
 	changed := *m
 	changed.Unfinished, changed.Erasing = false, nil
 	s.putMachine(&changed, EventMachine)

@@ -108,7 +108,7 @@ func (p *pastTasks) restored() error {
 	slices.SortStableFunc(p.list, func(a, b *pastTask) int { return strings.Compare(a.ID, b.ID) })
 	for i, t := range p.list {
 		if i > 0 && p.list[i-1].ID == t.ID {
-			return fmt.Errorf("read snapshot: task %q is there twice", t.ID)
+			return fmt.Errorf("read snapshot: task %q appears twice", t.ID)
 		}
 	}
 	for i := range p.list {

@@ -26,7 +26,7 @@ func (k *pack) lines() [][]byte {
 	b, err := io.ReadAll(io.LimitReader(r, maxLine))
 	lines := bytes.Split(bytes.TrimSuffix(b, []byte("\n")), []byte("\n"))
 	if err == nil && len(lines) != len(k.Tasks) {
-		err = errors.New("there are other tasks in it than it says")
+		err = errors.New("the number of tasks does not match")
 	}
 	if err != nil {
 		lines = nil
@@ -38,7 +38,7 @@ func (k *pack) lines() [][]byte {
 }
 
 func unreadable(err error) []byte {
-	return []byte(asJSON(Task{Problem: cut("what was kept of this task cannot be read: " + err.Error())}))
+	return []byte(asJSON(Task{Problem: cut("the stored task cannot be read: " + err.Error())}))
 }
 
 // line is the part of a task that does not stand in its pastTask.
@@ -169,7 +169,7 @@ func (p *packs) deflate(lines [][]byte) []byte {
 func (p *packs) restore(k *pack) error {
 	of := p.of[k.MachineID]
 	if n := len(k.Tasks); n == 0 || n > packSize || len(of) > 0 && len(of[len(of)-1].Tasks) < packSize {
-		return errors.New("past tasks are not packed as they are")
+		return errors.New("a pack of past tasks has the wrong size")
 	}
 	last := ""
 	if len(of) > 0 {
@@ -177,7 +177,7 @@ func (p *packs) restore(k *pack) error {
 	}
 	for _, t := range k.Tasks {
 		if t == nil || t.ID <= last || (&Task{Status: t.Status}).Open() {
-			return errors.New("a past task is nameless, open or out of order")
+			return errors.New("a past task has no id, is open or is out of order")
 		}
 		t.MachineID, t.pack, last = k.MachineID, k, t.ID
 	}

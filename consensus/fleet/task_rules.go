@@ -23,11 +23,11 @@ func (b CreateTask) apply(s *State, c Command) (any, error) {
 	if err := s.notAsked(mac, c.At); err != nil {
 		return nil, err
 	}
-	t.log(c.At, "task made: install "+b.Spec.ImageName())
+	t.log(c.At, "task created: install "+b.Spec.ImageName())
 	m := s.attach(t)
 	if b.Approve != nil {
 		if t.Status != wire.StatusPendingApproval {
-			return nil, refuse(Conflict, "machine %s has not reported yet, so there is no plan to approve; make the task without approving", mac)
+			return nil, refuse(Conflict, "machine %s is not running the agent, so there is no plan yet; create the task, restart the machine, then approve", mac)
 		}
 		if err := s.approve(t, *b.Approve, c); err != nil {
 			return nil, err
@@ -128,7 +128,7 @@ func (b CancelTask) apply(s *State, c Command) (any, error) {
 		return t, nil
 	}
 	if !t.Open() {
-		return nil, refuse(Conflict, "task %s is %s already", t.ID, t.Status)
+		return nil, refuse(Conflict, "task %s is already %s", t.ID, t.Status)
 	}
 	text, did := "cancelled by "+b.By, " cancelled the task"
 	if t.Status == wire.StatusInstalling {
@@ -169,7 +169,7 @@ func (b RetryTask) apply(s *State, c Command) (any, error) {
 	t.Plan, t.FormerPlan, t.PlanHash, t.Problem, t.InstallBootID = nil, nil, "", "", ""
 	t.ReportedAt, t.WasUnfinished = time.Time{}, false
 	t.StartedAt, t.FinishedAt = time.Time{}, time.Time{}
-	t.log(c.At, "tried again by "+b.By)
+	t.log(c.At, "retried by "+b.By)
 	if m := s.attach(t); m != nil {
 		s.putMachine(m, EventMachine)
 	}

@@ -3,6 +3,8 @@ package fleet
 import (
 	"fmt"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
 )
 
 // ImageName is the image a spec asks for: "debian-12" for debian and 12.
@@ -46,12 +48,15 @@ func ValidHostname(s string) bool {
 func (s *State) CheckTask(mac string, sp Spec) error {
 	lower := strings.ToLower(mac)
 	if !validMAC(lower) {
-		return invalid("target_mac", "%q is no MAC address; write it as 52:54:00:12:34:56", mac)
+		return invalid("target_mac", "%q is not a MAC address; write it as 52:54:00:12:34:56", mac)
 	}
 	if err := s.checkSpec(sp); err != nil {
 		return err
 	}
 	if open := s.TaskForMAC(lower); open != nil {
+		if open.Status == wire.StatusInstalling && open.Approval != nil {
+			return refuse(Conflict, "%s is already installing %s on machine %s; cancel task %s first", who(open.Approval.By), open.Spec.ImageName(), lower, open.ID)
+		}
 		return refuse(Conflict, "machine %s already has open task %s (%s); cancel it first", lower, open.ID, open.Status)
 	}
 	return nil
@@ -76,7 +81,7 @@ func (s *State) checkSpec(sp Spec) error {
 	}
 	for i, k := range sp.NetworkConfig.SSHKeys {
 		if strings.ContainsAny(k, "\r\n\x00") || len(k) > maxSSHKey || len(strings.Fields(k)) < 2 {
-			return invalid(fmt.Sprintf("network_config.ssh_keys[%d]", i), "this is no line of an authorized_keys file")
+			return invalid(fmt.Sprintf("network_config.ssh_keys[%d]", i), "this is not a line from an authorized_keys file")
 		}
 	}
 	if len(sp.UserData) > maxFirstBootFile {

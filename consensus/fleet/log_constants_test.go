@@ -1,0 +1,48 @@
+package fleet
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/printer"
+	"go/token"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// The list is kept by hand: -update must not be able to change it.
+func TestTheConstantsOfTheLogDoNotChange(t *testing.T) {
+	file, err := parser.ParseFile(token.NewFileSet(), "log_constants.go", nil, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var now []string
+	for node := range ast.Preorder(file) {
+		if spec, ok := node.(*ast.ValueSpec); ok {
+			var value strings.Builder
+			if err := printer.Fprint(&value, token.NewFileSet(), spec.Values[0]); err != nil {
+				t.Fatal(err)
+			}
+			now = append(now, spec.Names[0].Name+" = "+value.String())
+		}
+	}
+	text, err := os.ReadFile("testdata/constants.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	pinned := strings.Split(strings.TrimSpace(string(text)), "\n")
+	for _, line := range pinned {
+		if !slices.Contains(now, line) {
+			t.Errorf("%s has changed.\n%s", line, needsALevel)
+		}
+	}
+	if t.Failed() {
+		return
+	}
+	for _, line := range now {
+		if !slices.Contains(pinned, line) {
+			t.Errorf("add the new constant to testdata/constants.txt: %s", line)
+		}
+	}
+}

@@ -1,0 +1,5 @@
+//go:build long
+
+package fleet
+
+func init() { sequences = "300" }
