@@ -29,8 +29,8 @@ func (b ClaimPool) checkRange() (span, error) {
 	return span{number(first), number(last)}, nil
 }
 
-// apply makes the pool, or brings the claimer's blocks in line with its range
-// and asks for its share. What others own is theirs until they yield it.
+// apply creates the pool, or fits the node's blocks to its range and requests its share. Other nodes
+// keep their blocks until they yield them.
 func (b ClaimPool) apply(s *State, c Command) (any, error) {
 	if s.nodes[b.NodeID] == nil {
 		return nil, refuse(Conflict, "node %s is not a member and cannot lease addresses", b.NodeID)
@@ -74,8 +74,8 @@ func (s *State) putPool(p *Pool) {
 	s.events = append(s.events, Event{Type: EventPool, Name: p.Network, Pool: p})
 }
 
-// fit frees what the owner has that its range does not cover, and takes back
-// what it covers again and nobody has taken.
+// fit frees the owner's blocks outside its range, and reclaims those inside it that no other node
+// has taken.
 func (p *Pool) fit(owner string, r span, at time.Time) {
 	for i := range p.Blocks {
 		b := &p.Blocks[i]
@@ -112,7 +112,7 @@ func (b PoolBlock) between(first, last uint32) PoolBlock {
 	return b
 }
 
-// gaps are the runs of the range that lie in no block.
+// gaps returns the parts of the range that no block covers.
 func (p *Pool) gaps(r span) []span {
 	var covered []span
 	for _, b := range p.Blocks {
@@ -120,7 +120,7 @@ func (p *Pool) gaps(r span) []span {
 	}
 	slices.SortFunc(covered, func(a, b span) int { return cmp.Compare(a.first, b.first) })
 	var out []span
-	next := uint64(r.first) // may come to lie behind the last address there is
+	next := uint64(r.first) // may pass the highest IPv4 address
 	for _, c := range covered {
 		if uint64(c.first) > next && c.first <= r.last {
 			out = append(out, span{uint32(next), c.first - 1})
@@ -150,8 +150,8 @@ func (sp span) block(owner string) PoolBlock {
 	return PoolBlock{First: address(sp.first), Last: address(sp.last), Owner: owner}
 }
 
-// share marks blocks of the richest as wanted by the claimer until it has, or is
-// about to have, its fair part. Freed blocks have nobody to yield them.
+// share marks blocks of the nodes that have the most as wanted, until the claimer has or will have
+// its fair share. Freed blocks have no owner to yield them.
 func (p *Pool) share(claimer string) {
 	held, blocks := map[string]int{claimer: 0}, 0
 	for _, b := range p.Blocks {
@@ -182,10 +182,10 @@ func (p *Pool) share(claimer string) {
 	}
 }
 
-// holder is who has the block, or is about to have it.
+// holder is the node that has the block or is about to get it.
 func (b PoolBlock) holder() string { return cmp.Or(b.Wanted, b.Owner) }
 
-// pool gives a copy of a known pool, with all places in it.
+// pool returns a copy of a pool after checking the block indexes.
 func (s *State) pool(network string, places []int) (*Pool, error) {
 	old := s.pools[network]
 	if old == nil {
@@ -256,7 +256,7 @@ func (b TakePool) apply(s *State, c Command) (any, error) {
 	return p, nil
 }
 
-// freePools lets go of a node that was removed.
+// freePools frees the blocks of a removed node.
 func (s *State) freePools(node string, at time.Time) {
 	for _, old := range s.Pools() {
 		p := old.clone()

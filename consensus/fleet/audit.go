@@ -9,13 +9,11 @@ import (
 	"time"
 )
 
-// AuditRecord says who did what, in a sentence and in words to search for.
+// AuditRecord says who did what, as a sentence and as searchable fields.
 //
-// Records with a Seq are a chain: each holds the hash of the one before it and its
-// own. The hash is the SHA-256 of the record's JSON, as json.Marshal gives it,
-// without its last member, "hash"; fields that are empty do not stand in it, so
-// that fields may be added. Whoever has kept one hash elsewhere can show that
-// nothing before it was changed.
+// Records form a chain: each holds its predecessor's hash and its own. The hash is the SHA-256 of
+// the record's JSON from json.Marshal, without the last member, "hash". Empty fields are omitted, so
+// fields can be added. One hash kept elsewhere proves that nothing before it was changed.
 type AuditRecord struct {
 	Index   uint64    `json:"index"`
 	At      time.Time `json:"at"`
@@ -26,18 +24,18 @@ type AuditRecord struct {
 	Task    string    `json:"task,omitempty"`    // id
 
 	Seq      uint64   `json:"seq,omitempty"`    // counts from 1
-	From     string   `json:"from,omitempty"`   // the address it was asked from, or "socket"
+	From     string   `json:"from,omitempty"`   // the client's address, or "socket"
 	User     string   `json:"user,omitempty"`   // the name of the user it was done to
 	Serial   string   `json:"serial,omitempty"` // of the machine
 	Disks    []string `json:"disks,omitempty"`  // serial, else WWN, of those that are erased
 	PlanHash string   `json:"plan_hash,omitempty"`
 	Image    string   `json:"image,omitempty"`  // digest
-	Result   string   `json:"result,omitempty"` // what the task is by it, or how it ended
+	Result   string   `json:"result,omitempty"` // the task's resulting status, or the outcome
 	Prev     string   `json:"prev,omitempty"`
-	Hash     string   `json:"hash,omitempty"` // stays the last
+	Hash     string   `json:"hash,omitempty"` // must stay the last field
 }
 
-// Audit gives the newest n records, the newest first.
+// Audit returns the newest n records, newest first.
 func (s *State) Audit(n int) []AuditRecord {
 	n = max(0, min(n, len(s.audit)))
 	out := make([]AuditRecord, 0, n)
@@ -47,12 +45,11 @@ func (s *State) Audit(n int) []AuditRecord {
 	return out
 }
 
-// AuditTrail gives all records, the oldest first, as VerifyAudit wants them. The
-// first holds in Prev the hash of the one that has gone before it.
+// AuditTrail returns all records, oldest first, as VerifyAudit expects them. Prev of the first is
+// the hash of the last record that was dropped.
 func (s *State) AuditTrail() []*AuditRecord { return slices.Clone(s.audit) }
 
-// note puts a record into the audit. Index and time are the command's. A log of
-// version 1 knew no audit, nor does a snapshot made of it.
+// note appends an audit record with the command's index and time.
 func (s *State) note(c Command, r AuditRecord) {
 	r.Index, r.At, r.What, r.By = s.index, c.At, cut(r.What), cut(c.by(r.By))
 	if r.From == "" {
@@ -72,7 +69,7 @@ func (s *State) note(c Command, r AuditRecord) {
 	s.events = append(s.events, Event{Type: EventAudit, Audit: &r})
 }
 
-// noteTask puts what was done about a task into the audit.
+// noteTask adds an audit record about a task.
 func (s *State) noteTask(c Command, t *Task, by, did string) {
 	name := t.TargetMAC
 	m := s.machines[t.MachineID]
@@ -90,13 +87,12 @@ func (s *State) noteTask(c Command, t *Task, by, did string) {
 	s.note(c, r)
 }
 
-// noteMachine puts what a person did to a machine into the audit, unless the log
-// is of before.
+// noteMachine records what a person did to a machine.
 func (s *State) noteMachine(c Command, m *Machine, did string) {
 	s.note(c, AuditRecord{Machine: m.ID, Serial: m.IDs.Serial, What: s.say("%[2]s%[3]s (machine %[1]s)", m.Name, who(c.Actor), did)})
 }
 
-// answered says how a person has settled a question.
+// answered says how a person resolved an id conflict.
 func (s *State) answered(yes bool) string {
 	if yes {
 		return s.say(" confirmed that the conflicting report came from this machine")
@@ -104,16 +100,15 @@ func (s *State) answered(yes bool) string {
 	return s.say(" said that the conflicting report came from another machine")
 }
 
-// sum is what the record's Hash has to be.
+// sum computes the record's Hash.
 func (r AuditRecord) sum() string {
 	r.Hash = ""
 	sum := sha256.Sum256([]byte(asJSON(r)))
 	return hex.EncodeToString(sum[:])
 }
 
-// VerifyAudit reads records, the oldest first, and names the first that is not
-// what was written, or not where it was. The first may follow others that are not
-// given; records of before there was a chain may come first and prove nothing.
+// VerifyAudit checks records, oldest first, and names the first that was altered or moved. The list
+// may start in the middle of the chain.
 func VerifyAudit(records []*AuditRecord) error {
 	var last *AuditRecord
 	for _, r := range records {
@@ -132,8 +127,7 @@ func (r *AuditRecord) broken(why string) error {
 	return fmt.Errorf("the audit is broken at record %d (%s, log entry %d, %.100q): %s", r.Seq, r.At.Format(time.RFC3339), r.Index, r.What, why)
 }
 
-// whole checks a record by itself, which is most of the work and can be done for
-// many at a time.
+// whole checks a record by itself. That is most of the work, and can run in parallel.
 func (r *AuditRecord) whole() error {
 	switch {
 	case r.Seq == 0:

@@ -2,25 +2,24 @@ package fleet
 
 import "time"
 
-// What nodes ask about their cluster, as against machines.
+// Commands about the cluster itself.
 type (
-	// PutCluster gives the cluster its identity. The first wins; the same again is
-	// no error, another is refused. The result is a *Cluster.
+	// PutCluster gives the cluster its identity. The first one wins: repeating it is harmless, and a
+	// different one is refused. The result is a *Cluster.
 	PutCluster struct{ Cluster Cluster }
 
-	// RaiseEpoch begins a new age after a majority was lost: what was approved
-	// before has to be approved again. The result is a *Cluster.
+	// RaiseEpoch starts a new epoch after the loss of a majority, which cancels all approvals. The
+	// result is a *Cluster.
 	//
-	// With NewIdentity the cluster's keys are lost with its nodes, so the identity
-	// is forgotten too, and the join tokens for it: the next PutCluster gives another.
+	// NewIdentity means that the cluster's keys were lost with its nodes. The identity and its join
+	// tokens are then dropped, and the next PutCluster sets a new one.
 	RaiseEpoch struct {
 		Reason      string
 		By          string
 		NewIdentity bool `json:",omitempty"`
 	}
 
-	// CreateToken makes a join token known by the hash of its secret. The result
-	// is a *Token.
+	// CreateToken creates a join token. The result is a *Token.
 	CreateToken struct {
 		ID         string
 		SecretHash string
@@ -36,16 +35,15 @@ type (
 		NodeID     string
 	}
 
-	// SeatNode records whether a person wants a node to have a vote. The result is
-	// a *Node.
+	// SeatNode records whether a person wants a node to be a standby. The result is a *Node.
 	SeatNode struct {
 		ID       string
 		StandsBy bool
 		By       string
 	}
 
-	// RemoveNode forgets a node; addresses it may have lent stay its own for a while.
-	// One that is Gone lends none any more, so that it is a short one.
+	// RemoveNode deletes a node. Its address blocks stay reserved for a while, a shorter one if it is
+	// Gone and so has stopped leasing.
 	RemoveNode struct {
 		ID   string
 		By   string
@@ -59,8 +57,8 @@ type (
 		Term   uint64
 	}
 
-	// ClaimPool says which range of a network a node lends addresses of, and asks
-	// for its share. The result is a *Pool.
+	// ClaimPool states the range that a node leases on a network and requests its share. The result is a
+	// *Pool.
 	ClaimPool struct {
 		NodeID  string
 		Network string // "10.0.0.0/24"
@@ -68,19 +66,18 @@ type (
 		Last    string
 	}
 
-	// YieldPool gives blocks to the node that wants them. Places that are not the
-	// node's or that nobody wants are passed over, so it may be repeated. The
-	// result is a *Pool.
+	// YieldPool hands blocks to the node that wants them. Blocks that are not this node's or not wanted
+	// are skipped, so it can be repeated. The result is a *Pool.
 	YieldPool struct {
 		NodeID  string
 		Network string
-		Blocks  []int // places in Pool.Blocks
+		Blocks  []int // indexes into Pool.Blocks
 	}
 
-	// TakePool takes blocks nobody has lent from for long enough. The result is a *Pool.
+	// TakePool takes blocks that have been free for long enough. The result is a *Pool.
 	TakePool struct {
 		NodeID  string
 		Network string
-		Blocks  []int // places in Pool.Blocks
+		Blocks  []int // indexes into Pool.Blocks
 	}
 )

@@ -1,8 +1,8 @@
 package fleet
 
-// PutFirmwareKey makes known the authority that machines' firmware knows the cluster by:
-// its certificate, which people enrol there, and its key, sealed under the cluster's
-// secret. The first wins, or machines would have to be told anew. The result is a *Cluster.
+// PutFirmwareKey stores the certificate authority that people enrol in firmware, with its key
+// encrypted. The first one wins, or every machine would need enrolling again. The result is a
+// *Cluster.
 type PutFirmwareKey struct {
 	ClusterID string
 	Cert      []byte // DER

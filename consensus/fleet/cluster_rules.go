@@ -121,7 +121,7 @@ func (b RedeemToken) apply(s *State, c Command) (any, error) {
 	case old == nil || old.SecretHash != b.SecretHash:
 		return nil, refuse(Precondition, "this join token is not known here; %s", newToken)
 	case old.UsedBy == b.NodeID:
-		return old, nil // the answer was lost, the question is repeated
+		return old, nil // a retry after a lost response
 	case old.UsedBy != "":
 		return nil, refuse(Conflict, "this join token was already used by node %s; %s", s.nodeName(old.UsedBy), newToken)
 	case !c.At.Before(old.ExpiresAt):
@@ -134,7 +134,7 @@ func (b RedeemToken) apply(s *State, c Command) (any, error) {
 	return &t, nil
 }
 
-// nodeName is how people know the node: by its name, if it has told one.
+// nodeName returns the node's name, or else its id.
 func (s *State) nodeName(id string) string {
 	if n := s.nodes[id]; n != nil && n.Name != "" {
 		return n.Name
@@ -186,7 +186,7 @@ func (b NoteLeader) apply(s *State, c Command) (any, error) {
 		return nil, invalid("node_id", "a leader needs a node id")
 	}
 	if b.Term <= s.leader.Term {
-		return nil, nil // noted already, or somebody later was
+		return nil, nil // this term or a later one is already recorded
 	}
 	leader := Leader(b)
 	s.leader = leader

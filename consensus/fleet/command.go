@@ -8,26 +8,23 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// Command is one change that was asked for. Its JSON form is kept for ever: a
-// type or a field may be added, never changed.
+// Command is one requested change. Its JSON form is permanent: types and fields may be added but
+// never changed.
 type Command struct {
 	ID string    `json:"id"`
 	At time.Time `json:"at"` // the proposing node's time, the only clock the rules know
 
-	// Retry says that the command may be in the log already, under the same ID.
-	// Since is the index of the state its node had when it asked first: the first
-	// attempt can only be behind it.
+	// Retry says that the command may already be in the log under the same ID. Since is the proposing
+	// node's index at the first attempt, which can only come after it.
 	Retry bool   `json:"retry,omitempty"`
 	Since uint64 `json:"since,omitempty"`
 
-	// Actor is who asked for it over the API, as the door knows them, and From is
-	// the address they asked from, or "socket". Both are empty for what nodes and
-	// machines do.
+	// Actor is the authenticated API caller, and From is their address or "socket". Both are empty for
+	// commands of nodes and machines.
 	From  string `json:"from,omitempty"`
 	Actor string `json:"actor,omitempty"`
 
-	// ActorID is the id of the user who asked, ActorRole what they might do then and
-	// ByToken whether a program asked for them: see Origin. Entries of before have none.
+	// ActorID, ActorRole and ByToken describe the caller further: see Origin.
 	ActorID   string `json:"actor_id,omitempty"`
 	ActorRole Role   `json:"actor_role,omitempty"`
 	ByToken   bool   `json:"by_token,omitempty"`
@@ -40,25 +37,22 @@ type Body interface {
 	apply(s *State, c Command) (any, error)
 }
 
-// ErrUnknownCommand is met by a node that is older than the entry. It must stop
-// rather than go on with a state that others do not have.
+// ErrUnknownCommand means that this node is older than the entry. It must stop rather than continue
+// with a state that differs from the others'.
 var ErrUnknownCommand = errors.New("log entry is of a kind this version does not know; upgrade this node")
 
 type (
 	// PutNode records a node of the cluster.
 	PutNode struct{ Node Node }
 
-	// PutImage makes an image known by its name; a second with the same name
-	// takes its place for tasks to come.
+	// PutImage adds an image, or replaces the one with that name for future tasks.
 	PutImage struct{ Image Image }
 
-	// DeleteImage forgets an image that no open task uses.
+	// DeleteImage deletes an image that no open task uses.
 	DeleteImage struct{ Name string }
 
-	// ReportMachine is an agent's report. NewID is used if the machine is new.
-	// Claim is the id of the code it begins its session with, Renew says that it has
-	// the session already; logs from before there were codes have neither.
-	// The result is a *Machine.
+	// ReportMachine is an agent's report. NewID is used if the machine is new. Claim is the id of the
+	// code that starts its session; Renew says that it already has one. The result is a *Machine.
 	ReportMachine struct {
 		NewID       string
 		RegionID    string
@@ -70,29 +64,26 @@ type (
 		Inventory   wire.Inventory
 
 		Claim        string    `json:",omitempty"`
-		ClaimMAC     string    `json:",omitempty"` // that the code was given to: the one MAC that is not the agent's own word
+		ClaimMAC     string    `json:",omitempty"` // the code was issued to it: the only MAC that the agent cannot make up
 		ClaimExpires time.Time `json:",omitzero"`
 		Renew        bool      `json:",omitempty"`
 		ClockOff     int64     `json:",omitempty"` // seconds that the machine's clock was ahead
 	}
 
-	// LeaveAgent records that the agent with this session was told to boot its
-	// machine's own disk: whatever is asked of the machine now waits for its next
-	// netboot. The result is a *Machine, nil if the session is nobody's.
+	// LeaveAgent records that the agent with this session was told to boot the local disk, so new
+	// requests wait for the next netboot. The result is a *Machine, nil for an unknown session.
 	LeaveAgent struct{ SessionHash string }
 
-	// NoteDisplaced records that an agent still asks whose session another took: there
-	// are two agents of one machine. The result is a *Machine, nil if there is nothing
-	// to say of the session.
+	// NoteDisplaced records a request from an agent whose session was replaced, which means that one
+	// machine has two agents. The result is a *Machine, nil for an unknown session.
 	NoteDisplaced struct{ SessionHash string }
 
 	// ServeBoot records that a machine that is known or has an open task was told to
 	// boot the agent, or to wait because it is held. The result is its *Task.
 	ServeBoot struct{ MAC string }
 
-	// CreateTask asks for an install; the result is a *Task. With Approve it is
-	// made and approved in one step, or not made at all when the plan is not the
-	// one that was approved.
+	// CreateTask requests an install; the result is a *Task. With Approve, the task is created and
+	// approved in one step, or not created if the plan differs from the approved one.
 	CreateTask struct {
 		ID         string
 		RegionID   string
@@ -102,8 +93,8 @@ type (
 		Approve    *Decision `json:",omitempty"`
 	}
 
-	// Decision is who approved which plan. With CheckSerial, ConfirmSerial is what the
-	// person typed to show that they know which disk dies.
+	// Decision says who approved which plan. With CheckSerial, ConfirmSerial is what the person typed to
+	// confirm the disk.
 	Decision struct {
 		PlanHash      string
 		Notes         string
@@ -144,7 +135,7 @@ type (
 		Error       *wire.TaskError
 	}
 
-	// ReportUp is an installed system's word from its own disk. The result is a *Task.
+	// ReportUp is sent by an installed system after booting from its disk. The result is a *Task.
 	ReportUp struct {
 		PhoneToken string
 		Hostname   string
@@ -157,26 +148,26 @@ type (
 		By     string
 	}
 
-	// RetryTask starts an ended task anew under a higher generation.
+	// RetryTask restarts a finished task with a higher generation.
 	RetryTask struct {
 		TaskID     string
 		By         string
 		PhoneToken string
 	}
 
-	// DeleteTask forgets a task that is not installing.
+	// DeleteTask deletes a task that is not installing.
 	DeleteTask struct{ TaskID string }
 
-	// SettleQuestion answers a clash of ids: the machine takes the rival's ids,
-	// or the rival is forgotten. The result is a *Machine.
+	// SettleQuestion resolves an id conflict: the machine takes the rival's ids, or the rival is
+	// dismissed. The result is a *Machine.
 	SettleQuestion struct {
 		MachineID string
 		Accept    bool
-		// Remember, with a no, keeps the same rival from being asked about again.
+		// Remember keeps a dismissed rival from raising the conflict again.
 		Remember bool `json:",omitempty"`
 	}
 
-	// DeleteMachine forgets a machine without an open task.
+	// DeleteMachine deletes a machine without an open task.
 	DeleteMachine struct{ MachineID string }
 )
 

@@ -1,22 +1,18 @@
-// Package fleet is what the nodes agree on: machines, tasks, images, nodes, the
-// cluster's own identity, who may sign in and as what, who lends which addresses,
-// what was done by whom, and the rules they all move by.
+// Package fleet is the state that nodes agree on, and the rules that change it: machines, tasks,
+// images, profiles, nodes, the cluster's identity, users, address pools and the audit.
 //
-// It is pure. A State is changed by Apply alone, with a Command that carries
-// everything that is not in the state: the time, new ids, tokens. The same
-// commands in the same order give the same state on every node and at every
-// replay, so nothing here reads a clock, a file or the network; a test keeps
-// that law. The order of a Go map is such an outside too: it may decide neither
-// what a rule does nor what a refusal says.
+// It is pure. Only Apply changes a State, with a Command that carries every outside input: the time,
+// new ids, tokens. The same commands in the same order give the same state on every node and in
+// every replay, so nothing here reads a clock, a file or the network; a test enforces that. Map
+// order must not affect a rule or its messages either. Before changing a rule, read log_level.go,
+// log_constants.go and audit_wording.go.
 //
-// The state remembers what it has done lately by the ids of the commands, with
-// what it answered, refusals as well. A command may therefore be asked for again
-// when its answer was lost: it is not done twice, and gets the same answer from a
-// node that was there and from one that began with a snapshot.
+// The state remembers the ids and outcomes of recent commands, including refusals. A command whose
+// response was lost can therefore be retried: it is not applied twice, and gets the same outcome on
+// every node, even one that started from a snapshot.
 //
-// Passwords, sessions, tokens and codes are known here by their hashes alone. Those
-// stand in the log and in snapshots; no event, no other JSON and nothing that is
-// printed shows them.
+// Passwords, sessions, tokens and codes are stored only as hashes. These appear in the log and in
+// snapshots, but never in events, other JSON or printed values.
 //
 // Values handed out (*Task, *Machine, *Image, *Node) are never changed again:
 // a rule that changes one puts a new value in its place. Readers may keep them

@@ -34,7 +34,7 @@ const (
 	EventSessionEnded    EventType = "session_ended"
 	EventAPIToken        EventType = "api_token"
 	EventAPITokenDeleted EventType = "api_token_deleted"
-	EventEvidence        EventType = "evidence" // an install whose task is forgotten is kept
+	EventEvidence        EventType = "evidence" // the record of an install outlives its task
 	EventCode            EventType = "code"     // made, or used
 	EventCodeDeleted     EventType = "code_deleted"
 )
@@ -49,11 +49,11 @@ type Event struct {
 	Name      string    `json:"name,omitempty"` // of the image, profile, node, user or API token, the network of the pool
 	ID        string    `json:"id,omitempty"`   // of the node, token, user, session, API token or code
 
-	// Live marks a progress that is ahead of the log: Index is then the index of
-	// the state it was told beside, and a watcher that resumes gets a newer one.
+	// Live marks progress that is not in the log yet. Index is then the state's index at the time, and a
+	// watcher that resumes gets a newer value.
 	Live bool `json:"live,omitempty"`
 
-	// What it is after the change; nil after a deletion.
+	// The value after the change; nil after a deletion.
 	Task    *Task    `json:"-"`
 	Machine *Machine `json:"-"`
 	Image   *Image   `json:"-"`

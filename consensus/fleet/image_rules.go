@@ -38,8 +38,8 @@ func (b DeleteImage) apply(s *State, c Command) (any, error) {
 	return img, nil
 }
 
-// DescribeImage adds the facts of an image that was imported before images had any.
-// It does nothing when another has taken its place. The result is the *Image.
+// DescribeImage adds facts to an image that was imported without them. It does nothing if the image
+// has been replaced. The result is the *Image.
 type DescribeImage struct {
 	Name   string
 	Digest string

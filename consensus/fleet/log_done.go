@@ -6,19 +6,18 @@ import (
 	"strings"
 )
 
-// doneCommands remembers the newest commands by their id, with what was answered. A
-// node that did not hear the answer asks again under the same id, on another
-// node or after an election, and the effect is not doubled.
+// doneCommands remembers the outcomes of the latest commands by id, so that a retry through another
+// node or after an election does not take effect twice.
 type doneCommands struct {
 	byID  map[string]*doneCommand
 	order []*doneCommand // the oldest first
-	// floor is the index up to which deeds may have been forgotten. What was asked
-	// for first at or behind it is in the window if it was done at all.
+	// floor is the index up to which outcomes may have been dropped. A command first proposed at or
+	// after it is in the window if it was applied at all.
 	floor uint64
 }
 
-// doneCommand is one command that was done, with its answer: a refusal, or the name of
-// the result. What the name stands for is looked up when it is asked for again.
+// doneCommand is the outcome of one command: a refusal, or the name of the result, which is looked
+// up on a retry.
 type doneCommand struct {
 	ID    string   `json:"id"`
 	Index uint64   `json:"i"`
@@ -27,7 +26,7 @@ type doneCommand struct {
 	Error *refusal `json:"e,omitempty"`
 }
 
-// refusal is an Error as it is kept.
+// refusal is the stored form of an Error.
 type refusal struct {
 	Code    Code     `json:"code,omitempty"`
 	Message string   `json:"message"`
@@ -107,7 +106,7 @@ func deedOf(index uint64, c Command, result any, err error) *doneCommand {
 	return d
 }
 
-// Outcome is what was answered to the command of that id, if it was done lately.
+// Outcome returns the result of a recently applied command.
 func (s *State) Outcome(id string) (result any, err error, done bool) {
 	d := s.done.byID[id]
 	if d == nil {
@@ -117,8 +116,7 @@ func (s *State) Outcome(id string) (result any, err error, done bool) {
 	return result, err, true
 }
 
-// answer gives what was answered when the command was done. A result is what it
-// is now.
+// answer repeats a command's outcome, with the result in its current state.
 func (s *State) answer(d *doneCommand) (any, error) {
 	if e := d.Error; e != nil {
 		return nil, &Error{Code: e.Code, Message: e.Message, Field: e.Field, Changed: e.Changed}
@@ -173,7 +171,7 @@ func gone(d *doneCommand) error {
 	return refuse(NotFound, "this was already done, and %s %s has since been deleted", d.Kind, d.Name)
 }
 
-// cut bounds a sentence that is kept.
+// cut truncates text that will be stored.
 func cut(s string) string {
 	if len(s) <= maxSentence {
 		return s

@@ -71,8 +71,7 @@ func JoinEntries(entries ...[]byte) ([]byte, error) {
 	return out, nil
 }
 
-// DecodeEntry reads what EncodeEntry wrote. A kind or version that is not known
-// here gives ErrUnknownCommand.
+// DecodeEntry reads what EncodeEntry wrote. See DecodeCommand for errors.
 func DecodeEntry(b []byte) ([]Command, error) {
 	if len(b) == 0 || b[0] != several {
 		c, err := DecodeCommand(b)

@@ -6,11 +6,10 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// Nodes reach the same state because they apply the same log by the same rules. A
-// build that changes a rule would reach another state than the nodes that still run
-// the one before it. So each such change belongs to a level, and the cluster goes by
-// the highest that all of its nodes know: what was decided at a lower level stays as
-// it is, and the rules of that level stay in the code.
+// Nodes reach the same state because they apply the same log with the same rules. A build that
+// changed a rule would diverge from nodes that still run the previous build. So each such change
+// belongs to a level, and the cluster uses the highest level that all of its nodes support. The
+// rules of lower levels stay in the code.
 
 // Level is the highest level that this build supports.
 //
@@ -22,8 +21,8 @@ import (
 //	2  the policy says how long approvals last; the audit is reworded (audit_wording.go)
 const Level = 2
 
-// RaiseLevel takes the cluster to a level that all of its nodes know. It does nothing
-// when the cluster is there already, so each node may ask for it.
+// RaiseLevel moves the cluster to a level that all of its nodes support. It does nothing if the
+// cluster is already there, so every node may propose it.
 type RaiseLevel struct{ Level int }
 
 func (b RaiseLevel) apply(s *State, c Command) (any, error) {
@@ -34,10 +33,10 @@ func (b RaiseLevel) apply(s *State, c Command) (any, error) {
 	return nil, nil
 }
 
-// Level is the one that the cluster goes by.
+// Level returns the cluster's current level.
 func (s *State) Level() int { return s.level }
 
-// Behind are the nodes on record that do not know the level yet, by name.
+// Behind returns the names of the nodes that do not support the level yet.
 func (s *State) Behind(level int) (names []string) {
 	for _, n := range s.Nodes() {
 		if n.Level < level {
@@ -48,8 +47,7 @@ func (s *State) Behind(level int) (names []string) {
 	return names
 }
 
-// before takes out of an inventory what nodes at level 0 do not know, for they would
-// not keep it either.
+// before removes the inventory fields that nodes at level 0 would drop.
 func before(inv wire.Inventory) wire.Inventory {
 	inv.Version, inv.BootKeys = 0, nil
 	inv.Disks = slices.Clone(inv.Disks)

@@ -19,33 +19,29 @@ type Machine struct {
 	Inventory     *wire.Inventory `json:"inventory,omitempty"`
 	InventoryHash string          `json:"inventory_hash,omitempty"`
 
-	// Addresses are the IPv4 addresses it keeps for ever, by MAC.
+	// Addresses are the IPv4 addresses it keeps permanently, by MAC.
 	Addresses map[string]string `json:"addresses,omitempty"`
-	// Assigned are those that a person has given it, by MAC. They go before what it keeps.
+	// Assigned are addresses set by a person, by MAC. They take precedence over Addresses.
 	Assigned map[string]string `json:"assigned,omitempty"`
-	// Left are those that were taken back from it, and when: it may use one until its
-	// lease is over.
+	// Left are unassigned addresses, with the time: it may use one until its lease expires.
 	Left map[string]time.Time `json:"left,omitempty"`
 
-	// BootID and SessionHash belong to the agent that reported last. The hash is of
-	// a public key, whose private half is known to the agent alone.
+	// BootID and SessionHash belong to the agent that reported last. The hash is of a public key whose
+	// private half only the agent knows.
 	BootID      string `json:"boot_id,omitempty"`
 	SessionHash string `json:"session_hash,omitempty"`
 	AgentMAC    string `json:"agent_mac,omitempty"`
 	AgentIP     string `json:"agent_ip,omitempty"`
-	// FormerSessions are those that a later report took the place of, the newest last.
-	// A machine that starts anew loses their keys: who still signs with one is a second
-	// agent, and is taken out when the alarm was given.
+	// FormerSessions were replaced by later reports, newest last. A restart loses their keys, so anyone
+	// still signing with one is a second agent. A session is removed once it has raised the alarm.
 	FormerSessions []string `json:"former_sessions,omitempty"`
-	// AgentDone is set when that agent is about to leave, because it has installed
-	// or was sent to the machine's own disk: its session still counts for what it
-	// repeats, but nobody waits there.
+	// AgentDone is set when that agent is about to exit, after installing or being sent to the local
+	// disk. Its session stays valid for retries, but it no longer waits for work.
 	AgentDone bool `json:"agent_done,omitempty"`
 
 	// Doubled is when a second agent last reported as this machine.
 	Doubled time.Time `json:"doubled,omitzero"`
-	// ClockOff is how many seconds its clock was ahead of the node's when it
-	// started, 0 if that is of no account.
+	// ClockOff is how many seconds its clock was ahead of the node's at startup, 0 if negligible.
 	ClockOff int64 `json:"clock_off,omitempty"`
 
 	FirstSeen  time.Time `json:"first_seen"`
@@ -60,27 +56,26 @@ type Machine struct {
 	// nil when it did not boot then either.
 	Erasing *wire.PlanDisk `json:"erasing,omitempty"`
 
-	// NextBoot is the profile it is asked to boot once, LastBoot the one it took last.
+	// NextBoot is its pending one-time boot, and LastBoot the last one that it started.
 	NextBoot *NextBoot    `json:"next_boot,omitempty"`
 	LastBoot *ProfileBoot `json:"last_boot,omitempty"`
-	// Unseen is the profile that may have written to its disk since its agent looked last:
-	// what the inventory says lies there nobody has seen.
+	// Unseen names a profile that may have written to its disk since the last report, so the inventory's
+	// disk contents cannot be trusted.
 	Unseen string `json:"unseen,omitempty"`
-	// NotBooted says why it did not boot what it was asked to, and since when that is so.
+	// NotBooted says why and when a one-time boot was cancelled.
 	NotBooted *Held `json:"not_booted,omitempty"`
 
-	// Protected machines take no approval.
+	// Protected machines cannot be approved for erasing.
 	Protected bool `json:"protected,omitempty"`
-	// Netboots counts how often it was told to start the agent since that last
-	// reported; Held is set when that was too often.
+	// Netboots counts boots into the agent since the last report; Held is set after too many.
 	Netboots int   `json:"netboots,omitempty"`
 	Held     *Held `json:"held,omitempty"`
 
-	// Question is a clash of ids a person has to settle, as a sentence.
+	// Question describes an id conflict that a person has to resolve.
 	Question string `json:"question,omitempty"`
 	Rival    *IDs   `json:"rival,omitempty"` // the ids that clash
-	// Dismissed is the last question that was answered with no: the machine that
-	// raised it asks again every few seconds, and people are not.
+	// Dismissed is the last conflict that a person dismissed. The rival reports again every few seconds,
+	// and must not raise it each time.
 	Dismissed string `json:"dismissed,omitempty"`
 }
 
@@ -145,7 +140,7 @@ func placeholderSerial(s string) bool {
 	return false
 }
 
-// displace has the agent with a session take the place of the one there was.
+// displace moves the current session to FormerSessions to make way for a new one.
 func (m *Machine) displace(session string) {
 	former := without(m.FormerSessions, session)
 	if m.SessionHash != "" && m.SessionHash != session {
@@ -157,7 +152,7 @@ func (m *Machine) displace(session string) {
 	}
 }
 
-// without is a list of its own that lacks the session.
+// without returns a copy of the list without the session.
 func without(sessions []string, session string) []string {
 	return slices.DeleteFunc(slices.Clone(sessions), func(s string) bool { return s == session })
 }
@@ -177,8 +172,8 @@ func clash(known, seen IDs) string {
 	return ""
 }
 
-// turned is the UUID with its first three fields in the other byte order. Agents read
-// those of machines with a SMBIOS before 2.6 so at first.
+// turned swaps the byte order of the UUID's first three fields, which is how older agents read it
+// from SMBIOS before 2.6.
 func turned(uuid string) string {
 	if len(uuid) != 36 {
 		return uuid
@@ -186,9 +181,8 @@ func turned(uuid string) string {
 	return uuid[6:8] + uuid[4:6] + uuid[2:4] + uuid[:2] + "-" + uuid[11:13] + uuid[9:11] + "-" + uuid[16:18] + uuid[14:16] + uuid[18:]
 }
 
-// missing says which id of a known machine a report with one of its MACs leaves out,
-// or "". Who pretends to be a machine might not know its ids; the machine itself
-// does not forget them.
+// missing says which id of a known machine a report with one of its MACs leaves out, or "". An
+// impostor might not know the ids; the machine itself always does.
 func missing(known, seen IDs) string {
 	switch {
 	case known.UUID != "" && seen.UUID == "":
@@ -199,10 +193,9 @@ func missing(known, seen IDs) string {
 	return ""
 }
 
-// doubt says why a report with a known machine's ids might be another's, or "". All
-// ids are the agent's own word but the MAC that its claim code was given to, so a
-// session begins with a MAC that was the machine's before. A card may be gone when
-// a machine starts anew; while its agent runs, none goes.
+// doubt says why a report with a known machine's ids might come from another machine, or "". The
+// agent can make up every id except the MAC its claim code was issued to, so that MAC must already
+// belong to the machine. Cards may disappear across a restart, but not while the agent runs.
 func doubt(known *Machine, seen IDs, b ReportMachine) string {
 	if b.Claim != "" && !slices.Contains(known.IDs.MACs, b.ClaimMAC) {
 		return "a machine that was started with MAC " + b.ClaimMAC + " reported as this machine, which has no such MAC"
@@ -225,9 +218,8 @@ func quoteOrNone(s string) string {
 	return `"` + s + `"`
 }
 
-// machineName makes a name people can point at until the machine is given one.
-// It may end up as the installed system's hostname, and serials are written by
-// firmware, so what no hostname may hold becomes a dash.
+// machineName returns a name to use until the machine is given one. It may become the host name, so
+// characters of the serial that host names cannot contain become dashes.
 func machineName(ids IDs) string {
 	dashed := strings.Map(func(r rune) rune {
 		if r >= 'a' && r <= 'z' || r >= '0' && r <= '9' {

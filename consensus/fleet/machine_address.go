@@ -8,16 +8,16 @@ import (
 	"time"
 )
 
-// A machine that is known keeps the address it has. A person may give one of its cards
-// another: that goes before what it keeps, on every node, for as long as it stands.
+// A known machine keeps its address. A person may assign a different one to one of its cards, which
+// then takes precedence on every node.
 //
-// It has to be one that no node lends to unknown clients: what was lent an hour ago may be
-// in use still, and only the node that lent it knows. So it lies outside of the ranges,
-// or is what the card keeps anyway.
+// It must not be one that nodes lease to unknown clients: an earlier lease may still be in use, and
+// only the node that issued it knows. So it has to be outside the ranges, or the card's current
+// address.
 
-// AssignAddress gives a card of a machine an address for good. An empty MAC is the card
-// that its agent spoke from last; an empty address takes back what was given, of that
-// card or, without a MAC, of all. The result is a *Machine.
+// AssignAddress assigns a permanent address to a card. An empty MAC means the card that the agent
+// last used. An empty address removes that card's assignment or, without a MAC, all of them. The
+// result is a *Machine.
 type AssignAddress struct {
 	MachineID string
 	MAC       string `json:",omitempty"`
@@ -60,8 +60,7 @@ func (b AssignAddress) apply(s *State, c Command) (any, error) {
 	return &m, nil
 }
 
-// unassign takes back what was given: the card has what it kept before again, and if
-// that is nothing draws from the pool.
+// unassign removes assignments. The card returns to its earlier address, or to the pool.
 func (s *State) unassign(old *Machine, b AssignAddress, c Command) (any, error) {
 	m := *old
 	m.Assigned = maps.Clone(old.Assigned)
@@ -78,7 +77,7 @@ func (s *State) unassign(old *Machine, b AssignAddress, c Command) (any, error) 
 	return &m, nil
 }
 
-// leave notes what the machine has been given before and now is not any more.
+// leave records the addresses that are no longer assigned to the machine.
 func (m *Machine) leave(old *Machine, at time.Time) {
 	m.Left = maps.Clone(old.Left)
 	maps.DeleteFunc(m.Left, func(_ string, since time.Time) bool { return !at.Before(since.Add(leaseGrace)) })
@@ -104,7 +103,7 @@ func (s *State) mayAssign(m *Machine, mac, text string, now time.Time) error {
 	if other := s.machines[s.byAddress[text]]; other != nil && other.ID != m.ID {
 		return refuse(Conflict, "%s belongs to machine %s", text, other.Name)
 	}
-	for _, card := range slices.Sorted(maps.Keys(m.Assigned)) { // no map's order decides a refusal's words
+	for _, card := range slices.Sorted(maps.Keys(m.Assigned)) { // sorted, so that every node gives the same refusal
 		if m.Assigned[card] == text && card != mac {
 			return refuse(Conflict, "%s is assigned to another card of the machine, %s; unassign it there first", text, card)
 		}
@@ -142,8 +141,7 @@ func (s *State) mayAssign(m *Machine, mac, text string, now time.Time) error {
 	return nil
 }
 
-// drawnFrom is the pool of which an address is lent to unknown clients, or was before its
-// range changed; nil if it is in no pool's blocks.
+// drawnFrom returns the pool with a block, current or freed, that holds the address, or nil.
 func (s *State) drawnFrom(ip string) *Pool {
 	addr, err := netip.ParseAddr(ip)
 	if err != nil || !addr.Is4() {
@@ -160,8 +158,7 @@ func (s *State) drawnFrom(ip string) *Pool {
 	return nil
 }
 
-// isEnd reports whether an address is the first or the last of a network, which are
-// nobody's (RFC 1122, section 3.2.1.3).
+// isEnd reports whether an address is the network or broadcast address (RFC 1122, section 3.2.1.3).
 func isEnd(network string, addr netip.Addr) bool {
 	p, err := netip.ParsePrefix(network)
 	if err != nil || p.Bits() > 30 {
@@ -172,8 +169,8 @@ func isEnd(network string, addr netip.Addr) bool {
 	return part == 0 || part == hosts
 }
 
-// AddressOf is the IPv4 address that a card of the machine has for ever: the one that a
-// person gave it, else the one it keeps; "" if there is none.
+// AddressOf returns a card's permanent IPv4 address: the assigned one, else the one it keeps, else
+// "".
 func (m *Machine) AddressOf(mac string) string {
 	if given := m.Assigned[mac]; given != "" {
 		return given

@@ -9,7 +9,7 @@ import (
 // BootAction is what a machine that netboots is told to do.
 type BootAction string
 
-// The answers. Whatever is not wanted by a person boots its own disk.
+// The answers. A machine with nothing to do boots its own disk.
 const (
 	BootAgent BootAction = "agent"
 	BootLocal BootAction = "local"
@@ -34,14 +34,13 @@ type BootDecision struct {
 // Boot decides what the machine with this hardware address boots. It changes
 // nothing: an unknown machine costs no log entry.
 //
-// A machine boots the agent when it is not known yet, when a task wants it, when
-// its last install did not finish (its disk does not boot), or when nothing at
-// all lies on its disks. In every other case it boots its own disk. When the agent
-// was started in vain too often, the machine waits in its place.
+// A machine boots the agent if it is unknown, has a task, has an unfinished install (its disk does
+// not boot), or has only empty disks. Otherwise it boots its own disk. After too many boots without
+// a report, it is held instead of booting the agent.
 func (s *State) Boot(mac string) BootDecision { return s.BootAt(mac, time.Time{}) }
 
-// BootAt is Boot for who knows the time, and with it which wishes are over; for who does
-// not, one stands until that is in the log.
+// BootAt is like Boot but ignores boot requests that have expired by now. With the zero time, a
+// request counts until its expiry is in the log.
 func (s *State) BootAt(mac string, now time.Time) BootDecision {
 	m, t := s.MachineByMAC(mac), s.TaskForMAC(mac)
 	if m == nil {
@@ -78,7 +77,7 @@ func (s *State) BootAt(mac string, now time.Time) BootDecision {
 	}
 	if d.Action == BootAgent && m.Netboots >= maxNetboots {
 		d.Action, d.Reason = BootHold, holdReason
-		if t == nil && !m.Unfinished { // nobody wants anything of it
+		if t == nil && !m.Unfinished { // it has nothing to do
 			d.Action = BootLocal
 		}
 	}

@@ -6,17 +6,14 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// UsedClaim is a claim code that an agent has begun its session with. The code
-// itself is checked by the node that is shown it and costs the log nothing; that it
-// was used is agreed on, or each node would let it be used once. It is kept for
-// a day after the code has expired: whether it has is a node's own clock to say.
+// UsedClaim is a claim code that started an agent's session. The node that receives a code checks it
+// without the log, but its use is replicated, or every node would accept it once.
 type UsedClaim struct {
 	ID          string    `json:"id"`
 	SessionHash string    `json:"session_hash"`
 	MachineID   string    `json:"machine_id"`
 	ExpiresAt   time.Time `json:"expires_at"`
-	// Doubled is set when somebody else has shown the code as well: the alarm is
-	// given once, however often that is tried.
+	// Doubled is set when a second agent presents the code, so that the alarm is raised only once.
 	Doubled bool `json:"doubled,omitempty"`
 }
 
@@ -55,9 +52,8 @@ func (s *State) checkClaim(b ReportMachine, c Command) error {
 	return refuse(Conflict, "the claim code of this boot was used by another agent; restart the machine, and check for other machines with its ids")
 }
 
-// alarm holds a machine's approval back: two agents say that they are this
-// machine, and at least one is wrong. The machine is the caller's own copy; the
-// session, of who should not be there, gives no alarm again.
+// alarm suspends a machine's approval because two agents claim to be it. m must be the caller's own
+// copy. The offending session will not raise the alarm again.
 func (s *State) alarm(c Command, m *Machine, session string) {
 	m.Doubled = c.At
 	if former := without(m.FormerSessions, session); len(former) < len(m.FormerSessions) {
@@ -79,11 +75,11 @@ func (s *State) alarm(c Command, m *Machine, session string) {
 	s.dropErasing(m, c, what)
 }
 
-// liveClaims counts the codes that were used and could be shown again.
+// liveClaims counts the used codes that have not expired.
 func (s *State) liveClaims(at time.Time) int {
 	n := len(s.claims)
 	if n < maxClaims {
-		return n // as good as any
+		return n // below the limit, an upper bound will do
 	}
 	for _, u := range s.claims {
 		if at.After(u.ExpiresAt) {
@@ -93,8 +89,7 @@ func (s *State) liveClaims(at time.Time) int {
 	return n
 }
 
-// useClaim remembers with which code a session was begun, and forgets those that
-// are of no use to anybody any more.
+// useClaim records the code that started a session, and drops obsolete ones.
 func (s *State) useClaim(b ReportMachine, m *Machine, c Command) {
 	var oldest *UsedClaim
 	for id, u := range s.claims {
@@ -114,8 +109,8 @@ func (s *State) useClaim(b ReportMachine, m *Machine, c Command) {
 	s.claims[b.Claim] = &UsedClaim{ID: b.Claim, SessionHash: b.SessionHash, MachineID: m.ID, ExpiresAt: b.ClaimExpires}
 }
 
-// checkRenewal lets an agent go on with the session it has, and as the machine it
-// was: its key proves that it is the agent, and nothing about any other machine.
+// checkRenewal lets an agent continue its session, but only as the same machine: its key proves
+// nothing about any other.
 func (s *State) checkRenewal(b ReportMachine, known *Machine) error {
 	if !b.Renew {
 		return nil

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// A machine whose agent dies before it can say a word starts it again, and again.
-// After a few times it is held: it waits, visibly, until a person has looked.
+// A machine whose agent crashes before reporting would netboot forever. After a few attempts it is
+// held: it waits, visibly, until a person releases it.
 
 // Held says why a machine is kept from netbooting, and since when.
 type Held struct {
@@ -23,11 +23,11 @@ type ReleaseHold struct {
 	By        string
 }
 
-// holdReason is shown by firmware, which takes few characters and no long line.
+// holdReason is shown by firmware, so it must be short and plain ASCII.
 var holdReason = fmt.Sprintf("told %d times to start the agent, which never reported; it waits until somebody releases it", maxNetboots)
 
-// countNetboot counts that the machine was told to start the agent, and holds it
-// when that has been in vain too often. It reports whether it is held.
+// countNetboot counts a boot into the agent and holds the machine after too many. It reports whether
+// the machine is held.
 func (s *State) countNetboot(mac string, c Command) bool {
 	if old := s.MachineByMAC(mac); old != nil {
 		if old.Held != nil {
@@ -36,7 +36,7 @@ func (s *State) countNetboot(mac string, c Command) bool {
 		m := *old
 		m.Netboots, m.Held = counted(m.Netboots, c.At)
 		if s.TaskForMAC(mac) == nil && !m.Unfinished {
-			m.Held = nil // nobody wants anything of it: it may boot its disk
+			m.Held = nil // it has nothing to do and may boot its disk
 		}
 		s.putMachine(&m, EventMachine)
 		if m.Held != nil {

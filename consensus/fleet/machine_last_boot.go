@@ -9,7 +9,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// ProfileBoot is a boot into a profile that a machine took.
+// ProfileBoot is a one-time boot that a machine has started.
 type ProfileBoot struct {
 	ID      string    `json:"id"`
 	Profile string    `json:"profile"`
@@ -18,15 +18,14 @@ type ProfileBoot struct {
 	Token   string    `json:"token"`
 	MAC     string    `json:"mac"`
 	By      string    `json:"by"`
-	At      time.Time `json:"at"` // when its script was given out
+	At      time.Time `json:"at"` // when its script was served
 
 	Disk     *wire.PlanDisk `json:"disk,omitempty"` // that may be erased
 	PlanHash string         `json:"plan_hash,omitempty"`
 	CameUp   *CameUp        `json:"came_up,omitempty"`
 }
 
-// apply hands the wish over to the one who asked first: of two nodes that would both
-// serve the script, one is refused, and so is whoever asks again.
+// apply hands the request to the first caller. A second node, or a second attempt, is refused.
 func (b TakeBoot) apply(s *State, c Command) (any, error) {
 	old := s.MachineByMAC(b.MAC)
 	if old == nil || old.NextBoot == nil || old.NextBoot.ID != b.ID {
@@ -48,7 +47,7 @@ func (b TakeBoot) apply(s *State, c Command) (any, error) {
 	case !n.Ready(c.At):
 		return nil, refuse(Precondition, "machine %s has not shown within the last %s that its disks are those that were approved", old.Name, minutes(diskCheckLife))
 	}
-	if n.Erases { // whatever was missed since: what dies is what was approved, on the machine that was
+	if n.Erases { // a last check that machine and disk are the approved ones
 		plan, err := s.ProfilePlan(old, p, n.Disk)
 		if err == nil && plan.Hash() != n.PlanHash {
 			err = refuse(Precondition, "%s", strings.Join(s.planChanges(n.Plan, &plan), "; "))
@@ -65,7 +64,7 @@ func (b TakeBoot) apply(s *State, c Command) (any, error) {
 		disk := n.Plan.Erase
 		taken.Disk, taken.PlanHash = &disk, n.PlanHash
 		did += ", which may erase disk " + disk.String() + " now"
-		// From here on nobody knows what lies there but who writes it.
+		// From here on, only the installer knows what is on the disk.
 		m.Installed, m.Unfinished, m.Erasing = nil, false, nil
 		m.Unseen, m.AgentDone = p.Name, true // its firmware has asked, so its agent is gone
 		m.Inventory = withContents(m.Inventory, disk.DiskID, wire.Contents{Table: "gpt", OS: p.planName()})
@@ -81,14 +80,14 @@ func (b TakeBoot) apply(s *State, c Command) (any, error) {
 	return &m, nil
 }
 
-// another reports whether the firmware says to be another machine, by its UUID. None says
-// nothing: a known machine that has one may boot by firmware that does not tell it.
+// another reports whether the firmware's UUID is another machine's. A missing UUID proves nothing,
+// since not all firmware sends it.
 func (b TakeBoot) another(ids IDs) bool {
 	return ids.UUID != "" && len(b.UUIDs) > 0 && !slices.Contains(b.UUIDs, ids.UUID)
 }
 
-// refuseAnother is for a machine that has a known one's MAC and not its UUID. A word for what
-// erases is void by it; what erases nothing stays for the machine it is meant for.
+// refuseAnother handles a machine with a known MAC but a different UUID. A request that erases is
+// cancelled; any other stays for the intended machine.
 func (s *State) refuseAnother(m *Machine, b TakeBoot, c Command) error {
 	what := fmt.Sprintf("a machine with UUID %.40s netbooted with MAC %s of this machine, whose UUID is %s", b.UUIDs[0], strings.ToLower(b.MAC), m.IDs.UUID)
 	if m.NextBoot.Erases {
@@ -98,15 +97,14 @@ func (s *State) refuseAnother(m *Machine, b TakeBoot, c Command) error {
 	return refuse(Conflict, "%s", what)
 }
 
-// keepBootEvidence keeps which disk was given to a profile, on whose word.
+// keepBootEvidence records which disk was handed to a profile, and who approved it.
 func (s *State) keepBootEvidence(c Command, m *Machine, n *NextBoot) {
 	s.addEvidence(&Evidence{MachineID: m.ID, TaskID: n.ID, Serial: m.IDs.Serial, Disks: []string{n.Plan.Erase.String()},
 		Held: n.Plan.Erase.Contents.OS, PlanHash: n.PlanHash, ApprovedBy: n.Approval.people(), ApprovedFrom: n.Approval.From, ApprovedAt: n.Approval.At,
 		Image: n.Plan.Image.Name, Digest: n.Digest, StartedAt: c.At, Result: ResultHandedOver})
 }
 
-// ResultHandedOver is how the evidence of a profile that erases ends: what its
-// installer did, nobody has watched.
+// ResultHandedOver is the result for a profile that erases, whose installer LPMOS cannot observe.
 const ResultHandedOver wire.Status = "handed_over"
 
 // MachineByBoot finds the machine that took the boot with this token, or nil.
@@ -117,9 +115,8 @@ func (s *State) MachineByBoot(token string) *Machine {
 	return nil
 }
 
-// AnswerFor is an answer file for the machine that took the boot with this token. It is
-// made anew for each who asks; nothing is told once the time is over, or when the
-// profile is not the one any more that was asked for.
+// AnswerFor renders an answer file for the machine that booted with this token. It refuses once the
+// time is up or the profile has changed.
 func (s *State) AnswerFor(token, name, node, addr string, at time.Time) (text string, m *Machine, err error) {
 	m = s.MachineByBoot(token)
 	if m == nil {
@@ -142,8 +139,8 @@ func (s *State) AnswerFor(token, name, node, addr string, at time.Time) (text st
 	return "", m, refuse(NotFound, "profile %s has no answer file %.64q", p.Name, name)
 }
 
-// installing reports whether what a profile started may be writing to the machine's disk
-// still: it has not reported, nor has the agent, in as long as answers are given out.
+// installing reports whether a profile may still be writing to the disk: neither its system nor the
+// agent has reported, and answer files are still being served.
 func (m *Machine) installing(at time.Time) bool {
 	b := m.LastBoot
 	return b != nil && b.Erases && b.CameUp == nil && m.Unseen != "" && at.Sub(b.At) <= answerLife
@@ -153,7 +150,7 @@ func (m *Machine) refuseInstalling() error {
 	return refuse(Conflict, "machine %s may still be installing from profile %s, which has not reported; if it is not, cancel that first: lpmos machine boot %s --cancel", m.Name, m.LastBoot.Profile, m.Name)
 }
 
-// bootUp is an installed system's word where a profile has installed it.
+// bootUp handles ReportUp from a system that a profile installed.
 func (s *State) bootUp(b ReportUp, c Command) (any, error) {
 	old := s.MachineByBoot(b.PhoneToken)
 	if old == nil {
@@ -171,7 +168,7 @@ func (s *State) bootUp(b ReportUp, c Command) (any, error) {
 	but := ""
 	switch other := s.named(b.Hostname); {
 	case !boot.Erases || !ValidHostname(b.Hostname):
-	case other != nil && other.ID != m.ID: // whoever approves for that one must not mean this
+	case other != nil && other.ID != m.ID: // a shared name could mislead an approver
 		but = ", which is machine " + other.ID + "'s name, so it keeps its own"
 	default:
 		m.Name = b.Hostname

@@ -7,7 +7,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// NextBoot is a wish that a machine boots a profile once, at its next netboot.
+// NextBoot is a request to boot a profile once, at the machine's next netboot.
 type NextBoot struct {
 	ID      string    `json:"id"`
 	Profile string    `json:"profile"`
@@ -19,21 +19,21 @@ type NextBoot struct {
 	At      time.Time `json:"at"`
 	Expires time.Time `json:"expires"`
 
-	// Where it erases: the plan that was approved, as for an install.
+	// If it erases: the approved plan, as for an install.
 	Disk      string     `json:"disk,omitempty"` // that was asked for
 	Plan      *wire.Plan `json:"plan,omitempty"`
 	PlanHash  string     `json:"plan_hash,omitempty"`
 	FirstWord *Approval  `json:"first_word,omitempty"`
 	Approval  *Approval  `json:"approval,omitempty"`
-	// CheckedAt is when the machine's agent has shown, after the approval, that the
-	// plan is still true. The machine is given nothing that erases before that.
+	// CheckedAt is when the agent confirmed, after the approval, that the plan still applies. Nothing
+	// that erases is served before that.
 	CheckedAt time.Time `json:"checked_at,omitzero"`
 }
 
 type (
 
-	// AskBoot asks that a machine boots a profile once. Where the profile erases,
-	// Approve is the word for the plan. The result is a *Machine.
+	// AskBoot requests a one-time boot into a profile. If the profile erases, Approve approves the plan.
+	// The result is a *Machine.
 	AskBoot struct {
 		ID        string
 		MachineID string
@@ -45,8 +45,8 @@ type (
 		By        string
 	}
 
-	// CancelBoot takes such a wish back, or LapseBoot one whose time is over; ID, if
-	// given, is the one that is meant. The result is a *Machine.
+	// CancelBoot cancels the request, and LapseBoot removes the one with that ID if it has expired. The
+	// result is a *Machine.
 	CancelBoot struct {
 		MachineID string
 		By        string
@@ -56,9 +56,9 @@ type (
 		ID        string
 	}
 
-	// TakeBoot is the compare-and-set before a machine is given the script of a profile:
-	// asked → taken, once in the cluster. The result is a *Machine.
-	// UUIDs are the readings of what the firmware says its UUID is; logs from before have none.
+	// TakeBoot is the compare-and-set before a profile's script is served, and succeeds once in the
+	// cluster. UUIDs are the possible readings of the firmware's UUID, if it sent one. The result is a
+	// *Machine.
 	TakeBoot struct {
 		MAC   string
 		ID    string
@@ -66,8 +66,7 @@ type (
 	}
 )
 
-// Lapsed reports whether its time is over. One from times to come was asked for by way
-// of a node whose clock was wrong.
+// Lapsed reports whether the request has expired, or is dated in the future by a wrong clock.
 func (n *NextBoot) Lapsed(at time.Time) bool {
 	return !at.Before(n.Expires) || at.Before(n.At.Add(-maxClockSkew))
 }
@@ -80,15 +79,14 @@ func (n *NextBoot) life() time.Duration {
 	return NextBootLife
 }
 
-// Ready reports whether the machine may be given the profile: it erases nothing, or
-// what it erases was approved, and looked at again after that and lately. At no time,
-// any look will do.
+// Ready reports whether the profile may be served: it erases nothing, or the plan was approved and
+// recently checked again. With the zero time, a check of any age counts.
 func (n *NextBoot) Ready(at time.Time) bool {
 	fresh := at.IsZero() || at.Sub(n.CheckedAt) < diskCheckLife && !at.Before(n.CheckedAt.Add(-maxClockSkew))
 	return !n.Erases || n.Approval != nil && !n.CheckedAt.IsZero() && fresh
 }
 
-// Agent reports whether it is the agent that is to look at the machine anew.
+// Agent reports whether the request is for a new hardware report.
 func (n *NextBoot) Agent() bool { return n.Profile == agentProfile }
 
 // Waits says what it waits for, in half a sentence.
@@ -110,7 +108,7 @@ func (n *NextBoot) EraseDisk() *wire.PlanDisk {
 	return &n.Plan.Erase
 }
 
-// LapsedBoots are the machines whose wish is over, with its id.
+// LapsedBoots returns a command for each expired request.
 func (s *State) LapsedBoots(at time.Time) (out []LapseBoot) {
 	for _, m := range s.Machines() {
 		if n := m.NextBoot; n != nil && n.Lapsed(at) {
@@ -141,7 +139,7 @@ func (b AskBoot) apply(s *State, c Command) (any, error) {
 	switch {
 	case asked != nil && !second:
 		return nil, refuse(Conflict, "machine %s is already due to boot profile %s; cancel that first: lpmos machine boot %s --cancel", old.Name, asked.Profile, old.Name)
-	case old.installing(c.At) && !p.Erases && p.Kind != ProfileAgent: // what erases takes a plan, and so a look of the agent's
+	case old.installing(c.At) && !p.Erases && p.Kind != ProfileAgent: // erasing needs a plan, and so a new report
 		return nil, old.refuseInstalling()
 	case !second && (b.ID == "" || b.Token == "" || s.machines[s.byBoot[b.Token]] != nil):
 		return nil, invalid("id", "a new boot request needs a new id and a new token")
@@ -166,7 +164,7 @@ func (b AskBoot) apply(s *State, c Command) (any, error) {
 	return &m, nil
 }
 
-// what says what a boot may erase.
+// bootEffect says what a boot may erase.
 func (s *State) bootEffect(n *NextBoot) string {
 	switch {
 	case !n.Erases:
@@ -209,8 +207,8 @@ func (s *State) notAsked(mac string, at time.Time) error {
 	return nil
 }
 
-// approveBoot binds a person's word to the plan that follows from what the machine's
-// agent last reported, by the rules of an install.
+// approveBoot binds an approval to the plan from the agent's last report, by the rules of an
+// install.
 func (s *State) approveBoot(m *Machine, n *NextBoot, p *Profile, b AskBoot, c Command) error {
 	plan, err := s.ProfilePlan(m, p, n.Disk)
 	if err != nil {
@@ -233,7 +231,7 @@ func (s *State) approveBoot(m *Machine, n *NextBoot, p *Profile, b AskBoot, c Co
 	return nil
 }
 
-// noteBoot puts what became of a wish into the audit.
+// noteBoot adds an audit record about a boot request.
 func (s *State) noteBoot(c Command, m *Machine, n *NextBoot, by, did string) {
 	r := AuditRecord{By: by, Machine: m.ID, Serial: m.IDs.Serial, Image: n.Digest, What: s.say("%[2]s (machine %[1]s)", m.Name, did)}
 	if n.Plan != nil {
@@ -272,7 +270,7 @@ func (b LapseBoot) apply(s *State, c Command) (any, error) {
 	return m, nil
 }
 
-// dropBoot takes a wish from its machine.
+// dropBoot cancels the machine's boot request.
 func (s *State) dropBoot(old *Machine, c Command, by, why string) *Machine {
 	m := *old
 	m.NextBoot, m.NotBooted = nil, &Held{Reason: cut(why), Since: c.At}
@@ -281,8 +279,8 @@ func (s *State) dropBoot(old *Machine, c Command, by, why string) *Machine {
 	return &m
 }
 
-// dropErasing is dropBoot for a wish that may erase, and for no other: the word for it was
-// about one machine, and it is in doubt which that is.
+// dropErasing cancels a boot request only if it may erase: it was approved for one machine, whose
+// identity is now in doubt.
 func (s *State) dropErasing(m *Machine, c Command, why string) *Machine {
 	n := m.NextBoot
 	if n == nil || !n.Erases {
@@ -291,11 +289,10 @@ func (s *State) dropErasing(m *Machine, c Command, why string) *Machine {
 	return s.dropBoot(m, c, "", s.say("the boot into profile %s, which may erase a disk, was cancelled: %s", n.Profile, why))
 }
 
-// checkNextBoot compares what a machine's agent reports with what was approved to be
-// erased, and gives the machine as it is then.
+// checkNextBoot compares a new report with the approved plan and returns the updated machine.
 func (s *State) checkNextBoot(m *Machine, c Command) *Machine {
 	n := m.NextBoot
-	if n != nil && n.Agent() { // which is this
+	if n != nil && n.Agent() { // this report fulfils the request
 		looked := *m
 		looked.NextBoot = nil
 		s.putMachine(&looked, EventMachine)

@@ -10,8 +10,8 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// apply finds which machine reports, or makes a new one. Ids that clash raise a
-// question and overwrite nothing.
+// apply finds or creates the reporting machine. Conflicting ids raise a question and overwrite
+// nothing.
 func (b ReportMachine) apply(s *State, c Command) (any, error) {
 	if s.level < 1 {
 		b.Inventory = before(b.Inventory)
@@ -39,7 +39,7 @@ func (b ReportMachine) apply(s *State, c Command) (any, error) {
 		question = doubt(known, ids, b)
 	}
 	if question != "" {
-		for _, m := range s.machinesWith(ids) { // of two machines with one id, nobody knows which netboots next
+		for _, m := range s.machinesWith(ids) { // either of them may netboot next
 			s.dropErasing(m, c, question)
 		}
 		known = s.machines[known.ID]
@@ -78,7 +78,7 @@ func (b ReportMachine) apply(s *State, c Command) (any, error) {
 	m.AgentMAC, m.AgentIP, m.AgentDone, m.ReportedAt = b.MAC, b.IP, false, c.At
 	m.Addresses, m.ClockOff = s.keepAddress(m, b.MAC, b.IP, c.At), b.ClockOff
 	m.Unseen = ""
-	m.Netboots, m.Held = 0, nil // the agent starts, and says so
+	m.Netboots, m.Held = 0, nil // the agent does start
 	s.useClaim(b, m, c)
 
 	t := s.tasks[m.TaskID]
@@ -103,8 +103,8 @@ func (b ReportMachine) apply(s *State, c Command) (any, error) {
 	return m, nil
 }
 
-// cancelRivals ends other tasks that wait for one of the MACs: they were made
-// before it was known that the MACs are one machine, and a machine has one.
+// cancelRivals cancels other tasks waiting for one of the MACs. They were created before the MACs
+// were known to be one machine, which can have only one open task.
 func (s *State) cancelRivals(of *Task, macs []string, at time.Time) {
 	for _, mac := range macs {
 		if rival := s.tasks[s.byTarget[mac]]; rival != nil && rival.ID != of.ID {
@@ -178,12 +178,12 @@ func (s *State) keepAddress(m *Machine, mac, ip string, at time.Time) map[string
 		return m.Addresses
 	}
 	if m.Addresses[mac] == ip || m.Assigned[mac] != "" {
-		// What a person has given goes before, and what it had stays its own: a node that
-		// has not heard of that yet may give it to it still.
+		// An assigned address takes precedence, but the earlier one stays reserved: a node that is behind
+		// may still hand it out.
 		return m.Addresses
 	}
 	if since, left := m.Left[ip]; left && at.Before(since.Add(leaseGrace)) {
-		return m.Addresses // it was taken back, and the agent has not heard of that yet
+		return m.Addresses // it was unassigned, and the agent is still using it
 	}
 	out := maps.Clone(m.Addresses)
 	if out == nil {
@@ -193,8 +193,7 @@ func (s *State) keepAddress(m *Machine, mac, ip string, at time.Time) map[string
 	return out
 }
 
-// reportToTask moves the open task of a machine whose agent has just reported,
-// and gives the machine as it is then.
+// reportToTask updates the open task after a report and returns the updated machine.
 func (s *State) reportToTask(old *Task, m *Machine, newBoot bool, c Command) *Machine {
 	t, at := old.clone(), c.At
 	t.MachineID, t.ReportedAt = m.ID, at
@@ -210,9 +209,8 @@ func (s *State) reportToTask(old *Task, m *Machine, newBoot bool, c Command) *Ma
 	}
 	if t.Status == wire.StatusInstalling {
 		if !newBoot {
-			// An agent that was started again within its boot goes on. From here on
-			// none of its errors proves the disk untouched, the one before it may
-			// have written; unless the disk itself shows that it has not.
+			// An agent that restarted within the same boot continues. Its errors no longer prove that the disk
+			// is untouched, since the earlier run may have written, unless the disk itself shows otherwise.
 			t.WasUnfinished = t.WasUnfinished || !m.spared()
 			t.log(at, "the agent restarted and is continuing")
 			s.putTask(t, EventStatus)
@@ -234,7 +232,7 @@ func (s *State) reportToTask(old *Task, m *Machine, newBoot bool, c Command) *Ma
 		t.FormerPlan, t.FirstWord = before, nil
 	}
 	switch {
-	case t.Status == wire.StatusNeedsReview: // it stays so until a person has looked
+	case t.Status == wire.StatusNeedsReview: // until a person reviews it
 	case t.Status != wire.StatusApproved:
 		if t.Status != wire.StatusPendingApproval {
 			t.log(at, "the agent reported from "+m.AgentIP)
@@ -283,14 +281,13 @@ func (b LeaveAgent) apply(s *State, _ Command) (any, error) {
 	return &changed, nil
 }
 
-// apply gives the alarm of a doubled claim, once for a session: it is not remembered
-// any more then.
+// apply raises the alarm about a second agent, once per session.
 func (b NoteDisplaced) apply(s *State, c Command) (any, error) {
 	old := s.MachineByFormerSession(b.SessionHash)
 	if old == nil {
 		return old, nil
 	}
-	for id, used := range s.claims { // its code shown again would tell the same
+	for id, used := range s.claims { // its code must not raise the alarm again
 		if used.SessionHash == b.SessionHash {
 			u := *used
 			u.Doubled = true

@@ -2,9 +2,9 @@ package fleet
 
 import "time"
 
-// What concerns people, as against machines and nodes.
+// Commands about users and their credentials.
 type (
-	// PutUser makes a user. The first is an admin. The result is a *User.
+	// PutUser creates a user. The first is an admin. The result is a *User.
 	PutUser struct {
 		ID           string // u- and 16 hex digits
 		Name         string
@@ -13,8 +13,8 @@ type (
 		By           string
 	}
 
-	// ChangeUser changes what is not nil. A new role or password, or to be disabled,
-	// ends the user's sessions. The result is a *User.
+	// ChangeUser sets the fields that are not nil. Any change ends the user's sessions. The result is a
+	// *User.
 	ChangeUser struct {
 		ID           string
 		Role         *Role   `json:",omitempty"`
@@ -23,7 +23,7 @@ type (
 		By           string
 	}
 
-	// DeleteUser forgets a user, with sessions, tokens and login links.
+	// DeleteUser deletes a user, with sessions, tokens and login links.
 	DeleteUser struct{ ID, By string }
 
 	// CreateSession is a sign-in whose password was right. The result is a *Session.
@@ -32,29 +32,28 @@ type (
 		UserID     string
 		From       string
 		ExpiresAt  time.Time // at most SessionLife from now; zero means that
-		// Checked is HashSecret of the hash that the password was compared with. To check
-		// takes a while, in which the password may have been changed. Empty: not asked.
+		// Checked is HashSecret of the hash that the password was compared with, since the password may
+		// change during the slow comparison. Empty skips the check.
 		Checked Secret `json:",omitempty"`
 	}
 
 	// TouchSession says that a session is in use. The result is a *Session.
 	TouchSession struct{ SecretHash Secret }
 
-	// EndSession ends a session, which is named by its hash or by its id. One that
-	// has ended already is no error.
+	// EndSession ends a session, named by hash or id. It is not an error if it has already ended.
 	EndSession struct {
 		SecretHash Secret `json:",omitempty"`
 		ID         string `json:",omitempty"`
 		By         string
 	}
 
-	// CreateAPIToken makes a token for a program. The result is an *APIToken.
+	// CreateAPIToken creates a token for a program. The result is an *APIToken.
 	CreateAPIToken struct {
 		ID         string
 		Name       string
 		SecretHash Secret
 		Role       Role
-		UserID     string `json:",omitempty"` // whose it is, if it is somebody's
+		UserID     string `json:",omitempty"` // the owner, if any
 		ExpiresAt  time.Time
 		By         string
 	}
@@ -62,7 +61,7 @@ type (
 	// DeleteAPIToken ends a token.
 	DeleteAPIToken struct{ ID, By string }
 
-	// CreateCode makes a code that can be used once. A setup code is made only while
+	// CreateCode creates a code that can be used once. A setup code is made only while
 	// there is no user. The result is a *OneUseCode.
 	CreateCode struct {
 		ID         string
@@ -81,15 +80,14 @@ type (
 		User       PutUser
 	}
 
-	// RedeemLogin uses a login link. Whose session it is, the link says. The result
-	// is a *Session.
+	// RedeemLogin uses a login link, which determines the session's user. The result is a *Session.
 	RedeemLogin struct {
 		SecretHash Secret
 		Session    CreateSession
 	}
 
-	// NoteFailedLogins records sign-ins that were refused, as many as there were
-	// since it was last told. What is told of a name again within a minute is left out.
+	// NoteFailedLogins records the failed sign-ins since the last such command, at most once a minute
+	// per name.
 	NoteFailedLogins struct{ Items []FailedLogins }
 
 	// FailedLogins are those with one name.

@@ -4,11 +4,10 @@ import (
 	"strings"
 )
 
-// LocalName is how who holds a node's data directory is called; no user is.
+// LocalName is the reserved name for anyone with access to a node's data directory.
 const LocalName = "local"
 
-// validUserName reports whether people can be told apart by the name: in the audit
-// no name may look like another.
+// validUserName allows only names that cannot be mistaken for each other in the audit.
 func validUserName(name string) bool {
 	return name != "" && len(name) <= 64 && name != LocalName && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789._@-") == "" &&
 		!strings.ContainsAny(name[:1], "._@-")
@@ -41,11 +40,11 @@ func (b PutUser) check(s *State) error {
 	return nil
 }
 
-// make makes the user. It has been checked.
+// make creates the user. It has been checked.
 func (b PutUser) make(s *State, c Command) *User {
 	u := &User{ID: b.ID, Name: strings.ToLower(b.Name), Role: b.Role, PasswordHash: b.PasswordHash, CreatedAt: c.At, ChangedAt: c.At}
 	s.putUser(u)
-	for _, v := range sorted(s.codes) { // whoever has one of these comes too late
+	for _, v := range sorted(s.codes) { // unused setup codes are now obsolete
 		if v.Kind == CodeSetup && v.UsedAt.IsZero() {
 			s.dropCode(v)
 		}
@@ -68,7 +67,7 @@ func (s *State) putUser(u *User) {
 	s.events = append(s.events, Event{Type: EventUser, ID: u.ID, Name: u.Name, User: u})
 }
 
-// lastAdmin reports whether without the user nobody could make others.
+// lastAdmin reports whether the user is the only enabled admin.
 func (s *State) lastAdmin(u *User) bool {
 	if u.Role != Admin || u.Disabled {
 		return false
@@ -157,9 +156,8 @@ func (s *State) endSessionsOf(userID string) (n int) {
 	return n
 }
 
-// endAllSessions has everybody sign in again, and voids what could be used to do
-// so: a state that comes from a backup knows sessions that were ended since, and
-// codes that were used.
+// endAllSessions drops all sessions and codes: a restored backup may hold some that have since been
+// ended or used.
 func (s *State) endAllSessions() {
 	for _, v := range sorted(s.sessions) {
 		s.dropSession(v)
@@ -169,7 +167,7 @@ func (s *State) endAllSessions() {
 	}
 }
 
-// dropHeldBy takes away what would let a user in again.
+// dropHeldBy deletes the user's API tokens and login links.
 func (s *State) dropHeldBy(userID string) {
 	for _, v := range sorted(s.apiTokens) {
 		if v.UserID == userID {
@@ -183,7 +181,7 @@ func (s *State) dropHeldBy(userID string) {
 	}
 }
 
-// lowerTokensOf keeps the user's tokens from doing more than the user may now.
+// lowerTokensOf limits the user's tokens to the user's current role.
 func (s *State) lowerTokensOf(u *User) {
 	for _, v := range sorted(s.apiTokens) {
 		if v.UserID == u.ID && !u.Role.AtLeast(v.Role) {

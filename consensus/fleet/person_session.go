@@ -18,7 +18,7 @@ func (b CreateSession) check(s *State, c Command) error {
 	return nil
 }
 
-// make makes the session of a user, or with a role of its own. It has been checked.
+// make creates the session of a user, or with a role of its own. It has been checked.
 func (b CreateSession) make(s *State, c Command, userID string, role Role) *Session {
 	v := &Session{ID: sessionID(b.SecretHash), SecretHash: b.SecretHash, UserID: userID, Role: role, From: cut(b.From),
 		CreatedAt: c.At, SeenAt: c.At, ExpiresAt: c.At.Add(SessionLife)}
@@ -30,14 +30,14 @@ func (b CreateSession) make(s *State, c Command, userID string, role Role) *Sess
 			s.dropSession(old)
 		}
 	}
-	// Who signs in is never kept out by sessions that were forgotten somewhere.
+	// Abandoned sessions must never block a sign-in.
 	s.dropLeastSeen(maxUserSessions, func(o *Session) bool { return o.UserID == userID })
 	s.dropLeastSeen(maxSessions, func(*Session) bool { return true })
 	s.putSession(v)
 	return v
 }
 
-// dropLeastSeen makes room for one more session of a sort.
+// dropLeastSeen makes room for one more among the matching sessions.
 func (s *State) dropLeastSeen(most int, of func(*Session) bool) {
 	all := slices.DeleteFunc(sorted(s.sessions), func(v *Session) bool { return !of(v) })
 	if len(all) < most {
@@ -114,7 +114,7 @@ func (b EndSession) apply(s *State, c Command) (any, error) {
 	return nil, nil
 }
 
-// holder is the name of a user, or of who is none.
+// holder returns the user's name, or LocalName.
 func (s *State) holder(userID string) string {
 	if u := s.users[userID]; u != nil {
 		return u.Name
@@ -125,8 +125,7 @@ func (s *State) holder(userID string) string {
 // failedSignIn is the result of the records of NoteFailedLogins.
 const failedSignIn = "sign_in_refused"
 
-// apply tells names that are known alone: what else people type where a name is
-// asked for may be a password.
+// apply records only known names: anything else typed into the name field may be a password.
 func (b NoteFailedLogins) apply(s *State, c Command) (any, error) {
 	unknown := FailedLogins{}
 	for _, it := range b.Items {

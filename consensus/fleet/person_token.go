@@ -36,7 +36,7 @@ func (b CreateAPIToken) apply(s *State, c Command) (any, error) {
 		}
 	}
 	for _, old := range sorted(s.apiTokens) {
-		if old.Name == b.Name { // who revokes one by name shall not revoke another
+		if old.Name == b.Name { // revoking by name must be unambiguous
 			return nil, &Error{Code: Conflict, Field: "name", Message: fmt.Sprintf("API token %q already exists (%s); choose another name, or revoke that one", old.Name, old.ID)}
 		}
 	}
@@ -46,8 +46,8 @@ func (b CreateAPIToken) apply(s *State, c Command) (any, error) {
 	return v, nil
 }
 
-// validTokenName reports whether people can read the name as it is. Which letters
-// there are beyond ASCII is no rule, since nodes may know different ones: the API asks.
+// validTokenName reports whether the name is printable. Characters beyond ASCII are left to the API,
+// since builds may have different Unicode tables.
 func validTokenName(name string) bool {
 	return name != "" && len(name) <= 100 && strings.Trim(name, " ") == name &&
 		!strings.ContainsFunc(name, func(r rune) bool { return r < ' ' || r == 0x7f || r == '\ufffd' })
@@ -143,8 +143,8 @@ func (s *State) dropCode(v *OneUseCode) {
 	s.events = append(s.events, Event{Type: EventCodeDeleted, ID: v.ID})
 }
 
-// code finds a code that can be used. A wrong one, one that was used and one that
-// has expired read the same: who tries codes learns nothing.
+// code finds a usable code. Wrong, used and expired codes get the same refusal, so guessing reveals
+// nothing.
 func (s *State) code(kind string, h Secret, at time.Time) (*OneUseCode, error) {
 	if v := s.CodeByHash(h, at); v != nil && v.Kind == kind {
 		return v, nil

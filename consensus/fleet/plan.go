@@ -10,14 +10,13 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// MakePlan works out what an install of the image would destroy and write, by the
-// rules that the cluster goes by.
+// MakePlan works out what installing the image would erase and write, at the cluster's level.
 func (s *State) MakePlan(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
-	// An agent that waits since before the upgrade would take a plan of today for another
-	// than the one that was approved. One that comes later knows it.
+	// An agent that has been waiting since before the upgrade would hash a newer plan differently and
+	// refuse it.
 	waits := m.Inventory != nil && m.Inventory.Version < 1 && m.SessionHash != "" && !m.AgentDone
 	if waits && s.level >= 1 && img.Facts != nil && img.Facts.Root == 0 {
-		spec.DiskLayout.KeepRoot = true // it would grow what lies last, root or not
+		spec.DiskLayout.KeepRoot = true // it would grow the last partition, root or not
 	}
 	if s.level < 1 || waits {
 		return planBefore(m, spec, img)

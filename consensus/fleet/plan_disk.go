@@ -9,16 +9,15 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// choice is the one disk that a plan erases, with what people have to know of it.
+// choice is the disk that a plan erases, with its notes and warnings.
 type choice struct {
 	disk            wire.Disk
 	notes, warnings []string
 }
 
-// chooseDisk finds the one disk to erase. Who names a disk gets that disk or an error.
-// A rule, and the default is the smallest that fits, takes no disk that others may need:
-// none that is removable, unreadable, on a storage network or part of storage that spans
-// disks. A read-only disk, and one that cannot be told from another, is not written at all.
+// chooseDisk finds the disk to erase. Naming a disk gives that disk or an error. A rule (by default,
+// the smallest that fits) skips disks that are removable, unreadable, on a storage network or part
+// of storage that spans disks. Read-only and indistinguishable disks are never written.
 func chooseDisk(disks []wire.Disk, want string, img *Image) (choice, error) {
 	rule, err := parseDiskRule(want)
 	if err != nil {
@@ -115,9 +114,9 @@ func listDisks(disks []wire.Disk) string {
 	return strings.Join(out, "; ")
 }
 
-// onePath keeps one of several paths to the same disk, as a dual-ported SAS disk or a
-// Fibre Channel LUN has them. others are the names of the rest, by the one that stays.
-// Cheap disks may bear the same numbers, too: those on which other things lie are two.
+// onePath keeps one of several paths to the same disk, such as a dual-ported SAS disk or a Fibre
+// Channel LUN. others maps it to the names of the rest. Cheap disks may share ids, so disks with
+// different contents stay separate.
 func onePath(disks []wire.Disk) (out []wire.Disk, others map[string][]string) {
 	others = map[string][]string{}
 	for _, d := range disks {
@@ -153,7 +152,7 @@ func unfit(d wire.Disk, img *Image) string {
 	return ""
 }
 
-// reserved says why the disk is taken only by who names it.
+// reserved says why the disk is used only when it is named.
 func reserved(d wire.Disk, rule *diskRule) string {
 	switch {
 	case removable(d) && !rule.removable:
@@ -168,7 +167,8 @@ func reserved(d wire.Disk, rule *diskRule) string {
 	return ""
 }
 
-// cautions are what reserved would say of a disk that was named all the same.
+// cautions returns the reasons of reserved as warnings for a named disk, given the spanning storage
+// on it.
 func cautions(d wire.Disk, storage string) (w []string) {
 	if networked(d) {
 		w = append(w, "this disk is on a storage network, where other machines may use it")
@@ -187,12 +187,12 @@ func cautions(d wire.Disk, storage string) (w []string) {
 
 func removable(d wire.Disk) bool { return d.Removable || d.Transport == "usb" }
 
-// networked reports whether the disk is lent by a storage network: what looks
-// blank or small here may be another machine's.
+// networked reports whether the disk is on a storage network, where one that looks blank may belong
+// to another machine.
 func networked(d wire.Disk) bool { return d.Transport == "fc" || d.Transport == "iscsi" }
 
-// spans names what makes the disk a part of something larger, or "". LVM, md and ZFS are
-// ordinary data where the agent has seen that they end on this disk.
+// spans names the larger storage that the disk is part of, or "". LVM, md and ZFS count as ordinary
+// data if the agent found them confined to this disk.
 func spans(d wire.Disk) string {
 	kinds := slices.Clone(d.Contents.Signatures)
 	for _, p := range d.Contents.Partitions {

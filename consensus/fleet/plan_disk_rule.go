@@ -10,10 +10,9 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// diskRule chooses a disk by what it is, so that one task text is good for many
-// machines: "smallest", "largest hdd", "ssd <1TB", "nvme model=*BOSS* not usb". All of
-// its conditions have to hold; of several disks the smallest is taken unless it says
-// largest.
+// diskRule chooses a disk by its properties, so that one task description fits many machines:
+// "smallest", "largest hdd", "ssd <1TB", "nvme model=*BOSS* not usb". All conditions must hold. The
+// smallest match is used unless the rule says largest.
 type diskRule struct {
 	largest   bool
 	removable bool // it asks for such disks by name
@@ -23,14 +22,13 @@ type diskRule struct {
 // diskRuleHelp is what a rule may say.
 const diskRuleHelp = "smallest, largest, nvme, ssd, hdd, sata, sas, usb, model=TEXT, vendor=TEXT, a size as <1TB, >=400GB or 400GB-1TB, and not before any of them"
 
-// CheckDisk says what is wrong with the words that are to choose a disk, whatever
-// machine it will be.
+// CheckDisk checks the syntax of a disk name or rule.
 func CheckDisk(want string) error {
 	_, err := parseDiskRule(want)
 	return err
 }
 
-// parseDiskRule reads a rule; nil is for what can only be the name of one disk.
+// parseDiskRule parses a rule. It returns nil if the text can only be a disk's name.
 func parseDiskRule(want string) (*diskRule, error) {
 	if strings.HasPrefix(want, "/dev/") && !strings.HasPrefix(want, "/dev/disk/by-") {
 		return nil, invalid("disk_layout.disk", "%s may be another disk at the next start: give the serial number, the WWN, a path as /dev/disk/by-path/…, or a rule (%s)", want, diskRuleHelp)
@@ -51,7 +49,7 @@ func parseDiskRule(want string) (*diskRule, error) {
 			return nil, invalid("disk_layout.disk", "disk rule %q: %v", want, err)
 		}
 		if cond == nil {
-			// A serial number may hold anything, spaces too; what compares is none.
+			// A serial number may contain spaces, but no comparison.
 			if strings.ContainsAny(want, "<>=") {
 				return nil, invalid("disk_layout.disk", "disk rule %q: %q is none of %s", want, w, diskRuleHelp)
 			}
@@ -96,7 +94,7 @@ func ruleWords(s string) (words []string, err error) {
 	return words, nil
 }
 
-// cond is what one word asks of a disk; nil if it is no word of a rule.
+// cond returns the condition for one word, or nil if rules have no such word.
 func (r *diskRule) cond(word string, not bool) (func(wire.Disk) bool, error) {
 	lower := strings.ToLower(word)
 	if key, value, ok := strings.Cut(lower, "="); ok && key != "" && !strings.ContainsAny(key, "<>") {
@@ -134,7 +132,7 @@ func (r *diskRule) cond(word string, not bool) (func(wire.Disk) bool, error) {
 	return sizeCond(strings.TrimPrefix(lower, "size"))
 }
 
-// like compares as people write names: in any case, a part is enough, * stands for anything.
+// like matches a substring or a pattern with *, ignoring case.
 func like(have, want string) bool {
 	have = strings.ToLower(have)
 	if strings.Contains(want, "*") {

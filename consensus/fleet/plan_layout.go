@@ -12,7 +12,7 @@ import (
 // layOut says what becomes of the image's partitions on the disk.
 func layOut(p *wire.Plan, want DiskLayout, img *Image) {
 	f := img.Facts
-	if f == nil { // imported before images had facts, or no image but a profile
+	if f == nil { // imported without facts, or a profile
 		p.Layout.GrowRoot = !want.KeepRoot
 		return
 	}
@@ -45,12 +45,12 @@ func partition(p wire.Partition) string {
 	return fmt.Sprintf("partition %d (%s)", p.Number, strings.TrimSpace(what))
 }
 
-// doubts are the reasons for which the system might not start on this machine.
+// doubts lists reasons why the system might not boot on this machine.
 func doubts(m *Machine, p *wire.Plan, img *Image) (out []string) {
 	add := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	inv := m.Inventory
 	if img.Arch == "" && inv.CPU.Arch == "arm64" {
-		// Images that say nothing are for x86 as a rule, and some are for arm64: a person has to know.
+		// Unmarked images are usually for x86, but some are for arm64, so only warn.
 		add("the partition table of image %s does not say which processor it is for, and this is an arm64 machine", img.Name)
 	}
 	for _, d := range p.Untouched {

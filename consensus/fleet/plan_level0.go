@@ -9,8 +9,8 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// How plans were made at level 0. Nodes that know no more have to get the same plan
-// from the same log, so nothing in this file is ever changed.
+// Planning at level 0. Older nodes must get the same plan and the same errors from the same log, so
+// neither may change.
 
 // guardedBefore are signatures of storage that may span disks.
 var guardedBefore = []string{"vmfs", "gpfs", "zfs", "ceph", "lvm2", "md", "bcache", "luks"}
@@ -29,7 +29,7 @@ func planBefore(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
 		return wire.Plan{}, err
 	}
 	if img.Arch == "" && cpu == "arm64" {
-		// Images that say nothing are for x86 as a rule, and some are for arm64: a person has to know.
+		// Unmarked images are usually for x86, but some are for arm64, so only warn.
 		warnings = append(warnings, fmt.Sprintf("the partition table of image %s does not say which processor it is for, and this is an arm64 machine", img.Name))
 	}
 	p := wire.Plan{

@@ -10,16 +10,15 @@ import (
 
 // When a second person has to approve a plan.
 const (
-	SecondOverCap = "cap"    // once as many plans were approved lately as one word is good for
+	SecondOverCap = "cap"    // once recent approvals have reached the cap
 	SecondAlways  = "always" // every plan
 	SecondNever   = "never"
 )
 
-// Policy says how much may be erased on one person's word.
+// Policy says how much one person may approve, and for how long.
 type Policy struct {
-	// ApprovalCap is how many plans may be approved within ApprovalWindow before a
-	// second person is asked for each further one: who has stolen one password, or
-	// has written a loop with a mistake in it, erases no more than that.
+	// ApprovalCap is how many plans may be approved within ApprovalWindow before each further one needs
+	// a second person. It limits the damage from a stolen password or a faulty script.
 	ApprovalCap    int           `json:"approval_cap"`
 	ApprovalWindow time.Duration `json:"approval_window"`
 	SecondApprover string        `json:"second_approver"`
@@ -40,7 +39,7 @@ type PutPolicy struct {
 	By             string
 }
 
-// Policy is what holds now.
+// Policy returns the current policy, with defaults filled in.
 func (s *State) Policy() Policy {
 	p := *cmp.Or(s.policy, &defaultPolicy)
 	p.ApprovalLife = cmp.Or(p.ApprovalLife, defaultApprovalLife)
@@ -124,8 +123,8 @@ func (s *State) countApproval(at time.Time) {
 	s.words = kept[max(0, len(kept)-maxCap):]
 }
 
-// guardRecord is what a snapshot holds of all this. There is none in a state in
-// which nothing was approved under this policy or another.
+// guardRecord holds the policy, recent approvals and the level in a snapshot. It is left out while
+// all are unset.
 type guardRecord struct {
 	Policy *Policy     `json:"policy,omitempty"`
 	Words  []time.Time `json:"words,omitempty"` // the oldest first

@@ -13,25 +13,24 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// A profile is a named thing that a machine can be booted into once, in place of
-// the agent or its own disk: a rescue shell, a memory test, a vendor's installer.
-// An admin makes it; whoever may install asks for it.
+// A profile is something a machine can boot once instead of the agent or its own disk: a rescue
+// shell, a memory test, a vendor's installer. Admins create profiles and operators boot them.
 
 // ProfileKind says what a profile is made of.
 type ProfileKind string
 
-// The kinds. The first three are part of every node.
+// The kinds. The first three are built in.
 const (
-	ProfileAgent   ProfileKind = "agent"   // the agent, which looks at the machine anew
+	ProfileAgent   ProfileKind = "agent"   // the agent, for a new hardware report
 	ProfileRescue  ProfileKind = "rescue"  // our kernel, with a shell on its console
 	ProfileMemtest ProfileKind = "memtest" // Memtest86+
 	ProfileKernel  ProfileKind = "kernel"  // a kernel, its initramfs and its command line
-	ProfileScript  ProfileKind = "script"  // a script of iPXE's
+	ProfileScript  ProfileKind = "script"  // an iPXE script
 	ProfileProgram ProfileKind = "program" // a program that firmware starts, one for BIOS and one for UEFI
-	ProfileLoader  ProfileKind = "loader"  // what machines with Secure Boot are started by; see State.Loader
+	ProfileLoader  ProfileKind = "loader"  // the loader for Secure Boot; see State.Loader
 )
 
-// Profile is one of them.
+// Profile describes what to boot.
 type Profile struct {
 	Name string      `json:"name"`
 	Kind ProfileKind `json:"kind"`
@@ -43,16 +42,16 @@ type Profile struct {
 	Script  string        `json:"script,omitempty"`
 	BIOS    *ProfileFile  `json:"bios,omitempty"`
 	UEFI    *ProfileFile  `json:"uefi,omitempty"`
-	// Files are more that its templates may name.
+	// Files are further files that its templates may refer to.
 	Files []ProfileFile `json:"files,omitempty"`
 	// Answers are files that are made for each machine: a preseed, a kickstart,
 	// user-data.
 	Answers []AnswerFile `json:"answers,omitempty"`
 
-	// Erases says that what it starts may write to a disk. Asking for it takes a plan.
+	// Erases says that it may write to a disk, so booting it needs an approved plan.
 	Erases bool `json:"erases"`
 
-	// Digest names all of the above but the text: an approval is of one.
+	// Digest covers all of the above except Text. Approvals are bound to it.
 	Digest    string    `json:"digest"`
 	By        string    `json:"by,omitempty"`
 	CreatedAt time.Time `json:"created_at,omitzero"`
@@ -63,8 +62,7 @@ type ProfileFile struct {
 	Name      string `json:"name"`
 	Digest    string `json:"digest"` // of the manifest that lists its chunks
 	SizeBytes uint64 `json:"size_bytes"`
-	// SignedBy are the names of those who have signed a kernel or a program for UEFI, as a
-	// node found them.
+	// SignedBy names the signers of a kernel or UEFI program, as a node found them.
 	SignedBy []string `json:"signed_by,omitempty"`
 }
 
@@ -74,8 +72,8 @@ type AnswerFile struct {
 	Text string `json:"text"`
 }
 
-// builtin is the profile of every node with that name, or nil. Nodes of all versions
-// have to agree on name, kind and whether it erases: rules go by them.
+// builtin returns the built-in profile with that name, or nil. Rules read its name, kind and Erases,
+// so all builds must agree on them.
 func builtin(name string) *Profile {
 	for _, p := range builtins() {
 		if p.Name == name {
@@ -85,7 +83,7 @@ func builtin(name string) *Profile {
 	return nil
 }
 
-// agentProfile is the one that is over when the machine's agent has reported.
+// agentProfile is the profile whose boot is complete once the agent reports.
 const agentProfile = "agent"
 
 func builtins() []*Profile {
@@ -100,7 +98,7 @@ func builtins() []*Profile {
 	return list
 }
 
-// sum is what the profile's Digest has to be.
+// sum computes the profile's Digest.
 func (p Profile) sum() string {
 	p.Digest, p.Text, p.By, p.CreatedAt = "", "", "", time.Time{}
 	sum := sha256.Sum256([]byte(asJSON(p)))
@@ -140,7 +138,7 @@ func (s *State) Profile(name string) *Profile {
 	return s.profiles[name]
 }
 
-// Profiles sorted by name, those of every node first.
+// Profiles sorted by name, built-in ones first.
 func (s *State) Profiles() []*Profile { return append(builtins(), sorted(s.profiles)...) }
 
 // MadeProfiles are those that people have made, by name.
@@ -149,7 +147,7 @@ func (s *State) MadeProfiles() []*Profile { return sorted(s.profiles) }
 // CheckProfile says what is wrong with a profile that somebody wants to make.
 func CheckProfile(p Profile) error { return p.check(Level) }
 
-// check goes by the rules of a level.
+// check applies the rules of a level.
 func (p Profile) check(level int) error {
 	switch {
 	case !ValidName(p.Name):
@@ -194,7 +192,7 @@ func (p Profile) check(level int) error {
 	return nil
 }
 
-// CheckFileName refuses what no file of a profile may be called.
+// CheckFileName validates the name of a profile's file.
 func CheckFileName(name string) error {
 	if !ValidName(strings.ToLower(name)) {
 		return invalid("name", "file name %.80q: use letters, digits, dot, dash and underscore, 64 at most", name)
@@ -202,7 +200,7 @@ func CheckFileName(name string) error {
 	return nil
 }
 
-// checkKind wants what a profile of its kind is made of, and nothing else.
+// checkKind requires the fields of the profile's kind, and no others.
 func (p Profile) checkKind(level int) error {
 	extra := ""
 	switch {
@@ -265,8 +263,7 @@ func (p Profile) checkArgs() error {
 	return nil
 }
 
-// checkTemplate refuses a template that could not be filled in, or that names
-// something nobody knows.
+// checkTemplate refuses a template that is malformed or uses an unknown variable.
 func (p Profile) checkTemplate(level int, field, text string, most int) error {
 	if len(text) > most {
 		return invalid(field, "profile %s: %s has %d bytes; %d at most", p.Name, field, len(text), most)
@@ -293,7 +290,7 @@ func (p Profile) checkTemplate(level int, field, text string, most int) error {
 	return nil
 }
 
-// variableList is told to who has named another.
+// variableList lists the variables for an error message.
 func variableList() string {
 	return strings.Join(slices.Sorted(maps.Keys(variables)), ", ") + ", file:NAME and tree:NAME"
 }

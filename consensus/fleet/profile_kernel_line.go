@@ -5,13 +5,12 @@ import (
 	"strings"
 )
 
-// KernelLine makes of a kernel's command line, as people write it, what iPXE hands over to
-// the kernel as it was meant. The kernel takes what stands between double quotes as one word
-// (lib/cmdline.c, next_arg). iPXE knows no quotes: it splits at spaces, puts one between the
-// words, replaces ${…}, and takes "||", "&&", ";" and words that begin with # for its own
-// (core/exec.c). Quotes that are for a shell or for GRUB alone are taken off, as those do it:
-// cloud-init does not know "ds=nocloud;s=…" with them. What is said of the initramfs is
-// dropped, for iPXE is told those of the profile.
+// KernelLine rewrites a kernel command line so that iPXE passes it on as intended. The kernel treats
+// double-quoted text as one word (lib/cmdline.c, next_arg). iPXE has no quoting: it splits at
+// spaces, joins with one space, expands ${…}, and interprets "||", "&&", ";" and words starting with
+// # (core/exec.c). Quotes meant only for a shell or GRUB are removed, since cloud-init does not
+// recognise "ds=nocloud;s=…" with them. initrd= is dropped, because iPXE gets the profile's
+// initramfs files.
 func KernelLine(args string) (string, error) {
 	for i, r := range args {
 		if r < ' ' || r > '~' {

@@ -5,16 +5,15 @@ import (
 	"strings"
 )
 
-// A machine with Secure Boot is booted by Debian's shim and GRUB, or by what people have
-// brought in their place. They start what was signed by somebody whom the firmware or shim
-// trusts, and stop at everything else with a message that only the machine's screen shows. So
-// it is refused before.
+// A machine with Secure Boot boots through Debian's shim and GRUB, or a custom loader. These start
+// only programs that the firmware or shim trusts, and otherwise stop with a message that only the
+// machine's screen shows. So such boots are refused in advance.
 
 // loaderPrefix and a processor (GOARCH) name the profile that holds its loaders.
 const loaderPrefix = "loader-"
 
-// Loader is what people have brought for machines with Secure Boot to be started by, an
-// iPXE that is signed and its shim, or nil: then it is Debian's shim and GRUB.
+// Loader returns the custom loader for Secure Boot, a signed iPXE and its shim. Nil means Debian's
+// shim and GRUB.
 func (s *State) Loader(arch string) *Profile {
 	if p := s.profiles[loaderPrefix+arch]; p != nil && p.Kind == ProfileLoader {
 		return p
@@ -34,7 +33,7 @@ func (p Profile) checkLoader() error {
 	}
 	for _, f := range p.Files {
 		switch {
-		case !strings.HasSuffix(strings.ToLower(f.Name), ".efi"): // by which it is known on its way to the machine
+		case !strings.HasSuffix(strings.ToLower(f.Name), ".efi"): // netboot recognises loaders by it
 			return invalid("files", "%s: the name of a loader must end in .efi", f.Name)
 		case f.SizeBytes > maxLoader:
 			return invalid("files", "%s has %d bytes; a loader has %d at most", f.Name, f.SizeBytes, maxLoader)
@@ -48,8 +47,8 @@ func (p Profile) checkLoader() error {
 	return nil
 }
 
-// startsSigned says why a machine with Secure Boot cannot start the profile, with an iPXE that
-// is signed or without.
+// startsSigned says why a machine with Secure Boot cannot boot the profile, with or without a signed
+// iPXE.
 func (p *Profile) startsSigned(m *Machine, ipxe bool) error {
 	no := func(why string) error {
 		return refuse(Conflict, "machine %s has Secure Boot on, and %s; switch it off in the machine's setup", m.Name, why)

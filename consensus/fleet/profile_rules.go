@@ -62,8 +62,7 @@ func (b DeleteProfile) apply(s *State, c Command) (any, error) {
 	return nil, nil
 }
 
-// unused refuses while a machine is asked to boot the profile, or may be fetching what it is
-// made of.
+// unused refuses while a machine is due to boot the profile or may be fetching its files.
 func (s *State) unused(profile string, at time.Time) error {
 	for _, m := range s.Machines() {
 		if m.NextBoot != nil && m.NextBoot.Profile == profile {
@@ -84,7 +83,7 @@ func (p *Profile) fits(m *Machine, s *State) error {
 	}
 	switch f, arch := m.Inventory.Firmware, m.Inventory.CPU.Arch; {
 	case p.Kind == ProfileAgent:
-		return nil // it has reported from there
+		return nil // the agent has already run there
 	case p.BuiltIn() && arch != "" && arch != "amd64":
 		return refuse(Conflict, "machine %s has an %s processor, and profile %s is for amd64 only", m.Name, arch, p.Name)
 	case f.SecureBoot && s.level >= 1:
@@ -97,8 +96,8 @@ func (p *Profile) fits(m *Machine, s *State) error {
 	return nil
 }
 
-// ProfilePlan works out what booting a profile that erases would be approved for: the
-// disk it may erase, with what lies on it. What is written there only the profile knows.
+// ProfilePlan returns the plan to approve for a profile that erases: the disk and its contents. Only
+// the profile knows what will be written.
 func (s *State) ProfilePlan(m *Machine, p *Profile, disk string) (wire.Plan, error) {
 	if m.Unseen != "" {
 		return wire.Plan{}, refuse(Conflict, "boot the agent first: profile %s may have changed the disk of machine %s; run lpmos machine boot %s agent, then restart it", m.Unseen, m.Name, m.Name)
@@ -118,5 +117,5 @@ func (s *State) ProfilePlan(m *Machine, p *Profile, disk string) (wire.Plan, err
 	return plan, nil
 }
 
-// planName is what stands in a plan where an install has its image.
+// planName takes the place of the image's name in a plan.
 func (p *Profile) planName() string { return "profile " + p.Name }

@@ -9,16 +9,15 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// Templates of profiles know {{variable}} and nothing else: no conditions, no loops,
-// no functions. What is put in passes one narrow grammar, so that a value can be no
-// part of a script but a word: a serial number is whatever a board's maker wrote.
+// Profile templates have {{variable}} and nothing else: no conditions, loops or functions. Values
+// must match a narrow grammar so that they cannot inject into a script: a serial number is whatever
+// the board's maker wrote.
 //
-// Answer files hold the braces of others, too: Go's templates ({{.Names}}, as docker
-// formats its lists), Jinja's ({{ x | upper }}). What can be no variable of ours stays as
-// it is. A single word might be one that is misspelt, and is refused; who means the braces
-// writes {{"{{"}}word}}, as in those languages.
+// Answer files also contain other languages' braces: Go templates ({{.Names}}, as in docker) and
+// Jinja ({{ x | upper }}). Anything that cannot be one of our variables is left alone. A single
+// unknown word may be a typo and is refused; write {{"{{"}}word}} to keep it, as in those languages.
 
-// variables are what a template may name, with what each is.
+// variables describes the template variables.
 var variables = map[string]string{
 	"name":       "the machine's name",
 	"mac":        "the card it boots with",
@@ -34,7 +33,7 @@ var variables = map[string]string{
 	"disk_id":    "that disk's unique value of the property disk_key",
 }
 
-// TemplateVariables are what a template may name, with what each is.
+// TemplateVariables returns the template variables with their descriptions.
 func TemplateVariables() map[string]string { return maps.Clone(variables) }
 
 // expand puts values in. The error names the place in the text.
@@ -69,14 +68,14 @@ func expand(text string, value func(name string) (string, error)) (string, error
 	}
 }
 
-// errTemplate is told with where in the template it is.
+// errTemplate returns an error with its position in the template.
 func errTemplate(text string, at int, format string, args ...any) error {
 	line := 1 + strings.Count(text[:at], "\n")
 	column := at - strings.LastIndexByte(text[:at], '\n')
 	return fmt.Errorf("line %d, column %d: "+format, append([]any{line, column}, args...)...)
 }
 
-// braces are what stands at a pair of opening ones.
+// braces describes the text that starts at "{{".
 type braces struct {
 	name    string // of a variable, or what might be meant to be one
 	open    bool   // it is a variable of ours, whose closing braces are missing
@@ -87,7 +86,7 @@ type braces struct {
 // notNames are words that stand alone between braces in Go's templates.
 var notNames = map[string]bool{"end": true, "else": true, "break": true, "continue": true}
 
-// spaces may stand around a name: all that are such in Unicode, as ever.
+// spaces may surround a name: Unicode's white space, fixed here so that all builds agree.
 const spaces = "\t\n\v\f\r \u0085\u00a0\u1680\u2000\u2001\u2002\u2003\u2004\u2005\u2006\u2007\u2008\u2009\u200a\u2028\u2029\u202f\u205f\u3000"
 
 func readBraces(text string) (b braces) {
@@ -117,8 +116,8 @@ func readBraces(text string) (b braces) {
 	return braces{}
 }
 
-// word reports whether a value may stand in a script, a command line and an answer
-// file: a word of characters that none of their languages gives a meaning to.
+// word reports whether a value is safe in a script, a command line and an answer file: none of its
+// characters is special there.
 func word(v string) bool {
 	if v == "" || len(v) > 256 {
 		return false
@@ -232,8 +231,8 @@ func (p *Profile) names(variable string) (found bool) {
 	return found
 }
 
-// CheckValues says why the machine cannot be told what the profile's templates name.
-// Node and address are known only when it asks.
+// CheckValues says why the profile's templates cannot be filled in for the machine. Node and address
+// are not known until it boots.
 func (p *Profile) CheckValues(m *Machine, disk *wire.PlanDisk) error {
 	var why error
 	for _, text := range p.texts() {
@@ -248,7 +247,7 @@ func (p *Profile) CheckValues(m *Machine, disk *wire.PlanDisk) error {
 	return why
 }
 
-// diskProperty is what udev makes a path of DiskPath's of (60-persistent-storage.rules).
+// diskProperty returns the udev property behind a path from DiskPath (60-persistent-storage.rules).
 func diskProperty(path string) (key, value string) {
 	for _, rule := range []struct{ prefix, key string }{
 		{"/dev/disk/by-path/", "ID_PATH"}, {"/dev/disk/by-id/nvme-", "ID_WWN"},

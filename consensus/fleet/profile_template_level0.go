@@ -25,7 +25,7 @@ func (p Profile) checkTemplateBefore(field, text string) error {
 	return nil
 }
 
-// expandBefore takes every pair of braces for a variable's.
+// expandBefore treats every pair of braces as a variable.
 func expandBefore(text string, value func(name string) (string, bool)) (string, error) {
 	var out strings.Builder
 	for at := 0; ; {

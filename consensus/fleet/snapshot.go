@@ -9,15 +9,15 @@ import (
 	"slices"
 )
 
-// snapshotVersion is raised when an older node could not read a snapshot rightly. What
-// says nothing that is new is written as it was before, so that one can go back.
+// snapshotVersion is raised when an older node would misread a snapshot. A state that uses nothing
+// new is written in the older version, which allows a downgrade.
 const (
 	snapshotVersion = 5
 	snapshotNoLevel = 4 // knows no levels, so only the rules of level 0
-	snapshotNoBoots = 3 // nor boots into profiles, nor addresses that people give
+	snapshotNoBoots = 3 // nor one-time boots or assigned addresses; the oldest that was released
 )
 
-// ErrNewerSnapshot is met by a node older than the snapshot.
+// ErrNewerSnapshot means that this node is older than the snapshot.
 var ErrNewerSnapshot = errors.New("snapshot was made by a newer version; upgrade this node")
 
 type snapshotHeader struct {
@@ -27,14 +27,13 @@ type snapshotHeader struct {
 	Records int    `json:"records"`
 }
 
-// snapshotRecord is one line. The kind comes first, so that it can be told before
-// the value is read.
+// snapshotRecord is one line. The kind comes first, so it is known before the value is parsed.
 type snapshotRecord[T any] struct {
 	Kind  string `json:"kind"`
 	Value *T     `json:"value"`
 }
 
-// Snapshot is a picture of a state that can be written while the state moves on.
+// Snapshot is a copy of a state that can be written while the state keeps changing.
 type Snapshot struct {
 	index    uint64
 	cluster  []*Cluster
@@ -59,7 +58,7 @@ type Snapshot struct {
 	codes     []*keptCode
 }
 
-// What stands in a snapshot of people is more than what their JSON tells to others.
+// Snapshots include the hashes that these types otherwise leave out of their JSON.
 type (
 	keptUser struct {
 		User
@@ -88,7 +87,7 @@ type doneRecord struct {
 // deedsPerRecord keeps the lines of a snapshot short enough to look at.
 const deedsPerRecord = 256
 
-// Snapshot takes the picture; it copies pointers only.
+// Snapshot takes a snapshot; it copies only pointers.
 func (s *State) Snapshot() *Snapshot {
 	sn := &Snapshot{index: s.index, tokens: s.Tokens(), nodes: s.Nodes(), images: s.Images(), profiles: s.MadeProfiles(), pools: s.Pools(),
 		machines: s.Machines(), claims: sorted(s.claims), tasks: s.CurrentTasks(), audit: slices.Clone(s.audit), guard: s.guardRecords(), evidence: slices.Clone(s.evidence)}
@@ -123,8 +122,8 @@ func (s *State) Snapshot() *Snapshot {
 	return sn
 }
 
-// version is the oldest that can say it all: an older node drops fields that it does not
-// know, in silence.
+// version returns the oldest version that holds everything, since older nodes silently drop unknown
+// fields.
 func (sn *Snapshot) version() int {
 	if len(sn.guard) > 0 && sn.guard[0].Level > 0 {
 		return snapshotVersion
@@ -137,8 +136,8 @@ func (sn *Snapshot) version() int {
 	return snapshotNoBoots
 }
 
-// Write puts the snapshot out as lines of JSON: a header, then one record a
-// line in a fixed order, so that equal states give equal bytes.
+// Write writes the snapshot as JSON lines: a header, then one record per line in a fixed order, so
+// that equal states give equal bytes.
 func (sn *Snapshot) Write(w io.Writer) error {
 	bw := bufio.NewWriterSize(w, 256<<10)
 	enc := json.NewEncoder(bw)

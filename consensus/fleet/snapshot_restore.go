@@ -14,10 +14,10 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// Restore reads a snapshot into a new state. A cut or altered one is refused.
+// Restore reads a snapshot into a new state. A truncated or altered one is refused.
 //
-// Reading JSON is what takes long, so the lines go in batches through several
-// goroutines, and come out in the order they lie in.
+// Parsing JSON dominates a large fleet's startup, so several goroutines decode batches of lines,
+// which are then applied in order.
 func Restore(r io.Reader) (*State, error) { return restore(r, NewState()) }
 
 func restore(r io.Reader, s *State) (*State, error) {
@@ -53,7 +53,7 @@ func restore(r io.Reader, s *State) (*State, error) {
 			err = fmt.Errorf("read snapshot record %d of %d: %w", n+1, h.Records, b.err)
 		}
 		if err != nil && stop != nil {
-			close(stop) // what is on its way still comes
+			close(stop) // batches in flight still arrive
 			stop = nil
 		}
 	}
@@ -105,7 +105,7 @@ type lineBatch struct {
 	decoded chan struct{} // closed when values and err are there
 }
 
-// cutBatches hands every batch to who decodes it and to who waits for it.
+// cutBatches sends each batch both to the decoders and to the reader that waits for it.
 func cutBatches(lines *bufio.Scanner, cut, read chan<- *lineBatch, stop <-chan struct{}) {
 	defer close(read)
 	defer close(cut)
@@ -144,7 +144,7 @@ func (b *lineBatch) decode() {
 	}
 }
 
-// decodeRecord reads one line as Write has put it out.
+// decodeRecord reads one line from Write.
 func decodeRecord(line []byte) (any, error) {
 	rest, ok := bytes.CutPrefix(line, []byte(`{"kind":"`))
 	kind, rest, ok2 := bytes.Cut(rest, []byte(`","value":`))
@@ -190,8 +190,7 @@ func decodeValue[T any](raw []byte) (any, error) {
 	return v, json.Unmarshal(raw, v)
 }
 
-// decodePast reads past tasks. What is packed is most of the line and holds
-// nothing that JSON would have to be asked about.
+// decodePast reads a pack. Most of the line is base64, which does not need the JSON parser.
 func decodePast(raw []byte) (any, error) {
 	head, packed, ok := bytes.Cut(raw, []byte(`,"packed":"`))
 	packed, ok2 := bytes.CutSuffix(packed, []byte(`"}`))

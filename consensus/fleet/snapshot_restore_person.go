@@ -2,8 +2,8 @@ package fleet
 
 import "fmt"
 
-// A snapshot that is damaged here could let somebody in, so nothing is taken that
-// the rules would not have made.
+// Damage to these records could let someone in, so only what the rules could have created is
+// accepted.
 
 func (s *State) restoreUser(u *User) error {
 	if !validUserName(u.Name) || !u.Role.Valid() || !validPassword(u.PasswordHash) || s.UserByName(u.Name) != nil || len(s.users) == maxUsers {
@@ -38,8 +38,7 @@ func (s *State) restoreCode(v *OneUseCode) error {
 	return putOnce("code", s.codes, v.ID, v)
 }
 
-// restoredHolder reports whether what somebody holds is a user's who may sign in,
-// or nobody's and says what it may.
+// restoredHolder reports whether a credential has either an enabled user or a role of its own.
 func (s *State) restoredHolder(userID string, role Role) bool {
 	if userID == "" {
 		return role.Valid()
@@ -48,7 +47,7 @@ func (s *State) restoredHolder(userID string, role Role) bool {
 	return u != nil && !u.Disabled && role == ""
 }
 
-// peopleRestored checks what can be seen only when all are there.
+// peopleRestored runs the checks that need all users.
 func (s *State) peopleRestored() error {
 	if !s.HasUsers() {
 		return nil

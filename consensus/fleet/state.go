@@ -25,11 +25,11 @@ type State struct {
 	audit    []*AuditRecord      // the oldest first
 	policy   *Policy             // nil: defaultPolicy
 	profiles map[string]*Profile // that people have made
-	words    []time.Time         // when plans were approved lately, the oldest first
+	words    []time.Time         // when plans were approved lately, oldest first
 	done     doneCommands
 	level    int // see Level
 
-	evidence  []*Evidence // of tasks that are forgotten, the oldest first
+	evidence  []*Evidence // of tasks that are forgotten, oldest first
 	users     map[string]*User
 	sessions  map[string]*Session
 	apiTokens map[string]*APIToken
@@ -63,12 +63,10 @@ func NewState() *State {
 // Index of the last entry applied.
 func (s *State) Index() uint64 { return s.index }
 
-// Apply changes the state by one command. The result is the rule's own; events
-// tell what changed. A refused command changes nothing but the index, with two
-// exceptions: a report whose ids clash is refused and the question it raises is
-// kept, and so is the alarm of one with a claim code that another has used. Events
-// come with the error then. A command that was done before is not
-// done again: its answer is given anew.
+// Apply applies one command and returns the rule's result and the events. A refused command changes
+// nothing but the index, except that it may raise an id conflict or an alarm, or expire an approval;
+// events then come with the error. A repeated command is not applied again and gets its earlier
+// outcome.
 func (s *State) Apply(index uint64, c Command) (result any, events []Event, err error) {
 	events = s.ApplyAll(index, []Command{c}, func(_ Command, r any, e error) { result, err = r, e })
 	return result, events, err
@@ -92,7 +90,7 @@ func (s *State) ApplyAll(index uint64, cmds []Command, answer func(c Command, re
 	return events
 }
 
-// once does a command unless it was done before.
+// once applies a command unless it is a repeat.
 func (s *State) once(index uint64, c Command) (any, error) {
 	if c.ID != "" {
 		if d := s.done.byID[c.ID]; d != nil {

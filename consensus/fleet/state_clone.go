@@ -5,9 +5,7 @@ import (
 	"slices"
 )
 
-// Clone gives a state that goes its own way from here. The values in it are the
-// same, since they are never changed, so that a clone costs a small part of what a
-// state does.
+// Clone returns an independent state. It shares the immutable values, so it is cheap.
 func (s *State) Clone() *State {
 	c := *s
 	c.machines, c.tasks, c.images, c.nodes = maps.Clone(s.machines), maps.Clone(s.tasks), maps.Clone(s.images), maps.Clone(s.nodes)
@@ -24,6 +22,6 @@ func (s *State) Clone() *State {
 	c.byTarget, c.byToken, c.bySession = maps.Clone(s.byTarget), maps.Clone(s.byToken), maps.Clone(s.bySession)
 	c.byFormer, c.byBoot, c.profiles = maps.Clone(s.byFormer), maps.Clone(s.byBoot), maps.Clone(s.profiles)
 	c.users, c.sessions, c.apiTokens, c.codes = maps.Clone(s.users), maps.Clone(s.sessions), maps.Clone(s.apiTokens), maps.Clone(s.codes)
-	c.shared, c.events = shared{}, nil // of use to one alone
+	c.shared, c.events = shared{}, nil // cannot be shared
 	return &c
 }

@@ -7,20 +7,18 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// shared keeps one copy of what values have in common: models, flags and bus
-// addresses are most of an inventory, and thousands of machines have the same.
-// Nobody sees it but the memory.
+// shared interns what values have in common. Models, flags and bus addresses make up most of an
+// inventory; without this, a node would hold a copy of them for each of thousands of machines.
 type shared struct {
 	words map[string]string
 	flags map[string][]string
 	pci   map[string][]wire.PCIDevice
 }
 
-// maxShared bounds what is known of each sort. When it is reached, learning
-// begins anew: unknown clients may make up many words.
+// maxShared bounds each table, since unknown clients can make up strings. A full table is cleared.
 const maxShared = 16_384
 
-// inventory makes an inventory small that nobody else has seen yet.
+// inventory interns an inventory that no reader has seen yet.
 func (s *shared) inventory(inv *wire.Inventory) {
 	if inv == nil {
 		return
@@ -40,16 +38,15 @@ func (s *shared) inventory(inv *wire.Inventory) {
 		pci = known(&s.pci, key.String(), pci)
 	}
 	flags := inv.CPU.Flags
-	inv.PCI, inv.CPU.Flags = nil, nil // are done
+	inv.PCI, inv.CPU.Flags = nil, nil // already interned
 	s.value(reflect.ValueOf(inv).Elem())
 	inv.PCI, inv.CPU.Flags = pci, flags
 }
 
-// task makes a task small that nobody else has seen yet.
+// task interns a task that no reader has seen yet.
 func (s *shared) task(t *Task) { s.value(reflect.ValueOf(t).Elem()) }
 
-// value puts common copies in place of all strings of a value, and lists without
-// room to grow in place of all lists.
+// value interns all strings in a value and trims the capacity of its slices.
 func (s *shared) value(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.String:
@@ -80,7 +77,7 @@ func (s *shared) value(v reflect.Value) {
 
 func (s *shared) word(w string) string { return known(&s.words, w, w) }
 
-// known gives the first value that was met with the key.
+// known returns the first value seen with the key.
 func known[T any](all *map[string]T, key string, v T) T {
 	if old, ok := (*all)[key]; ok {
 		return old

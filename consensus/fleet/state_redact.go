@@ -2,21 +2,20 @@ package fleet
 
 import "fmt"
 
-// What holds secrets prints without them, by whatever verb: a task's user-data
-// and the token of its system are nobody's business but the machine's, and a log
-// is read by many. JSON, which is how they are kept, still has them.
+// Types that hold secrets, such as user-data and tokens, print without them under every verb,
+// because many people read logs. Their JSON, which is how they are stored, keeps them.
 
 // String names the task.
 func (t Task) String() string {
 	return fmt.Sprintf("task %s (%s, generation %d)", t.ID, t.Status, t.Generation)
 }
 
-// String says what is wished, and of the user-data only how much there is.
+// String summarises the spec, with only the size of the user-data.
 func (sp Spec) String() string {
 	return fmt.Sprintf("%s for %q with %d bytes of user-data", sp.ImageName(), sp.NetworkConfig.Hostname, len(sp.UserData))
 }
 
-// String names the task that is to be.
+// String names the new task.
 func (c CreateTask) String() string {
 	return fmt.Sprintf("create task %s for %s: %s", c.ID, c.TargetMAC, c.Spec)
 }
@@ -27,16 +26,16 @@ func (c RetryTask) String() string { return "retry task " + c.TaskID }
 // String says who came up.
 func (c ReportUp) String() string { return fmt.Sprintf("%q at %s came up", c.Hostname, c.IP) }
 
-// String names the task that is over.
+// String names the task.
 func (p pastTask) String() string { return "past task " + p.ID }
 
 // String names the profile.
 func (p Profile) String() string { return fmt.Sprintf("profile %s (%s)", p.Name, short(p.Digest)) }
 
-// String says how much there is of it.
+// String returns the file's name and size.
 func (a AnswerFile) String() string { return fmt.Sprintf("%s of %d bytes", a.Name, len(a.Text)) }
 
-// String names the profile that is to be.
+// String names the new profile.
 func (c PutProfile) String() string { return "put " + c.Profile.String() }
 
 // String says which machine is to boot what.
@@ -52,7 +51,7 @@ func (n NextBoot) String() string {
 // String names what was booted.
 func (b ProfileBoot) String() string { return fmt.Sprintf("boot %s into profile %s", b.ID, b.Profile) }
 
-// String says who is meant.
+// String names the machine.
 func (v Values) String() string { return fmt.Sprintf("values for %s at %s", v.MAC, v.Addr) }
 
 // The verb %#v prints the same.

@@ -7,7 +7,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// Task is one wish to install one machine.
+// Task is a request to install one machine.
 type Task struct {
 	ID         string      `json:"id"`
 	Generation uint64      `json:"generation"` // raised by each retry; a grant is bound to one
@@ -22,7 +22,7 @@ type Task struct {
 	Plan     *wire.Plan `json:"plan,omitempty"`
 	PlanHash string     `json:"plan_hash,omitempty"`
 	Problem  string     `json:"problem,omitempty"`
-	// FormerPlan is the one before Plan: who approves it is told what changed.
+	// FormerPlan is the previous plan, kept to tell someone who approves it what has changed.
 	FormerPlan *wire.Plan `json:"former_plan,omitempty"`
 
 	Approval *Approval `json:"approval,omitempty"`
@@ -34,7 +34,7 @@ type Task struct {
 	Error    *wire.TaskError `json:"error,omitempty"`
 	Logs     []LogLine       `json:"logs,omitempty"`
 
-	// Netboots and Held are as in Machine, while the machine was never seen.
+	// Netboots and Held are as in Machine, until the machine first reports.
 	Netboots int   `json:"netboots,omitempty"`
 	Held     *Held `json:"held,omitempty"`
 
@@ -87,14 +87,14 @@ type Approval struct {
 	PlanHash string    `json:"plan_hash,omitempty"`
 	At       time.Time `json:"at"`
 	From     string    `json:"from,omitempty"`  // the address it came from, or "socket"
-	ByID     string    `json:"by_id,omitempty"` // of the user whose word it is, as Origin has it
-	// ExpiresAt is when an approval ends of which no use was made.
+	ByID     string    `json:"by_id,omitempty"` // the approver's Origin.ActorID
+	// ExpiresAt is when an unused approval expires.
 	ExpiresAt time.Time `json:"expires_at,omitzero"`
 	// First is who approved the same plan before, where it takes two people.
 	First string `json:"first,omitempty"`
 }
 
-// CameUp is the installed system's own word that it runs.
+// CameUp is the installed system's report that it is running.
 type CameUp struct {
 	At       time.Time `json:"at"`
 	Hostname string    `json:"hostname,omitempty"`
@@ -107,7 +107,7 @@ type LogLine struct {
 	Text string    `json:"text"`
 }
 
-// Open reports whether the task still wants something of its machine.
+// Open reports whether the task has yet to finish.
 func (t *Task) Open() bool {
 	switch t.Status {
 	case wire.StatusPending, wire.StatusReady, wire.StatusBooting, wire.StatusPendingApproval,
@@ -117,7 +117,7 @@ func (t *Task) Open() bool {
 	return false
 }
 
-// Actions a person may take on the task now. Screens show these and know no rule.
+// Actions lists what a person may do with the task now, so that clients need no rules.
 func (t *Task) Actions() []string {
 	if t.Held != nil {
 		return []string{"release", "cancel", "delete"}
@@ -139,10 +139,10 @@ func (t *Task) Actions() []string {
 	}
 }
 
-// ended drops what only somebody who may still approve asks for.
+// ended drops the fields that only an open task needs.
 func (t *Task) ended() { t.FormerPlan, t.FirstWord, t.Held = nil, nil, nil }
 
-// clone gives a task to change. Its milestones are the same until log adds one.
+// clone returns a copy to modify. It shares Logs until log appends.
 func (t *Task) clone() *Task {
 	c := *t
 	c.Logs = slices.Clip(t.Logs)

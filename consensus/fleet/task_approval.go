@@ -9,9 +9,9 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// What stands between a person's word and an erased disk: the word is bound to
-// one plan and ends after an hour, a protected machine takes none, beyond a cap
-// it takes two people, and what differs from what was seen goes back to a person.
+// The safeguards between a click and an erased disk: an approval is bound to one plan and expires
+// (Policy.ApprovalLife), protected machines cannot be approved, approvals beyond a cap need two
+// people, and any change sends the task back for review.
 
 type (
 	// ProtectMachine sets or clears the protection of a machine: while it is
@@ -22,12 +22,12 @@ type (
 		By        string
 	}
 
-	// LapseApproval sends a task whose approval has ended back to a person. It does
-	// nothing to any other, so it may be repeated. The result is a *Task.
+	// LapseApproval returns a task to pending if its approval has expired, and otherwise does nothing.
+	// The result is a *Task.
 	LapseApproval struct{ TaskID string }
 )
 
-// checkApproval refuses a word that is not for the plan the task has now.
+// checkApproval refuses an approval that is not for the task's current plan.
 func checkApproval(what string, t *Task, d Decision) error {
 	if t.Plan == nil {
 		return refuse(Conflict, "%s has no plan to approve: %s", what, t.Problem)
@@ -46,19 +46,19 @@ func checkApproval(what string, t *Task, d Decision) error {
 	return nil
 }
 
-// approve binds a person's word to the plan the task has now. Where it takes two
-// people the first word is kept, and the task waits for the second.
+// approve binds an approval to the task's current plan. If two people are needed, the first approval
+// is kept until the second arrives.
 func (s *State) approve(t *Task, d Decision, c Command) error {
 	return s.approveAs("task "+t.ID, t, d, c)
 }
 
-// approveAs is approve for what is called so.
+// approveAs is approve with a given name for the subject in messages.
 func (s *State) approveAs(what string, t *Task, d Decision, c Command) error {
 	d.By = c.by(d.By)
 	if err := checkApproval(what, t, d); err != nil {
 		return err
 	}
-	if d.CheckSerial { // of the plan that is approved here, whatever a node has seen
+	if d.CheckSerial { // checked here, because the proposing node may have seen an older plan
 		if err := CheckConfirm(t.Plan, d.ConfirmSerial); err != nil {
 			return err
 		}
@@ -88,8 +88,8 @@ func (s *State) approveAs(what string, t *Task, d Decision, c Command) error {
 	return nil
 }
 
-// checkSecond refuses a second word that is not another person's, an admin's. Two
-// are one if their id is: a name can be a token's, which whoever owns it holds too.
+// checkSecond requires the second approval to come from a different person who is an admin. It
+// compares ids, because a token has its own name but belongs to its owner.
 func (s *State) checkSecond(what string, t *Task, word *Approval, c Command) error {
 	first := t.FirstWord
 	one := first.By == word.By
@@ -97,7 +97,7 @@ func (s *State) checkSecond(what string, t *Task, word *Approval, c Command) err
 		one = first.ByID == word.ByID
 	}
 	admin := c.ActorRole.AtLeast(Admin)
-	if c.ActorRole == "" { // an entry of before, which tells the name alone
+	if c.ActorRole == "" { // a command without an origin has only the name
 		u := s.UserByName(word.By)
 		admin = u == nil || u.Role.AtLeast(Admin)
 	}
@@ -136,7 +136,7 @@ func (a *Approval) people() string {
 	return who(a.First) + " and " + who(a.By)
 }
 
-// noteApproval puts a word for a task's plan into the audit.
+// noteApproval adds an approval to the audit.
 func (s *State) noteApproval(c Command, t *Task, by string) {
 	by = c.by(by)
 	if t.Status == wire.StatusApproved {
@@ -146,8 +146,8 @@ func (s *State) noteApproval(c Command, t *Task, by string) {
 	s.noteTask(c, t, by, s.say("%s approved %s", who(by), s.erasing(t))+s.say("; a second person has to approve it too"))
 }
 
-// unprotected refuses a task for a protected machine: it would take it off its disk
-// to wait for an approval that nobody can give.
+// unprotected refuses a task for a protected machine, which would netboot and wait for an approval
+// that nobody can give.
 func (s *State) unprotected(mac string) error {
 	if m := s.MachineByMAC(mac); m != nil && m.Protected {
 		return refuse(Conflict, "machine %s is protected, so nothing can be installed on it; an admin can unprotect it: lpmos machine unprotect %s", m.Name, m.Name)
@@ -155,9 +155,8 @@ func (s *State) unprotected(mac string) error {
 	return nil
 }
 
-// Lapsed reports whether the approval has ended. One from a log that knows no end
-// ends like any other; so does one that was given in times to come, by way of a
-// node whose clock was wrong: it would stand for longer than its hour.
+// Lapsed reports whether the approval has expired. One dated in the future by a wrong clock counts
+// as expired, or it would last too long.
 func (a *Approval) Lapsed(at time.Time) bool {
 	return !at.Before(a.ExpiresAt) || at.Before(a.At.Add(-maxClockSkew))
 }
@@ -165,12 +164,12 @@ func (a *Approval) Lapsed(at time.Time) bool {
 // life is how long the approval was given for.
 func (a *Approval) life() time.Duration { return a.ExpiresAt.Sub(a.At) }
 
-// Lapsed reports whether the task is approved by a word that has ended.
+// Lapsed reports whether the task's approval has expired.
 func (t *Task) Lapsed(at time.Time) bool {
 	return t.Status == wire.StatusApproved && t.Approval != nil && t.Approval.Lapsed(at)
 }
 
-// LapsedTasks are the ids of the tasks whose approval has ended.
+// LapsedTasks returns the ids of the tasks whose approval has expired.
 func (s *State) LapsedTasks(at time.Time) (ids []string) {
 	for _, t := range s.tasks {
 		if t.Lapsed(at) {
@@ -181,7 +180,7 @@ func (s *State) LapsedTasks(at time.Time) (ids []string) {
 	return ids
 }
 
-// lapse sends a task whose approval has ended back to a person.
+// lapse returns a task whose approval has expired to pending.
 func (s *State) lapse(t *Task, c Command) {
 	said := t.Approval
 	t.Status, t.Approval = wire.StatusPendingApproval, nil
@@ -201,9 +200,8 @@ func (b LapseApproval) apply(s *State, c Command) (any, error) {
 	return t, nil
 }
 
-// review has a person look at an open task again before anything is written for
-// it. An install that has begun goes on: its disk is lost already, and a person can
-// cancel it.
+// review requires a new approval before anything is written. A running install continues: the disk
+// is already erased, and a person can cancel it.
 func (s *State) review(old *Task, why string, c Command) {
 	t := old.clone()
 	if t.Status == wire.StatusInstalling {
@@ -247,8 +245,8 @@ func (b ProtectMachine) apply(s *State, c Command) (any, error) {
 	return s.machines[m.ID], nil
 }
 
-// Confirm is the serial whose last characters a person types who approves the
-// plan, because something lies on the disk that would be lost; "" for a blank disk.
+// Confirm returns the serial whose last characters the approver must type because the disk holds
+// data, or "" for a blank disk.
 func Confirm(p *wire.Plan) string {
 	if p == nil || p.Erase.Contents.Blank() {
 		return ""
@@ -266,10 +264,9 @@ func CheckConfirm(p *wire.Plan, typed string) error {
 	return invalid("confirm_serial", "the data on disk %s would be lost: give the last %d characters of its serial as confirm_serial", p.Erase, len(tail))
 }
 
-// finished reports whether a disk of the machine holds the finished install of
-// this very run of the task. It was told to a node that is not there any more, or
-// the state is older than the install, out of a backup: either way there is nothing
-// left to do, least of all to erase it again.
+// finished reports whether the machine's disk holds the completed install of this run of the task.
+// That happens if the completion went to a node that is gone, or the state comes from an older
+// backup. Either way the disk must not be erased again.
 func (t *Task) finished(m *Machine) bool {
 	if t.Plan == nil || m.Inventory == nil {
 		return false

@@ -9,16 +9,15 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// Evidence says what one install did to a machine: which disk was erased, on whose
-// word, what was written and how it ended. It does not depend on how far back the
-// audit reaches.
+// Evidence records one install: which disk was erased, who approved it, what was written and how it
+// ended. It outlives the audit's records.
 type Evidence struct {
 	MachineID  string   `json:"machine_id"`
 	TaskID     string   `json:"task_id"`
 	Generation uint64   `json:"generation"`
 	Serial     string   `json:"serial,omitempty"` // of the machine, then
 	Disks      []string `json:"disks"`            // serial, else WWN, of those that were erased
-	Held       string   `json:"held,omitempty"`   // the system that lay on it before, as far as it was known
+	Held       string   `json:"held,omitempty"`   // the previous operating system, if known
 	PlanHash   string   `json:"plan_hash"`
 
 	ApprovedBy   string    `json:"approved_by,omitempty"`
@@ -38,7 +37,7 @@ type Evidence struct {
 // evidenceTasks is how many of a machine's tasks are searched; some never erased anything.
 const evidenceTasks = 200
 
-// evidenceOf is what a task has done to its disk; nil if it never might.
+// evidenceOf returns what a task did to its disk, or nil if it never started.
 func evidenceOf(t *Task) *Evidence {
 	if t.StartedAt.IsZero() || t.Plan == nil {
 		return nil
@@ -52,15 +51,15 @@ func evidenceOf(t *Task) *Evidence {
 	return e
 }
 
-// keepEvidence keeps what a task has done before a rule forgets it. All other
-// evidence stands in the tasks themselves.
+// keepEvidence saves a task's evidence before a rule discards it. All other evidence is derived from
+// the tasks.
 func (s *State) keepEvidence(t *Task) {
 	if e := evidenceOf(t); e != nil {
 		s.addEvidence(e)
 	}
 }
 
-// addEvidence keeps it, and not more of one machine or of all than there is room for.
+// addEvidence stores evidence within the limits per machine and overall.
 func (s *State) addEvidence(e *Evidence) {
 	s.evidence = append(s.evidence, e)
 	mine := 0
@@ -79,7 +78,7 @@ func (s *State) addEvidence(e *Evidence) {
 	s.events = append(s.events, Event{Type: EventEvidence, ID: e.TaskID, Evidence: e})
 }
 
-// Evidence gives the newest installs of a machine, the newest first, also of one
+// Evidence returns the newest installs of a machine, newest first, also of one
 // that was forgotten.
 func (s *State) Evidence(machineID string) []*Evidence {
 	var out []*Evidence

@@ -9,8 +9,8 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// agentOf finds the task an agent speaks of and its machine. The words have to
-// come from the agent that reported last, and be about the task's generation.
+// agentOf finds the task and machine of an agent's request, which must come from the agent that
+// reported last and name the task's current generation.
 func (s *State) agentOf(taskID string, generation uint64, session string) (*Task, *Machine, error) {
 	t, err := s.task(taskID)
 	if err != nil {
@@ -39,7 +39,7 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	if t.Status == wire.StatusInstalling && t.InstallBootID == m.BootID {
-		return t, nil // the answer was lost, the question is repeated
+		return t, nil // a retry after a lost response
 	}
 	if t.Status != wire.StatusApproved {
 		return nil, refuse(Conflict, "task %s is %s, not approved", t.ID, t.Status)
@@ -59,7 +59,7 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 	t.log(c.At, "the agent may erase disk "+t.Plan.Erase.String()+" now")
 	changed := *m
 	t.WasUnfinished = m.Unfinished
-	changed.Unfinished, changed.Erasing, changed.LastBoot = true, nil, nil // what a profile put there has no more to say
+	changed.Unfinished, changed.Erasing, changed.LastBoot = true, nil, nil // a profile's install no longer matters
 	if !m.Unfinished {
 		disk := t.Plan.Erase
 		changed.Erasing = &disk
@@ -70,8 +70,8 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 	return t, nil
 }
 
-// checkEpoch refuses a grant of another epoch, also where its install has begun:
-// what the agent holds is void, and it is given another.
+// checkEpoch refuses a grant from another epoch, even during an install. The agent then gets a new
+// one.
 func (b StartInstall) checkEpoch(s *State, t *Task) error {
 	if b.Epoch != 0 && (s.cluster == nil || b.Epoch != s.cluster.Epoch) {
 		return &Error{Code: Precondition, Message: fmt.Sprintf("the grant for task %s is from epoch %d, which has ended; ask for a new one", t.ID, b.Epoch)}
@@ -130,7 +130,7 @@ func (b FinishInstall) apply(s *State, c Command) (any, error) {
 	}
 	switch {
 	case b.Error == nil && t.Status == wire.StatusCompleted, b.Error != nil && t.Status == wire.StatusFailed:
-		return t, nil // told twice
+		return t, nil // a retry
 	case b.Error != nil && t.Status == wire.StatusApproved:
 		// The agent refused before it asked to erase: nothing was written.
 	case t.Status != wire.StatusInstalling:
@@ -167,7 +167,7 @@ func (b FinishInstall) apply(s *State, c Command) (any, error) {
 	return t, nil
 }
 
-// complete ends a task with its install done, and says so of its machine.
+// complete marks the task completed and the machine installed.
 func (t *Task) complete(m *Machine, p wire.Progress, at time.Time) {
 	t.Status, t.FinishedAt = wire.StatusCompleted, at
 	p.Percentage, p.Message = 100, "installed"
@@ -180,8 +180,8 @@ func (t *Task) complete(m *Machine, p wire.Progress, at time.Time) {
 	}
 }
 
-// withContents is the inventory with what we know to lie on a disk now: until the
-// agent looks again, nobody may be told that a disk we have written is blank.
+// withContents returns the inventory with a disk's new contents, so that a written disk is not shown
+// as blank until the next report.
 func withContents(inv *wire.Inventory, disk wire.DiskID, c wire.Contents) *wire.Inventory {
 	if inv == nil {
 		return nil
@@ -218,7 +218,7 @@ func (m *Machine) spared() bool {
 	return false
 }
 
-// spare takes back that the machine's disk does not boot, and says so in the task.
+// spare clears the machine's Unfinished mark and logs that in the task.
 func (s *State) spare(m *Machine, c Command) *Machine {
 	text := "disk " + m.Erasing.String() + " is unchanged: the install had not begun to erase it"
 	changed := *m

@@ -8,22 +8,20 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// Past tasks have ended and are no machine's latest any more. They are looked at
-// seldom and there are many: 100,000 of them as values fill 300 MB. So all but
-// the newest are kept packed, in memory and in snapshots, and Tasks gives them
-// only to those who ask for everything.
+// Past tasks have ended and are no longer a machine's latest. They are rarely read, and 100,000 of
+// them would take 300 MB, so all but the newest are compressed in memory and in snapshots. Without
+// that, a small node would have to delete history.
 
 // unpackedPast is how many past tasks, the newest, are kept as they are: screens
 // show them.
 const unpackedPast = 256
 
-// pastTask is a past task, with what is asked for without unpacking it. Like
-// every value of the state it is never changed.
+// pastTask holds the fields of a past task that queries need without unpacking it. It is immutable.
 type pastTask struct {
 	ID         string      `json:"id"`
 	Status     wire.Status `json:"status"`
 	RegionID   string      `json:"region_id,omitempty"`
-	MachineID  string      `json:"-"` // stands with the pack
+	MachineID  string      `json:"-"` // stored with the pack
 	PhoneToken string      `json:"phone_token,omitempty"`
 
 	task *Task // all of it; nil if that is in pack
@@ -54,7 +52,7 @@ func (p *pastTasks) place(id string) (int, bool) {
 	return slices.BinarySearchFunc(p.list, id, func(t *pastTask, id string) int { return strings.Compare(t.ID, id) })
 }
 
-// get gives a past task by its id, or nil.
+// get returns a past task by its id, or nil.
 func (p *pastTasks) get(id string) *pastTask {
 	if i, ok := p.place(id); ok {
 		return p.list[i]
@@ -81,7 +79,7 @@ func (p *pastTasks) remove(id string) {
 	p.tidy(len(p.list) - p.unpacked)
 }
 
-// tidy packs or unpacks the task at a place, as the place asks for.
+// tidy packs or unpacks the task at an index, as its position requires.
 func (p *pastTasks) tidy(i int) {
 	if i < 0 || i >= len(p.list) {
 		return
@@ -95,7 +93,7 @@ func (p *pastTasks) tidy(i int) {
 	}
 }
 
-// put gives the list those that are packed in another way now.
+// put replaces list entries with their repacked versions.
 func (p *pastTasks) put(changed []*pastTask) {
 	for _, t := range changed {
 		i, _ := p.place(t.ID)
@@ -103,7 +101,7 @@ func (p *pastTasks) put(changed []*pastTask) {
 	}
 }
 
-// restored puts a list as it was read in order.
+// restored sorts and tidies the list after a restore.
 func (p *pastTasks) restored() error {
 	slices.SortStableFunc(p.list, func(a, b *pastTask) int { return strings.Compare(a.ID, b.ID) })
 	for i, t := range p.list {
@@ -150,8 +148,8 @@ func (s *State) RecentTasks() []*Task {
 	return s.withPast(s.past.list[max(0, len(s.past.list)-s.past.unpacked):])
 }
 
-// Tasks are all tasks, sorted by id, which is the order they were made in. They
-// may be very many: RecentTasks, TaskCounts and TaskPage serve most who ask.
+// Tasks returns all tasks, sorted by id and so by creation. There may be very many: prefer
+// RecentTasks, TaskCounts or TaskPage.
 func (s *State) Tasks() []*Task { return s.withPast(s.past.list) }
 
 func (s *State) withPast(past []*pastTask) []*Task {
@@ -172,7 +170,7 @@ func (s *State) TaskCounts() map[wire.Status]int {
 	return out
 }
 
-// TaskQuery narrows down a list of tasks. What is empty narrows nothing.
+// TaskQuery filters tasks. Empty fields match everything.
 type TaskQuery struct {
 	Status    wire.Status
 	RegionID  string
@@ -181,14 +179,13 @@ type TaskQuery struct {
 	Limit     int
 }
 
-// TaskPage is a part of the list of tasks, the newest first.
+// TaskPage is a part of the list of tasks, newest first.
 type TaskPage struct {
 	More  bool // there are older ones
 	tasks []*pastTask
 }
 
-// Tasks are those on the page. Unpacking takes a while, so it is not for who
-// holds the state's lock.
+// Tasks returns the page's tasks. Unpacking is slow, so do not call it under the state's lock.
 func (p TaskPage) Tasks() []*Task { return unpack(p.tasks) }
 
 // MachineIDs are the machines of those on the page, where they are known.
@@ -200,7 +197,7 @@ func (p TaskPage) MachineIDs() []string {
 	return out
 }
 
-// TaskPage gives the newest tasks the query asks for.
+// TaskPage returns the newest tasks the query asks for.
 func (s *State) TaskPage(q TaskQuery) (page TaskPage) {
 	current, past := s.CurrentTasks(), s.past.list
 	for len(current)+len(past) > 0 {

@@ -19,8 +19,7 @@ type pack struct {
 	Packed    []byte      `json:"packed"` // the rest of each, as a line of JSON; deflated
 }
 
-// lines are the tasks as JSON. What cannot be read, which nobody has written, is
-// told instead of them.
+// lines returns the tasks as JSON. For a damaged pack, it returns placeholders that say so.
 func (k *pack) lines() [][]byte {
 	r := flate.NewReaderDict(bytes.NewReader(k.Packed), []byte(packedWords))
 	b, err := io.ReadAll(io.LimitReader(r, maxLine))
@@ -41,7 +40,7 @@ func unreadable(err error) []byte {
 	return []byte(asJSON(Task{Problem: cut("the stored task cannot be read: " + err.Error())}))
 }
 
-// line is the part of a task that does not stand in its pastTask.
+// line encodes the fields of a task that its pastTask does not hold.
 func (t *pastTask) line() []byte {
 	c := *t.task
 	c.ID, c.Status, c.RegionID, c.MachineID, c.PhoneToken = "", "", "", "", ""
@@ -59,7 +58,7 @@ func (t *pastTask) from(lines [][]byte) *Task {
 	return out
 }
 
-// unpack gives tasks in full, and opens each pack once.
+// unpack returns tasks in full, and opens each pack once.
 func unpack(past []*pastTask) []*Task {
 	out := make([]*Task, len(past))
 	opened := map[*pack][][]byte{}
@@ -81,7 +80,7 @@ func unpack(past []*pastTask) []*Task {
 // tasks came in.
 type packs struct {
 	of     map[string][]*pack
-	packer *flate.Writer // made when it is needed first
+	packer *flate.Writer // created on first use
 }
 
 // all are the packs in a fixed order.
@@ -92,8 +91,7 @@ func (p *packs) all() (out []*pack) {
 	return out
 }
 
-// add packs a task. It gives the past tasks as they are now, the others that it
-// moved among them.
+// add packs a task and returns all tasks that were repacked.
 func (p *packs) add(t *pastTask) (changed []*pastTask) {
 	of := p.of[t.MachineID]
 	at := slices.IndexFunc(of, func(k *pack) bool { return len(k.Tasks) < packSize || t.ID < k.Tasks[len(k.Tasks)-1].ID })
@@ -121,7 +119,7 @@ func contents(of []*pack) (tasks []*pastTask, lines [][]byte) {
 	return tasks, lines
 }
 
-// repack puts new packs in place of those of a machine from one on.
+// repack replaces a machine's packs from an index on.
 func (p *packs) repack(machine string, at int, tasks []*pastTask, lines [][]byte) (changed []*pastTask) {
 	of := p.of[machine][:at]
 	for from := 0; from < len(tasks); from += packSize {

@@ -44,19 +44,18 @@ func (b CreateTask) apply(s *State, c Command) (any, error) {
 	return t, nil
 }
 
-// attach binds a task to its machine if that is known, and gives it the state
-// that follows: an agent that waits there can be approved at once. It returns
-// the machine as it has to be put.
+// attach binds a task to its machine, if known, and sets its status: with a waiting agent it can be
+// approved at once. It returns the machine to store.
 func (s *State) attach(t *Task) *Machine {
-	t.Status, t.MachineID = wire.StatusPending, "" // the one it had may be forgotten by now
+	t.Status, t.MachineID = wire.StatusPending, "" // its former machine may have been deleted
 	old := s.MachineByMAC(t.TargetMAC)
 	if old == nil {
 		return nil
 	}
 	m := *old
-	m.TaskID, m.NextBoot, m.NotBooted = t.ID, nil, nil // of which nothing is left but one whose time is over
+	m.TaskID, m.NextBoot, m.NotBooted = t.ID, nil, nil // any remaining boot request has expired
 	if m.Held == nil {
-		m.Netboots = 0 // those were for nothing in particular
+		m.Netboots = 0 // earlier boots were not for a task
 	}
 	if h := t.Spec.NetworkConfig.Hostname; h != "" {
 		m.Name = h
@@ -92,7 +91,7 @@ func (b DecideTask) apply(s *State, c Command) (any, error) {
 	}
 	if t.Approval != nil && t.Approval.Approved == b.Approved && t.Approval.PlanHash == b.PlanHash &&
 		(t.Status == wire.StatusApproved || t.Status == wire.StatusRejected) {
-		return t, nil // the same decision told twice
+		return t, nil // the same decision again
 	}
 	if t.Status != wire.StatusPendingApproval && t.Status != wire.StatusNeedsReview {
 		return nil, refuse(Conflict, "task %s is %s: there is nothing to approve or reject", t.ID, t.Status)
