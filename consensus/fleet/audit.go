@@ -112,7 +112,7 @@ func (r AuditRecord) sum() string {
 func VerifyAudit(records []*AuditRecord) error {
 	var last *AuditRecord
 	for _, r := range records {
-		if err := r.whole(); err != nil {
+		if err := r.intact(); err != nil {
 			return err
 		}
 		if err := r.follows(last); err != nil {
@@ -127,8 +127,8 @@ func (r *AuditRecord) broken(why string) error {
 	return fmt.Errorf("the audit is broken at record %d (%s, log entry %d, %.100q): %s", r.Seq, r.At.Format(time.RFC3339), r.Index, r.What, why)
 }
 
-// whole checks a record by itself. That is most of the work, and can run in parallel.
-func (r *AuditRecord) whole() error {
+// intact checks a record by itself. That is most of the work, and can run in parallel.
+func (r *AuditRecord) intact() error {
 	switch {
 	case r.Seq == 0:
 		return r.broken("it has no number")

@@ -341,7 +341,7 @@ func TestNoSequenceOfCommandsBreaksAnInvariant(t *testing.T) {
 				c.Retry, c.At, b = true, r.at, c.Body
 			}
 			done = append(done, c)
-			was := erasingWish(r.s, b)
+			was := erasingRequest(r.s, b)
 			result, events, err := r.s.Apply(r.index, c)
 			r.events = events
 			if was != nil && err == nil && !c.Retry {
@@ -481,7 +481,7 @@ func checkInvariants(t *rapid.T, s *State) {
 	if err := VerifyAudit(s.AuditTrail()); err != nil {
 		t.Fatal(err)
 	}
-	if len(s.audit) > maxAudit || len(s.words) > maxCap || len(s.done.order) != len(s.done.byID) {
+	if len(s.audit) > maxAudit || len(s.approvals) > maxCap || len(s.done.order) != len(s.done.byID) {
 		t.Fatalf("%d audit records, %d done, %d of them by id", len(s.audit), len(s.done.order), len(s.done.byID))
 	}
 	restored := restoredOf(t, s)
@@ -496,9 +496,9 @@ func checkInvariants(t *rapid.T, s *State) {
 	}
 }
 
-// erasingWish is the machine, as it is now, that the command would hand a profile that
+// erasingRequest is the machine, as it is now, that the command would hand a profile that
 // may erase, or nil.
-func erasingWish(s *State, b Body) *Machine {
+func erasingRequest(s *State, b Body) *Machine {
 	if take, is := b.(TakeBoot); is {
 		if m := s.MachineByMAC(take.MAC); m != nil && m.NextBoot != nil && m.NextBoot.Erases && m.NextBoot.ID == take.ID {
 			return m
@@ -560,7 +560,7 @@ func TestNothingErasesAMachineThatWasNotApproved(t *testing.T) {
 		r := reported(t)
 		for range 40 {
 			b := anyMixUp(rt, r)
-			was := erasingWish(r.s, b)
+			was := erasingRequest(r.s, b)
 			if _, err := r.do(b); was != nil && err == nil {
 				taken++
 				checkTaken(rt, was)

@@ -48,7 +48,7 @@ func (w *doneCommands) keep(d *doneCommand) {
 
 // restore puts back a part of the window, in the order it was written in.
 func (w *doneCommands) restore(r *doneRecord) error {
-	for _, d := range r.Deeds {
+	for _, d := range r.Commands {
 		if d == nil || d.ID == "" || w.byID[d.ID] != nil || len(w.order) == maxDone {
 			return errors.New("a recorded command has no id, appears twice or exceeds the limit")
 		}
@@ -59,7 +59,7 @@ func (w *doneCommands) restore(r *doneRecord) error {
 	return nil
 }
 
-func deedOf(index uint64, c Command, result any, err error) *doneCommand {
+func outcomeOf(index uint64, c Command, result any, err error) *doneCommand {
 	d := &doneCommand{ID: c.ID, Index: index}
 	if err != nil {
 		d.Error = &refusal{Message: cut(err.Error())}

@@ -47,8 +47,8 @@ func (s *State) Behind(level int) (names []string) {
 	return names
 }
 
-// before removes the inventory fields that nodes at level 0 would drop.
-func before(inv wire.Inventory) wire.Inventory {
+// inventoryLevel0 removes the inventory fields that nodes at level 0 would drop.
+func inventoryLevel0(inv wire.Inventory) wire.Inventory {
 	inv.Version, inv.BootKeys = 0, nil
 	inv.Disks = slices.Clone(inv.Disks)
 	for i := range inv.Disks {

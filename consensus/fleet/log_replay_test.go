@@ -16,7 +16,7 @@ import (
 	gocmp "github.com/google/go-cmp/cmp"
 )
 
-var update = flag.Bool("update", false, "write the newest log of testdata anew; one that a release has written must never be")
+var update = flag.Bool("update", false, "write the newest log of testdata again; never do this to a released one")
 
 // keptLogs are logs as releases have written them, each with the state it gives.
 // A kind that comes later goes into the newest, or into one more.

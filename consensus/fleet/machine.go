@@ -172,9 +172,9 @@ func clash(known, seen IDs) string {
 	return ""
 }
 
-// turned swaps the byte order of the UUID's first three fields, which is how older agents read it
+// swapUUID swaps the byte order of the UUID's first three fields, which is how older agents read it
 // from SMBIOS before 2.6.
-func turned(uuid string) string {
+func swapUUID(uuid string) string {
 	if len(uuid) != 36 {
 		return uuid
 	}

@@ -217,11 +217,11 @@ func (s *State) approveBoot(m *Machine, n *NextBoot, p *Profile, b AskBoot, c Co
 	if b.Approve == nil {
 		return &Error{Code: Precondition, Field: "plan_hash", Message: "profile " + p.Name + " erases a disk: say which plan is approved"}
 	}
-	word := *b.Approve
-	word.By = b.By
-	word.CheckSerial = true
+	decision := *b.Approve
+	decision.By = b.By
+	decision.CheckSerial = true
 	t := &Task{MachineID: m.ID, Plan: &plan, PlanHash: plan.Hash(), FirstWord: n.FirstWord}
-	if err := s.approveAs("the boot of machine "+m.Name+" into profile "+p.Name, t, word, c); err != nil {
+	if err := s.approveAs("the boot of machine "+m.Name+" into profile "+p.Name, t, decision, c); err != nil {
 		return err
 	}
 	n.Plan, n.PlanHash, n.FirstWord, n.Approval = t.Plan, t.PlanHash, t.FirstWord, t.Approval

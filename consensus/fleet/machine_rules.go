@@ -14,7 +14,7 @@ import (
 // nothing.
 func (b ReportMachine) apply(s *State, c Command) (any, error) {
 	if s.level < 1 {
-		b.Inventory = before(b.Inventory)
+		b.Inventory = inventoryLevel0(b.Inventory)
 	}
 	ids := IDsOf(b.Inventory)
 	b.MAC = strings.ToLower(b.MAC)
@@ -122,7 +122,7 @@ func (s *State) recognise(ids IDs) (*Machine, string) {
 	found := s.machinesWith(ids)
 	for _, m := range found {
 		known := m.IDs
-		if s.level >= 1 && known.UUID == turned(ids.UUID) {
+		if s.level >= 1 && known.UUID == swapUUID(ids.UUID) {
 			known.UUID = ids.UUID
 		}
 		q := clash(known, ids)

@@ -19,7 +19,7 @@ func (s *State) MakePlan(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
 		spec.DiskLayout.KeepRoot = true // it would grow the last partition, root or not
 	}
 	if s.level < 1 || waits {
-		return planBefore(m, spec, img)
+		return planLevel0(m, spec, img)
 	}
 	return MakePlan(m, spec, img)
 }

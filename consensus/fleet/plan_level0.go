@@ -12,11 +12,11 @@ import (
 // Planning at level 0. Older nodes must get the same plan and the same errors from the same log, so
 // neither may change.
 
-// guardedBefore are signatures of storage that may span disks.
-var guardedBefore = []string{"vmfs", "gpfs", "zfs", "ceph", "lvm2", "md", "bcache", "luks"}
+// spanningLevel0 are signatures of storage that may span disks.
+var spanningLevel0 = []string{"vmfs", "gpfs", "zfs", "ceph", "lvm2", "md", "bcache", "luks"}
 
-// planBefore is MakePlan of level 0.
-func planBefore(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
+// planLevel0 is MakePlan of level 0.
+func planLevel0(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
 	if m.Inventory == nil {
 		return wire.Plan{}, refuse(Conflict, "machine %s has not reported its disks yet", m.Name)
 	}
@@ -24,7 +24,7 @@ func planBefore(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
 	if img.Arch != "" && cpu != "" && img.Arch != cpu {
 		return wire.Plan{}, refuse(Conflict, "image %s is for %s machines and %s is an %s machine: it would not start", img.Name, img.Arch, m.Name, cpu)
 	}
-	disk, warnings, err := chooseDiskBefore(m.Inventory.Disks, spec.DiskLayout.Disk, img)
+	disk, warnings, err := chooseDiskLevel0(m.Inventory.Disks, spec.DiskLayout.Disk, img)
 	if err != nil {
 		return wire.Plan{}, err
 	}
@@ -61,11 +61,11 @@ func planBefore(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
 	return p, nil
 }
 
-// chooseDiskBefore finds the one disk to erase. A name must match exactly one disk;
+// chooseDiskLevel0 finds the one disk to erase. A name must match exactly one disk;
 // without a name the smallest that fits is taken, never one that is removable,
 // unreadable, on a storage network or part of storage that spans disks. A read-only disk, and one that
 // cannot be told from another, is not written at all.
-func chooseDiskBefore(disks []wire.Disk, want string, img *Image) (wire.Disk, []string, error) {
+func chooseDiskLevel0(disks []wire.Disk, want string, img *Image) (wire.Disk, []string, error) {
 	var fit []wire.Disk
 	var why []string
 	named, count := 0, map[wire.DiskID]int{}
@@ -79,7 +79,7 @@ func chooseDiskBefore(disks []wire.Disk, want string, img *Image) (wire.Disk, []
 		return wire.Disk{}, nil, invalid("disk_layout.disk", "%d disks of this machine answer to %q; give the other of serial and WWN", named, want)
 	}
 	for _, d := range disks {
-		reason := unfitBefore(d, want, img)
+		reason := unfitLevel0(d, want, img)
 		if reason == "" && count[d.ID()] > 1 {
 			reason = "another disk has the same serial, WWN and size, so they could be mistaken for each other"
 		}
@@ -105,7 +105,7 @@ func chooseDiskBefore(disks []wire.Disk, want string, img *Image) (wire.Disk, []
 		return wire.Disk{}, nil, refuse(Conflict, "%s", what)
 	}
 	if want != "" {
-		return fit[0], cautions(fit[0], guardedByBefore(fit[0])), nil
+		return fit[0], cautions(fit[0], spansLevel0(fit[0])), nil
 	}
 	slices.SortStableFunc(fit, func(a, b wire.Disk) int {
 		return cmp.Or(cmp.Compare(a.SizeBytes, b.SizeBytes), strings.Compare(a.WWN+"/"+a.Serial, b.WWN+"/"+b.Serial))
@@ -117,7 +117,7 @@ func chooseDiskBefore(disks []wire.Disk, want string, img *Image) (wire.Disk, []
 	return fit[0], warnings, nil
 }
 
-func unfitBefore(d wire.Disk, want string, img *Image) string {
+func unfitLevel0(d wire.Disk, want string, img *Image) string {
 	switch {
 	case want != "" && !matches(d, want):
 		return "not the disk that was named"
@@ -139,7 +139,7 @@ func unfitBefore(d wire.Disk, want string, img *Image) string {
 	if networked(d) {
 		return "on a storage network, where other machines may use it; name it to use it"
 	}
-	if g := guardedByBefore(d); g != "" {
+	if g := spansLevel0(d); g != "" {
 		return "holds " + g + "; name it to use it"
 	}
 	if d.Contents.Unreadable != "" {
@@ -148,14 +148,14 @@ func unfitBefore(d wire.Disk, want string, img *Image) string {
 	return ""
 }
 
-func guardedByBefore(d wire.Disk) string {
+func spansLevel0(d wire.Disk) string {
 	for _, s := range d.Contents.Signatures {
-		if slices.Contains(guardedBefore, s) {
+		if slices.Contains(spanningLevel0, s) {
 			return s
 		}
 	}
 	for _, p := range d.Contents.Partitions {
-		if slices.Contains(guardedBefore, p.Filesystem) {
+		if slices.Contains(spanningLevel0, p.Filesystem) {
 			return p.Filesystem
 		}
 	}

@@ -103,8 +103,8 @@ func (s *State) needsSecond(at time.Time) bool {
 		return false
 	}
 	lately := 0
-	for _, word := range s.words {
-		if word.After(at.Add(-p.ApprovalWindow)) {
+	for _, approved := range s.approvals {
+		if approved.After(at.Add(-p.ApprovalWindow)) {
 			lately++
 		}
 	}
@@ -113,38 +113,38 @@ func (s *State) needsSecond(at time.Time) bool {
 
 // countApproval remembers an approval, for as long as a window can be.
 func (s *State) countApproval(at time.Time) {
-	kept := make([]time.Time, 0, len(s.words)+1)
-	for _, word := range s.words {
-		if word.After(at.Add(-maxWindow)) {
-			kept = append(kept, word)
+	kept := make([]time.Time, 0, len(s.approvals)+1)
+	for _, approved := range s.approvals {
+		if approved.After(at.Add(-maxWindow)) {
+			kept = append(kept, approved)
 		}
 	}
 	kept = append(kept, at)
-	s.words = kept[max(0, len(kept)-maxCap):]
+	s.approvals = kept[max(0, len(kept)-maxCap):]
 }
 
-// guardRecord holds the policy, recent approvals and the level in a snapshot. It is left out while
+// policyRecord holds the policy, recent approvals and the level in a snapshot. It is left out while
 // all are unset.
-type guardRecord struct {
-	Policy *Policy     `json:"policy,omitempty"`
-	Words  []time.Time `json:"words,omitempty"` // the oldest first
-	Level  int         `json:"level,omitempty"` // of the cluster
+type policyRecord struct {
+	Policy    *Policy     `json:"policy,omitempty"`
+	Approvals []time.Time `json:"words,omitempty"` // the oldest first
+	Level     int         `json:"level,omitempty"` // of the cluster
 }
 
-func (s *State) guardRecords() []*guardRecord {
-	if s.policy == nil && len(s.words) == 0 && s.level == 0 {
+func (s *State) policyRecords() []*policyRecord {
+	if s.policy == nil && len(s.approvals) == 0 && s.level == 0 {
 		return nil
 	}
-	return []*guardRecord{{Policy: s.policy, Words: slices.Clone(s.words), Level: s.level}}
+	return []*policyRecord{{Policy: s.policy, Approvals: slices.Clone(s.approvals), Level: s.level}}
 }
 
-func (s *State) restoreGuard(r *guardRecord) error {
-	if s.policy != nil || len(s.words) > 0 || s.level > 0 || len(r.Words) > maxCap {
+func (s *State) restorePolicy(r *policyRecord) error {
+	if s.policy != nil || len(s.approvals) > 0 || s.level > 0 || len(r.Approvals) > maxCap {
 		return fmt.Errorf("the policy appears twice, or has more than %d approvals", maxCap)
 	}
 	if r.Level > Level {
 		return fmt.Errorf("%w (level %d)", ErrNewerSnapshot, r.Level)
 	}
-	s.policy, s.words, s.level = r.Policy, r.Words, r.Level
+	s.policy, s.approvals, s.level = r.Policy, r.Approvals, r.Level
 	return nil
 }

@@ -229,7 +229,7 @@ func (p Profile) checkKind(level int) error {
 			return err
 		}
 		if level < 1 {
-			return p.checkArgsBefore()
+			return p.checkArgsLevel0()
 		}
 		return p.checkArgs()
 	case ProfileScript:
@@ -269,7 +269,7 @@ func (p Profile) checkTemplate(level int, field, text string, most int) error {
 		return invalid(field, "profile %s: %s has %d bytes; %d at most", p.Name, field, len(text), most)
 	}
 	if level < 1 {
-		return p.checkTemplateBefore(field, text)
+		return p.checkTemplateLevel0(field, text)
 	}
 	_, err := expand(text, func(name string) (string, error) {
 		kind, file, _ := strings.Cut(name, ":")

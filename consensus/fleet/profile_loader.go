@@ -88,8 +88,8 @@ func (p *Profile) startsSigned(m *Machine, ipxe bool) error {
 	return nil
 }
 
-// beforeSigners is the profile as nodes at level 0 know it: its digest has to be the same.
-func (p Profile) beforeSigners() Profile {
+// withoutSigners is the profile as nodes at level 0 know it: its digest has to be the same.
+func (p Profile) withoutSigners() Profile {
 	for _, f := range []**ProfileFile{&p.Kernel, &p.BIOS, &p.UEFI} {
 		if *f != nil {
 			plain := **f

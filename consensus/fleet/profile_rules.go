@@ -19,7 +19,7 @@ func (b PutProfile) apply(s *State, c Command) (any, error) {
 		if p.Kind == ProfileLoader { // older nodes refuse it, too
 			return nil, refuse(Conflict, "not all nodes support custom loaders yet: upgrade them first")
 		}
-		p = p.beforeSigners()
+		p = p.withoutSigners()
 	}
 	if err := p.check(s.level); err != nil {
 		return nil, err

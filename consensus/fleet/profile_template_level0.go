@@ -8,9 +8,9 @@ import (
 // How templates and kernel lines of profiles were checked at level 0: see Level. What
 // passes here means the same by the newer rules.
 
-// checkTemplateBefore is checkTemplate of level 0.
-func (p Profile) checkTemplateBefore(field, text string) error {
-	_, err := expandBefore(text, func(name string) (string, bool) {
+// checkTemplateLevel0 is checkTemplate of level 0.
+func (p Profile) checkTemplateLevel0(field, text string) error {
+	_, err := expandLevel0(text, func(name string) (string, bool) {
 		if file, is := strings.CutPrefix(name, "file:"); is {
 			return "x", p.file(file) != nil
 		}
@@ -25,8 +25,8 @@ func (p Profile) checkTemplateBefore(field, text string) error {
 	return nil
 }
 
-// expandBefore treats every pair of braces as a variable.
-func expandBefore(text string, value func(name string) (string, bool)) (string, error) {
+// expandLevel0 treats every pair of braces as a variable.
+func expandLevel0(text string, value func(name string) (string, bool)) (string, error) {
 	var out strings.Builder
 	for at := 0; ; {
 		open := strings.Index(text[at:], "{{")
@@ -38,25 +38,25 @@ func expandBefore(text string, value func(name string) (string, bool)) (string, 
 		at += open
 		end := strings.Index(text[at:], "}}")
 		if end < 0 {
-			return "", errTemplateBefore(at, "{{ without }}")
+			return "", errTemplateLevel0(at, "{{ without }}")
 		}
 		name := strings.TrimSpace(text[at+2 : at+end])
 		v, ok := value(name)
 		if !ok {
-			return "", errTemplateBefore(at, "unknown variable {{%.40s}}; use name, mac, serial, uuid, address, node, answers, up, and, if it erases, disk and disk_bytes; file:NAME for one of its files", name)
+			return "", errTemplateLevel0(at, "unknown variable {{%.40s}}; use name, mac, serial, uuid, address, node, answers, up, and, if it erases, disk and disk_bytes; file:NAME for one of its files", name)
 		}
 		out.WriteString(v)
 		at += end + 2
 	}
 }
 
-func errTemplateBefore(at int, format string, args ...any) error {
+func errTemplateLevel0(at int, format string, args ...any) error {
 	return fmt.Errorf("at byte %d: "+format, append([]any{at + 1}, args...)...)
 }
 
-// checkArgsBefore is the check of a kernel's command line at level 0.
-func (p Profile) checkArgsBefore() error {
-	args, err := expandBefore(p.Args, func(string) (string, bool) { return "x", true })
+// checkArgsLevel0 is the check of a kernel's command line at level 0.
+func (p Profile) checkArgsLevel0() error {
+	args, err := expandLevel0(p.Args, func(string) (string, bool) { return "x", true })
 	if err != nil {
 		return err
 	}

@@ -48,7 +48,7 @@ type Snapshot struct {
 	tasks    []*Task
 	past     []*pack
 	audit    []*AuditRecord
-	guard    []*guardRecord
+	policy   []*policyRecord
 	done     []*doneRecord
 
 	evidence  []*Evidence
@@ -80,17 +80,17 @@ type (
 
 // doneRecord is a part of the window of what was done.
 type doneRecord struct {
-	Floor uint64         `json:"floor"`
-	Deeds []*doneCommand `json:"deeds"` // the oldest first
+	Floor    uint64         `json:"floor"`
+	Commands []*doneCommand `json:"deeds"` // the oldest first
 }
 
-// deedsPerRecord keeps the lines of a snapshot short enough to look at.
-const deedsPerRecord = 256
+// commandsPerRecord keeps the lines of a snapshot short enough to look at.
+const commandsPerRecord = 256
 
 // Snapshot takes a snapshot; it copies only pointers.
 func (s *State) Snapshot() *Snapshot {
 	sn := &Snapshot{index: s.index, tokens: s.Tokens(), nodes: s.Nodes(), images: s.Images(), profiles: s.MadeProfiles(), pools: s.Pools(),
-		machines: s.Machines(), claims: sorted(s.claims), tasks: s.CurrentTasks(), audit: slices.Clone(s.audit), guard: s.guardRecords(), evidence: slices.Clone(s.evidence)}
+		machines: s.Machines(), claims: sorted(s.claims), tasks: s.CurrentTasks(), audit: slices.Clone(s.audit), policy: s.policyRecords(), evidence: slices.Clone(s.evidence)}
 	if s.cluster != nil {
 		sn.cluster = []*Cluster{s.cluster}
 	}
@@ -116,8 +116,8 @@ func (s *State) Snapshot() *Snapshot {
 	for _, v := range sorted(s.codes) {
 		sn.codes = append(sn.codes, &keptCode{*v, v.SecretHash})
 	}
-	for part := range slices.Chunk(slices.Clone(s.done.order), deedsPerRecord) {
-		sn.done = append(sn.done, &doneRecord{Floor: s.done.floor, Deeds: part})
+	for part := range slices.Chunk(slices.Clone(s.done.order), commandsPerRecord) {
+		sn.done = append(sn.done, &doneRecord{Floor: s.done.floor, Commands: part})
 	}
 	return sn
 }
@@ -125,7 +125,7 @@ func (s *State) Snapshot() *Snapshot {
 // version returns the oldest version that holds everything, since older nodes silently drop unknown
 // fields.
 func (sn *Snapshot) version() int {
-	if len(sn.guard) > 0 && sn.guard[0].Level > 0 {
+	if len(sn.policy) > 0 && sn.policy[0].Level > 0 {
 		return snapshotVersion
 	}
 	for _, m := range sn.machines {
@@ -142,7 +142,7 @@ func (sn *Snapshot) Write(w io.Writer) error {
 	bw := bufio.NewWriterSize(w, 256<<10)
 	enc := json.NewEncoder(bw)
 	n := len(sn.cluster) + len(sn.leader) + len(sn.tokens) + len(sn.nodes) + len(sn.images) + len(sn.profiles) + len(sn.pools) +
-		len(sn.machines) + len(sn.claims) + len(sn.tasks) + len(sn.past) + len(sn.audit) + len(sn.guard) + len(sn.done) +
+		len(sn.machines) + len(sn.claims) + len(sn.tasks) + len(sn.past) + len(sn.audit) + len(sn.policy) + len(sn.done) +
 		len(sn.evidence) + len(sn.users) + len(sn.sessions) + len(sn.apiTokens) + len(sn.codes)
 	if err := enc.Encode(snapshotHeader{Format: "lpmos-fleet", Version: sn.version(), Index: sn.index, Records: n}); err != nil {
 		return err
@@ -165,7 +165,7 @@ func (sn *Snapshot) Write(w io.Writer) error {
 		writeRecords(enc, "past", sn.past),
 		writeRecords(enc, "evidence", sn.evidence),
 		writeRecords(enc, "audit", sn.audit),
-		writeRecords(enc, "guard", sn.guard),
+		writeRecords(enc, "guard", sn.policy),
 		writeRecords(enc, "done", sn.done),
 	)
 	if err != nil {

@@ -158,7 +158,7 @@ func decodeRecord(line []byte) (any, error) {
 	}
 	v, err := decode(rest)
 	if r, ok := v.(*AuditRecord); ok && err == nil {
-		err = r.whole()
+		err = r.intact()
 	}
 	return v, err
 }
@@ -180,7 +180,7 @@ var recordKinds = map[string]func([]byte) (any, error){
 	"task":      decodeValue[Task],
 	"past":      decodePast,
 	"evidence":  decodeValue[Evidence],
-	"guard":     decodeValue[guardRecord],
+	"guard":     decodeValue[policyRecord],
 	"done":      decodeValue[doneRecord],
 	"audit":     decodeValue[AuditRecord],
 }
@@ -273,8 +273,8 @@ func (s *State) put(record any) error {
 			return err
 		}
 		s.audit = append(s.audit, v)
-	case *guardRecord:
-		return s.restoreGuard(v)
+	case *policyRecord:
+		return s.restorePolicy(v)
 	case *doneRecord:
 		return s.done.restore(v)
 	case *Evidence:

@@ -10,24 +10,24 @@ import (
 // State is everything the nodes agree on. It has no lock: the consensus package
 // owns it and lets readers in.
 type State struct {
-	index    uint64 // of the last entry applied
-	machines map[string]*Machine
-	tasks    map[string]*Task // the current ones; all others are past
-	past     pastTasks
-	shared   shared
-	images   map[string]*Image
-	nodes    map[string]*Node
-	cluster  *Cluster
-	tokens   map[string]*Token
-	pools    map[string]*Pool // by network
-	claims   map[string]*UsedClaim
-	leader   Leader
-	audit    []*AuditRecord      // the oldest first
-	policy   *Policy             // nil: defaultPolicy
-	profiles map[string]*Profile // that people have made
-	words    []time.Time         // when plans were approved lately, oldest first
-	done     doneCommands
-	level    int // see Level
+	index     uint64 // of the last entry applied
+	machines  map[string]*Machine
+	tasks     map[string]*Task // the current ones; all others are past
+	past      pastTasks
+	shared    shared
+	images    map[string]*Image
+	nodes     map[string]*Node
+	cluster   *Cluster
+	tokens    map[string]*Token
+	pools     map[string]*Pool // by network
+	claims    map[string]*UsedClaim
+	leader    Leader
+	audit     []*AuditRecord      // the oldest first
+	policy    *Policy             // nil: defaultPolicy
+	profiles  map[string]*Profile // that people have made
+	approvals []time.Time         // when plans were approved lately, oldest first
+	done      doneCommands
+	level     int // see Level
 
 	evidence  []*Evidence // of tasks that are forgotten, oldest first
 	users     map[string]*User
@@ -105,7 +105,7 @@ func (s *State) once(index uint64, c Command) (any, error) {
 		result = nil
 	}
 	if c.ID != "" {
-		s.done.keep(deedOf(index, c, result, err))
+		s.done.keep(outcomeOf(index, c, result, err))
 	}
 	return result, err
 }

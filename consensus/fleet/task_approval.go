@@ -63,51 +63,51 @@ func (s *State) approveAs(what string, t *Task, d Decision, c Command) error {
 			return err
 		}
 	}
-	word := Approval{Approved: true, By: d.By, Notes: d.Notes, PlanHash: d.PlanHash, At: c.At, From: c.From, ByID: c.ActorID}
-	word.ExpiresAt = c.At.Add(s.Policy().ApprovalLife)
+	approval := Approval{Approved: true, By: d.By, Notes: d.Notes, PlanHash: d.PlanHash, At: c.At, From: c.From, ByID: c.ActorID}
+	approval.ExpiresAt = c.At.Add(s.Policy().ApprovalLife)
 	if m := s.machines[t.MachineID]; m != nil && m.Protected {
 		return refuse(Conflict, "machine %s is protected, so nothing can be approved for it; an admin can unprotect it: lpmos machine unprotect %s", m.Name, m.Name)
 	}
 	if s.needsSecond(c.At) {
 		first := t.FirstWord
 		if first == nil || first.PlanHash != d.PlanHash || first.Lapsed(c.At) {
-			t.FirstWord = &word
+			t.FirstWord = &approval
 			t.log(c.At, cut("approved by "+who(d.By)+"; a second person has to approve it too: "+s.whySecond()))
 			return nil
 		}
-		if err := s.checkSecond(what, t, &word, c); err != nil {
+		if err := s.checkSecond(what, t, &approval, c); err != nil {
 			return err
 		}
-		word.First = first.By
+		approval.First = first.By
 	}
 	s.countApproval(c.At)
 	t.FirstWord, t.Review = nil, ""
-	t.Approval = &word
+	t.Approval = &approval
 	t.Status = wire.StatusApproved
-	t.log(c.At, fmt.Sprintf("approved by %s: erase %s (%s) and write %s", word.people(), t.Plan.Erase, Bytes(t.Plan.Erase.SizeBytes), t.Plan.Image.Name))
+	t.log(c.At, fmt.Sprintf("approved by %s: erase %s (%s) and write %s", approval.people(), t.Plan.Erase, Bytes(t.Plan.Erase.SizeBytes), t.Plan.Image.Name))
 	return nil
 }
 
 // checkSecond requires the second approval to come from a different person who is an admin. It
 // compares ids, because a token has its own name but belongs to its owner.
-func (s *State) checkSecond(what string, t *Task, word *Approval, c Command) error {
+func (s *State) checkSecond(what string, t *Task, approval *Approval, c Command) error {
 	first := t.FirstWord
-	one := first.By == word.By
-	if first.ByID != "" && word.ByID != "" {
-		one = first.ByID == word.ByID
+	one := first.By == approval.By
+	if first.ByID != "" && approval.ByID != "" {
+		one = first.ByID == approval.ByID
 	}
 	admin := c.ActorRole.AtLeast(Admin)
 	if c.ActorRole == "" { // a command without an origin has only the name
-		u := s.UserByName(word.By)
+		u := s.UserByName(approval.By)
 		admin = u == nil || u.Role.AtLeast(Admin)
 	}
 	switch {
 	case one:
 		return refuse(Conflict, "%s has already approved %s; a second person has to approve it too: %s", who(first.By), what, s.whySecond())
 	case c.ByToken:
-		return refuse(Conflict, "a person has to approve %s too, and %s is a program: %s", what, word.By, s.whySecond())
+		return refuse(Conflict, "a person has to approve %s too, and %s is a program: %s", what, approval.By, s.whySecond())
 	case !admin:
-		return refuse(Conflict, "an admin has to approve %s too, and %s is not one: %s", what, word.By, s.whySecond())
+		return refuse(Conflict, "an admin has to approve %s too, and %s is not one: %s", what, approval.By, s.whySecond())
 	}
 	return nil
 }

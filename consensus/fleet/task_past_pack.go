@@ -21,7 +21,7 @@ type pack struct {
 
 // lines returns the tasks as JSON. For a damaged pack, it returns placeholders that say so.
 func (k *pack) lines() [][]byte {
-	r := flate.NewReaderDict(bytes.NewReader(k.Packed), []byte(packedWords))
+	r := flate.NewReaderDict(bytes.NewReader(k.Packed), []byte(packDictionary))
 	b, err := io.ReadAll(io.LimitReader(r, maxLine))
 	lines := bytes.Split(bytes.TrimSuffix(b, []byte("\n")), []byte("\n"))
 	if err == nil && len(lines) != len(k.Tasks) {
@@ -145,7 +145,7 @@ func (p *packs) deflate(lines [][]byte) []byte {
 	var out bytes.Buffer
 	var err error
 	if p.packer == nil {
-		p.packer, err = flate.NewWriterDict(&out, flate.DefaultCompression, []byte(packedWords))
+		p.packer, err = flate.NewWriterDict(&out, flate.DefaultCompression, []byte(packDictionary))
 	} else {
 		p.packer.Reset(&out)
 	}
