@@ -1,0 +1,13 @@
+// Package released tests that this build works with what release 49fb182 left behind. It has no
+// code of its own.
+//
+// testdata/49fb182.tar.zst was written by that release (see testdata/generate.go.txt) and must
+// not be regenerated with newer code. Its keys belong to no real cluster. It holds:
+//
+//	data/           a data directory with a snapshot and later log entries
+//	state.backup    an encrypted backup of the same state
+//	state.jsonl     that state, as the release saw it
+//	tasks.json      its tasks, including the packed ones
+//	restored.jsonl  the state after the release restored the backup
+//	agent.json      what the release's agent sent next, and the answers it accepted
+package released

@@ -1,0 +1,181 @@
+package released
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/lpmos/lpmos/appliance"
+	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/sealed"
+	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+// newer lists the fields that the release did not have.
+var newer = []string{
+	"fleet.State.level", "fleet.Node.Level", "fleet.Policy.ApprovalLife", "fleet.Image.Facts",
+	"fleet.Cluster.FirmwareCert", "fleet.Cluster.FirmwareSealed", "fleet.ProfileFile.SignedBy",
+	"wire.Inventory.Version", "wire.Inventory.BootKeys", "wire.Disk.Path", "wire.DiskID.Path", "wire.Contents.Local",
+	"wire.Plan.Notes", "wire.Layout.Grow", "wire.Layout.NoSeed",
+}
+
+// exempt lists the other fields that need no value.
+var exempt = []string{
+	"fleet.State.events", "fleet.packs.packer", // never stored
+	"fleet.doneCommands.floor", // set after 16,384 commands; package fleet tests that it is restored
+}
+
+// visit records for each field reachable from v whether it has a value anywhere.
+func visit(v reflect.Value, set map[string]bool, seen map[uintptr]bool) {
+	switch v.Kind() {
+	case reflect.Pointer:
+		if !v.IsNil() && !seen[v.Pointer()] {
+			seen[v.Pointer()] = true
+			visit(v.Elem(), set, seen)
+		}
+	case reflect.Slice, reflect.Map:
+		for _, element := range v.Seq2() {
+			visit(element, set, seen)
+		}
+	case reflect.Struct:
+		if !strings.Contains(v.Type().PkgPath(), "lpmos") {
+			return
+		}
+		for field, value := range v.Fields() {
+			name := v.Type().String() + "." + field.Name
+			empty := value.IsZero() || (value.Kind() == reflect.Slice || value.Kind() == reflect.Map) && value.Len() == 0
+			set[name] = set[name] || !empty
+			visit(value, set, seen)
+		}
+	}
+}
+
+func TestTheTestDataSetsEveryField(t *testing.T) {
+	t.Parallel()
+	_, s := readBackup(t, unpack(t))
+	set := map[string]bool{}
+	visit(reflect.ValueOf(s), set, map[uintptr]bool{})
+	listed := slices.Concat(newer, exempt)
+	for name, has := range set {
+		if !has && !slices.Contains(listed, name) {
+			t.Errorf("%s has no value: if the release had it, it is no longer read; if it is new, add it to the list newer", name)
+		}
+	}
+	for _, name := range listed {
+		if has, exists := set[name]; has || !exists {
+			t.Errorf("%s has a value or no longer exists: remove it from its list", name)
+		}
+	}
+}
+
+// recomputed matches what may differ once rules have run: text that is neither hashed nor read by a
+// rule, compressed bytes (their tasks are compared unpacked), and the term.
+var recomputed = regexp.MustCompile(`\.(logs\.text|plan\.warnings|past\.packed|leader\.term)$`)
+
+// records groups the values of a snapshot by kind. It leaves out the history after the index,
+// because a node that starts adds to it.
+func records(t *testing.T, snapshot []byte, index uint64) map[string]any {
+	kinds := map[string]any{}
+	add := func(kind string, v any) {
+		list, _ := kinds[kind].([]any)
+		kinds[kind] = append(list, v)
+	}
+	for _, line := range slices.Collect(bytes.Lines(snapshot))[1:] {
+		var r struct {
+			Kind  string
+			Value map[string]any
+		}
+		check(t, json.Unmarshal(line, &r))
+		switch {
+		case r.Kind == "done":
+			for _, command := range r.Value["deeds"].([]any) {
+				if command.(map[string]any)["i"].(float64) <= float64(index) {
+					add(r.Kind, command)
+				}
+			}
+		case r.Kind != "audit" || r.Value["index"].(float64) <= float64(index):
+			add(r.Kind, r.Value)
+		}
+	}
+	return kinds
+}
+
+// sameState compares a state with one that the release wrote to a file.
+func sameState(t *testing.T, dir, file string, s *fleet.State, free *regexp.Regexp) {
+	t.Helper()
+	var header struct{ Index uint64 }
+	check(t, json.NewDecoder(bytes.NewReader(read(t, dir+"/state.jsonl"))).Decode(&header))
+	var now bytes.Buffer
+	check(t, s.Snapshot().Write(&now))
+	kept(t, "state", records(t, read(t, dir+"/"+file), header.Index), records(t, now.Bytes(), header.Index), free)
+	check(t, fleet.VerifyAudit(s.AuditTrail()))
+}
+
+func sameTasks(t *testing.T, dir string, s *fleet.State, free *regexp.Regexp) {
+	t.Helper()
+	now, err := json.Marshal(s.Tasks())
+	check(t, err)
+	kept(t, "tasks", decode(t, read(t, dir+"/tasks.json")), decode(t, now), free)
+}
+
+func readBackup(t *testing.T, dir string) (consensus.BackupInfo, *fleet.State) {
+	file := bytes.NewReader(read(t, dir+"/state.backup"))
+	plain, err := sealed.Open(file, file.Size(), sealed.Passphrase("correct horse battery staple"))
+	check(t, err)
+	info, s, err := consensus.ReadBackup(plain)
+	check(t, err)
+	return info, s
+}
+
+func TestTheDataDirectoryKeepsEveryValue(t *testing.T) {
+	t.Parallel()
+	dir := unpack(t)
+	s := stateOf(open(t, dir+"/data/raft"))
+	sameState(t, dir, "state.jsonl", s, recomputed)
+	sameTasks(t, dir, s, recomputed)
+}
+
+func TestTheBackupKeepsEveryValue(t *testing.T) {
+	t.Parallel()
+	dir := unpack(t)
+	info, s := readBackup(t, dir)
+	sameState(t, dir, "state.jsonl", s, nil)
+	sameTasks(t, dir, s, nil)
+
+	_, err := consensus.Restore(consensus.Restoring{Dir: dir + "/new", NodeID: s.Leader().NodeID, Info: info, State: s, By: "ann", Logger: quiet, Rand: rand.Reader})
+	check(t, err)
+	sameState(t, dir, "restored.jsonl", stateOf(open(t, dir+"/new")), recomputed)
+}
+
+func TestANodeStarts(t *testing.T) {
+	t.Parallel()
+	dir := unpack(t) + "/data"
+	cfg, _, err := config.Load("", func(string) string { return "" }, map[string]string{"data_dir": dir, "listen": "127.0.0.1:0", "cluster_listen": "127.0.0.1:0"})
+	check(t, err)
+	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+	defer stop()
+	ended := make(chan error, 1)
+	go func() { ended <- appliance.Run(ctx, cfg, "test", quiet, nil, appliance.Teller{}) }()
+	for {
+		machines, err := client.AtTheNode(dir).Machines(ctx)
+		if len(machines) == 9 {
+			break
+		}
+		select {
+		case why := <-ended:
+			t.Fatalf("the node ended (%v) after listing %d of 9 machines (%v)", why, len(machines), err)
+		case <-time.After(50 * time.Millisecond):
+		}
+	}
+	stop()
+	check(t, <-ended)
+}
