@@ -47,30 +47,6 @@ func EncodeEntry(cmds []Command) ([]byte, error) {
 	return out, nil
 }
 
-// JoinEntries makes one entry of the commands of several.
-func JoinEntries(entries ...[]byte) ([]byte, error) {
-	switch len(entries) {
-	case 0:
-		return nil, errors.New("join log entries: there are none")
-	case 1:
-		return entries[0], nil
-	}
-	size := 1
-	for _, e := range entries {
-		size += len(e) + 8
-	}
-	out := append(make([]byte, 0, size), several)
-	for _, e := range entries {
-		if len(e) > 0 && e[0] == several {
-			out = append(out, e[1:]...)
-			continue
-		}
-		out = strconv.AppendInt(out, int64(len(e)), 10)
-		out = append(append(out, ':'), e...)
-	}
-	return out, nil
-}
-
 // DecodeEntry reads what EncodeEntry wrote. See DecodeCommand for errors.
 func DecodeEntry(b []byte) ([]Command, error) {
 	if len(b) == 0 || b[0] != several {
