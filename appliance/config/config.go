@@ -79,7 +79,7 @@ func (c Config) check(asBefore bool) error {
 			return fault(key, "an interface needs a name, for instance eno2")
 		}
 		if seen[i.Name] {
-			return fault(key, "interface %s is named twice", i.Name)
+			return fault(key, "interface %s is listed twice", i.Name)
 		}
 		seen[i.Name] = true
 		if err := i.check(); err != nil {
@@ -90,7 +90,7 @@ func (c Config) check(asBefore bool) error {
 	for n, r := range c.Reservations {
 		key := fmt.Sprintf("reservations[%d]", n)
 		if r.Machine == "" {
-			return fault(key, "say for which machine: by a MAC, its UUID or its serial number")
+			return fault(key, "name the machine by its MAC, UUID or serial number")
 		}
 		// What is no MAC may be a serial number, but not if it was meant for a MAC.
 		if _, err := wire.ParseMAC(r.Machine); err != nil && !asBefore && wire.MeansMAC(r.Machine) {
@@ -107,7 +107,7 @@ func (c Config) check(asBefore bool) error {
 	}
 	for n, s := range c.FetchFrom {
 		if p, err := netip.ParsePrefix(s); err != nil || p != p.Masked() {
-			return fault(fmt.Sprintf("fetch_from[%d]", n), "%q is no network; write it as 127.0.0.1/32 or fd00::/8", s)
+			return fault(fmt.Sprintf("fetch_from[%d]", n), "%q is not a network; write it as 127.0.0.1/32 or fd00::/8", s)
 		}
 	}
 	if err := checkListen(c.Listen); err != nil && !(asBefore && c.Listen == "") {
@@ -123,15 +123,15 @@ func (c Config) check(asBefore bool) error {
 	case (c.TLSCert == "") != (c.TLSKey == ""):
 		return fault("tls_cert", "a certificate and its key go together: give tls_cert and tls_key, or neither")
 	case c.HTTPSBoot == "tls_cert" && c.TLSCert == "":
-		return fault("https_boot", "there is no tls_cert: name one, or write https_boot: cluster")
+		return fault("https_boot", "tls_cert is not set: set it, or write https_boot: cluster")
 	case c.DataDir == "":
 		return fault("data_dir", "a node needs a directory of its own")
 	case c.BootPort < 1 || c.BootPort > 65535:
-		return fault("boot_port", "%d is no port", c.BootPort)
+		return fault("boot_port", "%d is not a port", c.BootPort)
 	case c.ReleaseAfter < 0:
-		return fault("release_after", "a time cannot be negative")
+		return fault("release_after", "a duration cannot be negative")
 	case c.CopyLimit < 0 || c.CopyLimit > 100_000:
-		return fault("copy_limit", "%d is no number of megabytes a second; write 100, or 0 for no limit", c.CopyLimit)
+		return fault("copy_limit", "%d is not a valid number of megabytes per second; write 100, or 0 for no limit", c.CopyLimit)
 	case c.Region == "" || c.Name == "":
 		return fault("region", "a node needs a name and a region")
 	}
@@ -162,7 +162,7 @@ func checkListen(address string) error {
 	}
 	_, port, err := net.SplitHostPort(address)
 	if _, isPort := strconv.ParseUint(address, 10, 16); err != nil && isPort == nil {
-		return fault(fmt.Sprintf("write 127.0.0.1:%s for this host alone, or :%[1]s for every network", address), "%q is a port without an address", address)
+		return fault(fmt.Sprintf("write 127.0.0.1:%s for this host only, or :%[1]s for every network", address), "%q is a port without an address", address)
 	}
 	if err != nil {
 		return fault("write it as 127.0.0.1:8080", "%q is not an address with a port", address)
@@ -182,7 +182,7 @@ func (c Config) checkCluster() error {
 	if c.ClusterAddress == "" {
 		if ip, err := netip.ParseAddr(host); host == "" || err == nil && ip.IsUnspecified() {
 			return &Error{Where: "cluster_listen", Text: fmt.Sprintf("%s is every address of this host", c.ClusterListen),
-				Hint: "say with cluster_address by which one other nodes reach this node"}
+				Hint: "set cluster_address to the one that other nodes should use"}
 		}
 		return nil
 	}
@@ -191,7 +191,7 @@ func (c Config) checkCluster() error {
 		return &Error{Where: "cluster_address", Text: err.Error()}
 	}
 	if ip, err := netip.ParseAddr(host); host == "" || port == 0 || err == nil && ip.IsUnspecified() {
-		return &Error{Where: "cluster_address", Text: fmt.Sprintf("nobody can reach a node at %s; write the address of one host and its port, as 10.0.0.1:4747", c.ClusterAddress)}
+		return &Error{Where: "cluster_address", Text: fmt.Sprintf("other nodes cannot connect to %s; write one host's address and port, such as 10.0.0.1:4747", c.ClusterAddress)}
 	}
 	return nil
 }
@@ -199,11 +199,11 @@ func (c Config) checkCluster() error {
 func splitAddress(address string) (host string, port uint16, err error) {
 	host, text, err := net.SplitHostPort(address)
 	if err != nil {
-		return "", 0, fmt.Errorf("%q is no address with a port; write it as 10.0.0.1:4747", address)
+		return "", 0, fmt.Errorf("%q is not an address with a port; write it as 10.0.0.1:4747", address)
 	}
 	n, err := strconv.ParseUint(text, 10, 16)
 	if err != nil {
-		return "", 0, fmt.Errorf("%q is no port", text)
+		return "", 0, fmt.Errorf("%q is not a port", text)
 	}
 	return host, uint16(n), nil
 }

@@ -104,15 +104,15 @@ func settings() []setting {
 	boot, setBoot := one(func(p place) *string { return &told(p).BootFile })
 	relays, setRelays := list(func(p place) *[]string { return &p.net.Relays })
 	return []setting{
-		row("mode", "interface", "dhcp", "dhcp (give addresses out of range), proxy (stand beside another DHCP server), observe (answer nothing, show everything) or off.", mode, setMode),
-		row("range", "", "10.0.0.100-10.0.0.199", "Addresses for machines that are not known; known ones keep theirs. For mode dhcp.", ranged, setRange),
-		row("router", "", "10.0.0.1", "The way out of the network (option 3). Several are a list, the one to prefer first.", router, setRouter),
+		row("mode", "interface", "dhcp", "dhcp (assign addresses from range), proxy (work alongside another DHCP server), observe (answer nothing, show everything) or off.", mode, setMode),
+		row("range", "", "10.0.0.100-10.0.0.199", "Addresses for unknown machines; known ones keep theirs. For mode dhcp.", ranged, setRange),
+		row("router", "", "10.0.0.1", "Default gateway (option 3). Give several as a list, the preferred one first.", router, setRouter),
 		row("dns", "", "[10.0.0.1]", "Name servers (option 6).", dns, setDNS),
 		row("domain", "", "rack.example", "The machines' domain (option 15).", domain, setDomain),
-		row("search", "", "[rack.example, example]", "Domains to look names up in (option 119).", search, setSearch),
+		row("search", "", "[rack.example, example]", "DNS search domains (option 119).", search, setSearch),
 		row("ntp", "", "[10.0.0.1]", "Time servers (option 42).", ntp, setNTP),
-		row("routes", "", "[10.8.0.0/16 via 10.0.0.254]", "Ways to other networks (options 121 and 249); the router is among them by itself.", routes, setRoutes),
-		row("mtu", "", "1500", "The largest packet of the network (option 26).",
+		row("routes", "", "[10.8.0.0/16 via 10.0.0.254]", "Static routes (options 121 and 249); the default route is added automatically.", routes, setRoutes),
+		row("mtu", "", "1500", "The network's MTU (option 26).",
 			func(p place) []string {
 				if told(p).MTU == 0 {
 					return nil
@@ -121,25 +121,25 @@ func settings() []setting {
 			},
 			func(p place, v string) (err error) {
 				if told(p).MTU, err = strconv.Atoi(v); err != nil {
-					return fmt.Errorf("%q is no number", v)
+					return fmt.Errorf("%q is not a number", v)
 				}
 				return nil
 			}),
-		row("options", "", `{150: "ip:10.0.0.1", 224: "text:rack 7"}`, "Any other option by its number; a value is text:, ip:, hex:, u8:, u16:, u32: or flag: and what follows. As a flag: option.150=ip:10.0.0.1.",
+		row("options", "", `{150: "ip:10.0.0.1", 224: "text:rack 7"}`, "Any other option by its number; a value starts with text:, ip:, hex:, u8:, u16:, u32: or flag:. As a flag: option.150=ip:10.0.0.1.",
 			func(p place) (out []string) {
 				for _, code := range slices.Sorted(maps.Keys(told(p).Options)) {
 					out = append(out, fmt.Sprintf("option.%d=%s", code, told(p).Options[code]))
 				}
 				return out
 			}, nil),
-		row("lease_time", "", "1h", "How long a system is lent its address before it has to ask again, 1m to 90m, in mode dhcp. Longer ones could outlast the time after which the nodes of a cluster give an address to another machine. Firmware and loaders are lent theirs for 10 minutes in any case: they never give it back.", lease, setLease),
-		row("next_server", "", "10.0.0.9", "The TFTP server of another, for machines that LPMOS boots nothing on: telephones and switches that fetch their configuration, boards without a loader here (siaddr, option 66). In mode dhcp. LPMOS goes on booting the others; to have one of them booted by that server, say so in its reservation.", next, setNext),
-		row("boot_file", "", "boot.img", "What they are to load from next_server (option 67).", boot, setBoot),
-		row("beside_other_server", "interface", "false", "In mode dhcp: lend to new machines although another DHCP server does on the network. Otherwise they are left to that one as long as it is there.",
+		row("lease_time", "", "1h", "Lease time for operating systems, 1m to 90m, in mode dhcp. A longer lease could outlast the time after which the cluster reassigns an address. Firmware and loaders always get 10 minutes, because they never release their address.", lease, setLease),
+		row("next_server", "", "10.0.0.9", "Another TFTP server, for devices that LPMOS does not boot: phones and switches that fetch their configuration, or boards with no loader here (siaddr, option 66). In mode dhcp. LPMOS still boots all other machines; to hand one of them to that server, set next_server in its reservation.", next, setNext),
+		row("boot_file", "", "boot.img", "The file they load from next_server (option 67).", boot, setBoot),
+		row("beside_other_server", "interface", "false", "In mode dhcp: lease addresses to new machines even if another DHCP server is active on the network. Otherwise they are left to that server while it is active.",
 			beside, setBeside),
-		row("no_probe", "interface", "false", "In mode dhcp: offer a new machine an address without asking the network first, by ARP or, behind relays, by ping, whether somebody uses it. It saves such a machine up to half a second.",
+		row("no_probe", "interface", "false", "In mode dhcp: offer a new machine an address without first checking that it is free (by ARP, or by ping behind relays). Saves the machine up to half a second.",
 			unasked, setUnasked),
-		row("relays", "network", "[10.9.0.1]", "The relays that pass on what its machines ask (giaddr). Without them: any with an address of the network, unless this node's interface has one itself.", relays, setRelays),
+		row("relays", "network", "[10.9.0.1]", "The relays that forward this network's requests (giaddr). By default any relay with an address in the network, unless this node's interface has one itself.", relays, setRelays),
 	}
 }
 
@@ -220,7 +220,7 @@ func (p place) put(key, val string) error {
 	if number, ok := strings.CutPrefix(key, "option."); ok {
 		code, err := strconv.Atoi(number)
 		if err != nil {
-			return fmt.Errorf("%q is no number of an option; write option.150=ip:10.0.0.1", number)
+			return fmt.Errorf("%q is not an option number; write option.150=ip:10.0.0.1", number)
 		}
 		_, _, _, told := p.basics()
 		if told.Options == nil {
@@ -238,7 +238,7 @@ func (p place) put(key, val string) error {
 	if p.net != nil {
 		what = "a network"
 	}
-	return fmt.Errorf("%s has no %q; write NAME,mode=dhcp,range=FIRST-LAST,router=IP,dns=IP+IP", what, key)
+	return fmt.Errorf("%s has no setting %q; write NAME,mode=dhcp,range=FIRST-LAST,router=IP,dns=IP+IP", what, key)
 }
 
 // check finds what cannot be so.
@@ -250,13 +250,13 @@ func (i Interface) check() error {
 		}
 	case "proxy", "observe", "off":
 		if i.Range != "" {
-			return fmt.Errorf("interface %s: a range is for mode dhcp only; mode %s gives no addresses", i.Name, i.Mode)
+			return fmt.Errorf("interface %s: a range is for mode dhcp only; mode %s assigns no addresses", i.Name, i.Mode)
 		}
 		if i.BesideOtherServer {
-			return fmt.Errorf("interface %s: beside_other_server is for mode dhcp only; mode %s gives no addresses", i.Name, i.Mode)
+			return fmt.Errorf("interface %s: beside_other_server is for mode dhcp only; mode %s assigns no addresses", i.Name, i.Mode)
 		}
 		if i.NoProbe {
-			return fmt.Errorf("interface %s: no_probe is for mode dhcp only; mode %s gives no addresses", i.Name, i.Mode)
+			return fmt.Errorf("interface %s: no_probe is for mode dhcp only; mode %s assigns no addresses", i.Name, i.Mode)
 		}
 		told := []NetworkOptions{i.NetworkOptions}
 		for _, n := range i.Networks {
@@ -264,16 +264,16 @@ func (i Interface) check() error {
 		}
 		for _, t := range told {
 			if t.LeaseTime != "" {
-				return fmt.Errorf("interface %s: lease_time is for mode dhcp only; mode %s gives no addresses", i.Name, i.Mode)
+				return fmt.Errorf("interface %s: lease_time is for mode dhcp only; mode %s assigns no addresses", i.Name, i.Mode)
 			}
 			if t.NextServer != "" {
 				return fmt.Errorf("interface %s: next_server is for mode dhcp only; in mode %s the network's own DHCP server names it", i.Name, i.Mode)
 			}
 		}
 	case "":
-		return fmt.Errorf("interface %s needs a mode: dhcp (give addresses), proxy (beside another DHCP server), observe (answer nothing) or off", i.Name)
+		return fmt.Errorf("interface %s needs a mode: dhcp (assign addresses), proxy (alongside another DHCP server), observe (answer nothing) or off", i.Name)
 	default:
-		return fmt.Errorf("interface %s: there is no mode %q; there are dhcp, proxy, observe and off", i.Name, i.Mode)
+		return fmt.Errorf("interface %s: unknown mode %q; use dhcp, proxy, observe or off", i.Name, i.Mode)
 	}
 	_, err := i.Netboot()
 	return err
@@ -291,7 +291,7 @@ func (i Interface) Netboot() (netboot.Interface, error) {
 		net := &i.Networks[k]
 		var out netboot.Network
 		if out.Prefix, err = netip.ParsePrefix(net.Network); err != nil || !out.Prefix.Addr().Is4() || out.Prefix != out.Prefix.Masked() {
-			return n, fault(fmt.Errorf("%q is no IPv4 network; write it as 10.9.0.0/24", net.Network))
+			return n, fault(fmt.Errorf("%q is not an IPv4 network; write it as 10.9.0.0/24", net.Network))
 		}
 		if out.Range, out.Router, out.DNS, out.Options, err = (place{&i, net}).netboot(); err != nil {
 			return n, fault(fmt.Errorf("network %s: %w", net.Network, err))
@@ -300,7 +300,7 @@ func (i Interface) Netboot() (netboot.Interface, error) {
 			return n, fault(fmt.Errorf("network %s: %w", net.Network, err))
 		}
 		if (net.Range == "") == (i.Mode == "dhcp") {
-			return n, fault(fmt.Errorf("network %s: a network has a range in mode dhcp, and in no other", net.Network))
+			return n, fault(fmt.Errorf("network %s: a range is required in mode dhcp and not allowed in other modes", net.Network))
 		}
 		n.Networks = append(n.Networks, out)
 	}
@@ -330,7 +330,7 @@ func (p place) netboot() (r netboot.Range, router netip.Addr, dns []netip.Addr, 
 func address(s string) (netip.Addr, error) {
 	a, err := netip.ParseAddr(s)
 	if err != nil || !a.Is4() {
-		return netip.Addr{}, fmt.Errorf("%q is no IPv4 address", s)
+		return netip.Addr{}, fmt.Errorf("%q is not an IPv4 address", s)
 	}
 	return a, nil
 }
@@ -361,7 +361,7 @@ func interfaceReference() string {
 			line("     ", k)
 		}
 	}
-	b.WriteString(indentComment("     # ", "More networks of the interface: it has an address in them, or relays pass on what their machines ask. Each has range, router, dns and the like of its own.") +
+	b.WriteString(indentComment("     # ", "More networks on this interface: it either has an address in them, or relays forward their requests. Each has its own range, router, dns and so on.") +
 		"#     networks:\n#       - network: 10.9.0.0/24\n#         range: 10.9.0.100-10.9.0.199\n#         router: 10.9.0.1\n")
 	for _, k := range settings() {
 		if k.where == "network" {

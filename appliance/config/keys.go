@@ -40,21 +40,21 @@ func (k Key) singular() string {
 
 // Keys are all of them, in the order of the reference file.
 var Keys = []Key{
-	text("region", "dc1", "Where this node stands. Tasks and machines carry the region of the node that met them.",
+	text("region", "dc1", "Where this node is located. Tasks and machines get the region of the node that saw them.",
 		func(c *Config) *string { return &c.Region }),
-	text("name", "n1", "What people call this node.", func(c *Config) *string { return &c.Name }),
-	text("data_dir", "/var/lib/lpmos", "Where this node keeps its log, its state and its images. Nobody else may use it.",
+	text("name", "n1", "The name of this node.", func(c *Config) *string { return &c.Name }),
+	text("data_dir", "/var/lib/lpmos", "Where this node keeps its log, its state and its images. Nothing else may use it.",
 		func(c *Config) *string { return &c.DataDir }),
-	text("user", "", "Who a node that root starts is to be, by name or number: it gives up root before it serves anybody, and gets the data directory. By default it is lpmos if there is such a user, else 65527. root stays root.",
+	text("user", "", "The user, by name or number, that a node started by root switches to before it serves anything. This user gets the data directory. By default lpmos if that user exists, otherwise 65527. Set root to stay root.",
 		func(c *Config) *string { return &c.User }),
-	text("listen", "127.0.0.1:8080", "Address of the dashboard and the API. On loopback it speaks plain HTTP too; on any other address HTTPS alone. fd:3 takes over an open socket.",
+	text("listen", "127.0.0.1:8080", "Address of the dashboard and the API. On loopback plain HTTP works too; on any other address only HTTPS. fd:3 takes over an open socket.",
 		func(c *Config) *string { return &c.Listen }),
-	text("tls_cert", "", "Certificate that the dashboard shows to browsers, a PEM file with those that lead to its root; read anew when it changes. Without one it shows one of the cluster's own authority.",
+	text("tls_cert", "", "The dashboard's certificate: a PEM file that includes the intermediates, reloaded when it changes. By default the cluster's own certificate authority issues one.",
 		func(c *Config) *string { return &c.TLSCert }),
-	text("tls_key", "", "Key of tls_cert, a PEM file.",
+	text("tls_key", "", "Private key for tls_cert, a PEM file.",
 		func(c *Config) *string { return &c.TLSKey }),
 	{Name: "hosts",
-		Doc: "Names people reach the dashboard by, without port. Loopback always works, and so does any IP address while no name is given; every other name is refused, against pages that point their own name at this node.",
+		Doc: "Host names of the dashboard, without the port. Loopback always works, and so does any IP address if no name is set. Every other name is refused, to prevent DNS rebinding.",
 		get: func(c *Config) string { return strings.Join(c.Hosts, ",") },
 		set: func(c *Config, v string) error {
 			c.Hosts = nil
@@ -65,21 +65,21 @@ var Keys = []Key{
 			}
 			return nil
 		}},
-	text("cluster_listen", "127.0.0.1:4747", "Address at which other nodes reach this one. Nodes prove to each other what they are; on loopback only nodes on the same host can join.",
+	text("cluster_listen", "127.0.0.1:4747", "Address at which other nodes reach this one. Nodes authenticate each other; on loopback only nodes on the same host can join.",
 		func(c *Config) *string { return &c.ClusterListen }),
-	text("cluster_address", "", "Address by which the other nodes know this one, if it is not cluster_listen: behind a forwarded port, or when it listens on every address.",
+	text("cluster_address", "", "Address that other nodes use for this one, if it differs from cluster_listen: behind a forwarded port, or when listening on every address.",
 		func(c *Config) *string { return &c.ClusterAddress }),
 	{Name: "boot_port", usual: "80",
-		Doc: "HTTP port on the named interfaces, where machines fetch boot files and agents report.",
+		Doc: "HTTP port on the configured interfaces, where machines fetch boot files and agents report.",
 		get: func(c *Config) string { return strconv.Itoa(c.BootPort) },
 		set: func(c *Config, v string) (err error) {
 			if c.BootPort, err = strconv.Atoi(v); err != nil {
-				return fmt.Errorf("%q is no number", v)
+				return fmt.Errorf("%q is not a number", v)
 			}
 			return nil
 		}},
 	{Name: "interfaces",
-		Doc: "The networks to serve; none by default, and nothing is touched that is not named. Each is told what it is to be, below.",
+		Doc: "The networks to serve; none by default. Interfaces that are not listed are not touched. Their settings are described below.",
 		get: func(c *Config) string {
 			var out []string
 			for _, i := range c.Interfaces {
@@ -89,7 +89,7 @@ var Keys = []Key{
 		},
 		set: setInterfaces},
 	{Name: "reservations",
-		Doc: "Addresses kept for machines, known or not: by a MAC, which means that card, by UUID, or by the serial number of a machine that is known. The same on every node that serves the network. What another machine has is not taken from it. Next to machine and address may stand what this machine alone is told: domain, search, ntp, routes, mtu, lease_time and options as for an interface, and next_server with boot_file for one that another server boots, and never LPMOS.",
+		Doc: "Fixed addresses for machines, known or not: by MAC (for that card only), by UUID, or by the serial number of a known machine. Use the same list on every node that serves the network. An address is never taken from another machine that has it. Besides machine and address, an entry can set domain, search, ntp, routes, mtu, lease_time and options for this machine only, as for an interface, and next_server with boot_file to have another server boot it instead of LPMOS.",
 		get: func(c *Config) string {
 			var out []string
 			for _, r := range c.Reservations {
@@ -111,29 +111,29 @@ var Keys = []Key{
 				}
 				at := strings.LastIndex(s, "=")
 				if at < 0 {
-					return fmt.Errorf("%q is no reservation; write MACHINE=ADDRESS", s)
+					return fmt.Errorf("%q is not a reservation; write MACHINE=ADDRESS", s)
 				}
 				c.Reservations = append(c.Reservations, Reservation{Machine: strings.TrimSpace(s[:at]), Address: strings.TrimSpace(s[at+1:])})
 			}
 			return nil
 		}},
-	text("kernel_args", "", "More words for the agent's kernel command line, for instance console=ttyS1,115200, which takes the place of the first serial line: the BMC of some servers (Supermicro's) shows the second.",
+	text("kernel_args", "", "Extra arguments for the agent's kernel. For example, console=ttyS1,115200 replaces the first serial port with the second, which the BMC of some servers (Supermicro) shows.",
 		func(c *Config) *string { return &c.KernelArgs }),
-	choice("uefi_loader", "auto", "What UEFI machines that boot by PXE are given: ipxe, which is quicker; ipxe-drivers, the same with drivers of its own for cards whose firmware iPXE cannot use; shim, Debian's signed shim and GRUB (or what lpmos boot-file add has brought), which start under Secure Boot; or auto, which is ipxe and then shim for a machine that did not start ipxe. For arm64 there is no ipxe: GRUB takes its place.",
+	choice("uefi_loader", "auto", "The loader for UEFI machines that boot by PXE: ipxe, the fastest; ipxe-drivers, iPXE with its own drivers, for cards whose firmware it cannot use; shim, Debian's signed shim and GRUB (or the files from lpmos boot-file add), for Secure Boot; or auto, which tries ipxe and falls back to shim if a machine does not start it. arm64 machines get GRUB instead of ipxe.",
 		[]string{"auto", "ipxe", "ipxe-drivers", "shim"}, func(c *Config) *string { return &c.UEFILoader }),
-	choice("https_boot", "off", "Have UEFI machines that boot over HTTP come over HTTPS, to port 443 of the named interfaces, and get the agent there whole. cluster shows them a certificate of the cluster's own, which lpmos firmware-ca prints for their setup; tls_cert shows that one, which has to have an RSA key for most firmware, and sends them to the first name in it if it is not for the interface's address.",
+	choice("https_boot", "off", "Send UEFI HTTP boot clients to HTTPS, on port 443 of the configured interfaces, and serve the whole agent there. cluster uses the cluster's own certificate, which lpmos firmware-ca prints for enrolment. tls_cert uses that certificate (most firmware needs an RSA key), and its first host name if it does not cover the interface's address.",
 		[]string{"off", "cluster", "tls_cert"}, func(c *Config) *string { return &c.HTTPSBoot }),
 	{Name: "release_after", usual: "10m",
-		Doc: "How long a machine of which nothing is asked, but which has something on its disks, is kept in the agent before it boots its own disk.",
+		Doc: "How long a machine with data on its disks and nothing to do waits in the agent before it boots from its own disk.",
 		get: func(c *Config) string { return c.ReleaseAfter.String() },
 		set: func(c *Config, v string) (err error) {
 			if c.ReleaseAfter, err = time.ParseDuration(v); err != nil {
-				return fmt.Errorf("%q is no length of time; write it as 90s, 10m or 2h", v)
+				return fmt.Errorf("%q is not a duration; write it as 90s, 10m or 2h", v)
 			}
 			return nil
 		}},
 	{Name: "no_router_advertisement", usual: "false",
-		Doc: "Do not answer IPv6 router solicitations of machines that netboot. The empty answer saves UEFI machines about 13 seconds a boot.",
+		Doc: "Do not answer IPv6 router solicitations from netbooting machines. The empty answer saves UEFI machines about 13 seconds per boot.",
 		get: func(c *Config) string { return strconv.FormatBool(c.QuietRouters) },
 		set: func(c *Config, v string) (err error) {
 			if c.QuietRouters, err = strconv.ParseBool(v); err != nil {
@@ -142,7 +142,7 @@ var Keys = []Key{
 			return nil
 		}},
 	{Name: "tftp_single_port", usual: "false",
-		Doc: "Send all that TFTP sends from port 69, for a firewall that lets nothing else through. It is slower, and a forged request with a forged answer makes the node send a whole file: leave it off where it is not needed.",
+		Doc: "Send all TFTP traffic from port 69, for a firewall that allows nothing else. It is slower, and a forged request with a forged acknowledgement makes the node send a whole file, so leave it off unless you need it.",
 		get: func(c *Config) string { return strconv.FormatBool(c.TFTPOnePort) },
 		set: func(c *Config, v string) (err error) {
 			if c.TFTPOnePort, err = strconv.ParseBool(v); err != nil {
@@ -151,16 +151,16 @@ var Keys = []Key{
 			return nil
 		}},
 	{Name: "copy_limit", usual: "100",
-		Doc: "How many megabytes of images a second this node copies from other nodes, 0 for no limit. What a machine waits for is never slowed down.",
+		Doc: "Limit for copying images from other nodes, in megabytes per second; 0 for no limit. Data that a machine is waiting for is never throttled.",
 		get: func(c *Config) string { return strconv.Itoa(c.CopyLimit) },
 		set: func(c *Config, v string) (err error) {
 			if c.CopyLimit, err = strconv.Atoi(v); err != nil {
-				return fmt.Errorf("%q is no number", v)
+				return fmt.Errorf("%q is not a number", v)
 			}
 			return nil
 		}},
 	{Name: "fetch_from",
-		Doc: "Networks that images may be fetched from although the node would not go there: this host itself (127.0.0.0/8), its own addresses, those of a link or of a cloud's services. For an image server on the node's own host.",
+		Doc: "Networks that images may be downloaded from although they are blocked by default: loopback (127.0.0.0/8), this host's own addresses, link-local addresses and cloud services. Use it for an image server on the node's own host.",
 		get: func(c *Config) string { return strings.Join(c.FetchFrom, ",") },
 		set: func(c *Config, v string) error {
 			c.FetchFrom = nil
@@ -173,9 +173,9 @@ var Keys = []Key{
 		}},
 	choice("log_level", "info", "How much is logged: debug, info, warn or error.", []string{"debug", "info", "warn", "error"},
 		func(c *Config) *string { return &c.LogLevel }),
-	choice("log_format", "text", "text for people, json for machines.", []string{"text", "json"},
+	choice("log_format", "text", "Log format: text or json.", []string{"text", "json"},
 		func(c *Config) *string { return &c.LogFormat }),
-	text("ui_dir", "", "Serve the dashboard's files from this directory instead of the ones built in (for those who work on them).",
+	text("ui_dir", "", "Serve the dashboard's files from this directory instead of the built-in ones (for development).",
 		func(c *Config) *string { return &c.UIDir }),
 }
 
@@ -189,7 +189,7 @@ func choice(name, usual, doc string, of []string, field func(*Config) *string) K
 	k := text(name, usual, doc, field)
 	k.set = func(c *Config, v string) error {
 		if !slices.Contains(of, v) {
-			return fmt.Errorf("%q is none of %s", v, strings.Join(of, ", "))
+			return fmt.Errorf("%q is not one of %s", v, strings.Join(of, ", "))
 		}
 		*field(c) = v
 		return nil
@@ -294,7 +294,7 @@ func readFile(file string, asBefore bool) (string, error) {
 func Reference() string {
 	var b strings.Builder
 	b.WriteString("# Configuration of an LPMOS node. Every key may be left out; the values here are the\n" +
-		"# defaults. A variable goes over the file, a flag over both.\n")
+		"# defaults. A variable overrides the file, and a flag overrides both.\n")
 	for _, k := range Keys {
 		fmt.Fprintf(&b, "\n%s# (%s, --%s)\n", comment(k.Doc), k.Variable(), k.Flag())
 		switch k.Name {

@@ -78,14 +78,14 @@ func (t NetworkOptions) netboot() (o netboot.Options, err error) {
 		return o, err
 	}
 	if t.MTU != 0 && (t.MTU < 576 || t.MTU > 65535) {
-		return o, fmt.Errorf("mtu %d: a network takes packets of 576 to 65535 bytes", t.MTU)
+		return o, fmt.Errorf("mtu %d: must be 576 to 65535 bytes", t.MTU)
 	}
 	if t.LeaseTime != "" {
 		if o.LeaseTime, err = time.ParseDuration(t.LeaseTime); err != nil {
-			return o, fmt.Errorf("lease_time %.40q is no length of time; write it as 30m or 1h", t.LeaseTime)
+			return o, fmt.Errorf("lease_time %.40q is not a duration; write it as 30m or 1h", t.LeaseTime)
 		}
 		if o.LeaseTime < netboot.LeaseLeast || o.LeaseTime > netboot.LeaseMost {
-			return o, fmt.Errorf("lease_time %s: 1m to 90m can be lent, since an address that was taken back is another machine's after two hours", t.LeaseTime)
+			return o, fmt.Errorf("lease_time %s: must be 1m to 90m, because a withdrawn address can be reassigned after two hours", t.LeaseTime)
 		}
 	}
 	if t.NextServer != "" {
@@ -93,15 +93,15 @@ func (t NetworkOptions) netboot() (o netboot.Options, err error) {
 			return o, fmt.Errorf("next_server: %w", err)
 		}
 		if o.NextServer.IsUnspecified() {
-			return o, fmt.Errorf("next_server %s is no server's address; leave it out if there is none", t.NextServer)
+			return o, fmt.Errorf("next_server %s is not a server's address; leave it out if there is none", t.NextServer)
 		}
 	}
 	if o.BootFile = t.BootFile; t.BootFile != "" {
 		switch {
 		case t.NextServer == "":
-			return o, fmt.Errorf("boot_file %.40q needs next_server, the address of the server that has it; LPMOS names its own files itself", t.BootFile)
+			return o, fmt.Errorf("boot_file %.40q needs next_server, the address of the server that has it; LPMOS's own files need no setting", t.BootFile)
 		case len(t.BootFile) > netboot.BootFileMost:
-			return o, fmt.Errorf("boot_file %.40q…: a name has %d characters at most", t.BootFile, netboot.BootFileMost)
+			return o, fmt.Errorf("boot_file %.40q…: the name can be at most %d characters long", t.BootFile, netboot.BootFileMost)
 		}
 	}
 	for _, s := range t.Routes {

@@ -59,7 +59,7 @@ func remembering(file string, old []byte, interfaces []Interface) ([]byte, error
 	}
 	for _, k := range keys {
 		if k == "interfaces" {
-			return nil, fmt.Errorf("%s has interfaces already", file)
+			return nil, fmt.Errorf("%s already lists interfaces", file)
 		}
 	}
 	added, err := yaml.MarshalWithOptions(struct {
@@ -74,7 +74,7 @@ func remembering(file string, old []byte, interfaces []Interface) ([]byte, error
 	} else if now[len(now)-1] != '\n' {
 		now = append(now, '\n')
 	}
-	now = append(now, "\n# Answered when lpmos up asked.\n"...)
+	now = append(now, "\n# Added by lpmos up from your answers.\n"...)
 	now = append(now, added...)
 	if text, err = textfile.Decode(file, now); err != nil {
 		return nil, err
@@ -87,7 +87,7 @@ func remembering(file string, old []byte, interfaces []Interface) ([]byte, error
 		after.Interfaces = []Interface{}
 	}
 	if !reflect.DeepEqual(before, after) {
-		return nil, fmt.Errorf("%s cannot be added to at its end; write it there yourself:\n%s", file, added)
+		return nil, fmt.Errorf("cannot append to %s; add this to it yourself:\n%s", file, added)
 	}
 	return now, nil
 }

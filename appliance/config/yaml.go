@@ -25,7 +25,7 @@ type places map[string]string
 func parseYAML(file, text string, cfg *Config, asBefore bool) (keys []string, at places, err error) {
 	defer func() {
 		if recover() != nil { // the parser does on some files with tags ("interfaces: !0 0")
-			keys, at, err = nil, nil, yamlError(file, errors.New("this is not YAML that can be read here; a tag (!name) that the configuration does not need?"))
+			keys, at, err = nil, nil, yamlError(file, errors.New("cannot parse this YAML; check for a tag (!name), which the configuration does not need"))
 		}
 	}()
 	if err := checkSpaces(file, text, false); err != nil && !asBefore {
@@ -203,7 +203,7 @@ func checkSpaces(file, text string, tabs bool) error {
 				name = textfile.Lookalike(r)
 			}
 			if name != "" {
-				return &Error{Where: fmt.Sprintf("%s:%d:%d", file, number+1, column+1), Text: "there is " + name, Hint: "write an ordinary space or quotation mark in its place"}
+				return &Error{Where: fmt.Sprintf("%s:%d:%d", file, number+1, column+1), Text: "found " + name, Hint: "replace it with an ordinary space or quotation mark"}
 			}
 			before = r
 		}
@@ -233,20 +233,20 @@ func yamlError(file string, err error) error {
 	case errors.As(err, &kind):
 		e.Text = wrongKind(t, kind.DstType)
 	case errors.As(err, &unknown):
-		e.Text = fmt.Sprintf("there is no key %q", t.Value)
+		e.Text = fmt.Sprintf("unknown key %q", t.Value)
 		e.Hint = "lpmos config reference prints every key"
 		switch near := nearest(t.Value, fileKeys()); near {
 		case "":
 		case t.Value:
 			e.Text = fmt.Sprintf("the key %q does not belong here", t.Value)
-			e.Hint = "lpmos config reference prints every key in its place"
+			e.Hint = "lpmos config reference shows where each key belongs"
 		default:
 			e.Hint = fmt.Sprintf("did you mean %q?", near)
 		}
 	case errors.As(err, &shape):
-		e.Text = `here belong keys with their values, as "name: value"`
+		e.Text = `expected keys with values, such as "name: value"`
 		if shape.Expected == ast.SequenceType {
-			e.Text = `here belongs a list, each item on a line of its own behind "- "`
+			e.Text = `expected a list, with each item on its own line after "- "`
 		}
 	}
 	return e
@@ -263,7 +263,7 @@ func wrongKind(t *token.Token, wanted reflect.Type) string {
 	}
 	switch {
 	case wanted == reflect.TypeFor[time.Duration]():
-		return value + " is not a length of time; write it as 90s, 10m or 2h"
+		return value + " is not a duration; write it as 90s, 10m or 2h"
 	case wanted.Kind() == reflect.Int:
 		return value + " is not a number"
 	case wanted.Kind() == reflect.Bool:

@@ -35,9 +35,9 @@ func (h *Host) dataDir(context.Context) Finding {
 	info, err := os.Stat(dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return ok("%s is not there yet; lpmos up makes it", dir)
+		return ok("%s does not exist yet; lpmos up creates it", dir)
 	case errors.Is(err, syscall.ENOTDIR), err == nil && !info.IsDir():
-		return fail("choose another one with data_dir", "%s is no directory", dir)
+		return fail("choose another one with data_dir", "%s is not a directory", dir)
 	case err != nil:
 		return fail("ls -ld "+dir, "%v", err)
 	}
@@ -48,7 +48,7 @@ func (h *Host) dataDir(context.Context) Finding {
 		err = consensus.CheckDir(filepath.Join(dir, "raft"))
 	}
 	if err != nil && !errors.Is(err, fs.ErrPermission) {
-		return fail("choose another one with data_dir; or, if it is this node's, use the lpmos it was made with", "%v", err)
+		return fail("choose another one with data_dir; or, if it is this node's, use the lpmos version that created it", "%v", err)
 	}
 	return ok("%s", dir)
 }
@@ -58,29 +58,29 @@ func (h *Host) dataOwner(context.Context) Finding {
 	dir := h.Config.DataDir
 	info, err := os.Stat(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return skip("it is not there yet")
+		return skip("it does not exist yet")
 	}
 	if err != nil {
 		return fail("", "%v", err)
 	}
 	owner := int(info.Sys().(*syscall.Stat_t).Uid)
 	if info.Mode().Perm()&0o022 != 0 {
-		return fail("sudo chmod 700 "+dir, "everybody on this host may write in %s (mode %04o)", dir, info.Mode().Perm())
+		return fail("sudo chmod 700 "+dir, "other users can write to %s (mode %04o)", dir, info.Mode().Perm())
 	}
 	u, err := confine.Find(h.Config.User)
 	if err != nil {
-		return fail("name a user that is there with user", "%v", err)
+		return fail("set user to an existing account", "%v", err)
 	}
 	if me := confine.Current(); !me.Root() {
 		if owner != me.UID {
-			return skip("%s is user %d's and this process is user %d: sudo lpmos doctor can look", dir, owner, me.UID)
+			return skip("%s is owned by user %d, but this process runs as user %d: run sudo lpmos doctor", dir, owner, me.UID)
 		}
-		return ok("it is this user's own, mode %04o", info.Mode().Perm())
+		return ok("owned by this user, mode %04o", info.Mode().Perm())
 	}
 	if owner != u.UID && owner != 0 {
-		return warn(fmt.Sprintf("sudo chown -R %d:%d %s", u.UID, u.GID, dir), "it is user %d's, and a node that root starts goes on as %s", owner, u)
+		return warn(fmt.Sprintf("sudo chown -R %d:%d %s", u.UID, u.GID, dir), "owned by user %d, but a node started by root runs as %s", owner, u)
 	}
-	return ok("it is user %d's, mode %04o", owner, info.Mode().Perm())
+	return ok("owned by user %d, mode %04o", owner, info.Mode().Perm())
 }
 
 // existing is the data directory, or where it would be made.
@@ -101,19 +101,19 @@ func (h *Host) dataSpace(context.Context) Finding {
 	dir := h.existing()
 	var s unix.Statfs_t
 	if err := unix.Statfs(dir, &s); err != nil {
-		return skip("how much space there is cannot be read: %v", err)
+		return skip("cannot read the free space: %v", err)
 	}
 	free, total := s.Bavail*uint64(s.Bsize), s.Blocks*uint64(s.Bsize)
 	switch {
 	case free < noSpace:
-		return fail("df -h "+dir+"; lpmos image list shows what images there are, lpmos image delete takes one away",
-			"the disk of %s is full: %s of %s are free, and a node writes everything down before it answers", dir, bytesText(free), bytesText(total))
+		return fail("df -h "+dir+"; lpmos image list shows the images, lpmos image delete removes one",
+			"the disk of %s is full: %s of %s are free, and a node writes every change to disk before it answers", dir, bytesText(free), bytesText(total))
 	case s.Files > 0 && s.Ffree < noInodes:
-		return fail("df -i "+dir, "the disk of %s takes %d more files, and that is all", dir, s.Ffree)
+		return fail("df -i "+dir, "the disk of %s has only %d free inodes", dir, s.Ffree)
 	case s.Flags&unix.ST_RDONLY != 0:
-		return fail("sudo mount -o remount,rw "+mountOf(dir), "the disk of %s may only be read", dir)
+		return fail("sudo mount -o remount,rw "+mountOf(dir), "the disk of %s is read-only", dir)
 	case free < fewSpace:
-		return warn("df -h "+dir, "%s of %s are free on the disk of %s: hardly an image fits", bytesText(free), bytesText(total), dir)
+		return warn("df -h "+dir, "%s of %s are free on the disk of %s: barely enough for an image", bytesText(free), bytesText(total), dir)
 	}
 	return ok("%s of %s are free on the disk of %s", bytesText(free), bytesText(total), dir)
 }
@@ -137,32 +137,32 @@ func (h *Host) dataSync(ctx context.Context) Finding {
 	dir := h.existing()
 	f, err := nameless(dir)
 	if errors.Is(err, fs.ErrPermission) {
-		return skip("no file may be made in %s to measure with: %v", dir, err)
+		return skip("no permission to create a test file in %s: %v", dir, err)
 	}
 	if err != nil {
-		return fail("df -h "+dir, "no file can be made in %s: %v", dir, err)
+		return fail("df -h "+dir, "cannot create a file in %s: %v", dir, err)
 	}
 	defer f.Close()
 	times := make([]time.Duration, 0, syncTries)
 	block := make([]byte, 4096)
 	for range syncTries {
 		if ctx.Err() != nil {
-			return skip("it was ended")
+			return skip("interrupted")
 		}
 		began := time.Now()
 		if _, err := f.Write(block); err != nil {
 			return fail("df -h "+dir, "writing in %s: %v", dir, err)
 		}
 		if err := f.Sync(); err != nil {
-			return fail("sudo dmesg | tail", "the disk of %s does not keep what is written: %v", dir, err)
+			return fail("sudo dmesg | tail", "the disk of %s fails to sync: %v", dir, err)
 		}
 		times = append(times, time.Since(began))
 	}
 	slices.Sort(times)
 	median, worst := times[len(times)/2], times[len(times)-1]
-	text := fmt.Sprintf("the disk of %s keeps a write in %s (the slowest of %d took %s)", dir, shortTime(median), syncTries, shortTime(worst))
+	text := fmt.Sprintf("the disk of %s syncs a write in %s (the slowest of %d took %s)", dir, shortTime(median), syncTries, shortTime(worst))
 	if median > slowSync {
-		return warn("put data_dir on an SSD", "%s: every decision of the cluster waits for it", text)
+		return warn("put data_dir on an SSD", "%s: every change in the cluster waits for it", text)
 	}
 	return ok("%s", text)
 }
@@ -196,9 +196,9 @@ func (h *Host) imageStore(context.Context) Finding {
 	entries, err := os.ReadDir(dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return skip("no image is here yet")
+		return skip("no images yet")
 	case errors.Is(err, fs.ErrPermission):
-		return skip("only the node's user may read them: sudo lpmos doctor can")
+		return skip("only the node's user can read them: run sudo lpmos doctor")
 	case err != nil:
 		return fail("ls -l "+dir, "%v", err)
 	}
@@ -220,7 +220,7 @@ func (h *Host) imageStore(context.Context) Finding {
 		n++
 	}
 	if len(bad) > 0 {
-		return fail("lpmos image import gives it again", "%d of %d images cannot be read: %s", len(bad), n+len(bad), strings.Join(bad, ", "))
+		return fail("import them again with lpmos image import", "%d of %d images cannot be read: %s", len(bad), n+len(bad), strings.Join(bad, ", "))
 	}
 	return ok("the manifests of %d images can be read", n)
 }
@@ -230,33 +230,33 @@ func (h *Host) certificates(context.Context) Finding {
 	id, err := trust.Load(h.Config.DataDir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return skip("this node is of no cluster yet; lpmos up makes one")
+		return skip("this node is not in a cluster yet; lpmos up creates one")
 	case errors.Is(err, fs.ErrPermission):
-		return skip("only the node's user may read them: sudo lpmos doctor can")
+		return skip("only the node's user can read them: run sudo lpmos doctor")
 	case err != nil:
-		return fail("put "+filepath.Join(h.Config.DataDir, "trust")+" back from a copy, or join anew with an empty data directory", "%v", err)
+		return fail("put "+filepath.Join(h.Config.DataDir, "trust")+" back from a copy, or join again with an empty data directory", "%v", err)
 	}
 	now := h.Now()
 	if now.After(id.CA.NotAfter) {
-		return fail("lpmos backup, then begin a new cluster with lpmos restore", "the authority of the cluster ended on %s: no node takes another for one", day(id.CA.NotAfter))
+		return fail("lpmos backup, then start a new cluster with lpmos restore", "the cluster's certificate authority expired on %s: nodes no longer accept each other", day(id.CA.NotAfter))
 	}
 	if left := id.CA.NotAfter.Sub(now); left < 180*24*time.Hour {
-		return warn("plan a new cluster: lpmos backup and lpmos restore", "the authority of the cluster ends on %s", day(id.CA.NotAfter))
+		return warn("plan a new cluster: lpmos backup and lpmos restore", "the cluster's certificate authority expires on %s", day(id.CA.NotAfter))
 	}
 	ends := id.Certificate().Leaf.NotAfter
 	switch {
 	case now.After(ends):
-		return warn("sudo lpmos up", "this node's certificate ended on %s; the node makes itself a new one when it starts", day(ends))
+		return warn("sudo lpmos up", "this node's certificate expired on %s; the node renews it when it starts", day(ends))
 	case ends.Sub(now) < 14*24*time.Hour:
-		return warn("sudo lpmos up", "this node's certificate ends on %s, and a node that ran would have renewed it", day(ends))
+		return warn("sudo lpmos up", "this node's certificate expires on %s; a running node would have renewed it", day(ends))
 	}
-	return ok("this node's holds until %s, the cluster's authority until %s", day(ends), day(id.CA.NotAfter))
+	return ok("this node's is valid until %s, the cluster's certificate authority until %s", day(ends), day(id.CA.NotAfter))
 }
 
 // tlsCertificate is the one for browsers that somebody has brought.
 func (h *Host) tlsCertificate(context.Context) Finding {
 	if h.Config.TLSCert == "" {
-		return skip("none was brought; the dashboard shows one of the cluster's own authority")
+		return skip("none is configured; the dashboard uses one from the cluster's certificate authority")
 	}
 	pair, err := tls.LoadX509KeyPair(h.Config.TLSCert, h.Config.TLSKey)
 	if err != nil {
@@ -269,13 +269,13 @@ func (h *Host) tlsCertificate(context.Context) Finding {
 	now := h.Now()
 	switch {
 	case now.After(leaf.NotAfter):
-		return fail("get a new one; it is read when it changes", "%s ended on %s: browsers refuse the dashboard", h.Config.TLSCert, day(leaf.NotAfter))
+		return fail("get a new one; it is reloaded when it changes", "%s expired on %s: browsers refuse the dashboard", h.Config.TLSCert, day(leaf.NotAfter))
 	case now.Before(leaf.NotBefore):
-		return fail("date", "%s does not hold before %s", h.Config.TLSCert, day(leaf.NotBefore))
+		return fail("date", "%s is not valid before %s", h.Config.TLSCert, day(leaf.NotBefore))
 	case leaf.NotAfter.Sub(now) < 14*24*time.Hour:
-		return warn("get a new one; it is read when it changes", "%s ends on %s", h.Config.TLSCert, day(leaf.NotAfter))
+		return warn("get a new one; it is reloaded when it changes", "%s expires on %s", h.Config.TLSCert, day(leaf.NotAfter))
 	}
-	return ok("%s holds until %s", h.Config.TLSCert, day(leaf.NotAfter))
+	return ok("%s is valid until %s", h.Config.TLSCert, day(leaf.NotAfter))
 }
 
 func day(t time.Time) string { return t.UTC().Format("2006-01-02") }

@@ -20,31 +20,31 @@ import (
 // through them with the first packets of a machine.
 func (n *network) firewall(ctx context.Context) Finding {
 	if n.h.Inside {
-		return skip("a node starts no programs; lpmos doctor on its host reads the rules")
+		return skip("a node cannot run programs; run lpmos doctor on its host to check the rules")
 	}
 	if os.Geteuid() != 0 {
 		return skip("only root may read the firewall's rules: sudo lpmos doctor")
 	}
 	// What the older iptables has loaded is nobody's but its own.
 	if tables, err := os.ReadFile("/proc/net/ip_tables_names"); err == nil && bytes.Contains(tables, []byte("filter")) {
-		return skip("the rules are iptables' own (legacy): sudo iptables-legacy -S INPUT shows whether UDP 67 and 69 and TCP %d are let in", n.h.Config.BootPort)
+		return skip("the firewall uses legacy iptables: sudo iptables-legacy -S INPUT shows whether UDP 67 and 69 and TCP %d are allowed", n.h.Config.BootPort)
 	}
 	nft, err := exec.LookPath("nft")
 	if err != nil {
 		nft, err = exec.LookPath("/usr/sbin/nft") // where a root's shell may not look
 	}
 	if err != nil {
-		return skip("there is no nft on this host to read the rules with")
+		return skip("cannot read the rules: nft is not installed")
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, nft, "-j", "list", "ruleset").Output()
 	if err != nil {
-		return skip("nft does not tell the rules: %v", err)
+		return skip("nft cannot list the rules: %v", err)
 	}
 	rules, err := parseRules(out)
 	if err != nil {
-		return skip("what nft tells cannot be read: %v", err)
+		return skip("cannot parse the output of nft: %v", err)
 	}
 	packets := []packet{{n.Name, "tcp", n.h.Config.BootPort}}
 	if n.h.Config.HTTPSBoot != "off" && n.h.Config.HTTPSBoot != "" {
@@ -70,9 +70,9 @@ func judgeFirewall(rules ruleset, packets []packet) Finding {
 	}
 	switch {
 	case len(dropped) > 0:
-		return fail(letIn(rules, where, dropped), "the firewall drops what machines send to %s (chain %s)", portList(dropped), where)
+		return fail(letIn(rules, where, dropped), "the firewall drops packets to %s (chain %s)", portList(dropped), where)
 	case len(perhaps) > 0:
-		return warn("sudo nft list chain "+where, "the firewall drops what machines send to %s, unless a rule lets it in that could not be followed (chain %s)", portList(perhaps), where)
+		return warn("sudo nft list chain "+where, "the firewall drops packets to %s, unless a rule that this check cannot evaluate accepts them (chain %s)", portList(perhaps), where)
 	}
 	return ok("it lets machines in")
 }
@@ -114,7 +114,7 @@ func letIn(rules ruleset, where string, ps []packet) string {
 			commands = append(commands, fmt.Sprintf("sudo nft insert rule %s iifname %s %s dport '{ %s }' accept", where, dev, proto, strings.Join(ports, ", ")))
 		}
 	}
-	return strings.Join(commands, " && ") + "; and the same in the file that makes the rules at the next start"
+	return strings.Join(commands, " && ") + "; add the same to the file that loads the rules at boot"
 }
 
 // packet is the first of a machine's, as far as it is known before it comes: from
@@ -172,7 +172,7 @@ func parseRules(data []byte) (ruleset, error) {
 		return ruleset{}, err
 	}
 	if in.All == nil {
-		return ruleset{}, errors.New("it is no ruleset")
+		return ruleset{}, errors.New("not a ruleset")
 	}
 	var r ruleset
 	for _, one := range in.All {

@@ -62,7 +62,7 @@ func Checks(h *Host) []Check {
 		}, h.interfaces()...)},
 		{ID: "boot-image", Look: h.bootImage, Under: []Check{h.selfTest()}},
 		{ID: "bmc", Look: func(context.Context) Finding {
-			return skip("this version switches no machine on by itself: press its power button")
+			return skip("this version cannot power machines on: use the power button")
 		}},
 		{ID: "service", Look: h.service},
 	}
@@ -98,16 +98,16 @@ func (h *Host) configuration(context.Context) Finding {
 		}
 		return f
 	}
-	from := "read from flags, variables and defaults, since no file was named"
+	from := "read from flags, variables and defaults, since no file was given"
 	switch {
 	case h.Inside:
-		from = "it is what this node was started with"
+		from = "as this node was started"
 	case h.File != "":
 		from = "read from " + h.File
 	}
 	if len(h.Config.Interfaces) == 0 {
 		return warn("sudo lpmos up asks which network to serve; or name one: --interface NAME,mode=proxy",
-			"%s; no interface is named, so no machine is served", from)
+			"%s; no interface is configured, so no machine is served", from)
 	}
 	return ok("%s", from)
 }
@@ -117,12 +117,12 @@ func (h *Host) privileges(context.Context) Finding {
 	if h.node.pid != 0 {
 		set, err := effective(h.node.pid)
 		if err != nil {
-			return skip("what the node may do cannot be read: %v", err)
+			return skip("cannot read the node's capabilities: %v", err)
 		}
 		if missing := missingCaps(set); missing != "" && len(h.Config.Interfaces) > 0 {
-			return fail("start it as root, which it gives up by itself, or as the service that lpmos unit prints", "the node (process %d) has not got %s", h.node.pid, missing)
+			return fail("start it as root (it drops root itself), or as the service that lpmos unit prints", "the node (process %d) lacks %s", h.node.pid, missing)
 		}
-		return ok("the node (process %d) may do what it has to", h.node.pid)
+		return ok("the node (process %d) has the capabilities it needs", h.node.pid)
 	}
 	header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
 	var have [2]unix.CapUserData
@@ -130,9 +130,9 @@ func (h *Host) privileges(context.Context) Finding {
 		return skip("the capabilities of this process cannot be read: %v", err)
 	}
 	if missing := missingCaps(uint64(have[0].Effective)); missing != "" {
-		return warn("sudo lpmos doctor", "this process is user %d without %s: a node started like it could open no port below 1024, and some checks are left out", os.Geteuid(), missing)
+		return warn("sudo lpmos doctor", "this process runs as user %d without %s: a node started this way cannot open ports below 1024, and some checks are skipped", os.Geteuid(), missing)
 	}
-	return ok("this process is user %d and may open every port", os.Geteuid())
+	return ok("this process runs as user %d and can open any port", os.Geteuid())
 }
 
 // missingCaps names those of a node's capabilities that are not in the set.
@@ -155,7 +155,7 @@ func effective(pid int) (set uint64, err error) {
 	}
 	_, rest, _ := strings.Cut(string(b), "\nCapEff:")
 	if _, err := fmt.Sscanf(strings.TrimSpace(rest), "%x", &set); err != nil {
-		return 0, fmt.Errorf("process %d: its capabilities are not told", pid)
+		return 0, fmt.Errorf("process %d: no capabilities in its status file", pid)
 	}
 	return set, nil
 }
@@ -167,41 +167,41 @@ func (h *Host) clock(context.Context) Finding {
 	const set = "sudo timedatectl set-ntp true"
 	now := h.Now()
 	if now.Before(oldest) {
-		return fail(set, "this host believes it is %s, before this program was made: certificates and approvals go by the clock", now.UTC().Format("2006-01-02 15:04"))
+		return fail(set, "the clock says %s, which is before this program was built: certificates and approvals depend on it", now.UTC().Format("2006-01-02 15:04"))
 	}
 	if id, err := trust.Load(h.Config.DataDir); err == nil {
 		if begins := id.Certificate().Leaf.NotBefore; now.Before(begins) {
-			return fail(set, "this host believes it is %s, before its own certificate began (%s)", now.UTC().Format("2006-01-02 15:04"), begins.UTC().Format("2006-01-02"))
+			return fail(set, "the clock says %s, which is before this node's certificate became valid (%s)", now.UTC().Format("2006-01-02 15:04"), begins.UTC().Format("2006-01-02"))
 		}
 	}
 	for _, m := range h.node.others() {
 		switch off := m.ClockOff; {
 		case off > 60 || off < -60:
-			return fail(set, "the clock of %s is %.0f s off this one: nodes that differ by more than a minute do not take each other's word", m.Name, off)
+			return fail(set, "the clock of %s is off by %.0f s: nodes that differ by more than a minute reject each other", m.Name, off)
 		case off > 2 || off < -2:
-			return warn(set, "the clock of %s is %.1f s off this one", m.Name, off)
+			return warn(set, "the clock of %s is off by %.1f s", m.Name, off)
 		}
 	}
 	it := "it is " + now.UTC().Format("2006-01-02 15:04:05 MST")
 	var t unix.Timex // asked with no mode, so that nothing is set
 	switch state, err := unix.Adjtimex(&t); {
 	case err != nil: // the unit of a node forbids it even to ask
-		return ok("%s; whether something keeps this clock right cannot be seen", it)
+		return ok("%s; cannot tell whether the clock is synchronised", it)
 	case state == unix.TIME_ERROR || t.Status&unix.STA_UNSYNC != 0:
-		return warn(set, "%s, and nothing keeps this clock right", it)
+		return warn(set, "%s, but the clock is not synchronised", it)
 	}
-	return ok("%s, and the clock is kept right", it)
+	return ok("%s, and the clock is synchronised", it)
 }
 
 func (h *Host) bootImage(context.Context) Finding {
 	if err := bootimage.Damage(h.BootFiles); err != nil {
 		fix := "make boot-image build"
 		if strings.Contains(err.Error(), "damaged") {
-			fix = "take the binary anew from where it came, or make boot-image build"
+			fix = "download the binary again, or run make boot-image build"
 		}
 		return fail(fix, "%v", err)
 	}
-	const whole = "%d files are in this binary, each with the SHA-256 that was written down when it was made"
+	const whole = "%d files are in this binary, each matching the SHA-256 recorded at build time"
 	if !bootimage.HasARM64(h.BootFiles) {
 		return ok(whole+"; there is no agent for arm64 machines among them", len(bootimage.Names()))
 	}
@@ -213,20 +213,20 @@ func (h *Host) selfTest() Check {
 	of := func(shape, firmware string) func(context.Context) Finding {
 		return func(context.Context) Finding {
 			if fault := t.Faults[shape]; fault != "" {
-				return fail("this is a fault of this program: please report it with this line", "a machine with %s firmware in a network of its own: %s", firmware, fault)
+				return fail("this is a bug in lpmos: please report it with this line", "a simulated %s machine: %s", firmware, fault)
 			}
-			return ok("a machine with %s firmware in a network of its own %s", firmware, t.Boots[shape])
+			return ok("a simulated %s machine %s", firmware, t.Boots[shape])
 		}
 	}
 	return Check{ID: "self-test",
 		Look: func(ctx context.Context) Finding {
 			if h.Inside {
-				return skip("a node starts no programs; lpmos doctor on its host boots itself")
+				return skip("a node cannot run programs; run lpmos doctor on its host for the self-test")
 			}
 			if t = selfTest(ctx, h.Inner); t.Broken != "" {
-				return skip("no machine was booted to try: %s", t.Broken)
+				return skip("the self-test did not run: %s", t.Broken)
 			}
-			return ok("two machines that are not there were switched on, with this binary alone to boot off")
+			return ok("started two simulated machines that boot from this binary on an isolated network")
 		},
 		Under: []Check{
 			{ID: "self-test-bios", Look: of("bios", "BIOS")},
@@ -238,16 +238,16 @@ const unitFile = "/etc/systemd/system/lpmos.service"
 
 func (h *Host) service(context.Context) Finding {
 	if _, err := os.Stat("/run/systemd/system"); err != nil {
-		return skip("systemd does not run here")
+		return skip("systemd is not running here")
 	}
 	b, err := os.ReadFile(unitFile)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return skip("no node is a service here; lpmos unit prints one")
+		return skip("no lpmos service is installed; lpmos unit prints one")
 	case err != nil:
 		return skip("%v", err)
 	case string(b) != systemd.Unit:
-		return warn("diff <(lpmos unit) "+unitFile, "%s is not the unit this version prints; that is well if you have changed it", unitFile)
+		return warn("diff <(lpmos unit) "+unitFile, "%s differs from the unit this version prints; that is fine if you edited it", unitFile)
 	}
 	return ok("%s is the unit this version prints", unitFile)
 }

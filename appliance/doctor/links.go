@@ -75,28 +75,28 @@ func unfit(l netlink.Link, all []netlink.Link, own netip.Prefix) string {
 	case slices.Contains(tunnels, l.Type()) || a.EncapType == "ppp" || a.EncapType == "none":
 		return "a tunnel"
 	case wireless(a):
-		return "wireless: firmware boots over a cable"
+		return "wireless: firmware needs a cable to boot"
 	case made.MatchString(a.Name):
-		return "made by containers or virtual machines"
+		return "created for containers or virtual machines"
 	case l.Type() == "dummy" || l.Type() == "ifb":
-		return "no card: it leads nowhere"
+		return "a virtual device that leads nowhere"
 	case a.MasterIndex != 0:
 		for _, m := range all {
 			if m.Attrs().Index == a.MasterIndex {
-				return "a part of " + m.Attrs().Name
+				return "part of " + m.Attrs().Name
 			}
 		}
-		return "a part of another"
+		return "part of another interface"
 	case a.Flags&net.FlagUp == 0:
-		return "switched off (sudo ip link set " + a.Name + " up)"
+		return "down (sudo ip link set " + a.Name + " up)"
 	case a.RawFlags&unix.IFF_LOWER_UP == 0:
-		return "no cable, or nobody at its other end"
+		return "no cable, or nothing at the other end"
 	case !own.IsValid():
 		return "no IPv4 address (sudo ip address add 10.0.0.1/24 dev " + a.Name + ")"
 	case own.Addr().IsLinkLocalUnicast():
-		return "its address is one that was made up because no DHCP server answered"
+		return "its address is self-assigned, because no DHCP server answered"
 	case own.Bits() > 29:
-		return fmt.Sprintf("a network of two (/%d): no machine has room in it", own.Bits())
+		return fmt.Sprintf("a point-to-point network (/%d): no room for machines", own.Bits())
 	}
 	return ""
 }

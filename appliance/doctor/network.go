@@ -75,7 +75,7 @@ func (h *Host) unnamed() Check {
 				}
 			}
 			if len(fit) == 0 {
-				return Finding{Verdict: Skip, Reason: "none of this host's could be served: " + strings.Join(not, ", ")}
+				return Finding{Verdict: Skip, Reason: "none of this host's interfaces can be served: " + strings.Join(not, ", ")}
 			}
 			return ok("%s could be served", strings.Join(fit, " or "))
 		},
@@ -119,7 +119,7 @@ func (n *network) exists(context.Context) Finding {
 		for _, i := range all {
 			names = append(names, i.Name)
 		}
-		return fail("ip link shows them; name another one in interfaces", "there is no interface %q here; there are: %s", n.Name, strings.Join(names, ", "))
+		return fail("ip link shows them; name another one in interfaces", "there is no interface %q here; this host has: %s", n.Name, strings.Join(names, ", "))
 	}
 	n.link = link
 	return ok("%s (%s), mode %s", n.Name, link.Attrs().HardwareAddr, n.Mode)
@@ -129,9 +129,9 @@ func (n *network) carrier(context.Context) Finding {
 	a := n.link.Attrs()
 	switch {
 	case a.Flags&net.FlagUp == 0:
-		return fail("sudo ip link set "+n.Name+" up", "it is switched off")
+		return fail("sudo ip link set "+n.Name+" up", "it is down")
 	case a.RawFlags&unix.IFF_LOWER_UP == 0:
-		return fail("look at the cable and at the switch's port; ip link show "+n.Name+" says LOWER_UP then", "no carrier: nothing is plugged in, or the other end is off")
+		return fail("check the cable and the switch port; ip link show "+n.Name+" should say LOWER_UP", "no carrier: nothing is plugged in, or the other end is off")
 	}
 	return ok("it is up and has a carrier")
 }
@@ -139,9 +139,9 @@ func (n *network) carrier(context.Context) Finding {
 func (n *network) mtu(context.Context) Finding {
 	switch mtu := n.link.Attrs().MTU; {
 	case mtu < 1500:
-		return warn("sudo ip link set "+n.Name+" mtu 1500", "its MTU is %d: a TFTP block of 1468 bytes comes in pieces, which firmware does not put together", mtu)
+		return warn("sudo ip link set "+n.Name+" mtu 1500", "its MTU is %d: a TFTP block of 1468 bytes is fragmented, and firmware cannot reassemble it", mtu)
 	case mtu > 1500:
-		return warn("sudo ip link set "+n.Name+" mtu 1500, unless the whole network has it", "its MTU is %d: firmware and machines use 1500, and what is larger does not reach them", mtu)
+		return warn("sudo ip link set "+n.Name+" mtu 1500, unless the whole network uses this MTU", "its MTU is %d: firmware and machines use 1500, and larger packets do not reach them", mtu)
 	default:
 		return ok("%d", mtu)
 	}
@@ -151,22 +151,22 @@ func (n *network) mtu(context.Context) Finding {
 // machine's first packets go nowhere, for longer than firmware waits.
 func (n *network) spanningTree(context.Context) Finding {
 	if n.link.Type() != "bridge" {
-		return skip("it is no bridge of this host; a switch wants its ports set to edge (portfast)")
+		return skip("not a bridge on this host; on a switch, set the ports to edge (portfast)")
 	}
 	dir := filepath.Join("/sys/class/net", n.Name)
 	// Where /sys is of another network than this process, it tells of another bridge.
 	if readText(dir, "ifindex") != strconv.Itoa(n.link.Attrs().Index) || readText(dir, "address") != n.link.Attrs().HardwareAddr.String() {
-		return skip("/sys does not tell of this bridge")
+		return skip("/sys does not describe this bridge")
 	}
 	delay, err := strconv.Atoi(readText(dir, "bridge/forward_delay"))
 	if err != nil {
-		return skip("/sys does not tell of this bridge")
+		return skip("/sys does not describe this bridge")
 	}
 	wait := 2 * time.Duration(delay) * 10 * time.Millisecond // in hundredths of a second, twice: listening and learning
 	if readText(dir, "bridge/stp_state") != "0" && wait > time.Second {
-		return warn(fmt.Sprintf("sudo ip link set %s type bridge stp_state 0", n.Name), "the bridge speaks the spanning tree protocol and keeps a port deaf for %.0f s after its machine got power: firmware gives up before", wait.Seconds())
+		return warn(fmt.Sprintf("sudo ip link set %s type bridge stp_state 0", n.Name), "the bridge runs spanning tree and blocks a port for %.0f s after its machine powers on: firmware gives up before that", wait.Seconds())
 	}
-	return ok("the bridge lets a port speak at once")
+	return ok("the bridge forwards on a new port immediately")
 }
 
 func readText(dir, name string) string {
@@ -190,7 +190,7 @@ func (n *network) address(context.Context) Finding {
 	}
 	n.own = own
 	if left, lent := lentFor(n.link, own.Addr()); lent {
-		return warn("give it a static address, in the network configuration of this host", "%s was lent to it by a DHCP server, for %s more: machines are told this address and find nobody there once it changes", own, left)
+		return warn("give it a static address, in the network configuration of this host", "%s is a DHCP lease with %s left: machines are given this address and lose the node when it changes", own, left)
 	}
 	return ok("%s", own)
 }
@@ -217,7 +217,7 @@ func (n *network) subnet(context.Context) Finding {
 		return fail(fmt.Sprintf("name a range in %s in interfaces, or give %s an address in the range's network", n.own.Masked(), n.Name), "%v", err)
 	}
 	if n.in.Mode == netboot.ModeDHCP {
-		return ok("%s lies in its network %s", n.Range, n.own.Masked())
+		return ok("%s is within its network %s", n.Range, n.own.Masked())
 	}
 	return ok("machines on %s are told what to boot", n.own.Masked())
 }
@@ -241,7 +241,7 @@ func (n *network) bootPort(ctx context.Context) Finding {
 
 func (h *Host) portDashboard(ctx context.Context) Finding {
 	if strings.HasPrefix(h.Config.Listen, "fd:") {
-		return skip("it is opened by who starts the node (%s)", h.Config.Listen)
+		return skip("it is inherited from the process that starts the node (%s)", h.Config.Listen)
 	}
 	return h.tcpPort(ctx, h.Config.Listen, "listen")
 }
@@ -258,7 +258,7 @@ func (h *Host) tcpPort(ctx context.Context, address, key string) Finding {
 	}
 	port, err := strconv.Atoi(text)
 	if err != nil || port == 0 {
-		return ok("%s: any port that is free", address)
+		return ok("%s: any free port", address)
 	}
 	if h.has("tcp", port) {
 		return h.port("tcp", port, nil)
@@ -270,11 +270,11 @@ func (h *Host) tcpPort(ctx context.Context, address, key string) Finding {
 	}
 	switch {
 	case errors.Is(err, unix.EADDRNOTAVAIL):
-		return fail("ip -br address shows those there are", "%s: this host has no address %s", key, address)
+		return fail("ip -br address lists this host's addresses", "%s: this host has no address %s", key, address)
 	case errors.Is(err, os.ErrPermission):
 		err = fmt.Errorf("TCP port %d: %w", port, os.ErrPermission)
 	case errors.Is(err, unix.EADDRINUSE):
-		err = fmt.Errorf("TCP port %d at %s is taken%s", port, address, netboot.PortHolder("tcp", text))
+		err = fmt.Errorf("TCP port %d at %s is in use%s", port, address, netboot.PortHolder("tcp", text))
 	}
 	return h.port("tcp", port, err)
 }
@@ -292,15 +292,15 @@ func (h *Host) port(network string, port int, err error) Finding {
 	holders := netboot.Holders(network, port)
 	switch {
 	case h.has(network, port):
-		return ok("%s port %d is open, by the node that runs here (process %d)", strings.ToUpper(network), port, h.node.pid)
+		return ok("%s port %d is held by the running node (process %d)", strings.ToUpper(network), port, h.node.pid)
 	case err == nil && h.node.runs && os.Geteuid() == 0:
-		return warn("start the node anew with this configuration", "%s port %d is free, although a node runs here (process %d): it was started with another configuration", strings.ToUpper(network), port, h.node.pid)
+		return warn("restart the node with this configuration", "%s port %d is free, although a node is running (process %d): it was started with another configuration", strings.ToUpper(network), port, h.node.pid)
 	case err == nil:
 		return ok("%s port %d is free", strings.ToUpper(network), port)
 	case strings.Contains(err.Error(), "not permitted"), errors.Is(err, os.ErrPermission):
-		return skip("only root may try %s port %d: sudo lpmos doctor", strings.ToUpper(network), port)
+		return skip("only root can test %s port %d: sudo lpmos doctor", strings.ToUpper(network), port)
 	case len(holders) == 0 && h.node.runs:
-		return ok("%s port %d is open, by the node as far as can be seen", strings.ToUpper(network), port)
+		return ok("%s port %d is in use, apparently by the node", strings.ToUpper(network), port)
 	}
 	return fail(endCommand(network, port, holders), "%v", err)
 }
@@ -309,7 +309,7 @@ func (h *Host) port(network string, port int, err error) Finding {
 func endCommand(network string, port int, holders []netboot.Holder) string {
 	if len(holders) == 0 {
 		flag := map[string]string{"udp": "u", "tcp": "t"}[network]
-		return fmt.Sprintf("sudo ss -ln%sp 'sport = :%d' says who has it; end that", flag, port)
+		return fmt.Sprintf("sudo ss -ln%sp 'sport = :%d' shows which process has it; stop that process", flag, port)
 	}
 	if unit := unitOf(holders[0].PID); unit != "" {
 		return "sudo systemctl disable --now " + unit
@@ -352,9 +352,9 @@ func (n *network) otherServers(ctx context.Context) Finding {
 	found, err := netboot.FindServers(ctx, n.Name, n.h.Listen)
 	switch {
 	case errors.Is(err, os.ErrPermission):
-		return skip("only root may ask for other DHCP servers: sudo lpmos doctor")
+		return skip("only root can look for other DHCP servers: sudo lpmos doctor")
 	case err != nil:
-		return skip("other DHCP servers could not be asked for: %v", err)
+		return skip("cannot look for other DHCP servers: %v", err)
 	}
 	return n.judge(found)
 }
@@ -367,7 +367,7 @@ func (n *network) heardByNode() Finding {
 			}
 		}
 	}
-	return ok("the node that runs here has heard no DHCP server that should not be there")
+	return ok("the running node has seen no unexpected DHCP server")
 }
 
 // judge says what the servers that answered are to this node.
@@ -377,29 +377,29 @@ func (n *network) judge(found []netboot.DHCPServer) Finding {
 	switch {
 	case n.in.Mode == netboot.ModeDHCP:
 	case n.in.Mode != netboot.ModeProxy:
-		return ok("%d DHCP servers answered there, and this node is not to", len(found))
+		return ok("%d DHCP servers answered; this node only observes", len(found))
 	case boots >= 0:
-		return warn("take boot file and next server out of its configuration", "%s tells machines what to boot, beside this node: whoever answers first wins", who(found[boots]))
+		return warn("remove the boot file and next server from its configuration", "%s also tells machines what to boot: whichever answers first wins", who(found[boots]))
 	case i >= 0:
-		return ok("%s gives the addresses, and this node adds what to boot", who(found[i]))
+		return ok("%s assigns the addresses, and this node adds what to boot", who(found[i]))
 	default:
 		if here := netboot.Holders("udp", 67); len(here) > 0 { // it does not hear this host's own packets
 			return ok("%s (process %d) on this host has the DHCP port open, and this node adds what to boot", here[0].Name, here[0].PID)
 		}
-		return warn("start a DHCP server there, or let this node give the addresses: mode: dhcp with a range", "no DHCP server answered within %s, and in mode proxy somebody else has to give the addresses", n.h.Listen)
+		return warn("start a DHCP server there, or let this node assign the addresses: mode: dhcp with a range", "no DHCP server answered within %s, but mode proxy needs one to assign the addresses", n.h.Listen)
 	}
 	if len(found) == 0 {
 		return ok("no other DHCP server answered within %s", n.h.Listen)
 	}
 	first := found[max(i, 0)]
 	if first.Addr == n.own.Addr() {
-		return fail("find that card at the switch and unplug it", "somebody answers DHCP in this host's name: %s", who(first))
+		return fail("find that MAC on the switch and unplug it", "another host answers DHCP with this host's address: %s", who(first))
 	}
-	return fail(n.beside(), "another DHCP server answers on %s: %s. Machines take what comes first, and it does not boot them off this node", n.Name, who(first))
+	return fail(n.beside(), "another DHCP server answers on %s: %s. Machines take the first offer, and that server's does not boot them from this node", n.Name, who(first))
 }
 
 func (n *network) beside() string {
-	return fmt.Sprintf("stop that server, or work beside it: interface %s with mode: proxy and no range", n.Name)
+	return fmt.Sprintf("stop that server, or work alongside it: interface %s with mode: proxy and no range", n.Name)
 }
 
-func who(s netboot.DHCPServer) string { return fmt.Sprintf("%s (card %s)", s.Addr, s.Card) }
+func who(s netboot.DHCPServer) string { return fmt.Sprintf("%s (MAC %s)", s.Addr, s.Card) }

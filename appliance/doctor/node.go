@@ -43,28 +43,28 @@ func (h *Host) lookForNode(ctx context.Context) Finding {
 	pid, err := listenerOf(ctx, h.Config.DataDir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED), errors.Is(err, syscall.ENOTDIR):
-		return skip("no node runs on %s", h.Config.DataDir)
+		return skip("no node is running on %s", h.Config.DataDir)
 	case errors.Is(err, fs.ErrPermission):
-		return skip("whether a node runs on %s only its user and root may ask: sudo lpmos doctor", h.Config.DataDir)
+		return skip("only the node's user and root can check for a node on %s: sudo lpmos doctor", h.Config.DataDir)
 	case err != nil:
 		return warn("", "ask the node on %s: %v", h.Config.DataDir, err)
 	}
 	c := client.AtTheNode(h.Config.DataDir)
 	health, err := c.Health(ctx)
 	if err != nil {
-		return fail("journalctl -u lpmos says what it does", "the node on %s (process %d) does not answer: %v", h.Config.DataDir, pid, err)
+		return fail("journalctl -u lpmos shows its log", "the node on %s (process %d) does not answer: %v", h.Config.DataDir, pid, err)
 	}
 	h.node.runs, h.node.pid, h.node.health = true, pid, health
 	switch view, err := c.Cluster(ctx); {
 	case err == nil:
 		h.node.view = &view
 	case client.StatusOf(err) != http.StatusNotImplemented:
-		return fail("", "the node on %s (process %d) tells nothing of its cluster: %v", h.Config.DataDir, pid, err)
+		return fail("", "the node on %s (process %d) cannot report on its cluster: %v", h.Config.DataDir, pid, err)
 	}
 	if health.Version != h.Version {
-		return warn("sudo systemctl restart lpmos, or end it and lpmos up", "%s runs (process %d) with version %s, and this is version %s", health.Node, pid, health.Version, h.Version)
+		return warn("sudo systemctl restart lpmos, or stop it and run lpmos up", "%s is running (process %d) with version %s, but this is version %s", health.Node, pid, health.Version, h.Version)
 	}
-	return ok("%s runs here (process %d), version %s", health.Node, pid, health.Version)
+	return ok("%s is running (process %d), version %s", health.Node, pid, health.Version)
 }
 
 // listenerOf is the process that listens at a node's own socket.
@@ -90,9 +90,9 @@ func (h *Host) cluster(context.Context) Finding {
 	v := h.node.view
 	switch {
 	case v == nil:
-		return skip("it is of none")
+		return skip("it is not in a cluster")
 	case h.node.health.Leader == "":
-		return fail("lpmos node list shows which nodes do not answer; start them, or lpmos recover", "nobody leads: nothing new is decided. %s", v.Summary)
+		return fail("lpmos node list shows which nodes do not answer; start them, or lpmos recover", "there is no leader, so nothing can be changed. %s", v.Summary)
 	case v.Problem != "":
 		return warn("lpmos node list", "%s", v.Problem)
 	}
@@ -102,7 +102,7 @@ func (h *Host) cluster(context.Context) Finding {
 // alarms are what the node has heard on the wire since it runs.
 func (h *Host) alarms(context.Context) Finding {
 	if h.node.view == nil || len(h.node.view.Alarms) == 0 {
-		return ok("it has heard of nothing that is wrong on its networks")
+		return ok("it has seen no problems on its networks")
 	}
 	return warn("lpmos status", "%s", strings.Join(h.node.view.Alarms, "; "))
 }

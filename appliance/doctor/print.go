@@ -30,10 +30,10 @@ func (p Printer) Line(depth int, r Result) {
 	indent := strings.Repeat("  ", depth)
 	fmt.Fprintf(p.Out, "%s%s %s: %s\n", indent, start, r.title(), r.Reason)
 	if r.Fix != "" && r.Verdict != OK {
-		fmt.Fprintf(p.Out, "%s       mend it: %s\n", indent, r.Fix)
+		fmt.Fprintf(p.Out, "%s       fix: %s\n", indent, r.Fix)
 	}
 	if r.Hidden > 0 && r.Verdict == Fail {
-		fmt.Fprintf(p.Out, "%s       %s below it not made\n", indent, plural(r.Hidden, "check"))
+		fmt.Fprintf(p.Out, "%s       %s below it skipped\n", indent, plural(r.Hidden, "check"))
 	}
 }
 
@@ -51,15 +51,15 @@ func (p Printer) End(r Report) {
 	switch {
 	case r.Cause != nil:
 		name := Result{ID: r.Cause.ID, Of: r.Cause.Of}.title()
-		fmt.Fprintf(p.Out, "the cause: %s: %s\n", name, r.Cause.Reason)
+		fmt.Fprintf(p.Out, "cause: %s: %s\n", name, r.Cause.Reason)
 		if r.Cause.Fix != "" {
-			fmt.Fprintf(p.Out, "mend it:   %s\n", r.Cause.Fix)
+			fmt.Fprintf(p.Out, "fix:   %s\n", r.Cause.Fix)
 		}
 		if fails > 1 {
-			fmt.Fprintf(p.Out, "then look again: %s in all\n", plural(fails, "failure"))
+			fmt.Fprintf(p.Out, "then check again: %s in total\n", plural(fails, "failure"))
 		}
 	case warns > 0:
-		fmt.Fprintf(p.Out, "nothing fails; %s to look at\n", plural(warns, "warning"))
+		fmt.Fprintf(p.Out, "no failures; %s to look at\n", plural(warns, "warning"))
 	default:
 		fmt.Fprintln(p.Out, "all is well")
 	}

@@ -59,10 +59,10 @@ type selfTested struct {
 // one of its processes.
 func selfTest(ctx context.Context, inner []string) selfTested {
 	if len(inner) == 0 {
-		return selfTested{Broken: "nobody asked for it"}
+		return selfTested{Broken: "it was not requested"}
 	}
 	if os.Geteuid() != 0 {
-		return selfTested{Broken: "only root may make a network for it"}
+		return selfTested{Broken: "only root can create its network"}
 	}
 	dir, err := os.MkdirTemp("", "lpmos-doctor-") // for its leases
 	if err != nil {
@@ -81,9 +81,9 @@ func selfTest(ctx context.Context, inner []string) selfTested {
 	}
 	switch {
 	case errors.Is(err, syscall.EPERM), errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EINVAL):
-		return selfTested{Broken: "this host lets nobody make a network of its own: " + err.Error()}
+		return selfTested{Broken: "this host does not allow new network namespaces: " + err.Error()}
 	case ctx.Err() != nil:
-		return selfTested{Broken: fmt.Sprintf("it did not end within %s", selfTestTime)}
+		return selfTested{Broken: fmt.Sprintf("it did not finish within %s", selfTestTime)}
 	}
 	return selfTested{Broken: strings.TrimSpace(fmt.Sprintf("it ended with %v: %s", err, lastLine(said.String())))}
 }
@@ -109,7 +109,7 @@ func runAndWait(cmd *exec.Cmd) error {
 func SelfTest(ctx context.Context, inner, args []string, files fs.FS, stdin io.Reader, stdout io.Writer) error {
 	// Links are made and addresses given: never where who called this has its own.
 	if lo, err := netlink.LinkByName("lo"); err != nil || lo.Attrs().Flags&net.FlagUp != 0 {
-		return errors.Join(errors.New("this command is for lpmos doctor alone, which runs it in a network that is new"), err)
+		return errors.Join(errors.New("this command is internal to lpmos doctor, which runs it in a new network namespace"), err)
 	}
 	switch {
 	case len(args) == 2 && args[0] == "node":
@@ -117,7 +117,7 @@ func SelfTest(ctx context.Context, inner, args []string, files fs.FS, stdin io.R
 	case len(args) == 1 && args[0] == "machine":
 		return selfMachine(ctx, files, stdin, stdout)
 	}
-	return errors.New("this command is for lpmos doctor alone")
+	return errors.New("this command is internal to lpmos doctor")
 }
 
 // selfNode builds the cable, serves its end, and lets the machine boot at the other.
@@ -131,7 +131,7 @@ func selfNode(ctx context.Context, inner []string, dir string, files fs.FS, stdo
 	}
 	runtime.LockOSThread() // the machine lives as long as this thread does
 	if err := machine.Start(); err != nil {
-		return broken(fmt.Errorf("a second network: %w", err))
+		return broken(fmt.Errorf("create a second network namespace: %w", err))
 	}
 	defer machine.Process.Kill() //nolint:errcheck // it has ended, if all went well
 	if err := cable(machine.Process.Pid); err != nil {
@@ -162,7 +162,7 @@ func cable(pid int) error {
 	attrs.Name = nodeEnd
 	err := netlink.LinkAdd(&netlink.Veth{LinkAttrs: attrs, PeerName: machineEnd, PeerNamespace: netlink.NsPid(pid)})
 	if err != nil {
-		return fmt.Errorf("make a cable (veth): %w", err)
+		return fmt.Errorf("create a veth pair: %w", err)
 	}
 	return linkUp(nodeEnd, selfNetwork)
 }
@@ -285,10 +285,10 @@ func selfBoot(ctx context.Context, shape pxeclient.Shape, last byte, files fs.FS
 			return "", err
 		}
 		if !bytes.Equal(f.have, want) {
-			return "", fmt.Errorf("%s came with %d bytes that are not those of the file", f.name, len(f.have))
+			return "", fmt.Errorf("%s arrived as %d bytes that differ from the file", f.name, len(f.have))
 		}
 	}
-	return fmt.Sprintf("was lent %s, took %s (%d bytes) over TFTP, then the script, %s (%d bytes) and %s over HTTP, in %.1f s",
+	return fmt.Sprintf("got address %s, loaded %s (%d bytes) over TFTP, then the script, %s (%d bytes) and %s over HTTP, in %.1f s",
 		got.Loader.Addr.Addr(), got.Firmware.File, len(got.NBP), netboot.FileKernel, len(got.Kernel), netboot.FileInitrd, time.Since(began).Seconds()), nil
 }
 

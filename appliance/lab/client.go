@@ -229,7 +229,7 @@ func (c *Client) send(ctx context.Context, method, path string, body io.Reader, 
 func (c *Client) do(req *http.Request) (*http.Response, error) {
 	resp, err := c.http.Do(req)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED) {
-		return nil, fmt.Errorf("no rack runs in %s: start one there with lpmos lab up", c.dir)
+		return nil, fmt.Errorf("no rack is running in %s: start one there with lpmos lab up", c.dir)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("rack: %w", err)

@@ -60,7 +60,7 @@ func runDNSMasq(cable *cable, logFile string, args []string, ended func(error)) 
 	d.cmd.Stdout, d.cmd.Stderr = log, log
 	d.cmd.SysProcAttr = dieWithParent()
 	err = cable.start(d.cmd, func(err error) {
-		ended(fmt.Errorf("dnsmasq ended (%v): %s", err, lastLine(logFile)))
+		ended(fmt.Errorf("dnsmasq exited (%v): %s", err, lastLine(logFile)))
 		close(d.gone)
 	})
 	if err != nil {

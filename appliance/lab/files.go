@@ -29,7 +29,7 @@ func lockRack(dir string) (*os.File, error) {
 			return nil, fmt.Errorf("rack directory: %w", err)
 		}
 		if len(entries) > 0 {
-			return nil, fmt.Errorf("%s holds %s and is no rack: choose an empty or new directory", dir, entries[0].Name())
+			return nil, fmt.Errorf("%s contains %s and is not a rack: choose an empty or new directory", dir, entries[0].Name())
 		}
 	}
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o644)

@@ -35,10 +35,10 @@ func (r *rack) simulate(w http.ResponseWriter, req *http.Request) {
 		reply(w, nil, badRequest{err})
 		return
 	case !r.Simulated:
-		reply(w, nil, fmt.Errorf("%w: its network has a hundred addresses; lpmos lab sim makes a rack of its own", errFleet))
+		reply(w, nil, fmt.Errorf("%w: its network has only a hundred addresses; lpmos lab sim builds its own rack", errFleet))
 		return
 	case !r.fleet.TryLock():
-		reply(w, nil, fmt.Errorf("%w: another is on the wire", errFleet))
+		reply(w, nil, fmt.Errorf("%w: another one is running", errFleet))
 		return
 	}
 	defer r.fleet.Unlock()
@@ -107,7 +107,7 @@ func (c *Client) Simulate(ctx context.Context, plan []byte, out io.Writer) error
 	}
 	defer resp.Body.Close()
 	if _, err := io.Copy(out, resp.Body); err != nil {
-		return fmt.Errorf("rack: the fleet is lost: %w", err)
+		return fmt.Errorf("rack: lost the connection to the fleet: %w", err)
 	}
 	if said := resp.Trailer.Get(endTrailer); said != "" {
 		return errors.New(said)

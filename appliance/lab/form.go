@@ -28,7 +28,7 @@ const (
 // The first makes it; each of the others is given a token and joins once, and
 // from then on knows where it belongs.
 func (r *Rack) form(ctx context.Context) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, formLimit, fmt.Errorf("the nodes are no cluster after %s", formLimit))
+	ctx, cancel := context.WithTimeoutCause(ctx, formLimit, fmt.Errorf("the cluster did not form within %s", formLimit))
 	defer cancel()
 	// Members first, and together: they may need each other to agree on anything.
 	for i, n := range r.nodes {
@@ -79,7 +79,7 @@ func (r *Rack) join(ctx context.Context, n Node) error {
 		return err
 	}
 	if err := os.WriteFile(n.joinedFile(), nil, 0o644); err != nil {
-		return fmt.Errorf("note that %s has joined: %w", n.Name, err)
+		return fmt.Errorf("record that %s has joined: %w", n.Name, err)
 	}
 	return nil
 }
@@ -89,9 +89,9 @@ func absent(n Node, s consensus.Status) error {
 	i := slices.IndexFunc(s.Members, func(m consensus.Member) bool { return m.Address == n.ClusterAddress() })
 	switch {
 	case i < 0:
-		return fmt.Errorf("%s is no member, see %s", n.Name, n.Log())
+		return fmt.Errorf("%s is not a member, see %s", n.Name, n.Log())
 	case !s.Members[i].Reachable:
-		return fmt.Errorf("%s is a member out of reach, see %s", n.Name, n.Log())
+		return fmt.Errorf("%s is a member but unreachable, see %s", n.Name, n.Log())
 	}
 	return nil
 }
@@ -109,7 +109,7 @@ func incomplete(nodes []Node, s consensus.Status) error {
 		}
 	}
 	if len(nodes) >= 3 && voters < 3 {
-		missing = append(missing, fmt.Errorf("only %d of %d nodes may vote", voters, len(nodes)))
+		missing = append(missing, fmt.Errorf("only %d of %d nodes are voters", voters, len(nodes)))
 	}
 	return errors.Join(missing...)
 }
@@ -146,7 +146,7 @@ func (r *Rack) again(ctx context.Context, f func() error) error {
 		}
 		select {
 		case <-r.gone:
-			return errors.New("the rack ended before its nodes were ready")
+			return errors.New("the rack stopped before its nodes were ready")
 		case <-ctx.Done():
 			return fmt.Errorf("%w: %w", context.Cause(ctx), err)
 		case <-time.After(askEvery):

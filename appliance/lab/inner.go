@@ -56,7 +56,7 @@ type rack struct {
 func Inner(ctx context.Context) error {
 	var s spec
 	if err := json.NewDecoder(os.Stdin).Decode(&s); err != nil {
-		return fmt.Errorf("read the rack's plan: %w; this command is for lab up alone", err)
+		return fmt.Errorf("read the rack's plan: %w; this command is internal to lab up", err)
 	}
 	// Nothing may be built before this is sure: the host's links are not ours.
 	here, err := networkNamespace()
@@ -64,7 +64,7 @@ func Inner(ctx context.Context) error {
 		return err
 	}
 	if here == s.Host {
-		return errors.New("still in the host's network namespace: the rack is built in one of its own only")
+		return errors.New("still in the host's network namespace: the rack needs its own")
 	}
 	// Close-on-exec, or every QEMU would hold the lock and the readiness pipe.
 	for fd := range listenerFD + len(s.Nodes) {
@@ -100,7 +100,7 @@ func (r *rack) serve(ctx context.Context, fail context.CancelCauseFunc, ready *o
 			return err
 		}
 		defer dhcp.close()
-		r.say("dhcp", "dnsmasq gives %s", externalRange)
+		r.say("dhcp", "dnsmasq assigns %s", externalRange)
 	}
 	if hasFar(r.Machines) {
 		far, err := startFar(r.Dir, r.PathMTU, fail)

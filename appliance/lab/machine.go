@@ -133,7 +133,7 @@ func validateDisks(disks []Disk) error {
 		case d.Bytes < 1<<20 || d.Bytes%512 != 0:
 			return fmt.Errorf("disk %d: %d bytes: must be whole sectors and 1 MiB or more", i, d.Bytes)
 		case !diskSerial.MatchString(d.Serial) && !(d.Serial == "" && d.Bus == "virtio"):
-			return fmt.Errorf("disk %d: serial %q: must be 1 to 20 letters, digits, - or _, and only virtio disks can be without", i, d.Serial)
+			return fmt.Errorf("disk %d: serial %q: must be 1 to 20 letters, digits, - or _, and only virtio disks may have none", i, d.Serial)
 		case d.WWN != "" && (!diskWWN.MatchString(d.WWN) || d.Bus == "virtio" || d.Bus == "nvme"):
 			return fmt.Errorf("disk %d: wwn %q: must be 0x and 16 digits, on ahci or scsi", i, d.WWN)
 		case slices.ContainsFunc(disks[:i], func(o Disk) bool { return o.Path == d.Path }):

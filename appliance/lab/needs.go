@@ -62,7 +62,7 @@ func hasProgramOrFile(what string) bool {
 func checkTun() error {
 	f, err := os.OpenFile("/dev/net/tun", os.O_RDWR, 0)
 	if errors.Is(err, os.ErrPermission) {
-		return fmt.Errorf("%w: run as root, or give yourself the device", err)
+		return fmt.Errorf("%w: run as root, or give your user access to the device", err)
 	}
 	if err != nil {
 		return fmt.Errorf("%w: load the kernel's tun module", err)

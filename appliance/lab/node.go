@@ -99,11 +99,11 @@ func (n *node) ended(run *nodeRun, err error) {
 	n.run = nil
 	close(run.gone)
 	if !run.wanted {
-		n.say("ended")
+		n.say("stopped")
 		return
 	}
 	if err == nil {
-		n.say("ended by itself")
+		n.say("exited by itself")
 	} else {
 		n.say("died: %v: %s", err, lastLine(n.Log()))
 	}
@@ -111,7 +111,7 @@ func (n *node) ended(run *nodeRun, err error) {
 		n.crashes = 0
 	}
 	if n.crashes >= crashLimit {
-		n.hopeless(fmt.Errorf("%s ended %d times right after its start: %s (all of it in %s)", n.Name, n.crashes, lastLine(n.Log()), n.Log()))
+		n.hopeless(fmt.Errorf("%s exited %d times right after starting: %s (full log in %s)", n.Name, n.crashes, lastLine(n.Log()), n.Log()))
 		return
 	}
 	if !n.restart {
@@ -126,7 +126,7 @@ func (n *node) revive() {
 	if n.timer == nil {
 		return // somebody changed their mind while the timer fired
 	}
-	n.say("starting it again")
+	n.say("restarting it")
 	if err := n.startLocked(); err != nil {
 		n.hopeless(err)
 	}
@@ -163,7 +163,7 @@ func (n *node) stop() {
 	select {
 	case <-run.gone:
 	case <-limit.C:
-		n.say("did not end in %s, killing it", termLimit)
+		n.say("did not stop within %s, killing it", termLimit)
 		_ = run.cmd.Process.Kill()
 		<-run.gone
 	}
@@ -254,14 +254,14 @@ func (n *node) heal() error {
 			return err
 		}
 		n.cut = false
-		n.say("back on the wire")
+		n.say("reconnected")
 	}
 	if n.run != nil && n.run.paused {
 		if err := n.run.cmd.Process.Signal(syscall.SIGCONT); err != nil {
-			return fmt.Errorf("let %s go on: %w", n.Name, err)
+			return fmt.Errorf("resume %s: %w", n.Name, err)
 		}
 		n.run.paused = false
-		n.say("goes on")
+		n.say("resumed")
 	}
 	return n.startLocked()
 }

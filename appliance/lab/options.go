@@ -91,7 +91,7 @@ func (o Options) withDefaults() (Options, error) {
 	o.Dir = dir
 	// sun_path holds 108 bytes, and a longer name fails with a bare EINVAL.
 	if n := len(socketPath(dir)); n > 107 {
-		return o, fmt.Errorf("rack directory %s: name too long for a control socket, use one shorter by %d characters", dir, n-107)
+		return o, fmt.Errorf("rack directory %s: name too long for a control socket, shorten it by %d characters", dir, n-107)
 	}
 	// QEMU's option parser reads a comma as the end of a value.
 	if strings.ContainsRune(dir, ',') {
@@ -167,7 +167,7 @@ func (o Options) validate() error {
 	}
 	oneOf("disk bus", o.DiskBus, "virtio", "nvme", "ahci", "scsi")
 	if o.NoSerials && o.DiskBus != "virtio" {
-		errs = append(errs, fmt.Errorf("disk bus %q: only virtio disks can be without a serial number", o.DiskBus))
+		errs = append(errs, fmt.Errorf("disk bus %q: only virtio disks may have no serial number", o.DiskBus))
 	}
 	if slices.Contains(o.Regions, "") {
 		errs = append(errs, errors.New("regions: a region needs a name"))

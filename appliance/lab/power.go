@@ -17,7 +17,7 @@ import (
 const quitLimit = 5 * time.Second
 
 // errState means that a command does not fit the state a machine or the node is in.
-var errState = errors.New("not now")
+var errState = errors.New("not possible in this state")
 
 // guest is a machine with its power button: while it has power there is a QEMU.
 type guest struct {
@@ -55,7 +55,7 @@ func (g *guest) on() error {
 func (g *guest) start() error {
 	m, run, _ := g.state()
 	if run != nil {
-		return fmt.Errorf("%s has power already: %w", m.Name, errState)
+		return fmt.Errorf("%s is already powered on: %w", m.Name, errState)
 	}
 	for _, d := range m.Disks {
 		if err := makeSparse(d.Path, d.Bytes); err != nil {
@@ -125,7 +125,7 @@ func (g *guest) watch(run *qemuRun) {
 		g.say("power off")
 		return
 	}
-	g.say("power off: QEMU ended with %v: %s", run.err, lastLine(log))
+	g.say("power off: QEMU exited with %v: %s", run.err, lastLine(log))
 	if wanted && crashed(run.err) {
 		g.revive()
 	}
@@ -163,7 +163,7 @@ func (g *guest) revive() {
 	if !wanted {
 		return
 	}
-	g.say("the emulator crashed: power is back")
+	g.say("the emulator crashed: powering on again")
 	if err := g.start(); err != nil {
 		g.say("%v", err)
 	}
@@ -174,7 +174,7 @@ func (g *guest) event(name, reason string) {
 	case name == "RESET":
 		g.sayReset(reason)
 	case name == "SHUTDOWN" && reason == "guest-shutdown":
-		g.say("switches itself off")
+		g.say("powered itself off")
 	}
 }
 
@@ -188,7 +188,7 @@ func (g *guest) sayReset(reason string) {
 	switch {
 	case echo:
 	case reason == "guest-reset":
-		g.say("restarts itself")
+		g.say("rebooted itself")
 	default:
 		g.say("reset")
 	}
@@ -229,7 +229,7 @@ func (g *guest) reset() error {
 func (g *guest) command(name string, arguments json.RawMessage) (json.RawMessage, error) {
 	m, run, _ := g.state()
 	if run == nil {
-		return nil, fmt.Errorf("%s has no power: %w", m.Name, errState)
+		return nil, fmt.Errorf("%s is powered off: %w", m.Name, errState)
 	}
 	var args any
 	if len(arguments) > 0 {
@@ -242,7 +242,7 @@ func (g *guest) command(name string, arguments json.RawMessage) (json.RawMessage
 func (g *guest) typeText(text io.Reader) error {
 	m, run, _ := g.state()
 	if run == nil {
-		return fmt.Errorf("%s has no power: %w", m.Name, errState)
+		return fmt.Errorf("%s is powered off: %w", m.Name, errState)
 	}
 	if _, err := io.Copy(run.keyboard, text); err != nil {
 		return fmt.Errorf("type on %s: %w", m.Name, err)
@@ -260,7 +260,7 @@ func (g *guest) setDisks(disks []Disk) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.run != nil {
-		return fmt.Errorf("%s has power, switch it off before touching its disks: %w", g.m.Name, errState)
+		return fmt.Errorf("%s is powered on, switch it off before changing its disks: %w", g.m.Name, errState)
 	}
 	g.m.Disks = disks
 	return nil

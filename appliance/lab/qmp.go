@@ -14,7 +14,7 @@ import (
 const qmpLimit = 20 * time.Second
 
 // errQMPClosed means that QEMU has gone away.
-var errQMPClosed = errors.New("machine has no power any more")
+var errQMPClosed = errors.New("the machine has lost power")
 
 // qmp speaks QEMU's machine protocol: one JSON document a message, one answer
 // a command, events in between (docs/interop/qmp-spec in QEMU's sources).
@@ -48,7 +48,7 @@ func newQMP(conn io.ReadWriteCloser, event func(name, reason string)) (*qmp, err
 	go q.read(event)
 	if _, err := q.execute("qmp_capabilities", nil); err != nil {
 		conn.Close()
-		return nil, fmt.Errorf("speak to QEMU: %w", err)
+		return nil, fmt.Errorf("connect to QEMU: %w", err)
 	}
 	return q, nil
 }

@@ -104,13 +104,13 @@ func (r *Rack) listen(first string) (listeners []*os.File, err error) {
 		}
 		l, err := net.Listen("tcp", address)
 		if err != nil {
-			return listeners, fmt.Errorf("open the dashboard's address of %s: %w (choose another one to listen on)", r.nodes[i].Name, err)
+			return listeners, fmt.Errorf("open the dashboard port of %s: %w (choose another address to listen on)", r.nodes[i].Name, err)
 		}
 		defer l.Close()
 		r.nodes[i].URL = "http://" + l.Addr().String()
 		f, err := l.(*net.TCPListener).File()
 		if err != nil {
-			return listeners, fmt.Errorf("hand on the listener: %w", err)
+			return listeners, fmt.Errorf("pass on the listener: %w", err)
 		}
 		listeners = append(listeners, f)
 	}
@@ -124,7 +124,7 @@ func (r *Rack) launch(ctx context.Context, o Options) error {
 	if err := prepare(o, r.nodes, list); err != nil {
 		return err
 	}
-	accel, why, err := "none", "its machines are simulated", error(nil)
+	accel, why, err := "none", "the machines are simulated", error(nil)
 	if !o.Simulated {
 		accel, why, err = accelerator(ctx, o.Dir, o.Kernel)
 	}
@@ -179,7 +179,7 @@ func (r *Rack) launch(ctx context.Context, o Options) error {
 		}
 		return errors.New("the rack was stopped before it was ready")
 	}
-	fmt.Fprintf(o.Out, "%8.1fs  rack  %d node(s) and %d machine(s) on a network of their own (%s: %s), this host's links stay as they are\n",
+	fmt.Fprintf(o.Out, "%8.1fs  rack  %d node(s) and %d machine(s) on a private network (%s: %s); this host's interfaces are not touched\n",
 		time.Since(r.start).Seconds(), len(r.nodes), len(list), accel, why)
 	for _, n := range r.nodes {
 		fmt.Fprintf(o.Out, "%8.1fs  %-5s dashboard: %s  log: %s\n", time.Since(r.start).Seconds(), n.Name, n.URL, n.Log())
@@ -200,9 +200,9 @@ func innerError(ctx context.Context, err error, complaint string) error {
 	case err == nil, ctx.Err() != nil && complaint == "":
 		return nil
 	case complaint != "":
-		return fmt.Errorf("the rack broke: %s", complaint)
+		return fmt.Errorf("the rack failed: %s", complaint)
 	default:
-		return fmt.Errorf("the rack broke: %w", err)
+		return fmt.Errorf("the rack failed: %w", err)
 	}
 }
 

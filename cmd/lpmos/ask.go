@@ -34,7 +34,7 @@ type asker struct {
 // tries is how often a question is asked again that was answered with something else.
 const tries = 3
 
-var errNoAnswer = errors.New("that was no answer; nothing was started")
+var errNoAnswer = errors.New("no valid answer; nothing was started")
 
 // askForNetwork asks if there is somebody to ask and nothing was said of networks,
 // and keeps the answers in the configuration, so that it asks once.
@@ -56,9 +56,9 @@ func askForNetwork(cmd *cobra.Command, cfg *config.Config, from config.Origins, 
 	}
 	cfg.Interfaces = answer
 	if err := keepAnswer(cmd, answer); err != nil {
-		fmt.Fprintf(a.out, "hint: the answers are not kept: %v\n", err)
+		fmt.Fprintf(a.out, "hint: the answers were not saved: %v\n", err)
 		for _, i := range answer {
-			fmt.Fprintf(a.out, "hint: the next time, lpmos up --interface %s does not ask\n", i)
+			fmt.Fprintf(a.out, "hint: next time, lpmos up --interface %s skips the questions\n", i)
 		}
 	}
 	return nil
@@ -68,7 +68,7 @@ func askForNetwork(cmd *cobra.Command, cfg *config.Config, from config.Origins, 
 func keepAnswer(cmd *cobra.Command, answer []config.Interface) error {
 	file := configFile(cmd)
 	if _, none := os.LookupEnv("LPMOS_CONFIG"); file == "" && (none || cmd.Flags().Changed("config")) {
-		return errors.New("this node is to have no configuration file")
+		return errors.New("this node runs without a configuration file")
 	}
 	if file == "" {
 		file = usualConfig
@@ -76,7 +76,7 @@ func keepAnswer(cmd *cobra.Command, answer []config.Interface) error {
 	if err := config.Remember(file, answer); err != nil {
 		return err
 	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "That stands in %s now, and is not asked again.\n\n", file)
+	fmt.Fprintf(cmd.ErrOrStderr(), "Saved in %s; you will not be asked again.\n\n", file)
 	return nil
 }
 
@@ -88,7 +88,7 @@ func (a asker) ask(ctx context.Context) (answer []config.Interface, answered boo
 	}
 	fit := a.show(all)
 	if fit == 0 {
-		fmt.Fprint(a.out, "None of them can be served as it is, so this node serves no machine yet.\n\n")
+		fmt.Fprint(a.out, "None of them is ready to use, so this node serves no machines yet.\n\n")
 		return nil, false, nil
 	}
 	c, none, err := a.whichOne(ctx, all[:fit])
@@ -104,13 +104,13 @@ func (a asker) ask(ctx context.Context) (answer []config.Interface, answered boo
 
 // show prints the interfaces, those first that can be served, and counts these.
 func (a asker) show(all []doctor.Candidate) (fit int) {
-	fmt.Fprint(a.out, "No network is named that this node is to serve. There are:\n\n")
+	fmt.Fprint(a.out, "No network is configured for this node. This host has:\n\n")
 	for i, c := range all {
 		number, what := strconv.Itoa(i+1), c.Why
 		if c.Why == "" {
 			fit++
 			if c.Default {
-				what = "the way out of this host leads over it"
+				what = "has this host's default route"
 			}
 		} else {
 			number = "-"
@@ -156,7 +156,7 @@ func (a asker) whichOne(ctx context.Context, fit []doctor.Candidate) (c doctor.C
 // whichMode is the second: it first asks the network, and proposes what that says.
 func (a asker) whichMode(ctx context.Context, c doctor.Candidate) (config.Interface, error) {
 	in := config.Interface{Name: c.Name}
-	fmt.Fprintf(a.out, "\nAsking on %s whether another DHCP server answers …\n", c.Name)
+	fmt.Fprintf(a.out, "Looking for another DHCP server on %s …\n", c.Name)
 	found, err := a.servers(ctx, c.Name)
 	if ctx.Err() != nil {
 		return in, ctx.Err()
@@ -172,26 +172,26 @@ func (a asker) whichMode(ctx context.Context, c doctor.Candidate) (config.Interf
 	i := slices.IndexFunc(found, func(s netboot.DHCPServer) bool { return s.Lends })
 	switch {
 	case err != nil:
-		fmt.Fprintf(a.out, "That could not be found out: %v.\n", err)
+		fmt.Fprintf(a.out, "The check failed: %v.\n", err)
 	case i >= 0:
-		fmt.Fprintf(a.out, "%s (card %s) gives the addresses there.\n", found[i].Addr, found[i].Card)
+		fmt.Fprintf(a.out, "%s (MAC %s) assigns the addresses there.\n", found[i].Addr, found[i].Card)
 		if a.joins { // what it is cannot be known before the cluster is
-			fmt.Fprintln(a.out, "If that is a node of the cluster this one joins, answer dhcp with the range that its configuration has.")
+			fmt.Fprintln(a.out, "If that is a node of the cluster you are joining, answer dhcp with the same range.")
 			proposed = ""
 		}
 	default:
-		fmt.Fprintln(a.out, "None does.")
+		fmt.Fprintln(a.out, "None found.")
 		if lends {
 			proposed = "dhcp"
 		}
 	}
-	fmt.Fprintf(a.out, "\n  proxy  stand beside the DHCP server there, and add what to boot\n")
+	fmt.Fprintf(a.out, "\n  proxy  work alongside the existing DHCP server, and only say what to boot\n")
 	if lends {
-		fmt.Fprintf(a.out, "  dhcp   be the DHCP server there, and give %s (write dhcp FIRST-LAST for others)\n\n", span)
+		fmt.Fprintf(a.out, "  dhcp   be the DHCP server there, and assign %s (type dhcp FIRST-LAST for another range)\n\n", span)
 	} else {
-		fmt.Fprintf(a.out, "  dhcp   be the DHCP server there: write dhcp FIRST-LAST, the addresses to give\n\n")
+		fmt.Fprintf(a.out, "  dhcp   be the DHCP server there: type dhcp FIRST-LAST with the range to assign\n\n")
 	}
-	err = a.question(ctx, "What is this node to be there?", proposed, func(answer string) bool {
+	err = a.question(ctx, "Which mode should this node use?", proposed, func(answer string) bool {
 		mode, text, _ := strings.Cut(answer, " ")
 		switch {
 		case mode == "proxy" && text == "":
@@ -214,7 +214,7 @@ func (a asker) whichMode(ctx context.Context, c doctor.Candidate) (config.Interf
 		in.Mode, in.Range, in.Router = mode, r.String(), config.Several(routerOf(c))
 		try := netboot.Interface{Name: c.Name, Mode: netboot.ModeDHCP, Range: r}
 		if !c.Address.Masked().Contains(try.Range.First) || !c.Address.Masked().Contains(try.Range.Last) {
-			fmt.Fprintf(a.out, "%s does not lie in %s\n", r, c.Address.Masked())
+			fmt.Fprintf(a.out, "%s is not within %s\n", r, c.Address.Masked())
 			return false
 		}
 		return true
@@ -231,7 +231,7 @@ func (a asker) without(ctx context.Context, name string, span netboot.Range) (fr
 	if err != nil || len(taken) == 0 {
 		return span, true // it is a proposal: a node looks again before it lends
 	}
-	fmt.Fprintf(a.out, "%d of %s are somebody's already, %s for instance.\n", len(taken), span, taken[0])
+	fmt.Fprintf(a.out, "%d addresses of %s are already in use, for example %s.\n", len(taken), span, taken[0])
 	free = doctor.ProposeFree(span, taken)
 	return free, free.First.IsValid()
 }
@@ -268,5 +268,5 @@ func (a asker) question(ctx context.Context, text, proposed string, take func(st
 			return nil
 		}
 	}
-	return &hinted{errNoAnswer, "lpmos up --interface NAME,mode=proxy says it on the command line"}
+	return &hinted{errNoAnswer, "lpmos up --interface NAME,mode=proxy sets it on the command line"}
 }

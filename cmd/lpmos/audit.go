@@ -17,7 +17,7 @@ import (
 
 func auditCommand(node *nodeFlags) *cobra.Command {
 	var limit int
-	cmd := &cobra.Command{Use: "audit", Short: "List what people and nodes have done, the newest first", Args: cobra.NoArgs,
+	cmd := &cobra.Command{Use: "audit", Short: "List what people and nodes have done, newest first", Args: cobra.NoArgs,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			all, err := c.Audit(cmd.Context(), limit)
 			if err != nil {
@@ -30,16 +30,16 @@ func auditCommand(node *nodeFlags) *cobra.Command {
 				}
 			})
 		})}
-	cmd.Flags().IntVar(&limit, "limit", 200, "how many at most; 10,000 are kept")
+	cmd.Flags().IntVar(&limit, "limit", 200, "maximum number of records; the last 10,000 are kept")
 	cmd.AddCommand(auditExport(node), auditVerify(node))
 	return cmd
 }
 
 func auditExport(node *nodeFlags) *cobra.Command {
 	var force bool
-	cmd := &cobra.Command{Use: "export FILE", Short: "Write the whole audit to a file, one JSON document a line", Args: exactly(1, "the file to write, or - for the terminal"),
-		Long: "Writes the audit, the oldest record first. Each record holds the hash of the one before it: whoever\n" +
-			"keeps an export, or only its last hash, can show later that nothing up to there was changed.",
+	cmd := &cobra.Command{Use: "export FILE", Short: "Write the whole audit to a file, one JSON document per line", Args: exactly(1, "the file to write, or - for standard output"),
+		Long: "Writes the audit, oldest record first. Each record holds the hash of the previous one, so an\n" +
+			"export, or just its last hash, proves later that nothing up to that point was changed.",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if args[0] == "-" {
 				return c.ExportAudit(cmd.Context(), cmd.OutOrStdout())
@@ -50,7 +50,7 @@ func auditExport(node *nodeFlags) *cobra.Command {
 			}
 			f, err := os.OpenFile(args[0], flags, 0o600)
 			if errors.Is(err, fs.ErrExist) {
-				return &hinted{&conflictError{fmt.Errorf("%s is there already; nothing was written", args[0])}, "give another name, or --force to write over it"}
+				return &hinted{&conflictError{fmt.Errorf("%s already exists; nothing was written", args[0])}, "give another name, or --force to overwrite it"}
 			}
 			if err != nil {
 				return fmt.Errorf("export the audit: %w", err)
@@ -60,7 +60,7 @@ func auditExport(node *nodeFlags) *cobra.Command {
 			}
 			return node.done(cmd.OutOrStdout(), "exported", args[0])
 		})}
-	cmd.Flags().BoolVar(&force, "force", false, "write over the file if it is there")
+	cmd.Flags().BoolVar(&force, "force", false, "overwrite the file if it exists")
 	return cmd
 }
 
@@ -68,7 +68,7 @@ func auditExport(node *nodeFlags) *cobra.Command {
 const maxAuditLine = 1 << 20
 
 func auditVerify(node *nodeFlags) *cobra.Command {
-	return &cobra.Command{Use: "verify FILE", Short: "Check that nothing in an exported audit was changed, left out or moved", Args: exactly(1, "a file of lpmos audit export"),
+	return &cobra.Command{Use: "verify FILE", Short: "Check that nothing in an exported audit was changed, removed or reordered", Args: exactly(1, "a file written by lpmos audit export"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f, err := os.Open(args[0])
 			if err != nil {
@@ -88,7 +88,7 @@ func auditVerify(node *nodeFlags) *cobra.Command {
 			}
 			return node.print(cmd.OutOrStdout(), map[string]any{"records": len(records), "last": last}, func(w io.Writer) {
 				row(w, "records", len(records))
-				row(w, "whole", "each follows the one before it")
+				row(w, "intact", "each record follows the previous one")
 				row(w, "last hash", last)
 			})
 		}}
@@ -102,7 +102,7 @@ func readAudit(in io.Reader) (records []*fleet.AuditRecord, err error) {
 		dec.DisallowUnknownFields() // what is not known here could not be checked
 		r := new(fleet.AuditRecord)
 		if err := dec.Decode(r); err != nil {
-			return nil, fmt.Errorf("line %d is no record of an audit: %w", n, err)
+			return nil, fmt.Errorf("line %d is not an audit record: %w", n, err)
 		}
 		records = append(records, r)
 	}

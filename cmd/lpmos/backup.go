@@ -21,11 +21,11 @@ import (
 func backupCommand(node *nodeFlags) *cobra.Command {
 	var force bool
 	pass := &passphraseFlag{}
-	cmd := &cobra.Command{Use: "backup FILE", Short: "Keep the state of the cluster in a file", Args: exactly(1, "the file to write"),
-		Long: "Writes machines, tasks, what is known of images, nodes and the audit to one file, as they are now.\n\n" +
-			"The file is encrypted with a passphrase, which is asked for, or read from the file that --passphrase-file\n" +
-			"or LPMOS_PASSPHRASE_FILE names. Nobody can open it without: keep the passphrase where the file is not.\n\n" +
-			"The file holds no OS images, and not the cluster's secret: keep a copy of DIR/trust/secret of any\n" +
+	cmd := &cobra.Command{Use: "backup FILE", Short: "Save the cluster's state to a file", Args: exactly(1, "the file to write"),
+		Long: "Writes the current machines, tasks, image records, nodes and audit to one file.\n\n" +
+			"The file is encrypted with a passphrase, which is prompted for or read from --passphrase-file or\n" +
+			"LPMOS_PASSPHRASE_FILE. It cannot be opened without it: keep the passphrase apart from the file.\n\n" +
+			"The file holds neither OS images nor the cluster's secret. Keep a copy of DIR/trust/secret from any\n" +
 			"node elsewhere, so that a restored cluster can have the same identity.",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			b := sealedBackup{file: args[0], force: force, work: sealed.Work,
@@ -40,13 +40,13 @@ func backupCommand(node *nodeFlags) *cobra.Command {
 				row(w, "sha256", info.SHA256)
 			})
 		})}
-	cmd.Flags().BoolVar(&force, "force", false, "write over the file if it is there")
+	cmd.Flags().BoolVar(&force, "force", false, "overwrite the file if it exists")
 	pass.add(cmd)
 	return cmd
 }
 
 func showBackup(w io.Writer, info consensus.BackupInfo) {
-	row(w, "made", fmt.Sprintf("%s by node %s", when(info.Created), info.Node))
+	row(w, "created", fmt.Sprintf("%s by node %s", when(info.Created), info.Node))
 	row(w, "index", info.Index)
 	row(w, "machines", info.Machines)
 	row(w, "tasks", info.Tasks)
@@ -70,7 +70,7 @@ func (b sealedBackup) fetch(ctx context.Context, c *client.Client) (info consens
 	case err == nil && found.IsDir():
 		return info, &usageError{fmt.Errorf("%s is a directory; name the file to write", b.file)}
 	case err == nil && !b.force:
-		return info, &hinted{&conflictError{fmt.Errorf("%s is there already; nothing was written", b.file)}, "give another name, or --force to write over it"}
+		return info, &hinted{&conflictError{fmt.Errorf("%s already exists; nothing was written", b.file)}, "give another name, or --force to overwrite it"}
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return info, fmt.Errorf("write backup: %w", err)
 	}
@@ -99,7 +99,7 @@ func (b sealedBackup) fetch(ctx context.Context, c *client.Client) (info consens
 		return info, fmt.Errorf("write backup: %w", err)
 	}
 	if info, _, err = appliance.ReadBackup(part, func() (sealed.Passphrase, error) { return pass, nil }, false); err != nil {
-		return info, fmt.Errorf("what the node sent is not whole: %w", err)
+		return info, fmt.Errorf("the backup from the node is incomplete or damaged: %w", err)
 	}
 	if err := errors.Join(part.Sync(), part.Close()); err != nil {
 		return info, fmt.Errorf("write backup: %w", err)
@@ -124,21 +124,21 @@ func syncDir(path string) error {
 func restoreCommand(node *nodeFlags) *cobra.Command {
 	r := appliance.Restore{By: "operator (lpmos restore)"}
 	pass := &passphraseFlag{}
-	cmd := &cobra.Command{Use: "restore FILE", Short: "Begin a node with the state of a backup", Args: exactly(1, "the backup"),
-		Long: "Makes the data directory of a node that is alone in its cluster and has the state of a backup.\n\n" +
-			"What was approved when the backup was made has to be approved again. OS images are no part of a\n" +
-			"backup: import them again, or put the old directory DIR/images in place before. With --secret the\n" +
-			"cluster keeps its identity; without it the node makes a new one at its first start.",
+	cmd := &cobra.Command{Use: "restore FILE", Short: "Create a node from a backup", Args: exactly(1, "the backup"),
+		Long: "Creates the data directory of a single-node cluster with the state from a backup.\n\n" +
+			"Approvals in the backup have to be given again. OS images are not part of a backup: import\n" +
+			"them again, or put the old DIR/images directory in place first. With --secret the\n" +
+			"cluster keeps its identity; without it the node creates a new one at its first start.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if r.DataDir == "" {
-				return &usageError{errors.New("give --data-dir, the directory the node is to have")}
+				return &usageError{errors.New("give --data-dir, the directory to restore into")}
 			}
 			ownerAlone()
 			r.File, r.Log = args[0], quietly(cmd)
 			r.Passphrase = func() (sealed.Passphrase, error) { return pass.ask(cmd) }
 			done, err := r.Run(cmd.Context())
 			if errors.Is(err, appliance.ErrUnsealed) {
-				return &hinted{err, "if you know where it was all the time, say so with --unencrypted"}
+				return &hinted{err, "if you are sure that nobody has tampered with it, give --unencrypted"}
 			}
 			if err != nil {
 				return stillThere(err)
@@ -146,11 +146,11 @@ func restoreCommand(node *nodeFlags) *cobra.Command {
 			return node.print(cmd.OutOrStdout(), done, func(w io.Writer) {
 				row(w, "restored", r.DataDir)
 				showBackup(w, done.BackupInfo)
-				row(w, "node", done.NodeID+", alone in its cluster")
+				row(w, "node", done.NodeID+", the only one in its cluster")
 				if done.NewIdentity {
-					row(w, "identity", "new: other nodes have to join anew, with empty data directories")
+					row(w, "identity", "new: other nodes have to join again, with empty data directories")
 					if done.NewFirmwareCA {
-						row(w, "firmware", "machines that boot over HTTPS have to be given the new certificate: lpmos firmware-ca")
+						row(w, "firmware", "machines that boot over HTTPS need the new certificate: lpmos firmware-ca")
 					}
 				} else {
 					row(w, "identity", "kept: cluster "+done.Cluster)
@@ -158,10 +158,10 @@ func restoreCommand(node *nodeFlags) *cobra.Command {
 				row(w, "next", "lpmos up --data-dir "+r.DataDir+"; what was approved has to be approved again")
 			})
 		}}
-	cmd.Flags().StringVar(&r.DataDir, "data-dir", "", "`DIR` the node is to have")
+	cmd.Flags().StringVar(&r.DataDir, "data-dir", "", "`DIR` to restore into")
 	cmd.Flags().StringVar(&r.Secret, "secret", "", "`FILE` with the cluster's secret (trust/secret of any of its nodes), to keep its identity")
-	cmd.Flags().BoolVar(&r.Force, "force", false, "also while a node of the cluster answers")
-	cmd.Flags().BoolVar(&r.Unsealed, "unencrypted", false, "also a backup that is not encrypted, of an older lpmos")
+	cmd.Flags().BoolVar(&r.Force, "force", false, "restore even if a node of the cluster is still running")
+	cmd.Flags().BoolVar(&r.Unsealed, "unencrypted", false, "accept an unencrypted backup from an older lpmos")
 	pass.add(cmd)
 	return cmd
 }
@@ -170,7 +170,7 @@ func restoreCommand(node *nodeFlags) *cobra.Command {
 func stillThere(err error) error {
 	var alive *appliance.StillThere
 	if errors.As(err, &alive) {
-		return &hinted{&conflictError{err}, "if these are not nodes of that cluster any more, say so with --force"}
+		return &hinted{&conflictError{err}, "if these nodes no longer belong to that cluster, give --force"}
 	}
 	return err
 }

@@ -19,12 +19,12 @@ import (
 
 // bootFileCommand is about the loaders that people bring. They are kept as a profile is.
 func bootFileCommand(node *nodeFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "boot-file", Short: "Bring loaders of your own for machines with Secure Boot"}
-	add := &cobra.Command{Use: "add FILE...", Short: "Start machines with Secure Boot by these loaders, in place of Debian's shim and GRUB",
-		Long: "Starts machines with Secure Boot by an iPXE that is signed, in place of Debian's shim and GRUB. iPXE offers one since\n" +
+	cmd := &cobra.Command{Use: "boot-file", Short: "Manage your own loaders for machines with Secure Boot"}
+	add := &cobra.Command{Use: "add FILE...", Short: "Use these loaders for Secure Boot instead of Debian's shim and GRUB",
+		Long: "Boots machines with Secure Boot through a signed iPXE instead of Debian's shim and GRUB. iPXE has shipped one since\n" +
 			"2.0 (ipxeboot.tar.gz, folder x86_64-sb): give its shim and its loader, as ipxe-shim.efi and ipxe.efi. An iPXE that is\n" +
-			"signed with a key in the machines' own firmware needs no shim. The files take the place of those that were brought\n" +
-			"before for the same processor.",
+			"signed with a key in the machines' own firmware needs no shim. The files replace any that were added\n" +
+			"earlier for the same architecture.",
 		Args: cobra.MinimumNArgs(1),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, paths []string) error {
 			arch, err := checkLoaders(paths)
@@ -42,7 +42,7 @@ func bootFileCommand(node *nodeFlags) *cobra.Command {
 			}
 			return node.print(cmd.OutOrStdout(), p, func(w io.Writer) { showLoaders(w, p) })
 		})}
-	list := &cobra.Command{Use: "list", Short: "List the loaders that were brought", Args: cobra.NoArgs,
+	list := &cobra.Command{Use: "list", Short: "List the loaders that were added", Args: cobra.NoArgs,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			loaders, err := loadersOf(cmd.Context(), c)
 			if err != nil {
@@ -50,14 +50,14 @@ func bootFileCommand(node *nodeFlags) *cobra.Command {
 			}
 			return node.print(cmd.OutOrStdout(), loaders, func(w io.Writer) {
 				if len(loaders) == 0 {
-					row(w, "none: machines with Secure Boot are started by Debian's shim and GRUB")
+					row(w, "none: machines with Secure Boot use Debian's shim and GRUB")
 				}
 				for _, p := range loaders {
 					showLoaders(w, p)
 				}
 			})
 		})}
-	remove := &cobra.Command{Use: "remove ARCH", Short: "Go back to Debian's shim and GRUB for amd64 or arm64", Args: exactly(1, "a processor: amd64 or arm64"),
+	remove := &cobra.Command{Use: "remove ARCH", Short: "Go back to Debian's shim and GRUB for amd64 or arm64", Args: exactly(1, "an architecture: amd64 or arm64"),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			loaders, err := loadersOf(cmd.Context(), c)
 			if err != nil {
@@ -65,7 +65,7 @@ func bootFileCommand(node *nodeFlags) *cobra.Command {
 			}
 			name := "loader-" + args[0]
 			if !slices.ContainsFunc(loaders, func(p api.Profile) bool { return p.Name == name }) {
-				return &client.Error{Problem: *api.NewProblem(http.StatusNotFound, fmt.Sprintf("nobody has brought loaders for %s; lpmos boot-file list shows what there is", args[0]))}
+				return &client.Error{Problem: *api.NewProblem(http.StatusNotFound, fmt.Sprintf("no loaders were added for %s; see lpmos boot-file list", args[0]))}
 			}
 			if err := c.DeleteProfile(cmd.Context(), name); err != nil {
 				return err
@@ -104,11 +104,11 @@ func checkLoaders(paths []string) (arch string, err error) {
 		switch f.Close(); {
 		case err != nil:
 		case p.Arch == "":
-			err = errors.New("it is for a processor that LPMOS does not boot")
+			err = errors.New("it is for an architecture that LPMOS does not boot")
 		case len(p.SignedBy) == 0:
-			err = errors.New("nobody has signed it, and firmware with Secure Boot starts nothing else")
+			err = errors.New("it is not signed, and Secure Boot starts only signed loaders")
 		case arch != "" && arch != p.Arch:
-			err = fmt.Errorf("it is for %s and those before it for %s", p.Arch, arch)
+			err = fmt.Errorf("it is for %s, but the previous files are for %s", p.Arch, arch)
 		}
 		if err != nil {
 			return "", &usageError{fmt.Errorf("%s cannot be a loader: %w", path, err)}

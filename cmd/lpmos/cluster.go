@@ -17,17 +17,17 @@ import (
 )
 
 func nodeCommand(node *nodeFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "node", Short: "See and change which nodes are the cluster"}
+	cmd := &cobra.Command{Use: "node", Short: "Manage the nodes of the cluster"}
 	cmd.AddCommand(nodeToken(node), nodeList(node), nodeShow(node),
-		nodeVerb(node, "promote", "Give a node a vote", "promoted", (*client.Client).Promote),
-		nodeVerb(node, "demote", "Take a node's vote away; it still serves machines and people", "demoted", (*client.Client).Demote),
+		nodeVerb(node, "promote", "Make a node a voter", "promoted", (*client.Client).Promote),
+		nodeVerb(node, "demote", "Make a node a standby; it still serves machines and users", "demoted", (*client.Client).Demote),
 		nodeTransfer(node), nodeRemove(node))
 	return cmd
 }
 
 func nodeToken(node *nodeFlags) *cobra.Command {
-	return &cobra.Command{Use: "token", Short: "Print the command with which one more node joins", Args: cobra.NoArgs,
-		Long: "Prints the command to run on the new node. Its token is good for one node, once.",
+	return &cobra.Command{Use: "token", Short: "Print the command that joins a new node to the cluster", Args: cobra.NoArgs,
+		Long: "Prints the command to run on the new node. Its token can be used once.",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			t, err := c.NewToken(cmd.Context())
 			if err != nil {
@@ -51,7 +51,7 @@ func nodeList(node *nodeFlags) *cobra.Command {
 				return err
 			}
 			return node.print(cmd.OutOrStdout(), v.Members, func(w io.Writer) {
-				row(w, "NAME", "ID", "REGION", "ROLE", "REACHED", "BEHIND", "ROUND TRIP", "VERSION", "FREE", "ADDRESS", "DETAIL")
+				row(w, "NAME", "ID", "REGION", "ROLE", "REACHABLE", "BEHIND", "ROUND TRIP", "VERSION", "FREE", "ADDRESS", "DETAIL")
 				for _, m := range v.Members {
 					row(w, m.Name, m.ID, m.Region, standing(m), reached(m, v.Node), m.Lag, roundTrip(m, v.Node), m.Version,
 						size(m.Described.FreeBytes), m.Address, strings.Join(m.Warnings, "; "))
@@ -68,7 +68,7 @@ func standing(m api.Member) string {
 	case m.Voter:
 		return "voter"
 	}
-	return "stands by"
+	return "standby"
 }
 
 func reached(m api.Member, here string) string {
@@ -78,9 +78,9 @@ func reached(m api.Member, here string) string {
 	case m.Reachable:
 		return "yes"
 	case m.SeenAt.IsZero():
-		return "never yet"
+		return "never seen"
 	}
-	return "silent since " + when(m.SeenAt)
+	return "not since " + when(m.SeenAt)
 }
 
 func roundTrip(m api.Member, here string) string {
@@ -91,7 +91,7 @@ func roundTrip(m api.Member, here string) string {
 }
 
 func nodeShow(node *nodeFlags) *cobra.Command {
-	return &cobra.Command{Use: "status", Short: "See how the cluster looks from this node, and which node holds which image", Args: cobra.NoArgs,
+	return &cobra.Command{Use: "status", Short: "Show the cluster as this node sees it, and which node holds which image", Args: cobra.NoArgs,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			v, err := c.Cluster(cmd.Context())
 			if err != nil {
@@ -109,7 +109,7 @@ func showCluster(w io.Writer, v api.ClusterView, images []api.Image) {
 	row(w, "node", fmt.Sprintf("%s (%s)", nameOf(v, v.Node), v.Role))
 	row(w, "cluster", v.Summary)
 	row(w, "term", v.Term)
-	row(w, "index", fmt.Sprintf("%d here, %d agreed on", v.Applied, v.Committed))
+	row(w, "index", fmt.Sprintf("%d applied here, %d committed", v.Applied, v.Committed))
 	if v.Problem != "" {
 		row(w, "PROBLEM", v.Problem)
 		if !v.Quorum {
@@ -119,7 +119,7 @@ func showCluster(w io.Writer, v api.ClusterView, images []api.Image) {
 	for _, m := range v.Members {
 		fmt.Fprintln(w)
 		row(w, m.Name, fmt.Sprintf("%s in %s, %s", standing(m), m.Region, m.ID))
-		row(w, "  reached", reached(m, v.Node))
+		row(w, "  reachable", reached(m, v.Node))
 		if m.ID != v.Node {
 			row(w, "  behind", fmt.Sprintf("%d entries", m.Lag))
 			row(w, "  clock", fmt.Sprintf("%+.2f s", m.ClockOff))
@@ -127,7 +127,7 @@ func showCluster(w io.Writer, v api.ClusterView, images []api.Image) {
 		row(w, "  version", m.Version)
 		row(w, "  free", size(m.Described.FreeBytes))
 		row(w, "  dashboard", m.Dashboard)
-		row(w, "  for nodes", m.Address)
+		row(w, "  address", m.Address)
 		for _, digest := range slices.Sorted(maps.Keys(m.Described.Images)) {
 			h := m.Described.Images[digest]
 			row(w, "  holds", fmt.Sprintf("%d of %d chunks of %s", h.Have, h.Total, imageNamed(images, digest)))
@@ -153,7 +153,7 @@ func imageNamed(images []api.Image, digest string) string {
 			return "image " + i.Name
 		}
 	}
-	return "an image that is forgotten, " + digest
+	return "a deleted image, " + digest
 }
 
 // member finds a node by its id or, if only one has it, its name.
@@ -178,13 +178,13 @@ func member(ctx context.Context, c *client.Client, word string) (api.Member, err
 		return named[0], nil
 	case 0:
 		return api.Member{}, &hinted{&client.Error{Problem: *api.NewProblem(http.StatusNotFound, "there is no node "+word)},
-			"there are: " + strings.Join(all, ", ")}
+			"the nodes are: " + strings.Join(all, ", ")}
 	}
 	var ids []string
 	for _, m := range named {
 		ids = append(ids, m.ID)
 	}
-	return api.Member{}, &hinted{&conflictError{fmt.Errorf("%d nodes are named %s", len(named), word)}, "say which by its id: " + strings.Join(ids, ", ")}
+	return api.Member{}, &hinted{&conflictError{fmt.Errorf("%d nodes are named %s", len(named), word)}, "choose one by its id: " + strings.Join(ids, ", ")}
 }
 
 // nodeVerb is a command that does one thing to one node.
@@ -203,10 +203,10 @@ func nodeVerb(node *nodeFlags, verb, short, done string, do func(*client.Client,
 }
 
 func nodeTransfer(node *nodeFlags) *cobra.Command {
-	return &cobra.Command{Use: "transfer-leadership [NODE]", Short: "Let another node lead: the one that is named, or any",
+	return &cobra.Command{Use: "transfer-leadership [NODE]", Short: "Hand leadership to the named node, or to any other voter",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 1 {
-				return &usageError{errors.New("give one node's name or id, or none")}
+				return &usageError{errors.New("give at most one node's name or id")}
 			}
 			return nil
 		},
@@ -249,7 +249,7 @@ func awaitLeader(ctx context.Context, c *client.Client, fits func(id string) boo
 		}
 		select {
 		case <-ctx.Done():
-			return "", errors.New("the leader was asked to hand over, and who leads is not known yet; lpmos node list shows it")
+			return "", errors.New("the leader was asked to step down, but the new one is not known yet; see lpmos node list")
 		case <-time.After(100 * time.Millisecond):
 		}
 	}
@@ -257,9 +257,9 @@ func awaitLeader(ctx context.Context, c *client.Client, fits func(id string) boo
 
 func nodeRemove(node *nodeFlags) *cobra.Command {
 	var yes bool
-	cmd := &cobra.Command{Use: "remove NODE", Short: "Take a node out of the cluster for good", Args: exactly(1, "a node's name or id"),
-		Long: "Takes a node out of the cluster. It loses its vote and hears of nothing any more; to come back it\n" +
-			"has to join anew with an empty data directory. Machines that it alone can reach boot no longer.",
+	cmd := &cobra.Command{Use: "remove NODE", Short: "Remove a node from the cluster permanently", Args: exactly(1, "a node's name or id"),
+		Long: "Removes a node from the cluster. It loses its vote and gets no more updates; to return, it has to\n" +
+			"join again with an empty data directory. Machines that only this node can reach no longer netboot.",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			m, err := member(cmd.Context(), c, args[0])
 			if err != nil {
@@ -275,17 +275,17 @@ func nodeRemove(node *nodeFlags) *cobra.Command {
 			}
 			return node.done(cmd.OutOrStdout(), "removed", m.Name)
 		})}
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	return cmd
 }
 
 // confirmRemove makes sure that the person knows which node goes.
 func confirmRemove(cmd *cobra.Command, m api.Member) error {
 	if !isTerminal(cmd.InOrStdin()) {
-		return &hinted{&usageError{errors.New("there is no terminal to ask on; nothing was removed")}, "give --yes"}
+		return &hinted{&usageError{errors.New("standard input is not a terminal; nothing was removed")}, "give --yes"}
 	}
 	out := cmd.ErrOrStderr()
-	fmt.Fprintf(out, "%s in %s (%s) leaves the cluster. To come back it has to join anew with an empty data directory.\n", m.Name, m.Region, standing(m))
+	fmt.Fprintf(out, "%s in %s (%s) will leave the cluster. To return, it has to join again with an empty data directory.\n", m.Name, m.Region, standing(m))
 	fmt.Fprintf(out, "Type its name to remove it (%s): ", m.Name)
 	answer, err := readLine(cmd.Context(), cmd.InOrStdin())
 	if ctxErr := cmd.Context().Err(); ctxErr != nil {

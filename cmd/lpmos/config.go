@@ -17,18 +17,18 @@ func configCommand(node *nodeFlags) *cobra.Command {
 		Run:   func(cmd *cobra.Command, _ []string) { fmt.Fprint(cmd.OutOrStdout(), config.Reference()) },
 	})
 
-	check := &cobra.Command{Use: "check", Short: "Check a configuration; exit 0 if a node would take it", Args: cobra.NoArgs}
+	check := &cobra.Command{Use: "check", Short: "Check a configuration; exit 0 if a node would accept it", Args: cobra.NoArgs}
 	loadCheck := configFlags(check)
 	check.RunE = func(cmd *cobra.Command, _ []string) error {
 		if _, _, err := loadCheck(); err != nil {
 			return err
 		}
-		fmt.Fprintln(cmd.OutOrStdout(), "the configuration is good")
+		fmt.Fprintln(cmd.OutOrStdout(), "the configuration is valid")
 		return nil
 	}
 
-	show := &cobra.Command{Use: "show", Short: "Print what is in force", Args: cobra.NoArgs}
-	origin := show.Flags().Bool("origin", false, "say where each value came from")
+	show := &cobra.Command{Use: "show", Short: "Print the effective configuration", Args: cobra.NoArgs}
+	origin := show.Flags().Bool("origin", false, "show where each value came from")
 	loadShow := configFlags(show)
 	show.RunE = func(cmd *cobra.Command, _ []string) error {
 		cfg, from, err := loadShow()

@@ -25,13 +25,13 @@ func (f *found) Error() string { return fmt.Sprintf("exit code %d", f.code) }
 func doctorCommand(node *nodeFlags) *cobra.Command {
 	var load func() (config.Config, config.Origins, error)
 	var listen time.Duration
-	cmd := &cobra.Command{Use: "doctor", Short: "Find out why machines do not boot off this host, or would not",
-		Long: "Looks at all that a node needs, one thing after the other in the order in which they rest on each\n" +
-			"other, and says what to do about what it finds. What cannot work because of something else is left\n" +
-			"out: the first ✘ is the cause. It works with a node that runs here, and without one.\n\n" +
+	cmd := &cobra.Command{Use: "doctor", Short: "Find out what keeps machines from booting from this host",
+		Long: "Checks everything a node needs, in order of dependency, and says how to fix what it finds.\n" +
+			"Checks that depend on a failed one are skipped, so the first ✘ is the cause. It works whether\n" +
+			"or not a node is running here.\n\n" +
 			"It changes nothing. It sends packets only on the interfaces that the configuration or --interface\n" +
-			"names: there it asks for an address, to hear whether another DHCP server answers. As root it also\n" +
-			"boots two machines that are not there off itself, in a network that nobody else is on.\n\n" +
+			"names, where it requests an address to detect other DHCP servers. As root it also boots two\n" +
+			"simulated machines on an isolated network.\n\n" +
 			"The exit code is 0 if all is well, 1 with warnings, 2 if something fails or the command is wrong.",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

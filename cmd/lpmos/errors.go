@@ -66,7 +66,7 @@ func report(w io.Writer, err error) int {
 	case errors.As(err, &c) && c.Hint != "":
 		fmt.Fprintf(w, "hint: %s\n", c.Hint)
 	case errors.As(err, &u):
-		fmt.Fprintln(w, "hint: lpmos help shows the commands, --help after one its flags")
+		fmt.Fprintln(w, "hint: lpmos help lists the commands, and --help after a command lists its flags")
 	}
 	if errors.As(err, &p) {
 		switch p.Status {

@@ -13,13 +13,13 @@ import (
 func firmwareCACommand(node *nodeFlags) *cobra.Command {
 	var format string
 	cmd := &cobra.Command{Use: "firmware-ca", Short: "Print the certificate that machines' firmware has to trust for HTTPS boot", Args: cobra.NoArgs,
-		Long: "Prints the certificate to enrol in the setup of machines that are to boot over HTTPS (https_boot: cluster). It is no secret.\n" +
-			"A BMC takes it as pem; the setup of most firmware reads a file with it as der, from a disk formatted as FAT.",
+		Long: "Prints the certificate to enrol in the firmware of machines that boot over HTTPS (https_boot: cluster). It is not secret.\n" +
+			"A BMC takes pem; most firmware setup programs read a der file from a FAT-formatted disk.",
 		Example: "  lpmos firmware-ca > lpmos.pem\n  lpmos firmware-ca --format der > lpmos.cer",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			encode, ok := firmwareFormats[format]
 			if !ok {
-				return &usageError{fmt.Errorf("--format %s: want pem, der or efi", format)}
+				return &usageError{fmt.Errorf("--format %s: must be pem, der or efi", format)}
 			}
 			ca, err := c.FirmwareCA(cmd.Context())
 			if err != nil {
@@ -30,12 +30,12 @@ func firmwareCACommand(node *nodeFlags) *cobra.Command {
 			}
 			block, _ := pem.Decode([]byte(ca.Certificate))
 			if block == nil {
-				return errors.New("the node gave no certificate")
+				return errors.New("the node returned no certificate")
 			}
 			_, err = cmd.OutOrStdout().Write(encode(block.Bytes))
 			return err
 		})}
-	cmd.Flags().StringVar(&format, "format", "pem", "pem, der, or efi: a signature list, as EDK2 keeps it in TlsCaCertificate")
+	cmd.Flags().StringVar(&format, "format", "pem", "pem, der, or efi: a signature list, as EDK2 stores it in TlsCaCertificate")
 	return cmd
 }
 

@@ -25,7 +25,7 @@ func imageCommand(node *nodeFlags) *cobra.Command {
 				return err
 			}
 			return node.print(cmd.OutOrStdout(), all, func(w io.Writer) {
-				row(w, "NAME", "SYSTEM", "SIZE", "ARCH", "STARTS ON", "USED BY", "IMPORTED")
+				row(w, "NAME", "SYSTEM", "SIZE", "ARCH", "BOOTS ON", "USED BY", "IMPORTED")
 				for _, i := range all {
 					row(w, i.Name, i.System(), size(i.SizeBytes), i.Arch, firmwareOf(i), i.UsedBy, when(i.CreatedAt))
 				}
@@ -39,7 +39,7 @@ func imageCommand(node *nodeFlags) *cobra.Command {
 			}
 			return node.print(cmd.OutOrStdout(), img, func(w io.Writer) { showImage(w, img) })
 		})}
-	remove := &cobra.Command{Use: "delete NAME", Short: "Forget an image that no open task uses", Args: exactly(1, "an image's name"),
+	remove := &cobra.Command{Use: "delete NAME", Short: "Delete an image that no open task uses", Args: exactly(1, "an image's name"),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if err := c.DeleteImage(cmd.Context(), args[0]); err != nil {
 				return err
@@ -52,11 +52,11 @@ func imageCommand(node *nodeFlags) *cobra.Command {
 
 func imageImport(node *nodeFlags) *cobra.Command {
 	var in importing
-	cmd := &cobra.Command{Use: "import FILE|URL", Short: "Import a disk image, as its publisher offers it", Args: exactly(1, "a file, an http(s) URL, or - for standard input"),
-		Long: "Imports a disk image from a file, from an address that the node fetches it from, or from standard input.\n" +
+	cmd := &cobra.Command{Use: "import FILE|URL", Short: "Import a disk image as published", Args: exactly(1, "a file, an http(s) URL, or - for standard input"),
+		Long: "Imports a disk image from a file, from a URL that the node downloads, or from standard input.\n" +
 			"An image of the same name is replaced.\n\n" +
 			"A checksum list shows that the image arrived as its publisher listed it. If it comes from the same server\n" +
-			"as the image it does not show that the server is honest: who can change one there can change the other.\n" +
+			"as the image, it does not prove that the server is honest: anyone who can change one can change the other.\n" +
 			"For that, check the list's signature and give the list as a file.",
 		Example: "  lpmos image import Rocky-9-GenericCloud-Base.latest.x86_64.qcow2 --sums CHECKSUM\n" +
 			"  lpmos image import https://cloud.debian.org/images/cloud/trixie/latest/debian-13-generic-amd64.qcow2 --sums auto",
@@ -74,12 +74,12 @@ func imageImport(node *nodeFlags) *cobra.Command {
 			})
 		})}
 	f := cmd.Flags()
-	f.StringVar(&in.order.Name, "name", "", "what people choose it by (made of the file's name if not given)")
-	f.StringVar(&in.order.OSType, "os", "", "what it is, for instance debian (as the name says if not given)")
-	f.StringVar(&in.order.OSVersion, "os-version", "", "its version, for instance 12")
+	f.StringVar(&in.order.Name, "name", "", "name of the image (default: derived from the file name)")
+	f.StringVar(&in.order.OSType, "os", "", "operating system, for example debian (default: derived from the name)")
+	f.StringVar(&in.order.OSVersion, "os-version", "", "version of the operating system, for example 12")
 	f.StringVar(&in.order.SHA256, "sha256", "", "refuse it unless the file, or the disk in it, has this SHA-256")
 	f.StringVar(&in.order.SHA512, "sha512", "", "refuse it unless the file has this SHA-512")
-	f.StringVar(&in.sums, "sums", "", "refuse it unless the file is as this checksum `list` says: a file, an https URL, or auto for the list beside the image")
+	f.StringVar(&in.sums, "sums", "", "verify the file against this checksum `list`: a file, an https URL, or auto for the list next to the image")
 	return cmd
 }
 
@@ -94,7 +94,7 @@ func findImage(ctx context.Context, c *client.Client, name string) (api.Image, e
 			return img, nil
 		}
 	}
-	return api.Image{}, &client.Error{Problem: *api.NewProblem(http.StatusNotFound, fmt.Sprintf("there is no image %s; lpmos image list shows what there is", name))}
+	return api.Image{}, &client.Error{Problem: *api.NewProblem(http.StatusNotFound, fmt.Sprintf("there is no image %s; see lpmos image list", name))}
 }
 
 // firmwareOf is what finds a loader on an image; empty where nobody has looked.
@@ -118,9 +118,9 @@ func showImage(w io.Writer, i api.Image) {
 	row(w, "known as", orDash(i.OSType, i.OSVersion))
 	row(w, "size", fmt.Sprintf("%s, stored in %s", size(i.SizeBytes), size(i.StoredBytes)))
 	row(w, "architecture", i.Arch)
-	row(w, "starts on", firmwareOf(i))
+	row(w, "boots on", firmwareOf(i))
 	if i.SectorBytes > 0 {
-		row(w, "made for", fmt.Sprintf("disks with sectors of %d bytes", i.SectorBytes))
+		row(w, "made for", fmt.Sprintf("disks with %d-byte sectors", i.SectorBytes))
 	}
 	if i.Facts != nil {
 		showFacts(w, i.Facts)
@@ -156,10 +156,10 @@ func showFacts(w io.Writer, f *wire.ImageFacts) {
 func imageBuild() *cobra.Command {
 	var out string
 	var sector int
-	cmd := &cobra.Command{Use: "build " + strings.Join(osimage.Names(), "|"), Short: "Make a bootable image (BIOS and UEFI) from Debian packages", Args: exactly(1, "what to build: "+strings.Join(osimage.Names(), " or ")),
+	cmd := &cobra.Command{Use: "build " + strings.Join(osimage.Names(), "|"), Short: "Build a bootable image (BIOS and UEFI) from Debian packages", Args: exactly(1, "what to build: "+strings.Join(osimage.Names(), " or ")),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !slices.Contains(osimage.Names(), args[0]) {
-				return &usageError{fmt.Errorf("nobody knows how to build %q; there are %s", args[0], strings.Join(osimage.Names(), " and "))}
+				return &usageError{fmt.Errorf("cannot build %q; the choices are %s", args[0], strings.Join(osimage.Names(), " and "))}
 			}
 			if sector != 512 && sector != 4096 {
 				return &usageError{fmt.Errorf("--sector %d: disks have sectors of 512 or 4096 bytes", sector)}
@@ -181,6 +181,6 @@ func imageBuild() *cobra.Command {
 			return nil
 		}}
 	cmd.Flags().StringVar(&out, "out", "", "file to write (NAME.raw if not given)")
-	cmd.Flags().IntVar(&sector, "sector", 512, "bytes of a sector of the disks it is for: 512, or 4096, which UEFI alone can boot")
+	cmd.Flags().IntVar(&sector, "sector", 512, "sector size of the target disks in bytes: 512, or 4096, which only UEFI can boot")
 	return cmd
 }

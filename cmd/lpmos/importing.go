@@ -74,7 +74,7 @@ func (in *importing) needName(from string) error {
 	if in.order.Name != "" {
 		return nil
 	}
-	return &usageError{fmt.Errorf("no name can be made of %q; give one with --name", from)}
+	return &usageError{fmt.Errorf("cannot derive a name from %q; give one with --name", from)}
 }
 
 // fetch has the node get the image, and shows how far it is.
@@ -126,7 +126,7 @@ func (in *importing) sayReplaced(ctx context.Context, c *client.Client) {
 		return
 	}
 	if old, err := findImage(ctx, c, in.order.Name); err == nil {
-		fmt.Fprintf(in.notes, "this replaces the image %s of %s\n", old.Name, when(old.CreatedAt))
+		fmt.Fprintf(in.notes, "this replaces the image %s from %s\n", old.Name, when(old.CreatedAt))
 	}
 }
 
@@ -142,11 +142,11 @@ func openImage(name string) (*os.File, error) {
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR):
 		if strings.Contains(name, "//") || strings.HasPrefix(name, "http") || strings.HasPrefix(name, "www.") {
-			return nil, &usageError{fmt.Errorf("%s is neither a file nor an address; write an address as https://HOST/FILE", name)}
+			return nil, &usageError{fmt.Errorf("%s is neither a file nor a URL; write a URL as https://HOST/FILE", name)}
 		}
 		return nil, fmt.Errorf("there is no file %s", name)
 	case errors.Is(err, fs.ErrPermission):
-		return nil, fmt.Errorf("you may not read %s", name)
+		return nil, fmt.Errorf("you do not have permission to read %s", name)
 	case err != nil:
 		return nil, fmt.Errorf("read image: %w", err)
 	}
@@ -159,7 +159,7 @@ func openImage(name string) (*os.File, error) {
 	case info.Mode().IsRegular() && info.Size() == 0:
 		err = &hinted{&usageError{fmt.Errorf("%s is empty", name)}, "download it again"}
 	case info.Size() > images.DefaultMaxBytes:
-		err = &hinted{&usageError{fmt.Errorf("%s has %s, and an image may have %s at most", name, size(uint64(info.Size())), size(images.DefaultMaxBytes))},
+		err = &hinted{&usageError{fmt.Errorf("%s is %s, but an image can be at most %s", name, size(uint64(info.Size())), size(images.DefaultMaxBytes))},
 			"make its disk smaller, and grow it on the machine"}
 	}
 	if err != nil {
@@ -181,16 +181,16 @@ func (in *importing) readSums(image string) error {
 	lists := []string{in.sums}
 	switch {
 	case isAddress(in.sums):
-		return &usageError{errors.New("for an image on this computer the checksum list has to be here, too: download it, and give --sums FILE")}
+		return &usageError{errors.New("a local image needs a local checksum list: download it and give --sums FILE")}
 	case in.sums == api.BesideImage && image == "-":
-		return &usageError{errors.New("nothing lies beside standard input: give --sums FILE")}
+		return &usageError{errors.New("--sums auto does not work with standard input: give --sums FILE")}
 	case in.sums == api.BesideImage:
 		lists = nil
 		for _, name := range images.ListsBeside(file) {
 			lists = append(lists, filepath.Join(filepath.Dir(image), name))
 		}
 	}
-	err := error(&usageError{fmt.Errorf("there is no checksum list beside %s: give --sums FILE", image)})
+	err := error(&usageError{fmt.Errorf("there is no checksum list next to %s: give --sums FILE", image)})
 	for _, list := range lists {
 		text, readErr := textfile.ReadFile(list)
 		if in.sums == api.BesideImage && errors.Is(readErr, fs.ErrNotExist) {

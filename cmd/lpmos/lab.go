@@ -14,16 +14,16 @@ import (
 )
 
 func labCommand(node *nodeFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "lab", Short: "A virtual rack to try LPMOS on: nodes and machines on a network of their own"}
+	cmd := &cobra.Command{Use: "lab", Short: "Try LPMOS on a virtual rack: nodes and machines on a private network"}
 	dir := cmd.PersistentFlags().String("dir", "rack", "where the rack keeps its disks and logs")
 	cmd.AddCommand(labUp(dir), labStatus(node, dir),
-		labDo(dir, "on MACHINE", "Give a machine power", (*lab.Client).PowerOn),
-		labDo(dir, "off MACHINE", "Take a machine's power away", (*lab.Client).PowerOff),
+		labDo(dir, "on MACHINE", "Power a machine on", (*lab.Client).PowerOn),
+		labDo(dir, "off MACHINE", "Power a machine off", (*lab.Client).PowerOff),
 		labDo(dir, "reset MACHINE", "Press a machine's reset button", (*lab.Client).Reset),
 		labKill(dir), labSim(node, dir), labFleet(),
-		labDo(dir, "pause NODE", "Stop a node where it is; heal lets it go on", (*lab.Client).PauseNode),
-		labDo(dir, "cut NODE", "Take a node off the wire; heal puts it back", (*lab.Client).CutNode),
-		labDo(dir, "heal NODE", "Undo what was done to a node: start it, let it go on, put it back on the wire", (*lab.Client).HealNode),
+		labDo(dir, "pause NODE", "Freeze a node; heal resumes it", (*lab.Client).PauseNode),
+		labDo(dir, "cut NODE", "Disconnect a node from the network; heal reconnects it", (*lab.Client).CutNode),
+		labDo(dir, "heal NODE", "Undo kill, pause and cut: restart, resume and reconnect a node", (*lab.Client).HealNode),
 		&cobra.Command{Use: "inner", Hidden: true, Args: cobra.NoArgs,
 			RunE: func(cmd *cobra.Command, _ []string) error { return lab.Inner(cmd.Context()) }})
 	return cmd
@@ -35,9 +35,9 @@ func labUp(dir *string) *cobra.Command {
 	var diskGB int64
 	var autoApprove, untilUp bool
 	cmd := &cobra.Command{Use: "up", Short: "Build the rack and run it until Ctrl-C",
-		Long: "Builds a private network with one node or more, as one cluster, and virtual machines with\n" +
-			"real firmware and empty disks. lpmos lab kill, pause, cut and heal try what a cluster endures.\n" +
-			"Nothing of this host's network is touched, and Ctrl-C removes all of it but the logs.", Args: cobra.NoArgs,
+		Long: "Builds a private network with a cluster of one or more nodes, and virtual machines with real\n" +
+			"firmware and empty disks. lpmos lab kill, pause, cut and heal test what the cluster survives.\n" +
+			"This host's network is not touched. Ctrl-C removes everything except the files in --dir.", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s := &story{out: cmd.OutOrStdout(), autoApprove: autoApprove, untilUp: untilUp}
 			for _, i := range images {
@@ -46,7 +46,7 @@ func labUp(dir *string) *cobra.Command {
 					return &usageError{fmt.Errorf("--image %q: write NAME=FILE", i)}
 				}
 				if _, err := os.Stat(file); err != nil {
-					return &hinted{fmt.Errorf("image %s: %w", name, err), "lpmos image build debian-12 --out FILE makes one"}
+					return &hinted{fmt.Errorf("image %s: %w", name, err), "lpmos image build debian-12 --out FILE builds one"}
 				}
 				s.images = append(s.images, storyImage{name, file})
 			}
@@ -56,7 +56,7 @@ func labUp(dir *string) *cobra.Command {
 			o.Dir, o.Out, o.DiskBytes, o.Reset = *dir, cmd.OutOrStdout(), diskGB<<30, true
 			if o.Simulated {
 				if cmd.Flags().Changed("machines") || o.ExternalDHCP {
-					return &usageError{fmt.Errorf("--fleet makes a rack for lpmos lab sim: without machines of its own, and its nodes give the addresses")}
+					return &usageError{fmt.Errorf("--fleet builds a rack for lpmos lab sim and cannot be combined with --machines or --external-dhcp")}
 				}
 				o.Machines = 0
 			}
@@ -69,23 +69,23 @@ func labUp(dir *string) *cobra.Command {
 			return s.run(cmd.Context(), o)
 		}}
 	f := cmd.Flags()
-	f.IntVar(&o.Nodes, "nodes", 1, "how many nodes, 1 to 5")
-	f.StringSliceVar(&o.Regions, "regions", []string{"dc1"}, "the nodes' `regions`, dealt out in turn")
-	f.IntVar(&o.Machines, "machines", 1, "how many machines")
-	f.StringSliceVar(&o.Firmware, "firmware", []string{"bios", "uefi"}, "their `firmware`, dealt out in turn")
+	f.IntVar(&o.Nodes, "nodes", 1, "number of nodes, 1 to 5")
+	f.StringSliceVar(&o.Regions, "regions", []string{"dc1"}, "the nodes' `regions`, assigned in turn")
+	f.IntVar(&o.Machines, "machines", 1, "number of machines")
+	f.StringSliceVar(&o.Firmware, "firmware", []string{"bios", "uefi"}, "the machines' `firmware`, assigned in turn")
 	f.IntVar(&o.Disks, "disks", 1, "disks in each machine")
 	f.Int64Var(&diskGB, "disk-size", 8, "size of each disk in GiB (sparse)")
 	f.StringVar(&o.DiskBus, "disk-bus", "virtio", "virtio, nvme, ahci or scsi")
 	f.StringVar(&o.NIC, "nic", "virtio", "virtio, e1000 or e1000e")
 	f.IntVar(&o.MemoryMB, "memory", 1024, "memory of each machine in MB")
-	f.StringVar(&o.Listen, "listen", "127.0.0.1:8080", "address of the first node's dashboard on this host; the others take the ports after it")
-	f.BoolVar(&o.Simulated, "fleet", false, "no machines, and a network with room for the thousands of lpmos lab sim")
-	f.BoolVar(&o.ExternalDHCP, "external-dhcp", false, "dnsmasq gives the addresses and the nodes stand beside it as proxyDHCP")
-	f.BoolVar(&o.NativePXE, "native-pxe", false, "UEFI machines boot by their firmware's own PXE (TFTP) in place of the card's iPXE")
+	f.StringVar(&o.Listen, "listen", "127.0.0.1:8080", "address of the first node's dashboard on this host; the others use the following ports")
+	f.BoolVar(&o.Simulated, "fleet", false, "no virtual machines, and a network large enough for lpmos lab sim")
+	f.BoolVar(&o.ExternalDHCP, "external-dhcp", false, "dnsmasq assigns the addresses and the nodes act as proxyDHCP")
+	f.BoolVar(&o.NativePXE, "native-pxe", false, "UEFI machines use their firmware's own PXE (TFTP) instead of the card's iPXE")
 	f.StringVar(&o.RTC, "rtc", "", "the machines' clock at power-on, for instance 1970-01-01")
 	f.StringArrayVar(&images, "image", nil, "import this image, as `NAME=FILE`; may be repeated")
 	f.BoolVar(&autoApprove, "auto-approve", false, "install the first image on every machine without asking (the disks are the rack's own)")
-	f.BoolVar(&untilUp, "until-up", false, "end when every machine has come up from its own disk")
+	f.BoolVar(&untilUp, "until-up", false, "exit when every machine has booted from its own disk")
 	return cmd
 }
 
@@ -119,7 +119,7 @@ func kernelFile() (path string, clean func(), err error) {
 }
 
 func labStatus(node *nodeFlags, dir *string) *cobra.Command {
-	return &cobra.Command{Use: "status", Short: "Show the rack that runs", Args: cobra.NoArgs,
+	return &cobra.Command{Use: "status", Short: "Show the running rack", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s, err := lab.NewClient(*dir).State(cmd.Context())
 			if err != nil {
@@ -147,7 +147,7 @@ func nodeState(n lab.NodeState) string {
 		text += fmt.Sprintf(", pid %d", n.PID)
 	}
 	if n.Cut {
-		text += ", off the wire"
+		text += ", disconnected"
 	}
 	if len(n.CutFrom) > 0 {
 		text += ", cut off from " + strings.Join(n.CutFrom, " and ")
@@ -172,9 +172,9 @@ func named(use string) cobra.PositionalArgs {
 
 func labKill(dir *string) *cobra.Command {
 	var restart bool
-	cmd := labDo(dir, "kill NODE", "End a node with kill -9; heal starts it", func(c *lab.Client, ctx context.Context, name string) error {
+	cmd := labDo(dir, "kill NODE", "Kill a node with SIGKILL; heal restarts it", func(c *lab.Client, ctx context.Context, name string) error {
 		return c.KillNode(ctx, name, restart)
 	})
-	cmd.Flags().BoolVar(&restart, "restart", false, "start it again at once")
+	cmd.Flags().BoolVar(&restart, "restart", false, "restart it immediately")
 	return cmd
 }

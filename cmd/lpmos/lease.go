@@ -17,15 +17,15 @@ import (
 )
 
 func leaseCommand(node *nodeFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "lease", Short: "See which addresses are in use, and take one back"}
+	cmd := &cobra.Command{Use: "lease", Short: "List the addresses in use, or release one"}
 	var all bool
-	list := &cobra.Command{Use: "list", Short: "List addresses in use: kept for known machines, lent by this node, or resting", Args: cobra.NoArgs,
-		Long: "kept     a known machine's for ever; every node gives it\n" +
-			"lent     by this node, to a machine that is not known, until the time beside it\n" +
+	list := &cobra.Command{Use: "list", Short: "List the addresses in use", Args: cobra.NoArgs,
+		Long: "kept     belongs to a known machine permanently; every node assigns it\n" +
+			"lent     leased by this node to an unknown machine, until the time shown\n" +
 			"reserved for a machine by this node's configuration\n" +
-			"resting  nobody gets it for a while, because somebody else was found to use it or it was only just given back: DETAIL says why\n" +
-			"ended    (with --all) the machine gets it back if it asks before it is needed\n\n" +
-			"What another node of the cluster has lent, that node lists: --node names it.",
+			"resting  held back for a while, because another host was using it or it was just released: DETAIL says why\n" +
+			"ended    (with --all) expired; the machine gets it back if it asks before another one needs it\n\n" +
+			"Each node lists only its own leases; use --node to ask another one.",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			leases, err := c.Leases(cmd.Context(), all)
 			if err != nil {
@@ -38,7 +38,7 @@ func leaseCommand(node *nodeFlags) *cobra.Command {
 				}
 			})
 		})}
-	list.Flags().BoolVar(&all, "all", false, "leases that have ended, too")
+	list.Flags().BoolVar(&all, "all", false, "include expired leases")
 	cmd.AddCommand(list, leaseExport(node), leaseRelease(node))
 	return cmd
 }
@@ -46,14 +46,14 @@ func leaseCommand(node *nodeFlags) *cobra.Command {
 func leaseExport(node *nodeFlags) *cobra.Command {
 	var format string
 	cmd := &cobra.Command{Use: "export", Short: "Print addresses in use for another program: csv, dnsmasq or isc", Args: cobra.NoArgs,
-		Long: "csv      one line an address, with a heading\n" +
+		Long: "csv      one line per address, with a header\n" +
 			"dnsmasq  a file for dnsmasq's dhcp-hostsfile: MAC,ADDRESS,NAME\n" +
 			"isc      host declarations for dhcpd.conf\n\n" +
-			"dnsmasq and isc name kept, reserved and lent addresses of which the MAC is known.",
+			"dnsmasq and isc list the kept, reserved and lent addresses whose MAC is known.",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			write, ok := leaseFormats[format]
 			if !ok {
-				return &usageError{fmt.Errorf("there is no format %q; there are csv, dnsmasq and isc", format)}
+				return &usageError{fmt.Errorf("unknown format %q; use csv, dnsmasq or isc", format)}
 			}
 			leases, err := c.Leases(cmd.Context(), false)
 			if err != nil {
@@ -124,9 +124,9 @@ func hostName(name string) string {
 }
 
 func leaseRelease(node *nodeFlags) *cobra.Command {
-	return &cobra.Command{Use: "release ADDRESS|MAC", Short: "Take an address back that this node has lent, or end its rest", Args: exactly(1, "an IPv4 address, or the MAC that has it"),
-		Long: "The machine that has the address is not asked. It may go on using it until it wants to renew it:\n" +
-			"release what is not in use any more. Who did it is written into the log of the node.",
+	return &cobra.Command{Use: "release ADDRESS|MAC", Short: "Release an address that this node has leased or is holding back", Args: exactly(1, "an IPv4 address, or the MAC that has it"),
+		Long: "The machine is not notified and may keep using the address until it tries to renew it, so\n" +
+			"release only addresses that are no longer in use. The node logs who released it.",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			addr, err := leasedTo(cmd.Context(), c, args[0])
 			if err != nil {
@@ -158,5 +158,5 @@ func leasedTo(ctx context.Context, c *client.Client, name string) (string, error
 			return l.Address, nil
 		}
 	}
-	return "", &conflictError{fmt.Errorf("this node has lent no address to %s", mac)}
+	return "", &conflictError{fmt.Errorf("this node has no lease for %s", mac)}
 }

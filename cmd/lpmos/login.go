@@ -35,7 +35,7 @@ type savedLogin struct {
 func loginFile() (string, error) {
 	dir, err := os.UserConfigDir()
 	if err != nil {
-		return "", fmt.Errorf("find where to keep the session: %w", err)
+		return "", fmt.Errorf("find where to save the session: %w", err)
 	}
 	return filepath.Join(dir, "lpmos", "login.json"), nil
 }
@@ -54,7 +54,7 @@ func readLogin() (l savedLogin, err error) {
 		err = json.Unmarshal(b, &l)
 	}
 	if err != nil {
-		return l, fmt.Errorf("read the kept session %s: %w", path, err)
+		return l, fmt.Errorf("read the saved session %s: %w", path, err)
 	}
 	return l, nil
 }
@@ -66,14 +66,14 @@ func (l savedLogin) write() error {
 	}
 	b, err := json.MarshalIndent(l, "", "  ")
 	if err != nil {
-		return fmt.Errorf("keep the session: %w", err)
+		return fmt.Errorf("save the session: %w", err)
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return fmt.Errorf("keep the session: %w", err)
+		return fmt.Errorf("save the session: %w", err)
 	}
 	f, err := os.CreateTemp(filepath.Dir(path), ".login-") // with mode 0600
 	if err != nil {
-		return fmt.Errorf("keep the session: %w", err)
+		return fmt.Errorf("save the session: %w", err)
 	}
 	_, err = f.Write(append(b, '\n'))
 	if err = errors.Join(err, f.Close()); err == nil {
@@ -81,7 +81,7 @@ func (l savedLogin) write() error {
 	}
 	if err != nil {
 		os.Remove(f.Name())
-		return fmt.Errorf("keep the session: %w", err)
+		return fmt.Errorf("save the session: %w", err)
 	}
 	return nil
 }
@@ -140,7 +140,7 @@ func verifyChain(chain []*x509.Certificate, name, authority string) error {
 		}
 	}
 	if !found {
-		return errors.New("the node shows another authority than it did when you signed in; if that is meant to be, sign in again")
+		return errors.New("the node's certificate authority has changed since you signed in; if that is expected, sign in again")
 	}
 	_, err := chain[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: between, DNSName: name})
 	return err
@@ -149,9 +149,9 @@ func verifyChain(chain []*x509.Certificate, name, authority string) error {
 func loginCommand(node *nodeFlags) *cobra.Command {
 	var name, passwordFile, authority string
 	cmd := &cobra.Command{Use: "login ADDRESS", Short: "Sign in to a node from another host", Args: exactly(1, "the node's address, or a login link"),
-		Long: "Opens a session and keeps it for the commands that follow, on this host and for this user alone.\n" +
-			"ADDRESS is that of the dashboard, or a link that lpmos login-link has printed.\n\n" +
-			"On a node's own host none of this is needed: who may read its data directory is let in.",
+		Long: "Opens a session and saves it for later commands by this user on this host.\n" +
+			"ADDRESS is the dashboard's address, or a link from lpmos login-link.\n\n" +
+			"This is not needed on a node's own host: anyone who can read its data directory has access.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			address, code, err := splitLink(args[0])
 			if err != nil {
@@ -186,9 +186,9 @@ func loginCommand(node *nodeFlags) *cobra.Command {
 			}
 			return node.print(cmd.OutOrStdout(), who, func(w io.Writer) { fmt.Fprintf(w, "signed in at %s as %s (%s)\n", address, who.Name, who.Role) })
 		}}
-	cmd.Flags().StringVar(&name, "name", "", "who signs in; asked for if not given")
+	cmd.Flags().StringVar(&name, "name", "", "user name; prompted for if not given")
 	cmd.Flags().StringVar(&passwordFile, "password-file", "", "read the password from the first line of this `FILE`")
-	cmd.Flags().StringVar(&authority, "authority", "", "the authority's `FINGERPRINT` as lpmos up has printed it, in place of the question")
+	cmd.Flags().StringVar(&authority, "authority", "", "trust the certificate authority with this `FINGERPRINT`, as printed by lpmos up, without asking")
 	return cmd
 }
 
@@ -226,18 +226,18 @@ func askAuthority(cmd *cobra.Command, address string) (authority string, err err
 	}
 	last := chain[len(chain)-1]
 	if len(chain) < 2 {
-		return "", errors.New("the node shows a certificate that this host does not trust, and no authority it comes from; put its authority into this host's trust store")
+		return "", errors.New("this host does not trust the node's certificate, and the node sent no issuer; add its certificate authority to this host's trust store")
 	}
 	sum := trust.FingerprintOf(last)
 	if !isTerminal(cmd.InOrStdin()) {
-		return "", &hinted{&usageError{errors.New("this host does not know the authority of the node, and there is no terminal to ask on")},
-			"give --authority, as lpmos up has printed it on the node"}
+		return "", &hinted{&usageError{errors.New("this host does not know the node's certificate authority, and standard input is not a terminal")},
+			"give --authority with the fingerprint that lpmos up printed on the node"}
 	}
 	out := cmd.ErrOrStderr()
-	fmt.Fprintf(out, "The node shows an authority that this host does not know:\n\n  %s\n\nIs it the one that lpmos up has printed? Type yes or no: ", sum)
+	fmt.Fprintf(out, "This host does not know the node's certificate authority:\n\n  %s\n\nIs it the one that lpmos up printed? Type yes or no: ", sum)
 	answer, err := readLine(cmd.Context(), cmd.InOrStdin())
 	if err != nil || answer != "yes" {
-		return "", errors.New("nobody was signed in")
+		return "", errors.New("not signed in")
 	}
 	return hex.EncodeToString(sum[:]), nil
 }
@@ -247,21 +247,21 @@ func askName(cmd *cobra.Command, name string) (string, error) {
 		return name, nil
 	}
 	if !isTerminal(cmd.InOrStdin()) {
-		return "", &hinted{&usageError{errors.New("there is no terminal to ask on for a name")}, "give --name and --password-file"}
+		return "", &hinted{&usageError{errors.New("cannot ask for a name: standard input is not a terminal")}, "give --name and --password-file"}
 	}
 	fmt.Fprint(cmd.ErrOrStderr(), "Name: ")
 	return readLine(cmd.Context(), cmd.InOrStdin())
 }
 
 func logoutCommand(node *nodeFlags) *cobra.Command {
-	return &cobra.Command{Use: "logout", Short: "End the session that lpmos login has opened", Args: cobra.NoArgs,
+	return &cobra.Command{Use: "logout", Short: "End the session opened by lpmos login", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			l, err := readLogin()
 			if err != nil {
 				return err
 			}
 			if l.Cookie == "" {
-				return &hinted{&conflictError{errors.New("nobody is signed in here")}, "lpmos login ADDRESS signs in"}
+				return &hinted{&conflictError{errors.New("you are not signed in")}, "lpmos login ADDRESS signs in"}
 			}
 			c, err := l.client(l.Node)
 			if err != nil {
@@ -275,10 +275,10 @@ func logoutCommand(node *nodeFlags) *cobra.Command {
 				err = os.Remove(path)
 			}
 			if err != nil {
-				return fmt.Errorf("forget the session: %w", err)
+				return fmt.Errorf("delete the saved session: %w", err)
 			}
 			if ended != nil {
-				return fmt.Errorf("the session is forgotten here, but node %s did not end it; it ends by itself within 30 minutes: %w", l.Node, ended)
+				return fmt.Errorf("the session was deleted here, but node %s did not end it; it expires within 30 minutes: %w", l.Node, ended)
 			}
 			return node.done(cmd.OutOrStdout(), "signed out", l.Name)
 		}}
@@ -286,9 +286,9 @@ func logoutCommand(node *nodeFlags) *cobra.Command {
 
 func loginLinkCommand(node *nodeFlags) *cobra.Command {
 	var user, dashboard string
-	cmd := &cobra.Command{Use: "login-link", Short: "Print a link that signs a browser in once, on the node's own host", Args: cobra.NoArgs,
-		Long: "Prints a link that opens the dashboard and signs in, once, within 10 minutes. It is made on the node's\n" +
-			"own host, by who may read its data directory: the way in when no password is known.",
+	cmd := &cobra.Command{Use: "login-link", Short: "Print a one-time sign-in link for a browser (on the node's host)", Args: cobra.NoArgs,
+		Long: "Prints a link that signs in to the dashboard once, within 10 minutes. Run it on the node's host, as\n" +
+			"a user who can read its data directory. This is the way in when no password is known.",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			code, err := c.NewLoginCode(cmd.Context(), user)
 			if err != nil {
@@ -300,8 +300,8 @@ func loginLinkCommand(node *nodeFlags) *cobra.Command {
 			link := client.LoginLink(dashboard, code.Code)
 			return node.print(cmd.OutOrStdout(), map[string]any{"link": link, "expires_at": code.ExpiresAt}, func(w io.Writer) { fmt.Fprintln(w, link) })
 		})}
-	cmd.Flags().StringVar(&user, "user", "", "sign in this user, in place of an administrator without an account")
-	cmd.Flags().StringVar(&dashboard, "address", "", "the dashboard's `ADDRESS` as the browser reaches it, if the node names another")
+	cmd.Flags().StringVar(&user, "user", "", "sign in as this user instead of as an administrator without an account")
+	cmd.Flags().StringVar(&dashboard, "address", "", "the dashboard's `ADDRESS` as the browser reaches it, if it differs from the node's own")
 	return cmd
 }
 
@@ -318,7 +318,7 @@ func ownDashboard(ctx context.Context, c *client.Client) string {
 }
 
 func setupCodeCommand(node *nodeFlags) *cobra.Command {
-	return &cobra.Command{Use: "setup-code", Short: "Print a code that makes the first administrator, on the node's own host", Args: cobra.NoArgs,
+	return &cobra.Command{Use: "setup-code", Short: "Print a code for creating the first administrator (on the node's host)", Args: cobra.NoArgs,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			code, err := c.NewSetupCode(cmd.Context())
 			if err != nil {

@@ -16,7 +16,7 @@ import (
 )
 
 func machineCommand(node *nodeFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "machine", Short: "See what is on the rack"}
+	cmd := &cobra.Command{Use: "machine", Short: "List and manage machines"}
 	list := &cobra.Command{Use: "list", Short: "List machines", Args: cobra.NoArgs,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			all, err := c.Machines(cmd.Context())
@@ -31,7 +31,7 @@ func machineCommand(node *nodeFlags) *cobra.Command {
 				}
 			})
 		})}
-	show := &cobra.Command{Use: "show MACHINE", Short: "Show one machine: hardware, disks, what it did on the wire", Args: exactly(1, "a machine's id, name or MAC"),
+	show := &cobra.Command{Use: "show MACHINE", Short: "Show one machine: hardware, disks, network activity", Args: exactly(1, "a machine's id, name or MAC"),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			id, err := machineID(cmd.Context(), c, args[0])
 			if err != nil {
@@ -55,7 +55,7 @@ func machineCommand(node *nodeFlags) *cobra.Command {
 			return node.done(cmd.OutOrStdout(), "forgotten", id)
 		})}
 	var accept bool
-	settle := &cobra.Command{Use: "settle MACHINE", Short: "Answer a clash of ids: keep what is known, or --accept what was seen", Args: exactly(1, "a machine's id, name or MAC"),
+	settle := &cobra.Command{Use: "settle MACHINE", Short: "Resolve an id conflict: keep the stored ids, or --accept the new ones", Args: exactly(1, "a machine's id, name or MAC"),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			id, err := machineID(cmd.Context(), c, args[0])
 			if err != nil {
@@ -67,16 +67,16 @@ func machineCommand(node *nodeFlags) *cobra.Command {
 			}
 			return node.print(cmd.OutOrStdout(), m, func(w io.Writer) { row(w, "settled", m.ID, m.Name, m.PhaseText) })
 		})}
-	settle.Flags().BoolVar(&accept, "accept", false, "the machine takes the ids that were seen")
-	protect := machineVerb(node, "protect", "Protect a machine: nothing is approved for it", "protected",
+	settle.Flags().BoolVar(&accept, "accept", false, "replace the machine's ids with the newly seen ones")
+	protect := machineVerb(node, "protect", "Protect a machine: nothing can be installed on it", "protected",
 		func(c *client.Client, ctx context.Context, id string) (api.Machine, error) {
 			return c.Protect(ctx, id, true)
 		})
-	unprotect := machineVerb(node, "unprotect", "Take the protection off a machine", "not protected any more",
+	unprotect := machineVerb(node, "unprotect", "Remove a machine's protection", "unprotected",
 		func(c *client.Client, ctx context.Context, id string) (api.Machine, error) {
 			return c.Protect(ctx, id, false)
 		})
-	release := machineVerb(node, "release", "Let a machine netboot again that is held because its agent never reported", "released", (*client.Client).Release)
+	release := machineVerb(node, "release", "Let a machine netboot again after it was held because its agent never reported", "released", (*client.Client).Release)
 	cmd.AddCommand(list, show, machineBoot(node), forget, settle, protect, unprotect, release, machineAddress(node))
 	return cmd
 }
@@ -116,7 +116,7 @@ func machineID(ctx context.Context, c *client.Client, name string) (string, erro
 		}
 	}
 	if len(found) > 1 {
-		return "", &conflictError{fmt.Errorf("%d machines are called %s: give the id of one (%s)", len(found), name, strings.Join(found, ", "))}
+		return "", &conflictError{fmt.Errorf("%d machines are named %s: give the id of one (%s)", len(found), name, strings.Join(found, ", "))}
 	}
 	if len(found) == 1 {
 		return found[0], nil
@@ -159,7 +159,7 @@ func showMachine(w io.Writer, m api.Machine) {
 	row(w, "uuid", m.IDs.UUID)
 	row(w, "macs", strings.Join(m.IDs.MACs, ", "))
 	for _, mac := range slices.Sorted(maps.Keys(m.Assigned)) {
-		row(w, "address", m.Assigned[mac]+" ("+mac+"), given by hand")
+		row(w, "address", m.Assigned[mac]+" ("+mac+"), assigned manually")
 	}
 	for _, mac := range slices.Sorted(maps.Keys(m.Addresses)) {
 		if m.Assigned[mac] == "" {
@@ -183,10 +183,10 @@ func showMachine(w io.Writer, m api.Machine) {
 		row(w, "HELD", m.Held.Reason+", since "+when(m.Held.Since))
 	}
 	if m.Protected {
-		row(w, "protected", "nothing is approved for it")
+		row(w, "protected", "nothing can be installed on it")
 	}
 	if n := m.NextBoot; n != nil {
-		row(w, "next boot", fmt.Sprintf("profile %s, asked by %s, %s, until %s", n.Profile, n.By, n.Waits, when(n.Expires)))
+		row(w, "next boot", fmt.Sprintf("profile %s, requested by %s, %s, until %s", n.Profile, n.By, n.Waits, when(n.Expires)))
 		if n.Erases {
 			row(w, "may erase", fmt.Sprintf("disk %s, plan %s", n.Disk, n.PlanHash))
 		}
@@ -195,7 +195,7 @@ func showMachine(w io.Writer, m api.Machine) {
 		row(w, "NOT BOOTED", n.Reason)
 	}
 	if b := m.LastBoot; b != nil {
-		row(w, "last boot", fmt.Sprintf("profile %s, asked by %s, at %s", b.Profile, b.By, when(b.At)))
+		row(w, "last boot", fmt.Sprintf("profile %s, requested by %s, at %s", b.Profile, b.By, when(b.At)))
 		if up := b.CameUp; up != nil {
 			row(w, "reported", orDash(when(up.At), "as", up.Hostname, up.IP))
 		}

@@ -15,14 +15,14 @@ import (
 func machineAddress(node *nodeFlags) *cobra.Command {
 	var clear bool
 	var mac string
-	cmd := &cobra.Command{Use: "address MACHINE [ADDRESS|--clear]", Short: "Give a machine an address for good, on every node, or see which it has",
-		Long: `Give a machine that is known an address for good. Every node gives it that, whatever it had before, from its next request on.
-The address has to be of a network on which nodes lend addresses and outside of the range that new machines draw from, or
-the one that the machine has already. --clear takes it back: the machine draws from the range again.`,
+	cmd := &cobra.Command{Use: "address MACHINE [ADDRESS|--clear]", Short: "Assign a machine a fixed address on every node, or show its addresses",
+		Long: `Assigns a known machine a fixed address. Every node hands it out from the machine's next request on.
+The address must be in a network where nodes lease addresses, and either outside the range for new machines or
+the one the machine already has. --clear removes it, and the machine gets an address from the range again.`,
 		Args: func(_ *cobra.Command, args []string) error {
 			switch {
 			case len(args) == 0 || len(args) > 2:
-				return &usageError{errors.New("give a machine's id, name or MAC, and perhaps an address")}
+				return &usageError{errors.New("give a machine's id, name or MAC, and optionally an address")}
 			case len(args) == 2 && clear:
 				return &usageError{errors.New("give an address or --clear, not both")}
 			}
@@ -49,12 +49,12 @@ the one that the machine has already. --clear takes it back: the machine draws f
 				if len(m.Addresses)+len(m.Assigned) == 0 {
 					row(w, "none", m.ID, m.Name)
 				}
-				addresses(w, m, "given", "kept")
+				addresses(w, m, "assigned", "kept")
 			})
 		})}
 	f := cmd.Flags()
-	f.BoolVar(&clear, "clear", false, "take back what the machine was given")
-	f.StringVar(&mac, "mac", "", "the card, by default the one that it boots from; with --clear, this card alone")
+	f.BoolVar(&clear, "clear", false, "remove the assigned address")
+	f.StringVar(&mac, "mac", "", "the network card (default: the one it boots from); with --clear, only this card")
 	return cmd
 }
 

@@ -15,8 +15,8 @@ func machineBoot(node *nodeFlags) *cobra.Command {
 	var wish api.BootWish
 	var serial string
 	var yes, cancel, showOnly bool
-	cmd := &cobra.Command{Use: "boot MACHINE PROFILE", Short: "Have a machine boot a profile once, at its next netboot",
-		Long: "Has a machine boot a profile once, at its next netboot within an hour. Where the profile may erase,\n" +
+	cmd := &cobra.Command{Use: "boot MACHINE PROFILE", Short: "Boot a machine into a profile once, at its next netboot",
+		Long: "Boots a machine into a profile once, at its next netboot within an hour. If the profile can erase a disk,\n" +
 			"shows the plan and asks for the serial of the disk. Without a terminal give --yes with --expect-serial\n" +
 			"or with --plan-hash; anything else is refused.",
 		Args: cobra.RangeArgs(1, 2),
@@ -66,15 +66,15 @@ func machineBoot(node *nodeFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return node.print(cmd.OutOrStdout(), m, func(w io.Writer) { row(w, "asked", m.ID, m.Name, m.PhaseText) })
+			return node.print(cmd.OutOrStdout(), m, func(w io.Writer) { row(w, "requested", m.ID, m.Name, m.PhaseText) })
 		})}
 	f := cmd.Flags()
-	f.BoolVar(&cancel, "cancel", false, "take back what the machine is asked to boot")
+	f.BoolVar(&cancel, "cancel", false, "cancel the one-time boot")
 	f.StringVar(&wish.Disk, "disk", "", "serial number, WWN or path of the disk that may be erased (the smallest that fits if not given)")
-	f.StringVar(&wish.PlanHash, "plan-hash", "", "approve this plan and no other")
+	f.StringVar(&wish.PlanHash, "plan-hash", "", "approve only the plan with this hash")
 	f.StringVar(&serial, "expect-serial", "", "serial number, WWN or path of the disk that may be erased")
-	f.StringVar(&wish.Notes, "notes", "", "kept with the approval")
-	f.BoolVar(&yes, "yes", false, "do not ask")
+	f.StringVar(&wish.Notes, "notes", "", "note to store with the approval")
+	f.BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	f.BoolVar(&showOnly, "plan", false, "show the plan and change nothing")
 	return cmd
 }
@@ -88,7 +88,7 @@ func approvesErase(cmd *cobra.Command, p api.BootPreview, serial, plan string, y
 		return &hinted{&usageError{errors.New("--yes needs to know what may be erased; nothing was approved")},
 			"give --expect-serial with the disk's serial, or --plan-hash with the plan you saw"}
 	case !yes && plan != "":
-		return &usageError{errors.New("--plan-hash needs --yes: nobody is asked")}
+		return &usageError{errors.New("--plan-hash needs --yes")}
 	case !yes:
 		return confirmErase(cmd, api.Task{Plan: p.Plan, PlanHash: p.PlanHash, Confirm: p.Confirm})
 	}

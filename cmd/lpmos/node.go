@@ -86,7 +86,7 @@ func unreachable(c *client.Client, err error) error {
 			at = c.Name()
 		}
 		return &hinted{fmt.Errorf("node %s does not answer: %w", at, cause(away)),
-			"is a node running there? --node or LPMOS_NODE says which to ask, lpmos up starts one"}
+			"is a node running there? --node or LPMOS_NODE selects the node, lpmos up starts one"}
 	case client.StatusOf(err) == http.StatusUnauthorized:
 		return &hinted{err, "lpmos login " + c.Address() + " signs in, LPMOS_TOKEN is for programs; on the node's own host LPMOS_DATA_DIR names its data directory"}
 	}

@@ -26,7 +26,7 @@ func (p *passphraseFlag) ask(cmd *cobra.Command) (sealed.Passphrase, error) {
 	if file := p.source(); file != "" {
 		return readPassphrase(file)
 	}
-	return askHidden(cmd, "Passphrase of the backup: ")
+	return askHidden(cmd, "Passphrase for the backup: ")
 }
 
 // choose gives the passphrase of something that is to be, which is typed twice:
@@ -39,7 +39,7 @@ func (p *passphraseFlag) choose(cmd *cobra.Command) (sealed.Passphrase, error) {
 		}
 		if err == nil && marked(string(chosen)) {
 			// It stays a part of it: backups that were made with the file need it.
-			fmt.Fprintf(cmd.ErrOrStderr(), "hint: %s begins with a byte-order mark, which is a part of the passphrase; who types it will not get in\n", file)
+			fmt.Fprintf(cmd.ErrOrStderr(), "hint: %s begins with a byte-order mark, which becomes part of the passphrase, so typing it will not work\n", file)
 		}
 		return chosen, err
 	}
@@ -50,12 +50,12 @@ func (p *passphraseFlag) choose(cmd *cobra.Command) (sealed.Passphrase, error) {
 	if err := first.Check(); err != nil {
 		return "", err
 	}
-	again, err := askHidden(cmd, "The same once more: ")
+	again, err := askHidden(cmd, "Repeat the passphrase: ")
 	if err != nil {
 		return "", err
 	}
 	if first != again {
-		return "", errors.New("these are two passphrases; nothing was written")
+		return "", errors.New("the passphrases do not match; nothing was written")
 	}
 	return first, nil
 }
@@ -87,7 +87,7 @@ func readPassphrase(file string) (sealed.Passphrase, error) {
 		return "", fmt.Errorf("read the passphrase: %w", err)
 	}
 	if mode := info.Mode(); mode.IsRegular() && mode.Perm()&0o077 != 0 {
-		return "", fmt.Errorf("%s is open to other users of this host (mode %04o): close it with chmod 600, and think about who may have read it", file, mode.Perm())
+		return "", fmt.Errorf("%s is accessible to other users of this host (mode %04o): run chmod 600 on it, and consider who may have read it", file, mode.Perm())
 	}
 	text, err := io.ReadAll(io.LimitReader(f, maxPassphrase))
 	if err != nil {
@@ -95,7 +95,7 @@ func readPassphrase(file string) (sealed.Passphrase, error) {
 	}
 	line, _, _ := strings.Cut(string(text), "\n")
 	if line = strings.TrimSpace(line); line == "" { // as one that is typed
-		return "", fmt.Errorf("%s has no passphrase in its first line", file)
+		return "", fmt.Errorf("%s has no passphrase on its first line", file)
 	}
 	return sealed.Passphrase(line), nil
 }
@@ -104,7 +104,7 @@ func readPassphrase(file string) (sealed.Passphrase, error) {
 func askHidden(cmd *cobra.Command, question string) (sealed.Passphrase, error) {
 	in, ok := cmd.InOrStdin().(*os.File)
 	if !ok || !isTerminal(in) {
-		return "", &hinted{&usageError{errors.New("there is no terminal to ask for the passphrase on")}, "give --passphrase-file, or LPMOS_PASSPHRASE_FILE in the environment"}
+		return "cannot ask for the passphrase: standard input is not a terminal", &hinted{&usageError{errors.New("there is no terminal to ask for the passphrase on")}, "give --passphrase-file, or LPMOS_PASSPHRASE_FILE in the environment"}
 	}
 	fmt.Fprint(cmd.ErrOrStderr(), question)
 	line, err := readHidden(cmd.Context(), in)

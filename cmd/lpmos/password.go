@@ -29,7 +29,7 @@ func password(cmd *cobra.Command, file, prompt string) (string, error) {
 	}
 	in, ok := cmd.InOrStdin().(*os.File)
 	if !ok || !isTerminal(in) {
-		return "", &hinted{&usageError{errors.New("there is no terminal to ask on for a password")}, "give --password-file"}
+		return "", &hinted{&usageError{errors.New("cannot ask for a password: standard input is not a terminal")}, "give --password-file"}
 	}
 	fd := int(in.Fd())
 	before, err := unix.IoctlGetTermios(fd, unix.TCGETS)
@@ -55,17 +55,17 @@ func password(cmd *cobra.Command, file, prompt string) (string, error) {
 func newPassword(cmd *cobra.Command, file, what string) (string, error) {
 	first, err := password(cmd, file, what+": ")
 	if err == nil && marked(first) {
-		return "", fmt.Errorf("%s begins with a byte-order mark, which nobody can type: save it as UTF-8 without one", file)
+		return "", fmt.Errorf("%s begins with a byte-order mark, which cannot be typed: save it as UTF-8 without one", file)
 	}
 	if err != nil || file != "" {
 		return first, err
 	}
-	again, err := password(cmd, "", "The same again: ")
+	again, err := password(cmd, "", "Repeat the password: ")
 	if err != nil {
 		return "", err
 	}
 	if first != again {
-		return "", errors.New("that was not the same; nothing was changed")
+		return "", errors.New("the passwords do not match; nothing was changed")
 	}
 	return first, nil
 }

@@ -10,7 +10,7 @@ import (
 )
 
 func policyCommand(node *nodeFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "policy", Short: "See and change how much may be erased on one person's word"}
+	cmd := &cobra.Command{Use: "policy", Short: "Show or change the rules for approving installs"}
 	show := &cobra.Command{Use: "show", Short: "Show the policy", Args: cobra.NoArgs,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			p, err := c.Policy(cmd.Context())
@@ -21,7 +21,7 @@ func policyCommand(node *nodeFlags) *cobra.Command {
 		})}
 	var limit, window int
 	var second string
-	set := &cobra.Command{Use: "set", Short: "Change the policy; what is not given stays as it is", Args: cobra.NoArgs,
+	set := &cobra.Command{Use: "set", Short: "Change the policy; settings that are not given keep their values", Args: cobra.NoArgs,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			p, err := c.Policy(cmd.Context())
 			if err != nil {
@@ -41,7 +41,7 @@ func policyCommand(node *nodeFlags) *cobra.Command {
 			}
 			return node.print(cmd.OutOrStdout(), p, func(w io.Writer) { showPolicy(w, p) })
 		})}
-	set.Flags().IntVar(&limit, "cap", 10, "how many plans may be approved in the window before a second person is asked")
+	set.Flags().IntVar(&limit, "cap", 10, "how many plans may be approved in the window before a second person is needed")
 	set.Flags().IntVar(&window, "window", 10, "the window, in minutes")
 	set.Flags().StringVar(&second, "second-approver", "cap", "when a second person has to approve: cap (beyond the cap), always, never")
 	cmd.AddCommand(show, set)

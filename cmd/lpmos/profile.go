@@ -20,7 +20,7 @@ import (
 )
 
 func profileCommand(node *nodeFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "profile", Short: "See and make what machines can be booted into once"}
+	cmd := &cobra.Command{Use: "profile", Short: "Manage profiles: what a machine can be booted into once"}
 	list := &cobra.Command{Use: "list", Short: "List profiles", Args: cobra.NoArgs,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			all, err := c.Profiles(cmd.Context())
@@ -28,11 +28,11 @@ func profileCommand(node *nodeFlags) *cobra.Command {
 				return err
 			}
 			return node.print(cmd.OutOrStdout(), all, func(w io.Writer) {
-				row(w, "NAME", "KIND", "ERASES", "MADE BY", "TEXT")
+				row(w, "NAME", "KIND", "ERASES", "CREATED BY", "DESCRIPTION")
 				for _, p := range all {
 					by := p.By
 					if p.BuiltIn {
-						by = "every node has it"
+						by = "built in"
 					}
 					row(w, p.Name, p.Kind, saysYes(p.Erases), orDash(by), p.Text)
 				}
@@ -46,7 +46,7 @@ func profileCommand(node *nodeFlags) *cobra.Command {
 			}
 			return node.print(cmd.OutOrStdout(), p, func(w io.Writer) { showProfile(w, p) })
 		})}
-	remove := &cobra.Command{Use: "remove PROFILE", Short: "Remove a profile that no machine is asked to boot", Args: exactly(1, "a profile's name"),
+	remove := &cobra.Command{Use: "remove PROFILE", Short: "Remove a profile that no machine is waiting to boot", Args: exactly(1, "a profile's name"),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if err := c.DeleteProfile(cmd.Context(), args[0]); err != nil {
 				return err
@@ -67,7 +67,7 @@ func saysYes(b bool) string {
 func showProfile(w io.Writer, p api.Profile) {
 	row(w, "profile", p.Name)
 	row(w, "kind", p.Kind)
-	row(w, "text", p.Text)
+	row(w, "description", p.Text)
 	row(w, "erases", saysYes(p.Erases))
 	row(w, "digest", p.Digest)
 	file := func(what string, f *fleet.ProfileFile) {
@@ -91,7 +91,7 @@ func showProfile(w io.Writer, p api.Profile) {
 		file("file", &p.Files[i])
 	}
 	if p.By != "" {
-		row(w, "made", fmt.Sprintf("by %s at %s", p.By, when(p.CreatedAt)))
+		row(w, "created", fmt.Sprintf("by %s at %s", p.By, when(p.CreatedAt)))
 	}
 	if p.Script != "" {
 		fmt.Fprintf(w, "\n%s", p.Script)
@@ -122,14 +122,14 @@ func profileAdd(node *nodeFlags) *cobra.Command {
 	for _, name := range slices.Sorted(maps.Keys(vars)) {
 		fmt.Fprintf(&known, "  {{%s}}%s%s\n", name, strings.Repeat(" ", 12-len(name)), vars[name])
 	}
-	cmd := &cobra.Command{Use: "add NAME", Short: "Make a profile: an installer's ISO image, a kernel, a script of iPXE's, or a program",
-		Long: "Makes a profile of an installer's ISO image (--from-iso: Ubuntu Server, Debian, Fedora and the Red Hat family,\n" +
-			"Proxmox VE, openSUSE), of Debian's installer from its packages (--from-debian), of --kernel, of --script, or\n" +
-			"of --bios and --uefi. It counts as one that erases a disk unless you say --erases no.\n\n" +
-			"In --args, --script and --answer files, what stands in braces is filled in for each machine:\n" + known.String() +
+	cmd := &cobra.Command{Use: "add NAME", Short: "Create a profile from an installer ISO, a kernel, an iPXE script or a program",
+		Long: "Creates a profile from an installer ISO (--from-iso: Ubuntu Server, Debian, Fedora and the Red Hat family,\n" +
+			"Proxmox VE, openSUSE), from Debian's installer packages (--from-debian), from --kernel, from --script, or\n" +
+			"from --bios and --uefi. It is assumed to erase a disk unless you give --erases no.\n\n" +
+			"In --args, --script and --answer files, these variables are filled in for each machine:\n" + known.String() +
 			"  {{file:NAME}}   the URL of one of the profile's files\n" +
-			"  {{tree:NAME}}   the URL below which the files in one of its ISO images are\n" +
-			"Braces that can be no variable, as {{.Names}} or {{ x | y }}, stay. For {{word}} itself write {{\"{{\"}}word}}.\n",
+			"  {{tree:NAME}}   the base URL of the files inside one of its ISO images\n" +
+			"Braces that cannot be a variable, such as {{.Names}} or {{ x | y }}, are kept. For a literal {{word}} write {{\"{{\"}}word}}.\n",
 		Args: exactly(1, "a name for the profile"),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			w.Name = args[0]
@@ -137,24 +137,24 @@ func profileAdd(node *nodeFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return node.print(cmd.OutOrStdout(), p, func(out io.Writer) { row(out, "made", p.Name, "erases: "+saysYes(p.Erases), p.Digest) })
+			return node.print(cmd.OutOrStdout(), p, func(out io.Writer) { row(out, "created", p.Name, "erases: "+saysYes(p.Erases), p.Digest) })
 		})}
 	flags := cmd.Flags()
-	flags.StringVar(&w.Text, "text", "", "what it is, in a sentence")
-	flags.StringVar(&f.kernel, "kernel", "", "`file` of a kernel")
-	flags.StringArrayVar(&f.initrds, "initrd", nil, "`file` of an initramfs; may be given several times")
+	flags.StringVar(&w.Text, "text", "", "one-sentence description")
+	flags.StringVar(&f.kernel, "kernel", "", "kernel `file`")
+	flags.StringArrayVar(&f.initrds, "initrd", nil, "initramfs `file`; may be repeated")
 	flags.StringVar(&w.Args, "args", "", "template of the kernel's command line")
-	flags.StringVar(&f.script, "script", "", "`file` with the template of a script of iPXE's")
-	flags.StringArrayVar(&f.files, "file", nil, "`file` that templates name as {{file:NAME}}; may be given several times")
-	flags.StringVar(&f.bios, "bios", "", "`file` of a program for machines with BIOS")
-	flags.StringVar(&f.uefi, "uefi", "", "`file` of a program for machines with UEFI")
-	flags.StringArrayVar(&f.answers, "answer", nil, "`file` with the template of an answer file (preseed, kickstart, user-data), served as {{answers}}NAME; may be given several times")
-	flags.StringVar(&f.erases, "erases", "yes", "whether what it starts may write to a disk: yes or no")
-	flags.StringVar(&f.fromISO, "from-iso", "", "`file` of an installer's ISO image, with answers that install onto the approved disk and ask nothing")
-	flags.BoolVar(&f.fromDebian, "from-debian", false, "Debian 12's installer, fetched through this host's apt, with a preseed that asks nothing")
-	flags.StringVar(&f.mirror, "mirror", "http://deb.debian.org/debian", "with --from-debian or --from-iso: where packages come from")
-	flags.StringVar(&f.rootPassword, "root-password", "", "with --from-debian or --from-iso: the root password as a crypt(3) hash (nobody can log in by password if not given)")
-	flags.StringArrayVar(&f.keyFiles, "ssh-keys", nil, "with --from-debian or --from-iso: `file` of root's public keys, as authorized_keys")
+	flags.StringVar(&f.script, "script", "", "`file` with an iPXE script template")
+	flags.StringArrayVar(&f.files, "file", nil, "`file` that templates refer to as {{file:NAME}}; may be repeated")
+	flags.StringVar(&f.bios, "bios", "", "program `file` for BIOS machines")
+	flags.StringVar(&f.uefi, "uefi", "", "program `file` for UEFI machines")
+	flags.StringArrayVar(&f.answers, "answer", nil, "`file` with the template of an answer file (preseed, kickstart, user-data), served as {{answers}}NAME; may be repeated")
+	flags.StringVar(&f.erases, "erases", "yes", "whether the profile can write to a disk: yes or no")
+	flags.StringVar(&f.fromISO, "from-iso", "", "installer ISO `file`; answers for an unattended install onto the approved disk are added")
+	flags.BoolVar(&f.fromDebian, "from-debian", false, "Debian 12's installer, fetched through this host's apt, with an unattended preseed")
+	flags.StringVar(&f.mirror, "mirror", "http://deb.debian.org/debian", "with --from-debian or --from-iso: the package mirror")
+	flags.StringVar(&f.rootPassword, "root-password", "", "with --from-debian or --from-iso: the root password as a crypt(3) hash (default: no password login)")
+	flags.StringArrayVar(&f.keyFiles, "ssh-keys", nil, "with --from-debian or --from-iso: `file` of root's public keys, in authorized_keys format")
 	return cmd
 }
 
@@ -165,7 +165,7 @@ func (f profileFiles) make(cmd *cobra.Command, c *client.Client, w api.ProfileWi
 		erases := f.erases == "yes"
 		w.Erases = &erases
 	default:
-		return api.Profile{}, &usageError{fmt.Errorf("--erases %s: say yes or no", f.erases)}
+		return api.Profile{}, &usageError{fmt.Errorf("--erases %s: must be yes or no", f.erases)}
 	}
 	kinds := 0
 	for kind, given := range map[fleet.ProfileKind]bool{fleet.ProfileKernel: f.kernel != "" || f.fromDebian || f.fromISO != "", fleet.ProfileScript: f.script != "", fleet.ProfileProgram: f.bios+f.uefi != ""} {
@@ -175,7 +175,7 @@ func (f profileFiles) make(cmd *cobra.Command, c *client.Client, w api.ProfileWi
 		}
 	}
 	if kinds != 1 || f.kernel != "" && f.fromDebian || f.fromDebian && f.fromISO != "" {
-		return api.Profile{}, &usageError{errors.New("say what it is made of: --from-iso, --from-debian, --kernel, --script, or --bios and --uefi")}
+		return api.Profile{}, &usageError{errors.New("give one source for the profile: --from-iso, --from-debian, --kernel, --script, or --bios and --uefi")}
 	}
 	var own []fleet.AnswerFile
 	for _, path := range f.answers {
@@ -250,7 +250,7 @@ func (f *profileFiles) check(w api.ProfileWish) error {
 		p.Files = append(p.Files, *file(path))
 	}
 	if err := fleet.CheckProfile(p); err != nil {
-		return &hinted{&usageError{err}, "lpmos profile add --help tells what a profile is made of, and what may stand in braces"}
+		return &hinted{&usageError{err}, "lpmos profile add --help lists the parts of a profile and the template variables"}
 	}
 	return nil
 }
@@ -275,7 +275,7 @@ func (f *profileFiles) keys() (keys []string, err error) {
 func packageCache(cmd *cobra.Command) (debian.Cache, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
-		return debian.Cache{}, fmt.Errorf("a place for packages: %w", err)
+		return debian.Cache{}, fmt.Errorf("find the package cache: %w", err)
 	}
 	return debian.Cache{Dir: filepath.Join(cache, "lpmos", "packages"), Log: func(format string, a ...any) {
 		fmt.Fprintf(cmd.ErrOrStderr(), format+"\n", a...)
@@ -319,7 +319,7 @@ func (f profileFiles) send(ctx context.Context, c *client.Client, w *api.Profile
 		}
 		on, err := os.Open(path)
 		if err != nil {
-			return nil, fmt.Errorf("read file of a profile: %w", err)
+			return nil, fmt.Errorf("read profile file: %w", err)
 		}
 		defer on.Close()
 		got, err := c.UploadProfileFile(ctx, filepath.Base(path), on)

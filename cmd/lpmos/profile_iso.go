@@ -26,9 +26,9 @@ func (f *profileFiles) iso(cmd *cobra.Command, w *api.ProfileWish, own []fleet.A
 	found, image, err := recognise(on)
 	switch {
 	case errors.Is(err, iso9660.ErrNotISO):
-		return nil, &hinted{&usageError{fmt.Errorf("%s: %w", f.fromISO, err)}, "images of disks are imported: lpmos image import; kernels are given with --kernel"}
+		return nil, &hinted{&usageError{fmt.Errorf("%s: %w", f.fromISO, err)}, "use lpmos image import for disk images, and --kernel for kernels"}
 	case err != nil:
-		return nil, &hinted{&usageError{fmt.Errorf("%s: %w", f.fromISO, err)}, "lpmos profile add --help shows what else profiles are made of"}
+		return nil, &hinted{&usageError{fmt.Errorf("%s: %w", f.fromISO, err)}, "lpmos profile add --help lists the other sources of a profile"}
 	}
 	keys, err := f.keys()
 	if err != nil {
@@ -43,7 +43,7 @@ func (f *profileFiles) iso(cmd *cobra.Command, w *api.ProfileWish, own []fleet.A
 		return nil, &usageError{err}
 	}
 	if f.rootPassword == "" && len(keys) == 0 && len(own) == 0 {
-		fmt.Fprintln(cmd.ErrOrStderr(), "note: nobody can log in to what this installs; --ssh-keys or --root-password lets you")
+		fmt.Fprintln(cmd.ErrOrStderr(), "note: nobody can log in to the installed system unless you give --ssh-keys or --root-password")
 	}
 	for _, a := range answers {
 		w.Answers = append(w.Answers, fleet.AnswerFile(a))
@@ -122,10 +122,10 @@ func (f *profileFiles) debianISO(cmd *cobra.Command, found *installer.Installer,
 	if err != nil {
 		return err
 	}
-	const byHand = "give those of the image's release with --kernel and --initrd: they are at a mirror, in dists/CODENAME/main/installer-amd64/current/images/netboot/debian-installer/amd64/"
+	const byHand = "give --kernel and --initrd from the image's release: mirrors have them in dists/CODENAME/main/installer-amd64/current/images/netboot/debian-installer/amd64/"
 	netboot, err := packages.Installer(cmd.Context(), found.Debian)
 	if err != nil {
-		return &hinted{fmt.Errorf("the image's own kernel looks for a CD, and the one for the network cannot be had here: %w", err), byHand}
+		return &hinted{fmt.Errorf("the image's own kernel looks for a CD, and the netboot kernel is not available here: %w", err), byHand}
 	}
 	on, err := os.Open(netboot.Kernel)
 	if err != nil {
@@ -137,8 +137,8 @@ func (f *profileFiles) debianISO(cmd *cobra.Command, found *installer.Installer,
 		return err
 	}
 	if have, want := installer.KernelRelease(on), installer.KernelRelease(cd); have != want {
-		return &hinted{&conflictError{fmt.Errorf("%s has modules for kernel %s, and package %s %s starts %s", found.Title, want, netboot.Package.Name, netboot.Package.Version, have)},
-			"take the newest image of that release, or " + byHand}
+		return &hinted{&conflictError{fmt.Errorf("%s has modules for kernel %s, but package %s %s has kernel %s", found.Title, want, netboot.Package.Name, netboot.Package.Version, have)},
+			"use the newest image of that release, or " + byHand}
 	}
 	f.kernel, f.initrds = netboot.Kernel, append([]string{netboot.Initrd}, f.initrds...)
 	return nil

@@ -23,14 +23,14 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "lpmos",
-		Short: "Install operating systems on bare machines over the network",
-		Long: "lpmos is a node that machines on its network boot from, and the tool to work with it.\n\n" +
-			"  lpmos lab up          try it: nodes and virtual machines on a network of their own\n" +
-			"  lpmos doctor          see what a real network lacks; changes nothing\n" +
+		Short: "Install operating systems on bare-metal machines over the network",
+		Long: "lpmos is both the node that machines boot from and the tool that manages it.\n\n" +
+			"  lpmos lab up          try it: nodes and virtual machines on a private network\n" +
+			"  lpmos doctor          check this host and its network; changes nothing\n" +
 			"  lpmos up              run a node on a real network\n" +
-			"  lpmos status          see how a running node is\n" +
+			"  lpmos status          show the state of a running node\n" +
 			"  lpmos task list       work with a running node\n" +
-			"  lpmos watch MAC       see a machine boot, and why it does not",
+			"  lpmos watch MAC       watch a machine boot, or see why it does not",
 		Version:       version,
 		SilenceUsage:  true,
 		SilenceErrors: true,
@@ -62,7 +62,7 @@ func strict(cmd *cobra.Command) {
 			if len(args) == 0 {
 				return nil
 			}
-			err := &usageError{fmt.Errorf("there is no command %q", cmd.CommandPath()+" "+args[0])}
+			err := &usageError{fmt.Errorf("unknown command %q", cmd.CommandPath()+" "+args[0])}
 			if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
 				return &hinted{err, "did you mean " + cmd.CommandPath() + " " + near[0] + "?"}
 			}
@@ -77,7 +77,7 @@ func strict(cmd *cobra.Command) {
 			case err == nil || errors.As(err, &usage):
 				return err
 			case len(args) > 0:
-				err = fmt.Errorf("%s takes no %q", cmd.CommandPath(), args[0])
+				err = fmt.Errorf("%s does not take the argument %q", cmd.CommandPath(), args[0])
 			}
 			return &usageError{err}
 		}

@@ -13,14 +13,14 @@ import (
 )
 
 func sbomCommand() *cobra.Command {
-	return &cobra.Command{Use: "sbom", Short: "List what this binary is made of, as CycloneDX", Args: cobra.NoArgs,
-		Long: "Prints a bill of materials (CycloneDX 1.6, JSON): the Go modules that are linked in, and each file that was\n" +
-			"taken from a Debian package to boot machines with, with the package's version and the digests of both.\n" +
-			"The binary knows it by itself: no network and no source is needed.",
+	return &cobra.Command{Use: "sbom", Short: "List the components of this binary, as CycloneDX", Args: cobra.NoArgs,
+		Long: "Prints a bill of materials (CycloneDX 1.6, JSON): the Go modules that are linked in, and each boot file\n" +
+			"taken from a Debian package, with the package's version and the digests of both.\n" +
+			"The list is built in: it needs neither the network nor the source.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			info, ok := debug.ReadBuildInfo()
 			if !ok {
-				return errors.New("this binary was built without knowing its modules")
+				return errors.New("this binary was built without module information")
 			}
 			files, err := bootimage.ReadSources()
 			if err != nil {

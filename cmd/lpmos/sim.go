@@ -58,10 +58,10 @@ func labSim(node *nodeFlags, dir *string) *cobra.Command {
 	var shapes []string
 	var shortMB float64
 	cmd := &cobra.Command{Use: "sim", Short: "Boot a fleet of simulated machines against a node or a cluster",
-		Long: "Has any number of machines power on, boot as firmware does and run the agent's own code, on a\n" +
-			"network of their own, and prints how long every step took. Uses the rack that runs in --dir,\n" +
-			"which lpmos lab up --fleet has made, or makes one and takes it down. Ends with an error\n" +
-			"unless every machine has reached the agent and every one that is to be installed its own disk.",
+		Long: "Powers on any number of simulated machines on a private network. They boot like real firmware and\n" +
+			"run the agent's own code, and the time of every step is printed. Uses the rack running in --dir\n" +
+			"(from lpmos lab up --fleet), or builds a temporary one. Fails unless every machine reaches the\n" +
+			"agent and every installed machine boots from its own disk.",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			for _, s := range shapes {
@@ -79,17 +79,17 @@ func labSim(node *nodeFlags, dir *string) *cobra.Command {
 			return f.run(ctx, *dir, nodes)
 		}}
 	f := cmd.Flags()
-	f.IntVar(&p.Machines, "machines", 100, "how many machines")
-	f.IntVar(&p.Install, "install", 0, "install so many of them, on sparse files; needs --image")
+	f.IntVar(&p.Machines, "machines", 100, "number of machines")
+	f.IntVar(&p.Install, "install", 0, "install this many of them, on sparse files; needs --image")
 	f.StringVar(&image, "image", "", "import this image to install, as `NAME=FILE`")
-	f.IntVar(&nodes, "nodes", 1, "how many nodes the rack gets")
-	f.StringSliceVar(&shapes, "firmware", []string{"bios", "uefi"}, "their `firmware`, dealt out in turn: bios, uefi, uefi-http, ipxe, ipxe-uefi")
-	f.DurationVar(&p.Stagger, "stagger", 0, "give them power over this span in place of all at once")
-	f.Float64Var(&p.Loss, "loss", 0, "lose this part of the DHCP packets, each way, for instance 0.1")
-	f.StringVar(&kill, "kill-node", "", "kill a node for good, `[NAME@]WHEN`: 50% is when half of the machines have reported, 20s is a time; n1 if not named")
-	f.Float64Var(&shortMB, "short", 0, "fetch so many `MB` of kernel and initramfs in place of all")
-	f.BoolVar(&p.Quick, "quick", false, "UEFI takes the first offer in place of collecting for four seconds")
-	f.Uint64Var(&p.Seed, "seed", 1, "of all dice")
+	f.IntVar(&nodes, "nodes", 1, "number of nodes in the rack")
+	f.StringSliceVar(&shapes, "firmware", []string{"bios", "uefi"}, "the machines' `firmware`, assigned in turn: bios, uefi, uefi-http, ipxe, ipxe-uefi")
+	f.DurationVar(&p.Stagger, "stagger", 0, "power them on over this period instead of all at once")
+	f.Float64Var(&p.Loss, "loss", 0, "drop this fraction of DHCP packets in each direction, for example 0.1")
+	f.StringVar(&kill, "kill-node", "", "kill a node permanently, `[NAME@]WHEN`: 50% is when half of the machines have reported, 20s is a delay; NAME defaults to n1")
+	f.Float64Var(&shortMB, "short", 0, "fetch only this many `MB` of the kernel and initramfs")
+	f.BoolVar(&p.Quick, "quick", false, "UEFI takes the first offer instead of collecting offers for four seconds")
+	f.Uint64Var(&p.Seed, "seed", 1, "random seed")
 	f.DurationVar(&p.Limit, "limit", 10*time.Minute, "give up after this time")
 	return cmd
 }
@@ -108,7 +108,7 @@ func (p *fleetPlan) check(file string, nodes int, kill string) error {
 	case p.Machines < 1 || p.Machines > 10000:
 		return fmt.Errorf("--machines %d: must be 1 to 10000", p.Machines)
 	case p.Install < 0 || p.Install > p.Machines:
-		return fmt.Errorf("--install %d: must be 0 to %d, the machines there are", p.Install, p.Machines)
+		return fmt.Errorf("--install %d: must be 0 to %d, the number of machines", p.Install, p.Machines)
 	case p.Install > 0 && file == "":
 		return errors.New("--install needs an image: --image NAME=FILE")
 	case p.Loss < 0 || p.Loss >= 1:
@@ -128,7 +128,7 @@ func (p *fleetPlan) check(file string, nodes int, kill string) error {
 	case err != nil:
 		return err
 	case nodes < 3:
-		return fmt.Errorf("--kill-node with %d node(s): the others go on from three nodes on (--nodes 3)", nodes)
+		return fmt.Errorf("--kill-node with %d node(s): a cluster needs three nodes to survive losing one (--nodes 3)", nodes)
 	}
 	return nil
 }
@@ -215,7 +215,7 @@ func (f *fleetRun) prepare(ctx context.Context, rack *lab.Client) error {
 	}
 	return (&operator{rack: rack}).ask(ctx, func(ctx context.Context, c *client.Client, again bool) error {
 		if _, err := c.SetPolicy(ctx, api.ErasePolicyWish{ApprovalCap: 1000, ApprovalWindowMinutes: 1, SecondApprover: fleet.SecondNever}); err != nil {
-			return fmt.Errorf("let one word install every machine: %w", err)
+			return fmt.Errorf("turn off the second approval: %w", err)
 		}
 		known, err := c.Images(ctx)
 		if err != nil {
@@ -244,7 +244,7 @@ func (f *fleetRun) Write(p []byte) (int, error) {
 		f.rest = rest
 		var l fleetLine
 		if err := json.Unmarshal(line, &l); err != nil {
-			return 0, fmt.Errorf("the fleet says %.100q: %w", line, err)
+			return 0, fmt.Errorf("unexpected output from the fleet %.100q: %w", line, err)
 		}
 		if l.Result != nil {
 			f.result = l.Result
@@ -260,11 +260,11 @@ func labFleet() *cobra.Command {
 	return &cobra.Command{Use: "fleet", Hidden: true, Args: cobra.NoArgs, RunE: func(cmd *cobra.Command, _ []string) error {
 		var p fleetPlan
 		if err := json.NewDecoder(cmd.InOrStdin()).Decode(&p); err != nil {
-			return fmt.Errorf("read the fleet's plan: %w; this command is for lab sim alone", err)
+			return fmt.Errorf("read the fleet's plan: %w; this command is internal to lab sim", err)
 		}
 		ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 		defer stop()
-		ctx, cancel := context.WithTimeoutCause(ctx, p.Limit, fmt.Errorf("the limit of %s is over", p.Limit))
+		ctx, cancel := context.WithTimeoutCause(ctx, p.Limit, fmt.Errorf("timed out after %s", p.Limit))
 		defer cancel()
 		var printing sync.Mutex
 		out := json.NewEncoder(cmd.OutOrStdout())

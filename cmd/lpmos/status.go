@@ -24,7 +24,7 @@ type nodeStatus struct {
 }
 
 func statusCommand(node *nodeFlags) *cobra.Command {
-	return &cobra.Command{Use: "status", Short: "See how a running node is: its cluster, networks, machines and tasks", Args: cobra.NoArgs,
+	return &cobra.Command{Use: "status", Short: "Show a running node's cluster, networks, machines and tasks", Args: cobra.NoArgs,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			var s nodeStatus
 			var err error
@@ -66,7 +66,7 @@ func showStatus(w io.Writer, s nodeStatus) {
 		row(w, "network", networkLine(i))
 	}
 	if len(s.Interfaces) == 0 {
-		row(w, "network", "none is served (--interface names one)")
+		row(w, "network", "none configured (use --interface)")
 	}
 	row(w, "machines", counts(s.Stats.Machines))
 	row(w, "tasks", counts(s.Stats.Tasks))

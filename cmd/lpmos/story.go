@@ -86,7 +86,7 @@ func (s *story) tell(ctx context.Context) error {
 	if s.autoApprove {
 		// However many machines the rack has, they are all one person's.
 		if _, err := node.SetPolicy(ctx, api.ErasePolicyWish{ApprovalCap: 1000, ApprovalWindowMinutes: 1, SecondApprover: fleet.SecondNever}); err != nil {
-			return fmt.Errorf("let one word install every machine: %w", err)
+			return fmt.Errorf("turn off the second approval: %w", err)
 		}
 	}
 	state, err := s.rack.Client().State(ctx)
@@ -134,13 +134,13 @@ func (s *story) invite(ctx context.Context, nodes []lab.NodeState) error {
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("make a login link: %w", err)
+		return fmt.Errorf("create a login link: %w", err)
 	}
 	fmt.Fprintf(s.out, "\n          open %s\n", client.LoginLink(nodes[0].URL, code.Code))
 	for _, n := range nodes[1:] {
 		fmt.Fprintf(s.out, "          then also %s\n", n.URL)
 	}
-	fmt.Fprintf(s.out, "          (it signs in once; LPMOS_DATA_DIR=%s lpmos login-link prints another. Ctrl-C ends the rack)\n\n", nodes[0].DataDir())
+	fmt.Fprintf(s.out, "          (the link works once; LPMOS_DATA_DIR=%s lpmos login-link prints another. Ctrl-C stops the rack)\n\n", nodes[0].DataDir())
 	return nil
 }
 
@@ -267,7 +267,7 @@ func (s *story) install(ctx context.Context, m *api.Machine) error {
 	if p.Plan == nil {
 		return fmt.Errorf("no plan for %s: %s", s.machineName(mac), p.Problem)
 	}
-	s.say(s.machineName(mac), "approving by itself: erase %s (%s), install %s", p.Plan.Erase, size(p.Plan.Erase.SizeBytes), p.Plan.Image.Name)
+	s.say(s.machineName(mac), "auto-approving: erase %s (%s), install %s", p.Plan.Erase, size(p.Plan.Erase.SizeBytes), p.Plan.Image.Name)
 	wish.Approve = &api.WishApproval{PlanHash: p.PlanHash, ConfirmSerial: p.Confirm, Notes: "approved by the virtual rack"}
 	err = s.ask(ctx, func(ctx context.Context, c *client.Client, again bool) error {
 		t, err := c.CreateTask(ctx, wish)
@@ -368,7 +368,7 @@ func (s *story) figures() {
 		}
 	})
 	if err != nil {
-		s.say("rack", "the figures cannot be printed: %v", err)
+		s.say("rack", "cannot print the timings: %v", err)
 	}
 }
 

@@ -16,10 +16,10 @@ import (
 )
 
 func taskCommand(node *nodeFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "task", Short: "Make, approve and follow installs"}
+	cmd := &cobra.Command{Use: "task", Short: "Create, approve and follow installs"}
 	cmd.AddCommand(taskList(node), taskShow(node), taskCreate(node), taskApprove(node), taskReject(node),
-		taskVerb(node, "cancel", "Stop a task; an install that runs leaves its disk unfinished", (*client.Client).CancelTask),
-		taskVerb(node, "retry", "Start an ended task anew; it has to be approved again", (*client.Client).RetryTask),
+		taskVerb(node, "cancel", "Cancel a task; a running install leaves its disk half written", (*client.Client).CancelTask),
+		taskVerb(node, "retry", "Restart a finished task; it has to be approved again", (*client.Client).RetryTask),
 		taskDelete(node), taskWatch(node))
 	return cmd
 }
@@ -41,15 +41,15 @@ func taskList(node *nodeFlags) *cobra.Command {
 				tasks = []api.Task{} // in JSON, none is a list
 			}
 			return node.print(cmd.OutOrStdout(), tasks, func(w io.Writer) {
-				row(w, "ID", "STATUS", "IMAGE", "MACHINE", "MAC", "MADE", "DETAIL")
+				row(w, "ID", "STATUS", "IMAGE", "MACHINE", "MAC", "CREATED", "DETAIL")
 				for _, t := range tasks {
 					row(w, t.ID, t.Status, t.Image, t.MachineName, t.TargetMAC, when(t.CreatedAt), t.PhaseText)
 				}
 			})
 		})}
-	cmd.Flags().StringVar(&f.Status, "status", "", "only tasks in this status")
-	cmd.Flags().StringVar(&f.RegionID, "region", "", "only tasks of this region")
-	cmd.Flags().StringVar(&f.MachineID, "machine", "", "only tasks of this machine (its id, name or MAC)")
+	cmd.Flags().StringVar(&f.Status, "status", "", "only tasks with this status")
+	cmd.Flags().StringVar(&f.RegionID, "region", "", "only tasks in this region")
+	cmd.Flags().StringVar(&f.MachineID, "machine", "", "only tasks for this machine (its id, name or MAC)")
 	return cmd
 }
 
@@ -86,7 +86,7 @@ func showTask(w io.Writer, t api.Task) {
 			row(w, "details", t.Error.Details)
 		}
 		if t.Error.Code == wire.CodeDiskError && !strings.Contains(t.Error.Message, "replace") {
-			row(w, "what to do", "replace the disk, or choose another one; only then retry")
+			row(w, "what to do", "replace the disk or choose another one, then retry")
 		}
 	}
 	for _, warning := range t.Warnings {
@@ -96,7 +96,7 @@ func showTask(w io.Writer, t api.Task) {
 		row(w, "decided", fmt.Sprintf("by %s at %s %s", t.Approval.By, when(t.Approval.At), t.Approval.Notes))
 	}
 	if word := t.FirstWord; word != nil {
-		row(w, "first word", fmt.Sprintf("by %s at %s; a second person has to approve it, too", word.By, when(word.At)))
+		row(w, "first approval", fmt.Sprintf("by %s at %s; a second person has to approve it too", word.By, when(word.At)))
 	}
 	if t.Status == wire.StatusNeedsReview {
 		row(w, "REVIEW", t.Review)
@@ -178,7 +178,7 @@ func wwn(s string) string {
 // contents lists what lies on a disk.
 func contents(c wire.Contents) []string {
 	if c.Blank() {
-		return []string{"nothing is on it"}
+		return []string{"empty"}
 	}
 	var out []string
 	if c.OS != "" {
@@ -208,7 +208,7 @@ type taskFiles struct {
 // read takes them in. An empty file is what an export leaves that has failed, or meant:
 // it is told of.
 func (f taskFiles) read(wish *api.Wish, net *fleet.NetworkConfig, told io.Writer) error {
-	empty := func(path string) { fmt.Fprintf(told, "hint: there is nothing in %s\n", path) }
+	empty := func(path string) { fmt.Fprintf(told, "hint: %s is empty\n", path) }
 	for _, path := range f.keys {
 		text, err := textfile.ReadFile(path)
 		if err != nil {
@@ -245,19 +245,19 @@ func taskCreate(node *nodeFlags) *cobra.Command {
 	var files taskFiles
 	net := fleet.NetworkConfig{}
 	var layout fleet.DiskLayout
-	cmd := &cobra.Command{Use: "create --mac MAC --os NAME [--os-version VERSION]", Short: "Ask for an install; it still has to be approved", Args: cobra.NoArgs,
-		Long: `Ask for an install; it still has to be approved. Without --disk it goes onto the smallest disk that fits. --disk takes
-one disk by its serial number, WWN or /dev/disk/by-path/…, or a rule that is good for many machines. Its words all have to
-hold, and of several disks the smallest is taken unless it says largest:
+	cmd := &cobra.Command{Use: "create --mac MAC --os NAME [--os-version VERSION]", Short: "Request an install; it still has to be approved", Args: cobra.NoArgs,
+		Long: `Requests an install; it still has to be approved. Without --disk it uses the smallest disk that fits. --disk takes
+one disk by its serial number, WWN or /dev/disk/by-path/…, or a rule that suits many machines. All its terms have to
+match; if several disks do, the smallest is used unless the rule says largest:
 
   smallest, largest                      by size
-  nvme, ssd, hdd, sata, sas, usb         by kind; usb disks are taken only if they are named
-  model=TEXT, vendor=TEXT                by name, a part of it is enough, and * stands for anything
+  nvme, ssd, hdd, sata, sas, usb         by kind; usb disks are used only if asked for
+  model=TEXT, vendor=TEXT                by name or part of it; * matches anything
   '<1TB', '>=400GB', 400GB-1TB           by size
-  not                                    before any of them but smallest and largest
+  not                                    before any term except smallest and largest
 
-for instance --disk 'ssd <1TB not usb'. The plan names the one disk that is meant, and the approval is for that disk alone.
-User data may be packed with gzip.`,
+For example: --disk 'ssd <1TB not usb'. The plan names the chosen disk, and the approval covers only that disk.
+User data may be compressed with gzip.`,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) (err error) {
 			if wish.TargetMAC == "" && wish.MachineID == "" {
 				return &usageError{errors.New("say which machine: --mac or --machine")}
@@ -281,17 +281,17 @@ User data may be packed with gzip.`,
 			return node.print(cmd.OutOrStdout(), t, func(w io.Writer) { showTask(w, t) })
 		})}
 	f := cmd.Flags()
-	f.StringVar(&wish.TargetMAC, "mac", "", "MAC address of the machine, known or not yet")
+	f.StringVar(&wish.TargetMAC, "mac", "", "MAC address of the machine, which need not be known yet")
 	f.StringVar(&wish.MachineID, "machine", "", "a known machine: its id, name or MAC")
-	f.StringVar(&wish.OSType, "os", "", "what to install: an image's name or its part before the version")
+	f.StringVar(&wish.OSType, "os", "", "what to install: an image's name, with or without the version")
 	f.StringVar(&wish.OSVersion, "os-version", "", "version of the image")
 	f.StringVar(&wish.RegionID, "region", "", "region of the task (the machine's if not given)")
 	f.StringVar(&net.Hostname, "hostname", "", "host name of the installed system, with its domain if it has one")
-	f.StringArrayVar(&files.keys, "ssh-keys", nil, "`file` of public keys, as authorized_keys")
-	f.StringVar(&layout.Disk, "disk", "", "disk to erase: its serial number, WWN or path, or a `rule` as 'ssd <1TB' (the smallest that fits if not given)")
+	f.StringArrayVar(&files.keys, "ssh-keys", nil, "`file` of public keys, in authorized_keys format")
+	f.StringVar(&layout.Disk, "disk", "", "disk to erase: its serial number, WWN or path, or a `rule` such as 'ssd <1TB' (the smallest that fits if not given)")
 	f.BoolVar(&layout.KeepRoot, "keep-root-size", false, "do not grow the root partition")
-	f.StringVar(&files.userData, "user-data", "", "`file` of user data for cloud-init or what the image has in its place")
-	f.StringVar(&files.network, "network-config", "", "`file` of the network configuration, cloud-init's version 1 or 2 or netplan's (DHCP if not given)")
+	f.StringVar(&files.userData, "user-data", "", "`file` of user data for cloud-init or the image's equivalent")
+	f.StringVar(&files.network, "network-config", "", "network configuration `file`: cloud-init version 1 or 2, or netplan (default: DHCP)")
 	return cmd
 }
 
@@ -305,10 +305,10 @@ type decided struct {
 func taskApprove(node *nodeFlags) *cobra.Command {
 	var plan, serial, notes string
 	var yes, showOnly bool
-	cmd := &cobra.Command{Use: "approve TASK", Short: "Approve a task's plan: its disk is erased",
-		Long: "Shows the plan and asks for the serial number of the disk that will be erased, or for what it has in place of\n" +
-			"one. Without a terminal give --yes with --expect-serial or with --plan-hash; anything else is refused. Where a\n" +
-			"second person has to approve it, too, nothing is erased before: with --json, approved is false until then.",
+	cmd := &cobra.Command{Use: "approve TASK", Short: "Approve a task's plan, which erases the disk",
+		Long: "Shows the plan and asks for the serial number of the disk to erase, or its WWN or path if it has\n" +
+			"none. Without a terminal give --yes with --expect-serial or with --plan-hash; anything else is refused. If a\n" +
+			"second person has to approve too, nothing is erased until they do, and --json shows approved as false.",
 		Args: exactly(1, "a task's id"),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			t, err := c.Task(cmd.Context(), args[0])
@@ -330,7 +330,7 @@ func taskApprove(node *nodeFlags) *cobra.Command {
 				return &hinted{&usageError{errors.New("--yes needs to know what may be erased; nothing was approved")},
 					"give --expect-serial with the disk's serial, or --plan-hash with the plan you saw"}
 			case !yes && plan != "":
-				return &usageError{errors.New("--plan-hash needs --yes: nobody is asked")}
+				return &usageError{errors.New("--plan-hash needs --yes")}
 			case !yes:
 				if err := confirmErase(cmd, t); err != nil {
 					return err
@@ -345,16 +345,16 @@ func taskApprove(node *nodeFlags) *cobra.Command {
 			}
 			return node.print(cmd.OutOrStdout(), decided{t, t.FirstWord == nil}, func(w io.Writer) {
 				if t.FirstWord != nil {
-					row(w, "first word", t.ID, t.PhaseText+": nothing is erased until then")
+					row(w, "first approval", t.ID, t.PhaseText+": nothing is erased until then")
 					return
 				}
 				row(w, "approved", t.ID, t.PhaseText)
 			})
 		})}
-	cmd.Flags().StringVar(&plan, "plan-hash", "", "approve this plan and no other")
+	cmd.Flags().StringVar(&plan, "plan-hash", "", "approve only the plan with this hash")
 	cmd.Flags().StringVar(&serial, "expect-serial", "", "serial number, WWN or path of the disk that may be erased")
-	cmd.Flags().StringVar(&notes, "notes", "", "kept with the approval")
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	cmd.Flags().StringVar(&notes, "notes", "", "note to store with the approval")
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	cmd.Flags().BoolVar(&showOnly, "plan", false, "show the plan and change nothing")
 	return cmd
 }
@@ -369,7 +369,7 @@ func taskReject(node *nodeFlags) *cobra.Command {
 			}
 			return node.print(cmd.OutOrStdout(), t, func(w io.Writer) { row(w, "rejected", t.ID) })
 		})}
-	cmd.Flags().StringVar(&notes, "notes", "", "kept with the decision")
+	cmd.Flags().StringVar(&notes, "notes", "", "note to store with the decision")
 	return cmd
 }
 
@@ -386,7 +386,7 @@ func taskVerb(node *nodeFlags, verb, short string, do func(*client.Client, conte
 }
 
 func taskDelete(node *nodeFlags) *cobra.Command {
-	return &cobra.Command{Use: "delete TASK", Short: "Forget a task", Args: exactly(1, "a task's id"),
+	return &cobra.Command{Use: "delete TASK", Short: "Delete a task", Args: exactly(1, "a task's id"),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if err := c.DeleteTask(cmd.Context(), args[0]); err != nil {
 				return err
@@ -397,7 +397,7 @@ func taskDelete(node *nodeFlags) *cobra.Command {
 
 // taskWatch prints what happens, one line an event, until it is told to stop.
 func taskWatch(node *nodeFlags) *cobra.Command {
-	return &cobra.Command{Use: "watch [TASK…]", Short: "Print what happens as it happens (NDJSON with --json)",
+	return &cobra.Command{Use: "watch [TASK…]", Short: "Print events as they happen (NDJSON with --json)",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			for _, id := range args {
 				if _, err := c.Task(cmd.Context(), id); err != nil {

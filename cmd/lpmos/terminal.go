@@ -41,7 +41,7 @@ func terminal(w io.Writer) io.Writer {
 // for an answer that cannot come.
 func confirmErase(cmd *cobra.Command, t api.Task) error {
 	if !isTerminal(cmd.InOrStdin()) {
-		return &hinted{&usageError{errors.New("there is no terminal to ask on; nothing was approved")},
+		return &hinted{&usageError{errors.New("standard input is not a terminal; nothing was approved")},
 			"give --yes, with --expect-serial or --plan-hash"}
 	}
 	disk := t.Plan.Erase

@@ -8,8 +8,8 @@ import (
 )
 
 func unitCommand() *cobra.Command {
-	return &cobra.Command{Use: "unit", Short: "Print a node as a service of systemd", Args: cobra.NoArgs,
-		Long: "Prints a unit that runs a node closed in as far as it can be, as a user of its own and with the rights\n" +
+	return &cobra.Command{Use: "unit", Short: "Print a systemd unit for a node", Args: cobra.NoArgs,
+		Long: "Prints a unit that runs a node in a tight sandbox, as its own user and with the capabilities\n" +
 			"to open low ports and to send to machines without an address:\n\n" +
 			"  lpmos unit > /etc/systemd/system/lpmos.service",
 		Run: func(cmd *cobra.Command, _ []string) { fmt.Fprint(cmd.OutOrStdout(), systemd.Unit) }}

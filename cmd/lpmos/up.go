@@ -18,20 +18,20 @@ func upCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "up [--join TOKEN ADDRESS]",
 		Short: "Run a node",
-		Long: "Runs a node until it is told to stop (Ctrl-C or SIGTERM). A new data directory becomes\n" +
-			"a cluster of this node alone, or with --join one more node of a cluster: TOKEN is what\n" +
-			"lpmos node token prints there, ADDRESS the cluster address of any of its nodes. Whatever\n" +
-			"interrupts that, the same command takes it up again; later lpmos up alone is enough. With - for\n" +
-			"TOKEN it is read from standard input: the words of a command are seen by everybody on this host.\n\n" +
-			"Only the interfaces that are named are touched. At a terminal, and if none is named anywhere, it\n" +
-			"asks for one and keeps the answer in the configuration file; lpmos doctor says what is wrong\n" +
-			"with it. Every other flag is also a key of that file (lpmos config reference) and a variable LPMOS_….",
+		Long: "Runs a node until it is stopped (Ctrl-C or SIGTERM). A new data directory becomes\n" +
+			"a single-node cluster or, with --join, a new member of an existing one: TOKEN comes from\n" +
+			"lpmos node token, and ADDRESS is the cluster address of any member. If joining is interrupted,\n" +
+			"the same command resumes it; afterwards plain lpmos up is enough. Give - as TOKEN to read it\n" +
+			"from standard input, since every user of this host can see a command's arguments.\n\n" +
+			"Only configured interfaces are touched. If there are none and it runs in a terminal, it asks\n" +
+			"for one and saves the answer in the configuration file; lpmos doctor checks the result.\n" +
+			"Every other flag is also a key in that file (lpmos config reference) and an LPMOS_… variable.",
 		Args: func(cmd *cobra.Command, args []string) error {
 			switch joining := cmd.Flags().Changed("join"); {
 			case joining && len(args) != 1:
-				return &usageError{errors.New("give the cluster address of one node to join at: lpmos up --join TOKEN ADDRESS")}
+				return &usageError{errors.New("give the cluster address of a node to join: lpmos up --join TOKEN ADDRESS")}
 			case !joining && len(args) > 0:
-				return &usageError{fmt.Errorf("lpmos up takes an address with --join TOKEN only, and no %q", args[0])}
+				return &usageError{fmt.Errorf("unexpected argument %q: lpmos up takes an address only with --join TOKEN", args[0])}
 			}
 			return nil
 		},
@@ -50,7 +50,7 @@ func upCommand() *cobra.Command {
 			}
 			log := logger(cmd.ErrOrStderr(), cfg)
 			if doubt != nil {
-				log.Warn("the configuration has a fault that lpmos config check refuses; the node starts with it as earlier releases did", "fault", doubt)
+				log.Warn("the configuration has an error that lpmos config check rejects; starting anyway, as earlier releases did", "fault", doubt)
 			}
 			if err := appliance.Confine(cfg, log); err != nil {
 				return err
@@ -77,7 +77,7 @@ func configFlags(cmd *cobra.Command) func() (config.Config, config.Origins, erro
 
 // configOptions gives a command these flags and returns what says which were given.
 func configOptions(cmd *cobra.Command) func() map[string]string {
-	cmd.Flags().String("config", "", "configuration `FILE` (YAML); if not given, LPMOS_CONFIG or "+usualConfig+" if it is there")
+	cmd.Flags().String("config", "", "configuration `FILE` (YAML); if not given, LPMOS_CONFIG or "+usualConfig+" if it exists")
 	values := map[string]*string{}
 	repeated := cmd.Flags().StringArray("interface", nil, "`NETWORK` to serve: NAME,mode=dhcp,range=FIRST-LAST,router=IP,dns=IP+IP or NAME,mode=proxy or NAME,mode=observe; may be repeated")
 	for _, k := range config.Keys {

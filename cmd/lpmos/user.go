@@ -11,19 +11,19 @@ import (
 )
 
 func userCommand(node *nodeFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "user", Short: "See and change who may sign in"}
+	cmd := &cobra.Command{Use: "user", Short: "Manage users"}
 	cmd.AddCommand(userList(node), userAdd(node), userPasswd(node), userRole(node),
-		userVerb(node, "disable", "Let a user in no more; every session ends at once", "disabled", func(cmd *cobra.Command, c *client.Client, name string) error {
+		userVerb(node, "disable", "Disable a user and end their sessions", "disabled", func(cmd *cobra.Command, c *client.Client, name string) error {
 			yes := true
 			_, err := c.ChangeUser(cmd.Context(), name, api.UserChange{Disabled: &yes})
 			return err
 		}),
-		userVerb(node, "enable", "Let a user in again", "enabled", func(cmd *cobra.Command, c *client.Client, name string) error {
+		userVerb(node, "enable", "Enable a disabled user", "enabled", func(cmd *cobra.Command, c *client.Client, name string) error {
 			no := false
 			_, err := c.ChangeUser(cmd.Context(), name, api.UserChange{Disabled: &no})
 			return err
 		}),
-		userVerb(node, "remove", "Forget a user, with sessions and API tokens", "removed", func(cmd *cobra.Command, c *client.Client, name string) error {
+		userVerb(node, "remove", "Remove a user with their sessions and API tokens", "removed", func(cmd *cobra.Command, c *client.Client, name string) error {
 			return c.DeleteUser(cmd.Context(), name)
 		}))
 	return cmd
@@ -49,7 +49,7 @@ func userList(node *nodeFlags) *cobra.Command {
 				return err
 			}
 			return node.print(cmd.OutOrStdout(), all, func(w io.Writer) {
-				row(w, "NAME", "ROLE", "STATE", "SESSIONS", "MADE", "CHANGED")
+				row(w, "NAME", "ROLE", "STATE", "SESSIONS", "CREATED", "CHANGED")
 				for _, u := range all {
 					state := "enabled"
 					if u.Disabled {
@@ -63,11 +63,11 @@ func userList(node *nodeFlags) *cobra.Command {
 
 func userAdd(node *nodeFlags) *cobra.Command {
 	var role, file string
-	cmd := &cobra.Command{Use: "add NAME", Short: "Make a user", Args: exactly(1, aUser),
-		Long: "Makes a user. The password is asked for, or read from a file; it is never an argument, which others\n" +
+	cmd := &cobra.Command{Use: "add NAME", Short: "Create a user", Args: exactly(1, aUser),
+		Long: "Creates a user. The password is prompted for or read from a file; it is never an argument, which others\n" +
 			"on this host could read. The first user of a cluster has to be an admin.",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			secret, err := newPassword(cmd, file, "Password of "+args[0])
+			secret, err := newPassword(cmd, file, "Password for "+args[0])
 			if err != nil {
 				return err
 			}
@@ -77,7 +77,7 @@ func userAdd(node *nodeFlags) *cobra.Command {
 			}
 			return node.print(cmd.OutOrStdout(), u, func(w io.Writer) { fmt.Fprintf(w, "added %s (%s)\n", u.Name, u.Role) })
 		})}
-	cmd.Flags().StringVar(&role, "role", "operator", "viewer (looks), operator (makes and approves tasks) or admin (everything)")
+	cmd.Flags().StringVar(&role, "role", "operator", "viewer (read only), operator (creates and approves tasks) or admin (full access)")
 	cmd.Flags().StringVar(&file, "password-file", "", "read the password from the first line of this `FILE`")
 	return cmd
 }
@@ -90,10 +90,10 @@ func userPasswd(node *nodeFlags) *cobra.Command {
 		}
 		return nil
 	},
-		Long: "Changes a password, which ends every session of the user. Without a name it is your own.",
+		Long: "Changes a password and ends all of that user's sessions. Without a name, changes your own.",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if len(args) == 0 {
-				old, err := password(cmd, oldFile, "Your password now: ")
+				old, err := password(cmd, oldFile, "Your current password: ")
 				if err != nil {
 					return err
 				}
@@ -107,7 +107,7 @@ func userPasswd(node *nodeFlags) *cobra.Command {
 				fmt.Fprintln(cmd.OutOrStdout(), "changed; sign in again")
 				return nil
 			}
-			secret, err := newPassword(cmd, file, "New password of "+args[0])
+			secret, err := newPassword(cmd, file, "New password for "+args[0])
 			if err != nil {
 				return err
 			}
@@ -117,12 +117,12 @@ func userPasswd(node *nodeFlags) *cobra.Command {
 			return node.done(cmd.OutOrStdout(), "changed", args[0])
 		})}
 	cmd.Flags().StringVar(&file, "password-file", "", "read the new password from the first line of this `FILE`")
-	cmd.Flags().StringVar(&oldFile, "old-password-file", "", "read your password as it is now from the first line of this `FILE`")
+	cmd.Flags().StringVar(&oldFile, "old-password-file", "", "read your current password from the first line of this `FILE`")
 	return cmd
 }
 
 func userRole(node *nodeFlags) *cobra.Command {
-	return &cobra.Command{Use: "role NAME ROLE", Short: "Change what a user may do; every session ends at once", Args: exactly(2, "a user's name and a role: viewer, operator or admin"),
+	return &cobra.Command{Use: "role NAME ROLE", Short: "Change a user's role and end their sessions", Args: exactly(2, "a user's name and a role: viewer, operator or admin"),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			u, err := c.ChangeUser(cmd.Context(), args[0], api.UserChange{Role: &args[1]})
 			if err != nil {
@@ -142,7 +142,7 @@ func sessionCommand(node *nodeFlags) *cobra.Command {
 					return err
 				}
 				return node.print(cmd.OutOrStdout(), all, func(w io.Writer) {
-					row(w, "ID", "USER", "ROLE", "FROM", "BEGUN", "SEEN", "EXPIRES")
+					row(w, "ID", "USER", "ROLE", "FROM", "STARTED", "LAST SEEN", "EXPIRES")
 					for _, v := range all {
 						row(w, v.ID, v.User, v.Role, v.From, when(v.CreatedAt), when(v.SeenAt), when(v.ExpiresAt))
 					}
@@ -159,10 +159,10 @@ func sessionCommand(node *nodeFlags) *cobra.Command {
 }
 
 func tokenCommand(node *nodeFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "token", Short: "See and change which programs may come in"}
+	cmd := &cobra.Command{Use: "token", Short: "Manage API tokens"}
 	var role string
 	var days int
-	create := &cobra.Command{Use: "create NAME", Short: "Make an API token; its key is shown this once", Args: exactly(1, "a name for the token"),
+	create := &cobra.Command{Use: "create NAME", Short: "Create an API token; its key is shown only once", Args: exactly(1, "a name for the token"),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			t, err := c.CreateAPIToken(cmd.Context(), api.NewAPIToken{Name: args[0], Role: role, Days: days})
 			if err != nil {
@@ -171,11 +171,11 @@ func tokenCommand(node *nodeFlags) *cobra.Command {
 			if err := node.print(cmd.OutOrStdout(), t, func(w io.Writer) { fmt.Fprintln(w, t.Key) }); err != nil || node.json {
 				return err
 			}
-			fmt.Fprintf(cmd.ErrOrStderr(), "this is shown once; it is good until %s. Use it as LPMOS_TOKEN, or in the header Authorization: Bearer KEY\n", when(t.ExpiresAt))
+			fmt.Fprintf(cmd.ErrOrStderr(), "this key is shown only once and is valid until %s. Use it as LPMOS_TOKEN, or in the header Authorization: Bearer KEY\n", when(t.ExpiresAt))
 			return nil
 		})}
 	create.Flags().StringVar(&role, "role", "viewer", "viewer, operator or admin")
-	create.Flags().IntVar(&days, "days", 90, "how long it is good")
+	create.Flags().IntVar(&days, "days", 90, "number of days the token is valid")
 	cmd.AddCommand(create,
 		&cobra.Command{Use: "list", Short: "List the API tokens", Args: cobra.NoArgs,
 			RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
@@ -184,13 +184,13 @@ func tokenCommand(node *nodeFlags) *cobra.Command {
 					return err
 				}
 				return node.print(cmd.OutOrStdout(), all, func(w io.Writer) {
-					row(w, "NAME", "ID", "ROLE", "OF", "MADE", "EXPIRES")
+					row(w, "NAME", "ID", "ROLE", "USER", "CREATED", "EXPIRES")
 					for _, t := range all {
 						row(w, t.Name, t.ID, t.Role, t.User, when(t.CreatedAt), when(t.ExpiresAt))
 					}
 				})
 			})},
-		&cobra.Command{Use: "revoke TOKEN", Short: "End an API token", Args: exactly(1, "a token's id or name"),
+		&cobra.Command{Use: "revoke TOKEN", Short: "Revoke an API token", Args: exactly(1, "a token's id or name"),
 			RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 				if err := c.RevokeAPIToken(cmd.Context(), args[0]); err != nil {
 					return err

@@ -41,7 +41,7 @@ func watch(ctx context.Context, c *client.Client, asJSON bool, tasks []string, o
 		if u.Frame.Type == api.FrameHello {
 			name := fmt.Sprint(u.Frame.Node)
 			if by != "" && by != name {
-				lines = append(lines, "node "+by+" is away; going on with "+name)
+				lines = append(lines, "node "+by+" is unreachable; switching to "+name)
 			}
 			by = name
 		}

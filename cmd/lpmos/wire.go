@@ -19,10 +19,10 @@ import (
 
 // watchCommand tells what one machine does, from its first DISCOVER on.
 func watchCommand(node *nodeFlags) *cobra.Command {
-	return &cobra.Command{Use: "watch MAC|MACHINE", Short: "Tell what one machine does while it boots, and why it does not go on",
-		Long: "Tells as sentences what a machine did and does, from its first word on the network to its running system:\n" +
-			"what is remembered first, then what happens. Any node of a cluster tells what all of them see. A MAC that\n" +
-			"nobody has seen yet is waited for. With --json each line is a JSON document.",
+	return &cobra.Command{Use: "watch MAC|MACHINE", Short: "Follow one machine as it boots, and see why it stalls",
+		Long: "Prints each step of a machine, from its first network request to its running system: past events\n" +
+			"first, then new ones as they happen. Any node reports what the whole cluster sees. If the MAC has not\n" +
+			"been seen yet, the command waits for it. With --json each line is a JSON document.",
 		Args: exactly(1, "a machine's MAC, id or name"),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			w := &machineWatch{out: cmd.OutOrStdout(), json: node.json, told: map[momentKey]bool{}, nodes: &ring{named: c}}
@@ -74,7 +74,7 @@ func (w *machineWatch) run(ctx context.Context, name string) error {
 	if seen, err := w.catchUp(ctx); err != nil {
 		return err
 	} else if !seen && !w.json {
-		fmt.Fprintf(w.out, "nothing was seen of %s yet; waiting for its first word (Ctrl-C ends it)\n", w.macs[0])
+		fmt.Fprintf(w.out, "%s has not been seen yet; waiting for its first request (Ctrl-C to stop)\n", w.macs[0])
 	}
 	return followAt(ctx, w.nodes, func(u client.Update) error {
 		if u.Snapshot == nil && !w.concerns(u.Frame) {

@@ -159,14 +159,14 @@ func (r Result) Print(w io.Writer) {
 	}
 	fmt.Fprintf(w, ", fetched %.2f GB to boot and opened %d connections as agents.\n", float64(r.Bytes)/1e9, r.Dials)
 	for _, name := range sorted(r.Restarts) {
-		fmt.Fprintf(w, "%d times a boot began anew: %s\n", r.Restarts[name], name)
+		fmt.Fprintf(w, "%d boots restarted: %s\n", r.Restarts[name], name)
 	}
 	for _, name := range sorted(r.Trouble) {
 		fmt.Fprintf(w, "%d times: %s\n", r.Trouble[name], name)
 	}
 	for _, name := range sorted(r.Nodes) {
 		n := r.Nodes[name]
-		fmt.Fprintf(w, "%s: %.1f s of processor time, at most %.0f MB of memory\n", name, n.CPUSeconds, float64(n.MaxRSS)/1e6)
+		fmt.Fprintf(w, "%s: %.1f s of CPU time, at most %.0f MB of memory\n", name, n.CPUSeconds, float64(n.MaxRSS)/1e6)
 	}
 	for _, name := range sorted(r.Counters) {
 		var told []string

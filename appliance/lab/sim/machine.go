@@ -78,7 +78,7 @@ func (m *machine) live(ctx context.Context, after time.Duration) {
 			continue
 		}
 		m.r.fig.restart(err)
-		m.is("rest after a failed boot")
+		m.is("pause after a failed boot")
 		// What firmware takes to find that there is no disk to boot, and to start anew.
 		if pause(ctx, 3*time.Second+time.Duration(m.dice.Int64N(int64(2*time.Second)))) != nil {
 			return
@@ -283,7 +283,7 @@ func (m *machine) disk(ctx context.Context, script string) error {
 	homes := m.homes
 	m.mu.Unlock()
 	if len(homes) == 0 {
-		return fmt.Errorf("told to boot a disk on which nothing is: %s", said(script))
+		return fmt.Errorf("told to boot from an empty disk: %s", said(script))
 	}
 	m.is("own disk")
 	if _, err := m.firmware(pxeclient.System).DHCP(ctx); err != nil {
@@ -329,7 +329,7 @@ func said(script string) string {
 			return text
 		}
 	}
-	return "it does not say why"
+	return "no reason given"
 }
 
 // pause waits, or fails with the end of ctx.

@@ -59,9 +59,9 @@ func (o Options) defaults() (Options, error) {
 	case o.Machines < 1 || o.Machines > 0xffff:
 		return o, fmt.Errorf("machines %d: must be 1 to 65535", o.Machines)
 	case o.Install < 0 || o.Install > o.Machines:
-		return o, fmt.Errorf("install %d: must be 0 to %d, the machines there are", o.Install, o.Machines)
+		return o, fmt.Errorf("install %d: must be 0 to %d, the number of machines", o.Install, o.Machines)
 	case o.Install > 0 && (o.Approve == nil || o.Dir == ""):
-		return o, errors.New("machines that are installed need somebody who approves it and a directory for their disks")
+		return o, errors.New("installing machines needs an approver and a directory for their disks")
 	case o.Loss < 0 || o.Loss >= 1:
 		return o, fmt.Errorf("loss %v: must be 0 or more and below 1", o.Loss)
 	}
