@@ -1,7 +1,6 @@
-// Package config reads what a node is told to be: a strict YAML file, then
-// LPMOS_… variables, then flags, each over the one before. Every key has one
-// entry in Keys, from which the reference file, the flags and the variables are
-// made, so that none can be forgotten.
+// Package config reads a node's configuration: a strict YAML file, then LPMOS_… variables, then flags,
+// each overriding the previous. The reference file, the flags and the variables are all generated from
+// Keys, so that none can be forgotten.
 package config
 
 import (
@@ -16,12 +15,12 @@ import (
 	"github.com/lpmos/lpmos/netboot"
 )
 
-// Config is what a node is told.
+// Config is a node's configuration.
 type Config struct {
 	Region       string        `yaml:"region"`
 	Name         string        `yaml:"name"`
 	DataDir      string        `yaml:"data_dir"`
-	User         string        `yaml:"user"` // empty: lpmos, or a number of our own
+	User         string        `yaml:"user"` // empty: lpmos, or a fixed user id
 	Listen       string        `yaml:"listen"`
 	TLSCert      string        `yaml:"tls_cert"`
 	TLSKey       string        `yaml:"tls_key"`
@@ -35,17 +34,17 @@ type Config struct {
 	ReleaseAfter time.Duration `yaml:"release_after"`
 	QuietRouters bool          `yaml:"no_router_advertisement"`
 	TFTPOnePort  bool          `yaml:"tftp_single_port"`
-	CopyLimit    int           `yaml:"copy_limit"` // megabytes a second; 0 is none
+	CopyLimit    int           `yaml:"copy_limit"` // megabytes per second; 0 for no limit
 	FetchFrom    []string      `yaml:"fetch_from"` // networks, see FetchPrefixes
 	LogLevel     string        `yaml:"log_level"`
 	LogFormat    string        `yaml:"log_format"`
 	UIDir        string        `yaml:"ui_dir"`
 
 	ClusterListen  string `yaml:"cluster_listen"`
-	ClusterAddress string `yaml:"cluster_address"` // empty: what cluster_listen says
+	ClusterAddress string `yaml:"cluster_address"` // empty: same as cluster_listen
 }
 
-// Error is a fault in the configuration with where it stands and what to do.
+// Error is a mistake in the configuration, with its location and a hint.
 type Error struct {
 	Where string // "FILE:LINE:COLUMN", "--flag" or "LPMOS_NAME"
 	Text  string
@@ -66,9 +65,9 @@ func fileKeys() []string {
 	return keys
 }
 
-// check finds what no single key can know. Errors name the key. asBefore leaves out what an
-// earlier release started with.
-func (c Config) check(asBefore bool) error {
+// check validates the configuration as a whole. Errors name the key. lenient accepts what earlier
+// releases accepted.
+func (c Config) check(lenient bool) error {
 	fault := func(key, format string, args ...any) error {
 		return &Error{Where: key, Text: fmt.Sprintf(format, args...)}
 	}
@@ -92,8 +91,8 @@ func (c Config) check(asBefore bool) error {
 		if r.Machine == "" {
 			return fault(key, "name the machine by its MAC, UUID or serial number")
 		}
-		// What is no MAC may be a serial number, but not if it was meant for a MAC.
-		if _, err := wire.ParseMAC(r.Machine); err != nil && !asBefore && wire.MeansMAC(r.Machine) {
+		// Anything else may be a serial number, unless it looks like a mistyped MAC.
+		if _, err := wire.ParseMAC(r.Machine); err != nil && !lenient && wire.MeansMAC(r.Machine) {
 			return fault(key, "%v", err)
 		}
 		kept, err := r.Netboot()
@@ -110,7 +109,7 @@ func (c Config) check(asBefore bool) error {
 			return fault(fmt.Sprintf("fetch_from[%d]", n), "%q is not a network; write it as 127.0.0.1/32 or fd00::/8", s)
 		}
 	}
-	if err := checkListen(c.Listen); err != nil && !(asBefore && c.Listen == "") {
+	if err := checkListen(c.Listen); err != nil && !(lenient && c.Listen == "") {
 		return err
 	}
 	if err := c.checkCluster(); err != nil {
@@ -138,7 +137,7 @@ func (c Config) check(asBefore bool) error {
 	return nil
 }
 
-// FetchPrefixes are the networks of fetch_from, which Check has read already.
+// FetchPrefixes returns the networks of fetch_from, which check has validated.
 func (c Config) FetchPrefixes() []netip.Prefix {
 	var out []netip.Prefix
 	for _, s := range c.FetchFrom {
@@ -149,7 +148,7 @@ func (c Config) FetchPrefixes() []netip.Prefix {
 	return out
 }
 
-// checkListen finds what cannot be listened on, for which the node would not start.
+// checkListen rejects an address that the node could not listen on.
 func checkListen(address string) error {
 	fault := func(hint, format string, args ...any) error {
 		return &Error{Where: "listen", Text: fmt.Sprintf(format, args...), Hint: hint}
@@ -173,7 +172,7 @@ func checkListen(address string) error {
 	return nil
 }
 
-// checkCluster finds addresses by which no other node could reach this one.
+// checkCluster rejects addresses at which no other node could reach this one.
 func (c Config) checkCluster() error {
 	host, _, err := splitAddress(c.ClusterListen)
 	if err != nil {
@@ -208,7 +207,7 @@ func splitAddress(address string) (host string, port uint16, err error) {
 	return host, uint16(n), nil
 }
 
-// nearest is the candidate that takes the fewest edits, at most a third of the word.
+// nearest returns the candidate with the fewest edits, up to about a third of the word.
 func nearest(word string, candidates []string) string {
 	best, bestDistance := "", len(word)/3+2
 	for _, c := range candidates {
@@ -219,7 +218,7 @@ func nearest(word string, candidates []string) string {
 	return best
 }
 
-// distance is Levenshtein's: insertions, deletions and changes of one letter.
+// distance is the Levenshtein distance.
 func distance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {

@@ -25,7 +25,7 @@ type Interface struct {
 	Networks          []Network `yaml:"networks,omitempty"`
 }
 
-// Network is one more network that an interface leads to.
+// Network is an additional network behind an interface.
 type Network struct {
 	Network        string   `yaml:"network"`
 	Relays         []string `yaml:"relays,omitempty"`
@@ -41,7 +41,7 @@ type place struct {
 	net *Network // nil: the interface itself
 }
 
-func (p place) basics() (ranged *string, router *Several, dns *[]string, told *NetworkOptions) {
+func (p place) basics() (ranged *string, router *Several, dns *[]string, opts *NetworkOptions) {
 	if p.net != nil {
 		return &p.net.Range, &p.net.Router, &p.net.DNS, &p.net.NetworkOptions
 	}
@@ -94,14 +94,14 @@ func settings() []setting {
 	ranged, setRange := one(func(p place) *string { r, _, _, _ := p.basics(); return r })
 	router, setRouter := one(func(p place) *string { _, r, _, _ := p.basics(); return (*string)(r) })
 	dns, setDNS := list(func(p place) *[]string { _, _, d, _ := p.basics(); return d })
-	told := func(p place) *NetworkOptions { _, _, _, t := p.basics(); return t }
-	domain, setDomain := one(func(p place) *string { return &told(p).Domain })
-	search, setSearch := list(func(p place) *[]string { return &told(p).Search })
-	ntp, setNTP := list(func(p place) *[]string { return &told(p).NTP })
-	routes, setRoutes := list(func(p place) *[]string { return &told(p).Routes })
-	lease, setLease := one(func(p place) *string { return &told(p).LeaseTime })
-	next, setNext := one(func(p place) *string { return &told(p).NextServer })
-	boot, setBoot := one(func(p place) *string { return &told(p).BootFile })
+	opts := func(p place) *NetworkOptions { _, _, _, t := p.basics(); return t }
+	domain, setDomain := one(func(p place) *string { return &opts(p).Domain })
+	search, setSearch := list(func(p place) *[]string { return &opts(p).Search })
+	ntp, setNTP := list(func(p place) *[]string { return &opts(p).NTP })
+	routes, setRoutes := list(func(p place) *[]string { return &opts(p).Routes })
+	lease, setLease := one(func(p place) *string { return &opts(p).LeaseTime })
+	next, setNext := one(func(p place) *string { return &opts(p).NextServer })
+	boot, setBoot := one(func(p place) *string { return &opts(p).BootFile })
 	relays, setRelays := list(func(p place) *[]string { return &p.net.Relays })
 	return []setting{
 		row("mode", "interface", "dhcp", "dhcp (assign addresses from range), proxy (work alongside another DHCP server), observe (answer nothing, show everything) or off.", mode, setMode),
@@ -114,21 +114,21 @@ func settings() []setting {
 		row("routes", "", "[10.8.0.0/16 via 10.0.0.254]", "Static routes (options 121 and 249); the default route is added automatically.", routes, setRoutes),
 		row("mtu", "", "1500", "The network's MTU (option 26).",
 			func(p place) []string {
-				if told(p).MTU == 0 {
+				if opts(p).MTU == 0 {
 					return nil
 				}
-				return []string{strconv.Itoa(told(p).MTU)}
+				return []string{strconv.Itoa(opts(p).MTU)}
 			},
 			func(p place, v string) (err error) {
-				if told(p).MTU, err = strconv.Atoi(v); err != nil {
+				if opts(p).MTU, err = strconv.Atoi(v); err != nil {
 					return fmt.Errorf("%q is not a number", v)
 				}
 				return nil
 			}),
 		row("options", "", `{150: "ip:10.0.0.1", 224: "text:rack 7"}`, "Any other option by its number; a value starts with text:, ip:, hex:, u8:, u16:, u32: or flag:. As a flag: option.150=ip:10.0.0.1.",
 			func(p place) (out []string) {
-				for _, code := range slices.Sorted(maps.Keys(told(p).Options)) {
-					out = append(out, fmt.Sprintf("option.%d=%s", code, told(p).Options[code]))
+				for _, code := range slices.Sorted(maps.Keys(opts(p).Options)) {
+					out = append(out, fmt.Sprintf("option.%d=%s", code, opts(p).Options[code]))
 				}
 				return out
 			}, nil),
@@ -163,8 +163,8 @@ func (s setting) at(p place) bool {
 	return s.where == "" || s.where == "interface" == (p.net == nil)
 }
 
-// String is the interface as a flag takes it. What of an option has a comma or a
-// semicolon in it a file alone can say.
+// String returns the interface in flag syntax, which cannot express an option value that contains a
+// comma or a semicolon.
 func (i Interface) String() string {
 	s := i.Name + flagForm(place{in: &i})
 	for n := range i.Networks {
@@ -189,8 +189,8 @@ func flagForm(p place) (s string) {
 	return s
 }
 
-// setInterfaces reads "eno2,mode=dhcp,range=A-B,router=R,dns=D+E", more than one
-// separated by semicolons. What follows network=N is of that network.
+// setInterfaces parses "eno2,mode=dhcp,range=A-B,router=R,dns=D+E", with semicolons between
+// interfaces. Settings after network=N belong to that network.
 func setInterfaces(c *Config, v string) error {
 	c.Interfaces = nil
 	for text := range strings.SplitSeq(v, ";") {
@@ -222,11 +222,11 @@ func (p place) put(key, val string) error {
 		if err != nil {
 			return fmt.Errorf("%q is not an option number; write option.150=ip:10.0.0.1", number)
 		}
-		_, _, _, told := p.basics()
-		if told.Options == nil {
-			told.Options = map[int]string{}
+		_, _, _, opts := p.basics()
+		if opts.Options == nil {
+			opts.Options = map[int]string{}
 		}
-		told.Options[code] = val
+		opts.Options[code] = val
 		return nil
 	}
 	for _, k := range settings() {
@@ -241,7 +241,7 @@ func (p place) put(key, val string) error {
 	return fmt.Errorf("%s has no setting %q; write NAME,mode=dhcp,range=FIRST-LAST,router=IP,dns=IP+IP", what, key)
 }
 
-// check finds what cannot be so.
+// check validates the interface.
 func (i Interface) check() error {
 	switch i.Mode {
 	case "dhcp":
@@ -258,11 +258,11 @@ func (i Interface) check() error {
 		if i.NoProbe {
 			return fmt.Errorf("interface %s: no_probe is for mode dhcp only; mode %s assigns no addresses", i.Name, i.Mode)
 		}
-		told := []NetworkOptions{i.NetworkOptions}
+		opts := []NetworkOptions{i.NetworkOptions}
 		for _, n := range i.Networks {
-			told = append(told, n.NetworkOptions)
+			opts = append(opts, n.NetworkOptions)
 		}
-		for _, t := range told {
+		for _, t := range opts {
 			if t.LeaseTime != "" {
 				return fmt.Errorf("interface %s: lease_time is for mode dhcp only; mode %s assigns no addresses", i.Name, i.Mode)
 			}
@@ -279,7 +279,7 @@ func (i Interface) check() error {
 	return err
 }
 
-// Netboot is the interface as netboot takes it.
+// Netboot converts the interface for package netboot.
 func (i Interface) Netboot() (netboot.Interface, error) {
 	n := netboot.Interface{Name: i.Name, Mode: netboot.Mode(i.Mode), BesideOtherServer: i.BesideOtherServer, NoProbe: i.NoProbe}
 	var err error
@@ -308,7 +308,7 @@ func (i Interface) Netboot() (netboot.Interface, error) {
 }
 
 func (p place) netboot() (r netboot.Range, router netip.Addr, dns []netip.Addr, o netboot.Options, err error) {
-	ranged, routed, names, told := p.basics()
+	ranged, routed, names, opts := p.basics()
 	if *ranged != "" {
 		if r, err = netboot.ParseRange(*ranged); err != nil {
 			return
@@ -321,7 +321,7 @@ func (p place) netboot() (r netboot.Range, router netip.Addr, dns []netip.Addr, 
 	if dns, err = addresses(*names); err != nil {
 		return
 	}
-	if o, err = told.netboot(); err == nil && len(routers) > 0 {
+	if o, err = opts.netboot(); err == nil && len(routers) > 0 {
 		router, o.Routers = routers[0], routers[1:]
 	}
 	return
@@ -346,8 +346,7 @@ func addresses(all []string) (out []netip.Addr, err error) {
 	return out, nil
 }
 
-// interfaceReference is the part of the reference file that tells what an interface
-// and its networks can be told.
+// interfaceReference is the part of the reference file about interfaces and their networks.
 func interfaceReference() string {
 	var b strings.Builder
 	b.WriteString("interfaces: []\n# interfaces:\n#   - name: eno2\n")

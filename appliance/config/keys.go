@@ -13,7 +13,7 @@ import (
 	"github.com/lpmos/lpmos/ui/textfile"
 )
 
-// Key is one thing a node can be told.
+// Key is one configuration key.
 type Key struct {
 	Name  string // in the file
 	Doc   string // one or two sentences
@@ -28,7 +28,7 @@ func (k Key) Flag() string { return strings.ReplaceAll(k.singular(), "_", "-") }
 // Variable is the key's name in the environment.
 func (k Key) Variable() string { return "LPMOS_" + strings.ToUpper(k.Name) }
 
-// Default is the value nobody has to give.
+// Default is the key's default value.
 func (k Key) Default() string { return k.usual }
 
 func (k Key) singular() string {
@@ -38,7 +38,7 @@ func (k Key) singular() string {
 	return k.Name
 }
 
-// Keys are all of them, in the order of the reference file.
+// Keys lists every key, in the order of the reference file.
 var Keys = []Key{
 	text("region", "dc1", "Where this node is located. Tasks and machines get the region of the node that saw them.",
 		func(c *Config) *string { return &c.Region }),
@@ -103,7 +103,7 @@ var Keys = []Key{
 				if strings.TrimSpace(s) == "" {
 					continue
 				}
-				if key, value, _ := strings.Cut(strings.TrimSpace(s), "="); len(c.Reservations) > 0 && tells(key) {
+				if key, value, _ := strings.Cut(strings.TrimSpace(s), "="); len(c.Reservations) > 0 && isNetworkOption(key) {
 					if err := c.Reservations[len(c.Reservations)-1].tell(key, value); err != nil {
 						return err
 					}
@@ -206,10 +206,9 @@ func Load(file string, getenv func(string) string, flags map[string]string) (Con
 	return load(file, getenv, flags, false)
 }
 
-// LoadToStart is Load for a node that is to run. One that started with its configuration
-// before an upgrade has to start after it, too: if it is only that, doubt is what Load
-// refuses, and err is nil.
-func LoadToStart(file string, getenv func(string) string, flags map[string]string) (c Config, from Origins, doubt, err error) {
+// LoadToStart is Load for starting a node. A configuration that worked before an upgrade has to work
+// after it: if only a newer check fails, its error is returned as warning, and err is nil.
+func LoadToStart(file string, getenv func(string) string, flags map[string]string) (c Config, from Origins, warning, err error) {
 	if c, from, err = load(file, getenv, flags, false); err == nil {
 		return c, from, nil, nil
 	}
@@ -219,7 +218,7 @@ func LoadToStart(file string, getenv func(string) string, flags map[string]strin
 	return c, from, nil, err
 }
 
-func load(file string, getenv func(string) string, flags map[string]string, asBefore bool) (Config, Origins, error) {
+func load(file string, getenv func(string) string, flags map[string]string, lenient bool) (Config, Origins, error) {
 	var c Config
 	from := Origins{}
 	for _, k := range Keys {
@@ -233,21 +232,21 @@ func load(file string, getenv func(string) string, flags map[string]string, asBe
 	}
 	var at places
 	if file != "" {
-		text, err := readFile(file, asBefore)
+		text, err := readFile(file, lenient)
 		if err != nil {
 			return c, from, err
 		}
 		var found []string
-		found, at, err = parseYAML(file, text, &c, asBefore)
+		found, at, err = parseYAML(file, text, &c, lenient)
 		if err != nil {
 			return c, from, err
 		}
 		for _, k := range found {
 			from[k] = file
 		}
-		// What the file says has to pass the same gate as flags and variables.
+		// Values from the file get the same validation as flags and variables.
 		for _, k := range Keys {
-			if !slices.Contains(found, k.Name) || k.Name == "interfaces" || k.Name == "reservations" { // of which flags cannot say all, and check does
+			if !slices.Contains(found, k.Name) || k.Name == "interfaces" || k.Name == "reservations" { // flags cannot express all of these; check covers them
 				continue
 			}
 			if err := k.set(&c, k.get(&c)); err != nil {
@@ -268,13 +267,13 @@ func load(file string, getenv func(string) string, flags map[string]string, asBe
 			from[k.Name] = src.where
 		}
 	}
-	return c, from, located(c.check(asBefore), at, from, file)
+	return c, from, located(c.check(lenient), at, from, file)
 }
 
-// readFile reads a configuration as it was saved. Earlier releases took what is not UTF-8,
-// in a comment above all.
-func readFile(file string, asBefore bool) (string, error) {
-	if asBefore {
+// readFile reads and decodes a configuration file. Earlier releases accepted invalid UTF-8, which
+// mostly occurs in comments.
+func readFile(file string, lenient bool) (string, error) {
+	if lenient {
 		data, err := os.ReadFile(file)
 		return string(data), err
 	}
@@ -289,8 +288,7 @@ func readFile(file string, asBefore bool) (string, error) {
 	return text, nil
 }
 
-// Reference is a commented file that says every key with its default. It is
-// itself a valid configuration.
+// Reference is a commented file with every key and its default. It is itself a valid configuration.
 func Reference() string {
 	var b strings.Builder
 	b.WriteString("# Configuration of an LPMOS node. Every key may be left out; the values here are the\n" +
@@ -313,7 +311,7 @@ func Reference() string {
 	return b.String()
 }
 
-// Show prints what is in force; with origins, where each value came from.
+// Show prints the effective configuration and, given origins, where each value came from.
 func Show(c Config, from Origins) string {
 	var b strings.Builder
 	for _, k := range Keys {

@@ -9,16 +9,16 @@ import (
 	"github.com/lpmos/lpmos/netboot"
 )
 
-// Several is one value or more: in a file as a list or with commas between them, here
-// and in flags with a plus.
+// Several is one or more values: a list or comma-separated in a file, plus-separated here and in
+// flags.
 type Several string
 
-// All are the values.
+// All returns the values.
 func (s Several) All() []string {
 	return strings.FieldsFunc(string(s), func(r rune) bool { return r == '+' || r == ',' || r == ' ' })
 }
 
-// NetworkOptions is what machines of a network, or one machine, are told beside that.
+// NetworkOptions are the further DHCP options of a network or of one machine.
 type NetworkOptions struct {
 	Domain  string         `yaml:"domain,omitempty"`
 	Search  []string       `yaml:"search,omitempty"`
@@ -32,15 +32,15 @@ type NetworkOptions struct {
 	BootFile   string `yaml:"boot_file,omitempty"`
 }
 
-// Reservation keeps an address for a machine, which may be told things of its own.
+// Reservation gives a machine a fixed address, and optionally its own DHCP options.
 type Reservation struct {
 	Machine        string `yaml:"machine"`
 	Address        string `yaml:"address"`
 	NetworkOptions `yaml:",inline"`
 }
 
-// tells says whether a key in the form of flags is of the reservation before it, and none itself.
-func tells(key string) bool {
+// isNetworkOption reports whether a key in a flag sets an option of the preceding reservation.
+func isNetworkOption(key string) bool {
 	_, has := fieldsOf(reflect.TypeFor[NetworkOptions]())[key]
 	return has && key != "options" || strings.HasPrefix(key, "option.")
 }
@@ -53,7 +53,7 @@ func (r *Reservation) tell(key, value string) error {
 	return err
 }
 
-// Netboot is the reservation as netboot takes it.
+// Netboot converts the reservation for package netboot.
 func (r Reservation) Netboot() (out netboot.Reservation, err error) {
 	out.Machine = r.Machine
 	if out.Addr, err = address(r.Address); err != nil {

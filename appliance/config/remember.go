@@ -14,9 +14,8 @@ import (
 	"github.com/lpmos/lpmos/ui/textfile"
 )
 
-// Remember adds the interfaces to a configuration file that says nothing of them
-// yet, at its end, and leaves all else in it as it is. A file that is not there is
-// made, readable for everybody: nothing in it is secret.
+// Remember appends the interfaces to a configuration file that has none, and leaves the rest
+// unchanged. A missing file is created world-readable: nothing in it is secret.
 func Remember(file string, interfaces []Interface) error {
 	old, err := os.ReadFile(file)
 	made := errors.Is(err, fs.ErrNotExist)
@@ -39,8 +38,8 @@ func Remember(file string, interfaces []Interface) error {
 	return nil
 }
 
-// remembering is the file as it will be. It is read once more before anybody relies
-// on it: whoever wrote it may have ended it in a way that nothing can follow.
+// remembering returns the new content. It parses the result again, because the file may end in a way
+// that nothing can be appended to.
 func remembering(file string, old []byte, interfaces []Interface) ([]byte, error) {
 	if interfaces == nil {
 		interfaces = []Interface{}
@@ -50,7 +49,7 @@ func remembering(file string, old []byte, interfaces []Interface) ([]byte, error
 	if err != nil {
 		return nil, err
 	}
-	if bytes.IndexByte(old, 0) >= 0 { // it is UTF-16, to which nothing can be added as it is
+	if bytes.IndexByte(old, 0) >= 0 { // UTF-16 has to be converted before appending
 		old = []byte(text)
 	}
 	keys, _, err := parseYAML(file, text, &before, false)
@@ -92,8 +91,7 @@ func remembering(file string, old []byte, interfaces []Interface) ([]byte, error
 	return now, nil
 }
 
-// replace puts new content in the place of a file, whole or not at all, with the
-// owner and the rights that the old one had.
+// replace rewrites a file atomically, keeping its owner and permissions.
 func replace(file string, content []byte) error {
 	mode := fs.FileMode(0o644)
 	owner := func(*os.File) error { return nil }
@@ -103,7 +101,7 @@ func replace(file string, content []byte) error {
 		owner = func(f *os.File) error { return f.Chown(int(was.Uid), int(was.Gid)) }
 	}
 	if real, err := filepath.EvalSymlinks(file); err == nil {
-		file = real // a link stays one
+		file = real // keep the symlink
 	}
 	f, err := os.CreateTemp(filepath.Dir(file), ".lpmos-")
 	if err != nil {
@@ -114,7 +112,7 @@ func replace(file string, content []byte) error {
 		err = os.Rename(f.Name(), file)
 	}
 	if err != nil {
-		os.Remove(f.Name()) //nolint:errcheck // what failed is said
+		os.Remove(f.Name()) //nolint:errcheck // the first error is the one to report
 	}
 	return err
 }

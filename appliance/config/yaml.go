@@ -16,24 +16,23 @@ import (
 	"github.com/lpmos/lpmos/ui/textfile"
 )
 
-// places say where in a file things stand, as "FILE:LINE:COLUMN", by the names that
-// errors have for them: "listen", "reservations[3]".
+// places maps the names used in errors ("listen", "reservations[3]") to "FILE:LINE:COLUMN".
 type places map[string]string
 
-// parseYAML reads a file over what cfg has. It returns the keys it found. Characters that
-// look like others are a fault unless an earlier release has to be followed.
-func parseYAML(file, text string, cfg *Config, asBefore bool) (keys []string, at places, err error) {
+// parseYAML reads a file into cfg and returns the keys it found. Look-alike characters are an error
+// unless lenient is set.
+func parseYAML(file, text string, cfg *Config, lenient bool) (keys []string, at places, err error) {
 	defer func() {
-		if recover() != nil { // the parser does on some files with tags ("interfaces: !0 0")
+		if recover() != nil { // the parser panics on some files with tags ("interfaces: !0 0")
 			keys, at, err = nil, nil, yamlError(file, errors.New("cannot parse this YAML; check for a tag (!name), which the configuration does not need"))
 		}
 	}()
-	if err := checkSpaces(file, text, false); err != nil && !asBefore {
+	if err := checkSpaces(file, text, false); err != nil && !lenient {
 		return nil, nil, err
 	}
 	parsed, err := parser.ParseBytes([]byte(text), 0)
 	if err != nil {
-		// Between brackets a line may begin with a tab: it is at fault if something is.
+		// Leading tabs are legal between brackets, so blame one only if parsing fails.
 		if tab := checkSpaces(file, text, true); tab != nil {
 			return nil, nil, tab
 		}
@@ -42,7 +41,7 @@ func parseYAML(file, text string, cfg *Config, asBefore bool) (keys []string, at
 	at = places{}
 	for _, doc := range parsed.Docs {
 		if doc.Body == nil || doc.Body.Type() == ast.CommentType || doc.Body.Type() == ast.DirectiveType {
-			continue // nothing is said, and no default is taken away
+			continue // an empty document leaves the defaults as they are
 		}
 		asTyped(doc.Body, reflect.TypeFor[Config]())
 		if err := yaml.NodeToValue(doc.Body, cfg, yaml.Strict()); err != nil {
@@ -56,13 +55,13 @@ func parseYAML(file, text string, cfg *Config, asBefore bool) (keys []string, at
 				for i, item := range list.Values {
 					first := item.GetToken()
 					if inside := valuesOf(item); len(inside) > 0 {
-						first = inside[0].Key.GetToken() // a mapping's own is its first colon
+						first = inside[0].Key.GetToken() // a mapping's own token is its first colon
 					}
 					at[fmt.Sprintf("%s[%d]", key, i)] = position(file, first)
 				}
 			}
 		}
-		break // of more documents the first counts
+		break // only the first document counts
 	}
 	return keys, at, nil
 }
@@ -84,9 +83,9 @@ func valuesOf(n ast.Node) []*ast.MappingValueNode {
 	return nil
 }
 
-// asTyped makes text of the numbers and of yes and no that stand where t has text: the
-// serial number 0012345 would be read as octal, and 12_345 lose its underscore. One
-// value in place of a list of texts is a list of what its commas part.
+// asTyped keeps numbers and booleans as text where t expects text: otherwise the serial number 0012345
+// would be read as octal, and 12_345 would lose its underscore. A scalar in place of a list of strings
+// is split at its commas.
 func asTyped(n ast.Node, t reflect.Type) {
 	fields := fieldsOf(t)
 	for _, v := range valuesOf(n) {
@@ -158,7 +157,7 @@ func textOf(n ast.Node) string {
 	return strings.TrimSpace(n.GetToken().Origin)
 }
 
-// fieldsOf are the types of a struct's fields by their keys.
+// fieldsOf maps a struct's YAML keys to their types.
 func fieldsOf(t reflect.Type) map[string]reflect.Type {
 	out := map[string]reflect.Type{}
 	if t.Kind() != reflect.Struct {
@@ -178,10 +177,9 @@ func fieldsOf(t reflect.Type) map[string]reflect.Type {
 	return out
 }
 
-// checkSpaces finds characters that look like a space or a quotation mark and are none
-// to YAML, which takes them for a part of a word: they come with what is copied from a
-// web page or a text processor. Inside of quotes and comments they are text. With tabs, one
-// that a line begins with is found, too.
+// checkSpaces finds characters that look like a space or a quotation mark but that YAML reads as part
+// of a word. They come from web pages and word processors, and are fine inside quotes and comments. If
+// tabs is set, it also finds leading tabs.
 func checkSpaces(file, text string, tabs bool) error {
 	for number, line := range strings.Split(text, "\n") {
 		quote, before := rune(0), ' '
@@ -252,7 +250,7 @@ func yamlError(file string, err error) error {
 	return e
 }
 
-// wrongKind says that a value is not what a key takes, in words of a configuration file.
+// wrongKind describes a type mismatch in terms of the configuration file.
 func wrongKind(t *token.Token, wanted reflect.Type) string {
 	value := fmt.Sprintf("%q", t.Value)
 	switch t.Type {
@@ -272,7 +270,7 @@ func wrongKind(t *token.Token, wanted reflect.Type) string {
 	return value + " is not text"
 }
 
-// located says where in the file the thing is that an error names.
+// located adds the position in the file to an error about a key.
 func located(err error, at places, from Origins, file string) error {
 	var e *Error
 	if !errors.As(err, &e) {

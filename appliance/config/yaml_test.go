@@ -92,9 +92,9 @@ func TestStartsWithWhatEarlierReleasesTook(t *testing.T) {
 		"a serial number like a MAC":    "reservations:\n  - {machine: 12-34-56-78-90, address: 10.0.0.5}\n",
 		"no address to listen on":       "listen: ''\n",
 	} {
-		c, _, doubt, err := LoadToStart(write(t, file+"name: n7\n"), none, nil)
-		if err != nil || doubt == nil || c.Name != "n7" {
-			t.Errorf("%s: %q, doubt %v, error %v", name, c.Name, doubt, err)
+		c, _, warning, err := LoadToStart(write(t, file+"name: n7\n"), none, nil)
+		if err != nil || warning == nil || c.Name != "n7" {
+			t.Errorf("%s: %q, doubt %v, error %v", name, c.Name, warning, err)
 		}
 	}
 	for name, file := range map[string]string{
@@ -105,7 +105,7 @@ func TestStartsWithWhatEarlierReleasesTook(t *testing.T) {
 			t.Errorf("%s: %q, %v", name, c.Name, err)
 		}
 	}
-	if _, _, doubt, err := LoadToStart(write(t, "listen: 8080\n"), none, nil); err == nil || doubt != nil {
-		t.Errorf("a port alone: doubt %v, error %v", doubt, err)
+	if _, _, warning, err := LoadToStart(write(t, "listen: 8080\n"), none, nil); err == nil || warning != nil {
+		t.Errorf("a port alone: doubt %v, error %v", warning, err)
 	}
 }

@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	noSpace   = 256 << 20 // with less free, a log soon cannot go on
+	noSpace   = 256 << 20 // with less free, the log soon runs out of space
 	fewSpace  = 4 << 30   // with less free, no image fits
 	noInodes  = 1000
 	slowSync  = 20 * time.Millisecond
@@ -53,7 +53,8 @@ func (h *Host) dataDir(context.Context) Finding {
 	return ok("%s", dir)
 }
 
-// dataOwner: the keys of a node are in there, and one that gives up root gets it.
+// dataOwner checks who can write to the directory: it holds the node's keys, and passes to the node's
+// user when it drops root.
 func (h *Host) dataOwner(context.Context) Finding {
 	dir := h.Config.DataDir
 	info, err := os.Stat(dir)
@@ -83,7 +84,7 @@ func (h *Host) dataOwner(context.Context) Finding {
 	return ok("owned by user %d, mode %04o", owner, info.Mode().Perm())
 }
 
-// existing is the data directory, or where it would be made.
+// existing returns the data directory, or its nearest existing ancestor.
 func (h *Host) existing() string {
 	dir, err := filepath.Abs(h.Config.DataDir)
 	if err != nil {
@@ -118,7 +119,7 @@ func (h *Host) dataSpace(context.Context) Finding {
 	return ok("%s of %s are free on the disk of %s", bytesText(free), bytesText(total), dir)
 }
 
-// mountOf is where the file system of a directory begins.
+// mountOf returns the mount point of a directory's file system.
 func mountOf(dir string) string {
 	here, err := os.Stat(dir)
 	for err == nil && dir != "/" {
@@ -131,8 +132,7 @@ func mountOf(dir string) string {
 	return dir
 }
 
-// dataSync measures how long the disk takes to keep a few bytes, in a file without
-// a name, of which nothing is left whatever happens.
+// dataSync measures fsync latency on an unnamed file, so that nothing is ever left behind.
 func (h *Host) dataSync(ctx context.Context) Finding {
 	dir := h.existing()
 	f, err := nameless(dir)
@@ -167,10 +167,10 @@ func (h *Host) dataSync(ctx context.Context) Finding {
 	return ok("%s", text)
 }
 
-// nameless makes a file that nobody else finds and that is gone when it is closed.
+// nameless creates an unnamed file that disappears when it is closed.
 func nameless(dir string) (*os.File, error) {
 	fd, err := unix.Open(dir, unix.O_TMPFILE|unix.O_WRONLY|unix.O_CLOEXEC, 0o600)
-	if errors.Is(err, unix.EOPNOTSUPP) || errors.Is(err, unix.EISDIR) || errors.Is(err, unix.ENOENT) { // a file system without such
+	if errors.Is(err, unix.EOPNOTSUPP) || errors.Is(err, unix.EISDIR) || errors.Is(err, unix.ENOENT) { // no O_TMPFILE on this file system
 		f, err := os.CreateTemp(dir, ".lpmos-doctor-")
 		if err != nil {
 			return nil, err
@@ -225,7 +225,7 @@ func (h *Host) imageStore(context.Context) Finding {
 	return ok("the manifests of %d images can be read", n)
 }
 
-// certificates are those the nodes of the cluster know each other by.
+// certificates checks those with which the nodes authenticate each other.
 func (h *Host) certificates(context.Context) Finding {
 	id, err := trust.Load(h.Config.DataDir)
 	switch {
@@ -253,7 +253,7 @@ func (h *Host) certificates(context.Context) Finding {
 	return ok("this node's is valid until %s, the cluster's certificate authority until %s", day(ends), day(id.CA.NotAfter))
 }
 
-// tlsCertificate is the one for browsers that somebody has brought.
+// tlsCertificate checks the dashboard's configured certificate.
 func (h *Host) tlsCertificate(context.Context) Finding {
 	if h.Config.TLSCert == "" {
 		return skip("none is configured; the dashboard uses one from the cluster's certificate authority")

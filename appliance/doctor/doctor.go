@@ -1,8 +1,6 @@
-// Package doctor says why a node does not, or would not, boot machines: a tree of
-// checks in the order in which one thing rests on another. A check that fails hides
-// those below it, so that the first failure is the cause and not what follows from
-// it. It changes nothing on the host, and sends packets only on interfaces that the
-// configuration names.
+// Package doctor finds out why a node does not, or would not, boot machines. Its checks form a
+// dependency tree: a failed check hides those below it, so the first failure is the cause and not a
+// symptom. It changes nothing on the host, and sends packets only on configured interfaces.
 package doctor
 
 import "context"
@@ -13,32 +11,32 @@ type Verdict string
 // The verdicts.
 const (
 	OK   Verdict = "ok"
-	Warn Verdict = "warn" // it works, and may not for long, or not well
+	Warn Verdict = "warn" // it works, but not well or not for long
 	Fail Verdict = "fail" // machines do not boot with this
-	Skip Verdict = "skip" // it could not be looked at, or there is nothing to look at
+	Skip Verdict = "skip" // it could not be checked, or does not apply
 )
 
 // Finding is a verdict with its reason in plain words.
 type Finding struct {
 	Verdict Verdict `json:"verdict"`
 	Reason  string  `json:"reason"`
-	Fix     string  `json:"fix,omitempty"` // the command that mends it, or what to change where
+	Fix     string  `json:"fix,omitempty"` // the command that fixes it, or what to change where
 }
 
-// Check is one thing to look at, with what makes sense to look at only if it is well.
+// Check is one check, with those that depend on it.
 type Check struct {
 	ID    string // the same on every host
-	Of    string // which of several: the name of an interface
+	Of    string // the interface it is about, if any
 	Look  func(context.Context) Finding
 	Under []Check
 }
 
-// Result is what came of a check.
+// Result is the outcome of a check.
 type Result struct {
 	ID string `json:"id"`
 	Of string `json:"of,omitempty"`
 	Finding
-	Hidden int      `json:"hidden,omitempty"` // checks below that were not made, because of this one
+	Hidden int      `json:"hidden,omitempty"` // checks below it that were skipped because of this one
 	Under  []Result `json:"under,omitempty"`
 }
 
@@ -68,18 +66,18 @@ func (r Report) Exit() int {
 	return 0
 }
 
-// Examine makes the checks one after the other. told, if it is set, hears of each as
-// it is done, before those under it. When ctx ends the rest is left out.
-func Examine(ctx context.Context, checks []Check, told func(depth int, r Result)) Report {
+// Examine runs the checks in order. onResult, if set, gets each result as soon as it is known, parents
+// first. When ctx ends, the remaining checks are left out.
+func Examine(ctx context.Context, checks []Check, onResult func(depth int, r Result)) Report {
 	report := Report{Verdict: OK}
-	if told == nil {
-		told = func(int, Result) {}
+	if onResult == nil {
+		onResult = func(int, Result) {}
 	}
-	report.Checks = report.examine(ctx, checks, 0, told)
+	report.Checks = report.examine(ctx, checks, 0, onResult)
 	return report
 }
 
-func (r *Report) examine(ctx context.Context, checks []Check, depth int, told func(int, Result)) []Result {
+func (r *Report) examine(ctx context.Context, checks []Check, depth int, onResult func(int, Result)) []Result {
 	var out []Result
 	for _, c := range checks {
 		if ctx.Err() != nil {
@@ -87,16 +85,16 @@ func (r *Report) examine(ctx context.Context, checks []Check, depth int, told fu
 		}
 		one := Result{ID: c.ID, Of: c.Of, Finding: c.Look(ctx)}
 		if ctx.Err() != nil {
-			return out // it was not looked at to the end
+			return out // the check was interrupted
 		}
 		hides := one.Verdict == Fail || one.Verdict == Skip
 		if hides {
 			one.Hidden = count(c.Under)
 		}
 		r.note(one)
-		told(depth, one)
+		onResult(depth, one)
 		if !hides {
-			one.Under = r.examine(ctx, c.Under, depth+1, told)
+			one.Under = r.examine(ctx, c.Under, depth+1, onResult)
 		}
 		out = append(out, one)
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/lpmos/lpmos/netboot"
 )
 
-// firewall asks nft what rules there are (those of iptables are nft's too) and goes
-// through them with the first packets of a machine.
+// firewall reads the rules from nft, which include those of iptables-nft, and evaluates them for a
+// machine's first packets.
 func (n *network) firewall(ctx context.Context) Finding {
 	if n.h.Inside {
 		return skip("a node cannot run programs; run lpmos doctor on its host to check the rules")
@@ -25,13 +25,13 @@ func (n *network) firewall(ctx context.Context) Finding {
 	if os.Geteuid() != 0 {
 		return skip("only root may read the firewall's rules: sudo lpmos doctor")
 	}
-	// What the older iptables has loaded is nobody's but its own.
+	// nft cannot see the rules of legacy iptables.
 	if tables, err := os.ReadFile("/proc/net/ip_tables_names"); err == nil && bytes.Contains(tables, []byte("filter")) {
 		return skip("the firewall uses legacy iptables: sudo iptables-legacy -S INPUT shows whether UDP 67 and 69 and TCP %d are allowed", n.h.Config.BootPort)
 	}
 	nft, err := exec.LookPath("nft")
 	if err != nil {
-		nft, err = exec.LookPath("/usr/sbin/nft") // where a root's shell may not look
+		nft, err = exec.LookPath("/usr/sbin/nft") // not always in root's PATH
 	}
 	if err != nil {
 		return skip("cannot read the rules: nft is not installed")
@@ -93,7 +93,7 @@ func portList(ps []packet) string {
 	return strings.Join(out, " and ")
 }
 
-// letIn is the command for the program that has made the rules.
+// letIn returns the command that opens the ports, for the program that manages the rules.
 func letIn(rules ruleset, where string, ps []packet) string {
 	dev := ps[0].dev
 	switch {
@@ -117,8 +117,7 @@ func letIn(rules ruleset, where string, ps []packet) string {
 	return strings.Join(commands, " && ") + "; add the same to the file that loads the rules at boot"
 }
 
-// packet is the first of a machine's, as far as it is known before it comes: from
-// where is not.
+// packet is a machine's first packet to a port. Its source address is unknown.
 type packet struct {
 	dev   string
 	proto string // "udp" or "tcp"
@@ -129,15 +128,14 @@ type packet struct {
 type fate int
 
 const (
-	goesOn       fate = iota // no rule of this chain has an opinion
+	goesOn       fate = iota // no rule of this chain decides
 	isLetIn                  // by this chain
 	isDropped                // by some chain, for certain
-	mayBeDropped             // unless a rule let it in that is not understood here
+	mayBeDropped             // unless a rule that we cannot evaluate accepts it
 )
 
-// ruleset is what "nft -j list ruleset" tells, in its order. Of what it has beside
-// chains and rules, such as named sets, nothing is kept: a rule with one of them is
-// one that is not understood.
+// ruleset holds the chains and rules from "nft -j list ruleset", in order. Named sets and the like are
+// not kept, so rules that use them cannot be evaluated.
 type ruleset struct {
 	chains []chain
 }
@@ -203,8 +201,8 @@ func (r ruleset) has(name string) bool {
 	return slices.ContainsFunc(r.chains, func(c chain) bool { return c.Name == name })
 }
 
-// fate goes through every chain that a packet for this host meets. Each has to let it
-// through: what one has accepted the next may still drop.
+// fate evaluates every chain that an incoming packet passes. What one accepts, the next can still
+// drop.
 func (r ruleset) fate(p packet) (worst fate, where string) {
 	for _, c := range r.chains {
 		if c.Hook != "input" && c.Hook != "prerouting" || c.Type != "filter" || c.Device != nil ||
@@ -230,12 +228,12 @@ func (r ruleset) fate(p packet) (worst fate, where string) {
 }
 
 const (
-	deepest   = 16     // how far chains lead into each other; the kernel has as much
-	mostParts = 20_000 // of rules, looked at for one packet
+	deepest   = 16     // maximum nesting of chains, as in the kernel
+	mostParts = 20_000 // statements evaluated for one packet
 )
 
-// walk goes through a chain. doubt says that a rule which might have let the packet
-// in, or have led away, was passed over.
+// walk evaluates a chain. doubt means that it skipped a rule that might have accepted the packet or
+// left the chain.
 func (r ruleset) walk(c *chain, p packet, depth int, steps *int) (end fate, doubt bool) {
 	if depth > deepest {
 		return goesOn, true
@@ -259,7 +257,7 @@ func (r ruleset) walk(c *chain, p packet, depth int, steps *int) (end fate, doub
 					switch {
 					case end == goesOn && kind != "return" && kind != "goto":
 					case matches == perhaps && end == isDropped:
-						// It drops some, and it is not known whether these.
+						// It drops some packets, but not necessarily these.
 					case matches == perhaps:
 						doubt = true
 					case end == goesOn:
@@ -271,7 +269,7 @@ func (r ruleset) walk(c *chain, p packet, depth int, steps *int) (end fate, doub
 					if kind == "limit" {
 						matches = min(matches, perhaps)
 					}
-				default: // what has not been heard of here may be a condition
+				default: // an unknown statement may be a condition
 					matches = min(matches, perhaps)
 					if kind == "vmap" || kind == "queue" || kind == "xt" && !bytes.Contains(body, []byte(`"match"`)) {
 						doubt = doubt || matches != no
@@ -347,7 +345,7 @@ func matchOf(body json.RawMessage, p packet) match {
 		value = "new"
 	case m.Left.Payload != nil && m.Left.Payload.Field == "dport":
 		if proto := m.Left.Payload.Protocol; proto != "th" && proto != p.proto {
-			return no // it is a packet of that protocol first of all
+			return no // a port match implies its protocol
 		}
 		value = strconv.Itoa(p.port)
 	case m.Left.Payload != nil && m.Left.Payload.Protocol == "ip" && m.Left.Payload.Field == "protocol":
@@ -362,12 +360,12 @@ func matchOf(body json.RawMessage, p packet) match {
 	case "==", "in":
 		return holds
 	case "!=":
-		return yes - holds // yes and no change places
+		return yes - holds // swaps yes and no
 	}
 	return perhaps
 }
 
-// in says whether a value is the right side of a condition, or of the set there.
+// in matches a value against the right side of a condition, which may be a set.
 func in(right any, value string) match {
 	switch r := right.(type) {
 	case string:

@@ -17,27 +17,27 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Host is what is examined: this host, and what a node on it is told to be.
+// Host is what is examined: this host and its node's configuration.
 type Host struct {
 	Config    config.Config
 	ConfigErr error  // why there is no configuration
-	File      string // that it was read from; empty: none was
+	File      string // the configuration file, if any
 	Version   string // of this binary
 
 	BootFiles fs.FS
 	Now       func() time.Time
-	Inner     []string      // arguments with which this program is a process of the self-test
+	Inner     []string      // arguments that run this program as a process of the self-test
 	Listen    time.Duration // for other DHCP servers, on each interface
-	// Inside says that this is the node itself, which has its ports open, starts no
-	// programs and is not root.
+	// Inside means that this is the node itself, which has its ports open, cannot run programs and is not
+	// root.
 	Inside bool
 	// CheckDir refuses a data directory that a node would not give to its user.
 	CheckDir func(dir string) error
 
-	node *running // the node that runs here, as soon as it was looked for
+	node *running // set by lookForNode
 }
 
-// Checks are all of them, in their tree.
+// Checks returns the tree of all checks.
 func Checks(h *Host) []Check {
 	h.node = &running{}
 	return []Check{
@@ -112,7 +112,7 @@ func (h *Host) configuration(context.Context) Finding {
 	return ok("%s", from)
 }
 
-// privileges says what the node here would be allowed, or is.
+// privileges checks the capabilities of the running node, or else of this process.
 func (h *Host) privileges(context.Context) Finding {
 	if h.node.pid != 0 {
 		set, err := effective(h.node.pid)
@@ -160,7 +160,7 @@ func effective(pid int) (set uint64, err error) {
 	return set, nil
 }
 
-// oldest is a time that has been when this was written: no clock may be before it.
+// oldest is a date in the past: a clock before it is certainly wrong.
 var oldest = time.Date(2026, 11, 1, 0, 0, 0, 0, time.UTC)
 
 func (h *Host) clock(context.Context) Finding {
@@ -183,9 +183,9 @@ func (h *Host) clock(context.Context) Finding {
 		}
 	}
 	it := "it is " + now.UTC().Format("2006-01-02 15:04:05 MST")
-	var t unix.Timex // asked with no mode, so that nothing is set
+	var t unix.Timex // no mode bits, so nothing is set
 	switch state, err := unix.Adjtimex(&t); {
-	case err != nil: // the unit of a node forbids it even to ask
+	case err != nil: // the node's systemd unit forbids this call
 		return ok("%s; cannot tell whether the clock is synchronised", it)
 	case state == unix.TIME_ERROR || t.Status&unix.STA_UNSYNC != 0:
 		return warn(set, "%s, but the clock is not synchronised", it)

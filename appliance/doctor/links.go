@@ -17,18 +17,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Candidate is an interface of this host, looked at as a network to serve.
+// Candidate is an interface of this host that a node might serve.
 type Candidate struct {
 	Name    string
 	Card    string
 	Address netip.Prefix // invalid: none
-	Default bool         // the way out of this host leads over it
-	Router  netip.Addr   // that way, if it does
-	Why     string       // why it is none; empty: it is one
+	Default bool         // it has this host's default route
+	Router  netip.Addr   // the gateway of that route
+	Why     string       // why it cannot be served; empty if it can
 }
 
-// Candidates are the interfaces of this host but loopback, those that can be served
-// first. Nothing is sent to find that out.
+// Candidates lists this host's interfaces except loopback, usable ones first. It sends no packets.
 func Candidates() ([]Candidate, error) {
 	links, err := netlink.LinkList()
 	if err != nil {
@@ -63,11 +62,10 @@ func Candidates() ([]Candidate, error) {
 	return out, nil
 }
 
-// made are names that programs give to the bridges and cables of their containers
-// and virtual machines.
-var made = regexp.MustCompile(`^(docker\d+|br-[0-9a-f]{12}|virbr\d+.*|lxcbr\d+|lxdbr\d+|incusbr\d+|cni\d+|cni-podman\d+|podman\d+|kube-bridge|cbr\d+|cilium_.*|flannel.*|cali[0-9a-f]{8,}|veth[0-9a-z]{4,}|vnet\d+|tap.*|lxc[0-9a-f]{8,})$`)
+// virtualNames matches the bridges and links of containers and virtual machines.
+var virtualNames = regexp.MustCompile(`^(docker\d+|br-[0-9a-f]{12}|virbr\d+.*|lxcbr\d+|lxdbr\d+|incusbr\d+|cni\d+|cni-podman\d+|podman\d+|kube-bridge|cbr\d+|cilium_.*|flannel.*|cali[0-9a-f]{8,}|veth[0-9a-z]{4,}|vnet\d+|tap.*|lxc[0-9a-f]{8,})$`)
 
-// unfit says why an interface is no network to serve.
+// unfit says why an interface cannot be served.
 func unfit(l netlink.Link, all []netlink.Link, own netip.Prefix) string {
 	a := l.Attrs()
 	tunnels := []string{"tuntap", "wireguard", "gre", "gretap", "ip6gre", "ipip", "ip6tnl", "sit", "vti", "vti6", "vxlan", "geneve", "erspan", "xfrm", "ppp", "can", "vcan"}
@@ -76,7 +74,7 @@ func unfit(l netlink.Link, all []netlink.Link, own netip.Prefix) string {
 		return "a tunnel"
 	case wireless(a):
 		return "wireless: firmware needs a cable to boot"
-	case made.MatchString(a.Name):
+	case virtualNames.MatchString(a.Name):
 		return "created for containers or virtual machines"
 	case l.Type() == "dummy" || l.Type() == "ifb":
 		return "a virtual device that leads nowhere"
@@ -101,8 +99,7 @@ func unfit(l netlink.Link, all []netlink.Link, own netip.Prefix) string {
 	return ""
 }
 
-// wireless asks /sys, where it tells of this interface, and else goes by the name
-// that udev gives.
+// wireless consults /sys if that describes this interface, and otherwise the udev name.
 func wireless(a *netlink.LinkAttrs) bool {
 	dir := filepath.Join("/sys/class/net", a.Name)
 	if readText(dir, "ifindex") == strconv.Itoa(a.Index) {
@@ -115,8 +112,7 @@ func wireless(a *netlink.LinkAttrs) bool {
 	return strings.HasPrefix(a.Name, "wl")
 }
 
-// ProposeFree is the part of a proposed range that lies between addresses which
-// somebody has already: the longest.
+// ProposeFree returns the longest part of a range without a taken address.
 func ProposeFree(r netboot.Range, taken []netip.Addr) netboot.Range {
 	var best netboot.Range
 	length := 0
@@ -138,9 +134,8 @@ func ProposeFree(r netboot.Range, taken []netip.Addr) netboot.Range {
 	}
 }
 
-// ProposeRange is a range of addresses to lend on a network: a hundred of its part
-// with the host's own address in it, or its second half if it is a small one. A
-// server leaves its own address and the router's out by itself.
+// ProposeRange proposes addresses to lease: a hundred in the host's own /24, or the upper half of a
+// smaller network. The server skips its own address and the router's.
 func ProposeRange(own netip.Prefix) (netboot.Range, bool) {
 	if !own.IsValid() || !own.Addr().Is4() || own.Bits() > 29 {
 		return netboot.Range{}, false

@@ -19,7 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// interfaces are the checks of each network that is to be served.
+// interfaces returns the checks for each configured interface.
 func (h *Host) interfaces() []Check {
 	var out []Check
 	switch {
@@ -49,8 +49,8 @@ func (h *Host) interfaces() []Check {
 	return out
 }
 
-// unnamed looks for a network that could be served, where none is named. It sends
-// nothing there; that the ports are free it can see from here.
+// unnamed looks for a usable interface when none is configured, and checks that the ports are free. It
+// sends no packets.
 func (h *Host) unnamed() Check {
 	var n network
 	port := func(port int) Check {
@@ -82,7 +82,7 @@ func (h *Host) unnamed() Check {
 		Under: []Check{port(67), port(69), {ID: "port-boot", Look: func(ctx context.Context) Finding { return n.bootPort(ctx) }}}}
 }
 
-// network is one interface that is to be served.
+// network is one configured interface.
 type network struct {
 	config.Interface
 	h  *Host
@@ -147,14 +147,14 @@ func (n *network) mtu(context.Context) Finding {
 	}
 }
 
-// spanningTree looks at a bridge of this host: while a port listens and learns, a
-// machine's first packets go nowhere, for longer than firmware waits.
+// spanningTree checks a bridge on this host: while a port listens and learns, it drops a machine's
+// packets for longer than firmware waits.
 func (n *network) spanningTree(context.Context) Finding {
 	if n.link.Type() != "bridge" {
 		return skip("not a bridge on this host; on a switch, set the ports to edge (portfast)")
 	}
 	dir := filepath.Join("/sys/class/net", n.Name)
-	// Where /sys is of another network than this process, it tells of another bridge.
+	// If /sys belongs to another network namespace, it describes another bridge.
 	if readText(dir, "ifindex") != strconv.Itoa(n.link.Attrs().Index) || readText(dir, "address") != n.link.Attrs().HardwareAddr.String() {
 		return skip("/sys does not describe this bridge")
 	}
@@ -189,29 +189,29 @@ func (n *network) address(context.Context) Finding {
 		return fail("sudo ip address add "+example+" dev "+n.Name, "it has no IPv4 address")
 	}
 	n.own = own
-	if left, lent := lentFor(n.link, own.Addr()); lent {
+	if left, leased := leaseLeft(n.link, own.Addr()); leased {
 		return warn("give it a static address, in the network configuration of this host", "%s is a DHCP lease with %s left: machines are given this address and lose the node when it changes", own, left)
 	}
 	return ok("%s", own)
 }
 
-// lentFor says how long an address is still good for, if it ends.
-func lentFor(link netlink.Link, addr netip.Addr) (left time.Duration, lent bool) {
+// leaseLeft returns the remaining lifetime of an address that expires.
+func leaseLeft(link netlink.Link, addr netip.Addr) (left time.Duration, leased bool) {
 	all, err := netlink.AddrList(link, netlink.FAMILY_V4)
 	if err != nil {
 		return 0, false
 	}
-	const forEver = 1<<32 - 1
+	const forever = 1<<32 - 1
 	for _, a := range all {
 		got, ok := netip.AddrFromSlice(a.IP.To4())
-		if ok && got == addr && a.ValidLft > 0 && uint32(a.ValidLft) != forEver {
+		if ok && got == addr && a.ValidLft > 0 && uint32(a.ValidLft) != forever {
 			return time.Duration(a.ValidLft) * time.Second, true
 		}
 	}
 	return 0, false
 }
 
-// subnet: the server's own judgement of range, router and address.
+// subnet runs the server's own validation of range, router and address.
 func (n *network) subnet(context.Context) Finding {
 	if err := netboot.CheckInterface(n.in); err != nil {
 		return fail(fmt.Sprintf("name a range in %s in interfaces, or give %s an address in the range's network", n.own.Masked(), n.Name), "%v", err)
@@ -225,7 +225,7 @@ func (n *network) subnet(context.Context) Finding {
 func (n *network) udpPort(port int) func(context.Context) Finding {
 	return func(ctx context.Context) Finding {
 		if n.h.has("udp", port) {
-			return n.h.port("udp", port, nil) // one that is shared would now and then get a machine's packet
+			return n.h.port("udp", port, nil) // opening a shared port could steal a machine's packet
 		}
 		f := n.h.port("udp", port, netboot.TryPort(ctx, n.in, port))
 		if f.Verdict == Fail && port == 67 && n.in.Mode == netboot.ModeProxy {
@@ -279,15 +279,15 @@ func (h *Host) tcpPort(ctx context.Context, address, key string) Finding {
 	return h.port("tcp", port, err)
 }
 
-// has says whether the node that runs here has a port open.
+// has reports whether the running node has a port open.
 func (h *Host) has(network string, port int) bool {
 	if h.Inside {
-		return h.node.runs // it serves nothing before it has them all
+		return h.node.runs // it opens all ports before it serves
 	}
 	return h.node.pid != 0 && slices.ContainsFunc(netboot.Holders(network, port), func(o netboot.Holder) bool { return o.PID == h.node.pid })
 }
 
-// port judges what came of opening one. A node that runs here has its own open.
+// port judges the result of opening a port, which the running node may already hold.
 func (h *Host) port(network string, port int, err error) Finding {
 	holders := netboot.Holders(network, port)
 	switch {
@@ -305,7 +305,7 @@ func (h *Host) port(network string, port int, err error) Finding {
 	return fail(endCommand(network, port, holders), "%v", err)
 }
 
-// endCommand ends who has a port, as a service if it is one.
+// endCommand returns the command that stops the process or service holding a port.
 func endCommand(network string, port int, holders []netboot.Holder) string {
 	if len(holders) == 0 {
 		flag := map[string]string{"udp": "u", "tcp": "t"}[network]
@@ -317,7 +317,7 @@ func endCommand(network string, port int, holders []netboot.Holder) string {
 	return fmt.Sprintf("sudo kill %d", holders[0].PID)
 }
 
-// unitOf is the service of systemd that a process belongs to, or "".
+// unitOf returns the systemd service of a process, or "".
 func unitOf(pid int) string {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
 	if err != nil {
@@ -326,8 +326,8 @@ func unitOf(pid int) string {
 	return serviceIn(string(b))
 }
 
-// serviceIn reads the unit out of /proc/PID/cgroup: the last part of the path that
-// is a system's service. A user's own services are not ended with systemctl alone.
+// serviceIn finds the innermost system service in /proc/PID/cgroup. It ignores user services, which
+// plain systemctl cannot stop.
 func serviceIn(cgroup string) string {
 	for line := range strings.Lines(cgroup) {
 		_, path, ok := strings.Cut(strings.TrimSpace(line), "::")
@@ -343,8 +343,8 @@ func serviceIn(cgroup string) string {
 	return ""
 }
 
-// otherServers listens who else answers. A node that runs here does that all the
-// time; what it has heard is as good.
+// otherServers looks for other DHCP servers. A running node does that all the time, so its findings
+// are used instead.
 func (n *network) otherServers(ctx context.Context) Finding {
 	if n.h.node.runs {
 		return n.heardByNode()
@@ -370,7 +370,7 @@ func (n *network) heardByNode() Finding {
 	return ok("the running node has seen no unexpected DHCP server")
 }
 
-// judge says what the servers that answered are to this node.
+// judge decides whether the servers that answered suit the interface's mode.
 func (n *network) judge(found []netboot.DHCPServer) Finding {
 	i := slices.IndexFunc(found, func(s netboot.DHCPServer) bool { return s.Lends })
 	boots := slices.IndexFunc(found, func(s netboot.DHCPServer) bool { return s.Boots })
@@ -383,7 +383,7 @@ func (n *network) judge(found []netboot.DHCPServer) Finding {
 	case i >= 0:
 		return ok("%s assigns the addresses, and this node adds what to boot", who(found[i]))
 	default:
-		if here := netboot.Holders("udp", 67); len(here) > 0 { // it does not hear this host's own packets
+		if here := netboot.Holders("udp", 67); len(here) > 0 { // a local server does not see this host's own packets
 			return ok("%s (process %d) on this host has the DHCP port open, and this node adds what to boot", here[0].Name, here[0].PID)
 		}
 		return warn("start a DHCP server there, or let this node assign the addresses: mode: dhcp with a range", "no DHCP server answered within %s, but mode proxy needs one to assign the addresses", n.h.Listen)

@@ -15,15 +15,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// running is the node that runs on the data directory, if one does.
+// running is the node that is running on the data directory, if any.
 type running struct {
 	runs   bool
-	pid    int // 0: it is not of this host's processes, as in a container
+	pid    int // 0 if it is in another PID namespace, as in a container
 	health api.Health
 	view   *api.ClusterView
 }
 
-// others are the members of its cluster, without those that do not answer.
+// others returns the reachable members of its cluster.
 func (r *running) others() []api.Member {
 	if r.view == nil {
 		return nil
@@ -99,7 +99,7 @@ func (h *Host) cluster(context.Context) Finding {
 	return ok("%s", v.Summary)
 }
 
-// alarms are what the node has heard on the wire since it runs.
+// alarms reports the network problems that the node has seen since it started.
 func (h *Host) alarms(context.Context) Finding {
 	if h.node.view == nil || len(h.node.view.Alarms) == 0 {
 		return ok("it has seen no problems on its networks")

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Printer writes the tree as it grows: a sign and a word, never colour alone.
+// Printer prints results as they arrive, with a sign and a word, never only a colour.
 type Printer struct {
 	Out    io.Writer
 	Colour bool // the signs are coloured too
@@ -44,7 +44,7 @@ func (r Result) title() string {
 	return r.Of + " " + r.ID
 }
 
-// End prints what it comes to.
+// End prints the summary.
 func (p Printer) End(r Report) {
 	fmt.Fprintln(p.Out)
 	fails, warns := r.tally()

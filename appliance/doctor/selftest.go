@@ -25,16 +25,15 @@ import (
 	"github.com/vishvananda/netlink"
 )
 
-// The self-test boots a machine that is not there, off a node that is not there
-// either, with the code and the files of this binary. Both are processes of it, each
-// in a network namespace of its own with one end of a cable between them:
+// The self-test boots a simulated machine from a temporary node, with the code and files of this
+// binary. Each is a process in its own network namespace, connected by a veth pair:
 //
 //	this process                 waits for the answer
 //	  self-test node             DHCP, TFTP and HTTP at 192.0.2.1
 //	    self-test machine        firmware in Go (pxeclient), BIOS and then UEFI
 //
-// Two processes, since DHCP, TFTP and HTTP make sockets on whatever thread they are
-// on, and a namespace is a thread's. Nothing of the host's network is in them.
+// They are separate processes because a namespace belongs to a thread, and DHCP, TFTP and HTTP open
+// sockets on any thread. Neither can see the host's network.
 
 const (
 	selfTestTime = 30 * time.Second
@@ -42,21 +41,20 @@ const (
 	machineEnd   = "lpmos1"
 )
 
-// TEST-NET-1 (RFC 5737): it is nobody's.
+// TEST-NET-1 (RFC 5737), which no real network uses.
 var (
 	selfNetwork = netip.MustParsePrefix("192.0.2.1/24")
 	selfRange   = netboot.Range{First: netip.MustParseAddr("192.0.2.100"), Last: netip.MustParseAddr("192.0.2.199")}
 )
 
-// selfTested is what the self-test says on its standard output.
+// selfTested is the self-test's standard output.
 type selfTested struct {
-	Broken string            `json:"broken,omitempty"` // it could not be made, through no fault of the node
+	Broken string            `json:"broken,omitempty"` // why it could not run, through no fault of the node
 	Boots  map[string]string `json:"boots,omitempty"`  // by shape: how it went
 	Faults map[string]string `json:"faults,omitempty"` // by shape: where it ended
 }
 
-// selfTest starts it and waits. inner are the arguments with which this program is
-// one of its processes.
+// selfTest runs the self-test. inner are the arguments that run this program as one of its processes.
 func selfTest(ctx context.Context, inner []string) selfTested {
 	if len(inner) == 0 {
 		return selfTested{Broken: "it was not requested"}
@@ -91,23 +89,21 @@ func selfTest(ctx context.Context, inner []string) selfTested {
 // innerCommand is this program again, in a network namespace of its own.
 func innerCommand(ctx context.Context, args []string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "/proc/self/exe", args...)
-	cmd.Args[0] = os.Args[0] // what the tests' binary knows itself by
+	cmd.Args[0] = os.Args[0] // the test binary dispatches on this name
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
 	return cmd
 }
 
-// runAndWait keeps the thread that started the child until it has ended: when that
-// thread ends the child is killed.
+// runAndWait holds on to the thread that started the child, which is killed when that thread exits.
 func runAndWait(cmd *exec.Cmd) error {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	return cmd.Run()
 }
 
-// SelfTest is the body of the processes of a self-test; args are what selfTest and
-// itself call it with.
+// SelfTest is the main function of the self-test's processes.
 func SelfTest(ctx context.Context, inner, args []string, files fs.FS, stdin io.Reader, stdout io.Writer) error {
-	// Links are made and addresses given: never where who called this has its own.
+	// This creates links and addresses, so it must never run in the caller's own namespace.
 	if lo, err := netlink.LinkByName("lo"); err != nil || lo.Attrs().Flags&net.FlagUp != 0 {
 		return errors.Join(errors.New("this command is internal to lpmos doctor, which runs it in a new network namespace"), err)
 	}
@@ -156,7 +152,7 @@ func selfNode(ctx context.Context, inner []string, dir string, files fs.FS, stdo
 	}
 }
 
-// cable lays one from here to the namespace of a process.
+// cable creates a veth pair from here to the namespace of a process.
 func cable(pid int) error {
 	attrs := netlink.NewLinkAttrs()
 	attrs.Name = nodeEnd
@@ -167,7 +163,7 @@ func cable(pid int) error {
 	return linkUp(nodeEnd, selfNetwork)
 }
 
-// linkUp gives a link an address, if it is to have one, and lets it run; lo with it.
+// linkUp brings up lo and a link, and gives the link the address if it is valid.
 func linkUp(name string, address netip.Prefix) error {
 	for _, n := range []string{"lo", name} {
 		l, err := netlink.LinkByName(n)
@@ -195,7 +191,7 @@ func addAddress(name string, address netip.Prefix) error {
 	return nil
 }
 
-// serveSelf serves the near end, as a node does that knows no machine.
+// serveSelf serves the near end like a node with no known machines.
 func serveSelf(ctx context.Context, dir string, files fs.FS) (failed <-chan error, err error) {
 	loaded, err := netboot.LoadFiles(files)
 	if err != nil {
@@ -226,7 +222,7 @@ func serveSelf(ctx context.Context, dir string, files fs.FS) (failed <-chan erro
 	}
 }
 
-// emptyFleet knows no machine: all are looked at by the agent.
+// emptyFleet knows no machines, so all of them boot the agent.
 type emptyFleet struct{}
 
 func (emptyFleet) Decide(context.Context, netboot.Machine) netboot.Decision {
@@ -257,14 +253,14 @@ func selfMachine(ctx context.Context, files fs.FS, stdin io.Reader, stdout io.Wr
 	return json.NewEncoder(stdout).Encode(t)
 }
 
-// selfBoot goes from power-on to a kernel that is the one in this binary.
+// selfBoot boots from power-on to the kernel, and compares the files with this binary's.
 func selfBoot(ctx context.Context, shape pxeclient.Shape, last byte, files fs.FS) (string, error) {
-	wire, err := pxeclient.OpenWire(ctx, machineEnd, func(_ context.Context, p netip.Prefix) error { return addAddress(machineEnd, p) })
+	socket, err := pxeclient.OpenWire(ctx, machineEnd, func(_ context.Context, p netip.Prefix) error { return addAddress(machineEnd, p) })
 	if err != nil {
 		return "", err
 	}
-	defer wire.Close()
-	link := wire.Client()
+	defer socket.Close()
+	link := socket.Client()
 	defer link.Close()
 	began := time.Now()
 	c := pxeclient.Client{Shape: shape, MAC: net.HardwareAddr{2, 0, 0, 0, 0, last}, UUID: [16]byte{15: last + 1}, Net: link,

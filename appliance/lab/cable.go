@@ -11,22 +11,21 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// cableEnd is the far end of every cable, the only network card of who lives there.
+// cableEnd is the far end of every cable, and the only network card in its namespace.
 const cableEnd = "eth0"
 
-// nowhere is the hardware address of no card: the bridge floods what is sent to
-// it, and nobody takes it.
+// nowhere is a MAC that no card has: the bridge floods frames sent to it, and nothing accepts them.
 const nowhere = "02:00:00:00:00:ff"
 
-// cable joins a network namespace of its own to the rack's bridge. The namespace
-// outlives who lives in it: a killed node leaves a host that still answers, as a
-// real one would, and comes back to the same card.
+// cable is a veth pair between the rack's bridge and a network namespace. The namespace outlives its
+// processes: a killed node leaves a host that still answers, as a real one would, and restarts with
+// the same card.
 type cable struct {
 	port string   // the near end, on the bridge
 	ns   *os.File // the far end is in here
 }
 
-// plug lays a cable to a new namespace that has the address there.
+// plug connects a new namespace and gives it the address.
 func plug(port, prefix string) (*cable, error) {
 	ns, err := newNamespace()
 	if err != nil {
@@ -64,8 +63,8 @@ func newNamespace() (*os.File, error) {
 	return ns, err
 }
 
-// apart runs f on a thread of its own, whose namespace f may change. The thread
-// ends with f, and by Pdeathsig what f has started does too.
+// apart runs f on its own thread, whose namespace f may change. The thread exits with f, and Pdeathsig
+// kills what f has started.
 func apart(f func() error) error {
 	done := make(chan error)
 	go func() {
@@ -85,7 +84,7 @@ func (c *cable) inside(f func() error) error {
 	})
 }
 
-// start runs a program in the namespace and tells ended, once, how it ended.
+// start runs a program in the namespace and calls ended once when it exits.
 func (c *cable) start(cmd *exec.Cmd, ended func(error)) error {
 	started, failed := make(chan struct{}), make(chan error, 1)
 	go func() {
@@ -107,29 +106,28 @@ func (c *cable) start(cmd *exec.Cmd, ended func(error)) error {
 	}
 }
 
-// toFleet sends what is for the machines of a simulated fleet to their card. All racks of
-// a host share the one table of neighbours that its kernel has, by default for 1,024 of
-// them, and a fleet has a thousand at each node.
+// toFleet routes the simulated machines' addresses through their shared card. All racks on a host
+// share the kernel's ARP table, 1,024 entries by default, and a fleet would need a thousand per node.
 func (c *cable) toFleet() error {
 	card, _, _ := strings.Cut(fleetPrefix, "/")
 	return c.inside(func() error { return ip([]string{"route add " + fleetNetwork + " via " + card + " dev " + cableEnd}) })
 }
 
-// pull takes the cable out of the bridge: nothing and nobody gets through.
+// pull disconnects the cable from the bridge.
 func (c *cable) pull() error { return ip([]string{"link set " + c.port + " down"}) }
 
 // push puts the cable back in.
 func (c *cable) push() error { return ip([]string{"link set " + c.port + " up"}) }
 
-// lose lets what is sent to an address of the wire go nowhere, in silence. A
-// blackhole route would tell the sender.
-func (c *cable) lose(address string) error {
+// block silently drops what is sent to an address. A blackhole route would return an error to the
+// sender.
+func (c *cable) block(address string) error {
 	return c.inside(func() error {
 		return ip([]string{"neigh replace " + address + " lladdr " + nowhere + " dev " + cableEnd + " nud permanent"})
 	})
 }
 
-// find takes lose back.
-func (c *cable) find(address string) error {
+// unblock undoes block.
+func (c *cable) unblock(address string) error {
 	return c.inside(func() error { return ip([]string{"neigh del " + address + " dev " + cableEnd}) })
 }

@@ -7,30 +7,28 @@ import (
 	"syscall"
 )
 
-// dieWithParent ties a child's life to ours. The signal follows the death of the
-// thread that started the child, not of the process, and Go ends a thread with
-// the goroutine that is locked to it: a child has to be started by bear, or by a
-// goroutine that is locked and stays until the child is gone, as in cable.start.
+// dieWithParent kills a child when we die. The signal follows the thread that started the child, not
+// the process, and Go ends a thread with the goroutine locked to it. So use startChild, or a locked
+// goroutine that outlives the child, as in cable.start.
 func dieWithParent() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 }
 
-// bear starts a child on a thread that lives as long as the process. Started on
-// any other, a machine was killed now and then when a node ended: the thread that
-// had once started the machine had become the node's, and ended with it.
-func bear(cmd *exec.Cmd) error {
+// startChild starts a child on a thread that lives as long as the process. Any other thread could
+// later be locked by a node's goroutine and exit with it, killing the child.
+func startChild(cmd *exec.Cmd) error {
 	result := make(chan error)
-	nursery() <- func() { result <- cmd.Start() }
+	parentThread() <- func() { result <- cmd.Start() }
 	return <-result
 }
 
-var nursery = sync.OnceValue(func() chan<- func() {
-	births := make(chan func())
+var parentThread = sync.OnceValue(func() chan<- func() {
+	starts := make(chan func())
 	go func() {
 		runtime.LockOSThread()
-		for start := range births {
+		for start := range starts {
 			start()
 		}
 	}()
-	return births
+	return starts
 })

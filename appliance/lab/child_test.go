@@ -15,14 +15,14 @@ func TestNoChildEndsWithAThread(t *testing.T) {
 	}
 	var all []child
 	var mu sync.Mutex
-	var births sync.WaitGroup
+	var starts sync.WaitGroup
 	for range 16 {
-		births.Go(func() {
+		starts.Go(func() {
 			cmd := exec.Command("cat")
 			cmd.SysProcAttr = dieWithParent()
 			in, err := cmd.StdinPipe()
 			if err == nil {
-				err = bear(cmd)
+				err = startChild(cmd)
 			}
 			if err != nil {
 				t.Error(err)
@@ -33,7 +33,7 @@ func TestNoChildEndsWithAThread(t *testing.T) {
 			all = append(all, child{cmd, in.Close})
 		})
 	}
-	births.Wait()
+	starts.Wait()
 	for range 20 { // each takes threads that others have used, and throws them away
 		var threads sync.WaitGroup
 		for range 16 {

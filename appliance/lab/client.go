@@ -15,8 +15,7 @@ import (
 	"syscall"
 )
 
-// Client steers a running rack through its control socket. Its methods are
-// safe for use by several goroutines; every error names what was asked for.
+// Client controls a running rack through its control socket. It is safe for concurrent use.
 type Client struct {
 	dir  string
 	http http.Client
@@ -53,13 +52,12 @@ func (c *Client) Machine(ctx context.Context, name string) (MachineState, error)
 	return MachineState{}, fmt.Errorf("the rack has no machine %q", name)
 }
 
-// PowerOn gives a machine power; an error when it has power already.
+// PowerOn powers a machine on. It fails if the machine is already on.
 func (c *Client) PowerOn(ctx context.Context, machine string) error {
 	return c.machine(ctx, machine, "on")
 }
 
-// PowerOff takes a machine's power away without asking its system. It returns
-// when the machine is off, also when it was off before.
+// PowerOff cuts a machine's power without a shutdown, and returns when it is off. It is idempotent.
 func (c *Client) PowerOff(ctx context.Context, machine string) error {
 	return c.machine(ctx, machine, "off")
 }
@@ -69,8 +67,8 @@ func (c *Client) Reset(ctx context.Context, machine string) error {
 	return c.machine(ctx, machine, "reset")
 }
 
-// SetDisks changes what is in a machine's disk slots, first slot first. The
-// machine must be off. A file that does not exist is made, empty, at power-on.
+// SetDisks sets a machine's disks, in slot order. The machine must be off. Missing files are created
+// empty at power-on.
 func (c *Client) SetDisks(ctx context.Context, machine string, disks []Disk) error {
 	return c.call(ctx, http.MethodPut, "/machines/"+url.PathEscape(machine)+"/disks", disks, nil)
 }
@@ -106,10 +104,9 @@ func (c *Client) QMP(ctx context.Context, machine, command string, arguments any
 	return answer, err
 }
 
-// WaitSerial returns the first line of a machine's console, from line number
-// `from` on, that fits the regular expression (RE2), as soon as there is one.
-// Lines are counted over the life of the rack, so 0 looks at all of them and
-// MachineState.Lines at those to come. It waits until ctx ends.
+// WaitSerial waits for the first console line, starting at number from, that matches the regular
+// expression (RE2). Lines are counted over the life of the rack: 0 searches all of them,
+// MachineState.Lines only future ones.
 func (c *Client) WaitSerial(ctx context.Context, machine, pattern string, from int) (Match, error) {
 	query := url.Values{"pattern": {pattern}, "from": {strconv.Itoa(from)}}
 	var m Match
@@ -134,42 +131,38 @@ func (c *Client) Node(ctx context.Context, name string) (NodeState, error) {
 	return NodeState{}, fmt.Errorf("the rack has no node %q", name)
 }
 
-// KillNode ends a node with kill -9; with restart it is started again at once,
-// without it the node stays dead until HealNode or StartNode.
+// KillNode kills a node with SIGKILL. Without restart, it stays dead until HealNode or StartNode.
 func (c *Client) KillNode(ctx context.Context, name string, restart bool) error {
 	return c.node(ctx, name, "kill", killRequest{Restart: restart})
 }
 
-// PauseNode stops a node where it is, as SIGSTOP does: its host still takes
-// connections, and nobody serves them.
+// PauseNode freezes a node with SIGSTOP: its host still accepts connections, but nothing serves them.
 func (c *Client) PauseNode(ctx context.Context, name string) error {
 	return c.node(ctx, name, "pause", nil)
 }
 
-// CutNode takes a node off the rack's wire: neither nodes nor machines reach
-// it. Its dashboard on the host stays in reach.
+// CutNode disconnects a node from the other nodes and the machines. Its dashboard stays reachable from
+// the host.
 func (c *Client) CutNode(ctx context.Context, name string) error {
 	return c.node(ctx, name, "cut", nil)
 }
 
-// CutPair lets nothing through between two nodes, in silence; everybody else
-// still reaches both. Healing either of them undoes it.
+// CutPair silently drops all traffic between two nodes only. Healing either of them undoes it.
 func (c *Client) CutPair(ctx context.Context, a, b string) error {
 	return c.node(ctx, a, "cut/"+url.PathEscape(b), nil)
 }
 
-// HealNode takes back everything that was done to a node: it is on the wire,
-// runs and goes on.
+// HealNode reconnects, resumes and restarts a node, as needed.
 func (c *Client) HealNode(ctx context.Context, name string) error {
 	return c.node(ctx, name, "heal", nil)
 }
 
-// StartNode starts a node unless it runs.
+// StartNode starts a node unless it is running.
 func (c *Client) StartNode(ctx context.Context, name string) error {
 	return c.node(ctx, name, "start", startRequest{})
 }
 
-// StopNode ends a node the orderly way and leaves it stopped.
+// StopNode shuts a node down cleanly and leaves it stopped.
 func (c *Client) StopNode(ctx context.Context, name string) error {
 	return c.node(ctx, name, "stop", nil)
 }
@@ -183,8 +176,7 @@ func (c *Client) node(ctx context.Context, name, action string, in any) error {
 	return c.call(ctx, http.MethodPost, "/nodes/"+url.PathEscape(name)+"/"+action, in, nil)
 }
 
-// Stop takes the whole rack down. It returns when the rack has understood;
-// Rack.Wait tells when it is gone.
+// Stop asks the rack to shut down. Rack.Wait returns when it has.
 func (c *Client) Stop(ctx context.Context) error {
 	return c.call(ctx, http.MethodPost, "/stop", nil, nil)
 }
@@ -193,7 +185,7 @@ func (c *Client) machine(ctx context.Context, name, action string) error {
 	return c.call(ctx, http.MethodPost, "/machines/"+url.PathEscape(name)+"/"+action, nil, nil)
 }
 
-// call sends a document, when there is one, and reads one.
+// call sends in, if not nil, and decodes the response into out, both as JSON.
 func (c *Client) call(ctx context.Context, method, path string, in, out any) error {
 	var body io.Reader
 	if in != nil {
@@ -225,7 +217,7 @@ func (c *Client) send(ctx context.Context, method, path string, body io.Reader, 
 	return nil
 }
 
-// do sends a request; an answer that it gives is a good one.
+// do sends a request and turns any status but 200 into an error.
 func (c *Client) do(req *http.Request) (*http.Response, error) {
 	resp, err := c.http.Do(req)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED) {

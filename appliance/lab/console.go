@@ -16,7 +16,7 @@ const maxLine = 4096
 // maxLines bounds the lines kept in memory; the oldest go first. The logs keep all.
 const maxLines = 200_000
 
-// Match is a line of a machine's console that fits a pattern.
+// Match is a console line that matches a pattern.
 type Match struct {
 	Line    int       `json:"line"`    // counted from 0 over the rack's life; search on from Line+1
 	Text    string    `json:"text"`    // without escape sequences; unfinished when it is a prompt
@@ -24,10 +24,8 @@ type Match struct {
 	Elapsed float64   `json:"elapsed"` // the same in seconds since the rack was started
 }
 
-// console records a serial port: raw bytes to one file, lines with their time
-// to another, and both are kept in memory for those who wait for a line.
-// Lines are bare text: firmware paints its screens with cursor movements, and
-// whoever looks for a word should not have to know.
+// console records a serial port: raw bytes to one file, timestamped lines to another and in memory for
+// waiters. Lines are plain text, without the cursor movements that firmware draws its screens with.
 type console struct {
 	now   func() time.Time
 	start time.Time
@@ -55,7 +53,7 @@ func newConsole(raw, timed io.Writer, start time.Time, now func() time.Time) *co
 	return &console{now: now, start: start, raw: raw, timed: timed, grown: make(chan struct{})}
 }
 
-// Write takes what the machine said.
+// Write records the machine's output.
 func (c *console) Write(p []byte) (int, error) {
 	if _, err := c.raw.Write(p); err != nil {
 		return 0, fmt.Errorf("serial log: %w", err)
@@ -142,8 +140,8 @@ func (c *console) endLine() error {
 	return err
 }
 
-// wait returns the first line from number `from` on that fits, as soon as
-// there is one. An unfinished line counts: a login prompt never ends.
+// wait returns the first matching line from number from on, as soon as there is one. An unfinished
+// line counts: a login prompt has no newline.
 func (c *console) wait(ctx context.Context, pattern *regexp.Regexp, from int) (Match, error) {
 	for {
 		c.mu.Lock()
@@ -167,7 +165,7 @@ func (c *console) wait(ctx context.Context, pattern *regexp.Regexp, from int) (M
 	}
 }
 
-// count is the number of lines there have been.
+// count returns the number of lines so far.
 func (c *console) count() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -28,24 +28,24 @@ type State struct {
 	Machines  []MachineState `json:"machines"`
 }
 
-// What a node does.
+// The states of a node.
 const (
 	NodeRunning = "running"
 	NodePaused  = "paused"
 	NodeDead    = "dead"
 )
 
-// NodeState is a node and what was done to it.
+// NodeState is a node with its injected faults.
 type NodeState struct {
 	Node
 	Log     string   `json:"log"`
 	State   string   `json:"state"`              // NodeRunning, NodePaused or NodeDead
 	PID     int      `json:"pid,omitempty"`      // 0 while it is dead
-	Cut     bool     `json:"cut,omitempty"`      // off the wire
+	Cut     bool     `json:"cut,omitempty"`      // disconnected
 	CutFrom []string `json:"cut_from,omitempty"` // names of nodes it does not reach
 }
 
-// Well says that nothing was done to the node.
+// Well reports whether the node is running without an injected fault.
 func (n NodeState) Well() bool { return n.State == NodeRunning && !n.Cut && len(n.CutFrom) == 0 }
 
 // MachineState is a machine and its power.
@@ -55,7 +55,7 @@ type MachineState struct {
 	Lines     int       `json:"lines"` // on the console so far
 	Power     bool      `json:"power"`
 	PID       int       `json:"pid,omitempty"`  // of its QEMU
-	Since     time.Time `json:"since,omitzero"` // last change of power; zero when it never had any
+	Since     time.Time `json:"since,omitzero"` // last power change; zero if it was never on
 }
 
 type controlError struct {
@@ -88,11 +88,10 @@ func serveControl(l net.Listener, r *rack) *control {
 	return c
 }
 
-// answerTime is how long those may take who are answered just now: one of them
-// may have asked for the end.
+// answerTime is how long requests in flight may take at shutdown: one of them may have asked for it.
 const answerTime = 500 * time.Millisecond
 
-// close drops who is connected and removes the socket.
+// close drops the clients and removes the socket.
 func (c *control) close() {
 	ctx, cancel := context.WithTimeout(context.Background(), answerTime)
 	defer cancel()
@@ -181,7 +180,7 @@ func (c *control) cutPair(n *node, req *http.Request) (any, error) {
 	if n == other {
 		return nil, badRequest{fmt.Errorf("%s cannot be cut off from itself", n.Name)}
 	}
-	return nil, errors.Join(n.lose(other.Node), other.lose(n.Node))
+	return nil, errors.Join(n.block(other.Node), other.block(n.Node))
 }
 
 func setDisks(g *guest, req *http.Request) (any, error) {
@@ -200,8 +199,7 @@ func runQMP(g *guest, req *http.Request) (any, error) {
 	return g.command(q.Execute, q.Arguments)
 }
 
-// waitConsole answers when a line has come that fits, or never: the client
-// decides how long it waits.
+// waitConsole blocks until a line matches. The client decides how long to wait.
 func waitConsole(g *guest, req *http.Request) (any, error) {
 	pattern, err := regexp.Compile(req.FormValue("pattern"))
 	if err != nil {

@@ -7,14 +7,13 @@ import (
 	"path/filepath"
 )
 
-// externalRange are the addresses dnsmasq gives; a node has none of them.
+// externalRange is what dnsmasq assigns; it contains no node's address.
 const externalRange = "10.77.0.50-10.77.0.99"
 
-// externalPrefix is dnsmasq's own address: behind those of the nodes.
+// externalPrefix is dnsmasq's own address, after those of the nodes.
 const externalPrefix = "10.77.0.9/24"
 
-// rackArgs is a plain DHCP server that knows nothing of network boot, as the one a
-// site already has.
+// rackArgs configure a plain DHCP server without netboot, like the one a site already has.
 func rackArgs(dir string) []string {
 	return append(dnsmasqArgs(dir, "dnsmasq"), "--interface="+cableEnd,
 		"--dhcp-range=10.77.0.50,10.77.0.99,1h", "--dhcp-option=option:router", "--dhcp-option=option:dns-server")
@@ -23,16 +22,15 @@ func rackArgs(dir string) []string {
 // dnsmasqArgs are those of any DHCP server in the rack.
 func dnsmasqArgs(dir, name string) []string {
 	return []string{
-		// Alone of the modes this one keeps its user: the root of an unprivileged
-		// rack may become nobody else.
+		// Only this mode keeps its user: root in an unprivileged rack cannot switch to another.
 		"--no-daemon", "--conf-file=/dev/null",
 		"--port=0", "--bind-interfaces", "--dhcp-authoritative", "--no-ping", "--log-dhcp",
 		"--dhcp-leasefile=" + filepath.Join(dir, name+".leases"),
 	}
 }
 
-// externalDHCP is a dnsmasq in the rack. As every node it has a network namespace of
-// its own: two in one would fight for port 67.
+// externalDHCP is a dnsmasq in the rack. Like every node, it needs its own network namespace for port
+// 67.
 type externalDHCP struct {
 	cmd  *exec.Cmd
 	gone chan struct{}
@@ -40,7 +38,7 @@ type externalDHCP struct {
 
 func dnsmasqLog(dir, name string) string { return filepath.Join(dir, name+".log") }
 
-// startDHCP runs a dnsmasq on the rack's wire and tells ended when it is no more.
+// startDHCP runs dnsmasq on the rack's network and calls ended when it exits.
 func startDHCP(dir string, ended func(error)) (*externalDHCP, error) {
 	cable, err := plug("dhcp0", externalPrefix)
 	if err != nil {

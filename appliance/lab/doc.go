@@ -1,18 +1,16 @@
-// Package lab is a virtual rack: QEMU machines with empty disks on a bridge of
-// their own, next to real nodes, inside one anonymous network namespace.
+// Package lab is a virtual rack: QEMU machines with empty disks and real nodes on a private bridge,
+// inside one anonymous network namespace. Without it, nobody could try LPMOS, or rehearse a node
+// failure, before giving it a real network and disks to erase.
 //
-// [Start] opens the dashboards' listeners on the host, then runs the same binary
-// again ("lpmos lab inner", which calls [Inner]) in a new network namespace and
-// hands it those listeners. Everything that belongs to the rack (bridge, taps,
-// nodes, machines) lives in there, so nothing of the host's network is touched,
-// and the kernel takes all of it away when the inner process dies, however it dies.
-// Each node has a network namespace of its own with a cable to the bridge, that
-// can be pulled; n1 is 10.77.0.1, n2 is 10.77.0.2. With several nodes Start
-// returns when they are one cluster. Machines may have their cards in a second network
-// behind a router (Options.Networks).
-// [Client] steers a running rack: power, disks, consoles, and what nodes endure. A rack
-// that is Simulated has no machines and a network with room for thousands:
-// [Client.Simulate] runs "lpmos lab fleet" at the end of one more cable (see lab/sim).
+// [Start] opens the dashboards' listeners on the host, then runs the same binary again ("lpmos lab
+// inner", which calls [Inner]) in a new network namespace and passes it those listeners. The bridge,
+// taps, nodes and machines all live there, so the host's network is not touched, and the kernel
+// removes them however the inner process dies. Each node has its own namespace with a cable to the
+// bridge that can be pulled; n1 is 10.77.0.1, n2 is 10.77.0.2. Start returns when the nodes have
+// formed a cluster. Machines can also be on a second network behind a router (Options.Networks).
+// [Client] controls a running rack: power, disks, consoles and node faults. A Simulated rack has no
+// machines and a network with room for thousands: [Client.Simulate] runs "lpmos lab fleet" on one more
+// cable (see lab/sim).
 //
 //	DIR/lab.lock               held while the rack lives
 //	DIR/lab.sock               control socket, see Client

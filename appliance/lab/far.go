@@ -11,20 +11,19 @@ import (
 const (
 	onRack  = "rack"
 	onFar   = "far"
-	twoNets = "rack+far" // boots on the rack's wire, and has a second card in the far network
+	twoNets = "rack+far" // boots on the rack's network, and has a second card in the far one
 )
 
-// The far network lies behind a router, which has a DHCP server of its own there.
+// The far network is behind a router, which is also its DHCP server.
 const (
 	farBridge  = "far0"
 	farNetwork = "10.78.0.0/24"
 	farRouter  = "10.78.0.1"
-	farUplink  = "10.77.0.10" // the router's address on the rack's wire, behind dnsmasq's
+	farUplink  = "10.77.0.10" // the router's address on the rack's network, after dnsmasq's
 )
 
-// farArgs are dnsmasq's in the far network: who boots there is sent to the first node.
-// Who asks for routes is told the one to the nodes and forgets the router, without which
-// iPXE of 2019 would not find there.
+// farArgs make dnsmasq send machines on the far network to the first node. Clients that request static
+// routes get one to the nodes and ignore the router option, which iPXE from 2019 needs.
 func farArgs(dir string, mtu int) []string {
 	return append(dnsmasqArgs(dir, "far"), "--interface=far", "--dhcp-range=10.78.0.50,10.78.0.99,1h",
 		"--dhcp-option=option:router,"+farRouter, "--dhcp-option=option:classless-static-route,10.77.0.0/24,"+farRouter,
@@ -36,7 +35,7 @@ func hasFar(machines []Machine) bool {
 	return slices.ContainsFunc(machines, func(m Machine) bool { return m.Networks == onFar || m.Networks == twoNets })
 }
 
-// startFar runs the router with its DHCP server. Its end is that of dnsmasq.
+// startFar runs the router, which lives as long as its dnsmasq.
 func startFar(dir string, mtu int, ended func(error)) (*externalDHCP, error) {
 	cable, err := plug("router0", farUplink+"/24")
 	if err != nil {
@@ -61,14 +60,13 @@ func startFar(dir string, mtu int, ended func(error)) (*externalDHCP, error) {
 	return runDNSMasq(cable, dnsmasqLog(dir, "far"), farArgs(dir, mtu), ended)
 }
 
-// toFar shows who is at the end of the cable the way to the far network.
+// toFar adds a route to the far network.
 func (c *cable) toFar() error {
 	return c.inside(func() error { return ip([]string{"route add " + farNetwork + " via " + farUplink}) })
 }
 
-// narrow loses longer packets on their way through the cable, as a tunnel does that says
-// nothing. Out of it the kernel lets 4 bytes more, for the tag of a VLAN, and it looks at
-// no packet that is to be cut up later: nobody at the end may make such.
+// narrow silently drops packets above the MTU, as some tunnels do. The kernel allows 4 more bytes for
+// a VLAN tag and does not check GSO packets, so GSO is turned off.
 func (c *cable) narrow(mtu int) error {
 	if err := c.inside(func() error { return ip([]string{"link set " + cableEnd + " gso_max_segs 1"}) }); err != nil {
 		return err

@@ -16,8 +16,8 @@ const lockName = "lab.lock"
 
 func socketPath(dir string) string { return filepath.Join(dir, "lab.sock") }
 
-// lockRack makes dir a rack's home and takes it for ourselves. The lock lives
-// as long as any process holds the returned file.
+// lockRack creates and locks the rack's directory. The lock lasts as long as any process holds the
+// returned file.
 func lockRack(dir string) (*os.File, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, fmt.Errorf("rack directory: %w", err)
@@ -95,8 +95,7 @@ func prepare(o Options, nodes []Node, machines []Machine) error {
 	return nil
 }
 
-// makeSparse makes a file of the given size that takes no room; one that is
-// already there is left alone.
+// makeSparse creates a sparse file of the given size, unless it exists.
 func makeSparse(path string, size int64) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if errors.Is(err, fs.ErrExist) {
@@ -121,14 +120,14 @@ func copyOnce(from, to string) error {
 	if err != nil {
 		return err
 	}
-	// By way of another name: half a file would be taken for a whole one next time.
+	// Rename into place, or a partial file would pass for a complete one next time.
 	if err := os.WriteFile(to+".new", content, 0o644); err != nil {
 		return err
 	}
 	return os.Rename(to+".new", to)
 }
 
-// lastLine is the last line of a log that says something, for an error message.
+// lastLine returns the last non-empty line of a log, for an error message.
 func lastLine(path string) string {
 	f, err := os.Open(path)
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"syscall"
 )
 
-// A simulated fleet is one process at the end of a cable of its own: this binary, run
-// as "lab fleet". What it says goes to who asked for it, and it ends with them.
+// A simulated fleet is one process on its own cable: this binary, run as "lab fleet". Its output goes
+// to the client that requested it, and it stops when that client disconnects.
 
 // errFleet is one fleet too many, or a rack without room for one.
 var errFleet = errors.New("there is no room for a fleet")
@@ -24,7 +24,7 @@ const fleetPort = "fleet0"
 // fleetCard is the hardware address of every fleet's own card.
 const fleetCard = "52:54:02:77:00:02"
 
-// endTrailer says how the fleet's process ended, behind all it has said.
+// endTrailer carries the fleet's error, after all its output.
 const endTrailer = "Lab-Fleet-End"
 
 // simulate runs the fleet that the request's body describes.
@@ -47,9 +47,9 @@ func (r *rack) simulate(w http.ResponseWriter, req *http.Request) {
 		reply(w, nil, err)
 		return
 	}
-	// The kernel takes it away some time after the namespace; the next fleet plugs in now.
+	// The kernel would remove it only after a delay, and the next fleet needs the name.
 	defer func() { _ = ip([]string{"link del " + fleetPort}) }()
-	// The nodes remember the card of the fleet before this one.
+	// The nodes' ARP caches still hold the previous fleet's MAC.
 	err = cable.inside(func() error { return ip([]string{"link set " + cableEnd + " address " + fleetCard}) })
 	if err != nil {
 		cable.ns.Close()
@@ -93,9 +93,8 @@ func (f flushed) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// Simulate has a fleet of simulated machines boot on the rack's wire: this binary's
-// "lab fleet" in a network namespace of its own, with plan on its standard input. What
-// it prints goes to out. The error is its own; it ends when ctx does.
+// Simulate boots a simulated fleet on the rack's network: it runs "lab fleet" in its own namespace,
+// with plan as input and out as output, and returns its error. The fleet stops when ctx ends.
 func (c *Client) Simulate(ctx context.Context, plan []byte, out io.Writer) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://rack/simulate", bytes.NewReader(plan))
 	if err != nil {

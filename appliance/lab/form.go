@@ -19,18 +19,17 @@ import (
 const (
 	// formLimit is how long the nodes may take to become one cluster.
 	formLimit = 3 * time.Minute
-	// askLimit is how long a node may take to answer what it has at hand.
+	// askLimit is the timeout of one request to a node.
 	askLimit = 10 * time.Second
 	askEvery = 100 * time.Millisecond
 )
 
-// form starts the nodes and returns when they are one cluster and all answer.
-// The first makes it; each of the others is given a token and joins once, and
-// from then on knows where it belongs.
+// form starts the nodes and returns when they are one cluster and all answer. The first creates the
+// cluster; each of the others joins once, with a token.
 func (r *Rack) form(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, formLimit, fmt.Errorf("the cluster did not form within %s", formLimit))
 	defer cancel()
-	// Members first, and together: they may need each other to agree on anything.
+	// Start existing members together: they may need each other for a majority.
 	for i, n := range r.nodes {
 		if i > 0 && !n.hasJoined() {
 			continue
@@ -68,7 +67,7 @@ func (r *Rack) join(ctx context.Context, n Node) error {
 		Token string `json:"token"`
 	}
 	// Making a token is a write, for which the cluster may not be ready yet.
-	err := r.again(ctx, func() error { return r.ask(ctx, http.MethodPost, first, "/api/v1/cluster/tokens", &made) })
+	err := r.retry(ctx, func() error { return r.ask(ctx, http.MethodPost, first, "/api/v1/cluster/tokens", &made) })
 	if err != nil {
 		return fmt.Errorf("get a token for %s from %s: %w", n.Name, first.Name, err)
 	}
@@ -84,7 +83,7 @@ func (r *Rack) join(ctx context.Context, n Node) error {
 	return nil
 }
 
-// absent says why a node is no member in reach, nil if it is one.
+// absent returns an error unless the node is a reachable member.
 func absent(n Node, s consensus.Status) error {
 	i := slices.IndexFunc(s.Members, func(m consensus.Member) bool { return m.Address == n.ClusterAddress() })
 	switch {
@@ -96,7 +95,7 @@ func absent(n Node, s consensus.Status) error {
 	return nil
 }
 
-// incomplete says what is missing of a cluster that may lose any node, nil if nothing is.
+// incomplete says what the cluster still lacks to survive losing any node, or returns nil.
 func incomplete(nodes []Node, s consensus.Status) error {
 	var missing []error
 	voters := 0
@@ -114,21 +113,20 @@ func incomplete(nodes []Node, s consensus.Status) error {
 	return errors.Join(missing...)
 }
 
-// awaitCluster waits until the first node's view of the cluster has no more
-// to complain of.
-func (r *Rack) awaitCluster(ctx context.Context, complaint func(consensus.Status) error) error {
-	return r.again(ctx, func() error {
+// awaitCluster waits until the first node's view of the cluster passes the check.
+func (r *Rack) awaitCluster(ctx context.Context, check func(consensus.Status) error) error {
+	return r.retry(ctx, func() error {
 		var s consensus.Status
 		if err := r.ask(ctx, http.MethodGet, r.nodes[0], "/api/v1/cluster", &s); err != nil {
 			return fmt.Errorf("ask %s for the cluster: %w", r.nodes[0].Name, err)
 		}
-		return complaint(s)
+		return check(s)
 	})
 }
 
 // awaitNode returns when a node serves.
 func (r *Rack) awaitNode(ctx context.Context, n Node) error {
-	return r.again(ctx, func() error {
+	return r.retry(ctx, func() error {
 		if err := r.ask(ctx, http.MethodHead, n, "/", nil); err != nil {
 			return fmt.Errorf("%s does not answer, see %s: %w", n.Name, n.Log(), err)
 		}
@@ -136,9 +134,8 @@ func (r *Rack) awaitNode(ctx context.Context, n Node) error {
 	})
 }
 
-// again repeats f until it succeeds; what it said last is the error when the
-// rack ends or the time is up.
-func (r *Rack) again(ctx context.Context, f func() error) error {
+// retry repeats f until it succeeds, the rack stops or the time is up.
+func (r *Rack) retry(ctx context.Context, f func() error) error {
 	for {
 		err := f()
 		if err == nil {

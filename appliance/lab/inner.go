@@ -19,11 +19,11 @@ import (
 // Descriptors that Start hands to Inner.
 const (
 	readyFD    = 3 // a byte on it says that the control socket answers
-	lockFD     = 4 // the rack's lock, held until the last of the two ends
+	lockFD     = 4 // the rack's lock, held until both processes have exited
 	listenerFD = 5 // the first dashboard's listener on the host, passed on to the node; the others follow
 )
 
-// spec is what Start tells Inner, as JSON on its standard input.
+// spec is what Start passes to Inner, as JSON on its standard input.
 type spec struct {
 	Dir          string    `json:"dir"`
 	Binary       string    `json:"binary"`
@@ -50,15 +50,14 @@ type rack struct {
 	out      io.Writer
 }
 
-// Inner is the rack's inside, the body of the hidden command "lab inner": it
-// runs until ctx ends, a SIGTERM comes, the control socket says so, or the rack
-// breaks. Only Start can run it, since it lives on what it inherits.
+// Inner is the body of the hidden command "lab inner". It runs until ctx ends, SIGTERM arrives, a
+// client stops it or the rack fails. Only Start can run it, since it needs inherited descriptors.
 func Inner(ctx context.Context) error {
 	var s spec
 	if err := json.NewDecoder(os.Stdin).Decode(&s); err != nil {
 		return fmt.Errorf("read the rack's plan: %w; this command is internal to lab up", err)
 	}
-	// Nothing may be built before this is sure: the host's links are not ours.
+	// Check this before building anything: the host's links must not be touched.
 	here, err := networkNamespace()
 	if err != nil {
 		return err
@@ -146,7 +145,7 @@ func (r *rack) serve(ctx context.Context, fail context.CancelCauseFunc, ready *o
 	return nil
 }
 
-// reach makes the ways between a node and the machines what they are to be.
+// reach sets up the routes and the MTU between a node and the machines.
 func (r *rack) reach(node *cable) (err error) {
 	if r.Simulated {
 		err = node.toFleet()
@@ -154,13 +153,13 @@ func (r *rack) reach(node *cable) (err error) {
 	if err == nil && hasFar(r.Machines) {
 		err = node.toFar()
 	}
-	if err == nil && r.PathMTU != usualMTU {
+	if err == nil && r.PathMTU != ethernetMTU {
 		err = node.narrow(r.PathMTU)
 	}
 	return err
 }
 
-// mask is the length of the wire's network.
+// mask is the prefix length of the rack's network.
 func (r *rack) mask() string {
 	if r.Simulated {
 		return "/16"
@@ -201,10 +200,10 @@ func (r *rack) node(name string) (*node, error) {
 	return r.nodes[i], nil
 }
 
-// heal takes back what was done to a node, also what the others had to do.
+// heal undoes a node's faults, including blocks on the other nodes.
 func (r *rack) heal(n *node) error {
 	for _, other := range r.nodes {
-		if err := other.find(n.Node); err != nil {
+		if err := other.unblock(n.Node); err != nil {
 			return err
 		}
 	}

@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// kvmLimit is how long a kernel may take to say its first word under KVM. Real
-// KVM needs half a second; some hosts offer a /dev/kvm on which guests hang.
+// kvmLimit is how long a kernel may take to print its banner under KVM. Real KVM needs half a second;
+// some hosts offer a /dev/kvm on which guests hang.
 const kvmLimit = 5 * time.Second
 
 // accelerator decides between "kvm" and "tcg" and says why. The verdict of a
@@ -68,8 +68,8 @@ func kvmBoots(ctx context.Context, kernel string) bool {
 	cmd.SysProcAttr = dieWithParent()
 	banner := &waitFor{word: []byte("Linux version"), found: cancel}
 	cmd.Stdout = banner
-	if bear(cmd) == nil {
-		_ = cmd.Wait() // it never ends well: it is killed, or it panics for want of a root
+	if startChild(cmd) == nil {
+		_ = cmd.Wait() // always an error: it is killed, or panics without a root file system
 	}
 	return banner.seen
 }

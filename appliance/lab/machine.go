@@ -9,8 +9,7 @@ import (
 	"strings"
 )
 
-// Machine is one computer of the rack as it is built: fixed for its life but
-// for the disks.
+// Machine describes one computer of the rack. Only its disks can change.
 type Machine struct {
 	Name      string `json:"name"` // m1, m2, ...
 	Dir       string `json:"dir"`
@@ -39,8 +38,7 @@ type Disk struct {
 	WWN    string `json:"wwn,omitempty"` // 0x and 16 digits; ahci and scsi only
 }
 
-// SerialLog is the file with everything the machine ever said on its first
-// serial port, over all resets and power cycles.
+// SerialLog is the file with all output of the first serial port, across resets and power cycles.
 func (m Machine) SerialLog() string { return filepath.Join(m.Dir, "serial.log") }
 
 func (m Machine) timedLog() string { return filepath.Join(m.Dir, "serial.timed.log") }
@@ -50,7 +48,7 @@ func (m Machine) uefiVars() string { return filepath.Join(m.Dir, "uefi-vars.fd")
 // card is a network card with what it is plugged into.
 type card struct{ tap, mac, bridge string }
 
-// cards are those of the machine; it boots from the first.
+// cards returns the machine's network cards; it boots from the first.
 func (m Machine) cards() []card {
 	first := card{m.Tap, m.MAC, bridgeName}
 	switch m.Networks {
@@ -62,8 +60,8 @@ func (m Machine) cards() []card {
 	return []card{first}
 }
 
-// Trusts is the file with the certificates that the firmware believes over HTTPS, as lpmos
-// firmware-ca --format efi prints them. It has to be there before power-on.
+// Trusts is the file of certificates that the firmware trusts for HTTPS, as printed by lpmos
+// firmware-ca --format efi. It has to exist before power-on.
 func (m Machine) Trusts() string { return filepath.Join(m.Dir, "trusts.efi") }
 
 // machines lays out the rack. The same options give the same machines, so
@@ -120,7 +118,7 @@ var (
 	diskWWN    = regexp.MustCompile(`^0x[0-9a-f]{16}$`)
 )
 
-// validateDisks refuses what QEMU cannot build, or would take for something else.
+// validateDisks rejects disks that QEMU cannot create or would misinterpret.
 func validateDisks(disks []Disk) error {
 	for i, d := range disks {
 		switch {

@@ -58,7 +58,7 @@ func hasProgramOrFile(what string) bool {
 	return err == nil
 }
 
-// checkTun asks for the one device a rack needs of the host.
+// checkTun opens the only host device that a rack needs.
 func checkTun() error {
 	f, err := os.OpenFile("/dev/net/tun", os.O_RDWR, 0)
 	if errors.Is(err, os.ErrPermission) {

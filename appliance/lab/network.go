@@ -7,15 +7,14 @@ import (
 	"strings"
 )
 
-// buildNetwork makes the rack's wire in the namespace we are in: loopback, the
-// bridge, and a tap for every machine. Nodes are plugged in afterwards.
+// buildNetwork creates the rack's network in the current namespace: loopback, the bridge, and a tap
+// for every machine. Nodes are plugged in afterwards.
 func buildNetwork(machines []Machine) error {
 	return ip(networkCommands(machines))
 }
 
-// networkCommands are lines for "ip -batch". Without stp_state 0 and
-// forward_delay 0 a port stays deaf for 15 seconds after its machine got power,
-// longer than firmware waits for an offer.
+// networkCommands are lines for "ip -batch". Without stp_state 0 and forward_delay 0, a port blocks
+// for 15 seconds after power-on, longer than firmware waits for an offer.
 func networkCommands(machines []Machine) []string {
 	lines := []string{
 		"link set lo up",

@@ -14,10 +14,10 @@ import (
 const (
 	// restartDelay is how long a node that died by itself stays dead.
 	restartDelay = time.Second
-	// A node that ends this often before it is this old never gets better.
+	// Give up on a node that crashes this often, this soon after starting.
 	crashLimit  = 3
 	crashWithin = 3 * time.Second
-	// termLimit is how long a node may take to end when asked to.
+	// termLimit is how long a node may take to shut down.
 	termLimit = 10 * time.Second
 )
 
@@ -36,10 +36,10 @@ type node struct {
 	mu      sync.Mutex
 	join    []string // token and address, until it has joined
 	run     *nodeRun
-	timer   *time.Timer // the restart to come
+	timer   *time.Timer // the pending restart
 	crashes int
 	cut     bool            // its cable is pulled
-	lost    map[string]Node // by name, the nodes it cannot reach, nor they it
+	lost    map[string]Node // the nodes it is cut off from, by name
 }
 
 type nodeRun struct {
@@ -50,9 +50,8 @@ type nodeRun struct {
 	gone   chan struct{} // closed when the process is reaped
 }
 
-// startWith runs the node unless it runs already; as long as it has not joined a
-// cluster it does so with this token at this address. Without them it makes one
-// of its own, or goes on in the one it is in.
+// startWith starts the node unless it is running. Until it has joined a cluster, it does so with this
+// token and address.
 func (n *node) startWith(join []string) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -92,7 +91,7 @@ func (n *node) startLocked() error {
 	return nil
 }
 
-// ended decides whether the node is to live again.
+// ended decides whether to restart the node.
 func (n *node) ended(run *nodeRun, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -124,7 +123,7 @@ func (n *node) revive() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.timer == nil {
-		return // somebody changed their mind while the timer fired
+		return // cancelled while the timer fired
 	}
 	n.say("restarting it")
 	if err := n.startLocked(); err != nil {
@@ -150,14 +149,14 @@ func (n *node) kill() error {
 	return nil
 }
 
-// stop asks the node to end, and makes it when it takes too long.
+// stop asks the node to shut down, and kills it if that takes too long.
 func (n *node) stop() {
 	run := n.release()
 	if run == nil {
 		return
 	}
 	_ = run.cmd.Process.Signal(syscall.SIGTERM)
-	_ = run.cmd.Process.Signal(syscall.SIGCONT) // a paused node hears nothing
+	_ = run.cmd.Process.Signal(syscall.SIGCONT) // a paused node handles no signals
 	limit := time.NewTimer(termLimit)
 	defer limit.Stop()
 	select {
@@ -169,7 +168,7 @@ func (n *node) stop() {
 	}
 }
 
-// release gives up the will to keep the node alive and returns what runs.
+// release turns off restarting and returns the current run.
 func (n *node) release() *nodeRun {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -180,7 +179,7 @@ func (n *node) release() *nodeRun {
 	return n.run
 }
 
-// pause stops the node where it is; its host goes on.
+// pause freezes the node; its host keeps answering.
 func (n *node) pause() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -197,7 +196,7 @@ func (n *node) pause() error {
 
 func (n *node) notRunning() error { return fmt.Errorf("%s is not running: %w", n.Name, errState) }
 
-// pull takes the node off the wire.
+// pull disconnects the node.
 func (n *node) pull() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -209,11 +208,11 @@ func (n *node) pull() error {
 	return nil
 }
 
-// lose lets nothing of this node reach another.
-func (n *node) lose(other Node) error {
+// block drops this node's packets to another.
+func (n *node) block(other Node) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if err := n.cable.lose(other.IP); err != nil {
+	if err := n.cable.block(other.IP); err != nil {
 		return err
 	}
 	n.lost[other.Name] = other
@@ -221,18 +220,18 @@ func (n *node) lose(other Node) error {
 	return nil
 }
 
-// find takes lose back.
-func (n *node) find(other Node) error {
+// unblock undoes block.
+func (n *node) unblock(other Node) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.findLocked(other)
+	return n.unblockLocked(other)
 }
 
-func (n *node) findLocked(other Node) error {
+func (n *node) unblockLocked(other Node) error {
 	if _, lost := n.lost[other.Name]; !lost {
 		return nil
 	}
-	if err := n.cable.find(other.IP); err != nil {
+	if err := n.cable.unblock(other.IP); err != nil {
 		return err
 	}
 	delete(n.lost, other.Name)
@@ -240,12 +239,12 @@ func (n *node) findLocked(other Node) error {
 	return nil
 }
 
-// heal takes everything back that was done to the node.
+// heal undoes all of the node's faults.
 func (n *node) heal() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, other := range n.lost {
-		if err := n.findLocked(other); err != nil {
+		if err := n.unblockLocked(other); err != nil {
 			return err
 		}
 	}

@@ -15,24 +15,22 @@ type Node struct {
 	Name   string `json:"name"` // n1, n2, ...
 	Region string `json:"region"`
 	Dir    string `json:"dir"`
-	IP     string `json:"ip"`  // on the rack's wire, for machines and other nodes
+	IP     string `json:"ip"`  // on the rack's network, for machines and other nodes
 	URL    string `json:"url"` // the dashboard on the host
 }
 
 // ClusterAddress is where other nodes reach this one.
 func (n Node) ClusterAddress() string { return net.JoinHostPort(n.IP, strconv.Itoa(clusterPort)) }
 
-// Log is the file with everything the node ever said.
+// Log is the node's log file, across restarts.
 func (n Node) Log() string { return filepath.Join(n.Dir, "node.log") }
 
 func (n Node) config() string { return filepath.Join(n.Dir, "lpmos.yaml") }
 
-// DataDir is the node's own. Who may read it may do anything with the node, by the
-// socket in it.
+// DataDir is the node's data directory. The socket in it gives full access to the node.
 func (n Node) DataDir() string { return filepath.Join(n.Dir, "data") }
 
-// A node that has joined once finds the others by what it has written down; a
-// token would be of no use to it. This file says that it has.
+// joinedFile marks a node that has joined: it knows its peers and needs no token.
 func (n Node) joinedFile() string { return filepath.Join(n.Dir, "joined") }
 
 func (n Node) hasJoined() bool {
@@ -58,24 +56,24 @@ func nodes(o Options) []Node {
 // nodeConfig is a node of the rack as configuration. The rack leads nowhere, so
 // its machines are given no router and no name server.
 func nodeConfig(o Options, n Node) ([]byte, error) {
-	wire := map[string]any{"name": cableEnd, "mode": "dhcp", "range": NodeRange}
+	iface := map[string]any{"name": cableEnd, "mode": "dhcp", "range": NodeRange}
 	if o.Simulated {
-		wire["range"] = fleetRange
+		iface["range"] = fleetRange
 	}
 	if o.ExternalDHCP {
-		wire = map[string]any{"name": cableEnd, "mode": "proxy"}
+		iface = map[string]any{"name": cableEnd, "mode": "proxy"}
 	}
-	if o.PathMTU != usualMTU {
-		wire["mtu"] = o.PathMTU
+	if o.PathMTU != ethernetMTU {
+		iface["mtu"] = o.PathMTU
 	}
 	config := map[string]any{
 		"region":         n.Region,
 		"name":           n.Name,
 		"data_dir":       n.DataDir(),
-		"user":           "root", // a rack lies where whoever made it wants it
+		"user":           "root", // the rack's directory may be closed to other users
 		"listen":         "fd:3",
 		"boot_port":      80,
-		"interfaces":     []any{wire},
+		"interfaces":     []any{iface},
 		"cluster_listen": n.ClusterAddress(),
 		// An emulated timer on a busy host may be too late for the kernel's check.
 		"kernel_args": "no_timer_check",

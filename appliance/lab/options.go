@@ -17,21 +17,20 @@ import (
 // every rack on a host.
 const (
 	bridgeName = "rack0"
-	// NodeRange are the addresses the nodes give in mode dhcp.
+	// NodeRange is what the nodes assign in mode dhcp.
 	NodeRange = "10.77.0.100-10.77.0.199"
-	// fleetRange are those of a rack for a simulated fleet, where all of 10.77 is one
-	// network. The three nodes of a cluster cut it up: there is room for a thousand
-	// machines at each of them.
+	// fleetRange replaces it for a simulated fleet, where all of 10.77 is one network. Split among three
+	// nodes, it has room for a thousand machines at each.
 	fleetRange = "10.77.64.0-10.77.127.255"
 	// fleetNetwork is that range as a network.
 	fleetNetwork = "10.77.64.0/18"
 	// fleetPrefix is the address of the fleet's own card.
 	fleetPrefix = "10.77.255.254/16"
 	// usualMTU is that of Ethernet.
-	usualMTU = 1500
-	// clusterPort is where nodes meet each other.
+	ethernetMTU = 1500
+	// clusterPort is the port for traffic between nodes.
 	clusterPort = 4747
-	// maxNodes is as many as can vote.
+	// maxNodes is the maximum number of voters.
 	maxNodes = 5
 	// maxMachines keeps names, MACs and addresses (100 in the nodes' range,
 	// 50 in dnsmasq's) in step.
@@ -40,28 +39,28 @@ const (
 
 // Options describe a rack. The zero value of every field but Dir is useful.
 type Options struct {
-	Dir      string    // home of the rack; made when missing, refused when it holds other things
+	Dir      string    // created if missing, refused if it holds anything but a rack
 	Reset    bool      // throw away disks, logs and node data of an earlier rack in Dir
 	Binary   string    // the lpmos binary, run as "lab inner" and as "up"; default this executable
 	Listen   string    // the first dashboard's address on the host, the others have the ports after it; default 127.0.0.1:8080, port 0 picks each
-	Out      io.Writer // one plain line an event, with elapsed seconds; default discards
+	Out      io.Writer // one line per event, with elapsed seconds; default discards
 	StartOff bool      // leave the machines without power; Client.PowerOn starts them
 
 	Nodes   int      // 1 to 5, one cluster; default 1
-	Regions []string // where they stand, dealt out in turn; default dc1
+	Regions []string // assigned in turn; default dc1
 
 	// Simulated is a rack without machines, on a network with room for thousands:
 	// Client.Simulate plays them. It needs no QEMU.
 	Simulated bool
 
 	Machines  int      // 1 to 50; default 1
-	Firmware  []string // "bios", "uefi", dealt out in turn; default bios
+	Firmware  []string // "bios", "uefi", assigned in turn; default bios
 	NativePXE bool     // UEFI machines use OVMF's own PXE (TFTP), not the iPXE in the card's ROM
-	HTTPSBoot bool     // UEFI machines boot over HTTPS alone, and believe what Machine.Trusts holds
+	HTTPSBoot bool     // UEFI machines boot only over HTTPS, and trust Machine.Trusts
 	MemoryMB  int      // default 1024
 	CPUs      int      // default 2
 	NIC       string   // "virtio", "e1000" or "e1000e"; default virtio
-	Networks  []string // where their cards are, dealt out in turn: "rack", "far" (another network, behind a router) or "rack+far"; default rack
+	Networks  []string // assigned in turn: "rack", "far" (another network, behind a router) or "rack+far"; default rack
 	BMC       bool     // give every machine a simulated IPMI BMC on a KCS port
 	RTC       string   // the machines' clock at power-on as QEMU's -rtc base takes it, such as 1970-01-01; default now
 
@@ -70,9 +69,9 @@ type Options struct {
 	DiskBus   string // "virtio", "nvme", "ahci" or "scsi"; default virtio
 	NoSerials bool   // virtio disks without serial numbers, as Proxmox and libvirt make them
 
-	ExternalDHCP bool           // a real dnsmasq gives the addresses and the nodes run in mode proxy
-	PathMTU      int            // longer packets to and from nodes are lost, which DHCP tells; default 1500. Below that NIC has to be e1000: others send more at a time
-	NodeConfig   map[string]any // further keys of every node's configuration; they win over the rack's own
+	ExternalDHCP bool           // a real dnsmasq assigns the addresses and the nodes run in mode proxy
+	PathMTU      int            // announced by DHCP; longer packets to and from nodes are dropped. Default 1500; less needs NIC e1000, as the others send larger segments
+	NodeConfig   map[string]any // extra configuration keys for every node; they override the rack's own
 	NoRestart    bool           // leave a node dead when it dies by itself
 
 	Kernel string // a Linux kernel's file to try KVM with; without one the machines are emulated (TCG)
@@ -122,7 +121,7 @@ func (o Options) withDefaults() (Options, error) {
 	if len(o.Networks) == 0 {
 		o.Networks = []string{onRack}
 	}
-	setDefault(&o.PathMTU, usualMTU)
+	setDefault(&o.PathMTU, ethernetMTU)
 	if len(o.Regions) == 0 {
 		o.Regions = []string{"dc1"}
 	}
@@ -161,8 +160,8 @@ func (o Options) validate() error {
 		oneOf("networks", n, onRack, onFar, twoNets)
 	}
 	oneOf("nic", o.NIC, "virtio", "e1000", "e1000e")
-	inRange("path MTU", int64(o.PathMTU), 576, usualMTU)
-	if o.PathMTU != usualMTU {
+	inRange("path MTU", int64(o.PathMTU), 576, ethernetMTU)
+	if o.PathMTU != ethernetMTU {
 		oneOf("path MTU below 1500 with nic", o.NIC, "e1000")
 	}
 	oneOf("disk bus", o.DiskBus, "virtio", "nvme", "ahci", "scsi")

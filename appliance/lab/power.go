@@ -19,7 +19,7 @@ const quitLimit = 5 * time.Second
 // errState means that a command does not fit the state a machine or the node is in.
 var errState = errors.New("not possible in this state")
 
-// guest is a machine with its power button: while it has power there is a QEMU.
+// guest is a machine with its power button. QEMU runs while it is on.
 type guest struct {
 	accel   string
 	console *console
@@ -32,10 +32,10 @@ type guest struct {
 	run       *qemuRun  // nil without power
 	since     time.Time // of the last change of power; zero before the first
 	lastReset time.Time
-	wanted    bool // somebody gave it power and nobody took it
+	wanted    bool // it is meant to be on
 }
 
-// qemuRun is one life of QEMU.
+// qemuRun is one QEMU process.
 type qemuRun struct {
 	cmd      *exec.Cmd
 	qmp      *qmp
@@ -44,14 +44,14 @@ type qemuRun struct {
 	err      error         // how it ended; set before gone is closed
 }
 
-// on gives the machine power.
+// on powers the machine on.
 func (g *guest) on() error {
 	g.press.Lock()
 	defer g.press.Unlock()
 	return g.start()
 }
 
-// start gives the machine power; the caller presses the button.
+// start powers the machine on; the caller holds g.press.
 func (g *guest) start() error {
 	m, run, _ := g.state()
 	if run != nil {
@@ -95,7 +95,7 @@ func (g *guest) startQEMU(m Machine) (*qemuRun, error) {
 		ours.Close()
 		return nil, err
 	}
-	if err := bear(run.cmd); err != nil {
+	if err := startChild(run.cmd); err != nil {
 		ours.Close()
 		return nil, err
 	}
@@ -113,7 +113,7 @@ func (g *guest) startQEMU(m Machine) (*qemuRun, error) {
 	return run, nil
 }
 
-// watch notices when the machine loses power, whoever took it.
+// watch notices when QEMU exits, for whatever reason.
 func (g *guest) watch(run *qemuRun) {
 	<-run.gone
 	run.qmp.close()
@@ -140,7 +140,7 @@ func (g *guest) lost(run *qemuRun) {
 	}
 }
 
-// crashed tells an emulator that fell over from one that was made to end.
+// crashed distinguishes a crash of the emulator from a deliberate kill.
 func crashed(err error) bool {
 	var exit *exec.ExitError
 	if !errors.As(err, &exit) {
@@ -150,9 +150,8 @@ func crashed(err error) bool {
 	return ok && status.Signaled() && (status.Signal() == syscall.SIGSEGV || status.Signal() == syscall.SIGABRT)
 }
 
-// revive gives power back to a machine whose emulator crashed: to the machine it
-// is a power cut, which it has to survive. QEMU with several threads of emulated
-// CPU falls over once in some hundred boots.
+// revive restarts a machine whose emulator crashed; to the machine that is a power cut, which it has
+// to survive. Multi-threaded TCG crashes once in a few hundred boots.
 func (g *guest) revive() {
 	time.Sleep(restartDelay)
 	g.press.Lock()
@@ -178,8 +177,7 @@ func (g *guest) event(name, reason string) {
 	}
 }
 
-// sayReset tells of a reset, once: SeaBIOS answers one with a hard reset of its
-// own to reach a clean state, which nobody outside asked for.
+// sayReset reports a reset only once, although SeaBIOS follows it with a hard reset of its own.
 func (g *guest) sayReset(reason string) {
 	g.mu.Lock()
 	echo := g.now().Sub(g.lastReset) < 2*time.Second
@@ -194,8 +192,7 @@ func (g *guest) sayReset(reason string) {
 	}
 }
 
-// off takes the power away, as a pulled plug would. A machine without power
-// stays as it is.
+// off cuts the power, like a pulled plug. It does nothing if the machine is off.
 func (g *guest) off() {
 	g.mu.Lock()
 	g.wanted = false
@@ -216,7 +213,7 @@ func (g *guest) off() {
 		_ = run.cmd.Process.Kill()
 		<-run.gone
 	}
-	g.lost(run) // who is told that it is off may touch its disks
+	g.lost(run) // the caller may change the disks as soon as we return
 }
 
 // reset presses the reset button.
@@ -250,7 +247,7 @@ func (g *guest) typeText(text io.Reader) error {
 	return nil
 }
 
-// setDisks changes what is in the slots; only without power.
+// setDisks changes the disks of a machine that is off.
 func (g *guest) setDisks(disks []Disk) error {
 	if err := validateDisks(disks); err != nil {
 		return badRequest{err}

@@ -61,9 +61,8 @@ func qemuArgs(m Machine, accel string) []string {
 	return append(a, diskArgs(m)...)
 }
 
-// bootIndex is the network before the disks for a BIOS. A UEFI gets no index:
-// OVMF would put its BootOrder back to QEMU's at every start, and a real
-// machine keeps the one in its variables, which the agent writes.
+// bootIndex puts the network before the disks for BIOS. UEFI gets no index: OVMF would reset its
+// BootOrder at every start, whereas a real machine keeps the one that the agent writes.
 func bootIndex(m Machine, n int) string {
 	if m.Firmware == "uefi" {
 		return ""

@@ -16,8 +16,8 @@ const qmpLimit = 20 * time.Second
 // errQMPClosed means that QEMU has gone away.
 var errQMPClosed = errors.New("the machine has lost power")
 
-// qmp speaks QEMU's machine protocol: one JSON document a message, one answer
-// a command, events in between (docs/interop/qmp-spec in QEMU's sources).
+// qmp speaks QEMU's machine protocol: one JSON document per message, one answer per command, and
+// events in between (docs/interop/qmp-spec in QEMU's sources).
 type qmp struct {
 	conn    io.ReadWriteCloser
 	mu      sync.Mutex // one command at a time
@@ -67,7 +67,7 @@ func (q *qmp) read(event func(name, reason string)) {
 		case m.Greeting != nil:
 		default:
 			select {
-			case <-q.answers: // nobody came for the one before
+			case <-q.answers: // discard an unclaimed answer
 			default:
 			}
 			q.answers <- m

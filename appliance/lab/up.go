@@ -17,8 +17,8 @@ import (
 	"time"
 )
 
-// takedownLimit is how long the inside may take to put everything away before
-// it is killed, and with it, by the kernel, everything that is left.
+// takedownLimit is how long the inner process may take to clean up. Then it is killed, and the kernel
+// removes the rest.
 const takedownLimit = 30 * time.Second
 
 // Rack is a running rack seen from the host.
@@ -47,10 +47,9 @@ func Up(ctx context.Context, o Options) error {
 	return nil
 }
 
-// Start builds a rack and returns when its nodes are one cluster, the control
-// socket answers and, unless told otherwise, the machines have power. The rack
-// is taken down when ctx ends. Errors say what is missing on this host, that a rack
-// is already running in the directory, or what of the rack did not start.
+// Start builds a rack and returns when its nodes are one cluster, the control socket answers and,
+// unless StartOff is set, the machines are on. The rack is taken down when ctx ends. Errors say what
+// this host lacks, that the directory is in use, or what failed to start.
 func Start(ctx context.Context, o Options) (*Rack, error) {
 	o, err := o.withDefaults()
 	if err != nil {
@@ -73,7 +72,7 @@ func Start(ctx context.Context, o Options) (*Rack, error) {
 		return nil, fmt.Errorf("lab: %w", err)
 	}
 	if err := r.powerOn(ctx, o); err != nil {
-		// What broke the rack says more than how it was noticed.
+		// The rack's own error says more than its symptom.
 		if broke := r.Stop(); broke != nil {
 			err = broke
 		}
@@ -82,7 +81,7 @@ func Start(ctx context.Context, o Options) (*Rack, error) {
 	return r, nil
 }
 
-// powerOn gives the machines power once there are nodes to boot from.
+// powerOn powers the machines on once there are nodes to boot from.
 func (r *Rack) powerOn(ctx context.Context, o Options) error {
 	if err := r.form(ctx); err != nil || o.StartOff {
 		return err
@@ -117,7 +116,7 @@ func (r *Rack) listen(first string) (listeners []*os.File, err error) {
 	return listeners, nil
 }
 
-// launch starts the inside and waits for its word that it is ready.
+// launch starts the inner process and waits until it is ready.
 func (r *Rack) launch(ctx context.Context, o Options) error {
 	list := machines(o)
 	r.nodes = nodes(o)
@@ -163,7 +162,7 @@ func (r *Rack) launch(ctx context.Context, o Options) error {
 	r.cmd.Stdout, r.cmd.Stderr = o.Out, &complaint
 	r.cmd.ExtraFiles = append([]*os.File{readyEnd, r.lock}, listeners...)
 	r.cmd.SysProcAttr = namespaceAttr(os.Geteuid(), os.Getegid())
-	if err := bear(r.cmd); err != nil {
+	if err := startChild(r.cmd); err != nil {
 		return fmt.Errorf("enter a new network namespace: %w (in a container, allow unprivileged user namespaces or CAP_SYS_ADMIN)", err)
 	}
 	go func() {
@@ -172,7 +171,7 @@ func (r *Rack) launch(ctx context.Context, o Options) error {
 		r.err = innerError(ctx, err, complaint.String())
 		close(r.gone)
 	}()
-	readyEnd.Close() // or its end would never be seen here
+	readyEnd.Close() // or we would never see EOF
 	if n, _ := ready.Read(make([]byte, 1)); n == 0 {
 		if err := r.Wait(); err != nil {
 			return err
@@ -193,7 +192,7 @@ func closeAll(files []*os.File) {
 	}
 }
 
-// innerError turns the inside's end into an error, nil when it was asked to end.
+// innerError turns the inner process's exit into an error; nil if it was asked to stop.
 func innerError(ctx context.Context, err error, complaint string) error {
 	complaint = strings.TrimPrefix(strings.TrimSpace(complaint), "error: ")
 	switch {
@@ -206,9 +205,9 @@ func innerError(ctx context.Context, err error, complaint string) error {
 	}
 }
 
-// namespaceAttr is how the inside starts: in a network namespace of its own,
-// for which anybody but root needs a user namespace too. Its process group is
-// its own, so that Ctrl-C reaches only us and the taking down keeps its order.
+// namespaceAttr starts the inner process in a new network namespace, which without root needs a user
+// namespace too. It gets its own process group, so that Ctrl-C reaches only us and the shutdown stays
+// orderly.
 func namespaceAttr(uid, gid int) *syscall.SysProcAttr {
 	attr := dieWithParent()
 	attr.Setpgid = true
@@ -233,8 +232,7 @@ func (r *Rack) Started() time.Time { return r.start }
 // Client returns a client for the rack.
 func (r *Rack) Client() *Client { return NewClient(r.dir) }
 
-// Wait returns when the rack is gone: nil when it was asked to go, otherwise
-// what broke it.
+// Wait returns when the rack is gone: nil if it was asked to stop, otherwise the failure.
 func (r *Rack) Wait() error {
 	<-r.gone
 	return r.err

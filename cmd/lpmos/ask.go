@@ -18,26 +18,25 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// asker asks a person at a terminal which network a node is to serve, and how: two
-// questions, of which return is an answer to each. No packet is sent before the
-// first is answered, and then only where it says.
+// asker asks the user which network the node should serve, and in which mode. No packet is sent before
+// the first answer, and then only on the chosen interface.
 type asker struct {
 	out        io.Writer
-	grey       bool // what cannot be served is greyed, beside the reason
-	joins      bool // the node becomes one of several, who may be there already
+	grey       bool // grey out the interfaces that cannot be served
+	joins      bool // the node joins a cluster, which may already serve the network
 	read       func(context.Context) (string, error)
 	candidates func() ([]doctor.Candidate, error)
 	servers    func(ctx context.Context, name string) ([]netboot.DHCPServer, error)
 	hosts      func(ctx context.Context, name string, in netboot.Range) ([]netip.Addr, error)
 }
 
-// tries is how often a question is asked again that was answered with something else.
+// tries is how often a question is asked before giving up.
 const tries = 3
 
 var errNoAnswer = errors.New("no valid answer; nothing was started")
 
-// askForNetwork asks if there is somebody to ask and nothing was said of networks,
-// and keeps the answers in the configuration, so that it asks once.
+// askForNetwork asks if there is a terminal and no interface is configured, and saves the answers so
+// that it asks only once.
 func askForNetwork(cmd *cobra.Command, cfg *config.Config, from config.Origins, joins bool) error {
 	if len(cfg.Interfaces) > 0 || from["interfaces"] != "default" || !isTerminal(cmd.InOrStdin()) {
 		return nil
@@ -55,7 +54,7 @@ func askForNetwork(cmd *cobra.Command, cfg *config.Config, from config.Origins, 
 		return err
 	}
 	cfg.Interfaces = answer
-	if err := keepAnswer(cmd, answer); err != nil {
+	if err := saveAnswer(cmd, answer); err != nil {
 		fmt.Fprintf(a.out, "hint: the answers were not saved: %v\n", err)
 		for _, i := range answer {
 			fmt.Fprintf(a.out, "hint: next time, lpmos up --interface %s skips the questions\n", i)
@@ -64,14 +63,14 @@ func askForNetwork(cmd *cobra.Command, cfg *config.Config, from config.Origins, 
 	return nil
 }
 
-// keepAnswer writes the answers where they are read the next time.
-func keepAnswer(cmd *cobra.Command, answer []config.Interface) error {
+// saveAnswer writes the answers to the configuration file.
+func saveAnswer(cmd *cobra.Command, answer []config.Interface) error {
 	file := configFile(cmd)
 	if _, none := os.LookupEnv("LPMOS_CONFIG"); file == "" && (none || cmd.Flags().Changed("config")) {
 		return errors.New("this node runs without a configuration file")
 	}
 	if file == "" {
-		file = usualConfig
+		file = defaultConfig
 	}
 	if err := config.Remember(file, answer); err != nil {
 		return err
@@ -80,7 +79,7 @@ func keepAnswer(cmd *cobra.Command, answer []config.Interface) error {
 	return nil
 }
 
-// ask asks both. answered is false if there is nothing to choose from.
+// ask asks both questions. answered is false if there is nothing to choose from.
 func (a asker) ask(ctx context.Context) (answer []config.Interface, answered bool, err error) {
 	all, err := a.candidates()
 	if err != nil {
@@ -102,7 +101,7 @@ func (a asker) ask(ctx context.Context) (answer []config.Interface, answered boo
 	return []config.Interface{i}, true, nil
 }
 
-// show prints the interfaces, those first that can be served, and counts these.
+// show prints the interfaces, usable ones first, and returns how many are usable.
 func (a asker) show(all []doctor.Candidate) (fit int) {
 	fmt.Fprint(a.out, "No network is configured for this node. This host has:\n\n")
 	for i, c := range all {
@@ -153,7 +152,7 @@ func (a asker) whichOne(ctx context.Context, fit []doctor.Candidate) (c doctor.C
 	return c, none, err
 }
 
-// whichMode is the second: it first asks the network, and proposes what that says.
+// whichMode is the second question. It probes the network to propose an answer.
 func (a asker) whichMode(ctx context.Context, c doctor.Candidate) (config.Interface, error) {
 	in := config.Interface{Name: c.Name}
 	fmt.Fprintf(a.out, "Looking for another DHCP server on %s …\n", c.Name)
@@ -161,9 +160,9 @@ func (a asker) whichMode(ctx context.Context, c doctor.Candidate) (config.Interf
 	if ctx.Err() != nil {
 		return in, ctx.Err()
 	}
-	span, lends := doctor.ProposeRange(c.Address)
-	if lends && err == nil {
-		span, lends = a.without(ctx, c.Name, span)
+	span, hasRange := doctor.ProposeRange(c.Address)
+	if hasRange && err == nil {
+		span, hasRange = a.without(ctx, c.Name, span)
 		if ctx.Err() != nil {
 			return in, ctx.Err()
 		}
@@ -175,18 +174,18 @@ func (a asker) whichMode(ctx context.Context, c doctor.Candidate) (config.Interf
 		fmt.Fprintf(a.out, "The check failed: %v.\n", err)
 	case i >= 0:
 		fmt.Fprintf(a.out, "%s (MAC %s) assigns the addresses there.\n", found[i].Addr, found[i].Card)
-		if a.joins { // what it is cannot be known before the cluster is
+		if a.joins { // before joining, we cannot tell whether that server is a peer
 			fmt.Fprintln(a.out, "If that is a node of the cluster you are joining, answer dhcp with the same range.")
 			proposed = ""
 		}
 	default:
 		fmt.Fprintln(a.out, "None found.")
-		if lends {
+		if hasRange {
 			proposed = "dhcp"
 		}
 	}
 	fmt.Fprintf(a.out, "\n  proxy  work alongside the existing DHCP server, and only say what to boot\n")
-	if lends {
+	if hasRange {
 		fmt.Fprintf(a.out, "  dhcp   be the DHCP server there, and assign %s (type dhcp FIRST-LAST for another range)\n\n", span)
 	} else {
 		fmt.Fprintf(a.out, "  dhcp   be the DHCP server there: type dhcp FIRST-LAST with the range to assign\n\n")
@@ -201,7 +200,7 @@ func (a asker) whichMode(ctx context.Context, c doctor.Candidate) (config.Interf
 			return false
 		}
 		r := span
-		if text == "" && !lends {
+		if text == "" && !hasRange {
 			return false
 		}
 		if text = strings.TrimSpace(text); text != "" {
@@ -225,19 +224,18 @@ func (a asker) whichMode(ctx context.Context, c doctor.Candidate) (config.Interf
 	return in, err
 }
 
-// without takes the addresses out of a range that somebody has already.
+// without narrows a range to addresses that are not in use.
 func (a asker) without(ctx context.Context, name string, span netboot.Range) (free netboot.Range, some bool) {
 	taken, err := a.hosts(ctx, name, span)
 	if err != nil || len(taken) == 0 {
-		return span, true // it is a proposal: a node looks again before it lends
+		return span, true // only a proposal: a node probes again before each lease
 	}
 	fmt.Fprintf(a.out, "%d addresses of %s are already in use, for example %s.\n", len(taken), span, taken[0])
 	free = doctor.ProposeFree(span, taken)
 	return free, free.First.IsValid()
 }
 
-// routerOf is what machines are told to leave their network by: the way this host
-// does, if it does so there.
+// routerOf returns the gateway for machines: this host's own, if it is on that network.
 func routerOf(c doctor.Candidate) string {
 	if c.Router.IsValid() && c.Router != netip.IPv4Unspecified() && c.Address.Masked().Contains(c.Router) {
 		return c.Router.String()
@@ -245,7 +243,7 @@ func routerOf(c doctor.Candidate) string {
 	return ""
 }
 
-// question asks until take takes the answer; return alone is the proposed one.
+// question asks until take accepts the answer. An empty answer means the proposed one.
 func (a asker) question(ctx context.Context, text, proposed string, take func(string) bool) error {
 	if proposed != "" {
 		text += " [" + proposed + "]"

@@ -64,7 +64,7 @@ func auditExport(node *nodeFlags) *cobra.Command {
 	return cmd
 }
 
-// maxAuditLine is more than a record can have.
+// maxAuditLine is longer than any record.
 const maxAuditLine = 1 << 20
 
 func auditVerify(node *nodeFlags) *cobra.Command {
@@ -99,7 +99,7 @@ func readAudit(in io.Reader) (records []*fleet.AuditRecord, err error) {
 	lines.Buffer(nil, maxAuditLine)
 	for n := 1; lines.Scan(); n++ {
 		dec := json.NewDecoder(bytes.NewReader(lines.Bytes()))
-		dec.DisallowUnknownFields() // what is not known here could not be checked
+		dec.DisallowUnknownFields() // an unknown field could not be verified
 		r := new(fleet.AuditRecord)
 		if err := dec.Decode(r); err != nil {
 			return nil, fmt.Errorf("line %d is not an audit record: %w", n, err)

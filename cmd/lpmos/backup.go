@@ -28,7 +28,7 @@ func backupCommand(node *nodeFlags) *cobra.Command {
 			"The file holds neither OS images nor the cluster's secret. Keep a copy of DIR/trust/secret from any\n" +
 			"node elsewhere, so that a restored cluster can have the same identity.",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			b := sealedBackup{file: args[0], force: force, work: sealed.Work,
+			b := backupFile{file: args[0], force: force, work: sealed.Work,
 				passphrase: func() (sealed.Passphrase, error) { return pass.choose(cmd) }}
 			info, err := b.fetch(cmd.Context(), c)
 			if err != nil {
@@ -53,19 +53,18 @@ func showBackup(w io.Writer, info consensus.BackupInfo) {
 	row(w, "state", info.StateSHA256)
 }
 
-// sealedBackup is a backup that is to be kept in a file. It is encrypted here
-// and not by the node: then the passphrase stays where it was typed, and what
-// reaches the disk was never anything else.
-type sealedBackup struct {
+// backupFile writes a backup to a file. It encrypts here rather than on the node, so the passphrase
+// stays on this host and no plaintext reaches the disk.
+type backupFile struct {
 	file       string
 	force      bool
-	work       int // of each try of a passphrase, as sealed.Work
+	work       int // cost of one passphrase attempt; see sealed.Work
 	passphrase func() (sealed.Passphrase, error)
 }
 
-// fetch writes the backup under another name, reads it as a restore would, and
-// only then gives it the name that was asked for.
-func (b sealedBackup) fetch(ctx context.Context, c *client.Client) (info consensus.BackupInfo, err error) {
+// fetch writes the backup under a temporary name, reads it as a restore would, and only then renames
+// it.
+func (b backupFile) fetch(ctx context.Context, c *client.Client) (info consensus.BackupInfo, err error) {
 	switch found, err := os.Stat(b.file); {
 	case err == nil && found.IsDir():
 		return info, &usageError{fmt.Errorf("%s is a directory; name the file to write", b.file)}
@@ -83,7 +82,7 @@ func (b sealedBackup) fetch(ctx context.Context, c *client.Client) (info consens
 		return info, fmt.Errorf("write backup: %w", err)
 	}
 	defer func() {
-		part.Close() // on the good way it is closed already
+		part.Close() // already closed on success
 		if err != nil {
 			err = errors.Join(err, os.Remove(part.Name()))
 		}
@@ -133,15 +132,15 @@ func restoreCommand(node *nodeFlags) *cobra.Command {
 			if r.DataDir == "" {
 				return &usageError{errors.New("give --data-dir, the directory to restore into")}
 			}
-			ownerAlone()
-			r.File, r.Log = args[0], quietly(cmd)
+			privateUmask()
+			r.File, r.Log = args[0], errorLog(cmd)
 			r.Passphrase = func() (sealed.Passphrase, error) { return pass.ask(cmd) }
 			done, err := r.Run(cmd.Context())
 			if errors.Is(err, appliance.ErrUnsealed) {
 				return &hinted{err, "if you are sure that nobody has tampered with it, give --unencrypted"}
 			}
 			if err != nil {
-				return stillThere(err)
+				return hintForce(err)
 			}
 			return node.print(cmd.OutOrStdout(), done, func(w io.Writer) {
 				row(w, "restored", r.DataDir)
@@ -166,8 +165,8 @@ func restoreCommand(node *nodeFlags) *cobra.Command {
 	return cmd
 }
 
-// stillThere adds the way to insist.
-func stillThere(err error) error {
+// hintForce suggests --force if the old cluster is still running.
+func hintForce(err error) error {
 	var alive *appliance.StillThere
 	if errors.As(err, &alive) {
 		return &hinted{&conflictError{err}, "if these nodes no longer belong to that cluster, give --force"}
@@ -175,11 +174,11 @@ func stillThere(err error) error {
 	return err
 }
 
-// quietly is a log for commands that tell on their own what they do.
-func quietly(cmd *cobra.Command) *slog.Logger {
+// errorLog is the log for commands that print their own progress.
+func errorLog(cmd *cobra.Command) *slog.Logger {
 	return slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelError}))
 }
 
-// ownerAlone closes what this process makes to others: it writes where a node
-// keeps its state, and so do libraries that leave that to the umask.
-func ownerAlone() { syscall.Umask(0o077) }
+// privateUmask keeps new files from other users: this process writes into a node's data directory, and
+// some libraries leave permissions to the umask.
+func privateUmask() { syscall.Umask(0o077) }

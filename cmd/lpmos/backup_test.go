@@ -160,7 +160,7 @@ func TestABackupIsKeptWholeOrNotAtAll(t *testing.T) {
 		t.Fatal(err)
 	}
 	backup := func(force bool) (code int, out string) {
-		b := sealedBackup{file: file, force: force, work: littleWork, passphrase: func() (sealed.Passphrase, error) { return passphrase, nil }}
+		b := backupFile{file: file, force: force, work: littleWork, passphrase: func() (sealed.Passphrase, error) { return passphrase, nil }}
 		info, err := b.fetch(t.Context(), c)
 		if err != nil {
 			var stderr bytes.Buffer

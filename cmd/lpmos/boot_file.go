@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// bootFileCommand is about the loaders that people bring. They are kept as a profile is.
+// bootFileCommand manages the user's own loaders, which are stored as profiles.
 func bootFileCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "boot-file", Short: "Manage your own loaders for machines with Secure Boot"}
 	add := &cobra.Command{Use: "add FILE...", Short: "Use these loaders for Secure Boot instead of Debian's shim and GRUB",
@@ -76,7 +76,7 @@ func bootFileCommand(node *nodeFlags) *cobra.Command {
 	return cmd
 }
 
-// loadersOf are those that were brought, one profile for each processor.
+// loadersOf returns the added loaders, one profile per architecture.
 func loadersOf(ctx context.Context, c *client.Client) ([]api.Profile, error) {
 	all, err := c.Profiles(ctx)
 	return slices.DeleteFunc(all, func(p api.Profile) bool { return p.Kind != fleet.ProfileLoader }), err
@@ -88,8 +88,8 @@ func showLoaders(w io.Writer, p api.Profile) {
 	}
 }
 
-// checkLoaders refuses by its name what is no loader, before anything is sent, and says for
-// which processor they are.
+// checkLoaders rejects files that are not loaders before anything is uploaded, and returns their
+// architecture.
 func checkLoaders(paths []string) (arch string, err error) {
 	for _, path := range paths {
 		f, err := os.Open(path)

@@ -53,15 +53,15 @@ func nodeList(node *nodeFlags) *cobra.Command {
 			return node.print(cmd.OutOrStdout(), v.Members, func(w io.Writer) {
 				row(w, "NAME", "ID", "REGION", "ROLE", "REACHABLE", "BEHIND", "ROUND TRIP", "VERSION", "FREE", "ADDRESS", "DETAIL")
 				for _, m := range v.Members {
-					row(w, m.Name, m.ID, m.Region, standing(m), reached(m, v.Node), m.Lag, roundTrip(m, v.Node), m.Version,
+					row(w, m.Name, m.ID, m.Region, memberRole(m), reached(m, v.Node), m.Lag, roundTrip(m, v.Node), m.Version,
 						size(m.Described.FreeBytes), m.Address, strings.Join(m.Warnings, "; "))
 				}
 			})
 		})}
 }
 
-// standing is what a node is in the cluster.
-func standing(m api.Member) string {
+// memberRole names a node's role in the cluster.
+func memberRole(m api.Member) string {
 	switch {
 	case m.Leader:
 		return "leader"
@@ -118,7 +118,7 @@ func showCluster(w io.Writer, v api.ClusterView, images []api.Image) {
 	}
 	for _, m := range v.Members {
 		fmt.Fprintln(w)
-		row(w, m.Name, fmt.Sprintf("%s in %s, %s", standing(m), m.Region, m.ID))
+		row(w, m.Name, fmt.Sprintf("%s in %s, %s", memberRole(m), m.Region, m.ID))
 		row(w, "  reachable", reached(m, v.Node))
 		if m.ID != v.Node {
 			row(w, "  behind", fmt.Sprintf("%d entries", m.Lag))
@@ -234,8 +234,7 @@ func nodeTransfer(node *nodeFlags) *cobra.Command {
 		})}
 }
 
-// awaitLeader waits until the node that was asked knows of a leader that fits,
-// and gives its name.
+// awaitLeader waits until the node reports a leader that fits, and returns its name.
 func awaitLeader(ctx context.Context, c *client.Client, fits func(id string) bool) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
@@ -279,13 +278,13 @@ func nodeRemove(node *nodeFlags) *cobra.Command {
 	return cmd
 }
 
-// confirmRemove makes sure that the person knows which node goes.
+// confirmRemove makes sure that the user knows which node is removed.
 func confirmRemove(cmd *cobra.Command, m api.Member) error {
 	if !isTerminal(cmd.InOrStdin()) {
 		return &hinted{&usageError{errors.New("standard input is not a terminal; nothing was removed")}, "give --yes"}
 	}
 	out := cmd.ErrOrStderr()
-	fmt.Fprintf(out, "%s in %s (%s) will leave the cluster. To return, it has to join again with an empty data directory.\n", m.Name, m.Region, standing(m))
+	fmt.Fprintf(out, "%s in %s (%s) will leave the cluster. To return, it has to join again with an empty data directory.\n", m.Name, m.Region, memberRole(m))
 	fmt.Fprintf(out, "Type its name to remove it (%s): ", m.Name)
 	answer, err := readLine(cmd.Context(), cmd.InOrStdin())
 	if ctxErr := cmd.Context().Err(); ctxErr != nil {

@@ -39,7 +39,7 @@ func configCommand(node *nodeFlags) *cobra.Command {
 			from = nil
 		}
 		if node.json {
-			// By way of text: the keys of a file, and numbers of options as names, which JSON wants.
+			// A round trip through YAML yields the file's keys, and option numbers as strings for JSON.
 			text, err := yaml.Marshal(cfg)
 			var values map[string]any
 			if err == nil {

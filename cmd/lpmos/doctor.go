@@ -13,14 +13,13 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// selfTestArgs are the words by which the self-test's processes are this program.
+// selfTestArgs run this program as a process of the self-test.
 var selfTestArgs = []string{"doctor", "self-test"}
 
-// found is a command that did what it should, and found something: the exit code
-// tells, and nothing more is to be said.
-type found struct{ code int }
+// exitStatus is returned by a command that has printed its findings and only sets the exit code.
+type exitStatus struct{ code int }
 
-func (f *found) Error() string { return fmt.Sprintf("exit code %d", f.code) }
+func (f *exitStatus) Error() string { return fmt.Sprintf("exit code %d", f.code) }
 
 func doctorCommand(node *nodeFlags) *cobra.Command {
 	var load func() (config.Config, config.Origins, error)
@@ -39,11 +38,11 @@ func doctorCommand(node *nodeFlags) *cobra.Command {
 			h := &doctor.Host{Config: cfg, ConfigErr: err, File: configFile(cmd), Version: version,
 				BootFiles: bootimage.Files(), Now: time.Now, Inner: selfTestArgs, Listen: listen, CheckDir: appliance.CheckDataDir}
 			p := doctor.Printer{Out: cmd.OutOrStdout(), Colour: colourful(cmd.OutOrStdout())}
-			told := p.Line
+			onResult := p.Line
 			if node.json {
-				told = nil
+				onResult = nil
 			}
-			r := doctor.Examine(cmd.Context(), doctor.Checks(h), told)
+			r := doctor.Examine(cmd.Context(), doctor.Checks(h), onResult)
 			if err := cmd.Context().Err(); err != nil {
 				return err
 			}
@@ -51,7 +50,7 @@ func doctorCommand(node *nodeFlags) *cobra.Command {
 				return err
 			}
 			if r.Exit() != 0 {
-				return &found{r.Exit()}
+				return &exitStatus{r.Exit()}
 			}
 			return nil
 		}}
@@ -64,8 +63,7 @@ func doctorCommand(node *nodeFlags) *cobra.Command {
 	return cmd
 }
 
-// colourful says whether colours help: on a terminal, unless somebody says no
-// (no-color.org).
+// colourful reports whether to use colours: on a terminal, unless turned off (no-color.org).
 func colourful(w io.Writer) bool {
 	return isTerminal(w) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
 }

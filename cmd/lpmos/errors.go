@@ -22,13 +22,13 @@ const (
 	exitConflict = 5
 )
 
-// usageError is a command that was not written as it has to be.
+// usageError is a malformed command line.
 type usageError struct{ err error }
 
 func (e *usageError) Error() string { return e.err.Error() }
 func (e *usageError) Unwrap() error { return e.err }
 
-// conflictError is a command that does not fit to how things are.
+// conflictError is a command that conflicts with the current state.
 type conflictError struct{ err error }
 
 func (e *conflictError) Error() string { return e.err.Error() }
@@ -43,14 +43,14 @@ type hinted struct {
 func (e *hinted) Error() string { return e.err.Error() }
 func (e *hinted) Unwrap() error { return e.err }
 
-// report prints an error the way all of them are printed and returns the exit
-// code: "error:" with what failed, then "hint:" with what to do, if known.
+// report prints "error:" with what failed and, if known, "hint:" with what to do. It returns the exit
+// code.
 func report(w io.Writer, err error) int {
 	if errors.Is(err, context.Canceled) {
 		fmt.Fprintln(w, "error: interrupted")
 		return exitError
 	}
-	var f *found
+	var f *exitStatus
 	if errors.As(err, &f) {
 		return f.code
 	}

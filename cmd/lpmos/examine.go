@@ -11,8 +11,8 @@ import (
 	"github.com/lpmos/lpmos/ui/api"
 )
 
-// examiner looks at this host as lpmos doctor does, from inside of the node. A node
-// starts no programs and is not root, so some of it is left out and says so.
+// examiner runs the checks of lpmos doctor inside the node. A node cannot run programs and is not
+// root, so some checks are skipped.
 func examiner(cfg config.Config) appliance.Examiner {
 	return func(ctx context.Context) api.Examination {
 		var e api.Examination

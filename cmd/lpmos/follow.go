@@ -10,9 +10,8 @@ import (
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
-// follow hands every update to f and comes back after a cut where it was: to the
-// node it was told to ask or, while that is away, to one of the others. It ends
-// with ctx, with nil, or with f's error.
+// follow passes every update to f. After a disconnect it resumes where it left off, at the same node
+// or another one. It returns f's error, or nil when ctx ends.
 func follow(ctx context.Context, c *client.Client, f func(client.Update) error) error {
 	return followAt(ctx, &ring{named: c}, f)
 }
@@ -59,7 +58,7 @@ func followAt(ctx context.Context, nodes *ring, f func(client.Update) error) err
 		if c, around = nodes.next(); !around {
 			continue
 		}
-		select { // all are away; they are asked again until told to stop
+		select { // no node is reachable; keep trying
 		case <-ctx.Done():
 			return nil
 		case <-time.After(time.Second):
@@ -67,8 +66,8 @@ func followAt(ctx context.Context, nodes *ring, f func(client.Update) error) err
 	}
 }
 
-// silence is how long a node may say nothing. One that is of a cluster tells how
-// that is every 5 s, so a longer silence means a host that went without a word.
+// silence is how long to wait for a frame. A cluster member sends its status every 5 s, so a longer
+// gap means that its host died without closing the connection.
 const silence = 30 * time.Second
 
 func nextUpdate(ctx context.Context, w *client.Watch) (client.Update, error) {
@@ -77,8 +76,8 @@ func nextUpdate(ctx context.Context, w *client.Watch) (client.Update, error) {
 	return w.Next(ctx)
 }
 
-// ring is the nodes that can be asked, one after the other. The index is the
-// cluster's, so that each of them goes on where another ended.
+// ring holds the nodes to try in turn. Indexes are cluster-wide, so any node can resume where another
+// stopped.
 type ring struct {
 	named  *client.Client
 	others []*client.Client
@@ -87,7 +86,7 @@ type ring struct {
 	reach func(api.Member) *client.Client
 }
 
-// learn takes over which other nodes there are.
+// learn updates the list of other nodes.
 func (r *ring) learn(v *api.ClusterView) {
 	if v == nil {
 		return
@@ -106,8 +105,7 @@ func (r *ring) learn(v *api.ClusterView) {
 			}
 			continue
 		}
-		// An address that is good on its own host alone is of use only to who is on
-		// that host too, as with several nodes on one.
+		// A loopback address is only useful if we are on that host too.
 		if m.Dashboard == own || m.Dashboard == "" || loopback(m.Dashboard) && !loopback(r.named.Address()) {
 			continue
 		}
@@ -117,7 +115,7 @@ func (r *ring) learn(v *api.ClusterView) {
 	}
 }
 
-// asked is the node that is asked now.
+// asked returns the current node.
 func (r *ring) asked() *client.Client {
 	if r.at == 0 || r.at > len(r.others) {
 		return r.named

@@ -83,7 +83,7 @@ func imageImport(node *nodeFlags) *cobra.Command {
 	return cmd
 }
 
-// findImage is the image of a name.
+// findImage looks up an image by name.
 func findImage(ctx context.Context, c *client.Client, name string) (api.Image, error) {
 	all, err := c.Images(ctx)
 	if err != nil {
@@ -97,7 +97,7 @@ func findImage(ctx context.Context, c *client.Client, name string) (api.Image, e
 	return api.Image{}, &client.Error{Problem: *api.NewProblem(http.StatusNotFound, fmt.Sprintf("there is no image %s; see lpmos image list", name))}
 }
 
-// firmwareOf is what finds a loader on an image; empty where nobody has looked.
+// firmwareOf lists the firmware that can boot an image; empty if it was not inspected.
 func firmwareOf(i api.Image) string {
 	switch f := i.Facts; {
 	case f == nil:
@@ -115,7 +115,7 @@ func firmwareOf(i api.Image) string {
 func showImage(w io.Writer, i api.Image) {
 	row(w, "name", i.Name)
 	row(w, "system", i.System())
-	row(w, "known as", orDash(i.OSType, i.OSVersion))
+	row(w, "known as", joinWords(i.OSType, i.OSVersion))
 	row(w, "size", fmt.Sprintf("%s, stored in %s", size(i.SizeBytes), size(i.StoredBytes)))
 	row(w, "architecture", i.Arch)
 	row(w, "boots on", firmwareOf(i))

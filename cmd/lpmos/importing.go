@@ -21,9 +21,9 @@ import (
 // importing is one "lpmos image import".
 type importing struct {
 	order    api.ImageOrder
-	sums     string // a file, an address or "auto"
+	sums     string // a file, a URL or "auto"
 	stdin    io.Reader
-	notes    io.Writer // nil: nobody reads them
+	notes    io.Writer // nil for no notes
 	progress io.Writer // a terminal, or nil
 }
 
@@ -77,7 +77,7 @@ func (in *importing) needName(from string) error {
 	return &usageError{fmt.Errorf("cannot derive a name from %q; give one with --name", from)}
 }
 
-// fetch has the node get the image, and shows how far it is.
+// fetch has the node download the image, and shows the progress.
 func (in *importing) fetch(ctx context.Context, c *client.Client, address string) (api.Image, error) {
 	if err := in.needName(address); err != nil {
 		return api.Image{}, err
@@ -96,7 +96,7 @@ func (in *importing) fetch(ctx context.Context, c *client.Client, address string
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		// Without the node's socket there is no progress to show, and an import all the same.
+		// If the socket fails, the import continues without a progress display.
 		_ = follow(watching, c, func(u client.Update) error {
 			if u.Frame != nil && u.Frame.Import != nil && u.Frame.Import.Name == in.order.Name && !u.Frame.Import.Done {
 				fmt.Fprint(in.progress, clearLine+transferred(u.Frame.Import.BytesRead, u.Frame.Import.BytesTotal)+" fetched")
@@ -111,7 +111,7 @@ func (in *importing) fetch(ctx context.Context, c *client.Client, address string
 	return img, err
 }
 
-// transferred is how much of a file has gone its way.
+// transferred formats the progress of a transfer.
 func transferred(n, total uint64) string {
 	if total == 0 {
 		return size(n)
@@ -119,8 +119,8 @@ func transferred(n, total uint64) string {
 	return size(n) + " of " + size(total)
 }
 
-// sayReplaced tells of an image that is about to be replaced. It is a note: what cannot
-// be asked now, the import itself will say.
+// sayReplaced warns that an image is about to be replaced. It ignores errors, which the import itself
+// will report.
 func (in *importing) sayReplaced(ctx context.Context, c *client.Client) {
 	if in.notes == nil {
 		return
@@ -130,13 +130,13 @@ func (in *importing) sayReplaced(ctx context.Context, c *client.Client) {
 	}
 }
 
-// isAddress reports whether the node fetches it.
+// isAddress reports whether from is a URL for the node to download.
 func isAddress(from string) bool {
 	scheme, _, ok := strings.Cut(from, "://")
 	return ok && (strings.EqualFold(scheme, "http") || strings.EqualFold(scheme, "https"))
 }
 
-// openImage opens a file that can be an image at all, before anything is sent.
+// openImage opens a file and rejects what cannot be an image, before anything is uploaded.
 func openImage(name string) (*os.File, error) {
 	f, err := os.Open(name)
 	switch {
@@ -169,7 +169,7 @@ func openImage(name string) (*os.File, error) {
 	return f, nil
 }
 
-// readSums takes the digest of an image out of a checksum list on this computer.
+// readSums looks up the image's digest in a local checksum list.
 func (in *importing) readSums(image string) error {
 	if in.sums == "" {
 		return nil

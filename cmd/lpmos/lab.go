@@ -39,7 +39,7 @@ func labUp(dir *string) *cobra.Command {
 			"firmware and empty disks. lpmos lab kill, pause, cut and heal test what the cluster survives.\n" +
 			"This host's network is not touched. Ctrl-C removes everything except the files in --dir.", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			s := &story{out: cmd.OutOrStdout(), autoApprove: autoApprove, untilUp: untilUp}
+			s := &labRun{out: cmd.OutOrStdout(), autoApprove: autoApprove, untilUp: untilUp}
 			for _, i := range images {
 				name, file, ok := strings.Cut(i, "=")
 				if !ok {
@@ -48,7 +48,7 @@ func labUp(dir *string) *cobra.Command {
 				if _, err := os.Stat(file); err != nil {
 					return &hinted{fmt.Errorf("image %s: %w", name, err), "lpmos image build debian-12 --out FILE builds one"}
 				}
-				s.images = append(s.images, storyImage{name, file})
+				s.images = append(s.images, labImage{name, file})
 			}
 			if autoApprove && len(s.images) == 0 {
 				return &usageError{fmt.Errorf("--auto-approve needs an image to install: --image NAME=FILE")}
@@ -89,8 +89,8 @@ func labUp(dir *string) *cobra.Command {
 	return cmd
 }
 
-// kernelFile puts the agent's kernel where QEMU can try KVM with it; without a
-// boot image in this binary there is none, and the node will say so.
+// kernelFile writes the agent's kernel to a temporary file for the KVM trial. The path is empty if
+// this binary has no boot image, which the node will report.
 func kernelFile() (path string, clean func(), err error) {
 	if bootimage.Check() != nil {
 		return "", func() {}, nil
@@ -140,7 +140,7 @@ func labStatus(node *nodeFlags, dir *string) *cobra.Command {
 		}}
 }
 
-// nodeState says in words what a node does and what was done to it.
+// nodeState describes a node's state and its injected faults.
 func nodeState(n lab.NodeState) string {
 	text := n.State
 	if n.PID != 0 {
@@ -162,7 +162,7 @@ func labDo(dir *string, use, short string, do func(*lab.Client, context.Context,
 		}}
 }
 
-// named asks for the one word that a command's use says.
+// named requires the one argument that a usage line mentions.
 func named(use string) cobra.PositionalArgs {
 	if strings.HasSuffix(use, "NODE") {
 		return exactly(1, "a node's name, for instance n1")

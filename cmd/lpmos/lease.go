@@ -95,7 +95,7 @@ func leasesDnsmasq(w io.Writer, leases []api.Lease) error {
 
 func leasesISC(w io.Writer, leases []api.Lease) error {
 	for _, l := range held(leases) {
-		// The MAC makes it unique: machines may be called alike and have several cards.
+		// The MAC makes it unique: machines can share a name and have several cards.
 		name := strings.Trim(hostName(l.Machine)+"-"+strings.ReplaceAll(l.MAC, ":", ""), "-")
 		if _, err := fmt.Fprintf(w, "host %s { hardware ethernet %s; fixed-address %s; }\n", name, l.MAC, l.Address); err != nil {
 			return err
@@ -104,7 +104,7 @@ func leasesISC(w io.Writer, leases []api.Lease) error {
 	return nil
 }
 
-// held are the leases of which somebody has the address.
+// held returns the leases whose address is in use.
 func held(leases []api.Lease) (out []api.Lease) {
 	for _, l := range leases {
 		if slices.Contains([]string{api.LeaseKept, api.LeaseLent, api.LeaseReserved}, l.State) && l.MAC != "" {
@@ -116,8 +116,8 @@ func held(leases []api.Lease) (out []api.Lease) {
 
 var notInHostNames = regexp.MustCompile(`[^a-z0-9-]+`)
 
-// hostName is a machine's name as a host may be called: firmware's words are in it,
-// and none of them may end up as another program's configuration.
+// hostName turns a machine's name into a host name. The name can come from firmware, and must not
+// inject anything into another program's configuration.
 func hostName(name string) string {
 	name = notInHostNames.ReplaceAllString(strings.ToLower(name), "-")
 	return strings.Trim(name[:min(len(name), 40)], "-")
@@ -140,7 +140,7 @@ func leaseRelease(node *nodeFlags) *cobra.Command {
 		})}
 }
 
-// leasedTo is the address that this node has lent to a MAC, and anything else as it is.
+// leasedTo resolves a MAC to its leased address, and returns anything else unchanged.
 func leasedTo(ctx context.Context, c *client.Client, name string) (string, error) {
 	mac, err := wire.ParseMAC(name)
 	if err != nil {

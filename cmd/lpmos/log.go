@@ -11,19 +11,17 @@ import (
 	"unicode/utf8"
 )
 
-// Much of what is logged comes from machines that anybody can be, and is read on
-// terminals and by programs that take a line for an event.
+// Much of the log comes from untrusted machines, and is read on terminals and by programs that expect
+// one event per line.
 
-// How long a value of a line may be, in bytes. What we say ourselves may be longer,
-// and where a panic came from most of all.
+// Maximum lengths of logged values, in bytes. Our own messages and stack traces get more room.
 const (
 	loggedValue = 256
 	loggedError = 1000
 	loggedStack = 8 << 10
 )
 
-// fitToLog makes the values of a line fit: of one line, without what steers a terminal
-// or turns the order of letters, and not long.
+// fitToLog keeps a value short, on one line, and free of control and bidirectional characters.
 func fitToLog(_ []string, a slog.Attr) slog.Attr {
 	most := loggedValue
 	switch a.Key {
@@ -60,33 +58,35 @@ func shown(s string, most int) string {
 }
 
 const (
-	calmSpan  = 10 * time.Second
-	calmMost  = 100  // lines that say the same within it
-	calmKinds = 1024 // sayings that are counted; they are ours, so there are not many
+	logWindow   = 10 * time.Second
+	logBurst    = 100  // lines with the same message per window
+	logMessages = 1024 // distinct messages tracked; they are our own, so there are few
 )
 
-// calm passes lines on until too many say the same: what an unknown client can make the node
-// say must not fill its disk. It tells how many were left out.
-type calm struct {
+// rateLimited drops lines once a message repeats too often, so that an unknown client cannot fill the
+// disk. It reports how many were dropped.
+type rateLimited struct {
 	slog.Handler
-	said *sayings
+	counts *messageCounts
 }
 
-type sayings struct {
+type messageCounts struct {
 	mu sync.Mutex
-	by map[string]*saying
+	by map[string]*messageCount
 }
 
-type saying struct {
+type messageCount struct {
 	begun time.Time
 	n     int
 }
 
-func newCalm(h slog.Handler) calm { return calm{h, &sayings{by: map[string]*saying{}}} }
+func newRateLimited(h slog.Handler) rateLimited {
+	return rateLimited{h, &messageCounts{by: map[string]*messageCount{}}}
+}
 
 // Handle passes a line on, or counts it.
-func (c calm) Handle(ctx context.Context, r slog.Record) error {
-	left, pass := c.said.count(r.Message, r.Time)
+func (c rateLimited) Handle(ctx context.Context, r slog.Record) error {
+	left, pass := c.counts.count(r.Message, r.Time)
 	if !pass {
 		return nil
 	}
@@ -97,29 +97,31 @@ func (c calm) Handle(ctx context.Context, r slog.Record) error {
 	return c.Handler.Handle(ctx, r)
 }
 
-// WithAttrs and WithGroup count with the others.
-func (c calm) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return calm{c.Handler.WithAttrs(attrs), c.said}
+// WithAttrs and WithGroup share the parent's counts.
+func (c rateLimited) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return rateLimited{c.Handler.WithAttrs(attrs), c.counts}
 }
 
-func (c calm) WithGroup(name string) slog.Handler { return calm{c.Handler.WithGroup(name), c.said} }
+func (c rateLimited) WithGroup(name string) slog.Handler {
+	return rateLimited{c.Handler.WithGroup(name), c.counts}
+}
 
-// count reports whether a line passes, and how many like it did not before.
-func (s *sayings) count(message string, at time.Time) (left int, pass bool) {
+// count reports whether a line passes, and how many like it were dropped before.
+func (s *messageCounts) count(message string, at time.Time) (left int, pass bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	k := s.by[message]
 	if k == nil {
-		if len(s.by) >= calmKinds {
+		if len(s.by) >= logMessages {
 			clear(s.by)
 		}
-		k = &saying{begun: at}
+		k = &messageCount{begun: at}
 		s.by[message] = k
 	}
-	if since := at.Sub(k.begun); since >= calmSpan || since < 0 {
-		left = max(0, k.n-calmMost)
+	if since := at.Sub(k.begun); since >= logWindow || since < 0 {
+		left = max(0, k.n-logBurst)
 		k.begun, k.n = at, 0
 	}
 	k.n++
-	return left, k.n <= calmMost
+	return left, k.n <= logBurst
 }

@@ -46,7 +46,7 @@ func TestLogInjection(t *testing.T) {
 // A log that an unknown client can write to stays small, and says what it left out.
 func TestALogIsNotFilled(t *testing.T) {
 	var out bytes.Buffer
-	h := newCalm(slog.NewJSONHandler(&out, nil))
+	h := newRateLimited(slog.NewJSONHandler(&out, nil))
 	at := time.Unix(1700000000, 0)
 	say := func(message string) {
 		t.Helper()
@@ -58,13 +58,13 @@ func TestALogIsNotFilled(t *testing.T) {
 		say("an address was not lent")
 	}
 	say("the disk is full")
-	if n := strings.Count(out.String(), "\n"); n != calmMost+1 {
-		t.Errorf("%d lines, want %d", n, calmMost+1)
+	if n := strings.Count(out.String(), "\n"); n != logBurst+1 {
+		t.Errorf("%d lines, want %d", n, logBurst+1)
 	}
 	if !strings.Contains(out.String(), "the disk is full") {
 		t.Error("what matters was left out with the rest")
 	}
-	at = at.Add(calmSpan)
+	at = at.Add(logWindow)
 	out.Reset()
 	say("an address was not lent")
 	if !strings.Contains(out.String(), `"left_out_before":99900`) {
@@ -75,10 +75,10 @@ func TestALogIsNotFilled(t *testing.T) {
 	if strings.Contains(out.String(), "left_out") || out.Len() == 0 {
 		t.Errorf("and then %s", out.String())
 	}
-	for i := range 5 * calmKinds {
+	for i := range 5 * logMessages {
 		say(fmt.Sprint("made up ", i))
 	}
-	if n := len(h.said.by); n > calmKinds {
+	if n := len(h.counts.by); n > logMessages {
 		t.Errorf("%d sayings are counted", n)
 	}
 }

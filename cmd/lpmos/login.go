@@ -23,11 +23,11 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// savedLogin is what lpmos login leaves for the commands after it. The file is its
-// owner's alone: the cookie in it is as good as the password until it ends.
+// savedLogin is the session that lpmos login saves for later commands. Only its owner can read the
+// file: until it expires, the cookie is as good as the password.
 type savedLogin struct {
 	Node      string `json:"node"`                // address
-	Authority string `json:"authority,omitempty"` // hash of the key of the authority the node has to show; empty: one this host trusts
+	Authority string `json:"authority,omitempty"` // key hash of the pinned certificate authority; empty: use this host's trust store
 	Cookie    string `json:"cookie"`              // name=value
 	Name      string `json:"name"`
 }
@@ -40,11 +40,11 @@ func loginFile() (string, error) {
 	return filepath.Join(dir, "lpmos", "login.json"), nil
 }
 
-// readLogin gives the kept session, or a zero value if there is none.
+// readLogin returns the saved session, or a zero value if there is none.
 func readLogin() (l savedLogin, err error) {
 	path, err := loginFile()
 	if err != nil {
-		return l, nil //nolint:nilerr // without a home nothing was kept
+		return l, nil //nolint:nilerr // without a home directory nothing was saved
 	}
 	b, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -86,7 +86,7 @@ func (l savedLogin) write() error {
 	return nil
 }
 
-// client speaks to the node of the session, and to the others of its cluster.
+// client returns a client with this session, which is valid on every node of the cluster.
 func (l savedLogin) client(address string) (*client.Client, error) {
 	c, err := client.New(address, l.http())
 	if err != nil {
@@ -96,8 +96,7 @@ func (l savedLogin) client(address string) (*client.Client, error) {
 	return c.With(client.Key{Cookie: &http.Cookie{Name: name, Value: value}}), nil
 }
 
-// http is how the node is reached: over TLS its chain has to end at the authority
-// that was found to be the right one when the session was opened.
+// http returns a client pinned to the certificate authority that was accepted at sign-in.
 func (l savedLogin) http() *http.Client {
 	if l.Authority == "" {
 		return nil
@@ -105,14 +104,13 @@ func (l savedLogin) http() *http.Client {
 	return pinned(l.Authority, nil)
 }
 
-// pinned trusts one authority alone, known by the hash of its key. seen, if set, is
-// given the chain that a node shows before it is judged.
+// pinned trusts only the certificate authority with this key hash. seen, if set, gets the node's chain
+// before it is verified.
 func pinned(authority string, seen func([]*x509.Certificate) error) *http.Client {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.TLSClientConfig = &tls.Config{
 		MinVersion: tls.VersionTLS13,
-		// Judged below: crypto/tls knows roots by whole certificates, and people
-		// compare the hash of a key.
+		// Verified below: crypto/tls identifies roots by certificate, but people compare key hashes.
 		InsecureSkipVerify: true,
 		VerifyConnection: func(s tls.ConnectionState) error {
 			if seen != nil {
@@ -202,8 +200,8 @@ func splitLink(word string) (address, code string, err error) {
 	return u.Scheme + "://" + u.Host, code, nil
 }
 
-// askAuthority finds out whether the node may be believed: this host trusts what it
-// shows, or the person knows its authority.
+// askAuthority decides whether to trust the node: either this host trusts its certificate, or the user
+// confirms its certificate authority.
 func askAuthority(cmd *cobra.Command, address string) (authority string, err error) {
 	errLooked := errors.New("looked")
 	var chain []*x509.Certificate
@@ -222,7 +220,7 @@ func askAuthority(cmd *cobra.Command, address string) (authority string, err err
 		between.AddCert(c)
 	}
 	if _, err := chain[0].Verify(x509.VerifyOptions{Intermediates: between, DNSName: req.URL.Hostname()}); err == nil {
-		return "", nil // as any other web site
+		return "", nil // trusted like any other web site
 	}
 	last := chain[len(chain)-1]
 	if len(chain) < 2 {
@@ -267,8 +265,7 @@ func logoutCommand(node *nodeFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			// The file goes whatever the node says: what is asked for is that this host
-			// has no session any more.
+			// Delete the file whatever the node answers: the user wants no session left on this host.
 			ended := c.SignOut(cmd.Context())
 			path, err := loginFile()
 			if err == nil {
@@ -305,7 +302,7 @@ func loginLinkCommand(node *nodeFlags) *cobra.Command {
 	return cmd
 }
 
-// ownDashboard is where the node that was asked says its dashboard is.
+// ownDashboard asks the node for its dashboard's address.
 func ownDashboard(ctx context.Context, c *client.Client) string {
 	if v, err := c.Cluster(ctx); err == nil {
 		for _, m := range v.Members {

@@ -98,8 +98,7 @@ func machineVerb(node *nodeFlags, verb, short, done string, do func(*client.Clie
 		})}
 }
 
-// machineID finds the machine that is called so, or has a card with this MAC: refusals
-// name machines as people do.
+// machineID resolves a name or MAC to a machine's id.
 func machineID(ctx context.Context, c *client.Client, name string) (string, error) {
 	mac, notMAC := wire.ParseMAC(name)
 	all, err := c.Machines(ctx)
@@ -129,7 +128,7 @@ func machineID(ctx context.Context, c *client.Client, name string) (string, erro
 	if notMAC != nil && wire.MeansMAC(name) {
 		return "", &usageError{notMAC}
 	}
-	return name, nil // the node says that there is none
+	return name, nil // let the node report that there is none
 }
 
 func upDown(link bool) string {
@@ -154,7 +153,7 @@ func first(m api.Machine) (mac, ip string) {
 func showMachine(w io.Writer, m api.Machine) {
 	row(w, "machine", m.ID)
 	row(w, "name", m.Name)
-	row(w, "state", orDash(string(m.Phase), "("+m.PhaseText+")"))
+	row(w, "state", joinWords(string(m.Phase), "("+m.PhaseText+")"))
 	row(w, "serial", m.IDs.Serial)
 	row(w, "uuid", m.IDs.UUID)
 	row(w, "macs", strings.Join(m.IDs.MACs, ", "))
@@ -197,7 +196,7 @@ func showMachine(w io.Writer, m api.Machine) {
 	if b := m.LastBoot; b != nil {
 		row(w, "last boot", fmt.Sprintf("profile %s, requested by %s, at %s", b.Profile, b.By, when(b.At)))
 		if up := b.CameUp; up != nil {
-			row(w, "reported", orDash(when(up.At), "as", up.Hostname, up.IP))
+			row(w, "reported", joinWords(when(up.At), "as", up.Hostname, up.IP))
 		}
 	}
 	if i := m.Installed; i != nil {
@@ -205,8 +204,8 @@ func showMachine(w io.Writer, m api.Machine) {
 	}
 	row(w, "reported", when(m.ReportedAt))
 	if inv := m.Inventory; inv != nil {
-		row(w, "system", orDash(inv.System.Vendor, inv.System.Product))
-		row(w, "firmware", orDash(inv.Firmware.Mode, inv.Firmware.Vendor, inv.Firmware.Version))
+		row(w, "system", joinWords(inv.System.Vendor, inv.System.Product))
+		row(w, "firmware", joinWords(inv.Firmware.Mode, inv.Firmware.Vendor, inv.Firmware.Version))
 		row(w, "cpu", fmt.Sprintf("%s, %d sockets, %d cores, %d threads", inv.CPU.Model, inv.CPU.Sockets, inv.CPU.Cores, inv.CPU.Threads))
 		row(w, "memory", fmt.Sprintf("%s in %d modules", size(inv.Memory.TotalBytes), len(inv.Memory.DIMMs)))
 		for _, n := range inv.NICs {

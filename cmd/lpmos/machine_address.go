@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// machineAddress shows which addresses a machine has, or gives it one.
+// machineAddress shows a machine's addresses, or assigns it one.
 func machineAddress(node *nodeFlags) *cobra.Command {
 	var clear bool
 	var mac string
@@ -58,8 +58,8 @@ the one the machine already has. --clear removes it, and the machine gets an add
 	return cmd
 }
 
-// addresses are a machine's, those that a person has given it first. What a card keeps
-// beside that is not used.
+// addresses lists a machine's addresses, manually assigned ones first. These replace the address that
+// the same card had kept.
 func addresses(w io.Writer, m api.Machine, given, kept string) {
 	for _, mac := range slices.Sorted(maps.Keys(m.Assigned)) {
 		row(w, given, m.Assigned[mac], mac)

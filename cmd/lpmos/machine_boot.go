@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// machineBoot has a machine boot a profile once.
+// machineBoot requests a one-time boot into a profile.
 func machineBoot(node *nodeFlags) *cobra.Command {
-	var wish api.BootWish
+	var req api.BootWish
 	var serial string
 	var yes, cancel, showOnly bool
 	cmd := &cobra.Command{Use: "boot MACHINE PROFILE", Short: "Boot a machine into a profile once, at its next netboot",
@@ -35,8 +35,8 @@ func machineBoot(node *nodeFlags) *cobra.Command {
 				}
 				return node.print(cmd.OutOrStdout(), m, func(w io.Writer) { row(w, "cancelled", m.ID, m.Name) })
 			}
-			wish.Profile = args[1]
-			p, err := c.PreviewBoot(cmd.Context(), id, wish.Profile, wish.Disk)
+			req.Profile = args[1]
+			p, err := c.PreviewBoot(cmd.Context(), id, req.Profile, req.Disk)
 			if err != nil {
 				return err
 			}
@@ -53,16 +53,16 @@ func machineBoot(node *nodeFlags) *cobra.Command {
 				})
 			}
 			if p.Plan != nil {
-				if err := approvesErase(cmd, p, serial, wish.PlanHash, yes); err != nil {
+				if err := approvesErase(cmd, p, serial, req.PlanHash, yes); err != nil {
 					return err
 				}
-				if wish.PlanHash == "" {
-					wish.PlanHash = p.PlanHash
+				if req.PlanHash == "" {
+					req.PlanHash = p.PlanHash
 				}
-				wish.ConfirmSerial = p.Confirm
+				req.ConfirmSerial = p.Confirm
 			}
-			wish.Digest = p.Profile.Digest
-			m, err := c.AskBoot(cmd.Context(), id, wish)
+			req.Digest = p.Profile.Digest
+			m, err := c.AskBoot(cmd.Context(), id, req)
 			if err != nil {
 				return err
 			}
@@ -70,16 +70,16 @@ func machineBoot(node *nodeFlags) *cobra.Command {
 		})}
 	f := cmd.Flags()
 	f.BoolVar(&cancel, "cancel", false, "cancel the one-time boot")
-	f.StringVar(&wish.Disk, "disk", "", "serial number, WWN or path of the disk that may be erased (the smallest that fits if not given)")
-	f.StringVar(&wish.PlanHash, "plan-hash", "", "approve only the plan with this hash")
+	f.StringVar(&req.Disk, "disk", "", "serial number, WWN or path of the disk that may be erased (the smallest that fits if not given)")
+	f.StringVar(&req.PlanHash, "plan-hash", "", "approve only the plan with this hash")
 	f.StringVar(&serial, "expect-serial", "", "serial number, WWN or path of the disk that may be erased")
-	f.StringVar(&wish.Notes, "notes", "", "note to store with the approval")
+	f.StringVar(&req.Notes, "notes", "", "note to store with the approval")
 	f.BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	f.BoolVar(&showOnly, "plan", false, "show the plan and change nothing")
 	return cmd
 }
 
-// approvesErase is what stands between a command line and a plan, as for a task.
+// approvesErase checks that the user approves this plan, by flags or at the terminal.
 func approvesErase(cmd *cobra.Command, p api.BootPreview, serial, plan string, yes bool) error {
 	switch {
 	case serial != "" && !isDisk(p.Plan.Erase.DiskID, serial):

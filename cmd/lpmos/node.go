@@ -20,17 +20,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// nodeFlags are what every command that works with a running node takes.
+// nodeFlags are the flags of every command that talks to a running node.
 type nodeFlags struct {
 	url  string
 	json bool
 }
 
-// defaultNode is asked when nothing says which.
+// defaultNode is used when no node is given.
 const defaultNode = "http://127.0.0.1:8080"
 
-// client is how the node is reached: the one that was named; else, on a node's own
-// host, by its socket; else where lpmos login has signed in.
+// client connects to the node given by --node, else to the local node's socket, else to the node of
+// the saved session.
 func (n *nodeFlags) client() (*client.Client, error) {
 	if n.url == "" {
 		if dir := envOr("LPMOS_DATA_DIR", "/var/lib/lpmos"); unix.Access(client.SocketIn(dir), unix.W_OK) == nil {
@@ -61,7 +61,7 @@ func (n *nodeFlags) client() (*client.Client, error) {
 	return c, nil
 }
 
-// with runs f with a client and says what to do when there is no node.
+// with runs f with a client, and adds a hint if the node cannot be reached.
 func (n *nodeFlags) with(f func(cmd *cobra.Command, c *client.Client, args []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		c, err := n.client()
@@ -76,7 +76,7 @@ func (n *nodeFlags) with(f func(cmd *cobra.Command, c *client.Client, args []str
 	}
 }
 
-// unreachable says what to do about a node that does not answer, or lets nobody in.
+// unreachable adds a hint if the node does not answer or requires signing in.
 func unreachable(c *client.Client, err error) error {
 	var away *url.Error
 	switch {
@@ -93,7 +93,7 @@ func unreachable(c *client.Client, err error) error {
 	return err
 }
 
-// cause is why an address was not reached, without how the call was made.
+// cause strips the details of the request from a connection error.
 func cause(err error) error {
 	var number syscall.Errno
 	var name *net.DNSError
@@ -109,7 +109,7 @@ func cause(err error) error {
 	return err
 }
 
-// done tells that something was done for which the node has no more to say.
+// done reports an action that has no result. what is also the JSON key.
 func (n *nodeFlags) done(w io.Writer, what, name string) error {
 	return n.print(w, map[string]string{what: name}, func(w io.Writer) { fmt.Fprintln(w, what, name) })
 }
@@ -159,4 +159,4 @@ func exactly(n int, what string) cobra.PositionalArgs {
 	}
 }
 
-func orDash(parts ...string) string { return strings.TrimSpace(strings.Join(parts, " ")) }
+func joinWords(parts ...string) string { return strings.TrimSpace(strings.Join(parts, " ")) }

@@ -13,15 +13,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// passphraseFlag is where a passphrase comes from if nobody is to be asked. It
-// is never a word of the command line: those are seen by everybody on the host.
+// passphraseFlag names a file with the passphrase. The passphrase itself is never an argument, since
+// every user of the host can see those.
 type passphraseFlag struct{ file string }
 
 func (p *passphraseFlag) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&p.file, "passphrase-file", "", "`FILE` whose first line is the passphrase (LPMOS_PASSPHRASE_FILE)")
 }
 
-// ask gives the passphrase of something that is there.
+// ask gets the passphrase of an existing backup.
 func (p *passphraseFlag) ask(cmd *cobra.Command) (sealed.Passphrase, error) {
 	if file := p.source(); file != "" {
 		return readPassphrase(file)
@@ -29,8 +29,8 @@ func (p *passphraseFlag) ask(cmd *cobra.Command) (sealed.Passphrase, error) {
 	return askHidden(cmd, "Passphrase for the backup: ")
 }
 
-// choose gives the passphrase of something that is to be, which is typed twice:
-// what nobody sees is mistyped easily, and only found out when it is needed.
+// choose gets the passphrase for a new backup. It is typed twice, because a typo would only show when
+// the backup is needed.
 func (p *passphraseFlag) choose(cmd *cobra.Command) (sealed.Passphrase, error) {
 	if file := p.source(); file != "" {
 		chosen, err := readPassphrase(file)
@@ -38,7 +38,7 @@ func (p *passphraseFlag) choose(cmd *cobra.Command) (sealed.Passphrase, error) {
 			err = chosen.Check()
 		}
 		if err == nil && marked(string(chosen)) {
-			// It stays a part of it: backups that were made with the file need it.
+			// Keep the mark: existing backups made with this file need it.
 			fmt.Fprintf(cmd.ErrOrStderr(), "hint: %s begins with a byte-order mark, which becomes part of the passphrase, so typing it will not work\n", file)
 		}
 		return chosen, err
@@ -60,8 +60,7 @@ func (p *passphraseFlag) choose(cmd *cobra.Command) (sealed.Passphrase, error) {
 	return first, nil
 }
 
-// marked reports whether a secret begins with what Windows puts before a text: nobody
-// sees it, and nobody can type it.
+// marked reports whether a secret begins with a byte-order mark, which cannot be seen or typed.
 func marked(secret string) bool {
 	return strings.HasPrefix(secret, "\uFEFF") || strings.HasPrefix(secret, "\xff\xfe") || strings.HasPrefix(secret, "\xfe\xff")
 }
@@ -94,13 +93,13 @@ func readPassphrase(file string) (sealed.Passphrase, error) {
 		return "", fmt.Errorf("read the passphrase: %w", err)
 	}
 	line, _, _ := strings.Cut(string(text), "\n")
-	if line = strings.TrimSpace(line); line == "" { // as one that is typed
+	if line = strings.TrimSpace(line); line == "" { // trimmed like a typed one
 		return "", fmt.Errorf("%s has no passphrase on its first line", file)
 	}
 	return sealed.Passphrase(line), nil
 }
 
-// askHidden lets a person type what the terminal does not show.
+// askHidden prompts for a passphrase without echo.
 func askHidden(cmd *cobra.Command, question string) (sealed.Passphrase, error) {
 	in, ok := cmd.InOrStdin().(*os.File)
 	if !ok || !isTerminal(in) {
@@ -108,14 +107,14 @@ func askHidden(cmd *cobra.Command, question string) (sealed.Passphrase, error) {
 	}
 	fmt.Fprint(cmd.ErrOrStderr(), question)
 	line, err := readHidden(cmd.Context(), in)
-	fmt.Fprintln(cmd.ErrOrStderr()) // the person's own end of the line was not shown
+	fmt.Fprintln(cmd.ErrOrStderr()) // the user's newline was not echoed
 	if err != nil && cmd.Context().Err() == nil {
 		err = fmt.Errorf("read the passphrase: %w", err)
 	}
 	return sealed.Passphrase(line), err
 }
 
-// readHidden reads a line with the echo off, and has it on again whatever happens.
+// readHidden prompts for a line with echo turned off, and always turns it back on.
 func readHidden(ctx context.Context, terminal *os.File) (line string, err error) {
 	fd := int(terminal.Fd())
 	usual, err := unix.IoctlGetTermios(fd, unix.TCGETS)

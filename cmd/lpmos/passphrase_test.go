@@ -128,7 +128,7 @@ func TestABackupShowsNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	file := filepath.Join(dir, "b")
-	b := sealedBackup{file: file, work: littleWork, passphrase: func() (sealed.Passphrase, error) { return passphrase, nil }}
+	b := backupFile{file: file, work: littleWork, passphrase: func() (sealed.Passphrase, error) { return passphrase, nil }}
 	if _, err := b.fetch(t.Context(), c); err != nil {
 		t.Fatal(err)
 	}

@@ -11,9 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// password reads one from the first line of a file, or from the terminal without
-// showing it. It is never an argument: those can be read by others on the host, and
-// shells keep them.
+// password reads a password from the first line of a file, or from the terminal without echo. It is
+// never an argument: other users can see those, and shells record them.
 func password(cmd *cobra.Command, file, prompt string) (string, error) {
 	if file != "" {
 		f, err := os.Open(file)
@@ -51,7 +50,7 @@ func password(cmd *cobra.Command, file, prompt string) (string, error) {
 	return line, nil
 }
 
-// newPassword asks twice: what is typed cannot be seen.
+// newPassword asks twice, because the input is hidden.
 func newPassword(cmd *cobra.Command, file, what string) (string, error) {
 	first, err := password(cmd, file, what+": ")
 	if err == nil && marked(first) {

@@ -34,7 +34,7 @@ func profileCommand(node *nodeFlags) *cobra.Command {
 					if p.BuiltIn {
 						by = "built in"
 					}
-					row(w, p.Name, p.Kind, saysYes(p.Erases), orDash(by), p.Text)
+					row(w, p.Name, p.Kind, yesOrNo(p.Erases), joinWords(by), p.Text)
 				}
 			})
 		})}
@@ -57,7 +57,7 @@ func profileCommand(node *nodeFlags) *cobra.Command {
 	return cmd
 }
 
-func saysYes(b bool) string {
+func yesOrNo(b bool) string {
 	if b {
 		return "yes"
 	}
@@ -68,7 +68,7 @@ func showProfile(w io.Writer, p api.Profile) {
 	row(w, "profile", p.Name)
 	row(w, "kind", p.Kind)
 	row(w, "description", p.Text)
-	row(w, "erases", saysYes(p.Erases))
+	row(w, "erases", yesOrNo(p.Erases))
 	row(w, "digest", p.Digest)
 	file := func(what string, f *fleet.ProfileFile) {
 		if f != nil {
@@ -137,7 +137,7 @@ func profileAdd(node *nodeFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return node.print(cmd.OutOrStdout(), p, func(out io.Writer) { row(out, "created", p.Name, "erases: "+saysYes(p.Erases), p.Digest) })
+			return node.print(cmd.OutOrStdout(), p, func(out io.Writer) { row(out, "created", p.Name, "erases: "+yesOrNo(p.Erases), p.Digest) })
 		})}
 	flags := cmd.Flags()
 	flags.StringVar(&w.Text, "text", "", "one-sentence description")
@@ -213,9 +213,8 @@ func (f profileFiles) make(cmd *cobra.Command, c *client.Client, w api.ProfileWi
 	return c.PutProfile(cmd.Context(), w)
 }
 
-// withOwn puts a person's answer files in the place of built-in ones. A single one of another
-// name, which the kernel's command line does not name, is meant for the first: that is what
-// the installer asks for.
+// withOwn replaces built-in answer files with the user's. A single file with another name, which the
+// kernel command line does not mention, replaces the first: that is the one the installer requests.
 func withOwn(built, own []fleet.AnswerFile, args string) []fleet.AnswerFile {
 	named := func(name string) int {
 		return slices.IndexFunc(built, func(b fleet.AnswerFile) bool { return b.Name == name })
@@ -233,7 +232,7 @@ func withOwn(built, own []fleet.AnswerFile, args string) []fleet.AnswerFile {
 	return built
 }
 
-// check has the rules look at the profile as it will be.
+// check validates the profile with placeholders for its files.
 func (f *profileFiles) check(w api.ProfileWish) error {
 	file := func(path string) *fleet.ProfileFile {
 		if path == "" {
@@ -255,7 +254,7 @@ func (f *profileFiles) check(w api.ProfileWish) error {
 	return nil
 }
 
-// keys are the lines of the files of public keys.
+// keys reads the SSH public keys.
 func (f *profileFiles) keys() (keys []string, err error) {
 	for _, path := range f.keyFiles {
 		text, err := textfile.ReadFile(path)
@@ -282,7 +281,7 @@ func packageCache(cmd *cobra.Command) (debian.Cache, error) {
 	}}, nil
 }
 
-// debian fills in what Debian's installer is made of.
+// debian fills in the kernel, initramfs and preseed of Debian's installer.
 func (f *profileFiles) debian(cmd *cobra.Command, w *api.ProfileWish) error {
 	keys, err := f.keys()
 	if err != nil {
@@ -325,7 +324,7 @@ func (f profileFiles) send(ctx context.Context, c *client.Client, w *api.Profile
 		got, err := c.UploadProfileFile(ctx, filepath.Base(path), on)
 		return &got, err
 	}
-	// An ISO image first: if there is no room, it is for that.
+	// ISO images go first, since they are the most likely not to fit.
 	for _, path := range f.files {
 		got, err := one(path)
 		if err != nil {

@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// iso fills in what an installer's ISO image is made of. What is taken out of the image lies
-// in a folder that done removes.
+// iso fills in the profile from an installer ISO. Extracted files go into a temporary directory, which
+// done removes.
 func (f *profileFiles) iso(cmd *cobra.Command, w *api.ProfileWish, own []fleet.AnswerFile) (done func(), err error) {
 	on, err := os.Open(f.fromISO)
 	if err != nil {
@@ -58,7 +58,7 @@ func (f *profileFiles) iso(cmd *cobra.Command, w *api.ProfileWish, own []fleet.A
 	if err != nil {
 		return nil, err
 	}
-	done = func() { _ = os.RemoveAll(dir) } // what is left is in the way of nobody
+	done = func() { _ = os.RemoveAll(dir) } // leftovers are harmless
 	if err := f.isoFiles(cmd, found, image, dir); err != nil {
 		done()
 		return nil, err
@@ -83,8 +83,8 @@ func recognise(on *os.File) (*installer.Installer, *iso9660.Image, error) {
 	return found, image, err
 }
 
-// isoFiles are the image, under the name that templates know, and the kernel and initramfs
-// out of it unless others were given.
+// isoFiles adds the image under the name that templates use, and extracts its kernel and initramfs
+// unless others were given.
 func (f *profileFiles) isoFiles(cmd *cobra.Command, found *installer.Installer, image *iso9660.Image, dir string) error {
 	path, err := filepath.Abs(f.fromISO)
 	if err != nil {
@@ -115,8 +115,8 @@ func (f *profileFiles) isoFiles(cmd *cobra.Command, found *installer.Installer, 
 	return nil
 }
 
-// debianISO fetches the kernel and initramfs that Debian has for the network. The modules in
-// the image fit one kernel alone.
+// debianISO fetches Debian's netboot kernel and initramfs, which have to match the modules in the
+// image.
 func (f *profileFiles) debianISO(cmd *cobra.Command, found *installer.Installer, image *iso9660.Image) error {
 	packages, err := packageCache(cmd)
 	if err != nil {

@@ -22,15 +22,15 @@ func recoverCommand(node *nodeFlags) *cobra.Command {
 			if r.DataDir == "" {
 				return &usageError{errors.New("give --data-dir, the directory of the surviving node")}
 			}
-			ownerAlone()
-			r.Log = quietly(cmd)
+			privateUmask()
+			r.Log = errorLog(cmd)
 			r.Confirm = func(s *consensus.Survivor) error { return confirmRecover(cmd, s, yes) }
 			id, index, err := r.Run(cmd.Context())
 			if errors.Is(err, appliance.ErrAlone) {
 				return &hinted{&conflictError{err}, "start it with lpmos up"}
 			}
 			if err != nil {
-				return stillThere(err)
+				return hintForce(err)
 			}
 			return node.print(cmd.OutOrStdout(), map[string]any{"node_id": id, "index": index}, func(w io.Writer) {
 				row(w, "recovered", "node "+id+" is a cluster of its own, at entry "+fmt.Sprint(index))
@@ -46,7 +46,7 @@ func recoverCommand(node *nodeFlags) *cobra.Command {
 func showSurvivor(w io.Writer, s *consensus.Survivor) {
 	row(w, "node", s.Node+" continues alone, with a new epoch")
 	for _, m := range s.Others() {
-		row(w, "removed", orDash("node", m.ID, m.Name, m.Region, m.Address))
+		row(w, "removed", joinWords("node", m.ID, m.Name, m.Region, m.Address))
 	}
 	row(w, "last entry", fmt.Sprintf("%d, from %s", s.Last, when(s.LastAt)))
 	if s.Snapshot > 0 {
@@ -59,7 +59,7 @@ func showSurvivor(w io.Writer, s *consensus.Survivor) {
 	row(w, "cancelled", "every unused approval")
 }
 
-// confirmRecover says what may be lost, and asks unless that was answered already.
+// confirmRecover shows what may be lost, and asks for confirmation unless yes is set.
 func confirmRecover(cmd *cobra.Command, s *consensus.Survivor, yes bool) error {
 	if err := (&nodeFlags{}).print(cmd.ErrOrStderr(), nil, func(w io.Writer) { showSurvivor(w, s) }); err != nil || yes {
 		return err

@@ -52,8 +52,8 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 	return root
 }
 
-// strict makes every word that a command cannot use an error of the usage, in
-// groups of commands too, where cobra would print help and call it well done.
+// strict makes every unexpected argument a usage error, also in command groups, where cobra would
+// print the help and succeed.
 func strict(cmd *cobra.Command) {
 	if !cmd.Runnable() {
 		cmd.DisableFlagsInUseLine = true

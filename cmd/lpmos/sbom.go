@@ -30,7 +30,7 @@ func sbomCommand() *cobra.Command {
 		}}
 }
 
-// What of CycloneDX 1.6 is used here: https://cyclonedx.org/docs/1.6/json/.
+// The subset of CycloneDX 1.6 that is used here: https://cyclonedx.org/docs/1.6/json/.
 type (
 	bom struct {
 		Format     string         `json:"bomFormat"`
@@ -61,7 +61,7 @@ type (
 	}
 )
 
-// writeSBOM writes the same for the same binary: it has no time and no serial number.
+// writeSBOM is reproducible: the output has no timestamp and no serial number.
 func writeSBOM(w io.Writer, info *debug.BuildInfo, files []bootimage.Source) error {
 	b := bom{Format: "CycloneDX", Spec: "1.6", Version: 1,
 		Metadata: bomMetadata{bomComponent{Type: "application", Name: "lpmos", Version: version, PURL: "pkg:golang/" + info.Main.Path}}}
@@ -72,7 +72,7 @@ func writeSBOM(w io.Writer, info *debug.BuildInfo, files []bootimage.Source) err
 			m = m.Replace
 		}
 		c := bomComponent{Type: "library", Name: m.Path, Version: m.Version, PURL: "pkg:golang/" + m.Path + "@" + url.PathEscape(m.Version)}
-		if m.Sum != "" { // of go.sum: a digest of the module's files, which CycloneDX has no name for
+		if m.Sum != "" { // from go.sum: a digest of the module's files, which CycloneDX has no name for
 			c.Properties = []bomProperty{{"lpmos:go.sum", m.Sum}}
 		}
 		b.Components = append(b.Components, c)

@@ -26,8 +26,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// fleetPlan is what "lab sim" tells "lab fleet", which runs at the end of a cable of
-// the rack.
+// fleetPlan is what "lab sim" passes to "lab fleet", which runs inside the rack.
 type fleetPlan struct {
 	Dir      string            `json:"dir"` // of the rack
 	Machines int               `json:"machines"`
@@ -39,7 +38,7 @@ type fleetPlan struct {
 	Short    int64             `json:"short"`
 	Quick    bool              `json:"quick"`
 	Seed     uint64            `json:"seed"`
-	Kill     string            `json:"kill"` // the node that is killed; "" is none
+	Kill     string            `json:"kill"` // the node to kill, if any
 	Part     float64           `json:"part"`
 	After    time.Duration     `json:"after"`
 	Limit    time.Duration     `json:"limit"`
@@ -94,10 +93,10 @@ func labSim(node *nodeFlags, dir *string) *cobra.Command {
 	return cmd
 }
 
-// shapesOf are the firmwares a fleet may have.
+// shapesOf are the kinds of firmware that can be simulated.
 var shapesOf = []pxeclient.Shape{pxeclient.BIOS, pxeclient.UEFI, pxeclient.UEFIHTTP, pxeclient.IPXE, pxeclient.IPXEUEFI}
 
-// check looks at what was asked for before anything is built.
+// check validates the flags before anything is built.
 func (p *fleetPlan) check(file string, nodes int, kill string) error {
 	for _, s := range p.Shapes {
 		if !slices.Contains(shapesOf, s) {
@@ -154,7 +153,7 @@ func parseKill(s string) (name string, part float64, after time.Duration, err er
 	return name, part, after, nil
 }
 
-// fleetRun is "lab sim" seen from outside of the rack.
+// fleetRun is the part of "lab sim" that runs outside the rack.
 type fleetRun struct {
 	plan   fleetPlan
 	file   string
@@ -162,7 +161,7 @@ type fleetRun struct {
 	json   bool
 	begun  time.Time
 	result *sim.Result
-	rest   []byte // of a line that has not come whole
+	rest   []byte // an incomplete line
 }
 
 func (f *fleetRun) run(ctx context.Context, dir string, nodes int) error {
@@ -174,13 +173,13 @@ func (f *fleetRun) run(ctx context.Context, dir string, nodes int) error {
 	f.plan.Dir = abs
 	rack := lab.NewClient(abs)
 	if _, err := rack.State(ctx); err != nil {
-		story := f.out
+		events := f.out
 		if f.json {
-			story = io.Discard
+			events = io.Discard
 		}
 		ctx, stop := context.WithCancel(ctx)
 		defer stop()
-		made, err := lab.Start(ctx, lab.Options{Dir: abs, Reset: true, Nodes: nodes, Simulated: true, Listen: "127.0.0.1:0", Out: story, NoRestart: true})
+		made, err := lab.Start(ctx, lab.Options{Dir: abs, Reset: true, Nodes: nodes, Simulated: true, Listen: "127.0.0.1:0", Out: events, NoRestart: true})
 		if err != nil {
 			return err
 		}
@@ -207,8 +206,7 @@ func (f *fleetRun) run(ctx context.Context, dir string, nodes int) error {
 	return err
 }
 
-// prepare gives the nodes the image, and has one word install any number of machines:
-// they are all one person's.
+// prepare imports the image and turns off the second approval.
 func (f *fleetRun) prepare(ctx context.Context, rack *lab.Client) error {
 	if f.plan.Install == 0 {
 		return nil
@@ -268,23 +266,23 @@ func labFleet() *cobra.Command {
 		defer cancel()
 		var printing sync.Mutex
 		out := json.NewEncoder(cmd.OutOrStdout())
-		tell := func(l fleetLine) {
+		emit := func(l fleetLine) {
 			printing.Lock()
 			defer printing.Unlock()
-			_ = out.Encode(l) // nobody listens any more: the end comes by ctx
+			_ = out.Encode(l) // the reader is gone, and ctx will end
 		}
 		o := &operator{rack: lab.NewClient(p.Dir), image: p.Image}
 		options := sim.Options{
 			Device: "eth0", Dir: filepath.Join(p.Dir, "machines"), Machines: p.Machines, Install: p.Install, Shapes: p.Shapes, Stagger: p.Stagger,
 			Loss: p.Loss, Short: p.Short, Quick: p.Quick, Seed: p.Seed, Servers: len(o.processes(ctx)), Approve: o.approve, Processes: o.processes, Counters: o.counters,
-			Say: func(format string, args ...any) { tell(fleetLine{Say: fmt.Sprintf(format, args...)}) },
+			Say: func(format string, args ...any) { emit(fleetLine{Say: fmt.Sprintf(format, args...)}) },
 		}
 		if p.Kill != "" {
 			options.Fault = &sim.Fault{Part: p.Part, After: p.After, What: "killing " + p.Kill,
 				Do: func(ctx context.Context) error { return o.rack.KillNode(ctx, p.Kill, false) }}
 		}
 		res, err := sim.Run(ctx, options)
-		tell(fleetLine{Result: &res})
+		emit(fleetLine{Result: &res})
 		return err
 	}}
 }
@@ -334,29 +332,29 @@ func (o *operator) choose(ctx context.Context, again bool) (*client.Client, erro
 	return client.AtTheNode(o.at.DataDir()), nil
 }
 
-// approve asks for the image on a machine and approves the plan, which erases a file.
+// approve creates and approves an install. The disk it erases is a file.
 func (o *operator) approve(ctx context.Context, mac, hostname string) error {
 	osType, osVersion, _ := strings.Cut(o.image, "-")
-	wish := api.Wish{TargetMAC: mac, OSType: osType, OSVersion: osVersion, NetworkConfig: &fleet.NetworkConfig{Hostname: hostname}}
+	req := api.Wish{TargetMAC: mac, OSType: osType, OSVersion: osVersion, NetworkConfig: &fleet.NetworkConfig{Hostname: hostname}}
 	return o.ask(ctx, func(ctx context.Context, c *client.Client, again bool) error {
-		p, err := c.Plan(ctx, wish)
+		p, err := c.Plan(ctx, req)
 		switch {
 		case refusedAgain(err, again):
-			return nil // the first try was heard
+			return nil // the first attempt succeeded
 		case err != nil:
 			return err
 		case p.Plan == nil:
 			return fmt.Errorf("no plan: %s", p.Problem)
 		}
-		wish.Approve = &api.WishApproval{PlanHash: p.PlanHash, ConfirmSerial: p.Confirm, Notes: "approved by the simulated fleet"}
-		if _, err = c.CreateTask(ctx, wish); refusedAgain(err, again) {
+		req.Approve = &api.WishApproval{PlanHash: p.PlanHash, ConfirmSerial: p.Confirm, Notes: "approved by the simulated fleet"}
+		if _, err = c.CreateTask(ctx, req); refusedAgain(err, again) {
 			return nil
 		}
 		return err
 	})
 }
 
-// processes are the nodes that run.
+// processes returns the PIDs of the running nodes.
 func (o *operator) processes(ctx context.Context) map[string]int {
 	state, err := o.rack.State(ctx)
 	if err != nil {
@@ -371,7 +369,7 @@ func (o *operator) processes(ctx context.Context) map[string]int {
 	return all
 }
 
-// counters are what the nodes that are well have counted on the wire.
+// counters returns the network counters of the healthy nodes.
 func (o *operator) counters(ctx context.Context) map[string]map[string]uint64 {
 	state, err := o.rack.State(ctx)
 	if err != nil {

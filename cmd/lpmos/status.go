@@ -14,12 +14,12 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// nodeStatus is what a node says of itself, its networks and its fleet.
+// nodeStatus is the output of lpmos status.
 type nodeStatus struct {
 	Health     api.Health      `json:"health"`
 	Interfaces []api.Interface `json:"interfaces"`
 	Stats      api.Stats       `json:"stats"`
-	// Cluster is nil for a node that is of none.
+	// Cluster is nil if the node is not in one.
 	Cluster *api.ClusterView `json:"cluster"`
 }
 
@@ -74,16 +74,16 @@ func showStatus(w io.Writer, s nodeStatus) {
 	row(w, "needs you", s.Stats.NeedsYou)
 }
 
-// networkLine is a network as a line: where its machines are, and what they are given.
+// networkLine describes a served network in one line.
 func networkLine(i api.Interface) string {
 	where := i.Address
 	if i.BehindRelays != "" {
 		where = i.BehindRelays + " behind relays"
 	}
-	return orDash(i.Name, i.Mode, where, i.Range)
+	return joinWords(i.Name, i.Mode, where, i.Range)
 }
 
-// counts says how many there are of each kind, without those of which there is none.
+// counts lists the counts that are not zero.
 func counts[K ~string](of map[K]int) string {
 	var out []string
 	for _, k := range slices.Sorted(maps.Keys(of)) {

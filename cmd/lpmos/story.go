@@ -17,34 +17,33 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// story runs a rack and tells what happens in it, one line an event with the
-// seconds since its start.
-type story struct {
+// labRun runs a rack and prints one line per event, with the seconds since its start.
+type labRun struct {
 	out         io.Writer
-	images      []storyImage
+	images      []labImage
 	autoApprove bool
 	untilUp     bool
 
 	rack     *lab.Rack
 	at       string // name of the node that was asked last
 	machines []lab.MachineState
-	asked    map[string]bool // machines a task was made for
+	asked    map[string]bool // machines that have a task
 
 	mu      sync.Mutex
-	told    map[string]string    // task or machine → the last thing told of it
+	printed map[string]string    // task or machine → its last line
 	tasks   map[string]api.Task  // MAC → its newest task
-	powered map[string]time.Time // machine's name → when it got power
+	powered map[string]time.Time // machine's name → when it was powered on
 	reports map[string]time.Time // MAC → when its agent first reported
 	logins  map[string]lab.Match // machine's name → its login prompt
 }
 
-type storyImage struct{ name, file string }
+type labImage struct{ name, file string }
 
-// errUp ends the story when all machines are up.
+// errUp ends the run when all machines are up.
 var errUp = errors.New("every machine is up")
 
-func (s *story) run(ctx context.Context, o lab.Options) error {
-	s.told, s.tasks, s.asked = map[string]string{}, map[string]api.Task{}, map[string]bool{}
+func (s *labRun) run(ctx context.Context, o lab.Options) error {
+	s.printed, s.tasks, s.asked = map[string]string{}, map[string]api.Task{}, map[string]bool{}
 	s.powered, s.reports, s.logins = map[string]time.Time{}, map[string]time.Time{}, map[string]lab.Match{}
 	o.StartOff = true
 	rackCtx, stop := context.WithCancel(ctx)
@@ -54,7 +53,7 @@ func (s *story) run(ctx context.Context, o lab.Options) error {
 		return err
 	}
 	s.rack = rack
-	err = s.tell(ctx)
+	err = s.drive(ctx)
 	stop()
 	if gone := rack.Wait(); gone != nil {
 		return gone
@@ -69,8 +68,8 @@ func (s *story) run(ctx context.Context, o lab.Options) error {
 	return err
 }
 
-// tell prepares the cluster, gives the machines power and follows what they do.
-func (s *story) tell(ctx context.Context) error {
+// drive prepares the cluster, powers the machines on and follows their progress.
+func (s *labRun) drive(ctx context.Context) error {
 	node, err := s.choose(ctx)
 	if err != nil {
 		return err
@@ -95,7 +94,7 @@ func (s *story) tell(ctx context.Context) error {
 	}
 	s.machines = state.Machines
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { // a rack that breaks ends the story
+	group.Go(func() error { // a failed rack ends the run
 		gone := make(chan error, 1)
 		go func() { gone <- s.rack.Wait() }()
 		select {
@@ -125,9 +124,8 @@ func (s *story) tell(ctx context.Context) error {
 	return group.Wait()
 }
 
-// invite prints where to look: a link that signs in once is good for all nodes, for
-// they are one cluster.
-func (s *story) invite(ctx context.Context, nodes []lab.NodeState) error {
+// invite prints the dashboards' addresses. One sign-in link covers the whole cluster.
+func (s *labRun) invite(ctx context.Context, nodes []lab.NodeState) error {
 	var code api.OneCode
 	err := s.ask(ctx, func(ctx context.Context, c *client.Client, _ bool) (err error) {
 		code, err = c.NewLoginCode(ctx, "")
@@ -144,8 +142,8 @@ func (s *story) invite(ctx context.Context, nodes []lab.NodeState) error {
 	return nil
 }
 
-// update tells a change, and in a rack that approves by itself acts on it.
-func (s *story) update(ctx context.Context, u client.Update) error {
+// update prints a change and, with --auto-approve, acts on it.
+func (s *labRun) update(ctx context.Context, u client.Update) error {
 	if u.Snapshot != nil {
 		return s.catchUp(ctx, u.Snapshot)
 	}
@@ -171,22 +169,21 @@ func (s *story) update(ctx context.Context, u client.Update) error {
 			s.progress(it.TaskID, it.Progress)
 		}
 	case api.FrameSighting:
-		if f.Kind != "dhcp" && f.Kind != "router" && f.Step != "asked" { // those are told on the machine's page
+		if f.Kind != "dhcp" && f.Kind != "router" && f.Step != "asked" { // those are shown on the machine's page
 			s.say(s.machineName(f.MAC), "%s", f.Text)
 		}
 	}
 	if f.Task != nil {
-		return s.given(f.Task)
+		return s.checkFailed(f.Task)
 	}
 	return nil
 }
 
-// catchUp takes in how things are now: what changed while nobody was listened to
-// is not told again.
-func (s *story) catchUp(ctx context.Context, snap *api.Snapshot) error {
+// catchUp processes a snapshot, since changes during a disconnect are not sent again.
+func (s *labRun) catchUp(ctx context.Context, snap *api.Snapshot) error {
 	for _, t := range snap.Tasks {
 		s.task(t)
-		if err := s.given(&t); err != nil {
+		if err := s.checkFailed(&t); err != nil {
 			return err
 		}
 	}
@@ -199,16 +196,16 @@ func (s *story) catchUp(ctx context.Context, snap *api.Snapshot) error {
 	return nil
 }
 
-// given gives up when a task failed that had to succeed.
-func (s *story) given(t *api.Task) error {
+// checkFailed ends the run if a task failed that had to succeed.
+func (s *labRun) checkFailed(t *api.Task) error {
 	if t.Status == wire.StatusFailed && s.untilUp {
 		return fmt.Errorf("task %s failed: %s", t.ID, t.Error.Message)
 	}
 	return nil
 }
 
-// reported notes when a machine's agent was first heard.
-func (s *story) reported(m *api.Machine) {
+// reported records when a machine's agent first reported.
+func (s *labRun) reported(m *api.Machine) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if mac := firstMAC(m); s.reports[mac].IsZero() {
@@ -216,7 +213,7 @@ func (s *story) reported(m *api.Machine) {
 	}
 }
 
-func (s *story) task(t api.Task) {
+func (s *labRun) task(t api.Task) {
 	s.mu.Lock()
 	s.tasks[t.TargetMAC] = t
 	s.mu.Unlock()
@@ -227,8 +224,8 @@ func (s *story) task(t api.Task) {
 	s.sayOnce(t.ID, s.machineName(t.TargetMAC), t.PhaseText)
 }
 
-// progress tells each new stage and each further tenth of an install.
-func (s *story) progress(taskID string, p *wire.Progress) {
+// progress prints each new stage and every ten percent of an install.
+func (s *labRun) progress(taskID string, p *wire.Progress) {
 	if p == nil {
 		return
 	}
@@ -243,9 +240,9 @@ func (s *story) progress(taskID string, p *wire.Progress) {
 	s.sayOnce(taskID, who, fmt.Sprintf("%s, %d %%", p.Stage, int(p.Percentage)/10*10))
 }
 
-// install asks for the first image on a machine that waits, and approves the
-// plan: the disks of this rack belong to nobody.
-func (s *story) install(ctx context.Context, m *api.Machine) error {
+// install creates and approves an install of the first image on a waiting machine. The rack's disks
+// hold nobody's data.
+func (s *labRun) install(ctx context.Context, m *api.Machine) error {
 	if !s.autoApprove || m.Phase != api.PhaseDiscovered || len(m.IDs.MACs) == 0 {
 		return nil
 	}
@@ -254,11 +251,11 @@ func (s *story) install(ctx context.Context, m *api.Machine) error {
 	}
 	mac := firstMAC(m)
 	osType, osVersion, _ := strings.Cut(s.images[0].name, "-")
-	wish := api.Wish{MachineID: m.ID, OSType: osType, OSVersion: osVersion,
+	req := api.Wish{MachineID: m.ID, OSType: osType, OSVersion: osVersion,
 		NetworkConfig: &fleet.NetworkConfig{Hostname: s.hostname(mac)}}
 	var p api.Preview
 	err := s.ask(ctx, func(ctx context.Context, c *client.Client, _ bool) (err error) {
-		p, err = c.Plan(ctx, wish)
+		p, err = c.Plan(ctx, req)
 		return err
 	})
 	if err != nil {
@@ -268,11 +265,11 @@ func (s *story) install(ctx context.Context, m *api.Machine) error {
 		return fmt.Errorf("no plan for %s: %s", s.machineName(mac), p.Problem)
 	}
 	s.say(s.machineName(mac), "auto-approving: erase %s (%s), install %s", p.Plan.Erase, size(p.Plan.Erase.SizeBytes), p.Plan.Image.Name)
-	wish.Approve = &api.WishApproval{PlanHash: p.PlanHash, ConfirmSerial: p.Confirm, Notes: "approved by the virtual rack"}
+	req.Approve = &api.WishApproval{PlanHash: p.PlanHash, ConfirmSerial: p.Confirm, Notes: "approved by the virtual rack"}
 	err = s.ask(ctx, func(ctx context.Context, c *client.Client, again bool) error {
-		t, err := c.CreateTask(ctx, wish)
+		t, err := c.CreateTask(ctx, req)
 		if refusedAgain(err, again) {
-			return nil // the feed tells of the task
+			return nil // the task arrives through the feed
 		}
 		if err == nil {
 			s.task(t)
@@ -294,7 +291,7 @@ func firstMAC(m *api.Machine) string {
 }
 
 // hostname of a machine of this rack: its name and its firmware.
-func (s *story) hostname(mac string) string {
+func (s *labRun) hostname(mac string) string {
 	for _, m := range s.machines {
 		if m.MAC == mac {
 			return m.Name + "-" + m.Firmware
@@ -304,7 +301,7 @@ func (s *story) hostname(mac string) string {
 }
 
 // machineName is what the rack calls a machine.
-func (s *story) machineName(mac string) string {
+func (s *labRun) machineName(mac string) string {
 	for _, m := range s.machines {
 		if m.MAC == mac {
 			return m.Name
@@ -315,7 +312,7 @@ func (s *story) machineName(mac string) string {
 
 // awaitLogin waits for the login prompt of the installed system, with the
 // hostname it was given.
-func (s *story) awaitLogin(ctx context.Context, m lab.MachineState) error {
+func (s *labRun) awaitLogin(ctx context.Context, m lab.MachineState) error {
 	found, err := s.rack.Client().WaitSerial(ctx, m.Name, m.Name+"-"+m.Firmware+` login:`, 0)
 	if err != nil {
 		if ctx.Err() != nil {
@@ -337,7 +334,7 @@ func (s *story) awaitLogin(ctx context.Context, m lab.MachineState) error {
 }
 
 // awaitUp waits until the node has heard from the installed system.
-func (s *story) awaitUp(ctx context.Context, mac string) error {
+func (s *labRun) awaitUp(ctx context.Context, mac string) error {
 	for {
 		s.mu.Lock()
 		t := s.tasks[mac]
@@ -353,8 +350,8 @@ func (s *story) awaitUp(ctx context.Context, mac string) error {
 	}
 }
 
-// figures prints what took how long.
-func (s *story) figures() {
+// figures prints the timings.
+func (s *labRun) figures() {
 	err := (&nodeFlags{}).print(s.out, nil, func(w io.Writer) {
 		fmt.Fprintln(w)
 		row(w, "machine", "power-on to agent", "approve to installed", "approve to login", "hostname")
@@ -375,15 +372,15 @@ func (s *story) figures() {
 func seconds(d time.Duration) string { return fmt.Sprintf("%.1f s", d.Seconds()) }
 
 // say prints a line the way the rack prints its own.
-func (s *story) say(who, format string, args ...any) {
+func (s *labRun) say(who, format string, args ...any) {
 	fmt.Fprintf(s.out, "%8.1fs  %-5s %s\n", time.Since(s.rack.Started()).Seconds(), who, fmt.Sprintf(format, args...))
 }
 
-// sayOnce says what has changed about a thing, and nothing twice in a row.
-func (s *story) sayOnce(thing, who, text string) {
+// sayOnce prints a line about a thing unless it repeats the previous one.
+func (s *labRun) sayOnce(thing, who, text string) {
 	s.mu.Lock()
-	again := s.told[thing] == text
-	s.told[thing] = text
+	again := s.printed[thing] == text
+	s.printed[thing] = text
 	s.mu.Unlock()
 	if !again {
 		s.say(who, "%s", text)

@@ -20,7 +20,7 @@ const (
 // ask asks any node that is well, and another or the same again as long as the
 // ones it asks are away. f is told when it is not the first try: an earlier one
 // may have been heard.
-func (s *story) ask(ctx context.Context, f func(ctx context.Context, c *client.Client, again bool) error) error {
+func (s *labRun) ask(ctx context.Context, f func(ctx context.Context, c *client.Client, again bool) error) error {
 	for again := false; ; again = true {
 		c, err := s.choose(ctx)
 		if err != nil {
@@ -40,14 +40,14 @@ func (s *story) ask(ctx context.Context, f func(ctx context.Context, c *client.C
 	}
 }
 
-// away tells a node that is away, or whose cluster is, from one that refuses.
+// away distinguishes an unavailable node or cluster from a refusal.
 func away(err error) bool {
 	status := client.StatusOf(err)
 	return status == 0 || status == http.StatusServiceUnavailable
 }
 
 // choose gives a node that is well: the same while it is. It waits for one.
-func (s *story) choose(ctx context.Context) (*client.Client, error) {
+func (s *labRun) choose(ctx context.Context) (*client.Client, error) {
 	for {
 		state, err := s.rack.Client().State(ctx)
 		if err != nil {
@@ -65,8 +65,8 @@ func (s *story) choose(ctx context.Context) (*client.Client, error) {
 	}
 }
 
-// reach is the way to another node of the rack: by its own socket.
-func (s *story) reach(m api.Member) *client.Client {
+// reach connects to another node of the rack through its local socket.
+func (s *labRun) reach(m api.Member) *client.Client {
 	for _, n := range s.rack.Nodes() {
 		if n.Name == m.Name {
 			return client.AtTheNode(n.DataDir())
@@ -75,7 +75,7 @@ func (s *story) reach(m api.Member) *client.Client {
 	return nil
 }
 
-// wellNode is the named node if it is well, else the first that is, else nil.
+// wellNode returns the named node if it is healthy, else the first healthy one, else nil.
 func wellNode(nodes []lab.NodeState, name string) *lab.NodeState {
 	var best *lab.NodeState
 	for i, n := range nodes {
@@ -86,7 +86,7 @@ func wellNode(nodes []lab.NodeState, name string) *lab.NodeState {
 	return best
 }
 
-// refusedAgain says that a repeated call is refused for what its first try did.
+// refusedAgain reports whether a retry was refused because the first attempt succeeded.
 func refusedAgain(err error, again bool) bool {
 	return again && client.StatusOf(err) == http.StatusConflict
 }

@@ -38,7 +38,7 @@ func taskList(node *nodeFlags) *cobra.Command {
 				return err
 			}
 			if tasks == nil {
-				tasks = []api.Task{} // in JSON, none is a list
+				tasks = []api.Task{} // [] rather than null in JSON
 			}
 			return node.print(cmd.OutOrStdout(), tasks, func(w io.Writer) {
 				row(w, "ID", "STATUS", "IMAGE", "MACHINE", "MAC", "CREATED", "DETAIL")
@@ -66,14 +66,14 @@ func taskShow(node *nodeFlags) *cobra.Command {
 
 func showTask(w io.Writer, t api.Task) {
 	row(w, "task", t.ID)
-	// The reason why there is no plan, or of a failure, has a line of its own below.
+	// A problem or an error gets its own line below.
 	if t.PhaseText == t.Problem || t.Error != nil && t.PhaseText == t.Error.Message {
 		row(w, "status", t.Status)
 	} else {
-		row(w, "status", orDash(string(t.Status), "("+t.PhaseText+")"))
+		row(w, "status", joinWords(string(t.Status), "("+t.PhaseText+")"))
 	}
 	row(w, "image", t.Image)
-	row(w, "machine", orDash(t.MachineName, t.TargetMAC))
+	row(w, "machine", joinWords(t.MachineName, t.TargetMAC))
 	if p := t.Progress; p != nil {
 		row(w, "progress", fmt.Sprintf("%.0f %% %s %s", p.Percentage, p.Stage, p.Message))
 	}
@@ -95,8 +95,8 @@ func showTask(w io.Writer, t api.Task) {
 	if t.Approval != nil {
 		row(w, "decided", fmt.Sprintf("by %s at %s %s", t.Approval.By, when(t.Approval.At), t.Approval.Notes))
 	}
-	if word := t.FirstWord; word != nil {
-		row(w, "first approval", fmt.Sprintf("by %s at %s; a second person has to approve it too", word.By, when(word.At)))
+	if approval := t.FirstWord; approval != nil {
+		row(w, "first approval", fmt.Sprintf("by %s at %s; a second person has to approve it too", approval.By, when(approval.At)))
 	}
 	if t.Status == wire.StatusNeedsReview {
 		row(w, "REVIEW", t.Review)
@@ -105,7 +105,7 @@ func showTask(w io.Writer, t api.Task) {
 		row(w, "HELD", t.Held.Reason+", since "+when(t.Held.Since))
 	}
 	if t.CameUp != nil {
-		row(w, "came up", orDash(when(t.CameUp.At), "as", t.CameUp.Hostname, t.CameUp.IP))
+		row(w, "came up", joinWords(when(t.CameUp.At), "as", t.CameUp.Hostname, t.CameUp.IP))
 	}
 	if len(t.Actions) > 0 {
 		row(w, "you can", strings.Join(t.Actions, ", "))
@@ -120,7 +120,7 @@ func showTask(w io.Writer, t api.Task) {
 	}
 }
 
-// showPlan says what dies and what stays, in the words of the dashboard's dialog.
+// showPlan shows what is erased and what is kept, like the dashboard's dialog.
 func showPlan(w io.Writer, p *wire.Plan, hash string) {
 	row(w, "ERASE", diskLine(p.Erase))
 	for _, line := range contents(p.Erase.Contents) {
@@ -143,7 +143,7 @@ func showPlan(w io.Writer, p *wire.Plan, hash string) {
 	row(w, "plan", hash)
 }
 
-// diskLine is a disk with what it is told from others by.
+// diskLine describes a disk with its identifiers.
 func diskLine(d wire.PlanDisk) string {
 	also := ""
 	if d.Serial != "" {
@@ -152,7 +152,7 @@ func diskLine(d wire.PlanDisk) string {
 	return fmt.Sprintf("%s %s, %s, %s %s%s", d.Name, d.Model, size(d.SizeBytes), idKind(d.DiskID), d, also)
 }
 
-// idKind is what a disk's String is: not every disk has a serial number.
+// idKind names the identifier that a disk's String uses: not every disk has a serial number.
 func idKind(d wire.DiskID) string {
 	switch {
 	case d.Serial != "":
@@ -175,7 +175,7 @@ func wwn(s string) string {
 	return ", WWN " + s
 }
 
-// contents lists what lies on a disk.
+// contents lists what is on a disk.
 func contents(c wire.Contents) []string {
 	if c.Blank() {
 		return []string{"empty"}
@@ -185,7 +185,7 @@ func contents(c wire.Contents) []string {
 		out = append(out, "system: "+c.OS)
 	}
 	for _, p := range c.Partitions {
-		out = append(out, fmt.Sprintf("partition %d: %s %s", p.Number, size(p.SizeBytes), orDash(p.Type, p.Filesystem, p.Label, p.FSLabel)))
+		out = append(out, fmt.Sprintf("partition %d: %s %s", p.Number, size(p.SizeBytes), joinWords(p.Type, p.Filesystem, p.Label, p.FSLabel)))
 	}
 	if len(c.Signatures) > 0 {
 		out = append(out, "holds: "+strings.Join(c.Signatures, ", "))
@@ -199,16 +199,15 @@ func contents(c wire.Contents) []string {
 	return out
 }
 
-// taskFiles are the files of which a wish is made.
+// taskFiles are the files given to task create.
 type taskFiles struct {
 	userData, network string
 	keys              []string
 }
 
-// read takes them in. An empty file is what an export leaves that has failed, or meant:
-// it is told of.
-func (f taskFiles) read(wish *api.Wish, net *fleet.NetworkConfig, told io.Writer) error {
-	empty := func(path string) { fmt.Fprintf(told, "hint: %s is empty\n", path) }
+// read loads the files. An empty one gets a hint: it may be intended, or left by a failed export.
+func (f taskFiles) read(req *api.Wish, net *fleet.NetworkConfig, hints io.Writer) error {
+	empty := func(path string) { fmt.Fprintf(hints, "hint: %s is empty\n", path) }
 	for _, path := range f.keys {
 		text, err := textfile.ReadFile(path)
 		if err != nil {
@@ -222,10 +221,10 @@ func (f taskFiles) read(wish *api.Wish, net *fleet.NetworkConfig, told io.Writer
 	}
 	var err error
 	if f.userData != "" {
-		if wish.UserData, err = textfile.ReadPacked(f.userData); err != nil {
+		if req.UserData, err = textfile.ReadPacked(f.userData); err != nil {
 			return fmt.Errorf("read user data: %w", err)
 		}
-		if strings.TrimSpace(wish.UserData) == "" {
+		if strings.TrimSpace(req.UserData) == "" {
 			empty(f.userData)
 		}
 	}
@@ -241,7 +240,7 @@ func (f taskFiles) read(wish *api.Wish, net *fleet.NetworkConfig, told io.Writer
 }
 
 func taskCreate(node *nodeFlags) *cobra.Command {
-	var wish api.Wish
+	var req api.Wish
 	var files taskFiles
 	net := fleet.NetworkConfig{}
 	var layout fleet.DiskLayout
@@ -259,33 +258,33 @@ match; if several disks do, the smallest is used unless the rule says largest:
 For example: --disk 'ssd <1TB not usb'. The plan names the chosen disk, and the approval covers only that disk.
 User data may be compressed with gzip.`,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) (err error) {
-			if wish.TargetMAC == "" && wish.MachineID == "" {
+			if req.TargetMAC == "" && req.MachineID == "" {
 				return &usageError{errors.New("say which machine: --mac or --machine")}
 			}
-			if wish.OSType == "" {
+			if req.OSType == "" {
 				return &usageError{errors.New("say what to install: --os, for instance --os debian --os-version 12")}
 			}
-			if err := files.read(&wish, &net, cmd.ErrOrStderr()); err != nil {
+			if err := files.read(&req, &net, cmd.ErrOrStderr()); err != nil {
 				return err
 			}
-			if wish.MachineID != "" {
-				if wish.MachineID, err = machineID(cmd.Context(), c, wish.MachineID); err != nil {
+			if req.MachineID != "" {
+				if req.MachineID, err = machineID(cmd.Context(), c, req.MachineID); err != nil {
 					return err
 				}
 			}
-			wish.DiskLayout, wish.NetworkConfig = &layout, &net
-			t, err := c.CreateTask(cmd.Context(), wish)
+			req.DiskLayout, req.NetworkConfig = &layout, &net
+			t, err := c.CreateTask(cmd.Context(), req)
 			if err != nil {
 				return err
 			}
 			return node.print(cmd.OutOrStdout(), t, func(w io.Writer) { showTask(w, t) })
 		})}
 	f := cmd.Flags()
-	f.StringVar(&wish.TargetMAC, "mac", "", "MAC address of the machine, which need not be known yet")
-	f.StringVar(&wish.MachineID, "machine", "", "a known machine: its id, name or MAC")
-	f.StringVar(&wish.OSType, "os", "", "what to install: an image's name, with or without the version")
-	f.StringVar(&wish.OSVersion, "os-version", "", "version of the image")
-	f.StringVar(&wish.RegionID, "region", "", "region of the task (the machine's if not given)")
+	f.StringVar(&req.TargetMAC, "mac", "", "MAC address of the machine, which need not be known yet")
+	f.StringVar(&req.MachineID, "machine", "", "a known machine: its id, name or MAC")
+	f.StringVar(&req.OSType, "os", "", "what to install: an image's name, with or without the version")
+	f.StringVar(&req.OSVersion, "os-version", "", "version of the image")
+	f.StringVar(&req.RegionID, "region", "", "region of the task (the machine's if not given)")
 	f.StringVar(&net.Hostname, "hostname", "", "host name of the installed system, with its domain if it has one")
 	f.StringArrayVar(&files.keys, "ssh-keys", nil, "`file` of public keys, in authorized_keys format")
 	f.StringVar(&layout.Disk, "disk", "", "disk to erase: its serial number, WWN or path, or a `rule` such as 'ssd <1TB' (the smallest that fits if not given)")
@@ -295,8 +294,7 @@ User data may be compressed with gzip.`,
 	return cmd
 }
 
-// decided is a task after an approval. The first of two that are needed lets nothing
-// happen yet, which a script has to see, too.
+// decided is a task after an approval. Approved lets a script see that a second one is still needed.
 type decided struct {
 	api.Task
 	Approved bool `json:"approved"`
@@ -316,7 +314,7 @@ func taskApprove(node *nodeFlags) *cobra.Command {
 				return err
 			}
 			if t.Plan == nil {
-				return &conflictError{fmt.Errorf("task %s has no plan to approve: %s", t.ID, orDash(t.PhaseText, t.Problem))}
+				return &conflictError{fmt.Errorf("task %s has no plan to approve: %s", t.ID, joinWords(t.PhaseText, t.Problem))}
 			}
 			if showOnly {
 				return node.print(cmd.OutOrStdout(), t.Plan, func(w io.Writer) { showPlan(w, t.Plan, t.PlanHash) })
@@ -395,7 +393,7 @@ func taskDelete(node *nodeFlags) *cobra.Command {
 		})}
 }
 
-// taskWatch prints what happens, one line an event, until it is told to stop.
+// taskWatch prints one line per event until it is interrupted.
 func taskWatch(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "watch [TASK…]", Short: "Print events as they happen (NDJSON with --json)",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {

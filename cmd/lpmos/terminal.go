@@ -16,10 +16,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// clearLine takes a line that was not ended away from a terminal (ECMA-48 EL).
+// clearLine erases the current line of a terminal (ECMA-48 EL).
 const clearLine = "\r\x1b[K"
 
-// isTerminal says whether a person sits behind a file; /dev/null is none.
+// isTerminal reports whether f is a terminal; /dev/null is not.
 func isTerminal(f any) bool {
 	file, ok := f.(*os.File)
 	if !ok {
@@ -29,7 +29,7 @@ func isTerminal(f any) bool {
 	return err == nil
 }
 
-// terminal is w if a person sees it, or else nil.
+// terminal returns w if it is a terminal, or else nil.
 func terminal(w io.Writer) io.Writer {
 	if isTerminal(w) {
 		return w
@@ -37,8 +37,7 @@ func terminal(w io.Writer) io.Writer {
 	return nil
 }
 
-// confirmErase makes sure that the person knows which disk dies. It never waits
-// for an answer that cannot come.
+// confirmErase makes sure that the user knows which disk is erased. It fails without a terminal.
 func confirmErase(cmd *cobra.Command, t api.Task) error {
 	if !isTerminal(cmd.InOrStdin()) {
 		return &hinted{&usageError{errors.New("standard input is not a terminal; nothing was approved")},
@@ -60,8 +59,8 @@ func confirmErase(cmd *cobra.Command, t api.Task) error {
 	return nil
 }
 
-// readLine waits for a line, but no longer than ctx. What reads then goes on
-// waiting until the process ends, which it is about to do.
+// readLine waits for a line until ctx ends. The reading goroutine then stays blocked, but the process
+// is about to exit.
 func readLine(ctx context.Context, in io.Reader) (string, error) {
 	type result struct {
 		line string
@@ -80,7 +79,7 @@ func readLine(ctx context.Context, in io.Reader) (string, error) {
 	}
 }
 
-// upload is an image on its way, told about on a terminal.
+// upload shows the progress of an image upload on a terminal.
 type upload struct {
 	file        *os.File
 	total, sent int64
@@ -89,10 +88,10 @@ type upload struct {
 	last        time.Time
 }
 
-// Stat lets the client tell the node how much will come.
+// Stat lets the client announce the size to the node.
 func (u *upload) Stat() (fs.FileInfo, error) { return u.file.Stat() }
 
-// Read reads the file and says, five times a second, how far it is.
+// Read reads the file and updates the progress five times a second.
 func (u *upload) Read(b []byte) (int, error) {
 	n, err := u.file.Read(b)
 	u.sent += int64(n)

@@ -36,7 +36,7 @@ func upCommand() *cobra.Command {
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			cfg, from, doubt, err := config.LoadToStart(configFile(cmd), os.Getenv, options())
+			cfg, from, warning, err := config.LoadToStart(configFile(cmd), os.Getenv, options())
 			if err != nil {
 				return err
 			}
@@ -49,8 +49,8 @@ func upCommand() *cobra.Command {
 				return err
 			}
 			log := logger(cmd.ErrOrStderr(), cfg)
-			if doubt != nil {
-				log.Warn("the configuration has an error that lpmos config check rejects; starting anyway, as earlier releases did", "fault", doubt)
+			if warning != nil {
+				log.Warn("the configuration has an error that lpmos config check rejects; starting anyway, as earlier releases did", "fault", warning)
 			}
 			if err := appliance.Confine(cfg, log); err != nil {
 				return err
@@ -66,8 +66,8 @@ func upCommand() *cobra.Command {
 	return cmd
 }
 
-// configFlags gives a command one flag for every key of the configuration and
-// returns what loads it.
+// configFlags adds a flag for every configuration key, and returns a function that loads the
+// configuration.
 func configFlags(cmd *cobra.Command) func() (config.Config, config.Origins, error) {
 	options := configOptions(cmd)
 	return func() (config.Config, config.Origins, error) {
@@ -75,9 +75,9 @@ func configFlags(cmd *cobra.Command) func() (config.Config, config.Origins, erro
 	}
 }
 
-// configOptions gives a command these flags and returns what says which were given.
+// configOptions adds the same flags, and returns a function that collects their values.
 func configOptions(cmd *cobra.Command) func() map[string]string {
-	cmd.Flags().String("config", "", "configuration `FILE` (YAML); if not given, LPMOS_CONFIG or "+usualConfig+" if it exists")
+	cmd.Flags().String("config", "", "configuration `FILE` (YAML); if not given, LPMOS_CONFIG or "+defaultConfig+" if it exists")
 	values := map[string]*string{}
 	repeated := cmd.Flags().StringArray("interface", nil, "`NETWORK` to serve: NAME,mode=dhcp,range=FIRST-LAST,router=IP,dns=IP+IP or NAME,mode=proxy or NAME,mode=observe; may be repeated")
 	for _, k := range config.Keys {
@@ -103,11 +103,11 @@ func configOptions(cmd *cobra.Command) func() map[string]string {
 	}
 }
 
-// usualConfig is the file a node reads if nobody says which.
-const usualConfig = "/etc/lpmos/lpmos.yaml"
+// defaultConfig is the file that a node reads if none is given.
+const defaultConfig = "/etc/lpmos/lpmos.yaml"
 
-// configFile is the file that a command with configFlags reads, or "": the one that
-// is named, be it by an empty name, and else the usual one if there is one.
+// configFile returns the file given by flag or variable (an empty name means none), else the default
+// file if it exists, else "".
 func configFile(cmd *cobra.Command) string {
 	if f := cmd.Flags().Lookup("config"); f.Changed {
 		return f.Value.String()
@@ -115,21 +115,20 @@ func configFile(cmd *cobra.Command) string {
 	if file, set := os.LookupEnv("LPMOS_CONFIG"); set {
 		return file
 	}
-	if _, err := os.Stat(usualConfig); err == nil {
-		return usualConfig
+	if _, err := os.Stat(defaultConfig); err == nil {
+		return defaultConfig
 	}
 	return ""
 }
 
-// yesNo is a flag that needs no value to say yes. What it was given is checked
-// with the rest of the configuration.
+// yesNo is a boolean flag whose value is validated with the rest of the configuration.
 type yesNo string
 
 func (y *yesNo) Set(v string) error { *y = yesNo(v); return nil }
 func (y *yesNo) String() string     { return string(*y) }
 func (y *yesNo) Type() string       { return "bool" }
 
-// usage is a key's help: what it is, and what it is if nobody says.
+// usage is a key's help text with its default.
 func usage(k config.Key) string {
 	if k.Default() == "" {
 		return k.Doc
@@ -144,7 +143,7 @@ func logger(w io.Writer, cfg config.Config) *slog.Logger {
 	}
 	opts := &slog.HandlerOptions{Level: level, ReplaceAttr: fitToLog}
 	if cfg.LogFormat == "json" {
-		return slog.New(newCalm(slog.NewJSONHandler(w, opts)))
+		return slog.New(newRateLimited(slog.NewJSONHandler(w, opts)))
 	}
-	return slog.New(newCalm(slog.NewTextHandler(w, opts)))
+	return slog.New(newRateLimited(slog.NewTextHandler(w, opts)))
 }

@@ -16,10 +16,10 @@ import (
 // watch prints what happens to these tasks, or to all and to machines and images.
 func watch(ctx context.Context, c *client.Client, asJSON bool, tasks []string, out io.Writer) error {
 	enc := json.NewEncoder(out)
-	told, by := statuses{}, ""
+	printed, by := statuses{}, ""
 	return follow(ctx, c, func(u client.Update) error {
 		if u.Snapshot != nil {
-			lines := told.news(u.Snapshot, tasks)
+			lines := printed.news(u.Snapshot, tasks)
 			if asJSON {
 				return enc.Encode(u.Snapshot)
 			}
@@ -32,7 +32,7 @@ func watch(ctx context.Context, c *client.Client, asJSON bool, tasks []string, o
 			}
 		}
 		if u.Frame.Task != nil {
-			told[u.Frame.TaskID] = u.Frame.Task.Status
+			printed[u.Frame.TaskID] = u.Frame.Task.Status
 		}
 		if asJSON {
 			return enc.Encode(u.Frame)
@@ -58,11 +58,10 @@ func printLines(out io.Writer, at time.Time, lines []string) error {
 	return nil
 }
 
-// statuses are those a person knows of, by task.
+// statuses holds the last printed status of each task.
 type statuses map[string]wire.Status
 
-// news is what a snapshot says that is not known yet: of the tasks that were
-// named, or of all once the first snapshot was seen.
+// news returns what changed in a snapshot: for the named tasks, or for all after the first snapshot.
 func (s statuses) news(snap *api.Snapshot, named []string) []string {
 	var out []string
 	if len(s) == 0 && len(named) == 0 {
@@ -85,7 +84,7 @@ func taskLine(t *api.Task) string {
 	return fmt.Sprintf("task %s for %s: %s, %s", t.ID, machineOf(t), t.Status, t.PhaseText)
 }
 
-// sentences tells a frame in words; frames that say nothing new to a person give none.
+// sentences describes a frame, unless it is of no interest to the user.
 func sentences(f *api.Frame) []string {
 	switch f.Type {
 	case "task_created", "status":

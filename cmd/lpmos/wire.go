@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// watchCommand tells what one machine does, from its first DISCOVER on.
+// watchCommand follows one machine from its first DISCOVER on.
 func watchCommand(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "watch MAC|MACHINE", Short: "Follow one machine as it boots, and see why it stalls",
 		Long: "Prints each step of a machine, from its first network request to its running system: past events\n" +
@@ -25,23 +25,23 @@ func watchCommand(node *nodeFlags) *cobra.Command {
 			"been seen yet, the command waits for it. With --json each line is a JSON document.",
 		Args: exactly(1, "a machine's MAC, id or name"),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			w := &machineWatch{out: cmd.OutOrStdout(), json: node.json, told: map[momentKey]bool{}, nodes: &ring{named: c}}
+			w := &machineWatch{out: cmd.OutOrStdout(), json: node.json, printed: map[momentKey]bool{}, nodes: &ring{named: c}}
 			return w.run(cmd.Context(), args[0])
 		})}
 }
 
-// machineWatch tells each moment of a machine's timeline once.
+// machineWatch prints each moment of a machine's timeline once.
 type machineWatch struct {
 	out   io.Writer
 	json  bool
 	nodes *ring
 
-	id   string // of the machine, if it is known
-	macs []string
-	told map[momentKey]bool
+	id      string // of the machine, if it is known
+	macs    []string
+	printed map[momentKey]bool
 }
 
-// momentKey tells moments apart: a node that is asked anew tells all of them again.
+// momentKey identifies a moment, since every request returns the whole timeline.
 type momentKey struct {
 	at           time.Time
 	source, text string
@@ -83,13 +83,13 @@ func (w *machineWatch) run(ctx context.Context, name string) error {
 		_, err := w.catchUp(ctx)
 		var refused *client.Error
 		if err != nil && (ctx.Err() != nil || !errors.As(err, &refused)) {
-			return nil // the node is away; the next one tells it
+			return nil // the node is unreachable; the next one will have it
 		}
 		return err
 	})
 }
 
-// concerns says whether a frame may be news of the machine.
+// concerns reports whether a frame may be about the machine.
 func (w *machineWatch) concerns(f *api.Frame) bool {
 	switch {
 	case f.Type == api.FrameSighting:
@@ -102,7 +102,7 @@ func (w *machineWatch) concerns(f *api.Frame) bool {
 	return w.id != "" && f.MachineID == w.id && len(f.Items) == 0 && f.Progress == nil
 }
 
-// catchUp tells what the node knows and was not told before.
+// catchUp prints the moments that have not been printed yet.
 func (w *machineWatch) catchUp(ctx context.Context) (seen bool, err error) {
 	got, err := w.nodes.asked().Wire(ctx, w.macs[0])
 	var refused *client.Error
@@ -120,18 +120,18 @@ func (w *machineWatch) catchUp(ctx context.Context) (seen bool, err error) {
 	}
 	for _, m := range got.Timeline {
 		key := momentKey{m.At, m.Source, m.Text}
-		if w.told[key] {
+		if w.printed[key] {
 			continue
 		}
-		w.told[key] = true
-		if err := w.tell(m); err != nil {
+		w.printed[key] = true
+		if err := w.print(m); err != nil {
 			return true, err
 		}
 	}
 	return true, nil
 }
 
-func (w *machineWatch) tell(m api.Moment) error {
+func (w *machineWatch) print(m api.Moment) error {
 	if w.json {
 		return json.NewEncoder(w.out).Encode(watchedMoment{MAC: w.macs[0], MachineID: w.id, Moment: m})
 	}

@@ -59,7 +59,7 @@ func openEthernet(device string, loss float64, seed uint64) (*ethernet, error) {
 	return w, nil
 }
 
-// setUp has the socket hear answers to DHCP clients, whichever card they are for.
+// setUp makes the socket receive DHCP replies to any MAC.
 func setUp(fd, index int) error {
 	code, err := bpf.Assemble([]bpf.Instruction{
 		bpf.LoadAbsolute{Off: 12, Size: 2},
@@ -78,8 +78,8 @@ func setUp(fd, index int) error {
 	for i, c := range code {
 		filter[i] = unix.SockFilter{Code: c.Op, Jt: c.Jt, Jf: c.Jf, K: c.K}
 	}
-	// A thousand machines are answered in one moment; without a right to more the
-	// kernel gives what it gives anybody.
+	// A thousand replies arrive at once. Without the privilege to force the size, take the allowed
+	// maximum.
 	if unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, 16<<20) != nil {
 		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, 16<<20)
 	}
@@ -99,7 +99,7 @@ func swap16(v uint16) uint16 {
 // Close ends every wait.
 func (w *ethernet) Close() error { return w.raw.Close() }
 
-// answer is what a machine was told, and when that was on the wire.
+// answer is a DHCP reply with its arrival time.
 type answer struct {
 	payload []byte
 	came    time.Time
@@ -130,14 +130,13 @@ func (w *ethernet) receive() {
 		}
 		select {
 		case in <- answer{payload, stamp(oob[:extra])}:
-		default: // one that does not listen loses packets, as on any wire
+		default: // a machine that is not listening loses packets, as on a real network
 		}
 		w.mu.Unlock()
 	}
 }
 
-// stamp is when the kernel had a packet, as it says beside it (socket(7)); now, if it
-// does not.
+// stamp returns the kernel's receive timestamp (socket(7)), or else the current time.
 func stamp(oob []byte) time.Time {
 	all, err := unix.ParseSocketControlMessage(oob)
 	if err != nil {
@@ -151,7 +150,7 @@ func stamp(oob []byte) time.Time {
 	return time.Now()
 }
 
-// loses throws the dice. The lock is held.
+// loses decides at random whether a packet is lost. The lock is held.
 func (w *ethernet) loses() bool {
 	if w.loss > 0 && w.rand.Float64() < w.loss {
 		w.lost++
@@ -167,7 +166,7 @@ const (
 	chaddrAt = 28
 )
 
-// answerIn takes a DHCP packet out of a frame and tells whose it is.
+// answerIn extracts the DHCP packet and the client's MAC from a frame.
 func answerIn(frame []byte) (payload []byte, mac [6]byte, ok bool) {
 	if len(frame) < etherLen+20 || frame[etherLen]>>4 != 4 {
 		return nil, mac, false
@@ -180,7 +179,7 @@ func answerIn(frame []byte) (payload []byte, mac [6]byte, ok bool) {
 	return payload, [6]byte(payload[chaddrAt:]), true
 }
 
-// send puts a DHCP packet on the wire as a machine's card does, and says when.
+// send transmits a DHCP packet from a machine's MAC, and returns the time.
 func (w *ethernet) send(mac net.HardwareAddr, from, to netip.AddrPort, payload []byte) (at time.Time, err error) {
 	w.mu.Lock()
 	w.sent++
@@ -199,8 +198,7 @@ func (w *ethernet) send(mac net.HardwareAddr, from, to netip.AddrPort, payload [
 	return at, errors.Join(ctlErr, err)
 }
 
-// etherFrame is a datagram in a frame to everybody: whoever has the address takes it.
-// A UDP checksum of zero says that there is none (RFC 768).
+// etherFrame wraps a datagram in a broadcast frame. A UDP checksum of zero means none (RFC 768).
 func etherFrame(mac net.HardwareAddr, from, to netip.AddrPort, payload []byte) []byte {
 	b := make([]byte, etherLen+20+udpLen, etherLen+20+udpLen+len(payload))
 	copy(b, []byte{255, 255, 255, 255, 255, 255})
@@ -225,9 +223,9 @@ func etherFrame(mac net.HardwareAddr, from, to netip.AddrPort, payload []byte) [
 	return append(b, payload...)
 }
 
-// card is the wire as one machine sees it: a pxeclient.Network.
+// card is one machine's view of the network: a pxeclient.Network.
 type card struct {
-	wire  *ethernet
+	ether *ethernet
 	mac   net.HardwareAddr
 	in    chan answer
 	sent  time.Time // the packet that was sent last
@@ -236,12 +234,12 @@ type card struct {
 	addr  netip.Addr
 	short int64 // bytes of kernel and initramfs that are fetched; 0: all
 	http  http.Client
-	bytes *counter // of boot files that came
+	bytes *counter // of boot files received
 }
 
 // newCard plugs a machine in. A transport takes its address from the card.
 func (w *ethernet) newCard(mac net.HardwareAddr, short int64, bytes *counter) *card {
-	c := &card{wire: w, mac: mac, in: make(chan answer, 16), short: short, bytes: bytes}
+	c := &card{ether: w, mac: mac, in: make(chan answer, 16), short: short, bytes: bytes}
 	c.http.Transport = &http.Transport{DialContext: c.dial, ReadBufferSize: 4 << 10, WriteBufferSize: 1 << 10, MaxIdleConnsPerHost: 1}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -258,7 +256,7 @@ func (c *card) dial(ctx context.Context, network, to string) (net.Conn, error) {
 	return d.DialContext(ctx, network, to)
 }
 
-// off is a machine that loses its power: its connections end.
+// off closes the machine's connections, as a power cut would.
 func (c *card) off() { c.http.CloseIdleConnections() }
 
 // SendDHCP implements pxeclient.Network.
@@ -268,7 +266,7 @@ func (c *card) SendDHCP(_ context.Context, packet []byte, to netip.AddrPort) err
 		from = netip.AddrPortFrom(c.addr, 68)
 	}
 	var err error
-	c.sent, err = c.wire.send(c.mac, from, to, packet)
+	c.sent, err = c.ether.send(c.mac, from, to, packet)
 	return err
 }
 
@@ -290,7 +288,7 @@ func (c *card) ReceiveDHCP(ctx context.Context) ([]byte, error) {
 func (c *card) Sent() time.Time { return c.sent }
 func (c *card) Came() time.Time { return c.came }
 
-// Configure implements pxeclient.Network: the address becomes one more of the card's.
+// Configure implements pxeclient.Network by adding the address to the shared card.
 func (c *card) Configure(_ context.Context, addr netip.Prefix) error {
 	if c.addr == addr.Addr() {
 		return nil
@@ -299,9 +297,9 @@ func (c *card) Configure(_ context.Context, addr netip.Prefix) error {
 	if c.addr.IsValid() {
 		c.http.CloseIdleConnections()
 		old := &netlink.Addr{IPNet: &net.IPNet{IP: c.addr.AsSlice(), Mask: net.CIDRMask(32, 32)}}
-		_ = netlink.AddrDel(c.wire.link, old) // it may be another machine's by now
+		_ = netlink.AddrDel(c.ether.link, old) // it may be another machine's by now
 	}
-	if err := netlink.AddrAdd(c.wire.link, one); err != nil && !errors.Is(err, unix.EEXIST) {
+	if err := netlink.AddrAdd(c.ether.link, one); err != nil && !errors.Is(err, unix.EEXIST) {
 		return err
 	}
 	c.addr = addr.Addr()
@@ -333,8 +331,7 @@ func (c *card) TFTP(_ context.Context, server netip.Addr, name string) ([]byte, 
 }
 
 const (
-	// whole is how long an answer may be that is kept; of what is longer the
-	// beginning is.
+	// Responses up to whole bytes are returned complete; of longer ones only the first kept bytes.
 	whole = 64 << 10
 	kept  = 16
 )
@@ -350,7 +347,7 @@ func (h *head) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// pieces are what long answers are read into and thrown away with.
+// pieces are buffers for reading and discarding long responses.
 var pieces = sync.Pool{New: func() any { b := make([]byte, 128<<10); return &b }}
 
 // HTTP implements pxeclient.Network. A long answer is read to its end, and no more
@@ -378,7 +375,7 @@ func (c *card) HTTP(ctx context.Context, url string) ([]byte, error) {
 	piece := pieces.Get().(*[]byte)
 	defer pieces.Put(piece)
 	var first head
-	// CopyBuffer alone: Discard and the like read by buffers of their own.
+	// The wrappers hide ReadFrom and WriteTo, which would use their own buffers.
 	n, err := io.CopyBuffer(struct{ io.Writer }{&first}, struct{ io.Reader }{resp.Body}, *piece)
 	c.bytes.add(n)
 	if err == nil && resp.ContentLength >= 0 && n != resp.ContentLength {

@@ -27,11 +27,11 @@ type Result struct {
 	Restarts  map[string]int   `json:"restarts,omitempty"`
 	Trouble   map[string]int   `json:"trouble,omitempty"`
 	Nodes     map[string]Usage `json:"nodes,omitempty"`
-	// Counters are what each node has counted on the wire, by its name.
+	// Counters are each node's network counters, by node name.
 	Counters map[string]map[string]uint64 `json:"counters,omitempty"`
 }
 
-// Step is how long one step took, in seconds, over all who went through it.
+// Step is the duration of one step, in seconds, over all machines.
 type Step struct {
 	Name    string  `json:"step"`
 	N       int     `json:"n"`
@@ -39,11 +39,11 @@ type Step struct {
 	P95     float64 `json:"p95"`
 	P99     float64 `json:"p99"`
 	Max     float64 `json:"max"`
-	Retries int     `json:"retries"` // packets sent once more
+	Retries int     `json:"retries"` // retransmitted packets
 	Failed  int     `json:"failed"`
 }
 
-// Step finds a step by its name; nil when nobody came to it.
+// Step finds a step by name; nil if no machine reached it.
 func (r Result) Step(name string) *Step {
 	i := slices.IndexFunc(r.Steps, func(s Step) bool { return s.Name == name })
 	if i < 0 {
@@ -52,11 +52,11 @@ func (r Result) Step(name string) *Step {
 	return &r.Steps[i]
 }
 
-// order is that of a boot.
+// order lists the steps in boot order.
 var order = []string{"firmware offer", "firmware ack", "loader", "iPXE offer", "iPXE ack", "script", "kernel", "initrd", "agent offer", "agent ack",
 	stepReport, "dhcp", stepLate, stepPower, stepApproval, stepFirstByte, stepInstalled, stepUp}
 
-// figures collects what machines tell.
+// figures collects the machines' measurements.
 type figures struct {
 	mu       sync.Mutex
 	steps    map[string]*samples
@@ -90,7 +90,7 @@ func (f *figures) add(name string, took time.Duration, again int, err error) {
 	s.took = append(s.took, took.Seconds())
 }
 
-// restart counts a boot that failed, by why: without what is different of each.
+// restart counts a failed boot by its reason.
 func (f *figures) restart(err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -120,9 +120,9 @@ func (r *run) result(took time.Duration) Result {
 	defer r.fig.mu.Unlock()
 	res := Result{Machines: r.Machines, Agents: len(r.reported), Wanted: r.Install, Installed: len(r.up), Seconds: took.Seconds(),
 		Bytes: r.bytes.get(), Dials: r.dials.get(), Restarts: r.fig.restarts, Trouble: r.fig.troubles}
-	r.wire.mu.Lock()
-	res.Packets, res.Lost = r.wire.sent, r.wire.lost
-	r.wire.mu.Unlock()
+	r.ether.mu.Lock()
+	res.Packets, res.Lost = r.ether.sent, r.ether.lost
+	r.ether.mu.Unlock()
 	for name, s := range r.fig.steps {
 		slices.Sort(s.took)
 		step := Step{Name: name, N: len(s.took), Retries: s.again, Failed: s.failed}
@@ -181,8 +181,7 @@ func (r Result) Print(w io.Writer) {
 	}
 }
 
-// worth says whether people should be shown what a node counted: what it did not do, and
-// what had to wait.
+// worth reports whether a counter is worth showing: it counts failures or waits.
 func worth(event string) bool {
 	for _, word := range []string{"drop", "refused", "failed", "panic", "wait", "dhcp.nak", "not found", "wrong"} {
 		if strings.Contains(event, word) {
@@ -201,7 +200,7 @@ func sorted[T any](m map[string]T) []string {
 	return names
 }
 
-// duration is seconds as people read them.
+// duration formats seconds for people.
 func duration(s float64) string {
 	switch {
 	case s < 0.0995:

@@ -18,12 +18,11 @@ import (
 // diskBytes is the size of every disk. The files are sparse.
 const diskBytes = 4 << 30
 
-// hardware is what a machine is made of, in words: a server of two sockets as a
-// thousand of one order are, with ids of its own.
+// hardware is a simulated two-socket server. Machines differ only in their ids.
 type hardware struct {
 	inv  wire.Inventory
 	uuid [16]byte // as SMBIOS keeps it
-	disk string   // the file of one that is installed; "": the disk is only said to be there
+	disk string   // the disk's file, if the machine is to be installed
 }
 
 func newHardware(n int, mac net.HardwareAddr, shape pxeclient.Shape) hardware {
@@ -65,7 +64,7 @@ func newHardware(n int, mac net.HardwareAddr, shape pxeclient.Shape) hardware {
 	return h
 }
 
-// collect is the agent's look at the machine.
+// collect returns the agent's inventory.
 func (h *hardware) collect() wire.Inventory {
 	inv := h.inv
 	inv.Disks = []wire.Disk{h.look()}
@@ -88,7 +87,7 @@ func (h *hardware) look() wire.Disk {
 	return d
 }
 
-// open makes the disk when it is first looked at.
+// open creates the disk on first use.
 func (h *hardware) open() (*os.File, error) {
 	f, err := os.OpenFile(h.disk, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {

@@ -20,9 +20,9 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxeclient"
 )
 
-// Steps beside those of pxeclient.
+// Steps in addition to those of pxeclient.
 const (
-	stepLate      = "answer → noticed" // what the fleet itself took to look at answers to DHCP
+	stepLate      = "answer → noticed" // the simulator's own delay in reading DHCP replies
 	stepPower     = "power-on → agent"
 	stepReport    = "report" // from the agent's start: TLS, the claim and the inventory
 	stepApproval  = "approval"
@@ -38,7 +38,7 @@ type machine struct {
 	mac   net.HardwareAddr
 	shape pxeclient.Shape
 	card  *card
-	dice  *rand.Rand
+	rng   *rand.Rand
 	hw    hardware
 
 	install bool
@@ -53,8 +53,8 @@ type machine struct {
 
 func (r *run) newMachine(i int) *machine {
 	mac := net.HardwareAddr{0x52, 0x54, 0x01, 0x77, byte(i >> 8), byte(i)}
-	m := &machine{r: r, n: i, mac: mac, shape: r.Shapes[i%len(r.Shapes)], dice: r.dice(i), install: i < r.Install}
-	m.card = r.wire.newCard(mac, r.Short, &r.bytes)
+	m := &machine{r: r, n: i, mac: mac, shape: r.Shapes[i%len(r.Shapes)], rng: r.rng(i), install: i < r.Install}
+	m.card = r.ether.newCard(mac, r.Short, &r.bytes)
 	m.card.late = func(d time.Duration) { r.fig.add(stepLate, d, 0, nil) }
 	m.hw = newHardware(i, mac, m.shape)
 	if m.install {
@@ -63,14 +63,13 @@ func (r *run) newMachine(i int) *machine {
 	return m
 }
 
-// live is from power-on to the end of the fleet: a machine whose boot fails goes
-// through its firmware's boot order and begins anew.
+// live runs the machine from power-on until the fleet stops, and retries failed boots.
 func (m *machine) live(ctx context.Context, after time.Duration) {
 	if pause(ctx, after) != nil {
 		return
 	}
 	m.powered = time.Now()
-	defer m.is("")
+	defer m.enter("")
 	for ctx.Err() == nil {
 		err := m.boot(ctx)
 		m.card.off()
@@ -78,9 +77,9 @@ func (m *machine) live(ctx context.Context, after time.Duration) {
 			continue
 		}
 		m.r.fig.restart(err)
-		m.is("pause after a failed boot")
-		// What firmware takes to find that there is no disk to boot, and to start anew.
-		if pause(ctx, 3*time.Second+time.Duration(m.dice.Int64N(int64(2*time.Second)))) != nil {
+		m.enter("pause after a failed boot")
+		// The time firmware takes to find no bootable disk and start over.
+		if pause(ctx, 3*time.Second+time.Duration(m.rng.Int64N(int64(2*time.Second)))) != nil {
 			return
 		}
 	}
@@ -88,7 +87,7 @@ func (m *machine) live(ctx context.Context, after time.Duration) {
 
 // boot is one start of the machine. Nil asks for the next.
 func (m *machine) boot(ctx context.Context) error {
-	m.is("firmware")
+	m.enter("firmware")
 	res, err := m.firmware(m.shape).Boot(ctx)
 	if err != nil {
 		return err
@@ -106,7 +105,7 @@ func (m *machine) boot(ctx context.Context) error {
 func (m *machine) firmware(shape pxeclient.Shape) *pxeclient.Client {
 	return &pxeclient.Client{
 		Shape: shape, MAC: m.mac, UUID: m.hw.uuid, Net: m.card, Unicast: true,
-		Retries: retries(shape), Wait: m.wait, Collect: m.collect, Told: m.told,
+		Retries: retries(shape), Wait: m.wait, Collect: m.collect, Told: m.onStep,
 	}
 }
 
@@ -117,7 +116,7 @@ func (m *machine) wait(shape pxeclient.Shape, try int) time.Duration {
 	switch shape {
 	case pxeclient.BIOS, pxeclient.UEFI, pxeclient.UEFIHTTP:
 		m.mu.Lock()
-		spread := time.Duration(m.dice.Int64N(int64(2*time.Second))) - time.Second
+		spread := time.Duration(m.rng.Int64N(int64(2*time.Second))) - time.Second
 		m.mu.Unlock()
 		return 4*time.Second<<try + spread
 	}
@@ -142,14 +141,14 @@ func (m *machine) collect(shape pxeclient.Shape) time.Duration {
 	return 0
 }
 
-// next is what a machine is at when a step has ended.
+// next maps a finished step to the following one.
 var next = map[string]string{
 	pxeclient.StepOffer: "ack", pxeclient.StepAck: "loader", pxeclient.StepLoader: "iPXE",
 	pxeclient.StepScript: "script", pxeclient.StepKernel: "initrd", pxeclient.StepInitrd: "kernel's start",
 }
 
-// told counts a step of the firmware.
-func (m *machine) told(s pxeclient.Step) {
+// onStep records a step of the firmware.
+func (m *machine) onStep(s pxeclient.Step) {
 	name := s.Name
 	switch {
 	case name == pxeclient.StepOffer || name == pxeclient.StepAck:
@@ -158,11 +157,11 @@ func (m *machine) told(s pxeclient.Step) {
 	}
 	m.r.fig.add(name, s.Took, s.Again, s.Err)
 	if s.Err == nil {
-		m.is(next[s.Name])
+		m.enter(next[s.Name])
 	}
 }
 
-// stage is which of the three that ask for an address a shape is.
+// stage names the DHCP client that a shape stands for.
 func stage(s pxeclient.Shape) string {
 	switch s {
 	case pxeclient.IPXE, pxeclient.IPXEUEFI:
@@ -173,8 +172,8 @@ func stage(s pxeclient.Shape) string {
 	return "firmware"
 }
 
-// is notes what the machine is at.
-func (m *machine) is(at string) {
+// enter records the machine's current step.
+func (m *machine) enter(at string) {
 	m.mu.Lock()
 	was := m.at
 	m.at = at
@@ -197,7 +196,7 @@ func (m *machine) agent(ctx context.Context, cmdline string) error {
 	}
 	began := time.Now()
 	clock := func() time.Time { return cmd.Time.Add(time.Since(began)) }
-	m.is("agent's address")
+	m.enter("agent's address")
 	lease, err := m.firmware(pxeclient.Agent).DHCP(ctx)
 	for err != nil { // as agent/boot does: round after round
 		if err := pause(ctx, 2*time.Second); err != nil {
@@ -205,7 +204,7 @@ func (m *machine) agent(ctx context.Context, cmdline string) error {
 		}
 		lease, err = m.firmware(pxeclient.Agent).DHCP(ctx)
 	}
-	m.is("report")
+	m.enter("report")
 	begun := time.Now()
 	a, err := agent.New(agent.Config{
 		Nodes: cmd.Nodes, MAC: m.mac.String(), BootMAC: cmd.MAC, IP: lease.Addr.Addr().String(), Version: "simulated",
@@ -239,13 +238,13 @@ func (m *machine) dial(ctx context.Context, network, address string) (net.Conn, 
 func (m *machine) random() float64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.dice.Float64()
+	return m.rng.Float64()
 }
 
-// reported is told when a node knows the machine.
+// reported is called when a node has accepted the machine's report.
 func (m *machine) reported(ctx context.Context, begun time.Time) {
 	m.r.fig.add(stepReport, time.Since(begun), 0, nil)
-	m.is("agent")
+	m.enter("agent")
 	if m.r.note(m.r.reported, m.mac.String()) {
 		m.r.fig.add(stepPower, time.Since(m.powered), 0, nil)
 	}
@@ -276,8 +275,7 @@ func (m *machine) approvedAt() time.Time {
 	return m.approved
 }
 
-// disk is a machine that boots its own: one that was installed tells where it was told
-// to that it is up.
+// disk boots the machine's own disk. The installed system then reports that it is up.
 func (m *machine) disk(ctx context.Context, script string) error {
 	m.mu.Lock()
 	homes := m.homes
@@ -285,12 +283,12 @@ func (m *machine) disk(ctx context.Context, script string) error {
 	if len(homes) == 0 {
 		return fmt.Errorf("told to boot from an empty disk: %s", said(script))
 	}
-	m.is("own disk")
+	m.enter("own disk")
 	if _, err := m.firmware(pxeclient.System).DHCP(ctx); err != nil {
 		return fmt.Errorf("installed system: %w", err)
 	}
 	form := url.Values{"hostname": {fmt.Sprintf("sim%d", m.n)}}
-	for try := 0; ; try++ { // one node after the other: that which it was installed by may be gone
+	for try := 0; ; try++ { // try each node: the one that installed it may be gone
 		err := m.phone(ctx, homes[try%len(homes)], form)
 		if err == nil {
 			break
@@ -351,7 +349,7 @@ func isLong(url string) bool {
 
 // Install implements agent.Installer on the machine's file.
 func (m *machine) Install(ctx context.Context, grant wire.Grant, allowed func() error, src agent.Source, report func(wire.Progress)) error {
-	m.is("install")
+	m.enter("install")
 	m.mu.Lock()
 	m.homes = append([]string{grant.PhoneHome}, grant.PhoneAlso...)
 	m.mu.Unlock()

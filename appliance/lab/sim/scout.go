@@ -15,10 +15,10 @@ import (
 // scoutWait is how long nodes may take to begin answering.
 const scoutWait = time.Minute
 
-// scout returns when so many DHCP servers answer on the wire: machines that get power
-// before would wait for what is not theirs. It says that it has waited for long, which
-// has every node answer (netboot/dhcp_split.go), and takes nothing of what it is offered.
-func scout(ctx context.Context, w *ethernet, servers int, dice *rand.Rand) error {
+// scout waits until this many DHCP servers answer, so that node start-up is not measured as boot time.
+// It claims to have waited a long time, which makes every node answer (netboot/dhcp_split.go), and
+// accepts no offer.
+func scout(ctx context.Context, w *ethernet, servers int, rng *rand.Rand) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, scoutWait, fmt.Errorf("fewer than %d node(s) answer DHCP after %s", servers, scoutWait))
 	defer cancel()
 	mac := net.HardwareAddr{0x52, 0x54, 0x02, 0x77, 0, 1}
@@ -26,7 +26,7 @@ func scout(ctx context.Context, w *ethernet, servers int, dice *rand.Rand) error
 	heard := map[netip.Addr]bool{}
 	for len(heard) < servers {
 		var xid dhcpv4.TransactionID
-		binary.BigEndian.PutUint32(xid[:], dice.Uint32())
+		binary.BigEndian.PutUint32(xid[:], rng.Uint32())
 		zero := net.IPv4zero.To4()
 		p := &dhcpv4.DHCPv4{OpCode: dhcpv4.OpcodeBootRequest, HWType: 1, TransactionID: xid, NumSeconds: 60, Flags: 0x8000,
 			ClientIPAddr: zero, YourIPAddr: zero, ServerIPAddr: zero, GatewayIPAddr: zero, ClientHWAddr: mac,

@@ -13,33 +13,32 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxeclient"
 )
 
-// Options say what fleet to be.
+// Options describe the fleet.
 type Options struct {
 	Device   string            // the card, "eth0"
 	Dir      string            // for the disks of those that are installed; needed with Install
 	Machines int               // how many
-	Install  int               // so many of them are installed, the others wait in the agent
-	Shapes   []pxeclient.Shape // dealt out in turn; default bios, uefi
-	Stagger  time.Duration     // the span over which they get power; 0: all at once
+	Install  int               // how many are installed; the others wait in the agent
+	Shapes   []pxeclient.Shape // assigned in turn; default bios, uefi
+	Stagger  time.Duration     // the period over which they power on; 0: all at once
 	Loss     float64           // of DHCP packets, each way
-	Short    int64             // fetch so many bytes of kernel and initramfs; 0: all
-	Quick    bool              // UEFI takes the first offer in place of collecting for four seconds
-	Seed     uint64            // of all dice
-	Servers  int               // so many DHCP servers have to answer before anything gets power
+	Short    int64             // fetch this many bytes of kernel and initramfs; 0: all
+	Quick    bool              // UEFI takes the first offer instead of collecting for four seconds
+	Seed     uint64            // for all randomness
+	Servers  int               // DHCP servers that have to answer before any machine powers on
 
-	// Approve has the machine with that MAC installed, as an operator. Needed with Install.
+	// Approve creates and approves an install on the machine with this MAC. Needed with Install.
 	Approve func(ctx context.Context, mac, hostname string) error
-	// Processes are the nodes by name, as far as they run.
+	// Processes returns the PIDs of the running nodes, by name.
 	Processes func(ctx context.Context) map[string]int
-	// Counters are what each node that runs has counted on the wire; nil: nobody is asked.
+	// Counters, if set, returns the network counters of the running nodes.
 	Counters func(ctx context.Context) map[string]map[string]uint64
-	// Fault is what happens to the nodes half-way; nil: nothing.
+	// Fault, if set, is injected during the run.
 	Fault *Fault
-	Say   func(format string, args ...any) // what happens, a line each
+	Say   func(format string, args ...any) // prints one line of progress
 }
 
-// Fault is done once, when so many of the machines have reported or so much time has
-// passed, whichever is set.
+// Fault is injected once: after a delay, or when a fraction of the machines has reported.
 type Fault struct {
 	Part  float64
 	After time.Duration
@@ -68,13 +67,13 @@ func (o Options) defaults() (Options, error) {
 	return o, nil
 }
 
-// countersTime is how long the nodes may take to say what they have counted.
+// countersTime is the timeout for reading the nodes' counters.
 const countersTime = 10 * time.Second
 
-// run is a fleet that is on.
+// run is a running fleet.
 type run struct {
 	Options
-	wire  *ethernet
+	ether *ethernet
 	began time.Time
 	fig   *figures
 	bytes counter
@@ -83,13 +82,12 @@ type run struct {
 	mu       sync.Mutex
 	reported map[string]bool
 	up       map[string]bool // installed, and booted from their disks
-	changed  chan struct{}   // closed and made anew with every change
+	changed  chan struct{}   // closed and replaced on every change
 	doing    map[string]int  // how many machines are at which step
 }
 
-// Run has the fleet boot and returns when every machine has reached its goal, which is
-// the agent's report or, for those that are installed, their own disk; or when ctx
-// ends. What has been measured so far is given in each case.
+// Run boots the fleet. It returns when every agent has reported and every installed machine is up, or
+// when ctx ends, in both cases with the measurements so far.
 func Run(ctx context.Context, o Options) (Result, error) {
 	o, err := o.defaults()
 	if err != nil {
@@ -108,7 +106,7 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	if err := scout(ctx, w, o.Servers, rand.New(rand.NewPCG(o.Seed, 67))); err != nil {
 		return Result{}, err
 	}
-	r := &run{Options: o, wire: w, began: time.Now(), fig: newFigures(),
+	r := &run{Options: o, ether: w, began: time.Now(), fig: newFigures(),
 		reported: map[string]bool{}, up: map[string]bool{}, changed: make(chan struct{}), doing: map[string]int{}}
 
 	fleet, stop := context.WithCancel(ctx)
@@ -137,7 +135,7 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	return res, err
 }
 
-// await returns when all goals are reached, and says now and then how many are.
+// await returns when all goals are reached, and prints the progress meanwhile.
 func (r *run) await(ctx context.Context) error {
 	tick := time.NewTicker(5 * time.Second)
 	defer tick.Stop()
@@ -172,7 +170,7 @@ func (r *run) atWork() string {
 	return fmt.Sprint(names)
 }
 
-// note keeps that a machine has reached a goal.
+// note records that a machine has reached a goal.
 func (r *run) note(goal map[string]bool, mac string) (first bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -185,7 +183,7 @@ func (r *run) note(goal map[string]bool, mac string) (first bool) {
 	return true
 }
 
-// fault waits for its moment.
+// fault injects the fault when it is due.
 func (r *run) fault(ctx context.Context) {
 	if r.Fault.After > 0 {
 		t := time.NewTimer(r.Fault.After)
@@ -217,5 +215,5 @@ func (r *run) fault(ctx context.Context) {
 	}
 }
 
-// dice are one machine's own.
-func (r *run) dice(i int) *rand.Rand { return rand.New(rand.NewPCG(r.Seed, uint64(i)+1)) }
+// rng returns one machine's own random source.
+func (r *run) rng(i int) *rand.Rand { return rand.New(rand.NewPCG(r.Seed, uint64(i)+1)) }

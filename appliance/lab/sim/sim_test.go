@@ -96,7 +96,7 @@ func TestAnAnswerCameWhenTheKernelHadIt(t *testing.T) {
 }
 
 func TestPacketsAreLostAsOftenAsWasAskedFor(t *testing.T) {
-	w := &ethernet{loss: 0.25, rand: (&run{}).dice(0)}
+	w := &ethernet{loss: 0.25, rand: (&run{}).rng(0)}
 	for range 10000 {
 		w.loses()
 	}
@@ -109,7 +109,7 @@ func TestPacketsAreLostAsOftenAsWasAskedFor(t *testing.T) {
 }
 
 func TestFirmwareWaitsAsItsKindDoes(t *testing.T) {
-	m := &machine{r: &run{}, dice: (&run{}).dice(1)}
+	m := &machine{r: &run{}, rng: (&run{}).rng(1)}
 	for _, c := range []struct {
 		shape  pxeclient.Shape
 		waits  []time.Duration
@@ -196,7 +196,7 @@ func TestTheTableSaysWhatWasMeasured(t *testing.T) {
 	for _, n := range []int{1, 2} {
 		f.restart(fmt.Errorf("GET http://10.77.0.%d/boot/vmlinuz: reset", n))
 	}
-	r := (&run{Options: Options{Machines: 2, Install: 1}, wire: &ethernet{sent: 12, lost: 3}, fig: f, reported: map[string]bool{"a": true}}).result(20 * time.Second)
+	r := (&run{Options: Options{Machines: 2, Install: 1}, ether: &ethernet{sent: 12, lost: 3}, fig: f, reported: map[string]bool{"a": true}}).result(20 * time.Second)
 	r.Nodes = map[string]Usage{"n1": {CPUSeconds: 1.5, MaxRSS: 50e6}}
 	r.Counters = map[string]map[string]uint64{"n1": {"dhcp.ack": 6, "dhcp.drop.busy": 2, "http.file": 3, "tftp.failed": 0}}
 	var out bytes.Buffer

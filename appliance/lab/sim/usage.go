@@ -11,14 +11,13 @@ import (
 	"time"
 )
 
-// Usage is what a node took while the fleet booted.
+// Usage is what a node consumed while the fleet booted.
 type Usage struct {
 	CPUSeconds float64 `json:"cpu_seconds"`
 	MaxRSS     int64   `json:"max_rss_bytes"`
 }
 
-// usage looks at the nodes' processes now and then: one that is killed takes its
-// figures with it.
+// usage samples the nodes' processes regularly, since a killed one can no longer be read.
 type usage struct {
 	processes func(context.Context) map[string]int
 
@@ -31,7 +30,7 @@ func newUsage(processes func(context.Context) map[string]int) *usage {
 	return &usage{processes: processes, begun: map[string]float64{}, all: map[string]Usage{}}
 }
 
-// watch looks until ctx ends, and once more.
+// watch samples until ctx ends, and once more.
 func (u *usage) watch(ctx context.Context) {
 	if u.processes == nil {
 		return
@@ -72,12 +71,10 @@ func (u *usage) result() map[string]Usage {
 	return u.all
 }
 
-// ticks a second of /proc/PID/stat: the kernel says 100 to every program on the
-// architectures that we run on (time(7)).
+// ticks per second in /proc/PID/stat: always 100 on our architectures (time(7)).
 const ticks = 100
 
-// process is what the kernel counts of a process: seconds of processor time, and bytes
-// of memory now.
+// process returns a process's CPU seconds and its current memory in bytes.
 func process(pid int) (cpu float64, rss int64, err error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
