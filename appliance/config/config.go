@@ -56,7 +56,7 @@ func (e *Error) Error() string { return e.Where + ": " + e.Text }
 // fileKeys are all keys a file may hold, at any level.
 func fileKeys() []string {
 	keys := []string{"name", "network", "networks", "machine", "address"}
-	for _, k := range settings() {
+	for _, k := range settings {
 		keys = append(keys, k.name)
 	}
 	for _, k := range Keys {
@@ -75,7 +75,7 @@ func (c Config) check(lenient bool) error {
 	for n, i := range c.Interfaces {
 		key := fmt.Sprintf("interfaces[%d]", n)
 		if i.Name == "" {
-			return fault(key, "an interface needs a name, for instance eno2")
+			return fault(key, "an interface needs a name, for example eno2")
 		}
 		if seen[i.Name] {
 			return fault(key, "interface %s is listed twice", i.Name)

@@ -73,14 +73,14 @@ func TestFlagsGoOverVariablesGoOverFile(t *testing.T) {
 
 func TestBadConfigurationSaysWhereAndWhat(t *testing.T) {
 	for _, tc := range []struct{ name, yaml, where, text, hint string }{
-		{"unknown key", "region: a\nlisen: x\n", ":2:1", `there is no key "lisen"`, `did you mean "listen"?`},
+		{"unknown key", "region: a\nlisen: x\n", ":2:1", `unknown key "lisen"`, `did you mean "listen"?`},
 		{"unknown key in an interface", "interfaces:\n  - name: a\n    moed: dhcp\n", ":3:5", `"moed"`, `did you mean "mode"?`},
 		{"nothing like it", "zzzzqqqq: 1\n", ":1:1", `"zzzzqqqq"`, "config reference"},
 		{"no number", "boot_port: high\n", ":1:12", `"high" is not a number`, ""},
 		{"a tag its parser panics at", "interfaces: !00000 00", "lpmos.yaml", "a tag (!name)", ""},
 		{"no length of time", "release_after: soon\n", "lpmos.yaml", `"soon"; write it as 90s`, ""},
 		{"copying at a negative speed", "copy_limit: -1\n", "copy_limit", "write 100, or 0 for no limit", ""},
-		{"a length of time without its unit", "release_after: 5\n", ":1:16", `"5" is not a length of time`, ""},
+		{"a duration without its unit", "release_after: 5\n", ":1:16", `"5" is not a duration`, ""},
 		{"no yes or no for TFTP", "tftp_single_port: 69\n", ":1:19", "neither true nor false", ""},
 		{"no yes or no", "no_router_advertisement: perhaps\n", ":1:26", "neither true nor false", ""},
 		{"no text", "name: [a]\n", ":1:7", "a list is not text", ""},
@@ -89,12 +89,12 @@ func TestBadConfigurationSaysWhereAndWhat(t *testing.T) {
 		{"no yaml", "a: [\n", "lpmos.yaml", "", ""},
 		{"twice", "region: a\nregion: b\n", ":2:", "region", ""},
 		{"mode missing", "interfaces: [{name: a}]\n", "interfaces[0]", "needs a mode", ""},
-		{"mode unknown", "interfaces: [{name: a, mode: full}]\n", "interfaces[0]", `no mode "full"`, ""},
+		{"mode unknown", "interfaces: [{name: a, mode: full}]\n", "interfaces[0]", `unknown mode "full"`, ""},
 		{"range missing", "interfaces: [{name: a, mode: dhcp}]\n", "interfaces[0]", "needs a range", ""},
-		{"range with proxy", "interfaces: [{name: a, mode: proxy, range: 10.0.0.1-10.0.0.2}]\n", "interfaces[0]", "gives no addresses", ""},
-		{"router no address", "interfaces: [{name: a, mode: proxy, router: gw}]\n", "interfaces[0]", `"gw" is no IPv4`, ""},
+		{"range with proxy", "interfaces: [{name: a, mode: proxy, range: 10.0.0.1-10.0.0.2}]\n", "interfaces[0]", "assigns no addresses", ""},
+		{"router no address", "interfaces: [{name: a, mode: proxy, router: gw}]\n", "interfaces[0]", `"gw" is not an IPv4`, ""},
 		{"a network that is none", "interfaces: [{name: a, mode: dhcp, range: 10.0.0.1-10.0.0.2, networks: [{network: 10.9.0.1/24, range: 10.9.0.1-10.9.0.2}]}]\n", "interfaces[0]", "write it as 10.9.0.0/24", ""},
-		{"a network without a range", "interfaces: [{name: a, mode: dhcp, range: 10.0.0.1-10.0.0.2, networks: [{network: 10.9.0.0/24}]}]\n", "interfaces[0]", "has a range in mode dhcp", ""},
+		{"a network without a range", "interfaces: [{name: a, mode: dhcp, range: 10.0.0.1-10.0.0.2, networks: [{network: 10.9.0.0/24}]}]\n", "interfaces[0]", "a range is required in mode dhcp", ""},
 		{"a route", "interfaces: [{name: a, mode: proxy, routes: [10.8.0.0/16]}]\n", "interfaces[0]", "write NETWORK via ROUTER", ""},
 		{"a domain", "interfaces: [{name: a, mode: proxy, search: [a..b]}]\n", "interfaces[0]", "can be no part of a name", ""},
 		{"an mtu", "interfaces: [{name: a, mode: proxy, mtu: 60}]\n", "interfaces[0]", "576 to 65535", ""},
@@ -104,30 +104,30 @@ func TestBadConfigurationSaysWhereAndWhat(t *testing.T) {
 		{"an unknown key in a network", "interfaces: [{name: a, mode: proxy, networks: [{network: 10.9.0.0/24, relais: [10.9.0.1]}]}]\n", ":1:", `"relais"`, `did you mean "relays"?`},
 		{"beside another", "interfaces: [{name: a, mode: proxy, beside_other_server: true}]\n", "interfaces[0]", "for mode dhcp only", ""},
 		{"no probe", "interfaces: [{name: a, mode: proxy, no_probe: true}]\n", "interfaces[0]", "no_probe is for mode dhcp only", ""},
-		{"a lease that is too long", "interfaces: [{name: a, mode: dhcp, range: 10.0.0.1-10.0.0.2, lease_time: 24h}]\n", "interfaces[0]", "lease_time 24h: 1m to 90m can be lent", ""},
-		{"a lease without a unit", "interfaces: [{name: a, mode: dhcp, range: 10.0.0.1-10.0.0.2, lease_time: 3600}]\n", "interfaces[0]", `lease_time "3600" is no length of time; write it as 30m`, ""},
+		{"a lease that is too long", "interfaces: [{name: a, mode: dhcp, range: 10.0.0.1-10.0.0.2, lease_time: 24h}]\n", "interfaces[0]", "lease_time 24h: must be 1m to 90m", ""},
+		{"a lease without a unit", "interfaces: [{name: a, mode: dhcp, range: 10.0.0.1-10.0.0.2, lease_time: 3600}]\n", "interfaces[0]", `lease_time "3600" is not a duration; write it as 30m`, ""},
 		{"a lease that nobody gives", "interfaces: [{name: a, mode: proxy, networks: [{network: 10.9.0.0/24, lease_time: 30m}]}]\n", "interfaces[0]", "lease_time is for mode dhcp only", ""},
-		{"a second router that is none", "interfaces: [{name: a, mode: dhcp, range: 10.0.0.1-10.0.0.2, router: [10.0.0.1, gw]}]\n", "interfaces[0]", `"gw" is no IPv4`, ""},
-		{"a next server by name", "interfaces: [{name: a, mode: dhcp, range: 10.0.0.1-10.0.0.2, next_server: tftp.example}]\n", "interfaces[0]", `next_server: "tftp.example" is no IPv4`, ""},
+		{"a second router that is none", "interfaces: [{name: a, mode: dhcp, range: 10.0.0.1-10.0.0.2, router: [10.0.0.1, gw]}]\n", "interfaces[0]", `"gw" is not an IPv4`, ""},
+		{"a next server by name", "interfaces: [{name: a, mode: dhcp, range: 10.0.0.1-10.0.0.2, next_server: tftp.example}]\n", "interfaces[0]", `next_server: "tftp.example" is not an IPv4`, ""},
 		{"a next server beside another's", "interfaces: [{name: a, mode: proxy, next_server: 10.0.0.9}]\n", "interfaces[0]", "next_server is for mode dhcp only", ""},
 		{"a boot file of nobody", "interfaces: [{name: a, mode: dhcp, range: 10.0.0.1-10.0.0.2, boot_file: x}]\n", "interfaces[0]", `boot_file "x" needs next_server`, ""},
 		{"option 66 by its number", "interfaces: [{name: a, mode: proxy, options: {66: 'text:10.0.0.9'}}]\n", "interfaces[0]", "option 66 is set by next_server", ""},
 		{"an option of one machine", "reservations: [{machine: SN1, address: 10.0.0.5, options: {67: 'text:x'}}]\n", "reservations[0]", "option 67 is set by boot_file", ""},
-		{"a key of a network for one machine", "reservations: [{machine: SN1, address: 10.0.0.5, router: 10.0.0.1}]\n", ":1:", `the key "router" does not belong here`, "in its place"},
-		{"no next server", "interfaces: [{name: a, mode: dhcp, range: 10.0.0.5-10.0.0.9, next_server: 0.0.0.0}]\n", ":1:", "next_server 0.0.0.0 is no server's address", ""},
+		{"a key of a network for one machine", "reservations: [{machine: SN1, address: 10.0.0.5, router: 10.0.0.1}]\n", ":1:", `the key "router" does not belong here`, "where each key belongs"},
+		{"no next server", "interfaces: [{name: a, mode: dhcp, range: 10.0.0.5-10.0.0.9, next_server: 0.0.0.0}]\n", ":1:", "next_server 0.0.0.0 is not a server's address", ""},
 		{"an unknown key of one machine", "reservations: [{machine: SN1, address: 10.0.0.5, next_servr: 10.0.0.9}]\n", ":1:", `"next_servr"`, `did you mean "next_server"?`},
-		{"a reservation of no address", "reservations: [{machine: SN1, address: here}]\n", "reservations[0]", `"here" is no IPv4`, ""},
-		{"a reservation for nobody", "reservations: [{address: 10.0.0.5}]\n", "reservations[0]", "for which machine", ""},
+		{"a reservation of no address", "reservations: [{machine: SN1, address: here}]\n", "reservations[0]", `"here" is not an IPv4`, ""},
+		{"a reservation for nobody", "reservations: [{address: 10.0.0.5}]\n", "reservations[0]", "name the machine", ""},
 		{"two of one address", "reservations: [{machine: a, address: 10.0.0.5}, {machine: b, address: 10.0.0.5}]\n", "reservations[1]", "reserved twice", ""},
 		{"named twice", "interfaces: [{name: a, mode: off}, {name: a, mode: off}]\n", "interfaces[1]", "twice", ""},
 		{"cluster without a port", "cluster_listen: 10.0.0.1\n", "cluster_listen", "write it as 10.0.0.1:4747", ""},
-		{"cluster port", "cluster_listen: 10.0.0.1:http\n", "cluster_listen", `"http" is no port`, ""},
+		{"cluster port", "cluster_listen: 10.0.0.1:http\n", "cluster_listen", `"http" is not a port`, ""},
 		{"cluster on every address", "cluster_listen: ':4747'\n", "cluster_listen", "every address", "cluster_address"},
 		{"cluster on every IPv6 address", "cluster_listen: '[::]:4747'\n", "cluster_listen", "every address", "cluster_address"},
-		{"cluster address nowhere", "cluster_address: 0.0.0.0:4747\n", "cluster_address", "nobody can reach", ""},
-		{"cluster address without a port", "cluster_address: n1.example:0\n", "cluster_address", "nobody can reach", ""},
-		{"port", "boot_port: 70000\n", "boot_port", "no port", ""},
-		{"level", "log_level: loud\n", "log_level", "none of", ""},
+		{"cluster address nowhere", "cluster_address: 0.0.0.0:4747\n", "cluster_address", "other nodes cannot connect", ""},
+		{"cluster address without a port", "cluster_address: n1.example:0\n", "cluster_address", "other nodes cannot connect", ""},
+		{"port", "boot_port: 70000\n", "boot_port", "not a port", ""},
+		{"level", "log_level: loud\n", "log_level", "not one of", ""},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			_, _, err := Load(write(t, tc.yaml), none, nil)
@@ -147,7 +147,7 @@ func TestBadConfigurationSaysWhereAndWhat(t *testing.T) {
 
 // Everything an interface can be told comes through a file, and through a flag what
 // has no comma in it; the reference shows each.
-func TestAnInterfaceCanBeToldAll(t *testing.T) {
+func TestEveryInterfaceSetting(t *testing.T) {
 	file := write(t, `interfaces:
   - name: eno2
     mode: dhcp
@@ -194,7 +194,7 @@ func TestAnInterfaceCanBeToldAll(t *testing.T) {
 		n.Router.String() != "10.0.0.1" || len(n.Options.Routers) != 1 || n.Options.LeaseTime != 30*time.Minute || n.Options.NextServer.String() != "10.0.0.9" || n.Options.BootFile != "boot.img" {
 		t.Errorf("netboot is told %+v", n)
 	}
-	for _, k := range settings() {
+	for _, k := range settings {
 		if !strings.Contains(Reference(), " "+k.name+": "+k.example+"\n") {
 			t.Errorf("the reference does not show %s", k.name)
 		}

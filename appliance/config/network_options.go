@@ -2,7 +2,6 @@ package config
 
 import (
 	"fmt"
-	"reflect"
 	"strings"
 	"time"
 
@@ -37,20 +36,6 @@ type Reservation struct {
 	Machine        string `yaml:"machine"`
 	Address        string `yaml:"address"`
 	NetworkOptions `yaml:",inline"`
-}
-
-// isNetworkOption reports whether a key in a flag sets an option of the preceding reservation.
-func isNetworkOption(key string) bool {
-	_, has := fieldsOf(reflect.TypeFor[NetworkOptions]())[key]
-	return has && key != "options" || strings.HasPrefix(key, "option.")
-}
-
-// tell sets what the machine alone is told, as a flag has it for an interface.
-func (r *Reservation) tell(key, value string) error {
-	in := &Interface{NetworkOptions: r.NetworkOptions}
-	err := place{in: in}.put(key, value)
-	r.NetworkOptions = in.NetworkOptions
-	return err
 }
 
 // Netboot converts the reservation for package netboot.

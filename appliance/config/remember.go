@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"syscall"
 
 	"github.com/goccy/go-yaml"
@@ -56,10 +57,8 @@ func remembering(file string, old []byte, interfaces []Interface) ([]byte, error
 	if err != nil {
 		return nil, err
 	}
-	for _, k := range keys {
-		if k == "interfaces" {
-			return nil, fmt.Errorf("%s already lists interfaces", file)
-		}
+	if slices.Contains(keys, "interfaces") {
+		return nil, fmt.Errorf("%s already lists interfaces", file)
 	}
 	added, err := yaml.MarshalWithOptions(struct {
 		Interfaces []Interface `yaml:"interfaces"`

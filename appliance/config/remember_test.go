@@ -24,9 +24,9 @@ func TestRemember(t *testing.T) {
 		{"comments stay", "# mine\nregion: dc2 # here\n", proxy, ""},
 		{"a last line without its end", "region: dc2", lends, ""},
 		{"only a comment", "# nothing yet\n", proxy, ""},
-		{"interfaces are there", "interfaces: []\n", proxy, "has interfaces already"},
+		{"interfaces are there", "interfaces: []\n", proxy, "already lists interfaces"},
 		{"no YAML", "region: [\n", proxy, ":1:"},
-		{"an end of the document", "region: dc2\n...\n", proxy, "write it there yourself"},
+		{"an end of the document", "region: dc2\n...\n", proxy, "add this to it yourself"},
 		{"flow style", "{region: dc2}\n", proxy, ":"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -93,14 +93,12 @@ func asTyped(n ast.Node, t reflect.Type) {
 		if key == nil {
 			continue
 		}
-		field, ok := fields[key.Value]
-		if !ok {
-			if t.Kind() != reflect.Map {
-				continue // the strict reader refuses it
-			}
-			field = t.Elem()
+		// An unknown key is left for the strict reader to refuse.
+		if f, ok := fields[key.Value]; ok {
+			v.Value = typed(v.Value, f.Type)
+		} else if t.Kind() == reflect.Map {
+			v.Value = typed(v.Value, t.Elem())
 		}
-		v.Value = typed(v.Value, field)
 	}
 }
 
@@ -157,22 +155,16 @@ func textOf(n ast.Node) string {
 	return strings.TrimSpace(n.GetToken().Origin)
 }
 
-// fieldsOf maps a struct's YAML keys to their types.
-func fieldsOf(t reflect.Type) map[string]reflect.Type {
-	out := map[string]reflect.Type{}
+// fieldsOf maps a struct's YAML keys to its fields, including those of inlined structs.
+func fieldsOf(t reflect.Type) map[string]reflect.StructField {
+	out := map[string]reflect.StructField{}
 	if t.Kind() != reflect.Struct {
 		return out
 	}
-	for i := range t.NumField() {
-		f := t.Field(i)
-		name, options, _ := strings.Cut(f.Tag.Get("yaml"), ",")
-		if options == "inline" {
-			for k, v := range fieldsOf(f.Type) {
-				out[k] = v
-			}
-			continue
+	for _, f := range reflect.VisibleFields(t) {
+		if name, _, _ := strings.Cut(f.Tag.Get("yaml"), ","); name != "" {
+			out[name] = f
 		}
-		out[name] = f.Type
 	}
 	return out
 }

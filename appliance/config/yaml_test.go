@@ -61,7 +61,7 @@ func TestFaultsAreNamedByTheirPlace(t *testing.T) {
 		{"a port alone", "listen: 8080\n", ":1:1: listen", `"8080" is a port without an address`, "127.0.0.1:8080"},
 		{"a host alone", "listen: localhost\n", ":1:1: listen", `"localhost" is not an address with a port`, "127.0.0.1:8080"},
 		{"a socket that is none", "listen: fd:x\n", ":1:1: listen", "not an inherited socket", "fd:3"},
-		{"a word where a list belongs", "interfaces: eno2\n", ":1:13", "here belongs a list", ""},
+		{"a word where a list belongs", "interfaces: eno2\n", ":1:13", "expected a list", ""},
 		{"an old code page", "name: K\xf6ln\n", "configuration", ":1:8: the byte 0xF6 is not UTF-8", ""},
 		{"something else", "\x1f\x8b\x08", "configuration", "packed with gzip", ""},
 	} {

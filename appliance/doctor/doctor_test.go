@@ -60,7 +60,7 @@ func TestAnEndEndsTheTree(t *testing.T) {
 func TestHowItIsPrinted(t *testing.T) {
 	checks := []Check{
 		is("configuration", OK, Check{ID: "link", Of: "eth0", Look: func(context.Context) Finding {
-			return fail("sudo ip link set eth0 up", "it is switched off")
+			return fail("sudo ip link set eth0 up", "it is down")
 		}, Under: []Check{is("address", OK)}}),
 		{ID: "clock", Look: func(context.Context) Finding { return warn("", "it is late") }},
 		is("bmc", Skip),
@@ -72,14 +72,14 @@ func TestHowItIsPrinted(t *testing.T) {
 		return b.String()
 	}
 	const want = `✔ ok   configuration: configuration is ok
-  ✘ FAIL eth0 link: it is switched off
-         mend it: sudo ip link set eth0 up
-         1 check below it not made
+  ✘ FAIL eth0 link: it is down
+         fix: sudo ip link set eth0 up
+         1 check below it skipped
 ! warn clock: it is late
 - skip bmc: bmc is skip
 
-the cause: eth0 link: it is switched off
-mend it:   sudo ip link set eth0 up
+cause: eth0 link: it is down
+fix:   sudo ip link set eth0 up
 `
 	if got := print(Printer{}); got != want {
 		t.Errorf("it is printed\n%s", got)

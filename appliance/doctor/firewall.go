@@ -77,17 +77,22 @@ func judgeFirewall(rules ruleset, packets []packet) Finding {
 	return ok("it lets machines in")
 }
 
+// portsOf lists the ports of one protocol.
+func portsOf(ps []packet, proto string) string {
+	var ports []string
+	for _, p := range ps {
+		if p.proto == proto {
+			ports = append(ports, strconv.Itoa(p.port))
+		}
+	}
+	return strings.Join(ports, ", ")
+}
+
 func portList(ps []packet) string {
 	var out []string
 	for _, proto := range []string{"udp", "tcp"} {
-		var ports []string
-		for _, p := range ps {
-			if p.proto == proto {
-				ports = append(ports, strconv.Itoa(p.port))
-			}
-		}
-		if len(ports) > 0 {
-			out = append(out, strings.ToUpper(proto)+" "+strings.Join(ports, ", "))
+		if ports := portsOf(ps, proto); ports != "" {
+			out = append(out, strings.ToUpper(proto)+" "+ports)
 		}
 	}
 	return strings.Join(out, " and ")
@@ -104,14 +109,8 @@ func letIn(rules ruleset, where string, ps []packet) string {
 	}
 	var commands []string
 	for _, proto := range []string{"udp", "tcp"} {
-		var ports []string
-		for _, p := range ps {
-			if p.proto == proto {
-				ports = append(ports, strconv.Itoa(p.port))
-			}
-		}
-		if len(ports) > 0 {
-			commands = append(commands, fmt.Sprintf("sudo nft insert rule %s iifname %s %s dport '{ %s }' accept", where, dev, proto, strings.Join(ports, ", ")))
+		if ports := portsOf(ps, proto); ports != "" {
+			commands = append(commands, fmt.Sprintf("sudo nft insert rule %s iifname %s %s dport '{ %s }' accept", where, dev, proto, ports))
 		}
 	}
 	return strings.Join(commands, " && ") + "; add the same to the file that loads the rules at boot"
@@ -265,11 +264,8 @@ func (r ruleset) walk(c *chain, p packet, depth int, steps *int) (end fate, doub
 					default:
 						return end, doubt
 					}
-				case "counter", "log", "comment", "limit":
-					if kind == "limit" {
-						matches = min(matches, perhaps)
-					}
-				default: // an unknown statement may be a condition
+				case "counter", "log", "comment":
+				default: // a limit is a condition, and an unknown statement may be one
 					matches = min(matches, perhaps)
 					if kind == "vmap" || kind == "queue" || kind == "xt" && !bytes.Contains(body, []byte(`"match"`)) {
 						doubt = doubt || matches != no

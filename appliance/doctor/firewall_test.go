@@ -28,13 +28,13 @@ func TestFirewalls(t *testing.T) {
 	}{
 		{name: "no rules", verdict: OK},
 		{name: "all is dropped", nft: input + "}\n}", verdict: Fail,
-			reason: "drops what machines send to UDP 67, 69 and TCP 80 (chain inet filter input)",
+			reason: "drops packets to UDP 67, 69 and TCP 80 (chain inet filter input)",
 			fix:    "sudo nft insert rule inet filter input iifname eth0 udp dport '{ 67, 69 }' accept && sudo nft insert rule inet filter input iifname eth0 tcp dport '{ 80 }' accept"},
 		{name: "all is let in by name", nft: input + "iifname \"eth*\" accept\n}\n}", verdict: OK},
 		{name: "all is let in by interface", nft: input + "iif eth0 accept\n}\n}", verdict: OK},
 		{name: "the other interface is let in", nft: input + "iifname \"eth1\" accept\n}\n}", verdict: Fail, reason: "UDP 67, 69 and TCP 80"},
 		{name: "not the other interface", nft: input + "iifname != \"eth1\" accept\n}\n}", verdict: OK},
-		{name: "one port is forgotten", nft: input + "udp dport 67 accept\ntcp dport 80-90 accept\n}\n}", verdict: Fail, reason: "send to UDP 69 (chain",
+		{name: "one port is forgotten", nft: input + "udp dport 67 accept\ntcp dport 80-90 accept\n}\n}", verdict: Fail, reason: "packets to UDP 69 (chain",
 			fix: "udp dport '{ 69 }'"},
 		{name: "a set of ports", nft: input + "udp dport { 67, 69 } accept\nmeta l4proto tcp accept\n}\n}", verdict: OK},
 		{name: "only what was asked for", nft: input + "ct state established,related accept\n}\n}", verdict: Fail},
@@ -43,7 +43,7 @@ func TestFirewalls(t *testing.T) {
 		{name: "a drop of something else", nft: "table inet filter {\nchain input {\ntype filter hook input priority 0;\ntcp dport 22 drop\nip saddr 10.9.9.9 drop\n}\n}", verdict: OK},
 		{name: "a chain that is jumped to", nft: "table inet filter {\nchain racks {\nudp dport { 67, 69 } accept\ntcp dport 80 accept\n}\nchain input {\ntype filter hook input priority 0; policy drop;\niifname \"eth0\" jump racks\n}\n}", verdict: OK},
 		{name: "a chain that returns", nft: "table inet filter {\nchain racks {\nreturn\naccept\n}\nchain input {\ntype filter hook input priority 0; policy drop;\njump racks\n}\n}", verdict: Fail},
-		{name: "by where it comes from", nft: input + "ip saddr 10.77.0.0/24 accept\n}\n}", verdict: Warn, reason: "unless a rule lets it in that could not be followed"},
+		{name: "by where it comes from", nft: input + "ip saddr 10.77.0.0/24 accept\n}\n}", verdict: Warn, reason: "unless a rule that this check cannot evaluate accepts them"},
 		{name: "a named set", nft: "table inet filter {\nset ours {\ntype inet_service; elements = { 67, 69 }\n}\nchain input {\ntype filter hook input priority 0; policy drop;\nudp dport @ours accept\ntcp dport 80 accept\n}\n}", verdict: Warn, reason: "UDP 67, 69, unless"},
 		{name: "a second table drops", nft: "table inet a {\nchain input {\ntype filter hook input priority 0; accept\n}\n}\ntable ip b {\nchain late {\ntype filter hook input priority 10; policy drop;\n}\n}", verdict: Fail, reason: "chain ip b late"},
 		{name: "IPv6 is another matter", nft: "table ip6 b {\nchain in {\ntype filter hook input priority 10; policy drop;\n}\n}", verdict: OK},
@@ -68,7 +68,7 @@ func TestFirewalls(t *testing.T) {
 			n := &network{h: o.host(lendsEth0), in: netboot.Interface{Name: "eth0", Mode: netboot.ModeDHCP}, Interface: lendsEth0}
 			got := n.firewall(t.Context())
 			if got.Verdict != c.verdict || !strings.Contains(got.Reason, c.reason) || !strings.Contains(got.Fix, c.fix) {
-				t.Errorf("%s: %s\nmend it: %s", got.Verdict, got.Reason, got.Fix)
+				t.Errorf("%s: %s\nfix: %s", got.Verdict, got.Reason, got.Fix)
 			}
 			if got.Verdict == Fail && strings.HasPrefix(got.Fix, "sudo nft insert") {
 				// The command that mends it does.

@@ -60,7 +60,7 @@ func TestTheFirstFailureIsTheCause(t *testing.T) {
 		{name: "a clean host", with: lends},
 		{name: "port 69 is taken", with: lends, cause: "port-69", reason: "by dnsmasq (process ", fix: "sudo kill ",
 			make: func(t *testing.T, o *office, _ *Host) { o.dnsmasq(nil, "--enable-tftp", "--tftp-root="+o.dir) }},
-		{name: "a rival DHCP server", with: lends, cause: "other-dhcp", reason: "another DHCP server answers on eth0: 10.77.0.2 (card ", fix: "mode: proxy",
+		{name: "a rival DHCP server", with: lends, cause: "other-dhcp", reason: "another DHCP server answers on eth0: 10.77.0.2 (MAC ", fix: "mode: proxy",
 			make: func(t *testing.T, o *office, h *Host) {
 				o.dnsmasq(o.enter(), "--dhcp-range=10.77.0.50,10.77.0.60,1h", "--interface=far0")
 				h.Listen = 20 * time.Second // it looks for three whether the address is free, and then the others are given one
@@ -83,7 +83,7 @@ func TestTheFirstFailureIsTheCause(t *testing.T) {
 			make: func(t *testing.T, o *office, h *Host) {
 				o.dnsmasq(nil, "--dhcp-range=10.77.0.50,10.77.0.60,1h", "--interface=eth0")
 			}},
-		{name: "another program has the dashboard's port", with: lends, cause: "port-dashboard", reason: "TCP port 8080 at 127.0.0.1:8080 is taken by ",
+		{name: "another program has the dashboard's port", with: lends, cause: "port-dashboard", reason: "TCP port 8080 at 127.0.0.1:8080 is in use by ",
 			make: func(t *testing.T, o *office, h *Host) {
 				l, err := net.Listen("tcp", "127.0.0.1:8080")
 				if err != nil {
@@ -109,7 +109,7 @@ func TestTheFirstFailureIsTheCause(t *testing.T) {
 			make: func(t *testing.T, o *office, h *Host) {
 				h.BootFiles = madeUp(func(m fstest.MapFS) { delete(m, bootimage.Kernel) })
 			}},
-		{name: "a damaged boot image", with: lends, cause: "boot-image", reason: "damaged: initrd is not", fix: "anew", hidden: []string{"self-test"},
+		{name: "a damaged boot image", with: lends, cause: "boot-image", reason: "damaged: initrd is not", fix: "download the binary again", hidden: []string{"self-test"},
 			make: func(t *testing.T, o *office, h *Host) {
 				h.BootFiles = madeUp(func(m fstest.MapFS) { m[bootimage.Initrd].Data[7] ^= 1 })
 			}},
@@ -135,11 +135,11 @@ func TestTheFirstFailureIsTheCause(t *testing.T) {
 			}},
 		{name: "no cable", with: lends, cause: "link", reason: "no carrier", hidden: []string{"address", "port-67", "other-dhcp"},
 			make: func(t *testing.T, o *office, _ *Host) { o.there("ip", "link", "set", "far0", "down") }},
-		{name: "switched off", with: lends, cause: "link", reason: "switched off", fix: "sudo ip link set eth0 up", hidden: []string{"address"},
+		{name: "switched off", with: lends, cause: "link", reason: "it is down", fix: "sudo ip link set eth0 up", hidden: []string{"address"},
 			make: func(t *testing.T, o *office, _ *Host) { o.run("ip", "link", "set", "eth0", "down") }},
 		{name: "no address", with: lends, cause: "address", reason: "no IPv4 address", fix: "sudo ip address add 10.77.0.1/24 dev eth0", hidden: []string{"network", "port-69"},
 			make: func(t *testing.T, o *office, _ *Host) { o.run("ip", "address", "flush", "dev", "eth0") }},
-		{name: "no interface", with: config.Interface{Name: "eth9", Mode: "proxy"}, cause: "interface", reason: `no interface "eth9" here; there are: lo, eth0`, hidden: []string{"link"}},
+		{name: "no interface", with: config.Interface{Name: "eth9", Mode: "proxy"}, cause: "interface", reason: `no interface "eth9" here; this host has: lo, eth0`, hidden: []string{"link"}},
 		{name: "somebody's papers as data directory", with: lends, cause: "data-dir", reason: "it holds \"thesis\"", hidden: []string{"data-space"},
 			make: func(t *testing.T, o *office, h *Host) {
 				h.Config.DataDir, h.Config.User = t.TempDir(), "65527"
@@ -191,7 +191,7 @@ func TestTheFirstFailureIsTheCause(t *testing.T) {
 			case r.Cause.ID != c.cause:
 				t.Errorf("the first failure is %s (%s), want %s", r.Cause.ID, r.Cause.Reason, c.cause)
 			case !strings.Contains(r.Cause.Reason, c.reason) || !strings.Contains(r.Cause.Fix, c.fix):
-				t.Errorf("%s: %s\nmend it: %s", r.Cause.ID, r.Cause.Reason, r.Cause.Fix)
+				t.Errorf("%s: %s\nfix: %s", r.Cause.ID, r.Cause.Reason, r.Cause.Fix)
 			}
 			if r.Exit() != 2 {
 				t.Errorf("it ends with %d", r.Exit())
@@ -216,7 +216,7 @@ func TestWarnings(t *testing.T) {
 	}{
 		{name: "a small MTU", id: "mtu", reason: "its MTU is 1400", fix: "sudo ip link set eth0 mtu 1500",
 			make: func(t *testing.T, o *office, h *Host) { o.run("ip", "link", "set", "eth0", "mtu", "1400") }},
-		{name: "a lent address", id: "address", reason: "10.77.0.1/24 was lent to it by a DHCP server",
+		{name: "a lent address", id: "address", reason: "10.77.0.1/24 is a DHCP lease",
 			make: func(t *testing.T, o *office, h *Host) {
 				o.run("ip", "address", "change", "10.77.0.1/24", "dev", "eth0", "valid_lft", "600", "preferred_lft", "600")
 			}},
@@ -224,12 +224,12 @@ func TestWarnings(t *testing.T) {
 			make: func(t *testing.T, o *office, h *Host) {
 				h.Config.Interfaces = []config.Interface{{Name: "eth0", Mode: "proxy"}}
 			}},
-		{name: "no network is named, nor could one be", id: "configuration", reason: "no interface is named",
+		{name: "no network is named, nor could one be", id: "configuration", reason: "no interface is configured",
 			make: func(t *testing.T, o *office, h *Host) {
 				h.Config.Interfaces = nil
 				o.there("ip", "link", "set", "far0", "down")
 			}},
-		{name: "no network is named", id: "configuration", reason: "no interface is named", fix: "lpmos up asks",
+		{name: "no network is named", id: "configuration", reason: "no interface is configured", fix: "lpmos up asks",
 			make: func(t *testing.T, o *office, h *Host) { h.Config.Interfaces = nil }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -240,7 +240,7 @@ func TestWarnings(t *testing.T) {
 			r := examine(t, h)
 			got, _ := find(r, c.id)
 			if got.Verdict != Warn || !strings.Contains(got.Reason, c.reason) || !strings.Contains(got.Fix, c.fix) {
-				t.Errorf("%s: %s\nmend it: %s", got.Verdict, got.Reason, got.Fix)
+				t.Errorf("%s: %s\nfix: %s", got.Verdict, got.Reason, got.Fix)
 			}
 			if r.Cause != nil || r.Exit() != 1 {
 				t.Errorf("it ends with %d by %+v", r.Exit(), r.Cause)
@@ -263,7 +263,7 @@ func TestABridgeThatListensAndLearns(t *testing.T) {
 		return (&network{Interface: config.Interface{Name: "br0"}, link: link}).spanningTree(t.Context())
 	}
 	got := look()
-	if got.Verdict != Warn || !strings.Contains(got.Reason, "keeps a port deaf for 30 s") {
+	if got.Verdict != Warn || !strings.Contains(got.Reason, "blocks a port for 30 s") {
 		t.Errorf("%+v", got)
 	}
 	o.run("sh", "-c", strings.TrimPrefix(got.Fix, "sudo "))
@@ -278,7 +278,7 @@ func TestTheSelfTestCanFail(t *testing.T) {
 	t.Setenv(spoiled, "1")
 	r := examine(t, &Host{BootFiles: bootFiles(), Now: time.Now, Inner: []string{"self-test"}, ConfigErr: errors.New("not looked at")})
 	got, _ := find(r, "self-test-uefi")
-	if got.Verdict != Fail || !strings.Contains(got.Reason, "snponly.efi came with ") {
+	if got.Verdict != Fail || !strings.Contains(got.Reason, "snponly.efi arrived as ") {
 		t.Errorf("%+v", got)
 	}
 }
@@ -292,11 +292,11 @@ func TestKeysAndCertificates(t *testing.T) {
 		want   Verdict
 		reason string
 	}{
-		{"new", time.Hour, nil, OK, "this node's holds until 2027-04-01"},
-		{"about to end", 80 * 24 * time.Hour, nil, Warn, "ends on 2027-04-01, and a node that ran"},
-		{"ended", 100 * 24 * time.Hour, nil, Warn, "ended on 2027-04-01; the node makes itself a new one"},
-		{"the authority is about to end", 9.9 * 365 * 24 * time.Hour, nil, Warn, "the authority of the cluster ends on 2036-12-29"},
-		{"the authority has ended", 11 * 365 * 24 * time.Hour, nil, Fail, "ended on 2036-12-29"},
+		{"new", time.Hour, nil, OK, "this node's is valid until 2027-04-01"},
+		{"about to end", 80 * 24 * time.Hour, nil, Warn, "expires on 2027-04-01; a running node would have renewed it"},
+		{"ended", 100 * 24 * time.Hour, nil, Warn, "expired on 2027-04-01; the node renews it"},
+		{"the authority is about to end", 9.9 * 365 * 24 * time.Hour, nil, Warn, "the cluster's certificate authority expires on 2036-12-29"},
+		{"the authority has ended", 11 * 365 * 24 * time.Hour, nil, Fail, "expired on 2036-12-29"},
 		{"open to others", time.Hour, func(t *testing.T, dir string) {
 			if err := os.Chmod(filepath.Join(dir, "trust", "secret"), 0o644); err != nil {
 				t.Fatal(err)

@@ -36,9 +36,9 @@ func TestWhichInterfacesCanBeServed(t *testing.T) {
 	}
 	want := map[string]string{
 		"eth0": "", "br0": "",
-		"docker0": "made by containers", "port0": "a part of br0", "off0": "switched off", "off1": "switched off",
+		"docker0": "created for containers", "port0": "part of br0", "off0": "down (sudo", "off1": "down (sudo",
 		"tun0": "a tunnel", "wlp3s0": "wireless", "air0": "no IPv4 address", "port1": "no IPv4 address",
-		"pair0": "a network of two", "pair1": "made up",
+		"pair0": "a point-to-point network", "pair1": "self-assigned",
 	}
 	seen := map[string]bool{}
 	fits := true

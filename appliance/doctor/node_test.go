@@ -31,15 +31,15 @@ func TestANodeThatRuns(t *testing.T) {
 		want   Verdict
 		reason string
 	}{
-		{"of no cluster", &running{pid: 1}, func(h *Host) Finding { return h.cluster(t.Context()) }, Skip, "of none"},
+		{"of no cluster", &running{pid: 1}, func(h *Host) Finding { return h.cluster(t.Context()) }, Skip, "not in a cluster"},
 		{"all is well", healthy(), func(h *Host) Finding { return h.cluster(t.Context()) }, OK, "n1 leads"},
-		{"nobody leads", func() *running { r := healthy(); r.health.Leader = ""; return r }(), func(h *Host) Finding { return h.cluster(t.Context()) }, Fail, "nobody leads"},
+		{"nobody leads", func() *running { r := healthy(); r.health.Leader = ""; return r }(), func(h *Host) Finding { return h.cluster(t.Context()) }, Fail, "there is no leader"},
 		{"a problem", func() *running { r := healthy(); r.view.Problem = "the disk is slow"; return r }(), func(h *Host) Finding { return h.cluster(t.Context()) }, Warn, "the disk is slow"},
-		{"no alarm", healthy(), func(h *Host) Finding { return h.alarms(t.Context()) }, OK, "nothing that is wrong"},
+		{"no alarm", healthy(), func(h *Host) Finding { return h.alarms(t.Context()) }, OK, "no problems"},
 		{"an alarm", func() *running { r := healthy(); r.view.Alarms = []string{"fire", "flood"}; return r }(), func(h *Host) Finding { return h.alarms(t.Context()) }, Warn, "fire; flood"},
 		{"clocks agree", off(0.5, true), func(h *Host) Finding { return h.clock(t.Context()) }, "", "it is 2027-01-01"},
-		{"clocks differ", off(-5, true), func(h *Host) Finding { return h.clock(t.Context()) }, Warn, "the clock of n2 is -5.0 s off"},
-		{"clocks differ much", off(90, true), func(h *Host) Finding { return h.clock(t.Context()) }, Fail, "the clock of n2 is 90 s off"},
+		{"clocks differ", off(-5, true), func(h *Host) Finding { return h.clock(t.Context()) }, Warn, "the clock of n2 is off by -5.0 s"},
+		{"clocks differ much", off(90, true), func(h *Host) Finding { return h.clock(t.Context()) }, Fail, "the clock of n2 is off by 90 s"},
 		{"what a silent node once said of its clock", off(90, false), func(h *Host) Finding { return h.clock(t.Context()) }, "", "it is 2027-01-01"},
 	} {
 		h := &Host{node: c.node, Config: config.Config{DataDir: t.TempDir()}, Now: func() time.Time { return time.Date(2027, 1, 1, 12, 0, 0, 0, time.UTC) }}

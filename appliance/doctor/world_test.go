@@ -29,6 +29,7 @@ const (
 // The tests are root of network and mounts of their own, so that they may be a host
 // in any state without touching the real one.
 func TestMain(m *testing.M) {
+	os.Setenv("GORACE", os.Getenv("GORACE")+" atexit_sleep_ms=0") // or each child takes a second under -race
 	if len(os.Args) > 1 && os.Args[1] == "self-test" {
 		files := bootFiles()
 		if os.Getenv(spoiled) != "" && os.Args[2] == "machine" {
@@ -177,7 +178,7 @@ func (o *office) dnsmasq(enter []string, flags ...string) (pid int) {
 			return cmd.Process.Pid
 		}
 	}
-	o.t.Fatalf("dnsmasq ended:\n%s", strings.Join(all, "\n"))
+	o.t.Fatalf("dnsmasq exited:\n%s", strings.Join(all, "\n"))
 	return 0
 }
 

@@ -73,17 +73,6 @@ func (c *Client) SetDisks(ctx context.Context, machine string, disks []Disk) err
 	return c.call(ctx, http.MethodPut, "/machines/"+url.PathEscape(machine)+"/disks", disks, nil)
 }
 
-// ReplaceDisks switches a machine off, changes its disks and switches it on.
-func (c *Client) ReplaceDisks(ctx context.Context, machine string, disks []Disk) error {
-	if err := c.PowerOff(ctx, machine); err != nil {
-		return err
-	}
-	if err := c.SetDisks(ctx, machine, disks); err != nil {
-		return err
-	}
-	return c.PowerOn(ctx, machine)
-}
-
 // Type types text on a machine's serial console, as it is: end a line with \n.
 func (c *Client) Type(ctx context.Context, machine, text string) error {
 	return c.send(ctx, http.MethodPost, "/machines/"+url.PathEscape(machine)+"/type", bytes.NewReader([]byte(text)), nil)

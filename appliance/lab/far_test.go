@@ -22,7 +22,7 @@ func TestANarrowPath(t *testing.T) {
 		if err := syscall.Unshare(syscall.CLONE_NEWNET); err != nil {
 			return err
 		}
-		if err := buildNetwork(nil); err != nil {
+		if err := ip(networkCommands(nil)); err != nil {
 			return err
 		}
 		var ends [2]net.PacketConn

@@ -2,6 +2,7 @@ package lab
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -71,15 +72,8 @@ func (r *rack) simulate(w http.ResponseWriter, req *http.Request) {
 	}
 	if err != nil {
 		said := strings.TrimPrefix(strings.TrimSpace(complaint.String()), "error: ")
-		w.Header().Set(endTrailer, strings.ReplaceAll(orElse(said, err.Error()), "\n", "; "))
+		w.Header().Set(endTrailer, strings.ReplaceAll(cmp.Or(said, err.Error()), "\n", "; "))
 	}
-}
-
-func orElse(s, other string) string {
-	if s == "" {
-		return other
-	}
-	return s
 }
 
 // flushed sends every line on as it comes.

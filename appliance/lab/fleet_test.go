@@ -46,6 +46,7 @@ func fleetForTest() error {
 // A fleet has a card of its own on the wire of the nodes, says what it has to say to who
 // asked for it, and goes with them.
 func TestAFleetRunsOnTheRacksWire(t *testing.T) {
+	t.Parallel()
 	r := testRack(t, Options{Simulated: true, Nodes: 2})
 	c := r.Client()
 	if s, err := c.State(patience(t)); err != nil || !s.Simulated || len(s.Machines) != 0 {
@@ -64,7 +65,7 @@ func TestAFleetRunsOnTheRacksWire(t *testing.T) {
 	says, ended := newEvents(), make(chan error)
 	go func() { ended <- c.Simulate(ctx, []byte("stay"), says) }()
 	says.wait(patience(t), t, "stay ")
-	if err := c.Simulate(patience(t), []byte("hello"), io.Discard); err == nil || !strings.Contains(err.Error(), "another is on the wire") {
+	if err := c.Simulate(patience(t), []byte("hello"), io.Discard); err == nil || !strings.Contains(err.Error(), "another one is running") {
 		t.Errorf("a second fleet: %v", err)
 	}
 	cancel()
@@ -85,8 +86,9 @@ func TestAFleetRunsOnTheRacksWire(t *testing.T) {
 }
 
 func TestAFleetNeedsARackOfItsOwn(t *testing.T) {
+	t.Parallel()
 	r := testRack(t, Options{StartOff: true})
-	if err := r.Client().Simulate(patience(t), []byte("hello"), io.Discard); err == nil || !strings.Contains(err.Error(), "lab sim makes a rack of its own") {
+	if err := r.Client().Simulate(patience(t), []byte("hello"), io.Discard); err == nil || !strings.Contains(err.Error(), "lab sim builds its own rack") {
 		t.Errorf("on a rack of QEMU machines: %v", err)
 	}
 	o := Options{Dir: t.TempDir(), Simulated: true, Machines: 3}

@@ -2,17 +2,14 @@ package lab
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/ui/api"
+
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
@@ -57,24 +54,25 @@ func (r *Rack) form(ctx context.Context) error {
 	if len(r.nodes) == 1 {
 		return nil
 	}
-	return r.awaitCluster(ctx, func(s consensus.Status) error { return incomplete(r.nodes, s) })
+	return r.awaitCluster(ctx, func(s api.ClusterView) error { return incomplete(r.nodes, s) })
 }
 
 // join makes a node a member of the cluster that the first one made.
 func (r *Rack) join(ctx context.Context, n Node) error {
 	first := r.nodes[0]
-	var made struct {
-		Token string `json:"token"`
-	}
+	var made api.JoinToken
 	// Making a token is a write, for which the cluster may not be ready yet.
-	err := r.retry(ctx, func() error { return r.ask(ctx, http.MethodPost, first, "/api/v1/cluster/tokens", &made) })
+	err := r.retry(ctx, first, func(ctx context.Context, c *client.Client) (err error) {
+		made, err = c.NewToken(ctx)
+		return err
+	})
 	if err != nil {
 		return fmt.Errorf("get a token for %s from %s: %w", n.Name, first.Name, err)
 	}
 	if err := r.Client().joinNode(ctx, n.Name, made.Token, first.ClusterAddress()); err != nil {
 		return err
 	}
-	if err := r.awaitCluster(ctx, func(s consensus.Status) error { return absent(n, s) }); err != nil {
+	if err := r.awaitCluster(ctx, func(s api.ClusterView) error { return absent(n, s) }); err != nil {
 		return err
 	}
 	if err := os.WriteFile(n.joinedFile(), nil, 0o644); err != nil {
@@ -84,8 +82,8 @@ func (r *Rack) join(ctx context.Context, n Node) error {
 }
 
 // absent returns an error unless the node is a reachable member.
-func absent(n Node, s consensus.Status) error {
-	i := slices.IndexFunc(s.Members, func(m consensus.Member) bool { return m.Address == n.ClusterAddress() })
+func absent(n Node, s api.ClusterView) error {
+	i := slices.IndexFunc(s.Members, func(m api.Member) bool { return m.Address == n.ClusterAddress() })
 	switch {
 	case i < 0:
 		return fmt.Errorf("%s is not a member, see %s", n.Name, n.Log())
@@ -96,7 +94,7 @@ func absent(n Node, s consensus.Status) error {
 }
 
 // incomplete says what the cluster still lacks to survive losing any node, or returns nil.
-func incomplete(nodes []Node, s consensus.Status) error {
+func incomplete(nodes []Node, s api.ClusterView) error {
 	var missing []error
 	voters := 0
 	for _, n := range nodes {
@@ -114,10 +112,10 @@ func incomplete(nodes []Node, s consensus.Status) error {
 }
 
 // awaitCluster waits until the first node's view of the cluster passes the check.
-func (r *Rack) awaitCluster(ctx context.Context, check func(consensus.Status) error) error {
-	return r.retry(ctx, func() error {
-		var s consensus.Status
-		if err := r.ask(ctx, http.MethodGet, r.nodes[0], "/api/v1/cluster", &s); err != nil {
+func (r *Rack) awaitCluster(ctx context.Context, check func(api.ClusterView) error) error {
+	return r.retry(ctx, r.nodes[0], func(ctx context.Context, c *client.Client) error {
+		s, err := c.Cluster(ctx)
+		if err != nil {
 			return fmt.Errorf("ask %s for the cluster: %w", r.nodes[0].Name, err)
 		}
 		return check(s)
@@ -126,18 +124,21 @@ func (r *Rack) awaitCluster(ctx context.Context, check func(consensus.Status) er
 
 // awaitNode returns when a node serves.
 func (r *Rack) awaitNode(ctx context.Context, n Node) error {
-	return r.retry(ctx, func() error {
-		if err := r.ask(ctx, http.MethodHead, n, "/", nil); err != nil {
+	return r.retry(ctx, n, func(ctx context.Context, c *client.Client) error {
+		if _, err := c.Health(ctx); err != nil && client.StatusOf(err) == 0 { // any status is an answer
 			return fmt.Errorf("%s does not answer, see %s: %w", n.Name, n.Log(), err)
 		}
 		return nil
 	})
 }
 
-// retry repeats f until it succeeds, the rack stops or the time is up.
-func (r *Rack) retry(ctx context.Context, f func() error) error {
+// retry repeats a request to a node until it succeeds, the rack stops or the time is up.
+func (r *Rack) retry(ctx context.Context, n Node, f func(context.Context, *client.Client) error) error {
+	c := client.AtTheNode(n.DataDir())
 	for {
-		err := f()
+		try, cancel := context.WithTimeout(ctx, askLimit)
+		err := f(try, c)
+		cancel()
 		if err == nil {
 			return nil
 		}
@@ -149,32 +150,4 @@ func (r *Rack) retry(ctx context.Context, f func() error) error {
 		case <-time.After(askEvery):
 		}
 	}
-}
-
-// ask sends a request without a body to a node, by its own socket.
-func (r *Rack) ask(ctx context.Context, method string, n Node, path string, out any) error {
-	ctx, cancel := context.WithTimeout(ctx, askLimit)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, method, "http://localhost"+path, nil)
-	if err != nil {
-		return err
-	}
-	// A node's life may end with any of our requests in its hands.
-	caller := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: client.DialAtTheNode(n.DataDir())}}
-	resp, err := caller.Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if out == nil {
-		return nil
-	}
-	if resp.StatusCode/100 != 2 {
-		text, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<10))
-		return fmt.Errorf("%s: %s", resp.Status, strings.TrimSpace(string(text)))
-	}
-	if err := json.NewDecoder(resp.Body).Decode(out); err != nil {
-		return fmt.Errorf("answer to %s: %w", req.URL.Path, err)
-	}
-	return nil
 }

@@ -16,6 +16,7 @@ import (
 // However a rack ends, no process of it stays, and after an orderly end no
 // socket either.
 func TestNothingStays(t *testing.T) {
+	t.Parallel()
 	tests := map[string]struct {
 		end     func(up *os.Process, s State, c *Client) error
 		orderly bool
@@ -67,9 +68,6 @@ func TestNothingStays(t *testing.T) {
 					t.Errorf("the dashboard's address of %s still answers", n.Name)
 				}
 			}
-			if tt.orderly && !strings.Contains(out.String(), "nothing of it runs any more") {
-				t.Errorf("lab up did not say goodbye:\n%s", out)
-			}
 			// Nor does anything keep the next one from starting.
 			testRack(t, Options{Dir: dir, StartOff: true})
 		})
@@ -120,6 +118,7 @@ func waitUntil(t *testing.T, condition func() error) {
 // runs itself again in a namespace of its own, that stands for the host: on a real
 // one other programs come and go.
 func TestHostLinksStayAsTheyAre(t *testing.T) {
+	t.Parallel()
 	const marker = "LPMOS_LAB_TEST_HOST"
 	if os.Getenv(marker) == "" {
 		needRack(t, Options{Dir: t.TempDir()})

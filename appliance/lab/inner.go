@@ -90,7 +90,7 @@ func Inner(ctx context.Context) error {
 
 // serve builds everything up in order and takes it down in reverse.
 func (r *rack) serve(ctx context.Context, fail context.CancelCauseFunc, ready *os.File) error {
-	if err := buildNetwork(r.Machines); err != nil {
+	if err := ip(networkCommands(r.Machines)); err != nil {
 		return err
 	}
 	if r.ExternalDHCP {

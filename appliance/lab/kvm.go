@@ -19,19 +19,19 @@ const kvmLimit = 5 * time.Second
 
 // accelerator decides between "kvm" and "tcg" and says why. The verdict of a
 // trial boot is kept in dir: it takes seconds and a host does not change.
-func accelerator(ctx context.Context, dir, kernel string) (accel, why string, err error) {
+func accelerator(ctx context.Context, dir string, kernel []byte) (accel, why string, err error) {
 	f, err := os.OpenFile("/dev/kvm", os.O_RDWR, 0)
 	if err != nil {
 		return "tcg", "no usable /dev/kvm", nil
 	}
 	f.Close()
-	if kernel == "" {
+	if len(kernel) == 0 {
 		return "tcg", "no kernel to try KVM with", nil
 	}
 	path := filepath.Join(dir, "kvm-probe")
 	verdict, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		verdict, err = tryKVM(ctx, kernel)
+		verdict, err = tryKVM(ctx, path+".kernel", kernel)
 		if err == nil {
 			err = os.WriteFile(path, verdict, 0o644)
 		}
@@ -45,9 +45,13 @@ func accelerator(ctx context.Context, dir, kernel string) (accel, why string, er
 	return "tcg", "a trial boot under KVM hung", nil
 }
 
-// tryKVM boots the kernel and returns "works" or "hangs".
-func tryKVM(ctx context.Context, kernel string) ([]byte, error) {
-	boots := kvmBoots(ctx, kernel)
+// tryKVM boots the kernel from a temporary file and returns "works" or "hangs".
+func tryKVM(ctx context.Context, file string, kernel []byte) ([]byte, error) {
+	defer os.Remove(file)
+	if err := os.WriteFile(file, kernel, 0o600); err != nil {
+		return nil, err
+	}
+	boots := kvmBoots(ctx, file)
 	switch {
 	case ctx.Err() != nil:
 		return nil, ctx.Err() // cut short: that says nothing about KVM

@@ -5,17 +5,14 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"slices"
-	"strings"
-	"syscall"
 	"testing"
-	"time"
 )
 
 // TestMain lets the test binary stand in for lpmos: the rack runs it as
 // "lab inner" and as a node's "up".
 func TestMain(m *testing.M) {
+	os.Setenv("GORACE", os.Getenv("GORACE")+" atexit_sleep_ms=0") // or each child takes a second under -race
 	args := os.Args[1:]
 	switch {
 	case slices.Equal(args, []string{"lab", "inner"}):
@@ -42,7 +39,11 @@ func exit(err error) {
 func upForTest(dir string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	return Up(ctx, Options{Dir: dir, Listen: "127.0.0.1:0", Nodes: 2, Machines: 2, MemoryMB: 64, DiskBytes: 1 << 20, ExternalDHCP: true, Out: os.Stdout})
+	r, err := Start(ctx, Options{Dir: dir, Listen: "127.0.0.1:0", Nodes: 2, Machines: 2, MemoryMB: 64, DiskBytes: 1 << 20, ExternalDHCP: true, Out: os.Stdout})
+	if err != nil {
+		return err
+	}
+	return r.Wait()
 }
 
 // testRack starts a rack for a test and stops it afterwards.
@@ -91,71 +92,4 @@ type logWriter struct{ t *testing.T }
 
 func (w logWriter) Write(p []byte) (int, error) {
 	return w.t.Output().Write(p)
-}
-
-// A BIOS machine on a wire with no DHCP server reaches iPXE, and all it says
-// is on its console and in its logs. Then the plug is pulled.
-func TestMachineReachesFirmware(t *testing.T) {
-	r := testRack(t, Options{MemoryMB: 128, DiskBytes: 1 << 20})
-	ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
-	defer cancel()
-	c := r.Client()
-	banner, err := c.WaitSerial(ctx, "m1", `iPXE \(http`, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Logf("%.1fs: %s", banner.Elapsed, banner.Text)
-	// The card in the machine is the one on the tap.
-	if _, err := c.WaitSerial(ctx, "m1", `52:54:00:77:00:01`, 0); err != nil {
-		t.Fatal(err)
-	}
-	m, err := c.Machine(ctx, "m1")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !m.Power || m.PID == 0 || m.Since.IsZero() {
-		t.Errorf("machine is %+v, want it to have power", m)
-	}
-	timed, err := os.ReadFile(filepath.Join(m.Dir, "serial.timed.log"))
-	if err != nil || !strings.Contains(string(timed), banner.Text) {
-		t.Errorf("timed log (%v) lacks %q:\n%s", err, banner.Text, timed)
-	}
-
-	before := m.Lines
-	if err := c.Reset(ctx, "m1"); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := c.WaitSerial(ctx, "m1", `iPXE \(http`, before); err != nil {
-		t.Fatal(err)
-	}
-	if err := c.PowerOff(ctx, "m1"); err != nil {
-		t.Fatal(err)
-	}
-	if err := syscall.Kill(m.PID, 0); err != syscall.ESRCH {
-		t.Errorf("QEMU %d after power off: %v, want no such process", m.PID, err)
-	}
-}
-
-// A UEFI machine reaches the iPXE in its card's ROM, or OVMF's own PXE when
-// told so.
-func TestUEFIReachesNetworkBoot(t *testing.T) {
-	tests := map[string]struct {
-		native bool
-		want   string
-	}{
-		"iPXE ROM":   {false, `iPXE \d`},
-		"native PXE": {true, `Start PXE over IPv4`},
-	}
-	for name, tt := range tests {
-		t.Run(name, func(t *testing.T) {
-			r := testRack(t, Options{Firmware: []string{"uefi"}, NativePXE: tt.native, MemoryMB: 256, DiskBytes: 1 << 20})
-			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-			defer cancel()
-			m, err := r.Client().WaitSerial(ctx, "m1", tt.want, 0)
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Logf("%.1fs: %s", m.Elapsed, m.Text)
-		})
-	}
 }

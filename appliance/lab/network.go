@@ -7,13 +7,8 @@ import (
 	"strings"
 )
 
-// buildNetwork creates the rack's network in the current namespace: loopback, the bridge, and a tap
-// for every machine. Nodes are plugged in afterwards.
-func buildNetwork(machines []Machine) error {
-	return ip(networkCommands(machines))
-}
-
-// networkCommands are lines for "ip -batch". Without stp_state 0 and forward_delay 0, a port blocks
+// networkCommands are the lines for "ip -batch" that create loopback, the bridge and a tap for every
+// machine; nodes are plugged in afterwards. Without stp_state 0 and forward_delay 0, a port blocks
 // for 15 seconds after power-on, longer than firmware waits for an offer.
 func networkCommands(machines []Machine) []string {
 	lines := []string{

@@ -157,11 +157,9 @@ func (n *node) stop() {
 	}
 	_ = run.cmd.Process.Signal(syscall.SIGTERM)
 	_ = run.cmd.Process.Signal(syscall.SIGCONT) // a paused node handles no signals
-	limit := time.NewTimer(termLimit)
-	defer limit.Stop()
 	select {
 	case <-run.gone:
-	case <-limit.C:
+	case <-time.After(termLimit):
 		n.say("did not stop within %s, killing it", termLimit)
 		_ = run.cmd.Process.Kill()
 		<-run.gone

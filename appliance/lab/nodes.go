@@ -2,6 +2,7 @@ package lab
 
 import (
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
@@ -78,9 +79,7 @@ func nodeConfig(o Options, n Node) ([]byte, error) {
 		// An emulated timer on a busy host may be too late for the kernel's check.
 		"kernel_args": "no_timer_check",
 	}
-	for key, value := range o.NodeConfig {
-		config[key] = value
-	}
+	maps.Copy(config, o.NodeConfig)
 	out, err := yaml.Marshal(config)
 	if err != nil {
 		return nil, fmt.Errorf("configuration of %s: %w", n.Name, err)

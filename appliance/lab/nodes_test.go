@@ -15,6 +15,7 @@ const everybody = "n1>n2 n1>n3 n2>n1 n2>n3 n3>n1 n3>n2"
 // Three nodes become one cluster: the first makes it, the others join by a token
 // once and never again, also when the rack is opened anew.
 func TestNodesBecomeACluster(t *testing.T) {
+	t.Parallel()
 	o := Options{Dir: t.TempDir(), Nodes: 3, Regions: []string{"dc1", "dc2"}, StartOff: true}
 	r := testRack(t, o)
 	if got := reach(t, r.Nodes()...); got != everybody {
@@ -52,6 +53,7 @@ func TestNodesBecomeACluster(t *testing.T) {
 // What is done to a node is seen by the others, told by the rack, and undone by
 // healing it.
 func TestNodesAreHurtAndHealed(t *testing.T) {
+	t.Parallel()
 	r := testRack(t, Options{Nodes: 3, StartOff: true})
 	c := r.Client()
 	all := r.Nodes()
@@ -132,6 +134,7 @@ func TestNodesAreHurtAndHealed(t *testing.T) {
 
 // A rack ends in its usual time with a node that is paused.
 func TestPausedNodeDoesNotHoldTheRackUp(t *testing.T) {
+	t.Parallel()
 	r := testRack(t, Options{StartOff: true})
 	n, err := r.Client().Node(patience(t), "n1")
 	if err != nil {

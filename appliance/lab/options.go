@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -74,7 +75,7 @@ type Options struct {
 	NodeConfig   map[string]any // extra configuration keys for every node; they override the rack's own
 	NoRestart    bool           // leave a node dead when it dies by itself
 
-	Kernel string // a Linux kernel's file to try KVM with; without one the machines are emulated (TCG)
+	Kernel []byte // a Linux kernel to try KVM with; without one the machines are emulated (TCG)
 }
 
 // withDefaults returns o with every unset field filled in, or an error that
@@ -104,24 +105,24 @@ func (o Options) withDefaults() (Options, error) {
 	if o.Out == nil {
 		o.Out = io.Discard
 	}
-	setDefault(&o.Listen, "127.0.0.1:8080")
-	setDefault(&o.Nodes, 1)
+	o.Listen = cmp.Or(o.Listen, "127.0.0.1:8080")
+	o.Nodes = cmp.Or(o.Nodes, 1)
 	if !o.Simulated {
-		setDefault(&o.Machines, 1)
+		o.Machines = cmp.Or(o.Machines, 1)
 	}
-	setDefault(&o.MemoryMB, 1024)
-	setDefault(&o.CPUs, 2)
-	setDefault(&o.NIC, "virtio")
-	setDefault(&o.Disks, 1)
-	setDefault(&o.DiskBytes, 8<<30)
-	setDefault(&o.DiskBus, "virtio")
+	o.MemoryMB = cmp.Or(o.MemoryMB, 1024)
+	o.CPUs = cmp.Or(o.CPUs, 2)
+	o.NIC = cmp.Or(o.NIC, "virtio")
+	o.Disks = cmp.Or(o.Disks, 1)
+	o.DiskBytes = cmp.Or(o.DiskBytes, 8<<30)
+	o.DiskBus = cmp.Or(o.DiskBus, "virtio")
 	if len(o.Firmware) == 0 {
 		o.Firmware = []string{"bios"}
 	}
 	if len(o.Networks) == 0 {
 		o.Networks = []string{onRack}
 	}
-	setDefault(&o.PathMTU, ethernetMTU)
+	o.PathMTU = cmp.Or(o.PathMTU, ethernetMTU)
 	if len(o.Regions) == 0 {
 		o.Regions = []string{"dc1"}
 	}
@@ -214,11 +215,4 @@ func validRTC(s string) bool {
 		}
 	}
 	return false
-}
-
-func setDefault[T comparable](field *T, value T) {
-	var zero T
-	if *field == zero {
-		*field = value
-	}
 }

@@ -46,7 +46,7 @@ func TestBadOptionsAreNamed(t *testing.T) {
 		"last port":         {Options{Dir: "/r", Listen: ":65534", Nodes: 3}, "n3"},
 		"nodes":             {Options{Dir: "/r", Nodes: 6}, "nodes 6"},
 		"regions":           {Options{Dir: "/r", Regions: []string{"dc1", ""}}, "region needs a name"},
-		"serials":           {Options{Dir: "/r", DiskBus: "nvme", NoSerials: true}, "without a serial number"},
+		"serials":           {Options{Dir: "/r", DiskBus: "nvme", NoSerials: true}, "may have no serial number"},
 		"networks":          {Options{Dir: "/r", Networks: []string{"rack", "moon"}}, `"moon"`},
 		"path":              {Options{Dir: "/r", PathMTU: 500}, "path MTU 500"},
 		"path and card":     {Options{Dir: "/r", PathMTU: 1400}, `"virtio"`},
@@ -194,7 +194,7 @@ func TestForeignDirectoryIsRefused(t *testing.T) {
 	if err := os.Mkdir(precious, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := lockRack(dir); err == nil || !strings.Contains(err.Error(), "is no rack") {
+	if _, err := lockRack(dir); err == nil || !strings.Contains(err.Error(), "is not a rack") {
 		t.Errorf("lock of a foreign directory: %v, want it refused", err)
 	}
 	if _, err := os.Stat(precious); err != nil {

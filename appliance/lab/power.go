@@ -205,11 +205,9 @@ func (g *guest) off() {
 	}
 	// quit lets QEMU finish the writes the guest was told are done.
 	go run.qmp.execute("quit", nil)
-	limit := time.NewTimer(quitLimit)
-	defer limit.Stop()
 	select {
 	case <-run.gone:
-	case <-limit.C:
+	case <-time.After(quitLimit):
 		_ = run.cmd.Process.Kill()
 		<-run.gone
 	}

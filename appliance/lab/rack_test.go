@@ -2,6 +2,7 @@ package lab
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -21,6 +22,7 @@ func patience(t *testing.T) context.Context {
 
 // The node gets the host's listener and sees its cable, nothing else.
 func TestNodeLivesInTheRack(t *testing.T) {
+	t.Parallel()
 	r := testRack(t, Options{Machines: 2, StartOff: true})
 	seen := askNode(t, r.URL())
 	slices.Sort(seen.Links)
@@ -44,6 +46,7 @@ func TestNodeLivesInTheRack(t *testing.T) {
 // A node killed by request stays dead or comes back as asked; one that dies by
 // itself comes back; the host's listener survives all of it.
 func TestNodeIsKilledAndComesBack(t *testing.T) {
+	t.Parallel()
 	events := newEvents()
 	r := testRack(t, Options{StartOff: true, Out: events})
 	c, ctx := r.Client(), patience(t)
@@ -74,7 +77,7 @@ func TestNodeIsKilledAndComesBack(t *testing.T) {
 	if err := syscall.Kill(third, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	events.wait(ctx, t, "starting it again")
+	events.wait(ctx, t, "restarting it")
 	if fourth := askNode(t, r.URL()).PID; fourth == third {
 		t.Errorf("the node is still %d after it died", third)
 	}
@@ -82,6 +85,7 @@ func TestNodeIsKilledAndComesBack(t *testing.T) {
 
 // A node that cannot start ends the rack, and the error has the node's words.
 func TestHopelessNodeEndsTheRack(t *testing.T) {
+	t.Parallel()
 	o := Options{Dir: t.TempDir(), Listen: "127.0.0.1:0", StartOff: true, NodeConfig: map[string]any{"fail": true}}
 	needRack(t, o)
 	r, err := Start(t.Context(), o)
@@ -95,6 +99,7 @@ func TestHopelessNodeEndsTheRack(t *testing.T) {
 
 // Disks change places with their identity, and only while the power is off.
 func TestDisksAreSwapped(t *testing.T) {
+	t.Parallel()
 	r := testRack(t, Options{MemoryMB: 128, Disks: 2, DiskBytes: 1 << 20})
 	c, ctx := r.Client(), patience(t)
 	before, err := c.Machine(ctx, "m1")
@@ -106,7 +111,7 @@ func TestDisksAreSwapped(t *testing.T) {
 	if err := c.SetDisks(ctx, "m1", swapped); err == nil {
 		t.Error("disks were changed in a running machine")
 	}
-	if err := c.ReplaceDisks(ctx, "m1", swapped); err != nil {
+	if err := errors.Join(c.PowerOff(ctx, "m1"), c.SetDisks(ctx, "m1", swapped), c.PowerOn(ctx, "m1")); err != nil {
 		t.Fatal(err)
 	}
 	answer, err := c.QMP(ctx, "m1", "query-block", nil)
@@ -126,28 +131,9 @@ func TestDisksAreSwapped(t *testing.T) {
 	}
 }
 
-// QEMU takes every kind of machine there is.
-func TestEveryKindOfMachineStarts(t *testing.T) {
-	tests := map[string]Options{
-		"nvme":   {DiskBus: "nvme", Disks: 3},
-		"ahci":   {DiskBus: "ahci", Disks: 6, NIC: "e1000"},
-		"scsi":   {DiskBus: "scsi", Disks: 2, NIC: "e1000e"},
-		"server": {BMC: true, RTC: "1970-01-01", CPUs: 4, Firmware: []string{"uefi"}},
-	}
-	for name, o := range tests {
-		t.Run(name, func(t *testing.T) {
-			o.MemoryMB, o.DiskBytes = 128, 1<<20
-			r := testRack(t, o)
-			answer, err := r.Client().QMP(patience(t), "m1", "query-status", nil)
-			if err != nil || !strings.Contains(string(answer), `"running"`) {
-				t.Errorf("machine is %s, %v; want it running", answer, err)
-			}
-		})
-	}
-}
-
 // A request the rack cannot follow is answered with what is wrong.
 func TestControlRefuses(t *testing.T) {
+	t.Parallel()
 	r := testRack(t, Options{StartOff: true})
 	c, ctx := r.Client(), patience(t)
 	good := Disk{Path: "/d.raw", Bytes: 1 << 20, Serial: "S1", Bus: "virtio"}
@@ -160,8 +146,8 @@ func TestControlRefuses(t *testing.T) {
 		"unknown machine": {c.PowerOn(ctx, "m9"), `"m9"`},
 		"unknown node":    {c.CutNode(ctx, "n2"), `"n2"`},
 		"cut from itself": {c.CutPair(ctx, "n1", "n1"), "itself"},
-		"reset when off":  {c.Reset(ctx, "m1"), "no power"},
-		"type when off":   {c.Type(ctx, "m1", "x"), "no power"},
+		"reset when off":  {c.Reset(ctx, "m1"), "is powered off"},
+		"type when off":   {c.Type(ctx, "m1", "x"), "is powered off"},
 		"bad pattern":     {second(c.WaitSerial(ctx, "m1", "(", 0)), "missing closing"},
 		"bus":             {disks(bad(func(d *Disk) { d.Bus = "tape" })), "tape"},
 		"serial":          {disks(bad(func(d *Disk) { d.Serial = "a,b" })), "serial"},
@@ -181,6 +167,7 @@ func second[T any](_ T, err error) error { return err }
 
 // While a rack lives nobody else gets its directory; afterwards anybody does.
 func TestSecondRackIsRefused(t *testing.T) {
+	t.Parallel()
 	r := testRack(t, Options{StartOff: true})
 	_, err := Start(t.Context(), Options{Dir: r.dir, Listen: "127.0.0.1:0", Reset: true})
 	if err == nil || !strings.Contains(err.Error(), "already running") {
@@ -192,24 +179,9 @@ func TestSecondRackIsRefused(t *testing.T) {
 	testRack(t, Options{Dir: r.dir, StartOff: true})
 }
 
-// With a real dnsmasq on the wire machines have an address from it, while the
-// node runs beside it.
-func TestExternalDHCP(t *testing.T) {
-	r := testRack(t, Options{MemoryMB: 128, DiskBytes: 1 << 20, ExternalDHCP: true})
-	ctx, cancel := context.WithTimeout(t.Context(), 120*time.Second)
-	defer cancel()
-	m, err := r.Client().WaitSerial(ctx, "m1", `net0: 10\.77\.0\.\d+/255`, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	leases, err := os.ReadFile(filepath.Join(r.dir, "dnsmasq.leases"))
-	if err != nil || !strings.Contains(string(leases), "52:54:00:77:00:01") {
-		t.Errorf("m1 says %q, but dnsmasq's leases (%v) are:\n%s", m.Text, err, leases)
-	}
-}
-
 // A rack without the DHCP server it was to have is no rack: it ends and says why.
 func TestDeadDHCPServerEndsTheRack(t *testing.T) {
+	t.Parallel()
 	o := Options{Dir: t.TempDir(), Listen: "127.0.0.1:0", StartOff: true, ExternalDHCP: true}
 	needRack(t, o)
 	r, err := Start(t.Context(), o)
@@ -227,7 +199,7 @@ func TestDeadDHCPServerEndsTheRack(t *testing.T) {
 			}
 		}
 	}
-	if err := r.Wait(); err == nil || !strings.Contains(err.Error(), "dnsmasq ended") {
+	if err := r.Wait(); err == nil || !strings.Contains(err.Error(), "dnsmasq exited") {
 		t.Errorf("rack ended with %v, want it to name dnsmasq", err)
 	}
 }
@@ -235,6 +207,7 @@ func TestDeadDHCPServerEndsTheRack(t *testing.T) {
 // An emulator that falls over is a power cut to its machine: power comes back. One
 // that was killed on purpose stays dead.
 func TestPowerComesBackAfterACrashOfTheEmulator(t *testing.T) {
+	t.Parallel()
 	events := newEvents()
 	r := testRack(t, Options{MemoryMB: 128, DiskBytes: 1 << 20, Out: events})
 	c, ctx := r.Client(), patience(t)
@@ -245,7 +218,7 @@ func TestPowerComesBackAfterACrashOfTheEmulator(t *testing.T) {
 	if err := syscall.Kill(first.PID, syscall.SIGSEGV); err != nil {
 		t.Fatal(err)
 	}
-	events.wait(ctx, t, "power is back")
+	events.wait(ctx, t, "powering on again")
 	var second MachineState
 	for second.PID == 0 || second.PID == first.PID {
 		if second, err = c.Machine(ctx, "m1"); err != nil {

@@ -32,21 +32,6 @@ type Rack struct {
 	err   error
 }
 
-// Up builds a rack and runs it until ctx ends; see Start.
-func Up(ctx context.Context, o Options) error {
-	r, err := Start(ctx, o)
-	if err != nil {
-		return err
-	}
-	if err := r.Wait(); err != nil {
-		return err
-	}
-	if o.Out != nil {
-		fmt.Fprintf(o.Out, "%8.1fs  rack  taken down, nothing of it runs any more; disks and logs stay in %s\n", time.Since(r.start).Seconds(), r.dir)
-	}
-	return nil
-}
-
 // Start builds a rack and returns when its nodes are one cluster, the control socket answers and,
 // unless StartOff is set, the machines are on. The rack is taken down when ctx ends. Errors say what
 // this host lacks, that the directory is in use, or what failed to start.

@@ -1,7 +1,8 @@
 package main
 
 import (
-	"context"
+	"bufio"
+	"bytes"
 	"crypto/tls"
 	"encoding/json"
 	"flag"
@@ -14,7 +15,6 @@ import (
 
 	"github.com/lpmos/lpmos/agent"
 	"github.com/lpmos/lpmos/agent/boot"
-	"github.com/lpmos/lpmos/agent/http1"
 	"github.com/lpmos/lpmos/agent/pin"
 	"github.com/lpmos/lpmos/agent/wire"
 )
@@ -63,7 +63,7 @@ func sendReport(args []string) error {
 	}
 	report.Claim = cmd.Claim
 	var is wire.ReportResponse
-	if err := tell(cmd, report, &is); err != nil {
+	if err := postReport(cmd, report, &is); err != nil {
 		return err
 	}
 	fmt.Println(is.MachineID)
@@ -111,22 +111,34 @@ func getText(url string) (string, error) {
 	return string(b), err
 }
 
-// tell sends a report as the agent does.
-func tell(cmd boot.Cmdline, report wire.ReportRequest, is *wire.ReportResponse) error {
+// postReport sends a report as the agent does.
+func postReport(cmd boot.Cmdline, report wire.ReportRequest, is *wire.ReportResponse) error {
 	body, err := json.Marshal(report)
 	if err != nil {
 		return err
 	}
-	client := http1.Client{TLS: pin.NewVerifier(cmd.Pin, time.Now).Config()}
-	defer client.Close()
-	key := agent.NewKey()
-	req := http1.Request{Method: "POST", URL: cmd.Nodes[0] + "/api/v1/agent/report", Body: body}
-	req.Sign = func(on tls.ConnectionState, uri string) ([]http1.Field, error) {
-		exported, err := on.ExportKeyingMaterial(wire.ExporterLabel, nil, wire.ExporterBytes)
-		public, signature := wire.SignRequest(key, exported, req.Method, uri, body)
-		return []http1.Field{{Name: wire.HeaderKey, Value: public}, {Name: wire.HeaderSignature, Value: signature}}, err
+	req, err := http.NewRequest(http.MethodPost, cmd.Nodes[0]+"/api/v1/agent/report", bytes.NewReader(body))
+	if err != nil {
+		return err
 	}
-	res, err := client.Do(context.Background(), req)
+	// The signature is bound to the connection.
+	conn, err := tls.Dial("tcp", req.URL.Host, pin.NewVerifier(cmd.Pin, time.Now).Config())
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	state := conn.ConnectionState()
+	exported, err := state.ExportKeyingMaterial(wire.ExporterLabel, nil, wire.ExporterBytes)
+	if err != nil {
+		return err
+	}
+	public, signature := wire.SignRequest(agent.NewKey(), exported, req.Method, req.URL.RequestURI(), body)
+	req.Header.Set(wire.HeaderKey, public)
+	req.Header.Set(wire.HeaderSignature, signature)
+	if err := req.Write(conn); err != nil {
+		return err
+	}
+	res, err := http.ReadResponse(bufio.NewReader(conn), req)
 	if err != nil {
 		return err
 	}
@@ -135,8 +147,8 @@ func tell(cmd boot.Cmdline, report wire.ReportRequest, is *wire.ReportResponse) 
 	if err != nil {
 		return err
 	}
-	if res.Status != http.StatusOK {
-		return fmt.Errorf("%d: %s", res.Status, text)
+	if res.StatusCode != http.StatusOK {
+		return fmt.Errorf("%d: %s", res.StatusCode, text)
 	}
 	return json.Unmarshal(text, is)
 }

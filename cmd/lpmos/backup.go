@@ -18,6 +18,9 @@ import (
 	"github.com/spf13/cobra"
 )
 
+// backupWork is the cost of one passphrase attempt. Tests lower it.
+var backupWork = sealed.Work
+
 func backupCommand(node *nodeFlags) *cobra.Command {
 	var force bool
 	pass := &passphraseFlag{}
@@ -28,7 +31,7 @@ func backupCommand(node *nodeFlags) *cobra.Command {
 			"The file holds neither OS images nor the cluster's secret. Keep a copy of DIR/trust/secret from any\n" +
 			"node elsewhere, so that a restored cluster can have the same identity.",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			b := backupFile{file: args[0], force: force, work: sealed.Work,
+			b := backupFile{file: args[0], force: force, work: backupWork,
 				passphrase: func() (sealed.Passphrase, error) { return pass.choose(cmd) }}
 			info, err := b.fetch(cmd.Context(), c)
 			if err != nil {

@@ -198,7 +198,7 @@ func TestABackupIsKeptWholeOrNotAtAll(t *testing.T) {
 	}
 
 	sends = whole[:len(whole)-7]
-	if code, out := backup(false); code != exitError || !strings.Contains(out, "what the node sent is not whole: ") || !strings.Contains(out, "the backup cannot be used: its last line is not where it belongs") {
+	if code, out := backup(false); code != exitError || !strings.Contains(out, "the backup from the node is incomplete or damaged: ") || !strings.Contains(out, "the backup cannot be used: its last line is not where it belongs") {
 		t.Errorf("cut short: exit code %d, %s", code, out)
 	}
 	holds("")
@@ -213,7 +213,7 @@ func TestABackupIsKeptWholeOrNotAtAll(t *testing.T) {
 	}
 	holds("b " + string(whole))
 	sends = nil
-	if code, out := backup(false); code != exitConflict || !strings.Contains(out, "is there already; nothing was written\nhint: give another name, or --force") {
+	if code, out := backup(false); code != exitConflict || !strings.Contains(out, "already exists; nothing was written\nhint: give another name, or --force") {
 		t.Errorf("over another: exit code %d, %s", code, out)
 	}
 	if code, _ := backup(true); code != exitError {

@@ -31,8 +31,7 @@ func bootFileCommand(node *nodeFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			erases := false
-			w := api.ProfileWish{Name: "loader-" + arch, Kind: fleet.ProfileLoader, Text: "starts " + arch + " machines with Secure Boot", Erases: &erases}
+			w := api.ProfileWish{Name: "loader-" + arch, Kind: fleet.ProfileLoader, Text: "starts " + arch + " machines with Secure Boot", Erases: new(false)}
 			if err := (profileFiles{files: paths}).send(cmd.Context(), c, &w); err != nil {
 				return err
 			}
@@ -42,24 +41,17 @@ func bootFileCommand(node *nodeFlags) *cobra.Command {
 			}
 			return node.print(cmd.OutOrStdout(), p, func(w io.Writer) { showLoaders(w, p) })
 		})}
-	list := &cobra.Command{Use: "list", Short: "List the loaders that were added", Args: cobra.NoArgs,
-		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-			loaders, err := loadersOf(cmd.Context(), c)
-			if err != nil {
-				return err
-			}
-			return node.print(cmd.OutOrStdout(), loaders, func(w io.Writer) {
-				if len(loaders) == 0 {
-					row(w, "none: machines with Secure Boot use Debian's shim and GRUB")
-				}
-				for _, p := range loaders {
-					showLoaders(w, p)
-				}
-			})
-		})}
+	list := listCommand(node, "List the loaders that were added", loadersOf, func(w io.Writer, loaders []api.Profile) {
+		if len(loaders) == 0 {
+			row(w, "none: machines with Secure Boot use Debian's shim and GRUB")
+		}
+		for _, p := range loaders {
+			showLoaders(w, p)
+		}
+	})
 	remove := &cobra.Command{Use: "remove ARCH", Short: "Go back to Debian's shim and GRUB for amd64 or arm64", Args: exactly(1, "an architecture: amd64 or arm64"),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			loaders, err := loadersOf(cmd.Context(), c)
+			loaders, err := loadersOf(c, cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -77,7 +69,7 @@ func bootFileCommand(node *nodeFlags) *cobra.Command {
 }
 
 // loadersOf returns the added loaders, one profile per architecture.
-func loadersOf(ctx context.Context, c *client.Client) ([]api.Profile, error) {
+func loadersOf(c *client.Client, ctx context.Context) ([]api.Profile, error) {
 	all, err := c.Profiles(ctx)
 	return slices.DeleteFunc(all, func(p api.Profile) bool { return p.Kind != fleet.ProfileLoader }), err
 }

@@ -283,16 +283,7 @@ func confirmRemove(cmd *cobra.Command, m api.Member) error {
 	if !isTerminal(cmd.InOrStdin()) {
 		return &hinted{&usageError{errors.New("standard input is not a terminal; nothing was removed")}, "give --yes"}
 	}
-	out := cmd.ErrOrStderr()
-	fmt.Fprintf(out, "%s in %s (%s) will leave the cluster. To return, it has to join again with an empty data directory.\n", m.Name, m.Region, memberRole(m))
-	fmt.Fprintf(out, "Type its name to remove it (%s): ", m.Name)
-	answer, err := readLine(cmd.Context(), cmd.InOrStdin())
-	if ctxErr := cmd.Context().Err(); ctxErr != nil {
-		fmt.Fprintln(out)
-		return ctxErr
-	}
-	if err != nil || answer != m.Name {
-		return errors.New("that is not its name; nothing was removed")
-	}
-	return nil
+	fmt.Fprintf(cmd.ErrOrStderr(), "%s in %s (%s) will leave the cluster. To return, it has to join again with an empty data directory.\n", m.Name, m.Region, memberRole(m))
+	prompt := fmt.Sprintf("Type its name to remove it (%s): ", m.Name)
+	return confirm(cmd, prompt, "name", "nothing was removed", func(answer string) bool { return answer == m.Name })
 }

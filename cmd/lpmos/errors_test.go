@@ -13,13 +13,13 @@ import (
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
-func TestErrorsAreToldAndExitCodesKept(t *testing.T) {
+func TestErrorsArePrintedAndExitCodesKept(t *testing.T) {
 	refusal := func(status int, changed ...string) error {
 		e := &client.Error{Problem: *api.NewProblem(status, "no")}
 		e.Changed = changed
 		return e
 	}
-	usage := "hint: lpmos help shows the commands, --help after one its flags\n"
+	usage := "hint: lpmos help lists the commands, and --help after a command lists its flags\n"
 	for _, c := range []struct {
 		name string
 		err  error
@@ -27,7 +27,7 @@ func TestErrorsAreToldAndExitCodesKept(t *testing.T) {
 		want string
 	}{
 		{"anything", errors.New("it broke"), exitError, "error: it broke\n"},
-		{"a hint", &hinted{errors.New("it broke"), "mend it"}, exitError, "error: it broke\nhint: mend it\n"},
+		{"a hint", &hinted{errors.New("it broke"), "fix it"}, exitError, "error: it broke\nhint: fix it\n"},
 		{"usage", &usageError{errors.New("which one?")}, exitUsage, "error: which one?\n" + usage},
 		{"usage with a hint of its own", &hinted{&usageError{errors.New("which one?")}, "that one"}, exitUsage, "error: which one?\nhint: that one\n"},
 		{"configuration", &config.Error{Where: "a.yaml:1:2", Text: "no", Hint: "yes"}, exitUsage, "error: a.yaml:1:2: no\nhint: yes\n"},

@@ -18,19 +18,12 @@ import (
 
 func imageCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "image", Short: "Import, build and list OS images"}
-	list := &cobra.Command{Use: "list", Short: "List images", Args: cobra.NoArgs,
-		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-			all, err := c.Images(cmd.Context())
-			if err != nil {
-				return err
-			}
-			return node.print(cmd.OutOrStdout(), all, func(w io.Writer) {
-				row(w, "NAME", "SYSTEM", "SIZE", "ARCH", "BOOTS ON", "USED BY", "IMPORTED")
-				for _, i := range all {
-					row(w, i.Name, i.System(), size(i.SizeBytes), i.Arch, firmwareOf(i), i.UsedBy, when(i.CreatedAt))
-				}
-			})
-		})}
+	list := listCommand(node, "List images", (*client.Client).Images, func(w io.Writer, all []api.Image) {
+		row(w, "NAME", "SYSTEM", "SIZE", "ARCH", "BOOTS ON", "USED BY", "IMPORTED")
+		for _, i := range all {
+			row(w, i.Name, i.System(), size(i.SizeBytes), i.Arch, firmwareOf(i), i.UsedBy, when(i.CreatedAt))
+		}
+	})
 	show := &cobra.Command{Use: "show NAME", Short: "Show what is on an image", Args: exactly(1, "an image's name"),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			img, err := findImage(cmd.Context(), c, args[0])
@@ -40,12 +33,7 @@ func imageCommand(node *nodeFlags) *cobra.Command {
 			return node.print(cmd.OutOrStdout(), img, func(w io.Writer) { showImage(w, img) })
 		})}
 	remove := &cobra.Command{Use: "delete NAME", Short: "Delete an image that no open task uses", Args: exactly(1, "an image's name"),
-		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			if err := c.DeleteImage(cmd.Context(), args[0]); err != nil {
-				return err
-			}
-			return node.done(cmd.OutOrStdout(), "deleted", args[0])
-		})}
+		RunE: node.act("deleted", (*client.Client).DeleteImage)}
 	cmd.AddCommand(list, show, imageImport(node), remove, imageBuild())
 	return cmd
 }

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/lpmos/lpmos/appliance/lab"
@@ -60,12 +60,8 @@ func labUp(dir *string) *cobra.Command {
 				}
 				o.Machines = 0
 			}
-			kernel, clean, err := kernelFile()
-			if err != nil {
-				return err
-			}
-			defer clean()
-			o.Kernel = kernel
+			// Without a boot image there is no kernel, which the node will report.
+			o.Kernel, _ = fs.ReadFile(bootimage.Files(), bootimage.Kernel)
 			return s.run(cmd.Context(), o)
 		}}
 	f := cmd.Flags()
@@ -82,40 +78,11 @@ func labUp(dir *string) *cobra.Command {
 	f.BoolVar(&o.Simulated, "fleet", false, "no virtual machines, and a network large enough for lpmos lab sim")
 	f.BoolVar(&o.ExternalDHCP, "external-dhcp", false, "dnsmasq assigns the addresses and the nodes act as proxyDHCP")
 	f.BoolVar(&o.NativePXE, "native-pxe", false, "UEFI machines use their firmware's own PXE (TFTP) instead of the card's iPXE")
-	f.StringVar(&o.RTC, "rtc", "", "the machines' clock at power-on, for instance 1970-01-01")
+	f.StringVar(&o.RTC, "rtc", "", "the machines' clock at power-on, for example 1970-01-01")
 	f.StringArrayVar(&images, "image", nil, "import this image, as `NAME=FILE`; may be repeated")
 	f.BoolVar(&autoApprove, "auto-approve", false, "install the first image on every machine without asking (the disks are the rack's own)")
 	f.BoolVar(&untilUp, "until-up", false, "exit when every machine has booted from its own disk")
 	return cmd
-}
-
-// kernelFile writes the agent's kernel to a temporary file for the KVM trial. The path is empty if
-// this binary has no boot image, which the node will report.
-func kernelFile() (path string, clean func(), err error) {
-	if bootimage.Check() != nil {
-		return "", func() {}, nil
-	}
-	in, err := bootimage.Files().Open(bootimage.Kernel)
-	if err != nil {
-		return "", nil, err
-	}
-	defer in.Close()
-	dir, err := os.MkdirTemp("", "lpmos-kernel-")
-	if err != nil {
-		return "", nil, err
-	}
-	clean = func() { os.RemoveAll(dir) }
-	path = filepath.Join(dir, bootimage.Kernel)
-	out, err := os.Create(path)
-	if err == nil {
-		_, err = io.Copy(out, in)
-		out.Close()
-	}
-	if err != nil {
-		clean()
-		return "", nil, err
-	}
-	return path, clean, nil
 }
 
 func labStatus(node *nodeFlags, dir *string) *cobra.Command {
@@ -165,9 +132,9 @@ func labDo(dir *string, use, short string, do func(*lab.Client, context.Context,
 // named requires the one argument that a usage line mentions.
 func named(use string) cobra.PositionalArgs {
 	if strings.HasSuffix(use, "NODE") {
-		return exactly(1, "a node's name, for instance n1")
+		return exactly(1, "a node's name, for example n1")
 	}
-	return exactly(1, "a machine's name, for instance m1")
+	return exactly(1, "a machine's name, for example m1")
 }
 
 func labKill(dir *string) *cobra.Command {

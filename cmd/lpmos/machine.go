@@ -17,26 +17,15 @@ import (
 
 func machineCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "machine", Short: "List and manage machines"}
-	list := &cobra.Command{Use: "list", Short: "List machines", Args: cobra.NoArgs,
-		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-			all, err := c.Machines(cmd.Context())
-			if err != nil {
-				return err
-			}
-			return node.print(cmd.OutOrStdout(), all, func(w io.Writer) {
-				row(w, "ID", "NAME", "STATE", "SERIAL", "MAC", "ADDRESS", "DETAIL")
-				for _, m := range all {
-					mac, ip := first(m)
-					row(w, m.ID, m.Name, m.Phase, m.IDs.Serial, mac, ip, m.PhaseText)
-				}
-			})
-		})}
+	list := listCommand(node, "List machines", (*client.Client).Machines, func(w io.Writer, all []api.Machine) {
+		row(w, "ID", "NAME", "STATE", "SERIAL", "MAC", "ADDRESS", "DETAIL")
+		for _, m := range all {
+			mac, ip := first(m)
+			row(w, m.ID, m.Name, m.Phase, m.IDs.Serial, mac, ip, m.PhaseText)
+		}
+	})
 	show := &cobra.Command{Use: "show MACHINE", Short: "Show one machine: hardware, disks, network activity", Args: exactly(1, "a machine's id, name or MAC"),
-		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			id, err := machineID(cmd.Context(), c, args[0])
-			if err != nil {
-				return err
-			}
+		RunE: node.withMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
 			m, err := c.Machine(cmd.Context(), id)
 			if err != nil {
 				return err
@@ -44,11 +33,7 @@ func machineCommand(node *nodeFlags) *cobra.Command {
 			return node.print(cmd.OutOrStdout(), m, func(w io.Writer) { showMachine(w, m) })
 		})}
 	forget := &cobra.Command{Use: "forget MACHINE", Short: "Forget a machine that has no open task", Args: exactly(1, "a machine's id, name or MAC"),
-		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			id, err := machineID(cmd.Context(), c, args[0])
-			if err != nil {
-				return err
-			}
+		RunE: node.withMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
 			if err := c.DeleteMachine(cmd.Context(), id); err != nil {
 				return err
 			}
@@ -56,11 +41,7 @@ func machineCommand(node *nodeFlags) *cobra.Command {
 		})}
 	var accept bool
 	settle := &cobra.Command{Use: "settle MACHINE", Short: "Resolve an id conflict: keep the stored ids, or --accept the new ones", Args: exactly(1, "a machine's id, name or MAC"),
-		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			id, err := machineID(cmd.Context(), c, args[0])
-			if err != nil {
-				return err
-			}
+		RunE: node.withMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
 			m, err := c.Settle(cmd.Context(), id, accept)
 			if err != nil {
 				return err
@@ -85,17 +66,24 @@ func machineCommand(node *nodeFlags) *cobra.Command {
 // its name.
 func machineVerb(node *nodeFlags, verb, short, done string, do func(*client.Client, context.Context, string) (api.Machine, error)) *cobra.Command {
 	return &cobra.Command{Use: verb + " MACHINE", Short: short, Args: exactly(1, "a machine's id, name or MAC"),
-		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			id, err := machineID(cmd.Context(), c, args[0])
-			if err != nil {
-				return err
-			}
+		RunE: node.withMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
 			m, err := do(c, cmd.Context(), id)
 			if err != nil {
 				return err
 			}
 			return node.print(cmd.OutOrStdout(), m, func(w io.Writer) { row(w, done, m.ID, m.Name) })
 		})}
+}
+
+// withMachine is with for a command whose argument names a machine.
+func (n *nodeFlags) withMachine(f func(cmd *cobra.Command, c *client.Client, id string) error) func(*cobra.Command, []string) error {
+	return n.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		id, err := machineID(cmd.Context(), c, args[0])
+		if err != nil {
+			return err
+		}
+		return f(cmd, c, id)
+	})
 }
 
 // machineID resolves a name or MAC to a machine's id.
@@ -138,16 +126,20 @@ func upDown(link bool) string {
 	return "down"
 }
 
+func firstMAC(m *api.Machine) string {
+	if len(m.IDs.MACs) == 0 {
+		return ""
+	}
+	return m.IDs.MACs[0]
+}
+
 func first(m api.Machine) (mac, ip string) {
 	for _, mac := range m.IDs.MACs {
 		if ip := cmp.Or(m.Assigned[mac], m.Addresses[mac]); ip != "" {
 			return mac, ip
 		}
 	}
-	if len(m.IDs.MACs) > 0 {
-		return m.IDs.MACs[0], ""
-	}
-	return "", ""
+	return firstMAC(&m), ""
 }
 
 func showMachine(w io.Writer, m api.Machine) {

@@ -49,7 +49,7 @@ the one the machine already has. --clear removes it, and the machine gets an add
 				if len(m.Addresses)+len(m.Assigned) == 0 {
 					row(w, "none", m.ID, m.Name)
 				}
-				addresses(w, m, "assigned", "kept")
+				addresses(w, m)
 			})
 		})}
 	f := cmd.Flags()
@@ -60,13 +60,13 @@ the one the machine already has. --clear removes it, and the machine gets an add
 
 // addresses lists a machine's addresses, manually assigned ones first. These replace the address that
 // the same card had kept.
-func addresses(w io.Writer, m api.Machine, given, kept string) {
+func addresses(w io.Writer, m api.Machine) {
 	for _, mac := range slices.Sorted(maps.Keys(m.Assigned)) {
-		row(w, given, m.Assigned[mac], mac)
+		row(w, "assigned", m.Assigned[mac], mac)
 	}
 	for _, mac := range slices.Sorted(maps.Keys(m.Addresses)) {
 		if m.Assigned[mac] == "" {
-			row(w, kept, m.Addresses[mac], mac)
+			row(w, "kept", m.Addresses[mac], mac)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -13,8 +14,8 @@ import (
 // machineBoot requests a one-time boot into a profile.
 func machineBoot(node *nodeFlags) *cobra.Command {
 	var req api.BootWish
-	var serial string
-	var yes, cancel, showOnly bool
+	var a approvalFlags
+	var cancel bool
 	cmd := &cobra.Command{Use: "boot MACHINE PROFILE", Short: "Boot a machine into a profile once, at its next netboot",
 		Long: "Boots a machine into a profile once, at its next netboot within an hour. If the profile can erase a disk,\n" +
 			"shows the plan and asks for the serial of the disk. Without a terminal give --yes with --expect-serial\n" +
@@ -35,7 +36,7 @@ func machineBoot(node *nodeFlags) *cobra.Command {
 				}
 				return node.print(cmd.OutOrStdout(), m, func(w io.Writer) { row(w, "cancelled", m.ID, m.Name) })
 			}
-			req.Profile = args[1]
+			req.Profile, req.PlanHash, req.Notes = args[1], a.planHash, a.notes
 			p, err := c.PreviewBoot(cmd.Context(), id, req.Profile, req.Disk)
 			if err != nil {
 				return err
@@ -43,7 +44,7 @@ func machineBoot(node *nodeFlags) *cobra.Command {
 			if p.Profile.Erases && p.Plan == nil {
 				return &conflictError{fmt.Errorf("there is no plan to approve: %s", p.Problem)}
 			}
-			if showOnly {
+			if a.showOnly {
 				return node.print(cmd.OutOrStdout(), p, func(w io.Writer) {
 					if p.Plan == nil {
 						row(w, p.Profile.Name, "erases nothing")
@@ -53,12 +54,10 @@ func machineBoot(node *nodeFlags) *cobra.Command {
 				})
 			}
 			if p.Plan != nil {
-				if err := approvesErase(cmd, p, serial, req.PlanHash, yes); err != nil {
+				if err := a.check(cmd, p.Plan, p.PlanHash, "--plan"); err != nil {
 					return err
 				}
-				if req.PlanHash == "" {
-					req.PlanHash = p.PlanHash
-				}
+				req.PlanHash = cmp.Or(a.planHash, p.PlanHash)
 				req.ConfirmSerial = p.Confirm
 			}
 			req.Digest = p.Profile.Digest
@@ -71,26 +70,6 @@ func machineBoot(node *nodeFlags) *cobra.Command {
 	f := cmd.Flags()
 	f.BoolVar(&cancel, "cancel", false, "cancel the one-time boot")
 	f.StringVar(&req.Disk, "disk", "", "serial number, WWN or path of the disk that may be erased (the smallest that fits if not given)")
-	f.StringVar(&req.PlanHash, "plan-hash", "", "approve only the plan with this hash")
-	f.StringVar(&serial, "expect-serial", "", "serial number, WWN or path of the disk that may be erased")
-	f.StringVar(&req.Notes, "notes", "", "note to store with the approval")
-	f.BoolVar(&yes, "yes", false, "do not ask for confirmation")
-	f.BoolVar(&showOnly, "plan", false, "show the plan and change nothing")
+	a.add(cmd)
 	return cmd
-}
-
-// approvesErase checks that the user approves this plan, by flags or at the terminal.
-func approvesErase(cmd *cobra.Command, p api.BootPreview, serial, plan string, yes bool) error {
-	switch {
-	case serial != "" && !isDisk(p.Plan.Erase.DiskID, serial):
-		return &hinted{&conflictError{fmt.Errorf("the plan erases %s, not %s; nothing was approved", p.Plan.Erase, serial)}, "--plan shows what it would erase"}
-	case yes && serial == "" && plan == "":
-		return &hinted{&usageError{errors.New("--yes needs to know what may be erased; nothing was approved")},
-			"give --expect-serial with the disk's serial, or --plan-hash with the plan you saw"}
-	case !yes && plan != "":
-		return &usageError{errors.New("--plan-hash needs --yes")}
-	case !yes:
-		return confirmErase(cmd, api.Task{Plan: p.Plan, PlanHash: p.PlanHash, Confirm: p.Confirm})
-	}
-	return nil
 }

@@ -1,10 +1,8 @@
 package main
 
 import (
-	"context"
 	"os"
 	"os/exec"
-	"os/signal"
 	"path/filepath"
 	"syscall"
 	"testing"
@@ -19,10 +17,12 @@ func TestMain(m *testing.M) {
 	}
 	testscript.Main(m, map[string]func(){
 		"lpmos": func() {
-			ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-			code := run(ctx, os.Args[1:], os.Stdout, os.Stderr)
-			stop()
-			os.Exit(code)
+			backupWork = littleWork
+			// The self-test costs seconds of CPU, so a script has to ask for it.
+			if os.Getenv("SELF_TEST") == "" {
+				selfTestArgs = nil
+			}
+			main()
 		},
 		"agent": agentCommand,
 	})

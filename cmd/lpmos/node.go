@@ -1,7 +1,8 @@
 package main
 
 import (
-	"encoding/json"
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -11,10 +12,7 @@ import (
 	"os"
 	"strings"
 	"syscall"
-	"text/tabwriter"
-	"time"
 
-	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
@@ -33,7 +31,7 @@ const defaultNode = "http://127.0.0.1:8080"
 // the saved session.
 func (n *nodeFlags) client() (*client.Client, error) {
 	if n.url == "" {
-		if dir := envOr("LPMOS_DATA_DIR", "/var/lib/lpmos"); unix.Access(client.SocketIn(dir), unix.W_OK) == nil {
+		if dir := cmp.Or(os.Getenv("LPMOS_DATA_DIR"), "/var/lib/lpmos"); unix.Access(client.SocketIn(dir), unix.W_OK) == nil {
 			return client.AtTheNode(dir), nil
 		}
 	}
@@ -41,13 +39,7 @@ func (n *nodeFlags) client() (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	address := n.url
-	if address == "" {
-		address = login.Node
-	}
-	if address == "" {
-		address = defaultNode
-	}
+	address := cmp.Or(n.url, login.Node, defaultNode)
 	token := os.Getenv("LPMOS_TOKEN")
 	var c *client.Client
 	if login.Cookie != "" && token == "" && strings.TrimSuffix(address, "/") == login.Node {
@@ -109,54 +101,24 @@ func cause(err error) error {
 	return err
 }
 
-// done reports an action that has no result. what is also the JSON key.
-func (n *nodeFlags) done(w io.Writer, what, name string) error {
-	return n.print(w, map[string]string{what: name}, func(w io.Writer) { fmt.Fprintln(w, what, name) })
+// listCommand is a "list" command: it fetches something from the node and prints it.
+func listCommand[T any](node *nodeFlags, short string, fetch func(*client.Client, context.Context) (T, error), show func(io.Writer, T)) *cobra.Command {
+	return &cobra.Command{Use: "list", Short: short, Args: cobra.NoArgs,
+		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			all, err := fetch(c, cmd.Context())
+			if err != nil {
+				return err
+			}
+			return node.print(cmd.OutOrStdout(), all, func(w io.Writer) { show(w, all) })
+		})}
 }
 
-// print writes v as JSON, or calls human.
-func (n *nodeFlags) print(w io.Writer, v any, human func(w io.Writer)) error {
-	if n.json {
-		enc := json.NewEncoder(w)
-		enc.SetIndent("", "  ")
-		return enc.Encode(v)
-	}
-	tw := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
-	human(tw)
-	return tw.Flush()
-}
-
-// row writes one line of a table.
-func row(w io.Writer, cells ...any) {
-	for i, c := range cells {
-		if i > 0 {
-			fmt.Fprint(w, "\t")
+// act runs an action on the command's one argument, and reports it as done.
+func (n *nodeFlags) act(done string, do func(*client.Client, context.Context, string) error) func(*cobra.Command, []string) error {
+	return n.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		if err := do(c, cmd.Context(), args[0]); err != nil {
+			return err
 		}
-		text := fmt.Sprint(c)
-		if text == "" {
-			text = "-"
-		}
-		fmt.Fprint(w, text)
-	}
-	fmt.Fprintln(w)
+		return n.done(cmd.OutOrStdout(), done, args[0])
+	})
 }
-
-func when(t time.Time) string {
-	if t.IsZero() {
-		return "-"
-	}
-	return t.Local().Format("2006-01-02 15:04:05")
-}
-
-func size(n uint64) string { return fleet.Bytes(n) }
-
-func exactly(n int, what string) cobra.PositionalArgs {
-	return func(_ *cobra.Command, args []string) error {
-		if len(args) != n {
-			return &usageError{fmt.Errorf("give %s", what)}
-		}
-		return nil
-	}
-}
-
-func joinWords(parts ...string) string { return strings.TrimSpace(strings.Join(parts, " ")) }

@@ -1,7 +1,7 @@
 package main
 
 import (
-	"context"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -10,7 +10,6 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/sealed"
 	"github.com/spf13/cobra"
-	"golang.org/x/sys/unix"
 )
 
 // passphraseFlag names a file with the passphrase. The passphrase itself is never an argument, since
@@ -66,10 +65,7 @@ func marked(secret string) bool {
 }
 
 func (p *passphraseFlag) source() string {
-	if p.file != "" {
-		return p.file
-	}
-	return os.Getenv("LPMOS_PASSPHRASE_FILE")
+	return cmp.Or(p.file, os.Getenv("LPMOS_PASSPHRASE_FILE"))
 }
 
 // maxPassphrase is far more than anybody types.
@@ -105,27 +101,9 @@ func askHidden(cmd *cobra.Command, question string) (sealed.Passphrase, error) {
 	if !ok || !isTerminal(in) {
 		return "cannot ask for the passphrase: standard input is not a terminal", &hinted{&usageError{errors.New("there is no terminal to ask for the passphrase on")}, "give --passphrase-file, or LPMOS_PASSPHRASE_FILE in the environment"}
 	}
-	fmt.Fprint(cmd.ErrOrStderr(), question)
-	line, err := readHidden(cmd.Context(), in)
-	fmt.Fprintln(cmd.ErrOrStderr()) // the user's newline was not echoed
+	line, err := readHidden(cmd, in, question)
 	if err != nil && cmd.Context().Err() == nil {
 		err = fmt.Errorf("read the passphrase: %w", err)
 	}
 	return sealed.Passphrase(line), err
-}
-
-// readHidden prompts for a line with echo turned off, and always turns it back on.
-func readHidden(ctx context.Context, terminal *os.File) (line string, err error) {
-	fd := int(terminal.Fd())
-	usual, err := unix.IoctlGetTermios(fd, unix.TCGETS)
-	if err != nil {
-		return "", err
-	}
-	hidden := *usual
-	hidden.Lflag &^= unix.ECHO
-	if err := unix.IoctlSetTermios(fd, unix.TCSETS, &hidden); err != nil {
-		return "", err
-	}
-	defer func() { err = errors.Join(err, unix.IoctlSetTermios(fd, unix.TCSETS, usual)) }()
-	return readLine(ctx, terminal)
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sys/unix"
 )
 
 // password reads a password from the first line of a file, or from the terminal without echo. It is
@@ -30,24 +29,7 @@ func password(cmd *cobra.Command, file, prompt string) (string, error) {
 	if !ok || !isTerminal(in) {
 		return "", &hinted{&usageError{errors.New("cannot ask for a password: standard input is not a terminal")}, "give --password-file"}
 	}
-	fd := int(in.Fd())
-	before, err := unix.IoctlGetTermios(fd, unix.TCGETS)
-	if err != nil {
-		return "", fmt.Errorf("hide what is typed: %w", err)
-	}
-	hidden := *before
-	hidden.Lflag &^= unix.ECHO
-	hidden.Lflag |= unix.ICANON | unix.ISIG
-	if err := unix.IoctlSetTermios(fd, unix.TCSETS, &hidden); err != nil {
-		return "", fmt.Errorf("hide what is typed: %w", err)
-	}
-	fmt.Fprint(cmd.ErrOrStderr(), prompt)
-	line, err := readLine(cmd.Context(), in)
-	fmt.Fprintln(cmd.ErrOrStderr())
-	if err := errors.Join(err, cmd.Context().Err(), unix.IoctlSetTermios(fd, unix.TCSETS, before)); err != nil {
-		return "", err
-	}
-	return line, nil
+	return readHidden(cmd, in, prompt)
 }
 
 // newPassword asks twice, because the input is hidden.

@@ -21,23 +21,16 @@ import (
 
 func profileCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "profile", Short: "Manage profiles: what a machine can be booted into once"}
-	list := &cobra.Command{Use: "list", Short: "List profiles", Args: cobra.NoArgs,
-		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-			all, err := c.Profiles(cmd.Context())
-			if err != nil {
-				return err
+	list := listCommand(node, "List profiles", (*client.Client).Profiles, func(w io.Writer, all []api.Profile) {
+		row(w, "NAME", "KIND", "ERASES", "CREATED BY", "DESCRIPTION")
+		for _, p := range all {
+			by := p.By
+			if p.BuiltIn {
+				by = "built in"
 			}
-			return node.print(cmd.OutOrStdout(), all, func(w io.Writer) {
-				row(w, "NAME", "KIND", "ERASES", "CREATED BY", "DESCRIPTION")
-				for _, p := range all {
-					by := p.By
-					if p.BuiltIn {
-						by = "built in"
-					}
-					row(w, p.Name, p.Kind, yesOrNo(p.Erases), joinWords(by), p.Text)
-				}
-			})
-		})}
+			row(w, p.Name, p.Kind, yesOrNo(p.Erases), by, p.Text)
+		}
+	})
 	show := &cobra.Command{Use: "show PROFILE", Short: "Show one profile with its templates", Args: exactly(1, "a profile's name"),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			p, err := c.Profile(cmd.Context(), args[0])
@@ -47,12 +40,7 @@ func profileCommand(node *nodeFlags) *cobra.Command {
 			return node.print(cmd.OutOrStdout(), p, func(w io.Writer) { showProfile(w, p) })
 		})}
 	remove := &cobra.Command{Use: "remove PROFILE", Short: "Remove a profile that no machine is waiting to boot", Args: exactly(1, "a profile's name"),
-		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			if err := c.DeleteProfile(cmd.Context(), args[0]); err != nil {
-				return err
-			}
-			return node.done(cmd.OutOrStdout(), "removed", args[0])
-		})}
+		RunE: node.act("removed", (*client.Client).DeleteProfile)}
 	cmd.AddCommand(list, show, profileAdd(node), remove)
 	return cmd
 }
@@ -160,13 +148,10 @@ func profileAdd(node *nodeFlags) *cobra.Command {
 
 // make sends the files and then the profile that names them.
 func (f profileFiles) make(cmd *cobra.Command, c *client.Client, w api.ProfileWish) (api.Profile, error) {
-	switch f.erases {
-	case "yes", "no":
-		erases := f.erases == "yes"
-		w.Erases = &erases
-	default:
+	if f.erases != "yes" && f.erases != "no" {
 		return api.Profile{}, &usageError{fmt.Errorf("--erases %s: must be yes or no", f.erases)}
 	}
+	w.Erases = new(f.erases == "yes")
 	kinds := 0
 	for kind, given := range map[fleet.ProfileKind]bool{fleet.ProfileKernel: f.kernel != "" || f.fromDebian || f.fromISO != "", fleet.ProfileScript: f.script != "", fleet.ProfileProgram: f.bios+f.uefi != ""} {
 		if given {
@@ -261,11 +246,7 @@ func (f *profileFiles) keys() (keys []string, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("read SSH keys: %w", err)
 		}
-		for line := range strings.Lines(text) {
-			if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") {
-				keys = append(keys, line)
-			}
-		}
+		keys = append(keys, textfile.Lines(text)...)
 	}
 	return keys, nil
 }

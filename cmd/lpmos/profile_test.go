@@ -93,10 +93,10 @@ func TestADiskIsExpectedByItsPath(t *testing.T) {
 	t.Parallel()
 	plan := &wire.Plan{Erase: wire.PlanDisk{DiskID: wire.DiskID{Path: "pci-0000:00:1f.2-ata-1"}}}
 	p := api.BootPreview{Preview: api.Preview{Plan: plan}}
-	if err := approvesErase(nil, p, plan.Erase.Path, "", true); err != nil {
+	if err := (&approvalFlags{serial: plan.Erase.Path, yes: true}).check(nil, p.Plan, "", "--plan"); err != nil {
 		t.Error(err)
 	}
-	if err := approvesErase(nil, p, "pci-0000:00:1f.2-ata-2", "", true); err == nil {
+	if err := (&approvalFlags{serial: "pci-0000:00:1f.2-ata-2", yes: true}).check(nil, p.Plan, "", "--plan"); err == nil {
 		t.Error("another path is taken")
 	}
 }

@@ -61,20 +61,12 @@ func showSurvivor(w io.Writer, s *consensus.Survivor) {
 
 // confirmRecover shows what may be lost, and asks for confirmation unless yes is set.
 func confirmRecover(cmd *cobra.Command, s *consensus.Survivor, yes bool) error {
-	if err := (&nodeFlags{}).print(cmd.ErrOrStderr(), nil, func(w io.Writer) { showSurvivor(w, s) }); err != nil || yes {
+	if err := table(cmd.ErrOrStderr(), func(w io.Writer) { showSurvivor(w, s) }); err != nil || yes {
 		return err
 	}
 	if !isTerminal(cmd.InOrStdin()) {
 		return &hinted{&usageError{errors.New("standard input is not a terminal; nothing was changed")}, "give --yes"}
 	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "\nType the id of the surviving node (%s): ", s.Node)
-	answer, err := readLine(cmd.Context(), cmd.InOrStdin())
-	if ctxErr := cmd.Context().Err(); ctxErr != nil {
-		fmt.Fprintln(cmd.ErrOrStderr())
-		return ctxErr
-	}
-	if err != nil || answer != s.Node {
-		return errors.New("that is not its id; nothing was changed")
-	}
-	return nil
+	prompt := fmt.Sprintf("\nType the id of the surviving node (%s): ", s.Node)
+	return confirm(cmd, prompt, "id", "nothing was changed", func(answer string) bool { return answer == s.Node })
 }

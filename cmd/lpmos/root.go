@@ -87,9 +87,11 @@ func strict(cmd *cobra.Command) {
 	}
 }
 
-func envOr(name, usual string) string {
-	if v := os.Getenv(name); v != "" {
-		return v
+func exactly(n int, what string) cobra.PositionalArgs {
+	return func(_ *cobra.Command, args []string) error {
+		if len(args) != n {
+			return &usageError{fmt.Errorf("give %s", what)}
+		}
+		return nil
 	}
-	return usual
 }

@@ -3,10 +3,12 @@ package main
 import (
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"regexp"
 	"runtime"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -34,9 +36,14 @@ import (
 //	watched NAME PATTERN wait until it has printed a line like this
 //	fleet …              a fleet in memory with a cluster of three (fleet_test.go)
 //	agent report …       be the agent of a machine (agent_test.go)
-func TestScripts(t *testing.T) {
+func TestScripts(t *testing.T) { runScripts(t, "testdata") }
+
+// The doctor's self-test has a time limit, so it does not share the CPU with the other scripts.
+func TestDoctorScript(t *testing.T) { runScripts(t, "testdata/doctor") }
+
+func runScripts(t *testing.T, dir string) {
 	testscript.Run(t, testscript.Params{
-		Dir:   "testdata",
+		Dir:   dir,
 		Setup: setUp,
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"up":    up,
@@ -70,7 +77,8 @@ func setUp(e *testscript.Env) error {
 	e.Setenv("LPMOS_USER", "root") // a script's directory is closed to others
 	// Where the commands look for a node's own socket.
 	e.Setenv("LPMOS_DATA_DIR", "data")
-	e.Setenv("LPMOS_CONFIG", "") // and not the file of a node of this host
+	e.Setenv("LPMOS_CONFIG", "")                                                    // and not the file of a node of this host
+	e.Setenv("GORACE", strings.TrimSpace(os.Getenv("GORACE")+" atexit_sleep_ms=0")) // or each command takes a second under -race
 	// This thread, and with it every process it starts, moves into a new network
 	// in which there is lo alone. It is never unlocked: it ends with the script.
 	runtime.LockOSThread()

@@ -8,18 +8,15 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/lab"
 	"github.com/lpmos/lpmos/appliance/lab/sim"
-	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
@@ -72,10 +69,8 @@ func labSim(node *nodeFlags, dir *string) *cobra.Command {
 			if err := p.check(file, nodes, kill); err != nil {
 				return &usageError{err}
 			}
-			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
-			defer stop()
 			f := &fleetRun{plan: p, file: file, out: cmd.OutOrStdout(), json: node.json}
-			return f.run(ctx, *dir, nodes)
+			return f.run(cmd.Context(), *dir, nodes)
 		}}
 	f := cmd.Flags()
 	f.IntVar(&p.Machines, "machines", 100, "number of machines")
@@ -211,9 +206,9 @@ func (f *fleetRun) prepare(ctx context.Context, rack *lab.Client) error {
 	if f.plan.Install == 0 {
 		return nil
 	}
-	return (&operator{rack: rack}).ask(ctx, func(ctx context.Context, c *client.Client, again bool) error {
-		if _, err := c.SetPolicy(ctx, api.ErasePolicyWish{ApprovalCap: 1000, ApprovalWindowMinutes: 1, SecondApprover: fleet.SecondNever}); err != nil {
-			return fmt.Errorf("turn off the second approval: %w", err)
+	return (&operator{rack: rack, limit: loadedLimit}).ask(ctx, func(ctx context.Context, c *client.Client, again bool) error {
+		if err := dropSecondApproval(ctx, c); err != nil {
+			return err
 		}
 		known, err := c.Images(ctx)
 		if err != nil {
@@ -260,9 +255,7 @@ func labFleet() *cobra.Command {
 		if err := json.NewDecoder(cmd.InOrStdin()).Decode(&p); err != nil {
 			return fmt.Errorf("read the fleet's plan: %w; this command is internal to lab sim", err)
 		}
-		ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
-		defer stop()
-		ctx, cancel := context.WithTimeoutCause(ctx, p.Limit, fmt.Errorf("timed out after %s", p.Limit))
+		ctx, cancel := context.WithTimeoutCause(cmd.Context(), p.Limit, fmt.Errorf("timed out after %s", p.Limit))
 		defer cancel()
 		var printing sync.Mutex
 		out := json.NewEncoder(cmd.OutOrStdout())
@@ -271,11 +264,12 @@ func labFleet() *cobra.Command {
 			defer printing.Unlock()
 			_ = out.Encode(l) // the reader is gone, and ctx will end
 		}
-		o := &operator{rack: lab.NewClient(p.Dir), image: p.Image}
+		o := &operator{rack: lab.NewClient(p.Dir), limit: loadedLimit}
 		options := sim.Options{
 			Device: "eth0", Dir: filepath.Join(p.Dir, "machines"), Machines: p.Machines, Install: p.Install, Shapes: p.Shapes, Stagger: p.Stagger,
-			Loss: p.Loss, Short: p.Short, Quick: p.Quick, Seed: p.Seed, Servers: len(o.processes(ctx)), Approve: o.approve, Processes: o.processes, Counters: o.counters,
-			Say: func(format string, args ...any) { emit(fleetLine{Say: fmt.Sprintf(format, args...)}) },
+			Loss: p.Loss, Short: p.Short, Quick: p.Quick, Seed: p.Seed, Servers: len(o.processes(ctx)), Processes: o.processes, Counters: o.counters,
+			Approve: func(ctx context.Context, mac, hostname string) error { return o.approve(ctx, p.Image, mac, hostname) },
+			Say:     func(format string, args ...any) { emit(fleetLine{Say: fmt.Sprintf(format, args...)}) },
 		}
 		if p.Kill != "" {
 			options.Fault = &sim.Fault{Part: p.Part, After: p.After, What: "killing " + p.Kill,
@@ -285,104 +279,4 @@ func labFleet() *cobra.Command {
 		emit(fleetLine{Result: &res})
 		return err
 	}}
-}
-
-// operator does what a person would, at any node that is well.
-type operator struct {
-	rack  *lab.Client
-	image string
-
-	mu sync.Mutex
-	at *lab.NodeState // asked last
-}
-
-// ask asks a node that is well, and another or the same again while those are away.
-func (o *operator) ask(ctx context.Context, f func(ctx context.Context, c *client.Client, again bool) error) error {
-	for again := false; ; again = true {
-		c, err := o.choose(ctx, again)
-		if err == nil {
-			try, cancel := context.WithTimeout(ctx, 2*time.Minute)
-			err = f(try, c, again)
-			cancel()
-			if err == nil || !away(err) {
-				return err
-			}
-		}
-		select {
-		case <-ctx.Done():
-			return errors.Join(ctx.Err(), err)
-		case <-time.After(askAgain):
-		}
-	}
-}
-
-// choose gives a node that is well: the same one until it has failed.
-func (o *operator) choose(ctx context.Context, again bool) (*client.Client, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.at == nil || again {
-		state, err := o.rack.State(ctx)
-		if err != nil {
-			return nil, err
-		}
-		if o.at = wellNode(state.Nodes, ""); o.at == nil {
-			return nil, errors.New("no node is well")
-		}
-	}
-	return client.AtTheNode(o.at.DataDir()), nil
-}
-
-// approve creates and approves an install. The disk it erases is a file.
-func (o *operator) approve(ctx context.Context, mac, hostname string) error {
-	osType, osVersion, _ := strings.Cut(o.image, "-")
-	req := api.Wish{TargetMAC: mac, OSType: osType, OSVersion: osVersion, NetworkConfig: &fleet.NetworkConfig{Hostname: hostname}}
-	return o.ask(ctx, func(ctx context.Context, c *client.Client, again bool) error {
-		p, err := c.Plan(ctx, req)
-		switch {
-		case refusedAgain(err, again):
-			return nil // the first attempt succeeded
-		case err != nil:
-			return err
-		case p.Plan == nil:
-			return fmt.Errorf("no plan: %s", p.Problem)
-		}
-		req.Approve = &api.WishApproval{PlanHash: p.PlanHash, ConfirmSerial: p.Confirm, Notes: "approved by the simulated fleet"}
-		if _, err = c.CreateTask(ctx, req); refusedAgain(err, again) {
-			return nil
-		}
-		return err
-	})
-}
-
-// processes returns the PIDs of the running nodes.
-func (o *operator) processes(ctx context.Context) map[string]int {
-	state, err := o.rack.State(ctx)
-	if err != nil {
-		return nil
-	}
-	all := map[string]int{}
-	for _, n := range state.Nodes {
-		if n.PID != 0 {
-			all[n.Name] = n.PID
-		}
-	}
-	return all
-}
-
-// counters returns the network counters of the healthy nodes.
-func (o *operator) counters(ctx context.Context) map[string]map[string]uint64 {
-	state, err := o.rack.State(ctx)
-	if err != nil {
-		return nil
-	}
-	all := map[string]map[string]uint64{}
-	for _, n := range state.Nodes {
-		if !n.Well() {
-			continue
-		}
-		if seen, err := client.AtTheNode(n.DataDir()).Network(ctx); err == nil {
-			all[n.Name] = seen.Counters
-		}
-	}
-	return all
 }

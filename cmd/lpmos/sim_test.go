@@ -25,7 +25,7 @@ func TestWhenANodeIsKilledIsRead(t *testing.T) {
 }
 
 // The fleet's lines come in pieces.
-func TestTheFleetsLinesAreToldAndItsResultIsKept(t *testing.T) {
+func TestTheFleetsLinesArePrintedAndItsResultIsKept(t *testing.T) {
 	var out bytes.Buffer
 	f := &fleetRun{out: &out, begun: time.Now()}
 	for _, piece := range []string{`{"say":"half `, "of them\"}\n{\"result\":{\"machines\":3,", `"seconds":1.5}}` + "\n"} {

@@ -25,7 +25,7 @@ type labRun struct {
 	untilUp     bool
 
 	rack     *lab.Rack
-	at       string // name of the node that was asked last
+	operator *operator
 	machines []lab.MachineState
 	asked    map[string]bool // machines that have a task
 
@@ -52,7 +52,7 @@ func (s *labRun) run(ctx context.Context, o lab.Options) error {
 	if err != nil {
 		return err
 	}
-	s.rack = rack
+	s.rack, s.operator = rack, &operator{rack: rack.Client(), limit: askLimit}
 	err = s.drive(ctx)
 	stop()
 	if gone := rack.Wait(); gone != nil {
@@ -70,22 +70,22 @@ func (s *labRun) run(ctx context.Context, o lab.Options) error {
 
 // drive prepares the cluster, powers the machines on and follows their progress.
 func (s *labRun) drive(ctx context.Context) error {
-	node, err := s.choose(ctx)
+	at, err := s.operator.choose(ctx)
 	if err != nil {
 		return err
 	}
+	node := client.AtTheNode(at.DataDir())
 	for _, i := range s.images {
-		s.say(s.at, "importing image %s from %s", i.name, i.file)
+		s.say(at.Name, "importing image %s from %s", i.name, i.file)
 		img, err := (&importing{order: api.ImageOrder{Name: i.name}}).run(ctx, node, i.file)
 		if err != nil {
 			return fmt.Errorf("import image %s: %w", i.name, err)
 		}
-		s.say(s.at, "image %s is ready: %s, stored %s", img.Name, size(img.SizeBytes), size(img.StoredBytes))
+		s.say(at.Name, "image %s is ready: %s, stored %s", img.Name, size(img.SizeBytes), size(img.StoredBytes))
 	}
 	if s.autoApprove {
-		// However many machines the rack has, they are all one person's.
-		if _, err := node.SetPolicy(ctx, api.ErasePolicyWish{ApprovalCap: 1000, ApprovalWindowMinutes: 1, SecondApprover: fleet.SecondNever}); err != nil {
-			return fmt.Errorf("turn off the second approval: %w", err)
+		if err := dropSecondApproval(ctx, node); err != nil {
+			return err
 		}
 	}
 	state, err := s.rack.Client().State(ctx)
@@ -124,10 +124,20 @@ func (s *labRun) drive(ctx context.Context) error {
 	return group.Wait()
 }
 
+// reach connects to another node of the rack through its local socket.
+func (s *labRun) reach(m api.Member) *client.Client {
+	for _, n := range s.rack.Nodes() {
+		if n.Name == m.Name {
+			return client.AtTheNode(n.DataDir())
+		}
+	}
+	return nil
+}
+
 // invite prints the dashboards' addresses. One sign-in link covers the whole cluster.
 func (s *labRun) invite(ctx context.Context, nodes []lab.NodeState) error {
 	var code api.OneCode
-	err := s.ask(ctx, func(ctx context.Context, c *client.Client, _ bool) (err error) {
+	err := s.operator.ask(ctx, func(ctx context.Context, c *client.Client, _ bool) (err error) {
 		code, err = c.NewLoginCode(ctx, "")
 		return err
 	})
@@ -254,7 +264,7 @@ func (s *labRun) install(ctx context.Context, m *api.Machine) error {
 	req := api.Wish{MachineID: m.ID, OSType: osType, OSVersion: osVersion,
 		NetworkConfig: &fleet.NetworkConfig{Hostname: s.hostname(mac)}}
 	var p api.Preview
-	err := s.ask(ctx, func(ctx context.Context, c *client.Client, _ bool) (err error) {
+	err := s.operator.ask(ctx, func(ctx context.Context, c *client.Client, _ bool) (err error) {
 		p, err = c.Plan(ctx, req)
 		return err
 	})
@@ -266,7 +276,7 @@ func (s *labRun) install(ctx context.Context, m *api.Machine) error {
 	}
 	s.say(s.machineName(mac), "auto-approving: erase %s (%s), install %s", p.Plan.Erase, size(p.Plan.Erase.SizeBytes), p.Plan.Image.Name)
 	req.Approve = &api.WishApproval{PlanHash: p.PlanHash, ConfirmSerial: p.Confirm, Notes: "approved by the virtual rack"}
-	err = s.ask(ctx, func(ctx context.Context, c *client.Client, again bool) error {
+	err = s.operator.ask(ctx, func(ctx context.Context, c *client.Client, again bool) error {
 		t, err := c.CreateTask(ctx, req)
 		if refusedAgain(err, again) {
 			return nil // the task arrives through the feed
@@ -281,13 +291,6 @@ func (s *labRun) install(ctx context.Context, m *api.Machine) error {
 	}
 	s.asked[m.ID] = true
 	return nil
-}
-
-func firstMAC(m *api.Machine) string {
-	if len(m.IDs.MACs) == 0 {
-		return ""
-	}
-	return m.IDs.MACs[0]
 }
 
 // hostname of a machine of this rack: its name and its firmware.
@@ -352,7 +355,7 @@ func (s *labRun) awaitUp(ctx context.Context, mac string) error {
 
 // figures prints the timings.
 func (s *labRun) figures() {
-	err := (&nodeFlags{}).print(s.out, nil, func(w io.Writer) {
+	err := table(s.out, func(w io.Writer) {
 		fmt.Fprintln(w)
 		row(w, "machine", "power-on to agent", "approve to installed", "approve to login", "hostname")
 		for _, m := range s.machines {

@@ -2,8 +2,14 @@ package main
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"net/http"
+	"strings"
+	"sync"
 	"time"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
 
 	"github.com/lpmos/lpmos/appliance/lab"
 	"github.com/lpmos/lpmos/ui/api"
@@ -11,51 +17,54 @@ import (
 )
 
 const (
-	// askAgain is how long a story waits before it asks once more.
-	askAgain = 500 * time.Millisecond
-	// askLimit is how long it waits for an answer: a paused node gives none.
-	askLimit = 10 * time.Second
+	askAgain    = 500 * time.Millisecond // between attempts
+	askLimit    = 10 * time.Second       // for one attempt: a paused node never answers
+	loadedLimit = 2 * time.Minute        // the same under the load of a simulated fleet
 )
 
-// ask asks any node that is well, and another or the same again as long as the
-// ones it asks are away. f is told when it is not the first try: an earlier one
-// may have been heard.
-func (s *labRun) ask(ctx context.Context, f func(ctx context.Context, c *client.Client, again bool) error) error {
+// operator does what a person would, at any healthy node of a rack.
+type operator struct {
+	rack  *lab.Client
+	limit time.Duration // for one attempt
+
+	mu sync.Mutex
+	at string // name of the node that was asked last
+}
+
+// ask calls f with a healthy node, and retries while nodes are unavailable. again tells f that an
+// earlier attempt may have succeeded.
+func (o *operator) ask(ctx context.Context, f func(ctx context.Context, c *client.Client, again bool) error) error {
 	for again := false; ; again = true {
-		c, err := s.choose(ctx)
+		n, err := o.choose(ctx)
 		if err != nil {
 			return err
 		}
-		try, cancel := context.WithTimeout(ctx, askLimit)
-		err = f(try, c, again)
+		try, cancel := context.WithTimeout(ctx, o.limit)
+		err = f(try, client.AtTheNode(n.DataDir()), again)
 		cancel()
 		if err == nil || !away(err) {
 			return err
 		}
 		select {
 		case <-ctx.Done():
-			return ctx.Err()
+			return errors.Join(ctx.Err(), err)
 		case <-time.After(askAgain):
 		}
 	}
 }
 
-// away distinguishes an unavailable node or cluster from a refusal.
-func away(err error) bool {
-	status := client.StatusOf(err)
-	return status == 0 || status == http.StatusServiceUnavailable
-}
-
-// choose gives a node that is well: the same while it is. It waits for one.
-func (s *labRun) choose(ctx context.Context) (*client.Client, error) {
+// choose waits for a healthy node, and prefers the one that it chose last.
+func (o *operator) choose(ctx context.Context) (*lab.NodeState, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
 	for {
-		state, err := s.rack.Client().State(ctx)
+		state, err := o.rack.State(ctx)
 		if err != nil {
 			return nil, err
 		}
-		if best := wellNode(state.Nodes, s.at); best != nil {
-			s.at = best.Name
-			return client.AtTheNode(best.DataDir()), nil
+		if best := wellNode(state.Nodes, o.at); best != nil {
+			o.at = best.Name
+			return best, nil
 		}
 		select {
 		case <-ctx.Done():
@@ -65,14 +74,10 @@ func (s *labRun) choose(ctx context.Context) (*client.Client, error) {
 	}
 }
 
-// reach connects to another node of the rack through its local socket.
-func (s *labRun) reach(m api.Member) *client.Client {
-	for _, n := range s.rack.Nodes() {
-		if n.Name == m.Name {
-			return client.AtTheNode(n.DataDir())
-		}
-	}
-	return nil
+// away distinguishes an unavailable node or cluster from a refusal.
+func away(err error) bool {
+	status := client.StatusOf(err)
+	return status == 0 || status == http.StatusServiceUnavailable
 }
 
 // wellNode returns the named node if it is healthy, else the first healthy one, else nil.
@@ -89,4 +94,67 @@ func wellNode(nodes []lab.NodeState, name string) *lab.NodeState {
 // refusedAgain reports whether a retry was refused because the first attempt succeeded.
 func refusedAgain(err error, again bool) bool {
 	return again && client.StatusOf(err) == http.StatusConflict
+}
+
+// dropSecondApproval lets one person approve any number of installs, since a rack has only one user.
+func dropSecondApproval(ctx context.Context, c *client.Client) error {
+	if _, err := c.SetPolicy(ctx, api.ErasePolicyWish{ApprovalCap: 1000, ApprovalWindowMinutes: 1, SecondApprover: fleet.SecondNever}); err != nil {
+		return fmt.Errorf("turn off the second approval: %w", err)
+	}
+	return nil
+}
+
+// approve creates and approves an install. The disk it erases is a file.
+func (o *operator) approve(ctx context.Context, image, mac, hostname string) error {
+	osType, osVersion, _ := strings.Cut(image, "-")
+	req := api.Wish{TargetMAC: mac, OSType: osType, OSVersion: osVersion, NetworkConfig: &fleet.NetworkConfig{Hostname: hostname}}
+	return o.ask(ctx, func(ctx context.Context, c *client.Client, again bool) error {
+		p, err := c.Plan(ctx, req)
+		switch {
+		case refusedAgain(err, again):
+			return nil // the first attempt succeeded
+		case err != nil:
+			return err
+		case p.Plan == nil:
+			return fmt.Errorf("no plan: %s", p.Problem)
+		}
+		req.Approve = &api.WishApproval{PlanHash: p.PlanHash, ConfirmSerial: p.Confirm, Notes: "approved by the simulated fleet"}
+		if _, err = c.CreateTask(ctx, req); refusedAgain(err, again) {
+			return nil
+		}
+		return err
+	})
+}
+
+// processes returns the PIDs of the running nodes.
+func (o *operator) processes(ctx context.Context) map[string]int {
+	state, err := o.rack.State(ctx)
+	if err != nil {
+		return nil
+	}
+	all := map[string]int{}
+	for _, n := range state.Nodes {
+		if n.PID != 0 {
+			all[n.Name] = n.PID
+		}
+	}
+	return all
+}
+
+// counters returns the network counters of the healthy nodes.
+func (o *operator) counters(ctx context.Context) map[string]map[string]uint64 {
+	state, err := o.rack.State(ctx)
+	if err != nil {
+		return nil
+	}
+	all := map[string]map[string]uint64{}
+	for _, n := range state.Nodes {
+		if !n.Well() {
+			continue
+		}
+		if seen, err := client.AtTheNode(n.DataDir()).Network(ctx); err == nil {
+			all[n.Name] = seen.Counters
+		}
+	}
+	return all
 }

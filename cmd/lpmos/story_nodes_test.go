@@ -10,9 +10,9 @@ import (
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
-// A story stays with its node while nothing is done to that one, and then takes
+// The operator stays with its node while nothing is done to that one, and then takes
 // the first that is well.
-func TestStoryGoesOnByANodeThatIsWell(t *testing.T) {
+func TestOperatorMovesToAHealthyNode(t *testing.T) {
 	node := func(name, state string, cut bool) lab.NodeState {
 		return lab.NodeState{Node: lab.Node{Name: name}, State: state, Cut: cut}
 	}
@@ -39,8 +39,8 @@ func TestStoryGoesOnByANodeThatIsWell(t *testing.T) {
 	}
 }
 
-// A refusal ends the story; a node that cannot be asked does not.
-func TestStoryTellsRefusalFromAbsence(t *testing.T) {
+// A refusal ends the run; a node that cannot be asked does not.
+func TestOperatorTellsRefusalFromAbsence(t *testing.T) {
 	problem := func(status int) error {
 		return fmt.Errorf("make task: %w", &client.Error{Problem: *api.NewProblem(status, "no")})
 	}

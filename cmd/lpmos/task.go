@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -120,85 +121,6 @@ func showTask(w io.Writer, t api.Task) {
 	}
 }
 
-// showPlan shows what is erased and what is kept, like the dashboard's dialog.
-func showPlan(w io.Writer, p *wire.Plan, hash string) {
-	row(w, "ERASE", diskLine(p.Erase))
-	for _, line := range contents(p.Erase.Contents) {
-		row(w, " ", "  "+line)
-	}
-	if p.Image.SizeBytes > 0 {
-		row(w, "write", fmt.Sprintf("%s (%s), hostname %s", p.Image.Name, size(p.Image.SizeBytes), p.FirstBoot.Hostname))
-	} else {
-		row(w, "boot", p.Image.Name)
-	}
-	for _, d := range p.Untouched {
-		row(w, "keep", diskLine(d))
-	}
-	for _, note := range p.Notes {
-		row(w, "layout", note)
-	}
-	for _, warning := range p.Warnings {
-		row(w, "note", warning)
-	}
-	row(w, "plan", hash)
-}
-
-// diskLine describes a disk with its identifiers.
-func diskLine(d wire.PlanDisk) string {
-	also := ""
-	if d.Serial != "" {
-		also = wwn(d.WWN)
-	}
-	return fmt.Sprintf("%s %s, %s, %s %s%s", d.Name, d.Model, size(d.SizeBytes), idKind(d.DiskID), d, also)
-}
-
-// idKind names the identifier that a disk's String uses: not every disk has a serial number.
-func idKind(d wire.DiskID) string {
-	switch {
-	case d.Serial != "":
-		return "serial"
-	case d.WWN != "":
-		return "WWN"
-	}
-	return "path"
-}
-
-// isDisk reports whether what somebody typed names the disk.
-func isDisk(d wire.DiskID, typed string) bool {
-	return typed != "" && (typed == d.Serial || typed == d.WWN || typed == d.Path)
-}
-
-func wwn(s string) string {
-	if s == "" {
-		return ""
-	}
-	return ", WWN " + s
-}
-
-// contents lists what is on a disk.
-func contents(c wire.Contents) []string {
-	if c.Blank() {
-		return []string{"empty"}
-	}
-	var out []string
-	if c.OS != "" {
-		out = append(out, "system: "+c.OS)
-	}
-	for _, p := range c.Partitions {
-		out = append(out, fmt.Sprintf("partition %d: %s %s", p.Number, size(p.SizeBytes), joinWords(p.Type, p.Filesystem, p.Label, p.FSLabel)))
-	}
-	if len(c.Signatures) > 0 {
-		out = append(out, "holds: "+strings.Join(c.Signatures, ", "))
-	}
-	if c.Marker != nil {
-		out = append(out, "installed by task "+c.Marker.TaskID)
-	}
-	if c.Unreadable != "" {
-		out = append(out, "cannot be read: "+c.Unreadable)
-	}
-	return out
-}
-
 // taskFiles are the files given to task create.
 type taskFiles struct {
 	userData, network string
@@ -262,7 +184,7 @@ User data may be compressed with gzip.`,
 				return &usageError{errors.New("say which machine: --mac or --machine")}
 			}
 			if req.OSType == "" {
-				return &usageError{errors.New("say what to install: --os, for instance --os debian --os-version 12")}
+				return &usageError{errors.New("say what to install: --os, for example --os debian --os-version 12")}
 			}
 			if err := files.read(&req, &net, cmd.ErrOrStderr()); err != nil {
 				return err
@@ -301,8 +223,7 @@ type decided struct {
 }
 
 func taskApprove(node *nodeFlags) *cobra.Command {
-	var plan, serial, notes string
-	var yes, showOnly bool
+	var a approvalFlags
 	cmd := &cobra.Command{Use: "approve TASK", Short: "Approve a task's plan, which erases the disk",
 		Long: "Shows the plan and asks for the serial number of the disk to erase, or its WWN or path if it has\n" +
 			"none. Without a terminal give --yes with --expect-serial or with --plan-hash; anything else is refused. If a\n" +
@@ -316,28 +237,13 @@ func taskApprove(node *nodeFlags) *cobra.Command {
 			if t.Plan == nil {
 				return &conflictError{fmt.Errorf("task %s has no plan to approve: %s", t.ID, joinWords(t.PhaseText, t.Problem))}
 			}
-			if showOnly {
+			if a.showOnly {
 				return node.print(cmd.OutOrStdout(), t.Plan, func(w io.Writer) { showPlan(w, t.Plan, t.PlanHash) })
 			}
-			if serial != "" && !isDisk(t.Plan.Erase.DiskID, serial) {
-				return &hinted{&conflictError{fmt.Errorf("the plan erases %s, not %s; nothing was approved", t.Plan.Erase, serial)},
-					"lpmos task approve " + t.ID + " --plan shows what it would erase"}
+			if err := a.check(cmd, t.Plan, t.PlanHash, "lpmos task approve "+t.ID+" --plan"); err != nil {
+				return err
 			}
-			switch {
-			case yes && serial == "" && plan == "":
-				return &hinted{&usageError{errors.New("--yes needs to know what may be erased; nothing was approved")},
-					"give --expect-serial with the disk's serial, or --plan-hash with the plan you saw"}
-			case !yes && plan != "":
-				return &usageError{errors.New("--plan-hash needs --yes")}
-			case !yes:
-				if err := confirmErase(cmd, t); err != nil {
-					return err
-				}
-			}
-			if plan == "" {
-				plan = t.PlanHash
-			}
-			t, err = c.Decide(cmd.Context(), t.ID, api.Decision{Approved: true, PlanHash: plan, ConfirmSerial: t.Confirm, Notes: notes})
+			t, err = c.Decide(cmd.Context(), t.ID, api.Decision{Approved: true, PlanHash: cmp.Or(a.planHash, t.PlanHash), ConfirmSerial: t.Confirm, Notes: a.notes})
 			if err != nil {
 				return err
 			}
@@ -349,11 +255,7 @@ func taskApprove(node *nodeFlags) *cobra.Command {
 				row(w, "approved", t.ID, t.PhaseText)
 			})
 		})}
-	cmd.Flags().StringVar(&plan, "plan-hash", "", "approve only the plan with this hash")
-	cmd.Flags().StringVar(&serial, "expect-serial", "", "serial number, WWN or path of the disk that may be erased")
-	cmd.Flags().StringVar(&notes, "notes", "", "note to store with the approval")
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
-	cmd.Flags().BoolVar(&showOnly, "plan", false, "show the plan and change nothing")
+	a.add(cmd)
 	return cmd
 }
 
@@ -385,12 +287,7 @@ func taskVerb(node *nodeFlags, verb, short string, do func(*client.Client, conte
 
 func taskDelete(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "delete TASK", Short: "Delete a task", Args: exactly(1, "a task's id"),
-		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			if err := c.DeleteTask(cmd.Context(), args[0]); err != nil {
-				return err
-			}
-			return node.done(cmd.OutOrStdout(), "deleted", args[0])
-		})}
+		RunE: node.act("deleted", (*client.Client).DeleteTask)}
 }
 
 // taskWatch prints one line per event until it is interrupted.

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 )
@@ -37,24 +36,17 @@ func terminal(w io.Writer) io.Writer {
 	return nil
 }
 
-// confirmErase makes sure that the user knows which disk is erased. It fails without a terminal.
-func confirmErase(cmd *cobra.Command, t api.Task) error {
-	if !isTerminal(cmd.InOrStdin()) {
-		return &hinted{&usageError{errors.New("standard input is not a terminal; nothing was approved")},
-			"give --yes, with --expect-serial or --plan-hash"}
-	}
-	disk := t.Plan.Erase
-	if err := (&nodeFlags{}).print(cmd.ErrOrStderr(), nil, func(w io.Writer) { showPlan(w, t.Plan, t.PlanHash) }); err != nil {
-		return err
-	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "\nType the %s of the disk to erase (%s): ", idKind(disk.DiskID), disk)
+// confirm has the user type the name, id or serial (what) of the thing at stake. untouched says what
+// did not happen if the answer is wrong.
+func confirm(cmd *cobra.Command, prompt, what, untouched string, matches func(string) bool) error {
+	fmt.Fprint(cmd.ErrOrStderr(), prompt)
 	answer, err := readLine(cmd.Context(), cmd.InOrStdin())
 	if ctxErr := cmd.Context().Err(); ctxErr != nil {
 		fmt.Fprintln(cmd.ErrOrStderr())
 		return ctxErr
 	}
-	if err != nil || !isDisk(disk.DiskID, answer) {
-		return fmt.Errorf("that is not its %s; nothing was approved", idKind(disk.DiskID))
+	if err != nil || !matches(answer) {
+		return fmt.Errorf("that is not its %s; %s", what, untouched)
 	}
 	return nil
 }
@@ -77,6 +69,25 @@ func readLine(ctx context.Context, in io.Reader) (string, error) {
 	case <-ctx.Done():
 		return "", ctx.Err()
 	}
+}
+
+// readHidden prompts for a line with echo turned off, and always turns it back on.
+func readHidden(cmd *cobra.Command, in *os.File, prompt string) (string, error) {
+	fd := int(in.Fd())
+	before, err := unix.IoctlGetTermios(fd, unix.TCGETS)
+	if err != nil {
+		return "", fmt.Errorf("turn off echo: %w", err)
+	}
+	hidden := *before
+	hidden.Lflag &^= unix.ECHO
+	hidden.Lflag |= unix.ICANON | unix.ISIG
+	if err := unix.IoctlSetTermios(fd, unix.TCSETS, &hidden); err != nil {
+		return "", fmt.Errorf("turn off echo: %w", err)
+	}
+	fmt.Fprint(cmd.ErrOrStderr(), prompt)
+	line, err := readLine(cmd.Context(), in)
+	fmt.Fprintln(cmd.ErrOrStderr()) // the user's newline was not echoed
+	return line, errors.Join(err, cmd.Context().Err(), unix.IoctlSetTermios(fd, unix.TCSETS, before))
 }
 
 // upload shows the progress of an image upload on a terminal.

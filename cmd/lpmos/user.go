@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -13,52 +14,35 @@ import (
 func userCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "user", Short: "Manage users"}
 	cmd.AddCommand(userList(node), userAdd(node), userPasswd(node), userRole(node),
-		userVerb(node, "disable", "Disable a user and end their sessions", "disabled", func(cmd *cobra.Command, c *client.Client, name string) error {
-			yes := true
-			_, err := c.ChangeUser(cmd.Context(), name, api.UserChange{Disabled: &yes})
-			return err
-		}),
-		userVerb(node, "enable", "Enable a disabled user", "enabled", func(cmd *cobra.Command, c *client.Client, name string) error {
-			no := false
-			_, err := c.ChangeUser(cmd.Context(), name, api.UserChange{Disabled: &no})
-			return err
-		}),
-		userVerb(node, "remove", "Remove a user with their sessions and API tokens", "removed", func(cmd *cobra.Command, c *client.Client, name string) error {
-			return c.DeleteUser(cmd.Context(), name)
-		}))
+		&cobra.Command{Use: "disable NAME", Short: "Disable a user and end their sessions", Args: exactly(1, aUser),
+			RunE: node.act("disabled", setDisabled(true))},
+		&cobra.Command{Use: "enable NAME", Short: "Enable a disabled user", Args: exactly(1, aUser),
+			RunE: node.act("enabled", setDisabled(false))},
+		&cobra.Command{Use: "remove NAME", Short: "Remove a user with their sessions and API tokens", Args: exactly(1, aUser),
+			RunE: node.act("removed", (*client.Client).DeleteUser)})
 	return cmd
 }
 
 const aUser = "a user's name"
 
-func userVerb(node *nodeFlags, verb, short, done string, do func(*cobra.Command, *client.Client, string) error) *cobra.Command {
-	return &cobra.Command{Use: verb + " NAME", Short: short, Args: exactly(1, aUser),
-		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			if err := do(cmd, c, args[0]); err != nil {
-				return err
-			}
-			return node.done(cmd.OutOrStdout(), done, args[0])
-		})}
+func setDisabled(disabled bool) func(*client.Client, context.Context, string) error {
+	return func(c *client.Client, ctx context.Context, name string) error {
+		_, err := c.ChangeUser(ctx, name, api.UserChange{Disabled: &disabled})
+		return err
+	}
 }
 
 func userList(node *nodeFlags) *cobra.Command {
-	return &cobra.Command{Use: "list", Short: "List the users", Args: cobra.NoArgs,
-		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-			all, err := c.Users(cmd.Context())
-			if err != nil {
-				return err
+	return listCommand(node, "List the users", (*client.Client).Users, func(w io.Writer, all []api.User) {
+		row(w, "NAME", "ROLE", "STATE", "SESSIONS", "CREATED", "CHANGED")
+		for _, u := range all {
+			state := "enabled"
+			if u.Disabled {
+				state = "disabled"
 			}
-			return node.print(cmd.OutOrStdout(), all, func(w io.Writer) {
-				row(w, "NAME", "ROLE", "STATE", "SESSIONS", "CREATED", "CHANGED")
-				for _, u := range all {
-					state := "enabled"
-					if u.Disabled {
-						state = "disabled"
-					}
-					row(w, u.Name, u.Role, state, u.Sessions, when(u.CreatedAt), when(u.ChangedAt))
-				}
-			})
-		})}
+			row(w, u.Name, u.Role, state, u.Sessions, when(u.CreatedAt), when(u.ChangedAt))
+		}
+	})
 }
 
 func userAdd(node *nodeFlags) *cobra.Command {
@@ -135,26 +119,14 @@ func userRole(node *nodeFlags) *cobra.Command {
 func sessionCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "session", Short: "See who is signed in, and end sessions"}
 	cmd.AddCommand(
-		&cobra.Command{Use: "list", Short: "List the sessions", Args: cobra.NoArgs,
-			RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-				all, err := c.Sessions(cmd.Context())
-				if err != nil {
-					return err
-				}
-				return node.print(cmd.OutOrStdout(), all, func(w io.Writer) {
-					row(w, "ID", "USER", "ROLE", "FROM", "STARTED", "LAST SEEN", "EXPIRES")
-					for _, v := range all {
-						row(w, v.ID, v.User, v.Role, v.From, when(v.CreatedAt), when(v.SeenAt), when(v.ExpiresAt))
-					}
-				})
-			})},
+		listCommand(node, "List the sessions", (*client.Client).Sessions, func(w io.Writer, all []api.Session) {
+			row(w, "ID", "USER", "ROLE", "FROM", "STARTED", "LAST SEEN", "EXPIRES")
+			for _, v := range all {
+				row(w, v.ID, v.User, v.Role, v.From, when(v.CreatedAt), when(v.SeenAt), when(v.ExpiresAt))
+			}
+		}),
 		&cobra.Command{Use: "end SESSION", Short: "End a session, on every node at once", Args: exactly(1, "a session's id"),
-			RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-				if err := c.EndSession(cmd.Context(), args[0]); err != nil {
-					return err
-				}
-				return node.done(cmd.OutOrStdout(), "ended", args[0])
-			})})
+			RunE: node.act("ended", (*client.Client).EndSession)})
 	return cmd
 }
 
@@ -177,25 +149,13 @@ func tokenCommand(node *nodeFlags) *cobra.Command {
 	create.Flags().StringVar(&role, "role", "viewer", "viewer, operator or admin")
 	create.Flags().IntVar(&days, "days", 90, "number of days the token is valid")
 	cmd.AddCommand(create,
-		&cobra.Command{Use: "list", Short: "List the API tokens", Args: cobra.NoArgs,
-			RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-				all, err := c.APITokens(cmd.Context())
-				if err != nil {
-					return err
-				}
-				return node.print(cmd.OutOrStdout(), all, func(w io.Writer) {
-					row(w, "NAME", "ID", "ROLE", "USER", "CREATED", "EXPIRES")
-					for _, t := range all {
-						row(w, t.Name, t.ID, t.Role, t.User, when(t.CreatedAt), when(t.ExpiresAt))
-					}
-				})
-			})},
+		listCommand(node, "List the API tokens", (*client.Client).APITokens, func(w io.Writer, all []api.APIToken) {
+			row(w, "NAME", "ID", "ROLE", "USER", "CREATED", "EXPIRES")
+			for _, t := range all {
+				row(w, t.Name, t.ID, t.Role, t.User, when(t.CreatedAt), when(t.ExpiresAt))
+			}
+		}),
 		&cobra.Command{Use: "revoke TOKEN", Short: "Revoke an API token", Args: exactly(1, "a token's id or name"),
-			RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-				if err := c.RevokeAPIToken(cmd.Context(), args[0]); err != nil {
-					return err
-				}
-				return node.done(cmd.OutOrStdout(), "revoked", args[0])
-			})})
+			RunE: node.act("revoked", (*client.Client).RevokeAPIToken)})
 	return cmd
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -81,7 +82,7 @@ func (s statuses) news(snap *api.Snapshot, named []string) []string {
 }
 
 func taskLine(t *api.Task) string {
-	return fmt.Sprintf("task %s for %s: %s, %s", t.ID, machineOf(t), t.Status, t.PhaseText)
+	return fmt.Sprintf("task %s for %s: %s, %s", t.ID, cmp.Or(t.MachineName, t.TargetMAC), t.Status, t.PhaseText)
 }
 
 // sentences describes a frame, unless it is of no interest to the user.
@@ -117,13 +118,6 @@ func sentences(f *api.Frame) []string {
 		return []string{fmt.Sprintf("%s %s", f.MAC, f.Text)}
 	}
 	return nil
-}
-
-func machineOf(t *api.Task) string {
-	if t.MachineName != "" {
-		return t.MachineName
-	}
-	return t.TargetMAC
 }
 
 func hardware(s api.Summary) string {

@@ -12,6 +12,7 @@ import (
 	"net/netip"
 	"os"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -234,11 +235,11 @@ type card struct {
 	addr  netip.Addr
 	short int64 // bytes of kernel and initramfs that are fetched; 0: all
 	http  http.Client
-	bytes *counter // of boot files received
+	bytes *atomic.Int64 // of boot files received
 }
 
 // newCard plugs a machine in. A transport takes its address from the card.
-func (w *ethernet) newCard(mac net.HardwareAddr, short int64, bytes *counter) *card {
+func (w *ethernet) newCard(mac net.HardwareAddr, short int64, bytes *atomic.Int64) *card {
 	c := &card{ether: w, mac: mac, in: make(chan answer, 16), short: short, bytes: bytes}
 	c.http.Transport = &http.Transport{DialContext: c.dial, ReadBufferSize: 4 << 10, WriteBufferSize: 1 << 10, MaxIdleConnsPerHost: 1}
 	w.mu.Lock()
@@ -326,7 +327,7 @@ func (c *card) TFTP(_ context.Context, server netip.Addr, name string) ([]byte, 
 	}
 	var first head
 	n, err := from.WriteTo(&first)
-	c.bytes.add(n)
+	c.bytes.Add(n)
 	return first.b, err
 }
 
@@ -377,7 +378,7 @@ func (c *card) HTTP(ctx context.Context, url string) ([]byte, error) {
 	var first head
 	// The wrappers hide ReadFrom and WriteTo, which would use their own buffers.
 	n, err := io.CopyBuffer(struct{ io.Writer }{&first}, struct{ io.Reader }{resp.Body}, *piece)
-	c.bytes.add(n)
+	c.bytes.Add(n)
 	if err == nil && resp.ContentLength >= 0 && n != resp.ContentLength {
 		err = io.ErrUnexpectedEOF
 	}

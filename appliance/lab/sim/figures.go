@@ -3,11 +3,11 @@ package sim
 import (
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"text/tabwriter"
 	"time"
 )
@@ -119,7 +119,7 @@ func (r *run) result(took time.Duration) Result {
 	r.fig.mu.Lock()
 	defer r.fig.mu.Unlock()
 	res := Result{Machines: r.Machines, Agents: len(r.reported), Wanted: r.Install, Installed: len(r.up), Seconds: took.Seconds(),
-		Bytes: r.bytes.get(), Dials: r.dials.get(), Restarts: r.fig.restarts, Trouble: r.fig.troubles}
+		Bytes: r.bytes.Load(), Dials: r.dials.Load(), Restarts: r.fig.restarts, Trouble: r.fig.troubles}
 	r.ether.mu.Lock()
 	res.Packets, res.Lost = r.ether.sent, r.ether.lost
 	r.ether.mu.Unlock()
@@ -192,12 +192,7 @@ func worth(event string) bool {
 }
 
 func sorted[T any](m map[string]T) []string {
-	names := make([]string, 0, len(m))
-	for name := range m {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
+	return slices.Sorted(maps.Keys(m))
 }
 
 // duration formats seconds for people.
@@ -210,9 +205,3 @@ func duration(s float64) string {
 	}
 	return fmt.Sprintf("%.1f s", s)
 }
-
-// counter counts what many machines do.
-type counter struct{ n atomic.Int64 }
-
-func (c *counter) add(n int64) { c.n.Add(n) }
-func (c *counter) get() int64  { return c.n.Load() }

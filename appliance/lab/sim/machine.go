@@ -150,8 +150,7 @@ var next = map[string]string{
 // onStep records a step of the firmware.
 func (m *machine) onStep(s pxeclient.Step) {
 	name := s.Name
-	switch {
-	case name == pxeclient.StepOffer || name == pxeclient.StepAck:
+	if name == pxeclient.StepOffer || name == pxeclient.StepAck {
 		m.r.fig.add("dhcp", s.Took, s.Again, s.Err)
 		name = stage(s.Shape) + " " + name
 	}
@@ -231,7 +230,7 @@ func (m *machine) agent(ctx context.Context, cmdline string) error {
 func (m *machine) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2500*time.Millisecond) // as the agent's own
 	defer cancel()
-	m.r.dials.add(1)
+	m.r.dials.Add(1)
 	return m.card.dial(ctx, network, address)
 }
 
@@ -332,14 +331,11 @@ func said(script string) string {
 
 // pause waits, or fails with the end of ctx.
 func pause(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
 	select {
-	case <-t.C:
-		return ctx.Err()
+	case <-time.After(d):
 	case <-ctx.Done():
-		return ctx.Err()
 	}
+	return ctx.Err()
 }
 
 // isLong says whether what a URL names is a file of many megabytes.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lpmos/lpmos/netboot/pxeclient"
@@ -76,8 +77,8 @@ type run struct {
 	ether *ethernet
 	began time.Time
 	fig   *figures
-	bytes counter
-	dials counter
+	bytes atomic.Int64
+	dials atomic.Int64
 
 	mu       sync.Mutex
 	reported map[string]bool
@@ -126,7 +127,7 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	stop()
 	all.Wait()
 	res := r.result(took)
-	res.Nodes = use.result()
+	res.Nodes = use.all
 	if o.Counters != nil {
 		ask, cancel := context.WithTimeout(context.WithoutCancel(ctx), countersTime)
 		defer cancel()
@@ -186,11 +187,7 @@ func (r *run) note(goal map[string]bool, mac string) (first bool) {
 // fault injects the fault when it is due.
 func (r *run) fault(ctx context.Context) {
 	if r.Fault.After > 0 {
-		t := time.NewTimer(r.Fault.After)
-		defer t.Stop()
-		select {
-		case <-t.C:
-		case <-ctx.Done():
+		if pause(ctx, r.Fault.After) != nil {
 			return
 		}
 	} else {

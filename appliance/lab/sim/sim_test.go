@@ -207,8 +207,8 @@ func TestTheTableSaysWhatWasMeasured(t *testing.T) {
           kernel  0  0.0 ms  0.0 ms  0.0 ms  0.0 ms        0       1
 
 1 of 2 machines reached the agent, 0 of 1 are installed and up, in 20.0 s. They sent 12 DHCP packets, 6.0 each (3 packets were lost), fetched 0.00 GB to boot and opened 0 connections as agents.
-2 times a boot began anew: GET … reset
-n1: 1.5 s of processor time, at most 50 MB of memory
+2 boots restarted: GET … reset
+n1: 1.5 s of CPU time, at most 50 MB of memory
 n1 counted: dhcp.drop.busy 2
 `
 	if out.String() != want {
@@ -238,7 +238,7 @@ func TestOptionsThatMakeNoSenseAreRefused(t *testing.T) {
 	}{
 		{Options{}, "machines 0"},
 		{Options{Machines: 1, Install: 2}, "install 2"},
-		{Options{Machines: 1, Install: 1}, "somebody who approves"},
+		{Options{Machines: 1, Install: 1}, "needs an approver"},
 		{Options{Machines: 1, Loss: 1}, "loss 1"},
 		{Options{Machines: 1, Device: "nothere0"}, "nothere0"},
 	} {

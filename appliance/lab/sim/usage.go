@@ -7,7 +7,6 @@ import (
 	"os"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 )
 
@@ -21,7 +20,7 @@ type Usage struct {
 type usage struct {
 	processes func(context.Context) map[string]int
 
-	mu    sync.Mutex
+	// Only watch touches these until it returns.
 	begun map[string]float64 // by name and process
 	all   map[string]Usage
 }
@@ -50,8 +49,6 @@ func (u *usage) watch(ctx context.Context) {
 }
 
 func (u *usage) look(nodes map[string]int) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
 	for name, pid := range nodes {
 		cpu, rss, err := process(pid)
 		if err != nil {
@@ -63,12 +60,6 @@ func (u *usage) look(nodes map[string]int) {
 		was := u.all[name]
 		u.all[name] = Usage{CPUSeconds: cpu - u.begun[name], MaxRSS: max(was.MaxRSS, rss)}
 	}
-}
-
-func (u *usage) result() map[string]Usage {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	return u.all
 }
 
 // ticks per second in /proc/PID/stat: always 100 on our architectures (time(7)).

@@ -1,0 +1,128 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/lpmos/lpmos/netboot"
+	"golang.org/x/sys/unix"
+)
+
+func (n *network) udpPort(port int) func(context.Context) Finding {
+	return func(ctx context.Context) Finding {
+		if n.h.has("udp", port) {
+			return n.h.port("udp", port, nil) // opening a shared port could steal a machine's packet
+		}
+		f := n.h.port("udp", port, netboot.TryPort(ctx, n.in, port))
+		if f.Verdict == Fail && port == 67 && n.in.Mode == netboot.ModeProxy {
+			f.Fix = "let it share the port: bind-interfaces in dnsmasq's configuration, then sudo systemctl restart dnsmasq"
+		}
+		return f
+	}
+}
+
+func (n *network) bootPort(ctx context.Context) Finding {
+	return n.h.tcpPort(ctx, netip.AddrPortFrom(n.own.Addr(), uint16(n.h.Config.BootPort)).String(), "boot_port")
+}
+
+func (h *Host) portDashboard(ctx context.Context) Finding {
+	if strings.HasPrefix(h.Config.Listen, "fd:") {
+		return skip("it is inherited from the process that starts the node (%s)", h.Config.Listen)
+	}
+	return h.tcpPort(ctx, h.Config.Listen, "listen")
+}
+
+func (h *Host) portCluster(ctx context.Context) Finding {
+	return h.tcpPort(ctx, h.Config.ClusterListen, "cluster_listen")
+}
+
+// tcpPort opens an address and closes it.
+func (h *Host) tcpPort(ctx context.Context, address, key string) Finding {
+	_, text, err := net.SplitHostPort(address)
+	if err != nil {
+		return fail("write it as 10.0.0.1:4747", "%s: %v", key, err)
+	}
+	port, err := strconv.Atoi(text)
+	if err != nil || port == 0 {
+		return ok("%s: any free port", address)
+	}
+	if h.has("tcp", port) {
+		return h.port("tcp", port, nil)
+	}
+	var lc net.ListenConfig
+	l, err := lc.Listen(ctx, "tcp", address)
+	if err == nil {
+		err = l.Close()
+	}
+	switch {
+	case errors.Is(err, unix.EADDRNOTAVAIL):
+		return fail("ip -br address lists this host's addresses", "%s: this host has no address %s", key, address)
+	case errors.Is(err, os.ErrPermission):
+		err = fmt.Errorf("TCP port %d: %w", port, os.ErrPermission)
+	case errors.Is(err, unix.EADDRINUSE):
+		err = fmt.Errorf("TCP port %d at %s is in use%s", port, address, netboot.PortHolder("tcp", text))
+	}
+	return h.port("tcp", port, err)
+}
+
+// has reports whether the running node has a port open.
+func (h *Host) has(network string, port int) bool {
+	if h.Inside {
+		return h.node.runs // it opens all ports before it serves
+	}
+	return h.node.pid != 0 && slices.ContainsFunc(netboot.Holders(network, port), func(o netboot.Holder) bool { return o.PID == h.node.pid })
+}
+
+// port judges the result of opening a port, which the running node may already hold.
+func (h *Host) port(network string, port int, err error) Finding {
+	holders := netboot.Holders(network, port)
+	switch {
+	case h.has(network, port):
+		return ok("%s port %d is held by the running node (process %d)", strings.ToUpper(network), port, h.node.pid)
+	case err == nil && h.node.runs && os.Geteuid() == 0:
+		return warn("restart the node with this configuration", "%s port %d is free, although a node is running (process %d): it was started with another configuration", strings.ToUpper(network), port, h.node.pid)
+	case err == nil:
+		return ok("%s port %d is free", strings.ToUpper(network), port)
+	case strings.Contains(err.Error(), "not permitted"), errors.Is(err, os.ErrPermission):
+		return skip("only root can test %s port %d: sudo lpmos doctor", strings.ToUpper(network), port)
+	case len(holders) == 0 && h.node.runs:
+		return ok("%s port %d is in use, apparently by the node", strings.ToUpper(network), port)
+	}
+	return fail(endCommand(network, port, holders), "%v", err)
+}
+
+// endCommand returns the command that stops the process or service holding a port.
+func endCommand(network string, port int, holders []netboot.Holder) string {
+	if len(holders) == 0 {
+		flag := map[string]string{"udp": "u", "tcp": "t"}[network]
+		return fmt.Sprintf("sudo ss -ln%sp 'sport = :%d' shows which process has it; stop that process", flag, port)
+	}
+	if unit := serviceIn(readText("/proc/"+strconv.Itoa(holders[0].PID), "cgroup")); unit != "" {
+		return "sudo systemctl disable --now " + unit
+	}
+	return fmt.Sprintf("sudo kill %d", holders[0].PID)
+}
+
+// serviceIn finds the innermost system service in /proc/PID/cgroup. It ignores user services, which
+// plain systemctl cannot stop.
+func serviceIn(cgroup string) string {
+	for line := range strings.Lines(cgroup) {
+		_, path, ok := strings.Cut(strings.TrimSpace(line), "::")
+		if !ok || !strings.HasPrefix(path, "/system.slice/") {
+			continue
+		}
+		for _, part := range slices.Backward(strings.Split(path, "/")) {
+			if strings.HasSuffix(part, ".service") && !strings.ContainsAny(part, " \t;&|$'\"\\") {
+				return part
+			}
+		}
+	}
+	return ""
+}

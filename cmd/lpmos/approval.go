@@ -1,0 +1,132 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/spf13/cobra"
+)
+
+// approvalFlags are the flags of the commands that approve erasing a disk.
+type approvalFlags struct {
+	planHash, serial, notes string
+	yes, showOnly           bool
+}
+
+func (a *approvalFlags) add(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVar(&a.planHash, "plan-hash", "", "approve only the plan with this hash")
+	f.StringVar(&a.serial, "expect-serial", "", "serial number, WWN or path of the disk that may be erased")
+	f.StringVar(&a.notes, "notes", "", "note to store with the approval")
+	f.BoolVar(&a.yes, "yes", false, "do not ask for confirmation")
+	f.BoolVar(&a.showOnly, "plan", false, "show the plan and change nothing")
+}
+
+// check makes sure that the user knows which disk is erased, by flags or at the terminal. The node
+// compares planHash. howToShow is the command that prints the plan.
+func (a *approvalFlags) check(cmd *cobra.Command, plan *wire.Plan, hash, howToShow string) error {
+	disk := plan.Erase
+	switch {
+	case a.serial != "" && !isDisk(disk.DiskID, a.serial):
+		return &hinted{&conflictError{fmt.Errorf("the plan erases %s, not %s; nothing was approved", disk, a.serial)},
+			howToShow + " shows what it would erase"}
+	case a.yes && a.serial == "" && a.planHash == "":
+		return &hinted{&usageError{errors.New("--yes needs to know what may be erased; nothing was approved")},
+			"give --expect-serial with the disk's serial, or --plan-hash with the plan you saw"}
+	case a.yes:
+		return nil
+	case a.planHash != "":
+		return &usageError{errors.New("--plan-hash needs --yes")}
+	case !isTerminal(cmd.InOrStdin()):
+		return &hinted{&usageError{errors.New("standard input is not a terminal; nothing was approved")},
+			"give --yes, with --expect-serial or --plan-hash"}
+	}
+	if err := table(cmd.ErrOrStderr(), func(w io.Writer) { showPlan(w, plan, hash) }); err != nil {
+		return err
+	}
+	kind := idKind(disk.DiskID)
+	prompt := fmt.Sprintf("\nType the %s of the disk to erase (%s): ", kind, disk)
+	return confirm(cmd, prompt, kind, "nothing was approved", func(answer string) bool { return isDisk(disk.DiskID, answer) })
+}
+
+// showPlan shows what is erased and what is kept, like the dashboard's dialog.
+func showPlan(w io.Writer, p *wire.Plan, hash string) {
+	row(w, "ERASE", diskLine(p.Erase))
+	for _, line := range contents(p.Erase.Contents) {
+		row(w, " ", "  "+line)
+	}
+	if p.Image.SizeBytes > 0 {
+		row(w, "write", fmt.Sprintf("%s (%s), hostname %s", p.Image.Name, size(p.Image.SizeBytes), p.FirstBoot.Hostname))
+	} else {
+		row(w, "boot", p.Image.Name)
+	}
+	for _, d := range p.Untouched {
+		row(w, "keep", diskLine(d))
+	}
+	for _, note := range p.Notes {
+		row(w, "layout", note)
+	}
+	for _, warning := range p.Warnings {
+		row(w, "note", warning)
+	}
+	row(w, "plan", hash)
+}
+
+// diskLine describes a disk with its identifiers.
+func diskLine(d wire.PlanDisk) string {
+	also := ""
+	if d.Serial != "" {
+		also = wwn(d.WWN)
+	}
+	return fmt.Sprintf("%s %s, %s, %s %s%s", d.Name, d.Model, size(d.SizeBytes), idKind(d.DiskID), d, also)
+}
+
+// idKind names the identifier that a disk's String uses: not every disk has a serial number.
+func idKind(d wire.DiskID) string {
+	switch {
+	case d.Serial != "":
+		return "serial"
+	case d.WWN != "":
+		return "WWN"
+	}
+	return "path"
+}
+
+// isDisk reports whether what somebody typed names the disk.
+func isDisk(d wire.DiskID, typed string) bool {
+	return typed != "" && (typed == d.Serial || typed == d.WWN || typed == d.Path)
+}
+
+func wwn(s string) string {
+	if s == "" {
+		return ""
+	}
+	return ", WWN " + s
+}
+
+// contents lists what is on a disk.
+func contents(c wire.Contents) []string {
+	if c.Blank() {
+		return []string{"empty"}
+	}
+	var out []string
+	if c.OS != "" {
+		out = append(out, "system: "+c.OS)
+	}
+	for _, p := range c.Partitions {
+		out = append(out, fmt.Sprintf("partition %d: %s %s", p.Number, size(p.SizeBytes), joinWords(p.Type, p.Filesystem, p.Label, p.FSLabel)))
+	}
+	if len(c.Signatures) > 0 {
+		out = append(out, "holds: "+strings.Join(c.Signatures, ", "))
+	}
+	if c.Marker != nil {
+		out = append(out, "installed by task "+c.Marker.TaskID)
+	}
+	if c.Unreadable != "" {
+		out = append(out, "cannot be read: "+c.Unreadable)
+	}
+	return out
+}
