@@ -3,275 +3,86 @@ package lab
 import (
 	"fmt"
 	"maps"
+	"net"
 	"os"
-	"os/exec"
-	"slices"
-	"sync"
-	"syscall"
-	"time"
+	"path/filepath"
+	"strconv"
+
+	"github.com/goccy/go-yaml"
 )
 
-const (
-	// restartDelay is how long a node that died by itself stays dead.
-	restartDelay = time.Second
-	// Give up on a node that crashes this often, this soon after starting.
-	crashLimit  = 3
-	crashWithin = 3 * time.Second
-	// termLimit is how long a node may take to shut down.
-	termLimit = 10 * time.Second
-)
-
-// node keeps one "lpmos up" running over the inherited listener, at the end of
-// a cable of its own.
-type node struct {
-	Node
-	binary   string
-	listener *os.File // becomes fd 3; ours stays open, so that it outlives every run
-	cable    *cable
-	restart  bool // start it again when it dies by itself
-	say      func(format string, args ...any)
-	now      func() time.Time
-	hopeless func(error) // called when it keeps dying
-
-	mu      sync.Mutex
-	join    []string // token and address, until it has joined
-	run     *nodeRun
-	timer   *time.Timer // the pending restart
-	crashes int
-	cut     bool            // its cable is pulled
-	lost    map[string]Node // the nodes it is cut off from, by name
+// Node is one node of the rack as it is built.
+type Node struct {
+	Name   string `json:"name"` // n1, n2, ...
+	Region string `json:"region"`
+	Dir    string `json:"dir"`
+	IP     string `json:"ip"`  // on the rack's network, for machines and other nodes
+	URL    string `json:"url"` // the dashboard on the host
 }
 
-type nodeRun struct {
-	cmd    *exec.Cmd
-	since  time.Time
-	wanted bool          // guarded by node.mu; false once somebody asked it to end
-	paused bool          // guarded by node.mu
-	gone   chan struct{} // closed when the process is reaped
+// ClusterAddress is where other nodes reach this one.
+func (n Node) ClusterAddress() string { return net.JoinHostPort(n.IP, strconv.Itoa(clusterPort)) }
+
+// Log is the node's log file, across restarts.
+func (n Node) Log() string { return filepath.Join(n.Dir, "node.log") }
+
+func (n Node) config() string { return filepath.Join(n.Dir, "lpmos.yaml") }
+
+// DataDir is the node's data directory. The socket in it gives full access to the node.
+func (n Node) DataDir() string { return filepath.Join(n.Dir, "data") }
+
+// joinedFile marks a node that has joined: it knows its peers and needs no token.
+func (n Node) joinedFile() string { return filepath.Join(n.Dir, "joined") }
+
+func (n Node) hasJoined() bool {
+	_, err := os.Stat(n.joinedFile())
+	return err == nil
 }
 
-// startWith starts the node unless it is running. Until it has joined a cluster, it does so with this
-// token and address.
-func (n *node) startWith(join []string) error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.join = join
-	return n.startLocked()
-}
-
-func (n *node) start() error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.startLocked()
-}
-
-func (n *node) startLocked() error {
-	n.cancelRestartLocked()
-	if n.run != nil {
-		return nil
+// nodes lays out the rack's nodes, as machines does its machines.
+func nodes(o Options) []Node {
+	list := make([]Node, o.Nodes)
+	for i := range list {
+		name := fmt.Sprintf("n%d", i+1)
+		list[i] = Node{
+			Name:   name,
+			Region: o.Regions[i%len(o.Regions)],
+			Dir:    filepath.Join(o.Dir, "node-"+name),
+			IP:     fmt.Sprintf("10.77.0.%d", i+1),
+		}
 	}
-	log, err := os.OpenFile(n.Log(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	return list
+}
+
+// nodeConfig is a node of the rack as configuration. The rack leads nowhere, so
+// its machines are given no router and no name server.
+func nodeConfig(o Options, n Node) ([]byte, error) {
+	iface := map[string]any{"name": cableEnd, "mode": "dhcp", "range": NodeRange}
+	if o.Simulated {
+		iface["range"] = fleetRange
+	}
+	if o.ExternalDHCP {
+		iface = map[string]any{"name": cableEnd, "mode": "proxy"}
+	}
+	if o.PathMTU != ethernetMTU {
+		iface["mtu"] = o.PathMTU
+	}
+	config := map[string]any{
+		"region":         n.Region,
+		"name":           n.Name,
+		"data_dir":       n.DataDir(),
+		"user":           "root", // the rack's directory may be closed to other users
+		"listen":         "fd:3",
+		"boot_port":      80,
+		"interfaces":     []any{iface},
+		"cluster_listen": n.ClusterAddress(),
+		// An emulated timer on a busy host may be too late for the kernel's check.
+		"kernel_args": "no_timer_check",
+	}
+	maps.Copy(config, o.NodeConfig)
+	out, err := yaml.Marshal(config)
 	if err != nil {
-		return fmt.Errorf("log of %s: %w", n.Name, err)
+		return nil, fmt.Errorf("configuration of %s: %w", n.Name, err)
 	}
-	defer log.Close()
-	args := []string{"up", "--config", n.config()}
-	if len(n.join) > 0 && !n.hasJoined() {
-		args = append(append(args, "--join"), n.join...)
-	}
-	run := &nodeRun{cmd: exec.Command(n.binary, args...), since: n.now(), wanted: true, gone: make(chan struct{})}
-	run.cmd.Stdout, run.cmd.Stderr = log, log
-	run.cmd.ExtraFiles = []*os.File{n.listener}
-	run.cmd.SysProcAttr = dieWithParent()
-	if err := n.cable.start(run.cmd, func(err error) { n.ended(run, err) }); err != nil {
-		return fmt.Errorf("start %s: %w", n.Name, err)
-	}
-	n.run = run
-	n.say("started, pid %d", run.cmd.Process.Pid)
-	return nil
-}
-
-// ended decides whether to restart the node.
-func (n *node) ended(run *nodeRun, err error) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.run = nil
-	close(run.gone)
-	if !run.wanted {
-		n.say("stopped")
-		return
-	}
-	if err == nil {
-		n.say("exited by itself")
-	} else {
-		n.say("died: %v: %s", err, lastLine(n.Log()))
-	}
-	if n.crashes++; n.now().Sub(run.since) >= crashWithin {
-		n.crashes = 0
-	}
-	if n.crashes >= crashLimit {
-		n.hopeless(fmt.Errorf("%s exited %d times right after starting: %s (full log in %s)", n.Name, n.crashes, lastLine(n.Log()), n.Log()))
-		return
-	}
-	if !n.restart {
-		return
-	}
-	n.timer = time.AfterFunc(restartDelay, n.revive)
-}
-
-func (n *node) revive() {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.timer == nil {
-		return // cancelled while the timer fired
-	}
-	n.say("restarting it")
-	if err := n.startLocked(); err != nil {
-		n.hopeless(err)
-	}
-}
-
-func (n *node) cancelRestartLocked() {
-	if n.timer != nil {
-		n.timer.Stop()
-		n.timer = nil
-	}
-}
-
-// kill ends the node with kill -9 and leaves it dead.
-func (n *node) kill() error {
-	run := n.release()
-	if run == nil {
-		return n.notRunning()
-	}
-	_ = run.cmd.Process.Kill()
-	<-run.gone
-	return nil
-}
-
-// stop asks the node to shut down, and kills it if that takes too long.
-func (n *node) stop() {
-	run := n.release()
-	if run == nil {
-		return
-	}
-	_ = run.cmd.Process.Signal(syscall.SIGTERM)
-	_ = run.cmd.Process.Signal(syscall.SIGCONT) // a paused node handles no signals
-	select {
-	case <-run.gone:
-	case <-time.After(termLimit):
-		n.say("did not stop within %s, killing it", termLimit)
-		_ = run.cmd.Process.Kill()
-		<-run.gone
-	}
-}
-
-// release turns off restarting and returns the current run.
-func (n *node) release() *nodeRun {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.cancelRestartLocked()
-	if n.run != nil {
-		n.run.wanted = false
-	}
-	return n.run
-}
-
-// pause freezes the node; its host keeps answering.
-func (n *node) pause() error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.run == nil {
-		return n.notRunning()
-	}
-	if err := n.run.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
-		return fmt.Errorf("pause %s: %w", n.Name, err)
-	}
-	n.run.paused = true
-	n.say("paused")
-	return nil
-}
-
-func (n *node) notRunning() error { return fmt.Errorf("%s is not running: %w", n.Name, errState) }
-
-// pull disconnects the node.
-func (n *node) pull() error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if err := n.cable.pull(); err != nil {
-		return err
-	}
-	n.cut = true
-	n.say("cut off")
-	return nil
-}
-
-// block drops this node's packets to another.
-func (n *node) block(other Node) error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if err := n.cable.block(other.IP); err != nil {
-		return err
-	}
-	n.lost[other.Name] = other
-	n.say("cut off from %s", other.Name)
-	return nil
-}
-
-// unblock undoes block.
-func (n *node) unblock(other Node) error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.unblockLocked(other)
-}
-
-func (n *node) unblockLocked(other Node) error {
-	if _, lost := n.lost[other.Name]; !lost {
-		return nil
-	}
-	if err := n.cable.unblock(other.IP); err != nil {
-		return err
-	}
-	delete(n.lost, other.Name)
-	n.say("reaches %s again", other.Name)
-	return nil
-}
-
-// heal undoes all of the node's faults.
-func (n *node) heal() error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for _, other := range n.lost {
-		if err := n.unblockLocked(other); err != nil {
-			return err
-		}
-	}
-	if n.cut {
-		if err := n.cable.push(); err != nil {
-			return err
-		}
-		n.cut = false
-		n.say("reconnected")
-	}
-	if n.run != nil && n.run.paused {
-		if err := n.run.cmd.Process.Signal(syscall.SIGCONT); err != nil {
-			return fmt.Errorf("resume %s: %w", n.Name, err)
-		}
-		n.run.paused = false
-		n.say("resumed")
-	}
-	return n.startLocked()
-}
-
-func (n *node) state() NodeState {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	s := NodeState{Node: n.Node, Log: n.Log(), State: NodeDead, Cut: n.cut, CutFrom: slices.Sorted(maps.Keys(n.lost))}
-	if n.run != nil {
-		s.PID, s.State = n.run.cmd.Process.Pid, NodeRunning
-		if n.run.paused {
-			s.State = NodePaused
-		}
-	}
-	return s
+	return out, nil
 }

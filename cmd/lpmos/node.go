@@ -1,124 +1,289 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"net"
+	"maps"
 	"net/http"
-	"net/url"
-	"os"
+	"slices"
 	"strings"
-	"syscall"
+	"time"
 
+	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/spf13/cobra"
-	"golang.org/x/sys/unix"
 )
 
-// nodeFlags are the flags of every command that talks to a running node.
-type nodeFlags struct {
-	url  string
-	json bool
+func nodeCommand(node *nodeFlags) *cobra.Command {
+	cmd := &cobra.Command{Use: "node", Short: "Manage the nodes of the cluster"}
+	cmd.AddCommand(nodeToken(node), nodeList(node), nodeShow(node),
+		nodeVerb(node, "promote", "Make a node a voter", "promoted", (*client.Client).Promote),
+		nodeVerb(node, "demote", "Make a node a standby; it still serves machines and users", "demoted", (*client.Client).Demote),
+		nodeTransfer(node), nodeRemove(node))
+	return cmd
 }
 
-// defaultNode is used when no node is given.
-const defaultNode = "http://127.0.0.1:8080"
-
-// client connects to the node given by --node, else to the local node's socket, else to the node of
-// the saved session.
-func (n *nodeFlags) client() (*client.Client, error) {
-	if n.url == "" {
-		if dir := cmp.Or(os.Getenv("LPMOS_DATA_DIR"), "/var/lib/lpmos"); unix.Access(client.SocketIn(dir), unix.W_OK) == nil {
-			return client.AtTheNode(dir), nil
-		}
-	}
-	login, err := readLogin()
-	if err != nil {
-		return nil, err
-	}
-	address := cmp.Or(n.url, login.Node, defaultNode)
-	token := os.Getenv("LPMOS_TOKEN")
-	var c *client.Client
-	if login.Cookie != "" && token == "" && strings.TrimSuffix(address, "/") == login.Node {
-		c, err = login.client(address)
-	} else if c, err = client.New(address, login.http()); err == nil && token != "" {
-		c = c.With(client.Key{Token: token})
-	}
-	if err != nil {
-		return nil, &usageError{err}
-	}
-	return c, nil
-}
-
-// with runs f with a client, and adds a hint if the node cannot be reached.
-func (n *nodeFlags) with(f func(cmd *cobra.Command, c *client.Client, args []string) error) func(*cobra.Command, []string) error {
-	return func(cmd *cobra.Command, args []string) error {
-		c, err := n.client()
-		if err != nil {
-			return err
-		}
-		err = f(cmd, c, args)
-		if cmd.Context().Err() != nil {
-			return err
-		}
-		return unreachable(c, err)
-	}
-}
-
-// unreachable adds a hint if the node does not answer or requires signing in.
-func unreachable(c *client.Client, err error) error {
-	var away *url.Error
-	switch {
-	case errors.As(err, &away):
-		at := c.Address()
-		if c.Local() {
-			at = c.Name()
-		}
-		return &hinted{fmt.Errorf("node %s does not answer: %w", at, cause(away)),
-			"is a node running there? --node or LPMOS_NODE selects the node, lpmos up starts one"}
-	case client.StatusOf(err) == http.StatusUnauthorized:
-		return &hinted{err, "lpmos login " + c.Address() + " signs in, LPMOS_TOKEN is for programs; on the node's own host LPMOS_DATA_DIR names its data directory"}
-	}
-	return err
-}
-
-// cause strips the details of the request from a connection error.
-func cause(err error) error {
-	var number syscall.Errno
-	var name *net.DNSError
-	switch {
-	case errors.As(err, &number):
-		return number
-	case errors.As(err, &name):
-		return errors.New("there is no host " + name.Name)
-	}
-	for next := errors.Unwrap(err); next != nil; next = errors.Unwrap(err) {
-		err = next
-	}
-	return err
-}
-
-// listCommand is a "list" command: it fetches something from the node and prints it.
-func listCommand[T any](node *nodeFlags, short string, fetch func(*client.Client, context.Context) (T, error), show func(io.Writer, T)) *cobra.Command {
-	return &cobra.Command{Use: "list", Short: short, Args: cobra.NoArgs,
+func nodeToken(node *nodeFlags) *cobra.Command {
+	return &cobra.Command{Use: "token", Short: "Print the command that joins a new node to the cluster", Args: cobra.NoArgs,
+		Long: "Prints the command to run on the new node. Its token can be used once.",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-			all, err := fetch(c, cmd.Context())
+			t, err := c.NewToken(cmd.Context())
 			if err != nil {
 				return err
 			}
-			return node.print(cmd.OutOrStdout(), all, func(w io.Writer) { show(w, all) })
+			if err := node.print(cmd.OutOrStdout(), t, func(w io.Writer) { fmt.Fprintln(w, "lpmos up --join", t.Token, t.Address) }); err != nil {
+				return err
+			}
+			if !node.json {
+				fmt.Fprintf(cmd.ErrOrStderr(), "run this on the new node before %s; it works once\n", when(t.ExpiresAt))
+			}
+			return nil
 		})}
 }
 
-// act runs an action on the command's one argument, and reports it as done.
-func (n *nodeFlags) act(done string, do func(*client.Client, context.Context, string) error) func(*cobra.Command, []string) error {
-	return n.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-		if err := do(c, cmd.Context(), args[0]); err != nil {
-			return err
+func nodeList(node *nodeFlags) *cobra.Command {
+	return &cobra.Command{Use: "list", Short: "List the nodes of the cluster", Args: cobra.NoArgs,
+		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			v, err := c.Cluster(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return node.print(cmd.OutOrStdout(), v.Members, func(w io.Writer) {
+				row(w, "NAME", "ID", "REGION", "ROLE", "REACHABLE", "BEHIND", "ROUND TRIP", "VERSION", "FREE", "ADDRESS", "DETAIL")
+				for _, m := range v.Members {
+					row(w, m.Name, m.ID, m.Region, memberRole(m), reached(m, v.Node), m.Lag, roundTrip(m, v.Node), m.Version,
+						size(m.Described.FreeBytes), m.Address, strings.Join(m.Warnings, "; "))
+				}
+			})
+		})}
+}
+
+// memberRole names a node's role in the cluster.
+func memberRole(m api.Member) string {
+	switch {
+	case m.Leader:
+		return "leader"
+	case m.Voter:
+		return "voter"
+	}
+	return "standby"
+}
+
+func reached(m api.Member, here string) string {
+	switch {
+	case m.ID == here:
+		return "this node"
+	case m.Reachable:
+		return "yes"
+	case m.SeenAt.IsZero():
+		return "never seen"
+	}
+	return "not since " + when(m.SeenAt)
+}
+
+func roundTrip(m api.Member, here string) string {
+	if m.ID == here || !m.Reachable {
+		return ""
+	}
+	return fmt.Sprintf("%.1f ms", m.RoundTrip)
+}
+
+func nodeShow(node *nodeFlags) *cobra.Command {
+	return &cobra.Command{Use: "status", Short: "Show the cluster as this node sees it, and which node holds which image", Args: cobra.NoArgs,
+		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			v, err := c.Cluster(cmd.Context())
+			if err != nil {
+				return err
+			}
+			images, err := c.Images(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return node.print(cmd.OutOrStdout(), v, func(w io.Writer) { showCluster(w, v, images) })
+		})}
+}
+
+func showCluster(w io.Writer, v api.ClusterView, images []api.Image) {
+	row(w, "node", fmt.Sprintf("%s (%s)", nameOf(v, v.Node), v.Role))
+	row(w, "cluster", v.Summary)
+	row(w, "term", v.Term)
+	row(w, "index", fmt.Sprintf("%d applied here, %d committed", v.Applied, v.Committed))
+	if v.Problem != "" {
+		row(w, "PROBLEM", v.Problem)
+		if !v.Quorum {
+			row(w, "as of", when(v.HeardAt))
 		}
-		return n.done(cmd.OutOrStdout(), done, args[0])
-	})
+	}
+	for _, m := range v.Members {
+		fmt.Fprintln(w)
+		row(w, m.Name, fmt.Sprintf("%s in %s, %s", memberRole(m), m.Region, m.ID))
+		row(w, "  reachable", reached(m, v.Node))
+		if m.ID != v.Node {
+			row(w, "  behind", fmt.Sprintf("%d entries", m.Lag))
+			row(w, "  clock", fmt.Sprintf("%+.2f s", m.ClockOff))
+		}
+		row(w, "  version", m.Version)
+		row(w, "  free", size(m.Described.FreeBytes))
+		row(w, "  dashboard", m.Dashboard)
+		row(w, "  address", m.Address)
+		for _, digest := range slices.Sorted(maps.Keys(m.Described.Images)) {
+			h := m.Described.Images[digest]
+			row(w, "  holds", fmt.Sprintf("%d of %d chunks of %s", h.Have, h.Total, imageNamed(images, digest)))
+		}
+		for _, text := range m.Warnings {
+			row(w, "  WARNING", text)
+		}
+	}
+}
+
+func nameOf(v api.ClusterView, id string) string {
+	for _, m := range v.Members {
+		if m.ID == id {
+			return m.Name
+		}
+	}
+	return id
+}
+
+func imageNamed(images []api.Image, digest string) string {
+	for _, i := range images {
+		if i.Digest == digest {
+			return "image " + i.Name
+		}
+	}
+	return "a deleted image, " + digest
+}
+
+// member finds a node by its id or, if only one has it, its name.
+func member(ctx context.Context, c *client.Client, word string) (api.Member, error) {
+	v, err := c.Cluster(ctx)
+	if err != nil {
+		return api.Member{}, err
+	}
+	var named []api.Member
+	var all []string
+	for _, m := range v.Members {
+		if m.ID == word {
+			return m, nil
+		}
+		if m.Name == word {
+			named = append(named, m)
+		}
+		all = append(all, m.Name)
+	}
+	switch len(named) {
+	case 1:
+		return named[0], nil
+	case 0:
+		return api.Member{}, &hinted{&client.Error{Problem: *api.NewProblem(http.StatusNotFound, "there is no node "+word)},
+			"the nodes are: " + strings.Join(all, ", ")}
+	}
+	var ids []string
+	for _, m := range named {
+		ids = append(ids, m.ID)
+	}
+	return api.Member{}, &hinted{&conflictError{fmt.Errorf("%d nodes are named %s", len(named), word)}, "choose one by its id: " + strings.Join(ids, ", ")}
+}
+
+// nodeVerb is a command that does one thing to one node.
+func nodeVerb(node *nodeFlags, verb, short, done string, do func(*client.Client, context.Context, string) error) *cobra.Command {
+	return &cobra.Command{Use: verb + " NODE", Short: short, Args: exactly(1, "a node's name or id"),
+		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			m, err := member(cmd.Context(), c, args[0])
+			if err != nil {
+				return err
+			}
+			if err := do(c, cmd.Context(), m.ID); err != nil {
+				return err
+			}
+			return node.done(cmd.OutOrStdout(), done, m.Name)
+		})}
+}
+
+func nodeTransfer(node *nodeFlags) *cobra.Command {
+	return &cobra.Command{Use: "transfer-leadership [NODE]", Short: "Hand leadership to the named node, or to any other voter",
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) > 1 {
+				return &usageError{errors.New("give at most one node's name or id")}
+			}
+			return nil
+		},
+		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			to := ""
+			if len(args) == 1 {
+				m, err := member(cmd.Context(), c, args[0])
+				if err != nil {
+					return err
+				}
+				to = m.ID
+			}
+			before, err := c.Cluster(cmd.Context())
+			if err != nil {
+				return err
+			}
+			if err := c.Transfer(cmd.Context(), to); err != nil {
+				return err
+			}
+			leader, err := awaitLeader(cmd.Context(), c, func(id string) bool { return id == to || to == "" && id != before.Leader })
+			if err != nil {
+				return err
+			}
+			return node.print(cmd.OutOrStdout(), map[string]string{"leader": leader}, func(w io.Writer) { fmt.Fprintln(w, leader, "leads") })
+		})}
+}
+
+// awaitLeader waits until the node reports a leader that fits, and returns its name.
+func awaitLeader(ctx context.Context, c *client.Client, fits func(id string) bool) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	for {
+		v, err := c.Cluster(ctx)
+		if err != nil {
+			return "", err
+		}
+		if v.Leader != "" && fits(v.Leader) {
+			return nameOf(v, v.Leader), nil
+		}
+		select {
+		case <-ctx.Done():
+			return "", errors.New("the leader was asked to step down, but the new one is not known yet; see lpmos node list")
+		case <-time.After(100 * time.Millisecond):
+		}
+	}
+}
+
+func nodeRemove(node *nodeFlags) *cobra.Command {
+	var yes bool
+	cmd := &cobra.Command{Use: "remove NODE", Short: "Remove a node from the cluster permanently", Args: exactly(1, "a node's name or id"),
+		Long: "Removes a node from the cluster. It loses its vote and gets no more updates; to return, it has to\n" +
+			"join again with an empty data directory. Machines that only this node can reach no longer netboot.",
+		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			m, err := member(cmd.Context(), c, args[0])
+			if err != nil {
+				return err
+			}
+			if !yes {
+				if err := confirmRemove(cmd, m); err != nil {
+					return err
+				}
+			}
+			if err := c.RemoveNode(cmd.Context(), m.ID); err != nil {
+				return err
+			}
+			return node.done(cmd.OutOrStdout(), "removed", m.Name)
+		})}
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	return cmd
+}
+
+// confirmRemove makes sure that the user knows which node is removed.
+func confirmRemove(cmd *cobra.Command, m api.Member) error {
+	if !isTerminal(cmd.InOrStdin()) {
+		return &hinted{&usageError{errors.New("standard input is not a terminal; nothing was removed")}, "give --yes"}
+	}
+	fmt.Fprintf(cmd.ErrOrStderr(), "%s in %s (%s) will leave the cluster. To return, it has to join again with an empty data directory.\n", m.Name, m.Region, memberRole(m))
+	prompt := fmt.Sprintf("Type its name to remove it (%s): ", m.Name)
+	return confirm(cmd, prompt, "name", "nothing was removed", func(answer string) bool { return answer == m.Name })
 }

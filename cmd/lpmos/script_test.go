@@ -34,8 +34,8 @@ import (
 //	watch NAME FLAGS…    let "lpmos task watch FLAGS…" run, once it has printed a line
 //	watch-machine NAME … let "lpmos watch" run, in the same way
 //	watched NAME PATTERN wait until it has printed a line like this
-//	fleet …              a fleet in memory with a cluster of three (fleet_test.go)
-//	agent report …       be the agent of a machine (agent_test.go)
+//	fleet …              a fleet in memory with a cluster of three (script_fleet_test.go)
+//	agent report …       be the agent of a machine (script_agent_test.go)
 func TestScripts(t *testing.T) { runScripts(t, "testdata") }
 
 // The doctor's self-test has a time limit, so it does not share the CPU with the other scripts.

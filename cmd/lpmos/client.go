@@ -1,0 +1,124 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+	"syscall"
+
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/spf13/cobra"
+	"golang.org/x/sys/unix"
+)
+
+// nodeFlags are the flags of every command that talks to a running node.
+type nodeFlags struct {
+	url  string
+	json bool
+}
+
+// defaultNode is used when no node is given.
+const defaultNode = "http://127.0.0.1:8080"
+
+// client connects to the node given by --node, else to the local node's socket, else to the node of
+// the saved session.
+func (n *nodeFlags) client() (*client.Client, error) {
+	if n.url == "" {
+		if dir := cmp.Or(os.Getenv("LPMOS_DATA_DIR"), "/var/lib/lpmos"); unix.Access(client.SocketIn(dir), unix.W_OK) == nil {
+			return client.AtTheNode(dir), nil
+		}
+	}
+	login, err := readLogin()
+	if err != nil {
+		return nil, err
+	}
+	address := cmp.Or(n.url, login.Node, defaultNode)
+	token := os.Getenv("LPMOS_TOKEN")
+	var c *client.Client
+	if login.Cookie != "" && token == "" && strings.TrimSuffix(address, "/") == login.Node {
+		c, err = login.client(address)
+	} else if c, err = client.New(address, login.http()); err == nil && token != "" {
+		c = c.With(client.Key{Token: token})
+	}
+	if err != nil {
+		return nil, &usageError{err}
+	}
+	return c, nil
+}
+
+// with runs f with a client, and adds a hint if the node cannot be reached.
+func (n *nodeFlags) with(f func(cmd *cobra.Command, c *client.Client, args []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		c, err := n.client()
+		if err != nil {
+			return err
+		}
+		err = f(cmd, c, args)
+		if cmd.Context().Err() != nil {
+			return err
+		}
+		return unreachable(c, err)
+	}
+}
+
+// unreachable adds a hint if the node does not answer or requires signing in.
+func unreachable(c *client.Client, err error) error {
+	var away *url.Error
+	switch {
+	case errors.As(err, &away):
+		at := c.Address()
+		if c.Local() {
+			at = c.Name()
+		}
+		return &hinted{fmt.Errorf("node %s does not answer: %w", at, cause(away)),
+			"is a node running there? --node or LPMOS_NODE selects the node, lpmos up starts one"}
+	case client.StatusOf(err) == http.StatusUnauthorized:
+		return &hinted{err, "lpmos login " + c.Address() + " signs in, LPMOS_TOKEN is for programs; on the node's own host LPMOS_DATA_DIR names its data directory"}
+	}
+	return err
+}
+
+// cause strips the details of the request from a connection error.
+func cause(err error) error {
+	var number syscall.Errno
+	var name *net.DNSError
+	switch {
+	case errors.As(err, &number):
+		return number
+	case errors.As(err, &name):
+		return errors.New("there is no host " + name.Name)
+	}
+	for next := errors.Unwrap(err); next != nil; next = errors.Unwrap(err) {
+		err = next
+	}
+	return err
+}
+
+// listCommand is a "list" command: it fetches something from the node and prints it.
+func listCommand[T any](node *nodeFlags, short string, fetch func(*client.Client, context.Context) (T, error), show func(io.Writer, T)) *cobra.Command {
+	return &cobra.Command{Use: "list", Short: short, Args: cobra.NoArgs,
+		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			all, err := fetch(c, cmd.Context())
+			if err != nil {
+				return err
+			}
+			return node.print(cmd.OutOrStdout(), all, func(w io.Writer) { show(w, all) })
+		})}
+}
+
+// act runs an action on the command's one argument, and reports it as done.
+func (n *nodeFlags) act(done string, do func(*client.Client, context.Context, string) error) func(*cobra.Command, []string) error {
+	return n.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		if err := do(c, cmd.Context(), args[0]); err != nil {
+			return err
+		}
+		return n.done(cmd.OutOrStdout(), done, args[0])
+	})
+}
