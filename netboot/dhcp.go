@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
+
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // responder answers the DHCP packets of one link. It holds no socket: bytes in,
@@ -21,7 +23,7 @@ type responder struct {
 	bootPort       int
 	paths          paths
 	bound          *pathBindings
-	leases         *Leases
+	leases         *lease.Store
 	fleet          Fleet
 	reserved       *reservations
 	peers          Peers // nil: this node is alone
@@ -174,7 +176,7 @@ func (r *responder) grant(ctx context.Context, req request, addr netip.Addr) (re
 		case !slices.ContainsFunc(r.networks, func(n link) bool { return n.addr == req.serverID }) && !r.judges(mac, addr):
 			// The relay stands in for all nodes (RFC 5107), and another has offered this.
 			return r.drop(req, "other server", "")
-		case errors.Is(err, errAddressHeld):
+		case errors.Is(err, lease.ErrHeld):
 			return r.nak(req, "that address is another machine's"), true
 		}
 		return r.nak(req, "that address is not to be had"), true
@@ -189,7 +191,7 @@ func (r *responder) renew(ctx context.Context, req request, addr netip.Addr) (re
 		return r.lease(ctx, req, dhcpv4.MessageTypeAck, addr), true
 	}
 	return r.commit(ctx, req, addr, func(err error) (reply, bool) {
-		if errors.Is(err, errAddressHeld) {
+		if errors.Is(err, lease.ErrHeld) {
 			return r.nak(req, "that address is another machine's"), true
 		}
 		return r.drop(req, "not this node's to lend", "")
@@ -201,12 +203,12 @@ func (r *responder) renew(ctx context.Context, req request, addr netip.Addr) (re
 func (r *responder) commit(ctx context.Context, req request, addr netip.Addr, refuse func(error) (reply, bool)) (reply, bool) {
 	until := r.now().Add(r.leaseFor(req))
 	return reply{later: func(ready func(finish)) {
-		r.leases.lend(req.machine.MAC, addr, until, r.terms(), func(new lent, err error) {
+		r.leases.Grant(req.machine.MAC, addr, until, r.terms(), func(new lease.Granted, err error) {
 			ready(func() (reply, bool) {
 				if err != nil {
 					return r.notLent(req, addr, err, refuse)
 				}
-				if new.offered {
+				if new.Offered {
 					r.unknownClients.giveBack() // it was none that somebody made up for a packet
 				}
 				return r.lease(ctx, req, dhcpv4.MessageTypeAck, addr), true
@@ -220,7 +222,7 @@ func (r *responder) notLent(req request, addr netip.Addr, err error, refuse func
 	if r.mayComplain() {
 		r.log.Warn("address not lent", "interface", r.link.Name, "mac", req.machine.MAC, "addr", addr, "err", err)
 	}
-	if errors.Is(err, errAddressHeld) || errors.Is(err, errNotLent) {
+	if errors.Is(err, lease.ErrHeld) || errors.Is(err, lease.ErrUnavailable) {
 		return refuse(err)
 	}
 	return r.drop(req, "lease not stored", "")

@@ -18,6 +18,7 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
+	"github.com/lpmos/lpmos/netboot/lease"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
 )
 
@@ -144,7 +145,7 @@ func hostileSetups(t *testing.T) map[Mode]*setup {
 	if hostileKept == nil {
 		hostileKept = map[Mode]*setup{ModeDHCP: newSetup(t, ModeDHCP), ModeProxy: newSetup(t, ModeProxy)}
 		for _, s := range hostileKept {
-			s.leases.put = func(_ Lease, _ string, done func(error)) { done(nil) } // the disk has nothing to say here
+			s.storeLeases(func(_ lease.Lease, _ string, done func(error)) { done(nil) }) // the disk has nothing to say here
 		}
 		t.Cleanup(func() { hostileKept = nil })
 	}
@@ -220,7 +221,7 @@ func TestDHCPStarvation(t *testing.T) {
 		t.Errorf("stats: %v", st)
 	}
 	// When it is over, the next unknown client is served.
-	s.pass(declineRest + time.Second)
+	s.pass(lease.RestTime + time.Second)
 	if d := say(packet{kind: discover, mac: macB}); d == nil {
 		t.Error("when the flood has ended a new machine gets no address")
 	}

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
+
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // An interface may lead to several networks: it has an address in more than one, or
@@ -17,7 +19,7 @@ import (
 type Network struct {
 	Prefix  netip.Prefix
 	Relays  []netip.Addr // whom to answer; none: any with an address of the network
-	Range   Range
+	Range   lease.Range
 	Router  netip.Addr
 	DNS     []netip.Addr
 	Options Options
@@ -117,9 +119,9 @@ func (r *responder) of(req request) (*responder, bool) {
 			}
 		}
 	}
-	if lease, ok := r.leases.Of(req.machine.MAC); ok {
+	if held, ok := r.leases.Of(req.machine.MAC); ok {
 		for _, n := range wire {
-			if n.Range.Contains(lease.Addr) {
+			if n.Range.Contains(held.Addr) {
 				return r.at(n), true
 			}
 		}

@@ -14,6 +14,8 @@ import (
 	"testing"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
+
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 func addrs(s ...string) (out []netip.Addr) {
@@ -376,7 +378,7 @@ func TestNobodyBehindARelayIsOfferedWhatSomebodyUses(t *testing.T) {
 		t.Errorf("told %+v", all)
 	}
 	table := s.LeaseTable()
-	if len(table) != 2 || table[0].State != LeaseResting || table[0].Addr.String() != "10.79.0.100" || table[0].MAC != "" || !strings.Contains(table[0].Why, "answers to ping") {
+	if len(table) != 2 || table[0].State != lease.Resting || table[0].Addr.String() != "10.79.0.100" || table[0].MAC != "" || !strings.Contains(table[0].Why, "answers to ping") {
 		t.Errorf("the table is %+v", table)
 	}
 }

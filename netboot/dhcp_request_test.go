@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
+
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 func TestMalformedPacketsAreDropped(t *testing.T) {
@@ -94,7 +96,7 @@ func FuzzDHCP(f *testing.F) {
 func BenchmarkExchange(b *testing.B) {
 	s := newSetup(b, ModeDHCP)
 	s.link.subnet = netip.MustParsePrefix("10.77.0.0/16")
-	s.link.Range = Range{netip.MustParseAddr("10.77.1.0"), netip.MustParseAddr("10.77.250.255")}
+	s.link.Range = lease.Range{First: netip.MustParseAddr("10.77.1.0"), Last: netip.MustParseAddr("10.77.250.255")}
 	r := s.responder(s.link)
 	r.unknownClients = nil
 	var n atomic.Uint32

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // Reservation keeps an address for a machine, known or not, because the operator
@@ -39,7 +41,7 @@ const (
 type reservations struct {
 	Fleet
 	owners func(ids []string) map[string][]Owner // by the ids given, in small letters, who was seen first before others; nil: nobody is known
-	leases *Leases
+	leases *lease.Store
 	now    func() time.Time
 	byMAC  map[string]netip.Addr
 	byID   map[string]netip.Addr // lower case
@@ -61,7 +63,7 @@ type cardAsked struct {
 }
 
 // reserve adds the reservations to what the fleet says.
-func reserve(f Fleet, all []Reservation, owners func([]string) map[string][]Owner, leases *Leases, now func() time.Time) (*reservations, error) {
+func reserve(f Fleet, all []Reservation, owners func([]string) map[string][]Owner, leases *lease.Store, now func() time.Time) (*reservations, error) {
 	r := &reservations{Fleet: f, owners: owners, leases: leases, now: now, byMAC: map[string]netip.Addr{}, byID: map[string]netip.Addr{}, words: map[netip.Addr]string{}, told: map[netip.Addr]Options{}, cards: map[netip.Addr]cardAsked{}}
 	for _, one := range all {
 		if !one.Addr.Is4() || slices.Contains(r.addrs, one.Addr) {
@@ -164,7 +166,7 @@ func (r *reservations) Address(mac string) (netip.Addr, bool) {
 	}
 	// What somebody has already is not taken from them: it is the machine's as soon
 	// as it is free.
-	if lease, lent := r.leases.At(addr); r.Fleet.Taken(addr) || lent && lease.MAC != mac && r.now().Before(lease.Until) {
+	if held, lent := r.leases.At(addr); r.Fleet.Taken(addr) || lent && held.MAC != mac && r.now().Before(held.Until) {
 		return kept, known
 	}
 	return addr, true
@@ -194,7 +196,7 @@ func (r *reservations) Taken(addr netip.Addr) bool {
 }
 
 // table is what is reserved, for people.
-func (r *reservations) table() []Holding {
+func (r *reservations) table() []lease.Holding {
 	macs := map[netip.Addr]string{}
 	for mac, a := range r.byMAC {
 		macs[a] = mac
@@ -204,9 +206,9 @@ func (r *reservations) table() []Holding {
 			macs[a] = card
 		}
 	}
-	var out []Holding
+	var out []lease.Holding
 	for _, a := range r.addrs {
-		out = append(out, Holding{Addr: a, State: LeaseReserved, MAC: macs[a], Why: "for " + clip(r.words[a])})
+		out = append(out, lease.Holding{Addr: a, State: lease.Reserved, MAC: macs[a], Why: "for " + clip(r.words[a])})
 	}
 	return out
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 func TestReservations(t *testing.T) {
@@ -97,7 +99,7 @@ func TestReservations(t *testing.T) {
 	}
 }
 
-func all2(s *setup) Terms { return all(s.leases, s.link.Range) }
+func all2(s *setup) lease.Terms { return wholeRange(s.link.Range) }
 
 // Two machines that a serial number fits are told to people, and the first has the address.
 func TestAReservationThatTwoClaimIsAnAlarm(t *testing.T) {

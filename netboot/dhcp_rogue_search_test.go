@@ -15,6 +15,8 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
 	"golang.org/x/sys/unix"
+
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // besideEnv is how long a client asks beside this node and another server, as in 10m.
@@ -359,7 +361,7 @@ func TestRivalsAreFound(t *testing.T) {
 // is no machine.
 func TestARelayOnTheWireIsNoRival(t *testing.T) {
 	t.Parallel()
-	others := &beside{self: "n1", alive: []string{"n1"}, urls: []string{"http://10.77.0.2:80"}, share: Share{Blocks: []Block{{Range: testInterface(ModeDHCP).Range}}}}
+	others := &beside{self: "n1", alive: []string{"n1"}, urls: []string{"http://10.77.0.2:80"}, share: lease.Share{Blocks: []lease.Block{{Range: testInterface(ModeDHCP).Range}}}}
 	s := newSetupAt(t, testInterface(ModeDHCP), "10.77.0.1/24", others)
 	others.share.Heard = s.clock()
 	o := s.watch(s.link)

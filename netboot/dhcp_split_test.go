@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // beside is what a node of a test knows of the others.
@@ -17,7 +19,7 @@ type beside struct {
 	self  string
 	mu    sync.Mutex
 	alive []string
-	share Share
+	share lease.Share
 	urls  []string
 	asked int // to hear soon what was agreed on
 }
@@ -42,7 +44,7 @@ func (b *beside) Answering(netip.Prefix, Mode) (string, []string) {
 
 func (b *beside) HearSoon() { b.change(func() { b.asked++ }) }
 
-func (b *beside) Share(netip.Prefix) Share {
+func (b *beside) Share(netip.Prefix) lease.Share {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.share
@@ -54,8 +56,8 @@ func (b *beside) change(f func()) {
 	f()
 }
 
-func span(first, last string) Range {
-	return Range{netip.MustParseAddr(first), netip.MustParseAddr(last)}
+func span(first, last string) lease.Range {
+	return lease.Range{First: netip.MustParseAddr(first), Last: netip.MustParseAddr(last)}
 }
 
 func TestWhichNodeAnswersFirst(t *testing.T) {
@@ -102,7 +104,7 @@ func macFor(node string, nth int) string {
 func TestAMachineIsLeftToItsNodeAtFirst(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []Mode{ModeDHCP, ModeProxy} {
-		near := &beside{self: "a", alive: []string{"a", "b"}, share: Share{Blocks: []Block{{Range: span("10.77.0.100", "10.77.0.149")}}, Heard: time.Unix(1700000000, 0)}}
+		near := &beside{self: "a", alive: []string{"a", "b"}, share: lease.Share{Blocks: []lease.Block{{Range: span("10.77.0.100", "10.77.0.149")}}, Heard: time.Unix(1700000000, 0)}}
 		s := newSetupAt(t, testInterface(mode), "10.77.0.1/24", near)
 		answered := func(mac string, secs uint16, opts map[uint8][]byte) bool {
 			t.Helper()
@@ -150,7 +152,7 @@ func TestAMachineIsLeftToItsNodeAtFirst(t *testing.T) {
 
 func TestAMachineThatTookTheOthersOfferBeginsAnew(t *testing.T) {
 	t.Parallel()
-	near := &beside{self: "a", alive: []string{"a", "b"}, share: Share{Blocks: []Block{{Range: span("10.77.0.100", "10.77.0.149")}}, Heard: time.Unix(1700000000, 0)}}
+	near := &beside{self: "a", alive: []string{"a", "b"}, share: lease.Share{Blocks: []lease.Block{{Range: span("10.77.0.100", "10.77.0.149")}}, Heard: time.Unix(1700000000, 0)}}
 	s := newSetupAt(t, testInterface(ModeDHCP), "10.77.0.1/24", near)
 	theirs := macFor("b", 0)
 	s.ask(t, packet{kind: discover, mac: theirs})
@@ -226,8 +228,8 @@ func TestANodeLendsFromItsShare(t *testing.T) {
 		{"an address that was another's, heard since", []packet{selecting(macA, "10.77.0.120")}, 2 * time.Hour, func(n *beside) { n.share.Heard = heard.Add(90 * time.Minute) }, selecting(macB, "10.77.0.120"), "ACK 10.77.0.120"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			near := &beside{self: "a", alive: []string{"a"}, share: Share{Heard: heard,
-				Blocks: []Block{{Range: span("10.77.0.110", "10.77.0.129")}, {Range: span("10.77.0.130", "10.77.0.149")}}}}
+			near := &beside{self: "a", alive: []string{"a"}, share: lease.Share{Heard: heard,
+				Blocks: []lease.Block{{Range: span("10.77.0.110", "10.77.0.129")}, {Range: span("10.77.0.130", "10.77.0.149")}}}}
 			s := newSetupAt(t, testInterface(ModeDHCP), "10.77.0.1/24", near)
 			for _, p := range c.before {
 				if d, _ := s.ask(t, p); d == nil || d.MessageType() != ack {
@@ -267,12 +269,12 @@ func TestAKnownMachineNeedsNoShare(t *testing.T) {
 func TestABlockIsYieldedWhenNobodyIsInIt(t *testing.T) {
 	t.Parallel()
 	us := ip4("10.77.0.1")
-	pool := []PoolBlock{{Range: span("10.77.0.100", "10.77.0.109"), Owner: "b"}, {Range: span("10.77.0.110", "10.77.0.119"), Owner: "a"}, {Range: span("10.77.0.120", "10.77.0.129"), Owner: "a"}}
-	near := &beside{self: "a", alive: []string{"a"}, share: ShareOf("a", pool, time.Unix(1700000000, 0))}
+	pool := []lease.PoolBlock{{Range: span("10.77.0.100", "10.77.0.109"), Owner: "b"}, {Range: span("10.77.0.110", "10.77.0.119"), Owner: "a"}, {Range: span("10.77.0.120", "10.77.0.129"), Owner: "a"}}
+	near := &beside{self: "a", alive: []string{"a"}, share: lease.ShareOf("a", pool, time.Unix(1700000000, 0))}
 	s := newSetupAt(t, testInterface(ModeDHCP), "10.77.0.1/24", near)
 	yields := func(want ...int) {
 		t.Helper()
-		near.change(func() { near.share = ShareOf("a", pool, s.clock()) })
+		near.change(func() { near.share = lease.ShareOf("a", pool, s.clock()) })
 		if got := s.Yield("a", pool); !slices.Equal(got, want) {
 			t.Errorf("yields %v, want %v", got, want)
 		}
@@ -296,7 +298,7 @@ func TestABlockIsYieldedWhenNobodyIsInIt(t *testing.T) {
 	pool[0].Wanted, pool[1].Wanted, pool[2].Wanted = "a", "b", "b"
 	yields() // one is lent, one is offered
 	is(selecting(macB, "10.77.0.120"), "NAK")
-	s.pass(offerHold)
+	s.pass(lease.OfferTime)
 	yields(2)
 	is(packet{kind: reqst, ciaddr: "10.77.0.110"}, "ACK")
 	s.pass(time.Hour)
@@ -315,18 +317,17 @@ func TestABlockIsYieldedWhenNobodyIsInIt(t *testing.T) {
 // A REQUEST that is under way while its block is closed finds it closed.
 func TestNothingIsLentBehindAYield(t *testing.T) {
 	t.Parallel()
-	l := newLeases(func() time.Time { return time.Unix(1700000000, 0) })
-	l.put = func(_ Lease, _ string, done func(error)) { done(nil) }
+	l := lease.New(func() time.Time { return time.Unix(1700000000, 0) }, func(_ lease.Lease, _ string, done func(error)) { done(nil) })
 	r := span("10.77.0.100", "10.77.0.199")
 	block := span("10.77.0.100", "10.77.0.109")
-	terms := all(l, r) // as they were when the REQUEST came
+	terms := wholeRange(r) // as they were when the REQUEST came
 	until := time.Unix(1700003600, 0)
 	for range 2 { // asked again, it is as closed as it was
 		if !l.Vacate(block) {
 			t.Fatal("nobody is in it")
 		}
 	}
-	if err := l.Commit(macA, block.First, until, terms); !errors.Is(err, errNotLent) {
+	if err := l.Commit(macA, block.First, until, terms); !errors.Is(err, lease.ErrUnavailable) {
 		t.Errorf("lent behind the yield: %v", err)
 	}
 	if a, _ := l.Offer(macA, terms, block.First); block.Contains(a) {

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
+
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // packet is a client's packet, written down as its differences from a bare one.
@@ -185,7 +187,7 @@ func TestADeclinedAddressRests(t *testing.T) {
 	if d, _ := s.ask(t, packet{kind: discover}); d.YourIPAddr.String() != "10.77.0.101" {
 		t.Errorf("offered %s after a decline of .100", d.YourIPAddr)
 	}
-	s.pass(declineRest + time.Second)
+	s.pass(lease.RestTime + time.Second)
 	if d, _ := s.ask(t, packet{kind: discover, mac: macB}); d.YourIPAddr.String() != "10.77.0.100" {
 		t.Errorf("offered %s after the rest, want .100", d.YourIPAddr)
 	}
@@ -216,7 +218,7 @@ func TestAReleasedAddressComesBack(t *testing.T) {
 	if d, _ := s.ask(t, packet{kind: discover}); d.YourIPAddr.String() != "10.77.0.120" {
 		t.Errorf("its old machine is offered %s", d.YourIPAddr)
 	}
-	s.pass(offerHold + time.Second)
+	s.pass(lease.OfferTime + time.Second)
 	if d, _ := s.ask(t, packet{kind: reqst, mac: macB, opts: map[uint8][]byte{54: us, 50: ip4("10.77.0.120")}}); d.MessageType() != ack {
 		t.Errorf("another cannot have it: %s", d.MessageType())
 	}

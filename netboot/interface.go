@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // Mode is what netboot does on an interface.
@@ -23,7 +25,7 @@ const (
 type Interface struct {
 	Name   string       // of the link, "br0"
 	Mode   Mode         // empty means off
-	Range  Range        // where unknown clients draw their addresses from; DHCP mode only
+	Range  lease.Range  // where unknown clients draw their addresses from; DHCP mode only
 	Router netip.Addr   // option 3; invalid means none is told
 	DNS    []netip.Addr // option 6
 
@@ -35,47 +37,6 @@ type Interface struct {
 
 	Options  Options   // what else machines are told
 	Networks []Network // others that the interface leads to
-}
-
-// Range is a span of IPv4 addresses, both ends in it.
-type Range struct {
-	First, Last netip.Addr
-}
-
-// ParseRange reads "10.77.0.100-10.77.0.199".
-func ParseRange(s string) (Range, error) {
-	first, last, ok := strings.Cut(s, "-")
-	if !ok {
-		return Range{}, fmt.Errorf("range %.60q: want FIRST-LAST, as in 10.77.0.100-10.77.0.199", s)
-	}
-	var r Range
-	var err error
-	if r.First, err = netip.ParseAddr(strings.TrimSpace(first)); err != nil {
-		return Range{}, fmt.Errorf("range %.60q: %w", s, err)
-	}
-	if r.Last, err = netip.ParseAddr(strings.TrimSpace(last)); err != nil {
-		return Range{}, fmt.Errorf("range %.60q: %w", s, err)
-	}
-	if !r.First.Is4() || !r.Last.Is4() {
-		return Range{}, fmt.Errorf("range %.60q: only IPv4 addresses can be leased", s)
-	}
-	if r.Last.Less(r.First) {
-		return Range{}, fmt.Errorf("range %.60q: ends before it begins", s)
-	}
-	return r, nil
-}
-
-// Contains says whether a lies in the range.
-func (r Range) Contains(a netip.Addr) bool {
-	return r.First.IsValid() && !a.Less(r.First) && !r.Last.Less(a)
-}
-
-// String is the form ParseRange reads.
-func (r Range) String() string {
-	if !r.First.IsValid() {
-		return ""
-	}
-	return r.First.String() + "-" + r.Last.String()
 }
 
 // link is an Interface as the kernel has it now.

@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // What can be found out of an interface before a node serves it, by the same code
@@ -170,7 +172,7 @@ func FindServers(ctx context.Context, name string, wait time.Duration) ([]DHCPSe
 
 // FindHosts asks who has the addresses of a range (ARP, RFC 826), up to a thousand
 // of them, and listens until wait is over.
-func FindHosts(ctx context.Context, name string, in Range, wait time.Duration) ([]netip.Addr, error) {
+func FindHosts(ctx context.Context, name string, in lease.Range, wait time.Duration) ([]netip.Addr, error) {
 	l, err := findLink(Interface{Name: name})
 	if err != nil {
 		return nil, err

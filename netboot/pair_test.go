@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/lease"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
 )
 
@@ -20,14 +21,14 @@ type pair struct {
 	near     [2]*beside
 	stop     [2]func()
 	boot     booter
-	inShares [2]Range
+	inShares [2]lease.Range
 }
 
 func newPair(t *testing.T, w *wire) *pair {
-	p := &pair{t: t, inShares: [2]Range{span("10.77.0.100", "10.77.0.149"), span("10.77.0.150", "10.77.0.199")}}
+	p := &pair{t: t, inShares: [2]lease.Range{span("10.77.0.100", "10.77.0.149"), span("10.77.0.150", "10.77.0.199")}}
 	for i, self := range []string{"a", "b"} {
 		p.near[i] = &beside{self: self, alive: []string{"a", "b"}, urls: []string{fmt.Sprintf("https://10.77.0.%d:80", 2-i)},
-			share: Share{Blocks: []Block{{Range: p.inShares[i]}}, Heard: time.Unix(1700000000, 0)}}
+			share: lease.Share{Blocks: []lease.Block{{Range: p.inShares[i]}}, Heard: time.Unix(1700000000, 0)}}
 		in := testInterface(ModeDHCP)
 		in.Router = netip.MustParseAddr("10.77.0.254")
 		in.Name = []string{"br0", "b1"}[i]

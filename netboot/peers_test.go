@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // startDnsmasq runs dnsmasq beside the node.
@@ -181,7 +183,7 @@ func TestStartSaysWhatIsInTheWay(t *testing.T) {
 	taken.Close()
 
 	s = newSetup(t, ModeDHCP)
-	s.cfg.Interfaces[0].Range = Range{netip.MustParseAddr("10.99.0.1"), netip.MustParseAddr("10.99.0.9")}
+	s.cfg.Interfaces[0].Range = lease.Range{First: netip.MustParseAddr("10.99.0.1"), Last: netip.MustParseAddr("10.99.0.9")}
 	if err := run(s); err == nil || !strings.Contains(err.Error(), "range 10.99.0.1-10.99.0.9 does not lie in its network 10.77.0.0/24") {
 		t.Errorf("foreign range: %v", err)
 	}

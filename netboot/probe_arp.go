@@ -13,6 +13,8 @@ import (
 
 	"golang.org/x/net/bpf"
 	"golang.org/x/sys/unix"
+
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // Somebody may use an address of the range without having been lent it: a printer
@@ -21,15 +23,14 @@ import (
 // has it, before it is offered.
 
 const (
-	arpWait      = 300 * time.Millisecond // for an answer; EDK2 collects offers for 4 s, iPXE asks again after 1 s
-	arpAgain     = 120 * time.Millisecond // one lost frame is no proof
-	arpGood      = time.Minute            // how long nobody's answer holds
-	arpAtOnce    = 64                     // addresses asked for at a time, and
-	arpASecond   = 100                    // in a second; beyond, offers go out unasked: a flood of unknown clients is none of ARP
-	arpWaiters   = 128                    // DISCOVERs that wait for an answer; beyond, too, they are offered what is not asked for
-	arpKept      = 1024                   // answers remembered
-	arpTries     = 8                      // addresses tried for one DISCOVER
-	arpClaimMost = 16                     // addresses one card may keep from being lent: a router that answers for all of them is no conflict
+	arpWait    = 300 * time.Millisecond // for an answer; EDK2 collects offers for 4 s, iPXE asks again after 1 s
+	arpAgain   = 120 * time.Millisecond // one lost frame is no proof
+	arpGood    = time.Minute            // how long nobody's answer holds
+	arpAtOnce  = 64                     // addresses asked for at a time, and
+	arpASecond = 100                    // in a second; beyond, offers go out unasked: a flood of unknown clients is none of ARP
+	arpWaiters = 128                    // DISCOVERs that wait for an answer; beyond, too, they are offered what is not asked for
+	arpKept    = 1024                   // answers remembered
+	arpTries   = 8                      // addresses tried for one DISCOVER
 )
 
 // prober asks on one link whether addresses are in use: by ARP on its own wire, by
@@ -279,7 +280,7 @@ func (r *responder) unused(ctx context.Context, req request) (addr netip.Addr, o
 		if fixed, known := r.fixed(mac); known && fixed == addr {
 			return addr, true
 		}
-		if lease, had := r.leases.Of(mac); had && lease.Addr == addr {
+		if held, had := r.leases.Of(mac); had && held.Addr == addr {
 			return addr, true
 		}
 		card := probe(ctx, addr)
@@ -287,13 +288,13 @@ func (r *responder) unused(ctx context.Context, req request) (addr netip.Addr, o
 			return addr, true
 		}
 		who := "the card " + card
-		if card == echoed {
+		if card == lease.Pinged {
 			who = card
 		}
 		r.tell(req, fmt.Sprintf("is not offered %s: %s uses it without having been lent it", addr, who))
 		if r.mayComplain() {
 			r.log.Warn("an address of the range is in use by a machine that was not lent it; it is lent to nobody for a while",
-				"interface", r.link.Name, "addr", addr, "card", card, "for", declineRest)
+				"interface", r.link.Name, "addr", addr, "card", card, "for", lease.RestTime)
 		}
 	}
 	return netip.Addr{}, false

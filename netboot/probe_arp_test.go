@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // host makes a namespace on the bridge with a card and an address, and returns its
@@ -84,7 +86,7 @@ func TestNobodyIsOfferedWhatSomebodyUses(t *testing.T) {
 		t.Errorf("told %+v", said)
 	}
 	table := s.LeaseTable()
-	if len(table) != 2 || table[0].State != LeaseResting || table[0].Addr.String() != "10.77.0.100" || !strings.HasPrefix(table[0].Why, "in use by card ") {
+	if len(table) != 2 || table[0].State != lease.Resting || table[0].Addr.String() != "10.77.0.100" || !strings.HasPrefix(table[0].Why, "in use by card ") {
 		t.Errorf("the table is %+v", table)
 	}
 }
@@ -212,7 +214,7 @@ func TestKnownMachinesDoNotWait(t *testing.T) {
 		s.echoing = func(_ context.Context, addr netip.Addr) string {
 			asked += 1000
 			if addr == netip.MustParseAddr("10.79.0.150") {
-				return echoed
+				return lease.Pinged
 			}
 			return ""
 		}
@@ -304,7 +306,7 @@ func TestAProxyOfARPStopsNothing(t *testing.T) {
 	if d, _ := s.ask(t, packet{kind: discover}); d == nil || d.YourIPAddr.String() != "10.77.0.116" {
 		t.Errorf("offered %v", d)
 	}
-	if n := len(s.LeaseTable()); n != arpClaimMost {
+	if n := len(s.LeaseTable()); n != lease.MaxBlockedByCard {
 		t.Errorf("%d addresses rest", n)
 	}
 }

@@ -15,6 +15,8 @@ import (
 
 	"golang.org/x/net/ipv4"
 	"golang.org/x/sys/unix"
+
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // ARP does not pass a router. An address of a network behind relays is asked for with
@@ -25,11 +27,6 @@ import (
 const (
 	echoWait  = 400 * time.Millisecond // the router may have to ask by ARP first; iPXE asks again after 1 s
 	echoAgain = 150 * time.Millisecond
-	// echoMost is how many addresses behind relays rest at a time because they answered:
-	// a router that answers for all of them is no conflict.
-	echoMost = 64
-	// echoed stands where ARP would have named a card.
-	echoed = "somebody who answers to ping"
 )
 
 // echoes asks by ICMP. All of its requests have one token, which nobody off their way
@@ -93,7 +90,7 @@ func (e *echoes) serve(ctx context.Context, p *prober) error {
 		}
 		if at, ok := from.(*net.IPAddr); ok && isEchoReply(buf[:n], e.token) {
 			if addr, ok := netip.AddrFromSlice(at.IP.To4()); ok {
-				p.answer(addr, echoed)
+				p.answer(addr, lease.Pinged)
 			}
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/netip"
 	"testing"
+
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // answerTo is what a host makes of a request.
@@ -59,9 +61,9 @@ func FuzzEcho(f *testing.F) {
 func TestARouterThatAnswersForAllStopsNothing(t *testing.T) {
 	t.Parallel()
 	s := newSetupOf(t, ModeDHCP, []string{"10.77.0.1/24"}, behind)
-	s.echoing = func(context.Context, netip.Addr) string { return echoed }
+	s.echoing = func(context.Context, netip.Addr) string { return lease.Pinged }
 	ask := packet{kind: discover, giaddr: "10.79.0.1"}
-	for range echoMost / arpTries {
+	for range lease.MaxBlockedByPing / arpTries {
 		if d, _ := s.ask(t, ask); d != nil {
 			t.Fatalf("offered %v, which answers", d)
 		}
@@ -69,7 +71,7 @@ func TestARouterThatAnswersForAllStopsNothing(t *testing.T) {
 	if d, _ := s.ask(t, ask); d == nil || d.YourIPAddr.String() != "10.79.0.164" {
 		t.Errorf("offered %v", d)
 	}
-	if n := len(s.LeaseTable()); n != echoMost {
+	if n := len(s.LeaseTable()); n != lease.MaxBlockedByPing {
 		t.Errorf("%d addresses rest", n)
 	}
 }

@@ -20,6 +20,8 @@ import (
 	"testing"
 	"testing/fstest"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // Real firmware in QEMU takes up to a minute a boot without KVM, so these tests
@@ -420,7 +422,7 @@ func TestRealFirmwareGoesOnToAnotherNode(t *testing.T) {
 			w := newWire(t)
 			in := testInterface(ModeDHCP)
 			s := newSetupAt(t, in, "10.77.0.1/24", &beside{self: "a", alive: []string{"a"}, urls: []string{"https://10.77.0.2:80"},
-				share: Share{Blocks: []Block{{Range: in.Range}}, Heard: time.Now()}})
+				share: lease.Share{Blocks: []lease.Block{{Range: in.Range}}, Heard: time.Now()}})
 			s.cfg.Files = realFiles(t)
 			s.cfg.Now = time.Now
 			s.cfg.Pin = strings.Repeat("ab", 32)

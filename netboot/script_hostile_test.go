@@ -3,6 +3,7 @@ package netboot
 import (
 	"context"
 	"net/http/httptest"
+	"net/netip"
 	"net/url"
 	"regexp"
 	"strings"
@@ -126,4 +127,45 @@ func TestCmdlineInjection(t *testing.T) {
 			t.Errorf("kernel_args %.40q are taken", args)
 		}
 	}
+}
+
+// FuzzScriptValues: what people and firmware call a machine adds no line to a script
+// and nothing that iPXE would read as more than text; nor does what an operator adds.
+func FuzzScriptValues(f *testing.F) {
+	for _, p := range programs {
+		f.Add(p, p, p)
+	}
+	f.Add("web1", "a task waits", "nomodeset console=ttyS1,115200n8")
+	node := netip.MustParseAddrPort("10.77.0.1:80")
+	files, _ := agentFor("arm64")
+	f.Fuzz(func(t *testing.T, name, reason, args string) {
+		if ValidateKernelArgs(args) != nil {
+			args = ""
+		}
+		got := ipxe{}.agent(agentScript{Node: node, Others: []string{name, "http://" + reason}, MAC: macA, Title: title(Decision{Name: name, Reason: reason}), KernelArgs: args, Files: files, Now: time.Unix(1, 0)})
+		plain := ipxe{}.agent(agentScript{Node: node, MAC: macA, Files: files, Now: time.Unix(1, 0)})
+		if strings.Count(got, "\n") != strings.Count(plain, "\n") || strings.Count(got, "||") != strings.Count(plain, "||") ||
+			strings.Count(got, "&&") != strings.Count(plain, "&&") || strings.Count(got, "${") != strings.Count(plain, "${") || strings.ContainsAny(got, "\r\x00\x1b`\"\\") {
+			t.Fatalf("%q, %q, %q make\n%s", name, reason, args, got)
+		}
+		if strings.Count(got, " lpmos.node=") > maxNodes || strings.Count(got, " lpmos.mac=") != 1 || strings.Contains(got, " init=") {
+			t.Fatalf("%q, %q, %q make\n%s", name, reason, args, got)
+		}
+		// In GRUB's language every word of the kernel's is in quotes of its own.
+		got = grub{}.agent(agentScript{Node: node, Others: []string{name, "http://" + reason}, MAC: macA, Title: title(Decision{Name: name, Reason: reason}), KernelArgs: args, Files: files, Now: time.Unix(1, 0)})
+		plain = grub{}.agent(agentScript{Node: node, MAC: macA, Files: files, Now: time.Unix(1, 0)})
+		if strings.Count(got, "\n") != strings.Count(plain, "\n") || strings.Count(got, `"`) != strings.Count(plain, `"`) || strings.Count(got, "$") != strings.Count(plain, "$") || strings.ContainsAny(got, "`\\\r\x00\x1b") {
+			t.Fatalf("%q, %q, %q make\n%s", name, reason, args, got)
+		}
+		for line := range strings.Lines(got) {
+			if words, ok := strings.CutPrefix(line, "if linux "); ok {
+				file, words, _ := strings.Cut(strings.TrimSuffix(words, "; then\n"), " ")
+				for _, w := range strings.Split(words, " ") {
+					if len(w) < 2 || w[0] != '\'' || w[len(w)-1] != '\'' || strings.Contains(w[1:len(w)-1], "'") {
+						t.Fatalf("%s: the word %s of %q, %q, %q", file, w, name, reason, args)
+					}
+				}
+			}
+		}
+	})
 }

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 const (
@@ -63,7 +65,7 @@ type Config struct {
 // Server is netboot on all interfaces of a node.
 type Server struct {
 	cfg            Config
-	leases         *Leases
+	leases         *lease.Store
 	reserved       *reservations
 	tries          retries
 	yields         yields
@@ -127,7 +129,7 @@ func New(cfg Config) (*Server, error) {
 	if cfg.network == nil {
 		cfg.network = InterfaceNetwork
 	}
-	leases, err := OpenLeases(filepath.Join(cfg.DataDir, "leases.db"), cfg.Now)
+	leases, err := lease.Open(filepath.Join(cfg.DataDir, "leases.db"), cfg.Now)
 	if err != nil {
 		return nil, err
 	}
@@ -191,19 +193,19 @@ func (s *Server) Alarms() []string {
 }
 
 // Leases are the addresses lent to machines the fleet does not know.
-func (s *Server) Leases() []Lease { return s.leases.All() }
+func (s *Server) Leases() []lease.Lease { return s.leases.All() }
 
 // LeaseTable is the book of leases as people ask for it.
-func (s *Server) LeaseTable() []Holding {
+func (s *Server) LeaseTable() []lease.Holding {
 	table := s.leases.Table()
 	if s.cfg.Peers != nil {
-		table = restingSince(s.cfg.Peers.Share(netip.Prefix{}).Heard, table)
+		table = lease.RestingSince(s.cfg.Peers.Share(netip.Prefix{}).Heard, table)
 	}
 	return append(table, s.reserved.table()...)
 }
 
 // FreeLease ends a lease or the rest of an address because a person says so.
-func (s *Server) FreeLease(addr netip.Addr) (Holding, error) { return s.leases.Free(addr) }
+func (s *Server) FreeLease(addr netip.Addr) (lease.Holding, error) { return s.leases.Free(addr) }
 
 // Handler serves everything below BootPath. The caller listens with it at the
 // interfaces' addresses on Config.BootPort.
@@ -234,7 +236,7 @@ func (s *Server) lentTo(addr netip.Addr) string {
 	if fixed, ok := s.cfg.Fleet.Address(mac); ok && fixed == addr {
 		return mac
 	}
-	if lease, ok := s.leases.Of(mac); ok && lease.Addr == addr && s.cfg.Now().Before(lease.Until) {
+	if held, ok := s.leases.Of(mac); ok && held.Addr == addr && s.cfg.Now().Before(held.Until) {
 		return mac
 	}
 	return ""

@@ -214,8 +214,8 @@ func (m *stalling) client(shape pxeclient.Shape, n pxeclient.Network) *pxeclient
 }
 
 func (m *stalling) dhcp(ctx context.Context, shape pxeclient.Shape) error {
-	lease, err := m.client(shape, m.net).DHCP(ctx)
-	m.addr = lease.Addr.Addr()
+	held, err := m.client(shape, m.net).DHCP(ctx)
+	m.addr = held.Addr.Addr()
 	return err
 }
 

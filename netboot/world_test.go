@@ -21,6 +21,8 @@ import (
 	"testing"
 	"testing/fstest"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // The tests run in a network namespace of their own, so that they may make
@@ -190,7 +192,7 @@ func testFilesWithout(names ...string) fstest.MapFS {
 func testInterface(mode Mode) Interface {
 	return Interface{
 		Name: "br0", Mode: mode,
-		Range:  Range{netip.MustParseAddr("10.77.0.100"), netip.MustParseAddr("10.77.0.199")},
+		Range:  lease.Range{First: netip.MustParseAddr("10.77.0.100"), Last: netip.MustParseAddr("10.77.0.199")},
 		Router: netip.MustParseAddr("10.77.0.1"),
 		DNS:    []netip.Addr{netip.MustParseAddr("10.77.0.53")},
 	}

@@ -1,4 +1,4 @@
-package netboot
+package lease
 
 import (
 	"errors"
@@ -28,10 +28,10 @@ func (c *fakeClock) pass(d time.Duration) {
 	c.t = c.t.Add(d)
 }
 
-func openBook(t testing.TB, path string) (*Leases, *fakeClock) {
+func openBook(t testing.TB, path string) (*Store, *fakeClock) {
 	t.Helper()
 	clock := &fakeClock{t: time.Unix(1700000000, 0).UTC()}
-	l, err := OpenLeases(path, clock.now)
+	l, err := Open(path, clock.now)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,7 +40,7 @@ func openBook(t testing.TB, path string) (*Leases, *fakeClock) {
 }
 
 // all are the terms of a node that is alone.
-func all(l *Leases, r Range) Terms {
+func all(l *Store, r Range) Terms {
 	return Terms{From: []Range{r}, Keeps: r.Contains, Usable: func(netip.Addr) bool { return true }, Heard: l.now()}
 }
 
@@ -53,7 +53,7 @@ func TestLeasesSurviveARestart(t *testing.T) {
 	if err := l.Commit(macA, a, clock.now().Add(time.Hour), all(l, r)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := OpenLeases(path, clock.now); err == nil || !strings.Contains(err.Error(), "another process") {
+	if _, err := Open(path, clock.now); err == nil || !strings.Contains(err.Error(), "another process") {
 		t.Errorf("opening it twice: %v", err)
 	}
 	if err := l.Close(); err != nil {
@@ -63,7 +63,7 @@ func TestLeasesSurviveARestart(t *testing.T) {
 	if got, ok := l.Of(macA); !ok || got.Addr != a || !got.Until.Equal(clock.now().Add(time.Hour)) {
 		t.Errorf("after the restart: %+v, %v", got, ok)
 	}
-	if err := l.Commit(macB, a, clock.now().Add(time.Hour), all(l, r)); !errors.Is(err, errAddressHeld) {
+	if err := l.Commit(macB, a, clock.now().Add(time.Hour), all(l, r)); !errors.Is(err, ErrHeld) {
 		t.Errorf("a second machine got the address: %v", err)
 	}
 }
@@ -234,17 +234,8 @@ func TestNoFreeAddressIsPassedBy(t *testing.T) {
 	}
 }
 
-// What a room costs whose machines all ask at once, and nobody has had an address yet.
-func BenchmarkAThousandStrangersAreOffered(b *testing.B) {
-	in := testInterface(ModeDHCP)
-	in.Range = span("10.77.64.0", "10.77.127.255")
-	for b.Loop() {
-		s := newSetupAt(b, in, "10.77.0.1/16", nil)
-		terms := s.responder(s.link).terms()
-		for n := range 1000 {
-			if _, ok := s.leases.Offer(fmt.Sprintf("02:00:00:00:%02x:%02x", n>>8, n&255), terms, netip.Addr{}); !ok {
-				b.Fatal("no address is left")
-			}
-		}
-	}
+const macA, macB = "52:54:00:00:00:0a", "52:54:00:00:00:0b"
+
+func span(first, last string) Range {
+	return Range{First: netip.MustParseAddr(first), Last: netip.MustParseAddr(last)}
 }

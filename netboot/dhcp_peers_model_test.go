@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"net"
 	"net/netip"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // The model: several nodes serve one network, each with its own book and its own
@@ -27,7 +29,7 @@ const (
 	modelSeed     = "LPMOS_TEST_SEED"
 )
 
-var modelRange = Range{netip.MustParseAddr("10.77.0.10"), netip.MustParseAddr("10.77.0.73")} // 16 blocks of 4
+var modelRange = lease.Range{First: netip.MustParseAddr("10.77.0.10"), Last: netip.MustParseAddr("10.77.0.73")} // 16 blocks of 4
 
 // model is the world.
 type model struct {
@@ -78,11 +80,11 @@ type modelNode struct {
 	state   *fleet.State
 	applied int
 	heard   time.Time
-	disk    map[string]Lease
+	disk    map[string]lease.Lease
 	server  *Server
 	r       *responder
 	known   *fleet.Pool // of which blocks are
-	blocks  []PoolBlock
+	blocks  []lease.PoolBlock
 }
 
 // modelMachine is one machine.
@@ -100,15 +102,11 @@ func (m *model) chance(percent float64) bool { return m.r.Float64()*100 < percen
 // start is the node's process beginning, with the disk as it was left.
 func (n *modelNode) start() {
 	clock := func() time.Time { return n.m.now }
-	book := newLeases(clock)
-	for _, l := range n.disk {
-		book.enter(l)
-	}
-	book.put = func(l Lease, loser string, done func(error)) {
-		delete(n.disk, loser)
+	book := lease.New(clock, func(l lease.Lease, previous string, done func(error)) {
+		delete(n.disk, previous)
 		n.disk[l.MAC] = l
 		done(nil)
-	}
+	}, slices.Collect(maps.Values(n.disk))...)
 	if n.m.careless != restartsTrusting {
 		n.heard = time.Time{}
 	}
@@ -134,11 +132,11 @@ func (n *modelNode) Taken(a netip.Addr) bool                             { retur
 
 func (n *modelNode) HearSoon() {}
 
-func (n *modelNode) Share(netip.Prefix) Share {
+func (n *modelNode) Share(netip.Prefix) lease.Share {
 	if n.m.careless == lendsOnAlone && !n.heard.IsZero() {
 		n.heard = n.m.now
 	}
-	return ShareOf(n.id, n.pool(), n.heard)
+	return lease.ShareOf(n.id, n.pool(), n.heard)
 }
 
 func (n *modelNode) Answering(netip.Prefix, Mode) (self string, alive []string) {
@@ -160,14 +158,14 @@ func (n *modelNode) Address(mac string) (netip.Addr, bool) {
 }
 
 // pool is the network's pool as the node knows it.
-func (n *modelNode) pool() []PoolBlock {
+func (n *modelNode) pool() []lease.PoolBlock {
 	p := n.state.Pool(modelNetwork)
 	if p == nil || p == n.known {
 		return n.blocks
 	}
-	var out []PoolBlock
+	var out []lease.PoolBlock
 	for _, b := range p.Blocks {
-		pb := PoolBlock{Range: Range{netip.MustParseAddr(b.First), netip.MustParseAddr(b.Last)}, Owner: b.Owner, Wanted: b.Wanted}
+		pb := lease.PoolBlock{Range: lease.Range{First: netip.MustParseAddr(b.First), Last: netip.MustParseAddr(b.Last)}, Owner: b.Owner, Wanted: b.Wanted}
 		if !b.FreedAt.IsZero() {
 			pb.Owner = ""
 		}
@@ -292,7 +290,7 @@ func (n *modelNode) restart() {
 func (m *model) join() {
 	m.named++
 	n := &modelNode{m: m, id: fmt.Sprintf("n%d", m.named), addr: netip.AddrFrom4([4]byte{10, 77, 0, byte(100 + m.named%100)}),
-		member: true, state: fleet.NewState(), disk: map[string]Lease{}}
+		member: true, state: fleet.NewState(), disk: map[string]lease.Lease{}}
 	n.start()
 	m.nodes = append(m.nodes, n)
 	if err := m.agree(fleet.Command{Version: 2, At: m.now, Body: fleet.PutNode{Node: fleet.Node{ID: n.id, Name: n.id}}}); err != nil {

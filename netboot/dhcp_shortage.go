@@ -69,5 +69,5 @@ func (r *responder) shortage() string {
 	}
 	kept := func(a netip.Addr) bool { return !r.available(a) }
 	return fmt.Sprintf("no address is left for new machines on %s in %s: %s; give it a larger range, or free one (lpmos lease list, lpmos lease release ADDRESS)",
-		r.link.Name, r.lendsFrom(), r.leases.held(terms.From, terms.Heard, kept))
+		r.link.Name, r.lendsFrom(), r.leases.Usage(terms.From, terms.Heard, kept))
 }

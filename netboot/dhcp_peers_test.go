@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
+
 	inventory "github.com/lpmos/lpmos/agent/wire" // wire is a cable here
 	"github.com/lpmos/lpmos/consensus/fleet"
 )

@@ -1,4 +1,4 @@
-package netboot
+package lease
 
 import (
 	"cmp"
@@ -27,7 +27,7 @@ type spares struct {
 }
 
 // untouched finds an address that nobody ever had. l.mu is held.
-func (l *Leases) untouched(mac string, now time.Time, terms Terms) (netip.Addr, bool) {
+func (l *Store) untouched(mac string, now time.Time, terms Terms) (netip.Addr, bool) {
 	for _, r := range terms.From {
 		begin := r.First
 		if s := l.spots[r]; now.Before(s.until) {
@@ -38,7 +38,7 @@ func (l *Leases) untouched(mac string, now time.Time, terms Terms) (netip.Addr, 
 		}
 		for _, part := range []Range{{begin, r.Last}, {r.First, begin.Prev()}} {
 			for a := part.First; part.Contains(a); a = a.Next() {
-				if _, had := l.byAddr[a]; had || l.lends(a, mac, now, terms) != nil {
+				if _, had := l.byAddr[a]; had || l.assignable(a, mac, now, terms) != nil {
 					continue
 				}
 				l.spots[r] = freshStart{a, now.Add(searchHolds)}
@@ -52,7 +52,7 @@ func (l *Leases) untouched(mac string, now time.Time, terms Terms) (netip.Addr, 
 
 // unusedLongest finds, of the addresses whose leases are over, the one that was so
 // first. l.mu is held.
-func (l *Leases) unusedLongest(mac string, now time.Time, terms Terms) (netip.Addr, bool) {
+func (l *Store) unusedLongest(mac string, now time.Time, terms Terms) (netip.Addr, bool) {
 	if len(terms.From) == 0 {
 		return netip.Addr{}, false
 	}
@@ -71,22 +71,22 @@ func (l *Leases) unusedLongest(mac string, now time.Time, terms Terms) (netip.Ad
 	for len(s.of) > 0 && !s.of[0].Until.After(terms.Heard) {
 		a := s.of[0].Addr
 		s.of = s.of[1:]
-		if l.lends(a, mac, now, terms) == nil {
+		if l.assignable(a, mac, now, terms) == nil {
 			return a, true
 		}
 	}
 	return netip.Addr{}, false
 }
 
-// searchAnew forgets where searches have ended, because addresses have become free
+// resetSearch forgets where searches have ended, because addresses have become free
 // otherwise than by the passing of time. l.mu is held.
-func (l *Leases) searchAnew() {
+func (l *Store) resetSearch() {
 	clear(l.spots)
 	clear(l.spares)
 }
 
 // spare notes that a lease has been ended, which is the last that was. l.mu is held.
-func (l *Leases) spare(lease Lease) {
+func (l *Store) spare(lease Lease) {
 	for first, s := range l.spares {
 		if !lease.Until.Before(s.until) { // the search that is next begins anew
 			delete(l.spares, first)
@@ -99,9 +99,9 @@ func (l *Leases) spare(lease Lease) {
 
 // offeredTo finds an address that is held for the machine because it was offered it.
 // l.mu is held.
-func (l *Leases) offeredTo(mac string, now time.Time, terms Terms) (netip.Addr, bool) {
+func (l *Store) offeredTo(mac string, now time.Time, terms Terms) (netip.Addr, bool) {
 	for _, a := range l.offersOf[mac] {
-		if now.Before(l.offers[a].Until) && l.lends(a, mac, now, terms) == nil {
+		if now.Before(l.offers[a].Until) && l.assignable(a, mac, now, terms) == nil {
 			return a, true
 		}
 	}
@@ -109,17 +109,17 @@ func (l *Leases) offeredTo(mac string, now time.Time, terms Terms) (netip.Addr, 
 }
 
 // hold records an offer. l.mu is held.
-func (l *Leases) hold(mac string, addr netip.Addr, now time.Time) netip.Addr {
+func (l *Store) hold(mac string, addr netip.Addr, now time.Time) netip.Addr {
 	if l.offers[addr].MAC != mac {
 		l.endOffer(addr)
 		l.offersOf[mac] = append(l.offersOf[mac], addr)
 	}
-	l.offers[addr] = Lease{MAC: mac, Addr: addr, Until: now.Add(offerHold)}
+	l.offers[addr] = Lease{MAC: mac, Addr: addr, Until: now.Add(OfferTime)}
 	return addr
 }
 
 // endOffer forgets the offer of an address. l.mu is held.
-func (l *Leases) endOffer(addr netip.Addr) {
+func (l *Store) endOffer(addr netip.Addr) {
 	o, ok := l.offers[addr]
 	if !ok {
 		return

@@ -1,4 +1,4 @@
-package netboot
+package lease
 
 import (
 	"net/netip"
@@ -7,9 +7,9 @@ import (
 )
 
 // newBook is a book without a disk.
-func newBook() (*Leases, *fakeClock) {
+func newBook() (*Store, *fakeClock) {
 	clock := &fakeClock{t: time.Unix(1700000000, 0).UTC()}
-	l := newLeases(clock.now)
+	l := New(clock.now, nil)
 	l.put = func(_ Lease, _ string, done func(error)) { done(nil) }
 	return l, clock
 }
@@ -50,7 +50,7 @@ func TestSearchesGoOnWhereTheyEnded(t *testing.T) {
 		t.Errorf("%d addresses of a full range were looked at for %d machines", looked, n)
 	}
 	// What was offered and not taken is free after a minute.
-	clock.pass(offerHold)
+	clock.pass(OfferTime)
 	mac, _ := nth(3 * n)
 	if got, ok := l.Offer(mac, terms, netip.Addr{}); !ok || l.byAddr[got] != "" {
 		t.Errorf("a minute later it is offered %s, %v", got, ok)

@@ -1,4 +1,4 @@
-package netboot
+package lease
 
 import (
 	"bytes"
@@ -9,17 +9,18 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	agentwire "github.com/lpmos/lpmos/agent/wire"
 )
 
 // A book of leases that was damaged is told to be, and is neither used nor the
 // end of the process.
 func TestADamagedBookOfLeases(t *testing.T) {
 	t.Parallel()
-	slow(t)
 	dir := t.TempDir()
 	good := filepath.Join(dir, "good.db")
 	now := func() time.Time { return time.Unix(1700000000, 0) }
-	l, err := OpenLeases(good, now)
+	l, err := Open(good, now)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,7 +54,7 @@ func TestADamagedBookOfLeases(t *testing.T) {
 				t.Errorf("%s: a panic: %v", name, p)
 			}
 		}()
-		l, err := OpenLeases(path, now)
+		l, err := Open(path, now)
 		if err != nil {
 			told++
 			return
@@ -104,4 +105,34 @@ func TestADamagedBookOfLeases(t *testing.T) {
 	if told < 20 {
 		t.Errorf("only %d of the damages were noticed", told)
 	}
+}
+
+// FuzzLease: a record that is read is one that could have been written, and what was
+// written is read as it was.
+func FuzzLease(f *testing.F) {
+	good, err := writeLease(Lease{MAC: macA, Addr: netip.MustParseAddr("10.77.0.100"), Until: time.Unix(1700000000, 0).UTC()})
+	if err != nil {
+		f.Fatal(err)
+	}
+	f.Add([]byte(macA), good)
+	f.Add([]byte(macA), good[:len(good)-sumLen])
+	f.Add([]byte(macA), []byte(`{"mac":"`+macA+`","addr":"::1"}`))
+	f.Add([]byte(macA), []byte(`{"mac":"52:54:00:00:00:0A","addr":"10.77.0.100"}`))
+	f.Add([]byte("x"), []byte("#00000000"))
+	f.Fuzz(func(t *testing.T, key, value []byte) {
+		lease, err := readLease(key, value)
+		if err != nil {
+			return
+		}
+		if mac, err := agentwire.ParseMAC(lease.MAC); err != nil || mac != lease.MAC || !lease.Addr.Is4() {
+			t.Fatalf("read %+v", lease)
+		}
+		again, err := writeLease(lease)
+		if err != nil {
+			return // a year that JSON has no form for
+		}
+		if back, err := readLease([]byte(lease.MAC), again); err != nil || back.Addr != lease.Addr || !back.Until.Equal(lease.Until) {
+			t.Fatalf("%+v, %v", back, err)
+		}
+	})
 }

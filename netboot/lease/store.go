@@ -1,10 +1,10 @@
-package netboot
+// Package lease keeps the addresses that a node has leased to unknown clients, in memory and on
+// disk, and chooses the next one to offer. It knows nothing about DHCP packets.
+package lease
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"net/netip"
 	"slices"
 	"sync"
@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	offerHold     = time.Minute      // how long an unanswered offer keeps its address
-	declineRest   = 10 * time.Minute // how long a declined address rests
+	OfferTime     = time.Minute      // how long an unanswered offer keeps its address
+	RestTime      = 10 * time.Minute // how long a declined address rests
 	declinesPerHr = 3                // by one machine; more are ignored, or one card drains the pool
 	declinesKept  = 4096             // machines remembered for that
 	leaseFileWait = time.Second      // for another process to let go of the file
@@ -27,9 +27,9 @@ const (
 
 // Why an address is not lent.
 var (
-	errAddressHeld = errors.New("the address is another machine's")
-	errNotLent     = errors.New("the address is not this node's to lend now")
-	errJustEnded   = fmt.Errorf("%w: its lease has just ended, and another node may keep it for the machine that had it", errNotLent)
+	ErrHeld        = errors.New("the address is another machine's")
+	ErrUnavailable = errors.New("the address is not this node's to lend now")
+	errJustEnded   = fmt.Errorf("%w: its lease has just ended, and another node may keep it for the machine that had it", ErrUnavailable)
 )
 
 var leaseBucket = []byte("leases")
@@ -54,12 +54,12 @@ type Terms struct {
 	Heard time.Time
 }
 
-// Leases is the book of addresses lent to machines the fleet does not know. It
+// Store is the book of addresses lent to machines the fleet does not know. It
 // answers from memory and is durable: Commit returns when the disk has it.
-type Leases struct {
+type Store struct {
 	db     *bolt.DB
-	writer *leaseWriter
-	put    func(lease Lease, loser string, done func(error)) // puts a lease in the place of another's; the writer's, outside of tests
+	writer *writer
+	put    func(lease Lease, previous string, done func(error)) // puts a lease in the place of another's; the writer's, outside of tests
 	now    func() time.Time
 
 	// changing is held by who changes a lease in memory until it is on its way to the
@@ -79,8 +79,8 @@ type Leases struct {
 	closed    []Range // nothing in these is lent anew
 }
 
-// OpenLeases opens or creates the book at path.
-func OpenLeases(path string, now func() time.Time) (*Leases, error) {
+// Open opens or creates the book at path.
+func Open(path string, now func() time.Time) (*Store, error) {
 	if err := boltcheck.CheckFile(path, string(leaseBucket)); err != nil {
 		return nil, damaged(path, err)
 	}
@@ -91,7 +91,7 @@ func OpenLeases(path string, now func() time.Time) (*Leases, error) {
 	if err != nil {
 		return nil, fmt.Errorf("leases %s: %w", path, err)
 	}
-	l := newLeases(now)
+	l := New(now, nil)
 	l.db = db
 	err = db.Update(func(tx *bolt.Tx) error {
 		b, err := tx.CreateBucketIfNotExists(leaseBucket)
@@ -103,7 +103,7 @@ func OpenLeases(path string, now func() time.Time) (*Leases, error) {
 			if err != nil {
 				return damaged(path, fmt.Errorf("lease of %.20q: %w", k, err))
 			}
-			l.enter(lease)
+			l.load(lease)
 			return nil
 		})
 	})
@@ -113,50 +113,15 @@ func OpenLeases(path string, now func() time.Time) (*Leases, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("leases %s: %w", path, err), db.Close())
 	}
-	l.writer = newLeaseWriter(db)
+	l.writer = newWriter(db)
 	l.put = l.writer.put
 	return l, nil
 }
 
-// ErrDamaged means that the book of leases cannot be trusted: machines may hold
-// addresses that it does not name any more, or names for others.
-var ErrDamaged = errors.New("the book of leases is damaged")
-
-func damaged(path string, err error) error {
-	return fmt.Errorf("%w: %s: %w; move the file away, and start the node when the leases in it have run out, an hour and a half from now", ErrDamaged, path, err)
-}
-
-// sumLen is the length of a record's checksum: "#" and eight digits behind the JSON.
-const sumLen = 9
-
-func leaseSum(mac string, b []byte) string {
-	return fmt.Sprintf("#%08x", crc32.Update(crc32.ChecksumIEEE([]byte(mac)), crc32.IEEETable, b))
-}
-
-func writeLease(lease Lease) ([]byte, error) {
-	b, err := json.Marshal(lease)
-	return append(b, leaseSum(lease.MAC, b)...), err
-}
-
-// readLease reads a record. Those of older versions end with the JSON.
-func readLease(key, value []byte) (lease Lease, err error) {
-	if at := len(value) - sumLen; at > 0 && value[len(value)-1] != '}' {
-		if string(value[at:]) != leaseSum(string(key), value[:at]) {
-			return lease, errors.New("its checksum is wrong")
-		}
-		value = value[:at]
-	}
-	if err := json.Unmarshal(value, &lease); err != nil {
-		return lease, err
-	}
-	if mac, ok := ParseMAC(lease.MAC); !ok || mac != lease.MAC || mac != string(key) || !lease.Addr.Is4() {
-		return lease, errors.New("it is no lease of an address")
-	}
-	return lease, nil
-}
-
-func newLeases(now func() time.Time) *Leases {
-	return &Leases{
+// New returns a Store without a file that starts with the given leases and hands changes to put.
+func New(now func() time.Time, put func(lease Lease, previous string, done func(error)), leases ...Lease) *Store {
+	l := &Store{
+		put:      put,
 		now:      now,
 		byMAC:    make(map[string]Lease),
 		byAddr:   make(map[netip.Addr]string),
@@ -167,11 +132,15 @@ func newLeases(now func() time.Time) *Leases {
 		resting:  make(map[netip.Addr]rest),
 		declines: make(map[string][]time.Time),
 	}
+	for _, lease := range leases {
+		l.load(lease)
+	}
+	return l
 }
 
-// enter takes a lease over from the disk. Of two of one address, which a book of an
+// load takes a lease over from the disk. Of two of one address, which a book of an
 // older version can have after a write that failed, the one that ended before is not.
-func (l *Leases) enter(lease Lease) {
+func (l *Store) load(lease Lease) {
 	if owner, had := l.byAddr[lease.Addr]; had {
 		if l.byMAC[owner].Until.After(lease.Until) {
 			return
@@ -183,13 +152,16 @@ func (l *Leases) enter(lease Lease) {
 }
 
 // Close closes the file, when all that was to be written is in it.
-func (l *Leases) Close() error {
+func (l *Store) Close() error {
+	if l.db == nil {
+		return nil
+	}
 	l.writer.close()
 	return l.db.Close()
 }
 
 // All returns every lease in the book, running or over, in no order.
-func (l *Leases) All() []Lease {
+func (l *Store) All() []Lease {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	out := make([]Lease, 0, len(l.byMAC))
@@ -200,7 +172,7 @@ func (l *Leases) All() []Lease {
 }
 
 // Of is the lease of a machine, running or over.
-func (l *Leases) Of(mac string) (Lease, bool) {
+func (l *Store) Of(mac string) (Lease, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	lease, ok := l.byMAC[mac]
@@ -208,28 +180,28 @@ func (l *Leases) Of(mac string) (Lease, bool) {
 }
 
 // Holds reports whether the machine's lease runs and may be lent on.
-func (l *Leases) Holds(mac string, terms Terms) bool {
+func (l *Store) Holds(mac string, terms Terms) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := l.now()
 	lease, ok := l.byMAC[mac]
-	return ok && now.Before(lease.Until) && l.lends(lease.Addr, mac, now, terms) == nil
+	return ok && now.Before(lease.Until) && l.assignable(lease.Addr, mac, now, terms) == nil
 }
 
 // Offer chooses an address for a machine and holds it for a minute: the one it
 // has or had, else the one it was offered, else the one it asks for, else one
 // nobody had, else the one unused for longest. ok is false when there is none.
-func (l *Leases) Offer(mac string, terms Terms, hint netip.Addr) (addr netip.Addr, ok bool) {
+func (l *Store) Offer(mac string, terms Terms, hint netip.Addr) (addr netip.Addr, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := l.now()
-	if lease, had := l.byMAC[mac]; had && l.lends(lease.Addr, mac, now, terms) == nil {
+	if lease, had := l.byMAC[mac]; had && l.assignable(lease.Addr, mac, now, terms) == nil {
 		return l.hold(mac, lease.Addr, now), true
 	}
 	if a, ok := l.offeredTo(mac, now, terms); ok {
 		return l.hold(mac, a, now), true
 	}
-	if hint.IsValid() && l.lends(hint, mac, now, terms) == nil {
+	if hint.IsValid() && l.assignable(hint, mac, now, terms) == nil {
 		return l.hold(mac, hint, now), true
 	}
 	if a, ok := l.untouched(mac, now, terms); ok {
@@ -241,20 +213,20 @@ func (l *Leases) Offer(mac string, terms Terms, hint netip.Addr) (addr netip.Add
 	return netip.Addr{}, false
 }
 
-// lent is a lease that is in the book in memory, and on its way to the disk.
-type lent struct {
-	lease   Lease
-	loser   string // the machine that had the address
-	offered bool   // it was held for the machine, which had been offered it and had none
+// Granted is a lease that is in the book in memory, and on its way to the disk.
+type Granted struct {
+	lease    Lease
+	previous string // the machine that had the address
+	Offered  bool   // it was held for the machine, which had been offered it and had none
 }
 
-// lend lends addr to the machine until the given time. done is called once: when that is
+// Grant lends addr to the machine until the given time. done is called once: when that is
 // on disk, or at once when it cannot be.
-func (l *Leases) lend(mac string, addr netip.Addr, until time.Time, terms Terms, done func(lent, error)) {
+func (l *Store) Grant(mac string, addr netip.Addr, until time.Time, terms Terms, done func(Granted, error)) {
 	l.changing.Lock()
-	new, err := l.note(mac, addr, until, terms)
+	new, err := l.assign(mac, addr, until, terms)
 	if err == nil {
-		l.put(new.lease, new.loser, func(err error) { done(new, err) })
+		l.put(new.lease, new.previous, func(err error) { done(new, err) })
 	}
 	l.changing.Unlock()
 	if err != nil {
@@ -262,27 +234,27 @@ func (l *Leases) lend(mac string, addr netip.Addr, until time.Time, terms Terms,
 	}
 }
 
-// note enters a lease in memory. l.changing is held.
-func (l *Leases) note(mac string, addr netip.Addr, until time.Time, terms Terms) (lent, error) {
+// assign enters a lease in memory. l.changing is held.
+func (l *Store) assign(mac string, addr netip.Addr, until time.Time, terms Terms) (Granted, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := l.now()
-	if err := l.lends(addr, mac, now, terms); err != nil {
-		return lent{}, err
+	if err := l.assignable(addr, mac, now, terms); err != nil {
+		return Granted{}, err
 	}
-	new := lent{lease: Lease{MAC: mac, Addr: addr, Until: until}, loser: l.byAddr[addr]}
-	if new.loser == mac {
-		new.loser = ""
+	new := Granted{lease: Lease{MAC: mac, Addr: addr, Until: until}, previous: l.byAddr[addr]}
+	if new.previous == mac {
+		new.previous = ""
 	}
-	if new.loser != "" {
-		delete(l.byMAC, new.loser)
+	if new.previous != "" {
+		delete(l.byMAC, new.previous)
 	}
 	was, had := l.byMAC[mac]
 	if had && was.Addr != addr {
 		delete(l.byAddr, was.Addr)
 	}
 	o := l.offers[addr]
-	new.offered = o.MAC == mac && now.Before(o.Until) && !now.Before(was.Until)
+	new.Offered = o.MAC == mac && now.Before(o.Until) && !now.Before(was.Until)
 	l.byMAC[mac] = new.lease
 	l.byAddr[addr] = mac
 	l.endOffer(addr)
@@ -291,9 +263,9 @@ func (l *Leases) note(mac string, addr netip.Addr, until time.Time, terms Terms)
 
 // Commit lends addr to the machine until the given time and returns when that
 // is on disk. Commits that come together share one write.
-func (l *Leases) Commit(mac string, addr netip.Addr, until time.Time, terms Terms) error {
+func (l *Store) Commit(mac string, addr netip.Addr, until time.Time, terms Terms) error {
 	written := make(chan error, 1)
-	l.lend(mac, addr, until, terms, func(_ lent, err error) { written <- err })
+	l.Grant(mac, addr, until, terms, func(_ Granted, err error) { written <- err })
 	return stored(mac, addr, <-written)
 }
 
@@ -307,14 +279,14 @@ func stored(mac string, addr netip.Addr, err error) error {
 
 // Release ends the lease of addr when it is the machine's, and returns when that is on
 // disk. The book keeps the pair, so the machine gets the address back if it is still free.
-func (l *Leases) Release(mac string, addr netip.Addr) (bool, error) {
+func (l *Store) Release(mac string, addr netip.Addr) (bool, error) {
 	was, err := l.end(addr, func(lease Lease) bool { return lease.MAC == mac })
 	return was.MAC != "", err
 }
 
 // end ends the lease of addr if it runs and may be ended, and returns what it was when
 // that is on disk.
-func (l *Leases) end(addr netip.Addr, may func(Lease) bool) (was Lease, err error) {
+func (l *Store) end(addr netip.Addr, may func(Lease) bool) (was Lease, err error) {
 	written := make(chan error, 1)
 	l.changing.Lock()
 	l.mu.Lock()
@@ -338,7 +310,7 @@ func (l *Leases) end(addr netip.Addr, may func(Lease) bool) (was Lease, err erro
 // Decline lets addr rest because the machine it was offered or lent to found
 // it in use. It returns false when the machine has no say over addr or has
 // declined too often.
-func (l *Leases) Decline(mac string, addr netip.Addr) bool {
+func (l *Store) Decline(mac string, addr netip.Addr) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := l.now()
@@ -367,7 +339,7 @@ func (l *Leases) Decline(mac string, addr netip.Addr) bool {
 
 // Vacate closes a range: from now on nothing of it is lent anew. It reports
 // whether nobody holds an address of it any more, by a lease or an offer.
-func (l *Leases) Vacate(r Range) bool {
+func (l *Store) Vacate(r Range) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !slices.Contains(l.closed, r) {
@@ -388,33 +360,33 @@ func (l *Leases) Vacate(r Range) bool {
 }
 
 // Reopen lets addresses of a range that was closed be lent again.
-func (l *Leases) Reopen(r Range) {
+func (l *Store) Reopen(r Range) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.searchAnew()
+	l.resetSearch()
 	l.closed = slices.DeleteFunc(l.closed, func(c Range) bool { return c == r })
 }
 
-// lends says why addr cannot be given to the machine; nil if it can. l.mu is held.
-func (l *Leases) lends(addr netip.Addr, mac string, now time.Time, terms Terms) error {
+// assignable says why addr cannot be given to the machine; nil if it can. l.mu is held.
+func (l *Store) assignable(addr netip.Addr, mac string, now time.Time, terms Terms) error {
 	if now.Before(l.resting[addr].until) || !terms.Usable(addr) {
-		return errNotLent
+		return ErrUnavailable
 	}
 	if o, ok := l.offers[addr]; ok && o.MAC != mac && now.Before(o.Until) {
-		return errAddressHeld
+		return ErrHeld
 	}
 	owner, had := l.byAddr[addr]
 	if had && now.Before(l.byMAC[owner].Until) {
 		switch {
 		case owner != mac:
-			return errAddressHeld
+			return ErrHeld
 		case terms.Keeps(addr):
 			return nil
 		}
 	}
 	in := func(r Range) bool { return r.Contains(addr) }
 	if !slices.ContainsFunc(terms.From, in) || slices.ContainsFunc(l.closed, in) {
-		return errNotLent
+		return ErrUnavailable
 	}
 	if had && owner != mac && l.byMAC[owner].Until.After(terms.Heard) {
 		return errJustEnded

@@ -1,86 +1,22 @@
 package netboot
 
 import (
-	"errors"
 	"fmt"
 	"net/netip"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 func card(n int) string { return fmt.Sprintf("52:54:00:00:0e:%02x", n) }
-
-func TestTheTableOfLeases(t *testing.T) {
-	t.Parallel()
-	path := filepath.Join(t.TempDir(), "leases.db")
-	l, clock := openBook(t, path)
-	at := func(n byte) netip.Addr { return netip.AddrFrom4([4]byte{10, 0, 0, n}) }
-	terms := all(l, Range{at(1), at(9)})
-	for n, mac := range map[byte]string{1: macFor("a", 1), 2: macFor("a", 2), 3: macFor("a", 3)} {
-		if err := l.Commit(mac, at(n), clock.now().Add(time.Duration(n)*10*time.Minute), terms); err != nil {
-			t.Fatal(err)
-		}
-	}
-	clock.pass(15 * time.Minute) // the first has ended
-	if !l.Decline(macFor("a", 2), at(2)) {
-		t.Fatal("a decline of the holder does not count")
-	}
-	says := func(want string) {
-		t.Helper()
-		var got []string
-		for _, h := range l.Table() {
-			got = append(got, h.Addr.String()+" "+h.State)
-		}
-		if strings.Join(got, ", ") != want {
-			t.Errorf("the table is %q, want %q", got, want)
-		}
-	}
-	says("10.0.0.1 ended, 10.0.0.2 resting, 10.0.0.3 lent")
-
-	if _, err := l.Free(at(1)); !errors.Is(err, ErrNoLease) {
-		t.Errorf("an ended lease was freed: %v", err)
-	}
-	if was, err := l.Free(at(2)); err != nil || was.State != LeaseResting {
-		t.Errorf("%+v, %v", was, err)
-	}
-	if was, err := l.Free(at(3)); err != nil || was.State != LeaseLent || was.MAC != macFor("a", 3) {
-		t.Errorf("%+v, %v", was, err)
-	}
-	says("10.0.0.1 ended, 10.0.0.2 lent, 10.0.0.3 ended")
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
-	again, err := OpenLeases(path, clock.now)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { again.Close() })
-	l = again
-	says("10.0.0.1 ended, 10.0.0.2 lent, 10.0.0.3 ended")
-}
-
-// Declined addresses do not pile up in memory.
-func TestRestsEnd(t *testing.T) {
-	t.Parallel()
-	l, clock := openBook(t, filepath.Join(t.TempDir(), "leases.db"))
-	for n := range 200 {
-		l.mu.Lock()
-		l.letRest(netip.AddrFrom4([4]byte{10, 0, byte(n), 1}), clock.now(), macA, "")
-		l.mu.Unlock()
-		clock.pass(time.Minute)
-	}
-	if n := len(l.resting); n > 11 {
-		t.Errorf("%d rests are remembered", n)
-	}
-}
 
 // An exhausted range is told with who holds it, until it is not exhausted any more.
 func TestAnExhaustedRangeIsNamed(t *testing.T) {
 	t.Parallel()
 	in := testInterface(ModeDHCP)
-	in.Range = Range{netip.MustParseAddr("10.77.0.100"), netip.MustParseAddr("10.77.0.103")}
+	in.Range = lease.Range{First: netip.MustParseAddr("10.77.0.100"), Last: netip.MustParseAddr("10.77.0.103")}
 	s := newSetupAt(t, in, "10.77.0.1/24", nil)
 	s.fleet.keeps("52:54:00:00:0d:01", netip.MustParseAddr("10.77.0.100"))
 	us := ip4("10.77.0.1")
@@ -135,7 +71,7 @@ func TestWhatWasGivenBackRestsAndIsToldSo(t *testing.T) {
 	others := &beside{self: "n1", alive: []string{"n1"}}
 	s := newSetupAt(t, in, "10.77.0.1/24", others)
 	hear := func() {
-		others.change(func() { others.share = Share{Blocks: []Block{{Range: in.Range}}, Heard: s.clock()} })
+		others.change(func() { others.share = lease.Share{Blocks: []lease.Block{{Range: in.Range}}, Heard: s.clock()} })
 	}
 	hear()
 	addr := in.Range.First
@@ -145,7 +81,7 @@ func TestWhatWasGivenBackRestsAndIsToldSo(t *testing.T) {
 	if others.asked != 1 {
 		t.Errorf("asked %d times to hear soon", others.asked)
 	}
-	if got := s.LeaseTable(); len(got) != 1 || got[0].State != LeaseResting || got[0].Why != justEnded || got[0].MAC != macA {
+	if got := s.LeaseTable(); len(got) != 1 || got[0].State != lease.Resting || !strings.HasPrefix(got[0].Why, "its lease has ended") || got[0].MAC != macA {
 		t.Errorf("lease list: %+v", got)
 	}
 	if d, _ := s.ask(t, packet{kind: discover, mac: macB}); d != nil {
@@ -160,9 +96,9 @@ func TestWhatWasGivenBackRestsAndIsToldSo(t *testing.T) {
 	if d, _ := s.ask(t, packet{kind: discover}); d == nil || d.YourIPAddr.String() != addr.String() {
 		t.Errorf("who had it does not get it back: %v", d)
 	}
-	s.pass(offerHold)
+	s.pass(lease.OfferTime)
 	hear()
-	if got := s.LeaseTable(); len(got) != 1 || got[0].State != LeaseEnded {
+	if got := s.LeaseTable(); len(got) != 1 || got[0].State != lease.Ended {
 		t.Errorf("lease list: %+v", got)
 	}
 	if d, _ := s.ask(t, packet{kind: discover, mac: macB}); d == nil || d.YourIPAddr.String() != addr.String() {

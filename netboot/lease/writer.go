@@ -1,4 +1,4 @@
-package netboot
+package lease
 
 import (
 	"errors"
@@ -21,14 +21,14 @@ var errLeasesClosed = errors.New("the book of leases is closed")
 
 // entry is a lease on its way to the disk.
 type entry struct {
-	lease Lease
-	value []byte      // as the book has it
-	loser string      // whose lease it takes the place of
-	done  func(error) // called when it is there, or will not be
+	lease    Lease
+	value    []byte      // as the book has it
+	previous string      // whose lease it takes the place of
+	done     func(error) // called when it is there, or will not be
 }
 
-// leaseWriter writes leases to the disk, in the order in which they came.
-type leaseWriter struct {
+// writer writes leases to the disk, in the order in which they came.
+type writer struct {
 	update func(func(*bolt.Tx) error) error // changes the book on the disk, all of it or nothing
 	wake   chan struct{}
 	ended  chan struct{}
@@ -43,14 +43,14 @@ type leaseWriter struct {
 	closed bool
 }
 
-func newLeaseWriter(db *bolt.DB) *leaseWriter {
-	w := &leaseWriter{update: db.Update, wake: make(chan struct{}, 1), ended: make(chan struct{}), unwritten: map[string]netip.Addr{}}
+func newWriter(db *bolt.DB) *writer {
+	w := &writer{update: db.Update, wake: make(chan struct{}, 1), ended: make(chan struct{}), unwritten: map[string]netip.Addr{}}
 	go w.run()
 	return w
 }
 
 // put has a lease written. done is called when it is on the disk.
-func (w *leaseWriter) put(lease Lease, loser string, done func(error)) {
+func (w *writer) put(lease Lease, previous string, done func(error)) {
 	value, err := writeLease(lease)
 	if err != nil { // and not those that are written together with it
 		done(fmt.Errorf("lease %s to %s: %w", lease.Addr, lease.MAC, err))
@@ -59,7 +59,7 @@ func (w *leaseWriter) put(lease Lease, loser string, done func(error)) {
 	w.mu.Lock()
 	closed := w.closed
 	if !closed {
-		w.queue = append(w.queue, entry{lease, value, loser, done})
+		w.queue = append(w.queue, entry{lease, value, previous, done})
 		if len(w.queue) == 1 {
 			w.wake <- struct{}{} // there is room: who took the last queue has taken the last word, too
 		}
@@ -71,7 +71,7 @@ func (w *leaseWriter) put(lease Lease, loser string, done func(error)) {
 }
 
 // close writes what has come and ends.
-func (w *leaseWriter) close() {
+func (w *writer) close() {
 	w.mu.Lock()
 	if !w.closed {
 		w.closed = true
@@ -81,12 +81,12 @@ func (w *leaseWriter) close() {
 	<-w.ended
 }
 
-func (w *leaseWriter) run() {
+func (w *writer) run() {
 	defer close(w.ended)
-	pace := time.NewTimer(0)
+	interval := time.NewTimer(0)
 	for range w.wake {
-		<-pace.C
-		pace.Reset(commitEvery)
+		<-interval.C
+		interval.Reset(commitEvery)
 		w.mu.Lock()
 		batch := w.queue
 		w.queue = nil
@@ -99,7 +99,7 @@ func (w *leaseWriter) run() {
 }
 
 // write writes all of them or none.
-func (w *leaseWriter) write(batch []entry) error {
+func (w *writer) write(batch []entry) error {
 	err := w.update(func(tx *bolt.Tx) error {
 		b := tx.Bucket(leaseBucket)
 		for mac, addr := range w.unwritten {
@@ -111,8 +111,8 @@ func (w *leaseWriter) write(batch []entry) error {
 			}
 		}
 		for _, e := range batch {
-			if e.loser != "" {
-				if err := b.Delete([]byte(e.loser)); err != nil {
+			if e.previous != "" {
+				if err := b.Delete([]byte(e.previous)); err != nil {
 					return err
 				}
 			}
@@ -128,8 +128,8 @@ func (w *leaseWriter) write(batch []entry) error {
 	}
 	for _, e := range batch {
 		w.unwritten[e.lease.MAC] = e.lease.Addr
-		if e.loser != "" {
-			w.unwritten[e.loser] = netip.Addr{}
+		if e.previous != "" {
+			w.unwritten[e.previous] = netip.Addr{}
 		}
 	}
 	return err

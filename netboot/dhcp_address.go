@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // What a link's responder may lend, and to whom.
@@ -19,17 +21,17 @@ func (r *responder) choose(req request) (netip.Addr, bool) {
 
 // terms are what this node may lend to unknown clients now: the whole range when it is
 // alone, else its share.
-func (r *responder) terms() Terms {
+func (r *responder) terms() lease.Terms {
 	now := r.now()
-	t := Terms{From: []Range{r.link.Range}, Keeps: r.link.Range.Contains, Usable: r.available, Heard: now}
+	t := lease.Terms{From: []lease.Range{r.link.Range}, Keeps: r.link.Range.Contains, Usable: r.available, Heard: now}
 	if r.peers == nil {
 		return t
 	}
 	share := r.peers.Share(r.link.subnet)
-	if share.stale(now) {
-		return Terms{Keeps: func(netip.Addr) bool { return false }, Usable: r.available}
+	if share.Stale(now) {
+		return lease.Terms{Keeps: func(netip.Addr) bool { return false }, Usable: r.available}
 	}
-	return Terms{From: share.fresh(), Keeps: share.has, Usable: r.available, Heard: share.Heard}
+	return lease.Terms{From: share.Open(), Keeps: share.Contains, Usable: r.available, Heard: share.Heard}
 }
 
 // hearSoon is for an address that others get only once this node has heard what was
@@ -56,7 +58,7 @@ func (r *responder) judges(mac string, addr netip.Addr) bool {
 		return true
 	}
 	_, known := r.fixed(mac)
-	return known || r.peers.Share(r.link.subnet).has(addr)
+	return known || r.peers.Share(r.link.subnet).Contains(addr)
 }
 
 // binding is the address the machine may believe it has: the fleet's, or the
@@ -65,11 +67,11 @@ func (r *responder) binding(mac string) (netip.Addr, bool) {
 	if fixed, ok := r.fixed(mac); ok {
 		return fixed, true
 	}
-	lease, ok := r.leases.Of(mac)
-	if !ok || !r.available(lease.Addr) {
+	held, ok := r.leases.Of(mac)
+	if !ok || !r.available(held.Addr) {
 		return netip.Addr{}, false
 	}
-	return lease.Addr, true
+	return held.Addr, true
 }
 
 // has reports whether this node knows the machine to have addr now.
@@ -77,8 +79,8 @@ func (r *responder) has(mac string, addr netip.Addr) bool {
 	if fixed, ok := r.fixed(mac); ok {
 		return fixed == addr
 	}
-	lease, ok := r.leases.Of(mac)
-	return ok && lease.Addr == addr && r.now().Before(lease.Until)
+	held, ok := r.leases.Of(mac)
+	return ok && held.Addr == addr && r.now().Before(held.Until)
 }
 
 // fixed is the address a known machine keeps for ever, if it is of this network.

@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // AddressConflict says why an address cannot be given to a machine with these cards and other
@@ -31,9 +33,9 @@ func (s *Server) AddressConflict(addr netip.Addr, macs, ids []string) string {
 	for _, h := range s.leases.Table() {
 		switch {
 		case h.Addr != addr:
-		case h.State == LeaseResting:
+		case h.State == lease.Resting:
 			return "rests: " + h.Why
-		case h.State == LeaseLent && !slices.Contains(macs, h.MAC):
+		case h.State == lease.Active && !slices.Contains(macs, h.MAC):
 			return fmt.Sprintf("is lent to %s until %s", h.MAC, h.Until.UTC().Format("15:04:05 MST"))
 		}
 	}

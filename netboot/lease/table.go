@@ -1,4 +1,4 @@
-package netboot
+package lease
 
 import (
 	"cmp"
@@ -11,11 +11,11 @@ import (
 
 // What an address in the book is now.
 const (
-	LeaseLent    = "lent"    // a machine holds it
-	LeaseEnded   = "ended"   // the machine gets it back if it asks before another needs it
-	LeaseResting = "resting" // it is lent to nobody for a while; why is told
-	// LeaseReserved is kept for a machine because the operator says so.
-	LeaseReserved = "reserved"
+	Active  = "lent"    // a machine holds it
+	Ended   = "ended"   // the machine gets it back if it asks before another needs it
+	Resting = "resting" // it is lent to nobody for a while; why is told
+	// Reserved is kept for a machine because the operator says so.
+	Reserved = "reserved"
 )
 
 // Holding is an address in the book as people ask about it.
@@ -34,11 +34,11 @@ type rest struct {
 	why   string
 }
 
-// ErrNoLease means that the book has nothing to release at an address.
-var ErrNoLease = errors.New("nobody holds the address")
+// ErrNotFound means that the book has nothing to release at an address.
+var ErrNotFound = errors.New("nobody holds the address")
 
 // At is the lease of an address, running or over.
-func (l *Leases) At(addr netip.Addr) (Lease, bool) {
+func (l *Store) At(addr netip.Addr) (Lease, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	lease, ok := l.byMAC[l.byAddr[addr]]
@@ -46,22 +46,22 @@ func (l *Leases) At(addr netip.Addr) (Lease, bool) {
 }
 
 // Table is the whole book in the order of the addresses.
-func (l *Leases) Table() []Holding {
+func (l *Store) Table() []Holding {
 	l.mu.Lock()
 	now := l.now()
 	out := make([]Holding, 0, len(l.byMAC)+len(l.resting))
 	for a, r := range l.resting {
 		if now.Before(r.until) {
-			out = append(out, Holding{Addr: a, MAC: r.mac, State: LeaseResting, Until: r.until, Why: r.why})
+			out = append(out, Holding{Addr: a, MAC: r.mac, State: Resting, Until: r.until, Why: r.why})
 		}
 	}
 	for _, lease := range l.byMAC {
 		if now.Before(l.resting[lease.Addr].until) {
 			continue // told already
 		}
-		h := Holding{Addr: lease.Addr, MAC: lease.MAC, State: LeaseLent, Until: lease.Until}
+		h := Holding{Addr: lease.Addr, MAC: lease.MAC, State: Active, Until: lease.Until}
 		if !now.Before(lease.Until) {
-			h.State = LeaseEnded
+			h.State = Ended
 		}
 		out = append(out, h)
 	}
@@ -72,14 +72,14 @@ func (l *Leases) Table() []Holding {
 
 // Free ends what holds an address, a lease or a rest, because a person says so. The
 // machine that has it is not asked and may go on using it until it renews.
-func (l *Leases) Free(addr netip.Addr) (Holding, error) {
+func (l *Store) Free(addr netip.Addr) (Holding, error) {
 	l.mu.Lock()
 	now := l.now()
 	if r, ok := l.resting[addr]; ok && now.Before(r.until) {
 		delete(l.resting, addr)
-		l.searchAnew()
+		l.resetSearch()
 		l.mu.Unlock()
-		return Holding{Addr: addr, MAC: r.mac, State: LeaseResting, Until: r.until, Why: r.why}, nil
+		return Holding{Addr: addr, MAC: r.mac, State: Resting, Until: r.until, Why: r.why}, nil
 	}
 	l.mu.Unlock()
 	was, err := l.end(addr, func(Lease) bool { return true })
@@ -87,14 +87,14 @@ func (l *Leases) Free(addr netip.Addr) (Holding, error) {
 		return Holding{}, err
 	}
 	if was.MAC == "" {
-		return Holding{}, ErrNoLease
+		return Holding{}, ErrNotFound
 	}
-	return Holding{Addr: addr, MAC: was.MAC, State: LeaseLent, Until: was.Until}, nil
+	return Holding{Addr: addr, MAC: was.MAC, State: Active, Until: was.Until}, nil
 }
 
 // letRest keeps an address from everybody for a while, and forgets the rests that
 // are over, a minute after at the latest. l.mu is held.
-func (l *Leases) letRest(addr netip.Addr, now time.Time, mac, why string) {
+func (l *Store) letRest(addr netip.Addr, now time.Time, mac, why string) {
 	if now.Sub(l.restsSeen) >= time.Minute || now.Before(l.restsSeen) {
 		l.restsSeen = now
 		for a, r := range l.resting {
@@ -103,19 +103,19 @@ func (l *Leases) letRest(addr netip.Addr, now time.Time, mac, why string) {
 			}
 		}
 	}
-	l.resting[addr] = rest{until: now.Add(declineRest), mac: mac, why: why}
+	l.resting[addr] = rest{until: now.Add(RestTime), mac: mac, why: why}
 	l.endOffer(addr)
 }
 
 // InUse lets addr rest because a card was found to use it that was not lent it. It
 // returns false when that card does so for too many already: it answers for others,
 // as routers do, and would keep the whole range from being lent.
-func (l *Leases) InUse(addr netip.Addr, card string) bool {
+func (l *Store) InUse(addr netip.Addr, card string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	most, why := arpClaimMost, "in use by card "+card+", which was not lent it"
-	if card == echoed {
-		most, why, card = echoMost, "in use by "+card+" and was not lent it", ""
+	most, why := MaxBlockedByCard, "in use by card "+card+", which was not lent it"
+	if card == Pinged {
+		most, why, card = MaxBlockedByPing, "in use by "+card+" and was not lent it", ""
 	}
 	now, n := l.now(), 0
 	for _, r := range l.resting {
@@ -134,19 +134,19 @@ func (l *Leases) InUse(addr netip.Addr, card string) bool {
 // agreed on (Terms.Heard).
 const justEnded = "its lease has ended; others get it as soon as this node has heard the other nodes, which takes seconds if it reaches them: one may keep it for that machine"
 
-// restingSince tells leases that ended after a time as what they are for all but the
+// RestingSince tells leases that ended after a time as what they are for all but the
 // machine that had them: not to be had yet.
-func restingSince(heard time.Time, table []Holding) []Holding {
+func RestingSince(heard time.Time, table []Holding) []Holding {
 	for i, h := range table {
-		if h.State == LeaseEnded && h.Until.After(heard) {
-			table[i].State, table[i].Until, table[i].Why = LeaseResting, time.Time{}, justEnded
+		if h.State == Ended && h.Until.After(heard) {
+			table[i].State, table[i].Until, table[i].Why = Resting, time.Time{}, justEnded
 		}
 	}
 	return table
 }
 
-// held says who has the addresses of ranges, in the words of an alarm. heard is Terms.Heard.
-func (l *Leases) held(in []Range, heard time.Time, kept func(netip.Addr) bool) string {
+// Usage says who has the addresses of ranges, in the words of an alarm. heard is Terms.Heard.
+func (l *Store) Usage(in []Range, heard time.Time, kept func(netip.Addr) bool) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := l.now()
@@ -184,3 +184,12 @@ func (l *Leases) held(in []Range, heard time.Time, kept func(netip.Addr) bool) s
 
 // countedMost is how many addresses of a range are looked at for a sentence.
 const countedMost = 1 << 16
+
+// A router that answers probes for every address must not block the whole range.
+const (
+	MaxBlockedByCard = 16 // addresses that one card may block
+	MaxBlockedByPing = 64 // addresses that ping replies may block in total
+)
+
+// Pinged takes the place of the card when the probe was a ping.
+const Pinged = "somebody who answers to ping"

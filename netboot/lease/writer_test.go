@@ -1,7 +1,6 @@
-package netboot
+package lease
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -12,12 +11,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/insomniacslk/dhcp/dhcpv4"
 	bolt "go.etcd.io/bbolt"
 )
 
 // writes is how many times the book was written to.
-func (l *Leases) writes(t *testing.T) (n int) {
+func (l *Store) writes(t *testing.T) (n int) {
 	t.Helper()
 	if err := l.db.View(func(tx *bolt.Tx) error { n = tx.ID(); return nil }); err != nil {
 		t.Fatal(err)
@@ -195,9 +193,9 @@ func TestTwoLeasesOfOneAddress(t *testing.T) {
 	clock := &fakeClock{t: time.Unix(1700000000, 0).UTC()}
 	runs, over := Lease{macA, a, clock.now().Add(time.Hour)}, Lease{macB, a, clock.now().Add(-time.Hour)}
 	for _, order := range [][]Lease{{runs, over}, {over, runs}} {
-		l := newLeases(clock.now)
+		l := New(clock.now, nil)
 		for _, lease := range order {
-			l.enter(lease)
+			l.load(lease)
 		}
 		if _, ok := l.Of(macB); ok || l.byAddr[a] != macA {
 			t.Errorf("read as %v: %v", order, l.byMAC)
@@ -228,107 +226,5 @@ func TestReleasedOnceIsReleased(t *testing.T) {
 	}
 	if n := l.writes(t) - before; n != 0 || len(l.spares[r].of) != 0 {
 		t.Errorf("%d writes, %d spares", n, len(l.spares[r].of))
-	}
-}
-
-// No ACK leaves before its lease is on the disk, and none at all if that fails.
-func TestNoACKBeforeTheDisk(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct {
-		name string
-		err  error
-		acks uint64
-	}{{"it is written", nil, 1}, {"the disk is full", errors.New("no space left"), 0}} {
-		t.Run(c.name, func(t *testing.T) {
-			s := newSetup(t, ModeDHCP)
-			var written func(error)
-			s.leases.put = func(_ Lease, _ string, done func(error)) { written = done }
-			p := takes(macA, "10.77.0.100")
-			req, drop := parseRequest(p.bytes(), netip.MustParseAddrPort("0.0.0.0:68"))
-			if drop != "" {
-				t.Fatal(drop)
-			}
-			out, ok := s.responder(s.link).decide(context.Background(), req)
-			if !ok || out.later == nil || out.packet != nil {
-				t.Fatalf("answered at once: %+v", out)
-			}
-			var made finish
-			out.later(func(f finish) { made = f })
-			if made != nil || s.Stats()["dhcp.ack"] != 0 || len(s.Events().Of(macA)) != 0 {
-				t.Fatalf("acknowledged before it is written: %v", s.Stats())
-			}
-			written(c.err)
-			out, ok = made()
-			if ok != (c.acks == 1) || s.Stats()["dhcp.ack"] != c.acks || s.Stats()["dhcp.drop.lease not stored"] != 1-c.acks {
-				t.Errorf("answered %v: %v", ok, s.Stats())
-			}
-			if d, err := dhcpv4.FromBytes(out.packet); ok && (err != nil || d.MessageType() != dhcpv4.MessageTypeAck) {
-				t.Errorf("the answer is %v, %v", d, err)
-			}
-		})
-	}
-}
-
-// Machines that take what they were offered are none that somebody makes up: as many as
-// like get their leases in one go.
-func TestWhoTakesItsAddressIsNoFlood(t *testing.T) {
-	t.Parallel()
-	in := testInterface(ModeDHCP)
-	in.Range = span("10.77.16.0", "10.77.63.255")
-	s := newSetupAt(t, in, "10.77.0.1/16", nil)
-	s.leases.put = func(_ Lease, _ string, done func(error)) { done(nil) }
-	for n := range 2 * unknownClientsAtOnce {
-		mac, _ := nth(n)
-		offer, _ := s.ask(t, packet{kind: discover, mac: mac})
-		if offer == nil {
-			t.Fatalf("machine %d is not answered: %v", n, s.Stats())
-		}
-		ack, _ := s.ask(t, takes(mac, offer.YourIPAddr.String()))
-		if ack == nil || ack.MessageType() != dhcpv4.MessageTypeAck {
-			t.Fatalf("machine %d is not lent %s: %v", n, offer.YourIPAddr, ack)
-		}
-	}
-	// What was never offered gives nothing back.
-	for n := 2 * unknownClientsAtOnce; ; n++ {
-		mac, addr := nth(n)
-		if ack, _ := s.ask(t, takes(mac, addr.String())); ack == nil {
-			t.Fatal("no answer to a REQUEST")
-		}
-		mac = "06" + mac[2:]
-		if offer, _ := s.ask(t, packet{kind: discover, mac: mac}); offer == nil {
-			break
-		}
-		if n > 4*unknownClientsAtOnce {
-			t.Fatal("strangers that take nothing are answered without end")
-		}
-	}
-}
-
-// takes is the REQUEST of a machine for what it was offered.
-func takes(mac, addr string) packet {
-	return packet{kind: reqst, mac: mac, opts: map[uint8][]byte{optServerID: ip4("10.77.0.1"), optRequestedIP: ip4(addr)}}
-}
-
-// A machine that has its address, and takes it again and again, makes no room for
-// made-up ones.
-func TestWhoHasItsAddressGivesNothingBack(t *testing.T) {
-	t.Parallel()
-	in := testInterface(ModeDHCP)
-	in.Range = span("10.77.16.0", "10.77.63.255")
-	s := newSetupAt(t, in, "10.77.0.1/16", nil)
-	s.leases.put = func(_ Lease, _ string, done func(error)) { done(nil) }
-	holder, addr := nth(0)
-	s.lendTo(t, holder, addr)
-	answered := 0
-	for n := 1; n <= unknownClientsAtOnce+100; n++ {
-		s.ask(t, packet{kind: discover, mac: holder})
-		s.lendTo(t, holder, addr)
-		mac, _ := nth(n)
-		if offer, _ := s.ask(t, packet{kind: discover, mac: mac}); offer != nil {
-			answered++
-		}
-	}
-	if answered != unknownClientsAtOnce {
-		t.Errorf("%d strangers are answered at once, want %d", answered, unknownClientsAtOnce)
 	}
 }

@@ -1,0 +1,48 @@
+package lease
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+)
+
+// Range is a span of IPv4 addresses, both ends in it.
+type Range struct {
+	First, Last netip.Addr
+}
+
+// ParseRange reads "10.77.0.100-10.77.0.199".
+func ParseRange(s string) (Range, error) {
+	first, last, ok := strings.Cut(s, "-")
+	if !ok {
+		return Range{}, fmt.Errorf("range %.60q: want FIRST-LAST, as in 10.77.0.100-10.77.0.199", s)
+	}
+	var r Range
+	var err error
+	if r.First, err = netip.ParseAddr(strings.TrimSpace(first)); err != nil {
+		return Range{}, fmt.Errorf("range %.60q: %w", s, err)
+	}
+	if r.Last, err = netip.ParseAddr(strings.TrimSpace(last)); err != nil {
+		return Range{}, fmt.Errorf("range %.60q: %w", s, err)
+	}
+	if !r.First.Is4() || !r.Last.Is4() {
+		return Range{}, fmt.Errorf("range %.60q: only IPv4 addresses can be leased", s)
+	}
+	if r.Last.Less(r.First) {
+		return Range{}, fmt.Errorf("range %.60q: ends before it begins", s)
+	}
+	return r, nil
+}
+
+// Contains says whether a lies in the range.
+func (r Range) Contains(a netip.Addr) bool {
+	return r.First.IsValid() && !a.Less(r.First) && !r.Last.Less(a)
+}
+
+// String is the form ParseRange reads.
+func (r Range) String() string {
+	if !r.First.IsValid() {
+		return ""
+	}
+	return r.First.String() + "-" + r.Last.String()
+}

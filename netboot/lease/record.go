@@ -1,0 +1,47 @@
+package lease
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+
+	agentwire "github.com/lpmos/lpmos/agent/wire"
+)
+
+// ErrDamaged means that the book of leases cannot be trusted: machines may hold
+// addresses that it does not name any more, or names for others.
+var ErrDamaged = errors.New("the book of leases is damaged")
+
+func damaged(path string, err error) error {
+	return fmt.Errorf("%w: %s: %w; move the file away, and start the node when the leases in it have run out, an hour and a half from now", ErrDamaged, path, err)
+}
+
+// sumLen is the length of a record's checksum: "#" and eight digits behind the JSON.
+const sumLen = 9
+
+func leaseSum(mac string, b []byte) string {
+	return fmt.Sprintf("#%08x", crc32.Update(crc32.ChecksumIEEE([]byte(mac)), crc32.IEEETable, b))
+}
+
+func writeLease(lease Lease) ([]byte, error) {
+	b, err := json.Marshal(lease)
+	return append(b, leaseSum(lease.MAC, b)...), err
+}
+
+// readLease reads a record. Those of older versions end with the JSON.
+func readLease(key, value []byte) (lease Lease, err error) {
+	if at := len(value) - sumLen; at > 0 && value[len(value)-1] != '}' {
+		if string(value[at:]) != leaseSum(string(key), value[:at]) {
+			return lease, errors.New("its checksum is wrong")
+		}
+		value = value[:at]
+	}
+	if err := json.Unmarshal(value, &lease); err != nil {
+		return lease, err
+	}
+	if mac, err := agentwire.ParseMAC(lease.MAC); err != nil || mac != lease.MAC || mac != string(key) || !lease.Addr.Is4() {
+		return lease, errors.New("it is no lease of an address")
+	}
+	return lease, nil
+}
