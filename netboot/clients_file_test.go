@@ -82,7 +82,7 @@ func (c *clientRun) tftp(block, window int, args ...string) {
 	err := eventually(c.t.Context(), func() error {
 		seen := c.s.events.Of(mac)
 		for _, sg := range seen {
-			if how := sg.TFTP; how != nil && how.End == TFTPSent && how.Block == block && how.Window == window {
+			if sg.Step == StepServed && sg.Block == block && sg.Window == window {
 				return nil
 			}
 		}

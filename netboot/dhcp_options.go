@@ -91,7 +91,7 @@ func (r Route) String() string { return r.To.String() + " via " + r.Via.String()
 // "ip:10.0.0.1+10.0.0.2", "hex:0a00", "u8:5", "u16:1500", "u32:3600" or "flag:true".
 func ParseOption(s string) ([]byte, error) {
 	kind, value, _ := strings.Cut(s, ":")
-	fault := func(err error) error {
+	f := func(err error) error {
 		return fmt.Errorf("option value %.60q: %w", s, err)
 	}
 	var out []byte
@@ -101,14 +101,14 @@ func ParseOption(s string) ([]byte, error) {
 	case "hex":
 		b, err := hex.DecodeString(strings.NewReplacer(" ", "", ":", "").Replace(value))
 		if err != nil {
-			return nil, fault(errors.New("it is no hexadecimal number of whole bytes"))
+			return nil, f(errors.New("it is no hexadecimal number of whole bytes"))
 		}
 		out = b
 	case "ip":
 		for one := range strings.SplitSeq(value, "+") {
 			a, err := netip.ParseAddr(strings.TrimSpace(one))
 			if err != nil || !a.Is4() {
-				return nil, fault(fmt.Errorf("%.40q is no IPv4 address", one))
+				return nil, f(fmt.Errorf("%.40q is no IPv4 address", one))
 			}
 			out = append(out, a.AsSlice()...)
 		}
@@ -116,23 +116,23 @@ func ParseOption(s string) ([]byte, error) {
 		bits, _ := strconv.Atoi(kind[1:])
 		n, err := strconv.ParseUint(value, 10, bits)
 		if err != nil {
-			return nil, fault(fmt.Errorf("it is no number of %d bits", bits))
+			return nil, f(fmt.Errorf("it is no number of %d bits", bits))
 		}
 		out = binary.BigEndian.AppendUint32(nil, uint32(n))[4-bits/8:]
 	case "flag":
 		yes, err := strconv.ParseBool(value)
 		if err != nil {
-			return nil, fault(errors.New("it is neither true nor false"))
+			return nil, f(errors.New("it is neither true nor false"))
 		}
 		out = []byte{0}
 		if yes {
 			out[0] = 1
 		}
 	default:
-		return nil, fault(errors.New("text:, ip:, hex:, u8:, u16:, u32: or flag: has to stand in front"))
+		return nil, f(errors.New("text:, ip:, hex:, u8:, u16:, u32: or flag: has to stand in front"))
 	}
 	if len(out) == 0 || len(out) > maxCustom {
-		return nil, fault(fmt.Errorf("it has %d bytes; 1 to %d fit", len(out), maxCustom))
+		return nil, f(fmt.Errorf("it has %d bytes; 1 to %d fit", len(out), maxCustom))
 	}
 	return out, nil
 }

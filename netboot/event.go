@@ -70,8 +70,7 @@ type Event struct {
 	Memory   int        `json:"memory,omitempty"`   // megabytes of its first module, if it has told
 	Stall    string     `json:"stall,omitempty"`    // its id
 	Hint     string     `json:"hint,omitempty"`     // what to do about a stall
-
-	TFTP *TFTPTransfer `json:"-"` // what a transfer's event was made from
+	Window   int        `json:"-"`                  // TFTP window size; not sent to peers
 }
 
 // End says why a machine has not got what it asked for.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
 )
@@ -73,15 +74,6 @@ func proxyStep(kind dhcpv4.MessageType) Step {
 	return StepProxyAck
 }
 
-// tellMissing tells that a machine asked for a file that is not here, unless it only
-// looks whether there is one.
-func (t *tftpServer) tellMissing(from netip.Addr, name string) {
-	name = clip(hidePath(strings.TrimLeft(name, "/")))
-	if !onlyLooks(name) {
-		t.tellStep(from, Event{Step: StepMissing, File: name, Text: "asked for " + name + " over TFTP, which is not here"})
-	}
-}
-
 // onlyLooks says whether a file is one that shim, GRUB and U-Boot do without, or that is
 // not to be there.
 func onlyLooks(name string) bool {
@@ -90,40 +82,13 @@ func onlyLooks(name string) bool {
 		(strings.HasPrefix(name, "grub/x86_64-efi/") || strings.HasPrefix(name, "grub/arm64-efi/")) && strings.HasSuffix(name, ".lst")
 }
 
-// tellAsked tells that a transfer begins.
-func (t *tftpServer) tellAsked(x *tftpTransfer) {
-	sg := Event{Step: StepAsked, File: tftpTold(x.req.name), Size: x.file.Size(), Block: x.block}
-	sg.Text = fmt.Sprintf("asks for %s over TFTP, in blocks of %d bytes", sg.File, sg.Block)
-	t.tellStep(x.client.Addr(), sg)
-}
-
-// event is a transfer that is over as others are to know of it.
-func (x TFTPTransfer) event() Event {
-	sg := Event{Step: StepStopped, End: EndSilent, File: x.File, Bytes: x.Bytes, Size: x.Size, Block: x.Block, Text: x.String(), TFTP: &x}
-	switch {
-	case x.End == TFTPSent:
-		sg.Step, sg.End = StepServed, ""
-	case x.End == TFTPHungUp:
-		sg.End = EndHungUp
-	case !x.Answered:
-		sg.End = EndUnheard
+// recordMissing records a request for a file that this node does not have, unless the loader was
+// only probing for it.
+func recordMissing(events *EventLog, now time.Time, over Kind, from netip.Addr, name string) {
+	if name = clip(hidePath(strings.TrimLeft(name, "/"))); !onlyLooks(name) {
+		events.Add(Event{At: now, MAC: events.holder(from), Kind: over, Addr: from, Step: StepMissing, File: name,
+			Text: "requested " + name + " over " + strings.ToUpper(string(over)) + ": not found"})
 	}
-	return sg
-}
-
-func (t *tftpServer) tellStep(from netip.Addr, sg Event) {
-	sg.At, sg.MAC, sg.Kind, sg.Addr = t.now(), t.events.holder(from), KindTFTP, from
-	t.events.Add(sg)
-}
-
-// tellMissing tells that a machine asked for a file that is not here.
-func (h *bootHTTP) tellMissing(from netip.Addr, name string) {
-	name = clip(hidePath(strings.TrimLeft(name, "/")))
-	if onlyLooks(name) {
-		return
-	}
-	h.events.Add(Event{At: h.now(), MAC: h.events.holder(from), Kind: KindHTTP, Addr: from, Step: StepMissing, File: name,
-		Text: "asked for " + name + " over HTTP, which is not here"})
 }
 
 // watched serves a boot file with HTTP and tells of it, if it is known who asks. A

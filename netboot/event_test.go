@@ -227,10 +227,10 @@ func TestAMachineThatAsksAThousandTimesIsToldOfAFewTimes(t *testing.T) {
 			told := 0
 			s.events.notify = func(Event) { told++ }
 			s.events.holds(macB, at)
-			tftp := s.tftp(s.link)
+			tf := s.tftp(s.link)
 			for i := range 5000 {
 				s.get("GET", "/boot/"+c.file(i))
-				_, _, _ = tftp.take(tftpRequest{name: c.file(i)}, at)
+				_, _, _ = tf.open(c.file(i), at)
 				s.pass(2 * time.Millisecond)
 			}
 			if told == 0 || told > 2*c.most {
@@ -250,9 +250,9 @@ func TestAFileThatIsAskedForAllTheTimeIsAStall(t *testing.T) {
 	s := newSetup(t, ModeDHCP)
 	at := netip.MustParseAddr("10.77.0.120")
 	s.events.holds(macB, at)
-	tftp := s.tftp(s.link)
+	tf := s.tftp(s.link)
 	for range 12 {
-		_, _, _ = tftp.take(tftpRequest{name: "pxelinux.0"}, at)
+		_, _, _ = tf.open("pxelinux.0", at)
 		s.pass(500 * time.Millisecond)
 	}
 	for range 2 * eventsEach {

@@ -152,7 +152,7 @@ func (h *bootHTTP) file(w http.ResponseWriter, r *http.Request, name string) {
 	if !ok {
 		h.stats.add("http.not found")
 		h.log.Debug("unknown boot file asked for", "name", clip(hidePath(name)), "from", r.RemoteAddr)
-		h.tellMissing(peer(r), name)
+		recordMissing(h.events, h.now(), KindHTTP, peer(r), name)
 		http.NotFound(w, r)
 		return
 	}

@@ -59,7 +59,7 @@ func TestAShimFindsItsLoader(t *testing.T) {
 	read := func(name string) string {
 		t.Helper()
 		for end := time.Now().Add(10 * time.Second); time.Now().Before(end); time.Sleep(time.Millisecond) {
-			if got, done := tf.look(name, at); done && got.ok {
+			if got, done := tf.lookup(name, at); done && got.ok {
 				b := make([]byte, got.file.Size())
 				_, _ = got.file.ReadAt(b, 0)
 				return string(b)

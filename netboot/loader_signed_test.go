@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/tftp"
 )
 
 func TestALoaderThatIsNotStartedIsKnownByItsSilence(t *testing.T) {
@@ -147,7 +149,7 @@ func TestAScriptForGRUBIsItsMachines(t *testing.T) {
 }
 
 // readTFTP is the whole of a file over TFTP; empty when there is none.
-func readTFTP(t *testing.T, tf *tftpServer, name string, from netip.Addr) string {
+func readTFTP(t *testing.T, tf *tftpFiles, name string, from netip.Addr) string {
 	t.Helper()
 	f, _, ok := tf.find(name, from)
 	if !ok {
@@ -168,7 +170,7 @@ func TestAShimOfAProfileIsNoLoader(t *testing.T) {
 	tf, at := s.tftp(s.link), netip.MustParseAddr("10.77.0.100")
 	s.Events().holds(macA, at)
 	for name, want := range map[string]string{"/file/aa/shimx64.efi": "", "shimx64.efi": "shimx64.efi"} {
-		tf.over(&tftpTransfer{client: netip.AddrPortFrom(at, 2000), file: ofText("x"), tftpSender: newTFTPSender(1, 512, 1, false, 0), req: tftpRequest{name: name}}, nil)
+		tf.report(tftp.Report{Client: netip.AddrPortFrom(at, 2000), File: name, Block: 512, End: tftp.Sent})
 		if got := s.loaders.tookLast(macA); got != want {
 			t.Errorf("after %s it has fetched the loader %q, want %q", name, got, want)
 		}

@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/netboot/lease"
+	"github.com/lpmos/lpmos/netboot/tftp"
 )
 
 // Real firmware in QEMU takes up to a minute a boot without KVM, so these tests
@@ -404,7 +405,7 @@ func consoleSays(console, pattern string) error {
 func ovmfWindow(t *testing.T, s *setup) {
 	t.Helper()
 	for _, sg := range s.Events().Of(macA) {
-		if how := sg.TFTP; how != nil && how.File == LoaderUEFI && how.End == TFTPSent && how.Window == 4 && how.Block == tftpBlock {
+		if how := sg; how.Kind == KindTFTP && how.File == LoaderUEFI && how.Step == StepServed && how.Window == 4 && how.Block == tftp.MaxBlock {
 			return
 		}
 	}

@@ -23,14 +23,14 @@ func TestAScriptForGRUBCountsWhenItIsTaken(t *testing.T) {
 		r.send(c, ask)
 	}
 	got, at := r.hear(c, 10*time.Second)
-	if !bytes.HasPrefix(got, []byte{0, tftpData, 0, 1}) || !bytes.Contains(got, []byte("LPMOS: HELD")) {
+	if !bytes.HasPrefix(got, []byte{0, opData, 0, 1}) || !bytes.Contains(got, []byte("LPMOS: HELD")) {
 		t.Fatalf("it is answered %q", got)
 	}
 	r.until("the doubled are seen", func() bool { return r.Stats()["tftp.joined"] == 2 })
 	if n := len(r.fleet.told()); n != 0 {
 		t.Errorf("%d boots were counted before it had the script", n)
 	}
-	if _, err := c.WriteToUDPAddrPort([]byte{0, tftpAck, 0, 1}, at); err != nil {
+	if _, err := c.WriteToUDPAddrPort([]byte{0, opAck, 0, 1}, at); err != nil {
 		t.Fatal(err)
 	}
 	r.until("the boot is counted", func() bool { return len(r.fleet.told()) == 1 })
@@ -46,18 +46,8 @@ func TestAPanicAboutARequestEndsNothingElse(t *testing.T) {
 	r.send(c, r.scriptRequest("127.0.0.7"))
 	r.until("it is noticed", func() bool { return r.Stats()["tftp.panic"] == 1 })
 	r.send(c, rrq(LoaderUEFIAll, "octet"))
-	if got, _ := r.hear(c, 10*time.Second); !bytes.HasPrefix(got, []byte{0, tftpData, 0, 1}) {
+	if got, _ := r.hear(c, 10*time.Second); !bytes.HasPrefix(got, []byte{0, opData, 0, 1}) {
 		t.Errorf("the next request is answered %q", got)
-	}
-}
-
-// The options are one packet also where blocks are shorter than it.
-func TestTheOptionsAreOnePacket(t *testing.T) {
-	r := newTFTPRig(t)
-	c := r.client("127.0.0.7")
-	r.send(c, rrq(LoaderUEFI, "octet", "blksize", "8", "windowsize", "4", "tsize", "0"))
-	if got, _ := r.hear(c, 10*time.Second); string(got) != "\x00\x06blksize\x008\x00tsize\x00200000\x00windowsize\x004\x00" {
-		t.Errorf("the options are confirmed with %q", got)
 	}
 }
 

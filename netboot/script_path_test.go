@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/tftp"
 )
 
 var pathAt = netip.MustParseAddr("10.77.0.120")
@@ -125,16 +127,14 @@ func TestNoPathIsTold(t *testing.T) {
 	s.events.holds(macA, pathAt)
 	path := s.paths().new(macA, pathAt)
 
-	tftp := s.tftp(s.link)
+	tf := s.tftp(s.link)
 	for _, name := range []string{"boot/" + path + "/" + macB + "///grub.cfg", "boot/" + path + "/", strings.Repeat("x/", 35) + path} {
-		if _, _, err := tftp.take(tftpRequest{name: name}, pathAt); err == nil {
+		if _, _, err := tf.open(name, pathAt); err == nil {
 			t.Errorf("%q is served", name)
 		}
 		s.get("GET", "/boot/"+name)
 	}
-	x := &tftpTransfer{client: netip.AddrPortFrom(pathAt, 2000), file: ofText("script"), tftpSender: newTFTPSender(6, 512, 1, false, 0),
-		req: tftpRequest{name: "boot/" + path + "/more"}}
-	tftp.over(x, tftpHungUp{1, "no room for " + path})
+	tf.report(tftp.Report{Client: netip.AddrPortFrom(pathAt, 2000), File: "boot/" + path + "/more", Block: 512, End: tftp.HungUp, Code: 1, Message: "no room for " + path})
 
 	o := &observer{events: s.events, stats: &s.stats, now: s.clock}
 	d, _ := s.ask(t, packet{kind: discover, mac: macA, opts: map[uint8][]byte{60: []byte("PXEClient:Arch:00007:UNDI:003016"), 77: []byte("iPXE"), 93: {0, 7}, 175: {1, 1, 1}}})

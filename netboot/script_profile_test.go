@@ -244,7 +244,7 @@ func TestGRUBIsGivenAProfileOverTFTP(t *testing.T) {
 	r.send(c, ask)
 	other := r.client("127.0.0.8")
 	r.send(other, rrq(LoaderUEFIAll, "octet"))
-	if got, _ := r.hear(other, 10*time.Second); !bytes.HasPrefix(got, []byte{0, tftpData, 0, 1}) {
+	if got, _ := r.hear(other, 10*time.Second); !bytes.HasPrefix(got, []byte{0, opData, 0, 1}) {
 		t.Fatalf("another machine is answered %q", got)
 	}
 	close(agree)
@@ -254,7 +254,7 @@ func TestGRUBIsGivenAProfileOverTFTP(t *testing.T) {
 	if got := r.keepsAsking(r.client("127.0.0.7"), rrq("file/aa/linux", "octet")); string(got[4:]) != "a kernel" {
 		t.Errorf("its kernel is %q", got)
 	}
-	if got := r.keepsAsking(r.client("127.0.0.7"), rrq("file/bb/linux", "octet")); !bytes.HasPrefix(got, []byte{0, tftpError, 0, 1}) {
+	if got := r.keepsAsking(r.client("127.0.0.7"), rrq("file/bb/linux", "octet")); !bytes.HasPrefix(got, []byte{0, opError, 0, 1}) {
 		t.Errorf("a file that is none is %q", got)
 	}
 	profiles.mu.Lock()

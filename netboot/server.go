@@ -70,7 +70,7 @@ type Server struct {
 	tries          retries
 	yields         yields
 	loaders        loaders
-	later          preparer
+	preparer       preparer
 	restarts       restarts
 	events         *EventLog
 	stats          counters
@@ -364,8 +364,8 @@ func (s *Server) open(ctx context.Context) (services []func(context.Context) err
 			if err := onlyFrom(conn, l.reach(n)...); err != nil {
 				return nil, fmt.Errorf("TFTP on %s: %w", l.Name, err)
 			}
-			t := s.tftp(n)
-			services = append(services, func(ctx context.Context) error { return t.serve(ctx, conn) })
+			t := s.tftp(n).server()
+			services = append(services, func(ctx context.Context) error { return t.Serve(ctx, conn) })
 		}
 
 		if !s.cfg.NoRouterAdverts {
@@ -394,10 +394,10 @@ func (s *Server) responder(l link) *responder {
 	}
 }
 
-func (s *Server) tftp(l link) *tftpServer {
-	return &tftpServer{
+func (s *Server) tftp(l link) *tftpFiles {
+	return &tftpFiles{
 		link: l, bootPort: s.cfg.BootPort, singlePort: s.cfg.TFTPSinglePort, files: s.cfg.Files, scripts: s.scripts(), loaders: &s.loaders, complaints: &s.unfetched, crowded: &s.crowded,
-		later: &s.later, copies: filepath.Join(s.cfg.DataDir, BootFilesDir),
+		preparer: &s.preparer, copies: filepath.Join(s.cfg.DataDir, BootFilesDir),
 		events: s.events, stats: &s.stats, log: s.cfg.Log, now: s.cfg.Now,
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/tftp"
 )
 
 // A machine that does not boot says nothing: it stops. What it did last, and what it
@@ -278,7 +280,7 @@ func (l evidence) stopped() (Stall, bool) {
 	case s.End == EndUnheard:
 		return Stall{ID: "tftp-unheard", Since: s.At, Text: fmt.Sprintf("asked for %s over TFTP, and nothing that it was sent came back acknowledged", s.File),
 			Hint: "its request came through and the answers do not: they leave from a port of their own. Let UDP from this node's high ports to the machine through the firewall"}, true
-	case s.Bytes == 0 && s.End == EndSilent && s.Block > tftpPlain:
+	case s.Bytes == 0 && s.End == EndSilent && s.Block > tftp.DefaultBlock:
 		return Stall{ID: "tftp-block", Since: s.At, Text: fmt.Sprintf("TFTP stopped at block 1: a %d-byte block does not pass this path", s.Block),
 			Hint: fmt.Sprintf("a packet of %d bytes gets lost between here and the machine: look for a smaller MTU (tunnel, VPN, VLAN stacking) on the way", s.Block+32)}, true
 	}

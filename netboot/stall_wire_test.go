@@ -251,17 +251,17 @@ func (m *stalling) tftp(name string, block, packets int) error {
 			return err
 		case packets >= 0 && n >= packets:
 			continue
-		case binary.BigEndian.Uint16(buf) == tftpError:
+		case binary.BigEndian.Uint16(buf) == opError:
 			return nil
 		}
-		ack := []byte{0, tftpAck, 0, 0}
-		if binary.BigEndian.Uint16(buf) == tftpData {
+		ack := []byte{0, opAck, 0, 0}
+		if binary.BigEndian.Uint16(buf) == opData {
 			copy(ack[2:], buf[2:4])
 		}
 		if _, err := conn.WriteToUDPAddrPort(ack, from); err != nil {
 			return err
 		}
-		if binary.BigEndian.Uint16(buf) == tftpData && got < 4+block {
+		if binary.BigEndian.Uint16(buf) == opData && got < 4+block {
 			return nil
 		}
 	}

@@ -18,17 +18,14 @@ import (
 // for half a minute.
 
 const (
-	laterAtOnce = 64
-	// laterMoment is what others wait for one that begins. Mostly it is done then, and EDK2
+	maxPrepared = 64
+	// prepareWait is what others wait for one that begins. Mostly it is done then, and EDK2
 	// would ask again after four seconds only.
-	laterMoment  = 30 * time.Millisecond
-	laterKept    = 10 * time.Minute // a file, since many machines may want it
-	laterRefused = time.Minute      // that there is none, for who asks again
-	laterTime    = 10 * time.Minute // to fetch one
+	prepareWait    = 30 * time.Millisecond
+	preparedKept   = 10 * time.Minute // a file, since many machines may want it
+	missingKept    = time.Minute      // that there is none, for who asks again
+	prepareTimeout = 10 * time.Minute // to fetch one
 )
-
-// errTFTPLater leaves a request unanswered.
-var errTFTPLater = tftpFault{silent: true}
 
 // prepared is what a request is answered with.
 type prepared struct {
@@ -47,7 +44,7 @@ type preparer struct {
 // first.
 func (l *preparer) get(key string, once bool, do func() prepared) (prepared, bool) {
 	if done := l.begin(key, do); done != nil {
-		moment := time.NewTimer(laterMoment)
+		moment := time.NewTimer(prepareWait)
 		defer moment.Stop()
 		select {
 		case <-done:
@@ -70,7 +67,7 @@ func (l *preparer) get(key string, once bool, do func() prepared) (prepared, boo
 func (l *preparer) begin(key string, do func() prepared) (done chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if _, begun := l.jobs[key]; begun || len(l.jobs) >= laterAtOnce {
+	if _, begun := l.jobs[key]; begun || len(l.jobs) >= maxPrepared {
 		return nil
 	}
 	if l.jobs == nil {
@@ -84,9 +81,9 @@ func (l *preparer) begin(key string, do func() prepared) (done chan struct{}) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.jobs[key] = &got
-		kept := laterKept
+		kept := preparedKept
 		if !got.ok { // or who asks for what is not there takes the room of all others
-			kept = laterRefused
+			kept = missingKept
 		}
 		time.AfterFunc(kept, func() {
 			l.mu.Lock()
@@ -107,8 +104,8 @@ func (l *preparer) begun(key string) bool {
 	return ok
 }
 
-// look looks for what a client asks for, or reports that it is not there yet.
-func (t *tftpServer) look(name string, from netip.Addr) (got prepared, done bool) {
+// lookup looks for what a client asks for, or reports that it is not there yet.
+func (t *tftpFiles) lookup(name string, from netip.Addr) (got prepared, done bool) {
 	name = strings.TrimLeft(name, "/")
 	find := func() (got prepared) {
 		got.file, got.served, got.ok = t.find(name, from)
@@ -118,14 +115,14 @@ func (t *tftpServer) look(name string, from netip.Addr) (got prepared, done bool
 		return find(), true
 	}
 	// Once the profile is taken, nothing is asked of the machine any more.
-	if key := name + " " + from.String(); t.later.begun(key) || t.asksForProfile(name, from) {
-		return t.later.get(key, true, func() prepared {
+	if key := name + " " + from.String(); t.preparer.begun(key) || t.asksForProfile(name, from) {
+		return t.preparer.get(key, true, func() prepared {
 			defer t.contained(name, from)
 			return find()
 		})
 	}
 	if open := t.stored(name, from); open != nil {
-		return t.later.get(name, false, func() (got prepared) {
+		return t.preparer.get(name, false, func() (got prepared) {
 			defer t.contained(name, from)
 			file, err := t.copied(open)
 			if err != nil {
@@ -139,7 +136,7 @@ func (t *tftpServer) look(name string, from netip.Addr) (got prepared, done bool
 }
 
 // asksForProfile reports whether GRUB asks for the script of a machine that is to boot one.
-func (t *tftpServer) asksForProfile(name string, from netip.Addr) bool {
+func (t *tftpFiles) asksForProfile(name string, from netip.Addr) bool {
 	ask, ok := (grub{}).asks(name)
 	mac, known := ParseMAC(ask.mac)
 	return ok && known && t.scripts.paths.formed(ask.path) &&
@@ -148,7 +145,7 @@ func (t *tftpServer) asksForProfile(name string, from netip.Addr) bool {
 
 // stored is how a file is opened that is in the image store: of a profile, made for a machine
 // out of one, or a loader that people have brought. It is nil for all others.
-func (t *tftpServer) stored(name string, from netip.Addr) func(context.Context) (io.ReaderAt, int64, error) {
+func (t *tftpFiles) stored(name string, from netip.Addr) func(context.Context) (io.ReaderAt, int64, error) {
 	profiles := t.scripts.profiles
 	if f, ok := ownLoader(profiles, besides(t.loaders.tookLast(t.events.holder(from)), name)); ok {
 		name = profileFiles + f.Digest + "/" + f.Name
@@ -168,17 +165,17 @@ func (t *tftpServer) stored(name string, from netip.Addr) func(context.Context) 
 }
 
 // contained keeps a mistake in what is done beside the server from ending the node.
-func (t *tftpServer) contained(what string, from netip.Addr) {
+func (t *tftpFiles) contained(what string, from netip.Addr) {
 	if p := recover(); p != nil {
 		t.stats.add("tftp.panic")
-		t.log.Error("looking for a file for TFTP caused a panic", "file", tftpTold(what), "from", from, "panic", p)
+		t.log.Error("looking for a file for TFTP caused a panic", "file", tftpDisplayName(what), "from", from, "panic", p)
 	}
 }
 
 // copied is a file of the image store as one that can be read without waiting. It has no
 // name, and is gone when nobody reads it any more.
-func (t *tftpServer) copied(open func(context.Context) (io.ReaderAt, int64, error)) (*io.SectionReader, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), laterTime)
+func (t *tftpFiles) copied(open func(context.Context) (io.ReaderAt, int64, error)) (*io.SectionReader, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), prepareTimeout)
 	defer cancel()
 	from, size, err := open(ctx)
 	if err != nil {

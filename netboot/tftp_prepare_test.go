@@ -16,7 +16,7 @@ func TestWhatIsNotThereMakesRoomSoon(t *testing.T) {
 		slow := func(ok bool) func() prepared {
 			return func() prepared { time.Sleep(time.Second); return prepared{ok: ok} }
 		}
-		for i := range laterAtOnce {
+		for i := range maxPrepared {
 			if _, done := l.get(strconv.Itoa(i), false, slow(false)); done {
 				t.Fatal("it is done at once")
 			}
@@ -24,9 +24,9 @@ func TestWhatIsNotThereMakesRoomSoon(t *testing.T) {
 		if l.get("file", false, slow(true)); l.begun("file") {
 			t.Fatal("there is no end to what is done at once")
 		}
-		time.Sleep(laterRefused + 2*time.Second)
+		time.Sleep(missingKept + 2*time.Second)
 		l.get("file", false, slow(true))
-		time.Sleep(laterRefused + 2*time.Second)
+		time.Sleep(missingKept + 2*time.Second)
 		if got, done := l.get("file", false, slow(false)); !done || !got.ok {
 			t.Errorf("a file that is there is %+v, %v", got, done)
 		}

@@ -2,18 +2,25 @@ package netboot
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/tftp"
 )
 
 func TestTFTPGivesItsTableAndNothingElse(t *testing.T) {
@@ -68,28 +75,6 @@ func FuzzTFTPName(f *testing.F) {
 	})
 }
 
-func TestOneAddressMayNotTakeEveryTransfer(t *testing.T) {
-	t.Parallel()
-	s := newSetup(t, ModeDHCP)
-	tf := s.tftp(s.link)
-	a := s.link.addr
-	for i := range transfersEach {
-		if !tf.begin(a) {
-			t.Fatalf("transfer %d refused", i+1)
-		}
-	}
-	if tf.begin(a) {
-		t.Error("one more was allowed")
-	}
-	if !tf.begin(a.Next()) {
-		t.Error("another address was refused")
-	}
-	tf.end(a)
-	if !tf.begin(a) {
-		t.Error("after one has ended the next was refused")
-	}
-}
-
 // Real TFTP clients and hand-made packets, against the server on a wire.
 func TestTFTPOnAWire(t *testing.T) {
 	slow(t)
@@ -140,8 +125,8 @@ func TestTFTPOnAWire(t *testing.T) {
 			if len(seen) == 0 {
 				return errors.New("no sighting")
 			}
-			how := seen[len(seen)-1].TFTP
-			if how == nil || how.End != TFTPSent || how.Block != c.block || how.Window != c.window || how.File != file {
+			how := seen[len(seen)-1]
+			if how.Step != StepServed || how.Block != c.block || how.Window != c.window || how.File != file {
 				return fmt.Errorf("it was seen as %+v", how)
 			}
 			return nil
@@ -261,3 +246,264 @@ func TestDatagramProcess(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+// lines is a log that can be read while it is written.
+type lines struct {
+	mu sync.Mutex
+	b  bytes.Buffer
+}
+
+func (l *lines) Write(b []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.b.Write(b)
+}
+
+func (l *lines) all() []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return strings.Split(strings.TrimSuffix(l.b.String(), "\n"), "\n")
+}
+
+func newTFTPRig(t *testing.T) *tftpRig {
+	t.Helper()
+	return newTFTPRigWith(t, func(*setup) {})
+}
+
+// A name is looked up in a table, so none walks out of anywhere, and none
+// writes a second line into the log.
+func TestTFTPTraversal(t *testing.T) {
+	r := newTFTPRig(t)
+	c := r.client("127.0.0.7")
+	names := []string{"../../../../etc/shadow", "/etc/shadow", `..\..\x`, "a/./b/../../c", "%2e%2e/x", "mac/../../raft.db", "leases.db", "/proc/self/environ",
+		"x\n{\"level\":\"ERROR\"}", "\x1b[2Jx", "\x1b]0;x\x07", "\r\n", "\u202egpj", "\xff\xfe", strings.Repeat("a", 600), strings.Repeat("../", 300), "", "boot/vmlinuz", "boot/x/52:54:00:00:00:0a///grub.cfg", "boot/../../grub.cfg"}
+	for _, name := range names {
+		r.pass(time.Second)
+		r.send(c, rrq(name, "octet"))
+		got, _ := r.hear(c, 10*time.Second)
+		if !bytes.HasPrefix(got, []byte{0, opError, 0, 1}) || bytes.Contains(got, []byte("etc")) {
+			t.Errorf("%.40q was answered %q", name, got)
+		}
+	}
+	// A NUL ends the name; what follows is not the name's.
+	r.send(c, rrq("undionly.kpxe\x00/../../etc/shadow", "octet"))
+	if got, _ := r.hear(c, 10*time.Second); !bytes.HasPrefix(got, []byte{0, opError}) {
+		t.Errorf("a name with a NUL was answered %q", got)
+	}
+	told := r.log.all()
+	if len(told) != len(names) {
+		t.Errorf("%d requests made %d lines", len(names), len(told))
+	}
+	for _, line := range told {
+		var event map[string]any
+		if err := json.Unmarshal([]byte(line), &event); err != nil || event["level"] != "DEBUG" || len(line) > 2048 || strings.ContainsAny(line, "\x1b\u202e") {
+			t.Errorf("a line of the log is %q", line)
+		}
+	}
+	if st := r.Stats(); st["tftp.sent"] != 0 || st["tftp.panic"] != 0 {
+		t.Errorf("stats: %v", st)
+	}
+}
+
+// Nothing can be written.
+func TestTFTPWrite(t *testing.T) {
+	r := newTFTPRig(t)
+	c := r.client("127.0.0.7")
+	before := tree(t, r.cfg.DataDir)
+	for _, name := range []string{"x", "undionly.kpxe", "../../x", "leases.db"} {
+		for _, mode := range []string{"octet", "netascii", "mail"} {
+			r.pass(time.Second)
+			r.send(c, append([]byte{0, opWrite}, name+"\x00"+mode+"\x00"...))
+			got, from := r.hear(c, 10*time.Second)
+			if !bytes.HasPrefix(got, []byte{0, opError, 0, 2}) {
+				t.Errorf("writing %q was answered %q", name, got)
+			}
+			if _, err := c.WriteToUDPAddrPort([]byte("\x00\x03\x00\x01#!/bin/sh\n"), from); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	r.pass(time.Second)
+	r.send(c, rrq("nothing", "octet")) // what was sent before has been looked at when this is answered
+	if got, _ := r.hear(c, 10*time.Second); !bytes.HasPrefix(got, []byte{0, opError, 0, 1}) {
+		t.Errorf("data without a transfer was answered, or nothing is any more: %q", got)
+	}
+	if after := tree(t, r.cfg.DataDir); !slices.Equal(before, after) {
+		t.Errorf("the directory held %v and holds %v", before, after)
+	}
+}
+
+// tree is every file below a directory, with its size.
+func tree(t *testing.T, dir string) []string {
+	t.Helper()
+	var out []string
+	err := filepath.WalkDir(dir, func(path string, d os.DirEntry, err error) error {
+		if err == nil && !d.IsDir() {
+			info, e := d.Info()
+			if e != nil {
+				return e
+			}
+			out = append(out, fmt.Sprint(path, " ", info.Size()))
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return out
+}
+
+// Requests cost nothing to forge. What goes wrong with thousands of them is counted,
+// and does not fill the log.
+func TestForgedRequestsDoNotFillTheLog(t *testing.T) {
+	t.Parallel()
+	s := newSetup(t, ModeDHCP)
+	log := &lines{}
+	s.cfg.Log = slog.New(slog.NewJSONHandler(log, nil))
+	for i := range 3000 {
+		from := netip.AddrFrom4([4]byte{10, 77, byte(i >> 8), byte(i)})
+		tf := s.tftp(s.link)
+		tf.report(tftp.Report{Client: netip.AddrPortFrom(from, 2000), File: LoaderUEFI, Block: 512, End: tftp.Silent})
+		_, _, _ = tf.open("boot/"+strings.Repeat("a", 32)+"/"+macA+"///grub.cfg", from)
+	}
+	said := func() (fetched, scripts int) {
+		all := strings.Join(log.all(), "\n")
+		return strings.Count(all, "TFTP transfer failed"), strings.Count(all, "a boot script was asked for")
+	}
+	if a, b := said(); a != complaintsEach || b != complaintsEach || s.Stats()["tftp.failed"] != 3000 || s.Stats()["script.wrong path"] != 3000 {
+		t.Errorf("%d and %d lines, want %d of each; counted %v", a, b, complaintsEach, s.Stats())
+	}
+	s.pass(10 * time.Second)
+	s.tftp(s.link).report(tftp.Report{End: tftp.Silent})
+	if a, _ := said(); a != complaintsEach+1 {
+		t.Errorf("after 10 s there are %d lines, want one more", a)
+	}
+}
+
+func TestMachinesThatWaitForTFTPAreTold(t *testing.T) {
+	t.Parallel()
+	s := newSetup(t, ModeDHCP)
+	s.tftp(s.link).busy()
+	if got := s.Alarms(); len(got) != 1 || !strings.Contains(got[0], "the others wait for their turn") {
+		t.Errorf("alarms: %q", got)
+	}
+	if s.pass(alarmLasts); len(s.Alarms()) != 0 {
+		t.Errorf("long after: %q", s.Alarms())
+	}
+}
+
+// tftpRig is the TFTP server of a node on the loopback interface, where a client
+// may have any address of 127.0.0.0/8. The network served is 127.0.0.0/24.
+type tftpRig struct {
+	*setup
+	t    *testing.T
+	port netip.AddrPort
+	log  *lines
+}
+
+func newTFTPRigWith(t *testing.T, change func(*setup)) *tftpRig {
+	t.Helper()
+	loopback(t)
+	in := Interface{Name: "lo", Mode: ModeProxy}
+	r := &tftpRig{setup: newSetupAt(t, in, "127.0.0.1/24", nil), t: t, log: &lines{}}
+	r.cfg.Log = slog.New(slog.NewJSONHandler(r.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	change(r.setup)
+	ctx, cancel := context.WithCancel(context.Background())
+	conn, err := listenUDP(ctx, "lo", 0, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := onlyFrom(conn, r.link.subnet); err != nil {
+		t.Fatal(err)
+	}
+	r.port = netip.AddrPortFrom(r.link.addr, uint16(conn.LocalAddr().(*net.UDPAddr).Port))
+	done := make(chan error, 1)
+	go func() { done <- r.tftp(r.link).server().Serve(ctx, conn) }()
+	t.Cleanup(func() {
+		cancel()
+		if err := <-done; err != nil {
+			t.Errorf("the server ended with: %v", err)
+		}
+	})
+	return r
+}
+
+// loopback makes 127.0.0.1 work in the tests' own namespace.
+func loopback(t *testing.T) {
+	t.Helper()
+	if os.Getenv(inNamespace) != "" {
+		if out, err := exec.Command("ip", "link", "set", "lo", "up").CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+	}
+}
+
+// client is a socket with an address of the loopback network.
+func (r *tftpRig) client(addr string) *net.UDPConn {
+	r.t.Helper()
+	c, err := net.ListenUDP("udp4", net.UDPAddrFromAddrPort(netip.MustParseAddrPort(addr+":0")))
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	r.t.Cleanup(func() { c.Close() })
+	return c
+}
+
+func (r *tftpRig) send(c *net.UDPConn, b []byte) {
+	r.t.Helper()
+	if _, err := c.WriteToUDPAddrPort(b, r.port); err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+// hear waits for the next packet; nil when none came in time.
+func (r *tftpRig) hear(c *net.UDPConn, wait time.Duration) ([]byte, netip.AddrPort) {
+	r.t.Helper()
+	if err := c.SetReadDeadline(time.Now().Add(wait)); err != nil {
+		r.t.Fatal(err)
+	}
+	buf := make([]byte, 2048)
+	n, from, err := c.ReadFromUDPAddrPort(buf)
+	if err != nil {
+		return nil, from
+	}
+	return buf[:n], from
+}
+
+// until waits for something the server does.
+func (r *tftpRig) until(what string, ok func() bool) {
+	r.t.Helper()
+	for end := time.Now().Add(30 * time.Second); !ok(); time.Sleep(5 * time.Millisecond) {
+		if time.Now().After(end) {
+			r.t.Fatalf("never: %s; %v", what, r.Stats())
+		}
+	}
+}
+
+func rrq(fields ...string) []byte {
+	return append([]byte{0, opRead}, strings.Join(fields, "\x00")+"\x00"...)
+}
+
+// A request from outside the served network gets no answer at all.
+func TestTFTPIgnoresOtherNetworks(t *testing.T) {
+	r := newTFTPRig(t)
+	victim, c := r.client("127.0.9.9"), r.client("127.0.0.7")
+	for range 50 {
+		r.send(victim, rrq("snponly.efi", "octet", "blksize", "1468"))
+		r.send(victim, rrq("nothing", "octet"))
+		r.send(victim, append([]byte{0, opWrite}, "x\x00octet\x00"...))
+	}
+	r.send(c, rrq("nothing", "octet"))
+	if got, _ := r.hear(c, 10*time.Second); got == nil {
+		t.Fatal("a client of the network is not answered")
+	}
+	if got, _ := r.hear(victim, time.Millisecond); got != nil {
+		t.Errorf("a stranger was sent %d bytes", len(got))
+	}
+	if st := r.Stats(); st["tftp.refused.no such file"] != 1 || st["tftp.refused.write"] != 0 {
+		t.Errorf("a stranger's request was looked at: %v", st)
+	}
+}
+
+// TFTP opcodes.
+const opRead, opWrite, opData, opAck, opError = 1, 2, 3, 4, 5

@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/netboot/lease"
+	"github.com/lpmos/lpmos/netboot/tftp"
 )
 
 // The tests run in a network namespace of their own, so that they may make
@@ -303,7 +304,7 @@ func (n *simNet) TFTP(_ context.Context, server netip.Addr, name string) ([]byte
 	}
 	file, _, ok := n.s.tftp(n.s.link).find(name, n.addr)
 	if !ok {
-		return nil, errTFTPNoFile
+		return nil, tftp.ErrNotFound
 	}
 	return io.ReadAll(file)
 }

@@ -1,4 +1,4 @@
-package netboot
+package tftp
 
 import (
 	"bytes"
@@ -14,10 +14,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/fstest"
 	"time"
 
-	"github.com/pin/tftp/v3"
+	pintftp "github.com/pin/tftp/v3"
 )
 
 // tftpRelay stands between clients and the server and loses, doubles and delays what
@@ -34,7 +33,7 @@ type tftpRelay struct {
 	wg   sync.WaitGroup
 }
 
-func newTFTPRelay(r *tftpRig, ill float64) *tftpRelay {
+func newTFTPRelay(r *rig, ill float64) *tftpRelay {
 	p := &tftpRelay{t: r.t, front: r.client("127.0.0.1"), to: r.port, rng: rand.New(rand.NewPCG(1, 2)), ill: ill}
 	p.wg.Go(func() {
 		buf := make([]byte, 2048)
@@ -51,7 +50,7 @@ func newTFTPRelay(r *tftpRig, ill float64) *tftpRelay {
 }
 
 // carry relays one transfer, from its request on.
-func (p *tftpRelay) carry(r *tftpRig, client netip.AddrPort, request []byte) {
+func (p *tftpRelay) carry(r *rig, client netip.AddrPort, request []byte) {
 	near, far := r.client("127.0.0.1"), r.client("127.0.0.7") // to the client, to the server
 	var mu sync.Mutex
 	server := p.to
@@ -128,79 +127,50 @@ func fetch(t *testing.T, command []string, from netip.AddrPort, file string) ([]
 
 // Clients of RFC 7440, and those that take a block at a time, get the file over a path
 // that loses, doubles and reorders.
-func TestTFTPOverABadPath(t *testing.T) {
+func TestOverABadPath(t *testing.T) {
+	t.Parallel()
 	for _, name := range []string{"atftp with a window", "curl without options"} { // with them curl asks for a timeout of 6 s, and gets it
 		t.Run(name, func(t *testing.T) {
 			if _, err := exec.LookPath(tftpClients[name][0]); err != nil {
 				t.Skip(err)
 			}
-			r := newTFTPRig(t)
-			r.timePasses()
+			r := newRig(t, false)
 			p := newTFTPRelay(r, 0.02)
-			got, err := fetch(t, tftpClients[name], p.front.LocalAddr().(*net.UDPAddr).AddrPort(), LoaderUEFI)
-			if err != nil || !bytes.Equal(got, testFiles[LoaderUEFI].Data) {
+			got, err := fetch(t, tftpClients[name], p.front.LocalAddr().(*net.UDPAddr).AddrPort(), "snponly.efi")
+			if err != nil || !bytes.Equal(got, testFiles["snponly.efi"]) {
 				t.Errorf("%d bytes: %v", len(got), err)
 			}
 			// The last acknowledgement may be lost as well, and who sent it is gone.
 			r.until("the server has an end", func() bool { st := r.Stats(); return st["tftp.sent"]+st["tftp.failed"] == 1 })
 			p.mu.Lock()
 			defer p.mu.Unlock()
-			if least := len(testFiles[LoaderUEFI].Data) / 1468; p.seen < least || p.seen > 10*least {
+			if least := len(testFiles["snponly.efi"]) / 1468; p.seen < least || p.seen > 10*least {
 				t.Errorf("the file took %d packets", p.seen)
 			}
 		})
 	}
 }
 
-// A file of more than 65535 blocks, whose numbers begin again at 0, arrives whole.
-func TestTFTPMoreBlocksThanNumbers(t *testing.T) {
-	long := make([]byte, 66_000*8)
-	for i := range long {
-		long[i] = byte(i * i >> 7)
-	}
-	r := newTFTPRigWith(t, func(s *setup) {
-		files := testFilesWithout(LoaderUEFI)
-		files[LoaderUEFI] = &fstest.MapFile{Data: long}
-		var err error
-		if s.cfg.Files, err = LoadFiles(files); err != nil {
-			t.Fatal(err)
-		}
-	})
-	r.timePasses()
-	for _, command := range [][]string{
-		{"atftp", "--option", "blksize 8", "--option", "windowsize 64", "-g", "-r", "FILE", "-l", "OUT", "HOST", "PORT"},
-		{"curl", "-s", "--tftp-blksize", "8", "-o", "OUT", "tftp://HOST:PORT/FILE"},
-	} {
-		if _, err := exec.LookPath(command[0]); err != nil {
-			t.Logf("%s is not installed", command[0])
-			continue
-		}
-		if got, err := fetch(t, command, r.port, LoaderUEFI); err != nil || !bytes.Equal(got, long) {
-			t.Errorf("%s: %d bytes of %d: %v", command[0], len(got), len(long), err)
-		}
-	}
-}
-
 // In the mode for firewalls everything leaves from the port that was asked, and every
 // client gets its own file all the same, several at once.
-func TestTFTPFromASinglePort(t *testing.T) {
-	r := newTFTPRigOf(t, true)
-	r.timePasses()
+func TestFromASinglePort(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, true)
 	for name, command := range tftpClients {
 		if _, err := exec.LookPath(command[0]); err != nil {
 			t.Logf("%s is not installed", command[0])
 			continue
 		}
-		got, err := fetch(t, command, r.port, LoaderUEFI)
-		if err != nil || !bytes.Equal(got, testFiles[LoaderUEFI].Data) {
+		got, err := fetch(t, command, r.port, "snponly.efi")
+		if err != nil || !bytes.Equal(got, testFiles["snponly.efi"]) {
 			t.Errorf("%s: %d bytes: %v", name, len(got), err)
 		}
 	}
 	var wg sync.WaitGroup
 	for i := range transfersEach {
 		wg.Go(func() {
-			file := []string{LoaderUEFI, LoaderBIOS, LoaderUEFIAll}[i%3]
-			c, err := tftp.NewClient(r.port.String())
+			file := []string{"snponly.efi", "undionly.kpxe", "ipxe.efi"}[i%3]
+			c, err := pintftp.NewClient(r.port.String())
 			if err != nil {
 				t.Error(err)
 				return
@@ -211,7 +181,7 @@ func TestTFTPFromASinglePort(t *testing.T) {
 			if err == nil {
 				_, err = from.WriteTo(&b)
 			}
-			if err != nil || !bytes.Equal(b.Bytes(), testFiles[file].Data) {
+			if err != nil || !bytes.Equal(b.Bytes(), testFiles[file]) {
 				t.Errorf("%s: %d bytes: %v", file, b.Len(), err)
 			}
 		})
@@ -224,12 +194,12 @@ func TestTFTPFromASinglePort(t *testing.T) {
 		t.Errorf("%q from %v", got, from)
 	}
 	// Nobody else moves it, and what an unknown client says is no request.
-	for _, b := range [][]byte{{0, tftpAck, 0, 0}, {0, tftpError, 0, 0, 0}, append([]byte{0, tftpAck, 0, 0}, make([]byte, 1400)...)} {
+	for _, b := range [][]byte{{0, opAck, 0, 0}, {0, opError, 0, 0, 0}, append([]byte{0, opAck, 0, 0}, make([]byte, 1400)...)} {
 		r.send(unknown, b)
 	}
-	r.send(c, []byte{0, tftpAck, 0, 0})
+	r.send(c, []byte{0, opAck, 0, 0})
 	for block := range 2 {
-		if got, from := r.hear(c, 10*time.Second); from != r.port || !bytes.HasPrefix(got, []byte{0, tftpData, 0, byte(block + 1)}) {
+		if got, from := r.hear(c, 10*time.Second); from != r.port || !bytes.HasPrefix(got, []byte{0, opData, 0, byte(block + 1)}) {
 			t.Errorf("%.20q from %v", got, from)
 		}
 	}
@@ -243,9 +213,10 @@ func TestTFTPFromASinglePort(t *testing.T) {
 
 // A request that comes twice is one transfer; one for something else from the same port
 // ends what was under way, and so does the same after the client has fallen silent.
-func TestTFTPRequestTwice(t *testing.T) {
+func TestRequestTwice(t *testing.T) {
+	t.Parallel()
 	for _, single := range []bool{false, true} {
-		r := newTFTPRigOf(t, single)
+		r := newRig(t, single)
 		c := r.client("127.0.0.7")
 		ask := rrq("snponly.efi", "octet", "blksize", "1024", "windowsize", "4")
 		r.send(c, ask)
@@ -255,10 +226,10 @@ func TestTFTPRequestTwice(t *testing.T) {
 		}
 		r.send(c, ask)
 		r.until("it joins", func() bool { return r.Stats()["tftp.joined"] == 1 })
-		if _, err := c.WriteToUDPAddrPort([]byte{0, tftpAck, 0, 0}, at); err != nil {
+		if _, err := c.WriteToUDPAddrPort([]byte{0, opAck, 0, 0}, at); err != nil {
 			t.Fatal(err)
 		}
-		if got, from := r.hear(c, 10*time.Second); from != at || !bytes.HasPrefix(got, []byte{0, tftpData, 0, 1}) {
+		if got, from := r.hear(c, 10*time.Second); from != at || !bytes.HasPrefix(got, []byte{0, opData, 0, 1}) {
 			t.Fatalf("a second transfer was begun: %.20q from %v, the first is at %v", got, from, at)
 		}
 		r.pass(time.Second)
@@ -280,10 +251,9 @@ func TestTFTPRequestTwice(t *testing.T) {
 
 // A path that long blocks do not pass is recognised and told, and the machine that asks
 // again gets what passes anywhere.
-func TestTFTPBlockThatDoesNotPass(t *testing.T) {
-	r := newTFTPRig(t)
-	const mac = "52:54:00:12:34:56"
-	r.events.holds(mac, netip.MustParseAddr("127.0.0.7"))
+func TestBlockThatDoesNotPass(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, false)
 	c := r.client("127.0.0.7")
 	ask := rrq("snponly.efi", "octet", "blksize", "1468")
 	r.send(c, ask)
@@ -291,7 +261,7 @@ func TestTFTPBlockThatDoesNotPass(t *testing.T) {
 	if string(got) != "\x00\x06blksize\x001468\x00" {
 		t.Fatalf("%q", got)
 	}
-	if _, err := c.WriteToUDPAddrPort([]byte{0, tftpAck, 0, 0}, at); err != nil {
+	if _, err := c.WriteToUDPAddrPort([]byte{0, opAck, 0, 0}, at); err != nil {
 		t.Fatal(err)
 	}
 	for range 2 { // block 1, which does not get here, twice
@@ -301,7 +271,7 @@ func TestTFTPBlockThatDoesNotPass(t *testing.T) {
 	}
 	r.pass(time.Second)
 	r.send(c, ask)
-	for binary.BigEndian.Uint16(append(got, 0, 0)) != tftpOACK || string(got) == "\x00\x06blksize\x001468\x00" {
+	for binary.BigEndian.Uint16(append(got, 0, 0)) != opOACK || string(got) == "\x00\x06blksize\x001468\x00" {
 		if got, _ = r.hear(c, 10*time.Second); got == nil {
 			t.Fatal("no answer")
 		}
@@ -309,51 +279,40 @@ func TestTFTPBlockThatDoesNotPass(t *testing.T) {
 	if string(got) != "\x00\x06blksize\x00512\x00" {
 		t.Errorf("it is offered %q again", got)
 	}
-	seen := r.transfers(mac)
-	if len(seen) != 1 || seen[0].Text != "stopped fetching snponly.efi over TFTP at block 1: a 1468-byte block does not pass this path" {
+	seen := r.transfers()
+	if len(seen) != 1 || seen[0].String() != "stopped fetching snponly.efi over TFTP at block 1: a 1468-byte block does not pass this path" {
 		t.Fatalf("it is told as %+v", seen)
 	}
-	how := *seen[0].TFTP
-	want := TFTPTransfer{File: "snponly.efi", Size: 200000, Block: 1468, Window: 1, Answered: true, Tries: how.Tries, End: TFTPAnother}
+	how := seen[0]
+	want := Report{File: "snponly.efi", Size: 200000, Block: 1468, Window: 1, Answered: true, Tries: how.Tries, Client: how.Client, Err: how.Err, End: Replaced}
 	if how != want || how.Tries < 2 {
 		t.Errorf("it is %+v, want %+v", how, want)
 	}
 }
 
-// transfers are those of a machine that are over.
-func (r *tftpRig) transfers(mac string) (over []Event) {
-	for _, s := range r.events.Of(mac) {
-		if s.TFTP != nil {
-			over = append(over, s)
-		}
-	}
-	return over
-}
-
 // A client that is gone is given up when the kernel says so, and not when it has been
 // silent for long; one that has gone with the last acknowledgement has everything.
-func TestTFTPClientThatIsGone(t *testing.T) {
+func TestClientThatIsGone(t *testing.T) {
+	t.Parallel()
 	for _, single := range []bool{false, true} {
 		for _, c := range []struct {
 			name, file string
-			end        TFTPEnd
-		}{{"in the middle", "snponly.efi", TFTPRefused}, {"at the end", "ipxe.efi", TFTPSent}} {
-			r := newTFTPRigOf(t, single)
-			const mac = "52:54:00:12:34:56"
-			r.events.holds(mac, netip.MustParseAddr("127.0.0.7"))
+			end        End
+		}{{"in the middle", "snponly.efi", Refused}, {"at the end", "ipxe.efi", Sent}} {
+			r := newRig(t, single)
 			conn := r.client("127.0.0.7")
 			r.send(conn, rrq(c.file, "octet", "windowsize", "2"))
 			_, at := r.hear(conn, 10*time.Second)
-			if _, err := conn.WriteToUDPAddrPort([]byte{0, tftpAck, 0, 0}, at); err != nil {
+			if _, err := conn.WriteToUDPAddrPort([]byte{0, opAck, 0, 0}, at); err != nil {
 				t.Fatal(err)
 			}
-			if got, _ := r.hear(conn, 10*time.Second); !bytes.HasPrefix(got, []byte{0, tftpData, 0, 1}) {
+			if got, _ := r.hear(conn, 10*time.Second); !bytes.HasPrefix(got, []byte{0, opData, 0, 1}) {
 				t.Fatalf("%.20q", got)
 			}
 			conn.Close()
-			r.until("it is noticed", func() bool { return len(r.transfers(mac)) == 1 })
-			if how := r.transfers(mac)[0].TFTP; how.End != c.end {
-				t.Errorf("single port %v, %s: it is %+v", single, c.name, *how)
+			r.until("it is noticed", func() bool { return len(r.transfers()) == 1 })
+			if how := r.transfers()[0]; how.End != c.end {
+				t.Errorf("single port %v, %s: it is %+v", single, c.name, how)
 			}
 		}
 	}
@@ -361,7 +320,7 @@ func TestTFTPClientThatIsGone(t *testing.T) {
 
 // When the link takes no more what its blocks were made for, or the card no windows, they
 // go one by one.
-func TestTFTPBlockByBlock(t *testing.T) {
+func TestBlockByBlock(t *testing.T) {
 	if os.Getenv(inNamespace) == "" {
 		t.Skip("changes the loopback interface")
 	}
@@ -371,7 +330,7 @@ func TestTFTPBlockByBlock(t *testing.T) {
 			t.Fatalf("%v: %s", err, out)
 		}
 	}
-	r := newTFTPRig(t)
+	r := newRig(t, false)
 	defer mtu("65536")
 	c := r.client("127.0.0.7")
 	r.send(c, rrq("snponly.efi", "octet", "windowsize", "16", "blksize", "1468"))
@@ -379,83 +338,30 @@ func TestTFTPBlockByBlock(t *testing.T) {
 	var file []byte
 	ack := byte(0)
 	for range 3 {
-		if _, err := c.WriteToUDPAddrPort([]byte{0, tftpAck, 0, ack}, at); err != nil {
+		if _, err := c.WriteToUDPAddrPort([]byte{0, opAck, 0, ack}, at); err != nil {
 			t.Fatal(err)
 		}
 		for range 16 {
 			got, _ := r.hear(c, 10*time.Second)
-			if ack++; !bytes.HasPrefix(got, []byte{0, tftpData, 0, ack}) {
+			if ack++; !bytes.HasPrefix(got, []byte{0, opData, 0, ack}) {
 				t.Fatalf("%.20q, want block %d", got, ack)
 			}
 			file = append(file, got[4:]...)
 		}
 		mtu("1000")
 	}
-	if !bytes.HasPrefix(testFiles[LoaderUEFI].Data, file) {
+	if !bytes.HasPrefix(testFiles["snponly.efi"], file) {
 		t.Error("it is another file")
 	}
 }
 
-// How a transfer went, as words.
-func TestTFTPTransferIsTold(t *testing.T) {
+// The options are one packet also where blocks are shorter than it.
+func TestTheOptionsAreOnePacket(t *testing.T) {
 	t.Parallel()
-	long := TFTPTransfer{File: "snponly.efi", Size: 200000, Block: 1468, Window: 4, Answered: true}
-	for _, c := range []struct {
-		change func(*TFTPTransfer)
-		want   string
-	}{
-		{func(x *TFTPTransfer) { x.End, x.Bytes = TFTPSent, x.Size }, "fetched snponly.efi over TFTP (200000 bytes)"},
-		{func(x *TFTPTransfer) { x.End = TFTPSilent }, "stopped fetching snponly.efi over TFTP at block 1: a 1468-byte block does not pass this path"},
-		{func(x *TFTPTransfer) { x.End, x.Block = TFTPSilent, 512 }, "stopped fetching snponly.efi over TFTP after 0 of 200000 bytes: it answered no more"},
-		{func(x *TFTPTransfer) { x.End, x.Size = TFTPSilent, 900 }, "stopped fetching snponly.efi over TFTP after 0 of 900 bytes: it answered no more"},
-		{func(x *TFTPTransfer) { x.End, x.Answered = TFTPSilent, false }, "stopped fetching snponly.efi over TFTP after 0 of 200000 bytes: it never answered"},
-		{func(x *TFTPTransfer) { x.End, x.Blocks, x.Bytes = TFTPSilent, 4, 5872 }, "stopped fetching snponly.efi over TFTP after 5872 of 200000 bytes: it answered no more"},
-		{func(x *TFTPTransfer) { x.End, x.Code, x.Said = TFTPHungUp, 3, "disk full" }, `stopped fetching snponly.efi over TFTP after 0 of 200000 bytes: it hung up with error 3, "disk full"`},
-		{func(x *TFTPTransfer) { x.End, x.Code, x.Tries = TFTPHungUp, 0, 3 }, "stopped fetching snponly.efi over TFTP at block 1: a 1468-byte block does not pass this path"},
-		{func(x *TFTPTransfer) { x.End, x.Blocks, x.Bytes, x.Tries = TFTPRefused, 1, 1468, 5 }, "stopped fetching snponly.efi over TFTP after 1468 of 200000 bytes: it had closed its port"},
-		{func(x *TFTPTransfer) { x.End = TFTPRefused }, "stopped fetching snponly.efi over TFTP after 0 of 200000 bytes: it had closed its port"},
-		{func(x *TFTPTransfer) { x.End = TFTPStopped }, "stopped fetching snponly.efi over TFTP after 0 of 200000 bytes: this node stopped it"},
-		{func(x *TFTPTransfer) { x.End = TFTPFailed }, "stopped fetching snponly.efi over TFTP after 0 of 200000 bytes: this node failed"},
-	} {
-		x := long
-		c.change(&x)
-		if got := x.String(); got != c.want {
-			t.Errorf("got  %s\nwant %s", got, c.want)
-		}
-	}
-}
-
-// On a wire that drops long frames, without a word to anybody, a real client fails once,
-// the timeline says why, and the next time it gets its file.
-func TestTFTPWireOfShortFrames(t *testing.T) {
-	slow(t)
-	if _, err := exec.LookPath("busybox"); err != nil {
-		t.Skip(err)
-	}
-	w := newWire(t)
-	s := newSetup(t, ModeDHCP)
-	s.timePasses()
-	w.start(s)
-	const mac = "52:54:00:12:34:56"
-	s.events.holds(mac, netip.MustParseAddr("10.77.0.120"))
-	w.inside("ip", "address", "add", "10.77.0.120/24", "dev", "v1")
-	w.inside("ip", "link", "set", "v1", "mtu", "1000")
-	out := filepath.Join(t.TempDir(), "out")
-	get := []string{"busybox", "tftp", "-g", "-b", "1468", "-r", LoaderUEFI, "-l", out, "10.77.0.1"}
-	if said, err := w.command(get...).CombinedOutput(); err == nil {
-		t.Fatalf("a block of 1468 bytes passed a wire of 1000: %s", said)
-	}
-	if err := eventually(t.Context(), func() error {
-		seen := s.events.Of(mac)
-		if len(seen) == 0 || !strings.HasSuffix(seen[len(seen)-1].Text, "over TFTP at block 1: a 1468-byte block does not pass this path") {
-			return fmt.Errorf("it is told as %+v", seen)
-		}
-		return nil
-	}); err != nil {
-		t.Fatal(err)
-	}
-	w.inside(get...)
-	if got, err := os.ReadFile(out); err != nil || !bytes.Equal(got, testFiles[LoaderUEFI].Data) {
-		t.Errorf("%d bytes: %v", len(got), err)
+	r := newRig(t, false)
+	c := r.client("127.0.0.7")
+	r.send(c, rrq("snponly.efi", "octet", "blksize", "8", "windowsize", "4", "tsize", "0"))
+	if got, _ := r.hear(c, 10*time.Second); string(got) != "\x00\x06blksize\x008\x00tsize\x00200000\x00windowsize\x004\x00" {
+		t.Errorf("the options are confirmed with %q", got)
 	}
 }

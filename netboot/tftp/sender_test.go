@@ -1,4 +1,4 @@
-package netboot
+package tftp
 
 import (
 	"container/heap"
@@ -13,7 +13,7 @@ import (
 // reorders, in a time of its own.
 type tftpSim struct {
 	rng   *rand.Rand
-	s     *tftpSender
+	s     *sender
 	now   time.Time
 	round time.Duration
 	lost  float64 // of 1
@@ -76,7 +76,7 @@ func (m *tftpSim) travel(arrive func()) {
 	}
 }
 
-func (m *tftpSim) send(b tftpBurst) {
+func (m *tftpSim) send(b burst) {
 	m.blocks += b.n
 	m.largest = max(m.largest, b.n)
 	for i := range b.n {
@@ -153,7 +153,7 @@ func (m *tftpSim) run() error {
 	return nil
 }
 
-func TestTFTPWindowsOnEveryPath(t *testing.T) {
+func TestWindowsOnEveryPath(t *testing.T) {
 	t.Parallel()
 	for _, path := range []struct {
 		name              string
@@ -178,11 +178,11 @@ func TestTFTPWindowsOnEveryPath(t *testing.T) {
 				}
 				for seed := range uint64(20) {
 					m := &tftpSim{
-						rng: rand.New(rand.NewPCG(seed, uint64(window))), s: newTFTPSender(200_000, 512, window, options, 0),
+						rng: rand.New(rand.NewPCG(seed, uint64(window))), s: newSender(200_000, 512, window, options, 0),
 						round: 2 * time.Millisecond, lost: path.lost, twice: path.twice, late: path.late, each: path.each,
 					}
 					err := m.run()
-					if err != nil && !(path.lost > 0 && errors.Is(err, errTFTPSilent)) { // nobody can help a request whose first three answers are lost
+					if err != nil && !(path.lost > 0 && errors.Is(err, errSilent)) { // nobody can help a request whose first three answers are lost
 						t.Fatalf("%s, window %d, seed %d: %v", path.name, window, seed, err)
 					}
 					got := float64(m.blocks) / float64(m.s.last+1)
@@ -198,11 +198,11 @@ func TestTFTPWindowsOnEveryPath(t *testing.T) {
 }
 
 // The number of a block has 16 bits and goes on from 65535 with 0.
-func TestTFTPBlockNumbersWrap(t *testing.T) {
+func TestBlockNumbersWrap(t *testing.T) {
 	t.Parallel()
 	for _, window := range []int{1, 64} {
 		for _, lost := range []float64{0, 0.001} {
-			m := &tftpSim{rng: rand.New(rand.NewPCG(1, 1)), s: newTFTPSender(200_000*8, 8, window, true, 0), round: time.Millisecond, lost: lost}
+			m := &tftpSim{rng: rand.New(rand.NewPCG(1, 1)), s: newSender(200_000*8, 8, window, true, 0), round: time.Millisecond, lost: lost}
 			if err := m.run(); err != nil || m.s.last != 200_001 {
 				t.Errorf("window %d, losing %v: %v", window, lost, err)
 			}
@@ -210,17 +210,17 @@ func TestTFTPBlockNumbersWrap(t *testing.T) {
 	}
 	var b [4]byte
 	for n, want := range map[int64]string{1: "\x00\x03\x00\x01", 65535: "\x00\x03\xff\xff", 65536: "\x00\x03\x00\x00", 65537: "\x00\x03\x00\x01"} {
-		if tftpBlockHeader(b[:], n); string(b[:]) != want {
+		if putBlockHeader(b[:], n); string(b[:]) != want {
 			t.Errorf("block %d begins with %q", n, b)
 		}
 	}
 }
 
 // A file whose length is blocks without a rest ends with an empty one.
-func TestTFTPLastBlock(t *testing.T) {
+func TestLastBlock(t *testing.T) {
 	t.Parallel()
 	for size, want := range map[int64]int64{0: 1, 1: 1, 511: 1, 512: 2, 513: 2, 1024: 3} {
-		if s := newTFTPSender(size, 512, 1, false, 0); s.last != want {
+		if s := newSender(size, 512, 1, false, 0); s.last != want {
 			t.Errorf("%d bytes are %d blocks, want %d", size, s.last, want)
 		}
 	}
@@ -230,65 +230,65 @@ func TestTFTPLastBlock(t *testing.T) {
 type tftpStep struct {
 	after time.Duration
 	ack   int // -1: the timer
-	want  tftpBurst
+	want  burst
 	err   error
 }
 
 // What a sender sends, step by step, of a file of 20 blocks and a rest of nothing.
-func TestTFTPSender(t *testing.T) {
+func TestSender(t *testing.T) {
 	t.Parallel()
 	const timer = -1
 	ms, sec := time.Millisecond, time.Second
-	nothing := tftpBurst{}
+	nothing := burst{}
 	for _, c := range []struct {
 		name    string
 		window  int
 		options bool
 		wait    time.Duration
-		first   tftpBurst
+		first   burst
 		steps   []tftpStep
 	}{
-		{"a forged request without options gets block 1 three times", 1, false, 0, tftpBurst{1, 1}, []tftpStep{
-			{sec, timer, tftpBurst{1, 1}, nil}, {sec, timer, tftpBurst{1, 1}, nil}, {sec, timer, nothing, errTFTPSilent}}},
-		{"a forged request for a window gets the options three times and not one block", 64, true, 0, tftpBurst{0, 1}, []tftpStep{
-			{sec, timer, tftpBurst{0, 1}, nil}, {sec, timer, tftpBurst{0, 1}, nil}, {sec, timer, nothing, errTFTPSilent}}},
-		{"nor does it hold a place for long by asking for a long timeout", 64, true, 255 * sec, tftpBurst{0, 1}, []tftpStep{
-			{sec, timer, tftpBurst{0, 1}, nil}, {sec, timer, tftpBurst{0, 1}, nil}, {sec, timer, nothing, errTFTPSilent}}},
-		{"acknowledgements of what was not sent start nothing", 16, true, 0, tftpBurst{0, 1}, []tftpStep{
-			{ms, 1, nothing, nil}, {ms, 65535, nothing, nil}, {ms, 16, nothing, nil}, {ms, 0, tftpBurst{1, 16}, nil}, {ms, 17, nothing, nil}, {ms, 40000, nothing, nil}}},
-		{"a block at a time: a doubled acknowledgement doubles nothing", 1, true, 0, tftpBurst{0, 1}, []tftpStep{
-			{ms, 0, tftpBurst{1, 1}, nil}, {10 * ms, 0, nothing, nil}, {ms, 1, tftpBurst{2, 1}, nil}, {ms, 1, nothing, nil}, {10 * ms, 1, nothing, nil}}},
-		{"windows: a doubled acknowledgement doubles nothing", 4, true, 0, tftpBurst{0, 1}, []tftpStep{
-			{4 * ms, 0, tftpBurst{1, 4}, nil}, {ms, 0, nothing, nil}, {3 * ms, 4, tftpBurst{5, 4}, nil}, {ms, 4, nothing, nil}}},
-		{"the first block of a window was lost", 4, true, 0, tftpBurst{0, 1}, []tftpStep{
-			{4 * ms, 0, tftpBurst{1, 4}, nil}, {4 * ms, 0, tftpBurst{1, 4}, nil}, {ms, 0, nothing, nil}, {3 * ms, 4, tftpBurst{5, 4}, nil}}},
-		{"another was lost", 4, true, 0, tftpBurst{0, 1}, []tftpStep{
-			{4 * ms, 0, tftpBurst{1, 4}, nil}, {4 * ms, 2, tftpBurst{3, 4}, nil}, {4 * ms, 6, tftpBurst{7, 4}, nil}}},
-		{"a client that acknowledges more than it need is sent nothing twice", 4, true, 0, tftpBurst{0, 1}, []tftpStep{
-			{4 * ms, 0, tftpBurst{1, 4}, nil}, {4 * ms, 4, tftpBurst{5, 4}, nil}, {ms, 5, tftpBurst{9, 1}, nil}, {ms, 6, tftpBurst{10, 1}, nil}, {ms, 4, nothing, nil}}},
-		{"the end of the file", 16, true, 0, tftpBurst{0, 1}, []tftpStep{
-			{ms, 0, tftpBurst{1, 16}, nil}, {ms, 16, tftpBurst{17, 5}, nil}, {ms, 21, nothing, nil}}},
-		{"the timer follows the round trip, and gives it more time each time", 16, true, 0, tftpBurst{0, 1}, []tftpStep{
-			{20 * ms, 0, tftpBurst{1, 16}, nil}, {60 * ms, timer, tftpBurst{1, 16}, nil}, {120 * ms, timer, tftpBurst{1, 16}, nil}, {240 * ms, timer, tftpBurst{1, 16}, nil}}},
-		{"but not less than 50 ms", 1, true, 0, tftpBurst{0, 1}, []tftpStep{
-			{ms, 0, tftpBurst{1, 1}, nil}, {50 * ms, timer, tftpBurst{1, 1}, nil}}},
-		{"nor more than a second", 1, true, 0, tftpBurst{0, 1}, []tftpStep{
-			{900 * ms, 0, tftpBurst{1, 1}, nil}, {sec, timer, tftpBurst{1, 1}, nil}, {sec, timer, tftpBurst{1, 1}, nil}}},
-		{"a timeout that was asked for is kept", 1, true, 3 * sec, tftpBurst{0, 1}, []tftpStep{
-			{ms, 0, tftpBurst{1, 1}, nil}, {3 * sec, timer, tftpBurst{1, 1}, nil}, {3 * sec, timer, tftpBurst{1, 1}, nil}, {3 * sec, timer, tftpBurst{1, 1}, nil},
-			{3 * sec, timer, tftpBurst{1, 1}, nil}, {3 * sec, timer, tftpBurst{1, 1}, nil}, {3 * sec, timer, nothing, errTFTPSilent}}},
-		{"an answer to what was sent twice measures nothing", 1, true, 0, tftpBurst{0, 1}, []tftpStep{
-			{sec, timer, tftpBurst{0, 1}, nil}, {ms, 0, tftpBurst{1, 1}, nil}, {sec, timer, tftpBurst{1, 1}, nil}}},
+		{"a forged request without options gets block 1 three times", 1, false, 0, burst{1, 1}, []tftpStep{
+			{sec, timer, burst{1, 1}, nil}, {sec, timer, burst{1, 1}, nil}, {sec, timer, nothing, errSilent}}},
+		{"a forged request for a window gets the options three times and not one block", 64, true, 0, burst{0, 1}, []tftpStep{
+			{sec, timer, burst{0, 1}, nil}, {sec, timer, burst{0, 1}, nil}, {sec, timer, nothing, errSilent}}},
+		{"nor does it hold a place for long by asking for a long timeout", 64, true, 255 * sec, burst{0, 1}, []tftpStep{
+			{sec, timer, burst{0, 1}, nil}, {sec, timer, burst{0, 1}, nil}, {sec, timer, nothing, errSilent}}},
+		{"acknowledgements of what was not sent start nothing", 16, true, 0, burst{0, 1}, []tftpStep{
+			{ms, 1, nothing, nil}, {ms, 65535, nothing, nil}, {ms, 16, nothing, nil}, {ms, 0, burst{1, 16}, nil}, {ms, 17, nothing, nil}, {ms, 40000, nothing, nil}}},
+		{"a block at a time: a doubled acknowledgement doubles nothing", 1, true, 0, burst{0, 1}, []tftpStep{
+			{ms, 0, burst{1, 1}, nil}, {10 * ms, 0, nothing, nil}, {ms, 1, burst{2, 1}, nil}, {ms, 1, nothing, nil}, {10 * ms, 1, nothing, nil}}},
+		{"windows: a doubled acknowledgement doubles nothing", 4, true, 0, burst{0, 1}, []tftpStep{
+			{4 * ms, 0, burst{1, 4}, nil}, {ms, 0, nothing, nil}, {3 * ms, 4, burst{5, 4}, nil}, {ms, 4, nothing, nil}}},
+		{"the first block of a window was lost", 4, true, 0, burst{0, 1}, []tftpStep{
+			{4 * ms, 0, burst{1, 4}, nil}, {4 * ms, 0, burst{1, 4}, nil}, {ms, 0, nothing, nil}, {3 * ms, 4, burst{5, 4}, nil}}},
+		{"another was lost", 4, true, 0, burst{0, 1}, []tftpStep{
+			{4 * ms, 0, burst{1, 4}, nil}, {4 * ms, 2, burst{3, 4}, nil}, {4 * ms, 6, burst{7, 4}, nil}}},
+		{"a client that acknowledges more than it need is sent nothing twice", 4, true, 0, burst{0, 1}, []tftpStep{
+			{4 * ms, 0, burst{1, 4}, nil}, {4 * ms, 4, burst{5, 4}, nil}, {ms, 5, burst{9, 1}, nil}, {ms, 6, burst{10, 1}, nil}, {ms, 4, nothing, nil}}},
+		{"the end of the file", 16, true, 0, burst{0, 1}, []tftpStep{
+			{ms, 0, burst{1, 16}, nil}, {ms, 16, burst{17, 5}, nil}, {ms, 21, nothing, nil}}},
+		{"the timer follows the round trip, and gives it more time each time", 16, true, 0, burst{0, 1}, []tftpStep{
+			{20 * ms, 0, burst{1, 16}, nil}, {60 * ms, timer, burst{1, 16}, nil}, {120 * ms, timer, burst{1, 16}, nil}, {240 * ms, timer, burst{1, 16}, nil}}},
+		{"but not less than 50 ms", 1, true, 0, burst{0, 1}, []tftpStep{
+			{ms, 0, burst{1, 1}, nil}, {50 * ms, timer, burst{1, 1}, nil}}},
+		{"nor more than a second", 1, true, 0, burst{0, 1}, []tftpStep{
+			{900 * ms, 0, burst{1, 1}, nil}, {sec, timer, burst{1, 1}, nil}, {sec, timer, burst{1, 1}, nil}}},
+		{"a timeout that was asked for is kept", 1, true, 3 * sec, burst{0, 1}, []tftpStep{
+			{ms, 0, burst{1, 1}, nil}, {3 * sec, timer, burst{1, 1}, nil}, {3 * sec, timer, burst{1, 1}, nil}, {3 * sec, timer, burst{1, 1}, nil},
+			{3 * sec, timer, burst{1, 1}, nil}, {3 * sec, timer, burst{1, 1}, nil}, {3 * sec, timer, nothing, errSilent}}},
+		{"an answer to what was sent twice measures nothing", 1, true, 0, burst{0, 1}, []tftpStep{
+			{sec, timer, burst{0, 1}, nil}, {ms, 0, burst{1, 1}, nil}, {sec, timer, burst{1, 1}, nil}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			now := time.Unix(1700000000, 0)
-			s := newTFTPSender(20*512, 512, c.window, c.options, c.wait)
+			s := newSender(20*512, 512, c.window, c.options, c.wait)
 			if got := s.start(now); got != c.first {
 				t.Fatalf("it begins with %v, want %v", got, c.first)
 			}
 			for i, step := range c.steps {
 				now = now.Add(step.after)
-				var got tftpBurst
+				var got burst
 				var err error
 				if step.ack == timer {
 					if due := s.due(); !due.Equal(now) {
@@ -307,7 +307,7 @@ func TestTFTPSender(t *testing.T) {
 }
 
 // Who acknowledged once and then no more is given up, and so is who says the same for ever.
-func TestTFTPSenderGivesUp(t *testing.T) {
+func TestSenderGivesUp(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name   string
@@ -315,7 +315,7 @@ func TestTFTPSenderGivesUp(t *testing.T) {
 		stuck  bool
 	}{{"silent", 1, false}, {"silent in a window", 64, false}, {"stuck", 16, true}} {
 		now := time.Unix(1700000000, 0)
-		s := newTFTPSender(1<<20, 1468, c.window, true, 0)
+		s := newSender(1<<20, 1468, c.window, true, 0)
 		s.start(now)
 		now = now.Add(time.Millisecond)
 		begin, sent := now, s.acknowledge(0, now).n
@@ -334,10 +334,10 @@ func TestTFTPSenderGivesUp(t *testing.T) {
 			}
 			sent += b.n
 		}
-		if took := now.Sub(begin); !c.stuck && took < tftpPatience || took > 3*tftpPatience {
+		if took := now.Sub(begin); !c.stuck && took < idleTimeout || took > 3*idleTimeout {
 			t.Errorf("%s: given up after %v", c.name, took)
 		}
-		if sent > (tftpMost+1)*c.window {
+		if sent > (maxTries+1)*c.window {
 			t.Errorf("%s: %d blocks were sent", c.name, sent)
 		}
 	}
@@ -351,13 +351,13 @@ func FuzzTFTPAnswers(f *testing.F) {
 	f.Add(uint16(40), uint8(1), false, []byte{0, 1, 0, 0, 1, 0, 255, 255, 9})
 	f.Add(uint16(0), uint8(64), true, []byte{0, 0, 200, 0, 0, 200, 0, 1, 255})
 	f.Fuzz(func(t *testing.T, size uint16, window uint8, options bool, script []byte) {
-		w := int(window%tftpWindow) + 1
+		w := int(window%maxWindow) + 1
 		if !options {
 			w = 1
 		}
 		now := time.Unix(1700000000, 0)
-		s := newTFTPSender(int64(size), 8, w, options, 0)
-		check := func(b tftpBurst) {
+		s := newSender(int64(size), 8, w, options, 0)
+		check := func(b burst) {
 			t.Helper()
 			if b.n == 0 {
 				return
@@ -385,7 +385,7 @@ func FuzzTFTPAnswers(f *testing.F) {
 				t.Fatal("what was acknowledged is not any more")
 			}
 		}
-		for range tftpMost {
+		for range maxTries {
 			if s.done() {
 				return
 			}

@@ -1,0 +1,106 @@
+package tftp
+
+import (
+	"fmt"
+	"net/netip"
+)
+
+// End is how a transfer over TFTP ended.
+type End string
+
+// The ends.
+const (
+	Running  End = ""        // it has just started
+	Sent     End = "sent"    // the client has the whole file
+	Probe    End = "probe"   // it wanted the size alone, as EDK2 does before it fetches: no failure
+	Silent   End = "silent"  // it answered no more, or never
+	HungUp   End = "hung up" // it sent an error
+	Refused  End = "refused" // its port was closed: it had given up, or never asked
+	Replaced End = "another" // it asked for a file anew before it had this one
+	Stopped  End = "stopped" // this node stopped it: it took too long, or the node went down
+	Failed   End = "failed"  // this node could not read or send
+	Panicked End = "panic"   // a mistake in this program
+)
+
+// Report is how a file was fetched over TFTP, or how far that got.
+type Report struct {
+	Client   netip.AddrPort
+	File     string // as requested: untrusted, like Message
+	Size     int64
+	Bytes    int64 // that the client has acknowledged
+	Blocks   int64 // the same in blocks
+	Block    int   // the length of a block in bytes
+	Window   int   // blocks sent at once
+	Answered bool  // the client acknowledged something, be it the options alone
+	Tries    int   // how often the block it stopped at was sent
+	End      End
+	Err      error  // why it ended early
+	Code     uint16 // of the error it hung up with
+	Message  string // and its text
+}
+
+// Oversized says that the client heard the node's short packet with the options, and
+// then not one long block: something on the way drops frames of that length.
+func (x Report) Oversized() bool {
+	if !x.Answered || x.Blocks > 0 || x.Block <= DefaultBlock || x.Size < int64(x.Block) {
+		return false
+	}
+	switch x.End {
+	case Silent, Replaced:
+		return true
+	case HungUp, Refused: // or it may have been in a hurry
+		return x.Tries >= firstTries
+	}
+	return false
+}
+
+// String is the transfer in a sentence without its subject.
+func (x Report) String() string {
+	switch {
+	case x.End == Running:
+		return fmt.Sprintf("requested %s over TFTP, in blocks of %d bytes", x.File, x.Block)
+	case x.End == Sent:
+		return fmt.Sprintf("fetched %s over TFTP (%d bytes)", x.File, x.Bytes)
+	case x.Oversized():
+		return fmt.Sprintf("stopped fetching %s over TFTP at block 1: a %d-byte block does not pass this path", x.File, x.Block)
+	}
+	because := map[End]string{
+		Probe:    "it wanted to know the size",
+		Silent:   "it answered no more",
+		HungUp:   fmt.Sprintf("it hung up with error %d, %q", x.Code, x.Message),
+		Refused:  "it had closed its port",
+		Replaced: "it asked anew",
+		Stopped:  "this node stopped it",
+	}[x.End]
+	if !x.Answered && x.End == Silent {
+		because = "it never answered"
+	}
+	if because == "" {
+		because = "this node failed"
+	}
+	return fmt.Sprintf("stopped fetching %s over TFTP after %d of %d bytes: %s", x.File, x.Bytes, x.Size, because)
+}
+
+// Counter names the counter for transfers that end this way.
+func (e End) Counter() string {
+	if e == Sent || e == Probe || e == Panicked {
+		return "tftp." + string(e)
+	}
+	return "tftp.failed"
+}
+
+func (x *transfer) report(how End, err error) Report {
+	blocks := max(x.first-1, 0)
+	switch {
+	case how == HungUp && blocks == 0 && x.req.size:
+		how = Probe
+	case how == Refused && x.answered && x.next > x.last:
+		// Its last acknowledgement was lost and it has moved on.
+		how, err, blocks = Sent, nil, x.last
+	}
+	return Report{
+		Client: x.client, File: x.req.name, Size: x.file.Size(), Bytes: min(blocks*int64(x.block), x.file.Size()),
+		Blocks: blocks, Block: x.block, Window: int(x.window), Answered: x.answered, Tries: x.tries,
+		End: how, Err: err, Code: x.code, Message: x.message,
+	}
+}

@@ -1,0 +1,49 @@
+//go:build long
+
+package netboot
+
+import (
+	"bytes"
+	"fmt"
+	"net/netip"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// On a wire that drops long frames, without a word to anybody, a real client fails once,
+// the timeline says why, and the next time it gets its file.
+func TestTFTPWireOfShortFrames(t *testing.T) {
+	slow(t)
+	if _, err := exec.LookPath("busybox"); err != nil {
+		t.Skip(err)
+	}
+	w := newWire(t)
+	s := newSetup(t, ModeDHCP)
+	s.timePasses()
+	w.start(s)
+	const mac = "52:54:00:12:34:56"
+	s.events.holds(mac, netip.MustParseAddr("10.77.0.120"))
+	w.inside("ip", "address", "add", "10.77.0.120/24", "dev", "v1")
+	w.inside("ip", "link", "set", "v1", "mtu", "1000")
+	out := filepath.Join(t.TempDir(), "out")
+	get := []string{"busybox", "tftp", "-g", "-b", "1468", "-r", LoaderUEFI, "-l", out, "10.77.0.1"}
+	if said, err := w.command(get...).CombinedOutput(); err == nil {
+		t.Fatalf("a block of 1468 bytes passed a wire of 1000: %s", said)
+	}
+	if err := eventually(t.Context(), func() error {
+		seen := s.events.Of(mac)
+		if len(seen) == 0 || !strings.HasSuffix(seen[len(seen)-1].Text, "over TFTP at block 1: a 1468-byte block does not pass this path") {
+			return fmt.Errorf("it is told as %+v", seen)
+		}
+		return nil
+	}); err != nil {
+		t.Fatal(err)
+	}
+	w.inside(get...)
+	if got, err := os.ReadFile(out); err != nil || !bytes.Equal(got, testFiles[LoaderUEFI].Data) {
+		t.Errorf("%d bytes: %v", len(got), err)
+	}
+}
