@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
 )
 
@@ -54,8 +55,8 @@ func onBoth(t *testing.T, mode Mode, test func(t *testing.T, s *setup, boot boot
 func TestEveryFirmwareReachesTheAgent(t *testing.T) {
 	onBoth(t, ModeDHCP, func(t *testing.T, s *setup, boot booter) {
 		loader := map[pxeclient.Shape]string{
-			pxeclient.BIOS: LoaderBIOS, pxeclient.UEFI: LoaderUEFI,
-			pxeclient.UEFIHTTP: "http://10.77.0.1/boot/" + LoaderUEFI,
+			pxeclient.BIOS: pxe.LoaderBIOS, pxeclient.UEFI: pxe.LoaderUEFI,
+			pxeclient.UEFIHTTP: "http://10.77.0.1/boot/" + pxe.LoaderUEFI,
 			pxeclient.IPXE:     "http://10.77.0.1/boot/PATH/script", pxeclient.IPXEUEFI: "http://10.77.0.1/boot/PATH/script",
 		}
 		for shape, want := range loader {
@@ -72,7 +73,7 @@ func TestEveryFirmwareReachesTheAgent(t *testing.T) {
 			if res.Firmware.Addr != res.Loader.Addr || res.Loader.Addr.String() != "10.77.0.100/24" {
 				t.Errorf("%s: addresses %s and %s, want the first of the range twice", shape, res.Firmware.Addr, res.Loader.Addr)
 			}
-			if res.Outcome != pxeclient.Kernel || !bytes.Equal(res.Kernel, testFiles[FileKernel].Data) || !bytes.Equal(res.Initrd, testFiles[FileInitrd].Data) {
+			if res.Outcome != pxeclient.Kernel || !bytes.Equal(res.Kernel, testFiles[pxe.FileKernel].Data) || !bytes.Equal(res.Initrd, testFiles[pxe.FileInitrd].Data) {
 				t.Errorf("%s: outcome %s with %d bytes of kernel and %d of initrd", shape, res.Outcome, len(res.Kernel), len(res.Initrd))
 			}
 			if wantArgs := "initrd=initrd console=tty0 console=ttyS0,115200 lpmos.node=https://10.77.0.1:80 lpmos.mac=" + macA + " lpmos.time=1700000000 lpmos.pin=ab12 lpmos.claim=claim-52540000000a-10-77-0-100"; res.Cmdline != wantArgs {
@@ -80,8 +81,8 @@ func TestEveryFirmwareReachesTheAgent(t *testing.T) {
 			}
 		}
 		story := ""
-		for _, sg := range s.Events().Of(macA) {
-			story += string(sg.Kind) + ": " + sg.Text + "\n"
+		for _, ev := range s.Events().Of(macA) {
+			story += string(ev.Kind) + ": " + ev.Text + "\n"
 		}
 		for _, want := range []string{
 			"dhcp: asked for an address as UEFI amd64 PXE firmware; was offered 10.77.0.100 and the boot file snponly.efi\n",
@@ -98,7 +99,7 @@ func TestEveryFirmwareReachesTheAgent(t *testing.T) {
 
 func TestAMachineWithNothingToDoBootsItsDisk(t *testing.T) {
 	onBoth(t, ModeDHCP, func(t *testing.T, s *setup, boot booter) {
-		s.fleet.boots(macA, Decision{Action: BootLocal, Name: "web1", Reason: "nothing is approved", LocalDrive: 1})
+		s.fleet.boots(macA, Decision{Action: pxe.BootLocal, Name: "web1", Reason: "nothing is approved", LocalDrive: 1})
 		res, err := boot(pxeclient.BIOS, macA)
 		if err != nil {
 			t.Fatal(err)
@@ -113,7 +114,7 @@ func TestAMachineWithNothingToDoBootsItsDisk(t *testing.T) {
 		if res.Outcome != pxeclient.Disk || res.Drive != 0 {
 			t.Errorf("UEFI: outcome %s of drive %#x, want to leave to the boot order", res.Outcome, res.Drive)
 		}
-		if served := s.fleet.told(); len(served) != 2 || served[0].Action != BootLocal {
+		if served := s.fleet.told(); len(served) != 2 || served[0].Action != pxe.BootLocal {
 			t.Errorf("the fleet heard of %v", s.fleet.served)
 		}
 	})

@@ -9,6 +9,9 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // Programs of others that fetch boot files.
@@ -39,14 +42,14 @@ var fileClients = []clientTool{
 	{"curl http://", "curl", "curl", false, func(c *clientRun) {
 		c.http("curl", "-sSf", "-o", "OUT", "URL")
 		c.step("part", "http.file", func() error {
-			return c.same(testFiles[FileInitrd].Data[1000:2000], "curl", "-sSf", "-r", "1000-1999", "-o", "OUT", "URL")
+			return c.same(testFiles[pxe.FileInitrd].Data[1000:2000], "curl", "-sSf", "-r", "1000-1999", "-o", "OUT", "URL")
 		})
 		c.step("HEAD", "http.file", func() error {
-			return c.tell("Content-Length: "+strconv.Itoa(len(testFiles[FileInitrd].Data)), "curl", "-sSfI", "http://10.77.0.1/boot/initrd")
+			return c.tell("Content-Length: "+strconv.Itoa(len(testFiles[pxe.FileInitrd].Data)), "curl", "-sSfI", "http://10.77.0.1/boot/initrd")
 		})
 		tag := filepath.Join(c.dir, "etag")
 		c.told("unchanged", errors.Join(
-			c.same(testFiles[FileInitrd].Data, "curl", "-sSf", "--etag-save", tag, "-o", "OUT", "URL"),
+			c.same(testFiles[pxe.FileInitrd].Data, "curl", "-sSf", "--etag-save", tag, "-o", "OUT", "URL"),
 			c.tell("304", "curl", "-sSf", "--etag-compare", tag, "-o", c.dir+"/again", "-w", "%{http_code}", "http://10.77.0.1/boot/initrd")))
 		c.missing("404", "curl", "-sSf", "http://10.77.0.1/boot/no.efi")
 	}},
@@ -74,15 +77,15 @@ func (c *clientRun) tftp(block, window int, args ...string) {
 	c.t.Helper()
 	const mac, addr = "52:54:00:12:34:56", "10.77.0.120"
 	c.w.inside("ip", "address", "replace", addr+"/24", "dev", "v1")
-	c.s.events.holds(mac, netip.MustParseAddr(addr))
+	c.s.events.SetAddr(mac, netip.MustParseAddr(addr))
 	for i := range args {
-		args[i] = strings.Replace(args[i], "FILE", LoaderUEFI, 1)
+		args[i] = strings.Replace(args[i], "FILE", pxe.LoaderUEFI, 1)
 	}
-	c.step("whole file", "tftp.sent", func() error { return c.same(testFiles[LoaderUEFI].Data, args...) })
+	c.step("whole file", "tftp.sent", func() error { return c.same(testFiles[pxe.LoaderUEFI].Data, args...) })
 	err := eventually(c.t.Context(), func() error {
 		seen := c.s.events.Of(mac)
-		for _, sg := range seen {
-			if sg.Step == StepServed && sg.Block == block && sg.Window == window {
+		for _, ev := range seen {
+			if ev.Step == event.StepServed && ev.Block == block && ev.Window == window {
 				return nil
 			}
 		}
@@ -101,13 +104,13 @@ func (c *clientRun) tftp(block, window int, args ...string) {
 func (c *clientRun) http(args ...string) {
 	c.t.Helper()
 	c.w.inside("ip", "address", "replace", "10.77.0.120/24", "dev", "v1")
-	c.step("whole file", "http.file", func() error { return c.same(testFiles[FileInitrd].Data, args...) })
+	c.step("whole file", "http.file", func() error { return c.same(testFiles[pxe.FileInitrd].Data, args...) })
 }
 
 // rest has a program fetch what it lacks of a file: all but a beginning.
 func (c *clientRun) rest(args ...string) {
 	c.t.Helper()
-	want := testFiles[FileInitrd].Data
+	want := testFiles[pxe.FileInitrd].Data
 	c.step("part", "http.file", func() error {
 		// The beginning is another, so that what is fetched anew is noticed.
 		begin := bytes.Repeat([]byte("x"), 1000)

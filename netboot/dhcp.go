@@ -11,7 +11,9 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
+	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/lease"
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // responder answers the DHCP packets of one link. It holds no socket: bytes in,
@@ -41,7 +43,7 @@ type responder struct {
 	probe          func(ctx context.Context, addr netip.Addr) (card string) // who uses an address; nil: nobody is asked
 	echo           func(ctx context.Context, addr netip.Addr) (who string)  // the same of one behind relays
 	waiting        *arpWaiting                                              // DISCOVERs that wait for that
-	events         *EventLog
+	events         *event.Log
 	stats          *counters
 	log            *slog.Logger
 	now            func() time.Time
@@ -82,7 +84,7 @@ func (r *responder) decide(ctx context.Context, req request) (reply, bool) {
 // netboots notes a machine that boots from the network.
 func (r *responder) netboots(req request) {
 	if req.machine.Firmware.Netboots() {
-		r.events.netboots(req.machine.MAC, r.now())
+		r.events.SetNetboot(req.machine.MAC, r.now())
 	}
 }
 
@@ -241,7 +243,7 @@ func (r *responder) inform(ctx context.Context, req request) (reply, bool) {
 	// that machine alone; loaders are anybody's.
 	if r.elsewhere(req) {
 		r.bootElsewhere(p, &req)
-	} else if req.machine.Firmware.Stage != StageIPXE || r.has(req.machine.MAC, req.client) {
+	} else if req.machine.Firmware.Stage != pxe.StageIPXE || r.has(req.machine.MAC, req.client) {
 		if file, _ := r.bootFile(ctx, req, req.client); file != "" {
 			bootFrom(p, req, r.link.addr, file)
 		}
@@ -302,18 +304,18 @@ func (r *responder) lease(ctx context.Context, req request, kind dhcpv4.MessageT
 		note = " and the boot file " + file
 	}
 	r.describe(p, req)
-	if fw.Stage == StageIPXE {
+	if fw.Stage == pxe.StageIPXE {
 		// 176 = no-pxedhcp: iPXE need not wait for proxyDHCP offers, which saves
 		// every machine three seconds.
 		p.Options[optIPXE] = []byte{176, 1, 1}
 	}
 	if kind == dhcpv4.MessageTypeOffer {
 		r.stats.add("dhcp.offer")
-		r.tellLease(req, StepOffer, addr, file, fmt.Sprintf("asked for an address as %s; was offered %s%s", fw, addr, note))
+		r.tellLease(req, event.StepOffer, addr, file, fmt.Sprintf("asked for an address as %s; was offered %s%s", fw, addr, note))
 	} else {
 		r.stats.add("dhcp.ack")
-		r.events.holds(req.machine.MAC, addr)
-		r.tellLease(req, StepAck, addr, file, fmt.Sprintf("as %s, was lent %s%s", fw, addr, note))
+		r.events.SetAddr(req.machine.MAC, addr)
+		r.tellLease(req, event.StepAck, addr, file, fmt.Sprintf("as %s, was lent %s%s", fw, addr, note))
 	}
 	return r.finish(req, p, kind, addr)
 }
@@ -321,7 +323,7 @@ func (r *responder) lease(ctx context.Context, req request, kind dhcpv4.MessageT
 // nak refuses an address the client believes in.
 func (r *responder) nak(req request, why string) reply {
 	r.stats.add("dhcp.nak")
-	r.tellStep(req, StepRefused, "", "was refused its address: "+why)
+	r.tellStep(req, event.StepRefused, "", "was refused its address: "+why)
 	p := newReply(req, dhcpv4.MessageTypeNak, r.link.addr)
 	p.Options[optMessageText] = []byte(why)
 	if req.relay.IsValid() {
@@ -348,7 +350,7 @@ func (r *responder) drop(req request, reason, text string) (reply, bool) {
 }
 
 func (r *responder) tell(req request, text string) {
-	r.events.Add(Event{At: r.now(), MAC: req.machine.MAC, Kind: KindDHCP, Addr: req.client, Text: text})
+	r.events.Add(event.Event{At: r.now(), MAC: req.machine.MAC, Kind: event.KindDHCP, Addr: req.client, Text: text})
 }
 
 // complaintsEach is how many lines in ten seconds the packets of a link may cause.

@@ -6,6 +6,9 @@ import (
 	"strings"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
+
+	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // bootFile is what the machine's firmware is given to boot; empty for systems
@@ -18,36 +21,36 @@ func (r *responder) bootFile(ctx context.Context, req request, addr netip.Addr) 
 	}
 	d := r.fleet.Decide(ctx, req.machine)
 	action := d.Action
-	if action == BootNothing {
+	if action == pxe.BootNothing {
 		return "", " and nothing to boot"
 	}
 	loader := r.loader(fw)
 	signed := r.signedOnly(req, d.SecureBoot)
-	if d.Reason == unknownClientTried && req.kind == dhcpv4.MessageTypeDiscover && (signed || loader == LoaderGRUBARM64) {
+	if d.Reason == unknownClientTried && req.kind == dhcpv4.MessageTypeDiscover && (signed || loader == pxe.LoaderGRUBARM64) {
 		r.tell(req, "is left to its disk: it was "+unknownClientTried)
 	}
-	grubStarts := action == BootAgent || action == BootHold || action == BootProfile
+	grubStarts := action == pxe.BootAgent || action == pxe.BootHold || action == pxe.BootProfile
 	if signed && grubStarts {
 		if own := firstLoader(r.profiles, fw.CPU); own != "" {
 			return r.where(req, own), ""
 		}
 	}
 	switch {
-	case loader == LoaderGRUBARM64 && !grubStarts:
-		return LoaderNone, "" // as for a machine that is given shim
-	case signed && (fw.Stage == StageHTTP || !grubStarts):
+	case loader == pxe.LoaderGRUBARM64 && !grubStarts:
+		return pxe.LoaderNone, "" // as for a machine that is given shim
+	case signed && (fw.Stage == pxe.StageHTTP || !grubStarts):
 		// What shim starts cannot leave the machine to its disk; its firmware can, and
 		// does so at once when there is no such file. Without a name it asks for a minute.
 		// GRUB in Debian 12 finds no network after HTTP boot, so that shim is of no use there.
-		return r.where(req, LoaderNone), ""
+		return r.where(req, pxe.LoaderNone), ""
 	case signed:
 		files, _ := agentFor(fw.CPU)
 		loader = files.shim
-	case loader == LoaderUEFI && r.uefiLoader == UEFILoaderDrivers:
-		loader = LoaderUEFIAll
+	case loader == pxe.LoaderUEFI && r.uefiLoader == UEFILoaderDrivers:
+		loader = pxe.LoaderUEFIAll
 	}
 	switch {
-	case fw.Stage == StageIPXE:
+	case fw.Stage == pxe.StageIPXE:
 		r.loaders.runs(req.machine.MAC)
 		return bootURL(r.link.addr, r.bootPort, ipxe{}.name(r.paths.new(req.machine.MAC, addr))), ""
 	case loader == "":
@@ -59,15 +62,15 @@ func (r *responder) bootFile(ctx context.Context, req request, addr netip.Addr) 
 			return "", " but no boot file, because this node was built without those for " + fw.CPU
 		}
 		return "", " but no boot file, because there is none for this architecture"
-	case fw.Stage == StageHTTP && r.secure() && loader != LoaderNone:
+	case fw.Stage == pxe.StageHTTP && r.secure() && loader != pxe.LoaderNone:
 		return r.secureURL(r.secureFile(req.machine.MAC, action, loader, addr)), ""
 	}
 	return r.where(req, loader), ""
 }
 
 // loader is the boot file for the firmware, or empty when this node has none.
-func (r *responder) loader(fw Firmware) string {
-	if fw.CPU == "arm64" && !(r.files.hasAgent(fw.CPU) && r.files.has(LoaderGRUBARM64)) {
+func (r *responder) loader(fw pxe.Firmware) string {
+	if fw.CPU == "arm64" && !(r.files.hasAgent(fw.CPU) && r.files.has(pxe.LoaderGRUBARM64)) {
 		return ""
 	}
 	return fw.Loader()
@@ -76,9 +79,9 @@ func (r *responder) loader(fw Firmware) string {
 // where is a loader as the machine's firmware wants to be told of it.
 func (r *responder) where(req request, loader string) string {
 	switch {
-	case req.machine.Firmware.Stage != StageHTTP:
+	case req.machine.Firmware.Stage != pxe.StageHTTP:
 		return loader
-	case r.secure() && loader != LoaderNone:
+	case r.secure() && loader != pxe.LoaderNone:
 		return r.secureURL(loader)
 	}
 	return bootURL(r.link.addr, r.bootPort, loader)
@@ -110,17 +113,14 @@ func (r *responder) signedOnly(req request, secure bool) bool {
 // machine and its node.
 func told(req request, file string) string {
 	switch {
-	case req.machine.Firmware.Stage == StageIPXE:
+	case req.machine.Firmware.Stage == pxe.StageIPXE:
 		return "script"
-	case strings.HasSuffix(file, "/"+FileAgent):
+	case strings.HasSuffix(file, "/"+pxe.FileAgent):
 		return toldAgent(file)
-	case strings.HasSuffix(file, LoaderNone) && req.machine.Firmware.Stage == StageHTTP && req.machine.Firmware.CPU == "arm64":
-		return file + toldNone + ": arm64 machines start the agent by PXE only; its firmware goes on with its boot order"
-	case strings.HasSuffix(file, LoaderNone):
-		return file + toldNone + ": its firmware goes on to its disk"
+	case strings.HasSuffix(file, pxe.LoaderNone) && req.machine.Firmware.Stage == pxe.StageHTTP && req.machine.Firmware.CPU == "arm64":
+		return file + event.NoneSuffix + ": arm64 machines start the agent by PXE only; its firmware goes on with its boot order"
+	case strings.HasSuffix(file, pxe.LoaderNone):
+		return file + event.NoneSuffix + ": its firmware goes on to its disk"
 	}
 	return file
 }
-
-// toldNone is what stands behind the name of a file that is not to be there.
-const toldNone = ", which is none"

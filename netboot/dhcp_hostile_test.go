@@ -18,7 +18,9 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
+	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/lease"
+	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
 )
 
@@ -312,8 +314,8 @@ func TestAFloodOfStrangersHidesNobodysTrail(t *testing.T) {
 	for i := range unknownClientsAtOnce + rememberedMachines {
 		s.ask(t, packet{kind: discover, mac: net.HardwareAddr{2, 0, 0, 0, byte(i >> 8), byte(i)}.String(), opts: map[uint8][]byte{60: []byte("PXEClient:Arch:00007:UNDI:003016"), 93: {0, 7}}})
 	}
-	if s.events.holder(pathAt) != macA || len(s.events.Of(macA)) == 0 {
-		t.Errorf("%s is held by %q; its trail is %v", pathAt, s.events.holder(pathAt), s.events.Of(macA))
+	if s.events.MACAt(pathAt) != macA || len(s.events.Of(macA)) == 0 {
+		t.Errorf("%s is held by %q; its trail is %v", pathAt, s.events.MACAt(pathAt), s.events.Of(macA))
 	}
 	if n := s.Stats()["dhcp.drop.too many strangers"]; n != rememberedMachines {
 		t.Errorf("%d were not answered", n)
@@ -405,7 +407,7 @@ func TestRogueDHCPServer(t *testing.T) {
 	card := strings.Fields(w.inside("ip", "-br", "link", "show", "v1"))[2]
 	s := newSetup(t, ModeDHCP)
 	var seen heardOf
-	s.events.notify = seen.add
+	s.events = event.NewLog(rememberedMachines, rememberedEvents, seen.add)
 	w.start(s)
 	for end := time.Now().Add(30 * time.Second); len(s.Alarms()) == 0; time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(end) {
@@ -416,7 +418,7 @@ func TestRogueDHCPServer(t *testing.T) {
 	if !strings.Contains(alarm, "10.77.0.66") || !strings.Contains(alarm, card) || !strings.Contains(alarm, "br0") || !strings.Contains(alarm, "what to boot") {
 		t.Errorf("the alarm does not say who it is: %s", alarm)
 	}
-	if told := seen.of(KindAlarm); len(told) != 1 || told[0].MAC != card || told[0].Text != alarm {
+	if told := seen.of(event.KindAlarm); len(told) != 1 || told[0].MAC != card || told[0].Text != alarm {
 		t.Errorf("sightings: %+v", told)
 	}
 	// The node's own answers, which it hears too, are none.
@@ -492,7 +494,7 @@ func TestOnlyTheMachineIsToldItsPath(t *testing.T) {
 		{"one whose lease has ended", func(t *testing.T, s *setup) { s.lendTo(t, macA, pathAt); s.pass(2 * time.Hour) }, loader, "", path},
 		{"one with a lease of another address", func(t *testing.T, s *setup) { s.lendTo(t, macA, pathAt.Next()) }, loader, "", path},
 		{"one that says another's MAC", func(t *testing.T, s *setup) { s.lendTo(t, macB, pathAt) }, loader, "", path},
-		{"firmware of anybody", func(_ *testing.T, s *setup) { s.fleet.keeps(macA, pathAt.Next()) }, firmware, LoaderUEFI, LoaderUEFI},
+		{"firmware of anybody", func(_ *testing.T, s *setup) { s.fleet.keeps(macA, pathAt.Next()) }, firmware, pxe.LoaderUEFI, pxe.LoaderUEFI},
 	} {
 		s := newSetup(t, ModeDHCP)
 		if c.prepare != nil {

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
+
+	"github.com/lpmos/lpmos/netboot/event"
 )
 
 // Beside another server: whom a node in mode dhcp answers, and whom not.
@@ -263,7 +265,7 @@ func FuzzObserve(f *testing.F) {
 	f.Add(frame("10.77.0.66", "x.efi\x1b[31m"))
 	f.Add(proxyFrame("10.77.0.66"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		s := NewEventLog(4, 4, nil)
+		s := event.NewLog(4, 4, nil)
 		o := &observer{events: s, stats: &counters{}, now: time.Now}
 		o.asked(b)
 		if reply, src, ok := parseServerReply(b); ok {

@@ -15,7 +15,9 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
+	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/lease"
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 func addrs(s ...string) (out []netip.Addr) {
@@ -212,7 +214,7 @@ func TestOverloadedOptionsAreRead(t *testing.T) {
 	copy(b[108:], append([]byte{0, 77, 1, 'X', 52, 1, 3}, 255))
 	copy(b[44:], append([]byte{77, 1, 'E', 50, 4}, append(ip4("10.77.0.150"), 255)...))
 	req, drop := parseRequest(b, netip.AddrPort{})
-	if drop != "" || req.machine.Firmware.Stage != StageIPXE || req.requested.String() != "10.77.0.150" {
+	if drop != "" || req.machine.Firmware.Stage != pxe.StageIPXE || req.requested.String() != "10.77.0.150" {
 		t.Errorf("%q, %+v", drop, req)
 	}
 	for _, which := range []byte{1, 2, 0, 9} {
@@ -345,7 +347,7 @@ func TestBehindARealRelay(t *testing.T) {
 		t.Errorf("udhcpc was told\n%s%v\nthe relay said\n%s", got, err, said)
 	}
 	// The machine fetches over the router, from outside of the interface's own network.
-	if got := w.inside("busybox", "tftp", "-g", "-b", "1468", "-r", LoaderUEFIAll, "-l", "/dev/stdout", "10.77.0.1"); got != string(testFiles[LoaderUEFIAll].Data) {
+	if got := w.inside("busybox", "tftp", "-g", "-b", "1468", "-r", pxe.LoaderUEFIAll, "-l", "/dev/stdout", "10.77.0.1"); got != string(testFiles[pxe.LoaderUEFIAll].Data) {
 		t.Errorf("fetched %q over TFTP", got)
 	}
 	if a := s.Stats(); a["dhcp.ack"] == 0 || a["arp.asked"] != 0 || a["echo.asked"] != 1 || a["echo.in use"] != 0 {
@@ -364,7 +366,7 @@ func TestNobodyBehindARelayIsOfferedWhatSomebodyUses(t *testing.T) {
 	w.run("nsenter", "-t", r, "-n", "ip", "address", "add", "10.79.0.100/24", "dev", "m0")
 	s := newSetupOf(t, ModeDHCP, []string{"10.77.0.1/24"}, behind)
 	var told heardOf
-	s.events.notify = told.add
+	s.events = event.NewLog(rememberedMachines, rememberedEvents, told.add)
 	w.start(s)
 	said := w.relay(r, "m0")
 	if got := w.leaseOn(t, "m1"); got != "10.79.0.101" {
@@ -374,7 +376,7 @@ func TestNobodyBehindARelayIsOfferedWhatSomebodyUses(t *testing.T) {
 	if st["echo.asked"] != 2 || st["echo.in use"] != 1 || st["arp.asked"] != 0 {
 		t.Errorf("stats: %v", st)
 	}
-	if all := told.of(KindDHCP); len(all) == 0 || !strings.Contains(all[0].Text, "is not offered 10.79.0.100: somebody who answers to ping uses it") {
+	if all := told.of(event.KindDHCP); len(all) == 0 || !strings.Contains(all[0].Text, "is not offered 10.79.0.100: somebody who answers to ping uses it") {
 		t.Errorf("told %+v", all)
 	}
 	table := s.LeaseTable()
@@ -397,7 +399,7 @@ func TestTwoNetworksOnOneWire(t *testing.T) {
 		t.Errorf("its address was 10.78.0.101, now it got %q", got)
 	}
 	w.inside("ip", "address", "add", "10.78.0.101/24", "dev", "v1")
-	if got := w.inside("busybox", "tftp", "-g", "-b", "1468", "-r", LoaderUEFIAll, "-l", "/dev/stdout", "10.78.0.1"); got != string(testFiles[LoaderUEFIAll].Data) {
+	if got := w.inside("busybox", "tftp", "-g", "-b", "1468", "-r", pxe.LoaderUEFIAll, "-l", "/dev/stdout", "10.78.0.1"); got != string(testFiles[pxe.LoaderUEFIAll].Data) {
 		t.Errorf("fetched %q over TFTP", got)
 	}
 	if st := s.Stats(); st["dhcp.nak"] != 0 {

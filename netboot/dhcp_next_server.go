@@ -1,6 +1,10 @@
 package netboot
 
-import "github.com/insomniacslk/dhcp/dhcpv4"
+import (
+	"github.com/insomniacslk/dhcp/dhcpv4"
+
+	"github.com/lpmos/lpmos/netboot/pxe"
+)
 
 // Machines that another server boots. A network has one for all that this node has nothing
 // for: telephones and switches that fetch their configuration, boards for which there is no
@@ -19,9 +23,9 @@ func (r *responder) elsewhere(req request) bool {
 	}
 	fw := req.machine.Firmware
 	if fw.ArchCode == 22 { // U-Boot on arm64: it looks for a script of its own, and asks as UEFI next
-		fw = Firmware{Stage: StagePXE, Platform: "uefi", CPU: "arm64"}
+		fw = pxe.Firmware{Stage: pxe.StagePXE, Platform: "uefi", CPU: "arm64"}
 	}
-	return r.link.Options.NextServer.IsValid() && fw.Stage != StageIPXE && r.loader(fw) == ""
+	return r.link.Options.NextServer.IsValid() && fw.Stage != pxe.StageIPXE && r.loader(fw) == ""
 }
 
 // bootElsewhere tells a machine who boots it. What is told and seen of it from then on is
@@ -30,7 +34,7 @@ func (r *responder) elsewhere(req request) bool {
 func (r *responder) bootElsewhere(p *dhcpv4.DHCPv4, req *request) (note string) {
 	o := r.options(*req)
 	bootFrom(p, *req, o.NextServer, o.BootFile)
-	if _, has := o.Custom[optVendorInfo]; has && req.machine.Firmware.Stage == StagePXE {
+	if _, has := o.Custom[optVendorInfo]; has && req.machine.Firmware.Stage == pxe.StagePXE {
 		p.Options[optVendorClass] = []byte("PXEClient") // whose word option 43 is (RFC 2132 section 8.4)
 	}
 	if req.machine.Firmware.Netboots() {
@@ -38,7 +42,7 @@ func (r *responder) bootElsewhere(p *dhcpv4.DHCPv4, req *request) (note string) 
 		if o.BootFile != "" {
 			note += " with " + clip(o.BootFile)
 		}
-		req.machine.Firmware = Firmware{Stage: StageSystem, ArchCode: -1}
+		req.machine.Firmware = pxe.Firmware{Stage: pxe.StageSystem, ArchCode: -1}
 	}
 	return note
 }

@@ -7,6 +7,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/pxe"
+	"github.com/lpmos/lpmos/netboot/stall"
 )
 
 // Whom another server boots, and who is told what alone.
@@ -42,7 +45,7 @@ func TestWhoIsBootedByWhom(t *testing.T) {
 		own       byte // option 224
 	}{
 		{"a telephone", macA, asks("", 0, nil), theirs, "phone.cfg", 1800, 1400, "Raspberry Pi Boot", 1},
-		{"firmware that is booted here", macA, asks("PXEClient:Arch:00000:UNDI:002001", 0, nil), ours, LoaderBIOS, 600, 1400, "", 1},
+		{"firmware that is booted here", macA, asks("PXEClient:Arch:00000:UNDI:002001", 0, nil), ours, pxe.LoaderBIOS, 600, 1400, "", 1},
 		{"firmware that there is no loader for", macA, asks("PXEClient:Arch:00006:UNDI:002001", 6, nil), theirs, "phone.cfg", 600, 1400, "Raspberry Pi Boot", 1},
 		{"a Raspberry Pi", macA, asks("PXEClient:Arch:00000:UNDI:002001", 0, pi), theirs, "phone.cfg", 600, 1400, "Raspberry Pi Boot", 1},
 		{"a machine that another boots", macB, asks("PXEClient:Arch:00000:UNDI:002001", 0, nil), own, "pxelinux.0", 600, 9000, "Raspberry Pi Boot", 2},
@@ -80,7 +83,7 @@ func TestWhoIsBootedByWhom(t *testing.T) {
 			t.Errorf("%s: routers %v", c.name, got)
 		}
 		if s.pass(time.Minute); c.next != ours {
-			if got, ok := stalled(s.events.Of(c.mac), MachineState{}, others{any: true}, s.clock()); ok {
+			if got, ok := new(stall.Detector).Find(s.events.Of(c.mac), stall.MachineState{}, stall.OtherServers{Any: true}, s.clock()); ok {
 				t.Errorf("%s: is another's to boot, and stalls here: %+v", c.name, got)
 			}
 		}
@@ -153,7 +156,7 @@ func TestUBootGetsToThisNode(t *testing.T) {
 		next, file string
 	}{
 		{"U-Boot.armv8", 22, "0.0.0.0", ""},
-		{"PXEClient:Arch:00011:UNDI:003000", 11, "10.77.0.1", LoaderGRUBARM64},
+		{"PXEClient:Arch:00011:UNDI:003000", 11, "10.77.0.1", pxe.LoaderGRUBARM64},
 		{"U-Boot.armv7", 21, "10.77.0.9", "phone.cfg"}, // there is no agent for that
 	} {
 		s := newSetupAt(t, in, "10.77.0.1/24", nil)

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
+
+	"github.com/lpmos/lpmos/netboot/event"
 )
 
 // Mode observe: nothing is sent and no port is taken, so it can run beside any
@@ -17,7 +19,7 @@ import (
 // switch keeps the rest from us.
 type observer struct {
 	link   link
-	events *EventLog
+	events *event.Log
 	stats  *counters
 	log    *slog.Logger
 	now    func() time.Time
@@ -69,7 +71,7 @@ func (o *observer) asked(packet []byte) {
 	}
 	o.stats.add("observe.asked")
 	if req.machine.Firmware.Netboots() {
-		o.events.netboots(req.machine.MAC, o.now())
+		o.events.SetNetboot(req.machine.MAC, o.now())
 	}
 	o.tell(req.machine.MAC, text, req.client)
 }
@@ -93,7 +95,7 @@ func (o *observer) answered(reply *dhcpv4.DHCPv4, src netip.Addr, card string) {
 		text = "was offered no address"
 	case kind == dhcpv4.MessageTypeAck && yours.IsValid():
 		text = "was lent " + yours.String()
-		o.events.holds(mac, yours)
+		o.events.SetAddr(mac, yours)
 	case kind == dhcpv4.MessageTypeAck:
 		text = "was answered"
 	case kind == dhcpv4.MessageTypeNak:
@@ -114,5 +116,5 @@ func (o *observer) answered(reply *dhcpv4.DHCPv4, src netip.Addr, card string) {
 }
 
 func (o *observer) tell(mac, text string, addr netip.Addr) {
-	o.events.Add(Event{At: o.now(), MAC: mac, Kind: KindDHCP, Addr: addr, Text: text})
+	o.events.Add(event.Event{At: o.now(), MAC: mac, Kind: event.KindDHCP, Addr: addr, Text: text})
 }

@@ -14,7 +14,9 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/lease"
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // The model: several nodes serve one network, each with its own book and its own
@@ -112,7 +114,7 @@ func (n *modelNode) start() {
 	}
 	n.server = &Server{
 		cfg:    Config{BootPort: 80, Fleet: n, Peers: n, Log: slog.New(slog.DiscardHandler), Now: clock},
-		leases: book, events: NewEventLog(1, 1, nil),
+		leases: book, events: event.NewLog(1, 1, nil),
 	}
 	in := Interface{Name: "br0", Mode: ModeDHCP, Range: modelRange}
 	l, err := newLink(in, 1, net.HardwareAddr{2, 0, 0, 0, 0, 1}, netip.PrefixFrom(n.addr, 24))
@@ -124,7 +126,7 @@ func (n *modelNode) start() {
 
 // The node as its responder's Fleet and Peers.
 
-func (n *modelNode) Decide(context.Context, Machine) Decision            { return Decision{Action: BootLocal} }
+func (n *modelNode) Decide(context.Context, Machine) Decision            { return Decision{Action: pxe.BootLocal} }
 func (n *modelNode) BootServed(context.Context, Machine, Decision) error { return nil }
 func (n *modelNode) Nodes(netip.AddrPort) []string                       { return nil }
 func (n *modelNode) Addresses() []netip.Addr                             { return nil }
@@ -316,8 +318,8 @@ func (m *model) leave() {
 	}
 	gone.member = false
 	if len(m.nodes) > 6 { // the first of those that were removed is switched off
-		j := slices.IndexFunc(m.nodes, func(n *modelNode) bool { return !n.member })
-		m.nodes = slices.Delete(m.nodes, j, j+1)
+		state := slices.IndexFunc(m.nodes, func(n *modelNode) bool { return !n.member })
+		m.nodes = slices.Delete(m.nodes, state, state+1)
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
+
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // proxyOffer answers a DISCOVER beside the network's own DHCP server (PXE
@@ -16,8 +18,8 @@ func (r *responder) proxyOffer(ctx context.Context, req request) (reply, bool) {
 	if known && req.kind == dhcpv4.MessageTypeRequest && req.machine.Firmware.Netboots() && r.link.subnet.Contains(req.requested) {
 		// The other server's, which it says to everybody. Who has not been told lately what to
 		// boot, and was let through there, is nobody's: such are made up.
-		if r.now().Sub(r.events.lastNetboot(req.machine.MAC)) <= netbootsRecent {
-			if req.machine.Firmware.Stage != StagePXE { // which is given no path
+		if r.now().Sub(r.events.LastNetboot(req.machine.MAC)) <= netbootsRecent {
+			if req.machine.Firmware.Stage != pxe.StagePXE { // which is given no path
 				r.bound.asks(req.machine.MAC, req.requested, r.now())
 			}
 			r.tellBeside(req)
@@ -32,7 +34,7 @@ func (r *responder) proxyOffer(ctx context.Context, req request) (reply, bool) {
 		r.stats.add("proxy.too many strangers") // as in mode dhcp
 		return reply{}, false
 	}
-	r.events.netboots(req.machine.MAC, r.now())
+	r.events.SetNetboot(req.machine.MAC, r.now())
 	if r.leave(req) {
 		r.stats.add("proxy.left to another node")
 		return reply{}, false
@@ -51,7 +53,7 @@ func (r *responder) proxyBoot(ctx context.Context, req request) (reply, bool) {
 	}
 	r = r.at(r.networks[at])
 	from := req.from.Addr()
-	if fixed, known := r.fixed(req.machine.MAC); known && fixed != from && req.machine.Firmware.Stage == StageIPXE {
+	if fixed, known := r.fixed(req.machine.MAC); known && fixed != from && req.machine.Firmware.Stage == pxe.StageIPXE {
 		// It is told the path of its script, and this is somebody else.
 		r.stats.add("proxy.another address")
 		return reply{}, false
@@ -60,7 +62,7 @@ func (r *responder) proxyBoot(ctx context.Context, req request) (reply, bool) {
 	out, ok := r.proxyReply(ctx, req, dhcpv4.MessageTypeAck, from)
 	// It has an address and asked from it: answer to where it asked from.
 	out.to = destination{addr: req.from}
-	r.events.holds(req.machine.MAC, from)
+	r.events.SetAddr(req.machine.MAC, from)
 	return out, ok
 }
 
@@ -80,10 +82,10 @@ func (r *responder) proxyReply(ctx context.Context, req request, kind dhcpv4.Mes
 	p := newReply(req, kind, r.link.addr)
 	bootFrom(p, req, r.link.addr, file)
 	fw := req.machine.Firmware
-	if fw.Stage != StageHTTP {
+	if fw.Stage != pxe.StageHTTP {
 		p.Options[optVendorClass] = []byte("PXEClient")
 	}
-	if fw.Stage == StagePXE && fw.Platform == "bios" {
+	if fw.Stage == pxe.StagePXE && fw.Platform == "bios" {
 		p.Options[optVendorInfo] = []byte{6, 1, 8, 255}
 	}
 	if kind == dhcpv4.MessageTypeAck && req.client.IsValid() {

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
+
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 func TestProxyOffersHoldNoAddress(t *testing.T) {
@@ -35,7 +37,7 @@ func TestProxyOffersHoldNoAddress(t *testing.T) {
 	if !d.YourIPAddr.IsUnspecified() || d.Options[51] != nil || d.Options[1] != nil {
 		t.Errorf("an address or network in a proxy offer: %s", d.Summary())
 	}
-	if string(d.Options[60]) != "PXEClient" || !bytes.Equal(d.Options[43], []byte{6, 1, 8, 255}) || d.BootFileName != LoaderBIOS {
+	if string(d.Options[60]) != "PXEClient" || !bytes.Equal(d.Options[43], []byte{6, 1, 8, 255}) || d.BootFileName != pxe.LoaderBIOS {
 		t.Errorf("BIOS: %s", d.Summary())
 	}
 	if to.addr.Addr() != everybody {
@@ -46,7 +48,7 @@ func TestProxyOffersHoldNoAddress(t *testing.T) {
 		t.Errorf("UEFI must be sent to port 4011: %s", d.Summary())
 	}
 	d, to = try(r.proxyBoot, packet{kind: reqst, ciaddr: "10.77.0.120", opts: uefi})
-	if d.MessageType() != ack || d.BootFileName != LoaderUEFI || to.addr.String() != "10.77.0.120:4444" || !d.YourIPAddr.IsUnspecified() {
+	if d.MessageType() != ack || d.BootFileName != pxe.LoaderUEFI || to.addr.String() != "10.77.0.120:4444" || !d.YourIPAddr.IsUnspecified() {
 		t.Errorf("port 4011: to %v: %s", to, d.Summary())
 	}
 	for name, p := range map[string]packet{
@@ -59,7 +61,7 @@ func TestProxyOffersHoldNoAddress(t *testing.T) {
 			t.Errorf("%s was answered: %s", name, d.Summary())
 		}
 	}
-	s.fleet.boots(macA, Decision{Action: BootNothing})
+	s.fleet.boots(macA, Decision{Action: pxe.BootNothing})
 	if d, _ := try(r.proxyOffer, packet{kind: discover, opts: bios}); d != nil {
 		t.Error("a machine that is to boot nothing got an offer")
 	}

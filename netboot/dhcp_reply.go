@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
+
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // How long addresses are lent. The nodes of a cluster count on it that no lease runs for
@@ -149,12 +151,12 @@ func bootFrom(p *dhcpv4.DHCPv4, req request, server netip.Addr, file string) {
 		p.Options[optClientUUID] = uuid // RFC 4578 section 2.3 wants it back
 	}
 	switch stage := req.machine.Firmware.Stage; {
-	case stage == StageHTTP && file != "":
+	case stage == pxe.StageHTTP && file != "":
 		// Firmware ignores an offer that does not say HTTPClient as well.
 		p.Options[optVendorClass] = []byte("HTTPClient")
 		// EDK2 ends the name with a NUL where there is none, in the code of the next option.
 		p.Options[optBootFile] = append([]byte(file), 0)
-	case stage == StageIPXE && file != "":
+	case stage == pxe.StageIPXE && file != "":
 		p.Options[optBootFile] = []byte(file)
 	default:
 		if file != "" && req.wants(optBootFile) {
@@ -194,7 +196,7 @@ func seconds(d time.Duration) []byte {
 // bootURL is an address below /boot/ as a machine on the link reaches it.
 func bootURL(server netip.Addr, port int, name string) string {
 	if port == 80 {
-		return fmt.Sprintf("http://%s%s%s", server, BootPath, name)
+		return fmt.Sprintf("http://%s%s%s", server, pxe.BootPath, name)
 	}
-	return fmt.Sprintf("http://%s:%d%s%s", server, port, BootPath, name)
+	return fmt.Sprintf("http://%s:%d%s%s", server, port, pxe.BootPath, name)
 }

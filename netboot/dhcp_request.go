@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
+
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // Option codes that the codec gives no names to.
@@ -100,7 +102,7 @@ func parseRequest(b []byte, from netip.AddrPort) (req request, drop string) {
 	req.machine = Machine{
 		MAC:  mac,
 		UUID: uuidFromOption97(pkt.Options[optClientUUID]),
-		Firmware: Classify(Hints{
+		Firmware: pxe.Classify(pxe.Hints{
 			MAC:         mac,
 			VendorClass: string(pkt.Options[optVendorClass]),
 			UserClass:   pkt.Options[optUserClass],

@@ -16,6 +16,8 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 	"golang.org/x/net/bpf"
 	"golang.org/x/sys/unix"
+
+	"github.com/lpmos/lpmos/netboot/event"
 )
 
 // Another DHCP server on the network can boot machines into whatever it likes. A
@@ -40,7 +42,7 @@ const (
 type otherServers struct {
 	link   link
 	peers  Peers // nil: this node is alone
-	events *EventLog
+	events *event.Log
 	stats  *counters
 	log    *slog.Logger
 	now    func() time.Time
@@ -151,7 +153,7 @@ func (o *otherServers) hear(packet []byte, card net.HardwareAddr) {
 	if warn := o.note(s); warn != "" {
 		o.stats.add("dhcp.other server")
 		o.log.Warn("another DHCP server answers on a network this node serves", "interface", o.link.Name, "server", s.addr, "card", s.mac)
-		o.events.Add(Event{At: s.heard, MAC: s.mac, Kind: KindAlarm, Addr: s.addr, Text: warn})
+		o.events.Add(event.Event{At: s.heard, MAC: s.mac, Kind: event.KindAlarm, Addr: s.addr, Text: warn})
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/lpmos/lpmos/netboot/lease"
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // besideEnv is how long a client asks beside this node and another server, as in 10m.
@@ -77,8 +78,8 @@ func TestNobodyWaitsForTheSearch(t *testing.T) {
 			} else {
 				t.Logf("for %s no answer took longer than %s, and without this node %s; %v", long, got, before, s.Stats())
 			}
-			if !s.othersHeard().any || len(s.Alarms()) != 0 {
-				t.Errorf("the network's server is known: %v, alarms: %q", s.othersHeard().any, s.Alarms())
+			if !s.othersHeard().Any || len(s.Alarms()) != 0 {
+				t.Errorf("the network's server is known: %v, alarms: %q", s.othersHeard().Any, s.Alarms())
 			}
 		})
 	}
@@ -400,7 +401,7 @@ func TestARelayOnTheWireIsNoRival(t *testing.T) {
 	} {
 		s := newSetup(t, ModeDHCP)
 		o := s.watch(s.link)
-		d := decoded(t, rogueOffer([4]byte{1}, c.client, c.server, LoaderBIOS))
+		d := decoded(t, rogueOffer([4]byte{1}, c.client, c.server, pxe.LoaderBIOS))
 		d.GatewayIPAddr = net.ParseIP(c.relay)
 		o.hear(udpPacket(netip.MustParseAddrPort(c.relay+":67"), netip.AddrPortFrom(everybody, dhcpClientPort), d.ToBytes()), rogueCard)
 		if got := s.Alarms(); len(got) != c.alarms || (o.quiet() != "") != (c.alarms > 0) {

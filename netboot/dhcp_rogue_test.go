@@ -12,24 +12,26 @@ import (
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
+
+	"github.com/lpmos/lpmos/netboot/event"
 )
 
 // heardOf keeps events.
 type heardOf struct {
 	mu  sync.Mutex
-	all []Event
+	all []event.Event
 }
 
-func (h *heardOf) add(s Event) {
+func (h *heardOf) add(s event.Event) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.all = append(h.all, s)
 }
 
-func (h *heardOf) of(k Kind) []Event {
+func (h *heardOf) of(k event.Kind) []event.Event {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	var out []Event
+	var out []event.Event
 	for _, s := range h.all {
 		if s.Kind == k {
 			out = append(out, s)
@@ -98,13 +100,13 @@ func TestAnAlarmEndsWithItsCause(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)
 	var told heardOf
-	s.events.notify = told.add
+	s.events = event.NewLog(rememberedMachines, rememberedEvents, told.add)
 	o := s.watch(s.link)
 	for range 9 { // nine minutes of probes
 		o.hear(frame("10.77.0.66", ""), rogueCard)
 		s.pass(probeEvery)
 	}
-	if n := len(told.of(KindAlarm)); n != 1 || len(s.Alarms()) != 1 {
+	if n := len(told.of(event.KindAlarm)); n != 1 || len(s.Alarms()) != 1 {
 		t.Errorf("told %d times, %d alarms", n, len(s.Alarms()))
 	}
 	s.pass(alarmLasts)
@@ -112,7 +114,7 @@ func TestAnAlarmEndsWithItsCause(t *testing.T) {
 		t.Errorf("it has been silent for long: %q", got)
 	}
 	o.hear(frame("10.77.0.66", ""), rogueCard)
-	if n := len(told.of(KindAlarm)); n != 2 {
+	if n := len(told.of(event.KindAlarm)); n != 2 {
 		t.Errorf("it is back and was told of %d times", n)
 	}
 	for i := range 10_000 {
@@ -121,7 +123,7 @@ func TestAnAlarmEndsWithItsCause(t *testing.T) {
 	if n := len(s.Alarms()); n > maxOthers {
 		t.Errorf("%d alarms", n)
 	}
-	if n := len(told.of(KindAlarm)); n > maxOthers+2 {
+	if n := len(told.of(event.KindAlarm)); n > maxOthers+2 {
 		t.Errorf("told %d times", n)
 	}
 }

@@ -119,32 +119,32 @@ func TestAMachineIsLeftToItsNodeAtFirst(t *testing.T) {
 			_, ok := answer(context.Background(), req)
 			return ok
 		}
-		pxe := map[uint8][]byte{60: []byte("PXEClient:Arch:00000:UNDI:002001"), 93: {0, 0}}
+		rom := map[uint8][]byte{60: []byte("PXEClient:Arch:00000:UNDI:002001"), 93: {0, 0}}
 		ipxe := map[uint8][]byte{60: []byte("PXEClient:Arch:00000:UNDI:002001"), 93: {0, 0}, 77: []byte("iPXE")}
 		theirs := macFor("b", 0)
-		if !answered(macFor("a", 0), 0, pxe) {
+		if !answered(macFor("a", 0), 0, rom) {
 			t.Errorf("%s: its own machine is not answered", mode)
 		}
-		if answered(theirs, 3, pxe) {
+		if answered(theirs, 3, rom) {
 			t.Errorf("%s: the other's machine is answered at its first try", mode)
 		}
-		if !answered(theirs, 3, pxe) {
+		if !answered(theirs, 3, rom) {
 			t.Errorf("%s: the other's machine asks in vain", mode)
 		}
 		if answered(theirs, 0, ipxe) {
 			t.Errorf("%s: iPXE begins anew, and is answered at its first try", mode)
 		}
-		if !answered(macFor("b", 1), 4, pxe) {
+		if !answered(macFor("b", 1), 4, rom) {
 			t.Errorf("%s: a machine that has waited for four seconds is not answered", mode)
 		}
 		late := macFor("b", 2)
-		answered(late, 0, pxe)
+		answered(late, 0, rom)
 		s.pass(triesWithin)
-		if answered(late, 0, pxe) {
+		if answered(late, 0, rom) {
 			t.Errorf("%s: a try of a minute ago counts", mode)
 		}
 		near.change(func() { near.alive = []string{"a"} })
-		if !answered(macFor("b", 3), 0, pxe) {
+		if !answered(macFor("b", 3), 0, rom) {
 			t.Errorf("%s: the other is dead, and its machines are left to it", mode)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
 	"github.com/lpmos/lpmos/netboot/lease"
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // packet is a client's packet, written down as its differences from a bare one.
@@ -252,7 +253,7 @@ func TestRepliesGoWhereTheClientHears(t *testing.T) {
 func TestOptionsSuitTheClient(t *testing.T) {
 	t.Parallel()
 	uuid := append([]byte{0}, testUUID[:]...)
-	pxe := func(arch byte, extra map[uint8][]byte) packet {
+	rom := func(arch byte, extra map[uint8][]byte) packet {
 		p := packet{kind: discover, opts: map[uint8][]byte{60: []byte("PXEClient:Arch:0000" + string('0'+arch) + ":UNDI:003001"), 93: {0, arch}, 97: uuid, 61: {0, 9, 9}, 55: {1, 66, 67}}}
 		for k, v := range extra {
 			p.opts[k] = v
@@ -261,8 +262,8 @@ func TestOptionsSuitTheClient(t *testing.T) {
 	}
 	s := newSetup(t, ModeDHCP)
 
-	d, _ := s.ask(t, pxe(0, nil))
-	if d.BootFileName != LoaderBIOS || string(d.Options[67]) != LoaderBIOS+"\x00" || string(d.Options[66]) != "10.77.0.1" || d.ServerIPAddr.String() != "10.77.0.1" {
+	d, _ := s.ask(t, rom(0, nil))
+	if d.BootFileName != pxe.LoaderBIOS || string(d.Options[67]) != pxe.LoaderBIOS+"\x00" || string(d.Options[66]) != "10.77.0.1" || d.ServerIPAddr.String() != "10.77.0.1" {
 		t.Errorf("BIOS: file %q, 67 %q, 66 %q, next %s", d.BootFileName, d.Options[67], d.Options[66], d.ServerIPAddr)
 	}
 	if d.Options[60] != nil || d.Options[43] != nil {
@@ -278,12 +279,12 @@ func TestOptionsSuitTheClient(t *testing.T) {
 		t.Errorf("network: router %v dns %v mask %v", d.Options[3], d.Options[6], d.Options[1])
 	}
 
-	d, _ = s.ask(t, pxe(7, map[uint8][]byte{55: {1}}))
-	if d.BootFileName != LoaderUEFI || d.Options[67] != nil || d.Options[66] != nil {
+	d, _ = s.ask(t, rom(7, map[uint8][]byte{55: {1}}))
+	if d.BootFileName != pxe.LoaderUEFI || d.Options[67] != nil || d.Options[66] != nil {
 		t.Errorf("UEFI: file %q, options nobody asked for: 67 %q, 66 %q", d.BootFileName, d.Options[67], d.Options[66])
 	}
 
-	d, _ = s.ask(t, pxe(0, map[uint8][]byte{77: []byte("iPXE")}))
+	d, _ = s.ask(t, rom(0, map[uint8][]byte{77: []byte("iPXE")}))
 	if anyPath.ReplaceAllString(string(d.Options[67]), "/PATH/script") != "http://10.77.0.1/boot/PATH/script" || !bytes.Equal(d.Options[175], []byte{176, 1, 1}) {
 		t.Errorf("iPXE: 67 %q, 175 %v", d.Options[67], d.Options[175])
 	}
@@ -301,12 +302,12 @@ func TestOptionsSuitTheClient(t *testing.T) {
 		t.Errorf("asked for 30 s, got %d s, want a minute", got)
 	}
 
-	s.fleet.boots(macA, Decision{Action: BootNothing})
-	if d, _ = s.ask(t, pxe(7, nil)); d.BootFileName != "" || d.Options[67] != nil || d.YourIPAddr.IsUnspecified() {
+	s.fleet.boots(macA, Decision{Action: pxe.BootNothing})
+	if d, _ = s.ask(t, rom(7, nil)); d.BootFileName != "" || d.Options[67] != nil || d.YourIPAddr.IsUnspecified() {
 		t.Errorf("boot nothing: %s", d.Summary())
 	}
 	delete(s.fleet.agents, macA)
-	if d, _ = s.ask(t, pxe(2, nil)); d.BootFileName != "" || s.Stats()["dhcp.no loader"] != 1 {
+	if d, _ = s.ask(t, rom(2, nil)); d.BootFileName != "" || s.Stats()["dhcp.no loader"] != 1 {
 		t.Errorf("Itanium: file %q", d.BootFileName)
 	}
 
@@ -320,7 +321,7 @@ func TestOptionsSuitTheClient(t *testing.T) {
 
 	long := bytes.Repeat([]byte("i"), 250)
 	out := marshal(func() *dhcpv4.DHCPv4 {
-		req, _ := parseRequest(pxe(0, map[uint8][]byte{61: long, 82: long}).bytes(), netip.AddrPort{})
+		req, _ := parseRequest(rom(0, map[uint8][]byte{61: long, 82: long}).bytes(), netip.AddrPort{})
 		req.relay = netip.MustParseAddr("10.77.0.3")
 		p := newReply(req, offer, netip.MustParseAddr("10.77.0.1"))
 		lend(p, netip.MustParseAddr("10.77.0.100"), time.Hour)

@@ -10,16 +10,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-)
 
-// Names of the boot files, the same over TFTP and HTTP.
-const (
-	LoaderBIOS    = "undionly.kpxe"
-	LoaderUEFI    = "snponly.efi"
-	LoaderUEFIAll = "ipxe.efi" // with drivers of its own, for firmware whose driver fails
-	FileKernel    = "vmlinuz"
-	FileInitrd    = "initrd"
-	FileAutoexec  = "autoexec.ipxe" // newer iPXE asks for it before its own DHCP; made here, not a file
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // BootFilesDir is the directory of the copies, in the data directory.
@@ -143,7 +135,7 @@ func (f file) copyTo(path string) error {
 func LoadFiles(fsys fs.FS) (*Files, error) {
 	f := &Files{byName: make(map[string]file)}
 	var missing []string
-	for _, name := range []string{LoaderBIOS, LoaderUEFI, LoaderUEFIAll, LoaderShim, LoaderGRUB, FileKernel, FileInitrd} {
+	for _, name := range []string{pxe.LoaderBIOS, pxe.LoaderUEFI, pxe.LoaderUEFIAll, pxe.LoaderShim, pxe.LoaderGRUB, pxe.FileKernel, pxe.FileInitrd} {
 		opened, err := openFile(fsys, name)
 		if errors.Is(err, fs.ErrNotExist) {
 			missing = append(missing, name)
@@ -154,7 +146,7 @@ func LoadFiles(fsys fs.FS) (*Files, error) {
 		}
 		f.byName[name] = opened
 	}
-	for _, name := range []string{LoaderShimARM64, LoaderGRUBARM64, FileKernelARM64, FileInitrdARM64, FileStub, FileRescue, FileMemtestBIOS, FileMemtestUEFI} {
+	for _, name := range []string{pxe.LoaderShimARM64, pxe.LoaderGRUBARM64, pxe.FileKernelARM64, pxe.FileInitrdARM64, pxe.FileStub, pxe.FileRescue, pxe.FileMemtestBIOS, pxe.FileMemtestUEFI} {
 		opened, err := openFile(fsys, name)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) { // a node boots other machines without these
 			return nil, fmt.Errorf("boot file %s: %w", name, err)

@@ -1,11 +1,7 @@
 package netboot
 
-// Names of the files for arm64. Debian has no iPXE for it: firmware is given GRUB.
-const (
-	LoaderShimARM64 = "shimaa64.efi"
-	LoaderGRUBARM64 = "grubaa64.efi"
-	FileKernelARM64 = "vmlinuz-arm64"
-	FileInitrdARM64 = "initrd-arm64"
+import (
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // agentFiles is what a machine starts the agent with.
@@ -23,9 +19,9 @@ type agentFiles struct {
 func agentFor(cpu string) (files agentFiles, ok bool) {
 	switch cpu {
 	case "", "amd64":
-		return agentFiles{FileKernel, FileInitrd, "console=tty0 console=ttyS0,115200", LoaderShim, LoaderGRUB}, true
+		return agentFiles{pxe.FileKernel, pxe.FileInitrd, "console=tty0 console=ttyS0,115200", pxe.LoaderShim, pxe.LoaderGRUB}, true
 	case "arm64":
-		return agentFiles{FileKernelARM64, FileInitrdARM64, "console=tty0 console=ttyS0,115200 console=ttyAMA0,115200", LoaderShimARM64, LoaderGRUBARM64}, true
+		return agentFiles{pxe.FileKernelARM64, pxe.FileInitrdARM64, "console=tty0 console=ttyS0,115200 console=ttyAMA0,115200", pxe.LoaderShimARM64, pxe.LoaderGRUBARM64}, true
 	}
 	return agentFiles{}, false
 }
@@ -43,15 +39,3 @@ func cpuOf(built string) string {
 	}
 	return "amd64"
 }
-
-// isKernel and isInitrd say whether a file is one of the agent's, of any architecture.
-func isKernel(file string) bool { return file == FileKernel || file == FileKernelARM64 }
-func isInitrd(file string) bool {
-	return file == FileInitrd || file == FileInitrdARM64 || file == FileAgent // which has it in it
-}
-
-// isGRUB says whether a file is GRUB, or shim, which starts GRUB.
-func isGRUB(file string) bool { return file == LoaderGRUB || file == LoaderGRUBARM64 || isShim(file) }
-
-// isShim says whether a file is the signed loader.
-func isShim(file string) bool { return file == LoaderShim || file == LoaderShimARM64 }

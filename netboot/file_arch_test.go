@@ -9,12 +9,16 @@ import (
 	"testing/fstest"
 
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/pxe"
+	"github.com/lpmos/lpmos/netboot/stall"
 )
 
 // withoutARM64 is what a node has that was built where there were no packages for arm64.
 func withoutARM64(t *testing.T) *Files {
 	t.Helper()
-	files, err := LoadFiles(testFilesWithout(LoaderShimARM64, LoaderGRUBARM64, FileKernelARM64, FileInitrdARM64))
+	files, err := LoadFiles(testFilesWithout(pxe.LoaderShimARM64, pxe.LoaderGRUBARM64, pxe.FileKernelARM64, pxe.FileInitrdARM64))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,7 +46,7 @@ func TestTheAgentIsOfTheMachinesArchitecture(t *testing.T) {
 		if c.files != nil {
 			s.cfg.Files = c.files
 		}
-		s.fleet.boots(macA, Decision{Action: BootAgent})
+		s.fleet.boots(macA, Decision{Action: pxe.BootAgent})
 		ipxe := s.get("GET", "/boot/"+s.path(macA)+"/script?mac="+macA+"&arch="+c.arch).Body.String()
 		// GRUB puts every word in quotes of its own.
 		grub := strings.ReplaceAll(readTFTP(t, s.tftp(s.link), "boot/"+s.path(macA)+"/"+macA+"//"+c.arch+"/grub.cfg", netip.MustParseAddr("10.77.0.120")), "'", "")
@@ -62,7 +66,7 @@ func TestANodeWithoutARM64SaysSo(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)
 	s.cfg.Files = withoutARM64(t)
-	s.fleet.boots(macA, Decision{Action: BootAgent})
+	s.fleet.boots(macA, Decision{Action: pxe.BootAgent})
 	reply, _ := s.ask(t, packet{kind: discover, opts: map[uint8][]byte{60: []byte("PXEClient:Arch:00011:UNDI:003016")}})
 	if reply.BootFileName != "" {
 		t.Errorf("it is given %q", reply.BootFileName)
@@ -71,10 +75,11 @@ func TestANodeWithoutARM64SaysSo(t *testing.T) {
 	if len(seen) == 0 || !strings.Contains(seen[len(seen)-1].Text, "because this node was built without those for arm64") {
 		t.Errorf("its timeline has %+v", seen)
 	}
-	if last := seen[len(seen)-1]; last.End != EndNoLoader || !strings.Contains(noLoaderHint(last.Firmware), "make boot-image") {
+	found, _ := new(stall.Detector).Find(seen, stall.MachineState{}, stall.OtherServers{}, s.clock())
+	if last := seen[len(seen)-1]; last.End != event.EndNoLoader || !strings.Contains(found.Hint, "make boot-image") {
 		t.Errorf("it ends with %+v", last)
 	}
-	if reply, _ := s.ask(t, packet{kind: discover, opts: map[uint8][]byte{60: []byte("PXEClient:Arch:00007:UNDI:003016")}}); reply.BootFileName != LoaderUEFI {
+	if reply, _ := s.ask(t, packet{kind: discover, opts: map[uint8][]byte{60: []byte("PXEClient:Arch:00007:UNDI:003016")}}); reply.BootFileName != pxe.LoaderUEFI {
 		t.Errorf("an x86 machine is given %q", reply.BootFileName)
 	}
 }
@@ -88,10 +93,10 @@ func TestAPackedBootFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	fsys := testFilesWithout(FileKernelARM64)
-	fsys[FileKernelARM64+packedSuffix] = &fstest.MapFile{Data: zw.EncodeAll(kernel, nil)}
+	fsys := testFilesWithout(pxe.FileKernelARM64)
+	fsys[pxe.FileKernelARM64+packedSuffix] = &fstest.MapFile{Data: zw.EncodeAll(kernel, nil)}
 	plain := testFilesWithout()
-	plain[FileKernelARM64] = &fstest.MapFile{Data: kernel}
+	plain[pxe.FileKernelARM64] = &fstest.MapFile{Data: kernel}
 	want, err := LoadFiles(plain)
 	if err != nil {
 		t.Fatal(err)
@@ -109,11 +114,11 @@ func TestAPackedBootFile(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if b, onDisk := read(t, f, FileKernelARM64); onDisk != kept || !bytes.Equal(b, kernel) {
+		if b, onDisk := read(t, f, pxe.FileKernelARM64); onDisk != kept || !bytes.Equal(b, kernel) {
 			t.Errorf("%d bytes, on the disk: %v; want %d, %v", len(b), onDisk, len(kernel), kept)
 		}
-		one, _ := f.find(FileKernelARM64)
-		if one.etag != want.byName[FileKernelARM64].etag || one.size != int64(len(kernel)) {
+		one, _ := f.find(pxe.FileKernelARM64)
+		if one.etag != want.byName[pxe.FileKernelARM64].etag || one.size != int64(len(kernel)) {
 			t.Errorf("it has %d bytes and the tag %s", one.size, one.etag)
 		}
 		part := make([]byte, 16)
@@ -125,8 +130,8 @@ func TestAPackedBootFile(t *testing.T) {
 		}
 	}
 	// What is damaged is no boot file.
-	fsys[FileKernelARM64+packedSuffix] = &fstest.MapFile{Data: []byte("no zstd at all")}
-	if _, err := LoadFiles(fsys); err == nil || !strings.Contains(err.Error(), FileKernelARM64) {
+	fsys[pxe.FileKernelARM64+packedSuffix] = &fstest.MapFile{Data: []byte("no zstd at all")}
+	if _, err := LoadFiles(fsys); err == nil || !strings.Contains(err.Error(), pxe.FileKernelARM64) {
 		t.Errorf("a damaged one is taken: %v", err)
 	}
 }

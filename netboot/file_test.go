@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // bootFiles are one long file and one short.
@@ -15,7 +17,7 @@ func bootFiles(t *testing.T) (*Files, []byte) {
 	t.Helper()
 	long := bytes.Repeat([]byte("initrd"), turnBytes/6+1)
 	fsys := testFilesWithout()
-	fsys[FileInitrd] = &fstest.MapFile{Data: long}
+	fsys[pxe.FileInitrd] = &fstest.MapFile{Data: long}
 	f, err := LoadFiles(fsys)
 	if err != nil {
 		t.Fatal(err)
@@ -56,13 +58,13 @@ func TestLongBootFilesAreKeptForSending(t *testing.T) {
 	f, long := bootFiles(t)
 	check := func(when string) {
 		t.Helper()
-		if b, onDisk := read(t, f, FileInitrd); !onDisk || !bytes.Equal(b, long) {
+		if b, onDisk := read(t, f, pxe.FileInitrd); !onDisk || !bytes.Equal(b, long) {
 			t.Errorf("%s: %d bytes of the initrd, on the disk: %v", when, len(b), onDisk)
 		}
-		if b, onDisk := read(t, f, LoaderBIOS); onDisk || !bytes.Equal(b, testFiles[LoaderBIOS].Data) {
+		if b, onDisk := read(t, f, pxe.LoaderBIOS); onDisk || !bytes.Equal(b, testFiles[pxe.LoaderBIOS].Data) {
 			t.Errorf("%s: %d bytes of a loader, on the disk: %v", when, len(b), onDisk)
 		}
-		if n := names(); len(n) != 1 || `"`+n[0]+`"` != f.byName[FileInitrd].etag {
+		if n := names(); len(n) != 1 || `"`+n[0]+`"` != f.byName[pxe.FileInitrd].etag {
 			t.Errorf("%s: the directory holds %v", when, n)
 		}
 	}
@@ -105,7 +107,7 @@ func TestLongBootFilesAreKeptForSending(t *testing.T) {
 	if err := os.Remove(copied); err != nil {
 		t.Fatal(err)
 	}
-	if b, onDisk := read(t, f, FileInitrd); onDisk || !bytes.Equal(b, long) {
+	if b, onDisk := read(t, f, pxe.FileInitrd); onDisk || !bytes.Equal(b, long) {
 		t.Errorf("without its copy: %d bytes, on the disk: %v", len(b), onDisk)
 	}
 }
@@ -120,7 +122,7 @@ func TestBootFilesAreSentFromMemoryWhereNoneCanBeKept(t *testing.T) {
 	if err := f.spool(taken); err == nil {
 		t.Error("a directory that is a file is taken")
 	}
-	if b, onDisk := read(t, f, FileInitrd); onDisk || !bytes.Equal(b, long) {
+	if b, onDisk := read(t, f, pxe.FileInitrd); onDisk || !bytes.Equal(b, long) {
 		t.Errorf("%d bytes, on the disk: %v", len(b), onDisk)
 	}
 }

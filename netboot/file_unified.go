@@ -8,17 +8,14 @@ import (
 	"io"
 	"net/netip"
 	"strings"
+
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // Firmware that boots over HTTPS gets the agent whole: a unified kernel image, which is
 // one EFI program with kernel, initramfs and command line in it, made for this boot. So
 // all that starts comes over TLS, the pin of the cluster among it, and no loader asks for
 // more in the clear. It is systemd's stub with three more sections.
-
-const (
-	FileStub  = "linuxx64.efi.stub"
-	FileAgent = "agent.efi" // made here, not a file
-)
 
 // wordsBytes is what a command line has room for, so that images of all machines are of
 // one length. The kernel takes no longer one on x86.
@@ -47,10 +44,10 @@ type section struct {
 func unify(stub file, sections ...section) (file, error) {
 	head := make([]byte, stub.size)
 	if _, err := stub.ReadAt(head, 0); err != nil && !errors.Is(err, io.EOF) {
-		return file{}, fmt.Errorf("read %s: %w", FileStub, err)
+		return file{}, fmt.Errorf("read %s: %w", pxe.FileStub, err)
 	}
 	le := binary.LittleEndian
-	bad := fmt.Errorf("%s is no EFI program with room for %d more sections", FileStub, len(sections))
+	bad := fmt.Errorf("%s is no EFI program with room for %d more sections", pxe.FileStub, len(sections))
 	if len(head) < peAt+4 || int64(le.Uint32(head[peAt:]))+peImageSize+8 > stub.size {
 		return file{}, bad
 	}
@@ -92,8 +89,8 @@ type part struct {
 }
 
 // ReadAt implements io.ReaderAt.
-func (j joined) ReadAt(b []byte, off int64) (n int, err error) {
-	for _, p := range j {
+func (state joined) ReadAt(b []byte, off int64) (n int, err error) {
+	for _, p := range state {
 		if off >= p.size {
 			off -= p.size
 			continue
@@ -118,8 +115,8 @@ func (f *Files) agentImage(words string) (file, error) {
 		return file{}, fmt.Errorf("the kernel's command line has %d bytes, and there is room for %d: make kernel_args shorter", len(words), wordsBytes)
 	}
 	words += strings.Repeat(" ", wordsBytes-len(words))
-	kernel, initrd := f.byName[FileKernel], f.byName[FileInitrd]
-	return unify(f.byName[FileStub], section{".cmdline", strings.NewReader(words), wordsBytes},
+	kernel, initrd := f.byName[pxe.FileKernel], f.byName[pxe.FileInitrd]
+	return unify(f.byName[pxe.FileStub], section{".cmdline", strings.NewReader(words), wordsBytes},
 		section{".linux", kernel, kernel.size}, section{".initrd", initrd, initrd.size})
 }
 
@@ -137,13 +134,13 @@ func (whole) profile(Profile, netip.AddrPort, string, int) string { return "" }
 
 // name is what stands below BootPath for the path of a boot.
 func (whole) name(path, mac string) string {
-	return path + "/" + strings.ReplaceAll(mac, ":", "-") + "/" + FileAgent
+	return path + "/" + strings.ReplaceAll(mac, ":", "-") + "/" + pxe.FileAgent
 }
 
 // asks reads such a name.
 func (whole) asks(name string) (path, mac string, ok bool) {
 	parts := strings.Split(name, "/")
-	if len(parts) != 3 || parts[2] != FileAgent {
+	if len(parts) != 3 || parts[2] != pxe.FileAgent {
 		return "", "", false
 	}
 	return parts[0], parts[1], true

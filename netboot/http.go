@@ -9,6 +9,9 @@ import (
 	"net/netip"
 	"strings"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // bootHTTP serves scripts and boot files.
@@ -17,7 +20,7 @@ type bootHTTP struct {
 	scripts  *scripts
 	profiles Profiles
 	turns    *transferQueue
-	events   *EventLog
+	events   *event.Log
 	stats    *counters
 	log      *slog.Logger
 	now      func() time.Time
@@ -39,7 +42,7 @@ func (h *bootHTTP) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "only GET and HEAD are served here", http.StatusMethodNotAllowed)
 		return
 	}
-	name, ok := strings.CutPrefix(r.URL.Path, BootPath)
+	name, ok := strings.CutPrefix(r.URL.Path, pxe.BootPath)
 	if !ok {
 		http.NotFound(w, r)
 		return
@@ -47,7 +50,7 @@ func (h *bootHTTP) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch name {
 	case scriptStub:
 		h.begin(w, r)
-	case FileAutoexec, loaderFiles + "amd64/" + FileAutoexec, loaderFiles + "arm64/" + FileAutoexec:
+	case pxe.FileAutoexec, pxe.OwnLoaderDir + "amd64/" + pxe.FileAutoexec, pxe.OwnLoaderDir + "arm64/" + pxe.FileAutoexec:
 		h.stats.add("http.autoexec")
 		h.text(w, r, autoexecScript(nodeAddr(r)))
 	default:
@@ -152,7 +155,7 @@ func (h *bootHTTP) file(w http.ResponseWriter, r *http.Request, name string) {
 	if !ok {
 		h.stats.add("http.not found")
 		h.log.Debug("unknown boot file asked for", "name", clip(hidePath(name)), "from", r.RemoteAddr)
-		recordMissing(h.events, h.now(), KindHTTP, peer(r), name)
+		recordMissing(h.events, h.now(), event.KindHTTP, peer(r), name)
 		http.NotFound(w, r)
 		return
 	}
@@ -164,10 +167,10 @@ func (h *bootHTTP) file(w http.ResponseWriter, r *http.Request, name string) {
 func (h *bootHTTP) send(w http.ResponseWriter, r *http.Request, f file, name string) {
 	h.stats.add("http.file")
 	from := peer(r)
-	mac, waited := h.events.holder(from), ""
-	tell := func(step Step, format string, args ...any) {
+	mac, waited := h.events.MACAt(from), ""
+	tell := func(step event.Step, format string, args ...any) {
 		if mac != "" && !f.untold && r.Method == http.MethodGet {
-			h.events.Add(Event{At: h.now(), MAC: mac, Kind: KindHTTP, Addr: from, Step: step, File: name, Size: f.size, Text: fmt.Sprintf(format, args...)})
+			h.events.Add(event.Event{At: h.now(), MAC: mac, Kind: event.KindHTTP, Addr: from, Step: step, File: name, Size: f.size, Text: fmt.Sprintf(format, args...)})
 		}
 	}
 	if r.Method == http.MethodGet && f.size >= turnBytes && !has(r, f) {
@@ -175,11 +178,11 @@ func (h *bootHTTP) send(w http.ResponseWriter, r *http.Request, f file, name str
 		done, err := h.turns.take(r.Context(), from, func(before int) {
 			h.stats.add("http.wait")
 			waited = " after waiting"
-			tell(StepAsked, "waits for its turn to fetch %s: %s before it", name, machines(before))
+			tell(event.StepAsked, "waits for its turn to fetch %s: %s before it", name, machines(before))
 		})
 		if err != nil {
 			h.stats.add("http.wait.given up")
-			tell(StepStopped, "gave up waiting for its turn to fetch %s after %s", name, h.now().Sub(began).Round(100*time.Millisecond))
+			tell(event.StepStopped, "gave up waiting for its turn to fetch %s after %s", name, h.now().Sub(began).Round(100*time.Millisecond))
 			return
 		}
 		defer done()

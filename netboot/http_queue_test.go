@@ -14,6 +14,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 func addrN(n int) netip.Addr { return netip.AddrFrom4([4]byte{10, 77, 1, byte(n)}) }
@@ -175,9 +177,9 @@ func TestNobodyWaitsForEver(t *testing.T) {
 func TestMachinesWaitForTheirTurnWhereItIsSeen(t *testing.T) {
 	big := bytes.Repeat([]byte("kernel"), turnBytes/6+1)
 	fsys := testFilesWithout()
-	kernel := *fsys[FileKernel]
+	kernel := *fsys[pxe.FileKernel]
 	kernel.Data = big
-	fsys[FileKernel] = &kernel
+	fsys[pxe.FileKernel] = &kernel
 	s := newSetup(t, ModeDHCP)
 	var err error
 	if s.cfg.Files, err = LoadFiles(fsys); err != nil {
@@ -185,12 +187,12 @@ func TestMachinesWaitForTheirTurnWhereItIsSeen(t *testing.T) {
 	}
 	s.turns.places = 1
 	for n := range 3 {
-		s.events.holds(turnMAC(n), addrN(n))
+		s.events.SetAddr(turnMAC(n), addrN(n))
 	}
 	// ask is a request of the nth machine.
 	ask := func(n int, method string, header ...string) *httptest.ResponseRecorder {
 		local := &net.TCPAddr{IP: net.IPv4(10, 77, 0, 1), Port: 80}
-		req := httptest.NewRequestWithContext(context.WithValue(t.Context(), http.LocalAddrContextKey, local), method, "/boot/"+FileKernel, nil)
+		req := httptest.NewRequestWithContext(context.WithValue(t.Context(), http.LocalAddrContextKey, local), method, "/boot/"+pxe.FileKernel, nil)
 		req.RemoteAddr = netip.AddrPortFrom(addrN(n), 4000).String()
 		for i := 0; i+1 < len(header); i += 2 {
 			req.Header.Set(header[i], header[i+1])
@@ -210,7 +212,7 @@ func TestMachinesWaitForTheirTurnWhereItIsSeen(t *testing.T) {
 			time.Sleep(time.Millisecond)
 		}
 	}
-	etag := s.get("HEAD", "/boot/"+FileKernel).Header().Get("ETag")
+	etag := s.get("HEAD", "/boot/"+pxe.FileKernel).Header().Get("ETag")
 	if w := ask(2, "GET", "If-None-Match", etag); w.Code != 304 || len(etag) != 66 {
 		t.Errorf("who has the file is told %d; the tag is %s", w.Code, etag)
 	}

@@ -9,29 +9,29 @@ import (
 	"net/netip"
 	"strings"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // HTTPS boot (UEFI specification, section 24.7). Firmware checks the certificate against
 // what was enrolled in it, and the name in it against the URL.
-
-// HTTPSPort is where firmware comes to.
-const HTTPSPort = 443
 
 // secure reports whether firmware that boots over HTTP is told to come over HTTPS.
 func (r *responder) secure() bool { return r.httpsHost != nil && r.httpsHost(r.link.addr) != "" }
 
 // secureURL is the URL of what firmware that boots over HTTPS is to load.
 func (r *responder) secureURL(name string) string {
-	return "https://" + r.httpsHost(r.link.addr) + BootPath + name
+	return "https://" + r.httpsHost(r.link.addr) + pxe.BootPath + name
 }
 
 // secureFile is what that is, with iPXE as loader. The agent comes whole. iPXE, which does
 // everything else, asks for its script in the clear again.
-func (r *responder) secureFile(mac string, action Action, loader string, addr netip.Addr) string {
+func (r *responder) secureFile(mac string, action pxe.Action, loader string, addr netip.Addr) string {
 	switch {
-	case action == BootLocal:
-		return LoaderNone // firmware goes on to its disk sooner than by way of iPXE
-	case action == BootAgent && r.files.has(FileStub):
+	case action == pxe.BootLocal:
+		return pxe.LoaderNone // firmware goes on to its disk sooner than by way of iPXE
+	case action == pxe.BootAgent && r.files.has(pxe.FileStub):
 		return whole{}.name(r.paths.new(mac, addr), mac)
 	}
 	return loader
@@ -46,7 +46,7 @@ type bootHTTPS struct {
 
 // ServeHTTP answers GET and HEAD for loaders and the agent.
 func (h *bootHTTPS) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	name, ok := strings.CutPrefix(r.URL.Path, BootPath)
+	name, ok := strings.CutPrefix(r.URL.Path, pxe.BootPath)
 	path, mac, agent := whole{}.asks(name)
 	switch {
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:
@@ -54,7 +54,7 @@ func (h *bootHTTPS) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "only GET and HEAD are served here", http.StatusMethodNotAllowed)
 	case ok && agent && h.scripts.paths.formed(path):
 		h.agent(w, r, scriptAsk{node: netip.AddrPortFrom(nodeAddr(r).Addr(), uint16(h.bootPort)), from: peer(r), path: path, mac: mac, platform: "efi"})
-	case ok && isLoader(name) && h.goesOnInTheClear(r.Context(), peer(r)): // people's own among them
+	case ok && pxe.IsLoader(name) && h.goesOnInTheClear(r.Context(), peer(r)): // people's own among them
 		h.bootHTTP.ServeHTTP(w, r)
 	default:
 		h.stats.add("https.not found")
@@ -66,12 +66,12 @@ func (h *bootHTTPS) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // else without TLS. Firmware starts what it gets from here, whoever named that to it by DHCP:
 // so no loader is to be had by who would get the agent whole.
 func (h *bootHTTPS) goesOnInTheClear(ctx context.Context, from netip.Addr) bool {
-	mac := h.events.holder(from)
+	mac := h.events.MACAt(from)
 	switch d := h.scripts.fleet.Decide(ctx, Machine{MAC: mac, Addr: from}); d.Action {
-	case BootHold, BootProfile:
+	case pxe.BootHold, pxe.BootProfile:
 		return true
-	case BootAgent:
-		return d.SecureBoot || h.signed || h.scripts.loaders.signed(mac) || !h.files.has(FileStub)
+	case pxe.BootAgent:
+		return d.SecureBoot || h.signed || h.scripts.loaders.signed(mac) || !h.files.has(pxe.FileStub)
 	}
 	return false
 }
@@ -101,7 +101,7 @@ func (s *Server) tellHello(from string) {
 	if err != nil {
 		return
 	}
-	s.events.Add(Event{At: s.cfg.Now(), MAC: s.events.holder(at.Addr()), Kind: KindHTTP, Addr: at.Addr(), Step: StepHello, Text: "comes over HTTPS and is shown the certificate"})
+	s.events.Add(event.Event{At: s.cfg.Now(), MAC: s.events.MACAt(at.Addr()), Kind: event.KindHTTP, Addr: at.Addr(), Step: event.StepHello, Text: "comes over HTTPS and is shown the certificate"})
 }
 
 // agent gives a machine the agent whole, if it is to start that. Firmware asks for the size
@@ -131,7 +131,7 @@ func (h *bootHTTPS) agent(w http.ResponseWriter, r *http.Request, ask scriptAsk)
 	}
 	end := http.NewResponseController(w)
 	_ = end.SetWriteDeadline(time.Now().Add(h.within(image.size))) // a writer without is no connection
-	h.watched(w, r, FileAgent, "", image.size, func(w http.ResponseWriter) {
+	h.watched(w, r, pxe.FileAgent, "", image.size, func(w http.ResponseWriter) {
 		http.ServeContent(w, r, "", time.Time{}, image.reader())
 	})
 	_ = end.SetWriteDeadline(time.Time{})
@@ -139,8 +139,8 @@ func (h *bootHTTPS) agent(w http.ResponseWriter, r *http.Request, ask scriptAsk)
 
 // toldAgent is the URL of a machine's own agent without the path of its boot.
 func toldAgent(url string) string {
-	at := strings.Index(url, BootPath)
-	return fmt.Sprintf("%s%s%s", url[:at], BootPath, FileAgent)
+	at := strings.Index(url, pxe.BootPath)
+	return fmt.Sprintf("%s%s%s", url[:at], pxe.BootPath, pxe.FileAgent)
 }
 
 // certX509 is the GUID of what a signature list holds here, EFI_CERT_X509_GUID, as it lies

@@ -25,6 +25,8 @@ import (
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
+
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // stubProgram is an EFI program with one section and room for so many more.
@@ -57,7 +59,7 @@ func stubProgram(room int) []byte {
 func withStub(t testing.TB) *Files {
 	t.Helper()
 	fsys := testFilesWithout()
-	fsys[FileStub] = &fstest.MapFile{Data: stubProgram(3)}
+	fsys[pxe.FileStub] = &fstest.MapFile{Data: stubProgram(3)}
 	files, err := LoadFiles(fsys)
 	if err != nil {
 		t.Fatal(err)
@@ -84,7 +86,7 @@ func TestTheAgentIsOneProgram(t *testing.T) {
 		t.Fatal(err)
 	}
 	end := uint32(0)
-	for i, want := range []string{"START", "lpmos.mac=x quiet", string(testFiles[FileKernel].Data), string(testFiles[FileInitrd].Data)} {
+	for i, want := range []string{"START", "lpmos.mac=x quiet", string(testFiles[pxe.FileKernel].Data), string(testFiles[pxe.FileInitrd].Data)} {
 		s := program.Sections[i]
 		got, err := s.Data()
 		if err != nil || strings.TrimRight(string(got[:s.VirtualSize]), " ") != want {
@@ -134,30 +136,30 @@ func TestHTTPSBoot(t *testing.T) {
 		return strings.TrimSuffix(string(reply.Options[dhcpv4.OptionBootfileName.Code()]), "\x00")
 	}
 	for _, c := range []struct {
-		action Action
+		action pxe.Action
 		want   string
-	}{{BootLocal, "https://10.77.0.1/boot/none.efi"}, {BootHold, "https://10.77.0.1/boot/snponly.efi"}, {BootProfile, "https://10.77.0.1/boot/snponly.efi"}} {
+	}{{pxe.BootLocal, "https://10.77.0.1/boot/none.efi"}, {pxe.BootHold, "https://10.77.0.1/boot/snponly.efi"}, {pxe.BootProfile, "https://10.77.0.1/boot/snponly.efi"}} {
 		if got := told(Decision{Action: c.action}); got != c.want {
 			t.Errorf("for %s it is told %q, want %q", c.action, got, c.want)
 		}
 	}
 	s.cfg.HTTPSHost = func(netip.Addr) string { return "" } // a cluster that has no certificate yet
-	if got, want := told(Decision{Action: BootAgent}), "http://10.77.0.1/boot/snponly.efi"; got != want {
+	if got, want := told(Decision{Action: pxe.BootAgent}), "http://10.77.0.1/boot/snponly.efi"; got != want {
 		t.Errorf("without a certificate it is told %q, want %q", got, want)
 	}
 	s.cfg.HTTPSHost = netip.Addr.String
-	url := told(Decision{Action: BootAgent, Reason: "a task waits"})
+	url := told(Decision{Action: pxe.BootAgent, Reason: "a task waits"})
 	name, ok := strings.CutPrefix(url, "https://10.77.0.1")
 	if !ok || !strings.HasSuffix(name, "/52-54-00-00-00-0a/agent.efi") || len(url) > 127 {
 		t.Fatalf("for the agent it is told %q", url)
 	}
-	for _, sg := range s.Events().Of(macA) {
-		if strings.Contains(sg.Text+sg.File, strings.Split(name, "/")[2]) {
-			t.Errorf("the path of its boot is on its timeline: %s", sg.Text)
+	for _, ev := range s.Events().Of(macA) {
+		if strings.Contains(ev.Text+ev.File, strings.Split(name, "/")[2]) {
+			t.Errorf("the path of its boot is on its timeline: %s", ev.Text)
 		}
 	}
 	get := func(method, name, from string) *httptest.ResponseRecorder {
-		local := &net.TCPAddr{IP: net.IPv4(10, 77, 0, 1), Port: HTTPSPort}
+		local := &net.TCPAddr{IP: net.IPv4(10, 77, 0, 1), Port: pxe.HTTPSPort}
 		r := httptest.NewRequestWithContext(context.WithValue(t.Context(), http.LocalAddrContextKey, local), method, "https://10.77.0.1"+name, nil)
 		r.RemoteAddr = from
 		w := httptest.NewRecorder()
@@ -170,7 +172,7 @@ func TestHTTPSBoot(t *testing.T) {
 	if got.Code != 200 || size.Code != 200 || size.Header().Get("Content-Length") != got.Header().Get("Content-Length") {
 		t.Fatalf("HEAD %d %v, GET %d %v", size.Code, size.Header(), got.Code, got.Header())
 	}
-	for _, want := range []string{"lpmos.node=https://10.77.0.1:80 ", "lpmos.mac=" + macA, "lpmos.pin=" + testPin, "lpmos.claim=claim-52540000000a-10-77-0-100", string(testFiles[FileInitrd].Data)} {
+	for _, want := range []string{"lpmos.node=https://10.77.0.1:80 ", "lpmos.mac=" + macA, "lpmos.pin=" + testPin, "lpmos.claim=claim-52540000000a-10-77-0-100", string(testFiles[pxe.FileInitrd].Data)} {
 		if !strings.Contains(got.Body.String(), want) {
 			t.Errorf("the program lacks %.60q", want)
 		}
@@ -188,13 +190,13 @@ func TestHTTPSBoot(t *testing.T) {
 		}
 	}
 	// iPXE goes on in the clear, so it is given to who cannot do without it alone.
-	for want, d := range map[int]Decision{200: {Action: BootHold}, 404: {Action: BootLocal}} {
+	for want, d := range map[int]Decision{200: {Action: pxe.BootHold}, 404: {Action: pxe.BootLocal}} {
 		s.fleet.boots(macA, d)
 		if got := get("GET", "/boot/snponly.efi", itself).Code; got != want {
 			t.Errorf("a machine for which the decision is %s is answered %d when it asks for iPXE", d.Action, got)
 		}
 	}
-	s.fleet.boots(macA, Decision{Action: BootLocal}) // in the meantime
+	s.fleet.boots(macA, Decision{Action: pxe.BootLocal}) // in the meantime
 	if got := get("GET", name, itself).Code; got != 404 {
 		t.Errorf("a machine that is to boot its disk after all is answered %d", got)
 	}
@@ -224,13 +226,13 @@ func TestWhatPeopleBringComesOverHTTPS(t *testing.T) {
 	s.cfg.Files = withStub(t)
 	s.cfg.HTTPSHost = netip.Addr.String
 	s.bring(LoaderFile{"ipxe-shim.efi", "aa"}, LoaderFile{"ipxe.efi", "bb"})
-	for _, d := range []Decision{{Action: BootAgent, SecureBoot: true}, {Action: BootProfile, SecureBoot: true, Wish: &BootRequest{ID: "b1"}}} {
+	for _, d := range []Decision{{Action: pxe.BootAgent, SecureBoot: true}, {Action: pxe.BootProfile, SecureBoot: true, Wish: &BootRequest{ID: "b1"}}} {
 		s.fleet.boots(macA, d)
 		reply, _ := s.ask(t, httpClient())
 		if reply.BootFileName != "https://10.77.0.1/boot/loader/amd64/ipxe-shim.efi" {
 			t.Errorf("for %s it is told %q", d.Action, reply.BootFileName)
 		}
-		s.Events().holds(macA, netip.MustParseAddr("10.77.0.100"))
+		s.Events().SetAddr(macA, netip.MustParseAddr("10.77.0.100"))
 		for _, name := range []string{"ipxe-shim.efi", "ipxe.efi"} {
 			r := httptest.NewRequestWithContext(t.Context(), "GET", "https://10.77.0.1/boot/loader/amd64/"+name, nil)
 			r.RemoteAddr = "10.77.0.100:1234"
@@ -246,14 +248,14 @@ func TestWhatPeopleBringComesOverHTTPS(t *testing.T) {
 func FuzzFirmwarePaths(f *testing.F) {
 	s := newSetup(f, ModeDHCP)
 	s.cfg.Files = withStub(f)
-	s.fleet.boots(macA, Decision{Action: BootAgent})
+	s.fleet.boots(macA, Decision{Action: pxe.BootAgent})
 	h := s.FirmwareHandler()
 	for _, name := range []string{"snponly.efi", "vmlinuz", "script?mac=" + macA, "x/52-54-00-00-00-0a/agent.efi", "//agent.efi", "loader/amd64/ipxe.efi", "../api/v1/machines"} {
 		f.Add(name)
 	}
 	f.Fuzz(func(t *testing.T, name string) {
 		r := httptest.NewRequestWithContext(t.Context(), "GET", "https://10.77.0.1/", nil)
-		r.URL.Path, r.RemoteAddr = BootPath+name, "10.77.0.100:1234"
+		r.URL.Path, r.RemoteAddr = pxe.BootPath+name, "10.77.0.100:1234"
 		w := httptest.NewRecorder()
 		if h.ServeHTTP(w, r); w.Code != 404 {
 			t.Errorf("%q is answered %d, %.60q", name, w.Code, w.Body)
@@ -266,7 +268,7 @@ func FuzzFirmwarePaths(f *testing.F) {
 func (w *wire) secure(s *setup) (believed string) {
 	w.t.Helper()
 	der, key := selfSigned(w.t, s.link.addr)
-	ln, err := net.Listen("tcp", netip.AddrPortFrom(s.link.addr, HTTPSPort).String())
+	ln, err := net.Listen("tcp", netip.AddrPortFrom(s.link.addr, pxe.HTTPSPort).String())
 	if err != nil {
 		w.t.Fatal(err)
 	}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/lpmos/lpmos/netboot/event"
 )
 
 const (
@@ -31,7 +33,7 @@ var allRouters = net.HardwareAddr{0x33, 0x33, 0, 0, 0, 2}
 // machine alone.
 type routerServer struct {
 	link   link
-	events *EventLog
+	events *event.Log
 	stats  *counters
 	log    *slog.Logger
 	now    func() time.Time
@@ -60,7 +62,7 @@ func (r *routerServer) hear(s *rawSocket, packet []byte, from net.HardwareAddr) 
 		return
 	}
 	mac, ok := macOf(from)
-	if !ok || r.now().Sub(r.events.lastNetboot(mac)) > netbootsRecent {
+	if !ok || r.now().Sub(r.events.LastNetboot(mac)) > netbootsRecent {
 		r.stats.add("router.ignored")
 		return
 	}
@@ -70,7 +72,7 @@ func (r *routerServer) hear(s *rawSocket, packet []byte, from net.HardwareAddr) 
 		return
 	}
 	r.stats.add("router.advert")
-	r.events.Add(Event{At: r.now(), MAC: mac, Kind: KindRouter, Text: "asked for an IPv6 router; was told that there is none"})
+	r.events.Add(event.Event{At: r.now(), MAC: mac, Kind: event.KindRouter, Text: "asked for an IPv6 router; was told that there is none"})
 }
 
 // parseSolicitation reads an IPv6 packet and returns whom to answer when it is

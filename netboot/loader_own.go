@@ -5,6 +5,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // People may bring an iPXE that is signed, with its shim, for machines with Secure Boot. It is
@@ -17,11 +19,7 @@ type LoaderFile struct {
 	Digest string // by which Profiles has it
 }
 
-// loaderFiles and a processor are where they are, below BootPath: shim asks for what it
-// starts beside itself.
-const loaderFiles = "loader/"
-
-// firstLoader is what firmware starts, as loaderFiles/CPU/NAME, or "" if nobody has brought any.
+// firstLoader is what firmware starts, as OwnLoaderDir/CPU/NAME, or "" if nobody has brought any.
 func firstLoader(p Profiles, cpu string) string {
 	if p == nil {
 		return ""
@@ -31,7 +29,7 @@ func firstLoader(p Profiles, cpu string) string {
 		return ""
 	}
 	first := max(slices.IndexFunc(files, LoaderFile.isShim), 0)
-	return loaderFiles + cmp.Or(cpu, "amd64") + "/" + files[first].Name
+	return pxe.OwnLoaderDir + cmp.Or(cpu, "amd64") + "/" + files[first].Name
 }
 
 func (f LoaderFile) isShim() bool { return strings.Contains(f.Name, "shim") }
@@ -39,14 +37,14 @@ func (f LoaderFile) isShim() bool { return strings.Contains(f.Name, "shim") }
 // ownLoader finds one of them by its place. The shim of iPXE 2.0 asks for ipxe.efi whatever
 // it was to start, so that name is that of any.
 func ownLoader(p Profiles, place string) (LoaderFile, bool) {
-	rest, ok := strings.CutPrefix(place, loaderFiles)
+	rest, ok := strings.CutPrefix(place, pxe.OwnLoaderDir)
 	cpu, name, _ := strings.Cut(rest, "/")
 	if !ok || p == nil {
 		return LoaderFile{}, false
 	}
 	files := p.Loaders(cpu)
 	i := slices.IndexFunc(files, func(f LoaderFile) bool { return f.Name == name })
-	if i < 0 && name == LoaderUEFIAll {
+	if i < 0 && name == pxe.LoaderUEFIAll {
 		i = slices.IndexFunc(files, func(f LoaderFile) bool { return !f.isShim() })
 	}
 	if i < 0 {
@@ -58,7 +56,7 @@ func ownLoader(p Profiles, place string) (LoaderFile, bool) {
 // besides is the place of a file beside the loader that a machine has fetched last. The shim
 // of iPXE 2.0 is reported to ask for it without a directory.
 func besides(took, name string) string {
-	if strings.HasPrefix(took, loaderFiles) && !strings.Contains(name, "/") {
+	if strings.HasPrefix(took, pxe.OwnLoaderDir) && !strings.Contains(name, "/") {
 		return path.Dir(took) + "/" + name
 	}
 	return name

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/fstest"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // bring has people bring a signed iPXE with its shim.
@@ -28,16 +30,16 @@ func TestWhatPeopleBringStartsMachinesWithSecureBoot(t *testing.T) {
 	for _, c := range []struct {
 		arch   string
 		secure bool
-		action Action
+		action pxe.Action
 		files  []LoaderFile
 		want   string
 	}{
-		{"PXEClient:Arch:00007:UNDI:003016", true, BootAgent, []LoaderFile{ipxe, shim}, "loader/amd64/ipxe-shim.efi"},
-		{"PXEClient:Arch:00007:UNDI:003016", true, BootProfile, []LoaderFile{ipxe}, "loader/amd64/snponly.efi"},
-		{"HTTPClient:Arch:00016:UNDI:003016", true, BootAgent, []LoaderFile{ipxe, shim}, "http://10.77.0.1/boot/loader/amd64/ipxe-shim.efi"},
-		{"PXEClient:Arch:00007:UNDI:003016", true, BootLocal, []LoaderFile{ipxe, shim}, LoaderNone},
-		{"PXEClient:Arch:00007:UNDI:003016", false, BootAgent, []LoaderFile{ipxe, shim}, LoaderUEFI},
-		{"PXEClient:Arch:00011:UNDI:003016", true, BootAgent, []LoaderFile{ipxe, shim}, LoaderShimARM64},
+		{"PXEClient:Arch:00007:UNDI:003016", true, pxe.BootAgent, []LoaderFile{ipxe, shim}, "loader/amd64/ipxe-shim.efi"},
+		{"PXEClient:Arch:00007:UNDI:003016", true, pxe.BootProfile, []LoaderFile{ipxe}, "loader/amd64/snponly.efi"},
+		{"HTTPClient:Arch:00016:UNDI:003016", true, pxe.BootAgent, []LoaderFile{ipxe, shim}, "http://10.77.0.1/boot/loader/amd64/ipxe-shim.efi"},
+		{"PXEClient:Arch:00007:UNDI:003016", true, pxe.BootLocal, []LoaderFile{ipxe, shim}, pxe.LoaderNone},
+		{"PXEClient:Arch:00007:UNDI:003016", false, pxe.BootAgent, []LoaderFile{ipxe, shim}, pxe.LoaderUEFI},
+		{"PXEClient:Arch:00011:UNDI:003016", true, pxe.BootAgent, []LoaderFile{ipxe, shim}, pxe.LoaderShimARM64},
 	} {
 		s := newSetup(t, ModeDHCP)
 		s.bring(c.files...)
@@ -55,7 +57,7 @@ func TestAShimFindsItsLoader(t *testing.T) {
 	s := newSetup(t, ModeDHCP)
 	s.bring(LoaderFile{"ipxe-shim.efi", "aa"}, LoaderFile{"snponly.efi", "bb"})
 	tf, at := s.tftp(s.link), netip.MustParseAddr("10.77.0.100")
-	s.Events().holds(macA, at)
+	s.Events().SetAddr(macA, at)
 	read := func(name string) string {
 		t.Helper()
 		for end := time.Now().Add(10 * time.Second); time.Now().Before(end); time.Sleep(time.Millisecond) {
@@ -95,7 +97,7 @@ func TestAShimFindsItsLoader(t *testing.T) {
 // iPXE starts Debian's kernel through Debian's shim, which trusts who has signed it.
 func TestIPXEUnderSecureBootIsToldAShim(t *testing.T) {
 	t.Parallel()
-	for _, action := range []Action{BootAgent, BootProfile} {
+	for _, action := range []pxe.Action{pxe.BootAgent, pxe.BootProfile} {
 		for _, secure := range []bool{true, false} {
 			s := newSetup(t, ModeDHCP)
 			s.bring()
@@ -133,16 +135,16 @@ func TestRealFirmwareStartsASignedIPXE(t *testing.T) {
 		t.Run(way, func(t *testing.T) {
 			w := newWire(t)
 			s := newSetup(t, ModeDHCP)
-			s.cfg.Files = realFiles(t, FileRescue)
-			kernel, err := LoadFiles(fstest.MapFS{FileKernel: {Data: sign(os.Getenv(kernelEnv))}})
+			s.cfg.Files = realFiles(t, pxe.FileRescue)
+			kernel, err := LoadFiles(fstest.MapFS{pxe.FileKernel: {Data: sign(os.Getenv(kernelEnv))}})
 			if kernel == nil {
 				t.Fatal(err)
 			}
-			s.cfg.Files.byName[FileKernel] = kernel.byName[FileKernel]
+			s.cfg.Files.byName[pxe.FileKernel] = kernel.byName[pxe.FileKernel]
 			s.cfg.Now = time.Now
 			p := s.bring(LoaderFile{"snponly.efi", "aa"})
 			p.files["aa"] = string(sign("/usr/lib/ipxe/snponly.efi"))
-			s.fleet.boots(macA, Decision{Action: BootProfile, SecureBoot: true, Wish: &BootRequest{ID: "b1", Profile: "rescue"}})
+			s.fleet.boots(macA, Decision{Action: pxe.BootProfile, SecureBoot: true, Wish: &BootRequest{ID: "b1", Profile: "rescue"}})
 			machine := qemu{uefi: true, secure: true, other: true, mac: macA}
 			if way == "HTTPS" {
 				s.cfg.HTTPSHost = netip.Addr.String
@@ -154,8 +156,8 @@ func TestRealFirmwareStartsASignedIPXE(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 150*time.Second)
 			defer cancel()
 			err = eventually(ctx, func() error { return consoleSays(console, "LPMOS rescue: a shell in memory") })
-			for _, sg := range s.Events().Of(macA) {
-				t.Logf("%s  %s", sg.At.Format("05.000"), sg.Text)
+			for _, ev := range s.Events().Of(macA) {
+				t.Logf("%s  %s", ev.At.Format("05.000"), ev.Text)
 			}
 			if err != nil {
 				t.Error(err)

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // UEFILoader is which loader UEFI firmware is given.
@@ -51,7 +53,7 @@ func (l *loaders) asks(mac string, secure bool, now time.Time) (shim bool, vain 
 	if known && m.took != "" {
 		if now.Sub(m.at) < loaderStarts {
 			vain = m.took
-			if m.gets = UEFILoaderShim; isShim(vain) || strings.HasPrefix(vain, loaderFiles) {
+			if m.gets = UEFILoaderShim; pxe.IsShim(vain) || strings.HasPrefix(vain, pxe.OwnLoaderDir) {
 				m.gets = UEFILoaderIPXE
 			}
 		}
@@ -65,7 +67,7 @@ func (l *loaders) asks(mac string, secure bool, now time.Time) (shim bool, vain 
 func (l *loaders) fetched(mac, file string, now time.Time) {
 	// GRUB is for arm64 what iPXE is for others. Where shim has fetched it, it says that
 	// shim has started. ipxe.efi is given only where nothing else is.
-	if mac == "" || file != LoaderUEFI && file != LoaderGRUBARM64 && !isShim(file) && !strings.HasPrefix(file, loaderFiles) {
+	if mac == "" || file != pxe.LoaderUEFI && file != pxe.LoaderGRUBARM64 && !pxe.IsShim(file) && !strings.HasPrefix(file, pxe.OwnLoaderDir) {
 		return
 	}
 	l.mu.Lock()
@@ -115,17 +117,17 @@ func (l *loaders) runs(mac string) {
 
 // refused is what the timeline says of a loader that was fetched in vain.
 func refused(file string) string {
-	shim := LoaderShim
-	if strings.HasPrefix(file, loaderFiles) {
+	shim := pxe.LoaderShim
+	if strings.HasPrefix(file, pxe.OwnLoaderDir) {
 		return fmt.Sprintf("fetched %s and did not start it; it is given iPXE again", file)
 	}
 	switch file {
-	case LoaderShim:
+	case pxe.LoaderShim:
 		return fmt.Sprintf("fetched %s and did not start it; it is given iPXE again", file)
-	case LoaderShimARM64:
-		return fmt.Sprintf("fetched %s and did not start it; it is given %s again", file, LoaderGRUBARM64)
-	case LoaderGRUBARM64:
-		shim = LoaderShimARM64
+	case pxe.LoaderShimARM64:
+		return fmt.Sprintf("fetched %s and did not start it; it is given %s again", file, pxe.LoaderGRUBARM64)
+	case pxe.LoaderGRUBARM64:
+		shim = pxe.LoaderShimARM64
 	}
 	return fmt.Sprintf("fetched %s and did not start it: does Secure Boot refuse it? By PXE it is given %s from now on, which is signed", file, shim)
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/tftp"
 )
 
@@ -22,17 +23,17 @@ func TestALoaderThatIsNotStartedIsKnownByItsSilence(t *testing.T) {
 	}{
 		{"nothing has happened", nil, false, ""},
 		{"firmware asks twice in one boot", []string{"asks", "asks"}, false, ""},
-		{"it took iPXE and asks again", []string{"asks", LoaderUEFI}, true, LoaderUEFI},
-		{"the same, and its REQUEST", []string{"asks", LoaderUEFI, "asks"}, true, ""},
-		{"it took iPXE, which ran", []string{"asks", LoaderUEFI, "runs"}, false, ""},
-		{"it took iPXE and was without power for an hour", []string{"asks", LoaderUEFI, "an hour"}, false, ""},
-		{"it took shim, which ran", []string{LoaderUEFI, "asks", LoaderShim, "runs"}, true, ""},
-		{"it starts neither", []string{LoaderUEFI, "asks", LoaderShim}, false, LoaderShim},
-		{"it took what is no loader of UEFI's", []string{LoaderBIOS}, false, ""},
-		{"it took GRUB, which is all there is for arm64", []string{"asks", LoaderGRUBARM64}, true, LoaderGRUBARM64},
-		{"it took GRUB, which ran", []string{"asks", LoaderGRUBARM64, "runs"}, false, ""},
-		{"it took shim for arm64, and shim took GRUB, which ran", []string{LoaderGRUBARM64, "asks", LoaderShimARM64, LoaderGRUBARM64, "runs"}, true, ""},
-		{"it starts neither of arm64's", []string{LoaderGRUBARM64, "asks", LoaderShimARM64}, false, LoaderShimARM64},
+		{"it took iPXE and asks again", []string{"asks", pxe.LoaderUEFI}, true, pxe.LoaderUEFI},
+		{"the same, and its REQUEST", []string{"asks", pxe.LoaderUEFI, "asks"}, true, ""},
+		{"it took iPXE, which ran", []string{"asks", pxe.LoaderUEFI, "runs"}, false, ""},
+		{"it took iPXE and was without power for an hour", []string{"asks", pxe.LoaderUEFI, "an hour"}, false, ""},
+		{"it took shim, which ran", []string{pxe.LoaderUEFI, "asks", pxe.LoaderShim, "runs"}, true, ""},
+		{"it starts neither", []string{pxe.LoaderUEFI, "asks", pxe.LoaderShim}, false, pxe.LoaderShim},
+		{"it took what is no loader of UEFI's", []string{pxe.LoaderBIOS}, false, ""},
+		{"it took GRUB, which is all there is for arm64", []string{"asks", pxe.LoaderGRUBARM64}, true, pxe.LoaderGRUBARM64},
+		{"it took GRUB, which ran", []string{"asks", pxe.LoaderGRUBARM64, "runs"}, false, ""},
+		{"it took shim for arm64, and shim took GRUB, which ran", []string{pxe.LoaderGRUBARM64, "asks", pxe.LoaderShimARM64, pxe.LoaderGRUBARM64, "runs"}, true, ""},
+		{"it starts neither of arm64's", []string{pxe.LoaderGRUBARM64, "asks", pxe.LoaderShimARM64}, false, pxe.LoaderShimARM64},
 	} {
 		var l loaders
 		now := now
@@ -59,7 +60,7 @@ func TestMadeUpMachinesDoNotFillTheMemoryOfLoaders(t *testing.T) {
 	t.Parallel()
 	var l loaders
 	for i := range maxLoaders + 100 {
-		l.fetched(fmt.Sprintf("02:00:00:00:%02x:%02x", i>>8, i&255), LoaderUEFI, time.Unix(1, 0))
+		l.fetched(fmt.Sprintf("02:00:00:00:%02x:%02x", i>>8, i&255), pxe.LoaderUEFI, time.Unix(1, 0))
 	}
 	if len(l.byMAC) > maxLoaders {
 		t.Errorf("%d machines are remembered", len(l.byMAC))
@@ -70,41 +71,41 @@ func TestWhomSecureBootKeepsFromIPXEIsGivenShim(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		choice UEFILoader
-		action Action
+		action pxe.Action
 		before string // what it fetched in vain
 		arch   string
 		want   string
 		secure bool // its agent reported Secure Boot once, maybe to another node
 	}{
-		{"", BootAgent, "", "PXEClient:Arch:00007:UNDI:003016", LoaderUEFI, false},
-		{UEFILoaderAuto, BootAgent, LoaderUEFI, "PXEClient:Arch:00007:UNDI:003016", LoaderShim, false},
-		{UEFILoaderAuto, BootHold, LoaderUEFI, "PXEClient:Arch:00007:UNDI:003016", LoaderShim, false},
-		{UEFILoaderAuto, BootLocal, LoaderUEFI, "PXEClient:Arch:00007:UNDI:003016", LoaderNone, false},
-		{UEFILoaderAuto, BootAgent, LoaderUEFI, "HTTPClient:Arch:00016:UNDI:003016", "http://10.77.0.1/boot/" + LoaderNone, false},
-		{UEFILoaderAuto, BootAgent, "", "HTTPClient:Arch:00016:UNDI:003016", "http://10.77.0.1/boot/" + LoaderUEFI, false},
-		{UEFILoaderIPXE, BootAgent, LoaderUEFI, "PXEClient:Arch:00007:UNDI:003016", LoaderUEFI, false},
-		{UEFILoaderShim, BootAgent, "", "PXEClient:Arch:00007:UNDI:003016", LoaderShim, false},
-		{UEFILoaderShim, BootLocal, "", "PXEClient:Arch:00007:UNDI:003016", LoaderNone, false},
-		{UEFILoaderShim, BootProfile, "", "PXEClient:Arch:00007:UNDI:003016", LoaderShim, false},
-		{UEFILoaderShim, BootAgent, "", "PXEClient:Arch:00000:UNDI:002001", LoaderBIOS, false},
-		{UEFILoaderAuto, BootAgent, "", "PXEClient:Arch:00007:UNDI:003016", LoaderShim, true},
-		{UEFILoaderAuto, BootAgent, LoaderShim, "PXEClient:Arch:00007:UNDI:003016", LoaderUEFI, true}, // it has keys of its own?
-		{UEFILoaderAuto, BootLocal, "", "PXEClient:Arch:00007:UNDI:003016", LoaderNone, true},
-		{UEFILoaderIPXE, BootAgent, "", "PXEClient:Arch:00007:UNDI:003016", LoaderUEFI, true},
-		{UEFILoaderDrivers, BootAgent, "", "PXEClient:Arch:00007:UNDI:003016", LoaderUEFIAll, true},
-		{UEFILoaderDrivers, BootAgent, "", "HTTPClient:Arch:00016:UNDI:003016", "http://10.77.0.1/boot/" + LoaderUEFIAll, false},
-		{UEFILoaderDrivers, BootAgent, "", "PXEClient:Arch:00000:UNDI:002001", LoaderBIOS, false},
-		{"", BootAgent, "", "PXEClient:Arch:00011:UNDI:003016", LoaderGRUBARM64, false},
-		{"", BootHold, "", "PXEClient:Arch:00011:UNDI:003016", LoaderGRUBARM64, false},
-		{"", BootProfile, "", "PXEClient:Arch:00011:UNDI:003016", LoaderGRUBARM64, false},
-		{"", BootLocal, "", "PXEClient:Arch:00011:UNDI:003016", LoaderNone, false},
-		{"", BootAgent, LoaderGRUBARM64, "PXEClient:Arch:00011:UNDI:003016", LoaderShimARM64, false},
-		{"", BootLocal, LoaderGRUBARM64, "PXEClient:Arch:00011:UNDI:003016", LoaderNone, false},
-		{UEFILoaderIPXE, BootAgent, LoaderGRUBARM64, "PXEClient:Arch:00011:UNDI:003016", LoaderGRUBARM64, false},
-		{UEFILoaderIPXE, BootLocal, "", "PXEClient:Arch:00011:UNDI:003016", LoaderNone, false},
-		{UEFILoaderShim, BootAgent, "", "PXEClient:Arch:00011:UNDI:003016", LoaderShimARM64, false},
-		{"", BootAgent, "", "HTTPClient:Arch:00019:UNDI:003016", "http://10.77.0.1/boot/" + LoaderNone, false},
-		{UEFILoaderAuto, BootAgent, "", "PXEClient:Arch:00011:UNDI:003016", LoaderShimARM64, true},
+		{"", pxe.BootAgent, "", "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderUEFI, false},
+		{UEFILoaderAuto, pxe.BootAgent, pxe.LoaderUEFI, "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderShim, false},
+		{UEFILoaderAuto, pxe.BootHold, pxe.LoaderUEFI, "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderShim, false},
+		{UEFILoaderAuto, pxe.BootLocal, pxe.LoaderUEFI, "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderNone, false},
+		{UEFILoaderAuto, pxe.BootAgent, pxe.LoaderUEFI, "HTTPClient:Arch:00016:UNDI:003016", "http://10.77.0.1/boot/" + pxe.LoaderNone, false},
+		{UEFILoaderAuto, pxe.BootAgent, "", "HTTPClient:Arch:00016:UNDI:003016", "http://10.77.0.1/boot/" + pxe.LoaderUEFI, false},
+		{UEFILoaderIPXE, pxe.BootAgent, pxe.LoaderUEFI, "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderUEFI, false},
+		{UEFILoaderShim, pxe.BootAgent, "", "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderShim, false},
+		{UEFILoaderShim, pxe.BootLocal, "", "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderNone, false},
+		{UEFILoaderShim, pxe.BootProfile, "", "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderShim, false},
+		{UEFILoaderShim, pxe.BootAgent, "", "PXEClient:Arch:00000:UNDI:002001", pxe.LoaderBIOS, false},
+		{UEFILoaderAuto, pxe.BootAgent, "", "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderShim, true},
+		{UEFILoaderAuto, pxe.BootAgent, pxe.LoaderShim, "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderUEFI, true}, // it has keys of its own?
+		{UEFILoaderAuto, pxe.BootLocal, "", "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderNone, true},
+		{UEFILoaderIPXE, pxe.BootAgent, "", "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderUEFI, true},
+		{UEFILoaderDrivers, pxe.BootAgent, "", "PXEClient:Arch:00007:UNDI:003016", pxe.LoaderUEFIAll, true},
+		{UEFILoaderDrivers, pxe.BootAgent, "", "HTTPClient:Arch:00016:UNDI:003016", "http://10.77.0.1/boot/" + pxe.LoaderUEFIAll, false},
+		{UEFILoaderDrivers, pxe.BootAgent, "", "PXEClient:Arch:00000:UNDI:002001", pxe.LoaderBIOS, false},
+		{"", pxe.BootAgent, "", "PXEClient:Arch:00011:UNDI:003016", pxe.LoaderGRUBARM64, false},
+		{"", pxe.BootHold, "", "PXEClient:Arch:00011:UNDI:003016", pxe.LoaderGRUBARM64, false},
+		{"", pxe.BootProfile, "", "PXEClient:Arch:00011:UNDI:003016", pxe.LoaderGRUBARM64, false},
+		{"", pxe.BootLocal, "", "PXEClient:Arch:00011:UNDI:003016", pxe.LoaderNone, false},
+		{"", pxe.BootAgent, pxe.LoaderGRUBARM64, "PXEClient:Arch:00011:UNDI:003016", pxe.LoaderShimARM64, false},
+		{"", pxe.BootLocal, pxe.LoaderGRUBARM64, "PXEClient:Arch:00011:UNDI:003016", pxe.LoaderNone, false},
+		{UEFILoaderIPXE, pxe.BootAgent, pxe.LoaderGRUBARM64, "PXEClient:Arch:00011:UNDI:003016", pxe.LoaderGRUBARM64, false},
+		{UEFILoaderIPXE, pxe.BootLocal, "", "PXEClient:Arch:00011:UNDI:003016", pxe.LoaderNone, false},
+		{UEFILoaderShim, pxe.BootAgent, "", "PXEClient:Arch:00011:UNDI:003016", pxe.LoaderShimARM64, false},
+		{"", pxe.BootAgent, "", "HTTPClient:Arch:00019:UNDI:003016", "http://10.77.0.1/boot/" + pxe.LoaderNone, false},
+		{UEFILoaderAuto, pxe.BootAgent, "", "PXEClient:Arch:00011:UNDI:003016", pxe.LoaderShimARM64, true},
 	} {
 		s := newSetup(t, ModeDHCP)
 		s.cfg.UEFILoader = c.choice
@@ -124,7 +125,7 @@ func TestAScriptForGRUBIsItsMachines(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)
 	s.cfg.Peers = &beside{urls: []string{"https://10.77.0.2:80"}}
-	s.fleet.boots(macA, Decision{Action: BootAgent, Reason: "a task waits"})
+	s.fleet.boots(macA, Decision{Action: pxe.BootAgent, Reason: "a task waits"})
 	tf := s.tftp(s.link)
 	at, other := netip.MustParseAddr("10.77.0.100"), netip.MustParseAddr("10.77.0.101")
 	if loop := readTFTP(t, tf, grubFirst, at); !strings.Contains(loop, "(tftp,10.77.0.1)/"+grubBegin) {
@@ -168,7 +169,7 @@ func TestAShimOfAProfileIsNoLoader(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)
 	tf, at := s.tftp(s.link), netip.MustParseAddr("10.77.0.100")
-	s.Events().holds(macA, at)
+	s.Events().SetAddr(macA, at)
 	for name, want := range map[string]string{"/file/aa/shimx64.efi": "", "shimx64.efi": "shimx64.efi"} {
 		tf.report(tftp.Report{Client: netip.AddrPortFrom(at, 2000), File: name, Block: 512, End: tftp.Sent})
 		if got := s.loaders.tookLast(macA); got != want {

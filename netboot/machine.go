@@ -9,16 +9,17 @@ import (
 	"strings"
 
 	agentwire "github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // Machine is who a packet says it is from. Nothing in it is proven: anybody on
 // the wire can send any MAC and any UUID.
 type Machine struct {
-	MAC      string     // lower case, colons
-	UUID     string     // SMBIOS UUID in the order it came, lower case; empty when not told
-	Firmware Firmware   // what asked
-	Addr     netip.Addr // its address, when it has one
-	GRUB     bool       // it is booted by GRUB: under Secure Boot, or on arm64
+	MAC      string       // lower case, colons
+	UUID     string       // SMBIOS UUID in the order it came, lower case; empty when not told
+	Firmware pxe.Firmware // what asked
+	Addr     netip.Addr   // its address, when it has one
+	GRUB     bool         // it is booted by GRUB: under Secure Boot, or on arm64
 }
 
 // UUIDs returns both readings of the machine's UUID: as it came, and with the

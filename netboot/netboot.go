@@ -10,6 +10,8 @@ package netboot
 import (
 	"context"
 	"net/netip"
+
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // Fleet is what netboot needs to know from the rest of the node. Its methods
@@ -33,22 +35,9 @@ type Fleet interface {
 	Taken(addr netip.Addr) bool
 }
 
-// Action is what a machine is told to boot.
-type Action string
-
-// The actions. The zero Action is treated as BootLocal: in doubt a machine
-// boots its own disk.
-const (
-	BootAgent   Action = "agent"   // the agent's kernel and initramfs
-	BootLocal   Action = "local"   // the machine's own disk
-	BootProfile Action = "profile" // a profile, once: see Profiles
-	BootHold    Action = "hold"    // wait, visibly: the agent is wanted and was started in vain too often
-	BootNothing Action = "nothing" // no boot file at all: netboot stays silent about booting
-)
-
 // Decision is the fleet's answer.
 type Decision struct {
-	Action     Action
+	Action     pxe.Action
 	MachineID  string
 	Name       string       // shown on the machine's console; may be empty
 	Reason     string       // half a sentence for the console and the timeline: "no task is waiting"

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/netboot/lease"
+	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
 )
 
@@ -142,7 +143,7 @@ func TestTwoNodesOnOneWire(t *testing.T) {
 		boots := func(mac string, by int) {
 			t.Helper()
 			res, err := p.boot(pxeclient.BIOS, mac)
-			if err != nil || res.Outcome != pxeclient.Kernel || !bytes.Equal(res.Kernel, testFiles[FileKernel].Data) {
+			if err != nil || res.Outcome != pxeclient.Kernel || !bytes.Equal(res.Kernel, testFiles[pxe.FileKernel].Data) {
 				t.Fatalf("%s: %s, %v", mac, res.Outcome, err)
 			}
 			addr := res.Loader.Addr.Addr()

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
@@ -50,7 +51,7 @@ func TestNobodyIsOfferedWhatSomebodyUses(t *testing.T) {
 	w := newWire(t)
 	s := newSetup(t, ModeDHCP)
 	var told heardOf
-	s.events.notify = told.add
+	s.events = event.NewLog(rememberedMachines, rememberedEvents, told.add)
 	w.host("q0", "10.77.0.100/24")
 	w.start(s)
 	script := filepath.Join(t.TempDir(), "script")
@@ -82,7 +83,7 @@ func TestNobodyIsOfferedWhatSomebodyUses(t *testing.T) {
 	if st["arp.in use"] != 1 || st["arp.asked"] != 2 {
 		t.Errorf("asked for %d addresses, of which %d were in use; want 2 and 1: %v", st["arp.asked"], st["arp.in use"], st)
 	}
-	if said := told.of(KindDHCP); n > 0 && !strings.Contains(said[0].Text, "is not offered 10.77.0.100: the card ") {
+	if said := told.of(event.KindDHCP); n > 0 && !strings.Contains(said[0].Text, "is not offered 10.77.0.100: the card ") {
 		t.Errorf("told %+v", said)
 	}
 	table := s.LeaseTable()

@@ -21,7 +21,9 @@ import (
 	"testing/fstest"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/lease"
+	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/tftp"
 )
 
@@ -187,9 +189,9 @@ func uefiDisk(t *testing.T, m qemu) string {
 	assets := filepath.Dir(os.Getenv(kernelEnv))
 	switch {
 	case m.arm64:
-		program, name = filepath.Join(assets, LoaderShimARM64), "BOOTAA64.EFI"
+		program, name = filepath.Join(assets, pxe.LoaderShimARM64), "BOOTAA64.EFI"
 	case m.secure:
-		program = filepath.Join(assets, LoaderShim)
+		program = filepath.Join(assets, pxe.LoaderShim)
 	}
 	path := filepath.Join(t.TempDir(), "disk.raw")
 	for _, args := range [][]string{
@@ -210,11 +212,11 @@ func realFiles(t *testing.T, more ...string) *Files {
 	assets := filepath.Dir(os.Getenv(kernelEnv))
 	fsys := fstest.MapFS{}
 	for name, path := range map[string]string{
-		LoaderBIOS: "/usr/lib/ipxe/undionly.kpxe", LoaderUEFI: "/usr/lib/ipxe/snponly.efi", LoaderUEFIAll: "/usr/lib/ipxe/ipxe.efi",
-		LoaderShim: filepath.Join(assets, LoaderShim), LoaderGRUB: filepath.Join(assets, LoaderGRUB),
-		FileStub: filepath.Join(assets, FileStub), FileKernel: os.Getenv(kernelEnv), FileInitrd: filepath.Join(assets, FileInitrd),
-		LoaderShimARM64: filepath.Join(assets, LoaderShimARM64), LoaderGRUBARM64: filepath.Join(assets, LoaderGRUBARM64),
-		FileKernelARM64 + packedSuffix: filepath.Join(assets, FileKernelARM64+packedSuffix), FileInitrdARM64: filepath.Join(assets, FileInitrdARM64),
+		pxe.LoaderBIOS: "/usr/lib/ipxe/undionly.kpxe", pxe.LoaderUEFI: "/usr/lib/ipxe/snponly.efi", pxe.LoaderUEFIAll: "/usr/lib/ipxe/ipxe.efi",
+		pxe.LoaderShim: filepath.Join(assets, pxe.LoaderShim), pxe.LoaderGRUB: filepath.Join(assets, pxe.LoaderGRUB),
+		pxe.FileStub: filepath.Join(assets, pxe.FileStub), pxe.FileKernel: os.Getenv(kernelEnv), pxe.FileInitrd: filepath.Join(assets, pxe.FileInitrd),
+		pxe.LoaderShimARM64: filepath.Join(assets, pxe.LoaderShimARM64), pxe.LoaderGRUBARM64: filepath.Join(assets, pxe.LoaderGRUBARM64),
+		pxe.FileKernelARM64 + packedSuffix: filepath.Join(assets, pxe.FileKernelARM64+packedSuffix), pxe.FileInitrdARM64: filepath.Join(assets, pxe.FileInitrdARM64),
 	} {
 		b, err := os.ReadFile(path)
 		if err != nil {
@@ -241,73 +243,73 @@ func TestRealFirmware(t *testing.T) {
 		name    string
 		machine qemu
 		mode    Mode
-		action  Action
+		action  pxe.Action
 		noRA    bool
 		story   []string // events, in this order
 		serial  string
 	}{
-		{"bios with iPXE in ROM starts the agent", qemu{rom: true}, ModeDHCP, BootAgent, false,
+		{"bios with iPXE in ROM starts the agent", qemu{rom: true}, ModeDHCP, pxe.BootAgent, false,
 			[]string{"was told to start the agent", "fetches vmlinuz", "fetches initrd"}, agentSays},
-		{"bios with iPXE in ROM boots its disk", qemu{rom: true}, ModeDHCP, BootLocal, false,
+		{"bios with iPXE in ROM boots its disk", qemu{rom: true}, ModeDHCP, pxe.BootLocal, false,
 			[]string{"was told to boot its own disk"}, "OWN DISK BOOTED"},
-		{"uefi over TFTP starts the agent", qemu{uefi: true}, ModeDHCP, BootAgent, false,
+		{"uefi over TFTP starts the agent", qemu{uefi: true}, ModeDHCP, pxe.BootAgent, false,
 			[]string{"boot file snponly.efi", "fetched snponly.efi over TFTP", "was told to start the agent", "fetches vmlinuz", "fetches initrd"}, agentSays},
-		{"uefi over TFTP boots its disk", qemu{uefi: true}, ModeDHCP, BootLocal, false,
+		{"uefi over TFTP boots its disk", qemu{uefi: true}, ModeDHCP, pxe.BootLocal, false,
 			[]string{"fetched snponly.efi over TFTP", "was told to boot its own disk"}, diskStarts},
-		{"uefi with iPXE in ROM starts the agent", qemu{uefi: true, rom: true}, ModeDHCP, BootAgent, false,
+		{"uefi with iPXE in ROM starts the agent", qemu{uefi: true, rom: true}, ModeDHCP, pxe.BootAgent, false,
 			[]string{"was told to start the agent", "fetches vmlinuz", "fetches initrd"}, agentSays},
-		{"uefi with iPXE in ROM boots its disk", qemu{uefi: true, rom: true}, ModeDHCP, BootLocal, false,
+		{"uefi with iPXE in ROM boots its disk", qemu{uefi: true, rom: true}, ModeDHCP, pxe.BootLocal, false,
 			[]string{"was told to boot its own disk"}, diskStarts},
-		{"uefi without router advertisement", qemu{uefi: true}, ModeDHCP, BootAgent, true,
+		{"uefi without router advertisement", qemu{uefi: true}, ModeDHCP, pxe.BootAgent, true,
 			[]string{"fetched snponly.efi over TFTP", "was told to start the agent"}, ""},
-		{"uefi over HTTP starts the agent", qemu{uefi: true, http: true}, ModeDHCP, BootAgent, false,
+		{"uefi over HTTP starts the agent", qemu{uefi: true, http: true}, ModeDHCP, pxe.BootAgent, false,
 			[]string{"HTTP boot firmware", "boot file http", "fetches snponly.efi", "was told to start the agent", "fetches vmlinuz", "fetches initrd"}, agentSays},
-		{"uefi over HTTPS starts the agent", qemu{uefi: true, http: true}, ModeDHCP, BootAgent, false,
+		{"uefi over HTTPS starts the agent", qemu{uefi: true, http: true}, ModeDHCP, pxe.BootAgent, false,
 			[]string{"boot file https://10.77.0.1/boot/agent.efi", "was told to start the agent", "fetched agent.efi over HTTPS"}, agentSays},
-		{"uefi over HTTPS boots its disk", qemu{uefi: true, http: true}, ModeDHCP, BootLocal, false,
+		{"uefi over HTTPS boots its disk", qemu{uefi: true, http: true}, ModeDHCP, pxe.BootLocal, false,
 			[]string{"boot file https://10.77.0.1/boot/none.efi", "comes over HTTPS"}, diskStarts},
-		{"uefi over HTTPS waits where it is held", qemu{uefi: true, http: true}, ModeDHCP, BootHold, false,
+		{"uefi over HTTPS waits where it is held", qemu{uefi: true, http: true}, ModeDHCP, pxe.BootHold, false,
 			[]string{"boot file https://10.77.0.1/boot/snponly.efi", "fetched snponly.efi over HTTPS", "was told to wait"}, "LPMOS: HELD"},
-		{"uefi over HTTPS beside dnsmasq", qemu{uefi: true, http: true}, ModeProxy, BootAgent, false,
+		{"uefi over HTTPS beside dnsmasq", qemu{uefi: true, http: true}, ModeProxy, pxe.BootAgent, false,
 			[]string{"fetched agent.efi over HTTPS"}, agentSays},
-		{"secure boot starts the agent", qemu{uefi: true, secure: true}, ModeDHCP, BootAgent, false,
+		{"secure boot starts the agent", qemu{uefi: true, secure: true}, ModeDHCP, pxe.BootAgent, false,
 			[]string{"fetched snponly.efi over TFTP", "does Secure Boot refuse it?", "fetched shimx64.efi over TFTP", "fetched grubx64.efi over TFTP", "was told to start the agent", "fetched vmlinuz over TFTP", "fetched initrd over TFTP"}, agentSays},
-		{"secure boot waits where it is held", qemu{uefi: true, secure: true}, ModeDHCP, BootHold, false,
+		{"secure boot waits where it is held", qemu{uefi: true, secure: true}, ModeDHCP, pxe.BootHold, false,
 			[]string{"fetched grubx64.efi over TFTP", "was told to wait", "was told to wait"}, "LPMOS: HELD"},
-		{"secure boot boots its disk", qemu{uefi: true, secure: true}, ModeDHCP, BootLocal, false,
+		{"secure boot boots its disk", qemu{uefi: true, secure: true}, ModeDHCP, pxe.BootLocal, false,
 			[]string{"fetched snponly.efi over TFTP", "does Secure Boot refuse it?", "PXE firmware, was lent 10.77.0.100 and the boot file none.efi"}, diskStarts},
-		{"an e1000 under bios starts the agent", qemu{rom: true, card: "e1000"}, ModeDHCP, BootAgent, false, []string{"was told to start the agent"}, agentSays},
-		{"an e1000e under bios starts the agent", qemu{rom: true, card: "e1000e"}, ModeDHCP, BootAgent, false, []string{"was told to start the agent"}, agentSays},
-		{"an rtl8139 under bios starts the agent", qemu{rom: true, card: "rtl8139"}, ModeDHCP, BootAgent, false, []string{"was told to start the agent"}, agentSays},
-		{"a vmxnet3 under bios starts the agent", qemu{rom: true, card: "vmxnet3"}, ModeDHCP, BootAgent, false, []string{"was told to start the agent"}, agentSays},
-		{"an e1000 under uefi starts the agent", qemu{uefi: true, rom: true, card: "e1000"}, ModeDHCP, BootAgent, false, []string{"was told to start the agent"}, agentSays},
-		{"an e1000e under uefi starts the agent", qemu{uefi: true, rom: true, card: "e1000e"}, ModeDHCP, BootAgent, false, []string{"was told to start the agent"}, agentSays},
-		{"an rtl8139 under uefi starts the agent", qemu{uefi: true, rom: true, card: "rtl8139"}, ModeDHCP, BootAgent, false, []string{"was told to start the agent"}, agentSays},
-		{"a vmxnet3 under uefi starts the agent", qemu{uefi: true, rom: true, card: "vmxnet3"}, ModeDHCP, BootAgent, false, []string{"was told to start the agent"}, agentSays},
-		{"bios beside dnsmasq", qemu{rom: true}, ModeProxy, BootAgent, false,
+		{"an e1000 under bios starts the agent", qemu{rom: true, card: "e1000"}, ModeDHCP, pxe.BootAgent, false, []string{"was told to start the agent"}, agentSays},
+		{"an e1000e under bios starts the agent", qemu{rom: true, card: "e1000e"}, ModeDHCP, pxe.BootAgent, false, []string{"was told to start the agent"}, agentSays},
+		{"an rtl8139 under bios starts the agent", qemu{rom: true, card: "rtl8139"}, ModeDHCP, pxe.BootAgent, false, []string{"was told to start the agent"}, agentSays},
+		{"a vmxnet3 under bios starts the agent", qemu{rom: true, card: "vmxnet3"}, ModeDHCP, pxe.BootAgent, false, []string{"was told to start the agent"}, agentSays},
+		{"an e1000 under uefi starts the agent", qemu{uefi: true, rom: true, card: "e1000"}, ModeDHCP, pxe.BootAgent, false, []string{"was told to start the agent"}, agentSays},
+		{"an e1000e under uefi starts the agent", qemu{uefi: true, rom: true, card: "e1000e"}, ModeDHCP, pxe.BootAgent, false, []string{"was told to start the agent"}, agentSays},
+		{"an rtl8139 under uefi starts the agent", qemu{uefi: true, rom: true, card: "rtl8139"}, ModeDHCP, pxe.BootAgent, false, []string{"was told to start the agent"}, agentSays},
+		{"a vmxnet3 under uefi starts the agent", qemu{uefi: true, rom: true, card: "vmxnet3"}, ModeDHCP, pxe.BootAgent, false, []string{"was told to start the agent"}, agentSays},
+		{"bios beside dnsmasq", qemu{rom: true}, ModeProxy, pxe.BootAgent, false,
 			[]string{"was told to start the agent", "fetches initrd"}, agentSays},
-		{"uefi beside dnsmasq", qemu{uefi: true}, ModeProxy, BootAgent, false,
+		{"uefi beside dnsmasq", qemu{uefi: true}, ModeProxy, pxe.BootAgent, false,
 			[]string{"fetched snponly.efi over TFTP", "was told to start the agent", "fetches initrd"}, agentSays},
-		{"bios behind a relay", qemu{rom: true}, ModeDHCP, BootAgent, false,
+		{"bios behind a relay", qemu{rom: true}, ModeDHCP, pxe.BootAgent, false,
 			[]string{"was lent 10.79.0.100", "was told to start the agent", "fetches initrd"}, agentSays},
-		{"uefi behind a relay", qemu{uefi: true}, ModeDHCP, BootAgent, false,
+		{"uefi behind a relay", qemu{uefi: true}, ModeDHCP, pxe.BootAgent, false,
 			[]string{"was lent 10.79.0.100", "fetched snponly.efi over TFTP", "was told to start the agent", "fetches initrd"}, agentSays},
-		{"bios beside Kea", qemu{rom: true}, ModeProxy, BootAgent, false,
+		{"bios beside Kea", qemu{rom: true}, ModeProxy, pxe.BootAgent, false,
 			[]string{"was told to start the agent", "fetches initrd"}, agentSays},
-		{"uefi beside Kea", qemu{uefi: true}, ModeProxy, BootAgent, false,
+		{"uefi beside Kea", qemu{uefi: true}, ModeProxy, pxe.BootAgent, false,
 			[]string{"fetched snponly.efi over TFTP", "was told to start the agent", "fetches initrd"}, agentSays},
-		{"arm64 starts the agent", qemu{uefi: true, arm64: true}, ModeDHCP, BootAgent, false,
+		{"arm64 starts the agent", qemu{uefi: true, arm64: true}, ModeDHCP, pxe.BootAgent, false,
 			[]string{"boot file grubaa64.efi", "fetched grubaa64.efi over TFTP", "was told to start the agent", "fetched vmlinuz-arm64 over TFTP", "fetched initrd-arm64 over TFTP"}, agentSays},
-		{"arm64 under secure boot starts the agent", qemu{uefi: true, arm64: true, secure: true}, ModeDHCP, BootAgent, false,
+		{"arm64 under secure boot starts the agent", qemu{uefi: true, arm64: true, secure: true}, ModeDHCP, pxe.BootAgent, false,
 			[]string{"fetched grubaa64.efi over TFTP", "does Secure Boot refuse it?", "fetched shimaa64.efi over TFTP", "fetched grubaa64.efi over TFTP", "was told to start the agent", "fetched vmlinuz-arm64 over TFTP", "fetched initrd-arm64 over TFTP"}, agentSays},
-		{"arm64 waits where it is held", qemu{uefi: true, arm64: true}, ModeDHCP, BootHold, false,
+		{"arm64 waits where it is held", qemu{uefi: true, arm64: true}, ModeDHCP, pxe.BootHold, false,
 			[]string{"fetched grubaa64.efi over TFTP", "was told to wait"}, "LPMOS: HELD"},
-		{"arm64 boots its disk", qemu{uefi: true, arm64: true}, ModeDHCP, BootLocal, false,
+		{"arm64 boots its disk", qemu{uefi: true, arm64: true}, ModeDHCP, pxe.BootLocal, false,
 			// After PXE its order has HTTP boot, which there is nothing for either.
 			[]string{"PXE firmware, was lent 10.77.0.100 and the boot file none.efi", "HTTP boot firmware, was lent 10.77.0.100 and the boot file http://10.77.0.1/boot/none.efi"}, diskStartsARM64},
-		{"arm64 beside dnsmasq that names this node", qemu{uefi: true, arm64: true}, ModeProxy, BootAgent, false,
+		{"arm64 beside dnsmasq that names this node", qemu{uefi: true, arm64: true}, ModeProxy, pxe.BootAgent, false,
 			[]string{"fetched grubaa64.efi over TFTP", "was told to start the agent", "fetched initrd-arm64 over TFTP"}, agentSays},
-		{"U-Boot starts the agent", qemu{arm64: true, uboot: true}, ModeDHCP, BootAgent, false,
+		{"U-Boot starts the agent", qemu{arm64: true, uboot: true}, ModeDHCP, pxe.BootAgent, false,
 			[]string{"fetched grubaa64.efi over TFTP", "was told to start the agent", "fetched vmlinuz-arm64 over TFTP", "fetched initrd-arm64 over TFTP"}, agentSays},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -379,8 +381,8 @@ func TestRealFirmware(t *testing.T) {
 				}
 				return consoleSays(console, c.serial)
 			})
-			for _, sg := range s.Events().Of(mac) {
-				t.Logf("%7.3f s  %s", sg.At.Sub(begin).Seconds(), sg.Text)
+			for _, ev := range s.Events().Of(mac) {
+				t.Logf("%7.3f s  %s", ev.At.Sub(begin).Seconds(), ev.Text)
 			}
 			t.Logf("%7.3f s  done; %v", time.Since(begin).Seconds(), s.Stats())
 			if err != nil {
@@ -404,8 +406,8 @@ func consoleSays(console, pattern string) error {
 // ovmfWindow wants to have seen OVMF fetch its loader in the windows it asks for (RFC 7440).
 func ovmfWindow(t *testing.T, s *setup) {
 	t.Helper()
-	for _, sg := range s.Events().Of(macA) {
-		if how := sg; how.Kind == KindTFTP && how.File == LoaderUEFI && how.Step == StepServed && how.Window == 4 && how.Block == tftp.MaxBlock {
+	for _, ev := range s.Events().Of(macA) {
+		if how := ev; how.Kind == event.KindTFTP && how.File == pxe.LoaderUEFI && how.Step == event.StepServed && how.Window == 4 && how.Block == tftp.MaxBlock {
 			return
 		}
 	}
@@ -418,7 +420,7 @@ func TestRealFirmwareGoesOnToAnotherNode(t *testing.T) {
 	if os.Getenv(qemuEnv) == "" {
 		t.Skip("slow; set " + qemuEnv + "=1")
 	}
-	for _, file := range []string{FileKernel, FileInitrd} {
+	for _, file := range []string{pxe.FileKernel, pxe.FileInitrd} {
 		t.Run(file, func(t *testing.T) {
 			w := newWire(t)
 			in := testInterface(ModeDHCP)
@@ -427,7 +429,7 @@ func TestRealFirmwareGoesOnToAnotherNode(t *testing.T) {
 			s.cfg.Files = realFiles(t)
 			s.cfg.Now = time.Now
 			s.cfg.Pin = strings.Repeat("ab", 32)
-			s.fleet.boots(macA, Decision{Action: BootAgent, Reason: "the test says so"})
+			s.fleet.boots(macA, Decision{Action: pxe.BootAgent, Reason: "the test says so"})
 			s.web = func(h http.Handler) http.Handler {
 				return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 					if strings.HasSuffix(r.URL.Path, "/"+file) {
@@ -505,7 +507,7 @@ func TestRealFirmwareStalls(t *testing.T) {
 			s := newSetup(t, ModeDHCP)
 			s.cfg.Files = realFiles(t)
 			s.cfg.Now = time.Now
-			s.fleet.boots(macA, Decision{Action: BootAgent, Reason: "the test says so"})
+			s.fleet.boots(macA, Decision{Action: pxe.BootAgent, Reason: "the test says so"})
 			switch {
 			case c.machine.http:
 				s.cfg.HTTPSHost = netip.Addr.String
@@ -524,13 +526,13 @@ func TestRealFirmwareStalls(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 200*time.Second)
 			defer cancel()
 			err := eventually(ctx, func() error {
-				if stall, ok := s.Events().Stall(macA); !ok || stall.ID != c.id {
-					return fmt.Errorf("named %q", stall.ID)
+				if found, ok := s.Events().Stall(macA); !ok || found.ID != c.id {
+					return fmt.Errorf("named %q", found.ID)
 				}
 				return nil
 			})
-			for _, sg := range s.Events().Of(macA) {
-				t.Logf("%s  %s", sg.At.Format("05.000"), sg.Text)
+			for _, ev := range s.Events().Of(macA) {
+				t.Logf("%s  %s", ev.At.Format("05.000"), ev.Text)
 			}
 			if err != nil {
 				t.Error(err)

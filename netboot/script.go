@@ -8,10 +8,9 @@ import (
 	"slices"
 	"strings"
 	"time"
-)
 
-// BootPath is where everything of this package lives on the boot HTTP server.
-const BootPath = "/boot/"
+	"github.com/lpmos/lpmos/netboot/pxe"
+)
 
 // scriptStub is where a machine begins that was not given the path of its boot.
 const scriptStub = "script"
@@ -48,7 +47,7 @@ func (ipxe) name(path string) string { return path + "/" + scriptStub }
 func (i ipxe) stub(node netip.AddrPort, path string) string {
 	return fmt.Sprintf(`#!ipxe
 chain --replace http://%s%s%s?mac=${netX/mac}&uuid=${uuid}&platform=${platform}&arch=${buildarch}&module=${smbios/17.12.2:hexraw} || exit 1
-`, node, BootPath, i.name(path))
+`, node, pxe.BootPath, i.name(path))
 }
 
 // megabytes reads the size of a memory module as SMBIOS has it: two bytes, the lower first.
@@ -69,7 +68,7 @@ func autoexecScript(node netip.AddrPort) string {
 	return fmt.Sprintf(`#!ipxe
 dhcp || exit 1
 chain --replace http://%s%s%s || exit 1
-`, node, BootPath, scriptStub)
+`, node, pxe.BootPath, scriptStub)
 }
 
 // agentScript is what a script that starts the agent is made of.
@@ -157,7 +156,7 @@ echo LPMOS: release it on the dashboard or with lpmos machine release. Asking ag
 :again
 sleep 60
 chain --replace http://%s%s%s || goto again
-`, title, node, BootPath, scriptStub)
+`, title, node, pxe.BootPath, scriptStub)
 }
 
 // localBoot hands over to a BIOS drive. Under UEFI the loader leaves with an

@@ -6,6 +6,9 @@ import (
 	"net/netip"
 	"runtime/debug"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // scripts decides what a machine that asks for its script is told, in whichever
@@ -26,7 +29,7 @@ type scripts struct {
 	loaders        *loaders
 	restarts       *restarts
 	complaints     *rateLimit
-	events         *EventLog
+	events         *event.Log
 	stats          *counters
 	log            *slog.Logger
 	now            func() time.Time
@@ -76,7 +79,7 @@ func (s *scripts) of(ctx context.Context, in language, ask scriptAsk) (script st
 		}
 		return "", nil, false
 	}
-	m := Machine{MAC: mac, Addr: ask.from, Firmware: Firmware{Stage: StageIPXE, ArchCode: -1}}
+	m := Machine{MAC: mac, Addr: ask.from, Firmware: pxe.Firmware{Stage: pxe.StageIPXE, ArchCode: -1}}
 	m.UUID, _ = ParseUUID(ask.uuid)
 	_, m.GRUB = in.(grub)
 	switch ask.platform {
@@ -92,33 +95,33 @@ func (s *scripts) of(ctx context.Context, in language, ask scriptAsk) (script st
 	switch {
 	case d.Counted:
 		s.unknownClients.forget(mac)
-	case d.Action == BootAgent && !ask.looks && s.unknownClients.held(mac, s.now()):
+	case d.Action == pxe.BootAgent && !ask.looks && s.unknownClients.held(mac, s.now()):
 		// Nobody wants anything of it: it may be a server that runs.
-		d.Action, d.Reason = BootLocal, unknownClientTried
+		d.Action, d.Reason = pxe.BootLocal, unknownClientTried
 	}
-	wanted := d.Action == BootAgent // so DHCP would name GRUB again, whatever stands in the way below
+	wanted := d.Action == pxe.BootAgent // so DHCP would name GRUB again, whatever stands in the way below
 	m.Firmware.CPU = cpuOf(ask.built)
-	if d.Action == BootAgent && !s.files.hasAgent(m.Firmware.CPU) {
-		d.Action, d.Reason = BootLocal, "this node has no agent for "+m.Firmware.CPU+" machines"
+	if d.Action == pxe.BootAgent && !s.files.hasAgent(m.Firmware.CPU) {
+		d.Action, d.Reason = pxe.BootLocal, "this node has no agent for "+m.Firmware.CPU+" machines"
 	}
 	files, _ := agentFor(m.Firmware.CPU)
 	var claim string
-	if d.Action == BootAgent {
+	if d.Action == pxe.BootAgent {
 		var err error
 		if claim, err = s.claim(mac, m.Addr); err != nil {
 			s.log.Warn("no claim code for a machine; it boots its disk", "mac", mac, "from", ask.from, "err", err)
-			d.Action, d.Reason = BootLocal, "no claim code can be made for it"
+			d.Action, d.Reason = pxe.BootLocal, "no claim code can be made for it"
 		}
 	}
 	what := "to boot its own disk"
 	switch d.Action {
-	case BootProfile:
-		if script, d = s.takeProfile(ctx, in, m, d, ask); d.Action == BootProfile {
+	case pxe.BootProfile:
+		if script, d = s.takeProfile(ctx, in, m, d, ask); d.Action == pxe.BootProfile {
 			what = "to boot a profile, once"
 		}
-	case BootHold:
+	case pxe.BootHold:
 		what, script = "to wait", in.hold(ask.node, title(d))
-	case BootAgent:
+	case pxe.BootAgent:
 		what = "to start the agent"
 		script = in.agent(agentScript{Node: ask.node, Others: s.others(ask.node), MAC: mac, Pin: s.pin, Claim: claim,
 			Title: title(d), KernelArgs: s.kernelArgs, Now: s.now(), Files: files, Shim: s.shim(m, d, ask.node), Drive: d.LocalDrive})
@@ -131,10 +134,10 @@ func (s *scripts) of(ctx context.Context, in language, ask scriptAsk) (script st
 		}
 	}
 	s.loaders.runs(mac)
-	s.events.netboots(mac, s.now())
-	s.events.holds(mac, m.Addr)
-	s.events.Add(Event{At: s.now(), MAC: mac, Kind: KindScript, Addr: m.Addr, Text: "was told " + what + because(d.Reason),
-		Step: StepScript, Stage: StageIPXE, Platform: m.Firmware.Platform, UUID: m.sameUUID(), Action: d.Action, Memory: megabytes(ask.module)})
+	s.events.SetNetboot(mac, s.now())
+	s.events.SetAddr(mac, m.Addr)
+	s.events.Add(event.Event{At: s.now(), MAC: mac, Kind: event.KindScript, Addr: m.Addr, Text: "was told " + what + because(d.Reason),
+		Step: event.StepScript, Stage: pxe.StageIPXE, Platform: m.Firmware.Platform, UUID: m.sameUUID(), Action: d.Action, Memory: megabytes(ask.module)})
 	return script, func() { s.tell(ctx, m, d) }, true
 }
 
@@ -145,7 +148,7 @@ func (s *scripts) shim(m Machine, d Decision, node netip.AddrPort) string {
 	if !ok || m.GRUB || m.Firmware.Platform != "uefi" || !d.SecureBoot && !s.loaders.signed(m.MAC) {
 		return ""
 	}
-	return "http://" + node.String() + BootPath + files.shim
+	return "http://" + node.String() + pxe.BootPath + files.shim
 }
 
 // tell has the fleet know what the machine was told.

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net/netip"
 	"strings"
+
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // UEFI firmware with Secure Boot starts nothing that is not signed by a key it
@@ -15,15 +17,6 @@ import (
 //
 // On arm64 it is what every machine is given, since Debian has no iPXE for that; and shim
 // before it to who does not start GRUB.
-
-// Names under which shim and GRUB ask. shim's second stage has a fixed name.
-const (
-	LoaderShim = "shimx64.efi"
-	LoaderGRUB = "grubx64.efi"
-)
-
-// LoaderNone is a boot file that is never there.
-const LoaderNone = "none.efi"
 
 // Names of the files that are the same for every machine.
 const (
@@ -58,7 +51,7 @@ func (grub) stub(node netip.AddrPort, path string) string {
 	return fmt.Sprintf(`set uuid=
 smbios --type 1 --get-uuid 8 --set uuid
 source "(tftp,%s)%s%s/${net_default_mac}/${uuid}/${grub_cpu}/grub.cfg"
-`, node.Addr(), BootPath, path)
+`, node.Addr(), pxe.BootPath, path)
 }
 
 // asks reads the name of a file that a stub had GRUB ask for.
@@ -96,13 +89,13 @@ fi
 // started as the firmware would: under Secure Boot shim has to know who has signed them.
 func (grub) profile(p Profile, node netip.AddrPort, title string, _ int) string {
 	file := func(name string) string { return fmt.Sprintf("(tftp,%s)/%s", node.Addr(), name) }
-	own := func(url string) string { return file(strings.TrimPrefix(url, "http://"+node.String()+BootPath)) }
+	own := func(url string) string { return file(strings.TrimPrefix(url, "http://"+node.String()+pxe.BootPath)) }
 	var start string
 	switch {
 	case p.Kind == ProfileRescue:
-		start = grubKernel(file(FileKernel), []string{file(FileInitrd), file(FileRescue)}, "rdinit=/rescue "+consoles)
+		start = grubKernel(file(pxe.FileKernel), []string{file(pxe.FileInitrd), file(pxe.FileRescue)}, "rdinit=/rescue "+consoles)
 	case p.Kind == ProfileMemtest:
-		start = grubProgram(file(FileMemtestUEFI) + " console=ttyS0,115200")
+		start = grubProgram(file(pxe.FileMemtestUEFI) + " console=ttyS0,115200")
 	case p.Kind == ProfileKernel:
 		var initrds []string
 		for _, url := range p.Initrds {

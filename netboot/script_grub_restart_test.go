@@ -8,14 +8,16 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // GRUB cannot leave, so the machine starts anew, and never round and round.
 func TestAMachineInGRUBStartsAnewOnce(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)
-	s.fleet.boots(macA, Decision{Action: BootLocal, Name: "web1", Reason: "nothing is asked of it"})
-	s.fleet.boots(macB, Decision{Action: BootLocal})
+	s.fleet.boots(macA, Decision{Action: pxe.BootLocal, Name: "web1", Reason: "nothing is asked of it"})
+	s.fleet.boots(macB, Decision{Action: pxe.BootLocal})
 	told := func(mac string) string {
 		from := netip.MustParseAddr("10.77.0.120")
 		script, _, _ := s.scripts().of(t.Context(), grub{}, scriptAsk{node: netip.MustParseAddrPort("10.77.0.1:80"), from: from, path: s.paths().new(mac, from), mac: mac})
@@ -48,7 +50,7 @@ func TestRealFirmwareLeavesGRUBForItsBootOrder(t *testing.T) {
 	s := newSetup(t, ModeDHCP)
 	s.cfg.Files = realFiles(t)
 	s.cfg.Now = time.Now
-	s.fleet.boots(macA, Decision{Action: BootAgent, SecureBoot: true})
+	s.fleet.boots(macA, Decision{Action: pxe.BootAgent, SecureBoot: true})
 	w.start(s)
 	machine := qemu{uefi: true, secure: true, again: true, mac: macA}
 	machine.disk = uefiDisk(t, machine)
@@ -64,10 +66,10 @@ func TestRealFirmwareLeavesGRUBForItsBootOrder(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	s.fleet.boots(macA, Decision{Action: BootLocal, SecureBoot: true}) // its task was cancelled
+	s.fleet.boots(macA, Decision{Action: pxe.BootLocal, SecureBoot: true}) // its task was cancelled
 	err := eventually(ctx, func() error { return consoleSays(console, "(?s)LPMOS: restarting.*"+diskStarts) })
-	for _, sg := range s.Events().Of(macA) {
-		t.Logf("%s  %s", sg.At.Format("05.000"), sg.Text)
+	for _, ev := range s.Events().Of(macA) {
+		t.Logf("%s  %s", ev.At.Format("05.000"), ev.Text)
 	}
 	if err != nil {
 		t.Error(err)
@@ -76,8 +78,8 @@ func TestRealFirmwareLeavesGRUBForItsBootOrder(t *testing.T) {
 
 // told says whether a machine's timeline has a sentence with these words.
 func (s *setup) told(mac, words string) bool {
-	for _, sg := range s.Events().Of(mac) {
-		if strings.Contains(sg.Text, words) {
+	for _, ev := range s.Events().Of(mac) {
+		if strings.Contains(ev.Text, words) {
 			return true
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // scriptRequest is GRUB's request for the script of macA at addr.
@@ -16,7 +18,7 @@ func (r *tftpRig) scriptRequest(addr string) []byte {
 // A request that is doubled on its way is one boot, and one that nobody takes is none.
 func TestAScriptForGRUBCountsWhenItIsTaken(t *testing.T) {
 	r := newTFTPRig(t)
-	r.fleet.boots(macA, Decision{Action: BootHold})
+	r.fleet.boots(macA, Decision{Action: pxe.BootHold})
 	c := r.client("127.0.0.7")
 	ask := r.scriptRequest("127.0.0.7")
 	for range 3 {
@@ -40,12 +42,12 @@ func TestAScriptForGRUBCountsWhenItIsTaken(t *testing.T) {
 func TestAPanicAboutARequestEndsNothingElse(t *testing.T) {
 	r := newTFTPRigWith(t, func(s *setup) {
 		s.cfg.Claim = func(string, netip.Addr) (string, error) { panic("a mistake") }
-		s.fleet.boots(macA, Decision{Action: BootAgent})
+		s.fleet.boots(macA, Decision{Action: pxe.BootAgent})
 	})
 	c := r.client("127.0.0.7")
 	r.send(c, r.scriptRequest("127.0.0.7"))
 	r.until("it is noticed", func() bool { return r.Stats()["tftp.panic"] == 1 })
-	r.send(c, rrq(LoaderUEFIAll, "octet"))
+	r.send(c, rrq(pxe.LoaderUEFIAll, "octet"))
 	if got, _ := r.hear(c, 10*time.Second); !bytes.HasPrefix(got, []byte{0, opData, 0, 1}) {
 		t.Errorf("the next request is answered %q", got)
 	}
@@ -70,7 +72,7 @@ func TestAKnownMachinesScriptFromElsewhere(t *testing.T) {
 	} {
 		s := newSetup(t, ModeDHCP)
 		s.cfg.network = func(string) (netip.Prefix, error) { return netip.MustParsePrefix("10.77.0.1/24"), nil }
-		s.fleet.boots(macA, Decision{Action: BootAgent})
+		s.fleet.boots(macA, Decision{Action: pxe.BootAgent})
 		s.fleet.keeps(macA, own)
 		from := netip.MustParseAddr(c.from)
 		script, _, ok := s.scripts().of(t.Context(), ipxe{}, scriptAsk{

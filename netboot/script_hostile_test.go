@@ -12,6 +12,7 @@ import (
 
 	inventory "github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // programs are values that would be one in an iPXE script, on a kernel command line
@@ -30,7 +31,7 @@ type stateFleet struct {
 
 func (f stateFleet) Decide(_ context.Context, m Machine) Decision {
 	d := f.state.Boot(m.MAC)
-	return Decision{Action: Action(d.Action), MachineID: d.MachineID, Name: d.Name, Reason: d.Reason, LocalDrive: d.LocalDrive}
+	return Decision{Action: pxe.Action(d.Action), MachineID: d.MachineID, Name: d.Name, Reason: d.Reason, LocalDrive: d.LocalDrive}
 }
 
 // scriptOf is the script a machine gets whose firmware and whose people put the value

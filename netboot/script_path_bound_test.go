@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
+
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 var pxeIPXE = map[uint8][]byte{60: []byte("PXEClient:Arch:00007:UNDI:003016"), 93: {0, 7}, 77: []byte("iPXE"), 175: {1, 1, 1}}
@@ -47,7 +49,7 @@ func TestAPathOfAProxyIsBoundToAnAddress(t *testing.T) {
 		"a path that has ended leads nowhere":     {{from: own, ok: true}, {from: own, pass: pathLife + time.Second}},
 	} {
 		s := newSetup(t, ModeProxy)
-		s.fleet.boots(macA, Decision{Action: BootAgent})
+		s.fleet.boots(macA, Decision{Action: pxe.BootAgent})
 		r := s.responder(s.link)
 		tell := func(p packet) *dhcpv4.DHCPv4 {
 			req, drop := parseRequest(p.bytes(), netip.MustParseAddrPort("0.0.0.0:68"))
@@ -165,7 +167,7 @@ func TestMadeUpMachinesKeepNobodyFromItsScript(t *testing.T) {
 func TestAProxyBoundsStrangers(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeProxy)
-	s.fleet.boots(macB, Decision{Action: BootAgent, Counted: true})
+	s.fleet.boots(macB, Decision{Action: pxe.BootAgent, Counted: true})
 	r := s.responder(s.link)
 	answered := func(mac string) bool {
 		req, drop := parseRequest(packet{kind: discover, mac: mac, opts: pxeIPXE}.bytes(), netip.MustParseAddrPort("0.0.0.0:68"))

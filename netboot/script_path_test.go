@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/tftp"
 )
 
@@ -123,8 +124,8 @@ func TestNoPathIsTold(t *testing.T) {
 	s := newSetup(t, ModeDHCP)
 	log := &lines{}
 	s.cfg.Log = slog.New(slog.NewJSONHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	s.fleet.boots(macA, Decision{Action: BootAgent, Reason: "a task waits"})
-	s.events.holds(macA, pathAt)
+	s.fleet.boots(macA, Decision{Action: pxe.BootAgent, Reason: "a task waits"})
+	s.events.SetAddr(macA, pathAt)
 	path := s.paths().new(macA, pathAt)
 
 	tf := s.tftp(s.link)
@@ -148,8 +149,8 @@ func TestNoPathIsTold(t *testing.T) {
 	if len(seen) < 6 || len(log.all()) < 6 {
 		t.Errorf("%d sightings and %d lines are too few to prove anything", len(seen), len(log.all()))
 	}
-	for _, sg := range seen {
-		for _, line := range []string{sg.Text, sg.File} {
+	for _, ev := range seen {
+		for _, line := range []string{ev.Text, ev.File} {
 			if strings.Contains(line, path[:8]) || strings.Contains(line, given[:8]) {
 				t.Errorf("the timeline says %q", line)
 			}

@@ -10,6 +10,9 @@ import (
 	"net/netip"
 	"strings"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // A machine may be asked to boot a profile once, in place of the agent or its disk. It
@@ -72,13 +75,6 @@ type Profile struct {
 	UEFI    string
 }
 
-// Names of the files of profiles that every node has; see images/bootimage.
-const (
-	FileRescue      = "rescue"
-	FileMemtestBIOS = "memtest.bin"
-	FileMemtestUEFI = "memtest.efi"
-)
-
 // Where the files of profiles, and those that are made for one machine, are below
 // BootPath.
 const (
@@ -99,12 +95,12 @@ func (ipxe) profile(p Profile, node netip.AddrPort, title string, drive int) str
 		s.WriteString(strings.TrimPrefix(p.Script, "#!ipxe\n"))
 		return s.String()
 	}
-	file := func(name string) string { return fmt.Sprintf("http://%s%s%s", node, BootPath, name) }
+	file := func(name string) string { return fmt.Sprintf("http://%s%s%s", node, pxe.BootPath, name) }
 	s.WriteString("imgfree\n")
 	switch p.Kind {
 	case ProfileRescue:
 		s.WriteString(notOnARM)
-		ipxeKernel(&s, file(FileKernel), []string{file(FileInitrd), file(FileRescue)}, "rdinit=/rescue "+consoles, p.Shim)
+		ipxeKernel(&s, file(pxe.FileKernel), []string{file(pxe.FileInitrd), file(pxe.FileRescue)}, "rdinit=/rescue "+consoles, p.Shim)
 	case ProfileMemtest:
 		s.WriteString(notOnARM)
 		fmt.Fprintf(&s, `iseq ${platform} efi && goto uefi ||
@@ -113,7 +109,7 @@ boot || goto local
 :uefi
 kernel %s console=ttyS0,115200 || goto local
 boot || goto local
-`, file(FileMemtestBIOS), file(FileMemtestUEFI))
+`, file(pxe.FileMemtestBIOS), file(pxe.FileMemtestUEFI))
 	case ProfileKernel:
 		ipxeKernel(&s, p.Kernel, p.Initrds, p.Args, p.Shim)
 	case ProfileProgram:
@@ -186,7 +182,7 @@ func (s *scripts) takeProfile(ctx context.Context, in language, m Machine, d Dec
 	}
 	s.stats.add("script.profile.not taken")
 	s.log.Warn("a machine is not booted into the profile it was asked to; it boots its disk", "mac", m.MAC, "profile", name, "reason", err)
-	d.Action, d.Reason = BootLocal, "not into profile "+name+": "+err.Error()
+	d.Action, d.Reason = pxe.BootLocal, "not into profile "+name+": "+err.Error()
 	return in.local(title(d), d.LocalDrive), d
 }
 
@@ -216,7 +212,7 @@ func (h *bootHTTP) answer(w http.ResponseWriter, r *http.Request, name string) {
 	}
 	h.stats.add("http.answer")
 	if r.Method == http.MethodGet {
-		h.events.Add(Event{At: h.now(), MAC: mac, Kind: KindHTTP, Addr: peer(r), Step: StepServed, File: name, Bytes: int64(len(text)), Size: int64(len(text)),
+		h.events.Add(event.Event{At: h.now(), MAC: mac, Kind: event.KindHTTP, Addr: peer(r), Step: event.StepServed, File: name, Bytes: int64(len(text)), Size: int64(len(text)),
 			Text: "was given " + name + ", made for it"})
 	}
 	h.text(w, r, text)

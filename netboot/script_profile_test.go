@@ -16,6 +16,8 @@ import (
 	"testing"
 	"testing/fstest"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // testProfiles hands a profile over once.
@@ -83,7 +85,7 @@ func (p *testProfiles) File(_ context.Context, digest, path string) (io.ReaderAt
 func (s *setup) asks(p Profile) *testProfiles {
 	profiles := &testProfiles{profile: p, answers: map[string]string{}, files: map[string]string{}}
 	s.cfg.Profiles = profiles
-	s.fleet.boots(macA, Decision{Action: BootProfile, Name: "web1", Reason: "asked by ann, once", LocalDrive: 1, Wish: &BootRequest{ID: "b1", Profile: p.Name}})
+	s.fleet.boots(macA, Decision{Action: pxe.BootProfile, Name: "web1", Reason: "asked by ann, once", LocalDrive: 1, Wish: &BootRequest{ID: "b1", Profile: p.Name}})
 	return profiles
 }
 
@@ -161,8 +163,8 @@ func TestAProfileIsServedOnce(t *testing.T) {
 		t.Errorf("the second time it is told\n%s", got)
 	}
 	told := ""
-	for _, sg := range s.Events().Of(macA) {
-		told += sg.Text + "\n"
+	for _, ev := range s.Events().Of(macA) {
+		told += ev.Text + "\n"
 	}
 	if !strings.Contains(told, "was told to boot a profile, once: profile rescue, asked by ann, once") ||
 		!strings.Contains(told, "was told to boot its own disk: not into profile rescue: wish b1 was taken already") {
@@ -176,7 +178,7 @@ func TestAProfileThatCannotBeTakenLeavesTheDisk(t *testing.T) {
 	for name, prepare := range map[string]func(s *setup){
 		"no majority": func(s *setup) { s.asks(Profile{}).fail = errors.New("no majority") },
 		"no profiles": func(s *setup) { s.asks(Profile{}); s.cfg.Profiles = nil },
-		"no wish":     func(s *setup) { s.asks(Profile{}); s.fleet.boots(macA, Decision{Action: BootProfile}) },
+		"no wish":     func(s *setup) { s.asks(Profile{}); s.fleet.boots(macA, Decision{Action: pxe.BootProfile}) },
 	} {
 		s := newSetup(t, ModeDHCP)
 		prepare(s)
@@ -235,7 +237,7 @@ func TestGRUBIsGivenAProfileOverTFTP(t *testing.T) {
 		profiles = s.asks(Profile{Name: "d-i", Kind: ProfileKernel, Kernel: "http://127.0.0.1:80/boot/file/aa/linux"})
 		profiles.agree = func() {
 			<-agree
-			s.fleet.boots(macA, Decision{Action: BootLocal}) // the wish is taken
+			s.fleet.boots(macA, Decision{Action: pxe.BootLocal}) // the wish is taken
 		}
 		profiles.files["aa"] = "a kernel"
 	})
@@ -243,7 +245,7 @@ func TestGRUBIsGivenAProfileOverTFTP(t *testing.T) {
 	ask := r.scriptRequest("127.0.0.7")
 	r.send(c, ask)
 	other := r.client("127.0.0.8")
-	r.send(other, rrq(LoaderUEFIAll, "octet"))
+	r.send(other, rrq(pxe.LoaderUEFIAll, "octet"))
 	if got, _ := r.hear(other, 10*time.Second); !bytes.HasPrefix(got, []byte{0, opData, 0, 1}) {
 		t.Fatalf("another machine is answered %q", got)
 	}
@@ -300,9 +302,9 @@ func TestAnswersAreForWhoHoldsTheToken(t *testing.T) {
 	if got := s.get("GET", "/boot/answer/t1/preseed.cfg"); got.Code != 404 {
 		t.Errorf("without profiles: %d", got.Code)
 	}
-	for _, sg := range s.Events().Of(macA) {
-		if strings.Contains(sg.Text+sg.File, "t1") {
-			t.Errorf("its timeline tells the token: %q", sg.Text)
+	for _, ev := range s.Events().Of(macA) {
+		if strings.Contains(ev.Text+ev.File, "t1") {
+			t.Errorf("its timeline tells the token: %q", ev.Text)
 		}
 	}
 }
@@ -345,9 +347,9 @@ func TestFilesInImagesOfProfiles(t *testing.T) {
 			t.Errorf("%q: %d", path, got.Code)
 		}
 	}
-	for _, sg := range s.Events().Of(macA) {
-		if strings.Contains(sg.Text, "treeinfo") {
-			t.Errorf("its timeline tells of each small file: %q", sg.Text)
+	for _, ev := range s.Events().Of(macA) {
+		if strings.Contains(ev.Text, "treeinfo") {
+			t.Errorf("its timeline tells of each small file: %q", ev.Text)
 		}
 	}
 }
@@ -417,14 +419,14 @@ func TestRealFirmwareBootsAProfileOnce(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWire(t)
 			s := newSetup(t, ModeDHCP)
-			s.cfg.Files = realFiles(t, FileRescue, FileMemtestBIOS, FileMemtestUEFI)
+			s.cfg.Files = realFiles(t, pxe.FileRescue, pxe.FileMemtestBIOS, pxe.FileMemtestUEFI)
 			s.cfg.Now = time.Now
 			const files = "http://10.77.0.1:80/boot/file/"
 			p := s.asks(Profile{Name: string(c.kind), Kind: c.kind, Kernel: files + "aa/linux", Initrds: []string{files + "bb/initrd", files + "cc/rescue"}, Args: `a="b c;d" console=ttyS0 rdinit=/rescue`})
-			parts := map[string]string{"aa": FileKernel, "bb": FileInitrd, "cc": FileRescue}
+			parts := map[string]string{"aa": pxe.FileKernel, "bb": pxe.FileInitrd, "cc": pxe.FileRescue}
 			if c.machine.arm64 {
 				p.profile.Args = `a="b c;d" console=ttyAMA0`
-				parts["aa"], parts["bb"] = FileKernelARM64, FileInitrdARM64
+				parts["aa"], parts["bb"] = pxe.FileKernelARM64, pxe.FileInitrdARM64
 			}
 			for digest, name := range parts {
 				f, _ := s.cfg.Files.find(name)
@@ -435,7 +437,7 @@ func TestRealFirmwareBootsAProfileOnce(t *testing.T) {
 				p.files[digest] = string(b)
 			}
 			if c.machine.secure || c.machine.arm64 { // as its agent has reported
-				s.fleet.boots(macA, Decision{Action: BootProfile, SecureBoot: c.machine.secure, Wish: &BootRequest{ID: "b1", Profile: string(c.kind)}})
+				s.fleet.boots(macA, Decision{Action: pxe.BootProfile, SecureBoot: c.machine.secure, Wish: &BootRequest{ID: "b1", Profile: string(c.kind)}})
 			}
 			w.start(s)
 			c.machine.mac, c.machine.disk = macA, biosDisk(t)
@@ -458,7 +460,7 @@ func TestRealFirmwareBootsAProfileOnce(t *testing.T) {
 				t.Logf("%q after %.1f s", want, time.Since(begin).Seconds())
 				off()
 				if c.machine.secure || c.machine.arm64 {
-					s.fleet.boots(macA, Decision{Action: BootLocal, SecureBoot: c.machine.secure})
+					s.fleet.boots(macA, Decision{Action: pxe.BootLocal, SecureBoot: c.machine.secure})
 				}
 			}
 		})

@@ -15,7 +15,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/lease"
+	"github.com/lpmos/lpmos/netboot/stall"
 )
 
 const (
@@ -48,15 +50,15 @@ type Config struct {
 	// numbers, in small letters, by them; who was seen first comes first.
 	Owners func(ids []string) map[string][]Owner
 
-	KernelArgs      string                        // optional: appended to the agent's kernel command line
-	UEFILoader      UEFILoader                    // optional: UEFILoaderAuto
-	HTTPSHost       func(netip.Addr) string       // optional: firmware that boots over HTTP is told to come over HTTPS, to this node's address by this name; empty: not yet
-	NoRouterAdverts bool                          // optional: leave router solicitations unanswered
-	TFTPSinglePort  bool                          // optional: TFTP replies leave from port 69, for firewalls that let nothing else through
-	OnEvent         func(Event)                   // optional: called with every event, must not block
-	Journey         func(mac string) MachineState // optional: what is known of a machine beyond the wire; from memory
-	Elsewhere       func(mac string) []Event      // optional: what other nodes have seen of a machine
-	Now             func() time.Time              // optional: time.Now
+	KernelArgs      string                              // optional: appended to the agent's kernel command line
+	UEFILoader      UEFILoader                          // optional: UEFILoaderAuto
+	HTTPSHost       func(netip.Addr) string             // optional: firmware that boots over HTTP is told to come over HTTPS, to this node's address by this name; empty: not yet
+	NoRouterAdverts bool                                // optional: leave router solicitations unanswered
+	TFTPSinglePort  bool                                // optional: TFTP replies leave from port 69, for firewalls that let nothing else through
+	OnEvent         func(event.Event)                   // optional: called with every event, must not block
+	Journey         func(mac string) stall.MachineState // optional: what is known of a machine beyond the wire; from memory
+	Elsewhere       func(mac string) []event.Event      // optional: what other nodes have seen of a machine
+	Now             func() time.Time                    // optional: time.Now
 
 	look    time.Duration                           // for other servers before anything is lent; 0: lookFirst, below: not at all
 	network func(name string) (netip.Prefix, error) // nil: InterfaceNetwork
@@ -72,7 +74,7 @@ type Server struct {
 	loaders        loaders
 	preparer       preparer
 	restarts       restarts
-	events         *EventLog
+	events         *event.Log
 	stats          counters
 	unknownClients unknownClients
 	newcomers      tokenBucket
@@ -144,7 +146,7 @@ func New(cfg Config) (*Server, error) {
 		reserved:  reserved,
 		turns:     transferQueue{places: turnPlaces},
 		newcomers: tokenBucket{burst: unknownClientsAtOnce, each: unknownClientsEach},
-		events:    NewEventLog(rememberedMachines, rememberedEvents, cfg.OnEvent),
+		events:    event.NewLog(rememberedMachines, rememberedEvents, cfg.OnEvent),
 		ready:     make(chan struct{}),
 	}
 	s.turns.overtime = func() { s.stats.add("http.overtime") }
@@ -164,12 +166,12 @@ func (s *Server) Close() error { return s.leases.Close() }
 func (s *Server) Ready() <-chan struct{} { return s.ready }
 
 // Events is what each machine did on the wire.
-func (s *Server) Events() *EventLog { return s.events }
+func (s *Server) Events() *event.Log { return s.events }
 
 // Stats are the counters so far.
 func (s *Server) Stats() Stats {
 	all := s.stats.snapshot()
-	if n := s.events.tooMany(); n > 0 {
+	if n := s.events.Dropped(); n > 0 {
 		all["sightings.too many"] = n
 	}
 	return all
@@ -232,7 +234,7 @@ func (s *Server) paths() paths { return paths{key: s.cfg.PathKey, now: s.cfg.Now
 // lentTo is the MAC of the machine that this node has given the address to and that
 // still has it, or "": then another server may have given it to anybody.
 func (s *Server) lentTo(addr netip.Addr) string {
-	mac := s.events.holder(addr)
+	mac := s.events.MACAt(addr)
 	if fixed, ok := s.cfg.Fleet.Address(mac); ok && fixed == addr {
 		return mac
 	}

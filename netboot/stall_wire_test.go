@@ -23,7 +23,10 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
+	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
+	"github.com/lpmos/lpmos/netboot/stall"
 )
 
 // Stalls on a real wire: machines that stop where machines stop. They live in one
@@ -48,21 +51,31 @@ var nodeAt = netip.MustParseAddr("10.77.0.1")
 
 // ways are the ways not to arrive.
 var ways = map[string]func(context.Context, *stalling) error{
-	"takes the loader": func(ctx context.Context, m *stalling) error { return m.load(ctx, pxeclient.UEFI, LoaderUEFI, 1024, -1) },
+	"takes the loader": func(ctx context.Context, m *stalling) error {
+		return m.load(ctx, pxeclient.UEFI, pxe.LoaderUEFI, 1024, -1)
+	},
 	"takes the loader three times": func(ctx context.Context, m *stalling) error {
-		return errors.Join(m.load(ctx, pxeclient.BIOS, LoaderBIOS, 1024, -1), m.load(ctx, pxeclient.BIOS, LoaderBIOS, 1024, -1), m.load(ctx, pxeclient.BIOS, LoaderBIOS, 1024, -1))
+		return errors.Join(m.load(ctx, pxeclient.BIOS, pxe.LoaderBIOS, 1024, -1), m.load(ctx, pxeclient.BIOS, pxe.LoaderBIOS, 1024, -1), m.load(ctx, pxeclient.BIOS, pxe.LoaderBIOS, 1024, -1))
 	},
 	"iPXE is told to load iPXE": func(ctx context.Context, m *stalling) error {
-		err := m.load(ctx, pxeclient.UEFI, LoaderUEFI, 1024, -1)
+		err := m.load(ctx, pxeclient.UEFI, pxe.LoaderUEFI, 1024, -1)
 		for range 2 {
-			err = errors.Join(err, m.send(ctx, dhcpv4.MessageTypeRequest, ipxeUEFI, other), m.tftp(LoaderUEFI, 1024, -1))
+			err = errors.Join(err, m.send(ctx, dhcpv4.MessageTypeRequest, ipxeUEFI, other), m.tftp(pxe.LoaderUEFI, 1024, -1))
 		}
 		return err
 	},
-	"asks for the BIOS loader":   func(ctx context.Context, m *stalling) error { return m.load(ctx, pxeclient.UEFI, LoaderBIOS, 1024, -1) },
-	"asks for large blocks":      func(ctx context.Context, m *stalling) error { return m.load(ctx, pxeclient.UEFI, LoaderUEFI, 1468, -1) },
-	"falls silent in the middle": func(ctx context.Context, m *stalling) error { return m.load(ctx, pxeclient.UEFI, LoaderUEFI, 1024, 3) },
-	"hears nothing over TFTP":    func(ctx context.Context, m *stalling) error { return m.load(ctx, pxeclient.UEFI, LoaderUEFI, 1024, 0) },
+	"asks for the BIOS loader": func(ctx context.Context, m *stalling) error {
+		return m.load(ctx, pxeclient.UEFI, pxe.LoaderBIOS, 1024, -1)
+	},
+	"asks for large blocks": func(ctx context.Context, m *stalling) error {
+		return m.load(ctx, pxeclient.UEFI, pxe.LoaderUEFI, 1468, -1)
+	},
+	"falls silent in the middle": func(ctx context.Context, m *stalling) error {
+		return m.load(ctx, pxeclient.UEFI, pxe.LoaderUEFI, 1024, 3)
+	},
+	"hears nothing over TFTP": func(ctx context.Context, m *stalling) error {
+		return m.load(ctx, pxeclient.UEFI, pxe.LoaderUEFI, 1024, 0)
+	},
 	"asks for a file of another": func(ctx context.Context, m *stalling) error {
 		return m.load(ctx, pxeclient.BIOS, "pxelinux.0", 1024, -1)
 	},
@@ -88,7 +101,7 @@ var ways = map[string]func(context.Context, *stalling) error{
 			return err
 		}
 		d := tls.Dialer{NetDialer: &net.Dialer{LocalAddr: net.TCPAddrFromAddrPort(netip.AddrPortFrom(m.addr, 0))}}
-		conn, err := d.DialContext(ctx, "tcp", netip.AddrPortFrom(nodeAt, HTTPSPort).String())
+		conn, err := d.DialContext(ctx, "tcp", netip.AddrPortFrom(nodeAt, pxe.HTTPSPort).String())
 		if err == nil {
 			return errors.Join(errors.New("it believes it"), conn.Close())
 		}
@@ -105,8 +118,8 @@ var ways = map[string]func(context.Context, *stalling) error{
 		return err
 	},
 	"has iPXE and no HTTP":   func(ctx context.Context, m *stalling) error { return m.dhcp(ctx, pxeclient.IPXEUEFI) },
-	"cannot have the kernel": func(ctx context.Context, m *stalling) error { return m.boot(ctx, FileKernel) },
-	"cannot have the initrd": func(ctx context.Context, m *stalling) error { return m.boot(ctx, FileInitrd) },
+	"cannot have the kernel": func(ctx context.Context, m *stalling) error { return m.boot(ctx, pxe.FileKernel) },
+	"cannot have the initrd": func(ctx context.Context, m *stalling) error { return m.boot(ctx, pxe.FileInitrd) },
 	"boots":                  func(ctx context.Context, m *stalling) error { return m.boot(ctx, "nothing") },
 	"boots its disk":         func(ctx context.Context, m *stalling) error { return m.boot(ctx, "nothing") },
 	"boots, and has an address": func(ctx context.Context, m *stalling) error {
@@ -125,7 +138,7 @@ var ways = map[string]func(context.Context, *stalling) error{
 		if err != nil {
 			return err
 		}
-		if _, err := fmt.Fprintf(conn, "GET %s%s HTTP/1.1\r\nHost: n\r\n\r\n", BootPath, FileInitrd); err != nil {
+		if _, err := fmt.Fprintf(conn, "GET %s%s HTTP/1.1\r\nHost: n\r\n\r\n", pxe.BootPath, pxe.FileInitrd); err != nil {
 			return err
 		}
 		_, err = io.ReadFull(conn, make([]byte, 1000))
@@ -140,35 +153,35 @@ var ways = map[string]func(context.Context, *stalling) error{
 // the node: a machine may be gone before its last packet is read.
 var ends = map[string]struct {
 	n     int
-	steps []Step
+	steps []event.Step
 }{
-	"takes the loader":                 {1, []Step{StepServed}},
-	"takes the loader three times":     {3, []Step{StepServed}},
-	"iPXE is told to load iPXE":        {3, []Step{StepServed}},
-	"asks for the BIOS loader":         {1, []Step{StepServed}},
-	"asks for large blocks":            {1, []Step{StepStopped}},
-	"falls silent in the middle":       {1, []Step{StepStopped}},
-	"hears nothing over TFTP":          {1, []Step{StepStopped}},
-	"asks for a file of another":       {1, []Step{StepMissing}},
-	"takes another server's address":   {1, []Step{StepElsewhere}},
-	"asks for an address":              {1, []Step{StepOffer, StepDiscover, StepProxy}},
-	"asks for an address three times":  {3, []Step{StepOffer}},
-	"is of 32 bits":                    {1, []Step{StepOffer}},
-	"is two":                           {2, []Step{StepOffer}},
-	"never asks for its loader":        {1, []Step{StepAck, StepProxyAck}},
-	"is a BIOS and never asks for it":  {1, []Step{StepAck, StepBeside}},
-	"takes HTTPS alone":                {1, []Step{StepAck, StepBeside}},
-	"never asks, five times":           {5, []Step{StepAck}},
-	"does not believe the certificate": {1, []Step{StepHello}},
-	"has 128 MB":                       {2, []Step{StepServed}},
-	"has iPXE and no HTTP":             {1, []Step{StepAck}},
-	"cannot have the kernel":           {1, []Step{StepScript}},
-	"cannot have the initrd":           {1, []Step{StepServed}},
-	"boots":                            {2, []Step{StepServed}},
-	"boots its disk":                   {1, []Step{StepScript}},
-	"boots, and has an address":        {2, []Step{StepAck}},
-	"hangs up over HTTP":               {1, []Step{StepStopped}},
-	"comes back three times":           {3, []Step{StepScript}},
+	"takes the loader":                 {1, []event.Step{event.StepServed}},
+	"takes the loader three times":     {3, []event.Step{event.StepServed}},
+	"iPXE is told to load iPXE":        {3, []event.Step{event.StepServed}},
+	"asks for the BIOS loader":         {1, []event.Step{event.StepServed}},
+	"asks for large blocks":            {1, []event.Step{event.StepStopped}},
+	"falls silent in the middle":       {1, []event.Step{event.StepStopped}},
+	"hears nothing over TFTP":          {1, []event.Step{event.StepStopped}},
+	"asks for a file of another":       {1, []event.Step{event.StepMissing}},
+	"takes another server's address":   {1, []event.Step{event.StepElsewhere}},
+	"asks for an address":              {1, []event.Step{event.StepOffer, event.StepDiscover, event.StepProxy}},
+	"asks for an address three times":  {3, []event.Step{event.StepOffer}},
+	"is of 32 bits":                    {1, []event.Step{event.StepOffer}},
+	"is two":                           {2, []event.Step{event.StepOffer}},
+	"never asks for its loader":        {1, []event.Step{event.StepAck, event.StepProxyAck}},
+	"is a BIOS and never asks for it":  {1, []event.Step{event.StepAck, event.StepBeside}},
+	"takes HTTPS alone":                {1, []event.Step{event.StepAck, event.StepBeside}},
+	"never asks, five times":           {5, []event.Step{event.StepAck}},
+	"does not believe the certificate": {1, []event.Step{event.StepHello}},
+	"has 128 MB":                       {2, []event.Step{event.StepServed}},
+	"has iPXE and no HTTP":             {1, []event.Step{event.StepAck}},
+	"cannot have the kernel":           {1, []event.Step{event.StepScript}},
+	"cannot have the initrd":           {1, []event.Step{event.StepServed}},
+	"boots":                            {2, []event.Step{event.StepServed}},
+	"boots its disk":                   {1, []event.Step{event.StepScript}},
+	"boots, and has an address":        {2, []event.Step{event.StepAck}},
+	"hangs up over HTTP":               {1, []event.Step{event.StepStopped}},
+	"comes back three times":           {3, []event.Step{event.StepScript}},
 }
 
 func uefi(p *dhcpv4.DHCPv4) {
@@ -341,7 +354,7 @@ func (w *wire) stall(machines []stuck) {
 type provoked struct {
 	how, id, says string
 	boots         *Decision
-	journey       MachineState
+	journey       stall.MachineState
 }
 
 // named waits, by the server's clock, until each machine's stall is named, and fails if
@@ -354,8 +367,8 @@ func (s *setup) named(t *testing.T, machines map[string]provoked) {
 		for mac, p := range machines {
 			end, known := ends[p.how]
 			n := 0
-			for _, sg := range s.Events().Of(mac) {
-				if slices.Contains(end.steps, sg.Step) {
+			for _, ev := range s.Events().Of(mac) {
+				if slices.Contains(end.steps, ev.Step) {
 					n++
 				}
 			}
@@ -371,37 +384,37 @@ func (s *setup) named(t *testing.T, machines map[string]provoked) {
 	for range 13 {
 		s.lookForStalls()
 		for mac, p := range missing {
-			stall, ok := s.Events().Stall(mac)
+			found, ok := s.Events().Stall(mac)
 			if !ok {
 				continue
 			}
 			delete(missing, mac)
-			var told Event
+			var told event.Event
 			last := time.Time{}
-			for _, sg := range s.Events().Of(mac) {
-				if sg.Step == StepStalled {
-					told = sg
-				} else if sg.Kind != KindStall {
-					last = sg.At
+			for _, ev := range s.Events().Of(mac) {
+				if ev.Step == event.StepStalled {
+					told = ev
+				} else if ev.Kind != event.KindStall {
+					last = ev.At
 				}
 			}
 			if p.journey.AgentSpoke.After(last) {
 				last = p.journey.AgentSpoke
 			}
-			if stall.ID != p.id || !strings.Contains(stall.Text, p.says) || told.Text != stall.Text || told.Hint == "" || told.Stall != p.id {
-				t.Errorf("%s: named %q: %s (told: %s), want %q with %q", p.how, stall.ID, stall.Text, told.Text, p.id, p.says)
+			if found.ID != p.id || !strings.Contains(found.Text, p.says) || told.Text != found.Text || told.Hint == "" || told.Stall != p.id {
+				t.Errorf("%s: named %q: %s (told: %s), want %q with %q", p.how, found.ID, found.Text, told.Text, p.id, p.says)
 			}
-			if wait := stall.At.Sub(last); wait > time.Minute {
+			if wait := found.At.Sub(last); wait > time.Minute {
 				t.Errorf("%s: named after %s", p.how, wait)
 			}
-			t.Logf("%-32s %-16s %s", p.how, stall.ID, stall.Text)
+			t.Logf("%-32s %-16s %s", p.how, found.ID, found.Text)
 		}
 		s.pass(5 * time.Second)
 	}
 	for mac, p := range missing {
 		var story []string
-		for _, sg := range s.Events().Of(mac) {
-			story = append(story, sg.At.Format("05.0 ")+sg.Text)
+		for _, ev := range s.Events().Of(mac) {
+			story = append(story, ev.At.Format("05.0 ")+ev.Text)
 		}
 		t.Errorf("%s is not named within a minute:\n%s", p.how, strings.Join(story, "\n"))
 	}
@@ -409,7 +422,7 @@ func (s *setup) named(t *testing.T, machines map[string]provoked) {
 
 func TestStallsOnTheWireAreNamed(t *testing.T) {
 	slow(t)
-	disk := &Decision{Action: BootLocal, Reason: "it is installed"}
+	disk := &Decision{Action: pxe.BootLocal, Reason: "it is installed"}
 	w := newWire(t)
 	w.inside("ip", "link", "set", "v1", "mtu", "1400")
 	s := newSetup(t, ModeDHCP)
@@ -438,9 +451,9 @@ func TestStallsOnTheWireAreNamed(t *testing.T) {
 		{how: "boots", id: "agent-never-spoke", says: "has the agent's kernel and initramfs, then nothing for 5"},
 		{how: "boots, and has an address", id: "agent-unheard", says: "started and has an address, and its agent has not spoken"},
 		{how: "comes back three times", id: "disk-loop", says: "was told to boot its own disk 3 times", boots: disk},
-		{how: "boots", id: "agent-silent", says: "its agent spoke, then said nothing for", journey: MachineState{AgentDue: true}},
-		{how: "boots its disk", id: "never-came-up", says: "was installed and told to boot its disk", boots: disk, journey: MachineState{Installed: ago(time.Minute), UpTook: 20 * time.Second}},
-		{how: "boots", id: "two-machines", says: "may be two machines: a machine with UUID b reported", journey: MachineState{Question: "a machine with UUID b reported"}},
+		{how: "boots", id: "agent-silent", says: "its agent spoke, then said nothing for", journey: stall.MachineState{AgentDue: true}},
+		{how: "boots its disk", id: "never-came-up", says: "was installed and told to boot its disk", boots: disk, journey: stall.MachineState{Installed: ago(time.Minute), UpTook: 20 * time.Second}},
+		{how: "boots", id: "two-machines", says: "may be two machines: a machine with UUID b reported", journey: stall.MachineState{Question: "a machine with UUID b reported"}},
 	}
 	machines, order := map[string]provoked{}, []stuck{}
 	for i, p := range all {
@@ -452,7 +465,7 @@ func TestStallsOnTheWireAreNamed(t *testing.T) {
 		}
 	}
 	var mu sync.Mutex
-	s.cfg.Journey = func(mac string) MachineState {
+	s.cfg.Journey = func(mac string) stall.MachineState {
 		mu.Lock()
 		defer mu.Unlock()
 		return machines[mac].journey
@@ -501,7 +514,7 @@ func TestStallsOnTheWireAreNamed(t *testing.T) {
 	w.stall([]stuck{{MAC: mac, How: "boots"}})
 	s.lookForStalls()
 	seen := s.Events().Of(mac)
-	if _, still := s.Events().Stall(mac); still || seen[len(seen)-1].Step != StepGoesOn || seen[len(seen)-1].Stall != "loader-silent" {
+	if _, still := s.Events().Stall(mac); still || seen[len(seen)-1].Step != event.StepGoesOn || seen[len(seen)-1].Stall != "loader-silent" {
 		t.Errorf("it booted, and the last that is told is %q", seen[len(seen)-1].Text)
 	}
 }
@@ -544,7 +557,7 @@ func TestStallsBesideAnotherServerAreNamed(t *testing.T) {
 	}
 	w.stall(machines)
 	if err := eventually(t.Context(), func() error { // it has answered, or will
-		if !s.othersHeard().any {
+		if !s.othersHeard().Any {
 			return errors.New("no other server was heard")
 		}
 		return nil

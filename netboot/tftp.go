@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/tftp"
 )
 
@@ -25,7 +27,7 @@ type tftpFiles struct {
 	loaders    *loaders
 	complaints *rateLimit
 	crowded    *alarm
-	events     *EventLog
+	events     *event.Log
 	stats      *counters
 	log        *slog.Logger
 	now        func() time.Time
@@ -46,7 +48,7 @@ func (t *tftpFiles) open(name string, from netip.Addr) (*io.SectionReader, func(
 	}
 	if !got.ok {
 		t.log.Debug("unknown file requested over TFTP", "from", from, "file", clip(hidePath(name)))
-		recordMissing(t.events, t.now(), KindTFTP, from, name)
+		recordMissing(t.events, t.now(), event.KindTFTP, from, name)
 		return nil, nil, tftp.ErrNotFound
 	}
 	return got.file, got.served, nil
@@ -59,14 +61,14 @@ func (t *tftpFiles) report(r tftp.Report) {
 	}
 	_, inProfile := ofProfile(strings.TrimLeft(r.File, "/"))
 	r.File, r.Message = tftpDisplayName(r.File), clip(hidePath(r.Message))
-	e := Event{At: t.now(), MAC: t.events.holder(r.Client.Addr()), Kind: KindTFTP, Addr: r.Client.Addr(), Text: r.String(),
+	e := event.Event{At: t.now(), MAC: t.events.MACAt(r.Client.Addr()), Kind: event.KindTFTP, Addr: r.Client.Addr(), Text: r.String(),
 		File: r.File, Bytes: r.Bytes, Size: r.Size, Block: r.Block, Window: r.Window}
 	about := []any{"from", r.Client, "file", clip(r.File), "blocks", r.Blocks, "block", r.Block, "window", r.Window, "err", r.Err, "message", r.Message}
 	switch r.End {
 	case tftp.Running:
-		e.Step = StepAsked
+		e.Step = event.StepAsked
 	case tftp.Sent:
-		e.Step = StepServed
+		e.Step = event.StepServed
 		if !inProfile { // a profile may have a shim of its own
 			t.loaders.fetched(e.MAC, r.File, e.At)
 		}
@@ -79,11 +81,11 @@ func (t *tftpFiles) report(r tftp.Report) {
 		} else if t.complaints.mayComplain(e.At) { // requests are cheap to forge
 			t.log.Warn("TFTP transfer failed", about...)
 		}
-		e.Step, e.End = StepStopped, EndSilent
+		e.Step, e.End = event.StepStopped, event.EndSilent
 		if r.End == tftp.HungUp {
-			e.End = EndHungUp
+			e.End = event.EndHungUp
 		} else if !r.Answered {
-			e.End = EndUnheard
+			e.End = event.EndUnheard
 		}
 	}
 	if r.Block > 0 { // otherwise it never started
@@ -96,14 +98,14 @@ func (t *tftpFiles) report(r tftp.Report) {
 func (t *tftpFiles) find(name string, from netip.Addr) (file *io.SectionReader, served func(), ok bool) {
 	name = strings.TrimLeft(name, "/")
 	switch name {
-	case LoaderBIOS, LoaderUEFI, LoaderUEFIAll, LoaderShim, LoaderGRUB, LoaderShimARM64, LoaderGRUBARM64,
-		FileKernel, FileInitrd, FileKernelARM64, FileInitrdARM64, FileRescue, FileMemtestUEFI: // these for GRUB, which has no HTTP
+	case pxe.LoaderBIOS, pxe.LoaderUEFI, pxe.LoaderUEFIAll, pxe.LoaderShim, pxe.LoaderGRUB, pxe.LoaderShimARM64, pxe.LoaderGRUBARM64,
+		pxe.FileKernel, pxe.FileInitrd, pxe.FileKernelARM64, pxe.FileInitrdARM64, pxe.FileRescue, pxe.FileMemtestUEFI: // these for GRUB, which has no HTTP
 		f, ok := t.files.find(name)
 		if !ok {
 			return nil, nil, false
 		}
 		return f.reader(), nil, true
-	case FileAutoexec, loaderFiles + "amd64/" + FileAutoexec, loaderFiles + "arm64/" + FileAutoexec:
+	case pxe.FileAutoexec, pxe.OwnLoaderDir + "amd64/" + pxe.FileAutoexec, pxe.OwnLoaderDir + "arm64/" + pxe.FileAutoexec:
 		return ofText(autoexecScript(t.node())), nil, true
 	case grubFirst, grubFirstARM64, grubOther:
 		return ofText(grubLoop(t.link.addr)), nil, true

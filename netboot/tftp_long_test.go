@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // On a wire that drops long frames, without a word to anybody, a real client fails once,
@@ -25,11 +27,11 @@ func TestTFTPWireOfShortFrames(t *testing.T) {
 	s.timePasses()
 	w.start(s)
 	const mac = "52:54:00:12:34:56"
-	s.events.holds(mac, netip.MustParseAddr("10.77.0.120"))
+	s.events.SetAddr(mac, netip.MustParseAddr("10.77.0.120"))
 	w.inside("ip", "address", "add", "10.77.0.120/24", "dev", "v1")
 	w.inside("ip", "link", "set", "v1", "mtu", "1000")
 	out := filepath.Join(t.TempDir(), "out")
-	get := []string{"busybox", "tftp", "-g", "-b", "1468", "-r", LoaderUEFI, "-l", out, "10.77.0.1"}
+	get := []string{"busybox", "tftp", "-g", "-b", "1468", "-r", pxe.LoaderUEFI, "-l", out, "10.77.0.1"}
 	if said, err := w.command(get...).CombinedOutput(); err == nil {
 		t.Fatalf("a block of 1468 bytes passed a wire of 1000: %s", said)
 	}
@@ -43,7 +45,7 @@ func TestTFTPWireOfShortFrames(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.inside(get...)
-	if got, err := os.ReadFile(out); err != nil || !bytes.Equal(got, testFiles[LoaderUEFI].Data) {
+	if got, err := os.ReadFile(out); err != nil || !bytes.Equal(got, testFiles[pxe.LoaderUEFI].Data) {
 		t.Errorf("%d bytes: %v", len(got), err)
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // GRUB boots profiles over TFTP, where one goroutine serves everybody. What takes its time
@@ -140,14 +142,14 @@ func (t *tftpFiles) asksForProfile(name string, from netip.Addr) bool {
 	ask, ok := (grub{}).asks(name)
 	mac, known := ParseMAC(ask.mac)
 	return ok && known && t.scripts.paths.formed(ask.path) &&
-		t.scripts.fleet.Decide(context.Background(), Machine{MAC: mac, Addr: from}).Action == BootProfile
+		t.scripts.fleet.Decide(context.Background(), Machine{MAC: mac, Addr: from}).Action == pxe.BootProfile
 }
 
 // stored is how a file is opened that is in the image store: of a profile, made for a machine
 // out of one, or a loader that people have brought. It is nil for all others.
 func (t *tftpFiles) stored(name string, from netip.Addr) func(context.Context) (io.ReaderAt, int64, error) {
 	profiles := t.scripts.profiles
-	if f, ok := ownLoader(profiles, besides(t.loaders.tookLast(t.events.holder(from)), name)); ok {
+	if f, ok := ownLoader(profiles, besides(t.loaders.tookLast(t.events.MACAt(from)), name)); ok {
 		name = profileFiles + f.Digest + "/" + f.Name
 	}
 	kind, rest, _ := strings.Cut(name, "/")

@@ -20,6 +20,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/tftp"
 )
 
@@ -31,7 +33,7 @@ func TestTFTPGivesItsTableAndNothingElse(t *testing.T) {
 		"undionly.kpxe": true, "/undionly.kpxe": true, "//snponly.efi": true, "ipxe.efi": true, "autoexec.ipxe": true,
 		"shimx64.efi": true, "//grubx64.efi": true, "/grub/x86_64-efi/grub.cfg": true, "/grub/grub.cfg": true, "vmlinuz": true, "initrd": true,
 		"shimaa64.efi": true, "grubaa64.efi": true, "/grub/arm64-efi/grub.cfg": true, "vmlinuz-arm64": true, "initrd-arm64": true, "vmlinuz-arm64.zst": false,
-		LoaderNone: false, "grub/../grub.cfg": false, "boot/a/b/c/grub.cfg": false, "boot/a/b/c/d/grub.cfg": false, "": false, "/": false, ".": false, "script": false,
+		pxe.LoaderNone: false, "grub/../grub.cfg": false, "boot/a/b/c/grub.cfg": false, "boot/a/b/c/d/grub.cfg": false, "": false, "/": false, ".": false, "script": false,
 		"../../../../etc/shadow": false, "/etc/shadow": false, `..\..\x`: false, "a/./b/../../c": false, "%2e%2e/x": false,
 		"mac/../../raft.db": false, "undionly.kpxe\x00": false, "\x1b[31m": false, "a\nb": false, "UNDIONLY.KPXE": false,
 		"./undionly.kpxe": false, "x/../undionly.kpxe": false, strings.Repeat("a", 600): false,
@@ -48,7 +50,7 @@ func FuzzTFTPName(f *testing.F) {
 	}
 	s := newSetup(f, ModeDHCP)
 	tf := s.tftp(s.link)
-	s.fleet.boots(macA, Decision{Action: BootAgent})
+	s.fleet.boots(macA, Decision{Action: pxe.BootAgent})
 	for _, path := range []string{s.paths().new(macA, s.link.addr), s.paths().new(macA, netip.MustParseAddr("10.77.0.123")), "a"} {
 		f.Add("boot/" + path + "/" + macA + "///grub.cfg")
 		f.Add("boot/" + path + "////grub.cfg")
@@ -67,8 +69,8 @@ func FuzzTFTPName(f *testing.F) {
 			return // says nothing of anybody
 		}
 		switch strings.TrimLeft(name, "/") {
-		case LoaderBIOS, LoaderUEFI, LoaderUEFIAll, LoaderShim, LoaderGRUB, FileAutoexec, FileKernel, FileInitrd, grubFirst, grubOther, grubBegin,
-			LoaderShimARM64, LoaderGRUBARM64, FileKernelARM64, FileInitrdARM64, grubFirstARM64:
+		case pxe.LoaderBIOS, pxe.LoaderUEFI, pxe.LoaderUEFIAll, pxe.LoaderShim, pxe.LoaderGRUB, pxe.FileAutoexec, pxe.FileKernel, pxe.FileInitrd, grubFirst, grubOther, grubBegin,
+			pxe.LoaderShimARM64, pxe.LoaderGRUBARM64, pxe.FileKernelARM64, pxe.FileInitrdARM64, grubFirstARM64:
 		default:
 			t.Fatalf("%q was found", name)
 		}
@@ -86,7 +88,7 @@ func TestTFTPOnAWire(t *testing.T) {
 	dir := t.TempDir()
 
 	const mac = "52:54:00:12:34:56"
-	s.events.holds(mac, netip.MustParseAddr("10.77.0.120"))
+	s.events.SetAddr(mac, netip.MustParseAddr("10.77.0.120"))
 	for _, c := range []struct {
 		name          string
 		block, window int // that it fetches in
@@ -107,13 +109,13 @@ func TestTFTPOnAWire(t *testing.T) {
 			continue
 		}
 		out := filepath.Join(dir, strings.ReplaceAll(c.name, " ", "-"))
-		file := LoaderUEFI
+		file := pxe.LoaderUEFI
 		for i := range c.command {
 			if c.command[i] == "OUT" {
 				c.command[i] = out
 			}
-			if strings.HasSuffix(c.command[i], LoaderBIOS) {
-				file = LoaderBIOS
+			if strings.HasSuffix(c.command[i], pxe.LoaderBIOS) {
+				file = pxe.LoaderBIOS
 			}
 		}
 		w.inside(c.command...)
@@ -126,7 +128,7 @@ func TestTFTPOnAWire(t *testing.T) {
 				return errors.New("no sighting")
 			}
 			how := seen[len(seen)-1]
-			if how.Step != StepServed || how.Block != c.block || how.Window != c.window || how.File != file {
+			if how.Step != event.StepServed || how.Block != c.block || how.Window != c.window || how.File != file {
 				return fmt.Errorf("it was seen as %+v", how)
 			}
 			return nil
@@ -295,8 +297,8 @@ func TestTFTPTraversal(t *testing.T) {
 		t.Errorf("%d requests made %d lines", len(names), len(told))
 	}
 	for _, line := range told {
-		var event map[string]any
-		if err := json.Unmarshal([]byte(line), &event); err != nil || event["level"] != "DEBUG" || len(line) > 2048 || strings.ContainsAny(line, "\x1b\u202e") {
+		var entry map[string]any
+		if err := json.Unmarshal([]byte(line), &entry); err != nil || entry["level"] != "DEBUG" || len(line) > 2048 || strings.ContainsAny(line, "\x1b\u202e") {
 			t.Errorf("a line of the log is %q", line)
 		}
 	}
@@ -363,7 +365,7 @@ func TestForgedRequestsDoNotFillTheLog(t *testing.T) {
 	for i := range 3000 {
 		from := netip.AddrFrom4([4]byte{10, 77, byte(i >> 8), byte(i)})
 		tf := s.tftp(s.link)
-		tf.report(tftp.Report{Client: netip.AddrPortFrom(from, 2000), File: LoaderUEFI, Block: 512, End: tftp.Silent})
+		tf.report(tftp.Report{Client: netip.AddrPortFrom(from, 2000), File: pxe.LoaderUEFI, Block: 512, End: tftp.Silent})
 		_, _, _ = tf.open("boot/"+strings.Repeat("a", 32)+"/"+macA+"///grub.cfg", from)
 	}
 	said := func() (fetched, scripts int) {

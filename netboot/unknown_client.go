@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // A machine whose agent dies before it can report asks what to boot again and
@@ -93,8 +95,8 @@ type unknownClientFleet struct {
 // Decide implements Fleet.
 func (f unknownClientFleet) Decide(ctx context.Context, m Machine) Decision {
 	d := f.Fleet.Decide(ctx, m)
-	if d.Action == BootAgent && !d.Counted && f.unknownClients.tired(m.MAC, f.now()) {
-		d.Action, d.Reason = BootLocal, unknownClientTried
+	if d.Action == pxe.BootAgent && !d.Counted && f.unknownClients.tired(m.MAC, f.now()) {
+		d.Action, d.Reason = pxe.BootLocal, unknownClientTried
 	}
 	return d
 }

@@ -9,6 +9,9 @@ import (
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
+
+	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 const goldenHold = `#!ipxe
@@ -22,7 +25,7 @@ chain --replace http://10.77.0.1:80/boot/script || goto again
 func TestAMachineThatIsHeldWaits(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)
-	s.fleet.boots(macA, Decision{Action: BootHold, Name: "web1", Reason: "it does not start"})
+	s.fleet.boots(macA, Decision{Action: pxe.BootHold, Name: "web1", Reason: "it does not start"})
 	if got := s.get("GET", "/boot/"+s.path(macA)+"/script?mac="+macA).Body.String(); got != goldenHold {
 		t.Errorf("it is told\n%s\nwant\n%s", got, goldenHold)
 	}
@@ -30,7 +33,7 @@ func TestAMachineThatIsHeldWaits(t *testing.T) {
 	if last := seen[len(seen)-1].Text; !strings.Contains(last, "was told to wait: it does not start") {
 		t.Errorf("its timeline says %q", last)
 	}
-	if served := s.fleet.told(); len(served) != 1 || served[0].Action != BootHold {
+	if served := s.fleet.told(); len(served) != 1 || served[0].Action != pxe.BootHold {
 		t.Errorf("the fleet was told %+v", served)
 	}
 }
@@ -42,38 +45,38 @@ func TestAStrangerThatNeverReportsBootsItsDisk(t *testing.T) {
 	s := newSetup(t, ModeDHCP)
 	now := time.Unix(1700000000, 0)
 	s.cfg.Now = func() time.Time { return now }
-	told := func() Action {
+	told := func() pxe.Action {
 		text := s.get("GET", "/boot/"+s.path(macB)+"/script?mac="+macB).Body.String()
 		switch {
 		case strings.Contains(text, "kernel http://"):
-			return BootAgent
+			return pxe.BootAgent
 		case strings.Contains(text, "booting the disk. told 5 times to start the agent"):
-			return BootLocal
+			return pxe.BootLocal
 		}
-		return Action(text)
+		return pxe.Action(text)
 	}
 	for i := range maxNetboots {
 		s.get("HEAD", "/boot/"+s.path(macB)+"/script?mac="+macB) // fetches nothing
-		if got := told(); got != BootAgent {
+		if got := told(); got != pxe.BootAgent {
 			t.Fatalf("netboot %d: %s", i+1, got)
 		}
 		now = now.Add(time.Minute)
 	}
 	for range 3 {
-		if got := told(); got != BootLocal {
+		if got := told(); got != pxe.BootLocal {
 			t.Fatalf("after %d netboots without a word: %s", maxNetboots, got)
 		}
 		now = now.Add(time.Minute)
 	}
 	now = now.Add(holdRest)
-	if got := told(); got != BootAgent {
+	if got := told(); got != pxe.BootAgent {
 		t.Errorf("after its rest: %s", got)
 	}
-	if got := told(); got != BootLocal {
+	if got := told(); got != pxe.BootLocal {
 		t.Errorf("and once more: %s", got)
 	}
-	s.fleet.boots(macB, Decision{Action: BootAgent, Reason: "it is known now"})
-	if got := told(); got != BootAgent {
+	s.fleet.boots(macB, Decision{Action: pxe.BootAgent, Reason: "it is known now"})
+	if got := told(); got != pxe.BootAgent {
 		t.Errorf("once the fleet counts: %s", got)
 	}
 }
@@ -90,13 +93,13 @@ func TestAStrangerThatIsHeldIsGivenNoGRUB(t *testing.T) {
 		first  string // that it is given
 		held   string
 	}{
-		"arm64":               {ModeDHCP, "", arm64, LoaderGRUBARM64, LoaderNone},
-		"arm64, proxy":        {ModeProxy, "", arm64, LoaderGRUBARM64, LoaderNone},
-		"arm64, signed":       {ModeDHCP, UEFILoaderShim, arm64, LoaderShimARM64, LoaderNone},
-		"signed":              {ModeDHCP, UEFILoaderShim, amd64, LoaderShim, LoaderNone},
-		"iPXE can leave":      {ModeDHCP, "", amd64, LoaderUEFI, LoaderUEFI},
-		"as can a BIOS's":     {ModeDHCP, "", "PXEClient:Arch:00000:UNDI:002001", LoaderBIOS, LoaderBIOS},
-		"iPXE beside another": {ModeProxy, "", amd64, LoaderUEFI, LoaderUEFI},
+		"arm64":               {ModeDHCP, "", arm64, pxe.LoaderGRUBARM64, pxe.LoaderNone},
+		"arm64, proxy":        {ModeProxy, "", arm64, pxe.LoaderGRUBARM64, pxe.LoaderNone},
+		"arm64, signed":       {ModeDHCP, UEFILoaderShim, arm64, pxe.LoaderShimARM64, pxe.LoaderNone},
+		"signed":              {ModeDHCP, UEFILoaderShim, amd64, pxe.LoaderShim, pxe.LoaderNone},
+		"iPXE can leave":      {ModeDHCP, "", amd64, pxe.LoaderUEFI, pxe.LoaderUEFI},
+		"as can a BIOS's":     {ModeDHCP, "", "PXEClient:Arch:00000:UNDI:002001", pxe.LoaderBIOS, pxe.LoaderBIOS},
+		"iPXE beside another": {ModeProxy, "", amd64, pxe.LoaderUEFI, pxe.LoaderUEFI},
 	} {
 		s := newSetup(t, c.mode)
 		s.cfg.UEFILoader = c.choice
@@ -134,9 +137,9 @@ func TestAStrangerThatIsHeldIsGivenNoGRUB(t *testing.T) {
 			t.Errorf("%s: when it is held it is given %q, want %q", name, got, c.held)
 		}
 		seen := s.Events().Of(macB)
-		if told := slices.ContainsFunc(seen, func(sg Event) bool {
-			return strings.Contains(sg.Text, "is left to its disk: it was told 5 times")
-		}); told != (c.held == LoaderNone) {
+		if told := slices.ContainsFunc(seen, func(ev event.Event) bool {
+			return strings.Contains(ev.Text, "is left to its disk: it was told 5 times")
+		}); told != (c.held == pxe.LoaderNone) {
 			t.Errorf("%s: its timeline says why: %v", name, told)
 		}
 		s.pass(holdRest)
@@ -147,7 +150,7 @@ func TestAStrangerThatIsHeldIsGivenNoGRUB(t *testing.T) {
 		if got := given(); got != c.held {
 			t.Errorf("%s: and once more: %q", name, got)
 		}
-		s.fleet.boots(macB, Decision{Action: BootAgent, Reason: "it is known now"})
+		s.fleet.boots(macB, Decision{Action: pxe.BootAgent, Reason: "it is known now"})
 		if got := given(); got != c.first {
 			t.Errorf("%s: once the fleet counts: %q", name, got)
 		}

@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/netboot/lease"
+	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/tftp"
 )
 
@@ -96,7 +97,7 @@ func (f *testFleet) Decide(_ context.Context, m Machine) Decision {
 		d.Counted = true
 		return d
 	}
-	return Decision{Action: BootAgent, Reason: "it is new here"}
+	return Decision{Action: pxe.BootAgent, Reason: "it is new here"}
 }
 
 func (f *testFleet) BootServed(ctx context.Context, _ Machine, d Decision) error {
@@ -168,18 +169,18 @@ func (s *setup) pass(d time.Duration) {
 }
 
 var testFiles = fstest.MapFS{
-	LoaderBIOS:    {Data: bytes.Repeat([]byte("bios"), 20000)},
-	LoaderUEFI:    {Data: bytes.Repeat([]byte("uefi"), 50000)},
-	LoaderUEFIAll: {Data: []byte("all")},
-	LoaderShim:    {Data: []byte("shim")},
-	LoaderGRUB:    {Data: []byte("grub")},
-	FileKernel:    {Data: bytes.Repeat([]byte("kernel"), 100000)},
-	FileInitrd:    {Data: bytes.Repeat([]byte("initrd"), 300000)},
+	pxe.LoaderBIOS:    {Data: bytes.Repeat([]byte("bios"), 20000)},
+	pxe.LoaderUEFI:    {Data: bytes.Repeat([]byte("uefi"), 50000)},
+	pxe.LoaderUEFIAll: {Data: []byte("all")},
+	pxe.LoaderShim:    {Data: []byte("shim")},
+	pxe.LoaderGRUB:    {Data: []byte("grub")},
+	pxe.FileKernel:    {Data: bytes.Repeat([]byte("kernel"), 100000)},
+	pxe.FileInitrd:    {Data: bytes.Repeat([]byte("initrd"), 300000)},
 
-	LoaderShimARM64: {Data: []byte("shim for arm64")},
-	LoaderGRUBARM64: {Data: []byte("grub for arm64")},
-	FileKernelARM64: {Data: []byte("kernel for arm64")},
-	FileInitrdARM64: {Data: []byte("initrd for arm64")},
+	pxe.LoaderShimARM64: {Data: []byte("shim for arm64")},
+	pxe.LoaderGRUBARM64: {Data: []byte("grub for arm64")},
+	pxe.FileKernelARM64: {Data: []byte("kernel for arm64")},
+	pxe.FileInitrdARM64: {Data: []byte("initrd for arm64")},
 }
 
 func testFilesWithout(names ...string) fstest.MapFS {

@@ -1,6 +1,9 @@
-package netboot
+// Package pxe has the terms that all parts of netboot share: kinds of firmware and how to recognise
+// them, the names of the boot files, and what a machine can be told to boot.
+package pxe
 
 import (
+	"bytes"
 	"fmt"
 	"strconv"
 	"strings"
@@ -118,7 +121,7 @@ func (f Firmware) String() string {
 	stage := map[Stage]string{StagePXE: "PXE firmware", StageHTTP: "HTTP boot firmware", StageIPXE: "iPXE"}[f.Stage]
 	switch {
 	case f.Platform == "" && f.CPU == "arm64":
-		return raspberryPi
+		return RaspberryPi
 	case f.Platform == "bios":
 		return "BIOS " + stage
 	case f.Platform == "uefi" && f.CPU != "":
@@ -129,8 +132,8 @@ func (f Firmware) String() string {
 	return stage
 }
 
-// raspberryPi is what people are told of its boot ROM.
-const raspberryPi = "the boot ROM of a Raspberry Pi"
+// RaspberryPi is what people are told of its boot ROM.
+const RaspberryPi = "the boot ROM of a Raspberry Pi"
 
 // archCode is the first code of option 93, else the one inside
 // "PXEClient:Arch:00007:UNDI:003016", else -1.
@@ -193,4 +196,12 @@ func hasUserClass(b []byte, class string) bool {
 		b = b[1+n:]
 	}
 	return false
+}
+
+// isRaspberryPi tells the boot ROM of one from the BIOS that it calls itself. It begins its
+// UUID with its name since 2020 (models 4 and 5). Those before have a card of the two ranges
+// that were in use until then, which no PC has.
+func isRaspberryPi(h Hints) bool {
+	return len(h.UUID) == 17 && bytes.HasPrefix(h.UUID[1:], []byte("RPi")) ||
+		strings.HasPrefix(h.MAC, "b8:27:eb:") || strings.HasPrefix(h.MAC, "dc:a6:32:")
 }

@@ -1,4 +1,4 @@
-package netboot
+package pxe
 
 import "testing"
 
@@ -64,41 +64,4 @@ func TestFirmwareIsRecognised(t *testing.T) {
 // vboxIPXE is option 175 of an iPXE that has PXE, one protocol more, and a version.
 func vboxIPXE(protocol byte) []byte {
 	return []byte{0xb1, 5, 1, 0x80, 0x86, 0x10, 0x0e, 0xeb, 3, 1, 0, 0, 0x21, 1, 1, protocol, 1, 1}
-}
-
-func TestIdentity(t *testing.T) {
-	t.Parallel()
-	for in, want := range map[string]string{
-		"52:54:00:AB:cd:0e":                     "52:54:00:ab:cd:0e",
-		"52-54-00-ab-cd-0e":                     "52:54:00:ab:cd:0e",
-		"5254.00ab.cd0e":                        "52:54:00:ab:cd:0e",
-		"01:54:00:ab:cd:0e":                     "", // a group
-		"00:00:00:00:00:00":                     "",
-		"${net0/mac}":                           "",
-		"52:54:00:ab:cd:0e\nchain http://evil/": "",
-		"":                                      "",
-	} {
-		if got, ok := ParseMAC(in); got != want || ok != (want != "") {
-			t.Errorf("ParseMAC(%q) = %q, %v; want %q", in, got, ok, want)
-		}
-	}
-	for in, want := range map[string]string{
-		"12345678-ABCD-efcd-0102-030405060708": "12345678-abcd-efcd-0102-030405060708",
-		"12345678abcdefcd0102030405060708":     "",
-		"00000000-0000-0000-0000-000000000000": "",
-		"ffffffff-ffff-ffff-ffff-ffffffffffff": "",
-		"12345678-abcd-efcd-0102-03040506070g": "",
-		"123456-78abcd-efcd-0102-030405060708": "",
-	} {
-		if got, ok := ParseUUID(in); got != want || ok != (want != "") {
-			t.Errorf("ParseUUID(%q) = %q, %v; want %q", in, got, ok, want)
-		}
-	}
-	m := Machine{UUID: uuidFromOption97(append([]byte{0}, testUUID[:]...))}
-	if got := m.UUIDs(); len(got) != 2 || got[0] != "78563412-cdab-efcd-0102-030405060708" || got[1] != "12345678-abcd-cdef-0102-030405060708" {
-		t.Errorf("both readings: %q", got)
-	}
-	if got := uuidFromOption97([]byte{1, 2, 3}); got != "" {
-		t.Errorf("a UUID from three bytes: %q", got)
-	}
 }

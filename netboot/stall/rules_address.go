@@ -1,0 +1,119 @@
+package stall
+
+import (
+	"fmt"
+
+	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/pxe"
+)
+
+func (l evidence) noAddress() (event.Stall, bool) {
+	s, ok := l.dhcp()
+	if !ok || s.End != event.EndNoAddress || l.since(s) < stopTime { // another node may have one
+		return event.Stall{}, false
+	}
+	return event.Stall{ID: "no-address", Since: s.At, Text: s.Text,
+		Hint: "make the range of the interface larger, or wait: firmware's addresses are free after 10 minutes, a system's after its lease_time"}, true
+}
+
+func (l evidence) offerNotTaken() (event.Stall, bool) {
+	var first event.Event
+	n := 0
+	for _, s := range l.seen {
+		switch {
+		case !l.recent(s):
+		case s.Step == event.StepOffer && s.Stage != pxe.StageSystem:
+			if n == 0 {
+				first = s
+			}
+			n++
+		default:
+			n = 0
+		}
+	}
+	if n < loopTimes || l.since(first) < offersFor {
+		return event.Stall{}, false
+	}
+	return event.Stall{ID: "offer-not-taken", Since: first.At, Text: fmt.Sprintf("asked for an address %d times and took none: the offers do not reach it", n),
+		Hint: "look at the switch: a VLAN that is tagged one way only, spanning tree that holds the port back (use portfast), or DHCP snooping that takes this node for a stranger"}, true
+}
+
+func (l evidence) elsewhere() (event.Stall, bool) {
+	i := l.lastAt(event.StepElsewhere)
+	if i < 0 || l.since(l.seen[i]) < stopTime {
+		return event.Stall{}, false
+	}
+	for _, s := range l.seen[i+1:] {
+		if s.Step != event.StepOffer && s.Step != event.StepElsewhere {
+			return event.Stall{}, false // it came here after all
+		}
+	}
+	s := l.seen[i]
+	return event.Stall{ID: "other-server", Since: s.At, Text: s.Server.String() + " answered first: the machine took its address, and what to boot from there",
+		Hint: "stop the DHCP server at " + s.Server.String() + " on this network, or let LPMOS stand beside it: mode proxy"}, true
+}
+
+func (l evidence) proxyNotTaken() (event.Stall, bool) {
+	i := l.lastAt(event.StepProxy)
+	if i < 0 {
+		return event.Stall{}, false
+	}
+	took := false // an address, from the server this node stands beside
+	for _, s := range l.seen[i+1:] {
+		if s.Step != event.StepBeside || !asksProxy(s) {
+			return event.Stall{}, false
+		}
+		took = true
+	}
+	first, n := l.seen[i], 0
+	for ; i >= 0 && (l.seen[i].Step == event.StepProxy || l.seen[i].Step == event.StepBeside); i-- {
+		if l.seen[i].Step == event.StepProxy {
+			first, n = l.seen[i], n+1
+		}
+	}
+	if l.since(first) < proxyTime {
+		return event.Stall{}, false
+	}
+	const other = "set the other server's options 66 and 67 to this node and the loader's name, or let LPMOS lend addresses: mode dhcp"
+	switch {
+	case took:
+		return event.Stall{ID: "proxy-not-taken", Since: first.At, Text: fmt.Sprintf("was told %s what to boot, took an address from the other DHCP server and never came for its boot file", counted(n)),
+			Hint: "let UDP port 4011 into this node through the firewall. Some firmware does not merge two offers: " + other}, true
+	case !l.others.Any:
+		return event.Stall{ID: "proxy-alone", Since: first.At, Text: fmt.Sprintf("asked %s what to boot and has no address: no other DHCP server answers here, and a proxy lends none", counted(n)),
+			Hint: "start the network's own DHCP server, or let LPMOS lend addresses: mode dhcp"}, true
+	}
+	return event.Stall{ID: "proxy-not-taken", Since: first.At, Text: fmt.Sprintf("was told %s what to boot and never came for it: it got no address from the other DHCP server, or does not merge two offers", counted(n)),
+		Hint: "see that the other server has addresses left. If it has, " + other}, true
+}
+
+func (l evidence) twoMachines() (event.Stall, bool) {
+	const hint = "compare the labels of both machines; a MAC that was set by hand (bonding, virtual machines, a replaced card) is the usual cause. Nothing is overwritten before somebody settles it"
+	if l.state.Question != "" {
+		at := l.now
+		if len(l.all) > 0 {
+			at = l.all[len(l.all)-1].At
+		}
+		return event.Stall{ID: "two-machines", Text: "may be two machines: " + l.state.Question, Since: at,
+			Hint: "look at both machines, then settle the question on the machine's page or with lpmos machine settle"}, true
+	}
+	uuid := map[pxe.Stage]event.Event{}
+	for _, s := range l.all {
+		if !own(s) || s.UUID == "" || s.Stage == "" || l.since(s) > togetherTime {
+			continue
+		}
+		if other, ok := uuid[s.Stage]; ok && other.UUID != s.UUID {
+			return event.Stall{ID: "two-machines", Since: other.At, Hint: hint,
+				Text: fmt.Sprintf("two machines use this MAC: one says its UUID is %s, another %s", other.UUID, s.UUID)}, true
+		}
+		uuid[s.Stage] = s
+	}
+	return event.Stall{}, false
+}
+
+func counted(n int) string {
+	if n == 1 {
+		return "once"
+	}
+	return fmt.Sprintf("%d times", n)
+}

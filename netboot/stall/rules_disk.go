@@ -1,0 +1,71 @@
+package stall
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/pxe"
+)
+
+// diskLoop finds a machine that keeps coming back from its disk.
+func (l evidence) diskLoop() (event.Stall, bool) {
+	// One boot may try HTTP and then PXE, and be left to its disk by both: each is counted
+	// by itself. An offer is not yet an answer that it takes, and an answer that comes
+	// again a moment later was lost.
+	type round struct {
+		n           int
+		first, last time.Time
+	}
+	rounds := map[pxe.Stage]round{}
+	for _, s := range l.seen {
+		switch {
+		case !l.recent(s):
+		case s.Step == event.StepScript && s.Action == pxe.BootLocal, leavesToDisk(s) && (s.Step == event.StepAck || s.Step == event.StepProxyAck):
+			r := rounds[s.Stage]
+			if s.Step != event.StepScript && r.n > 0 && s.At.Sub(r.last) < againTime {
+				continue
+			}
+			if r.n++; r.n == 1 {
+				r.first = s.At
+			}
+			r.last = s.At
+			rounds[s.Stage] = r
+		case s.Step == event.StepScript:
+			clear(rounds)
+		}
+	}
+	// What is on its disk may have started after all. U-Boot asks as a system, too, and goes on at once.
+	if s, ok := l.dhcp(); ok && s.Stage == pxe.StageSystem && l.since(s) >= againTime {
+		return event.Stall{}, false
+	}
+	for _, stage := range []pxe.Stage{pxe.StageIPXE, pxe.StagePXE, pxe.StageHTTP} {
+		if r := rounds[stage]; r.n >= loopTimes {
+			return event.Stall{ID: "disk-loop", Since: r.first, Text: fmt.Sprintf("was told to boot its own disk %d times in %s and came back each time", r.n, event.Duration(r.last.Sub(r.first))),
+				Hint: "nothing on its disk starts: put the disk into the boot order behind the network, choose UEFI or BIOS as the system was installed, or install it anew"}, true
+		}
+	}
+	return event.Stall{}, false
+}
+
+// neverCameUp is for a machine that was installed.
+func (l evidence) neverCameUp() (event.Stall, bool) {
+	if l.state.Installed.IsZero() || !l.state.CameUp.IsZero() && !l.state.CameUp.Before(l.state.Installed) {
+		return event.Stall{}, false
+	}
+	told, toDisk, ok := l.told()
+	limit, before := diskUnknown, "how long it takes is not known yet"
+	if took := l.state.UpTook; took > 0 {
+		limit, before = min(max(diskTime, took+took/2), diskMost), "it took "+event.Duration(took)+" before"
+	}
+	switch {
+	case ok && toDisk && told.At.After(l.state.Installed) && l.since(told) >= limit:
+		return event.Stall{ID: "never-came-up", Since: told.At, Text: fmt.Sprintf("was installed and told to boot its disk, and the new system has not come up for %s; %s", event.Duration(l.since(told)), before),
+			Hint: "look at its console: does the firmware find the disk (boot order, RAID or NVMe driver, UEFI or BIOS), does the system start, has it got an address?"}, true
+	case !ok && l.now.Sub(l.state.Installed) >= rebootTime && slices.ContainsFunc(l.all, netboots):
+		return event.Stall{ID: "never-came-up", Since: l.state.Installed, Text: fmt.Sprintf("was installed %s ago and has not been seen since: neither its firmware nor the new system", event.Duration(l.now.Sub(l.state.Installed))),
+			Hint: "look at its console: it may be off, or wait for a key, or boot its disk without a network"}, true
+	}
+	return event.Stall{}, false
+}

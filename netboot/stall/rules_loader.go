@@ -1,0 +1,194 @@
+package stall
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/pxe"
+)
+
+// loaderSilent is for a loader that does not start.
+func (l evidence) loaderSilent() (event.Stall, bool) {
+	last, ok := l.outcome()
+	if !ok || last.Step != event.StepServed || !pxe.IsLoader(last.File) {
+		return event.Stall{}, false
+	}
+	again, first := 0, last
+	if got := l.loads(); got.n > 0 {
+		again, first = got.n, got.first
+	}
+	for _, s := range l.seen {
+		if s.Stage == pxe.StageIPXE && !s.At.Before(last.At) {
+			return event.Stall{}, false
+		}
+	}
+	if l.since(last) < loaderTime && (again < 2 || l.since(last) < againTime) {
+		return event.Stall{}, false
+	}
+	why := "it does not start on this machine"
+	hint := loaderHint(last.File)
+	switch i := l.lastAt(event.StepAck, event.StepProxy, event.StepProxyAck); {
+	case pxe.IsGRUB(last.File) && i >= 0 && l.seen[i].Step != event.StepAck:
+		// Seen with GRUB 2.06: it knows the packet that lent the address, and not the proxy's.
+		why = "beside another DHCP server it asks that one for its next file"
+		hint = "have the other DHCP server name this node as the next server (siaddr; dnsmasq: dhcp-boot=,,ADDRESS), or let LPMOS lend addresses: mode dhcp"
+	case pxe.PlatformOfFile(last.File) == "uefi":
+		why = "did Secure Boot refuse it?"
+	}
+	text := fmt.Sprintf("took %s, then silence for %s: %s", last.File, event.Duration(l.since(last)), why)
+	if again > 1 {
+		text = fmt.Sprintf("took %s %d times, and it never began: %s", last.File, again, why)
+	}
+	return event.Stall{ID: "loader-silent", Since: first.At, Text: text, Hint: hint}, true
+}
+
+// loaderNotAsked is for firmware that has an address and was told its boot file, and never
+// asks for it. Where another server says what to boot, too, it may have gone there; and who
+// is to boot its disk gets there all the same.
+func (l evidence) loaderNotAsked() (event.Stall, bool) {
+	var told, first event.Event
+	n, offered := 0, ""
+	for _, s := range l.seen {
+		firmware := s.Stage == pxe.StagePXE || s.Stage == pxe.StageHTTP
+		switch {
+		case !l.recent(s):
+			continue
+		case firmware && (s.Step == event.StepOffer || s.Step == event.StepProxy):
+			offered = s.File
+			continue
+		case s.Step == event.StepBeside && asksProxy(s):
+			continue // and is told on port 4011
+		case s.Step == event.StepBeside:
+			s.File = offered
+		}
+		if !firmware || s.File == "" || isNone(s.File) || s.Step != event.StepAck && s.Step != event.StepProxyAck && s.Step != event.StepBeside {
+			n = 0 // it went on, or was told nothing
+			continue
+		}
+		if n++; n == 1 {
+			first = s
+		}
+		told = s
+	}
+	if n == 0 || l.since(first) < loaderAskTime || l.since(told) < stopTime || l.loads().n > 0 ||
+		l.state.ToDisk || l.others.Boot && told.Step != event.StepProxyAck {
+		return event.Stall{}, false
+	}
+	text := fmt.Sprintf("has an address and was told to load %s, and has not asked for it for %s", told.File, event.Duration(l.since(told)))
+	if n > 1 {
+		text = fmt.Sprintf("was told %d times in %s to load %s, and never asked for it", n, event.Duration(told.At.Sub(first.At)), told.File)
+	}
+	return event.Stall{ID: "loader-not-asked", Since: first.At, Text: text, Hint: notAskedHint(told)}, true
+}
+
+const hintEnrol = "enrol the certificate that lpmos firmware-ca prints in its setup (TLS Auth Configuration, or the BMC's page of boot certificates); with https_boot: tls_cert, that of the authority which signed it"
+
+// certificateRefused is for firmware that was shown the certificate and asked for nothing.
+func (l evidence) certificateRefused() (event.Stall, bool) {
+	if len(l.seen) == 0 || l.seen[len(l.seen)-1].Step != event.StepHello {
+		return event.Stall{}, false
+	}
+	s := l.seen[len(l.seen)-1]
+	if told, _ := l.dhcp(); l.since(s) < againTime || leavesToDisk(told) { // that asks for a file which is not there, as it should
+		return event.Stall{}, false
+	}
+	return event.Stall{ID: "certificate-refused", Since: s.At, Text: "came over HTTPS, was shown the certificate and hung up: its firmware does not believe it",
+		Hint: hintEnrol}, true
+}
+
+func notAskedHint(told event.Event) string {
+	switch {
+	case strings.HasPrefix(told.File, "https://"):
+		// EDK2 does not even connect as long as no certificate is enrolled.
+		return fmt.Sprintf("%s. If it is there, let TCP port %d into this node through the firewall; or have it boot by PXE", hintEnrol, pxe.HTTPSPort)
+	case told.Stage == pxe.StageHTTP:
+		return "firmware that takes HTTPS alone does so, as many servers are delivered: set the TLS mode of HTTP boot to none in its setup, have it boot by PXE, or switch on https_boot here. " +
+			"If it takes plain HTTP, let the boot port into this node through the firewall"
+	}
+	return "its requests do not arrive: let UDP port 69 (TFTP) into this node through the firewall, which is not the same as letting DHCP in; sudo lpmos doctor reads its rules"
+}
+
+// asksProxy says whether such firmware comes to port 4011 to be told its boot file.
+func asksProxy(s event.Event) bool { return s.Stage == pxe.StagePXE && s.Platform != "bios" }
+
+func loaderHint(file string) string {
+	switch {
+	case pxe.IsShim(file) || file == pxe.LoaderGRUB || strings.HasPrefix(file, pxe.OwnLoaderDir):
+		return "look at its screen: does its setup know Microsoft's key for other systems (\"3rd party UEFI CA\")? Else switch Secure Boot off there"
+	case file == pxe.LoaderGRUBARM64:
+		return "switch it on once more: by PXE it is given " + pxe.LoaderShimARM64 + " then, which is signed. If Secure Boot is off in its setup, look at its screen"
+	case pxe.PlatformOfFile(file) == "uefi":
+		return "switch it on once more: by PXE it is given " + pxe.LoaderShim + " then, which is signed. If Secure Boot is off in its setup, look at its screen"
+	}
+	return "look at its screen; try UEFI in the machine's setup, or a network card whose ROM is iPXE"
+}
+
+// loaderLoop finds a loader that is fetched again and again.
+func (l evidence) loaderLoop() (event.Stall, bool) {
+	if got := l.loads(); got.n >= loopTimes {
+		first, last := got.first, got.last
+		text := fmt.Sprintf("loaded %s %d times in %s and got no further: ", last.File, got.n, event.Duration(last.At.Sub(first.At)))
+		if got.ipxe {
+			hint := "another DHCP server tells iPXE to load iPXE: take the boot file out of its configuration, or have it tell iPXE apart by its user class"
+			if s, ok := l.last(event.StepElsewhere); ok {
+				hint = "the DHCP server " + s.Server.String() + " answers iPXE, too: " + hint
+			}
+			return event.Stall{ID: "chainload-loop", Since: first.At, Text: text + "iPXE loads itself again", Hint: hint}, true
+		}
+		return event.Stall{ID: "loader-loop", Since: first.At, Text: text + "it does not start on this machine", Hint: loaderHint(last.File)}, true
+	}
+	return event.Stall{}, false
+}
+
+// wrongPlatform is for a loader that cannot run on the firmware which asks for it.
+func (l evidence) wrongPlatform() (event.Stall, bool) {
+	fw := event.Event{}
+	var bad event.Event
+	for _, s := range l.seen {
+		file := pxe.PlatformOfFile(s.File)
+		switch {
+		case s.Stage == pxe.StagePXE || s.Stage == pxe.StageHTTP:
+			fw, bad = s, event.Event{} // it begins anew
+		case fw.Platform == "" || bad.Step != "":
+		case s.Stage == pxe.StageIPXE && s.Platform != "" && s.Platform != fw.Platform:
+			bad = s
+		case file != "" && file != fw.Platform && (s.Step == event.StepAsked || s.Step == event.StepMissing || s.Step == event.StepServed):
+			bad = s
+		}
+		if s.Step == event.StepServed && pxe.IsKernel(s.File) {
+			bad = event.Event{} // it went on all the same
+		}
+	}
+	if bad.Step == "" {
+		return event.Stall{}, false
+	}
+	names := map[string]string{"bios": "BIOS", "uefi": "UEFI"}
+	if bad.Stage == pxe.StageIPXE {
+		return event.Stall{ID: "wrong-platform", Since: bad.At, Text: fmt.Sprintf("its firmware is %s and the iPXE it runs is for %s", names[fw.Platform], names[bad.Platform]),
+			Hint: "set the firmware to one of both in its setup, and see that no other DHCP server gives out a loader"}, true
+	}
+	return event.Stall{ID: "wrong-platform", Since: bad.At, Text: fmt.Sprintf("asked for %s, a %s loader, with %s firmware", bad.File, names[pxe.PlatformOfFile(bad.File)], names[fw.Platform]),
+		Hint: "another DHCP server or a fixed option 67 names that file for every machine: have it tell them apart by option 93, or leave the boot file to LPMOS"}, true
+}
+
+func (l evidence) noLoader() (event.Stall, bool) {
+	s, ok := l.dhcp()
+	if !ok || s.End != event.EndNoLoader {
+		return event.Stall{}, false
+	}
+	if s.Firmware == pxe.RaspberryPi {
+		// It ignores offers without its own option 43, and then wants its own files.
+		return event.Stall{ID: "no-loader", Since: s.At, Text: "asks as " + pxe.RaspberryPi + ", which starts none of the loaders here",
+			Hint: "put UEFI firmware or U-Boot for it on its SD card or USB disk: by either it is booted as an arm64 machine"}, true
+	}
+	return event.Stall{ID: "no-loader", Since: s.At, Text: "asks for a boot loader as " + s.Firmware + ", and there is none for that here",
+		Hint: noLoaderHint(s.Firmware)}, true
+}
+
+func noLoaderHint(firmware string) string {
+	if firmware == (pxe.Firmware{Stage: pxe.StagePXE, Platform: "uefi", CPU: "arm64"}).String() {
+		return "this node was built where apt had no packages of arm64: build it where it has, with make boot-image build"
+	}
+	return "x86-64 machines, with BIOS or UEFI, and arm64 machines with UEFI can be booted; choose another boot mode in its setup if there is one"
+}

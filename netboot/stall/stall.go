@@ -1,0 +1,82 @@
+// Package stall works out why a machine does not boot. Such a machine reports nothing, but what it
+// did last, and what should have followed, nearly always shows the cause.
+//
+// To add a stall, write a rule in the rules_*.go of its boot stage, list it in rules, and add a row
+// to TestStalls. Then go test ./netboot/stall -update rewrites docs/not-booting.md.
+package stall
+
+import (
+	"time"
+
+	"github.com/lpmos/lpmos/netboot/event"
+)
+
+// MachineState is what is known of a machine beyond the wire, from the agents' server and
+// the fleet. The zero Journey is an unknown client's.
+type MachineState struct {
+	AgentSpoke time.Time // when its agent last said anything, to whichever node
+	AgentDue   bool      // its agent should be talking now
+	ToDisk     bool      // nothing is asked of it: it is to boot its own disk
+	Installed  time.Time // when its last install was completed, if the disk is to be booted
+	CameUp     time.Time // when the installed system first reported from its disk
+	// UpTook is the longest that it took before, on this machine, from the end of an
+	// install to that; 0 if none is known.
+	UpTook   time.Duration
+	Question string // a clash of ids that a person has to settle
+}
+
+// How long a machine may be silent before that is a stall. Each is longer than what
+// is healthy (BOOTING.md has the times) and short enough to be named in a minute.
+const (
+	stopTime      = 5 * time.Second  // after a transfer that broke off: the firmware tries again at once
+	missingTime   = 15 * time.Second // after a file that is not here: GRUB and shim ask for many
+	againTime     = 10 * time.Second // after something that failed before
+	loaderAskTime = 25 * time.Second // from its boot file's name to the request for it
+	loaderTime    = 40 * time.Second // from a loader to iPXE's DISCOVER
+	scriptTime    = 30 * time.Second // from iPXE's address to its script: it may wait 16 s for an IPv6 router
+	kernelTime    = 20 * time.Second // from the script to the kernel, and from that to the initramfs
+	agentTime     = 50 * time.Second // from the initramfs to the agent's first word
+	agentSilence  = 55 * time.Second // of an agent, which asks for its approval every 25 s
+	diskTime      = 55 * time.Second // from being told to boot its disk to the system's first word, of a machine that is known to be quicker, and
+	diskUnknown   = 5 * time.Minute  // of one that nothing is known of: a Debian that makes its disk larger and its keys first has been seen to take 195 s
+	diskMost      = 12 * time.Minute // whatever it took before: somebody may have had it off. It is less than watchedFor
+	rebootTime    = 10 * time.Minute // from an install to any sign of life: servers take minutes to start
+	proxyTime     = 25 * time.Second // from a proxy's offer to port 4011
+	offersFor     = 5 * time.Second  // that three offers in a row are not one attempt
+	togetherTime  = 10 * time.Minute // in which what is repeated is one story
+	loopTimes     = 3
+)
+
+// OtherServers are the other DHCP servers that are known on the networks of this node.
+type OtherServers struct {
+	Any  bool
+	Boot bool // one of them says what to boot, too
+}
+
+// rules are tried in this order: a cause comes before its effects.
+var rules = []func(evidence) (event.Stall, bool){
+	evidence.twoMachines, evidence.agentSilent, evidence.neverCameUp, evidence.loaderLoop, evidence.diskLoop, evidence.wrongPlatform, evidence.missing, evidence.stopped,
+	evidence.noAddress, evidence.noLoader, evidence.elsewhere, evidence.offerNotTaken, evidence.proxyNotTaken,
+	evidence.certificateRefused, evidence.loaderSilent, evidence.loaderNotAsked, evidence.scriptNotAsked, evidence.kernelNotAsked, evidence.agentNeverSpoke,
+}
+
+// Detector finds stalls, reusing its memory from one machine to the next. The zero value is ready.
+type Detector struct{ own []event.Event }
+
+// Find says why a machine is stuck, given its events, oldest first. It remembers nothing: a stall
+// ends when it is no longer found.
+func (d *Detector) Find(events []event.Event, state MachineState, servers OtherServers, now time.Time) (event.Stall, bool) {
+	d.own = d.own[:0]
+	for _, s := range events {
+		if own(s) && s.At.After(state.AgentSpoke) && s.At.After(state.CameUp) {
+			d.own = append(d.own, s)
+		}
+	}
+	for _, rule := range rules {
+		if s, ok := rule(evidence{all: events, seen: d.own, state: state, others: servers, now: now}); ok {
+			s.At = now
+			return s, true
+		}
+	}
+	return event.Stall{}, false
+}

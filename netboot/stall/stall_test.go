@@ -1,0 +1,218 @@
+package stall
+
+import (
+	"net/netip"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/lpmos/lpmos/netboot/event"
+	"github.com/lpmos/lpmos/netboot/pxe"
+)
+
+// A trail is told as what was seen so many seconds after the first.
+type seenAt struct {
+	s int
+	event.Event
+}
+
+func ofFile(name string) func(*event.Event) { return func(s *event.Event) { s.File = name } }
+
+func TestStalls(t *testing.T) {
+	t.Parallel()
+	start := time.Unix(1700000000, 0)
+	after := func(s int) time.Time { return start.Add(time.Duration(s) * time.Second) }
+	stopped := func(bytes int64, block int, end event.End) event.Event {
+		return event.Event{Kind: event.KindTFTP, Step: event.StepStopped, File: pxe.LoaderUEFI, Bytes: bytes, Size: 200000, Block: block, End: end}
+	}
+	missing := event.Event{Kind: event.KindTFTP, Step: event.StepMissing, File: "pxelinux.0"}
+	full := event.Event{Kind: event.KindDHCP, Step: event.StepDiscover, Stage: pxe.StagePXE, Platform: "bios", End: event.EndNoAddress, Text: "asked for an address, but none is left in 10.77.0.100-10.77.0.199"}
+	ofGRUB := func(s *event.Event) { s.File = pxe.LoaderGRUBARM64 }
+	arm := event.Event{Kind: event.KindDHCP, Step: event.StepAck, Stage: pxe.StagePXE, Platform: "uefi", End: event.EndNoLoader, Firmware: "UEFI arm64 PXE firmware"}
+	// As firmware is told of it that is left to its disk.
+	none := pxe.LoaderNone + event.NoneSuffix + ": and why"
+	noneOffer, noneAck, noneProxy := but(pxeOffer, ofFile(none)), but(pxeAck, ofFile(none)), but(proxied, ofFile(none))
+	noneProxyAck := but(noneProxy, func(s *event.Event) { s.Step = event.StepProxyAck })
+	noneHTTP := but(noneAck, func(s *event.Event) {
+		s.Stage, s.File = pxe.StageHTTP, "http://10.77.0.1/boot/"+pxe.LoaderNone+event.NoneSuffix+": and why"
+	})
+	proxyAck := but(proxied, func(s *event.Event) { s.Step = event.StepProxyAck })
+	ofHTTP := func(s *event.Event) { s.Stage, s.File = pxe.StageHTTP, "http://10.77.0.1/boot/snponly.efi" }
+	ofBIOS := func(s *event.Event) { s.Platform, s.File = "bios", pxe.LoaderBIOS }
+	ofIPXE := func(s *event.Event) { s.Stage, s.File = pxe.StageIPXE, "script" }
+	httpAck, httpProxied, httpBeside := but(pxeAck, ofHTTP), but(proxied, ofHTTP), but(lentThere, func(s *event.Event) { s.Stage = pxe.StageHTTP })
+	small := but(agent, func(s *event.Event) { s.Memory = 128 })
+	httpsNone := but(httpAck, func(s *event.Event) {
+		s.File = "https://10.77.0.1/boot/" + pxe.LoaderNone + event.NoneSuffix + ": and why"
+	})
+	list, err := os.ReadFile("../docs/not-booting.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	named := map[string]bool{}
+	whole := []seenAt{{0, pxeOffer}, {1, pxeAck}, {2, loaded}, {5, ipxeAck}, {6, agent}, {7, kernel}, {8, initrd}}
+	with := func(base []seenAt, more ...seenAt) []seenAt { return append(append([]seenAt(nil), base...), more...) }
+	for name, c := range map[string]struct {
+		seen   []seenAt
+		j      MachineState
+		others bool
+		boots  bool // and one of them says what to boot
+		now    int
+		id     string // "" for none
+		says   string // in the sentence
+	}{
+		"nothing was seen":                       {now: 100},
+		"a boot that has just begun":             {seen: whole[:2], now: 5},
+		"a loader that may yet start":            {seen: whole[:3], now: 41},
+		"a loader that does not":                 {seen: whole[:3], now: 42, id: "loader-silent", says: "took snponly.efi, then silence for 40 s: did Secure Boot refuse it?"},
+		"a BIOS loader that does not":            {seen: []seenAt{{0, biosAck}, {1, biosLoad}}, now: 60, id: "loader-silent", says: "it does not start on this machine"},
+		"the second time is soon enough":         {seen: []seenAt{{0, pxeAck}, {1, loaded}, {20, pxeAck}, {21, loaded}}, now: 31, id: "loader-silent", says: "2 times"},
+		"a loader that has started":              {seen: whole[:4], now: 30},
+		"three times is a loop":                  {seen: []seenAt{{0, pxeAck}, {1, loaded}, {20, pxeAck}, {21, loaded}, {40, pxeAck}, {41, loaded}}, now: 42, id: "loader-loop", says: "loaded snponly.efi 3 times in 40 s"},
+		"a loop that has ended in nothing":       {seen: []seenAt{{0, pxeAck}, {1, loaded}, {20, pxeAck}, {21, loaded}, {40, pxeAck}, {41, loaded}}, now: 3600, id: "loader-loop"},
+		"iPXE that loads itself":                 {seen: []seenAt{{0, pxeAck}, {1, loaded}, {3, but(taken, func(s *event.Event) { s.Stage = pxe.StageIPXE })}, {4, loaded}, {6, ipxeAck}, {7, loaded}}, now: 8, id: "chainload-loop", says: "iPXE loads itself again"},
+		"loops of long ago":                      {seen: []seenAt{{0, pxeAck}, {1, loaded}, {900, pxeAck}, {901, loaded}, {1800, pxeAck}, {1801, loaded}}, now: 1805},
+		"a boot file that may yet be asked for":  {seen: whole[:2], now: 25},
+		"a boot file that is not":                {seen: whole[:2], now: 26, id: "loader-not-asked", says: "has an address and was told to load snponly.efi, and has not asked for it for 25 s"},
+		"nor an hour later":                      {seen: whole[:2], now: 3601, id: "loader-not-asked", says: "has not asked for it for 60 min"},
+		"nor over HTTP":                          {seen: []seenAt{{0, httpAck}}, now: 25, id: "loader-not-asked", says: "was told to load http://10.77.0.1/boot/snponly.efi"},
+		"nor in five boots in a row":             {seen: []seenAt{{0, pxeOffer}, {1, pxeAck}, {20, pxeOffer}, {21, pxeAck}, {40, pxeOffer}, {41, pxeAck}}, now: 46, id: "loader-not-asked", says: "was told 3 times in 40 s to load snponly.efi, and never asked for it"},
+		"it has just come back":                  {seen: []seenAt{{0, pxeAck}, {40, pxeOffer}, {41, pxeAck}}, now: 42},
+		"no HTTP, and PXE is next":               {seen: []seenAt{{0, httpAck}, {20, pxeAck}, {21, loaded}}, now: 30},
+		"and its system starts":                  {seen: []seenAt{{0, httpAck}, {20, system}}, now: 300},
+		"it is to boot its disk, and does":       {seen: []seenAt{{0, httpAck}}, j: MachineState{ToDisk: true}, now: 300},
+		"it may have gone to another server":     {seen: []seenAt{{0, pxeAck}}, boots: true, now: 300},
+		"a loader it did not start, once more":   {seen: []seenAt{{0, pxeAck}, {1, loaded}, {5, pxeAck}}, now: 35},
+		"nor beside another server":              {seen: []seenAt{{0, proxied}, {4, lentThere}, {5, proxyAck}}, others: true, now: 30, id: "loader-not-asked", says: "load snponly.efi"},
+		"it asked this node, whoever else boots": {seen: []seenAt{{0, proxied}, {4, lentThere}, {5, proxyAck}}, boots: true, now: 30, id: "loader-not-asked"},
+		"a BIOS beside another server":           {seen: []seenAt{{0, but(proxied, ofBIOS)}, {4, but(lentThere, ofBIOS)}}, others: true, now: 29, id: "loader-not-asked", says: "load undionly.kpxe"},
+		"which went to the other one":            {seen: []seenAt{{0, but(proxied, ofBIOS)}, {4, but(lentThere, ofBIOS)}}, boots: true, now: 300},
+		"HTTP beside another server":             {seen: []seenAt{{0, httpProxied}, {4, httpBeside}}, others: true, now: 29, id: "loader-not-asked", says: "load http://"},
+		"port 4011 is closed":                    {seen: []seenAt{{0, proxied}, {4, lentThere}}, others: true, now: 29, id: "proxy-not-taken", says: "took an address from the other DHCP server and never came for its boot file"},
+		"iPXE beside another server":             {seen: []seenAt{{0, but(proxied, ofIPXE)}, {4, but(lentThere, ofIPXE)}}, others: true, now: 30, id: "script-not-asked"},
+		"a certificate that is not believed":     {seen: []seenAt{{0, httpAck}, {1, event.Event{Kind: event.KindHTTP, Step: event.StepHello}}}, now: 11, id: "certificate-refused", says: "its firmware does not believe it"},
+		"one that is, on the way to its disk":    {seen: []seenAt{{0, httpsNone}, {1, event.Event{Kind: event.KindHTTP, Step: event.StepHello}}}, now: 100},
+		"one that is":                            {seen: []seenAt{{0, httpAck}, {1, event.Event{Kind: event.KindHTTP, Step: event.StepHello}}, {2, event.Event{Kind: event.KindHTTP, Step: event.StepAsked, File: pxe.FileAgent}}}, now: 30},
+		"PXE is next after that":                 {seen: []seenAt{{0, httpAck}, {1, event.Event{Kind: event.KindHTTP, Step: event.StepHello}}, {5, pxeAck}, {6, loaded}}, now: 20},
+		"the agent whole, and no word of it":     {seen: []seenAt{{0, httpAck}, {1, agent}, {9, but(loaded, ofFile(pxe.FileAgent))}}, now: 60, id: "agent-never-spoke", says: "does Secure Boot refuse it?"},
+		"a script that is not come for":          {seen: whole[:4], now: 35, id: "script-not-asked", says: "has not come for it for 30 s"},
+		"a kernel that is not come for":          {seen: whole[:5], now: 26, id: "kernel-not-asked", says: "fetched its script and for 20 s never asked for the kernel"},
+		"nor its own disk's":                     {seen: with(whole[:4], seenAt{6, ownDisk}), now: 600},
+		"an initramfs that is not come for":      {seen: whole[:6], now: 27, id: "initrd-not-asked"},
+		"an agent that may yet speak":            {seen: whole, now: 57},
+		"an agent that never spoke":              {seen: whole, now: 58, id: "agent-never-spoke", says: "then nothing for 50 s"},
+		"an agent without memory":                {seen: with(whole[:4], seenAt{6, small}, seenAt{7, kernel}, seenAt{8, initrd}), now: 58, id: "too-little-memory", says: "its memory module has 128 MB"},
+		"an agent that had an address":           {seen: with(whole, seenAt{20, system}), now: 58, id: "agent-unheard", says: "has an address"},
+		"an agent that spoke":                    {seen: whole, j: MachineState{AgentSpoke: after(30), AgentDue: true}, now: 58},
+		"an agent that spoke before this boot":   {seen: whole, j: MachineState{AgentSpoke: after(-300)}, now: 58, id: "agent-never-spoke"},
+		"an agent that spoke once":               {seen: whole, j: MachineState{AgentSpoke: after(30), AgentDue: true}, now: 85, id: "agent-silent", says: "spoke, then said nothing for 55 s"},
+		"an agent nobody waits for":              {seen: whole, j: MachineState{AgentSpoke: after(30)}, now: 600},
+		"an agent whose machine starts anew":     {seen: with(whole, seenAt{80, pxeAck}), j: MachineState{AgentSpoke: after(30), AgentDue: true}, now: 90},
+		"installed and rebooting":                {seen: whole, j: MachineState{AgentSpoke: after(100), Installed: after(100)}, now: 300},
+		"installed and never back":               {seen: whole, j: MachineState{AgentSpoke: after(100), Installed: after(100)}, now: 700, id: "never-came-up", says: "has not been seen since"},
+		"installed, told to boot its disk":       {seen: with(whole, seenAt{150, pxeAck}, seenAt{155, ownDisk}), j: MachineState{AgentSpoke: after(100), Installed: after(100)}, now: 454},
+		"and that for too long":                  {seen: with(whole, seenAt{150, pxeAck}, seenAt{155, ownDisk}), j: MachineState{AgentSpoke: after(100), Installed: after(100)}, now: 455, id: "never-came-up", says: "has not come up for 5 min; how long it takes is not known"},
+		"a machine that is quick":                {seen: with(whole, seenAt{150, pxeAck}, seenAt{155, ownDisk}), j: MachineState{AgentSpoke: after(100), Installed: after(100), UpTook: 20 * time.Second}, now: 210, id: "never-came-up", says: "has not come up for 55 s; it took 20 s before"},
+		"a machine that is slow":                 {seen: with(whole, seenAt{150, pxeAck}, seenAt{155, ownDisk}), j: MachineState{AgentSpoke: after(100), Installed: after(100), UpTook: 240 * time.Second}, now: 514},
+		"and slower than it was":                 {seen: with(whole, seenAt{150, pxeAck}, seenAt{155, ownDisk}), j: MachineState{AgentSpoke: after(100), Installed: after(100), UpTook: 240 * time.Second}, now: 515, id: "never-came-up", says: "it took 4 min before"},
+		"a machine that was off for a day":       {seen: with(whole, seenAt{150, pxeAck}, seenAt{155, ownDisk}), j: MachineState{AgentSpoke: after(100), Installed: after(100), UpTook: 24 * time.Hour}, now: 155 + 12*60, id: "never-came-up", says: "for 12 min; it took 24 h before"},
+		"installed and up":                       {seen: with(whole, seenAt{150, pxeAck}, seenAt{155, ownDisk}), j: MachineState{AgentSpoke: after(100), Installed: after(100), CameUp: after(180)}, now: 900},
+		"comes back from its disk":               {seen: []seenAt{{0, ownDisk}, {40, pxeAck}, {50, ownDisk}, {90, pxeAck}, {100, ownDisk}}, now: 101, id: "disk-loop", says: "3 times in 100 s"},
+		"and has not moved for an hour":          {seen: []seenAt{{0, ownDisk}, {40, pxeAck}, {50, ownDisk}, {90, pxeAck}, {100, ownDisk}}, now: 3600, id: "disk-loop"},
+		"and its system starts after all":        {seen: []seenAt{{0, ownDisk}, {40, pxeAck}, {50, ownDisk}, {90, pxeAck}, {100, ownDisk}, {130, system}}, now: 140},
+		"U-Boot, which asks as a system first":   {seen: []seenAt{{0, noneAck}, {39, system}, {40, noneAck}, {79, system}, {80, noneAck}, {119, system}}, now: 120, id: "disk-loop"},
+		"left to its disk, and a while ago":      {seen: with(whole, seenAt{150, noneOffer}, seenAt{151, noneAck}), j: MachineState{AgentSpoke: after(100), Installed: after(100)}, now: 450},
+		"left to its disk for too long":          {seen: with(whole, seenAt{150, noneOffer}, seenAt{151, noneAck}), j: MachineState{AgentSpoke: after(100), Installed: after(100)}, now: 451, id: "never-came-up", says: "told to boot its disk, and the new system has not come up for 5 min; how long it takes is not known"},
+		"left to its disk, and quick before":     {seen: with(whole, seenAt{150, noneOffer}, seenAt{151, noneAck}), j: MachineState{AgentSpoke: after(100), Installed: after(100), UpTook: 20 * time.Second}, now: 206, id: "never-came-up", says: "has not come up for 55 s; it took 20 s before"},
+		"left to its disk, and slow before":      {seen: with(whole, seenAt{150, noneOffer}, seenAt{151, noneAck}), j: MachineState{AgentSpoke: after(100), Installed: after(100), UpTook: 8 * time.Minute}, now: 860},
+		"left to its disk by a proxy":            {seen: with(whole, seenAt{150, noneProxy}, seenAt{154, noneProxyAck}), j: MachineState{AgentSpoke: after(100), Installed: after(100), UpTook: 20 * time.Second}, now: 209, id: "never-came-up", says: "has not come up for 55 s"},
+		"refused by PXE, none by HTTP boot":      {seen: []seenAt{{0, pxeAck}, {2, loaded}, {6, noneHTTP}}, now: 60, id: "loader-silent", says: "did Secure Boot refuse it?"},
+		"left to its disk before the install":    {seen: []seenAt{{0, noneAck}}, j: MachineState{Installed: after(100)}, now: 600},
+		"left to its disk, and back":             {seen: []seenAt{{0, noneOffer}, {1, noneAck}, {40, noneOffer}, {41, noneAck}, {80, noneOffer}, {84, noneOffer}, {85, noneAck}}, now: 86, id: "disk-loop", says: "told to boot its own disk 3 times in 84 s and came back"},
+		"and beside another server":              {seen: []seenAt{{0, noneProxy}, {4, noneProxyAck}, {40, noneProxy}, {44, noneProxyAck}, {80, noneProxy}, {84, noneProxyAck}}, others: true, now: 86, id: "disk-loop", says: "3 times in 80 s"},
+		"one answer that was lost twice":         {seen: []seenAt{{0, noneOffer}, {1, noneAck}, {4, noneAck}, {8, noneAck}}, now: 9},
+		"twice, by HTTP and by PXE":              {seen: []seenAt{{0, noneHTTP}, {9, noneAck}, {60, noneHTTP}, {69, noneAck}}, now: 90},
+		"twice, and the agent in between":        {seen: []seenAt{{0, noneAck}, {40, noneAck}, {80, pxeAck}, {82, agent}, {83, kernel}, {84, initrd}, {120, noneAck}}, now: 121},
+		"left to its disk after all":             {seen: []seenAt{{0, but(pxeAck, ofGRUB)}, {1, but(loaded, ofGRUB)}, {30, noneOffer}, {31, noneAck}}, now: 300},
+		"left to its disk after a broken one":    {seen: []seenAt{{0, but(pxeAck, ofGRUB)}, {1, stopped(1468, 1468, event.EndSilent)}, {30, noneAck}}, now: 300},
+		"a BIOS loader for UEFI":                 {seen: []seenAt{{0, pxeAck}, {1, event.Event{Kind: event.KindTFTP, Step: event.StepAsked, File: pxe.LoaderBIOS}}}, now: 2, id: "wrong-platform", says: "asked for undionly.kpxe, a BIOS loader, with UEFI firmware"},
+		"iPXE of the other kind":                 {seen: []seenAt{{0, biosAck}, {1, biosLoad}, {3, ipxeAck}}, now: 4, id: "wrong-platform", says: "its firmware is BIOS and the iPXE it runs is for UEFI"},
+		"UEFI, then BIOS as a second try":        {seen: []seenAt{{0, pxeAck}, {5, biosAck}, {6, biosLoad}}, now: 7},
+		"a file that is not here":                {seen: []seenAt{{0, biosAck}, {1, missing}}, now: 16, id: "file-missing", says: "asked for the boot file pxelinux.0, which there is not here"},
+		"again and again":                        {seen: []seenAt{{0, biosAck}, {1, missing}, {3, missing}, {6, missing}}, now: 7, id: "file-missing"},
+		"one of many that GRUB asks for":         {seen: []seenAt{{0, biosAck}, {1, missing}}, now: 3},
+		"one of ours that was not built":         {seen: []seenAt{{0, biosAck}, {1, but(missing, ofFile(pxe.LoaderBIOS))}}, now: 16, id: "file-missing"},
+		"the first block does not arrive":        {seen: []seenAt{{0, pxeAck}, {1, stopped(0, 1468, event.EndSilent)}}, now: 6, id: "tftp-block", says: "TFTP stopped at block 1: a 1468-byte block does not pass this path"},
+		"small blocks have another cause":        {seen: []seenAt{{0, pxeAck}, {1, stopped(0, 512, event.EndSilent)}}, now: 6, id: "tftp-stopped"},
+		"nothing arrives":                        {seen: []seenAt{{0, pxeAck}, {1, stopped(0, 1468, event.EndUnheard)}}, now: 6, id: "tftp-unheard", says: "nothing that it was sent came back"},
+		"the middle does not arrive":             {seen: []seenAt{{0, pxeAck}, {1, stopped(1468, 1468, event.EndSilent)}}, now: 6, id: "tftp-stopped", says: "at 1468 of 200000 bytes: the machine fell silent"},
+		"the machine hung up":                    {seen: []seenAt{{0, pxeAck}, {1, stopped(1468, 1468, event.EndHungUp)}}, now: 6, id: "tftp-stopped", says: "the machine ended it"},
+		"it asks anew":                           {seen: []seenAt{{0, pxeAck}, {1, stopped(1468, 1468, event.EndSilent)}, {8, pxeAck}}, now: 9, id: "tftp-stopped"},
+		"it has it after all":                    {seen: []seenAt{{0, pxeAck}, {1, stopped(1468, 1468, event.EndSilent)}, {3, loaded}}, now: 9},
+		"HTTP in the middle":                     {seen: with(whole[:5], seenAt{7, event.Event{Kind: event.KindHTTP, Step: event.StepStopped, File: pxe.FileInitrd, Bytes: 7, Size: 9}}), now: 12, id: "http-stopped", says: "at 7 of 9 bytes"},
+		"no address is left":                     {seen: []seenAt{{0, full}}, now: 5, id: "no-address", says: "none is left in 10.77.0.100-10.77.0.199"},
+		"an address after all":                   {seen: []seenAt{{0, full}, {2, biosAck}}, now: 3},
+		"another node may have one":              {seen: []seenAt{{0, full}}, now: 4},
+		"no loader":                              {seen: []seenAt{{0, arm}}, now: 1, id: "no-loader", says: "asks for a boot loader as UEFI arm64 PXE firmware, and there is none"},
+		"GRUB beside another server":             {seen: []seenAt{{0, but(proxied, ofGRUB)}, {1, but(loaded, ofGRUB)}}, others: true, now: 42, id: "loader-silent", says: "took grubaa64.efi, then silence for 41 s: beside another DHCP server it asks that one for its next file"},
+		"GRUB that does not start":               {seen: []seenAt{{0, but(pxeAck, ofGRUB)}, {1, but(loaded, ofGRUB)}}, now: 42, id: "loader-silent", says: "did Secure Boot refuse it?"},
+		"another server was first":               {seen: []seenAt{{0, pxeOffer}, {1, taken}}, now: 6, id: "other-server", says: "10.77.0.2 answered first"},
+		"and lets it come here all the same":     {seen: []seenAt{{0, pxeOffer}, {1, taken}, {2, loaded}}, now: 20},
+		"offers that are not taken":              {seen: []seenAt{{0, pxeOffer}, {4, pxeOffer}, {12, pxeOffer}}, now: 13, id: "offer-not-taken", says: "asked for an address 3 times and took none"},
+		"and not an hour later":                  {seen: []seenAt{{0, pxeOffer}, {4, pxeOffer}, {12, pxeOffer}}, now: 3600, id: "offer-not-taken", says: "asked for an address 3 times"},
+		"a few at once":                          {seen: []seenAt{{0, pxeOffer}, {1, pxeOffer}, {2, pxeOffer}}, now: 3},
+		"a system's are not watched":             {seen: []seenAt{{0, but(system, func(s *event.Event) { s.Step = event.StepOffer })}, {9, but(system, func(s *event.Event) { s.Step = event.StepOffer })}, {18, but(system, func(s *event.Event) { s.Step = event.StepOffer })}}, now: 20},
+		"a proxy nobody stands beside":           {seen: []seenAt{{0, proxied}, {4, proxied}}, now: 25, id: "proxy-alone", says: "asked 2 times what to boot and has no address"},
+		"a proxy's offer is not taken":           {seen: []seenAt{{0, proxied}}, others: true, now: 25, id: "proxy-not-taken", says: "was told once what to boot and never came for it"},
+		"a proxy's offer is taken":               {seen: []seenAt{{0, proxied}, {5, but(proxied, func(s *event.Event) { s.Step = event.StepProxyAck })}}, others: true, now: 29},
+		"two machines":                           {seen: []seenAt{{0, but(pxeAck, func(s *event.Event) { s.UUID = "a" })}, {3, but(pxeAck, func(s *event.Event) { s.UUID = "b" })}}, now: 4, id: "two-machines", says: "one says its UUID is a, another b"},
+		"the stages may differ":                  {seen: []seenAt{{0, but(pxeAck, func(s *event.Event) { s.UUID = "a" })}, {3, but(ipxeAck, func(s *event.Event) { s.UUID = "b" })}}, now: 4},
+		"a new board":                            {seen: []seenAt{{0, but(pxeAck, func(s *event.Event) { s.UUID = "a" })}, {700, but(pxeAck, func(s *event.Event) { s.UUID = "b" })}}, now: 701},
+		"a clash the fleet has found":            {seen: whole, j: MachineState{AgentSpoke: after(30), Question: "a machine with UUID b reported"}, now: 31, id: "two-machines", says: "may be two machines: a machine with UUID b reported"},
+	} {
+		if named[c.id] = true; c.id != "" && !strings.Contains(string(list), "| `"+c.id+"` |") {
+			t.Errorf("docs/not-booting.md lacks %s", c.id)
+		}
+		var trail []event.Event
+		for _, s := range c.seen {
+			s.Event.At = after(s.s)
+			trail = append(trail, s.Event, event.Event{At: after(s.s), Kind: event.KindRouter, Text: "and a word that is no step"})
+		}
+		got, _ := new(Detector).Find(trail, c.j, OtherServers{c.others || c.boots, c.boots}, after(c.now))
+		if got.ID != c.id || !strings.Contains(got.Text, c.says) {
+			t.Errorf("%s: named %q (%s), want %q with %q", name, got.ID, got.Text, c.id, c.says)
+		}
+		if got.ID != "" && (got.Hint == "" || got.Since.IsZero() || !got.At.Equal(after(c.now))) {
+			t.Errorf("%s: %+v has no hint, beginning or time", name, got)
+		}
+	}
+	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\|").FindAllStringSubmatch(string(list), -1) {
+		if !named[row[1]] {
+			t.Errorf("docs/not-booting.md has %s, which is in no row here", row[1])
+		}
+	}
+}
+
+var (
+	pxeAck    = event.Event{Kind: event.KindDHCP, Step: event.StepAck, Stage: pxe.StagePXE, Platform: "uefi", File: pxe.LoaderUEFI}
+	pxeOffer  = event.Event{Kind: event.KindDHCP, Step: event.StepOffer, Stage: pxe.StagePXE, Platform: "uefi", File: pxe.LoaderUEFI}
+	loaded    = event.Event{Kind: event.KindTFTP, Step: event.StepServed, File: pxe.LoaderUEFI, Bytes: 9, Size: 9, Block: 1468}
+	biosAck   = event.Event{Kind: event.KindDHCP, Step: event.StepAck, Stage: pxe.StagePXE, Platform: "bios", File: pxe.LoaderBIOS}
+	biosLoad  = event.Event{Kind: event.KindTFTP, Step: event.StepServed, File: pxe.LoaderBIOS, Bytes: 9, Size: 9, Block: 1468}
+	ipxeAck   = event.Event{Kind: event.KindDHCP, Step: event.StepAck, Stage: pxe.StageIPXE, Platform: "uefi", File: "script"}
+	agent     = event.Event{Kind: event.KindScript, Step: event.StepScript, Stage: pxe.StageIPXE, Platform: "uefi", Action: pxe.BootAgent}
+	ownDisk   = event.Event{Kind: event.KindScript, Step: event.StepScript, Stage: pxe.StageIPXE, Platform: "uefi", Action: pxe.BootLocal}
+	kernel    = event.Event{Kind: event.KindHTTP, Step: event.StepServed, File: pxe.FileKernel}
+	initrd    = event.Event{Kind: event.KindHTTP, Step: event.StepServed, File: pxe.FileInitrd}
+	system    = event.Event{Kind: event.KindDHCP, Step: event.StepAck, Stage: pxe.StageSystem}
+	proxied   = event.Event{Kind: event.KindDHCP, Step: event.StepProxy, Stage: pxe.StagePXE, Platform: "uefi", File: pxe.LoaderUEFI}
+	lentThere = event.Event{Kind: event.KindDHCP, Step: event.StepBeside, Stage: pxe.StagePXE, Platform: "uefi"}
+	taken     = event.Event{Kind: event.KindDHCP, Step: event.StepElsewhere, Stage: pxe.StagePXE, Platform: "uefi", Server: netip.MustParseAddr("10.77.0.2")}
+)
+
+func but(s event.Event, change func(*event.Event)) event.Event {
+	change(&s)
+	return s
+}
