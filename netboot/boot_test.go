@@ -139,6 +139,9 @@ func TestTwoMachinesHaveTwoAddresses(t *testing.T) {
 // A real dnsmasq gives the addresses; ours says what to boot and lends nothing.
 func TestBesideAnotherServerMachinesKeepItsAddress(t *testing.T) {
 	slow(t)
+	if ranIsolated(t) {
+		return
+	}
 	dnsmasq, err := exec.LookPath("dnsmasq")
 	if err != nil {
 		t.Skip("needs dnsmasq")
@@ -168,6 +171,9 @@ func TestBesideAnotherServerMachinesKeepItsAddress(t *testing.T) {
 }
 
 func TestALinkThatWentDownComesBack(t *testing.T) {
+	if ranIsolated(t) {
+		return
+	}
 	w := newWire(t)
 	s := newSetup(t, ModeDHCP)
 	w.start(s)

@@ -278,6 +278,9 @@ func TestARoomThatPowersOnIsNoFlood(t *testing.T) {
 
 // The same on a wire: a machine boots while its Ethernet is flooded.
 func TestAMachineBootsInAFlood(t *testing.T) {
+	if ranIsolated(t) {
+		return
+	}
 	w := newWire(t)
 	s := newSetup(t, ModeDHCP)
 	const known = "52:54:00:77:00:01"
@@ -357,7 +360,7 @@ const floodEnv = "LPMOS_TEST_FLOOD"
 func TestFloodProcess(t *testing.T) {
 	t.Parallel()
 	if os.Getenv(floodEnv) == "" {
-		t.Skip("started by other tests only")
+		return // only does something when another test starts it
 	}
 	ifi, err := net.InterfaceByName("v1")
 	if err != nil {
@@ -387,6 +390,9 @@ func TestFloodProcess(t *testing.T) {
 // Another server in the network is told of, by card and address, within a probe.
 func TestRogueDHCPServer(t *testing.T) {
 	slow(t)
+	if ranIsolated(t) {
+		return
+	}
 	w := newWire(t)
 	w.inside("ip", "address", "add", "10.77.0.66/24", "dev", "v1")
 	rogue := w.command(os.Args[0], "-test.run=^TestRogueProcess$", "-test.count=1")
@@ -436,7 +442,7 @@ const rogueEnv = "LPMOS_TEST_ROGUE"
 func TestRogueProcess(t *testing.T) {
 	ready := os.Getenv(rogueEnv)
 	if ready == "" {
-		t.Skip("started by other tests only")
+		return // only does something when another test starts it
 	}
 	c, err := net.ListenPacket("udp4", "0.0.0.0:67")
 	if err != nil {

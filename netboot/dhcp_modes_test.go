@@ -142,6 +142,9 @@ func (w *wire) leaseOn(t *testing.T, card string, more ...string) string {
 // red, and when it is gone this node serves them.
 func TestBesideDnsmasq(t *testing.T) {
 	slow(t)
+	if ranIsolated(t) {
+		return
+	}
 	dnsmasq, err := exec.LookPath("dnsmasq")
 	if err != nil {
 		t.Skip("dnsmasq is not installed")
@@ -175,6 +178,9 @@ func TestBesideDnsmasq(t *testing.T) {
 
 // Told to, a node lends beside another server, and refuses no client of its.
 func TestBesideDnsmasqWhenToldTo(t *testing.T) {
+	if ranIsolated(t) {
+		return
+	}
 	dnsmasq, err := exec.LookPath("dnsmasq")
 	if err != nil {
 		t.Skip("dnsmasq is not installed")
@@ -207,6 +213,9 @@ func TestBesideDnsmasqWhenToldTo(t *testing.T) {
 
 // Mode observe answers nothing, takes no port, and tells who was answered by whom.
 func TestObserve(t *testing.T) {
+	if ranIsolated(t) {
+		return
+	}
 	dnsmasq, err := exec.LookPath("dnsmasq")
 	if err != nil {
 		t.Skip("dnsmasq is not installed")

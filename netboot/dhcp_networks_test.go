@@ -327,6 +327,9 @@ func (w *wire) relay(router, link string) (said *bytes.Buffer) {
 // and takes the answers back; the machine renews directly through the router.
 func TestBehindARealRelay(t *testing.T) {
 	slow(t)
+	if ranIsolated(t) {
+		return
+	}
 	if _, err := exec.LookPath("dhcrelay"); err != nil {
 		t.Skip("dhcrelay is not installed")
 	}
@@ -358,6 +361,9 @@ func TestBehindARealRelay(t *testing.T) {
 // Somebody behind the relay has the first address without having been lent it: he is
 // asked through the router, and the machine gets the next.
 func TestNobodyBehindARelayIsOfferedWhatSomebodyUses(t *testing.T) {
+	if ranIsolated(t) {
+		return
+	}
 	if _, err := exec.LookPath("dhcrelay"); err != nil {
 		t.Skip("dhcrelay is not installed")
 	}
@@ -388,6 +394,9 @@ func TestNobodyBehindARelayIsOfferedWhatSomebodyUses(t *testing.T) {
 // Two networks on one wire: a machine that asks for an address of the second gets it
 // by this node's address there, and its loader too.
 func TestTwoNetworksOnOneWire(t *testing.T) {
+	if ranIsolated(t) {
+		return
+	}
 	w := newWire(t)
 	w.run("ip", "address", "add", "10.78.0.1/24", "dev", "br0")
 	s := newSetupOf(t, ModeDHCP, []string{"10.77.0.1/24", "10.78.0.1/24"}, second)

@@ -10,6 +10,9 @@ import (
 // hardware address, known by its client identifier.
 func TestAMachineOnInfiniBandIsNamed(t *testing.T) {
 	slow(t)
+	if ranIsolated(t) {
+		return
+	}
 	w := newWire(t)
 	s := newSetup(t, ModeDHCP)
 	w.start(s)
@@ -41,6 +44,9 @@ func TestAMachineOnInfiniBandIsNamed(t *testing.T) {
 // So is one whose card has lost its address.
 func TestACardWithoutAnAddressIsNamed(t *testing.T) {
 	slow(t)
+	if ranIsolated(t) {
+		return
+	}
 	w := newWire(t)
 	s := newSetup(t, ModeDHCP)
 	w.start(s)

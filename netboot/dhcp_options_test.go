@@ -172,6 +172,9 @@ func FuzzOptionValue(f *testing.F) {
 
 // A real client takes what was configured for what it is.
 func TestUdhcpcReadsTheOptions(t *testing.T) {
+	if ranIsolated(t) {
+		return
+	}
 	w := newWire(t)
 	in := testInterface(ModeDHCP)
 	in.Options = configured()

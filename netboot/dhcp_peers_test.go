@@ -197,15 +197,14 @@ func modelChance(t *testing.T) uint64 {
 // other.
 func TestNoTwoNodesLendOneAddress(t *testing.T) {
 	t.Parallel()
+	runModel(t, 20_000)
+}
+
+// enough is the number of exchanges in which every rare thing happens.
+const enough = 200_000
+
+func runModel(t *testing.T, exchanges int) {
 	const each = 20_000
-	const enough = 200_000 // for every rare thing to happen
-	exchanges := enough
-	if raceDetector { // which finds nothing in what one goroutine does, and makes it ten times as slow
-		exchanges = 40_000
-	}
-	if testing.Short() {
-		exchanges = each
-	}
 	if s := os.Getenv(modelCount); s != "" {
 		var err error
 		if exchanges, err = strconv.Atoi(s); err != nil {
@@ -232,23 +231,5 @@ func TestNoTwoNodesLendOneAddress(t *testing.T) {
 		if exchanges >= enough && (deeds[d] == 0 || answers["ACK"] < exchanges/4) {
 			t.Errorf("too little has happened for this to mean anything: %d times %s", deeds[d], d)
 		}
-	}
-}
-
-func TestTheModelNoticesMistakes(t *testing.T) {
-	t.Parallel()
-	slow(t)
-	seed := modelChance(t)
-	for _, wrong := range []mistake{restartsTrusting, lendsOnAlone, yieldsInUse} {
-		found := ""
-		for i := 0; i < 100 && found == ""; i++ {
-			m := newModel(t, rand.New(rand.NewPCG(seed, uint64(i))), wrong)
-			m.run(20_000)
-			found = m.broken
-		}
-		if found == "" {
-			t.Errorf("%s, and two million exchanges show nothing", wrong)
-		}
-		t.Logf("%s: %s", wrong, found)
 	}
 }

@@ -40,51 +40,6 @@ func startISC(t *testing.T, w *wire, head string) (stop func()) {
 	return startBeside(t, w, []string{"Server starting service."}, path, "-4", "-d", "-f", "-cf", conf, "-lf", leases, "-pf", filepath.Join(dir, "pid"), "d1")
 }
 
-// A server that gives addresses on its own gives them as quickly beside this node: a
-// machine with a lease is answered at once, whatever this node does to find servers.
-func TestNobodyWaitsForTheSearch(t *testing.T) {
-	slow(t)
-	long, err := time.ParseDuration(orDefault(os.Getenv(besideEnv), "4s"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	dnsmasq := func(t *testing.T, w *wire) {
-		path, err := exec.LookPath("dnsmasq")
-		if err != nil {
-			t.Skip("dnsmasq is not installed")
-		}
-		startBeside(t, w, []string{"DHCP, IP range"}, path, "-d", "--port=0", "--conf-file=/dev/null", "--interface=d1", "--bind-interfaces",
-			"--dhcp-range=10.77.0.200,10.77.0.220,255.255.255.0,1h", "--dhcp-leasefile="+filepath.Join(t.TempDir(), "leases"), "--user=root", "--log-facility=-")
-	}
-	for _, c := range []struct {
-		name  string
-		start func(*testing.T, *wire)
-	}{
-		{"dnsmasq", dnsmasq},
-		{"kea", func(t *testing.T, w *wire) { startKea(t, w) }},
-		{"isc", func(t *testing.T, w *wire) { startISC(t, w, "") }},
-		{"isc authoritative", func(t *testing.T, w *wire) { startISC(t, w, "authoritative;\n") }},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			w := newWire(t)
-			c.start(t, w)
-			client := w.tenant(t)
-			before := client.slowest(t, time.Second)
-			s := newSetup(t, ModeProxy)
-			s.timePasses()
-			w.start(s)
-			if got := client.slowest(t, long); got > before+time.Second {
-				t.Errorf("an answer took %s, and without this node %s", got, before)
-			} else {
-				t.Logf("for %s no answer took longer than %s, and without this node %s; %v", long, got, before, s.Stats())
-			}
-			if !s.othersHeard().Any || len(s.Alarms()) != 0 {
-				t.Errorf("the network's server is known: %v, alarms: %q", s.othersHeard().Any, s.Alarms())
-			}
-		})
-	}
-}
-
 // tenant is a machine with a lease of another server's.
 type tenant struct {
 	out, in *rawSocket
@@ -315,6 +270,9 @@ func TestTheProbes(t *testing.T) {
 // lends, or in mode proxy beside the network's own.
 func TestRivalsAreFound(t *testing.T) {
 	slow(t)
+	if ranIsolated(t) {
+		return
+	}
 	for name, start := range map[string]func(*testing.T, *wire){
 		"kea": func(t *testing.T, w *wire) { startKea(t, w) },
 		"isc": func(t *testing.T, w *wire) { startISC(t, w, "") },
@@ -413,6 +371,9 @@ func TestARelayOnTheWireIsNoRival(t *testing.T) {
 // The same with a real relay, and a machine that asks beside it.
 func TestANodeLendsBesideARelay(t *testing.T) {
 	slow(t)
+	if ranIsolated(t) {
+		return
+	}
 	relay, err := exec.LookPath("dhcrelay")
 	if err != nil {
 		t.Skip("dhcrelay is not installed")

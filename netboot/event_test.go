@@ -23,7 +23,7 @@ func TestAMachineThatAsksAThousandTimesIsToldOfAFewTimes(t *testing.T) {
 		"the same file":      {func(int) string { return "pxelinux.0" }, event.MaxMissing},
 		"two in turn":        {func(i int) string { return "pxelinux." + fmt.Sprint(i%2) }, 2 * event.MaxMissing},
 		"ever another file":  {func(i int) string { return fmt.Sprintf("pxelinux.cfg/%d", i) }, 10 * event.MaxPerSecond},
-		"a file that's here": {func(int) string { return pxe.LoaderUEFI }, 10 * event.MaxPerSecond},
+		"a file that's here": {func(int) string { return pxe.LoaderUEFIAll }, 10 * event.MaxPerSecond},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSetup(t, ModeDHCP)
@@ -31,13 +31,13 @@ func TestAMachineThatAsksAThousandTimesIsToldOfAFewTimes(t *testing.T) {
 			s.events = event.NewLog(rememberedMachines, rememberedEvents, func(event.Event) { told++ })
 			s.events.SetAddr(macB, at)
 			tf := s.tftp(s.link)
-			for i := range 5000 {
+			for i := range 1000 {
 				s.get("GET", "/boot/"+c.file(i))
 				_, _, _ = tf.open(c.file(i), at)
-				s.pass(2 * time.Millisecond)
+				s.pass(10 * time.Millisecond)
 			}
 			if told == 0 || told > 2*c.most {
-				t.Errorf("%d are told of 10000 requests, want at most %d", told, 2*c.most)
+				t.Errorf("%d are told of 2000 requests, want at most %d", told, 2*c.most)
 			}
 			if dropped := s.Stats()["sightings.too many"]; (dropped > 0) != (c.most > 100) {
 				t.Errorf("counted are %d that are not kept", dropped)

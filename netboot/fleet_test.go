@@ -22,6 +22,9 @@ const fleetEnv = "LPMOS_TEST_FLEET"
 // twice, and nothing is sent again.
 func TestARackPoweredOnAtOnce(t *testing.T) {
 	slow(t)
+	if ranIsolated(t) {
+		return
+	}
 	const machines = 60
 	w := newWire(t)
 	s := newSetup(t, ModeDHCP)
@@ -60,7 +63,7 @@ func TestFleetProcess(t *testing.T) {
 	var machines int
 	var out string
 	if n, err := fmt.Sscan(os.Getenv(fleetEnv), &machines, &out); n != 2 || err != nil {
-		t.Skip("started by other tests only")
+		return // only does something when another test starts it
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

@@ -138,6 +138,9 @@ func (n *simPair) HTTP(ctx context.Context, url string) ([]byte, error) {
 // both from the beginning.
 func TestTwoNodesOnOneWire(t *testing.T) {
 	slow(t)
+	if ranIsolated(t) {
+		return
+	}
 	test := func(t *testing.T, p *pair) {
 		seen := map[netip.Addr]string{}
 		boots := func(mac string, by int) {

@@ -48,6 +48,9 @@ func (w *wire) host(name, address string) (pid string) {
 // clients get the next, and the one in the way is named.
 func TestNobodyIsOfferedWhatSomebodyUses(t *testing.T) {
 	slow(t)
+	if ranIsolated(t) {
+		return
+	}
 	w := newWire(t)
 	s := newSetup(t, ModeDHCP)
 	var told heardOf

@@ -17,6 +17,7 @@ func (r *tftpRig) scriptRequest(addr string) []byte {
 
 // A request that is doubled on its way is one boot, and one that nobody takes is none.
 func TestAScriptForGRUBCountsWhenItIsTaken(t *testing.T) {
+	t.Parallel()
 	r := newTFTPRig(t)
 	r.fleet.boots(macA, Decision{Action: pxe.BootHold})
 	c := r.client("127.0.0.7")
@@ -40,6 +41,7 @@ func TestAScriptForGRUBCountsWhenItIsTaken(t *testing.T) {
 
 // A mistake in what decides about a script ends that request alone.
 func TestAPanicAboutARequestEndsNothingElse(t *testing.T) {
+	t.Parallel()
 	r := newTFTPRigWith(t, func(s *setup) {
 		s.cfg.Claim = func(string, netip.Addr) (string, error) { panic("a mistake") }
 		s.fleet.boots(macA, Decision{Action: pxe.BootAgent})

@@ -88,6 +88,11 @@ func TestWhatIsBoundIsBounded(t *testing.T) {
 	at := func(i int) netip.Addr { return netip.AddrFrom4([4]byte{10, 77, byte(i >> 8), byte(i)}) }
 	for i := range mostBound + 1 {
 		now = now.Add(time.Millisecond)
+		if i > 1 && i < mostBound-1 { // filled directly, because each call scans the whole map
+			b.asked[fmt.Sprint(i)] = pathBinding{at(i), now.Add(pathLife)}
+			b.used[fmt.Sprint("path ", i)] = pathBinding{at(i), now.Add(pathLife + time.Second)}
+			continue
+		}
 		b.asks(fmt.Sprint(i), at(i), now)
 		if !b.leads(fmt.Sprint("path ", i), "x", at(i), now) {
 			t.Fatalf("path %d leads nowhere", i)
@@ -100,12 +105,12 @@ func TestWhatIsBoundIsBounded(t *testing.T) {
 		t.Error("others than the oldest are forgotten")
 	}
 	// An address pushes out its own.
-	for i := range 3 * mostBound {
+	for i := range 10 * boundOfOne {
 		if !b.leads(fmt.Sprint("flood ", i), "y", at(9), now) {
 			t.Fatalf("path %d of one address leads nowhere", i)
 		}
 	}
-	if b.leads("path 2000", "x", at(9), now) || len(b.used) > mostBound {
+	if b.leads(fmt.Sprint("path ", 3*boundOfOne), "x", at(9), now) || len(b.used) > mostBound {
 		t.Errorf("one address has another's path; %d are remembered", len(b.used))
 	}
 	now = now.Add(pathLife + 2*time.Second)

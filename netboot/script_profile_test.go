@@ -9,12 +9,9 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
-	"testing/fstest"
 	"time"
 
 	"github.com/lpmos/lpmos/netboot/pxe"
@@ -231,6 +228,7 @@ fi
 // The cluster has to agree, and a file may be at another node: GRUB is not answered until
 // it is there, and others are served meanwhile.
 func TestGRUBIsGivenAProfileOverTFTP(t *testing.T) {
+	t.Parallel()
 	var profiles *testProfiles
 	agree := make(chan struct{})
 	r := newTFTPRigWith(t, func(s *setup) {
@@ -395,86 +393,4 @@ func (r *recorded) Write(b []byte) (int, error) {
 		r.status = 200
 	}
 	return r.body.Write(b)
-}
-
-// Real firmware boots the profiles of every node, and the next time its own disk.
-func TestRealFirmwareBootsAProfileOnce(t *testing.T) {
-	if os.Getenv(qemuEnv) == "" {
-		t.Skip("slow; set " + qemuEnv + "=1")
-	}
-	for _, c := range []struct {
-		name    string
-		machine qemu
-		kind    ProfileKind
-		serial  string
-	}{
-		{"bios into rescue", qemu{rom: true}, ProfileRescue, `(?s)LPMOS rescue: a shell in memory.*rescue:/# .*network: eth0 has address 10\.77\.0\.\d+`},
-		{"uefi into rescue", qemu{uefi: true}, ProfileRescue, `(?s)LPMOS rescue: a shell in memory.*rescue:/# .*network: eth0 has address 10\.77\.0\.\d+`},
-		{"bios into memtest", qemu{rom: true}, ProfileMemtest, `Memtest86\+ v6`},
-		{"uefi into memtest", qemu{uefi: true}, ProfileMemtest, `Memtest86\+ v6`},
-		{"secure boot into rescue", qemu{uefi: true, secure: true}, ProfileRescue, `(?s)LPMOS rescue: a shell in memory.*rescue:/# .*network: eth0 has address 10\.77\.0\.\d+`},
-		{"secure boot into a kernel", qemu{uefi: true, secure: true}, ProfileKernel, `(?s)Command line: \S+ "a=b c;d" console=ttyS0.*LPMOS rescue: a shell in memory`},
-		{"arm64 into a kernel", qemu{uefi: true, arm64: true}, ProfileKernel, `Kernel command line: \S+ "a=b c;d" console=ttyAMA0`},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			w := newWire(t)
-			s := newSetup(t, ModeDHCP)
-			s.cfg.Files = realFiles(t, pxe.FileRescue, pxe.FileMemtestBIOS, pxe.FileMemtestUEFI)
-			s.cfg.Now = time.Now
-			const files = "http://10.77.0.1:80/boot/file/"
-			p := s.asks(Profile{Name: string(c.kind), Kind: c.kind, Kernel: files + "aa/linux", Initrds: []string{files + "bb/initrd", files + "cc/rescue"}, Args: `a="b c;d" console=ttyS0 rdinit=/rescue`})
-			parts := map[string]string{"aa": pxe.FileKernel, "bb": pxe.FileInitrd, "cc": pxe.FileRescue}
-			if c.machine.arm64 {
-				p.profile.Args = `a="b c;d" console=ttyAMA0`
-				parts["aa"], parts["bb"] = pxe.FileKernelARM64, pxe.FileInitrdARM64
-			}
-			for digest, name := range parts {
-				f, _ := s.cfg.Files.find(name)
-				b, err := io.ReadAll(f.reader())
-				if err != nil {
-					t.Fatal(err)
-				}
-				p.files[digest] = string(b)
-			}
-			if c.machine.secure || c.machine.arm64 { // as its agent has reported
-				s.fleet.boots(macA, Decision{Action: pxe.BootProfile, SecureBoot: c.machine.secure, Wish: &BootRequest{ID: "b1", Profile: string(c.kind)}})
-			}
-			w.start(s)
-			c.machine.mac, c.machine.disk = macA, biosDisk(t)
-			own := "OWN DISK BOOTED"
-			if c.machine.uefi {
-				c.machine.disk, own = uefiDisk(t, c.machine), diskStarts
-			}
-			if c.machine.arm64 {
-				own = diskStartsARM64
-			}
-			for _, want := range []string{c.serial, own} {
-				console, off := w.power(c.machine)
-				ctx, cancel := context.WithTimeout(t.Context(), 120*time.Second)
-				begin := time.Now()
-				err := eventually(ctx, func() error { return consoleSays(console, want) })
-				cancel()
-				if err != nil {
-					t.Fatal(err)
-				}
-				t.Logf("%q after %.1f s", want, time.Since(begin).Seconds())
-				off()
-				if c.machine.secure || c.machine.arm64 {
-					s.fleet.boots(macA, Decision{Action: pxe.BootLocal, SecureBoot: c.machine.secure})
-				}
-			}
-		})
-	}
-}
-
-// moreFiles adds files of the assets' folder.
-func moreFiles(t *testing.T, fsys fstest.MapFS, names ...string) {
-	t.Helper()
-	for _, name := range names {
-		b, err := os.ReadFile(filepath.Join(filepath.Dir(os.Getenv(kernelEnv)), name))
-		if err != nil {
-			t.Skip(err)
-		}
-		fsys[name] = &fstest.MapFile{Data: b}
-	}
 }

@@ -305,7 +305,7 @@ func TestStallProcess(t *testing.T) {
 	t.Parallel()
 	spec := os.Getenv(stallEnv)
 	if spec == "" {
-		t.Skip("started by other tests only")
+		return // only does something when another test starts it
 	}
 	var machines []stuck
 	if err := json.Unmarshal([]byte(spec), &machines); err != nil {
@@ -422,6 +422,9 @@ func (s *setup) named(t *testing.T, machines map[string]provoked) {
 
 func TestStallsOnTheWireAreNamed(t *testing.T) {
 	slow(t)
+	if ranIsolated(t) {
+		return
+	}
 	disk := &Decision{Action: pxe.BootLocal, Reason: "it is installed"}
 	w := newWire(t)
 	w.inside("ip", "link", "set", "v1", "mtu", "1400")
@@ -520,6 +523,9 @@ func TestStallsOnTheWireAreNamed(t *testing.T) {
 }
 
 func TestACertificateThatIsNotBelievedIsNamed(t *testing.T) {
+	if ranIsolated(t) {
+		return
+	}
 	w := newWire(t)
 	s := newSetup(t, ModeDHCP)
 	s.cfg.HTTPSHost = netip.Addr.String
@@ -532,6 +538,9 @@ func TestACertificateThatIsNotBelievedIsNamed(t *testing.T) {
 }
 
 func TestStallsBesideAnotherServerAreNamed(t *testing.T) {
+	if ranIsolated(t) {
+		return
+	}
 	w := newWire(t)
 	s := newSetup(t, ModeProxy)
 	s.timePasses()

@@ -80,6 +80,9 @@ func FuzzTFTPName(f *testing.F) {
 // Real TFTP clients and hand-made packets, against the server on a wire.
 func TestTFTPOnAWire(t *testing.T) {
 	slow(t)
+	if ranIsolated(t) {
+		return
+	}
 	w := newWire(t)
 	s := newSetup(t, ModeDHCP)
 	s.timePasses()
@@ -217,7 +220,7 @@ func (w *wire) datagram(t *testing.T, to string, b []byte) []byte {
 func TestDatagramProcess(t *testing.T) {
 	spec := strings.SplitN(os.Getenv(datagramEnv), "\n", 3)
 	if len(spec) != 3 {
-		t.Skip("started by other tests only")
+		return // only does something when another test starts it
 	}
 	c, err := net.ListenUDP("udp4", nil)
 	if err != nil {
@@ -275,6 +278,7 @@ func newTFTPRig(t *testing.T) *tftpRig {
 // A name is looked up in a table, so none walks out of anywhere, and none
 // writes a second line into the log.
 func TestTFTPTraversal(t *testing.T) {
+	t.Parallel()
 	r := newTFTPRig(t)
 	c := r.client("127.0.0.7")
 	names := []string{"../../../../etc/shadow", "/etc/shadow", `..\..\x`, "a/./b/../../c", "%2e%2e/x", "mac/../../raft.db", "leases.db", "/proc/self/environ",
@@ -309,6 +313,7 @@ func TestTFTPTraversal(t *testing.T) {
 
 // Nothing can be written.
 func TestTFTPWrite(t *testing.T) {
+	t.Parallel()
 	r := newTFTPRig(t)
 	c := r.client("127.0.0.7")
 	before := tree(t, r.cfg.DataDir)
@@ -488,6 +493,7 @@ func rrq(fields ...string) []byte {
 
 // A request from outside the served network gets no answer at all.
 func TestTFTPIgnoresOtherNetworks(t *testing.T) {
+	t.Parallel()
 	r := newTFTPRig(t)
 	victim, c := r.client("127.0.9.9"), r.client("127.0.0.7")
 	for range 50 {

@@ -1,10 +1,12 @@
 package netboot
 
 import (
+	"bytes"
 	"context"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"net"
 	"net/http"
@@ -218,7 +220,7 @@ func (w *wire) boot(shape pxeclient.Shape, mac string) (pxeclient.Result, error)
 func TestMachineProcess(t *testing.T) {
 	spec := os.Getenv(machineEnv)
 	if spec == "" {
-		t.Skip("started by other tests only")
+		return // only does something when another test starts it
 	}
 	var m machine
 	if err := json.Unmarshal([]byte(spec), &m); err != nil {
@@ -251,4 +253,30 @@ func TestMachineProcess(t *testing.T) {
 	if err := os.WriteFile(m.Out, b, 0o600); err != nil {
 		t.Fatal(err)
 	}
+}
+
+const isolatedEnv = "LPMOS_TEST_ISOLATED"
+
+// ranIsolated runs the test in a process with a network namespace of its own, so that tests on a
+// wire can run in parallel. It returns false in that process, and where there are no namespaces.
+func ranIsolated(t *testing.T) bool {
+	t.Helper()
+	if os.Getenv(isolatedEnv) != "" || os.Getenv(inNamespace) == "" {
+		return false
+	}
+	t.Parallel()
+	_, subtests, _ := strings.Cut(flag.Lookup("test.run").Value.String(), "/")
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$/"+subtests, fmt.Sprint("-test.short=", testing.Short()))
+	cmd.Env = append(os.Environ(), isolatedEnv+"=1")
+	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
+	out, err := cmd.CombinedOutput()
+	switch {
+	case err != nil:
+		t.Fatalf("%v:\n%s", err, out)
+	case bytes.Contains(out, []byte("--- SKIP")):
+		t.Skipf("%s", out)
+	case !bytes.Contains(out, []byte("--- PASS: "+t.Name())):
+		t.Fatalf("it did not run:\n%s", out)
+	}
+	return true
 }

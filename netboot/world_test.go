@@ -183,6 +183,8 @@ var testFiles = fstest.MapFS{
 	pxe.FileInitrdARM64: {Data: []byte("initrd for arm64")},
 }
 
+var loadTestFiles = sync.OnceValues(func() (*Files, error) { return LoadFiles(testFiles) })
+
 func testFilesWithout(names ...string) fstest.MapFS {
 	fsys := maps.Clone(testFiles)
 	for _, n := range names {
@@ -222,13 +224,13 @@ func (s *setup) path(mac string) string {
 // nodes beside it.
 func newSetupAt(t testing.TB, in Interface, own string, peers Peers) *setup {
 	t.Helper()
-	files, err := LoadFiles(testFiles)
+	loaded, err := loadTestFiles()
 	if err != nil {
 		t.Fatal(err)
 	}
 	s := &setup{fleet: &testFleet{agents: map[string]Decision{}, fixed: map[string]netip.Addr{}}, time: time.Unix(1700000000, 0)}
 	s.Server, err = New(Config{
-		Interfaces: []Interface{in}, DataDir: t.TempDir(), BootPort: 80, Files: files, Fleet: s.fleet, Peers: peers,
+		Interfaces: []Interface{in}, DataDir: t.TempDir(), BootPort: 80, Files: &Files{byName: maps.Clone(loaded.byName)}, Fleet: s.fleet, Peers: peers,
 		Pin: testPin, Claim: testClaim, PathKey: [32]byte{1, 2, 3}, look: -1,
 		Log: slog.New(slog.NewTextHandler(t.Output(), nil)), Now: s.clock,
 	})
@@ -326,3 +328,20 @@ func (n *simNet) HTTP(ctx context.Context, url string) ([]byte, error) {
 }
 
 var testUUID = [16]byte{0x78, 0x56, 0x34, 0x12, 0xcd, 0xab, 0xef, 0xcd, 1, 2, 3, 4, 5, 6, 7, 8}
+
+// eventually waits until cond holds.
+func eventually(ctx context.Context, cond func() error) error {
+	tick := time.NewTicker(20 * time.Millisecond)
+	defer tick.Stop()
+	for {
+		err := cond()
+		if err == nil {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("%w: %w", ctx.Err(), err)
+		case <-tick.C:
+		}
+	}
+}

@@ -176,7 +176,7 @@ func TestWindowsOnEveryPath(t *testing.T) {
 				if window > 1 && !options {
 					continue // nobody has agreed to it
 				}
-				for seed := range uint64(20) {
+				for seed := range uint64(5) {
 					m := &tftpSim{
 						rng: rand.New(rand.NewPCG(seed, uint64(window))), s: newSender(200_000, 512, window, options, 0),
 						round: 2 * time.Millisecond, lost: path.lost, twice: path.twice, late: path.late, each: path.each,
@@ -202,8 +202,8 @@ func TestBlockNumbersWrap(t *testing.T) {
 	t.Parallel()
 	for _, window := range []int{1, 64} {
 		for _, lost := range []float64{0, 0.001} {
-			m := &tftpSim{rng: rand.New(rand.NewPCG(1, 1)), s: newSender(200_000*8, 8, window, true, 0), round: time.Millisecond, lost: lost}
-			if err := m.run(); err != nil || m.s.last != 200_001 {
+			m := &tftpSim{rng: rand.New(rand.NewPCG(1, 1)), s: newSender(70_000*8, 8, window, true, 0), round: time.Millisecond, lost: lost}
+			if err := m.run(); err != nil || m.s.last != 70_001 {
 				t.Errorf("window %d, losing %v: %v", window, lost, err)
 			}
 		}

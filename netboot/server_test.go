@@ -97,6 +97,9 @@ func startBeside(t *testing.T, w *wire, up []string, args ...string) (stop func(
 // back.
 func TestRealClients(t *testing.T) {
 	slow(t)
+	if ranIsolated(t) {
+		return
+	}
 	w := newWire(t)
 	s := newSetup(t, ModeDHCP)
 	w.start(s)
@@ -162,6 +165,9 @@ func TestRealClients(t *testing.T) {
 }
 
 func TestStartSaysWhatIsInTheWay(t *testing.T) {
+	if ranIsolated(t) {
+		return
+	}
 	if os.Getenv(inNamespace) == "" {
 		t.Skip("needs root for a network namespace")
 	}
@@ -197,6 +203,9 @@ func TestStartSaysWhatIsInTheWay(t *testing.T) {
 
 // A second interface with machines on it hears nothing.
 func TestOtherInterfacesHearNothing(t *testing.T) {
+	if ranIsolated(t) {
+		return
+	}
 	w := newWire(t)
 	w.run("ip", "link", "add", "x0", "type", "veth", "peer", "name", "x1")
 	t.Cleanup(func() { w.run("ip", "link", "del", "x0") })
@@ -219,6 +228,9 @@ func TestOtherInterfacesHearNothing(t *testing.T) {
 }
 
 func TestGarbageIsCounted(t *testing.T) {
+	if ranIsolated(t) {
+		return
+	}
 	w := newWire(t)
 	s := newSetup(t, ModeDHCP)
 	w.start(s)

@@ -1,3 +1,5 @@
+//go:build long
+
 package netboot
 
 import (
@@ -538,22 +540,5 @@ func TestRealFirmwareStalls(t *testing.T) {
 				t.Error(err)
 			}
 		})
-	}
-}
-
-// eventually waits until cond holds.
-func eventually(ctx context.Context, cond func() error) error {
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		err := cond()
-		if err == nil {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("%w: %w", ctx.Err(), err)
-		case <-tick.C:
-		}
 	}
 }

@@ -1,0 +1,31 @@
+//go:build long
+
+package netboot
+
+import (
+	"math/rand/v2"
+	"testing"
+)
+
+func TestNoTwoNodesLendOneAddressInALongRun(t *testing.T) {
+	t.Parallel()
+	runModel(t, enough)
+}
+
+func TestTheModelNoticesMistakes(t *testing.T) {
+	t.Parallel()
+	slow(t)
+	seed := modelChance(t)
+	for _, wrong := range []mistake{restartsTrusting, lendsOnAlone, yieldsInUse} {
+		found := ""
+		for i := 0; i < 100 && found == ""; i++ {
+			m := newModel(t, rand.New(rand.NewPCG(seed, uint64(i))), wrong)
+			m.run(20_000)
+			found = m.broken
+		}
+		if found == "" {
+			t.Errorf("%s, and two million exchanges show nothing", wrong)
+		}
+		t.Logf("%s: %s", wrong, found)
+	}
+}

@@ -1,6 +1,0 @@
-//go:build race
-
-package netboot
-
-// raceDetector says that the tests run under it.
-const raceDetector = true
