@@ -165,7 +165,7 @@ func TestBesideAnotherServerMachinesKeepItsAddress(t *testing.T) {
 			t.Errorf("%s: outcome %s", shape, res.Outcome)
 		}
 	}
-	if n := len(s.Leases()); n != 0 {
+	if n := len(s.leases.Table()); n != 0 {
 		t.Errorf("a proxy lent %d addresses", n)
 	}
 }

@@ -1,6 +1,7 @@
 package netboot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,9 +37,9 @@ type responder struct {
 	httpsHost      func(netip.Addr) string // nil: HTTP boot goes without TLS
 	tries          *retries
 	unknownClients *tokenBucket // DISCOVERs of machines nobody knows
-	complaints     *rateLimit   // lines of the log that a packet can cause
+	warnings       *rateLimit   // lines of the log that a packet can cause
 	shortages      *shortages
-	cardless       *alarm
+	noMAC          *alarm
 	quiet          func() string                                            // why nothing is lent to new machines; empty: it is. nil: always
 	probe          func(ctx context.Context, addr netip.Addr) (card string) // who uses an address; nil: nobody is asked
 	echo           func(ctx context.Context, addr netip.Addr) (who string)  // the same of one behind relays
@@ -49,17 +50,11 @@ type responder struct {
 	now            func() time.Time
 }
 
-// answer decides on a request, and waits until the answer may be sent.
-func (r *responder) answer(ctx context.Context, req request) (reply, bool) {
-	out, ok := r.decide(ctx, req)
-	return out.wait(ok)
-}
-
 // decide is the server's half of RFC 2131: which packet, if any, answers req. It does
 // not wait for anything but what is in memory, except for a RELEASE.
 func (r *responder) decide(ctx context.Context, req request) (reply, bool) {
 	r.reserved.saw(req.machine)
-	r, known := r.of(req)
+	r, known := r.forRequest(req)
 	if !known || r.foreign(req) {
 		return r.drop(req, "another network", "")
 	}
@@ -120,25 +115,22 @@ func (r *responder) request(ctx context.Context, req request) (reply, bool) {
 		// which is hardly later than a node is known to be dead. An ACK is out of the
 		// question: the other may be alive after all, and lend the address to somebody else.
 		r.tries.forget(req.who())
-		r.tellElsewhere(req)
+		r.recordElsewhere(req)
 		return r.drop(req, "other server", "")
 
 	case req.serverID.IsValid(): // selecting
-		want := req.requested
-		if !want.IsValid() {
-			want = req.client
-		}
+		want := cmp.Or(req.requested, req.client)
 		return r.grant(ctx, req, want)
 
 	case req.requested.IsValid() && !req.client.IsValid(): // init-reboot
 		if !r.link.subnet.Contains(req.requested) {
-			if r.silent() != "" && !r.past(req) {
+			if r.pauseReason() != "" && !r.behindRelay(req) {
 				return r.drop(req, "unknown client", "") // the other server's, which may well serve that network here
 			}
 			return r.nak(req, "that address is of another network"), true
 		}
 		have, known := r.binding(mac)
-		if !known || have != req.requested && !r.judges(mac, req.requested) {
+		if !known || have != req.requested && !r.authoritative(mac, req.requested) {
 			// Perhaps another server's client: RFC 2131 wants silence.
 			return r.drop(req, "unknown client", "")
 		}
@@ -149,7 +141,7 @@ func (r *responder) request(ctx context.Context, req request) (reply, bool) {
 
 	case req.client.IsValid(): // renewing (to us alone) or rebinding (to everybody)
 		have, known := r.binding(mac)
-		if !req.unicast && (!known || have != req.client && !r.judges(mac, req.client)) {
+		if !req.unicast && (!known || have != req.client && !r.authoritative(mac, req.client)) {
 			return r.drop(req, "unknown client", "")
 		}
 		if !known || have != req.client {
@@ -175,7 +167,7 @@ func (r *responder) grant(ctx context.Context, req request, addr netip.Addr) (re
 	}
 	return r.commit(ctx, req, addr, func(err error) (reply, bool) {
 		switch {
-		case !slices.ContainsFunc(r.networks, func(n link) bool { return n.addr == req.serverID }) && !r.judges(mac, addr):
+		case !slices.ContainsFunc(r.networks, func(n link) bool { return n.addr == req.serverID }) && !r.authoritative(mac, addr):
 			// The relay stands in for all nodes (RFC 5107), and another has offered this.
 			return r.drop(req, "other server", "")
 		case errors.Is(err, lease.ErrHeld):
@@ -208,7 +200,7 @@ func (r *responder) commit(ctx context.Context, req request, addr netip.Addr, re
 		r.leases.Grant(req.machine.MAC, addr, until, r.terms(), func(new lease.Granted, err error) {
 			ready(func() (reply, bool) {
 				if err != nil {
-					return r.notLent(req, addr, err, refuse)
+					return r.notGranted(req, addr, err, refuse)
 				}
 				if new.Offered {
 					r.unknownClients.giveBack() // it was none that somebody made up for a packet
@@ -219,11 +211,9 @@ func (r *responder) commit(ctx context.Context, req request, addr netip.Addr, re
 	}}, true
 }
 
-// notLent refuses what may not be lent. What could not be written down is left unanswered.
-func (r *responder) notLent(req request, addr netip.Addr, err error, refuse func(error) (reply, bool)) (reply, bool) {
-	if r.mayComplain() {
-		r.log.Warn("address not lent", "interface", r.link.Name, "mac", req.machine.MAC, "addr", addr, "err", err)
-	}
+// notGranted refuses what may not be lent. What could not be written down is left unanswered.
+func (r *responder) notGranted(req request, addr netip.Addr, err error, refuse func(error) (reply, bool)) (reply, bool) {
+	r.warn(req, "address not lent", "addr", addr, "err", err)
 	if errors.Is(err, lease.ErrHeld) || errors.Is(err, lease.ErrUnavailable) {
 		return refuse(err)
 	}
@@ -262,10 +252,8 @@ func (r *responder) decline(req request) (reply, bool) {
 	if !r.ours(req, req.serverID) || !r.leases.Decline(req.machine.MAC, req.requested) {
 		return r.drop(req, "decline not ours", "")
 	}
-	if r.mayComplain() {
-		r.log.Warn("a machine found its address in use by another", "interface", r.link.Name, "mac", req.machine.MAC, "addr", req.requested)
-	}
-	r.tell(req, "declined "+req.requested.String()+" because somebody else uses it")
+	r.warn(req, "a machine found its address in use by another", "addr", req.requested)
+	r.record(req, "declined "+req.requested.String()+" because somebody else uses it")
 	return reply{}, false
 }
 
@@ -276,13 +264,13 @@ func (r *responder) release(req request) (reply, bool) {
 		return r.drop(req, "release not ours", "")
 	}
 	ok, err := r.leases.Release(req.machine.MAC, req.client)
-	if err != nil && r.mayComplain() {
-		r.log.Warn("released address not stored", "interface", r.link.Name, "mac", req.machine.MAC, "err", err)
+	if err != nil {
+		r.warn(req, "released address not stored", "err", err)
 	}
 	if !ok {
 		return r.drop(req, "release not ours", "")
 	}
-	r.tell(req, "gave "+req.client.String()+" back")
+	r.record(req, "gave "+req.client.String()+" back")
 	r.hearSoon()
 	return reply{}, false
 }
@@ -291,7 +279,7 @@ func (r *responder) release(req request) (reply, bool) {
 func (r *responder) lease(ctx context.Context, req request, kind dhcpv4.MessageType, addr netip.Addr) reply {
 	fw := req.machine.Firmware
 	p := newReply(req, kind, r.link.addr)
-	lend(p, addr, r.leaseFor(req))
+	setLease(p, addr, r.leaseFor(req))
 	if kind == dhcpv4.MessageTypeAck && req.client.IsValid() {
 		p.ClientIPAddr = req.client.AsSlice()
 	}
@@ -300,7 +288,7 @@ func (r *responder) lease(ctx context.Context, req request, kind dhcpv4.MessageT
 		note = r.bootElsewhere(p, &req)
 	} else if file, note = r.bootFile(ctx, req, addr); file != "" {
 		bootFrom(p, req, r.link.addr, file)
-		file = told(req, file)
+		file = displayName(req, file)
 		note = " and the boot file " + file
 	}
 	r.describe(p, req)
@@ -311,11 +299,13 @@ func (r *responder) lease(ctx context.Context, req request, kind dhcpv4.MessageT
 	}
 	if kind == dhcpv4.MessageTypeOffer {
 		r.stats.add("dhcp.offer")
-		r.tellLease(req, event.StepOffer, addr, file, fmt.Sprintf("asked for an address as %s; was offered %s%s", fw, addr, note))
+		r.recordStep(req, event.StepOffer, file, fmt.Sprintf("asked for an address as %s; was offered %s%s", fw, addr, note))
 	} else {
 		r.stats.add("dhcp.ack")
 		r.events.SetAddr(req.machine.MAC, addr)
-		r.tellLease(req, event.StepAck, addr, file, fmt.Sprintf("as %s, was lent %s%s", fw, addr, note))
+		leased := req
+		leased.client = addr
+		r.recordStep(leased, event.StepAck, file, fmt.Sprintf("as %s, was lent %s%s", fw, addr, note))
 	}
 	return r.finish(req, p, kind, addr)
 }
@@ -323,7 +313,7 @@ func (r *responder) lease(ctx context.Context, req request, kind dhcpv4.MessageT
 // nak refuses an address the client believes in.
 func (r *responder) nak(req request, why string) reply {
 	r.stats.add("dhcp.nak")
-	r.tellStep(req, event.StepRefused, "", "was refused its address: "+why)
+	r.recordStep(req, event.StepRefused, "", "was refused its address: "+why)
 	p := newReply(req, dhcpv4.MessageTypeNak, r.link.addr)
 	p.Options[optMessageText] = []byte(why)
 	if req.relay.IsValid() {
@@ -341,21 +331,16 @@ func (r *responder) finish(req request, p *dhcpv4.DHCPv4, kind dhcpv4.MessageTyp
 func (r *responder) drop(req request, reason, text string) (reply, bool) {
 	r.stats.add("dhcp.drop." + reason)
 	if text != "" {
-		if r.mayComplain() {
-			r.log.Warn("DHCP request not answered", "interface", r.link.Name, "mac", req.machine.MAC, "reason", reason)
-		}
-		r.tell(req, text)
+		r.warn(req, "DHCP request not answered", "reason", reason)
+		r.record(req, text)
 	}
 	return reply{}, false
 }
 
-func (r *responder) tell(req request, text string) {
+func (r *responder) record(req request, text string) {
 	r.events.Add(event.Event{At: r.now(), MAC: req.machine.MAC, Kind: event.KindDHCP, Addr: req.client, Text: text})
 }
 
-// complaintsEach is how many lines in ten seconds the packets of a link may cause.
-const complaintsEach = 20
-
-func (r *responder) mayComplain() bool {
-	return r.complaints.allow(r.now(), 10*time.Second, complaintsEach)
+func (r *responder) warn(req request, msg string, args ...any) {
+	r.warnings.warn(r.log, r.now(), msg, append([]any{"interface", r.link.Name, "mac", req.machine.MAC}, args...)...)
 }

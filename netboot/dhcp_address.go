@@ -42,18 +42,18 @@ func (r *responder) hearSoon() {
 	}
 }
 
-// lendsFrom is where unknown clients' addresses come from, for people.
-func (r *responder) lendsFrom() string {
+// poolName is where unknown clients' addresses come from, for people.
+func (r *responder) poolName() string {
 	if r.peers == nil {
 		return r.link.Range.String()
 	}
 	return "this node's part of " + r.link.Range.String()
 }
 
-// judges says whether this node may tell a machine that it has no right to addr:
+// authoritative says whether this node may tell a machine that it has no right to addr:
 // it may be another node's client. It may of its own addresses, and of what a
 // known machine has, which every node knows.
-func (r *responder) judges(mac string, addr netip.Addr) bool {
+func (r *responder) authoritative(mac string, addr netip.Addr) bool {
 	if r.peers == nil {
 		return true
 	}

@@ -27,7 +27,7 @@ func (r *responder) bootFile(ctx context.Context, req request, addr netip.Addr) 
 	loader := r.loader(fw)
 	signed := r.signedOnly(req, d.SecureBoot)
 	if d.Reason == unknownClientTried && req.kind == dhcpv4.MessageTypeDiscover && (signed || loader == pxe.LoaderGRUBARM64) {
-		r.tell(req, "is left to its disk: it was "+unknownClientTried)
+		r.record(req, "is left to its disk: it was "+unknownClientTried)
 	}
 	grubStarts := action == pxe.BootAgent || action == pxe.BootHold || action == pxe.BootProfile
 	if signed && grubStarts {
@@ -55,9 +55,7 @@ func (r *responder) bootFile(ctx context.Context, req request, addr netip.Addr) 
 		return bootURL(r.link.addr, r.bootPort, ipxe{}.name(r.paths.new(req.machine.MAC, addr))), ""
 	case loader == "":
 		r.stats.add("dhcp.no loader")
-		if r.mayComplain() {
-			r.log.Warn("no boot loader for this firmware", "mac", req.machine.MAC, "firmware", fw.String(), "arch", fw.ArchCode)
-		}
+		r.warn(req, "no boot loader for this firmware", "firmware", fw.String(), "arch", fw.ArchCode)
 		if fw.Loader() != "" {
 			return "", " but no boot file, because this node was built without those for " + fw.CPU
 		}
@@ -101,22 +99,22 @@ func (r *responder) signedOnly(req request, secure bool) bool {
 	case UEFILoaderIPXE, UEFILoaderDrivers:
 		return false
 	}
-	signed, vain := r.loaders.asks(req.machine.MAC, secure, r.now())
-	if vain != "" {
+	signed, notStarted := r.loaders.asks(req.machine.MAC, secure, r.now())
+	if notStarted != "" {
 		r.stats.add("dhcp.loader not started")
-		r.tell(req, refused(vain))
+		r.record(req, refused(notStarted))
 	}
 	return signed
 }
 
-// told is a boot file as people may read of it: the path of a boot is between a
+// displayName is a boot file as people may read of it: the path of a boot is between a
 // machine and its node.
-func told(req request, file string) string {
+func displayName(req request, file string) string {
 	switch {
 	case req.machine.Firmware.Stage == pxe.StageIPXE:
 		return "script"
 	case strings.HasSuffix(file, "/"+pxe.FileAgent):
-		return toldAgent(file)
+		return agentDisplayName(file)
 	case strings.HasSuffix(file, pxe.LoaderNone) && req.machine.Firmware.Stage == pxe.StageHTTP && req.machine.Firmware.CPU == "arm64":
 		return file + event.NoneSuffix + ": arm64 machines start the agent by PXE only; its firmware goes on with its boot order"
 	case strings.HasSuffix(file, pxe.LoaderNone):

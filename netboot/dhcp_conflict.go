@@ -17,11 +17,11 @@ func (s *Server) AddressConflict(addr netip.Addr, macs, ids []string) string {
 		mac, isMAC := ParseMAC(word)
 		return isMAC && slices.Contains(macs, mac) || slices.ContainsFunc(ids, func(id string) bool { return id != "" && strings.EqualFold(id, word) })
 	}
-	if word, ok := s.reserved.words[addr]; ok && !mine(word) {
+	if word, ok := s.reserved.configured[addr]; ok && !mine(word) {
 		return "is reserved for " + clip(word) + " in the configuration"
 	}
 	for _, other := range s.reserved.addrs {
-		if word := s.reserved.words[other]; other != addr && mine(word) {
+		if word := s.reserved.configured[other]; other != addr && mine(word) {
 			return fmt.Sprintf("is not what the configuration reserves for the machine: that is %s, for %s", other, clip(word))
 		}
 	}

@@ -128,7 +128,7 @@ func hostile(t *testing.T, b []byte, unicast bool) map[string]bool {
 				if err != nil {
 					t.Fatalf("%x: our answer cannot be read: %v", b, err)
 				}
-				if to := out.to.addr.Addr(); to != everybody && !s.link.subnet.Contains(to) {
+				if to := out.to.addr.Addr(); to != broadcast && !s.link.subnet.Contains(to) {
 					t.Errorf("%x: %s answers %s, out of the network", b, name, to)
 				}
 				if len(out.packet) > maxReplySize {
@@ -213,7 +213,7 @@ func TestDHCPStarvation(t *testing.T) {
 	if told := s.fleet.told(); len(told) != 0 {
 		t.Errorf("the fleet was told of %d strangers", len(told))
 	}
-	if n := len(s.Leases()); n != 0 {
+	if n := len(s.leases.Table()); n != 0 {
 		t.Errorf("%d leases were written for machines that only asked", n)
 	}
 	if n := len(log.all()); n > 100 {
@@ -519,9 +519,9 @@ func TestOnlyTheMachineIsToldItsPath(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if at := strings.Split(d.BootFileName, "/"); len(at) == 6 && !s.paths().leads(at[4], macA, pathAt) {
+			if at := strings.Split(d.BootFileName, "/"); len(at) == 6 && !s.paths().valid(at[4], macA, pathAt) {
 				t.Errorf("%s: its path does not lead to its script", c.name)
-			} else if len(at) == 6 && s.paths().leads(at[4], macA, pathAt.Next()) {
+			} else if len(at) == 6 && s.paths().valid(at[4], macA, pathAt.Next()) {
 				t.Errorf("%s: its path leads there from elsewhere, too", c.name)
 			}
 			return anyPath.ReplaceAllString(d.BootFileName, "/PATH/script")

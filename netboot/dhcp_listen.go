@@ -161,7 +161,7 @@ func (d *dhcpPort) take(m ipv4.Message) (req request, ok bool) {
 	if drop != "" {
 		d.r.stats.add("dhcp.drop." + drop)
 		if drop == dropInfiniBand || drop == dropCard {
-			d.r.withoutCard(req)
+			d.r.alarmNoMAC(req)
 		}
 		return req, false
 	}
@@ -200,10 +200,7 @@ func (d *dhcpPort) reply(req request, out reply, ok bool) {
 	}
 	if err := d.send(out); err != nil {
 		d.r.stats.add("dhcp.send failed")
-		if !d.r.mayComplain() {
-			return
-		}
-		d.r.log.Warn("DHCP reply not sent", "interface", d.r.link.Name, "mac", req.machine.MAC, "to", out.to.addr, "err", err)
+		d.r.warn(req, "DHCP reply not sent", "to", out.to.addr, "err", err)
 	}
 }
 

@@ -25,19 +25,18 @@ type Network struct {
 	Options Options
 }
 
-// further makes the links of an interface's other networks; own are its addresses.
-func (l *link) further(own []netip.Prefix) error {
+// addNetworks makes the links of an interface's other networks; own are its addresses.
+func (l *link) addNetworks(own []netip.Prefix) error {
 	for _, n := range l.Networks {
 		in := l.Interface
 		in.Range, in.Router, in.DNS, in.Options, in.Networks = n.Range, n.Router, n.DNS, n.Options, nil
-		at := netip.PrefixFrom(l.addr, n.Prefix.Bits())
-		behind := true
+		at, behind := l.addr, true
 		for _, o := range own {
 			if n.Prefix.Contains(o.Addr()) && len(n.Relays) == 0 {
-				at, behind = netip.PrefixFrom(o.Addr(), n.Prefix.Bits()), false
+				at, behind = o.Addr(), false
 			}
 		}
-		m := link{Interface: in, index: l.index, mac: l.mac, addr: at.Addr(), subnet: n.Prefix.Masked(), behind: behind, relays: n.Relays}
+		m := link{Interface: in, index: l.index, mac: l.mac, addr: at, subnet: n.Prefix.Masked(), behind: behind, relays: n.Relays}
 		for _, other := range l.all() {
 			if other.subnet.Overlaps(m.subnet) {
 				return fmt.Errorf("interface %s: networks %s and %s overlap", l.Name, other.subnet, m.subnet)
@@ -58,8 +57,8 @@ func (l link) all() []link {
 	return append([]link{first}, l.more...)
 }
 
-// onWire are those whose machines are on the wire itself.
-func (l link) onWire() []link {
+// attached are those whose machines are on the wire itself.
+func (l link) attached() []link {
 	return slices.DeleteFunc(l.all(), func(n link) bool { return n.behind })
 }
 
@@ -83,20 +82,20 @@ func (l link) serves(relay netip.Addr) bool {
 	return l.subnet.Contains(relay) && relay != l.subnet.Addr() && relay != lastAddr(l.subnet)
 }
 
-// past reports whether the machine is on another wire, as a relay says. A network that
+// behindRelay reports whether the machine is on another wire, as a relay says. A network that
 // this node has an address of is on its own, whoever passed the packet on.
-func (r *responder) past(req request) bool { return req.relay.IsValid() && r.link.behind }
+func (r *responder) behindRelay(req request) bool { return req.relay.IsValid() && r.link.behind }
 
-// of finds the network that a request is from, and the responder for it. What is
+// forRequest finds the network that a request is from, and the responder for it. What is
 // found there is served; whether it may be answered at all, foreign says.
-func (r *responder) of(req request) (*responder, bool) {
+func (r *responder) forRequest(req request) (*responder, bool) {
 	if len(r.networks) == 1 && !req.relay.IsValid() {
 		return r, true
 	}
 	if req.relay.IsValid() {
 		return r.behind(req)
 	}
-	wire := r.onWire()
+	local := r.attached()
 	for _, n := range r.networks {
 		// Who renews from behind a relay does so directly.
 		if req.client.IsValid() && n.subnet.Contains(req.client) {
@@ -104,7 +103,7 @@ func (r *responder) of(req request) (*responder, bool) {
 		}
 	}
 	for _, a := range []netip.Addr{req.serverID, req.requested} {
-		for _, n := range wire {
+		for _, n := range local {
 			// A server identifier of ours says which of our offers was taken, which
 			// holds before the address does.
 			if a.IsValid() && (a == n.addr || a == req.requested && n.subnet.Contains(a)) {
@@ -113,14 +112,14 @@ func (r *responder) of(req request) (*responder, bool) {
 		}
 	}
 	if a, ok := r.fleet.Address(req.machine.MAC); ok {
-		for _, n := range wire {
+		for _, n := range local {
 			if n.usable(a) {
 				return r.at(n), true
 			}
 		}
 	}
 	if held, ok := r.leases.Of(req.machine.MAC); ok {
-		for _, n := range wire {
+		for _, n := range local {
 			if n.Range.Contains(held.Addr) {
 				return r.at(n), true
 			}
@@ -155,8 +154,8 @@ func (r *responder) behind(req request) (*responder, bool) {
 	return r, false
 }
 
-// onWire are the networks that machines which use no relay may be of.
-func (r *responder) onWire() []link {
+// attached are the networks that machines which use no relay may be of.
+func (r *responder) attached() []link {
 	return slices.DeleteFunc(slices.Clone(r.networks), func(n link) bool { return n.behind })
 }
 

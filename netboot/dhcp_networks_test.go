@@ -38,7 +38,7 @@ func newSetupOf(t testing.TB, mode Mode, own []string, more ...Network) *setup {
 	for _, o := range own {
 		all = append(all, netip.MustParsePrefix(o))
 	}
-	if err := s.link.further(all); err != nil {
+	if err := s.link.addNetworks(all); err != nil {
 		t.Fatal(err)
 	}
 	return s
@@ -149,7 +149,7 @@ func TestStrangersGoWhereThereIsRoom(t *testing.T) {
 	in.Range = span("10.77.0.100", "10.77.0.100")
 	in.Networks = []Network{second}
 	s := newSetupAt(t, in, "10.77.0.1/24", nil)
-	if err := s.link.further([]netip.Prefix{netip.MustParsePrefix("10.77.0.1/24"), netip.MustParsePrefix("10.78.0.1/24")}); err != nil {
+	if err := s.link.addNetworks([]netip.Prefix{netip.MustParsePrefix("10.77.0.1/24"), netip.MustParsePrefix("10.78.0.1/24")}); err != nil {
 		t.Fatal(err)
 	}
 	var got []string
@@ -246,7 +246,7 @@ func TestNetworksThatCannotBe(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := l.further(own); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+		if err := l.addNetworks(own); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
 	}
@@ -425,7 +425,7 @@ func TestAServerKeepsTheAddressItIsNamedBy(t *testing.T) {
 		in.DNS, in.Options.NextServer = addrs("10.77.0.100"), netip.MustParseAddr("10.77.0.101")
 		in.Networks = []Network{{Prefix: netip.MustParsePrefix("10.80.0.0/16"), Range: span("10.80.0.100", "10.80.0.199"), Relays: addrs("10.77.0.102")}}
 		s := newSetupAt(t, in, "10.77.0.1/24", nil)
-		if err := s.link.further([]netip.Prefix{netip.MustParsePrefix("10.77.0.1/24")}); err != nil {
+		if err := s.link.addNetworks([]netip.Prefix{netip.MustParsePrefix("10.77.0.1/24")}); err != nil {
 			t.Fatal(err)
 		}
 		if d, _ := s.ask(t, packet{kind: discover, mac: macB, opts: map[uint8][]byte{50: ip4(at)}}); d.YourIPAddr.String() != "10.77.0.103" {

@@ -13,12 +13,12 @@ import (
 
 // options are those for the machine that asks: the network's, and its own.
 func (r *responder) options(req request) Options {
-	return r.link.Options.but(r.reserved.tells(req.machine.MAC))
+	return r.link.Options.override(r.reserved.optionsFor(req.machine.MAC))
 }
 
 // elsewhere says whether another server boots the machine.
 func (r *responder) elsewhere(req request) bool {
-	if r.reserved.tells(req.machine.MAC).NextServer.IsValid() {
+	if r.reserved.optionsFor(req.machine.MAC).NextServer.IsValid() {
 		return true
 	}
 	fw := req.machine.Firmware

@@ -115,7 +115,7 @@ func TestAProxyLeavesAnothersMachineAlone(t *testing.T) {
 	for mac, want := range map[string]int{macA: 1, macB: 0} {
 		m := s.sim(mac)
 		p := packet{kind: discover, mac: mac, broadcast: true, opts: map[uint8][]byte{60: []byte("PXEClient:Arch:00007:UNDI:003016"), 93: {0, 7}}}
-		if err := m.SendDHCP(t.Context(), p.bytes(), netip.AddrPortFrom(everybody, dhcpServerPort)); err != nil {
+		if err := m.SendDHCP(t.Context(), p.bytes(), netip.AddrPortFrom(broadcast, dhcpServerPort)); err != nil {
 			t.Fatal(err)
 		}
 		if len(m.in) != want {

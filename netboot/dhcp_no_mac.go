@@ -21,8 +21,8 @@ const (
 	dropCard       = "hardware address"
 )
 
-// withoutCardText says which machine asks.
-func withoutCardText(p *dhcpv4.DHCPv4, on netip.Prefix) string {
+// noMACText says which machine asks.
+func noMACText(p *dhcpv4.DHCPv4, on netip.Prefix) string {
 	how, advice := "over InfiniBand", "have it boot from an Ethernet card"
 	if p.HWType != hwInfiniBand {
 		how = fmt.Sprintf("with the hardware address %q of type %d", p.ClientHWAddr, p.HWType)
@@ -35,9 +35,9 @@ func withoutCardText(p *dhcpv4.DHCPv4, on netip.Prefix) string {
 	return fmt.Sprintf("a machine asks for an address %s on %s (client identifier %s), which LPMOS does not serve: %s", how, on, id, advice)
 }
 
-// withoutCard notes a request that is not answered because it tells no Ethernet card.
-func (r *responder) withoutCard(req request) {
-	if text := withoutCardText(req.pkt, r.link.subnet); r.cardless.raise(text, r.now()) {
+// alarmNoMAC notes a request that is not answered because it tells no Ethernet card.
+func (r *responder) alarmNoMAC(req request) {
+	if text := noMACText(req.pkt, r.link.subnet); r.noMAC.raise(text, r.now()) {
 		r.log.Warn("DHCP request not answered", "interface", r.link.Name, "reason", text)
 	}
 }

@@ -36,7 +36,7 @@ func TestAMachineOnInfiniBandIsNamed(t *testing.T) {
 	if got := s.Alarms(); len(got) != 0 {
 		t.Errorf("nobody has asked for long: %q", got)
 	}
-	if !s.cardless.raise(withoutCardText(decoded(t, b), netip.Prefix{}), s.clock()) {
+	if !s.noMAC.raise(noMACText(decoded(t, b), netip.Prefix{}), s.clock()) {
 		t.Error("it is back, and the log does not say so")
 	}
 }

@@ -1,6 +1,7 @@
 package netboot
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -25,9 +26,6 @@ type observer struct {
 	now    func() time.Time
 }
 
-// openRequests opens the socket that hears what machines ask DHCP servers.
-func openRequests(l link) (*rawSocket, error) { return openUDPTo(l, dhcpServerPort) }
-
 // serve listens until ctx ends.
 func (o *observer) serve(ctx context.Context, s *rawSocket) error {
 	return s.listen(ctx, "DHCP on "+o.link.Name, o.stats, o.log, func(packet []byte, _ net.HardwareAddr) { o.asked(packet) })
@@ -49,10 +47,7 @@ func (o *observer) asked(packet []byte) {
 	case dhcpv4.MessageTypeDiscover:
 		text = "asked for an address as " + req.machine.Firmware.String()
 	case dhcpv4.MessageTypeRequest:
-		want := req.requested
-		if !want.IsValid() {
-			want = req.client
-		}
+		want := cmp.Or(req.requested, req.client)
 		text = fmt.Sprintf("asked for %s as %s", want, req.machine.Firmware)
 		if req.serverID.IsValid() {
 			text += ", which " + req.serverID.String() + " had offered"
@@ -73,7 +68,7 @@ func (o *observer) asked(packet []byte) {
 	if req.machine.Firmware.Netboots() {
 		o.events.SetNetboot(req.machine.MAC, o.now())
 	}
-	o.tell(req.machine.MAC, text, req.client)
+	o.record(req.machine.MAC, text, req.client)
 }
 
 // answered tells who answered a machine, and what.
@@ -82,10 +77,7 @@ func (o *observer) answered(reply *dhcpv4.DHCPv4, src netip.Addr, card string) {
 	if !ok {
 		return
 	}
-	server := addrOption(reply, optServerID)
-	if !server.IsValid() {
-		server = src
-	}
+	server := cmp.Or(addrOption(reply, optServerID), src)
 	yours := addrField(reply.YourIPAddr.To4())
 	text := ""
 	switch kind := reply.MessageType(); {
@@ -112,9 +104,9 @@ func (o *observer) answered(reply *dhcpv4.DHCPv4, src netip.Addr, card string) {
 		text += " and the boot file " + clip(hidePath(file))
 	}
 	o.stats.add("observe.answered")
-	o.tell(mac, text, yours)
+	o.record(mac, text, yours)
 }
 
-func (o *observer) tell(mac, text string, addr netip.Addr) {
+func (o *observer) record(mac, text string, addr netip.Addr) {
 	o.events.Add(event.Event{At: o.now(), MAC: mac, Kind: event.KindDHCP, Addr: addr, Text: text})
 }

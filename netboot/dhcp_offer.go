@@ -35,11 +35,11 @@ func (r *responder) discover(ctx context.Context, req request) (reply, bool) {
 		return r.drop(req, "too many strangers", "")
 	}
 	r.netboots(req) // and not before, or they would push out what is remembered of others
-	if r.leave(req) {
+	if r.leftToPeer(req) {
 		return r.drop(req, "left to another node", "")
 	}
-	if why := r.silent(); why != "" && unknown && !r.past(req) {
-		return r.quieted(req, why)
+	if why := r.pauseReason(); why != "" && unknown && !r.behindRelay(req) {
+		return r.dropPaused(req, why)
 	}
 	if r.prober(req) == nil || known {
 		return r.offer(ctx, req, unknown)
@@ -67,7 +67,7 @@ func (r *responder) offer(ctx context.Context, req request, unknown bool) (reply
 	addr, ok := r.unused(ctx, req)
 	if !ok && !req.relay.IsValid() {
 		// Another network of the same wire does as well.
-		for _, n := range r.onWire() {
+		for _, n := range r.attached() {
 			if other := r.at(n); n.subnet != r.link.subnet && !known {
 				if addr, ok = other.unused(ctx, req); ok {
 					r = other
@@ -86,8 +86,8 @@ func (r *responder) offer(ctx context.Context, req request, unknown bool) (reply
 	return r.lease(ctx, req, dhcpv4.MessageTypeOffer, addr), true
 }
 
-// silent says why new machines are not lent anything.
-func (r *responder) silent() string {
+// pauseReason says why new machines are not lent anything.
+func (r *responder) pauseReason() string {
 	if r.quiet == nil {
 		return ""
 	}
@@ -98,8 +98,8 @@ func (r *responder) silent() string {
 // be offered again.
 func (r *responder) holds(mac string) bool { return r.leases.Holds(mac, r.terms()) }
 
-// quieted leaves a new machine without an answer and says so on its timeline.
-func (r *responder) quieted(req request, why string) (reply, bool) {
-	r.tell(req, "asked for an address as "+req.machine.Firmware.String()+" and was not answered: "+why)
+// dropPaused leaves a new machine without an answer and says so on its timeline.
+func (r *responder) dropPaused(req request, why string) (reply, bool) {
+	r.record(req, "asked for an address as "+req.machine.Firmware.String()+" and was not answered: "+why)
 	return r.drop(req, "beside another server", "")
 }

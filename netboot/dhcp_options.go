@@ -35,8 +35,8 @@ type Options struct {
 	BootFile   string
 }
 
-// but are the options with those that another has in their place.
-func (o Options) but(m Options) Options {
+// override are the options with those that another has in their place.
+func (o Options) override(m Options) Options {
 	o.Domain, o.MTU, o.LeaseTime = cmp.Or(m.Domain, o.Domain), cmp.Or(m.MTU, o.MTU), cmp.Or(m.LeaseTime, o.LeaseTime)
 	if m.Search != nil {
 		o.Search = m.Search
@@ -51,10 +51,7 @@ func (o Options) but(m Options) Options {
 		o.NextServer, o.BootFile = m.NextServer, m.BootFile
 	}
 	if len(m.Custom) > 0 {
-		own := maps.Clone(o.Custom)
-		if own == nil {
-			own = map[uint8][]byte{}
-		}
+		own := maps.Collect(maps.All(o.Custom))
 		maps.Copy(own, m.Custom)
 		o.Custom = own
 	}
@@ -202,9 +199,9 @@ func classless(routes []Route, router netip.Addr) []byte {
 	return out
 }
 
-// tell adds the options that the client asks for; one that asks for nothing in
+// apply adds the options that the client asks for; one that asks for nothing in
 // particular is told all.
-func (o Options) tell(p *dhcpv4.DHCPv4, req request, router netip.Addr) {
+func (o Options) apply(p *dhcpv4.DHCPv4, req request, router netip.Addr) {
 	add := func(code uint8, value []byte) {
 		if len(value) > 0 && (req.wants(code) || req.pkt.Options[optParameters] == nil) {
 			p.Options[code] = value
@@ -212,11 +209,7 @@ func (o Options) tell(p *dhcpv4.DHCPv4, req request, router netip.Addr) {
 	}
 	add(optDomain, []byte(o.Domain))
 	add(optSearch, searchList(o.Search))
-	var ntp []byte
-	for _, a := range o.NTP {
-		ntp = append(ntp, a.AsSlice()...)
-	}
-	add(optNTP, ntp)
+	add(optNTP, addrList(o.NTP))
 	if o.MTU != 0 {
 		add(optMTU, binary.BigEndian.AppendUint16(nil, uint16(o.MTU)))
 	}
@@ -250,4 +243,12 @@ func dispensable(p *dhcpv4.DHCPv4) []uint8 {
 	}
 	slices.Reverse(out)
 	return append(out, known...)
+}
+
+// addrList encodes a list of addresses, leaving out invalid ones.
+func addrList(addrs []netip.Addr) (out []byte) {
+	for _, a := range addrs {
+		out = append(out, a.AsSlice()...)
+	}
+	return out
 }

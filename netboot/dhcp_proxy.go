@@ -14,7 +14,7 @@ import (
 // specification 2.1, section 2.2): what to boot and no address. Whoever does
 // not netboot is none of our business.
 func (r *responder) proxyOffer(ctx context.Context, req request) (reply, bool) {
-	r, known := r.of(req)
+	r, known := r.forRequest(req)
 	if known && req.kind == dhcpv4.MessageTypeRequest && req.machine.Firmware.Netboots() && r.link.subnet.Contains(req.requested) {
 		// The other server's, which it says to everybody. Who has not been told lately what to
 		// boot, and was let through there, is nobody's: such are made up.
@@ -22,7 +22,7 @@ func (r *responder) proxyOffer(ctx context.Context, req request) (reply, bool) {
 			if req.machine.Firmware.Stage != pxe.StagePXE { // which is given no path
 				r.bound.asks(req.machine.MAC, req.requested, r.now())
 			}
-			r.tellBeside(req)
+			r.recordBeside(req)
 		}
 	}
 	if req.kind != dhcpv4.MessageTypeDiscover || !req.machine.Firmware.Netboots() || !known || r.foreign(req) {
@@ -35,7 +35,7 @@ func (r *responder) proxyOffer(ctx context.Context, req request) (reply, bool) {
 		return reply{}, false
 	}
 	r.events.SetNetboot(req.machine.MAC, r.now())
-	if r.leave(req) {
+	if r.leftToPeer(req) {
 		r.stats.add("proxy.left to another node")
 		return reply{}, false
 	}
@@ -76,7 +76,7 @@ func (r *responder) proxyReply(ctx context.Context, req request, kind dhcpv4.Mes
 	}
 	file, note := r.bootFile(ctx, req, addr)
 	if file == "" {
-		r.tellStep(req, proxyStep(kind), "", "asked what to boot as "+req.machine.Firmware.String()+"; left alone:"+note)
+		r.recordStep(req, proxyStep(kind), "", "asked what to boot as "+req.machine.Firmware.String()+"; left alone:"+note)
 		return reply{}, false
 	}
 	p := newReply(req, kind, r.link.addr)
@@ -96,6 +96,6 @@ func (r *responder) proxyReply(ctx context.Context, req request, kind dhcpv4.Mes
 	} else {
 		r.stats.add("proxy.ack")
 	}
-	r.tellStep(req, proxyStep(kind), told(req, file), "asked what to boot as "+fw.String()+"; was told "+told(req, file))
+	r.recordStep(req, proxyStep(kind), displayName(req, file), "asked what to boot as "+fw.String()+"; was told "+displayName(req, file))
 	return r.finish(req, p, kind, netip.Addr{}), true
 }

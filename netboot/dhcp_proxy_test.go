@@ -40,7 +40,7 @@ func TestProxyOffersHoldNoAddress(t *testing.T) {
 	if string(d.Options[60]) != "PXEClient" || !bytes.Equal(d.Options[43], []byte{6, 1, 8, 255}) || d.BootFileName != pxe.LoaderBIOS {
 		t.Errorf("BIOS: %s", d.Summary())
 	}
-	if to.addr.Addr() != everybody {
+	if to.addr.Addr() != broadcast {
 		t.Errorf("the offer goes to %v", to)
 	}
 	d, _ = try(r.proxyOffer, packet{kind: discover, opts: uefi})

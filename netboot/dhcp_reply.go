@@ -36,16 +36,6 @@ type reply struct {
 // finish makes a reply; false means that there is none.
 type finish func() (reply, bool)
 
-// wait is the reply when it may be sent.
-func (out reply) wait(ok bool) (reply, bool) {
-	if !ok || out.later == nil {
-		return out, ok
-	}
-	made := make(chan finish, 1)
-	out.later(func(f finish) { made <- f })
-	return (<-made)()
-}
-
 // destination is where a reply goes. When hw is set the client has no address
 // yet and cannot answer ARP: the frame is addressed to its card by hand.
 type destination struct {
@@ -53,7 +43,7 @@ type destination struct {
 	hw   net.HardwareAddr
 }
 
-var everybody = netip.AddrFrom4([4]byte{255, 255, 255, 255})
+var broadcast = netip.AddrFrom4([4]byte{255, 255, 255, 255})
 
 // addressReply says where a reply goes (RFC 2131 section 4.1, in its order).
 func addressReply(req request, kind dhcpv4.MessageType, yours netip.Addr) destination {
@@ -66,11 +56,11 @@ func addressReply(req request, kind dhcpv4.MessageType, yours netip.Addr) destin
 		return destination{addr: netip.AddrPortFrom(req.relay, port)}
 	case kind == dhcpv4.MessageTypeNak:
 		// The client may hold an address that is wrong here.
-		return destination{addr: netip.AddrPortFrom(everybody, dhcpClientPort)}
+		return destination{addr: netip.AddrPortFrom(broadcast, dhcpClientPort)}
 	case req.client.IsValid():
 		return destination{addr: netip.AddrPortFrom(req.client, dhcpClientPort)}
 	case req.pkt.IsBroadcast() || !yours.IsValid():
-		return destination{addr: netip.AddrPortFrom(everybody, dhcpClientPort)}
+		return destination{addr: netip.AddrPortFrom(broadcast, dhcpClientPort)}
 	}
 	return destination{addr: netip.AddrPortFrom(yours, dhcpClientPort), hw: req.pkt.ClientHWAddr}
 }
@@ -105,8 +95,8 @@ func newReply(req request, kind dhcpv4.MessageType, server netip.Addr) *dhcpv4.D
 	return p
 }
 
-// lend adds an address and how long it is lent.
-func lend(p *dhcpv4.DHCPv4, addr netip.Addr, d time.Duration) {
+// setLease adds an address and how long it is lent.
+func setLease(p *dhcpv4.DHCPv4, addr netip.Addr, d time.Duration) {
 	p.YourIPAddr = addr.AsSlice()
 	p.Options[optLeaseTime] = seconds(d)
 	p.Options[optRenewal] = seconds(d / 2)
@@ -117,22 +107,12 @@ func lend(p *dhcpv4.DHCPv4, addr netip.Addr, d time.Duration) {
 func (r *responder) describe(p *dhcpv4.DHCPv4, req request) {
 	l := r.link
 	l.Options = r.options(req)
-	l.Options.tell(p, req, l.Router)
+	l.Options.apply(p, req, l.Router)
 	p.Options[optSubnetMask] = net.CIDRMask(l.subnet.Bits(), 32)
-	var routers, dns []byte
-	if l.Router.IsValid() {
-		routers = l.Router.AsSlice()
-	}
-	for _, r := range l.Options.Routers {
-		routers = append(routers, r.AsSlice()...)
-	}
-	if routers != nil {
+	if routers := append(l.Router.AsSlice(), addrList(l.Options.Routers)...); routers != nil {
 		p.Options[optRouter] = routers
 	}
-	for _, d := range l.DNS {
-		dns = append(dns, d.AsSlice()...)
-	}
-	if dns != nil {
+	if dns := addrList(l.DNS); dns != nil {
 		p.Options[optDNS] = dns
 	}
 }

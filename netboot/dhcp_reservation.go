@@ -40,16 +40,16 @@ const (
 // node takes the card that asks it first.
 type reservations struct {
 	Fleet
-	owners func(ids []string) map[string][]Owner // by the ids given, in small letters, who was seen first before others; nil: nobody is known
-	leases *lease.Store
-	now    func() time.Time
-	byMAC  map[string]netip.Addr
-	byID   map[string]netip.Addr // lower case
-	ids    []string              // of byID, as they were configured
-	addrs  []netip.Addr          // of all
-	next   []netip.Addr          // the servers that boot some of the machines
-	words  map[netip.Addr]string // what was configured
-	told   map[netip.Addr]Options
+	owners     func(ids []string) map[string][]Owner // by the ids given, in small letters, who was seen first before others; nil: nobody is known
+	leases     *lease.Store
+	now        func() time.Time
+	byMAC      map[string]netip.Addr
+	byID       map[string]netip.Addr // lower case
+	ids        []string              // of byID, as they were configured
+	addrs      []netip.Addr          // of all
+	next       []netip.Addr          // the servers that boot some of the machines
+	configured map[netip.Addr]string // what was configured
+	options    map[netip.Addr]Options
 
 	mu    sync.Mutex
 	cards map[netip.Addr]cardAsked // who has what is reserved by another id than a MAC
@@ -64,7 +64,7 @@ type cardAsked struct {
 
 // reserve adds the reservations to what the fleet says.
 func reserve(f Fleet, all []Reservation, owners func([]string) map[string][]Owner, leases *lease.Store, now func() time.Time) (*reservations, error) {
-	r := &reservations{Fleet: f, owners: owners, leases: leases, now: now, byMAC: map[string]netip.Addr{}, byID: map[string]netip.Addr{}, words: map[netip.Addr]string{}, told: map[netip.Addr]Options{}, cards: map[netip.Addr]cardAsked{}}
+	r := &reservations{Fleet: f, owners: owners, leases: leases, now: now, byMAC: map[string]netip.Addr{}, byID: map[string]netip.Addr{}, configured: map[netip.Addr]string{}, options: map[netip.Addr]Options{}, cards: map[netip.Addr]cardAsked{}}
 	for _, one := range all {
 		if !one.Addr.Is4() || slices.Contains(r.addrs, one.Addr) {
 			return nil, fmt.Errorf("reservation of %s for %.60q: it is reserved twice or no IPv4 address", one.Addr, one.Machine)
@@ -80,8 +80,8 @@ func reserve(f Fleet, all []Reservation, owners func([]string) map[string][]Owne
 			r.ids = append(r.ids, id)
 		}
 		r.addrs = append(r.addrs, one.Addr)
-		r.words[one.Addr] = one.Machine
-		r.told[one.Addr] = one.Options
+		r.configured[one.Addr] = one.Machine
+		r.options[one.Addr] = one.Options
 		if next := one.Options.NextServer; next.IsValid() {
 			r.next = append(r.next, next)
 		}
@@ -96,14 +96,14 @@ func (r *reservations) saw(m Machine) {
 		return
 	}
 	for _, uuid := range m.UUIDs() {
-		if addr, ok := r.byID[uuid]; ok && len(r.of(uuid)) == 0 {
+		if addr, ok := r.byID[uuid]; ok && len(r.ownersOf(uuid)) == 0 {
 			r.claim(addr, m.MAC)
 		}
 	}
 }
 
-// of are the known machines that a reservation by this id is for. The first has it.
-func (r *reservations) of(id string) []Owner {
+// ownersOf are the known machines that a reservation by this id is for. The first has it.
+func (r *reservations) ownersOf(id string) []Owner {
 	if r.owners == nil {
 		return nil
 	}
@@ -126,7 +126,7 @@ func (r *reservations) claim(addr netip.Addr, mac string) {
 
 // card is the one that has what is reserved by an id; empty if there is none yet.
 func (r *reservations) card(id string) string {
-	if owners := r.of(id); len(owners) > 0 {
+	if owners := r.ownersOf(id); len(owners) > 0 {
 		return owners[0].Card
 	}
 	r.mu.Lock()
@@ -147,14 +147,14 @@ func (r *reservations) reserved(mac string) (netip.Addr, bool) {
 	return netip.Addr{}, false
 }
 
-// tells is what the machine with that card alone is told, whichever address it has: its own
+// optionsFor is what the machine with that card alone is told, whichever address it has: its own
 // may not be free yet. On nil, nothing is reserved.
-func (r *reservations) tells(mac string) Options {
+func (r *reservations) optionsFor(mac string) Options {
 	if r == nil {
 		return Options{}
 	}
 	addr, _ := r.reserved(mac)
-	return r.told[addr]
+	return r.options[addr]
 }
 
 // Address is what is reserved for the machine with that card, else what it keeps.
@@ -175,7 +175,7 @@ func (r *reservations) Address(mac string) (netip.Addr, bool) {
 // alarms are the reservations that more than one machine claims.
 func (r *reservations) alarms() (out []string) {
 	for _, id := range r.ids {
-		owners := r.of(id)
+		owners := r.ownersOf(id)
 		if len(owners) < 2 {
 			continue
 		}
@@ -185,7 +185,7 @@ func (r *reservations) alarms() (out []string) {
 		}
 		addr := r.byID[id]
 		out = append(out, fmt.Sprintf("%d machines claim the address %s, which is reserved for %s: %s; %s, which was seen first, has it. Reserve it by a MAC, or give the others one with lpmos machine address",
-			len(owners), addr, clip(r.words[addr]), strings.Join(names, ", "), owners[0].Name))
+			len(owners), addr, clip(r.configured[addr]), strings.Join(names, ", "), owners[0].Name))
 	}
 	return out
 }
@@ -208,7 +208,7 @@ func (r *reservations) table() []lease.Holding {
 	}
 	var out []lease.Holding
 	for _, a := range r.addrs {
-		out = append(out, lease.Holding{Addr: a, State: lease.Reserved, MAC: macs[a], Why: "for " + clip(r.words[a])})
+		out = append(out, lease.Holding{Addr: a, State: lease.Reserved, MAC: macs[a], Why: "for " + clip(r.configured[a])})
 	}
 	return out
 }

@@ -2,8 +2,8 @@ package netboot
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -59,7 +59,7 @@ type otherServers struct {
 type otherServer struct {
 	mac     string
 	addr    netip.Addr
-	lent    time.Time // when it last gave an address; zero: it does not
+	offered time.Time // when it last gave an address; zero: it does not
 	boots   bool      // it says what to boot, too
 	informs bool      // it answers this node's INFORM
 	first   bool      // a proxy's network needs one server that gives addresses: this is it
@@ -67,9 +67,9 @@ type otherServer struct {
 	warned  time.Time
 }
 
-// lends says whether it gives addresses now.
-func (k otherServer) lends(now time.Time) bool {
-	return !k.lent.IsZero() && now.Sub(k.heard) < rivalGone && now.Sub(k.lent) < offerHolds+rivalGone
+// assigns says whether it gives addresses now.
+func (k otherServer) assigns(now time.Time) bool {
+	return !k.offered.IsZero() && now.Sub(k.heard) < rivalGone && now.Sub(k.offered) < offerHolds+rivalGone
 }
 
 // look is how long a node looks for others before it lends to new machines.
@@ -95,7 +95,7 @@ func (o *otherServers) look(d time.Duration) {
 func (o *otherServers) unsure() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return slices.ContainsFunc(o.known, func(k otherServer) bool { return k.informs && k.lent.IsZero() })
+	return slices.ContainsFunc(o.known, func(k otherServer) bool { return k.informs && k.offered.IsZero() })
 }
 
 // quiet says why nothing is to be lent to new machines now; empty if it may be.
@@ -121,7 +121,7 @@ func (o *otherServers) rival(now time.Time) (otherServer, bool) {
 	}
 	nodes := o.nodes()
 	for _, k := range o.known {
-		if k.lends(now) && !slices.Contains(nodes, k.addr) {
+		if k.assigns(now) && !slices.Contains(nodes, k.addr) {
 			return k, true
 		}
 	}
@@ -138,18 +138,15 @@ func (o *otherServers) hear(packet []byte, card net.HardwareAddr) {
 	if o.also != nil {
 		o.also(reply, src, mac)
 	}
-	s := otherServer{mac: mac, addr: addrOption(reply, optServerID), heard: o.now(),
+	s := otherServer{mac: mac, addr: cmp.Or(addrOption(reply, optServerID), src), heard: o.now(),
 		boots: reply.BootFileName != "" || reply.Options[optBootFile] != nil || strings.HasPrefix(string(reply.Options[optVendorClass]), "PXEClient")}
-	if !s.addr.IsValid() {
-		s.addr = src
-	}
 	if slices.Contains(o.nodes(), s.addr) || o.broughtBack(reply, s.addr) {
 		return
 	}
 	if addrField(reply.YourIPAddr.To4()).IsValid() {
-		s.lent = s.heard
+		s.offered = s.heard
 	}
-	s.informs = reply.MessageType() == dhcpv4.MessageTypeAck && s.lent.IsZero() && bytes.Equal(reply.ClientHWAddr, o.link.mac)
+	s.informs = reply.MessageType() == dhcpv4.MessageTypeAck && s.offered.IsZero() && bytes.Equal(reply.ClientHWAddr, o.link.mac)
 	if warn := o.note(s); warn != "" {
 		o.stats.add("dhcp.other server")
 		o.log.Warn("another DHCP server answers on a network this node serves", "interface", o.link.Name, "server", s.addr, "card", s.mac)
@@ -178,7 +175,7 @@ func (o *otherServers) note(s otherServer) string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.forget(s.heard)
-	if _, was := o.rival(s.heard); !was && !s.lent.IsZero() {
+	if _, was := o.rival(s.heard); !was && !s.offered.IsZero() {
 		select {
 		case o.changed <- struct{}{}:
 		default:
@@ -189,16 +186,16 @@ func (o *otherServers) note(s otherServer) string {
 		return k.addr == s.addr && (k.mac == s.mac || !o.link.subnet.Contains(s.addr))
 	})
 	if i < 0 {
-		if len(o.known) == maxOthers && !(!s.lent.IsZero() && o.makeRoom(s.heard)) {
+		if len(o.known) == maxOthers && !(!s.offered.IsZero() && o.makeRoom(s.heard)) {
 			return "" // there is an alarm already, sixteen times
 		}
-		s.first = o.link.Mode != ModeDHCP && (!s.lent.IsZero() || s.informs) && !slices.ContainsFunc(o.known, func(k otherServer) bool { return k.first })
+		s.first = o.link.Mode != ModeDHCP && (!s.offered.IsZero() || s.informs) && !slices.ContainsFunc(o.known, func(k otherServer) bool { return k.first })
 		i, o.known = len(o.known), append(o.known, s)
 	}
 	k := &o.known[i]
 	k.heard, k.boots, k.informs = s.heard, k.boots || s.boots, k.informs || s.informs
-	if !s.lent.IsZero() {
-		k.lent = s.lent
+	if !s.offered.IsZero() {
+		k.offered = s.offered
 	}
 	text := o.alarm(*k)
 	if text == "" || !k.warned.IsZero() && s.heard.Sub(k.warned) < alarmLasts {
@@ -213,7 +210,7 @@ func (o *otherServers) note(s otherServer) string {
 func (o *otherServers) makeRoom(now time.Time) bool {
 	goes := -1
 	for i, k := range o.known {
-		if !k.lends(now) && !k.first && (goes < 0 || k.heard.Before(o.known[goes].heard)) {
+		if !k.assigns(now) && !k.first && (goes < 0 || k.heard.Before(o.known[goes].heard)) {
 			goes = i
 		}
 	}
@@ -256,7 +253,7 @@ func (o *otherServers) alarm(k otherServer) string {
 
 // silence says what follows from another server for this node. o.mu is held.
 func (o *otherServers) silence(k otherServer) string {
-	if !o.givesWay() || !k.lends(o.now()) {
+	if !o.givesWay() || !k.assigns(o.now()) {
 		return ""
 	}
 	return "; this node gives no address to new machines there as long as it answers (mode: proxy works beside it, beside_other_server: true lends all the same)"
@@ -320,17 +317,10 @@ func udpPayload(b []byte, port uint16) (payload []byte, from netip.AddrPort, ok 
 	return slices.Clone(udp[udpLen:length]), from, true
 }
 
-// openOthers opens the socket that hears what DHCP servers answer.
-func openOthers(l link) (*rawSocket, error) { return openUDPTo(l, dhcpClientPort) }
-
 // openUDPTo opens a socket that hears what is sent to a UDP port, on this host or past it.
 func openUDPTo(l link, port uint32) (*rawSocket, error) {
-	s, err := openRaw(l.index, unix.ETH_P_IP, true)
-	if err != nil {
-		return nil, fmt.Errorf("interface %s: %w", l.Name, err)
-	}
 	// The kernel drops everything else, so that downloads cost nothing here.
-	filter := []bpf.Instruction{
+	return openFiltered(l, unix.ETH_P_IP, []bpf.Instruction{
 		bpf.LoadAbsolute{Off: 9, Size: 1},
 		bpf.JumpIf{Cond: bpf.JumpEqual, Val: unix.IPPROTO_UDP, SkipFalse: 4},
 		bpf.LoadMemShift{Off: 0},
@@ -338,9 +328,5 @@ func openUDPTo(l link, port uint32) (*rawSocket, error) {
 		bpf.JumpIf{Cond: bpf.JumpEqual, Val: port, SkipFalse: 1},
 		bpf.RetConstant{Val: 0xffff},
 		bpf.RetConstant{Val: 0},
-	}
-	if err := s.only(filter); err != nil {
-		return nil, errors.Join(fmt.Errorf("interface %s: %w", l.Name, err), s.Close())
-	}
-	return s, nil
+	})
 }

@@ -57,10 +57,10 @@ func (o *otherServers) mustDiscover(n int) bool {
 	for _, k := range o.known {
 		switch {
 		case o.givesWay():
-			if k.informs && now.Sub(k.heard) < rivalGone && now.Sub(k.lent) < offerHolds {
+			if k.informs && now.Sub(k.heard) < rivalGone && now.Sub(k.offered) < offerHolds {
 				return false
 			}
-		case k.informs || now.Sub(k.lent) < alarmLasts/2:
+		case k.informs || now.Sub(k.offered) < alarmLasts/2:
 			return false
 		}
 	}
@@ -80,13 +80,10 @@ func (o *otherServers) seek(ctx context.Context, s *rawSocket) {
 				o.log.Debug("could not look for other DHCP servers", "interface", o.link.Name, "err", err)
 			}
 		}
-		wait := time.NewTimer(o.pause(n))
 		select {
-		case <-wait.C:
-		case <-o.changed:
-			wait.Stop() // another appeared: it is looked after more often
+		case <-time.After(o.pause(n)):
+		case <-o.changed: // a server appeared: probe more often
 		case <-ctx.Done():
-			wait.Stop()
 			return
 		}
 	}
@@ -153,5 +150,5 @@ func (o *otherServers) probe(kind dhcpv4.MessageType, card net.HardwareAddr, cli
 	}
 	rand.Read(p.TransactionID[:]) //nolint:errcheck // never fails
 	p.SetBroadcast()
-	return udpPacket(netip.AddrPortFrom(o.link.addr, dhcpClientPort), netip.AddrPortFrom(everybody, dhcpServerPort), p.ToBytes())
+	return udpPacket(netip.AddrPortFrom(o.link.addr, dhcpClientPort), netip.AddrPortFrom(broadcast, dhcpServerPort), p.ToBytes())
 }

@@ -58,7 +58,7 @@ func (w *wire) tenant(t *testing.T) *tenant {
 		if err != nil {
 			return err
 		}
-		if m.in, err = openOthers(link{Interface: Interface{Name: "v1"}, index: ifi.Index}); err != nil {
+		if m.in, err = openUDPTo(link{Interface: Interface{Name: "v1"}, index: ifi.Index}, dhcpClientPort); err != nil {
 			return err
 		}
 		t.Cleanup(func() { m.in.Close() })
@@ -87,7 +87,7 @@ func (m *tenant) ask(t *testing.T, p packet) *dhcpv4.DHCPv4 {
 	p.mac = tenantCard
 	from := netip.AddrPortFrom(netip.MustParseAddr(orDefault(p.ciaddr, "0.0.0.0")), dhcpClientPort)
 	send := func() {
-		if err := m.out.send(udpPacket(from, netip.AddrPortFrom(everybody, dhcpServerPort), p.bytes()), broadcastCard); err != nil {
+		if err := m.out.send(udpPacket(from, netip.AddrPortFrom(broadcast, dhcpServerPort), p.bytes()), broadcastCard); err != nil {
 			t.Error(err)
 		}
 	}
@@ -194,10 +194,10 @@ func TestTheSearchCostsNothing(t *testing.T) {
 		if s.pass(5 * time.Second); o.quiet() == "" {
 			t.Fatal("a server that lent lately keeps nobody from lending")
 		}
-		if o.known[0].lent.Add(offerHolds).Before(s.clock()) && !o.mustDiscover(9) {
+		if o.known[0].offered.Add(offerHolds).Before(s.clock()) && !o.mustDiscover(9) {
 			t.Fatal("it is not asked whether it lends still")
 		}
-		if s.clock().Sub(o.known[0].lent) >= offerHolds+rivalGone-5*time.Second {
+		if s.clock().Sub(o.known[0].offered) >= offerHolds+rivalGone-5*time.Second {
 			break
 		}
 	}
@@ -234,7 +234,7 @@ func TestTheProbes(t *testing.T) {
 		"DISCOVER": {o.discover, discover, net.HardwareAddr{0x42, 0, 0, 0, 0, 1}, "0.0.0.0"},
 	} {
 		one, other := c.make(), c.make()
-		if src, dst := [4]byte(one[12:16]), [4]byte(one[16:20]); src != s.link.addr.As4() || dst != everybody.As4() {
+		if src, dst := [4]byte(one[12:16]), [4]byte(one[16:20]); src != s.link.addr.As4() || dst != broadcast.As4() {
 			t.Fatalf("%s: from %v to %v", name, src, dst)
 		}
 		d, err := dhcpv4.FromBytes(one[28:])
@@ -361,7 +361,7 @@ func TestARelayOnTheWireIsNoRival(t *testing.T) {
 		o := s.watch(s.link)
 		d := decoded(t, rogueOffer([4]byte{1}, c.client, c.server, pxe.LoaderBIOS))
 		d.GatewayIPAddr = net.ParseIP(c.relay)
-		o.hear(udpPacket(netip.MustParseAddrPort(c.relay+":67"), netip.AddrPortFrom(everybody, dhcpClientPort), d.ToBytes()), rogueCard)
+		o.hear(udpPacket(netip.MustParseAddrPort(c.relay+":67"), netip.AddrPortFrom(broadcast, dhcpClientPort), d.ToBytes()), rogueCard)
 		if got := s.Alarms(); len(got) != c.alarms || (o.quiet() != "") != (c.alarms > 0) {
 			t.Errorf("%s answers through %s: %q, and this node is quiet: %q", c.server, c.relay, got, o.quiet())
 		}

@@ -15,13 +15,13 @@ type shortages struct {
 }
 
 type shortage struct {
-	last   time.Time
-	worded time.Time // counting costs time, and a flood of unknown clients is no reason to spend it
-	text   string
+	last      time.Time
+	described time.Time // counting costs time, and a flood of unknown clients is no reason to spend it
+	text      string
 }
 
-// wordEvery is how long a sentence about a shortage is good.
-const wordEvery = 5 * time.Second
+// describeEvery is how long a sentence about a shortage is good.
+const describeEvery = 5 * time.Second
 
 // note remembers that a machine got none, and says who has them, which word counts.
 func (s *shortages) note(network netip.Prefix, now time.Time, word func() string) string {
@@ -31,8 +31,8 @@ func (s *shortages) note(network netip.Prefix, now time.Time, word func() string
 		s.at = map[netip.Prefix]shortage{}
 	}
 	was := s.at[network]
-	if was.text == "" || now.Sub(was.worded) >= wordEvery {
-		was.text, was.worded = word(), now
+	if was.text == "" || now.Sub(was.described) >= describeEvery {
+		was.text, was.described = word(), now
 	}
 	was.last = now
 	s.at[network] = was
@@ -69,5 +69,5 @@ func (r *responder) shortage() string {
 	}
 	kept := func(a netip.Addr) bool { return !r.available(a) }
 	return fmt.Sprintf("no address is left for new machines on %s in %s: %s; give it a larger range, or free one (lpmos lease list, lpmos lease release ADDRESS)",
-		r.link.Name, r.lendsFrom(), r.leases.Usage(terms.From, terms.Heard, kept))
+		r.link.Name, r.poolName(), r.leases.Usage(terms.From, terms.Heard, kept))
 }

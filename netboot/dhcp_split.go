@@ -3,6 +3,7 @@ package netboot
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"maps"
 	"sync"
 	"time"
 )
@@ -55,11 +56,7 @@ func (t *retries) again(who string, now time.Time) bool {
 	}
 	if len(t.by) >= maxTries && now.Sub(t.swept) >= sweepEvery {
 		t.swept = now
-		for k, v := range t.by {
-			if now.Sub(v.at) >= triesWithin {
-				delete(t.by, k)
-			}
-		}
+		maps.DeleteFunc(t.by, func(_ string, v retry) bool { return now.Sub(v.at) >= triesWithin })
 	}
 	v, known := t.by[who]
 	if !known && len(t.by) >= maxTries {
@@ -80,8 +77,8 @@ func (t *retries) forget(who string) {
 	delete(t.by, who)
 }
 
-// leave reports whether a DISCOVER is to be left to another node of the network.
-func (r *responder) leave(req request) bool {
+// leftToPeer reports whether a DISCOVER is to be left to another node of the network.
+func (r *responder) leftToPeer(req request) bool {
 	if r.peers == nil {
 		return false
 	}
@@ -89,10 +86,7 @@ func (r *responder) leave(req request) bool {
 	if Chosen(req.machine.MAC, alive) == self || len(alive) == 0 {
 		return false
 	}
-	if req.pkt.NumSeconds >= waitsSecs || r.tries.again(req.who(), r.now()) {
-		return false
-	}
-	return true
+	return req.pkt.NumSeconds < waitsSecs && !r.tries.again(req.who(), r.now())
 }
 
 // who is the machine and what it runs.

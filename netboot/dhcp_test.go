@@ -324,11 +324,27 @@ func TestOptionsSuitTheClient(t *testing.T) {
 		req, _ := parseRequest(rom(0, map[uint8][]byte{61: long, 82: long}).bytes(), netip.AddrPort{})
 		req.relay = netip.MustParseAddr("10.77.0.3")
 		p := newReply(req, offer, netip.MustParseAddr("10.77.0.1"))
-		lend(p, netip.MustParseAddr("10.77.0.100"), time.Hour)
+		setLease(p, netip.MustParseAddr("10.77.0.100"), time.Hour)
 		s.responder(s.link).describe(p, req)
 		return p
 	}(), minReplySize)
 	if d, err := dhcpv4.FromBytes(out); err != nil || len(out) > minReplySize || d.Options[61] != nil || d.Options[82] == nil || d.Options[51] == nil {
 		t.Errorf("a reply too long for the client: %d bytes, %v", len(out), err)
 	}
+}
+
+// answer decides on a request, and waits until the answer may be sent.
+func (r *responder) answer(ctx context.Context, req request) (reply, bool) {
+	out, ok := r.decide(ctx, req)
+	return out.wait(ok)
+}
+
+// wait is the reply when it may be sent.
+func (out reply) wait(ok bool) (reply, bool) {
+	if !ok || out.later == nil {
+		return out, ok
+	}
+	made := make(chan finish, 1)
+	out.later(func(f finish) { made <- f })
+	return (<-made)()
 }

@@ -18,16 +18,8 @@ import (
 
 // What each part of netboot has seen, as a sentence and as a step.
 
-// tellLease tells a step of DHCP about an address; file is what the machine was told to load.
-func (r *responder) tellLease(req request, step event.Step, addr netip.Addr, file, text string) {
-	if step == event.StepAck {
-		req.client = addr // it is its own from now on
-	}
-	r.tellStep(req, step, file, text)
-}
-
-// tellStep tells a step of DHCP. file is what the machine was told to load.
-func (r *responder) tellStep(req request, step event.Step, file, text string) {
+// recordStep tells a step of DHCP. file is what the machine was told to load.
+func (r *responder) recordStep(req request, step event.Step, file, text string) {
 	fw := req.machine.Firmware
 	ev := event.Event{At: r.now(), MAC: req.machine.MAC, Kind: event.KindDHCP, Addr: req.client, Text: text,
 		Step: step, Stage: fw.Stage, Platform: fw.Platform, UUID: req.machine.sameUUID(), File: file}
@@ -40,27 +32,25 @@ func (r *responder) tellStep(req request, step event.Step, file, text string) {
 // noAddress leaves a DISCOVER unanswered because there is nothing to offer; why says who
 // has it all.
 func (r *responder) noAddress(req request, why string) (reply, bool) {
-	if r.mayComplain() {
-		r.log.Warn("DHCP request not answered: no address is left", "interface", r.link.Name, "mac", req.machine.MAC, "why", why)
-	}
+	r.warn(req, "DHCP request not answered: no address is left", "why", why)
 	fw := req.machine.Firmware
-	r.events.Add(event.Event{At: r.now(), MAC: req.machine.MAC, Kind: event.KindDHCP, Text: "asked for an address, but none is left in " + r.lendsFrom(),
+	r.events.Add(event.Event{At: r.now(), MAC: req.machine.MAC, Kind: event.KindDHCP, Text: "asked for an address, but none is left in " + r.poolName(),
 		Step: event.StepDiscover, Stage: fw.Stage, Platform: fw.Platform, UUID: req.machine.sameUUID(), End: event.EndNoAddress})
 	return r.drop(req, "no address left", "")
 }
 
-// tellElsewhere tells that a machine which netboots took another server's address.
+// recordElsewhere tells that a machine which netboots took another server's address.
 // Another node's is as good as ours.
-func (r *responder) tellElsewhere(req request) {
+func (r *responder) recordElsewhere(req request) {
 	if fw := req.machine.Firmware; fw.Netboots() && !slices.Contains(nodeAddrs(r.peers), req.serverID) {
 		r.events.Add(event.Event{At: r.now(), MAC: req.machine.MAC, Kind: event.KindDHCP, Text: "took the address that " + req.serverID.String() + " offered it",
 			Step: event.StepElsewhere, Stage: fw.Stage, Platform: fw.Platform, UUID: req.machine.sameUUID(), Server: req.serverID})
 	}
 }
 
-// tellBeside tells that a machine took the address of the server that this node stands
+// recordBeside tells that a machine took the address of the server that this node stands
 // beside, from which it will ask for its boot file.
-func (r *responder) tellBeside(req request) {
+func (r *responder) recordBeside(req request) {
 	if !req.serverID.IsValid() {
 		return // it had the address before
 	}
@@ -77,9 +67,9 @@ func proxyStep(kind dhcpv4.MessageType) event.Step {
 	return event.StepProxyAck
 }
 
-// onlyLooks says whether a file is one that shim, GRUB and U-Boot do without, or that is
+// isOptional says whether a file is one that shim, GRUB and U-Boot do without, or that is
 // not to be there.
-func onlyLooks(name string) bool {
+func isOptional(name string) bool {
 	name = strings.TrimPrefix(strings.TrimLeft(name, "/"), "boot/")
 	return name == pxe.LoaderNone || name == "boot.scr.uimg" || strings.HasPrefix(name, "dtb/") || strings.HasPrefix(name, "revocations") || strings.HasPrefix(name, "shim_certificate") ||
 		(strings.HasPrefix(name, "grub/x86_64-efi/") || strings.HasPrefix(name, "grub/arm64-efi/")) && strings.HasSuffix(name, ".lst")
@@ -88,7 +78,7 @@ func onlyLooks(name string) bool {
 // recordMissing records a request for a file that this node does not have, unless the loader was
 // only probing for it.
 func recordMissing(events *event.Log, now time.Time, over event.Kind, from netip.Addr, name string) {
-	if name = clip(hidePath(strings.TrimLeft(name, "/"))); !onlyLooks(name) {
+	if name = clip(hidePath(strings.TrimLeft(name, "/"))); !isOptional(name) {
 		events.Add(event.Event{At: now, MAC: events.MACAt(from), Kind: over, Addr: from, Step: event.StepMissing, File: name,
 			Text: "requested " + name + " over " + strings.ToUpper(string(over)) + ": not found"})
 	}

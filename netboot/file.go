@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/netboot/pxe"
@@ -33,9 +34,9 @@ type file struct {
 	size int64
 	etag string // strong: the SHA-256 of what is in it, in quotes
 	path string // a copy on the disk; "" without
-	// untold is one of thousands that a machine fetches, which would push out of its
+	// unrecorded is one of thousands that a machine fetches, which would push out of its
 	// timeline how it came there.
-	untold bool
+	unrecorded bool
 }
 
 func (f file) reader() *io.SectionReader { return io.NewSectionReader(f, 0, f.size) }
@@ -135,23 +136,16 @@ func (f file) copyTo(path string) error {
 func LoadFiles(fsys fs.FS) (*Files, error) {
 	f := &Files{byName: make(map[string]file)}
 	var missing []string
-	for _, name := range []string{pxe.LoaderBIOS, pxe.LoaderUEFI, pxe.LoaderUEFIAll, pxe.LoaderShim, pxe.LoaderGRUB, pxe.FileKernel, pxe.FileInitrd} {
-		opened, err := openFile(fsys, name)
-		if errors.Is(err, fs.ErrNotExist) {
-			missing = append(missing, name)
-			continue
-		}
-		if err != nil {
-			return nil, fmt.Errorf("boot file %s: %w", name, err)
-		}
-		f.byName[name] = opened
-	}
-	for _, name := range []string{pxe.LoaderShimARM64, pxe.LoaderGRUBARM64, pxe.FileKernelARM64, pxe.FileInitrdARM64, pxe.FileStub, pxe.FileRescue, pxe.FileMemtestBIOS, pxe.FileMemtestUEFI} {
-		opened, err := openFile(fsys, name)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) { // a node boots other machines without these
-			return nil, fmt.Errorf("boot file %s: %w", name, err)
-		} else if err == nil {
+	required := []string{pxe.LoaderBIOS, pxe.LoaderUEFI, pxe.LoaderUEFIAll, pxe.LoaderShim, pxe.LoaderGRUB, pxe.FileKernel, pxe.FileInitrd}
+	optional := []string{pxe.LoaderShimARM64, pxe.LoaderGRUBARM64, pxe.FileKernelARM64, pxe.FileInitrdARM64, pxe.FileStub, pxe.FileRescue, pxe.FileMemtestBIOS, pxe.FileMemtestUEFI}
+	for _, name := range slices.Concat(required, optional) {
+		switch opened, err := openFile(fsys, name); {
+		case err == nil:
 			f.byName[name] = opened
+		case !errors.Is(err, fs.ErrNotExist):
+			return nil, fmt.Errorf("boot file %s: %w", name, err)
+		case slices.Contains(required, name):
+			missing = append(missing, name)
 		}
 	}
 	if missing != nil {
@@ -181,29 +175,24 @@ func openFile(fsys fs.FS, name string) (file, error) {
 	opened, err := fsys.Open(name)
 	isPacked := errors.Is(err, fs.ErrNotExist)
 	if isPacked {
-		if opened, err = fsys.Open(name + packedSuffix); err != nil {
-			return file{}, err
-		}
-	} else if err != nil {
+		opened, err = fsys.Open(name + packedSuffix)
+	}
+	if err != nil {
 		return file{}, err
 	}
 	at, ok := opened.(io.ReaderAt)
 	if !ok {
 		return file{}, errors.Join(errors.New("it cannot be read in parts"), opened.Close())
 	}
-	var content io.WriterTo
-	if isPacked {
-		st, err := opened.Stat()
-		if err != nil {
-			return file{}, errors.Join(err, opened.Close())
-		}
-		p := &zstdFile{from: at, size: st.Size()}
-		at, content = p, p
-	}
 	sum := sha256.New()
 	var size int64
-	if content != nil {
-		size, err = content.WriteTo(sum)
+	if isPacked {
+		var st fs.FileInfo
+		if st, err = opened.Stat(); err == nil {
+			p := &zstdFile{from: at, size: st.Size()}
+			at = p
+			size, err = p.WriteTo(sum)
+		}
 	} else {
 		size, err = io.Copy(sum, opened)
 	}

@@ -17,9 +17,9 @@ import (
 // all that starts comes over TLS, the pin of the cluster among it, and no loader asks for
 // more in the clear. It is systemd's stub with three more sections.
 
-// wordsBytes is what a command line has room for, so that images of all machines are of
+// cmdlineBytes is what a command line has room for, so that images of all machines are of
 // one length. The kernel takes no longer one on x86.
-const wordsBytes = 2048
+const cmdlineBytes = 2048
 
 // Offsets in the headers of a PE file (Microsoft PE Format). The optional header follows
 // the 24 bytes of signature and file header, and the table of sections follows that.
@@ -111,34 +111,34 @@ func (state joined) ReadAt(b []byte, off int64) (n int, err error) {
 
 // agentImage is the agent with the words of a machine's command line.
 func (f *Files) agentImage(words string) (file, error) {
-	if len(words) > wordsBytes {
-		return file{}, fmt.Errorf("the kernel's command line has %d bytes, and there is room for %d: make kernel_args shorter", len(words), wordsBytes)
+	if len(words) > cmdlineBytes {
+		return file{}, fmt.Errorf("the kernel's command line has %d bytes, and there is room for %d: make kernel_args shorter", len(words), cmdlineBytes)
 	}
-	words += strings.Repeat(" ", wordsBytes-len(words))
+	words += strings.Repeat(" ", cmdlineBytes-len(words))
 	kernel, initrd := f.byName[pxe.FileKernel], f.byName[pxe.FileInitrd]
-	return unify(f.byName[pxe.FileStub], section{".cmdline", strings.NewReader(words), wordsBytes},
+	return unify(f.byName[pxe.FileStub], section{".cmdline", strings.NewReader(words), cmdlineBytes},
 		section{".linux", kernel, kernel.size}, section{".initrd", initrd, initrd.size})
 }
 
-// whole is the language of who is given the agent whole: the kernel's words, or nothing,
+// unified is the language of who is given the agent whole: the kernel's words, or nothing,
 // upon which firmware goes on with its boot order.
-type whole struct{}
+type unified struct{}
 
-func (whole) stub(netip.AddrPort, string) string { return "" }
-func (whole) agent(a agentScript) string         { return a.words() }
-func (whole) local(string, int) string           { return "" }
-func (whole) hold(netip.AddrPort, string) string { return "" }
+func (unified) stub(netip.AddrPort, string) string { return "" }
+func (unified) agent(a agentScript) string         { return a.cmdline() }
+func (unified) local(string, int) string           { return "" }
+func (unified) hold(netip.AddrPort, string) string { return "" }
 
 // profile: iPXE is given to who boots one, see secureURL.
-func (whole) profile(Profile, netip.AddrPort, string, int) string { return "" }
+func (unified) profile(Profile, netip.AddrPort, string, int) string { return "" }
 
 // name is what stands below BootPath for the path of a boot.
-func (whole) name(path, mac string) string {
+func (unified) name(path, mac string) string {
 	return path + "/" + strings.ReplaceAll(mac, ":", "-") + "/" + pxe.FileAgent
 }
 
 // asks reads such a name.
-func (whole) asks(name string) (path, mac string, ok bool) {
+func (unified) asks(name string) (path, mac string, ok bool) {
 	parts := strings.Split(name, "/")
 	if len(parts) != 3 || parts[2] != pxe.FileAgent {
 		return "", "", false

@@ -19,7 +19,7 @@ type bootHTTP struct {
 	files    *Files
 	scripts  *scripts
 	profiles Profiles
-	turns    *transferQueue
+	queue    *transferQueue
 	events   *event.Log
 	stats    *counters
 	log      *slog.Logger
@@ -93,7 +93,7 @@ func (h *bootHTTP) begin(w http.ResponseWriter, r *http.Request) {
 // machine's own script for one that has.
 func (h *bootHTTP) script(w http.ResponseWriter, r *http.Request, path string) {
 	q := r.URL.Query()
-	if !h.scripts.paths.formed(path) {
+	if !h.scripts.paths.wellFormed(path) {
 		h.stats.add("http.not found")
 		http.NotFound(w, r)
 		return
@@ -103,8 +103,8 @@ func (h *bootHTTP) script(w http.ResponseWriter, r *http.Request, path string) {
 		h.text(w, r, ipxe{}.stub(nodeAddr(r), path))
 		return
 	}
-	script, served, ok := h.scripts.of(r.Context(), ipxe{}, scriptAsk{
-		node: nodeAddr(r), from: peer(r), path: path, looks: r.Method == http.MethodHead, mac: q.Get("mac"), uuid: q.Get("uuid"), platform: q.Get("platform"), built: q.Get("arch"), module: q.Get("module"),
+	script, served, ok := h.scripts.of(r.Context(), ipxe{}, scriptRequest{
+		node: nodeAddr(r), from: peer(r), path: path, head: r.Method == http.MethodHead, mac: q.Get("mac"), uuid: q.Get("uuid"), platform: q.Get("platform"), built: q.Get("arch"), module: q.Get("module"),
 	})
 	if !ok {
 		http.NotFound(w, r)
@@ -125,11 +125,9 @@ func (h *bootHTTP) served(tell func()) {
 		defer close(told)
 		tell()
 	}()
-	moment := time.NewTimer(servedWait)
-	defer moment.Stop()
 	select {
 	case <-told:
-	case <-moment.C:
+	case <-time.After(servedWait):
 	}
 }
 
@@ -169,13 +167,13 @@ func (h *bootHTTP) send(w http.ResponseWriter, r *http.Request, f file, name str
 	from := peer(r)
 	mac, waited := h.events.MACAt(from), ""
 	tell := func(step event.Step, format string, args ...any) {
-		if mac != "" && !f.untold && r.Method == http.MethodGet {
+		if mac != "" && !f.unrecorded && r.Method == http.MethodGet {
 			h.events.Add(event.Event{At: h.now(), MAC: mac, Kind: event.KindHTTP, Addr: from, Step: step, File: name, Size: f.size, Text: fmt.Sprintf(format, args...)})
 		}
 	}
 	if r.Method == http.MethodGet && f.size >= turnBytes && !has(r, f) {
 		began := h.now()
-		done, err := h.turns.take(r.Context(), from, func(before int) {
+		done, err := h.queue.take(r.Context(), from, func(before int) {
 			h.stats.add("http.wait")
 			waited = " after waiting"
 			tell(event.StepAsked, "waits for its turn to fetch %s: %s before it", name, machines(before))
@@ -201,7 +199,7 @@ func (h *bootHTTP) send(w http.ResponseWriter, r *http.Request, f file, name str
 			_ = timed.SetWriteDeadline(time.Time{})
 		}
 	}()
-	if f.untold {
+	if f.unrecorded {
 		http.ServeContent(w, r, "", time.Time{}, content)
 		return
 	}

@@ -34,8 +34,7 @@ const (
 // transferQueue hands out places.
 type transferQueue struct {
 	places   int
-	after    func(time.Duration, func()) (stop func() bool) // nil: time.AfterFunc
-	overtime func()                                         // told of a transfer that gives its place away
+	overtime func() // told of a transfer that gives its place away
 
 	mu      sync.Mutex
 	busy    int
@@ -66,13 +65,10 @@ func (t *transferQueue) take(ctx context.Context, from netip.Addr, told func(bef
 		return t.begin(mine), nil
 	}
 	told(before)
-	patience := make(chan struct{})
-	stop := t.later(turnPatience, func() { close(patience) })
-	defer stop()
 	select {
 	case <-mine.ready:
 		return t.begin(mine), nil
-	case <-patience:
+	case <-time.After(turnPatience):
 	case <-ctx.Done():
 		err = ctx.Err()
 	}
@@ -91,27 +87,18 @@ func (t *transferQueue) take(ctx context.Context, from netip.Addr, told func(bef
 
 // begin has a turn end by itself when it takes too long.
 func (t *transferQueue) begin(mine *queuedTransfer) (done func()) {
-	end := sync.OnceFunc(func() { t.end(mine) })
-	stop := t.later(turnLength, func() {
+	end := sync.OnceFunc(func() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.free(mine)
+	})
+	timer := time.AfterFunc(turnLength, func() {
 		if t.overtime != nil {
 			t.overtime()
 		}
 		end()
 	})
-	return func() { stop(); end() }
-}
-
-func (t *transferQueue) later(d time.Duration, f func()) (stop func() bool) {
-	if t.after != nil {
-		return t.after(d, f)
-	}
-	return time.AfterFunc(d, f).Stop
-}
-
-func (t *transferQueue) end(mine *queuedTransfer) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.free(mine)
+	return func() { timer.Stop(); end() }
 }
 
 // free gives a place back. The lock is held.

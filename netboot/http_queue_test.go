@@ -185,7 +185,7 @@ func TestMachinesWaitForTheirTurnWhereItIsSeen(t *testing.T) {
 	if s.cfg.Files, err = LoadFiles(fsys); err != nil {
 		t.Fatal(err)
 	}
-	s.turns.places = 1
+	s.queue.places = 1
 	for n := range 3 {
 		s.events.SetAddr(turnMAC(n), addrN(n))
 	}
@@ -201,7 +201,7 @@ func TestMachinesWaitForTheirTurnWhereItIsSeen(t *testing.T) {
 		s.Handler().ServeHTTP(w, req)
 		return w
 	}
-	place, err := s.turns.take(t.Context(), addrN(9), nil)
+	place, err := s.queue.take(t.Context(), addrN(9), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -196,12 +196,12 @@ func TestALentAddressGetsThePathOfItsMachine(t *testing.T) {
 		}
 		return to[1]
 	}
-	if !s.paths().leads(begin(), macB, at) {
+	if !s.paths().valid(begin(), macB, at) {
 		t.Error("an address that another server lent is anybody's")
 	}
 	s.fleet.keeps(macA, at)
 	s.events.SetAddr(macA, at)
-	if p := begin(); !s.paths().leads(p, macA, at) || s.paths().leads(p, macB, at) {
+	if p := begin(); !s.paths().valid(p, macA, at) || s.paths().valid(p, macB, at) {
 		t.Error("a machine gets a path for another's script from the address it was lent")
 	}
 }
@@ -395,7 +395,7 @@ func TestTheOperatorsSerialLineTakesThePlaceOfOurs(t *testing.T) {
 		"nomodeset":                  "console=tty0 console=ttyS0,115200 lpmos.",
 		"console=ttyS1,115200 quiet": "console=tty0 lpmos.",
 	} {
-		if got := (agentScript{Files: files, KernelArgs: args}).words(); !strings.HasPrefix(got, want) || !strings.HasSuffix(got, " "+args) {
+		if got := (agentScript{Files: files, KernelArgs: args}).cmdline(); !strings.HasPrefix(got, want) || !strings.HasSuffix(got, " "+args) {
 			t.Errorf("with kernel_args %q the kernel is told %q", args, got)
 		}
 	}

@@ -32,7 +32,7 @@ func (r *responder) secureFile(mac string, action pxe.Action, loader string, add
 	case action == pxe.BootLocal:
 		return pxe.LoaderNone // firmware goes on to its disk sooner than by way of iPXE
 	case action == pxe.BootAgent && r.files.has(pxe.FileStub):
-		return whole{}.name(r.paths.new(mac, addr), mac)
+		return unified{}.name(r.paths.new(mac, addr), mac)
 	}
 	return loader
 }
@@ -47,14 +47,14 @@ type bootHTTPS struct {
 // ServeHTTP answers GET and HEAD for loaders and the agent.
 func (h *bootHTTPS) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	name, ok := strings.CutPrefix(r.URL.Path, pxe.BootPath)
-	path, mac, agent := whole{}.asks(name)
+	path, mac, agent := unified{}.asks(name)
 	switch {
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:
 		w.Header().Set("Allow", "GET, HEAD")
 		http.Error(w, "only GET and HEAD are served here", http.StatusMethodNotAllowed)
-	case ok && agent && h.scripts.paths.formed(path):
-		h.agent(w, r, scriptAsk{node: netip.AddrPortFrom(nodeAddr(r).Addr(), uint16(h.bootPort)), from: peer(r), path: path, mac: mac, platform: "efi"})
-	case ok && pxe.IsLoader(name) && h.goesOnInTheClear(r.Context(), peer(r)): // people's own among them
+	case ok && agent && h.scripts.paths.wellFormed(path):
+		h.agent(w, r, scriptRequest{node: netip.AddrPortFrom(nodeAddr(r).Addr(), uint16(h.bootPort)), from: peer(r), path: path, mac: mac, platform: "efi"})
+	case ok && pxe.IsLoader(name) && h.getsLoader(r.Context(), peer(r)): // people's own among them
 		h.bootHTTP.ServeHTTP(w, r)
 	default:
 		h.stats.add("https.not found")
@@ -62,10 +62,10 @@ func (h *bootHTTPS) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// goesOnInTheClear says whether the machine at an address is given a loader, which asks for all
+// getsLoader says whether the machine at an address is given a loader, which asks for all
 // else without TLS. Firmware starts what it gets from here, whoever named that to it by DHCP:
 // so no loader is to be had by who would get the agent whole.
-func (h *bootHTTPS) goesOnInTheClear(ctx context.Context, from netip.Addr) bool {
+func (h *bootHTTPS) getsLoader(ctx context.Context, from netip.Addr) bool {
 	mac := h.events.MACAt(from)
 	switch d := h.scripts.fleet.Decide(ctx, Machine{MAC: mac, Addr: from}); d.Action {
 	case pxe.BootHold, pxe.BootProfile:
@@ -88,15 +88,15 @@ func (s *Server) FirmwareTLS(cert func(*tls.ClientHelloInfo) (*tls.Certificate, 
 			tls.TLS_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_RSA_WITH_AES_256_GCM_SHA384,
 		},
 		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-			s.tellHello(hello.Conn.RemoteAddr().String())
+			s.recordHello(hello.Conn.RemoteAddr().String())
 			return nil, nil
 		},
 	}
 }
 
-// tellHello tells that a machine's firmware begins with TLS: what it says next shows whether
+// recordHello tells that a machine's firmware begins with TLS: what it says next shows whether
 // it believes the certificate.
-func (s *Server) tellHello(from string) {
+func (s *Server) recordHello(from string) {
 	at, err := netip.ParseAddrPort(from)
 	if err != nil {
 		return
@@ -107,11 +107,11 @@ func (s *Server) tellHello(from string) {
 // agent gives a machine the agent whole, if it is to start that. Firmware asks for the size
 // first, which is the same for all, and gives up when nothing comes for five seconds: so
 // nobody waits for a turn.
-func (h *bootHTTPS) agent(w http.ResponseWriter, r *http.Request, ask scriptAsk) {
+func (h *bootHTTPS) agent(w http.ResponseWriter, r *http.Request, ask scriptRequest) {
 	words, served := "", func() {}
 	if r.Method == http.MethodGet {
 		var ok bool
-		if words, served, ok = h.scripts.of(r.Context(), whole{}, ask); !ok || words == "" {
+		if words, served, ok = h.scripts.of(r.Context(), unified{}, ask); !ok || words == "" {
 			http.NotFound(w, r)
 			return
 		}
@@ -137,8 +137,8 @@ func (h *bootHTTPS) agent(w http.ResponseWriter, r *http.Request, ask scriptAsk)
 	_ = end.SetWriteDeadline(time.Time{})
 }
 
-// toldAgent is the URL of a machine's own agent without the path of its boot.
-func toldAgent(url string) string {
+// agentDisplayName is the URL of a machine's own agent without the path of its boot.
+func agentDisplayName(url string) string {
 	at := strings.Index(url, pxe.BootPath)
 	return fmt.Sprintf("%s%s%s", url[:at], pxe.BootPath, pxe.FileAgent)
 }

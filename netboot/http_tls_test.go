@@ -100,11 +100,11 @@ func TestTheAgentIsOneProgram(t *testing.T) {
 	if size := program.OptionalHeader.(*pe.OptionalHeader64).SizeOfImage; size < end || size%4096 != 0 {
 		t.Errorf("the image has %#x bytes in memory, its sections end at %#x", size, end)
 	}
-	other, err := files.agentImage(strings.Repeat("x", wordsBytes))
+	other, err := files.agentImage(strings.Repeat("x", cmdlineBytes))
 	if err != nil || other.size != image.size {
 		t.Errorf("with other words it has %d bytes, not %d: %v", other.size, image.size, err)
 	}
-	if _, err := files.agentImage(strings.Repeat("x", wordsBytes+1)); err == nil {
+	if _, err := files.agentImage(strings.Repeat("x", cmdlineBytes+1)); err == nil {
 		t.Error("a command line that is too long is cut")
 	}
 }
@@ -209,7 +209,7 @@ func TestAWishIsNotTakenByWhoAsksForTheAgent(t *testing.T) {
 	s := newSetup(t, ModeDHCP)
 	s.cfg.Files = withStub(t)
 	p := s.asks(Profile{Name: "rescue", Kind: ProfileRescue})
-	name := whole{}.name(s.path(macA), macA)
+	name := unified{}.name(s.path(macA), macA)
 	r := httptest.NewRequestWithContext(t.Context(), "GET", "https://10.77.0.1/boot/"+name, nil)
 	r.RemoteAddr = netip.AddrPortFrom(pathAt, 1234).String()
 	w := httptest.NewRecorder()

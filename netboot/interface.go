@@ -131,7 +131,7 @@ func findLink(in Interface) (link, error) {
 		if err != nil {
 			return link{}, err
 		}
-		err = l.further(own)
+		err = l.addNetworks(own)
 		return l, err
 	}
 	if in.Mode == ModeObserve {

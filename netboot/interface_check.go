@@ -1,15 +1,13 @@
 package netboot
 
 import (
-	"bufio"
+	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
+	"net"
 	"net/netip"
-	"os"
-	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/lpmos/lpmos/netboot/lease"
@@ -47,56 +45,6 @@ func TryPort(ctx context.Context, in Interface, port int) error {
 	return conn.Close()
 }
 
-// Holder is a process that has a port open.
-type Holder struct {
-	Name string
-	PID  int
-}
-
-// Holders are the processes that have a local port open, as far as /proc tells;
-// other users' are told to root alone.
-func Holders(network string, port int) []Holder {
-	inodes := make(map[string]bool)
-	for _, table := range []string{network, network + "6"} {
-		f, err := os.Open("/proc/net/" + table)
-		if err != nil {
-			continue
-		}
-		sc := bufio.NewScanner(f)
-		for sc.Scan() {
-			if inode, ok := socketOnPort(sc.Text(), port); ok {
-				inodes["socket:["+inode+"]"] = true
-			}
-		}
-		f.Close()
-	}
-	if len(inodes) == 0 {
-		return nil
-	}
-	fds, err := filepath.Glob("/proc/[0-9]*/fd/*")
-	if err != nil {
-		return nil
-	}
-	var out []Holder
-	for _, fd := range fds {
-		target, err := os.Readlink(fd)
-		if err != nil || !inodes[target] {
-			continue
-		}
-		number := strings.Split(fd, "/")[2]
-		name, err := os.ReadFile("/proc/" + number + "/comm")
-		if err != nil {
-			continue
-		}
-		pid, err := strconv.Atoi(number)
-		h := Holder{Name: strings.TrimSpace(string(name)), PID: pid}
-		if err == nil && !slices.Contains(out, h) {
-			out = append(out, h)
-		}
-	}
-	return out
-}
-
 // DHCPServer is one that answered on a network.
 type DHCPServer struct {
 	Addr  netip.Addr
@@ -118,7 +66,7 @@ func FindServers(ctx context.Context, name string, wait time.Duration) ([]DHCPSe
 	if err != nil {
 		return nil, err
 	}
-	s, err := openOthers(l)
+	s, err := openUDPTo(l, dhcpClientPort)
 	if err != nil {
 		return nil, err
 	}
@@ -127,8 +75,6 @@ func FindServers(ctx context.Context, name string, wait time.Duration) ([]DHCPSe
 	probe := asker.discover()
 	over, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	stop := context.AfterFunc(over, func() { s.Close() })
-	defer stop()
 	if err := s.send(probe, broadcastCard); err != nil {
 		return nil, err
 	}
@@ -137,37 +83,26 @@ func FindServers(ctx context.Context, name string, wait time.Duration) ([]DHCPSe
 	defer again.Stop()
 
 	var found []DHCPServer
-	buf := make([]byte, 2048)
-	for {
-		n, from, err := s.receive(buf)
-		if over.Err() != nil {
-			return found, ctx.Err()
-		}
-		if err != nil {
-			return found, err
-		}
-		reply, src, ok := parseServerReply(buf[:n])
+	err = s.listen(over, "DHCP servers on "+name, asker.stats, slog.Default(), func(packet []byte, from net.HardwareAddr) {
+		reply, src, ok := parseServerReply(packet)
 		card, isCard := macOf(from)
 		if !ok || !isCard || card == l.mac.String() {
-			continue
+			return
 		}
 		if len(found) == 0 {
 			time.AfterFunc(moreServers, cancel)
 		}
-		heard := DHCPServer{Addr: addrOption(reply, optServerID), Card: card, Lends: addrField(reply.YourIPAddr.To4()).IsValid(),
-			Boots: reply.BootFileName != "" || reply.Options[optBootFile] != nil}
-		if !heard.Addr.IsValid() {
-			heard.Addr = src
+		addr := cmp.Or(addrOption(reply, optServerID), src)
+		i := slices.IndexFunc(found, func(s DHCPServer) bool { return s.Addr == addr && s.Card == card })
+		if i < 0 && len(found) < maxOthers {
+			i, found = len(found), append(found, DHCPServer{Addr: addr, Card: card})
 		}
-		i := slices.IndexFunc(found, func(s DHCPServer) bool { return s.Addr == heard.Addr && s.Card == heard.Card })
-		if i < 0 {
-			if len(found) < maxOthers {
-				found = append(found, heard)
-			}
-			continue
+		if i >= 0 {
+			found[i].Lends = found[i].Lends || addrField(reply.YourIPAddr.To4()).IsValid()
+			found[i].Boots = found[i].Boots || reply.BootFileName != "" || reply.Options[optBootFile] != nil
 		}
-		found[i].Lends, found[i].Boots = found[i].Lends || heard.Lends, found[i].Boots || heard.Boots
-	}
+	})
+	return found, cmp.Or(err, ctx.Err())
 }
 
 // FindHosts asks who has the addresses of a range (ARP, RFC 826), up to a thousand
@@ -184,31 +119,17 @@ func FindHosts(ctx context.Context, name string, in lease.Range, wait time.Durat
 	defer s.Close()
 	over, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	stop := context.AfterFunc(over, func() { s.Close() })
-	defer stop()
-	a := in.First
-	for range 1000 {
-		if !in.Contains(a) {
-			break
-		}
+	for n, a := 0, in.First; n < 1000 && in.Contains(a); n, a = n+1, a.Next() {
 		if err := s.send(arpProbe(l.mac, a), broadcastCard); err != nil {
 			return nil, fmt.Errorf("ask on %s who has %s: %w", name, a, err)
 		}
-		a = a.Next()
 	}
 	var found []netip.Addr
-	buf := make([]byte, 64)
-	for {
-		n, _, err := s.receive(buf)
-		if over.Err() != nil {
-			slices.SortFunc(found, netip.Addr.Compare)
-			return found, ctx.Err()
-		}
-		if err != nil {
-			return nil, fmt.Errorf("listen on %s who has an address: %w", name, err)
-		}
-		if _, has, ok := parseARP(buf[:n]); ok && in.Contains(has) && has != l.addr && !slices.Contains(found, has) {
+	err = s.listen(over, "ARP on "+name, &counters{}, slog.Default(), func(packet []byte, _ net.HardwareAddr) {
+		if _, has, ok := parseARP(packet); ok && in.Contains(has) && has != l.addr && !slices.Contains(found, has) {
 			found = append(found, has)
 		}
-	}
+	})
+	slices.SortFunc(found, netip.Addr.Compare)
+	return found, cmp.Or(err, ctx.Err())
 }

@@ -53,9 +53,9 @@ func ownLoader(p Profiles, place string) (LoaderFile, bool) {
 	return files[i], true
 }
 
-// besides is the place of a file beside the loader that a machine has fetched last. The shim
+// siblingOf is the place of a file beside the loader that a machine has fetched last. The shim
 // of iPXE 2.0 is reported to ask for it without a directory.
-func besides(took, name string) string {
+func siblingOf(took, name string) string {
 	if strings.HasPrefix(took, pxe.OwnLoaderDir) && !strings.Contains(name, "/") {
 		return path.Dir(took) + "/" + name
 	}

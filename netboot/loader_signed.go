@@ -1,7 +1,6 @@
 package netboot
 
 import (
-	"fmt"
 	"strings"
 	"sync"
 	"time"
@@ -46,21 +45,21 @@ type loading struct {
 // asks is called when a machine's firmware asks for a loader; secure is whether the
 // machine is known to have Secure Boot on. It reports whether the machine gets shim,
 // and which loader it has fetched by PXE in vain since it asked last.
-func (l *loaders) asks(mac string, secure bool, now time.Time) (shim bool, vain string) {
+func (l *loaders) asks(mac string, secure bool, now time.Time) (shim bool, notStarted string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	m, known := l.byMAC[mac]
 	if known && m.took != "" {
 		if now.Sub(m.at) < loaderStarts {
-			vain = m.took
-			if m.gets = UEFILoaderShim; pxe.IsShim(vain) || strings.HasPrefix(vain, pxe.OwnLoaderDir) {
+			notStarted = m.took
+			if m.gets = UEFILoaderShim; pxe.IsShim(notStarted) || strings.HasPrefix(notStarted, pxe.OwnLoaderDir) {
 				m.gets = UEFILoaderIPXE
 			}
 		}
 		m.took = ""
 		l.byMAC[mac] = m
 	}
-	return m.gets == UEFILoaderShim || m.gets == "" && secure, vain
+	return m.gets == UEFILoaderShim || m.gets == "" && secure, notStarted
 }
 
 // fetched is called when a machine has a whole file.
@@ -72,18 +71,9 @@ func (l *loaders) fetched(mac, file string, now time.Time) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	m, known := l.byMAC[mac]
-	if !known && len(l.byMAC) >= maxLoaders {
-		for any := range l.byMAC {
-			delete(l.byMAC, any)
-			break
-		}
-	}
-	if l.byMAC == nil {
-		l.byMAC = map[string]loading{}
-	}
+	m := l.byMAC[mac]
 	m.took, m.at = file, now
-	l.byMAC[mac] = m
+	putBounded(&l.byMAC, maxLoaders, mac, m)
 }
 
 // signed reports whether a machine is known to start signed loaders alone.
@@ -115,19 +105,16 @@ func (l *loaders) runs(mac string) {
 	}
 }
 
-// refused is what the timeline says of a loader that was fetched in vain.
+// refused describes a loader that was fetched but not started, and what comes next.
 func refused(file string) string {
-	shim := pxe.LoaderShim
-	if strings.HasPrefix(file, pxe.OwnLoaderDir) {
-		return fmt.Sprintf("fetched %s and did not start it; it is given iPXE again", file)
-	}
-	switch file {
-	case pxe.LoaderShim:
-		return fmt.Sprintf("fetched %s and did not start it; it is given iPXE again", file)
-	case pxe.LoaderShimARM64:
-		return fmt.Sprintf("fetched %s and did not start it; it is given %s again", file, pxe.LoaderGRUBARM64)
-	case pxe.LoaderGRUBARM64:
+	text, shim := "fetched "+file+" but did not start it", pxe.LoaderShim
+	switch {
+	case file == pxe.LoaderShim || strings.HasPrefix(file, pxe.OwnLoaderDir):
+		return text + "; going back to iPXE"
+	case file == pxe.LoaderShimARM64:
+		return text + "; going back to " + pxe.LoaderGRUBARM64
+	case file == pxe.LoaderGRUBARM64:
 		shim = pxe.LoaderShimARM64
 	}
-	return fmt.Sprintf("fetched %s and did not start it: does Secure Boot refuse it? By PXE it is given %s from now on, which is signed", file, shim)
+	return text + ": did Secure Boot refuse it? From now on it gets the signed " + shim + " over PXE"
 }

@@ -50,8 +50,8 @@ func TestALoaderThatIsNotStartedIsKnownByItsSilence(t *testing.T) {
 			}
 			now = now.Add(time.Second)
 		}
-		if shim, vain := l.asks(macA, false, now); shim != c.shim || vain != c.vain {
-			t.Errorf("%s: shim %v, in vain %q; want %v, %q", c.name, shim, vain, c.shim, c.vain)
+		if shim, notStarted := l.asks(macA, false, now); shim != c.shim || notStarted != c.vain {
+			t.Errorf("%s: shim %v, in vain %q; want %v, %q", c.name, shim, notStarted, c.shim, c.vain)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package netboot
 
 import (
+	"bytes"
 	"encoding/hex"
 	"fmt"
 	"net"
@@ -27,9 +28,6 @@ type Machine struct {
 // them (little-endian fields), some of it after swapping, and Linux prints the
 // swapped form: one of the two is the one an inventory holds.
 func (m Machine) UUIDs() []string {
-	if m.UUID == "" {
-		return nil
-	}
 	b, err := hex.DecodeString(strings.ReplaceAll(m.UUID, "-", ""))
 	if err != nil || len(b) != 16 {
 		return nil
@@ -94,14 +92,7 @@ func uuidFromOption97(b []byte) string {
 
 // uuidOf formats 16 bytes unless they are a placeholder.
 func uuidOf(b []byte) (string, bool) {
-	if len(b) != 16 {
-		return "", false
-	}
-	same := true
-	for _, c := range b {
-		same = same && c == b[0]
-	}
-	if same && (b[0] == 0 || b[0] == 0xff) {
+	if len(b) != 16 || bytes.Count(b, []byte{0}) == 16 || bytes.Count(b, []byte{0xff}) == 16 {
 		return "", false
 	}
 	return formatUUID(b), true

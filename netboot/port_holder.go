@@ -1,7 +1,11 @@
 package netboot
 
 import (
+	"bufio"
 	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -45,4 +49,54 @@ func socketOnPort(line string, port int) (inode string, ok bool) {
 	}
 	n, err := strconv.ParseUint(hexPort, 16, 16)
 	return fields[9], err == nil && int(n) == port
+}
+
+// Holder is a process that has a port open.
+type Holder struct {
+	Name string
+	PID  int
+}
+
+// Holders are the processes that have a local port open, as far as /proc tells;
+// other users' are told to root alone.
+func Holders(network string, port int) []Holder {
+	inodes := make(map[string]bool)
+	for _, table := range []string{network, network + "6"} {
+		f, err := os.Open("/proc/net/" + table)
+		if err != nil {
+			continue
+		}
+		sc := bufio.NewScanner(f)
+		for sc.Scan() {
+			if inode, ok := socketOnPort(sc.Text(), port); ok {
+				inodes["socket:["+inode+"]"] = true
+			}
+		}
+		f.Close()
+	}
+	if len(inodes) == 0 {
+		return nil
+	}
+	fds, err := filepath.Glob("/proc/[0-9]*/fd/*")
+	if err != nil {
+		return nil
+	}
+	var out []Holder
+	for _, fd := range fds {
+		target, err := os.Readlink(fd)
+		if err != nil || !inodes[target] {
+			continue
+		}
+		number := strings.Split(fd, "/")[2]
+		name, err := os.ReadFile("/proc/" + number + "/comm")
+		if err != nil {
+			continue
+		}
+		pid, err := strconv.Atoi(number)
+		h := Holder{Name: strings.TrimSpace(string(name)), PID: pid}
+		if err == nil && !slices.Contains(out, h) {
+			out = append(out, h)
+		}
+	}
+	return out
 }

@@ -3,9 +3,9 @@ package netboot
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"net/netip"
 	"sync"
@@ -103,21 +103,18 @@ func (p *prober) ask(ctx context.Context, addr netip.Addr) (card string) {
 // question asks twice and waits.
 func (p *prober) question(addr netip.Addr, q *arpQuestion) {
 	p.stats.add(p.kind + ".asked")
-	end := time.NewTimer(p.wait)
-	defer end.Stop()
-	again := time.NewTimer(p.again)
-	defer again.Stop()
+	end, again := time.After(p.wait), time.After(p.again)
 	for {
 		if err := p.send(addr); err != nil {
 			p.stats.add(p.kind + ".send failed")
 			p.log.Debug("could not ask who uses an address", "interface", p.link.Name, "addr", addr, "err", err)
 		}
 		select {
-		case <-again.C:
+		case <-again:
 			continue
 		case <-q.done:
 			return
-		case <-end.C:
+		case <-end:
 		}
 		p.answer(addr, "")
 		return
@@ -142,11 +139,7 @@ func (p *prober) answer(addr netip.Addr, card string) {
 	}
 	now := p.now()
 	if len(p.free) >= arpKept {
-		for a, at := range p.free {
-			if now.Sub(at) >= arpGood {
-				delete(p.free, a)
-			}
-		}
+		maps.DeleteFunc(p.free, func(_ netip.Addr, at time.Time) bool { return now.Sub(at) >= arpGood })
 	}
 	if len(p.free) < arpKept {
 		p.free[addr] = now
@@ -201,24 +194,16 @@ func parseARP(b []byte) (card string, addr netip.Addr, ok bool) {
 
 // openARP opens the socket that asks and hears.
 func openARP(l link) (*rawSocket, error) {
-	s, err := openRaw(l.index, unix.ETH_P_ARP, true)
-	if err != nil {
-		return nil, fmt.Errorf("interface %s: %w", l.Name, err)
-	}
 	// Only what is of IPv4 and names a sender: what a large network's machines ask
 	// each other for all day is dropped by the kernel where it can be.
-	filter := []bpf.Instruction{
+	return openFiltered(l, unix.ETH_P_ARP, []bpf.Instruction{
 		bpf.LoadAbsolute{Off: 2, Size: 2},
 		bpf.JumpIf{Cond: bpf.JumpEqual, Val: unix.ETH_P_IP, SkipFalse: 3},
 		bpf.LoadAbsolute{Off: 14, Size: 4},
 		bpf.JumpIf{Cond: bpf.JumpEqual, Val: 0, SkipTrue: 1},
 		bpf.RetConstant{Val: 64},
 		bpf.RetConstant{Val: 0},
-	}
-	if err := s.only(filter); err != nil {
-		return nil, errors.Join(fmt.Errorf("interface %s: %w", l.Name, err), s.Close())
-	}
-	return s, nil
+	})
 }
 
 // arpWaiting are the machines whose DISCOVERs wait to hear whether an address is in
@@ -260,7 +245,7 @@ func (w *arpWaiting) leave(mac string) {
 // prober finds out who uses an address that the machine may be offered; nil if nobody
 // is to be asked.
 func (r *responder) prober(req request) func(context.Context, netip.Addr) string {
-	if r.past(req) {
+	if r.behindRelay(req) {
 		return r.echo
 	}
 	return r.probe
@@ -291,11 +276,8 @@ func (r *responder) unused(ctx context.Context, req request) (addr netip.Addr, o
 		if card == lease.Pinged {
 			who = card
 		}
-		r.tell(req, fmt.Sprintf("is not offered %s: %s uses it without having been lent it", addr, who))
-		if r.mayComplain() {
-			r.log.Warn("an address of the range is in use by a machine that was not lent it; it is lent to nobody for a while",
-				"interface", r.link.Name, "addr", addr, "card", card, "for", lease.RestTime)
-		}
+		r.record(req, fmt.Sprintf("is not offered %s: %s uses it without having been lent it", addr, who))
+		r.warn(req, "an address of the range is in use by a machine that was not lent it; it is lent to nobody for a while", "addr", addr, "card", card, "for", lease.RestTime)
 	}
 	return netip.Addr{}, false
 }

@@ -1,6 +1,7 @@
 package netboot
 
 import (
+	"log/slog"
 	"sync"
 	"time"
 )
@@ -15,9 +16,6 @@ type rateLimit struct {
 
 // allow counts one, and reports whether it is among the first most of its span.
 func (p *rateLimit) allow(now time.Time, span time.Duration, most int) bool {
-	if p == nil {
-		return true
-	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if since := now.Sub(p.begun); since < 0 || since >= span {
@@ -27,10 +25,14 @@ func (p *rateLimit) allow(now time.Time, span time.Duration, most int) bool {
 	return p.n <= most
 }
 
-// mayComplain reports whether a packet may cause one more line of the log: whoever can
-// send one can send a thousand.
-func (p *rateLimit) mayComplain(now time.Time) bool {
-	return p.allow(now, 10*time.Second, complaintsEach)
+// maxWarnings is how many warnings the packets of one protocol may cause in ten seconds.
+const maxWarnings = 20
+
+// warn logs a warning unless there were too many: whoever can send one packet can send thousands.
+func (p *rateLimit) warn(log *slog.Logger, now time.Time, msg string, args ...any) {
+	if p.allow(now, 10*time.Second, maxWarnings) {
+		log.Warn(msg, args...)
+	}
 }
 
 // tokenBucket lets something happen a number of times at once, and from then on so often in

@@ -86,8 +86,8 @@ type agentScript struct {
 	Drive      int    // BIOS drive to boot when the agent cannot be had
 }
 
-// words are the kernel's command line.
-func (a agentScript) words() string {
+// cmdline are the kernel's command line.
+func (a agentScript) cmdline() string {
 	words := a.Files.consoles
 	if strings.Contains(a.KernelArgs, "console=ttyS") {
 		// The kernel writes to one serial line of a kind, the first that is named.
@@ -121,7 +121,7 @@ func (ipxe) agent(a agentScript) string {
 kernel http://%[1]s/boot/%[4]s initrd=initrd %[3]s || goto %[2]s
 initrd --name initrd http://%[1]s/boot/%[5]s || goto %[2]s
 %[6]sboot || goto local
-`, node, next, a.words(), a.Files.kernel, a.Files.initrd, ipxeShim(a.Shim))
+`, node, next, a.cmdline(), a.Files.kernel, a.Files.initrd, ipxeShim(a.Shim))
 	}
 	return fmt.Sprintf(`#!ipxe
 echo LPMOS: starting the agent. %s

@@ -21,14 +21,14 @@ type scripts struct {
 	kernelArgs     string
 	paths          paths
 	bound          *pathBindings
-	lent           func(netip.Addr) string // the MAC of the machine that this node has lent the address to, or ""
-	lends          func(netip.Addr) bool   // whether this node lends addresses of that one's network
+	leasedTo       func(netip.Addr) string // the MAC of the machine that this node has lent the address to, or ""
+	assignsIn      func(netip.Addr) bool   // whether this node lends addresses of that one's network
 	pin            string
 	claim          func(mac string, addr netip.Addr) (string, error)
 	unknownClients *unknownClients
 	loaders        *loaders
 	restarts       *restarts
-	complaints     *rateLimit
+	warnings       *rateLimit
 	events         *event.Log
 	stats          *counters
 	log            *slog.Logger
@@ -39,15 +39,15 @@ type scripts struct {
 // address another server lent, or that boots by a file of a fixed name. It leads to
 // a script only from this address and, if this node lent it, for its machine.
 func (s *scripts) begin(in language, node netip.AddrPort, from netip.Addr) string {
-	return in.stub(node, s.paths.new(s.lent(from), from))
+	return in.stub(node, s.paths.new(s.leasedTo(from), from))
 }
 
-// scriptAsk is who asks for a script, in its own words but for node and from.
-type scriptAsk struct {
+// scriptRequest is who asks for a script, in its own words but for node and from.
+type scriptRequest struct {
 	node                netip.AddrPort // that was asked
 	from                netip.Addr
 	path                string // of the boot, well formed
-	looks               bool   // and does not take it
+	head                bool   // and does not take it
 	mac, uuid, platform string
 	built               string // the processor its loader was built for
 	module              string // size of its first memory module, as SMBIOS has it
@@ -57,26 +57,22 @@ type scriptAsk struct {
 // get the stub again, or the machine would go round for ever. The script is to be had
 // when ok; served, if it is given, is to be called when the machine takes it, and may
 // take as long as servedTime.
-func (s *scripts) of(ctx context.Context, in language, ask scriptAsk) (script string, served func(), ok bool) {
+func (s *scripts) of(ctx context.Context, in language, ask scriptRequest) (script string, served func(), ok bool) {
 	mac, ok := ParseMAC(ask.mac)
 	if !ok {
 		s.stats.add("script.bad mac")
-		if s.complaints.mayComplain(s.now()) {
-			s.log.Warn("boot script asked for without a proper MAC; the machine boots its disk", "mac", clip(ask.mac), "from", ask.from)
-		}
+		s.warnings.warn(s.log, s.now(), "boot script asked for without a proper MAC; the machine boots its disk", "mac", clip(ask.mac), "from", ask.from)
 		return in.local("this machine did not say who it is", 0), nil, true
 	}
-	leads := s.paths.leads(ask.path, mac, ask.from) || s.paths.anywhere(ask.path, mac) && s.bound.leads(ask.path, mac, ask.from, s.now())
+	leads := s.paths.valid(ask.path, mac, ask.from) || s.paths.anywhere(ask.path, mac) && s.bound.bind(ask.path, mac, ask.from, s.now())
 	// Where this node lends the addresses, a machine that is known has its own. Whoever
 	// comes from another, and was not lent that by this node as this machine, is somebody else.
-	if fixed, known := s.fleet.Address(mac); known && fixed != ask.from && !s.paths.exactly(ask.path, mac, ask.from) && (s.lends(ask.from) || s.lends(fixed)) {
+	if fixed, known := s.fleet.Address(mac); known && fixed != ask.from && !s.paths.exactly(ask.path, mac, ask.from) && (s.assignsIn(ask.from) || s.assignsIn(fixed)) {
 		leads = false
 	}
 	if !leads {
 		s.stats.add("script.wrong path")
-		if s.complaints.mayComplain(s.now()) {
-			s.log.Warn("a boot script was asked for that is another machine's, or too late", "mac", mac, "from", ask.from)
-		}
+		s.warnings.warn(s.log, s.now(), "a boot script was asked for that is another machine's, or too late", "mac", mac, "from", ask.from)
 		return "", nil, false
 	}
 	m := Machine{MAC: mac, Addr: ask.from, Firmware: pxe.Firmware{Stage: pxe.StageIPXE, ArchCode: -1}}
@@ -95,7 +91,7 @@ func (s *scripts) of(ctx context.Context, in language, ask scriptAsk) (script st
 	switch {
 	case d.Counted:
 		s.unknownClients.forget(mac)
-	case d.Action == pxe.BootAgent && !ask.looks && s.unknownClients.held(mac, s.now()):
+	case d.Action == pxe.BootAgent && !ask.head && s.unknownClients.held(mac, s.now()):
 		// Nobody wants anything of it: it may be a server that runs.
 		d.Action, d.Reason = pxe.BootLocal, unknownClientTried
 	}
@@ -138,7 +134,7 @@ func (s *scripts) of(ctx context.Context, in language, ask scriptAsk) (script st
 	s.events.SetAddr(mac, m.Addr)
 	s.events.Add(event.Event{At: s.now(), MAC: mac, Kind: event.KindScript, Addr: m.Addr, Text: "was told " + what + because(d.Reason),
 		Step: event.StepScript, Stage: pxe.StageIPXE, Platform: m.Firmware.Platform, UUID: m.sameUUID(), Action: d.Action, Memory: megabytes(ask.module)})
-	return script, func() { s.tell(ctx, m, d) }, true
+	return script, func() { s.reportServed(ctx, m, d) }, true
 }
 
 // shim is the URL of Debian's for a machine with Secure Boot, whose firmware does not know who
@@ -151,8 +147,8 @@ func (s *scripts) shim(m Machine, d Decision, node netip.AddrPort) string {
 	return "http://" + node.String() + pxe.BootPath + files.shim
 }
 
-// tell has the fleet know what the machine was told.
-func (s *scripts) tell(ctx context.Context, m Machine, d Decision) {
+// reportServed has the fleet know what the machine was told.
+func (s *scripts) reportServed(ctx context.Context, m Machine, d Decision) {
 	defer func() {
 		if p := recover(); p != nil {
 			s.log.Error("recording what a machine was told caused a panic", "mac", m.MAC, "panic", p, "stack", string(debug.Stack()))

@@ -55,17 +55,17 @@ source "(tftp,%s)%s%s/${net_default_mac}/${uuid}/${grub_cpu}/grub.cfg"
 }
 
 // asks reads the name of a file that a stub had GRUB ask for.
-func (grub) asks(name string) (ask scriptAsk, ok bool) {
+func (grub) asks(name string) (ask scriptRequest, ok bool) {
 	parts := strings.Split(name, "/")
 	if len(parts) != 6 || parts[0] != "boot" || parts[5] != "grub.cfg" {
 		return ask, false
 	}
-	return scriptAsk{path: parts[1], mac: parts[2], uuid: parts[3], platform: "efi", built: parts[4]}, true
+	return scriptRequest{path: parts[1], mac: parts[2], uuid: parts[3], platform: "efi", built: parts[4]}, true
 }
 
 func (grub) agent(a agentScript) string {
 	var words strings.Builder
-	for _, word := range strings.Fields(a.words()) {
+	for _, word := range strings.Fields(a.cmdline()) {
 		words.WriteString(" '" + word + "'")
 	}
 	var tries strings.Builder

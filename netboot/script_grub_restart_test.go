@@ -18,7 +18,7 @@ func TestAMachineInGRUBStartsAnewOnce(t *testing.T) {
 	s.fleet.boots(macB, Decision{Action: pxe.BootLocal})
 	told := func(mac string) string {
 		from := netip.MustParseAddr("10.77.0.120")
-		script, _, _ := s.scripts().of(t.Context(), grub{}, scriptAsk{node: netip.MustParseAddrPort("10.77.0.1:80"), from: from, path: s.paths().new(mac, from), mac: mac})
+		script, _, _ := s.scripts().of(t.Context(), grub{}, scriptRequest{node: netip.MustParseAddrPort("10.77.0.1:80"), from: from, path: s.paths().new(mac, from), mac: mac})
 		return script
 	}
 	const restart = "echo \"LPMOS: restarting, for the firmware to boot the disk. web1: nothing is asked of it\"\nreboot\n"

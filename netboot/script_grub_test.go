@@ -77,7 +77,7 @@ func TestAKnownMachinesScriptFromElsewhere(t *testing.T) {
 		s.fleet.boots(macA, Decision{Action: pxe.BootAgent})
 		s.fleet.keeps(macA, own)
 		from := netip.MustParseAddr(c.from)
-		script, _, ok := s.scripts().of(t.Context(), ipxe{}, scriptAsk{
+		script, _, ok := s.scripts().of(t.Context(), ipxe{}, scriptRequest{
 			node: netip.MustParseAddrPort("10.77.0.1:80"), from: from, path: c.path(s.paths(), from), mac: macA})
 		if ok != c.want || ok != strings.Contains(script, "lpmos.claim=") {
 			t.Errorf("%s: %v\n%s", c.name, ok, script)

@@ -47,9 +47,9 @@ func (p paths) proof(end []byte, mac string, addr netip.Addr) []byte {
 	return h.Sum(nil)[:pathMACBytes]
 }
 
-// formed says whether a path could be one, which is all that can be said before
+// wellFormed says whether a path could be one, which is all that can be said before
 // the machine has told its MAC.
-func (p paths) formed(path string) bool {
+func (p paths) wellFormed(path string) bool {
 	_, ok := p.read(path)
 	return ok
 }
@@ -87,20 +87,20 @@ func hidePath(name string) string {
 	return out.String()
 }
 
-// leads says whether a path was made for this machine at this address, and still
+// valid says whether a path was made for this machine at this address, and still
 // leads to its script. One that was made for an address is good for who has it.
-func (p paths) leads(path, mac string, addr netip.Addr) bool {
-	return p.runs(path) && (p.exactly(path, mac, addr) || p.exactly(path, "", addr))
+func (p paths) valid(path, mac string, addr netip.Addr) bool {
+	return p.unexpired(path) && (p.exactly(path, mac, addr) || p.exactly(path, "", addr))
 }
 
 // anywhere says whether a path was made for this machine before it had an address, and
 // still leads to its script, from where it is bound to.
 func (p paths) anywhere(path, mac string) bool {
-	return p.runs(path) && p.exactly(path, mac, netip.Addr{})
+	return p.unexpired(path) && p.exactly(path, mac, netip.Addr{})
 }
 
-// runs says whether a path has not ended, if it is one.
-func (p paths) runs(path string) bool {
+// unexpired says whether a path has not ended, if it is one.
+func (p paths) unexpired(path string) bool {
 	b, ok := p.read(path)
 	return ok && p.now().Unix() <= int64(binary.BigEndian.Uint32(b[:pathEndBytes]))
 }

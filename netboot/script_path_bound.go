@@ -46,9 +46,9 @@ func (b *pathBindings) asks(mac string, addr netip.Addr, now time.Time) {
 	b.asked[mac] = pathBinding{addr, now.Add(pathLife)}
 }
 
-// leads says whether a path that was made for this machine, wherever, leads anywhere
+// bind says whether a path that was made for this machine, wherever, leads anywhere
 // from the address, and binds it.
-func (b *pathBindings) leads(path, mac string, from netip.Addr, now time.Time) bool {
+func (b *pathBindings) bind(path, mac string, from netip.Addr, now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if a, ok := b.asked[mac]; ok && now.Before(a.end) {

@@ -73,7 +73,7 @@ func TestAPathOfAProxyIsBoundToAnAddress(t *testing.T) {
 				tell(*st.ask)
 				continue
 			}
-			_, _, ok := s.scripts().of(t.Context(), ipxe{}, scriptAsk{node: netip.MustParseAddrPort("10.77.0.1:80"), from: netip.MustParseAddr(st.from), path: path, mac: macA, platform: "efi"})
+			_, _, ok := s.scripts().of(t.Context(), ipxe{}, scriptRequest{node: netip.MustParseAddrPort("10.77.0.1:80"), from: netip.MustParseAddr(st.from), path: path, mac: macA, platform: "efi"})
 			if ok != st.ok {
 				t.Errorf("%s: step %d from %s: %v", name, i, st.from, ok)
 			}
@@ -94,28 +94,28 @@ func TestWhatIsBoundIsBounded(t *testing.T) {
 			continue
 		}
 		b.asks(fmt.Sprint(i), at(i), now)
-		if !b.leads(fmt.Sprint("path ", i), "x", at(i), now) {
+		if !b.bind(fmt.Sprint("path ", i), "x", at(i), now) {
 			t.Fatalf("path %d leads nowhere", i)
 		}
 	}
 	if len(b.asked) != mostBound || len(b.used) != mostBound {
 		t.Errorf("%d machines and %d paths are remembered", len(b.asked), len(b.used))
 	}
-	if _, first := b.asked["0"]; first || b.leads("of a machine", "1", at(9), now) || b.leads("path 1", "x", at(9), now) {
+	if _, first := b.asked["0"]; first || b.bind("of a machine", "1", at(9), now) || b.bind("path 1", "x", at(9), now) {
 		t.Error("others than the oldest are forgotten")
 	}
 	// An address pushes out its own.
 	for i := range 10 * boundOfOne {
-		if !b.leads(fmt.Sprint("flood ", i), "y", at(9), now) {
+		if !b.bind(fmt.Sprint("flood ", i), "y", at(9), now) {
 			t.Fatalf("path %d of one address leads nowhere", i)
 		}
 	}
-	if b.leads(fmt.Sprint("path ", 3*boundOfOne), "x", at(9), now) || len(b.used) > mostBound {
+	if b.bind(fmt.Sprint("path ", 3*boundOfOne), "x", at(9), now) || len(b.used) > mostBound {
 		t.Errorf("one address has another's path; %d are remembered", len(b.used))
 	}
 	now = now.Add(pathLife + 2*time.Second)
 	b.asks("new", at(1), now)
-	if !b.leads("new", "y", at(1), now) || len(b.asked)+len(b.used) != 2 {
+	if !b.bind("new", "y", at(1), now) || len(b.asked)+len(b.used) != 2 {
 		t.Errorf("%d and %d are remembered for ever", len(b.asked), len(b.used))
 	}
 }
@@ -143,7 +143,7 @@ func TestMadeUpMachinesKeepNobodyFromItsScript(t *testing.T) {
 	leads := func(mac, from string) bool {
 		offer := tell(packet{kind: discover, mac: mac, opts: pxeIPXE})
 		path := regexp.MustCompile("[a-z2-7]{32}").FindString(string(offer.Options[optBootFile]))
-		_, _, ok := s.scripts().of(t.Context(), ipxe{}, scriptAsk{node: netip.MustParseAddrPort("10.77.0.1:80"), from: netip.MustParseAddr(from), path: path, mac: mac, platform: "efi"})
+		_, _, ok := s.scripts().of(t.Context(), ipxe{}, scriptRequest{node: netip.MustParseAddrPort("10.77.0.1:80"), from: netip.MustParseAddr(from), path: path, mac: mac, platform: "efi"})
 		return ok
 	}
 	request := maps.Clone(pxeIPXE)
@@ -156,7 +156,7 @@ func TestMadeUpMachinesKeepNobodyFromItsScript(t *testing.T) {
 	}
 	for i := range mostBound { // as if there had been time to get them all past the bound on unknown clients
 		s.bound.asks(stallMAC(i), netip.MustParseAddr("10.77.0.60"), s.clock())
-		s.bound.leads(fmt.Sprint(i), "x", netip.MustParseAddr("10.77.0.60"), s.clock())
+		s.bound.bind(fmt.Sprint(i), "x", netip.MustParseAddr("10.77.0.60"), s.clock())
 	}
 	if !leads(macA, "10.77.0.61") {
 		t.Error("after them a machine finds no script")

@@ -43,7 +43,7 @@ func TestAPathIsForOneMachineAtOneAddressForAWhile(t *testing.T) {
 		{"guessed", strings.Repeat("a", len(both)), macA, pathAt, false},
 		{"of another cluster", paths{key: [32]byte{9}, now: p.now}.new(macA, pathAt), macA, pathAt, false},
 	} {
-		if got := p.leads(c.path, c.mac, c.at); got != c.want {
+		if got := p.valid(c.path, c.mac, c.at); got != c.want {
 			t.Errorf("%s: %v", c.name, got)
 		}
 	}
@@ -53,17 +53,17 @@ func TestAPathIsForOneMachineAtOneAddressForAWhile(t *testing.T) {
 	for i := range both { // the next, and any other that is near
 		for _, r := range "abz7" {
 			near := both[:i] + string(r) + both[i+1:]
-			if near != both && p.leads(near, macA, pathAt) {
+			if near != both && p.valid(near, macA, pathAt) {
 				t.Errorf("%s leads as well as %s", near, both)
 			}
 		}
 	}
 	now = now.Add(pathLife)
-	if !p.leads(both, macA, pathAt) {
+	if !p.valid(both, macA, pathAt) {
 		t.Error("it ends too early")
 	}
 	now = now.Add(time.Second)
-	if p.leads(both, macA, pathAt) || p.anywhere(mac, macA) {
+	if p.valid(both, macA, pathAt) || p.anywhere(mac, macA) {
 		t.Error("it never ends")
 	}
 }
@@ -79,13 +79,13 @@ func FuzzPath(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, name string) {
 		path, ok := pathOf(name)
-		if !ok || !p.formed(path) {
+		if !ok || !p.wellFormed(path) {
 			return
 		}
 		if strings.Trim(path, "abcdefghijklmnopqrstuvwxyz234567") != "" || (ipxe{}).name(path) != name {
 			t.Fatalf("%q may stand in a script", name)
 		}
-		if path != good && p.leads(path, macA, pathAt) {
+		if path != good && p.valid(path, macA, pathAt) {
 			t.Fatalf("%q leads somewhere", path)
 		}
 	})

@@ -156,14 +156,14 @@ func ipxeProgram(s *strings.Builder, url, firmware string) {
 }
 
 // takeProfile has the fleet hand a wish over. Without that the machine boots its disk.
-func (s *scripts) takeProfile(ctx context.Context, in language, m Machine, d Decision, ask scriptAsk) (script string, _ Decision) {
+func (s *scripts) takeProfile(ctx context.Context, in language, m Machine, d Decision, ask scriptRequest) (script string, _ Decision) {
 	var err error
 	switch {
 	case s.profiles == nil || d.Wish == nil:
 		err = errors.New("this node has no profiles")
-	case in == language(whole{}): // which is the agent's alone
+	case in == language(unified{}): // which is the agent's alone
 		err = errors.New("its firmware had been told to load the agent; at its next boot it gets the profile")
-	case ask.looks: // and does not take it
+	case ask.head: // and does not take it
 		return in.local(title(d), d.LocalDrive), d
 	default:
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), takeTime)
@@ -204,9 +204,7 @@ func (h *bootHTTP) answer(w http.ResponseWriter, r *http.Request, name string) {
 	text, mac, err := h.profiles.Answer(token, name, nodeAddr(r), peer(r))
 	if err != nil {
 		h.stats.add("http.answer.none")
-		if h.scripts.complaints.mayComplain(h.now()) { // never with the token
-			h.log.Warn("an answer file is not given", "file", clip(name), "from", r.RemoteAddr, "reason", err)
-		}
+		h.scripts.warnings.warn(h.log, h.now(), "an answer file is not given", "file", clip(name), "from", r.RemoteAddr, "reason", err) // never with the token
 		http.NotFound(w, r)
 		return
 	}
@@ -223,9 +221,7 @@ func (h *bootHTTP) disc(w http.ResponseWriter, r *http.Request, token, name stri
 	content, size, err := h.profiles.Disc(r.Context(), token, name, nodeAddr(r), peer(r))
 	if err != nil {
 		h.stats.add("http.answer.none")
-		if h.scripts.complaints.mayComplain(h.now()) { // never with the token
-			h.log.Warn("an image is not given to a machine's memory", "file", clip(name), "from", r.RemoteAddr, "reason", err)
-		}
+		h.scripts.warnings.warn(h.log, h.now(), "an image is not given to a machine's memory", "file", clip(name), "from", r.RemoteAddr, "reason", err) // never with the token
 		http.NotFound(w, r)
 		return
 	}
@@ -243,9 +239,9 @@ func (h *bootHTTP) profileFile(w http.ResponseWriter, r *http.Request, name stri
 	h.profileContent(w, r, digest, "", name)
 }
 
-// toldBytes is how large a file in an image is that a machine's timeline tells of: an
+// minRecordedBytes is how large a file in an image is that a machine's timeline tells of: an
 // installer's second stage, and not its packages.
-const toldBytes = 128 << 20
+const minRecordedBytes = 128 << 20
 
 // profileTree serves what lies in an ISO image of a profile: installers fetch their second
 // stage and thousands of packages from there.
@@ -274,6 +270,6 @@ func (h *bootHTTP) profileContent(w http.ResponseWriter, r *http.Request, digest
 		if path != "" {
 			etag = fmt.Sprintf(`"%s-%x-%x"`, digest, size, sha256.Sum256([]byte(path)))
 		}
-		h.send(w, r, file{ReaderAt: content, size: size, etag: etag, untold: path != "" && size < toldBytes}, name)
+		h.send(w, r, file{ReaderAt: content, size: size, etag: etag, unrecorded: path != "" && size < minRecordedBytes}, name)
 	}
 }

@@ -80,12 +80,12 @@ type Server struct {
 	newcomers      tokenBucket
 	waiting        arpWaiting
 	bound          pathBindings
-	turns          transferQueue
-	complaints     rateLimit // of DHCP
-	unfetched      rateLimit // of TFTP
-	unscripted     rateLimit // of scripts
+	queue          transferQueue
+	dhcpWarnings   rateLimit // of DHCP
+	tftpWarnings   rateLimit // of TFTP
+	scriptWarnings rateLimit // of scripts
 	shortages      shortages
-	cardless       alarm // machines without an Ethernet address
+	noMAC          alarm // machines without an Ethernet address
 	crowded        alarm // more who load over TFTP than there are places
 	ready          chan struct{}
 
@@ -144,12 +144,12 @@ func New(cfg Config) (*Server, error) {
 		cfg:       cfg,
 		leases:    leases,
 		reserved:  reserved,
-		turns:     transferQueue{places: turnPlaces},
+		queue:     transferQueue{places: turnPlaces},
 		newcomers: tokenBucket{burst: unknownClientsAtOnce, each: unknownClientsEach},
 		events:    event.NewLog(rememberedMachines, rememberedEvents, cfg.OnEvent),
 		ready:     make(chan struct{}),
 	}
-	s.turns.overtime = func() { s.stats.add("http.overtime") }
+	s.queue.overtime = func() { s.stats.add("http.overtime") }
 	if !slices.ContainsFunc(cfg.Interfaces, func(i Interface) bool { return i.Mode == ModeDHCP || i.Mode == ModeProxy }) {
 		return s, nil // nobody boots here
 	}
@@ -178,13 +178,13 @@ func (s *Server) Stats() Stats {
 }
 
 // Transfers is how many boot files are on their way over HTTP, and how many wait.
-func (s *Server) Transfers() Transfers { return s.turns.now() }
+func (s *Server) Transfers() Transfers { return s.queue.now() }
 
 // Alarms is what is wrong on the networks served, in sentences: other DHCP
 // servers, no address left, and machines that cannot be served.
 func (s *Server) Alarms() []string {
 	out := append(s.shortages.alarms(s.cfg.Now()), s.reserved.alarms()...)
-	out = append(out, s.cardless.texts(s.cfg.Now())...)
+	out = append(out, s.noMAC.texts(s.cfg.Now())...)
 	out = append(out, s.crowded.texts(s.cfg.Now())...)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -193,9 +193,6 @@ func (s *Server) Alarms() []string {
 	}
 	return out
 }
-
-// Leases are the addresses lent to machines the fleet does not know.
-func (s *Server) Leases() []lease.Lease { return s.leases.All() }
 
 // LeaseTable is the book of leases as people ask for it.
 func (s *Server) LeaseTable() []lease.Holding {
@@ -212,7 +209,7 @@ func (s *Server) FreeLease(addr netip.Addr) (lease.Holding, error) { return s.le
 // Handler serves everything below BootPath. The caller listens with it at the
 // interfaces' addresses on Config.BootPort.
 func (s *Server) Handler() http.Handler {
-	return &bootHTTP{files: s.cfg.Files, profiles: s.cfg.Profiles, turns: &s.turns, scripts: s.scripts(), events: s.events, stats: &s.stats, log: s.cfg.Log, now: s.cfg.Now, within: sendTime}
+	return &bootHTTP{files: s.cfg.Files, profiles: s.cfg.Profiles, queue: &s.queue, scripts: s.scripts(), events: s.events, stats: &s.stats, log: s.cfg.Log, now: s.cfg.Now, within: sendTime}
 }
 
 // FirmwareHandler serves firmware that boots over HTTPS. The caller listens with it at the
@@ -224,16 +221,17 @@ func (s *Server) FirmwareHandler() http.Handler {
 func (s *Server) scripts() *scripts {
 	return &scripts{
 		fleet: s.cfg.Fleet, files: s.cfg.Files, profiles: s.cfg.Profiles, peers: s.cfg.Peers, kernelArgs: s.cfg.KernelArgs,
-		paths: s.paths(), bound: &s.bound, lent: s.lentTo, lends: s.lends, pin: s.cfg.Pin, claim: s.cfg.Claim, unknownClients: &s.unknownClients, loaders: &s.loaders, restarts: &s.restarts, complaints: &s.unscripted,
+		paths: s.paths(), bound: &s.bound, leasedTo: s.leasedTo, assignsIn: s.assignsIn, pin: s.cfg.Pin, claim: s.cfg.Claim,
+		unknownClients: &s.unknownClients, loaders: &s.loaders, restarts: &s.restarts, warnings: &s.scriptWarnings,
 		events: s.events, stats: &s.stats, log: s.cfg.Log, now: s.cfg.Now,
 	}
 }
 
 func (s *Server) paths() paths { return paths{key: s.cfg.PathKey, now: s.cfg.Now} }
 
-// lentTo is the MAC of the machine that this node has given the address to and that
+// leasedTo is the MAC of the machine that this node has given the address to and that
 // still has it, or "": then another server may have given it to anybody.
-func (s *Server) lentTo(addr netip.Addr) string {
+func (s *Server) leasedTo(addr netip.Addr) string {
 	mac := s.events.MACAt(addr)
 	if fixed, ok := s.cfg.Fleet.Address(mac); ok && fixed == addr {
 		return mac
@@ -244,8 +242,8 @@ func (s *Server) lentTo(addr netip.Addr) string {
 	return ""
 }
 
-// lends says whether the address is of a network in which this node lends them.
-func (s *Server) lends(addr netip.Addr) bool {
+// assignsIn says whether the address is of a network in which this node lends them.
+func (s *Server) assignsIn(addr netip.Addr) bool {
 	for _, in := range s.cfg.Interfaces {
 		if in.Mode != ModeDHCP {
 			continue
@@ -299,7 +297,7 @@ func (s *Server) open(ctx context.Context) (services []func(context.Context) err
 			return nil, err
 		}
 		r := s.responder(l)
-		heard, err := openOthers(l)
+		heard, err := openUDPTo(l, dhcpClientPort)
 		if err != nil {
 			return nil, err
 		}
@@ -309,7 +307,7 @@ func (s *Server) open(ctx context.Context) (services []func(context.Context) err
 		r.quiet = others.quiet
 		services = append(services, func(ctx context.Context) error { return others.serve(ctx, heard) })
 		if l.Mode == ModeObserve {
-			asked, err := openRequests(l)
+			asked, err := openUDPTo(l, dhcpServerPort)
 			if err != nil {
 				return nil, err
 			}
@@ -353,9 +351,9 @@ func (s *Server) open(ctx context.Context) (services []func(context.Context) err
 			services = append(services, p.serve)
 		}
 
-		for _, n := range l.onWire() {
+		for _, n := range l.attached() {
 			at := netip.IPv4Unspecified()
-			if len(l.onWire()) > 1 {
+			if len(l.attached()) > 1 {
 				at = n.addr // each network has its own
 			}
 			conn, err := listenUDPAt(ctx, l.Name, at, 69, false)
@@ -391,14 +389,18 @@ func (s *Server) open(ctx context.Context) (services []func(context.Context) err
 
 func (s *Server) responder(l link) *responder {
 	return &responder{
-		link: l, networks: l.all(), bootPort: s.cfg.BootPort, paths: s.paths(), bound: &s.bound, leases: s.leases, fleet: unknownClientFleet{s.cfg.Fleet, &s.unknownClients, s.cfg.Now}, reserved: s.reserved, peers: s.cfg.Peers, files: s.cfg.Files, profiles: s.cfg.Profiles, loaders: &s.loaders, uefiLoader: s.cfg.UEFILoader, httpsHost: s.cfg.HTTPSHost, tries: &s.tries, unknownClients: &s.newcomers, waiting: &s.waiting, complaints: &s.complaints, shortages: &s.shortages, cardless: &s.cardless,
+		link: l, networks: l.all(), bootPort: s.cfg.BootPort, paths: s.paths(), bound: &s.bound,
+		leases: s.leases, fleet: unknownClientFleet{s.cfg.Fleet, &s.unknownClients, s.cfg.Now}, reserved: s.reserved, peers: s.cfg.Peers,
+		files: s.cfg.Files, profiles: s.cfg.Profiles, loaders: &s.loaders, uefiLoader: s.cfg.UEFILoader, httpsHost: s.cfg.HTTPSHost,
+		tries: &s.tries, unknownClients: &s.newcomers, waiting: &s.waiting, warnings: &s.dhcpWarnings,
+		shortages: &s.shortages, noMAC: &s.noMAC,
 		events: s.events, stats: &s.stats, log: s.cfg.Log, now: s.cfg.Now,
 	}
 }
 
 func (s *Server) tftp(l link) *tftpFiles {
 	return &tftpFiles{
-		link: l, bootPort: s.cfg.BootPort, singlePort: s.cfg.TFTPSinglePort, files: s.cfg.Files, scripts: s.scripts(), loaders: &s.loaders, complaints: &s.unfetched, crowded: &s.crowded,
+		link: l, bootPort: s.cfg.BootPort, singlePort: s.cfg.TFTPSinglePort, files: s.cfg.Files, scripts: s.scripts(), loaders: &s.loaders, warnings: &s.tftpWarnings, crowded: &s.crowded,
 		preparer: &s.preparer, copies: filepath.Join(s.cfg.DataDir, BootFilesDir),
 		events: s.events, stats: &s.stats, log: s.cfg.Log, now: s.cfg.Now,
 	}

@@ -125,6 +125,18 @@ func openRaw(ifindex int, proto uint16, receive bool) (*rawSocket, error) {
 	return &rawSocket{file: f, raw: raw, index: ifindex, proto: proto}, nil
 }
 
+// openFiltered opens a packet socket that receives what passes the filter.
+func openFiltered(l link, proto uint16, filter []bpf.Instruction) (*rawSocket, error) {
+	s, err := openRaw(l.index, proto, true)
+	if err != nil {
+		return nil, fmt.Errorf("interface %s: %w", l.Name, err)
+	}
+	if err := s.only(filter); err != nil {
+		return nil, errors.Join(fmt.Errorf("interface %s: %w", l.Name, err), s.Close())
+	}
+	return s, nil
+}
+
 // Close closes the socket and ends a receive.
 func (s *rawSocket) Close() error { return s.file.Close() }
 
@@ -236,7 +248,7 @@ func sum16(start uint32, b []byte) uint16 {
 func (s *rawSocket) listen(ctx context.Context, what string, stats *counters, log *slog.Logger, hear func(packet []byte, from net.HardwareAddr)) error {
 	stop := context.AfterFunc(ctx, func() { s.Close() })
 	defer stop()
-	hear = guarded(what, stats, log, hear)
+	hear = recovering(what, stats, log, hear)
 	buf := make([]byte, 2048)
 	for {
 		n, from, err := s.receive(buf)
@@ -252,8 +264,8 @@ func (s *rawSocket) listen(ctx context.Context, what string, stats *counters, lo
 	}
 }
 
-// guarded is hear for what comes from anybody: a panic costs its packet only.
-func guarded(what string, stats *counters, log *slog.Logger, hear func(packet []byte, from net.HardwareAddr)) func([]byte, net.HardwareAddr) {
+// recovering is hear for what comes from anybody: a panic costs its packet only.
+func recovering(what string, stats *counters, log *slog.Logger, hear func(packet []byte, from net.HardwareAddr)) func([]byte, net.HardwareAddr) {
 	return func(packet []byte, from net.HardwareAddr) {
 		defer func() {
 			if p := recover(); p != nil {

@@ -170,7 +170,7 @@ func TestARaspberryPiIsToldOf(t *testing.T) {
 		s := newSetup(t, c.mode)
 		machine := s.sim(c.mac)
 		for range 4 {
-			if err := machine.SendDHCP(t.Context(), p.bytes(), netip.AddrPortFrom(everybody, dhcpServerPort)); err != nil {
+			if err := machine.SendDHCP(t.Context(), p.bytes(), netip.AddrPortFrom(broadcast, dhcpServerPort)); err != nil {
 				t.Fatal(err)
 			}
 			s.pass(4 * time.Second)

@@ -1,6 +1,9 @@
 package netboot
 
-import "sync"
+import (
+	"maps"
+	"sync"
+)
 
 // Stats are counters since the start, by name: what was received and answered
 // ("dhcp.discover", "dhcp.offer", "tftp.sent", "http.script"), and why things
@@ -27,8 +30,6 @@ func (c *counters) snapshot() Stats {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	out := make(Stats, len(c.n))
-	for k, v := range c.n {
-		out[k] = v
-	}
+	maps.Copy(out, c.n)
 	return out
 }

@@ -25,7 +25,7 @@ type tftpFiles struct {
 	preparer   *preparer
 	copies     string // directory for copies of profiles' files
 	loaders    *loaders
-	complaints *rateLimit
+	warnings   *rateLimit
 	crowded    *alarm
 	events     *event.Log
 	stats      *counters
@@ -78,8 +78,8 @@ func (t *tftpFiles) report(r tftp.Report) {
 	default:
 		if r.End == tftp.Panicked {
 			t.log.Error("a TFTP transfer caused a panic; it was ended", about...)
-		} else if t.complaints.mayComplain(e.At) { // requests are cheap to forge
-			t.log.Warn("TFTP transfer failed", about...)
+		} else {
+			t.warnings.warn(t.log, e.At, "TFTP transfer failed", about...)
 		}
 		e.Step, e.End = event.StepStopped, event.EndSilent
 		if r.End == tftp.HungUp {
@@ -112,7 +112,7 @@ func (t *tftpFiles) find(name string, from netip.Addr) (file *io.SectionReader, 
 	case grubBegin:
 		return ofText(t.scripts.begin(grub{}, t.node(), from)), nil, true
 	}
-	if ask, ok := (grub{}).asks(name); ok && t.scripts.paths.formed(ask.path) {
+	if ask, ok := (grub{}).asks(name); ok && t.scripts.paths.wellFormed(ask.path) {
 		ask.node, ask.from = t.node(), from
 		script, served, ok := t.scripts.of(context.Background(), grub{}, ask)
 		return ofText(script), served, ok

@@ -46,11 +46,9 @@ type preparer struct {
 // first.
 func (l *preparer) get(key string, once bool, do func() prepared) (prepared, bool) {
 	if done := l.begin(key, do); done != nil {
-		moment := time.NewTimer(prepareWait)
-		defer moment.Stop()
 		select {
 		case <-done:
-		case <-moment.C:
+		case <-time.After(prepareWait):
 		}
 	}
 	l.mu.Lock()
@@ -141,7 +139,7 @@ func (t *tftpFiles) lookup(name string, from netip.Addr) (got prepared, done boo
 func (t *tftpFiles) asksForProfile(name string, from netip.Addr) bool {
 	ask, ok := (grub{}).asks(name)
 	mac, known := ParseMAC(ask.mac)
-	return ok && known && t.scripts.paths.formed(ask.path) &&
+	return ok && known && t.scripts.paths.wellFormed(ask.path) &&
 		t.scripts.fleet.Decide(context.Background(), Machine{MAC: mac, Addr: from}).Action == pxe.BootProfile
 }
 
@@ -149,7 +147,7 @@ func (t *tftpFiles) asksForProfile(name string, from netip.Addr) bool {
 // out of one, or a loader that people have brought. It is nil for all others.
 func (t *tftpFiles) stored(name string, from netip.Addr) func(context.Context) (io.ReaderAt, int64, error) {
 	profiles := t.scripts.profiles
-	if f, ok := ownLoader(profiles, besides(t.loaders.tookLast(t.events.MACAt(from)), name)); ok {
+	if f, ok := ownLoader(profiles, siblingOf(t.loaders.tookLast(t.events.MACAt(from)), name)); ok {
 		name = profileFiles + f.Digest + "/" + f.Name
 	}
 	kind, rest, _ := strings.Cut(name, "/")

@@ -60,7 +60,7 @@ func FuzzTFTPName(f *testing.F) {
 		if !ok {
 			return
 		}
-		if ask, ok := (grub{}).asks(strings.TrimLeft(name, "/")); ok && s.paths().leads(ask.path, macA, s.link.addr) {
+		if ask, ok := (grub{}).asks(strings.TrimLeft(name, "/")); ok && s.paths().valid(ask.path, macA, s.link.addr) {
 			if mac, _ := ParseMAC(ask.mac); mac == macA {
 				return
 			}
@@ -377,12 +377,12 @@ func TestForgedRequestsDoNotFillTheLog(t *testing.T) {
 		all := strings.Join(log.all(), "\n")
 		return strings.Count(all, "TFTP transfer failed"), strings.Count(all, "a boot script was asked for")
 	}
-	if a, b := said(); a != complaintsEach || b != complaintsEach || s.Stats()["tftp.failed"] != 3000 || s.Stats()["script.wrong path"] != 3000 {
-		t.Errorf("%d and %d lines, want %d of each; counted %v", a, b, complaintsEach, s.Stats())
+	if a, b := said(); a != maxWarnings || b != maxWarnings || s.Stats()["tftp.failed"] != 3000 || s.Stats()["script.wrong path"] != 3000 {
+		t.Errorf("%d and %d lines, want %d of each; counted %v", a, b, maxWarnings, s.Stats())
 	}
 	s.pass(10 * time.Second)
 	s.tftp(s.link).report(tftp.Report{End: tftp.Silent})
-	if a, _ := said(); a != complaintsEach+1 {
+	if a, _ := said(); a != maxWarnings+1 {
 		t.Errorf("after 10 s there are %d lines, want one more", a)
 	}
 }

@@ -41,7 +41,7 @@ type unknownClient struct {
 func (s *unknownClients) held(mac string, now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	m, known := s.byMAC[mac]
+	m := s.byMAC[mac]
 	if now.Sub(m.last) >= holdRest {
 		if m.times >= maxNetboots {
 			m.times = maxNetboots - 1
@@ -52,21 +52,12 @@ func (s *unknownClients) held(mac string, now time.Time) bool {
 	if m.times >= maxNetboots {
 		return true
 	}
-	if !known && len(s.byMAC) >= maxUnknownClients {
-		for any := range s.byMAC {
-			delete(s.byMAC, any)
-			break
-		}
-	}
-	if s.byMAC == nil {
-		s.byMAC = map[string]unknownClient{}
-	}
-	s.byMAC[mac] = unknownClient{times: m.times + 1, last: now}
+	putBounded(&s.byMAC, maxUnknownClients, mac, unknownClient{times: m.times + 1, last: now})
 	return false
 }
 
-// tired is what held would report, without counting anything.
-func (s *unknownClients) tired(mac string, now time.Time) bool {
+// exhausted is what held would report, without counting anything.
+func (s *unknownClients) exhausted(mac string, now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	m := s.byMAC[mac]
@@ -95,8 +86,22 @@ type unknownClientFleet struct {
 // Decide implements Fleet.
 func (f unknownClientFleet) Decide(ctx context.Context, m Machine) Decision {
 	d := f.Fleet.Decide(ctx, m)
-	if d.Action == pxe.BootAgent && !d.Counted && f.unknownClients.tired(m.MAC, f.now()) {
+	if d.Action == pxe.BootAgent && !d.Counted && f.unknownClients.exhausted(m.MAC, f.now()) {
 		d.Action, d.Reason = pxe.BootLocal, unknownClientTried
 	}
 	return d
+}
+
+// putBounded sets a key. If the map is full, an arbitrary entry makes room.
+func putBounded[V any](m *map[string]V, limit int, key string, v V) {
+	if *m == nil {
+		*m = map[string]V{}
+	}
+	if _, known := (*m)[key]; !known && len(*m) >= limit {
+		for other := range *m {
+			delete(*m, other)
+			break
+		}
+	}
+	(*m)[key] = v
 }

@@ -280,7 +280,7 @@ func (n *simNet) SendDHCP(ctx context.Context, packet []byte, to netip.AddrPort)
 	if !ok {
 		return nil
 	}
-	everyone := out.to.addr.Addr() == everybody
+	everyone := out.to.addr.Addr() == broadcast
 	if everyone || bytes.Equal(out.to.hw, n.mac) || n.addr.IsValid() && out.to.addr == netip.AddrPortFrom(n.addr, 68) {
 		n.in <- out.packet
 	}

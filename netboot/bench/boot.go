@@ -99,7 +99,7 @@ type bootTimes struct {
 }
 
 // benchBoot measures from power-on to the agent, off a node and off dnsmasq, in turn.
-func benchBoot(_ *wire, o options) error {
+func benchBoot(_ *testbed, o options) error {
 	dir, err := workDir()
 	if err != nil {
 		return err

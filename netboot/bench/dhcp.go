@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 )
 
@@ -100,7 +99,7 @@ func (r dhcpResult) starved() bool {
 
 // benchDHCP looks for the most leases a second that each server gives without losing or
 // delaying any.
-func benchDHCP(w *wire, o options) error {
+func benchDHCP(w *testbed, o options) error {
 	if err := w.behindRelay(); err != nil {
 		return err
 	}
@@ -190,7 +189,7 @@ func climb(first int, try func(rate int) (bool, error)) error {
 func millis(d time.Duration) float64 { return float64(d.Microseconds()) / 1e3 }
 
 // behindRelay gives the load the address of a relay.
-func (w *wire) behindRelay() error {
+func (w *testbed) behindRelay() error {
 	pid := strconv.Itoa(w.holder.Process.Pid)
 	return runAll(
 		"nsenter -t "+pid+" -n ip address replace "+relayAddress+"/16 dev c0",
@@ -198,7 +197,7 @@ func (w *wire) behindRelay() error {
 }
 
 // measureDHCP starts a server without leases, has perfdhcp ask it, and ends it.
-func measureDHCP(w *wire, s server, dir string, rate int, span time.Duration) (dhcpResult, error) {
+func measureDHCP(w *testbed, s server, dir string, rate int, span time.Duration) (dhcpResult, error) {
 	r := dhcpResult{rate: rate, span: span}
 	data := filepath.Join(dir, "data")
 	if err := errors.Join(os.RemoveAll(data), os.Mkdir(data, 0o755)); err != nil {
@@ -274,50 +273,7 @@ func (r *dhcpResult) read(out []byte) error {
 }
 
 // perfdhcp asks for so many leases a second for a time, as so many machines.
-func (w *wire) perfdhcp(rate, machines int, span time.Duration) *exec.Cmd {
+func (w *testbed) perfdhcp(rate, machines int, span time.Duration) *exec.Cmd {
 	return w.inside("perfdhcp", "-4", "-l", relayAddress, "-r", strconv.Itoa(rate), "-R", strconv.Itoa(machines), "-p", strconv.Itoa(int(span.Seconds())),
 		"-d", "1", "-W", "1000000", "-x", "t", serverAddress)
-}
-
-// inside is a command among the clients.
-func (w *wire) inside(args ...string) *exec.Cmd {
-	cmd := exec.Command("nsenter", append([]string{"-t", strconv.Itoa(w.holder.Process.Pid), "-n", "--"}, args...)...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	return cmd
-}
-
-// start starts a server.
-func (s server) start() (*exec.Cmd, error) {
-	cmd := exec.Command(s.command[0], s.command[1:]...)
-	cmd.Env = append(os.Environ(), s.env...)
-	cmd.Stderr = &bytes.Buffer{}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if s.forks {
-		cmd.SysProcAttr.Cloneflags = syscall.CLONE_NEWPID // all of which ends with its first process
-	}
-	return cmd, cmd.Start()
-}
-
-// machineTime is what all processors of this machine have done. Interrupts are nobody's:
-// most are packets of the load.
-type machineTime struct{ used, whole time.Duration }
-
-func busy() machineTime {
-	b, err := os.ReadFile("/proc/stat")
-	if err != nil {
-		return machineTime{}
-	}
-	line, _, _ := strings.Cut(string(b), "\n")
-	var m machineTime
-	for i, f := range strings.Fields(line)[1:] {
-		n, _ := strconv.ParseInt(f, 10, 64)
-		d := time.Duration(n) * 10 * time.Millisecond
-		if i < 8 {
-			m.whole += d
-		}
-		if i < 3 { // user, nice, system
-			m.used += d
-		}
-	}
-	return m
 }

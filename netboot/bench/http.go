@@ -8,7 +8,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/netip"
@@ -24,24 +23,6 @@ import (
 
 // httpRounds is how often each server is measured, in turn with the others.
 const httpRounds = 5
-
-// httpResult is what the load reports, and what is seen of the server meanwhile.
-type httpResult struct {
-	Took    time.Duration `json:"took"`
-	Bytes   int64         `json:"bytes"`
-	Median  time.Duration `json:"median"` // of the clients, from their first byte sent to their last received
-	Failed  string        `json:"failed"`
-	LoadCPU time.Duration `json:"load_cpu"`
-
-	cpu    time.Duration
-	rss    int64
-	others float64
-}
-
-func (r httpResult) rate() float64 { return float64(r.Bytes) / 1e6 / r.Took.Seconds() }
-func (r httpResult) each() float64 {
-	return float64(r.cpu.Microseconds()) / 1e3 / (float64(r.Bytes) / (1 << 20))
-}
 
 // httpServers are the servers of the initramfs at path.
 func httpServers(dir, initrd string, o options) ([]server, error) {
@@ -105,28 +86,21 @@ http { access_log off; sendfile on; tcp_nopush on; default_type application/octe
 }
 
 // benchHTTP measures how fast a rack gets an initramfs.
-func benchHTTP(w *wire, o options) error {
+func benchHTTP(w *testbed, o options) error {
 	dir, err := workDir()
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
 	initrd := filepath.Join(dir, "files", "initrd")
-	if err := os.Mkdir(filepath.Dir(initrd), 0o755); err != nil {
-		return err
-	}
-	b := make([]byte, o.mib<<20)
-	if _, err := rand.NewChaCha8([32]byte{2}).Read(b); err != nil {
-		return err
-	}
-	if err := os.WriteFile(initrd, b, 0o644); err != nil {
+	if err := writeRandom(initrd, o.mib); err != nil {
 		return err
 	}
 	servers, err := httpServers(dir, initrd, o)
 	if err != nil {
 		return err
 	}
-	results := map[string][]httpResult{}
+	results := map[string][]loadResult{}
 	for range max(httpRounds, o.rounds) {
 		for _, s := range servers {
 			r, err := measureHTTP(w, s, initrd, o.clients)
@@ -138,10 +112,10 @@ func benchHTTP(w *wire, o options) error {
 	}
 	fmt.Printf("\nHTTP, an initramfs of %d MiB to %d clients at once, the median of %d\n%-10s %8s %8s %12s %10s %12s %12s %8s\n", o.mib, o.clients, len(results["lpmos"]),
 		"server", "MB/s", "lpmos x", "CPU ms/MiB", "RSS MB", "a client s", "load ms/MiB", "others %")
-	var ours httpResult
+	var ours loadResult
 	for _, s := range servers {
 		all := results[s.name]
-		slices.SortFunc(all, func(a, b httpResult) int { return cmp.Compare(a.Took, b.Took) })
+		slices.SortFunc(all, func(a, b loadResult) int { return cmp.Compare(a.Took, b.Took) })
 		r := all[len(all)/2]
 		if ours.Took == 0 {
 			ours = r
@@ -153,8 +127,8 @@ func benchHTTP(w *wire, o options) error {
 }
 
 // measureHTTP starts a server, lets the load run against it, and ends it.
-func measureHTTP(w *wire, s server, initrd string, clients int) (httpResult, error) {
-	var r httpResult
+func measureHTTP(w *testbed, s server, initrd string, clients int) (loadResult, error) {
+	var r loadResult
 	cmd, err := s.start()
 	if err != nil {
 		return r, err
@@ -162,11 +136,7 @@ func measureHTTP(w *wire, s server, initrd string, clients int) (httpResult, err
 	said := cmd.Stderr.(*bytes.Buffer)
 	defer func() { cmd.Process.Kill(); cmd.Wait() }()
 	fetch := func(clients int) error {
-		out, err := w.load("load-http", "-file", initrd, "-clients", strconv.Itoa(clients))
-		if err == nil {
-			r = httpResult{}
-			err = json.Unmarshal(out, &r)
-		}
+		r, err = w.load("load-http", "-file", initrd, "-clients", strconv.Itoa(clients))
 		if err == nil && r.Failed != "" {
 			err = errors.New(r.Failed)
 		}
@@ -207,7 +177,7 @@ func loadHTTP(args []string) error {
 	var (
 		mu     sync.Mutex
 		wg     sync.WaitGroup
-		result httpResult
+		result loadResult
 		took   []time.Duration
 	)
 	addr, begin := network.Addr(), time.Now()

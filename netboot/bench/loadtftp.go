@@ -40,7 +40,7 @@ type tftpLoad struct {
 	window  int
 	delay   time.Duration
 	in      [2048]byte
-	result  tftpResult
+	result  loadResult
 	left    int
 }
 

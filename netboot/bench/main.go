@@ -7,9 +7,12 @@
 package main
 
 import (
+	"bytes"
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
+	"math/rand/v2"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -21,8 +24,6 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/lpmos/lpmos/consensus"
 )
 
 // roles are what this program is when it is started by itself.
@@ -99,7 +100,7 @@ func (o options) chosen(all []server) []server {
 // parts are what can be measured.
 var parts = []struct {
 	name  string
-	bench func(*wire, options) error
+	bench func(*testbed, options) error
 }{
 	{"tftp", benchTFTP},
 	{"dhcp", benchDHCP},
@@ -128,7 +129,7 @@ func run(args []string) error {
 		}
 		return err
 	}
-	w, err := newWire(o.clients)
+	w, err := newTestbed(o.clients)
 	if err != nil {
 		return err
 	}
@@ -137,10 +138,6 @@ func run(args []string) error {
 	// session are weighed against each other, and those of two as sessions (sched(7)).
 	if err := os.WriteFile("/proc/self/autogroup", []byte("-20"), 0); err != nil {
 		fmt.Println("the servers and the load run as any other process:", err)
-	}
-	// A node goes before others by itself, so the peers and the load do, too.
-	if err := consensus.GoFirst(); err != nil {
-		fmt.Println("a node goes before its peers:", err)
 	}
 	for _, part := range parts {
 		if o.parts != "" && !slices.Contains(strings.Split(o.parts, ","), part.name) {
@@ -181,18 +178,18 @@ const (
 	clientCard    = "02:00:00:00:00:02"
 )
 
-// wire is where the clients are.
-type wire struct {
+// testbed is where the clients are.
+type testbed struct {
 	holder *exec.Cmd // its namespace
 }
 
-func newWire(clients int) (*wire, error) {
+func newTestbed(clients int) (*testbed, error) {
 	holder := exec.Command("sleep", "infinity")
 	holder.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
 	if err := holder.Start(); err != nil {
 		return nil, fmt.Errorf("a network namespace for clients: %w", err)
 	}
-	w := &wire{holder}
+	w := &testbed{holder}
 	pid := strconv.Itoa(holder.Process.Pid)
 	if err := runAll(
 		"ip link set lo up",
@@ -221,21 +218,32 @@ func newWire(clients int) (*wire, error) {
 	return w, nil
 }
 
-func (w *wire) close() error {
+func (w *testbed) close() error {
 	err := w.holder.Process.Kill()
 	_ = w.holder.Wait() // it was killed
 	return err
 }
 
-// load runs a role of this program among the clients and returns what it prints.
-func (w *wire) load(args ...string) ([]byte, error) {
+// load runs a role of this program among the clients and returns its result.
+func (w *testbed) load(args ...string) (r loadResult, err error) {
 	exe, err := os.Executable()
 	if err != nil {
-		return nil, err
+		return r, err
 	}
 	cmd := w.inside(append([]string{exe}, args...)...)
 	cmd.Stderr = os.Stderr
-	return cmd.Output()
+	out, err := cmd.Output()
+	if err == nil {
+		err = json.Unmarshal(out, &r)
+	}
+	return r, err
+}
+
+// writeRandom creates a file of random bytes, and its directory.
+func writeRandom(path string, mib int) error {
+	b := make([]byte, mib<<20)
+	_, err := rand.NewChaCha8([32]byte{1}).Read(b)
+	return errors.Join(err, os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, b, 0o644))
 }
 
 // ownCPU is what this process has used.
@@ -337,4 +345,78 @@ func watch(pid int) (stop func() (cpu time.Duration, rss int64)) {
 		}
 		return cpu, peak
 	}
+}
+
+// server is one that is measured.
+type server struct {
+	name    string
+	command []string
+	env     []string
+	missing string // why it cannot be measured
+	first   int    // rate of leases that is tried first
+	forks   bool   // it has children that do not end with it
+}
+
+// loadResult is what the load reports, and what is seen of the server meanwhile.
+type loadResult struct {
+	Took    time.Duration `json:"took"`
+	Bytes   int64         `json:"bytes"`
+	Median  time.Duration `json:"median"` // time per client; HTTP only
+	Resent  int           `json:"resent"` // by the clients, when nothing came
+	Window  int           `json:"window"` // granted
+	Failed  string        `json:"failed"`
+	LoadCPU time.Duration `json:"load_cpu"`
+
+	cpu    time.Duration
+	rss    int64
+	others float64
+}
+
+func (r loadResult) rate() float64 { return float64(r.Bytes) / 1e6 / r.Took.Seconds() }
+
+func (r loadResult) each() float64 {
+	return float64(r.cpu.Microseconds()) / 1e3 / (float64(r.Bytes) / (1 << 20))
+}
+
+// inside is a command among the clients.
+func (w *testbed) inside(args ...string) *exec.Cmd {
+	cmd := exec.Command("nsenter", append([]string{"-t", strconv.Itoa(w.holder.Process.Pid), "-n", "--"}, args...)...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	return cmd
+}
+
+// start starts a server.
+func (s server) start() (*exec.Cmd, error) {
+	cmd := exec.Command(s.command[0], s.command[1:]...)
+	cmd.Env = append(os.Environ(), s.env...)
+	cmd.Stderr = &bytes.Buffer{}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	if s.forks {
+		cmd.SysProcAttr.Cloneflags = syscall.CLONE_NEWPID // all of which ends with its first process
+	}
+	return cmd, cmd.Start()
+}
+
+// machineTime is what all processors of this machine have done. Interrupts are nobody's:
+// most are packets of the load.
+type machineTime struct{ used, whole time.Duration }
+
+func busy() machineTime {
+	b, err := os.ReadFile("/proc/stat")
+	if err != nil {
+		return machineTime{}
+	}
+	line, _, _ := strings.Cut(string(b), "\n")
+	var m machineTime
+	for i, f := range strings.Fields(line)[1:] {
+		n, _ := strconv.ParseInt(f, 10, 64)
+		d := time.Duration(n) * 10 * time.Millisecond
+		if i < 8 {
+			m.whole += d
+		}
+		if i < 3 { // user, nice, system
+			m.used += d
+		}
+	}
+	return m
 }

@@ -2,31 +2,18 @@ package main
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 )
 
 // tftpBlock is the block all clients ask for: what fits an Ethernet frame.
 const tftpBlock = 1468
-
-// server is one that is measured.
-type server struct {
-	name    string
-	command []string
-	env     []string
-	missing string // why it cannot be measured
-	first   int    // rate of leases that is tried first
-	forks   bool   // it has children that do not end with it
-}
 
 // tftpServers are the servers of the files in dir.
 func tftpServers(dir string, o options) ([]server, error) {
@@ -102,46 +89,18 @@ func libraries(dir string) []string {
 	return found
 }
 
-// tftpResult is what the load reports, and what is seen of the server meanwhile.
-type tftpResult struct {
-	Took    time.Duration `json:"took"`
-	Bytes   int64         `json:"bytes"`
-	Resent  int           `json:"resent"` // by the clients, when nothing came
-	Window  int           `json:"window"` // granted
-	Failed  string        `json:"failed"`
-	LoadCPU time.Duration `json:"load_cpu"`
-
-	cpu time.Duration
-	rss int64
-}
-
-func (r tftpResult) rate() float64 { return float64(r.Bytes) / 1e6 / r.Took.Seconds() }
-func (r tftpResult) each() float64 {
-	return float64(r.cpu.Microseconds()) / 1e3 / (float64(r.Bytes) / (1 << 20))
-}
-
 // benchTFTP measures what a far machine waits for its loader, and what a server can do
 // for a rack that fetches large files.
-func benchTFTP(w *wire, o options) error {
+func benchTFTP(w *testbed, o options) error {
 	dir, err := os.MkdirTemp("", "lpmos-bench-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
 	root := filepath.Join(dir, "files")
-	if err := os.Mkdir(root, 0o755); err != nil {
+	// netboot serves only files with the names of boot files.
+	if err := errors.Join(writeRandom(filepath.Join(root, "undionly.kpxe"), 1), writeRandom(filepath.Join(root, "snponly.efi"), o.mib)); err != nil {
 		return err
-	}
-	// Names of boot files, for netboot gives no others.
-	random := rand.NewChaCha8([32]byte{1})
-	for name, size := range map[string]int{"undionly.kpxe": 1 << 20, "snponly.efi": o.mib << 20} {
-		b := make([]byte, size)
-		if _, err := random.Read(b); err != nil {
-			return err
-		}
-		if err := os.WriteFile(filepath.Join(root, name), b, 0o644); err != nil {
-			return err
-		}
 	}
 	servers, err := tftpServers(dir, o)
 	if err != nil {
@@ -151,7 +110,7 @@ func benchTFTP(w *wire, o options) error {
 	grants := map[string]int{} // of a window of 16
 	far := []string{"-file", filepath.Join(root, "undionly.kpxe"), "-clients", "1", "-delay", "30ms", "-window", "16"}
 	fmt.Printf("\nTFTP, 1 MiB over a path of 30 ms, a window of 16 asked for\n%-10s %9s %8s %9s\n", "server", "seconds", "window", "x lpmos")
-	if err := compare(w, o, servers, far, func(s server, r, ours tftpResult) {
+	if err := compare(w, o, servers, far, func(s server, r, ours loadResult) {
 		grants[s.name] = r.Window
 		fmt.Printf("%-10s %9.2f %8d %9.2f\n", s.name, r.Took.Seconds(), r.Window, r.Took.Seconds()/ours.Took.Seconds())
 	}); err != nil {
@@ -168,22 +127,22 @@ func benchTFTP(w *wire, o options) error {
 			}
 			return none
 		})
-		if err := compare(w, o, grant, rack, func(s server, r, ours tftpResult) {
+		if err := compare(w, o, grant, rack, func(s server, r, ours loadResult) {
 			fmt.Printf("%-10s %8.1f %7.2f %8d %12.2f %10.1f %8d %12.2f\n", s.name, r.rate(), ours.rate()/r.rate(), r.Window, r.each(), float64(r.rss)/1e6,
 				r.Resent, float64(r.LoadCPU.Microseconds())/1e3/(float64(r.Bytes)/(1<<20)))
 		}); err != nil {
 			return err
 		}
 	}
-	fmt.Println("\nThe file lpmos sends is mapped into its memory, as the boot files of a node are, and counts in its RSS.")
+	fmt.Println("\nThe file lpmos sends is in its memory, as the boot files of a node are, and counts in its RSS.")
 	return nil
 }
 
 // compare measures each server and prints its median beside ours.
-func compare(w *wire, o options, servers []server, load []string, print func(s server, r, ours tftpResult)) error {
-	var ours tftpResult
+func compare(w *testbed, o options, servers []server, load []string, print func(s server, r, ours loadResult)) error {
+	var ours loadResult
 	for _, s := range servers {
-		var all []tftpResult
+		var all []loadResult
 		for range max(1, o.rounds) {
 			r, err := measureTFTP(w, s, load)
 			if err != nil {
@@ -191,7 +150,7 @@ func compare(w *wire, o options, servers []server, load []string, print func(s s
 			}
 			all = append(all, r)
 		}
-		slices.SortFunc(all, func(a, b tftpResult) int { return cmp.Compare(a.Took, b.Took) })
+		slices.SortFunc(all, func(a, b loadResult) int { return cmp.Compare(a.Took, b.Took) })
 		r := all[len(all)/2]
 		if ours.Took == 0 {
 			ours = r
@@ -206,8 +165,8 @@ func compare(w *wire, o options, servers []server, load []string, print func(s s
 }
 
 // measureTFTP starts a server, lets the load run against it, and ends it.
-func measureTFTP(w *wire, s server, load []string) (tftpResult, error) {
-	var r tftpResult
+func measureTFTP(w *testbed, s server, load []string) (loadResult, error) {
+	var r loadResult
 	cmd, err := s.start()
 	if err != nil {
 		return r, err
@@ -215,10 +174,7 @@ func measureTFTP(w *wire, s server, load []string) (tftpResult, error) {
 	defer func() { cmd.Process.Kill(); cmd.Wait() }()
 	// A file is fetched before, so that the server is up and has read what it reads once.
 	warm := []string{"load-tftp", "-file", filepath.Join(filepath.Dir(load[1]), "undionly.kpxe"), "-clients", "1", "-patience", "10s"}
-	out, err := w.load(warm...)
-	if err == nil {
-		err = json.Unmarshal(out, &r)
-	}
+	r, err = w.load(warm...)
 	if err == nil && r.Failed != "" {
 		err = errors.New(r.Failed)
 	}
@@ -226,11 +182,7 @@ func measureTFTP(w *wire, s server, load []string) (tftpResult, error) {
 		return r, fmt.Errorf("it does not serve: %w", err)
 	}
 	stop := watch(cmd.Process.Pid)
-	r = tftpResult{}
-	out, err = w.load(append([]string{"load-tftp"}, load...)...)
+	r, err = w.load(append([]string{"load-tftp"}, load...)...)
 	r.cpu, r.rss = stop()
-	if err != nil {
-		return r, err
-	}
-	return r, json.Unmarshal(out, &r)
+	return r, err
 }

@@ -61,7 +61,7 @@ func TestADamagedBookOfLeases(t *testing.T) {
 		}
 		defer l.Close()
 		harmless++
-		for _, lease := range l.All() {
+		for _, lease := range l.Table() {
 			if a, ok := want[lease.MAC]; !ok || a != lease.Addr {
 				t.Errorf("%s: %s is said to have %s", name, lease.MAC, lease.Addr)
 			}

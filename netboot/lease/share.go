@@ -2,6 +2,7 @@ package lease
 
 import (
 	"net/netip"
+	"slices"
 	"time"
 )
 
@@ -39,12 +40,7 @@ func (s Share) Stale(now time.Time) bool {
 
 // Contains reports whether the address is this node's to lend, be it wanted or not.
 func (s Share) Contains(a netip.Addr) bool {
-	for _, b := range s.Blocks {
-		if b.Contains(a) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(s.Blocks, func(b Block) bool { return b.Contains(a) })
 }
 
 // Open are the blocks that are lent from to new nodes.

@@ -160,17 +160,6 @@ func (l *Store) Close() error {
 	return l.db.Close()
 }
 
-// All returns every lease in the book, running or over, in no order.
-func (l *Store) All() []Lease {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	out := make([]Lease, 0, len(l.byMAC))
-	for _, lease := range l.byMAC {
-		out = append(out, lease)
-	}
-	return out
-}
-
 // Of is the lease of a machine, running or over.
 func (l *Store) Of(mac string) (Lease, bool) {
 	l.mu.Lock()
@@ -317,12 +306,7 @@ func (l *Store) Decline(mac string, addr netip.Addr) bool {
 	if l.byAddr[addr] != mac && l.offers[addr].MAC != mac {
 		return false
 	}
-	var recent []time.Time
-	for _, t := range l.declines[mac] {
-		if now.Sub(t) < time.Hour {
-			recent = append(recent, t)
-		}
-	}
+	recent := slices.DeleteFunc(slices.Clone(l.declines[mac]), func(t time.Time) bool { return now.Sub(t) >= time.Hour })
 	if len(recent) >= declinesPerHr {
 		return false
 	}

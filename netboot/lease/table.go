@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -97,11 +98,7 @@ func (l *Store) Free(addr netip.Addr) (Holding, error) {
 func (l *Store) letRest(addr netip.Addr, now time.Time, mac, why string) {
 	if now.Sub(l.restsSeen) >= time.Minute || now.Before(l.restsSeen) {
 		l.restsSeen = now
-		for a, r := range l.resting {
-			if !now.Before(r.until) {
-				delete(l.resting, a)
-			}
-		}
+		maps.DeleteFunc(l.resting, func(_ netip.Addr, r rest) bool { return !now.Before(r.until) })
 	}
 	l.resting[addr] = rest{until: now.Add(RestTime), mac: mac, why: why}
 	l.endOffer(addr)

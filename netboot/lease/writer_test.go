@@ -172,7 +172,7 @@ func TestAFailedWriteIsPutRight(t *testing.T) {
 			}
 			again, _ := openBook(t, path)
 			got := map[string]netip.Addr{}
-			for _, lease := range again.All() {
+			for _, lease := range again.Table() {
 				got[lease.MAC] = lease.Addr
 				if again.byAddr[lease.Addr] != lease.MAC {
 					t.Errorf("%s is also %s's", lease.Addr, again.byAddr[lease.Addr])

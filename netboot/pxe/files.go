@@ -1,6 +1,9 @@
 package pxe
 
-import "strings"
+import (
+	"path"
+	"strings"
+)
 
 const (
 	BootPath  = "/boot/" // prefix of all boot URLs
@@ -51,20 +54,15 @@ func IsShim(file string) bool { return file == LoaderShim || file == LoaderShimA
 
 // IsLoader says whether a file is what firmware loads before iPXE.
 func IsLoader(file string) bool {
-	switch file {
-	case LoaderBIOS, LoaderUEFI, LoaderUEFIAll:
-		return true
-	}
 	return PlatformOfFile(file) != "" && file != FileAgent
 }
 
 // PlatformOfFile is what a loader runs on, by its name; empty for what is no loader.
 func PlatformOfFile(file string) string {
-	name := strings.ToLower(file)
-	switch {
-	case strings.HasSuffix(name, ".efi"):
+	switch path.Ext(strings.ToLower(file)) {
+	case ".efi":
 		return "uefi"
-	case strings.HasSuffix(name, ".kpxe"), strings.HasSuffix(name, ".pxe"), strings.HasSuffix(name, ".0"), strings.HasSuffix(name, ".kkpxe"):
+	case ".kpxe", ".kkpxe", ".pxe", ".0":
 		return "bios"
 	}
 	return ""

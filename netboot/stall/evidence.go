@@ -1,6 +1,7 @@
 package stall
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -27,19 +28,13 @@ func netboots(s event.Event) bool { return own(s) && s.Stage != "" && s.Stage !=
 
 // last is the newest of the steps, or nothing.
 func (l evidence) last(steps ...event.Step) (event.Event, bool) {
-	i := l.lastAt(steps...)
-	if i < 0 {
-		return event.Event{}, false
-	}
-	return l.seen[i], true
+	return l.lastOf(func(s event.Event) bool { return slices.Contains(steps, s.Step) })
 }
 
 func (l evidence) lastAt(steps ...event.Step) int {
 	for i := len(l.seen) - 1; i >= 0; i-- {
-		for _, s := range steps {
-			if l.seen[i].Step == s {
-				return i
-			}
+		if slices.Contains(steps, l.seen[i].Step) {
+			return i
 		}
 	}
 	return -1
