@@ -127,7 +127,7 @@ func (r *responder) request(ctx context.Context, req request) (reply, bool) {
 			if r.pauseReason() != "" && !r.behindRelay(req) {
 				return r.drop(req, "unknown client", "") // the other server's, which may well serve that network here
 			}
-			return r.nak(req, "that address is of another network"), true
+			return r.nak(req, "that address is on another network"), true
 		}
 		have, known := r.binding(mac)
 		if !known || have != req.requested && !r.authoritative(mac, req.requested) {
@@ -135,7 +135,7 @@ func (r *responder) request(ctx context.Context, req request) (reply, bool) {
 			return r.drop(req, "unknown client", "")
 		}
 		if have != req.requested {
-			return r.nak(req, "that address is not yours here"), true
+			return r.nak(req, "that address is not leased to you"), true
 		}
 		return r.renew(ctx, req, have)
 
@@ -145,7 +145,7 @@ func (r *responder) request(ctx context.Context, req request) (reply, bool) {
 			return r.drop(req, "unknown client", "")
 		}
 		if !known || have != req.client {
-			return r.nak(req, "that address is not yours here"), true
+			return r.nak(req, "that address is not leased to you"), true
 		}
 		return r.renew(ctx, req, have)
 	}
@@ -158,12 +158,12 @@ func (r *responder) grant(ctx context.Context, req request, addr netip.Addr) (re
 	mac := req.machine.MAC
 	if fixed, ok := r.fixed(mac); ok {
 		if fixed != addr {
-			return r.nak(req, "another address is kept for you"), true
+			return r.nak(req, "another address is reserved for you"), true
 		}
 		return r.lease(ctx, req, dhcpv4.MessageTypeAck, addr), true
 	}
 	if !addr.IsValid() {
-		return r.nak(req, "that address is not to be had"), true
+		return r.nak(req, "that address is not available"), true
 	}
 	return r.commit(ctx, req, addr, func(err error) (reply, bool) {
 		switch {
@@ -171,9 +171,9 @@ func (r *responder) grant(ctx context.Context, req request, addr netip.Addr) (re
 			// The relay stands in for all nodes (RFC 5107), and another has offered this.
 			return r.drop(req, "other server", "")
 		case errors.Is(err, lease.ErrHeld):
-			return r.nak(req, "that address is another machine's"), true
+			return r.nak(req, "that address belongs to another machine"), true
 		}
-		return r.nak(req, "that address is not to be had"), true
+		return r.nak(req, "that address is not available"), true
 	})
 }
 
@@ -186,7 +186,7 @@ func (r *responder) renew(ctx context.Context, req request, addr netip.Addr) (re
 	}
 	return r.commit(ctx, req, addr, func(err error) (reply, bool) {
 		if errors.Is(err, lease.ErrHeld) {
-			return r.nak(req, "that address is another machine's"), true
+			return r.nak(req, "that address belongs to another machine"), true
 		}
 		return r.drop(req, "not this node's to lend", "")
 	})
@@ -213,7 +213,7 @@ func (r *responder) commit(ctx context.Context, req request, addr netip.Addr, re
 
 // notGranted refuses what may not be lent. What could not be written down is left unanswered.
 func (r *responder) notGranted(req request, addr netip.Addr, err error, refuse func(error) (reply, bool)) (reply, bool) {
-	r.warn(req, "address not lent", "addr", addr, "err", err)
+	r.warn(req, "address not leased", "addr", addr, "err", err)
 	if errors.Is(err, lease.ErrHeld) || errors.Is(err, lease.ErrUnavailable) {
 		return refuse(err)
 	}
@@ -247,13 +247,13 @@ func (r *responder) inform(ctx context.Context, req request) (reply, bool) {
 func (r *responder) decline(req request) (reply, bool) {
 	r.stats.add("dhcp.decline")
 	if fixed, ok := r.fixed(req.machine.MAC); ok && fixed == req.requested && r.ours(req, req.serverID) {
-		return r.drop(req, "decline of a kept address", "declined "+fixed.String()+", which is kept for it, because somebody else uses it: find who does (ip neigh, the switch's table), or give the machine another with lpmos machine address")
+		return r.drop(req, "decline of a kept address", "declined "+fixed.String()+", its reserved address, because it is in use. Find the other host (ip neigh, the switch's MAC table), or assign another address with lpmos machine address")
 	}
 	if !r.ours(req, req.serverID) || !r.leases.Decline(req.machine.MAC, req.requested) {
 		return r.drop(req, "decline not ours", "")
 	}
-	r.warn(req, "a machine found its address in use by another", "addr", req.requested)
-	r.record(req, "declined "+req.requested.String()+" because somebody else uses it")
+	r.warn(req, "a machine declined its address because another host uses it", "addr", req.requested)
+	r.record(req, "declined "+req.requested.String()+" because another host uses it")
 	return reply{}, false
 }
 
@@ -270,7 +270,7 @@ func (r *responder) release(req request) (reply, bool) {
 	if !ok {
 		return r.drop(req, "release not ours", "")
 	}
-	r.record(req, "gave "+req.client.String()+" back")
+	r.record(req, "released "+req.client.String())
 	r.hearSoon()
 	return reply{}, false
 }
@@ -289,7 +289,7 @@ func (r *responder) lease(ctx context.Context, req request, kind dhcpv4.MessageT
 	} else if file, note = r.bootFile(ctx, req, addr); file != "" {
 		bootFrom(p, req, r.link.addr, file)
 		file = displayName(req, file)
-		note = " and the boot file " + file
+		note = " and " + describeFile(file)
 	}
 	r.describe(p, req)
 	if fw.Stage == pxe.StageIPXE {
@@ -299,13 +299,13 @@ func (r *responder) lease(ctx context.Context, req request, kind dhcpv4.MessageT
 	}
 	if kind == dhcpv4.MessageTypeOffer {
 		r.stats.add("dhcp.offer")
-		r.recordStep(req, event.StepOffer, file, fmt.Sprintf("asked for an address as %s; was offered %s%s", fw, addr, note))
+		r.recordStep(req, event.StepOffer, file, fmt.Sprintf("%s asked for an address and was offered %s%s", fw, addr, note))
 	} else {
 		r.stats.add("dhcp.ack")
 		r.events.SetAddr(req.machine.MAC, addr)
 		leased := req
 		leased.client = addr
-		r.recordStep(leased, event.StepAck, file, fmt.Sprintf("as %s, was lent %s%s", fw, addr, note))
+		r.recordStep(leased, event.StepAck, file, fmt.Sprintf("%s got address %s%s", fw, addr, note))
 	}
 	return r.finish(req, p, kind, addr)
 }

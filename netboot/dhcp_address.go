@@ -47,7 +47,7 @@ func (r *responder) poolName() string {
 	if r.peers == nil {
 		return r.link.Range.String()
 	}
-	return "this node's part of " + r.link.Range.String()
+	return "this node's share of " + r.link.Range.String()
 }
 
 // authoritative says whether this node may tell a machine that it has no right to addr:

@@ -27,7 +27,7 @@ func (r *responder) bootFile(ctx context.Context, req request, addr netip.Addr) 
 	loader := r.loader(fw)
 	signed := r.signedOnly(req, d.SecureBoot)
 	if d.Reason == unknownClientTried && req.kind == dhcpv4.MessageTypeDiscover && (signed || loader == pxe.LoaderGRUBARM64) {
-		r.record(req, "is left to its disk: it was "+unknownClientTried)
+		r.record(req, "boots from its disk: it was "+unknownClientTried)
 	}
 	grubStarts := action == pxe.BootAgent || action == pxe.BootHold || action == pxe.BootProfile
 	if signed && grubStarts {
@@ -57,7 +57,7 @@ func (r *responder) bootFile(ctx context.Context, req request, addr netip.Addr) 
 		r.stats.add("dhcp.no loader")
 		r.warn(req, "no boot loader for this firmware", "firmware", fw.String(), "arch", fw.ArchCode)
 		if fw.Loader() != "" {
-			return "", " but no boot file, because this node was built without those for " + fw.CPU
+			return "", " but no boot file, because this node was built without boot files for " + fw.CPU
 		}
 		return "", " but no boot file, because there is none for this architecture"
 	case fw.Stage == pxe.StageHTTP && r.secure() && loader != pxe.LoaderNone:
@@ -116,9 +116,17 @@ func displayName(req request, file string) string {
 	case strings.HasSuffix(file, "/"+pxe.FileAgent):
 		return agentDisplayName(file)
 	case strings.HasSuffix(file, pxe.LoaderNone) && req.machine.Firmware.Stage == pxe.StageHTTP && req.machine.Firmware.CPU == "arm64":
-		return file + event.NoneSuffix + ": arm64 machines start the agent by PXE only; its firmware goes on with its boot order"
+		return file + event.NoneSuffix + ": arm64 machines can only start the agent over PXE, so its firmware tries the next boot entry"
 	case strings.HasSuffix(file, pxe.LoaderNone):
-		return file + event.NoneSuffix + ": its firmware goes on to its disk"
+		return file + event.NoneSuffix + ": its firmware moves on to the disk"
 	}
 	return file
+}
+
+// describeFile puts a displayName into a sentence.
+func describeFile(name string) string {
+	if name == "script" {
+		return "its boot script"
+	}
+	return "the boot file " + strings.Replace(name, event.NoneSuffix, ", which deliberately does not exist", 1)
 }

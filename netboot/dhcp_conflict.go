@@ -22,21 +22,21 @@ func (s *Server) AddressConflict(addr netip.Addr, macs, ids []string) string {
 	}
 	for _, other := range s.reserved.addrs {
 		if word := s.reserved.configured[other]; other != addr && mine(word) {
-			return fmt.Sprintf("is not what the configuration reserves for the machine: that is %s, for %s", other, clip(word))
+			return fmt.Sprintf("conflicts with the configuration, which reserves %s for %s", other, clip(word))
 		}
 	}
 	for _, n := range s.served() {
 		if n.subnet.Contains(addr) && (!n.usable(addr) || n.names(addr)) {
-			return fmt.Sprintf("is a router's, a name server's, a relay's or this node's own on %s", n.subnet)
+			return fmt.Sprintf("belongs to a router, a name server, a relay or this node on %s", n.subnet)
 		}
 	}
 	for _, h := range s.leases.Table() {
 		switch {
 		case h.Addr != addr:
 		case h.State == lease.Resting:
-			return "rests: " + h.Why
+			return "is blocked for now: " + h.Why
 		case h.State == lease.Active && !slices.Contains(macs, h.MAC):
-			return fmt.Sprintf("is lent to %s until %s", h.MAC, h.Until.UTC().Format("15:04:05 MST"))
+			return fmt.Sprintf("is leased to %s until %s", h.MAC, h.Until.UTC().Format("15:04:05 MST"))
 		}
 	}
 	return ""

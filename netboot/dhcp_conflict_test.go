@@ -32,7 +32,7 @@ func TestWhatANodeHasAgainstAnAddress(t *testing.T) {
 		{"10.77.0.77", []string{"52:54:00:00:00:77"}, nil, ""},
 		{"10.77.0.78", []string{macA}, []string{"", "sn-1"}, ""},
 		{"10.77.0.20", []string{macA}, []string{"", "sn-1"}, "is not what the configuration reserves for the machine: that is 10.77.0.78, for SN-1"},
-		{"10.77.0.1", []string{macA}, nil, "is a router's, a name server's, a relay's or this node's own on 10.77.0.0/24"},
+		{"10.77.0.1", []string{macA}, nil, "belongs to a router, a name server, a relay or this node on 10.77.0.0/24"},
 		{"10.77.0.53", []string{macA}, nil, "is a router's, a name server's"},
 		{"10.77.0.120", []string{macA}, nil, "is lent to " + macB + " until "},
 		{"10.77.0.120", []string{macB}, nil, ""},

@@ -247,7 +247,7 @@ func TestObserve(t *testing.T) {
 			"was offered " + got + " by the DHCP server 10.77.0.2 (card ",
 			"asked for " + got + " as UEFI",
 			"which 10.77.0.2 had offered",
-			"was lent " + got + " by the DHCP server 10.77.0.2",
+			"got address " + got + " by the DHCP server 10.77.0.2",
 		} {
 			if !strings.Contains(all, want) {
 				return fmt.Errorf("it is not said that the machine %s", want)

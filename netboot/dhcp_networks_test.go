@@ -235,9 +235,9 @@ func TestNetworksThatCannotBe(t *testing.T) {
 		want string
 	}{
 		"overlaps":    {Network{Prefix: netip.MustParsePrefix("10.77.0.128/25"), Range: span("10.77.0.130", "10.77.0.140")}, "overlap"},
-		"range":       {Network{Prefix: netip.MustParsePrefix("10.79.0.0/24"), Range: span("10.77.0.130", "10.77.0.140")}, "does not lie in its network 10.79.0.0/24"},
+		"range":       {Network{Prefix: netip.MustParsePrefix("10.79.0.0/24"), Range: span("10.77.0.130", "10.77.0.140")}, "is outside its network 10.79.0.0/24"},
 		"no range":    {Network{Prefix: netip.MustParsePrefix("10.79.0.0/24")}, "needs a range"},
-		"its router":  {Network{Prefix: netip.MustParsePrefix("10.79.0.0/24"), Range: behind.Range, Router: netip.MustParseAddr("10.77.0.1")}, "router 10.77.0.1 does not lie in its network"},
+		"its router":  {Network{Prefix: netip.MustParsePrefix("10.79.0.0/24"), Range: behind.Range, Router: netip.MustParseAddr("10.77.0.1")}, "router 10.77.0.1 is outside its network"},
 		"none of all": {behind, ""},
 	} {
 		in := testInterface(ModeDHCP)
@@ -382,7 +382,7 @@ func TestNobodyBehindARelayIsOfferedWhatSomebodyUses(t *testing.T) {
 	if st["echo.asked"] != 2 || st["echo.in use"] != 1 || st["arp.asked"] != 0 {
 		t.Errorf("stats: %v", st)
 	}
-	if all := told.of(event.KindDHCP); len(all) == 0 || !strings.Contains(all[0].Text, "is not offered 10.79.0.100: somebody who answers to ping uses it") {
+	if all := told.of(event.KindDHCP); len(all) == 0 || !strings.Contains(all[0].Text, "is not offered 10.79.0.100: a host that answers ping uses it") {
 		t.Errorf("told %+v", all)
 	}
 	table := s.LeaseTable()

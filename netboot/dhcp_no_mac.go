@@ -23,10 +23,10 @@ const (
 
 // noMACText says which machine asks.
 func noMACText(p *dhcpv4.DHCPv4, on netip.Prefix) string {
-	how, advice := "over InfiniBand", "have it boot from an Ethernet card"
+	how, advice := "over InfiniBand", "boot it from an Ethernet card"
 	if p.HWType != hwInfiniBand {
 		how = fmt.Sprintf("with the hardware address %q of type %d", p.ClientHWAddr, p.HWType)
-		advice = "a card that has lost its own address, as zeros or ones tell, is given it again by its maker's tool"
+		advice = "all zeros or all ones mean that the card has lost its MAC address; restore it with the vendor's tool"
 	}
 	id := "none"
 	if b := p.Options[optClientID]; len(b) > 0 {

@@ -53,11 +53,11 @@ func (o *observer) asked(packet []byte) {
 			text += ", which " + req.serverID.String() + " had offered"
 		}
 	case dhcpv4.MessageTypeInform:
-		text = "has " + from.Addr().String() + " and asked for the rest"
+		text = "has " + from.Addr().String() + " and asked for network settings only"
 	case dhcpv4.MessageTypeDecline:
-		text = "declined " + req.requested.String() + " because somebody else uses it"
+		text = "declined " + req.requested.String() + " because another host uses it"
 	case dhcpv4.MessageTypeRelease:
-		text = "gave " + req.client.String() + " back"
+		text = "released " + req.client.String()
 	default:
 		return
 	}
@@ -86,7 +86,7 @@ func (o *observer) answered(reply *dhcpv4.DHCPv4, src netip.Addr, card string) {
 	case kind == dhcpv4.MessageTypeOffer:
 		text = "was offered no address"
 	case kind == dhcpv4.MessageTypeAck && yours.IsValid():
-		text = "was lent " + yours.String()
+		text = "was leased " + yours.String()
 		o.events.SetAddr(mac, yours)
 	case kind == dhcpv4.MessageTypeAck:
 		text = "was answered"

@@ -73,10 +73,10 @@ func ParseRoute(s string) (Route, error) {
 	var r Route
 	var err error
 	if r.To, err = netip.ParsePrefix(strings.TrimSpace(to)); err != nil || !r.To.Addr().Is4() || r.To != r.To.Masked() {
-		return Route{}, fmt.Errorf("route %.60q: %.40q is no IPv4 network", s, to)
+		return Route{}, fmt.Errorf("route %.60q: %.40q is not an IPv4 network", s, to)
 	}
 	if r.Via, err = netip.ParseAddr(strings.TrimSpace(via)); err != nil || !r.Via.Is4() {
-		return Route{}, fmt.Errorf("route %.60q: %.40q is no IPv4 address", s, via)
+		return Route{}, fmt.Errorf("route %.60q: %.40q is not an IPv4 address", s, via)
 	}
 	return r, nil
 }
@@ -98,14 +98,14 @@ func ParseOption(s string) ([]byte, error) {
 	case "hex":
 		b, err := hex.DecodeString(strings.NewReplacer(" ", "", ":", "").Replace(value))
 		if err != nil {
-			return nil, f(errors.New("it is no hexadecimal number of whole bytes"))
+			return nil, f(errors.New("not an even number of hexadecimal digits"))
 		}
 		out = b
 	case "ip":
 		for one := range strings.SplitSeq(value, "+") {
 			a, err := netip.ParseAddr(strings.TrimSpace(one))
 			if err != nil || !a.Is4() {
-				return nil, f(fmt.Errorf("%.40q is no IPv4 address", one))
+				return nil, f(fmt.Errorf("%.40q is not an IPv4 address", one))
 			}
 			out = append(out, a.AsSlice()...)
 		}
@@ -113,23 +113,23 @@ func ParseOption(s string) ([]byte, error) {
 		bits, _ := strconv.Atoi(kind[1:])
 		n, err := strconv.ParseUint(value, 10, bits)
 		if err != nil {
-			return nil, f(fmt.Errorf("it is no number of %d bits", bits))
+			return nil, f(fmt.Errorf("not a number from 0 to %d", uint64(1)<<bits-1))
 		}
 		out = binary.BigEndian.AppendUint32(nil, uint32(n))[4-bits/8:]
 	case "flag":
 		yes, err := strconv.ParseBool(value)
 		if err != nil {
-			return nil, f(errors.New("it is neither true nor false"))
+			return nil, f(errors.New("must be true or false"))
 		}
 		out = []byte{0}
 		if yes {
 			out[0] = 1
 		}
 	default:
-		return nil, f(errors.New("text:, ip:, hex:, u8:, u16:, u32: or flag: has to stand in front"))
+		return nil, f(errors.New("must start with text:, ip:, hex:, u8:, u16:, u32: or flag:"))
 	}
 	if len(out) == 0 || len(out) > maxCustom {
-		return nil, f(fmt.Errorf("it has %d bytes; 1 to %d fit", len(out), maxCustom))
+		return nil, f(fmt.Errorf("%d bytes long; must be 1 to %d", len(out), maxCustom))
 	}
 	return out, nil
 }
@@ -146,7 +146,7 @@ func CheckOption(code int) error {
 	case has:
 		return fmt.Errorf("option %d is set by %s", code, key)
 	case code >= 50 && code <= 61, slices.Contains([]int{82, 93, 97, 175}, code):
-		return fmt.Errorf("option %d is this server's own to set", code)
+		return fmt.Errorf("option %d is set by the server itself", code)
 	}
 	return nil
 }
@@ -175,7 +175,7 @@ func ValidateDomain(d string) error {
 			ok = ok && (c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '-' || c == '_')
 		}
 		if !ok {
-			return fmt.Errorf("domain %.60q: %.63q can be no part of a name", d, label)
+			return fmt.Errorf("domain %.60q: %.63q is not a valid DNS label", d, label)
 		}
 	}
 	return nil

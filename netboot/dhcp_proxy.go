@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
@@ -76,7 +77,7 @@ func (r *responder) proxyReply(ctx context.Context, req request, kind dhcpv4.Mes
 	}
 	file, note := r.bootFile(ctx, req, addr)
 	if file == "" {
-		r.recordStep(req, proxyStep(kind), "", "asked what to boot as "+req.machine.Firmware.String()+"; left alone:"+note)
+		r.recordStep(req, proxyStep(kind), "", req.machine.Firmware.String()+" asked what to boot and was not answered: "+strings.TrimPrefix(strings.TrimPrefix(note, " and "), " but "))
 		return reply{}, false
 	}
 	p := newReply(req, kind, r.link.addr)
@@ -96,6 +97,6 @@ func (r *responder) proxyReply(ctx context.Context, req request, kind dhcpv4.Mes
 	} else {
 		r.stats.add("proxy.ack")
 	}
-	r.recordStep(req, proxyStep(kind), displayName(req, file), "asked what to boot as "+fw.String()+"; was told "+displayName(req, file))
+	r.recordStep(req, proxyStep(kind), displayName(req, file), fw.String()+" asked what to boot and got "+describeFile(displayName(req, file)))
 	return r.finish(req, p, kind, netip.Addr{}), true
 }

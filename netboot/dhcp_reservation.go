@@ -67,7 +67,7 @@ func reserve(f Fleet, all []Reservation, owners func([]string) map[string][]Owne
 	r := &reservations{Fleet: f, owners: owners, leases: leases, now: now, byMAC: map[string]netip.Addr{}, byID: map[string]netip.Addr{}, configured: map[netip.Addr]string{}, options: map[netip.Addr]Options{}, cards: map[netip.Addr]cardAsked{}}
 	for _, one := range all {
 		if !one.Addr.Is4() || slices.Contains(r.addrs, one.Addr) {
-			return nil, fmt.Errorf("reservation of %s for %.60q: it is reserved twice or no IPv4 address", one.Addr, one.Machine)
+			return nil, fmt.Errorf("reservation of %s for %.60q: reserved twice, or not an IPv4 address", one.Addr, one.Machine)
 		}
 		mac, isMAC := ParseMAC(one.Machine)
 		if isMAC {
@@ -184,7 +184,7 @@ func (r *reservations) alarms() (out []string) {
 			names = append(names, o.Name)
 		}
 		addr := r.byID[id]
-		out = append(out, fmt.Sprintf("%d machines claim the address %s, which is reserved for %s: %s; %s, which was seen first, has it. Reserve it by a MAC, or give the others one with lpmos machine address",
+		out = append(out, fmt.Sprintf("%d machines claim the address %s, which is reserved for %s: %s; %s, which was seen first, has it. Reserve it by MAC, or assign the others an address with lpmos machine address",
 			len(owners), addr, clip(r.configured[addr]), strings.Join(names, ", "), owners[0].Name))
 	}
 	return out

@@ -238,11 +238,11 @@ func (o *otherServers) alarm(k otherServer) string {
 	who := fmt.Sprintf("%s (card %s) on %s", k.addr, k.mac, o.link.Name)
 	switch {
 	case k.addr == o.link.addr:
-		return fmt.Sprintf("somebody answers DHCP in this node's name: %s; find that card and unplug it", who)
+		return fmt.Sprintf("another host answers DHCP with this node's address: %s; find that card and unplug it", who)
 	case o.link.Mode == ModeObserve && k.first:
 		return "" // it is what is observed
 	case k.first && k.boots:
-		return fmt.Sprintf("the DHCP server %s tells machines what to boot, beside this node: take that out of its configuration", who)
+		return fmt.Sprintf("the DHCP server %s also tells machines what to boot: remove the boot file from its configuration", who)
 	case k.first:
 		return ""
 	case k.boots:
@@ -256,7 +256,7 @@ func (o *otherServers) silence(k otherServer) string {
 	if !o.givesWay() || !k.assigns(o.now()) {
 		return ""
 	}
-	return "; this node gives no address to new machines there as long as it answers (mode: proxy works beside it, beside_other_server: true lends all the same)"
+	return "; until then this node assigns no addresses to new machines there (mode: proxy works alongside it; beside_other_server: true assigns them anyway)"
 }
 
 // alarms are those of now.

@@ -65,9 +65,9 @@ func (s *shortages) alarms(now time.Time) []string {
 func (r *responder) shortage() string {
 	terms := r.terms()
 	if len(terms.From) == 0 {
-		return fmt.Sprintf("no address is left for new machines on %s: this node has no part of %s to lend from now; it gets one when it hears the other nodes", r.link.Name, r.link.Range)
+		return fmt.Sprintf("no address is left for new machines on %s: this node has no share of %s; it gets one when it reaches the other nodes", r.link.Name, r.link.Range)
 	}
 	kept := func(a netip.Addr) bool { return !r.available(a) }
-	return fmt.Sprintf("no address is left for new machines on %s in %s: %s; give it a larger range, or free one (lpmos lease list, lpmos lease release ADDRESS)",
+	return fmt.Sprintf("no address is left for new machines on %s in %s: %s; enlarge the range, or free an address (lpmos lease list, lpmos lease release ADDRESS)",
 		r.link.Name, r.poolName(), r.leases.Usage(terms.From, terms.Heard, kept))
 }

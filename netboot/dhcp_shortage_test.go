@@ -39,8 +39,8 @@ func TestAnExhaustedRangeIsNamed(t *testing.T) {
 		}
 	}
 	got := s.Alarms()
-	want := "no address is left for new machines on br0 in 10.77.0.100-10.77.0.103: 2 lent, 1 kept for known machines, 0 offered, 1 resting because somebody else uses them; " +
-		"the next to end is 10.77.0.101, which " + card(1) + " has until 23:13 UTC; give it a larger range"
+	want := "no address is left for new machines on br0 in 10.77.0.100-10.77.0.103: 2 leased, 1 kept for known machines, 0 offered, 1 blocked because other hosts use them; " +
+		"the next to expire is 10.77.0.101, which " + card(1) + " has until 23:13 UTC; enlarge the range"
 	if len(got) != 1 || !strings.HasPrefix(got[0], want) {
 		t.Errorf("the alarm is %q, want %q", got, want)
 	}
@@ -87,10 +87,10 @@ func TestWhatWasGivenBackRestsAndIsToldSo(t *testing.T) {
 	if d, _ := s.ask(t, packet{kind: discover, mac: macB}); d != nil {
 		t.Errorf("another machine is offered it before this node has heard the others: %v", d)
 	}
-	if a := s.Alarms(); len(a) != 1 || !strings.Contains(a[0], "1 whose leases have ended since "+others.share.Heard.UTC().Format("15:04:05 MST")+", when this node last heard the others") || others.asked != 2 {
+	if a := s.Alarms(); len(a) != 1 || !strings.Contains(a[0], "1 whose leases have ended since "+others.share.Heard.UTC().Format("15:04:05 MST")+", when this node last heard from the others") || others.asked != 2 {
 		t.Errorf("alarms: %q, asked %d times", a, others.asked)
 	}
-	if d, _ := s.ask(t, packet{kind: reqst, mac: macB, opts: map[uint8][]byte{54: ip4("10.77.0.1"), 50: addr.AsSlice()}}); d == nil || string(d.Options[56]) != "that address is not to be had" {
+	if d, _ := s.ask(t, packet{kind: reqst, mac: macB, opts: map[uint8][]byte{54: ip4("10.77.0.1"), 50: addr.AsSlice()}}); d == nil || string(d.Options[56]) != "that address is not available" {
 		t.Errorf("it is refused with %v", d)
 	}
 	if d, _ := s.ask(t, packet{kind: discover}); d == nil || d.YourIPAddr.String() != addr.String() {

@@ -56,7 +56,7 @@ func (r *responder) recordBeside(req request) {
 	}
 	r.events.SetAddr(req.machine.MAC, req.requested)
 	fw := req.machine.Firmware
-	r.events.Add(event.Event{At: r.now(), MAC: req.machine.MAC, Kind: event.KindDHCP, Addr: req.requested, Text: "took the address " + req.requested.String() + " of the DHCP server " + req.serverID.String(),
+	r.events.Add(event.Event{At: r.now(), MAC: req.machine.MAC, Kind: event.KindDHCP, Addr: req.requested, Text: "took the address " + req.requested.String() + " from the DHCP server " + req.serverID.String(),
 		Step: event.StepBeside, Stage: fw.Stage, Platform: fw.Platform, UUID: req.machine.sameUUID(), Server: req.serverID})
 }
 
@@ -98,7 +98,7 @@ func (h *bootHTTP) watched(w http.ResponseWriter, r *http.Request, name, waited 
 		scheme = "HTTPS"
 	}
 	ev := event.Event{MAC: mac, Kind: event.KindHTTP, Addr: from, File: strings.TrimLeft(name, "/"), Size: size}
-	ev.At, ev.Step, ev.Text = h.now(), event.StepAsked, "fetches "+ev.File+" over "+scheme+waited
+	ev.At, ev.Step, ev.Text = h.now(), event.StepAsked, "is fetching "+ev.File+" over "+scheme+waited
 	h.events.Add(ev)
 	counted := &countedWriter{ResponseWriter: w}
 	serve(counted)

@@ -73,13 +73,13 @@ func (f *Files) spool(dir string) (err error) {
 		path := filepath.Join(dir, base)
 		if !holds(path, base) {
 			if err := one.copyTo(path); err != nil {
-				return fmt.Errorf("keep %s for sending: %w", name, err)
+				return fmt.Errorf("cache %s on disk: %w", name, err)
 			}
 		}
 		one.path = path
 		if _, ok := one.ReaderAt.(*zstdFile); ok {
 			if one.ReaderAt, err = os.Open(path); err != nil {
-				return fmt.Errorf("keep %s for sending: %w", name, err)
+				return fmt.Errorf("cache %s on disk: %w", name, err)
 			}
 		}
 		f.byName[name] = one
@@ -182,7 +182,7 @@ func openFile(fsys fs.FS, name string) (file, error) {
 	}
 	at, ok := opened.(io.ReaderAt)
 	if !ok {
-		return file{}, errors.Join(errors.New("it cannot be read in parts"), opened.Close())
+		return file{}, errors.Join(errors.New("it does not support random access"), opened.Close())
 	}
 	sum := sha256.New()
 	var size int64

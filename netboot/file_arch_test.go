@@ -72,7 +72,7 @@ func TestANodeWithoutARM64SaysSo(t *testing.T) {
 		t.Errorf("it is given %q", reply.BootFileName)
 	}
 	seen := s.Events().Of(macA)
-	if len(seen) == 0 || !strings.Contains(seen[len(seen)-1].Text, "because this node was built without those for arm64") {
+	if len(seen) == 0 || !strings.Contains(seen[len(seen)-1].Text, "because this node was built without boot files for arm64") {
 		t.Errorf("its timeline has %+v", seen)
 	}
 	found, _ := new(stall.Detector).Find(seen, stall.MachineState{}, stall.OtherServers{}, s.clock())

@@ -152,7 +152,7 @@ func (h *bootHTTP) file(w http.ResponseWriter, r *http.Request, name string) {
 	f, ok := h.files.find(name)
 	if !ok {
 		h.stats.add("http.not found")
-		h.log.Debug("unknown boot file asked for", "name", clip(hidePath(name)), "from", r.RemoteAddr)
+		h.log.Debug("unknown boot file requested", "name", clip(hidePath(name)), "from", r.RemoteAddr)
 		recordMissing(h.events, h.now(), event.KindHTTP, peer(r), name)
 		http.NotFound(w, r)
 		return
@@ -176,7 +176,7 @@ func (h *bootHTTP) send(w http.ResponseWriter, r *http.Request, f file, name str
 		done, err := h.queue.take(r.Context(), from, func(before int) {
 			h.stats.add("http.wait")
 			waited = " after waiting"
-			tell(event.StepAsked, "waits for its turn to fetch %s: %s before it", name, machines(before))
+			tell(event.StepAsked, "is queued to fetch %s: %s ahead of it", name, machines(before))
 		})
 		if err != nil {
 			h.stats.add("http.wait.given up")

@@ -81,8 +81,8 @@ func TestScriptsAreGolden(t *testing.T) {
 		"nothing, but it has come this far":     {Decision{Action: pxe.BootNothing, Name: "web1", Reason: "installed", LocalDrive: 2}, mine, goldenLocal},
 		"no action at all means the disk":       {Decision{Name: "web1", Reason: "installed", LocalDrive: 2}, mine, goldenLocal},
 		"a drive that cannot be":                {Decision{Action: pxe.BootLocal, Name: "web1", Reason: "installed", LocalDrive: 4711}, mine, strings.Replace(goldenLocal, "0x82", "0x80", 1)},
-		"a MAC that is none":                    {agent, "/boot/" + s.path(macA) + "/script?mac=x", strings.Replace(strings.Replace(goldenLocal, "web1: installed", "this machine did not say who it is", 1), "0x82", "0x80", 1)},
-		"an unexpanded MAC":                     {agent, "/boot/" + s.path(macA) + "/script?mac=" + url.QueryEscape("${netX/mac}"), strings.Replace(strings.Replace(goldenLocal, "web1: installed", "this machine did not say who it is", 1), "0x82", "0x80", 1)},
+		"a MAC that is none":                    {agent, "/boot/" + s.path(macA) + "/script?mac=x", strings.Replace(strings.Replace(goldenLocal, "web1: installed", "this machine sent no valid MAC address", 1), "0x82", "0x80", 1)},
+		"an unexpanded MAC":                     {agent, "/boot/" + s.path(macA) + "/script?mac=" + url.QueryEscape("${netX/mac}"), strings.Replace(strings.Replace(goldenLocal, "web1: installed", "this machine sent no valid MAC address", 1), "0x82", "0x80", 1)},
 	} {
 		s.fleet.boots(macA, c.d)
 		w := s.get("GET", c.path)
@@ -313,7 +313,7 @@ func FuzzScriptQuery(f *testing.F) {
 		strings.Replace(goldenStub, "PATH", s.path(macA), 1):                         true,
 		"404 page not found\n":                                                       true, // the path is not for that machine
 		shape(s.get("GET", "/boot/"+s.path(macA)+"/script?mac="+macA).Body.String()): true,
-		ipxe{}.local("this machine did not say who it is", 0):                        true,
+		ipxe{}.local("this machine sent no valid MAC address", 0):                    true,
 	}
 	f.Fuzz(func(t *testing.T, query string) {
 		req := &http.Request{Method: "GET", URL: &url.URL{Path: "/boot/" + s.path(macA) + "/script", RawQuery: query}, RemoteAddr: "10.77.0.120:5"}

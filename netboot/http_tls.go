@@ -101,7 +101,7 @@ func (s *Server) recordHello(from string) {
 	if err != nil {
 		return
 	}
-	s.events.Add(event.Event{At: s.cfg.Now(), MAC: s.events.MACAt(at.Addr()), Kind: event.KindHTTP, Addr: at.Addr(), Step: event.StepHello, Text: "comes over HTTPS and is shown the certificate"})
+	s.events.Add(event.Event{At: s.cfg.Now(), MAC: s.events.MACAt(at.Addr()), Kind: event.KindHTTP, Addr: at.Addr(), Step: event.StepHello, Text: "connected over HTTPS and was sent the certificate"})
 }
 
 // agent gives a machine the agent whole, if it is to start that. Firmware asks for the size
@@ -119,7 +119,7 @@ func (h *bootHTTPS) agent(w http.ResponseWriter, r *http.Request, ask scriptRequ
 	image, err := h.files.agentImage(words)
 	if err != nil {
 		h.stats.add("https.no agent")
-		h.log.Warn("a machine is not given the agent over HTTPS; its firmware goes on with its boot order", "mac", ask.mac, "reason", err)
+		h.log.Warn("cannot serve the agent over HTTPS; the firmware will try its next boot entry", "mac", ask.mac, "reason", err)
 		http.NotFound(w, r)
 		return
 	}

@@ -114,7 +114,7 @@ func ServedNetworks(in Interface) ([]ServedNetwork, error) {
 func findLink(in Interface) (link, error) {
 	ifi, err := net.InterfaceByName(in.Name)
 	if err != nil {
-		return link{}, fmt.Errorf("interface %q does not exist; there are: %s", in.Name, linkNames())
+		return link{}, fmt.Errorf("interface %q does not exist; available: %s", in.Name, linkNames())
 	}
 	addrs, err := ifi.Addrs()
 	if err != nil {
@@ -156,11 +156,11 @@ func (l link) check() error {
 		return fmt.Errorf("interface %s: mode dhcp needs a range of addresses to lease", in.Name)
 	}
 	if !l.subnet.Contains(in.Range.First) || !l.subnet.Contains(in.Range.Last) {
-		return fmt.Errorf("interface %s: range %s does not lie in its network %s", in.Name, in.Range, l.subnet)
+		return fmt.Errorf("interface %s: range %s is outside its network %s", in.Name, in.Range, l.subnet)
 	}
 	for _, r := range append([]netip.Addr{in.Router}, in.Options.Routers...) {
 		if r.IsValid() && !l.subnet.Contains(r) {
-			return fmt.Errorf("interface %s: router %s does not lie in its network %s", in.Name, r, l.subnet)
+			return fmt.Errorf("interface %s: router %s is outside its network %s", in.Name, r, l.subnet)
 		}
 	}
 	return nil

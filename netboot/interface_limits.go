@@ -36,11 +36,11 @@ func kernelLimits(root string, l link) (short []string) {
 	// A full table loses packets to machines that have been answered before, too, and
 	// from half of it on the kernel throws entries out early.
 	if n, ok := read("ipv4/neigh/default/gc_thresh3"); ok && n < 2*machines {
-		short = append(short, fmt.Sprintf("it keeps the hardware addresses of %d neighbours at most, and this node lends %d addresses: sysctl -w net.ipv4.neigh.default.gc_thresh2=%d net.ipv4.neigh.default.gc_thresh3=%d",
+		short = append(short, fmt.Sprintf("the ARP table holds %d entries, and the range has %d addresses: sysctl -w net.ipv4.neigh.default.gc_thresh2=%d net.ipv4.neigh.default.gc_thresh3=%d",
 			n, machines, machines, 2*machines))
 	}
 	if n, ok := read("core/rmem_max"); ok && n < waitingBytes {
-		short = append(short, fmt.Sprintf("it lets %d bytes wait at a port, which a few hundred machines send at once: sysctl -w net.core.rmem_max=%d", n, waitingBytes))
+		short = append(short, fmt.Sprintf("socket receive buffers are limited to %d bytes, which a few hundred machines can fill: sysctl -w net.core.rmem_max=%d", n, waitingBytes))
 	}
 	return short
 }

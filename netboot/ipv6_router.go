@@ -45,7 +45,7 @@ func openRouter(l link) (*rawSocket, error) {
 		return nil, fmt.Errorf("interface %s: %w", l.Name, err)
 	}
 	if err := s.joinGroup(allRouters); err != nil {
-		return nil, errors.Join(fmt.Errorf("interface %s: hear router solicitations: %w", l.Name, err), s.Close())
+		return nil, errors.Join(fmt.Errorf("interface %s: listen for router solicitations: %w", l.Name, err), s.Close())
 	}
 	return s, nil
 }

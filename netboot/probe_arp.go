@@ -107,7 +107,7 @@ func (p *prober) question(addr netip.Addr, q *arpQuestion) {
 	for {
 		if err := p.send(addr); err != nil {
 			p.stats.add(p.kind + ".send failed")
-			p.log.Debug("could not ask who uses an address", "interface", p.link.Name, "addr", addr, "err", err)
+			p.log.Debug("could not probe an address", "interface", p.link.Name, "addr", addr, "err", err)
 		}
 		select {
 		case <-again:
@@ -276,8 +276,8 @@ func (r *responder) unused(ctx context.Context, req request) (addr netip.Addr, o
 		if card == lease.Pinged {
 			who = card
 		}
-		r.record(req, fmt.Sprintf("is not offered %s: %s uses it without having been lent it", addr, who))
-		r.warn(req, "an address of the range is in use by a machine that was not lent it; it is lent to nobody for a while", "addr", addr, "card", card, "for", lease.RestTime)
+		r.record(req, fmt.Sprintf("was not offered %s: %s uses it without a lease", addr, who))
+		r.warn(req, "a host without a lease uses an address in the range; the address is blocked for a while", "addr", addr, "card", card, "for", lease.RestTime)
 	}
 	return netip.Addr{}, false
 }

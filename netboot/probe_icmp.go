@@ -54,7 +54,7 @@ func openEchoes(ctx context.Context, l link) (*echoes, error) {
 	only.SetAll(true)
 	only.Accept(ipv4.ICMPTypeEchoReply)
 	if err := e.conn.SetICMPFilter(&only); err != nil {
-		return nil, errors.Join(fmt.Errorf("interface %s: filter of ICMP: %w", l.Name, err), c.Close())
+		return nil, errors.Join(fmt.Errorf("interface %s: set the ICMP filter: %w", l.Name, err), c.Close())
 	}
 	return e, nil
 }

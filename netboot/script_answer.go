@@ -61,8 +61,8 @@ func (s *scripts) of(ctx context.Context, in language, ask scriptRequest) (scrip
 	mac, ok := ParseMAC(ask.mac)
 	if !ok {
 		s.stats.add("script.bad mac")
-		s.warnings.warn(s.log, s.now(), "boot script asked for without a proper MAC; the machine boots its disk", "mac", clip(ask.mac), "from", ask.from)
-		return in.local("this machine did not say who it is", 0), nil, true
+		s.warnings.warn(s.log, s.now(), "boot script requested without a valid MAC; the machine boots its disk", "mac", clip(ask.mac), "from", ask.from)
+		return in.local("this machine sent no valid MAC address", 0), nil, true
 	}
 	leads := s.paths.valid(ask.path, mac, ask.from) || s.paths.anywhere(ask.path, mac) && s.bound.bind(ask.path, mac, ask.from, s.now())
 	// Where this node lends the addresses, a machine that is known has its own. Whoever
@@ -72,7 +72,7 @@ func (s *scripts) of(ctx context.Context, in language, ask scriptRequest) (scrip
 	}
 	if !leads {
 		s.stats.add("script.wrong path")
-		s.warnings.warn(s.log, s.now(), "a boot script was asked for that is another machine's, or too late", "mac", mac, "from", ask.from)
+		s.warnings.warn(s.log, s.now(), "boot script refused: its URL has expired or belongs to another machine", "mac", mac, "from", ask.from)
 		return "", nil, false
 	}
 	m := Machine{MAC: mac, Addr: ask.from, Firmware: pxe.Firmware{Stage: pxe.StageIPXE, ArchCode: -1}}
@@ -106,7 +106,7 @@ func (s *scripts) of(ctx context.Context, in language, ask scriptRequest) (scrip
 		var err error
 		if claim, err = s.claim(mac, m.Addr); err != nil {
 			s.log.Warn("no claim code for a machine; it boots its disk", "mac", mac, "from", ask.from, "err", err)
-			d.Action, d.Reason = pxe.BootLocal, "no claim code can be made for it"
+			d.Action, d.Reason = pxe.BootLocal, "could not create its claim code"
 		}
 	}
 	what := "to boot its own disk"
@@ -126,7 +126,7 @@ func (s *scripts) of(ctx context.Context, in language, ask scriptRequest) (scrip
 		// meant to be booted.
 		script = in.local(title(d), d.LocalDrive)
 		if m.GRUB && !wanted && s.restarts.may(mac, s.now()) {
-			what, script = "to start anew, for its firmware to boot its own disk", grubRestart(title(d))
+			what, script = "to restart so that its firmware boots the disk", grubRestart(title(d))
 		}
 	}
 	s.loaders.runs(mac)

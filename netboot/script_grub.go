@@ -158,7 +158,7 @@ sleep 60
 
 // grubRestart leaves the machine to its firmware's boot order; see restarts.
 func grubRestart(title string) string {
-	return fmt.Sprintf(`echo "LPMOS: restarting, for the firmware to boot the disk. %s"
+	return fmt.Sprintf(`echo "LPMOS: restarting so that the firmware boots the disk. %s"
 reboot
 `, title)
 }
@@ -177,7 +177,7 @@ for dir in BOOT debian ubuntu fedora redhat centos rocky almalinux opensuse sles
     fi
   done
 done
-echo "LPMOS: no disk has anything to boot; starting again in a minute"
+echo "LPMOS: no bootable disk found; restarting in a minute"
 sleep 60
 reboot
 `

@@ -122,7 +122,7 @@ boot || goto local
 	return s.String()
 }
 
-const notOnARM = `iseq ${buildarch} arm64 && echo LPMOS: this profile is for x86-64 alone ||
+const notOnARM = `iseq ${buildarch} arm64 && echo LPMOS: this profile is for x86-64 only ||
 iseq ${buildarch} arm64 && goto local ||
 `
 
@@ -181,8 +181,8 @@ func (s *scripts) takeProfile(ctx context.Context, in language, m Machine, d Dec
 		name = d.Wish.Profile
 	}
 	s.stats.add("script.profile.not taken")
-	s.log.Warn("a machine is not booted into the profile it was asked to; it boots its disk", "mac", m.MAC, "profile", name, "reason", err)
-	d.Action, d.Reason = pxe.BootLocal, "not into profile "+name+": "+err.Error()
+	s.log.Warn("cannot boot a machine into the requested profile; it boots its disk", "mac", m.MAC, "profile", name, "reason", err)
+	d.Action, d.Reason = pxe.BootLocal, "cannot boot profile "+name+": "+err.Error()
 	return in.local(title(d), d.LocalDrive), d
 }
 
@@ -204,14 +204,14 @@ func (h *bootHTTP) answer(w http.ResponseWriter, r *http.Request, name string) {
 	text, mac, err := h.profiles.Answer(token, name, nodeAddr(r), peer(r))
 	if err != nil {
 		h.stats.add("http.answer.none")
-		h.scripts.warnings.warn(h.log, h.now(), "an answer file is not given", "file", clip(name), "from", r.RemoteAddr, "reason", err) // never with the token
+		h.scripts.warnings.warn(h.log, h.now(), "answer file refused", "file", clip(name), "from", r.RemoteAddr, "reason", err) // never with the token
 		http.NotFound(w, r)
 		return
 	}
 	h.stats.add("http.answer")
 	if r.Method == http.MethodGet {
 		h.events.Add(event.Event{At: h.now(), MAC: mac, Kind: event.KindHTTP, Addr: peer(r), Step: event.StepServed, File: name, Bytes: int64(len(text)), Size: int64(len(text)),
-			Text: "was given " + name + ", made for it"})
+			Text: "fetched its answer file " + name})
 	}
 	h.text(w, r, text)
 }
@@ -221,7 +221,7 @@ func (h *bootHTTP) disc(w http.ResponseWriter, r *http.Request, token, name stri
 	content, size, err := h.profiles.Disc(r.Context(), token, name, nodeAddr(r), peer(r))
 	if err != nil {
 		h.stats.add("http.answer.none")
-		h.scripts.warnings.warn(h.log, h.now(), "an image is not given to a machine's memory", "file", clip(name), "from", r.RemoteAddr, "reason", err) // never with the token
+		h.scripts.warnings.warn(h.log, h.now(), "in-memory ISO image refused", "file", clip(name), "from", r.RemoteAddr, "reason", err) // never with the token
 		http.NotFound(w, r)
 		return
 	}
@@ -262,9 +262,9 @@ func (h *bootHTTP) profileContent(w http.ResponseWriter, r *http.Request, digest
 		http.NotFound(w, r)
 	case err != nil:
 		h.stats.add("http.profile file.not yet")
-		h.log.Warn("a profile's file cannot be served just now", "file", name, "from", r.RemoteAddr, "reason", err)
+		h.log.Warn("a profile's file cannot be served right now", "file", name, "from", r.RemoteAddr, "reason", err)
 		w.Header().Set("Retry-After", "1")
-		http.Error(w, "this file is not here yet", http.StatusServiceUnavailable)
+		http.Error(w, "this file is not available yet", http.StatusServiceUnavailable)
 	default:
 		etag := fmt.Sprintf(`"%s-%x"`, digest, size)
 		if path != "" {

@@ -99,7 +99,7 @@ sanboot --no-describe --drive 0x81 || exit 1
 
 func TestScriptsOfProfilesAreGolden(t *testing.T) {
 	t.Parallel()
-	const arm = `iseq ${buildarch} arm64 && echo LPMOS: this profile is for x86-64 alone ||
+	const arm = `iseq ${buildarch} arm64 && echo LPMOS: this profile is for x86-64 only ||
 iseq ${buildarch} arm64 && goto local ||
 `
 	for _, c := range []struct {

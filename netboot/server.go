@@ -154,7 +154,7 @@ func New(cfg Config) (*Server, error) {
 		return s, nil // nobody boots here
 	}
 	if err := cfg.Files.spool(filepath.Join(cfg.DataDir, BootFilesDir)); err != nil {
-		cfg.Log.Warn("boot files are sent from memory, which takes more of the processor", "reason", err)
+		cfg.Log.Warn("boot files are sent from memory, which uses more CPU", "reason", err)
 	}
 	return s, nil
 }

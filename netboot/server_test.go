@@ -174,7 +174,7 @@ func TestStartSaysWhatIsInTheWay(t *testing.T) {
 	run := func(s *setup) error { return s.Run(t.Context()) }
 
 	s := newSetup(t, ModeDHCP)
-	if err := run(s); err == nil || !strings.Contains(err.Error(), `interface "br0" does not exist; there are: lo`) {
+	if err := run(s); err == nil || !strings.Contains(err.Error(), `interface "br0" does not exist; available: lo`) {
 		t.Errorf("no interface: %v", err)
 	}
 
@@ -190,7 +190,7 @@ func TestStartSaysWhatIsInTheWay(t *testing.T) {
 
 	s = newSetup(t, ModeDHCP)
 	s.cfg.Interfaces[0].Range = lease.Range{First: netip.MustParseAddr("10.99.0.1"), Last: netip.MustParseAddr("10.99.0.9")}
-	if err := run(s); err == nil || !strings.Contains(err.Error(), "range 10.99.0.1-10.99.0.9 does not lie in its network 10.77.0.0/24") {
+	if err := run(s); err == nil || !strings.Contains(err.Error(), "range 10.99.0.1-10.99.0.9 is outside its network 10.77.0.0/24") {
 		t.Errorf("foreign range: %v", err)
 	}
 

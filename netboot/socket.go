@@ -61,7 +61,7 @@ func listenUDPAt(ctx context.Context, device string, at netip.Addr, port int, sh
 		case port == dhcpServerPort && shared:
 			hint = "let it share the port, which dnsmasq does with bind-interfaces"
 		case port == dhcpServerPort:
-			hint = "stop it, or set mode proxy for this interface to work beside it"
+			hint = "stop it, or set mode proxy on this interface to work alongside it"
 		}
 		return nil, fmt.Errorf("UDP port %d on %s is taken%s: %s", port, device, heldBy("udp", port), hint)
 	case errors.Is(err, os.ErrPermission):

@@ -132,9 +132,9 @@ func ofText(s string) *io.SectionReader {
 // busy leaves a request unanswered, because there is no place: the client asks again
 // within seconds, where an error would end its boot.
 func (t *tftpFiles) busy() {
-	text := fmt.Sprintf("more than %d machines load over TFTP at once on %s: the others wait for their turn, and boot later; start fewer at once, or add a node", tftp.MaxTransfers, t.link.Name)
+	text := fmt.Sprintf("more than %d machines are loading over TFTP on %s: the others wait for their turn and boot later; start fewer at once, or add a node", tftp.MaxTransfers, t.link.Name)
 	if t.crowded.raise(text, t.now()) {
-		t.log.Warn("machines wait", "reason", text)
+		t.log.Warn("TFTP is at its limit", "reason", text)
 	}
 }
 

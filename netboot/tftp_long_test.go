@@ -37,7 +37,7 @@ func TestTFTPWireOfShortFrames(t *testing.T) {
 	}
 	if err := eventually(t.Context(), func() error {
 		seen := s.events.Of(mac)
-		if len(seen) == 0 || !strings.HasSuffix(seen[len(seen)-1].Text, "over TFTP at block 1: a 1468-byte block does not pass this path") {
+		if len(seen) == 0 || !strings.HasSuffix(seen[len(seen)-1].Text, "over TFTP at block 1: a 1468-byte block does not get through") {
 			return fmt.Errorf("it is told as %+v", seen)
 		}
 		return nil

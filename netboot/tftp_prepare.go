@@ -183,14 +183,14 @@ func (t *tftpFiles) copied(open func(context.Context) (io.ReaderAt, int64, error
 	}
 	on, err := os.CreateTemp(t.copies, newCopy)
 	if err != nil {
-		return nil, fmt.Errorf("a copy for sending: %w", err)
+		return nil, fmt.Errorf("copy the file for sending: %w", err)
 	}
 	if err = os.Remove(on.Name()); err == nil {
 		_, err = io.Copy(on, io.NewSectionReader(from, 0, size))
 	}
 	if err != nil {
 		on.Close()
-		return nil, fmt.Errorf("a copy for sending: %w", err)
+		return nil, fmt.Errorf("copy the file for sending: %w", err)
 	}
 	return io.NewSectionReader(on, 0, size), nil
 }

@@ -65,7 +65,7 @@ func FuzzTFTPName(f *testing.F) {
 				return
 			}
 		}
-		if text, err := io.ReadAll(file); err == nil && string(text) == (grub{}).local("this machine did not say who it is", 0) {
+		if text, err := io.ReadAll(file); err == nil && string(text) == (grub{}).local("this machine sent no valid MAC address", 0) {
 			return // says nothing of anybody
 		}
 		switch strings.TrimLeft(name, "/") {
@@ -375,7 +375,7 @@ func TestForgedRequestsDoNotFillTheLog(t *testing.T) {
 	}
 	said := func() (fetched, scripts int) {
 		all := strings.Join(log.all(), "\n")
-		return strings.Count(all, "TFTP transfer failed"), strings.Count(all, "a boot script was asked for")
+		return strings.Count(all, "TFTP transfer failed"), strings.Count(all, "boot script refused")
 	}
 	if a, b := said(); a != maxWarnings || b != maxWarnings || s.Stats()["tftp.failed"] != 3000 || s.Stats()["script.wrong path"] != 3000 {
 		t.Errorf("%d and %d lines, want %d of each; counted %v", a, b, maxWarnings, s.Stats())

@@ -215,7 +215,7 @@ func measureDHCP(w *testbed, s server, dir string, rate int, span time.Duration)
 			break
 		}
 		if time.Now().After(end) {
-			return r, fmt.Errorf("it does not serve: %s", said)
+			return r, fmt.Errorf("the server does not respond: %s", said)
 		}
 	}
 	load := w.perfdhcp(rate, 1<<20, span)

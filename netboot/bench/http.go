@@ -147,7 +147,7 @@ func measureHTTP(w *testbed, s server, initrd string, clients int) (loadResult, 
 			break
 		}
 		if time.Now().After(end) {
-			return r, fmt.Errorf("it does not serve: %w: %s", err, said)
+			return r, fmt.Errorf("the server does not respond: %w: %s", err, said)
 		}
 	}
 	machine, stop := busy(), watch(cmd.Process.Pid)

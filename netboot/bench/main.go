@@ -52,7 +52,7 @@ func main() {
 // isolate runs the rest in a network namespace.
 func isolate(args []string) error {
 	if os.Getuid() != 0 {
-		return errors.New("only root may make network namespaces: run it with sudo")
+		return errors.New("only root can create network namespaces: run it with sudo")
 	}
 	cmd := self(append([]string{"run"}, args...)...)
 	cmd.SysProcAttr.Cloneflags = syscall.CLONE_NEWNET
@@ -91,7 +91,7 @@ func (o options) chosen(all []server) []server {
 	}
 	return slices.DeleteFunc(all, func(s server) bool {
 		if s.missing != "" {
-			fmt.Printf("%s is left out: %s\n", s.name, s.missing)
+			fmt.Printf("%s is skipped: %s\n", s.name, s.missing)
 		}
 		return s.missing != ""
 	})
@@ -119,10 +119,10 @@ func run(args []string) error {
 	f.IntVar(&o.rounds, "rounds", 1, "measurements of each, of which the median counts")
 	f.StringVar(&o.parts, "parts", "", "what to measure, of tftp, dhcp, http and boot; all by default")
 	f.DurationVar(&o.seconds, "seconds", 6*time.Second, "how long a run of the DHCP part takes")
-	f.IntVar(&o.rate, "rate", 0, "leases a second that the DHCP part asks for, in place of looking for the most")
+	f.IntVar(&o.rate, "rate", 0, "leases a second that the DHCP part asks for, instead of searching for the maximum")
 	f.IntVar(&o.boots, "boots", 3, "boots of each firmware off each server")
 	f.StringVar(&o.node, "node", "bin/lpmos", "the node's binary")
-	f.StringVar(&o.peers, "peers", "build/bench", "where Debian packages of peers are unpacked that are not to be installed")
+	f.StringVar(&o.peers, "peers", "build/bench", "where to unpack the other servers' Debian packages")
 	if err := f.Parse(args); err != nil {
 		if errors.Is(err, flag.ErrHelp) {
 			return nil
@@ -137,7 +137,7 @@ func run(args []string) error {
 	// What else the machine does is to disturb as little as it can. Processes of one
 	// session are weighed against each other, and those of two as sessions (sched(7)).
 	if err := os.WriteFile("/proc/self/autogroup", []byte("-20"), 0); err != nil {
-		fmt.Println("the servers and the load run as any other process:", err)
+		fmt.Println("the servers and the load run at normal priority:", err)
 	}
 	for _, part := range parts {
 		if o.parts != "" && !slices.Contains(strings.Split(o.parts, ","), part.name) {

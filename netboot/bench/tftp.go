@@ -123,7 +123,7 @@ func benchTFTP(w *testbed, o options) error {
 		grant := slices.DeleteFunc(slices.Clone(servers), func(s server) bool {
 			none := window != "1" && grants[s.name] == 1
 			if none {
-				fmt.Printf("%-10s grants no windows: as without\n", s.name)
+				fmt.Printf("%-10s does not support windows: same as above\n", s.name)
 			}
 			return none
 		})
@@ -179,7 +179,7 @@ func measureTFTP(w *testbed, s server, load []string) (loadResult, error) {
 		err = errors.New(r.Failed)
 	}
 	if err != nil {
-		return r, fmt.Errorf("it does not serve: %w", err)
+		return r, fmt.Errorf("the server does not respond: %w", err)
 	}
 	stop := watch(cmd.Process.Pid)
 	r, err = w.load(append([]string{"load-tftp"}, load...)...)

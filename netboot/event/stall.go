@@ -81,7 +81,7 @@ func (s *Log) UpdateStall(mac string, now time.Time, find func([]Event) (Stall, 
 		if now.Sub(last) > StallLifetime {
 			return told, false
 		}
-		told.Step, told.Stall, told.Text = StepGoesOn, was.ID, "goes on, "+Duration(now.Sub(was.Since))+" after it had stopped"
+		told.Step, told.Stall, told.Text = StepGoesOn, was.ID, "resumed after "+Duration(now.Sub(was.Since))
 		return told, true
 	}
 	return told, false

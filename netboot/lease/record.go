@@ -11,10 +11,10 @@ import (
 
 // ErrDamaged means that the book of leases cannot be trusted: machines may hold
 // addresses that it does not name any more, or names for others.
-var ErrDamaged = errors.New("the book of leases is damaged")
+var ErrDamaged = errors.New("the lease database is damaged")
 
 func damaged(path string, err error) error {
-	return fmt.Errorf("%w: %s: %w; move the file away, and start the node when the leases in it have run out, an hour and a half from now", ErrDamaged, path, err)
+	return fmt.Errorf("%w: %s: %w; move the file away, and start the node in 90 minutes, when its leases have expired", ErrDamaged, path, err)
 }
 
 // sumLen is the length of a record's checksum: "#" and eight digits behind the JSON.
@@ -41,7 +41,7 @@ func readLease(key, value []byte) (lease Lease, err error) {
 		return lease, err
 	}
 	if mac, err := agentwire.ParseMAC(lease.MAC); err != nil || mac != lease.MAC || mac != string(key) || !lease.Addr.Is4() {
-		return lease, errors.New("it is no lease of an address")
+		return lease, errors.New("not a valid lease")
 	}
 	return lease, nil
 }

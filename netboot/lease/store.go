@@ -27,8 +27,8 @@ const (
 
 // Why an address is not lent.
 var (
-	ErrHeld        = errors.New("the address is another machine's")
-	ErrUnavailable = errors.New("the address is not this node's to lend now")
+	ErrHeld        = errors.New("the address belongs to another machine")
+	ErrUnavailable = errors.New("this node cannot lease the address now")
 	errJustEnded   = fmt.Errorf("%w: its lease has just ended, and another node may keep it for the machine that had it", ErrUnavailable)
 )
 

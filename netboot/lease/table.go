@@ -110,9 +110,9 @@ func (l *Store) letRest(addr netip.Addr, now time.Time, mac, why string) {
 func (l *Store) InUse(addr netip.Addr, card string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	most, why := MaxBlockedByCard, "in use by card "+card+", which was not lent it"
+	most, why := MaxBlockedByCard, "in use by card "+card+" without a lease"
 	if card == Pinged {
-		most, why, card = MaxBlockedByPing, "in use by "+card+" and was not lent it", ""
+		most, why, card = MaxBlockedByPing, "in use by "+card+" but has no lease", ""
 	}
 	now, n := l.now(), 0
 	for _, r := range l.resting {
@@ -129,7 +129,7 @@ func (l *Store) InUse(addr netip.Addr, card string) bool {
 
 // justEnded is why an address rests whose lease ended after the node last heard what was
 // agreed on (Terms.Heard).
-const justEnded = "its lease has ended; others get it as soon as this node has heard the other nodes, which takes seconds if it reaches them: one may keep it for that machine"
+const justEnded = "its lease has ended; it is free once this node has checked that no other node keeps it for that machine, which takes seconds if they are reachable"
 
 // RestingSince tells leases that ended after a time as what they are for all but the
 // machine that had them: not to be had yet.
@@ -169,12 +169,12 @@ func (l *Store) Usage(in []Range, heard time.Time, kept func(netip.Addr) bool) s
 			}
 		}
 	}
-	text := fmt.Sprintf("%d lent, %d kept for known machines, %d offered, %d resting because somebody else uses them", lent, known, offered, resting)
+	text := fmt.Sprintf("%d leased, %d kept for known machines, %d offered, %d blocked because other hosts use them", lent, known, offered, resting)
 	if ended > 0 {
-		text += fmt.Sprintf(", %d whose leases have ended since %s, when this node last heard the others, and which it lends as soon as it does again", ended, heard.UTC().Format("15:04:05 MST"))
+		text += fmt.Sprintf(", %d whose leases have ended since %s, when this node last heard from the others (free again at the next contact)", ended, heard.UTC().Format("15:04:05 MST"))
 	}
 	if next.MAC != "" {
-		text += fmt.Sprintf("; the next to end is %s, which %s has until %s", next.Addr, next.MAC, next.Until.UTC().Format("15:04 MST"))
+		text += fmt.Sprintf("; the next to expire is %s, which %s has until %s", next.Addr, next.MAC, next.Until.UTC().Format("15:04 MST"))
 	}
 	return text
 }
@@ -189,4 +189,4 @@ const (
 )
 
 // Pinged takes the place of the card when the probe was a ping.
-const Pinged = "somebody who answers to ping"
+const Pinged = "a host that answers ping"

@@ -17,7 +17,7 @@ import (
 const commitEvery = 5 * time.Millisecond
 
 // errLeasesClosed is why nothing is written any more.
-var errLeasesClosed = errors.New("the book of leases is closed")
+var errLeasesClosed = errors.New("the lease database is closed")
 
 // entry is a lease on its way to the disk.
 type entry struct {

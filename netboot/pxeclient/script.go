@@ -35,7 +35,7 @@ type interpreter struct {
 // cannot be fetched or understood, and otherwise the outcome is set.
 func (in *interpreter) chain(ctx context.Context, url string) error {
 	if in.chains++; in.chains > maxChains {
-		return errors.New("scripts call each other in a circle")
+		return errors.New("scripts chain to each other in a loop")
 	}
 	b, err := in.fetch(ctx, StepScript, url)
 	if err != nil {
@@ -44,11 +44,11 @@ func (in *interpreter) chain(ctx context.Context, url string) error {
 	in.script = string(b)
 	lines := strings.Split(in.script, "\n")
 	if lines[0] != "#!ipxe" {
-		return fmt.Errorf("%s is no iPXE script: it begins with %.40q", url, lines[0])
+		return fmt.Errorf("%s is not an iPXE script: it begins with %.40q", url, lines[0])
 	}
 	for pc := 1; pc < len(lines); pc++ {
 		if in.steps++; in.steps > maxSteps {
-			return errors.New("script goes round for ever")
+			return errors.New("script loops forever")
 		}
 		label, err := in.line(ctx, lines[pc])
 		if errors.Is(err, errExit) || in.outcome != "" {
@@ -158,7 +158,7 @@ func (in *interpreter) command(ctx context.Context, args []string) (label string
 	if strings.HasPrefix(args[0], ":") || strings.HasPrefix(args[0], "#") {
 		return "", true, nil
 	}
-	return "", false, fmt.Errorf("command %.40q is not known here", args[0])
+	return "", false, fmt.Errorf("unknown command %.40q", args[0])
 }
 
 // expand puts in the values of ${name}; unknown names are empty, as in iPXE.

@@ -13,7 +13,7 @@ func (l evidence) noAddress() (event.Stall, bool) {
 		return event.Stall{}, false
 	}
 	return event.Stall{ID: "no-address", Since: s.At, Text: s.Text,
-		Hint: "make the range of the interface larger, or wait: firmware's addresses are free after 10 minutes, a system's after its lease_time"}, true
+		Hint: "enlarge the interface's range, or wait: leases expire after 10 minutes for firmware, and after lease_time for operating systems"}, true
 }
 
 func (l evidence) offerNotTaken() (event.Stall, bool) {
@@ -34,8 +34,8 @@ func (l evidence) offerNotTaken() (event.Stall, bool) {
 	if n < loopTimes || l.since(first) < offersFor {
 		return event.Stall{}, false
 	}
-	return event.Stall{ID: "offer-not-taken", Since: first.At, Text: fmt.Sprintf("asked for an address %d times and took none: the offers do not reach it", n),
-		Hint: "look at the switch: a VLAN that is tagged one way only, spanning tree that holds the port back (use portfast), or DHCP snooping that takes this node for a stranger"}, true
+	return event.Stall{ID: "offer-not-taken", Since: first.At, Text: fmt.Sprintf("asked for an address %d times but accepted no offer: the offers do not reach it", n),
+		Hint: "check the switch for a VLAN tagged in one direction only, spanning tree blocking the port (use portfast), or DHCP snooping that does not trust this node"}, true
 }
 
 func (l evidence) elsewhere() (event.Stall, bool) {
@@ -49,8 +49,8 @@ func (l evidence) elsewhere() (event.Stall, bool) {
 		}
 	}
 	s := l.seen[i]
-	return event.Stall{ID: "other-server", Since: s.At, Text: s.Server.String() + " answered first: the machine took its address, and what to boot from there",
-		Hint: "stop the DHCP server at " + s.Server.String() + " on this network, or let LPMOS stand beside it: mode proxy"}, true
+	return event.Stall{ID: "other-server", Since: s.At, Text: s.Server.String() + " answered first: the machine took its address and boot file from that server",
+		Hint: "stop the DHCP server at " + s.Server.String() + " on this network, or run LPMOS alongside it with mode proxy"}, true
 }
 
 func (l evidence) proxyNotTaken() (event.Stall, bool) {
@@ -74,28 +74,28 @@ func (l evidence) proxyNotTaken() (event.Stall, bool) {
 	if l.since(first) < proxyTime {
 		return event.Stall{}, false
 	}
-	const other = "set the other server's options 66 and 67 to this node and the loader's name, or let LPMOS lend addresses: mode dhcp"
+	const other = "set the other server's options 66 and 67 to this node and the loader's name, or let LPMOS assign addresses with mode dhcp"
 	switch {
 	case took:
-		return event.Stall{ID: "proxy-not-taken", Since: first.At, Text: fmt.Sprintf("was told %s what to boot, took an address from the other DHCP server and never came for its boot file", counted(n)),
-			Hint: "let UDP port 4011 into this node through the firewall. Some firmware does not merge two offers: " + other}, true
+		return event.Stall{ID: "proxy-not-taken", Since: first.At, Text: fmt.Sprintf("was told %s what to boot, took an address from the other DHCP server but never asked for its boot file", counted(n)),
+			Hint: "open UDP port 4011 in this node's firewall. Some firmware does not merge two offers: " + other}, true
 	case !l.others.Any:
-		return event.Stall{ID: "proxy-alone", Since: first.At, Text: fmt.Sprintf("asked %s what to boot and has no address: no other DHCP server answers here, and a proxy lends none", counted(n)),
-			Hint: "start the network's own DHCP server, or let LPMOS lend addresses: mode dhcp"}, true
+		return event.Stall{ID: "proxy-alone", Since: first.At, Text: fmt.Sprintf("asked %s what to boot and has no address: no other DHCP server answers here, and a proxy assigns none", counted(n)),
+			Hint: "start the network's own DHCP server, or let LPMOS assign addresses with mode dhcp"}, true
 	}
-	return event.Stall{ID: "proxy-not-taken", Since: first.At, Text: fmt.Sprintf("was told %s what to boot and never came for it: it got no address from the other DHCP server, or does not merge two offers", counted(n)),
-		Hint: "see that the other server has addresses left. If it has, " + other}, true
+	return event.Stall{ID: "proxy-not-taken", Since: first.At, Text: fmt.Sprintf("was told %s what to boot but never fetched it: it got no address from the other DHCP server, or does not merge two offers", counted(n)),
+		Hint: "check that the other server has free addresses. If it does, " + other}, true
 }
 
 func (l evidence) twoMachines() (event.Stall, bool) {
-	const hint = "compare the labels of both machines; a MAC that was set by hand (bonding, virtual machines, a replaced card) is the usual cause. Nothing is overwritten before somebody settles it"
+	const hint = "compare the labels of both machines. The usual cause is a manually set MAC (bonding, virtual machines, a replaced card). Nothing is overwritten until the conflict is settled"
 	if l.state.Question != "" {
 		at := l.now
 		if len(l.all) > 0 {
 			at = l.all[len(l.all)-1].At
 		}
 		return event.Stall{ID: "two-machines", Text: "may be two machines: " + l.state.Question, Since: at,
-			Hint: "look at both machines, then settle the question on the machine's page or with lpmos machine settle"}, true
+			Hint: "check both machines, then settle the conflict on the machine's page or with lpmos machine settle"}, true
 	}
 	uuid := map[pxe.Stage]event.Event{}
 	for _, s := range l.all {

@@ -22,8 +22,8 @@ func (l evidence) scriptNotAsked() (event.Stall, bool) {
 			return event.Stall{}, false
 		}
 	}
-	return event.Stall{ID: "script-not-asked", Since: l.seen[i].At, Text: "iPXE has an address and was told where its script is, and has not come for it for " + event.Duration(l.since(l.seen[i])),
-		Hint: "it cannot open a TCP connection to this node: let the boot port through the firewall, and see that the address it was lent is of the network it is in"}, true
+	return event.Stall{ID: "script-not-asked", Since: l.seen[i].At, Text: "iPXE got an address and its script's URL, but has not requested the script for " + event.Duration(l.since(l.seen[i])),
+		Hint: "it cannot open a TCP connection to this node: open the boot port (TCP 80 by default) in the firewall, and check that its address belongs to the network it is on"}, true
 }
 
 // kernelNotAsked is for a machine that was told to start the agent and does not.
@@ -43,11 +43,11 @@ func (l evidence) kernelNotAsked() (event.Stall, bool) {
 	}
 	switch {
 	case kernel.Step == "" && l.since(told) >= kernelTime:
-		return event.Stall{ID: "kernel-not-asked", Since: told.At, Text: fmt.Sprintf("fetched its script and for %s never asked for the kernel: HTTP to the boot port is cut off after the first answers", event.Duration(l.since(told))),
-			Hint: "look at the machine's screen for iPXE's error, and at firewalls or proxies between that look into HTTP"}, true
+		return event.Stall{ID: "kernel-not-asked", Since: told.At, Text: fmt.Sprintf("fetched its script but has not requested the kernel for %s: HTTP to the boot port is cut off after the first responses", event.Duration(l.since(told))),
+			Hint: "check its screen for an iPXE error, and look for firewalls or proxies that inspect HTTP"}, true
 	case kernel.Step == event.StepServed && l.since(kernel) >= kernelTime:
-		return event.Stall{ID: "initrd-not-asked", Since: kernel.At, Text: fmt.Sprintf("fetched the kernel and for %s never asked for the initramfs", event.Duration(l.since(kernel))),
-			Hint: "look at the machine's screen for iPXE's error: it may have too little memory"}, true
+		return event.Stall{ID: "initrd-not-asked", Since: kernel.At, Text: fmt.Sprintf("fetched the kernel but has not requested the initramfs for %s", event.Duration(l.since(kernel))),
+			Hint: "check its screen for an iPXE error: it may have too little memory"}, true
 	}
 	return event.Stall{}, false
 }
@@ -73,20 +73,20 @@ func (l evidence) agentNeverSpoke() (event.Stall, bool) {
 		}
 	}
 	if system {
-		return event.Stall{ID: "agent-unheard", Since: l.seen[i].At, Text: fmt.Sprintf("started and has an address, and its agent has not spoken for %s", event.Duration(l.since(l.seen[i]))),
-			Hint: "its console says why: TLS to the boot port may be cut off, or its cluster's pin is another"}, true
+		return event.Stall{ID: "agent-unheard", Since: l.seen[i].At, Text: fmt.Sprintf("started and has an address, but its agent has not reported for %s", event.Duration(l.since(l.seen[i]))),
+			Hint: "its console says why: TLS to the boot port may be blocked, or the agent has another cluster's pin"}, true
 	}
 	quiet := event.Duration(l.since(l.seen[i]))
 	if s, ok := l.last(event.StepScript); ok && s.Memory > 0 && s.Memory < agentMemory {
-		return event.Stall{ID: "too-little-memory", Since: l.seen[i].At, Text: fmt.Sprintf("has the agent's kernel and initramfs, then nothing for %s: its memory module has %d MB, in which the agent does not start", quiet, s.Memory),
-			Hint: "give it more memory: 512 MB are enough"}, true
+		return event.Stall{ID: "too-little-memory", Since: l.seen[i].At, Text: fmt.Sprintf("loaded the agent, then silent for %s: its memory module has %d MB, too little for the agent", quiet, s.Memory),
+			Hint: "add memory: 512 MB is enough"}, true
 	}
 	if l.seen[i].File == pxe.FileAgent {
-		return event.Stall{ID: "agent-never-spoke", Since: l.seen[i].At, Text: fmt.Sprintf("has the agent, then nothing for %s: does Secure Boot refuse it? Else, has it 512 MB of memory, and a driver for the network card?", quiet),
-			Hint: "look at its screen; what comes over HTTPS is not signed, so switch Secure Boot off in its setup, or have it boot by PXE"}, true
+		return event.Stall{ID: "agent-never-spoke", Since: l.seen[i].At, Text: fmt.Sprintf("loaded the agent, then silent for %s: did Secure Boot refuse it? If not, it may have less than 512 MB of memory or no driver for the network card", quiet),
+			Hint: "check its screen. The agent is not signed for HTTPS boot: disable Secure Boot, or boot over PXE"}, true
 	}
-	return event.Stall{ID: "agent-never-spoke", Since: l.seen[i].At, Text: fmt.Sprintf("has the agent's kernel and initramfs, then nothing for %s: does the kernel start, has it 512 MB of memory, and a driver for the network card?", quiet),
-		Hint: "look at its console (screen, and serial line 1 at 115200; kernel_args: console=ttyS1,115200 for a BMC that shows line 2): a kernel that stops, too little memory, a card without a driver in the boot image, or a link that takes long to come up"}, true
+	return event.Stall{ID: "agent-never-spoke", Since: l.seen[i].At, Text: fmt.Sprintf("loaded the agent, then silent for %s: its kernel stopped, or it has less than 512 MB of memory or no driver for the network card", quiet),
+		Hint: "check its console (the screen, or serial port 1 at 115200; set kernel_args: console=ttyS1,115200 if the BMC shows port 2) for a kernel panic, too little memory, a missing network driver or a link that is slow to come up"}, true
 }
 
 // agentSilent is for an agent that has spoken and should go on to.
@@ -100,6 +100,6 @@ func (l evidence) agentSilent() (event.Stall, bool) {
 			return event.Stall{}, false // it starts anew, which is told by what comes of that
 		}
 	}
-	return event.Stall{ID: "agent-silent", Since: l.state.AgentSpoke, Text: "its agent spoke, then said nothing for " + event.Duration(quiet),
-		Hint: "look at its console: the machine has lost power or its link, or the agent has stopped. It goes on by itself when it netboots again"}, true
+	return event.Stall{ID: "agent-silent", Since: l.state.AgentSpoke, Text: "its agent has not responded for " + event.Duration(quiet),
+		Hint: "check its console: the machine has lost power or its link, or the agent has stopped. It resumes by itself at the next network boot"}, true
 }

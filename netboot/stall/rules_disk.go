@@ -43,7 +43,7 @@ func (l evidence) diskLoop() (event.Stall, bool) {
 	for _, stage := range []pxe.Stage{pxe.StageIPXE, pxe.StagePXE, pxe.StageHTTP} {
 		if r := rounds[stage]; r.n >= loopTimes {
 			return event.Stall{ID: "disk-loop", Since: r.first, Text: fmt.Sprintf("was told to boot its own disk %d times in %s and came back each time", r.n, event.Duration(r.last.Sub(r.first))),
-				Hint: "nothing on its disk starts: put the disk into the boot order behind the network, choose UEFI or BIOS as the system was installed, or install it anew"}, true
+				Hint: "its disk does not boot: put the disk after the network in the boot order, select the mode (UEFI or BIOS) that the system was installed in, or reinstall it"}, true
 		}
 	}
 	return event.Stall{}, false
@@ -55,17 +55,17 @@ func (l evidence) neverCameUp() (event.Stall, bool) {
 		return event.Stall{}, false
 	}
 	told, toDisk, ok := l.told()
-	limit, before := diskUnknown, "how long it takes is not known yet"
+	limit, before := diskUnknown, "its usual boot time is not known yet"
 	if took := l.state.UpTook; took > 0 {
 		limit, before = min(max(diskTime, took+took/2), diskMost), "it took "+event.Duration(took)+" before"
 	}
 	switch {
 	case ok && toDisk && told.At.After(l.state.Installed) && l.since(told) >= limit:
-		return event.Stall{ID: "never-came-up", Since: told.At, Text: fmt.Sprintf("was installed and told to boot its disk, and the new system has not come up for %s; %s", event.Duration(l.since(told)), before),
-			Hint: "look at its console: does the firmware find the disk (boot order, RAID or NVMe driver, UEFI or BIOS), does the system start, has it got an address?"}, true
+		return event.Stall{ID: "never-came-up", Since: told.At, Text: fmt.Sprintf("was installed and told to boot its disk, but the new system has not come up after %s; %s", event.Duration(l.since(told)), before),
+			Hint: "check its console: does the firmware find the disk (boot order, RAID or NVMe driver, UEFI or BIOS), does the system start, and does it get an address?"}, true
 	case !ok && l.now.Sub(l.state.Installed) >= rebootTime && slices.ContainsFunc(l.all, netboots):
-		return event.Stall{ID: "never-came-up", Since: l.state.Installed, Text: fmt.Sprintf("was installed %s ago and has not been seen since: neither its firmware nor the new system", event.Duration(l.now.Sub(l.state.Installed))),
-			Hint: "look at its console: it may be off, or wait for a key, or boot its disk without a network"}, true
+		return event.Stall{ID: "never-came-up", Since: l.state.Installed, Text: fmt.Sprintf("was installed %s ago, and neither its firmware nor the new system has been seen since", event.Duration(l.now.Sub(l.state.Installed))),
+			Hint: "check its console: it may be off, waiting for a key, or running without a network"}, true
 	}
 	return event.Stall{}, false
 }

@@ -31,14 +31,14 @@ func (l evidence) loaderSilent() (event.Stall, bool) {
 	switch i := l.lastAt(event.StepAck, event.StepProxy, event.StepProxyAck); {
 	case pxe.IsGRUB(last.File) && i >= 0 && l.seen[i].Step != event.StepAck:
 		// Seen with GRUB 2.06: it knows the packet that lent the address, and not the proxy's.
-		why = "beside another DHCP server it asks that one for its next file"
-		hint = "have the other DHCP server name this node as the next server (siaddr; dnsmasq: dhcp-boot=,,ADDRESS), or let LPMOS lend addresses: mode dhcp"
+		why = "it asks the other DHCP server for its next file"
+		hint = "have the other DHCP server name this node as the next server (siaddr; dnsmasq: dhcp-boot=,,ADDRESS), or let LPMOS assign addresses with mode dhcp"
 	case pxe.PlatformOfFile(last.File) == "uefi":
 		why = "did Secure Boot refuse it?"
 	}
-	text := fmt.Sprintf("took %s, then silence for %s: %s", last.File, event.Duration(l.since(last)), why)
+	text := fmt.Sprintf("loaded %s, then silent for %s: %s", last.File, event.Duration(l.since(last)), why)
 	if again > 1 {
-		text = fmt.Sprintf("took %s %d times, and it never began: %s", last.File, again, why)
+		text = fmt.Sprintf("loaded %s %d times without starting it: %s", last.File, again, why)
 	}
 	return event.Stall{ID: "loader-silent", Since: first.At, Text: text, Hint: hint}, true
 }
@@ -75,14 +75,14 @@ func (l evidence) loaderNotAsked() (event.Stall, bool) {
 		l.state.ToDisk || l.others.Boot && told.Step != event.StepProxyAck {
 		return event.Stall{}, false
 	}
-	text := fmt.Sprintf("has an address and was told to load %s, and has not asked for it for %s", told.File, event.Duration(l.since(told)))
+	text := fmt.Sprintf("has an address and was told to load %s, but has not asked for it for %s", told.File, event.Duration(l.since(told)))
 	if n > 1 {
-		text = fmt.Sprintf("was told %d times in %s to load %s, and never asked for it", n, event.Duration(told.At.Sub(first.At)), told.File)
+		text = fmt.Sprintf("was told %d times in %s to load %s, but never asked for it", n, event.Duration(told.At.Sub(first.At)), told.File)
 	}
 	return event.Stall{ID: "loader-not-asked", Since: first.At, Text: text, Hint: notAskedHint(told)}, true
 }
 
-const hintEnrol = "enrol the certificate that lpmos firmware-ca prints in its setup (TLS Auth Configuration, or the BMC's page of boot certificates); with https_boot: tls_cert, that of the authority which signed it"
+const hintEnrol = "enrol the certificate from lpmos firmware-ca in the firmware setup (TLS Auth Configuration, or the BMC's boot certificates page); with https_boot: tls_cert, enrol the issuing certificate authority instead"
 
 // certificateRefused is for firmware that was shown the certificate and asked for nothing.
 func (l evidence) certificateRefused() (event.Stall, bool) {
@@ -93,7 +93,7 @@ func (l evidence) certificateRefused() (event.Stall, bool) {
 	if told, _ := l.dhcp(); l.since(s) < againTime || leavesToDisk(told) { // that asks for a file which is not there, as it should
 		return event.Stall{}, false
 	}
-	return event.Stall{ID: "certificate-refused", Since: s.At, Text: "came over HTTPS, was shown the certificate and hung up: its firmware does not believe it",
+	return event.Stall{ID: "certificate-refused", Since: s.At, Text: "connected over HTTPS and hung up: its firmware does not trust the certificate",
 		Hint: hintEnrol}, true
 }
 
@@ -101,12 +101,12 @@ func notAskedHint(told event.Event) string {
 	switch {
 	case strings.HasPrefix(told.File, "https://"):
 		// EDK2 does not even connect as long as no certificate is enrolled.
-		return fmt.Sprintf("%s. If it is there, let TCP port %d into this node through the firewall; or have it boot by PXE", hintEnrol, pxe.HTTPSPort)
+		return fmt.Sprintf("%s. Without a certificate, firmware does not even connect. If it is enrolled, open TCP port %d in this node's firewall, or boot over PXE", hintEnrol, pxe.HTTPSPort)
 	case told.Stage == pxe.StageHTTP:
-		return "firmware that takes HTTPS alone does so, as many servers are delivered: set the TLS mode of HTTP boot to none in its setup, have it boot by PXE, or switch on https_boot here. " +
-			"If it takes plain HTTP, let the boot port into this node through the firewall"
+		return "many servers ship with firmware that only accepts HTTPS: set the TLS mode of HTTP boot to none in its setup, boot over PXE, or enable https_boot on this node. " +
+			"If it accepts plain HTTP, open the boot port in this node's firewall"
 	}
-	return "its requests do not arrive: let UDP port 69 (TFTP) into this node through the firewall, which is not the same as letting DHCP in; sudo lpmos doctor reads its rules"
+	return "its requests do not arrive: open UDP port 69 (TFTP) in this node's firewall; allowing DHCP is not enough. sudo lpmos doctor checks the rules"
 }
 
 // asksProxy says whether such firmware comes to port 4011 to be told its boot file.
@@ -115,13 +115,13 @@ func asksProxy(s event.Event) bool { return s.Stage == pxe.StagePXE && s.Platfor
 func loaderHint(file string) string {
 	switch {
 	case pxe.IsShim(file) || file == pxe.LoaderGRUB || strings.HasPrefix(file, pxe.OwnLoaderDir):
-		return "look at its screen: does its setup know Microsoft's key for other systems (\"3rd party UEFI CA\")? Else switch Secure Boot off there"
+		return "check its screen: does the firmware trust Microsoft's key for other systems (\"3rd party UEFI CA\")? If not, enable that key or disable Secure Boot"
 	case file == pxe.LoaderGRUBARM64:
-		return "switch it on once more: by PXE it is given " + pxe.LoaderShimARM64 + " then, which is signed. If Secure Boot is off in its setup, look at its screen"
+		return "restart it: over PXE it now gets " + pxe.LoaderShimARM64 + ", which is signed. If Secure Boot is off, check its screen"
 	case pxe.PlatformOfFile(file) == "uefi":
-		return "switch it on once more: by PXE it is given " + pxe.LoaderShim + " then, which is signed. If Secure Boot is off in its setup, look at its screen"
+		return "restart it: over PXE it now gets " + pxe.LoaderShim + ", which is signed. If Secure Boot is off, check its screen"
 	}
-	return "look at its screen; try UEFI in the machine's setup, or a network card whose ROM is iPXE"
+	return "check its screen; try UEFI in the machine's setup, or a network card whose ROM is iPXE"
 }
 
 // loaderLoop finds a loader that is fetched again and again.
@@ -130,11 +130,11 @@ func (l evidence) loaderLoop() (event.Stall, bool) {
 		first, last := got.first, got.last
 		text := fmt.Sprintf("loaded %s %d times in %s and got no further: ", last.File, got.n, event.Duration(last.At.Sub(first.At)))
 		if got.ipxe {
-			hint := "another DHCP server tells iPXE to load iPXE: take the boot file out of its configuration, or have it tell iPXE apart by its user class"
+			hint := "another DHCP server tells iPXE to load iPXE: remove the boot file from its configuration, or make it recognise iPXE by its user class"
 			if s, ok := l.last(event.StepElsewhere); ok {
 				hint = "the DHCP server " + s.Server.String() + " answers iPXE, too: " + hint
 			}
-			return event.Stall{ID: "chainload-loop", Since: first.At, Text: text + "iPXE loads itself again", Hint: hint}, true
+			return event.Stall{ID: "chainload-loop", Since: first.At, Text: text + "iPXE keeps loading itself", Hint: hint}, true
 		}
 		return event.Stall{ID: "loader-loop", Since: first.At, Text: text + "it does not start on this machine", Hint: loaderHint(last.File)}, true
 	}
@@ -166,10 +166,10 @@ func (l evidence) wrongPlatform() (event.Stall, bool) {
 	names := map[string]string{"bios": "BIOS", "uefi": "UEFI"}
 	if bad.Stage == pxe.StageIPXE {
 		return event.Stall{ID: "wrong-platform", Since: bad.At, Text: fmt.Sprintf("its firmware is %s and the iPXE it runs is for %s", names[fw.Platform], names[bad.Platform]),
-			Hint: "set the firmware to one of both in its setup, and see that no other DHCP server gives out a loader"}, true
+			Hint: "select either UEFI or BIOS in the firmware setup, and check that no other DHCP server hands out a loader"}, true
 	}
 	return event.Stall{ID: "wrong-platform", Since: bad.At, Text: fmt.Sprintf("asked for %s, a %s loader, with %s firmware", bad.File, names[pxe.PlatformOfFile(bad.File)], names[fw.Platform]),
-		Hint: "another DHCP server or a fixed option 67 names that file for every machine: have it tell them apart by option 93, or leave the boot file to LPMOS"}, true
+		Hint: "another DHCP server or a fixed option 67 names that file for every machine: choose the file by option 93 there, or leave the boot file to LPMOS"}, true
 }
 
 func (l evidence) noLoader() (event.Stall, bool) {
@@ -179,16 +179,16 @@ func (l evidence) noLoader() (event.Stall, bool) {
 	}
 	if s.Firmware == pxe.RaspberryPi {
 		// It ignores offers without its own option 43, and then wants its own files.
-		return event.Stall{ID: "no-loader", Since: s.At, Text: "asks as " + pxe.RaspberryPi + ", which starts none of the loaders here",
-			Hint: "put UEFI firmware or U-Boot for it on its SD card or USB disk: by either it is booted as an arm64 machine"}, true
+		return event.Stall{ID: "no-loader", Since: s.At, Text: pxe.RaspberryPi + " cannot start any of this node's loaders",
+			Hint: "put UEFI firmware or U-Boot on its SD card or USB disk; it then boots like any arm64 machine"}, true
 	}
-	return event.Stall{ID: "no-loader", Since: s.At, Text: "asks for a boot loader as " + s.Firmware + ", and there is none for that here",
+	return event.Stall{ID: "no-loader", Since: s.At, Text: "this node has no boot loader for " + s.Firmware,
 		Hint: noLoaderHint(s.Firmware)}, true
 }
 
 func noLoaderHint(firmware string) string {
 	if firmware == (pxe.Firmware{Stage: pxe.StagePXE, Platform: "uefi", CPU: "arm64"}).String() {
-		return "this node was built where apt had no packages of arm64: build it where it has, with make boot-image build"
+		return "this node was built without arm64 files: run make boot-image build on a host where apt has arm64 packages"
 	}
-	return "x86-64 machines, with BIOS or UEFI, and arm64 machines with UEFI can be booted; choose another boot mode in its setup if there is one"
+	return "LPMOS boots x86-64 (BIOS or UEFI) and arm64 (UEFI): choose another boot mode in the firmware setup, if there is one"
 }

@@ -2,8 +2,6 @@ package stall
 
 import (
 	"net/netip"
-	"os"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -47,11 +45,7 @@ func TestStalls(t *testing.T) {
 	httpsNone := but(httpAck, func(s *event.Event) {
 		s.File = "https://10.77.0.1/boot/" + pxe.LoaderNone + event.NoneSuffix + ": and why"
 	})
-	list, err := os.ReadFile("../docs/not-booting.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	named := map[string]bool{}
+	var found []event.Stall
 	whole := []seenAt{{0, pxeOffer}, {1, pxeAck}, {2, loaded}, {5, ipxeAck}, {6, agent}, {7, kernel}, {8, initrd}}
 	with := func(base []seenAt, more ...seenAt) []seenAt { return append(append([]seenAt(nil), base...), more...) }
 	for name, c := range map[string]struct {
@@ -61,24 +55,24 @@ func TestStalls(t *testing.T) {
 		boots  bool // and one of them says what to boot
 		now    int
 		id     string // "" for none
-		says   string // in the sentence
+		says   string // part of the message; such rows also supply the examples in the manual
 	}{
 		"nothing was seen":                       {now: 100},
 		"a boot that has just begun":             {seen: whole[:2], now: 5},
 		"a loader that may yet start":            {seen: whole[:3], now: 41},
-		"a loader that does not":                 {seen: whole[:3], now: 42, id: "loader-silent", says: "took snponly.efi, then silence for 40 s: did Secure Boot refuse it?"},
+		"a loader that does not":                 {seen: whole[:3], now: 42, id: "loader-silent", says: "loaded snponly.efi, then silent for 40 s: did Secure Boot refuse it?"},
 		"a BIOS loader that does not":            {seen: []seenAt{{0, biosAck}, {1, biosLoad}}, now: 60, id: "loader-silent", says: "it does not start on this machine"},
 		"the second time is soon enough":         {seen: []seenAt{{0, pxeAck}, {1, loaded}, {20, pxeAck}, {21, loaded}}, now: 31, id: "loader-silent", says: "2 times"},
 		"a loader that has started":              {seen: whole[:4], now: 30},
 		"three times is a loop":                  {seen: []seenAt{{0, pxeAck}, {1, loaded}, {20, pxeAck}, {21, loaded}, {40, pxeAck}, {41, loaded}}, now: 42, id: "loader-loop", says: "loaded snponly.efi 3 times in 40 s"},
 		"a loop that has ended in nothing":       {seen: []seenAt{{0, pxeAck}, {1, loaded}, {20, pxeAck}, {21, loaded}, {40, pxeAck}, {41, loaded}}, now: 3600, id: "loader-loop"},
-		"iPXE that loads itself":                 {seen: []seenAt{{0, pxeAck}, {1, loaded}, {3, but(taken, func(s *event.Event) { s.Stage = pxe.StageIPXE })}, {4, loaded}, {6, ipxeAck}, {7, loaded}}, now: 8, id: "chainload-loop", says: "iPXE loads itself again"},
+		"iPXE that loads itself":                 {seen: []seenAt{{0, pxeAck}, {1, loaded}, {3, but(taken, func(s *event.Event) { s.Stage = pxe.StageIPXE })}, {4, loaded}, {6, ipxeAck}, {7, loaded}}, now: 8, id: "chainload-loop", says: "iPXE keeps loading itself"},
 		"loops of long ago":                      {seen: []seenAt{{0, pxeAck}, {1, loaded}, {900, pxeAck}, {901, loaded}, {1800, pxeAck}, {1801, loaded}}, now: 1805},
 		"a boot file that may yet be asked for":  {seen: whole[:2], now: 25},
-		"a boot file that is not":                {seen: whole[:2], now: 26, id: "loader-not-asked", says: "has an address and was told to load snponly.efi, and has not asked for it for 25 s"},
+		"a boot file that is not":                {seen: whole[:2], now: 26, id: "loader-not-asked", says: "has an address and was told to load snponly.efi, but has not asked for it for 25 s"},
 		"nor an hour later":                      {seen: whole[:2], now: 3601, id: "loader-not-asked", says: "has not asked for it for 60 min"},
 		"nor over HTTP":                          {seen: []seenAt{{0, httpAck}}, now: 25, id: "loader-not-asked", says: "was told to load http://10.77.0.1/boot/snponly.efi"},
-		"nor in five boots in a row":             {seen: []seenAt{{0, pxeOffer}, {1, pxeAck}, {20, pxeOffer}, {21, pxeAck}, {40, pxeOffer}, {41, pxeAck}}, now: 46, id: "loader-not-asked", says: "was told 3 times in 40 s to load snponly.efi, and never asked for it"},
+		"nor in five boots in a row":             {seen: []seenAt{{0, pxeOffer}, {1, pxeAck}, {20, pxeOffer}, {21, pxeAck}, {40, pxeOffer}, {41, pxeAck}}, now: 46, id: "loader-not-asked", says: "was told 3 times in 40 s to load snponly.efi, but never asked for it"},
 		"it has just come back":                  {seen: []seenAt{{0, pxeAck}, {40, pxeOffer}, {41, pxeAck}}, now: 42},
 		"no HTTP, and PXE is next":               {seen: []seenAt{{0, httpAck}, {20, pxeAck}, {21, loaded}}, now: 30},
 		"and its system starts":                  {seen: []seenAt{{0, httpAck}, {20, system}}, now: 300},
@@ -90,31 +84,31 @@ func TestStalls(t *testing.T) {
 		"a BIOS beside another server":           {seen: []seenAt{{0, but(proxied, ofBIOS)}, {4, but(lentThere, ofBIOS)}}, others: true, now: 29, id: "loader-not-asked", says: "load undionly.kpxe"},
 		"which went to the other one":            {seen: []seenAt{{0, but(proxied, ofBIOS)}, {4, but(lentThere, ofBIOS)}}, boots: true, now: 300},
 		"HTTP beside another server":             {seen: []seenAt{{0, httpProxied}, {4, httpBeside}}, others: true, now: 29, id: "loader-not-asked", says: "load http://"},
-		"port 4011 is closed":                    {seen: []seenAt{{0, proxied}, {4, lentThere}}, others: true, now: 29, id: "proxy-not-taken", says: "took an address from the other DHCP server and never came for its boot file"},
+		"port 4011 is closed":                    {seen: []seenAt{{0, proxied}, {4, lentThere}}, others: true, now: 29, id: "proxy-not-taken", says: "took an address from the other DHCP server but never asked for its boot file"},
 		"iPXE beside another server":             {seen: []seenAt{{0, but(proxied, ofIPXE)}, {4, but(lentThere, ofIPXE)}}, others: true, now: 30, id: "script-not-asked"},
-		"a certificate that is not believed":     {seen: []seenAt{{0, httpAck}, {1, event.Event{Kind: event.KindHTTP, Step: event.StepHello}}}, now: 11, id: "certificate-refused", says: "its firmware does not believe it"},
+		"a certificate that is not believed":     {seen: []seenAt{{0, httpAck}, {1, event.Event{Kind: event.KindHTTP, Step: event.StepHello}}}, now: 11, id: "certificate-refused", says: "its firmware does not trust the certificate"},
 		"one that is, on the way to its disk":    {seen: []seenAt{{0, httpsNone}, {1, event.Event{Kind: event.KindHTTP, Step: event.StepHello}}}, now: 100},
 		"one that is":                            {seen: []seenAt{{0, httpAck}, {1, event.Event{Kind: event.KindHTTP, Step: event.StepHello}}, {2, event.Event{Kind: event.KindHTTP, Step: event.StepAsked, File: pxe.FileAgent}}}, now: 30},
 		"PXE is next after that":                 {seen: []seenAt{{0, httpAck}, {1, event.Event{Kind: event.KindHTTP, Step: event.StepHello}}, {5, pxeAck}, {6, loaded}}, now: 20},
-		"the agent whole, and no word of it":     {seen: []seenAt{{0, httpAck}, {1, agent}, {9, but(loaded, ofFile(pxe.FileAgent))}}, now: 60, id: "agent-never-spoke", says: "does Secure Boot refuse it?"},
-		"a script that is not come for":          {seen: whole[:4], now: 35, id: "script-not-asked", says: "has not come for it for 30 s"},
-		"a kernel that is not come for":          {seen: whole[:5], now: 26, id: "kernel-not-asked", says: "fetched its script and for 20 s never asked for the kernel"},
+		"the agent whole, and no word of it":     {seen: []seenAt{{0, httpAck}, {1, agent}, {9, but(loaded, ofFile(pxe.FileAgent))}}, now: 60, id: "agent-never-spoke", says: "did Secure Boot refuse it?"},
+		"a script that is not come for":          {seen: whole[:4], now: 35, id: "script-not-asked", says: "has not requested the script for 30 s"},
+		"a kernel that is not come for":          {seen: whole[:5], now: 26, id: "kernel-not-asked", says: "fetched its script but has not requested the kernel for 20 s"},
 		"nor its own disk's":                     {seen: with(whole[:4], seenAt{6, ownDisk}), now: 600},
-		"an initramfs that is not come for":      {seen: whole[:6], now: 27, id: "initrd-not-asked"},
+		"an initramfs that is not come for":      {seen: whole[:6], now: 27, id: "initrd-not-asked", says: "has not requested the initramfs"},
 		"an agent that may yet speak":            {seen: whole, now: 57},
-		"an agent that never spoke":              {seen: whole, now: 58, id: "agent-never-spoke", says: "then nothing for 50 s"},
+		"an agent that never spoke":              {seen: whole, now: 58, id: "agent-never-spoke", says: "then silent for 50 s"},
 		"an agent without memory":                {seen: with(whole[:4], seenAt{6, small}, seenAt{7, kernel}, seenAt{8, initrd}), now: 58, id: "too-little-memory", says: "its memory module has 128 MB"},
 		"an agent that had an address":           {seen: with(whole, seenAt{20, system}), now: 58, id: "agent-unheard", says: "has an address"},
 		"an agent that spoke":                    {seen: whole, j: MachineState{AgentSpoke: after(30), AgentDue: true}, now: 58},
 		"an agent that spoke before this boot":   {seen: whole, j: MachineState{AgentSpoke: after(-300)}, now: 58, id: "agent-never-spoke"},
-		"an agent that spoke once":               {seen: whole, j: MachineState{AgentSpoke: after(30), AgentDue: true}, now: 85, id: "agent-silent", says: "spoke, then said nothing for 55 s"},
+		"an agent that spoke once":               {seen: whole, j: MachineState{AgentSpoke: after(30), AgentDue: true}, now: 85, id: "agent-silent", says: "has not responded for 55 s"},
 		"an agent nobody waits for":              {seen: whole, j: MachineState{AgentSpoke: after(30)}, now: 600},
 		"an agent whose machine starts anew":     {seen: with(whole, seenAt{80, pxeAck}), j: MachineState{AgentSpoke: after(30), AgentDue: true}, now: 90},
 		"installed and rebooting":                {seen: whole, j: MachineState{AgentSpoke: after(100), Installed: after(100)}, now: 300},
-		"installed and never back":               {seen: whole, j: MachineState{AgentSpoke: after(100), Installed: after(100)}, now: 700, id: "never-came-up", says: "has not been seen since"},
+		"installed and never back":               {seen: whole, j: MachineState{AgentSpoke: after(100), Installed: after(100)}, now: 700, id: "never-came-up", says: "nor the new system has been seen since"},
 		"installed, told to boot its disk":       {seen: with(whole, seenAt{150, pxeAck}, seenAt{155, ownDisk}), j: MachineState{AgentSpoke: after(100), Installed: after(100)}, now: 454},
-		"and that for too long":                  {seen: with(whole, seenAt{150, pxeAck}, seenAt{155, ownDisk}), j: MachineState{AgentSpoke: after(100), Installed: after(100)}, now: 455, id: "never-came-up", says: "has not come up for 5 min; how long it takes is not known"},
-		"a machine that is quick":                {seen: with(whole, seenAt{150, pxeAck}, seenAt{155, ownDisk}), j: MachineState{AgentSpoke: after(100), Installed: after(100), UpTook: 20 * time.Second}, now: 210, id: "never-came-up", says: "has not come up for 55 s; it took 20 s before"},
+		"and that for too long":                  {seen: with(whole, seenAt{150, pxeAck}, seenAt{155, ownDisk}), j: MachineState{AgentSpoke: after(100), Installed: after(100)}, now: 455, id: "never-came-up", says: "has not come up after 5 min; its usual boot time is not known"},
+		"a machine that is quick":                {seen: with(whole, seenAt{150, pxeAck}, seenAt{155, ownDisk}), j: MachineState{AgentSpoke: after(100), Installed: after(100), UpTook: 20 * time.Second}, now: 210, id: "never-came-up", says: "has not come up after 55 s; it took 20 s before"},
 		"a machine that is slow":                 {seen: with(whole, seenAt{150, pxeAck}, seenAt{155, ownDisk}), j: MachineState{AgentSpoke: after(100), Installed: after(100), UpTook: 240 * time.Second}, now: 514},
 		"and slower than it was":                 {seen: with(whole, seenAt{150, pxeAck}, seenAt{155, ownDisk}), j: MachineState{AgentSpoke: after(100), Installed: after(100), UpTook: 240 * time.Second}, now: 515, id: "never-came-up", says: "it took 4 min before"},
 		"a machine that was off for a day":       {seen: with(whole, seenAt{150, pxeAck}, seenAt{155, ownDisk}), j: MachineState{AgentSpoke: after(100), Installed: after(100), UpTook: 24 * time.Hour}, now: 155 + 12*60, id: "never-came-up", says: "for 12 min; it took 24 h before"},
@@ -124,10 +118,10 @@ func TestStalls(t *testing.T) {
 		"and its system starts after all":        {seen: []seenAt{{0, ownDisk}, {40, pxeAck}, {50, ownDisk}, {90, pxeAck}, {100, ownDisk}, {130, system}}, now: 140},
 		"U-Boot, which asks as a system first":   {seen: []seenAt{{0, noneAck}, {39, system}, {40, noneAck}, {79, system}, {80, noneAck}, {119, system}}, now: 120, id: "disk-loop"},
 		"left to its disk, and a while ago":      {seen: with(whole, seenAt{150, noneOffer}, seenAt{151, noneAck}), j: MachineState{AgentSpoke: after(100), Installed: after(100)}, now: 450},
-		"left to its disk for too long":          {seen: with(whole, seenAt{150, noneOffer}, seenAt{151, noneAck}), j: MachineState{AgentSpoke: after(100), Installed: after(100)}, now: 451, id: "never-came-up", says: "told to boot its disk, and the new system has not come up for 5 min; how long it takes is not known"},
-		"left to its disk, and quick before":     {seen: with(whole, seenAt{150, noneOffer}, seenAt{151, noneAck}), j: MachineState{AgentSpoke: after(100), Installed: after(100), UpTook: 20 * time.Second}, now: 206, id: "never-came-up", says: "has not come up for 55 s; it took 20 s before"},
+		"left to its disk for too long":          {seen: with(whole, seenAt{150, noneOffer}, seenAt{151, noneAck}), j: MachineState{AgentSpoke: after(100), Installed: after(100)}, now: 451, id: "never-came-up", says: "told to boot its disk, but the new system has not come up after 5 min; its usual boot time is not known"},
+		"left to its disk, and quick before":     {seen: with(whole, seenAt{150, noneOffer}, seenAt{151, noneAck}), j: MachineState{AgentSpoke: after(100), Installed: after(100), UpTook: 20 * time.Second}, now: 206, id: "never-came-up", says: "has not come up after 55 s; it took 20 s before"},
 		"left to its disk, and slow before":      {seen: with(whole, seenAt{150, noneOffer}, seenAt{151, noneAck}), j: MachineState{AgentSpoke: after(100), Installed: after(100), UpTook: 8 * time.Minute}, now: 860},
-		"left to its disk by a proxy":            {seen: with(whole, seenAt{150, noneProxy}, seenAt{154, noneProxyAck}), j: MachineState{AgentSpoke: after(100), Installed: after(100), UpTook: 20 * time.Second}, now: 209, id: "never-came-up", says: "has not come up for 55 s"},
+		"left to its disk by a proxy":            {seen: with(whole, seenAt{150, noneProxy}, seenAt{154, noneProxyAck}), j: MachineState{AgentSpoke: after(100), Installed: after(100), UpTook: 20 * time.Second}, now: 209, id: "never-came-up", says: "has not come up after 55 s"},
 		"refused by PXE, none by HTTP boot":      {seen: []seenAt{{0, pxeAck}, {2, loaded}, {6, noneHTTP}}, now: 60, id: "loader-silent", says: "did Secure Boot refuse it?"},
 		"left to its disk before the install":    {seen: []seenAt{{0, noneAck}}, j: MachineState{Installed: after(100)}, now: 600},
 		"left to its disk, and back":             {seen: []seenAt{{0, noneOffer}, {1, noneAck}, {40, noneOffer}, {41, noneAck}, {80, noneOffer}, {84, noneOffer}, {85, noneAck}}, now: 86, id: "disk-loop", says: "told to boot its own disk 3 times in 84 s and came back"},
@@ -140,47 +134,51 @@ func TestStalls(t *testing.T) {
 		"a BIOS loader for UEFI":                 {seen: []seenAt{{0, pxeAck}, {1, event.Event{Kind: event.KindTFTP, Step: event.StepAsked, File: pxe.LoaderBIOS}}}, now: 2, id: "wrong-platform", says: "asked for undionly.kpxe, a BIOS loader, with UEFI firmware"},
 		"iPXE of the other kind":                 {seen: []seenAt{{0, biosAck}, {1, biosLoad}, {3, ipxeAck}}, now: 4, id: "wrong-platform", says: "its firmware is BIOS and the iPXE it runs is for UEFI"},
 		"UEFI, then BIOS as a second try":        {seen: []seenAt{{0, pxeAck}, {5, biosAck}, {6, biosLoad}}, now: 7},
-		"a file that is not here":                {seen: []seenAt{{0, biosAck}, {1, missing}}, now: 16, id: "file-missing", says: "asked for the boot file pxelinux.0, which there is not here"},
+		"a file that is not here":                {seen: []seenAt{{0, biosAck}, {1, missing}}, now: 16, id: "file-missing", says: "asked for the boot file pxelinux.0, which this node does not have"},
 		"again and again":                        {seen: []seenAt{{0, biosAck}, {1, missing}, {3, missing}, {6, missing}}, now: 7, id: "file-missing"},
 		"one of many that GRUB asks for":         {seen: []seenAt{{0, biosAck}, {1, missing}}, now: 3},
-		"one of ours that was not built":         {seen: []seenAt{{0, biosAck}, {1, but(missing, ofFile(pxe.LoaderBIOS))}}, now: 16, id: "file-missing"},
-		"the first block does not arrive":        {seen: []seenAt{{0, pxeAck}, {1, stopped(0, 1468, event.EndSilent)}}, now: 6, id: "tftp-block", says: "TFTP stopped at block 1: a 1468-byte block does not pass this path"},
+		"one of ours that was not built":         {seen: []seenAt{{0, biosAck}, {1, but(missing, ofFile(pxe.LoaderBIOS))}}, now: 16, id: "file-missing", says: "undionly.kpxe"},
+		"the first block does not arrive":        {seen: []seenAt{{0, pxeAck}, {1, stopped(0, 1468, event.EndSilent)}}, now: 6, id: "tftp-block", says: "TFTP stopped at block 1: a 1468-byte block does not get through"},
 		"small blocks have another cause":        {seen: []seenAt{{0, pxeAck}, {1, stopped(0, 512, event.EndSilent)}}, now: 6, id: "tftp-stopped"},
-		"nothing arrives":                        {seen: []seenAt{{0, pxeAck}, {1, stopped(0, 1468, event.EndUnheard)}}, now: 6, id: "tftp-unheard", says: "nothing that it was sent came back"},
-		"the middle does not arrive":             {seen: []seenAt{{0, pxeAck}, {1, stopped(1468, 1468, event.EndSilent)}}, now: 6, id: "tftp-stopped", says: "at 1468 of 200000 bytes: the machine fell silent"},
-		"the machine hung up":                    {seen: []seenAt{{0, pxeAck}, {1, stopped(1468, 1468, event.EndHungUp)}}, now: 6, id: "tftp-stopped", says: "the machine ended it"},
+		"nothing arrives":                        {seen: []seenAt{{0, pxeAck}, {1, stopped(0, 1468, event.EndUnheard)}}, now: 6, id: "tftp-unheard", says: "never acknowledged a reply"},
+		"the middle does not arrive":             {seen: []seenAt{{0, pxeAck}, {1, stopped(1468, 1468, event.EndSilent)}}, now: 6, id: "tftp-stopped", says: "at 1468 of 200000 bytes: the machine stopped responding"},
+		"the machine hung up":                    {seen: []seenAt{{0, pxeAck}, {1, stopped(1468, 1468, event.EndHungUp)}}, now: 6, id: "tftp-stopped", says: "the machine aborted it"},
 		"it asks anew":                           {seen: []seenAt{{0, pxeAck}, {1, stopped(1468, 1468, event.EndSilent)}, {8, pxeAck}}, now: 9, id: "tftp-stopped"},
 		"it has it after all":                    {seen: []seenAt{{0, pxeAck}, {1, stopped(1468, 1468, event.EndSilent)}, {3, loaded}}, now: 9},
 		"HTTP in the middle":                     {seen: with(whole[:5], seenAt{7, event.Event{Kind: event.KindHTTP, Step: event.StepStopped, File: pxe.FileInitrd, Bytes: 7, Size: 9}}), now: 12, id: "http-stopped", says: "at 7 of 9 bytes"},
 		"no address is left":                     {seen: []seenAt{{0, full}}, now: 5, id: "no-address", says: "none is left in 10.77.0.100-10.77.0.199"},
 		"an address after all":                   {seen: []seenAt{{0, full}, {2, biosAck}}, now: 3},
 		"another node may have one":              {seen: []seenAt{{0, full}}, now: 4},
-		"no loader":                              {seen: []seenAt{{0, arm}}, now: 1, id: "no-loader", says: "asks for a boot loader as UEFI arm64 PXE firmware, and there is none"},
-		"GRUB beside another server":             {seen: []seenAt{{0, but(proxied, ofGRUB)}, {1, but(loaded, ofGRUB)}}, others: true, now: 42, id: "loader-silent", says: "took grubaa64.efi, then silence for 41 s: beside another DHCP server it asks that one for its next file"},
+		"no loader for 32 bits":                  {seen: []seenAt{{0, but(arm, func(s *event.Event) { s.Firmware = "UEFI 386 PXE firmware" })}}, now: 1, id: "no-loader", says: "UEFI 386"},
+		"a Raspberry Pi":                         {seen: []seenAt{{0, but(arm, func(s *event.Event) { s.Firmware = pxe.RaspberryPi })}}, now: 1, id: "no-loader", says: "Raspberry Pi"},
+		"no certificate is enrolled":             {seen: []seenAt{{0, but(httpAck, ofFile("https://10.77.0.1/boot/agent.efi"))}}, now: 25, id: "loader-not-asked", says: "https://"},
+		"shim does not start":                    {seen: []seenAt{{0, pxeAck}, {1, but(loaded, ofFile(pxe.LoaderShim))}}, now: 41, id: "loader-silent", says: "shimx64.efi"},
+		"no loader":                              {seen: []seenAt{{0, arm}}, now: 1, id: "no-loader", says: "this node has no boot loader for UEFI arm64 PXE firmware"},
+		"GRUB beside another server":             {seen: []seenAt{{0, but(proxied, ofGRUB)}, {1, but(loaded, ofGRUB)}}, others: true, now: 42, id: "loader-silent", says: "loaded grubaa64.efi, then silent for 41 s: it asks the other DHCP server for its next file"},
 		"GRUB that does not start":               {seen: []seenAt{{0, but(pxeAck, ofGRUB)}, {1, but(loaded, ofGRUB)}}, now: 42, id: "loader-silent", says: "did Secure Boot refuse it?"},
 		"another server was first":               {seen: []seenAt{{0, pxeOffer}, {1, taken}}, now: 6, id: "other-server", says: "10.77.0.2 answered first"},
 		"and lets it come here all the same":     {seen: []seenAt{{0, pxeOffer}, {1, taken}, {2, loaded}}, now: 20},
-		"offers that are not taken":              {seen: []seenAt{{0, pxeOffer}, {4, pxeOffer}, {12, pxeOffer}}, now: 13, id: "offer-not-taken", says: "asked for an address 3 times and took none"},
+		"offers that are not taken":              {seen: []seenAt{{0, pxeOffer}, {4, pxeOffer}, {12, pxeOffer}}, now: 13, id: "offer-not-taken", says: "asked for an address 3 times but accepted no offer"},
 		"and not an hour later":                  {seen: []seenAt{{0, pxeOffer}, {4, pxeOffer}, {12, pxeOffer}}, now: 3600, id: "offer-not-taken", says: "asked for an address 3 times"},
 		"a few at once":                          {seen: []seenAt{{0, pxeOffer}, {1, pxeOffer}, {2, pxeOffer}}, now: 3},
 		"a system's are not watched":             {seen: []seenAt{{0, but(system, func(s *event.Event) { s.Step = event.StepOffer })}, {9, but(system, func(s *event.Event) { s.Step = event.StepOffer })}, {18, but(system, func(s *event.Event) { s.Step = event.StepOffer })}}, now: 20},
 		"a proxy nobody stands beside":           {seen: []seenAt{{0, proxied}, {4, proxied}}, now: 25, id: "proxy-alone", says: "asked 2 times what to boot and has no address"},
-		"a proxy's offer is not taken":           {seen: []seenAt{{0, proxied}}, others: true, now: 25, id: "proxy-not-taken", says: "was told once what to boot and never came for it"},
+		"a proxy's offer is not taken":           {seen: []seenAt{{0, proxied}}, others: true, now: 25, id: "proxy-not-taken", says: "was told once what to boot but never fetched it"},
 		"a proxy's offer is taken":               {seen: []seenAt{{0, proxied}, {5, but(proxied, func(s *event.Event) { s.Step = event.StepProxyAck })}}, others: true, now: 29},
 		"two machines":                           {seen: []seenAt{{0, but(pxeAck, func(s *event.Event) { s.UUID = "a" })}, {3, but(pxeAck, func(s *event.Event) { s.UUID = "b" })}}, now: 4, id: "two-machines", says: "one says its UUID is a, another b"},
 		"the stages may differ":                  {seen: []seenAt{{0, but(pxeAck, func(s *event.Event) { s.UUID = "a" })}, {3, but(ipxeAck, func(s *event.Event) { s.UUID = "b" })}}, now: 4},
 		"a new board":                            {seen: []seenAt{{0, but(pxeAck, func(s *event.Event) { s.UUID = "a" })}, {700, but(pxeAck, func(s *event.Event) { s.UUID = "b" })}}, now: 701},
 		"a clash the fleet has found":            {seen: whole, j: MachineState{AgentSpoke: after(30), Question: "a machine with UUID b reported"}, now: 31, id: "two-machines", says: "may be two machines: a machine with UUID b reported"},
 	} {
-		if named[c.id] = true; c.id != "" && !strings.Contains(string(list), "| `"+c.id+"` |") {
-			t.Errorf("docs/not-booting.md lacks %s", c.id)
-		}
 		var trail []event.Event
 		for _, s := range c.seen {
 			s.Event.At = after(s.s)
 			trail = append(trail, s.Event, event.Event{At: after(s.s), Kind: event.KindRouter, Text: "and a word that is no step"})
 		}
 		got, _ := new(Detector).Find(trail, c.j, OtherServers{c.others || c.boots, c.boots}, after(c.now))
+		if c.says != "" {
+			found = append(found, got)
+		}
 		if got.ID != c.id || !strings.Contains(got.Text, c.says) {
 			t.Errorf("%s: named %q (%s), want %q with %q", name, got.ID, got.Text, c.id, c.says)
 		}
@@ -188,11 +186,7 @@ func TestStalls(t *testing.T) {
 			t.Errorf("%s: %+v has no hint, beginning or time", name, got)
 		}
 	}
-	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\|").FindAllStringSubmatch(string(list), -1) {
-		if !named[row[1]] {
-			t.Errorf("docs/not-booting.md has %s, which is in no row here", row[1])
-		}
-	}
+	checkManual(t, found)
 }
 
 var (

@@ -13,7 +13,7 @@ const (
 	Running  End = ""        // it has just started
 	Sent     End = "sent"    // the client has the whole file
 	Probe    End = "probe"   // it wanted the size alone, as EDK2 does before it fetches: no failure
-	Silent   End = "silent"  // it answered no more, or never
+	Silent   End = "silent"  // it stopped responding, or never
 	HungUp   End = "hung up" // it sent an error
 	Refused  End = "refused" // its port was closed: it had given up, or never asked
 	Replaced End = "another" // it asked for a file anew before it had this one
@@ -62,14 +62,14 @@ func (x Report) String() string {
 	case x.End == Sent:
 		return fmt.Sprintf("fetched %s over TFTP (%d bytes)", x.File, x.Bytes)
 	case x.Oversized():
-		return fmt.Sprintf("stopped fetching %s over TFTP at block 1: a %d-byte block does not pass this path", x.File, x.Block)
+		return fmt.Sprintf("stopped fetching %s over TFTP at block 1: a %d-byte block does not get through", x.File, x.Block)
 	}
 	because := map[End]string{
-		Probe:    "it wanted to know the size",
-		Silent:   "it answered no more",
-		HungUp:   fmt.Sprintf("it hung up with error %d, %q", x.Code, x.Message),
+		Probe:    "it only wanted the size",
+		Silent:   "it stopped responding",
+		HungUp:   fmt.Sprintf("it aborted with error %d, %q", x.Code, x.Message),
 		Refused:  "it had closed its port",
-		Replaced: "it asked anew",
+		Replaced: "it sent a new request",
 		Stopped:  "this node stopped it",
 	}[x.End]
 	if !x.Answered && x.End == Silent {
