@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// alarm is a sentence that holds while something goes on happening.
+// alarm is a message that stays active while its cause keeps recurring.
 type alarm struct {
 	mu     sync.Mutex
 	text   string
@@ -13,7 +13,7 @@ type alarm struct {
 	logged time.Time
 }
 
-// raise notes that it has happened, and says whether that is to be logged: not each time.
+// raise records an occurrence and reports whether it is time to log it again.
 func (a *alarm) raise(text string, now time.Time) (log bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -24,7 +24,7 @@ func (a *alarm) raise(text string, now time.Time) (log bool) {
 	return log
 }
 
-// texts is the sentence, if it holds now.
+// texts returns the message while the alarm is active.
 func (a *alarm) texts(now time.Time) []string {
 	a.mu.Lock()
 	defer a.mu.Unlock()

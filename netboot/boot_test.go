@@ -136,7 +136,7 @@ func TestTwoMachinesHaveTwoAddresses(t *testing.T) {
 	})
 }
 
-// A real dnsmasq gives the addresses; ours says what to boot and lends nothing.
+// A real dnsmasq gives the addresses; ours says what to boot and leases nothing.
 func TestBesideAnotherServerMachinesKeepItsAddress(t *testing.T) {
 	slow(t)
 	if ranIsolated(t) {

@@ -114,7 +114,7 @@ func (c *clientRun) rest(args ...string) {
 	c.t.Helper()
 	want := testFiles[pxe.FileInitrd].Data
 	c.step("part", "http.file", func() error {
-		// The beginning is another, so that what is fetched anew is noticed.
+		// The beginning is another, so that what is fetched again is noticed.
 		begin := bytes.Repeat([]byte("x"), 1000)
 		if err := os.WriteFile(c.dir+"/out", begin, 0o600); err != nil {
 			return err

@@ -17,12 +17,11 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// responder answers the DHCP packets of one link. It holds no socket: bytes in,
-// at most one reply out, which is why the same tests can run it on a wire and
-// without one.
+// responder answers the DHCP packets of one link. It has no socket, so the same tests can run it with
+// and without a network.
 type responder struct {
-	link           link   // the network that is answered for
-	networks       []link // all of the interface
+	link           link   // the network being answered
+	networks       []link // all networks of the interface
 	bootPort       int
 	paths          paths
 	bound          *pathBindings
@@ -34,24 +33,23 @@ type responder struct {
 	profiles       Profiles // nil: there are none
 	loaders        *loaders
 	uefiLoader     UEFILoader
-	httpsHost      func(netip.Addr) string // nil: HTTP boot goes without TLS
+	httpsHost      func(netip.Addr) string // nil: HTTP boot without TLS
 	tries          *retries
-	unknownClients *tokenBucket // DISCOVERs of machines nobody knows
-	warnings       *rateLimit   // lines of the log that a packet can cause
+	unknownClients *tokenBucket // limits their DISCOVERs
+	warnings       *rateLimit  
 	shortages      *shortages
 	noMAC          *alarm
-	quiet          func() string                                            // why nothing is lent to new machines; empty: it is. nil: always
-	probe          func(ctx context.Context, addr netip.Addr) (card string) // who uses an address; nil: nobody is asked
-	echo           func(ctx context.Context, addr netip.Addr) (who string)  // the same of one behind relays
-	waiting        *arpWaiting                                              // DISCOVERs that wait for that
+	quiet          func() string                                            // why new machines get no address, if so; may be nil
+	probe          func(ctx context.Context, addr netip.Addr) (card string) // finds who uses an address; nil: no probing
+	echo           func(ctx context.Context, addr netip.Addr) (who string)  // the same behind relays
+	waiting        *arpWaiting                                              // DISCOVERs that wait for a probe
 	events         *event.Log
 	stats          *counters
 	log            *slog.Logger
 	now            func() time.Time
 }
 
-// decide is the server's half of RFC 2131: which packet, if any, answers req. It does
-// not wait for anything but what is in memory, except for a RELEASE.
+// decide is the server side of RFC 2131: it picks the reply to req, if any. Only a RELEASE blocks.
 func (r *responder) decide(ctx context.Context, req request) (reply, bool) {
 	r.reserved.saw(req.machine)
 	r, known := r.forRequest(req)
@@ -83,13 +81,11 @@ func (r *responder) netboots(req request) {
 	}
 }
 
-// foreign reports whether a packet is of a network that is not served here. The
-// answer would go wherever the packet says, and so to anybody's victim. A probe of
-// another node is nothing to be answered either, nor is this node's own that a relay
-// brings back (see dhcp_rogue_search.go).
+// foreign reports whether a packet is from a network that is not served here: a reply could be aimed
+// at any victim. A peer's probe counts too, as does our own when a relay brings it back.
 func (r *responder) foreign(req request) bool {
 	if req.client.IsValid() && !r.link.subnet.Contains(req.client) {
-		// Who renews an address of another network is told so, by a NAK to everybody.
+		// A client that renews an address of another network gets a broadcast NAK.
 		return req.kind != dhcpv4.MessageTypeRequest || req.serverID.IsValid()
 	}
 	if req.kind != dhcpv4.MessageTypeDiscover && req.kind != dhcpv4.MessageTypeInform {
@@ -107,13 +103,11 @@ func (r *responder) request(ctx context.Context, req request) (reply, bool) {
 	mac := req.machine.MAC
 	switch {
 	case req.serverID.IsValid() && !r.ours(req, req.serverID):
-		// It took another server's offer. A NAK here would make it lose that. Nor is there
-		// one for a node of the cluster that is known to be dead, although RFC 2131 lets the
-		// client begin anew then (section 3.1, step 4): EDK2 ends its boot at a NAK, where it
-		// would have asked for a minute in which a node that was started anew answers; the
-		// iPXE that is served here knows none; and the agent begins anew by itself after 6 s,
-		// which is hardly later than a node is known to be dead. An ACK is out of the
-		// question: the other may be alive after all, and lend the address to somebody else.
+		// It took another server's offer, which a NAK would spoil. That also goes for a dead peer, although
+		// RFC 2131 lets a client start over after a NAK (section 3.1, step 4): EDK2 aborts its boot, when it
+		// would have retried for a minute while the peer restarts; our iPXE ignores NAKs; and the agent starts
+		// over after 6 s anyway. An ACK is unsafe too: the peer may be alive and lease the address to another
+		// client.
 		r.tries.forget(req.who())
 		r.recordElsewhere(req)
 		return r.drop(req, "other server", "")
@@ -131,7 +125,7 @@ func (r *responder) request(ctx context.Context, req request) (reply, bool) {
 		}
 		have, known := r.binding(mac)
 		if !known || have != req.requested && !r.authoritative(mac, req.requested) {
-			// Perhaps another server's client: RFC 2131 wants silence.
+			// Possibly another server's client: RFC 2131 requires silence.
 			return r.drop(req, "unknown client", "")
 		}
 		if have != req.requested {
@@ -139,7 +133,7 @@ func (r *responder) request(ctx context.Context, req request) (reply, bool) {
 		}
 		return r.renew(ctx, req, have)
 
-	case req.client.IsValid(): // renewing (to us alone) or rebinding (to everybody)
+	case req.client.IsValid(): // renewing (unicast) or rebinding (broadcast)
 		have, known := r.binding(mac)
 		if !req.unicast && (!known || have != req.client && !r.authoritative(mac, req.client)) {
 			return r.drop(req, "unknown client", "")
@@ -152,8 +146,7 @@ func (r *responder) request(ctx context.Context, req request) (reply, bool) {
 	return r.drop(req, "request without address", "")
 }
 
-// grant lends addr for real. The acknowledgement leaves only when the lease is
-// on disk: one that is forgotten in a power cut is an address given twice.
+// grant leases addr. The ACK waits for the disk, or a power cut could get the address assigned twice.
 func (r *responder) grant(ctx context.Context, req request, addr netip.Addr) (reply, bool) {
 	mac := req.machine.MAC
 	if fixed, ok := r.fixed(mac); ok {
@@ -177,9 +170,8 @@ func (r *responder) grant(ctx context.Context, req request, addr netip.Addr) (re
 	})
 }
 
-// renew is grant for a machine that has the address. A node that may not lend it
-// on, because it has not heard of the others for too long, leaves the machine the
-// time it has: another node may answer it, and a NAK would take that away.
+// renew is grant for a machine that has the address. A node that has been cut off for too long stays
+// silent: a peer may still answer, and a NAK would end the lease early.
 func (r *responder) renew(ctx context.Context, req request, addr netip.Addr) (reply, bool) {
 	if _, ok := r.fixed(req.machine.MAC); ok {
 		return r.lease(ctx, req, dhcpv4.MessageTypeAck, addr), true
@@ -192,8 +184,7 @@ func (r *responder) renew(ctx context.Context, req request, addr netip.Addr) (re
 	})
 }
 
-// commit lends addr and acknowledges it when that is on disk. What may not be lent is
-// refused.
+// commit leases addr and acknowledges it once it is on disk, or refuses it.
 func (r *responder) commit(ctx context.Context, req request, addr netip.Addr, refuse func(error) (reply, bool)) (reply, bool) {
 	until := r.now().Add(r.leaseFor(req))
 	return reply{later: func(ready func(finish)) {
@@ -203,7 +194,7 @@ func (r *responder) commit(ctx context.Context, req request, addr netip.Addr, re
 					return r.notGranted(req, addr, err, refuse)
 				}
 				if new.Offered {
-					r.unknownClients.giveBack() // it was none that somebody made up for a packet
+					r.unknownClients.giveBack() // a real client, not a forged packet
 				}
 				return r.lease(ctx, req, dhcpv4.MessageTypeAck, addr), true
 			})
@@ -211,7 +202,7 @@ func (r *responder) commit(ctx context.Context, req request, addr netip.Addr, re
 	}}, true
 }
 
-// notGranted refuses what may not be lent. What could not be written down is left unanswered.
+// notGranted refuses an unavailable address. A failed write gets no reply.
 func (r *responder) notGranted(req request, addr netip.Addr, err error, refuse func(error) (reply, bool)) (reply, bool) {
 	r.warn(req, "address not leased", "addr", addr, "err", err)
 	if errors.Is(err, lease.ErrHeld) || errors.Is(err, lease.ErrUnavailable) {
@@ -220,8 +211,7 @@ func (r *responder) notGranted(req request, addr netip.Addr, err error, refuse f
 	return r.drop(req, "lease not stored", "")
 }
 
-// inform answers a client that has an address from elsewhere and wants only
-// the rest: no address, no lease.
+// inform answers a client that already has an address and only wants the network settings.
 func (r *responder) inform(ctx context.Context, req request) (reply, bool) {
 	r.stats.add("dhcp.inform")
 	if !req.client.IsValid() {
@@ -229,8 +219,7 @@ func (r *responder) inform(ctx context.Context, req request) (reply, bool) {
 	}
 	p := newReply(req, dhcpv4.MessageTypeAck, r.link.addr)
 	p.ClientIPAddr = req.client.AsSlice()
-	// The answer goes where the packet says. The path of a machine's script goes to
-	// that machine alone; loaders are anybody's.
+	// The sender chooses where the reply goes. Loaders are public, but a boot path is not.
 	if r.elsewhere(req) {
 		r.bootElsewhere(p, &req)
 	} else if req.machine.Firmware.Stage != pxe.StageIPXE || r.has(req.machine.MAC, req.client) {
@@ -310,7 +299,7 @@ func (r *responder) lease(ctx context.Context, req request, kind dhcpv4.MessageT
 	return r.finish(req, p, kind, addr)
 }
 
-// nak refuses an address the client believes in.
+// nak refuses the address that the client asked for.
 func (r *responder) nak(req request, why string) reply {
 	r.stats.add("dhcp.nak")
 	r.recordStep(req, event.StepRefused, "", "was refused its address: "+why)
@@ -326,8 +315,7 @@ func (r *responder) finish(req request, p *dhcpv4.DHCPv4, kind dhcpv4.MessageTyp
 	return reply{packet: marshal(p, req.maxSize()), from: r.link.addr, to: addressReply(req, kind, addr)}
 }
 
-// drop counts why a packet goes unanswered, and tells it when there is
-// something to tell.
+// drop counts an unanswered packet. With a text, it also logs it and records an event.
 func (r *responder) drop(req request, reason, text string) (reply, bool) {
 	r.stats.add("dhcp.drop." + reason)
 	if text != "" {

@@ -9,7 +9,6 @@ import (
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
-// What a link's responder may lend, and to whom.
 
 // choose finds the address to offer.
 func (r *responder) choose(req request) (netip.Addr, bool) {
@@ -19,8 +18,7 @@ func (r *responder) choose(req request) (netip.Addr, bool) {
 	return r.leases.Offer(req.machine.MAC, r.terms(), req.requested)
 }
 
-// terms are what this node may lend to unknown clients now: the whole range when it is
-// alone, else its share.
+// terms says what this node may lease now: the whole range if it is alone, otherwise its share.
 func (r *responder) terms() lease.Terms {
 	now := r.now()
 	t := lease.Terms{From: []lease.Range{r.link.Range}, Keeps: r.link.Range.Contains, Usable: r.available, Heard: now}
@@ -34,15 +32,14 @@ func (r *responder) terms() lease.Terms {
 	return lease.Terms{From: share.Open(), Keeps: share.Contains, Usable: r.available, Heard: share.Heard}
 }
 
-// hearSoon is for an address that others get only once this node has heard what was
-// agreed on while a machine had it (Terms.Heard).
+// hearSoon asks for a sync with the cluster, which frees recently ended leases (Terms.Heard).
 func (r *responder) hearSoon() {
 	if r.peers != nil {
 		r.peers.HearSoon()
 	}
 }
 
-// poolName is where unknown clients' addresses come from, for people.
+// poolName describes the addresses that unknown clients draw from.
 func (r *responder) poolName() string {
 	if r.peers == nil {
 		return r.link.Range.String()
@@ -50,9 +47,8 @@ func (r *responder) poolName() string {
 	return "this node's share of " + r.link.Range.String()
 }
 
-// authoritative says whether this node may tell a machine that it has no right to addr:
-// it may be another node's client. It may of its own addresses, and of what a
-// known machine has, which every node knows.
+// authoritative reports whether this node may deny addr to a machine, which could be a peer's client.
+// It may for its own share, and for known machines, on which all nodes agree.
 func (r *responder) authoritative(mac string, addr netip.Addr) bool {
 	if r.peers == nil {
 		return true
@@ -61,8 +57,7 @@ func (r *responder) authoritative(mac string, addr netip.Addr) bool {
 	return known || r.peers.Share(r.link.subnet).Contains(addr)
 }
 
-// binding is the address the machine may believe it has: the fleet's, or the
-// one in the book.
+// binding is the address that the machine may believe it has: its fixed one, or its lease.
 func (r *responder) binding(mac string) (netip.Addr, bool) {
 	if fixed, ok := r.fixed(mac); ok {
 		return fixed, true
@@ -83,19 +78,19 @@ func (r *responder) has(mac string, addr netip.Addr) bool {
 	return ok && held.Addr == addr && r.now().Before(held.Until)
 }
 
-// fixed is the address a known machine keeps for ever, if it is of this network.
+// fixed is a known machine's permanent address, if it is in this network.
 func (r *responder) fixed(mac string) (netip.Addr, bool) {
 	a, ok := r.fleet.Address(mac)
 	return a, ok && r.link.usable(a)
 }
 
-// available says whether an unknown client may have addr.
+// available reports whether an unknown client may have addr.
 func (r *responder) available(a netip.Addr) bool {
-	named := func(n link) bool { return n.names(a) } // a relay may be of another network than its machines
+	named := func(n link) bool { return n.names(a) } // a relay may be outside its clients' network
 	return r.link.Range.Contains(a) && r.link.usable(a) && !slices.ContainsFunc(r.networks, named) && !r.fleet.Taken(a)
 }
 
-// leaseFor is how long the machine is lent an address.
+// leaseFor is the lease time for this client.
 func (r *responder) leaseFor(req request) time.Duration {
 	if req.machine.Firmware.Netboots() {
 		return req.leaseTime(leaseBooting)

@@ -15,7 +15,7 @@ import (
 )
 
 // What a room costs whose machines all ask at once, and nobody has had an address yet.
-func BenchmarkAThousandStrangersAreOffered(b *testing.B) {
+func BenchmarkAThousandUnknownClientsAreOffered(b *testing.B) {
 	in := testInterface(ModeDHCP)
 	in.Range = span("10.77.64.0", "10.77.127.255")
 	for b.Loop() {

@@ -11,9 +11,8 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// bootFile is what the machine's firmware is given to boot; empty for systems
-// and when there is nothing, then with a note for the timeline. addr is where the
-// machine will ask from, if this node knows.
+// bootFile picks the boot file. If there is none, note explains that for the timeline. addr is the
+// address that the machine will use, if known.
 func (r *responder) bootFile(ctx context.Context, req request, addr netip.Addr) (file, note string) {
 	fw := req.machine.Firmware
 	if !fw.Netboots() {
@@ -39,9 +38,8 @@ func (r *responder) bootFile(ctx context.Context, req request, addr netip.Addr) 
 	case loader == pxe.LoaderGRUBARM64 && !grubStarts:
 		return pxe.LoaderNone, "" // as for a machine that is given shim
 	case signed && (fw.Stage == pxe.StageHTTP || !grubStarts):
-		// What shim starts cannot leave the machine to its disk; its firmware can, and
-		// does so at once when there is no such file. Without a name it asks for a minute.
-		// GRUB in Debian 12 finds no network after HTTP boot, so that shim is of no use there.
+		// GRUB cannot hand over to the disk, but firmware does so at once if its file is missing (without a
+		// file name it retries for a minute). After HTTP boot, Debian 12's GRUB has no network.
 		return r.where(req, pxe.LoaderNone), ""
 	case signed:
 		files, _ := agentFor(fw.CPU)
@@ -74,7 +72,7 @@ func (r *responder) loader(fw pxe.Firmware) string {
 	return fw.Loader()
 }
 
-// where is a loader as the machine's firmware wants to be told of it.
+// where returns a loader's name or URL, whichever the firmware expects.
 func (r *responder) where(req request, loader string) string {
 	switch {
 	case req.machine.Firmware.Stage != pxe.StageHTTP:
@@ -85,8 +83,7 @@ func (r *responder) where(req request, loader string) string {
 	return bootURL(r.link.addr, r.bootPort, loader)
 }
 
-// signedOnly says whether the machine's firmware starts signed loaders alone; secure is
-// whether its agent said so once.
+// signedOnly reports whether the firmware only starts signed loaders. secure means its agent said so.
 func (r *responder) signedOnly(req request, secure bool) bool {
 	fw := req.machine.Firmware
 	files, ok := agentFor(fw.CPU)
@@ -107,8 +104,7 @@ func (r *responder) signedOnly(req request, secure bool) bool {
 	return signed
 }
 
-// displayName is a boot file as people may read of it: the path of a boot is between a
-// machine and its node.
+// displayName is a boot file as shown in events, without the secret boot path.
 func displayName(req request, file string) string {
 	switch {
 	case req.machine.Firmware.Stage == pxe.StageIPXE:

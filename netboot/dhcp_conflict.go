@@ -9,20 +9,19 @@ import (
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
-// AddressConflict says why an address cannot be given to a machine with these cards and other
-// ids, as far as this node knows and the fleet does not: a sentence that goes on after
-// the address. Empty if there is nothing against it.
+// AddressConflict says why a machine with these MACs and ids cannot have an address, for reasons that
+// only this node knows. The text follows the address in a sentence; empty means no conflict.
 func (s *Server) AddressConflict(addr netip.Addr, macs, ids []string) string {
-	mine := func(word string) bool {
-		mac, isMAC := ParseMAC(word)
-		return isMAC && slices.Contains(macs, mac) || slices.ContainsFunc(ids, func(id string) bool { return id != "" && strings.EqualFold(id, word) })
+	mine := func(owner string) bool {
+		mac, isMAC := ParseMAC(owner)
+		return isMAC && slices.Contains(macs, mac) || slices.ContainsFunc(ids, func(id string) bool { return id != "" && strings.EqualFold(id, owner) })
 	}
-	if word, ok := s.reserved.configured[addr]; ok && !mine(word) {
-		return "is reserved for " + clip(word) + " in the configuration"
+	if owner, ok := s.reserved.configured[addr]; ok && !mine(owner) {
+		return "is reserved for " + clip(owner) + " in the configuration"
 	}
 	for _, other := range s.reserved.addrs {
-		if word := s.reserved.configured[other]; other != addr && mine(word) {
-			return fmt.Sprintf("conflicts with the configuration, which reserves %s for %s", other, clip(word))
+		if owner := s.reserved.configured[other]; other != addr && mine(owner) {
+			return fmt.Sprintf("conflicts with the configuration, which reserves %s for %s", other, clip(owner))
 		}
 	}
 	for _, n := range s.served() {

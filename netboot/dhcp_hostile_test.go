@@ -309,7 +309,7 @@ func TestAMachineBootsInAFlood(t *testing.T) {
 }
 
 // Made-up machines that get no answer push out nothing of what is remembered of others.
-func TestAFloodOfStrangersHidesNobodysTrail(t *testing.T) {
+func TestAFloodOfUnknownClientsHidesNobodysTrail(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)
 	s.fleet.keeps(macA, pathAt)
@@ -538,7 +538,7 @@ func TestOnlyTheMachineIsToldItsPath(t *testing.T) {
 	}
 }
 
-// lendTo lends the machine an address.
+// lendTo leases the machine an address.
 func (s *setup) lendTo(t *testing.T, mac string, addr netip.Addr) {
 	t.Helper()
 	if d, _ := s.ask(t, packet{kind: reqst, mac: mac, opts: map[uint8][]byte{54: ip4("10.77.0.1"), 50: addr.AsSlice()}}); d == nil || d.MessageType() != ack {

@@ -16,20 +16,19 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// inFlight bounds how many DISCOVERs of one port are worked on at once, and how many
-// other packets: those of machines that have been offered an address do not wait behind
-// new ones. Leases that wait for the disk together share a write, so it is many. What
-// finds no place is dropped and will be sent again; whoever reads packets never waits.
+// inFlight limits the DISCOVERs in progress on a port and, separately, all other packets, so that a
+// REQUEST never waits behind new clients. It is large because waiting leases share a disk write.
+// Excess packets are dropped; the reader never blocks.
 const inFlight = 1024
 
-// slots are those of one port.
+// slots are the semaphores of one port.
 type slots struct{ discovers, others chan struct{} }
 
 func newSlots() slots {
 	return slots{discovers: make(chan struct{}, inFlight), others: make(chan struct{}, inFlight)}
 }
 
-// take takes a place if there is one; leave gives it back.
+// take acquires a slot if one is free; leave releases it.
 func (p slots) take(kind dhcpv4.MessageType) (leave func(), ok bool) {
 	in := p.others
 	if kind == dhcpv4.MessageTypeDiscover {
@@ -43,13 +42,11 @@ func (p slots) take(kind dhcpv4.MessageType) (leave func(), ok bool) {
 	}
 }
 
-// answerFunc decides on a request, at once (reply.later); false means that it is not
-// answered.
+// answerFunc handles a request without blocking (see reply.later). False means no reply.
 type answerFunc func(context.Context, request) (reply, bool)
 
-// Packets that come faster than one in readEvery are read together, so many at once: to
-// be woken for one takes longer than to answer it. One that comes alone is answered at
-// once.
+// Packets that arrive faster than one per readEvery are read in batches, because waking up costs more
+// than answering. A single packet is answered at once.
 const (
 	readEvery  = time.Millisecond
 	readAtOnce = 64
@@ -62,7 +59,7 @@ type dhcpPort struct {
 	raw    *rawSocket       // for clients without an address
 	r      *responder
 	answer answerFunc
-	leaves map[netip.Addr][]byte // by the address a packet is to leave from, what tells the kernel so
+	leaves map[netip.Addr][]byte // the control message for each source address
 }
 
 // openDHCPPort listens; answer handles what comes in.
@@ -125,7 +122,7 @@ func (d *dhcpPort) serve(ctx context.Context) error {
 	}
 }
 
-// read answers one packet, or sees to it that it is answered.
+// read answers one packet, now or later.
 func (d *dhcpPort) read(ctx context.Context, m ipv4.Message, places slots, wg *sync.WaitGroup) {
 	req, ok := d.take(m)
 	if !ok {
@@ -138,7 +135,7 @@ func (d *dhcpPort) read(ctx context.Context, m ipv4.Message, places slots, wg *s
 	}
 	wg.Add(1)
 	done := func() { leave(); wg.Done() }
-	if req.kind == dhcpv4.MessageTypeRelease { // the book waits for the disk
+	if req.kind == dhcpv4.MessageTypeRelease { // waits for the disk
 		go d.handle(ctx, req, done)
 		return
 	}

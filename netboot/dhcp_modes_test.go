@@ -24,7 +24,7 @@ func TestBesideAnotherServer(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		fixed  string
-		before bool // it has been lent 10.77.0.120
+		before bool // it has been leased 10.77.0.120
 		p      packet
 		want   dhcpv4.MessageType
 	}{
@@ -176,7 +176,7 @@ func TestBesideDnsmasq(t *testing.T) {
 	}
 }
 
-// Told to, a node lends beside another server, and refuses no client of its.
+// Told to, a node leases beside another server, and refuses no client of its.
 func TestBesideDnsmasqWhenToldTo(t *testing.T) {
 	if ranIsolated(t) {
 		return

@@ -10,15 +10,13 @@ import (
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
-// An interface may lead to several networks: it has an address in more than one, or
-// relays pass on what machines of networks behind them ask (RFC 2131 section 4.3.1,
-// giaddr). Each has a range and settings of its own.
+// An interface serves several networks if it has an address in each, or if relays forward their
+// requests (RFC 2131 section 4.3.1, giaddr). Each has its own range and settings.
 
-// Network is one more network that an interface leads to. If the interface has an
-// address of it, its machines are on the wire itself; else they are behind relays.
+// Network is an additional network: attached if the interface has an address in it, else relayed.
 type Network struct {
 	Prefix  netip.Prefix
-	Relays  []netip.Addr // whom to answer; none: any with an address of the network
+	Relays  []netip.Addr // relays to answer; empty: any in the network
 	Range   lease.Range
 	Router  netip.Addr
 	DNS     []netip.Addr
@@ -50,20 +48,19 @@ func (l *link) addNetworks(own []netip.Prefix) error {
 	return nil
 }
 
-// all are the networks of an interface, its own first.
+// all returns the interface's networks, the primary one first.
 func (l link) all() []link {
 	first := l
 	first.more = nil
 	return append([]link{first}, l.more...)
 }
 
-// attached are those whose machines are on the wire itself.
+// attached returns the networks that are not behind relays.
 func (l link) attached() []link {
 	return slices.DeleteFunc(l.all(), func(n link) bool { return n.behind })
 }
 
-// reach are the networks whose machines reach this node by its address in n: those
-// behind relays do so by that of the interface's own.
+// reach returns the networks whose machines use this node's address in n, relayed ones included.
 func (l link) reach(n link) []netip.Prefix {
 	out := []netip.Prefix{n.subnet}
 	for _, m := range l.more {
@@ -74,7 +71,7 @@ func (l link) reach(n link) []netip.Prefix {
 	return out
 }
 
-// serves says whether a relay with that address may be answered for the network.
+// serves reports whether a relay with that address may be answered for the network.
 func (l link) serves(relay netip.Addr) bool {
 	if len(l.relays) > 0 {
 		return slices.Contains(l.relays, relay)
@@ -82,12 +79,10 @@ func (l link) serves(relay netip.Addr) bool {
 	return l.subnet.Contains(relay) && relay != l.subnet.Addr() && relay != lastAddr(l.subnet)
 }
 
-// behindRelay reports whether the machine is on another wire, as a relay says. A network that
-// this node has an address of is on its own, whoever passed the packet on.
+// behindRelay reports whether the machine is on another segment. An attached network never is.
 func (r *responder) behindRelay(req request) bool { return req.relay.IsValid() && r.link.behind }
 
-// forRequest finds the network that a request is from, and the responder for it. What is
-// found there is served; whether it may be answered at all, foreign says.
+// forRequest returns the responder for a request's network. See also foreign.
 func (r *responder) forRequest(req request) (*responder, bool) {
 	if len(r.networks) == 1 && !req.relay.IsValid() {
 		return r, true
@@ -97,15 +92,14 @@ func (r *responder) forRequest(req request) (*responder, bool) {
 	}
 	local := r.attached()
 	for _, n := range r.networks {
-		// Who renews from behind a relay does so directly.
+		// Renewals bypass the relay.
 		if req.client.IsValid() && n.subnet.Contains(req.client) {
 			return r.at(n), true
 		}
 	}
 	for _, a := range []netip.Addr{req.serverID, req.requested} {
 		for _, n := range local {
-			// A server identifier of ours says which of our offers was taken, which
-			// holds before the address does.
+			// Our server identifier shows which offer was taken, so it outranks the requested address.
 			if a.IsValid() && (a == n.addr || a == req.requested && n.subnet.Contains(a)) {
 				return r.at(n), true
 			}
@@ -128,9 +122,8 @@ func (r *responder) forRequest(req request) (*responder, bool) {
 	return r, true
 }
 
-// behind is the network of a request that a relay passed on: the one the relay
-// names (RFC 3527), else the one its address is of. The answer goes to the relay,
-// so a relay that nobody has named is not answered.
+// behind finds the network of a relayed request: the one that the relay selects (RFC 3527), or the one
+// that its address is in. Replies go to the relay, so unknown relays get none.
 func (r *responder) behind(req request) (*responder, bool) {
 	known := slices.ContainsFunc(r.networks, func(n link) bool { return n.serves(req.relay) })
 	ours := slices.ContainsFunc(r.networks, func(n link) bool { return n.addr == req.relay })
@@ -141,8 +134,7 @@ func (r *responder) behind(req request) (*responder, bool) {
 	if b, ok := relayOption(req.pkt.Options[optRelayInfo], relayLinkSelection); ok && addrField(b).IsValid() {
 		pick = addrField(b)
 	}
-	// A relay may send from an address that is none of the machines' network, even of this
-	// node's own. So what the operator has named it for goes first.
+	// A relay may send from outside its clients' network, even from ours, so configuration comes first.
 	named := func(n link) bool { return pick == req.relay && slices.Contains(n.relays, pick) }
 	within := func(n link) bool { return n.subnet.Contains(pick) }
 	both := func(n link) bool { return named(n) && within(n) }
@@ -154,7 +146,7 @@ func (r *responder) behind(req request) (*responder, bool) {
 	return r, false
 }
 
-// attached are the networks that machines which use no relay may be of.
+// attached returns the networks that are not behind relays.
 func (r *responder) attached() []link {
 	return slices.DeleteFunc(slices.Clone(r.networks), func(n link) bool { return n.behind })
 }
@@ -166,20 +158,19 @@ func (r *responder) at(n link) *responder {
 	return &c
 }
 
-// ours reports whether an address is one that this node answers DHCP by: those of
-// the interface, and for who asked through a relay the one the relay stands in with.
+// ours reports whether a is a server identifier of this node, or a relay's override for it.
 func (r *responder) ours(req request, a netip.Addr) bool {
 	return a == req.server(r.link.addr) || slices.ContainsFunc(r.networks, func(n link) bool { return n.addr == a })
 }
 
-// The parts of option 82 that mean something to a server.
+// The sub-options of option 82 that matter to a server.
 const (
 	relayLinkSelection = 5  // RFC 3527: the network the client is on
-	relayServerID      = 11 // RFC 5107: the relay wants to be taken for the server
+	relayServerID      = 11 // RFC 5107: server identifier override
 	relaySourcePort    = 19 // RFC 8357: the answer goes to the port it asked from
 )
 
-// relayOption finds a part of option 82 (RFC 3046). Every length is the relay's word.
+// relayOption finds a sub-option of option 82 (RFC 3046). Lengths are untrusted.
 func relayOption(info []byte, code byte) ([]byte, bool) {
 	for len(info) >= 2 {
 		n := int(info[1])
@@ -194,8 +185,7 @@ func relayOption(info []byte, code byte) ([]byte, bool) {
 	return nil, false
 }
 
-// server is what the client is to take for the server, which it names in option 54
-// and sends its renewals to.
+// server is the server identifier (option 54) for this client, and so where it sends renewals.
 func (r request) server(own netip.Addr) netip.Addr {
 	if !r.relay.IsValid() {
 		return own
@@ -207,9 +197,8 @@ func (r request) server(own netip.Addr) netip.Addr {
 	return own
 }
 
-// overloaded adds the options that a client has put into the fields for names of
-// servers and files (RFC 2132 section 9.3). Parts of one option belong together, in
-// this order (RFC 3396 section 5).
+// overloaded adds the options in the sname and file fields (RFC 2132 section 9.3). Split options are
+// joined in this order (RFC 3396 section 5).
 func overloaded(raw []byte, pkt *dhcpv4.DHCPv4) {
 	const sname, file, cookie = 44, 108, 236
 	b := pkt.Options[optOverload]
@@ -226,7 +215,7 @@ func overloaded(raw []byte, pkt *dhcpv4.DHCPv4) {
 	}
 }
 
-// readOptions reads options to their end mark, or to what makes no sense.
+// readOptions reads up to the end mark or the first malformed option.
 func readOptions(b []byte, into dhcpv4.Options) {
 	const pad, end = 0, 255
 	for len(b) > 0 && b[0] != end {
@@ -238,7 +227,7 @@ func readOptions(b []byte, into dhcpv4.Options) {
 			return
 		}
 		code, value := b[0], b[2:2+int(b[1])]
-		if code != optOverload { // one that says so in there would be read for ever by some
+		if code != optOverload { // a nested overload sends some parsers into a loop
 			into[code] = append(slices.Clone(into[code]), value...)
 		}
 		b = b[2+len(value):]

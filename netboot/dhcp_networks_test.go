@@ -143,7 +143,7 @@ func TestEachNetworkHasItsOwn(t *testing.T) {
 }
 
 // When one network of a wire is full, another takes the unknown clients.
-func TestStrangersGoWhereThereIsRoom(t *testing.T) {
+func TestUnknownClientsGoWhereThereIsRoom(t *testing.T) {
 	t.Parallel()
 	in := testInterface(ModeDHCP)
 	in.Range = span("10.77.0.100", "10.77.0.100")
@@ -358,7 +358,7 @@ func TestBehindARealRelay(t *testing.T) {
 	}
 }
 
-// Somebody behind the relay has the first address without having been lent it: he is
+// Somebody behind the relay has the first address without having been leased it: he is
 // asked through the router, and the machine gets the next.
 func TestNobodyBehindARelayIsOfferedWhatSomebodyUses(t *testing.T) {
 	if ranIsolated(t) {

@@ -90,7 +90,7 @@ func TestWhoIsBootedByWhom(t *testing.T) {
 	}
 }
 
-// What is in the book is what the machine was told.
+// What is in the store is what the machine was told.
 func TestALeaseRunsAsLongAsItIsTold(t *testing.T) {
 	t.Parallel()
 	in := testInterface(ModeDHCP)

@@ -7,11 +7,9 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 )
 
-// A machine is known here by the address of an Ethernet card, and one that tells none is not
-// answered. Over InfiniBand (RFC 4390) its own address is too long for the packet, so that its
-// client identifier stands for it, and the agent has no driver for that either. A card that has
-// lost its address tells zeros or ones. Such a machine has no timeline; an alarm says that it
-// is there.
+// Machines are identified by MAC address, so clients without one get no reply and no timeline, only an
+// alarm. InfiniBand (RFC 4390) uses the client identifier instead, and the agent has no driver for it.
+// A card that has lost its address sends all zeros or all ones.
 
 const (
 	hwEthernet   = 1
@@ -21,7 +19,7 @@ const (
 	dropCard       = "hardware address"
 )
 
-// noMACText says which machine asks.
+// noMACText describes such a client.
 func noMACText(p *dhcpv4.DHCPv4, on netip.Prefix) string {
 	how, advice := "over InfiniBand", "boot it from an Ethernet card"
 	if p.HWType != hwInfiniBand {
@@ -35,7 +33,7 @@ func noMACText(p *dhcpv4.DHCPv4, on netip.Prefix) string {
 	return fmt.Sprintf("a machine asks for an address %s on %s (client identifier %s), which LPMOS does not serve: %s", how, on, id, advice)
 }
 
-// alarmNoMAC notes a request that is not answered because it tells no Ethernet card.
+// alarmNoMAC raises the alarm for a request without a usable MAC address.
 func (r *responder) alarmNoMAC(req request) {
 	if text := noMACText(req.pkt, r.link.subnet); r.noMAC.raise(text, r.now()) {
 		r.log.Warn("DHCP request not answered", "interface", r.link.Name, "reason", text)

@@ -14,10 +14,8 @@ import (
 	"github.com/lpmos/lpmos/netboot/event"
 )
 
-// Mode observe: nothing is sent and no port is taken, so it can run beside any
-// server, on its very host. What machines ask and what they are answered is told on
-// their timelines, as far as it comes by: broadcasts do, and what this host sends; a
-// switch keeps the rest from us.
+// observer implements mode observe. It sends nothing and binds no port, so it can share a host with
+// any server. It records what it can see: broadcasts and this host's own traffic.
 type observer struct {
 	link   link
 	events *event.Log
@@ -31,7 +29,7 @@ func (o *observer) serve(ctx context.Context, s *rawSocket) error {
 	return s.listen(ctx, "DHCP on "+o.link.Name, o.stats, o.log, func(packet []byte, _ net.HardwareAddr) { o.asked(packet) })
 }
 
-// asked tells what a machine asks.
+// asked records a client's request.
 func (o *observer) asked(packet []byte) {
 	payload, from, ok := udpPayload(packet, dhcpServerPort)
 	if !ok {
@@ -71,7 +69,7 @@ func (o *observer) asked(packet []byte) {
 	o.record(req.machine.MAC, text, req.client)
 }
 
-// answered tells who answered a machine, and what.
+// answered records a server's reply.
 func (o *observer) answered(reply *dhcpv4.DHCPv4, src netip.Addr, card string) {
 	mac, ok := macOf(net.HardwareAddr(reply.ClientHWAddr))
 	if !ok {

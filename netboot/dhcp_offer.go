@@ -6,35 +6,30 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 )
 
-// When the power of a room full of racks comes back, all of its machines ask at once,
-// and a firmware that is not answered waits for four seconds, and then for eight. So
-// many DISCOVERs of unknown machines are looked at in one go, and when those are spent
-// so many in a second.
+// Burst size and rate per second for DISCOVERs of unknown clients. After a power cut all machines ask
+// at once, and unanswered firmware waits four seconds, then eight.
 const (
 	unknownClientsAtOnce = 2000
 	unknownClientsEach   = 200
 )
 
-// isUnknown reports whether nobody knows the machine: the fleet has no address for it,
-// and it has come to no lease here, which made-up machines do not get for a packet. A
-// lease that cannot be lent on does not count: else one card that has declined its own
-// could ask without end.
+// isUnknown reports whether the machine has neither a fixed address nor a lease here. A lease that
+// cannot be renewed does not count, or a client that declined its own would escape the rate limit.
 func (r *responder) isUnknown(mac string) bool {
 	_, known := r.fixed(mac)
 	return !known && !r.holds(mac)
 }
 
-// discover offers an address. Nothing is written: an offer that is lost is
-// asked for again.
+// discover offers an address. Nothing is written: if the offer is lost, the client asks again.
 func (r *responder) discover(ctx context.Context, req request) (reply, bool) {
 	r.stats.add("dhcp.discover")
 	_, known := r.fixed(req.machine.MAC)
 	unknown := r.isUnknown(req.machine.MAC)
 	if unknown && !r.unknownClients.allow(r.now()) {
-		// Made-up machines cost nothing to send. Those that are known are answered.
+		// Forged clients are cheap. Known machines are always answered.
 		return r.drop(req, "too many strangers", "")
 	}
-	r.netboots(req) // and not before, or they would push out what is remembered of others
+	r.netboots(req) // after the limit, so that a flood does not evict real machines
 	if r.leftToPeer(req) {
 		return r.drop(req, "left to another node", "")
 	}
@@ -49,7 +44,7 @@ func (r *responder) discover(ctx context.Context, req request) (reply, bool) {
 	}}, true
 }
 
-// offer finds an address for a DISCOVER, which may take a question on the wire.
+// offer finds an address for a DISCOVER, which may need a probe.
 func (r *responder) offer(ctx context.Context, req request, unknown bool) (reply, bool) {
 	_, known := r.fixed(req.machine.MAC)
 	if unknown && r.prober(req) != nil {
@@ -66,7 +61,7 @@ func (r *responder) offer(ctx context.Context, req request, unknown bool) (reply
 	}
 	addr, ok := r.unused(ctx, req)
 	if !ok && !req.relay.IsValid() {
-		// Another network of the same wire does as well.
+		// Any other network on the same segment will do.
 		for _, n := range r.attached() {
 			if other := r.at(n); n.subnet != r.link.subnet && !known {
 				if addr, ok = other.unused(ctx, req); ok {
@@ -86,7 +81,7 @@ func (r *responder) offer(ctx context.Context, req request, unknown bool) (reply
 	return r.lease(ctx, req, dhcpv4.MessageTypeOffer, addr), true
 }
 
-// pauseReason says why new machines are not lent anything.
+// pauseReason says why new machines get no address now, if so.
 func (r *responder) pauseReason() string {
 	if r.quiet == nil {
 		return ""
@@ -94,8 +89,7 @@ func (r *responder) pauseReason() string {
 	return r.quiet()
 }
 
-// holds reports whether the machine has a running lease of this node's, which it can
-// be offered again.
+// holds reports whether the machine has an active lease here that can be offered again.
 func (r *responder) holds(mac string) bool { return r.leases.Holds(mac, r.terms()) }
 
 // dropPaused leaves a new machine without an answer and says so on its timeline.

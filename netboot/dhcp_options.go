@@ -16,26 +16,24 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 )
 
-// Options is what machines of a network are told beyond address, router and name
-// servers. Nothing of it is told that was not configured.
+// Options are the DHCP options besides address, router and name servers. Unset ones are not sent.
 type Options struct {
 	Domain string           // option 15
 	Search []string         // option 119
 	NTP    []netip.Addr     // option 42
-	Routes []Route          // option 121, and 249 to who asks for that
-	MTU    int              // option 26; 0 says nothing
-	Custom map[uint8][]byte // any other, as it goes over the wire
+	Routes []Route          // option 121, and 249 on request
+	MTU    int              // option 26; 0: not sent
+	Custom map[uint8][]byte // any other option, encoded
 
-	Routers   []netip.Addr  // more of them, behind the network's own (option 3)
-	LeaseTime time.Duration // of systems (option 51); 0: LeaseUsual
+	Routers   []netip.Addr  // additional routers (option 3)
+	LeaseTime time.Duration // for operating systems (option 51); 0: LeaseUsual
 
-	// NextServer boots machines that this node has nothing for, with BootFile if that is
-	// not empty (siaddr and file, options 66 and 67).
+	// NextServer and BootFile (options 66 and 67) are for machines that this node cannot boot.
 	NextServer netip.Addr
 	BootFile   string
 }
 
-// override are the options with those that another has in their place.
+// override returns o with the options that are set in m replaced.
 func (o Options) override(m Options) Options {
 	o.Domain, o.MTU, o.LeaseTime = cmp.Or(m.Domain, o.Domain), cmp.Or(m.MTU, o.MTU), cmp.Or(m.LeaseTime, o.LeaseTime)
 	if m.Search != nil {
@@ -58,7 +56,7 @@ func (o Options) override(m Options) Options {
 	return o
 }
 
-// Route is a way to a network.
+// Route is a static route.
 type Route struct {
 	To  netip.Prefix
 	Via netip.Addr
@@ -134,7 +132,7 @@ func ParseOption(s string) ([]byte, error) {
 	return out, nil
 }
 
-// maxCustom is what fits a reply of the largest size beside the rest.
+// maxCustom is the longest value that still fits the largest reply.
 const maxCustom = 1024
 
 // CheckOption says why an option cannot be configured by its number; nil if it can.
@@ -151,8 +149,7 @@ func CheckOption(code int) error {
 	return nil
 }
 
-// search encodes a list of domains as names of the DNS, without compression, which
-// not every client reads (RFC 3397, RFC 1035 section 3.1).
+// searchList encodes domains (RFC 3397) without compression, which some clients cannot read.
 func searchList(domains []string) []byte {
 	var out []byte
 	for _, d := range domains {
@@ -181,8 +178,7 @@ func ValidateDomain(d string) error {
 	return nil
 }
 
-// classless encodes routes (RFC 3442). Who reads them does not read the router any
-// more, so the way to everywhere else is among them.
+// classless encodes routes (RFC 3442). Clients that use them ignore option 3, so it adds the default.
 func classless(routes []Route, router netip.Addr) []byte {
 	var out []byte
 	everywhere := false
@@ -199,8 +195,7 @@ func classless(routes []Route, router netip.Addr) []byte {
 	return out
 }
 
-// apply adds the options that the client asks for; one that asks for nothing in
-// particular is told all.
+// apply adds the options that the client requests, or all if it sends no request list.
 func (o Options) apply(p *dhcpv4.DHCPv4, req request, router netip.Addr) {
 	add := func(code uint8, value []byte) {
 		if len(value) > 0 && (req.wants(code) || req.pkt.Options[optParameters] == nil) {
@@ -227,13 +222,12 @@ func (o Options) apply(p *dhcpv4.DHCPv4, req request, router netip.Addr) {
 	}
 }
 
-// dispensable are the options a reply can do without, least needed first: what was
-// configured by number, then what a system can find out or do without.
+// dispensable lists the options that a reply can do without, least important (custom ones) first.
 func dispensable(p *dhcpv4.DHCPv4) []uint8 {
 	known := []uint8{optSearch, optNTP, optRoutesMS, optDomain, optMTU, optClientID, optRebinding, optRenewal, optTFTPServer, optDNS, optRoutes, optClientUUID, optMessageText}
 	needed := []uint8{optMessageType, optServerID, optLeaseTime, optSubnetMask, optRouter, optBootFile, optRelayInfo, optVendorClass, optIPXE}
 	if p.Options[optVendorClass] != nil {
-		needed = append(needed, optVendorInfo) // a proxy's word to PXE; else it was configured
+		needed = append(needed, optVendorInfo) // a proxy's PXE instructions, not a custom option
 	}
 	var out []uint8
 	for _, code := range slices.Sorted(maps.Keys(p.Options)) {

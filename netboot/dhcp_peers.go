@@ -8,27 +8,22 @@ import (
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
-// Peers are the other nodes of the cluster, as far as they matter to the
-// machines of one network. Its methods are called for every packet: they answer
-// from memory and are safe for concurrent use.
+// Peers are the other nodes of the cluster. The methods are called forevery packet, so they must
+// answer from memory and be safe for concurrent use.
 type Peers interface {
-	// Nodes are the base URLs of other nodes ("https://10.77.0.2:80") that a machine
-	// can turn to which reached this one at the given address, best first.
+	// Nodes returns fallback URLs ("https://10.77.0.2:80") for a machine that reached own, best first.
 	Nodes(own netip.AddrPort) []string
 
-	// Addresses are all by which the other nodes serve machines, on whatever network: a
-	// node may have several on one wire, and this one none of those networks.
+	// Addresses returns all peers' serving addresses, even in networks that this node is not in.
 	Addresses() []netip.Addr
 
-	// Answering are the ids of the nodes that serve the network in that mode and are
-	// known to be alive; self, the id of this node, is among them.
+	// Answering returns this node's id, and all live nodes that serve the network in that mode.
 	Answering(network netip.Prefix, mode Mode) (self string, alive []string)
 
-	// Share is what this node may lend to unknown clients on the network now.
+	// Share is what this node may lease to unknown clients on the network now.
 	Share(network netip.Prefix) lease.Share
 
-	// HearSoon asks for Share.Heard to become later soon: an address waits for it. It
-	// returns at once.
+	// HearSoon asks for Share.Heard to advance soon, because an address depends on it. It does not block.
 	HearSoon()
 }
 
@@ -38,14 +33,11 @@ type yields struct {
 	last map[lease.Range]time.Time
 }
 
-// yieldRest is how long after an offer to yield it may still be accepted: one whose
-// answer was lost can be on its way for as long as a command lives.
+// yieldRest is how long an offer to yield may still be committed after its reply was lost.
 const yieldRest = time.Minute
 
-// Yield says which blocks of a pool, by their places, this node is to yield now: those
-// that another waits for and of which nobody holds an address any more. They
-// are lent from no more, whatever comes of the offer, until it is certain that
-// nobody else has got them.
+// Yield returns the indexes of the blocks to hand over now: those that a peer wants and no client
+// uses. They stay closed until it is certain that no peer got them.
 func (s *Server) Yield(self string, pool []lease.PoolBlock) []int {
 	s.yields.mu.Lock()
 	defer s.yields.mu.Unlock()
@@ -64,7 +56,7 @@ func (s *Server) Yield(self string, pool []lease.PoolBlock) []int {
 			s.yields.last[b.Range] = now
 			places = append(places, i)
 		case b.Wanted == "" && (!offered || now.Sub(last) >= yieldRest):
-			// Who waited for it is gone. Who waits for it next has to find it closed again.
+			// The peer that wanted it is gone. The next one closes it again.
 			delete(s.yields.last, b.Range)
 			s.leases.Reopen(b.Range)
 		}

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestNoTwoNodesLendOneAddressInALongRun(t *testing.T) {
+func TestNoTwoNodesLeaseOneAddressInALongRun(t *testing.T) {
 	t.Parallel()
 	runModel(t, enough)
 }

@@ -215,7 +215,7 @@ func (m *model) agree(c fleet.Command) error {
 }
 
 // propose is what a node does with a command: it may work, be refused, or end
-// without an answer, and then the command may be agreed on all the same, later.
+// without an answer, and then the command may be agreed on anyway, later.
 func (n *modelNode) propose(b fleet.Body) error {
 	c := fleet.Command{Version: 2, At: n.m.now, Body: b}
 	switch {
@@ -268,7 +268,7 @@ func (n *modelNode) keep() {
 	}
 }
 
-// restart ends the node's process and begins it anew. What it had applied since
+// restart ends the node's process and begins it again. What it had applied since
 // its last snapshot it has to hear again.
 func (n *modelNode) restart() {
 	at := 0

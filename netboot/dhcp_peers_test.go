@@ -193,9 +193,9 @@ func modelChance(t *testing.T) uint64 {
 	return seed
 }
 
-// An address is never lent to two machines at once, whatever nodes know of each
+// An address is never leased to two machines at once, whatever nodes know of each
 // other.
-func TestNoTwoNodesLendOneAddress(t *testing.T) {
+func TestNoTwoNodesLeaseOneAddress(t *testing.T) {
 	t.Parallel()
 	runModel(t, 20_000)
 }

@@ -11,16 +11,14 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// proxyOffer answers a DISCOVER beside the network's own DHCP server (PXE
-// specification 2.1, section 2.2): what to boot and no address. Whoever does
-// not netboot is none of our business.
+// proxyOffer answers a netbooting client's DISCOVER with a boot file but no address (PXE 2.1, section
+// 2.2).
 func (r *responder) proxyOffer(ctx context.Context, req request) (reply, bool) {
 	r, known := r.forRequest(req)
 	if known && req.kind == dhcpv4.MessageTypeRequest && req.machine.Firmware.Netboots() && r.link.subnet.Contains(req.requested) {
-		// The other server's, which it says to everybody. Who has not been told lately what to
-		// boot, and was let through there, is nobody's: such are made up.
+		// A broadcast REQUEST to the other server. Without a recent DISCOVER it is probably forged.
 		if r.now().Sub(r.events.LastNetboot(req.machine.MAC)) <= netbootsRecent {
-			if req.machine.Firmware.Stage != pxe.StagePXE { // which is given no path
+			if req.machine.Firmware.Stage != pxe.StagePXE { // PXE firmware gets no boot path
 				r.bound.asks(req.machine.MAC, req.requested, r.now())
 			}
 			r.recordBeside(req)
@@ -48,20 +46,20 @@ func (r *responder) proxyOffer(ctx context.Context, req request) (reply, bool) {
 func (r *responder) proxyBoot(ctx context.Context, req request) (reply, bool) {
 	at := slices.IndexFunc(r.networks, func(n link) bool { return n.subnet.Contains(req.from.Addr()) })
 	if req.kind != dhcpv4.MessageTypeRequest && req.kind != dhcpv4.MessageTypeInform || !req.machine.Firmware.Netboots() ||
-		at < 0 { // or it would be anybody who is answered
+		at < 0 { // never reply outside the served networks
 		r.stats.add("proxy.ignored")
 		return reply{}, false
 	}
 	r = r.at(r.networks[at])
 	from := req.from.Addr()
 	if fixed, known := r.fixed(req.machine.MAC); known && fixed != from && req.machine.Firmware.Stage == pxe.StageIPXE {
-		// It is told the path of its script, and this is somebody else.
+		// The reply would reveal the machine's boot path to another host.
 		r.stats.add("proxy.another address")
 		return reply{}, false
 	}
 	r.stats.add("proxy.request")
 	out, ok := r.proxyReply(ctx, req, dhcpv4.MessageTypeAck, from)
-	// It has an address and asked from it: answer to where it asked from.
+	// It has an address now, so reply to the source.
 	out.to = destination{addr: req.from}
 	r.events.SetAddr(req.machine.MAC, from)
 	return out, ok

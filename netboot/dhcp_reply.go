@@ -12,8 +12,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// How long addresses are lent. The nodes of a cluster count on it that no lease runs for
-// two hours: so long after it was taken back, an address is another machine's.
+// Lease times. The cluster relies on none reaching two hours, after which it reassigns an address.
 const (
 	leaseBooting = 10 * time.Minute // to firmware and loaders, which never renew
 	LeaseUsual   = time.Hour        // to the agent and to systems, unless Options say otherwise
@@ -27,9 +26,8 @@ type reply struct {
 	from   netip.Addr // this node's address there
 	to     destination
 
-	// later, of a reply that takes longer than looking into memory, calls ready once,
-	// from somewhere, with how to make the reply that is to be sent. Whoever reads
-	// packets goes on meanwhile.
+	// later is set if the reply has to wait. It calls ready once, from any goroutine, with a function that
+	// builds the reply.
 	later func(ready func(finish))
 }
 
@@ -65,9 +63,7 @@ func addressReply(req request, kind dhcpv4.MessageType, yours netip.Addr) destin
 	return destination{addr: netip.AddrPortFrom(yours, dhcpClientPort), hw: req.pkt.ClientHWAddr}
 }
 
-// newReply starts the answer to a request: the echoed fields and what every
-// answer carries. Options 61 (RFC 6842) and 82 (RFC 3046) go back as they came,
-// the latter only through the relay that added it.
+// newReply starts a reply with the echoed fields, including options 61 (RFC 6842) and 82 (RFC 3046).
 func newReply(req request, kind dhcpv4.MessageType, server netip.Addr) *dhcpv4.DHCPv4 {
 	p := &dhcpv4.DHCPv4{
 		OpCode:        dhcpv4.OpcodeBootReply,
@@ -87,15 +83,14 @@ func newReply(req request, kind dhcpv4.MessageType, server netip.Addr) *dhcpv4.D
 	if id := req.pkt.Options[optClientID]; id != nil {
 		p.Options[optClientID] = id
 	}
-	// RFC 3046 section 2.2 wants it back, from switches that put it in without being
-	// relays (DHCP snooping), too.
+	// Also for snooping switches, which add it without relaying (RFC 3046 section 2.2).
 	if info := req.pkt.Options[optRelayInfo]; info != nil {
 		p.Options[optRelayInfo] = info
 	}
 	return p
 }
 
-// setLease adds an address and how long it is lent.
+// setLease adds the address and the lease times.
 func setLease(p *dhcpv4.DHCPv4, addr netip.Addr, d time.Duration) {
 	p.YourIPAddr = addr.AsSlice()
 	p.Options[optLeaseTime] = seconds(d)
@@ -103,7 +98,7 @@ func setLease(p *dhcpv4.DHCPv4, addr netip.Addr, d time.Duration) {
 	p.Options[optRebinding] = seconds(d * 7 / 8)
 }
 
-// describe adds what the network is like.
+// describe adds the network settings.
 func (r *responder) describe(p *dhcpv4.DHCPv4, req request) {
 	l := r.link
 	l.Options = r.options(req)
@@ -117,8 +112,7 @@ func (r *responder) describe(p *dhcpv4.DHCPv4, req request) {
 	}
 }
 
-// BootFileMost is how long a name may be that fits the field for it (RFC 2131 section 2),
-// with the NUL behind it.
+// BootFileMost is the longest name that fits the file field with its NUL (RFC 2131 section 2).
 const BootFileMost = 127
 
 // bootFrom adds what to boot and from whom, in the shape the firmware reads.
@@ -134,7 +128,7 @@ func bootFrom(p *dhcpv4.DHCPv4, req request, server netip.Addr, file string) {
 	case stage == pxe.StageHTTP && file != "":
 		// Firmware ignores an offer that does not say HTTPClient as well.
 		p.Options[optVendorClass] = []byte("HTTPClient")
-		// EDK2 ends the name with a NUL where there is none, in the code of the next option.
+		// Without a NUL, EDK2 writes one over the code of the next option.
 		p.Options[optBootFile] = append([]byte(file), 0)
 	case stage == pxe.StageIPXE && file != "":
 		p.Options[optBootFile] = []byte(file)
@@ -149,8 +143,7 @@ func bootFrom(p *dhcpv4.DHCPv4, req request, server netip.Addr, file string) {
 	}
 }
 
-// marshal encodes a reply and, when it is longer than the client takes, leaves
-// out what it can do without, least needed first.
+// marshal encodes a reply, dropping the least important options until it fits the client's limit.
 func marshal(p *dhcpv4.DHCPv4, limit int) []byte {
 	b := p.ToBytes()
 	if len(b) <= limit {

@@ -51,7 +51,7 @@ const (
 	proxyServerPort = 4011
 )
 
-// request is a DHCP packet a client sent, checked and taken apart.
+// request is a parsed and validated client packet.
 type request struct {
 	pkt       *dhcpv4.DHCPv4
 	kind      dhcpv4.MessageType
@@ -61,11 +61,10 @@ type request struct {
 	client    netip.Addr // ciaddr; invalid when 0
 	relay     netip.Addr // giaddr; invalid when 0
 	from      netip.AddrPort
-	unicast   bool // it was sent to our address and not to everybody
+	unicast   bool // sent to our address, not broadcast
 }
 
-// parseRequest decodes a packet. drop is why it is not answered at all, in the
-// words of the counters; empty when it is fine.
+// parseRequest decodes a packet. If it must be ignored, drop is the reason for the counter.
 func parseRequest(b []byte, from netip.AddrPort) (req request, drop string) {
 	pkt, err := dhcpv4.FromBytes(b)
 	if err != nil {
@@ -115,13 +114,12 @@ func parseRequest(b []byte, from netip.AddrPort) (req request, drop string) {
 	return req, ""
 }
 
-// wants says whether the client asked for an option (RFC 2132 section 9.8).
+// wants reports whether the client asked for an option (RFC 2132 section 9.8).
 func (r request) wants(code uint8) bool {
 	return slices.Contains(r.pkt.Options[optParameters], code)
 }
 
-// leaseTime is the time the client asked for, or def, whichever is shorter,
-// but not so short that it does nothing else than renew.
+// leaseTime is the time that the client asked for, at most def and at least a minute.
 func (r request) leaseTime(def time.Duration) time.Duration {
 	b := r.pkt.Options[optLeaseTime]
 	if len(b) != 4 {

@@ -11,50 +11,46 @@ import (
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
-// Reservation keeps an address for a machine, known or not, because the operator
-// says so. Nobody else gets it.
+// Reservation is an address that the operator has set aside for one machine, known or not.
 type Reservation struct {
-	Machine string // a MAC, a UUID, or of a machine that is known the serial number
+	Machine string // a MAC, a UUID, or a known machine's serial number
 	Addr    netip.Addr
-	Options Options // what this machine alone is told, in place of what its network is
+	Options Options // override those of its network
 }
 
 // Owner is a known machine that a reservation by UUID or serial number is for.
 type Owner struct {
 	Name string
-	Card string // the MAC of the card that its agent spoke from last: the one that boots
+	Card string // the MAC that its agent last reported from: the boot card
 }
 
 const (
-	// reservedTo is how long a card of a machine that nobody knows holds an address that is
-	// reserved for it without asking again: a machine with several cards asks with each,
-	// and one gets it.
+	// reservedTo is how long one card of an unknown machine keeps the reservation from its other cards.
 	reservedTo = time.Hour
-	// ownersFor is how long it holds who owns what: every packet asks.
+	// ownersFor is how long owners are cached; every packet needs them.
 	ownersFor = time.Second
 )
 
-// reservations is a Fleet whose machines have what is reserved for them, too. Whose a
-// reservation by UUID or serial number is, and which of its cards, follows from what all
-// nodes know of a machine, so they all say the same. Of one that is not known yet each
-// node takes the card that asks it first.
+// reservations adds the configured reservations to a Fleet. For a known machine, replicated state
+// decides which card gets a reservation by UUID or serial number, so all nodes agree. For an unknown
+// one, each node picks the card that asks first.
 type reservations struct {
 	Fleet
-	owners     func(ids []string) map[string][]Owner // by the ids given, in small letters, who was seen first before others; nil: nobody is known
+	owners     func(ids []string) map[string][]Owner // see Config.Owners; may be nil
 	leases     *lease.Store
 	now        func() time.Time
 	byMAC      map[string]netip.Addr
 	byID       map[string]netip.Addr // lower case
 	ids        []string              // of byID, as they were configured
-	addrs      []netip.Addr          // of all
+	addrs      []netip.Addr          // all reserved addresses
 	next       []netip.Addr          // the servers that boot some of the machines
-	configured map[netip.Addr]string // what was configured
+	configured map[netip.Addr]string // Reservation.Machine
 	options    map[netip.Addr]Options
 
 	mu    sync.Mutex
-	cards map[netip.Addr]cardAsked // who has what is reserved by another id than a MAC
+	cards map[netip.Addr]cardAsked // holders of reservations by UUID or serial number
 	known map[string][]Owner
-	asked time.Time // for known
+	asked time.Time // when known was loaded
 }
 
 type cardAsked struct {
@@ -73,7 +69,7 @@ func reserve(f Fleet, all []Reservation, owners func([]string) map[string][]Owne
 		if isMAC {
 			r.byMAC[mac] = one.Addr
 		}
-		// Twelve digits alone may be a serial number as well as a MAC: it is for both.
+		// Twelve bare digits can be a MAC or a serial number, so they match both.
 		if !isMAC || !strings.ContainsAny(one.Machine, ":-. ") {
 			id := strings.ToLower(one.Machine)
 			r.byID[id] = one.Addr
@@ -89,8 +85,7 @@ func reserve(f Fleet, all []Reservation, owners func([]string) map[string][]Owne
 	return r, nil
 }
 
-// saw notes which card a machine asks with whose UUID was reserved an address, if nobody
-// knows the machine. On nil, nothing is reserved.
+// saw notes the card of an unknown machine whose UUID has a reservation. r may be nil.
 func (r *reservations) saw(m Machine) {
 	if r == nil || len(r.byID) == 0 {
 		return
@@ -102,7 +97,7 @@ func (r *reservations) saw(m Machine) {
 	}
 }
 
-// ownersOf are the known machines that a reservation by this id is for. The first has it.
+// ownersOf returns the known machines with this id. The first gets the address.
 func (r *reservations) ownersOf(id string) []Owner {
 	if r.owners == nil {
 		return nil
@@ -115,7 +110,7 @@ func (r *reservations) ownersOf(id string) []Owner {
 	return r.known[id]
 }
 
-// claim makes a card the one that has an address, if no other has asked for long.
+// claim gives the address to a card, unless another has asked recently.
 func (r *reservations) claim(addr netip.Addr, mac string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -124,7 +119,7 @@ func (r *reservations) claim(addr netip.Addr, mac string) {
 	}
 }
 
-// card is the one that has what is reserved by an id; empty if there is none yet.
+// card is the MAC that holds the reservation for an id; empty if none does yet.
 func (r *reservations) card(id string) string {
 	if owners := r.ownersOf(id); len(owners) > 0 {
 		return owners[0].Card
@@ -147,8 +142,7 @@ func (r *reservations) reserved(mac string) (netip.Addr, bool) {
 	return netip.Addr{}, false
 }
 
-// optionsFor is what the machine with that card alone is told, whichever address it has: its own
-// may not be free yet. On nil, nothing is reserved.
+// optionsFor returns a machine's own options, even while its address is not free. r may be nil.
 func (r *reservations) optionsFor(mac string) Options {
 	if r == nil {
 		return Options{}
@@ -157,15 +151,14 @@ func (r *reservations) optionsFor(mac string) Options {
 	return r.options[addr]
 }
 
-// Address is what is reserved for the machine with that card, else what it keeps.
+// Address returns the machine's reserved address, or else its fixed one.
 func (r *reservations) Address(mac string) (netip.Addr, bool) {
 	kept, known := r.Fleet.Address(mac)
 	addr, ok := r.reserved(mac)
 	if !ok || known && kept == addr {
 		return kept, known
 	}
-	// What somebody has already is not taken from them: it is the machine's as soon
-	// as it is free.
+	// An address in use is not taken away. The machine gets it once it is free.
 	if held, lent := r.leases.At(addr); r.Fleet.Taken(addr) || lent && held.MAC != mac && r.now().Before(held.Until) {
 		return kept, known
 	}
@@ -190,12 +183,12 @@ func (r *reservations) alarms() (out []string) {
 	return out
 }
 
-// Taken says whether an unknown client may not have the address.
+// Taken reports whether an unknown client may not have the address.
 func (r *reservations) Taken(addr netip.Addr) bool {
 	return slices.Contains(r.addrs, addr) || slices.Contains(r.next, addr) || r.Fleet.Taken(addr)
 }
 
-// table is what is reserved, for people.
+// table lists the reservations for display.
 func (r *reservations) table() []lease.Holding {
 	macs := map[netip.Addr]string{}
 	for mac, a := range r.byMAC {

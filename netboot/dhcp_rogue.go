@@ -20,25 +20,21 @@ import (
 	"github.com/lpmos/lpmos/netboot/event"
 )
 
-// Another DHCP server on the network can boot machines into whatever it likes. A
-// server cannot prevent that, switches can; but it can see it and say so. Once a
-// minute this one asks who is there (dhcp_rogue_search.go), and it listens to what others are
-// answered.
+// A rogue DHCP server can boot machines into anything. Only switches can prevent that, but a node can
+// report it: it probes once a minute (dhcp_rogue_search.go) and listens to others' replies.
 //
-// Two servers that give out addresses of one network give one twice sooner or later.
-// A node in mode dhcp therefore looks for another before it lends for the first time,
-// and lends nothing to new machines while there is one, unless it was told to. Who
-// is known or holds a lease of this node's is answered all the same: its address is
-// nobody else's, and whoever can send one packet must not be able to stop an install.
+// Two servers on one network will eventually assign an address twice. So in mode dhcp a node first
+// looks for another, and by default gives new machines no address while there is one. Known machines
+// and existing leases are still served, so that one forged packet cannot stop an install.
 
 const (
-	lookFirst  = 2 * time.Second  // before anything is lent to new machines
+	lookFirst  = 2 * time.Second  // before anything is leased to new machines
 	rivalGone  = 35 * time.Second // three probes without an answer
 	alarmLasts = 10 * time.Minute // without hearing of the server again
 	maxOthers  = 16               // servers remembered on a link
 )
 
-// otherServers watches one link for DHCP servers that are no nodes of the cluster.
+// otherServers watches one link for DHCP servers outside the cluster.
 type otherServers struct {
 	link   link
 	peers  Peers // nil: this node is alone
@@ -48,18 +44,17 @@ type otherServers struct {
 	now    func() time.Time
 	also   func(reply *dhcpv4.DHCPv4, src netip.Addr, card string) // hears each answer, too; may be nil
 
-	changed chan struct{} // another that gives addresses was heard
+	changed chan struct{} // signals a new server that assigns addresses
 
 	mu      sync.Mutex
 	known   []otherServer
-	looking bool // this node has not lent yet
+	looking bool // the initial search is still running
 }
 
-// otherServer is one of them.
 type otherServer struct {
 	mac     string
 	addr    netip.Addr
-	offered time.Time // when it last gave an address; zero: it does not
+	offered time.Time // when it last offered an address; zero: never
 	boots   bool      // it says what to boot, too
 	informs bool      // it answers this node's INFORM
 	first   bool      // a proxy's network needs one server that gives addresses: this is it
@@ -67,12 +62,12 @@ type otherServer struct {
 	warned  time.Time
 }
 
-// assigns says whether it gives addresses now.
+// assigns reports whether it gives addresses now.
 func (k otherServer) assigns(now time.Time) bool {
 	return !k.offered.IsZero() && now.Sub(k.heard) < rivalGone && now.Sub(k.offered) < offerHolds+rivalGone
 }
 
-// look is how long a node looks for others before it lends to new machines.
+// look holds back addresses for new machines for d, while other servers get to answer.
 func (o *otherServers) look(d time.Duration) {
 	if d <= 0 || !o.givesWay() {
 		return
@@ -91,14 +86,14 @@ func (o *otherServers) look(d time.Duration) {
 	})
 }
 
-// unsure reports whether a server is there that has not said yet whether it lends.
+// unsure reports whether a server has answered the INFORM but not yet the DISCOVER.
 func (o *otherServers) unsure() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return slices.ContainsFunc(o.known, func(k otherServer) bool { return k.informs && k.offered.IsZero() })
 }
 
-// quiet says why nothing is to be lent to new machines now; empty if it may be.
+// quiet says why new machines get no address now, if so.
 func (o *otherServers) quiet() string {
 	if !o.givesWay() {
 		return ""
@@ -116,7 +111,7 @@ func (o *otherServers) quiet() string {
 
 // rival is another server that gives addresses now. o.mu is held.
 func (o *otherServers) rival(now time.Time) (otherServer, bool) {
-	if len(o.known) == 0 { // as always; it is asked for every DISCOVER
+	if len(o.known) == 0 { // fast path: this runs forevery DISCOVER
 		return otherServer{}, false
 	}
 	nodes := o.nodes()
@@ -154,10 +149,9 @@ func (o *otherServers) hear(packet []byte, card net.HardwareAddr) {
 	}
 }
 
-// broughtBack says whether an answer is this node's own: machines of the wire are heard by
-// relays on it, too, which pass on to them what this node answers. A relay that stands in for
-// the server (RFC 5107) may do so for another as well; that one answers the probes, which
-// this node does not.
+// broughtBack reports whether a reply is our own, repeated by a relay on this segment. A relay that
+// overrides the server identifier (RFC 5107) may hide another server too, but only that one answers
+// our probes.
 func (o *otherServers) broughtBack(reply *dhcpv4.DHCPv4, server netip.Addr) bool {
 	relay := addrField(reply.GatewayIPAddr.To4())
 	if !relay.IsValid() || !slices.ContainsFunc(o.link.all(), func(n link) bool { return n.serves(relay) }) {
@@ -169,8 +163,7 @@ func (o *otherServers) broughtBack(reply *dhcpv4.DHCPv4, server netip.Addr) bool
 	return slices.ContainsFunc(o.link.all(), func(n link) bool { return n.addr == server })
 }
 
-// note remembers a server and returns what is to be said of it now: nothing if it
-// has been said not long ago, or if there is nothing wrong with it.
+// note records a server and returns a warning, unless it is harmless or was reported recently.
 func (o *otherServers) note(s otherServer) string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -182,12 +175,12 @@ func (o *otherServers) note(s otherServer) string {
 		}
 	}
 	i := slices.IndexFunc(o.known, func(k otherServer) bool {
-		// What comes from behind relays comes now from their cards and now from the router's.
+		// Relayed replies come from the relay's MAC or from the router's.
 		return k.addr == s.addr && (k.mac == s.mac || !o.link.subnet.Contains(s.addr))
 	})
 	if i < 0 {
 		if len(o.known) == maxOthers && !(!s.offered.IsZero() && o.makeRoom(s.heard)) {
-			return "" // there is an alarm already, sixteen times
+			return "" // there are enough alarms already
 		}
 		s.first = o.link.Mode != ModeDHCP && (!s.offered.IsZero() || s.informs) && !slices.ContainsFunc(o.known, func(k otherServer) bool { return k.first })
 		i, o.known = len(o.known), append(o.known, s)
@@ -205,8 +198,8 @@ func (o *otherServers) note(s otherServer) string {
 	return text
 }
 
-// makeRoom forgets a server that gives no addresses now, for one that does: else made-up
-// ones could hide it. It is the one that has not been heard of for longest. o.mu is held.
+// makeRoom evicts the stalest server that assigns no addresses, so that forged ones cannot hide one
+// that does. o.mu is held.
 func (o *otherServers) makeRoom(now time.Time) bool {
 	goes := -1
 	for i, k := range o.known {
@@ -221,8 +214,7 @@ func (o *otherServers) makeRoom(now time.Time) bool {
 	return true
 }
 
-// forget drops the servers that have not been heard of, and those that turned out
-// to be nodes which had not been heard of yet. o.mu is held.
+// forget drops servers that went quiet or turned out to be peers. o.mu is held.
 func (o *otherServers) forget(now time.Time) {
 	nodes := o.nodes()
 	o.known = slices.DeleteFunc(o.known, func(k otherServer) bool {
@@ -251,7 +243,7 @@ func (o *otherServers) alarm(k otherServer) string {
 	return fmt.Sprintf("another DHCP server answers: %s; find it and stop it%s", who, o.silence(k))
 }
 
-// silence says what follows from another server for this node. o.mu is held.
+// silence describes what this node stops doing because of the server. o.mu is held.
 func (o *otherServers) silence(k otherServer) string {
 	if !o.givesWay() || !k.assigns(o.now()) {
 		return ""
@@ -259,7 +251,7 @@ func (o *otherServers) silence(k otherServer) string {
 	return "; until then this node assigns no addresses to new machines there (mode: proxy works alongside it; beside_other_server: true assigns them anyway)"
 }
 
-// alarms are those of now.
+// alarms returns the active alarms.
 func (o *otherServers) alarms() []string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -273,7 +265,7 @@ func (o *otherServers) alarms() []string {
 	return out
 }
 
-// nodeAddrs are the addresses of the other nodes, of which there may be none.
+// nodeAddrs returns the peers' addresses. n may be nil.
 func nodeAddrs(n Peers) []netip.Addr {
 	if n == nil {
 		return nil
@@ -281,8 +273,7 @@ func nodeAddrs(n Peers) []netip.Addr {
 	return n.Addresses()
 }
 
-// parseServerReply reads an IPv4 packet and returns the DHCP server's answer in it.
-// Every length is the sender's word.
+// parseServerReply extracts a DHCP reply from an IPv4 packet. Lengths are untrusted.
 func parseServerReply(b []byte) (reply *dhcpv4.DHCPv4, src netip.Addr, ok bool) {
 	payload, from, ok := udpPayload(b, dhcpClientPort)
 	if !ok {
@@ -305,7 +296,7 @@ func udpPayload(b []byte, port uint16) (payload []byte, from netip.AddrPort, ok 
 	if header < 20 || total < header+udpLen || total > len(b) {
 		return nil, from, false
 	}
-	if b[9] != unix.IPPROTO_UDP || binary.BigEndian.Uint16(b[6:])&0x3fff != 0 { // a part of a packet
+	if b[9] != unix.IPPROTO_UDP || binary.BigEndian.Uint16(b[6:])&0x3fff != 0 { // a fragment
 		return nil, from, false
 	}
 	udp := b[header:total]
@@ -317,7 +308,7 @@ func udpPayload(b []byte, port uint16) (payload []byte, from netip.AddrPort, ok 
 	return slices.Clone(udp[udpLen:length]), from, true
 }
 
-// openUDPTo opens a socket that hears what is sent to a UDP port, on this host or past it.
+// openUDPTo opens a socket that captures packets to a UDP port, whichever host they are for.
 func openUDPTo(l link, port uint32) (*rawSocket, error) {
 	// The kernel drops everything else, so that downloads cost nothing here.
 	return openFiltered(l, unix.ETH_P_IP, []bpf.Instruction{

@@ -12,24 +12,20 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 )
 
-// Looking for other DHCP servers must cost them nothing. A DISCOVER does: a server keeps
-// an address for it, and dnsmasq answers nobody for the 3 seconds in which it pings the
-// one that it would give to a card it does not know. So this node asks by INFORM for what
-// it has no use for (RFC 2131 section 3.4), which every server answers out of its
-// configuration, and for an address only where nobody answers that, as ISC dhcpd does not
-// unless it is authoritative, or where it matters whether a server lends: then always with
-// the same card.
+// Probing must not disturb other servers. A DISCOVER does: it ties up an address, and dnsmasq answers
+// nobody for the 3 seconds in which it pings that address. So this node sends an INFORM (RFC 2131
+// section 3.4). It sends a DISCOVER, always for the same MAC, only if that goes unanswered
+// (non-authoritative ISC dhcpd) or if it must know whether a server assigns addresses.
 
 const (
 	probeEvery = time.Minute
-	probeSoon  = 500 * time.Millisecond // between the first, of which one may be lost
+	probeSoon  = 500 * time.Millisecond // between the first probes, in case one is lost
 	probeFirst = 3                      // how many those are
-	probeAgain = 10 * time.Second       // while another keeps this node from lending: is it still there?
-	offerHolds = 10 * time.Minute       // a server that still answers is taken to lend still for so long
+	probeAgain = 10 * time.Second       // while another server blocks this node
+	offerHolds = 10 * time.Minute       // how long a responding server is assumed to still assign addresses
 )
 
-// givesWay says whether this node lends less while another server lends, and so has to
-// know soon when that ends.
+// givesWay reports whether this node holds back while another server assigns addresses.
 func (o *otherServers) givesWay() bool {
 	return o.link.Mode == ModeDHCP && !o.link.BesideOtherServer
 }
@@ -47,8 +43,7 @@ func (o *otherServers) pause(n int) time.Duration {
 	return probeEvery
 }
 
-// mustDiscover says whether the nth probe has to ask for an address, because an INFORM does
-// not tell enough.
+// mustDiscover reports whether the nth probe needs a DISCOVER as well as an INFORM.
 func (o *otherServers) mustDiscover(n int) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -89,7 +84,7 @@ func (o *otherServers) seek(ctx context.Context, s *rawSocket) {
 	}
 }
 
-// serve looks for others and listens, until ctx ends. Who only observes sends nothing.
+// serve probes and listens until ctx ends. In mode observe it only listens.
 func (o *otherServers) serve(ctx context.Context, s *rawSocket) error {
 	var seeking sync.WaitGroup
 	defer seeking.Wait()
@@ -101,32 +96,32 @@ func (o *otherServers) serve(ctx context.Context, s *rawSocket) error {
 
 var broadcastCard = net.HardwareAddr{0xff, 0xff, 0xff, 0xff, 0xff, 0xff}
 
-// inform asks, as this host, for all but an address.
+// inform builds an INFORM from this host.
 func (o *otherServers) inform() []byte {
 	o.stats.add("dhcp.probe")
 	return o.probe(dhcpv4.MessageTypeInform, o.link.mac, o.link.addr)
 }
 
-// discover asks for an address, for a card that is not there.
+// discover builds a DISCOVER from a made-up MAC.
 func (o *otherServers) discover() []byte {
 	o.stats.add("dhcp.probe for an address")
 	return o.probe(dhcpv4.MessageTypeDiscover, probeCard(o.link.mac), netip.IPv4Unspecified())
 }
 
-// probeCard is a made-up card, always the same for one of this host's. With the host's own, a
-// server that lends the host its address could ping that, find it in use and end the lease.
+// probeCard derives a stable made-up MAC. With the host's real one, the host's own DHCP server could
+// ping its address, find it in use and end the lease.
 func probeCard(own net.HardwareAddr) net.HardwareAddr {
 	var made [6]byte
 	copy(made[:], own)
-	made[0] = made[0]&^1 ^ 0x40 | 2 // one card, locally administered
+	made[0] = made[0]&^1 ^ 0x40 | 2 // unicast, locally administered
 	return made[:]
 }
 
-// proberID begins the client identifier of a probe, and this node's address follows. By that
-// the nodes of a cluster know it for what it is, also where a relay has passed it on.
+// proberID plus the node's address is a probe's client identifier, so peers recognise it behind
+// relays.
 const proberID = "\x00lpmos "
 
-// sender is the host that a packet comes from, if it is no relay's or says that it is a probe.
+// sender is the node named in a probe, or else the packet's source.
 func sender(req request) netip.Addr {
 	if text, ok := strings.CutPrefix(string(req.pkt.Options[optClientID]), proberID); ok {
 		a, _ := netip.ParseAddr(text)

@@ -185,7 +185,7 @@ func TestTheSearchCostsNothing(t *testing.T) {
 		}
 	}
 
-	// A server that answers and lends no more keeps nobody from lending.
+	// A server that answers and leases no more keeps nobody from lending.
 	s := newSetup(t, ModeDHCP)
 	o := s.watch(s.link)
 	offered(o)
@@ -267,7 +267,7 @@ func TestTheProbes(t *testing.T) {
 }
 
 // A rival is found and named beside each of the servers that people have, as one that
-// lends, or in mode proxy beside the network's own.
+// leases, or in mode proxy beside the network's own.
 func TestRivalsAreFound(t *testing.T) {
 	slow(t)
 	if ranIsolated(t) {
@@ -369,7 +369,7 @@ func TestARelayOnTheWireIsNoRival(t *testing.T) {
 }
 
 // The same with a real relay, and a machine that asks beside it.
-func TestANodeLendsBesideARelay(t *testing.T) {
+func TestANodeLeasesBesideARelay(t *testing.T) {
 	slow(t)
 	if ranIsolated(t) {
 		return

@@ -129,7 +129,7 @@ func TestAnAlarmEndsWithItsCause(t *testing.T) {
 }
 
 // Sixteen made-up servers do not hide one that gives addresses.
-func TestNoOtherHidesAServerThatLends(t *testing.T) {
+func TestNoOtherHidesAServerThatLeases(t *testing.T) {
 	t.Parallel()
 	card := func(n int) net.HardwareAddr { return net.HardwareAddr{2, 0, 0, 0, 9, byte(n)} }
 	at := func(n int) string { return fmt.Sprintf("10.77.0.%d", 200+n) }

@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// shortages remembers on which networks a machine got no address, until one does
-// or nobody has asked for some time.
+// shortages tracks the networks that ran out of addresses, until one is free or clients stop asking.
 type shortages struct {
 	mu sync.Mutex
 	at map[netip.Prefix]shortage
@@ -16,15 +15,15 @@ type shortages struct {
 
 type shortage struct {
 	last      time.Time
-	described time.Time // counting costs time, and a flood of unknown clients is no reason to spend it
+	described time.Time // counting is too slow to repeat forevery packet
 	text      string
 }
 
-// describeEvery is how long a sentence about a shortage is good.
+// describeEvery is how long the description of a shortage is cached.
 const describeEvery = 5 * time.Second
 
-// note remembers that a machine got none, and says who has them, which word counts.
-func (s *shortages) note(network netip.Prefix, now time.Time, word func() string) string {
+// note records that a machine got no address, and returns the description of the shortage.
+func (s *shortages) note(network netip.Prefix, now time.Time, describe func() string) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.at == nil {
@@ -32,21 +31,21 @@ func (s *shortages) note(network netip.Prefix, now time.Time, word func() string
 	}
 	was := s.at[network]
 	if was.text == "" || now.Sub(was.described) >= describeEvery {
-		was.text, was.described = word(), now
+		was.text, was.described = describe(), now
 	}
 	was.last = now
 	s.at[network] = was
 	return was.text
 }
 
-// over is for a machine nobody knows that has got one.
+// over ends a shortage: an unknown client got an address.
 func (s *shortages) over(network netip.Prefix) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.at, network)
 }
 
-// alarms are those of now.
+// alarms returns the active alarms.
 func (s *shortages) alarms(now time.Time) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -61,7 +60,7 @@ func (s *shortages) alarms(now time.Time) []string {
 	return out
 }
 
-// shortage words why there is no address for an unknown client: who has them all.
+// shortage explains what the addresses are used for.
 func (r *responder) shortage() string {
 	terms := r.terms()
 	if len(terms.From) == 0 {

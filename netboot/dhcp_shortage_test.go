@@ -62,7 +62,7 @@ func TestAnExhaustedRangeIsNamed(t *testing.T) {
 	}
 }
 
-// A node of a cluster lends what was given back to others only once it has heard that
+// A node of a cluster leases what was given back to others only once it has heard that
 // no other keeps it for the machine that had it. Until then that is said, and it asks.
 func TestWhatWasGivenBackRestsAndIsToldSo(t *testing.T) {
 	t.Parallel()

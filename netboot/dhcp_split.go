@@ -8,22 +8,18 @@ import (
 	"time"
 )
 
-// Several nodes hear every DISCOVER of a network they share. One of them is to
-// answer, as RFC 3074 has it: which one follows from the machine's hardware
-// address, the same on all of them without a word between them. The others stay
-// silent, and answer when the machine has to ask again: then the chosen one is
-// gone, or has nothing to give.
+// All nodes on a network hear every DISCOVER. As in RFC 3074, a hash of the MAC picks the one that
+// answers, without coordination. The others step in when the machine has to retry.
 
 const (
-	waitsSecs   = 4                // option secs of a machine that has waited for long enough
-	waitsTries  = 2                // DISCOVERs after which one has asked for long enough
-	triesWithin = time.Minute      // or they are not of one attempt
+	waitsSecs   = 4                // the secs field from which any node answers
+	waitsTries  = 2                // the DISCOVER from which any node answers
+	triesWithin = time.Minute      // DISCOVERs further apart are separate attempts
 	maxTries    = 4096             // machines remembered; more are answered at once
-	sweepEvery  = 10 * time.Second // so that made-up machines cost little time, too
+	sweepEvery  = 10 * time.Second // bounds the CPU that a flood costs
 )
 
-// Chosen is the node that answers a machine's first DISCOVER. A node that comes
-// or goes changes the choice for its part of the machines alone.
+// Chosen is the node that answers a machine's first DISCOVER (rendezvous hashing).
 func Chosen(mac string, nodes []string) string {
 	best, most := "", uint64(0)
 	for _, n := range nodes {
@@ -38,7 +34,7 @@ func Chosen(mac string, nodes []string) string {
 // retries counts DISCOVERs that were left to another node.
 type retries struct {
 	mu    sync.Mutex
-	by    map[string]retry // by machine and what it runs: a loader begins anew
+	by    map[string]retry // by MAC and stage: a loader counts from zero
 	swept time.Time
 }
 
@@ -70,7 +66,7 @@ func (t *retries) again(who string, now time.Time) bool {
 	return v.n >= waitsTries
 }
 
-// forget is for a machine that was answered.
+// forget drops a machine that was answered.
 func (t *retries) forget(who string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

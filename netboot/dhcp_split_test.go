@@ -150,7 +150,7 @@ func TestAMachineIsLeftToItsNodeAtFirst(t *testing.T) {
 	}
 }
 
-func TestAMachineThatTookTheOthersOfferBeginsAnew(t *testing.T) {
+func TestAMachineThatTookTheOthersOfferBeginsAgain(t *testing.T) {
 	t.Parallel()
 	near := &beside{self: "a", alive: []string{"a", "b"}, share: lease.Share{Blocks: []lease.Block{{Range: span("10.77.0.100", "10.77.0.149")}}, Heard: time.Unix(1700000000, 0)}}
 	s := newSetupAt(t, testInterface(ModeDHCP), "10.77.0.1/24", near)
@@ -183,7 +183,7 @@ func TestAFloodIsRememberedWithinBounds(t *testing.T) {
 
 // The answers of a node that has a share of the range, where they differ from one
 // that has all of it.
-func TestANodeLendsFromItsShare(t *testing.T) {
+func TestANodeLeasesFromItsShare(t *testing.T) {
 	t.Parallel()
 	us := ip4("10.77.0.1")
 	heard := time.Unix(1700000000, 0)
@@ -296,7 +296,7 @@ func TestABlockIsYieldedWhenNobodyIsInIt(t *testing.T) {
 	is(packet{kind: discover, mac: macB, opts: map[uint8][]byte{50: ip4("10.77.0.120")}}, "OFFER")
 	yields()
 	pool[0].Wanted, pool[1].Wanted, pool[2].Wanted = "a", "b", "b"
-	yields() // one is lent, one is offered
+	yields() // one is leased, one is offered
 	is(selecting(macB, "10.77.0.120"), "NAK")
 	s.pass(lease.OfferTime)
 	yields(2)
@@ -305,7 +305,7 @@ func TestABlockIsYieldedWhenNobodyIsInIt(t *testing.T) {
 	yields(1, 2)
 
 	// The node that waited is removed before the offer is accepted: it may have
-	// been all the same, until a command cannot be on its way any more.
+	// been anyway, until a command cannot be on its way any more.
 	pool[1].Wanted, pool[2].Wanted = "", ""
 	yields()
 	is(selecting(macB, "10.77.0.120"), "NAK")
@@ -315,7 +315,7 @@ func TestABlockIsYieldedWhenNobodyIsInIt(t *testing.T) {
 }
 
 // A REQUEST that is under way while its block is closed finds it closed.
-func TestNothingIsLentBehindAYield(t *testing.T) {
+func TestNothingIsLeasedBehindAYield(t *testing.T) {
 	t.Parallel()
 	l := lease.New(func() time.Time { return time.Unix(1700000000, 0) }, func(_ lease.Lease, _ string, done func(error)) { done(nil) })
 	r := span("10.77.0.100", "10.77.0.199")

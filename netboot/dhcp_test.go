@@ -197,7 +197,7 @@ func TestADeclinedAddressRests(t *testing.T) {
 	}
 }
 
-// The address that is kept for a machine is nobody else's to lend, so it cannot rest: a
+// The address that is kept for a machine is nobody else's to lease, so it cannot rest: a
 // person has to find who uses it.
 func TestADeclinedAddressThatIsKeptIsTold(t *testing.T) {
 	t.Parallel()

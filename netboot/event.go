@@ -16,9 +16,8 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// What each part of netboot has seen, as a sentence and as a step.
 
-// recordStep tells a step of DHCP. file is what the machine was told to load.
+// recordStep records a DHCP event. file is what the machine was told to load.
 func (r *responder) recordStep(req request, step event.Step, file, text string) {
 	fw := req.machine.Firmware
 	ev := event.Event{At: r.now(), MAC: req.machine.MAC, Kind: event.KindDHCP, Addr: req.client, Text: text,
@@ -29,8 +28,7 @@ func (r *responder) recordStep(req request, step event.Step, file, text string) 
 	r.events.Add(ev)
 }
 
-// noAddress leaves a DISCOVER unanswered because there is nothing to offer; why says who
-// has it all.
+// noAddress drops a DISCOVER because no address is free.
 func (r *responder) noAddress(req request, why string) (reply, bool) {
 	r.warn(req, "DHCP request not answered: no address is left", "why", why)
 	fw := req.machine.Firmware
@@ -39,8 +37,7 @@ func (r *responder) noAddress(req request, why string) (reply, bool) {
 	return r.drop(req, "no address left", "")
 }
 
-// recordElsewhere tells that a machine which netboots took another server's address.
-// Another node's is as good as ours.
+// recordElsewhere records that a netbooting machine took an offer from outside the cluster.
 func (r *responder) recordElsewhere(req request) {
 	if fw := req.machine.Firmware; fw.Netboots() && !slices.Contains(nodeAddrs(r.peers), req.serverID) {
 		r.events.Add(event.Event{At: r.now(), MAC: req.machine.MAC, Kind: event.KindDHCP, Text: "took the address that " + req.serverID.String() + " offered it",
@@ -48,8 +45,7 @@ func (r *responder) recordElsewhere(req request) {
 	}
 }
 
-// recordBeside tells that a machine took the address of the server that this node stands
-// beside, from which it will ask for its boot file.
+// recordBeside records the address that a machine took from the main server, in mode proxy.
 func (r *responder) recordBeside(req request) {
 	if !req.serverID.IsValid() {
 		return // it had the address before
@@ -67,8 +63,8 @@ func proxyStep(kind dhcpv4.MessageType) event.Step {
 	return event.StepProxyAck
 }
 
-// isOptional says whether a file is one that shim, GRUB and U-Boot do without, or that is
-// not to be there.
+// isOptional reports whether a file is missing on purpose, or one that shim, GRUB or U-Boot only probe
+// for.
 func isOptional(name string) bool {
 	name = strings.TrimPrefix(strings.TrimLeft(name, "/"), "boot/")
 	return name == pxe.LoaderNone || name == "boot.scr.uimg" || strings.HasPrefix(name, "dtb/") || strings.HasPrefix(name, "revocations") || strings.HasPrefix(name, "shim_certificate") ||
@@ -84,8 +80,7 @@ func recordMissing(events *event.Log, now time.Time, over event.Kind, from netip
 	}
 }
 
-// watched serves a boot file with HTTP and tells of it, if it is known who asks. A
-// machine that reads a file in ranges is told of once for each.
+// watched serves a boot file and, if the client is known, records events: one pair per range request.
 func (h *bootHTTP) watched(w http.ResponseWriter, r *http.Request, name, waited string, size int64, serve func(http.ResponseWriter)) {
 	from := peer(r)
 	mac := h.events.MACAt(from)
@@ -116,8 +111,7 @@ func (h *bootHTTP) watched(w http.ResponseWriter, r *http.Request, name, waited 
 	h.events.Add(ev)
 }
 
-// countedWriter counts the bytes of an answer that left. Files are handed on whole,
-// so that what can be copied quickly still is.
+// countedWriter counts the bytes of a response without defeating sendfile.
 type countedWriter struct {
 	http.ResponseWriter
 	status int
@@ -145,7 +139,7 @@ func (c *countedWriter) ReadFrom(r io.Reader) (int64, error) {
 // Unwrap is for http.ResponseController.
 func (c *countedWriter) Unwrap() http.ResponseWriter { return c.ResponseWriter }
 
-// whole is how many bytes the answer has, by its own header.
+// whole is the length of the response according to its header.
 func (c *countedWriter) whole(size int64) int64 {
 	if n, err := strconv.ParseInt(c.Header().Get("Content-Length"), 10, 64); err == nil {
 		return n

@@ -10,7 +10,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// A machine that asks for what is not here, over and over or for ever another file, is
+// A machine that asks for what is not here, over and over or forever another file, is
 // told of a few times; what others did stays where it is.
 func TestAMachineThatAsksAThousandTimesIsToldOfAFewTimes(t *testing.T) {
 	t.Parallel()

@@ -27,22 +27,19 @@ type Files struct {
 	byName map[string]file
 }
 
-// file is read where it lies. Those in the binary are part of it in memory, and
-// as copies of 20 MB they would be there twice.
+// file is read in place, so that 20 MB embedded in the binary are not in memory twice.
 type file struct {
 	io.ReaderAt
 	size int64
 	etag string // strong: the SHA-256 of what is in it, in quotes
-	path string // a copy on the disk; "" without
-	// unrecorded is one of thousands that a machine fetches, which would push out of its
-	// timeline how it came there.
+	path string // a copy on disk, if any
+	// unrecorded marks one of thousands of files, whose events would flood the timeline.
 	unrecorded bool
 }
 
 func (f file) reader() *io.SectionReader { return io.NewSectionReader(f, 0, f.size) }
 
-// content is the file to send: the copy on the disk if there is one, which the kernel
-// sends without our touching it, or else what is in memory.
+// content opens the copy on disk, for sendfile, or else the file in memory.
 func (f file) content() (io.ReadSeeker, func()) {
 	if f.path != "" {
 		if on, err := os.Open(f.path); err == nil {
@@ -52,10 +49,8 @@ func (f file) content() (io.ReadSeeker, func()) {
 	return f.reader(), func() {}
 }
 
-// spool keeps copies of the long files in a directory of its own, for sendfile(2): what
-// is in the program's own memory would be copied twice for every machine. Names are
-// the hash of what is in them, and a copy that is there is read and compared. Without
-// copies all goes on as well.
+// spool copies large files to dir for sendfile(2), which saves two memory copies per machine. Copies
+// are named by their hash and verified. Serving works without them.
 func (f *Files) spool(dir string) (err error) {
 	if f == nil {
 		return nil
@@ -86,7 +81,7 @@ func (f *Files) spool(dir string) (err error) {
 	}
 	old, err := os.ReadDir(dir)
 	for _, entry := range old {
-		name := entry.Name() // one of another version of this program, or half a copy?
+		name := entry.Name() // remove copies from other versions, and partial ones
 		if !keep[name] && (len(name) == 2*sha256.Size || strings.HasPrefix(name, newCopy)) {
 			err = errors.Join(err, os.Remove(filepath.Join(dir, name)))
 		}
@@ -94,10 +89,10 @@ func (f *Files) spool(dir string) (err error) {
 	return err
 }
 
-// newCopy begins the name of a copy that is not whole.
+// newCopy is the prefix of an incomplete copy.
 const newCopy = "new-"
 
-// holds says whether the file at path has that hash.
+// holds reports whether the file at path has that hash.
 func holds(path, hash string) bool {
 	on, err := os.Open(path)
 	if err != nil {
@@ -109,7 +104,7 @@ func holds(path, hash string) bool {
 	return err == nil && hex.EncodeToString(sum.Sum(nil)) == hash
 }
 
-// copyTo writes the file at path, or nothing.
+// copyTo writes the file atomically.
 func (f file) copyTo(path string) error {
 	on, err := os.CreateTemp(filepath.Dir(path), newCopy)
 	if err != nil {
@@ -154,7 +149,7 @@ func LoadFiles(fsys fs.FS) (*Files, error) {
 	return f, nil
 }
 
-// has says whether all of these are there.
+// has reports whether all of these are there.
 func (f *Files) has(names ...string) bool {
 	for _, name := range names {
 		if _, ok := f.byName[name]; !ok {
@@ -164,7 +159,7 @@ func (f *Files) has(names ...string) bool {
 	return true
 }
 
-// hasAgent says whether all is there that starts the agent on a processor.
+// hasAgent reports whether the agent's files for a CPU are present.
 func (f *Files) hasAgent(cpu string) bool {
 	files, ok := agentFor(cpu)
 	return ok && f.has(files.kernel, files.initrd)

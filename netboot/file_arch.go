@@ -7,15 +7,13 @@ import (
 // agentFiles is what a machine starts the agent with.
 type agentFiles struct {
 	kernel, initrd string
-	// consoles are words for the kernel. The last one that there is becomes
-	// /dev/console; those that there are not cost nothing.
+	// consoles are kernel arguments. The last that exists becomes /dev/console; others are ignored.
 	consoles string
 	shim     string // for firmware with Secure Boot, and what it starts next
 	grub     string
 }
 
-// agentFor is what machines of a processor (GOARCH) are given; ok is false where no
-// agent is made for it. One that has not said is an x86 machine.
+// agentFor returns the agent's files for a CPU (GOARCH; empty means amd64), if it is supported.
 func agentFor(cpu string) (files agentFiles, ok bool) {
 	switch cpu {
 	case "", "amd64":
@@ -26,8 +24,7 @@ func agentFor(cpu string) (files agentFiles, ok bool) {
 	return agentFiles{}, false
 }
 
-// cpuOf reads what iPXE (${buildarch}) and GRUB (${grub_cpu}) say they were built for,
-// as GOARCH has it. iPXE for a BIOS says i386 on machines of 64 bits as well.
+// cpuOf maps iPXE's ${buildarch} or GRUB's ${grub_cpu} to GOARCH. BIOS iPXE says i386 even on amd64.
 func cpuOf(built string) string {
 	switch built {
 	case "arm64", "riscv64", "loong64":

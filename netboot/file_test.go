@@ -25,7 +25,7 @@ func bootFiles(t *testing.T) (*Files, []byte) {
 	return f, long
 }
 
-// read reads a boot file as it would be sent, and says whether the kernel could send it.
+// read reads a boot file as it would be sent, and reports whether the kernel could send it.
 func read(t *testing.T, f *Files, name string) (content []byte, onDisk bool) {
 	t.Helper()
 	one, ok := f.find(name)

@@ -12,13 +12,10 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// Firmware that boots over HTTPS gets the agent whole: a unified kernel image, which is
-// one EFI program with kernel, initramfs and command line in it, made for this boot. So
-// all that starts comes over TLS, the pin of the cluster among it, and no loader asks for
-// more in the clear. It is systemd's stub with three more sections.
+// HTTPS boot gets the agent as a unified kernel image, built for this boot: systemd's stub plus
+// kernel, initramfs and command line. So everything, including the cluster's pin, arrives over TLS.
 
-// cmdlineBytes is what a command line has room for, so that images of all machines are of
-// one length. The kernel takes no longer one on x86.
+// cmdlineBytes is the x86 kernel's limit. Command lines are padded to it, so all images have one size.
 const cmdlineBytes = 2048
 
 // Offsets in the headers of a PE file (Microsoft PE Format). The optional header follows
@@ -60,7 +57,7 @@ func unify(stub file, sections ...section) (file, error) {
 		return file{}, bad
 	}
 	at, to := int64(le.Uint32(pe[peImageSize:])), upTo(stub.size, inFile)
-	all := joined{{bytes.NewReader(head), to}} // of which some bytes change yet
+	all := joined{{bytes.NewReader(head), to}} // head is still patched below
 	for i, s := range sections {
 		h := pe[table+(n+i)*peSectionBytes:][:peSectionBytes]
 		clear(h)
@@ -80,7 +77,7 @@ func unify(stub file, sections ...section) (file, error) {
 
 func upTo(n, multiple int64) int64 { return (n + multiple - 1) / multiple * multiple }
 
-// joined is one content made of several, each filled up with zeros to its size.
+// joined concatenates parts, each padded with zeros to its size.
 type joined []part
 
 type part struct {
@@ -109,7 +106,7 @@ func (state joined) ReadAt(b []byte, off int64) (n int, err error) {
 	return n, io.EOF
 }
 
-// agentImage is the agent with the words of a machine's command line.
+// agentImage builds the unified image with a machine's command line.
 func (f *Files) agentImage(words string) (file, error) {
 	if len(words) > cmdlineBytes {
 		return file{}, fmt.Errorf("the kernel's command line has %d bytes, and there is room for %d: shorten kernel_args", len(words), cmdlineBytes)
@@ -120,8 +117,8 @@ func (f *Files) agentImage(words string) (file, error) {
 		section{".linux", kernel, kernel.size}, section{".initrd", initrd, initrd.size})
 }
 
-// unified is the language of who is given the agent whole: the kernel's words, or nothing,
-// upon which firmware goes on with its boot order.
+// unified is the language for unified images: the kernel command line, or nothing to skip this boot
+// entry.
 type unified struct{}
 
 func (unified) stub(netip.AddrPort, string) string { return "" }
@@ -129,15 +126,15 @@ func (unified) agent(a agentScript) string         { return a.cmdline() }
 func (unified) local(string, int) string           { return "" }
 func (unified) hold(netip.AddrPort, string) string { return "" }
 
-// profile: iPXE is given to who boots one, see secureURL.
+// profile is empty, because profiles boot through iPXE; see secureFile.
 func (unified) profile(Profile, netip.AddrPort, string, int) string { return "" }
 
-// name is what stands below BootPath for the path of a boot.
+// name is the image's URL below BootPath.
 func (unified) name(path, mac string) string {
 	return path + "/" + strings.ReplaceAll(mac, ":", "-") + "/" + pxe.FileAgent
 }
 
-// asks reads such a name.
+// asks parses such a name.
 func (unified) asks(name string) (path, mac string, ok bool) {
 	parts := strings.Split(name, "/")
 	if len(parts) != 3 || parts[2] != pxe.FileAgent {

@@ -8,11 +8,11 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// packedSuffix ends the name of a boot file that lies packed in the binary.
+// packedSuffix marks a boot file that is embedded compressed.
 const packedSuffix = ".zst"
 
-// zstdFile reads such a file. It is whole in memory from when it is first read, so that
-// it costs nothing where no machine asks for it, or where there is a copy on the disk.
+// zstdFile decompresses into memory on the first read, so it costs nothing if unused or copied to
+// disk.
 type zstdFile struct {
 	from io.ReaderAt
 	size int64 // packed
@@ -22,7 +22,7 @@ type zstdFile struct {
 	err   error
 }
 
-// ReadAt reads of the unpacked file.
+// ReadAt reads from the decompressed file.
 func (p *zstdFile) ReadAt(b []byte, at int64) (int, error) {
 	p.once.Do(func() {
 		var whole bytes.Buffer

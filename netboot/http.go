@@ -24,12 +24,10 @@ type bootHTTP struct {
 	stats    *counters
 	log      *slog.Logger
 	now      func() time.Time
-	within   func(size int64) time.Duration // in which a machine has to take a file
+	within   func(size int64) time.Duration // time limit for a download
 }
 
-// sendTime is how long a machine may take for a file, which is longer than over any link
-// that boots machines. There are so many connections in all, and who takes nothing would
-// keep its own for ever.
+// sendTime is a generous limit for a download, so that stuck clients cannot use up all connections.
 func sendTime(size int64) time.Duration {
 	const slowest = 16 << 10 // bytes in a second
 	return 10*time.Minute + time.Duration(size/slowest)*time.Second
@@ -78,19 +76,18 @@ func (h *bootHTTP) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// begin is for a machine that does not have the path of its boot.
+// begin answers a machine that has no boot path yet.
 func (h *bootHTTP) begin(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Query().Has("mac") {
 		h.stats.add("http.script.no path")
-		http.NotFound(w, r) // whoever knows a MAC would get its script
+		http.NotFound(w, r) // or anyone who knows a MAC would get its script
 		return
 	}
 	h.stats.add("http.stub")
 	h.text(w, r, h.scripts.begin(ipxe{}, nodeAddr(r), peer(r)))
 }
 
-// script is the stub for a machine that has not said who it is, and the
-// machine's own script for one that has.
+// script serves the stub or, once the machine has identified itself, its own script.
 func (h *bootHTTP) script(w http.ResponseWriter, r *http.Request, path string) {
 	q := r.URL.Query()
 	if !h.scripts.paths.wellFormed(path) {
@@ -117,8 +114,8 @@ func (h *bootHTTP) script(w http.ResponseWriter, r *http.Request, path string) {
 	h.text(w, r, script)
 }
 
-// served tells the fleet, and waits a moment for it to be written down. A machine
-// is not kept from booting by nodes that cannot agree just now.
+// served notifies the fleet but waits only briefly: a cluster without a majority must not block a
+// boot.
 func (h *bootHTTP) served(tell func()) {
 	told := make(chan struct{})
 	go func() {
@@ -134,8 +131,7 @@ func (h *bootHTTP) served(tell func()) {
 // servedWait is how long a script waits for the fleet to be told.
 const servedWait = 500 * time.Millisecond
 
-// text answers with a script. Scripts hold the time and a decision: nobody may
-// keep one.
+// text sends a script. Scripts contain the time and a decision, so they must not be cached.
 func (h *bootHTTP) text(w http.ResponseWriter, r *http.Request, script string) {
 	w.Header().Set("Content-Type", "text/plain; charset=us-ascii")
 	w.Header().Set("Cache-Control", "no-store")
@@ -160,8 +156,7 @@ func (h *bootHTTP) file(w http.ResponseWriter, r *http.Request, name string) {
 	h.send(w, r, f, strings.TrimLeft(name, "/"))
 }
 
-// send serves a file, in ranges if asked. Those that are long are served in turns; what
-// needs no bytes, because the machine asks for none or has them, does not wait.
+// send serves a file, with ranges. Large files are queued, unless the response has no body.
 func (h *bootHTTP) send(w http.ResponseWriter, r *http.Request, f file, name string) {
 	h.stats.add("http.file")
 	from := peer(r)
@@ -193,9 +188,9 @@ func (h *bootHTTP) send(w http.ResponseWriter, r *http.Request, f file, name str
 	content, done := f.content()
 	defer done()
 	timed, end := http.NewResponseController(w), time.Now().Add(h.within(f.size))
-	_ = timed.SetWriteDeadline(end) // a writer without is no connection
+	_ = timed.SetWriteDeadline(end) // fails only if there is no real connection
 	defer func() {
-		if time.Now().Before(end) { // or what is left is not to be waited for either
+		if time.Now().Before(end) { // after a timeout, do not wait for the rest either
 			_ = timed.SetWriteDeadline(time.Time{})
 		}
 	}()
@@ -206,8 +201,7 @@ func (h *bootHTTP) send(w http.ResponseWriter, r *http.Request, f file, name str
 	h.watched(w, r, name, waited, f.size, func(w http.ResponseWriter) { http.ServeContent(w, r, "", time.Time{}, content) })
 }
 
-// has says whether the machine has the file and asks if it is still the same (RFC 9110
-// section 13.1.2).
+// has reports whether the client's cached copy is current (RFC 9110 section 13.1.2).
 func has(r *http.Request, f file) bool {
 	for _, tag := range strings.Split(r.Header.Get("If-None-Match"), ",") {
 		if strings.TrimPrefix(strings.TrimSpace(tag), "W/") == f.etag {
@@ -224,8 +218,7 @@ func machines(n int) string {
 	return fmt.Sprintf("%d others are", n)
 }
 
-// nodeAddr is the address the request came in on: the one address the machine
-// is known to reach. The Host header is the client's word and is not used.
+// nodeAddr is the local address of the request, which the machine can reach. Host is untrusted.
 func nodeAddr(r *http.Request) netip.AddrPort {
 	if a, ok := r.Context().Value(http.LocalAddrContextKey).(net.Addr); ok {
 		if ap, err := netip.ParseAddrPort(a.String()); err == nil {

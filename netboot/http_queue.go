@@ -8,49 +8,41 @@ import (
 	"time"
 )
 
-// When a rack boots at once, every machine wants the same twenty megabytes in the same
-// second. Served all together they all have them late; the answers to DHCP, which
-// firmware waits a second for, come late with them, and what the kernel keeps for
-// thousand half-sent files is gigabytes. So there are turns: so many transfers at a
-// time run as fast as the wire lets them, and the next in the order in which they were
-// asked for. A machine sees a server that takes a moment.
+// When a rack boots, every machine wants the same 20 MB at once. Served together, all would finish
+// late, DHCP replies would be delayed, and a thousand send buffers would take gigabytes. So a limited
+// number of transfers run at full speed and the rest wait in order.
 const (
-	// turnPlaces fill a wire of 25 Gb/s with machines of 1 Gb/s, and several times over
-	// with cards whose drivers are firmware's.
+	// turnPlaces is enough to fill a 25 Gb/s link with 1 Gb/s machines.
 	turnPlaces = 48
-	// turnsOfOne is how many transfers one address may have running before others.
+	// turnsOfOne is the number of slots that one address may hold.
 	turnsOfOne = 2
-	// turnLength is after how long a transfer that still runs gives its place away. It
-	// goes on: a slow machine, or one that takes nothing any more, keeps nobody waiting.
+	// turnLength is when a slow transfer gives up its slot. It continues without one.
 	turnLength = 10 * time.Second
-	// turnPatience is how long one waits at most, whatever runs: no firmware was seen
-	// that gives up before.
+	// turnPatience is the longest wait. No firmware is known to give up sooner.
 	turnPatience = time.Minute
-	// turnBytes is how long a file is worth a turn. Loaders are not: HTTP boot
-	// firmware waits five seconds for them (EDK2, HTTP_BOOT_RESPONSE_TIMEOUT).
+	// turnBytes is the size from which files are queued. Loaders are smaller, because HTTP boot firmware
+	// waits only five seconds (EDK2, HTTP_BOOT_RESPONSE_TIMEOUT).
 	turnBytes = 1 << 20
 )
 
-// transferQueue hands out places.
+// transferQueue hands out slots for downloads.
 type transferQueue struct {
 	places   int
-	overtime func() // told of a transfer that gives its place away
+	overtime func() // called when a slow transfer gives up its slot
 
 	mu      sync.Mutex
 	busy    int
-	of      map[netip.Addr]int // places by address
-	waiting []*queuedTransfer  // in the order in which they came
+	of      map[netip.Addr]int // slots by address
+	waiting []*queuedTransfer  // oldest first
 }
 
-// queuedTransfer is one that waits.
 type queuedTransfer struct {
 	from  netip.Addr
-	ready chan struct{} // closed when it has a place
+	ready chan struct{} // closed when it has a slot
 	has   bool
 }
 
-// take waits for a place and gives what frees it, or ctx's error. told is called once,
-// before a wait, with how many wait before this one.
+// take waits for a slot; done releases it. Before waiting, it calls told with the queue position.
 func (t *transferQueue) take(ctx context.Context, from netip.Addr, told func(before int)) (done func(), err error) {
 	t.mu.Lock()
 	if t.of == nil {
@@ -74,7 +66,7 @@ func (t *transferQueue) take(ctx context.Context, from netip.Addr, told func(bef
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if mine.has { // in the same moment
+	if mine.has { // it got a slot at the same moment
 		if err != nil {
 			t.free(mine)
 			return nil, err
@@ -85,7 +77,7 @@ func (t *transferQueue) take(ctx context.Context, from netip.Addr, told func(bef
 	return func() {}, err
 }
 
-// begin has a turn end by itself when it takes too long.
+// begin starts a turn, which ends by itself after turnLength.
 func (t *transferQueue) begin(mine *queuedTransfer) (done func()) {
 	end := sync.OnceFunc(func() {
 		t.mu.Lock()
@@ -101,7 +93,7 @@ func (t *transferQueue) begin(mine *queuedTransfer) (done func()) {
 	return func() { timer.Stop(); end() }
 }
 
-// free gives a place back. The lock is held.
+// free releases a slot. The lock is held.
 func (t *transferQueue) free(mine *queuedTransfer) {
 	t.busy--
 	if t.of[mine.from]--; t.of[mine.from] <= 0 {
@@ -110,8 +102,7 @@ func (t *transferQueue) free(mine *queuedTransfer) {
 	t.next()
 }
 
-// next gives free places to those who wait, in their order but for addresses that have
-// their share. The lock is held.
+// next assigns free slots in order, skipping addresses at their limit. The lock is held.
 func (t *transferQueue) next() {
 	for i := 0; i < len(t.waiting) && t.busy < t.places; {
 		w := t.waiting[i]
@@ -127,9 +118,9 @@ func (t *transferQueue) next() {
 	}
 }
 
-// Transfers is how the boot files over HTTP stand now.
+// Transfers is the state of the HTTP download queue.
 type Transfers struct {
-	Places  int // so many run at once
+	Places  int // how many may run at once
 	Running int
 	Waiting int // for their turn
 }

@@ -183,9 +183,9 @@ func TestAnotherMachinesScriptIsNotHad(t *testing.T) {
 	}
 }
 
-// Who asks without a path from an address that this node has lent is the machine
-// it was lent to.
-func TestALentAddressGetsThePathOfItsMachine(t *testing.T) {
+// Who asks without a path from an address that this node has leased is the machine
+// it was leased to.
+func TestALeasedAddressGetsThePathOfItsMachine(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)
 	at := netip.MustParseAddr("10.77.0.120")
@@ -206,9 +206,9 @@ func TestALentAddressGetsThePathOfItsMachine(t *testing.T) {
 	}
 }
 
-// Where this node lends the addresses, who comes from one that nobody lent and says
+// Where this node leases the addresses, who comes from one that nobody leased and says
 // the MAC of a machine that has its own is somebody else.
-func TestAnAddressNobodyLentGetsNoKnownMachinesScript(t *testing.T) {
+func TestAnAddressNobodyLeasedGetsNoKnownMachinesScript(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)
 	s.fleet.keeps(macA, netip.MustParseAddr("10.77.0.50"))
@@ -236,7 +236,7 @@ func TestAScriptDoesNotWaitForTheFleet(t *testing.T) {
 		t.Errorf("it waited for %v", took)
 	}
 	close(s.fleet.held)
-	if err := eventually(t.Context(), func() error { // it is told all the same
+	if err := eventually(t.Context(), func() error { // it is told anyway
 		s.fleet.mu.Lock()
 		defer s.fleet.mu.Unlock()
 		if len(s.fleet.served) != 1 {
@@ -327,7 +327,7 @@ func FuzzScriptQuery(f *testing.F) {
 	})
 }
 
-// A machine that takes nothing keeps its connection for so long and not for ever.
+// A machine that takes nothing keeps its connection for so long and not forever.
 func TestAMachineThatTakesNothingIsLetGo(t *testing.T) {
 	loopback(t)
 	s := newSetup(t, ModeDHCP)

@@ -20,17 +20,17 @@ import (
 // secure reports whether firmware that boots over HTTP is told to come over HTTPS.
 func (r *responder) secure() bool { return r.httpsHost != nil && r.httpsHost(r.link.addr) != "" }
 
-// secureURL is the URL of what firmware that boots over HTTPS is to load.
+// secureURL is the HTTPS URL of a boot file.
 func (r *responder) secureURL(name string) string {
 	return "https://" + r.httpsHost(r.link.addr) + pxe.BootPath + name
 }
 
-// secureFile is what that is, with iPXE as loader. The agent comes whole. iPXE, which does
-// everything else, asks for its script in the clear again.
+// secureFile picks the file for HTTPS boot: the unified agent image, or iPXE, which continues without
+// TLS.
 func (r *responder) secureFile(mac string, action pxe.Action, loader string, addr netip.Addr) string {
 	switch {
 	case action == pxe.BootLocal:
-		return pxe.LoaderNone // firmware goes on to its disk sooner than by way of iPXE
+		return pxe.LoaderNone // reaches the disk faster than through iPXE
 	case action == pxe.BootAgent && r.files.has(pxe.FileStub):
 		return unified{}.name(r.paths.new(mac, addr), mac)
 	}
@@ -54,7 +54,7 @@ func (h *bootHTTPS) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "only GET and HEAD are served here", http.StatusMethodNotAllowed)
 	case ok && agent && h.scripts.paths.wellFormed(path):
 		h.agent(w, r, scriptRequest{node: netip.AddrPortFrom(nodeAddr(r).Addr(), uint16(h.bootPort)), from: peer(r), path: path, mac: mac, platform: "efi"})
-	case ok && pxe.IsLoader(name) && h.getsLoader(r.Context(), peer(r)): // people's own among them
+	case ok && pxe.IsLoader(name) && h.getsLoader(r.Context(), peer(r)): // including the operator's own
 		h.bootHTTP.ServeHTTP(w, r)
 	default:
 		h.stats.add("https.not found")
@@ -62,9 +62,8 @@ func (h *bootHTTPS) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// getsLoader says whether the machine at an address is given a loader, which asks for all
-// else without TLS. Firmware starts what it gets from here, whoever named that to it by DHCP:
-// so no loader is to be had by who would get the agent whole.
+// getsLoader reports whether a machine may fetch a loader, which continues without TLS. Firmware
+// starts whatever any DHCP server points it to here, so a machine due the unified image gets none.
 func (h *bootHTTPS) getsLoader(ctx context.Context, from netip.Addr) bool {
 	mac := h.events.MACAt(from)
 	switch d := h.scripts.fleet.Decide(ctx, Machine{MAC: mac, Addr: from}); d.Action {
@@ -76,9 +75,8 @@ func (h *bootHTTPS) getsLoader(ctx context.Context, from netip.Addr) bool {
 	return false
 }
 
-// FirmwareTLS is how firmware is spoken to. EDK2 as Debian 12 has it (2022.11) offers TLS 1.2
-// and nothing with elliptic curves: the key of the session goes under the certificate's own,
-// which has to be of RSA. cert is asked for the certificate at every connection.
+// FirmwareTLS is the TLS configuration for firmware. Debian 12's EDK2 (2022.11) has only TLS 1.2 and
+// no elliptic curves, so it needs RSA key exchange. cert is called forevery connection.
 func (s *Server) FirmwareTLS(cert func(*tls.ClientHelloInfo) (*tls.Certificate, error)) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"}, GetCertificate: cert, SessionTicketsDisabled: true,
@@ -94,8 +92,7 @@ func (s *Server) FirmwareTLS(cert func(*tls.ClientHelloInfo) (*tls.Certificate, 
 	}
 }
 
-// recordHello tells that a machine's firmware begins with TLS: what it says next shows whether
-// it believes the certificate.
+// recordHello records a TLS handshake. What follows shows whether the firmware trusts the certificate.
 func (s *Server) recordHello(from string) {
 	at, err := netip.ParseAddrPort(from)
 	if err != nil {
@@ -104,9 +101,8 @@ func (s *Server) recordHello(from string) {
 	s.events.Add(event.Event{At: s.cfg.Now(), MAC: s.events.MACAt(at.Addr()), Kind: event.KindHTTP, Addr: at.Addr(), Step: event.StepHello, Text: "connected over HTTPS and was sent the certificate"})
 }
 
-// agent gives a machine the agent whole, if it is to start that. Firmware asks for the size
-// first, which is the same for all, and gives up when nothing comes for five seconds: so
-// nobody waits for a turn.
+// agent serves the unified image to a machine that should start the agent. Firmware first asks for the
+// size, which is constant, and times out after five seconds, so the queue is skipped.
 func (h *bootHTTPS) agent(w http.ResponseWriter, r *http.Request, ask scriptRequest) {
 	words, served := "", func() {}
 	if r.Method == http.MethodGet {
@@ -130,29 +126,27 @@ func (h *bootHTTPS) agent(w http.ResponseWriter, r *http.Request, ask scriptRequ
 		h.served(served)
 	}
 	end := http.NewResponseController(w)
-	_ = end.SetWriteDeadline(time.Now().Add(h.within(image.size))) // a writer without is no connection
+	_ = end.SetWriteDeadline(time.Now().Add(h.within(image.size))) // fails only if there is no real connection
 	h.watched(w, r, pxe.FileAgent, "", image.size, func(w http.ResponseWriter) {
 		http.ServeContent(w, r, "", time.Time{}, image.reader())
 	})
 	_ = end.SetWriteDeadline(time.Time{})
 }
 
-// agentDisplayName is the URL of a machine's own agent without the path of its boot.
+// agentDisplayName is the URL of a machine's own agent without its boot path.
 func agentDisplayName(url string) string {
 	at := strings.Index(url, pxe.BootPath)
 	return fmt.Sprintf("%s%s%s", url[:at], pxe.BootPath, pxe.FileAgent)
 }
 
-// certX509 is the GUID of what a signature list holds here, EFI_CERT_X509_GUID, as it lies
-// in memory.
+// certX509 is EFI_CERT_X509_GUID in its binary form.
 var certX509 = [16]byte{0xa1, 0x59, 0xc0, 0xa5, 0xe4, 0x94, 0xa7, 0x4a, 0x87, 0xb5, 0xab, 0x15, 0x5c, 0x2b, 0xf0, 0x72}
 
-// SignatureList is a certificate as EDK2 keeps those that it believes, in the variable
-// TlsCaCertificate (UEFI specification, section 32.4.1).
+// SignatureList encodes a certificate for EDK2's TlsCaCertificate variable (UEFI, section 32.4.1).
 func SignatureList(der []byte) []byte {
 	const header, owner = 28, 16 // nobody owns it: zeros
 	b := append([]byte(nil), certX509[:]...)
-	for _, n := range []int{header + owner + len(der), 0, owner + len(der)} { // of the list, of a header of its own, of each entry
+	for _, n := range []int{header + owner + len(der), 0, owner + len(der)} { // sizes of the list, its extra header and each entry
 		b = binary.LittleEndian.AppendUint32(b, uint32(n))
 	}
 	return append(append(b, make([]byte, owner)...), der...)

@@ -204,7 +204,7 @@ func TestHTTPSBoot(t *testing.T) {
 
 // Between what DHCP has told a machine and what it asks for, somebody may ask it to boot a profile.
 // The agent's image is none, so that the wish stands for the next boot.
-func TestAWishIsNotTakenByWhoAsksForTheAgent(t *testing.T) {
+func TestABootRequestIsNotTakenByWhoAsksForTheAgent(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)
 	s.cfg.Files = withStub(t)

@@ -26,13 +26,12 @@ type Interface struct {
 	Name   string       // of the link, "br0"
 	Mode   Mode         // empty means off
 	Range  lease.Range  // where unknown clients draw their addresses from; DHCP mode only
-	Router netip.Addr   // option 3; invalid means none is told
+	Router netip.Addr   // option 3; invalid: not sent
 	DNS    []netip.Addr // option 6
 
 	// BesideOtherServer lets mode dhcp answer although another server does.
 	BesideOtherServer bool
-	// NoProbe lets mode dhcp offer addresses that nobody ever had without asking the
-	// network first whether somebody uses them.
+	// NoProbe skips the check whether a new address is in use before it is offered.
 	NoProbe bool
 
 	Options  Options   // what else machines are told
@@ -47,19 +46,19 @@ type link struct {
 	addr   netip.Addr   // ours: the source and option 54 of every reply
 	subnet netip.Prefix // masked
 
-	behind bool         // its machines are behind relays: nothing of it is on this wire
-	relays []netip.Addr // whom to answer; none: any of the subnet
+	behind bool         // its machines are behind relays
+	relays []netip.Addr // relays to answer; empty: any in the subnet
 	more   []link       // the interface's other networks
 }
 
-// usable says whether an address may be given to a machine on this link at
-// all: in the subnet, and nobody's by construction.
+// usable reports whether an address is a host address of the subnet, and not this node's or a
+// router's.
 func (l link) usable(a netip.Addr) bool {
 	return l.subnet.Contains(a) && a != l.addr && a != l.Router && a != l.subnet.Addr() && a != lastAddr(l.subnet) && !slices.Contains(l.Options.Routers, a)
 }
 
-// names says whether the configuration names the address as that of a host which serves
-// others. No unknown client gets it; the machine that keeps it, or has it reserved, is that host.
+// names reports whether the configuration lists the address as a server. Unknown clients never get it;
+// a machine that has it fixed or reserved is that server.
 func (l link) names(a netip.Addr) bool {
 	return slices.Contains(l.DNS, a) || slices.Contains(l.relays, a) || a == l.Options.NextServer
 }
@@ -135,7 +134,7 @@ func findLink(in Interface) (link, error) {
 		return l, err
 	}
 	if in.Mode == ModeObserve {
-		return link{Interface: in, index: ifi.Index, mac: ifi.HardwareAddr}, nil // who answers nobody needs none
+		return link{Interface: in, index: ifi.Index, mac: ifi.HardwareAddr}, nil // observing needs no address
 	}
 	return link{}, fmt.Errorf("interface %s has no IPv4 address: give it one (ip address add 10.77.0.1/24 dev %s)", in.Name, in.Name)
 }
@@ -146,7 +145,7 @@ func newLink(in Interface, index int, mac net.HardwareAddr, own netip.Prefix) (l
 	return l, l.check()
 }
 
-// check finds what cannot be so.
+// check validates range and routers against the subnet.
 func (l link) check() error {
 	in := l.Interface
 	if in.Mode != ModeDHCP {

@@ -13,12 +13,10 @@ import (
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
-// What can be found out of an interface before a node serves it, by the same code
-// that would serve it. Nothing here stays open, and only FindServers
-// and FindHosts send anything.
+// Checks of an interface before a node serves it, using the serving code. Nothing stays open, and only
+// FindServers and FindHosts send packets.
 
-// CheckInterface says what is wrong with an interface as it is configured: that it
-// is not there, has no address, or is of another network than its range.
+// CheckInterface reports an interface that is missing, has no address, or does not match its range.
 func CheckInterface(in Interface) error {
 	_, err := findLink(in)
 	return err
@@ -53,14 +51,12 @@ type DHCPServer struct {
 	Boots bool   // it says what to boot
 }
 
-// moreServers is how long others may be slower than the first.
+// moreServers is how long to wait for more servers after the first.
 const moreServers = time.Second
 
-// FindServers asks for an address on an interface, as a BIOS machine that is not
-// there, and listens until wait is over, or a second after the first, to who answers
-// anybody. It is the probe of a running node, by which other nodes of its cluster
-// know not to answer. dnsmasq looks for three seconds whether an address is free
-// before it offers it, and answers nobody meanwhile: a person has asked, and once.
+// FindServers sends a node's DISCOVER probe, which peers ignore, and collects all DHCP replies until
+// wait is over or for a second after the first. This blocks dnsmasq for three seconds, which is
+// acceptable for a check that a person starts.
 func FindServers(ctx context.Context, name string, wait time.Duration) ([]DHCPServer, error) {
 	l, err := findLink(Interface{Name: name})
 	if err != nil {
@@ -105,8 +101,7 @@ func FindServers(ctx context.Context, name string, wait time.Duration) ([]DHCPSe
 	return found, cmp.Or(err, ctx.Err())
 }
 
-// FindHosts asks who has the addresses of a range (ARP, RFC 826), up to a thousand
-// of them, and listens until wait is over.
+// FindHosts probes up to 1,000 addresses of a range by ARP and returns those that answer within wait.
 func FindHosts(ctx context.Context, name string, in lease.Range, wait time.Duration) ([]netip.Addr, error) {
 	l, err := findLink(Interface{Name: name})
 	if err != nil {

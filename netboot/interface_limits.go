@@ -9,13 +9,11 @@ import (
 	"strings"
 )
 
-// manyMachines is from how many machines on a network on what the kernel allows out of
-// the box may not do.
+// manyMachines is the range size from which the kernel's defaults may be too small.
 const manyMachines = 500
 
-// kernelLimits says what of the kernel's settings, which lie below root, is too small
-// for as many machines as a link may lend addresses to, and how to change it. Nothing
-// but the number of machines makes these show: some of them stay without an answer.
+// kernelLimits lists the sysctls below root that are too small for the link's range, with the fix.
+// Their only symptom is that some machines get no reply under load.
 func kernelLimits(root string, l link) (short []string) {
 	if l.Mode != ModeDHCP || !l.Range.First.Is4() {
 		return nil
@@ -33,8 +31,7 @@ func kernelLimits(root string, l link) (short []string) {
 		n, err = strconv.ParseInt(strings.TrimSpace(string(b)), 10, 64)
 		return n, err == nil
 	}
-	// A full table loses packets to machines that have been answered before, too, and
-	// from half of it on the kernel throws entries out early.
+	// A full table also drops packets to existing clients, and eviction starts at half full.
 	if n, ok := read("ipv4/neigh/default/gc_thresh3"); ok && n < 2*machines {
 		short = append(short, fmt.Sprintf("the ARP table holds %d entries, and the range has %d addresses: sysctl -w net.ipv4.neigh.default.gc_thresh2=%d net.ipv4.neigh.default.gc_thresh3=%d",
 			n, machines, machines, 2*machines))

@@ -26,11 +26,8 @@ const (
 // allRouters is the Ethernet form of ff02::2, where solicitations go.
 var allRouters = net.HardwareAddr{0x33, 0x33, 0, 0, 0, 2}
 
-// routerServer answers the router solicitations of machines that are
-// netbooting with an advertisement that says nothing: not a router (lifetime
-// 0), no prefix. iPXE under UEFI otherwise waits 16 seconds for one before it
-// fetches its script. Nobody else hears of it, because it is sent to the one
-// machine alone.
+// routerServer answers router solicitations of netbooting machines with an empty advertisement
+// (lifetime 0, no prefix), sent only to that machine. Otherwise UEFI iPXE waits 16 seconds for one.
 type routerServer struct {
 	link   link
 	events *event.Log

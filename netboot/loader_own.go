@@ -9,17 +9,16 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// People may bring an iPXE that is signed, with its shim, for machines with Secure Boot. It is
-// given to them in place of Debian's shim and GRUB, over TFTP and over HTTP, and takes the
-// scripts that any iPXE takes.
+// Operators can supply a signed iPXE with its shim. Machines with Secure Boot then get it instead of
+// Debian's shim and GRUB, over TFTP or HTTP, and run the normal iPXE scripts.
 
-// LoaderFile is one of the files that were brought.
+// LoaderFile is one of the operator's loader files.
 type LoaderFile struct {
 	Name   string
-	Digest string // by which Profiles has it
+	Digest string // for Profiles.File
 }
 
-// firstLoader is what firmware starts, as OwnLoaderDir/CPU/NAME, or "" if nobody has brought any.
+// firstLoader is the file that firmware starts, as OwnLoaderDir/CPU/NAME, or "" if there is none.
 func firstLoader(p Profiles, cpu string) string {
 	if p == nil {
 		return ""
@@ -34,8 +33,7 @@ func firstLoader(p Profiles, cpu string) string {
 
 func (f LoaderFile) isShim() bool { return strings.Contains(f.Name, "shim") }
 
-// ownLoader finds one of them by its place. The shim of iPXE 2.0 asks for ipxe.efi whatever
-// it was to start, so that name is that of any.
+// ownLoader finds a file by path. iPXE 2.0's shim always asks for ipxe.efi, so that matches any iPXE.
 func ownLoader(p Profiles, place string) (LoaderFile, bool) {
 	rest, ok := strings.CutPrefix(place, pxe.OwnLoaderDir)
 	cpu, name, _ := strings.Cut(rest, "/")
@@ -53,8 +51,8 @@ func ownLoader(p Profiles, place string) (LoaderFile, bool) {
 	return files[i], true
 }
 
-// siblingOf is the place of a file beside the loader that a machine has fetched last. The shim
-// of iPXE 2.0 is reported to ask for it without a directory.
+// siblingOf puts a bare name into the directory of the last loader; iPXE 2.0's shim reportedly omits
+// it.
 func siblingOf(took, name string) string {
 	if strings.HasPrefix(took, pxe.OwnLoaderDir) && !strings.Contains(name, "/") {
 		return path.Dir(took) + "/" + name

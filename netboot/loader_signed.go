@@ -11,25 +11,24 @@ import (
 // UEFILoader is which loader UEFI firmware is given.
 type UEFILoader string
 
-// The choices. iPXE is quicker and says more, and Secure Boot does not let it start.
+// The choices. iPXE is faster and more informative, but Secure Boot refuses it.
 const (
-	UEFILoaderAuto UEFILoader = "auto" // iPXE, and shim for who did not start it
+	UEFILoaderAuto UEFILoader = "auto" // iPXE, then shim if that does not start
 	UEFILoaderIPXE UEFILoader = "ipxe"
 	// iPXE with drivers of its own, where it cannot use the firmware's.
 	UEFILoaderDrivers UEFILoader = "ipxe-drivers"
 	UEFILoaderShim    UEFILoader = "shim" // Debian's signed shim and GRUB
 )
 
-// loaderStarts is how long after a loader was fetched it is known by its silence that
-// the firmware has not started it. Later it may be another boot.
+// loaderStarts is the time within which firmware that asks again is assumed to have refused its
+// loader.
 const loaderStarts = 15 * time.Minute
 
 // maxLoaders bounds what made-up machines can make a node remember.
 const maxLoaders = 4096
 
-// loaders knows which machines do not start iPXE. Firmware does not say that Secure
-// Boot is on, nor that it refused a loader: the machine fetches it and is heard next
-// as firmware again.
+// loaders tracks the machines that do not start iPXE. Firmware reports neither Secure Boot nor a
+// refusal: it fetches the loader and then shows up as firmware again.
 type loaders struct {
 	mu    sync.Mutex
 	byMAC map[string]loading
@@ -37,14 +36,13 @@ type loaders struct {
 
 // loading is what is known of one machine.
 type loading struct {
-	gets UEFILoader // what it is given because it did not start the other; empty: nothing yet
-	took string     // the loader it fetched and has not been heard of from; empty: none
+	gets UEFILoader // set once it has refused the other loader
+	took string     // the loader it fetched that has not shown up yet, if any
 	at   time.Time  // when
 }
 
-// asks is called when a machine's firmware asks for a loader; secure is whether the
-// machine is known to have Secure Boot on. It reports whether the machine gets shim,
-// and which loader it has fetched by PXE in vain since it asked last.
+// asks is called when firmware wants a loader; secure means Secure Boot is known to be on. It reports
+// whether the machine gets shim, and the loader that it last fetched but did not start.
 func (l *loaders) asks(mac string, secure bool, now time.Time) (shim bool, notStarted string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -64,8 +62,7 @@ func (l *loaders) asks(mac string, secure bool, now time.Time) (shim bool, notSt
 
 // fetched is called when a machine has a whole file.
 func (l *loaders) fetched(mac, file string, now time.Time) {
-	// GRUB is for arm64 what iPXE is for others. Where shim has fetched it, it says that
-	// shim has started. ipxe.efi is given only where nothing else is.
+	// On arm64, GRUB has iPXE's role; if shim fetched it, shim has started. ipxe.efi has no fallback.
 	if mac == "" || file != pxe.LoaderUEFI && file != pxe.LoaderGRUBARM64 && !pxe.IsShim(file) && !strings.HasPrefix(file, pxe.OwnLoaderDir) {
 		return
 	}
@@ -76,21 +73,21 @@ func (l *loaders) fetched(mac, file string, now time.Time) {
 	putBounded(&l.byMAC, maxLoaders, mac, m)
 }
 
-// signed reports whether a machine is known to start signed loaders alone.
+// signed reports whether a machine is known to start only signed loaders.
 func (l *loaders) signed(mac string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.byMAC[mac].gets == UEFILoaderShim
 }
 
-// tookLast is the loader that a machine has fetched and not been heard of from since.
+// tookLast is the loader that a machine fetched and that has not shown up yet.
 func (l *loaders) tookLast(mac string) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.byMAC[mac].took
 }
 
-// runs is called when a machine is heard of from its loader.
+// runs is called when a machine's loader shows up.
 func (l *loaders) runs(mac string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -98,7 +95,7 @@ func (l *loaders) runs(mac string) {
 	switch {
 	case !known:
 	case m.gets == "":
-		delete(l.byMAC, mac) // as any other machine
+		delete(l.byMAC, mac) // nothing special to remember
 	default:
 		m.took = ""
 		l.byMAC[mac] = m

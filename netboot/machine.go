@@ -17,7 +17,7 @@ import (
 // the wire can send any MAC and any UUID.
 type Machine struct {
 	MAC      string       // lower case, colons
-	UUID     string       // SMBIOS UUID in the order it came, lower case; empty when not told
+	UUID     string       // SMBIOS UUID in the order it came, lower case; empty when not sent
 	Firmware pxe.Firmware // what asked
 	Addr     netip.Addr   // its address, when it has one
 	GRUB     bool         // it is booted by GRUB: under Secure Boot, or on arm64
@@ -42,8 +42,7 @@ func (m Machine) UUIDs() []string {
 	return []string{m.UUID, swapped}
 }
 
-// sameUUID is one of both readings, the same for all that tell this UUID: firmware
-// and iPXE disagree about the order of its bytes, and so do two packets of one boot.
+// sameUUID is the UUID in a canonical byte order, because firmware and iPXE disagree within one boot.
 func (m Machine) sameUUID() string {
 	if all := m.UUIDs(); len(all) > 0 {
 		return slices.Min(all)
@@ -51,8 +50,7 @@ func (m Machine) sameUUID() string {
 	return ""
 }
 
-// ParseMAC is ParseMAC of agent/wire for what machines say of themselves, where nobody reads
-// the reason why it is not one.
+// ParseMAC is wire.ParseMAC for input from machines, where the error text is of no use.
 func ParseMAC(s string) (string, bool) {
 	mac, err := agentwire.ParseMAC(s)
 	return mac, err == nil

@@ -1,7 +1,6 @@
-// Package netboot is what firmware is told: it answers DHCP (as the network's
-// server, or as a proxyDHCP beside another one), hands out boot loaders over
-// TFTP and HTTP, and gives iPXE the script that either starts the agent or
-// boots the machine's own disk. BOOTING.md tells a whole boot as a walk.
+// Package netboot boots machines: it answers DHCP (as the network's server or as a proxyDHCP), serves
+// boot loaders over TFTP and HTTP, and generates the script that starts the agent or boots the
+// machine's own disk. BOOTING.md walks through one boot.
 //
 // The package knows nothing of tasks and approvals: it asks a Fleet what a
 // machine should boot and tells it when the machine has taken the answer.
@@ -14,24 +13,20 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// Fleet is what netboot needs to know from the rest of the node. Its methods
-// are called for every packet of every machine, also of unknown ones: they
-// must be quick, answer from memory, and be safe for concurrent use.
+// Fleet is what netboot needs from the rest of the node. The methods are called forevery packet, so
+// they must answer from memory and be safe for concurrent use.
 type Fleet interface {
-	// Decide says what the machine is to boot now. It must not write: a
-	// unknown client's packet may not cost the cluster a log entry.
+	// Decide says what the machine should boot. It must not write: a packet may not cost a log entry.
 	Decide(ctx context.Context, m Machine) Decision
 
 	// BootServed reports that the machine has fetched the script of d. It may
-	// write. An error is logged and the script is served all the same.
+	// write. An error is logged and the script is served anyway.
 	BootServed(ctx context.Context, m Machine, d Decision) error
 
-	// Address is the address a known machine keeps for ever on the interface
-	// with this hardware address (lower case, colons).
+	// Address is the permanent address of a known machine's card (MAC in lower case, with colons).
 	Address(mac string) (netip.Addr, bool)
 
-	// Taken says whether addr belongs to some known machine and may therefore
-	// not be drawn from the pool for another.
+	// Taken reports whether addr belongs to a known machine.
 	Taken(addr netip.Addr) bool
 }
 

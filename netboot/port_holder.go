@@ -20,8 +20,7 @@ func PortHolder(network, port string) string {
 	return heldBy(network, n)
 }
 
-// heldBy says " by dnsmasq (process 812)" when /proc tells who has a local port
-// open, and nothing when it does not: the answer is help in an error, no more.
+// heldBy is PortHolder for a port number.
 func heldBy(network string, port int) string {
 	for _, h := range Holders(network, port) {
 		return fmt.Sprintf(" by %s (process %d)", h.Name, h.PID)
@@ -29,8 +28,7 @@ func heldBy(network string, port int) string {
 	return ""
 }
 
-// The states of a socket that waits to be talked to, as /proc/net writes them: TCP
-// in LISTEN, UDP not connected. A connection from the port holds nobody off.
+// The states in /proc/net that block a port: listening TCP and unconnected UDP.
 const (
 	tcpListen = "0A"
 	udpOpen   = "07"
@@ -57,8 +55,7 @@ type Holder struct {
 	PID  int
 }
 
-// Holders are the processes that have a local port open, as far as /proc tells;
-// other users' are told to root alone.
+// Holders returns the processes that have a local port open. Only root sees those of other users.
 func Holders(network string, port int) []Holder {
 	inodes := make(map[string]bool)
 	for _, table := range []string{network, network + "6"} {

@@ -17,26 +17,23 @@ import (
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
-// Somebody may use an address of the range without having been lent it: a printer
-// with an address by hand, a machine of the server that was here before. So an
-// address that its machine has not had before is asked for on the wire, as RFC 5227
-// has it, before it is offered.
+// A host may use an address in the range without a lease: a printer with a static address, a client of
+// the previous server. So an address that is new to a machine is probed first (RFC 5227).
 
 const (
 	arpWait    = 300 * time.Millisecond // for an answer; EDK2 collects offers for 4 s, iPXE asks again after 1 s
 	arpAgain   = 120 * time.Millisecond // one lost frame is no proof
-	arpGood    = time.Minute            // how long nobody's answer holds
-	arpAtOnce  = 64                     // addresses asked for at a time, and
-	arpASecond = 100                    // in a second; beyond, offers go out unasked: a flood of unknown clients is none of ARP
-	arpWaiters = 128                    // DISCOVERs that wait for an answer; beyond, too, they are offered what is not asked for
+	arpGood    = time.Minute            // how long an address counts as free
+	arpAtOnce  = 64                     // probes at a time
+	arpASecond = 100                    // beyond these limits, offers skip the probe: a DHCP flood must not become an ARP flood
+	arpWaiters = 128                    // DISCOVERs that may wait for a probe
 	arpKept    = 1024                   // answers remembered
 	arpTries   = 8                      // addresses tried for one DISCOVER
 )
 
-// prober asks on one link whether addresses are in use: by ARP on its own wire, by
-// ICMP echo past relays (probe_icmp.go).
+// prober checks whether addresses are in use: by ARP locally, by ping behind relays (probe_icmp.go).
 type prober struct {
-	kind  string // "arp" or "echo": what it counts begins with
+	kind  string // "arp" or "echo", the prefix of its counters
 	link  link
 	send  func(addr netip.Addr) error // asks once
 	wait  time.Duration
@@ -51,7 +48,7 @@ type prober struct {
 	free   map[netip.Addr]time.Time // when nobody answered
 }
 
-// arpQuestion is one address that is asked for; several may wait for the answer.
+// arpQuestion is a running probe, which several requests may wait for.
 type arpQuestion struct {
 	done chan struct{} // closed when it is known
 	card string        // who uses the address; empty if nobody does
@@ -70,8 +67,7 @@ func newARPProber(l link, send func([]byte, net.HardwareAddr) error, stats *coun
 	return p
 }
 
-// ask finds out which card uses the address: none, or that is not known, if it is
-// empty. It takes as long as an answer is waited for.
+// ask probes an address and returns the MAC that uses it, or "" if it is free or was not probed.
 func (p *prober) ask(ctx context.Context, addr netip.Addr) (card string) {
 	p.mu.Lock()
 	if at, ok := p.free[addr]; ok && p.now().Sub(at) < arpGood {
@@ -178,8 +174,7 @@ func arpProbe(own net.HardwareAddr, addr netip.Addr) []byte {
 	return b
 }
 
-// parseARP reads who says to have which address. ok is false for what is no ARP of
-// IPv4 over Ethernet and for probes, whose sender has none.
+// parseARP returns the sender of an IPv4-over-Ethernet ARP packet. Probes have no sender address.
 func parseARP(b []byte) (card string, addr netip.Addr, ok bool) {
 	if len(b) < arpLen || binary.BigEndian.Uint16(b) != 1 || binary.BigEndian.Uint16(b[2:]) != unix.ETH_P_IP || b[4] != 6 || b[5] != 4 {
 		return "", addr, false
@@ -192,10 +187,9 @@ func parseARP(b []byte) (card string, addr netip.Addr, ok bool) {
 	return card, addr, isCard && addr.IsValid()
 }
 
-// openARP opens the socket that asks and hears.
+// openARP opens the socket for probes and their replies.
 func openARP(l link) (*rawSocket, error) {
-	// Only what is of IPv4 and names a sender: what a large network's machines ask
-	// each other for all day is dropped by the kernel where it can be.
+	// The kernel drops packets that are not IPv4 or have no sender address.
 	return openFiltered(l, unix.ETH_P_ARP, []bpf.Instruction{
 		bpf.LoadAbsolute{Off: 2, Size: 2},
 		bpf.JumpIf{Cond: bpf.JumpEqual, Val: unix.ETH_P_IP, SkipFalse: 3},
@@ -206,17 +200,15 @@ func openARP(l link) (*rawSocket, error) {
 	})
 }
 
-// arpWaiting are the machines whose DISCOVERs wait to hear whether an address is in
-// use. A machine that asks again meanwhile has its answer coming. The zero value is
-// ready.
+// arpWaiting tracks the machines that wait for a probe, whose retries can be dropped. The zero value
+// is ready.
 type arpWaiting struct {
 	mu sync.Mutex
-	by map[string]bool // by MAC, whether it counts
-	n  int             // that count
+	by map[string]bool // by MAC: whether it counts towards n
+	n  int            
 }
 
-// enter notes a machine. It is not first if it waits already, and there is no room for
-// it to be asked for when too many wait.
+// enter adds a machine. first is false if it is already waiting, and room if too many are.
 func (w *arpWaiting) enter(mac string) (first, room bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -242,8 +234,7 @@ func (w *arpWaiting) leave(mac string) {
 	delete(w.by, mac)
 }
 
-// prober finds out who uses an address that the machine may be offered; nil if nobody
-// is to be asked.
+// prober returns the probe for the machine's network, or nil.
 func (r *responder) prober(req request) func(context.Context, netip.Addr) string {
 	if r.behindRelay(req) {
 		return r.echo
@@ -251,9 +242,8 @@ func (r *responder) prober(req request) func(context.Context, netip.Addr) string
 	return r.probe
 }
 
-// unused finds an address for an unknown client that nobody uses, and keeps those from
-// being offered that somebody does. A machine that has had its address is not
-// asked to wait.
+// unused finds an address that no host uses, blocking those in use. A machine's previous address is
+// not probed.
 func (r *responder) unused(ctx context.Context, req request) (addr netip.Addr, ok bool) {
 	mac := req.machine.MAC
 	for range arpTries {

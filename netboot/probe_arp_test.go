@@ -44,7 +44,7 @@ func (w *wire) host(name, address string) (pid string) {
 	return pid
 }
 
-// Somebody has the first address of the range without having been lent it: real
+// Somebody has the first address of the range without having been leased it: real
 // clients get the next, and the one in the way is named.
 func TestNobodyIsOfferedWhatSomebodyUses(t *testing.T) {
 	slow(t)
@@ -298,7 +298,7 @@ func TestDISCOVERsThatWaitForARPAreFew(t *testing.T) {
 	}
 }
 
-// A router that answers for every address keeps none from being lent but a few.
+// A router that answers forevery address keeps none from being leased but a few.
 func TestAProxyOfARPStopsNothing(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)

@@ -19,24 +19,21 @@ import (
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
-// ARP does not pass a router. An address of a network behind relays is asked for with
-// an ICMP echo request before it is offered for the first time, as RFC 2131 has it
-// (section 3.1, step 2). Who drops those is not found, and an address that is not
-// answered for is offered.
+// ARP does not cross routers, so addresses behind relays are pinged before their first offer (RFC 2131
+// section 3.1, step 2). Hosts that drop pings go unnoticed.
 
 const (
 	echoWait  = 400 * time.Millisecond // the router may have to ask by ARP first; iPXE asks again after 1 s
 	echoAgain = 150 * time.Millisecond
 )
 
-// echoes asks by ICMP. All of its requests have one token, which nobody off their way
-// knows: else anybody could keep addresses from being lent by answers to nothing.
+// echoes probes by ICMP. Requests carry a secret token, so that forged replies cannot block addresses.
 type echoes struct {
 	conn  *ipv4.PacketConn
-	token [10]byte // identifier, and the first of the data
+	token [10]byte // the identifier and the payload
 }
 
-// openEchoes opens the socket on the link alone.
+// openEchoes opens an ICMP socket bound to the link.
 func openEchoes(ctx context.Context, l link) (*echoes, error) {
 	lc := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) error {
 		var err error
@@ -112,7 +109,7 @@ func echoRequest(token [10]byte) []byte {
 	return b
 }
 
-// isEchoReply says whether an ICMP packet answers one that was sent with the token.
+// isEchoReply reports whether an ICMP packet answers one that was sent with the token.
 func isEchoReply(b []byte, token [10]byte) bool {
 	return len(b) == echoLen && b[0] == icmpEchoReply && b[1] == 0 && sum16(0, b) == 0xffff &&
 		string(b[4:6]) == string(token[:2]) && string(b[8:]) == string(token[2:])

@@ -60,7 +60,7 @@ type qemu struct {
 	http   bool   // the firmware boots over HTTP and not by PXE
 	trusts string // file with the certificates that it believes over HTTPS
 	rom    bool   // keep QEMU's iPXE in the card; without it the firmware's own PXE asks
-	again  bool   // starts anew when it is told to, and does not end
+	again  bool   // starts again when it is told to, and does not end
 	card   string // QEMU's name of its model; virtio-net-pci when empty
 	at     string // process of the host whose bridge br0 it hangs on; empty: the node's
 	disk   string // raw image
@@ -251,25 +251,25 @@ func TestRealFirmware(t *testing.T) {
 		serial  string
 	}{
 		{"bios with iPXE in ROM starts the agent", qemu{rom: true}, ModeDHCP, pxe.BootAgent, false,
-			[]string{"was told to start the agent", "fetches vmlinuz", "fetches initrd"}, agentSays},
+			[]string{"was told to start the agent", "is fetching vmlinuz", "is fetching initrd"}, agentSays},
 		{"bios with iPXE in ROM boots its disk", qemu{rom: true}, ModeDHCP, pxe.BootLocal, false,
 			[]string{"was told to boot its own disk"}, "OWN DISK BOOTED"},
 		{"uefi over TFTP starts the agent", qemu{uefi: true}, ModeDHCP, pxe.BootAgent, false,
-			[]string{"boot file snponly.efi", "fetched snponly.efi over TFTP", "was told to start the agent", "fetches vmlinuz", "fetches initrd"}, agentSays},
+			[]string{"boot file snponly.efi", "fetched snponly.efi over TFTP", "was told to start the agent", "is fetching vmlinuz", "is fetching initrd"}, agentSays},
 		{"uefi over TFTP boots its disk", qemu{uefi: true}, ModeDHCP, pxe.BootLocal, false,
 			[]string{"fetched snponly.efi over TFTP", "was told to boot its own disk"}, diskStarts},
 		{"uefi with iPXE in ROM starts the agent", qemu{uefi: true, rom: true}, ModeDHCP, pxe.BootAgent, false,
-			[]string{"was told to start the agent", "fetches vmlinuz", "fetches initrd"}, agentSays},
+			[]string{"was told to start the agent", "is fetching vmlinuz", "is fetching initrd"}, agentSays},
 		{"uefi with iPXE in ROM boots its disk", qemu{uefi: true, rom: true}, ModeDHCP, pxe.BootLocal, false,
 			[]string{"was told to boot its own disk"}, diskStarts},
 		{"uefi without router advertisement", qemu{uefi: true}, ModeDHCP, pxe.BootAgent, true,
 			[]string{"fetched snponly.efi over TFTP", "was told to start the agent"}, ""},
 		{"uefi over HTTP starts the agent", qemu{uefi: true, http: true}, ModeDHCP, pxe.BootAgent, false,
-			[]string{"HTTP boot firmware", "boot file http", "fetches snponly.efi", "was told to start the agent", "fetches vmlinuz", "fetches initrd"}, agentSays},
+			[]string{"HTTP boot firmware", "boot file http", "is fetching snponly.efi", "was told to start the agent", "is fetching vmlinuz", "is fetching initrd"}, agentSays},
 		{"uefi over HTTPS starts the agent", qemu{uefi: true, http: true}, ModeDHCP, pxe.BootAgent, false,
 			[]string{"boot file https://10.77.0.1/boot/agent.efi", "was told to start the agent", "fetched agent.efi over HTTPS"}, agentSays},
 		{"uefi over HTTPS boots its disk", qemu{uefi: true, http: true}, ModeDHCP, pxe.BootLocal, false,
-			[]string{"boot file https://10.77.0.1/boot/none.efi", "comes over HTTPS"}, diskStarts},
+			[]string{"boot file https://10.77.0.1/boot/none.efi", "connected over HTTPS"}, diskStarts},
 		{"uefi over HTTPS waits where it is held", qemu{uefi: true, http: true}, ModeDHCP, pxe.BootHold, false,
 			[]string{"boot file https://10.77.0.1/boot/snponly.efi", "fetched snponly.efi over HTTPS", "was told to wait"}, "LPMOS: HELD"},
 		{"uefi over HTTPS beside dnsmasq", qemu{uefi: true, http: true}, ModeProxy, pxe.BootAgent, false,
@@ -279,7 +279,7 @@ func TestRealFirmware(t *testing.T) {
 		{"secure boot waits where it is held", qemu{uefi: true, secure: true}, ModeDHCP, pxe.BootHold, false,
 			[]string{"fetched grubx64.efi over TFTP", "was told to wait", "was told to wait"}, "LPMOS: HELD"},
 		{"secure boot boots its disk", qemu{uefi: true, secure: true}, ModeDHCP, pxe.BootLocal, false,
-			[]string{"fetched snponly.efi over TFTP", "did Secure Boot refuse it?", "PXE firmware, was lent 10.77.0.100 and the boot file none.efi"}, diskStarts},
+			[]string{"fetched snponly.efi over TFTP", "did Secure Boot refuse it?", "PXE firmware got address 10.77.0.100 and the boot file none.efi"}, diskStarts},
 		{"an e1000 under bios starts the agent", qemu{rom: true, card: "e1000"}, ModeDHCP, pxe.BootAgent, false, []string{"was told to start the agent"}, agentSays},
 		{"an e1000e under bios starts the agent", qemu{rom: true, card: "e1000e"}, ModeDHCP, pxe.BootAgent, false, []string{"was told to start the agent"}, agentSays},
 		{"an rtl8139 under bios starts the agent", qemu{rom: true, card: "rtl8139"}, ModeDHCP, pxe.BootAgent, false, []string{"was told to start the agent"}, agentSays},
@@ -289,17 +289,17 @@ func TestRealFirmware(t *testing.T) {
 		{"an rtl8139 under uefi starts the agent", qemu{uefi: true, rom: true, card: "rtl8139"}, ModeDHCP, pxe.BootAgent, false, []string{"was told to start the agent"}, agentSays},
 		{"a vmxnet3 under uefi starts the agent", qemu{uefi: true, rom: true, card: "vmxnet3"}, ModeDHCP, pxe.BootAgent, false, []string{"was told to start the agent"}, agentSays},
 		{"bios beside dnsmasq", qemu{rom: true}, ModeProxy, pxe.BootAgent, false,
-			[]string{"was told to start the agent", "fetches initrd"}, agentSays},
+			[]string{"was told to start the agent", "is fetching initrd"}, agentSays},
 		{"uefi beside dnsmasq", qemu{uefi: true}, ModeProxy, pxe.BootAgent, false,
-			[]string{"fetched snponly.efi over TFTP", "was told to start the agent", "fetches initrd"}, agentSays},
+			[]string{"fetched snponly.efi over TFTP", "was told to start the agent", "is fetching initrd"}, agentSays},
 		{"bios behind a relay", qemu{rom: true}, ModeDHCP, pxe.BootAgent, false,
-			[]string{"was lent 10.79.0.100", "was told to start the agent", "fetches initrd"}, agentSays},
+			[]string{"got address 10.79.0.100", "was told to start the agent", "is fetching initrd"}, agentSays},
 		{"uefi behind a relay", qemu{uefi: true}, ModeDHCP, pxe.BootAgent, false,
-			[]string{"was lent 10.79.0.100", "fetched snponly.efi over TFTP", "was told to start the agent", "fetches initrd"}, agentSays},
+			[]string{"got address 10.79.0.100", "fetched snponly.efi over TFTP", "was told to start the agent", "is fetching initrd"}, agentSays},
 		{"bios beside Kea", qemu{rom: true}, ModeProxy, pxe.BootAgent, false,
-			[]string{"was told to start the agent", "fetches initrd"}, agentSays},
+			[]string{"was told to start the agent", "is fetching initrd"}, agentSays},
 		{"uefi beside Kea", qemu{uefi: true}, ModeProxy, pxe.BootAgent, false,
-			[]string{"fetched snponly.efi over TFTP", "was told to start the agent", "fetches initrd"}, agentSays},
+			[]string{"fetched snponly.efi over TFTP", "was told to start the agent", "is fetching initrd"}, agentSays},
 		{"arm64 starts the agent", qemu{uefi: true, arm64: true}, ModeDHCP, pxe.BootAgent, false,
 			[]string{"boot file grubaa64.efi", "fetched grubaa64.efi over TFTP", "was told to start the agent", "fetched vmlinuz-arm64 over TFTP", "fetched initrd-arm64 over TFTP"}, agentSays},
 		{"arm64 under secure boot starts the agent", qemu{uefi: true, arm64: true, secure: true}, ModeDHCP, pxe.BootAgent, false,
@@ -308,7 +308,7 @@ func TestRealFirmware(t *testing.T) {
 			[]string{"fetched grubaa64.efi over TFTP", "was told to wait"}, "LPMOS: HELD"},
 		{"arm64 boots its disk", qemu{uefi: true, arm64: true}, ModeDHCP, pxe.BootLocal, false,
 			// After PXE its order has HTTP boot, which there is nothing for either.
-			[]string{"PXE firmware, was lent 10.77.0.100 and the boot file none.efi", "HTTP boot firmware, was lent 10.77.0.100 and the boot file http://10.77.0.1/boot/none.efi"}, diskStartsARM64},
+			[]string{"PXE firmware got address 10.77.0.100 and the boot file none.efi", "HTTP boot firmware got address 10.77.0.100 and the boot file http://10.77.0.1/boot/none.efi"}, diskStartsARM64},
 		{"arm64 beside dnsmasq that names this node", qemu{uefi: true, arm64: true}, ModeProxy, pxe.BootAgent, false,
 			[]string{"fetched grubaa64.efi over TFTP", "was told to start the agent", "fetched initrd-arm64 over TFTP"}, agentSays},
 		{"U-Boot starts the agent", qemu{arm64: true, uboot: true}, ModeDHCP, pxe.BootAgent, false,

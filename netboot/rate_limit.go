@@ -6,15 +6,14 @@ import (
 	"time"
 )
 
-// rateLimit lets something happen so often in a span of time and no more. The zero
-// value is ready; nil lets everything happen.
+// rateLimit is a fixed-window rate limiter. The zero value is ready.
 type rateLimit struct {
 	mu    sync.Mutex
 	begun time.Time
 	n     int
 }
 
-// allow counts one, and reports whether it is among the first most of its span.
+// allow counts an event and reports whether the current window is still within the limit.
 func (p *rateLimit) allow(now time.Time, span time.Duration, most int) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -35,9 +34,8 @@ func (p *rateLimit) warn(log *slog.Logger, now time.Time, msg string, args ...an
 	}
 }
 
-// tokenBucket lets something happen a number of times at once, and from then on so often in
-// a second. It is full at the beginning. Nil, and one without a size, let everything
-// happen.
+// tokenBucket allows a burst, then a rate per second. It starts full; a nil or zero one allows
+// everything.
 type tokenBucket struct {
 	burst, each float64
 

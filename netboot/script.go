@@ -12,47 +12,40 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// scriptStub is where a machine begins that was not given the path of its boot.
+// scriptStub is the entry point for machines without a boot path.
 const scriptStub = "script"
 
 // maxNodes is how many nodes an agent knows.
 const maxNodes = 3
 
-// language is what a loader wants to be told in. Everything that goes into a script
-// has passed its grammar before: a script is a program, and one stray newline in a
-// name would let whoever chose the name write the rest of it.
+// language writes scripts for one kind of loader. All values must be validated first: a newline in a
+// name would let whoever chose the name write the rest of the script.
 type language interface {
-	// stub is the first script a machine gets, the same for all: it makes the
-	// loader itself say who it is.
+	// stub is the first script, which makes the loader identify the machine.
 	stub(node netip.AddrPort, path string) string
 	agent(agentScript) string
 	local(title string, drive int) string
-	// profile boots one, once; what cannot be started leaves the machine to its disk.
+	// profile boots a profile, falling back to the disk.
 	profile(p Profile, node netip.AddrPort, title string, drive int) string
-	// hold keeps the machine where a person can read why, and has it ask again every
-	// minute. It never ends by itself: a node that cannot be reached has not released
-	// anybody.
+	// hold shows why the machine waits and retries every minute. An unreachable node does not end it.
 	hold(node netip.AddrPort, title string) string
 }
 
 // ipxe speaks iPXE's language.
 type ipxe struct{}
 
-// name is what stands below BootPath for the path of a boot.
+// name is the script's URL below BootPath.
 func (ipxe) name(path string) string { return path + "/" + scriptStub }
 
-// stub: netX is the card the machine booted from. Without --replace an exit of the
-// second script would return here instead of to the firmware. The size of the first
-// memory module (SMBIOS type 17, at 12) is for who wonders why the agent does not start.
+// stub: netX is the boot card. Without --replace, the second script's exit would return here, not to
+// the firmware. The first memory module's size (SMBIOS type 17, offset 12) helps diagnose stalls.
 func (i ipxe) stub(node netip.AddrPort, path string) string {
 	return fmt.Sprintf(`#!ipxe
 chain --replace http://%s%s%s?mac=${netX/mac}&uuid=${uuid}&platform=${platform}&arch=${buildarch}&module=${smbios/17.12.2:hexraw} || exit 1
 `, node, pxe.BootPath, i.name(path))
 }
 
-// megabytes reads the size of a memory module as SMBIOS has it: two bytes, the lower first.
-// It is 0 for what is not known, and for modules that are so small, or so large, that the
-// field has another meaning.
+// megabytes decodes an SMBIOS memory size (16 bits, little-endian). Unknown or special values give 0.
 func megabytes(raw string) int {
 	b, err := hex.DecodeString(raw)
 	if err != nil || len(b) != 2 || b[1]&0x80 != 0 || b[0] == 0xff && b[1] == 0x7f {
@@ -61,9 +54,7 @@ func megabytes(raw string) int {
 	return int(binary.LittleEndian.Uint16(b))
 }
 
-// autoexecScript is what iPXE runs when it finds autoexec.ipxe before it has
-// configured any card: it replaces iPXE's own way, so it must ask for an
-// address first.
+// autoexecScript replaces iPXE's default startup, so it has to run DHCP itself.
 func autoexecScript(node netip.AddrPort) string {
 	return fmt.Sprintf(`#!ipxe
 dhcp || exit 1
@@ -74,23 +65,23 @@ chain --replace http://%s%s%s || exit 1
 // agentScript is what a script that starts the agent is made of.
 type agentScript struct {
 	Node       netip.AddrPort
-	Others     []string // base URLs of nodes to turn to when that one is gone; what is not https://IP:PORT is left out
+	Others     []string // base URLs of fallback nodes; only https://IP:PORT is used
 	MAC        string
-	Pin        string // of the cluster, by which the agent knows it
+	Pin        string // identifies the cluster to the agent
 	Claim      string // the code that begins the agent's session
 	Title      string // "web1: a task waits for approval"
 	KernelArgs string
 	Now        time.Time
 	Files      agentFiles
 	Shim       string // URL, for iPXE under Secure Boot
-	Drive      int    // BIOS drive to boot when the agent cannot be had
+	Drive      int    // BIOS drive to boot if the agent cannot be fetched
 }
 
-// cmdline are the kernel's command line.
+// cmdline is the kernel's command line.
 func (a agentScript) cmdline() string {
 	words := a.Files.consoles
 	if strings.Contains(a.KernelArgs, "console=ttyS") {
-		// The kernel writes to one serial line of a kind, the first that is named.
+		// The kernel only uses the first serial console of each type.
 		words = strings.Replace(words, " console=ttyS0,115200", "", 1)
 	}
 	for _, node := range a.nodes() {
@@ -104,9 +95,8 @@ func (a agentScript) cmdline() string {
 }
 
 func (ipxe) agent(a agentScript) string {
-	// The kernel and what belongs to it come from one node, or they may not be of one
-	// build; each node in turn. A machine that cannot fetch the agent boots its own
-	// disk: a broken node may keep an install waiting, never a server from starting.
+	// Try each node in turn, taking both files from the same one so that they match. If all fail, boot the
+	// disk: a broken node may delay an install, but must never keep a server from starting.
 	var tries strings.Builder
 	nodes := a.nodes()
 	for i, node := range nodes {
@@ -131,8 +121,7 @@ imgfree
 %s`, a.Title, tries.String(), localBoot(a.Drive))
 }
 
-// nodes are where the agent can be had and whom it turns to, this node first and as many
-// as an agent knows. The others come out of what they say of themselves.
+// nodes returns this node and then valid fallback nodes, up to maxNodes.
 func (a agentScript) nodes() []netip.AddrPort {
 	nodes := []netip.AddrPort{a.Node}
 	for _, base := range a.Others {
@@ -159,18 +148,15 @@ chain --replace http://%s%s%s || goto again
 `, title, node, pxe.BootPath, scriptStub)
 }
 
-// localBoot hands over to a BIOS drive. Under UEFI the loader leaves with an
-// error, and the firmware goes on with its boot order; when it leaves without
-// one, OVMF opens its menu and waits for a key.
+// localBoot boots a BIOS drive. Under UEFI it exits with an error, so that the firmware tries its next
+// boot entry; after a clean exit OVMF waits in its menu.
 func localBoot(drive int) string {
 	return fmt.Sprintf(`iseq ${platform} efi && exit 1 ||
 sanboot --no-describe --drive 0x%02x || exit 1
 `, 0x80+drive)
 }
 
-// consoleText keeps what can safely be echoed by a script: printable ASCII
-// that iPXE gives no meaning to. The rest of a value is dropped with it, since
-// half a value may mean something else.
+// consoleText returns s if a script can safely echo it, or else "": half a value could mislead.
 func consoleText(s string) string {
 	if len(s) > 120 {
 		return ""

@@ -11,8 +11,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// scripts decides what a machine that asks for its script is told, in whichever
-// language and over whichever protocol.
+// scripts generates boot scripts, in any language and for any protocol.
 type scripts struct {
 	fleet          Fleet
 	files          *Files
@@ -21,8 +20,8 @@ type scripts struct {
 	kernelArgs     string
 	paths          paths
 	bound          *pathBindings
-	leasedTo       func(netip.Addr) string // the MAC of the machine that this node has lent the address to, or ""
-	assignsIn      func(netip.Addr) bool   // whether this node lends addresses of that one's network
+	leasedTo       func(netip.Addr) string // the MAC of the machine that this node has leased the address to, or ""
+	assignsIn      func(netip.Addr) bool   // whether this node assigns addresses in that network
 	pin            string
 	claim          func(mac string, addr netip.Addr) (string, error)
 	unknownClients *unknownClients
@@ -35,28 +34,25 @@ type scripts struct {
 	now            func() time.Time
 }
 
-// begin makes the path of a boot for whoever asks without one: a machine whose
-// address another server lent, or that boots by a file of a fixed name. It leads to
-// a script only from this address and, if this node lent it, for its machine.
+// begin creates a boot path for a machine that came without one (another server's client, or a fixed
+// boot file). It is valid only from this address and, if we leased that, only for its holder.
 func (s *scripts) begin(in language, node netip.AddrPort, from netip.Addr) string {
 	return in.stub(node, s.paths.new(s.leasedTo(from), from))
 }
 
-// scriptRequest is who asks for a script, in its own words but for node and from.
+// scriptRequest is a request for a script. All fields but node and from are untrusted.
 type scriptRequest struct {
 	node                netip.AddrPort // that was asked
 	from                netip.Addr
-	path                string // of the boot, well formed
-	head                bool   // and does not take it
+	path                string // a well-formed boot path
+	head                bool   // a HEAD request, which does not count as a boot
 	mac, uuid, platform string
 	built               string // the processor its loader was built for
 	module              string // size of its first memory module, as SMBIOS has it
 }
 
-// of is a machine's own script. A MAC that makes no sense gets the disk: it must not
-// get the stub again, or the machine would go round for ever. The script is to be had
-// when ok; served, if it is given, is to be called when the machine takes it, and may
-// take as long as servedTime.
+// of returns a machine's script. An invalid MAC gets the disk, because the stub again would loop. Call
+// served, if not nil, once the machine has the script; it may block for servedTime.
 func (s *scripts) of(ctx context.Context, in language, ask scriptRequest) (script string, served func(), ok bool) {
 	mac, ok := ParseMAC(ask.mac)
 	if !ok {
@@ -65,8 +61,7 @@ func (s *scripts) of(ctx context.Context, in language, ask scriptRequest) (scrip
 		return in.local("this machine sent no valid MAC address", 0), nil, true
 	}
 	leads := s.paths.valid(ask.path, mac, ask.from) || s.paths.anywhere(ask.path, mac) && s.bound.bind(ask.path, mac, ask.from, s.now())
-	// Where this node lends the addresses, a machine that is known has its own. Whoever
-	// comes from another, and was not lent that by this node as this machine, is somebody else.
+	// Where this node assigns addresses, a known machine comes from its own or from one leased to it here.
 	if fixed, known := s.fleet.Address(mac); known && fixed != ask.from && !s.paths.exactly(ask.path, mac, ask.from) && (s.assignsIn(ask.from) || s.assignsIn(fixed)) {
 		leads = false
 	}
@@ -92,10 +87,10 @@ func (s *scripts) of(ctx context.Context, in language, ask scriptRequest) (scrip
 	case d.Counted:
 		s.unknownClients.forget(mac)
 	case d.Action == pxe.BootAgent && !ask.head && s.unknownClients.held(mac, s.now()):
-		// Nobody wants anything of it: it may be a server that runs.
+		// No task needs it, and it may be a production server.
 		d.Action, d.Reason = pxe.BootLocal, unknownClientTried
 	}
-	wanted := d.Action == pxe.BootAgent // so DHCP would name GRUB again, whatever stands in the way below
+	wanted := d.Action == pxe.BootAgent // if so, DHCP would offer GRUB again after a restart
 	m.Firmware.CPU = cpuOf(ask.built)
 	if d.Action == pxe.BootAgent && !s.files.hasAgent(m.Firmware.CPU) {
 		d.Action, d.Reason = pxe.BootLocal, "this node has no agent for "+m.Firmware.CPU+" machines"
@@ -122,8 +117,7 @@ func (s *scripts) of(ctx context.Context, in language, ask scriptRequest) (scrip
 		script = in.agent(agentScript{Node: ask.node, Others: s.others(ask.node), MAC: mac, Pin: s.pin, Claim: claim,
 			Title: title(d), KernelArgs: s.kernelArgs, Now: s.now(), Files: files, Shim: s.shim(m, d, ask.node), Drive: d.LocalDrive})
 	default:
-		// A machine that has come this far needs a script even when nothing was
-		// meant to be booted.
+		// A machine that got this far needs a script, even for BootNothing.
 		script = in.local(title(d), d.LocalDrive)
 		if m.GRUB && !wanted && s.restarts.may(mac, s.now()) {
 			what, script = "to restart so that its firmware boots the disk", grubRestart(title(d))
@@ -137,8 +131,7 @@ func (s *scripts) of(ctx context.Context, in language, ask scriptRequest) (scrip
 	return script, func() { s.reportServed(ctx, m, d) }, true
 }
 
-// shim is the URL of Debian's for a machine with Secure Boot, whose firmware does not know who
-// has signed the kernel; empty for others.
+// shim is the URL of Debian's shim if the machine needs it to verify the kernel (Secure Boot).
 func (s *scripts) shim(m Machine, d Decision, node netip.AddrPort) string {
 	files, ok := agentFor(m.Firmware.CPU)
 	if !ok || m.GRUB || m.Firmware.Platform != "uefi" || !d.SecureBoot && !s.loaders.signed(m.MAC) {
@@ -147,7 +140,7 @@ func (s *scripts) shim(m Machine, d Decision, node netip.AddrPort) string {
 	return "http://" + node.String() + pxe.BootPath + files.shim
 }
 
-// reportServed has the fleet know what the machine was told.
+// reportServed tells the fleet which script the machine fetched.
 func (s *scripts) reportServed(ctx context.Context, m Machine, d Decision) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -161,7 +154,7 @@ func (s *scripts) reportServed(ctx context.Context, m Machine, d Decision) {
 	}
 }
 
-// servedTime is how long it may take until the fleet knows.
+// servedTime is the timeout for that.
 const servedTime = 10 * time.Second
 
 // others are the nodes a machine may turn to when this one is gone.

@@ -8,26 +8,22 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// UEFI firmware with Secure Boot starts nothing that is not signed by a key it
-// knows, and no iPXE that Debian has is. Such a machine is given Debian's shim, which
-// most firmware knows by Microsoft's signature; shim fetches GRUB from where it came
-// from itself, and GRUB starts the agent's kernel, which Debian has signed, too.
+// Secure Boot refuses Debian's iPXE, which is unsigned. Such machines get Debian's shim (signed by
+// Microsoft), which loads Debian's signed GRUB from the same place, which starts the signed kernel.
 //
-// Debian's signed GRUB speaks TFTP and no HTTP, so that all of this goes over TFTP.
+// All of this uses TFTP, because the signed GRUB has no HTTP.
 //
-// On arm64 it is what every machine is given, since Debian has no iPXE for that; and shim
-// before it to who does not start GRUB.
+// Debian has no iPXE for arm64, so there every machine gets GRUB, and shim if it refuses that.
 
-// Names of the files that are the same for every machine.
+// Names of the files that are the same forevery machine.
 const (
 	grubFirst      = "grub/x86_64-efi/grub.cfg" // GRUB looks for it by itself, and then for grubOther
 	grubFirstARM64 = "grub/arm64-efi/grub.cfg"
 	grubOther      = "grub/grub.cfg"
-	grubBegin      = "grub/begin.cfg" // where a machine gets the path of its boot
+	grubBegin      = "grub/begin.cfg" // where a machine gets its boot path
 )
 
-// grubLoop is where GRUB comes back to after a script that has the machine wait. Scripts
-// are read in its place (source) and end: GRUB can nest only so many.
+// grubLoop is GRUB's main loop. Scripts are sourced and return to it, because nesting is limited.
 func grubLoop(node netip.Addr) string {
 	return fmt.Sprintf(`set held=
 while true; do
@@ -41,12 +37,10 @@ done
 `, node, grubBegin, grubLocalBoot)
 }
 
-// grub speaks GRUB's language. Words are quoted: what an operator adds to the kernel's
-// may hold a semicolon, which ends a command.
+// grub writes GRUB scripts. Kernel arguments are quoted, because a semicolon would end the command.
 type grub struct{}
 
-// stub has GRUB say who the machine is: net_default_mac is the card it came by, and
-// grub_cpu what GRUB was built for.
+// stub makes GRUB identify the machine. net_default_mac is the boot card.
 func (grub) stub(node netip.AddrPort, path string) string {
 	return fmt.Sprintf(`set uuid=
 smbios --type 1 --get-uuid 8 --set uuid
@@ -54,7 +48,7 @@ source "(tftp,%s)%s%s/${net_default_mac}/${uuid}/${grub_cpu}/grub.cfg"
 `, node.Addr(), pxe.BootPath, path)
 }
 
-// asks reads the name of a file that a stub had GRUB ask for.
+// asks parses the file name that the stub requests.
 func (grub) asks(name string) (ask scriptRequest, ok bool) {
 	parts := strings.Split(name, "/")
 	if len(parts) != 6 || parts[0] != "boot" || parts[5] != "grub.cfg" {
@@ -85,8 +79,8 @@ fi
 %s`, a.Title, tries.String(), grubLocalBoot)
 }
 
-// profile fetches what it starts from this node alone, since it was taken here. Programs are
-// started as the firmware would: under Secure Boot shim has to know who has signed them.
+// profile uses only this node, which took the boot request. Under Secure Boot, shim must trust the
+// program.
 func (grub) profile(p Profile, node netip.AddrPort, title string, _ int) string {
 	file := func(name string) string { return fmt.Sprintf("(tftp,%s)/%s", node.Addr(), name) }
 	own := func(url string) string { return file(strings.TrimPrefix(url, "http://"+node.String()+pxe.BootPath)) }
@@ -110,9 +104,8 @@ func (grub) profile(p Profile, node netip.AddrPort, title string, _ int) string 
 %[4]s`, p.Name, title, start, grubLocalBoot)
 }
 
-// grubKernel starts a kernel. Each word of its command line is one of GRUB's between single
-// quotes, in which nothing has a meaning; GRUB hands one with spaces to the kernel between
-// double quotes.
+// grubKernel starts a kernel. Arguments are single-quoted; GRUB passes those with spaces on in double
+// quotes.
 func grubKernel(kernel string, initrds []string, args string) string {
 	quoted := false
 	words := strings.FieldsFunc(args, func(r rune) bool {
@@ -147,7 +140,7 @@ func (grub) local(title string, _ int) string {
 	return fmt.Sprintf("echo \"LPMOS: booting the disk. %s\"\n%s", title, grubLocalBoot)
 }
 
-// hold ends, and grubLoop begins anew: with a new path, since this one's time is short.
+// hold returns to grubLoop, which fetches a new boot path before this one expires.
 func (grub) hold(_ netip.AddrPort, title string) string {
 	return fmt.Sprintf(`set held=1
 echo "LPMOS: HELD. %s"
@@ -163,10 +156,8 @@ reboot
 `, title)
 }
 
-// grubLocalBoot starts what the first disk with one offers to any firmware, else what
-// systems put under their own names: their entry in the firmware's boot order finds it
-// there, and GRUB reads none of those. It is for a machine whose kernel did not come, and
-// for one that a restart has brought back to GRUB.
+// grubLocalBoot searches the disks for the default loader, then for those of distributions, because
+// GRUB cannot read the boot order. It is the fallback if the kernel fails or a restart did not help.
 const grubLocalBoot = `if [ "$grub_cpu" = arm64 ]; then set cpu=aa64; else set cpu=x64; fi
 for dir in BOOT debian ubuntu fedora redhat centos rocky almalinux opensuse sles systemd Microsoft/Boot; do
   for name in BOOT$cpu shim$cpu grub$cpu shim grub systemd-boot$cpu bootmgfw; do

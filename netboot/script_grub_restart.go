@@ -6,23 +6,21 @@ import (
 	"time"
 )
 
-// GRUB cannot hand a machine back to its firmware's boot order. Its exit, with a number
-// behind it too, tells the firmware that all went well, upon which UEFI firmware may show its
-// menu (UEFI 2.10 section 3.1.1), and EDK2 does. So a machine that is in GRUB when nothing is
-// asked of it any more starts anew: its firmware is told by DHCP then that there is nothing
-// to boot, and goes on by itself.
+// GRUB cannot return to the firmware's boot order: its exit always signals success, after which EDK2
+// shows its menu (UEFI 2.10 section 3.1.1). So a machine that is in GRUB with nothing to do restarts,
+// and DHCP then sends its firmware on to the disk.
 
-// restartAgain is how long after a restart a machine is not told to start anew once more.
+// restartAgain is the minimum time between two such restarts.
 const restartAgain = 24 * time.Hour
 
-// restarts keeps a machine from starting anew for ever: another DHCP server may name GRUB to
-// it each time. Who comes back to GRUB is left there from then on, and looks for a disk.
+// restarts prevents a restart loop, as when another DHCP server always offers GRUB. A machine that
+// comes back stays in GRUB from then on and searches for a disk.
 type restarts struct {
 	mu   sync.Mutex
 	told map[string]time.Time // when, by MAC; zero: it came back
 }
 
-// may reports whether the machine is to start anew, and takes it that it does.
+// may reports whether the machine should restart, and assumes that it does.
 func (r *restarts) may(mac string, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

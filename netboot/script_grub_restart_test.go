@@ -10,8 +10,8 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// GRUB cannot leave, so the machine starts anew, and never round and round.
-func TestAMachineInGRUBStartsAnewOnce(t *testing.T) {
+// GRUB cannot leave, so the machine starts again, and never round and round.
+func TestAMachineInGRUBStartsAgainOnce(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)
 	s.fleet.boots(macA, Decision{Action: pxe.BootLocal, Name: "web1", Reason: "nothing is asked of it"})
@@ -39,7 +39,7 @@ func TestAMachineInGRUBStartsAnewOnce(t *testing.T) {
 	}
 }
 
-// told says whether a machine's timeline has a sentence with these words.
+// told reports whether a machine's timeline has a sentence with these words.
 func (s *setup) told(mac, words string) bool {
 	for _, ev := range s.Events().Of(mac) {
 		if strings.Contains(ev.Text, words) {

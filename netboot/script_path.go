@@ -10,20 +10,17 @@ import (
 	"time"
 )
 
-// pathLife is how long the path of a boot leads anywhere.
+// pathLife is how long a boot path is valid.
 const pathLife = 10 * time.Minute
 
-// paths makes and checks the part of a script's address that nobody can guess: it
-// is for one machine, at one address, for a while, and says so under a key that
-// only nodes know. Nothing is kept of it, so no flood of packets can push out what
-// another machine was given, and a node that starts anew still knows its own.
+// paths creates and verifies boot paths: the unguessable part of a script's URL, signed for one
+// machine, address and period. They are stateless, so they survive floods and restarts.
 type paths struct {
 	key [32]byte
 	now func() time.Time
 }
 
-// A path is the end in seconds since 1970 and the first 16 bytes of an HMAC over
-// that and whom it is for, in small base32: 32 characters.
+// A path is its Unix expiry time and a truncated HMAC, in 32 characters of lower-case base32.
 const (
 	pathEndBytes = 4
 	pathMACBytes = 16
@@ -33,8 +30,7 @@ const pathLetters = "abcdefghijklmnopqrstuvwxyz234567"
 
 var pathCoding = base32.NewEncoding(pathLetters).WithPadding(base32.NoPadding)
 
-// new makes the path for the machine with the MAC ("": whichever) at the address
-// (zero: wherever).
+// new creates a path for a MAC ("": any) at an address (zero: any).
 func (p paths) new(mac string, addr netip.Addr) string {
 	end := binary.BigEndian.AppendUint32(nil, uint32(p.now().Add(pathLife).Unix()))
 	return pathCoding.EncodeToString(append(end, p.proof(end, mac, addr)...))
@@ -47,8 +43,7 @@ func (p paths) proof(end []byte, mac string, addr netip.Addr) []byte {
 	return h.Sum(nil)[:pathMACBytes]
 }
 
-// wellFormed says whether a path could be one, which is all that can be said before
-// the machine has told its MAC.
+// wellFormed checks the format, which is all that can be checked without the MAC.
 func (p paths) wellFormed(path string) bool {
 	_, ok := p.read(path)
 	return ok
@@ -62,9 +57,8 @@ func (p paths) read(path string) ([]byte, bool) {
 	return b, err == nil && len(b) == pathEndBytes+pathMACBytes
 }
 
-// hidePath is a name from the wire as people may read it: the path of a boot is between
-// a machine and its node. What is longer than a path and of its letters goes, too: a
-// path may have grown by what stood before it.
+// hidePath masks boot paths in a name, for logs and events. Longer runs could contain one and are
+// masked too.
 func hidePath(name string) string {
 	least := pathCoding.EncodedLen(pathEndBytes + pathMACBytes)
 	var out strings.Builder
@@ -87,32 +81,29 @@ func hidePath(name string) string {
 	return out.String()
 }
 
-// valid says whether a path was made for this machine at this address, and still
-// leads to its script. One that was made for an address is good for who has it.
+// valid reports whether a path is unexpired and for this address, with this MAC or with none.
 func (p paths) valid(path, mac string, addr netip.Addr) bool {
 	return p.unexpired(path) && (p.exactly(path, mac, addr) || p.exactly(path, "", addr))
 }
 
-// anywhere says whether a path was made for this machine before it had an address, and
-// still leads to its script, from where it is bound to.
+// anywhere reports whether a path is unexpired and for this MAC without an address; see pathBindings.
 func (p paths) anywhere(path, mac string) bool {
 	return p.unexpired(path) && p.exactly(path, mac, netip.Addr{})
 }
 
-// unexpired says whether a path has not ended, if it is one.
+// unexpired reports whether a path is well formed and has not expired.
 func (p paths) unexpired(path string) bool {
 	b, ok := p.read(path)
 	return ok && p.now().Unix() <= int64(binary.BigEndian.Uint32(b[:pathEndBytes]))
 }
 
-// exactly says whether a path was made for this machine at this address: the node that
-// made it had lent it that.
+// exactly reports whether a path was signed for this MAC and this address.
 func (p paths) exactly(path, mac string, addr netip.Addr) bool {
 	b, ok := p.read(path)
 	return ok && hmac.Equal(b[pathEndBytes:], p.proof(b[:pathEndBytes], mac, addr))
 }
 
-// pathOf reads the path of a boot out of what stands below BootPath.
+// pathOf extracts the boot path from a URL below BootPath.
 func pathOf(name string) (path string, ok bool) {
 	path, ok = strings.CutSuffix(name, ipxe{}.name(""))
 	return path, ok && path != "" && !strings.Contains(path, "/")

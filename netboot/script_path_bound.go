@@ -6,22 +6,18 @@ import (
 	"time"
 )
 
-// A proxy tells iPXE the path of its script in an OFFER, before another server has
-// lent it an address. Such a path names no address, and is in a broadcast that all
-// the wire hears. It is bound as soon as there is one: to the address that the
-// machine asks the other server for, in a broadcast as well, and else to the first
-// from which it is used.
+// A proxy broadcasts the boot path in its OFFER, before the machine has an address. The path is bound
+// to the address that the machine then requests from the other server, or else to the first that uses
+// it.
 
 const (
-	// mostBound is how many machines, and how many paths, are remembered for that. One more
-	// takes the place of the oldest: made-up ones must keep nobody from booting.
+	// mostBound limits the machines and paths. The oldest is evicted, so a flood blocks nobody.
 	mostBound = 4096
-	// boundOfOne is how many of those paths may be one address's, which is more than a
-	// machine needs: nobody can push out another's alone.
+	// boundOfOne limits the paths per address, so that one host cannot evict those of others.
 	boundOfOne = 8
 )
 
-// pathBindings remembers where paths are good. The zero value is ready.
+// pathBindings remembers from which address each path is valid. The zero value is ready.
 type pathBindings struct {
 	mu    sync.Mutex
 	asked map[string]pathBinding // by MAC: the address that it asked the other server for
@@ -46,8 +42,7 @@ func (b *pathBindings) asks(mac string, addr netip.Addr, now time.Time) {
 	b.asked[mac] = pathBinding{addr, now.Add(pathLife)}
 }
 
-// bind says whether a path that was made for this machine, wherever, leads anywhere
-// from the address, and binds it.
+// bind reports whether a path without an address may be used from this one, and binds it.
 func (b *pathBindings) bind(path, mac string, from netip.Addr, now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -55,7 +50,7 @@ func (b *pathBindings) bind(path, mac string, from netip.Addr, now time.Time) bo
 		return a.addr == from
 	}
 	if u, ok := b.used[path]; ok {
-		return u.addr == from // it has ended when the path has
+		return u.addr == from // it expires with the path
 	}
 	if b.used == nil {
 		b.used = map[string]pathBinding{}
@@ -65,9 +60,8 @@ func (b *pathBindings) bind(path, mac string, from netip.Addr, now time.Time) bo
 	return true
 }
 
-// makeRoom forgets what has ended, the oldest of an address that has so many, and the
-// oldest of all if there are too many. It looks at all of them, which takes less time
-// than the script that one is remembered for.
+// makeRoom drops expired entries, then the oldest of an address at its limit, or the oldest of a full
+// map. The scan is cheap next to serving a script.
 func makeRoom(m map[string]pathBinding, of netip.Addr, most int, now time.Time) {
 	n, own, oldest := 0, "", ""
 	for k, v := range m {

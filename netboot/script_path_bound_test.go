@@ -169,7 +169,7 @@ func TestMadeUpMachinesKeepNobodyFromItsScript(t *testing.T) {
 }
 
 // A flood of made-up machines gets few answers, and those that are known all theirs.
-func TestAProxyBoundsStrangers(t *testing.T) {
+func TestAProxyBoundsUnknownClients(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeProxy)
 	s.fleet.boots(macB, Decision{Action: pxe.BootAgent, Counted: true})

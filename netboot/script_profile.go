@@ -15,31 +15,25 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// A machine may be asked to boot a profile once, in place of the agent or its disk. It
-// is given the profile's script only after the fleet has handed the wish over, which it
-// does once: who asks again boots the disk.
+// A machine can boot a profile once, instead of the agent or its disk. The fleet hands out each boot
+// request only once; a machine that asks again boots its disk.
 
-// Profiles is what netboot needs to know of them. Its methods are safe for concurrent use.
+// Profiles gives access to boot profiles. Its methods are safe for concurrent use.
 type Profiles interface {
-	// Take hands over what d says that m is asked to boot: once in the whole cluster. With
-	// an error the machine is not given it. The URLs in it lead to node.
+	// Take consumes the boot request in d, once in the cluster. The profile's URLs point to node.
 	Take(ctx context.Context, m Machine, d Decision, node netip.AddrPort) (Profile, error)
 
-	// Answer makes an answer file for the machine that took a profile with this token. The
-	// error says that there is none.
+	// Answer renders an answer file for the machine that took a profile with this token.
 	Answer(token, name string, node netip.AddrPort, from netip.Addr) (text, mac string, err error)
 
-	// Disc gives an ISO image of the profile as an initramfs that holds it, with the answer
-	// files for the machine that took the profile with this token in it.
+	// Disc returns the profile's ISO image wrapped in an initramfs, with that machine's answer files.
 	Disc(ctx context.Context, token, name string, node netip.AddrPort, from netip.Addr) (io.ReaderAt, int64, error)
 
-	// File gives a file that some profile is made of, or what lies at a path in it if it is
-	// an ISO image and path is not empty. ErrNoBootFile says that there is none, any other
-	// error that it cannot be had just now.
+	// File opens a profile's file or, with a path, a file inside its ISO image. ErrNoBootFile means that
+	// it does not exist; other errors are temporary.
 	File(ctx context.Context, digest, path string) (io.ReaderAt, int64, error)
 
-	// Loaders are what people have brought to start machines with Secure Boot of this
-	// processor (GOARCH). It answers from memory.
+	// Loaders returns the operator's signed loaders for a CPU (GOARCH), from memory.
 	Loaders(cpu string) []LoaderFile
 }
 
@@ -61,33 +55,30 @@ const (
 	ProfileProgram ProfileKind = "program"
 )
 
-// Profile is one that a machine boots. Everything that goes into a script has passed its
-// grammar, which is the fleet's.
+// Profile is a profile ready to boot. The fleet has validated every value that goes into a script.
 type Profile struct {
 	Name    string
 	Kind    ProfileKind
 	Kernel  string   // URLs
 	Initrds []string // URLs
 	Args    string
-	Script  string // of iPXE's, as it is
-	Shim    string // URL of one for iPXE to start the kernel through; empty: it needs none
+	Script  string // an iPXE script, used as is
+	Shim    string // URL of a shim to start the kernel through, if needed
 	BIOS    string // URLs of a program
 	UEFI    string
 }
 
-// Where the files of profiles, and those that are made for one machine, are below
-// BootPath.
+// URL prefixes below BootPath.
 const (
 	profileFiles   = "file/"
 	profileTrees   = "tree/"
 	profileAnswers = "answer/"
 )
 
-// consoles has a kernel of ours speak on the screen and on the first serial line.
+// consoles sends our kernel's output to the screen and the first serial port.
 const consoles = "console=tty0 console=ttyS0,115200"
 
-// profile is the script that boots one. What cannot be started leaves the machine to its
-// disk. arm64 firmware is told apart by iPXE itself: our own files are for x86-64.
+// profile falls back to the disk. The built-in profiles are x86-64 only, which iPXE itself checks.
 func (ipxe) profile(p Profile, node netip.AddrPort, title string, drive int) string {
 	var s strings.Builder
 	fmt.Fprintf(&s, "#!ipxe\necho LPMOS: booting profile %s, once. %s\n", p.Name, title)
@@ -138,8 +129,7 @@ func ipxeKernel(s *strings.Builder, kernel string, initrds []string, args, shim 
 	s.WriteString(ipxeShim(shim) + "boot || goto local\n")
 }
 
-// ipxeShim has iPXE start the kernel through a shim that trusts who has signed it. An older iPXE
-// does not know the command, and goes on.
+// ipxeShim starts the kernel through a shim. Older iPXE lacks the command and carries on.
 func ipxeShim(url string) string {
 	if url == "" {
 		return ""
@@ -155,15 +145,15 @@ func ipxeProgram(s *strings.Builder, url, firmware string) {
 	fmt.Fprintf(s, "chain %s || goto local\n", url)
 }
 
-// takeProfile has the fleet hand a wish over. Without that the machine boots its disk.
+// takeProfile consumes the boot request. If that fails, the machine boots its disk.
 func (s *scripts) takeProfile(ctx context.Context, in language, m Machine, d Decision, ask scriptRequest) (script string, _ Decision) {
 	var err error
 	switch {
 	case s.profiles == nil || d.Wish == nil:
 		err = errors.New("this node has no profiles")
-	case in == language(unified{}): // which is the agent's alone
+	case in == language(unified{}): // can only start the agent
 		err = errors.New("its firmware had been told to load the agent; at its next boot it gets the profile")
-	case ask.head: // and does not take it
+	case ask.head: // must not consume the request
 		return in.local(title(d), d.LocalDrive), d
 	default:
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), takeTime)
@@ -186,8 +176,7 @@ func (s *scripts) takeProfile(ctx context.Context, in language, m Machine, d Dec
 	return in.local(title(d), d.LocalDrive), d
 }
 
-// takeTime is how long a machine is kept waiting until the cluster has agreed that it is
-// the one.
+// takeTime is how long a machine waits for the cluster to commit that.
 const takeTime = 8 * time.Second
 
 // answer serves a file that is made for one machine.
@@ -204,7 +193,7 @@ func (h *bootHTTP) answer(w http.ResponseWriter, r *http.Request, name string) {
 	text, mac, err := h.profiles.Answer(token, name, nodeAddr(r), peer(r))
 	if err != nil {
 		h.stats.add("http.answer.none")
-		h.scripts.warnings.warn(h.log, h.now(), "answer file refused", "file", clip(name), "from", r.RemoteAddr, "reason", err) // never with the token
+		h.scripts.warnings.warn(h.log, h.now(), "answer file refused", "file", clip(name), "from", r.RemoteAddr, "reason", err) // never log the token
 		http.NotFound(w, r)
 		return
 	}
@@ -216,12 +205,12 @@ func (h *bootHTTP) answer(w http.ResponseWriter, r *http.Request, name string) {
 	h.text(w, r, text)
 }
 
-// disc serves an ISO image that goes into a machine's memory whole.
+// disc serves an ISO image that the machine loads into memory.
 func (h *bootHTTP) disc(w http.ResponseWriter, r *http.Request, token, name string) {
 	content, size, err := h.profiles.Disc(r.Context(), token, name, nodeAddr(r), peer(r))
 	if err != nil {
 		h.stats.add("http.answer.none")
-		h.scripts.warnings.warn(h.log, h.now(), "in-memory ISO image refused", "file", clip(name), "from", r.RemoteAddr, "reason", err) // never with the token
+		h.scripts.warnings.warn(h.log, h.now(), "in-memory ISO image refused", "file", clip(name), "from", r.RemoteAddr, "reason", err) // never log the token
 		http.NotFound(w, r)
 		return
 	}
@@ -239,12 +228,10 @@ func (h *bootHTTP) profileFile(w http.ResponseWriter, r *http.Request, name stri
 	h.profileContent(w, r, digest, "", name)
 }
 
-// minRecordedBytes is how large a file in an image is that a machine's timeline tells of: an
-// installer's second stage, and not its packages.
+// minRecordedBytes keeps an installer's packages off the timeline, but not its second stage.
 const minRecordedBytes = 128 << 20
 
-// profileTree serves what lies in an ISO image of a profile: installers fetch their second
-// stage and thousands of packages from there.
+// profileTree serves the files inside a profile's ISO image: an installer's second stage and packages.
 func (h *bootHTTP) profileTree(w http.ResponseWriter, r *http.Request, name string) {
 	digest, path, _ := strings.Cut(name, "/")
 	if h.profiles == nil || path == "" {

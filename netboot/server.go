@@ -25,8 +25,7 @@ const (
 	rememberedEvents   = 48 // two whole boots, and what went wrong before; see eventsInAll
 )
 
-// Config is what a Server is made from. All fields without "optional" are
-// needed.
+// Config configures a Server. Fields are required unless marked optional.
 type Config struct {
 	Interfaces []Interface
 	DataDir    string // leases.db goes here, and copies of boot files (BootFilesDir)
@@ -35,32 +34,30 @@ type Config struct {
 	Fleet      Fleet
 	Log        *slog.Logger
 
-	// Pin is what the agent knows its cluster by, and Claim makes the code it begins
-	// its session with, for the machine with that MAC at that address. Both stand in
-	// a script: letters, digits, dashes and underscores.
+	// Pin identifies the cluster to the agent, and Claim creates the code that starts its session. Both go
+	// into scripts: only letters, digits, dashes and underscores.
 	Pin   string
 	Claim func(mac string, addr netip.Addr) (string, error)
-	// PathKey is what all nodes make the paths of boots with.
+	// PathKey signs boot paths. It is the same on all nodes.
 	PathKey [32]byte
 
 	Profiles     Profiles      // optional: what machines may be booted into once
 	Peers        Peers         // optional: the other nodes of the cluster
-	Reservations []Reservation // optional: addresses kept for machines because the operator says so
-	// Owners, which is optional, are the known machines that have these UUIDs and serial
-	// numbers, in small letters, by them; who was seen first comes first.
+	Reservations []Reservation // optional
+	// Owners (optional) finds known machines by lower-case UUID or serial number, oldest first.
 	Owners func(ids []string) map[string][]Owner
 
 	KernelArgs      string                              // optional: appended to the agent's kernel command line
 	UEFILoader      UEFILoader                          // optional: UEFILoaderAuto
-	HTTPSHost       func(netip.Addr) string             // optional: firmware that boots over HTTP is told to come over HTTPS, to this node's address by this name; empty: not yet
+	HTTPSHost       func(netip.Addr) string             // optional: enables HTTPS boot; the host name for an address of this node, or "" if not ready
 	NoRouterAdverts bool                                // optional: leave router solicitations unanswered
 	TFTPSinglePort  bool                                // optional: TFTP replies leave from port 69, for firewalls that let nothing else through
 	OnEvent         func(event.Event)                   // optional: called with every event, must not block
-	Journey         func(mac string) stall.MachineState // optional: what is known of a machine beyond the wire; from memory
+	Journey         func(mac string) stall.MachineState // optional: what the fleet knows about a machine, from memory
 	Elsewhere       func(mac string) []event.Event      // optional: what other nodes have seen of a machine
 	Now             func() time.Time                    // optional: time.Now
 
-	look    time.Duration                           // for other servers before anything is lent; 0: lookFirst, below: not at all
+	look    time.Duration                           // initial search for other servers; 0: lookFirst, negative: none
 	network func(name string) (netip.Prefix, error) // nil: InterfaceNetwork
 }
 
@@ -81,20 +78,19 @@ type Server struct {
 	waiting        arpWaiting
 	bound          pathBindings
 	queue          transferQueue
-	dhcpWarnings   rateLimit // of DHCP
-	tftpWarnings   rateLimit // of TFTP
-	scriptWarnings rateLimit // of scripts
+	dhcpWarnings   rateLimit
+	tftpWarnings   rateLimit
+	scriptWarnings rateLimit
 	shortages      shortages
 	noMAC          alarm // machines without an Ethernet address
-	crowded        alarm // more who load over TFTP than there are places
+	crowded        alarm // TFTP is at its limit
 	ready          chan struct{}
 
 	mu     sync.Mutex
-	others []*otherServers // one a link
+	others []*otherServers // one per link
 }
 
-// New checks the configuration and opens the book of leases. Close or Run
-// closes it.
+// New checks the configuration and opens the lease store, which Close or Run closes.
 func New(cfg Config) (*Server, error) {
 	if err := ValidateKernelArgs(cfg.KernelArgs); err != nil {
 		return nil, err
@@ -159,7 +155,7 @@ func New(cfg Config) (*Server, error) {
 	return s, nil
 }
 
-// Close closes the book of leases. It is for a Server that is never run.
+// Close releases a Server that was never run.
 func (s *Server) Close() error { return s.leases.Close() }
 
 // Ready is closed when every port is open and packets are answered.
@@ -180,8 +176,7 @@ func (s *Server) Stats() Stats {
 // Transfers is how many boot files are on their way over HTTP, and how many wait.
 func (s *Server) Transfers() Transfers { return s.queue.now() }
 
-// Alarms is what is wrong on the networks served, in sentences: other DHCP
-// servers, no address left, and machines that cannot be served.
+// Alarms lists network problems: other DHCP servers, exhausted ranges, clients that cannot be served.
 func (s *Server) Alarms() []string {
 	out := append(s.shortages.alarms(s.cfg.Now()), s.reserved.alarms()...)
 	out = append(out, s.noMAC.texts(s.cfg.Now())...)
@@ -194,7 +189,7 @@ func (s *Server) Alarms() []string {
 	return out
 }
 
-// LeaseTable is the book of leases as people ask for it.
+// LeaseTable lists leases, blocked addresses and reservations.
 func (s *Server) LeaseTable() []lease.Holding {
 	table := s.leases.Table()
 	if s.cfg.Peers != nil {
@@ -203,7 +198,7 @@ func (s *Server) LeaseTable() []lease.Holding {
 	return append(table, s.reserved.table()...)
 }
 
-// FreeLease ends a lease or the rest of an address because a person says so.
+// FreeLease ends a lease or unblocks an address, at an operator's request.
 func (s *Server) FreeLease(addr netip.Addr) (lease.Holding, error) { return s.leases.Free(addr) }
 
 // Handler serves everything below BootPath. The caller listens with it at the
@@ -229,8 +224,7 @@ func (s *Server) scripts() *scripts {
 
 func (s *Server) paths() paths { return paths{key: s.cfg.PathKey, now: s.cfg.Now} }
 
-// leasedTo is the MAC of the machine that this node has given the address to and that
-// still has it, or "": then another server may have given it to anybody.
+// leasedTo is the MAC that currently has the address from this node, or "".
 func (s *Server) leasedTo(addr netip.Addr) string {
 	mac := s.events.MACAt(addr)
 	if fixed, ok := s.cfg.Fleet.Address(mac); ok && fixed == addr {
@@ -242,7 +236,7 @@ func (s *Server) leasedTo(addr netip.Addr) string {
 	return ""
 }
 
-// assignsIn says whether the address is of a network in which this node lends them.
+// assignsIn reports whether this node is the DHCP server of the address's network.
 func (s *Server) assignsIn(addr netip.Addr) bool {
 	for _, in := range s.cfg.Interfaces {
 		if in.Mode != ModeDHCP {
@@ -260,9 +254,8 @@ func (s *Server) assignsIn(addr netip.Addr) bool {
 	return false
 }
 
-// Run opens every port of every interface, and only when it has them all
-// answers the first packet; then it serves until ctx ends. It returns nil after
-// an orderly end. It can be called once.
+// Run opens all ports before it answers any packet, then serves until ctx ends and returns nil. It can
+// be called once.
 func (s *Server) Run(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, s.leases.Close()) }()
 	services, err := s.open(ctx)

@@ -17,16 +17,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// waitingBytes is how much may wait at a port to be read: what a thousand machines send
-// in the moment when a room gets its power back. A packet of theirs takes a kilobyte of
-// it, and one that finds no place is sent again after four seconds.
+// waitingBytes is the receive buffer, sized for a thousand machines powering on at once. Each packet
+// takes a kilobyte, and a dropped one costs its machine four seconds.
 const waitingBytes = 2 << 20
 
-// listenUDP opens a UDP port on one interface only: SO_BINDTODEVICE makes the
-// kernel drop what comes in elsewhere, and sends nothing elsewhere. shared lets
-// another process have the port too, each getting a copy of every broadcast:
-// right for a proxy on the host of a DHCP server, and wrong for a server, where
-// two would answer without either noticing.
+// listenUDP opens a UDP port on one interface only (SO_BINDTODEVICE). shared lets another process
+// receive the same broadcasts: right for a proxy on a DHCP server's host, but wrong for a server,
+// where two would answer unnoticed.
 func listenUDP(ctx context.Context, device string, port int, shared bool) (*net.UDPConn, error) {
 	return listenUDPAt(ctx, device, netip.IPv4Unspecified(), port, shared)
 }
@@ -42,7 +39,7 @@ func listenUDPAt(ctx context.Context, device string, at netip.Addr, port int, sh
 				return
 			}
 			err = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_BROADCAST, 1)
-			// The kernel gives what it may (see kernelLimits).
+			// The kernel may grant less; see kernelLimits.
 			_ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_RCVBUF, waitingBytes)
 			if err == nil && shared {
 				err = errors.Join(
@@ -72,9 +69,8 @@ func listenUDPAt(ctx context.Context, device string, at netip.Addr, port int, sh
 	return pc.(*net.UDPConn), nil
 }
 
-// onlyFrom makes the kernel drop datagrams whose source is not of the subnets,
-// before any of our code sees them: a forged request can then not make the node
-// send a single byte to an unknown client.
+// onlyFrom makes the kernel drop datagrams from outside the subnets, so that a forged request cannot
+// make the node send anything there.
 func onlyFrom(c *net.UDPConn, subnets ...netip.Prefix) error {
 	const sourceAddress = 0xfff00000 + 12 // SKF_NET_OFF: offset from the IP header
 	var program []bpf.Instruction
@@ -104,7 +100,7 @@ type rawSocket struct {
 	proto uint16
 }
 
-// openRaw opens a packet socket. receive says whether it also gets packets of
+// openRaw opens a packet socket. receive reports whether it also gets packets of
 // the protocol; a socket that only sends must not have them pile up.
 func openRaw(ifindex int, proto uint16, receive bool) (*rawSocket, error) {
 	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
@@ -198,7 +194,7 @@ func (s *rawSocket) joinGroup(group net.HardwareAddr) error {
 	return errors.Join(ctlErr, err)
 }
 
-// swap16 is htons on the little-endian machines this runs on and on others.
+// swap16 is htons.
 func swap16(v uint16) uint16 {
 	return binary.NativeEndian.Uint16(binary.BigEndian.AppendUint16(nil, v))
 }
@@ -264,7 +260,7 @@ func (s *rawSocket) listen(ctx context.Context, what string, stats *counters, lo
 	}
 }
 
-// recovering is hear for what comes from anybody: a panic costs its packet only.
+// recovering wraps a packet handler so that a panic only loses that packet.
 func recovering(what string, stats *counters, log *slog.Logger, hear func(packet []byte, from net.HardwareAddr)) func([]byte, net.HardwareAddr) {
 	return func(packet []byte, from net.HardwareAddr) {
 		defer func() {

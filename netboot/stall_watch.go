@@ -9,10 +9,10 @@ import (
 	"github.com/lpmos/lpmos/netboot/stall"
 )
 
-// stallEvery is how often the machines are looked at that may not go on.
+// stallEvery is how often machines are checked for stalls.
 const stallEvery = 5 * time.Second
 
-// watchStalls names stalls until ctx ends.
+// watchStalls detects stalls until ctx ends.
 func (s *Server) watchStalls(ctx context.Context) error {
 	tick := time.NewTicker(stallEvery)
 	defer tick.Stop()
@@ -26,8 +26,7 @@ func (s *Server) watchStalls(ctx context.Context) error {
 	}
 }
 
-// lookForStalls looks at every machine once that did something lately, or does not
-// go on. There are no more of them than trails.
+// lookForStalls checks every machine that was recently active or is stalled.
 func (s *Server) lookForStalls() {
 	now, others := s.cfg.Now(), s.othersHeard()
 	var d stall.Detector
@@ -41,7 +40,7 @@ func (s *Server) lookForStalls() {
 			more = s.cfg.Elsewhere(mac)
 		}
 		told, ok := s.events.UpdateStall(mac, now, func(seen []event.Event) (event.Stall, bool) {
-			if more != nil { // it may have gone on at another node
+			if more != nil { // it may have continued on another node
 				seen = slices.Concat(seen, more)
 				slices.SortStableFunc(seen, func(a, b event.Event) int { return a.At.Compare(b.At) })
 			}
@@ -58,7 +57,7 @@ func (s *Server) lookForStalls() {
 	}
 }
 
-// Stalls are the machines that do not go on, those that stand longest first.
+// Stalls returns the stalled machines, longest stalled first.
 func (s *Server) Stalls() []event.Stalled { return s.events.Stalls() }
 
 // othersHeard are the other DHCP servers that answer on the networks served here.

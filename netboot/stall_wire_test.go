@@ -490,7 +490,7 @@ func TestStallsOnTheWireAreNamed(t *testing.T) {
 		s.pass(4 * time.Second)
 		w.stall(again)
 	}
-	// All is lent: with every address taken, the next machine gets none.
+	// All is leased: with every address taken, the next machine gets none.
 	for i := 0; ; i++ {
 		mac := fmt.Sprintf("52:54:00:58:00:%02x", i)
 		addr, ok := s.leases.Offer(mac, s.responder(s.link).terms(), netip.Addr{})

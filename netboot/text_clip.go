@@ -6,8 +6,7 @@ import (
 	"unicode/utf8"
 )
 
-// clip makes a value from the wire fit for a log line: short, and without what
-// would steer the terminal that somebody reads it on.
+// clip makes an untrusted value safe for a log line: short, and without control characters.
 func clip(s string) string {
 	more := ""
 	if len(s) > 80 {

@@ -14,8 +14,8 @@ import (
 	"github.com/lpmos/lpmos/netboot/tftp"
 )
 
-// tftpFiles serves the loaders of one link. Reading is all it can do, and
-// names are looked up in a table: there is no path to walk out of.
+// tftpFiles decides what TFTP serves on one link. Names are looked up in a table, never in a file
+// system.
 type tftpFiles struct {
 	link       link
 	bootPort   int
@@ -93,8 +93,7 @@ func (t *tftpFiles) report(r tftp.Report) {
 	}
 }
 
-// find is the whole of what TFTP can give. served, if it is given, is to be called when
-// the machine has the file.
+// find returns a boot file or a script. Call served, if not nil, once the machine has it.
 func (t *tftpFiles) find(name string, from netip.Addr) (file *io.SectionReader, served func(), ok bool) {
 	name = strings.TrimLeft(name, "/")
 	switch name {
@@ -129,8 +128,7 @@ func ofText(s string) *io.SectionReader {
 	return io.NewSectionReader(strings.NewReader(s), 0, int64(len(s)))
 }
 
-// busy leaves a request unanswered, because there is no place: the client asks again
-// within seconds, where an error would end its boot.
+// busy raises the alarm that requests go unanswered. Clients retry within seconds.
 func (t *tftpFiles) busy() {
 	text := fmt.Sprintf("more than %d machines are loading over TFTP on %s: the others wait for their turn and boot later; start fewer at once, or add a node", tftp.MaxTransfers, t.link.Name)
 	if t.crowded.raise(text, t.now()) {
@@ -138,7 +136,7 @@ func (t *tftpFiles) busy() {
 	}
 }
 
-// tftpDisplayName is a file as people may read of it.
+// tftpDisplayName is a file name as shown in events, without secrets.
 func tftpDisplayName(name string) string {
 	name = strings.TrimLeft(name, "/")
 	if _, ok := (grub{}).asks(name); ok {

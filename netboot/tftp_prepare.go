@@ -14,18 +14,16 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// GRUB boots profiles over TFTP, where one goroutine serves everybody. What takes its time
-// is done beside it: the cluster has to agree that the machine is the one, and a file may
-// come from another node. A machine is not answered meanwhile, and asks again: GRUB does so
-// for half a minute.
+// One goroutine accepts all TFTP requests, so slow work for profiles runs in the background:
+// committing the boot request, or fetching a file from a peer. Meanwhile the request goes unanswered,
+// and GRUB retries for half a minute.
 
 const (
 	maxPrepared = 64
-	// prepareWait is what others wait for one that begins. Mostly it is done then, and EDK2
-	// would ask again after four seconds only.
+	// prepareWait is how long a new job blocks other requests. Most finish, saving EDK2 a 4 s retry.
 	prepareWait    = 30 * time.Millisecond
-	preparedKept   = 10 * time.Minute // a file, since many machines may want it
-	missingKept    = time.Minute      // that there is none, for who asks again
+	preparedKept   = 10 * time.Minute // for a file, which many machines may want
+	missingKept    = time.Minute      // for a failure, until the client retries
 	prepareTimeout = 10 * time.Minute // to fetch one
 )
 
@@ -36,14 +34,13 @@ type prepared struct {
 	ok     bool
 }
 
-// preparer keeps what is being done, and what has come of it. The zero value is ready.
+// preparer tracks background jobs and their results. The zero value is ready.
 type preparer struct {
 	mu   sync.Mutex
 	jobs map[string]*prepared // nil: not done yet
 }
 
-// get is what has come of do, or false while it runs; once says that it is for who asks
-// first.
+// get returns the result of do, or false while it runs. With once, only the first caller gets it.
 func (l *preparer) get(key string, once bool, do func() prepared) (prepared, bool) {
 	if done := l.begin(key, do); done != nil {
 		select {
@@ -63,7 +60,7 @@ func (l *preparer) get(key string, once bool, do func() prepared) (prepared, boo
 	return *got, true
 }
 
-// begin begins a job, if it has not begun and there are not too many; else done is nil.
+// begin starts a job. done is nil if it already exists or there are too many.
 func (l *preparer) begin(key string, do func() prepared) (done chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -82,7 +79,7 @@ func (l *preparer) begin(key string, do func() prepared) (done chan struct{}) {
 		defer l.mu.Unlock()
 		l.jobs[key] = &got
 		kept := preparedKept
-		if !got.ok { // or who asks for what is not there takes the room of all others
+		if !got.ok { // or requests for missing files would fill all slots
 			kept = missingKept
 		}
 		time.AfterFunc(kept, func() {
@@ -96,7 +93,7 @@ func (l *preparer) begin(key string, do func() prepared) (done chan struct{}) {
 	return done
 }
 
-// begun reports whether a job was begun whose outcome nobody has had yet.
+// begun reports whether a job is running or its result is waiting.
 func (l *preparer) begun(key string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -104,7 +101,7 @@ func (l *preparer) begun(key string) bool {
 	return ok
 }
 
-// lookup looks for what a client asks for, or reports that it is not there yet.
+// lookup finds a requested file. done is false while it is being prepared.
 func (t *tftpFiles) lookup(name string, from netip.Addr) (got prepared, done bool) {
 	name = strings.TrimLeft(name, "/")
 	find := func() (got prepared) {
@@ -114,7 +111,7 @@ func (t *tftpFiles) lookup(name string, from netip.Addr) (got prepared, done boo
 	if t.scripts.profiles == nil {
 		return find(), true
 	}
-	// Once the profile is taken, nothing is asked of the machine any more.
+	// Once the boot request is consumed, only the job shows that the machine had one.
 	if key := name + " " + from.String(); t.preparer.begun(key) || t.asksForProfile(name, from) {
 		return t.preparer.get(key, true, func() prepared {
 			defer t.contained(name, from)
@@ -143,8 +140,8 @@ func (t *tftpFiles) asksForProfile(name string, from netip.Addr) bool {
 		t.scripts.fleet.Decide(context.Background(), Machine{MAC: mac, Addr: from}).Action == pxe.BootProfile
 }
 
-// stored is how a file is opened that is in the image store: of a profile, made for a machine
-// out of one, or a loader that people have brought. It is nil for all others.
+// stored returns an opener for a file in the image store (a profile's, or an operator's loader), or
+// nil.
 func (t *tftpFiles) stored(name string, from netip.Addr) func(context.Context) (io.ReaderAt, int64, error) {
 	profiles := t.scripts.profiles
 	if f, ok := ownLoader(profiles, siblingOf(t.loaders.tookLast(t.events.MACAt(from)), name)); ok {
@@ -164,7 +161,7 @@ func (t *tftpFiles) stored(name string, from netip.Addr) func(context.Context) (
 	return nil
 }
 
-// contained keeps a mistake in what is done beside the server from ending the node.
+// contained recovers from a panic in a background job.
 func (t *tftpFiles) contained(what string, from netip.Addr) {
 	if p := recover(); p != nil {
 		t.stats.add("tftp.panic")
@@ -172,8 +169,8 @@ func (t *tftpFiles) contained(what string, from netip.Addr) {
 	}
 }
 
-// copied is a file of the image store as one that can be read without waiting. It has no
-// name, and is gone when nobody reads it any more.
+// copied copies a file from the image store to an unlinked temporary file, which reads without
+// waiting.
 func (t *tftpFiles) copied(open func(context.Context) (io.ReaderAt, int64, error)) (*io.SectionReader, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), prepareTimeout)
 	defer cancel()

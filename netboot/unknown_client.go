@@ -9,24 +9,21 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// A machine whose agent dies before it can report asks what to boot again and
-// again. The fleet counts that of the machines it wants something of and has them
-// wait, see BootHold. Unknown clients leave no mark in the log, so each node counts them
-// itself, and lets them boot their disks.
+// A machine whose agent dies before reporting netboots over and over. The fleet counts that for
+// machines with a task (see BootHold). Unknown clients are not in the log, so each node counts them
+// itself and then lets them boot their disks.
 
 const (
 	// maxNetboots is how often an unknown client is told to start the agent in a row.
 	maxNetboots = 5
-	// holdRest is after how long such an unknown client may try once more, since there is
-	// nobody who could release it; and after how long one that did not ask is
-	// taken to have been at something else.
+	// holdRest is when such a client gets one more try (nobody can release it), or an idle one's count
+	// resets.
 	holdRest = 30 * time.Minute
 	// maxUnknownClients bounds what made-up addresses can make a node remember.
 	maxUnknownClients = 4096
 )
 
-// unknownClients counts how often machines that the fleet does not know were told to
-// start the agent.
+// unknownClients counts how often each unknown client was told to start the agent.
 type unknownClients struct {
 	mu    sync.Mutex
 	byMAC map[string]unknownClient
@@ -64,19 +61,18 @@ func (s *unknownClients) exhausted(mac string, now time.Time) bool {
 	return m.times >= maxNetboots && now.Sub(m.last) < holdRest
 }
 
-// forget drops a machine that the fleet counts by now.
+// forget drops a machine that the fleet now counts.
 func (s *unknownClients) forget(mac string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.byMAC, mac)
 }
 
-// unknownClientTried is what an unknown client is told whose agent never reports.
+// unknownClientTried is the reason shown to an unknown client whose agent never reports.
 var unknownClientTried = fmt.Sprintf("told %d times to start the agent, which never reported; it may try again in half an hour", maxNetboots)
 
-// unknownClientFleet is the fleet as DHCP asks it: an unknown client that is held is to boot its
-// disk. For firmware that is told of it by a script that is no news. Where shim or GRUB
-// would be given it decides, because those cannot leave a machine to its disk.
+// unknownClientFleet is the Fleet for DHCP: an unknown client that is out of tries boots its disk.
+// This matters for shim and GRUB, which cannot hand over to the disk by script.
 type unknownClientFleet struct {
 	Fleet
 	unknownClients *unknownClients

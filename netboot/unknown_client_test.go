@@ -40,7 +40,7 @@ func TestAMachineThatIsHeldWaits(t *testing.T) {
 
 // An unknown client that dies before it can report boots its disk after some tries, and the
 // node itself counts them: nothing of it may be written.
-func TestAStrangerThatNeverReportsBootsItsDisk(t *testing.T) {
+func TestAUnknownClientThatNeverReportsBootsItsDisk(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)
 	now := time.Unix(1700000000, 0)
@@ -83,7 +83,7 @@ func TestAStrangerThatNeverReportsBootsItsDisk(t *testing.T) {
 
 // GRUB and shim cannot leave a machine to its disk, so that an unknown client that is held is not
 // given them any more: its firmware can.
-func TestAStrangerThatIsHeldIsGivenNoGRUB(t *testing.T) {
+func TestAUnknownClientThatIsHeldIsGivenNoGRUB(t *testing.T) {
 	t.Parallel()
 	const amd64, arm64 = "PXEClient:Arch:00007:UNDI:003016", "PXEClient:Arch:00011:UNDI:003016"
 	for name, c := range map[string]struct {
@@ -157,7 +157,7 @@ func TestAStrangerThatIsHeldIsGivenNoGRUB(t *testing.T) {
 	}
 }
 
-func TestAStrangerThatComesNowAndThenIsNotHeld(t *testing.T) {
+func TestAUnknownClientThatComesNowAndThenIsNotHeld(t *testing.T) {
 	t.Parallel()
 	var s unknownClients
 	now := time.Unix(1700000000, 0)
@@ -169,7 +169,7 @@ func TestAStrangerThatComesNowAndThenIsNotHeld(t *testing.T) {
 	}
 }
 
-func TestWhatIsRememberedOfStrangersIsBounded(t *testing.T) {
+func TestWhatIsRememberedOfUnknownClientsIsBounded(t *testing.T) {
 	t.Parallel()
 	var s unknownClients
 	now := time.Unix(1700000000, 0)

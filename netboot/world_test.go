@@ -76,7 +76,7 @@ func (f *testFleet) boots(mac string, d Decision) {
 	f.agents[mac] = d
 }
 
-// keeps gives a machine an address for ever.
+// keeps gives a machine an address forever.
 func (f *testFleet) keeps(mac string, a netip.Addr) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -143,7 +143,7 @@ type setup struct {
 
 	probing func(context.Context, netip.Addr) string // who uses an address, for tests without a wire
 	echoing func(context.Context, netip.Addr) string // and behind relays
-	quiet   func() string                            // why nothing is lent to new machines
+	quiet   func() string                            // why nothing is leased to new machines
 	web     func(http.Handler) http.Handler          // in the way of what is asked for over HTTP
 }
 

@@ -30,7 +30,7 @@ const (
 // bootLimit is how long one boot may take.
 const bootLimit = 3 * time.Minute
 
-// agentRuns is what the agent says when it drives the card it was booted through.
+// agentRuns matches the agent's console line once its boot card is up.
 var agentRuns = regexp.MustCompile(`network: \S+ has address 10\.97\.0\.\d+`)
 
 // bootServer is what machines boot off: one program or two.
@@ -92,9 +92,9 @@ func bootServers(dir string, o options) ([]bootServer, error) {
 	return all, nil
 }
 
-// bootTimes are when a machine had come how far, from its power-on.
+// bootTimes are milestones of a boot, from power-on.
 type bootTimes struct {
-	kernel time.Duration // the first word of the kernel
+	kernel time.Duration // first kernel output
 	agent  time.Duration // see agentRuns
 }
 
@@ -159,8 +159,7 @@ func bootOnce(s bootServer, dir string, uefi bool) (t bootTimes, others float64,
 		defer func() { cmd.Process.Kill(); cmd.Wait() }()
 		used = append(used, watch(cmd.Process.Pid))
 	}
-	// A node looks for other servers for two seconds before it lends anything: it runs
-	// for long before the machines do.
+	// Let the node finish its initial search for other servers, as it would have in real use.
 	time.Sleep(5 * time.Second)
 	serial := filepath.Join(dir, "serial")
 	if err := os.RemoveAll(serial); err != nil {

@@ -14,9 +14,7 @@ import (
 	"time"
 )
 
-// The machines of the DHCP part are behind a relay, which is the load generator: so
-// are those of most who have a thousand, and so no server asks the wire first who has
-// an address.
+// The load generator acts as a relay, as in most large networks, so no server probes addresses first.
 const (
 	relayAddress = "10.98.255.2"
 	relayNetwork = "10.98.0.0/16"
@@ -24,13 +22,13 @@ const (
 	relayLast    = "10.98.250.255"
 )
 
-// What a server has to keep to at a rate.
+// The limits that a server must meet at a given rate.
 const (
 	dropsMost = 0.01
-	waitMost  = 20 * time.Millisecond // 99 of 100 answers, to DISCOVER and to REQUEST
+	waitMost  = 20 * time.Millisecond // p99, for both DISCOVER and REQUEST
 )
 
-// leases are the rates that are tried, as far as a server goes.
+// leaseRates are the rates to try.
 var leaseRates = []int{100, 200, 300, 400, 600, 800, 1000, 1500, 2000, 3000, 4000, 5000, 6000, 7000, 8000, 9000, 10000, 12000, 14000, 16000, 20000}
 
 // dhcpServers are the servers that keep their leases in dir. First is the rate each is
@@ -78,27 +76,26 @@ type dhcpResult struct {
 	rate   int           // asked for
 	sent   int           // DISCOVERs
 	done   int           // ACKs
-	drops  float64       // the larger part of the two
-	offer  time.Duration // the wait of 99 of 100
+	drops  float64       // the worse of the two exchanges
+	offer  time.Duration // p99 latency
 	ack    time.Duration
 	span   time.Duration
 	cpu    time.Duration
 	rss    int64
-	others float64 // part of all processors that went to processes of others
+	others float64 // share of all CPUs used by unrelated processes
 }
 
 func (r dhcpResult) each() float64 { return float64(r.cpu.Microseconds()) / float64(max(1, r.done)) }
 
-// good says whether the server keeps up.
+// good reports whether the server keeps up.
 func (r dhcpResult) good() bool { return r.drops < dropsMost && r.offer < waitMost && r.ack < waitMost }
 
-// starved says whether perfdhcp did not get to send what it was to.
+// starved reports whether perfdhcp failed to reach the requested rate.
 func (r dhcpResult) starved() bool {
 	return float64(r.sent) < 0.97*float64(r.rate)*r.span.Seconds()
 }
 
-// benchDHCP looks for the most leases a second that each server gives without losing or
-// delaying any.
+// benchDHCP finds the highest lease rate that each server sustains without loss or delay.
 func benchDHCP(w *testbed, o options) error {
 	if err := w.behindRelay(); err != nil {
 		return err
@@ -120,7 +117,7 @@ func benchDHCP(w *testbed, o options) error {
 		at[s.name] = map[int]dhcpResult{}
 		try := func(rate int) (bool, error) {
 			var r dhcpResult
-			for range 2 { // a moment of somebody else's is no answer
+			for range 2 { // retry once, in case of outside load
 				var err error
 				if r, err = measureDHCP(w, s, dir, rate, o.seconds); err != nil {
 					return false, fmt.Errorf("%s: %w", s.name, err)
@@ -163,8 +160,7 @@ func benchDHCP(w *testbed, o options) error {
 	return nil
 }
 
-// climb tries rates from first on upwards until one is too much, or downwards until one
-// is not.
+// climb steps up from first until a rate fails, or down until one passes.
 func climb(first int, try func(rate int) (bool, error)) error {
 	i := slices.Index(leaseRates, first)
 	good, err := try(leaseRates[i])
@@ -233,7 +229,7 @@ func measureDHCP(w *testbed, s server, dir string, rate int, span time.Duration)
 	return r, r.read(out)
 }
 
-// read takes in what perfdhcp says at its end.
+// read parses perfdhcp's report.
 func (r *dhcpResult) read(out []byte) error {
 	var waits [2][]time.Duration
 	var sent, received [2]int
@@ -272,7 +268,7 @@ func (r *dhcpResult) read(out []byte) error {
 	return nil
 }
 
-// perfdhcp asks for so many leases a second for a time, as so many machines.
+// perfdhcp builds the command for one run.
 func (w *testbed) perfdhcp(rate, machines int, span time.Duration) *exec.Cmd {
 	return w.inside("perfdhcp", "-4", "-l", relayAddress, "-r", strconv.Itoa(rate), "-R", strconv.Itoa(machines), "-p", strconv.Itoa(int(span.Seconds())),
 		"-d", "1", "-W", "1000000", "-x", "t", serverAddress)

@@ -43,7 +43,7 @@ func httpServers(dir, initrd string, o options) ([]server, error) {
 	if !slices.ContainsFunc(all, func(s server) bool { return s.name == "lpmos" }) {
 		return all, nil
 	}
-	// The files a node serves are in its binary, so it is one with this initramfs.
+	// Boot files are embedded, so build a node with this initramfs.
 	replace, err := filepath.Abs("images/bootimage/assets/initrd")
 	if err != nil {
 		return nil, err

@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// tftpClient is one that fetches a file, as RFC 7440 section 4 has it.
+// tftpClient fetches a file (RFC 7440 section 4).
 type tftpClient struct {
 	load      *tftpLoad
 	fd        int
@@ -32,8 +32,7 @@ type tftpClient struct {
 	done      bool
 }
 
-// tftpLoad is one thread that is all clients, so that it takes little from the servers
-// it shares the machine with.
+// tftpLoad runs all clients on one thread, to take little CPU from the servers.
 type tftpLoad struct {
 	want    []byte
 	request []byte
@@ -141,7 +140,7 @@ func (c *tftpClient) ask() error {
 	return unix.Sendto(c.fd, c.load.request, 0, &unix.SockaddrInet4{Addr: addr.As4(), Port: 69})
 }
 
-// hurry repeats what was said when nothing has come for a second.
+// hurry retransmits after a second of silence.
 func (c *tftpClient) hurry(now time.Time) error {
 	if c.done || now.Sub(c.last) < time.Second {
 		return nil
@@ -169,7 +168,7 @@ func (c *tftpClient) acknowledge() error {
 	return err
 }
 
-// read takes what has come: all of a window.
+// read receives all pending blocks.
 func (c *tftpClient) read(now time.Time) error {
 	in := c.load.in[:]
 	for range max(1, c.window) {

@@ -1,5 +1,5 @@
-// Command bench measures netboot beside the servers that others use for it: on one
-// machine, in one run, with the same clients that ask all of them for the same.
+// Command bench compares netboot with other servers: on one machine, in one run, with the same
+// clients. Without it, users could not check the figures in docs/performance.md on their own hardware.
 //
 // The servers run one after the other in a network namespace of their own, the clients
 // in another, joined by a veth pair. A table tells the speed, the processor time of the
@@ -26,7 +26,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// roles are what this program is when it is started by itself.
+// roles are the subcommands with which this program runs itself.
 var roles = map[string]func(args []string) error{
 	"run":       run,
 	"serve":     serve,
@@ -68,7 +68,7 @@ func self(args ...string) *exec.Cmd {
 	return cmd
 }
 
-// options are what can be asked for.
+// options are the command-line flags.
 type options struct {
 	clients int
 	mib     int
@@ -134,8 +134,7 @@ func run(args []string) error {
 		return err
 	}
 	defer w.close()
-	// What else the machine does is to disturb as little as it can. Processes of one
-	// session are weighed against each other, and those of two as sessions (sched(7)).
+	// Reduce interference from other work. The scheduler weighs whole sessions (sched(7)).
 	if err := os.WriteFile("/proc/self/autogroup", []byte("-20"), 0); err != nil {
 		fmt.Println("the servers and the load run at normal priority:", err)
 	}
@@ -150,7 +149,7 @@ func run(args []string) error {
 	return nil
 }
 
-// workDir is a directory on a disk, which others than root can enter.
+// workDir creates a world-readable directory on a real disk.
 func workDir() (string, error) {
 	dir, err := os.MkdirTemp("/var/tmp", "lpmos-bench-")
 	if err != nil {
@@ -203,7 +202,7 @@ func newTestbed(clients int) (*testbed, error) {
 	); err != nil {
 		return nil, errors.Join(err, w.close())
 	}
-	// All machines of a host share one table of neighbours, and it may be full.
+	// All namespaces share one ARP table, which may be full.
 	var known strings.Builder
 	addr := netip.MustParsePrefix(clientNetwork).Addr()
 	for range clients {
@@ -298,9 +297,8 @@ func tree(pid int) (map[int]process, error) {
 	return below, nil
 }
 
-// watch notes what a process and those it starts use until stop is called: their
-// processor time and the most memory they had. Nobody waits for the children of tftpd-hpa,
-// so they are looked at while they live, and their last tenth of a second is not counted.
+// watch samples the CPU time and peak memory of a process tree until stop is called. Nobody waits for
+// tftpd-hpa's children, so their last tenth of a second is missed.
 func watch(pid int) (stop func() (cpu time.Duration, rss int64)) {
 	quit, done := make(chan struct{}), make(chan struct{})
 	var before time.Duration
@@ -347,7 +345,7 @@ func watch(pid int) (stop func() (cpu time.Duration, rss int64)) {
 	}
 }
 
-// server is one that is measured.
+// server is a server under test.
 type server struct {
 	name    string
 	command []string
@@ -397,8 +395,7 @@ func (s server) start() (*exec.Cmd, error) {
 	return cmd, cmd.Start()
 }
 
-// machineTime is what all processors of this machine have done. Interrupts are nobody's:
-// most are packets of the load.
+// machineTime is the time of all CPUs. Interrupts, mostly the load's packets, do not count as used.
 type machineTime struct{ used, whole time.Duration }
 
 func busy() machineTime {

@@ -49,8 +49,7 @@ func tftpServers(dir string, o options) ([]server, error) {
 	return o.chosen(all), nil
 }
 
-// unpack takes Debian packages apart, which would start as servers of the host or get in
-// each other's way if they were installed.
+// unpack extracts Debian packages that would start services or conflict if installed.
 func unpack(dir string, packages ...string) error {
 	if _, err := os.Stat(filepath.Join(dir, "unpacked")); err == nil {
 		return nil
@@ -62,7 +61,7 @@ func unpack(dir string, packages ...string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	// It runs where the network is.
+	// Download in the parent's network namespace.
 	fetch := exec.Command("nsenter", append([]string{"-t", strconv.Itoa(os.Getppid()), "-n", "--", "apt-get", "download", "-qq"}, packages...)...)
 	fetch.Dir = dir
 	if out, err := fetch.CombinedOutput(); err != nil {
@@ -89,8 +88,7 @@ func libraries(dir string) []string {
 	return found
 }
 
-// benchTFTP measures what a far machine waits for its loader, and what a server can do
-// for a rack that fetches large files.
+// benchTFTP measures a distant machine fetching its loader, and a rack fetching large files.
 func benchTFTP(w *testbed, o options) error {
 	dir, err := os.MkdirTemp("", "lpmos-bench-")
 	if err != nil {
@@ -172,7 +170,7 @@ func measureTFTP(w *testbed, s server, load []string) (loadResult, error) {
 		return r, err
 	}
 	defer func() { cmd.Process.Kill(); cmd.Wait() }()
-	// A file is fetched before, so that the server is up and has read what it reads once.
+	// Warm up with one download.
 	warm := []string{"load-tftp", "-file", filepath.Join(filepath.Dir(load[1]), "undionly.kpxe"), "-clients", "1", "-patience", "10s"}
 	r, err = w.load(warm...)
 	if err == nil && r.Failed != "" {

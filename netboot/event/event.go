@@ -9,7 +9,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// Kind says on which protocol an event was made.
+// Kind is the source of an event.
 type Kind string
 
 // The kinds.
@@ -19,36 +19,35 @@ const (
 	KindHTTP   Kind = "http"
 	KindScript Kind = "script"
 	KindRouter Kind = "router" // a router solicitation was answered
-	KindAlarm  Kind = "alarm"  // it does what only a node of the cluster should
-	KindStall  Kind = "stall"  // it does not go on, or goes on again: see stall.go
+	KindAlarm  Kind = "alarm"  // it acts as a DHCP server
+	KindStall  Kind = "stall"  // it stalled or resumed
 )
 
-// Step says how far an event shows the machine to be on its way from its first
-// DISCOVER to the agent.
+// Step is a machine's progress from its first DISCOVER to the agent.
 type Step string
 
 // The steps.
 const (
 	StepDiscover  Step = "discover"  // asked for an address, and there was none for it
 	StepOffer     Step = "offer"     // was offered one
-	StepAck       Step = "ack"       // was lent one
+	StepAck       Step = "ack"       // was leased one
 	StepRefused   Step = "refused"   // was told that its address is not its own
 	StepElsewhere Step = "elsewhere" // took the offer of another DHCP server
-	StepBeside    Step = "beside"    // took the offer of the DHCP server that a proxy stands beside
+	StepBeside    Step = "beside"    // took the main DHCP server's offer (mode proxy)
 	StepProxy     Step = "proxy"     // was told what to boot, and gets its address from another server
 	StepProxyAck  Step = "proxy-ack" // came to port 4011 for it
-	StepHello     Step = "hello"     // begins with TLS
+	StepHello     Step = "hello"     // started a TLS handshake
 	StepAsked     Step = "asked"     // asked for a file
 	StepServed    Step = "served"    // has all of it
 	StepStopped   Step = "stopped"   // got a part of it
 	StepMissing   Step = "missing"   // asked for one that is not here
 	StepScript    Step = "script"    // was told what to do
-	StepStalled   Step = "stalled"   // does not go on
-	StepGoesOn    Step = "goes-on"   // does again
+	StepStalled   Step = "stalled"   // stopped making progress
+	StepGoesOn    Step = "goes-on"   // resumed
 )
 
-// Event is one thing a machine did on the wire, told in a sentence. The rest of
-// it is what programs need to know of the same.
+// Event is one thing that a machine did on the network: a sentence for people, and fields for
+// programs.
 type Event struct {
 	At   time.Time  `json:"at"`
 	MAC  string     `json:"mac"`
@@ -60,15 +59,15 @@ type Event struct {
 	Stage    pxe.Stage  `json:"stage,omitempty"`    // of its boot, as DHCP or the script shows it
 	Platform string     `json:"platform,omitempty"` // "bios" or "uefi", as it says itself
 	UUID     string     `json:"uuid,omitempty"`
-	Firmware string     `json:"firmware,omitempty"` // in words, when there is nothing for it here
+	Firmware string     `json:"firmware,omitempty"` // its name, if there is no loader for it
 	File     string     `json:"file,omitempty"`     // that it was told to load, or asked for
-	Bytes    int64      `json:"bytes,omitempty"`    // of it that it has
-	Size     int64      `json:"size,omitempty"`     // of it in all
-	Block    int        `json:"block,omitempty"`    // bytes in a block of TFTP
+	Bytes    int64      `json:"bytes,omitempty"`    // received so far
+	Size     int64      `json:"size,omitempty"`     // of the file
+	Block    int        `json:"block,omitempty"`    // TFTP block size
 	End      End        `json:"end,omitempty"`      // why it has not got what it asked for
 	Server   netip.Addr `json:"server,omitzero"`    // the other DHCP server
 	Action   pxe.Action `json:"action,omitempty"`   // of a script
-	Memory   int        `json:"memory,omitempty"`   // megabytes of its first module, if it has told
+	Memory   int        `json:"memory,omitempty"`   // size of its first module in MB, if known
 	Stall    string     `json:"stall,omitempty"`    // its id
 	Hint     string     `json:"hint,omitempty"`     // what to do about a stall
 	Window   int        `json:"-"`                  // TFTP window size; not sent to peers
@@ -82,9 +81,9 @@ const (
 	EndNoAddress End = "no address" // none is left
 	EndNoLoader  End = "no loader"  // none runs on its architecture
 	EndHungUp    End = "hung up"    // it ended the transfer itself
-	EndSilent    End = "silent"     // it did not acknowledge any more
-	EndUnheard   End = "unheard"    // it never answered to what it was sent
+	EndSilent    End = "silent"     // it stopped acknowledging
+	EndUnheard   End = "unheard"    // it never acknowledged anything
 )
 
-// NoneSuffix is what stands behind the name of a file that is not to be there.
+// NoneSuffix follows pxe.LoaderNone in Event.File. Peers match on it, so it must not change.
 const NoneSuffix = ", which is none"

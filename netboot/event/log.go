@@ -10,22 +10,20 @@ import (
 )
 
 const (
-	// eventsInAll is how many are kept of all machines together: some 25 MB at worst.
+	// eventsInAll is the default limit for all machines together: about 25 MB at worst.
 	eventsInAll = 32768
-	// eventsShown is how many of the newest are kept a second time, in their order.
+	// eventsShown is the size of the ring behind Recent.
 	eventsShown = 256
 	// MaxPerSecond is how many a machine may cause in a second. A whole boot has fewer.
 	MaxPerSecond = 40
-	// A file that is not here is told so often in so long.
+	// The same missing file is recorded MaxMissing times per missingSpan.
 	MaxMissing  = 3
 	missingSpan = 10 * time.Second
 )
 
-// Log remembers the last things each machine did. It is bounded three ways.
-// When a new machine does not fit, the one unseen for longest goes; when an event
-// does not, that machine loses its oldest, but for a few that every machine keeps. So a
-// flood of made-up addresses costs memory that is spent already, which is never more
-// than 30 MB.
+// Log keeps each machine's latest events. It limits machines, events per machine and events in total,
+// so even a flood of forged MACs takes at most 30 MB. The least recently seen machine is evicted
+// first, or cut down to the few events that every machine keeps.
 type Log struct {
 	mu       sync.Mutex
 	machines int
@@ -35,11 +33,11 @@ type Log struct {
 	notify   func(Event)
 	byMAC    map[string]*list.Element
 	byAddr   map[netip.Addr]string
-	recent   *list.List // of *trail, last seen first
+	recent   *list.List // of *machineEvents, last seen first
 	long     *list.List // those of them with more than a few events, in the same order
 	stalled  map[*machineEvents]bool
-	kept     int     // events in trails
-	newest   []Event // a ring of the last that came, whoever's
+	kept     int     // total number of events
+	newest   []Event // a ring of the latest events of all machines
 	next     int     // where in it the next one goes
 	dropped  uint64  // that came too fast
 }
@@ -49,16 +47,15 @@ type machineEvents struct {
 	mac     string
 	addr    netip.Addr
 	netboot time.Time // when it last asked what to boot
-	uuid    string    // that it told last; events share the text
-	stall   *Stall    // why it does not go on now
+	uuid    string    // the last one reported; events share the string
+	stall   *Stall    // nil unless it is stalled
 	seen    []Event
-	long    *list.Element // in Events.long, if it is there
-	second  int64         // which one came counts
+	long    *list.Element // its element in Log.long, if any
+	second  int64         // the second in which came is counted
 	came    int
 }
 
-// NewLog remembers each events of up to machines machines. notify,
-// which may be nil, is called with every new one, outside of any lock.
+// NewLog returns a log with these limits. notify, if not nil, gets every new event, outside any lock.
 func NewLog(machines, each int, notify func(Event)) *Log {
 	s := &Log{
 		machines: machines,
@@ -74,8 +71,7 @@ func NewLog(machines, each int, notify func(Event)) *Log {
 	return s
 }
 
-// Bound is how many events of all machines together may be kept, if each machine
-// has one at least.
+// Bound sets the limit on all events together. Every machine keeps at least one.
 func (s *Log) Bound(all int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -93,7 +89,7 @@ func (s *Log) Bound(all int) {
 	s.shed()
 }
 
-// shed has the machines unseen for longest lose what is too much. s.mu is held.
+// shed trims the least recently seen machines until the total fits. s.mu is held.
 func (s *Log) shed() {
 	for s.kept > s.all && s.long.Len() > 0 {
 		t := s.long.Remove(s.long.Back()).(*machineEvents)
@@ -103,10 +99,8 @@ func (s *Log) shed() {
 	}
 }
 
-// Add remembers an event. One without a MAC is not kept, nor one of a file that is
-// asked for again at once: firmware asks twice. Whoever asks a thousand times, or for a
-// thousand files, would push out what others did here and at the other nodes: what is
-// too much is counted.
+// Add records an event, unless it has no MAC or repeats a request (firmware asks twice). Events over
+// the rate limit are only counted, so that one client cannot flood this log and those of peers.
 func (s *Log) Add(ev Event) {
 	if ev.MAC == "" {
 		return
@@ -127,7 +121,7 @@ func (s *Log) Add(ev Event) {
 		s.mu.Unlock()
 		return
 	}
-	ev.MAC = t.mac // which events share, too
+	ev.MAC = t.mac // share this string too
 	s.keep(t, ev)
 	s.mu.Unlock()
 	if s.notify != nil {
@@ -135,7 +129,7 @@ func (s *Log) Add(ev Event) {
 	}
 }
 
-// again says whether an event says what others have just said. The lock is held.
+// again reports whether an event repeats recent ones. The lock is held.
 func (t *machineEvents) again(ev Event) bool {
 	n := len(t.seen)
 	if n == 0 || ev.Step != StepAsked && ev.Step != StepMissing {
@@ -156,8 +150,7 @@ func (t *machineEvents) again(ev Event) bool {
 	return times >= MaxMissing
 }
 
-// tooFast counts an event, and says whether there were enough of the machine in its
-// second. What this node says of it is always told. The lock is held.
+// tooFast applies the machine's rate limit, except to stalls and alarms. The lock is held.
 func (t *machineEvents) tooFast(ev Event) bool {
 	if ev.Kind == KindStall || ev.Kind == KindAlarm {
 		return false
@@ -176,7 +169,7 @@ func (s *Log) Dropped() uint64 {
 	return s.dropped
 }
 
-// keep puts an event behind the others of a machine. s.mu is held.
+// keep appends an event. s.mu is held.
 func (s *Log) keep(t *machineEvents, ev Event) {
 	if len(s.newest) < eventsShown {
 		s.newest = append(s.newest, ev)
@@ -189,7 +182,7 @@ func (s *Log) keep(t *machineEvents, ev Event) {
 		copy(t.seen, t.seen[1:])
 		t.seen = t.seen[:n-1]
 		s.kept--
-	case n == cap(t.seen): // by a half: most machines never fill theirs
+	case n == cap(t.seen): // grow by half: most machines never reach the limit
 		t.seen = append(make([]Event, 0, min(s.each, n+n/2+2)), t.seen...)
 	}
 	t.seen = append(t.seen, ev)
@@ -210,8 +203,7 @@ func (s *Log) Of(mac string) []Event {
 	return append([]Event(nil), e.Value.(*machineEvents).seen...)
 }
 
-// Recent returns the newest n events of all machines, newest first. There are no
-// more than eventsShown.
+// Recent returns the latest n events of all machines, newest first, at most eventsShown.
 func (s *Log) Recent(n int) []Event {
 	s.mu.Lock()
 	out := make([]Event, 0, max(0, min(n, len(s.newest))))
@@ -223,8 +215,7 @@ func (s *Log) Recent(n int) []Event {
 	return out
 }
 
-// SetAddr notes that the machine uses addr, so that later requests from addr can
-// be told as the machine's.
+// SetAddr notes that the machine uses addr, so that later requests can be attributed to it.
 func (s *Log) SetAddr(mac string, addr netip.Addr) {
 	if mac == "" || !addr.IsValid() || addr.IsUnspecified() {
 		return
@@ -266,7 +257,7 @@ func (s *Log) LastNetboot(mac string) time.Time {
 	return time.Time{}
 }
 
-// machine finds or makes a machine's trail. s.mu is held.
+// machine finds or creates a machine's entry. s.mu is held.
 func (s *Log) machine(mac string) *machineEvents {
 	if e, ok := s.byMAC[mac]; ok {
 		s.recent.MoveToFront(e)
@@ -294,14 +285,14 @@ func (s *Log) machine(mac string) *machineEvents {
 	return t
 }
 
-// OnWire is a machine that was seen on the wire, with the last that it did there.
+// OnWire is a machine seen on the network, with its last event.
 type OnWire struct {
 	MAC  string
 	Addr netip.Addr
 	Last Event
 }
 
-// OnWire are the machines seen last, newest first.
+// OnWire returns the n most recently seen machines, newest first.
 func (s *Log) OnWire(n int) []OnWire {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -317,7 +308,7 @@ func (s *Log) OnWire(n int) []OnWire {
 			if m.Last.At.IsZero() {
 				m.Last = *ev
 			}
-			if m.Addr.IsValid() || ev.Addr.IsValid() { // what another node told says nothing of who holds what
+			if m.Addr.IsValid() || ev.Addr.IsValid() { // a peer's log has addresses only in its events
 				m.Addr = cmp.Or(m.Addr, ev.Addr)
 				break
 			}

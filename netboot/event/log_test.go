@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-func TestSightingsAreBoundedBothWays(t *testing.T) {
+func TestEventsAreBoundedBothWays(t *testing.T) {
 	t.Parallel()
 	heard := 0
 	s := NewLog(3, 2, func(Event) { heard++ })
@@ -102,7 +102,7 @@ func TestAnAddressThatMovesIsTheNewMachines(t *testing.T) {
 
 // What is kept of all machines is bounded, and those unseen for longest lose first; a
 // few of each stay.
-func TestSightingsAreBoundedInAll(t *testing.T) {
+func TestEventsAreBoundedInAll(t *testing.T) {
 	t.Parallel()
 	s := NewLog(4, 10, nil)
 	s.Bound(16) // so that each keeps 4
@@ -165,7 +165,7 @@ func TestRecentTakesNoMoreThanIsShown(t *testing.T) {
 	}
 }
 
-// BenchmarkRecent is what the network page asks for every second, of a store that is full.
+// BenchmarkRecent is what the network page asks forevery second, of a store that is full.
 func BenchmarkRecent(b *testing.B) {
 	s := NewLog(rememberedMachines, rememberedEvents, nil)
 	for i := range rememberedMachines * rememberedEvents {

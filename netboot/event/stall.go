@@ -8,16 +8,16 @@ import (
 	"time"
 )
 
-// Stall is why a machine does not go on, as far as that can be told from outside.
+// Stall is why a machine is stuck, as far as can be seen from outside.
 type Stall struct {
 	ID    string    `json:"id"`    // "loader-silent"
-	Text  string    `json:"text"`  // "took snponly.efi, then nothing for 40 s: did Secure Boot refuse it?"
+	Text  string    `json:"text"`  // "loaded snponly.efi, then silent for 40 s: did Secure Boot refuse it?"
 	Hint  string    `json:"hint"`  // what to do
 	Since time.Time `json:"since"` // the last thing it did
-	At    time.Time `json:"at"`    // when it was named
+	At    time.Time `json:"at"`    // when it was detected
 }
 
-// Stalled is a machine with why it does not go on.
+// Stalled is a machine with its stall.
 type Stalled struct {
 	MAC  string     `json:"mac"`
 	Addr netip.Addr `json:"addr,omitzero"`
@@ -29,7 +29,7 @@ const (
 	watchedFor    = 15 * time.Minute // how long after its last event a machine can become stalled
 )
 
-// Watched are the machines that did something lately, and those that are stalled.
+// Watched returns the machines that were recently active or are stalled.
 func (s *Log) Watched(now time.Time) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -52,8 +52,8 @@ func (t *machineEvents) lastSeen() time.Time {
 	return time.Time{}
 }
 
-// UpdateStall has find look at a machine's trail, keeps what it finds, and returns what is
-// to be told of it: that the machine does not go on, or goes on again.
+// UpdateStall runs find on a machine's events and stores the result. If the machine has just stalled
+// or resumed, it returns the event for that.
 func (s *Log) UpdateStall(mac string, now time.Time, find func([]Event) (Stall, bool)) (told Event, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -87,7 +87,7 @@ func (s *Log) UpdateStall(mac string, now time.Time, find func([]Event) (Stall, 
 	return told, false
 }
 
-// Stall is why a machine does not go on, if it does not.
+// Stall returns a machine's current stall.
 func (s *Log) Stall(mac string) (Stall, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -99,7 +99,7 @@ func (s *Log) Stall(mac string) (Stall, bool) {
 	return Stall{}, false
 }
 
-// Stalls are all machines that do not go on, those that stand longest first.
+// Stalls returns the stalled machines, longest stalled first.
 func (s *Log) Stalls() []Stalled {
 	s.mu.Lock()
 	out := make([]Stalled, 0, len(s.stalled))
@@ -111,7 +111,7 @@ func (s *Log) Stalls() []Stalled {
 	return out
 }
 
-// Duration words a span of time.
+// Duration formats a duration for an event's text.
 func Duration(d time.Duration) string {
 	switch s := int(d.Seconds()); {
 	case s < 120:

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Range is a span of IPv4 addresses, both ends in it.
+// Range is an inclusive range of IPv4 addresses.
 type Range struct {
 	First, Last netip.Addr
 }
@@ -34,7 +34,7 @@ func ParseRange(s string) (Range, error) {
 	return r, nil
 }
 
-// Contains says whether a lies in the range.
+// Contains reports whether a lies in the range.
 func (r Range) Contains(a netip.Addr) bool {
 	return r.First.IsValid() && !a.Less(r.First) && !r.Last.Less(a)
 }

@@ -9,8 +9,7 @@ import (
 	agentwire "github.com/lpmos/lpmos/agent/wire"
 )
 
-// ErrDamaged means that the book of leases cannot be trusted: machines may hold
-// addresses that it does not name any more, or names for others.
+// ErrDamaged means that the lease file cannot be trusted: leases may be missing or wrong.
 var ErrDamaged = errors.New("the lease database is damaged")
 
 func damaged(path string, err error) error {
@@ -29,7 +28,7 @@ func writeLease(lease Lease) ([]byte, error) {
 	return append(b, leaseSum(lease.MAC, b)...), err
 }
 
-// readLease reads a record. Those of older versions end with the JSON.
+// readLease decodes a record. Those of older versions have no checksum.
 func readLease(key, value []byte) (lease Lease, err error) {
 	if at := len(value) - sumLen; at > 0 && value[len(value)-1] != '}' {
 		if string(value[at:]) != leaseSum(string(key), value[:at]) {

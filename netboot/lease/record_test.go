@@ -15,7 +15,7 @@ import (
 
 // A book of leases that was damaged is told to be, and is neither used nor the
 // end of the process.
-func TestADamagedBookOfLeases(t *testing.T) {
+func TestADamagedLeaseFile(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	good := filepath.Join(dir, "good.db")

@@ -7,14 +7,13 @@ import (
 	"time"
 )
 
-// Finding an address to offer. A thousand machines that ask at once do not each walk
-// past all the addresses of those before them, and a full range is not walked through
-// for every packet of a flood: where a search has ended the next one goes on.
+// Each search for a free address resumes where the last one ended, so that neither a thousand machines
+// at once nor a flood against a full range rescan it forevery packet.
 
-// searchHolds is how long what was found out of a range holds.
+// searchHolds is how long search results are cached.
 const searchHolds = time.Second
 
-// freshStart is where the addresses of a range begin that nobody ever had.
+// freshStart is where a range's never-used addresses begin.
 type freshStart struct {
 	from  netip.Addr // invalid: there is none
 	until time.Time
@@ -50,8 +49,7 @@ func (l *Store) untouched(mac string, now time.Time, terms Terms) (netip.Addr, b
 	return netip.Addr{}, false
 }
 
-// unusedLongest finds, of the addresses whose leases are over, the one that was so
-// first. l.mu is held.
+// unusedLongest finds the address whose lease expired first. l.mu is held.
 func (l *Store) unusedLongest(mac string, now time.Time, terms Terms) (netip.Addr, bool) {
 	if len(terms.From) == 0 {
 		return netip.Addr{}, false
@@ -67,7 +65,7 @@ func (l *Store) unusedLongest(mac string, now time.Time, terms Terms) (netip.Add
 		slices.SortFunc(s.of, func(a, b Lease) int { return cmp.Or(a.Until.Compare(b.Until), a.Addr.Compare(b.Addr)) })
 	}
 	defer func() { l.spares[terms.From[0]] = s }()
-	// Of those that are not known to be over everywhere none will do (Terms.Heard).
+	// Leases that ended after Terms.Heard may live on elsewhere.
 	for len(s.of) > 0 && !s.of[0].Until.After(terms.Heard) {
 		a := s.of[0].Addr
 		s.of = s.of[1:]
@@ -78,17 +76,16 @@ func (l *Store) unusedLongest(mac string, now time.Time, terms Terms) (netip.Add
 	return netip.Addr{}, false
 }
 
-// resetSearch forgets where searches have ended, because addresses have become free
-// otherwise than by the passing of time. l.mu is held.
+// resetSearch clears the caches after addresses were freed early. l.mu is held.
 func (l *Store) resetSearch() {
 	clear(l.spots)
 	clear(l.spares)
 }
 
-// spare notes that a lease has been ended, which is the last that was. l.mu is held.
+// spare appends a lease that has just ended to the cached spares. l.mu is held.
 func (l *Store) spare(lease Lease) {
 	for first, s := range l.spares {
-		if !lease.Until.Before(s.until) { // the search that is next begins anew
+		if !lease.Until.Before(s.until) { // the next search rebuilds it
 			delete(l.spares, first)
 			continue
 		}
@@ -97,8 +94,7 @@ func (l *Store) spare(lease Lease) {
 	}
 }
 
-// offeredTo finds an address that is held for the machine because it was offered it.
-// l.mu is held.
+// offeredTo finds an open offer to the machine. l.mu is held.
 func (l *Store) offeredTo(mac string, now time.Time, terms Terms) (netip.Addr, bool) {
 	for _, a := range l.offersOf[mac] {
 		if now.Before(l.offers[a].Until) && l.assignable(a, mac, now, terms) == nil {

@@ -14,7 +14,7 @@ func newBook() (*Store, *fakeClock) {
 	return l, clock
 }
 
-// A rack that asks at once, and a flood at a full range, do not have the book walk
+// A rack that asks at once, and a flood at a full range, do not have the store walk
 // through the range for each machine.
 func TestSearchesGoOnWhereTheyEnded(t *testing.T) {
 	t.Parallel()

@@ -6,44 +6,38 @@ import (
 	"time"
 )
 
-// Share is a node's part of the addresses that unknown clients draw from. The parts of
-// all nodes are agreed on and never overlap, so that two nodes never lend one
-// address, even when they do not hear of each other.
+// Share is a node's part of the address pool. Shares are agreed on and never overlap. Without them, a
+// node that is cut off from the majority could not boot new machines without risking duplicate
+// addresses.
 type Share struct {
-	Blocks []Block // those of this node alone
-	// Heard is up to when this node knows all that was agreed on. It should come
-	// from the clock that also gives a Server its time, so that what has passed
-	// since is what really has.
+	Blocks []Block // owned by this node
+	// Heard is when this node was last known to be up to date, by the DHCP server's own clock.
 	Heard time.Time
 }
 
 // Block is a run of addresses.
 type Block struct {
 	Range
-	// Wanted says that another node waits for it: what is lent is lent on, but
-	// nothing new.
+	// Wanted means that a peer waits for it: leases are renewed, but no new ones granted.
 	Wanted bool
 }
 
-// MaxIsolation is how long a node goes on to lend to unknown clients without hearing what
-// the others agree on. Others may take over what a removed node lent only when
-// this time and the longest lease have passed.
+// MaxIsolation is how long a cut-off node keeps leasing. Peers may take over a removed node's share
+// only after this time plus the longest lease.
 const MaxIsolation = 24 * time.Hour
 
-// Stale reports whether so much has happened unheard, perhaps, that nothing of
-// the share may be lent: a node that has just started has heard nothing yet. A
-// machine that slept has a clock that stood still and one that did not; the
-// longer time counts.
+// Stale reports whether the share is too old to use, as it is right after a start. Both clocks are
+// checked, because the monotonic one stops during suspend.
 func (s Share) Stale(now time.Time) bool {
 	return s.Heard.IsZero() || now.Sub(s.Heard) > MaxIsolation || now.Round(0).Sub(s.Heard.Round(0)) > MaxIsolation
 }
 
-// Contains reports whether the address is this node's to lend, be it wanted or not.
+// Contains reports whether the address is in the share, in a wanted block or not.
 func (s Share) Contains(a netip.Addr) bool {
 	return slices.ContainsFunc(s.Blocks, func(b Block) bool { return b.Contains(a) })
 }
 
-// Open are the blocks that are lent from to new nodes.
+// Open returns the blocks that new leases may come from.
 func (s Share) Open() []Range {
 	var out []Range
 	for _, b := range s.Blocks {
@@ -57,11 +51,11 @@ func (s Share) Open() []Range {
 // PoolBlock is a block of a network's range as the nodes have agreed on it.
 type PoolBlock struct {
 	Range
-	Owner  string // id of the node that lends it; empty while nobody does
+	Owner  string // id of the node that leases it; empty while nobody does
 	Wanted string // id of the node that waits for it
 }
 
-// ShareOf is the share of one node, which knows all that was agreed on up to heard.
+// ShareOf returns the share of a node that was up to date at heard.
 func ShareOf(self string, pool []PoolBlock, heard time.Time) Share {
 	s := Share{Heard: heard}
 	for _, b := range pool {

@@ -18,14 +18,14 @@ import (
 
 const (
 	OfferTime     = time.Minute      // how long an unanswered offer keeps its address
-	RestTime      = 10 * time.Minute // how long a declined address rests
+	RestTime      = 10 * time.Minute // how long an address that is in use stays blocked
 	declinesPerHr = 3                // by one machine; more are ignored, or one card drains the pool
 	declinesKept  = 4096             // machines remembered for that
 	leaseFileWait = time.Second      // for another process to let go of the file
 	leaseFileMode = 0o600
 )
 
-// Why an address is not lent.
+// Why an address is not leased.
 var (
 	ErrHeld        = errors.New("the address belongs to another machine")
 	ErrUnavailable = errors.New("this node cannot lease the address now")
@@ -34,52 +34,48 @@ var (
 
 var leaseBucket = []byte("leases")
 
-// Lease is an address an unknown client holds. It stays in the book after its end, so
-// that the machine gets it back, until the pool has nothing older to give.
+// Lease is an unknown client's address. It is kept after it expires, so that the machine gets it back
+// unless the pool runs out.
 type Lease struct {
 	MAC   string     `json:"mac"`
 	Addr  netip.Addr `json:"addr"`
 	Until time.Time  `json:"until"`
 }
 
-// Terms are what the book itself does not know of addresses: which of them are
-// this node's to lend.
+// Terms tell the store which addresses this node may lease.
 type Terms struct {
-	From   []Range               // new nodes draw from these
-	Keeps  func(netip.Addr) bool // who holds the address may go on with it
-	Usable func(netip.Addr) bool // it is nobody's for another reason
-	// Heard is up to when it is known what was agreed on elsewhere. A machine that
-	// was lent an address may have become a known one while it held it, and keeps it
-	// for ever then: only if its lease ended before this time is that not so.
+	From   []Range               // for new leases
+	Keeps  func(netip.Addr) bool // whether its holder may renew it
+	Usable func(netip.Addr) bool // whether it is not taken for another reason
+	// Heard is when this node was last up to date. A client may have become a known machine during its
+	// lease and so keep the address for good. That is ruled out only for leases that ended before Heard.
 	Heard time.Time
 }
 
-// Store is the book of addresses lent to machines the fleet does not know. It
-// answers from memory and is durable: Commit returns when the disk has it.
+// Store holds the leases. It answers from memory and is durable: Commit waits for the disk.
 type Store struct {
 	db     *bolt.DB
 	writer *writer
-	put    func(lease Lease, previous string, done func(error)) // puts a lease in the place of another's; the writer's, outside of tests
+	put    func(lease Lease, previous string, done func(error)) // persists a lease, replacing the previous holder's
 	now    func() time.Time
 
-	// changing is held by who changes a lease in memory until it is on its way to the
-	// disk, which so comes to hold what memory did last.
+	// changing is held until a change is queued for the disk, so that writes keep the order of memory.
 	changing sync.Mutex
 
 	mu        sync.Mutex
 	byMAC     map[string]Lease
-	byAddr    map[netip.Addr]string   // owner of a lease, running or over
+	byAddr    map[netip.Addr]string   // holder of a lease, active or expired
 	offers    map[netip.Addr]Lease    // not on disk: a lost offer is asked for again
 	offersOf  map[string][]netip.Addr // the same, by machine
 	spots     map[Range]freshStart
 	spares    map[Range]spares // by the first of a node's ranges
 	resting   map[netip.Addr]rest
-	restsSeen time.Time // when those that are over were last looked for
+	restsSeen time.Time // when expired rests were last swept
 	declines  map[string][]time.Time
-	closed    []Range // nothing in these is lent anew
+	closed    []Range // no new leases in these
 }
 
-// Open opens or creates the book at path.
+// Open opens or creates the store at path.
 func Open(path string, now func() time.Time) (*Store, error) {
 	if err := boltcheck.CheckFile(path, string(leaseBucket)); err != nil {
 		return nil, damaged(path, err)
@@ -138,8 +134,8 @@ func New(now func() time.Time, put func(lease Lease, previous string, done func(
 	return l
 }
 
-// load takes a lease over from the disk. Of two of one address, which a book of an
-// older version can have after a write that failed, the one that ended before is not.
+// load adds a stored lease. Of two for one address (older versions, after a failed write) the later
+// wins.
 func (l *Store) load(lease Lease) {
 	if owner, had := l.byAddr[lease.Addr]; had {
 		if l.byMAC[owner].Until.After(lease.Until) {
@@ -151,7 +147,7 @@ func (l *Store) load(lease Lease) {
 	l.byAddr[lease.Addr] = lease.MAC
 }
 
-// Close closes the file, when all that was to be written is in it.
+// Close flushes pending writes and closes the file.
 func (l *Store) Close() error {
 	if l.db == nil {
 		return nil
@@ -160,7 +156,7 @@ func (l *Store) Close() error {
 	return l.db.Close()
 }
 
-// Of is the lease of a machine, running or over.
+// Of is the lease of a machine, active or expired.
 func (l *Store) Of(mac string) (Lease, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -168,7 +164,7 @@ func (l *Store) Of(mac string) (Lease, bool) {
 	return lease, ok
 }
 
-// Holds reports whether the machine's lease runs and may be lent on.
+// Holds reports whether the machine's lease is active and renewable.
 func (l *Store) Holds(mac string, terms Terms) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -202,15 +198,14 @@ func (l *Store) Offer(mac string, terms Terms, hint netip.Addr) (addr netip.Addr
 	return netip.Addr{}, false
 }
 
-// Granted is a lease that is in the book in memory, and on its way to the disk.
+// Granted is a lease that has been entered in memory.
 type Granted struct {
 	lease    Lease
 	previous string // the machine that had the address
-	Offered  bool   // it was held for the machine, which had been offered it and had none
+	Offered  bool   // it follows an offer to a machine without a lease
 }
 
-// Grant lends addr to the machine until the given time. done is called once: when that is
-// on disk, or at once when it cannot be.
+// Grant leases addr to the machine. It calls done once: after the write, or at once if it refuses.
 func (l *Store) Grant(mac string, addr netip.Addr, until time.Time, terms Terms, done func(Granted, error)) {
 	l.changing.Lock()
 	new, err := l.assign(mac, addr, until, terms)
@@ -250,8 +245,7 @@ func (l *Store) assign(mac string, addr netip.Addr, until time.Time, terms Terms
 	return new, nil
 }
 
-// Commit lends addr to the machine until the given time and returns when that
-// is on disk. Commits that come together share one write.
+// Commit is Grant, but waits for the disk. Concurrent commits share one write.
 func (l *Store) Commit(mac string, addr netip.Addr, until time.Time, terms Terms) error {
 	written := make(chan error, 1)
 	l.Grant(mac, addr, until, terms, func(_ Granted, err error) { written <- err })
@@ -266,15 +260,13 @@ func stored(mac string, addr netip.Addr, err error) error {
 	return nil
 }
 
-// Release ends the lease of addr when it is the machine's, and returns when that is on
-// disk. The book keeps the pair, so the machine gets the address back if it is still free.
+// Release ends the machine's lease of addr and waits for the disk. The machine can get it back later.
 func (l *Store) Release(mac string, addr netip.Addr) (bool, error) {
 	was, err := l.end(addr, func(lease Lease) bool { return lease.MAC == mac })
 	return was.MAC != "", err
 }
 
-// end ends the lease of addr if it runs and may be ended, and returns what it was when
-// that is on disk.
+// end ends the active lease of addr if may allows it, waits for the disk and returns the old lease.
 func (l *Store) end(addr netip.Addr, may func(Lease) bool) (was Lease, err error) {
 	written := make(chan error, 1)
 	l.changing.Lock()
@@ -296,9 +288,8 @@ func (l *Store) end(addr netip.Addr, may func(Lease) bool) (was Lease, err error
 	return was, stored(was.MAC, addr, <-written)
 }
 
-// Decline lets addr rest because the machine it was offered or lent to found
-// it in use. It returns false when the machine has no say over addr or has
-// declined too often.
+// Decline blocks an address that its client found in use. It returns false if the address was not
+// offered or leased to that client, or the client declines too often.
 func (l *Store) Decline(mac string, addr netip.Addr) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -321,8 +312,7 @@ func (l *Store) Decline(mac string, addr netip.Addr) bool {
 	return true
 }
 
-// Vacate closes a range: from now on nothing of it is lent anew. It reports
-// whether nobody holds an address of it any more, by a lease or an offer.
+// Vacate closes a range to new leases and reports whether it is free of leases and offers.
 func (l *Store) Vacate(r Range) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -343,7 +333,7 @@ func (l *Store) Vacate(r Range) bool {
 	return true
 }
 
-// Reopen lets addresses of a range that was closed be lent again.
+// Reopen undoes Vacate.
 func (l *Store) Reopen(r Range) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -109,7 +109,7 @@ func TestThePoolGivesTheLongestUnusedAddressLast(t *testing.T) {
 }
 
 // No two machines ever hold one address, however their packets interleave.
-func TestNoAddressIsLentTwice(t *testing.T) {
+func TestNoAddressIsLeasedTwice(t *testing.T) {
 	t.Parallel()
 	l, clock := openBook(t, filepath.Join(t.TempDir(), "leases.db"))
 	r, err := ParseRange("10.0.0.1-10.0.0.50")
@@ -208,7 +208,7 @@ func TestParseRange(t *testing.T) {
 }
 
 // The search for a free address goes on from where one was found a moment ago: what has
-// become free before that is found all the same.
+// become free before that is found anyway.
 func TestNoFreeAddressIsPassedBy(t *testing.T) {
 	t.Parallel()
 	l, clock := openBook(t, filepath.Join(t.TempDir(), "leases.db"))

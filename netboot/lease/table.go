@@ -10,35 +10,35 @@ import (
 	"time"
 )
 
-// What an address in the book is now.
+// The states of a Holding.
 const (
 	Active  = "lent"    // a machine holds it
 	Ended   = "ended"   // the machine gets it back if it asks before another needs it
-	Resting = "resting" // it is lent to nobody for a while; why is told
-	// Reserved is kept for a machine because the operator says so.
+	Resting = "resting" // blocked for a while; see Why
+	// Reserved means set aside by the operator.
 	Reserved = "reserved"
 )
 
-// Holding is an address in the book as people ask about it.
+// Holding is a row of the lease table.
 type Holding struct {
 	Addr  netip.Addr
-	MAC   string // who has it, or had it; of one that rests, who found it in use
+	MAC   string // its holder or, if resting, the card that caused that
 	State string
 	Until time.Time // when it ended or ends
-	Why   string    // of one that rests
+	Why   string    // why it is resting
 }
 
-// rest is why an address is lent to nobody for a while.
+// rest is a temporary block on an address.
 type rest struct {
 	until time.Time
-	mac   string // who found it in use; empty if this node did
+	mac   string // the card that declined or uses it; empty after a ping
 	why   string
 }
 
-// ErrNotFound means that the book has nothing to release at an address.
+// ErrNotFound means that the store has nothing to release at an address.
 var ErrNotFound = errors.New("nobody holds the address")
 
-// At is the lease of an address, running or over.
+// At is the lease of an address, active or expired.
 func (l *Store) At(addr netip.Addr) (Lease, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -46,7 +46,7 @@ func (l *Store) At(addr netip.Addr) (Lease, bool) {
 	return lease, ok
 }
 
-// Table is the whole book in the order of the addresses.
+// Table lists all leases and resting addresses, sorted by address.
 func (l *Store) Table() []Holding {
 	l.mu.Lock()
 	now := l.now()
@@ -58,7 +58,7 @@ func (l *Store) Table() []Holding {
 	}
 	for _, lease := range l.byMAC {
 		if now.Before(l.resting[lease.Addr].until) {
-			continue // told already
+			continue // listed above
 		}
 		h := Holding{Addr: lease.Addr, MAC: lease.MAC, State: Active, Until: lease.Until}
 		if !now.Before(lease.Until) {
@@ -71,8 +71,7 @@ func (l *Store) Table() []Holding {
 	return out
 }
 
-// Free ends what holds an address, a lease or a rest, because a person says so. The
-// machine that has it is not asked and may go on using it until it renews.
+// Free ends a lease or a rest. The holder is not notified and may use the address until it renews.
 func (l *Store) Free(addr netip.Addr) (Holding, error) {
 	l.mu.Lock()
 	now := l.now()
@@ -93,8 +92,7 @@ func (l *Store) Free(addr netip.Addr) (Holding, error) {
 	return Holding{Addr: addr, MAC: was.MAC, State: Active, Until: was.Until}, nil
 }
 
-// letRest keeps an address from everybody for a while, and forgets the rests that
-// are over, a minute after at the latest. l.mu is held.
+// letRest blocks an address for a while, and sweeps expired rests once a minute. l.mu is held.
 func (l *Store) letRest(addr netip.Addr, now time.Time, mac, why string) {
 	if now.Sub(l.restsSeen) >= time.Minute || now.Before(l.restsSeen) {
 		l.restsSeen = now
@@ -104,9 +102,8 @@ func (l *Store) letRest(addr netip.Addr, now time.Time, mac, why string) {
 	l.endOffer(addr)
 }
 
-// InUse lets addr rest because a card was found to use it that was not lent it. It
-// returns false when that card does so for too many already: it answers for others,
-// as routers do, and would keep the whole range from being lent.
+// InUse blocks an address that a card uses without a lease. It returns false if the card already
+// blocks too many, as a router with proxy ARP would.
 func (l *Store) InUse(addr netip.Addr, card string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -127,12 +124,10 @@ func (l *Store) InUse(addr netip.Addr, card string) bool {
 	return true
 }
 
-// justEnded is why an address rests whose lease ended after the node last heard what was
-// agreed on (Terms.Heard).
+// justEnded explains an address whose lease ended after Terms.Heard.
 const justEnded = "its lease has ended; it is free once this node has checked that no other node keeps it for that machine, which takes seconds if they are reachable"
 
-// RestingSince tells leases that ended after a time as what they are for all but the
-// machine that had them: not to be had yet.
+// RestingSince marks leases that ended after heard as resting: other machines cannot have them yet.
 func RestingSince(heard time.Time, table []Holding) []Holding {
 	for i, h := range table {
 		if h.State == Ended && h.Until.After(heard) {
@@ -142,12 +137,12 @@ func RestingSince(heard time.Time, table []Holding) []Holding {
 	return table
 }
 
-// Usage says who has the addresses of ranges, in the words of an alarm. heard is Terms.Heard.
+// Usage summarises what the ranges are used for, for an alarm. heard is Terms.Heard.
 func (l *Store) Usage(in []Range, heard time.Time, kept func(netip.Addr) bool) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := l.now()
-	var lent, offered, resting, known, ended int
+	var leased, offered, resting, known, ended int
 	var next Lease
 	for _, r := range in {
 		for n, a := 0, r.First; r.Contains(a) && n < countedMost; n, a = n+1, a.Next() {
@@ -158,7 +153,7 @@ func (l *Store) Usage(in []Range, heard time.Time, kept func(netip.Addr) bool) s
 			case now.Before(l.resting[a].until):
 				resting++
 			case now.Before(owner.Until):
-				lent++
+				leased++
 				if next.MAC == "" || owner.Until.Before(next.Until) {
 					next = owner
 				}
@@ -169,7 +164,7 @@ func (l *Store) Usage(in []Range, heard time.Time, kept func(netip.Addr) bool) s
 			}
 		}
 	}
-	text := fmt.Sprintf("%d leased, %d kept for known machines, %d offered, %d blocked because other hosts use them", lent, known, offered, resting)
+	text := fmt.Sprintf("%d leased, %d kept for known machines, %d offered, %d blocked because other hosts use them", leased, known, offered, resting)
 	if ended > 0 {
 		text += fmt.Sprintf(", %d whose leases have ended since %s, when this node last heard from the others (free again at the next contact)", ended, heard.UTC().Format("15:04:05 MST"))
 	}
@@ -179,10 +174,10 @@ func (l *Store) Usage(in []Range, heard time.Time, kept func(netip.Addr) bool) s
 	return text
 }
 
-// countedMost is how many addresses of a range are looked at for a sentence.
+// countedMost limits how many addresses of a range Usage counts.
 const countedMost = 1 << 16
 
-// A router that answers probes for every address must not block the whole range.
+// A router that answers probes forevery address must not block the whole range.
 const (
 	MaxBlockedByCard = 16 // addresses that one card may block
 	MaxBlockedByPing = 64 // addresses that ping replies may block in total

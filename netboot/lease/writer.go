@@ -10,32 +10,28 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// commitEvery is how often the book is written to at most. What comes meanwhile shares
-// one write: a disk that is asked for every lease of a thousand by itself takes several
-// times the processor, and a client does not notice the wait. A lease that comes alone
-// does not wait at all.
+// commitEvery is the minimum time between writes. Batching saves most of the CPU under load, and
+// clients do not notice it. A single lease is written at once.
 const commitEvery = 5 * time.Millisecond
 
-// errLeasesClosed is why nothing is written any more.
 var errLeasesClosed = errors.New("the lease database is closed")
 
 // entry is a lease on its way to the disk.
 type entry struct {
 	lease    Lease
-	value    []byte      // as the book has it
-	previous string      // whose lease it takes the place of
-	done     func(error) // called when it is there, or will not be
+	value    []byte      // encoded
+	previous string      // the MAC whose lease it replaces
+	done     func(error) // called after the write
 }
 
 // writer writes leases to the disk, in the order in which they came.
 type writer struct {
-	update func(func(*bolt.Tx) error) error // changes the book on the disk, all of it or nothing
+	update func(func(*bolt.Tx) error) error // runs a transaction
 	wake   chan struct{}
 	ended  chan struct{}
 
-	// unwritten are the machines of leases that could not be written, with the address
-	// that each has in memory now, or none. What the disk has of them at another is over:
-	// memory may lend that to others, who could not be told from them after a restart.
+	// unwritten maps the machines of failed writes to their address in memory, if any. A different address
+	// on disk must be deleted, or after a restart two machines could hold it.
 	unwritten map[string]netip.Addr
 
 	mu     sync.Mutex
@@ -49,10 +45,10 @@ func newWriter(db *bolt.DB) *writer {
 	return w
 }
 
-// put has a lease written. done is called when it is on the disk.
+// put queues a lease and calls done after the write.
 func (w *writer) put(lease Lease, previous string, done func(error)) {
 	value, err := writeLease(lease)
-	if err != nil { // and not those that are written together with it
+	if err != nil { // fail here, not in the batch
 		done(fmt.Errorf("lease %s to %s: %w", lease.Addr, lease.MAC, err))
 		return
 	}
@@ -61,7 +57,7 @@ func (w *writer) put(lease Lease, previous string, done func(error)) {
 	if !closed {
 		w.queue = append(w.queue, entry{lease, value, previous, done})
 		if len(w.queue) == 1 {
-			w.wake <- struct{}{} // there is room: who took the last queue has taken the last word, too
+			w.wake <- struct{}{} // never blocks: run took the last signal before it emptied the queue
 		}
 	}
 	w.mu.Unlock()
@@ -70,7 +66,7 @@ func (w *writer) put(lease Lease, previous string, done func(error)) {
 	}
 }
 
-// close writes what has come and ends.
+// close flushes the queue and stops.
 func (w *writer) close() {
 	w.mu.Lock()
 	if !w.closed {
@@ -104,7 +100,7 @@ func (w *writer) write(batch []entry) error {
 		b := tx.Bucket(leaseBucket)
 		for mac, addr := range w.unwritten {
 			if there, err := readLease([]byte(mac), b.Get([]byte(mac))); err == nil && there.Addr == addr {
-				continue // it was to be lent on, and runs as long as it was before
+				continue // a failed renewal: the old record is still valid
 			}
 			if err := b.Delete([]byte(mac)); err != nil {
 				return err

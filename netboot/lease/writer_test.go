@@ -14,7 +14,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// writes is how many times the book was written to.
+// writes is how many times the store was written to.
 func (l *Store) writes(t *testing.T) (n int) {
 	t.Helper()
 	if err := l.db.View(func(tx *bolt.Tx) error { n = tx.ID(); return nil }); err != nil {

@@ -43,21 +43,21 @@ const (
 func IsKernel(file string) bool { return file == FileKernel || file == FileKernelARM64 }
 
 func IsInitrd(file string) bool {
-	return file == FileInitrd || file == FileInitrdARM64 || file == FileAgent // which has it in it
+	return file == FileInitrd || file == FileInitrdARM64 || file == FileAgent // which contains it
 }
 
-// IsGRUB says whether a file is GRUB, or shim, which starts GRUB.
+// IsGRUB reports whether a file is GRUB, or shim, which starts GRUB.
 func IsGRUB(file string) bool { return file == LoaderGRUB || file == LoaderGRUBARM64 || IsShim(file) }
 
-// IsShim says whether a file is the signed loader.
+// IsShim reports whether a file is the signed loader.
 func IsShim(file string) bool { return file == LoaderShim || file == LoaderShimARM64 }
 
-// IsLoader says whether a file is what firmware loads before iPXE.
+// IsLoader reports whether a file is what firmware loads before iPXE.
 func IsLoader(file string) bool {
 	return PlatformOfFile(file) != "" && file != FileAgent
 }
 
-// PlatformOfFile is what a loader runs on, by its name; empty for what is no loader.
+// PlatformOfFile guesses a loader's platform from its name. It is empty for other files.
 func PlatformOfFile(file string) string {
 	switch path.Ext(strings.ToLower(file)) {
 	case ".efi":
@@ -68,7 +68,7 @@ func PlatformOfFile(file string) string {
 	return ""
 }
 
-// IsOurs says whether a boot file of that name belongs to a node.
+// IsOurs reports whether a boot file of that name belongs to a node.
 func IsOurs(file string) bool {
 	switch file {
 	case LoaderBIOS, LoaderUEFI, LoaderUEFIAll, LoaderShim, LoaderGRUB, FileKernel, FileInitrd, LoaderShimARM64, LoaderGRUBARM64, FileKernelARM64, FileInitrdARM64:

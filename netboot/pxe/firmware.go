@@ -25,10 +25,10 @@ type Firmware struct {
 	Stage    Stage
 	Platform string // "bios", "uefi" or empty
 	CPU      string // GOARCH name, empty when unknown
-	ArchCode int    // first code of option 93 (or of option 60); -1 when not told
+	ArchCode int    // first code of option 93 (or of option 60); -1 when not sent
 }
 
-// Hints are the options that give firmware away, and the card.
+// Hints are the parts of a DHCP request that identify firmware.
 type Hints struct {
 	MAC         string // as ParseMAC has it
 	VendorClass string // option 60
@@ -52,8 +52,8 @@ func Classify(h Hints) Firmware {
 		f.Stage = StageHTTP
 	case ipxe, strings.HasPrefix(h.VendorClass, "PXEClient"):
 		f.Stage = StagePXE
-	// Only what netboots tells an architecture, whatever it calls itself (NVIDIA's
-	// BlueField: "NVIDIA/BF/PXE"). U-Boot does so when it looks for a script of its own.
+	// Only netbooting clients send an architecture, whatever their vendor class (BlueField:
+	// "NVIDIA/BF/PXE"). U-Boot also does when it looks for its own script.
 	case len(h.Arch) >= 2 && !strings.HasPrefix(h.VendorClass, "U-Boot"):
 		f.Stage = StagePXE
 		if overHTTP(f.ArchCode) {
@@ -69,14 +69,13 @@ func Classify(h Hints) Firmware {
 	return f
 }
 
-// runsScripts says whether an iPXE can fetch the script that it would be given, and run it.
-// The one in VirtualBox has no HTTP; gPXE, its ancestor in old ROMs, does not know the
-// commands. Both load a newer one as any PXE ROM does.
+// runsScripts reports whether an iPXE can fetch and run our script. VirtualBox's has no HTTP, and gPXE
+// lacks the commands. Both chainload a newer one like any PXE ROM.
 func runsScripts(h Hints) bool {
 	if hasUserClass(h.UserClass, "gPXE") {
 		return false
 	}
-	const first, http, last = 0x10, 0x13, 0x7f // of the features that it lists
+	const first, http, last = 0x10, 0x13, 0x7f // feature codes
 	listed := false
 	for b := h.IPXE; len(b) >= 2 && len(b) >= 2+int(b[1]); b = b[2+int(b[1]):] {
 		if b[0] == http {
@@ -87,11 +86,10 @@ func runsScripts(h Hints) bool {
 	return !listed
 }
 
-// Netboots says whether the program wants to be told what to boot.
+// Netboots reports whether the program wants to be told what to boot.
 func (f Firmware) Netboots() bool { return f.Stage != StageSystem }
 
-// Loader is the boot file for firmware that wants one, or empty when no loader
-// here runs on it.
+// Loader is the boot file for this firmware, or empty if it needs none or none runs on it.
 func (f Firmware) Loader() string {
 	if f.Stage != StagePXE && f.Stage != StageHTTP {
 		return ""
@@ -104,8 +102,7 @@ func (f Firmware) Loader() string {
 	case f.CPU == "arm64" && f.Platform == "uefi" && f.Stage == StagePXE:
 		return LoaderGRUBARM64
 	case f.CPU == "arm64" && f.Platform == "uefi":
-		// GRUB in Debian 12 finds no network after HTTP boot. Firmware that finds no
-		// file goes on with its boot order, in which PXE may well be the next.
+		// Debian 12's GRUB has no network after HTTP boot. The next boot entry may well be PXE.
 		return LoaderNone
 	case f.Platform == "bios" && f.Stage == StagePXE:
 		return LoaderBIOS
@@ -132,7 +129,7 @@ func (f Firmware) String() string {
 	return stage
 }
 
-// RaspberryPi is what people are told of its boot ROM.
+// RaspberryPi is the name of its boot ROM in events. Peers match on it, so it must not change.
 const RaspberryPi = "the boot ROM of a Raspberry Pi"
 
 // archCode is the first code of option 93, else the one inside
@@ -158,8 +155,7 @@ func platformOf(code int) (platform, cpu string) {
 		return "bios", "amd64"
 	case 6, 15:
 		return "uefi", "386"
-	// 9 is what RFC 4578 printed for x86-64 before its erratum, and firmware
-	// believed it.
+	// RFC 4578 listed 9 for x86-64 before its erratum, and firmware followed it.
 	case 7, 9, 16, 17:
 		return "uefi", "amd64"
 	case 10, 18:
@@ -174,7 +170,7 @@ func platformOf(code int) (platform, cpu string) {
 	return "", ""
 }
 
-// overHTTP says whether an architecture's code is that of HTTP boot.
+// overHTTP reports whether an architecture's code is that of HTTP boot.
 func overHTTP(code int) bool {
 	return code >= 15 && code <= 20 || code == 28 || code == 40
 }
@@ -198,9 +194,8 @@ func hasUserClass(b []byte, class string) bool {
 	return false
 }
 
-// isRaspberryPi tells the boot ROM of one from the BIOS that it calls itself. It begins its
-// UUID with its name since 2020 (models 4 and 5). Those before have a card of the two ranges
-// that were in use until then, which no PC has.
+// isRaspberryPi recognises its boot ROM, which claims to be a BIOS. Since 2020 (models 4 and 5) the
+// UUID starts with "RPi". Older ones have a MAC from two ranges that no PC uses.
 func isRaspberryPi(h Hints) bool {
 	return len(h.UUID) == 17 && bytes.HasPrefix(h.UUID[1:], []byte("RPi")) ||
 		strings.HasPrefix(h.MAC, "b8:27:eb:") || strings.HasPrefix(h.MAC, "dc:a6:32:")

@@ -31,7 +31,7 @@ const (
 	Agent    Shape = "agent"     // the agent, once it runs: it boots nothing either
 )
 
-// What a client does on its way, as Step.Name has it.
+// Values of Step.Name.
 const (
 	StepOffer  = "offer"  // from the first DISCOVER to an OFFER
 	StepAck    = "ack"    // from the first REQUEST to the ACK
@@ -44,7 +44,7 @@ const (
 // Step is one thing a client has done, or failed to do.
 type Step struct {
 	Name  string
-	Shape Shape // of who did it: the firmware, the iPXE it loaded
+	Shape Shape // the firmware, or the iPXE that it loaded
 	Took  time.Duration
 	Again int // packets that had to be sent once more
 	Err   error
@@ -64,11 +64,10 @@ type Network interface {
 	HTTP(ctx context.Context, url string) ([]byte, error)
 }
 
-// Stamped is a Network that knows when a packet came. Who plays a thousand machines
-// in one process comes to each of them late, which is no time that a server took.
+// Stamped is a Network with timestamps, so that a busy simulator's delays do not count as the
+// server's.
 type Stamped interface {
-	// Sent is when the packet that SendDHCP was given last went on the wire, and Came
-	// when the one was there that ReceiveDHCP has returned last.
+	// Sent and Came are the times of the last DHCP packet sent and received.
 	Sent() time.Time
 	Came() time.Time
 }
@@ -88,7 +87,7 @@ type Client struct {
 
 	Wait    func(shape Shape, try int) time.Duration // optional: for an answer to that transmission, counted from 0; in place of Timeout
 	Collect func(Shape) time.Duration                // optional: how long to collect offers before one is taken, as UEFI does
-	Unicast bool                                     // the card hears what is sent to it alone before it has an address, as real ones do: BIOS and iPXE then ask for no broadcast
+	Unicast bool                                     // the card receives unicast before it has an address, as real ones do, so BIOS and iPXE do not ask for broadcasts
 	Told    func(Step)                               // optional: called after every step
 	Now     func() time.Time                         // optional: time.Now
 }
@@ -109,7 +108,7 @@ func (c *Client) wait(try int) time.Duration {
 	return or(c.Timeout, 2*time.Second)
 }
 
-// waited is how long the answer that was received last took, of a step that began then.
+// waited is the latency of the last reply.
 func (c *Client) waited(began time.Time) time.Duration {
 	if n, ok := c.Net.(Stamped); ok {
 		return n.Came().Sub(began)
@@ -117,7 +116,7 @@ func (c *Client) waited(began time.Time) time.Duration {
 	return c.now().Sub(began)
 }
 
-// sent is when the packet that was sent last went.
+// sent is when the last packet was sent.
 func (c *Client) sent() time.Time {
 	if n, ok := c.Net.(Stamped); ok {
 		return n.Sent()
@@ -235,8 +234,7 @@ func (c *Client) buildarch() string {
 	return "x86_64"
 }
 
-// uuidText is how iPXE prints a UUID: the fields SMBIOS keeps little-endian
-// turned round.
+// uuidText formats a UUID as iPXE does, with SMBIOS's little-endian fields swapped.
 func uuidText(u [16]byte) string {
 	s := hex.EncodeToString([]byte{u[3], u[2], u[1], u[0], u[5], u[4], u[7], u[6]}) + hex.EncodeToString(u[8:])
 	return strings.Join([]string{s[:8], s[8:12], s[12:16], s[16:20], s[20:]}, "-")

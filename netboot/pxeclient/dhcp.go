@@ -55,7 +55,7 @@ func (c *Client) DHCP(ctx context.Context) (Lease, error) {
 	request.Options[54] = offer.Options[54]
 	wanted := []dhcpv4.MessageType{dhcpv4.MessageTypeAck, dhcpv4.MessageTypeNak}
 	if c.Shape == IPXE || c.Shape == IPXEUEFI {
-		// iPXE knows NAK since 2021. What Debian 12 has, and a node serves, goes on asking.
+		// iPXE handles NAKs only since 2021. Debian 12's, which nodes serve, keeps asking.
 		wanted = wanted[:1]
 	}
 	ack, err := c.exchange(ctx, request, broadcast67, wanted...)
@@ -134,8 +134,7 @@ func (c *Client) proxied(ctx context.Context, lease Lease, proxy *dhcpv4.DHCPv4,
 	return lease, nil
 }
 
-// Renew asks the lease's own server to prolong it, as a system does at half
-// time.
+// Renew extends the lease at its server, as a system does halfway through.
 func (c *Client) Renew(ctx context.Context, lease Lease) (Lease, error) {
 	xid, err := dhcpv4.GenerateTransactionID()
 	if err != nil {
@@ -190,8 +189,7 @@ func (c *Client) exchange(ctx context.Context, p *dhcpv4.DHCPv4, to netip.AddrPo
 	return nil, errSilence
 }
 
-// receive waits for an answer to xid of one of the kinds; all else is somebody
-// else's.
+// receive waits for a reply to xid of one of the kinds, ignoring all else.
 func (c *Client) receive(ctx context.Context, xid dhcpv4.TransactionID, want ...dhcpv4.MessageType) (*dhcpv4.DHCPv4, error) {
 	for {
 		b, err := c.Net.ReceiveDHCP(ctx)
@@ -210,7 +208,7 @@ func (c *Client) receive(ctx context.Context, xid dhcpv4.TransactionID, want ...
 	}
 }
 
-// packet is a request in the words of the shape.
+// packet builds a request as this shape sends it.
 func (c *Client) packet(kind dhcpv4.MessageType, xid dhcpv4.TransactionID) *dhcpv4.DHCPv4 {
 	zero := net.IPv4zero.To4()
 	p := &dhcpv4.DHCPv4{
@@ -268,8 +266,7 @@ func leaseOf(ack *dhcpv4.DHCPv4) (Lease, error) {
 	return l, nil
 }
 
-// fileOf is the boot file: option 67 before the header's field, as UEFI reads
-// it.
+// fileOf is the boot file. As in UEFI, option 67 outranks the header field.
 func fileOf(p *dhcpv4.DHCPv4) string {
 	if b := bytes.TrimRight(p.Options[67], "\x00"); len(b) > 0 {
 		return string(b)

@@ -120,8 +120,7 @@ func (in *interpreter) command(ctx context.Context, args []string) (label string
 	case "iseq":
 		return "", len(args) == 3 && args[1] == args[2], nil
 	case "exit":
-		// Leaving under UEFI goes on with the boot order, on a BIOS with the
-		// next device: the disk, here.
+		// After exit, firmware tries its next boot device, which here is the disk.
 		in.outcome = Disk
 		return "", false, errExit
 	case "chain":

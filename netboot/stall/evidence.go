@@ -9,21 +9,21 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// evidence are a machine's trail with what the rules ask of it.
+// evidence is the input of the rules.
 type evidence struct {
 	all    []event.Event
-	seen   []event.Event // its own steps since its agent or its system last spoke
+	seen   []event.Event // its own steps since its agent or system last reported
 	state  MachineState
 	others OtherServers
 	now    time.Time
 }
 
-// own says whether the machine itself has done it.
+// own reports whether the event is a step by the machine itself.
 func own(s event.Event) bool {
 	return s.Step != "" && s.Kind != event.KindStall && s.Kind != event.KindAlarm
 }
 
-// netboots says whether it is firmware's or a loader's, and no system's.
+// netboots reports whether the event is from firmware or a loader.
 func netboots(s event.Event) bool { return own(s) && s.Stage != "" && s.Stage != pxe.StageSystem }
 
 // last is the newest of the steps, or nothing.
@@ -42,16 +42,14 @@ func (l evidence) lastAt(steps ...event.Step) int {
 
 func (l evidence) since(s event.Event) time.Duration { return l.now.Sub(s.At) }
 
-// recent says whether a step is of one story with the newest, however long ago that is.
+// recent reports whether a step is close in time to the newest one, however old that is.
 func (l evidence) recent(s event.Event) bool {
 	return l.seen[len(l.seen)-1].At.Sub(s.At) <= togetherTime
 }
 
-// leavesToDisk says whether firmware was given none.efi, by which it goes on to its disk:
-// where GRUB or shim would be its loader, it is told so by DHCP and by no script. The
-// file itself is asked for and not found, which is as it should be and not told. Over HTTP
-// a machine that is to start the agent is given it, too, where PXE alone can do that; over
-// HTTPS it is not.
+// leavesToDisk reports whether firmware was sent to its disk with none.efi, as machines that use GRUB
+// are. The failing request for that file is not recorded. Plain HTTP boot does not count: it also gets
+// none.efi when only PXE can start the agent.
 func leavesToDisk(s event.Event) bool {
 	if s.Stage == pxe.StageHTTP && !strings.HasPrefix(s.File, "https://") {
 		return false
@@ -63,7 +61,7 @@ func leavesToDisk(s event.Event) bool {
 	return false
 }
 
-// isNone says whether a boot file that was told of, see told, is the one that is never there.
+// isNone reports whether an Event.File is none.efi.
 func isNone(file string) bool {
 	name, _, _ := strings.Cut(file, event.NoneSuffix)
 	return name == pxe.LoaderNone || strings.HasSuffix(name, pxe.BootPath+pxe.LoaderNone)
@@ -80,13 +78,13 @@ func (l evidence) outcome() (event.Event, bool) {
 	})
 }
 
-// told is the newest word to the machine about what to do.
+// told is the latest instruction to the machine.
 func (l evidence) told() (s event.Event, toDisk, ok bool) {
 	s, ok = l.lastOf(func(s event.Event) bool { return s.Step == event.StepScript || leavesToDisk(s) })
 	return s, s.Action == pxe.BootLocal || leavesToDisk(s), ok
 }
 
-// lastOf is the newest step that is so, or nothing.
+// lastOf is the newest matching step.
 func (l evidence) lastOf(so func(event.Event) bool) (event.Event, bool) {
 	for i := len(l.seen) - 1; i >= 0; i-- {
 		if so(l.seen[i]) {
@@ -101,11 +99,11 @@ func (l evidence) dhcp() (event.Event, bool) {
 	return l.last(event.StepDiscover, event.StepOffer, event.StepAck, event.StepRefused, event.StepElsewhere, event.StepProxy, event.StepProxyAck)
 }
 
-// loads are the loaders that were taken since anything came of one.
+// loads counts the loaders fetched since the machine last made progress.
 type loads struct {
 	n           int
 	first, last event.Event
-	ipxe        bool // it was seen between them
+	ipxe        bool // iPXE showed up in between
 }
 
 func (l evidence) loads() (got loads) {

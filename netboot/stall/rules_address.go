@@ -58,7 +58,7 @@ func (l evidence) proxyNotTaken() (event.Stall, bool) {
 	if i < 0 {
 		return event.Stall{}, false
 	}
-	took := false // an address, from the server this node stands beside
+	took := false // an address from the main DHCP server
 	for _, s := range l.seen[i+1:] {
 		if s.Step != event.StepBeside || !asksProxy(s) {
 			return event.Stall{}, false

@@ -7,11 +7,10 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// agentMemory is with how many megabytes the agent has been seen to report; with 128 its
-// kernel stops.
+// agentMemory is the least memory, in MB, with which the agent has worked. With 128 its kernel stops.
 const agentMemory = 200
 
-// scriptNotAsked is for iPXE that has an address and does not come for its script.
+// scriptNotAsked finds an iPXE that has an address but does not fetch its script.
 func (l evidence) scriptNotAsked() (event.Stall, bool) {
 	i := l.lastAt(event.StepAck, event.StepProxy, event.StepProxyAck)
 	if i < 0 || l.seen[i].Stage != pxe.StageIPXE || l.since(l.seen[i]) < scriptTime {
@@ -26,7 +25,7 @@ func (l evidence) scriptNotAsked() (event.Stall, bool) {
 		Hint: "it cannot open a TCP connection to this node: open the boot port (TCP 80 by default) in the firewall, and check that its address belongs to the network it is on"}, true
 }
 
-// kernelNotAsked is for a machine that was told to start the agent and does not.
+// kernelNotAsked finds a machine that was told to start the agent and does not.
 func (l evidence) kernelNotAsked() (event.Stall, bool) {
 	i := l.lastAt(event.StepScript)
 	if i < 0 || l.seen[i].Action != pxe.BootAgent {
@@ -36,7 +35,7 @@ func (l evidence) kernelNotAsked() (event.Stall, bool) {
 	for _, s := range l.seen[i+1:] {
 		switch {
 		case pxe.IsInitrd(s.File), s.Stage != "":
-			return event.Stall{}, false // it went on, or began anew
+			return event.Stall{}, false // it continued, or restarted
 		case pxe.IsKernel(s.File):
 			kernel = s
 		}
@@ -52,7 +51,7 @@ func (l evidence) kernelNotAsked() (event.Stall, bool) {
 	return event.Stall{}, false
 }
 
-// agentNeverSpoke is for a machine that has all of the agent and says nothing.
+// agentNeverSpoke finds a machine that loaded the agent but never reported.
 func (l evidence) agentNeverSpoke() (event.Stall, bool) {
 	i := -1
 	for k, s := range l.seen {
@@ -89,7 +88,7 @@ func (l evidence) agentNeverSpoke() (event.Stall, bool) {
 		Hint: "check its console (the screen, or serial port 1 at 115200; set kernel_args: console=ttyS1,115200 if the BMC shows port 2) for a kernel panic, too little memory, a missing network driver or a link that is slow to come up"}, true
 }
 
-// agentSilent is for an agent that has spoken and should go on to.
+// agentSilent finds an agent that stopped reporting.
 func (l evidence) agentSilent() (event.Stall, bool) {
 	quiet := l.now.Sub(l.state.AgentSpoke)
 	if !l.state.AgentDue || l.state.AgentSpoke.IsZero() || quiet < agentSilence {
@@ -97,7 +96,7 @@ func (l evidence) agentSilent() (event.Stall, bool) {
 	}
 	for _, s := range l.seen {
 		if s.Stage == pxe.StagePXE || s.Stage == pxe.StageHTTP || s.Stage == pxe.StageIPXE {
-			return event.Stall{}, false // it starts anew, which is told by what comes of that
+			return event.Stall{}, false // it is rebooting, which other rules cover
 		}
 	}
 	return event.Stall{ID: "agent-silent", Since: l.state.AgentSpoke, Text: "its agent has not responded for " + event.Duration(quiet),

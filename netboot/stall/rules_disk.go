@@ -11,9 +11,8 @@ import (
 
 // diskLoop finds a machine that keeps coming back from its disk.
 func (l evidence) diskLoop() (event.Stall, bool) {
-	// One boot may try HTTP and then PXE, and be left to its disk by both: each is counted
-	// by itself. An offer is not yet an answer that it takes, and an answer that comes
-	// again a moment later was lost.
+	// One boot may try HTTP and then PXE, so stages are counted separately. Offers do not count, nor do
+	// replies repeated a moment later, which were retransmissions.
 	type round struct {
 		n           int
 		first, last time.Time
@@ -36,7 +35,7 @@ func (l evidence) diskLoop() (event.Stall, bool) {
 			clear(rounds)
 		}
 	}
-	// What is on its disk may have started after all. U-Boot asks as a system, too, and goes on at once.
+	// Its system may have started after all. U-Boot also asks like a system, but moves on at once.
 	if s, ok := l.dhcp(); ok && s.Stage == pxe.StageSystem && l.since(s) >= againTime {
 		return event.Stall{}, false
 	}
@@ -49,7 +48,7 @@ func (l evidence) diskLoop() (event.Stall, bool) {
 	return event.Stall{}, false
 }
 
-// neverCameUp is for a machine that was installed.
+// neverCameUp finds an installed machine whose new system does not report.
 func (l evidence) neverCameUp() (event.Stall, bool) {
 	if l.state.Installed.IsZero() || !l.state.CameUp.IsZero() && !l.state.CameUp.Before(l.state.Installed) {
 		return event.Stall{}, false

@@ -8,7 +8,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/tftp"
 )
 
-// missing is for a file that is not here.
+// missing finds a file that is not here.
 func (l evidence) missing() (event.Stall, bool) {
 	last, ok := l.outcome()
 	if !ok || last.Step != event.StepMissing {
@@ -36,7 +36,7 @@ func (l evidence) missing() (event.Stall, bool) {
 	return event.Stall{ID: "file-missing", Since: first.At, Text: fmt.Sprintf("asked for the boot file %s, which this node does not have", last.File), Hint: hint}, true
 }
 
-// stopped is for a transfer that broke off.
+// stopped finds a transfer that broke off.
 func (l evidence) stopped() (event.Stall, bool) {
 	s, ok := l.outcome()
 	if !ok || s.Step != event.StepStopped || l.since(s) < stopTime {

@@ -8,7 +8,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// loaderSilent is for a loader that does not start.
+// loaderSilent finds a loader that does not start.
 func (l evidence) loaderSilent() (event.Stall, bool) {
 	last, ok := l.outcome()
 	if !ok || last.Step != event.StepServed || !pxe.IsLoader(last.File) {
@@ -30,7 +30,7 @@ func (l evidence) loaderSilent() (event.Stall, bool) {
 	hint := loaderHint(last.File)
 	switch i := l.lastAt(event.StepAck, event.StepProxy, event.StepProxyAck); {
 	case pxe.IsGRUB(last.File) && i >= 0 && l.seen[i].Step != event.StepAck:
-		// Seen with GRUB 2.06: it knows the packet that lent the address, and not the proxy's.
+		// GRUB 2.06 only sees the main server's reply, not the proxy's.
 		why = "it asks the other DHCP server for its next file"
 		hint = "have the other DHCP server name this node as the next server (siaddr; dnsmasq: dhcp-boot=,,ADDRESS), or let LPMOS assign addresses with mode dhcp"
 	case pxe.PlatformOfFile(last.File) == "uefi":
@@ -43,9 +43,8 @@ func (l evidence) loaderSilent() (event.Stall, bool) {
 	return event.Stall{ID: "loader-silent", Since: first.At, Text: text, Hint: hint}, true
 }
 
-// loaderNotAsked is for firmware that has an address and was told its boot file, and never
-// asks for it. Where another server says what to boot, too, it may have gone there; and who
-// is to boot its disk gets there all the same.
+// loaderNotAsked finds firmware that never requests its boot file. It excuses machines that may have
+// followed another server's boot file, and those that should boot their disk anyway.
 func (l evidence) loaderNotAsked() (event.Stall, bool) {
 	var told, first event.Event
 	n, offered := 0, ""
@@ -84,13 +83,13 @@ func (l evidence) loaderNotAsked() (event.Stall, bool) {
 
 const hintEnrol = "enrol the certificate from lpmos firmware-ca in the firmware setup (TLS Auth Configuration, or the BMC's boot certificates page); with https_boot: tls_cert, enrol the issuing certificate authority instead"
 
-// certificateRefused is for firmware that was shown the certificate and asked for nothing.
+// certificateRefused finds firmware that was shown the certificate and asked for nothing.
 func (l evidence) certificateRefused() (event.Stall, bool) {
 	if len(l.seen) == 0 || l.seen[len(l.seen)-1].Step != event.StepHello {
 		return event.Stall{}, false
 	}
 	s := l.seen[len(l.seen)-1]
-	if told, _ := l.dhcp(); l.since(s) < againTime || leavesToDisk(told) { // that asks for a file which is not there, as it should
+	if told, _ := l.dhcp(); l.since(s) < againTime || leavesToDisk(told) { // its request for none.efi is not recorded
 		return event.Stall{}, false
 	}
 	return event.Stall{ID: "certificate-refused", Since: s.At, Text: "connected over HTTPS and hung up: its firmware does not trust the certificate",
@@ -109,7 +108,7 @@ func notAskedHint(told event.Event) string {
 	return "its requests do not arrive: open UDP port 69 (TFTP) in this node's firewall; allowing DHCP is not enough. sudo lpmos doctor checks the rules"
 }
 
-// asksProxy says whether such firmware comes to port 4011 to be told its boot file.
+// asksProxy reports whether such firmware comes to port 4011 to be told its boot file.
 func asksProxy(s event.Event) bool { return s.Stage == pxe.StagePXE && s.Platform != "bios" }
 
 func loaderHint(file string) string {
@@ -141,7 +140,7 @@ func (l evidence) loaderLoop() (event.Stall, bool) {
 	return event.Stall{}, false
 }
 
-// wrongPlatform is for a loader that cannot run on the firmware which asks for it.
+// wrongPlatform finds a loader that cannot run on the firmware which asks for it.
 func (l evidence) wrongPlatform() (event.Stall, bool) {
 	fw := event.Event{}
 	var bad event.Event
@@ -149,7 +148,7 @@ func (l evidence) wrongPlatform() (event.Stall, bool) {
 		file := pxe.PlatformOfFile(s.File)
 		switch {
 		case s.Stage == pxe.StagePXE || s.Stage == pxe.StageHTTP:
-			fw, bad = s, event.Event{} // it begins anew
+			fw, bad = s, event.Event{} // a new boot
 		case fw.Platform == "" || bad.Step != "":
 		case s.Stage == pxe.StageIPXE && s.Platform != "" && s.Platform != fw.Platform:
 			bad = s
@@ -157,7 +156,7 @@ func (l evidence) wrongPlatform() (event.Stall, bool) {
 			bad = s
 		}
 		if s.Step == event.StepServed && pxe.IsKernel(s.File) {
-			bad = event.Event{} // it went on all the same
+			bad = event.Event{} // it went on anyway
 		}
 	}
 	if bad.Step == "" {

@@ -11,22 +11,19 @@ import (
 	"github.com/lpmos/lpmos/netboot/event"
 )
 
-// MachineState is what is known of a machine beyond the wire, from the agents' server and
-// the fleet. The zero Journey is an unknown client's.
+// MachineState is what the fleet and the agent server know. It is zero for an unknown client.
 type MachineState struct {
-	AgentSpoke time.Time // when its agent last said anything, to whichever node
+	AgentSpoke time.Time // when its agent last contacted any node
 	AgentDue   bool      // its agent should be talking now
-	ToDisk     bool      // nothing is asked of it: it is to boot its own disk
+	ToDisk     bool      // it should boot its own disk
 	Installed  time.Time // when its last install was completed, if the disk is to be booted
 	CameUp     time.Time // when the installed system first reported from its disk
-	// UpTook is the longest that it took before, on this machine, from the end of an
-	// install to that; 0 if none is known.
+	// UpTook is the longest time from Installed to CameUp on this machine so far; 0 if unknown.
 	UpTook   time.Duration
 	Question string // a clash of ids that a person has to settle
 }
 
-// How long a machine may be silent before that is a stall. Each is longer than what
-// is healthy (BOOTING.md has the times) and short enough to be named in a minute.
+// How long a machine may be silent: longer than in a healthy boot, but mostly under a minute.
 const (
 	stopTime      = 5 * time.Second  // after a transfer that broke off: the firmware tries again at once
 	missingTime   = 15 * time.Second // after a file that is not here: GRUB and shim ask for many
@@ -35,15 +32,15 @@ const (
 	loaderTime    = 40 * time.Second // from a loader to iPXE's DISCOVER
 	scriptTime    = 30 * time.Second // from iPXE's address to its script: it may wait 16 s for an IPv6 router
 	kernelTime    = 20 * time.Second // from the script to the kernel, and from that to the initramfs
-	agentTime     = 50 * time.Second // from the initramfs to the agent's first word
+	agentTime     = 50 * time.Second // from the initramfs to the agent's first report
 	agentSilence  = 55 * time.Second // of an agent, which asks for its approval every 25 s
-	diskTime      = 55 * time.Second // from being told to boot its disk to the system's first word, of a machine that is known to be quicker, and
-	diskUnknown   = 5 * time.Minute  // of one that nothing is known of: a Debian that makes its disk larger and its keys first has been seen to take 195 s
-	diskMost      = 12 * time.Minute // whatever it took before: somebody may have had it off. It is less than watchedFor
+	diskTime      = 55 * time.Second // from being sent to its disk to the system's first report, at least
+	diskUnknown   = 5 * time.Minute  // the same without history: a Debian that first grows its disk and creates keys has taken 195 s
+	diskMost      = 12 * time.Minute // the same at most, as it may have been switched off last time; less than event.watchedFor
 	rebootTime    = 10 * time.Minute // from an install to any sign of life: servers take minutes to start
 	proxyTime     = 25 * time.Second // from a proxy's offer to port 4011
-	offersFor     = 5 * time.Second  // that three offers in a row are not one attempt
-	togetherTime  = 10 * time.Minute // in which what is repeated is one story
+	offersFor     = 5 * time.Second  // offers within this time are one attempt
+	togetherTime  = 10 * time.Minute // repetitions within this time belong together
 	loopTimes     = 3
 )
 

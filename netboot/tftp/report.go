@@ -12,17 +12,17 @@ type End string
 const (
 	Running  End = ""        // it has just started
 	Sent     End = "sent"    // the client has the whole file
-	Probe    End = "probe"   // it wanted the size alone, as EDK2 does before it fetches: no failure
-	Silent   End = "silent"  // it stopped responding, or never
+	Probe    End = "probe"   // it only wanted the size, as EDK2 does first; not a failure
+	Silent   End = "silent"  // it stopped responding, or never did
 	HungUp   End = "hung up" // it sent an error
 	Refused  End = "refused" // its port was closed: it had given up, or never asked
-	Replaced End = "another" // it asked for a file anew before it had this one
+	Replaced End = "another" // it sent a new request before finishing
 	Stopped  End = "stopped" // this node stopped it: it took too long, or the node went down
 	Failed   End = "failed"  // this node could not read or send
-	Panicked End = "panic"   // a mistake in this program
+	Panicked End = "panic"   // a bug in this program
 )
 
-// Report is how a file was fetched over TFTP, or how far that got.
+// Report describes a transfer and how far it got.
 type Report struct {
 	Client   netip.AddrPort
 	File     string // as requested: untrusted, like Message
@@ -31,7 +31,7 @@ type Report struct {
 	Blocks   int64 // the same in blocks
 	Block    int   // the length of a block in bytes
 	Window   int   // blocks sent at once
-	Answered bool  // the client acknowledged something, be it the options alone
+	Answered bool  // the client acknowledged something, if only the options
 	Tries    int   // how often the block it stopped at was sent
 	End      End
 	Err      error  // why it ended early
@@ -39,8 +39,7 @@ type Report struct {
 	Message  string // and its text
 }
 
-// Oversized says that the client heard the node's short packet with the options, and
-// then not one long block: something on the way drops frames of that length.
+// Oversized reports that the OACK arrived but no full block did: the path drops large frames.
 func (x Report) Oversized() bool {
 	if !x.Answered || x.Blocks > 0 || x.Block <= DefaultBlock || x.Size < int64(x.Block) {
 		return false
@@ -48,7 +47,7 @@ func (x Report) Oversized() bool {
 	switch x.End {
 	case Silent, Replaced:
 		return true
-	case HungUp, Refused: // or it may have been in a hurry
+	case HungUp, Refused: // otherwise it may just be impatient
 		return x.Tries >= firstTries
 	}
 	return false

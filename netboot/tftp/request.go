@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// What a TFTP packet begins with (RFC 1350 section 5, RFC 2347).
+// Opcodes (RFC 1350 section 5, RFC 2347).
 const (
 	opRead  = 1
 	opWrite = 2
@@ -54,17 +54,15 @@ const (
 	maxRequest = 1500
 	// headerBytes are those of IP, UDP and TFTP in front of a block.
 	headerBytes = 20 + 8 + 4
-	// MaxBlock is the longest block that fits an Ethernet frame, and DefaultBlock that of
-	// a client which asks for none. A larger frame may fit this node's link and not the
-	// client's: firmware knows nothing of jumbo frames.
+	// MaxBlock fits an Ethernet frame, because firmware has no jumbo frames even if this node does.
+	// DefaultBlock applies without the blksize option.
 	MaxBlock     = 1500 - headerBytes
 	DefaultBlock = 512
 	// maxWindow is the largest window granted: more would not fit a client's socket.
 	maxWindow = 64
 )
 
-// request is a read request, taken apart: what was asked for, and after limit what
-// is granted.
+// request is a parsed read request: the options asked for or, after limit, those granted.
 type request struct {
 	name   string
 	block  int           // bytes (RFC 2348); 0 if the client asks for none
@@ -73,8 +71,7 @@ type request struct {
 	size   bool          // the client wants to know how long the file is (RFC 2349)
 }
 
-// parseRequest reads a packet that came to the port for requests. What is no request
-// is not answered, so that two servers never talk errors to each other.
+// parseRequest parses a request. Other packets get no reply, so that two servers never trade errors.
 func parseRequest(b []byte) (request, error) {
 	req := request{}
 	if len(b) < 4 {
@@ -102,8 +99,7 @@ func parseRequest(b []byte) (request, error) {
 	if len(options)%2 != 0 {
 		return req, errOptions
 	}
-	// Each may be there once (RFC 2347): the first counts. One out of its range is
-	// left out of the answer, as if it was never asked for.
+	// The first of duplicate options counts (RFC 2347). Values out of range are ignored.
 	for ; len(options) > 0; options = options[2:] {
 		value := options[1]
 		switch strings.ToLower(string(options[0])) {
@@ -132,16 +128,14 @@ func parseNumber(b []byte, least, most int) (int, bool) {
 	return int(n), err == nil && int(n) >= least && int(n) <= most
 }
 
-// limit is the request with what is granted of it, when largest bytes fit a block.
+// limit caps the options at what this server grants.
 func (r request) limit(largest int) request {
 	r.block = min(r.block, largest)
 	r.window = min(r.window, maxWindow)
 	return r
 }
 
-// answer confirms the options that were asked for and are granted, none other
-// (RFC 2347), to a client whose file is of that size. It is nil if there are none: then
-// the file itself is the answer.
+// answer builds the OACK for a file of this size (RFC 2347). It is nil if no option was granted.
 func (r request) answer(size int64) []byte {
 	b := []byte{0, opOACK}
 	if r.block > 0 {

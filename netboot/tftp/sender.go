@@ -6,15 +6,13 @@ import (
 )
 
 const (
-	maxTimeout  = time.Second           // to wait for an answer of somebody who has not answered yet, and at most
-	minTimeout  = 50 * time.Millisecond // to wait at least: a client may be busy with what it got
-	idleTimeout = 6 * time.Second       // for somebody who has answered before
+	maxTimeout  = time.Second           // also used until the client first answers
+	minTimeout  = 50 * time.Millisecond // a client may be busy with what it got
+	idleTimeout = 6 * time.Second       // for a client that has answered before
 
 	firstAnswerTime = time.Second // for the first answer while the server is full
-	// firstTries is how often a packet is sent to somebody who has not answered yet:
-	// the request may be forged, and what is sent then hits somebody who never asked.
-	// minTries is how often later, at least, when it is known who listens, and
-	// maxTries how often at most.
+	// How often a packet is sent: firstTries until the client first answers, because the request may be
+	// forged, and between minTries and maxTries after that.
 	firstTries = 3
 	minTries   = 6
 	maxTries   = 40
@@ -22,17 +20,13 @@ const (
 
 var errSilent = errors.New("no answer")
 
-// sender decides what of a file is sent, and when. It has no socket and no clock:
-// what comes in and the time are told to it, and it answers with blocks to be sent.
+// sender decides which blocks to send, and when. It is a pure state machine, without socket or clock.
 //
-// Blocks are counted from 1 and never wrap in here; block 0 is the answer to the
-// options. Those from first up to next, which is not one of them, are on their way.
+// Blocks count from 1 and do not wrap here; block 0 is the OACK. Those in [first, next) are in flight.
 //
-// A window (RFC 7440) is sent at once and begun anew behind the last block that the
-// client has in order, as its acknowledgements tell. One that was doubled on its way
-// must not double what is sent (the sorcerer's apprentice, RFC 1123 section 4.2.3.1),
-// and looks like a client that has seen a gap. They are told apart by time: what was sent
-// less than a round trip ago, no acknowledgement is about.
+// A window (RFC 7440) is sent at once, and resent from the first unacknowledged block. A duplicated
+// ACK looks like a gap, but must not double the traffic (the Sorcerer's Apprentice, RFC 1123 section
+// 4.2.3.1). Time tells them apart: no ACK can refer to what was sent less than a round trip ago.
 type sender struct {
 	window int64
 	last   int64         // number of the last block, which is shorter than the others
@@ -48,8 +42,7 @@ type sender struct {
 	srtt, rttvar, minRTT time.Duration // of the round trip: smoothed, its deviation (RFC 6298), the shortest
 }
 
-// newSender is about size bytes in blocks of so many, options says whether the
-// client has to confirm some first.
+// newSender prepares a transfer. options means that the client must first acknowledge an OACK.
 func newSender(size int64, block int, window int, options bool, wait time.Duration) *sender {
 	s := &sender{window: int64(window), last: size/int64(block) + 1, wait: wait, first: 1, next: 1}
 	if options {
@@ -64,10 +57,10 @@ type burst struct {
 	n    int
 }
 
-// done says whether the client has everything.
+// done reports whether the client has everything.
 func (s *sender) done() bool { return s.first > s.last }
 
-// start begins.
+// start sends the OACK or the first window.
 func (s *sender) start(now time.Time) burst {
 	s.progress, s.tries = now, 1
 	return s.fresh(now)
@@ -107,7 +100,7 @@ func (s *sender) acknowledge(number uint16, now time.Time) burst {
 	}
 	about := now.Sub(s.sent) >= least-least/4 // it can be about what was sent last
 	if got < s.first {
-		// Nothing new. A client that gets a block a time has nothing to say with it.
+		// A duplicate ACK. Without a window it means nothing.
 		if !s.answered || s.window == 1 || !about || s.tries >= maxTries {
 			return burst{}
 		}
@@ -125,7 +118,7 @@ func (s *sender) acknowledge(number uint16, now time.Time) burst {
 	return s.fresh(now)
 }
 
-// measure is a round trip (RFC 6298 section 2).
+// measure adds a round-trip sample (RFC 6298 section 2).
 func (s *sender) measure(took time.Duration) {
 	if s.srtt == 0 {
 		s.srtt, s.rttvar, s.minRTT = took, took/2, took
@@ -140,7 +133,7 @@ func (s *sender) measure(took time.Duration) {
 func (s *sender) due() time.Time {
 	wait := maxTimeout
 	switch {
-	case !s.answered: // who knows whose request it was
+	case !s.answered: // the request may be forged
 	case s.wait > 0:
 		wait = s.wait
 	case s.srtt > 0:
@@ -161,9 +154,8 @@ func (s *sender) expire(now time.Time) (burst, error) {
 	return s.resend(now), nil
 }
 
-// evictable says whether the transfer may end for another. Who answers is somebody. One that
-// has just begun stays: its client may be answering, and would wait for the next block
-// until it gives up.
+// evictable reports whether the transfer may be ended to make room. A client that has answered is real
+// and gets longer. A new transfer stays too, because its first ACK may be on the way.
 func (s *sender) evictable(now time.Time) bool {
 	if s.answered {
 		return now.Sub(s.progress) >= idleTimeout

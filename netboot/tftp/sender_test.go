@@ -306,7 +306,7 @@ func TestSender(t *testing.T) {
 	}
 }
 
-// Who acknowledged once and then no more is given up, and so is who says the same for ever.
+// Who acknowledged once and then no more is given up, and so is who says the same forever.
 func TestSenderGivesUp(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

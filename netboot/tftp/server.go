@@ -1,6 +1,6 @@
 // Package tftp is a read-only TFTP server (RFC 1350) with options (RFC 2347 to 2349) and windows
 // (RFC 7440). Windows matter because under Secure Boot and on arm64 the kernel and the initramfs
-// come this way, and would otherwise take a round trip for every block.
+// come this way, and would otherwise take a round trip forevery block.
 package tftp
 
 import (

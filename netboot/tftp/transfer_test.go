@@ -152,7 +152,7 @@ func TestOverABadPath(t *testing.T) {
 }
 
 // In the mode for firewalls everything leaves from the port that was asked, and every
-// client gets its own file all the same, several at once.
+// client gets its own file anyway, several at once.
 func TestFromASinglePort(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, true)
