@@ -45,7 +45,7 @@ func onBoth(t *testing.T, mode Mode, test func(t *testing.T, s *setup, boot boot
 		test(t, s, s.bootSim(t))
 	})
 	t.Run("real", func(t *testing.T) {
-		w := newWire(t)
+		w := newEthernet(t)
 		s := newSetup(t, mode)
 		w.start(s)
 		test(t, s, w.boot)
@@ -85,10 +85,10 @@ func TestEveryFirmwareReachesTheAgent(t *testing.T) {
 			story += string(ev.Kind) + ": " + ev.Text + "\n"
 		}
 		for _, want := range []string{
-			"dhcp: asked for an address as UEFI amd64 PXE firmware; was offered 10.77.0.100 and the boot file snponly.efi\n",
-			"dhcp: as BIOS PXE firmware, was lent 10.77.0.100 and the boot file undionly.kpxe\n",
+			"dhcp: UEFI amd64 PXE firmware asked for an address and was offered 10.77.0.100 and the boot file snponly.efi\n",
+			"dhcp: BIOS PXE firmware got address 10.77.0.100 and the boot file undionly.kpxe\n",
 			"script: was told to start the agent: it is new here\n",
-			"http: fetches vmlinuz over HTTP\n",
+			"http: is fetching vmlinuz over HTTP\n",
 		} {
 			if !strings.Contains(story, want) {
 				t.Errorf("the machine's story lacks %q:\n%s", want, story)
@@ -146,7 +146,7 @@ func TestBesideAnotherServerMachinesKeepItsAddress(t *testing.T) {
 	if err != nil {
 		t.Skip("needs dnsmasq")
 	}
-	w := newWire(t)
+	w := newEthernet(t)
 	s := newSetup(t, ModeProxy)
 	w.start(s)
 	startDnsmasq(t, w, dnsmasq)
@@ -174,7 +174,7 @@ func TestALinkThatWentDownComesBack(t *testing.T) {
 	if ranIsolated(t) {
 		return
 	}
-	w := newWire(t)
+	w := newEthernet(t)
 	s := newSetup(t, ModeDHCP)
 	w.start(s)
 	if _, err := w.boot(pxeclient.IPXE, macA); err != nil {

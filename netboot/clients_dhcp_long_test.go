@@ -30,7 +30,7 @@ type clientTool struct {
 // clientRun is one run of it, on a wire of its own.
 type clientRun struct {
 	t    *testing.T
-	w    *wire
+	w    *ethernet
 	s    *setup
 	dir  string
 	full bool
@@ -293,7 +293,7 @@ func runClients(t *testing.T, table *strings.Builder, columns []string, tools []
 				row[columns[0]] = "not installed"
 				t.Skipf("%s is not installed", tool.program)
 			}
-			w := newWire(t)
+			w := newEthernet(t)
 			s := newSetup(t, ModeDHCP)
 			s.timePasses()
 			w.start(s)

@@ -36,7 +36,7 @@ type responder struct {
 	httpsHost      func(netip.Addr) string // nil: HTTP boot without TLS
 	tries          *retries
 	unknownClients *tokenBucket // limits their DISCOVERs
-	warnings       *rateLimit  
+	warnings       *rateLimit
 	shortages      *shortages
 	noMAC          *alarm
 	quiet          func() string                                            // why new machines get no address, if so; may be nil

@@ -9,7 +9,6 @@ import (
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
-
 // choose finds the address to offer.
 func (r *responder) choose(req request) (netip.Addr, bool) {
 	if fixed, ok := r.fixed(req.machine.MAC); ok {

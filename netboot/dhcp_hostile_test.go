@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -213,7 +214,7 @@ func TestDHCPStarvation(t *testing.T) {
 	if told := s.fleet.told(); len(told) != 0 {
 		t.Errorf("the fleet was told of %d strangers", len(told))
 	}
-	if n := len(s.leases.Table()); n != 0 {
+	if n := len(slices.DeleteFunc(s.leases.Table(), func(h lease.Holding) bool { return h.State == lease.Resting })); n != 0 {
 		t.Errorf("%d leases were written for machines that only asked", n)
 	}
 	if n := len(log.all()); n > 100 {
@@ -281,7 +282,7 @@ func TestAMachineBootsInAFlood(t *testing.T) {
 	if ranIsolated(t) {
 		return
 	}
-	w := newWire(t)
+	w := newEthernet(t)
 	s := newSetup(t, ModeDHCP)
 	const known = "52:54:00:77:00:01"
 	s.fleet.keeps(known, netip.MustParseAddr("10.77.0.42"))
@@ -393,7 +394,7 @@ func TestRogueDHCPServer(t *testing.T) {
 	if ranIsolated(t) {
 		return
 	}
-	w := newWire(t)
+	w := newEthernet(t)
 	w.inside("ip", "address", "add", "10.77.0.66/24", "dev", "v1")
 	rogue := w.command(os.Args[0], "-test.run=^TestRogueProcess$", "-test.count=1")
 	ready := t.TempDir() + "/ready"

@@ -82,7 +82,7 @@ func TestWhenANodeFallsSilent(t *testing.T) {
 		if got := o.quiet(); (got != "") != c.quiet {
 			t.Errorf("%s: quiet %q", c.name, got)
 		}
-		if n := strings.Count(strings.Join(s.Alarms(), ""), "gives no address to new machines"); (n == 1) != c.quiet {
+		if n := strings.Count(strings.Join(s.Alarms(), ""), "assigns no addresses to new machines"); (n == 1) != c.quiet {
 			t.Errorf("%s: alarms %q", c.name, s.Alarms())
 		}
 		s.pass(rivalGone)
@@ -117,13 +117,13 @@ func proxyFrame(server string) []byte {
 }
 
 // lease runs udhcpc and returns the address it got.
-func (w *wire) lease(t *testing.T, more ...string) string {
+func (w *ethernet) lease(t *testing.T, more ...string) string {
 	t.Helper()
 	return w.leaseOn(t, "v1", more...)
 }
 
 // leaseOn does so on a card.
-func (w *wire) leaseOn(t *testing.T, card string, more ...string) string {
+func (w *ethernet) leaseOn(t *testing.T, card string, more ...string) string {
 	t.Helper()
 	script := filepath.Join(t.TempDir(), "script")
 	if err := os.WriteFile(script, []byte("#!/bin/sh\n[ -z \"$ip\" ] || echo \"$ip\" > "+script+".out\n"), 0o700); err != nil {
@@ -149,7 +149,7 @@ func TestBesideDnsmasq(t *testing.T) {
 	if err != nil {
 		t.Skip("dnsmasq is not installed")
 	}
-	w := newWire(t)
+	w := newEthernet(t)
 	stop := startDnsmasq(t, w, dnsmasq)
 	s := newSetup(t, ModeDHCP)
 	s.cfg.look = lookFirst
@@ -162,7 +162,7 @@ func TestBesideDnsmasq(t *testing.T) {
 		t.Errorf("%d offers beside another server", n)
 	}
 	alarms := s.Alarms()
-	if len(alarms) != 1 || !strings.Contains(alarms[0], "another DHCP server answers: 10.77.0.2 (card ") || !strings.Contains(alarms[0], "this node gives no address to new machines there") {
+	if len(alarms) != 1 || !strings.Contains(alarms[0], "another DHCP server answers: 10.77.0.2 (card ") || !strings.Contains(alarms[0], "this node assigns no addresses to new machines there") {
 		t.Errorf("alarms: %q", alarms)
 	}
 	stop()
@@ -185,7 +185,7 @@ func TestBesideDnsmasqWhenToldTo(t *testing.T) {
 	if err != nil {
 		t.Skip("dnsmasq is not installed")
 	}
-	w := newWire(t)
+	w := newEthernet(t)
 	startDnsmasq(t, w, dnsmasq)
 	in := testInterface(ModeDHCP)
 	in.BesideOtherServer = true
@@ -220,7 +220,7 @@ func TestObserve(t *testing.T) {
 	if err != nil {
 		t.Skip("dnsmasq is not installed")
 	}
-	w := newWire(t)
+	w := newEthernet(t)
 	startDnsmasq(t, w, dnsmasq)
 	s := newSetup(t, ModeObserve)
 	w.start(s)
@@ -247,7 +247,7 @@ func TestObserve(t *testing.T) {
 			"was offered " + got + " by the DHCP server 10.77.0.2 (card ",
 			"asked for " + got + " as UEFI",
 			"which 10.77.0.2 had offered",
-			"got address " + got + " by the DHCP server 10.77.0.2",
+			"was leased " + got + " by the DHCP server 10.77.0.2",
 		} {
 			if !strings.Contains(all, want) {
 				return fmt.Errorf("it is not said that the machine %s", want)

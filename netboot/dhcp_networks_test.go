@@ -287,7 +287,7 @@ func FuzzOverload(f *testing.F) {
 }
 
 // router is a host between the bridge, where it has the address, and 10.79.0.0/24.
-func (w *wire) router(address string) (pid string) {
+func (w *ethernet) router(address string) (pid string) {
 	w.t.Helper()
 	pid = w.host("u0", address)
 	w.run("nsenter", "-t", pid, "-n", "sh", "-c", "echo 1 > /proc/sys/net/ipv4/ip_forward")
@@ -297,7 +297,7 @@ func (w *wire) router(address string) (pid string) {
 }
 
 // behindRouter puts the machine's card m1 into 10.79.0.0/24, behind a router.
-func (w *wire) behindRouter() (router string) {
+func (w *ethernet) behindRouter() (router string) {
 	w.t.Helper()
 	router = w.router("10.77.0.3/24")
 	in := func(args ...string) { w.t.Helper(); w.run(append([]string{"nsenter", "-t", router, "-n"}, args...)...) }
@@ -310,7 +310,7 @@ func (w *wire) behindRouter() (router string) {
 }
 
 // relay runs a real relay at a router, for the machines on one of its links.
-func (w *wire) relay(router, link string) (said *bytes.Buffer) {
+func (w *ethernet) relay(router, link string) (said *bytes.Buffer) {
 	w.t.Helper()
 	cmd := exec.Command("nsenter", "-t", router, "-n", "dhcrelay", "-4", "-d", "-a", "-id", link, "-iu", "u0", "10.77.0.1")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
@@ -333,7 +333,7 @@ func TestBehindARealRelay(t *testing.T) {
 	if _, err := exec.LookPath("dhcrelay"); err != nil {
 		t.Skip("dhcrelay is not installed")
 	}
-	w := newWire(t)
+	w := newEthernet(t)
 	r := w.behindRouter()
 	s := newSetupOf(t, ModeDHCP, []string{"10.77.0.1/24"}, behind)
 	w.start(s)
@@ -367,7 +367,7 @@ func TestNobodyBehindARelayIsOfferedWhatSomebodyUses(t *testing.T) {
 	if _, err := exec.LookPath("dhcrelay"); err != nil {
 		t.Skip("dhcrelay is not installed")
 	}
-	w := newWire(t)
+	w := newEthernet(t)
 	r := w.behindRouter()
 	w.run("nsenter", "-t", r, "-n", "ip", "address", "add", "10.79.0.100/24", "dev", "m0")
 	s := newSetupOf(t, ModeDHCP, []string{"10.77.0.1/24"}, behind)
@@ -382,11 +382,11 @@ func TestNobodyBehindARelayIsOfferedWhatSomebodyUses(t *testing.T) {
 	if st["echo.asked"] != 2 || st["echo.in use"] != 1 || st["arp.asked"] != 0 {
 		t.Errorf("stats: %v", st)
 	}
-	if all := told.of(event.KindDHCP); len(all) == 0 || !strings.Contains(all[0].Text, "is not offered 10.79.0.100: a host that answers ping uses it") {
+	if all := told.of(event.KindDHCP); len(all) == 0 || !strings.Contains(all[0].Text, "was not offered 10.79.0.100: a host that answers ping uses it") {
 		t.Errorf("told %+v", all)
 	}
 	table := s.LeaseTable()
-	if len(table) != 2 || table[0].State != lease.Resting || table[0].Addr.String() != "10.79.0.100" || table[0].MAC != "" || !strings.Contains(table[0].Why, "answers to ping") {
+	if len(table) != 2 || table[0].State != lease.Resting || table[0].Addr.String() != "10.79.0.100" || table[0].MAC != "" || !strings.Contains(table[0].Why, "answers ping") {
 		t.Errorf("the table is %+v", table)
 	}
 }
@@ -397,7 +397,7 @@ func TestTwoNetworksOnOneWire(t *testing.T) {
 	if ranIsolated(t) {
 		return
 	}
-	w := newWire(t)
+	w := newEthernet(t)
 	w.run("ip", "address", "add", "10.78.0.1/24", "dev", "br0")
 	s := newSetupOf(t, ModeDHCP, []string{"10.77.0.1/24", "10.78.0.1/24"}, second)
 	w.start(s)

@@ -13,7 +13,7 @@ func TestAMachineOnInfiniBandIsNamed(t *testing.T) {
 	if ranIsolated(t) {
 		return
 	}
-	w := newWire(t)
+	w := newEthernet(t)
 	s := newSetup(t, ModeDHCP)
 	w.start(s)
 	w.inside("ip", "address", "add", "10.77.0.120/24", "dev", "v1")
@@ -47,7 +47,7 @@ func TestACardWithoutAnAddressIsNamed(t *testing.T) {
 	if ranIsolated(t) {
 		return
 	}
-	w := newWire(t)
+	w := newEthernet(t)
 	s := newSetup(t, ModeDHCP)
 	w.start(s)
 	w.inside("ip", "address", "add", "10.77.0.120/24", "dev", "v1")

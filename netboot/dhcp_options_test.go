@@ -175,7 +175,7 @@ func TestUdhcpcReadsTheOptions(t *testing.T) {
 	if ranIsolated(t) {
 		return
 	}
-	w := newWire(t)
+	w := newEthernet(t)
 	in := testInterface(ModeDHCP)
 	in.Options = configured()
 	s := newSetupAt(t, in, "10.77.0.1/24", nil)

@@ -18,7 +18,7 @@ func TestNobodyWaitsForTheSearch(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dnsmasq := func(t *testing.T, w *wire) {
+	dnsmasq := func(t *testing.T, w *ethernet) {
 		path, err := exec.LookPath("dnsmasq")
 		if err != nil {
 			t.Skip("dnsmasq is not installed")
@@ -28,15 +28,15 @@ func TestNobodyWaitsForTheSearch(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name  string
-		start func(*testing.T, *wire)
+		start func(*testing.T, *ethernet)
 	}{
 		{"dnsmasq", dnsmasq},
-		{"kea", func(t *testing.T, w *wire) { startKea(t, w) }},
-		{"isc", func(t *testing.T, w *wire) { startISC(t, w, "") }},
-		{"isc authoritative", func(t *testing.T, w *wire) { startISC(t, w, "authoritative;\n") }},
+		{"kea", func(t *testing.T, w *ethernet) { startKea(t, w) }},
+		{"isc", func(t *testing.T, w *ethernet) { startISC(t, w, "") }},
+		{"isc authoritative", func(t *testing.T, w *ethernet) { startISC(t, w, "authoritative;\n") }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			w := newWire(t)
+			w := newEthernet(t)
 			c.start(t, w)
 			client := w.tenant(t)
 			before := client.slowest(t, time.Second)

@@ -24,7 +24,7 @@ import (
 const besideEnv = "LPMOS_TEST_BESIDE"
 
 // startISC runs ISC dhcpd beside the node.
-func startISC(t *testing.T, w *wire, head string) (stop func()) {
+func startISC(t *testing.T, w *ethernet, head string) (stop func()) {
 	t.Helper()
 	path, err := exec.LookPath("dhcpd")
 	if err != nil {
@@ -49,7 +49,7 @@ type tenant struct {
 const tenantCard = "52:54:00:00:00:99"
 
 // tenant gets a lease, on the machines' side.
-func (w *wire) tenant(t *testing.T) *tenant {
+func (w *ethernet) tenant(t *testing.T) *tenant {
 	t.Helper()
 	w.inside("ip", "link", "set", "v1", "address", tenantCard)
 	m := &tenant{}
@@ -273,17 +273,17 @@ func TestRivalsAreFound(t *testing.T) {
 	if ranIsolated(t) {
 		return
 	}
-	for name, start := range map[string]func(*testing.T, *wire){
-		"kea": func(t *testing.T, w *wire) { startKea(t, w) },
-		"isc": func(t *testing.T, w *wire) { startISC(t, w, "") },
+	for name, start := range map[string]func(*testing.T, *ethernet){
+		"kea": func(t *testing.T, w *ethernet) { startKea(t, w) },
+		"isc": func(t *testing.T, w *ethernet) { startISC(t, w, "") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWire(t)
+			w := newEthernet(t)
 			start(t, w)
 			s := newSetup(t, ModeDHCP)
 			w.start(s)
 			if err := eventually(t.Context(), func() error {
-				if got := s.Alarms(); len(got) != 1 || !strings.Contains(got[0], "another DHCP server answers: 10.77.0.2 (card ") || !strings.Contains(got[0], "gives no address") {
+				if got := s.Alarms(); len(got) != 1 || !strings.Contains(got[0], "another DHCP server answers: 10.77.0.2 (card ") || !strings.Contains(got[0], "assigns no addresses") {
 					return fmt.Errorf("alarms: %q", got)
 				}
 				return nil
@@ -297,7 +297,7 @@ func TestRivalsAreFound(t *testing.T) {
 		if err != nil {
 			t.Skip("dnsmasq is not installed")
 		}
-		w := newWire(t)
+		w := newEthernet(t)
 		s := newSetup(t, ModeProxy)
 		w.start(s)
 		o := s.others[0]
@@ -378,7 +378,7 @@ func TestANodeLeasesBesideARelay(t *testing.T) {
 	if err != nil {
 		t.Skip("dhcrelay is not installed")
 	}
-	w := newWire(t)
+	w := newEthernet(t)
 	startBeside(t, w, []string{"Sending on"}, relay, "-4", "-d", "-i", "d1", "10.77.0.1")
 	s := newSetup(t, ModeDHCP)
 	s.timePasses()

@@ -16,7 +16,6 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-
 // recordStep records a DHCP event. file is what the machine was told to load.
 func (r *responder) recordStep(req request, step event.Step, file, text string) {
 	fw := req.machine.Firmware

@@ -226,7 +226,7 @@ func TestWhatPeopleBringComesOverHTTPS(t *testing.T) {
 	s.cfg.Files = withStub(t)
 	s.cfg.HTTPSHost = netip.Addr.String
 	s.bring(LoaderFile{"ipxe-shim.efi", "aa"}, LoaderFile{"ipxe.efi", "bb"})
-	for _, d := range []Decision{{Action: pxe.BootAgent, SecureBoot: true}, {Action: pxe.BootProfile, SecureBoot: true, Wish: &BootRequest{ID: "b1"}}} {
+	for _, d := range []Decision{{Action: pxe.BootAgent, SecureBoot: true}, {Action: pxe.BootProfile, SecureBoot: true, BootRequest: &BootRequest{ID: "b1"}}} {
 		s.fleet.boots(macA, d)
 		reply, _ := s.ask(t, httpClient())
 		if reply.BootFileName != "https://10.77.0.1/boot/loader/amd64/ipxe-shim.efi" {
@@ -265,7 +265,7 @@ func FuzzFirmwarePaths(f *testing.F) {
 
 // secure has the server speak HTTPS with firmware, and returns a file with what that is to
 // believe.
-func (w *wire) secure(s *setup) (believed string) {
+func (w *ethernet) secure(s *setup) (believed string) {
 	w.t.Helper()
 	der, key := selfSigned(w.t, s.link.addr)
 	ln, err := net.Listen("tcp", netip.AddrPortFrom(s.link.addr, pxe.HTTPSPort).String())

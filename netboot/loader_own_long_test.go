@@ -38,7 +38,7 @@ func TestRealFirmwareStartsASignedIPXE(t *testing.T) {
 	}
 	for _, way := range []string{"PXE", "HTTPS"} {
 		t.Run(way, func(t *testing.T) {
-			w := newWire(t)
+			w := newEthernet(t)
 			s := newSetup(t, ModeDHCP)
 			s.cfg.Files = realFiles(t, pxe.FileRescue)
 			kernel, err := LoadFiles(fstest.MapFS{pxe.FileKernel: {Data: sign(os.Getenv(kernelEnv))}})
@@ -49,7 +49,7 @@ func TestRealFirmwareStartsASignedIPXE(t *testing.T) {
 			s.cfg.Now = time.Now
 			p := s.bring(LoaderFile{"snponly.efi", "aa"})
 			p.files["aa"] = string(sign("/usr/lib/ipxe/snponly.efi"))
-			s.fleet.boots(macA, Decision{Action: pxe.BootProfile, SecureBoot: true, Wish: &BootRequest{ID: "b1", Profile: "rescue"}})
+			s.fleet.boots(macA, Decision{Action: pxe.BootProfile, SecureBoot: true, BootRequest: &BootRequest{ID: "b1", Profile: "rescue"}})
 			machine := qemu{uefi: true, secure: true, other: true, mac: macA}
 			if way == "HTTPS" {
 				s.cfg.HTTPSHost = netip.Addr.String

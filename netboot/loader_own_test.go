@@ -96,7 +96,7 @@ func TestIPXEUnderSecureBootIsToldAShim(t *testing.T) {
 		for _, secure := range []bool{true, false} {
 			s := newSetup(t, ModeDHCP)
 			s.bring()
-			s.fleet.boots(macA, Decision{Action: action, SecureBoot: secure, Wish: &BootRequest{ID: "b1"}})
+			s.fleet.boots(macA, Decision{Action: action, SecureBoot: secure, BootRequest: &BootRequest{ID: "b1"}})
 			script := s.get("GET", "/boot/"+s.path(macA)+"/script?mac="+macA+"&platform=efi").Body.String()
 			if got := strings.Contains(script, "\nshim http://10.77.0.1:80/boot/shimx64.efi ||\nboot || goto local\n"); got != secure {
 				t.Errorf("%s, secure %v:\n%s", action, secure, script)

@@ -32,12 +32,12 @@ type Fleet interface {
 
 // Decision is the fleet's answer.
 type Decision struct {
-	Action     pxe.Action
-	MachineID  string
-	Name       string       // shown on the machine's console; may be empty
-	Reason     string       // half a sentence for the console and the timeline: "no task is waiting"
-	LocalDrive int          // BIOS drive that BootLocal boots, counted from 0
-	SecureBoot bool         // the machine's agent said that Secure Boot is on
-	Wish       *BootRequest // for BootProfile
-	Counted    bool         // the fleet counts how often the machine netboots; else netboot does
+	Action      pxe.Action
+	MachineID   string
+	Name        string       // shown on the machine's console; may be empty
+	Reason      string       // half a sentence for the console and the timeline: "no task is waiting"
+	LocalDrive  int          // BIOS drive that BootLocal boots, counted from 0
+	SecureBoot  bool         // the machine's agent said that Secure Boot is on
+	BootRequest *BootRequest // for BootProfile
+	Counted     bool         // the fleet counts how often the machine netboots; else netboot does
 }

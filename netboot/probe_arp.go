@@ -205,7 +205,7 @@ func openARP(l link) (*rawSocket, error) {
 type arpWaiting struct {
 	mu sync.Mutex
 	by map[string]bool // by MAC: whether it counts towards n
-	n  int            
+	n  int
 }
 
 // enter adds a machine. first is false if it is already waiting, and room if too many are.

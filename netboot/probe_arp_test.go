@@ -23,7 +23,7 @@ import (
 
 // host makes a namespace on the bridge with a card and an address, and returns its
 // process: another computer of the network.
-func (w *wire) host(name, address string) (pid string) {
+func (w *ethernet) host(name, address string) (pid string) {
 	w.t.Helper()
 	sleep := exec.Command("sleep", "infinity")
 	sleep.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
@@ -51,7 +51,7 @@ func TestNobodyIsOfferedWhatSomebodyUses(t *testing.T) {
 	if ranIsolated(t) {
 		return
 	}
-	w := newWire(t)
+	w := newEthernet(t)
 	s := newSetup(t, ModeDHCP)
 	var told heardOf
 	s.events = event.NewLog(rememberedMachines, rememberedEvents, told.add)
@@ -86,7 +86,7 @@ func TestNobodyIsOfferedWhatSomebodyUses(t *testing.T) {
 	if st["arp.in use"] != 1 || st["arp.asked"] != 2 {
 		t.Errorf("asked for %d addresses, of which %d were in use; want 2 and 1: %v", st["arp.asked"], st["arp.in use"], st)
 	}
-	if said := told.of(event.KindDHCP); n > 0 && !strings.Contains(said[0].Text, "is not offered 10.77.0.100: the card ") {
+	if said := told.of(event.KindDHCP); n > 0 && !strings.Contains(said[0].Text, "was not offered 10.77.0.100: the card ") {
 		t.Errorf("told %+v", said)
 	}
 	table := s.LeaseTable()
@@ -199,7 +199,7 @@ func TestKnownMachinesDoNotWait(t *testing.T) {
 		{"one that has an address behind a relay", func(t *testing.T, s *setup) {
 			s.ask(t, packet{kind: reqst, giaddr: "10.79.0.1", opts: map[uint8][]byte{54: us, 50: ip4("10.79.0.120")}})
 		}, packet{kind: discover, giaddr: "10.79.0.1"}, 0, "10.79.0.120"},
-		{"one behind a relay that asks for what answers to ping", nil, packet{kind: discover, giaddr: "10.79.0.1", opts: map[uint8][]byte{50: ip4("10.79.0.150")}}, 2000, "10.79.0.100"},
+		{"one behind a relay that asks for what answers ping", nil, packet{kind: discover, giaddr: "10.79.0.1", opts: map[uint8][]byte{50: ip4("10.79.0.150")}}, 2000, "10.79.0.100"},
 		{"one of this wire that says to be behind a relay", nil, packet{kind: discover, giaddr: "10.77.0.3"}, 1, "10.77.0.100"},
 		{"one that uses the address itself", nil, packet{kind: discover, opts: map[uint8][]byte{50: ip4("10.77.0.150")}}, 1, "10.77.0.150"},
 	} {

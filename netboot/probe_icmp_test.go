@@ -57,7 +57,7 @@ func FuzzEcho(f *testing.F) {
 	})
 }
 
-// A router that answers to ping forevery address keeps few from being leased.
+// A router that answers ping forevery address keeps few from being leased.
 func TestARouterThatAnswersForAllStopsNothing(t *testing.T) {
 	t.Parallel()
 	s := newSetupOf(t, ModeDHCP, []string{"10.77.0.1/24"}, behind)

@@ -68,7 +68,7 @@ type qemu struct {
 	mac    string
 }
 
-func (w *wire) power(m qemu) (serial string, off func()) {
+func (w *ethernet) power(m qemu) (serial string, off func()) {
 	w.t.Helper()
 	dir := w.t.TempDir()
 	serial = filepath.Join(dir, "serial.log")
@@ -315,7 +315,7 @@ func TestRealFirmware(t *testing.T) {
 			[]string{"fetched grubaa64.efi over TFTP", "was told to start the agent", "fetched vmlinuz-arm64 over TFTP", "fetched initrd-arm64 over TFTP"}, agentSays},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			w := newWire(t)
+			w := newEthernet(t)
 			s := newSetup(t, c.mode)
 			if strings.HasSuffix(c.name, "relay") {
 				s = newSetupOf(t, c.mode, []string{"10.77.0.1/24"}, behind)
@@ -424,7 +424,7 @@ func TestRealFirmwareGoesOnToAnotherNode(t *testing.T) {
 	}
 	for _, file := range []string{pxe.FileKernel, pxe.FileInitrd} {
 		t.Run(file, func(t *testing.T) {
-			w := newWire(t)
+			w := newEthernet(t)
 			in := testInterface(ModeDHCP)
 			s := newSetupAt(t, in, "10.77.0.1/24", &beside{self: "a", alive: []string{"a"}, urls: []string{"https://10.77.0.2:80"},
 				share: lease.Share{Blocks: []lease.Block{{Range: in.Range}}, Heard: time.Now()}})
@@ -467,7 +467,7 @@ func TestRealFirmwareFromASinglePort(t *testing.T) {
 	if os.Getenv(qemuEnv) == "" {
 		t.Skip("slow; set " + qemuEnv + "=1")
 	}
-	w := newWire(t)
+	w := newEthernet(t)
 	s := newSetup(t, ModeDHCP)
 	s.cfg.Files = realFiles(t)
 	s.cfg.Now = time.Now
@@ -505,7 +505,7 @@ func TestRealFirmwareStalls(t *testing.T) {
 		{"too little memory", qemu{rom: true, memory: 128}, "too-little-memory"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			w := newWire(t)
+			w := newEthernet(t)
 			s := newSetup(t, ModeDHCP)
 			s.cfg.Files = realFiles(t)
 			s.cfg.Now = time.Now

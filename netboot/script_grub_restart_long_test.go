@@ -17,7 +17,7 @@ func TestRealFirmwareLeavesGRUBForItsBootOrder(t *testing.T) {
 	if os.Getenv(qemuEnv) == "" {
 		t.Skip("slow; set " + qemuEnv + "=1")
 	}
-	w := newWire(t)
+	w := newEthernet(t)
 	s := newSetup(t, ModeDHCP)
 	s.cfg.Files = realFiles(t)
 	s.cfg.Now = time.Now
@@ -30,7 +30,7 @@ func TestRealFirmwareLeavesGRUBForItsBootOrder(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 240*time.Second)
 	defer cancel()
 	if err := eventually(ctx, func() error {
-		if !s.told(macA, "asks for grubx64.efi over TFTP") {
+		if !s.told(macA, "requested grubx64.efi over TFTP") {
 			return fmt.Errorf("GRUB is not asked for")
 		}
 		return nil

@@ -154,8 +154,9 @@ func TestMadeUpMachinesKeepNobodyFromItsScript(t *testing.T) {
 	if n := len(s.bound.asked); n != 0 {
 		t.Errorf("%d machines are remembered that were told nothing", n)
 	}
+	s.bound.asked = map[string]pathBinding{}
 	for i := range mostBound { // as if there had been time to get them all past the bound on unknown clients
-		s.bound.asks(stallMAC(i), netip.MustParseAddr("10.77.0.60"), s.clock())
+		s.bound.asked[stallMAC(i)] = pathBinding{netip.MustParseAddr("10.77.0.60"), s.clock().Add(pathLife)}
 		s.bound.bind(fmt.Sprint(i), "x", netip.MustParseAddr("10.77.0.60"), s.clock())
 	}
 	if !leads(macA, "10.77.0.61") {

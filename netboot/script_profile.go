@@ -149,7 +149,7 @@ func ipxeProgram(s *strings.Builder, url, firmware string) {
 func (s *scripts) takeProfile(ctx context.Context, in language, m Machine, d Decision, ask scriptRequest) (script string, _ Decision) {
 	var err error
 	switch {
-	case s.profiles == nil || d.Wish == nil:
+	case s.profiles == nil || d.BootRequest == nil:
 		err = errors.New("this node has no profiles")
 	case in == language(unified{}): // can only start the agent
 		err = errors.New("its firmware had been told to load the agent; at its next boot it gets the profile")
@@ -167,8 +167,8 @@ func (s *scripts) takeProfile(ctx context.Context, in language, m Machine, d Dec
 		}
 	}
 	name := ""
-	if d.Wish != nil {
-		name = d.Wish.Profile
+	if d.BootRequest != nil {
+		name = d.BootRequest.Profile
 	}
 	s.stats.add("script.profile.not taken")
 	s.log.Warn("cannot boot a machine into the requested profile; it boots its disk", "mac", m.MAC, "profile", name, "reason", err)

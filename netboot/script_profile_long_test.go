@@ -34,7 +34,7 @@ func TestRealFirmwareBootsAProfileOnce(t *testing.T) {
 		{"arm64 into a kernel", qemu{uefi: true, arm64: true}, ProfileKernel, `Kernel command line: \S+ "a=b c;d" console=ttyAMA0`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			w := newWire(t)
+			w := newEthernet(t)
 			s := newSetup(t, ModeDHCP)
 			s.cfg.Files = realFiles(t, pxe.FileRescue, pxe.FileMemtestBIOS, pxe.FileMemtestUEFI)
 			s.cfg.Now = time.Now
@@ -54,7 +54,7 @@ func TestRealFirmwareBootsAProfileOnce(t *testing.T) {
 				p.files[digest] = string(b)
 			}
 			if c.machine.secure || c.machine.arm64 { // as its agent has reported
-				s.fleet.boots(macA, Decision{Action: pxe.BootProfile, SecureBoot: c.machine.secure, Wish: &BootRequest{ID: "b1", Profile: string(c.kind)}})
+				s.fleet.boots(macA, Decision{Action: pxe.BootProfile, SecureBoot: c.machine.secure, BootRequest: &BootRequest{ID: "b1", Profile: string(c.kind)}})
 			}
 			w.start(s)
 			c.machine.mac, c.machine.disk = macA, biosDisk(t)

@@ -38,7 +38,7 @@ func (p *testProfiles) Take(_ context.Context, _ Machine, d Decision, _ netip.Ad
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.taken++; p.taken > 1 {
-		return Profile{}, fmt.Errorf("wish %s was taken already", d.Wish.ID)
+		return Profile{}, fmt.Errorf("wish %s was taken already", d.BootRequest.ID)
 	}
 	return p.profile, p.fail
 }
@@ -82,7 +82,7 @@ func (p *testProfiles) File(_ context.Context, digest, path string) (io.ReaderAt
 func (s *setup) asks(p Profile) *testProfiles {
 	profiles := &testProfiles{profile: p, answers: map[string]string{}, files: map[string]string{}}
 	s.cfg.Profiles = profiles
-	s.fleet.boots(macA, Decision{Action: pxe.BootProfile, Name: "web1", Reason: "asked by ann, once", LocalDrive: 1, Wish: &BootRequest{ID: "b1", Profile: p.Name}})
+	s.fleet.boots(macA, Decision{Action: pxe.BootProfile, Name: "web1", Reason: "asked by ann, once", LocalDrive: 1, BootRequest: &BootRequest{ID: "b1", Profile: p.Name}})
 	return profiles
 }
 
@@ -156,7 +156,7 @@ func TestAProfileIsServedOnce(t *testing.T) {
 	if got := s.scriptOf(macA); !strings.Contains(got, "rdinit=/rescue") {
 		t.Fatalf("it is told\n%s", got)
 	}
-	if got := s.scriptOf(macA); !strings.HasPrefix(got, "#!ipxe\necho LPMOS: booting the disk. web1: not into profile rescue: wish b1 was taken already\n") {
+	if got := s.scriptOf(macA); !strings.HasPrefix(got, "#!ipxe\necho LPMOS: booting the disk. web1: cannot boot profile rescue: wish b1 was taken already\n") {
 		t.Errorf("the second time it is told\n%s", got)
 	}
 	told := ""
@@ -164,7 +164,7 @@ func TestAProfileIsServedOnce(t *testing.T) {
 		told += ev.Text + "\n"
 	}
 	if !strings.Contains(told, "was told to boot a profile, once: profile rescue, asked by ann, once") ||
-		!strings.Contains(told, "was told to boot its own disk: not into profile rescue: wish b1 was taken already") {
+		!strings.Contains(told, "was told to boot its own disk: cannot boot profile rescue: wish b1 was taken already") {
 		t.Errorf("its timeline says\n%s", told)
 	}
 }

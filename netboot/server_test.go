@@ -20,7 +20,7 @@ import (
 )
 
 // startDnsmasq runs dnsmasq beside the node.
-func startDnsmasq(t *testing.T, w *wire, path string, more ...string) (stop func()) {
+func startDnsmasq(t *testing.T, w *ethernet, path string, more ...string) (stop func()) {
 	t.Helper()
 	return startBeside(t, w, []string{"sockets bound exclusively", "DHCP, IP range"}, append([]string{path, "-d", "--port=0", "--conf-file=/dev/null", "--interface=d1", "--bind-interfaces",
 		"--dhcp-range=10.77.0.200,10.77.0.220,255.255.255.0,1h", "--no-ping", "--dhcp-leasefile=" + filepath.Join(t.TempDir(), "leases"),
@@ -28,7 +28,7 @@ func startDnsmasq(t *testing.T, w *wire, path string, more ...string) (stop func
 }
 
 // startKea runs Kea's DHCPv4 server beside the node.
-func startKea(t *testing.T, w *wire) (stop func()) {
+func startKea(t *testing.T, w *ethernet) (stop func()) {
 	t.Helper()
 	path, err := exec.LookPath("kea-dhcp4")
 	if err != nil {
@@ -47,7 +47,7 @@ func startKea(t *testing.T, w *wire) (stop func()) {
 
 // startBeside runs a server in a namespace of its own, at 10.77.0.2 on d1, until it says
 // one of the words by which it is known to be up.
-func startBeside(t *testing.T, w *wire, up []string, args ...string) (stop func()) {
+func startBeside(t *testing.T, w *ethernet, up []string, args ...string) (stop func()) {
 	t.Helper()
 	sleep := exec.Command("sleep", "infinity")
 	sleep.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
@@ -100,7 +100,7 @@ func TestRealClients(t *testing.T) {
 	if ranIsolated(t) {
 		return
 	}
-	w := newWire(t)
+	w := newEthernet(t)
 	s := newSetup(t, ModeDHCP)
 	w.start(s)
 	dir := t.TempDir()
@@ -178,7 +178,7 @@ func TestStartSaysWhatIsInTheWay(t *testing.T) {
 		t.Errorf("no interface: %v", err)
 	}
 
-	w := newWire(t)
+	w := newEthernet(t)
 	taken, err := listenUDP(t.Context(), "br0", 67, false)
 	if err != nil {
 		t.Fatal(err)
@@ -206,7 +206,7 @@ func TestOtherInterfacesHearNothing(t *testing.T) {
 	if ranIsolated(t) {
 		return
 	}
-	w := newWire(t)
+	w := newEthernet(t)
 	w.run("ip", "link", "add", "x0", "type", "veth", "peer", "name", "x1")
 	t.Cleanup(func() { w.run("ip", "link", "del", "x0") })
 	w.run("ip", "address", "add", "10.88.0.1/24", "dev", "x0")
@@ -231,7 +231,7 @@ func TestGarbageIsCounted(t *testing.T) {
 	if ranIsolated(t) {
 		return
 	}
-	w := newWire(t)
+	w := newEthernet(t)
 	s := newSetup(t, ModeDHCP)
 	w.start(s)
 	w.inside("ip", "address", "add", "10.77.0.120/24", "dev", "v1")

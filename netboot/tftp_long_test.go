@@ -22,7 +22,7 @@ func TestTFTPWireOfShortFrames(t *testing.T) {
 	if _, err := exec.LookPath("busybox"); err != nil {
 		t.Skip(err)
 	}
-	w := newWire(t)
+	w := newEthernet(t)
 	s := newSetup(t, ModeDHCP)
 	s.timePasses()
 	w.start(s)

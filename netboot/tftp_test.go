@@ -83,7 +83,7 @@ func TestTFTPOnAWire(t *testing.T) {
 	if ranIsolated(t) {
 		return
 	}
-	w := newWire(t)
+	w := newEthernet(t)
 	s := newSetup(t, ModeDHCP)
 	s.timePasses()
 	w.start(s)
@@ -198,7 +198,7 @@ const datagramEnv = "LPMOS_TEST_DATAGRAM"
 
 // datagram sends one from the machines' side and returns the first answer, or
 // nil when none came. It refuses what it got, so that transfers end.
-func (w *wire) datagram(t *testing.T, to string, b []byte) []byte {
+func (w *ethernet) datagram(t *testing.T, to string, b []byte) []byte {
 	t.Helper()
 	out := filepath.Join(t.TempDir(), "answer")
 	cmd := w.command(os.Args[0], "-test.run=^TestDatagramProcess$", "-test.count=1")

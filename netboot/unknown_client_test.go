@@ -138,7 +138,7 @@ func TestAUnknownClientThatIsHeldIsGivenNoGRUB(t *testing.T) {
 		}
 		seen := s.Events().Of(macB)
 		if told := slices.ContainsFunc(seen, func(ev event.Event) bool {
-			return strings.Contains(ev.Text, "is left to its disk: it was told 5 times")
+			return strings.Contains(ev.Text, "boots from its disk: it was told 5 times")
 		}); told != (c.held == pxe.LoaderNone) {
 			t.Errorf("%s: its timeline says why: %v", name, told)
 		}

@@ -48,8 +48,8 @@ func TestScriptsAreUnderstood(t *testing.T) {
 		{"unset names are empty", IPXE, "iseq x${nothing}y xy && sanboot --drive 0x82", Disk, 0x82, "", ""},
 		{"the end is reached", IPXE, "echo bye", Failed, 0, "", ""},
 		{"comments, labels, empty lines", IPXE, "# a\n:b\n\nimgfree\nsanboot --drive 0x80", Disk, 0x80, "", ""},
-		{"a circle", IPXE, ":a\ngoto a", "", 0, "", "round for ever"},
-		{"scripts in a circle", IPXE, "chain --replace http://n/s", "", 0, "", "in a circle"},
+		{"a circle", IPXE, ":a\ngoto a", "", 0, "", "loops forever"},
+		{"scripts in a circle", IPXE, "chain --replace http://n/s", "", 0, "", "in a loop"},
 		{"a label that is not there", IPXE, "goto nowhere", "", 0, "", `no label "nowhere"`},
 		{"a command nobody knows", IPXE, "login", "", 0, "", `command "login"`},
 		{"a drive that is none", IPXE, "sanboot --drive zero", "", 0, "", "sanboot"},
@@ -69,7 +69,7 @@ func TestScriptsAreUnderstood(t *testing.T) {
 		}
 	}
 	in := interpreter{client: &Client{Net: script{"http://n/s": "<html>"}}}
-	if err := in.chain(t.Context(), "http://n/s"); err == nil || !strings.Contains(err.Error(), "no iPXE script") {
+	if err := in.chain(t.Context(), "http://n/s"); err == nil || !strings.Contains(err.Error(), "not an iPXE script") {
 		t.Errorf("a web page as script: %v", err)
 	}
 }

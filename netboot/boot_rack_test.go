@@ -26,7 +26,7 @@ func TestARackPoweredOnAtOnce(t *testing.T) {
 		return
 	}
 	const machines = 60
-	w := newWire(t)
+	w := newEthernet(t)
 	s := newSetup(t, ModeDHCP)
 	s.timePasses() // all machines of this test fetch from one address, more than is allowed in a second
 	w.start(s)

@@ -27,14 +27,14 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxeclient"
 )
 
-// wire is a real Ethernet: a bridge here with the server's address, and a
+// ethernet is a real Ethernet: a bridge here with the server's address, and a
 // second namespace in which machines live, joined by a veth pair.
-type wire struct {
+type ethernet struct {
 	t   testing.TB
 	pid int
 }
 
-func newWire(t testing.TB) *wire {
+func newEthernet(t testing.TB) *ethernet {
 	t.Helper()
 	if os.Getenv(inNamespace) == "" {
 		t.Skip("needs root for a network namespace")
@@ -44,7 +44,7 @@ func newWire(t testing.TB) *wire {
 	if err := sleep.Start(); err != nil {
 		t.Fatal(err)
 	}
-	w := &wire{t: t, pid: sleep.Process.Pid}
+	w := &ethernet{t: t, pid: sleep.Process.Pid}
 	t.Cleanup(func() {
 		// Explicitly: with its namespace a veth goes too, but some time later.
 		w.run("ip", "link", "del", "v0")
@@ -65,7 +65,7 @@ func newWire(t testing.TB) *wire {
 }
 
 // run runs a command on the server's side.
-func (w *wire) run(args ...string) string {
+func (w *ethernet) run(args ...string) string {
 	w.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
@@ -82,13 +82,13 @@ func (w *wire) run(args ...string) string {
 }
 
 // inside runs a command on the machines' side.
-func (w *wire) inside(args ...string) string {
+func (w *ethernet) inside(args ...string) string {
 	w.t.Helper()
 	return w.run(append([]string{"nsenter", "-t", strconv.Itoa(w.pid), "-n", "--"}, args...)...)
 }
 
 // there does something on the machines' side. Sockets that it opens stay there.
-func (w *wire) there(do func() error) {
+func (w *ethernet) there(do func() error) {
 	w.t.Helper()
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread() // a thread that ended would take with it what it has started
@@ -112,7 +112,7 @@ func (w *wire) there(do func() error) {
 }
 
 // command is one to run on the machines' side.
-func (w *wire) command(args ...string) *exec.Cmd {
+func (w *ethernet) command(args ...string) *exec.Cmd {
 	return exec.Command("nsenter", append([]string{"-t", strconv.Itoa(w.pid), "-n", "--"}, args...)...)
 }
 
@@ -129,7 +129,7 @@ func unhex(t *testing.T, s string) []byte {
 
 // start runs the server on the wire until the test ends or stop is called, HTTP
 // with it.
-func (w *wire) start(s *setup) (stop func()) {
+func (w *ethernet) start(s *setup) (stop func()) {
 	w.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
@@ -164,7 +164,7 @@ func (w *wire) start(s *setup) (stop func()) {
 
 // second makes another interface of this side on the same Ethernet, with an
 // address of its own, as a second node has it.
-func (w *wire) second(name, address string) {
+func (w *ethernet) second(name, address string) {
 	w.t.Helper()
 	w.run("ip", "link", "add", name+"p", "type", "veth", "peer", "name", name)
 	w.t.Cleanup(func() { w.run("ip", "link", "del", name) })
@@ -192,7 +192,7 @@ type machine struct {
 const machineEnv = "LPMOS_TEST_MACHINE"
 
 // boot boots a machine on the wire from a process of its own.
-func (w *wire) boot(shape pxeclient.Shape, mac string) (pxeclient.Result, error) {
+func (w *ethernet) boot(shape pxeclient.Shape, mac string) (pxeclient.Result, error) {
 	w.t.Helper()
 	m := machine{Shape: shape, MAC: mac, Out: filepath.Join(w.t.TempDir(), "result.json")}
 	spec, err := json.Marshal(m)

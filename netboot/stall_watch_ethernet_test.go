@@ -337,7 +337,7 @@ func TestStallProcess(t *testing.T) {
 }
 
 // stall lets machines do what they do.
-func (w *wire) stall(machines []stuck) {
+func (w *ethernet) stall(machines []stuck) {
 	w.t.Helper()
 	spec, err := json.Marshal(machines)
 	if err != nil {
@@ -426,7 +426,7 @@ func TestStallsOnTheWireAreNamed(t *testing.T) {
 		return
 	}
 	disk := &Decision{Action: pxe.BootLocal, Reason: "it is installed"}
-	w := newWire(t)
+	w := newEthernet(t)
 	w.inside("ip", "link", "set", "v1", "mtu", "1400")
 	s := newSetup(t, ModeDHCP)
 	ago := func(d time.Duration) time.Time { return s.clock().Add(-d) }
@@ -526,7 +526,7 @@ func TestACertificateThatIsNotBelievedIsNamed(t *testing.T) {
 	if ranIsolated(t) {
 		return
 	}
-	w := newWire(t)
+	w := newEthernet(t)
 	s := newSetup(t, ModeDHCP)
 	s.cfg.HTTPSHost = netip.Addr.String
 	s.timePasses()
@@ -534,14 +534,14 @@ func TestACertificateThatIsNotBelievedIsNamed(t *testing.T) {
 	w.start(s)
 	m := stuck{MAC: stallMAC(0), How: "does not believe the certificate"}
 	w.stall([]stuck{m})
-	s.named(t, map[string]provoked{m.MAC: {how: m.How, id: "certificate-refused", says: "was shown the certificate and hung up"}})
+	s.named(t, map[string]provoked{m.MAC: {how: m.How, id: "certificate-refused", says: "connected over HTTPS and hung up"}})
 }
 
 func TestStallsBesideAnotherServerAreNamed(t *testing.T) {
 	if ranIsolated(t) {
 		return
 	}
-	w := newWire(t)
+	w := newEthernet(t)
 	s := newSetup(t, ModeProxy)
 	s.timePasses()
 	w.start(s)

@@ -25,7 +25,7 @@ type pair struct {
 	inShares [2]lease.Range
 }
 
-func newPair(t *testing.T, w *wire) *pair {
+func newPair(t *testing.T, w *ethernet) *pair {
 	p := &pair{t: t, inShares: [2]lease.Range{span("10.77.0.100", "10.77.0.149"), span("10.77.0.150", "10.77.0.199")}}
 	for i, self := range []string{"a", "b"} {
 		p.near[i] = &beside{self: self, alive: []string{"a", "b"}, urls: []string{fmt.Sprintf("https://10.77.0.%d:80", 2-i)},
@@ -179,5 +179,5 @@ func TestTwoNodesOnOneWire(t *testing.T) {
 		}
 	}
 	t.Run("simulated", func(t *testing.T) { test(t, newPair(t, nil)) })
-	t.Run("real", func(t *testing.T) { test(t, newPair(t, newWire(t))) })
+	t.Run("real", func(t *testing.T) { test(t, newPair(t, newEthernet(t))) })
 }
