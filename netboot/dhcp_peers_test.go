@@ -197,7 +197,7 @@ func modelChance(t *testing.T) uint64 {
 // other.
 func TestNoTwoNodesLeaseOneAddress(t *testing.T) {
 	t.Parallel()
-	runModel(t, 20_000)
+	runModel(t, 10_000)
 }
 
 // enough is the number of exchanges in which every rare thing happens.

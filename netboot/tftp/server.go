@@ -213,7 +213,7 @@ func (s *Server) accept(b []byte, from netip.AddrPort) error {
 // previous file is reported before its next one is opened.
 func (s *Server) duplicate(req request, from netip.AddrPort) (same bool) {
 	for _, x := range s.of(from.Addr()) {
-		for n := 0; n < maxBacklog && x.socket != nil && x.receive(); n++ {
+		for n := 0; n < maxBacklog && x.receive(); n++ {
 		}
 		if x.client == from {
 			x.do(func() {

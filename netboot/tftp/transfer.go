@@ -91,7 +91,10 @@ func (x *transfer) do(f func()) {
 // begin sends the first packet.
 func (x *transfer) begin() {
 	x.deadline = time.Now().Add(maxDuration)
-	x.timer = time.AfterFunc(maxTimeout, func() { x.do(x.timeout) })
+	x.timer = time.AfterFunc(maxTimeout, func() {
+		x.receive() // on a busy node the acknowledgement may be waiting already
+		x.do(x.timeout)
+	})
 	if x.socket != nil {
 		x.server.running.Go(x.run)
 	}
@@ -116,6 +119,9 @@ func (x *transfer) run() {
 // receive handles one packet, if there is one. It never waits, and reads under the lock, so that
 // the server can catch up on a transfer too.
 func (x *transfer) receive() (more bool) {
+	if x.socket == nil {
+		return false
+	}
 	x.do(func() {
 		n, err := unix.Read(x.fd, x.in[:])
 		if more = err != unix.EAGAIN; err == nil {
