@@ -15,6 +15,8 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/lpmos/lpmos/netboot/lease"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
@@ -35,8 +37,6 @@ func startISC(t *testing.T, w *ethernet, head string) (stop func()) {
 	}
 	return startBeside(t, w, []string{"Server starting service."}, path, "-4", "-d", "-f", "-cf", conf, "-lf", leases, "-pf", filepath.Join(dir, "pid"), "d1")
 }
-
-const tenantCard = "52:54:00:00:00:99"
 
 // What is sent to find servers: an INFORM of this host, and a DISCOVER of one card that
 // is not there, only as long as nothing else tells.
@@ -295,4 +295,97 @@ func TestANodeLeasesBesideARelay(t *testing.T) {
 	if n := s.Stats()["dhcp.drop.another network"]; n == 0 {
 		t.Errorf("the relay has brought back no probe: %v", s.Stats())
 	}
+}
+
+const tenantCard = "52:54:00:00:00:99"
+
+// tenant is a machine with a lease of another server's.
+type tenant struct {
+	out, in *rawSocket
+	addr    netip.Addr
+}
+
+// tenant gets a lease, on the machines' side.
+func (w *ethernet) tenant(t *testing.T) *tenant {
+	t.Helper()
+	w.inside("ip", "link", "set", "v1", "address", tenantCard)
+	m := &tenant{}
+	w.there(func() (err error) {
+		ifi, err := net.InterfaceByName("v1")
+		if err != nil {
+			return err
+		}
+		if m.in, err = openUDPTo(link{Interface: Interface{Name: "v1"}, index: ifi.Index}, dhcpClientPort); err != nil {
+			return err
+		}
+		t.Cleanup(func() { m.in.Close() })
+		m.out, err = openRaw(ifi.Index, unix.ETH_P_IP, false)
+		return err
+	})
+	t.Cleanup(func() { m.out.Close() })
+	offered := m.ask(t, packet{kind: discover, broadcast: true})
+	server := addrOption(offered, optServerID)
+	m.addr = addrField(offered.YourIPAddr.To4())
+	m.ask(t, packet{kind: reqst, broadcast: true, opts: map[uint8][]byte{optServerID: server.AsSlice(), optRequestedIP: m.addr.AsSlice()}})
+	w.inside("ip", "address", "add", m.addr.String()+"/24", "dev", "v1")
+	m.renew(t) // which takes a while: the server's host still knows that nobody answers ARP for the address
+	return m
+}
+
+// renew asks for the address that it has.
+func (m *tenant) renew(t *testing.T) {
+	t.Helper()
+	m.ask(t, packet{kind: reqst, ciaddr: m.addr.String()})
+}
+
+// ask sends a packet, again and again, until it is answered.
+func (m *tenant) ask(t *testing.T, p packet) *dhcpv4.DHCPv4 {
+	t.Helper()
+	p.mac = tenantCard
+	from := netip.AddrPortFrom(netip.MustParseAddr(orDefault(p.ciaddr, "0.0.0.0")), dhcpClientPort)
+	send := func() {
+		if err := m.out.send(udpPacket(from, netip.AddrPortFrom(broadcast, dhcpServerPort), p.bytes()), broadcastCard); err != nil {
+			t.Error(err)
+		}
+	}
+	send()
+	again := time.NewTicker(time.Second)
+	defer again.Stop()
+	answers := make(chan *dhcpv4.DHCPv4, 1)
+	go func() {
+		buf := make([]byte, 2048)
+		for {
+			n, _, err := m.in.receive(buf)
+			if err != nil {
+				return
+			}
+			if reply, _, ok := parseServerReply(buf[:n]); ok && reply.ClientHWAddr.String() == tenantCard && addrField(reply.YourIPAddr.To4()).IsValid() {
+				answers <- reply
+				return
+			}
+		}
+	}()
+	for range 20 {
+		select {
+		case reply := <-answers:
+			return reply
+		case <-again.C:
+			send()
+		}
+	}
+	t.Fatalf("the network's own server does not answer a %s", p.kind)
+	return nil
+}
+
+// slowest renews the lease twice a second, and tells how long the slowest answer took.
+func (m *tenant) slowest(t *testing.T, long time.Duration) (most time.Duration) {
+	t.Helper()
+	tick := time.NewTicker(500 * time.Millisecond)
+	defer tick.Stop()
+	for end := time.Now().Add(long); time.Now().Before(end); <-tick.C {
+		asked := time.Now()
+		m.renew(t)
+		most = max(most, time.Since(asked))
+	}
+	return most
 }
