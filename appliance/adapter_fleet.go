@@ -13,6 +13,8 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/pxe"
+	"github.com/lpmos/lpmos/netboot/stall"
 )
 
 // fleetAdapter is what netboot asks of the fleet.
@@ -44,10 +46,10 @@ func (f fleetAdapter) Decide(_ context.Context, m netboot.Machine) netboot.Decis
 			look() // the result may have just been committed
 		}
 	}
-	out := netboot.Decision{Action: netboot.Action(d.Action), MachineID: d.MachineID, Name: d.Name,
+	out := netboot.Decision{Action: pxe.Action(d.Action), MachineID: d.MachineID, Name: d.Name,
 		Reason: d.Reason, LocalDrive: d.LocalDrive, SecureBoot: d.SecureBoot, Counted: d.MachineID != "" || t != nil}
 	if d.Once != nil {
-		out.Wish = &netboot.BootRequest{ID: d.Once.ID, Profile: d.Once.Profile}
+		out.BootRequest = &netboot.BootRequest{ID: d.Once.ID, Profile: d.Once.Profile}
 	}
 	return out
 }
@@ -75,7 +77,7 @@ func driveOf(m *fleet.Machine, disk wire.DiskID) int {
 // task. Nothing is recorded for an unknown client. A held machine keeps asking, but is recorded only
 // once.
 func (f fleetAdapter) BootServed(ctx context.Context, m netboot.Machine, d netboot.Decision) error {
-	if !d.Counted || d.Action != netboot.BootAgent && d.Action != netboot.BootHold {
+	if !d.Counted || d.Action != pxe.BootAgent && d.Action != pxe.BootHold {
 		return nil
 	}
 	held := false
@@ -125,7 +127,7 @@ type machineStates struct {
 	agents  *agents.Server
 }
 
-func (j machineStates) of(mac string) netboot.MachineState {
+func (j machineStates) of(mac string) stall.MachineState {
 	var m *fleet.Machine
 	var t *fleet.Task
 	var before []*fleet.Evidence
@@ -140,7 +142,7 @@ func (j machineStates) of(mac string) netboot.MachineState {
 		}
 	})
 	if m == nil {
-		return netboot.MachineState{}
+		return stall.MachineState{}
 	}
 	out := machineStateOf(m, t, j.agents.LastContact(m.ID))
 	out.UpTook, out.ToDisk = upTook(before), toDisk
@@ -158,8 +160,8 @@ func upTook(installs []*fleet.Evidence) (longest time.Duration) {
 }
 
 // machineStateOf returns the state of a machine whose latest task is t, which may be nil.
-func machineStateOf(m *fleet.Machine, t *fleet.Task, contact time.Time) netboot.MachineState {
-	out := netboot.MachineState{AgentSpoke: m.ReportedAt, Question: m.Question}
+func machineStateOf(m *fleet.Machine, t *fleet.Task, contact time.Time) stall.MachineState {
+	out := stall.MachineState{AgentSpoke: m.ReportedAt, Question: m.Question}
 	if contact.After(out.AgentSpoke) {
 		out.AgentSpoke = contact
 	}

@@ -10,6 +10,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/pxe"
+	"github.com/lpmos/lpmos/netboot/stall"
 )
 
 // What a person has given a machine every node gives it, and nobody else.
@@ -79,14 +81,14 @@ func TestAMachineBootsWhatWasInstalledWithoutTheOthers(t *testing.T) {
 	consensustest.Propose[*fleet.Task](t, node, fleet.DecideTask{TaskID: "t-1", Approved: true, PlanHash: task.PlanHash, By: "anna"})
 	consensustest.Propose[*fleet.Task](t, node, fleet.StartInstall{TaskID: "t-1", Generation: 1, PlanHash: task.PlanHash, SessionHash: "s"})
 	adapter := fleetAdapter{node, time.Now}
-	if d := adapter.Decide(t.Context(), netboot.Machine{MAC: mac}); d.Action != netboot.BootAgent {
+	if d := adapter.Decide(t.Context(), netboot.Machine{MAC: mac}); d.Action != pxe.BootAgent {
 		t.Errorf("while it installs: %+v", d)
 	}
 	c.Isolate(2)
 	if err := node.Defer(fleet.FinishInstall{TaskID: "t-1", Generation: 1, SessionHash: "s"}); err != nil {
 		t.Fatal(err)
 	}
-	if d := adapter.Decide(t.Context(), netboot.Machine{MAC: mac}); d.Action != netboot.BootLocal || d.LocalDrive != 1 {
+	if d := adapter.Decide(t.Context(), netboot.Machine{MAC: mac}); d.Action != pxe.BootLocal || d.LocalDrive != 1 {
 		t.Errorf("after it has ended: %+v", d)
 	}
 }
@@ -98,16 +100,16 @@ func TestMachineStates(t *testing.T) {
 		m       fleet.Machine
 		t       *fleet.Task
 		contact time.Time
-		want    netboot.MachineState
+		want    stall.MachineState
 	}{
-		"nothing is asked of it":   {m: fleet.Machine{ReportedAt: at(5)}, want: netboot.MachineState{AgentSpoke: at(5)}},
-		"it speaks":                {m: fleet.Machine{ReportedAt: at(5)}, contact: at(9), want: netboot.MachineState{AgentSpoke: at(9)}},
-		"it waits for approval":    {m: fleet.Machine{ReportedAt: at(5)}, t: &fleet.Task{Status: wire.StatusPendingApproval}, want: netboot.MachineState{AgentSpoke: at(5), AgentDue: true}},
-		"its agent is to leave":    {m: fleet.Machine{ReportedAt: at(5), AgentDone: true}, t: &fleet.Task{Status: wire.StatusInstalling}, want: netboot.MachineState{AgentSpoke: at(5)}},
-		"it is installed":          {m: fleet.Machine{ReportedAt: at(5)}, t: &fleet.Task{Status: wire.StatusCompleted, FinishedAt: at(8)}, want: netboot.MachineState{AgentSpoke: at(5), Installed: at(8)}},
-		"it is up":                 {m: fleet.Machine{ReportedAt: at(5)}, t: &fleet.Task{Status: wire.StatusCompleted, FinishedAt: at(8), CameUp: &fleet.CameUp{At: at(9)}}, want: netboot.MachineState{AgentSpoke: at(5), Installed: at(8), CameUp: at(9)}},
-		"a person has to look":     {m: fleet.Machine{Question: "which?"}, want: netboot.MachineState{Question: "which?"}},
-		"the next task is waiting": {m: fleet.Machine{ReportedAt: at(5)}, t: &fleet.Task{Status: wire.StatusReady, FinishedAt: at(8)}, want: netboot.MachineState{AgentSpoke: at(5)}},
+		"nothing is asked of it":   {m: fleet.Machine{ReportedAt: at(5)}, want: stall.MachineState{AgentSpoke: at(5)}},
+		"it speaks":                {m: fleet.Machine{ReportedAt: at(5)}, contact: at(9), want: stall.MachineState{AgentSpoke: at(9)}},
+		"it waits for approval":    {m: fleet.Machine{ReportedAt: at(5)}, t: &fleet.Task{Status: wire.StatusPendingApproval}, want: stall.MachineState{AgentSpoke: at(5), AgentDue: true}},
+		"its agent is to leave":    {m: fleet.Machine{ReportedAt: at(5), AgentDone: true}, t: &fleet.Task{Status: wire.StatusInstalling}, want: stall.MachineState{AgentSpoke: at(5)}},
+		"it is installed":          {m: fleet.Machine{ReportedAt: at(5)}, t: &fleet.Task{Status: wire.StatusCompleted, FinishedAt: at(8)}, want: stall.MachineState{AgentSpoke: at(5), Installed: at(8)}},
+		"it is up":                 {m: fleet.Machine{ReportedAt: at(5)}, t: &fleet.Task{Status: wire.StatusCompleted, FinishedAt: at(8), CameUp: &fleet.CameUp{At: at(9)}}, want: stall.MachineState{AgentSpoke: at(5), Installed: at(8), CameUp: at(9)}},
+		"a person has to look":     {m: fleet.Machine{Question: "which?"}, want: stall.MachineState{Question: "which?"}},
+		"the next task is waiting": {m: fleet.Machine{ReportedAt: at(5)}, t: &fleet.Task{Status: wire.StatusReady, FinishedAt: at(8)}, want: stall.MachineState{AgentSpoke: at(5)}},
 	} {
 		if got := machineStateOf(&c.m, c.t, c.contact); got != c.want {
 			t.Errorf("%s: %+v, want %+v", name, got, c.want)

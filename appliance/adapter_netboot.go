@@ -8,6 +8,7 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/bootevents"
 	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/lease"
 	"github.com/lpmos/lpmos/ui/api"
 )
 
@@ -59,7 +60,7 @@ func (s netbootAdapter) Interfaces() []api.Interface {
 	return out
 }
 
-func leaseView(h netboot.Holding) api.Lease {
+func leaseView(h lease.Holding) api.Lease {
 	return api.Lease{Address: h.Addr.String(), State: h.State, MAC: h.MAC, Until: h.Until, Why: h.Why}
 }
 
@@ -74,7 +75,7 @@ func (s netbootAdapter) Leases() []api.Lease {
 
 func (s netbootAdapter) Release(addr netip.Addr) (api.Lease, bool, error) {
 	was, err := s.server.FreeLease(addr)
-	if errors.Is(err, netboot.ErrNoLease) {
+	if errors.Is(err, lease.ErrNotFound) {
 		return api.Lease{}, false, nil
 	}
 	return leaseView(was), err == nil, err

@@ -53,7 +53,7 @@ func (s profileAdapter) Take(ctx context.Context, m netboot.Machine, d netboot.D
 			return netboot.Profile{}, fmt.Errorf("its file %s is not available on this node: %w", f.Name, err)
 		}
 	}
-	if _, err := s.cluster.Propose(ctx, fleet.TakeBoot{MAC: m.MAC, ID: d.Wish.ID, UUIDs: m.UUIDs()}); err != nil {
+	if _, err := s.cluster.Propose(ctx, fleet.TakeBoot{MAC: m.MAC, ID: d.BootRequest.ID, UUIDs: m.UUIDs()}); err != nil {
 		return netboot.Profile{}, err
 	}
 	return out, nil
@@ -62,7 +62,7 @@ func (s profileAdapter) Take(ctx context.Context, m netboot.Machine, d netboot.D
 // profileFor is the profile that a machine is asked to boot, as netboot boots it.
 func profileFor(st *fleet.State, m netboot.Machine, d netboot.Decision, node netip.AddrPort) (netboot.Profile, error) {
 	machine := st.MachineByMAC(m.MAC)
-	if machine == nil || machine.NextBoot == nil || machine.NextBoot.ID != d.Wish.ID {
+	if machine == nil || machine.NextBoot == nil || machine.NextBoot.ID != d.BootRequest.ID {
 		return netboot.Profile{}, errors.New("it is no longer requested")
 	}
 	p := st.Profile(machine.NextBoot.Profile)

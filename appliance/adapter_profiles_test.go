@@ -17,6 +17,7 @@ import (
 	"github.com/lpmos/lpmos/images"
 	"github.com/lpmos/lpmos/images/bootimage"
 	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/ui/api"
 )
 
@@ -55,7 +56,7 @@ func TestAProfileIsGivenOnceByAllNodesTogether(t *testing.T) {
 	for _, n := range c.Nodes {
 		c.Until("every node knows what is asked", func() bool {
 			d = fleetAdapter{n, time.Now}.Decide(t.Context(), machine)
-			return d.Action == netboot.BootProfile
+			return d.Action == pxe.BootProfile
 		})
 	}
 	for _, n := range c.Nodes {
@@ -79,7 +80,7 @@ func TestAProfileIsGivenOnceByAllNodesTogether(t *testing.T) {
 	}
 	for _, n := range c.Nodes {
 		c.Until("every node knows that it was taken", func() bool {
-			return fleetAdapter{n, time.Now}.Decide(t.Context(), machine).Action == netboot.BootLocal
+			return fleetAdapter{n, time.Now}.Decide(t.Context(), machine).Action == pxe.BootLocal
 		})
 	}
 }
@@ -98,7 +99,7 @@ func TestACutOffNodeGivesOutNoProfile(t *testing.T) {
 	var d netboot.Decision
 	c.Until("it knows what is asked", func() bool {
 		d = fleetAdapter{alone, time.Now}.Decide(t.Context(), machine)
-		return d.Wish != nil
+		return d.BootRequest != nil
 	})
 	c.Isolate(c.Others(c.Leader())[0])
 	if p, err := (profileAdapter{alone, profileStore{}, time.Now}).Take(t.Context(), machine, d, netip.MustParseAddrPort("10.77.0.1:80")); err == nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/agents"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // machineHandler serves everything that machines request. Without TLS it serves only firmware and
@@ -20,7 +21,7 @@ import (
 // hash.
 func machineHandler(boot *netboot.Server, server *agents.Server, images http.Handler) http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle(netboot.BootPath, boot.Handler())
+	mux.Handle(pxe.BootPath, boot.Handler())
 	mux.Handle("/up/", server.Handler())
 	mux.Handle("/chunk/", agents.Alive(images))
 	mux.Handle("/api/v1/agent/", server.Handler())

@@ -119,7 +119,7 @@ func TestOneClaimAtThreeNodes(t *testing.T) {
 			res.Body.Close()
 			mu.Lock()
 			defer mu.Unlock()
-			if answers[res.Status]++; res.Status == 200 {
+			if answers[res.StatusCode]++; res.StatusCode == 200 {
 				winner = a.Session()
 			}
 		})

@@ -19,13 +19,14 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // knows is a fleet that has met every machine.
 type knows struct{ netboot.Fleet }
 
 func (knows) Decide(context.Context, netboot.Machine) netboot.Decision {
-	return netboot.Decision{Action: netboot.BootLocal, Reason: "it is installed"}
+	return netboot.Decision{Action: pxe.BootLocal, Reason: "it is installed"}
 }
 func (knows) BootServed(context.Context, netboot.Machine, netboot.Decision) error { return nil }
 func (knows) Address(string) (netip.Addr, bool)                                   { return netip.Addr{}, false }
@@ -35,7 +36,7 @@ func (knows) Taken(netip.Addr) bool                                             
 func filesOf(t *testing.T, bytes int) *netboot.Files {
 	t.Helper()
 	content := fstest.MapFS{}
-	for _, name := range []string{netboot.LoaderBIOS, netboot.LoaderUEFI, netboot.LoaderUEFIAll, netboot.LoaderShim, netboot.LoaderGRUB, netboot.FileKernel, netboot.FileInitrd} {
+	for _, name := range []string{pxe.LoaderBIOS, pxe.LoaderUEFI, pxe.LoaderUEFIAll, pxe.LoaderShim, pxe.LoaderGRUB, pxe.FileKernel, pxe.FileInitrd} {
 		content[name] = &fstest.MapFile{Data: make([]byte, bytes)}
 	}
 	files, err := netboot.LoadFiles(content)
@@ -62,7 +63,7 @@ func bootPort(t *testing.T, s *connLimits, fileBytes int) (address string) {
 	}
 	t.Cleanup(func() { boot.Close() })
 	mux := http.NewServeMux()
-	mux.Handle(netboot.BootPath, boot.Handler())
+	mux.Handle(pxe.BootPath, boot.Handler())
 	mux.HandleFunc("/panic", func(w http.ResponseWriter, _ *http.Request) {
 		io.WriteString(w, "half an ") //nolint:errcheck // it will not end well
 		panic("a defect")

@@ -25,7 +25,7 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/client"
-	front "github.com/lpmos/lpmos/ui/door"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // listenLocal opens the Unix socket for the command line on this host. Anyone who can open it could
@@ -66,7 +66,7 @@ func (s *nodeSocket) Close() error {
 
 // serveLocal serves clients of the Unix socket.
 func serveLocal(ctx context.Context, l net.Listener, page http.Handler, log *slog.Logger) error {
-	return serve(ctx, l, front.AtTheNode(page), nil, log)
+	return serve(ctx, l, auth.AtTheNode(page), nil, log)
 }
 
 // dashboardTLS uses the configured certificate, or one issued by the cluster's CA.
@@ -166,7 +166,7 @@ func (p *dashboardCert) read(now time.Time) (*tls.Certificate, error) {
 
 // printWelcome tells the creator of a cluster how to sign in. The codes go only to out, because logs
 // are stored and forwarded.
-func printWelcome(ctx context.Context, m *cluster.Member, d *front.Door, dashboard string, out Welcome, log *slog.Logger) {
+func printWelcome(ctx context.Context, m *cluster.Member, d *auth.Authenticator, dashboard string, out Welcome, log *slog.Logger) {
 	var users bool
 	m.View(func(s *fleet.State) { users = s.HasUsers() })
 	if users {
@@ -186,7 +186,7 @@ func printWelcome(ctx context.Context, m *cluster.Member, d *front.Door, dashboa
 			log.Warn("could not create a login link", "err", err)
 			return
 		}
-		fmt.Fprintf(&b, "  dashboard    %s\n               signs in once, within %d minutes; lpmos login-link prints another\n", client.LoginLink(dashboard, code), int(front.LinkLife.Minutes()))
+		fmt.Fprintf(&b, "  dashboard    %s\n               signs in once, within %d minutes; lpmos login-link prints another\n", client.LoginLink(dashboard, code), int(auth.LinkLife.Minutes()))
 	} else {
 		fmt.Fprintf(&b, "  dashboard    %s\n", dashboard)
 	}
@@ -195,7 +195,7 @@ func printWelcome(ctx context.Context, m *cluster.Member, d *front.Door, dashboa
 		log.Warn("could not create a setup code", "err", err)
 		return
 	}
-	fmt.Fprintf(&b, "  setup code   %s\n               creates the first administrator, once, within %d minutes; lpmos setup-code prints another\n", code, int(front.SetupLife.Minutes()))
+	fmt.Fprintf(&b, "  setup code   %s\n               creates the first administrator, once, within %d minutes; lpmos setup-code prints another\n", code, int(auth.SetupLife.Minutes()))
 	fmt.Fprintf(&b, "  authority    %s\n               SHA-256 of the certificate authority's key; compare it when a browser or lpmos login asks\n\n", trust.FingerprintOf(m.Identity.CA))
 	_, _ = io.WriteString(out.To, b.String()) // nobody to tell
 }

@@ -88,12 +88,12 @@ func (g *granters) ask(i int, method, path string, in, out any) int {
 	if err != nil {
 		g.t.Fatal(err)
 	}
-	if out != nil && res.Status == 200 {
+	if out != nil && res.StatusCode == 200 {
 		if err := json.Unmarshal(text, out); err != nil {
 			g.t.Fatalf("%s: %v in %s", path, err, text)
 		}
 	}
-	return res.Status
+	return res.StatusCode
 }
 
 func (g *granters) task() (t *fleet.Task) {

@@ -19,6 +19,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/event"
 )
 
 // bootsAs asks a node for boot scripts as the firmware of a machine does.
@@ -27,7 +28,7 @@ type bootsAs struct {
 	mac  string
 	node *consensus.Node
 	h    http.Handler
-	seen *netboot.EventLog
+	seen *event.Log
 }
 
 func asFirmware(t *testing.T, node *consensus.Node, mac string) bootsAs {
@@ -193,7 +194,7 @@ func TestARestoredBackupErasesNothing(t *testing.T) {
 	for when, state := range states {
 		t.Run("backed up "+when, func(t *testing.T) {
 			cfg := consensustest.Config(filepath.Join(t.TempDir(), "raft"))
-			if _, err := consensus.Restore(consensus.Restoring{Dir: cfg.Dir, State: state, By: "ann", Logger: cfg.Logger, Rand: rand.NewChaCha8([32]byte{1}),
+			if _, err := consensus.Restore(consensus.Restoring{Dir: cfg.Dir, State: state, By: "ann", Logger: cfg.Logger}),
 				Info: consensus.BackupInfo{Node: "n1", Index: state.Index(), Term: 3, Created: yesterday}}); err != nil {
 				t.Fatal(err)
 			}

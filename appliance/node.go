@@ -17,6 +17,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/oklog/ulid/v2"
+	"golang.org/x/sync/errgroup"
+
 	"github.com/lpmos/lpmos/agent/firstbyte"
 	"github.com/lpmos/lpmos/appliance/agents"
 	"github.com/lpmos/lpmos/appliance/bootevents"
@@ -29,10 +32,9 @@ import (
 	"github.com/lpmos/lpmos/images"
 	"github.com/lpmos/lpmos/images/bootimage"
 	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/ui"
 	"github.com/lpmos/lpmos/ui/api"
-	"github.com/oklog/ulid/v2"
-	"golang.org/x/sync/errgroup"
 )
 
 // Run runs a node until ctx ends. It returns nil after an orderly stop, even during startup. A new
@@ -124,7 +126,7 @@ func (n *node) openStore(ctx context.Context, inv cluster.Invitation) error {
 		return err
 	}
 	n.member, err = cluster.Open(ctx, n.cfg, inv, l, consensus.Config{
-		Name: n.cfg.Name, Region: n.cfg.Region, Version: n.version, Logger: n.log,
+		Name: n.cfg.Name, Region: n.cfg.Region, Version: n.version, Logger: n.log, Heartbeat: n.cfg.ElectionTimeout,
 		Calls: &n.forPeers, Describe: n.forPeers.describe, Contacts: n.forPeers.contacts, Heard: n.forPeers.contacted})
 	if err != nil {
 		return err
@@ -165,7 +167,7 @@ func (n *node) openPorts() error {
 	if n.https, err = newHTTPSBoot(n.cfg, n.member, n.addrs, n.log); err != nil || n.https == nil {
 		return err
 	}
-	n.httpsPorts, err = n.listenMachines("https_boot", netboot.HTTPSPort)
+	n.httpsPorts, err = n.listenMachines("https_boot", pxe.HTTPSPort)
 	return err
 }
 
@@ -259,7 +261,7 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	group.Go(func() error { return manager.Run(ctx, n.boot.Ready(), func() { state.View(func(*fleet.State) {}) }) })
 	select {
 	case <-n.boot.Ready():
-		printWelcome(ctx, n.member, n.page.Door(), n.dashboard, welcome, n.log)
+		printWelcome(ctx, n.member, n.page.Auth(), n.dashboard, welcome, n.log)
 		n.log.Info("node is ready", "dashboard", n.dashboard, "region", n.cfg.Region, "version", n.version, "after", time.Since(n.started).Round(time.Millisecond))
 	case <-ctx.Done():
 	}

@@ -141,6 +141,9 @@ func (d *dataDir) notUnderstood(err error) error {
 	if errors.Is(err, fleet.ErrNewerSnapshot) {
 		return fmt.Errorf("data directory %s was %w: %w", d.path, ErrNewer, err)
 	}
+	if errors.Is(err, fleet.ErrOldFormat) {
+		return fmt.Errorf("data directory %s: %w", d.path, err)
+	}
 	return fmt.Errorf("%w: %w", ErrCorrupt, err)
 }
 

@@ -217,7 +217,7 @@ func (m *model) agree(c fleet.Command) error {
 // propose is what a node does with a command: it may work, be refused, or end
 // without an answer, and then the command may be agreed on anyway, later.
 func (n *modelNode) propose(b fleet.Body) error {
-	c := fleet.Command{Version: 2, At: n.m.now, Body: b}
+	c := fleet.Command{At: n.m.now, Body: b}
 	switch {
 	case !n.quorum():
 		return fmt.Errorf("cut off")
@@ -295,7 +295,7 @@ func (m *model) join() {
 		member: true, state: fleet.NewState(), disk: map[string]lease.Lease{}}
 	n.start()
 	m.nodes = append(m.nodes, n)
-	if err := m.agree(fleet.Command{Version: 2, At: m.now, Body: fleet.PutNode{Node: fleet.Node{ID: n.id, Name: n.id}}}); err != nil {
+	if err := m.agree(fleet.Command{At: m.now, Body: fleet.PutNode{Node: fleet.Node{ID: n.id, Name: n.id}}}); err != nil {
 		m.t.Fatal(err)
 	}
 }

@@ -42,7 +42,7 @@ func scriptOf(t *testing.T, value string) string {
 	st := fleet.NewState()
 	do := func(b fleet.Body) {
 		t.Helper()
-		if _, _, err := st.Apply(st.Index()+1, fleet.Command{Version: 2, At: time.Unix(1700000000, 0), Body: b}); err != nil && value == "" {
+		if _, _, err := st.Apply(st.Index()+1, fleet.Command{At: time.Unix(1700000000, 0), Body: b}); err != nil && value == "" {
 			t.Fatalf("%T: %v", b, err)
 		}
 	}

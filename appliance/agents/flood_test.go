@@ -39,8 +39,8 @@ func TestAFloodIsRefused(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		if res.Body.Close(); res.Status != 413 {
-			t.Errorf("%s: answered %d", name, res.Status)
+		if res.Body.Close(); res.StatusCode != 413 {
+			t.Errorf("%s: answered %d", name, res.StatusCode)
 		}
 	}
 	r.c.View(func(s *fleet.State) {

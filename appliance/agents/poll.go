@@ -123,7 +123,7 @@ func (s *Server) verdict(mac, session string, r *http.Request) (wire.ApprovalRes
 		return wire.ApprovalResponse{Verdict: wire.VerdictReport, Reason: "the node does not know this boot"}, long
 	case t != nil && (t.Status == wire.StatusApproved || t.Status == wire.StatusInstalling && t.InstallBootID == m.BootID):
 		if now := s.cfg.Now(); t.Lapsed(now) {
-			return wait("the approval of task %s expired at %s; approve it again at %s", t.ID, t.Approval.Ends().UTC().Format("15:04 UTC"), s.cfg.Dashboard)
+			return wait("the approval of task %s expired at %s; approve it again at %s", t.ID, t.Approval.ExpiresAt.UTC().Format("15:04 UTC"), s.cfg.Dashboard)
 		}
 		signed, err := s.cfg.Sign(s.grant(r, m, t, cluster))
 		if err != nil {

@@ -21,11 +21,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oklog/ulid/v2"
+
 	"github.com/lpmos/lpmos/agent/pin/pintest"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/oklog/ulid/v2"
 )
 
 const mac = "52:54:00:aa:bb:01"
@@ -241,7 +242,7 @@ func (r *rig) by(a *pintest.Caller, method, path string, body []byte) (int, stri
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	return res.Status, string(text)
+	return res.StatusCode, string(text)
 }
 
 func machineReport() wire.ReportRequest {
@@ -412,13 +413,13 @@ func TestVerdicts(t *testing.T) {
 			r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{OSType: "tiny"}})
 			r.propose(fleet.DecideTask{TaskID: "t-1", By: "anna"})
 			return s
-		}, wire.VerdictReboot, "nothing is asked"},
+		}, wire.VerdictReboot, "it has no task"},
 		{"a look is asked for", func(r *rig) string {
 			s, id := r.report(withOS), ""
 			r.c.View(func(s *fleet.State) { id = s.MachineByMAC(mac).ID })
 			r.propose(fleet.AskBoot{MachineID: id, Profile: "agent", ID: "b-1", Token: "token-1", By: "anna"})
 			return s
-		}, wire.VerdictReport, "anna asked for a look at it, once"},
+		}, wire.VerdictReport, "anna asked for a new hardware report"},
 		{"installing, the answer was lost", func(r *rig) string { s, _ := r.installing(); return s }, wire.VerdictInstall, "anna"},
 		{"failed before the first byte, a system on disk", func(r *rig) string {
 			s := refusedInstall(r, withOS)
@@ -429,7 +430,7 @@ func TestVerdicts(t *testing.T) {
 			s := refusedInstall(r, withOS)
 			r.c.now = r.c.now.Add(10 * time.Minute)
 			return s
-		}, wire.VerdictReboot, "nothing is asked"},
+		}, wire.VerdictReboot, "it has no task"},
 		{"failed", func(r *rig) string {
 			s, _ := r.installing()
 			r.post(s, "/api/v1/agent/status", wire.StatusRequest{TaskID: "t-1", Generation: 1, Status: wire.StatusFailed, Error: &wire.TaskError{Code: wire.CodeDiskError, Message: "disk is broken"}})
@@ -656,7 +657,7 @@ func TestClashingMachineIsAQuestion(t *testing.T) {
 	rival.BootID = "boot-rival"
 	rival.Inventory.System.UUID = "8f4d6d1e-1111-4222-8333-00000000dead"
 	code, body := r.post("", "/api/v1/agent/report", rival)
-	if code != 409 || !strings.Contains(body, "a person has to say") {
+	if code != 409 || !strings.Contains(body, "resolve the conflict") {
 		t.Errorf("answered %d %s", code, body)
 	}
 	r.c.View(func(s *fleet.State) {

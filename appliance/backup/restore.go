@@ -3,7 +3,6 @@ package backup
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -84,7 +83,7 @@ func (r Restore) Run(ctx context.Context) (out Restored, err error) {
 		}
 	}
 	out.NodeID, err = consensus.Restore(consensus.Restoring{Dir: datadir.Raft(r.DataDir), NodeID: out.NodeID, Info: info, State: state,
-		NewIdentity: out.NewIdentity, By: r.By, Logger: r.Log, Rand: rand.Reader})
+		NewIdentity: out.NewIdentity, By: r.By, Logger: r.Log})
 	return out, err
 }
 

@@ -19,6 +19,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/ui/api"
 )
 
@@ -46,8 +47,8 @@ type Hub struct {
 	mu          sync.Mutex
 	next        int
 	subscribers map[int]func(api.Sighting)
-	seq         uint64          // number of the last local event
-	kept        []netboot.Event // the latest local events
+	seq         uint64        // number of the last local event
+	kept        []event.Event // the latest local events
 	others      map[string]*peer
 }
 
@@ -56,18 +57,18 @@ type peer struct {
 	name   string
 	life   int64
 	seq    uint64
-	seen   *netboot.EventLog
-	stalls map[string]netboot.Stalled // by MAC
+	seen   *event.Log
+	stalls map[string]event.Stalled // by MAC
 	heard  time.Time
 	asking bool
 }
 
 // eventBatch is the response to a poll.
 type eventBatch struct {
-	Life   int64             `json:"life"`
-	Seq    uint64            `json:"told"` // the number of the last event
-	Seen   []netboot.Event   `json:"seen,omitempty"`
-	Stalls []netboot.Stalled `json:"stalls,omitempty"` // all current ones
+	Life   int64           `json:"life"`
+	Seq    uint64          `json:"told"` // the number of the last event
+	Seen   []event.Event   `json:"seen,omitempty"`
+	Stalls []event.Stalled `json:"stalls,omitempty"` // all current ones
 }
 
 // NewServer creates a boot server together with the hub of its events. It sets OnEvent and
@@ -80,17 +81,17 @@ func NewServer(c netboot.Config) (*netboot.Server, *Hub, error) {
 	return s.server, s, err
 }
 
-func eventView(s netboot.Event, node string) api.Sighting {
+func eventView(s event.Event, node string) api.Sighting {
 	return api.Sighting{At: s.At, MAC: s.MAC, Kind: string(s.Kind), Text: s.Text, Step: string(s.Step), Stage: string(s.Stage),
 		File: s.File, Stall: s.Stall, Hint: s.Hint, Node: node}
 }
 
-func stallView(s netboot.Stall, node string) *api.Stall {
+func stallView(s event.Stall, node string) *api.Stall {
 	return &api.Stall{ID: s.ID, Text: s.Text, Hint: s.Hint, Since: s.Since, At: s.At, Node: node}
 }
 
 // publish sends a local event to subscribers, and keeps it for peers.
-func (s *Hub) publish(seen netboot.Event) {
+func (s *Hub) publish(seen event.Event) {
 	s.mu.Lock()
 	s.seq++
 	if len(s.kept) == backlog {
@@ -187,7 +188,7 @@ func (s *Hub) begin(id, name string) bool {
 	defer s.mu.Unlock()
 	o := s.others[id]
 	if o == nil {
-		o = &peer{seen: netboot.NewEventLog(maxMachines, maxPerMachine, nil), stalls: map[string]netboot.Stalled{}}
+		o = &peer{seen: event.NewLog(maxMachines, maxPerMachine, nil), stalls: map[string]event.Stalled{}}
 		s.others[id] = o
 	}
 	if o.asking {
@@ -281,7 +282,7 @@ func (s *Hub) snapshot() []peer {
 }
 
 // elsewhere is what the other nodes have seen of a machine.
-func (s *Hub) elsewhere(mac string) (out []netboot.Event) {
+func (s *Hub) elsewhere(mac string) (out []event.Event) {
 	s.mu.Lock()
 	others := slices.Collect(maps.Values(s.others))
 	s.mu.Unlock()
@@ -305,7 +306,7 @@ func (s *Hub) Of(mac string) (out []api.Sighting) {
 func onceEach(seen []api.Sighting) []api.Sighting {
 	said := map[string]time.Time{}
 	return slices.DeleteFunc(seen, func(s api.Sighting) bool {
-		if s.Kind != string(netboot.KindStall) {
+		if s.Kind != string(event.KindStall) {
 			return false
 		}
 		what := s.Step + s.Stall
@@ -325,7 +326,7 @@ func (s *Hub) Recent(n int) (out []api.Sighting) {
 	return out[:min(n, len(out))]
 }
 
-func convert(out []api.Sighting, in []netboot.Event, node string) []api.Sighting {
+func convert(out []api.Sighting, in []event.Event, node string) []api.Sighting {
 	for _, s := range in {
 		out = append(out, eventView(s, node))
 	}
@@ -351,7 +352,7 @@ func (s *Hub) Stall(mac string) *api.Stall {
 // OnWire returns the n machines seen last, newest first, and all that are stalled.
 func (s *Hub) OnWire(n int) []api.OnWire {
 	by := map[string]api.OnWire{}
-	add := func(seen *netboot.EventLog, stalls []netboot.Stalled, node string) {
+	add := func(seen *event.Log, stalls []event.Stalled, node string) {
 		for _, m := range seen.OnWire(n) {
 			if old, ok := by[m.MAC]; ok && !old.At.Before(m.Last.At) {
 				continue

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/ui/api"
 )
 
@@ -31,7 +32,7 @@ func newHub(t *testing.T) *Hub {
 }
 
 func saw(s *Hub, mac, text string, at time.Time) {
-	s.server.Events().Add(netboot.Event{At: at, MAC: mac, Kind: netboot.KindDHCP, Step: netboot.StepAck, Text: text})
+	s.server.Events().Add(event.Event{At: at, MAC: mac, Kind: event.KindDHCP, Step: event.StepAck, Text: text})
 }
 
 // What one node sees, people see at the other, once.
@@ -82,7 +83,7 @@ func TestNodesTellEachOtherWhatTheySee(t *testing.T) {
 	}
 
 	// A stall is known as long as its node says so, or until that is silent.
-	b.take(b.others["n-a"], eventBatch{Life: a.life, Seq: a.seq, Stalls: []netboot.Stalled{{MAC: mac, Stall: netboot.Stall{ID: "loader-silent", Text: "why"}}}})
+	b.take(b.others["n-a"], eventBatch{Life: a.life, Seq: a.seq, Stalls: []event.Stalled{{MAC: mac, Stall: event.Stall{ID: "loader-silent", Text: "why"}}}})
 	if s := b.Stall(mac); s == nil || s.ID != "loader-silent" || s.Node != "node-a" {
 		t.Errorf("stall %v", s)
 	}
@@ -101,8 +102,8 @@ func TestNodesTellEachOtherWhatTheySee(t *testing.T) {
 
 	// Both look, and each says it; people hear it once.
 	for i, at := range []*Hub{a, b, a, b} {
-		step := []netboot.Step{netboot.StepStalled, netboot.StepGoesOn}[i/2]
-		at.server.Events().Add(netboot.Event{At: now.Add(time.Duration(i) * 2500 * time.Millisecond), MAC: mac, Kind: netboot.KindStall, Step: step, Stall: "loader-silent"})
+		step := []event.Step{event.StepStalled, event.StepGoesOn}[i/2]
+		at.server.Events().Add(event.Event{At: now.Add(time.Duration(i) * 2500 * time.Millisecond), MAC: mac, Kind: event.KindStall, Step: step, Stall: "loader-silent"})
 	}
 	ask()
 	said := []string{}
@@ -132,7 +133,7 @@ func TestMuchThatANodeMissedIsCut(t *testing.T) {
 	t.Parallel()
 	a := newHub(t)
 	for range 3 * backlog {
-		a.publish(netboot.Event{MAC: "m"})
+		a.publish(event.Event{MAC: "m"})
 	}
 	for told, most := range map[string]int{"": backlog, "0": backlog, "6143": 1, "6144": 0, "99999": 0} {
 		n := a.news("", told)
@@ -176,7 +177,7 @@ func TestOtherNodesShareWhatIsKept(t *testing.T) {
 	}
 	s.keepOnly(members)
 	for i := range 2 * maxEvents / 4 {
-		s.others["0"].seen.Add(netboot.Event{MAC: strconv.Itoa(i % 1000), At: time.Unix(int64(i), 0)})
+		s.others["0"].seen.Add(event.Event{MAC: strconv.Itoa(i % 1000), At: time.Unix(int64(i), 0)})
 	}
 	if n := kept("0"); n > maxEvents/4 || n < maxEvents/8 {
 		t.Errorf("%d events of one of four nodes are kept, want at most %d", n, maxEvents/4)

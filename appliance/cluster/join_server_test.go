@@ -210,7 +210,7 @@ func TestWhoIsNotLetIn(t *testing.T) {
 			if status, _, refusal := p.ask(t, other); status != http.StatusOK {
 				t.Fatal(refusal)
 			}
-		}, status: 409, want: "was used by node"},
+		}, status: 409, want: "was already used by node"},
 		{name: "clock ahead", before: func(_ *testing.T, p *joinFixture, r *joinRequest) { r.Time = p.at.Add(3*time.Minute + 12*time.Second) }, status: 400, want: "its clock is 3m12s ahead of that of node n1; set the one that is wrong", unused: true},
 		{name: "clock behind", before: func(_ *testing.T, p *joinFixture, r *joinRequest) { r.Time = p.at.Add(-90 * time.Second) }, status: 400, want: "its clock is 1m30s behind", unused: true},
 		{name: "no clock", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Time = time.Time{} }, status: 400, want: "behind", unused: true},

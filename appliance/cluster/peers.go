@@ -11,6 +11,7 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // Peers tells netboot and the agents' server about the other nodes: which ones a machine can fall back
@@ -32,7 +33,7 @@ type Peers struct {
 // immutable, so the pointer identifies the version.
 type poolShare struct {
 	pool   *fleet.Pool
-	blocks []netboot.Block
+	blocks []lease.Block
 }
 
 // NewPeers returns the peers of a node that serves the given networks.
@@ -184,7 +185,7 @@ func (n *Peers) Answering(network netip.Prefix, mode netboot.Mode) (self string,
 }
 
 // Share is this node's part of the network's range.
-func (n *Peers) Share(network netip.Prefix) netboot.Share {
+func (n *Peers) Share(network netip.Prefix) lease.Share {
 	n.mu.Lock()
 	heard := n.heard // read first: it must not be newer than the pool
 	n.mu.Unlock()
@@ -194,28 +195,28 @@ func (n *Peers) Share(network netip.Prefix) netboot.Share {
 	defer n.mu.Unlock()
 	known, ok := n.pools[network]
 	if !ok || known.pool != pool {
-		known = poolShare{pool, netboot.ShareOf(n.self, poolBlocks(pool), heard).Blocks}
+		known = poolShare{pool, lease.ShareOf(n.self, poolBlocks(pool), heard).Blocks}
 		if n.pools == nil {
 			n.pools = map[netip.Prefix]poolShare{}
 		}
 		n.pools[network] = known
 	}
-	return netboot.Share{Blocks: known.blocks, Heard: heard}
+	return lease.Share{Blocks: known.blocks, Heard: heard}
 }
 
 // poolBlocks is a pool in netboot's terms.
-func poolBlocks(p *fleet.Pool) []netboot.PoolBlock {
+func poolBlocks(p *fleet.Pool) []lease.PoolBlock {
 	if p == nil {
 		return nil
 	}
-	out := make([]netboot.PoolBlock, len(p.Blocks)) // indexes matter, so none is left out
+	out := make([]lease.PoolBlock, len(p.Blocks)) // indexes matter, so none is left out
 	for i, b := range p.Blocks {
 		first, err := netip.ParseAddr(b.First)
 		last, err2 := netip.ParseAddr(b.Last)
 		if err != nil || err2 != nil || !b.Lends(b.Owner) {
 			continue // no node leases from it
 		}
-		out[i] = netboot.PoolBlock{Range: netboot.Range{First: first, Last: last}, Owner: b.Owner, Wanted: b.Wanted}
+		out[i] = lease.PoolBlock{Range: lease.Range{First: first, Last: last}, Owner: b.Owner, Wanted: b.Wanted}
 	}
 	return out
 }

@@ -17,7 +17,7 @@ func TestWhomMachinesMayTurnTo(t *testing.T) {
 	st := fleet.NewState()
 	put := func(id, region string, networks []string, urls ...string) {
 		n := fleet.Node{ID: id, Name: "node-" + id, RegionID: region, BootURLs: urls, Networks: networks}
-		if _, _, err := st.Apply(st.Index()+1, fleet.Command{Version: 2, At: time.Now(), Body: fleet.PutNode{Node: n}}); err != nil {
+		if _, _, err := st.Apply(st.Index()+1, fleet.Command{At: time.Now(), Body: fleet.PutNode{Node: n}}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -53,7 +53,7 @@ func TestWhomMachinesMayTurnTo(t *testing.T) {
 			t.Errorf("%s and %s are of one network: %v", c.a, c.b, got)
 		}
 	}
-	if _, _, err := st.Apply(st.Index()+1, fleet.Command{Version: 2, At: time.Now(), Body: fleet.ClaimPool{NodeID: "me", Network: rack.String(), First: "10.77.0.100", Last: "10.77.0.199"}}); err != nil {
+	if _, _, err := st.Apply(st.Index()+1, fleet.Command{At: time.Now(), Body: fleet.ClaimPool{NodeID: "me", Network: rack.String(), First: "10.77.0.100", Last: "10.77.0.199"}}); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {

@@ -9,6 +9,7 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // Times of the loop that looks after this node's share of addresses.
@@ -39,7 +40,7 @@ type poolCluster interface {
 type PoolKeeper struct {
 	cluster poolCluster
 	boot    interface {
-		Yield(self string, pool []netboot.PoolBlock) []int
+		Yield(self string, pool []lease.PoolBlock) []int
 	}
 	peers *Peers
 	now   func() time.Time

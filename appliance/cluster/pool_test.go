@@ -13,6 +13,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 var (
@@ -29,7 +30,7 @@ type rackNode struct {
 }
 
 // Yield is netboot's: all blocks that are wanted and that nobody is in.
-func (n *rackNode) Yield(self string, pool []netboot.PoolBlock) (places []int) {
+func (n *rackNode) Yield(self string, pool []lease.PoolBlock) (places []int) {
 	for i, b := range pool {
 		if b.Owner == self && b.Wanted != "" && !slices.ContainsFunc(n.held, b.Contains) {
 			places = append(places, i)
@@ -40,7 +41,7 @@ func (n *rackNode) Yield(self string, pool []netboot.PoolBlock) (places []int) {
 
 func newRackNode(t *testing.T, node *consensus.Node, i int, mode netboot.Mode) *rackNode {
 	t.Helper()
-	r, err := netboot.ParseRange("10.77.0.100-10.77.0.195")
+	r, err := lease.ParseRange("10.77.0.100-10.77.0.195")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +55,7 @@ func newRackNode(t *testing.T, node *consensus.Node, i int, mode netboot.Mode) *
 }
 
 // lends lists what the node may lend to new nodes, as far as it knows.
-func (n *rackNode) lends() (out []netboot.Range) {
+func (n *rackNode) lends() (out []lease.Range) {
 	for _, b := range n.Share(rack).Blocks {
 		if !b.Wanted {
 			out = append(out, b.Range)
@@ -90,7 +91,7 @@ func TestNodesOfOneNetworkShareItsRange(t *testing.T) {
 	}
 	nodes[0].held = nil
 	turn(2)
-	seen := map[netboot.Range]int{}
+	seen := map[lease.Range]int{}
 	for i, n := range nodes {
 		if got := len(n.lends()); got < 5 || got > 6 {
 			t.Errorf("node %d lends %d of 16 blocks", i, got)

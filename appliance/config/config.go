@@ -17,28 +17,29 @@ import (
 
 // Config is a node's configuration.
 type Config struct {
-	Region       string        `yaml:"region"`
-	Name         string        `yaml:"name"`
-	DataDir      string        `yaml:"data_dir"`
-	User         string        `yaml:"user"` // empty: lpmos, or a fixed user id
-	Listen       string        `yaml:"listen"`
-	TLSCert      string        `yaml:"tls_cert"`
-	TLSKey       string        `yaml:"tls_key"`
-	Hosts        []string      `yaml:"hosts"`
-	BootPort     int           `yaml:"boot_port"`
-	Interfaces   []Interface   `yaml:"interfaces"`
-	Reservations []Reservation `yaml:"reservations"`
-	KernelArgs   string        `yaml:"kernel_args"`
-	UEFILoader   string        `yaml:"uefi_loader"`
-	HTTPSBoot    string        `yaml:"https_boot"`
-	ReleaseAfter time.Duration `yaml:"release_after"`
-	QuietRouters bool          `yaml:"no_router_advertisement"`
-	TFTPOnePort  bool          `yaml:"tftp_single_port"`
-	CopyLimit    int           `yaml:"copy_limit"` // megabytes per second; 0 for no limit
-	FetchFrom    []string      `yaml:"fetch_from"` // networks, see FetchPrefixes
-	LogLevel     string        `yaml:"log_level"`
-	LogFormat    string        `yaml:"log_format"`
-	UIDir        string        `yaml:"ui_dir"`
+	Region          string        `yaml:"region"`
+	Name            string        `yaml:"name"`
+	DataDir         string        `yaml:"data_dir"`
+	User            string        `yaml:"user"` // empty: lpmos, or a fixed user id
+	Listen          string        `yaml:"listen"`
+	TLSCert         string        `yaml:"tls_cert"`
+	TLSKey          string        `yaml:"tls_key"`
+	Hosts           []string      `yaml:"hosts"`
+	BootPort        int           `yaml:"boot_port"`
+	Interfaces      []Interface   `yaml:"interfaces"`
+	Reservations    []Reservation `yaml:"reservations"`
+	KernelArgs      string        `yaml:"kernel_args"`
+	UEFILoader      string        `yaml:"uefi_loader"`
+	HTTPSBoot       string        `yaml:"https_boot"`
+	ElectionTimeout time.Duration `yaml:"election_timeout"`
+	ReleaseAfter    time.Duration `yaml:"release_after"`
+	QuietRouters    bool          `yaml:"no_router_advertisement"`
+	TFTPOnePort     bool          `yaml:"tftp_single_port"`
+	CopyLimit       int           `yaml:"copy_limit"` // megabytes per second; 0 for no limit
+	FetchFrom       []string      `yaml:"fetch_from"` // networks, see FetchPrefixes
+	LogLevel        string        `yaml:"log_level"`
+	LogFormat       string        `yaml:"log_format"`
+	UIDir           string        `yaml:"ui_dir"`
 
 	ClusterListen  string `yaml:"cluster_listen"`
 	ClusterAddress string `yaml:"cluster_address"` // empty: same as cluster_listen
@@ -127,6 +128,8 @@ func (c Config) check(lenient bool) error {
 		return fault("data_dir", "a node needs a directory of its own")
 	case c.BootPort < 1 || c.BootPort > 65535:
 		return fault("boot_port", "%d is not a port", c.BootPort)
+	case c.ElectionTimeout < 100*time.Millisecond || c.ElectionTimeout > 4*time.Second:
+		return fault("election_timeout", "use a duration from 100ms to 4s")
 	case c.ReleaseAfter < 0:
 		return fault("release_after", "a duration cannot be negative")
 	case c.CopyLimit < 0 || c.CopyLimit > 100_000:

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // Interface is one interface to serve; nothing is touched that is not named here.
@@ -98,9 +99,9 @@ func (i Interface) Netboot() (netboot.Interface, error) {
 	return n, nil
 }
 
-func (n Network) netboot() (r netboot.Range, router netip.Addr, dns []netip.Addr, o netboot.Options, err error) {
+func (n Network) netboot() (r lease.Range, router netip.Addr, dns []netip.Addr, o netboot.Options, err error) {
 	if n.Range != "" {
-		if r, err = netboot.ParseRange(n.Range); err != nil {
+		if r, err = lease.ParseRange(n.Range); err != nil {
 			return
 		}
 	}

@@ -57,6 +57,8 @@ var Keys = []Key{
 		Doc: "Address at which other nodes reach this one. Nodes authenticate each other; on loopback only nodes on the same host can join."},
 	{Name: "cluster_address",
 		Doc: "Address that other nodes use for this one, if it differs from cluster_listen: behind a forwarded port, or when listening on every address."},
+	{Name: "election_timeout", usual: "500ms",
+		Doc: "How long a node waits for the leader before it calls an election. Raise it on all nodes if a round trip between them can take more than 200 ms."},
 	{Name: "boot_port", usual: "80",
 		Doc: "HTTP port on the configured interfaces, where machines fetch boot files and agents report."},
 	{Name: "interfaces",

@@ -63,7 +63,7 @@ func TestFaultsAreNamedByTheirPlace(t *testing.T) {
 		{"a socket that is none", "listen: fd:x\n", ":1:1: listen", "not an inherited socket", "fd:3"},
 		{"a word where a list belongs", "interfaces: eno2\n", ":1:13", "expected a list", ""},
 		{"an old code page", "name: K\xf6ln\n", "configuration", ":1:8: the byte 0xF6 is not UTF-8", ""},
-		{"something else", "\x1f\x8b\x08", "configuration", "packed with gzip", ""},
+		{"something else", "\x1f\x8b\x08", "configuration", "compressed with gzip", ""},
 	} {
 		_, _, err := Load(write(t, tc.yaml), none, nil)
 		e, ok := err.(*Error)

@@ -12,9 +12,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/lpmos/lpmos/netboot"
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // Candidate is an interface of this host that a node might serve.
@@ -113,8 +115,8 @@ func wireless(a *netlink.LinkAttrs) bool {
 }
 
 // ProposeFree returns the longest part of a range without a taken address.
-func ProposeFree(r netboot.Range, taken []netip.Addr) netboot.Range {
-	var best netboot.Range
+func ProposeFree(r lease.Range, taken []netip.Addr) lease.Range {
+	var best lease.Range
 	length := 0
 	from, n := r.First, 0
 	for a := r.First; ; a = a.Next() {
@@ -124,7 +126,7 @@ func ProposeFree(r netboot.Range, taken []netip.Addr) netboot.Range {
 			}
 			n++
 			if n > length {
-				best, length = netboot.Range{First: from, Last: a}, n
+				best, length = lease.Range{First: from, Last: a}, n
 			}
 			continue
 		}
@@ -136,9 +138,9 @@ func ProposeFree(r netboot.Range, taken []netip.Addr) netboot.Range {
 
 // ProposeRange proposes addresses to lease: a hundred in the host's own /24, or the upper half of a
 // smaller network. The server skips its own address and the router's.
-func ProposeRange(own netip.Prefix) (netboot.Range, bool) {
+func ProposeRange(own netip.Prefix) (lease.Range, bool) {
 	if !own.IsValid() || !own.Addr().Is4() || own.Bits() > 29 {
-		return netboot.Range{}, false
+		return lease.Range{}, false
 	}
 	at := func(base netip.Addr, n int) netip.Addr {
 		b := base.As4()
@@ -147,8 +149,8 @@ func ProposeRange(own netip.Prefix) (netboot.Range, bool) {
 	}
 	if own.Bits() <= 24 {
 		base := netip.PrefixFrom(own.Addr(), 24).Masked().Addr()
-		return netboot.Range{First: at(base, 100), Last: at(base, 199)}, true
+		return lease.Range{First: at(base, 100), Last: at(base, 199)}, true
 	}
 	base, size := own.Masked().Addr(), 1<<(32-own.Bits())
-	return netboot.Range{First: at(base, size/2), Last: at(base, size-2)}, true
+	return lease.Range{First: at(base, size/2), Last: at(base, size-2)}, true
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 func TestWhichInterfacesCanBeServed(t *testing.T) {
@@ -68,7 +69,7 @@ func TestWhichInterfacesCanBeServed(t *testing.T) {
 }
 
 func TestFreeRanges(t *testing.T) {
-	r, err := netboot.ParseRange("10.0.0.100-10.0.0.109")
+	r, err := lease.ParseRange("10.0.0.100-10.0.0.109")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -97,7 +98,7 @@ func TestHostsOfARange(t *testing.T) {
 	for _, a := range []string{"10.77.0.103/24", "10.77.0.150/24", "10.77.0.200/24"} {
 		o.there("ip", "address", "add", a, "dev", "far0")
 	}
-	r, err := netboot.ParseRange("10.77.0.1-10.77.0.199")
+	r, err := lease.ParseRange("10.77.0.1-10.77.0.199")
 	if err != nil {
 		t.Fatal(err)
 	}

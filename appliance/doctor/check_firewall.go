@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // firewall reads the rules from nft, which include those of iptables-nft, and evaluates them for a
@@ -48,7 +49,7 @@ func (n *network) firewall(ctx context.Context) Finding {
 	}
 	packets := []packet{{n.Name, "tcp", n.h.Config.BootPort}}
 	if n.h.Config.HTTPSBoot != "off" && n.h.Config.HTTPSBoot != "" {
-		packets = append(packets, packet{n.Name, "tcp", netboot.HTTPSPort})
+		packets = append(packets, packet{n.Name, "tcp", pxe.HTTPSPort})
 	}
 	for _, port := range netboot.Ports(n.in.Mode) {
 		packets = append(packets, packet{n.Name, "udp", port})

@@ -16,10 +16,11 @@ import (
 	"testing/fstest"
 	"time"
 
+	"github.com/vishvananda/netlink"
+
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/images/bootimage"
-	"github.com/vishvananda/netlink"
 )
 
 // madeUp is a boot image; spoil changes it after its digests were written down.
@@ -104,7 +105,7 @@ func TestTheFirstFailureIsTheCause(t *testing.T) {
 				o.run("nft", "add table inet f; add chain inet f in { type filter hook input priority 0; policy drop; }; add rule inet f in udp dport 67 accept")
 			}},
 		{name: "the wrong subnet", with: config.Interface{Name: "eth0", Mode: "dhcp", Range: "10.88.0.100-10.88.0.199"},
-			cause: "network", reason: "does not lie in its network 10.77.0.0/24", fix: "name a range in 10.77.0.0/24"},
+			cause: "network", reason: "is outside its network 10.77.0.0/24", fix: "name a range in 10.77.0.0/24"},
 		{name: "no boot image", with: lends, cause: "boot-image", reason: "missing vmlinuz", fix: "make boot-image", hidden: []string{"self-test", "self-test-bios"},
 			make: func(t *testing.T, o *office, h *Host) {
 				h.BootFiles = madeUp(func(m fstest.MapFS) { delete(m, bootimage.Kernel) })

@@ -13,10 +13,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lpmos/lpmos/appliance/config"
-	"github.com/lpmos/lpmos/netboot"
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // interfaces returns the checks for each configured interface.
@@ -99,7 +101,7 @@ func (n *network) check(id string, look func(context.Context) Finding) Check {
 // netbootInterface is what the node would serve. The configuration was checked.
 func netbootInterface(c config.Interface) netboot.Interface {
 	out := netboot.Interface{Name: c.Name, Mode: netboot.Mode(c.Mode)}
-	if r, err := netboot.ParseRange(c.Range); err == nil {
+	if r, err := lease.ParseRange(c.Range); err == nil {
 		out.Range = r
 	}
 	if all := c.Router.All(); len(all) > 0 {

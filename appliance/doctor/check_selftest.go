@@ -20,9 +20,12 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/lpmos/lpmos/netboot"
-	"github.com/lpmos/lpmos/netboot/pxeclient"
 	"github.com/vishvananda/netlink"
+
+	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/lease"
+	"github.com/lpmos/lpmos/netboot/pxe"
+	"github.com/lpmos/lpmos/netboot/pxeclient"
 )
 
 // The self-test boots a simulated machine from a temporary node, with the code and files of this
@@ -44,7 +47,7 @@ const (
 // TEST-NET-1 (RFC 5737), which no real network uses.
 var (
 	selfNetwork = netip.MustParsePrefix("192.0.2.1/24")
-	selfRange   = netboot.Range{First: netip.MustParseAddr("192.0.2.100"), Last: netip.MustParseAddr("192.0.2.199")}
+	selfRange   = lease.Range{First: netip.MustParseAddr("192.0.2.100"), Last: netip.MustParseAddr("192.0.2.199")}
 )
 
 // selfTested is the self-test's standard output.
@@ -226,7 +229,7 @@ func serveSelf(ctx context.Context, dir string, files fs.FS) (failed <-chan erro
 type emptyFleet struct{}
 
 func (emptyFleet) Decide(context.Context, netboot.Machine) netboot.Decision {
-	return netboot.Decision{Action: netboot.BootAgent, Reason: "this is a self-test"}
+	return netboot.Decision{Action: pxe.BootAgent, Reason: "this is a self-test"}
 }
 func (emptyFleet) BootServed(context.Context, netboot.Machine, netboot.Decision) error { return nil }
 func (emptyFleet) Address(string) (netip.Addr, bool)                                   { return netip.Addr{}, false }
@@ -275,7 +278,7 @@ func selfBoot(ctx context.Context, shape pxeclient.Shape, last byte, files fs.FS
 	for _, f := range []struct {
 		name string
 		have []byte
-	}{{got.Firmware.File, got.NBP}, {netboot.FileKernel, got.Kernel}, {netboot.FileInitrd, got.Initrd}} {
+	}{{got.Firmware.File, got.NBP}, {pxe.FileKernel, got.Kernel}, {pxe.FileInitrd, got.Initrd}} {
 		want, err := fs.ReadFile(files, f.name)
 		if err != nil {
 			return "", err
@@ -285,7 +288,7 @@ func selfBoot(ctx context.Context, shape pxeclient.Shape, last byte, files fs.FS
 		}
 	}
 	return fmt.Sprintf("got address %s, loaded %s (%d bytes) over TFTP, then the script, %s (%d bytes) and %s over HTTP, in %.1f s",
-		got.Loader.Addr.Addr(), got.Firmware.File, len(got.NBP), netboot.FileKernel, len(got.Kernel), netboot.FileInitrd, time.Since(began).Seconds()), nil
+		got.Loader.Addr.Addr(), got.Firmware.File, len(got.NBP), pxe.FileKernel, len(got.Kernel), pxe.FileInitrd, time.Since(began).Seconds()), nil
 }
 
 func lastLine(s string) string {

@@ -283,9 +283,9 @@ func (r *rack) erasedOnceInAudit(done task) {
 	for _, a := range all {
 		switch {
 		case a.Task != done.ID:
-		case strings.Contains(a.What, "the agent was allowed to erase"):
+		case strings.Contains(a.What, "the agent was cleared to start erasing"):
 			erased++
-		case strings.Contains(a.What, "approved to erase"):
+		case strings.Contains(a.What, "approved erasing"):
 			approved++
 		}
 	}

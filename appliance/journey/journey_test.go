@@ -216,7 +216,7 @@ func TestTheRightDisk(t *testing.T) {
 	for _, l := range back.Logs {
 		why += l.Text + "\n"
 	}
-	if !strings.Contains(why, "the approval is void") || back.Problem == "" {
+	if !strings.Contains(why, "the approval was cancelled") || back.Problem == "" {
 		t.Errorf("nobody says why: problem %q, log\n%s", back.Problem, why)
 	}
 	if err := r.c.PowerOff(r.ctx, exchanged.Name); err != nil {

@@ -133,7 +133,7 @@ func TestAnInstallerOfOnesOwnIsBootedOnce(t *testing.T) {
 	if hashFile(t, m.Disks[1].Path) != other {
 		t.Error("the other disk was written")
 	}
-	if _, text := r.call("GET", "/api/v1/audit?limit=50", nil, nil); !strings.Contains(text, "it was told to boot into profile own") {
+	if _, text := r.call("GET", "/api/v1/audit?limit=50", nil, nil); !strings.Contains(text, "booting into profile own") {
 		t.Errorf("the audit says %s", text)
 	}
 }

@@ -140,8 +140,8 @@ func TestAWrongPinStopsTheAgent(t *testing.T) {
 	for name, tc := range map[string]struct{ pin, says string }{
 		"no pin":                    {"", "STOPPED: the kernel command line has no lpmos.pin"},
 		"a pin that is none":        {" lpmos.pin=12", "STOPPED: lpmos.pin on the kernel command line"},
-		"a pin that is there twice": {" lpmos.pin=" + c.Pin().String() + " lpmos.pin=" + pin.Pin{1}.String(), "STOPPED: lpmos.pin on the kernel command line: it is there twice"},
-		"another cluster's pin":     {" lpmos.pin=" + pin.Pin{1}.String(), "is not believed"},
+		"a pin that is there twice": {" lpmos.pin=" + c.Pin().String() + " lpmos.pin=" + pin.Pin{1}.String(), "STOPPED: lpmos.pin on the kernel command line: given twice"},
+		"another cluster's pin":     {" lpmos.pin=" + pin.Pin{1}.String(), "is not trusted"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := startBare(t, "utc", words+tc.pin)

@@ -3,7 +3,6 @@ package released
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"reflect"
 	"regexp"
@@ -13,8 +12,8 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/appliance"
+	"github.com/lpmos/lpmos/appliance/backup"
 	"github.com/lpmos/lpmos/appliance/config"
-	"github.com/lpmos/lpmos/appliance/sealed"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/client"
@@ -129,7 +128,7 @@ func sameTasks(t *testing.T, dir string, s *fleet.State, free *regexp.Regexp) {
 
 func readBackup(t *testing.T, dir string) (consensus.BackupInfo, *fleet.State) {
 	file := bytes.NewReader(read(t, dir+"/state.backup"))
-	plain, err := sealed.Open(file, file.Size(), sealed.Passphrase("correct horse battery staple"))
+	plain, err := backup.Decrypt(file, file.Size(), backup.Passphrase("correct horse battery staple"))
 	check(t, err)
 	info, s, err := consensus.ReadBackup(plain)
 	check(t, err)
@@ -151,7 +150,7 @@ func TestTheBackupKeepsEveryValue(t *testing.T) {
 	sameState(t, dir, "state.jsonl", s, nil)
 	sameTasks(t, dir, s, nil)
 
-	_, err := consensus.Restore(consensus.Restoring{Dir: dir + "/new", NodeID: s.Leader().NodeID, Info: info, State: s, By: "ann", Logger: quiet, Rand: rand.Reader})
+	_, err := consensus.Restore(consensus.Restoring{Dir: dir + "/new", NodeID: s.Leader().NodeID, Info: info, State: s, By: "ann", Logger: quiet})
 	check(t, err)
 	sameState(t, dir, "restored.jsonl", stateOf(open(t, dir+"/new")), recomputed)
 }
@@ -164,7 +163,7 @@ func TestANodeStarts(t *testing.T) {
 	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 	defer stop()
 	ended := make(chan error, 1)
-	go func() { ended <- appliance.Run(ctx, cfg, "test", quiet, nil, appliance.Teller{}) }()
+	go func() { ended <- appliance.Run(ctx, cfg, "test", quiet, nil, appliance.Welcome{}) }()
 	for {
 		machines, err := client.AtTheNode(dir).Machines(ctx)
 		if len(machines) == 9 {

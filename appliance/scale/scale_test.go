@@ -72,7 +72,7 @@ func TestScale(t *testing.T) {
 	t.Logf("the fleet was made in %.1f s", time.Since(began).Seconds())
 	source := filepath.Join(dir, "source")
 	if _, err := consensus.Restore(consensus.Restoring{Dir: source, Info: consensus.BackupInfo{Term: 1, Created: time.Now()},
-		State: s, Logger: slog.New(slog.DiscardHandler), Rand: strings.NewReader(strings.Repeat("x", 64))}); err != nil {
+		State: s, Logger: slog.New(slog.DiscardHandler)}); err != nil {
 		t.Fatal(err)
 	}
 	file := filepath.Join(dir, "backup")

@@ -11,15 +11,15 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"github.com/lpmos/lpmos/appliance"
-	"github.com/lpmos/lpmos/appliance/sealed"
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/appliance/backup"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/ui/api/client"
-	"github.com/spf13/cobra"
 )
 
 // backupWork is the cost of one passphrase attempt. Tests lower it.
-var backupWork = sealed.Work
+var backupWork = backup.Work
 
 func backupCommand(node *nodeFlags) *cobra.Command {
 	var force bool
@@ -32,7 +32,7 @@ func backupCommand(node *nodeFlags) *cobra.Command {
 			"node elsewhere, so that a restored cluster can have the same identity.",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			b := backupFile{file: args[0], force: force, work: backupWork,
-				passphrase: func() (sealed.Passphrase, error) { return pass.choose(cmd) }}
+				passphrase: func() (backup.Passphrase, error) { return pass.choose(cmd) }}
 			info, err := b.fetch(cmd.Context(), c)
 			if err != nil {
 				return err
@@ -61,8 +61,8 @@ func showBackup(w io.Writer, info consensus.BackupInfo) {
 type backupFile struct {
 	file       string
 	force      bool
-	work       int // cost of one passphrase attempt; see sealed.Work
-	passphrase func() (sealed.Passphrase, error)
+	work       int // cost of one passphrase attempt; see backup.Work
+	passphrase func() (backup.Passphrase, error)
 }
 
 // fetch writes the backup under a temporary name, reads it as a restore would, and only then renames
@@ -90,7 +90,7 @@ func (b backupFile) fetch(ctx context.Context, c *client.Client) (info consensus
 			err = errors.Join(err, os.Remove(part.Name()))
 		}
 	}()
-	out, err := sealed.Seal(part, pass, b.work)
+	out, err := backup.Encrypt(part, pass, b.work)
 	if err != nil {
 		return info, fmt.Errorf("write backup: %w", err)
 	}
@@ -100,7 +100,7 @@ func (b backupFile) fetch(ctx context.Context, c *client.Client) (info consensus
 	if err := out.Close(); err != nil {
 		return info, fmt.Errorf("write backup: %w", err)
 	}
-	if info, _, err = appliance.ReadBackup(part, func() (sealed.Passphrase, error) { return pass, nil }, false); err != nil {
+	if info, _, err = backup.Read(part, func() (backup.Passphrase, error) { return pass, nil }, false); err != nil {
 		return info, fmt.Errorf("the backup from the node is incomplete or damaged: %w", err)
 	}
 	if err := errors.Join(part.Sync(), part.Close()); err != nil {
@@ -124,7 +124,7 @@ func syncDir(path string) error {
 }
 
 func restoreCommand(node *nodeFlags) *cobra.Command {
-	r := appliance.Restore{By: "operator (lpmos restore)"}
+	r := backup.Restore{By: "operator (lpmos restore)"}
 	pass := &passphraseFlag{}
 	cmd := &cobra.Command{Use: "restore FILE", Short: "Create a node from a backup", Args: exactly(1, "the backup"),
 		Long: "Creates the data directory of a single-node cluster with the state from a backup.\n\n" +
@@ -137,9 +137,9 @@ func restoreCommand(node *nodeFlags) *cobra.Command {
 			}
 			privateUmask()
 			r.File, r.Log = args[0], errorLog(cmd)
-			r.Passphrase = func() (sealed.Passphrase, error) { return pass.ask(cmd) }
+			r.Passphrase = func() (backup.Passphrase, error) { return pass.ask(cmd) }
 			done, err := r.Run(cmd.Context())
-			if errors.Is(err, appliance.ErrUnsealed) {
+			if errors.Is(err, backup.ErrUnencrypted) {
 				return &hinted{err, "if you are sure that nobody has tampered with it, give --unencrypted"}
 			}
 			if err != nil {
@@ -170,7 +170,7 @@ func restoreCommand(node *nodeFlags) *cobra.Command {
 
 // hintForce suggests --force if the old cluster is still running.
 func hintForce(err error) error {
-	var alive *appliance.StillThere
+	var alive *backup.StillThere
 	if errors.As(err, &alive) {
 		return &hinted{&conflictError{err}, "if these nodes no longer belong to that cluster, give --force"}
 	}

@@ -8,8 +8,9 @@ import (
 	"os"
 	"strings"
 
-	"github.com/lpmos/lpmos/appliance/sealed"
 	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/appliance/backup"
 )
 
 // passphraseFlag names a file with the passphrase. The passphrase itself is never an argument, since
@@ -21,7 +22,7 @@ func (p *passphraseFlag) add(cmd *cobra.Command) {
 }
 
 // ask gets the passphrase of an existing backup.
-func (p *passphraseFlag) ask(cmd *cobra.Command) (sealed.Passphrase, error) {
+func (p *passphraseFlag) ask(cmd *cobra.Command) (backup.Passphrase, error) {
 	if file := p.source(); file != "" {
 		return readPassphrase(file)
 	}
@@ -30,7 +31,7 @@ func (p *passphraseFlag) ask(cmd *cobra.Command) (sealed.Passphrase, error) {
 
 // choose gets the passphrase for a new backup. It is typed twice, because a typo would only show when
 // the backup is needed.
-func (p *passphraseFlag) choose(cmd *cobra.Command) (sealed.Passphrase, error) {
+func (p *passphraseFlag) choose(cmd *cobra.Command) (backup.Passphrase, error) {
 	if file := p.source(); file != "" {
 		chosen, err := readPassphrase(file)
 		if err == nil {
@@ -71,7 +72,7 @@ func (p *passphraseFlag) source() string {
 // maxPassphrase is far more than anybody types.
 const maxPassphrase = 4 << 10
 
-func readPassphrase(file string) (sealed.Passphrase, error) {
+func readPassphrase(file string) (backup.Passphrase, error) {
 	f, err := os.Open(file)
 	if err != nil {
 		return "", fmt.Errorf("read the passphrase: %w", err)
@@ -92,11 +93,11 @@ func readPassphrase(file string) (sealed.Passphrase, error) {
 	if line = strings.TrimSpace(line); line == "" { // trimmed like a typed one
 		return "", fmt.Errorf("%s has no passphrase on its first line", file)
 	}
-	return sealed.Passphrase(line), nil
+	return backup.Passphrase(line), nil
 }
 
 // askHidden prompts for a passphrase without echo.
-func askHidden(cmd *cobra.Command, question string) (sealed.Passphrase, error) {
+func askHidden(cmd *cobra.Command, question string) (backup.Passphrase, error) {
 	in, ok := cmd.InOrStdin().(*os.File)
 	if !ok || !isTerminal(in) {
 		return "cannot ask for the passphrase: standard input is not a terminal", &hinted{&usageError{errors.New("there is no terminal to ask for the passphrase on")}, "give --passphrase-file, or LPMOS_PASSPHRASE_FILE in the environment"}
@@ -105,5 +106,5 @@ func askHidden(cmd *cobra.Command, question string) (sealed.Passphrase, error) {
 	if err != nil && cmd.Context().Err() == nil {
 		err = fmt.Errorf("read the passphrase: %w", err)
 	}
-	return sealed.Passphrase(line), err
+	return backup.Passphrase(line), err
 }

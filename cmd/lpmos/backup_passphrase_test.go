@@ -18,8 +18,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
-	"github.com/lpmos/lpmos/appliance"
-	"github.com/lpmos/lpmos/appliance/sealed"
+	"github.com/lpmos/lpmos/appliance/backup"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/client"
@@ -128,7 +127,7 @@ func TestABackupShowsNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	file := filepath.Join(dir, "b")
-	b := backupFile{file: file, work: littleWork, passphrase: func() (sealed.Passphrase, error) { return passphrase, nil }}
+	b := backupFile{file: file, work: littleWork, passphrase: func() (backup.Passphrase, error) { return passphrase, nil }}
 	if _, err := b.fetch(t.Context(), c); err != nil {
 		t.Fatal(err)
 	}
@@ -139,7 +138,7 @@ func TestABackupShowsNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	_, state, err := appliance.ReadBackup(f, func() (sealed.Passphrase, error) { return passphrase, nil }, false)
+	_, state, err := backup.Read(f, func() (backup.Passphrase, error) { return passphrase, nil }, false)
 	if err != nil || state.Task("t-49").PhoneToken != canary(1) {
 		t.Errorf("with the passphrase it does not come back: %v", err)
 	}

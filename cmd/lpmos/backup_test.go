@@ -14,14 +14,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lpmos/lpmos/appliance/sealed"
+	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/lpmos/lpmos/appliance/backup"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
-	"github.com/rogpeppe/go-internal/testscript"
 )
 
 // kept makes the data directory of a node, which has some machines and at
@@ -93,13 +94,13 @@ func makeMember(ts *testscript.TestScript, neg bool, args []string) {
 
 // passphrase is that of the backups of tests, with little work for each try of it.
 const (
-	passphrase = sealed.Passphrase("four words that rhyme")
+	passphrase = backup.Passphrase("four words that rhyme")
 	littleWork = 4
 )
 
 func seal(plain []byte) ([]byte, error) {
 	var b bytes.Buffer
-	w, err := sealed.Seal(&b, passphrase, littleWork)
+	w, err := backup.Encrypt(&b, passphrase, littleWork)
 	if err != nil {
 		return nil, err
 	}
@@ -159,8 +160,8 @@ func TestABackupIsKeptWholeOrNotAtAll(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	backup := func(force bool) (code int, out string) {
-		b := backupFile{file: file, force: force, work: littleWork, passphrase: func() (sealed.Passphrase, error) { return passphrase, nil }}
+	runBackup := func(force bool) (code int, out string) {
+		b := backupFile{file: file, force: force, work: littleWork, passphrase: func() (backup.Passphrase, error) { return passphrase, nil }}
 		info, err := b.fetch(t.Context(), c)
 		if err != nil {
 			var stderr bytes.Buffer
@@ -183,7 +184,7 @@ func TestABackupIsKeptWholeOrNotAtAll(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			r, err := sealed.Open(bytes.NewReader(b), int64(len(b)), passphrase)
+			r, err := backup.Decrypt(bytes.NewReader(b), int64(len(b)), passphrase)
 			if err != nil {
 				t.Fatalf("%s does not lie there sealed: %v", f.Name(), err)
 			}
@@ -198,34 +199,34 @@ func TestABackupIsKeptWholeOrNotAtAll(t *testing.T) {
 	}
 
 	sends = whole[:len(whole)-7]
-	if code, out := backup(false); code != exitError || !strings.Contains(out, "the backup from the node is incomplete or damaged: ") || !strings.Contains(out, "the backup cannot be used: its last line is not where it belongs") {
+	if code, out := runBackup(false); code != exitError || !strings.Contains(out, "the backup from the node is incomplete or damaged: ") || !strings.Contains(out, "the backup cannot be used: its last line is not where it belongs") {
 		t.Errorf("cut short: exit code %d, %s", code, out)
 	}
 	holds("")
 	refuses = http.StatusServiceUnavailable
-	if code, out := backup(false); code != exitError || !strings.Contains(out, "error: no majority of the cluster is in reach") {
+	if code, out := runBackup(false); code != exitError || !strings.Contains(out, "error: no majority of the cluster is in reach") {
 		t.Errorf("refused: exit code %d, %s", code, out)
 	}
 	holds("")
 	refuses, sends = http.StatusOK, whole
-	if code, out := backup(false); code != exitOK || out != "machines 3, tasks 1" {
+	if code, out := runBackup(false); code != exitOK || out != "machines 3, tasks 1" {
 		t.Errorf("exit code %d, %s", code, out)
 	}
 	holds("b " + string(whole))
 	sends = nil
-	if code, out := backup(false); code != exitConflict || !strings.Contains(out, "already exists; nothing was written\nhint: give another name, or --force") {
+	if code, out := runBackup(false); code != exitConflict || !strings.Contains(out, "already exists; nothing was written\nhint: give another name, or --force") {
 		t.Errorf("over another: exit code %d, %s", code, out)
 	}
-	if code, _ := backup(true); code != exitError {
+	if code, _ := runBackup(true); code != exitError {
 		t.Errorf("over another, with nothing: exit code %d", code)
 	}
 	holds("b " + string(whole))
 	sends = whole
-	if code, out := backup(true); code != exitOK {
+	if code, out := runBackup(true); code != exitOK {
 		t.Errorf("over another, forced: exit code %d, %s", code, out)
 	}
 	file = dir
-	if code, out := backup(true); code != exitUsage || !strings.Contains(out, "is a directory") {
+	if code, out := runBackup(true); code != exitUsage || !strings.Contains(out, "is a directory") {
 		t.Errorf("over a directory: exit code %d, %s", code, out)
 	}
 }

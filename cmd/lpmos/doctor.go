@@ -9,11 +9,13 @@ import (
 
 	"github.com/lpmos/lpmos/ui/api"
 
+	"github.com/spf13/cobra"
+
 	"github.com/lpmos/lpmos/appliance"
 	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/datadir"
 	"github.com/lpmos/lpmos/appliance/doctor"
 	"github.com/lpmos/lpmos/images/bootimage"
-	"github.com/spf13/cobra"
 )
 
 // selfTestArgs run this program as a process of the self-test.
@@ -39,7 +41,7 @@ func doctorCommand(node *nodeFlags) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg, _, err := load()
 			h := &doctor.Host{Config: cfg, ConfigErr: err, File: configFile(cmd), Version: version,
-				BootFiles: bootimage.Files(), Now: time.Now, Inner: selfTestArgs, Listen: listen, CheckDir: appliance.CheckDataDir}
+				BootFiles: bootimage.Files(), Now: time.Now, Inner: selfTestArgs, Listen: listen, CheckDir: datadir.Check}
 			p := doctor.Printer{Out: cmd.OutOrStdout(), Colour: colourful(cmd.OutOrStdout())}
 			onResult := p.Line
 			if node.json {
@@ -76,7 +78,7 @@ func colourful(w io.Writer) bool {
 func examiner(cfg config.Config) appliance.Examiner {
 	return func(ctx context.Context) api.Examination {
 		var e api.Examination
-		h := &doctor.Host{Config: cfg, Version: version, Inside: true, BootFiles: bootimage.Files(), Now: time.Now, CheckDir: appliance.CheckDataDir}
+		h := &doctor.Host{Config: cfg, Version: version, Inside: true, BootFiles: bootimage.Files(), Now: time.Now, CheckDir: datadir.Check}
 		r := doctor.Examine(ctx, doctor.Checks(h), func(depth int, r doctor.Result) {
 			e.Checks = append(e.Checks, api.Check{ID: r.ID, Of: r.Of, Depth: depth, Verdict: string(r.Verdict), Reason: r.Reason, Fix: r.Fix})
 		})

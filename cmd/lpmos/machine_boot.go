@@ -6,9 +6,10 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/spf13/cobra"
+
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
-	"github.com/spf13/cobra"
 )
 
 // machineBoot requests a one-time boot into a profile.
@@ -17,7 +18,8 @@ func machineBoot(node *nodeFlags) *cobra.Command {
 	var a approvalFlags
 	var cancel bool
 	cmd := &cobra.Command{Use: "boot MACHINE PROFILE", Short: "Boot a machine into a profile once, at its next netboot",
-		Long: "Boots a machine into a profile once, at its next netboot within an hour. If the profile can erase a disk,\n" +
+		Long: "Boots a machine into a profile once, at its next netboot within an hour\n" +
+			"(if it erases, before the approval expires). If the profile can erase a disk,\n" +
 			"shows the plan and asks for the serial of the disk. Without a terminal give --yes with --expect-serial\n" +
 			"or with --plan-hash; anything else is refused.",
 		Args: cobra.RangeArgs(1, 2),

@@ -1,12 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 
+	"github.com/spf13/cobra"
+
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
-	"github.com/spf13/cobra"
 )
 
 func policyCommand(node *nodeFlags) *cobra.Command {
@@ -19,7 +21,7 @@ func policyCommand(node *nodeFlags) *cobra.Command {
 			}
 			return node.print(cmd.OutOrStdout(), p, func(w io.Writer) { showPolicy(w, p) })
 		})}
-	var limit, window int
+	var limit, window, life int
 	var second string
 	set := &cobra.Command{Use: "set", Short: "Change the policy; settings that are not given keep their values", Args: cobra.NoArgs,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
@@ -33,6 +35,9 @@ func policyCommand(node *nodeFlags) *cobra.Command {
 			if cmd.Flags().Changed("window") {
 				p.ApprovalWindowMinutes = window
 			}
+			if cmd.Flags().Changed("approval-life") {
+				p.ApprovalLifeMinutes = cmp.Or(life, -1) // 0 would be left out of the request instead of refused
+			}
 			if cmd.Flags().Changed("second-approver") {
 				p.SecondApprover = second
 			}
@@ -43,6 +48,7 @@ func policyCommand(node *nodeFlags) *cobra.Command {
 		})}
 	set.Flags().IntVar(&limit, "cap", 10, "how many plans may be approved in the window before a second person is needed")
 	set.Flags().IntVar(&window, "window", 10, "the window, in minutes")
+	set.Flags().IntVar(&life, "approval-life", 60, "how long a new approval stays valid, in minutes (5 to 1440)")
 	set.Flags().StringVar(&second, "second-approver", "cap", "when a second person has to approve: cap (beyond the cap), always, never")
 	cmd.AddCommand(show, set)
 	return cmd
@@ -51,6 +57,9 @@ func policyCommand(node *nodeFlags) *cobra.Command {
 func showPolicy(w io.Writer, p api.ErasePolicy) {
 	row(w, "cap", fmt.Sprintf("%d approvals in %d min", p.ApprovalCap, p.ApprovalWindowMinutes))
 	row(w, "second approver", map[string]string{"cap": "cap: beyond the cap", "always": "always: for every plan", "never": "never"}[p.SecondApprover])
+	if p.ApprovalLifeMinutes > 0 { // older nodes do not report it
+		row(w, "approval life", fmt.Sprintf("%d min", p.ApprovalLifeMinutes))
+	}
 	if p.By != "" {
 		row(w, "changed", fmt.Sprintf("by %s at %s", p.By, when(p.ChangedAt)))
 	}

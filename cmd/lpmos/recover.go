@@ -5,13 +5,14 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/lpmos/lpmos/appliance"
-	"github.com/lpmos/lpmos/consensus"
 	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/appliance/backup"
+	"github.com/lpmos/lpmos/consensus"
 )
 
 func recoverCommand(node *nodeFlags) *cobra.Command {
-	r := appliance.Recover{By: "operator (lpmos recover)"}
+	r := backup.Recover{By: "operator (lpmos recover)"}
 	var yes bool
 	cmd := &cobra.Command{Use: "recover", Short: "Continue with one node after the majority is permanently lost", Args: cobra.NoArgs,
 		Long: "Turns a stopped node into a cluster of its own, with all the state it has.\n\n" +
@@ -26,7 +27,7 @@ func recoverCommand(node *nodeFlags) *cobra.Command {
 			r.Log = errorLog(cmd)
 			r.Confirm = func(s *consensus.Survivor) error { return confirmRecover(cmd, s, yes) }
 			id, index, err := r.Run(cmd.Context())
-			if errors.Is(err, appliance.ErrAlone) {
+			if errors.Is(err, backup.ErrAlone) {
 				return &hinted{&conflictError{err}, "start it with lpmos up"}
 			}
 			if err != nil {

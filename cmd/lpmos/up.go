@@ -7,9 +7,11 @@ import (
 	"log/slog"
 	"os"
 
-	"github.com/lpmos/lpmos/appliance"
-	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/appliance"
+	"github.com/lpmos/lpmos/appliance/cluster"
+	"github.com/lpmos/lpmos/appliance/config"
 )
 
 func upCommand() *cobra.Command {
@@ -56,9 +58,9 @@ func upCommand() *cobra.Command {
 				return err
 			}
 			if len(args) == 0 {
-				return appliance.Run(cmd.Context(), cfg, version, log, examiner(cfg), appliance.Teller{To: cmd.ErrOrStderr(), Person: isTerminal(cmd.ErrOrStderr())})
+				return appliance.Run(cmd.Context(), cfg, version, log, examiner(cfg), appliance.Welcome{To: cmd.ErrOrStderr(), Person: isTerminal(cmd.ErrOrStderr())})
 			}
-			return appliance.Join(cmd.Context(), cfg, appliance.Invitation{Token: token, Address: args[0]}, version, log, examiner(cfg))
+			return appliance.Join(cmd.Context(), cfg, cluster.Invitation{Token: token, Address: args[0]}, version, log, examiner(cfg))
 		},
 	}
 	cmd.Flags().StringVar(&token, "join", "", "join the cluster that printed this `TOKEN`; - reads it from standard input")

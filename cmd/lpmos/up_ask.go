@@ -12,10 +12,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/doctor"
 	"github.com/lpmos/lpmos/netboot"
-	"github.com/spf13/cobra"
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // asker asks the user which network the node should serve, and in which mode. No packet is sent before
@@ -27,7 +29,7 @@ type asker struct {
 	read       func(context.Context) (string, error)
 	candidates func() ([]doctor.Candidate, error)
 	servers    func(ctx context.Context, name string) ([]netboot.DHCPServer, error)
-	hosts      func(ctx context.Context, name string, in netboot.Range) ([]netip.Addr, error)
+	hosts      func(ctx context.Context, name string, in lease.Range) ([]netip.Addr, error)
 }
 
 // tries is how often a question is asked before giving up.
@@ -46,7 +48,7 @@ func askForNetwork(cmd *cobra.Command, cfg *config.Config, from config.Origins, 
 		servers: func(ctx context.Context, name string) ([]netboot.DHCPServer, error) {
 			return netboot.FindServers(ctx, name, 5*time.Second)
 		},
-		hosts: func(ctx context.Context, name string, in netboot.Range) ([]netip.Addr, error) {
+		hosts: func(ctx context.Context, name string, in lease.Range) ([]netip.Addr, error) {
 			return netboot.FindHosts(ctx, name, in, time.Second)
 		}}
 	answer, answered, err := a.ask(cmd.Context())
@@ -205,7 +207,7 @@ func (a asker) whichMode(ctx context.Context, c doctor.Candidate) (config.Interf
 		}
 		if text = strings.TrimSpace(text); text != "" {
 			var err error
-			if r, err = netboot.ParseRange(text); err != nil {
+			if r, err = lease.ParseRange(text); err != nil {
 				fmt.Fprintf(a.out, "%v\n", err)
 				return false
 			}
@@ -225,7 +227,7 @@ func (a asker) whichMode(ctx context.Context, c doctor.Candidate) (config.Interf
 }
 
 // without narrows a range to addresses that are not in use.
-func (a asker) without(ctx context.Context, name string, span netboot.Range) (free netboot.Range, some bool) {
+func (a asker) without(ctx context.Context, name string, span lease.Range) (free lease.Range, some bool) {
 	taken, err := a.hosts(ctx, name, span)
 	if err != nil || len(taken) == 0 {
 		return span, true // only a proposal: a node probes again before each lease

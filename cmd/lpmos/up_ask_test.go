@@ -13,6 +13,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/doctor"
 	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 func TestWhatIsAsked(t *testing.T) {
@@ -76,7 +77,7 @@ func TestWhatIsAsked(t *testing.T) {
 					on += name
 					return c.servers, c.fault
 				},
-				hosts: func(_ context.Context, name string, _ netboot.Range) ([]netip.Addr, error) {
+				hosts: func(_ context.Context, name string, _ lease.Range) ([]netip.Addr, error) {
 					if name != c.on {
 						t.Errorf("who has addresses on %s was asked", name)
 					}

@@ -168,7 +168,7 @@ func aLeaderWhoseDiskIsFull(t *testing.T, kind string) {
 	}
 	// The others go on for a while; the full one shows what it has.
 	more := time.Now().Add(5 * time.Second)
-	soon(t, "the others go on", 20*time.Second, func() bool { told.mu.Lock(); defer told.mu.Unlock(); return told.last.After(more) })
+	soon(t, "other nodes are not affected", 20*time.Second, func() bool { told.mu.Lock(); defer told.mu.Unlock(); return told.last.After(more) })
 	empty()
 	freed := time.Now()
 	soon(t, "the node that was full has caught up", 60*time.Second, func() bool {

@@ -50,7 +50,7 @@ func TestTheRightTokenIsRevoked(t *testing.T) {
 	p.token("ci", "u-ann", fleet.Viewer)
 	first := left()[0]
 	p.token(first, "u-ann", fleet.Viewer) // named like the first one's id
-	p.wants(409, "take another name", "ann", "POST", "/api/v1/tokens", `{"name":"ci","role":"viewer"}`)
+	p.wants(409, "choose another name", "ann", "POST", "/api/v1/tokens", `{"name":"ci","role":"viewer"}`)
 	p.wants(400, "must be printable", "ann", "POST", "/api/v1/tokens", `{"name":"a\u001b[2K","role":"viewer"}`)
 	p.wants(400, "must be printable", "ann", "POST", "/api/v1/tokens", `{"name":"a\u202eb","role":"viewer"}`)
 	p.wants(204, "", "ann", "DELETE", "/api/v1/tokens/"+first, "")

@@ -14,6 +14,7 @@ type ErasePolicyWish struct {
 	ApprovalCap           int    `json:"approval_cap" minimum:"1" maximum:"1000" doc:"How many plans may be approved in the window before a second approver is required"`
 	ApprovalWindowMinutes int    `json:"approval_window_minutes" minimum:"1" maximum:"1440"`
 	SecondApprover        string `json:"second_approver" enum:"cap,always,never" doc:"When a second approver is required: above the cap, always, or never"`
+	ApprovalLifeMinutes   int    `json:"approval_life_minutes,omitempty" minimum:"5" maximum:"1440" doc:"How long a new approval stays valid; omit it to keep the current value"`
 }
 
 // ErasePolicy limits how much one person can approve.
@@ -60,11 +61,18 @@ func (s *Server) releaseTask(ctx context.Context, in *taskID) (*taskOut, error) 
 func (s *Server) getPolicy(context.Context, *nothing) (*policyOut, error) {
 	var p fleet.Policy
 	s.cfg.Cluster.View(func(st *fleet.State) { p = st.Policy() })
-	return &policyOut{ErasePolicy{ErasePolicyWish{ApprovalCap: p.ApprovalCap, ApprovalWindowMinutes: int(p.ApprovalWindow.Minutes()), SecondApprover: p.SecondApprover}, p.By, p.ChangedAt}}, nil
+	return &policyOut{ErasePolicy{ErasePolicyWish{ApprovalCap: p.ApprovalCap, ApprovalWindowMinutes: int(p.ApprovalWindow.Minutes()), SecondApprover: p.SecondApprover,
+		ApprovalLifeMinutes: int(p.ApprovalLife.Minutes())}, p.By, p.ChangedAt}}, nil
 }
 
 func (s *Server) putPolicy(ctx context.Context, in *policyIn) (*policyOut, error) {
-	_, err := s.cfg.Cluster.Propose(ctx, fleet.PutPolicy{ApprovalCap: in.Body.ApprovalCap,
+	life := time.Duration(in.Body.ApprovalLifeMinutes) * time.Minute
+	var err error
+	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckApprovalLife(life) })
+	if err != nil {
+		return nil, err
+	}
+	_, err = s.cfg.Cluster.Propose(ctx, fleet.PutPolicy{ApprovalLife: life, ApprovalCap: in.Body.ApprovalCap,
 		ApprovalWindow: time.Duration(in.Body.ApprovalWindowMinutes) * time.Minute, SecondApprover: in.Body.SecondApprover, By: who(ctx)})
 	if err != nil {
 		return nil, err

@@ -111,7 +111,7 @@ func TestAMachineIsProtectedAndReleased(t *testing.T) {
 	}
 	body := fmt.Sprintf(`{"approved":true,"plan_hash":%q,"confirm_serial":%q}`, task["plan_hash"], task["confirm"])
 	v := answer(t, s, "PUT", "/api/v1/tasks/t-03/approve", body, 409)
-	if !strings.Contains(v["detail"].(string), "is protected, so nothing is approved for it") {
+	if !strings.Contains(v["detail"].(string), "is protected, so nothing can be approved for it") {
 		t.Errorf("it is told %v", v["detail"])
 	}
 	answer(t, s, "DELETE", machine, "", 409)
@@ -213,8 +213,29 @@ func TestATokenIsNoSecondPerson(t *testing.T) {
 	const path = "/api/v1/tasks/t-03/approve"
 	body := fmt.Sprintf(`{"approved":true,"plan_hash":%q,"confirm_serial":%q}`, task.PlanHash, fleet.Confirm(task.Plan))
 	p.wants(200, `"first_word":{`, "oli", "PUT", path, body)
-	p.wants(409, "has approved task t-03 already", p.token("olis", "u-oli", fleet.Operator), "PUT", path, body)
+	p.wants(409, "has already approved task t-03", p.token("olis", "u-oli", fleet.Operator), "PUT", path, body)
 	p.wants(409, "is a program", p.token("anns", "u-ann", fleet.Admin), "PUT", path, body)
 	p.wants(409, "is a program", p.token("local's", "", fleet.Admin), "PUT", path, body)
 	p.wants(200, `"status":"approved"`, "bob", "PUT", path, body)
+}
+
+func TestThePolicySetsTheLifeOfAnApproval(t *testing.T) {
+	node, s := newGallery(t)
+	put := func(life string, status int) map[string]any {
+		t.Helper()
+		return answer(t, s, "PUT", "/api/v1/policy", `{"approval_cap":5,"approval_window_minutes":10,"second_approver":"cap"`+life+`}`, status)
+	}
+	put(`,"approval_life_minutes":60`, 200)
+	if v := put(`,"approval_life_minutes":240`, 409); !strings.Contains(v["detail"].(string), "upgrade these nodes: n1") {
+		t.Errorf("with an older node: %v", v)
+	}
+	if _, err := node.Cluster.Propose(t.Context(), fleet.RaiseLevel{Level: 2}); err != nil {
+		t.Fatal(err)
+	}
+	put(`,"approval_life_minutes":4`, 400)
+	put(`,"approval_life_minutes":1441`, 400)
+	put(`,"approval_life_minutes":240`, 200)
+	if v := put("", 200); v["approval_life_minutes"] != 240.0 {
+		t.Errorf("a client that does not know the field leaves %v", v)
+	}
 }

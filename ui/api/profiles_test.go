@@ -39,8 +39,8 @@ func TestProfilesAreMadeByAdmins(t *testing.T) {
 	if w := p.ask("oli", "GET", "/api/v1/profiles", ""); strings.Contains(w.Body.String(), "secret1") || !strings.Contains(w.Body.String(), "preseed.cfg") {
 		t.Errorf("the list says %s", w.Body)
 	}
-	p.wants(400, "nobody knows {{password}} here", "ann", "POST", "/api/v1/profiles", strings.Replace(p.installer(""), "{{answers}}", "{{password}}", 1))
-	p.wants(400, "part of every node", "ann", "POST", "/api/v1/profiles", strings.Replace(p.installer(""), `"d-i"`, `"rescue"`, 1))
+	p.wants(400, "unknown variable {{password}}", "ann", "POST", "/api/v1/profiles", strings.Replace(p.installer(""), "{{answers}}", "{{password}}", 1))
+	p.wants(400, "is built in", "ann", "POST", "/api/v1/profiles", strings.Replace(p.installer(""), `"d-i"`, `"rescue"`, 1))
 	p.wants(400, "file name", "ann", "POST", "/api/v1/profile-files?name=../x", "x")
 	p.wants(400, "refused", "ann", "POST", "/api/v1/profile-files?name=x", "")
 	p.wants(404, "there is no profile none", "oli", "GET", "/api/v1/profiles/none", "")
@@ -95,27 +95,27 @@ func TestAMachineIsAskedToBootAProfile(t *testing.T) {
 	p.wants(200, `"plan":null`, "oli", "GET", path+"?profile=rescue", "")
 	p.wants(200, "boots profile rescue once, at its next netboot (until ", "oli", "POST", path, `{"profile":"rescue"}`)
 	p.wants(200, `"cancel_boot"`, "oli", "GET", "/api/v1/machines/m-02", "")
-	p.wants(409, "asked to boot profile rescue already", "oli", "POST", path, `{"profile":"memtest"}`)
+	p.wants(409, "already due to boot profile rescue", "oli", "POST", path, `{"profile":"memtest"}`)
 	p.wants(200, `"boot"`, "oli", "DELETE", path, "")
-	p.wants(409, "is not asked", "oli", "DELETE", path, "")
+	p.wants(409, "no one-time boot to cancel", "oli", "DELETE", path, "")
 
 	// What erases takes the plan that was seen, and the end of the disk's serial.
 	p.wants(201, "", "ann", "POST", "/api/v1/profiles", p.installer(""))
 	seen := bodyOf(t, p.ask("oli", "GET", path+"?profile=d-i", ""))
 	plan, _ := seen["plan"].(map[string]any)
-	if plan == nil || seen["confirm"] != "LAB-2-D1" || !strings.Contains(fmt.Sprint(plan["warnings"]), "LPMOS does not watch it") {
+	if plan == nil || seen["confirm"] != "LAB-2-D1" || !strings.Contains(fmt.Sprint(plan["warnings"]), "cannot enforce that") {
 		t.Fatalf("it would take %v", seen)
 	}
 	word := func(hash any, serial string) string {
 		return fmt.Sprintf(`{"profile":"d-i","plan_hash":%q,"confirm_serial":%q}`, hash, serial)
 	}
 	p.wants(428, "set plan_hash", "oli", "POST", path, `{"profile":"d-i"}`)
-	p.wants(412, "not the one you saw", "oli", "POST", path, word(strings.Repeat("0", 64), "2-D1"))
+	p.wants(412, "has changed since you saw it", "oli", "POST", path, word(strings.Repeat("0", 64), "2-D1"))
 	p.wants(400, "confirm_serial", "oli", "POST", path, word(seen["plan_hash"], "0000"))
 	p.must(fleet.ProtectMachine{MachineID: "m-02", Protected: true})
 	p.wants(409, "protected", "oli", "POST", path, word(seen["plan_hash"], "2-D1"))
 	p.must(fleet.ProtectMachine{MachineID: "m-02"})
-	p.wants(200, "its disks are looked at once more first", "oli", "POST", path, word(seen["plan_hash"], "2-D1"))
+	p.wants(200, "its disks are checked again first", "oli", "POST", path, word(seen["plan_hash"], "2-D1"))
 	w := p.ask("oli", "GET", "/api/v1/machines/m-02", "")
 	var token string
 	p.node.Cluster.View(func(st *fleet.State) { token = st.Machine("m-02").NextBoot.Token })

@@ -35,7 +35,7 @@ class BootDialog {
     app.socket.addEventListener('link', this.onlink);
     this.dialog = show({
       title: `Boot ${row.name} once into…`, cancel: 'Close', buttons: [this.go],
-      body: [h('p', null, 'Applies to its next netboot within an hour. After that it boot interfaces own disk. If it is running, restart it yourself.'),
+      body: [h('p', null, 'Applies to its next netboot within an hour (if it erases, before the approval expires). After that it boots from its own disk. If it is running, restart it yourself.'),
         h('div.field', null, h('label', { htmlFor: 'f-profile' }, 'Profile'), this.choice), this.diskField, this.place, this.proofField, this.wrong],
       closed: () => app.socket.removeEventListener('link', this.onlink),
     });
