@@ -1,6 +1,6 @@
 // Package tftp is a read-only TFTP server (RFC 1350) with options (RFC 2347 to 2349) and windows
-// (RFC 7440). Windows matter because under Secure Boot and on arm64 the kernel and the initramfs
-// come this way, and would otherwise take a round trip forevery block.
+// (RFC 7440). Without windows, every block would cost a round trip: 22 s instead of 1.4 s for a
+// megabyte at a distance of 30 ms.
 package tftp
 
 import (
