@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -194,7 +193,7 @@ func TestARestoredBackupErasesNothing(t *testing.T) {
 	for when, state := range states {
 		t.Run("backed up "+when, func(t *testing.T) {
 			cfg := consensustest.Config(filepath.Join(t.TempDir(), "raft"))
-			if _, err := consensus.Restore(consensus.Restoring{Dir: cfg.Dir, State: state, By: "ann", Logger: cfg.Logger}),
+			if _, err := consensus.Restore(consensus.Restoring{Dir: cfg.Dir, State: state, By: "ann", Logger: cfg.Logger,
 				Info: consensus.BackupInfo{Node: "n1", Index: state.Index(), Term: 3, Created: yesterday}}); err != nil {
 				t.Fatal(err)
 			}

@@ -146,7 +146,7 @@ func TestThreeNodesBecomeOneCluster(t *testing.T) {
 	}
 
 	// A token is for one node.
-	if _, err := enter(t, memberConfig(t.TempDir(), "n4"), inv); err == nil || !strings.Contains(err.Error(), "was already used by node n2 already; print a new one") {
+	if _, err := enter(t, memberConfig(t.TempDir(), "n4"), inv); err == nil || !strings.Contains(err.Error(), "was already used by node n2; print a new one") {
 		t.Errorf("a used token: %v", err)
 	}
 	// On a node that is in, the same command only starts it; and so does no token.

@@ -110,7 +110,7 @@ func TestTheFirstFailureIsTheCause(t *testing.T) {
 			make: func(t *testing.T, o *office, h *Host) {
 				h.BootFiles = madeUp(func(m fstest.MapFS) { delete(m, bootimage.Kernel) })
 			}},
-		{name: "a damaged boot image", with: lends, cause: "boot-image", reason: "damaged: initrd is not", fix: "download the binary again", hidden: []string{"self-test"},
+		{name: "a damaged boot image", with: lends, cause: "boot-image", reason: "damaged: initrd does not match", fix: "download the binary again", hidden: []string{"self-test"},
 			make: func(t *testing.T, o *office, h *Host) {
 				h.BootFiles = madeUp(func(m fstest.MapFS) { m[bootimage.Initrd].Data[7] ^= 1 })
 			}},

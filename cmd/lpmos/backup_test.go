@@ -199,7 +199,7 @@ func TestABackupIsKeptWholeOrNotAtAll(t *testing.T) {
 	}
 
 	sends = whole[:len(whole)-7]
-	if code, out := runBackup(false); code != exitError || !strings.Contains(out, "the backup from the node is incomplete or damaged: ") || !strings.Contains(out, "the backup cannot be used: its last line is not where it belongs") {
+	if code, out := runBackup(false); code != exitError || !strings.Contains(out, "the backup from the node is incomplete or damaged: ") || !strings.Contains(out, "the backup cannot be used: its last line is missing") {
 		t.Errorf("cut short: exit code %d, %s", code, out)
 	}
 	holds("")
