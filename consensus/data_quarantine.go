@@ -40,7 +40,7 @@ func (n *Node) openOrRefill() (*disk, error) {
 		return nil, damage
 	}
 	n.log.Error("the log of this node is damaged; asking the other nodes for a new copy", "error", damage)
-	if err := n.askForRefill(others); err != nil {
+	if err := n.askForRefill(others, refillTime); err != nil {
 		return nil, errors.Join(damage, fmt.Errorf("and no other node can provide a new copy yet: %w", err))
 	}
 	if err := n.putAside(); err != nil {
@@ -51,8 +51,8 @@ func (n *Node) openOrRefill() (*disk, error) {
 }
 
 // askForRefill asks the leader to demote this node.
-func (n *Node) askForRefill(others []raft.Server) error {
-	ctx, cancel := context.WithTimeout(context.Background(), refillTime)
+func (n *Node) askForRefill(others []raft.Server, within time.Duration) error {
+	ctx, cancel := context.WithTimeout(n.ctx, within)
 	defer cancel()
 	c := change{Op: opRefill, ID: n.dir.id, Address: n.cfg.Network.Address()}
 	var last error

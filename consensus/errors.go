@@ -3,6 +3,7 @@ package consensus
 import (
 	"errors"
 	"fmt"
+	"strings"
 )
 
 var (
@@ -45,6 +46,9 @@ var (
 	// ErrStorage says that the node stopped because it could not write its log.
 	ErrStorage = errors.New("the log cannot be written; the node has stopped: free some space or fix the disk, then start it again")
 
+	// ErrDuplicate says that the node stopped because another one runs with the same id.
+	ErrDuplicate = errors.New("this data directory is a copy")
+
 	// ErrApply says that a committed entry could not be applied, so the node
 	// stopped rather than diverge from the others.
 	ErrApply = errors.New("a committed entry could not be applied; the node has stopped")
@@ -64,4 +68,14 @@ func uncertain(why error) error {
 		return why
 	}
 	return fmt.Errorf("%w: %w", ErrUncertain, why)
+}
+
+// CutOffError is an ErrCutOff with the way out.
+type CutOffError struct {
+	Advice string // whole sentences; empty during a long election
+}
+
+func (e CutOffError) Unwrap() error { return ErrCutOff }
+func (e CutOffError) Error() string {
+	return strings.TrimSpace("this node cannot reach a majority of the cluster. " + e.Advice)
 }

@@ -130,7 +130,7 @@ func (n *Node) changeHere(ctx context.Context, c change) error {
 	if voter && n.voters() == 1 && (c.Op == opRemove || c.Op == opDemote || c.Op == opRefill) {
 		return refused("%s is the only voting node: promote another first (lpmos node promote NODE)", name)
 	}
-	if c.ID == n.dir.id && (c.Op == opRemove || c.Op == opDemote) {
+	if c.ID == n.dir.id && (c.Op == opRemove || c.Op == opDemote || c.Op == opRefill) {
 		// The next leader carries it out and answers.
 		if err := n.handOver(""); err != nil {
 			return fmt.Errorf("hand over leadership before leaving: %w", err)
@@ -140,14 +140,14 @@ func (n *Node) changeHere(ctx context.Context, c change) error {
 	var f raft.Future
 	switch c.Op {
 	case opAdmit:
-		switch {
-		case known && string(s.Address) == c.Address:
+		if known && string(s.Address) == c.Address {
 			return nil
-		case voter:
-			f = n.raft.AddVoter(s.ID, raft.ServerAddress(c.Address), 0, memberTime)
-		default:
-			f = n.raft.AddNonvoter(raft.ServerID(c.ID), raft.ServerAddress(c.Address), 0, memberTime)
 		}
+		// The new member has to find this node, and may take an address that another has left.
+		if err := n.recordMoves(); err != nil {
+			return err
+		}
+		f = n.raft.AddNonvoter(raft.ServerID(c.ID), raft.ServerAddress(c.Address), 0, memberTime) // a voter stays one
 	case opRefill:
 		if voter {
 			f = n.raft.DemoteVoter(s.ID, 0, memberTime)

@@ -3,8 +3,6 @@ package consensus
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -12,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/history"
 )
 
 const (
@@ -24,17 +23,21 @@ const (
 
 // peers is what this node knows about the other members.
 type peers struct {
-	byID   sync.Map // of peer
-	polled sync.Map // ids with a poll in flight, which alone writes their peer
+	byID       sync.Map // of peer
+	polled     sync.Map // ids with a poll in flight, which alone writes their peer
+	moved      sync.Map // of sighted: where a peer says it is
+	duplicates sync.Map // of sighted: where a copy of a peer was started
 }
 
 type peer struct {
-	status peerStatus // its last answer
-	at     time.Time  // of that answer
-	up     bool
-	since  time.Time     // when up last changed
-	trip   time.Duration // smoothed round trip time
-	offset time.Duration // its clock minus ours
+	status  peerStatus // its last answer
+	at      time.Time  // of that answer
+	address string     // where it answered
+	err     error      // of the last poll
+	up      bool
+	since   time.Time     // when up last changed
+	trip    time.Duration // smoothed round trip time
+	offset  time.Duration // its clock minus ours
 }
 
 // peerStatus is what a node reports about itself.
@@ -47,6 +50,12 @@ type peerStatus struct {
 	Filling   bool      `json:"filling,omitempty"`
 	Problem   string    `json:"problem,omitempty"`
 	Described Described `json:"described,omitzero"`
+
+	Lineage history.Lineage   `json:"lineage"`
+	Reaches map[string]string `json:"reaches,omitempty"` // addresses of peers, by id
+	// The answer to a hello.
+	YouWere  history.Mark `json:"you_were,omitzero"`
+	YouRunAt string       `json:"you_run_at,omitempty"`
 }
 
 func (p *peers) get(id string) peer {
@@ -57,7 +66,16 @@ func (p *peers) get(id string) peer {
 }
 
 func (n *Node) ownStatus() peerStatus {
-	st := peerStatus{ID: n.dir.id, Time: n.cfg.Now(), Term: n.raft.CurrentTerm(), Applied: n.appliedIndex(), LastLog: n.raft.LastIndex(), Filling: n.joining.Load()}
+	st := peerStatus{ID: n.dir.id, Time: n.cfg.Now(), Term: n.raft.CurrentTerm(), Applied: n.appliedIndex(), LastLog: n.raft.LastIndex(), Filling: !n.mayVote()}
+	st.Lineage, st.Reaches = n.claim().Lineage, map[string]string{}
+	for id, p := range n.peers.byID.Range {
+		if p := p.(peer); p.err == nil {
+			st.Reaches[id.(string)] = p.address
+		}
+	}
+	if n.outdated.Load() {
+		st.Problem = "its data directory was put back from an older copy, so it cannot vote until it has caught up"
+	}
 	if err := n.health.state(); err != nil {
 		st.Problem = err.Error()
 	}
@@ -66,8 +84,6 @@ func (n *Node) ownStatus() peerStatus {
 	}
 	return st
 }
-
-func (n *Node) answerStatus(w http.ResponseWriter, _ *http.Request) { reply(w, n.ownStatus()) }
 
 // pollPeers asks each other member for its status, without waiting for slow ones.
 func (n *Node) pollPeers() {
@@ -84,31 +100,27 @@ func (n *Node) pollPeers() {
 			})
 		}
 	}
+	n.regainVote()
 	n.becomeReady()
 	n.rememberMembers(n.servers())
 }
 
 func (n *Node) poll(id, address string) {
-	ctx, cancel := context.WithTimeout(n.ctx, pollTimeout)
-	defer cancel()
-	var status peerStatus
 	p, began := n.peers.get(id), time.Now()
-	err := n.ask(ctx, http.MethodGet, address, "/status", nil, &status)
-	if err == nil && status.ID != id {
-		err = fmt.Errorf("node %s answers at its address", status.ID)
-	}
+	status, err := n.greet(id, address)
 	if now := time.Now(); err == nil {
 		trip := now.Sub(began)
 		if !p.up {
 			p.up, p.since, p.trip = true, now, trip
 			n.log.Info("a node is reachable", "node", n.nameOf(id), "address", address)
 		}
-		p.status, p.at, p.offset = status, now, status.Time.Sub(n.cfg.Now().Add(-trip/2))
+		p.status, p.address, p.at, p.offset = status, address, now, status.Time.Sub(n.cfg.Now().Add(-trip/2))
 		p.trip += (trip - p.trip) / 8 // as in RFC 6298
 	} else if p.up && now.Sub(p.at) > unreachableAfter {
 		p.up, p.since, p.trip = false, now, 0
 		n.log.Warn("a node is unreachable", "node", n.nameOf(id), "address", address, "error", err)
 	}
+	p.err = err
 	n.peers.byID.Store(id, p)
 }
 
@@ -127,13 +139,27 @@ func (n *Node) becomeReady() {
 			n.log.Warn("could not record that this node has caught up", "error", err)
 			return
 		}
+		n.past.mu.Lock()
+		n.past.Own.Synced = n.raft.CommitIndex()
+		n.past.mu.Unlock()
 		n.joining.Store(false)
 	}
+	n.copied.Store(false)
 	n.setReady(true)
 }
 
-// servers are the members in Raft's newest configuration, which it returns without waiting.
-func (n *Node) servers() []raft.Server { return n.raft.GetConfiguration().Configuration().Servers }
+// servers are the members in Raft's newest configuration, with their current addresses.
+func (n *Node) servers() []raft.Server {
+	all := slices.Clone(n.raft.GetConfiguration().Configuration().Servers) // it does not wait
+	for i, s := range all {
+		if string(s.ID) == n.dir.id && n.cfg.Network != nil {
+			all[i].Address = raft.ServerAddress(n.cfg.Network.Address())
+		} else if moved, err := n.peers.ServerAddr(s.ID); err == nil {
+			all[i].Address = moved
+		}
+	}
+	return all
+}
 
 // others are the servers without this node.
 func (n *Node) others(servers []raft.Server) []raft.Server {

@@ -21,6 +21,9 @@ func (n *Node) reconcileMembers() {
 	}
 	n.changing <- struct{}{}
 	defer func() { <-n.changing }()
+	if err := n.recordMoves(); err != nil {
+		n.log.Warn("could not record the new address of a node", "error", err)
+	}
 	s, ok := nextStep(time.Now(), n.voterStates(), n.cfg.SettleAfter, deadAfter)
 	if !ok {
 		return

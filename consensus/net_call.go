@@ -106,7 +106,11 @@ func (n *Node) serveCalls() {
 	n.callServer = http.Server{
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if !n.mayTalk(peerOf(r)) && r.URL.Path != "/member" {
-				http.Error(w, "this node is not a member of the cluster", http.StatusForbidden)
+				status := http.StatusForbidden
+				if r.URL.Path == "/status" && n.leader.lost().IsZero() && n.mayVote() {
+					status = http.StatusGone // our list of members is current
+				}
+				http.Error(w, "this node is not a member of the cluster", status)
 				return
 			}
 			r.Body = http.MaxBytesReader(w, r.Body, maxCall)
@@ -173,6 +177,8 @@ func statusOf(err error) int {
 
 // dialError means that a call has not reached the other node.
 type dialError struct{ error }
+
+func (e dialError) Unwrap() error { return e.error }
 
 // decode reads the JSON body of a call, or answers that it is malformed.
 func decode(w http.ResponseWriter, r *http.Request, into any) bool {

@@ -52,12 +52,15 @@ type Node struct {
 
 	leader   *leaderView
 	joining  atomic.Bool   // the node is still catching up and must not vote
+	copied   atomic.Bool   // its directory is a copy, of unknown age so far (data_history.go)
+	outdated atomic.Bool   // a peer has seen it further; it stays out of Raft until it is demoted
 	epochDue atomic.Bool   // the next entry has to raise the epoch (restore_epoch.go)
 	leading  atomic.Uint64 // the term in which this node leads and has applied all earlier entries
 
 	caller     *http.Client // nil without a network
 	callServer http.Server
 	peers      peers
+	past       past
 	changing   chan struct{} // full while the leader changes the members
 	news       news
 	metrics    metrics
@@ -120,6 +123,9 @@ func (n *Node) start() (err error) {
 	if n.deferred, err = openDeferred(n.dir); err != nil {
 		return err
 	}
+	if n.cfg.Network != nil {
+		n.openHistory()
+	}
 	if err := n.startRaft(); err != nil {
 		return err
 	}
@@ -131,6 +137,7 @@ func (n *Node) start() (err error) {
 	if n.cfg.Network != nil {
 		n.serveCalls()
 		n.every(pollEvery, n.pollPeers)
+		n.every(time.Second, func() { _ = n.saveHistory() }) // a failing disk is reported by the log's own writes
 		n.every(liveEvery, n.sendLive)
 		n.every(min(time.Second, n.cfg.SettleAfter/2+time.Millisecond), n.reconcileMembers)
 	}
@@ -212,18 +219,18 @@ func (n *Node) Ready(ctx context.Context) error {
 
 // cannotStore stops the node when its log cannot be written. The library would
 // stand for election on the same disk and panic over it.
-func (n *Node) cannotStore(err error) {
+func (n *Node) cannotStore(err error) { n.fail(fmt.Errorf("%w: %w", ErrStorage, err)) }
+
+func (n *Node) fail(err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.breakdown(fmt.Errorf("%w: %w", ErrStorage, err))
+	n.breakdown(err)
 }
 
 // corrupted stops the node over a damaged entry and never returns, because Raft would panic over an
 // error. At its next start the node gets a new copy of the log from the others.
 func (n *Node) corrupted(err error) {
-	n.mu.Lock()
-	n.breakdown(err)
-	n.mu.Unlock()
+	n.fail(err)
 	select {}
 }
 
@@ -357,6 +364,9 @@ func (n *Node) close() error {
 		defer n.caller.CloseIdleConnections()
 	}
 	n.wg.Wait()
+	if n.cfg.Network != nil {
+		_ = n.saveHistory() // as in start
+	}
 	// The lock goes last, so that the next process finds everything at rest.
 	if err := errors.Join(err, n.disk.bolt.Close(), n.dir.close()); err != nil {
 		return fmt.Errorf("close node: %w", err)

@@ -77,7 +77,7 @@ func (n *Node) appendForPeer(entry []byte) (status int, reason string) {
 
 // append commits an entry on the leader.
 func (n *Node) append(entry []byte) error {
-	if n.epochDue.Load() {
+	if n.epochDue.Load() || n.outdated.Load() {
 		return ErrNotReady
 	}
 	err := n.await(n.raft.Apply(entry, proposeTimeout))

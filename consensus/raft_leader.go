@@ -102,7 +102,7 @@ func (n *Node) unavailable() error {
 	case errors.Is(n.health.state(), ErrNoSpace):
 		return ErrNoSpace
 	}
-	return ErrCutOff
+	return CutOffError{n.wayOut()}
 }
 
 // lead prepares this node for each term in which it is elected.
@@ -136,11 +136,6 @@ func (n *Node) beginTerm(term uint64) {
 	n.leading.Store(term)
 	n.caughtUp()
 	n.log.Info("this node leads the cluster", "term", term)
-	if s, ok := n.server(n.dir.id); ok && n.cfg.Network != nil && string(s.Address) != n.cfg.Network.Address() {
-		if err := n.await(n.raft.AddVoter(s.ID, raft.ServerAddress(n.cfg.Network.Address()), 0, memberTime)); err != nil {
-			n.log.Warn("could not record the new address of this node", "error", err)
-		}
-	}
 	n.wg.Go(func() {
 		if _, err := n.commit(n.ctx, fleet.NoteLeader{NodeID: n.dir.id, Name: n.cfg.Name, Term: term}); err != nil && n.ctx.Err() == nil {
 			n.log.Warn("could not record the change of leader", "error", err)

@@ -134,6 +134,10 @@ func (s *Survivor) Recover(by, reason string) error {
 	if err := s.dir.scheduleEpoch(newEpoch{By: by, Reason: reason}); err != nil {
 		return fmt.Errorf("recover: %w", err)
 	}
+	// The person has decided that this log counts, however old it is.
+	if err := errors.Join(s.dir.remove(historyFile), s.dir.remove(joiningFile)); err != nil {
+		return fmt.Errorf("recover: %w", err)
+	}
 	rc := raft.DefaultConfig()
 	rc.LocalID = raft.ServerID(s.Node)
 	rc.Logger = newRaftLogger(s.log)

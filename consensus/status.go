@@ -2,7 +2,9 @@ package consensus
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/peernet"
 )
 
 // Status is how the cluster looks from one node. It is local knowledge, so a node that is cut off
@@ -26,7 +29,8 @@ type Status struct {
 	// Problem is one plain sentence on what this node cannot do now, and why;
 	// empty when all is well.
 	Problem string   `json:"problem,omitempty"`
-	Members []Member `json:"members"` // sorted by name, this node among them
+	Removed bool     `json:"removed,omitempty"` // this node was removed from the cluster
+	Members []Member `json:"members"`           // sorted by name, this node among them
 }
 
 // Member is one node as another sees it.
@@ -81,6 +85,7 @@ func (n *Node) Status() Status {
 		st.Members = append(st.Members, n.member(s, st))
 	}
 	slices.SortFunc(st.Members, func(a, b Member) int { return strings.Compare(a.Name+a.ID, b.Name+b.ID) })
+	st.Removed = n.removed()
 	st.Problem = n.problem(st)
 	return st
 }
@@ -91,6 +96,11 @@ func (n *Node) member(s raft.Server, st Status) Member {
 	if id == n.dir.id {
 		p = peer{status: n.ownStatus(), at: n.cfg.Now(), up: true}
 	}
+	if at := recent(&n.peers.duplicates, id, duplicateFor); at != "" {
+		p.status.Problem = "a copy of its data directory was started at " + at + " and told to stop; empty that copy"
+	} else if errors.Is(p.err, peernet.ErrOtherCluster) {
+		p.status.Problem = "a node of another cluster has its address; if its disk was replaced, run lpmos node remove " + cmp.Or(record.Name, id) + " and lpmos node token"
+	}
 	return Member{
 		ID: id, Address: string(s.Address), Voter: s.Suffrage == raft.Voter, Leader: id == st.Leader,
 		Name: cmp.Or(record.Name, id), Region: record.RegionID, Version: record.Version, Dashboard: record.Address,
@@ -100,35 +110,56 @@ func (n *Node) member(s raft.Server, st Status) Member {
 	}
 }
 
-// problem is the sentence for people: what this node cannot do now, and why.
+// removed reports whether this node is out of the cluster, by its own log or by the word of a member.
+func (n *Node) removed() bool {
+	gone := func(s raft.Server) bool { return statusOf(n.peers.get(string(s.ID)).err) == http.StatusGone }
+	return !n.leader.lost().IsZero() && (slices.ContainsFunc(n.servers(), gone) || !n.joining.Load() && !n.mayTalk(n.dir.id))
+}
+
+// wayOut says what to do about a node that has no leader.
+func (n *Node) wayOut() string {
+	var down []string
+	usable := 0
+	for _, s := range n.servers() {
+		switch p := n.peers.get(string(s.ID)); {
+		case s.Suffrage != raft.Voter:
+		case string(s.ID) != n.dir.id && !p.up:
+			down = append(down, n.nameOf(string(s.ID)))
+		case string(s.ID) == n.dir.id && n.mayVote(), p.up && !p.status.Filling:
+			usable++
+		}
+	}
+	switch slices.Sort(down); {
+	case n.removed():
+		return "This node was removed from the cluster. To bring it back, stop it, empty its data directory, run lpmos node token on another node, and run the command that it prints here."
+	case usable > n.voters()/2, n.voters() == 0:
+		return ""
+	case len(down) == 0:
+		return "Too many nodes run on old copies of their data. Stop all nodes and run lpmos recover on the one with the newest data."
+	}
+	return fmt.Sprintf("Only %d of %d voters can vote. Start %s. If that is impossible, see lpmos recover --help.", usable, n.voters(), strings.Join(down, " or "))
+}
+
+// problem says what this node cannot do now, and what to do about it.
 func (n *Node) problem(st Status) string {
-	lost := n.leader.lost()
+	lost, disk := n.leader.lost(), n.health.state()
 	switch {
+	case st.Removed:
+		return n.wayOut()
 	case st.Role == "stopped":
-		return "This node has stopped or was removed from the cluster. Known machines still boot, but nothing can be changed here."
-	case n.health.state() != nil && lost.IsZero():
-		return "This node cannot write its log (" + n.health.state().Error() + "). The other nodes are not affected."
-	case n.health.state() != nil:
-		return "Nothing can be written: " + n.health.state().Error() + "."
+		return "This node has stopped. Known machines still boot, but nothing can be changed here."
+	case disk != nil && lost.IsZero():
+		return "This node cannot write its log (" + disk.Error() + "). The other nodes are not affected."
+	case disk != nil:
+		return "Nothing can be written: " + disk.Error() + "."
+	case n.outdated.Load():
+		return "The data directory of this node was put back from an older copy. It catches up as soon as the other nodes have a leader. " + n.wayOut()
 	case lost.IsZero() || time.Since(lost) < leaderlessLimit:
 		return ""
-	}
-	voters, up := 0, 0
-	var silent []string
-	for _, m := range st.Members {
-		if !m.Voter {
-			continue
-		}
-		voters++
-		if m.Reachable {
-			up++
-		} else {
-			silent = append(silent, m.Name)
-		}
-	}
-	if up > voters/2 {
+	case n.wayOut() == "":
 		return fmt.Sprintf("The nodes have had no leader for %s; they are electing one.", time.Since(lost).Round(time.Second))
+	case n.copied.Load():
+		return "The data directory of this node is a copy and may be out of date, so it cannot vote yet. " + n.wayOut()
 	}
-	return fmt.Sprintf("This node reaches %d of %d voting nodes (unreachable: %s), so it has no majority. Known machines still boot and running installs continue, but nothing can be approved or erased until more nodes are back.",
-		up, voters, strings.Join(silent, ", "))
+	return "This node has no majority. Known machines still boot and running installs continue, but nothing can be approved or erased. " + n.wayOut()
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"strings"
 	"sync"
 	"time"
 
@@ -67,9 +66,10 @@ func (w *cable) state(from, to string) (open bool, delay time.Duration, changed 
 
 // port is a node's place on the cable. It is a consensus.Network.
 type port struct {
-	w     *cable
-	id    string
-	queue map[peernet.Kind]chan arrival
+	w       *cable
+	id      string
+	address string
+	queue   map[peernet.Kind]chan arrival
 
 	mu     sync.Mutex
 	open   []net.Conn
@@ -82,18 +82,16 @@ type arrival struct {
 	peer string
 }
 
-func (w *cable) join(id string) *port {
-	p := &port{w: w, id: id, closed: make(chan struct{}),
+func (w *cable) join(id, address string) *port {
+	p := &port{w: w, id: id, address: address, closed: make(chan struct{}),
 		queue: map[peernet.Kind]chan arrival{peernet.KindRaft: make(chan arrival, 64), peernet.KindCall: make(chan arrival, 64)}}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.ports[id] = p
+	w.ports[address] = p
 	return p
 }
 
-func (p *port) Address() string { return addressOf(p.id) }
-
-func addressOf(id string) string { return id + ":1" }
+func (p *port) Address() string { return p.address }
 
 func (p *port) keep(c net.Conn) bool {
 	p.mu.Lock()
@@ -117,7 +115,12 @@ func (p *port) Accept(kind peernet.Kind) (net.Conn, string, error) {
 }
 
 func (p *port) Dial(ctx context.Context, address string, kind peernet.Kind) (net.Conn, error) {
-	to := strings.TrimSuffix(address, ":1")
+	to := ""
+	p.w.mu.Lock()
+	if far := p.w.ports[address]; far != nil {
+		to = far.id
+	}
+	p.w.mu.Unlock()
 	for {
 		there, _, changed := p.w.state(p.id, to)
 		back, _, _ := p.w.state(to, p.id)
@@ -133,10 +136,10 @@ func (p *port) Dial(ctx context.Context, address string, kind peernet.Kind) (net
 		}
 	}
 	p.w.mu.Lock()
-	far := p.w.ports[to]
+	far := p.w.ports[address]
 	p.w.mu.Unlock()
-	if far == nil {
-		return nil, fmt.Errorf("there is no %s", to)
+	if far == nil || far.id != to {
+		return nil, fmt.Errorf("there is node at %s", address)
 	}
 	ours, here := net.Pipe()
 	theirs, there := net.Pipe()

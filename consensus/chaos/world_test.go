@@ -35,11 +35,13 @@ type world struct {
 
 // slot is the place of one node.
 type slot struct {
-	id    string
-	dir   string
-	fresh bool                           // its directory is to be filled by the others
-	node  atomic.Pointer[consensus.Node] // nil while it is down
-	port  *port
+	id      string
+	dir     string
+	address string
+	clock   atomic.Int64                   // how far it is off
+	fresh   bool                           // its directory is to be filled by the others
+	node    atomic.Pointer[consensus.Node] // nil while it is down
+	port    *port
 }
 
 // shm is a directory whose fsync costs nothing: what is tested here is agreement,
@@ -60,9 +62,10 @@ func newWorld(t *testing.T, root string, nodes int, random *rand.Rand, log io.Wr
 	}
 	for i, s := range w.slots {
 		w.newDir(s)
+		w.newAddress(s)
 		w.start(s)
 		if i > 0 {
-			w.must(w.slots[0].node.Load().Admit(w.within(30*time.Second), s.id, addressOf(s.id)))
+			w.must(w.slots[0].node.Load().Admit(w.within(30*time.Second), s.id, s.address))
 		}
 		w.must(s.node.Load().Ready(w.within(30 * time.Second)))
 	}
@@ -137,7 +140,7 @@ func (w *world) start(s *slot) {
 }
 
 func (w *world) config(s *slot) consensus.Config {
-	s.port = w.cable.join(s.id)
+	s.port = w.cable.join(s.id, s.address)
 	logger := slog.New(slog.DiscardHandler)
 	if w.log != nil {
 		logger = slog.New(slog.NewTextHandler(w.log, &slog.HandlerOptions{Level: slog.LevelDebug})).With("at", s.id)
@@ -145,6 +148,7 @@ func (w *world) config(s *slot) consensus.Config {
 	c := consensus.Config{
 		Dir: s.dir, NodeID: s.id, Name: s.id, Region: "dc1", Version: "test", Logger: logger, Network: s.port, Join: s.fresh,
 		Heartbeat: 250 * time.Millisecond, SettleAfter: time.Second, SnapshotBytes: 24 << 10, TrailingEntries: 16,
+		Now: func() time.Time { return time.Now().Add(time.Duration(s.clock.Load())) },
 	}
 	if w.tune != nil {
 		w.tune(s, &c)
@@ -233,7 +237,7 @@ func (w *world) trouble() {
 	other := w.any()
 	what := ""
 	note := func(s string) { what = s; w.faults[s]++ }
-	switch w.random.IntN(12) {
+	switch w.random.IntN(15) {
 	case 0, 1:
 		note("isolate")
 		w.cable.split(map[string]bool{victim.id: true}, w.ids())
@@ -281,6 +285,8 @@ func (w *world) trouble() {
 		other.node.Load().TransferLeadership(w.within(2*time.Second), "", "chaos") //nolint:errcheck // it may be refused
 	case 11:
 		w.rearrange(victim, note)
+	default:
+		w.meddle(victim, other, while, note)
 	}
 	if w.log != nil {
 		fmt.Fprintf(w.log, "FAULT %s %s %v\n", what, victim.id, while)
@@ -309,7 +315,7 @@ func (w *world) rearrange(victim *slot, note func(string)) {
 		victim.fresh = true
 		w.newDir(victim)
 		w.start(victim)
-		by.Admit(w.within(5*time.Second), victim.id, addressOf(victim.id)) //nolint:errcheck // mend does it again
+		by.Admit(w.within(5*time.Second), victim.id, victim.address) //nolint:errcheck // mend does it again
 	}
 }
 
@@ -321,7 +327,7 @@ func (w *world) mend() {
 		w.until("a node takes "+s.id+" back", func() bool {
 			for _, by := range w.slots {
 				var e *fleet.Error
-				err := by.node.Load().Admit(w.within(3*time.Second), s.id, addressOf(s.id))
+				err := by.node.Load().Admit(w.within(3*time.Second), s.id, s.address)
 				if err == nil || errors.As(err, &e) {
 					return true
 				}

@@ -12,6 +12,9 @@ import (
 	"time"
 )
 
+// ErrOtherCluster means that the other end is a node of another cluster.
+var ErrOtherCluster = errors.New("it belongs to another cluster")
+
 // serverConfig lets members in by their certificate, and new nodes without one
 // where they can do nothing but join.
 func (t *TLS) serverConfig() *tls.Config {
@@ -64,7 +67,7 @@ func (t *TLS) proven(cs tls.ConnectionState, usage x509.ExtKeyUsage) error {
 		return err
 	}
 	if cluster != t.cfg.Cluster {
-		return fmt.Errorf("it belongs to another cluster: it is node %s of cluster %s, and this is cluster %s", node, cluster, t.cfg.Cluster)
+		return fmt.Errorf("%w: it is node %s of cluster %s, and this is cluster %s", ErrOtherCluster, node, cluster, t.cfg.Cluster)
 	}
 	now := t.cfg.Now()
 	_, err = leaf.Verify(x509.VerifyOptions{Roots: t.roots, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{usage}})
