@@ -124,7 +124,7 @@ func TestAProfileIsNotGivenWithoutItsFiles(t *testing.T) {
 	for _, s := range b.seen.Of(profileMAC) {
 		said += s.Text + "\n"
 	}
-	if !strings.Contains(said, "was told to boot its own disk: not into profile live: its file initrd.gz is not available on this node: ") {
+	if !strings.Contains(said, "was told to boot its own disk: cannot boot profile live: its file initrd.gz is not available on this node: ") {
 		t.Errorf("its timeline says\n%s", said)
 	}
 	delete(gone, strings.Repeat("bb", 32))

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -276,4 +277,19 @@ func TestADamagedNodeIsFilledAgain(t *testing.T) {
 		}
 		return false
 	})
+}
+
+func TestACommandThatAMemberDoesNotKnowIsRefused(t *testing.T) {
+	t.Parallel()
+	n := consensustest.NewCluster(t, 1, nil).Nodes[0]
+	if err := n.Admit(t.Context(), "old", consensustest.Address(t)); err != nil {
+		t.Fatal(err)
+	}
+	consensustest.Propose[any](t, n, fleet.PutNode{Node: fleet.Node{ID: "old", Name: "rack7", Level: 1}})
+	for _, body := range []fleet.Body{fleet.Checkpoint{}, fleet.RaiseLevel{Level: 2}} {
+		if _, err := n.Propose(t.Context(), body); fleet.ErrorCode(err) != fleet.Conflict || !strings.Contains(err.Error(), "upgrade these nodes: rack7") {
+			t.Errorf("%T: %v", body, err)
+		}
+	}
+	consensustest.Propose[any](t, n, fleet.RaiseLevel{Level: 1})
 }

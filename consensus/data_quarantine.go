@@ -26,7 +26,9 @@ const refillTime = 20 * time.Second
 func (n *Node) openOrRefill() (*disk, error) {
 	cfg, others := n.cfg, n.rememberedMembers()
 	var damage error
-	if n.dir.has(dbFile) || n.dir.has(joiningFile) || len(others) == 0 {
+	if n.dir.has(divergedFile) {
+		damage = ErrDiverged
+	} else if n.dir.has(dbFile) || n.dir.has(joiningFile) || len(others) == 0 {
 		cfg.Join = cfg.Join || n.dir.has(joiningFile)
 		k, err := openDisk(n.dir, cfg)
 		if err == nil || !errors.Is(err, ErrCorrupt) {
@@ -82,7 +84,7 @@ func (n *Node) putAside() error {
 	if err := os.MkdirAll(to, 0o700); err != nil {
 		return err
 	}
-	for _, name := range []string{dbFile, "snapshots"} {
+	for _, name := range []string{dbFile, "snapshots", divergedFile} {
 		if err := os.Rename(n.dir.file(name), to+"/"+name); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err
 		}

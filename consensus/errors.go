@@ -49,6 +49,9 @@ var (
 	// ErrDuplicate says that the node stopped because another one runs with the same id.
 	ErrDuplicate = errors.New("this data directory is a copy")
 
+	// ErrDiverged says that the node stopped because its state differs from the majority's.
+	ErrDiverged = errors.New("the state of this node differs from that of the others; start it again (lpmos up) and it will copy theirs")
+
 	// ErrApply says that a committed entry could not be applied, so the node
 	// stopped rather than diverge from the others.
 	ErrApply = errors.New("a committed entry could not be applied; the node has stopped")

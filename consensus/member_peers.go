@@ -51,8 +51,10 @@ type peerStatus struct {
 	Problem   string    `json:"problem,omitempty"`
 	Described Described `json:"described,omitzero"`
 
-	Lineage history.Lineage   `json:"lineage"`
-	Reaches map[string]string `json:"reaches,omitempty"` // addresses of peers, by id
+	Level      int               `json:"level"` // see fleet.Level
+	Checkpoint checkpoint        `json:"checkpoint,omitzero"`
+	Lineage    history.Lineage   `json:"lineage"`
+	Reaches    map[string]string `json:"reaches,omitempty"` // addresses of peers, by id
 	// The answer to a hello.
 	YouWere  history.Mark `json:"you_were,omitzero"`
 	YouRunAt string       `json:"you_run_at,omitempty"`
@@ -67,7 +69,7 @@ func (p *peers) get(id string) peer {
 
 func (n *Node) ownStatus() peerStatus {
 	st := peerStatus{ID: n.dir.id, Time: n.cfg.Now(), Term: n.raft.CurrentTerm(), Applied: n.appliedIndex(), LastLog: n.raft.LastIndex(), Filling: !n.mayVote()}
-	st.Lineage, st.Reaches = n.claim().Lineage, map[string]string{}
+	st.Level, st.Checkpoint, st.Lineage, st.Reaches = fleet.Level, n.lastCheckpoint(), n.claim().Lineage, map[string]string{}
 	for id, p := range n.peers.byID.Range {
 		if p := p.(peer); p.err == nil {
 			st.Reaches[id.(string)] = p.address
@@ -100,6 +102,7 @@ func (n *Node) pollPeers() {
 			})
 		}
 	}
+	n.compareCheckpoints()
 	n.regainVote()
 	n.becomeReady()
 	n.rememberMembers(n.servers())

@@ -61,6 +61,7 @@ type Node struct {
 	callServer http.Server
 	peers      peers
 	past       past
+	checkpoint atomic.Pointer[checkpoint]
 	changing   chan struct{} // full while the leader changes the members
 	news       news
 	metrics    metrics
@@ -138,6 +139,7 @@ func (n *Node) start() (err error) {
 		n.serveCalls()
 		n.every(pollEvery, n.pollPeers)
 		n.every(time.Second, func() { _ = n.saveHistory() }) // a failing disk is reported by the log's own writes
+		n.every(checkpointEvery, n.proposeCheckpoint)
 		n.every(liveEvery, n.sendLive)
 		n.every(min(time.Second, n.cfg.SettleAfter/2+time.Millisecond), n.reconcileMembers)
 	}

@@ -30,6 +30,9 @@ func (n *Node) Propose(ctx context.Context, body fleet.Body) (any, error) {
 		return nil, n.whyStopped()
 	}
 	defer n.inFlight.Done()
+	if old := n.below(fleet.LevelOf(body)); len(old) > 0 {
+		return nil, refused("not every node supports this yet; first upgrade these nodes: %s", strings.Join(old, ", "))
+	}
 	if fin, ok := body.(fleet.FinishInstall); ok {
 		// The rule asks which stage was reached; the newest answer may not be in
 		// the log yet.
@@ -38,6 +41,19 @@ func (n *Node) Propose(ctx context.Context, body fleet.Body) (any, error) {
 		}
 	}
 	return n.commit(ctx, body)
+}
+
+// below names the members that do not support a level, by their last answer or else by their record.
+func (n *Node) below(level int) (names []string) {
+	if level == 0 {
+		return nil
+	}
+	for _, s := range n.others(n.servers()) {
+		if id, p := string(s.ID), n.peers.get(string(s.ID)); p.status.Level < level && (!p.at.IsZero() || n.recordOf(id).Level < level) {
+			names = append(names, n.nameOf(id))
+		}
+	}
+	return names
 }
 
 // enter counts a proposal in, unless the node is closing or has failed.

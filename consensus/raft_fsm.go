@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"runtime/debug"
+	"slices"
 
 	"github.com/hashicorp/raft"
 
@@ -50,6 +51,9 @@ func (n *Node) apply(index uint64, cmds []fleet.Command) {
 	all := s.ApplyAll(index, cmds, func(c fleet.Command, result any, err error) {
 		answered = n.waiters.tell(c.ID, outcome{result, err}) || answered
 	})
+	if slices.ContainsFunc(cmds, func(c fleet.Command) bool { return c.Body == fleet.Checkpoint{} }) {
+		n.takeCheckpoint(index)
+	}
 	switch {
 	case n.next == nil:
 		n.feed.publish(all, n.progress.applied(all))

@@ -135,7 +135,7 @@ func (s *Survivor) Recover(by, reason string) error {
 		return fmt.Errorf("recover: %w", err)
 	}
 	// The person has decided that this log counts, however old it is.
-	if err := errors.Join(s.dir.remove(historyFile), s.dir.remove(joiningFile)); err != nil {
+	if err := errors.Join(s.dir.remove(historyFile), s.dir.remove(joiningFile), s.dir.remove(divergedFile)); err != nil {
 		return fmt.Errorf("recover: %w", err)
 	}
 	rc := raft.DefaultConfig()

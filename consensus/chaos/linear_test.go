@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -14,6 +15,8 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
+
+	"github.com/lpmos/lpmos/consensus"
 )
 
 // number is a setting of the long runs, for which see the Makefile.
@@ -100,6 +103,10 @@ func play(t *testing.T, seed uint64, nodes, seconds int, a access, trouble bool)
 					s.ask(c, slot.node.Load(), input{kind: read, task: k}, 5*time.Second)
 				}
 			}
+			// A checkpoint may be on its way.
+			w.until("all have applied as much", func() bool {
+				return !slices.ContainsFunc(w.nodes(), func(n *consensus.Node) bool { return n.Status().Applied != w.nodes()[0].Status().Applied })
+			})
 			want := content(w.slots[0].node.Load())
 			for _, slot := range w.slots[1:] {
 				if got := content(slot.node.Load()); got != want {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/lpmos/lpmos/consensus"
@@ -245,6 +246,30 @@ func TestARemovedNodeIsTold(t *testing.T) {
 					w.start(n3)
 				}
 				w.says(n3, "was removed from the cluster", "lpmos node token")
+			})
+		})
+	}
+}
+
+func TestANodeWhoseStateDiffersStopsAndIsFilledAgain(t *testing.T) {
+	for _, role := range []string{"leader", "follower"} {
+		t.Run(role, func(t *testing.T) {
+			three(t, func(w *world, n1, _, _ *slot) {
+				w.write(n1, "kept")
+				w.order()
+				odd := w.slots[slices.IndexFunc(w.slots, func(s *slot) bool { return s.node.Load().Status().Role == role })]
+				synctest.Wait() // nobody else reads the state now
+				odd.node.Load().View(func(s *fleet.State) { s.Node("kept").Name = "flipped" })
+				w.until("it stops", func() bool { return len(odd.node.Load().Failed()) > 0 })
+				if err := <-odd.node.Load().Failed(); !errors.Is(err, consensus.ErrDiverged) {
+					w.t.Error(err)
+				}
+				w.stop(odd)
+				w.start(odd)
+				w.allHave("kept")
+				if aside, _ := filepath.Glob(filepath.Join(odd.dir, "damaged-*", "raft.db")); len(aside) != 1 || strings.Contains(content(odd.node.Load()), "flipped") {
+					w.t.Errorf("it was not filled again; aside: %v", aside)
+				}
 			})
 		})
 	}

@@ -352,10 +352,13 @@ func (w *world) mend() {
 	w.order()
 }
 
-// content is a node's state, without what the node alone keeps of it.
+// content is a node's state without the header, and its digest.
 func content(n *consensus.Node) string {
 	var b bytes.Buffer
-	n.View(func(s *fleet.State) { s.Snapshot().Write(&b) }) //nolint:errcheck // into memory
+	n.View(func(s *fleet.State) {
+		s.Snapshot().Write(&b) //nolint:errcheck // into memory
+		b.WriteString(s.Snapshot().Digest())
+	})
 	_, rest, _ := strings.Cut(b.String(), "\n")
 	return rest
 }

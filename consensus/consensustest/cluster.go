@@ -53,7 +53,7 @@ func NewCluster(t testing.TB, n int, tune func(i int, c *consensus.Config)) *Clu
 			cancel()
 		}
 		c.Ready(i)
-		Propose[*fleet.Node](t, c.Nodes[i], fleet.PutNode{Node: fleet.Node{ID: Name(i), Name: Name(i), RegionID: "dc1", ClusterAddress: c.addrs[i]}})
+		Propose[*fleet.Node](t, c.Nodes[i], fleet.PutNode{Node: fleet.Node{ID: Name(i), Name: Name(i), RegionID: "dc1", Level: fleet.Level, ClusterAddress: c.addrs[i]}})
 	}
 	c.Until("all nodes vote that should", func() bool {
 		// On every node: what the leader alone knows of is not agreed on yet.

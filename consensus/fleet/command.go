@@ -178,7 +178,7 @@ type AdvanceItem struct {
 	Progress   wire.Progress
 }
 
-// bodies lists every command under its name in the log. Names never change.
+// bodies lists every command under its name in the log. Names never change. A new one also goes into LevelOf.
 var bodies = map[string]Body{
 	"put_node":        PutNode{},
 	"put_image":       PutImage{},
@@ -209,6 +209,7 @@ var bodies = map[string]Body{
 	"yield_pool":      YieldPool{},
 	"take_pool":       TakePool{},
 	"put_policy":      PutPolicy{},
+	"checkpoint":      Checkpoint{},
 	"raise_level":     RaiseLevel{},
 	"describe_image":  DescribeImage{},
 	"protect_machine": ProtectMachine{},

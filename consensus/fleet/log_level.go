@@ -18,7 +18,7 @@ import (
 //	   chosen by a rule; host names can be fully qualified; profile templates can contain other
 //	   languages' braces, and a kernel can come with more files; machines with Secure Boot boot
 //	   signed profiles; the cluster has a certificate authority for firmware
-//	2  the policy says how long approvals last; the audit is reworded (audit_wording.go)
+//	2  the policy says how long approvals last; the audit is reworded (audit_wording.go); checkpoints
 const Level = 2
 
 // RaiseLevel moves the cluster to a level that all of its nodes support. It does nothing if the
@@ -31,6 +31,19 @@ func (b RaiseLevel) apply(s *State, c Command) (any, error) {
 		s.note(c, AuditRecord{What: s.say("the cluster moved to level %d, which all of its nodes support", b.Level)})
 	}
 	return nil, nil
+}
+
+// LevelOf is the level that a node must support to read a command. An older node would stop at it.
+func LevelOf(b Body) int {
+	switch b := b.(type) {
+	case RaiseLevel:
+		return max(b.Level, 1)
+	case DescribeImage, PutFirmwareKey:
+		return 1
+	case Checkpoint:
+		return 2
+	}
+	return 0
 }
 
 // Level returns the cluster's current level.

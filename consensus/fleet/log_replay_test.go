@@ -57,6 +57,7 @@ func writeLog(t *testing.T, name string) {
 	do(ask("rescue"))
 	do(CancelBoot{MachineID: "m1", By: "ann"})
 	do(NoteFailedLogins{[]FailedLogins{{Name: "x", From: "192.0.2.1", Count: 2}}})
+	do(Checkpoint{})
 	if err := errors.Join(os.WriteFile(name+".jsonl", out.Bytes(), 0o644), os.WriteFile(name+".snapshot", snapshotOf(t, r.s), 0o644)); err != nil {
 		t.Fatal(err)
 	}
