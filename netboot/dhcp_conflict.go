@@ -16,11 +16,12 @@ func (s *Server) AddressConflict(addr netip.Addr, macs, ids []string) string {
 		mac, isMAC := ParseMAC(owner)
 		return isMAC && slices.Contains(macs, mac) || slices.ContainsFunc(ids, func(id string) bool { return id != "" && strings.EqualFold(id, owner) })
 	}
-	if owner, ok := s.reserved.configured[addr]; ok && !mine(owner) {
+	list := s.reserved.list.Load()
+	if owner, ok := list.configured[addr]; ok && !mine(owner) {
 		return "is reserved for " + clip(owner) + " in the configuration"
 	}
-	for _, other := range s.reserved.addrs {
-		if owner := s.reserved.configured[other]; other != addr && mine(owner) {
+	for _, other := range list.addrs {
+		if owner := list.configured[other]; other != addr && mine(owner) {
 			return fmt.Sprintf("conflicts with the configuration, which reserves %s for %s", other, clip(owner))
 		}
 	}

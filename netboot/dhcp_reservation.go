@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lpmos/lpmos/netboot/lease"
@@ -36,9 +37,19 @@ const (
 // one, each node picks the card that asks first.
 type reservations struct {
 	Fleet
-	owners     func(ids []string) map[string][]Owner // see Config.Owners; may be nil
-	leases     *lease.Store
-	now        func() time.Time
+	owners func(ids []string) map[string][]Owner // see Config.Owners; may be nil
+	leases *lease.Store
+	now    func() time.Time
+	list   atomic.Pointer[reservationList]
+
+	mu    sync.Mutex
+	cards map[string]cardAsked // holders of reservations, by UUID
+	known map[string][]Owner
+	asked time.Time // when known was loaded
+}
+
+// reservationList indexes the configured reservations. A reload replaces it whole.
+type reservationList struct {
 	byMAC      map[string]netip.Addr
 	byID       map[string]netip.Addr // lower case
 	ids        []string              // of byID, as they were configured
@@ -46,11 +57,6 @@ type reservations struct {
 	next       []netip.Addr          // the servers that boot some of the machines
 	configured map[netip.Addr]string // Reservation.Machine
 	options    map[netip.Addr]Options
-
-	mu    sync.Mutex
-	cards map[netip.Addr]cardAsked // holders of reservations by UUID or serial number
-	known map[string][]Owner
-	asked time.Time // when known was loaded
 }
 
 type cardAsked struct {
@@ -60,39 +66,55 @@ type cardAsked struct {
 
 // reserve adds the reservations to what the fleet says.
 func reserve(f Fleet, all []Reservation, owners func([]string) map[string][]Owner, leases *lease.Store, now func() time.Time) (*reservations, error) {
-	r := &reservations{Fleet: f, owners: owners, leases: leases, now: now, byMAC: map[string]netip.Addr{}, byID: map[string]netip.Addr{}, configured: map[netip.Addr]string{}, options: map[netip.Addr]Options{}, cards: map[netip.Addr]cardAsked{}}
-	for _, one := range all {
-		if !one.Addr.Is4() || slices.Contains(r.addrs, one.Addr) {
-			return nil, fmt.Errorf("reservation of %s for %.60q: reserved twice, or not an IPv4 address", one.Addr, one.Machine)
-		}
-		mac, isMAC := ParseMAC(one.Machine)
-		if isMAC {
-			r.byMAC[mac] = one.Addr
-		}
-		// Twelve bare digits can be a MAC or a serial number, so they match both.
-		if !isMAC || !strings.ContainsAny(one.Machine, ":-. ") {
-			id := strings.ToLower(one.Machine)
-			r.byID[id] = one.Addr
-			r.ids = append(r.ids, id)
-		}
-		r.addrs = append(r.addrs, one.Addr)
-		r.configured[one.Addr] = one.Machine
-		r.options[one.Addr] = one.Options
-		if next := one.Options.NextServer; next.IsValid() {
-			r.next = append(r.next, next)
-		}
+	r := &reservations{Fleet: f, owners: owners, leases: leases, now: now, cards: map[string]cardAsked{}}
+	if err := r.set(all); err != nil {
+		return nil, err
 	}
 	return r, nil
 }
 
+// SetReservations replaces the reservations of a running server. On error the old ones stay.
+func (s *Server) SetReservations(all []Reservation) error { return s.reserved.set(all) }
+
+// set replaces the list. It keeps cards: a running system renews its lease without sending its UUID.
+func (r *reservations) set(all []Reservation) error {
+	list := &reservationList{byMAC: map[string]netip.Addr{}, byID: map[string]netip.Addr{}, configured: map[netip.Addr]string{}, options: map[netip.Addr]Options{}}
+	for _, one := range all {
+		if !one.Addr.Is4() || slices.Contains(list.addrs, one.Addr) {
+			return fmt.Errorf("reservation of %s for %.60q: reserved twice, or not an IPv4 address", one.Addr, one.Machine)
+		}
+		mac, isMAC := ParseMAC(one.Machine)
+		if isMAC {
+			list.byMAC[mac] = one.Addr
+		}
+		// Twelve bare digits can be a MAC or a serial number, so they match both.
+		if !isMAC || !strings.ContainsAny(one.Machine, ":-. ") {
+			id := strings.ToLower(one.Machine)
+			list.byID[id] = one.Addr
+			list.ids = append(list.ids, id)
+		}
+		list.addrs = append(list.addrs, one.Addr)
+		list.configured[one.Addr] = one.Machine
+		list.options[one.Addr] = one.Options
+		if next := one.Options.NextServer; next.IsValid() {
+			list.next = append(list.next, next)
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.list.Store(list)
+	r.known = nil
+	return nil
+}
+
 // saw notes the card of an unknown machine whose UUID has a reservation. r may be nil.
 func (r *reservations) saw(m Machine) {
-	if r == nil || len(r.byID) == 0 {
+	if r == nil || len(r.list.Load().byID) == 0 {
 		return
 	}
 	for _, uuid := range m.UUIDs() {
-		if addr, ok := r.byID[uuid]; ok && len(r.ownersOf(uuid)) == 0 {
-			r.claim(addr, m.MAC)
+		if _, ok := r.list.Load().byID[uuid]; ok && len(r.ownersOf(uuid)) == 0 {
+			r.claim(uuid, m.MAC)
 		}
 	}
 }
@@ -105,17 +127,17 @@ func (r *reservations) ownersOf(id string) []Owner {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if now := r.now(); r.known == nil || now.Sub(r.asked) >= ownersFor {
-		r.known, r.asked = r.owners(r.ids), now
+		r.known, r.asked = r.owners(r.list.Load().ids), now
 	}
 	return r.known[id]
 }
 
-// claim gives the address to a card, unless another has asked recently.
-func (r *reservations) claim(addr netip.Addr, mac string) {
+// claim gives the reservation for an id to a card, unless another has asked recently.
+func (r *reservations) claim(id, mac string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if c, now := r.cards[addr], r.now(); c.mac == mac || c.mac == "" || now.Sub(c.asked) >= reservedTo {
-		r.cards[addr] = cardAsked{mac: mac, asked: now}
+	if c, now := r.cards[id], r.now(); c.mac == mac || c.mac == "" || now.Sub(c.asked) >= reservedTo {
+		r.cards[id] = cardAsked{mac: mac, asked: now}
 	}
 }
 
@@ -126,17 +148,17 @@ func (r *reservations) card(id string) string {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.cards[r.byID[id]].mac
+	return r.cards[id].mac
 }
 
 // reserved is the address that the configuration names for the machine with that card.
-func (r *reservations) reserved(mac string) (netip.Addr, bool) {
-	if addr, ok := r.byMAC[mac]; ok {
+func (r *reservations) reserved(list *reservationList, mac string) (netip.Addr, bool) {
+	if addr, ok := list.byMAC[mac]; ok {
 		return addr, true
 	}
-	for _, id := range r.ids {
+	for _, id := range list.ids {
 		if r.card(id) == mac {
-			return r.byID[id], true
+			return list.byID[id], true
 		}
 	}
 	return netip.Addr{}, false
@@ -147,14 +169,15 @@ func (r *reservations) optionsFor(mac string) Options {
 	if r == nil {
 		return Options{}
 	}
-	addr, _ := r.reserved(mac)
-	return r.options[addr]
+	list := r.list.Load()
+	addr, _ := r.reserved(list, mac)
+	return list.options[addr]
 }
 
 // Address returns the machine's reserved address, or else its fixed one.
 func (r *reservations) Address(mac string) (netip.Addr, bool) {
 	kept, known := r.Fleet.Address(mac)
-	addr, ok := r.reserved(mac)
+	addr, ok := r.reserved(r.list.Load(), mac)
 	if !ok || known && kept == addr {
 		return kept, known
 	}
@@ -167,7 +190,8 @@ func (r *reservations) Address(mac string) (netip.Addr, bool) {
 
 // alarms are the reservations that more than one machine claims.
 func (r *reservations) alarms() (out []string) {
-	for _, id := range r.ids {
+	list := r.list.Load()
+	for _, id := range list.ids {
 		owners := r.ownersOf(id)
 		if len(owners) < 2 {
 			continue
@@ -176,32 +200,34 @@ func (r *reservations) alarms() (out []string) {
 		for _, o := range owners {
 			names = append(names, o.Name)
 		}
-		addr := r.byID[id]
+		addr := list.byID[id]
 		out = append(out, fmt.Sprintf("%d machines claim the address %s, which is reserved for %s: %s; %s, which was seen first, has it. Reserve it by MAC, or assign the others an address with lpmos machine address",
-			len(owners), addr, clip(r.configured[addr]), strings.Join(names, ", "), owners[0].Name))
+			len(owners), addr, clip(list.configured[addr]), strings.Join(names, ", "), owners[0].Name))
 	}
 	return out
 }
 
 // Taken reports whether an unknown client may not have the address.
 func (r *reservations) Taken(addr netip.Addr) bool {
-	return slices.Contains(r.addrs, addr) || slices.Contains(r.next, addr) || r.Fleet.Taken(addr)
+	list := r.list.Load()
+	return slices.Contains(list.addrs, addr) || slices.Contains(list.next, addr) || r.Fleet.Taken(addr)
 }
 
 // table lists the reservations for display.
 func (r *reservations) table() []lease.Holding {
+	list := r.list.Load()
 	macs := map[netip.Addr]string{}
-	for mac, a := range r.byMAC {
+	for mac, a := range list.byMAC {
 		macs[a] = mac
 	}
-	for id, a := range r.byID {
+	for id, a := range list.byID {
 		if card := r.card(id); card != "" || macs[a] == "" {
 			macs[a] = card
 		}
 	}
 	var out []lease.Holding
-	for _, a := range r.addrs {
-		out = append(out, lease.Holding{Addr: a, State: lease.Reserved, MAC: macs[a], Why: "for " + clip(r.configured[a])})
+	for _, a := range list.addrs {
+		out = append(out, lease.Holding{Addr: a, State: lease.Reserved, MAC: macs[a], Why: "for " + clip(list.configured[a])})
 	}
 	return out
 }

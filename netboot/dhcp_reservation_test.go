@@ -131,3 +131,30 @@ func TestAReservationThatTwoClaimIsAnAlarm(t *testing.T) {
 		t.Errorf("the table is %+v", table)
 	}
 }
+
+func TestReservationsAreReplacedWhileServing(t *testing.T) {
+	t.Parallel()
+	s := newSetup(t, ModeDHCP)
+	set := func(machine, addr string) error {
+		return s.SetReservations([]Reservation{{Machine: machine, Addr: netip.MustParseAddr(addr)}})
+	}
+	const uuid = "12345678-abcd-cdef-0102-030405060708"
+	for _, step := range []struct {
+		name, machine, addr string
+		opts                map[uint8][]byte
+		refused             bool
+		want                string
+	}{
+		{"added", uuid, "10.77.0.50", map[uint8][]byte{97: append([]byte{0}, testUUID[:]...)}, false, "10.77.0.50"},
+		{"changed, and asked for without the UUID", uuid, "10.77.0.51", nil, false, "10.77.0.51"},
+		{"invalid", uuid, "::1", nil, true, "10.77.0.51"},
+		{"given to another machine", macB, "10.77.0.51", nil, false, "10.77.0.100"},
+	} {
+		if err := set(step.machine, step.addr); (err != nil) != step.refused {
+			t.Fatalf("%s: error %v", step.name, err)
+		}
+		if d, _ := s.ask(t, packet{kind: discover, opts: step.opts}); d == nil || d.YourIPAddr.String() != step.want {
+			t.Errorf("%s: offered %v, want %s", step.name, d, step.want)
+		}
+	}
+}

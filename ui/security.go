@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/auth"
@@ -17,18 +18,33 @@ import (
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self'; " +
 	"base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
 
+// guard is the handler that secure returns.
+type guard struct {
+	http.Handler
+	hosts atomic.Pointer[[]string] // lower case
+}
+
+// SetHosts replaces Config.Hosts while the dashboard is being served.
+func (u *UI) SetHosts(names []string) { u.handler.(*guard).setHosts(names) }
+
+func (g *guard) setHosts(names []string) {
+	hosts := make([]string, len(names))
+	for i, h := range names {
+		hosts[i] = strings.ToLower(h)
+	}
+	g.hosts.Store(&hosts)
+}
+
 // secure checks the Host header, refuses cross-site writes and sets the security headers.
-func secure(cfg Config, next http.Handler) http.Handler {
+func secure(cfg Config, next http.Handler) *guard {
 	cross := http.NewCrossOriginProtection()
 	cross.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		api.NewProblem(http.StatusForbidden, "cross-site request refused; use this node's own dashboard").WriteTo(w)
 	}))
 	inner := cross.Handler(noForms(next))
-	hosts := make([]string, len(cfg.Hosts))
-	for i, h := range cfg.Hosts {
-		hosts[i] = strings.ToLower(h)
-	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	g := &guard{}
+	g.setHosts(cfg.Hosts)
+	g.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
 		h.Set("Content-Security-Policy", policy)
 		h.Set("X-Content-Type-Options", "nosniff")
@@ -37,7 +53,7 @@ func secure(cfg Config, next http.Handler) http.Handler {
 		h.Set("Cross-Origin-Resource-Policy", "same-origin")
 		// An unknown name may be another site's, pointed at this node (DNS rebinding). An IP address cannot
 		// be.
-		if !ourHost(r.Host, hosts) {
+		if !ourHost(r.Host, *g.hosts.Load()) {
 			api.NewProblem(http.StatusMisdirectedRequest, "this node does not answer to that name; use its address, or add the name to its configuration").WriteTo(w)
 			return
 		}
@@ -50,6 +66,7 @@ func secure(cfg Config, next http.Handler) http.Handler {
 		}
 		inner.ServeHTTP(w, r)
 	})
+	return g
 }
 
 // noForms refuses writes that an HTML form could have sent.
