@@ -41,14 +41,31 @@ func newHTTPSBoot(cfg config.Config, m *cluster.Member, addrs []netip.Addr, log 
 	}
 	h.given = &dashboardCert{log: log, certFile: cfg.TLSCert, keyFile: cfg.TLSKey}
 	cert, err := h.given.get(nil)
-	if err == nil && cert.Leaf.PublicKeyAlgorithm != x509.RSA {
-		log.Warn("tls_cert has no RSA key, and most firmware supports only RSA: it may refuse to boot over HTTPS", "file", cfg.TLSCert)
+	if err == nil {
+		h.warnUnlessRSA(cert, cfg.TLSCert)
 	}
 	if errors.Is(err, errCertificateExpired) { // other machines boot all the same
 		log.Error("firmware cannot boot over HTTPS", "err", err)
 		err = nil
 	}
 	return h, err
+}
+
+func (h *httpsBoot) warnUnlessRSA(cert *tls.Certificate, file string) {
+	if cert.Leaf.PublicKeyAlgorithm != x509.RSA {
+		h.log.Warn("tls_cert has no RSA key, and most firmware supports only RSA: it may refuse to boot over HTTPS", "file", file)
+	}
+}
+
+// reload switches to cert, which was read from cfg's files, if firmware is shown tls_cert. h may be nil.
+func (h *httpsBoot) reload(cfg config.Config, cert *tls.Certificate) {
+	if h == nil || h.given == nil || cfg.TLSCert == "" {
+		return
+	}
+	h.warnUnlessRSA(cert, cfg.TLSCert)
+	h.given.mu.Lock()
+	defer h.given.mu.Unlock()
+	h.given.certFile, h.given.keyFile, h.given.shown = cfg.TLSCert, cfg.TLSKey, cert
 }
 
 // host returns the host for this address's boot URL, which firmware compares with the certificate. It

@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"runtime/debug"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/oklog/ulid/v2"
@@ -38,24 +39,22 @@ import (
 )
 
 // Run runs a node until ctx ends. It returns nil after an orderly stop, even during startup. A new
-// data directory becomes a single-node cluster.
-func Run(ctx context.Context, cfg config.Config, version string, log *slog.Logger, examine Examiner, welcome Welcome) error {
-	return run(ctx, cfg, cluster.Invitation{}, version, log, examine, welcome)
+// data directory becomes a single-node cluster. process may be nil.
+func Run(ctx context.Context, cfg config.Config, version string, log *slog.Logger, process *Process, welcome Welcome) error {
+	return run(ctx, cfg, cluster.Invitation{}, version, log, process, welcome)
 }
-
-// Examiner checks the node's host for problems that keep machines from booting. It is passed in
-// because it uses packages that may start programs, which this one must not import.
-type Examiner func(context.Context) api.Examination
 
 // Join is like Run, but a new data directory joins the cluster of the invitation. A node that is
 // already a member just runs.
-func Join(ctx context.Context, cfg config.Config, inv cluster.Invitation, version string, log *slog.Logger, examine Examiner) error {
-	return run(ctx, cfg, inv, version, log, examine, Welcome{})
+func Join(ctx context.Context, cfg config.Config, inv cluster.Invitation, version string, log *slog.Logger, process *Process) error {
+	return run(ctx, cfg, inv, version, log, process, Welcome{})
 }
 
 // node holds the parts of a running node, grouped by the step that opens them.
 type node struct {
-	cfg     config.Config
+	cfg     config.Config // as at startup
+	live    atomic.Pointer[settings]
+	process *Process
 	version string
 	log     *slog.Logger
 	started time.Time
@@ -86,7 +85,7 @@ type node struct {
 	page   *ui.UI
 }
 
-func run(ctx context.Context, cfg config.Config, inv cluster.Invitation, version string, log *slog.Logger, examine Examiner, welcome Welcome) (err error) {
+func run(ctx context.Context, cfg config.Config, inv cluster.Invitation, version string, log *slog.Logger, process *Process, welcome Welcome) (err error) {
 	manager, err := systemd.NewNotifier(os.Getenv)
 	if err != nil {
 		return err
@@ -96,7 +95,7 @@ func run(ctx context.Context, cfg config.Config, inv cluster.Invitation, version
 		return err
 	}
 	defer lock.Close()
-	n := &node{cfg: cfg, version: version, log: log, started: time.Now()}
+	n := &node{cfg: cfg, process: process, version: version, log: log, started: time.Now()}
 	defer func() { err = errors.Join(err, n.close()) }()
 
 	if err := n.openStore(ctx, inv); err != nil {
@@ -108,7 +107,7 @@ func run(ctx context.Context, cfg config.Config, inv cluster.Invitation, version
 	if err := n.openPorts(); err != nil {
 		return err
 	}
-	if err := n.openServers(examine); err != nil {
+	if err := n.openServers(n.examiner()); err != nil {
 		return err
 	}
 	return n.serve(ctx, manager, welcome)
@@ -150,6 +149,7 @@ func (n *node) openPorts() error {
 	if err != nil {
 		return errors.Join(err, l.Close())
 	}
+	secure = n.reloadable(secure)
 	n.dashboard = dashboardURL(l.Addr(), n.cfg)
 	n.dashboardPort = firstbyte.New(n.limits.forPeople(l), firstbyte.Config{TLS: secure})
 	n.opened = append(n.opened, n.dashboardPort)
@@ -172,7 +172,7 @@ func (n *node) openPorts() error {
 }
 
 // openServers creates the servers for agents, firmware and users.
-func (n *node) openServers(examine Examiner) error {
+func (n *node) openServers(examine func(context.Context) api.Examination) error {
 	cfg, state := n.cfg, n.member.Node
 	n.peers = cluster.NewPeers(state, n.networks)
 	n.grants = &grantor{cluster: state, secret: n.member.Identity.Secret, log: n.log}
@@ -256,6 +256,7 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	}
 
 	// Users and systemd.
+	group.Go(func() error { n.reloadOnRequest(ctx); return nil })
 	group.Go(func() error { return serve(ctx, n.dashboardPort, n.limits.limitBodyTime(n.page), nil, n.log) })
 	group.Go(func() error { return serveLocal(ctx, n.socket, n.page, n.log) })
 	group.Go(func() error { return manager.Run(ctx, n.boot.Ready(), func() { state.View(func(*fleet.State) {}) }) })
@@ -323,12 +324,8 @@ func (n *node) netbootConfig() (c netboot.Config, err error) {
 		Interfaces: n.interfaces, DataDir: cfg.DataDir, BootPort: cfg.BootPort, Files: files, Log: n.log, Peers: n.peers,
 		Fleet: known, Owners: known.owners, Profiles: profileAdapter{state, n.replica, time.Now}, Journey: machineStates{state, n.agents}.of,
 		KernelArgs: cfg.KernelArgs, UEFILoader: netboot.UEFILoader(cfg.UEFILoader), NoRouterAdverts: cfg.QuietRouters, TFTPSinglePort: cfg.TFTPOnePort}
-	for _, r := range cfg.Reservations {
-		kept, err := r.Netboot()
-		if err != nil {
-			return c, err
-		}
-		c.Reservations = append(c.Reservations, kept)
+	if c.Reservations, err = cfg.NetbootReservations(); err != nil {
+		return c, err
 	}
 	if n.https != nil {
 		c.HTTPSHost = n.https.host

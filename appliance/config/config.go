@@ -5,6 +5,7 @@ package config
 
 import (
 	"fmt"
+	"log/slog"
 	"net"
 	"net/netip"
 	"strconv"
@@ -149,6 +150,26 @@ func (c Config) FetchPrefixes() []netip.Prefix {
 		}
 	}
 	return out
+}
+
+// Level returns log_level, or info if it is not set.
+func (c Config) Level() (level slog.Level) {
+	if err := level.UnmarshalText([]byte(c.LogLevel)); err != nil {
+		return slog.LevelInfo
+	}
+	return level
+}
+
+// NetbootReservations converts the reservations for package netboot.
+func (c Config) NetbootReservations() (all []netboot.Reservation, err error) {
+	for _, r := range c.Reservations {
+		one, err := r.Netboot()
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, one)
+	}
+	return all, nil
 }
 
 // checkListen rejects an address that the node could not listen on.

@@ -13,10 +13,14 @@ import (
 	"github.com/lpmos/lpmos/ui/textfile"
 )
 
+// DefaultDataDir is the default of data_dir.
+const DefaultDataDir = "/var/lib/lpmos"
+
 // Key is one configuration key.
 type Key struct {
 	Name    string   // the YAML tag of its field in Config
 	Doc     string   // one or two sentences
+	Reloads bool     // a running node applies a change on SIGHUP
 	usual   string   // the default, in flag syntax
 	choices []string // the allowed values; nil for any
 }
@@ -41,17 +45,17 @@ var Keys = []Key{
 		Doc: "Where this node is located. Tasks and machines get the region of the node that saw them."},
 	{Name: "name", usual: "n1",
 		Doc: "The name of this node."},
-	{Name: "data_dir", usual: "/var/lib/lpmos",
+	{Name: "data_dir", usual: DefaultDataDir,
 		Doc: "Where this node keeps its log, its state and its images. Nothing else may use it."},
 	{Name: "user",
 		Doc: "The user, by name or number, that a node started by root switches to before it serves anything. This user gets the data directory. By default lpmos if that user exists, otherwise 65527. Set root to stay root."},
 	{Name: "listen", usual: "127.0.0.1:8080",
 		Doc: "Address of the dashboard and the API. On loopback plain HTTP works too; on any other address only HTTPS. fd:3 takes over an open socket."},
-	{Name: "tls_cert",
+	{Name: "tls_cert", Reloads: true,
 		Doc: "The dashboard's certificate: a PEM file that includes the intermediates, reloaded when it changes. By default the cluster's own certificate authority issues one."},
-	{Name: "tls_key",
+	{Name: "tls_key", Reloads: true,
 		Doc: "Private key for tls_cert, a PEM file."},
-	{Name: "hosts",
+	{Name: "hosts", Reloads: true,
 		Doc: "Host names of the dashboard, without the port. Loopback always works, and so does any IP address if no name is set. Every other name is refused, to prevent DNS rebinding."},
 	{Name: "cluster_listen", usual: "127.0.0.1:4747",
 		Doc: "Address at which other nodes reach this one. Nodes authenticate each other; on loopback only nodes on the same host can join."},
@@ -63,7 +67,7 @@ var Keys = []Key{
 		Doc: "HTTP port on the configured interfaces, where machines fetch boot files and agents report."},
 	{Name: "interfaces",
 		Doc: "The networks to serve; none by default. Interfaces that are not listed are not touched. Their settings are described below."},
-	{Name: "reservations",
+	{Name: "reservations", Reloads: true,
 		Doc: "Fixed addresses for machines, known or not: by MAC (for that card only), by UUID, or by the serial number of a known machine. Use the same list on every node that serves the network. An address is never taken from another machine that has it. Besides machine and address, an entry can set domain, search, ntp, routes, mtu, lease_time and options for this machine only, as for an interface, and next_server with boot_file to have another server boot it instead of LPMOS."},
 	{Name: "kernel_args",
 		Doc: "Extra arguments for the agent's kernel. For example, console=ttyS1,115200 replaces the first serial port with the second, which the BMC of some servers (Supermicro) shows."},
@@ -81,7 +85,7 @@ var Keys = []Key{
 		Doc: "Limit for copying images from other nodes, in megabytes per second; 0 for no limit. Data that a machine is waiting for is never throttled."},
 	{Name: "fetch_from",
 		Doc: "Networks that images may be downloaded from although they are blocked by default: loopback (127.0.0.0/8), this host's own addresses, link-local addresses and cloud services. Use it for an image server on the node's own host."},
-	{Name: "log_level", usual: "info", choices: []string{"debug", "info", "warn", "error"},
+	{Name: "log_level", Reloads: true, usual: "info", choices: []string{"debug", "info", "warn", "error"},
 		Doc: "How much is logged: debug, info, warn or error."},
 	{Name: "log_format", usual: "text", choices: []string{"text", "json"},
 		Doc: "Log format: text or json."},
@@ -108,6 +112,35 @@ func LoadToStart(file string, getenv func(string) string, flags map[string]strin
 		return before, origins, err, nil
 	}
 	return c, from, nil, err
+}
+
+// DataDir returns the data_dir of a node that starts with this file and environment. If the file sets
+// it, invalid values of other keys are ignored: the node may have flags that override them.
+func DataDir(file string, getenv func(string) string) (string, error) {
+	if dir := getenv("LPMOS_DATA_DIR"); dir != "" {
+		return dir, nil
+	}
+	c, from, _, err := LoadToStart(file, func(string) string { return "" }, nil)
+	if err != nil && from["data_dir"] != file {
+		return "", err
+	}
+	return c.DataDir, nil
+}
+
+// Reloaded returns c with those values of next that a running node can apply. It also names the keys
+// that it changed, and those that differ but need a restart.
+func (c Config) Reloaded(next Config) (_ Config, changed, restart []string) {
+	for _, k := range Keys {
+		switch {
+		case k.get(&c) == k.get(&next):
+		case k.Reloads:
+			field(&c, k.Name).Set(field(&next, k.Name))
+			changed = append(changed, k.Name)
+		default:
+			restart = append(restart, k.Name)
+		}
+	}
+	return c, changed, restart
 }
 
 func load(file string, getenv func(string) string, flags map[string]string, lenient bool) (Config, Origins, error) {

@@ -33,6 +33,9 @@ func TestTheUnitIsClosedIn(t *testing.T) {
 		}
 	}
 	for name, want := range map[string][]string{
+		"ExecReload":              {"/bin/kill -HUP $MAINPID"},
+		"Restart":                 {"always"},
+		"StartLimitIntervalSec":   {"0"},
 		"AmbientCapabilities":     {"CAP_NET_BIND_SERVICE CAP_NET_RAW"},
 		"CapabilityBoundingSet":   {"CAP_NET_BIND_SERVICE CAP_NET_RAW"},
 		"RestrictAddressFamilies": {"AF_INET AF_INET6 AF_UNIX AF_PACKET AF_NETLINK"},

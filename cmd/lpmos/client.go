@@ -13,25 +13,33 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/spf13/cobra"
-	"golang.org/x/sys/unix"
 )
 
 // nodeFlags are the flags of every command that talks to a running node.
 type nodeFlags struct {
 	url  string
 	json bool
+	root *cobra.Command // has --config
+
+	needsSocket bool // no session or token can run the command
 }
 
 // defaultNode is used when no node is given.
 const defaultNode = "http://127.0.0.1:8080"
 
-// client connects to the node given by --node, else to the local node's socket, else to the node of
-// the saved session.
+// client connects to the first of these: the node given by --node or --config, the socket in
+// LPMOS_DATA_DIR or the default directory, the node of the saved session or token, the socket in the
+// configured data_dir. That comes last so that a file on this host never redirects a signed-in user's
+// commands to another cluster, or runs them with more rights.
 func (n *nodeFlags) client() (*client.Client, error) {
 	if n.url == "" {
-		if dir := cmp.Or(os.Getenv("LPMOS_DATA_DIR"), "/var/lib/lpmos"); unix.Access(client.SocketIn(dir), unix.W_OK) == nil {
+		if n.root.Flag("config").Changed {
+			return n.configuredNode()
+		}
+		if dir := cmp.Or(os.Getenv("LPMOS_DATA_DIR"), config.DefaultDataDir); checkSocket(dir) == nil {
 			return client.AtTheNode(dir), nil
 		}
 	}
@@ -41,6 +49,11 @@ func (n *nodeFlags) client() (*client.Client, error) {
 	}
 	address := cmp.Or(n.url, login.Node, defaultNode)
 	token := os.Getenv("LPMOS_TOKEN")
+	if n.url == "" && (n.needsSocket || login.Cookie == "" && token == "") {
+		if c, err := n.configuredNode(); err == nil {
+			return c, nil
+		}
+	}
 	var c *client.Client
 	if login.Cookie != "" && token == "" && strings.TrimSuffix(address, "/") == login.Node {
 		c, err = login.client(address)
@@ -64,7 +77,7 @@ func (n *nodeFlags) with(f func(cmd *cobra.Command, c *client.Client, args []str
 		if cmd.Context().Err() != nil {
 			return err
 		}
-		return unreachable(c, err)
+		return n.explainLocal(c, unreachable(c, err))
 	}
 }
 
@@ -80,7 +93,7 @@ func unreachable(c *client.Client, err error) error {
 		return &hinted{fmt.Errorf("node %s does not answer: %w", at, cause(away)),
 			"is a node running there? --node or LPMOS_NODE selects the node, lpmos up starts one"}
 	case client.StatusOf(err) == http.StatusUnauthorized:
-		return &hinted{err, "lpmos login " + c.Address() + " signs in, LPMOS_TOKEN is for programs; on the node's own host LPMOS_DATA_DIR names its data directory"}
+		return &hinted{err, "lpmos login " + c.Address() + " signs in, LPMOS_TOKEN is for programs; on the node's own host --config names its configuration, or LPMOS_DATA_DIR its data directory"}
 	}
 	return err
 }

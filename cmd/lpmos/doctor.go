@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/appliance"
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/datadir"
 	"github.com/lpmos/lpmos/appliance/doctor"
@@ -73,16 +72,14 @@ func colourful(w io.Writer) bool {
 	return isTerminal(w) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
 }
 
-// examiner runs the checks of lpmos doctor inside the node. A node cannot run programs and is not
+// examine runs the checks of lpmos doctor inside the node. A node cannot run programs and is not
 // root, so some checks are skipped.
-func examiner(cfg config.Config) appliance.Examiner {
-	return func(ctx context.Context) api.Examination {
-		var e api.Examination
-		h := &doctor.Host{Config: cfg, Version: version, Inside: true, BootFiles: bootimage.Files(), Now: time.Now, CheckDir: datadir.Check}
-		r := doctor.Examine(ctx, doctor.Checks(h), func(depth int, r doctor.Result) {
-			e.Checks = append(e.Checks, api.Check{ID: r.ID, Of: r.Of, Depth: depth, Verdict: string(r.Verdict), Reason: r.Reason, Fix: r.Fix})
-		})
-		e.Verdict = string(r.Verdict)
-		return e
-	}
+func examine(ctx context.Context, cfg config.Config) api.Examination {
+	var e api.Examination
+	h := &doctor.Host{Config: cfg, Version: version, Inside: true, BootFiles: bootimage.Files(), Now: time.Now, CheckDir: datadir.Check}
+	r := doctor.Examine(ctx, doctor.Checks(h), func(depth int, r doctor.Result) {
+		e.Checks = append(e.Checks, api.Check{ID: r.ID, Of: r.Of, Depth: depth, Verdict: string(r.Verdict), Reason: r.Reason, Fix: r.Fix})
+	})
+	e.Verdict = string(r.Verdict)
+	return e
 }

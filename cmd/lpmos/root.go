@@ -39,13 +39,14 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 	root.SetErr(stderr)
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return &usageError{err} })
 
-	node := &nodeFlags{}
+	node := &nodeFlags{root: root}
+	root.PersistentFlags().String("config", "", "configuration `FILE` (YAML) of the node on this host; if not given, LPMOS_CONFIG or "+defaultConfig+" if it exists")
 	root.PersistentFlags().StringVar(&node.url, "node", os.Getenv("LPMOS_NODE"), "address of the node to work with (LPMOS_NODE); if not given, the one on this host")
 	root.PersistentFlags().BoolVar(&node.json, "json", false, "print JSON")
 	root.AddCommand(upCommand(), configCommand(node), labCommand(node),
 		taskCommand(node), machineCommand(node), leaseCommand(node), watchCommand(node), imageCommand(node), profileCommand(node), bootFileCommand(node), nodeCommand(node), firmwareCACommand(node), auditCommand(node), policyCommand(node), statusCommand(node),
-		loginCommand(node), logoutCommand(node), loginLinkCommand(node), setupCodeCommand(node), userCommand(node), sessionCommand(node), tokenCommand(node),
-		backupCommand(node), restoreCommand(node), recoverCommand(node), doctorCommand(node), sbomCommand(), unitCommand())
+		loginCommand(node), logoutCommand(node), node.socketOnly(loginLinkCommand(node)), node.socketOnly(setupCodeCommand(node)), userCommand(node), sessionCommand(node), tokenCommand(node),
+		backupCommand(node), withConfiguredDataDir(restoreCommand(node)), withConfiguredDataDir(recoverCommand(node)), doctorCommand(node), sbomCommand(), unitCommand())
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
 	strict(root)

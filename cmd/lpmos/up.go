@@ -27,7 +27,9 @@ func upCommand() *cobra.Command {
 			"from standard input, since every user of this host can see a command's arguments.\n\n" +
 			"Only configured interfaces are touched. If there are none and it runs in a terminal, it asks\n" +
 			"for one and saves the answer in the configuration file; lpmos doctor checks the result.\n" +
-			"Every other flag is also a key in that file (lpmos config reference) and an LPMOS_… variable.",
+			"Every other flag is also a key in that file (lpmos config reference) and an LPMOS_… variable.\n\n" +
+			"SIGHUP reloads reservations, log_level, hosts, tls_cert and tls_key; the log names other\n" +
+			"changed keys, which need a restart. Closing the terminal does not stop the node.",
 		Args: func(cmd *cobra.Command, args []string) error {
 			switch joining := cmd.Flags().Changed("join"); {
 			case joining && len(args) != 1:
@@ -38,6 +40,7 @@ func upCommand() *cobra.Command {
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
+			hangups := catchHangups()
 			cfg, from, warning, err := config.LoadToStart(configFile(cmd), os.Getenv, options())
 			if err != nil {
 				return err
@@ -50,7 +53,8 @@ func upCommand() *cobra.Command {
 			if err := askForNetwork(cmd, &cfg, from, len(args) > 0); err != nil {
 				return err
 			}
-			log := logger(cmd.ErrOrStderr(), cfg)
+			log, level := logger(cmd.ErrOrStderr(), cfg)
+			process := &appliance.Process{Examine: examine, Reload: hangups, Load: reloader(cmd, options()), LogLevel: level}
 			if warning != nil {
 				log.Warn("the configuration has an error that lpmos config check rejects; starting anyway, as earlier releases did", "fault", warning)
 			}
@@ -58,9 +62,9 @@ func upCommand() *cobra.Command {
 				return err
 			}
 			if len(args) == 0 {
-				return appliance.Run(cmd.Context(), cfg, version, log, examiner(cfg), appliance.Welcome{To: cmd.ErrOrStderr(), Person: isTerminal(cmd.ErrOrStderr())})
+				return appliance.Run(cmd.Context(), cfg, version, log, process, appliance.Welcome{To: cmd.ErrOrStderr(), Person: isTerminal(cmd.ErrOrStderr())})
 			}
-			return appliance.Join(cmd.Context(), cfg, cluster.Invitation{Token: token, Address: args[0]}, version, log, examiner(cfg))
+			return appliance.Join(cmd.Context(), cfg, cluster.Invitation{Token: token, Address: args[0]}, version, log, process)
 		},
 	}
 	cmd.Flags().StringVar(&token, "join", "", "join the cluster that printed this `TOKEN`; - reads it from standard input")
@@ -79,7 +83,6 @@ func configFlags(cmd *cobra.Command) func() (config.Config, config.Origins, erro
 
 // configOptions adds the same flags, and returns a function that collects their values.
 func configOptions(cmd *cobra.Command) func() map[string]string {
-	cmd.Flags().String("config", "", "configuration `FILE` (YAML); if not given, LPMOS_CONFIG or "+defaultConfig+" if it exists")
 	values := map[string]*string{}
 	repeated := cmd.Flags().StringArray("interface", nil, "`NETWORK` to serve: NAME,mode=dhcp,range=FIRST-LAST,router=IP,dns=IP+IP or NAME,mode=proxy or NAME,mode=observe; may be repeated")
 	for _, k := range config.Keys {
@@ -111,7 +114,7 @@ const defaultConfig = "/etc/lpmos/lpmos.yaml"
 // configFile returns the file given by flag or variable (an empty name means none), else the default
 // file if it exists, else "".
 func configFile(cmd *cobra.Command) string {
-	if f := cmd.Flags().Lookup("config"); f.Changed {
+	if f := cmd.Flag("config"); f.Changed {
 		return f.Value.String()
 	}
 	if file, set := os.LookupEnv("LPMOS_CONFIG"); set {
@@ -138,14 +141,13 @@ func usage(k config.Key) string {
 	return fmt.Sprintf("%s (default %s)", k.Doc, k.Default())
 }
 
-func logger(w io.Writer, cfg config.Config) *slog.Logger {
-	var level slog.Level
-	if err := level.UnmarshalText([]byte(cfg.LogLevel)); err != nil {
-		level = slog.LevelInfo
-	}
+// logger returns the node's logger and its level, which a reload may change.
+func logger(w io.Writer, cfg config.Config) (*slog.Logger, *slog.LevelVar) {
+	level := new(slog.LevelVar)
+	level.Set(cfg.Level())
 	opts := &slog.HandlerOptions{Level: level, ReplaceAttr: fitToLog}
 	if cfg.LogFormat == "json" {
-		return slog.New(newRateLimited(slog.NewJSONHandler(w, opts)))
+		return slog.New(newRateLimited(slog.NewJSONHandler(w, opts))), level
 	}
-	return slog.New(newRateLimited(slog.NewTextHandler(w, opts)))
+	return slog.New(newRateLimited(slog.NewTextHandler(w, opts))), level
 }

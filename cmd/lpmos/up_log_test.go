@@ -21,7 +21,7 @@ func TestLogInjection(t *testing.T) {
 		for _, value := range []string{"x\n{\"level\":\"ERROR\",\"msg\":\"forged\"}", "x\r\nlevel=ERROR msg=forged", "\x1b[2J\x1b]0;owned\x07", "\u202egpj.exe", "\u2028level=ERROR", "\x00\x7f\u0085", "\xff\xfe",
 			strings.Repeat("A", 1<<20), strings.Repeat("\x1b", 1<<20), strings.Repeat("\"\\", 1<<19)} {
 			var out bytes.Buffer
-			log := logger(&out, config.Config{LogLevel: "debug", LogFormat: format})
+			log, _ := logger(&out, config.Config{LogLevel: "debug", LogFormat: format})
 			log.With("node", value).Warn("a machine reports", "serial", value, "who", odd{value}, "err", fmt.Errorf("wrapped: %w", errors.New(value)))
 			text := out.String()
 			if strings.Count(text, "\n") != 1 || !strings.HasSuffix(text, "\n") {

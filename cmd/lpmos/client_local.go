@@ -1,0 +1,75 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"os"
+	"syscall"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sys/unix"
+
+	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+// checkSocket returns nil if dir holds a node's socket that this user may open.
+func checkSocket(dir string) error { return unix.Access(client.SocketIn(dir), unix.W_OK) }
+
+// configuredNode connects to the node that lpmos up would run with the same configuration.
+func (n *nodeFlags) configuredNode() (*client.Client, error) {
+	dir, err := config.DataDir(configFile(n.root), os.Getenv)
+	if err != nil {
+		return nil, &hinted{err, "lpmos config check checks the file; LPMOS_DATA_DIR names the data directory without it"}
+	}
+	switch err := checkSocket(dir); {
+	case errors.Is(err, fs.ErrPermission):
+		return nil, &hinted{fmt.Errorf("cannot reach the node in %s: %w", dir, err), "run this command with sudo, or sign in with lpmos login"}
+	case err != nil:
+		return nil, &hinted{fmt.Errorf("no node is running in %s", dir), "lpmos up starts it"}
+	}
+	return client.AtTheNode(dir), nil
+}
+
+// socketOnly marks a command that a node accepts only on its socket.
+func (n *nodeFlags) socketOnly(cmd *cobra.Command) *cobra.Command {
+	cmd.PreRun = func(*cobra.Command, []string) { n.needsSocket = true }
+	return cmd
+}
+
+// explainLocal adds why this host's node could not be used, if a command fell back to the default
+// address and was turned away there.
+func (n *nodeFlags) explainLocal(c *client.Client, err error) error {
+	fellBack := n.url == "" && !c.Local() && c.Address() == defaultNode && os.Getenv("LPMOS_TOKEN") == ""
+	turnedAway := errors.Is(err, syscall.ECONNREFUSED) || client.StatusOf(err) == http.StatusUnauthorized
+	if !fellBack || !turnedAway {
+		return err
+	}
+	_, local := n.configuredNode()
+	var why *hinted
+	if errors.As(local, &why) && (configFile(n.root) != "" || errors.Is(local, fs.ErrPermission)) {
+		return &hinted{err, why.Error() + "; " + why.hint}
+	}
+	return err
+}
+
+// withConfiguredDataDir makes a command's --data-dir optional where there is a configuration file.
+// Without one it stays required, because these commands rewrite the directory.
+func withConfiguredDataDir(cmd *cobra.Command) *cobra.Command {
+	flag := cmd.Flag("data-dir")
+	flag.Usage += "; if not given, data_dir of the configuration"
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
+		file := configFile(cmd)
+		if flag.Changed || file == "" {
+			return nil
+		}
+		dir, err := config.DataDir(file, os.Getenv)
+		if err != nil {
+			return &hinted{err, "correct the configuration, or give --data-dir"}
+		}
+		return flag.Value.Set(dir)
+	}
+	return cmd
+}
