@@ -32,6 +32,8 @@ type BackupInfo struct {
 	// Encryption is empty, because backups are encrypted as a whole by the caller. Any other value comes
 	// from a future version.
 	Encryption string `json:"encryption"`
+	// Unconfirmed marks the state of a node that had no majority: it may lack the latest changes.
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
 
 	// These are computed while reading and are not in the file.
 	Bytes       int64  `json:"bytes,omitempty"`
@@ -55,13 +57,16 @@ func backupEnd(length int64, sum []byte) string {
 
 var backupEndBytes = int64(len(backupEnd(0, make([]byte, sha256.Size))))
 
-// Backup writes the state to w, including everything acknowledged on any node before the call. After
-// an error, the output is not a valid backup.
+// Backup writes the state to w, including everything acknowledged on any node before the call. A member
+// without a majority writes what it has, marked as Unconfirmed. After an error, the output is invalid.
 func (n *Node) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
-	if err := n.Verify(ctx); err != nil {
+	err := n.Verify(ctx)
+	st := n.Status()
+	unconfirmed := errors.Is(err, ErrCutOff) && st.Applied > 0 && !st.Removed
+	if err != nil && !unconfirmed {
 		return BackupInfo{}, err
 	}
-	info := BackupInfo{Node: n.dir.id, Term: n.raft.CurrentTerm(), Created: n.cfg.Now().UTC()}
+	info := BackupInfo{Node: n.dir.id, Term: n.raft.CurrentTerm(), Created: n.cfg.Now().UTC(), Unconfirmed: unconfirmed}
 	var snapshot *fleet.Snapshot
 	n.View(func(s *fleet.State) {
 		snapshot = s.Snapshot()

@@ -133,6 +133,29 @@ func TestANodeBacksUpWhatItHasAcknowledged(t *testing.T) {
 	}
 }
 
+func TestBackupWithoutAMajorityIsMarked(t *testing.T) {
+	t.Parallel()
+	c := consensustest.NewCluster(t, 3, nil)
+	consensustest.Propose[*fleet.Cluster](t, c.Nodes[0], fleet.PutCluster{Cluster: fleet.Cluster{ID: "c1"}})
+	check := func(unconfirmed bool) {
+		t.Helper()
+		var file bytes.Buffer
+		if _, err := c.Nodes[0].Backup(t.Context(), &file); err != nil {
+			t.Fatal(err)
+		}
+		info, _, err := consensus.ReadBackup(bytes.NewReader(file.Bytes()))
+		if err != nil || info.Unconfirmed != unconfirmed || info.Cluster != "c1" || info.Version != 1 {
+			t.Errorf("the backup is %+v: %v", info, err)
+		}
+	}
+	check(false)
+	if err := errors.Join(c.Stop(0), c.Stop(1), c.Stop(2)); err != nil {
+		t.Fatal(err)
+	}
+	c.Start(0) // alone, so it cannot learn how much of its log is committed
+	check(true)
+}
+
 // damage alters a file in one of the ways files are damaged in.
 func damage(rng *rand.Rand, whole []byte) (what string, b []byte) {
 	// Every other time the first or the last line is hit, which are the shortest.

@@ -29,13 +29,17 @@ func backupCommand(node *nodeFlags) *cobra.Command {
 			"The file is encrypted with a passphrase, which is prompted for or read from --passphrase-file or\n" +
 			"LPMOS_PASSPHRASE_FILE. It cannot be opened without it: keep the passphrase apart from the file.\n\n" +
 			"The file holds neither OS images nor the cluster's secret. Keep a copy of DIR/trust/secret from any\n" +
-			"node elsewhere, so that a restored cluster can have the same identity.",
+			"node elsewhere, so that a restored cluster can have the same identity.\n\n" +
+			"A node without a majority writes what it has, and marks the file as unconfirmed.",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			b := backupFile{file: args[0], force: force, work: backupWork,
 				passphrase: func() (backup.Passphrase, error) { return pass.choose(cmd) }}
 			info, err := b.fetch(cmd.Context(), c)
 			if err != nil {
 				return err
+			}
+			if info.Unconfirmed {
+				warnUnconfirmed(cmd, c)
 			}
 			return node.print(cmd.OutOrStdout(), info, func(w io.Writer) {
 				row(w, "backup", args[0], size(uint64(info.Bytes)))
@@ -48,12 +52,37 @@ func backupCommand(node *nodeFlags) *cobra.Command {
 	return cmd
 }
 
+// warnUnconfirmed writes to standard error, so that a timer that discards the output still logs it.
+func warnUnconfirmed(cmd *cobra.Command, c *client.Client) {
+	why := "See lpmos status."
+	if v, err := c.Cluster(cmd.Context()); err == nil && v.Problem != "" {
+		why = v.Problem
+	}
+	fmt.Fprintln(cmd.ErrOrStderr(), "warning: the backup holds only what this node has.", why)
+}
+
 func showBackup(w io.Writer, info consensus.BackupInfo) {
 	row(w, "created", fmt.Sprintf("%s by node %s", when(info.Created), info.Node))
 	row(w, "index", info.Index)
 	row(w, "machines", info.Machines)
 	row(w, "tasks", info.Tasks)
 	row(w, "state", info.StateSHA256)
+	if info.Unconfirmed {
+		row(w, "UNCONFIRMED", "made without a majority: changes that only other nodes had are missing")
+	}
+}
+
+// showEnded lists what does not survive a restore or a recovery; see fleet.RaiseEpoch.
+func showEnded(w io.Writer, newIdentity bool) {
+	row(w, "cancelled", "every unused approval and every pending boot into a profile")
+	row(w, "sessions", "all end: sign in again, or run lpmos login-link")
+	row(w, "API tokens", "all end: give monitoring and scripts new ones with lpmos token create")
+	if newIdentity {
+		row(w, "join tokens", "all end")
+	} else {
+		row(w, "join tokens", "unused ones stay valid until they expire")
+	}
+	row(w, "other nodes", "must join again with empty data directories: run lpmos node token here for each")
 }
 
 // backupFile writes a backup to a file. It encrypts here rather than on the node, so the passphrase
@@ -128,9 +157,11 @@ func restoreCommand(node *nodeFlags) *cobra.Command {
 	pass := &passphraseFlag{}
 	cmd := &cobra.Command{Use: "restore FILE", Short: "Create a node from a backup", Args: exactly(1, "the backup"),
 		Long: "Creates the data directory of a single-node cluster with the state from a backup.\n\n" +
-			"Approvals in the backup have to be given again. OS images are not part of a backup: import\n" +
-			"them again, or put the old DIR/images directory in place first. With --secret the\n" +
-			"cluster keeps its identity; without it the node creates a new one at its first start.",
+			"Unused approvals, sessions and API tokens end, and all other nodes must join again with empty\n" +
+			"data directories. With --secret the cluster keeps its identity; without it the node creates a\n" +
+			"new one at its first start, and join tokens end too.\n\n" +
+			"OS images are not part of a backup: import them again, or put the old DIR/images directory in\n" +
+			"place first.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if r.DataDir == "" {
 				return &usageError{errors.New("give --data-dir, the directory to restore into")}
@@ -150,14 +181,15 @@ func restoreCommand(node *nodeFlags) *cobra.Command {
 				showBackup(w, done.BackupInfo)
 				row(w, "node", done.NodeID+", the only one in its cluster")
 				if done.NewIdentity {
-					row(w, "identity", "new: other nodes have to join again, with empty data directories")
+					row(w, "identity", "new: the cluster gets another certificate authority")
 					if done.NewFirmwareCA {
 						row(w, "firmware", "machines that boot over HTTPS need the new certificate: lpmos firmware-ca")
 					}
 				} else {
 					row(w, "identity", "kept: cluster "+done.Cluster)
 				}
-				row(w, "next", "lpmos up --data-dir "+r.DataDir+"; what was approved has to be approved again")
+				showEnded(w, done.NewIdentity)
+				row(w, "next", "lpmos up --data-dir "+r.DataDir)
 			})
 		}}
 	cmd.Flags().StringVar(&r.DataDir, "data-dir", "", "`DIR` to restore into")

@@ -230,3 +230,12 @@ func TestABackupIsKeptWholeOrNotAtAll(t *testing.T) {
 		t.Errorf("over a directory: exit code %d, %s", code, out)
 	}
 }
+
+func TestAnUnconfirmedBackupIsShownAsSuch(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	showBackup(&out, consensus.BackupInfo{Unconfirmed: true})
+	if !strings.Contains(out.String(), "UNCONFIRMED") {
+		t.Error(out.String())
+	}
+}

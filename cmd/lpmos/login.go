@@ -288,6 +288,9 @@ func loginLinkCommand(node *nodeFlags) *cobra.Command {
 			"a user who can read its data directory. This is the way in when no password is known.",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			code, err := c.NewLoginCode(cmd.Context(), user)
+			if client.StatusOf(err) == http.StatusServiceUnavailable {
+				return &hinted{err, "lpmos status, lpmos machine list and lpmos backup work on this host without signing in"}
+			}
 			if err != nil {
 				return err
 			}

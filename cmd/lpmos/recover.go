@@ -18,7 +18,9 @@ func recoverCommand(node *nodeFlags) *cobra.Command {
 		Long: "Turns a stopped node into a cluster of its own, with all the state it has.\n\n" +
 			"Use it when most nodes of the cluster will never come back. Anything that only they knew is\n" +
 			"lost. If they do come back, two clusters manage the same machines: keep those nodes\n" +
-			"off, empty their data directories and join them again.",
+			"off, empty their data directories and join them again.\n\n" +
+			"Unused approvals, sessions and API tokens end. This cannot be undone: run lpmos backup before\n" +
+			"you stop the node. It works without a majority.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if r.DataDir == "" {
 				return &usageError{errors.New("give --data-dir, the directory of the surviving node")}
@@ -35,7 +37,7 @@ func recoverCommand(node *nodeFlags) *cobra.Command {
 			}
 			return node.print(cmd.OutOrStdout(), map[string]any{"node_id": id, "index": index}, func(w io.Writer) {
 				row(w, "recovered", "node "+id+" is a cluster of its own, at entry "+fmt.Sprint(index))
-				row(w, "next", "lpmos up --data-dir "+r.DataDir+"; what was approved has to be approved again, and other nodes join again with empty data directories")
+				row(w, "next", "lpmos up --data-dir "+r.DataDir+"; then lpmos token create for each program, and lpmos node token for each other node")
 			})
 		}}
 	cmd.Flags().StringVar(&r.DataDir, "data-dir", "", "`DIR` of the surviving node")
@@ -57,7 +59,7 @@ func showSurvivor(w io.Writer, s *consensus.Survivor) {
 	if s.Last > s.Snapshot {
 		row(w, "kept", fmt.Sprintf("entries %d to %d, even those that the others never committed", s.Snapshot+1, s.Last))
 	}
-	row(w, "cancelled", "every unused approval")
+	showEnded(w, false)
 }
 
 // confirmRecover shows what may be lost, and asks for confirmation unless yes is set.

@@ -80,11 +80,11 @@ func (s *Server) problem(err error) *Problem {
 	// its cause.
 	case errors.Is(err, consensus.ErrUncertain):
 		s.log.Warn("a command may or may not have been carried out", slog.Any("error", err))
-		return NewProblem(http.StatusServiceUnavailable, "the change may have been made; check before you try again")
+		return NewProblem(http.StatusServiceUnavailable, "the change may have been made; check before you try again"+wayOut(err))
 	case errors.Is(err, consensus.ErrNoSpace):
 		return NewProblem(http.StatusInsufficientStorage, consensus.ErrNoSpace.Error())
 	case errors.Is(err, consensus.ErrCutOff):
-		return notNow("this node cannot reach a majority of the cluster, so nothing was done: known machines still boot and approved installs continue, but nothing can be changed until more nodes are reachable")
+		return notNow("this node cannot reach a majority of the cluster, so nothing was done" + wayOut(err))
 	case errors.Is(err, consensus.ErrNotReady):
 		return notNow("this node cannot accept changes now, so nothing was done; try again")
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
@@ -92,6 +92,18 @@ func (s *Server) problem(err error) *Problem {
 	}
 	s.log.Error("request failed", slog.Any("error", err))
 	return NewProblem(http.StatusInternalServerError, "internal error; see the node's log")
+}
+
+// wayOut returns the sentences to append to an error that a missing majority has caused.
+func wayOut(err error) string {
+	var cut consensus.CutOffError
+	switch {
+	case errors.As(err, &cut) && cut.Advice != "":
+		return ". " + cut.Advice
+	case errors.Is(err, consensus.ErrCutOff):
+		return ". Start the nodes that lpmos status lists as unreachable. If that is impossible, see lpmos recover --help."
+	}
+	return ""
 }
 
 // notNow refuses a request that had no effect and can be retried.
