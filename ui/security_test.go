@@ -171,7 +171,7 @@ func TestSentinelSecrets(t *testing.T) {
 }
 
 // open are the routes that answer who is not signed in, and nothing else does.
-var open = []string{"GET /openapi.json", "GET /healthz", "GET /api/v1/session", "POST /api/v1/session", "DELETE /api/v1/session", "POST /api/v1/setup",
+var open = []string{"GET /openapi.json", "GET /healthz", "GET /readyz", "GET /api/v1/session", "POST /api/v1/session", "DELETE /api/v1/session", "POST /api/v1/setup",
 	"/", "/metrics", "/api/v1/events"}
 
 var methods = []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "TRACE", "CONNECT"}
@@ -747,6 +747,9 @@ func TestDNSRebinding(t *testing.T) {
 	h := newHouse(t)
 	anna := h.session("anna")
 	for pattern := range h.Routes() {
+		if pattern == "GET /readyz" { // answers load balancers under any name
+			continue
+		}
 		method, path, found := strings.Cut(pattern, " ")
 		if !found {
 			method, path = "GET", pattern

@@ -103,6 +103,7 @@ func New(cfg Config) (*UI, error) {
 func (u *UI) Routes() map[string]auth.Need {
 	all := u.mux.Routes()
 	maps.Copy(all, u.api.Routes())
+	all["GET /readyz"] = auth.Anyone // see ServeHTTP
 	return all
 }
 
@@ -110,7 +111,14 @@ func (u *UI) Routes() map[string]auth.Need {
 func (u *UI) Auth() *auth.Authenticator { return u.auth }
 
 // ServeHTTP answers a request of a browser or a script.
-func (u *UI) ServeHTTP(w http.ResponseWriter, r *http.Request) { u.handler.ServeHTTP(w, r) }
+func (u *UI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	// Load balancers ask under any name, often without TLS, and take a redirect for success.
+	if r.URL.Path == "/readyz" && (r.Method == http.MethodGet || r.Method == http.MethodHead) {
+		u.api.ServeReady(w, r)
+		return
+	}
+	u.handler.ServeHTTP(w, r)
+}
 
 // Close disconnects every viewer, which the HTTP server's shutdown does not do for WebSockets.
 func (u *UI) Close() {

@@ -35,6 +35,7 @@ func (c *clusterSent) news(now *api.ClusterView) bool {
 // withoutFigures leaves out what changes without anything having happened.
 func withoutFigures(v api.ClusterView) api.ClusterView {
 	v.Applied, v.Committed, v.HeardAt = 0, 0, time.Time{}
+	v.Problems = nil // derived, like the warnings below
 	members := make([]api.Member, len(v.Members))
 	for i, m := range v.Members {
 		m.Applied, m.Lag, m.RoundTrip, m.SeenAt = 0, 0, 0, time.Time{}

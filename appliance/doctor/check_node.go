@@ -17,10 +17,9 @@ import (
 
 // running is the node that is running on the data directory, if any.
 type running struct {
-	runs   bool
-	pid    int // 0 if it is in another PID namespace, as in a container
-	health api.Health
-	view   *api.ClusterView
+	runs bool
+	pid  int // 0 if it is in another PID namespace, as in a container
+	view *api.ClusterView
 }
 
 // others returns the reachable members of its cluster.
@@ -54,7 +53,7 @@ func (h *Host) lookForNode(ctx context.Context) Finding {
 	if err != nil {
 		return fail("journalctl -u lpmos shows its log", "the node on %s (process %d) does not answer: %v", h.Config.DataDir, pid, err)
 	}
-	h.node.runs, h.node.pid, h.node.health = true, pid, health
+	h.node.runs, h.node.pid = true, pid
 	switch view, err := c.Cluster(ctx); {
 	case err == nil:
 		h.node.view = &view
@@ -88,13 +87,19 @@ func listenerOf(ctx context.Context, dataDir string) (pid int, err error) {
 
 func (h *Host) cluster(context.Context) Finding {
 	v := h.node.view
+	a := v.Assess()
+	problems := strings.Join(a.Problems, " ")
 	switch {
 	case v == nil:
 		return skip("it is not in a cluster")
-	case h.node.health.Leader == "":
-		return fail("lpmos node list shows which nodes do not answer; start them, or lpmos recover", "there is no leader, so nothing can be changed. %s", v.Summary)
-	case v.Problem != "":
-		return warn("lpmos node list", "%s", v.Problem)
+	case a.Status == api.HealthNoMajority:
+		return fail("start the unreachable nodes; if they are gone for good, see lpmos recover --help", "%s", problems)
+	case a.Status == api.HealthRemoved:
+		return fail("lpmos node token on another node", "%s", problems)
+	case !a.Ready():
+		return fail("lpmos node list", "%s", problems)
+	case problems != "":
+		return warn("lpmos node list", "%s", problems)
 	}
 	return ok("%s", v.Summary)
 }

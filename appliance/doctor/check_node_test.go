@@ -17,7 +17,7 @@ import (
 // What a node that runs says of itself.
 func TestANodeThatRuns(t *testing.T) {
 	healthy := func() *running {
-		return &running{runs: true, pid: 1, health: api.Health{Node: "n1", Leader: "n1"}, view: &api.ClusterView{Summary: "1 node, n1 leads"}}
+		return &running{runs: true, pid: 1, view: &api.ClusterView{Status: consensus.Status{Quorum: true}, Summary: "1 node, n1 leads"}}
 	}
 	off := func(seconds float64, reachable bool) *running {
 		r := healthy()
@@ -33,7 +33,12 @@ func TestANodeThatRuns(t *testing.T) {
 	}{
 		{"of no cluster", &running{pid: 1}, func(h *Host) Finding { return h.cluster(t.Context()) }, Skip, "not in a cluster"},
 		{"all is well", healthy(), func(h *Host) Finding { return h.cluster(t.Context()) }, OK, "n1 leads"},
-		{"nobody leads", func() *running { r := healthy(); r.health.Leader = ""; return r }(), func(h *Host) Finding { return h.cluster(t.Context()) }, Fail, "there is no leader"},
+		{"nobody leads", func() *running { r := healthy(); r.view.Quorum = false; return r }(), func(h *Host) Finding { return h.cluster(t.Context()) }, Fail, "there is no leader"},
+		{"a dead node", func() *running {
+			r := healthy()
+			r.view.Members = []api.Member{{Member: consensus.Member{Name: "n3"}}}
+			return r
+		}(), func(h *Host) Finding { return h.cluster(t.Context()) }, Warn, "n3 has been unreachable"},
 		{"a problem", func() *running { r := healthy(); r.view.Problem = "the disk is slow"; return r }(), func(h *Host) Finding { return h.cluster(t.Context()) }, Warn, "the disk is slow"},
 		{"no alarm", healthy(), func(h *Host) Finding { return h.alarms(t.Context()) }, OK, "no problems"},
 		{"an alarm", func() *running { r := healthy(); r.view.Alarms = []string{"fire", "flood"}; return r }(), func(h *Host) Finding { return h.alarms(t.Context()) }, Warn, "fire; flood"},

@@ -25,6 +25,9 @@ type nodeStatus struct {
 
 func statusCommand(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "status", Short: "Show a running node's cluster, networks, machines and tasks", Args: cobra.NoArgs,
+		Long: "Shows a running node's cluster, networks, machines and tasks.\n\n" +
+			"The exit code is 0 if all is well with the nodes and their networks, and 1 if a PROBLEM or an ALARM\n" +
+			"is shown or the node does not answer. Machines that wait for a person do not change it.",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			var s nodeStatus
 			var err error
@@ -45,18 +48,25 @@ func statusCommand(node *nodeFlags) *cobra.Command {
 			case client.StatusOf(err) != http.StatusNotImplemented:
 				return err
 			}
-			return node.print(cmd.OutOrStdout(), s, func(w io.Writer) { showStatus(w, s) })
+			health := s.Cluster.Assess()
+			s.Health.Status = health.Status // a node of an older version always says ok
+			err = node.print(cmd.OutOrStdout(), s, func(w io.Writer) { showStatus(w, s, health.Problems) })
+			if err == nil && health.Status != api.HealthOK {
+				return &exitStatus{exitError}
+			}
+			return err
 		})}
 }
 
-func showStatus(w io.Writer, s nodeStatus) {
-	h := s.Health
-	row(w, "node", fmt.Sprintf("%s in region %s, %s, version %s", h.Node, h.Region, h.Status, h.Version))
+func showStatus(w io.Writer, s nodeStatus, problems []string) {
+	h, needsYou := s.Health, s.Stats.NeedsYou
+	row(w, "node", fmt.Sprintf("%s in region %s, %s, version %s", h.Node, h.Region, strings.ReplaceAll(h.Status, "_", " "), h.Version))
 	row(w, "running for", time.Duration(h.UptimeSeconds)*time.Second)
 	if s.Cluster != nil {
 		row(w, "cluster", s.Cluster.Summary)
-		if s.Cluster.Problem != "" {
-			row(w, "PROBLEM", s.Cluster.Problem)
+		needsYou += len(problems) + len(s.Cluster.Alarms)
+		for _, p := range problems {
+			row(w, "PROBLEM", p)
 		}
 		for _, a := range s.Cluster.Alarms {
 			row(w, "ALARM", a)
@@ -71,7 +81,7 @@ func showStatus(w io.Writer, s nodeStatus) {
 	row(w, "machines", counts(s.Stats.Machines))
 	row(w, "tasks", counts(s.Stats.Tasks))
 	row(w, "images", s.Stats.Images)
-	row(w, "needs you", s.Stats.NeedsYou)
+	row(w, "needs you", needsYou)
 }
 
 // networkLine describes a served network in one line.

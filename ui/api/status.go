@@ -3,7 +3,6 @@ package api
 import (
 	"context"
 	"net/http"
-	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -11,18 +10,6 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/auth"
 )
-
-// Health is a node's own status.
-type Health struct {
-	Status        string    `json:"status" doc:"ok"`
-	Node          string    `json:"node"`
-	Region        string    `json:"region"`
-	Version       string    `json:"version"`
-	Leader        string    `json:"leader" doc:"ID of the leader; empty while there is none"`
-	Index         uint64    `json:"index"`
-	UptimeSeconds int64     `json:"uptime_seconds"`
-	Time          time.Time `json:"time"`
-}
 
 // RegionList is every region.
 type RegionList struct {
@@ -81,17 +68,6 @@ func (s *Server) listRegions(context.Context, *struct{}) (*struct{ Body RegionLi
 
 func (s *Server) getStats(context.Context, *struct{}) (*struct{ Body Stats }, error) {
 	return &struct{ Body Stats }{s.Count(s.Picture())}, nil
-}
-
-func (s *Server) getHealth(context.Context, *struct{}) (*struct{ Body Health }, error) {
-	now := s.cfg.Now()
-	h := Health{Status: "ok", Node: s.cfg.Name, Region: s.cfg.Region, Version: s.cfg.Version, Leader: s.cfg.Cluster.ID(),
-		UptimeSeconds: int64(now.Sub(s.started).Seconds()), Time: now}
-	if s.cfg.Membership != nil {
-		h.Leader = s.cfg.Membership.Status().Leader
-	}
-	s.cfg.Cluster.View(func(st *fleet.State) { h.Index = st.Index() })
-	return &struct{ Body Health }{h}, nil
 }
 
 func (s *Server) getNetwork(context.Context, *struct{}) (*struct{ Body Network }, error) {

@@ -303,7 +303,7 @@ test('what machines say is text and never markup', async (t) => {
   // The rules would refuse some of these values, so they are replaced on the way to the page.
   const keys = /^(name|phase_text|serial|product|model|os|fs_label|filesystem|source|text|hint|stall|node|region|version|address|of|reason|fix|verdict|by|what|code|message|details)$/;
   const spoil = (json) => JSON.stringify(JSON.parse(json, (key, v) => {
-    if (v?.members) return { ...v, problem: evil };
+    if (v?.members) return { ...v, problem: evil, problems: [evil] };
     if (v?.dashboard) return { ...v, dashboard: `javascript:${evil}`, warnings: [evil] };
     if (v?.reason) return { ...v, id: evil };
     return typeof v === 'string' && keys.test(key) && v !== 'fail' ? evil : v;
@@ -462,6 +462,17 @@ test('a node that is cut off says what it cannot do, on every page', async (t) =
   await node.run('status', { status: healthy });
   await page.waitForSelector('#banner', { state: 'hidden' });
   await page.waitForSelector('#new-task:enabled');
+});
+
+test('an unreachable node is named on every page', async (t) => {
+  const { node, page } = await visit(t);
+  await node.changeMembers(([, , three]) => { three.reachable = false; });
+  const base = page.url().split('#')[0];
+  for (const hash of ['#/', '#/images', '#/network', '#/c', '#/a']) {
+    await page.goto(base + hash);
+    await page.waitForSelector('#banner:has-text("Node n3 has been unreachable since")');
+    assert.ok(await page.isEnabled('#new-task'), hash);
+  }
 });
 
 test('when a node is lost the page leads to the others', async (t) => {

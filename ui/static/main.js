@@ -75,7 +75,7 @@ function paint() {
 setInterval(() => { ticked = true; dirty(); }, 1000);
 store.addEventListener('frame', dirty);
 
-let counted = -1;
+let counted = -1, machineNeeds = 0, marked = -1;
 function header() {
   if (counted !== store.shape) {
     counted = store.shape;
@@ -86,9 +86,13 @@ function header() {
       setText(a.querySelector('b'), count.toLocaleString('en'));
       a.classList.toggle('none', count === 0);
     }
-    mark(n.needs > 0);
-    const title = (n.needs ? `(${n.needs}) ` : '') + text.title;
-    if (document.title !== title) document.title = title;
+    machineNeeds = n.needs;
+  }
+  const needs = machineNeeds + (store.cluster?.problems?.length ?? 0) + (store.cluster?.alarms?.length ?? 0);
+  if (needs !== marked) {
+    marked = needs;
+    mark(needs > 0);
+    document.title = (needs ? `(${needs}) ` : '') + text.title;
   }
   if ($('fleet').hidden) return;
   const { running, bps } = store.load();
@@ -97,7 +101,7 @@ function header() {
   emptyState();
 }
 
-/** The favicon shows whether a machine needs attention. It is loaded last. @param {boolean} needs */
+/** The favicon shows whether anything needs attention. It is loaded last. @param {boolean} needs */
 function mark(needs) {
   const href = needs ? 'icon-needs.svg' : 'icon.svg';
   clearTimeout(marking);
@@ -144,14 +148,15 @@ function linkLight() {
   $('new-task').title = why();
 }
 
-/** What cannot be done and why, and network alarms, on every page; or where to look when this node is lost. */
+/** Problems of the cluster and network alarms, on every page; or where to look when this node is lost. */
 function banner() {
   const c = store.cluster;
   let says = '';
   /** @type {any[]} */ let others = [];
   if (socket.live) {
-    const stuck = c?.problem ? [c.problem, cutOff() && text.heardAt(clock(c.heard_at))].filter(Boolean).join(' ') : '';
-    says = [stuck, ...(c?.alarms ?? [])].filter(Boolean).join(' · ');
+    // An election takes a moment and is not worth a banner.
+    const problems = c?.quorum || c?.problem ? c.problems ?? [c.problem] : [];
+    says = [...problems, cutOff() && text.heardAt(clock(c.heard_at)), ...(c?.alarms ?? [])].filter(Boolean).join('\n');
   } else if (c && store.clock() - store.heard > 3000) {
     others = elsewhere(c);
     says = others.length ? text.elsewhere(socket.node) : '';

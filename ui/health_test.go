@@ -1,0 +1,53 @@
+package ui
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/ui/api/apitest"
+)
+
+func TestHealthIsTheSameEverywhere(t *testing.T) {
+	t.Parallel()
+	set := func(f func(*consensus.Status)) func(*apitest.Membership) {
+		return func(m *apitest.Membership) { m.Set(f) }
+	}
+	for name, c := range map[string]struct {
+		change                  func(*apitest.Membership)
+		code                    int
+		status, public, problem string
+	}{
+		"healthy":     {func(*apitest.Membership) {}, 200, "ok", "", ""},
+		"dead node":   {(*apitest.Membership).Silence, 200, "degraded", "n3 has been unreachable since 20", "another voter. Start n3"},
+		"no majority": {(*apitest.Membership).CutOff, 503, "no_majority", "lpmos recover", "n2 has been unreachable"},
+		"election":    {set(func(s *consensus.Status) { s.Quorum = false }), 503, "no_leader", "no leader", "no leader"},
+		"removed":     {set(func(s *consensus.Status) { s.Removed = true }), 503, "removed", "was removed", "was removed"},
+		"clock":       {set(func(s *consensus.Status) { s.Members[1].ClockOff = -600 }), 200, "degraded", "n2", "timedatectl"},
+		"own problem": {set(func(s *consensus.Status) { s.Problem = "10.77.9.1" }), 200, "degraded", "This node", "10.77.9.1"},
+		"duplicate":   {set(func(s *consensus.Status) { s.Members[1].Problem = "a copy at 10.77.9.1" }), 200, "degraded", "n2", "n2: a copy at"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			node, u := newUI(t)
+			c.change(node.Membership)
+			w := httptest.NewRecorder() // from another host, under an unknown name, without TLS or token
+			u.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "http://balancer.example/readyz", nil))
+			status, why, _ := strings.Cut(w.Body.String(), "\n")
+			if w.Code != c.code || status != c.status || !strings.Contains(why, c.public) || strings.Contains(why, "10.77.") {
+				t.Errorf("/readyz answers %d %s", w.Code, w.Body)
+			}
+			if got := text(t, get(u, "GET", "/api/v1/health")); !strings.Contains(got, `"status":"`+c.status) || !strings.Contains(got, c.problem) {
+				t.Errorf("/api/v1/health answers %s", got)
+			}
+			if got := strings.Join(u.api.Cluster().Problems, " "); !strings.Contains(got, c.problem) || c.problem == "" && got != "" {
+				t.Errorf("the dashboard is told %q", got)
+			}
+			if got := get(u, "GET", "/healthz").StatusCode; got != http.StatusOK {
+				t.Errorf("/healthz answers %d", got)
+			}
+		})
+	}
+}
