@@ -60,18 +60,23 @@ check: ## in two minutes: format, vet, staticcheck and short tests of what has c
 	@GO="$(GO)" SINCE="$(SINCE)" .ci/check
 
 test: deps lint test-unit test-ui test-install ## what every change has to pass: rules, packets, a real browser, installs in QEMU
-	@skipped=$$(cat build/test-results/{unit,install}.json | grep -c '"Action":"skip".*"Test":' || true); \
+	@skipped=$$(cat build/test-results/{unit,race,install}.json | grep -c '"Action":"skip".*"Test":' || true); \
 	echo "all tests passed; $$skipped skipped for want of root or a tool"; \
 	[ -z "$(NO_SKIPS)" ] || [ "$$skipped" = 0 ]
 
 test-all: test test-long test-journey test-firmware chaos bench ## everything, before a release; hours
 
+# These mostly crunch bytes, which the race detector makes ten times slower; test-long runs them with it.
+NO_RACE := /(agent/(disk|install|inventory)|images/.*|consensus/(fleet|chaos))$$
+
 # Most tests wait, so more of them run at once than there are processors.
 test-unit: deps build
-	CGO_ENABLED=1 .ci/go-test unit -race -p 3 -parallel 4 -timeout 20m ./...
+	.ci/go-test unit -p 3 -parallel 4 $$($(GO) list ./... | grep -E '$(NO_RACE)')
+	CGO_ENABLED=1 .ci/go-test race -race -p 3 -parallel 4 -timeout 20m $$($(GO) list ./... | grep -vE '$(NO_RACE)')
 
-test-long: deps build ## the unit tests together with those of load, huge inputs, and other people's clients and servers
+test-long: deps build ## unit tests of load, huge inputs, and other people's clients and servers; the race detector for the rest
 	.ci/go-test long -tags long -timeout 60m ./...
+	CGO_ENABLED=1 .ci/go-test long-race -race -timeout 60m $$($(GO) list ./... | grep -E '$(NO_RACE)')
 
 test-ui: deps build ui/e2e/node_modules/.installed
 	node --test ui/static/test/

@@ -26,8 +26,8 @@ type nodeStatus struct {
 func statusCommand(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "status", Short: "Show a running node's cluster, networks, machines and tasks", Args: cobra.NoArgs,
 		Long: "Shows a running node's cluster, networks, machines and tasks.\n\n" +
-			"The exit code is 0 if all is well with the nodes and their networks, and 1 if a PROBLEM or an ALARM\n" +
-			"is shown or the node does not answer. Machines that wait for a person do not change it.",
+			"The exit code is 0 if all is well with the nodes, and 1 if a PROBLEM\n" +
+			"is shown or the node does not answer. Network alarms and waiting machines do not change it.",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			var s nodeStatus
 			var err error
@@ -51,7 +51,7 @@ func statusCommand(node *nodeFlags) *cobra.Command {
 			health := s.Cluster.Assess()
 			s.Health.Status = health.Status // a node of an older version always says ok
 			err = node.print(cmd.OutOrStdout(), s, func(w io.Writer) { showStatus(w, s, health.Problems) })
-			if err == nil && health.Status != api.HealthOK {
+			if err == nil && len(health.Problems) > 0 {
 				return &exitStatus{exitError}
 			}
 			return err

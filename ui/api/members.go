@@ -49,6 +49,8 @@ type ClusterView struct {
 	Summary string   `json:"summary" doc:"The cluster in one sentence"`
 	Members []Member `json:"members" doc:"All nodes, including this one, sorted by name"`
 	Alarms  []string `json:"alarms,omitempty" doc:"What is wrong on the networks this node serves, such as another DHCP server"`
+
+	Problems []string `json:"problems,omitempty" doc:"What is wrong with the cluster or any of its nodes, and what to do"`
 }
 
 // Member is a node of the cluster as people see it.
@@ -74,6 +76,7 @@ func (s *Server) Cluster() *ClusterView {
 	}
 	v := viewCluster(s.cfg.Membership.Status())
 	v.Alarms = s.cfg.Sightings.Alarms()
+	v.Problems = v.Assess().Problems
 	return &v
 }
 
