@@ -32,6 +32,9 @@ type profileFiles interface {
 
 	// Whole reports from memory whether all of a file is here.
 	Whole(digest string) bool
+
+	// Available reports whether this node, or one that answers now, has all of a file.
+	Available(ctx context.Context, digest string) bool
 }
 
 // Take expands the profile's templates and checks its files before it consumes the boot request, so
@@ -39,10 +42,12 @@ type profileFiles interface {
 func (s profileAdapter) Take(ctx context.Context, m netboot.Machine, d netboot.Decision, node netip.AddrPort) (netboot.Profile, error) {
 	var out netboot.Profile
 	var files []fleet.ProfileFile
+	var erasing []fleet.Content
 	var err error
 	s.cluster.View(func(st *fleet.State) {
 		if out, err = profileFor(st, m, d, node); err == nil {
 			files = st.Profile(out.Name).AllFiles()
+			erasing = st.ErasingFiles(st.MachineByMAC(m.MAC).NextBoot)
 		}
 	})
 	if err != nil {
@@ -51,6 +56,12 @@ func (s profileAdapter) Take(ctx context.Context, m netboot.Machine, d netboot.D
 	for _, f := range files {
 		if _, err := s.files.OpenFile(ctx, f.Digest); err != nil {
 			return netboot.Profile{}, fmt.Errorf("its file %s is not available on this node: %w", f.Name, err)
+		}
+	}
+	// An installer erases the disk long before it has read all of its files.
+	for _, f := range erasing {
+		if !s.files.Available(ctx, f.Digest) {
+			return netboot.Profile{}, fmt.Errorf("no node that answers has all of %s; start the silent nodes (lpmos node list), or %s", f.Title, f.Upload)
 		}
 	}
 	if _, err := s.cluster.Propose(ctx, fleet.TakeBoot{MAC: m.MAC, ID: d.BootRequest.ID, UUIDs: m.UUIDs()}); err != nil {

@@ -25,6 +25,7 @@ type oneFile struct{ io.ReaderAt }
 
 func (f oneFile) OpenFile(context.Context, string) (io.ReaderAt, error) { return f, nil }
 func (f oneFile) Whole(string) bool                                     { return true }
+func (f oneFile) Available(context.Context, string) bool                { return true }
 
 // isoOf is an image of files with these texts, as it lies in a store.
 func isoOf(t *testing.T, files map[string]string) (oneFile, int64) {

@@ -30,6 +30,13 @@ func (s profileStore) OpenFile(_ context.Context, digest string) (io.ReaderAt, e
 
 func (s profileStore) Whole(digest string) bool { return s[digest] == nil }
 
+func (s profileStore) Available(_ context.Context, digest string) bool { return s.Whole(digest) }
+
+// partialStore can open every file, but no living node has all of one.
+type partialStore struct{ profileStore }
+
+func (partialStore) Available(context.Context, string) bool { return false }
+
 const profileMAC = "52:54:00:00:00:0a"
 
 // profileMachine has a machine report to a cluster.
@@ -171,6 +178,12 @@ func TestAnInstallerIsGivenItsAnswers(t *testing.T) {
 		Approve: &fleet.Decision{PlanHash: plan.Hash(), ConfirmSerial: "D1", By: "ann"}})
 	b.times(1, "agent", "before its agent has looked again")
 	profileMachine(t, node)
+	machine := netboot.Machine{MAC: profileMAC}
+	d := fleetAdapter{node, time.Now}.Decide(t.Context(), machine)
+	_, err = profileAdapter{node, partialStore{}, time.Now}.Take(t.Context(), machine, d, netip.MustParseAddrPort("10.77.0.1:80"))
+	if err == nil || !strings.Contains(err.Error(), "all of file linux of profile d-i") {
+		t.Errorf("with part of its files: %v", err)
+	}
 	got := b.script()
 	for _, want := range []string{
 		"kernel http://10.77.0.1:80/boot/file/" + strings.Repeat("aa", 32) + "/linux initrd=initrd0 url=http://10.77.0.1:80/boot/answer/tok1/preseed.cfg || goto local\n",

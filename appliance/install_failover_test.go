@@ -63,7 +63,7 @@ func newSite(t *testing.T) *site {
 	})
 	for i, n := range s.c.Nodes {
 		replica := newReplicator(config.Config{CopyLimit: 100}, n, stores[i], log)
-		s.agents[i] = agents.New(agents.Config{Cluster: n, Scheduler: schedulerAdapter{images.NewScheduler(replica)}, Region: "dc1",
+		s.agents[i] = agents.New(agents.Config{Cluster: n, Scheduler: schedulerAdapter{images.NewScheduler(replica)}, Region: "dc1", Ready: imageCheck(n, replica),
 			Claim: claimAdapter{claims}.read, Dashboard: "http://people", ReleaseAfter: time.Minute, Now: time.Now, Logger: log,
 			Sign: func(g wire.Grant) (wire.SignedGrant, error) { return s.grants.Sign(s.grants.Fill(g)), nil },
 			Nodes: func(string) (urls []string) {

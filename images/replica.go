@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"net/http"
 	"slices"
 	"sync"
@@ -108,6 +109,7 @@ type Replicator struct {
 	nowhere  map[string]*absence   // by chunk: recently no peer had it
 	waiting  map[string]waiting    // by digest: images that are incomplete
 	unwanted map[string]unwanted   // by digest: imports the fleet does not know yet
+	single   map[string]time.Time  // by digest: since when installs have waited for a second copy
 }
 
 // waiting is why an image is incomplete.
@@ -127,7 +129,7 @@ func NewReplicator(opts ReplicatorOptions) *Replicator {
 		wakePull: make(chan struct{}, 1), wakeForget: make(chan struct{}, 1),
 		slots: make(chan struct{}, maxThrough), noUrgent: make(chan struct{}),
 		flights: map[string]*flight{}, peers: map[string]*peerState{}, nowhere: map[string]*absence{},
-		waiting: map[string]waiting{}, unwanted: map[string]unwanted{},
+		waiting: map[string]waiting{}, unwanted: map[string]unwanted{}, single: map[string]time.Time{},
 	}
 	if r.now == nil {
 		r.now = time.Now
@@ -190,17 +192,18 @@ func (r *Replicator) Waiting() map[string]string {
 func (r *Replicator) pullLoop(ctx context.Context) {
 	pause := r.opts.Retry
 	for ctx.Err() == nil {
+		sources := r.sources()
 		whole, moved := r.pullAll(ctx)
-		wait := idlePause
-		if moved {
+		if whole || moved {
 			pause = r.opts.Retry
 		}
-		if !whole {
-			wait = pause
+		switch {
+		case whole:
+			r.rest(ctx, r.wakePull, idlePause)
+		case r.awaitSource(ctx, sources, pause):
+			pause = r.opts.Retry
+		default:
 			pause = min(2*pause, 30*r.opts.Retry)
-		}
-		if r.rest(ctx, r.wakePull, wait) {
-			pause = r.opts.Retry
 		}
 	}
 }
@@ -262,15 +265,15 @@ func (r *Replicator) explain(w Want, err error) {
 	}
 }
 
-// dropWaiting forgets the reasons of images that are no longer wanted.
+// dropWaiting forgets what is noted of images that are no longer wanted.
 func (r *Replicator) dropWaiting(wanted []Want) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for digest := range r.waiting {
-		if !slices.ContainsFunc(wanted, func(w Want) bool { return w.Digest == digest }) {
-			delete(r.waiting, digest)
-		}
+	gone := func(digest string) bool {
+		return !slices.ContainsFunc(wanted, func(w Want) bool { return w.Digest == digest })
 	}
+	maps.DeleteFunc(r.waiting, func(digest string, _ waiting) bool { return gone(digest) })
+	maps.DeleteFunc(r.single, func(digest string, _ time.Time) bool { return gone(digest) })
 }
 
 // wants reports whether the fleet wants an image.

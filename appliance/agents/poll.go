@@ -125,6 +125,10 @@ func (s *Server) verdict(mac, session string, r *http.Request) (wire.ApprovalRes
 		if now := s.cfg.Now(); t.Lapsed(now) {
 			return wait("the approval of task %s expired at %s; approve it again at %s", t.ID, t.Approval.ExpiresAt.UTC().Format("15:04 UTC"), s.cfg.Dashboard)
 		}
+		if err := s.imageReady(r.Context(), t); err != nil {
+			res, _ := wait("task %s is approved, but nothing is erased yet: %v", t.ID, err)
+			return res, imageAgain
+		}
 		signed, err := s.cfg.Sign(s.grant(r, m, t, cluster))
 		if err != nil {
 			s.log.Error("cannot sign a grant", "task", t.ID, "machine", m.Name, "err", err)
@@ -139,6 +143,10 @@ func (s *Server) verdict(mac, session string, r *http.Request) (wire.ApprovalRes
 	case t != nil && t.Open():
 		return wait("nobody has approved task %s yet; approve it at %s", t.ID, s.cfg.Dashboard)
 	case boot.Action == fleet.BootOnce:
+		if err := s.profileReady(r.Context(), m.NextBoot); err != nil {
+			res, _ := wait("profile %s is approved, but nothing is erased yet: %v", boot.Once.Profile, err)
+			return res, imageAgain
+		}
 		return wire.ApprovalResponse{Verdict: wire.VerdictReboot, Reason: "it will boot profile " + boot.Once.Profile + ", " + boot.Reason}, long
 	case m.NextBoot != nil && m.NextBoot.Agent() && boot.Action == fleet.BootAgent,
 		m.NextBoot != nil && m.NextBoot.Approval != nil && !m.NextBoot.Ready(s.cfg.Now()) && boot.Action == fleet.BootAgent:

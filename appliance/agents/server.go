@@ -52,6 +52,8 @@ type Config struct {
 	// Nodes returns the base URLs of the fallback nodes, best first, for a machine that reached this node
 	// at the given URL. Nil means none.
 	Nodes func(own string) []string
+	// Ready says why no disk may be erased for an image or file yet. If nil, nothing waits.
+	Ready func(context.Context, fleet.Content) error
 	// Sign signs grants with the cluster's grant key.
 	Sign func(wire.Grant) (wire.SignedGrant, error)
 	// Claim parses a claim code and checks that the cluster issued it. If nil, no session can start.

@@ -23,6 +23,11 @@ func (s *Server) status(w http.ResponseWriter, r *http.Request) {
 	var err error
 	switch req.Status {
 	case wire.StatusInstalling:
+		// A node may have died since the grant. An agent that is refused here goes back to waiting.
+		if err := s.imageReady(r.Context(), t); err != nil {
+			s.refused(w, r, "start", t.ID, &fleet.Error{Code: fleet.Conflict, Message: err.Error()})
+			return
+		}
 		// Always go through the log, even for a repeat: only the log knows which agent won.
 		_, err = s.cfg.Cluster.Propose(r.Context(), fleet.StartInstall{TaskID: t.ID, Generation: req.Generation, PlanHash: req.PlanHash, SessionHash: sessionOf(r), Epoch: req.Epoch})
 	case wire.StatusCompleted:

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -19,9 +20,14 @@ import (
 func imageCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "image", Short: "Import, build and list OS images"}
 	list := listCommand(node, "List images", (*client.Client).Images, func(w io.Writer, all []api.Image) {
-		row(w, "NAME", "SYSTEM", "SIZE", "ARCH", "BOOTS ON", "USED BY", "IMPORTED")
+		row(w, "NAME", "SYSTEM", "SIZE", "ARCH", "BOOTS ON", "USED BY", "IMPORTED", "COPIES")
 		for _, i := range all {
-			row(w, i.Name, i.System(), size(i.SizeBytes), i.Arch, firmwareOf(i), i.UsedBy, when(i.CreatedAt))
+			row(w, i.Name, i.System(), size(i.SizeBytes), i.Arch, firmwareOf(i), i.UsedBy, when(i.CreatedAt), cmp.Or(i.Copies, &api.Copies{}).Text)
+		}
+		for _, i := range all {
+			if i.Copies != nil && i.Copies.Problem != "" {
+				fmt.Fprintln(w, "PROBLEM:", i.Copies.Problem)
+			}
 		}
 	})
 	show := &cobra.Command{Use: "show NAME", Short: "Show what is on an image", Args: exactly(1, "an image's name"),
@@ -40,6 +46,7 @@ func imageCommand(node *nodeFlags) *cobra.Command {
 
 func imageImport(node *nodeFlags) *cobra.Command {
 	var in importing
+	var wait bool
 	cmd := &cobra.Command{Use: "import FILE|URL", Short: "Import a disk image as published", Args: exactly(1, "a file, an http(s) URL, or - for standard input"),
 		Long: "Imports a disk image from a file, from a URL that the node downloads, or from standard input.\n" +
 			"An image of the same name is replaced.\n\n" +
@@ -54,11 +61,15 @@ func imageImport(node *nodeFlags) *cobra.Command {
 				in.notes, in.progress = cmd.ErrOrStderr(), terminal(cmd.ErrOrStderr())
 			}
 			img, err := in.run(cmd.Context(), c, args[0])
+			if err == nil && wait {
+				img, err = awaitCopies(cmd.Context(), c, img, in.progress)
+			}
 			if err != nil {
 				return err
 			}
 			return node.print(cmd.OutOrStdout(), img, func(w io.Writer) {
 				row(w, "imported", img.Name, size(img.SizeBytes), "stored "+size(img.StoredBytes), img.Digest)
+				sayCopies(w, img)
 			})
 		})}
 	f := cmd.Flags()
@@ -67,6 +78,7 @@ func imageImport(node *nodeFlags) *cobra.Command {
 	f.StringVar(&in.order.OSVersion, "os-version", "", "version of the operating system, for example 12")
 	f.StringVar(&in.order.SHA256, "sha256", "", "refuse it unless the file, or the disk in it, has this SHA-256")
 	f.StringVar(&in.order.SHA512, "sha512", "", "refuse it unless the file has this SHA-512")
+	f.BoolVar(&wait, "wait", false, "return only when every node that answers has a copy")
 	f.StringVar(&in.sums, "sums", "", "verify the file against this checksum `list`: a file, an https URL, or auto for the list next to the image")
 	return cmd
 }
@@ -113,6 +125,7 @@ func showImage(w io.Writer, i api.Image) {
 	if i.Facts != nil {
 		showFacts(w, i.Facts)
 	}
+	showCopies(w, i.Copies)
 	row(w, "used by", i.UsedBy)
 	row(w, "source", i.Source)
 	row(w, "imported", when(i.CreatedAt))

@@ -74,6 +74,9 @@ func showTask(w io.Writer, t api.Task) {
 		row(w, "status", joinWords(string(t.Status), "("+t.PhaseText+")"))
 	}
 	row(w, "image", t.Image)
+	if t.Copies != nil && (t.Copies.Problem == "" || !strings.Contains(t.PhaseText, t.Copies.Problem)) {
+		showCopies(w, t.Copies)
+	}
 	row(w, "machine", joinWords(t.MachineName, t.TargetMAC))
 	if p := t.Progress; p != nil {
 		row(w, "progress", fmt.Sprintf("%.0f %% %s %s", p.Percentage, p.Stage, p.Message))
@@ -238,7 +241,13 @@ func taskApprove(node *nodeFlags) *cobra.Command {
 				return &conflictError{fmt.Errorf("task %s has no plan to approve: %s", t.ID, joinWords(t.PhaseText, t.Problem))}
 			}
 			if a.showOnly {
-				return node.print(cmd.OutOrStdout(), t.Plan, func(w io.Writer) { showPlan(w, t.Plan, t.PlanHash) })
+				return node.print(cmd.OutOrStdout(), t.Plan, func(w io.Writer) {
+					showPlan(w, t.Plan, t.PlanHash)
+					showCopies(w, t.Copies)
+				})
+			}
+			if !a.yes && t.Copies != nil && t.Copies.Problem != "" {
+				fmt.Fprintln(cmd.ErrOrStderr(), "the install will wait, because", t.Copies.Problem)
 			}
 			if err := a.check(cmd, t.Plan, t.PlanHash, "lpmos task approve "+t.ID+" --plan"); err != nil {
 				return err

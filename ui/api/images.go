@@ -47,9 +47,11 @@ func (s *Server) imageRoutes() {
 func (s *Server) listImages(context.Context, *struct{}) (*struct{ Body ImageList }, error) {
 	list := ImageList{Images: []Image{}}
 	p := s.Picture()
-	use := p.ImageUse()
+	use, copies := p.ImageUse(), s.copies()
 	for _, img := range p.Images {
-		list.Images = append(list.Images, ImageView(img, use[img.Name]))
+		v := ImageView(img, use[img.Name])
+		v.Copies = copies.ofImage(img.Name, img.Digest)
+		list.Images = append(list.Images, v)
 	}
 	return &struct{ Body ImageList }{list}, nil
 }
@@ -153,6 +155,7 @@ func (s *Server) importImage(w http.ResponseWriter, r *http.Request) (*Image, er
 		return nil, fmt.Errorf("import image %s: the cluster answered with %T", order.Name, result)
 	}
 	v := ImageView(put, s.Picture().ImageUse()[order.Name])
+	v.Copies = s.copies().ofImage(put.Name, put.Digest)
 	return &v, nil
 }
 

@@ -74,6 +74,9 @@ func (l Presenter) Count(p *Picture) Stats {
 				progress = t.Progress
 			}
 			phase, _ = machinePhase(m, t, progress)
+			if waits, text := l.ImageWait(m, t); text != "" {
+				phase = waits
+			}
 		}
 		st.Machines[phase]++
 		if phase == PhaseWaiting || phase == PhaseFailed || phase == PhaseLost {

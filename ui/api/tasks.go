@@ -48,8 +48,9 @@ type Preview struct {
 	PlanHash string     `json:"plan_hash"`
 	Problem  string     `json:"problem" doc:"Why there is no plan"`
 	Confirm  string     `json:"confirm" doc:"The serial whose last 4 characters an approval has to give; empty when nothing would be lost"`
-	// Warnings are not part of the plan, whose hash all nodes have to agree on.
+	// Warnings and Copies are not part of the plan, whose hash all nodes have to agree on.
 	Warnings []string `json:"warnings,omitempty" doc:"Parts of the user data and network configuration that the installed system may ignore"`
+	Copies   *Copies  `json:"copies,omitempty" doc:"Where the image is"`
 }
 
 // TaskPage is a part of the list of tasks, newest first.
@@ -337,7 +338,7 @@ func (s *Server) planFor(m *fleet.Machine, mac string, w Wish) (Preview, error) 
 	case err != nil:
 		return Preview{Problem: err.Error()}, nil
 	}
-	p := Preview{Plan: &plan, PlanHash: plan.Hash(), Confirm: fleet.Confirm(&plan)}
+	p := Preview{Plan: &plan, PlanHash: plan.Hash(), Confirm: fleet.Confirm(&plan), Copies: s.copies().ofImage(plan.Image.Name, plan.Image.Digest)}
 	s.plans.remember(p.PlanHash, p.Plan)
 	return p, nil
 }

@@ -34,6 +34,7 @@ type Task struct {
 	Problem   string          `json:"problem" doc:"Why there is no plan"`
 	Confirm   string          `json:"confirm" doc:"The serial whose last 4 characters an approval has to give; empty when nothing would be lost"`
 	Warnings  []string        `json:"warnings,omitempty" doc:"Parts of the user data and network configuration that the installed system may ignore; only when an operator gets a single open task"`
+	Copies    *Copies         `json:"copies,omitempty" doc:"Where its image is; only when getting a single open task"`
 	Review    string          `json:"review" doc:"Why it needs another review"`
 	Held      *fleet.Held     `json:"held" doc:"Why its machine, which has never reported, is held back from starting the agent again"`
 	FirstWord *fleet.Approval `json:"first_word" doc:"The first approval, while a second is needed"`
@@ -125,6 +126,7 @@ type Image struct {
 	SectorBytes int              `json:"sector_bytes,omitempty" doc:"The logical sector size it is built for"`
 	Arch        string           `json:"arch,omitempty" doc:"A GOARCH value; absent if unknown"`
 	Facts       *wire.ImageFacts `json:"facts,omitempty" doc:"What was found on it when it was imported"`
+	Copies      *Copies          `json:"copies,omitempty" doc:"Which nodes have it; not on the socket, whose cluster frames say the same"`
 }
 
 // Presenter turns the fleet's values into views, adding what this node knows outside the log at one
@@ -140,6 +142,8 @@ type Presenter struct {
 	Stall func(mac string) *Stall
 	// Plan, if set, is called with every plan that is shown.
 	Plan func(hash string, p *wire.Plan)
+
+	copies *copyFinder
 }
 
 // Task is the view of a task in lists; m is its machine, nil if not seen yet.
@@ -157,6 +161,9 @@ func (l Presenter) Task(t *fleet.Task, m *fleet.Machine) Task {
 	v.Phase, v.PhaseText = TaskPhase(t, v.Progress)
 	if m != nil {
 		v.MachineName = m.Name
+		if phase, text := l.ImageWait(m, t); text != "" && t.Open() {
+			v.Phase, v.PhaseText = phase, text
+		}
 		if m.Held != nil && t.Open() {
 			v.Phase, v.PhaseText = PhaseWaiting, heldText(m.Held)
 		}
@@ -194,7 +201,7 @@ func withoutUserData(p *wire.Plan) *wire.Plan {
 // FullTask is the view of one task.
 func (l Presenter) FullTask(t *fleet.Task, m *fleet.Machine) Task {
 	v := l.Task(t, m)
-	v.UserData = t.Spec.UserData
+	v.UserData, v.Copies = t.Spec.UserData, l.copies.ofTask(t)
 	if m != nil {
 		v.Hardware = m.Inventory
 	}
@@ -284,6 +291,9 @@ func span(d time.Duration) string {
 func (l Presenter) phase(m *fleet.Machine, t *fleet.Task) (Phase, string) {
 	if l.Lost(m, t) {
 		return PhaseLost, lostText(l.Now.Sub(l.lastHeard(m)), t)
+	}
+	if phase, text := l.ImageWait(m, t); text != "" {
+		return phase, text
 	}
 	var p *wire.Progress
 	if t != nil {

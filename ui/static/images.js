@@ -114,7 +114,7 @@ export class Page {
   paint() {
     const images = [...this.app.store.images.values()].sort((a, b) => a.name.localeCompare(b.name));
     const why = this.app.why('admin');
-    const nodes = (this.app.store.cluster?.members ?? []).map((/** @type {any} */ m) => [m.name, m.described?.images ?? {}]);
+    const nodes = (this.app.store.cluster?.members ?? []).map((/** @type {any} */ m) => [m.name, m.described?.images ?? {}, m.reachable]);
     this.add.disabled = Boolean(why) || this.sending !== null;
     this.add.title = why;
     keep(this.list, [images, nodes, why, this.app.store.known], () => images.length
@@ -154,8 +154,12 @@ function track(r) {
 /** Who holds an image: names, and how much of it where that is not all. @param {string} digest @param {any[]} nodes */
 function holders(digest, nodes) {
   const on = nodes.filter(([, images]) => images[digest]?.have > 0);
-  return on.map(([name, images]) => {
+  const names = on.map(([name, images, answers]) => {
+    if (!answers) return `${name} (silent)`;
     const { have, total } = images[digest];
     return have >= total ? name : `${name} (${text.cluster.chunks(have, total)})`;
   }).join(', ');
+  if (!nodes.length || on.some(([, images, answers]) => answers && images[digest].have >= images[digest].total)) return names;
+  const silent = nodes.filter(([, , answers]) => !answers).map(([name]) => name).join(' and ');
+  return [names, h('p.note.bad', null, `Installs wait: no node that answers has all of it. ${silent ? `Start ${silent}, or add` : 'Add'} the same file again.`)];
 }

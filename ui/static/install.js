@@ -142,7 +142,7 @@ class InstallDialog {
     try {
       const got = await api.plan(spec, asking.signal);
       this.clearErrors();
-      this.set(got.plan, got.plan_hash, got.problem, got.confirm, got.warnings);
+      this.set(got.plan, got.plan_hash, got.problem, got.confirm, warningsOf(got));
     } catch (e) {
       if (!asking.signal.aborted) this.fail(e);
     }
@@ -156,7 +156,7 @@ class InstallDialog {
   /** Warnings come only with a single task, not with lists. */
   async doubts() {
     try {
-      this.warnings = (await api.task(this.row.task.id)).warnings ?? [];
+      this.warnings = warningsOf(await api.task(this.row.task.id));
       this.paint();
     } catch { /* the plan can be read without */ }
   }
@@ -301,4 +301,9 @@ class InstallDialog {
     if (!placed) this.wrong.replaceChildren(errorNote(e));
     this.buttons();
   }
+}
+
+/** What to know beside the plan. @param {any} answer a preview or a task @returns {string[]} */
+function warningsOf({ warnings = [], copies }) {
+  return copies?.problem ? [`The install will wait, because ${copies.problem}`, ...warnings] : warnings;
 }
