@@ -155,9 +155,8 @@ function track(r) {
 function holders(digest, nodes) {
   const on = nodes.filter(([, images]) => images[digest]?.have > 0);
   const names = on.map(([name, images, answers]) => {
-    if (!answers) return `${name} (silent)`;
     const { have, total } = images[digest];
-    return have >= total ? name : `${name} (${text.cluster.chunks(have, total)})`;
+    return (have >= total ? name : `${name} (${text.cluster.chunks(have, total)})`) + (answers ? '' : ' is silent');
   }).join(', ');
   if (!nodes.length || on.some(([, images, answers]) => answers && images[digest].have >= images[digest].total)) return names;
   const silent = nodes.filter(([, , answers]) => !answers).map(([name]) => name).join(' and ');
