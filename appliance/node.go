@@ -178,7 +178,7 @@ func (n *node) openServers(examine func(context.Context) api.Examination) error 
 	n.grants = &grantor{cluster: state, secret: n.member.Identity.Secret, log: n.log}
 	n.agents = agents.New(agents.Config{
 		Cluster: state, Scheduler: schedulerAdapter{images.NewScheduler(n.replica)}, Region: cfg.Region, Nodes: n.peers.NodesOf,
-		Claim: claimAdapter{n.member.Identity.Claims()}.read, SameNetwork: n.peers.SameNetwork, Sign: n.grants.sign,
+		Claim: claimAdapter{n.member.Identity.Claims()}.read, SameNetwork: n.peers.SameNetwork, Sign: n.grants.sign, Ready: imageCheck(state, n.replica),
 		Dashboard: n.dashboard, ReleaseAfter: cfg.ReleaseAfter, Now: time.Now, Logger: n.log})
 
 	c, err := n.netbootConfig()
@@ -198,7 +198,7 @@ func (n *node) openServers(examine func(context.Context) api.Examination) error 
 		API: api.Config{
 			Cluster: clusterAdapter{state}, Images: imageAdapter{n.store, images.NewFetcher(cfg.FetchPrefixes())},
 			Sightings: boot, Leases: boot, Contact: n.agents, Membership: memberAdapter{n.member}, Examine: examine,
-			Name: cfg.Name, Region: cfg.Region, Version: n.version,
+			Name: cfg.Name, Region: cfg.Region, Version: n.version, Holdings: state.Status,
 			Now: time.Now, NewID: newTaskID, NewToken: newToken, Logger: n.log},
 		Static: static, Reload: reload, Hosts: cfg.Hosts, Figures: state.Figures})
 	if err != nil {

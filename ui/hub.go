@@ -95,6 +95,8 @@ func (h *hub) pulse() pulse {
 	for _, m := range p.Machines {
 		if t := p.Task(m.TaskID); present.Lost(m, t) {
 			next.lost[m.ID] = present.Machine(m, t).PhaseText
+		} else if _, text := present.ImageWait(m, t); text != "" {
+			next.lost[m.ID] = text
 		}
 		if stall := present.StallOf(m.IDs.MACs...); stall != nil {
 			next.lost[m.ID] += "; " + stall.ID + " since " + stall.At.String()

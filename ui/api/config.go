@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -189,6 +190,9 @@ type Config struct {
 	Now      func() time.Time
 	NewID    func() string // a task's id: sortable by time, unique
 	NewToken func() string // a secret of 128 bits in hex
+
+	// Holdings, if set, tells which node has how much of each image.
+	Holdings func() consensus.Status
 
 	// OnImport receives the progress of image imports.
 	OnImport func(ImportProgress)
