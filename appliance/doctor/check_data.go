@@ -238,17 +238,21 @@ func (h *Host) certificates(context.Context) Finding {
 	}
 	now := h.Now()
 	if now.After(id.CA.NotAfter) {
-		return fail("lpmos backup, then start a new cluster with lpmos restore", "the cluster's certificate authority expired on %s: nodes no longer accept each other", day(id.CA.NotAfter))
+		return fail("check the clock with date; if it is right, lpmos backup, then start a new cluster with lpmos restore", "the cluster's certificate authority expired on %s: machines and browsers no longer accept the nodes", day(id.CA.NotAfter))
 	}
 	if left := id.CA.NotAfter.Sub(now); left < 180*24*time.Hour {
 		return warn("plan a new cluster: lpmos backup and lpmos restore", "the cluster's certificate authority expires on %s", day(id.CA.NotAfter))
 	}
 	ends := id.Certificate().Leaf.NotAfter
-	switch {
+	switch begins := id.Certificate().Leaf.NotBefore; {
+	case now.Before(id.CA.NotBefore):
+		return skip("they cannot be judged while the clock is wrong")
+	case now.Before(begins):
+		return warn("sudo lpmos up", "this node's certificate begins on %s: it was issued while the clock was ahead; the node renews it when it starts", day(begins))
 	case now.After(ends):
 		return warn("sudo lpmos up", "this node's certificate expired on %s; the node renews it when it starts", day(ends))
 	case ends.Sub(now) < 14*24*time.Hour:
-		return warn("sudo lpmos up", "this node's certificate expires on %s; a running node would have renewed it", day(ends))
+		return warn("sudo lpmos up; if it runs, sudo lpmos node renew", "this node's certificate expires on %s; a running node would have renewed it", day(ends))
 	}
 	return ok("this node's is valid until %s, the cluster's certificate authority until %s", day(ends), day(id.CA.NotAfter))
 }

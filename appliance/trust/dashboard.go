@@ -24,9 +24,11 @@ const (
 // cluster's CA. Peers do not accept it as a node certificate. The stored one is reused while it covers
 // all hosts, so that users need not trust a new one after every start.
 func (id *Identity) ForPeople(caDER, sealed []byte, hosts []string, now time.Time) (*tls.Certificate, error) {
-	if kept, err := id.keptForPeople(); err == nil && now.After(kept.Leaf.NotBefore) && now.Before(kept.Leaf.NotBefore.Add(backdated+renewAfter)) &&
-		covers(kept.Leaf, hosts) {
-		return kept, nil
+	if kept, err := id.keptForPeople(); err == nil && covers(kept.Leaf, hosts) {
+		fresh := now.After(kept.Leaf.NotBefore) && now.Before(kept.Leaf.NotBefore.Add(backdated+renewAfter))
+		if fresh || id.CheckClock(now) != nil {
+			return kept, nil
+		}
 	}
 	ca, err := OpenCA(id.Cluster, caDER, sealed, id.Secret)
 	if err != nil {

@@ -96,7 +96,7 @@ func (d disk) parse(dir string) (*Identity, error) {
 	return id, nil
 }
 
-// take adopts a certificate that matches the node's key and cluster. An expired one is accepted,
+// take adopts a certificate that matches the node's key and cluster. Its dates are ignored,
 // because the node can renew it.
 func (id *Identity) take(der []byte) error {
 	leaf, err := x509.ParseCertificate(der)
@@ -109,7 +109,9 @@ func (id *Identity) take(der []byte) error {
 	}
 	roots := x509.NewCertPool()
 	roots.AddCert(id.CA)
-	if _, err := leaf.Verify(x509.VerifyOptions{Roots: roots, CurrentTime: leaf.NotBefore.Add(backdated), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}); err != nil {
+	undated := *leaf
+	undated.NotBefore, undated.NotAfter = id.CA.NotBefore, id.CA.NotAfter
+	if _, err := undated.Verify(x509.VerifyOptions{Roots: roots, CurrentTime: undated.NotBefore, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}); err != nil {
 		return err
 	}
 	if !id.key.PublicKey.Equal(leaf.PublicKey) {
@@ -128,10 +130,20 @@ func (id *Identity) take(der []byte) error {
 // Certificate returns the node's certificate followed by the CA's. It changes on renewal.
 func (id *Identity) Certificate() *tls.Certificate { return id.cert.Load() }
 
-// Due says whether it is time to renew the certificate.
+// Due says whether it is time to renew the certificate. One that begins in the future was issued
+// while the clock was ahead.
 func (id *Identity) Due(now time.Time) bool {
 	leaf := id.Certificate().Leaf
-	return now.After(leaf.NotBefore.Add(backdated+renewAfter)) || now.After(leaf.NotAfter)
+	return now.After(leaf.NotBefore.Add(backdated+renewAfter)) || now.After(leaf.NotAfter) || now.Before(leaf.NotBefore)
+}
+
+// CheckClock refuses a time outside the life of the CA. Nobody would accept a certificate issued then.
+func (id *Identity) CheckClock(now time.Time) error {
+	if now.Before(id.CA.NotBefore) || now.After(id.CA.NotAfter) {
+		return fmt.Errorf("the clock says %s, but the cluster's certificate authority is valid from %s to %s",
+			now.UTC().Format(time.DateOnly), id.CA.NotBefore.Format(time.DateOnly), id.CA.NotAfter.Format(time.DateOnly))
+	}
+	return nil
 }
 
 // Renew issues the node a new certificate. Any node can do so: it has the secret, and the log has the
@@ -139,6 +151,9 @@ func (id *Identity) Due(now time.Time) bool {
 func (id *Identity) Renew(caDER, sealed []byte, now time.Time) error {
 	if !bytes.Equal(caDER, id.CA.Raw) {
 		return errors.New("renew the certificate: the log and this node have different certificate authorities")
+	}
+	if err := id.CheckClock(now); err != nil {
+		return err
 	}
 	ca, err := OpenCA(id.Cluster, caDER, sealed, id.Secret)
 	if err != nil {

@@ -130,7 +130,7 @@ func TestDamagedIdentitiesAreRefused(t *testing.T) {
 func TestRenewal(t *testing.T) {
 	dir := t.TempDir()
 	id := found(t, dir)
-	for days, want := range map[int]bool{0: false, 59: false, 61: true, 100: true} {
+	for days, want := range map[int]bool{-75: true, 0: false, 59: false, 61: true, 100: true} {
 		if got := id.Due(now.AddDate(0, 0, days)); got != want {
 			t.Errorf("after %d days a renewal is due: %v", days, got)
 		}
@@ -171,5 +171,23 @@ func TestACertificateThatHasEndedStillLoads(t *testing.T) {
 	id, err := Load(dir)
 	if err != nil || !id.Due(time.Now()) {
 		t.Errorf("nobody could renew it: %v", err)
+	}
+}
+
+func TestAnImpossibleClockReplacesNoCertificate(t *testing.T) {
+	t.Parallel()
+	id, hosts := found(t, t.TempDir()), []string{"localhost"}
+	before := id.Certificate()
+	shown, err := id.ForPeople(id.CA.Raw, id.Founding(), hosts, now)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, wrong := range []time.Time{time.Unix(0, 0), now.AddDate(70, 0, 0)} {
+		if err := id.Renew(id.CA.Raw, id.Founding(), wrong); err == nil || !strings.Contains(err.Error(), "the clock says") || id.Certificate() != before {
+			t.Errorf("renewal in %d: %v", wrong.Year(), err)
+		}
+		if got, err := id.ForPeople(id.CA.Raw, id.Founding(), hosts, wrong); err != nil || !got.Leaf.Equal(shown.Leaf) {
+			t.Errorf("the dashboard's certificate was replaced in %d: %v", wrong.Year(), err)
+		}
 	}
 }

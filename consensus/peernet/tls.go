@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"maps"
 	"net"
@@ -108,7 +109,7 @@ func (t *TLS) greet(raw net.Conn) {
 	conn := tls.Server(raw, t.serverConfig())
 	if err := conn.HandshakeContext(ctx); err != nil {
 		raw.Close()
-		if !t.isClosed() {
+		if !t.isClosed() && !errors.Is(err, io.EOF) { // a check that the port is open, as at every join, is no refusal
 			t.refusals.tell(hostOf(raw), handshakeError(err))
 		}
 		return
@@ -154,9 +155,6 @@ func (t *TLS) Accept(kind Kind) (net.Conn, string, error) {
 func (t *TLS) Dial(ctx context.Context, address string, kind Kind) (net.Conn, error) {
 	if t.isClosed() {
 		return nil, net.ErrClosed
-	}
-	if ends := t.cfg.Certificate().Leaf.NotAfter; t.cfg.Now().After(ends) {
-		return nil, fmt.Errorf("connect to %s: this node's own certificate expired on %s; check its clock", address, ends.UTC().Format(time.DateTime))
 	}
 	ctx, cancel := context.WithTimeout(ctx, handshakeLimit)
 	defer cancel()

@@ -222,18 +222,28 @@ func TestACertificateIsLookedUpForEachConnection(t *testing.T) {
 	a := newAuthority(t)
 	n1 := newTLS(t, a, a.sign(t, "n1.c1", nil))
 	renewed := a.sign(t, "n2.c1", nil)
-	cert := *a.sign(t, "n2.c1", func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Second) })
+	cert := *newAuthority(t).sign(t, "n2.c1", nil)
 	n2 := newTLS(t, a, &cert)
-	if _, err := n1.Dial(t.Context(), n2.Address(), peernet.KindCall); err == nil || !strings.Contains(err.Error(), "certificate of node n2 is valid from") {
-		t.Errorf("a server whose certificate has ended: %v", err)
-	}
-	if _, err := n2.Dial(t.Context(), n1.Address(), peernet.KindCall); err == nil || !strings.Contains(err.Error(), "own certificate expired") {
-		t.Errorf("a client whose certificate has ended: %v", err)
+	if _, err := n1.Dial(t.Context(), n2.Address(), peernet.KindCall); err == nil {
+		t.Error("a certificate of another authority was accepted")
 	}
 	until(t, 10*time.Second, "n2 tells that it was refused", func() bool { return n2.log.count() == 1 })
 	cert = *renewed
 	dial(t, n1, n2, peernet.KindCall)
 	dial(t, n2, n1, peernet.KindCall)
+}
+
+func TestDatesKeepNoNodeOut(t *testing.T) {
+	t.Parallel()
+	a := newAuthority(t)
+	issued := func(at time.Time) func(*x509.Certificate) {
+		return func(c *x509.Certificate) { c.NotBefore, c.NotAfter = at, at.Add(time.Hour) }
+	}
+	behind := newTLS(t, a, a.sign(t, "n1.c1", issued(time.Unix(0, 0))))
+	ahead := newTLS(t, a, a.sign(t, "n2.c1", issued(time.Now().AddDate(0, 5, 0))))
+	out := dial(t, behind, ahead, peernet.KindCall)
+	in, _ := accept(t, ahead, peernet.KindCall)
+	say(t, out, in, "hello")
 }
 
 // offer dials as no node would and gives how that ends: the handshake alone does
@@ -266,10 +276,8 @@ func TestWrongCertificates(t *testing.T) {
 			Certificates: []tls.Certificate{{Certificate: [][]byte{alone.Raw}, PrivateKey: key, Leaf: alone}}}},
 		{"another cluster", "it belongs to another cluster: it is node n2 of cluster c2, and this is cluster c1", &tls.Config{NextProtos: raft, Certificates: []tls.Certificate{*ours.sign(t, "n2.c2", nil)}}},
 		{"no node", "no certificate of a node", &tls.Config{NextProtos: raft, Certificates: []tls.Certificate{*ours.sign(t, "agent", nil)}}},
-		{"ended", "set the clock", &tls.Config{NextProtos: raft, Certificates: []tls.Certificate{
-			*ours.sign(t, "n2.c1", func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) })}}},
-		{"not begun", "set the clock", &tls.Config{NextProtos: raft, Certificates: []tls.Certificate{
-			*ours.sign(t, "n2.c1", func(c *x509.Certificate) { c.NotBefore = time.Now().Add(time.Minute) })}}},
+		{"another authority, ended", "did not sign its certificate", &tls.Config{NextProtos: raft, Certificates: []tls.Certificate{
+			*theirs.sign(t, "n2.c1", func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) })}}},
 		{"of servers only", "incompatible key usage", &tls.Config{NextProtos: raft, Certificates: []tls.Certificate{
 			*ours.sign(t, "n2.c1", func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth} })}}},
 		{"an old TLS", "unsupported versions", &tls.Config{NextProtos: raft, MaxVersion: tls.VersionTLS12, Certificates: []tls.Certificate{*ours.sign(t, "n2.c1", nil)}}},

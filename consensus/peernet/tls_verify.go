@@ -9,7 +9,6 @@ import (
 	"io"
 	"net"
 	"slices"
-	"time"
 )
 
 // ErrOtherCluster means that the other end is a node of another cluster.
@@ -40,7 +39,7 @@ func (t *TLS) clientConfig(kind Kind) *tls.Config {
 	c.NextProtos = []string{string(kind)}
 	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return t.cfg.Certificate(), nil }
 	// The library checks a name, and which node answers is not known before; proven
-	// checks all that the library would, and more.
+	// checks the certificate instead.
 	c.InsecureSkipVerify = true
 	c.VerifyConnection = func(cs tls.ConnectionState) error { return t.proven(cs, x509.ExtKeyUsageServerAuth) }
 	return c
@@ -69,16 +68,15 @@ func (t *TLS) proven(cs tls.ConnectionState, usage x509.ExtKeyUsage) error {
 	if cluster != t.cfg.Cluster {
 		return fmt.Errorf("%w: it is node %s of cluster %s, and this is cluster %s", ErrOtherCluster, node, cluster, t.cfg.Cluster)
 	}
-	now := t.cfg.Now()
-	_, err = leaf.Verify(x509.VerifyOptions{Roots: t.roots, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{usage}})
+	// Dates are ignored. Every node can sign certificates, so expiry would keep out only honest nodes
+	// with a wrong clock. What revokes a node is its removal from the members.
+	undated := *leaf
+	undated.NotBefore, undated.NotAfter = t.cfg.CA.NotBefore, t.cfg.CA.NotAfter
+	_, err = undated.Verify(x509.VerifyOptions{Roots: t.roots, CurrentTime: undated.NotBefore, KeyUsages: []x509.ExtKeyUsage{usage}})
 	var unknown x509.UnknownAuthorityError
-	var invalid x509.CertificateInvalidError
 	switch {
 	case errors.As(err, &unknown):
 		return fmt.Errorf("it belongs to another cluster: it claims to be node %s of this one, but this cluster did not sign its certificate", node)
-	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
-		return fmt.Errorf("the certificate of node %s is valid from %s to %s, and the clock here says %s: set the clock that is wrong, or start that node so that it renews its certificate",
-			node, leaf.NotBefore.UTC().Format(time.DateTime), leaf.NotAfter.UTC().Format(time.DateTime), now.UTC().Format(time.DateTime))
 	case err != nil:
 		return fmt.Errorf("the certificate of node %s is invalid: %w", node, err)
 	}
