@@ -57,6 +57,9 @@ type Member struct {
 type Described struct {
 	FreeBytes uint64          `json:"free_bytes"`       // on the disk of its data directory
 	Images    map[string]Hold `json:"images,omitempty"` // by manifest digest
+
+	CertificateExpires time.Time `json:"certificate_expires,omitzero"` // older versions report neither
+	AuthorityExpires   time.Time `json:"authority_expires,omitzero"`
 }
 
 // Hold is how much of an image a node has.
@@ -116,6 +119,11 @@ func (n *Node) removed() bool {
 	return !n.leader.lost().IsZero() && (slices.ContainsFunc(n.servers(), gone) || !n.joining.Load() && !n.mayTalk(n.dir.id))
 }
 
+// NotMember reports whether Introduce failed because the other node does not count this one as a member.
+func NotMember(err error) bool {
+	return statusOf(err) == http.StatusGone || statusOf(err) == http.StatusForbidden
+}
+
 // wayOut says what to do about a node that has no leader.
 func (n *Node) wayOut() string {
 	var down []string
@@ -137,7 +145,11 @@ func (n *Node) wayOut() string {
 	case len(down) == 0:
 		return "Too many nodes run on old copies of their data. Stop all nodes and run lpmos recover on the one with the newest data."
 	}
-	return fmt.Sprintf("Only %d of %d voters can vote. Start %s. If that is impossible, see lpmos recover --help.", usable, n.voters(), strings.Join(down, " or "))
+	moved := ""
+	if self, ok := n.server(n.dir.id); ok && !slices.Contains(n.raft.GetConfiguration().Configuration().Servers, self) {
+		moved = " This node has a new address; if the others have too, run lpmos node introduce ADDRESS here, with the new address of one of them."
+	}
+	return fmt.Sprintf("Only %d of %d voters can vote. Start %s.%s If that is impossible, see lpmos recover --help.", usable, n.voters(), strings.Join(down, " or "), moved)
 }
 
 // problem says what this node cannot do now, and what to do about it.

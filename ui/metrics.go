@@ -48,6 +48,8 @@ var (
 	descPeerTrip  = describe("raft_peer_round_trip_seconds", "How long a node takes to answer.", "peer", "name")
 	descPeerClock = describe("raft_peer_clock_offset_seconds", "A peer's clock minus this node's.", "peer", "name")
 	descPeerThere = describe("raft_peer_reachable", "1 while a node answers.", "peer", "name")
+	descCertEnd   = describe("certificate_expiry_timestamp_seconds", "When a node's certificate expires.", "peer", "name")
+	descCAEnd     = describe("authority_expiry_timestamp_seconds", "When the cluster's certificate authority expires.")
 	descCommit    = describe("commit_seconds", "Time to commit and apply commands proposed on this node.")
 	descFsync     = describe("fsync_seconds", "Time to write and fsync the log.")
 	descProgress  = describe("progress_entries_total", "Install progress entries proposed by this node.")
@@ -62,7 +64,7 @@ var (
 // Describe implements prometheus.Collector.
 func (f figures) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{descBuild, descTerm, descLeads, descApplied, descCommitted, descQuorum,
-		descPeerLag, descPeerTrip, descPeerClock, descPeerThere, descCommit, descFsync, descProgress,
+		descPeerLag, descPeerTrip, descPeerClock, descPeerThere, descCertEnd, descCAEnd, descCommit, descFsync, descProgress,
 		descWatchers, descFeedLag, descMachines, descTasks, descNetboot, descTransfers} {
 		out <- d
 	}
@@ -116,7 +118,11 @@ func collectCluster(st consensus.Status, gauge func(*prometheus.Desc, float64, .
 	gauge(descCommitted, float64(st.Committed))
 	gauge(descQuorum, oneIf(st.Quorum))
 	for _, m := range st.Members {
+		if end := m.Described.CertificateExpires; !end.IsZero() {
+			gauge(descCertEnd, float64(end.Unix()), m.ID, m.Name)
+		}
 		if m.ID == st.Node {
+			gauge(descCAEnd, float64(m.Described.AuthorityExpires.Unix()))
 			continue
 		}
 		gauge(descPeerLag, float64(m.Lag), m.ID, m.Name)

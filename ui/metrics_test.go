@@ -100,6 +100,9 @@ func TestMetricsTellHowTheNodeIs(t *testing.T) {
 			t.Errorf("%s%v is %v, want %v", c.name, c.labels, got, c.want)
 		}
 	}
+	if n := len(all["lpmos_certificate_expiry_timestamp_seconds"].GetMetric()); n != 3 {
+		t.Errorf("%d of 3 certificates are reported", n)
+	}
 	if n := len(all["lpmos_raft_peer_reachable"].GetMetric()); n != 2 {
 		t.Errorf("%d peers are told; the node itself is none", n)
 	}

@@ -28,8 +28,9 @@ import (
 // testMember is a member that lets others in until it is closed.
 type testMember struct {
 	*Member
-	cfg   config.Config
-	close func()
+	cfg    config.Config
+	close  func()
+	logged *logBuffer
 }
 
 func memberConfig(dir, name string) config.Config {
@@ -54,7 +55,8 @@ func enter(t *testing.T, cfg config.Config, inv Invitation) (*testMember, error)
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	log := slog.New(slog.DiscardHandler)
+	logged := &logBuffer{}
+	log := slog.New(slog.NewTextHandler(logged, nil))
 	m, err := Open(ctx, cfg, inv, listen(t, cfg), consensusConfig(cfg, log))
 	if err != nil {
 		return nil, err
@@ -63,7 +65,7 @@ func enter(t *testing.T, cfg config.Config, inv Invitation) (*testMember, error)
 	server := &http.Server{Handler: handler}
 	go server.Serve(joins) //nolint:errcheck // ends with Close
 	var once atomic.Bool
-	out := &testMember{Member: m, cfg: cfg, close: func() {
+	out := &testMember{Member: m, cfg: cfg, logged: logged, close: func() {
 		if once.Swap(true) {
 			return
 		}
@@ -425,12 +427,16 @@ func TestACertificateIsRenewedInTime(t *testing.T) {
 	t.Parallel()
 	m := mustEnter(t, memberConfig(t.TempDir(), "n1"), Invitation{})
 	before := m.Identity.Certificate().Leaf.NotAfter
-	m.renew(time.Now().AddDate(0, 0, 59))
+	if err := m.renewIfDue(time.Now().AddDate(0, 0, 59)); err != nil {
+		t.Fatal(err)
+	}
 	if !m.Identity.Certificate().Leaf.NotAfter.Equal(before) {
 		t.Error("it was renewed too early")
 	}
 	later := time.Now().AddDate(0, 0, 61)
-	m.renew(later)
+	if err := m.renewIfDue(later); err != nil {
+		t.Fatal(err)
+	}
 	if got, want := m.Identity.Certificate().Leaf.NotAfter, later.AddDate(0, 0, 90); got.Sub(want).Abs() > time.Minute {
 		t.Errorf("it ends %s, want %s", got, want)
 	}

@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/config"
@@ -31,8 +32,6 @@ const (
 	stillWaiting = 30 * time.Second
 	// retryTime is the pause between attempts to commit a command.
 	retryTime = 2 * time.Second
-	// renewalCheck is how often the node checks whether its certificate is due.
-	renewalCheck = time.Hour
 )
 
 // Member is this node in its cluster.
@@ -44,12 +43,19 @@ type Member struct {
 	network *peernet.TLS
 	listens net.Addr // for other nodes
 	log     *slog.Logger
+
+	opened   chan struct{} // closed once Node is set
+	stop     context.CancelFunc
+	watching sync.WaitGroup
+	renewing sync.Mutex
 }
 
 // Open establishes the node's identity, opens its log, and waits until there is a state to serve.
 // It takes over the listener, at which peers connect, and sets Dir, NodeID, Network and Join in c.
 func Open(ctx context.Context, cfg config.Config, inv Invitation, listener net.Listener, c consensus.Config) (m *Member, err error) {
-	m = &Member{listens: listener.Addr(), log: c.Logger}
+	m = &Member{listens: listener.Addr(), log: c.Logger, opened: make(chan struct{})}
+	_, err = trust.Load(cfg.DataDir)
+	joinsAgain := err == nil && inv != Invitation{}
 	if m.Identity, err = identify(ctx, cfg, inv, c.Version, listener, c.Logger); err != nil {
 		return nil, errors.Join(err, listener.Close())
 	}
@@ -59,19 +65,36 @@ func Open(ctx context.Context, cfg config.Config, inv Invitation, listener net.L
 	// Only a cluster's founder starts a new log. Any other node without one waits for the cluster's: a
 	// second log would split the cluster.
 	c.Join = m.Identity.Founding() == nil
+	c.Describe, c.Calls = m.withExpiry(c.Describe), m.withRenewal(c.Calls)
 	if m.Node, err = consensus.Open(c); err != nil {
 		return nil, errors.Join(err, m.network.Close())
 	}
-	if err := m.awaitState(ctx); err != nil {
+	close(m.opened)
+	// Older peers refuse a certificate that is out of date. KeepCertificate reports a failure.
+	_ = m.renewIfDue(time.Now())
+	var running context.Context
+	running, m.stop = context.WithCancel(context.WithoutCancel(ctx))
+	m.watching.Go(func() { m.watch(running) })
+	if joinsAgain {
+		err = m.joinAgain(ctx, cfg, inv)
+	} else {
+		err = m.awaitState(ctx)
+	}
+	if err != nil {
 		return nil, errors.Join(err, m.Close())
 	}
 	return m, nil
 }
 
+// Close stops this node's part in the cluster.
+func (m *Member) Close() error {
+	m.stop()
+	defer m.watching.Wait()
+	return m.Node.Close()
+}
+
 // awaitState waits until this node has a state to serve, and finishes creating a new cluster.
 func (m *Member) awaitState(ctx context.Context) error {
-	// Renew an expired certificate from local state first: peers would refuse it.
-	m.renew(time.Now())
 	if m.Identity.Founding() != nil {
 		if err := m.readyWithin(ctx, replayTime); err != nil {
 			return fmt.Errorf("wait for the log: %w", err)
@@ -102,6 +125,8 @@ func (m *Member) awaitState(ctx context.Context) error {
 			return nil
 		case ctx.Err() != nil || !errors.Is(err, consensus.ErrNotReady):
 			return fmt.Errorf("wait for the log: %w", err)
+		case known != "" && m.Status().Removed: // watch logs it
+			return nil
 		case known != "":
 			m.log.Warn("a majority of the cluster is unreachable; this node serves its last known state, and nothing can be changed until a majority is back")
 			return nil
@@ -206,32 +231,4 @@ func raiseLevel(ctx context.Context, cluster *consensus.Node, self fleet.Node, l
 		case <-time.After(retryTime):
 		}
 	}
-}
-
-// KeepCertificate renews this node's certificate when it is due.
-func (m *Member) KeepCertificate(ctx context.Context) error {
-	for {
-		m.renew(time.Now())
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(renewalCheck):
-		}
-	}
-}
-
-func (m *Member) renew(now time.Time) {
-	if !m.Identity.Due(now) {
-		return
-	}
-	err := errors.New("the log does not hold the cluster's key yet")
-	if record := Record(m.Node); record.ID != "" {
-		err = m.Identity.Renew(record.CACert, record.Sealed, now)
-	}
-	ends := m.Identity.Certificate().Leaf.NotAfter
-	if err != nil {
-		m.log.Error("could not renew this node's certificate; will retry every hour", "ends", ends, "err", err)
-		return
-	}
-	m.log.Info("renewed this node's certificate", "ends", ends)
 }

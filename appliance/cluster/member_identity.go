@@ -44,7 +44,6 @@ func identify(ctx context.Context, cfg config.Config, inv Invitation, version st
 	case err == nil && !invited:
 		return id, nil
 	case err == nil && trust.FingerprintOf(id.CA) == token.CA:
-		log.Info("this node is already a member; starting without using the token", "cluster", id.Cluster, "node", id.Node)
 		return id, nil
 	case err == nil:
 		return nil, fmt.Errorf("%s belongs to another cluster (%s), not the token's: use another data directory, or delete this one if its data is not needed", cfg.DataDir, id.Cluster)
@@ -64,6 +63,11 @@ func identify(ctx context.Context, cfg config.Config, inv Invitation, version st
 	}
 	if dir, is := trust.Unfinished(cfg.DataDir); is {
 		return nil, fmt.Errorf("%s holds an unfinished join: finish it with lpmos up --join TOKEN ADDRESS, with the same token or a new one, or remove that directory to create a single-node cluster", dir)
+	}
+	if kept == "" {
+		if err := checkNotExpected(ctx, cfg, listener); err != nil {
+			return nil, err
+		}
 	}
 	id, err = trust.Found(cfg.DataDir, kept, time.Now())
 	if err != nil {

@@ -21,7 +21,7 @@ func nodeCommand(node *nodeFlags) *cobra.Command {
 	cmd.AddCommand(nodeToken(node), nodeList(node), nodeShow(node),
 		nodeVerb(node, "promote", "Make a node a voter", "promoted", (*client.Client).Promote),
 		nodeVerb(node, "demote", "Make a node a standby; it still serves machines and users", "demoted", (*client.Client).Demote),
-		nodeTransfer(node), nodeRemove(node))
+		nodeTransfer(node), nodeRemove(node), nodeIntroduce(node), nodeCertificates(node), nodeRenew(node))
 	return cmd
 }
 
@@ -202,14 +202,31 @@ func nodeVerb(node *nodeFlags, verb, short, done string, do func(*client.Client,
 		})}
 }
 
+func atMostOneNode(_ *cobra.Command, args []string) error {
+	if len(args) > 1 {
+		return &usageError{errors.New("give at most one node's name or id")}
+	}
+	return nil
+}
+
+func nodeIntroduce(node *nodeFlags) *cobra.Command {
+	return &cobra.Command{Use: "introduce ADDRESS", Short: "Reconnect this node after all nodes got new addresses", Args: exactly(1, "the cluster address of another node"),
+		Long: "Tells the node at ADDRESS where this one is. Run it on the host of every node but one, with the new\n" +
+			"cluster address of that one. It needs no majority. Nodes find each other without it if they share\n" +
+			"an IPv4 network, or if one of them kept its address.",
+		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			if err := c.Introduce(cmd.Context(), args[0]); err != nil {
+				return err
+			}
+			return node.print(cmd.OutOrStdout(), map[string]string{"introduced": args[0]}, func(w io.Writer) {
+				fmt.Fprintf(w, "the node at %s now knows where this one is; lpmos node list shows who is still missing\n", args[0])
+			})
+		})}
+}
+
 func nodeTransfer(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "transfer-leadership [NODE]", Short: "Hand leadership to the named node, or to any other voter",
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) > 1 {
-				return &usageError{errors.New("give at most one node's name or id")}
-			}
-			return nil
-		},
+		Args: atMostOneNode,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			to := ""
 			if len(args) == 1 {

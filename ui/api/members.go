@@ -28,6 +28,10 @@ type Membership interface {
 	// Promote gives a node a vote, Demote takes it away.
 	Promote(ctx context.Context, id, by string) error
 	Demote(ctx context.Context, id, by string) error
+	// Renew makes a node renew its certificate, and returns when the new one expires.
+	Renew(ctx context.Context, id, by string) (time.Time, error)
+	// IntroduceTo tells the member at an address where this node is.
+	IntroduceTo(ctx context.Context, address string) error
 	// Remove takes a node out of the cluster for good.
 	Remove(ctx context.Context, id, by string) error
 	// Transfer lets another voter lead; an empty id means any.
@@ -63,6 +67,16 @@ type Member struct {
 // Handover is the body of POST /cluster/transfer.
 type Handover struct {
 	To string `json:"to" maxLength:"64" doc:"ID of the voter to make leader; empty for any other voter"`
+}
+
+// Introduction is the body of POST /cluster/introduce.
+type Introduction struct {
+	Address string `json:"address" maxLength:"260" doc:"Current cluster address of another node, such as 10.0.0.2:4747"`
+}
+
+// Renewal describes a node's new certificate.
+type Renewal struct {
+	ExpiresAt time.Time `json:"expires_at"`
 }
 
 // clockWarning is the clock offset that causes a warning. It matters because log entries carry the
@@ -135,7 +149,11 @@ func warnings(m consensus.Member) []string {
 		if m.ClockOff < 0 {
 			way = "behind"
 		}
-		out = append(out, fmt.Sprintf("its clock is %.1f s %s", off, way))
+		amount := fmt.Sprintf("%.1f s", off)
+		if days := off / (24 * 60 * 60); days >= 2 {
+			amount = fmt.Sprintf("%.0f days", days)
+		}
+		out = append(out, "its clock is "+amount+" "+way)
 	}
 	return out
 }
@@ -180,6 +198,9 @@ func (s *Server) memberRoutes() {
 	route(s, http.MethodPost, "/cluster/nodes/{id}/demote", 204, auth.Admin, "Make a node a standby", s.changeMember(Membership.Demote))
 	route(s, http.MethodDelete, "/cluster/nodes/{id}", 204, auth.Admin, "Remove a node from the cluster", s.changeMember(Membership.Remove))
 	route(s, http.MethodPost, "/cluster/transfer", 204, auth.Admin, "Transfer leadership", s.transfer)
+	route(s, http.MethodPost, "/cluster/nodes/{id}/renew", 200, auth.Admin, "Renew a node's certificate", s.renewCertificate)
+	// Local, because it makes the node connect to any address.
+	route(s, http.MethodPost, "/cluster/introduce", 204, auth.Local, "Tell another node where this one is", s.introduce)
 
 	route(s, http.MethodGet, "/audit", 200, auth.Viewer, "List audit records, newest first", s.listAudit)
 
@@ -246,6 +267,21 @@ func (s *Server) transfer(ctx context.Context, in *handoverIn) (*nothing, error)
 		return nil, errNoCluster()
 	}
 	return nil, s.cfg.Membership.Transfer(ctx, in.Body.To, who(ctx))
+}
+
+func (s *Server) renewCertificate(ctx context.Context, in *memberID) (*struct{ Body Renewal }, error) {
+	if s.cfg.Membership == nil {
+		return nil, errNoCluster()
+	}
+	expires, err := s.cfg.Membership.Renew(ctx, in.ID, who(ctx))
+	return &struct{ Body Renewal }{Renewal{expires}}, err
+}
+
+func (s *Server) introduce(ctx context.Context, in *struct{ Body Introduction }) (*nothing, error) {
+	if s.cfg.Membership == nil {
+		return nil, errNoCluster()
+	}
+	return nil, s.cfg.Membership.IntroduceTo(ctx, in.Body.Address)
 }
 
 func (s *Server) listAudit(_ context.Context, in *listAuditIn) (*struct{ Body AuditList }, error) {

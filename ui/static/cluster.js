@@ -26,12 +26,15 @@ export class Page {
     this.add = h('button.primary', { type: 'button', onclick: () => this.token() }, 'Add a node');
     this.body = h('tbody', { role: 'rowgroup' });
     this.held = h('div.wide', { tabIndex: 0, role: 'region', aria: { label: 'Images on the nodes' } });
+    this.expiry = h('div');
     root.replaceChildren(h('article.sheet.broad', null,
       h('header', null, h('h1', null, 'Cluster'), this.says, h('div.actions', null, h('a', { href: '#/doctor' }, 'Check this node'), this.add)),
       h('section.card', null, h('div.wide', { tabIndex: 0, role: 'region', aria: { label: 'Nodes' } },
         // Explicit roles: on a narrow screen they are not laid out as a table.
         h('table.plain.nodes', { role: 'table' }, h('thead', { role: 'rowgroup' }, h('tr', { role: 'row' }, heads.map((x) => h('th', { role: 'columnheader', scope: 'col' }, x || h('span.vh', null, 'Actions'))))), this.body))),
       h('section.card', null, h('h2', null, 'Images on the nodes'), this.held),
+      h('section.card', null, h('h2', null, 'Certificates'), this.expiry,
+        h('p.soft', null, 'Each node renews its certificate 30 days before it expires. To renew one now, run ', h('code', null, 'lpmos node renew NODE'), '.')),
       h('section.card', null, h('h2', null, 'Roles'), h('dl.facts', null, Object.keys(words.role).map((r) => [h('dt', null, roleSign(r)), h('dd', null, words.roleMeans[r])])))));
   }
 
@@ -55,6 +58,7 @@ export class Page {
       this.fill(row, m, why);
     });
     this.images(members);
+    this.certificates(members);
   }
 
   row(id) {
@@ -100,6 +104,14 @@ export class Page {
       ? h('table.plain', null, h('thead', null, h('tr', null, h('th', { scope: 'col' }, 'Image'), members.map((m) => h('th', { scope: 'col' }, m.name)))),
         h('tbody', null, images.map((i) => h('tr', null, h('th', { scope: 'row' }, i.name), members.map((m) => h('td', null, holds(part(m, i))))))))
       : h('p.soft', null, words.noImages));
+  }
+
+  /** When each node's certificate expires, and the authority's. @param {any[]} members */
+  certificates(members) {
+    const ends = members.map((m) => [m.name, m.described?.certificate_expires]);
+    ends.push(['Authority', members.map((m) => m.described?.authority_expires).find(Boolean)]);
+    keep(this.expiry, ends, () => h('dl.facts', null, ends.map(([name, end]) => [
+      h('dt', null, name), h('dd', null, end ? `valid until ${stamp(end, this.app.store.now())}` : 'not reported')])));
   }
 
   /** The command for one more node, with a token made now. */

@@ -39,6 +39,7 @@ func NewMembership(now func() time.Time, cluster *Cluster) *Membership {
 			Dashboard: "http://10.77." + id + ".1:8080", Voter: true, Leader: i == 0, Reachable: true, SeenAt: at, Applied: 1204,
 			Described: consensus.Described{FreeBytes: uint64(i+2) * 100 * gb, Images: map[string]consensus.Hold{
 				digest("d"): {Have: held, Total: 86}, digest("7"): {Have: 4, Total: 4}}}}
+		n.Described.CertificateExpires, n.Described.AuthorityExpires = at.AddDate(0, 0, 40+i), at.AddDate(9, 0, 0)
 		if i > 0 {
 			n.RoundTrip, n.ClockOff = 0.4*float64(1+60*(i-1)), -0.02
 		}
@@ -154,6 +155,23 @@ func (m *Membership) Demote(ctx context.Context, id, _ string) error {
 		m.status.Members[i].Voter = false
 		return m.resign(ctx, i)
 	})
+}
+
+// Renew gives a node a certificate for 90 days.
+func (m *Membership) Renew(_ context.Context, id, _ string) (time.Time, error) {
+	expires := m.now().AddDate(0, 0, 90)
+	return expires, m.change(id, func(i int) error {
+		m.status.Members[i].Described.CertificateExpires = expires
+		return nil
+	})
+}
+
+// IntroduceTo succeeds at the address of a member.
+func (m *Membership) IntroduceTo(_ context.Context, address string) error {
+	if !slices.ContainsFunc(m.Status().Members, func(n consensus.Member) bool { return n.Address == address }) {
+		return refused(fleet.Conflict, "no member answers at %s", address)
+	}
+	return nil
 }
 
 // Remove takes a node out.

@@ -1,0 +1,150 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+const (
+	// renewalCheck is how often the node checks whether its certificate is due. It is short because
+	// the clock may be corrected at any time.
+	renewalCheck = 2 * time.Second
+	// renewPath is where a peer asks this node to renew, and renewTime how long it waits.
+	renewPath = "/x/certificate/renew"
+	renewTime = 10 * time.Second
+)
+
+// KeepCertificate renews this node's certificate when it is due.
+func (m *Member) KeepCertificate(ctx context.Context) error {
+	var logged time.Time
+	for {
+		if err := m.renewIfDue(time.Now()); err != nil && time.Since(logged) > time.Hour {
+			m.log.Error("cannot renew this node's certificate; run lpmos doctor", "ends", m.Identity.Certificate().Leaf.NotAfter, "err", err)
+			logged = time.Now()
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(renewalCheck):
+		}
+	}
+}
+
+func (m *Member) renewIfDue(now time.Time) error {
+	if !m.Identity.Due(now) {
+		return nil
+	}
+	return m.renew(now)
+}
+
+// renew works from local state, so it needs no majority.
+func (m *Member) renew(now time.Time) error {
+	m.renewing.Lock()
+	defer m.renewing.Unlock()
+	record := Record(m.Node)
+	if record.ID == "" {
+		return errors.New("the log does not hold the cluster's key yet")
+	}
+	if err := m.Identity.Renew(record.CACert, record.Sealed, now); err != nil {
+		return err
+	}
+	m.log.Info("renewed this node's certificate", "ends", m.Identity.Certificate().Leaf.NotAfter)
+	return nil
+}
+
+// renewal is a node's answer to a request to renew.
+type renewal struct {
+	Expires time.Time `json:"expires"`
+	Error   string    `json:"error,omitempty"`
+}
+
+func (m *Member) renewOnRequest() renewal {
+	if err := m.renew(time.Now()); err != nil {
+		return renewal{Error: err.Error() + "; run lpmos doctor on its host"}
+	}
+	return renewal{Expires: m.Identity.Certificate().Leaf.NotAfter}
+}
+
+// Renew makes a member renew its certificate now, and returns when the new one expires.
+func (m *Member) Renew(ctx context.Context, id, by string) (time.Time, error) {
+	members := m.Status().Members
+	i := slices.IndexFunc(members, func(peer consensus.Member) bool { return peer.ID == id })
+	if i < 0 {
+		return time.Time{}, rejected(fleet.NotFound, "there is no node %s in this cluster; lpmos node list shows them", id)
+	}
+	name := members[i].Name
+	m.log.Info("a user asked for a new certificate", "node", name, "by", by)
+	answer, err := m.askToRenew(ctx, id)
+	switch {
+	case err != nil:
+		return time.Time{}, rejected(fleet.Conflict, "%s does not answer (%v); start it, and run lpmos node renew %s again", name, withoutURL(err), name)
+	case answer.Error != "":
+		return time.Time{}, rejected(fleet.Conflict, "%s did not renew its certificate: %s", name, answer.Error)
+	}
+	return answer.Expires, nil
+}
+
+func (m *Member) askToRenew(ctx context.Context, id string) (answer renewal, err error) {
+	if id == m.ID() {
+		return m.renewOnRequest(), nil
+	}
+	client, base, err := m.Call(id)
+	if err != nil {
+		return answer, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, renewTime)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, base+renewPath, nil)
+	if err != nil {
+		return answer, err
+	}
+	res, err := client.Do(req)
+	if err != nil {
+		return answer, err
+	}
+	defer res.Body.Close()
+	switch res.StatusCode {
+	case http.StatusOK:
+		err = json.NewDecoder(io.LimitReader(res.Body, 4<<10)).Decode(&answer)
+	case http.StatusNotFound, http.StatusMethodNotAllowed:
+		answer.Error = "its version renews only by itself, after 60 days; upgrade it first"
+	default:
+		answer.Error = "it answers " + res.Status + "; see lpmos node status"
+	}
+	return answer, err
+}
+
+// withRenewal adds requests to renew to the calls that this node answers.
+func (m *Member) withRenewal(others http.Handler) http.Handler {
+	mux := http.NewServeMux()
+	if others != nil {
+		mux.Handle("/", others)
+	}
+	mux.HandleFunc("POST "+renewPath, func(w http.ResponseWriter, r *http.Request) {
+		select {
+		case <-m.opened:
+			_ = json.NewEncoder(w).Encode(m.renewOnRequest()) // fails only if the peer has gone
+		case <-r.Context().Done():
+		}
+	})
+	return mux
+}
+
+// withExpiry adds the certificates' dates to what this node tells its peers.
+func (m *Member) withExpiry(describe func() consensus.Described) func() consensus.Described {
+	return func() (d consensus.Described) {
+		if describe != nil {
+			d = describe()
+		}
+		d.CertificateExpires, d.AuthorityExpires = m.Identity.Certificate().Leaf.NotAfter, m.Identity.CA.NotAfter
+		return d
+	}
+}
