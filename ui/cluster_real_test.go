@@ -36,6 +36,12 @@ func (m realMembers) Transfer(ctx context.Context, to, by string) error {
 	return m.TransferLeadership(ctx, to, by)
 }
 func (m realMembers) Backup(context.Context, io.Writer) error { return consensus.ErrNotReady }
+func (m realMembers) IntroduceTo(_ context.Context, address string) error {
+	return m.Introduce(address)
+}
+func (m realMembers) Renew(context.Context, string, string) (time.Time, error) {
+	return time.Time{}, consensus.ErrNotReady
+}
 
 // threeNodes are three real nodes, each with a dashboard.
 func threeNodes(t *testing.T) (*consensustest.Cluster, []*client.Client, []string) {

@@ -170,14 +170,14 @@ func (h *Host) clock(context.Context) Finding {
 		return fail(set, "the clock says %s, which is before this program was built: certificates and approvals depend on it", now.UTC().Format("2006-01-02 15:04"))
 	}
 	if id, err := trust.Load(h.Config.DataDir); err == nil {
-		if begins := id.Certificate().Leaf.NotBefore; now.Before(begins) {
-			return fail(set, "the clock says %s, which is before this node's certificate became valid (%s)", now.UTC().Format("2006-01-02 15:04"), begins.UTC().Format("2006-01-02"))
+		if begins := id.CA.NotBefore; now.Before(begins) {
+			return fail(set, "the clock says %s, which is before this cluster was created (%s)", now.UTC().Format("2006-01-02 15:04"), begins.UTC().Format("2006-01-02"))
 		}
 	}
 	for _, m := range h.node.others() {
 		switch off := m.ClockOff; {
 		case off > 60 || off < -60:
-			return fail(set, "the clock of %s is off by %.0f s: nodes that differ by more than a minute reject each other", m.Name, off)
+			return fail(set, "the clock of %s is off by %.0f s: approvals, sessions and tokens expire at the wrong time", m.Name, off)
 		case off > 2 || off < -2:
 			return warn(set, "the clock of %s is off by %.1f s", m.Name, off)
 		}
