@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"sync"
 	"time"
 
@@ -100,6 +101,9 @@ func (g *grantor) run(ctx context.Context) error {
 const lapseCheck = 15 * time.Second
 
 func (g *grantor) lapse(ctx context.Context) {
+	if clockIsOff(g.cluster.Status().Members) {
+		return // it would cancel every approval in the cluster
+	}
 	var expired []fleet.Body
 	g.cluster.View(func(s *fleet.State) {
 		for _, b := range s.LapsedBoots(time.Now()) {
@@ -115,4 +119,17 @@ func (g *grantor) lapse(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// clockIsOff reports whether this node's clock is more than a minute away from that of at least half the reachable nodes.
+func clockIsOff(members []consensus.Member) bool {
+	agree, differ := 0, 0
+	for _, m := range members {
+		if m.Reachable && math.Abs(m.ClockOff) > 60 {
+			differ++
+		} else if m.Reachable {
+			agree++
+		}
+	}
+	return differ >= agree
 }

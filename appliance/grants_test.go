@@ -240,3 +240,14 @@ func TestAClustersGrantsAreOfOneKey(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheNodeWithTheOddClockLeavesApprovalsAlone(t *testing.T) {
+	t.Parallel()
+	same, off := consensus.Member{Reachable: true, ClockOff: 1}, consensus.Member{Reachable: true, ClockOff: -86400}
+	if clockIsOff([]consensus.Member{same}) || clockIsOff([]consensus.Member{same, same, off}) {
+		t.Error("a good clock counts as off")
+	}
+	if !clockIsOff([]consensus.Member{same, off, off}) || !clockIsOff([]consensus.Member{same, off, {}}) {
+		t.Error("a clock that nobody confirms counts as good")
+	}
+}

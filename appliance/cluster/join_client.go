@@ -16,6 +16,7 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/trust"
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/peernet"
 )
 
@@ -49,7 +50,7 @@ func (j join) run(ctx context.Context) (*trust.Identity, error) {
 	if err != nil {
 		return nil, err
 	}
-	answer, err := j.ask(ctx, joinRequest{Token: j.token.ID, Secret: j.token.Secret(), Name: j.cfg.Name, Region: j.cfg.Region,
+	answer, err := j.ask(ctx, joinRequest{Level: fleet.Level, Token: j.token.ID, Secret: j.token.Secret(), Name: j.cfg.Name, Region: j.cfg.Region,
 		Version: j.version, Address: address, Request: request, Time: j.now()})
 	if err != nil {
 		return nil, err

@@ -298,7 +298,7 @@ func TestAnInterruptedJoinResumes(t *testing.T) {
 			t.Fatal(err)
 		}
 		answer, err := join{cfg: cfg, token: token, to: inv.Address, listener: listener, now: time.Now, log: log}.ask(t.Context(),
-			joinRequest{Token: token.ID, Secret: token.Secret(), Name: cfg.Name, Region: cfg.Region, Version: "test", Address: listener.Addr().String(), Request: request, Time: time.Now()})
+			joinRequest{Level: fleet.Level, Token: token.ID, Secret: token.Secret(), Name: cfg.Name, Region: cfg.Region, Version: "test", Address: listener.Addr().String(), Request: request, Time: time.Now()})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -24,6 +24,7 @@ type joinRequest struct {
 	Name    string    `json:"name"`
 	Region  string    `json:"region"`
 	Version string    `json:"version"`
+	Level   int       `json:"level"` // see fleet.Level
 	Address string    `json:"cluster_address"`
 	Request []byte    `json:"csr"` // DER; the node's id is made from its key
 	Time    time.Time `json:"time"`

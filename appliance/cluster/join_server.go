@@ -191,6 +191,11 @@ func (d *joinServer) token(ctx context.Context, n joiningNode) (*fleet.Token, er
 
 // checkNode rejects a node that would make a bad member. It has a valid token.
 func (d *joinServer) checkNode(ctx context.Context, n joiningNode, from netip.Addr) error {
+	var level int
+	d.cluster.View(func(s *fleet.State) { level = s.Level() })
+	if n.Level < level {
+		return refuse(http.StatusConflict, "its version, %s, is too old to read the log of this cluster; upgrade it and join again with the same token", n.Version)
+	}
 	var clash error
 	d.cluster.View(func(s *fleet.State) {
 		for _, m := range s.Nodes() {

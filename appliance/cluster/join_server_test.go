@@ -115,7 +115,7 @@ func (p *joinFixture) newNode(t testing.TB, name string) (joinRequest, *trust.Jo
 	if err != nil {
 		t.Fatal(err)
 	}
-	return joinRequest{Token: p.token.ID, Secret: p.token.Secret(), Name: name, Region: "dc1", Version: "test",
+	return joinRequest{Level: fleet.Level, Token: p.token.ID, Secret: p.token.Secret(), Name: name, Region: "dc1", Version: "test",
 		Address: p.taken.Addr().String(), Request: request, Time: p.at}, node
 }
 
@@ -225,6 +225,7 @@ func TestWhoIsNotLetIn(t *testing.T) {
 		{name: "no address", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Address = "n2" }, status: 400, want: "not an address with a port", unused: true},
 		{name: "an address where nobody is", before: func(_ *testing.T, p *joinFixture, _ *joinRequest) { p.taken.Close() }, status: 400, want: "cannot be reached there from node n1", unused: true},
 		{name: "no name", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Name = "" }, status: 400, want: "has no name", unused: true},
+		{name: "an older version", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Level = 0 }, status: 409, want: "upgrade it and join again", unused: true},
 		{name: "a name of two lines", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Name = "n2\nlevel=ERROR" }, status: 400, want: "unprintable characters", unused: true},
 		{name: "no key", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Request = nil }, status: 400, want: "certificate request cannot be read", unused: true},
 		{name: "no majority", before: func(_ *testing.T, p *joinFixture, _ *joinRequest) { p.gate.broken = consensus.ErrCutOff }, status: 503, want: "no node can join right now: this node cannot reach a majority"},

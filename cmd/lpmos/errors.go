@@ -8,7 +8,9 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/lpmos/lpmos/appliance/cluster"
 	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
@@ -80,7 +82,8 @@ func report(w io.Writer, err error) int {
 			return exitUsage
 		}
 	}
-	if errors.As(err, &clash) {
+	// The systemd unit does not restart a node that exits with this code.
+	if errors.As(err, &clash) || errors.Is(err, cluster.ErrMustJoin) || errors.Is(err, consensus.ErrDuplicate) {
 		return exitConflict
 	}
 	if errors.As(err, &u) || errors.As(err, &c) {
