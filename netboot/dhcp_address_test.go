@@ -153,12 +153,6 @@ func (c *fakeClock) now() time.Time {
 	return c.t
 }
 
-func (c *fakeClock) pass(d time.Duration) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.t = c.t.Add(d)
-}
-
 // wholeRange are the terms of a node without peers.
 func wholeRange(r lease.Range) lease.Terms {
 	return lease.Terms{From: []lease.Range{r}, Keeps: r.Contains, Usable: func(netip.Addr) bool { return true }, Heard: time.Unix(1700000000, 0)}
