@@ -74,11 +74,11 @@ func (n *Node) claim() history.Claim {
 }
 
 // note records the claim of a peer, unless that falls short, and returns how far the peer has been.
-func (p *past) note(id string, c history.Claim) history.Mark {
+func (p *past) note(id string, c history.Claim) (_ history.Mark, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.Peers[id], _ = p.Peers[id].Advance(c)
-	return p.Peers[id]
+	p.Peers[id], ok = p.Peers[id].Advance(c)
+	return p.Peers[id], ok
 }
 
 // mayVote is false while this node may have forgotten a vote or an acknowledged entry.
@@ -88,9 +88,6 @@ func (n *Node) mayVote() bool { return !n.joining.Load() && !n.copied.Load() && 
 func (n *Node) regainVote() {
 	others := n.others(n.servers())
 	if n.outdated.Load() {
-		if n.raft.State() == raft.Leader {
-			_ = n.handOver("") // tried again at the next poll
-		}
 		// Its log is old but valid, so once it is demoted it catches up like a new node.
 		if n.askForRefill(others, pollTimeout) == nil && n.dir.write(joiningFile, "put back from a copy") == nil {
 			n.joining.Store(true)

@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -65,12 +66,14 @@ func (n *Node) change(ctx context.Context, c change) error {
 	defer cancel()
 	c.Origin = fleet.OriginOf(ctx)
 	_, member := n.server(c.ID)
-	tries := 0
+	tries, reached := 0, false
 	err := n.retry(ctx, func(leader raft.ServerID, address string) error {
 		if tries++; string(leader) == n.dir.id {
+			reached = true
 			return n.changeHere(ctx, c)
 		}
 		err := n.ask(ctx, http.MethodPost, address, "/member", c, nil)
+		reached = reached || !errors.As(err, new(dialError))
 		switch statusOf(err) {
 		case http.StatusUnprocessableEntity:
 			return refused("%v", err)
@@ -81,6 +84,9 @@ func (n *Node) change(ctx context.Context, c change) error {
 	})
 	if tries > 1 && member && c.Op == opRemove && fleet.ErrorCode(err) == fleet.NotFound {
 		return nil // an earlier try removed it, and its answer was lost
+	}
+	if reached && errors.Is(err, ErrCutOff) {
+		return uncertain(err)
 	}
 	return err
 }

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,12 +42,9 @@ func recent(m *sync.Map, id string, within time.Duration) string {
 	return ""
 }
 
-// ServerAddr lets Raft reach a peer that has moved, which it must before it can record the move.
-func (p *peers) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
-	if address := recent(&p.moved, string(id), movedFor); address != "" {
-		return raft.ServerAddress(address), nil
-	}
-	return "", errors.ErrUnsupported // Raft falls back to its configuration
+func (n *Node) addressOf(id string) string {
+	s, _ := n.server(id)
+	return cmp.Or(string(s.Address), recent(&n.peers.moved, id, movedFor))
 }
 
 func (n *Node) answerStatus(w http.ResponseWriter, r *http.Request) {
@@ -54,14 +52,13 @@ func (n *Node) answerStatus(w http.ResponseWriter, r *http.Request) {
 	if r.ContentLength != 0 && !decode(w, r, &h) {
 		return
 	}
-	status, id := n.ownStatus(), peerOf(r)
+	status, id, current := n.ownStatus(), peerOf(r), false
 	if s, member := n.server(id); member && h.Address != "" && id != n.dir.id {
 		if known := string(s.Address); h.Address != known && n.runsAt(r.Context(), id, known, h.Lineage) {
 			status.YouRunAt = known
 			n.peers.duplicates.Store(id, sighted{h.Address, time.Now()})
 			n.log.Error("ALARM: a node was started twice, from copies of one data directory", "node", n.nameOf(id), "address", known, "copy", h.Address)
-		} else {
-			status.YouWere = n.past.note(id, h.Claim)
+		} else if status.YouWere, current = n.past.note(id, h.Claim); current { // an old copy must not displace the original
 			n.peers.moved.Store(id, sighted{h.Address, time.Now()})
 		}
 	}
@@ -90,6 +87,8 @@ func (n *Node) greet(id, address string) (status peerStatus, err error) {
 	switch err := n.ask(ctx, http.MethodGet, address, "/status", hello{n.claim(), n.cfg.Network.Address()}, &status); {
 	case err != nil:
 		return status, err
+	case !n.mayTalk(status.ID): // one that was given up in a recovery still counts us in
+		return status, fmt.Errorf("the node at %s is not a member of the cluster", address)
 	case status.YouRunAt != "":
 		n.fail(fmt.Errorf("%w: node %s already runs at %s. To add a node, empty this data directory and run lpmos node token on another node",
 			ErrDuplicate, n.nameOf(n.dir.id), status.YouRunAt))

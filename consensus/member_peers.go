@@ -157,8 +157,8 @@ func (n *Node) servers() []raft.Server {
 	for i, s := range all {
 		if string(s.ID) == n.dir.id && n.cfg.Network != nil {
 			all[i].Address = raft.ServerAddress(n.cfg.Network.Address())
-		} else if moved, err := n.peers.ServerAddr(s.ID); err == nil {
-			all[i].Address = moved
+		} else if moved := recent(&n.peers.moved, string(s.ID), movedFor); moved != "" {
+			all[i].Address = raft.ServerAddress(moved)
 		}
 	}
 	return all
@@ -178,11 +178,15 @@ func (n *Node) server(id string) (raft.Server, bool) {
 	return raft.Server{}, false
 }
 
-// mayTalk reports whether a node is a member. A node that joins knows no members
-// yet and talks with whoever has a certificate of the cluster.
+// mayTalk reports whether a node is a member. A node that joins knows no members yet and talks to anyone
+// with a certificate of the cluster. One that was away while its leader joined takes a peer's word for it.
 func (n *Node) mayTalk(id string) bool {
 	servers := n.servers()
-	return len(servers) == 0 || slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == id })
+	leader, _, _ := n.leader.now()
+	return len(servers) == 0 || slices.ContainsFunc(servers, func(s raft.Server) bool {
+		p := n.peers.get(string(s.ID))
+		return string(s.ID) == id || (leader == "" || string(leader) == id) && p.err == nil && p.status.Reaches[id] != ""
+	})
 }
 
 // recordOf is what the state says about a node, which is nothing until it has come up once.

@@ -3,6 +3,7 @@ package consensus
 import (
 	"fmt"
 	"log/slog"
+	"math"
 	"slices"
 	"time"
 
@@ -17,6 +18,7 @@ const deadAfter = 72 * time.Hour
 // reconcileMembers makes the leader carry out the next step that the rules of member_voters.go ask for.
 func (n *Node) reconcileMembers() {
 	if !n.Leads() {
+		n.ledSince = time.Now()
 		return
 	}
 	n.changing <- struct{}{}
@@ -24,7 +26,11 @@ func (n *Node) reconcileMembers() {
 	if err := n.recordMoves(); err != nil {
 		n.log.Warn("could not record the new address of a node", "error", err)
 	}
-	s, ok := nextStep(time.Now(), n.voterStates(), n.cfg.SettleAfter, deadAfter)
+	dead := deadAfter
+	if time.Since(n.ledSince) < time.Hour {
+		dead = math.MaxInt64 // after a long outage, the missing node may be about to start
+	}
+	s, ok := nextStep(time.Now(), n.voterStates(), n.cfg.SettleAfter, dead)
 	if !ok {
 		return
 	}

@@ -55,6 +55,7 @@ type Node struct {
 	copied   atomic.Bool   // its directory is a copy, of unknown age so far (data_history.go)
 	outdated atomic.Bool   // a peer has seen it further; it stays out of Raft until it is demoted
 	epochDue atomic.Bool   // the next entry has to raise the epoch (restore_epoch.go)
+	ledSince time.Time     // belongs to reconcileMembers
 	leading  atomic.Uint64 // the term in which this node leads and has applied all earlier entries
 
 	caller     *http.Client // nil without a network

@@ -24,8 +24,7 @@ func newRaftLogger(l *slog.Logger) hclog.Logger {
 // that once, by name. Failed snapshots are not listed, because the fault may be local.
 var silence = []string{"failed to heartbeat to", "failed to appendEntries to", "failed to contact", "failed to make requestVote RPC",
 	"failed to get previous log", "appendEntries rejected, sending older logs", "heartbeat timeout reached, starting election",
-	"Election timeout reached, restarting election", "failed to decode incoming command", "failed to accept connection",
-	"unable to get address for server, using fallback address"}
+	"Election timeout reached, restarting election", "failed to decode incoming command", "failed to accept connection"}
 
 func (l *raftLogger) Log(level hclog.Level, msg string, args ...any) {
 	to := slog.LevelDebug

@@ -1,10 +1,12 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
 	"net"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -26,8 +28,9 @@ type transport struct {
 
 func newTransport(n *Node, rc *raft.Config, started <-chan struct{}) transport {
 	t := transport{n: n, rpcs: make(chan raft.RPC)}
+	s := stream{listener{n.cfg.Network, peernet.KindRaft}, n, started}
 	t.NetworkTransport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream: stream{listener{n.cfg.Network, peernet.KindRaft}, n, started}, MaxPool: 3, Timeout: rpcTime, Logger: rc.Logger, ServerAddressProvider: &n.peers,
+		Stream: s, MaxPool: 3, Timeout: rpcTime, Logger: rc.Logger, ServerAddressProvider: s,
 		// With pipelining, connection faults can leave a follower behind for good (hashicorp/raft
 		// issue 612), and a leader whose disk hangs never steps down (issue 503).
 		MaxRPCsInFlight: 1, MsgpackUseNewTimeFormat: true,
@@ -37,7 +40,7 @@ func newTransport(n *Node, rc *raft.Config, started <-chan struct{}) transport {
 			select {
 			case <-n.ctx.Done():
 			case rpc := <-t.NetworkTransport.Consumer():
-				if n.outdated.Load() || asksForVote(rpc) && !n.mayVote() {
+				if asksForVote(rpc) && !n.mayVote() {
 					rpc.Respond(nil, errCatchingUp)
 					continue
 				}
@@ -63,11 +66,10 @@ var errCatchingUp = errors.New("this node is catching up and does not vote")
 
 // RequestVote does not let a node count its own vote that may not vote for others.
 func (t transport) RequestVote(id raft.ServerID, to raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	// Connecting may reveal that this node is outdated, so the check comes last.
-	if err := t.NetworkTransport.RequestVote(id, to, req, resp); err != nil || t.n.mayVote() {
-		return err
+	if !t.n.mayVote() {
+		return errCatchingUp
 	}
-	return errCatchingUp
+	return t.NetworkTransport.RequestVote(id, to, req, resp)
 }
 
 // RequestPreVote keeps such a node from raising the term.
@@ -96,39 +98,63 @@ func (s stream) Accept() (net.Conn, error) {
 		if err != nil || !s.running() {
 			return nil, net.ErrClosed
 		}
-		// A joining node knows no current addresses, and has no vote to protect.
-		if at, _ := s.n.server(peer); !s.n.mayTalk(peer) {
-			s.n.log.Warn("refused a Raft connection from a node that is not a member", "node", peer, "from", c.RemoteAddr().String())
-		} else if s.n.joining.Load() || s.greeted(at) == nil {
-			return c, nil
+		if s.n.mayTalk(peer) {
+			return raftConn{c, s.n, sync.OnceValue(func() (err error) {
+				// A joining node knows no current addresses, and has no vote to protect.
+				if !s.n.joining.Load() && s.n.peers.get(peer).at.IsZero() {
+					_, err = s.n.greet(peer, s.n.addressOf(peer))
+				}
+				return err
+			})}, nil
 		}
+		s.n.log.Warn("refused a Raft connection from a node that is not a member", "node", peer, "from", c.RemoteAddr().String())
 		c.Close()
 	}
 }
 
+// ServerAddr makes Raft dial and pool connections by node id. Addresses change before
+// the log can record it, and a node that took over another's must not be counted twice.
+func (s stream) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
+	if string(id) == s.n.dir.id {
+		return raft.ServerAddress(s.network.Address()), nil // followers forward to it
+	}
+	return raft.ServerAddress(id), nil
+}
+
 // Dial connects to a member.
-func (s stream) Dial(to raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	if !s.running() {
+func (s stream) Dial(id raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+	if !s.running() || !s.n.mayTalk(string(id)) {
 		return nil, net.ErrClosed
 	}
-	// After a swap of addresses, one node could otherwise be counted for two.
-	for _, at := range s.n.servers() {
-		if at.Address == to {
-			if _, err := s.n.greet(string(at.ID), string(to)); err != nil {
-				return nil, err
-			}
-		}
+	address := s.n.addressOf(string(id))
+	if _, err := s.n.greet(string(id), address); err != nil {
+		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(s.n.ctx, timeout)
 	defer cancel()
-	return s.network.Dial(ctx, string(to), s.kind)
+	c, err := s.network.Dial(ctx, address, s.kind)
+	return raftConn{c, s.n, func() error { return nil }}, err
 }
 
 func (s stream) running() bool { return sleep(s.n.ctx, math.MaxInt64, s.started) }
 
-func (s stream) greeted(at raft.Server) (err error) {
-	if s.n.peers.get(string(at.ID)).at.IsZero() {
-		_, err = s.n.greet(string(at.ID), string(at.Address))
+// raftConn carries nothing before the peer was greeted, or while this node is outdated.
+type raftConn struct {
+	net.Conn
+	n     *Node
+	greet func() error
+}
+
+func (c raftConn) Read(b []byte) (int, error) {
+	if err := c.greet(); err != nil || c.n.outdated.Load() {
+		return 0, cmp.Or(err, errCatchingUp)
 	}
-	return err
+	return c.Conn.Read(b)
+}
+
+func (c raftConn) Write(b []byte) (int, error) {
+	if c.n.outdated.Load() {
+		return 0, errCatchingUp
+	}
+	return c.Conn.Write(b)
 }

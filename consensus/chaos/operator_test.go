@@ -274,3 +274,54 @@ func TestANodeWhoseStateDiffersStopsAndIsFilledAgain(t *testing.T) {
 		})
 	}
 }
+
+func TestTheOnlyVoterDoesNotSpreadAnOldCopy(t *testing.T) {
+	three(t, func(w *world, n1, n2, n3 *slot) {
+		w.must(n1.node.Load().Remove(w.within(10*time.Second), "n3", "ann"))
+		w.stop(n3)
+		time.Sleep(5 * time.Second)
+		old := w.copyOf(n1)
+		w.write(n2, "kept")
+		time.Sleep(2 * time.Second)
+		w.kill(n1)
+		w.revert(n1, old.dir)
+		w.start(n1)
+		w.says(n1, "put back from an older copy", "lpmos recover")
+		time.Sleep(5 * time.Second)
+		w.stop(n2)
+		w.start(n2)
+		if !strings.Contains(content(n2.node.Load()), "name of kept") {
+			w.t.Error("the standby's log was overwritten")
+		}
+	})
+}
+
+func TestANodeMayTakeTheAddressOfADeadOne(t *testing.T) {
+	three(t, func(w *world, n1, n2, n3 *slot) {
+		w.kill(n2)
+		w.write(n1, "longer")
+		w.kill(n3)
+		n2.address = n3.address
+		w.start(n2)
+		w.write(n2, "after")
+		w.newAddress(n3)
+		w.start(n3)
+		w.allHave("longer")
+	})
+}
+
+func TestANodeFollowsALeaderThatJoinedWhileItWasAway(t *testing.T) {
+	three(t, func(w *world, n1, _, n3 *slot) {
+		w.stop(n3)
+		n4 := &slot{id: "n4", fresh: true}
+		w.slots = append(w.slots, n4)
+		w.newDir(n4)
+		w.newAddress(n4)
+		w.start(n4)
+		w.must(n1.node.Load().Admit(w.within(10*time.Second), n4.id, n4.address))
+		w.until("n4 leads", func() bool { return n1.node.Load().TransferLeadership(w.within(time.Second), "n4", "ann") == nil })
+		w.write(n4, "new")
+		w.start(n3)
+		w.allHave("new")
+	})
+}
