@@ -66,6 +66,9 @@ func labSim(node *nodeFlags, dir *string) *cobra.Command {
 			p.Short = int64(shortMB * 1e6)
 			name, file, _ := strings.Cut(image, "=")
 			p.Image = name
+			if running, err := lab.NewClient(*dir).State(cmd.Context()); err == nil {
+				nodes = len(running.Nodes)
+			}
 			if err := p.check(file, nodes, kill); err != nil {
 				return &usageError{err}
 			}
@@ -76,7 +79,7 @@ func labSim(node *nodeFlags, dir *string) *cobra.Command {
 	f.IntVar(&p.Machines, "machines", 100, "number of machines")
 	f.IntVar(&p.Install, "install", 0, "install this many of them, on sparse files; needs --image")
 	f.StringVar(&image, "image", "", "import this image to install, as `NAME=FILE`")
-	f.IntVar(&nodes, "nodes", 1, "number of nodes in the rack")
+	f.IntVar(&nodes, "nodes", 1, "number of nodes, unless a rack is already running")
 	f.StringSliceVar(&shapes, "firmware", []string{"bios", "uefi"}, "the machines' `firmware`, assigned in turn: bios, uefi, uefi-http, ipxe, ipxe-uefi")
 	f.DurationVar(&p.Stagger, "stagger", 0, "power them on over this period instead of all at once")
 	f.Float64Var(&p.Loss, "loss", 0, "drop this fraction of DHCP packets in each direction, for example 0.1")
@@ -271,6 +274,7 @@ func labFleet() *cobra.Command {
 			Approve: func(ctx context.Context, mac, hostname string) error { return o.approve(ctx, p.Image, mac, hostname) },
 			Say:     func(format string, args ...any) { emit(fleetLine{Say: fmt.Sprintf(format, args...)}) },
 		}
+		options.First = sim.FirstUnused(options.Dir)
 		if p.Kill != "" {
 			options.Fault = &sim.Fault{Part: p.Part, After: p.After, What: "killing " + p.Kill,
 				Do: func(ctx context.Context) error { return o.rack.KillNode(ctx, p.Kill, false) }}

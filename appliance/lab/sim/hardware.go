@@ -18,6 +18,22 @@ import (
 // diskBytes is the size of every disk. The files are sparse.
 const diskBytes = 4 << 30
 
+// diskName is the file of a machine's disk, by the machine's number.
+const diskName = "sim%d.raw"
+
+// FirstUnused returns the number after the last machine that has a disk in dir. Nodes send an
+// installed machine to its disk and not to the agent, so a later fleet has to leave those out.
+func FirstUnused(dir string) (first int) {
+	files, _ := os.ReadDir(dir) // it does not exist before the first install
+	for _, f := range files {
+		var n int
+		if _, err := fmt.Sscanf(f.Name(), diskName, &n); err == nil {
+			first = max(first, n+1)
+		}
+	}
+	return first
+}
+
 // hardware is a simulated two-socket server. Machines differ only in their ids.
 type hardware struct {
 	inv  wire.Inventory

@@ -53,12 +53,12 @@ type machine struct {
 
 func (r *run) newMachine(i int) *machine {
 	mac := net.HardwareAddr{0x52, 0x54, 0x01, 0x77, byte(i >> 8), byte(i)}
-	m := &machine{r: r, n: i, mac: mac, shape: r.Shapes[i%len(r.Shapes)], rng: r.rng(i), install: i < r.Install}
+	m := &machine{r: r, n: i, mac: mac, shape: r.Shapes[i%len(r.Shapes)], rng: r.rng(i), install: i-r.First < r.Install}
 	m.card = r.ether.newCard(mac, r.Short, &r.bytes)
 	m.card.late = func(d time.Duration) { r.fig.add(stepLate, d, 0, nil) }
 	m.hw = newHardware(i, mac, m.shape)
 	if m.install {
-		m.hw.disk = filepath.Join(r.Dir, fmt.Sprintf("sim%d.raw", i))
+		m.hw.disk = filepath.Join(r.Dir, fmt.Sprintf(diskName, i))
 	}
 	return m
 }
@@ -349,7 +349,12 @@ func (m *machine) Install(ctx context.Context, grant wire.Grant, allowed func() 
 	m.mu.Lock()
 	m.homes = append([]string{grant.PhoneHome}, grant.PhoneAlso...)
 	m.mu.Unlock()
-	first := sync.OnceFunc(func() { m.r.fig.add(stepFirstByte, time.Since(m.approvedAt()), 0, nil) })
+	first := sync.OnceFunc(func() {
+		if m.r.BeforeWrite != nil {
+			m.r.BeforeWrite(m.mac.String())
+		}
+		m.r.fig.add(stepFirstByte, time.Since(m.approvedAt()), 0, nil)
+	})
 	return m.hw.install(ctx, grant, func() error {
 		err := allowed()
 		if err == nil {

@@ -19,6 +19,7 @@ type Options struct {
 	Device   string            // the card, "eth0"
 	Dir      string            // for the disks of those that are installed; needed with Install
 	Machines int               // how many
+	First    int               // the number of the first one, from which its MAC and serial numbers follow
 	Install  int               // how many are installed; the others wait in the agent
 	Shapes   []pxeclient.Shape // assigned in turn; default bios, uefi
 	Stagger  time.Duration     // the period over which they power on; 0: all at once
@@ -30,6 +31,8 @@ type Options struct {
 
 	// Approve creates and approves an install on the machine with this MAC. Needed with Install.
 	Approve func(ctx context.Context, mac, hostname string) error
+	// BeforeWrite, if set, is called when an install is about to write to its disk, and may hold it up.
+	BeforeWrite func(mac string)
 	// Processes returns the PIDs of the running nodes, by name.
 	Processes func(ctx context.Context) map[string]int
 	// Counters, if set, returns the network counters of the running nodes.
@@ -58,6 +61,8 @@ func (o Options) defaults() (Options, error) {
 	switch {
 	case o.Machines < 1 || o.Machines > 0xffff:
 		return o, fmt.Errorf("machines %d: must be 1 to 65535", o.Machines)
+	case o.First < 0 || o.First+o.Machines > 0xffff:
+		return o, fmt.Errorf("no MACs are left for %d machines after the first %d; start a new rack", o.Machines, o.First)
 	case o.Install < 0 || o.Install > o.Machines:
 		return o, fmt.Errorf("install %d: must be 0 to %d, the number of machines", o.Install, o.Machines)
 	case o.Install > 0 && (o.Approve == nil || o.Dir == ""):
@@ -116,7 +121,7 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	use := newUsage(o.Processes)
 	all.Go(func() { use.watch(fleet) })
 	for i := range o.Machines {
-		m := r.newMachine(i)
+		m := r.newMachine(o.First + i)
 		all.Go(func() { m.live(fleet, time.Duration(float64(o.Stagger)*float64(i)/float64(o.Machines))) })
 	}
 	if o.Fault != nil {
