@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/lab"
 	"github.com/lpmos/lpmos/appliance/lab/sim"
 )
 
@@ -76,4 +77,14 @@ func TestSimulatedFleet(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A second fleet on a running rack installs other machines, and knows how many nodes the rack has.
+func TestSecondFleetOnOneRack(t *testing.T) {
+	t.Parallel()
+	r := emptyRack(t, lab.Options{Nodes: 3, Simulated: true})
+	const fleet = `"$1" lab sim --dir "$2" --image tiny="$3" --machines 2 --install 1 --quick --short 0.1 --limit 90s`
+	r.do(shell(fleet, thisBuild(t), r.dir, tinyImage(t)))
+	r.everyNodeHolds("tiny")
+	r.do(shell(fleet+" --kill-node n2@50%", thisBuild(t), r.dir, tinyImage(t)))
 }

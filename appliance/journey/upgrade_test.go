@@ -1,0 +1,142 @@
+//go:build journey
+
+package journey
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// firstRelease is the oldest commit whose nodes run in one cluster with this build's.
+const firstRelease = "49fb182"
+
+// A cluster of the first release is upgraded node by node, under writes and installs. On the way one
+// node is killed and one goes back. LPMOS_UPGRADES is the number of rounds; LPMOS_SEED repeats the
+// choices of a round.
+func TestRollingUpgrade(t *testing.T) {
+	t.Parallel()
+	old := releasedBuild(t)
+	var rounds sync.WaitGroup
+	slots := make(chan struct{}, 2*runtime.NumCPU()) // a round mostly waits
+	for n := range setting(t, "LPMOS_UPGRADES", 1) {
+		slots <- struct{}{}
+		rounds.Go(func() {
+			defer func() { <-slots }()
+			t.Run(fmt.Sprint(n+1), func(t *testing.T) { isolated(t, func() { upgradeOnce(t, old) }) })
+		})
+	}
+	rounds.Wait()
+}
+
+func setting(t *testing.T, name string, usual uint64) uint64 {
+	t.Helper()
+	n, err := strconv.ParseUint(cmp.Or(os.Getenv(name), fmt.Sprint(usual)), 10, 64)
+	if err != nil {
+		t.Fatalf("%s: %v", name, err)
+	}
+	return n
+}
+
+// releasedBuild builds the first release with today's boot files, once.
+func releasedBuild(t *testing.T) string {
+	t.Helper()
+	binary := filepath.Join(repository(t), "build/lpmos-"+firstRelease)
+	if _, err := os.Stat(binary); err == nil {
+		return binary
+	}
+	err := shell(`cd "$1"; git -C "$2" archive "$3" | tar x
+		cp "$2"/images/bootimage/assets/* images/bootimage/assets
+		CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags "-s -w -X main.version=$3" -o "$4.new" ./cmd/lpmos
+		mv "$4.new" "$4"`, t.TempDir(), repository(t), firstRelease, binary)
+	if err != nil {
+		t.Fatalf("build %s (a shallow clone needs git fetch --unshallow): %v", firstRelease, err)
+	}
+	return binary
+}
+
+func upgradeOnce(t *testing.T, old string) {
+	seed := setting(t, "LPMOS_SEED", rand.Uint64())
+	t.Logf("LPMOS_SEED=%d", seed)
+	random := rand.New(rand.NewPCG(seed, 1))
+	l := newSite(t, old).startLoad()
+	order := random.Perm(3)
+	back, current := order[random.IntN(2)], thisBuild(t)
+	// The node that went back comes last: the others must not count on what it once supported.
+	steps := []struct {
+		host   int
+		binary string
+	}{{order[0], current}, {order[1], current}, {back, old}, {order[2], current}, {back, current}}
+	last := len(steps) - 1
+	killAfter := random.IntN(last)
+	for i, step := range steps {
+		h := l.hosts[step.host]
+		l.say("%s changes to %s", h.name, filepath.Base(step.binary))
+		l.interrupt(h, syscall.SIGTERM, 1)
+		h.use(step.binary)
+		h.start()
+		l.whole()
+		l.flows()
+		h.lead() // so that each build forwards writes to the other
+		l.flows()
+		if i == killAfter {
+			victim := l.hosts[random.IntN(3)]
+			l.say("%s is killed", victim.name)
+			l.interrupt(victim, syscall.SIGKILL, 1)
+			victim.start()
+			l.whole()
+		}
+		switch i {
+		case 0:
+			h.tryNewFeatures(l.hosts[order[1]], l.hosts[order[2]])
+		case last - 1:
+			h.tryNewFeatures(l.hosts[back])
+			l.verify() // while the builds still differ
+		}
+	}
+	l.await("the cluster uses the new rules", func(ctx context.Context) error {
+		var audit strings.Builder
+		err := l.hosts[back].ExportAudit(ctx, &audit)
+		if err == nil && !strings.Contains(audit.String(), fmt.Sprint("moved to level ", fleet.Level)) {
+			return errors.New("the audit does not say so")
+		}
+		return err
+	})
+	l.hosts[back].tryNewFeatures()
+	l.verify()
+}
+
+// tryNewFeatures uses what the first release lacks. Each must work, or be refused with the names of
+// the nodes that are behind.
+func (h *host) tryNewFeatures(behind ...*host) {
+	h.s.Helper()
+	assets := filepath.Join(repository(h.s.T), "images/bootimage/assets")
+	for _, command := range []string{
+		"lpmos profile add plain-$N --erases no --bios $ASSETS/memtest.bin",
+		"lpmos profile add braces-$N --erases no --kernel $ASSETS/memtest.bin --args 'format={{.Names}}'",
+		"lpmos boot-file add $ASSETS/shimx64.efi $ASSETS/grubx64.efi",
+		"lpmos task create --mac 02:01:00:00:00:0$N --os tiny --disk 'ssd <1TB'",
+		"lpmos task create --mac 02:02:00:00:00:0$N --os tiny --hostname web$N.example.org",
+		"lpmos policy set --approval-life 3$N",
+	} {
+		out, err := h.try(fmt.Sprintf("N=%d ASSETS=%q; %s", len(behind), assets, command))
+		unnamed := func(old *host) bool { return !strings.Contains(out, old.name) }
+		if err != nil && (len(behind) == 0 || !strings.Contains(out, "upgrade") || slices.ContainsFunc(behind, unnamed)) {
+			// Reported at the end, so that the rest of the round still runs.
+			h.s.Cleanup(func() { h.s.Errorf("neither done nor refused with the nodes to upgrade: %v", err) })
+		}
+	}
+}
