@@ -10,7 +10,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -31,7 +30,7 @@ func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
 	old := releasedBuild(t)
 	var rounds sync.WaitGroup
-	slots := make(chan struct{}, 2*runtime.NumCPU()) // a round mostly waits
+	slots := make(chan struct{}, 5) // a round mostly waits
 	for n := range setting(t, "LPMOS_UPGRADES", 1) {
 		slots <- struct{}{}
 		rounds.Go(func() {
