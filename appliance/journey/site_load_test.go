@@ -83,7 +83,7 @@ func (l *load) interrupt(h *host, signal syscall.Signal, n int) {
 	held, release := context.WithCancel(l.Context())
 	defer release()
 	var writing sync.Map
-	o := sim.Options{Device: "eth0", Dir: l.hosts[0].root + "/disks", First: len(l.machines), Machines: n, Install: n, Short: 64 << 10, Quick: true, Approve: l.approve,
+	o := sim.Options{Device: "eth0", Dir: l.hosts[0].root + "/disks", First: len(l.machines), Machines: n, Install: n, Short: 64 << 10, Quick: true, Approve: l.approve, Say: l.say,
 		BeforeWrite: func(mac string) {
 			writing.Store(mac, true)
 			<-held.Done()
