@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"path"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -17,6 +18,7 @@ import (
 	"github.com/lpmos/lpmos/agent/boot"
 	"github.com/lpmos/lpmos/agent/pin"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
 )
 
@@ -89,6 +91,9 @@ func (m *machine) live(ctx context.Context, after time.Duration) {
 func (m *machine) boot(ctx context.Context) error {
 	m.enter("firmware")
 	res, err := m.firmware(m.shape).Boot(ctx)
+	if path.Base(res.Firmware.File) == pxe.LoaderNone { // firmware goes on with its boot order
+		return m.disk(ctx, "")
+	}
 	if err != nil {
 		return err
 	}
