@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -321,7 +322,7 @@ func (s *Server) planFor(m *fleet.Machine, mac string, w Wish) (Preview, error) 
 	var img *fleet.Image
 	var err error
 	s.cfg.Cluster.View(func(st *fleet.State) {
-		err = st.CheckTask(mac, spec) // would creating the task be refused?
+		err = cmp.Or(st.CheckFeatures(fleet.CreateTask{Spec: spec}), st.CheckTask(mac, spec)) // would creating the task be refused?
 		img = st.Image(spec.ImageName())
 	})
 	var plan wire.Plan

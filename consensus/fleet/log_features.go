@@ -1,0 +1,38 @@
+package fleet
+
+import "strings"
+
+// CheckFeatures refuses a command that uses a feature above the cluster's level, and names the nodes
+// to upgrade. The older rules would call it a mistake of the user's. It is asked before a command is
+// proposed, and never by a rule.
+func (s *State) CheckFeatures(b Body) error {
+	if s.level >= 1 {
+		return nil
+	}
+	feature, behind := featureOfLevel1(b), s.Behind(1)
+	if feature == "" || len(behind) == 0 {
+		return nil
+	}
+	return refuse(Conflict, "to use %s, first upgrade these nodes: %s", feature, strings.Join(behind, ", "))
+}
+
+func featureOfLevel1(b Body) string {
+	switch b := b.(type) {
+	case PutProfile:
+		if b.Profile.Kind == ProfileLoader {
+			return "your own loaders"
+		}
+		if b.Profile.check(0) != nil && b.Profile.check(1) == nil {
+			return "this profile's templates and files"
+		}
+	case CreateTask:
+		if name := b.Spec.NetworkConfig.Hostname; !ValidHostname(name) && ValidFQDN(name) {
+			return "a host name with a domain"
+		}
+		disk := b.Spec.DiskLayout.Disk
+		if rule, _ := parseDiskRule(disk); rule != nil && len(rule.conds) > 0 || strings.HasPrefix(disk, "/dev/disk/by-path/") {
+			return "a rule or a path for the disk"
+		}
+	}
+	return ""
+}
