@@ -83,11 +83,11 @@ test-ui: deps build ui/e2e/node_modules/.installed
 	npm --prefix ui/e2e test
 
 test-install: deps build images ui/e2e/node_modules/.installed
-	.ci/go-test install -count=1 -timeout 30m -tags journey -run 'TestFromPowerOnToInstalledSystem|TestTheRightDisk|TestInTheBrowser' ./appliance/journey
+	.ci/go-test install -count=1 -timeout 30m -tags journey -run 'TestFromPowerOnToInstalledSystem|TestTheRightDisk|TestInTheBrowser|TestAYearWithThreeNodes' ./appliance/journey
 
 test-journey: deps build images ui/e2e/node_modules/.installed ## all installs in QEMU: killed nodes, awkward networks, HTTPS, profiles, wrong clocks
 	.ci/go-test images -count=1 -timeout 40m -tags journey -run TestImagesBoot ./images/osimage
-	.ci/go-test journey -count=1 -timeout 90m -tags journey ./appliance/journey
+	.ci/go-test journey -count=1 -timeout 90m -parallel 4 -tags journey ./appliance/journey
 
 test-firmware: deps build ## boot SeaBIOS, OVMF, AAVMF and U-Boot in every way against the netboot code alone
 	LPMOS_TEST_QEMU=1 LPMOS_TEST_KERNEL=$(CURDIR)/$(ASSETS)/vmlinuz $(GO) test -count=1 -timeout 60m -tags long -v -run TestRealFirmware ./netboot

@@ -70,7 +70,8 @@ func (n *Node) saveHistory() error {
 func (n *Node) claim() history.Claim {
 	n.past.mu.Lock()
 	defer n.past.mu.Unlock()
-	return history.Claim{Lineage: n.past.Own, Committed: n.raft.CommitIndex(), LastLog: n.raft.LastIndex(), Joining: n.joining.Load()}
+	return history.Claim{Lineage: n.past.Own, Committed: n.raft.CommitIndex(), LastLog: n.raft.LastIndex(),
+		Found: max(n.disk.last, n.disk.base.Index), Joining: n.joining.Load()}
 }
 
 // note records the claim of a peer, unless that falls short, and returns how far the peer has been.

@@ -3,6 +3,7 @@ package consensus
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -86,7 +87,7 @@ func (n *Node) retry(ctx context.Context, try func(leader raft.ServerID, address
 			return why
 		}
 		if !sleep(ctx, retryPause, changed) {
-			return notReady(errors.Join(err, ctx.Err()))
+			return notReady(fmt.Errorf("%w: %w", err, ctx.Err()))
 		}
 	}
 }

@@ -33,6 +33,7 @@ func (l Lineage) Started() Lineage {
 type Claim struct {
 	Lineage
 	LastLog   uint64 `json:"last_log"`
+	Found     uint64 `json:"found"` // LastLog at the start; an only voter adds entries by itself
 	Committed uint64 `json:"committed"`
 	Joining   bool   `json:"joining,omitempty"` // it knows that it lacks entries, and does not vote
 }
@@ -53,7 +54,7 @@ func (m Mark) Advance(c Claim) (next Mark, ok bool) {
 		return m, true
 	}
 	if ago := c.Starts - m.Starts; !c.Joining && m.Committed > c.Synced {
-		if c.LastLog < m.Committed || ago < 0 || ago < len(c.Runs) && c.Runs[ago] != m.Run {
+		if c.LastLog < m.Committed || ago > 0 && c.Found < m.Committed || ago < 0 || ago < len(c.Runs) && c.Runs[ago] != m.Run {
 			return m, false
 		}
 		c.Committed = max(c.Committed, m.Committed) // it is zero after a start
