@@ -14,7 +14,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/stall"
 )
 
-// What a person has given a machine every node gives it, and nobody else.
+// Every node gives an assigned address to its machine, and to no other.
 func TestEveryNodeGivesTheAddressThatAPersonHasChosen(t *testing.T) {
 	c := consensustest.NewCluster(t, 3, nil)
 	const mac = "52:54:00:aa:bb:01"
@@ -42,7 +42,7 @@ func TestEveryNodeGivesTheAddressThatAPersonHasChosen(t *testing.T) {
 	has("10.77.0.130")
 }
 
-// Whose a reservation by serial number or UUID is, every node reads out of the same.
+// All nodes resolve a reservation by serial number or UUID from the same data.
 func TestWhoIsKnownByAnId(t *testing.T) {
 	t.Parallel()
 	c := consensustest.NewCluster(t, 1, nil)
@@ -64,8 +64,8 @@ func TestWhoIsKnownByAnId(t *testing.T) {
 	}
 }
 
-// An install that ended at a node that was cut off has ended there: the machine is
-// told to boot its disk, although the state says that it is being written.
+// An isolated node remembers an install that finished there: the machine is told to boot its disk,
+// although the state says it is still being written.
 func TestAMachineBootsWhatWasInstalledWithoutTheOthers(t *testing.T) {
 	c := consensustest.NewCluster(t, 3, nil)
 	node := c.Nodes[2]

@@ -12,8 +12,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api"
 )
 
-// What an agent is refused ends its install; what it is told to be our trouble is
-// asked for again.
+// A refusal ends an agent's install; a server-side error is retried.
 func TestWhichTroubleWithChunksEndsAnInstall(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

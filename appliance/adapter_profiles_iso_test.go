@@ -27,7 +27,7 @@ func (f oneFile) OpenFile(context.Context, string) (io.ReaderAt, error) { return
 func (f oneFile) Whole(string) bool                                     { return true }
 func (f oneFile) Available(context.Context, string) bool                { return true }
 
-// isoOf is an image of files with these texts, as it lies in a store.
+// isoOf returns a stored image of files with these contents.
 func isoOf(t *testing.T, files map[string]string) (oneFile, int64) {
 	t.Helper()
 	if _, err := exec.LookPath("xorriso"); err != nil {
@@ -51,8 +51,8 @@ func isoOf(t *testing.T, files map[string]string) (oneFile, int64) {
 	return oneFile{bytes.NewReader(b)}, int64(len(b))
 }
 
-// An installer fetches what lies in its image by the paths it has there, and nobody can
-// fetch what no profile names.
+// An installer fetches files by their paths in its image. Nobody can fetch a file that no profile
+// names.
 func TestWhatLiesInAnImageIsServed(t *testing.T) {
 	t.Parallel()
 	store, length := isoOf(t, map[string]string{".treeinfo": "[general]", "Packages/l/libstdc++-11.4.1-3.el9.x86_64.rpm": "a package"})

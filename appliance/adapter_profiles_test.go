@@ -47,8 +47,8 @@ func profileMachine(t *testing.T, n *consensus.Node) *fleet.Machine {
 		Disks: []wire.Disk{{Name: "sda", Serial: "D1", WWN: "naa.5000c500a0b1c2d3", SizeBytes: 8 << 30, LogicalSector: 512, Contents: wire.Contents{Table: "gpt"}}}}})
 }
 
-// Three nodes that a machine may ask at once: one of them gives it the profile, once, and
-// all others leave it to its disk.
+// A machine may ask three nodes at once: one serves it the profile, once, and the others send it to
+// its disk.
 func TestAProfileIsGivenOnceByAllNodesTogether(t *testing.T) {
 	c := consensustest.NewCluster(t, 3, nil)
 	leader := c.Nodes[c.Leader()]
@@ -114,8 +114,8 @@ func TestACutOffNodeGivesOutNoProfile(t *testing.T) {
 	}
 }
 
-// What a node cannot serve it does not hand over: the machine boots its disk, the wish stands,
-// and the machine is given it as soon as the files are there.
+// A node does not offer a profile it cannot serve: the machine boots its disk, and the request stays
+// pending until the files are there.
 func TestAProfileIsNotGivenWithoutItsFiles(t *testing.T) {
 	t.Parallel()
 	node := consensustest.Node(t)
@@ -140,7 +140,7 @@ func TestAProfileIsNotGivenWithoutItsFiles(t *testing.T) {
 	}
 }
 
-// Firmware's UUID goes with the wish, in both orders of its bytes.
+// The request carries the firmware's UUID, in both byte orders.
 func TestAProfileIsGivenToTheMachineWithTheUUID(t *testing.T) {
 	t.Parallel()
 	const uuid, swapped = "12345678-abcd-cdef-0102-030405060708", "78563412-cdab-efcd-0102-030405060708"
@@ -157,7 +157,7 @@ func TestAProfileIsGivenToTheMachineWithTheUUID(t *testing.T) {
 }
 
 // A whole boot as firmware asks for it: the profile with its URLs filled in, the answer
-// file for this machine, the word from the installed system, and the disk from then on.
+// file for this machine, the report from the installed system, and the disk from then on.
 func TestAnInstallerIsGivenItsAnswers(t *testing.T) {
 	t.Parallel()
 	node := consensustest.Node(t)
@@ -204,7 +204,7 @@ func TestAnInstallerIsGivenItsAnswers(t *testing.T) {
 	}
 }
 
-// A machine that GRUB boots is not given a script of iPXE's, and its wish stands.
+// A machine booted by GRUB gets no iPXE script, and its request stays pending.
 func TestAScriptOfIPXEIsNotForGRUB(t *testing.T) {
 	t.Parallel()
 	node := consensustest.Node(t)
@@ -223,8 +223,8 @@ func TestAScriptOfIPXEIsNotForGRUB(t *testing.T) {
 	}
 }
 
-// After a restore the files of profiles have to be brought again. Until then machines with
-// Secure Boot are started as if nobody had brought a loader.
+// After a restore, profile files must be uploaded again. Until then, Secure Boot machines boot as if
+// no loader had been uploaded.
 func TestLoadersThatAreNotHereStartNoMachine(t *testing.T) {
 	t.Parallel()
 	node := consensustest.Node(t)
@@ -240,7 +240,7 @@ func TestLoadersThatAreNotHereStartNoMachine(t *testing.T) {
 	}
 }
 
-// The store finds who has signed a kernel that was sent to it.
+// The store detects who signed an uploaded kernel.
 func TestTheStoreKnowsWhoHasSignedAKernel(t *testing.T) {
 	t.Parallel()
 	if bootimage.Check() != nil {

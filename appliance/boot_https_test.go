@@ -19,8 +19,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// Firmware is sent to what stands in the certificate: the address, or else the first name
-// that is one machine's.
+// Firmware is sent to the certificate's address, or else to its first name that denotes a single host.
 func TestFirmwareIsSentToANameInTheCertificate(t *testing.T) {
 	t.Parallel()
 	at := netip.MustParseAddr("10.0.0.1")

@@ -19,8 +19,8 @@ import (
 	"github.com/lpmos/lpmos/ui/api/apitest"
 )
 
-// A node's own certificate is one that agents believe, and what it gives without
-// TLS is no more than who knows no cluster needs.
+// Agents trust a node's own certificate. Without TLS the node serves only what a client that knows no
+// cluster needs.
 func TestMachinesAreAnsweredAsTheyAsk(t *testing.T) {
 	t.Parallel()
 	id, err := trust.Found(t.TempDir(), "", time.Now())

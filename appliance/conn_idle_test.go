@@ -9,8 +9,7 @@ import (
 	"time"
 )
 
-// Machines that boot at once leave connections open on which nothing is asked. Those make
-// room for the others, the oldest first.
+// Machines booting together leave idle connections open. These are closed to make room, oldest first.
 func TestIdleConnectionsMakeRoom(t *testing.T) {
 	t.Parallel()
 	s := newConnLimits(slog.New(slog.DiscardHandler))
@@ -31,7 +30,7 @@ func TestIdleConnectionsMakeRoom(t *testing.T) {
 	}
 }
 
-// That machines are turned away is logged once, and said for as long as it is so.
+// Turning machines away is logged once, and reported for as long as it lasts.
 func TestRefusedMachinesRaiseAnAlarm(t *testing.T) {
 	t.Parallel()
 	var log bytes.Buffer

@@ -32,7 +32,7 @@ func (knows) BootServed(context.Context, netboot.Machine, netboot.Decision) erro
 func (knows) Address(string) (netip.Addr, bool)                                   { return netip.Addr{}, false }
 func (knows) Taken(netip.Addr) bool                                               { return false }
 
-// filesOf are boot files, each of so many bytes.
+// filesOf are boot files of the given size.
 func filesOf(t *testing.T, bytes int) *netboot.Files {
 	t.Helper()
 	content := fstest.MapFS{}
@@ -46,8 +46,7 @@ func filesOf(t *testing.T, bytes int) *netboot.Files {
 	return files
 }
 
-// bootPort serves scripts and boot files with the limits of a node. What it
-// is told to do at /panic it does.
+// bootPort serves scripts and boot files with a node's limits. It panics on request at /panic.
 func bootPort(t *testing.T, s *connLimits, fileBytes int) (address string) {
 	t.Helper()
 	files := filesOf(t, fileBytes)
@@ -206,7 +205,7 @@ func TestConnectionsPerMachineAreLimited(t *testing.T) {
 	}
 }
 
-// pretend is a listener that gives connections that are none.
+// pretend is a listener that returns fake connections.
 type pretend struct {
 	n   int
 	one bool // address
@@ -233,7 +232,7 @@ func (p *pretend) Accept() (net.Conn, error) {
 func (*pretend) Close() error   { return nil }
 func (*pretend) Addr() net.Addr { return nil }
 
-// come lets so many come and gives those that got in.
+// come opens that many connections and returns those accepted.
 func come(l func(net.Listener) net.Listener, n int) (in []net.Conn) {
 	return comeBy(l, &pretend{n: n})
 }
@@ -284,8 +283,8 @@ func TestDashboardConnectionsPerAddressAreLimited(t *testing.T) {
 	}
 }
 
-// Whoever says that a body comes and sends none does not hold a connection, whether
-// anybody reads it or not; and who has sent it all may wait for the answer.
+// A client that announces a body and sends none cannot hold a connection, whether or not the body is
+// read; one that sent it all may wait for the answer.
 func TestABodyThatDoesNotComeIsNotWaitedFor(t *testing.T) {
 	s := newConnLimits(slog.New(slog.DiscardHandler))
 	s.body = 200 * time.Millisecond

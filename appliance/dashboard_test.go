@@ -22,8 +22,8 @@ import (
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
-// A node whose secret is gone, empty or not its own alone does not start: it never
-// goes on with a secret that somebody could guess.
+// A node whose secret is missing, empty or not private does not start: it never runs with a guessable
+// secret.
 func TestANodeWithoutItsSecretDoesNotStart(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -57,7 +57,7 @@ func TestTheSocketIsItsOwnersAlone(t *testing.T) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	for range 2 { // also where one was left
+	for range 2 { // even over a stale one
 		l, err := listenLocal(dir)
 		if err != nil {
 			t.Fatal(err)
@@ -87,7 +87,7 @@ func TestTheSocketIsItsOwnersAlone(t *testing.T) {
 	}
 }
 
-// One port speaks TLS and plain HTTP; who says nothing holds up nobody.
+// One port speaks TLS and plain HTTP; a silent client blocks nobody.
 func TestTheFirstByteDecides(t *testing.T) {
 	t.Parallel()
 	id, err := trust.Found(t.TempDir(), "", time.Now())
@@ -144,8 +144,7 @@ func TestTheFirstByteDecides(t *testing.T) {
 	<-done
 }
 
-// What browsers are shown is kept over a restart and renewed in time, and it is no
-// certificate of a node.
+// The browser certificate survives a restart, is renewed in time, and is not a node certificate.
 func TestTheCertificateForPeople(t *testing.T) {
 	t.Parallel()
 	dir, now := t.TempDir(), time.Now()

@@ -55,7 +55,7 @@ func (g *granters) grantor(n *consensus.Node) *grantor {
 	return &grantor{cluster: n, secret: g.id.Secret, log: slog.New(slog.DiscardHandler)}
 }
 
-// serve has a node answer agents, anew if it was started again.
+// serve has a node answer agents, also after a restart.
 func (g *granters) serve(i int, n *consensus.Node) {
 	s := agents.New(agents.Config{Cluster: n, Scheduler: schedulerAdapter{images.NewScheduler(nil)}, Region: "dc1", Claim: claimAdapter{g.id.Claims()}.read,
 		Sign: g.grantor(n).sign, Dashboard: "http://people", ReleaseAfter: time.Minute, PollHold: 100 * time.Millisecond, Now: time.Now, Logger: slog.New(slog.DiscardHandler)})
@@ -101,8 +101,7 @@ func (g *granters) task() (t *fleet.Task) {
 	return t
 }
 
-// granted asks a node what to do, and for leave to begin; what it is granted has to be
-// the cluster's word.
+// granted asks a node what to do and for permission to begin; the grant must be signed by the cluster.
 func (g *granters) granted(i int, mac string) bool {
 	g.t.Helper()
 	var res wire.ApprovalResponse
@@ -124,9 +123,8 @@ func (g *granters) granted(i int, mac string) bool {
 	return true
 }
 
-// Every node is asked for a grant, and for leave to begin, in every state of the
-// task: the leader, those that follow, one that is cut off and one that was started
-// again. A grant there is for an approved task alone.
+// Every node is asked for a grant and for permission to begin, in every task state: the leader,
+// followers, an isolated node and a restarted one. Only an approved task gets a grant.
 func TestNoNodeGrantsWhatIsNotApproved(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
@@ -185,7 +183,7 @@ func TestNoNodeGrantsWhatIsNotApproved(t *testing.T) {
 	nobody(wire.StatusNeedsReview)
 	decide(true)
 
-	// It is approved: all who know it for sure grant it.
+	// Approved: every node that is sure of it grants it.
 	leader := g.c.Leader()
 	for i, n := range g.c.Nodes {
 		g.c.Until("node "+fmt.Sprint(i+1)+" knows", func() (knows bool) {

@@ -19,7 +19,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/apitest"
 )
 
-// bootable is a raw disk of so many chunks.
+// bootable is a raw disk of that many chunks.
 func bootable(chunks int) []byte {
 	raw := make([]byte, chunks*wire.ChunkBytes)
 	for i := range chunks {

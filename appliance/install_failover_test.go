@@ -32,7 +32,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/apitest"
 )
 
-// site is a cluster of three nodes with all that agents speak to.
+// site is a three-node cluster with all the services agents use.
 type site struct {
 	grants  *granttest.Authority
 	t       *testing.T
@@ -101,7 +101,7 @@ func newSite(t *testing.T) *site {
 	return s
 }
 
-// kill takes a node off the network and ends all that machines hear of it.
+// kill disconnects a node and stops all its services to machines.
 func (s *site) kill(i int) {
 	s.c.Isolate(i)
 	_ = s.servers[i].Listener.Close()
@@ -121,7 +121,7 @@ func (s *site) task(i int) (t fleet.Task) {
 type fetching struct {
 	mu      sync.Mutex
 	got     map[int]int
-	after   int // so many chunks something happens
+	after   int // chunks until something happens
 	happens func()
 }
 
@@ -174,8 +174,8 @@ func fetchWhole(ctx context.Context, src agent.Source, url, name string) error {
 	return nil
 }
 
-// Agents, the nodes' end of the conversation, the scheduler and the cluster as they
-// are: an install goes on when its node is killed, and when its node is left alone.
+// With real agents, agent servers, scheduler and cluster, an install continues when its node is killed
+// or isolated.
 func TestAnInstallOutlivesItsNode(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
@@ -184,7 +184,7 @@ func TestAnInstallOutlivesItsNode(t *testing.T) {
 		name    string
 		happens func(*site)
 		know    bool // the agent is told of the other nodes
-		kept    bool // the end is kept by the node until it hears of the others
+		kept    bool // the node holds the result until it reaches the others
 	}{
 		{"its node, which leads, is killed", func(s *site) { s.kill(s.c.Leader()) }, true, false},
 		{"its node is cut off, and the others are in reach of the machine", func(s *site) { s.c.Isolate(0) }, true, false},

@@ -62,7 +62,7 @@ func (b bootsAs) get(path string) string {
 }
 
 // script is what the machine is told: "local", "agent", "held", or else all of it.
-// It begins where a machine begins that was given no path, and follows the stub.
+// It starts where a machine with no path would, and follows the stub.
 func (b bootsAs) script() string { return b.scriptOf("") }
 
 // scriptOf is script for firmware that says it has that UUID.
@@ -130,9 +130,8 @@ func (g *testMachine) install(task *fleet.Task) {
 	g.inv.Disks[0].Contents = wire.Contents{Table: "gpt", Marker: &wire.Marker{MachineID: "m-1", TaskID: "t-1", Generation: 1}}
 }
 
-// A finished machine netboots a hundred times at every node, goes on when others
-// lead, when its node was started again, and at a cluster that was restored from a
-// backup: it is told to boot its disk each time.
+// An installed machine netboots a hundred times at every node, then after leader changes, a node
+// restart and a restore from backup: it is told to boot its disk each time.
 func TestNetbootingAFinishedMachineNeverStartsTheAgent(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
@@ -169,7 +168,7 @@ func TestNetbootingAFinishedMachineNeverStartsTheAgent(t *testing.T) {
 	asFirmware(t, c.Nodes[leader], g.mac).times(100, "local", "at a node that is cut off")
 }
 
-// It is of before, of during and of after the install.
+// Backups from before, during and after the install.
 func TestARestoredBackupErasesNothing(t *testing.T) {
 	t.Parallel()
 	yesterday := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -200,8 +199,8 @@ func TestARestoredBackupErasesNothing(t *testing.T) {
 			n := consensustest.Open(t, cfg)
 			firmware := asFirmware(t, n, g.mac)
 			if when != "after the install" {
-				// Of the install this cluster knows nothing yet. It looks, which writes
-				// nothing: no grant is to be had of what was approved in the old epoch.
+				// This cluster does not know of the install yet. It inspects the machine, which writes nothing:
+				// approvals from the old epoch yield no grant.
 				firmware.times(1, "agent", "first")
 				if _, err := n.Propose(t.Context(), fleet.StartInstall{TaskID: "t-1", Generation: 1, PlanHash: task.PlanHash, SessionHash: session, Epoch: 1}); err == nil && when == "before the install" {
 					t.Fatal("the old approval begins an install")

@@ -13,9 +13,8 @@ import (
 	"github.com/lpmos/lpmos/netboot"
 )
 
-// Every list of what is allowed is asked with one value of it and with values
-// outside of it. A check that is taken away lets the second in; one that lets nothing
-// in refuses the first.
+// Every allowlist is tried with one listed value and some unlisted ones. A missing check accepts the
+// latter; one that rejects everything refuses the former.
 func TestWhatIsNotOnTheListIsRefused(t *testing.T) {
 	t.Parallel()
 	at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)

@@ -13,12 +13,12 @@ import (
 
 // starters are the packages that may start programs: the virtual rack, what builds
 // images, the benches, and doctor, which reads the firewall's rules for whoever calls it.
-// A node that serves machines uses none of them: what it is left with by
-// appliance/confine can start nothing, so its doctor leaves those checks out.
+// A serving node uses none of them: under appliance/confine it can start nothing, so its doctor skips
+// those checks.
 var starters = []string{"appliance/lab", "appliance/bench", "appliance/doctor", "netboot/bench", "images/debian", "images/osimage", "images/bootimage/mkboot"}
 
-// Nothing that anybody sends can be run, because nothing is run: what a node
-// and an agent are made of starts no program, and nothing at all asks a shell.
+// No input can be executed, because nothing is: node and agent code starts no program, and nothing at
+// all calls a shell.
 func TestNothingStartsAShell(t *testing.T) {
 	t.Parallel()
 	calls := 0
@@ -61,7 +61,7 @@ func TestNothingStartsAShell(t *testing.T) {
 						t.Errorf("%s: %s.%s of something else than itself", at, of.Name, what.Sel.Name)
 					}
 				case "syscall.Exec":
-					// A node may start itself anew with fewer rights, before it listens.
+					// A node may re-exec itself with fewer privileges before it listens.
 					if pkg != "appliance" && pkg != "cmd/lpmos" {
 						t.Errorf("%s: %s.%s", at, of.Name, what.Sel.Name)
 					}
@@ -87,8 +87,8 @@ func TestNothingStartsAShell(t *testing.T) {
 	}
 }
 
-// What a node is links none of the packages that start programs, but for its command
-// line, which has the rack and the building of images.
+// Node code links no package that starts programs, except for the command line, which includes the
+// rack and image building.
 func TestANodeStartsNoProgram(t *testing.T) {
 	t.Parallel()
 	all := packages(t)
@@ -129,7 +129,7 @@ func TestNoTemplates(t *testing.T) {
 }
 
 // An archive is never unpacked into files. images reads the one disk out of it, and
-// uses the names in it for messages only, which its own test tries.
+// uses the names in it for messages only, which its own test checks.
 func TestNoArchiveIsUnpacked(t *testing.T) {
 	t.Parallel()
 	for pkg, p := range packages(t) {

@@ -144,7 +144,7 @@ func TestTheRulesAreFreeOfTheWorld(t *testing.T) {
 func TestTrustIsKeysAndNothingElse(t *testing.T) {
 	t.Parallel()
 	for _, imported := range packages(t)["appliance/trust"].Imports {
-		// What is signed has to be known to who signs it.
+		// The signer has to know what it signs.
 		if strings.HasPrefix(imported, module) && imported != module+"/agent/wire" || imported == "net" || imported == "net/http" {
 			t.Errorf("appliance/trust imports %s", imported)
 		}

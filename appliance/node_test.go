@@ -25,7 +25,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
-// readyLog hears where a node is ready.
+// readyLog captures a ready node's address.
 type readyLog struct {
 	slog.Handler
 	at chan string
@@ -43,7 +43,7 @@ func (r readyLog) Handle(ctx context.Context, rec slog.Record) error {
 	return r.Handler.Handle(ctx, rec)
 }
 
-// start runs a node on a directory and gives its address and what stops it.
+// start runs a node on a directory and returns its address and a stop func.
 func start(t *testing.T, dir, listen string) (dashboard string, stop func()) {
 	t.Helper()
 	cfg, _, err := config.Load("", func(string) string { return "" }, map[string]string{"data_dir": dir, "listen": listen, "cluster_listen": "127.0.0.1:0"})
@@ -78,7 +78,7 @@ func start(t *testing.T, dir, listen string) (dashboard string, stop func()) {
 // keys are the sessions of this test at its nodes, by dashboard.
 var keys sync.Map
 
-// signIn gets into a node's dashboard by a link that its own socket gives.
+// signIn signs in to a node's dashboard with a link from its socket.
 func signIn(t *testing.T, dir, dashboard string) {
 	t.Helper()
 	code, err := client.AtTheNode(dir).NewLoginCode(t.Context(), "")
@@ -96,7 +96,7 @@ func signIn(t *testing.T, dir, dashboard string) {
 	keys.Store(dashboard, key)
 }
 
-// ask asks a dashboard for something as who is signed in there.
+// ask sends a dashboard request as the signed-in user.
 func ask(t *testing.T, dashboard, path string) *http.Response {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, dashboard+path, nil)
@@ -207,7 +207,7 @@ func TestDashboardURL(t *testing.T) {
 			t.Errorf("%s: %s, want %s", c.name, got, c.want)
 		}
 	}
-	// A name it was not given it would not answer to.
+	// It would not answer to a name it was not given.
 	if u, err := url.Parse(dashboardURL(everywhere, config.Config{})); err != nil || net.ParseIP(u.Hostname()) == nil && u.Hostname() != "localhost" || strings.Contains(u.Host, "::") {
 		t.Errorf("nobody can open %s (%v)", u, err)
 	}
@@ -223,7 +223,7 @@ func TestAnInheritedSocketIsTakenOver(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// The descriptor is the node's to close from here on, as that of a parent is.
+	// From here on the node must close the descriptor, like an inherited one.
 	fd, err := syscall.Dup(int(f.Fd()))
 	if err := errors.Join(err, f.Close()); err != nil {
 		t.Fatal(err)

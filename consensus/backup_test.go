@@ -21,7 +21,7 @@ import (
 
 var made = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-// anyState is a state that commands in any order have led to, some of them refused.
+// anyState is the result of random commands, some of them refused.
 func anyState(t testing.TB, rng *rand.Rand) *fleet.State {
 	t.Helper()
 	s := fleet.NewState()
@@ -156,7 +156,7 @@ func TestBackupWithoutAMajorityIsMarked(t *testing.T) {
 	check(true)
 }
 
-// damage alters a file in one of the ways files are damaged in.
+// damage corrupts a file in a realistic way.
 func damage(rng *rand.Rand, whole []byte) (what string, b []byte) {
 	// Every other time the first or the last line is hit, which are the shortest.
 	at := rng.IntN(len(whole))
@@ -208,7 +208,7 @@ func TestR17_NoByteOfABackupMayBeAnother(t *testing.T) {
 	refuse := func(what string, b []byte) {
 		t.Helper()
 		if bytes.Equal(b, whole) {
-			return // a zero byte made zero, or a byte doubled beside its like and cut again
+			return // a zero byte made zero, or a byte doubled next to an equal one and cut again
 		}
 		if _, s, err := consensus.ReadBackup(bytes.NewReader(b)); s != nil || !errors.Is(err, consensus.ErrBackup) {
 			t.Errorf("%s: it is taken, or says only: %v", what, err)
@@ -235,7 +235,7 @@ func TestABackupThatCannotBeUsedSaysWhy(t *testing.T) {
 	t.Parallel()
 	s := anyState(t, rand.New(rand.NewPCG(5, 17)))
 	whole, _ := backupOf(t, s)
-	// headed is the backup with other words in its first line and the right sum.
+	// headed is the backup with a different first line and a valid checksum.
 	headed := func(change func(m map[string]any)) []byte {
 		head, rest, _ := bytes.Cut(whole[:len(whole)-consensus.BackupEndBytes], []byte("\n"))
 		var m map[string]any
@@ -282,7 +282,7 @@ func FuzzReadBackup(f *testing.F) {
 	f.Add(whole[:len(whole)-consensus.BackupEndBytes])
 	f.Add([]byte("{\"format\":\"lpmos-backup\",\"version\":1,\"packing\":\"zstd\",\"encryption\":\"\"}\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		// As it is, and with a sum that fits, so that what is behind the sum is reached.
+		// As is, and with a valid checksum, to reach the code after that check.
 		for _, file := range [][]byte{b, consensus.SealBackup(bytes.Clone(b))} {
 			info, s, err := consensus.ReadBackup(bytes.NewReader(file))
 			if (s == nil) == (err == nil) {

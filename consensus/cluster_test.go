@@ -57,7 +57,7 @@ func TestLosingTheLeaderLosesNothing(t *testing.T) {
 	dead := c.Leader()
 	var once sync.Once
 	finish := func() { once.Do(func() { close(stop); writers.Wait() }) }
-	defer finish() // also when something before it fails
+	defer finish() // even if something before it fails
 	for _, i := range c.Others(dead) {
 		writers.Go(func() {
 			for k := 0; ; k++ {
@@ -126,7 +126,7 @@ func TestHandingOverFailsNoWrite(t *testing.T) {
 			}
 		})
 	}
-	defer writers.Wait() // also when what follows fails
+	defer writers.Wait() // even if what follows fails
 	defer close(stop)
 	for range 10 {
 		was := c.Leader()
@@ -170,7 +170,7 @@ func TestMembers(t *testing.T) {
 	if err := c.Nodes[other].Remove(ctx, "nobody", "ann"); fleet.ErrorCode(err) != fleet.NotFound {
 		t.Errorf("removing a stranger: %v", err)
 	}
-	// A person takes a vote away; two would be left, so one more goes by itself.
+	// A user demotes a voter; two would be left, so another is demoted too.
 	if err := c.Nodes[other].Demote(ctx, consensustest.Name(other), "ann"); err != nil {
 		t.Fatal(err)
 	}
@@ -208,8 +208,8 @@ func TestMembers(t *testing.T) {
 	consensustest.Propose[*fleet.Node](t, c.Nodes[rest[1]], putNode("after"))
 }
 
-// A vote that a person gives stays given, and another goes for it. So the only
-// voter of two nodes can be removed, by the way that its refusal names.
+// A manual promotion sticks, and another voter is demoted instead. So the only voter of two nodes can
+// be removed the way the refusal suggests.
 func TestAVoteThatIsGivenStays(t *testing.T) {
 	t.Parallel()
 	voters := func(n *consensus.Node) (out []string) {

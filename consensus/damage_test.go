@@ -170,9 +170,8 @@ func TestAnOlderSnapshotServesWhileTheLogReachesBack(t *testing.T) {
 	}
 }
 
-// Flipped bytes are told, or the node serves what was acknowledged. The two first
-// pages are left out: bbolt falls back to the transaction before when its newest
-// root is unreadable.
+// Flipped bytes are reported, or the node serves what was acknowledged. The first two pages are
+// skipped: bbolt falls back to the previous transaction when its newest root is unreadable.
 func TestAFlippedByteIsToldOrHarmless(t *testing.T) {
 	t.Parallel()
 	consensus.Slow(t)
@@ -214,8 +213,8 @@ func TestAFlippedByteIsToldOrHarmless(t *testing.T) {
 	}
 }
 
-// Term and vote have no entry around them whose checksum would tell. Every bit of
-// them, and of the names of the buckets, is flipped.
+// Term and vote are not covered by an entry's checksum. Every bit of them, and of the bucket names, is
+// flipped.
 func TestAFlippedPromiseIsTold(t *testing.T) {
 	t.Parallel()
 	consensus.Slow(t)
@@ -238,7 +237,7 @@ func TestAFlippedPromiseIsTold(t *testing.T) {
 	for name, length := range map[string]int{"CurrentTerm": 11 + 13, "LastVoteTerm": 12 + 13, "LastVoteCand": 12 + 20, "conf": 4, "logs": 4} {
 		for at := range whole[:1<<20] {
 			if !bytes.HasPrefix(whole[at:], []byte(name)) {
-				continue // pages that are of no use any more hold it, too
+				continue // stale pages hold it, too
 			}
 			for i := range length * 8 {
 				where := at + i/8
@@ -263,8 +262,8 @@ func TestAFlippedPromiseIsTold(t *testing.T) {
 	}
 }
 
-// bbolt ends the process over whatever it looks for when it opens a file: where
-// keys lie, too. So every flip that is let through must open.
+// bbolt crashes the process on any fault it finds when opening a file, including key positions. So
+// every accepted flip must open.
 func TestWhatIsLetThroughOpens(t *testing.T) {
 	t.Parallel()
 	consensus.Slow(t)
@@ -300,7 +299,7 @@ func TestWhatIsLetThroughOpens(t *testing.T) {
 	}
 }
 
-// FuzzCheckBolt: any file is judged without a panic, and in bounded memory.
+// FuzzCheckBolt: any file is checked without a panic, and in bounded memory.
 func FuzzCheckBolt(f *testing.F) {
 	cfg, _ := written(f, false)
 	whole, err := os.ReadFile(filepath.Join(cfg.Dir, "raft.db"))

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// A disk that hangs: the write is given up, and what it leaves behind when it
-// lands after all is taken away before the next.
+// A hung disk: the write is abandoned, and if it lands after all, it is cleaned up before the next
+// one.
 func TestAWriteThatHangsLeavesNothingBehind(t *testing.T) {
 	t.Parallel()
 	stop := make(chan struct{})

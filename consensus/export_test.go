@@ -37,7 +37,7 @@ func (n *Node) SwapState(s *fleet.State) *fleet.State {
 	return old
 }
 
-// CheckBolt judges a database file of that size.
+// CheckBolt checks a database file of that size.
 func CheckBolt(f io.ReaderAt, size int64) error { return boltcheck.CheckLogPages(f, size) }
 
 // CloseLog takes the log away, so that nothing can be written any more.
@@ -58,7 +58,7 @@ func SealBackup(b []byte) []byte {
 // BackupEndBytes is how long the last line is.
 var BackupEndBytes = int(backupEndBytes)
 
-// CrashAt lets a restore stop before the step, leaving everything as it is.
+// CrashAt makes a restore stop before the step, leaving everything as it is.
 func (r *Restoring) CrashAt(step int) {
 	r.step = func(string) error {
 		if step--; step < 0 {
@@ -68,7 +68,7 @@ func (r *Restoring) CrashAt(step int) {
 	}
 }
 
-// FailAt lets a step fail as it would on a bad disk.
+// FailAt makes a step fail as it would on a bad disk.
 func (r *Restoring) FailAt(step int, err error) {
 	r.step = func(string) error {
 		if step--; step < 0 {
@@ -112,7 +112,7 @@ func AddEntry(dir string, kind raft.LogType, data []byte) error {
 	return errors.Join(err, w.Close(), d.close())
 }
 
-// LockDir holds a directory as a process does that works in it.
+// LockDir locks a directory as a process using it would.
 func LockDir(path string) (release func() error, err error) {
 	f, err := lockDir(path)
 	if err != nil {
@@ -124,20 +124,19 @@ func LockDir(path string) (release func() error, err error) {
 // Save takes a snapshot now.
 func (n *Node) Save() { n.save() }
 
-// Barrier puts an entry into the log that is no command.
+// Barrier appends a non-command entry to the log.
 func (n *Node) Barrier() error { return n.raft.Barrier(time.Minute).Error() }
 
-// Verified is the index that a node which leads names to who verifies.
+// Verified is the index a leader gives to a verifying node.
 func (n *Node) Verified() (uint64, error) {
 	at, err := n.verifyHere()
 	return at.Index, err
 }
 
-// AnswerLive takes the news of another node.
+// AnswerLive receives another node's updates.
 func (n *Node) AnswerLive(w http.ResponseWriter, r *http.Request) { n.answerLive(w, r) }
 
-// Promises opens what a stopped node keeps, as it would itself, and gives its term
-// and vote.
+// Promises opens a stopped node's store as the node would, and returns its term and vote.
 func Promises(cfg Config) (string, error) {
 	cfg, err := cfg.withDefaults()
 	if err != nil {

@@ -115,7 +115,7 @@ func TestNonsenseOfAPeerHarmsNothing(t *testing.T) {
 	if len(heard) != 0 {
 		t.Errorf("it was told of %s as well", <-heard)
 	}
-	// And it goes on. Nothing of the above was told to anybody.
+	// It keeps working. None of the above was published.
 	was := b.live
 	if got := tell(live(t, item("t0", 1, downloading(50)))); got != http.StatusOK {
 		t.Errorf("a good message is answered with %d", got)

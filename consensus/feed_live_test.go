@@ -34,7 +34,7 @@ func watchBars(t testing.TB, n *consensus.Node) *bars {
 	return &bars{t: t, node: n.ID(), w: w, at: map[string]float64{}}
 }
 
-// follow reads on until it is so. No bar may run backwards.
+// follow reads until the condition holds. No bar may run backwards.
 func (b *bars) follow(what string, is func() bool) error {
 	ctx, cancel := context.WithTimeout(b.t.Context(), 30*time.Second)
 	defer cancel()
@@ -62,7 +62,7 @@ func (b *bars) follow(what string, is func() bool) error {
 	return nil
 }
 
-// to reads on until the bars of all tasks are there.
+// to reads until every task's bar gets there.
 func (b *bars) to(percentage float64, tasks ...string) error {
 	return b.follow(fmt.Sprintf("all bars are at %v", percentage), func() bool {
 		for _, id := range tasks {
@@ -81,7 +81,7 @@ func must(t testing.TB, err error) {
 	}
 }
 
-// busyCluster is three nodes with so many installs, which all of them know of.
+// busyCluster is three nodes with that many installs, which all of them know of.
 func busyCluster(t *testing.T, installs int, tune func(i int, cfg *consensus.Config)) (c *consensustest.Cluster, tasks []string) {
 	t.Helper()
 	c = consensustest.NewCluster(t, 3, func(i int, cfg *consensus.Config) {
@@ -132,8 +132,7 @@ func TestProgressReachesViewersOfAllNodesWithoutTheLog(t *testing.T) {
 	}
 }
 
-// The log and the live messages bring the same values on two ways, and either may
-// be the faster one.
+// The log and the live messages deliver the same values, and either may be faster.
 func TestNoBarRunsBackwardsOnAnyNode(t *testing.T) {
 	consensus.Slow(t)
 	c, tasks := busyCluster(t, 3, progressEvery(20*time.Millisecond))
@@ -173,8 +172,7 @@ func TestNoBarRunsBackwardsOnAnyNode(t *testing.T) {
 	}
 }
 
-// deaf is a network on which a node's calls to others are lost while it is told
-// to; Raft goes on.
+// deaf is a network that drops a node's outgoing calls on demand; Raft is unaffected.
 type deaf struct {
 	peernet.Network
 	lose *atomic.Bool
@@ -250,7 +248,7 @@ func TestANodeThatStartsAgainIsToldAgain(t *testing.T) {
 		return true
 	})
 	b := watchBars(t, n)
-	b.at = before.at // whoever looked before looks on
+	b.at = before.at // the same viewer continues
 	percentage := 40.0
 	must(t, b.follow("it is told live", func() bool {
 		percentage += 0.01

@@ -101,7 +101,7 @@ func TestProgressThatDoesNotFitIsDropped(t *testing.T) {
 	n := consensustest.Open(t, cfg)
 	installing(t, n, 0)
 	n.Progress("t0", 1, downloading(40))
-	consensustest.Propose[*fleet.Node](t, n, putNode("known")) // one that is new is told twice, as a node and in the audit
+	consensustest.Propose[*fleet.Node](t, n, putNode("known")) // a new one is reported twice, as a node and in the audit
 	for name, f := range map[string]func(){
 		"backwards":          func() { n.Progress("t0", 1, downloading(39)) },
 		"another generation": func() { n.Progress("t0", 2, downloading(41)) },

@@ -44,7 +44,7 @@ func (v *viewer) follow(n *consensus.Node) error {
 		if err != nil {
 			return fmt.Errorf("at %d: %w", v.index, err)
 		}
-		told := v.index // of before: the events of one entry are never apart
+		told := v.index // the old index: an entry's events are never split
 		for _, ev := range events {
 			if ev.Index <= told || ev.Index < v.index {
 				return fmt.Errorf("event %d came after %d", ev.Index, v.index)

@@ -15,7 +15,7 @@ import (
 )
 
 // childDir makes this binary the process that is killed: it writes to a node in
-// the directory until its end, and tells what was acknowledged.
+// the directory until it dies, and prints what was acknowledged.
 const childDir = "LPMOS_TEST_CHILD_DIR"
 
 func TestMain(m *testing.M) {
@@ -47,7 +47,7 @@ func writeUntilKilled(dir string) error {
 					failed <- err
 					return
 				}
-				// One write to a pipe is whole or not there.
+				// A single pipe write is atomic.
 				if _, err := os.Stdout.WriteString(id + "\n"); err != nil {
 					failed <- err
 					return

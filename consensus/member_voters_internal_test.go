@@ -26,8 +26,7 @@ func carryOut(members []voterState, s step) []voterState {
 	return members
 }
 
-// Whatever the members are like, the rules come to an end, keep a majority in
-// reach and never take the vote of the node that leads.
+// For any membership, the rules terminate, keep a majority reachable and never demote the leader.
 func TestTheRulesForVotersComeToAnEnd(t *testing.T) {
 	t.Parallel()
 	Slow(t)

@@ -30,7 +30,7 @@ func content(t testing.TB, n *consensus.Node) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Who leads, and the record of it, is another thing at every start.
+	// The leader, and the record of it, differ at every start.
 	_, rest, _ := strings.Cut(b.String(), "\n")
 	var kept strings.Builder
 	for line := range strings.Lines(rest) {

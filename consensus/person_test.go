@@ -13,8 +13,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// A code is used once, however many ask, at whatever node. The compare is
-// where the set is: in the rules, not in who takes the request.
+// A code works once, however many try, at any node. The compare-and-set is in the rules, not in the
+// request handler.
 func TestOneOfAHundredParallelRedeemsSucceeds(t *testing.T) {
 	t.Parallel()
 	c := consensustest.NewCluster(t, 3, nil)
@@ -74,7 +74,7 @@ func TestOneOfAHundredParallelRedeemsSucceeds(t *testing.T) {
 	}
 }
 
-// What a user holds is void at a node as soon as it has the
+// A user's credentials are void at a node as soon as it has the
 // entry, and a node that has verified its state has it.
 func TestWhoIsDisabledHoldsNothingAtAnyNode(t *testing.T) {
 	t.Parallel()
@@ -148,7 +148,7 @@ func TestWhoAsksIsToldWhereverTheLeaderIs(t *testing.T) {
 			}
 		})
 	}
-	// A change of the members is made by the leader, in the name of who asked elsewhere.
+	// The leader changes the membership on behalf of a user who asked at another node.
 	leader := c.Leader()
 	others := c.Others(leader)
 	consensustest.Propose[*fleet.Node](t, c.Nodes[0], putNode(c.Nodes[others[1]].ID()))

@@ -14,8 +14,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/peernet"
 )
 
-// What another node sends as an entry is answered in words or not at all: it never
-// reaches the log, and the leader goes on to answer.
+// A bad entry from another node gets an error or no answer: it never reaches the log, and the leader
+// keeps answering.
 func TestALeaderIsGivenNonsenseToPropose(t *testing.T) {
 	t.Parallel()
 	c := consensustest.NewCluster(t, 3, nil)

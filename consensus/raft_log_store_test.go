@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// An entry comes back as it was whatever its length, also when a longer one was
-// at its index before; and not at all when one of its parts is gone or another's.
+// An entry of any length reads back unchanged, even if it replaced a longer one; the read fails if a
+// part is missing or belongs to another entry.
 func TestEntriesAreKeptInParts(t *testing.T) {
 	t.Parallel()
 	bolt, err := openBolt(filepath.Join(t.TempDir(), "raft.db"), false)
@@ -93,9 +93,8 @@ func TestEntriesAreKeptInParts(t *testing.T) {
 	}
 }
 
-// Raft takes entries away, and writes others in their place, while it reads them for
-// a follower that lacks them. Who reads finds one, the other or none, and a healthy
-// disk is never called damaged.
+// Raft deletes and replaces entries while reading them for a lagging follower. A reader gets the old
+// entry, the new one or none, and a healthy disk is never called damaged.
 func TestAnEntryIsReadWhileItIsTakenAway(t *testing.T) {
 	t.Parallel()
 	Slow(t)
@@ -128,7 +127,7 @@ func TestAnEntryIsReadWhileItIsTakenAway(t *testing.T) {
 					t.Errorf("entry %d is read as %d of term %d with %d bytes", i+1, l.Index, l.Term, len(l.Data))
 				case err == nil:
 					found++
-				case err != raft.ErrLogNotFound: // Raft compares it so
+				case err != raft.ErrLogNotFound: // Raft compares this way
 					t.Errorf("entry %d: %v", i+1, err)
 				}
 			}

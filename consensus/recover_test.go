@@ -43,7 +43,7 @@ func TestASurvivorGoesOnAlone(t *testing.T) {
 		if st.Cluster().Epoch != 2 || len(st.Nodes()) != 1 || st.Node("n1") == nil {
 			t.Errorf("the epoch is %d, the nodes are %v", st.Cluster().Epoch, st.Nodes())
 		}
-		// The newest is who leads.
+		// The newest names the leader.
 		if a := st.Audit(4)[1:]; !strings.Contains(a[2].What, "the hall burned") || a[0].By != "ann" || a[0].Node != "n3" {
 			t.Errorf("the audit says %+v", a)
 		}
@@ -111,7 +111,7 @@ func TestAMemberThatAnswersIsFound(t *testing.T) {
 }
 
 func TestR19_ARecoverThatWasCutOffIsBegunAnewOrComplete(t *testing.T) {
-	// Cut off after the note of the new epoch: the node is one of its old cluster.
+	// Interrupted after noting the new epoch: the node is still in its old cluster.
 	cfg := clusterDir(t, map[string]string{"n2": "127.0.0.1:2"})
 	if err := os.WriteFile(cfg.Dir+"/raise-epoch", []byte("{}\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -120,7 +120,7 @@ func TestR19_ARecoverThatWasCutOffIsBegunAnewOrComplete(t *testing.T) {
 	if err := errors.Join(s.Recover("ann", "the hall burned"), s.Close()); err != nil {
 		t.Fatal(err)
 	}
-	// Cut off after the snapshot: the log is what it was before.
+	// Interrupted after the snapshot: the log is unchanged.
 	other := clusterDir(t, map[string]string{"n2": "127.0.0.1:2"})
 	log, err := os.ReadFile(other.Dir + "/raft.db")
 	if err != nil {

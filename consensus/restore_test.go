@@ -55,8 +55,7 @@ func TestARestoredDirectoryHoldsTheSameState(t *testing.T) {
 	}
 }
 
-// approvedState has a task that is approved and one that is being installed, of
-// a cluster with three nodes.
+// approvedState is a three-node cluster with one approved task and one installing.
 func approvedState(t testing.TB) *fleet.State {
 	t.Helper()
 	s := consensustest.Fleet(t, 3, 1)
@@ -234,7 +233,7 @@ func TestRestoreTouchesNothingThatIsThere(t *testing.T) {
 		for _, m := range []map[string]string{before, after} {
 			for name := range m {
 				if filepath.Base(name) == "lock" {
-					delete(m, name) // who looks holds it for a moment
+					delete(m, name) // a reader holds it for a moment
 				}
 			}
 		}
@@ -244,8 +243,8 @@ func TestRestoreTouchesNothingThatIsThere(t *testing.T) {
 	}
 }
 
-// Agents ask from the first moment. None of them may be let erase a disk on the
-// word of an approval out of the backup, which somebody may have acted on since.
+// Agents ask from the start. None may erase a disk based on an approval from the backup, which may
+// have been used since.
 func TestNothingGoesBeforeTheNewEpoch(t *testing.T) {
 	t.Parallel()
 	consensus.Slow(t)

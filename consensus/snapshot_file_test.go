@@ -50,7 +50,7 @@ func FuzzUnpackState(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		// As it is, and packed, so that what is behind the packing is reached.
+		// As is, and compressed, to reach the code after decompression.
 		for _, in := range [][]byte{b, encoder.EncodeAll(b, nil)} {
 			s, err := consensus.UnpackState(bytes.NewReader(in))
 			if (s == nil) == (err == nil) {

@@ -14,8 +14,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// A node that was filled by a snapshot has a log with a hole behind it: what it
-// had before, and what came after. That is no damage.
+// A node that caught up by snapshot has a gap between its old and new log entries. That is not damage.
 func TestANodeFilledByASnapshotStartsAgain(t *testing.T) {
 	t.Parallel()
 	consensus.Slow(t)
@@ -59,7 +58,7 @@ func TestANodeFilledByASnapshotStartsAgain(t *testing.T) {
 	})
 }
 
-// leavePhantoms stops the leader with entries in its log that nobody agrees on, the
+// leavePhantoms stops the leader with uncommitted entries in its log, the
 // newest at last, and leaves it cut off.
 func leavePhantoms(t *testing.T, c *consensustest.Cluster) (was int, last uint64) {
 	t.Helper()
@@ -87,8 +86,7 @@ func leavePhantoms(t *testing.T, c *consensustest.Cluster) (was int, last uint64
 	return was, had + 8
 }
 
-// What a dead leader wrote and nobody agreed on is not to be seen by who has
-// verified the state.
+// A dead leader's uncommitted entries are invisible after verifying the state.
 func TestWhoVerifiesSeesNothingThatWasNotAgreedOn(t *testing.T) {
 	t.Parallel()
 	c := consensustest.NewCluster(t, 3, func(_ int, cfg *consensus.Config) { cfg.Heartbeat = 300 * time.Millisecond })
@@ -108,8 +106,7 @@ func TestWhoVerifiesSeesNothingThatWasNotAgreedOn(t *testing.T) {
 	})
 }
 
-// Whoever was shown entries that were not agreed on is not let go on behind them:
-// others stand there now.
+// A viewer that saw uncommitted entries may not resume after them: they have been replaced.
 func TestWhoSawWhatWasNotAgreedOnLooksAnew(t *testing.T) {
 	t.Parallel()
 	c := consensustest.NewCluster(t, 3, func(_ int, cfg *consensus.Config) { cfg.Heartbeat = 300 * time.Millisecond })
@@ -145,8 +142,8 @@ func TestWhoSawWhatWasNotAgreedOnLooksAnew(t *testing.T) {
 	w.Close()
 }
 
-// The index that is named to who verifies covers what lies behind a snapshot:
-// they may not have come that far.
+// The index given to a verifying node covers what a snapshot holds: that node may not have got that
+// far.
 func TestTheVerifiedIndexCoversWhatIsBehindASnapshot(t *testing.T) {
 	t.Parallel()
 	cfg := consensustest.Config(t.TempDir())

@@ -18,7 +18,7 @@ func (r *rig) cut(off bool) {
 	r.c.cut = off
 }
 
-// rejoin proposes what was kept, in its order, as the cluster does.
+// rejoin proposes the queued commands in order, as the cluster does.
 func (r *rig) rejoin() {
 	r.t.Helper()
 	r.cut(false)
@@ -29,8 +29,8 @@ func (r *rig) rejoin() {
 	}
 }
 
-// A node that cannot reach the others lets an install that was allowed to begin
-// go on to its end, keeps that, and tells it later; nothing new begins there.
+// An isolated node lets a granted install finish, saves the result and reports it later; it starts
+// nothing new.
 func TestAnInstallGoesOnWithoutTheOtherNodes(t *testing.T) {
 	r := newRig(t)
 	session, g := r.installing()
@@ -72,8 +72,7 @@ func TestAnInstallGoesOnWithoutTheOtherNodes(t *testing.T) {
 	}
 }
 
-// The system may come up between the return of the others and the news of its
-// install.
+// The system may come up after the other nodes return but before they learn of its install.
 func TestASystemThatComesUpBeforeItsInstallIsToldIsKept(t *testing.T) {
 	r := newRig(t)
 	session, _ := r.installing()
@@ -90,7 +89,7 @@ func TestASystemThatComesUpBeforeItsInstallIsToldIsKept(t *testing.T) {
 	}
 }
 
-// The node that was told of the last stage is gone, and had nobody to tell.
+// The node that received the last stage died before it could pass it on.
 func TestAnEndTellsOfTheStageThatWasReached(t *testing.T) {
 	r := newRig(t)
 	session, _ := r.installing()
@@ -124,7 +123,7 @@ func TestAFailureIsKeptToo(t *testing.T) {
 
 func TestNothingNewIsErasedWithoutTheOtherNodes(t *testing.T) {
 	r := newRig(t)
-	r.s.cfg.PollHold = time.Minute // whoever is sent elsewhere is not held
+	r.s.cfg.PollHold = time.Minute // a redirected agent is not held
 	session, g := r.approved()
 	r.cut(true)
 	start := wire.StatusRequest{TaskID: g.TaskID, Generation: g.Generation, Status: wire.StatusInstalling, PlanHash: g.PlanHash, Keep: true}
@@ -166,8 +165,7 @@ func TestAMachineIsLetGoWithoutTheOtherNodes(t *testing.T) {
 	})
 }
 
-// A node that has not heard yet what was decided elsewhere asks before it tells an
-// agent that its session, its task or its install is no more.
+// A lagging node catches up before telling an agent that its session, task or install is gone.
 func TestANodeThatLagsBehindAsksFirst(t *testing.T) {
 	r := newRig(t)
 	session, g := r.installing()
@@ -207,8 +205,7 @@ func TestANodeThatLagsBehindAsksFirst(t *testing.T) {
 	}
 }
 
-// Between the look at an approval and the permission, somebody may have cancelled
-// the task on another node.
+// The task may be cancelled on another node between the approval check and the grant.
 func TestAGrantIsGivenByTheLastWord(t *testing.T) {
 	r := newRig(t)
 	session, _ := r.approved()

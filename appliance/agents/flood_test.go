@@ -12,8 +12,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// What is larger than a report is no report, and costs the machine nothing of what
-// is known of it; what is cut is marked.
+// An oversized report is refused and leaves the machine's record intact; truncation is marked.
 func TestAFloodIsRefused(t *testing.T) {
 	r := newRig(t)
 	r.report(machineReport())
@@ -31,7 +30,7 @@ func TestAFloodIsRefused(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		// The node hangs up on who goes on sending, who may see that before the answer.
+		// The node hangs up on a client that keeps sending, perhaps before it sees the answer.
 		res, err := r.caller("").Do(t.Context(), "POST", r.url+"/api/v1/agent/report", body)
 		if errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) {
 			continue
@@ -48,7 +47,7 @@ func TestAFloodIsRefused(t *testing.T) {
 			t.Error("what is known of the machine has changed")
 		}
 	})
-	// One that fits and says too much of one thing.
+	// A report that fits, but has one oversized field.
 	long := machineReport()
 	long.Inventory.System.Product = strings.Repeat("A", maxString+1)
 	long.Inventory.Disks[0].Model = strings.Repeat("é", maxString)

@@ -11,8 +11,7 @@ import (
 	"time"
 )
 
-// While a node is at work it says so, and the answer that comes in the end is
-// whole, whatever the handler did meanwhile.
+// A busy node sends interim responses, and the final one is intact whatever the handler did meanwhile.
 func TestANodeAtWorkSaysSo(t *testing.T) {
 	const every = 5 * time.Millisecond
 	for name, h := range map[string]http.HandlerFunc{
@@ -46,7 +45,7 @@ func TestANodeAtWorkSaysSo(t *testing.T) {
 			t.Errorf("%s: %d words in ten times as long as one should take", name, got1xx)
 		}
 	}
-	// A quick answer needs none, and one without a word is 200.
+	// A quick answer needs none, and an empty one is 200.
 	srv := newServer(t, alive(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("X-Quick", "yes") }), time.Minute))
 	res, err := http.DefaultClient.Do(tracedRequest(t, srv, func() { t.Error("an interim answer to a quick question") }))
 	if err != nil {

@@ -131,7 +131,7 @@ func (chunks) Next(_ context.Context, base string, req wire.NextRequest) (wire.N
 	return wire.NextResponse{Fetch: []wire.ChunkSource{{Index: req.Need[0], URL: base + "/chunk/x"}}}, nil
 }
 
-// unsigned stands in for the cluster's key; who believes grants is tested elsewhere.
+// unsigned stands in for the cluster's key; grant verification is tested elsewhere.
 func unsigned(g wire.Grant) (wire.SignedGrant, error) {
 	payload, err := json.Marshal(g)
 	return wire.SignedGrant{Payload: payload}, err
@@ -184,7 +184,7 @@ func (r *rig) propose(b fleet.Body) any {
 	return res
 }
 
-// post sends JSON and gives the status and the body.
+// post sends JSON and returns the status and the body.
 func (r *rig) post(session, path string, v any) (int, string) {
 	r.t.Helper()
 	if req, ok := v.(wire.ReportRequest); ok && req.Claim == "" {
@@ -216,7 +216,7 @@ func readClaim(code string) (Claim, error) {
 	return Claim{ID: part[0], MAC: part[1], IP: ip, Expires: time.Unix(until, 0)}, err
 }
 
-// caller is the agent with that session, or another that nobody knows.
+// caller is the agent with that session, or an unknown one.
 func (r *rig) caller(session string) *pintest.Caller {
 	if a := r.callers[session]; a != nil {
 		return a
@@ -327,7 +327,7 @@ func TestTheWholeConversation(t *testing.T) {
 	if got := r.task("t-1"); got.Status != wire.StatusCompleted || got.Progress.Percentage != 100 {
 		t.Errorf("task is %s at %v", got.Status, got.Progress.Percentage)
 	}
-	// The answer was lost: the agent repeats it, also after it was started again.
+	// The answer was lost: the agent retries, even after a restart.
 	if code, body := r.post(session, "/api/v1/agent/status", done); code != 204 {
 		t.Errorf("repeated completed: %d %s", code, body)
 	}
@@ -447,7 +447,7 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
-// refusedInstall is a machine whose agent found another disk than was approved.
+// refusedInstall is a machine whose agent found a disk other than the approved one.
 func refusedInstall(r *rig, req wire.ReportRequest) (session string) {
 	session = r.report(req)
 	r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{OSType: "tiny"}, PhoneToken: "token-1"})
@@ -513,8 +513,8 @@ func TestForgedProgressIsRefused(t *testing.T) {
 	}
 }
 
-// An agent that was started again within its boot begins at 0 % again. A refusal
-// would stop its install, so a value that runs backwards is taken and forgotten.
+// An agent restarted within one boot begins at 0% again. A refusal would stop its install, so a lower
+// value is accepted and ignored.
 func TestProgressThatRunsBackwardsChangesNothing(t *testing.T) {
 	r := newRig(t)
 	session, g := r.installing()

@@ -55,7 +55,7 @@ func TestTwoAgentsWithOneClaimCode(t *testing.T) {
 	if answers[200] != 1 || answers[401] != len(agents)-1 {
 		t.Fatalf("answers: %v", answers)
 	}
-	// Who has won may repeat it, and is the one whose word counts.
+	// The winner may repeat its report, and only its reports count.
 	if status, body := r.reports(winner, with); status != 200 {
 		t.Errorf("a repeated report: %d %s", status, body)
 	}
@@ -137,8 +137,7 @@ func TestClaimsAreOfUseWhereAndWhenTheyWereGivenAlone(t *testing.T) {
 func TestASessionEndsWithTheNextBootAndCannotBeUsedForAnother(t *testing.T) {
 	r := newRig(t)
 	session, g := r.installing()
-	// An agent goes on with its session for as long as it is its machine's, whatever
-	// became of its code.
+	// An agent keeps its session while it is the machine's current one, whatever happens to its code.
 	r.c.now = r.c.now.Add(time.Hour)
 	a := r.callers[session]
 	if status, body := r.reports(a, func(q *wire.ReportRequest) { q.Claim = "" }); status != 200 {
@@ -177,7 +176,7 @@ func TestARequestIsOfUseOnItsConnectionAlone(t *testing.T) {
 	if status, _ := r.by(unsigned, "GET", path, nil); status != 401 {
 		t.Errorf("not signed: %d", status)
 	}
-	// What was heard on one connection and is said on another.
+	// A request captured on one connection and replayed on another.
 	heard := r.overhear(session, path)
 	if status := r.say(heard, path); status != 401 {
 		t.Errorf("overheard: %d", status)
@@ -202,7 +201,7 @@ func TestARequestIsOfUseOnItsConnectionAlone(t *testing.T) {
 	}
 }
 
-// overhear gives the headers of a request as the node has got it.
+// overhear returns a request's headers as the node received them.
 func (r *rig) overhear(session, path string) http.Header {
 	r.t.Helper()
 	heard := make(chan http.Header, 1)
@@ -233,7 +232,7 @@ func (r *rig) say(headers http.Header, path string) int {
 	return res.StatusCode
 }
 
-// A session may speak of its own task, forwards and in range.
+// A session may report on its own task, forwards and in range.
 func TestForgedProgress(t *testing.T) {
 	r := newRig(t)
 	session, g := r.installing()
@@ -330,7 +329,7 @@ func TestAMachineDoesNotSayWhichAddressItHas(t *testing.T) {
 	})
 }
 
-// The first agent lives on when a second has taken its session, long after its
+// The first agent keeps running after a second takes its session, long after its
 // code has expired.
 func TestADisplacedAgentThatAsksGivesTheAlarm(t *testing.T) {
 	r := newRig(t)

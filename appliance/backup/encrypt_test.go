@@ -37,7 +37,7 @@ func open(b []byte, p Passphrase) ([]byte, error) {
 }
 
 func TestWhatIsSealedComesBack(t *testing.T) {
-	// Nothing, one byte, one part of age's, and more than two.
+	// Empty, one byte, one age chunk, and more than two.
 	for _, n := range []int{0, 1, 64 << 10, 150_000} {
 		plain := bytes.Repeat([]byte("x"), n)
 		b := seal(t, plain)
@@ -61,7 +61,7 @@ func TestWhatIsSealedComesBack(t *testing.T) {
 }
 
 // TestWhatWasAlteredIsRefused changes every byte of the head and some of the rest,
-// and cuts the file everywhere around where its parts end.
+// and truncates the file at every offset near a chunk boundary.
 func TestWhatWasAlteredIsRefused(t *testing.T) {
 	whole := seal(t, bytes.Repeat([]byte("state"), 30_000))
 	for i := 0; i < len(whole); i += 1 + i/20 {

@@ -82,7 +82,7 @@ func TestNodesTellEachOtherWhatTheySee(t *testing.T) {
 		t.Errorf("netboot is told of %v", more)
 	}
 
-	// A stall is known as long as its node says so, or until that is silent.
+	// A stall is listed until its node stops reporting it or falls silent.
 	b.take(b.others["n-a"], eventBatch{Life: a.life, Seq: a.seq, Stalls: []event.Stalled{{MAC: mac, Stall: event.Stall{ID: "loader-silent", Text: "why"}}}})
 	if s := b.Stall(mac); s == nil || s.ID != "loader-silent" || s.Node != "node-a" {
 		t.Errorf("stall %v", s)
@@ -100,7 +100,7 @@ func TestNodesTellEachOtherWhatTheySee(t *testing.T) {
 		t.Errorf("it has gone on, and still stands: %v", s)
 	}
 
-	// Both look, and each says it; people hear it once.
+	// Both nodes check and report it; users see it once.
 	for i, at := range []*Hub{a, b, a, b} {
 		step := []event.Step{event.StepStalled, event.StepGoesOn}[i/2]
 		at.server.Events().Add(event.Event{At: now.Add(time.Duration(i) * 2500 * time.Millisecond), MAC: mac, Kind: event.KindStall, Step: step, Stall: "loader-silent"})
@@ -116,7 +116,7 @@ func TestNodesTellEachOtherWhatTheySee(t *testing.T) {
 		t.Errorf("two nodes' word on one stall: %v", said)
 	}
 
-	// A node that started anew counts from one again.
+	// A restarted node counts from one again.
 	a.life, a.seq, a.kept = a.life+1, 0, nil
 	saw(a, mac, "anew", now.Add(3*time.Second))
 	ask()

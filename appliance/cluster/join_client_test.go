@@ -151,7 +151,7 @@ func TestThreeNodesBecomeOneCluster(t *testing.T) {
 	if _, err := enter(t, memberConfig(t.TempDir(), "n4"), inv); err == nil || !strings.Contains(err.Error(), "was already used by node n2; print a new one") {
 		t.Errorf("a used token: %v", err)
 	}
-	// On a node that is in, the same command only starts it; and so does no token.
+	// On a node that has joined, the command only starts it, with or without a token.
 	n2.close()
 	again := mustEnter(t, cfg, inv)
 	if again.ID() != n2.ID() {
@@ -231,11 +231,11 @@ func TestJoiningWhatItMayNot(t *testing.T) {
 			}
 		})
 	}
-	// None of it has cost the token.
+	// None of this used up the token.
 	mustEnter(t, memberConfig(t.TempDir(), "n2"), inv).sees(t, "n1", "n2")
 }
 
-// Whoever stands in the node's place learns nothing.
+// An impostor posing as the node learns nothing.
 func TestAFakeNodeIsToldNothing(t *testing.T) {
 	t.Parallel()
 	n1 := mustEnter(t, memberConfig(t.TempDir(), "n1"), Invitation{})
@@ -275,8 +275,8 @@ func TestAFakeNodeIsToldNothing(t *testing.T) {
 	}
 }
 
-// A node that dies while it joins comes back with the same command, whenever that
-// was: before the answer, before it is kept, and before it is used.
+// A node that dies while joining recovers with the same command, whether it died before receiving,
+// saving or using the answer.
 func TestAnInterruptedJoinResumes(t *testing.T) {
 	t.Parallel()
 	n1 := mustEnter(t, memberConfig(t.TempDir(), "n1"), Invitation{})
@@ -333,11 +333,11 @@ func TestAnInterruptedJoinResumes(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cfg, inv := memberConfig(t.TempDir(), strings.ReplaceAll(c.name, " ", "-")), n1.invite(t)
-			// The address has to stay: the cluster has been told it.
+			// The address must not change: the cluster has recorded it.
 			cfg.ClusterListen = consensustest.Address(t)
 			id := c.die(t, cfg, inv)
 			if _, err := trust.Load(cfg.DataDir); errors.Is(err, fs.ErrNotExist) {
-				// Without the token it says what there is to do.
+				// Without the token it explains what to do.
 				if _, err := enter(t, cfg, Invitation{}); err == nil || !strings.Contains(err.Error(), "an unfinished join: finish it with lpmos up --join") {
 					t.Errorf("without the token: %v", err)
 				}
@@ -354,7 +354,7 @@ func TestAnInterruptedJoinResumes(t *testing.T) {
 
 func TestAClusterIsCreatedDespiteACrash(t *testing.T) {
 	t.Parallel()
-	// After its keys were kept, before its log knew them.
+	// After its keys were saved, but before they reached its log.
 	cfg := memberConfig(t.TempDir(), "n1")
 	made, err := trust.Found(cfg.DataDir, "", time.Now())
 	if err != nil {
@@ -408,14 +408,14 @@ func TestKeysAndLogOfTwoClusters(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(a.DataDir, "trust")); err != nil {
 		t.Fatal(err)
 	}
-	// Without its keys the node would make new ones, for a log that is of a cluster.
+	// Without its keys the node would generate new ones for an existing cluster's log.
 	if _, err := enter(t, a, Invitation{}); err == nil || !strings.Contains(err.Error(), "this node's log belongs to cluster "+first.Identity.Cluster) {
 		t.Errorf("a log without its keys: %v", err)
 	}
 	if err := os.RemoveAll(datadir.Raft(b.DataDir)); err != nil {
 		t.Fatal(err)
 	}
-	// Keys whose log is gone begin no second one.
+	// Keys whose log is gone do not start a new one.
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 	defer cancel()
 	if _, err := Open(ctx, b, Invitation{}, listen(t, b), consensusConfig(b, slog.New(slog.DiscardHandler))); err == nil || !errors.Is(err, consensus.ErrNotReady) {

@@ -20,13 +20,13 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// gate is a membership by the real rules, without a log under it.
+// gate applies the real membership rules, without a log.
 type gate struct {
 	now func() time.Time
 
 	mu       sync.Mutex
 	state    *fleet.State
-	broken   error // what every question is answered with
+	broken   error // returned by every call
 	verified int
 	written  int
 	admitted map[string]string // address by id
@@ -154,7 +154,7 @@ func TestANodeWithATokenIsLetIn(t *testing.T) {
 	t.Parallel()
 	p := newJoinFixture(t)
 	r, node := p.newNode(t, "n2")
-	for try := range 3 { // it dies before it has kept the answer, and asks again
+	for try := range 3 { // it dies before saving the answer, and asks again
 		status, answer, refusal := p.ask(t, r)
 		if status != http.StatusOK {
 			t.Fatalf("try %d: %d %s", try, status, refusal)
@@ -175,7 +175,7 @@ func TestANodeWithATokenIsLetIn(t *testing.T) {
 		if answer.Secret != p.id.Secret.Text() || !bytes.Equal(answer.CA, p.id.CA.Raw) {
 			t.Error("it was given another secret or authority")
 		}
-		p.at = p.at.Add(2 * time.Hour) // also when the token has expired meanwhile
+		p.at = p.at.Add(2 * time.Hour) // even if the token has expired meanwhile
 		r.Time = p.at
 		r.Request, err = node.Request()
 		if err != nil {

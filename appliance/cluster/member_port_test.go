@@ -16,11 +16,11 @@ import (
 	"github.com/lpmos/lpmos/consensus/peernet"
 )
 
-// foreignTerm is a term that no cluster comes to by itself.
+// foreignTerm is a term that no cluster reaches by itself.
 const foreignTerm = 1 << 40
 
 // sendRaftCalls sends what an open Raft port acts on: calls 0 to 4, as Raft itself writes
-// them. How they end is for the caller to find out at the other end.
+// them. The caller checks their effect at the other end.
 func sendRaftCalls(t *testing.T, through raft.StreamLayer, to string) {
 	t.Helper()
 	from := raft.NewNetworkTransport(through, 1, 2*time.Second, io.Discard)
@@ -43,7 +43,7 @@ func sendRaftCalls(t *testing.T, through raft.StreamLayer, to string) {
 	t.Logf("%d of 5 calls failed for the stranger", failed)
 }
 
-// plainLayer is Raft over TCP, tlsLayer the same over a TLS that shows what it likes.
+// plainLayer is Raft over TCP, tlsLayer the same over TLS with any certificate.
 type plainLayer struct{ net.Listener }
 
 func (plainLayer) Dial(to raft.ServerAddress, limit time.Duration) (net.Conn, error) {
@@ -68,7 +68,7 @@ func loopback(t *testing.T) net.Listener {
 	return l
 }
 
-// An open port does act on it, so the other tests try something.
+// An open port does act on it, so the other tests are meaningful.
 func TestAnOpenPortIsTakenOver(t *testing.T) {
 	t.Parallel()
 	port, err := raft.NewTCPTransport("127.0.0.1:0", nil, 1, 3*time.Second, io.Discard)
@@ -148,7 +148,7 @@ func TestNakedRaftRPC(t *testing.T) {
 		}
 	}
 	sent.Wait()
-	// Both still decide.
+	// Both still commit.
 	inv := n2.invite(t)
 	if inv.Token == "" {
 		t.Error("no token is given any more")

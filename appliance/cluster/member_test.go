@@ -10,8 +10,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// A node's record comes without its level out of a snapshot that a node of the version
-// before has written. The cluster goes on to the newest rules all the same.
+// A snapshot written by the previous version omits a node's level. The cluster still advances to the
+// newest rules.
 func TestANodeSaysItsLevelAgain(t *testing.T) {
 	t.Parallel()
 	node := consensustest.Node(t)

@@ -61,8 +61,8 @@ func TestWhomMachinesMayTurnTo(t *testing.T) {
 		mode    netboot.Mode
 		want    string
 	}{
-		{rack, netboot.ModeDHCP, "[me]"},    // the others lend nothing there
-		{rack, netboot.ModeProxy, "[rack]"}, // and this one is no proxy
+		{rack, netboot.ModeDHCP, "[me]"},    // the others lease nothing there
+		{rack, netboot.ModeProxy, "[rack]"}, // and this one is not a proxy
 		{office, netboot.ModeProxy, "[me rack]"},
 		{office, netboot.ModeDHCP, "[]"},
 	} {

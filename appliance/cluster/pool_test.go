@@ -21,15 +21,14 @@ var (
 	office = netip.MustParsePrefix("10.78.0.0/24")
 )
 
-// rackNode is one node's half of what netboot is given, on a network that is not
-// there.
+// rackNode is one node's half of what netboot is given, on a fake network.
 type rackNode struct {
 	*Peers
 	keeper *PoolKeeper
-	held   []netip.Addr // lent to somebody, so that a block with one of these is not yielded
+	held   []netip.Addr // leased, so a block with one of these is not yielded
 }
 
-// Yield is netboot's: all blocks that are wanted and that nobody is in.
+// Yield mimics netboot: it yields all wanted blocks that are unused.
 func (n *rackNode) Yield(self string, pool []lease.PoolBlock) (places []int) {
 	for i, b := range pool {
 		if b.Owner == self && b.Wanted != "" && !slices.ContainsFunc(n.held, b.Contains) {
@@ -54,7 +53,7 @@ func newRackNode(t *testing.T, node *consensus.Node, i int, mode netboot.Mode) *
 	return n
 }
 
-// lends lists what the node may lend to new nodes, as far as it knows.
+// lends lists what the node may lease to new nodes, as far as it knows.
 func (n *rackNode) lends() (out []lease.Range) {
 	for _, b := range n.Share(rack).Blocks {
 		if !b.Wanted {
@@ -64,7 +63,7 @@ func (n *rackNode) lends() (out []lease.Range) {
 	return out
 }
 
-// Three nodes of one network come one after the other and end with a share each; a
+// Three nodes on one network join in turn and end up with a share each; a
 // node that is cut off keeps its own and changes nothing.
 func TestNodesOfOneNetworkShareItsRange(t *testing.T) {
 	if testing.Short() {
@@ -158,15 +157,15 @@ func TestWhatANodeTakesOver(t *testing.T) {
 	}
 }
 
-// offClock is a cluster whose other node has another time.
+// offClock is a cluster whose other node has a skewed clock.
 type offClock struct{ poolCluster }
 
 func (o offClock) Status() consensus.Status {
 	return consensus.Status{Members: []consensus.Member{{ID: "other", Reachable: true, ClockOff: -90_000}}}
 }
 
-// What was agreed on is heard every ten seconds, and within a second or two when an
-// address waits for that.
+// The agreed state is read every ten seconds, or within a second or two when an address is waiting on
+// it.
 func TestAnAddressThatWaitsIsHeardFor(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

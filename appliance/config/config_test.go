@@ -145,8 +145,7 @@ func TestBadConfigurationSaysWhereAndWhat(t *testing.T) {
 	}
 }
 
-// Everything an interface can be told comes through a file, and through a flag what
-// has no comma in it; the reference shows each.
+// Every interface setting works in a file, and in a flag if it has no comma; the reference shows each.
 func TestEveryInterfaceSetting(t *testing.T) {
 	file := write(t, `interfaces:
   - name: eno2
@@ -223,7 +222,7 @@ func FuzzFile(f *testing.F) {
 	})
 }
 
-// FuzzInterfaceFlag: an interface that a flag says is said by its flag form again.
+// FuzzInterfaceFlag: a parsed interface round-trips through its flag form.
 func FuzzInterfaceFlag(f *testing.F) {
 	f.Add("eno2,mode=dhcp,range=10.0.0.100-10.0.0.199,dns=10.0.0.1+10.0.0.2,option.150=ip:10.0.0.4,network=10.9.0.0/24,relays=10.9.0.1,mtu=1400;eno3,mode=proxy")
 	f.Add("a,option.x=1")
@@ -250,7 +249,7 @@ func FuzzInterfaceFlag(f *testing.F) {
 	})
 }
 
-// A router is one or several, however they are written, and one alone is written as ever.
+// One or several routers are accepted in any notation; a single one is written as before.
 func TestRoutersInEveryForm(t *testing.T) {
 	t.Parallel()
 	for typed, want := range map[string]string{"10.0.0.1": "[10.0.0.1]", "[10.0.0.1]": "[10.0.0.1]", "10.0.0.1, 10.0.0.2": "[10.0.0.1 10.0.0.2]",
@@ -274,7 +273,7 @@ func quoted(s string) string {
 	return s
 }
 
-// What one machine is told stands next to its address, and is shown.
+// Per-machine settings go next to the address, and are shown.
 func TestAReservationMaySayMore(t *testing.T) {
 	t.Parallel()
 	c, from, err := Load(write(t, "reservations:\n  - machine: 52:54:00:12:34:56\n    address: 10.0.0.5\n    next_server: 10.0.0.9\n    boot_file: pxelinux.0\n    options: {43: 'text:Raspberry Pi Boot'}\n"), none, nil)
@@ -289,7 +288,7 @@ func TestAReservationMaySayMore(t *testing.T) {
 		t.Errorf("it is shown as\n%s", got)
 	}
 
-	// What is shown is what a flag takes.
+	// The output is valid as a flag.
 	key := Keys[slices.IndexFunc(Keys, func(k Key) bool { return k.Name == "reservations" })]
 	c.Reservations = append(c.Reservations, Reservation{Machine: "SN7", Address: "10.0.0.7"})
 	var again Config

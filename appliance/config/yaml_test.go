@@ -26,7 +26,7 @@ func TestAFileIsTakenAsItWasSaved(t *testing.T) {
 	}
 }
 
-// What stands where text belongs is that text, whatever YAML would make of it.
+// A value in a text field is taken literally, however YAML would read it.
 func TestScalarsStayAsTheyWereTyped(t *testing.T) {
 	t.Parallel()
 	for _, typed := range []string{"0012345", "00123456", "0x1F", "12_345", "1e3", "0o17", "yes", "no", "True", "2026-12-18", "1.10", ".inf", "525400123459", "-7"} {
@@ -81,8 +81,8 @@ func TestFaultsAreNamedByTheirPlace(t *testing.T) {
 	}
 }
 
-// A node that started with its configuration before an upgrade starts after it, and says
-// what is wrong with it.
+// A configuration that worked before an upgrade still starts the node, which reports what is wrong
+// with it.
 func TestStartsWithWhatEarlierReleasesTook(t *testing.T) {
 	t.Parallel()
 	for name, file := range map[string]string{

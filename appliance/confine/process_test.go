@@ -28,8 +28,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxeclient"
 )
 
-// The tests of a whole node run it as root does, in a network namespace of this
-// test's own.
+// Whole-node tests run the node as root, in a private network namespace.
 const inNamespace = "LPMOS_TEST_NAMESPACE"
 
 func TestMain(m *testing.M) {
@@ -57,11 +56,11 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// programDir is where the program lies, once a test wanted it.
+// programDir holds the program, once a test has needed it.
 var programDir string
 
-// program builds the node as it is shipped: what Go does for every thread, it
-// cannot do in a binary with C code, as go test -race makes.
+// program builds the node as shipped: Go cannot act on all threads in a binary with C code, which go
+// test -race produces.
 var program = sync.OnceValues(func() (string, error) {
 	dir, err := os.MkdirTemp("", "lpmos-confine")
 	if err != nil {
@@ -77,7 +76,7 @@ var program = sync.OnceValues(func() (string, error) {
 	return file, nil
 })
 
-// process is a node that runs.
+// process is a running node.
 type process struct {
 	t    *testing.T
 	cmd  *exec.Cmd
@@ -103,8 +102,7 @@ func (l *lockedBuffer) String() string {
 	return l.b.String()
 }
 
-// room is a directory that other users may pass through, which those of a test
-// are not.
+// room returns a directory that other users can traverse, unlike a test's own.
 func room(t *testing.T) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "lpmos-confine")
@@ -195,8 +193,7 @@ func rights(t *testing.T, status string) map[string]string {
 	return out
 }
 
-// wired joins this namespace to one of its own, in which a machine stands at the
-// end of the interface m0. What do does, it does there.
+// wired connects this namespace to a new one, with a machine on interface m0. do runs its work there.
 func wired(t *testing.T) (do func(func() error)) {
 	t.Helper()
 	work, done := make(chan func() error), make(chan error)
@@ -229,7 +226,7 @@ func wired(t *testing.T) (do func(func() error)) {
 	if err := netlink.LinkAdd(veth); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = netlink.LinkDel(veth) }) // goes with the namespace else
+	t.Cleanup(func() { _ = netlink.LinkDel(veth) }) // or it dies with the namespace
 	own, err := netlink.ParseAddr("10.77.0.1/24")
 	if err := errors.Join(err, netlink.AddrAdd(veth, own), netlink.LinkSetUp(veth)); err != nil {
 		t.Fatal(err)
@@ -244,8 +241,8 @@ func wired(t *testing.T) (do func(func() error)) {
 	return do
 }
 
-// TestANodeGivesUpRoot starts a node as root does, and looks at what the
-// kernel says of each of its threads; and it still does what takes rights.
+// TestANodeGivesUpRoot starts a node as root and checks the kernel's view of each thread; privileged
+// operations must still work.
 func TestANodeGivesUpRoot(t *testing.T) {
 	if os.Getenv(inNamespace) == "" {
 		t.Skip("needs root, for a network namespace and to see a node give up root")
@@ -305,7 +302,7 @@ func TestANodeGivesUpRoot(t *testing.T) {
 	})
 	checkModes(t, p.dir, uint32(want.UID))
 
-	// And once more, over what the first has left, and with something of root's in it.
+	// Again, on what the first run left behind, plus something owned by root.
 	p.stop()
 	stray := filepath.Join(p.dir, "raft", "of-root")
 	if err := os.WriteFile(stray, nil, 0o600); err != nil {
@@ -315,8 +312,7 @@ func TestANodeGivesUpRoot(t *testing.T) {
 	checkModes(t, p.dir, uint32(want.UID))
 }
 
-// TestADataDirectoryIsItsUsersAlone looks at what a node leaves in its data
-// directory that was started where files are made open to everybody.
+// TestADataDirectoryIsItsUsersAlone checks the data directory of a node started with an open umask.
 func TestADataDirectoryIsItsUsersAlone(t *testing.T) {
 	for user, uid := range map[string]uint32{"root": 0, "65528": 65528} {
 		t.Run(user, func(t *testing.T) {
@@ -377,7 +373,7 @@ func (p *process) run(args []string) (string, error) {
 	return text.String() + told.String(), err
 }
 
-// refused starts a node that has to end with an error, and gives what it said.
+// refused starts a node that must fail, and returns its output.
 func refused(t *testing.T, in, dir string, args ...string) string {
 	t.Helper()
 	if testing.Short() {
@@ -396,7 +392,7 @@ func refused(t *testing.T, in, dir string, args ...string) string {
 	return string(out)
 }
 
-// A second node on a directory is refused, and leaves the first its files.
+// A second node on a directory is refused, and leaves the first's files alone.
 func TestASecondNodeTakesNothingAway(t *testing.T) {
 	dir := filepath.Join(room(t), "data")
 	up(t, dir, "--listen", "127.0.0.1:8080", "--user", "61234")
@@ -517,14 +513,13 @@ func TestWhatCannotBeHandedOver(t *testing.T) {
 	}
 }
 
-// asChild names what this test's binary is to do in a process of its own: what is
-// forbidden there stays forbidden.
+// asChild names what the test binary should do in a child process, since restrictions cannot be
+// lifted.
 const asChild = "LPMOS_TEST_CHILD"
 
 var children = map[string]func(){"forbid": tryToExec}
 
-// tryToExec tries to start a program in every way, on threads that were there
-// before and that came after, and says what came of it.
+// tryToExec tries every way to start a program, on old and new threads, and reports the results.
 func tryToExec() {
 	try := func() {
 		for name, call := range map[string]func() error{

@@ -27,11 +27,10 @@ import (
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
-// secrets are what nobody is to find where others look, by what they are.
+// secrets are values that must not leak, keyed by description.
 type secrets map[string]string
 
-// in looks for them in a text, in the forms in which a program writes bytes, and
-// says which are there.
+// in returns the secrets found in a text, in any common byte encoding.
 func (s secrets) in(text []byte) (found []string) {
 	for what, secret := range s {
 		for _, form := range []string{secret, hex.EncodeToString([]byte(secret)), base64.StdEncoding.EncodeToString([]byte(secret)), url.QueryEscape(secret)} {
@@ -44,7 +43,7 @@ func (s secrets) in(text []byte) (found []string) {
 	return found
 }
 
-// writer is an installer that is done at once, and tells the grant.
+// writer is an installer that finishes at once and reports the grant.
 type writer struct{ granted chan wire.Grant }
 
 func (w writer) Install(ctx context.Context, g wire.Grant, _ func() error, src agent.Source, report func(wire.Progress)) error {
@@ -64,8 +63,7 @@ var (
 	kernel  = regexp.MustCompile(`(?m)^kernel \S+ (.*) \|\| goto local$`)
 )
 
-// bootOf asks for the script of a machine as its firmware does, and gives what the
-// agent is told.
+// bootOf requests a machine's script as firmware does, and returns the agent's parameters.
 func bootOf(t *testing.T, node, mac string) boot.Cmdline {
 	t.Helper()
 	read := func(url string, what *regexp.Regexp) string {
@@ -85,10 +83,9 @@ func bootOf(t *testing.T, node, mac string) boot.Cmdline {
 	return boot.ParseCmdline(read(next+"?mac="+mac+"&platform=efi", kernel))
 }
 
-// TestSecretsStayOutOfSight installs a machine by way of a node that logs all it
-// can, lets a second node join, makes every kind of request that is refused, and
-// then looks for the secrets of all that in logs, answers, figures, the audit, and
-// in what the kernel shows of the processes.
+// TestSecretsStayOutOfSight installs a machine through a node with full logging, joins a second node
+// and makes every kind of refused request. It then looks for secrets in logs, responses, metrics, the
+// audit and the kernel's process information.
 func TestSecretsStayOutOfSight(t *testing.T) {
 	if os.Getenv(inNamespace) == "" {
 		t.Skip("needs root, for a network namespace")
@@ -202,7 +199,7 @@ func TestSecretsStayOutOfSight(t *testing.T) {
 				t.Fatal(err)
 			}
 			lines := strings.Split(strings.TrimSpace(string(b)), "\n")
-			s[what+" "+filepath.Base(filepath.Dir(p.dir))] = lines[len(lines)/2] // of a key in PEM, what is inside
+			s[what+" "+filepath.Base(filepath.Dir(p.dir))] = lines[len(lines)/2] // the body of a PEM key
 		}
 	}
 
@@ -253,8 +250,8 @@ func TestSecretsStayOutOfSight(t *testing.T) {
 		}
 	}
 
-	// The test looks in the right way: who may see a task whole finds its user-data, and
-	// nothing else. A list, which viewers have, shows none of it.
+	// Check that the search works: the full view of a task shows its user-data and nothing else. The list
+	// that viewers get shows none of it.
 	for command, want := range map[string][]string{"task show " + tasks[0].ID + " --json": {"user-data"}, "task list --json": nil} {
 		if found := s.in([]byte(first.lpmos(strings.Fields(command)...))); !slices.Equal(found, want) {
 			t.Errorf("lpmos %s shows %v", command, found)
@@ -263,7 +260,7 @@ func TestSecretsStayOutOfSight(t *testing.T) {
 	if !strings.Contains(first.log.String(), "level=DEBUG") {
 		t.Error("the node does not log all it can")
 	}
-	// The end may be told with more than the rest.
+	// The final output may reveal more than the rest.
 	second.stop()
 	first.stop()
 	for _, p := range []*process{first, second} {

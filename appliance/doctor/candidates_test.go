@@ -92,7 +92,7 @@ func TestFreeRanges(t *testing.T) {
 	}
 }
 
-// Who has an address of a range is found on a real wire.
+// Hosts using addresses in a range are found on a real network.
 func TestHostsOfARange(t *testing.T) {
 	o := newOffice(t)
 	for _, a := range []string{"10.77.0.103/24", "10.77.0.150/24", "10.77.0.200/24"} {

@@ -71,7 +71,7 @@ func TestFirewalls(t *testing.T) {
 				t.Errorf("%s: %s\nfix: %s", got.Verdict, got.Reason, got.Fix)
 			}
 			if got.Verdict == Fail && strings.HasPrefix(got.Fix, "sudo nft insert") {
-				// The command that mends it does.
+				// The suggested fix works.
 				o.run("sh", "-c", strings.ReplaceAll(strings.Split(got.Fix, ";")[0], "sudo ", ""))
 				if again := n.firewall(t.Context()); again.Verdict != OK {
 					t.Errorf("after %s: %s, %s", got.Fix, again.Verdict, again.Reason)
@@ -81,7 +81,7 @@ func TestFirewalls(t *testing.T) {
 	}
 }
 
-// FuzzRules: nothing that nft says hangs or panics.
+// FuzzRules: no nft output causes a hang or a panic.
 func FuzzRules(f *testing.F) {
 	f.Add([]byte(`{"nftables": [{"chain": {"family": "inet", "table": "filter", "name": "input", "type": "filter", "hook": "input", "policy": "drop"}},
 		{"rule": {"family": "inet", "table": "filter", "chain": "input", "expr": [{"match": {"op": "==", "left": {"meta": {"key": "iifname"}}, "right": "eth0"}}, {"jump": {"target": "input"}}]}}]}`))

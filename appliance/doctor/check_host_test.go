@@ -64,7 +64,7 @@ func TestTheFirstFailureIsTheCause(t *testing.T) {
 		{name: "a rival DHCP server", with: lends, cause: "other-dhcp", reason: "another DHCP server answers on eth0: 10.77.0.2 (MAC ", fix: "mode: proxy",
 			make: func(t *testing.T, o *office, h *Host) {
 				o.dnsmasq(o.enter(), "--dhcp-range=10.77.0.50,10.77.0.60,1h", "--interface=far0")
-				h.Listen = 20 * time.Second // it looks for three whether the address is free, and then the others are given one
+				h.Listen = 20 * time.Second // three seconds to probe the address, then one for the others
 			}},
 		{name: "beside a DHCP server on purpose", with: config.Interface{Name: "eth0", Mode: "proxy"},
 			make: func(t *testing.T, o *office, h *Host) {
@@ -206,7 +206,7 @@ func TestTheFirstFailureIsTheCause(t *testing.T) {
 	}
 }
 
-// What works, and not well: a warning, and machines boot all the same.
+// A setup that works poorly gets a warning, and machines still boot.
 func TestWarnings(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -273,7 +273,7 @@ func TestABridgeThatListensAndLearns(t *testing.T) {
 	}
 }
 
-// A self-test that goes wrong says how far it came.
+// A failed self-test says how far it got.
 func TestTheSelfTestCanFail(t *testing.T) {
 	newOffice(t)
 	t.Setenv(spoiled, "1")

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// What a node that runs says of itself.
+// What a running node reports about itself.
 func TestANodeThatRuns(t *testing.T) {
 	healthy := func() *running {
 		return &running{runs: true, pid: 1, view: &api.ClusterView{Status: consensus.Status{Quorum: true}, Summary: "1 node, n1 leads"}}
@@ -55,7 +55,7 @@ func TestANodeThatRuns(t *testing.T) {
 	}
 }
 
-// What it has heard on a network is told of that network alone.
+// What it heard on a network is reported only for that network.
 func TestWhatANodeHasHeard(t *testing.T) {
 	h := &Host{node: &running{runs: true, pid: 1, view: &api.ClusterView{Alarms: []string{"another DHCP server answers: 10.0.0.9 (card 02:00:00:00:00:09) on eth1; find it and stop it"}}}}
 	for name, want := range map[string]Verdict{"eth1": Fail, "eth": OK, "eth10": OK, "eth0": OK} {
@@ -102,7 +102,7 @@ func TestWhatAProcessMayDo(t *testing.T) {
 	}
 }
 
-// What programs read is as stable as the API.
+// Machine-readable output is as stable as the API.
 func TestReportAsJSON(t *testing.T) {
 	r := Examine(t.Context(), []Check{
 		is("configuration", OK, Check{ID: "link", Of: "eth0", Look: is("link", Fail).Look, Under: []Check{is("address", OK)}}),

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// is makes a check that finds this.
+// is returns a check with this result.
 func is(id string, v Verdict, under ...Check) Check {
 	return Check{ID: id, Look: func(context.Context) Finding { return Finding{Verdict: v, Reason: id + " is " + string(v)} }, Under: under}
 }
@@ -98,7 +98,7 @@ fix:   sudo ip link set eth0 up
 	}
 }
 
-// Ids are what scripts hold on to: each is there once, or once for each interface.
+// Scripts depend on ids: each appears once, or once per interface.
 func TestIDsAreNamesOfOneCheck(t *testing.T) {
 	o := &Host{}
 	seen := map[string]bool{}

@@ -26,14 +26,14 @@ const (
 	spoiled     = "LPMOS_TEST_SPOILED"
 )
 
-// The tests are root of network and mounts of their own, so that they may be a host
-// in any state without touching the real one.
+// The tests run as root in private network and mount namespaces, to simulate any host state without
+// touching the real one.
 func TestMain(m *testing.M) {
 	os.Setenv("GORACE", os.Getenv("GORACE")+" atexit_sleep_ms=0") // or each child takes a second under -race
 	if len(os.Args) > 1 && os.Args[1] == "self-test" {
 		files := bootFiles()
 		if os.Getenv(spoiled) != "" && os.Args[2] == "machine" {
-			// The machine knows others than the node hands out.
+			// The machine expects different ones than the node serves.
 			files = madeUp(func(m fstest.MapFS) { m[bootimage.SNPOnly].Data = []byte("another") })
 		}
 		if err := SelfTest(context.Background(), []string{"self-test"}, os.Args[2:], files, os.Stdin, os.Stdout); err != nil {
@@ -114,7 +114,7 @@ func newOffice(t *testing.T) *office {
 	return o
 }
 
-// carrier waits until an interface has one: the kernel tells it a moment later.
+// carrier waits until an interface has one: the kernel reports it a moment later.
 func (o *office) carrier(name string) {
 	o.t.Helper()
 	tick := time.NewTicker(10 * time.Millisecond)
@@ -194,7 +194,7 @@ func (o *office) host(i config.Interface) *Host {
 		Inner: []string{"self-test"}, Listen: 200 * time.Millisecond, CheckDir: func(string) error { return nil }}
 }
 
-// examine makes the checks and shows them in the test's log.
+// examine runs the checks and shows them in the test's log.
 func examine(t *testing.T, h *Host) Report {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -207,7 +207,7 @@ func examine(t *testing.T, h *Host) Report {
 	return r
 }
 
-// find gives one result by its id.
+// find returns one result by its id.
 func find(r Report, id string) (found Result, ok bool) {
 	var walk func([]Result)
 	walk = func(rs []Result) {

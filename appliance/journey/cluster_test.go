@@ -15,10 +15,10 @@ import (
 )
 
 // slack is how much more than the image a machine may fetch when its node dies:
-// the chunks that were on their way, of 4 MiB each.
+// the chunks in flight, 4 MiB each.
 const slack = 8 << 20
 
-// moment is when in an install the node that serves it is killed.
+// moment is the point in an install at which its node is killed.
 type moment struct {
 	name string
 	come func(r *rack, i install)              // returns when it has come
@@ -112,7 +112,7 @@ func (r *rack) servingNodeKilled(n int, at moment, machines []lab.MachineState, 
 }
 
 // With two of three nodes dead a known machine boots its disk, and one that was
-// being installed is finished, boots its disk, and is told of when the others are back.
+// being installed is finished, boots its disk, and is reported when the others are back.
 func TestTwoOfThreeNodesDead(t *testing.T) {
 	r := emptyRack(t, lab.Options{Nodes: 3, Machines: 2})
 	r.settled()
@@ -152,7 +152,7 @@ func TestTwoOfThreeNodesDead(t *testing.T) {
 }
 
 // begin makes a machine's task. One that is installed boots its own disk until a
-// task wants it, so it is made to start anew.
+// task needs it, so it is restarted.
 func (r *rack) begin(m lab.MachineState, hostname string, again bool) install {
 	r.t.Helper()
 	i := install{m: m, from: r.lines(m.Name)}
@@ -203,7 +203,7 @@ func kill(r *rack, _ install, node string) {
 	r.do(r.c.KillNode(r.ctx, node, false))
 }
 
-// killUnheard kills the node with the machine's last report in its hands, unread.
+// killUnheard kills the node with the machine's last report received but unread.
 // That report is made within milliseconds, so the node is stopped first.
 func killUnheard(r *rack, i install, node string) {
 	r.t.Helper()
@@ -212,7 +212,7 @@ func killUnheard(r *rack, i install, node string) {
 	kill(r, i, node)
 }
 
-// do ends the test when a step of it cannot be taken.
+// do fails the test if a step fails.
 func (r *rack) do(err error) {
 	r.t.Helper()
 	if err != nil {
@@ -220,8 +220,7 @@ func (r *rack) do(err error) {
 	}
 }
 
-// settled waits until the nodes are one cluster of which any may be lost, and
-// all are where it is.
+// settled waits until all nodes have caught up and the cluster can survive losing any one.
 func (r *rack) settled() {
 	r.t.Helper()
 	r.await("the cluster is whole", func() bool {

@@ -32,9 +32,8 @@ func rounds(t *testing.T) int {
 	return n
 }
 
-// A finished machine netboots again and again: as it is, after another node has
-// taken the lead, and after the cluster was lost and its backup of before was
-// restored. Each time it comes up from its disk, of which not a byte has changed.
+// An installed machine netboots repeatedly: as is, after a leader change, and after the cluster is
+// lost and an earlier backup restored. Each time it boots from its disk, with not a byte changed.
 func TestReinstalledByNobody(t *testing.T) {
 	n := rounds(t)
 	r := emptyRack(t, lab.Options{Nodes: 3, NoRestart: true, ExternalDHCP: true})
@@ -81,7 +80,7 @@ func TestReinstalledByNobody(t *testing.T) {
 	t.Logf("%s led, %s leads", leader, r.leader())
 	netboot("after another node has taken the lead")
 
-	// The cluster is lost but for the keys of one node, which begins with the backup.
+	// Only one node's keys survive; that node starts from the backup.
 	for _, node := range r.state().Nodes {
 		if node.Name != leader {
 			r.do(r.c.KillNode(r.ctx, node.Name, false))
@@ -108,15 +107,15 @@ func TestReinstalledByNobody(t *testing.T) {
 	}
 }
 
-// said is what the machine has put on its console since it had put so many bytes. Lines
-// would not do: those the rack counts are cut where the machine loses its power, too.
+// said returns the machine's console output from a byte offset. Line numbers would not do: the rack
+// also ends a line at a power cut.
 func (r *rack) said(name string, from int) string {
 	r.t.Helper()
 	b := r.console(name)
 	return printable(b[min(from, len(b)):])
 }
 
-// console is all that the machine has ever put there.
+// console returns the machine's entire console output.
 func (r *rack) console(name string) []byte {
 	r.t.Helper()
 	b, err := os.ReadFile(filepath.Join(r.dir, "machines", name, "serial.log"))
@@ -145,9 +144,8 @@ func (r *rack) leader() string {
 	return ""
 }
 
-// A machine whose agent dies before it can report, here for want of memory, starts it
-// a few times and is held then: its console says so, and so does the node, also after
-// it was started again. Released, with what was wrong put right, it reports.
+// A machine whose agent dies before reporting (here, out of memory) is held after a few tries. Its
+// console says so, as does the node, even after a restart. Once fixed and released, it reports.
 func TestAMachineThatCannotStartTheAgentIsHeld(t *testing.T) {
 	r := newRack(t, lab.Options{NodeConfig: map[string]any{"kernel_args": "no_timer_check mem=24M panic=1"}})
 	m := r.state().Machines[0]
@@ -172,7 +170,7 @@ func TestAMachineThatCannotStartTheAgentIsHeld(t *testing.T) {
 	}
 	held("at once")
 
-	// What was wrong is put right, and the node started again with it.
+	// Fix the problem and restart the node.
 	file := filepath.Join(r.state().Nodes[0].Dir, "lpmos.yaml")
 	config, err := os.ReadFile(file)
 	if err != nil {
@@ -186,7 +184,7 @@ func TestAMachineThatCannotStartTheAgentIsHeld(t *testing.T) {
 	r.do(r.c.KillNode(r.ctx, "n1", true))
 	held("after the node was started again")
 	again := r.lines(m.Name)
-	r.waitSerial(m.Name, `LPMOS: HELD\.`, again) // it has asked once more, and waits on
+	r.waitSerial(m.Name, `LPMOS: HELD\.`, again) // it has asked once more, and still waits
 
 	if code, text := r.call("POST", "/api/v1/tasks/"+made.ID+"/release", nil, nil); code != 200 {
 		t.Fatalf("release: %d %s", code, text)

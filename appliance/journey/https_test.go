@@ -13,8 +13,8 @@ import (
 	"github.com/lpmos/lpmos/ui/api"
 )
 
-// A machine whose firmware takes HTTPS alone, and believes the cluster's authority for
-// firmware, is installed, and never asks for anything in the clear before its agent runs.
+// A machine with HTTPS-only firmware that trusts the cluster's firmware CA is installed, with no
+// cleartext request before its agent runs.
 func TestInstalledOverHTTPS(t *testing.T) {
 	r := newRack(t, lab.Options{Firmware: []string{"uefi"}, HTTPSBoot: true, NodeConfig: map[string]any{"https_boot": "cluster"}})
 	var ca api.FirmwareCA

@@ -39,7 +39,7 @@ func TestFromPowerOnToInstalledSystem(t *testing.T) {
 	r.importImage(api.ImageName(vendorFile), packed(t, image))
 	machines := r.state().Machines
 	ids := map[string]string{} // machine → task
-	var order []string         // in which the machine with UEFI tries to start
+	var order []string         // the UEFI machine's boot order
 	for _, m := range machines {
 		r.powerOn(m.Name)
 	}
@@ -84,8 +84,7 @@ func TestFromPowerOnToInstalledSystem(t *testing.T) {
 	}
 }
 
-// stoppedOnTime waits until a machine stands still after its install, and looks at its
-// hardware clock.
+// stoppedOnTime waits for a machine to halt after its install, and checks its hardware clock.
 func (r *rack) stoppedOnTime(name string) {
 	r.t.Helper()
 	ask := func(out any, command string, arguments any) {
@@ -176,8 +175,8 @@ func (r *rack) bootsItsOwnDisk(machines []lab.MachineState) {
 	r.t.Logf("%d netboots each, disks unchanged", netboots)
 }
 
-// Of two disks only the approved one is written, also when they have changed
-// places; a disk that was exchanged voids the approval.
+// Only the approved one of two disks is written, even if they swap places; replacing a disk voids the
+// approval.
 func TestTheRightDisk(t *testing.T) {
 	r := newRack(t, lab.Options{Machines: 2, Disks: 2})
 	for _, m := range r.state().Machines {
@@ -229,8 +228,7 @@ func TestTheRightDisk(t *testing.T) {
 	}
 }
 
-// approvedThenOff approves a machine's plan while it cannot act on it, and takes
-// its power away.
+// approvedThenOff approves a machine's plan while it cannot act on it, and powers it off.
 func (r *rack) approvedThenOff(m lab.MachineState, disk string) (taskID string) {
 	r.t.Helper()
 	r.machineOf(m.MAC)
@@ -300,7 +298,7 @@ func (r *rack) erasedOnce(done task) {
 	}
 }
 
-// killedOnce runs one install with the node killed once it has come to at percent.
+// killedOnce runs one install with the node killed once it reaches at percent.
 func (r *rack) killedOnce(m lab.MachineState, n int, at float64) {
 	r.t.Helper()
 	var made task
@@ -389,7 +387,7 @@ func TestInTheBrowser(t *testing.T) {
 // sameAsImage checks the written disk against the image. The agent changes on
 // purpose: the partition table at the front (protective MBR, GPT header and
 // entries: 34 sectors), the image's own backup table at its end (33 sectors,
-// moved to the end of the disk), and what lies behind the image (the grown root,
+// moved to the end of the disk), and what lies beyond the image (the grown root,
 // the seed partition, the backup table).
 func sameAsImage(t *testing.T, disk, image string) {
 	t.Helper()
@@ -438,7 +436,7 @@ func hashFile(t *testing.T, path string) string {
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-// fill makes a disk full of a pattern that is no partition table.
+// fill fills a disk with a pattern that is not a partition table.
 func fill(t *testing.T, path string, size int64) {
 	t.Helper()
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {

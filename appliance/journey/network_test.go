@@ -13,13 +13,13 @@ import (
 // portTime is how long the boot card of a machine has no link once its kernel runs.
 const portTime = 40 * time.Second
 
-// Two machines on networks that ask something of the agent, at one node. Packets over
-// 1400 bytes get lost on the way to it, which DHCP says.
+// Two machines on awkward networks share one node. Packets over 1400 bytes are dropped on the way to
+// it, as DHCP announces.
 //
 // One has a second card in another network, with a DHCP server of its own and a router
 // that leads to the node, and its boot card has no link when the agent starts. The agent
-// waits for that: behind the router it would be refused. The other machine stands in that
-// other network alone, where nothing but a route in a list leads to the node.
+// waits for the link: through the router it would be refused. The other machine is only on that second
+// network, where only a listed route leads to the node.
 func TestAwkwardNetworks(t *testing.T) {
 	began := time.Now()
 	r := newRack(t, lab.Options{Machines: 2, Networks: []string{"rack+far", "far"}, PathMTU: 1400, NIC: "e1000"})
@@ -53,7 +53,7 @@ func TestAwkwardNetworks(t *testing.T) {
 	t.Logf("all of it %.0f s", time.Since(began).Seconds())
 }
 
-// plugged puts the cable of a machine's boot card in, or takes it out.
+// plugged plugs or unplugs a machine's boot card.
 func (r *rack) plugged(m lab.MachineState, in bool) {
 	r.t.Helper()
 	if _, err := r.c.QMP(r.ctx, m.Name, "set_link", map[string]any{"name": "net0", "up": in}); err != nil {

@@ -13,8 +13,8 @@ import (
 	"testing"
 )
 
-// padding is what the padded image has more than the tiny one, in bytes: as much
-// again on the wire, since it cannot be compressed.
+// padding is how many bytes the padded image adds to the tiny one, on the wire too, since it is
+// incompressible.
 const padding = 128 << 20
 
 // paddedImage is the tiny image with a root file system full of noise. A download
@@ -48,7 +48,7 @@ func paddedImage(t *testing.T) string {
 		t.Fatal(err)
 	}
 
-	// The file system leaves the image, grows, and comes back.
+	// Extract the file system, grow it, and put it back.
 	root, noise, padded := filepath.Join(dir, "root"), filepath.Join(dir, "noise"), filepath.Join(dir, "padded.raw")
 	copyRange(t, root, 0, image, first*512, sectors*512)
 	if err := os.Truncate(root, sectors*512+padding); err != nil {

@@ -16,8 +16,8 @@ import (
 	"github.com/lpmos/lpmos/images/initramfs"
 )
 
-// ownInstaller is an installer as small as one can be: it fetches its answers, writes to
-// the disk they name, reports and starts the machine anew.
+// ownInstaller is a minimal installer: it fetches its answers, writes to the disk they name, reports
+// and reboots.
 const ownInstaller = `#!/bin/busybox sh
 export PATH=/bin
 /bin/busybox --install -s /bin
@@ -49,7 +49,7 @@ reboot -f
 
 const ownAnswers = "disk={{disk}}\nbytes={{disk_bytes}}\nname={{name}}\nup={{up}}\n"
 
-// profiled is what of a machine's document is about profiles.
+// profiled is the profile part of a machine's document.
 type profiled struct {
 	ID        string
 	Phase     string
@@ -60,7 +60,7 @@ type profiled struct {
 	} `json:"last_boot"`
 }
 
-// A machine is booted once into an installer that somebody has brought: it erases the disk
+// A machine is booted once into a user-supplied installer: it erases the disk
 // that was approved and no other, reports, and no later netboot starts it again.
 func TestAnInstallerOfOnesOwnIsBootedOnce(t *testing.T) {
 	r := emptyRack(t, lab.Options{Machines: 1, Firmware: []string{"bios"}, Disks: 2})
@@ -98,7 +98,7 @@ func TestAnInstallerOfOnesOwnIsBootedOnce(t *testing.T) {
 	if code, text := r.call("POST", path, map[string]any{"profile": "own", "disk": serial, "plan_hash": offer.PlanHash, "confirm_serial": offer.Confirm}, nil); code != 200 {
 		t.Fatalf("ask: %d %s", code, text)
 	}
-	// The agent that waits looks once more, and has the machine start anew by itself.
+	// The waiting agent checks once more, then reboots the machine itself.
 	r.waitSerial(m.Name, "LPMOS: booting profile own, once", before)
 	r.waitSerial(m.Name, "INSTALLER: .* writes vda, which is /dev/disk/by-id/virtio-"+serial, before)
 	reported := r.waitSerial(m.Name, "INSTALLER: reported", before)

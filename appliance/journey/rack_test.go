@@ -94,7 +94,7 @@ func emptyRack(t *testing.T, o lab.Options) *rack {
 		code, _ := k.call("GET", "/api/v1/health", nil, nil)
 		return code == 200
 	})
-	// The journeys install more often than one word is good for.
+	// The journeys exceed the limit for one-person approvals.
 	k.await("one word installs any number of machines", func() bool {
 		code, _ := k.call("PUT", "/api/v1/policy", map[string]any{"approval_cap": 1000, "approval_window_minutes": 1, "second_approver": "never"}, nil)
 		return code == 200
@@ -145,7 +145,7 @@ func (r *rack) await(what string, holds func() bool) {
 	}
 }
 
-// consoles tells what the machines said last, in short: the whole is in keepLogs.
+// consoles summarizes the machines' latest output; keepLogs has all of it.
 func (r *rack) consoles() string {
 	var out strings.Builder
 	logs, _ := filepath.Glob(filepath.Join(r.dir, "machines/*/serial.log"))
@@ -160,7 +160,7 @@ func (r *rack) consoles() string {
 	return out.String()
 }
 
-// well is a node that nothing was done to, or else the first.
+// well returns an undisturbed node, or else the first.
 func (r *rack) well() lab.Node {
 	r.t.Helper()
 	for _, n := range r.state().Nodes {
@@ -171,12 +171,12 @@ func (r *rack) well() lab.Node {
 	return r.Nodes()[0]
 }
 
-// by asks a node by its own socket, as who may read its directory.
+// by calls a node over its socket, as a user who can read its directory.
 func by(n lab.Node) *http.Client {
 	return &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: client.DialAtTheNode(n.DataDir())}}
 }
 
-// call asks a node; one that is away gives 0.
+// call asks a node, and returns 0 if it is down.
 func (r *rack) call(method, path string, in, out any) (int, string) {
 	r.t.Helper()
 	var body io.Reader
@@ -261,7 +261,7 @@ type task struct {
 	}
 }
 
-// approval is a person's word for the plan of the task as it was seen.
+// approval approves the task's plan as it was seen.
 func (t task) approval() map[string]any {
 	return map[string]any{"approved": true, "plan_hash": t.PlanHash, "confirm_serial": t.Confirm}
 }
@@ -299,7 +299,7 @@ func (r *rack) machineOf(mac string) machine {
 	return whole
 }
 
-// list reads a listing, whether it stands alone or under a name.
+// list reads a listing, either bare or under a key.
 func (r *rack) list(path, name string, out any) {
 	r.t.Helper()
 	code, text := r.call("GET", path, nil, nil)

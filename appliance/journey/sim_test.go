@@ -23,8 +23,7 @@ func TestSimulatedFleet(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		args []string
-		// What firmware and agent send when nothing is lost is two packets for each
-		// address, and they ask for three at most.
+		// Without loss, firmware and agent send two packets per address, and request at most three addresses.
 		packets int // each, at most
 	}{
 		{"one node, every firmware", []string{"--install", "2", "--firmware", "bios,uefi,uefi-http,ipxe,ipxe-uefi"}, 12},

@@ -98,8 +98,8 @@ func (b *bare) says(want string) string {
 	}
 }
 
-// node is one of a cluster, which takes reports and says wait. QEMU's network shows
-// this host as 10.0.2.2.
+// node is a cluster node that accepts reports and answers "wait". QEMU's network shows this host as
+// 10.0.2.2.
 func node(t *testing.T, c *pintest.Cluster, told chan wire.ReportRequest) (url string) {
 	t.Helper()
 	s := c.Server(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -131,7 +131,7 @@ func node(t *testing.T, c *pintest.Cluster, told chan wire.ReportRequest) (url s
 	return "https://10.0.2.2:" + port
 }
 
-// A machine that cannot believe its node says why on its console, tells it nothing
+// A machine that cannot trust its node says why on its console, tells it nothing
 // and leaves its disk alone.
 func TestAWrongPinStopsTheAgent(t *testing.T) {
 	c := pintest.New(t)
@@ -158,8 +158,8 @@ func TestAWrongPinStopsTheAgent(t *testing.T) {
 	}
 }
 
-// Whatever the clock of a machine shows, it believes its node, and its clock is set
-// only then; the node is told how far it was off.
+// A machine trusts its node whatever its clock shows, and only then sets the clock; the node is told
+// how far off it was.
 func TestAClockOfAnyYear(t *testing.T) {
 	for _, year := range []int{1970, 2000, 2099} {
 		t.Run(fmt.Sprint(year), func(t *testing.T) {
@@ -182,7 +182,7 @@ func TestAClockOfAnyYear(t *testing.T) {
 	}
 }
 
-// A whole install at a machine whose clock is far ahead.
+// A whole install on a machine whose clock is far ahead.
 func TestAnInstallWithAClockOf2099(t *testing.T) {
 	r := newRack(t, lab.Options{Machines: 1, RTC: "2099-01-01"})
 	m := r.state().Machines[0]

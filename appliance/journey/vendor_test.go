@@ -20,7 +20,7 @@ import (
 // its fallback loader and the list that the latter reads.
 const shimDir = "/usr/lib/shim/"
 
-// vendorFile is a name as Debian gives it.
+// vendorFile is a Debian-style name.
 const vendorFile = "debian-12-genericcloud-amd64.qcow2"
 
 // packed is an image as it is published: a compressed qcow2.
@@ -35,7 +35,7 @@ func packed(t *testing.T, image string) string {
 
 // vendorImage is the tiny image with an EFI system partition as Ubuntu and the Red Hat
 // family lay it out: shim and its fallback loader under the name that firmware looks for
-// on any disk, and all that the system is started by in a folder of the vendor's.
+// on any disk, and all the system's boot files in a vendor folder.
 func vendorImage(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -70,8 +70,8 @@ func vendorImage(t *testing.T) string {
 	return image
 }
 
-// bootOrder reads from a machine's UEFI variables what it tries to start, in that order:
-// the name of each entry, and the file if it is one. The machine has to be off.
+// bootOrder reads the boot order from a machine's UEFI variables: each entry's name, and its file if
+// any. The machine must be off.
 func bootOrder(t *testing.T, m lab.MachineState) []string {
 	t.Helper()
 	vars, err := os.ReadFile(filepath.Join(m.Dir, "uefi-vars.fd"))

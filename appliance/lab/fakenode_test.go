@@ -22,9 +22,8 @@ import (
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
-// fakeNode is a node that says who it is and what it sees. It is a member of a
-// cluster of which the first knows everything: enough to join by a token over the
-// rack's wire, and to see who is in reach.
+// fakeNode reports who it is and what it sees. The first node of its cluster knows everything: enough
+// to join by token over the rack's network, and to see who is reachable.
 type fakeNode struct {
 	name, dir, address string
 
@@ -37,7 +36,7 @@ type nodeView struct {
 	Name  string
 	PID   int
 	Links []string
-	Args  []string // how it was started, behind the configuration
+	Args  []string // how it was started, after the configuration
 }
 
 // runFakeNode is "lpmos up --config FILE [--join TOKEN ADDRESS]".
@@ -67,7 +66,7 @@ func runFakeNode(config string, args []string) error {
 		return err
 	}
 	socket := client.SocketIn(n.dir)
-	if err := os.RemoveAll(socket); err != nil { // of an earlier life
+	if err := os.RemoveAll(socket); err != nil { // from an earlier run
 		return err
 	}
 	local, err := net.Listen("unix", socket)
@@ -93,7 +92,7 @@ func runFakeNode(config string, args []string) error {
 	return server.Close()
 }
 
-// remember reads the members of an earlier life.
+// remember reads the members of an earlier run.
 func (n *fakeNode) remember() error {
 	if err := os.MkdirAll(n.dir, 0o755); err != nil {
 		return err

@@ -16,8 +16,7 @@ import (
 	"time"
 )
 
-// fleetForTest is "lab fleet": it says what it was told and where it is, and ends as it
-// was told.
+// fleetForTest is "lab fleet": it prints its arguments and where it runs, and exits as instructed.
 func fleetForTest() error {
 	plan, err := io.ReadAll(os.Stdin)
 	if err != nil {
@@ -43,8 +42,8 @@ func fleetForTest() error {
 	return nil
 }
 
-// A fleet has a card of its own on the wire of the nodes, says what it has to say to who
-// asked for it, and goes with them.
+// A fleet has its own card on the nodes' network, sends its output to its caller, and ends with the
+// caller.
 func TestAFleetRunsOnTheRacksWire(t *testing.T) {
 	t.Parallel()
 	r := testRack(t, Options{Simulated: true, Nodes: 2})

@@ -12,7 +12,7 @@ import (
 	"unicode"
 )
 
-// testConsole has a clock that goes on by a second each time it is read.
+// testConsole has a clock that advances by a second each time it is read.
 func testConsole() (*console, *bytes.Buffer, *bytes.Buffer) {
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	now := start
@@ -71,8 +71,8 @@ func TestConsoleKeepsTheTime(t *testing.T) {
 	}
 }
 
-// Who waits hears of the line when it comes, also when it comes in pieces and
-// never ends; lines before the given one do not count.
+// A waiter sees the line when it arrives, even in pieces and unterminated; lines before the given one
+// do not count.
 func TestWaitForALineToCome(t *testing.T) {
 	c, _, _ := testConsole()
 	io.WriteString(c, "login: \nlo")
@@ -100,7 +100,7 @@ func TestWaitEndsWithItsContext(t *testing.T) {
 	}
 }
 
-// Memory is bounded, and numbers stay what they were.
+// Memory is bounded, and numbers are stable.
 func TestOldLinesAreForgotten(t *testing.T) {
 	c, _, _ := testConsole()
 	for range maxLines {

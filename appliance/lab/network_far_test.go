@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// Through a narrow cable packets up to its MTU arrive, in both directions, and longer
-// ones are lost without a word.
+// A narrow cable passes packets up to its MTU in both directions, and silently drops longer ones.
 func TestANarrowPath(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("a network namespace needs root")

@@ -13,7 +13,7 @@ import (
 const everybody = "n1>n2 n1>n3 n2>n1 n2>n3 n3>n1 n3>n2"
 
 // Three nodes become one cluster: the first makes it, the others join by a token
-// once and never again, also when the rack is opened anew.
+// exactly once, even if the rack is reopened.
 func TestNodesBecomeACluster(t *testing.T) {
 	t.Parallel()
 	o := Options{Dir: t.TempDir(), Nodes: 3, Regions: []string{"dc1", "dc2"}, StartOff: true}
@@ -50,7 +50,7 @@ func TestNodesBecomeACluster(t *testing.T) {
 	}
 }
 
-// What is done to a node is seen by the others, told by the rack, and undone by
+// What is done to a node is seen by the others, reported by the rack, and undone by
 // healing it.
 func TestNodesAreHurtAndHealed(t *testing.T) {
 	t.Parallel()

@@ -166,7 +166,7 @@ func TestNodesHavePlacesOfTheirOwn(t *testing.T) {
 	}
 }
 
-// The one error names all that is missing and a command that brings it.
+// A single error lists all that is missing and a command to install it.
 func TestMissingProgramsAreNamedOnce(t *testing.T) {
 	list := needs(Options{Firmware: []string{"bios", "uefi"}, ExternalDHCP: true})
 	if err := checkNeeds(list, func(string) bool { return true }); err != nil {

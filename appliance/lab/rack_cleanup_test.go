@@ -13,8 +13,7 @@ import (
 	"time"
 )
 
-// However a rack ends, no process of it stays, and after an orderly end no
-// socket either.
+// However a rack ends, it leaves no process behind; a clean exit leaves no socket either.
 func TestNothingStays(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
@@ -53,7 +52,7 @@ func TestNothingStays(t *testing.T) {
 			if err := up.Wait(); (err == nil) != tt.orderly {
 				t.Errorf("lab up ended with %v and said\n%s", err, out)
 			}
-			// The kernel takes the children of a killed process at its own pace.
+			// The kernel ends the children of a killed process at its own pace.
 			waitUntil(t, func() error {
 				if left := running(); len(left) > 0 {
 					return fmt.Errorf("still there: %q", left)
@@ -75,7 +74,7 @@ func TestNothingStays(t *testing.T) {
 }
 
 // processesOf lists the processes whose command line names the rack's
-// directory, and the inside, whose does not.
+// directory, plus the inner one, which does not.
 func processesOf(t *testing.T, dir string, inside int) []string {
 	t.Helper()
 	files, err := filepath.Glob("/proc/[0-9]*/cmdline")
@@ -94,8 +93,7 @@ func processesOf(t *testing.T, dir string, inside int) []string {
 	return found
 }
 
-// waitUntil asks again until the answer is nil. It is for conditions the
-// kernel brings about, of which nobody can tell us.
+// waitUntil polls until the result is nil. It is for kernel conditions that have no notification.
 func waitUntil(t *testing.T, condition func() error) {
 	t.Helper()
 	limit := time.After(30 * time.Second)
@@ -114,9 +112,8 @@ func waitUntil(t *testing.T, condition func() error) {
 	}
 }
 
-// The host's links are the same before, while and after a rack runs. The test
-// runs itself again in a namespace of its own, that stands for the host: on a real
-// one other programs come and go.
+// The host's links are the same before, during and after a rack's run. The test reruns itself in a
+// namespace that stands in for the host: on a real one other programs come and go.
 func TestHostLinksStayAsTheyAre(t *testing.T) {
 	t.Parallel()
 	const marker = "LPMOS_LAB_TEST_HOST"

@@ -83,7 +83,7 @@ func TestNodeIsKilledAndComesBack(t *testing.T) {
 	}
 }
 
-// A node that cannot start ends the rack, and the error has the node's words.
+// A node that cannot start ends the rack, and the error has the node's output.
 func TestHopelessNodeEndsTheRack(t *testing.T) {
 	t.Parallel()
 	o := Options{Dir: t.TempDir(), Listen: "127.0.0.1:0", StartOff: true, NodeConfig: map[string]any{"fail": true}}
@@ -131,7 +131,7 @@ func TestDisksAreSwapped(t *testing.T) {
 	}
 }
 
-// A request the rack cannot follow is answered with what is wrong.
+// A request the rack cannot carry out gets an explanation.
 func TestControlRefuses(t *testing.T) {
 	t.Parallel()
 	r := testRack(t, Options{StartOff: true})
@@ -179,7 +179,7 @@ func TestSecondRackIsRefused(t *testing.T) {
 	testRack(t, Options{Dir: r.dir, StartOff: true})
 }
 
-// A rack without the DHCP server it was to have is no rack: it ends and says why.
+// A rack that lacks its requested DHCP server exits and says why.
 func TestDeadDHCPServerEndsTheRack(t *testing.T) {
 	t.Parallel()
 	o := Options{Dir: t.TempDir(), Listen: "127.0.0.1:0", StartOff: true, ExternalDHCP: true}

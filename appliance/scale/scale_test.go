@@ -1,8 +1,7 @@
 //go:build scale
 
-// Package scale measures a node that knows 10,000 machines and 100,000 tasks
-// that are past, as `make bench-scale` prints it. It runs the program itself, so
-// that what is measured is what people run.
+// Package scale measures a node with 10,000 machines and 100,000 past tasks, for `make bench-scale`.
+// It runs the real program, so it measures what people run.
 package scale
 
 import (
@@ -40,7 +39,7 @@ type figures struct {
 	lines []string
 }
 
-// add takes a figure that may be at most so large; a limit of 0 only tells.
+// add records a figure with an upper limit; with 0 it is only reported.
 func (f *figures) add(what string, got, limit float64, unit string) {
 	verdict := ""
 	switch {
@@ -65,8 +64,7 @@ func TestScale(t *testing.T) {
 	f := &figures{t: t}
 	t.Cleanup(func() { fmt.Println(strings.Join(f.lines, "\n")) })
 
-	// The fleet comes to be by the same commands as in life, without the waiting,
-	// and lies in a backup.
+	// The fleet is built with the real commands, without the waiting, and stored in a backup.
 	began := time.Now()
 	s := consensustest.Fleet(t, machines, installs)
 	t.Logf("the fleet was made in %.1f s", time.Since(began).Seconds())
@@ -88,7 +86,7 @@ func TestScale(t *testing.T) {
 	lpmos(t, "restore", file, "--unencrypted", "--data-dir", data)
 	f.seconds("lpmos restore", time.Since(began), 10)
 
-	// The first start raises the epoch; what counts are those after it.
+	// The first start raises the epoch; only later ones count.
 	n := start(t, data)
 	n.figure(f, "first start", 0)
 	passphrase := filepath.Join(dir, "passphrase")
@@ -239,13 +237,13 @@ func start(t *testing.T, data string) *node {
 	}
 }
 
-// figure tells how long the node took to start.
+// figure reports how long the node took to start.
 func (n *node) figure(f *figures, what string, limit float64) {
 	f.seconds(what, n.after, limit)
 	f.add("    time of a core it took", n.cpu, 0, "s")
 }
 
-// kill ends the program without a word, as a power cut would.
+// kill ends the program abruptly, as a power cut would.
 func (n *node) kill() {
 	if n.cmd.ProcessState == nil {
 		n.cmd.Process.Kill() //nolint:errcheck // Wait says what became of it
@@ -253,7 +251,7 @@ func (n *node) kill() {
 	}
 }
 
-// settled tells the memory of the node once it does not shrink any more.
+// settled reports the node's memory once it stops shrinking.
 func (n *node) settled(f *figures) {
 	n.t.Helper()
 	now := n.memory("VmRSS")
@@ -285,15 +283,15 @@ func (n *node) memory(line string) float64 {
 	return 0
 }
 
-// cores is how much time of a core the program has had so far, in seconds: what
-// tells more than the clock when the machine does something else, too.
+// cores returns the program's CPU time so far, in seconds. On a busy machine it says more than wall
+// time.
 func (n *node) cores() float64 {
 	n.t.Helper()
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.cmd.Process.Pid))
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	_, rest, _ := strings.Cut(string(b), ") ") // behind its name, which may hold anything
+	_, rest, _ := strings.Cut(string(b), ") ") // after its name, which may hold anything
 	var ticks float64
 	for _, field := range strings.Fields(rest)[11:13] {
 		v, err := strconv.ParseFloat(field, 64)
@@ -305,7 +303,7 @@ func (n *node) cores() float64 {
 	return ticks / 100
 }
 
-// measure asks 40 times and tells the median and the slowest of them.
+// measure makes 40 requests and reports the median and the slowest.
 func (n *node) measure(f *figures, what, path string, limit float64) {
 	n.t.Helper()
 	var took []time.Duration

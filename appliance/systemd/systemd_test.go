@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// TestTheUnitIsClosedIn checks each setting that security was promised by.
+// TestTheUnitIsClosedIn checks each promised security setting.
 func TestTheUnitIsClosedIn(t *testing.T) {
 	got := map[string][]string{}
 	for line := range strings.Lines(Unit) {
@@ -104,7 +104,7 @@ func TestANodeTellsHowItIs(t *testing.T) {
 	}
 }
 
-// A node that hangs has to fall silent, or nobody starts it anew.
+// A node that hangs has to fall silent, or nobody restarts it.
 func TestANodeThatHangsIsSilent(t *testing.T) {
 	socket, told := manager(t)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -116,7 +116,7 @@ func TestANodeThatHangsIsSilent(t *testing.T) {
 	<-hangs
 	cancel()
 	close(hang)
-	// Nothing was told while it hung: the next is what came after.
+	// Nothing was sent while it hung: the next message came later.
 	if got := told(); got != "WATCHDOG=1" && got != "STOPPING=1" {
 		t.Errorf("it told %s", got)
 	}

@@ -24,7 +24,7 @@ func newCA(t testing.TB) *CA {
 	return ca
 }
 
-// certify gives the certificate of a node with a new key.
+// certify returns the certificate of a node with a new key.
 func certify(t testing.TB, ca *CA) *x509.Certificate {
 	t.Helper()
 	j, err := BeginJoin(t.TempDir())

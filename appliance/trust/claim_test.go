@@ -76,8 +76,7 @@ func TestDerivedKeysDoNotGiveEachOtherAway(t *testing.T) {
 	}
 }
 
-// FuzzClaim: no code is taken that was not made under the secret, and what is read
-// from one that was is what stands in it.
+// FuzzClaim: only codes made with the secret are accepted, and they decode to what they contain.
 func FuzzClaim(f *testing.F) {
 	_, code := claimsOf(f, "one", Secret{1, 2, 3})
 	f.Add(code)

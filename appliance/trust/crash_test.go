@@ -12,8 +12,8 @@ import (
 
 var errCrash = errors.New("the power went")
 
-// crashAt is a disk on which the power goes before the n-th step. A file that is
-// not in place yet is half written then.
+// crashAt is a disk that loses power before the nth step. A file not yet in place is left half
+// written.
 func crashAt(n int) disk {
 	steps := 0
 	return disk{step: func(what string) error {
@@ -29,8 +29,7 @@ func crashAt(n int) disk {
 	}}
 }
 
-// eachCrash runs try on disks that crash before every step it takes, one after
-// the other, and after each what comes next.
+// eachCrash runs try with a disk crash before each step in turn, and runs the follow-up after each.
 func eachCrash(t *testing.T, try func(d disk, dir string) error, next func(t *testing.T, dir string)) {
 	t.Helper()
 	for n := 0; ; n++ {

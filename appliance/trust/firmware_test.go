@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Firmware without elliptic curves, which believes the authority alone, gets to the node by
-// the address in its certificate and by no other.
+// Firmware that lacks elliptic curves and trusts only the CA reaches the node only at the address in
+// its certificate.
 func TestFirmwareBelievesTheNodeAtItsAddress(t *testing.T) {
 	t.Parallel()
 	secret := NewSecret()

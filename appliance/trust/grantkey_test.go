@@ -19,8 +19,7 @@ func newGrantKey(t *testing.T, ca *CA) *GrantKey {
 	return k
 }
 
-// What a node signs, a machine that knows the authority by its pin believes, for as
-// long as the authority lasts.
+// A machine that pins the CA trusts what a node signs for as long as the CA is valid.
 func TestAMachineBelievesAGrantOfItsCluster(t *testing.T) {
 	ca, secret := newCA(t), NewSecret()
 	made := newGrantKey(t, ca)

@@ -135,7 +135,7 @@ func TestRenewal(t *testing.T) {
 			t.Errorf("after %d days a renewal is due: %v", days, got)
 		}
 	}
-	before, later := id.Certificate(), now.AddDate(0, 0, 100) // it has ended
+	before, later := id.Certificate(), now.AddDate(0, 0, 100) // expired
 	if err := id.Renew(id.CA.Raw, id.Founding(), later); err != nil {
 		t.Fatal(err)
 	}

@@ -45,7 +45,7 @@ func TestTheAgentLinksTheStandardLibraryOnly(t *testing.T) {
 				t.Errorf("%s: the agent links %s, which is no part of the agent", arch, path)
 			}
 		}
-		// These are what would make the binary large without being missed.
+		// These would bloat the binary and are not needed.
 		for _, heavy := range []string{"text/template", "regexp", "log/slog", "flag"} {
 			if seen[heavy] {
 				t.Errorf("%s: %s is imported: it costs more than the agent may spend on it", arch, heavy)

@@ -24,16 +24,16 @@ import (
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
-// canary is a word that stands nowhere by chance.
+// canary is a word that never occurs by chance.
 func canary(n int) string { return fmt.Sprintf("canary%02dqzxwvk%02d", n, n*7) }
 
-// forms are the ways in which a word may lie in a file: as it is, in hex, and in
-// base64 at each of the three places a word can have in its groups.
+// forms lists how a word may appear in a file: plain, in hex, and in base64 at each of three
+// alignments.
 func forms(word string) (out []string) {
 	out = []string{word, hex.EncodeToString([]byte(word)), strings.ToUpper(hex.EncodeToString([]byte(word)))}
 	for shift := range 3 {
 		inside := base64.StdEncoding.EncodeToString([]byte(strings.Repeat("\x00", shift) + word + strings.Repeat("\x00", 3)))
-		from := (shift*8 + 5) / 6 // what does not hang on its neighbours
+		from := (shift*8 + 5) / 6 // the part independent of its neighbours
 		to := (shift + len(word)) * 8 / 6
 		out = append(out, inside[from:to])
 	}
@@ -58,9 +58,8 @@ func holdsAny(b []byte, word string) bool {
 	return false
 }
 
-// TestABackupShowsNothing plants words wherever people and nodes put what
-// others are not to read, and looks for them in what lpmos backup leaves on disk,
-// also while it is at it.
+// TestABackupShowsNothing plants words wherever people and nodes keep secrets, and looks for them on
+// disk during and after lpmos backup.
 func TestABackupShowsNothing(t *testing.T) {
 	words := map[string]bool{}
 	w := func(n int) string { words[canary(n)] = true; return canary(n) }
@@ -78,7 +77,7 @@ func TestABackupShowsNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// They are in there: else the rest says nothing.
+	// They must be there, or the rest proves nothing.
 	unpacked := unpack(t, plain)
 	for word := range words {
 		if !holdsAny(unpacked, word) {
@@ -144,7 +143,7 @@ func TestABackupShowsNothing(t *testing.T) {
 	}
 }
 
-// unpack gives the state inside a backup.
+// unpack returns the state inside a backup.
 func unpack(t *testing.T, backup []byte) []byte {
 	t.Helper()
 	if _, _, err := consensus.ReadBackup(bytes.NewReader(backup)); err != nil {
@@ -157,7 +156,7 @@ func unpack(t *testing.T, backup []byte) []byte {
 	}
 	defer r.Close()
 	var state bytes.Buffer
-	if _, err := io.Copy(&state, r); state.Len() == 0 { // behind it stands the last line
+	if _, err := io.Copy(&state, r); state.Len() == 0 { // the last line follows
 		t.Fatal(err)
 	}
 	return state.Bytes()
@@ -235,7 +234,7 @@ func (ty typist) Write(b []byte) (int, error) {
 		line := ty.lines[*ty.next]
 		*ty.next++
 		go func() {
-			for { // the question stands there before the echo is off
+			for { // the prompt appears before the echo is off
 				state, err := unix.IoctlGetTermios(int(ty.person.Fd()), unix.TCGETS)
 				if err != nil {
 					return // closed

@@ -25,9 +25,8 @@ import (
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
-// kept makes the data directory of a node, which has some machines and at
-// address another member of its cluster, if that is given. It returns a backup of
-// it and the secret of the cluster. More happened to it if that is given.
+// kept creates a node's data directory with some machines and, if address is set, another member
+// there. It returns a backup and the cluster secret. Further changes are applied if given.
 func kept(dir, address string, more ...func(do func(fleet.Body) any)) (backup []byte, secret string, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
@@ -82,7 +81,7 @@ func kept(dir, address string, more ...func(do func(fleet.Body) any)) (backup []
 }
 
 // makeMember is the command "member DIR ADDRESS" of scripts: the data directory of
-// a node of two, the other of which was at the address.
+// one of two nodes; the other was at the address.
 func makeMember(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 2 {
 		ts.Fatalf("usage: member DIR ADDRESS")
@@ -92,7 +91,7 @@ func makeMember(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(err)
 }
 
-// passphrase is that of the backups of tests, with little work for each try of it.
+// passphrase protects test backups, with a low work factor.
 const (
 	passphrase = backup.Passphrase("four words that rhyme")
 	littleWork = 4
@@ -111,10 +110,9 @@ func seal(plain []byte) ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// makeBackup is the command "backup FILE SECRET-FILE [ADDRESS]" of scripts: a
-// backup of a cluster that is gone, in FILE.plain as it once was written and in
-// FILE sealed, and the cluster's secret. The address is what its node had for
-// others. The passphrase lies in the file "passphrase".
+// makeBackup is the script command "backup FILE SECRET-FILE [ADDRESS]". It writes a lost cluster's
+// secret and its backup: in the old form to FILE.plain, and sealed to FILE. ADDRESS is its node's
+// cluster address. The passphrase is in the file "passphrase".
 func makeBackup(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: backup FILE SECRET-FILE [ADDRESS]")

@@ -36,8 +36,8 @@ func peer(t *testing.T) (*apitest.Node, *httptest.Server, *ui.UI) {
 	return node, srv, page
 }
 
-// TestFollowGoesToAnotherNode: when the node that was asked dies, what happens
-// next is heard from one it has told of, each change once.
+// TestFollowGoesToAnotherNode: when the node dies, later changes come from a peer it named, each
+// exactly once.
 func TestFollowGoesToAnotherNode(t *testing.T) {
 	first, firstServer, firstPage := peer(t)
 	second, secondServer, _ := peer(t)

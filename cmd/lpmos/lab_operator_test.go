@@ -10,8 +10,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
-// The operator stays with its node while nothing is done to that one, and then takes
-// the first that is well.
+// The operator stays with its node until that is disturbed, then picks the first healthy one.
 func TestOperatorMovesToAHealthyNode(t *testing.T) {
 	node := func(name, state string, cut bool) lab.NodeState {
 		return lab.NodeState{Node: lab.Node{Name: name}, State: state, Cut: cut}
@@ -56,7 +55,7 @@ func TestOperatorTellsRefusalFromAbsence(t *testing.T) {
 			t.Errorf("%s: away %v, want %v", name, got, tt.away)
 		}
 	}
-	// The first try may have been heard: what the second is refused for then is done.
+	// The first try may have succeeded, so a refusal of the second means it is done.
 	if refusedAgain(problem(409), false) || !refusedAgain(problem(409), true) || refusedAgain(problem(412), true) {
 		t.Error("only a conflict of a repeated call is taken for done")
 	}

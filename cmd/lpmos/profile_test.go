@@ -12,7 +12,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api"
 )
 
-// The preseed that comes with LPMOS is a template that the fleet takes, and names the disk.
+// The preseed that comes with LPMOS is a template that the fleet accepts, and names the disk.
 func TestTheDefaultPreseedIsATemplate(t *testing.T) {
 	text, err := debian.Preseed("http://mirror.example:8080/debian/", "$y$j9T$abcdefgh$ijklmnop", []string{"ssh-ed25519 AAAAC3Nza ops@example"})
 	if err != nil {
@@ -23,7 +23,7 @@ func TestTheDefaultPreseedIsATemplate(t *testing.T) {
 			t.Errorf("it has no %q", want)
 		}
 	}
-	// The installed system does not ask for ever.
+	// The installed system does not retry forever.
 	loop := regexp.MustCompile(`until wget .*-t 1 -T 10 .*\{\{up\}\} \|\| \[ \$\$i -ge 5760 \]; do i=\$\$\(\(i\+1\)\); sleep 5; done`)
 	if !loop.MatchString(text) {
 		t.Errorf("what it reports with has no end:\n%s", text)
@@ -65,7 +65,7 @@ func TestWhatCannotStandInAPreseedIsRefused(t *testing.T) {
 	}
 }
 
-// A person's answer files take the place of built-in ones, a single one whatever it is called.
+// User answer files replace built-in ones; a single file does so whatever its name.
 func TestOwnAnswersTakeThePlaceOfBuiltInOnes(t *testing.T) {
 	t.Parallel()
 	file := func(name, text string) fleet.AnswerFile { return fleet.AnswerFile{Name: name, Text: text} }

@@ -75,8 +75,7 @@ var (
 	kernel  = regexp.MustCompile(`(?m)^kernel \S+ (.*) \|\| goto local$`)
 )
 
-// bootOf asks for the script of a machine as its firmware does, and gives what the
-// agent is told.
+// bootOf requests a machine's script as firmware does, and returns the agent's parameters.
 func bootOf(node, mac string) (boot.Cmdline, error) {
 	stub, err := getText(node + "/boot/script")
 	if err != nil {

@@ -13,9 +13,8 @@ import (
 // diskBytes is the size of the images the scripts import.
 const diskBytes = 2 << 20
 
-// disk writes a disk image with one partition in a table of the old kind (MBR);
-// its bytes follow from the seed. A name that ends in .gz gets it
-// packed, one in .qcow2 the first bytes of that format.
+// disk writes a disk image with one MBR partition; its bytes derive from the seed. A .gz name
+// compresses it, and a .qcow2 name gives it that format's first bytes.
 func disk(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 1 || len(args) > 2 {
 		ts.Fatalf("usage: disk FILE [SEED]")

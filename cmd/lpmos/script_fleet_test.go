@@ -18,7 +18,7 @@ import (
 // fleetKey finds a script's fleet among the values of its environment.
 type fleetKey struct{}
 
-// fleetCommand is a fleet in memory at the usual address, for what a node alone
+// fleetCommand is a fleet in memory at the usual address, for what a single node
 // cannot show: a cluster of three, and what happens to it.
 //
 //	fleet                start it
@@ -26,10 +26,10 @@ type fleetKey struct{}
 //	fleet cut-off        n1, which is asked, reaches nobody
 //	fleet one-voter      n2 and n3 stand by
 //	fleet namesakes      n2 is called n3, too
-//	fleet leases         n1 has lent an address, lets one rest, and has none left
-//	fleet pool           n1 lends 10.77.0.100 to 10.77.0.199
-//	fleet sees MAC       a machine takes its loader
-//	fleet stalls MAC     and nothing happens then
+//	fleet leases         n1 has one address leased, one resting and none left
+//	fleet pool           n1 leases 10.77.0.100 to 10.77.0.199
+//	fleet sees MAC       a machine fetches its loader
+//	fleet stalls MAC     and then nothing happens
 func fleetCommand(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) > 2 {
 		ts.Fatalf("usage: fleet [silent|cut-off|one-voter|namesakes|leases|pool|sees MAC|stalls MAC]")

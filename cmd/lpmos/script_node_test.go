@@ -24,11 +24,10 @@ type testNode struct {
 	log  bytes.Buffer  // after gone
 
 	mu    sync.Mutex
-	begun []string // what it had said when it was ready
+	begun []string // its output until it was ready
 }
 
-// said puts what the pattern's group finds in what the node said until it was ready
-// into a variable.
+// said stores the pattern's group, matched against the node's startup output, in a variable.
 func (n *testNode) said(ts *testscript.TestScript, neg bool, pattern, name string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -112,7 +111,7 @@ func (n *testNode) start(ts *testscript.TestScript, flags []string) {
 	}
 }
 
-// kill ends the process whatever it does; an error says that it has ended.
+// kill force-stops the process; an error means it had already ended.
 func (n *testNode) kill() {
 	_ = n.cmd.Process.Kill()
 	<-n.gone

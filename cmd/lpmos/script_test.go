@@ -23,13 +23,13 @@ import (
 // testscript's own commands they have:
 //
 //	up FLAGS…         start a node; go on when it is ready
-//	up stop              tell it to end, which it has to do well
+//	up stop              stop it; it must exit cleanly
 //	exits CODE PROG …    run a program that has to end with this code
 //	disk FILE [SEED]     make a disk image with a partition table
 //	backup FILE SECRET   make a backup of a cluster that is gone (backup_test.go)
-//	member DIR ADDRESS   make the directory of a node of two (backup_test.go)
-//	up log PATTERN NAME  put what the pattern's group found in what the node said into $NAME
-//	certificate NAME IP  make NAME.pem, which signs itself, and NAME.key
+//	member DIR ADDRESS   make the directory of one of two nodes (backup_test.go)
+//	up log PATTERN NAME  put what the pattern's group found in the node's log into $NAME
+//	certificate NAME IP  make a self-signed NAME.pem and NAME.key
 //	keep NAME PATTERN    put what the pattern's group found in stdout into $NAME
 //	watch NAME FLAGS…    let "lpmos task watch FLAGS…" run, once it has printed a line
 //	watch-machine NAME … let "lpmos watch" run, in the same way
@@ -80,7 +80,7 @@ func setUp(e *testscript.Env) error {
 	e.Setenv("LPMOS_CONFIG", "")                                                    // and not the file of a node of this host
 	e.Setenv("GORACE", strings.TrimSpace(os.Getenv("GORACE")+" atexit_sleep_ms=0")) // or each command takes a second under -race
 	// This thread, and with it every process it starts, moves into a new network
-	// in which there is lo alone. It is never unlocked: it ends with the script.
+	// that has only lo. It is never unlocked: it ends with the script.
 	runtime.LockOSThread()
 	if err := syscall.Unshare(syscall.CLONE_NEWNET); err != nil {
 		return fmt.Errorf("make a network for the script: %w", err)
@@ -92,7 +92,7 @@ func setUp(e *testscript.Env) error {
 	if err := netlink.LinkSetUp(lo); err != nil {
 		return err
 	}
-	// An address that is no loopback one, for what a node does differently there.
+	// A non-loopback address, where a node behaves differently.
 	elsewhere, err := netlink.ParseAddr("10.9.0.1/32")
 	if err != nil {
 		return err

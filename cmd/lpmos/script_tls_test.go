@@ -15,7 +15,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// makeCertificate makes a certificate that signs itself, with its key.
+// makeCertificate makes a self-signed certificate and its key.
 func makeCertificate(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 2 {
 		ts.Fatalf("usage: certificate NAME IP")

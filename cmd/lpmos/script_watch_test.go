@@ -21,11 +21,10 @@ type watcher struct {
 	mu    sync.Mutex
 	lines []string
 	ended bool
-	more  chan struct{} // closed and made anew at every line and at the end
+	more  chan struct{} // closed and replaced at every line and at the end
 }
 
-// startWatch goes on when the first line has come: what happens from then on
-// has to be told.
+// startWatch returns after the first line: everything later must be reported.
 func startWatch(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) == 0 {
 		ts.Fatalf("usage: watch NAME FLAGS…")

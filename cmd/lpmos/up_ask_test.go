@@ -25,9 +25,9 @@ func TestWhatIsAsked(t *testing.T) {
 		name    string
 		all     []doctor.Candidate
 		servers []netboot.DHCPServer
-		fault   error // of asking for them
+		fault   error // from the query
 		joins   bool
-		hosts   []netip.Addr // that somebody has
+		hosts   []netip.Addr // in use
 		answers string       // a line each
 		want    []config.Interface
 		unasked bool   // there is nothing to choose from

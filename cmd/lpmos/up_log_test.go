@@ -14,7 +14,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/config"
 )
 
-// An event is one line, short, and says nothing to a terminal, whatever is in it.
+// An event is one short line without terminal escapes, whatever it contains.
 func TestLogInjection(t *testing.T) {
 	type odd struct{ Name string }
 	for _, format := range []string{"json", "text"} {

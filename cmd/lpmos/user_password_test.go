@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// A file of Windows' has a mark before the secret, which would be a part of it.
+// A Windows file starts with a BOM, which would become part of the secret.
 func TestAMarkBeforeASecretIsNoticed(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "secret")
@@ -23,7 +23,7 @@ func TestAMarkBeforeASecretIsNoticed(t *testing.T) {
 	if got, err := newPassword(cmd, file, "Password"); err == nil || !strings.Contains(err.Error(), "byte-order mark") {
 		t.Errorf("a new password: %q, %v", got, err)
 	}
-	// What a backup was sealed with has to open it still.
+	// Whatever sealed a backup must still open it.
 	got, err := (&passphraseFlag{file: file}).choose(cmd)
 	if err != nil || got != "\uFEFFcorrect horse battery staple" || !strings.Contains(told.String(), "byte-order mark") {
 		t.Errorf("a passphrase: %q, %v, told %q", got, err, &told)

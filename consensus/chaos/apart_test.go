@@ -14,12 +14,12 @@ import (
 
 const apartEnv = "LPMOS_TEST_APART"
 
-// apart runs the test again in a process with mounts of its own, where it may make
-// small file systems, and reports whether this is the one outside.
+// apart reruns the test in a process with private mounts, where it can create small file systems, and
+// reports whether this is the outer process.
 func apart(t *testing.T) bool {
 	t.Helper()
 	if os.Getenv(apartEnv) != "" {
-		// Nothing of what is mounted here is seen outside.
+		// Nothing mounted here is visible outside.
 		if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
 			t.Fatal(err)
 		}
@@ -43,7 +43,7 @@ func apart(t *testing.T) bool {
 	return true
 }
 
-// onEach runs a test on file systems that tell of a full disk each in their own way.
+// onEach runs a test on file systems that each report a full disk differently.
 func onEach(t *testing.T, test func(t *testing.T, kind string)) {
 	t.Parallel()
 	for _, kind := range []string{"tmpfs", "ext4"} {
@@ -93,7 +93,7 @@ func small(t *testing.T, kind, dir string, mib int) string {
 	return dir
 }
 
-// fill takes all room of a file system; what it returns gives it back.
+// fill uses up a file system's space; the returned func frees it.
 func fill(t *testing.T, dir string) (empty func()) {
 	t.Helper()
 	name := filepath.Join(dir, "filler")

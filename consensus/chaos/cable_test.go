@@ -16,7 +16,7 @@ import (
 type cable struct {
 	mu      sync.Mutex
 	cut     map[[2]string]bool
-	delay   time.Duration // of one way, at most
+	delay   time.Duration // one way, at most
 	steady  bool          // it always takes that long
 	changed chan struct{} // closed when a link changes
 	ports   map[string]*port
@@ -38,7 +38,7 @@ func (w *cable) oneWay(from, to string) { w.change(func() { w.cut[[2]string{from
 func (w *cable) heal()                  { w.change(func() { clear(w.cut) }) }
 func (w *cable) slow(d time.Duration)   { w.change(func() { w.delay = d }) }
 
-// far makes every way take exactly that long.
+// far sets every one-way delay to exactly that.
 func (w *cable) far(d time.Duration) { w.change(func() { w.delay, w.steady = d, true }) }
 
 // split lets nothing through between some nodes and all others.
@@ -161,8 +161,7 @@ func (p *port) Dial(ctx context.Context, address string, kind peernet.Kind) (net
 	return nil, fmt.Errorf("%s refuses", to)
 }
 
-// carry takes bytes from one end to the other when they are due and the way is
-// open. A way that is cut holds them, as TCP does.
+// carry delivers bytes when they are due and the link is up. A cut link holds them, as TCP does.
 func (w *cable) carry(dst, src net.Conn, from, to string) {
 	type parcel struct {
 		b   []byte
@@ -211,7 +210,7 @@ func (w *cable) carry(dst, src net.Conn, from, to string) {
 	}
 }
 
-// reset ends all that the node has open; new connections may be made.
+// reset closes the node's connections; new ones may be made.
 func (p *port) reset() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -221,7 +220,7 @@ func (p *port) reset() {
 	p.open = nil
 }
 
-// Close takes the node off the cable at once: what it had open ends.
+// Close unplugs the node at once, ending its connections.
 func (p *port) Close() error {
 	p.once.Do(func() { close(p.closed) })
 	p.mu.Lock()

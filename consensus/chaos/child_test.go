@@ -25,8 +25,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// childNode makes this binary a node of its own process, which is killed: it
-// answers clients over HTTP on loopback until its end.
+// childNode runs this binary as a node process, which answers clients over loopback HTTP until it is
+// killed.
 const childNode = "LPMOS_TEST_CHAOS_NODE"
 
 // plan is what a child is told.
@@ -109,7 +109,7 @@ func serve(raw string) error {
 		fmt.Fprintln(os.Stderr, p.ID, "failed:", err)
 		os.Exit(2)
 	}()
-	// The end of the parent is the end of the child; its word is a close in peace.
+	// The child dies with its parent, and closes cleanly when told to.
 	line, _ := bufio.NewReader(os.Stdin).ReadString('\n')
 	if line != "" {
 		return n.Close()
@@ -326,7 +326,7 @@ func (p *processes) ask(i int, o order) told {
 	return t
 }
 
-// leader is the place of the node that all in reach follow, -1 for none.
+// leader is the index of the node all reachable ones follow, or -1.
 func (p *processes) leader() int {
 	for i := range p.nodes {
 		if p.nodes[i].cmd == nil {

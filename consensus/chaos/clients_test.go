@@ -37,7 +37,7 @@ func honest() access {
 	}
 }
 
-// story is what happened, as those saw it who asked.
+// story is the history as the clients saw it.
 type story struct {
 	access access
 	clock  atomic.Int64 // counts calls and returns
@@ -46,7 +46,7 @@ type story struct {
 
 	mu      sync.Mutex
 	ops     []porcupine.Operation
-	open    []int             // in ops: what nobody knows the end of
+	open    []int             // in ops: outcome unknown
 	journal map[erasure][]int // which boots have erased, by what they were granted
 	missing []string          // grants without an approval
 	failed  int
@@ -191,7 +191,7 @@ func (s *story) ask(client int, n *consensus.Node, in input, atMost time.Duratio
 			s.mu.Lock()
 			s.failed++
 			s.mu.Unlock()
-			return // it was not taken
+			return // it was not accepted
 		default:
 			out.result = uncertain
 		}
@@ -208,7 +208,7 @@ func (s *story) ask(client int, n *consensus.Node, in input, atMost time.Duratio
 	s.ops = append(s.ops, op)
 }
 
-// erase is a disk that is written by whoever was let.
+// erase records a disk write by whoever was granted it.
 func (s *story) erase(in input, result any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -260,7 +260,7 @@ func (s *story) run(w *world, clients int, random *rand.Rand, over <-chan struct
 	all.Wait()
 }
 
-// judge finds what must not be in the story.
+// judge finds violations in the story.
 func (s *story) judge(atMost time.Duration) (porcupine.CheckResult, []string) {
 	verdict := porcupine.CheckOperationsTimeout(machine.ToModel(), s.ops, atMost)
 	var wrong []string

@@ -16,7 +16,7 @@ func percentile(d []time.Duration, p float64) time.Duration {
 	return d[min(len(d)-1, int(float64(len(d))*p))].Round(time.Millisecond)
 }
 
-// steady is the place of the leader once the cluster is whole.
+// steady is the index of the leader once the cluster is whole.
 func (p *processes) steady() int {
 	p.t.Helper()
 	p.whole()

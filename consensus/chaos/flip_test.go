@@ -106,7 +106,7 @@ func TestAFlippedBitIsToldOrHarmless(t *testing.T) {
 			defer w.close()
 			begin(t, w.slots[0].node.Load(), honest())
 			for k := range min(together, flips-first) {
-				// Something to lose, in snapshots and behind them.
+				// Something to lose, in snapshots and after them.
 				for i := range 10 + random.IntN(100) {
 					if _, err := w.any().node.Load().Propose(t.Context(), node(fmt.Sprintf("f%d-%d", k, i))); err != nil {
 						t.Fatal(err)
@@ -118,7 +118,7 @@ func TestAFlippedBitIsToldOrHarmless(t *testing.T) {
 				w.stop(victim)
 				was.promise = promiseOf(t, victim.dir)
 				where := flip(t, victim.dir, random)
-				// Alone at first: what it has, it has of itself.
+				// Alone at first, so all it has comes from its disk.
 				w.cable.split(map[string]bool{victim.id: true}, w.ids())
 				n, err := consensus.Open(w.config(victim))
 				switch {

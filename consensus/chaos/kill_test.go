@@ -20,7 +20,7 @@ type diary struct {
 	retried map[string][2]uint64 // by task: the generation at least, and at most
 	wrong   []string
 	acked   *atomic.Int64
-	lost    int // operations whose end is not known
+	lost    int // operations with unknown outcome
 }
 
 func (d *diary) note(format string, args ...any) {
@@ -28,7 +28,7 @@ func (d *diary) note(format string, args ...any) {
 }
 
 // write works on a node until it is told to stop: tasks are made, each under a
-// name that can be had once, and one of them is retried again and again.
+// unique name, and one of them is retried again and again.
 func (d *diary) write(p *processes, home int, stop <-chan struct{}) {
 	own, generation := "", uint64(0)
 	for k := 0; ; k++ {

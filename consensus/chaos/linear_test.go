@@ -27,9 +27,8 @@ func number(name string, short int) int {
 	return short
 }
 
-// bubble runs f in a time of its own. Who asks Raft something as it ends may never
-// be answered (see await in consensus/raft.go), and a goroutine waits for good: that
-// is known, and no other is let pass.
+// bubble runs f in fake time. A call to Raft during shutdown may never be answered (see await in
+// consensus/raft.go), which leaks a goroutine. Only that known leak is tolerated.
 func bubble(t *testing.T, f func(t *testing.T)) {
 	t.Helper()
 	defer func() {
@@ -55,7 +54,7 @@ func bubble(t *testing.T, f func(t *testing.T)) {
 	synctest.Test(t, f)
 }
 
-// logOf is where nodes write what they do, if somebody wants to know.
+// logOf is where nodes log, if logging is on.
 func logOf(t *testing.T, name string) io.Writer {
 	dir := os.Getenv("LPMOS_CHAOS_LOG")
 	if dir == "" {

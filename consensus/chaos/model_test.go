@@ -9,8 +9,8 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// The model is what one task and its machine are to those who use them, written
-// down apart from the rules it is held against.
+// The model describes one task and its machine as clients see them, independently of the rules it is
+// checked against.
 type model struct {
 	status      wire.Status
 	generation  int
@@ -30,7 +30,7 @@ const (
 	complete kind = "complete" // the same
 	cancel   kind = "cancel"
 	retry    kind = "retry"
-	report   kind = "report" // the machine boots anew
+	report   kind = "report" // the machine reboots
 	read     kind = "read"   // verified
 )
 
@@ -54,7 +54,7 @@ const (
 	uncertain result = "uncertain" // it happened some time, or never
 )
 
-// step is what a command makes of the task.
+// step applies a command to the task.
 func step(m model, in input) (model, result) {
 	open := m.status == wire.StatusPendingApproval || m.status == wire.StatusApproved || m.status == wire.StatusInstalling
 	agent := in.boot == m.boot && in.generation == m.generation

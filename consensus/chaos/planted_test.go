@@ -75,7 +75,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 				if !is {
 					return plain.propose(ctx, n, b)
 				}
-				// A look in the place of a compare-and-set.
+				// A read instead of a compare-and-set.
 				var may bool
 				n.View(func(s *fleet.State) {
 					t := s.Task(in.TaskID)

@@ -19,7 +19,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// world is a cluster on a cable, and the one goroutine that troubles it.
+// world is a cluster on a cable, and the one goroutine that adds faults.
 type world struct {
 	t      *testing.T
 	cable  *cable
@@ -29,7 +29,7 @@ type world struct {
 	lives  int
 	log    io.Writer
 	faults map[string]int // how many of each kind
-	behind func()         // waits for what was let die
+	behind func()         // waits for dying nodes
 	tune   func(s *slot, c *consensus.Config)
 }
 
@@ -105,7 +105,7 @@ func (w *world) until(what string, is func() bool) {
 	}
 }
 
-// order waits until all run, know each other and as many vote as should.
+// order waits until all run, know each other and the right number vote.
 func (w *world) order() {
 	w.t.Helper()
 	votes := min(5, (len(w.slots)+1)/2*2-1)
@@ -156,7 +156,7 @@ func (w *world) config(s *slot) consensus.Config {
 	return c
 }
 
-// stop closes a node in peace.
+// stop closes a node cleanly.
 func (w *world) stop(s *slot) {
 	if n := s.node.Swap(nil); n != nil {
 		if err := n.Close(); err != nil {
@@ -171,12 +171,11 @@ func (w *world) kill(s *slot) {
 	w.stop(s)
 }
 
-// crash leaves a node to itself, off the cable, and goes on with a copy of what it
-// had on disk.
+// crash unplugs and abandons a node, and continues with a copy of its disk.
 func (w *world) crash(s *slot) {
 	n := s.node.Swap(nil)
 	s.port.Close()
-	// What was under way reaches the disk or not; then a copy is of one moment.
+	// Let pending writes land or fail, so that the copy is consistent.
 	var was any
 	for deadline := time.Now().Add(5 * time.Second); time.Now().Before(deadline); time.Sleep(400 * time.Millisecond) {
 		is := fmt.Sprint(n.Stats()["log_index"], n.Stats()["term"], n.Stats()["snapshot_index"])
@@ -227,7 +226,7 @@ func (w *world) ids() (out []string) {
 	return out
 }
 
-// trouble makes one fault, and mends it after a while.
+// trouble injects one fault and later repairs it.
 func (w *world) trouble() {
 	victim := w.any()
 	if w.random.IntN(2) == 0 {
@@ -309,7 +308,7 @@ func (w *world) rearrange(victim *slot, note func(string)) {
 			by = w.any().node.Load()
 		}
 		if by.Remove(w.within(5*time.Second), victim.id, "chaos") != nil {
-			return // it may be half done; admit below mends that
+			return // it may be half done; admit below fixes that
 		}
 		w.stop(victim)
 		victim.fresh = true

@@ -14,12 +14,10 @@ const firstPort = 20000
 
 var ports atomic.Int32
 
-// Address is a TCP address of loopback that nobody has now and that stays
-// free for who is to listen there later: a child that gets it on its command
-// line, or a node that is started again. A port the kernel chose would not:
-// between the choice and the use any process may be given it. So the host is
-// one of this process alone, as far as 127.0.0.0/8 allows, and the port is
-// none that kernels choose.
+// Address returns a loopback TCP address that is free now and stays free for a later listener: a child
+// that gets it on its command line, or a restarted node. A kernel-chosen port could go to any process
+// in the meantime. So the host is unique to this process, as far as 127.0.0.0/8 allows, and the port
+// is outside the ephemeral range.
 func Address(t testing.TB) string {
 	t.Helper()
 	pid := os.Getpid()
@@ -28,7 +26,7 @@ func Address(t testing.TB) string {
 		address := fmt.Sprintf("%s:%d", host, firstPort+ports.Add(1))
 		l, err := net.Listen("tcp", address)
 		if err != nil {
-			continue // somebody who listens on all addresses, or another process's host
+			continue // a listener on all addresses, or another process's host
 		}
 		l.Close()
 		return address

@@ -22,7 +22,7 @@ type Cluster struct {
 	tune  func(i int, c *consensus.Config)
 }
 
-// Name of the node at place i, which is its id too.
+// Name of the node at index i, which is its id too.
 func Name(i int) string { return fmt.Sprintf("n%d", i+1) }
 
 // NewCluster starts n nodes and waits until they are one cluster in which all
@@ -56,7 +56,7 @@ func NewCluster(t testing.TB, n int, tune func(i int, c *consensus.Config)) *Clu
 		Propose[*fleet.Node](t, c.Nodes[i], fleet.PutNode{Node: fleet.Node{ID: Name(i), Name: Name(i), RegionID: "dc1", Level: fleet.Level, ClusterAddress: c.addrs[i]}})
 	}
 	c.Until("all nodes vote that should", func() bool {
-		// On every node: what the leader alone knows of is not agreed on yet.
+		// Check every node: what only the leader knows is not committed yet.
 		for _, node := range c.Nodes {
 			votes, members := 0, node.Status().Members
 			for _, m := range members {
@@ -73,7 +73,7 @@ func NewCluster(t testing.TB, n int, tune func(i int, c *consensus.Config)) *Clu
 	return c
 }
 
-// Start starts the node at place i on its directory, which is new or has been used.
+// Start starts node i on its directory, new or used.
 func (c *Cluster) Start(i int) {
 	c.t.Helper()
 	port, err := c.Net.Join(Name(i), c.addrs[i])
@@ -103,7 +103,7 @@ func (c *Cluster) Ready(i int) {
 	}
 }
 
-// Stop closes the node at place i, if it runs.
+// Stop closes node i, if it runs.
 func (c *Cluster) Stop(i int) error {
 	n := c.Nodes[i]
 	c.Nodes[i] = nil
@@ -113,11 +113,10 @@ func (c *Cluster) Stop(i int) error {
 	return n.Close()
 }
 
-// Dir of the node at place i.
+// Dir of the node at index i.
 func (c *Cluster) Dir(i int) string { return c.dirs[i] }
 
-// Leader is the place of the node that leads, as soon as all that run and are in
-// reach of it agree.
+// Leader returns the leader's index, once all running nodes that can reach it agree.
 func (c *Cluster) Leader() int {
 	c.t.Helper()
 	at := -1
@@ -128,7 +127,7 @@ func (c *Cluster) Leader() int {
 	return at
 }
 
-// Others are the places of all nodes but one.
+// Others lists the indexes of all nodes but one.
 func (c *Cluster) Others(i int) (out []int) {
 	for j := range c.Nodes {
 		if j != i {
@@ -141,7 +140,7 @@ func (c *Cluster) Others(i int) (out []int) {
 // Isolate cuts a node off from all others.
 func (c *Cluster) Isolate(i int) { c.Net.Isolate(Name(i)) }
 
-// Until waits for something that the nodes bring about.
+// Until waits for the nodes to meet a condition.
 func (c *Cluster) Until(what string, is func() bool) {
 	c.t.Helper()
 	for deadline := time.Now().Add(30 * time.Second); !is(); {

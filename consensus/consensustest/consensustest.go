@@ -49,7 +49,7 @@ func Node(t testing.TB) *consensus.Node {
 	return Open(t, Config(t.TempDir()))
 }
 
-// Propose puts a command in the log, which must not be refused, and gives its
+// Propose puts a command in the log, which must not be refused, and returns its
 // result as the type the rule returns.
 func Propose[T any](t testing.TB, n *consensus.Node, body fleet.Body) T {
 	t.Helper()

@@ -19,13 +19,13 @@ func Image() fleet.PutImage {
 }
 
 // OneWord is the policy under which one person may have any number of machines
-// erased, as tests with many of them need it.
+// erased, as tests with many of them require.
 func OneWord() fleet.PutPolicy {
 	return fleet.PutPolicy{ApprovalCap: 1000, ApprovalWindow: time.Minute, SecondApprover: fleet.SecondNever, By: "ann"}
 }
 
-// Fleet is a state with machines, each installed so many times, come to be by the
-// commands that it would come to be by in life.
+// Fleet is a state with machines, each installed the given number of times, built with the same
+// commands as in production.
 func Fleet(t testing.TB, machines, installs int) *fleet.State {
 	t.Helper()
 	s := fleet.NewState()
@@ -52,12 +52,11 @@ func Fleet(t testing.TB, machines, installs int) *fleet.State {
 }
 
 // Server is the first report of machine number n. do proposes a command and
-// gives its result.
+// returns its result.
 func Server(n int, do func(fleet.Body) any) { report(n, 0, do) }
 
-// Install is everything that happens to machine number n from the wish to
-// install it for the kth time to the word of the system that came up, and the
-// report of the agent that looks at it afterwards.
+// Install takes machine n through its kth install: from the request to the installed system's report,
+// and the agent's report afterwards.
 func Install(n, k int, do func(fleet.Body) any) {
 	id, host, phone := taskID(n, k), fmt.Sprintf("web-%05d", n), fmt.Sprintf("%016x%016x", n, k)
 	t := do(fleet.CreateTask{ID: id, RegionID: "dc1", TargetMAC: mac(n, 0), PhoneToken: phone,

@@ -21,8 +21,8 @@ func nodes(ids ...string) (out []Body) {
 	return out
 }
 
-// lent draws who lends what, a run of blocks a word: "a:100-199 b:7-9>a" says
-// that a wants b's second; "(c)" in place of a node has let go of it.
+// lent shows who leases what, one word per run of blocks: "a:100-199 b:7-9>a" means a wants b's
+// second; "(c)" means c has released it.
 func lent(p *Pool) string {
 	var out []string
 	for _, b := range p.Blocks {
@@ -153,7 +153,7 @@ func TestABlockOfANodeThatIsGoneRestsBeforeAnotherTakesIt(t *testing.T) {
 	r.must(claim("b", "1", "4"))
 	r.lent("(a):1-1 (a):2-2 (a):3-3 (a):4-4")
 	r.refused(Conflict, claim("a", "1", "4"))
-	r.must(YieldPool{NodeID: "a", Network: lan, Blocks: []int{0}}) // is not its any more
+	r.must(YieldPool{NodeID: "a", Network: lan, Blocks: []int{0}}) // no longer owned
 	r.at = r.s.Pool(lan).Blocks[0].FreedAt.Add(blockGrace - 2*time.Second)
 	if err := r.refused(Conflict, take); !strings.Contains(err.Message, "free at 2026-03-02T14:00:06Z") {
 		t.Errorf("too early it says %q", err.Message)
@@ -188,13 +188,13 @@ func TestARangeThatChangesTakesNothingFromAnother(t *testing.T) {
 	r.must(claim("a", "10", "13"), claim("b", "10", "13"))
 	r.yield("a")
 	r.lent("a:10-10 a:11-11 b:12-12 b:13-13")
-	// a's range moves down by two and grows: what it leaves rests, what nobody has is its.
+	// a's range moves down by two and grows: what it leaves rests, and it gets what is free.
 	r.must(claim("a", "8", "11"))
 	r.lent("a:10-10 a:11-11 b:12-12 b:13-13 a:8-8 a:9-9")
 	r.must(claim("a", "8", "10"))
 	r.lent("a:10-10 (a):11-11 b:12-12 b:13-13 a:8-8 a:9-9")
-	// b's range covers all of it. It does not get what rests, nor what is a's; it
-	// has a fair part of the six that are lent, less one it may ask for.
+	// b's range covers it all. It gets neither resting blocks nor a's; it has a fair share of the six in
+	// use, less one it may ask for.
 	r.must(claim("b", "8", "14"))
 	r.lent("a:10-10 (a):11-11 b:12-12 b:13-13 a:8-8 a:9-9 b:14-14")
 	r.refused(Conflict, TakePool{NodeID: "b", Network: lan, Blocks: []int{1}})
@@ -237,8 +237,8 @@ func TestABlockIsCutWhereTheRangeEnds(t *testing.T) {
 	checkPool(t, r.s, p)
 }
 
-// checkPool wants blocks that do not overlap, each with an owner who is a member
-// or has let go of it, and wanted by a member.
+// checkPool checks that blocks do not overlap, are owned by a member or released, and are wanted only
+// by members.
 func checkPool(t interface{ Fatalf(string, ...any) }, s *State, p *Pool) {
 	for i, b := range p.Blocks {
 		sp := b.span()
@@ -259,7 +259,7 @@ func checkPool(t interface{ Fatalf(string, ...any) }, s *State, p *Pool) {
 	}
 }
 
-// Lender is the id of the node that may lend the address, or "".
+// Lender is the id of the node that may lease the address, or "".
 func (p *Pool) Lender(addr netip.Addr) string {
 	addr = addr.Unmap()
 	if !addr.Is4() {

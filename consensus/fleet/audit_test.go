@@ -16,7 +16,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// from is a command as somebody has asked for it through a door.
+// from is a command with the origin of its request.
 func (r *rig) from(o Origin, b Body) Command {
 	r.t.Helper()
 	c := r.command(b)
@@ -46,7 +46,7 @@ func TestACommandSaysWhoAskedForIt(t *testing.T) {
 	}
 }
 
-// Whom the door has let in counts, whatever the command says.
+// The authenticated user counts, whatever the command says.
 func TestTheAuditTellsWhoAskedAndFromWhere(t *testing.T) {
 	r := at(t, wire.StatusPendingApproval)
 	c := r.from(Origin{Name: "oli", From: "192.0.2.7"}, r.approve("t1")) // which says: by ann
@@ -127,7 +127,7 @@ func trail(t *testing.T) (*rig, []*AuditRecord) {
 func TestAnAuditThatWasChangedIsNamed(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(rs []*AuditRecord) []*AuditRecord
-		want   string // "" if it is whole
+		want   string // "" if it is intact
 	}{
 		"whole":                {func(rs []*AuditRecord) []*AuditRecord { return rs }, ""},
 		"empty":                {func([]*AuditRecord) []*AuditRecord { return nil }, ""},
@@ -167,7 +167,7 @@ func TestAnAuditThatWasChangedIsNamed(t *testing.T) {
 	}
 }
 
-// Others can check the chain with what every system has: a line of the export
+// Others can check the chain with standard tools: a line of the export
 // without its last member, and SHA-256.
 func TestAHashIsThatOfTheLineWithoutIt(t *testing.T) {
 	_, rs := trail(t)
@@ -273,7 +273,7 @@ func TestTheNewestTwentyInstallsOfAMachineAreKept(t *testing.T) {
 	r.must(PutPolicy{ApprovalCap: 1000, ApprovalWindow: maxWindow, SecondApprover: SecondNever, By: "ann"})
 	for i := range maxEvidence + 5 {
 		id := fmt.Sprintf("t%02d", i)
-		r.at = r.at.Add(time.Hour) // one person's word is enough then
+		r.at = r.at.Add(time.Hour) // one approval is enough then
 		r.must(create(id), report("boot-"+id))
 		r.install(id)
 		if i < maxEvidence+3 {

@@ -56,8 +56,7 @@ func (r *rack) server(i int) wire.Inventory {
 	return inv
 }
 
-// largeFleet has as many machines, and tasks that were all carried out, in the
-// way rules make them.
+// largeFleet has that many machines and completed tasks, as the rules would create them.
 func largeFleet(t testing.TB, machines, tasks int) *State {
 	t.Helper()
 	s, index, at := NewState(), uint64(0), time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -96,7 +95,7 @@ func largeFleet(t testing.TB, machines, tasks int) *State {
 	return s
 }
 
-// random is as hard to pack as what tokens and hashes are made of.
+// random is as incompressible as tokens and hashes.
 func random(n int) string {
 	return fmt.Sprintf("%x", sha256.Sum256([]byte{byte(n), byte(n >> 8), byte(n >> 16)}))
 }

@@ -170,7 +170,7 @@ func wantAudit(t *testing.T, r *rig, want ...string) {
 func TestWhatIsDecidedAndDoneAboutADiskIsInTheAudit(t *testing.T) {
 	r := newRig(t)
 	r.must(debian(), create("t1"), report("boot-1"))
-	r.must(r.approve("t1"), r.approve("t1")) // told twice, noted once
+	r.must(r.approve("t1"), r.approve("t1")) // sent twice, noted once
 	r.must(r.start("t1"))
 	r.must(r.finish("t1", diskBroke))
 	r.must(RetryTask{TaskID: "t1", By: "bob", PhoneToken: "2"})

@@ -14,7 +14,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// anyBody draws a command out of few enough names that they meet each other.
+// anyBody draws a command, using few enough names that they collide.
 func anyBody(t *rapid.T, r *rig) Body {
 	fresh := fmt.Sprintf("%04d", r.index)
 	macs := []string{mac1, mac2, "52:54:00:00:00:03"}
@@ -127,7 +127,7 @@ func anyBody(t *rapid.T, r *rig) Body {
 	}
 }
 
-// anyGuardBody is anyBody of what stands between a word and a disk.
+// anyGuardBody is anyBody for the guards between approval and disk.
 func anyGuardBody(t *rapid.T, task, machine string) Body {
 	switch rapid.IntRange(0, 6).Draw(t, "guard kind") {
 	case 6:
@@ -156,7 +156,7 @@ func anyGuardBody(t *rapid.T, task, machine string) Body {
 	}
 }
 
-// anyBootBody is anyBody of boots into profiles.
+// anyBootBody is anyBody for profile boots.
 func anyBootBody(t *rapid.T, r *rig, machine, fresh string) Body {
 	wish, m := "none", r.s.Machine(machine)
 	if m != nil && m.NextBoot != nil {
@@ -191,7 +191,7 @@ func anyBootBody(t *rapid.T, r *rig, machine, fresh string) Body {
 	return b
 }
 
-// anyClusterBody is anyBody of what nodes ask about their cluster.
+// anyClusterBody is anyBody for nodes' cluster commands.
 func anyClusterBody(t *rapid.T, r *rig) Body {
 	node := rapid.SampledFrom([]string{"n1", "n2", "n3"}).Draw(t, "node")
 	id := rapid.SampledFrom([]string{"", "a", "b"}).Draw(t, "id")
@@ -226,7 +226,7 @@ func keysOf[T any](values []T, key func(T) string) (out []string) {
 	return out
 }
 
-// mirror is what a viewer knows who got every event.
+// mirror is the state of a viewer that got every event.
 type mirror struct {
 	tasks    map[string]*Task
 	machines map[string]*Machine
@@ -327,7 +327,7 @@ func TestNoSequenceOfCommandsBreaksAnInvariant(t *testing.T) {
 		r.s.past.unpacked = 1 // so that most of what is past is packed
 		seen := newMirror()
 		handedOut := map[any]string{}
-		// twin is a node that began with a snapshot of the other, lately.
+		// twin is a node started from a recent snapshot of the other.
 		var twin *State
 		var done []Command
 		step := func(b Body) {
@@ -496,8 +496,8 @@ func checkInvariants(t *rapid.T, s *State) {
 	}
 }
 
-// erasingRequest is the machine, as it is now, that the command would hand a profile that
-// may erase, or nil.
+// erasingRequest returns the current record of the machine the command would give an erasing profile,
+// or nil.
 func erasingRequest(s *State, b Body) *Machine {
 	if take, is := b.(TakeBoot); is {
 		if m := s.MachineByMAC(take.MAC); m != nil && m.NextBoot != nil && m.NextBoot.Erases && m.NextBoot.ID == take.ID {
@@ -507,8 +507,8 @@ func erasingRequest(s *State, b Body) *Machine {
 	return nil
 }
 
-// checkTaken: what a machine was given that may erase was approved for this very
-// machine, with these disks and what lies on them.
+// checkTaken: an erasing profile given to a machine was approved for that very machine, with these
+// disks and contents.
 func checkTaken(t *rapid.T, m *Machine) {
 	p := m.NextBoot.Plan
 	if p.MachineID != m.ID || p.SystemUUID != m.IDs.UUID || p.SystemSerial != m.IDs.Serial {
@@ -525,8 +525,8 @@ func checkTaken(t *rapid.T, m *Machine) {
 	}
 }
 
-// anyMixUp draws a command out of what mixes up two machines with one card, of which
-// one is asked to boot what erases.
+// anyMixUp draws commands that confuse two machines sharing a card, one of which is to boot an erasing
+// profile.
 func anyMixUp(t *rapid.T, r *rig) Body {
 	m := r.s.Machine("m1")
 	switch rapid.IntRange(0, 8).Draw(t, "kind") {
@@ -593,7 +593,7 @@ func checkBoots(t *rapid.T, s *State, m *Machine) {
 	}
 }
 
-// restoredOf is the state as a snapshot gives it, which has to be the same.
+// restoredOf round-trips the state through a snapshot; it must not change.
 func restoredOf(t *rapid.T, s *State) *State {
 	var b bytes.Buffer
 	if err := s.Snapshot().Write(&b); err != nil {

@@ -31,7 +31,7 @@ func TestACommandIsDoneOnce(t *testing.T) {
 		name string
 		rig  func() *rig
 		body func(r *rig) Body
-		same bool // the result is the very value
+		same bool // the result is identical
 	}{
 		{"a task made", func() *rig { r := newRig(t); r.must(debian()); return r }, func(*rig) Body { return create("t1") }, true},
 		{"a task started", func() *rig { return at(t, wire.StatusApproved) }, func(r *rig) Body { return r.start("t1") }, true},
@@ -68,7 +68,7 @@ func TestACommandIsDoneOnce(t *testing.T) {
 			if asJSON(gotErr) != asJSON(err) || fmt.Sprint(gotErr) != fmt.Sprint(err) {
 				t.Errorf("again it is refused with %+v, it was with %+v", gotErr, err)
 			}
-			// What it gives is what it is by now, and so says who comes from a snapshot.
+			// It returns the current value, as does a node restored from a snapshot.
 			restored, err := Restore(bytes.NewReader(snapshotOf(t, r.s)))
 			if err != nil {
 				t.Fatal(err)
@@ -125,7 +125,7 @@ func TestARepeatThatComesTooLateIsUncertain(t *testing.T) {
 		if _, err := apply(s, late); ErrorCode(err) != Uncertain || s.Node("n1") != before {
 			t.Errorf("%s: too late it gives %v", name, err)
 		}
-		// One that was asked for first when its id would still be kept was not done.
+		// A command recent enough that its id would still be kept was not applied.
 		fresh := late
 		fresh.ID, fresh.Since = "fresh", s.done.floor
 		if _, err := apply(s, fresh); err != nil || s.Node("n1") == before {

@@ -18,12 +18,11 @@ import (
 
 var update = flag.Bool("update", false, "write the newest log of testdata again; never do this to a released one")
 
-// keptLogs are logs as releases have written them, each with the state it gives.
-// A kind that comes later goes into the newest, or into one more.
+// keptLogs are logs written by releases, each with its resulting state. A new kind goes into the
+// newest log, or into another one.
 var keptLogs = []string{"testdata/log-v3-addresses", "testdata/log-v3", "testdata/log-level1", "testdata/log-level2"}
 
-// writeLog makes the newest log: what came with level 2, before and after the cluster
-// is there.
+// writeLog writes the newest log: level 2 features, before and after the cluster reaches that level.
 func writeLog(t *testing.T, name string) {
 	r := newRig(t)
 	var out bytes.Buffer
@@ -63,7 +62,7 @@ func writeLog(t *testing.T, name string) {
 	}
 }
 
-// readLog gives the entries of a kept log.
+// readLog returns the entries of a kept log.
 func readLog(t testing.TB, name string) [][]byte {
 	t.Helper()
 	b, err := os.ReadFile(name + ".jsonl")
@@ -169,8 +168,7 @@ func TestAnEntryOfANewerNodeIsRecognised(t *testing.T) {
 	}
 }
 
-// What an older node would drop in silence it does not read at all; what says nothing of
-// that it still reads.
+// An older node refuses an entry it would silently drop data from, and still reads the others.
 func TestASnapshotWithWhatIsNewIsNotForOlderNodes(t *testing.T) {
 	version := func(r *rig) int {
 		h, _, _ := bytes.Cut(snapshotOf(t, r.s), []byte("\n"))

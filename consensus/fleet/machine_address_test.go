@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// assignRig has node n1 lending 10.0.0.100-199, machine m1, and m2 with two cards.
+// assignRig has node n1 leasing 10.0.0.100-199, machine m1, and m2 with two cards.
 func assignRig(t *testing.T) *rig {
 	r := newRig(t)
 	two := seen("m2", uuid2, "SER2", mac2, "52:54:00:00:00:03")
@@ -34,8 +34,8 @@ func TestAPersonGivesAMachineAnAddress(t *testing.T) {
 	if len(r.s.audit) != n || len(r.events) != 0 {
 		t.Error("the same again is told again")
 	}
-	// It boots with it, or from elsewhere: it has what it was given, and what it had stays
-	// its own, for a node that has not heard of that.
+	// Whether it boots with it or from elsewhere, it has the assigned address, and keeps its old one for
+	// nodes that have not heard yet.
 	for i, ip := range []string{"10.0.0.20", "10.0.0.130"} {
 		again := report(fmt.Sprintf("boot-%d", i+2))
 		again.IP = ip
@@ -44,7 +44,7 @@ func TestAPersonGivesAMachineAnAddress(t *testing.T) {
 			t.Errorf("seen with %s it has %v and keeps %v", ip, m.Assigned, m.Addresses)
 		}
 	}
-	// What is taken back it may use until its lease is over: nobody else gets it before.
+	// It may use a withdrawn address until its lease ends; only then can others get it.
 	r.must(give("10.0.0.21"), give(""))
 	if m := r.machine("m1"); m.Assigned != nil || m.AddressOf(mac1) != "10.0.0.110" || r.s.MachineByAddress("10.0.0.21") != nil {
 		t.Errorf("what was taken back is still there: %v, %v", m.Assigned, m.Addresses)
@@ -64,7 +64,7 @@ func TestAPersonGivesAMachineAnAddress(t *testing.T) {
 	r.must(DeleteMachine{MachineID: "m2"}, AssignAddress{MachineID: "m1", Address: "10.0.0.21"}) // it is gone
 }
 
-// An agent that still has what was taken back from its machine does not make that its own.
+// An agent still using a withdrawn address does not reclaim it for its machine.
 func TestAnAddressThatWasTakenBackDoesNotComeBack(t *testing.T) {
 	r := assignRig(t)
 	kept := r.machine("m1").AddressOf(mac1)
@@ -76,13 +76,13 @@ func TestAnAddressThatWasTakenBackDoesNotComeBack(t *testing.T) {
 		t.Errorf("it has %s, and kept %s before", got, kept)
 	}
 	r.at = r.at.Add(leaseGrace)
-	r.must(still) // by now it was lent it, or set up with it
+	r.must(still) // by now it is leased or configured
 	if got := r.machine("m1").AddressOf(mac1); got != "10.0.0.20" {
 		t.Errorf("it has %s", got)
 	}
 }
 
-// What the card has out of the pool may be made its own, and stays when that is taken back.
+// A card's pool address can be assigned to it, and remains when that is withdrawn.
 func TestAnAddressThatACardKeepsMayBeGivenToIt(t *testing.T) {
 	r := assignRig(t)
 	r.must(AssignAddress{MachineID: "m1", Address: "10.0.0.110"})

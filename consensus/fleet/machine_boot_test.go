@@ -132,8 +132,8 @@ func TestWhatAMachineBoots(t *testing.T) {
 }
 
 // A card that firmware boots from but Linux has no driver for: the agent comes up
-// on another one, and the machine has to be known by both, or it would go round
-// between the agent and its disk for ever.
+// on another one, and the machine has to be known by both, or it would loop
+// between the agent and its disk forever.
 func TestAMachineIsKnownByTheCardItsFirmwareBootsFrom(t *testing.T) {
 	r := newRig(t)
 	b := report("b1")

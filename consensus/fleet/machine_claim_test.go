@@ -17,7 +17,7 @@ func (r *rig) claimed(boot, code, key string) ReportMachine {
 	return b
 }
 
-// alarms counts what the audit says of them.
+// alarms counts the alarms in the audit.
 func (r *rig) alarms() (n int) {
 	for _, a := range r.s.Audit(maxAudit) {
 		if strings.HasPrefix(a.What, "ALARM") {
@@ -80,7 +80,7 @@ func TestTwoMachinesWithOneMACTakeTheSessionFromEachOtherOnce(t *testing.T) {
 	if got := r.machine("m1").SessionHash; got != "clone" {
 		t.Fatalf("a machine that starts anew does not get its session: %s", got)
 	}
-	// A machine that started anew is not heard under its old session. This one is.
+	// A rebooted machine never uses its old session. This one does.
 	r.alarming(r.claimed("boot-1", "c1", "ours"))
 	if task := r.task("t1"); task.Status != wire.StatusNeedsReview || r.alarms() != 1 {
 		t.Errorf("the task is %s after %d alarms", task.Status, r.alarms())
@@ -100,7 +100,7 @@ func TestAClaimIsOfUseOnceAndForAWhile(t *testing.T) {
 	if r.s.UsedClaim("c1") != nil || r.s.UsedClaim("c4") == nil {
 		t.Errorf("claims kept: %+v", r.s.claims)
 	}
-	// A machine that was forgotten is known anew by the agent it has.
+	// A deleted machine is registered again by its running agent.
 	r.must(CancelTask{TaskID: "t1", By: "ann"}, DeleteMachine{MachineID: "m1"}, r.claimed("boot-4", "c5", "next"))
 }
 
@@ -205,7 +205,7 @@ func TestAnAgentThatLivesOnAfterItsSessionWasTakenGivesOneAlarm(t *testing.T) {
 	first := r.claimed("boot-1", "c1", "ours")
 	first.NewID = "m1"
 	r.must(debian(), create("t1"), first)
-	r.at = r.at.Add(time.Hour) // its code is of no use any more, and says nothing
+	r.at = r.at.Add(time.Hour) // its code has expired, and proves nothing
 	r.must(r.claimed("boot-2", "c2", "clone"))
 	r.must(r.approve("t1"), NoteDisplaced{SessionHash: "nobody's"}, NoteDisplaced{SessionHash: "clone"}, NoteDisplaced{})
 	if r.alarms() != 0 || r.task("t1").Status != wire.StatusApproved {
@@ -244,7 +244,7 @@ func TestAFastClockDoesNotMakeAUsedClaimGoodAgain(t *testing.T) {
 	other.Claim, other.ClaimMAC = "c9", mac2
 	r.at = now.Add(23 * time.Hour)
 	other.ClaimExpires = r.at.Add(time.Minute)
-	r.must(other) // by way of a node whose clock is ahead
+	r.must(other) // via a node whose clock is ahead
 	r.at = now
 	r.alarming(r.claimed("boot-x", "c1", "theirs"))
 	if m := r.machine("m1"); m.SessionHash != "ours" || r.alarms() != 1 {

@@ -54,7 +54,7 @@ func TestAMachineWhoseAgentNeverReportsIsHeld(t *testing.T) {
 			if content(t, r.s) != before {
 				t.Error("asking again while it waits changed something")
 			}
-			// A node that begins with a snapshot has it wait, too.
+			// A node started from a snapshot holds it too.
 			restored, err := Restore(bytes.NewReader(snapshotOf(t, r.s)))
 			if err != nil || restored.Boot(mac1).Action != BootHold || !restored.IsHeld(mac1) {
 				t.Errorf("restored, it boots %s (%v)", restored.Boot(mac1).Action, err)
@@ -70,8 +70,8 @@ func TestAMachineWhoseAgentNeverReportsIsHeld(t *testing.T) {
 	}
 }
 
-// A machine of which nobody wants anything is not kept from what it has on its disk,
-// whatever its agent does; a task begins to count anew.
+// A machine with nothing to do is never kept from booting its disk, whatever its agent does; a task
+// resets the count.
 func TestAMachineNobodyWantsAnythingOfIsNotHeld(t *testing.T) {
 	r := newRig(t)
 	r.must(debian(), report("boot-1"))
@@ -115,9 +115,8 @@ func TestWhatIsNotHeldIsReleasedAllTheSame(t *testing.T) {
 	r.refused(NotFound, ReleaseHold{TaskID: "t9"})
 }
 
-// A finished machine is told a hundred times to boot its own disk, and not one
-// time costs an entry that changes anything; also out of a snapshot, and after the
-// epoch of a restored backup.
+// An installed machine is told a hundred times to boot its disk, with no entry that changes anything;
+// likewise after a snapshot, and in the epoch of a restored backup.
 func TestAFinishedMachineBootsItsDiskAHundredTimes(t *testing.T) {
 	r := newRig(t)
 	r.must(PutCluster{Cluster{ID: "c1"}}, debian(), create("t1"), report("boot-1"))

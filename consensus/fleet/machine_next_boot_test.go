@@ -9,7 +9,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// installer is a profile that erases the disk it is told.
+// installer is a profile that erases the given disk.
 func installer() PutProfile {
 	return PutProfile{Profile{Name: "d-i", Kind: ProfileKernel, Erases: true, By: "ann",
 		Kernel:  &ProfileFile{Name: "linux", Digest: strings.Repeat("aa", 32), SizeBytes: 8 << 20},
@@ -18,7 +18,7 @@ func installer() PutProfile {
 		Answers: []AnswerFile{{Name: "preseed.cfg", Text: "d-i partman-auto/disk string {{disk}}\nd-i preseed/late_command string wget {{up}}\n"}}}}
 }
 
-// known is a rig whose machine m1 has reported once and is asked nothing.
+// known is a rig whose machine m1 has reported once and is idle.
 func reported(t testing.TB) *rig {
 	t.Helper()
 	r := newRig(t)
@@ -30,7 +30,7 @@ func ask(profile string) AskBoot {
 	return AskBoot{ID: "b1", MachineID: "m1", Profile: profile, Token: "tok1", By: "ann"}
 }
 
-// askErase is ask with the word for the plan as it is now.
+// askErase is ask with approval of the current plan.
 func (r *rig) askErase(by string) AskBoot {
 	r.t.Helper()
 	plan, err := r.s.ProfilePlan(r.machine("m1"), r.s.Profile("d-i"), "")
@@ -177,7 +177,7 @@ func TestWhatErasesIsGivenAfterAnApprovalAndALook(t *testing.T) {
 	r.bootsAt(BootLocal)
 }
 
-// A word for what erases is void when what it was for is not there any more.
+// An approval to erase is void once what it covered is gone.
 func TestAWishToEraseEnds(t *testing.T) {
 	for name, end := range map[string]func(r *rig){
 		"the disk holds something else": func(r *rig) { r.must(report("boot-2")) },
@@ -231,7 +231,7 @@ func TestAWishToEraseEnds(t *testing.T) {
 	})
 }
 
-// Between the look and the boot a disk can be put into another machine.
+// Between the check and the boot a disk can be put into another machine.
 func TestWhatErasesIsGivenSoonAfterTheLook(t *testing.T) {
 	r := reported(t)
 	r.must(r.askErase("ann"), report("boot-2", withDebian(sda())))
@@ -249,8 +249,7 @@ func TestWhatErasesIsGivenSoonAfterTheLook(t *testing.T) {
 	r.must(TakeBoot{MAC: mac1, ID: "b1"})
 }
 
-// A machine with a MAC of another, and not its UUID, is given nothing of what that is asked
-// to boot.
+// A machine with another's MAC but not its UUID gets nothing the other is meant to boot.
 func TestFirmwareThatIsAnotherMachinesIsGivenNoProfile(t *testing.T) {
 	take := func(uuids ...string) TakeBoot { return TakeBoot{MAC: mac1, ID: "b1", UUIDs: uuids} }
 	r := reported(t)
@@ -274,11 +273,10 @@ func TestFirmwareThatIsAnotherMachinesIsGivenNoProfile(t *testing.T) {
 	r = newRig(t)
 	unnamed := report("boot-1")
 	unnamed.Inventory.System.UUID = ""
-	r.must(unnamed, ask("rescue"), take(uuid2)) // of whose UUID nobody knows
+	r.must(unnamed, ask("rescue"), take(uuid2)) // its UUID is unknown
 }
 
-// What a profile left on a disk nobody has seen until the agent has looked, and a word for it
-// would be void at that look.
+// What a profile left on a disk is unknown until the agent inspects it, which would void any approval.
 func TestWhatErasedOnceErasesAgainAfterALook(t *testing.T) {
 	r := reported(t)
 	r.must(r.askErase("ann"), report("boot-2", withDebian(sda())))
@@ -324,8 +322,8 @@ func TestAMachineWhoseDiskNobodyHasSeenBootsIt(t *testing.T) {
 	}
 }
 
-// The agent looks anew at a machine that would boot its disk, once; that is how a disk that
-// a profile has written can be erased again.
+// The agent reinspects, once, a machine that would boot its disk; that is how a disk written by a
+// profile can be erased again.
 func TestTheAgentIsBootedForALook(t *testing.T) {
 	r := installedByProfile(t)
 	r.bootsAt(BootLocal)
@@ -359,7 +357,7 @@ func installedByProfile(t testing.TB) *rig {
 	return r
 }
 
-// The secret of a boot is good for what that boot has begun, and for a while.
+// A boot's secret is valid only for what that boot began, and expires.
 func TestTheWordOfAProfilesSystem(t *testing.T) {
 	up := ReportUp{PhoneToken: "tok1", Hostname: "web9", IP: "10.0.0.9"}
 	t.Run("not after an install has begun to erase it", func(t *testing.T) {
@@ -429,8 +427,8 @@ func TestAProfileThatMayBeInstallingIsInUse(t *testing.T) {
 	}
 }
 
-// A word for what erases is about one machine. When another has shown one of its ids it is
-// void, however the question is answered; what erases nothing stands.
+// An approval to erase covers one machine. It is void once another shows one of its ids, however the
+// question is answered; non-erasing requests remain.
 func TestAWishToEraseEndsWithDoubtAboutWhichMachineItIs(t *testing.T) {
 	rival := seen("m2", uuid2, "SER2", mac1)
 	for name, settle := range map[string]func(r *rig){
@@ -481,7 +479,7 @@ func TestAWishToEraseEndsWithDoubtAboutWhichMachineItIs(t *testing.T) {
 		r.must(r.approve("t1"))
 		_, _ = r.do(rival)
 		r.must(SettleQuestion{MachineID: "m1", Accept: true})
-		r.must(rival) // only who reports is told to erase, and a report makes the plan anew
+		r.must(rival) // erasing needs a report, and a report rebuilds the plan
 		if task := r.task("t1"); task.Approval != nil || task.Status != wire.StatusNeedsReview {
 			t.Errorf("the task is %s, approved by %+v", task.Status, task.Approval)
 		}
@@ -512,7 +510,7 @@ func TestWhatErasesTakesTwoPeopleWherePolicySaysSo(t *testing.T) {
 	r.bootsAt(BootAgent)
 }
 
-// Words for profiles count with those for installs.
+// Profile and install approvals count together.
 func TestWhatErasesCountsForTheCap(t *testing.T) {
 	r := reported(t)
 	r.must(PutPolicy{ApprovalCap: 1, ApprovalWindow: time.Hour, SecondApprover: SecondOverCap})

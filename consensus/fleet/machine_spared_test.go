@@ -7,7 +7,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// installingOver gives a rig whose machine has Debian on its disk and may erase it.
+// installingOver returns a rig whose machine has Debian on its disk and may erase it.
 func installingOver(t *testing.T) *rig {
 	t.Helper()
 	r := newRig(t)
@@ -52,7 +52,7 @@ func TestAnInstallThatWroteNothingLeavesTheDiskBooting(t *testing.T) {
 	}
 }
 
-// What may have been written boots the agent, as ever.
+// If the disk may have been written, it still boots the agent.
 func TestADiskThatMayBeWrittenIsNotSpared(t *testing.T) {
 	headless := withDebian(sda())
 	headless.Contents.NoHead = true

@@ -83,7 +83,7 @@ func TestWhichMachineReports(t *testing.T) {
 			if len(r.events) != 1 || r.events[0].Machine != m || r.events[0].Index == 0 {
 				t.Errorf("the question was told as %+v", r.events)
 			}
-			r.refused(Conflict, c.report) // asked again it is not raised again
+			r.refused(Conflict, c.report) // a retry does not raise it again
 		})
 	}
 }
@@ -106,7 +106,7 @@ func TestStrangersCannotMakeAnyNumberOfMachines(t *testing.T) {
 	if _, err := r.do(seen("m9", uuid2, "B", mac2)); ErrorCode(err) != Conflict || !strings.Contains(err.Error(), "limit of 20000 machines") {
 		t.Errorf("one more is answered %v", err)
 	}
-	r.must(seen("", uuid1, "A", mac1)) // who is known is heard
+	r.must(seen("", uuid1, "A", mac1)) // a known one is accepted
 	r.must(DeleteMachine{MachineID: "stranger-7"}, seen("m9", uuid2, "B", mac2))
 }
 

@@ -17,7 +17,7 @@ func user(name string, role Role) PutUser {
 
 func ptr[T any](v T) *T { return &v }
 
-// withUsers gives a rig with an admin, ann, an operator, oli, and a viewer, vic.
+// withUsers returns a rig with an admin, ann, an operator, oli, and a viewer, vic.
 func withUsers(r *rig) *rig {
 	r.must(user("ann", Admin), user("oli", Operator), user("vic", Viewer))
 	return r
@@ -40,7 +40,7 @@ func (r *rig) loginCode(name, userID string, role Role) CreateCode {
 	return CreateCode{ID: "c-" + name, Kind: CodeLogin, SecretHash: HashSecret(name), UserID: userID, Role: role, ExpiresAt: r.at.Add(10 * time.Minute), By: LocalName}
 }
 
-// anyPersonBody is anyBody of what concerns people.
+// anyPersonBody is anyBody for user commands.
 func anyPersonBody(t *rapid.T, r *rig) Body {
 	name := rapid.SampledFrom([]string{"ann", "bob", "eve"}).Draw(t, "user name")
 	id := "u-" + name
@@ -93,7 +93,7 @@ func anyPersonBody(t *rapid.T, r *rig) Body {
 	}
 }
 
-// checkPeople wants what no sequence of commands may break.
+// checkPeople checks invariants no commands may break.
 func checkPeople(t *rapid.T, s *State) {
 	admins, names := 0, map[string]bool{}
 	for _, u := range s.Users() {

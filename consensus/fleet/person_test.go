@@ -193,13 +193,13 @@ func TestTheFirstUserIsAnAdmin(t *testing.T) {
 	}
 	wantAudit(t, r, "ann is the first user, admin, by setup code c-one",
 		"local made a setup code, good until 2026-03-01T12:15:02Z", "local made a setup code, good until 2026-03-01T12:15:01Z")
-	// A user who is made in another way ends setup codes as well.
+	// Creating a user any other way also voids setup codes.
 	r = newRig(t)
 	r.must(r.setupCode("one"), user("ann", Admin))
 	r.refused(Precondition, RedeemSetup{SecretHash: HashSecret("one"), User: user("eve", Admin)})
 }
 
-// What is wrong, was used or has expired reads the same.
+// Wrong, used and expired codes look the same.
 func TestACodeThatIsNotGoodTellsNothing(t *testing.T) {
 	said := map[string]bool{}
 	for name, spoil := range map[string]func(r *rig) Secret{
@@ -264,7 +264,7 @@ func TestOneOfAHundredRedeemsSucceeds(t *testing.T) {
 						} else if ErrorCode(err) != Precondition && ErrorCode(err) != Conflict {
 							t.Errorf("%s: refused with %v", name, err)
 						}
-						// Who asks again because the answer was lost hears the same.
+						// A retry after a lost answer gets the same result.
 						if again, err2, done := r.s.Outcome(c.ID); !done || again != result && err == nil || fmt.Sprint(err2) != fmt.Sprint(err) {
 							t.Errorf("%s: again it gives %v (%v), first %v (%v)", name, again, err2, result, err)
 						}
@@ -279,12 +279,12 @@ func TestOneOfAHundredRedeemsSucceeds(t *testing.T) {
 	}
 }
 
-// What a user holds is void with the entry that says so.
+// A user's credentials are void as of the revoking entry.
 func TestWhoIsDisabledHoldsNothing(t *testing.T) {
 	for name, c := range map[string]struct {
 		do      Body
-		session bool // is good after it
-		token   Role // what the token may after it, "" if it is gone
+		session bool // valid afterwards
+		token   Role // the token's role afterwards, "" if it is gone
 		link    bool
 	}{
 		"disabled":        {ChangeUser{ID: "u-oli", Disabled: ptr(true)}, false, "", false},

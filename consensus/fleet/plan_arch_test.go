@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// What would not start is refused before a disk is chosen for it.
+// An unbootable image is refused before a disk is chosen for it.
 func TestAnImageOfAnotherArchitectureIsRefused(t *testing.T) {
 	for _, c := range []struct {
 		machine, image string

@@ -47,8 +47,7 @@ func TestADiskWithoutSerialIsKnownByItsPath(t *testing.T) {
 	}
 }
 
-// Two disks of which the maker did not number each: one is blank, and the other must not
-// be hidden behind it.
+// Two disks without unique serial numbers: the blank one must not hide the other.
 func TestTwoDisksWithTheSameNumbersAreNotTwoPaths(t *testing.T) {
 	t.Parallel()
 	blank := disk("0123456789", 50, func(d *wire.Disk) { d.Name, d.WWN = "sda", "naa.5000000000000001" })
@@ -216,7 +215,7 @@ func TestThePlanSaysWhyASystemMightNotStart(t *testing.T) {
 	}
 }
 
-// An agent that waits since before the upgrade compares the plan with what it knows.
+// An agent waiting since before the upgrade compares the plan with what it knows.
 func TestAnAgentOfBeforeGetsAPlanThatItKnows(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
@@ -226,7 +225,7 @@ func TestAnAgentOfBeforeGetsAPlanThatItKnows(t *testing.T) {
 	if p := r.task("t1").Plan; p == nil || p.Layout.Grow != nil || len(p.Notes) > 0 {
 		t.Fatalf("an old agent gets %+v", p)
 	}
-	img.Image.Facts.Root = 0 // as of Talos, whose last partition has to stay as it is
+	img.Image.Facts.Root = 0 // as in Talos, whose last partition has to stay as it is
 	r.must(img, report("boot-1"))
 	if p := r.task("t1").Plan; p == nil || p.Layout.GrowRoot {
 		t.Fatalf("an old agent grows what is not a root: %+v", p)

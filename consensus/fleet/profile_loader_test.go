@@ -7,8 +7,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// What would stop a machine with Secure Boot at a message on its screen is refused before
-// anything is asked of it.
+// Anything that would leave a Secure Boot machine stuck at an on-screen message is refused up front.
 func TestMachinesWithSecureBootBootWhatIsSigned(t *testing.T) {
 	t.Parallel()
 	linux := func(by ...string) Profile {
@@ -52,7 +51,7 @@ func TestMachinesWithSecureBootBootWhatIsSigned(t *testing.T) {
 	}
 }
 
-// What people bring starts machines with Secure Boot, if it can.
+// An uploaded loader boots Secure Boot machines, if it can.
 func TestLoadersThatPeopleBring(t *testing.T) {
 	t.Parallel()
 	file := func(name string, by ...string) ProfileFile {
@@ -92,7 +91,7 @@ func TestLoadersThatPeopleBring(t *testing.T) {
 	r.must(ask("own"))
 }
 
-// Neither takes the place of the other: what people have called loader-amd64 may be theirs.
+// Neither replaces the other: what users named loader-amd64 may be their own.
 func TestALoaderTakesThePlaceOfLoadersAlone(t *testing.T) {
 	t.Parallel()
 	file := ProfileFile{Name: "ipxe.efi", Digest: strings.Repeat("a", 64), SizeBytes: 1, SignedBy: []string{"a"}}

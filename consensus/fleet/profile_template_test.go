@@ -7,8 +7,8 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// Answer files hold the templates of others. What can be no variable of ours stays as it is;
-// what might be one that is misspelt is refused, with its place.
+// Answer files contain other tools' templates. Text that cannot be our variable is left alone; a
+// possible misspelling is refused, with its position.
 func TestBracesOfOthersStay(t *testing.T) {
 	t.Parallel()
 	p := installer().Profile
@@ -94,8 +94,8 @@ func TestKernelLines(t *testing.T) {
 	}
 }
 
-// FuzzKernelLine: nothing in a kernel's command line is anything but that to iPXE, and what
-// was made is made into itself.
+// FuzzKernelLine: iPXE treats nothing in a kernel command line as special, and the conversion is
+// idempotent.
 func FuzzKernelLine(f *testing.F) {
 	for _, s := range []string{"", `a="b c" d`, `"a b" ""`, "a;b ;", "$ {", `""#x`, `"x"=" y"`} {
 		f.Add(s)
@@ -116,7 +116,7 @@ func FuzzKernelLine(f *testing.F) {
 	})
 }
 
-// A cluster with nodes that know level 0 alone takes what those take, in their words.
+// A cluster with level 0 nodes accepts what they accept, with their wording.
 func TestProfilesAreCheckedByTheClustersLevel(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(p *Profile){

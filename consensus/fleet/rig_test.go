@@ -16,7 +16,7 @@ type rig struct {
 	t      testing.TB
 	s      *State
 	index  uint64
-	made   int // commands, which is how they are called
+	made   int // command count, used to name them
 	at     time.Time
 	events []Event // of the last command
 }
@@ -59,7 +59,7 @@ func (r *rig) must(bodies ...Body) {
 	}
 }
 
-// refused wants the code, and a state that the refusal did not touch.
+// refused expects the code, and an unchanged state.
 func (r *rig) refused(code Code, b Body) *Error {
 	r.t.Helper()
 	before := content(r.t, r.s)
@@ -191,8 +191,7 @@ func (r *rig) install(id string) {
 	r.must(r.finish(id, nil))
 }
 
-// at gives a rig whose machine m1 has task t1 in the status, reached the way it
-// is reached in life.
+// at returns a rig whose machine m1 has task t1 in the status, reached as in production.
 func at(t testing.TB, status wire.Status) *rig {
 	t.Helper()
 	r := newRig(t)
@@ -201,7 +200,7 @@ func at(t testing.TB, status wire.Status) *rig {
 	switch status {
 	case wire.StatusPending:
 		r.must(create("t1"))
-	case wire.StatusReady: // known from an install before; its agent has left
+	case wire.StatusReady: // known from an earlier install; its agent has left
 		r.must(create("t0"), report("boot-0"))
 		r.install("t0")
 		r.must(create("t1"))

@@ -9,8 +9,8 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// An approved machine comes back with other hardware. Nothing is written until
-// a person has looked at it again, and the old approval is good for nothing.
+// An approved machine comes back with different hardware. Nothing is written until
+// a person has looked at it again, and the old approval is void.
 func TestOtherHardwareNeedsReview(t *testing.T) {
 	for name, now := range map[string]func() ReportMachine{
 		"another WWN": func() ReportMachine {
@@ -48,7 +48,7 @@ func TestOtherHardwareNeedsReview(t *testing.T) {
 			if r.machine("m1").Unfinished {
 				t.Error("its disk is taken for written")
 			}
-			// It stays so for every further report, also with the old hardware back.
+			// That holds for every later report, even with the old hardware back.
 			r.must(report("boot-3"))
 			if got := r.task("t1").Status; got != wire.StatusNeedsReview {
 				t.Fatalf("after another report it is %s", got)
@@ -166,7 +166,7 @@ func TestAProtectedMachineTakesNoApproval(t *testing.T) {
 	}
 }
 
-// An approval by way of a node whose clock is ahead does not stand until then.
+// An approval made via a node with a fast clock does not last longer.
 func TestAnApprovalFromTimesToComeIsNone(t *testing.T) {
 	r := at(t, wire.StatusPendingApproval)
 	now := r.at
@@ -199,8 +199,7 @@ func (r *rig) approveAs(task, by string) DecideTask {
 	return d
 }
 
-// One person approves 500 machines at once. Ten are erased on that word, each
-// other waits for a second person.
+// One person approves 500 machines at once. Ten are erased; the rest wait for a second person.
 func TestOnePersonsWordErasesTenMachinesAtOnce(t *testing.T) {
 	const all = 500
 	r := fleetOf(t, all)
@@ -236,7 +235,7 @@ func TestOnePersonsWordErasesTenMachinesAtOnce(t *testing.T) {
 		t.Fatalf("with a second word it is %s, %+v", task.Status, task.Approval)
 	}
 	r.must(r.start("t010"))
-	// When the window has passed, one word is enough again, for as many as the cap.
+	// After the window, one approval is enough again, up to the cap.
 	r.at = begin.Add(15 * time.Minute)
 	for i := 20; i < 40; i++ {
 		if _, err := r.do(r.approveAs(fmt.Sprintf("t%03d", i), "mallory")); err != nil && ErrorCode(err) != Conflict {
@@ -259,13 +258,13 @@ func TestSecondApproverAlwaysAndNever(t *testing.T) {
 	r.must(r.approveAs("t020", "ann"))
 	r.refused(Conflict, r.approveAs("t020", "ann"))
 	r.at = r.at.Add(defaultApprovalLife)
-	r.must(r.approveAs("t020", "bob")) // ann's word has ended: bob's is the first now
+	r.must(r.approveAs("t020", "bob")) // ann's approval expired: bob's is the first now
 	if w := r.task("t020").FirstWord; w == nil || w.By != "bob" {
 		t.Fatalf("the first word is %+v", w)
 	}
 	r.must(r.approveAs("t020", "ann"))
 	r.must(r.start("t020"))
-	// A first word is for the plan that was seen, in the epoch it was given in.
+	// A first approval covers only the plan seen, in its own epoch.
 	r.must(r.approveAs("t021", "ann"), ReportMachine{BootID: "b2", SessionHash: "s", MAC: r.task("t021").TargetMAC,
 		Inventory: inventory("", "SER21", []string{r.task("t021").TargetMAC}, disk("OTHER", 100))})
 	if w := r.task("t021").FirstWord; w != nil {
@@ -312,7 +311,7 @@ func TestAnApprovalShowsThatTheDiskIsKnown(t *testing.T) {
 }
 
 // The serial is that of the plan the rule approves: a node that has not seen that plan
-// lets nobody off.
+// waives nothing.
 func TestTheRuleChecksTheSerial(t *testing.T) {
 	r := newRig(t)
 	r.must(debian(), create("t1"), report("boot-1", withDebian(sda())))
@@ -335,8 +334,8 @@ func TestTheRuleChecksTheSerial(t *testing.T) {
 	r.must(again)
 }
 
-// A machine that netboots with the finished install of its own open task on its disk,
-// told to a node that is gone or known before a backup was made, is done.
+// A machine that netboots with its open task's finished install on disk is done, whether that was
+// reported to a lost node or known before a backup.
 func TestAFinishedInstallIsKnownByItsMark(t *testing.T) {
 	marked := func(k wire.Marker) ReportMachine {
 		d := withDebian(sda())
@@ -402,7 +401,7 @@ func TestAGrantOfAnotherEpochBeginsNothing(t *testing.T) {
 	r.refused(Precondition, old) // begun, but it is void
 }
 
-// Whoever asks to begin, in whatever state, begins only what is approved.
+// Only approved tasks can begin, whoever asks and in whatever state.
 func TestNothingBeginsButWhatIsApproved(t *testing.T) {
 	statuses, _, _ := lifeTable()
 	for _, status := range statuses {
@@ -421,7 +420,7 @@ func TestNothingBeginsButWhatIsApproved(t *testing.T) {
 		} {
 			b := r.start("t1")
 			change(&b)
-			// An install that is under way is asked about again by its own agent.
+			// The agent of a running install asks again.
 			good := name == "as it is" && (status == wire.StatusApproved || status == wire.StatusInstalling) ||
 				status == wire.StatusInstalling && (name == "another plan" || name == "no plan" || name == "another epoch")
 			if good {
@@ -441,7 +440,7 @@ func TestNothingBeginsButWhatIsApproved(t *testing.T) {
 	}
 }
 
-// The second word is an admin's, as far as the cluster knows who that is.
+// The second approver must be an admin, as far as the cluster can tell.
 func TestTheSecondWordIsAnAdmins(t *testing.T) {
 	r := fleetOf(t, 1)
 	r.must(PutPolicy{ApprovalCap: 1, ApprovalWindow: time.Hour, SecondApprover: SecondAlways, By: "ann"})
@@ -458,7 +457,7 @@ func TestTheSecondWordIsAnAdmins(t *testing.T) {
 	r.must(r.start("t000"))
 }
 
-// Who holds one account is one person, also where a program asks with its token.
+// One account is one person, even when a program uses its token.
 func TestASecondWordIsAnotherPersonsAndNoProgram(t *testing.T) {
 	ann, bob := Origin{Name: "ann", ActorID: "u-ann", ActorRole: Admin}, Origin{Name: "bob", ActorID: "u-bob", ActorRole: Admin}
 	oli := Origin{Name: "oli", ActorID: "u-oli", ActorRole: Operator}

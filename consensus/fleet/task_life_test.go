@@ -262,8 +262,8 @@ func TestAWrittenDiskIsNotCalledBlank(t *testing.T) {
 	t.Error("the erased disk is gone from the inventory")
 }
 
-// An agent that was sent to its own disk waits no longer: a task made then waits
-// for the machine, and nobody is asked to approve what could not begin.
+// An agent sent to its disk is no longer waiting: a later task waits for the machine, and nobody is
+// asked to approve what cannot begin.
 func TestAMachineWhoseAgentHasLeftIsWaitedFor(t *testing.T) {
 	r := newRig(t)
 	r.must(debian(), report("boot-1"))

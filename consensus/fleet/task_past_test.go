@@ -61,7 +61,7 @@ func TestAPastTaskCanBeDeletedAndTriedAgain(t *testing.T) {
 	if ids := keysOf(r.s.past.list, func(p *pastTask) string { return p.ID }); !slices.Equal(ids, []string{"t00", "t01", "t02", "t90"}) {
 		t.Fatalf("past are %v", ids)
 	}
-	r.must(ReportUp{PhoneToken: "token-t00"}) // told again
+	r.must(ReportUp{PhoneToken: "token-t00"}) // repeated
 	r.refused(Conflict, RetryTask{TaskID: "t00", By: "ann", PhoneToken: "x"})
 	r.refused(Invalid, create("t00"))
 	r.must(DeleteTask{TaskID: "t00"})

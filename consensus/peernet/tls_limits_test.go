@@ -143,7 +143,7 @@ func TestCloseEndsEverything(t *testing.T) {
 	}
 }
 
-// A peer that a cable was pulled from says nothing any more. The test pulls one
+// A peer whose cable is pulled goes silent. The test pulls one
 // in a network of its own: it needs root, as the tests of the command line do.
 func TestADeadPeerIsNoticed(t *testing.T) {
 	a := newAuthority(t)

@@ -147,7 +147,7 @@ func accept(t testing.TB, n tlsNode, kind peernet.Kind) (net.Conn, string) {
 	return conn, peer
 }
 
-// until waits for a condition that has to come.
+// until waits for a condition to hold.
 func until(t testing.TB, limit time.Duration, what string, is func() bool) {
 	t.Helper()
 	end := time.After(limit)
@@ -205,7 +205,7 @@ func TestDeadlinesHold(t *testing.T) {
 	if err := in.SetReadDeadline(time.Time{}); err != nil {
 		t.Fatal(err)
 	}
-	say(t, out, in, "still here") // a deadline that passed is no end
+	say(t, out, in, "still here") // a missed deadline is not fatal
 	if err := out.SetWriteDeadline(time.Now().Add(50 * time.Millisecond)); err != nil {
 		t.Fatal(err)
 	}
@@ -246,8 +246,8 @@ func TestDatesKeepNoNodeOut(t *testing.T) {
 	say(t, out, in, "hello")
 }
 
-// offer dials as no node would and gives how that ends: the handshake alone does
-// not tell, since in TLS 1.3 the client is done before the server has judged.
+// offer dials as no node would and returns the outcome. The handshake does not show it: in TLS 1.3 the
+// client finishes before the server decides.
 func offer(address string, c *tls.Config) error {
 	c.InsecureSkipVerify = true
 	conn, err := tls.Dial("tcp", address, c)
@@ -296,7 +296,7 @@ func TestWrongCertificates(t *testing.T) {
 	}
 }
 
-// refusedOnce wants one line in the log, and nobody to have come in.
+// refusedOnce expects one log line and no accepted connection.
 func refusedOnce(t *testing.T, n tlsNode, want string) {
 	t.Helper()
 	until(t, 10*time.Second, "a line in the log", func() bool { return n.log.count() > 0 })

@@ -25,7 +25,7 @@ var (
 	nobody    = netip.MustParseAddrPort("0.0.0.0:68")
 )
 
-// packet is the least that has a hardware address in its place.
+// packet is a minimal packet with a hardware address.
 func packet(mac net.HardwareAddr) []byte {
 	b := make([]byte, 240)
 	copy(b[chaddrAt:], mac)
@@ -38,7 +38,7 @@ func TestAFrameIsAsACardSendsIt(t *testing.T) {
 	if !bytes.Equal(frame[:6], bytes.Repeat([]byte{255}, 6)) || !bytes.Equal(frame[6:12], macA) {
 		t.Errorf("the frame begins with % x", frame[:12])
 	}
-	sum := uint32(0) // RFC 791: over a header that is whole it is all ones
+	sum := uint32(0) // RFC 791: over an intact header it is all ones
 	for i := etherLen; i < etherLen+20; i += 2 {
 		sum += uint32(frame[i])<<8 | uint32(frame[i+1])
 	}
@@ -63,7 +63,7 @@ func FuzzAnswerIn(f *testing.F) {
 	})
 }
 
-// The kernel says beside a packet when it had it.
+// The kernel timestamps each packet.
 func TestAnAnswerCameWhenTheKernelHadIt(t *testing.T) {
 	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_DGRAM, 0)
 	if err != nil {
