@@ -94,8 +94,8 @@ func TestAMachineThatChangedIsNotWritten(t *testing.T) {
 	}
 }
 
-// What is not the cluster's grant for this machine is nobody's word: nothing is
-// asked of the node and nothing is written.
+// Only the cluster's grant for this machine is an approval. With any other, nothing is requested or
+// written.
 func TestAGrantThatIsNotTheClustersBeginsNothing(t *testing.T) {
 	altered := func(change func(*wire.SignedGrant)) wire.ApprovalResponse {
 		v := install()
@@ -133,7 +133,7 @@ func TestAGrantThatIsNotTheClustersBeginsNothing(t *testing.T) {
 	}
 }
 
-// A grant that ends while the image is waited for is no failure: another is asked for.
+// A grant that expires while waiting for the image is not a failure: the agent asks again.
 func TestAGrantThatEndsIsAskedForAgain(t *testing.T) {
 	r := newRig(t)
 	r.verdicts = []wire.ApprovalResponse{install(), install()}
@@ -163,7 +163,7 @@ func TestAFailedInstallIsToldAndTheMachineStays(t *testing.T) {
 		if out := r.run(r.config()); out != OutcomeOwnDisk {
 			t.Fatalf("outcome %q", out)
 		}
-		// The second report shows what is on the disks now: a retry plans by it.
+		// The second report shows the disks as they are now, for planning a retry.
 		r.told("report", "installing t1/2", "install", "failed t1/2 "+want, "report")
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// sibling is another node, which answers what it can and passes the rest on to
-// the rig's: they know the same.
+// sibling is another node. It answers what it can and forwards the rest to the rig's, so they share
+// state.
 func (r *rig) sibling(answers func(w http.ResponseWriter, q *http.Request) bool) *httptest.Server {
 	return r.cluster.Server(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		if !answers(w, q) {
@@ -23,7 +23,7 @@ func (r *rig) sibling(answers func(w http.ResponseWriter, q *http.Request) bool)
 	}))
 }
 
-// asked counts requests by their last words.
+// asked counts requests by path suffix.
 type asked struct {
 	mu sync.Mutex
 	n  map[string]int
@@ -47,7 +47,7 @@ func TestAnEndIsKeptOnlyWhenNoNodeCanWriteItDown(t *testing.T) {
 		var cut asked
 		off := r.sibling(func(w http.ResponseWriter, q *http.Request) bool {
 			if strings.HasSuffix(q.URL.Path, "/status") && (others || q.Host != strings.TrimPrefix(r.srv.URL, "https://")) {
-				if n := cut.count(q); n > 1 && n <= 3 { // the first is the question whether it may begin
+				if n := cut.count(q); n > 1 && n <= 3 { // the first asks whether it may begin
 					w.WriteHeader(503)
 					return true
 				}
@@ -157,8 +157,7 @@ func TestWhatOneNodeLacksAnotherIsAskedFor(t *testing.T) {
 	}
 }
 
-// A node that was stopped accepts connections and says nothing. One that is at
-// work says so, however long it takes.
+// A stopped node accepts connections and stays silent. A busy one says so, however long it takes.
 func TestASilentNodeIsLeft(t *testing.T) {
 	r := newRig(t)
 	release := make(chan struct{})

@@ -17,7 +17,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// ends runs an agent that has to come to an end by an error.
+// ends runs an agent that must exit with an error.
 func (r *rig) ends(cfg Config) error {
 	r.t.Helper()
 	a, err := New(cfg)
@@ -33,7 +33,7 @@ func (r *rig) ends(cfg Config) error {
 	return err
 }
 
-// behind is the rig's node behind another way of speaking TLS.
+// behind puts the rig's node behind a different TLS setup.
 func (r *rig) behind(cfg *tls.Config) *httptest.Server {
 	s := httptest.NewUnstartedServer(http.HandlerFunc(r.serve))
 	s.Listener = firstbyte.New(s.Listener, firstbyte.Config{TLS: cfg})
@@ -111,7 +111,7 @@ func TestRedirectsAreNotFollowed(t *testing.T) {
 	}
 }
 
-// One that is not believed is left for another, as one that is gone.
+// An untrusted node is skipped, like one that is down.
 func TestAStrangerAmongTheNodesIsPassedOver(t *testing.T) {
 	r := newRig(t)
 	r.verdicts = []wire.ApprovalResponse{install()}

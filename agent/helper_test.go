@@ -32,7 +32,7 @@ type rig struct {
 	reports  []wire.ReportRequest
 	progress []wire.Progress
 	logs     []string
-	kept     bool                    // the end of the task was told with Keep
+	kept     bool                    // the task's end was reported with Keep
 	verdicts []wire.ApprovalResponse // given one after the other; the last is "reboot"
 	refuse   func(path string) int   // status to answer with; 0 serves
 	inv      wire.Inventory
@@ -69,7 +69,7 @@ func approved() wire.Grant {
 	return wire.Grant{TaskID: "t1", Generation: 2, Plan: p, PlanHash: p.Hash()}
 }
 
-// authority is that of the cluster of all rigs.
+// authority is the cluster CA of all rigs.
 var authority = sync.OnceValue(func() *granttest.Authority { return granttest.New(&testing.T{}, time.Now) })
 
 func (r *rig) tell(format string, args ...any) {
@@ -90,7 +90,7 @@ func (r *rig) serve(w http.ResponseWriter, q *http.Request) {
 	}
 	session, err := signed(q)
 	if errors.Is(err, io.ErrUnexpectedEOF) {
-		return // an agent that ends cuts what it had begun to say
+		return // an exiting agent cuts its request short
 	}
 	if err != nil {
 		r.t.Errorf("%s: %v", path, err)

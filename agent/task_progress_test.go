@@ -142,8 +142,8 @@ func TestTheClientIsASourceOfImages(t *testing.T) {
 	if _, err := c.Fetch(ctx, srv.URL+"/chunk/gone"); err == nil {
 		t.Error("a missing chunk was fetched")
 	}
-	// What the node does not have ends an install; what it does not allow may only
-	// mean that the task was cancelled, which the progress tells.
+	// "Not found" from the node ends an install. "Forbidden" may just mean the task was cancelled, which
+	// the progress call reveals.
 	var final *wire.TaskError
 	if _, err := c.Manifest(ctx, "gone"); !errors.As(err, &final) || final.Code != wire.CodeImageError {
 		t.Errorf("a missing manifest: %v", err)

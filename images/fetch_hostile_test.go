@@ -16,8 +16,7 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 )
 
-// serverAt is an HTTP server with an address of the loopback network, and how often
-// it was asked.
+// serverAt returns an HTTP server on a loopback address, and its request count.
 func serverAt(t *testing.T, addr string, h http.HandlerFunc) (host string, asked *atomic.Int32) {
 	t.Helper()
 	l, err := net.Listen("tcp", addr+":0")
@@ -41,7 +40,7 @@ func prefixes(list ...string) (out []netip.Prefix) {
 	return out
 }
 
-// The node goes nowhere for somebody who could not go there himself.
+// The node fetches nothing that the caller could not reach directly.
 func TestSSRF(t *testing.T) {
 	inside, asked := serverAt(t, "127.0.0.1", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "secret") })
 	_, port, _ := net.SplitHostPort(inside)
@@ -158,7 +157,7 @@ func TestDNSThatFlips(t *testing.T) {
 		}
 	}
 	if err := get("127.0.0.1", "127.0.0.2"); err != nil {
-		t.Logf("a name with a good and a bad address: %v", err) // either is fine, but for the bad one's being asked
+		t.Logf("a name with a good and a bad address: %v", err) // either is fine, unless the bad one is contacted
 	}
 	if n := insideAsked.Load(); n != 0 {
 		t.Errorf("the node itself was asked %d times", n)

@@ -131,7 +131,7 @@ func TestABrokenTransferGoesOn(t *testing.T) {
 	}
 }
 
-// cutting ends a connection after so many bytes.
+// cutting ends a connection after N bytes.
 type cutting struct {
 	http.ResponseWriter
 	left int
@@ -165,7 +165,7 @@ func TestAProxyIsUsed(t *testing.T) {
 	if got, err := fetchAll(t, f.Fetch, "http://images.example/a.img"); got != "image" || err != nil || wanted.Load() != "http://images.example/a.img" {
 		t.Errorf("%q, %v; the proxy was asked for %v", got, err, wanted.Load())
 	}
-	// What the proxy would dial, the node refuses as far as it can know it.
+	// The node also refuses what the proxy would dial, where it can tell.
 	before := asked.Load()
 	for _, host := range []string{"127.0.0.1", "[::1]", "localhost", "a.localhost", "LOCALHOST.", "169.254.169.254", "metadata.google.internal", "100.100.100.200", "[fe80::1]", "127.1", "2130706433", "0x7f000001", "0x7f.1", "１２７.0.0.1", "127。0。0。1", "ｌocalhost", proxy} {
 		if _, err := fetchAll(t, f.FetchKnown, "http://"+host+"/x"); err == nil {

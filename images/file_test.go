@@ -15,8 +15,8 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// A kernel or a program is kept as it is, copied as images are, and read at a node that
-// has nothing of it yet.
+// A kernel or program is stored unchanged, replicated like an image, and readable on a node that lacks
+// it so far.
 func TestFilesAreKeptAndReadAnywhere(t *testing.T) {
 	s := newSite(t, 2, nil)
 	long := make([]byte, 2*wire.ChunkBytes+700)
@@ -85,7 +85,7 @@ type brokenReader struct{}
 
 func (brokenReader) Read([]byte) (int, error) { return 0, errors.New("the wire was cut") }
 
-// What many read at once is read once, and no more is kept than the limit says.
+// Concurrent readers share one read, and the cache stays within its limit.
 func TestReadersShareChunks(t *testing.T) {
 	t.Parallel()
 	var recent recentChunks

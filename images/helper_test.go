@@ -101,7 +101,7 @@ func readBack(t testing.TB, s *Store, m wire.Manifest) []byte {
 	return raw
 }
 
-// files lists what lies in the store, relative to its directory.
+// files lists the files in the store, relative to its directory.
 func files(t testing.TB, dir string) []string {
 	t.Helper()
 	var names []string

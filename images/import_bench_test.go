@@ -17,7 +17,7 @@ import (
 )
 
 // systemDisk writes a disk of 2 GB that holds what is installed on this machine, each
-// file at a whole 4096 bytes as in a file system, and free space between.
+// file aligned to 4096 bytes as in a file system, and free space between.
 func systemDisk(b *testing.B, path string) {
 	b.Helper()
 	const size = 2 << 30
@@ -48,7 +48,7 @@ func systemDisk(b *testing.B, path string) {
 		defer f.Close()
 		n, err := io.Copy(io.NewOffsetWriter(disk, at), io.LimitReader(f, 64<<20))
 		at += (n + 4095) / 4096 * 4096
-		if at%64 == 0 { // now and then nothing
+		if at%64 == 0 { // an occasional gap
 			at += 64 << 10
 		}
 		return err
@@ -61,7 +61,7 @@ func systemDisk(b *testing.B, path string) {
 	}
 }
 
-// processorTime is what this process, and those it has waited for, took of the processors.
+// processorTime is the CPU time used by this process and its reaped children.
 func processorTime(b *testing.B) time.Duration {
 	b.Helper()
 	total := time.Duration(0)
@@ -94,9 +94,8 @@ func importFile(b *testing.B, path string) string {
 	return digest
 }
 
-// BenchmarkImport compares the import of a disk of a virtual machine with the way round,
-// qemu-img and the import of the raw disk, by the clock and by the processors' time, which
-// others on the machine disturb less:
+// BenchmarkImport compares importing a VM disk directly with qemu-img plus a raw import, in wall time
+// and in CPU time, which is less sensitive to other load:
 //
 //	go test ./images -run '^$' -bench Import -benchtime 1x
 func BenchmarkImport(b *testing.B) {

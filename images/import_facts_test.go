@@ -34,8 +34,7 @@ const (
 	typeRootARM64 = "b921b045-1df0-41c3-af44-4c6f280d3fae"
 )
 
-// partitioned is a disk with a GPT of so many entries and these partitions, the first
-// of them number 1.
+// partitioned is a disk with a GPT of the given size and these partitions, numbered from 1.
 func partitioned(size, sector, entries int, alternate uint64, parts ...part) []byte {
 	raw := make([]byte, size)
 	raw[450], raw[510], raw[511] = 0xee, 0x55, 0xaa
@@ -180,7 +179,7 @@ func TestWhatGrowsAndWhatAnImageLacks(t *testing.T) {
 	}
 }
 
-// What an image says of itself is kept by all nodes and shown on terminals.
+// An image's metadata is stored on all nodes and shown on terminals.
 func TestWhatAnImageSaysOfItselfIsBounded(t *testing.T) {
 	s := openStore(t, t.TempDir())
 	const size, mib = 20 << 20, 2048

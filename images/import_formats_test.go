@@ -44,7 +44,7 @@ func tarOf(t testing.TB, members ...member) []byte {
 	return out.Bytes()
 }
 
-// zipOf writes sizes and sums behind each file, as programs that write into a pipe do.
+// zipOf writes sizes and CRCs after each file, as programs that write into a pipe do.
 func zipOf(t testing.TB, method uint16, members ...member) []byte {
 	t.Helper()
 	var out bytes.Buffer
@@ -66,7 +66,7 @@ func zipOf(t testing.TB, method uint16, members ...member) []byte {
 	return out.Bytes()
 }
 
-// run gives what a program makes of in; the test is skipped where it is not installed.
+// run pipes in through a program, or skips the test if that is not installed.
 func run(t testing.TB, in []byte, name string, args ...string) []byte {
 	t.Helper()
 	if _, err := exec.LookPath(name); err != nil {
@@ -109,8 +109,7 @@ func fixedVHD(raw []byte) []byte {
 // largeDisks, set by the build tag long, tries every format with a disk of several chunks.
 var largeDisks bool
 
-// An image has the digest of the raw disk in it, whatever it comes in, whether the file
-// is sent or lies on this machine.
+// An image has the digest of its raw disk in any format, whether the file is uploaded or local.
 func TestImportTakesEveryForm(t *testing.T) {
 	raw := diskImage(2*wire.ChunkBytes+8192, 3)
 	if !largeDisks {
@@ -196,7 +195,7 @@ func TestImportTakesEveryForm(t *testing.T) {
 	}
 }
 
-// What is no disk image is named, and so is the next step.
+// For a non-image, the error says what it is and what to do.
 func TestImportNamesWhatItRefuses(t *testing.T) {
 	at := func(offset int, magic string) []byte {
 		b := make([]byte, 128<<10)
@@ -254,8 +253,7 @@ func TestImportNamesWhatItRefuses(t *testing.T) {
 	}
 }
 
-// What lies behind the disk of a virtual machine in an archive is looked at, too: another
-// disk, or the sum of what is packed around it.
+// Data after a VM disk in an archive is checked too: another disk, or the outer layer's checksum.
 func TestImportLooksBehindTheDiskOfAnArchive(t *testing.T) {
 	disk := member{"disk.vmdk", qemuImg(t, diskImage(wire.ChunkBytes, 3), "-O", "vmdk")}
 	packed := pack(t, packedGzip, tarOf(t, disk))
@@ -296,15 +294,14 @@ func TestImportRefusesLargeDisksAtOnce(t *testing.T) {
 	}
 }
 
-// What has to be copied to be read goes by the space there is, and a file that lies on
-// this machine is not copied.
+// Temporary copies are limited by the free space, and a local file is not copied.
 func TestImportCopiesWithinTheReserve(t *testing.T) {
 	raw := diskImage(3*wire.ChunkBytes, 1)
 	file := zipOf(t, zip.Store, member{"disk.raw", raw})
 	dir := t.TempDir()
 	free := uint64(100<<20 + 2*wire.ChunkBytes)
 	s, err := OpenStore(dir, StoreOptions{Reserve: 100 << 20, FreeSpace: func(string) (uint64, error) {
-		free -= wire.ChunkBytes / 2 // as if another wrote, too
+		free -= wire.ChunkBytes / 2 // simulates another writer
 		return free, nil
 	}})
 	if err != nil {
@@ -333,7 +330,7 @@ func TestImportCopiesWithinTheReserve(t *testing.T) {
 	}
 }
 
-// A name in an archive is no path: the disk in it goes into chunks, wherever it wants to lie.
+// A name in an archive is not used as a path: the disk always goes into chunks.
 func TestNamesInArchivesLeadNowhere(t *testing.T) {
 	t.Parallel()
 	raw := diskImage(1<<20, 1)

@@ -16,7 +16,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// A chunk and a manifest are what their names say, whoever has put what where.
+// Chunks and manifests must match their names, however files were swapped.
 func TestSwappedAndReplayed(t *testing.T) {
 	dir := t.TempDir()
 	first := openStore(t, dir)
@@ -69,7 +69,7 @@ func TestSwappedAndReplayed(t *testing.T) {
 
 // An image that another program would read as a container of references to other
 // files is refused by its first bytes, whatever it is called and however it is packed,
-// also when it begins a good disk.
+// even when it begins a good disk.
 func TestFormatConfusion(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
@@ -109,7 +109,7 @@ func TestFormatConfusion(t *testing.T) {
 	}
 }
 
-// peak runs f and tells by how much the heap grew at most, as far as the collector saw.
+// peak runs f and returns the peak heap growth seen by the collector.
 func peak(f func()) uint64 {
 	defer debug.SetGCPercent(debug.SetGCPercent(10))
 	runtime.GC()
@@ -138,8 +138,7 @@ func bomb(t *testing.T, kind compression) io.Reader {
 	return &repeated{b: pack(t, kind, append(diskImage(wire.ChunkBytes, 1), make([]byte, 16<<20)...))}
 }
 
-// What unpacks to more than is allowed ends there, and so does what asks for more
-// memory than it can need.
+// Input that unpacks past the limit, or demands more memory than it could need, is rejected.
 func TestBombs(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
@@ -193,7 +192,7 @@ func TestBombs(t *testing.T) {
 	// A dictionary of 4 GiB.
 	small := pack(t, packedXz, disk)
 	refusedWith("an xz dictionary of 4 GiB", bytes.NewReader(withLargestDictionary(small)), 2<<20, "dictionary")
-	// Nothing at all, forever, behind a good image.
+	// Endless empty data after a good image.
 	refusedWith("an endless tail", io.MultiReader(bytes.NewReader(pack(t, packedZstd, disk)), endless{}), 32<<20, "limit of 4 MiB", "damaged")
 	refusedWith("an endless xz padding", io.MultiReader(bytes.NewReader(small), endless{}), 32<<20, "limit of 4 MiB", "damaged")
 	refusedWith("endless empty gzip members", io.MultiReader(bytes.NewReader(pack(t, packedGzip, disk)), &repeated{b: pack(t, packedGzip, nil)}), 32<<20, "limit of 4 MiB")
@@ -226,7 +225,7 @@ func (n *noisy) Read(p []byte) (int, error) {
 	return n.rng.Read(p)
 }
 
-// Whatever is stored, the room of the log stays, and nothing of what did not fit.
+// Space for the log always stays free, and what did not fit leaves nothing behind.
 func TestTheLogKeepsItsRoom(t *testing.T) {
 	const disk, reserve = 116 << 20, 100 << 20
 	dir := t.TempDir()

@@ -209,7 +209,7 @@ func FuzzImport(f *testing.F) {
 	f.Add(tarOf(f, member{"README", []byte("text")}, member{"disk.raw", small}))
 	f.Add(zipOf(f, zip.Store, member{"disk.raw", small}))
 	f.Add(fixedVHD(small))
-	// One store for all of them: to open one costs more than most imports.
+	// One store for all of them: opening one costs more than most imports.
 	dir := f.TempDir()
 	s, err := OpenStore(dir, StoreOptions{
 		MaxBytes: 1 << 20, FreeSpace: func(string) (uint64, error) { return 1 << 40, nil },
@@ -233,7 +233,7 @@ func FuzzImport(f *testing.F) {
 		if left := files(t, dir); len(left) != 0 {
 			t.Errorf("refused (%v) or deleted, and left behind %v", err, left)
 		}
-		// Folders of chunks stay, and to walk through 256 of them takes a millisecond.
+		// Chunk directories remain, and walking 256 of them takes a millisecond.
 		shards, err := os.ReadDir(s.path("chunks"))
 		if err != nil {
 			t.Error(err)

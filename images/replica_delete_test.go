@@ -78,7 +78,7 @@ func TestAnImportIsKeptUntilTheFleetKnowsIt(t *testing.T) {
 	look("it was deleted", false)
 }
 
-// The fleet's list is read before the images it tells of are marked as known, so
+// The fleet's list is read before the images it names are marked as known, so
 // that an import in between is not taken for one that was deleted.
 func TestASettledImportIsTheOneTheFleetSaw(t *testing.T) {
 	s := openStore(t, t.TempDir())

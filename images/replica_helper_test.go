@@ -63,7 +63,7 @@ func newSite(t *testing.T, n int, change func(*ReplicatorOptions)) *site {
 	return s
 }
 
-// open opens the node's store, as a node does that starts.
+// open opens the node's store, as at startup.
 func (n *siteNode) open() {
 	n.site.t.Helper()
 	store, err := OpenStore(n.dir, StoreOptions{MaxBytes: 1 << 30, Reserve: 1 << 30, FreeSpace: func(string) (uint64, error) {
@@ -109,7 +109,7 @@ func (n *siteNode) serve(w http.ResponseWriter, r *http.Request) {
 	store.PeerHandler().ServeHTTP(w, r)
 }
 
-// timesAsked is how often peers fetched something whose path begins so.
+// timesAsked counts peers' fetches of paths with this prefix.
 func (n *siteNode) timesAsked(prefix string) (total int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -143,7 +143,7 @@ func (n *siteNode) Wanted() []Want {
 	return slices.Clone(n.site.wants)
 }
 
-// Confirm fails while the site is told so.
+// Confirm fails while the site is set to.
 func (n *siteNode) Confirm(context.Context) error {
 	n.site.mu.Lock()
 	defer n.site.mu.Unlock()
@@ -175,7 +175,7 @@ func (s *site) imported(on int, raw []byte) (wire.Manifest, string) {
 	return m, digest
 }
 
-// pullAll is one look of a node at what is missing, undisturbed.
+// pullAll runs one uninterrupted pass over what a node is missing.
 func (n *siteNode) pullAll() (whole, moved bool) {
 	n.site.t.Helper()
 	select {
@@ -204,7 +204,7 @@ func (n *siteNode) has(digest string, raw []byte) {
 	}
 }
 
-// run runs the node's replicator; stop ends it as a node that stops does.
+// run runs the node's replicator; stop ends it as at shutdown.
 func (n *siteNode) run() (stop func()) {
 	ctx, cancel := context.WithCancel(n.site.t.Context())
 	done := make(chan struct{})
@@ -271,7 +271,7 @@ func (c *captured) count(words ...string) (n int) {
 	return n
 }
 
-// alone is a replicator of a node without others whose fleet wants nothing.
+// alone is the replicator of a single node whose fleet wants nothing.
 func alone(s *Store) *Replicator {
 	return NewReplicator(ReplicatorOptions{Store: s, Fleet: nobody{}})
 }

@@ -21,7 +21,7 @@ func TestMachinesGetWhatIsNotHereYet(t *testing.T) {
 	if w := to.machine("/manifest/" + digest); w.Code != 200 || sha(w.Body.Bytes()) != digest {
 		t.Fatalf("manifest: %d %s", w.Code, w.Body)
 	}
-	// All at once, each chunk several times, is one fetch a chunk.
+	// Many concurrent requests cause only one fetch per chunk.
 	var machines sync.WaitGroup
 	names := []string{m.Chunks[0], m.Chunks[2], m.Chunks[3], m.Chunks[4], m.Chunks[5]}
 	for i := range 50 {
@@ -66,7 +66,7 @@ func TestWhatMachinesAreToldAboutWhatIsNotHere(t *testing.T) {
 	ask("/manifest/"+digest, 200, m.Chunks[3])
 	s.nodes[0].setDown(true)
 	ask("/chunk/"+m.Chunks[3], 503, "not on this node yet: no other node is reachable")
-	to.replica.nowhere = map[string]*absence{} // as a second later
+	to.replica.nowhere = map[string]*absence{} // a second passes
 	s.nodes[0].setDown(false)
 	ask("/chunk/"+m.Chunks[3], 200, "")
 	to.replica.end()
@@ -95,7 +95,7 @@ func TestPeersAreGivenWhatIsHereAndNothingElse(t *testing.T) {
 	}
 }
 
-// meter is a limiter that keeps account, and stops everybody when closed.
+// meter is a limiter that counts usage, and blocks everyone when closed.
 type meter struct {
 	mu     sync.Mutex
 	passed int
@@ -192,7 +192,7 @@ func TestSchedulerOnANodeThatHasNothingYet(t *testing.T) {
 	ask := func(req wire.NextRequest) (wire.NextResponse, error) {
 		t.Helper()
 		req.TaskID, req.Image = "t", digest
-		to.replica.nowhere = map[string]*absence{} // as a second later
+		to.replica.nowhere = map[string]*absence{} // a second passes
 		return sched.Next(t.Context(), base, req)
 	}
 	s.nodes[0].setDown(true)

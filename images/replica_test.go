@@ -35,7 +35,7 @@ func TestImagesReachEveryNode(t *testing.T) {
 	}
 }
 
-// One look is enough for all images though they share chunks, and what is shared
+// One pass is enough for all images though they share chunks, and what is shared
 // is fetched once.
 func TestSharedChunksAreFetchedOnce(t *testing.T) {
 	s := newSite(t, 2, nil)
@@ -179,7 +179,7 @@ func TestASlowNodeIsPassedOver(t *testing.T) {
 	if reader.log.count("node=n1", errSlow.Error()) == 0 {
 		t.Errorf("nobody said that n1 is slow: %q", reader.log.lines)
 	}
-	// It comes last for a while instead of costing its time with every chunk.
+	// It is tried last for a while, rather than delaying every chunk.
 	if n := s.nodes[1].timesAsked("/x/chunk/"); n > 2*4 {
 		t.Errorf("n1 was asked %d times for chunks", n)
 	}
@@ -209,7 +209,7 @@ func TestAChunkThatIsNowhereIsWaitedFor(t *testing.T) {
 	for _, n := range s.nodes {
 		n.setDown(true)
 	}
-	to.replica.nowhere = map[string]*absence{} // as a second later
+	to.replica.nowhere = map[string]*absence{} // a second passes
 	if to.pullAll(); !strings.Contains(to.replica.Waiting()[digest], "no other node is reachable") {
 		t.Errorf("waits because of %v", to.replica.Waiting())
 	}
@@ -245,7 +245,7 @@ func TestAnImageThatDoesNotFitWaitsAndSaysWhy(t *testing.T) {
 	if got := s.nodes[0].timesAsked("/x/chunk/"); got != 0 {
 		t.Errorf("%d chunks were fetched for nothing", got)
 	}
-	// What machines wait for is given to them all the same, out of memory.
+	// Waiting machines are still served, from memory.
 	to.setSpace(1<<30 + 100)
 	if w := to.machine("/chunk/" + m.Chunks[5]); w.Code != 200 || verifyMember(w.Body, m.Chunks[5]) != nil {
 		t.Errorf("a machine got %d", w.Code)

@@ -233,7 +233,7 @@ func FuzzParseManifest(f *testing.F) {
 	})
 }
 
-// What another node sends is taken for a chunk only if it is one.
+// Data from another node is accepted only if it is a valid chunk.
 func FuzzVerifyMember(f *testing.F) {
 	raw := bytes.Repeat([]byte("chunk"), 2000)
 	member, err := compressMember(raw)

@@ -133,7 +133,7 @@ func (n *simPair) HTTP(ctx context.Context, url string) ([]byte, error) {
 	return one.HTTP(ctx, url)
 }
 
-// Two nodes on one wire: each answers its part of the machines, with addresses of
+// Two nodes on one wire: each answers its share of the machines, with addresses of
 // its own share; when one is gone the other answers for it, and the agent knows
 // both from the beginning.
 func TestTwoNodesOnOneWire(t *testing.T) {

@@ -13,17 +13,17 @@ import (
 	"time"
 )
 
-// clientTableEnv names the file that the table of clients is written to: then all of
-// them run, else those that take a second or two (make clients).
+// clientTableEnv names the output file for the client table. If set, all clients run; otherwise only
+// those that take a second or two (make clients).
 const clientTableEnv = "LPMOS_CLIENT_TABLE"
 
-// clientTool is one program of others and what it is to do against this server. Those
+// clientTool is a third-party program and what it should do against this server. Those
 // that fetch files are in clients_file_test.go.
 type clientTool struct {
 	name    string
 	pkg     string // of Debian
 	program string // looked for
-	slow    bool   // it runs for the table alone
+	slow    bool   // runs only for the table
 	run     func(*clientRun)
 }
 
@@ -42,7 +42,7 @@ var clientColumns = []string{"lease", "renew", "release", "inform", "decline"}
 
 const clientTime = 50 * time.Second
 
-// step does something and waits until the server has counted what has to come of it.
+// step runs an action and waits until the server has counted the expected result.
 func (c *clientRun) step(column, counter string, do func() error) {
 	c.t.Helper()
 	before := c.s.Stats()[counter]
@@ -60,8 +60,8 @@ func (c *clientRun) counted(counter string, before uint64, wait time.Duration, e
 	return err
 }
 
-// signal is a step that a signal starts. One that comes while the client is busy is
-// lost on some, so it is sent until something comes of it.
+// signal is a step triggered by a signal. Some clients drop signals while busy, so it is resent until
+// it has an effect.
 func (c *clientRun) signal(column, counter string, cmd *exec.Cmd, sig syscall.Signal) {
 	c.t.Helper()
 	before := c.s.Stats()[counter]
@@ -75,7 +75,7 @@ func (c *clientRun) signal(column, counter string, cmd *exec.Cmd, sig syscall.Si
 	c.told(column, c.counted(counter, before, 0, err))
 }
 
-// told notes what came of a step.
+// told records a step's result.
 func (c *clientRun) told(column string, err error) {
 	c.t.Helper()
 	if err != nil {
@@ -111,7 +111,7 @@ func (c *clientRun) start(args ...string) *exec.Cmd {
 	return cmd
 }
 
-// tell runs a program to its end and wants words in what it says.
+// tell runs a program and expects the given words in its output.
 func (c *clientRun) tell(want string, args ...string) error {
 	cmd := c.w.command(append([]string{"timeout", "40"}, args...)...)
 	out, err := cmd.CombinedOutput()
@@ -141,7 +141,7 @@ func (c *clientRun) has(addr string) error {
 	return nil
 }
 
-// private runs a program that insists on places of the host, with some of its own.
+// private gives a program private copies of the host paths it insists on.
 func private(places []string, args ...string) []string {
 	var mounts string
 	for _, p := range places {
@@ -163,7 +163,7 @@ var dhcpClients = []clientTool{
 			c.w.inside(args("-1", "v1")...)
 			return c.has("10.77.0.100")
 		})
-		if c.full { // it renews by itself alone, after half a minute
+		if c.full { // it only renews on its own, after 30 s
 			c.step("renew", "dhcp.ack", func() error { return nil })
 		}
 		c.step("release", "dhcp.release", func() error { c.w.inside(args("-r", "v1")...); return nil })
@@ -189,7 +189,7 @@ var dhcpClients = []clientTool{
 		if !c.full {
 			return
 		}
-		// Somebody takes its address. The server does not ask for that again, since the
+		// Somebody takes its address. The server does not probe it again, since the
 		// machine had it; dhcpcd does, and declines.
 		syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
 		cmd.Wait()
@@ -229,7 +229,7 @@ var dhcpClients = []clientTool{
 		}
 		c.step("lease", "dhcp.ack", perf())
 		c.step("renew", "dhcp.ack", perf("-f", "5"))
-		// It counts a RELEASE, which nobody answers, as dropped, and ends badly.
+		// It counts a RELEASE, which nobody answers, as dropped, and fails.
 		c.step("release", "dhcp.release", func() error {
 			out, err := c.w.command("timeout", "40", "perfdhcp", "-4", "-l", "v1", "-r", "20", "-R", "20", "-p", "4", "-F", "5", "10.77.0.1").CombinedOutput()
 			if !strings.Contains(string(out), "Statistics for: RELEASE***\nsent packets: ") {
@@ -259,8 +259,8 @@ var dhcpClients = []clientTool{
 	}},
 }
 
-// TestClientTable runs the clients that people have against this server. What each
-// could do goes into netboot/CLIENTS.md when that is asked for.
+// TestClientTable runs common clients against this server and, on request, writes the results to
+// netboot/CLIENTS.md.
 func TestClientTable(t *testing.T) {
 	slow(t)
 	file := os.Getenv(clientTableEnv)

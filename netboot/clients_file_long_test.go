@@ -16,7 +16,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// Programs of others that fetch boot files.
+// Third-party programs that fetch boot files.
 
 // fileColumns are what they can do.
 var fileColumns = []string{"whole file", "block", "window", "part", "HEAD", "unchanged", "missing"}
@@ -73,8 +73,7 @@ var fileClients = []clientTool{
 	}},
 }
 
-// tftp has a program fetch a loader, which is compared, and wants it to come in such
-// blocks and windows.
+// tftp has a program fetch a loader, and checks the content, block size and window size.
 func (c *clientRun) tftp(block, window int, args ...string) {
 	c.t.Helper()
 	const mac, addr = "52:54:00:12:34:56", "10.77.0.120"
@@ -109,12 +108,12 @@ func (c *clientRun) http(args ...string) {
 	c.step("whole file", "http.file", func() error { return c.same(testFiles[pxe.FileInitrd].Data, args...) })
 }
 
-// rest has a program fetch what it lacks of a file: all but a beginning.
+// rest has a program resume a partial download.
 func (c *clientRun) rest(args ...string) {
 	c.t.Helper()
 	want := testFiles[pxe.FileInitrd].Data
 	c.step("part", "http.file", func() error {
-		// The beginning is another, so that what is fetched again is noticed.
+		// The existing part differs, so a refetch is detected.
 		begin := bytes.Repeat([]byte("x"), 1000)
 		if err := os.WriteFile(c.dir+"/out", begin, 0o600); err != nil {
 			return err
@@ -147,7 +146,7 @@ func (c *clientRun) same(want []byte, args ...string) error {
 // missing wants a program to say that a file is not there.
 func (c *clientRun) missing(says string, args ...string) {
 	c.t.Helper()
-	out, _ := c.w.command(append([]string{"timeout", "20"}, args...)...).CombinedOutput() // how it ends is its own matter
+	out, _ := c.w.command(append([]string{"timeout", "20"}, args...)...).CombinedOutput() // its exit status is irrelevant
 	var err error
 	if !strings.Contains(string(out), says) {
 		err = fmt.Errorf("%s does not say %q: %q", args[0], says, out)

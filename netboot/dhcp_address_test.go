@@ -14,7 +14,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
-// What a room costs whose machines all ask at once, and nobody has had an address yet.
+// The cost of a room of machines all asking for their first address at once.
 func BenchmarkAThousandUnknownClientsAreOffered(b *testing.B) {
 	in := testInterface(ModeDHCP)
 	in.Range = span("10.77.64.0", "10.77.127.255")
@@ -67,8 +67,7 @@ func TestNoACKBeforeTheDisk(t *testing.T) {
 	}
 }
 
-// Machines that take what they were offered are none that somebody makes up: as many as
-// like get their leases in one go.
+// Machines that accept their offers are not spoofed, so any number get their leases in one go.
 func TestWhoTakesItsAddressIsNoFlood(t *testing.T) {
 	t.Parallel()
 	in := testInterface(ModeDHCP)
@@ -107,8 +106,7 @@ func takes(mac, addr string) packet {
 	return packet{kind: reqst, mac: mac, opts: map[uint8][]byte{optServerID: ip4("10.77.0.1"), optRequestedIP: ip4(addr)}}
 }
 
-// A machine that has its address, and takes it again and again, makes no room for
-// made-up ones.
+// A machine that keeps requesting its own address makes no room for spoofed ones.
 func TestWhoHasItsAddressGivesNothingBack(t *testing.T) {
 	t.Parallel()
 	in := testInterface(ModeDHCP)

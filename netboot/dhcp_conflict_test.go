@@ -27,7 +27,7 @@ func TestWhatANodeHasAgainstAnAddress(t *testing.T) {
 		says string
 	}{
 		{"10.77.0.20", []string{macA}, nil, ""},
-		{"10.99.0.20", []string{macA}, nil, ""}, // the fleet's to say
+		{"10.99.0.20", []string{macA}, nil, ""}, // up to the fleet
 		{"10.77.0.77", []string{macA}, nil, "is reserved for 52:54:00:00:00:77 in the configuration"},
 		{"10.77.0.77", []string{"52:54:00:00:00:77"}, nil, ""},
 		{"10.77.0.78", []string{macA}, []string{"", "sn-1"}, ""},

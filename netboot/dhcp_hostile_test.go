@@ -25,7 +25,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxeclient"
 )
 
-// raw puts options behind a bare packet as bytes, also such as no codec would write.
+// raw appends option bytes to a bare packet, even ones no codec would write.
 func raw(options []byte, edit func(b []byte)) []byte {
 	b := packet{kind: discover}.bytes()[:240]
 	b = append(append(bytes.Clone(b), options...), 255)
@@ -51,7 +51,7 @@ func TestDHCPMalformed(t *testing.T) {
 		name     string
 		b        []byte
 		unicast  bool
-		answered bool // that it may be
+		answered bool // may be answered
 	}{
 		{"unicast from a relay of another network", packet{kind: reqst, giaddr: "192.168.7.1", opts: full(nil)}.bytes(), true, silent},
 		{"and it names this server", packet{kind: reqst, giaddr: "192.168.7.1", opts: full(map[uint8][]byte{54: us})}.bytes(), true, silent},
@@ -82,7 +82,7 @@ func TestDHCPMalformed(t *testing.T) {
 		{"a UUID of the wrong type", raw(append([]byte{53, 1, 1, 97, 17, 7}, make([]byte, 16)...), nil), false, any},
 	} {
 		for n := range hostile(t, c.b, c.unicast) {
-			if !c.answered && !strings.HasPrefix(n, "4011") { // where the answer goes to who asked, and nowhere else
+			if !c.answered && !strings.HasPrefix(n, "4011") { // there the answer goes only to the sender
 				t.Errorf("%s: answered with %s", c.name, n)
 			}
 		}
@@ -148,7 +148,7 @@ func hostileSetups(t *testing.T) map[Mode]*setup {
 	if hostileKept == nil {
 		hostileKept = map[Mode]*setup{ModeDHCP: newSetup(t, ModeDHCP), ModeProxy: newSetup(t, ModeProxy)}
 		for _, s := range hostileKept {
-			s.storeLeases(func(_ lease.Lease, _ string, done func(error)) { done(nil) }) // the disk has nothing to say here
+			s.storeLeases(func(_ lease.Lease, _ string, done func(error)) { done(nil) }) // the disk is irrelevant here
 		}
 		t.Cleanup(func() { hostileKept = nil })
 	}
@@ -230,9 +230,8 @@ func TestDHCPStarvation(t *testing.T) {
 	}
 }
 
-// A room full of racks whose power comes back is no flood: every machine is offered an
-// address when it first asks, and one that has come to a lease is none of the unknown clients
-// that are counted.
+// A room of racks powering back on is not a flood: every machine gets an offer on its first try, and
+// one with a lease no longer counts as an unknown client.
 func TestARoomThatPowersOnIsNoFlood(t *testing.T) {
 	t.Parallel()
 	in := testInterface(ModeDHCP)
@@ -309,7 +308,7 @@ func TestAMachineBootsInAFlood(t *testing.T) {
 	}
 }
 
-// Made-up machines that get no answer push out nothing of what is remembered of others.
+// Unanswered spoofed machines do not evict the records of others.
 func TestAFloodOfUnknownClientsHidesNobodysTrail(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)
@@ -326,7 +325,7 @@ func TestAFloodOfUnknownClientsHidesNobodysTrail(t *testing.T) {
 	}
 }
 
-// Packets that find no place are dropped, and DISCOVERs take none of the others'.
+// Packets that do not fit are dropped, and DISCOVERs do not crowd out other types.
 func TestDISCOVERsTakeNoOthersPlaces(t *testing.T) {
 	t.Parallel()
 	p := newSlots()
@@ -357,7 +356,7 @@ func TestDISCOVERsTakeNoOthersPlaces(t *testing.T) {
 
 const floodEnv = "LPMOS_TEST_FLOOD"
 
-// TestFloodProcess asks for addresses without end, 5,000 a second at most.
+// TestFloodProcess asks for addresses endlessly, 5,000 a second at most.
 func TestFloodProcess(t *testing.T) {
 	t.Parallel()
 	if os.Getenv(floodEnv) == "" {
@@ -388,7 +387,7 @@ func TestFloodProcess(t *testing.T) {
 	}
 }
 
-// Another server in the network is told of, by card and address, within a probe.
+// Another server on the network is reported, by card and address, within one probe.
 func TestRogueDHCPServer(t *testing.T) {
 	slow(t)
 	if ranIsolated(t) {
@@ -428,9 +427,9 @@ func TestRogueDHCPServer(t *testing.T) {
 	if told := seen.of(event.KindAlarm); len(told) != 1 || told[0].MAC != card || told[0].Text != alarm {
 		t.Errorf("sightings: %+v", told)
 	}
-	// The node's own answers, which it hears too, are none.
+	// The node hears its own answers too, and ignores them.
 	if _, err := w.boot(pxeclient.BIOS, "52:54:00:77:00:02"); err != nil {
-		t.Logf("a boot beside a rogue: %v", err) // the machine may well have taken the other's word
+		t.Logf("a boot beside a rogue: %v", err) // the machine may have taken the rogue's offer
 	}
 	if got := s.Alarms(); len(got) != 1 {
 		t.Errorf("alarms: %q", got)
@@ -480,8 +479,8 @@ func rogueOffer(xid [4]byte, hw net.HardwareAddr, server, file string) []byte {
 	return d.ToBytes()
 }
 
-// Whoever knows a machine's MAC may say it. The path of its script is told only where
-// the machine is; what to load before that is told to anybody.
+// Anyone can claim a machine's MAC. Its script path is sent only to where the machine is; anyone may
+// learn what to load before that.
 func TestOnlyTheMachineIsToldItsPath(t *testing.T) {
 	t.Parallel()
 	firmware := map[uint8][]byte{60: []byte("PXEClient:Arch:00007:UNDI:003016"), 93: {0, 7}}

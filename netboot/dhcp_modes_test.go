@@ -16,7 +16,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/event"
 )
 
-// Beside another server: whom a node in mode dhcp answers, and whom not.
+// Which clients a node in dhcp mode answers beside another server.
 func TestBesideAnotherServer(t *testing.T) {
 	t.Parallel()
 	us := ip4("10.77.0.1")
@@ -138,8 +138,8 @@ func (w *ethernet) leaseOn(t *testing.T, card string, more ...string) string {
 	return strings.TrimSpace(string(b))
 }
 
-// A real server is there when this node starts: new machines are its, the alarm is
-// red, and when it is gone this node serves them.
+// A real server is up when this node starts. It gets the new machines and the alarm is red. Once it is
+// gone, this node serves them.
 func TestBesideDnsmasq(t *testing.T) {
 	slow(t)
 	if ranIsolated(t) {
@@ -176,7 +176,7 @@ func TestBesideDnsmasq(t *testing.T) {
 	}
 }
 
-// Told to, a node leases beside another server, and refuses no client of its.
+// If told to, a node leases beside another server without refusing its clients.
 func TestBesideDnsmasqWhenToldTo(t *testing.T) {
 	if ranIsolated(t) {
 		return
@@ -197,7 +197,7 @@ func TestBesideDnsmasqWhenToldTo(t *testing.T) {
 			t.Error("a machine got nothing from either of two servers")
 		}
 	}
-	// The address is asked for by ARP first, so dnsmasq is quicker.
+	// The address is probed by ARP first, so dnsmasq is quicker.
 	if err := eventually(t.Context(), func() error {
 		if s.Stats()["dhcp.offer"] == 0 {
 			return errors.New("no offer")
@@ -211,7 +211,7 @@ func TestBesideDnsmasqWhenToldTo(t *testing.T) {
 	}
 }
 
-// Mode observe answers nothing, takes no port, and tells who was answered by whom.
+// Observe mode answers nothing, binds no port, and reports who answered whom.
 func TestObserve(t *testing.T) {
 	if ranIsolated(t) {
 		return
@@ -267,7 +267,7 @@ func TestObserve(t *testing.T) {
 	}
 }
 
-// FuzzObserve: whatever comes by, an observer goes on.
+// FuzzObserve: an observer survives any packet.
 func FuzzObserve(f *testing.F) {
 	ask := packet{kind: discover, opts: map[uint8][]byte{60: []byte("PXEClient:Arch:00007:UNDI:003016")}}.bytes()
 	f.Add(udpPacket(netip.MustParseAddrPort("0.0.0.0:68"), netip.MustParseAddrPort("255.255.255.255:67"), ask))

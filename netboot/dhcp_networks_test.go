@@ -27,8 +27,7 @@ func addrs(s ...string) (out []netip.Addr) {
 	return out
 }
 
-// newSetupOf makes a server of an interface that leads to more networks; own are the
-// addresses it has.
+// newSetupOf makes a server on an interface that reaches several networks; own lists its addresses.
 func newSetupOf(t testing.TB, mode Mode, own []string, more ...Network) *setup {
 	t.Helper()
 	in := testInterface(mode)
@@ -207,7 +206,7 @@ func TestARelayMayNameThePort(t *testing.T) {
 	}
 }
 
-// Options in the fields for names are options (RFC 2132 section 9.3).
+// Options in the name fields count too (RFC 2132 section 9.3).
 func TestOverloadedOptionsAreRead(t *testing.T) {
 	t.Parallel()
 	b := packet{kind: discover, opts: map[uint8][]byte{52: {3}, 77: []byte("iP")}}.bytes()
@@ -252,7 +251,7 @@ func TestNetworksThatCannotBe(t *testing.T) {
 	}
 }
 
-// FuzzRelayInfo: what is found in option 82 lies in it.
+// FuzzRelayInfo: results stay within option 82.
 func FuzzRelayInfo(f *testing.F) {
 	f.Add([]byte{1, 2, 'e', '0', 5, 4, 10, 0, 0, 0}, byte(5))
 	f.Add([]byte{5, 255, 1}, byte(5))
@@ -264,8 +263,7 @@ func FuzzRelayInfo(f *testing.F) {
 	})
 }
 
-// FuzzOverload: options in the names' fields are read to an end, and never add more
-// than there is.
+// FuzzOverload: parsing options in the name fields terminates, and never yields more than they hold.
 func FuzzOverload(f *testing.F) {
 	b := packet{kind: discover, opts: map[uint8][]byte{52: {3}, 77: []byte("iP")}}.bytes()
 	copy(b[108:], append([]byte{0, 77, 1, 'X', 52, 1, 3}, 255))
@@ -358,8 +356,8 @@ func TestBehindARealRelay(t *testing.T) {
 	}
 }
 
-// Somebody behind the relay has the first address without having been leased it: he is
-// asked through the router, and the machine gets the next.
+// A host behind the relay uses the first address without a lease. It is probed through the router, and
+// the machine gets the next.
 func TestNobodyBehindARelayIsOfferedWhatSomebodyUses(t *testing.T) {
 	if ranIsolated(t) {
 		return
@@ -416,8 +414,7 @@ func TestTwoNetworksOnOneWire(t *testing.T) {
 	}
 }
 
-// The hosts that machines are told of, and relays, keep the addresses they have from here;
-// nobody else gets those.
+// Relays and hosts advertised to machines keep the addresses leased here; nobody else gets those.
 func TestAServerKeepsTheAddressItIsNamedBy(t *testing.T) {
 	t.Parallel()
 	for name, at := range map[string]string{"a name server": "10.77.0.100", "the next server": "10.77.0.101", "a relay of another network": "10.77.0.102"} {

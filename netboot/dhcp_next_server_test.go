@@ -12,7 +12,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/stall"
 )
 
-// Whom another server boots, and who is told what alone.
+// Which machines another server boots, and per-machine options.
 func TestWhoIsBootedByWhom(t *testing.T) {
 	t.Parallel()
 	const ours, theirs, own = "10.77.0.1", "10.77.0.9", "10.77.0.8"
@@ -124,7 +124,7 @@ func TestAProxyLeavesAnothersMachineAlone(t *testing.T) {
 	}
 }
 
-// It is another's to boot whichever address it has: its own may not be free yet.
+// Another server boots it at any address: its own may not be free yet.
 func TestAnothersMachineIsNeverBootedHere(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)
@@ -144,8 +144,8 @@ func TestAnothersMachineIsNeverBootedHere(t *testing.T) {
 	}
 }
 
-// U-Boot looks for a script of its own before it asks as UEFI, by which it is booted here:
-// another's server would keep it from that.
+// U-Boot looks for its own script before it asks as UEFI, which is how we boot it. Another server
+// would prevent that.
 func TestUBootGetsToThisNode(t *testing.T) {
 	t.Parallel()
 	in := testInterface(ModeDHCP)

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// A machine that asks over InfiniBand is named, on the wire as it does it: without a
-// hardware address, known by its client identifier.
+// A machine that asks over InfiniBand is reported. As on a real wire, it has a client identifier and
+// no hardware address.
 func TestAMachineOnInfiniBandIsNamed(t *testing.T) {
 	slow(t)
 	if ranIsolated(t) {

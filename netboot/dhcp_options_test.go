@@ -28,7 +28,7 @@ func TestOptionsAreToldToWhoAsks(t *testing.T) {
 	all := map[uint8]string{
 		15: "7261636b2e6578616d706c65", 42: "0a4d0003", 26: "0578", 224: "7261636b2037", 43: "010107",
 		119: "047261636b076578616d706c6500" + "076578616d706c6500",
-		121: "0d0a08" + "0a4d00fe" + "00" + "0a4d0001", // the router is among them: who reads these forgets option 3
+		121: "0d0a08" + "0a4d00fe" + "00" + "0a4d0001", // includes the router: clients that read these ignore option 3
 	}
 	for _, c := range []struct {
 		name string
@@ -107,7 +107,7 @@ func TestLongReplies(t *testing.T) {
 	if n, d := size(nil); n > minReplySize || d.Options[225] != nil || d.Options[119] == nil || d.Options[6] == nil {
 		t.Errorf("%d bytes: %s", n, d.Summary())
 	}
-	in.Options.Custom[43] = bytes.Repeat([]byte{8}, 600) // which is told to systems alone
+	in.Options.Custom[43] = bytes.Repeat([]byte{8}, 600) // sent only to operating systems
 	s = newSetupAt(t, in, "10.77.0.1/24", nil)
 	if n, d := size(nil); n > minReplySize || d.Options[43] != nil || d.Options[119] == nil || d.Options[6] == nil {
 		t.Errorf("%d bytes: %s", n, d.Summary())
@@ -145,8 +145,8 @@ func TestOptionValues(t *testing.T) {
 	}
 }
 
-// FuzzOptionValue: what is taken fits an option, and domains and routes that are
-// taken are of a form that clients read.
+// FuzzOptionValue: accepted values fit in an option, and accepted domains and routes are in a form
+// clients can read.
 func FuzzOptionValue(f *testing.F) {
 	for _, s := range []string{"text:lab", "ip:10.0.0.1+10.0.0.2", "hex:0a0b", "u16:1500", "10.8.0.0/16 via 10.77.0.254", "rack.example"} {
 		f.Add(s)
@@ -170,7 +170,7 @@ func FuzzOptionValue(f *testing.F) {
 	})
 }
 
-// A real client takes what was configured for what it is.
+// A real client reads the configured options correctly.
 func TestUdhcpcReadsTheOptions(t *testing.T) {
 	if ranIsolated(t) {
 		return

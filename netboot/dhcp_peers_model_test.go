@@ -22,7 +22,7 @@ import (
 // The model: several nodes serve one network, each with its own book and its own
 // view of what was agreed on; the nodes are cut off from each other, fall behind,
 // forget, come and go, while machines ask whichever of them hears them. Time and
-// chance are the test's. The rules of the pool are the real ones.
+// randomness are simulated. The rules of the pool are the real ones.
 
 const (
 	modelNetwork  = "10.77.0.0/24"
@@ -43,9 +43,9 @@ type model struct {
 	saved map[int][]byte  // snapshots, by the length of the log
 	late  []lateCommand   // proposed by somebody who gave up waiting for the answer
 	nodes []*modelNode
-	named int // nodes there ever were
+	named int // nodes ever created
 
-	holds    map[netip.Addr]hold // what machines believe in, rightly
+	holds    map[netip.Addr]hold // what machines rightly think they hold
 	machines []*modelMachine
 	replies  map[string]int
 
@@ -53,7 +53,7 @@ type model struct {
 	broken   string // what went wrong
 }
 
-// mistake is one that somebody could make in the code; the model has to notice.
+// mistake is a plausible bug in the code, which the model must catch.
 type mistake string
 
 const (
@@ -101,7 +101,7 @@ type modelMachine struct {
 
 func (m *model) chance(percent float64) bool { return m.r.Float64()*100 < percent }
 
-// start is the node's process beginning, with the disk as it was left.
+// start starts the node's process, with the disk as it was left.
 func (n *modelNode) start() {
 	clock := func() time.Time { return n.m.now }
 	book := lease.New(clock, func(l lease.Lease, previous string, done func(error)) {
@@ -142,7 +142,7 @@ func (n *modelNode) Share(netip.Prefix) lease.Share {
 }
 
 func (n *modelNode) Answering(netip.Prefix, Mode) (self string, alive []string) {
-	// Whom it takes to be alive may be right or wrong.
+	// Its view of which peers are alive may be wrong.
 	for _, o := range n.m.nodes {
 		if o == n || n.m.chance(70) {
 			alive = append(alive, o.id)
@@ -238,7 +238,7 @@ func (n *modelNode) verify() {
 	}
 }
 
-// keep is a turn of the loop that looks after the node's share.
+// keep is one pass of the loop that maintains the node's share.
 func (n *modelNode) keep() {
 	n.verify()
 	places := n.server.Yield(n.id, n.pool())
@@ -268,8 +268,7 @@ func (n *modelNode) keep() {
 	}
 }
 
-// restart ends the node's process and begins it again. What it had applied since
-// its last snapshot it has to hear again.
+// restart restarts the node's process. It must replay everything since its last snapshot.
 func (n *modelNode) restart() {
 	at := 0
 	for length := range n.m.saved {

@@ -41,7 +41,7 @@ type modelPacket struct {
 	hw                        net.HardwareAddr
 	secs                      uint16
 	client, requested, server netip.Addr
-	to                        netip.Addr // one node alone
+	to                        netip.Addr // one node only
 }
 
 func (p modelPacket) bytes() []byte {
@@ -85,7 +85,7 @@ func parseAnswer(b []byte) (a modelAnswer) {
 	return a
 }
 
-// take is a machine believing in an answer to its REQUEST.
+// take has a machine accept an answer to its REQUEST.
 func (m *model) take(k *modelMachine, answers []modelAnswer) {
 	if len(answers) == 0 {
 		return
@@ -105,7 +105,7 @@ func (m *model) take(k *modelMachine, answers []modelAnswer) {
 	m.holds[a.addr] = hold{k.mac, k.until}
 }
 
-// exchange is one machine's doing.
+// exchange is one machine's turn.
 func (m *model) exchange() {
 	k := m.machines[m.r.IntN(len(m.machines))]
 	if k.addr.IsValid() && !m.now.Before(k.until) {
@@ -172,7 +172,7 @@ func (m *model) report(k *modelMachine) fleet.Body {
 		Inventory: inventory.Inventory{NICs: []inventory.NIC{{Name: "eth0", MAC: k.mac}}}}
 }
 
-// run lets so many exchanges happen, or as many as it takes for something to break.
+// run performs the given number of exchanges, stopping if something breaks.
 func (m *model) run(exchanges int) {
 	for ; exchanges > 0 && m.broken == ""; exchanges-- {
 		m.world()
@@ -180,7 +180,7 @@ func (m *model) run(exchanges int) {
 	}
 }
 
-// modelChance is the seed of a test's chances, which can be given.
+// modelChance is a test's random seed, which can be overridden.
 func modelChance(t *testing.T) uint64 {
 	seed := uint64(time.Now().UnixNano())
 	if s := os.Getenv(modelSeed); s != "" {

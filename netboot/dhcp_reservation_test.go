@@ -101,7 +101,7 @@ func TestReservations(t *testing.T) {
 
 func all2(s *setup) lease.Terms { return wholeRange(s.link.Range) }
 
-// Two machines that a serial number fits are told to people, and the first has the address.
+// Two machines matching one serial number are reported, and the first gets the address.
 func TestAReservationThatTwoClaimIsAnAlarm(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// A server that gives addresses on its own gives them as quickly beside this node: a
+// Another server hands out addresses just as quickly with this node beside it: a
 // machine with a lease is answered at once, whatever this node does to find servers.
 func TestNobodyWaitsForTheSearch(t *testing.T) {
 	slow(t)

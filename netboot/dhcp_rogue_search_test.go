@@ -38,8 +38,8 @@ func startISC(t *testing.T, w *ethernet, head string) (stop func()) {
 	return startBeside(t, w, []string{"Server starting service."}, path, "-4", "-d", "-f", "-cf", conf, "-lf", leases, "-pf", filepath.Join(dir, "pid"), "d1")
 }
 
-// What is sent to find servers: an INFORM of this host, and a DISCOVER of one card that
-// is not there, only as long as nothing else tells.
+// Servers are found with an INFORM from this host and, only while nothing else reveals them, a
+// DISCOVER from one fake card.
 func TestTheSearchCostsNothing(t *testing.T) {
 	t.Parallel()
 	const server = "10.77.0.66"
@@ -90,7 +90,7 @@ func TestTheSearchCostsNothing(t *testing.T) {
 		}
 	}
 
-	// A server that answers and leases no more keeps nobody from lending.
+	// A server that answers but no longer leases does not block leasing.
 	s := newSetup(t, ModeDHCP)
 	o := s.watch(s.link)
 	offered(o)
@@ -124,7 +124,7 @@ func TestAServerBehindARelayIsOne(t *testing.T) {
 	}
 }
 
-// Probes are honest questions, and no node answers another's.
+// Probes are valid requests, and no node answers another's.
 func TestTheProbes(t *testing.T) {
 	t.Parallel()
 	s := newSetupAt(t, testInterface(ModeDHCP), "10.77.0.1/24", nil)
@@ -171,8 +171,8 @@ func TestTheProbes(t *testing.T) {
 	}
 }
 
-// A rival is found and named beside each of the servers that people have, as one that
-// leases, or in mode proxy beside the network's own.
+// Each common server is detected and named as a rival: when it leases or, in proxy mode, beside the
+// network's own.
 func TestRivalsAreFound(t *testing.T) {
 	slow(t)
 	if ranIsolated(t) {
@@ -220,9 +220,8 @@ func TestRivalsAreFound(t *testing.T) {
 	})
 }
 
-// Routers pass on what is asked on this node's own wire, too, and bring its answers back
-// there. Neither its probes nor its answers are another server's, and another node's probe
-// is no machine.
+// Routers also relay requests from this node's own wire, and bring its answers back. Neither its
+// probes nor its answers count as another server's, and another node's probe is not a machine.
 func TestARelayOnTheWireIsNoRival(t *testing.T) {
 	t.Parallel()
 	others := &beside{self: "n1", alive: []string{"n1"}, urls: []string{"http://10.77.0.2:80"}, share: lease.Share{Blocks: []lease.Block{{Range: testInterface(ModeDHCP).Range}}}}
@@ -243,7 +242,7 @@ func TestARelayOnTheWireIsNoRival(t *testing.T) {
 		}
 	}
 
-	// One in this node's name that no relay brought is another's, who finds out so.
+	// An unrelayed probe in this node's name is another host's, which learns of the clash.
 	payload, _, _ := udpPayload(o.discover(), dhcpServerPort)
 	if req, _ := parseRequest(payload, netip.MustParseAddrPort("10.77.0.1:68")); req.pkt != nil {
 		if _, ok := s.responder(s.link).answer(t.Context(), req); !ok {
@@ -260,7 +259,7 @@ func TestARelayOnTheWireIsNoRival(t *testing.T) {
 		{"10.77.0.1", "10.99.0.254", rogueCard, 1},
 		{"10.77.0.66", "10.77.0.254", rogueCard, 1},
 		{"10.77.0.254", "10.77.0.254", rogueCard, 0},             // a relay that stands in for the server,
-		{"10.77.0.254", "10.77.0.254", probeCard(s.link.mac), 1}, // and for another than this
+		{"10.77.0.254", "10.77.0.254", probeCard(s.link.mac), 1}, // and for a different one
 	} {
 		s := newSetup(t, ModeDHCP)
 		o := s.watch(s.link)
@@ -299,7 +298,7 @@ func TestANodeLeasesBesideARelay(t *testing.T) {
 
 const tenantCard = "52:54:00:00:00:99"
 
-// tenant is a machine with a lease of another server's.
+// tenant is a machine leased by another server.
 type tenant struct {
 	out, in *rawSocket
 	addr    netip.Addr
@@ -377,7 +376,7 @@ func (m *tenant) ask(t *testing.T, p packet) *dhcpv4.DHCPv4 {
 	return nil
 }
 
-// slowest renews the lease twice a second, and tells how long the slowest answer took.
+// slowest renews the lease twice a second, and returns how long the slowest answer took.
 func (m *tenant) slowest(t *testing.T, long time.Duration) (most time.Duration) {
 	t.Helper()
 	tick := time.NewTicker(500 * time.Millisecond)

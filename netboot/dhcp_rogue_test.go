@@ -86,7 +86,7 @@ func TestWhoIsARogueServer(t *testing.T) {
 				t.Errorf("%s: %q, want %q", c.name, got[i], want)
 			}
 		}
-		// A node that had not been heard of yet is one in the end.
+		// A previously unknown node is eventually recognised.
 		others.urls = append(others.urls, "http://10.77.0.66:80", "http://10.77.0.67:80", "http://10.77.0.254:80", "http://10.77.0.1:80")
 		if got := s.Alarms(); len(got) != 0 {
 			t.Errorf("%s: alarms about nodes: %q", c.name, got)
@@ -94,8 +94,7 @@ func TestWhoIsARogueServer(t *testing.T) {
 	}
 }
 
-// An alarm is told once in a while, ends when its cause is gone, and a flood of
-// servers is no flood of anything.
+// An alarm repeats occasionally and clears with its cause. A flood of servers floods nothing else.
 func TestAnAlarmEndsWithItsCause(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)
@@ -201,7 +200,7 @@ func TestServersAnswersAreRead(t *testing.T) {
 	}
 }
 
-// FuzzServerReply: what is no server's answer is none, whatever lengths it claims.
+// FuzzServerReply: non-replies are rejected, whatever lengths they claim.
 func FuzzServerReply(f *testing.F) {
 	f.Add(frame("10.77.0.66", "x.efi"))
 	f.Add(frame("10.77.0.1", ""))

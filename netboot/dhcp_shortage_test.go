@@ -12,7 +12,7 @@ import (
 
 func card(n int) string { return fmt.Sprintf("52:54:00:00:0e:%02x", n) }
 
-// An exhausted range is told with who holds it, until it is not exhausted any more.
+// An exhausted range is reported, with its holders, until it has room again.
 func TestAnExhaustedRangeIsNamed(t *testing.T) {
 	t.Parallel()
 	in := testInterface(ModeDHCP)
@@ -62,8 +62,8 @@ func TestAnExhaustedRangeIsNamed(t *testing.T) {
 	}
 }
 
-// A node of a cluster leases what was given back to others only once it has heard that
-// no other keeps it for the machine that had it. Until then that is said, and it asks.
+// A cluster node reuses a released address only once it knows no other node keeps it for the previous
+// holder. Until then it says so, and asks.
 func TestWhatWasGivenBackRestsAndIsToldSo(t *testing.T) {
 	t.Parallel()
 	in := testInterface(ModeDHCP)

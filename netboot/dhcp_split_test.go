@@ -21,7 +21,7 @@ type beside struct {
 	alive []string
 	share lease.Share
 	urls  []string
-	asked int // to hear soon what was agreed on
+	asked int // requests to catch up soon
 }
 
 func (b *beside) Nodes(netip.AddrPort) []string { return b.urls }
@@ -253,7 +253,7 @@ func TestANodeLeasesFromItsShare(t *testing.T) {
 	}
 }
 
-// A known machine's address is given by any node, also by one that has no share
+// A known machine's address is given by any node, even one that has no share
 // and has not heard of the others.
 func TestAKnownMachineNeedsNoShare(t *testing.T) {
 	t.Parallel()
@@ -305,7 +305,7 @@ func TestABlockIsYieldedWhenNobodyIsInIt(t *testing.T) {
 	yields(1, 2)
 
 	// The node that waited is removed before the offer is accepted: it may have
-	// been anyway, until a command cannot be on its way any more.
+	// been anyway, until no command can still be in flight.
 	pool[1].Wanted, pool[2].Wanted = "", ""
 	yields()
 	is(selecting(macB, "10.77.0.120"), "NAK")
@@ -322,7 +322,7 @@ func TestNothingIsLeasedBehindAYield(t *testing.T) {
 	block := span("10.77.0.100", "10.77.0.109")
 	terms := wholeRange(r) // as they were when the REQUEST came
 	until := time.Unix(1700003600, 0)
-	for range 2 { // asked again, it is as closed as it was
+	for range 2 { // still closed on the second try
 		if !l.Vacate(block) {
 			t.Fatal("nobody is in it")
 		}

@@ -197,8 +197,8 @@ func TestADeclinedAddressRests(t *testing.T) {
 	}
 }
 
-// The address that is kept for a machine is nobody else's to lease, so it cannot rest: a
-// person has to find who uses it.
+// A reserved address cannot go to anyone else, so it cannot be set aside: a person must find what is
+// using it.
 func TestADeclinedAddressThatIsKeptIsTold(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)

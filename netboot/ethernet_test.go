@@ -91,7 +91,7 @@ func (w *ethernet) inside(args ...string) string {
 func (w *ethernet) there(do func() error) {
 	w.t.Helper()
 	runtime.LockOSThread()
-	defer runtime.UnlockOSThread() // a thread that ended would take with it what it has started
+	defer runtime.UnlockOSThread() // an exiting thread would kill what it started
 	here, err := os.Open("/proc/thread-self/ns/net")
 	if err != nil {
 		w.t.Fatal(err)
@@ -111,7 +111,7 @@ func (w *ethernet) there(do func() error) {
 	}
 }
 
-// command is one to run on the machines' side.
+// command builds a command on the machines' side.
 func (w *ethernet) command(args ...string) *exec.Cmd {
 	return exec.Command("nsenter", append([]string{"-t", strconv.Itoa(w.pid), "-n", "--"}, args...)...)
 }

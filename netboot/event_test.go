@@ -10,8 +10,8 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// A machine that asks for what is not here, over and over or forever another file, is
-// told of a few times; what others did stays where it is.
+// A machine that keeps requesting missing files, the same or different ones, is logged only a few
+// times. Other machines' events are kept.
 func TestAMachineThatAsksAThousandTimesIsToldOfAFewTimes(t *testing.T) {
 	t.Parallel()
 	slow(t)
@@ -46,8 +46,7 @@ func TestAMachineThatAsksAThousandTimesIsToldOfAFewTimes(t *testing.T) {
 	}
 }
 
-// What is told less often still tells the stall, and the machine's stall is told
-// whatever it does.
+// Rate-limited events still reveal the stall, which is reported whatever the machine does.
 func TestAFileThatIsAskedForAllTheTimeIsAStall(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)

@@ -15,7 +15,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/stall"
 )
 
-// withoutARM64 is what a node has that was built where there were no packages for arm64.
+// withoutARM64 holds the files of a node built without arm64 packages.
 func withoutARM64(t *testing.T) *Files {
 	t.Helper()
 	files, err := LoadFiles(testFilesWithout(pxe.LoaderShimARM64, pxe.LoaderGRUBARM64, pxe.FileKernelARM64, pxe.FileInitrdARM64))
@@ -61,7 +61,7 @@ func TestTheAgentIsOfTheMachinesArchitecture(t *testing.T) {
 	}
 }
 
-// A node that has nothing for arm64 says so, and how to have it.
+// A node that has nothing for arm64 says so, and how to get it.
 func TestANodeWithoutARM64SaysSo(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)
@@ -84,8 +84,7 @@ func TestANodeWithoutARM64SaysSo(t *testing.T) {
 	}
 }
 
-// A file that lies packed in the binary is the same as any other, with a copy on the
-// disk and without.
+// A file embedded compressed behaves like any other, with or without a copy on disk.
 func TestAPackedBootFile(t *testing.T) {
 	t.Parallel()
 	kernel := bytes.Repeat([]byte("kernel for arm64"), turnBytes/8)
@@ -129,7 +128,7 @@ func TestAPackedBootFile(t *testing.T) {
 			t.Errorf("it is read from memory: %v", inMemory)
 		}
 	}
-	// What is damaged is no boot file.
+	// A damaged file is not served.
 	fsys[pxe.FileKernelARM64+packedSuffix] = &fstest.MapFile{Data: []byte("no zstd at all")}
 	if _, err := LoadFiles(fsys); err == nil || !strings.Contains(err.Error(), pxe.FileKernelARM64) {
 		t.Errorf("a damaged one is taken: %v", err)

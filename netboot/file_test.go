@@ -73,7 +73,7 @@ func TestLongBootFilesAreKeptForSending(t *testing.T) {
 	}
 	check("at first")
 
-	// What is broken, and what another version has left, is not sent.
+	// Broken copies and leftovers of another version are not sent.
 	copied := filepath.Join(dir, names()[0])
 	if err := os.WriteFile(copied, []byte("half"), 0o600); err != nil {
 		t.Fatal(err)
@@ -103,7 +103,7 @@ func TestLongBootFilesAreKeptForSending(t *testing.T) {
 		t.Errorf("a good copy was written anew: %v", err)
 	}
 
-	// One that somebody takes away is sent from memory.
+	// If the copy is deleted, it is sent from memory.
 	if err := os.Remove(copied); err != nil {
 		t.Fatal(err)
 	}

@@ -20,7 +20,7 @@ import (
 
 func addrN(n int) netip.Addr { return netip.AddrFrom4([4]byte{10, 77, 1, byte(n)}) }
 
-// line is turns with those who stand in it.
+// line wraps turns and tracks its waiters.
 type line struct {
 	*transferQueue
 	mu    sync.Mutex
@@ -28,8 +28,7 @@ type line struct {
 	told  map[int]int
 }
 
-// stand asks for a place as the nth address does; what it gets is freed by the return
-// of the function, at once or later.
+// stand requests a slot from the nth address. The returned function frees it, at once or later.
 func (l *line) stand(ctx context.Context, n int) <-chan func() {
 	got := make(chan func(), 1)
 	go func() {
@@ -51,7 +50,7 @@ func (l *line) stand(ctx context.Context, n int) <-chan func() {
 	return got
 }
 
-// came are those who got a place, in that order.
+// came lists who got a slot, in order.
 func (l *line) came() []int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -79,7 +78,7 @@ func TestTurnsAreInOrder(t *testing.T) {
 		for n := range 5 {
 			done := <-got[n]
 			done()
-			done() // twice is once
+			done() // idempotent
 			synctest.Wait()
 		}
 		if !slices.Equal(l.came(), []int{0, 1, 2, 3, 4}) {
@@ -101,7 +100,7 @@ func TestOneAddressKeepsNobodyWaiting(t *testing.T) {
 		if !slices.Equal(l.came(), []int{1, 1, 2}) {
 			t.Errorf("places were given to %v", l.came())
 		}
-		time.Sleep(turnPatience) // those who still wait go
+		time.Sleep(turnPatience) // the remaining waiters go
 		synctest.Wait()
 	})
 }
@@ -123,7 +122,7 @@ func TestASlowTransferGivesItsPlaceAway(t *testing.T) {
 		if len(l.came()) != 2 || slow != 1 {
 			t.Fatalf("the second still waits; %d too slow", slow)
 		}
-		first() // it gives nothing back that it has not got any more
+		first() // it cannot release a slot it no longer holds
 		if now := l.now(); now.Running != 1 {
 			t.Errorf("%+v", now)
 		}
@@ -172,8 +171,8 @@ func TestNobodyWaitsForEver(t *testing.T) {
 	})
 }
 
-// The whole of it: machines that ask while others are served see it on their timeline,
-// have the file in the end, and what costs no bytes does not wait.
+// End to end: queued machines see the wait on their timeline and eventually get the file. Requests
+// that cost no bytes do not wait.
 func TestMachinesWaitForTheirTurnWhereItIsSeen(t *testing.T) {
 	big := bytes.Repeat([]byte("kernel"), turnBytes/6+1)
 	fsys := testFilesWithout()

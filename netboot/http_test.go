@@ -126,8 +126,7 @@ func TestValuesThatAreProgramsAreDropped(t *testing.T) {
 	}
 }
 
-// The agent is told of the nodes to turn to, and nobody writes the script by what
-// he calls himself.
+// The agent is told which nodes to use, and a name cannot inject into the script.
 func TestTheScriptNamesOtherNodes(t *testing.T) {
 	t.Parallel()
 	near := &beside{urls: []string{"https://10.77.0.2:80", "https://10.77.0.1:80", "https://x", "https://10.77.0.9:80 init=/bin/sh", "https://10.77.0.9:80\n", "http://10.77.0.9:80",
@@ -149,8 +148,8 @@ func TestTheScriptNamesOtherNodes(t *testing.T) {
 	}
 }
 
-// A script is had by who was given its address, from where it was given, and
-// by nobody who knows or guesses a MAC.
+// A script goes only to the client given its URL, at the same address. Knowing or guessing a MAC is
+// not enough.
 func TestAnotherMachinesScriptIsNotHad(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)
@@ -183,8 +182,7 @@ func TestAnotherMachinesScriptIsNotHad(t *testing.T) {
 	}
 }
 
-// Who asks without a path from an address that this node has leased is the machine
-// it was leased to.
+// A request without a path, from an address this node leased, counts as the lease holder's.
 func TestALeasedAddressGetsThePathOfItsMachine(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)
@@ -206,8 +204,8 @@ func TestALeasedAddressGetsThePathOfItsMachine(t *testing.T) {
 	}
 }
 
-// Where this node leases the addresses, who comes from one that nobody leased and says
-// the MAC of a machine that has its own is somebody else.
+// Where this node leases the addresses, a client at an unleased one that claims the MAC of a machine
+// with its own is an impostor.
 func TestAnAddressNobodyLeasedGetsNoKnownMachinesScript(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)
@@ -224,7 +222,7 @@ func TestAnAddressNobodyLeasedGetsNoKnownMachinesScript(t *testing.T) {
 	}
 }
 
-// A machine boots whether or not the nodes can agree on having told it what to.
+// A machine boots even if the nodes cannot agree to record what it was told.
 func TestAScriptDoesNotWaitForTheFleet(t *testing.T) {
 	s := newSetup(t, ModeDHCP)
 	s.fleet.held = make(chan struct{})
@@ -327,12 +325,12 @@ func FuzzScriptQuery(f *testing.F) {
 	})
 }
 
-// A machine that takes nothing keeps its connection for so long and not forever.
+// A machine that reads nothing keeps its connection only for a limited time.
 func TestAMachineThatTakesNothingIsLetGo(t *testing.T) {
 	loopback(t)
 	s := newSetup(t, ModeDHCP)
 	fsys := testFilesWithout()
-	fsys[pxe.FileInitrd] = &fstest.MapFile{Data: make([]byte, 64<<20)} // more than fits on the way
+	fsys[pxe.FileInitrd] = &fstest.MapFile{Data: make([]byte, 64<<20)} // more than the buffers hold
 	var err error
 	if s.cfg.Files, err = LoadFiles(fsys); err != nil {
 		t.Fatal(err)
@@ -365,7 +363,7 @@ func TestAMachineThatTakesNothingIsLetGo(t *testing.T) {
 	}
 }
 
-// deadlined is an answer that knows until when it has to be written.
+// deadlined is a response that records its write deadline.
 type deadlined struct {
 	*httptest.ResponseRecorder
 	ends []time.Time
@@ -387,7 +385,7 @@ func TestAConnectionMayBeUsedAgainAfterAFile(t *testing.T) {
 	}
 }
 
-// The kernel writes to one serial line alone, the first that is named: the operator's.
+// The kernel writes only to the first serial line named: the operator's.
 func TestTheOperatorsSerialLineTakesThePlaceOfOurs(t *testing.T) {
 	t.Parallel()
 	files, _ := agentFor("amd64")

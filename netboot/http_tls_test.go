@@ -29,7 +29,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// stubProgram is an EFI program with one section and room for so many more.
+// stubProgram is an EFI program with one section and room for N more.
 func stubProgram(room int) []byte {
 	const peHeader, optional = 0x80, 240
 	b := make([]byte, 0x400)
@@ -189,7 +189,7 @@ func TestHTTPSBoot(t *testing.T) {
 			t.Errorf("%s %s from %s: %d, want %d", c.method, c.name, c.from, got, c.want)
 		}
 	}
-	// iPXE goes on in the clear, so it is given to who cannot do without it alone.
+	// iPXE continues unencrypted, so only machines that need it get it.
 	for want, d := range map[int]Decision{200: {Action: pxe.BootHold}, 404: {Action: pxe.BootLocal}} {
 		s.fleet.boots(macA, d)
 		if got := get("GET", "/boot/snponly.efi", itself).Code; got != want {
@@ -202,8 +202,8 @@ func TestHTTPSBoot(t *testing.T) {
 	}
 }
 
-// Between what DHCP has told a machine and what it asks for, somebody may ask it to boot a profile.
-// The agent's image is none, so that the wish stands for the next boot.
+// A profile boot may be requested between a machine's DHCP answer and its fetch. The agent's image is
+// not a profile, so the request stays for the next boot.
 func TestABootRequestIsNotTakenByWhoAsksForTheAgent(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)
@@ -218,7 +218,7 @@ func TestABootRequestIsNotTakenByWhoAsksForTheAgent(t *testing.T) {
 	}
 }
 
-// A machine with Secure Boot that takes HTTPS alone is given the operator's iPXE there, and what
+// A machine with Secure Boot that accepts only HTTPS is given the operator's iPXE there, and what
 // its shim asks for.
 func TestWhatPeopleBringComesOverHTTPS(t *testing.T) {
 	t.Parallel()
@@ -244,7 +244,7 @@ func TestWhatPeopleBringComesOverHTTPS(t *testing.T) {
 	}
 }
 
-// FuzzFirmwarePaths: whatever is asked for over HTTPS without the path of a boot, nothing is given.
+// FuzzFirmwarePaths: nothing is served over HTTPS without a boot's path.
 func FuzzFirmwarePaths(f *testing.F) {
 	s := newSetup(f, ModeDHCP)
 	s.cfg.Files = withStub(f)
@@ -263,8 +263,7 @@ func FuzzFirmwarePaths(f *testing.F) {
 	})
 }
 
-// secure has the server speak HTTPS with firmware, and returns a file with what that is to
-// believe.
+// secure has the server speak HTTPS to firmware, and returns a file for the firmware to trust.
 func (w *ethernet) secure(s *setup) (believed string) {
 	w.t.Helper()
 	der, key := selfSigned(w.t, s.link.addr)
@@ -294,7 +293,7 @@ func selfSigned(t testing.TB, addr netip.Addr) (der []byte, key *rsa.PrivateKey)
 	return der, key
 }
 
-// enrolled is a file by which QEMU has OVMF believe a certificate.
+// enrolled is a file QEMU uses to make OVMF trust a certificate.
 func enrolled(t testing.TB, der []byte) string {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "cacerts")

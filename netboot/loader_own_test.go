@@ -9,7 +9,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// bring has people bring a signed iPXE with its shim.
+// bring supplies a user's signed iPXE and its shim.
 func (s *setup) bring(files ...LoaderFile) *testProfiles {
 	p := s.asks(Profile{Name: "rescue", Kind: ProfileRescue})
 	p.loaders = map[string][]LoaderFile{"amd64": files}
@@ -46,7 +46,7 @@ func TestWhatPeopleBringStartsMachinesWithSecureBoot(t *testing.T) {
 	}
 }
 
-// Its shim asks for what it starts beside itself, or in no directory at all.
+// Its shim looks for the next stage in its own directory, or in none.
 func TestAShimFindsItsLoader(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)
@@ -89,7 +89,7 @@ func TestAShimFindsItsLoader(t *testing.T) {
 	}
 }
 
-// iPXE starts Debian's kernel through Debian's shim, which trusts who has signed it.
+// iPXE starts Debian's kernel through Debian's shim, which trusts its signer.
 func TestIPXEUnderSecureBootIsToldAShim(t *testing.T) {
 	t.Parallel()
 	for _, action := range []pxe.Action{pxe.BootAgent, pxe.BootProfile} {

@@ -18,7 +18,7 @@ func TestALoaderThatIsNotStartedIsKnownByItsSilence(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		story []string // what happens, in this order
-		shim  bool     // what firmware that asks after it is given
+		shim  bool     // what firmware is given afterwards
 		vain  string
 	}{
 		{"nothing has happened", nil, false, ""},
@@ -120,7 +120,7 @@ func TestWhomSecureBootKeepsFromIPXEIsGivenShim(t *testing.T) {
 	}
 }
 
-// What is over TFTP for GRUB is for the machine and the address it was made for.
+// GRUB's TFTP file is only for the machine and address it was made for.
 func TestAScriptForGRUBIsItsMachines(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)
@@ -163,8 +163,8 @@ func readTFTP(t *testing.T, tf *tftpFiles, name string, from netip.Addr) string 
 	return string(b)
 }
 
-// What a profile starts is no loader, whatever it is called: the machine comes back from it as
-// firmware, and would be taken for one that has refused it.
+// A profile's program is not a loader, whatever its name: the machine returns from it as firmware,
+// which would look like a refused loader.
 func TestAShimOfAProfileIsNoLoader(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)

@@ -11,7 +11,7 @@ func TestLineOfProc(t *testing.T) {
 	if inode, ok := socketOnPort(line, 67); !ok || inode != "15243" {
 		t.Errorf("%q, %v", inode, ok)
 	}
-	// A connection that leaves from the port keeps nobody from opening it.
+	// An outgoing connection from the port does not prevent opening it.
 	if _, ok := socketOnPort(strings.Replace(line, " 07 ", " 01 ", 1), 67); ok {
 		t.Error("a connection is taken for what holds the port")
 	}

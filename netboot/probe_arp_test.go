@@ -137,8 +137,8 @@ func TestAnAddressIsAskedForOnce(t *testing.T) {
 	p.ask(ctx, addr.Next()) // must return
 }
 
-// A flood of unknown clients is no flood of ARP: so many at once, so many a second. The
-// clock stands still.
+// A flood of unknown clients causes no ARP flood: concurrency and rate are limited. The clock is
+// frozen.
 func TestAFloodIsNoneOfARP(t *testing.T) {
 	t.Parallel()
 	p, _ := askable(func(netip.Addr) string { return "" })
@@ -171,7 +171,7 @@ func TestAFloodIsNoneOfARP(t *testing.T) {
 	}
 }
 
-// Who is asked for: unknown clients' new addresses, and those alone.
+// Only unknown clients' new addresses are probed.
 func TestKnownMachinesDoNotWait(t *testing.T) {
 	t.Parallel()
 	us := ip4("10.77.0.1")
@@ -229,8 +229,8 @@ func TestKnownMachinesDoNotWait(t *testing.T) {
 	}
 }
 
-// Made-up machines hold no more than a few places while the wire is asked, and one
-// machine holds one, also when it has a lease that it declined.
+// Spoofed machines hold only a few slots during probing, and each machine holds one, even if it has
+// declined a lease.
 func TestDISCOVERsThatWaitForARPAreFew(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)
@@ -243,7 +243,7 @@ func TestDISCOVERsThatWaitForARPAreFew(t *testing.T) {
 		asked <- struct{}{}
 		select {
 		case <-heard:
-		case <-ctx.Done(): // it should not have been asked for
+		case <-ctx.Done(): // it should not have been probed
 		}
 		return ""
 	}
@@ -298,7 +298,7 @@ func TestDISCOVERsThatWaitForARPAreFew(t *testing.T) {
 	}
 }
 
-// A router that answers forevery address keeps none from being leased but a few.
+// A router that answers for every address blocks only a few from being leased.
 func TestAProxyOfARPStopsNothing(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)
@@ -333,7 +333,7 @@ func TestARPIsRead(t *testing.T) {
 	}
 }
 
-// FuzzARP: what is taken names a card and an address.
+// FuzzARP: accepted packets name a card and an address.
 func FuzzARP(f *testing.F) {
 	hw, err := net.ParseMAC(macA)
 	if err != nil {

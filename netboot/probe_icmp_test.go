@@ -8,7 +8,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
-// answerTo is what a host makes of a request.
+// answerTo is a host's reply to a request.
 func answerTo(request []byte) []byte {
 	b := append([]byte(nil), request...)
 	b[0], b[2], b[3] = icmpEchoReply, 0, 0
@@ -36,7 +36,7 @@ func TestAnEchoIsAnAnswerToOurs(t *testing.T) {
 			t.Errorf("%s was taken", name)
 		}
 	}
-	for i := range good { // a bit that fell over
+	for i := range good { // a flipped bit
 		bad := append([]byte(nil), good...)
 		if bad[i] ^= 4; isEchoReply(bad, token) {
 			t.Errorf("byte %d is not looked at", i)
@@ -44,7 +44,7 @@ func TestAnEchoIsAnAnswerToOurs(t *testing.T) {
 	}
 }
 
-// FuzzEcho: what is taken is what was made for the token.
+// FuzzEcho: only the reply for the token is accepted.
 func FuzzEcho(f *testing.F) {
 	token := [10]byte{1, 2, 3, 4, 5, 6, 7, 8, 9, 10}
 	f.Add(answerTo(echoRequest(token)))
@@ -57,7 +57,7 @@ func FuzzEcho(f *testing.F) {
 	})
 }
 
-// A router that answers ping forevery address keeps few from being leased.
+// A router that answers pings for every address blocks only a few leases.
 func TestARouterThatAnswersForAllStopsNothing(t *testing.T) {
 	t.Parallel()
 	s := newSetupOf(t, ModeDHCP, []string{"10.77.0.1/24"}, behind)

@@ -38,13 +38,13 @@ const (
 
 const ovmf = "/usr/share/OVMF/"
 
-// Firmware of arm64 machines: EDK2, and U-Boot, which is none of iPXE's nor of EDK2's.
+// Firmware of arm64 machines: EDK2, and U-Boot, which is unrelated to iPXE and EDK2.
 const (
 	aavmf = "/usr/share/AAVMF/"
 	uboot = "/usr/lib/u-boot/qemu_arm64/u-boot.bin"
 )
 
-// diskStarts is OVMF's word for starting what is on the disk, by its slot.
+// diskStarts is OVMF's message when it boots the disk, by slot.
 const (
 	diskStarts      = `BdsDxe: starting Boot[0-9A-F]+ "[^"]*" from PciRoot\(0x0\)/Pci\(0x4,0x0\)`
 	diskStartsARM64 = `BdsDxe: starting Boot[0-9A-F]+ "[^"]*" from PciRoot\(0x0\)/Pci\(0x3,0x0\)`
@@ -58,11 +58,11 @@ type qemu struct {
 	secure bool   // Secure Boot with Microsoft's keys, as machines are sold
 	other  bool   // and with the key of Debian's package ovmf in place of those
 	http   bool   // the firmware boots over HTTP and not by PXE
-	trusts string // file with the certificates that it believes over HTTPS
+	trusts string // file with the certificates that it trusts over HTTPS
 	rom    bool   // keep QEMU's iPXE in the card; without it the firmware's own PXE asks
-	again  bool   // starts again when it is told to, and does not end
+	again  bool   // reboots when told to instead of exiting
 	card   string // QEMU's name of its model; virtio-net-pci when empty
-	at     string // process of the host whose bridge br0 it hangs on; empty: the node's
+	at     string // process of the host whose bridge br0 it is on; empty: the node's
 	disk   string // raw image
 	memory int    // megabytes; 512 when 0
 	mac    string
@@ -85,7 +85,7 @@ func (w *ethernet) power(m qemu) (serial string, off func()) {
 	}
 	code, keys, chipset := "OVMF_CODE_4M.fd", "OVMF_VARS_4M.fd", "q35"
 	if m.secure {
-		// The variables can be written in SMM alone, or anybody could switch it off.
+		// The variables can be written only in SMM, or anybody could switch it off.
 		code, keys, chipset = "OVMF_CODE_4M.secboot.fd", "OVMF_VARS_4M.ms.fd", "q35,smm=on"
 	}
 	if m.other {
@@ -234,7 +234,7 @@ func realFiles(t *testing.T, more ...string) *Files {
 	return f
 }
 
-// agentSays is the agent's word that it drives the card it was booted through.
+// agentSays is the agent's message that it drives the card it booted from.
 const agentSays = `network: \S+ has address 10\.7[79]\.0\.\d+`
 
 func TestRealFirmware(t *testing.T) {
@@ -307,7 +307,7 @@ func TestRealFirmware(t *testing.T) {
 		{"arm64 waits where it is held", qemu{uefi: true, arm64: true}, ModeDHCP, pxe.BootHold, false,
 			[]string{"fetched grubaa64.efi over TFTP", "was told to wait"}, "LPMOS: HELD"},
 		{"arm64 boots its disk", qemu{uefi: true, arm64: true}, ModeDHCP, pxe.BootLocal, false,
-			// After PXE its order has HTTP boot, which there is nothing for either.
+			// After PXE it tries HTTP boot, which gets nothing either.
 			[]string{"PXE firmware got address 10.77.0.100 and the boot file none.efi", "HTTP boot firmware got address 10.77.0.100 and the boot file http://10.77.0.1/boot/none.efi"}, diskStartsARM64},
 		{"arm64 beside dnsmasq that names this node", qemu{uefi: true, arm64: true}, ModeProxy, pxe.BootAgent, false,
 			[]string{"fetched grubaa64.efi over TFTP", "was told to start the agent", "fetched initrd-arm64 over TFTP"}, agentSays},
@@ -405,7 +405,7 @@ func consoleSays(console, pattern string) error {
 	return err
 }
 
-// ovmfWindow wants to have seen OVMF fetch its loader in the windows it asks for (RFC 7440).
+// ovmfWindow checks that OVMF fetched its loader in the windows it asks for (RFC 7440).
 func ovmfWindow(t *testing.T, s *setup) {
 	t.Helper()
 	for _, ev := range s.Events().Of(macA) {
@@ -487,7 +487,7 @@ func TestRealFirmwareFromASinglePort(t *testing.T) {
 	ovmfWindow(t, s)
 }
 
-// What real firmware does when it stops is what the rules were made from.
+// The rules were derived from how real firmware stalls.
 func TestRealFirmwareStalls(t *testing.T) {
 	if os.Getenv(qemuEnv) == "" {
 		t.Skip("slow; set " + qemuEnv + "=1")

@@ -12,7 +12,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// Real firmware that is in GRUB when nothing is asked of it any more goes by its own order.
+// Real firmware that is in GRUB when its task goes away follows its own boot order.
 func TestRealFirmwareLeavesGRUBForItsBootOrder(t *testing.T) {
 	if os.Getenv(qemuEnv) == "" {
 		t.Skip("slow; set " + qemuEnv + "=1")

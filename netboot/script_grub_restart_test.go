@@ -10,7 +10,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// GRUB cannot leave, so the machine starts again, and never round and round.
+// GRUB cannot exit, so the machine restarts, but never in a loop.
 func TestAMachineInGRUBStartsAgainOnce(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)

@@ -15,7 +15,7 @@ func (r *tftpRig) scriptRequest(addr string) []byte {
 	return rrq("boot/"+r.paths().new(macA, netip.MustParseAddr(addr))+"/"+macA+"///grub.cfg", "octet")
 }
 
-// A request that is doubled on its way is one boot, and one that nobody takes is none.
+// A duplicated request counts as one boot, and an abandoned one does not count.
 func TestAScriptForGRUBCountsWhenItIsTaken(t *testing.T) {
 	t.Parallel()
 	r := newTFTPRig(t)
@@ -39,7 +39,7 @@ func TestAScriptForGRUBCountsWhenItIsTaken(t *testing.T) {
 	r.until("the boot is counted", func() bool { return len(r.fleet.told()) == 1 })
 }
 
-// A mistake in what decides about a script ends that request alone.
+// A bug in choosing a script fails only that request.
 func TestAPanicAboutARequestEndsNothingElse(t *testing.T) {
 	t.Parallel()
 	r := newTFTPRigWith(t, func(s *setup) {
@@ -55,8 +55,8 @@ func TestAPanicAboutARequestEndsNothingElse(t *testing.T) {
 	}
 }
 
-// Where a machine that is known has its address from this node, a host of whatever
-// other network that says its MAC gets nothing of it.
+// If a known machine has its address from this node, a host on any other network that claims its MAC
+// gets nothing.
 func TestAKnownMachinesScriptFromElsewhere(t *testing.T) {
 	t.Parallel()
 	own := netip.MustParseAddr("10.77.0.42")

@@ -15,7 +15,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// programs are values that would be one in an iPXE script, on a kernel command line
+// programs are values that would be code in an iPXE script, on a kernel command line
 // or on a terminal.
 var programs = []string{
 	"x\nchain http://evil/p\n#", "x\r\nshell\r\n", "\r", "${net0/mac}", "${uuid}", "a && shell", "a || shell", "a ; reboot", "x`y", "a\\nb", "a\u2028b", "a\x00b", "ü",
@@ -34,8 +34,7 @@ func (f stateFleet) Decide(_ context.Context, m Machine) Decision {
 	return Decision{Action: pxe.Action(d.Action), MachineID: d.MachineID, Name: d.Name, Reason: d.Reason, LocalDrive: d.LocalDrive}
 }
 
-// scriptOf is the script a machine gets whose firmware and whose people put the value
-// wherever they can.
+// scriptOf is a machine's script when its firmware and users put the value wherever they can.
 func scriptOf(t *testing.T, value string) string {
 	t.Helper()
 	s := newSetup(t, ModeDHCP)
@@ -64,8 +63,7 @@ func scriptOf(t *testing.T, value string) string {
 	return w.Body.String()
 }
 
-// No value changes the script, but for the sentence on the console, which holds
-// only what iPXE gives no meaning to.
+// No value changes the script except for the console message, which holds nothing special to iPXE.
 func TestIPXEInjection(t *testing.T) {
 	t.Parallel()
 	spoken := regexp.MustCompile(`(?m)^echo LPMOS: [a-zA-Z0-9 .,:;()_+/'-]*$`)
@@ -78,7 +76,7 @@ func TestIPXEInjection(t *testing.T) {
 			t.Errorf("%.40q changes the script:\n%s", value, got)
 		}
 	}
-	// What asks without a MAC, or with one that is a program, is told nothing else.
+	// A client with no MAC, or with code as its MAC, is told nothing else.
 	s := newSetup(t, ModeDHCP)
 	bad := s.get("GET", "/boot/"+s.path("")+"/script?mac=x").Body.String()
 	for _, value := range programs {
@@ -108,7 +106,7 @@ func TestCmdlineInjection(t *testing.T) {
 			}
 			words, _, _ = strings.Cut(words, " || ")
 			fields := strings.Fields(words)
-			for _, w := range fields[1:] { // the first is where the kernel lies
+			for _, w := range fields[1:] { // the first is the kernel's location
 				key, _, _ := strings.Cut(w, "=")
 				if seen[key]++; seen[key] > most[key] {
 					t.Errorf("%.40q: the kernel is given %q", value, w)
@@ -122,7 +120,7 @@ func TestCmdlineInjection(t *testing.T) {
 			t.Errorf("%.40q: the kernel is given %v", value, seen)
 		}
 	}
-	// Nor does the operator's own addition set what is ours.
+	// Nor can the operator's extra arguments override ours.
 	for _, args := range []string{"init=/bin/sh", "rdinit=/x", "initrd=x", "lpmos.node=http://evil", "lpmos.pin=00", "lpmos.claim=x", "a -- b", "a\nb", "${x}", `"`, strings.Repeat("a", 1025)} {
 		if err := ValidateKernelArgs(args); err == nil {
 			t.Errorf("kernel_args %.40q are taken", args)
@@ -152,7 +150,7 @@ func FuzzScriptValues(f *testing.F) {
 		if strings.Count(got, " lpmos.node=") > maxNodes || strings.Count(got, " lpmos.mac=") != 1 || strings.Contains(got, " init=") {
 			t.Fatalf("%q, %q, %q make\n%s", name, reason, args, got)
 		}
-		// In GRUB's language every word of the kernel's is in quotes of its own.
+		// For GRUB, each kernel argument is quoted separately.
 		got = grub{}.agent(agentScript{Node: node, Others: []string{name, "http://" + reason}, MAC: macA, Title: title(Decision{Name: name, Reason: reason}), KernelArgs: args, Files: files, Now: time.Unix(1, 0)})
 		plain = grub{}.agent(agentScript{Node: node, MAC: macA, Files: files, Now: time.Unix(1, 0)})
 		if strings.Count(got, "\n") != strings.Count(plain, "\n") || strings.Count(got, `"`) != strings.Count(plain, `"`) || strings.Count(got, "$") != strings.Count(plain, "$") || strings.ContainsAny(got, "`\\\r\x00\x1b") {

@@ -15,7 +15,7 @@ import (
 
 var pxeIPXE = map[uint8][]byte{60: []byte("PXEClient:Arch:00007:UNDI:003016"), 93: {0, 7}, 77: []byte("iPXE"), 175: {1, 1, 1}}
 
-// Whoever overhears a proxy's offer gets no script by it.
+// Overhearing a proxy's offer does not yield a script.
 func TestAPathOfAProxyIsBoundToAnAddress(t *testing.T) {
 	t.Parallel()
 	const own, thief = "10.77.0.60", "10.77.0.66"
@@ -104,7 +104,7 @@ func TestWhatIsBoundIsBounded(t *testing.T) {
 	if _, first := b.asked["0"]; first || b.bind("of a machine", "1", at(9), now) || b.bind("path 1", "x", at(9), now) {
 		t.Error("others than the oldest are forgotten")
 	}
-	// An address pushes out its own.
+	// An address evicts its own entries.
 	for i := range 10 * boundOfOne {
 		if !b.bind(fmt.Sprint("flood ", i), "y", at(9), now) {
 			t.Fatalf("path %d of one address leads nowhere", i)
@@ -120,7 +120,7 @@ func TestWhatIsBoundIsBounded(t *testing.T) {
 	}
 }
 
-// Machines that are made up keep none from booting, nor do they leave a mark.
+// Spoofed machines block no boots and leave no trace.
 func TestMadeUpMachinesKeepNobodyFromItsScript(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeProxy)
@@ -169,7 +169,7 @@ func TestMadeUpMachinesKeepNobodyFromItsScript(t *testing.T) {
 	}
 }
 
-// A flood of made-up machines gets few answers, and those that are known all theirs.
+// A flood of spoofed machines gets few answers; known machines get all of theirs.
 func TestAProxyBoundsUnknownClients(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeProxy)

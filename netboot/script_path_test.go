@@ -117,8 +117,8 @@ func TestPathsAreHidden(t *testing.T) {
 	}
 }
 
-// Nothing that goes wrong with a path tells it: not the name of a file that is almost
-// right, nor another server's, nor what a client says when it hangs up.
+// No error leaks a path: not a nearly correct file name, another server's, or a client's message when
+// it hangs up.
 func TestNoPathIsTold(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)

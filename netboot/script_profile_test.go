@@ -78,7 +78,7 @@ func (p *testProfiles) File(_ context.Context, digest, path string) (io.ReaderAt
 	return strings.NewReader(content), int64(len(content)), nil
 }
 
-// asks has machine A be asked to boot the profile.
+// asks requests the profile boot for machine A.
 func (s *setup) asks(p Profile) *testProfiles {
 	profiles := &testProfiles{profile: p, answers: map[string]string{}, files: map[string]string{}}
 	s.cfg.Profiles = profiles
@@ -235,7 +235,7 @@ func TestGRUBIsGivenAProfileOverTFTP(t *testing.T) {
 		profiles = s.asks(Profile{Name: "d-i", Kind: ProfileKernel, Kernel: "http://127.0.0.1:80/boot/file/aa/linux"})
 		profiles.agree = func() {
 			<-agree
-			s.fleet.boots(macA, Decision{Action: pxe.BootLocal}) // the wish is taken
+			s.fleet.boots(macA, Decision{Action: pxe.BootLocal}) // request consumed
 		}
 		profiles.files["aa"] = "a kernel"
 	})
@@ -328,7 +328,7 @@ func TestFilesOfProfiles(t *testing.T) {
 	}
 }
 
-// What lies in an image of a profile is found by its path, whatever it is called there.
+// A file in a profile's image is found by its path, whatever it is called there.
 func TestFilesInImagesOfProfiles(t *testing.T) {
 	s := newSetup(t, ModeDHCP)
 	p := s.asks(Profile{})
@@ -352,8 +352,7 @@ func TestFilesInImagesOfProfiles(t *testing.T) {
 	}
 }
 
-// FuzzProfilePaths: nothing that is asked for below the profiles' paths is given but what
-// is there, and nothing panics.
+// FuzzProfilePaths: only existing files are served under the profiles' paths, and nothing panics.
 func FuzzProfilePaths(f *testing.F) {
 	for _, s := range []string{"answer/t1/preseed.cfg", "answer//", "file/aa/linux", "file/", "answer/t1", "file/aa/../../x", "answer/%00/x", "tree/aa/x", "tree/aa"} {
 		f.Add(s)

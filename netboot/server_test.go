@@ -46,7 +46,7 @@ func startKea(t *testing.T, w *ethernet) (stop func()) {
 }
 
 // startBeside runs a server in a namespace of its own, at 10.77.0.2 on d1, until it says
-// one of the words by which it is known to be up.
+// one of the strings that show it is up.
 func startBeside(t *testing.T, w *ethernet, up []string, args ...string) (stop func()) {
 	t.Helper()
 	sleep := exec.Command("sleep", "infinity")
@@ -93,8 +93,7 @@ func startBeside(t *testing.T, w *ethernet, up []string, args ...string) (stop f
 	return stop
 }
 
-// The DHCP clients people have: each gets an address, keeps it, and gives it
-// back.
+// Common DHCP clients: each gets an address, keeps it and releases it.
 func TestRealClients(t *testing.T) {
 	slow(t)
 	if ranIsolated(t) {
@@ -137,7 +136,7 @@ func TestRealClients(t *testing.T) {
 		lf, pf := filepath.Join(dir, "lease"), filepath.Join(dir, "pid")
 		client := []string{"dhclient", "-4", "-1", "-v", "-sf", script, "-lf", lf, "-pf", pf}
 		w.inside(append(client, "v1")...)
-		// It goes on in the background, and can be ended once it has said as which process.
+		// It continues in the background, and can be stopped once it has written its PID.
 		if err := eventually(t.Context(), func() error { _, err := os.Stat(pf); return err }); err != nil {
 			t.Fatal(err)
 		}

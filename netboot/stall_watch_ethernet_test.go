@@ -49,7 +49,7 @@ type stalling struct {
 
 var nodeAt = netip.MustParseAddr("10.77.0.1")
 
-// ways are the ways not to arrive.
+// ways are the ways a boot fails.
 var ways = map[string]func(context.Context, *stalling) error{
 	"takes the loader": func(ctx context.Context, m *stalling) error {
 		return m.load(ctx, pxeclient.UEFI, pxe.LoaderUEFI, 1024, -1)
@@ -149,8 +149,8 @@ var ways = map[string]func(context.Context, *stalling) error{
 	},
 }
 
-// ends are the steps, and how many of them, that a trail has when all of a way has come to
-// the node: a machine may be gone before its last packet is read.
+// ends are the steps, with counts, in a trail once the node has seen a whole scenario: a machine may
+// exit before its last packet is read.
 var ends = map[string]struct {
 	n     int
 	steps []event.Step
@@ -239,7 +239,7 @@ func (m *stalling) load(ctx context.Context, shape pxeclient.Shape, name string,
 	return m.tftp(name, block, blocks)
 }
 
-// tftp reads a file from the machine's own address, and falls silent after so many
+// tftp reads a file from the machine's own address, and falls silent after N
 // packets; never if that is -1.
 func (m *stalling) tftp(name string, block, packets int) error {
 	conn, err := net.ListenUDP("udp4", net.UDPAddrFromAddrPort(netip.AddrPortFrom(m.addr, 0)))
@@ -350,7 +350,7 @@ func (w *ethernet) stall(machines []stuck) {
 	}
 }
 
-// provoked is a way not to arrive and what has to be said of it.
+// provoked is a failed boot and its expected diagnosis.
 type provoked struct {
 	how, id, says string
 	boots         *Decision
@@ -358,7 +358,7 @@ type provoked struct {
 }
 
 // named waits, by the server's clock, until each machine's stall is named, and fails if
-// one is not within a minute of the last that it did.
+// one is not within a minute of its last activity.
 func (s *setup) named(t *testing.T, machines map[string]provoked) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
@@ -512,7 +512,7 @@ func TestStallsOnTheWireAreNamed(t *testing.T) {
 		t.Errorf("%d machines are stalled, want %d", got, len(machines))
 	}
 
-	// Whoever goes on is not stalled any more, and that is told.
+	// A machine that resumes is reported as no longer stalled.
 	mac := order[0].MAC
 	w.stall([]stuck{{MAC: mac, How: "boots"}})
 	s.lookForStalls()

@@ -29,7 +29,7 @@ func but(s event.Event, change func(*event.Event)) event.Event {
 	return s
 }
 
-// What firmware is left to its disk by is known again where stalls are looked for.
+// Stall detection recognises the event that leaves firmware to its disk.
 func TestFirmwareThatComesBackFromItsDiskIsNamed(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []Mode{ModeDHCP, ModeProxy} {
@@ -87,7 +87,7 @@ func TestOneUUIDInTwoOrdersIsOneMachine(t *testing.T) {
 	}
 }
 
-// A stall is told when it begins and when it ends, and for no longer than a day.
+// A stall is reported when it begins and ends, and for at most a day.
 func TestAStallIsToldOnce(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, ModeDHCP)
@@ -128,7 +128,7 @@ func TestAStallIsToldOnce(t *testing.T) {
 	if got := s.Stalls(); len(got) != 0 {
 		t.Errorf("after a day %v still stands", got)
 	}
-	// It has gone on at another node, which this one is told.
+	// This node learns that it continued on another node.
 	saw(pxeAck)
 	saw(loaded)
 	s.pass(5 * time.Second)
@@ -140,7 +140,7 @@ func TestAStallIsToldOnce(t *testing.T) {
 	look(40*time.Second, "stalled loader-silent", "goes-on loader-silent", "stalled script-not-asked")
 }
 
-// A rack of machines that all boot at once is looked at in little time.
+// A rack of machines that all boot at once is checked quickly.
 func BenchmarkLookForStalls(b *testing.B) {
 	s := newSetup(b, ModeDHCP)
 	for i := range rememberedMachines {

@@ -15,7 +15,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// On a wire that drops long frames, without a word to anybody, a real client fails once,
+// On a wire that silently drops long frames, a real client fails once,
 // the timeline says why, and the next time it gets its file.
 func TestTFTPWireOfShortFrames(t *testing.T) {
 	slow(t)

@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// Who asks for files that are not there, and does not come back, keeps others from theirs for
-// a minute at most.
+// A client that requests missing files and never returns blocks others for a minute at most.
 func TestWhatIsNotThereMakesRoomSoon(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

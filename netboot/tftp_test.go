@@ -165,7 +165,7 @@ func TestTFTPOnAWire(t *testing.T) {
 		t.Errorf("stats: %v", st)
 	}
 
-	// What is said to everybody is another server's matter too.
+	// A broadcast may be meant for another server.
 	before := s.Stats()["tftp.refused.malformed"]
 	if got := w.datagram(t, "10.77.0.255:69", rrq("snponly.efi", "octet")); got != nil {
 		t.Errorf("a request to everybody was answered: %.20q", got)
@@ -275,7 +275,7 @@ func newTFTPRig(t *testing.T) *tftpRig {
 	return newTFTPRigWith(t, func(*setup) {})
 }
 
-// A name is looked up in a table, so none walks out of anywhere, and none
+// A name is looked up in a table, so none can traverse paths, and none
 // writes a second line into the log.
 func TestTFTPTraversal(t *testing.T) {
 	t.Parallel()
@@ -331,7 +331,7 @@ func TestTFTPWrite(t *testing.T) {
 		}
 	}
 	r.pass(time.Second)
-	r.send(c, rrq("nothing", "octet")) // what was sent before has been looked at when this is answered
+	r.send(c, rrq("nothing", "octet")) // once this is answered, earlier packets have been handled
 	if got, _ := r.hear(c, 10*time.Second); !bytes.HasPrefix(got, []byte{0, opError, 0, 1}) {
 		t.Errorf("data without a transfer was answered, or nothing is any more: %q", got)
 	}

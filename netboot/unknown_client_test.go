@@ -81,8 +81,8 @@ func TestAUnknownClientThatNeverReportsBootsItsDisk(t *testing.T) {
 	}
 }
 
-// GRUB and shim cannot leave a machine to its disk, so that an unknown client that is held is not
-// given them any more: its firmware can.
+// GRUB and shim cannot fall back to the disk, but firmware can, so a held unknown client no longer
+// gets them.
 func TestAUnknownClientThatIsHeldIsGivenNoGRUB(t *testing.T) {
 	t.Parallel()
 	const amd64, arm64 = "PXEClient:Arch:00007:UNDI:003016", "PXEClient:Arch:00011:UNDI:003016"

@@ -139,12 +139,12 @@ type setup struct {
 	link  link
 	mu    sync.Mutex
 	time  time.Time
-	began time.Time // when time began to pass; else it stands still
+	began time.Time // when the clock started; if unset it is frozen
 
 	probing func(context.Context, netip.Addr) string // who uses an address, for tests without a wire
 	echoing func(context.Context, netip.Addr) string // and behind relays
 	quiet   func() string                            // why nothing is leased to new machines
-	web     func(http.Handler) http.Handler          // in the way of what is asked for over HTTP
+	web     func(http.Handler) http.Handler          // HTTP middleware
 }
 
 func (s *setup) clock() time.Time {

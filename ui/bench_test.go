@@ -22,7 +22,7 @@ import (
 
 // BenchmarkHub1000x10 lets 1,000 machines report ten times a second and one
 // viewer look, over a real WebSocket. One operation is one tick of a tenth of a
-// second. It reports the frames a second, the values told a second, and how old
+// second. It reports frames and values sent per second, and how old
 // the newest value of a machine is when it arrives.
 func BenchmarkHub1000x10(b *testing.B) {
 	const machines = 1000
@@ -136,7 +136,7 @@ func benchmarkHub(b *testing.B, machines, rows int) {
 
 func machineName(i int) string { return fmt.Sprintf("m-%05d", i) }
 
-// installing makes so many machines that install, and gives their tasks.
+// installing creates installing machines and returns their tasks.
 func installing(b *testing.B, cluster api.Cluster, machines int) (tasks []string) {
 	do := func(body fleet.Body) error {
 		_, err := cluster.Propose(b.Context(), body)
@@ -149,7 +149,7 @@ func installing(b *testing.B, cluster api.Cluster, machines int) (tasks []string
 		b.Fatal(err)
 	}
 	var many errgroup.Group
-	many.SetLimit(32) // a node that writes a disk for each command takes many at once
+	many.SetLimit(32) // a node that writes each command to disk can batch them
 	for i := range machines {
 		id := fmt.Sprintf("t-%05d", i)
 		tasks = append(tasks, id)

@@ -25,7 +25,7 @@ const (
 	browserMachines = 1000
 	browserRun      = 12 * time.Second // of looking
 	browserStale    = 2 * time.Second  // older than this is behind
-	// elsewhereStale is what 99 of 100 values may be old that another node was told.
+	// elsewhereStale is the p99 age limit for values reported to another node.
 	elsewhereStale = 1200 * time.Millisecond
 )
 
@@ -96,7 +96,7 @@ func BenchmarkBrowserElsewhere1000x10(b *testing.B) {
 		}
 		pprof.SetGoroutineLabels(pprof.WithLabels(b.Context(), pprof.Labels("node", consensustest.Name(i))))
 	})
-	pprof.SetGoroutineLabels(b.Context()) // what follows is none of theirs
+	pprof.SetGoroutineLabels(b.Context()) // what follows belongs to no node
 	others := nodes.Others(nodes.Leader())
 	told, shown := nodes.Nodes[others[0]], nodes.Nodes[others[1]]
 	tasks := busy(b, told)
@@ -250,8 +250,8 @@ func (r reports) feed(stop <-chan struct{}) (given int) {
 	}
 }
 
-// look is how old the values are, in milliseconds and in order, that a node knows
-// of: a share of them at a time, until stop is closed.
+// look samples the ages of a node's values, some at a time, until stop is closed. They are sorted, in
+// milliseconds.
 func (r reports) look(n *consensus.Node, stop <-chan struct{}) (ages []float64) {
 	tick := time.NewTicker(53 * time.Millisecond) // not in step with anything
 	defer tick.Stop()
@@ -325,14 +325,14 @@ func (e *eyes) write(b *testing.B, v any) {
 	}
 }
 
-// stop lets the browser end: its script goes when nobody speaks to it any more.
+// stop ends the browser: its script exits when its input closes.
 func (e *eyes) stop() {
 	// Both fail only if it has ended already.
 	_ = e.in.Close()
 	_ = e.cmd.Wait()
 }
 
-// browserConfig is an API on a real node; what lies beside the node is made up.
+// browserConfig is an API on a real node; everything else is fake.
 func browserConfig(n *consensus.Node) api.Config {
 	cfg := apitest.NewNode().Config()
 	cfg.Cluster, cfg.Contact, cfg.Now = realCluster{n}, heardNow{}, time.Now

@@ -50,7 +50,7 @@ func hostile(t *testing.T, h *house, met http.Handler, saw any, env string, args
 	t.Logf("%s", out)
 }
 
-// What a machine says of itself is shown as it is, and nothing of it runs.
+// Data a machine reports is shown verbatim and never executed.
 func TestStoredXSSInChromium(t *testing.T) {
 	t.Parallel()
 	needBrowser(t)
@@ -87,7 +87,7 @@ func TestStoredXSSInChromium(t *testing.T) {
 	}
 }
 
-// Pages of others that the same browser has open change nothing, read nothing and
+// Foreign pages open in the same browser change nothing, read nothing and
 // open no socket: another port, another site, and a name that leads here.
 func TestHostilePagesInChromium(t *testing.T) {
 	t.Parallel()
@@ -119,7 +119,7 @@ func TestHostilePagesInChromium(t *testing.T) {
 		}
 	}
 	t.Logf("%v", sent)
-	// A page at another port is of the same site: its requests bring the cookie.
+	// A page on another port is same-site: its requests carry the cookie.
 	for _, want := range []string{"POST from 127.0.0.1, with the cookie: true", "GET from 127.0.0.1, with the cookie: true", "POST from evil.example, with the cookie: false"} {
 		if sent[want] == 0 {
 			t.Errorf("nothing was tried: no %s", want)

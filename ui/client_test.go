@@ -82,7 +82,7 @@ func TestClientChangesThings(t *testing.T) {
 	}
 }
 
-// TestUploadIsToldOnTheSocket: how far it is, then the image itself.
+// TestUploadIsToldOnTheSocket: progress, then the image itself.
 func TestUploadIsToldOnTheSocket(t *testing.T) {
 	t.Parallel()
 	_, _, c, _ := newNode(t)

@@ -139,7 +139,7 @@ func TestRealNodesAreOneFeed(t *testing.T) {
 }
 
 // TestRealNodeCutOff says what it cannot do, refuses what is asked with the
-// reason, and is itself again when the others answer.
+// reason, and recovers when the others answer.
 func TestRealNodeCutOff(t *testing.T) {
 	nodes, clients, urls := threeNodes(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -157,7 +157,7 @@ func TestRealNodeCutOff(t *testing.T) {
 	}
 	nodes.Isolate(alone)
 	for {
-		// First there is no leader; once it is known that none can be chosen, that is said.
+		// First there is no leader; then the node reports that none can be elected.
 		if v := e.until(api.FrameCluster).Cluster; strings.Contains(v.Problem, "no majority") {
 			if v.Quorum || v.HeardAt.IsZero() {
 				t.Errorf("it says %q, quorum %v, as of %v", v.Problem, v.Quorum, v.HeardAt)
@@ -212,11 +212,11 @@ func TestRealMembersChange(t *testing.T) {
 	if err := c.Demote(ctx, others[0]); err != nil {
 		t.Fatal(err)
 	}
-	// The cluster keeps its votes odd: the other one loses its own, too.
+	// The cluster keeps the voter count odd, so the other is demoted too.
 	looks("one node votes, and leads", func(v api.ClusterView) bool {
 		return strings.Contains(v.Summary, " 1 voter,") && slices.ContainsFunc(v.Members, func(m api.Member) bool { return m.Voter && m.Leader })
 	})
-	// On a machine that is busy the lead may have gone to another before.
+	// On a busy machine, leadership may already have moved.
 	asked = nodes.Leader()
 	c, name = clients[asked], consensustest.Name(asked)
 	others = []string{consensustest.Name(nodes.Others(asked)[0]), consensustest.Name(nodes.Others(asked)[1])}

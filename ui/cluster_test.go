@@ -23,7 +23,7 @@ func (c realCluster) SnapshotAndWatch(f func(*fleet.State)) api.Watcher {
 }
 
 // TestInstallSeenOverARealNode follows one machine from its report to its own
-// disk, on a real Raft node: everything the socket tells, in order.
+// disk, on a real Raft node: everything the socket sends, in order.
 func TestInstallSeenOverARealNode(t *testing.T) {
 	n, err := consensus.Open(consensus.Config{Dir: t.TempDir(), Name: "n1", Region: "dc1", Version: "test", Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {

@@ -19,8 +19,8 @@ import (
 // quick makes a viewer's second short.
 func quick(c *Config) { c.Limits.Fast, c.Limits.Slow = 10*time.Millisecond, 20*time.Millisecond }
 
-// TestClusterIsToldWhenItChanges: at once what people act on, with the sentence
-// on what cannot be done.
+// TestClusterIsToldWhenItChanges: actionable changes are sent at once, with the message on what cannot
+// be done.
 func TestClusterIsToldWhenItChanges(t *testing.T) {
 	t.Parallel()
 	node, _, c, _ := newNode(t, quick)
@@ -50,8 +50,8 @@ func TestClusterIsToldWhenItChanges(t *testing.T) {
 	}
 }
 
-// TestAnAlarmIsToldOnEveryPage: what netboot has noticed stands in the banner's
-// frame, and in what a page that comes later is given.
+// TestAnAlarmIsToldOnEveryPage: netboot's alarms appear in the banner's frame, and on pages opened
+// later.
 func TestAnAlarmIsToldOnEveryPage(t *testing.T) {
 	t.Parallel()
 	const alarm = "another DHCP server answers: 10.77.0.66 (card 52:54:00:66:66:66) on br0; find it and stop it"
@@ -122,7 +122,7 @@ func TestFiguresOfTheClusterWait(t *testing.T) {
 	}
 }
 
-// TestAuditAndRemovalAreTold to those who look, each record once.
+// TestAuditAndRemovalAreTold to viewers, each record once.
 func TestAuditAndRemovalAreTold(t *testing.T) {
 	t.Parallel()
 	_, _, c, _ := newNode(t)
@@ -158,11 +158,11 @@ func TestAuditAndRemovalAreTold(t *testing.T) {
 	}
 }
 
-// TestResumeOnAnotherNode: the index is the cluster's, so whoever goes to another
-// node hears there what was missed, by the socket and by plain HTTP.
+// TestResumeOnAnotherNode: the index is cluster-wide, so a viewer that switches nodes gets what it
+// missed, by socket or plain HTTP.
 func TestResumeOnAnotherNode(t *testing.T) {
 	t.Parallel()
-	// Both have agreed on the same: the same commands in the same order.
+	// Both have committed the same commands in the same order.
 	first, _, c, _ := newNode(t)
 	second, _, other, otherURL := newNode(t)
 	e := look(t, c, 0)
@@ -172,7 +172,7 @@ func TestResumeOnAnotherNode(t *testing.T) {
 	if f := e.until("status"); f.Index != since+1 {
 		t.Fatalf("heard index %d, want %d", f.Index, since+1)
 	}
-	// The first node dies here. What happens now, only the second can tell.
+	// The first node dies here. Only the second can report what follows.
 	for _, body := range []fleet.Body{fleet.DeleteTask{TaskID: "t-05"}, fleet.DeleteMachine{MachineID: "m-02"}} {
 		propose(t, second, body)
 	}
@@ -191,7 +191,7 @@ func TestResumeOnAnotherNode(t *testing.T) {
 	if got := eventTypes(t, otherURL, since+1, len(want)); !slices.Equal(got, want) {
 		t.Errorf("by plain HTTP came %v, want %v", got, want)
 	}
-	// A node that is behind what was seen elsewhere begins anew.
+	// A node that is behind what was seen elsewhere starts over.
 	look(t, c, since+3).snapshot()
 }
 

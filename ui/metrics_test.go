@@ -60,7 +60,7 @@ func value(t *testing.T, all map[string]*dto.MetricFamily, name string, labels .
 func TestMetricsTellHowTheNodeIs(t *testing.T) {
 	node, u := newUI(t, func(c *Config) { c.Figures = figuresOfTest })
 	node.Membership.Silence()
-	// One who looks and does not read: two changes wait for it.
+	// A viewer that does not read: two changes are queued.
 	v := u.hub.newViewer(apitest.Anna, func(context.Context, []byte) error { return nil })
 	if !u.hub.join(v) {
 		t.Fatal("nobody is let in")
@@ -119,7 +119,7 @@ func TestMetricsTellHowTheNodeIs(t *testing.T) {
 	}
 }
 
-// TestMetricsReadAsPrometheusWants asks the check that promtool has.
+// TestMetricsReadAsPrometheusWants runs promtool's check.
 func TestMetricsReadAsPrometheusWants(t *testing.T) {
 	_, u := newUI(t, func(c *Config) { c.Figures = figuresOfTest })
 	found, err := promlint.New(get(u, "GET", "/metrics").Body).Lint()
@@ -131,8 +131,7 @@ func TestMetricsReadAsPrometheusWants(t *testing.T) {
 	}
 }
 
-// TestNameThatIsNoTextEndsNothing: a figure that cannot be told is an error of
-// the answer.
+// TestNameThatIsNoTextEndsNothing: a metric that cannot be encoded causes an error response.
 func TestNameThatIsNoTextEndsNothing(t *testing.T) {
 	_, u := newUI(t, func(c *Config) { c.API.Name = "\xff" })
 	if res := get(u, "GET", "/metrics"); res.StatusCode != http.StatusInternalServerError {

@@ -42,7 +42,7 @@ var passwordHash = sync.OnceValues(func() (fleet.Secret, error) {
 	return auth.New(auth.Config{}).Hash(context.Background(), password)
 })
 
-// house is a dashboard that asks who is there. anna is admin, otto operator, vera viewer.
+// house is a dashboard that requires sign-in. anna is admin, otto operator, vera viewer.
 type house struct {
 	t    testing.TB
 	node *apitest.Node
@@ -170,7 +170,7 @@ func TestSentinelSecrets(t *testing.T) {
 	}
 }
 
-// open are the routes that answer who is not signed in, and nothing else does.
+// open lists the only routes that answer without sign-in.
 var open = []string{"GET /openapi.json", "GET /healthz", "GET /readyz", "GET /api/v1/session", "POST /api/v1/session", "DELETE /api/v1/session", "POST /api/v1/setup",
 	"/", "/metrics", "/api/v1/events"}
 
@@ -201,7 +201,7 @@ func TestNoRouteIsForgotten(t *testing.T) {
 			}
 		}
 	}
-	// What is open says nothing of the fleet.
+	// Open routes reveal no fleet data.
 	for _, path := range []string{"/api/v1/session", "/healthz"} {
 		if s := text(t, h.ask("GET", path, "")); strings.Contains(s, "LAB-") || strings.Contains(s, "n1") || strings.Contains(s, "anna") {
 			t.Errorf("%s says %s", path, s)
@@ -224,7 +224,7 @@ func TestRoleEscapeByField(t *testing.T) {
 			t.Errorf("%s %s %s by a viewer was answered %d", c.method, c.path, c.body, got)
 		}
 	}
-	// An admin's own request with a field that is none of the API's.
+	// An admin's own request with a field unknown to the API.
 	if got := h.status("PATCH", "/api/v1/users/vera", `{"is_superuser":true}`, "Cookie", anna); got != 400 {
 		t.Errorf("an unknown field was answered %d", got)
 	}
@@ -260,7 +260,7 @@ func TestRoleEscapeByField(t *testing.T) {
 	}
 }
 
-// What a viewer reads holds no secret of anybody.
+// Nothing a viewer can read contains a secret.
 func TestViewersReadNoSecrets(t *testing.T) {
 	h := newHouse(t)
 	const canary = "canary-7f3a9c"
@@ -361,7 +361,7 @@ func TestTokenConfusion(t *testing.T) {
 	}
 }
 
-// threeHouses are dashboards of three real nodes that ask who is there.
+// threeHouses are dashboards of three real nodes that require sign-in.
 func threeHouses(t *testing.T) (*consensustest.Cluster, []*house) {
 	t.Helper()
 	nodes := consensustest.NewCluster(t, 3, nil)
@@ -421,8 +421,7 @@ func TestOneUseRace(t *testing.T) {
 		wg.Wait()
 		return won, other
 	}
-	// Nodes that have no time for each other answer that they do not know (503): who
-	// is told so asks again.
+	// Nodes too busy to reach each other answer that they do not know (503), and the client retries.
 	race := func(tries int, code, path string, body func(i int) any) {
 		t.Helper()
 		for {
@@ -451,7 +450,7 @@ func TestOneUseRace(t *testing.T) {
 		code, _, err := houses[0].Auth().NewSetupCode(ctx, "test")
 		return code, err
 	})
-	// Each of these hashes a password; a hundred at once are for three computers.
+	// Each of these hashes a password; a hundred at once need three computers.
 	race(12, setup, "/api/v1/setup", func(i int) any { return api.SetUp{Code: setup, Name: fmt.Sprintf("user%d", i), Password: password} })
 	await(t, nodes.Nodes[0], "the user", func(s *fleet.State) bool { return len(s.Users()) > 0 })
 	nodes.Nodes[0].View(func(s *fleet.State) {
@@ -474,7 +473,7 @@ func TestOneUseRace(t *testing.T) {
 	})
 }
 
-// A user who is disabled at one node is sent away at all of them within a second:
+// A user who is disabled at one node is cut off on all of them within a second:
 // sessions, sockets, streams and API tokens.
 func TestDisabledUser(t *testing.T) {
 	nodes, houses := threeHouses(t)
@@ -691,7 +690,7 @@ func TestCSRF(t *testing.T) {
 	if got := h.status("PUT", "/api/v1/tasks/t-03/approve", body, "Cookie", otto, "Sec-Fetch-Site", "same-origin", "Origin", "http://127.0.0.1:8080"); got != 200 {
 		t.Errorf("our own page was answered %d", got)
 	}
-	// Its patterns have been got round (CVE-2025-47910).
+	// Its patterns have been bypassed (CVE-2025-47910).
 	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -795,7 +794,7 @@ func TestHeaders(t *testing.T) {
 func TestEmptyBodies(t *testing.T) {
 	h := newHouse(t)
 	anna := h.session("anna")
-	// These say all by their address.
+	// These need only their URL.
 	bodiless := []string{"POST /api/v1/cluster/tokens", "DELETE /api/v1/session", "POST /api/v1/setup-codes", "POST /api/v1/cluster/transfer", "POST /api/v1/login-links"}
 	tried := 0
 	for pattern := range h.Routes() {
@@ -817,7 +816,7 @@ func TestEmptyBodies(t *testing.T) {
 	}
 }
 
-// endless gives a byte for ever.
+// endless repeats a byte forever.
 type endless struct{ read atomic.Int64 }
 
 func (e *endless) Read(b []byte) (int, error) {

@@ -128,7 +128,7 @@ func TestSnapshotFirstThenWhatChanges(t *testing.T) {
 	}
 }
 
-// TestResumeMissesNothing: whoever comes back hears each change that was made
+// TestResumeMissesNothing: a returning viewer gets each change that was made
 // meanwhile, in order, and none from before.
 func TestResumeMissesNothing(t *testing.T) {
 	t.Parallel()
@@ -186,8 +186,7 @@ func TestTooOldGetsASnapshot(t *testing.T) {
 	}
 }
 
-// TestProgressIsConflated: of a thousand values the viewer is told few, and the
-// last of them.
+// TestProgressIsConflated: the viewer gets only a few of a thousand values, including the last.
 func TestProgressIsConflated(t *testing.T) {
 	t.Parallel()
 	node, _, c, _ := newNode(t)
@@ -249,8 +248,7 @@ func TestRowsOnTheScreenComeFirst(t *testing.T) {
 	}
 }
 
-// synced waits until the node has taken in what was sent so far: it answers one
-// question after the other.
+// synced waits until the node has processed everything sent so far: it answers requests in order.
 func synced(t *testing.T, e eye) {
 	t.Helper()
 	if err := e.w.Send(t.Context(), []byte(`{"type":"ping"}`)); err != nil {

@@ -11,8 +11,8 @@ import (
 	"github.com/lpmos/lpmos/ui/api/apitest"
 )
 
-// A machine that stands changes no state that is agreed on: viewers are told by the
-// pulse, when it begins and when it ends, of machines and of tasks that wait for one.
+// A stall changes no replicated state. The pulse tells viewers when it begins and ends, for machines
+// and for tasks waiting on one.
 func TestStallsAreTold(t *testing.T) {
 	t.Parallel()
 	node, u := newUI(t)

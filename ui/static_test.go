@@ -16,9 +16,9 @@ const (
 
 var (
 	comments = regexp.MustCompile(`(?s)<!--.*?-->|/\*.*?\*/`)
-	// An address without a file, as the tab's picture has it, is not asked for.
+	// A URL with no file, like the tab icon's, is not requested.
 	assets = regexp.MustCompile(`<(?:link|script|img)\b[^>]*?\s(?:src|href)="([^"#:]+)"`)
-	// Imports that stand at the start of a line are fetched with their module; an
+	// Imports at the start of a line are fetched with their module; an
 	// import() is not.
 	imports = regexp.MustCompile(`(?m)^(?:import|export)\b(?:[^'";(]*\bfrom)?\s*['"]([^'"]+)['"]`)
 	sheets  = regexp.MustCompile(`@import\s+(?:url\()?['"]?([^'")]+)|url\(['"]?([^'")]+)['"]?\)`)

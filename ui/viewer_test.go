@@ -16,7 +16,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
-// TestSlowViewerIsCut: one who does not read holds up nobody, and is sent away.
+// TestSlowViewerIsCut: a viewer that does not read blocks nobody, and is dropped.
 func TestSlowViewerIsCut(t *testing.T) {
 	t.Parallel()
 	node, u, c, url := newNode(t, func(c *Config) { c.Limits.Write = 100 * time.Millisecond })
@@ -31,7 +31,7 @@ func TestSlowViewerIsCut(t *testing.T) {
 		u.hub.each(func(*viewer) { n++ })
 		return n
 	}
-	// Big frames until what the kernel keeps for the slow one is full.
+	// Big frames until the slow viewer's kernel buffer is full.
 	data := strings.Repeat("x", 60<<10)
 	deadline := time.Now().Add(30 * time.Second)
 	for i := 0; viewers() == 2; i++ {
@@ -118,7 +118,7 @@ func TestStoppingNodeSaysGoodbye(t *testing.T) {
 	}
 }
 
-// FuzzSocketFrames gives a viewer anything to hear.
+// FuzzSocketFrames feeds a viewer arbitrary input.
 func FuzzSocketFrames(f *testing.F) {
 	for _, s := range []string{`{"type":"subscribe","since":12,"rows":["m-1"],"tasks":[],"machines":null}`, `{"type":"ping"}`, `{"type":"subscribe","since":-1}`, `null`, `[]`, `{"type":7}`, `{`} {
 		f.Add([]byte(s))

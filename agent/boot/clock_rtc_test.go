@@ -14,7 +14,7 @@ func TestTheHardwareClockIsSetWhenItIsOff(t *testing.T) {
 	now := time.Date(2026, 12, 18, 23, 59, 58, 7e8, time.FixedZone("CET", 3600))
 	for _, c := range []struct {
 		name  string
-		holds time.Time // the zero time: none that is valid
+		holds time.Time // zero: no valid time
 		fails error     // when it is set
 		set   bool
 		says  string
@@ -47,7 +47,7 @@ func TestTheHardwareClockIsSetWhenItIsOff(t *testing.T) {
 			t.Errorf("%s: the clock is told %+v", c.name, *got)
 		}
 	}
-	// The size is a part of the requests' numbers.
+	// The size is part of the request numbers.
 	for _, request := range []uintptr{rtcReadTime, rtcSetTime} {
 		if size := request >> 16 & 0x3fff; size != unsafe.Sizeof(rtcTime{}) {
 			t.Errorf("request %x is for %d bytes, struct rtc_time has %d here", request, size, unsafe.Sizeof(rtcTime{}))

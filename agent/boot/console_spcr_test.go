@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// spcrOf is a table of that I/O port (space 1) or memory (0), with that number of a speed.
+// spcrOf builds a table for an I/O port (space 1) or memory (0), with the given speed code.
 func spcrOf(space byte, port uint16, speed byte) []byte {
 	b := make([]byte, 80)
 	copy(b, "SPCR")

@@ -53,7 +53,7 @@ func TestWhatAnAckGives(t *testing.T) {
 		name string
 		opts []byte
 		want Lease
-		odd  string // part of what is said to be skipped
+		odd  string // part of the message on what was skipped
 	}{
 		{"address, mask, router, lease", slices.Concat(mask, router, []byte{optLease, 4, 0, 0, 14, 16}),
 			Lease{Address: netip.MustParsePrefix("10.77.0.100/16"), Routes: readRouting("0.0.0.0/0 10.77.0.1"), Time: time.Hour, Renew: 30 * time.Minute, Rebind: 52*time.Minute + 30*time.Second}, ""},

@@ -61,7 +61,7 @@ type segment struct {
 	pid   string
 }
 
-// newSegment lays a wire. The far end is called srv, and has the address.
+// newSegment creates a link. The far end is called srv and has the address.
 func newSegment(t *testing.T, iface, address string) *segment {
 	t.Helper()
 	holder := exec.Command("sleep", "300")

@@ -60,8 +60,8 @@ func TestUpTakesAnotherCardWithANode(t *testing.T) {
 	}
 }
 
-// Behind a router the node takes no claim code, so that such a card comes second for as
-// long as the boot card's port may be slow.
+// The node accepts no claim code through a router, so such a card comes second while the boot card's
+// port may just be slow.
 func TestANodeBehindARouterIsNotTakenAtOnce(t *testing.T) {
 	if outside(t) {
 		return
@@ -96,10 +96,9 @@ func TestANodeBehindARouterIsNotTakenAtOnce(t *testing.T) {
 	}
 }
 
-// A lease is lost in the middle of an install, with its DHCP server. The machine does
-// not go where no node is, be it by another card or in another network behind its own,
-// and keeps the address it had until there is a new one. Back in its network it goes on
-// without asking for a node: the agent may know others by now.
+// The lease and its DHCP server are lost mid-install. The machine does not move to a network without a
+// node, on this card or another, and keeps its address until it gets a new one. Back in its network it
+// continues without looking for a node: the agent may know others by now.
 func TestALostLeaseMovesNobodyToANetworkWithoutANode(t *testing.T) {
 	if outside(t) {
 		return
@@ -168,8 +167,8 @@ func TestALostLeaseDoesNotCutOffAnInstall(t *testing.T) {
 	}
 }
 
-// Two cards stand in one network, as those of a bond to be. What is sent to the address
-// of one has to come to that one, or nobody's lease is renewed.
+// Two cards share a network, as before bonding. Packets for a card's address must arrive on that card,
+// or neither lease is renewed.
 func TestTwoCardsInOneNetwork(t *testing.T) {
 	if outside(t) {
 		return
@@ -184,7 +183,7 @@ func TestTwoCardsInOneNetwork(t *testing.T) {
 	if err != nil || l.Interface != "boot0" {
 		t.Fatalf("up on %s, %v", l, err)
 	}
-	for range 5 { // who answers first is chance
+	for range 5 { // either may answer first
 		boot.run("ip neigh flush all")
 		if _, err := n.renewOnce(t.Context(), l, false); err != nil {
 			t.Fatalf("renewed: %v", err)
@@ -222,7 +221,7 @@ func TestMTUAndRoutesAreSet(t *testing.T) {
 		t.Errorf("renewed: %s %v", next, err)
 	}
 
-	// What the link does not take is left out, and told.
+	// Settings the link rejects are skipped and reported.
 	l.MTU, l.Routes = 70000, readRouting("10.10.0.0/16 "+l.Address.Addr().Next().String(), "10.11.0.0/16 255.255.255.255")
 	if err := n.configure(l); err != nil {
 		t.Fatal(err)
@@ -234,7 +233,7 @@ func TestMTUAndRoutesAreSet(t *testing.T) {
 	}
 }
 
-// An address of one host and a gateway outside of it, as clouds and hosters have them:
+// A single-host address with an off-link gateway, as cloud and hosting providers use:
 // by the router (option 3) and by a list of routes.
 func TestAGatewayOutsideTheOwnNetwork(t *testing.T) {
 	if outside(t) {

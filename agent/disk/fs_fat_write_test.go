@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// What MakeFAT writes is read by other people's programs.
+// Third-party tools can read what MakeFAT writes.
 func TestFATIsReadByOthers(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("a long name, ", 19) + "end"

@@ -80,7 +80,7 @@ func TestSignaturesByTheirPlace(t *testing.T) {
 		want  string
 		off   int64
 		data  string
-		whole bool // on whole disks alone
+		whole bool // on whole disks only
 	}{
 		{"luks", 0, "LUKS\xba\xbe\x00\x02", false},
 		{"lvm2", 512, "LABELONE" + strings.Repeat("\x00", 16) + "LVM2 001", false},
@@ -148,7 +148,7 @@ func TestRAIDAsBlkidSeesIt(t *testing.T) {
 	}
 }
 
-// What can be read of a failing disk is told, and the place that cannot.
+// A failing disk's readable parts are reported, as is the bad spot.
 func TestTolerant(t *testing.T) {
 	t.Parallel()
 	disk := make([]byte, 4*mib)
@@ -160,11 +160,11 @@ func TestTolerant(t *testing.T) {
 	if at, err := r.Failed(); at != 100*512 || !errors.Is(err, errMedium) {
 		t.Errorf("%d, %v", at, err)
 	}
-	// Without it, too, an error is not lost.
+	// The error is reported even without it.
 	if kind, _, err := Identify(failing{bytes.NewReader(disk), []int64{8191 - 15}}, 0, 4*mib); kind != "lvm2" || !errors.Is(err, errMedium) {
 		t.Errorf("%q, %v", kind, err)
 	}
-	// A dead disk is not asked forever.
+	// A dead disk is not read forever.
 	asked := &counting{}
 	dead := &Tolerant{R: asked}
 	if all := Open(dead, 0, 4*mib).Signatures(); len(all) != 0 || asked.n > maxFailed {

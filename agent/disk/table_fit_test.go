@@ -117,15 +117,15 @@ func TestFit(t *testing.T) {
 		name := file(t, size)
 		write(t, name, 0, disk[:mib])
 		write(t, name, size-mib, disk[size-mib:])
-		// Overlapping partitions are what the smallest tables here are filled with.
+		// The smallest tables here are filled with overlapping partitions.
 		if out := run(t, "sgdisk", "-v", name); !strings.Contains(out, "No problems found") && !strings.Contains(c.name, "four entries") {
 			t.Errorf("%s: sgdisk -v:\n%s", c.name, out)
 		}
 	}
 }
 
-// Entries of the firmware's name a partition by its GUID: two disks with the same image
-// must not answer to one. What kernels look for their root by has to stay.
+// Firmware entries name a partition by GUID, so two disks with the same image must not share one. The
+// IDs that kernels use to find their root must stay.
 func TestWhichGUIDsAreNew(t *testing.T) {
 	t.Parallel()
 	esp := gptEntry{kind: TypeESP, unique: GUID{9}, first: 2048, last: 4095}
@@ -198,7 +198,7 @@ func TestMBROnALargeDisk(t *testing.T) {
 	}
 }
 
-// pieces are a disk of zeros with some bytes on it, by their place.
+// pieces is a disk of zeros with some bytes on it, keyed by offset.
 type pieces map[int64][]byte
 
 func (d pieces) ReadAt(b []byte, off int64) (int, error) {

@@ -14,7 +14,7 @@ import (
 
 const mib = 1 << 20
 
-// run runs a program of the system, or skips the test where it is missing.
+// run runs a system tool, or skips the test where it is missing.
 func run(t testing.TB, name string, args ...string) string {
 	t.Helper()
 	for _, dir := range []string{"/usr/sbin/", "/sbin/", "/usr/bin/"} {
@@ -86,7 +86,7 @@ func mbrDisk(size int, entries ...mbrEntry) []byte {
 	return disk
 }
 
-// gptDisk makes a disk with a GPT of so many entries, some of them used.
+// gptDisk makes a disk with a GPT of N entries, some of them used.
 func gptDisk(size, sector, entries int, used ...gptEntry) []byte {
 	sectors := uint64(size / sector)
 	disk := mbrDisk(size, mbrEntry{kind: mbrProtective, first: 1, count: uint32(sectors - 1)})
@@ -190,7 +190,7 @@ func TestWhichTableCounts(t *testing.T) {
 	}
 }
 
-// A disk that cannot be read has no damaged table: it has one that nobody knows.
+// An unreadable disk's table is unknown, not damaged.
 func TestAFailingDiskIsNotADamagedTable(t *testing.T) {
 	t.Parallel()
 	disk := gptDisk(4*mib, 512, 128, gptEntry{kind: linuxData, first: 2048, last: 4095})

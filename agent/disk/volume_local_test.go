@@ -42,7 +42,7 @@ func TestLVMThatEndsOnOneDisk(t *testing.T) {
 	group := fmt.Sprintf("lpmostest%d", os.Getpid())
 	lvm("vgcreate", group+"a", dev[0])
 	lvm("vgcreate", group+"b", dev[1], dev[2])
-	for range 12 { // the text about a group moves on with each change, and begins again
+	for range 12 { // a group's metadata advances with each change, and wraps around
 		lvm("vgchange", "--addtag", strings.Repeat("x", 100), group+"b")
 		lvm("vgchange", "--deltag", strings.Repeat("x", 100), group+"b")
 	}
@@ -98,8 +98,7 @@ logical_volumes { root { id = "nor-this" } }
 	}
 }
 
-// mdMember is one of an array of so many, by linux/raid/md_p.h: this machine's kernel has
-// no md to make one with.
+// mdMember builds an array member following linux/raid/md_p.h, since this machine's kernel has no md.
 func mdMember(set byte, disks uint32, number uint32, roles ...uint16) *Volume {
 	le := binary.LittleEndian
 	sb := make([]byte, 1024)
@@ -140,7 +139,7 @@ func TestArraysThatEndOnOneDisk(t *testing.T) {
 	}
 }
 
-// xdr encodes pairs of a name and a number, a text or a list, as labels of ZFS have them.
+// xdr encodes names with number, string or list values, as in ZFS labels.
 func xdr(pairs ...any) string {
 	word := func(n int) string { return string(binary.BigEndian.AppendUint32(nil, uint32(n))) }
 	text := func(s string) string { return word(len(s)) + s + strings.Repeat("\x00", (4-len(s)%4)%4) }
@@ -160,7 +159,7 @@ func xdr(pairs ...any) string {
 	return out + word(0) + word(0)
 }
 
-// By include/sys/nvpair.h and vdev_label.c of OpenZFS; there is no ZFS in this kernel.
+// Per include/sys/nvpair.h and vdev_label.c of OpenZFS; there is no ZFS in this kernel.
 func TestPoolsThatEndOnOneDisk(t *testing.T) {
 	t.Parallel()
 	pool := func(children int, kind string) *Volume {

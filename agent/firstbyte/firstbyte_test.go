@@ -34,7 +34,7 @@ func certificate(t testing.TB) tls.Certificate {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}
 }
 
-// open is a port that tells how it was spoken to.
+// open is a port that reports the protocol used.
 func open(t testing.TB, cfg Config) *Listener {
 	t.Helper()
 	raw, err := net.Listen("tcp", "127.0.0.1:0")
@@ -60,7 +60,7 @@ func open(t testing.TB, cfg Config) *Listener {
 	return l
 }
 
-// asks gives what a request to the port is answered.
+// asks returns the port's response to a request.
 func asks(scheme string, l net.Listener) (string, error) {
 	c := &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	res, err := c.Get(scheme + "://" + l.Addr().String())
@@ -90,7 +90,7 @@ func TestOnePortSpeaksBoth(t *testing.T) {
 	}
 }
 
-// A plain connection is the kernel's own, and nothing of what was said is lost.
+// A plain connection is the kernel's own, and no bytes are lost.
 func TestAPlainConnectionIsHandedOnAsItIs(t *testing.T) {
 	raw, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -121,7 +121,7 @@ func TestSilentConnectionsAreCut(t *testing.T) {
 	before := runtime.NumGoroutine()
 	const wait = 300 * time.Millisecond
 	l := open(t, Config{Patience: wait})
-	for _, says := range []string{"", "\x16", "\x16\x03\x01\x02\x00\x01\x00"} { // nothing, and handshakes that do not go on
+	for _, says := range []string{"", "\x16", "\x16\x03\x01\x02\x00\x01\x00"} { // nothing, and stalled handshakes
 		var all []net.Conn
 		for range 1000 {
 			c, err := net.Dial("tcp", l.Addr().String())
@@ -150,7 +150,7 @@ func TestSilentConnectionsAreCut(t *testing.T) {
 	}
 }
 
-// Who has said what he is does not count as an unknown client: a machine may have several
+// A client that identified itself does not count as unknown: a machine may have several
 // connections, and one that waits for its answer holds nobody up.
 func TestConnectionsThatSpeakDoNotCount(t *testing.T) {
 	l := open(t, Config{PerIP: 2})
@@ -195,7 +195,7 @@ func (l *Listener) count() int {
 	return l.total
 }
 
-// until waits for something that is about to be.
+// until waits for a condition to hold.
 func until(t testing.TB, what string, is func() bool) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)

@@ -22,7 +22,7 @@ func good() wire.Grant {
 	return wire.Grant{TaskID: "t1", Generation: 1, Plan: p, PlanHash: p.Hash(), Epoch: 3}
 }
 
-// Whatever is wrong with a grant, it opens nothing.
+// No invalid grant opens.
 func TestNoGrantButTheClustersOpens(t *testing.T) {
 	at := &clock{noon}
 	ours, foreign := granttest.New(t, at.now), granttest.New(t, at.now)
@@ -137,7 +137,7 @@ func TestAGrantOfAnOlderEpochIsNotTakenBack(t *testing.T) {
 	}
 }
 
-// FuzzOpen: what is not exactly what was signed opens nothing, and nothing panics.
+// FuzzOpen: only the exact signed bytes open, and nothing panics.
 func FuzzOpen(f *testing.F) {
 	at := &clock{noon}
 	ours := granttest.New(f, at.now)

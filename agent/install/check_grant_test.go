@@ -12,12 +12,11 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// good is what is asked before the first byte where a test is not about grants.
+// good is the check before the first write, for tests that are not about grants.
 func good() error { return nil }
 
-// A machine is given every kind of grant that is not the cluster's for it, for
-// this disk and for now. Each goes the whole way of the agent, from the signature to
-// the installer, and not one byte of the disk is written.
+// A machine gets every kind of grant that is wrong for this cluster, machine, disk or time. Each takes
+// the agent's full path, from signature to installer, and not one byte is written to the disk.
 func TestWithoutAGoodGrantNotAByteIsWritten(t *testing.T) {
 	t.Parallel()
 	noon := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -114,8 +113,7 @@ func TestWithoutAGoodGrantNotAByteIsWritten(t *testing.T) {
 	})
 }
 
-// An install done while a clock was ahead may be replaced by who has seen it, and by
-// nobody else.
+// An install done while a clock was ahead can be replaced only by someone who has seen it.
 func TestWhatWasSeenIsNotLaterThanTheGrant(t *testing.T) {
 	src := newSource(t, gptImage(t, 17*mib), 512)
 	ahead := wire.Marker{MachineID: "m1", TaskID: "another", Generation: 1, Issued: 9000}
@@ -144,8 +142,7 @@ func TestWhatWasSeenIsNotLaterThanTheGrant(t *testing.T) {
 	}
 }
 
-// A machine that is started again within its install gets another grant for it,
-// which is younger, and continues it.
+// A machine restarted mid-install gets a newer grant and resumes the install.
 func TestALaterGrantForTheSameWorkGoesOn(t *testing.T) {
 	src := newSource(t, gptImage(t, 17*mib), 512)
 	disk := newMemDisk(32*mib, 512)

@@ -221,7 +221,7 @@ func (noImage) Manifest(context.Context, string) (wire.Manifest, error) {
 	return wire.Manifest{}, &wire.TaskError{Code: wire.CodeImageError, Message: "the image is gone"}
 }
 
-// A run that fails before its first byte does not speak for the one before it.
+// A run that fails before its first byte says nothing about the one before it.
 func TestWhatAnEarlierRunHasWrittenIsNotUntouched(t *testing.T) {
 	src := newSource(t, gptImage(t, 17*mib), 512)
 	g := grantFor(src.man, 32*mib, wire.Contents{Table: "mbr"})
@@ -238,7 +238,7 @@ func TestWhatAnEarlierRunHasWrittenIsNotUntouched(t *testing.T) {
 	}
 }
 
-// A journal of this grant gives no leave to erase what came to the disk later.
+// This grant's journal does not permit erasing data written to the disk later.
 func TestAJournalIsNoLeaveToErase(t *testing.T) {
 	src := newSource(t, gptImage(t, 17*mib), 512)
 	const size = 32 * mib

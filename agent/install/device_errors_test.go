@@ -11,7 +11,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// brokenDisk fails from a byte on, when it is read or when it is written.
+// brokenDisk fails reads or writes from a given offset.
 type brokenDisk struct {
 	*memDisk
 	from        int64

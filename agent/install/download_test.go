@@ -16,7 +16,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// silent is a peer that has gone without a word.
+// silent is a peer that vanished without notice.
 type silent struct{ closed chan struct{} }
 
 func (s silent) Read([]byte) (int, error) { <-s.closed; return 0, errors.New("closed") }
@@ -24,8 +24,8 @@ func (s silent) Close() error             { close(s.closed); return nil }
 
 func member(b []byte) (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(b)), nil }
 
-// Whatever a source does to a chunk, it is noticed, told to the node and fetched
-// again, and the disk is right in the end.
+// Any damage a source does to a chunk is detected and reported to the node. The chunk is refetched and
+// the disk ends up correct.
 func TestSourceFaults(t *testing.T) {
 	t.Parallel()
 	image := gptImage(t, 17*mib)
@@ -178,7 +178,7 @@ func TestNoRequestAsksForMoreThanAWindow(t *testing.T) {
 		src.members[i] = member
 		want = append(want, i)
 	}
-	// Before the first window is through, nothing beyond it may be asked for:
+	// Until the first window is done, nothing beyond it may be asked for:
 	// a resumed install relies on it.
 	most, furthest := 0, 0
 	done := make(map[int]bool)

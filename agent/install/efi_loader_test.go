@@ -13,7 +13,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// espFile is a file of an EFI system partition, which are made in their order.
+// espFile is a file on an EFI system partition. Files are created in order.
 type espFile struct{ path, text string }
 
 // makeESP makes an EFI system partition in sectors of 512 bytes.
@@ -121,7 +121,7 @@ func TestAnInstallMakesAnEntryForTheVendorsLoader(t *testing.T) {
 	}
 }
 
-// The partition may begin in the chunk that is not written yet, and end behind it.
+// The partition may begin in the chunk that is not written yet, and end after it.
 func TestTheDiskIsReadAsItWillBe(t *testing.T) {
 	t.Parallel()
 	want := make([]byte, 8*mib)

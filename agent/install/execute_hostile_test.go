@@ -10,8 +10,8 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// Nothing out of an image is run by the agent, and nothing else by its name
-// either: what makes a disk boot is written by the agent itself.
+// The agent runs nothing from an image, and no other program by name: it writes the disk's boot data
+// itself.
 func TestNothingOfAnImageIsRun(t *testing.T) {
 	image := gptImage(t, 33*mib)
 	mke2fs := tool(t, "mke2fs", "e2fsprogs")

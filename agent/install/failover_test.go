@@ -20,10 +20,10 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// silence is how long the agent of these tests waits for a word.
+// silence is how long the agent of these tests waits for a reply.
 const silence = 300 * time.Millisecond
 
-// cluster is what all nodes of a test know, whichever was told.
+// cluster is the state shared by all nodes of a test.
 type cluster struct {
 	t      *testing.T
 	src    *memSource
@@ -34,7 +34,7 @@ type cluster struct {
 	mu      sync.Mutex
 	reports int
 	served  int            // chunks whose first byte was sent
-	at      map[int]func() // what happens when so many were
+	at      map[int]func() // hooks, by chunks served
 	status  []string
 	ended   bool
 	trust   *pintest.Cluster
@@ -45,7 +45,7 @@ type node struct {
 	c      *cluster
 	srv    *httptest.Server
 	url    string
-	frozen atomic.Bool // it is there and says nothing
+	frozen atomic.Bool // up but not responding
 	cut    atomic.Bool // it cannot reach the others
 	free   chan struct{}
 }
@@ -64,7 +64,7 @@ func newCluster(t *testing.T, src *memSource, nodes int) *cluster {
 		t.Cleanup(func() { n.srv.CloseClientConnections(); close(n.free); n.srv.Close() })
 		c.nodes = append(c.nodes, n)
 	}
-	for _, n := range c.nodes { // each knows all when it is asked first
+	for _, n := range c.nodes { // each knows all nodes before its first request
 		c.trust.Start(n.srv)
 	}
 	return c
@@ -83,7 +83,7 @@ func (n *node) kill() {
 	n.srv.CloseClientConnections()
 }
 
-// wait holds whoever speaks to a frozen node.
+// wait blocks requests to a frozen node.
 func (n *node) wait() {
 	if n.frozen.Load() {
 		<-n.free
@@ -159,12 +159,11 @@ func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// counted is the agent's own source with a count of the chunks that were read
-// to their ends.
+// counted is the agent's own source, counting fully read chunks.
 type counted struct {
 	agent.Source
 	mu    sync.Mutex
-	whole map[string]int // by the last word of the URL
+	whole map[string]int // by the URL's last segment
 }
 
 func (c *counted) Fetch(ctx context.Context, url string) (io.ReadCloser, error) {
@@ -219,9 +218,8 @@ func (m *machine) Install(ctx context.Context, g wire.Grant, allowed func() erro
 // everyMoment, set by the build tag long, also fails the node early and late in the download.
 var everyMoment bool
 
-// An install outlives its node, whatever the node was doing when it went and
-// however it went: it ends well, quickly, and no chunk that was verified is
-// fetched again.
+// An install survives losing its node, whenever and however that happens: it succeeds quickly and
+// refetches no verified chunk.
 func TestAnInstallOutlivesItsNode(t *testing.T) {
 	t.Parallel()
 	kill := func(c *cluster) { c.nodes[0].kill() }
@@ -229,7 +227,7 @@ func TestAnInstallOutlivesItsNode(t *testing.T) {
 	freeze := func(c *cluster) { c.nodes[0].frozen.Store(true) }
 	for _, tc := range []struct {
 		name  string
-		chunk int // with which one it happens; 0: when the disk is read back
+		chunk int // the chunk that triggers it; 0: when the disk is read back
 		what  func(*cluster)
 	}{
 		{"killed at the first chunk", 1, kill},
@@ -259,7 +257,7 @@ func TestAnInstallOutlivesItsNode(t *testing.T) {
 			a, err := agent.New(agent.Config{
 				Nodes: c.urls()[:1], Trust: c.trust.Verifier(), MAC: "52:54:00:00:00:01", Silence: silence, Collect: func() wire.Inventory { return wire.Inventory{} },
 				Grants: c.grants.Checker(), Installer: m, Console: agent.NewConsole(&console, time.Now),
-				Sleep: func(ctx context.Context, d time.Duration) error { // as long as it has to be, ten times as fast
+				Sleep: func(ctx context.Context, d time.Duration) error { // the requested sleep, ten times as fast
 					select {
 					case <-time.After(d / 10):
 						return nil

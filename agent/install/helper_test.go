@@ -42,7 +42,7 @@ func sh(t testing.TB, name string, args ...string) string {
 	return string(out)
 }
 
-// noise fills b with bytes that depend on the seed alone.
+// noise fills b with bytes that depend only on the seed.
 func noise(b []byte, seed uint64) {
 	r := rand.NewChaCha8([32]byte{byte(seed), byte(seed >> 8)})
 	r.Read(b)
@@ -120,7 +120,7 @@ func newSource(t testing.TB, image []byte, sector int) *memSource {
 	return s
 }
 
-// again is a source of the same image to which nothing has happened.
+// again returns a fresh source for the same image.
 func (s *memSource) again() *memSource {
 	return &memSource{man: s.man, members: s.members, fetches: map[int]int{}, got: map[int]bool{}}
 }

@@ -44,8 +44,8 @@ func oldDisk(size, sector int) *memDisk {
 	return d
 }
 
-// Whenever the power goes, the disk is either as it was, or does not start, or
-// is complete; and the same grant then finishes the job or says that it is done.
+// After a power cut at any point, the disk is unchanged, unbootable or complete, and the same grant
+// then finishes the job or reports it done.
 func TestPowerCutAtEveryWrite(t *testing.T) {
 	t.Parallel()
 	const size = 32 * mib
@@ -156,7 +156,7 @@ func TestResumeFetchesNoChunkAgain(t *testing.T) {
 	}
 }
 
-// A grant serves once. The next one, of a retry, may overwrite what it left.
+// A grant is single-use. A retry's grant may overwrite what it left.
 func TestAGrantServesOnce(t *testing.T) {
 	const size = 32 * mib
 	src := newSource(t, gptImage(t, 17*mib), 512)

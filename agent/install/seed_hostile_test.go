@@ -17,8 +17,8 @@ var engines = []string{
 	"## template: jinja\n{{ ds.meta_data.instance_id }}", "#include http://evil/x\n", "---\n...\n--- !!python/object/apply:os.system [id]", "%s%s%s%n", "\x00",
 }
 
-// What people write for the first boot goes onto the disk letter for letter, and
-// what else is in the seed neither runs it nor takes its shape from it.
+// User input for the first boot is written to the disk verbatim. The rest of the seed neither runs it
+// nor changes structure because of it.
 func TestTemplateInjection(t *testing.T) {
 	for _, text := range engines {
 		g := grantFor(wire.Manifest{SizeBytes: 1}, 1, wire.Contents{})
@@ -28,8 +28,7 @@ func TestTemplateInjection(t *testing.T) {
 		if docs["user-data"] != text || docs["network-config"] != text {
 			t.Errorf("%.40q was changed: %.60q, %.60q", text, docs["user-data"], docs["network-config"])
 		}
-		// cloud-init tells by the first line what a document is: those that are ours say
-		// so themselves.
+		// cloud-init detects a document's type from its first line, so ours declare theirs.
 		if first, _, _ := strings.Cut(docs["vendor-data"], "\n"); first != "#cloud-config" {
 			t.Errorf("%.40q makes vendor data that begin with %q", text, first)
 		}
@@ -59,7 +58,7 @@ func TestTemplateInjection(t *testing.T) {
 	}
 }
 
-// The most that may be asked for has its place, and more is no seed rather than a cut one.
+// The largest allowed input fits. Anything larger gives no seed, not a truncated one.
 func TestTheSeedHasABound(t *testing.T) {
 	g := grantFor(wire.Manifest{SizeBytes: 1}, 1, wire.Contents{})
 	g.Plan.FirstBoot.UserData = strings.Repeat("a", 64<<10)

@@ -88,8 +88,8 @@ func archive(t *testing.T, vendor string) map[string]string {
 	return out
 }
 
-// The node that installed a system may be gone when it comes up: whichever of the
-// others answers is told.
+// The node that installed a system may be gone at first boot. The system reports to any other that
+// answers.
 func TestTheInstalledSystemTellsAnyNode(t *testing.T) {
 	told := make(chan string, 10)
 	alive := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -23,7 +23,7 @@ const (
 	maxString = disk.MaxString
 )
 
-// tool runs a program of the system, or skips the test where it is missing.
+// tool runs a system tool, or skips the test where it is missing.
 func tool(t *testing.T, name string, args ...string) {
 	t.Helper()
 	path, err := exec.LookPath(name)
@@ -252,7 +252,7 @@ func TestOurOwnMarkAndTheSystemBesideIt(t *testing.T) {
 			t.Errorf("marker %+v", c.Marker)
 		}
 	}
-	// Without its root file system the loader's directory tells.
+	// With no root file system, the loader's directory names it.
 	f, err := os.OpenFile(name, os.O_RDWR, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -266,8 +266,8 @@ func TestOurOwnMarkAndTheSystemBesideIt(t *testing.T) {
 	}
 }
 
-// One bad sector can hide LVM or RAID from this look. A disk that seems blank may be chosen
-// by itself.
+// One bad sector can hide LVM or RAID from this scan. A disk that seems blank may be chosen
+// automatically.
 func TestABadSectorNeverMakesADiskLookEmpty(t *testing.T) {
 	le := func(n uint32) []byte { return binary.LittleEndian.AppendUint32(nil, n) }
 	lvm := append([]byte("LABELONE"), append(make([]byte, 16), "LVM2 001"...)...)
@@ -277,7 +277,7 @@ func TestABadSectorNeverMakesADiskLookEmpty(t *testing.T) {
 		disk sparse
 		bad  int64 // sector
 		says string
-		find string // what is still told
+		find string // still reported
 	}{
 		{"a sector of the partition", gpt(), 2148, "sector 2148, in partition 1, cannot be read: medium error", "gpt 1 lvm2"},
 		{"beside the label", gpt(), 2050, "sector 2050, in partition 1,", "gpt 1 lvm2"},
@@ -300,7 +300,7 @@ func TestABadSectorNeverMakesADiskLookEmpty(t *testing.T) {
 	}
 }
 
-// badSector is a disk with one that cannot be read.
+// badSector is a disk with an unreadable sector.
 type badSector struct {
 	sparse
 	sector int64
@@ -334,7 +334,7 @@ func TestADeadTableDoesNotHideALivingOne(t *testing.T) {
 	if c := lookAt(t, name); c.Table != "mbr" || len(c.Partitions) != 1 || c.Partitions[0].SizeBytes != 100*512 {
 		t.Errorf("under an MBR: %+v", c)
 	}
-	// A file system on the whole disk, too, is what lives there.
+	// A whole-disk file system also counts as the contents.
 	write(0, make([]byte, 512))
 	write(512, append([]byte("LABELONE"), append(make([]byte, 16), "LVM2 001"...)...))
 	if c := lookAt(t, name); c.Table != "" || len(c.Partitions) != 0 || !slices.Equal(c.Signatures, []string{"lvm2"}) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Each line is a device's directory and, behind "=", the bus that its subsystem link leads to.
+// Each line is a device's directory and, after "=", the bus that its subsystem link leads to.
 // The paths are those of sysfs on machines of that kind.
 func TestWhereDisksAreAttached(t *testing.T) {
 	const pci = "pci0000:00/0000:00:1f.2=pci"

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// A machine with more of everything than any has gives a report that a node takes,
-// marked as not whole.
+// A machine with implausibly many of everything yields a report that a node accepts, marked
+// incomplete.
 func TestAFloodOfHardware(t *testing.T) {
 	files := map[string]string{}
 	for i := range 2 * maxNICs {

@@ -131,7 +131,7 @@ func server(t *testing.T) string {
 	return tree(t, files)
 }
 
-// signatureList is one with a certificate, behind one with a hash.
+// signatureList is a hash list followed by a certificate list.
 func signatureList(t testing.TB, name string) string {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -204,7 +204,7 @@ func TestCollectAServer(t *testing.T) {
 	}
 }
 
-// Linux turns the first fields of a UUID round only where SMBIOS 2.6 says how they lie.
+// Linux byte-swaps a UUID's first fields only where SMBIOS 2.6 defines their order.
 func TestUUIDsAsLinuxPrintsThem(t *testing.T) {
 	root := server(t)
 	for entry, want := range map[string]string{

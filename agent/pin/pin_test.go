@@ -49,7 +49,7 @@ func sign(t *testing.T, template, parent *x509.Certificate, pub crypto.PublicKey
 	return cert
 }
 
-// leaf is a certificate for names, which holds for 90 days around noon.
+// leaf is a certificate for names, valid for 90 days around noon.
 func (a authority) leaf(change func(*x509.Certificate), names ...string) (*x509.Certificate, crypto.Signer) {
 	a.t.Helper()
 	pub, key, err := ed25519.GenerateKey(rand.Reader)
@@ -77,7 +77,7 @@ func TestVerifyChain(t *testing.T) {
 		certs   func() []*x509.Certificate
 		purpose string
 		now     time.Time
-		refused string // part of the reason; "" is believed
+		refused string // part of the reason; "" is trusted
 	}{
 		{name: "a node", certs: chain(ours, nil, node)},
 		{name: "its last day", certs: chain(ours, nil, node), now: noon.AddDate(0, 0, 88)},

@@ -188,8 +188,7 @@ func TestSilenceEndsARequest(t *testing.T) {
 	}
 }
 
-// A node that works on an answer says so now and then, and is waited for; one
-// that has stopped does not, and is not.
+// A busy node says so periodically, and the client waits. It does not wait for a stopped, silent one.
 func TestAPeerThatSaysItIsAtWorkIsWaitedFor(t *testing.T) {
 	const stall = 300 * time.Millisecond
 	stopped := make(chan struct{})
@@ -219,8 +218,7 @@ func TestAPeerThatSaysItIsAtWorkIsWaitedFor(t *testing.T) {
 	}
 }
 
-// A peer that went silent with connections kept to it costs one wait, not one for
-// each of them.
+// A peer that goes silent costs one wait, not one per pooled connection.
 func TestSilenceIsWaitedForOnce(t *testing.T) {
 	var frozen atomic.Bool
 	var asked atomic.Int32

@@ -56,7 +56,7 @@ func TestPairingCode(t *testing.T) {
 	}
 }
 
-// FuzzCheckRequest: what was not signed is not taken, and nothing panics.
+// FuzzCheckRequest: unsigned input is rejected, and nothing panics.
 func FuzzCheckRequest(f *testing.F) {
 	key, exported := sessionKey(3), bytes.Repeat([]byte{9}, ExporterBytes)
 	pub, sig := SignRequest(key, exported, "GET", "/x", nil)
@@ -73,7 +73,7 @@ func FuzzCheckRequest(f *testing.F) {
 		if err != nil {
 			return
 		}
-		// Only what carries a signature of its own key is taken, written in one way.
+		// Only input signed with its own key, in canonical form, is accepted.
 		raw, _ := base64.RawURLEncoding.DecodeString(p)
 		if base64.RawURLEncoding.EncodeToString(raw) != p || len(PairingCode(session)) != 6 {
 			t.Fatalf("%q was taken", p)

@@ -45,7 +45,7 @@ func TestEmbeddedFilesAreAsRecorded(t *testing.T) {
 			t.Errorf("it is not said where %s is from: %+v", s.File, s)
 		}
 	}
-	// Also what nobody meant to embed is embedded, and has to be known.
+	// Stray files get embedded too, so every file must be known.
 	embedded := 0
 	err = fs.WalkDir(Files(), ".", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() || path == Sources || path == "README" {

@@ -37,8 +37,7 @@ func convert(t testing.TB, in, out string, args ...string) {
 	}
 }
 
-// readAll reads a disk chunk by chunk. held is how many bytes lie in chunks of which the
-// file has something.
+// readAll reads a disk chunk by chunk. held is the total size of the chunks the file has data for.
 func readAll(t testing.TB, path string, chunk int) (raw []byte, held int, d *Disk) {
 	t.Helper()
 	f, err := os.Open(path)
@@ -56,7 +55,7 @@ func readAll(t testing.TB, path string, chunk int) (raw []byte, held int, d *Dis
 	raw = make([]byte, d.Size)
 	for at := 0; at < len(raw); at += chunk {
 		p := raw[at:min(len(raw), at+chunk)]
-		buf := bytes.Repeat([]byte{0xaa}, len(p)) // what was in it before has to go
+		buf := bytes.Repeat([]byte{0xaa}, len(p)) // old contents must be overwritten
 		there, err := d.Read(buf, int64(at))
 		if err != nil {
 			t.Fatalf("at %d: %v", at, err)

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// openAll opens a file and reads its disk, the first most bytes of it.
+// openAll opens a file and reads its disk, limited to most bytes.
 func openAll(file []byte, most int64) ([]byte, error) {
 	d, err := Open(bytes.NewReader(file), int64(len(file)))
 	if err != nil {
@@ -43,7 +43,7 @@ func TestReadsSmallFiles(t *testing.T) {
 	}
 }
 
-// Whatever is wrong with a file is told by name, at once, and takes no memory.
+// Every defect in a file is named immediately, without using memory.
 func TestRefusesByName(t *testing.T) {
 	change := func(b []byte, at int, with string) []byte {
 		copy(b[at:], with)
@@ -128,7 +128,7 @@ func TestRefusesByName(t *testing.T) {
 	}
 }
 
-// An error of reading is not the file's fault.
+// A read error is not the file's fault.
 func TestTellsAReadErrorFromDamage(t *testing.T) {
 	broken := errors.New("input/output error")
 	for name, file := range samples(t) {
@@ -146,7 +146,7 @@ func TestTellsAReadErrorFromDamage(t *testing.T) {
 	}
 }
 
-// failing is a disk that reads a few times.
+// failing is a disk that fails after a few reads.
 type failing struct {
 	io.ReaderAt
 	good int

@@ -9,7 +9,7 @@ import (
 )
 
 // Small files of each format with a disk of a few sectors, the second of which says
-// "hello". They are what the tests of damage begin with.
+// "hello". The corruption tests start from them.
 
 var be, le = binary.BigEndian, binary.LittleEndian
 
@@ -31,7 +31,7 @@ func sampleQcow2() []byte {
 	return b
 }
 
-// sampleVMDK has blocks of a sector: header, directory, table, data.
+// sampleVMDK has one-sector blocks: header, directory, table, data.
 func sampleVMDK() []byte {
 	b := make([]byte, 4*512)
 	copy(b, "KDMV")
@@ -71,7 +71,7 @@ func sampleStream(t testing.TB) []byte {
 	return append(append(b, footer...), make([]byte, 512)...)
 }
 
-// sampleVHD has blocks of a sector: footer, header, table, bitmap, data.
+// sampleVHD has one-sector blocks: footer, header, table, bitmap, data.
 func sampleVHD() []byte {
 	b := make([]byte, 6*512)
 	copy(b, "conectix")
@@ -87,7 +87,7 @@ func sampleVHD() []byte {
 	return b
 }
 
-// sampleVDI has blocks of a sector: header, table, data.
+// sampleVDI has one-sector blocks: header, table, data.
 func sampleVDI() []byte {
 	b := make([]byte, 3*512)
 	copy(b[0x40:], "\x7f\x10\xda\xbe\x01\x00\x01\x00")
@@ -102,7 +102,7 @@ func sampleVDI() []byte {
 	return b
 }
 
-// Parts of a VHDX that a test may change before they get their sums.
+// Parts of a VHDX that a test may change before checksumming.
 type vhdxParts struct{ header, regions, metadata, table []byte }
 
 func sampleVHDXParts() vhdxParts {

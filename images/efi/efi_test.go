@@ -113,7 +113,7 @@ func TestWhoHasSignedAProgram(t *testing.T) {
 	}
 }
 
-// A file may say to have more symbols than there is memory.
+// A file may claim more symbols than fit in memory.
 func TestOnlyHeadersAndSignaturesAreRead(t *testing.T) {
 	t.Parallel()
 	b := program(0x8664, signature(t, "a", "b", true))

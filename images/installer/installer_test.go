@@ -153,7 +153,7 @@ func TestInstallersAreKnownAndToldEverything(t *testing.T) {
 	}
 }
 
-// check has a reader of the format look at an answer file.
+// check runs an answer file through a parser for its format.
 func check(t *testing.T, name, text string) {
 	t.Helper()
 	switch name {

@@ -173,7 +173,7 @@ func TestWhatIsNoISOIsRefused(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	// One that was not downloaded to its end tells it for the files that are missing.
+	// A truncated download is reported as such for the missing files.
 	b := burn(t, files, nil, "-r")
 	i := open(t, b[:len(b)-8*sectorBytes])
 	if _, err := i.ReadFile("README.txt", 1<<20); err == nil || !strings.Contains(err.Error(), "cut short") {
@@ -181,7 +181,7 @@ func TestWhatIsNoISOIsRefused(t *testing.T) {
 	}
 }
 
-// An image with more files has those, and its own as before, for Linux as for us.
+// An extended image has both the new and the original files, for Linux and for us.
 func TestFilesAreAdded(t *testing.T) {
 	t.Parallel()
 	more := map[string]string{"answer.toml": "[global]\n", "auto-installer-mode.toml": "mode = \"iso\"\n", "long": strings.Repeat("x", 5000), "nothing": ""}
@@ -190,7 +190,7 @@ func TestFilesAreAdded(t *testing.T) {
 		added = append(added, Added{name, text})
 	}
 	crowded := maps.Clone(files)
-	for n := range 40 { // so that the root directory has no room in its last sector, or has
+	for n := range 40 { // with and without room in the root directory's last sector
 		crowded[fmt.Sprintf("file-%02d", n)] = "x"
 		if n < 30 {
 			continue
@@ -228,8 +228,8 @@ func TestFilesAreAdded(t *testing.T) {
 	}
 }
 
-// FuzzOpen: whatever an image says, it is read in short time and little memory, and no
-// file has bytes that the image has not. Good images are changed in one place each.
+// FuzzOpen: any image is read quickly in little memory, and no file has bytes from outside the image.
+// Each input is a good image with one change.
 func FuzzOpen(f *testing.F) {
 	var good [][]byte
 	for _, args := range [][]string{{"-r"}, {"--norock", "-J"}} {

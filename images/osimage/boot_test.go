@@ -19,7 +19,7 @@ import (
 
 // TestImagesBoot boots each image from its own disk, as an installed machine
 // does: by BIOS and by UEFI, with a seed on a second disk. It must take its
-// name from the seed, report home and ask who logs in on the serial console.
+// name from the seed, report home and prompt for login on the serial console.
 // LPMOS_DEBIAN_IMAGE names a built debian-12.raw to be put through the same.
 func TestImagesBoot(t *testing.T) {
 	dir := t.TempDir()
@@ -162,7 +162,7 @@ func monitor(t *testing.T, socket string, commands ...string) {
 	waitFor(t, r, "(qemu) ")
 }
 
-// waitFor reads the console up to and with a text.
+// waitFor reads the console through the given text.
 func waitFor(t *testing.T, r *bufio.Reader, want string) string {
 	t.Helper()
 	var seen strings.Builder

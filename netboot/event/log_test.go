@@ -100,8 +100,7 @@ func TestAnAddressThatMovesIsTheNewMachines(t *testing.T) {
 	}
 }
 
-// What is kept of all machines is bounded, and those unseen for longest lose first; a
-// few of each stay.
+// Total events are bounded. The least recently seen machines lose theirs first, but each keeps a few.
 func TestEventsAreBoundedInAll(t *testing.T) {
 	t.Parallel()
 	s := NewLog(4, 10, nil)
@@ -144,7 +143,7 @@ func TestEventsAreBoundedInAll(t *testing.T) {
 	count("0 2 2 2 10 0")
 }
 
-// Whoever shows what was seen last, every second, takes no more of it than is shown:
+// A caller that polls recent events every second copies only those it shows:
 // DHCP and TFTP wait for the same lock.
 func TestRecentTakesNoMoreThanIsShown(t *testing.T) {
 	s := NewLog(rememberedMachines, rememberedEvents, nil)
@@ -165,7 +164,7 @@ func TestRecentTakesNoMoreThanIsShown(t *testing.T) {
 	}
 }
 
-// BenchmarkRecent is what the network page asks forevery second, of a store that is full.
+// BenchmarkRecent is the network page's once-a-second query, on a full store.
 func BenchmarkRecent(b *testing.B) {
 	s := NewLog(rememberedMachines, rememberedEvents, nil)
 	for i := range rememberedMachines * rememberedEvents {

@@ -28,7 +28,7 @@ func TestAStalledMachineThatIsForgottenIsNotListed(t *testing.T) {
 	}
 }
 
-// A page asks who stands while a thousand others boot.
+// A page lists stalls while a thousand other machines boot.
 func BenchmarkStalls(b *testing.B) {
 	s := NewLog(rememberedMachines, rememberedEvents, nil)
 	now := time.Unix(1700000000, 0)

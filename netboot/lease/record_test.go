@@ -13,8 +13,7 @@ import (
 	agentwire "github.com/lpmos/lpmos/agent/wire"
 )
 
-// A book of leases that was damaged is told to be, and is neither used nor the
-// end of the process.
+// A damaged lease file is reported, is not used, and does not crash the process.
 func TestADamagedLeaseFile(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -107,8 +106,7 @@ func TestADamagedLeaseFile(t *testing.T) {
 	}
 }
 
-// FuzzLease: a record that is read is one that could have been written, and what was
-// written is read as it was.
+// FuzzLease: any record that parses could have been written, and records round-trip.
 func FuzzLease(f *testing.F) {
 	good, err := writeLease(Lease{MAC: macA, Addr: netip.MustParseAddr("10.77.0.100"), Until: time.Unix(1700000000, 0).UTC()})
 	if err != nil {

@@ -57,7 +57,7 @@ func TestSearchesGoOnWhereTheyEnded(t *testing.T) {
 	}
 }
 
-// When every address was somebody's, the one unused for longest goes first.
+// Once every address has been used, the one unused for longest goes first.
 func TestUnusedForLongestGoesFirst(t *testing.T) {
 	t.Parallel()
 	l, clock := newBook()
@@ -79,7 +79,7 @@ func TestUnusedForLongestGoesFirst(t *testing.T) {
 		}
 	}
 	is(macA, "")
-	// Who gives it back makes room at once.
+	// A release makes room at once.
 	if ok, err := l.Release("02:00:00:00:00:03", netip.MustParseAddr("10.77.0.102")); !ok || err != nil {
 		t.Fatal(ok, err)
 	}
@@ -95,10 +95,10 @@ func TestUnusedForLongestGoesFirst(t *testing.T) {
 	is("02:00:00:00:00:09", "10.77.0.101")
 	is("02:00:00:00:00:0a", "")
 	clock.pass(time.Hour)
-	is("02:00:00:00:00:0b", "10.77.0.102") // the offer to B has passed, and no other is older
+	is("02:00:00:00:00:0b", "10.77.0.102") // the offer to B has expired, and no other is older
 	is("02:00:00:00:00:0a", "10.77.0.101")
 	is("02:00:00:00:00:0c", "10.77.0.100")
-	// A rest that a person ends is over at once.
+	// Ending a rest period manually is immediate.
 	l.InUse(netip.MustParseAddr("10.77.0.100"), "02:00:00:00:00:ff")
 	clock.pass(time.Second)
 	is("02:00:00:00:00:0c", "")

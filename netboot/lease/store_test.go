@@ -39,7 +39,7 @@ func openBook(t testing.TB, path string) (*Store, *fakeClock) {
 	return l, clock
 }
 
-// all are the terms of a node that is alone.
+// all are the terms of a single node.
 func all(l *Store, r Range) Terms {
 	return Terms{From: []Range{r}, Keeps: r.Contains, Usable: func(netip.Addr) bool { return true }, Heard: l.now()}
 }
@@ -207,8 +207,8 @@ func TestParseRange(t *testing.T) {
 	}
 }
 
-// The search for a free address goes on from where one was found a moment ago: what has
-// become free before that is found anyway.
+// The search for a free address resumes at the last hit, but still finds addresses freed before that
+// point.
 func TestNoFreeAddressIsPassedBy(t *testing.T) {
 	t.Parallel()
 	l, clock := openBook(t, filepath.Join(t.TempDir(), "leases.db"))

@@ -27,8 +27,7 @@ func nth(n int) (mac string, addr netip.Addr) {
 	return fmt.Sprintf("02:00:00:00:%02x:%02x", n>>8, n&255), netip.AddrFrom4([4]byte{10, 77, 16 + byte(n>>8), byte(n)})
 }
 
-// What comes together shares a write, and is on the disk when it is said to be, all of
-// it and in its order.
+// Concurrent changes share a write, and are all on disk, in order, when acknowledged.
 func TestLeasesThatComeTogetherShareAWrite(t *testing.T) {
 	t.Parallel()
 	const n = 500
@@ -72,8 +71,8 @@ func TestLeasesThatComeTogetherShareAWrite(t *testing.T) {
 	}
 }
 
-// A machine that takes two addresses at once, as one with two cards of one MAC does, has
-// after a restart the one that it had before.
+// A machine that takes two addresses at once, as with two cards sharing a MAC, keeps the same one
+// across a restart.
 func TestTheDiskHasWhatMemoryDidLast(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "leases.db")
@@ -116,9 +115,8 @@ func TestTheDiskHasWhatMemoryDidLast(t *testing.T) {
 	}
 }
 
-// A write that fails leaves nothing on the disk that a later one cannot put right: whatever
-// follows, no address is two machines' after a restart, and who was told that it has an
-// address has it.
+// A failed write leaves nothing on disk that a later one cannot fix: after a restart no two machines
+// share an address, and every acknowledged lease still holds.
 func TestAFailedWriteIsPutRight(t *testing.T) {
 	t.Parallel()
 	old, other, third := "02:00:00:00:00:01", "02:00:00:00:00:00", "02:00:00:00:00:02"
@@ -185,8 +183,7 @@ func TestAFailedWriteIsPutRight(t *testing.T) {
 	}
 }
 
-// A book that an older version left with two leases of one address has the one that
-// runs longer.
+// If an older version left two leases for one address, the one that expires later wins.
 func TestTwoLeasesOfOneAddress(t *testing.T) {
 	t.Parallel()
 	a := netip.MustParseAddr("10.0.0.5")
@@ -203,7 +200,7 @@ func TestTwoLeasesOfOneAddress(t *testing.T) {
 	}
 }
 
-// Who gives back again and again what is over changes nothing.
+// Repeatedly releasing an ended lease changes nothing.
 func TestReleasedOnceIsReleased(t *testing.T) {
 	t.Parallel()
 	l, clock := openBook(t, filepath.Join(t.TempDir(), "leases.db"))

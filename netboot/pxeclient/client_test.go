@@ -161,7 +161,7 @@ func TestStepsAreToldWithWhatWasSentAgain(t *testing.T) {
 			t.Errorf("%s: flags %#x", c.name, p.Flags)
 		}
 	}
-	// What cannot be had is told as well.
+	// Failures are reported too.
 	var failed []Step
 	cl := Client{Shape: UEFI, MAC: []byte{2, 0, 0, 0, 0, 1}, Net: script{}, Timeout: time.Millisecond, Retries: 2, Told: func(s Step) { failed = append(failed, s) }}
 	if _, err := cl.DHCP(t.Context()); err == nil || len(failed) != 1 || failed[0].Again != 2 || !errors.Is(failed[0].Err, errSilence) {
@@ -181,7 +181,7 @@ func TestARefusalIsWhatTheClientMakesOfIt(t *testing.T) {
 	}
 }
 
-// stamped says itself when packets were on the wire.
+// stamped supplies its own packet timestamps.
 type stamped struct {
 	server
 	clock time.Time

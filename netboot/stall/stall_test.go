@@ -10,7 +10,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// A trail is told as what was seen so many seconds after the first.
+// A trail lists events by seconds since the first.
 type seenAt struct {
 	s int
 	event.Event
@@ -29,7 +29,7 @@ func TestStalls(t *testing.T) {
 	full := event.Event{Kind: event.KindDHCP, Step: event.StepDiscover, Stage: pxe.StagePXE, Platform: "bios", End: event.EndNoAddress, Text: "asked for an address, but none is left in 10.77.0.100-10.77.0.199"}
 	ofGRUB := func(s *event.Event) { s.File = pxe.LoaderGRUBARM64 }
 	arm := event.Event{Kind: event.KindDHCP, Step: event.StepAck, Stage: pxe.StagePXE, Platform: "uefi", End: event.EndNoLoader, Firmware: "UEFI arm64 PXE firmware"}
-	// As firmware is told of it that is left to its disk.
+	// As logged for firmware that is left to its disk.
 	none := pxe.LoaderNone + event.NoneSuffix + ": and why"
 	noneOffer, noneAck, noneProxy := but(pxeOffer, ofFile(none)), but(pxeAck, ofFile(none)), but(proxied, ofFile(none))
 	noneProxyAck := but(noneProxy, func(s *event.Event) { s.Step = event.StepProxyAck })

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// FuzzTFTPRequest: whatever comes, what is taken is a name and what can be served, and
-// what is answered is no longer than what was asked and a little.
+// FuzzTFTPRequest: an accepted request has a name and can be served, and the reply is at most slightly
+// longer than the request.
 func FuzzTFTPRequest(f *testing.F) {
 	f.Add(rrq("undionly.kpxe", "octet", "tsize", "0", "blksize", "1468"))
 	f.Add(rrq("snponly.efi", "OCTET", "blksize", "65464", "windowsize", "4", "timeout", "1"))
@@ -43,7 +43,7 @@ func FuzzTFTPRequest(f *testing.F) {
 	})
 }
 
-// packet is the request on the wire, in one way of writing it.
+// packet is the request in canonical wire form.
 func (r request) packet() []byte {
 	b := fmt.Appendf([]byte{0, opRead}, "%s\x00octet\x00", r.name)
 	if r.size {

@@ -181,8 +181,7 @@ func rrq(fields ...string) []byte {
 	return append([]byte{0, opRead}, strings.Join(fields, "\x00")+"\x00"...)
 }
 
-// inOrder is a packet with the options that are confirmed in the order of their names:
-// no order means anything (RFC 2347).
+// inOrder sorts a packet's acknowledged options by name, since order is not significant (RFC 2347).
 func inOrder(b []byte) string {
 	rest, ok := strings.CutPrefix(string(b), "\x00\x06")
 	if !ok {

@@ -9,16 +9,16 @@ import (
 	"time"
 )
 
-// tftpSim is a sender and a client of RFC 7440 on a path that loses, doubles and
-// reorders, in a time of its own.
+// tftpSim is a sender and an RFC 7440 client on a path that drops, duplicates and reorders, in
+// simulated time.
 type tftpSim struct {
 	rng   *rand.Rand
 	s     *sender
 	now   time.Time
 	round time.Duration
-	lost  float64 // of 1
+	lost  float64 // 0 to 1
 	twice float64
-	late  float64 // comes behind others that were sent after it
+	late  float64 // arrives after packets sent later
 	each  bool    // the client acknowledges every block it has no use for
 
 	queue tftpQueue
@@ -104,7 +104,7 @@ func (m *tftpSim) client(block int64) {
 	m.patience(m.waiting)
 }
 
-// patience is the client's timer: it says again what it has.
+// patience is the client's timer: it repeats its last ACK.
 func (m *tftpSim) patience(of int) {
 	m.in(time.Second, func() {
 		if of == m.waiting && m.have >= 0 && m.have < m.s.last {
@@ -159,7 +159,7 @@ func TestWindowsOnEveryPath(t *testing.T) {
 		name              string
 		lost, twice, late float64
 		each              bool
-		waste             float64 // at most so many times the blocks are sent
+		waste             float64 // limit on sends, as a multiple of the blocks
 	}{
 		{name: "a good one", waste: 1},
 		{name: "doubling everything", twice: 1, waste: 1.05},
@@ -197,7 +197,7 @@ func TestWindowsOnEveryPath(t *testing.T) {
 	}
 }
 
-// The number of a block has 16 bits and goes on from 65535 with 0.
+// Block numbers have 16 bits and wrap from 65535 to 0.
 func TestBlockNumbersWrap(t *testing.T) {
 	t.Parallel()
 	for _, window := range []int{1, 64} {
@@ -216,7 +216,7 @@ func TestBlockNumbersWrap(t *testing.T) {
 	}
 }
 
-// A file whose length is blocks without a rest ends with an empty one.
+// A file of a whole number of blocks ends with an empty one.
 func TestLastBlock(t *testing.T) {
 	t.Parallel()
 	for size, want := range map[int64]int64{0: 1, 1: 1, 511: 1, 512: 2, 513: 2, 1024: 3} {
@@ -234,7 +234,7 @@ type tftpStep struct {
 	err   error
 }
 
-// What a sender sends, step by step, of a file of 20 blocks and a rest of nothing.
+// What a sender sends, step by step, for a file of exactly 20 blocks.
 func TestSender(t *testing.T) {
 	t.Parallel()
 	const timer = -1
@@ -306,7 +306,7 @@ func TestSender(t *testing.T) {
 	}
 }
 
-// Who acknowledged once and then no more is given up, and so is who says the same forever.
+// A client that goes silent after one ACK is dropped, as is one that repeats it forever.
 func TestSenderGivesUp(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -343,9 +343,8 @@ func TestSenderGivesUp(t *testing.T) {
 	}
 }
 
-// FuzzTFTPAnswers: whatever a client acknowledges and however long it takes, what is sent
-// lies in the file and in the window, nothing but the options before they are confirmed,
-// and it comes to an end.
+// FuzzTFTPAnswers: for any ACKs and delays, sent data stays within the file and window, only options
+// are sent until they are confirmed, and the transfer ends.
 func FuzzTFTPAnswers(f *testing.F) {
 	f.Add(uint16(3000), uint8(16), true, []byte{0, 0, 1, 0, 16, 2, 0, 16, 2})
 	f.Add(uint16(40), uint8(1), false, []byte{0, 1, 0, 0, 1, 0, 255, 255, 9})

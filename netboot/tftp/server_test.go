@@ -83,7 +83,7 @@ func TestReflection(t *testing.T) {
 }
 
 // Options are clamped, left out or refused; each transfer is one socket, and
-// only who asked can move it on.
+// only its client can advance it.
 func TestOptions(t *testing.T) {
 	r := newRig(t, false)
 	began, open := uint64(0), sockets(t)
@@ -173,7 +173,7 @@ func TestOptions(t *testing.T) {
 	if got, _ := r.hear(more, 10*time.Second); !bytes.HasPrefix(got, []byte{0, opError, 0, 0}) {
 		t.Fatalf("one transfer too many was answered %.60q", got)
 	}
-	// Another's acknowledgement moves nothing, the owner's does.
+	// Only the owner's acknowledgement advances the transfer.
 	if _, err := thief.WriteToUDPAddrPort([]byte{0, opAck, 0, 1}, at); err != nil {
 		t.Fatal(err)
 	}
@@ -235,8 +235,7 @@ func FuzzTFTPAnswer(f *testing.F) {
 	})
 }
 
-// Packets that are longer than any, that are doubled, that come after the end, or that
-// are about nothing harm no transfer.
+// Oversized, duplicate, late or meaningless packets harm no transfer.
 func TestClientsThatSayTooMuch(t *testing.T) {
 	t.Parallel()
 	for _, single := range []bool{false, true} {
@@ -281,7 +280,7 @@ func clientsThatSayTooMuch(t *testing.T, r *rig) {
 	}
 }
 
-// An error is not answered (RFC 1350), and who hangs up hears nothing more.
+// An error is not answered (RFC 1350), and nothing is sent after a hang-up.
 func TestHungUp(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, false)
@@ -303,8 +302,8 @@ func TestHungUp(t *testing.T) {
 	}
 }
 
-// Nothing stays behind when the server ends, with transfers under way
-// and without, and a transfer under way is given its time and no more.
+// Shutdown leaks nothing, with or without running transfers, and those get their grace period and no
+// more.
 func TestLeavesNothingBehind(t *testing.T) {
 	before := sockets(t)
 	for _, transfers := range []int{0, 1} {
@@ -337,7 +336,7 @@ func TestLeavesNothingBehind(t *testing.T) {
 	})
 }
 
-// Requests that nobody is behind take no place from a machine, and it keeps the one it has.
+// Forged requests neither deny a machine a slot nor take the one it has.
 func TestForgedTFTPRequestsKeepNoMachineFromItsFile(t *testing.T) {
 	r := newRig(t, false)
 	ask := func(addr string, request []byte, want uint16) (c *net.UDPConn, at netip.AddrPort) {
@@ -351,7 +350,7 @@ func TestForgedTFTPRequestsKeepNoMachineFromItsFile(t *testing.T) {
 				}
 				return c, at
 			}
-			r.pass(time.Second) // an address may ask so often in one
+			r.pass(time.Second) // each address has a per-second limit
 		}
 		t.Fatalf("%s was not answered", addr)
 		return nil, at

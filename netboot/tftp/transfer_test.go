@@ -19,8 +19,7 @@ import (
 	pintftp "github.com/pin/tftp/v3"
 )
 
-// tftpRelay stands between clients and the server and loses, doubles and delays what
-// goes through.
+// tftpRelay sits between clients and the server and drops, duplicates and delays packets.
 type tftpRelay struct {
 	t     *testing.T
 	front *net.UDPConn // to which clients send their requests
@@ -28,7 +27,7 @@ type tftpRelay struct {
 
 	mu   sync.Mutex
 	rng  *rand.Rand
-	ill  float64 // part of the packets that each of it happens to
+	ill  float64 // fraction of packets hit by each fault
 	seen int     // packets
 	wg   sync.WaitGroup
 }
@@ -99,7 +98,7 @@ func (p *tftpRelay) travel(b []byte, from *net.UDPConn, to netip.AddrPort) {
 	send()
 }
 
-// tftpClients are what people have, as commands with HOST, PORT, FILE and OUT.
+// tftpClients are common clients, as commands with HOST, PORT, FILE and OUT.
 var tftpClients = map[string][]string{
 	"atftp with a window":  {"atftp", "--option", "blksize 1468", "--option", "windowsize 16", "-g", "-r", "FILE", "-l", "OUT", "HOST", "PORT"},
 	"atftp":                {"atftp", "-g", "-r", "FILE", "-l", "OUT", "HOST", "PORT"},
@@ -126,7 +125,7 @@ func fetch(t *testing.T, command []string, from netip.AddrPort, file string) ([]
 }
 
 // Clients of RFC 7440, and those that take a block at a time, get the file over a path
-// that loses, doubles and reorders.
+// that drops, duplicates and reorders.
 func TestOverABadPath(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"atftp with a window", "curl without options"} { // with them curl asks for a timeout of 6 s, and gets it
@@ -140,7 +139,7 @@ func TestOverABadPath(t *testing.T) {
 			if err != nil || !bytes.Equal(got, testFiles["snponly.efi"]) {
 				t.Errorf("%d bytes: %v", len(got), err)
 			}
-			// The last acknowledgement may be lost as well, and who sent it is gone.
+			// The last acknowledgement may be lost as well, and its sender is gone.
 			r.until("the server has an end", func() bool { st := r.Stats(); return st["tftp.sent"]+st["tftp.failed"] == 1 })
 			p.mu.Lock()
 			defer p.mu.Unlock()
@@ -151,7 +150,7 @@ func TestOverABadPath(t *testing.T) {
 	}
 }
 
-// In the mode for firewalls everything leaves from the port that was asked, and every
+// In firewall mode everything leaves from the port that was asked, and every
 // client gets its own file anyway, several at once.
 func TestFromASinglePort(t *testing.T) {
 	t.Parallel()
@@ -193,7 +192,7 @@ func TestFromASinglePort(t *testing.T) {
 	if got, from := r.hear(c, 10*time.Second); from != r.port || string(got) != "\x00\x06windowsize\x002\x00" {
 		t.Errorf("%q from %v", got, from)
 	}
-	// Nobody else moves it, and what an unknown client says is no request.
+	// Nobody else can advance it, and an unknown client's packet is not a request.
 	for _, b := range [][]byte{{0, opAck, 0, 0}, {0, opError, 0, 0, 0}, append([]byte{0, opAck, 0, 0}, make([]byte, 1400)...)} {
 		r.send(unknown, b)
 	}
@@ -249,8 +248,8 @@ func TestRequestTwice(t *testing.T) {
 	}
 }
 
-// A path that long blocks do not pass is recognised and told, and the machine that asks
-// again gets what passes anywhere.
+// A path that drops large blocks is detected and reported, and the machine's retry gets a size that
+// fits anywhere.
 func TestBlockThatDoesNotPass(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, false)
@@ -290,8 +289,8 @@ func TestBlockThatDoesNotPass(t *testing.T) {
 	}
 }
 
-// A client that is gone is given up when the kernel says so, and not when it has been
-// silent for long; one that has gone with the last acknowledgement has everything.
+// A vanished client is dropped when the kernel says so, not after a long silence. If only its last ACK
+// is missing, it has everything.
 func TestClientThatIsGone(t *testing.T) {
 	t.Parallel()
 	for _, single := range []bool{false, true} {
@@ -318,8 +317,8 @@ func TestClientThatIsGone(t *testing.T) {
 	}
 }
 
-// When the link takes no more what its blocks were made for, or the card no windows, they
-// go one by one.
+// When the link no longer carries the block size, or the card rejects whole windows, blocks go one by
+// one.
 func TestBlockByBlock(t *testing.T) {
 	if os.Getenv(inNamespace) == "" {
 		t.Skip("changes the loopback interface")
@@ -355,7 +354,7 @@ func TestBlockByBlock(t *testing.T) {
 	}
 }
 
-// The options are one packet also where blocks are shorter than it.
+// The options stay in one packet even if blocks are shorter.
 func TestTheOptionsAreOnePacket(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, false)

@@ -7,7 +7,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// Who asks too early is told what is missing, and nobody is told the key.
+// An early caller learns what is missing, and nobody gets the key.
 func TestTheAuthorityForFirmwareIsShown(t *testing.T) {
 	p := newPeople(t)
 	const path = "/api/v1/cluster/firmware-ca"

@@ -27,7 +27,7 @@ func FuzzBodies(f *testing.F) {
 			f.Add(uint8(i), []byte(body))
 		}
 	}
-	// One fleet for all: what was done to it before matters to no check here.
+	// One shared fleet: no check here depends on its history.
 	node := apitest.NewNode()
 	s, err := api.New(node.Config())
 	if err != nil {
@@ -51,7 +51,7 @@ func FuzzBodies(f *testing.F) {
 	})
 }
 
-// FuzzCheckJSON: what passes is JSON, and one that every reader reads alike.
+// FuzzCheckJSON: accepted input is JSON that every parser reads the same way.
 func FuzzCheckJSON(f *testing.F) {
 	for _, s := range []string{`{"a":[1,2,{"b":null}]}`, `{"a":1,"a":2}`, `"\ud83d\ude00"`, `"\ud800x"`, `"\\ud800"`, `[[[[`, ` 1 `, `1 2`, `{"a"`, "\"\xff\""} {
 		f.Add([]byte(s))

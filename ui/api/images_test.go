@@ -37,7 +37,7 @@ func TestUploadedImageCanBeChosen(t *testing.T) {
 	if last := told[len(told)-1]; !last.Done || last.BytesRead != uint64(len(image)) || last.Error != "" {
 		t.Errorf("the import ended as %+v", last)
 	}
-	// The same name with other bytes takes its place, and the old bytes go.
+	// Different bytes under the same name replace it; the old ones are deleted.
 	answer(t, s, "POST", "/api/v1/images?name=debian-12", "disk2", 201, "Content-Type", octets)
 	if node.Images.Stored() != 1 {
 		t.Errorf("%d images are stored, want 1", node.Images.Stored())
@@ -136,7 +136,7 @@ func (s slow) Fetch(ctx context.Context, _ string, o api.ImportOptions) (api.Imp
 	return s.Import(ctx, strings.NewReader("disk"), o)
 }
 
-// Who is not let in any more when an image has come puts none in place.
+// A user who loses access during an upload cannot add the image.
 func TestWhoIsSentAwayDuringAnUploadPutsNoImage(t *testing.T) {
 	disable := func(yes bool) fleet.Body { return fleet.ChangeUser{ID: "u-bob", Disabled: &yes} }
 	for name, ask := range map[string]func(p *people, who string) *httptest.ResponseRecorder{
@@ -177,7 +177,7 @@ func TestWhoIsSentAwayDuringAnUploadPutsNoImage(t *testing.T) {
 	}
 }
 
-// TestATaskFindsItsImageBySystem has a machine and images that people name by halves.
+// TestATaskFindsItsImageBySystem has a machine and images given by partial names.
 func TestATaskFindsItsImageBySystem(t *testing.T) {
 	node, s := newGallery(t)
 	put := func(name, os, version, arch string) {

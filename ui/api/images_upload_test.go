@@ -17,7 +17,7 @@ type deadlines struct {
 
 func (d *deadlines) SetReadDeadline(t time.Time) error { d.last = t; return nil }
 
-// What is made of a body may take as long as it takes: the minute is for its bytes.
+// Processing a body may take any time: the minute only covers reading it.
 func TestPatientLiftsTheDeadlineAtTheEnd(t *testing.T) {
 	w := &deadlines{ResponseRecorder: httptest.NewRecorder()}
 	p := idleReader{strings.NewReader("an image"), http.NewResponseController(w)}

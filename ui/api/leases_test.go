@@ -10,8 +10,7 @@ import (
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
-// What is kept for a known machine is no node's to take back, and viewers take
-// nothing back.
+// No node can release a known machine's reserved address, and viewers can release nothing.
 func TestLeasesAreTakenBackByWhoMay(t *testing.T) {
 	node, s := newGallery(t)
 	var kept string

@@ -108,8 +108,7 @@ func TestMembersChange(t *testing.T) {
 	}
 }
 
-// TestRefusedChangesSayTheWayOut: what cannot be done is refused with what to do
-// in its place.
+// TestRefusedChangesSayTheWayOut: a refusal says what to do instead.
 func TestRefusedChangesSayTheWayOut(t *testing.T) {
 	node, s := newGallery(t)
 	node.Membership.Set(func(s *consensus.Status) { s.Members[1].Voter, s.Members[2].Voter = false, false })
@@ -203,7 +202,7 @@ func TestBackup(t *testing.T) {
 		!strings.HasPrefix(w.Header().Get("Content-Disposition"), `attachment; filename="lpmos-2026`) {
 		t.Errorf("it answered %d %v %q", w.Code, w.Header(), w.Body)
 	}
-	// What goes wrong at once is told; what goes wrong later ends the connection,
+	// An immediate failure is reported; a later one closes the connection,
 	// so that nobody takes half a file for a backup.
 	for _, wrote := range []string{"", "half"} {
 		node := apitest.NewNode()

@@ -8,7 +8,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// A token lets nobody in who would stay when it is revoked.
+// A token cannot grant access that outlives it.
 func TestATokenMakesNoOtherWayIn(t *testing.T) {
 	p := newPeople(t)
 	key := p.token("anns", "u-ann", fleet.Admin)
@@ -25,7 +25,7 @@ func TestATokenMakesNoOtherWayIn(t *testing.T) {
 	p.wants(200, `"disabled":true`, key, "PATCH", "/api/v1/users/oli", `{"disabled":true}`)
 	p.wants(200, `"account":false`, key, "GET", "/api/v1/session", "")
 
-	// One that a person makes is the person's, and goes with the account.
+	// A token belongs to its creator and is removed with the account.
 	w := p.ask("bob", "POST", "/api/v1/tokens", `{"name":"bobs","role":"admin"}`)
 	var made struct{ Key, User string }
 	if err := json.Unmarshal(w.Body.Bytes(), &made); err != nil || w.Code != 201 || made.User != "bob" {
@@ -57,10 +57,10 @@ func TestTheRightTokenIsRevoked(t *testing.T) {
 	if got := left(); len(got) != 1 || got[0] == first {
 		t.Fatalf("the id revoked another, left is %v", got)
 	}
-	p.wants(204, "", "ann", "DELETE", "/api/v1/tokens/"+first, "") // now it is a name alone
+	p.wants(204, "", "ann", "DELETE", "/api/v1/tokens/"+first, "") // now it is only a name
 	p.wants(404, "no API token", "ann", "DELETE", "/api/v1/tokens/"+first, "")
 
-	// Two of one name are of a time before, and come in a snapshot.
+	// Duplicate names are legacy data and arrive in a snapshot.
 	p.token("one", "u-ann", fleet.Viewer)
 	p.token("two", "u-ann", fleet.Viewer)
 	p.node.Cluster.View(func(st *fleet.State) {

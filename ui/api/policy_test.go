@@ -14,8 +14,8 @@ import (
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
-// What is approved is what was seen. No plan is named: 428. Another than there
-// is now: 412. The right one without the serial of a disk that holds something: 400.
+// Only the plan that was seen can be approved. No plan: 428. A stale plan: 412. The right plan without
+// the serial of a non-empty disk: 400.
 func TestOnlyWhatWasSeenIsApproved(t *testing.T) {
 	node, s := newGallery(t)
 	const path = "/api/v1/tasks/t-03/approve"
@@ -64,7 +64,7 @@ func TestOnlyWhatWasSeenIsApproved(t *testing.T) {
 		t.Errorf("it is %v", v["status"])
 	}
 
-	// In one click with making it, the same.
+	// Likewise when created and approved at once.
 	order := `{"machine_id":"m-02","os_type":"debian","os_version":"12","approve":{%s}}`
 	plan := answer(t, s, "POST", "/api/v1/plan", `{"machine_id":"m-02","os_type":"debian","os_version":"12"}`, 200)
 	serial = plan["confirm"].(string)
@@ -78,8 +78,7 @@ func TestOnlyWhatWasSeenIsApproved(t *testing.T) {
 	answer(t, s, "POST", "/api/v1/tasks", fmt.Sprintf(order, `"plan_hash":"`+plan["plan_hash"].(string)+`","confirm_serial":"`+serial[len(serial)-4:]+`"`), 201)
 }
 
-// Beyond the cap a click is a first word, and a second one by
-// somebody else counts.
+// Beyond the cap a click is only a first approval; someone else must give the second.
 func TestBeyondTheCapItTakesTwo(t *testing.T) {
 	_, s := newGallery(t)
 	answer(t, s, "PUT", "/api/v1/policy", `{"approval_cap":1,"approval_window_minutes":10,"second_approver":"always"}`, 200)
@@ -171,7 +170,7 @@ func (p *people) must(body fleet.Body) {
 	}
 }
 
-// token gives somebody a token, and the key of it.
+// token creates a user's token and returns its key.
 func (p *people) token(name, userID string, role fleet.Role) string {
 	p.t.Helper()
 	key, id := auth.NewToken()
@@ -179,7 +178,7 @@ func (p *people) token(name, userID string, role fleet.Role) string {
 	return key
 }
 
-// ask is a request of somebody with a session, by name, or with the key of a token.
+// ask sends a request with a named user's session, or with a token's key.
 func (p *people) ask(who, method, path, body string, header ...string) *httptest.ResponseRecorder {
 	r := httptest.NewRequest(method, path, strings.NewReader(body))
 	r.Header.Set("Content-Type", "application/json")
@@ -196,7 +195,7 @@ func (p *people) ask(who, method, path, body string, header ...string) *httptest
 	return w
 }
 
-// wants asks, and wants the status and the words in the answer.
+// wants sends a request and checks the response's status and text.
 func (p *people) wants(status int, words, who, method, path, body string) {
 	p.t.Helper()
 	if w := p.ask(who, method, path, body); w.Code != status || !strings.Contains(w.Body.String(), words) {
@@ -204,7 +203,7 @@ func (p *people) wants(status int, words, who, method, path, body string) {
 	}
 }
 
-// The token of whoever gave the first word is not a second person.
+// The first approver's token does not count as a second person.
 func TestATokenIsNoSecondPerson(t *testing.T) {
 	p := newPeople(t)
 	p.must(fleet.PutPolicy{ApprovalCap: 1, ApprovalWindow: time.Hour, SecondApprover: fleet.SecondAlways})

@@ -11,7 +11,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api"
 )
 
-// keepFile sends a file as somebody, and gives what names it.
+// keepFile uploads a file as a user and returns its reference.
 func (p *people) keepFile(who, name, content string) string {
 	p.t.Helper()
 	w := p.ask(who, "POST", "/api/v1/profile-files?name="+name, content, "Content-Type", "application/octet-stream")
@@ -99,7 +99,7 @@ func TestAMachineIsAskedToBootAProfile(t *testing.T) {
 	p.wants(200, `"boot"`, "oli", "DELETE", path, "")
 	p.wants(409, "no one-time boot to cancel", "oli", "DELETE", path, "")
 
-	// What erases takes the plan that was seen, and the end of the disk's serial.
+	// Erasing requires the plan that was seen and the end of the disk's serial.
 	p.wants(201, "", "ann", "POST", "/api/v1/profiles", p.installer(""))
 	seen := bodyOf(t, p.ask("oli", "GET", path+"?profile=d-i", ""))
 	plan, _ := seen["plan"].(map[string]any)
@@ -136,7 +136,7 @@ func bodyOf(t *testing.T, w *httptest.ResponseRecorder) map[string]any {
 	return v
 }
 
-// A script is taken as people save it.
+// A script is accepted as users save it.
 func TestScriptsAreTakenAsTheyAreSaved(t *testing.T) {
 	t.Parallel()
 	for script, want := range map[string]string{

@@ -21,7 +21,7 @@ func TestBootEventsOfUnknownClients(t *testing.T) {
 	}{
 		{"52:54:00:ff:ff:01", 200, "", "loader-silent", 1, "fetched snponly.efi over TFTP (173792 bytes)"},
 		{"52:54:00:FF:FF:01", 200, "", "loader-silent", 1, "fetched snponly.efi over TFTP (173792 bytes)"},
-		{"52:54:00:12:00:03", 200, "m-03", "", 7, "its other card"}, // a machine is what all of its cards did
+		{"52:54:00:12:00:03", 200, "m-03", "", 7, "its other card"}, // a machine's history covers all its cards
 		{"52:54:00:aa:aa:aa", 404, "", "", 0, ""},
 		{"nonsense", 404, "", "", 0, ""},
 	} {

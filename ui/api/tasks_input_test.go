@@ -18,7 +18,7 @@ func order(t *testing.T, members map[string]any) string {
 	return string(b)
 }
 
-// Text that was pasted with what Windows puts into it becomes what was meant.
+// Text pasted from Windows is cleaned up.
 func TestPastedTextIsTidied(t *testing.T) {
 	t.Parallel()
 	_, s := newGallery(t)
@@ -39,7 +39,7 @@ func TestPastedTextIsTidied(t *testing.T) {
 	}
 }
 
-// What the installed system could not use is refused by its place before there is a task.
+// Input the installed system could not use is refused, with its location, before a task exists.
 func TestWhatTheSystemCannotUseIsRefused(t *testing.T) {
 	t.Parallel()
 	_, s := newGallery(t)

@@ -84,8 +84,8 @@ func TestTroubleSaysWhetherToRepeat(t *testing.T) {
 	}
 }
 
-// TestRepeatedTooLate: a rule that cannot know any more whether it was followed
-// before says so, and does not invite to repeat.
+// TestRepeatedTooLate: a rule that can no longer tell whether it already ran says so, and does not
+// suggest a retry.
 func TestRepeatedTooLate(t *testing.T) {
 	_, s := withTrouble(t, &fleet.Error{Code: fleet.Uncertain, Message: "it is not known any more whether this was done before; look before you ask again"})
 	w := call(s, "DELETE", "/api/v1/machines/m-18", "")

@@ -38,7 +38,7 @@ func TestPasswordsAreHashedAndKnownAgain(t *testing.T) {
 	}
 }
 
-// FuzzPHC gives the reader of hashes anything; what it takes is within bounds.
+// FuzzPHC fuzzes the hash parser; whatever it accepts is within bounds.
 func FuzzPHC(f *testing.F) {
 	f.Add("$argon2id$v=19$m=19456,t=2,p=1$AAAAAAAAAAAAAAAAAAAAAA$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA")
 	f.Add("$argon2id$v=19$m=-1,t=99999999999,p=1$$")
@@ -95,7 +95,7 @@ func TestTriesAreCountedByAddressAndForgottenInOrder(t *testing.T) {
 	}
 }
 
-// A route that says not what it needs is found when the program starts.
+// A route that declares no requirement is caught at startup.
 func TestARouteWithoutANeedPanics(t *testing.T) {
 	panics := func(f func()) (did bool) {
 		defer func() { did = recover() != nil }()
@@ -128,8 +128,7 @@ func TestNeeds(t *testing.T) {
 	}
 }
 
-// However many try, two hashes are made at once, and a name that nobody has costs
-// as much as one that somebody has.
+// At most two hashes run at once, and an unknown name costs as much as a real one.
 func TestTwoHashesAtOnceAndTheSameTime(t *testing.T) {
 	h := newHasher()
 	phc, err := h.hash(t.Context(), "correct horse battery", nil)
@@ -160,7 +159,7 @@ func TestTwoHashesAtOnceAndTheSameTime(t *testing.T) {
 	if n := most.Load(); n != hashesAtOnce {
 		t.Errorf("%d hashes were made at once, want %d", n, hashesAtOnce)
 	}
-	// Processor time: how long it takes swings with what else this computer does.
+	// CPU time, because wall time varies with this computer's load.
 	costs := func(phc string) time.Duration {
 		least := time.Hour
 		for range 7 {

@@ -11,7 +11,7 @@ import (
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
-// counted is a cluster that counts what is proposed, and lets something happen before.
+// counted is a cluster that counts proposals and runs a hook before them.
 type counted struct {
 	*apitest.Cluster
 	before   func(fleet.Body)
@@ -35,7 +35,7 @@ func newAuth(t *testing.T) (*counted, *auth.Authenticator) {
 	return c, d
 }
 
-// Who tries codes writes nothing into the log, and keeps nobody out who has a good one.
+// Guessing codes writes nothing to the log and does not lock out a valid code.
 func TestACodeThatIsNotKnownIsNotProposed(t *testing.T) {
 	c, d := newAuth(t)
 	const from = "192.0.2.7"

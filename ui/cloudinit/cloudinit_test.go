@@ -118,7 +118,7 @@ func expect(t *testing.T, name, refused, warned string, warnings []string, err e
 	}
 }
 
-// FuzzCheck: nothing that a person can write stops a node or takes long.
+// FuzzCheck: no user input crashes a node or takes long.
 func FuzzCheck(f *testing.F) {
 	f.Add(message)
 	f.Add("#cloud-config\na: &a [*a, *a]\nb: !x {<<: *a}\n")

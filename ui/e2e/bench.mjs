@@ -4,7 +4,7 @@
 //   node bench.mjs URL
 //   → {"Rows": n}                                   the page is live
 //   ← {"start": ms, "from": %, "per_second": %, "seconds": n}   a percentage p was made at start + (p - from) / per_second
-//   → figures, after so many seconds
+//   → figures, after n seconds
 import { createInterface } from 'node:readline';
 import { launch } from './browser.mjs';
 
@@ -35,7 +35,7 @@ const cdp = await page.context().newCDPSession(page);
 await cdp.send('Performance.enable');
 const metrics = async () => Object.fromEntries((await cdp.send('Performance.getMetrics')).metrics.map((m) => [m.name, m.value]));
 
-// The page's own store, met at the next frame it takes; the page stays as it is.
+// Captures the page's store on its next frame, without changing the page.
 await page.evaluate(async () => {
   const { Store } = await import('/feed.js');
   const take = Store.prototype.take;

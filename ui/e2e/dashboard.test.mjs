@@ -189,7 +189,7 @@ test('a plan that changed is shown and has to be read again', async (t) => {
   const id = machineIn.waiting;
   await page.click(`${row(id)} button`);
   await page.waitForSelector('[data-confirm=erase]:enabled');
-  // The node has another plan than the page was told, as when an event is on its way.
+  // The node's plan differs from the page's, as when an event is in flight.
   held = new Promise((resolve) => { release = resolve; });
   await node.run('report', { machine: 4, contents: disk('', 'ntfs', 'PAYROLL') });
   const { changed } = await refusal(page, '[data-confirm=erase]', 412);
@@ -254,7 +254,7 @@ test('a stalled machine says why and what to do, until it continues', async (t) 
   await note.waitFor();
   const said = await note.textContent();
   assert.ok(said.includes(stall.text) && said.includes(stall.hint), said);
-  // The newest boot alone is the line; what stands is its last stop.
+  // The line shows only the newest boot; the stall is its last stop.
   await page.waitForSelector('.way-line li[data-milestone=stalled]');
   const stops = await page.$$eval('.way-line li', (l) => l.map((x) => x.dataset.milestone));
   assert.equal(stops.at(-1), 'stalled');
@@ -415,7 +415,7 @@ test('the cluster is changed after a question, by the event', async (t) => {
   assert.ok((await page.textContent('dialog')).includes('with an empty data directory'));
   await page.click('dialog [data-confirm=remove]');
   await page.waitForSelector(nodeRow('n-3'), { state: 'detached' });
-  // A refusal is told in the node's words, and the dialog stays.
+  // A refusal shows the node's message, and the dialog stays open.
   await page.click(`${nodeRow('n-2')} [data-act=remove]`);
   await node.changeMembers((members) => { members[0].voter = false; });
   await page.click('dialog [data-confirm=remove]');

@@ -1,6 +1,5 @@
 // What a hostile machine and a hostile page can do, in a real browser that is signed
-// in at a real node. It prints what it saw as one JSON document; who has started it
-// judges.
+// in to a real node. It prints what it saw as one JSON document for the caller to check.
 //
 //   LPMOS_URL=$(lpmos login-link) node hostile.mjs machines '#/' '#/m/ID' …
 //   LPMOS_URL=$(lpmos login-link) node hostile.mjs pages POST /api/v1/tasks/ID/cancel
@@ -37,7 +36,7 @@ async function machines(hashes) {
     await page.waitForFunction((w) => document.body.textContent.includes(w), want).then(() => { saw.shown[hash] = true; }, () => { saw.shown[hash] = false; });
     saw.images += await page.$$eval('img, main script, main svg, main iframe, dialog script', (l) => l.length);
     saw.ran ||= await page.evaluate(() => window.ran !== undefined);
-    // A link a machine has made up leads nowhere but to http.
+    // A machine-supplied link can only lead to http.
     saw.foreign.push(...await page.$$eval('a[href]', (l) => l.map((a) => a.protocol).filter((p) => !/^https?:$/.test(p))));
   }
   return saw;
@@ -55,7 +54,7 @@ async function pages([method, path]) {
     await evil.goto(`http://${host}:${server.address().port}/`);
     saw[host] = await evil.evaluate(async ([target, m, p]) => {
       const out = { socket: 'opened nothing', read: 'nothing' };
-      // Without asking first: what a form could send.
+      // No preflight: what a form could send.
       for (const body of ['', '{"x":1}']) {
         for (const type of ['text/plain', 'application/x-www-form-urlencoded']) {
           await fetch(target + p.slice(1), { method: m === 'GET' ? 'POST' : m, mode: 'no-cors', credentials: 'include', headers: body ? { 'Content-Type': type } : {}, body: body || undefined }).catch(() => {});

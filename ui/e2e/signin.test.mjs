@@ -1,5 +1,5 @@
-// Coming in, in a real Chromium at a real node: the setup code, a password, a login
-// link, and being sent away.
+// Signing in to a real node in a real Chromium: the setup code, a password, a login link, and being
+// signed out.
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';

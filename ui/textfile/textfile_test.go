@@ -125,7 +125,7 @@ func TestFiles(t *testing.T) {
 	}
 }
 
-// FuzzDecode: what is taken is text, and is taken again as it is.
+// FuzzDecode: the output is text, and decodes again unchanged.
 func FuzzDecode(f *testing.F) {
 	f.Add([]byte(plain))
 	f.Add([]byte("\uFEFFa\r\n\r\uFEFF"))
