@@ -8,7 +8,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
-// Peers are the other nodes of the cluster. The methods are called forevery packet, so they must
+// Peers are the other nodes of the cluster. The methods are called for every packet, so they must
 // answer from memory and be safe for concurrent use.
 type Peers interface {
 	// Nodes returns fallback URLs ("https://10.77.0.2:80") for a machine that reached own, best first.

@@ -111,7 +111,7 @@ func (o *otherServers) quiet() string {
 
 // rival is another server that gives addresses now. o.mu is held.
 func (o *otherServers) rival(now time.Time) (otherServer, bool) {
-	if len(o.known) == 0 { // fast path: this runs forevery DISCOVER
+	if len(o.known) == 0 { // fast path: this runs for every DISCOVER
 		return otherServer{}, false
 	}
 	nodes := o.nodes()

@@ -15,7 +15,7 @@ type shortages struct {
 
 type shortage struct {
 	last      time.Time
-	described time.Time // counting is too slow to repeat forevery packet
+	described time.Time // counting is too slow to repeat for every packet
 	text      string
 }
 

@@ -76,7 +76,7 @@ func (h *bootHTTPS) getsLoader(ctx context.Context, from netip.Addr) bool {
 }
 
 // FirmwareTLS is the TLS configuration for firmware. Debian 12's EDK2 (2022.11) has only TLS 1.2 and
-// no elliptic curves, so it needs RSA key exchange. cert is called forevery connection.
+// no elliptic curves, so it needs RSA key exchange. cert is called for every connection.
 func (s *Server) FirmwareTLS(cert func(*tls.ClientHelloInfo) (*tls.Certificate, error)) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"}, GetCertificate: cert, SessionTicketsDisabled: true,

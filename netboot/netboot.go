@@ -13,7 +13,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// Fleet is what netboot needs from the rest of the node. The methods are called forevery packet, so
+// Fleet is what netboot needs from the rest of the node. The methods are called for every packet, so
 // they must answer from memory and be safe for concurrent use.
 type Fleet interface {
 	// Decide says what the machine should boot. It must not write: a packet may not cost a log entry.

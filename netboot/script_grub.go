@@ -15,7 +15,7 @@ import (
 //
 // Debian has no iPXE for arm64, so there every machine gets GRUB, and shim if it refuses that.
 
-// Names of the files that are the same forevery machine.
+// Names of the files that are the same for every machine.
 const (
 	grubFirst      = "grub/x86_64-efi/grub.cfg" // GRUB looks for it by itself, and then for grubOther
 	grubFirstARM64 = "grub/arm64-efi/grub.cfg"

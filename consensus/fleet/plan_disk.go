@@ -94,9 +94,9 @@ func noDisk(want string, rule *diskRule, img *Image, why []string, disks []wire.
 	case rule == nil:
 		what = fmt.Sprintf("disk %q cannot take image %s", want, img.Name)
 	case len(why) == 0:
-		return refuse(Conflict, "no disk of this machine is %q; it has %s", want, listDisks(disks))
+		return refuse(Conflict, "no disk of this machine matches %q; it has %s", want, listDisks(disks))
 	default:
-		what = fmt.Sprintf("no disk that is %q can take image %s", want, img.Name)
+		what = fmt.Sprintf("no disk that matches %q can take image %s", want, img.Name)
 	}
 	if len(why) > 0 {
 		what += " (" + strings.Join(why, "; ") + ")"
@@ -144,7 +144,7 @@ func unfit(d wire.Disk, img *Image) string {
 	case d.ReadOnly:
 		return "read-only"
 	case !d.ID().Known():
-		return "has neither serial nor WWN, and its agent does not say where it is attached: start the machine anew"
+		return "has neither serial nor WWN, and its agent does not say where it is attached: restart the machine"
 	case img.SizeBytes > d.SizeBytes || d.SizeBytes-img.SizeBytes < SeedBytes:
 		return fmt.Sprintf("too small: %s, needs %s", Bytes(d.SizeBytes), Bytes(img.SizeBytes+SeedBytes))
 	case img.Sector != 0 && d.LogicalSector != 0 && d.LogicalSector != img.Sector:

@@ -20,7 +20,7 @@ type diskRule struct {
 }
 
 // diskRuleHelp is what a rule may say.
-const diskRuleHelp = "smallest, largest, nvme, ssd, hdd, sata, sas, usb, model=TEXT, vendor=TEXT, a size as <1TB, >=400GB or 400GB-1TB, and not before any of them"
+const diskRuleHelp = "smallest, largest, nvme, ssd, hdd, sata, sas, usb, model=TEXT, vendor=TEXT, a size such as <1TB, >=400GB or 400GB-1TB; not negates any of them"
 
 // CheckDisk checks the syntax of a disk name or rule.
 func CheckDisk(want string) error {
@@ -31,7 +31,7 @@ func CheckDisk(want string) error {
 // parseDiskRule parses a rule. It returns nil if the text can only be a disk's name.
 func parseDiskRule(want string) (*diskRule, error) {
 	if strings.HasPrefix(want, "/dev/") && !strings.HasPrefix(want, "/dev/disk/by-") {
-		return nil, invalid("disk_layout.disk", "%s may be another disk at the next start: give the serial number, the WWN, a path as /dev/disk/by-path/…, or a rule (%s)", want, diskRuleHelp)
+		return nil, invalid("disk_layout.disk", "%s may be a different disk at the next boot: give the serial number, the WWN, a path such as /dev/disk/by-path/…, or a rule (%s)", want, diskRuleHelp)
 	}
 	words, err := ruleWords(want)
 	if err != nil {
@@ -51,7 +51,7 @@ func parseDiskRule(want string) (*diskRule, error) {
 		if cond == nil {
 			// A serial number may contain spaces, but no comparison.
 			if strings.ContainsAny(want, "<>=") {
-				return nil, invalid("disk_layout.disk", "disk rule %q: %q is none of %s", want, w, diskRuleHelp)
+				return nil, invalid("disk_layout.disk", "disk rule %q: %q is not one of %s", want, w, diskRuleHelp)
 			}
 			return nil, nil
 		}
@@ -114,7 +114,7 @@ func (r *diskRule) cond(word string, not bool) (func(wire.Disk) bool, error) {
 	switch lower {
 	case "smallest", "largest":
 		if not {
-			return nil, fmt.Errorf("not %s says nothing", lower)
+			return nil, fmt.Errorf("%s cannot be negated", lower)
 		}
 		r.largest = lower == "largest"
 		return func(wire.Disk) bool { return true }, nil
@@ -159,7 +159,7 @@ func sizeCond(s string) (func(wire.Disk) bool, error) {
 	}
 	size, ok := parseSize(s[len(op):])
 	if !ok {
-		return nil, fmt.Errorf("%q is no size; write it as 400GB or 1.5TB", s[len(op):])
+		return nil, fmt.Errorf("%q is not a size; write it as 400GB or 1.5TB", s[len(op):])
 	}
 	switch op {
 	case "<":
@@ -171,7 +171,7 @@ func sizeCond(s string) (func(wire.Disk) bool, error) {
 	case ">=":
 		return func(d wire.Disk) bool { return d.SizeBytes >= size }, nil
 	}
-	return nil, fmt.Errorf("%q compares nothing; write <, <=, > or >=, or a range as 400GB-1TB", op)
+	return nil, fmt.Errorf("%q is not a comparison; write <, <=, > or >=, or a range such as 400GB-1TB", op)
 }
 
 // parseSize reads a size as disks are sold (GB are powers of 1000) or with binary units.

@@ -132,8 +132,8 @@ func TestDisksByRule(t *testing.T) {
 		}
 	}
 	for rule, says := range map[string]string{
-		"nvme >4TB": "no disk of this machine is", "/dev/sda": "may be another disk", "ssd <1XB": "is no size", "colour=red": "none of", "2TB-1TB": "larger size",
-		"smalest": `serial, WWN or path "smalest"`, "ssd =1TB": "compares nothing", `model="x`: "quotation mark", "not largest": "says nothing",
+		"nvme >4TB": "no disk of this machine matches", "/dev/sda": "may be a different disk", "ssd <1XB": "is not a size", "colour=red": "not one of", "2TB-1TB": "larger size",
+		"smalest": `serial, WWN or path "smalest"`, "ssd =1TB": "is not a comparison", `model="x`: "quotation mark", "not largest": "cannot be negated",
 	} {
 		if _, err := planOf(t, inventory(uuid1, "S", []string{mac1}, disks...), rule, debian().Image); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%q: %v, want an error that says %q", rule, err, says)

@@ -8,7 +8,7 @@ import (
 )
 
 // Each search for a free address resumes where the last one ended, so that neither a thousand machines
-// at once nor a flood against a full range rescan it forevery packet.
+// at once nor a flood against a full range rescan it for every packet.
 
 // searchHolds is how long search results are cached.
 const searchHolds = time.Second

@@ -177,7 +177,7 @@ func (l *Store) Usage(in []Range, heard time.Time, kept func(netip.Addr) bool) s
 // countedMost limits how many addresses of a range Usage counts.
 const countedMost = 1 << 16
 
-// A router that answers probes forevery address must not block the whole range.
+// A router that answers probes for every address must not block the whole range.
 const (
 	MaxBlockedByCard = 16 // addresses that one card may block
 	MaxBlockedByPing = 64 // addresses that ping replies may block in total

@@ -85,7 +85,7 @@ class BootDialog {
     if (o?.confirm) {
       const kind = diskIDKind(o.plan.erase);
       this.proofLabel.textContent = `To let it erase the disk, type the last 4 characters of its ${kind}`;
-      this.proofHint.textContent = `The disk holds ${contents(o.plan.erase.contents)}. Its ${kind}: ${o.confirm}`;
+      this.proofHint.textContent = `Disk contents: ${contents(o.plan.erase.contents)}. Its ${kind}: ${o.confirm}`;
     }
     this.buttons();
   }

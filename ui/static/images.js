@@ -160,5 +160,5 @@ function holders(digest, nodes) {
   }).join(', ');
   if (!nodes.length || on.some(([, images, answers]) => answers && images[digest].have >= images[digest].total)) return names;
   const silent = nodes.filter(([, , answers]) => !answers).map(([name]) => name).join(' and ');
-  return [names, h('p.note.bad', null, `Installs wait: no node that answers has all of it. ${silent ? `Start ${silent}, or add` : 'Add'} the same file again.`)];
+  return [names, h('p.note.bad', null, `Installs are waiting: no reachable node has the whole image. ${silent ? `Start ${silent}, or add` : 'Add'} the same file again.`)];
 }

@@ -202,7 +202,7 @@ class InstallDialog {
     if (this.needsProof) {
       const kind = diskIDKind(this.plan.erase);
       this.proofLabel.textContent = `To erase it, type the last 4 characters of its ${kind}`;
-      this.proofHint.textContent = `The disk holds ${contents(this.plan.erase.contents)}. Its ${kind}: ${this.confirm}`;
+      this.proofHint.textContent = `Disk contents: ${contents(this.plan.erase.contents)}. Its ${kind}: ${this.confirm}`;
     }
     this.buttons();
   }

@@ -115,7 +115,7 @@ export class Page {
       t?.first_word && h('p.note', null, `${t.first_word.by || 'Somebody'} approved this plan at ${stamp(t.first_word.at, this.app.store.now())}. A second person has to approve it too.`),
       m?.next_boot && h('p.note', null, h('b', null, `Boots ${m.next_boot.profile} once: `), `requested by ${m.next_boot.by || 'somebody'}; ${m.next_boot.waits}. Until ${stamp(m.next_boot.expires, this.app.store.now())}.`, m.next_boot.erases && ` It may erase disk ${m.next_boot.disk}.`),
       m?.not_booted && h('p.note', null, `${m.not_booted.reason[0].toUpperCase()}${m.not_booted.reason.slice(1)}.`),
-      m?.last_boot && h('p.note', null, `Booted ${m.last_boot.profile} at ${stamp(m.last_boot.at, this.app.store.now())}, as requested by ${m.last_boot.by || 'somebody'}${m.last_boot.disk ? `, which was allowed to erase disk ${m.last_boot.disk}` : ''}.`),
+      m?.last_boot && h('p.note', null, `Booted ${m.last_boot.profile} at ${stamp(m.last_boot.at, this.app.store.now())}, as requested by ${m.last_boot.by || 'somebody'}${m.last_boot.disk ? `. It was allowed to erase disk ${m.last_boot.disk}` : ''}.`),
       m?.protected && h('p.note.good', null, 'Protected: nothing can be installed on this machine.'),
       m?.unfinished && !row.working && h('p.note.bad', null, 'Its disk holds an unfinished install and does not boot.'),
       m?.troubles?.map((/** @type {string} */ s) => h('p.note', null, s)),

@@ -25,7 +25,7 @@ func Gallery(n *Node) error {
 	g.odd()
 	for _, s := range []api.Sighting{
 		{Kind: "dhcp", Step: "offer", Stage: "pxe", File: "snponly.efi", Text: "asked for an address as UEFI amd64 PXE firmware; was offered 10.77.0.100 and the boot file snponly.efi"},
-		{Kind: "dhcp", Step: "ack", Stage: "pxe", File: "snponly.efi", Text: "as UEFI amd64 PXE firmware, was lent 10.77.0.100 and the boot file snponly.efi"},
+		{Kind: "dhcp", Step: "ack", Stage: "pxe", File: "snponly.efi", Text: "PXE firmware (UEFI amd64) got address 10.77.0.100 and the boot file snponly.efi"},
 		{Kind: "tftp", Step: "served", File: "snponly.efi", Text: "fetched snponly.efi over TFTP (173792 bytes)"},
 		{Kind: "script", Step: "script", Stage: "ipxe", Text: "was told to start the agent: not known here"},
 		{Kind: "http", Step: "served", File: "initrd", Text: "fetched initrd over HTTP (21003412 bytes)"},
