@@ -80,7 +80,7 @@ var Keys = []Key{
 	{Name: "no_router_advertisement", usual: "false",
 		Doc: "Do not answer IPv6 router solicitations from netbooting machines. The empty answer saves UEFI machines about 13 seconds per boot."},
 	{Name: "tftp_single_port", usual: "false",
-		Doc: "Send all TFTP traffic from port 69, for a firewall that allows nothing else. It is slower, and a forged request with a forged acknowledgement makes the node send a whole file, so leave it off unless you need it."},
+		Doc: "Send all TFTP traffic from port 69, for a firewall that allows nothing else. It is slower, and a forged request followed by a forged acknowledgement is enough to make the node send a complete file: leave it off unless you need it."},
 	{Name: "copy_limit", usual: "100",
 		Doc: "Limit for copying images from other nodes, in megabytes per second; 0 for no limit. Data that a machine is waiting for is never throttled."},
 	{Name: "fetch_from",

@@ -2,6 +2,7 @@
 // signed out.
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
@@ -32,7 +33,7 @@ before(async () => {
 });
 after(async () => {
   await browser.close();
-  node.kill();
+  if (node.kill()) await once(node, 'exit');
   await rm(dir, { recursive: true, force: true });
 });
 
