@@ -88,6 +88,7 @@ func newJoinFixture(t *testing.T) *joinFixture {
 	for _, body := range []fleet.Body{
 		fleet.PutCluster{Cluster: fleet.Cluster{ID: id.Cluster, CACert: id.CA.Raw, Sealed: id.Founding()}},
 		fleet.PutNode{Node: fleet.Node{ID: "n1", Name: "n1", RegionID: "dc1", ClusterAddress: "127.0.0.1:4747"}},
+		fleet.RaiseLevel{Level: fleet.Level},
 		fleet.CreateToken{ID: p.token.ID, SecretHash: p.token.SecretHash(), ExpiresAt: p.at.Add(time.Hour), By: "test"},
 	} {
 		if _, err := p.gate.Propose(t.Context(), body); err != nil {
