@@ -31,6 +31,7 @@ type AuditRecord struct {
 	PlanHash string   `json:"plan_hash,omitempty"`
 	Image    string   `json:"image,omitempty"`  // digest
 	Result   string   `json:"result,omitempty"` // the task's resulting status, or the outcome
+	Batch    string   `json:"batch,omitempty"`  // id
 	Prev     string   `json:"prev,omitempty"`
 	Hash     string   `json:"hash,omitempty"` // must stay the last field
 }
@@ -77,7 +78,7 @@ func (s *State) noteTask(c Command, t *Task, by, did string) {
 		name = m.Name
 	}
 	r := AuditRecord{By: by, Machine: t.MachineID, Task: t.ID, What: s.say("%[3]s (machine %[1]s, task %[2]s)", name, t.ID, did)}
-	r.Result = string(t.Status)
+	r.Result, r.Batch = string(t.Status), t.BatchID
 	if m != nil {
 		r.Serial = m.IDs.Serial
 	}

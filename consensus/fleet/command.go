@@ -2,7 +2,6 @@ package fleet
 
 import (
 	"errors"
-	"reflect"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -226,6 +225,16 @@ var bodies = map[string]Body{
 
 	"put_firmware_key": PutFirmwareKey{},
 
+	"put_machines":   PutMachines{},
+	"note_presence":  NotePresence{},
+	"put_preset":     PutPreset{},
+	"delete_preset":  DeletePreset{},
+	"create_batch":   CreateBatch{},
+	"decide_batch":   DecideBatch{},
+	"put_webhook":    PutWebhook{},
+	"delete_webhook": DeleteWebhook{},
+	"note_delivery":  NoteDelivery{},
+
 	"put_user":           PutUser{},
 	"change_user":        ChangeUser{},
 	"delete_user":        DeleteUser{},
@@ -238,14 +247,4 @@ var bodies = map[string]Body{
 	"redeem_setup":       RedeemSetup{},
 	"redeem_login":       RedeemLogin{},
 	"note_failed_logins": NoteFailedLogins{},
-}
-
-// commandType returns the name of a body in the log, or "".
-func commandType(b Body) string {
-	for name, known := range bodies {
-		if reflect.TypeOf(known) == reflect.TypeOf(b) {
-			return name
-		}
-	}
-	return ""
 }

@@ -27,6 +27,11 @@ const (
 	EventPolicy         EventType = "policy"
 	EventProfile        EventType = "profile"
 	EventProfileDeleted EventType = "profile_deleted"
+	EventPreset         EventType = "preset"
+	EventPresetDeleted  EventType = "preset_deleted"
+	EventBatch          EventType = "batch"
+	EventBatchDeleted   EventType = "batch_deleted" // the oldest make way for new ones
+	EventWebhook        EventType = "webhook"       // added, changed or deleted
 
 	EventUser            EventType = "user"
 	EventUserDeleted     EventType = "user_deleted"
@@ -46,8 +51,8 @@ type Event struct {
 	At        time.Time `json:"at"`
 	TaskID    string    `json:"task_id,omitempty"`
 	MachineID string    `json:"machine_id,omitempty"`
-	Name      string    `json:"name,omitempty"` // of the image, profile, node, user or API token, the network of the pool
-	ID        string    `json:"id,omitempty"`   // of the node, token, user, session, API token or code
+	Name      string    `json:"name,omitempty"` // of the image, profile, preset, webhook, node, user or API token, the network of the pool
+	ID        string    `json:"id,omitempty"`   // of the batch, node, token, user, session, API token or code
 
 	// Live marks progress that is not in the log yet. Index is then the state's index at the time, and a
 	// watcher that resumes gets a newer value.
@@ -64,6 +69,8 @@ type Event struct {
 	Leader  *Leader  `json:"-"`
 	Policy  *Policy  `json:"-"`
 	Profile *Profile `json:"-"`
+	Preset  *Preset  `json:"-"`
+	Batch   *Batch   `json:"-"`
 
 	Evidence *Evidence   `json:"-"`
 	User     *User       `json:"-"`

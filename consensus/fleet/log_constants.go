@@ -62,6 +62,12 @@ var trusted = []string{
 	"Microsoft Windows Production PCA 2011", "Windows UEFI CA 2023",
 }
 
+// Webhooks.
+const (
+	maxWebhooks = 16
+	maxChanges  = 50_000 // that wait for a webhook: about 2,500 installs
+)
+
 // Address pools.
 const (
 	poolBlocks  = 16                       // per range, if it is large enough

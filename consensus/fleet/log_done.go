@@ -82,6 +82,10 @@ func outcomeOf(index uint64, c Command, result any, err error) *doneCommand {
 		d.Kind, d.Name = "machine", cmp.Or(v, &Machine{}).ID
 	case *Profile:
 		d.Kind, d.Name = "profile", cmp.Or(v, &Profile{}).Name
+	case *Preset:
+		d.Kind, d.Name = "preset", cmp.Or(v, &Preset{}).Name
+	case *Batch:
+		d.Kind, d.Name = "batch", cmp.Or(v, &Batch{}).ID
 	case *Image:
 		d.Kind, d.Name = "image", cmp.Or(v, &Image{}).Name
 	case *Node:
@@ -129,6 +133,10 @@ func (s *State) answer(d *doneCommand) (any, error) {
 		return nil, gone(d)
 	case "machine":
 		return present(s.machines, d)
+	case "preset":
+		return present(s.presets, d)
+	case "batch":
+		return present(s.batches, d)
 	case "image":
 		return present(s.images, d)
 	case "profile":

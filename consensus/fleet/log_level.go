@@ -19,7 +19,9 @@ import (
 //	   languages' braces, and a kernel can come with more files; machines with Secure Boot boot
 //	   signed profiles; the cluster has a certificate authority for firmware
 //	2  the policy says how long approvals last; the audit is reworded (audit_wording.go); checkpoints
-const Level = 2
+//	3  machines are declared and have records; presets, batches and webhooks; open tasks have limits;
+//	   a task renames its machine only once it is installed; machines can share a UUID
+const Level = 3
 
 // RaiseLevel moves the cluster to a level that all of its nodes support. It does nothing if the
 // cluster is already there, so every node may propose it.
@@ -42,8 +44,15 @@ func LevelOf(b Body) int {
 		return 1
 	case Checkpoint:
 		return 2
+	case PutMachines, NotePresence, PutPreset, DeletePreset, CreateBatch, DecideBatch, PutWebhook, DeleteWebhook, NoteDelivery:
+		return 3
 	}
 	return 0
+}
+
+// errUpgrading refuses a command that every node can read, but whose level the cluster has yet to reach.
+func errUpgrading() error {
+	return refuse(Conflict, "the cluster is still finishing its upgrade; try again in a moment")
 }
 
 // Level returns the cluster's current level.

@@ -14,6 +14,10 @@ type Machine struct {
 	Name     string `json:"name"` // the hostname it was given, else made from serial or MAC
 	RegionID string `json:"region_id"`
 	IDs      IDs    `json:"ids"`
+	Record
+	// BMC and BMCUser are the address and account that an admin gave for its BMC.
+	BMC     string `json:"bmc,omitempty"`
+	BMCUser string `json:"bmc_user,omitempty"`
 
 	// Inventory is what its agent last reported; its hash is part of every plan.
 	Inventory     *wire.Inventory `json:"inventory,omitempty"`
@@ -88,6 +92,8 @@ type Installed struct {
 	Hostname string      `json:"hostname,omitempty"`
 	At       time.Time   `json:"at"`
 	CameUp   time.Time   `json:"came_up,omitzero"` // when it first reported from its own disk
+	// UnseenSince is when the system last answered on the network, if it has stopped answering.
+	UnseenSince time.Time `json:"unseen_since,omitzero"`
 }
 
 // IDs is the set of ids a machine is known by.

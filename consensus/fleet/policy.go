@@ -57,7 +57,7 @@ func (s *State) CheckApprovalLife(life time.Duration) error {
 	case s.level >= 2:
 		return nil
 	case len(s.Behind(2)) == 0:
-		return refuse(Conflict, "the cluster is still finishing its upgrade; try again in a moment")
+		return errUpgrading()
 	}
 	return refuse(Conflict, "to change how long approvals last, first upgrade these nodes: %s", strings.Join(s.Behind(2), ", "))
 }

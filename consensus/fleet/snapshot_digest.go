@@ -32,6 +32,15 @@ func (sn *Snapshot) Digest() string {
 	for _, t := range sn.tasks {
 		add(t.ID, t.Generation, t.MachineID, t.Spec, t.Status, t.PlanHash, t.Approval, t.InstallBootID)
 	}
+	for _, p := range sn.presets {
+		add(p)
+	}
+	for _, b := range sn.batches {
+		add(b.ID, b.FinishedAt)
+	}
+	for _, w := range sn.webhooks {
+		add(w, len(sn.changes))
+	}
 	for _, p := range sn.past {
 		add(p.MachineID, p.Tasks)
 	}

@@ -179,6 +179,10 @@ var recordKinds = map[string]func([]byte) (any, error){
 	"claim":     decodeValue[UsedClaim],
 	"task":      decodeValue[Task],
 	"past":      decodePast,
+	"preset":    decodeValue[Preset],
+	"batch":     decodeValue[Batch],
+	"webhook":   decodeValue[Webhook],
+	"change":    decodeValue[Change],
 	"evidence":  decodeValue[Evidence],
 	"guard":     decodeValue[policyRecord],
 	"done":      decodeValue[doneRecord],
@@ -231,6 +235,14 @@ func (s *State) put(record any) error {
 			return fmt.Errorf("profile %.64q does not match its digest", v.Name)
 		}
 		return putOnce("profile", s.profiles, v.Name, v)
+	case *Preset:
+		return putOnce("preset", s.presets, v.Name, v)
+	case *Batch:
+		return putOnce("batch", s.batches, v.ID, v)
+	case *Webhook:
+		return putOnce("webhook", s.webhooks, v.Name, v)
+	case *Change:
+		return s.restoreChange(v)
 	case *Pool:
 		return putOnce("pool", s.pools, v.Network, v)
 	case *Machine:

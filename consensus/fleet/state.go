@@ -29,6 +29,11 @@ type State struct {
 	done      doneCommands
 	level     int // see Level
 
+	presets  map[string]*Preset
+	batches  map[string]*Batch
+	webhooks map[string]*Webhook
+	changes  []*Change // that a webhook has yet to receive, oldest first
+
 	evidence  []*Evidence // of tasks that are forgotten, oldest first
 	users     map[string]*User
 	sessions  map[string]*Session
@@ -57,6 +62,7 @@ func NewState() *State {
 		byTarget: map[string]string{}, byToken: map[string]string{}, bySession: map[string]string{}, byFormer: map[string]string{},
 		users: map[string]*User{}, sessions: map[string]*Session{}, apiTokens: map[string]*APIToken{}, codes: map[string]*OneUseCode{},
 		profiles: map[string]*Profile{}, byBoot: map[string]string{},
+		presets: map[string]*Preset{}, batches: map[string]*Batch{}, webhooks: map[string]*Webhook{},
 	}
 }
 
@@ -80,6 +86,8 @@ func (s *State) ApplyAll(index uint64, cmds []Command, answer func(c Command, re
 	for _, c := range cmds {
 		before := len(s.events)
 		result, err := s.once(index, c)
+		s.followBatches(c, s.events[before:])
+		s.queueChanges(c, s.events[before:])
 		for i := before; i < len(s.events); i++ {
 			s.events[i].Index, s.events[i].At = index, c.At
 		}

@@ -14,6 +14,7 @@ type Task struct {
 	RegionID   string      `json:"region_id"`
 	TargetMAC  string      `json:"target_mac"`
 	MachineID  string      `json:"machine_id,omitempty"` // once the machine is known
+	BatchID    string      `json:"batch_id,omitempty"`
 	Spec       Spec        `json:"spec"`
 	Status     wire.Status `json:"status"`
 

@@ -16,6 +16,7 @@ type Task struct {
 	TargetMAC     string              `json:"target_mac"`
 	MachineID     string              `json:"machine_id"`
 	MachineName   string              `json:"machine_name"`
+	BatchID       string              `json:"batch_id,omitempty"`
 	OSType        string              `json:"os_type"`
 	OSVersion     string              `json:"os_version"`
 	Image         string              `json:"image" doc:"Name of the image"`
@@ -88,6 +89,9 @@ type Machine struct {
 	Sightings   []Sighting      `json:"sightings,omitempty" doc:"Only when getting a single machine"`
 	Timeline    []Moment        `json:"timeline,omitempty" doc:"Its history, oldest first; only when getting a single machine"`
 	Stall       *Stall          `json:"stall,omitempty" doc:"Why it is stalled"`
+
+	fleet.Record
+	UnseenSince time.Time `json:"unseen_since,omitzero" doc:"When its installed system was last seen on the network; absent while it answers, or if no node can tell"`
 }
 
 // Summary is a machine's hardware on one line.
@@ -152,7 +156,7 @@ func (l Presenter) Task(t *fleet.Task, m *fleet.Machine) Task {
 		ID: t.ID, Generation: t.Generation, RegionID: t.RegionID, TargetMAC: t.TargetMAC, MachineID: t.MachineID,
 		OSType: t.Spec.OSType, OSVersion: t.Spec.OSVersion, Image: t.Spec.ImageName(),
 		DiskLayout: t.Spec.DiskLayout, NetworkConfig: t.Spec.NetworkConfig, Tags: t.Spec.Tags,
-		Status: t.Status, Actions: t.Actions(),
+		BatchID: t.BatchID, Status: t.Status, Actions: t.Actions(),
 		Plan: withoutUserData(t.Plan), PlanHash: t.PlanHash, Problem: t.Problem,
 		Confirm: fleet.Confirm(t.Plan), Review: t.Review, Held: t.Held, FirstWord: t.FirstWord,
 		Approval: t.Approval, Progress: l.Progress(t), Logs: t.Logs, Error: t.Error, CameUp: t.CameUp,
@@ -224,7 +228,7 @@ func (l Presenter) Progress(t *fleet.Task) *wire.Progress {
 func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) Machine {
 	v := Machine{
 		ID: m.ID, Name: m.Name, RegionID: m.RegionID, IDs: m.IDs, Addresses: m.Addresses, Assigned: m.Assigned,
-		Actions: m.Actions(t), TaskID: m.TaskID,
+		Actions: m.Actions(t), TaskID: m.TaskID, Record: m.Record, UnseenSince: m.UnseenSince(),
 		Protected: m.Protected, Held: m.Held,
 		Installed: m.Installed, Unfinished: m.Unfinished, Question: m.Question, Rival: m.Rival,
 		FirstSeen: m.FirstSeen, ReportedAt: m.ReportedAt, AgentIP: m.AgentIP, ContactAt: l.contact(m),

@@ -14,6 +14,7 @@ type Phase string
 
 // The phases.
 const (
+	PhaseExpected   Phase = "expected"   // declared, and not seen yet
 	PhaseDiscovered Phase = "discovered" // seen, with no task
 	PhaseWaiting    Phase = "waiting"    // for a person
 	PhaseQueued     Phase = "queued"     // for the machine

@@ -1,0 +1,42 @@
+package fleet
+
+import "time"
+
+// NotePresence records that installed systems have stopped answering on the network, or answer again.
+// Only such changes go into the log, not every answer.
+type NotePresence struct{ Systems []Presence }
+
+// Presence is about the system that one task installed.
+type Presence struct {
+	MachineID, TaskID string
+	UnseenSince       time.Time `json:",omitzero"` // zero if it answers
+}
+
+func (b NotePresence) apply(s *State, _ Command) (any, error) {
+	if s.level < 3 {
+		return nil, errUpgrading()
+	}
+	for _, p := range b.Systems {
+		old := s.machines[p.MachineID]
+		if old == nil || old.Installed == nil || old.Installed.TaskID != p.TaskID || old.Installed.UnseenSince.IsZero() == p.UnseenSince.IsZero() {
+			continue
+		}
+		m, system := *old, *old.Installed
+		system.UnseenSince, m.Installed = p.UnseenSince, &system
+		s.putMachine(&m, EventMachine)
+	}
+	return nil, nil
+}
+
+// RunsSystem reports whether the machine was last known to be running what was installed on it.
+func (m *Machine) RunsSystem() bool {
+	return m.Installed != nil && !m.Installed.CameUp.IsZero() && m.AgentDone && !m.Unfinished
+}
+
+// UnseenSince is when the installed system last answered, if it should be running and does not answer.
+func (m *Machine) UnseenSince() time.Time {
+	if !m.RunsSystem() {
+		return time.Time{}
+	}
+	return m.Installed.UnseenSince
+}

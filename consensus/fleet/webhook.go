@@ -1,0 +1,192 @@
+package fleet
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Changes wait in the state until every webhook has received them, so a new leader continues where
+// the old one stopped.
+
+// Webhook is a URL that is sent every change.
+type Webhook struct {
+	Name   string `json:"name"`
+	Host   string `json:"host"`   // of the URL, to show
+	Sealed []byte `json:"sealed"` // the URL, which often holds a token, and the signing key
+
+	Delivered uint64 `json:"delivered"`        // it needs no change up to this Seq
+	Missed    uint64 `json:"missed,omitempty"` // changes that were dropped before it took them
+	Problem   string `json:"problem,omitempty"`
+}
+
+// Change is what a webhook is told about one event. It holds no secret.
+type Change struct {
+	Seq       uint64    `json:"seq"`
+	Type      string    `json:"type"`
+	At        time.Time `json:"at"`
+	By        string    `json:"by,omitempty"`
+	Name      string    `json:"name,omitempty"` // of the machine, image, preset, profile or node
+	MachineID string    `json:"machine_id,omitempty"`
+	TaskID    string    `json:"task_id,omitempty"`
+	BatchID   string    `json:"batch_id,omitempty"`
+	Text      string    `json:"text,omitempty"` // of an audit record
+}
+
+type (
+	// PutWebhook adds a webhook, or changes its URL and key without losing its place.
+	PutWebhook struct {
+		Name, Host string
+		Sealed     []byte
+	}
+
+	// DeleteWebhook deletes a webhook.
+	DeleteWebhook struct{ Name string }
+
+	// NoteDelivery records how far a webhook has come, and why it gets no further.
+	NoteDelivery struct {
+		Name      string
+		Delivered uint64
+		Problem   string `json:",omitempty"`
+	}
+)
+
+// Webhook by name, or nil.
+func (s *State) Webhook(name string) *Webhook { return s.webhooks[name] }
+
+// Webhooks sorted by name.
+func (s *State) Webhooks() []*Webhook { return sorted(s.webhooks) }
+
+// ChangesAfter returns the waiting changes after a Seq, oldest first.
+func (s *State) ChangesAfter(seq uint64) []*Change {
+	i, _ := slices.BinarySearchFunc(s.changes, seq+1, func(c *Change, seq uint64) int { return cmp.Compare(c.Seq, seq) })
+	return slices.Clip(s.changes[i:])
+}
+
+func (s *State) lastChange() uint64 {
+	if len(s.changes) == 0 {
+		return 0
+	}
+	return s.changes[len(s.changes)-1].Seq
+}
+
+func (b PutWebhook) apply(s *State, c Command) (any, error) {
+	w := Webhook{Name: b.Name, Host: b.Host, Sealed: b.Sealed, Delivered: s.lastChange()}
+	switch old := s.webhooks[b.Name]; {
+	case s.level < 3:
+		return nil, errUpgrading()
+	case !ValidName(b.Name):
+		return nil, invalid("name", "%.70q is not a name: use lower-case letters, digits, dots and dashes", b.Name)
+	case old != nil:
+		w.Delivered, w.Missed = old.Delivered, old.Missed
+	case len(s.webhooks) >= maxWebhooks:
+		return nil, refuse(Conflict, "the limit of %d webhooks has been reached; delete one first", maxWebhooks)
+	}
+	s.putWebhook(&w)
+	s.note(c, AuditRecord{What: fmt.Sprintf("%s set webhook %s, which sends changes to %s", who(c.Actor), w.Name, w.Host)})
+	return nil, nil
+}
+
+func (b DeleteWebhook) apply(s *State, c Command) (any, error) {
+	if s.webhooks[b.Name] == nil {
+		return nil, refuse(NotFound, "there is no webhook %.70s", b.Name)
+	}
+	delete(s.webhooks, b.Name)
+	s.dropDelivered()
+	s.events = append(s.events, Event{Type: EventWebhook, Name: b.Name})
+	s.note(c, AuditRecord{What: who(c.Actor) + " deleted webhook " + b.Name})
+	return nil, nil
+}
+
+func (b NoteDelivery) apply(s *State, _ Command) (any, error) {
+	if old := s.webhooks[b.Name]; old != nil {
+		w := *old
+		w.Delivered, w.Problem = max(w.Delivered, min(b.Delivered, s.lastChange())), cut(b.Problem)
+		s.putWebhook(&w)
+		s.dropDelivered()
+	}
+	return nil, nil
+}
+
+func (s *State) putWebhook(w *Webhook) {
+	s.webhooks[w.Name] = w
+	s.events = append(s.events, Event{Type: EventWebhook, Name: w.Name})
+}
+
+// dropDelivered drops the changes that no webhook needs, except the newest, which carries the count.
+func (s *State) dropDelivered() {
+	done := max(s.lastChange(), 1) - 1
+	for _, w := range s.webhooks {
+		done = min(done, w.Delivered)
+	}
+	s.changes = s.ChangesAfter(done)
+}
+
+// queueChanges keeps the events of a command for the webhooks.
+func (s *State) queueChanges(c Command, events []Event) {
+	if len(s.webhooks) == 0 {
+		return
+	}
+	for _, e := range events {
+		if change := s.changeOf(e, c); change.Type != "" {
+			change.Seq = s.lastChange() + 1
+			s.changes = append(s.changes, &change)
+		}
+	}
+	if len(s.changes) <= maxChanges {
+		return
+	}
+	s.changes = s.changes[len(s.changes)-maxChanges:]
+	dropped := s.changes[0].Seq - 1
+	for _, old := range s.Webhooks() {
+		if old.Delivered < dropped {
+			w := *old
+			w.Delivered, w.Missed = dropped, w.Missed+dropped-w.Delivered
+			s.putWebhook(&w)
+		}
+	}
+}
+
+// changeTypes names the events that webhooks are sent. The others are progress or bookkeeping, or
+// reach them through the audit.
+var changeTypes = map[EventType]string{
+	EventTaskCreated: "task.created", EventTaskDeleted: "task.deleted",
+	EventHardware: "machine.reported", EventMachine: "machine.changed", EventMachineDeleted: "machine.deleted",
+	EventImage: "image.changed", EventImageDeleted: "image.deleted",
+	EventPreset: "preset.changed", EventPresetDeleted: "preset.deleted",
+	EventProfile: "profile.changed", EventProfileDeleted: "profile.deleted",
+	EventNode: "node.changed", EventNodeDeleted: "node.deleted",
+	EventBatch: "batch.changed", EventPolicy: "policy.changed", EventAudit: "audit",
+}
+
+func (s *State) changeOf(e Event, c Command) Change {
+	out := Change{Type: changeTypes[e.Type], At: c.At, By: c.Actor, Name: e.Name, MachineID: e.MachineID, TaskID: e.TaskID}
+	switch e.Type {
+	case EventTaskCreated:
+		out.BatchID = e.Task.BatchID
+	case EventStatus:
+		out.Type, out.BatchID = "task."+string(e.Task.Status), e.Task.BatchID
+		if e.Task.CameUp != nil {
+			out.Type = "task.came_up"
+		}
+	case EventBatch:
+		if out.BatchID = e.Batch.ID; !e.Batch.FinishedAt.IsZero() {
+			out.Type = "batch.finished"
+		}
+	case EventAudit:
+		out.MachineID, out.TaskID, out.BatchID, out.Text = e.Audit.Machine, e.Audit.Task, e.Audit.Batch, e.Audit.What
+	}
+	if m := s.machines[out.MachineID]; m != nil {
+		out.Name = m.Name
+	}
+	return out
+}
+
+func (s *State) restoreChange(c *Change) error {
+	if c.Seq <= s.lastChange() || len(s.changes) == maxChanges {
+		return fmt.Errorf("change %d is out of order or exceeds the limit", c.Seq)
+	}
+	s.changes = append(s.changes, c)
+	return nil
+}

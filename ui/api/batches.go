@@ -1,0 +1,112 @@
+package api
+
+import (
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// BatchRequest is the body of POST /batches/plan.
+type BatchRequest struct {
+	Selection
+	Preset   string         `json:"preset,omitempty" doc:"The default preset if absent"`
+	Settings fleet.Settings `json:"settings,omitzero" required:"false" doc:"Each field that is set overrides the preset's"`
+}
+
+// Review is the table that a person checks before approving a batch.
+type Review struct {
+	Preset   string      `json:"preset,omitempty"`
+	Image    string      `json:"image"`
+	Machines []ReviewRow `json:"machines"`
+	Warnings []string    `json:"warnings,omitempty" doc:"Those that apply to every machine"`
+	Second   Second      `json:"second"`
+}
+
+// Second tells in advance whether a second person has to approve.
+type Second struct {
+	After  int    `json:"after" doc:"How many plans one person may approve now; -1 for any number"`
+	Recent int    `json:"recent" doc:"Approvals that count toward the cap now"`
+	Text   string `json:"text,omitempty" doc:"Names the policy and the command that changes it"`
+}
+
+// ReviewRow is one machine of a review.
+type ReviewRow struct {
+	MachineID string         `json:"machine_id"`
+	Name      string         `json:"name"`
+	Hostname  string         `json:"hostname"`
+	PlanHash  string         `json:"plan_hash,omitempty" doc:"Absent if there is a problem"`
+	Problem   string         `json:"problem,omitempty"`
+	Erase     *wire.PlanDisk `json:"erase,omitempty"`
+	Contents  string         `json:"contents,omitempty" doc:"What is on that disk, in words"`
+	HasData   bool           `json:"has_data"`
+	Untouched []DiskSummary  `json:"untouched,omitempty"`
+	Network   string         `json:"network_config,omitempty" doc:"The YAML that it gets"`
+	Warnings  []string       `json:"warnings,omitempty"`
+	// Restart is set for a machine that is not running the agent.
+	Restart bool `json:"restart,omitempty" doc:"It has to netboot before its install can begin"`
+}
+
+// BatchApproval is the body of POST /batches/{id}/approve.
+type BatchApproval struct {
+	Plans   []ApprovedPlan `json:"plans"`
+	Confirm int            `json:"confirm" doc:"The number of disks that will be erased"`
+}
+
+// ApprovedPlan is a ticked row of a review.
+type ApprovedPlan struct {
+	MachineID string `json:"machine_id"`
+	Hostname  string `json:"hostname,omitempty" doc:"As in the review"`
+	PlanHash  string `json:"plan_hash,omitempty" doc:"Without it, the task is created and approved later"`
+	HasData   bool   `json:"has_data,omitempty" doc:"Must be true to erase a disk that holds data"`
+}
+
+// NewBatch is the body of POST /batches.
+type NewBatch struct {
+	Preset   string         `json:"preset,omitempty"`
+	Settings fleet.Settings `json:"settings,omitzero" required:"false"`
+	BatchApproval
+}
+
+// Batch is a batch as people and scripts see it.
+type Batch struct {
+	ID         string      `json:"id"`
+	Image      string      `json:"image"`
+	By         string      `json:"by"`
+	State      string      `json:"state" enum:"waiting,running,done" doc:"waiting: for a person"`
+	Text       string      `json:"text" doc:"Such as: 40 machines in 6 min 12 s, slowest web-17"`
+	Total      int         `json:"total"`
+	Up         int         `json:"up"`
+	Failed     int         `json:"failed" doc:"Failed, cancelled or left out"`
+	Waiting    int         `json:"waiting"`
+	FirstBy    string      `json:"first_by,omitempty" doc:"Who has approved, while a second person is needed"`
+	Actions    []string    `json:"actions" doc:"approve, cancel"`
+	Machines   []BatchItem `json:"machines,omitempty" doc:"Not in lists or on the socket"`
+	CreatedAt  time.Time   `json:"created_at"`
+	FinishedAt time.Time   `json:"finished_at,omitzero"`
+}
+
+// BatchItem is one machine of a batch.
+type BatchItem struct {
+	MachineID string `json:"machine_id"`
+	Name      string `json:"name"`
+	TaskID    string `json:"task_id,omitempty"`
+	State     string `json:"state" enum:"waiting,running,written,up,failed,left_out"`
+	Reason    string `json:"reason,omitempty"`
+}
+
+// BatchList is the answer to GET /batches, newest first.
+type BatchList struct {
+	Batches []Batch `json:"batches"`
+}
+
+// PresetList is the answer to GET /presets.
+type PresetList struct {
+	Presets []fleet.Preset `json:"presets"`
+}
+
+// BatchView is the view of a batch in lists.
+func BatchView(b *fleet.Batch) Batch { return Batch{ID: b.ID} }
+
+func (s *Server) batchRoutes()  {}
+func (s *Server) presetRoutes() {}
