@@ -17,14 +17,15 @@ export class Refused extends Error {
 
 const unreachable = 'The node could not be reached. Nothing was done. Try again when the light at the top says live.';
 
-/** @param {string} method @param {string} path @param {any} [body] @param {AbortSignal} [signal] */
-async function call(method, path, body, signal) {
+/** @param {string} method @param {string} path @param {any} [body] sent as JSON, unless it is a Blob @param {AbortSignal} [signal] */
+export async function call(method, path, body, signal) {
+  const raw = body instanceof Blob;
   let res;
   try {
     res = await fetch(`/api/v1${path}`, {
       method, signal,
-      headers: body === undefined ? {} : { 'Content-Type': 'application/json' },
-      body: body === undefined ? undefined : JSON.stringify(body),
+      headers: body === undefined ? {} : { 'Content-Type': raw ? 'application/octet-stream' : 'application/json' },
+      body: body === undefined || raw ? body : JSON.stringify(body),
     });
   } catch (e) {
     if (signal?.aborted) throw e;
@@ -80,6 +81,20 @@ export const api = {
   boot: (/** @type {string} */ m, /** @type {any} */ request) => call('POST', `/machines/${id(m)}/boot`, request),
   cancelBoot: (/** @type {string} */ m) => call('DELETE', `/machines/${id(m)}/boot`),
   settle: (/** @type {string} */ m, /** @type {boolean} */ accept) => call('POST', `/machines/${id(m)}/settle`, { accept }),
+  putMachine: (/** @type {string} */ m, /** @type {any} */ record) => call('PUT', `/machines/${id(m)}`, record),
+  actOnMachines: (/** @type {any} */ body) => call('POST', '/machines/actions', body),
+  importHosts: (/** @type {Blob} */ file, /** @type {any} */ query) => call('POST', `/machines/import?${new URLSearchParams(query)}`, file),
+  presets: () => call('GET', '/presets'),
+  putPreset: (/** @type {any} */ preset) => call('PUT', `/presets/${id(preset.name)}`, preset),
+  removePreset: (/** @type {string} */ name) => call('DELETE', `/presets/${id(name)}`),
+  planBatch: (/** @type {any} */ request) => call('POST', '/batches/plan', request),
+  createBatch: (/** @type {any} */ body) => call('POST', '/batches', body),
+  batch: (/** @type {string} */ b) => call('GET', `/batches/${id(b)}`),
+  reviewBatch: (/** @type {string} */ b) => call('GET', `/batches/${id(b)}/review`),
+  approveBatch: (/** @type {string} */ b, /** @type {any} */ approval) => call('POST', `/batches/${id(b)}/approve`, approval),
+  cancelBatch: (/** @type {string} */ b) => call('POST', `/batches/${id(b)}/cancel`),
+  policy: () => call('GET', '/policy'),
+  putPolicy: (/** @type {any} */ policy) => call('PUT', '/policy', policy),
   fetchImage: (/** @type {any} */ body) => call('POST', '/images', body),
   removeImage: (/** @type {string} */ name) => call('DELETE', `/images/${id(name)}`),
 
