@@ -35,7 +35,7 @@ export function errorNote(e) {
     r.changed.length > 0 && h('ul', null, r.changed.map((c) => h('li', null, c))));
 }
 
-/** @typedef {{title: string, says?: any, body?: any[], cancel?: string, button: string, danger?: boolean, second?: string, run: (second: boolean) => Promise<any>}} Question */
+/** @typedef {{title: string, says?: any, body?: any[], cancel?: string, button: string, danger?: boolean, second?: string, run: (second: boolean) => Promise<any>, done?: (answer: any) => void}} Question */
 
 /** @type {Record<string, (row: any) => Question>} */
 const questions = {
@@ -103,8 +103,9 @@ export function ask(action, q) {
   const run = async (/** @type {boolean} */ second) => {
     buttons.forEach((b) => { b.disabled = true; });
     try {
-      await q.run(second);
+      const answer = await q.run(second);
       d.close();
+      q.done?.(answer);
     } catch (e) {
       wrong.replaceChildren(errorNote(e));
       buttons.forEach((b) => { b.disabled = false; });

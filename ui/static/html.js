@@ -15,7 +15,7 @@ export function h(tag, props, ...kids) {
   const el = document.createElement(name);
   if (classes.length) el.className = classes.join(' ');
   for (const [k, v] of Object.entries(props ?? {})) {
-    if (v === undefined || v === null || v === false) continue;
+    if (v === undefined || v === null || (v === false && k !== 'spellcheck')) continue;
     if (k.startsWith('on')) el.addEventListener(k.slice(2), v);
     else if (k === 'data') Object.assign(el.dataset, v);
     else if (k === 'aria') for (const a in v) el.setAttribute(`aria-${a}`, v[a]);

@@ -1,0 +1,90 @@
+// @ts-check
+// One action for many machines: a question, then each refusal by name.
+
+import { api, Refused } from './api.js';
+import { ask, errorNote, show } from './dialogs.js';
+import { field, options, textInput } from './fields.js';
+import { h } from './html.js';
+import { styles } from './styles.js';
+import { plural } from './text.js';
+
+await styles('batch.css');
+
+/** @typedef {Omit<import('./dialogs.js').Question, 'run'> & {request?: () => object}} Question */
+
+/** @param {number} n */
+export const machines = (n) => plural(n, 'machine', 'machines');
+
+/** The first few of many names. @param {string[]} names */
+export const someOf = (names) => (names.length > 8 ? `${names.slice(0, 6).join(', ')} and ${names.length - 6} more` : names.join(', '));
+
+/** What cancelling means for these rows of the list. @param {any[]} rows */
+export function cancelQuestion(rows) {
+  const writing = rows.filter((r) => r.working).map((r) => r.name);
+  return {
+    button: 'Cancel installs', cancel: 'Go back', danger: true,
+    says: ['A disk that is being written will not boot until its install is retried. Other disks stay as they are.',
+      writing.length > 0 && `Being written now: ${someOf(writing)}.`],
+  };
+}
+
+/** @type {Record<string, (which: string, rows: any[]) => Question|Promise<Question>>} */
+const questions = {
+  cancel: (which, rows) => ({ title: `Cancel the installs of ${which}?`, ...cancelQuestion(rows) }),
+  retry: (which) => ({ title: `Try ${which} again?`, button: 'Retry', says: 'Each machine scans its disks again and waits for an approval before anything is erased.' }),
+  protect: (which) => ({ title: `Protect ${which}?`, button: 'Protect', says: 'Nobody can install on a protected machine or remove it until an admin unprotects it. Waiting approvals are cancelled.' }),
+  unprotect: (which) => ({ title: `Unprotect ${which}?`, button: 'Unprotect', danger: true, says: 'An approved install can then erase a disk, as on any other machine.' }),
+  forget: (which) => ({ title: `Forget ${which}?`, button: 'Forget', danger: true, says: 'Names, labels, notes and reserved addresses are deleted. Disks are not touched. A machine that netboots again appears as a new one.' }),
+  label(which) {
+    const input = textInput({ required: true, placeholder: 'rack=r7 role=worker' });
+    return {
+      title: `Label ${which}`, button: 'Set labels', request: () => ({ action: 'edit', record: { labels: parseLabels(input.value) } }),
+      body: [field('labels', 'Labels', input, 'Other labels stay. To remove one, leave its value empty: role=')],
+    };
+  },
+  async boot(which) {
+    /** @type {{profiles: any[]}} */
+    const { profiles } = await api.profiles();
+    const choice = h('select', null, options(profiles.filter((p) => !p.erases && p.kind !== 'loader').map((p) => [p.name, [p.name, p.text].filter(Boolean).join(': ')])));
+    return {
+      title: `Boot ${which} once into…`, button: 'Boot once', request: () => ({ profile: choice.value }),
+      says: 'Applies to each machine’s next netboot within an hour. Restart running machines yourself.',
+      body: [field('profile', 'Profile', choice, 'A profile that may erase is approved on each machine’s page.')],
+    };
+  },
+};
+
+/** @param {string} text such as: rack=r7, owner="web team" */
+function parseLabels(text) {
+  return Object.fromEntries((text.match(/(?:"[^"]*"|[^\s,])+/g) ?? [text]).map((word) => {
+    const pair = /^([^="]+)=(?:"([^"]*)"|([^"]*))$/.exec(word);
+    if (!pair) throw new Refused(0, { detail: `“${word}” is not a label. Write key=value, with quotes around a value that has spaces.` });
+    return [pair[1], pair[2] ?? pair[3]];
+  }));
+}
+
+/** Names the machines that a request left out, if any. @param {{name: string, problem?: string}[]} outcomes */
+export function showRefusals(outcomes) {
+  const refused = outcomes.filter((o) => o.problem);
+  if (!refused.length) return;
+  show({
+    title: `Left out: ${refused.length} of ${machines(outcomes.length)}`, cancel: 'Close',
+    body: [refused.length < outcomes.length && h('p', null, 'The rest went ahead.'),
+      h('dl.facts.refusals', { tabIndex: 0 }, refused.map((o) => [h('dt', null, o.name), h('dd', null, o.problem)]))],
+  }).querySelector('button')?.focus();
+}
+
+/** @param {any} app @param {string} action a key of questions @param {string[]} ids */
+export async function run(app, action, ids) {
+  const rows = ids.map((id) => app.store.find(id)).filter(Boolean);
+  try {
+    const question = await questions[action](machines(ids.length), rows);
+    ask(action, {
+      ...question, says: [h('b', null, someOf(rows.map((r) => r.name))), question.says].flat(),
+      run: () => api.actOnMachines({ action, machines: ids, ...question.request?.() }),
+      done: (answer) => showRefusals(answer.machines),
+    });
+  } catch (e) {
+    show({ title: 'Nothing was done', narrow: true, cancel: 'Close', body: errorNote(e) });
+  }
+}

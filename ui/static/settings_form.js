@@ -1,0 +1,72 @@
+// @ts-check
+// The fields of install settings, shared by the preset editor and the review of a batch.
+
+import { field, options, textArea, textInput } from './fields.js';
+import { h } from './html.js';
+import { NetworkForm } from './network_form.js';
+
+/**
+ * @typedef {import('./network_form.js').NetworkSettings & {image?: string, disk?: string, keep_root_size?: boolean,
+ *   ssh_keys?: string[], user_data?: string, names?: string}} Settings
+ * @typedef {Settings & {name: string, default?: boolean}} Preset
+ */
+
+export class SettingsForm {
+  /** @param {string[][]} images the choices: value and text */
+  constructor(images) {
+    this.images = images;
+    this.image = h('select');
+    this.keys = textArea(2);
+    this.names = textInput();
+    this.disk = textInput();
+    this.userData = textArea(3);
+    this.keepRoot = h('input', { type: 'checkbox' });
+    this.network = new NetworkForm();
+    this.imageField = field('image', 'Image', this.image);
+    this.keysField = field('ssh_keys', 'SSH keys', this.keys);
+    this.otherFields = [
+      h('div.pair', null,
+        field('names', 'Host names', this.names, 'A pattern: web-{01..40}, or {role}-{rack}-{unit} from labels'),
+        field('disk', 'Disk', this.disk, 'A rule: largest, nvme, ssd <1TB, model=BOSS, not usb')),
+      this.network.el,
+      field('user_data', 'User data', this.userData, 'Passed to cloud-init unchanged'),
+      h('label.check', null, this.keepRoot, 'Do not grow the root partition')];
+    this.fallBackTo({});
+  }
+
+  /** Shows in each empty field what applies then. @param {Settings} s */
+  fallBackTo(s) {
+    this.keys.placeholder = s.ssh_keys?.join('\n') ?? 'ssh-ed25519 AAAA… one per line';
+    this.names.placeholder = s.names ?? 'each machine’s name';
+    this.disk.placeholder = s.disk ?? 'the smallest that fits';
+    this.userData.placeholder = s.user_data ?? '#cloud-config';
+    this.keepRoot.disabled = Boolean(s.keep_root_size);
+  }
+
+  /** @param {Settings} s */
+  write(s) {
+    const missing = s.image && !this.images.some(([name]) => name === s.image) ? [[s.image, `${s.image} (missing)`]] : [];
+    this.image.replaceChildren(...options([...this.images, ...missing]));
+    if (s.image) this.image.value = s.image;
+    this.keys.value = s.ssh_keys?.join('\n') ?? '';
+    this.names.value = s.names ?? '';
+    this.disk.value = s.disk ?? '';
+    this.userData.value = s.user_data ?? '';
+    this.keepRoot.checked = Boolean(s.keep_root_size);
+    this.network.write(s);
+  }
+
+  /** @returns {Settings} */
+  read() {
+    const keys = this.keys.value.split('\n').map((line) => line.trim()).filter((line) => line && !line.startsWith('#'));
+    return {
+      image: this.image.value || undefined,
+      ssh_keys: keys.length ? keys : undefined,
+      names: this.names.value.trim() || undefined,
+      disk: this.disk.value.trim() || undefined,
+      user_data: this.userData.value.trim() ? this.userData.value : undefined,
+      keep_root_size: this.keepRoot.checked || undefined,
+      ...this.network.read(),
+    };
+  }
+}
