@@ -1,0 +1,207 @@
+// @ts-check
+// The review of many installs: one table, one typed number, one approval. It approves the plans that
+// are on the screen, by their hashes, and follows what changes while it is open.
+
+import { api } from './api.js';
+import { machines, showRefusals, someOf } from './batch_actions.js';
+import { BatchSettings } from './batch_settings.js';
+import { ReviewTable } from './batch_table.js';
+import { Ticks } from './batch_ticks.js';
+import { errorNote, show } from './dialogs.js';
+import { showError, textInput } from './fields.js';
+import { follow } from './follow.js';
+import { h, keep } from './html.js';
+import { plural } from './text.js';
+
+/**
+ * @typedef {{machines?: string[], batch?: string}} Subject
+ * @typedef {{image: string, preset?: string, machines: import('./batch_ticks.js').ReviewRow[], warnings?: string[],
+ *   second: {after: number, recent: number, text?: string}}} Review
+ */
+
+const maxCap = 1000;
+const typingPause = 300;
+
+/** @param {any} app @param {Subject} subject machines for a new batch, or a batch that waits */
+export function open(app, subject) {
+  if (!document.querySelector('dialog[open]')) new ReviewDialog(app, subject);
+}
+
+class ReviewDialog {
+  ticks = new Ticks();
+  /** @type {BatchSettings|undefined} */ settings;
+  /** @type {Review|undefined} */ review;
+  /** The preset and settings that the review answers. @type {object|undefined} */ request;
+  /** @type {any} */ policy;
+  /** The table is out of date until the reader's last edit is answered. */
+  edits = 1;
+  answered = 0;
+  failed = false;
+  busy = false;
+
+  /** @param {any} app @param {Subject} subject */
+  constructor(app, subject) {
+    this.app = app;
+    this.ids = subject.machines ?? [];
+    this.batch = subject.batch;
+    this.second = h('div', { id: 'second', aria: { live: 'polite' } });
+    this.warnings = h('div', { id: 'warnings', aria: { live: 'polite' } }, h('p.soft', null, 'Looking at the disks…'));
+    this.wrong = h('div');
+    this.refusal = h('div');
+    this.news = h('div.review-news', { role: 'alert' });
+    this.table = new ReviewTable(this.ticks, () => this.paint());
+    this.typed = textInput({ id: 'count', inputMode: 'numeric', oninput: () => this.paintFooter() });
+    this.prompt = h('label', { htmlFor: 'count' });
+    this.go = h('button.danger', { type: 'button', data: { confirm: 'erase' }, onclick: () => this.attempt(() => this.approve()) });
+    // Not a submit button: Enter in a setting or on a checkbox must not erase anything.
+    this.typed.onkeydown = (e) => {
+      if (e.key !== 'Enter') return;
+      e.preventDefault();
+      this.go.click();
+    };
+    const onlink = () => this.paint();
+    app.socket.addEventListener('link', onlink);
+    this.follower = follow(app.store, (frame) => this.concerns(frame), () => this.load());
+    this.dialog = show({
+      title: this.batch ? 'Approve these installs?' : `Install ${machines(this.ids.length)}`, cancel: 'Close',
+      body: [this.second, this.warnings, this.wrong, this.refusal, this.table.el],
+      buttons: [h('div.review-count', null, this.prompt, this.typed), this.go],
+      closed: () => {
+        this.follower.stop();
+        app.socket.removeEventListener('link', onlink);
+      },
+    });
+    this.dialog.classList.add('many', 'review');
+    this.dialog.querySelector('footer')?.before(this.news);
+    this.paintFooter();
+  }
+
+  /** The audit tells of other people's approvals and of a changed policy. @param {any} frame */
+  concerns(frame) {
+    const machine = frame.machine?.id ?? frame.task?.machine_id ?? frame.machine_id;
+    return /^(preset|image|batch|audit)/.test(frame.type) || Boolean(machine && (!this.review || this.ticks.lines.has(machine)));
+  }
+
+  edited() {
+    this.edits++;
+    this.typed.value = '';
+    this.follower.again(typingPause);
+    this.paintFooter();
+  }
+
+  /** @param {import('./settings_form.js').Preset[]} presets */
+  addSettings(presets) {
+    this.settings = new BatchSettings(this.app.store, presets, { changed: () => this.edited(), failed: (e) => showError(this.dialog, this.wrong, e) });
+    this.warnings.before(this.settings.main);
+    this.warnings.after(this.settings.more);
+  }
+
+  async load() {
+    const { edits } = this, first = !this.policy;
+    try {
+      const [policy, list] = await Promise.all([api.policy(), !this.batch && api.presets()]);
+      this.policy = policy;
+      if (this.settings) this.settings.take(list.presets);
+      else if (list) this.addSettings(list.presets);
+      const request = this.settings?.request();
+      const known = this.ids.filter((id) => this.app.store.machines.has(id));
+      /** @type {Review} */
+      const review = await (this.batch ? api.reviewBatch(this.batch) : api.planBatch({ ...request, machines: known }));
+      if (edits !== this.edits || this.busy) return;
+      if (this.ticks.take(review.machines, edits !== this.answered)) this.typed.value = '';
+      Object.assign(this, { review, request, answered: edits, failed: false });
+      this.settings?.form.network.preview(review.machines.find((row) => row.network_config)?.network_config);
+      showError(this.dialog, this.wrong);
+    } catch (e) {
+      if (edits !== this.edits) return;
+      this.failed = true;
+      showError(this.dialog, this.wrong, e);
+    }
+    this.paint();
+    if (first && !this.settings?.main.contains(document.activeElement)) this.typed.focus();
+  }
+
+  paint() {
+    const { review } = this, second = this.secondPerson();
+    keep(this.second, second, () => second && h('div.note.offer', null,
+      h('p', null, h('b', null, second.headline), ' ', second.text),
+      second.cap && h('button', { type: 'button', data: { do: 'raise-cap' }, onclick: () => this.attempt(() => this.raiseCap(second.cap)) }, `Raise the cap to ${second.cap} for everyone`)));
+    const about = this.batch && review && (review.machines.length ? `Each ticked disk is erased and gets the image ${review.image}.` : 'Nothing in this batch waits for an approval.');
+    keep(this.warnings, [about, review?.warnings], () => [about && h('p', null, about), review?.warnings?.map((warning) => h('p.note', null, sentence(warning)))]);
+    const changed = this.ticks.rows((line) => line.changed).map((row) => row.name);
+    keep(this.news, changed, () => changed.length && h('p', null, h('b', null, 'Changed while you were reading, and unticked: '), someOf(changed)));
+    this.table.paint();
+    this.paintFooter();
+  }
+
+  /**
+   * What the policy means for the ticked rows, if anything.
+   * @returns {{headline: string, text: string, cap?: number, barred?: boolean, waits?: boolean}|undefined}
+   */
+  secondPerson() {
+    if (!this.review) return undefined;
+    const { after, recent, text = '' } = this.review.second, { confirm } = this.ticks.approval();
+    // With nothing ticked yet, as when every disk holds data, it speaks of all rows.
+    const disks = confirm || this.ticks.rows((line) => line.row.plan_hash).length;
+    if (after < 0 || disks <= after) return undefined;
+    const { who } = this.app.socket, admin = who?.role === 'admin';
+    const cap = admin && this.policy.second_approver === 'cap' && recent + disks <= maxCap ? recent + disks : undefined;
+    const first = this.app.store.batches.get(this.batch)?.first_by;
+    if (!first) return { headline: 'A second person has to approve this.', text: sentence(text), cap, waits: true };
+    if (admin && first !== who.name) return { headline: `${first} has approved this.`, text: 'Yours is the second approval, and erasing begins with it.' };
+    return { headline: `${first} has approved this. Now another person, an admin, has to.`, text: sentence(text), cap, barred: true };
+  }
+
+  paintFooter() {
+    const { plans, confirm } = this.ticks.approval(), second = this.secondPerson();
+    const withData = plans.filter((plan) => plan.plan_hash && plan.has_data).length;
+    const why = this.app.why() || (second?.barred ? 'Waiting for a second person.' : '');
+    const stale = this.failed || this.edits !== this.answered;
+    keep(this.prompt, [why, confirm, withData], () => why || (confirm
+      ? ['Type ', h('b', null, confirm), ` to erase ${plural(confirm, 'disk', 'disks')}`, withData && h('b.refused', null, `, ${withData} with data`)] : 'No disk is ticked.'));
+    this.typed.hidden = !confirm || Boolean(second?.barred);
+    this.table.el.setAttribute('aria-busy', String(stale));
+    const onlyTasks = !confirm && plans.length > 0;
+    this.go.className = onlyTasks ? 'primary' : 'danger';
+    this.go.textContent = onlyTasks ? 'Create tasks, approve later' : second?.waits ? 'Approve as the first of two' : 'Erase and install';
+    this.go.disabled = Boolean(why) || stale || this.busy || !plans.length || (!onlyTasks && this.typed.value.trim() !== String(confirm));
+  }
+
+  /** Runs one request at a time, shows its refusal, and looks again. @param {() => Promise<void>} request */
+  async attempt(request) {
+    if (this.busy) return;
+    this.busy = true;
+    this.refusal.replaceChildren();
+    this.paintFooter();
+    try {
+      await request();
+    } catch (e) {
+      this.typed.value = '';
+      this.refusal.replaceChildren(errorNote(e));
+      this.refusal.scrollIntoView({ block: 'nearest' });
+    }
+    this.busy = false;
+    this.follower.again();
+  }
+
+  /** @param {number} [cap] */
+  async raiseCap(cap) {
+    const { approval_window_minutes, second_approver } = await api.policy();
+    await api.putPolicy({ approval_cap: cap, approval_window_minutes, second_approver });
+    this.typed.focus();
+  }
+
+  async approve() {
+    const approval = this.ticks.approval();
+    /** @type {{id: string, machines?: import('./batch.js').Item[]}} */
+    const batch = await (this.batch ? api.approveBatch(this.batch, approval) : api.createBatch({ ...this.request, ...approval }));
+    this.dialog.close();
+    this.app.clearSelection();
+    this.app.go(`#/?q=${encodeURIComponent(`batch=${batch.id}`)}`);
+    const sent = (batch.machines ?? []).filter((item) => this.ticks.lines.get(item.machine_id)?.ticked);
+    showRefusals(sent.map((item) => ({ name: item.name, problem: item.state === 'left_out' ? item.reason : '' })));
+  }
+}
+
+/** The node's messages begin in lower case. @param {string} message */
+const sentence = (message) => message.charAt(0).toUpperCase() + message.slice(1);

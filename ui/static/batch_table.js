@@ -1,0 +1,82 @@
+// @ts-check
+// The table of a review: each machine's disk, what is on it and what stays.
+
+import { canTick } from './batch_ticks.js';
+import { h, keep } from './html.js';
+import { bytes, diskID, plural } from './text.js';
+
+/** @typedef {import('./batch_ticks.js').ReviewRow} ReviewRow */
+
+export class ReviewTable {
+  /** @type {Map<string, {tr: HTMLElement, box: HTMLInputElement}>} */ drawn = new Map();
+
+  /** @param {import('./batch_ticks.js').Ticks} ticks @param {() => void} onchange */
+  constructor(ticks, onchange) {
+    this.ticks = ticks;
+    this.tick = (/** @type {(row: ReviewRow) => boolean} */ which, /** @type {boolean} */ on) => {
+      ticks.set(which, on);
+      onchange();
+    };
+    // Disks with data have a button of their own, so that "all" never includes them by accident.
+    this.all = h('input', { type: 'checkbox', aria: { label: 'Every machine without data to lose' }, onchange: () => this.tick((row) => !this.all.checked || !row.has_data, this.all.checked) });
+    this.withData = h('button.small', { type: 'button', onclick: () => this.tick((row) => row.has_data, true) });
+    this.counts = h('p.soft');
+    this.body = h('tbody');
+    const heads = [h('label.check', null, this.all, 'Machine'), 'Disk to erase', 'On it now', 'Not touched'];
+    this.el = h('div.review-rows', { hidden: true }, h('div.actions', null, this.counts, this.withData),
+      h('table.plain', { aria: { label: 'Disks to erase' } }, h('thead', null, h('tr', null, heads.map((head) => h('th', { scope: 'col' }, head)))), this.body));
+  }
+
+  paint() {
+    for (const [id, { row, ticked, changed }] of this.ticks.lines) {
+      const { tr, box } = this.drawn.get(id) ?? this.#add(id);
+      box.checked = ticked;
+      box.disabled = !canTick(row);
+      tr.className = !row.plan_hash ? 'has-problem' : row.has_data ? 'has-data' : '';
+      const focused = document.activeElement === box;
+      keep(tr, [{ ...row, plan_hash: Boolean(row.plan_hash), network_config: '' }, Boolean(changed)], () => cells(row, box, changed));
+      if (focused) box.focus({ preventScroll: true });
+    }
+    const count = (/** @type {(line: import('./batch_ticks.js').Line) => unknown} */ which) => this.ticks.rows(which).length;
+    const total = this.ticks.lines.size, ticked = count((l) => l.ticked), blocked = count((l) => !canTick(l.row));
+    const data = count((l) => l.row.plan_hash && l.row.has_data), spared = count((l) => l.row.plan_hash && l.row.has_data && !l.ticked);
+    this.el.hidden = !total;
+    this.all.checked = ticked > 0 && ticked + blocked + spared === total;
+    this.all.indeterminate = ticked > 0 && ticked + blocked < total;
+    this.counts.textContent = [`${ticked} of ${total} ticked`, data && plural(data, 'disk holds data', 'disks hold data'), blocked && `${blocked} cannot be installed`].filter(Boolean).join(' · ');
+    this.withData.hidden = spared < 2;
+    this.withData.textContent = `Tick the ${spared} disks with data`;
+  }
+
+  /** @param {string} id */
+  #add(id) {
+    /** @type {HTMLInputElement} */
+    const box = h('input', { type: 'checkbox', onchange: () => this.tick((row) => row.machine_id === id, box.checked) });
+    const drawn = { tr: h('tr', { data: { machine: id } }), box };
+    this.body.append(drawn.tr);
+    this.drawn.set(id, drawn);
+    return drawn;
+  }
+}
+
+/** @param {ReviewRow} row @param {HTMLElement} box @param {boolean} [changed] */
+function cells(row, box, changed) {
+  const name = h('td', null, h('label.check', null, box, h('span', null, h('b', null, row.name),
+    row.hostname && row.hostname !== row.name && h('span.soft', null, ` → ${row.hostname}`), changed && h('b.warn', null, ' changed'))));
+  if (!row.plan_hash || !row.erase) {
+    return [name, h('td', { colSpan: 3 }, h('p', null, row.problem), canTick(row) && h('p.soft', null, 'Tick it to create its task now and approve it once it has netbooted.'))];
+  }
+  const notes = [...row.warnings ?? [], ...row.restart ? ['Restart it from the network to begin.'] : []];
+  return [name,
+    h('td', { data: { head: 'Erase' } }, h('p', null, `${bytes(row.erase.size_bytes)} ${row.erase.model ?? ''}`), h('p.mono.soft', null, diskID(row.erase))),
+    h('td', { data: { head: 'On it' } }, h('p', null, row.has_data && h('strong', null, 'Holds data: '), row.contents), notes.map((note) => h('p.warn', null, note))),
+    h('td.soft', { data: { head: 'Stays' } }, untouched(row))];
+}
+
+/** @param {ReviewRow} row */
+function untouched({ untouched: disks = [] }) {
+  const lines = () => disks.map((d) => h('p', null, `${bytes(d.size_bytes)} `, h('span.mono', null, d.id), `: ${d.contents_text}`));
+  if (disks.length <= 2) return disks.length ? lines() : 'no other disk';
+  const list = h('div');
+  return h('details', { ontoggle: () => keep(list, disks, lines) }, h('summary', null, `${disks.length} other disks`), list);
+}

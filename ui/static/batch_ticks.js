@@ -1,0 +1,64 @@
+// @ts-check
+// Which rows of a review are ticked. A tick is given for what the row showed, so it does not
+// outlive a change that the reader did not make. No DOM, so that Node tests it.
+
+/**
+ * @typedef {{machine_id: string, name: string, hostname: string, plan_hash?: string, problem?: string,
+ *   erase?: import('./text.js').Disk, contents?: string, has_data: boolean, restart?: boolean, warnings?: string[],
+ *   untouched?: {id: string, model: string, size_bytes: number, contents_text: string}[], network_config?: string}} ReviewRow
+ * @typedef {{row: ReviewRow, ticked: boolean, declined?: boolean, changed?: boolean}} Line
+ */
+
+/** A machine that has yet to netboot can join without a plan, and is approved later. @param {ReviewRow} row */
+export const canTick = (row) => Boolean(row.plan_hash || row.restart);
+
+/** @param {ReviewRow} row */
+const isSafe = (row) => Boolean(row.plan_hash) && !row.has_data;
+
+/** @param {ReviewRow} row */
+const urgency = (row) => (!row.plan_hash ? 1 : row.has_data ? 0 : 2);
+
+export class Ticks {
+  /** By machine id. Rows that need a look come first, and none moves afterwards. @type {Map<string, Line>} */
+  lines = new Map();
+
+  /**
+   * Takes the node's newest answer.
+   * @param {ReviewRow[]} rows
+   * @param {boolean} asked whether it answers new settings of the reader's, as the first one does
+   * @returns {boolean} whether any plan differs
+   */
+  take(rows, asked) {
+    const here = new Set(rows.map((row) => row.machine_id));
+    const gone = [...this.lines.values()].filter(({ row }) => !here.has(row.machine_id))
+      .map(({ row: { machine_id, name } }) => ({ machine_id, name, hostname: '', has_data: false, problem: 'it no longer waits for this approval' }));
+    let differs = false;
+    for (const row of /** @type {ReviewRow[]} */ ([...rows, ...gone]).sort((a, b) => urgency(a) - urgency(b))) {
+      const old = this.lines.get(row.machine_id);
+      const line = { ticked: false, ...old, row };
+      this.lines.set(row.machine_id, line);
+      const sameDisk = old && canTick(old.row) === canTick(row) && JSON.stringify(old.row.erase) === JSON.stringify(row.erase);
+      if (sameDisk && old.row.plan_hash === row.plan_hash) continue;
+      differs = true;
+      if (!asked) Object.assign(line, { ticked: false, changed: true });
+      else if (!sameDisk) line.ticked = isSafe(row) && !line.declined && !line.changed;
+    }
+    return differs;
+  }
+
+  /** @param {(row: ReviewRow) => boolean} which @param {boolean} ticked */
+  set(which, ticked) {
+    for (const line of this.lines.values()) {
+      if (canTick(line.row) && which(line.row)) Object.assign(line, { ticked, declined: !ticked, changed: false });
+    }
+  }
+
+  /** @param {(line: Line) => unknown} which */
+  rows(which) { return [...this.lines.values()].filter(which).map((line) => line.row); }
+
+  /** The ticked rows as the API takes them; confirm is the number of disks. */
+  approval() {
+    const plans = this.rows((line) => line.ticked).map(({ machine_id, hostname, plan_hash, has_data }) => ({ machine_id, hostname, plan_hash, has_data }));
+    return { plans, confirm: plans.filter((plan) => plan.plan_hash).length };
+  }
+}

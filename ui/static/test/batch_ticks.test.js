@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Ticks } from '../batch_ticks.js';
+
+const row = (id, more) => ({ machine_id: id, name: id, hostname: id, plan_hash: 'first', erase: { serial: id }, has_data: false, ...more });
+const noPlan = { plan_hash: undefined, erase: undefined, problem: 'no disk fits' };
+const ticked = (ticks) => ticks.approval().plans.map((plan) => plan.machine_id).sort().join(' ');
+
+function review(...rows) {
+  const ticks = new Ticks();
+  ticks.take(rows, true);
+  return ticks;
+}
+
+test('only blank disks start ticked, and a task without a plan counts as no disk', () => {
+  const ticks = review(row('blank'), row('broken', noPlan), row('data', { has_data: true }), row('off', { ...noPlan, restart: true }));
+  assert.deepEqual([...ticks.lines.keys()], ['data', 'broken', 'off', 'blank']);
+  assert.equal(ticked(ticks), 'blank');
+  ticks.set(() => true, true);
+  assert.equal(ticked(ticks), 'blank data off');
+  assert.equal(ticks.approval().confirm, 2);
+});
+
+test('what changes, goes or arrives while the table is read is not ticked', () => {
+  const ticks = review(row('same'), row('changed'), row('gone'), row('mended', noPlan));
+  const next = [row('same'), row('changed', { plan_hash: 'second' }), row('mended'), row('new')];
+  assert.equal(ticks.take(next, false), true);
+  assert.equal(ticked(ticks), 'same');
+  assert.equal(ticks.take(next, false), false);
+});
+
+test('new settings keep a choice for the same disk, and never tick another disk with data', () => {
+  const data = { has_data: true }, other = { erase: { serial: 'other' } };
+  const ticks = review(row('same', data), row('moved', data), row('declined'), row('blank'));
+  ticks.set((r) => r.has_data, true);
+  ticks.set((r) => r.name === 'declined', false);
+  const next = [row('same', data), row('moved', { ...data, ...other }), row('declined', other), row('blank', other)];
+  ticks.take(next.map((r) => ({ ...r, plan_hash: 'second' })), true);
+  assert.equal(ticked(ticks), 'blank same');
+  assert.ok(ticks.approval().plans.every((plan) => plan.plan_hash === 'second'));
+});
