@@ -5,10 +5,11 @@
 export const text = {
   title: 'LPMOS',
   phase: {
-    discovered: 'discovered', waiting: 'waiting', queued: 'queued', erasing: 'erasing',
+    expected: 'expected', discovered: 'discovered', waiting: 'waiting', queued: 'queued', erasing: 'erasing',
     installing: 'installing', installed: 'installed', failed: 'failed', lost: 'lost',
   },
   phaseMeans: {
+    expected: 'added, but not seen yet',
     discovered: 'ready to install',
     waiting: 'waiting for you',
     queued: 'waiting for the machine',
@@ -87,7 +88,7 @@ export const text = {
   timeline: {
     title: 'Timeline', slowest: 'slowest', waited: 'waiting for approval', every: 'All events', before: 'Earlier boots',
     asks: 'first request', address: 'got address', loader: 'got loader', ipxe: 'iPXE started', script: 'got boot script', kernel: 'got kernel', initrd: 'got agent',
-    agent: 'agent reported', task: 'task created', approved: 'approved', erasing: 'erasing', downloading: 'writing', installing: 'verifying', configuring: 'made bootable', written: 'installed', failed: 'failed', up: 'came up',
+    agent: 'agent reported', task: 'task created', approved: 'approved', erasing: 'erasing', downloading: 'writing', installing: 'verifying', configuring: 'made bootable', written: 'written', failed: 'failed', up: 'came up',
     stalled: 'stalled', 'goes-on': 'resumed',
   },
   activity: { title: 'Network activity', machine: 'Machine', address: 'Address', last: 'Last event', ago: 'Age', none: 'No machine has been seen on the network since this node started.', unknown: 'No agent has reported from it yet.' },
@@ -97,7 +98,7 @@ export const text = {
   shown: (n, of) => n === of ? plural(n, 'row', 'rows') : `${n} of ${plural(of, 'row', 'rows')}`,
   /** @param {number} n @param {number} bps bytes a second */
   working: (n, bps) => n === 0 ? '' : `${plural(n, 'install', 'installs')} running` + (bps > 0 ? `, ${bytes(bps)}/s in total` : ''),
-  newMachineName: (/** @type {string} */ mac) => `waiting for ${mac}`,
+  newMachineName: (/** @type {string} */ mac) => `…${mac.slice(-9)} (not seen yet)`,
   empty: {
     loading: 'Loading…',
     nothing: 'No machine has asked to boot yet.',
@@ -202,6 +203,27 @@ export function stamp(at, now) {
   return (today ? '' : d.toLocaleDateString('en-CA') + ' ') + d.toLocaleTimeString('en-GB');
 }
 
+/**
+ * Rewrites the UTC times in a sentence of the node in the browser's time zone.
+ * @param {string} sentence @param {number} now gives the day to a time without a date
+ */
+export function localTimes(sentence, now) {
+  return sentence.replace(/(?:(\d{4}-\d\d-\d\d) )?(\d\d:\d\d)(:\d\d)? UTC/g, (all, day, minute, second) => {
+    const at = `${day ?? new Date(now).toISOString().slice(0, 10)}T${minute}${second ?? ':00'}Z`;
+    return (day ? stamp(at, now) : clock(at)).slice(0, second ? undefined : -3) || all;
+  });
+}
+
+/**
+ * Why this user cannot give the second approval, or "".
+ * @param {string|undefined} firstBy @param {{name: string, role: string}|null} who
+ */
+export function secondBar(firstBy, who) {
+  if (!firstBy || !who) return '';
+  if (who.name === firstBy) return 'You have approved this. The second approval has to come from someone else, who is an admin.';
+  return who.role === 'admin' ? '' : `${firstBy} has approved this. The second approval has to come from an admin.`;
+}
+
 /** @typedef {{size_bytes:number, serial?:string, wwn?:string, path?:string, model?:string, name?:string, contents?:any}} Disk */
 
 /** What a disk is known by: virtual ones often have nothing but the place where they are attached. @param {Disk} d */
@@ -224,15 +246,15 @@ export function blank(c) {
   return !c || !(c.table || c.partitions?.length || c.signatures?.length || c.marker || c.unreadable || c.os);
 }
 
-/** A disk's contents, in one sentence. @param {any} c */
-export function contents(c) {
+/** A disk's contents, in one sentence. @param {any} c @param {any} [installed] the machine's last install */
+export function contents(c, installed) {
   if (blank(c)) return 'blank';
   if (c.unreadable) return `could not be read: ${c.unreadable}`;
   const parts = [];
-  if (c.os) parts.push(c.os);
-  if (c.marker) parts.push('previously installed by LPMOS');
+  if (c.marker && installed?.at && c.marker.task_id === installed.task_id) parts.push(`${installed.image}, installed by LPMOS at ${stamp(installed.at, Date.now())}`);
+  else parts.push(...[c.os, c.marker && 'previously installed by LPMOS'].filter(Boolean));
   if (c.partitions?.length) parts.push(plural(c.partitions.length, 'partition', 'partitions'));
-  else if (c.table) parts.push(`an empty ${c.table.toUpperCase()} table`);
+  else if (c.table && !c.marker) parts.push(`an empty ${c.table.toUpperCase()} table`);
   if (c.signatures?.length) parts.push(c.signatures.join(', '));
   return parts.join(', ');
 }
