@@ -1,0 +1,59 @@
+package fleet
+
+import "fmt"
+
+// Open tasks are in every node's memory, uncompressed.
+const (
+	maxOpenTasks = maxMachines
+	maxOpenBytes = 64_000_000 // of their keys, user data, network configuration and tags
+)
+
+// taskLoad is what open tasks take up.
+type taskLoad struct{ tasks, bytes int }
+
+// replace accounts for a task that takes the place of another. Either may be nil.
+func (l *taskLoad) replace(old, now *Task) {
+	if old != nil && old.Open() {
+		l.tasks, l.bytes = l.tasks-1, l.bytes-old.Spec.size()
+	}
+	if now != nil && now.Open() {
+		l.tasks, l.bytes = l.tasks+1, l.bytes+now.Spec.size()
+	}
+}
+
+// size counts the parts of a spec that can be large.
+func (sp Spec) size() int {
+	n := len(sp.UserData) + len(sp.NetworkConfig.Config)
+	for _, key := range sp.NetworkConfig.SSHKeys {
+		n += len(key)
+	}
+	for name, value := range sp.Tags {
+		n += len(name) + len(value)
+	}
+	return n
+}
+
+// CheckRoom refuses n more tasks like sp if they would exceed a limit, and warns from 80 % of it.
+func (s *State) CheckRoom(n int, sp Spec) (warnings []string, err error) {
+	if s.level < 3 || n == 0 {
+		return nil, nil
+	}
+	var load taskLoad
+	for _, t := range s.tasks {
+		load.replace(nil, t)
+	}
+	tasks, bytes := load.tasks+n, load.bytes+n*sp.size()
+	if tasks >= maxOpenTasks/5*4 {
+		warnings = append(warnings, fmt.Sprintf("this makes %d open tasks, and the limit is %d", tasks, maxOpenTasks))
+	}
+	if tasks > maxOpenTasks {
+		return nil, refuse(Conflict, "%s; cancel some, or wait until they have finished", warnings[0])
+	}
+	if bytes >= maxOpenBytes/5*4 {
+		warnings = append(warnings, fmt.Sprintf("this makes %s of keys, user data and network configuration in open tasks, and the limit is %s", Bytes(uint64(bytes)), Bytes(maxOpenBytes)))
+	}
+	if bytes > maxOpenBytes {
+		return nil, refuse(Conflict, "%s; install fewer machines at once, or fetch large user data with #include", warnings[len(warnings)-1])
+	}
+	return warnings, nil
+}
