@@ -1,0 +1,40 @@
+package api
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/filter"
+)
+
+// filterSubject is what a filter sees of a machine; t is its open or last task, or nil.
+func filterSubject(m Machine, t *fleet.Task) filter.Machine {
+	address, _, _ := strings.Cut(m.Address, "/")
+	f := filter.Machine{
+		ID: m.ID, Name: m.Name, Region: m.RegionID, State: string(m.Phase),
+		Serial: m.IDs.Serial, UUID: m.IDs.UUID, PairingCode: m.PairingCode, MACs: m.IDs.MACs,
+		Addresses: []string{address, m.AgentIP},
+		Vendor:    m.Summary.Vendor, Product: m.Summary.Product, Firmware: m.Summary.Firmware,
+		Labels: m.Labels, Note: m.Note, OutOfService: m.OutOfService,
+		Stalled: m.Stall != nil, Protected: m.Protected, Unseen: !m.UnseenSince.IsZero(),
+	}
+	f.NeedsYou = f.Stalled || m.Question != "" || m.Phase == PhaseWaiting || m.Phase == PhaseFailed || m.Phase == PhaseLost
+	f.Addresses = slices.AppendSeq(f.Addresses, maps.Values(m.Assigned))
+	f.Addresses = slices.AppendSeq(f.Addresses, maps.Values(m.Addresses))
+	for _, d := range m.Summary.Disks {
+		f.Disks = append(f.Disks, d.ID, d.Model)
+	}
+	if m.Installed != nil {
+		f.Image = m.Installed.Image
+	}
+	if t != nil {
+		f.Task, f.Batch, f.Image = t.ID, t.BatchID, cmp.Or(f.Image, t.Spec.ImageName())
+		if m.Phase == PhaseWaiting || m.Phase == PhaseErasing || m.Phase == PhaseInstalling {
+			f.Image = t.Spec.ImageName()
+		}
+	}
+	return f
+}

@@ -1,0 +1,182 @@
+// Package filter is the language that selects machines (docs/filter.md). ui/static/filter.js is the
+// same for the page, and testdata/cases.json holds both to the same answers.
+//
+// A filter chooses disks to erase, so a mistake is an error or matches nothing. It is never skipped.
+package filter
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+const maxLength = 2000
+
+// Filter is a parsed query. The zero Filter, which comes with an error, matches nothing.
+type Filter struct {
+	valid bool
+	terms []term
+}
+
+// term is one word of a query.
+type term struct {
+	not    bool
+	values []value // any of them
+}
+
+type value struct {
+	text   string // with its key
+	choice bool   // from a fixed set, so known to be spelled correctly
+	match  func(*Machine) bool
+}
+
+var (
+	quoted   = regexp.MustCompile(`"[^"]*"|'[^']*'`)
+	words    = regexp.MustCompile(`(?:"[^"]*"|'[^']*'|[^\s\p{Z}])+`)
+	pieces   = regexp.MustCompile(`"[^"]*"|'[^']*'|[,*]|[^"',*]+`)
+	keyed    = regexp.MustCompile(`^([^"'=:,*]+)([=:])`)
+	macStart = regexp.MustCompile(`^[0-9a-f]{0,4}:[0-9a-f:.,*-]*$`) // a MAC, not a field
+	operator = regexp.MustCompile(`^(and|or|not|[-&|:!]*)$|^(!|--)|^[^"']*!=`)
+)
+
+// Parse reads a query. The empty query matches every machine.
+func Parse(query string) (Filter, error) {
+	if utf8.RuneCountInString(query) > maxLength {
+		return Filter{}, fmt.Errorf("a filter can have at most %d characters", maxLength)
+	}
+	query = strings.NewReplacer("“", `"`, "”", `"`, "„", `"`).Replace(strings.ToLower(query))
+	if strings.ContainsAny(quoted.ReplaceAllString(query, ""), `"'`) {
+		return Filter{}, errors.New("a quotation mark is not closed")
+	}
+	f := Filter{valid: true}
+	for _, word := range words.FindAllString(query, -1) {
+		t, err := parseTerm(word)
+		if err != nil {
+			return Filter{}, err
+		}
+		f.terms = append(f.terms, t)
+	}
+	if query != "" && len(f.terms) == 0 { // such as "$ROLE $RACK" with neither set
+		return Filter{}, errors.New("the filter is blank; use * for all machines")
+	}
+	return f, nil
+}
+
+func parseTerm(word string) (t term, err error) {
+	if operator.MatchString(word) {
+		return t, fmt.Errorf(`cannot read "%s": all words must match, role=a,b matches either, and -role=a excludes`, word)
+	}
+	var key, sign string
+	word, t.not = strings.CutPrefix(word, "-")
+	if m := keyed.FindStringSubmatch(word); m != nil && !macStart.MatchString(word) {
+		key, sign = m[1], m[2]
+	}
+	rest := word[len(key+sign):]
+	var f field
+	if i := slices.IndexFunc(fields, func(f field) bool { return f.name == key }); i >= 0 {
+		f = fields[i]
+	} else if sign == ":" {
+		return t, unknownField(key, rest)
+	}
+	if key != "label" && strings.Contains(quoted.ReplaceAllString(rest, ""), "=") {
+		return t, fmt.Errorf(`cannot read "%s": write conditions like role=worker rack=r7`, word)
+	}
+	for _, p := range patterns(rest) {
+		text := strings.Join(p, "*")
+		switch {
+		case strings.TrimSpace(text) == "":
+			return t, fmt.Errorf(`a value is missing in "%s"`, word)
+		case f.choices != nil && !slices.ContainsFunc(f.choices, p.match):
+			return t, fmt.Errorf(`"%s" is unknown; choose from %s`, key+sign+text, strings.Join(f.choices, ", "))
+		}
+		v := value{text: key + sign + text, choice: f.choices != nil}
+		if key == "" {
+			v.match = anywhere(p)
+		} else {
+			v.match = named(key, f, p, sign == "=" || f.whole)
+		}
+		t.values = append(t.values, v)
+	}
+	return t, nil
+}
+
+func unknownField(key, rest string) error {
+	for _, f := range fields {
+		if len(key) > 2 && oneSlip(key, f.name) {
+			return fmt.Errorf(`there is no field "%s"; did you mean %s:%s?`, key, f.name, rest)
+		}
+	}
+	return fmt.Errorf(`there is no field "%s"; for a label, write %s=%s`, key, key, rest)
+}
+
+// oneSlip reports whether two words differ by one letter, or by two that are swapped.
+func oneSlip(a, b string) bool {
+	for a != "" && b != "" && a[0] == b[0] {
+		a, b = a[1:], b[1:]
+	}
+	for a != "" && b != "" && a[len(a)-1] == b[len(b)-1] {
+		a, b = a[:len(a)-1], b[:len(b)-1]
+	}
+	return len(a) <= 1 && len(b) <= 1 || len(a) == 2 && b == a[1:]+a[:1]
+}
+
+// named looks in the field and the label of a name. Either may not exist.
+func named(key string, f field, p pattern, whole bool) func(*Machine) bool {
+	p = p.within(key, whole)
+	return func(m *Machine) bool {
+		if f.values != nil && slices.ContainsFunc(f.values(m), p.match) {
+			return true
+		}
+		for k, v := range m.Labels {
+			if f.choices == nil && strings.ToLower(k) == key && p.match(v) {
+				return true
+			}
+		}
+		return false
+	}
+}
+
+// anywhere looks for a bare word. One with a star has to cover a whole value, as in a shell.
+func anywhere(p pattern) func(*Machine) bool {
+	var tests []func(*Machine) bool
+	length := max(1, utf8.RuneCountInString(strings.Join(p, "")))
+	for _, f := range fields {
+		if f.bare > 0 && length >= f.bare {
+			q := p.within(f.name, len(p) > 1 || f.choices != nil)
+			tests = append(tests, func(m *Machine) bool { return slices.ContainsFunc(f.values(m), q.match) })
+		}
+	}
+	return func(m *Machine) bool {
+		return slices.ContainsFunc(tests, func(test func(*Machine) bool) bool { return test(m) })
+	}
+}
+
+// Match reports whether the filter selects a machine.
+func (f Filter) Match(m Machine) bool {
+	for _, t := range f.terms {
+		if slices.ContainsFunc(t.values, func(v value) bool { return v.match(&m) }) == t.not {
+			return false
+		}
+	}
+	return f.valid
+}
+
+// Check refuses an exclusion that applies to no machine of the whole fleet. Misspelled, it would
+// select the very machines that it was meant to spare.
+func (f Filter) Check(all []Machine) error {
+	for _, t := range f.terms {
+		for _, v := range t.values {
+			found := !t.not || v.choice || len(all) == 0
+			for i := 0; !found && i < len(all); i++ {
+				found = v.match(&all[i])
+			}
+			if !found {
+				return fmt.Errorf(`"-%s" excludes no machine; correct it or leave it out`, v.text)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,71 @@
+package filter
+
+// Machine is what a filter sees of a machine and its task.
+type Machine struct {
+	ID, Name, Region, State   string
+	Serial, UUID, PairingCode string
+	MACs                      []string // as 52:54:00:12:34:56
+	Addresses                 []string // without prefix length
+	Vendor, Product, Firmware string
+	Disks                     []string // serials and models
+	Image, Task, Batch        string
+	Labels                    map[string]string
+	Note, OutOfService        string
+
+	NeedsYou, Stalled, Protected, Unseen bool
+}
+
+// field is something that a term can name.
+type field struct {
+	name    string
+	values  func(*Machine) []string
+	choices []string // if set, any other value is a mistake
+	whole   bool     // field:text compares like field=text
+	bare    int      // the length from which a bare word is looked for here; 0 for never
+}
+
+// opaque keeps a short word such as "db" from matching random identifiers.
+const opaque = 4
+
+var states = []string{"expected", "discovered", "waiting", "queued", "erasing", "installing", "installed", "failed", "lost"}
+
+var fields = []field{
+	{name: "name", bare: 1, values: func(m *Machine) []string { return []string{m.Name} }},
+	{name: "state", bare: opaque, whole: true, choices: states, values: func(m *Machine) []string { return []string{m.State} }},
+	{name: "label", bare: 1, values: labels},
+	{name: "serial", bare: opaque, values: func(m *Machine) []string { return []string{m.Serial} }},
+	{name: "mac", bare: opaque, values: func(m *Machine) []string { return m.MACs }},
+	{name: "ip", bare: 1, values: func(m *Machine) []string { return m.Addresses }},
+	{name: "address", values: func(m *Machine) []string { return m.Addresses }},
+	{name: "disk", bare: opaque, values: func(m *Machine) []string { return m.Disks }},
+	{name: "image", bare: 1, values: func(m *Machine) []string { return []string{m.Image} }},
+	{name: "vendor", bare: 1, values: func(m *Machine) []string { return []string{m.Vendor, m.Product} }},
+	{name: "firmware", bare: opaque, whole: true, choices: []string{"bios", "uefi"}, values: func(m *Machine) []string { return []string{m.Firmware} }},
+	{name: "note", bare: 1, values: func(m *Machine) []string { return []string{m.Note, m.OutOfService} }},
+	{name: "code", bare: opaque, values: func(m *Machine) []string { return []string{m.PairingCode} }},
+	{name: "uuid", bare: opaque, values: func(m *Machine) []string { return []string{m.UUID} }},
+	{name: "id", bare: opaque, values: func(m *Machine) []string { return []string{m.ID} }},
+	{name: "task", bare: opaque, whole: true, values: func(m *Machine) []string { return []string{m.Task} }},
+	{name: "batch", whole: true, values: func(m *Machine) []string { return []string{m.Batch} }},
+	{name: "region", whole: true, values: func(m *Machine) []string { return []string{m.Region} }},
+	{name: "needs", whole: true, choices: []string{"you"}, values: func(m *Machine) []string { return []string{flag(m.NeedsYou, "you")} }},
+	{name: "is", bare: opaque, whole: true, choices: []string{"stalled", "protected", "out-of-service", "unseen"}, values: flags},
+}
+
+func labels(m *Machine) (out []string) {
+	for key, value := range m.Labels {
+		out = append(out, key+"="+value)
+	}
+	return out
+}
+
+func flags(m *Machine) []string {
+	return []string{flag(m.Stalled, "stalled"), flag(m.Protected, "protected"), flag(m.OutOfService != "", "out-of-service"), flag(m.Unseen, "unseen")}
+}
+
+func flag(set bool, name string) string {
+	if set {
+		return name
+	}
+	return ""
+}
