@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -14,7 +13,6 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"github.com/lpmos/lpmos/consensus"
-	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -175,15 +173,6 @@ func memberActions(m consensus.Member, voters int) []string {
 	return out
 }
 
-// AuditList is what people and nodes have done, the newest first.
-type AuditList struct {
-	Audit []fleet.AuditRecord `json:"audit"`
-}
-
-type listAuditIn struct {
-	Limit int `query:"limit" minimum:"1" maximum:"10000" default:"200"`
-}
-
 type memberID struct {
 	ID string `path:"id" maxLength:"64"`
 }
@@ -201,19 +190,6 @@ func (s *Server) memberRoutes() {
 	route(s, http.MethodPost, "/cluster/nodes/{id}/renew", 200, auth.Admin, "Renew a node's certificate", s.renewCertificate)
 	// Local, because it makes the node connect to any address.
 	route(s, http.MethodPost, "/cluster/introduce", 204, auth.Local, "Tell another node where this one is", s.introduce)
-
-	route(s, http.MethodGet, "/audit", 200, auth.Viewer, "List audit records, newest first", s.listAudit)
-
-	s.raw(&huma.Operation{
-		OperationID: "get-audit-export", Method: http.MethodGet, Path: "/api/v1/audit/export", Tags: []string{"audit"}, DefaultStatus: 200,
-		Summary:     "Export the audit, oldest first, one JSON document per line",
-		Description: "Each record holds the hash of the one before it; lpmos audit verify checks them.",
-		Responses: map[string]*huma.Response{"200": {Description: "The records",
-			Content: map[string]*huma.MediaType{"application/x-ndjson": {Schema: &huma.Schema{Type: huma.TypeString}}}}},
-	}, auth.Viewer, func(ctx huma.Context) {
-		_, w := humago.Unwrap(ctx)
-		s.exportAudit(w)
-	})
 
 	op := huma.Operation{
 		OperationID: "get-backup", Method: http.MethodGet, Path: "/api/v1/backup", Tags: []string{"backup"}, DefaultStatus: 200,
@@ -282,26 +258,6 @@ func (s *Server) introduce(ctx context.Context, in *struct{ Body Introduction })
 		return nil, errNoCluster()
 	}
 	return nil, s.cfg.Membership.IntroduceTo(ctx, in.Body.Address)
-}
-
-func (s *Server) listAudit(_ context.Context, in *listAuditIn) (*struct{ Body AuditList }, error) {
-	list := AuditList{Audit: []fleet.AuditRecord{}}
-	s.cfg.Cluster.View(func(st *fleet.State) { list.Audit = append(list.Audit, st.Audit(in.Limit)...) })
-	return &struct{ Body AuditList }{list}, nil
-}
-
-func (s *Server) exportAudit(w http.ResponseWriter) {
-	var all []*fleet.AuditRecord
-	s.cfg.Cluster.View(func(st *fleet.State) { all = st.AuditTrail() })
-	h := w.Header()
-	h.Set("Content-Type", "application/x-ndjson")
-	h.Set("Content-Disposition", `attachment; filename="lpmos-`+s.cfg.Now().UTC().Format("20060102-150405")+`-audit.ndjson"`)
-	enc := json.NewEncoder(w)
-	for _, r := range all {
-		if enc.Encode(r) != nil {
-			return // the client has gone
-		}
-	}
 }
 
 // backup streams the file. An error before the first byte becomes a problem response; after it, only

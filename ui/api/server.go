@@ -77,6 +77,7 @@ func New(cfg Config) (*Server, error) {
 	s.clusterRoutes()
 	s.doctorRoutes()
 	s.memberRoutes()
+	s.auditRoutes()
 	s.signInRoutes()
 	s.peopleRoutes()
 	for _, unused := range []string{"ErrorModel", "ErrorDetail"} { // huma's, which asProblem replaces

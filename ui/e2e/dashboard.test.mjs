@@ -268,6 +268,7 @@ test('the timeline measures each milestone and marks the slowest', async (t) => 
   const { node, page, url } = await visit(t);
   const id = machineIn.installed;
   await page.goto(`${url}#/m/${id}`);
+  await page.click('summary:has-text("Timeline")');
   await page.waitForSelector('.way-line');
   const slowest = page.locator('.way-line li[data-slowest]');
   assert.equal(await slowest.count(), 1);

@@ -4,13 +4,16 @@
 
 import { api } from './api.js';
 import { ask, show } from './dialogs.js';
-import { h, keep, table } from './html.js';
+import { h, keep } from './html.js';
+import { stackingTable } from './sheet.js';
 import { plural, stamp, text } from './text.js';
 
 const words = text.access;
 const roles = ['viewer', 'operator', 'admin'];
 
 export class Page {
+  title = 'Access';
+
   constructor(root, app) {
     this.app = app;
     /** @type {any[]|null} */ this.users = null;
@@ -53,17 +56,17 @@ export class Page {
       h('div.actions', null, who.account && h('button', { type: 'button', onclick: () => this.ownPassword() }, words.changePassword),
         h('button', { type: 'button', data: { act: 'sign-out' }, onclick: () => signOut() }, words.signOut))]);
     this.admin.hidden = !this.isAdmin;
-    this.newUser.disabled = this.newToken.disabled = Boolean(why);
+    this.newUser.disabled = this.newToken.disabled = Boolean(why) || !this.users;
     this.newUser.title = this.newToken.title = why;
     keep(this.wrong, this.problem, () => this.problem && h('p.note.bad', null, this.problem));
     const now = this.app.store.now();
     keep(this.people, [this.users, why], () => this.users?.length
-      ? table([words.name, words.may, words.state, words.sessions, words.since, ''], this.users.map((u) => [u.name, words.role[u.role] ?? u.role,
+      ? stackingTable([words.name, words.may, words.state, words.sessions, words.since, ''], this.users.map((u) => [u.name, words.role[u.role] ?? u.role,
         u.disabled ? words.disabled : words.enabled, plural(u.sessions, 'session', 'sessions'), stamp(u.created_at, now),
         h('div.actions', null, this.does(u).map(([label, run]) => h('button.small', { type: 'button', disabled: Boolean(why), aria: { label: `${label} ${u.name}` }, onclick: run }, label)))]))
       : this.users && h('p.soft', null, words.noUsers));
     keep(this.programs, [this.tokens, why], () => this.tokens?.length
-      ? table([words.name, words.may, words.whose, words.expires, ''], this.tokens.map((t) => [t.name, words.role[t.role] ?? t.role, t.user, stamp(t.expires_at, now),
+      ? stackingTable([words.name, words.may, words.whose, words.expires, ''], this.tokens.map((t) => [t.name, words.role[t.role] ?? t.role, t.user, stamp(t.expires_at, now),
         h('div.actions', null, h('button.small', { type: 'button', disabled: Boolean(why), aria: { label: `${words.revoke} ${t.name}` }, onclick: () => this.revoke(t) }, words.revoke))]))
       : this.tokens && h('p.soft', null, words.noTokens));
   }
@@ -82,9 +85,9 @@ export class Page {
 
   addUser() {
     const name = input('u-name', words.name, { autocomplete: 'off', autocapitalize: 'none', maxLength: 64 }, words.nameHint);
-    const role = choice('u-role', words.may, 'operator');
+    const role = this.users?.length ? choice('u-role', words.may, 'operator') : choice('u-role', words.may, 'admin', ['admin']);
     const password = input('u-password', words.password, { type: 'password', autocomplete: 'new-password', maxLength: 1024 }, words.passwordHint);
-    this.ask({ title: words.addUser, button: words.addUser, body: [name.field, role.field, password.field],
+    this.ask({ title: words.addUser, button: words.addUser, says: !this.users?.length && words.noUsers, body: [name.field, role.field, password.field],
       run: () => api.addUser({ name: name.input.value.trim(), role: role.input.value, password: password.input.value }) });
   }
 
@@ -136,7 +139,7 @@ function input(id, label, props, hint = '') {
 }
 
 /** @param {string} id @param {string} label @param {string} now */
-function choice(id, label, now) {
-  const input = h('select', { id }, roles.map((r) => h('option', { value: r, selected: r === now }, words.role[r])));
+function choice(id, label, now, offered = roles) {
+  const input = h('select', { id }, offered.map((r) => h('option', { value: r, selected: r === now }, words.role[r])));
   return { input, field: h('div.field', null, h('label', { htmlFor: id }, label), input) };
 }

@@ -1,69 +1,60 @@
-// @ts-check
-// Who did what: the newest first, in sentences.
+// Who did what. The filter is part of the address, so that it can be passed on.
 
-import { api } from './api.js';
-import { h, keep } from './html.js';
-import { stamp, text } from './text.js';
+import { AuditList } from './audit_list.js';
+import { field, textInput } from './fields.js';
+import { h } from './html.js';
+import './sheet.js';
+import { text } from './text.js';
 
-const most = 200;
+const filters = [['by', 'Person', 'user name'], ['machine', 'Machine', 'name, MAC or serial'], ['q', 'Words', 'such as a disk’s serial']];
 
 export class Page {
+  title = 'Audit';
+
+  /** @param {HTMLElement} root @param {any} app */
   constructor(root, app) {
     this.app = app;
-    /** @type {any[]|null} */ this.records = null;
-    /** Records that arrived while the list was loading. @type {any[]} */ this.fresh = [];
-    this.problem = '';
-    this.list = h('section.card');
-    root.replaceChildren(h('article.sheet', null, h('header', null, h('h1', null, 'Audit')), this.list));
-    this.onframe = (/** @type {any} */ e) => {
-      const f = e.detail;
-      if (f.type === 'audit' && f.audit) this.take(f.audit);
-      if (f.type === 'snapshot') this.load();
+    this.timer = 0;
+    /** @type {AuditList|null} */ this.list = null;
+    this.inputs = filters.map(([name, , placeholder]) => textInput({ type: 'search', name, placeholder, maxLength: 256 }));
+    this.card = h('section.card');
+    const oninput = () => {
+      clearTimeout(this.timer);
+      this.timer = setTimeout(() => this.search(), 250);
     };
-    app.store.addEventListener('frame', this.onframe);
-    this.load();
+    root.replaceChildren(h('article.sheet', null,
+      h('header.with-button', null, h('h1', null, this.title), h('a.button', { href: '/api/v1/audit/export', download: '' }, 'Export all')),
+      h('div.pair', { role: 'search', aria: { label: 'Audit' }, oninput },
+        filters.map(([name, label], i) => field(name, label, this.inputs[i]))),
+      this.card));
+    addEventListener('hashchange', this.readAddress);
+    this.readAddress();
   }
 
-  leave() { this.app.store.removeEventListener('frame', this.onframe); }
+  readAddress = () => {
+    const params = new URLSearchParams(location.hash.split('?')[1]);
+    for (const input of this.inputs) input.value = params.get(input.name) ?? '';
+    this.search();
+  };
 
-  take(record) {
-    if (this.records) this.records = [record, ...this.records].slice(0, most);
-    else this.fresh.unshift(record);
+  search() {
+    if (location.hash.split('?')[0] !== '#/a') return; // the page is being left
+    const query = Object.fromEntries(this.inputs.map((input) => [input.name, input.value.trim()]).filter(([, value]) => value));
+    const params = String(new URLSearchParams(query));
+    history.replaceState(null, '', params ? `#/a?${params}` : '#/a');
+    // What was searched for is not hidden inside a batch.
+    if (!query.machine && !query.q) query.fold = 'true';
+    this.list?.stop();
+    this.list = new AuditList(this.app, query, { empty: params ? 'No entry matches.' : text.empty.audit });
+    this.card.replaceChildren(this.list.element);
   }
 
-  async load() {
-    this.records = null;
-    this.fresh = [];
-    try {
-      const { audit } = await api.audit(most);
-      const newest = audit[0]?.index ?? 0;
-      this.records = [...this.fresh.filter((r) => r.index > newest), ...audit].slice(0, most);
-      this.problem = '';
-    } catch (e) {
-      this.problem = e instanceof Error ? e.message : String(e);
-    }
-    this.app.dirty();
+  leave() {
+    removeEventListener('hashchange', this.readAddress);
+    clearTimeout(this.timer);
+    this.list?.stop();
   }
 
-  paint() {
-    if (!this.records && !this.problem) return;
-    const { machines, tasks } = this.app.store;
-    const there = (/** @type {any} */ r) => [machines.has(r.machine), tasks.has(r.task)];
-    keep(this.list, [this.problem, this.records?.map((r) => [r, there(r)])], () => [
-      this.problem && h('p.note.bad', null, this.problem),
-      this.records?.length
-        ? h('ol.lines.deeds', { tabIndex: 0, aria: { label: 'Audit records, newest first' } }, this.records.map((r) => h('li', null,
-          h('time', { title: r.at }, stamp(r.at, this.app.store.now())), h('span', null, this.sentence(r)))))
-        : this.records && h('p.soft', null, text.empty.audit)]);
-  }
-
-  /** A record with its author in bold and a link. @param {any} r */
-  sentence(r) {
-    const who = r.by && r.what.startsWith(r.by) ? r.by : '';
-    const m = this.app.store.machines.get(r.machine), t = this.app.store.tasks.get(r.task);
-    const name = m ? m.name : t?.machine_name || t?.target_mac;
-    let rest = r.what.slice(who.length);
-    if (name) rest = rest.endsWith(` ${name}`) ? rest.slice(0, -name.length) : `${rest} · `;
-    return [who && h('b', null, who), rest, name && h('a', { href: m ? `#/m/${m.id}` : `#/t/${t.id}` }, name)];
-  }
+  /** The list paints itself when it has loaded. */
+  paint() {}
 }

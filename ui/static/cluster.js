@@ -19,6 +19,8 @@ const roleOf = (m) => m.leader ? 'leader' : m.voter ? 'voter' : 'standby';
 const roleSign = (role) => h('span.state', { data: { role } }, h('i.sign', { aria: { hidden: 'true' } }), words.role[role]);
 
 export class Page {
+  title = 'Cluster';
+
   constructor(root, app) {
     this.app = app;
     /** @type {Map<string, any>} */ this.rows = new Map();

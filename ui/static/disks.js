@@ -5,8 +5,13 @@
 import { h } from './html.js';
 import { blank, bytes, contents, diskID, partition } from './text.js';
 
+/** Transports whose disks claim to rotate, whatever they are stored on. */
+const virtual = ['virtio', 'xen', 'hyperv'];
+
 /** A disk's contents in order of position: partitions, and the gaps between them. @param {any} d */
 export function segments(d) {
+  // The partitions of a fresh install are not known until the agent runs again.
+  if (d.contents?.marker && !d.contents.partitions?.length) return [{ size: d.size_bytes, part: { label: d.contents.os } }];
   const parts = [...(d.contents?.partitions ?? [])].sort((a, b) => a.start_bytes - b.start_bytes);
   const out = [];
   let at = 0;
@@ -25,39 +30,43 @@ export function segments(d) {
  * @param {any} d a disk of an inventory or of a plan
  * @param {number} largest bytes of the largest disk beside it: it sets the scale
  * @param {"dies"|"stays"|""} fate
+ * @param {string} verdict
+ * @param {any} installed the machine's last install
  */
-function disk(d, largest, fate, verdict) {
+function disk(d, largest, fate, verdict, installed) {
   const bar = h('div.platter', { aria: { hidden: 'true' } }, segments(d).map((s) => {
     const share = s.size / d.size_bytes;
     const label = s.part ? s.part.fs_label || s.part.label || s.part.filesystem || s.part.type || '' : '';
-    const i = h(`i${s.part ? '' : '.free'}${share < 0.08 ? '.thin' : ''}`, { title: s.part ? partition(s.part) : `free, ${bytes(s.size)}` }, share < 0.08 ? '' : label);
+    const i = h(`i${s.part ? '' : '.free'}${share < 0.08 ? '.thin' : ''}`, { title: s.part ? s.part.number && partition(s.part) : `free, ${bytes(s.size)}` }, share < 0.08 ? '' : label);
     i.style.flex = `${share} 1 0`;
     return i;
   }));
   // Half of the width tells the size, so that a small disk can still be read.
   bar.style.width = `${(50 + 50 * d.size_bytes / (largest || d.size_bytes)).toFixed(1)}%`;
-  const facts = [d.transport, d.rotational === true ? 'rotating' : '', d.logical_sector > 512 ? `${d.logical_sector} B sectors` : '', d.removable ? 'removable' : '', d.read_only ? 'read-only' : '', d.name].filter(Boolean).join(' · ');
+  const facts = [d.transport, d.rotational && !virtual.includes(d.transport) ? 'rotating' : '', d.logical_sector > 512 ? `${d.logical_sector} B sectors` : '', d.removable ? 'removable' : '', d.read_only ? 'read-only' : '', d.name].filter(Boolean).join(' · ');
   return h(`li.disk${fate ? '.' + fate : ''}`, null,
     h('div.who', null, verdict && h('span.verdict', null, verdict), h('b', null, [bytes(d.size_bytes), d.model].filter(Boolean).join(' ')),
       d.serial && h('span.mono', null, d.serial), d.wwn && h('span.mono.soft', null, d.wwn),
       !d.serial && !d.wwn && d.path && h('span.mono', null, d.path), h('span.soft', null, facts)),
     bar,
-    h('div', { className: blank(d.contents) ? 'soft' : '' }, fate === 'dies' && !blank(d.contents) ? `On it now: ${contents(d.contents)}` : contents(d.contents)),
+    h('div', { className: blank(d.contents) ? 'soft' : '' }, fate === 'dies' && !blank(d.contents) ? `On it now: ${contents(d.contents, installed)}` : contents(d.contents, installed)),
     d.contents?.partitions?.length ? h('ul.parts', null, d.contents.partitions.map((/** @type {any} */ p) => h('li', null, partition(p)))) : null);
 }
 
-/** All disks of a machine. @param {any[]} disks @param {any} [eraseID] the one the plan erases */
-export function disks(disks, eraseID) {
+/** All disks of a machine. @param {any[]} disks @param {any} [eraseID] the one the plan erases @param {any} [installed] */
+export function disks(disks, eraseID, installed) {
   const largest = Math.max(...disks.map((d) => d.size_bytes));
   return h('ul.disks', null, disks.map((d) => {
     const dies = eraseID && (d.wwn || '') === (eraseID.wwn || '') && diskID(d) === diskID(eraseID) && d.size_bytes === eraseID.size_bytes;
-    return disk(d, largest, dies ? 'dies' : '', dies ? 'To be erased' : '');
+    return disk(d, largest, dies ? 'dies' : '', dies ? 'To be erased' : '', installed);
   }));
 }
 
-/** The disks of a plan: the one to erase, then the untouched ones. @param {any} plan */
-export function planDisks(plan) {
+/** The disks of a plan: the one to erase, then the untouched ones, folded if they are many. @param {any} plan @param {any} [installed] */
+export function planDisks(plan, installed) {
   const others = plan.untouched ?? [];
   const largest = Math.max(plan.erase.size_bytes, ...others.map((/** @type {any} */ d) => d.size_bytes));
-  return h('ul.disks', null, disk(plan.erase, largest, 'dies', 'Will be erased'), others.map((/** @type {any} */ d) => disk(d, largest, 'stays', 'Not touched')));
+  const stay = others.map((/** @type {any} */ d) => disk(d, largest, 'stays', 'Not touched', installed));
+  return h('ul.disks', null, disk(plan.erase, largest, 'dies', 'Will be erased', installed),
+    stay.length < 2 ? stay : h('li', null, h('details', null, h('summary', null, `${stay.length} other disks are not touched`), h('ul.disks', null, stay))));
 }

@@ -9,6 +9,8 @@ import { h, keep } from './html.js';
 const signs = { ok: ['✔', 'ok'], warn: ['!', 'warning'], fail: ['✘', 'failed'], skip: ['-', 'skipped'] };
 
 export class Page {
+  title = 'Doctor';
+
   constructor(root, app) {
     this.app = app;
     /** @type {any} */ this.found = null;

@@ -6,12 +6,15 @@ import { api, Refused } from './api.js';
 import { errorNote, show } from './dialogs.js';
 import { h, keep } from './html.js';
 import { imageName } from './imagename.js';
+import { stacking } from './sheet.js';
 import { bytes, plural, stamp, text } from './text.js';
 
 /** The largest file that can be an image, in bytes; the node refuses others, too. */
 const largest = 64 * 2 ** 30;
 
 export class Page {
+  title = 'Images';
+
   constructor(root, app) {
     this.app = app;
     /** @type {any} */ this.sending = null;
@@ -49,9 +52,10 @@ export class Page {
     this.bar = h('i');
     this.track = h('div.track', { hidden: true, role: 'progressbar', aria: { label: 'Upload', valuemin: '0', valuemax: '100' } }, this.bar);
     this.replaces = h('p.soft', { role: 'status' });
+    this.whyNot = h('span.soft');
     this.add = h('button.primary', { type: 'submit' }, 'Add image');
     this.stop = h('button', { type: 'button', hidden: true, onclick: () => this.sending?.abort() }, 'Stop');
-    return h('form.inside-more', { onsubmit: (/** @type {Event} */ e) => { e.preventDefault(); this.send(); } }, rows, this.replaces, this.wrong, h('div.actions', { data: { phase: 'installing' } }, this.add, this.stop, this.track));
+    return h('form.inside-more', { onsubmit: (/** @type {Event} */ e) => { e.preventDefault(); this.send(); } }, rows, this.replaces, this.wrong, h('div.actions', { data: { phase: 'installing' } }, this.add, this.stop, this.track, this.whyNot));
   }
 
   /** A name from the file's, unless one was typed. */
@@ -117,10 +121,11 @@ export class Page {
     const nodes = (this.app.store.cluster?.members ?? []).map((/** @type {any} */ m) => [m.name, m.described?.images ?? {}, m.reachable]);
     this.add.disabled = Boolean(why) || this.sending !== null;
     this.add.title = why;
+    keep(this.whyNot, why, () => why);
     keep(this.list, [images, nodes, why, this.app.store.known], () => images.length
-      ? h('table.plain', null, h('thead', null, h('tr', null, ['Name', 'System', 'Size', 'Stored', 'Digest', 'Source', 'Added', 'Used by', 'Nodes', ''].map((x) => h(x ? 'th' : 'td', x ? { scope: 'col' } : null, x)))),
+      ? stacking(h('table.plain', null, h('thead', null, h('tr', null, ['Name', 'System', 'Size', 'Stored', 'Digest', 'Source', 'Added', 'Used by', 'Nodes', ''].map((x) => h(x ? 'th' : 'td', x ? { scope: 'col' } : null, x)))),
         h('tbody', null, images.map((i) => h('tr', null, h('td', null, h('b', null, i.name)), h('td', null, system(i)), h('td', null, bytes(i.size_bytes)), h('td', null, bytes(i.stored_bytes)), h('td.mono', { title: i.digest }, i.digest.slice(0, 12)), h('td', null, i.source), h('td', null, stamp(i.created_at, this.app.store.now())), h('td', null, i.used_by ? plural(i.used_by, 'task', 'tasks') : ''), h('td', null, holders(i.digest, nodes)),
-          h('td.right', null, h('button.small', { type: 'button', disabled: Boolean(why), title: why, aria: { label: `Delete ${i.name}` }, onclick: () => this.remove(i) }, 'Delete'))))))
+          h('td.right', null, h('button.small', { type: 'button', disabled: Boolean(why), title: why, aria: { label: `Delete ${i.name}` }, onclick: () => this.remove(i) }, 'Delete')))))))
       : this.app.store.known && [h('p', null, text.empty.images), h('p.soft', null, text.empty.imagesHow)]);
     const running = [...this.running.values()];
     keep(this.imports, running, () => running.map((r) => h(r.error ? 'div.note.bad' : 'div.note', { data: { phase: 'installing' } }, r.error ? `${r.name}: ${r.error}` : `${r.name}: ${bytes(r.bytes_read)}${r.bytes_total ? ` of ${bytes(r.bytes_total)}` : ''} read`, !r.error && r.bytes_total > 0 && track(r))));

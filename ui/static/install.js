@@ -4,10 +4,13 @@
 // for machines that have not been seen.
 
 import { api, Refused } from './api.js';
+import { changedNote, Proof, secondNote, takenText } from './approval.js';
 import { planDisks } from './disks.js';
-import { errorNote, show } from './dialogs.js';
+import { show } from './dialogs.js';
+import { field, showError, textInput } from './fields.js';
 import { h, keep } from './html.js';
-import { bytes, contents, diskIDKind, diskName, plural, text } from './text.js';
+import { facts, openWith } from './sheet.js';
+import { bytes, diskName, localTimes, plural, secondBar } from './text.js';
 
 const macLike = /^([0-9a-f]{2}[:. -]?){5}[0-9a-f]{2}$/i;
 
@@ -16,32 +19,32 @@ const asMAC = (word) => (macLike.test(word) ? word.match(/[0-9a-f]{2}/gi).join('
 
 /** @param {any} app @param {"install"|"approve"|"create"} action @param {any} row */
 export function open(app, action, row) {
-  return new InstallDialog(app, action, row);
+  const needs = [row?.machine && api.machine(row.machine.id), row?.task && api.task(row.task.id), action !== 'approve' && api.presets()];
+  return openWith(needs, ([machine, task, list]) => new InstallDialog(app, action, row, { machine, task, presets: list?.presets ?? [] }));
 }
 
 class InstallDialog {
-  constructor(app, action, row) {
+  constructor(app, action, row, { machine, task, presets }) {
     this.app = app;
     this.action = action;
-    this.row = row;
-    /** @type {any} */ this.plan = null;
-    this.hash = '';
-    this.problem = '';
-    this.confirm = '';
-    /** @type {string[]} */ this.warnings = [];
+    this.full = machine;
+    /** The task to approve, or else the machine's previous one. */
+    this.task = task;
+    this.presets = presets;
+    this.machineID = machine?.id;
+    /** The node's preview, or the task to approve. @type {any} */ this.offer = {};
     /** @type {string[]} */ this.changed = [];
     this.busy = false;
     this.stale = false;
+    /** What somebody else has done that leaves nothing to do here. */
     this.moved = '';
-    this.fields = {};
+    this.followed = this.watched();
+    this.inputs = {};
     this.wrong = h('div');
     this.notice = h('div');
     this.place = h('div', { aria: { live: 'polite' } });
-    this.typed = h('input', { type: 'text', autocomplete: 'off', spellcheck: false, id: 'proof', oninput: () => this.buttons(), aria: { describedby: 'proof-hint' } });
-    this.proofHint = h('span.hint', { id: 'proof-hint' });
-    this.proofLabel = h('label', { htmlFor: 'proof' });
-    this.proofField = h('div.field', { hidden: true }, this.proofLabel, this.typed, this.proofHint);
-    this.later = h('button', { type: 'button', onclick: () => this.send(false) }, 'Create task, approve later');
+    this.proof = new Proof('To erase it', () => this.buttons(), () => this.go.click());
+    this.later = h('button', { type: 'button', onclick: () => this.send(false) });
     this.go = h('button.danger', { type: 'button', data: { confirm: 'erase' }, onclick: () => this.send(true) });
     this.form = action === 'approve' ? null : this.makeForm();
     const title = { install: `Install ${row?.name}`, approve: `Approve the install of ${row?.name}?`, create: 'New install' }[action];
@@ -50,7 +53,7 @@ class InstallDialog {
     app.socket.addEventListener('link', this.onframe);
     this.dialog = show({
       title, cancel: 'Close', buttons: [action === 'approve' ? null : this.later, this.go].filter(Boolean),
-      body: [this.form, this.notice, this.place, this.proofField, this.wrong],
+      body: [this.form, this.notice, this.place, this.proof.element, this.wrong],
       closed: () => {
         app.store.removeEventListener('frame', this.onframe);
         app.socket.removeEventListener('link', this.onframe);
@@ -58,53 +61,74 @@ class InstallDialog {
         clearTimeout(this.timer);
       },
     });
-    if (action === 'approve') { this.read(row.task); this.doubts(); } else this.preview();
-    if (action === 'approve') (this.proofField.hidden ? this.go : this.typed).focus();
+    if (action === 'approve') {
+      this.set(task);
+      (this.proof.element.hidden ? this.go : this.proof.input).focus();
+    } else {
+      this.usePreset();
+      this.refresh();
+    }
   }
 
   makeForm() {
     const images = [...this.app.store.images.values()];
-    const m = this.row?.machine;
-    const before = this.row?.task;
+    const m = this.full, before = this.task;
     // The plan shown is out of date until the node answers.
     const change = () => {
       clearTimeout(this.timer);
+      this.asking?.abort();
       this.stale = true;
+      this.machineID = this.machine()?.id;
       this.buttons();
-      this.timer = setTimeout(() => this.preview(), 250);
+      this.timer = setTimeout(() => this.refresh(), 250);
     };
-    const field = (/** @type {string} */ name, /** @type {string} */ label, /** @type {any} */ input, hint = '') => {
-      input.id = `f-${name}`;
+    const entry = (/** @type {string} */ name, /** @type {string} */ label, /** @type {any} */ input, hint = '') => {
       input.addEventListener('input', change);
-      const wrong = h('span.wrong', { id: `w-${name}` });
-      if (hint || wrong) input.setAttribute('aria-describedby', `w-${name} h-${name}`);
-      this.fields[name] = { input, wrong };
-      return h('div.field', null, h('label', { htmlFor: input.id }, label), input, h('span.hint', { id: `h-${name}` }, hint), wrong);
+      this.inputs[name] = input;
+      return field(name, label, input, hint);
     };
-    const spot = (/** @type {any} */ p) => h('input', { type: 'text', autocomplete: 'off', spellcheck: false, ...p });
-    const target = this.action === 'create' && field('target_mac', 'Machine', spot({ placeholder: '52:54:00:12:34:56', list: 'known' }), 'Any MAC address, or the name or serial number of a known machine.');
-    const image = field('os_type', 'Image', h('select', null, images.map((i) => h('option', { value: i.name, selected: i.name === before?.image }, `${i.name}  (${bytes(i.size_bytes)})`))),
+    const target = this.action === 'create' && entry('target_mac', 'Machine', textInput({ placeholder: '52:54:00:12:34:56', list: 'known' }), 'Any MAC address, or the name or serial number of a known machine.');
+    const preset = this.presets.length > 0 && entry('preset', 'Preset', h('select', { oninput: () => this.usePreset() }, h('option', { value: '' }, 'None'),
+      this.presets.map((p) => h('option', { value: p.name, selected: Boolean(p.default) }, p.name))));
+    const image = entry('os_type', 'Image', h('select', null, images.map((i) => h('option', { value: i.name, selected: i.name === before?.image }, `${i.name}  (${bytes(i.size_bytes)})`))),
       images.length ? '' : 'No images yet: add one under Images, or on the node with lpmos image import.');
-    const host = field('network_config.hostname', 'Host name', spot({ value: before?.network_config?.hostname ?? '', placeholder: m?.name ?? 'the machine\'s serial' }), 'Leave empty to use the machine’s name.');
-    const keys = field('network_config.ssh_keys', 'SSH keys', h('textarea', { rows: 2, placeholder: 'ssh-ed25519 AAAA… one per line', spellcheck: false, value: (before?.network_config?.ssh_keys ?? []).join('\n') }));
-    const disk = m
-      ? field('disk_layout.disk', 'Disk', h('select', null, h('option', { value: '' }, 'The smallest that fits'), (m.summary?.disks ?? []).map((/** @type {any} */ d) => h('option', { value: d.id }, [bytes(d.size_bytes), d.model, d.id, d.contents_text && `(${d.contents_text})`].filter(Boolean).join(' ')))))
-      : field('disk_layout.disk', 'Disk', spot({ placeholder: 'serial number, WWN or a rule' }), 'Leave empty for the smallest that fits. Example rules: largest, nvme, ssd <1TB, model=BOSS, not usb. You approve when the disk is known.');
-    const keepRoot = field('disk_layout.keep_root_size', 'Do not grow the root partition', h('input', { type: 'checkbox' }));
+    // A finished install has named the machine, which may have been renamed since.
+    const host = entry('network_config.hostname', 'Host name', textInput({ value: before?.status === 'completed' ? '' : before?.network_config?.hostname, placeholder: m?.name ?? 'the machine’s name' }));
+    const keys = entry('network_config.ssh_keys', 'SSH keys', h('textarea', { rows: 2, spellcheck: false }),
+      preset ? '' : ['To type them only once, ', h('a', { href: '#/presets', onclick: () => this.dialog.close() }, 'create a preset'), '.']);
+    const disk = m?.inventory
+      ? entry('disk_layout.disk', 'Disk', h('select', null, h('option', { value: '' }), (m.summary?.disks ?? []).map((/** @type {any} */ d) => h('option', { value: d.id }, [bytes(d.size_bytes), d.model, d.id, d.contents_text && `(${d.contents_text})`].filter(Boolean).join(' ')))))
+      : entry('disk_layout.disk', 'Disk', textInput(), 'A serial number, a WWN or a rule: largest, nvme, ssd <1TB, model=BOSS, not usb. You approve when the disk is known.');
+    const keepRoot = entry('disk_layout.keep_root_size', 'Do not grow the root partition', h('input', { type: 'checkbox' }));
     keepRoot.className = 'check';
     keepRoot.prepend(keepRoot.querySelector('input'));
-    const net = field('network_config.config', 'Network configuration', h('textarea', { rows: 3, spellcheck: false, placeholder: 'version: 2\nethernets: …' }), 'cloud-init, version 2. Leave empty for DHCP.');
-    const user = field('user_data', 'User data', h('textarea', { rows: 3, spellcheck: false, placeholder: '#cloud-config' }), 'Passed to cloud-init unchanged.');
-    this.more = h('details', null, h('summary', null, 'Network and first boot'), h('div.inside-more', null, h('div.pair', null, net, user), keepRoot));
+    const net = entry('network_config.config', 'Network configuration', h('textarea', { rows: 3, spellcheck: false }), 'cloud-init, version 2.');
+    const user = entry('user_data', 'User data', h('textarea', { rows: 3, spellcheck: false }), 'Passed to cloud-init unchanged.');
+    const more = h('details', null, h('summary', null, 'Network and first boot'), h('div.inside-more', null, h('div.pair', null, net, user), keepRoot));
     const known = this.action === 'create' && h('datalist', { id: 'known' }, [...this.app.store.machines.values()].slice(0, 200).map((x) => h('option', { value: x.ids?.macs?.[0] ?? x.name }, x.name)));
-    return [target, known, h('div.pair', null, image, disk), h('div.pair', null, host, keys), this.more];
+    return [target, known, h('div.pair', null, preset, image, disk), h('div.pair', null, host, keys), more];
   }
 
-  value(name) { return this.fields[name]?.input.value.trim() ?? ''; }
+  value(name) { return this.inputs[name]?.value.trim() ?? ''; }
+
+  /** Shows what the chosen preset gives to the fields that are left empty. */
+  usePreset() {
+    const p = this.presets.find((x) => x.name === this.value('preset')) ?? {};
+    const from = `from preset ${p.name}`;
+    if (this.app.store.images.has(p.image)) this.inputs['os_type'].value = p.image;
+    const disk = this.inputs['disk_layout.disk'], rule = this.full?.disk || p.disk || 'The smallest that fits';
+    if (disk.options) disk.options[0].text = rule; else disk.placeholder = rule;
+    Object.assign(this.inputs['disk_layout.keep_root_size'], { checked: Boolean(p.keep_root_size), disabled: Boolean(p.keep_root_size) });
+    const keys = this.inputs['network_config.ssh_keys'];
+    keys.placeholder = p.ssh_keys?.length ? `${plural(p.ssh_keys.length, 'key', 'keys')} ${from}` : 'ssh-ed25519 AAAA… one per line';
+    keys.defaultValue = p.ssh_keys?.length ? '' : (this.task?.network_config?.ssh_keys ?? []).join('\n'); // typed keys stay
+    this.inputs['network_config.config'].placeholder = p.network || p.network_config ? from : 'DHCP';
+    this.inputs['user_data'].placeholder = p.user_data ? from : '#cloud-config';
+  }
 
   /** The machine that is meant, if this node knows it. */
   machine() {
-    if (this.row?.machine) return this.row.machine;
+    if (this.full) return this.full;
     const v = this.value('target_mac').toLowerCase();
     if (!v) return null;
     for (const m of this.app.store.machines.values()) {
@@ -118,100 +142,92 @@ class InstallDialog {
     const image = this.app.store.images.get(this.value('os_type'));
     const composed = image && [image.os_type, image.os_version].filter(Boolean).join('-') === image.name;
     const lines = this.value('network_config.ssh_keys').split('\n').map((l) => l.trim()).filter(Boolean);
-    const m = this.machine();
     return {
-      ...(m ? { machine_id: m.id } : { target_mac: asMAC(this.value('target_mac')) }),
+      preset: this.value('preset') || undefined,
+      ...(this.machineID ? { machine_id: this.machineID } : { target_mac: asMAC(this.value('target_mac')) }),
       os_type: composed ? image.os_type : image?.name ?? '', os_version: composed ? image.os_version : '',
-      disk_layout: { disk: this.value('disk_layout.disk') || undefined, keep_root_size: this.fields['disk_layout.keep_root_size'].input.checked || undefined },
+      disk_layout: { disk: this.value('disk_layout.disk') || undefined, keep_root_size: this.inputs['disk_layout.keep_root_size'].checked || undefined },
       network_config: { hostname: this.value('network_config.hostname') || undefined, ssh_keys: lines.length ? lines : undefined, config: this.value('network_config.config') || undefined },
       user_data: this.value('user_data') || undefined,
     };
   }
 
-  /** Asks the node what would be destroyed and written, without creating a task. */
-  async preview(changed = []) {
+  /** Asks the node what would be erased and written. It changes nothing. */
+  async refresh(changed = []) {
     this.asking?.abort();
-    const asking = this.asking = new AbortController();
-    this.changed = changed;
-    this.set(null, '', '');
-    const spec = this.spec();
-    if (!spec.os_type || (!spec.machine_id && !macLike.test(spec.target_mac))) {
-      this.clearErrors();
-      return;
-    }
+    const { signal } = this.asking = new AbortController();
+    const spec = this.form && this.spec();
+    const incomplete = spec && (!spec.os_type || (!spec.machine_id && !macLike.test(spec.target_mac)));
+    this.stale = true;
+    this.buttons();
     try {
-      const got = await api.plan(spec, asking.signal);
-      this.clearErrors();
-      this.set(got.plan, got.plan_hash, got.problem, got.confirm, warningsOf(got));
+      const offer = incomplete ? {} : await (spec ? api.plan(spec, signal) : api.task(this.task.id));
+      if (signal.aborted) return;
+      showError(this.dialog, this.wrong);
+      this.set(offer, changed);
     } catch (e) {
-      if (!asking.signal.aborted) this.fail(e);
+      if (signal.aborted) return;
+      this.set({});
+      this.fail(e);
     }
   }
 
-  /** Takes the plan of a task that waits. */
-  read(task) {
-    this.set(task.plan, task.plan_hash, task.problem, task.confirm, this.warnings);
-  }
-
-  /** Warnings come only with a single task, not with lists. */
-  async doubts() {
-    try {
-      this.warnings = warningsOf(await api.task(this.row.task.id));
-      this.paint();
-    } catch { /* the plan can be read without */ }
-  }
-
-  set(plan, hash, problem, confirm = '', warnings = []) {
-    if (hash !== this.hash) this.typed.value = '';
+  set(offer, changed = []) {
+    if (offer.plan_hash !== this.offer.plan_hash) this.proof.input.value = '';
     this.stale = false;
-    this.plan = plan;
-    this.hash = hash;
-    this.problem = problem;
-    this.confirm = confirm;
-    this.warnings = warnings;
-    this.paint();
+    this.offer = offer;
+    this.changed = changed;
+    const hostname = offer.plan?.first_boot?.hostname;
+    if (this.form && hostname && !this.value('network_config.hostname')) this.inputs['network_config.hostname'].placeholder = hostname;
+    this.follow();
+  }
+
+  /** What the offer depends on, as far as the socket tells. */
+  watched() {
+    const { machines, tasks } = this.app.store;
+    const m = machines.get(this.machineID), t = tasks.get(this.task?.id);
+    return JSON.stringify(this.action === 'approve' ? [t?.plan_hash, t?.first_word?.by] : [m?.reported_at, m?.actions]);
   }
 
   /** Handles changes that arrive while the dialog is open. */
   follow() {
-    const t = this.action === 'approve' ? this.app.store.tasks.get(this.row.task.id) : null;
-    if (this.action === 'approve' && !this.busy) {
-      if (!t) this.moved = 'This task has just been deleted.';
-      else if (!t.actions.includes('approve')) this.moved = `This task can no longer be approved: ${t.phase_text}.`;
-      else if (t.plan_hash !== this.hash) {
-        this.changed = ['the machine reported again and its plan has changed'];
-        this.read(t);
-        return;
-      }
+    if (this.busy) return;
+    const t = this.app.store.tasks.get(this.task?.id);
+    if (this.form) this.moved = takenText(this.app.store, this.machineID);
+    else if (!t) this.moved = 'This task has just been deleted.';
+    else this.moved = t.actions?.includes('approve') ? '' : `This task can no longer be approved: ${localTimes(t.phase_text, this.app.store.now())}.`;
+    if (!this.moved && this.followed !== this.watched()) {
+      this.followed = this.watched();
+      if (!this.form) this.refresh(t.plan_hash === this.offer.plan_hash ? this.changed : ['the machine reported again and its plan has changed']);
+      else if (!this.plan) this.refresh(); // a plan on the screen is not swapped under the reader
     }
     this.paint();
   }
 
-  /** Whether something would be lost, as the node says: then the serial has to be typed. */
-  get needsProof() { return Boolean(this.plan) && Boolean(this.confirm); }
+  /** The plan, if it can be approved now. */
+  get plan() { return this.offer.restart ? null : this.offer.plan; }
+
+  /** Why this user's approval would be refused, or "". */
+  get barred() { return this.offer.second?.after === 0 ? secondBar(this.offer.first_word?.by, this.app.socket.who) : ''; }
 
   paint() {
-    keep(this.notice, [this.moved, this.changed], () => [
-      this.moved && h('p.note', { role: 'alert' }, this.moved),
-      this.changed.length > 0 && h('div.note', { role: 'alert' }, h('p', null, 'Nothing was done, because the plan has changed. Review it again:'), h('ul', null, this.changed.map((c) => h('li', null, c)))),
-    ]);
-    keep(this.place, [this.plan, this.problem, this.action, this.warnings], () => [
-      this.warnings.length > 0 && h('div.note', null, this.warnings.map((w) => h('p', null, w))),
-      this.plan ? this.drawPlan() : this.problem && h('p.note', null, this.problem)]);
-    this.proofField.hidden = !this.needsProof;
-    if (this.needsProof) {
-      const kind = diskIDKind(this.plan.erase);
-      this.proofLabel.textContent = `To erase it, type the last 4 characters of its ${kind}`;
-      this.proofHint.textContent = `Disk contents: ${contents(this.plan.erase.contents)}. Its ${kind}: ${this.confirm}`;
-    }
+    const o = this.offer, warnings = warningsOf(o);
+    keep(this.notice, [this.moved, this.changed], () => [this.moved && h('p.note.bad', { role: 'alert' }, this.moved), changedNote(this.changed)]);
+    this.place.hidden = Boolean(this.moved);
+    keep(this.place, [o.plan_hash, o.problem, o.restart, o.second, o.first_word, warnings], () => [
+      warnings.length > 0 && h('div.note', null, warnings.map((w) => h('p', null, w))),
+      o.problem && h('p.note', null, o.problem),
+      o.restart && o.plan && restartSteps(this.machine()),
+      this.plan && [secondNote(o.second, o.first_word?.by, this.barred), this.drawPlan()]]);
+    this.proof.ask(this.plan && !this.barred && !this.moved ? o : null, this.full?.installed);
     this.buttons();
   }
 
   drawPlan() {
     const p = this.plan;
     const fb = p.first_boot ?? {};
-    const m = this.row?.machine;
-    const facts = [
+    const m = this.full;
+    const settings = [
       ['Pairing code', m?.pairing_code && `${m.pairing_code}, should match its console`],
       ['Image', `${p.image.name}, ${bytes(p.image.size_bytes)}, ${p.image.digest.slice(0, 12)}`],
       ['Host name', fb.hostname],
@@ -219,31 +235,27 @@ class InstallDialog {
       ['Network', fb.network_config ? 'custom' : 'DHCP'],
       ['User data', fb.user_data ? 'custom' : ''],
       ['Root partition', p.notes?.length ? '' : p.layout?.grow_root ? 'grows to the end of the disk' : 'same size as in the image'],
-    ].filter(([, v]) => v);
+    ];
     return [
-      h('h3', null, 'Disks'), planDisks(p),
+      h('h3', null, 'Disks'), planDisks(p, m?.installed),
       p.notes?.length ? h('div.soft', null, p.notes.map((/** @type {string} */ n) => h('p', null, n))) : null,
-      m?.troubles?.length ? h('div.note', null, m.troubles.map((/** @type {string} */ t) => h('p', null, t))) : null,
+      m?.troubles?.length ? h('div.note', null, m.troubles.map((/** @type {string} */ t) => h('p', null, localTimes(t, this.app.store.now())))) : null,
       p.warnings?.length ? h('div.note', null, p.warnings.map((/** @type {string} */ w) => h('p', null, w))) : null,
-      this.action === 'approve' ? h('dl.facts', null, facts.map(([k, v]) => [h('dt', null, k), h('dd', null, v)])) : null,
+      this.action === 'approve' ? facts(settings) : null,
     ];
   }
 
   buttons() {
-    const why = this.app.why();
-    const p = this.plan;
-    const proven = !this.needsProof || this.typed.value.trim().toLowerCase() === this.confirm.slice(-4).toLowerCase();
+    const why = this.app.why() || this.moved || this.barred;
+    const p = this.plan, first = this.offer.second?.after === 0 && !this.offer.first_word;
     this.go.hidden = !p;
-    if (p) {
-      const label = `Erase ${diskName(p.erase)} and install ${p.image.name}`;
-      if (this.go.textContent !== label) this.go.textContent = label;
-    }
-    this.go.disabled = Boolean(why) || this.busy || this.stale || !proven || Boolean(this.moved);
-    this.go.title = why || (proven ? '' : `Type the last 4 characters of the ${diskIDKind(p.erase)} first.`);
-    const spec = this.form ? this.spec() : null;
-    this.later.disabled = Boolean(why) || this.busy || !spec?.os_type || !(spec.machine_id || spec.target_mac);
+    const label = p && (first ? `Give the first approval to erase ${diskName(p.erase)}` : `Erase ${diskName(p.erase)} and install ${p.image.name}`);
+    keep(this.go, label, () => label);
+    this.go.title = why || this.proof.missing;
+    this.go.disabled = Boolean(this.go.title) || this.busy || this.stale;
+    this.later.disabled = Boolean(why) || this.busy || !this.value('os_type') || !(this.machineID || this.value('target_mac'));
     this.later.title = why;
-    this.later.textContent = p || this.row?.machine ? 'Create task, approve later' : 'Create task';
+    keep(this.later, Boolean(p), () => (p ? 'Create task, approve later' : 'Create task'));
     this.later.className = p ? '' : 'primary';
   }
 
@@ -252,55 +264,28 @@ class InstallDialog {
     if (this.busy) return;
     this.busy = true;
     this.buttons();
-    const hash = this.hash, confirm_serial = this.needsProof ? this.typed.value.trim() : undefined;
+    const hash = this.offer.plan_hash, confirm_serial = this.proof.typed;
     try {
-      if (this.action === 'approve') await api.decide(this.row.task.id, { approved: true, plan_hash: hash, confirm_serial });
+      if (this.action === 'approve') await api.decide(this.task.id, { approved: true, plan_hash: hash, confirm_serial });
       else await api.create({ ...this.spec(), ...(approve ? { approve: { plan_hash: hash, confirm_serial } } : {}) });
       this.dialog.close();
     } catch (e) {
       this.busy = false;
-      if (e instanceof Refused && e.status === 412) await this.again(e.changed.length ? e.changed : [e.message]);
+      if (e instanceof Refused && e.status === 412) await this.refresh(e.changed.length ? e.changed : [e.message]);
       else this.fail(e);
     }
   }
 
-  /** The plan has changed: show the new one for approval. */
-  async again(changed) {
-    if (this.action !== 'approve') return this.preview(changed);
-    this.changed = changed;
-    try {
-      const t = await api.task(this.row.task.id);
-      this.typed.value = '';
-      this.read(t);
-    } catch (e) {
-      this.fail(e);
-    }
-  }
-
-  clearErrors() {
-    this.wrong.replaceChildren();
-    for (const { input, wrong } of Object.values(this.fields)) {
-      input.removeAttribute('aria-invalid');
-      wrong.textContent = '';
-    }
-  }
-
-  /** Puts each refusal at the field it is about, the rest at the end. */
   fail(e) {
-    this.clearErrors();
-    let placed = false;
-    for (const f of e instanceof Refused ? e.fields : []) {
-      const name = f.location.replace(/^body\./, '').replace(/\[\d+\]$/, '');
-      const field = this.fields[name === 'machine_id' ? 'target_mac' : name === 'os_version' ? 'os_type' : name];
-      if (!field) continue;
-      field.input.setAttribute('aria-invalid', 'true');
-      field.wrong.textContent = f.message;
-      if (this.more?.contains(field.input)) this.more.open = true;
-      placed = true;
-    }
-    if (!placed) this.wrong.replaceChildren(errorNote(e));
-    this.buttons();
+    this.follow();
+    if (!this.moved) showError(this.dialog, this.wrong, e);
   }
+}
+
+/** How to install a machine that is not running the agent. @param {any} m */
+function restartSteps(m) {
+  return h('div.note.steps', null, h('p', null, h('b', null, `${m?.name ?? 'The machine'} ${m?.installed ? 'runs its own system' : 'is not running the agent'}.`), ' Nothing is erased yet.'),
+    h('ol', null, ['Create the task.', 'Restart the machine, so that it netboots and reports its disks.', 'Review which disk is erased, and approve.'].map((step) => h('li', null, step))));
 }
 
 /** What to know beside the plan. @param {any} answer a preview or a task @returns {string[]} */

@@ -26,7 +26,7 @@ export const text = {
     install: 'Install…', approve: 'Review…', reject: 'Reject', retry: 'Retry', cancel: 'Cancel task',
     delete: 'Delete task', forget: 'Forget machine', resolve: 'Resolve…',
     boot: 'Boot once…', cancel_boot: 'Cancel one-time boot…',
-    protect: 'Protect', unprotect: 'Unprotect…', release: 'Release…',
+    protect: 'Protect', unprotect: 'Unprotect…', release: 'Release…', edit: 'Edit…',
   },
   link: {
     live: 'live', catching: 'catching up', reconnecting: 'reconnecting', offline: 'offline', connecting: 'connecting',

@@ -3,7 +3,7 @@
 // why it is stalled, if it is.
 
 import { h } from './html.js';
-import { clock, duration, stamp, text } from './text.js';
+import { clock, duration, localTimes, stamp, text } from './text.js';
 
 /** The "stalled" badge. */
 export function stalledSign() { return h('b.stalled', null, h('i', { aria: { hidden: 'true' } }), text.stalled); }
@@ -14,15 +14,15 @@ export function stallNote(s, now) {
     h('p.soft', null, text.stalledSince(stamp(s.since, now)), s.node && ` Seen by node ${s.node}.`));
 }
 
-/** The newest boot as a line of milestones; all that was seen, and the boots before, on demand. @param {any[]} all oldest first */
-export function timeline(all) {
+/** The newest boot as a line of milestones; all that was seen, and the boots before, on demand. @param {any[]} all oldest first @param {boolean} [titled] */
+export function timeline(all, titled = true) {
   const t = text.timeline;
-  if (!all.length) return [h('h2', null, t.title), h('p.soft', null, text.empty.timeline)];
+  if (!all.length) return [titled && h('h2', null, t.title), h('p.soft', null, text.empty.timeline)];
   const from = Math.max(0, all.findLastIndex((m) => m.begins && m.milestone === 'asks'));
   const line = all.slice(from).filter((m) => m.milestone || m.stall);
   const longest = Math.max(1, ...line.map((m) => m.waited ? 0 : m.took_ms ?? 0));
   const before = all.slice(0, from);
-  return [h('h2', null, t.title),
+  return [titled && h('h2', null, t.title),
     line.length && h('ol.way-line', { tabIndex: 0, aria: { label: t.title } }, line.map((m) => stop(m, longest))),
     h('details', null, h('summary', null, `${t.every} (${all.length - from})`), seen(all.slice(from))),
     from > 0 && h('details', null, h('summary', null, `${t.before} (${before.filter((m) => m.milestone === 'asks').length || 1})`), seen(before))];
@@ -38,12 +38,12 @@ function stop(m, longest) {
     m.stall && m.hint ? stalledSign() : h('b', null, t[m.milestone || m.step] ?? m.milestone),
     h('span.took', null, m.took_ms > 0 && [h('span.span', { aria: { hidden: 'true' } }, !m.waited && bar), h('span', null, took(m.took_ms)),
       m.slowest && h('em', null, t.slowest), m.waited && h('em.soft', null, t.waited)]),
-    h('span', null, m.text, m.hint && h('span.soft', null, ` ${text.whatToDo}: ${m.hint}`), node(m)));
+    h('span', null, localTimes(m.text, Date.parse(m.at)), m.hint && h('span.soft', null, ` ${text.whatToDo}: ${m.hint}`), node(m)));
 }
 
 /** Every moment, the newest first. @param {any[]} all */
 function seen(all) {
-  return h('ol.lines.kinds', { tabIndex: 0, aria: { label: text.timeline.every } }, [...all].reverse().map((m) => h('li', null, h('time', { title: m.at }, clock(m.at)), h('span.kind', null, m.source), h('span', null, m.text, node(m)))));
+  return h('ol.lines.kinds', { tabIndex: 0, aria: { label: text.timeline.every } }, [...all].reverse().map((m) => h('li', null, h('time', { title: m.at }, clock(m.at)), h('span.kind', null, m.source), h('span', null, localTimes(m.text, Date.parse(m.at)), node(m)))));
 }
 
 /** The node that saw it, if not this one. @param {any} m */

@@ -3,34 +3,20 @@
 
 import { api } from './api.js';
 import { h, keep } from './html.js';
+import { reloadOn } from './reload.js';
 import { text } from './text.js';
 import { stallNote, timeline } from './timeline.js';
 
 export class Page {
   constructor(root, app, mac) {
     this.app = app;
-    this.mac = mac;
+    this.title = this.mac = mac;
     /** @type {any} */ this.activity = null;
     this.problem = '';
     this.notes = h('div');
     this.card = h('section.card');
     root.replaceChildren(h('article.sheet', null, h('header', null, h('a.crumb', { href: '#/network' }, '← Network'), h('h1', null, h('span.mono', null, mac)), this.notes), this.card));
-    this.onframe = (/** @type {any} */ e) => {
-      const f = e.detail;
-      if (f.type === 'sighting' && f.mac === mac || f.type === 'snapshot' || f.type === 'resumed' || f.machine?.ids?.macs?.includes(mac)) this.later();
-    };
-    app.store.addEventListener('frame', this.onframe);
-    this.load();
-  }
-
-  leave() {
-    this.app.store.removeEventListener('frame', this.onframe);
-    clearTimeout(this.timer);
-  }
-
-  later() {
-    clearTimeout(this.timer);
-    this.timer = setTimeout(() => this.load(), 250);
+    this.leave = reloadOn(app.store, (f) => f.type === 'sighting' && f.mac === mac || f.machine?.ids?.macs?.includes(mac), () => this.load()).stop;
   }
 
   async load() {

@@ -1,0 +1,257 @@
+// The pages and dialogs about one machine, and the audit, access and network pages.
+// The tests share one node and one tab, each with machines of its own. LPMOS_SHOTS=DIR saves screenshots.
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { createRequire } from 'node:module';
+import { after, afterEach, before, test } from 'node:test';
+import { launch } from './browser.mjs';
+import { startNode } from './node.mjs';
+
+const key = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGb5uOq3o1m0bV6kqk0m1r8Yw3P2m5Xo7n9cQe4sT1uV team';
+const errors = [];
+let browser, node, page;
+
+before(async () => {
+  [browser, node] = await Promise.all([launch(), startNode({ machines: 12, phase: 'discovered' })]);
+  page = await browser.newPage({ viewport: { width: 1280, height: 800 }, timezoneId: 'Europe/Berlin' });
+  page.on('pageerror', (e) => errors.push(String(e)));
+  await page.goto(node.url);
+  await page.evaluate(await readFile(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8'));
+});
+afterEach(async () => {
+  await page.evaluate(() => document.querySelector('dialog')?.close());
+  await page.unrouteAll();
+  assert.deepEqual(errors.splice(0), []);
+});
+after(() => browser.close());
+
+const go = (hash) => page.evaluate((h) => { location.hash = h; }, hash);
+const sees = (where, hasText) => page.locator(where, { hasText }).first().waitFor();
+const fill = (name, value) => page.fill(`[id="f-${name}"]`, value);
+const act = (action) => page.click(`#page [data-act=${action}]`);
+const closed = () => page.waitForSelector('dialog', { state: 'detached' });
+const erase = 'dialog [data-confirm=erase]';
+
+async function openMachine(n, phase) {
+  if (phase) await node.run('add', { machine: n, phase });
+  await go(`#/m/m-${n}`);
+  await sees('.machine .disk', `LAB-${n}-D1`);
+}
+
+/** Changes the node's answers on their way to the page. */
+const alter = (path, change) => page.route(`**/api/v1/${path}`, async (route) => {
+  const json = await node.api(path, route.request().postDataJSON() ?? undefined);
+  change(json);
+  await route.fulfill({ json });
+});
+
+/** Checks the dialog, or else the page, for overflow, and with axe on a dark phone and a light desktop. */
+async function looksRight(name) {
+  for (const [width, colorScheme] of [[320], [360, 'dark'], [721], [1920], [1280, 'light']]) {
+    await page.setViewportSize({ width, height: 800 });
+    if (colorScheme) await page.emulateMedia({ colorScheme });
+    if (colorScheme && process.env.LPMOS_SHOTS) await page.screenshot({ path: `${process.env.LPMOS_SHOTS}/${name}-${width}.png`, fullPage: !await page.$('dialog') });
+    const found = await page.evaluate(async (withAxe) => {
+      const root = document.querySelector('dialog') ?? document.querySelector('#page');
+      const wide = [root, ...root.querySelectorAll('.card, .wide, .inside, button')].filter((el) => el.scrollWidth > el.clientWidth + 1);
+      const { violations = [] } = withAxe ? await window.axe.run(root, { resultTypes: ['violations'] }) : {};
+      return [...wide.map((el) => `too wide: ${el.outerHTML.slice(0, 120)}`), ...violations.map((v) => `${v.id}: ${v.nodes[0].html}`)];
+    }, Boolean(colorScheme));
+    assert.deepEqual(found, [], `${name} at ${width} px`);
+  }
+}
+
+test('an installed machine is described by its image and by the browser’s clock', async () => {
+  await alter('machines/m-20', (m) => Object.assign(m.inventory.disks[0], { transport: 'virtio', rotational: true }));
+  await openMachine(20, 'installed');
+  const disk = await page.textContent('.disk');
+  assert.match(disk, /debian-12, installed by LPMOS at (2026-03-14 )?13:/);
+  assert.doesNotMatch(disk, /empty|rotating/);
+  assert.equal(await page.$('.disk:first-child .free'), null);
+  assert.deepEqual((await page.innerText('.machine > header')).match(/came up.*?\d\d:/gi), ['Came up from its own disk at 13:']);
+  assert.ok(await page.isHidden('.way-line'), 'the timeline is folded');
+  assert.deepEqual((await page.locator('#page [data-act]').allTextContents()).slice(-2), ['Delete task', 'Forget machine']);
+});
+
+test('a one-time boot marks no disk for erasing and suggests no install', async () => {
+  await openMachine(21, 'installed');
+  await node.api('machines/m-21/boot', { profile: 'rescue' });
+  await sees('.note', 'Boots rescue once');
+  assert.equal(await page.$('.disk.dies, #page .primary'), null);
+  assert.doesNotMatch(await page.textContent('#page'), /UTC/);
+  await go('#/?q=web-21');
+  await sees('tr[data-key="m/m-21"]', 'rescue');
+  assert.doesNotMatch(await page.innerText('tr[data-key="m/m-21"]'), /Install…|UTC/);
+});
+
+test('the way back keeps the list’s filter', async () => {
+  await go('#/?q=lab-11');
+  await page.click('tr[data-key="m/m-11"] .c-name a');
+  assert.equal(await page.getAttribute('.crumb', 'href'), '#/?q=lab-11');
+});
+
+test('a system that stops answering says for how long', async () => {
+  await openMachine(22, 'installed');
+  await node.step('unseen', ['m-22']);
+  await sees('.headline', /not seen for \d+ /);
+  await sees('.note.bad', 'last answered');
+  assert.equal(await page.$('.note.good'), null);
+});
+
+test('a running machine is told to restart before any serial is asked for', async () => {
+  await openMachine(23, 'installed');
+  await act('install');
+  await sees('dialog .steps', 'web-23 runs its own system');
+  assert.ok(await page.isHidden('#proof') && await page.isHidden(erase));
+  await page.click('dialog .primary');
+  await closed();
+  assert.equal((await node.taskOf('m-23')).status, 'ready');
+});
+
+test('an install warns that nobody could log in, and refuses broken settings at their fields', async () => {
+  await openMachine(1);
+  await act('install');
+  await sees('dialog .note', 'log in');
+  await page.click('dialog summary');
+  for (const [name, value] of [['network_config.config', 'ethernets: [oops'], ['network_config.ssh_keys', 'ssh-rsa oops']]) {
+    await fill(name, value);
+    await sees(`[id="w-${name}"]`, /./);
+    assert.ok(await page.isHidden(erase), name);
+    await fill(name, '');
+  }
+});
+
+test('an open install dialog notices a colleague’s install', async () => {
+  await openMachine(2);
+  await act('install');
+  await page.waitForSelector(`${erase}:enabled`);
+  const wish = { machine_id: 'm-2', os_type: 'tiny' };
+  const task = await node.api('tasks', { ...wish, approve: { plan_hash: (await node.api('plan', wish)).plan_hash } });
+  await sees('dialog [role=alert]', 'anna is already installing tiny');
+  assert.deepEqual(await page.locator('dialog footer button:enabled').allTextContents(), ['Close']);
+  await node.api(`tasks/${task.id}/cancel`, {});
+  await page.waitForSelector(`${erase}:enabled`);
+});
+
+test('with 30 disks the serial field is in view, and the default preset gives image and keys', async () => {
+  await node.api('presets/web', { name: 'web', image: 'tiny', ssh_keys: [key] }, 'PUT');
+  await node.run('report', { machine: 3, contents: { signatures: ['ext4'] } });
+  await alter('plan', ({ plan }) => { plan.untouched = Array(29).fill(plan.untouched[0]); });
+  await openMachine(3);
+  await act('install');
+  await sees('dialog summary', '29 other disks are not touched');
+  assert.ok(await page.$eval('.inside', (el) => el.scrollHeight <= el.clientHeight), 'nothing to scroll');
+  assert.doesNotMatch(await page.textContent('dialog'), /log in/);
+  await looksRight('install');
+  await page.fill('#proof', '3-D1');
+  await page.keyboard.press('Enter');
+  await closed();
+  const task = await node.taskOf('m-3');
+  assert.deepEqual([task.status, task.image, task.network_config.ssh_keys], ['approved', 'tiny', [key]]);
+});
+
+test('a second approver is announced, and the review is offered only to those who may give it', async (t) => {
+  const policy = (second_approver) => node.api('policy', { approval_cap: 1000, approval_window_minutes: 1, second_approver }, 'PUT');
+  await policy('always');
+  t.after(() => policy('cap'));
+  await openMachine(4);
+  await act('install');
+  await sees('dialog .second', /second person.*lpmos policy/);
+  await page.click(`${erase}:has-text("first approval")`);
+  await sees('#page .actions', 'has to come from someone else');
+  assert.equal(await page.$('#page [data-act=approve]'), null);
+});
+
+test('a record is edited without undoing a colleague’s change, and shows both addresses', async () => {
+  await openMachine(24, 'installed');
+  await node.api('machines/m-24', { labels: { rack: 'r1', spare: 'yes' } }, 'PUT');
+  await act('edit');
+  await fill('labels', 'rack r7');
+  await page.click('[data-confirm=record]');
+  await sees('#w-labels', 'key=value');
+  await node.api('machines/m-24', { labels: { unit: '12' }, note: 'On loan <b>until</b> May' }, 'PUT');
+  for (const pair of Object.entries({ name: 'db-1', labels: 'rack=r7\nteam=big data', address: '10.77.0.60', out_of_service: 'fan 3 is broken' })) await fill(...pair);
+  await looksRight('record');
+  await page.click('[data-confirm=record]');
+  await sees('.note', 'Out of service: fan 3 is broken');
+  await sees('h1', 'db-1');
+  await sees('dd', 'On loan <b>until</b> May');
+  await sees('td', '10.77.0.124, then 10.77.0.60 from the next boot');
+  await sees('.deeds li', 'db-1');
+  assert.deepEqual(await page.locator('.label-links a').allTextContents(), ['rack=r7', 'team=big data', 'unit=12']);
+  await looksRight('machine');
+  await page.click('text=team=big data');
+  await sees('tr[data-key]', 'db-1');
+});
+
+test('a machine is added before it arrives, but not twice', async () => {
+  await go('#/');
+  await page.getByRole('button', { name: /^Add (a )?machine/ }).click();
+  await fill('name', 'new-1');
+  await fill('macs', '52-54-00-00-00-05');
+  await page.keyboard.press('Enter');
+  await sees('#w-macs', 'already belongs to machine lab-5');
+  await fill('macs', '52-54-00-AA-00-01');
+  await page.keyboard.press('Enter');
+  await sees('.headline', 'new-1expected');
+  await sees('dd', '52:54:00:aa:00:01');
+  await node.step('report', ['new-1']);
+  await page.waitForSelector('.machine .disk');
+});
+
+test('the identity question has two answers', async () => {
+  for (const [machine, answer, serial] of [[6, 'two', 'LAB-6'], [7, 'same', 'TWIN']]) {
+    await node.run('twin', { machine });
+    await openMachine(machine);
+    await act('resolve');
+    await sees('dialog tr', `SerialLAB-${machine}TWIN`);
+    if (answer === 'two') await looksRight('identity');
+    await page.click(`[data-confirm=${answer}]`);
+    await closed();
+    const m = await node.api(`machines/m-${machine}`);
+    assert.deepEqual([m.question, m.ids.serial], ['', serial]);
+  }
+});
+
+test('the audit folds a batch, filters, and goes back in time', async () => {
+  const review = await node.api('batches/plan', { machines: ['m-8', 'm-9'], settings: { image: 'tiny' } });
+  const plans = review.machines.map(({ machine_id, hostname, plan_hash }) => ({ machine_id, hostname, plan_hash }));
+  const batch = await node.api('batches', { settings: { image: 'tiny' }, plans, confirm: 2 });
+  for (let i = 0; i < 12; i++) await node.api('machines/m-8', { labels: { round: `r${i}` } }, 'PUT');
+  await openMachine(8);
+  await page.waitForSelector(`dd a[href="#/b/${batch.id}"]`);
+  await page.click('text=Show older entries');
+  await sees('.deeds li', 'tiny');
+  assert.equal(await page.locator('.deeds li').count(), (await node.api('audit?machine=m-8')).audit.length);
+
+  await go('#/a?by=anna');
+  const fold = page.locator('.deeds summary'), nine = '.deeds a[href="#/m/m-9"]';
+  await fold.waitFor(); // fails if there are several
+  assert.equal(await page.$(nine), null);
+  await fold.click();
+  await page.waitForSelector(nine);
+  await node.api('machines/m-10/protect', {});
+  await sees('.deeds li', 'lab-10');
+  assert.ok(await page.isVisible(nine), 'a new entry leaves the batch open');
+  await looksRight('audit');
+  await fill('machine', 'lab-8');
+  await fill('q', 'r11');
+  await page.waitForFunction(() => location.hash === '#/a?by=anna&machine=lab-8&q=r11' && document.querySelectorAll('.deeds li').length === 1);
+  const [download] = await Promise.all([page.waitForEvent('download'), page.click('text=Export all')]);
+  assert.match(download.suggestedFilename(), /audit\.ndjson$/);
+});
+
+test('the first user can only be an admin, and users and network fit a phone', async () => {
+  await go('#/u');
+  await page.click('text=Add a user');
+  assert.deepEqual(await page.$$eval('#u-role option', (all) => all.map((o) => o.value)), ['admin']);
+  await page.fill('#u-name', 'olga');
+  await page.fill('#u-password', 'correct horse battery');
+  await page.keyboard.press('Enter');
+  await closed();
+  await looksRight('access');
+  await node.stallTwo();
+  await go('#/network');
+  await sees('td', '10.77.0.50');
+  await looksRight('network');
+});

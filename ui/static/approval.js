@@ -1,0 +1,62 @@
+// The parts that the install and boot dialogs share: what a person is told and asked before a disk is erased.
+
+import { h, keep } from './html.js';
+import { contents, diskIDKind } from './text.js';
+
+/** The field for the end of a disk's serial, which a disk with data on it asks for. */
+export class Proof {
+  /** @param {string} purpose begins the label @param {() => void} oninput @param {() => void} onenter */
+  constructor(purpose, oninput, onenter) {
+    this.purpose = purpose;
+    this.serial = '';
+    this.kind = '';
+    this.input = h('input', { type: 'text', autocomplete: 'off', spellcheck: false, id: 'proof', oninput, aria: { describedby: 'proof-hint' },
+      onkeydown: (/** @type {KeyboardEvent} */ e) => { if (e.key === 'Enter' && !e.isComposing) onenter(); } });
+    this.label = h('label', { htmlFor: 'proof' });
+    this.hint = h('span.hint', { id: 'proof-hint' });
+    this.element = h('div.field', { hidden: true }, this.label, this.input, this.hint);
+  }
+
+  /** Shows the field if the node wants it for this plan. @param {{plan: any, confirm?: string}|null} offer @param {any} installed */
+  ask(offer, installed) {
+    this.serial = offer?.confirm ?? '';
+    this.element.hidden = !this.serial;
+    if (!offer?.confirm) return;
+    const disk = offer.plan.erase;
+    this.kind = diskIDKind(disk);
+    keep(this.label, this.kind, () => `${this.purpose}, type the last 4 characters of its ${this.kind}`);
+    keep(this.hint, disk, () => `Disk contents: ${contents(disk.contents, installed)}. Its ${this.kind}: ${this.serial}`);
+  }
+
+  /** @returns {string|undefined} */
+  get typed() { return this.serial ? this.input.value.trim() : undefined; }
+
+  /** What is still to be typed, as a sentence, or "". */
+  get missing() {
+    return !this.serial || this.typed?.toLowerCase() === this.serial.slice(-4).toLowerCase() ? '' : `Type the last 4 characters of the ${this.kind} first.`;
+  }
+}
+
+/** @param {string[]} changed how the plan differs from the one that was read */
+export function changedNote(changed) {
+  return changed.length > 0 && h('div.note', { role: 'alert' },
+    h('p', null, 'Nothing was done, because the plan has changed. Review it again:'), h('ul', null, changed.map((c) => h('li', null, c))));
+}
+
+/**
+ * Tells in advance that it takes two people.
+ * @param {{after: number, text?: string}|undefined} second
+ * @param {string} [firstBy] who has approved already @param {string} [barred] why this user cannot be the second
+ */
+export function secondNote(second, firstBy, barred) {
+  if (second?.after !== 0) return null;
+  const lead = firstBy ? `${firstBy} has approved this. Yours is the second approval.` : 'Nothing is erased until a second person approves too.';
+  return h('div.note.second', null, h('p', null, h('b', null, barred || lead)), h('p', null, second.text));
+}
+
+/** Says that a machine has an open task, and whose it is, or returns "". @param {any} store @param {string} [machineID] */
+export function takenText(store, machineID) {
+  const t = store.tasks.get(store.machines.get(machineID)?.task_id);
+  if (!t?.actions?.includes('cancel')) return '';
+  return t.approval?.by ? `${t.approval.by} is already installing ${t.image} on this machine.` : `This machine already has a task to install ${t.image}.`;
+}

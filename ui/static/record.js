@@ -1,0 +1,94 @@
+// The dialog that adds one machine, or edits what people have said about it.
+
+import { api, Refused } from './api.js';
+import { show } from './dialogs.js';
+import { field, showError } from './fields.js';
+import { h } from './html.js';
+import { openWith } from './sheet.js';
+
+/** @param {any} app @param {{id: string}} [machine] absent to add one */
+export function open(app, machine) {
+  return openWith([machine && api.machine(machine.id)], ([m]) => {
+    const problem = h('div');
+    const save = h('button.primary', { type: 'submit', data: { confirm: 'record' } }, m ? 'Save' : 'Add machine');
+    const dialog = show({ title: m ? `Edit ${m.name}` : 'Add a machine', body: [form(m ?? {}), problem], buttons: [save] });
+    dialog.querySelector('input')?.focus();
+    dialog.addEventListener('submit', async () => {
+      save.disabled = true;
+      try {
+        const record = changes(dialog, m?.labels ?? {});
+        const saved = await api.putMachine(m?.id ?? await newKey(record), record);
+        dialog.close();
+        if (!m) app.go(`#/m/${saved.id}`);
+      } catch (e) {
+        save.disabled = false;
+        showError(dialog, problem, e);
+        /** @type {HTMLElement} */ (dialog.querySelector('[aria-invalid=true]') ?? save).focus();
+      }
+    });
+  });
+}
+
+/** @param {any} m */
+function form(m) {
+  /** @param {string} name @param {string} label @param {string} [defaultValue] @param {string} [hint] */
+  const entry = (name, label, defaultValue, hint, tag = 'input') => field(name, label, h(tag, { name, defaultValue, autocomplete: 'off', spellcheck: false }), hint);
+  const labels = Object.entries(m.labels ?? {}).map(([key, value]) => `${key}=${value}`).join('\n');
+  return [
+    h('div.pair', null,
+      entry('name', 'Name', m.name, 'Its host name at the next install.'),
+      entry('address', 'Fixed address', m.address, 'Optional: 10.0.0.5 or 10.0.0.5/24.')),
+    !m.inventory && h('div.pair', null,
+      entry('macs', 'MAC addresses', m.ids?.macs.join(', '), 'Separated by commas, the boot card first.'),
+      entry('serial', 'Serial number', m.ids?.serial, 'Either this or a MAC address is enough.')),
+    h('div.pair', null,
+      entry('labels', 'Labels', labels, 'One per line, such as rack=r7 or unit=12.', 'textarea'),
+      entry('note', 'Note', m.note, '', 'textarea')),
+    m.id && entry('out_of_service', 'Out of service because', m.out_of_service, 'Nothing is installed while there is a reason. Clear it to put the machine back in service.'),
+    h('details', null, h('summary', null, 'Gateway, DNS and disk'), h('div.pair', null,
+      entry('gateway', 'Gateway', m.gateway),
+      entry('dns', 'DNS servers', m.dns?.join(', '), 'Separated by commas.'),
+      entry('disk', 'Install disk', m.disk, 'A serial number or a rule.'))),
+  ];
+}
+
+/**
+ * Only what was edited, so that a colleague's changes to other fields and labels stay.
+ * @param {HTMLElement} dialog @param {Record<string, string>} labels as they were
+ */
+function changes(dialog, labels) {
+  /** @type {Record<string, any>} */ const record = {};
+  for (const input of [...dialog.querySelectorAll('input'), ...dialog.querySelectorAll('textarea')]) {
+    const name = input.name, value = input.value.trim();
+    if (value === input.defaultValue) continue;
+    if (!value && ['name', 'macs', 'serial'].includes(name)) throw refusal(name, 'This can be changed, but not removed.');
+    if (name === 'labels') record.labels = labelChanges(labels, value);
+    else record[name] = name === 'macs' || name === 'dns' ? value.split(/[\s,;]+/).filter(Boolean) : value;
+  }
+  return record;
+}
+
+/** An empty value removes a label. @param {Record<string, string>} before @param {string} typed */
+function labelChanges(before, typed) {
+  const after = new Map(Object.keys(before).map((key) => [key, '']));
+  for (const line of typed.split('\n').filter((l) => l.trim())) {
+    const [, key, value] = /^\s*([^=\s]+)\s*=(.*)$/.exec(line) ?? [];
+    if (!key) throw refusal('labels', `“${line}” is not a label. Write it as key=value.`);
+    if (/[\s,]\w+=/.test(value) && value !== before[key]) throw refusal('labels', `“${line}” looks like several labels. Put each on a line of its own.`);
+    after.set(key, value.trim());
+  }
+  return Object.fromEntries([...after].filter(([key, value]) => before[key] !== value));
+}
+
+/** The MAC or serial to declare a machine by. PUT would change an existing machine, which is not what "add" means. @param {Record<string, any>} record */
+async function newKey({ macs = [], serial, name }) {
+  if (!macs.length && !serial) throw refusal('macs', 'Enter a MAC address or a serial number, so that the machine is recognised when it boots.');
+  for (const [location, key] of [...macs.map((/** @type {string} */ mac) => ['macs', mac]), ['serial', serial], ['name', name]]) {
+    const known = key && await api.machine(key).catch((e) => { if (e.status !== 404) throw e; });
+    if (known) throw refusal(location, `${key} already belongs to machine ${known.name}. Edit that one instead.`);
+  }
+  return macs[0] ?? serial;
+}
+
+/** @param {string} location @param {string} message */
+function refusal(location, message) { return new Refused(400, { errors: [{ location, message }] }); }
