@@ -1,6 +1,7 @@
 package netboot
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -20,9 +21,9 @@ func (s *Server) AddressConflict(addr netip.Addr, macs, ids []string) string {
 	if owner, ok := list.configured[addr]; ok && !mine(owner) {
 		return "is reserved for " + clip(owner) + " in the configuration"
 	}
-	for _, other := range list.addrs {
-		if owner := list.configured[other]; other != addr && mine(owner) {
-			return fmt.Sprintf("conflicts with the configuration, which reserves %s for %s", other, clip(owner))
+	for _, id := range slices.Concat(macs, ids) {
+		if other := cmp.Or(list.byMAC[id], list.byID[strings.ToLower(id)]); other.IsValid() && other != addr {
+			return fmt.Sprintf("conflicts with the configuration, which reserves %s for %s", other, clip(list.configured[other]))
 		}
 	}
 	for _, n := range s.served() {
@@ -30,14 +31,11 @@ func (s *Server) AddressConflict(addr netip.Addr, macs, ids []string) string {
 			return fmt.Sprintf("belongs to a router, a name server, a relay or this node on %s", n.subnet)
 		}
 	}
-	for _, h := range s.leases.Table() {
-		switch {
-		case h.Addr != addr:
-		case h.State == lease.Resting:
-			return "is blocked for now: " + h.Why
-		case h.State == lease.Active && !slices.Contains(macs, h.MAC):
-			return fmt.Sprintf("is leased to %s until %s", h.MAC, h.Until.UTC().Format("15:04:05 MST"))
-		}
+	switch h := s.leases.InUseAt(addr); {
+	case h.State == lease.Resting:
+		return "is blocked for now: " + h.Why
+	case h.State == lease.Active && !slices.Contains(macs, h.MAC):
+		return fmt.Sprintf("is leased to %s until %s", h.MAC, h.Until.UTC().Format("15:04:05 MST"))
 	}
 	return ""
 }

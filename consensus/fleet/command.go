@@ -87,6 +87,7 @@ type (
 		ID         string
 		RegionID   string
 		TargetMAC  string
+		MachineID  string `json:",omitempty"` // in place of TargetMAC, for a machine known only by its serial
 		Spec       Spec
 		PhoneToken string
 		Approve    *Decision `json:",omitempty"`
@@ -158,11 +159,12 @@ type (
 	DeleteTask struct{ TaskID string }
 
 	// SettleQuestion resolves an id conflict: the machine takes the rival's ids, or the rival is
-	// dismissed. The result is a *Machine.
+	// another machine, which gets NewID. The result is a *Machine.
 	SettleQuestion struct {
 		MachineID string
 		Accept    bool
-		// Remember keeps a dismissed rival from raising the conflict again.
+		NewID     string `json:",omitempty"`
+		// Remember keeps a dismissed rival from raising the conflict again. From level 3 on, it is implied.
 		Remember bool `json:",omitempty"`
 	}
 
@@ -225,15 +227,16 @@ var bodies = map[string]Body{
 
 	"put_firmware_key": PutFirmwareKey{},
 
-	"put_machines":   PutMachines{},
-	"note_presence":  NotePresence{},
-	"put_preset":     PutPreset{},
-	"delete_preset":  DeletePreset{},
-	"create_batch":   CreateBatch{},
-	"decide_batch":   DecideBatch{},
-	"put_webhook":    PutWebhook{},
-	"delete_webhook": DeleteWebhook{},
-	"note_delivery":  NoteDelivery{},
+	"put_machines":    PutMachines{},
+	"serve_addresses": ServeAddresses{},
+	"note_presence":   NotePresence{},
+	"put_preset":      PutPreset{},
+	"delete_preset":   DeletePreset{},
+	"create_batch":    CreateBatch{},
+	"decide_batch":    DecideBatch{},
+	"put_webhook":     PutWebhook{},
+	"delete_webhook":  DeleteWebhook{},
+	"note_delivery":   NoteDelivery{},
 
 	"put_user":           PutUser{},
 	"change_user":        ChangeUser{},

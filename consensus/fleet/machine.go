@@ -15,6 +15,8 @@ type Machine struct {
 	RegionID string `json:"region_id"`
 	IDs      IDs    `json:"ids"`
 	Record
+	// Card is the MAC that the address in the record was declared for; see AddressCard.
+	Card string `json:"card,omitempty"`
 	// BMC and BMCUser are the address and account that an admin gave for its BMC.
 	BMC     string `json:"bmc,omitempty"`
 	BMCUser string `json:"bmc_user,omitempty"`
@@ -78,9 +80,14 @@ type Machine struct {
 	// Question describes an id conflict that a person has to resolve.
 	Question string `json:"question,omitempty"`
 	Rival    *IDs   `json:"rival,omitempty"` // the ids that clash
-	// Dismissed is the last conflict that a person dismissed. The rival reports again every few seconds,
-	// and must not raise it each time.
-	Dismissed string `json:"dismissed,omitempty"`
+	// RivalCard is the MAC that the rival netbooted with.
+	RivalCard string `json:"rival_card,omitempty"`
+	// Shared are those of its ids, in lower case, that other machines have too.
+	Shared []string `json:"shared,omitempty"`
+	// Rejected are digests of dismissed rivals. They report again every few seconds, and must not raise
+	// the question each time. Below level 3, only the last question is kept, in Dismissed.
+	Rejected  []string `json:"rejected,omitempty"`
+	Dismissed string   `json:"dismissed,omitempty"`
 }
 
 // Installed says what we put on a machine.
@@ -224,22 +231,44 @@ func quoteOrNone(s string) string {
 	return `"` + s + `"`
 }
 
-// machineName returns a name to use until the machine is given one. It may become the host name, so
-// characters of the serial that host names cannot contain become dashes.
+// Expected reports whether the machine is declared and has never reported. It may lack MACs too.
+func (m *Machine) Expected() bool { return m.Inventory == nil }
+
+// firstName is machineName, unless another machine has that name.
+func (s *State) firstName(id string, ids IDs) string {
+	for _, name := range []string{machineName(ids), machineName(IDs{MACs: ids.MACs})} {
+		if s.level < 3 || s.named(name) == nil {
+			return name
+		}
+	}
+	return id
+}
+
+// machineName returns a name to use until the machine is given one. It may become the host name.
 func machineName(ids IDs) string {
+	if name := hostnameFrom(ids.Serial); name != "" {
+		return name
+	}
+	if len(ids.MACs) > 0 {
+		if name := "m-" + strings.ReplaceAll(ids.MACs[0], ":", ""); ValidHostname(name) {
+			return name
+		}
+	}
+	return "machine"
+}
+
+// hostnameFrom turns characters that host names cannot contain into dashes. It returns "" if that is not enough.
+func hostnameFrom(text string) string {
 	dashed := strings.Map(func(r rune) rune {
 		if r >= 'a' && r <= 'z' || r >= '0' && r <= '9' {
 			return r
 		}
 		return '-'
-	}, strings.ToLower(ids.Serial))
+	}, strings.ToLower(text))
 	if name := strings.Trim(dashed, "-"); ValidHostname(name) {
 		return name
 	}
-	if name := "m-" + strings.ReplaceAll(ids.MACs[0], ":", ""); ValidHostname(name) {
-		return name
-	}
-	return "machine"
+	return ""
 }
 
 // Actions a person may take on a machine now, given its latest task.
@@ -250,14 +279,14 @@ func (m *Machine) Actions(t *Task) (can []string) {
 	switch {
 	case m.Question != "":
 		can = append(can, "resolve")
-	case t != nil && t.Open(), m.Protected:
+	case t != nil && t.Open(), m.Protected, m.OutOfService != "":
 	default:
 		can = append(can, "install")
 	}
 	switch {
 	case m.NextBoot != nil:
 		can = append(can, "cancel_boot")
-	case m.Question == "" && (t == nil || !t.Open()):
+	case m.Question == "" && len(m.IDs.MACs) > 0 && (t == nil || !t.Open()):
 		can = append(can, "boot")
 	}
 	if m.Protected {

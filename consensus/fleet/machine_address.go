@@ -13,10 +13,11 @@ import (
 //
 // It must not be one that nodes lease to unknown clients: an earlier lease may still be in use, and
 // only the node that issued it knows. So it has to be outside the ranges, or the card's current
-// address.
+// address. An address in the record may be anywhere, because it can wait (machine_address_declared.go).
 
-// AssignAddress assigns a permanent address to a card. An empty MAC means the card that the agent
-// last used. An empty address removes that card's assignment or, without a MAC, all of them. The
+// AssignAddress assigns a permanent address to a card. An empty MAC means the card with the
+// address in the record, or else the one that the agent last used. An
+// empty address removes that card's assignment or, without a MAC, all of them. The
 // result is a *Machine.
 type AssignAddress struct {
 	MachineID string
@@ -35,6 +36,10 @@ func (b AssignAddress) apply(s *State, c Command) (any, error) {
 		return nil, invalid("mac", "machine %s has no card %s; it has %s", old.Name, b.MAC, strings.Join(old.IDs.MACs, ", "))
 	case b.Address == "":
 		return s.unassign(old, b, c)
+	case len(old.IDs.MACs) == 0:
+		return nil, refuse(Conflict, "machine %s has no MAC yet; put the address into its record instead", old.Name)
+	case b.MAC == "" && (old.Expected() || old.Address != ""):
+		b.MAC = old.AddressCard()
 	case b.MAC == "" && slices.Contains(old.IDs.MACs, old.AgentMAC):
 		b.MAC = old.AgentMAC
 	case b.MAC == "" && len(old.IDs.MACs) == 1:
@@ -49,12 +54,10 @@ func (b AssignAddress) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	m := *old
-	m.Assigned = maps.Clone(old.Assigned)
-	if m.Assigned == nil {
-		m.Assigned = map[string]string{}
+	if s.level >= 3 {
+		m.recordAssigned(b.MAC, b.Address)
 	}
-	m.Assigned[b.MAC] = b.Address
-	m.leave(old, c.At)
+	m.assign(b.MAC, b.Address, c.At)
 	s.putMachine(&m, EventMachine)
 	s.note(c, AuditRecord{By: b.By, Machine: m.ID, What: s.say("%s assigned machine %s the address %s on card %s", who(b.By), m.Name, b.Address, b.MAC)})
 	return &m, nil
@@ -65,7 +68,10 @@ func (s *State) unassign(old *Machine, b AssignAddress, c Command) (any, error) 
 	m := *old
 	m.Assigned = maps.Clone(old.Assigned)
 	maps.DeleteFunc(m.Assigned, func(mac, _ string) bool { return b.MAC == "" || mac == b.MAC })
-	if len(m.Assigned) == len(old.Assigned) {
+	if b.MAC == "" || b.MAC == old.AddressCard() {
+		m.Address, m.Card = "", ""
+	}
+	if len(m.Assigned) == len(old.Assigned) && m.Address == old.Address {
 		return old, nil
 	}
 	if len(m.Assigned) == 0 {
@@ -108,17 +114,12 @@ func (s *State) mayAssign(m *Machine, mac, text string, now time.Time) error {
 			return refuse(Conflict, "%s is assigned to another card of the machine, %s; unassign it there first", text, card)
 		}
 	}
-	for _, other := range s.Machines() {
-		if until := other.Left[text].Add(leaseGrace); other.ID != m.ID && now.Before(until) && !other.Left[text].IsZero() {
-			return refuse(Conflict, "%s was unassigned from machine %s, which may use it until %s; wait, or forget that machine if it is gone", text, other.Name, until.UTC().Format("15:04 MST"))
-		}
+	if other := s.leftBy(text, m, now); other != nil {
+		until := other.Left[text].Add(leaseGrace)
+		return refuse(Conflict, "%s was unassigned from machine %s, which may use it until %s; wait, or forget that machine if it is gone", text, other.Name, until.UTC().Format("15:04 MST"))
 	}
-	for _, n := range s.Nodes() {
-		for _, u := range n.BootURLs {
-			if at, err := netip.ParseAddrPort(strings.TrimPrefix(u, "http://")); err == nil && at.Addr() == addr {
-				return refuse(Conflict, "%s belongs to node %s", text, n.Name)
-			}
-		}
+	if n := s.nodeAt(addr); n != nil {
+		return refuse(Conflict, "%s belongs to node %s", text, n.Name)
 	}
 	var pool *Pool
 	var networks []string
@@ -137,6 +138,28 @@ func (s *State) mayAssign(m *Machine, mac, text string, now time.Time) error {
 		return invalid("address", "%s is the network or broadcast address of %s", text, pool.Network)
 	case m.Addresses[mac] != text && s.drawnFrom(text) != nil:
 		return refuse(Conflict, "%s may be leased to another machine from the range %s-%s; choose an address outside it, or the card's current one", text, pool.First, pool.Last)
+	}
+	return nil
+}
+
+// leftBy returns a machine other than m that may still be using an unassigned address, or nil.
+func (s *State) leftBy(ip string, m *Machine, now time.Time) *Machine {
+	for _, other := range s.lookUp(keyLeft, ip) {
+		if other.ID != m.ID && now.Before(other.Left[ip].Add(leaseGrace)) {
+			return other
+		}
+	}
+	return nil
+}
+
+// nodeAt returns the node that boots machines from an address, or nil.
+func (s *State) nodeAt(addr netip.Addr) *Node {
+	for _, n := range s.Nodes() {
+		for _, u := range n.BootURLs {
+			if at, err := netip.ParseAddrPort(strings.TrimPrefix(u, "http://")); err == nil && at.Addr() == addr {
+				return n
+			}
+		}
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ type BootDecision struct {
 // Boot decides what the machine with this hardware address boots. It changes
 // nothing: an unknown machine costs no log entry.
 //
-// A machine boots the agent if it is unknown, has a task, has an unfinished install (its disk does
+// A machine boots the agent if it has never reported, has a task, has an unfinished install (its disk does
 // not boot), or has only empty disks. Otherwise it boots its own disk. After too many boots without
 // a report, it is held instead of booting the agent.
 func (s *State) Boot(mac string) BootDecision { return s.BootAt(mac, time.Time{}) }
@@ -70,7 +70,9 @@ func (s *State) BootAt(mac string, now time.Time) BootDecision {
 		d.Action, d.Reason = BootLocal, "profile "+m.LastBoot.Profile+" was booted to install it"
 	case m.Unseen != "":
 		d.Action, d.Reason = BootLocal, "profile "+m.Unseen+" was booted to install it"
-	case m.Inventory != nil && allBlank(m.Inventory.Disks):
+	case m.Expected():
+		d.Action, d.Reason = BootAgent, "it is expected: the agent lists its hardware and changes nothing"
+	case allBlank(m.Inventory.Disks):
 		d.Action, d.Reason = BootAgent, "it has no task and its disks are empty"
 	default:
 		d.Action, d.Reason = BootLocal, "it has no task"

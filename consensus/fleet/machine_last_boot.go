@@ -178,13 +178,3 @@ func (s *State) bootUp(b ReportUp, c Command) (any, error) {
 		What: s.say("the system started by profile %[2]s reported as %[3]s%[4]s (machine %[1]s)", m.Name, boot.Profile, quoteOrNone(b.Hostname), but)})
 	return &m, nil
 }
-
-// named is a machine with that name, or nil.
-func (s *State) named(name string) *Machine {
-	for _, m := range s.Machines() {
-		if strings.EqualFold(m.Name, name) {
-			return m
-		}
-	}
-	return nil
-}

@@ -190,6 +190,10 @@ func (s *State) CheckBoot(m *Machine, profile string) (*Profile, error) {
 		return nil, refuse(Conflict, "machine %s has an id conflict; resolve it first: %s", m.Name, m.Question)
 	case t != nil && t.Open():
 		return nil, refuse(Conflict, "machine %s has open task %s (%s); cancel it first", m.Name, t.ID, t.Status)
+	case len(m.IDs.MACs) == 0:
+		return nil, refuse(Conflict, "machine %s has no MAC yet; give it one, or netboot it once", m.Name)
+	case p.Erases && m.OutOfService != "":
+		return nil, refuse(Conflict, "machine %s is out of service (%s), so it cannot boot a profile that erases; put it back in service first", m.Name, m.OutOfService)
 	case p.Erases && m.Protected:
 		return nil, refuse(Conflict, "machine %s is protected, so it cannot boot a profile that erases; an admin can unprotect it: lpmos machine unprotect %s", m.Name, m.Name)
 	}

@@ -1,5 +1,14 @@
 package fleet
 
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+)
+
 // Record is what people say about a machine, as opposed to what its agent reports.
 type Record struct {
 	Labels       map[string]string `json:"labels,omitempty"`
@@ -11,7 +20,165 @@ type Record struct {
 	Disk         string            `json:"disk,omitempty"` // as in DiskLayout; it overrides a preset's
 }
 
-// PutMachines declares machines or changes their records.
-type PutMachines struct{}
+// Records of machines.
+const (
+	MaxEdits        = 1000 // in one command
+	maxAuditedEdits = 50   // more changes in one command make a single audit record
+	maxLabels       = 32
+	maxLabelKey     = 63
+	maxRecordText   = 256 // bytes of any field but the note
+	maxNote         = 2000
+	maxDeclaredMACs = 64
+	maxNameServers  = 8
+	maxRejected     = 16 // dismissed rivals that a machine remembers
+)
 
-func (b PutMachines) apply(s *State, c Command) (any, error) { return nil, nil }
+// IP is the address without its prefix length.
+func (r Record) IP() string {
+	ip, _, _ := strings.Cut(r.Address, "/")
+	return ip
+}
+
+// setRecord copies the edit's fields, except name and ids, and checks the result.
+func (m *Machine) setRecord(e MachineEdit) *Error {
+	for _, f := range []struct {
+		name     string
+		to, from *string
+		limit    int
+	}{
+		{"note", &m.Note, e.Note, maxNote},
+		{"out_of_service", &m.OutOfService, e.OutOfService, maxRecordText},
+		{"address", &m.Address, e.Address, maxRecordText},
+		{"gateway", &m.Gateway, e.Gateway, maxRecordText},
+		{"disk", &m.Disk, e.Disk, maxRecordText},
+		{"bmc", &m.BMC, e.BMC, maxRecordText},
+		{"bmc_user", &m.BMCUser, e.BMCUser, maxRecordText},
+	} {
+		if f.from == nil {
+			continue
+		}
+		if err := checkRecordText(f.name, *f.from, f.limit); err != nil {
+			return err
+		}
+		*f.to = strings.TrimSpace(*f.from)
+	}
+	if e.DNS != nil {
+		m.DNS = append([]string(nil), *e.DNS...)
+	}
+	if _, err := parseDiskRule(m.Disk); err != nil {
+		return invalid("disk", "%v", err)
+	}
+	if strings.ContainsAny(m.BMC, "@ ") {
+		return invalid("bmc", "give the BMC as an address, a host name or a URL, without user or password")
+	}
+	return cmp.Or(m.setLabels(e.Labels), m.checkNetwork())
+}
+
+// checkRecordText refuses what would act on a terminal or reorder the text around it.
+func checkRecordText(field, text string, limit int) *Error {
+	if len(text) > limit {
+		return invalid(field, "%s: the text has %d bytes; the limit is %d", field, len(text), limit)
+	}
+	for _, r := range text {
+		control := r < ' ' || r >= 0x7f && r <= 0x9f || r >= 0x2028 && r <= 0x202e || r >= 0x2066 && r <= 0x2069
+		if control && (field != "note" || r != '\n' && r != '\t') {
+			return invalid(field, "%s: remove the control character %U", field, r)
+		}
+	}
+	return nil
+}
+
+func (r *Record) setLabels(changes map[string]string) *Error {
+	labels := map[string]string{}
+	maps.Copy(labels, r.Labels)
+	for _, key := range slices.Sorted(maps.Keys(changes)) {
+		value := strings.TrimSpace(changes[key])
+		if value == "" && len(key) <= maxLabelKey {
+			delete(labels, key)
+			continue
+		}
+		// Filters and name patterns give these characters a meaning.
+		if key == "" || key[0] == '-' || strings.ContainsAny(key, ` =:,;|"'*{}\`) {
+			return invalid("labels", "%.70q cannot be the name of a label: use letters, digits, dots, dashes and underscores", key)
+		}
+		if err := cmp.Or(checkRecordText("labels", key, maxLabelKey), checkRecordText("labels", value, maxRecordText)); err != nil {
+			return err
+		}
+		labels[key] = value
+	}
+	if len(labels) > maxLabels {
+		return invalid("labels", "the machine would have %d labels; the limit is %d", len(labels), maxLabels)
+	}
+	r.Labels = nilIfEmpty(labels)
+	return nil
+}
+
+func nilIfEmpty(m map[string]string) map[string]string {
+	if len(m) == 0 {
+		return nil
+	}
+	return m
+}
+
+func (r Record) checkNetwork() *Error {
+	isHost := func(text string) bool {
+		addr, err := netip.ParseAddr(text)
+		return err == nil && addr.Is4() && addr.IsGlobalUnicast()
+	}
+	prefix, err := netip.ParsePrefix(r.Address)
+	switch {
+	case r.Address != "" && (!isHost(r.IP()) || r.Address != r.IP() && err != nil):
+		return invalid("address", "%.60q is not a host's IPv4 address; write it as 10.0.0.5 or 10.0.0.5/24", r.Address)
+	case err == nil && isEnd(r.Address, prefix.Addr()):
+		return invalid("address", "%s is the network or broadcast address of %s", r.IP(), prefix.Masked())
+	case r.Gateway != "" && !isHost(r.Gateway):
+		return invalid("gateway", "%.60q is not a router's IPv4 address; write it as 10.0.0.1", r.Gateway)
+	case r.Gateway != "" && r.Gateway == r.IP():
+		return invalid("gateway", "%s cannot be both the machine's address and its gateway", r.Gateway)
+	case len(r.DNS) > maxNameServers:
+		return invalid("dns", "there are %d name servers; the limit is %d", len(r.DNS), maxNameServers)
+	}
+	for _, server := range r.DNS {
+		if addr, err := netip.ParseAddr(server); err != nil || addr.Zone() != "" {
+			return invalid("dns", "%.60q is not a name server's IP address; write it as 10.0.0.1", server)
+		}
+	}
+	return nil
+}
+
+// recordChanges lists what an edit changes. It goes into the audit, so it leaves out the values
+// that only admins may see.
+func recordChanges(old, m *Machine) (changes []string) {
+	compare := func(what, was, is string) {
+		switch {
+		case was == is:
+		case was == "":
+			changes = append(changes, what+" "+is)
+		default:
+			changes = append(changes, fmt.Sprintf("%s %s → %s", what, was, cmp.Or(is, "none")))
+		}
+	}
+	compare("name", old.Name, m.Name)
+	compare("MAC", strings.Join(old.IDs.MACs, " "), strings.Join(m.IDs.MACs, " "))
+	compare("serial", old.IDs.Serial, m.IDs.Serial)
+	compare("address", old.Address, m.Address)
+	if old.Address != "" && m.Address != "" {
+		compare("card of the address", old.AddressCard(), m.AddressCard())
+	}
+	compare("gateway", old.Gateway, m.Gateway)
+	compare("DNS", strings.Join(old.DNS, " "), strings.Join(m.DNS, " "))
+	compare("disk", old.Disk, m.Disk)
+	compare("out of service:", old.OutOfService, m.OutOfService)
+	keys := slices.AppendSeq(slices.Collect(maps.Keys(old.Labels)), maps.Keys(m.Labels))
+	slices.Sort(keys)
+	for _, key := range slices.Compact(keys) {
+		compare("label "+key, old.Labels[key], m.Labels[key])
+	}
+	if old.Note != m.Note {
+		changes = append(changes, "note")
+	}
+	if old.BMC != m.BMC || old.BMCUser != m.BMCUser {
+		changes = append(changes, "BMC")
+	}
+	return changes
+}

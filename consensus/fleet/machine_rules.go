@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"maps"
 	"net/netip"
 	"slices"
@@ -31,36 +32,21 @@ func (b ReportMachine) apply(s *State, c Command) (any, error) {
 	if err := s.checkClaim(b, c); err != nil {
 		return nil, err
 	}
-	known, question := s.recognise(ids)
+	known, question := s.identify(&ids, b)
 	if err := s.checkRenewal(b, known); err != nil {
 		return nil, err
 	}
-	if question == "" && known != nil {
-		question = doubt(known, ids, b)
-	}
 	if question != "" {
-		for _, m := range s.machinesWith(ids) { // either of them may netboot next
-			s.dropErasing(m, c, question)
-		}
-		known = s.machines[known.ID]
-		if known.Dismissed == question {
-			return nil, refuse(Conflict, "%s; they were marked as two machines: forget %s on the dashboard if that was wrong", question, known.Name)
-		}
-		if known.Question != question {
-			m := *known
-			m.Question, m.Rival = question, &ids
-			s.putMachine(&m, EventMachine)
-		}
-		return nil, refuse(Conflict, "%s; resolve the conflict on the dashboard", question)
+		return nil, s.raiseQuestion(known.ID, question, ids, b, c)
 	}
-	m := &Machine{ID: b.NewID, FirstSeen: c.At, Name: machineName(ids)}
+	m := &Machine{ID: b.NewID, Name: s.firstName(b.NewID, ids)}
 	if known != nil {
-		copied := *known
-		m = &copied
-	} else if b.NewID == "" || s.machines[b.NewID] != nil {
-		return nil, invalid("id", "a new machine needs a new id")
-	} else if len(s.machines) >= maxMachines {
-		return nil, refuse(Conflict, "the limit of %d machines has been reached; forget those that are gone", maxMachines)
+		*m = *known
+	} else if err := s.checkNewMachine(b.NewID); err != nil {
+		return nil, err
+	}
+	if m.Expected() {
+		m.FirstSeen = c.At
 	}
 	if other := s.MachineBySession(b.SessionHash); other != nil && other != known {
 		return nil, refuse(Conflict, "the session belongs to machine %s, but the report describes another; restart the machine", other.Name)
@@ -71,12 +57,13 @@ func (b ReportMachine) apply(s *State, c Command) (any, error) {
 	inv := b.Inventory
 	s.shared.inventory(&inv)
 	interrupted := m.BootID != "" && m.BootID != b.BootID
-	m.IDs, m.RegionID = ids, b.RegionID
+	m.IDs, m.Shared, m.RegionID = ids, s.sharedOf(ids), b.RegionID
 	m.Inventory, m.InventoryHash = &inv, inv.Hash()
 	m.displace(b.SessionHash)
 	m.BootID, m.SessionHash = b.BootID, b.SessionHash
 	m.AgentMAC, m.AgentIP, m.AgentDone, m.ReportedAt = b.MAC, b.IP, false, c.At
 	m.Addresses, m.ClockOff = s.keepAddress(m, b.MAC, b.IP, c.At), b.ClockOff
+	s.serveAddress(m, c.At)
 	m.Unseen = ""
 	m.Netboots, m.Held = 0, nil // the agent does start
 	s.useClaim(b, m, c)
@@ -103,6 +90,16 @@ func (b ReportMachine) apply(s *State, c Command) (any, error) {
 	return m, nil
 }
 
+func (s *State) checkNewMachine(id string) *Error {
+	if id == "" || s.machines[id] != nil {
+		return invalid("id", "a new machine needs a new id")
+	}
+	if len(s.machines) >= maxMachines {
+		return refuse(Conflict, "the limit of %d machines has been reached; forget those that are gone", maxMachines)
+	}
+	return nil
+}
+
 // cancelRivals cancels other tasks waiting for one of the MACs. They were created before the MACs
 // were known to be one machine, which can have only one open task.
 func (s *State) cancelRivals(of *Task, macs []string, at time.Time) {
@@ -116,8 +113,7 @@ func (s *State) cancelRivals(of *Task, macs []string, at time.Time) {
 	}
 }
 
-// recognise finds the known machine that the ids belong to, or the question
-// they raise about it.
+// recognise is identify below level 3.
 func (s *State) recognise(ids IDs) (*Machine, string) {
 	found := s.machinesWith(ids)
 	for _, m := range found {
@@ -197,10 +193,11 @@ func (s *State) keepAddress(m *Machine, mac, ip string, at time.Time) map[string
 func (s *State) reportToTask(old *Task, m *Machine, newBoot bool, c Command) *Machine {
 	t, at := old.clone(), c.At
 	t.MachineID, t.ReportedAt = m.ID, at
+	t.TargetMAC = cmp.Or(t.TargetMAC, m.AgentMAC) // a machine declared by its serial had none
 	t.Netboots, t.Held = 0, nil
 	if (t.Status != wire.StatusInstalling || newBoot) && t.finished(m) {
 		done := *m
-		t.complete(&done, wire.Progress{Stage: wire.StageConfiguring}, at)
+		s.complete(t, &done, wire.Progress{Stage: wire.StageConfiguring}, at)
 		t.log(at, "its disk already holds this task's finished install; there is nothing left to do")
 		s.putTask(t, EventStatus)
 		s.putMachine(&done, EventMachine)
@@ -310,36 +307,6 @@ func (b ServeBoot) apply(s *State, c Command) (any, error) {
 	t.log(c.At, "the machine was told to boot the agent")
 	s.putTask(t, EventStatus)
 	return t, nil
-}
-
-func (b SettleQuestion) apply(s *State, c Command) (any, error) {
-	old := s.machines[b.MachineID]
-	if old == nil {
-		return nil, refuse(NotFound, "there is no machine %s", b.MachineID)
-	}
-	if old.Question == "" {
-		return nil, refuse(Conflict, "machine %s has no id conflict to resolve", old.Name)
-	}
-	m := *old
-	if b.Accept && m.Rival != nil {
-		for _, mac := range m.Rival.MACs {
-			if other := s.byMAC[mac]; other != "" && other != m.ID {
-				return nil, refuse(Conflict, "MAC %s belongs to machine %s; forget that one first", mac, s.machines[other].Name)
-			}
-		}
-		if other := s.byUUID[m.Rival.UUID]; other != "" && other != m.ID {
-			return nil, refuse(Conflict, "UUID %s belongs to machine %s; forget that one first", m.Rival.UUID, s.machines[other].Name)
-		}
-		m.IDs = *m.Rival
-	}
-	m.Dismissed = ""
-	if !b.Accept && b.Remember {
-		m.Dismissed = m.Question
-	}
-	m.Question, m.Rival = "", nil
-	s.putMachine(&m, EventMachine)
-	s.noteMachine(c, &m, s.answered(b.Accept))
-	return s.dropErasing(&m, c, s.say("an id conflict was resolved")), nil
 }
 
 func (b DeleteMachine) apply(s *State, c Command) (any, error) {

@@ -50,6 +50,9 @@ type State struct {
 	byFormer  map[string]string // hash of a session before that → machine
 	byBoot    map[string]string // token of a boot into a profile → machine
 
+	byKey map[lookupKey][]string // sorted ids of machines
+	load  taskLoad               // of the open tasks
+
 	events []Event // of the entry being applied
 }
 
@@ -61,7 +64,7 @@ func NewState() *State {
 		byMAC: map[string]string{}, byUUID: map[string]string{}, byAddress: map[string]string{},
 		byTarget: map[string]string{}, byToken: map[string]string{}, bySession: map[string]string{}, byFormer: map[string]string{},
 		users: map[string]*User{}, sessions: map[string]*Session{}, apiTokens: map[string]*APIToken{}, codes: map[string]*OneUseCode{},
-		profiles: map[string]*Profile{}, byBoot: map[string]string{},
+		profiles: map[string]*Profile{}, byBoot: map[string]string{}, byKey: map[lookupKey][]string{},
 		presets: map[string]*Preset{}, batches: map[string]*Batch{}, webhooks: map[string]*Webhook{},
 	}
 }
@@ -206,6 +209,7 @@ func (s *State) putTask(t *Task, event EventType) {
 	if !t.Open() {
 		t.ended()
 	}
+	s.load.replace(s.tasks[t.ID], t)
 	s.tasks[t.ID] = t
 	s.indexTask(t)
 	s.settle(t.ID)
@@ -241,7 +245,11 @@ func (s *State) indexMachine(m *Machine) {
 	for _, mac := range m.IDs.MACs {
 		s.byMAC[mac] = m.ID
 	}
-	if m.IDs.UUID != "" {
+	s.indexKeys(m)
+	if m.Address != "" {
+		s.byAddress[m.IP()] = m.ID
+	}
+	if m.IDs.UUID != "" && !slices.Contains(m.Shared, m.IDs.UUID) {
 		s.byUUID[m.IDs.UUID] = m.ID
 	}
 	if m.SessionHash != "" {
@@ -265,6 +273,8 @@ func (s *State) unindexMachine(m *Machine) {
 	for _, mac := range m.IDs.MACs {
 		delete(s.byMAC, mac)
 	}
+	s.unindexKeys(m)
+	delete(s.byAddress, m.IP())
 	delete(s.byUUID, m.IDs.UUID)
 	delete(s.bySession, m.SessionHash)
 	for _, session := range m.FormerSessions {

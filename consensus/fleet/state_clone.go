@@ -23,6 +23,10 @@ func (s *State) Clone() *State {
 	c.byTarget, c.byToken, c.bySession = maps.Clone(s.byTarget), maps.Clone(s.byToken), maps.Clone(s.bySession)
 	c.byFormer, c.byBoot, c.profiles = maps.Clone(s.byFormer), maps.Clone(s.byBoot), maps.Clone(s.profiles)
 	c.users, c.sessions, c.apiTokens, c.codes = maps.Clone(s.users), maps.Clone(s.sessions), maps.Clone(s.apiTokens), maps.Clone(s.codes)
+	c.byKey = make(map[lookupKey][]string, len(s.byKey))
+	for key, ids := range s.byKey {
+		c.byKey[key] = slices.Clone(ids)
+	}
 	c.shared, c.events = shared{}, nil // cannot be shared
 	return &c
 }

@@ -151,7 +151,7 @@ func (b FinishInstall) apply(s *State, c Command) (any, error) {
 		}
 	} else {
 		p := *t.Progress
-		t.complete(&changed, p, c.At)
+		s.complete(t, &changed, p, c.At)
 		t.log(c.At, "installed; the machine boots its own disk now")
 		changed.Inventory = withContents(m.Inventory, t.Plan.Erase.DiskID, wire.Contents{Table: "gpt", OS: t.Plan.Image.Name,
 			Marker: &wire.Marker{MachineID: m.ID, TaskID: t.ID, Generation: t.Generation, Image: t.Plan.Image.Digest}})
@@ -168,14 +168,22 @@ func (b FinishInstall) apply(s *State, c Command) (any, error) {
 }
 
 // complete marks the task completed and the machine installed.
-func (t *Task) complete(m *Machine, p wire.Progress, at time.Time) {
+func (s *State) complete(t *Task, m *Machine, p wire.Progress, at time.Time) {
 	t.Status, t.FinishedAt = wire.StatusCompleted, at
 	p.Percentage, p.Message = 100, "installed"
 	t.Progress = &p
 	m.Unfinished, m.Erasing, m.LastBoot = false, nil, nil
 	m.Installed = &Installed{TaskID: t.ID, Image: t.Plan.Image.Name, Digest: t.Plan.Image.Digest,
 		Disk: t.Plan.Erase.DiskID, Hostname: t.Plan.FirstBoot.Hostname, At: at}
-	if h := t.Plan.FirstBoot.Hostname; h != "" {
+	h := t.Plan.FirstBoot.Hostname
+	if s.level >= 3 {
+		h = t.Spec.NetworkConfig.Hostname // without one, a rename during the install stands
+		if other := s.named(h); other != nil && other.ID != m.ID {
+			t.log(at, "another machine is called "+h+", so this one stays listed as "+m.Name)
+			return
+		}
+	}
+	if h != "" {
 		m.Name = h
 	}
 }

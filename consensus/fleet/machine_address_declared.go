@@ -1,0 +1,183 @@
+package fleet
+
+import (
+	"cmp"
+	"maps"
+	"net/netip"
+	"slices"
+	"time"
+)
+
+// The address in a machine's record is reserved at once: no node leases it to anyone else. It is
+// assigned to a card, and so served, as soon as nobody else can be using it. Inside a range, only the
+// node that owns the block knows that, and it says so with ServeAddresses. In a network where no node
+// leases addresses, it is only recorded.
+
+// ServeAddresses is a node's word that it has not leased these declared addresses to other clients.
+type ServeAddresses struct {
+	NodeID    string
+	Addresses []string
+}
+
+func (b ServeAddresses) apply(s *State, c Command) (any, error) {
+	if s.level < 3 {
+		return nil, errUpgrading()
+	}
+	for _, ip := range b.Addresses {
+		if old := s.MachineByAddress(ip); old != nil && old.IP() == ip && s.mayServe(old, b.NodeID, c.At) {
+			m := *old
+			m.assign(m.AddressCard(), ip, c.At)
+			s.putMachine(&m, EventMachine)
+		}
+	}
+	return nil, nil
+}
+
+// AwaitingAddress returns, in any order, the machines whose address only needs this node's ServeAddresses.
+func (s *State) AwaitingAddress(node string, at time.Time) (out []*Machine) {
+	for _, m := range s.machines {
+		if s.mayServe(m, node, at) {
+			out = append(out, m)
+		}
+	}
+	return out
+}
+
+// mayServe reports whether a declared address is not assigned yet and can be, on the word of a node
+// or, with "", of none.
+func (s *State) mayServe(m *Machine, node string, at time.Time) bool {
+	ip := m.IP()
+	if ip == "" || len(s.pools) == 0 || len(m.IDs.MACs) == 0 || m.cardWith(m.Assigned) != "" {
+		return false
+	}
+	if m.Assigned[m.Card] == ip && m.Assigned[m.AddressCard()] != "" {
+		return false // its card is missing, which must not cost another card its address
+	}
+	pool, block := s.poolOf(ip)
+	if pool == nil || s.leftBy(ip, m, at) != nil {
+		return false
+	}
+	return block == nil || block.Free(at) || block.Lends(node) || m.cardWith(m.Addresses) != ""
+}
+
+// whyNotServed explains a declared address that DHCP will not give out, where one might expect it to.
+func (s *State) whyNotServed(m *Machine, at time.Time) string {
+	if m.Address == "" || len(s.pools) == 0 {
+		return ""
+	}
+	if pool, _ := s.poolOf(m.IP()); pool == nil {
+		return "the address is only recorded: no node leases addresses in its network"
+	}
+	if other := s.leftBy(m.IP(), m, at); other != nil {
+		return "machine " + other.Name + " may still be using the address, so it is served from " +
+			other.Left[m.IP()].Add(leaseGrace).UTC().Format("15:04 MST") + " on, or once that machine is forgotten"
+	}
+	return ""
+}
+
+// poolOf returns the pool of an address's network and the block that holds it. Either may be nil.
+func (s *State) poolOf(ip string) (pool *Pool, block *PoolBlock) {
+	addr, _ := netip.ParseAddr(ip) // an invalid one is in no network
+	for _, p := range s.Pools() {
+		if network, err := netip.ParsePrefix(p.Network); err != nil || !network.Contains(addr) {
+			continue
+		}
+		pool = p
+		for i, b := range p.Blocks {
+			if sp := b.span(); sp.first <= number(addr) && number(addr) <= sp.last {
+				return p, &p.Blocks[i]
+			}
+		}
+	}
+	return pool, nil
+}
+
+// AddressCard is the MAC that the address in the record belongs to; empty while no card is known.
+func (m *Machine) AddressCard() string {
+	for _, mac := range slices.Concat([]string{m.cardWith(m.Addresses), m.Card, m.cardWith(m.Assigned), m.AgentMAC}, m.IDs.MACs) {
+		if m.IDs.has(mac) {
+			return mac
+		}
+	}
+	return ""
+}
+
+// cardWith finds the card that has the address in the record, or "".
+func (m *Machine) cardWith(addresses map[string]string) string {
+	for _, mac := range m.IDs.MACs {
+		if m.Address != "" && addresses[mac] == m.IP() {
+			return mac
+		}
+	}
+	return ""
+}
+
+// setAddress follows an edit of the address in m's record, or of its card.
+func (s *State) setAddress(m, old *Machine, e MachineEdit, at time.Time) *Error {
+	ip := m.IP()
+	if ip != "" && ip != old.IP() {
+		if other := s.MachineByAddress(ip); other != nil && other.ID != m.ID {
+			return conflictIn("address", "%s belongs to machine %s; choose another address, or forget that machine if it is gone", ip, other.Name)
+		}
+		addr := netip.MustParseAddr(ip) // checked by setRecord
+		if n := s.nodeAt(addr); n != nil {
+			return conflictIn("address", "%s belongs to node %s; choose another address", ip, n.Name)
+		}
+		if pool, _ := s.poolOf(ip); pool != nil && isEnd(pool.Network, addr) {
+			return invalid("address", "%s is the network or broadcast address of %s", ip, pool.Network)
+		}
+	}
+	if e.Address != nil && len(e.MACs) > 0 && m.IDs.has(e.MACs[0]) {
+		m.Card = e.MACs[0]
+	}
+	if ip != old.IP() {
+		m.assign("", old.IP(), at)
+	}
+	s.serveAddress(m, at)
+	return nil
+}
+
+// serveAddress assigns the declared address to its card, unless it has to wait for a node.
+func (s *State) serveAddress(m *Machine, at time.Time) {
+	if m.cardWith(m.Assigned) != "" || s.mayServe(m, "", at) {
+		m.assign(m.AddressCard(), m.IP(), at)
+	}
+}
+
+// assign gives an address to one card alone or, with "", to none.
+func (m *Machine) assign(mac, ip string, at time.Time) {
+	old, assigned := *m, map[string]string{}
+	maps.Copy(assigned, m.Assigned)
+	maps.DeleteFunc(assigned, func(_, other string) bool { return other == ip })
+	if mac != "" {
+		assigned[mac] = ip
+	}
+	m.Assigned = nilIfEmpty(assigned)
+	m.leave(&old, at)
+}
+
+// recordAssigned keeps the record in step with AssignAddress, unless that is about a further card.
+func (m *Machine) recordAssigned(mac, ip string) {
+	if m.Address != "" && m.IP() != ip && mac != m.AddressCard() {
+		return
+	}
+	if prefix, err := netip.ParsePrefix(m.Address); err == nil && prefix.Contains(netip.MustParseAddr(ip)) {
+		ip += m.Address[len(m.IP()):]
+	}
+	m.Address, m.Card = ip, mac
+}
+
+// moveAddresses gives a new card the address of the card that it replaces.
+func (m *Machine) moveAddresses(to string) {
+	move := func(addresses map[string]string) map[string]string {
+		for _, from := range append([]string{cmp.Or(m.AgentMAC, m.Card)}, slices.Sorted(maps.Keys(addresses))...) {
+			if addresses[from] != "" && !m.IDs.has(from) && addresses[to] == "" {
+				addresses = maps.Clone(addresses)
+				addresses[to] = addresses[from]
+				delete(addresses, from)
+			}
+		}
+		return addresses
+	}
+	m.Addresses, m.Assigned = move(m.Addresses), move(m.Assigned)
+}

@@ -1,0 +1,261 @@
+package fleet
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// PutMachines declares machines or changes their records. An edit that is refused stops no other.
+// The result is an []EditResult in the same order; it is too large to keep for a repeat, which gets nil.
+type PutMachines struct{ Edits []MachineEdit }
+
+// MachineEdit is about the machine with MachineID or, without one, the machine with these MACs, serial
+// or name. If there is none, it declares one under NewID. Fields that are absent stay as they are.
+type MachineEdit struct {
+	MachineID, NewID, RegionID string `json:",omitempty"`
+
+	Name, Serial string            `json:",omitempty"`
+	MACs         []string          `json:",omitempty"` // Address belongs to the first
+	Labels       map[string]string `json:",omitempty"` // an empty value removes one
+	DNS          *[]string         `json:",omitempty"`
+
+	Note, OutOfService, Address, Gateway, Disk, BMC, BMCUser *string `json:",omitempty"`
+}
+
+// EditResult says what an edit does.
+type EditResult struct {
+	Before   *Machine // nil if it is new
+	After    *Machine // nil if the edit is refused
+	Changes  []string
+	Warnings []string
+	Refusal  *Error
+}
+
+func (r *EditResult) warn(format string, args ...any) {
+	r.Warnings = append(r.Warnings, fmt.Sprintf(format, args...))
+}
+
+func (b PutMachines) apply(s *State, c Command) (any, error) {
+	if s.level < 3 {
+		return nil, errUpgrading()
+	}
+	if len(b.Edits) > MaxEdits {
+		return nil, invalid("", "one command can change %d machines at most", MaxEdits)
+	}
+	var results, changed []EditResult
+	for _, e := range b.Edits {
+		r := s.PlanEdit(e, c.At)
+		results = append(results, r)
+		if len(r.Changes) > 0 {
+			s.putMachine(r.After, EventMachine)
+			s.followEdit(r, c)
+			changed = append(changed, r)
+		}
+	}
+	s.noteEdits(changed, c)
+	return results, nil
+}
+
+// CheckRecords says why the cluster cannot take PutMachines yet, so that a dry run says so too.
+func (s *State) CheckRecords() error {
+	if s.level >= 3 {
+		return nil
+	}
+	if behind := s.Behind(3); len(behind) > 0 {
+		return refuse(Conflict, "to add or edit machines, first upgrade these nodes: %s", strings.Join(behind, ", "))
+	}
+	return errUpgrading()
+}
+
+// PlanEdit works out what an edit would do, and changes nothing.
+func (s *State) PlanEdit(e MachineEdit, at time.Time) (r EditResult) {
+	if e.Serial != "" && placeholderSerial(e.Serial) {
+		r.warn("serial %.60q identifies no machine and was ignored", e.Serial)
+		e.Serial = ""
+	}
+	if r.Before, r.Refusal = s.editTarget(e); r.Refusal != nil {
+		return r
+	}
+	old := cmp.Or(r.Before, &Machine{ID: e.NewID, RegionID: e.RegionID})
+	m := *old
+	if r.Refusal = s.setIDs(&m, e, &r); r.Refusal != nil {
+		return r
+	}
+	if r.Refusal = cmp.Or(s.setName(&m, e, &r), m.setRecord(e)); r.Refusal != nil {
+		return r
+	}
+	if r.Refusal = s.setAddress(&m, old, e, at); r.Refusal != nil {
+		return r
+	}
+	if why := s.whyNotServed(&m, at); why != "" && m.IP() != old.IP() {
+		r.warn("%s", why)
+	}
+	r.After, r.Changes = &m, recordChanges(old, &m)
+	return r
+}
+
+// editTarget finds the machine that an edit is about, or nil for a new one. A name alone never makes
+// other hardware the same machine: the lists of two racks may both begin with node-01.
+func (s *State) editTarget(e MachineEdit) (*Machine, *Error) {
+	m := s.machines[e.MachineID]
+	if m == nil && e.MachineID != "" {
+		return nil, refuse(NotFound, "there is no machine %s", e.MachineID)
+	}
+	for _, mac := range e.MACs {
+		owner := s.MachineByMAC(mac)
+		if m != nil && owner != nil && owner != m {
+			return nil, conflictIn("macs", "MAC %s belongs to machine %s, not to %s; correct it, or forget one of the two", mac, owner.Name, m.Name)
+		}
+		m = cmp.Or(m, owner)
+	}
+	byName, bySerial := s.only(keyName, e.Name), s.only(keySerial, e.Serial)
+	switch {
+	case m != nil:
+		return m, nil
+	case byName != nil && e.Serial == "" && len(e.MACs) == 0,
+		byName != nil && e.Serial != "" && strings.EqualFold(byName.IDs.Serial, e.Serial):
+		return byName, nil
+	case bySerial != nil && (len(e.MACs) == 0 || len(bySerial.IDs.MACs) == 0):
+		return bySerial, nil
+	case len(e.MACs) == 0 && e.Serial == "":
+		return nil, invalid("macs", "give a MAC or a serial, so that the machine can be recognised")
+	case len(e.MACs) == 0 && len(s.byKey[keyOf(keySerial, e.Serial)]) > 1:
+		return nil, conflictIn("serial", "several machines have serial %.60q; give a MAC too", e.Serial)
+	}
+	return nil, s.checkNewMachine(e.NewID)
+}
+
+func conflictIn(field, format string, args ...any) *Error {
+	return &Error{Code: Conflict, Field: field, Message: fmt.Sprintf(format, args...)}
+}
+
+// setIDs sets the ids of a machine that is expected. Once it has reported, they have to agree.
+func (s *State) setIDs(m *Machine, e MachineEdit, r *EditResult) *Error {
+	if len(e.MACs) > maxDeclaredMACs {
+		return invalid("macs", "there are %d MACs; the limit is %d", len(e.MACs), maxDeclaredMACs)
+	}
+	for _, mac := range e.MACs {
+		switch {
+		case !validMAC(mac):
+			return invalid("macs", "%.60q is not a MAC address; write it as 52:54:00:12:34:56", mac)
+		case m.Expected() || m.IDs.has(mac):
+		case slices.ContainsFunc(e.MACs, m.IDs.has):
+			r.warn("MAC %s was ignored: the machine reported no such card", mac)
+		default:
+			return conflictIn("macs", "machine %s reported no card %s; if a card was replaced, netboot the machine first", m.Name, mac)
+		}
+	}
+	// A list that names only some of the cards, as most formats do, removes none.
+	news := slices.ContainsFunc(e.MACs, func(mac string) bool { return !m.IDs.has(mac) })
+	if m.Expected() && (news || e.MachineID != "" && len(e.MACs) > 0) {
+		m.IDs.MACs = nil
+		for _, mac := range e.MACs {
+			if !m.IDs.has(mac) {
+				m.IDs.MACs = append(m.IDs.MACs, mac)
+			}
+		}
+		m.moveAddresses(e.MACs[0])
+	}
+	switch other := s.only(keySerial, e.Serial); {
+	case e.Serial == "" || strings.EqualFold(e.Serial, m.IDs.Serial):
+	case !m.Expected() && m.IDs.Serial == "":
+		r.warn("serial %.60q was ignored: the machine reported none", e.Serial)
+	case !m.Expected():
+		return conflictIn("serial", "machine %s reported serial %q, not %.60q; correct the serial or leave it out", m.Name, m.IDs.Serial, e.Serial)
+	case other != nil && (len(m.IDs.MACs) == 0 || len(other.IDs.MACs) == 0):
+		return conflictIn("serial", "serial %.60q belongs to machine %s; correct it, or forget one of the two", e.Serial, other.Name)
+	default:
+		if m.IDs.Serial = e.Serial; other != nil {
+			r.warn("machine %s has the same serial, but other MACs", other.Name)
+		}
+	}
+	return checkRecordText("serial", e.Serial, maxRecordText)
+}
+
+func (s *State) setName(m *Machine, e MachineEdit, r *EditResult) *Error {
+	switch other := s.named(e.Name); {
+	case e.Name == "" && m.Name == "":
+		m.Name = s.firstName(m.ID, m.IDs)
+	case e.Name == "" || e.Name == m.Name:
+	case !ValidFQDN(e.Name):
+		return invalid("name", "%.70q is not a host name: use letters, digits, dashes and dots, as in %s", e.Name, cmp.Or(hostnameFrom(e.Name), "web-01"))
+	case other != nil && other.ID != m.ID:
+		return conflictIn("name", "another machine (%s) is called %s; choose another name, or edit or forget that machine", cmp.Or(other.AddressCard(), other.IDs.Serial), other.Name)
+	default:
+		if old := r.Before; old != nil && e.MachineID == "" && old.Name != machineName(old.IDs) {
+			r.warn("this renames machine %s, which has the same MAC or serial", old.Name)
+		}
+		m.Name = e.Name
+	}
+	return nil
+}
+
+// followEdit brings the task and the boot request of a machine in line with its new record.
+func (s *State) followEdit(r EditResult, c Command) {
+	m := s.bindTask(r.After)
+	t := s.tasks[m.TaskID]
+	if m.OutOfService != "" {
+		why := who(c.Actor) + " took the machine out of service"
+		s.dropErasing(m, c, why)
+		if t != nil && t.Status == wire.StatusApproved {
+			s.review(t, "the approval was cancelled because "+why, c)
+		}
+	}
+	// A task without a host name installs the machine under its name.
+	if t != nil && t.Status == wire.StatusPendingApproval && t.Plan != nil && t.Spec.NetworkConfig.Hostname == "" && t.Plan.FirstBoot.Hostname != m.Name {
+		t = t.clone()
+		t.FormerPlan, t.FirstWord = t.Plan, nil
+		s.replan(t, m)
+		s.putTask(t, EventStatus)
+	}
+}
+
+// bindTask follows a change of a machine's MACs: its task moves to a card that it still has, and
+// without one it takes a task that waits for its MAC. It returns the updated machine.
+func (s *State) bindTask(m *Machine) *Machine {
+	if t := s.tasks[m.TaskID]; t != nil {
+		if len(m.IDs.MACs) > 0 && !m.IDs.has(t.TargetMAC) && t.Status != wire.StatusCompleted {
+			t = t.clone()
+			t.TargetMAC = m.AddressCard()
+			s.putTask(t, EventStatus)
+		}
+		return m
+	}
+	waiting := s.taskWaitingFor(m.IDs.MACs)
+	if waiting == nil {
+		return m
+	}
+	t, bound := waiting.clone(), *m
+	t.MachineID, t.Netboots, t.Held, bound.TaskID = m.ID, 0, nil, t.ID
+	s.putMachine(&bound, EventMachine)
+	s.putTask(t, EventStatus)
+	return &bound
+}
+
+// noteEdits sums up a long list, which would otherwise push the record of erased disks out of the audit.
+func (s *State) noteEdits(changed []EditResult, c Command) {
+	if len(changed) > maxAuditedEdits {
+		added := 0
+		var names []string
+		for _, r := range changed {
+			if names = append(names, r.After.Name); r.Before == nil {
+				added++
+			}
+		}
+		s.note(c, AuditRecord{What: fmt.Sprintf("%s added %d and changed %d machines: %s", who(c.Actor), added, len(changed)-added, strings.Join(names, ", "))})
+		return
+	}
+	for _, r := range changed {
+		did, changes := "changed", r.Changes
+		if r.Before == nil {
+			did, changes = "added", changes[1:] // without the name
+		}
+		s.note(c, AuditRecord{Machine: r.After.ID, Serial: r.After.IDs.Serial,
+			What: fmt.Sprintf("%s %s machine %s: %s", who(c.Actor), did, r.After.Name, strings.Join(changes, ", "))})
+	}
+}

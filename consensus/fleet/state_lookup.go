@@ -1,0 +1,85 @@
+package fleet
+
+import (
+	"slices"
+	"strings"
+)
+
+// lookupKey finds machines by something that several of them can have.
+type lookupKey struct {
+	kind  keyKind
+	value string // lower case
+}
+
+type keyKind int
+
+const (
+	keyName keyKind = iota
+	keySerial
+	keyShared // an entry of Machine.Shared
+	keyLeft   // an address in Machine.Left
+)
+
+func keyOf(kind keyKind, value string) lookupKey { return lookupKey{kind, strings.ToLower(value)} }
+
+func (m *Machine) lookupKeys() []lookupKey {
+	keys := []lookupKey{keyOf(keyName, m.Name)}
+	if m.IDs.Serial != "" {
+		keys = append(keys, keyOf(keySerial, m.IDs.Serial))
+	}
+	for _, id := range m.Shared {
+		keys = append(keys, keyOf(keyShared, id))
+	}
+	for ip := range m.Left {
+		keys = append(keys, keyOf(keyLeft, ip))
+	}
+	return keys
+}
+
+func (s *State) indexKeys(m *Machine) {
+	for _, key := range m.lookupKeys() {
+		if i, found := slices.BinarySearch(s.byKey[key], m.ID); !found {
+			s.byKey[key] = slices.Insert(s.byKey[key], i, m.ID)
+		}
+	}
+}
+
+func (s *State) unindexKeys(m *Machine) {
+	for _, key := range m.lookupKeys() {
+		if i, found := slices.BinarySearch(s.byKey[key], m.ID); found {
+			s.byKey[key] = slices.Delete(s.byKey[key], i, i+1)
+		}
+		if len(s.byKey[key]) == 0 {
+			delete(s.byKey, key)
+		}
+	}
+}
+
+func (s *State) lookUp(kind keyKind, value string) (found []*Machine) {
+	for _, id := range s.byKey[keyOf(kind, value)] {
+		found = append(found, s.machines[id])
+	}
+	return found
+}
+
+// only returns the machine that has the value, or nil if none or several have it.
+func (s *State) only(kind keyKind, value string) *Machine {
+	if ids := s.byKey[keyOf(kind, value)]; len(ids) == 1 {
+		return s.machines[ids[0]]
+	}
+	return nil
+}
+
+// MachinesByName ignores case. Only machines that were named below level 3 can share a name.
+func (s *State) MachinesByName(name string) []*Machine { return s.lookUp(keyName, name) }
+
+// MachinesBySerial ignores case.
+func (s *State) MachinesBySerial(serial string) []*Machine { return s.lookUp(keySerial, serial) }
+
+// named is the oldest machine with that name, or nil.
+func (s *State) named(name string) *Machine {
+	if ids := s.byKey[keyOf(keyName, name)]; len(ids) > 0 {
+		return s.machines[ids[0]]
+	}
+	return nil
+}
