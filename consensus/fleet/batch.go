@@ -1,30 +1,234 @@
 package fleet
 
-import "time"
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
 
-// Batch is a set of installs that were reviewed and approved together.
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// Batches.
+const (
+	MaxBatch      = 1000             // machines
+	maxBatches    = 200              // that are kept
+	firstBootWait = 15 * time.Minute // for written systems to report; some images never do
+)
+
+// Batch is a set of installs that were reviewed and approved together. Its tasks are ordinary ones,
+// and it follows them.
 type Batch struct {
-	ID         string    `json:"id"`
+	ID    string      `json:"id"`
+	Image string      `json:"image"`
+	By    string      `json:"by"`
+	Items []BatchItem `json:"items"`
+	// Steps has one Step per item. It is kept apart from them so that a change copies little.
+	Steps   []byte `json:"steps"`
+	FirstBy string `json:"first_by,omitempty"` // who has approved, while a second person is needed
+
+	Slowest     string        `json:"slowest,omitempty"` // host name
+	SlowestTook time.Duration `json:"slowest_took,omitempty"`
+
 	CreatedAt  time.Time `json:"created_at"`
+	StartedAt  time.Time `json:"started_at,omitzero"` // when the first install was fully approved
+	LastAt     time.Time `json:"last_at,omitzero"`    // when the last system was written or came up
 	FinishedAt time.Time `json:"finished_at,omitzero"`
 }
 
-type (
-	// CreateBatch creates and approves the tasks of a batch. The result is a *Batch.
-	CreateBatch struct{}
+// BatchItem is one machine of a batch.
+type BatchItem struct {
+	MachineID string `json:"machine_id"`
+	Name      string `json:"name"`              // the host name that it gets
+	TaskID    string `json:"task_id,omitempty"` // empty if it was left out
+	Reason    string `json:"reason,omitempty"`  // why it fell out of its latest approval
+}
 
-	// DecideBatch approves or cancels what is open in a batch. The result is a *Batch.
-	DecideBatch struct{}
+// Step is how far one machine of a batch has come.
+type Step byte
+
+// The steps. A batch is finished when no machine is at one of the first five.
+const (
+	StepNetboot   Step = 'n' // it has to start the agent before there is a plan
+	StepReview    Step = 'r'
+	StepSecond    Step = '2' // one of two people has approved
+	StepInstall   Step = 'i'
+	StepWritten   Step = 'w'
+	StepSilent    Step = 's' // written, and no longer expected to report
+	StepUp        Step = 'u'
+	StepFailed    Step = 'f'
+	StepCancelled Step = 'c' // or rejected, or deleted
+	StepLeftOut   Step = 'x'
 )
-
-func (b CreateBatch) apply(s *State, c Command) (any, error) { return nil, nil }
-func (b DecideBatch) apply(s *State, c Command) (any, error) { return nil, nil }
-
-// followBatches updates the batches whose tasks a command has changed.
-func (s *State) followBatches(c Command, events []Event) {}
 
 // Batch by id, or nil.
 func (s *State) Batch(id string) *Batch { return s.batches[id] }
 
 // Batches, oldest first.
 func (s *State) Batches() []*Batch { return sorted(s.batches) }
+
+// Step returns the step of the item at an index.
+func (b *Batch) Step(i int) Step { return Step(b.Steps[i]) }
+
+// Count returns how many machines are at any of the steps.
+func (b *Batch) Count(steps ...Step) (n int) {
+	for _, step := range steps {
+		n += bytes.Count(b.Steps, []byte{byte(step)})
+	}
+	return n
+}
+
+// clone returns a copy to modify. It shares Items.
+func (b *Batch) clone() *Batch {
+	c := *b
+	c.Steps = slices.Clone(b.Steps)
+	return &c
+}
+
+// stepOf returns the step that one of the batch's tasks has reached.
+func (b *Batch) stepOf(t *Task) Step {
+	switch {
+	case t.Undecided() && t.FirstWord != nil:
+		return StepSecond
+	case t.Undecided():
+		return StepReview
+	case t.underWay():
+		return StepInstall
+	case t.Open():
+		return StepNetboot
+	case t.Status == wire.StatusCancelled || t.Status == wire.StatusRejected:
+		return StepCancelled
+	case t.Status != wire.StatusCompleted:
+		return StepFailed
+	case t.CameUp != nil:
+		return StepUp
+	case t.Plan.Layout.NoSeed || b.Step(t.BatchPlace) == StepSilent: // without a seed it cannot know where to report
+		return StepSilent
+	}
+	return StepWritten
+}
+
+// follow takes in a change of one of the batch's tasks.
+func (b *Batch) follow(t *Task, at time.Time) {
+	step := b.stepOf(t)
+	b.Steps[t.BatchPlace] = byte(step)
+	switch {
+	case step == StepSecond:
+		b.FirstBy = t.FirstWord.By
+	case step == StepInstall:
+		b.StartedAt = cmp.Or(b.StartedAt, at)
+	case t.Status == wire.StatusCompleted && b.FinishedAt.IsZero():
+		b.StartedAt, b.LastAt = cmp.Or(b.StartedAt, at), at
+		if took := at.Sub(cmp.Or(t.StartedAt, at)); took >= b.SlowestTook {
+			b.Slowest, b.SlowestTook = t.Plan.FirstBoot.Hostname, took
+		}
+	}
+}
+
+// followBatches updates the batches whose tasks a command has changed, with one event for each.
+func (s *State) followBatches(c Command, events []Event) {
+	var changed []*Batch
+	for _, e := range events {
+		if e.Type != EventStatus || s.batches[e.Task.BatchID] == nil {
+			continue
+		}
+		t, b := e.Task, s.batches[e.Task.BatchID]
+		if step := b.stepOf(t); step == b.Step(t.BatchPlace) && (step != StepSecond || t.FirstWord.By == b.FirstBy) {
+			continue
+		}
+		if !slices.Contains(changed, b) {
+			b = b.clone()
+			s.batches[b.ID], changed = b, append(changed, b)
+		}
+		b.follow(t, c.At)
+	}
+	for _, b := range changed {
+		s.putBatch(b, c)
+	}
+}
+
+// leaveBatch keeps a batch from waiting for a task that is deleted.
+func (s *State) leaveBatch(t *Task, c Command) {
+	if old := s.batches[t.BatchID]; old != nil && t.Open() {
+		b := old.clone()
+		b.Steps[t.BatchPlace] = byte(StepCancelled)
+		s.putBatch(b, c)
+	}
+}
+
+// putBatch stores a batch and records its end. A retried task opens it again.
+func (s *State) putBatch(b *Batch, c Command) {
+	if b.Count(StepSecond) == 0 {
+		b.FirstBy = ""
+	}
+	if b.Count(StepNetboot, StepReview, StepSecond, StepInstall, StepWritten) > 0 {
+		b.FinishedAt = time.Time{}
+	} else if b.FinishedAt.IsZero() {
+		b.FinishedAt = c.At
+		s.note(c, AuditRecord{Batch: b.ID, Result: "finished", What: fmt.Sprintf("%s (batch %s)", b.Summary(), b.ID)})
+	}
+	s.batches[b.ID] = b
+	s.events = append(s.events, Event{Type: EventBatch, ID: b.ID, Batch: b})
+}
+
+// Summary describes the batch in one line. That of a finished batch goes into the audit.
+func (b *Batch) Summary() string {
+	var parts []string
+	add := func(step Step, text string) {
+		if n := b.Count(step); n > 0 {
+			parts = append(parts, fmt.Sprint(n, " ", text))
+		}
+	}
+	head, join := howMany(len(b.Items), "machine"), ": "
+	if done := b.Count(StepUp, StepSilent); done > 0 && !b.FinishedAt.IsZero() {
+		if done < len(b.Items) {
+			head = fmt.Sprint(done, " of ", head)
+		}
+		head, join = head+" in "+elapsed(b.LastAt.Sub(b.StartedAt)), "; "
+		if done > 1 {
+			head += ", slowest " + b.Slowest
+		}
+	} else {
+		add(StepSecond, "waiting for a second person")
+		add(StepReview, "waiting for approval")
+		add(StepNetboot, "yet to netboot")
+		add(StepInstall, "installing")
+		add(StepWritten, "starting")
+		add(StepUp, "up")
+	}
+	add(StepSilent, "written but not heard from")
+	add(StepFailed, "failed")
+	add(StepCancelled, "cancelled")
+	add(StepLeftOut, "left out")
+	if len(parts) == 0 {
+		return head
+	}
+	return head + join + strings.Join(parts, ", ")
+}
+
+func elapsed(d time.Duration) string {
+	s := max(0, d.Round(time.Second)/time.Second)
+	switch {
+	case s < 60:
+		return fmt.Sprintf("%d s", s)
+	case s < 3600:
+		return fmt.Sprintf("%d min %d s", s/60, s%60)
+	}
+	return fmt.Sprintf("%d h %d min", s/3600, s/60%60)
+}
+
+func howMany(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
+
+func (s *State) restoreBatch(b *Batch) error {
+	if len(b.Steps) != len(b.Items) || len(s.batches) == maxBatches {
+		return fmt.Errorf("batch %.64q is incomplete or exceeds the limit", b.ID)
+	}
+	return putOnce("batch", s.batches, b.ID, b)
+}

@@ -6,6 +6,12 @@ import "strings"
 // to upgrade. The older rules would call it a mistake of the user's. It is asked before a command is
 // proposed, and never by a rule.
 func (s *State) CheckFeatures(b Body) error {
+	switch b.(type) {
+	case PutPreset, CreateBatch:
+		if s.level < 3 && len(s.Behind(3)) > 0 {
+			return refuse(Conflict, "to use presets and batches, first upgrade these nodes: %s", strings.Join(s.Behind(3), ", "))
+		}
+	}
 	if s.level >= 1 {
 		return nil
 	}

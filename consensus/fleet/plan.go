@@ -12,6 +12,20 @@ import (
 
 // MakePlan works out what installing the image would erase and write, at the cluster's level.
 func (s *State) MakePlan(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
+	if spec.Network == nil || m.Inventory == nil {
+		return s.planAtLevel(m, spec, img)
+	}
+	config, warnings, err := spec.Network.render(m)
+	if err != nil {
+		return wire.Plan{}, err
+	}
+	spec.NetworkConfig.Config = config
+	p, err := s.planAtLevel(m, spec, img)
+	p.Warnings = append(p.Warnings, warnings...)
+	return p, err
+}
+
+func (s *State) planAtLevel(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
 	// An agent that has been waiting since before the upgrade would hash a newer plan differently and
 	// refuse it.
 	waits := m.Inventory != nil && m.Inventory.Version < 1 && m.SessionHash != "" && !m.AgentDone

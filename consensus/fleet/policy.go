@@ -93,33 +93,55 @@ func (b PutPolicy) apply(s *State, c Command) (any, error) {
 	return &p, nil
 }
 
-// needsSecond says whether the next approval takes two people.
-func (s *State) needsSecond(at time.Time) bool {
+// Allowance returns how many plans one person may approve now, -1 for any number, and how many
+// approvals count toward the cap.
+func (s *State) Allowance(at time.Time) (left, recent int) {
 	p := s.Policy()
-	switch p.SecondApprover {
-	case SecondAlways:
-		return true
-	case SecondNever:
-		return false
-	}
-	lately := 0
+	since := at.Add(-p.ApprovalWindow)
 	for _, approved := range s.approvals {
-		if approved.After(at.Add(-p.ApprovalWindow)) {
-			lately++
+		if approved.After(since) {
+			recent++
 		}
 	}
-	return lately >= p.ApprovalCap
+	switch p.SecondApprover {
+	case SecondAlways:
+		return 0, recent
+	case SecondNever:
+		return -1, recent
+	}
+	return max(0, p.ApprovalCap-recent), recent
 }
 
-// countApproval remembers an approval, for as long as a window can be.
-func (s *State) countApproval(at time.Time) {
-	kept := make([]time.Time, 0, len(s.approvals)+1)
+// needsSecond says whether approving n plans takes two people.
+func (s *State) needsSecond(n int, at time.Time) bool {
+	left, _ := s.Allowance(at)
+	return left >= 0 && n > left
+}
+
+// WhySecond names the policy by which n plans take two people, and the command that changes it.
+func (s *State) WhySecond(n int, at time.Time) string {
+	p := s.Policy()
+	if p.SecondApprover == SecondAlways {
+		return "the policy requires two people for every plan; an admin can change it: lpmos policy set --second cap"
+	}
+	_, recent := s.Allowance(at)
+	change := fmt.Sprintf("--cap %d", recent+n)
+	if recent+n > maxCap {
+		change = "--second never"
+	}
+	return fmt.Sprintf("%d approvals exceed the policy's cap of %d in %s; an admin can change it: lpmos policy set %s",
+		recent+n, p.ApprovalCap, minutes(p.ApprovalWindow), change)
+}
+
+// countApprovals remembers n approvals, for as long as a window can be.
+func (s *State) countApprovals(n int, at time.Time) {
+	kept := make([]time.Time, 0, len(s.approvals)+n)
 	for _, approved := range s.approvals {
 		if approved.After(at.Add(-maxWindow)) {
 			kept = append(kept, approved)
 		}
 	}
-	kept = append(kept, at)
+	kept = append(kept, slices.Repeat([]time.Time{at}, n)...)
 	s.approvals = kept[max(0, len(kept)-maxCap):]
 }
 

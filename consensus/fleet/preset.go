@@ -1,8 +1,19 @@
 package fleet
 
+import (
+	"cmp"
+	"fmt"
+	"strings"
+)
+
+const (
+	maxPresets = 100
+	maxSetting = 256 // bytes of a disk rule or a name pattern
+)
+
 // Preset is a named set of install settings.
 type Preset struct {
-	Name    string `json:"name"`
+	Name    string `json:"name" required:"false"`
 	Default bool   `json:"default,omitempty"` // at most one is
 	Settings
 }
@@ -21,26 +32,114 @@ type Settings struct {
 	NetworkConfig string       `json:"network_config,omitempty"`
 }
 
-// NetworkForm describes a network setup without naming one machine's cards or address.
-type NetworkForm struct {
-	Cards   []string `json:"cards,omitempty"`  // "boot", a place counted from "1", or a MAC
-	Bond    string   `json:"bond,omitempty"`   // the mode, for several cards
-	VLAN    int      `json:"vlan,omitempty"`   // 0 for none
-	Static  bool     `json:"static,omitempty"` // use the address in the machine's record, not DHCP
-	Gateway string   `json:"gateway,omitempty"`
-	DNS     []string `json:"dns,omitempty"`
+// String names the image only, because user data may hold secrets.
+func (set Settings) String() string { return fmt.Sprintf("settings for image %q", set.Image) }
+
+// String names the preset.
+func (p Preset) String() string { return "preset " + p.Name }
+
+func (set Settings) GoString() string { return set.String() }
+func (p Preset) GoString() string     { return p.String() }
+
+// Over fills in from base whatever is not set.
+func (set Settings) Over(base Settings) Settings {
+	set.Image, set.Disk, set.Names = cmp.Or(set.Image, base.Image), cmp.Or(set.Disk, base.Disk), cmp.Or(set.Names, base.Names)
+	set.UserData, set.KeepRoot = cmp.Or(set.UserData, base.UserData), set.KeepRoot || base.KeepRoot
+	if len(set.SSHKeys) == 0 {
+		set.SSHKeys = base.SSHKeys
+	}
+	if set.Network == nil && set.NetworkConfig == "" {
+		set.Network, set.NetworkConfig = base.Network, base.NetworkConfig
+	}
+	return set
+}
+
+// Spec is what the settings ask of every machine.
+func (set Settings) Spec() Spec {
+	return Spec{OSType: set.Image, DiskLayout: DiskLayout{Disk: set.Disk, KeepRoot: set.KeepRoot}, UserData: set.UserData,
+		NetworkConfig: NetworkConfig{SSHKeys: set.SSHKeys, Config: set.NetworkConfig}, Network: set.Network}
+}
+
+// Check refuses settings that no machine could use. Errors name the fields as a Spec does.
+func (set Settings) Check() error {
+	switch {
+	case len(set.Image) > maxSetting:
+		return invalid("os_type", "%.70q is too long for the name of an image", set.Image)
+	case len(set.Disk) > maxSetting:
+		return invalid("disk_layout.disk", "a disk rule of %d bytes; %d at most", len(set.Disk), maxSetting)
+	case len(strings.Join(set.SSHKeys, "\n")) > maxFirstBootFile:
+		return invalid("network_config.ssh_keys", "the SSH keys may have %d bytes in all", maxFirstBootFile)
+	}
+	_, err := parseNames(set.Names)
+	return cmp.Or(err, CheckDisk(set.Disk), set.Spec().Check())
 }
 
 type (
-	// PutPreset adds or replaces a preset. The result is a *Preset.
+	// PutPreset adds or replaces a preset. The first one is the default until another is made so.
+	// The result is a *Preset.
 	PutPreset struct{ Preset Preset }
 
 	// DeletePreset deletes a preset. Tasks made from it keep their settings.
 	DeletePreset struct{ Name string }
 )
 
-func (b PutPreset) apply(s *State, c Command) (any, error)    { return nil, nil }
-func (b DeletePreset) apply(s *State, c Command) (any, error) { return nil, nil }
+func (b PutPreset) apply(s *State, c Command) (any, error) {
+	p, old := b.Preset, s.presets[b.Preset.Name]
+	switch {
+	case s.level < 3:
+		return nil, errUpgrading()
+	case !ValidName(p.Name):
+		return nil, invalid("name", "preset name %.70q: use a-z, 0-9, dot, dash and underscore, 64 at most", p.Name)
+	case old == nil && len(s.presets) >= maxPresets:
+		return nil, refuse(Conflict, "the limit of %d presets has been reached; delete one first", maxPresets)
+	}
+	if err := p.Check(); err != nil {
+		return nil, err
+	}
+	p.Default = p.Default || len(s.presets) == 0 || old != nil && old.Default
+	if asJSON(old) == asJSON(p) {
+		return old, nil
+	}
+	if former := s.DefaultPreset(); p.Default && former != nil && former != old {
+		s.putPreset(&Preset{Name: former.Name, Settings: former.Settings})
+	}
+	s.putPreset(&p)
+	what := fmt.Sprintf("%s saved preset %s with %s", who(c.Actor), p.Name, howMany(len(p.SSHKeys), "SSH key"))
+	if p.Default {
+		what += ", as the default"
+	}
+	s.note(c, AuditRecord{What: what})
+	return &p, nil
+}
+
+func (s *State) putPreset(p *Preset) {
+	s.presets[p.Name] = p
+	s.events = append(s.events, Event{Type: EventPreset, Name: p.Name, Preset: p})
+}
+
+// apply makes no other preset the default: its keys would get onto machines without anyone's choice.
+func (b DeletePreset) apply(s *State, c Command) (any, error) {
+	if s.level < 3 {
+		return nil, errUpgrading()
+	}
+	if s.presets[b.Name] == nil {
+		return nil, refuse(NotFound, "there is no preset %.70s", b.Name)
+	}
+	delete(s.presets, b.Name)
+	s.events = append(s.events, Event{Type: EventPresetDeleted, Name: b.Name})
+	s.note(c, AuditRecord{What: who(c.Actor) + " deleted preset " + b.Name})
+	return nil, nil
+}
+
+// DefaultPreset returns the default preset, or nil.
+func (s *State) DefaultPreset() *Preset {
+	for _, p := range s.presets {
+		if p.Default {
+			return p
+		}
+	}
+	return nil
+}
 
 // Preset by name, or nil.
 func (s *State) Preset(name string) *Preset { return s.presets[name] }

@@ -15,6 +15,7 @@ type Task struct {
 	TargetMAC  string      `json:"target_mac"`
 	MachineID  string      `json:"machine_id,omitempty"` // once the machine is known
 	BatchID    string      `json:"batch_id,omitempty"`
+	BatchPlace int         `json:"batch_place,omitempty"` // its index among the batch's items
 	Spec       Spec        `json:"spec"`
 	Status     wire.Status `json:"status"`
 
@@ -63,6 +64,8 @@ type Spec struct {
 	NetworkConfig NetworkConfig     `json:"network_config"`
 	UserData      string            `json:"user_data,omitempty"`
 	Tags          map[string]string `json:"tags,omitempty"`
+	// Network becomes the network configuration when the plan is made, since it needs the machine's cards.
+	Network *NetworkForm `json:"network,omitempty"`
 }
 
 // DiskLayout says which disk is written and how.
@@ -116,6 +119,16 @@ func (t *Task) Open() bool {
 		return true
 	}
 	return false
+}
+
+// Undecided reports whether the task waits for a person's decision.
+func (t *Task) Undecided() bool {
+	return t.Status == wire.StatusPendingApproval || t.Status == wire.StatusNeedsReview
+}
+
+// underWay reports whether the task is approved and has yet to finish.
+func (t *Task) underWay() bool {
+	return t.Status == wire.StatusApproved || t.Status == wire.StatusInstalling
 }
 
 // Actions lists what a person may do with the task now, so that clients need no rules.

@@ -63,24 +63,64 @@ func (s *State) approveAs(what string, t *Task, d Decision, c Command) error {
 			return err
 		}
 	}
+	if err := erasable(s.machines[t.MachineID], "approved for"); err != nil {
+		return err
+	}
+	if err := s.sign(what, t, d, s.SecondNeeded([]*Task{t}, c.At), c); err != nil {
+		return err
+	}
+	if t.Status == wire.StatusApproved {
+		s.countApprovals(1, c.At)
+	}
+	return nil
+}
+
+// SecondNeeded says why approving these tasks of one batch, or of none, takes two people; "" if it
+// does not. All that wait for a second person in the batch count too, so that the first cannot let
+// them through a few at a time.
+func (s *State) SecondNeeded(tasks []*Task, at time.Time) string {
+	n := len(tasks)
+	if n > 0 && s.batches[tasks[0].BatchID] != nil {
+		b := s.batches[tasks[0].BatchID]
+		n += b.Count(StepSecond)
+		for _, t := range tasks {
+			if b.Step(t.BatchPlace) == StepSecond {
+				n--
+			}
+		}
+	}
+	if !s.needsSecond(n, at) {
+		return ""
+	}
+	return s.WhySecond(n, at)
+}
+
+// FirstApproval returns the approval that a second person's would complete now, or nil.
+func (t *Task) FirstApproval(at time.Time) *Approval {
+	if first := t.FirstWord; first != nil && first.PlanHash == t.PlanHash && !first.Lapsed(at) {
+		return first
+	}
+	return nil
+}
+
+// sign adds a person's approval of the current plan to t, and changes nothing else. whySecond is
+// empty if one person is enough.
+func (s *State) sign(what string, t *Task, d Decision, whySecond string, c Command) error {
 	approval := Approval{Approved: true, By: d.By, Notes: d.Notes, PlanHash: d.PlanHash, At: c.At, From: c.From, ByID: c.ActorID}
 	approval.ExpiresAt = c.At.Add(s.Policy().ApprovalLife)
-	if m := s.machines[t.MachineID]; m != nil && m.Protected {
-		return refuse(Conflict, "machine %s is protected, so nothing can be approved for it; an admin can unprotect it: lpmos machine unprotect %s", m.Name, m.Name)
-	}
-	if s.needsSecond(c.At) {
-		first := t.FirstWord
-		if first == nil || first.PlanHash != d.PlanHash || first.Lapsed(c.At) {
+	if whySecond != "" {
+		first := t.FirstApproval(c.At)
+		if first == nil {
 			t.FirstWord = &approval
-			t.log(c.At, cut("approved by "+who(d.By)+"; a second person has to approve it too: "+s.whySecond()))
+			t.log(c.At, cut("approved by "+who(d.By)+"; a second person has to approve it too: "+whySecond))
 			return nil
 		}
-		if err := s.checkSecond(what, t, &approval, c); err != nil {
-			return err
+		c.Actor = d.By
+		if refusal := s.NotSecond(what, first, c); refusal != "" {
+			return refuse(Conflict, "%s: %s", refusal, whySecond)
 		}
 		approval.First = first.By
 	}
-	s.countApproval(c.At)
 	t.FirstWord, t.Review = nil, ""
 	t.Approval = &approval
 	t.Status = wire.StatusApproved
@@ -88,37 +128,27 @@ func (s *State) approveAs(what string, t *Task, d Decision, c Command) error {
 	return nil
 }
 
-// checkSecond requires the second approval to come from a different person who is an admin. It
-// compares ids, because a token has its own name but belongs to its owner.
-func (s *State) checkSecond(what string, t *Task, approval *Approval, c Command) error {
-	first := t.FirstWord
-	one := first.By == approval.By
-	if first.ByID != "" && approval.ByID != "" {
-		one = first.ByID == approval.ByID
+// NotSecond says why the actor of c cannot give the second approval, or "". That takes a different
+// person who is an admin. It compares ids, because a token has its own name but belongs to its owner.
+func (s *State) NotSecond(what string, first *Approval, c Command) string {
+	one := first.By == c.Actor
+	if first.ByID != "" && c.ActorID != "" {
+		one = first.ByID == c.ActorID
 	}
 	admin := c.ActorRole.AtLeast(Admin)
 	if c.ActorRole == "" { // a command without an origin has only the name
-		u := s.UserByName(approval.By)
+		u := s.UserByName(c.Actor)
 		admin = u == nil || u.Role.AtLeast(Admin)
 	}
 	switch {
 	case one:
-		return refuse(Conflict, "%s has already approved %s; a second person has to approve it too: %s", who(first.By), what, s.whySecond())
+		return fmt.Sprintf("%s has already approved %s; a second person has to approve it too", who(first.By), what)
 	case c.ByToken:
-		return refuse(Conflict, "a person has to approve %s too, and %s is a program: %s", what, approval.By, s.whySecond())
+		return fmt.Sprintf("a person has to approve %s too, and %s is a program", what, c.Actor)
 	case !admin:
-		return refuse(Conflict, "an admin has to approve %s too, and %s is not one: %s", what, approval.By, s.whySecond())
+		return fmt.Sprintf("an admin has to approve %s too, and %s is not one", what, c.Actor)
 	}
-	return nil
-}
-
-// whySecond says why it takes two people.
-func (s *State) whySecond() string {
-	p := s.Policy()
-	if p.SecondApprover == SecondAlways {
-		return "the policy requires two people for every plan"
-	}
-	return fmt.Sprintf("approvals have reached the policy's cap of %d in %s", p.ApprovalCap, minutes(p.ApprovalWindow))
+	return ""
 }
 
 func minutes(d time.Duration) string {
@@ -146,11 +176,15 @@ func (s *State) noteApproval(c Command, t *Task, by string) {
 	s.noteTask(c, t, by, s.say("%s approved %s", who(by), s.erasing(t))+s.say("; a second person has to approve it too"))
 }
 
-// unprotected refuses a task for a protected machine, which would netboot and wait for an approval
-// that nobody can give.
-func (s *State) unprotected(mac string) error {
-	if m := s.MachineByMAC(mac); m != nil && m.Protected {
-		return refuse(Conflict, "machine %s is protected, so nothing can be installed on it; an admin can unprotect it: lpmos machine unprotect %s", m.Name, m.Name)
+// erasable refuses a machine that people have put aside. It gets no task either, since it would
+// netboot and wait for an approval that nobody can give. No machine is out of service below level 3.
+func erasable(m *Machine, done string) error {
+	switch {
+	case m == nil:
+	case m.Protected:
+		return refuse(Conflict, "machine %s is protected, so nothing can be %s it; an admin can unprotect it: lpmos machine unprotect %s", m.Name, done, m.Name)
+	case m.OutOfService != "":
+		return refuse(Conflict, "machine %s is out of service (%s), so nothing can be %s it; put it back in service first", m.Name, m.OutOfService, done)
 	}
 	return nil
 }

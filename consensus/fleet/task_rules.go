@@ -1,6 +1,8 @@
 package fleet
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,19 +14,18 @@ func (b CreateTask) apply(s *State, c Command) (any, error) {
 	if b.ID == "" || s.Task(b.ID) != nil {
 		return nil, invalid("id", "a new task needs a new id")
 	}
-	if err := s.CheckTask(b.TargetMAC, b.Spec); err != nil {
+	if s.level < 3 {
+		b.Spec.Network = nil // older nodes do not see it
+	}
+	if err := s.CheckTask(b); err != nil {
 		return nil, err
 	}
-	t := &Task{ID: b.ID, Generation: 1, RegionID: b.RegionID, TargetMAC: mac, Spec: b.Spec,
-		Status: wire.StatusPending, PhoneToken: b.PhoneToken, CreatedAt: c.At, UpdatedAt: c.At}
-	if err := s.unprotected(mac); err != nil {
+	t := newTask(b, c.At)
+	target := s.targetOf(mac, "")
+	if err := s.CheckFree(target, c.At); err != nil {
 		return nil, err
 	}
-	if err := s.notAsked(mac, c.At); err != nil {
-		return nil, err
-	}
-	t.log(c.At, "task created: install "+b.Spec.ImageName())
-	m := s.attach(t)
+	m := s.attach(t, target)
 	if b.Approve != nil {
 		if t.Status != wire.StatusPendingApproval {
 			return nil, refuse(Conflict, "machine %s is not running the agent, so there is no plan yet; create the task, restart the machine, then approve", mac)
@@ -44,11 +45,44 @@ func (b CreateTask) apply(s *State, c Command) (any, error) {
 	return t, nil
 }
 
+func newTask(b CreateTask, at time.Time) *Task {
+	t := &Task{ID: b.ID, Generation: 1, RegionID: b.RegionID, TargetMAC: strings.ToLower(b.TargetMAC), Spec: b.Spec,
+		Status: wire.StatusPending, PhoneToken: b.PhoneToken, CreatedAt: at}
+	t.log(at, "task created: install "+b.Spec.ImageName())
+	return t
+}
+
+// targetOf finds a task's machine, or nil. One that was declared by its serial has no MAC yet.
+func (s *State) targetOf(mac, machineID string) *Machine {
+	if mac == "" && s.level >= 3 {
+		return s.machines[machineID]
+	}
+	return s.MachineByMAC(mac)
+}
+
+// TargetMAC is the MAC by which a task names the machine, or "" if none is known.
+func (m *Machine) TargetMAC() string {
+	if len(m.IDs.MACs) == 0 || slices.Contains(m.IDs.MACs, m.AgentMAC) {
+		return m.AgentMAC
+	}
+	return m.IDs.MACs[0]
+}
+
+// RunsAgent reports whether the machine's agent waits for work, so that a plan can be approved.
+func (m *Machine) RunsAgent() bool { return m.SessionHash != "" && !m.AgentDone && m.Inventory != nil }
+
+// CheckFree refuses an install on a machine that is put aside or due to boot a profile. m may be nil.
+func (s *State) CheckFree(m *Machine, at time.Time) error {
+	if m == nil {
+		return nil
+	}
+	return cmp.Or(erasable(m, "installed on"), s.notAsked(m.TargetMAC(), at))
+}
+
 // attach binds a task to its machine, if known, and sets its status: with a waiting agent it can be
 // approved at once. It returns the machine to store.
-func (s *State) attach(t *Task) *Machine {
+func (s *State) attach(t *Task, old *Machine) *Machine {
 	t.Status, t.MachineID = wire.StatusPending, "" // its former machine may have been deleted
-	old := s.MachineByMAC(t.TargetMAC)
 	if old == nil {
 		return nil
 	}
@@ -57,12 +91,15 @@ func (s *State) attach(t *Task) *Machine {
 	if m.Held == nil {
 		m.Netboots = 0 // earlier boots were not for a task
 	}
-	if h := t.Spec.NetworkConfig.Hostname; h != "" {
+	if h := t.Spec.NetworkConfig.Hostname; h != "" && s.level < 3 {
 		m.Name = h
 	}
 	t.MachineID = m.ID
 	t.Status = wire.StatusReady
-	if m.SessionHash != "" && !m.AgentDone && m.Inventory != nil {
+	if m.Inventory == nil && s.level >= 3 {
+		t.Status = wire.StatusPending // it is only declared, so there is nothing to restart
+	}
+	if m.RunsAgent() {
 		t.Status = wire.StatusPendingApproval
 		s.replan(t, &m)
 	}
@@ -93,7 +130,7 @@ func (b DecideTask) apply(s *State, c Command) (any, error) {
 		(t.Status == wire.StatusApproved || t.Status == wire.StatusRejected) {
 		return t, nil // the same decision again
 	}
-	if t.Status != wire.StatusPendingApproval && t.Status != wire.StatusNeedsReview {
+	if !t.Undecided() {
 		return nil, refuse(Conflict, "task %s is %s: there is nothing to approve or reject", t.ID, t.Status)
 	}
 	if b.Approved {
@@ -129,7 +166,12 @@ func (b CancelTask) apply(s *State, c Command) (any, error) {
 	if !t.Open() {
 		return nil, refuse(Conflict, "task %s is already %s", t.ID, t.Status)
 	}
-	text, did := "cancelled by "+b.By, " cancelled the task"
+	s.cancel(t, b.By, c)
+	return t, nil
+}
+
+func (s *State) cancel(t *Task, by string, c Command) {
+	text, did := "cancelled by "+by, " cancelled the task"
 	if t.Status == wire.StatusInstalling {
 		text += " while the disk was being written; the disk does not boot"
 		did += " while the disk was being written"
@@ -138,8 +180,7 @@ func (b CancelTask) apply(s *State, c Command) (any, error) {
 	t.FinishedAt = c.At
 	t.log(c.At, text)
 	s.putTask(t, EventStatus)
-	s.noteTask(c, t, b.By, who(b.By)+did)
-	return t, nil
+	s.noteTask(c, t, by, who(by)+did)
 }
 
 func (b RetryTask) apply(s *State, c Command) (any, error) {
@@ -151,14 +192,18 @@ func (b RetryTask) apply(s *State, c Command) (any, error) {
 	if t.Open() || t.Status == wire.StatusCompleted {
 		return nil, refuse(Conflict, "task %s is %s: only an ended task that did not complete can be retried", t.ID, t.Status)
 	}
-	if open := s.TaskForMAC(t.TargetMAC); open != nil {
-		return nil, refuse(Conflict, "machine %s already has open task %s", t.TargetMAC, open.ID)
+	target := s.targetOf(t.TargetMAC, t.MachineID)
+	if target == nil && t.TargetMAC == "" {
+		return nil, refuse(Conflict, "the machine of task %s has been forgotten; add it again and create a new task", t.ID)
 	}
-	s.keepEvidence(t)
-	if err := s.unprotected(t.TargetMAC); err != nil {
+	if err := s.checkOpening(target, t.TargetMAC, t.Spec); err != nil {
 		return nil, err
 	}
-	if err := s.notAsked(t.TargetMAC, c.At); err != nil {
+	err = s.CheckFree(target, c.At)
+	if err == nil || s.level < 3 { // older nodes keep it even if they refuse
+		s.keepEvidence(t)
+	}
+	if err != nil {
 		return nil, err
 	}
 	t.Generation++
@@ -169,7 +214,7 @@ func (b RetryTask) apply(s *State, c Command) (any, error) {
 	t.ReportedAt, t.WasUnfinished = time.Time{}, false
 	t.StartedAt, t.FinishedAt = time.Time{}, time.Time{}
 	t.log(c.At, "retried by "+b.By)
-	if m := s.attach(t); m != nil {
+	if m := s.attach(t, target); m != nil {
 		s.putMachine(m, EventMachine)
 	}
 	s.putTask(t, EventStatus)
@@ -182,7 +227,7 @@ func (b DeleteTask) apply(s *State, c Command) (any, error) {
 	if t == nil {
 		return nil, refuse(NotFound, "there is no task %s", b.TaskID)
 	}
-	if t.Status == wire.StatusInstalling || t.Status == wire.StatusApproved {
+	if t.underWay() {
 		return nil, refuse(Conflict, "task %s is %s; cancel it before you delete it", t.ID, t.Status)
 	}
 	s.keepEvidence(t)
@@ -199,5 +244,6 @@ func (b DeleteTask) apply(s *State, c Command) (any, error) {
 		s.putMachine(&changed, EventMachine)
 	}
 	s.noteTask(c, t, "", who(c.Actor)+" deleted the task")
+	s.leaveBatch(t, c)
 	return nil, nil
 }

@@ -3,8 +3,6 @@ package fleet
 import (
 	"fmt"
 	"strings"
-
-	"github.com/lpmos/lpmos/agent/wire"
 )
 
 // ImageName is the image a spec asks for: "debian-12" for debian and 12.
@@ -42,24 +40,47 @@ func ValidHostname(s string) bool {
 	return true
 }
 
-// CheckTask reports why a new task for the machine with this MAC would be
-// refused: an *Error that names the field at fault (Invalid), or the open task in
-// its way (Conflict). It is nil if such a task can be made now.
-func (s *State) CheckTask(mac string, sp Spec) error {
-	lower := strings.ToLower(mac)
-	if !validMAC(lower) {
-		return invalid("target_mac", "%q is not a MAC address; write it as 52:54:00:12:34:56", mac)
+// CheckTask reports why a new task would be refused: an *Error that names the field at fault
+// (Invalid), or the open task or limit in its way (Conflict).
+func (s *State) CheckTask(b CreateTask) error {
+	mac := strings.ToLower(b.TargetMAC)
+	m := s.targetOf(mac, "")
+	if !validMAC(mac) && (mac != "" || m == nil) {
+		return invalid("target_mac", "%q is not a MAC address; write it as 52:54:00:12:34:56", b.TargetMAC)
 	}
-	if err := s.checkSpec(sp); err != nil {
+	if err := s.checkSpec(b.Spec); err != nil {
 		return err
 	}
-	if open := s.TaskForMAC(lower); open != nil {
-		if open.Status == wire.StatusInstalling && open.Approval != nil {
-			return refuse(Conflict, "%s is already installing %s on machine %s; cancel task %s first", who(open.Approval.By), open.Spec.ImageName(), lower, open.ID)
-		}
-		return refuse(Conflict, "machine %s already has open task %s (%s); cancel it first", lower, open.ID, open.Status)
+	return s.checkOpening(m, mac, b.Spec)
+}
+
+// checkOpening refuses one more open task for the MAC, whose machine may be nil.
+func (s *State) checkOpening(m *Machine, mac string, sp Spec) error {
+	open := s.TaskForMAC(mac)
+	if mac == "" {
+		open, mac = s.OpenTask(m), m.Name
 	}
-	return nil
+	if open != nil {
+		return errBusy(mac, open)
+	}
+	_, err := s.CheckRoom(1, sp)
+	return err
+}
+
+// OpenTask returns the machine's open task, or nil.
+func (s *State) OpenTask(m *Machine) *Task {
+	if t := s.tasks[m.TaskID]; t != nil && t.Open() {
+		return t
+	}
+	return s.taskWaitingFor(m.IDs.MACs)
+}
+
+// errBusy never advises cancelling an install that somebody has approved.
+func errBusy(machine string, open *Task) error {
+	if open.underWay() && open.Approval != nil {
+		return refuse(Conflict, "%s is already installing %s on machine %s; wait until task %s has finished", who(open.Approval.By), open.Spec.ImageName(), machine, open.ID)
+	}
+	return refuse(Conflict, "machine %s already has open task %s (%s); cancel it first", machine, open.ID, open.Status)
 }
 
 func (s *State) checkSpec(sp Spec) error {
@@ -76,8 +97,16 @@ func (s *State) checkSpec(sp Spec) error {
 		}
 		return invalid("os_type", "there is no image %s; there are: %s", sp.ImageName(), strings.Join(have, ", "))
 	}
-	if h := sp.NetworkConfig.Hostname; h != "" && !ValidHostname(h) && (s.level < 1 || !ValidFQDN(h)) {
-		return invalid("network_config.hostname", "hostname %q: use letters, digits and dashes, 63 at most", h)
+	return sp.check(s.level)
+}
+
+// Check refuses what is wrong with a spec whatever the state. Call it before proposing, since even a
+// refused command takes room in the log.
+func (sp Spec) Check() error { return sp.check(Level) }
+
+func (sp Spec) check(level int) error {
+	if h := sp.NetworkConfig.Hostname; h != "" && !ValidHostname(h) && (level < 1 || !ValidFQDN(h)) {
+		return invalid("network_config.hostname", "hostname %.80q: use letters, digits and dashes, 63 at most", h)
 	}
 	for i, k := range sp.NetworkConfig.SSHKeys {
 		if strings.ContainsAny(k, "\r\n\x00") || len(k) > maxSSHKey || len(strings.Fields(k)) < 2 {
@@ -90,7 +119,13 @@ func (s *State) checkSpec(sp Spec) error {
 	if len(sp.NetworkConfig.Config) > maxFirstBootFile {
 		return invalid("network_config.config", "network config of %d bytes; 65536 at most", len(sp.NetworkConfig.Config))
 	}
-	return nil
+	if sp.Network == nil {
+		return nil
+	}
+	if sp.NetworkConfig.Config != "" {
+		return invalid("network", "give the network as a form or as YAML, not both")
+	}
+	return sp.Network.check()
 }
 
 // ValidFQDN is a host name with its domain: labels of RFC 1123 with dots between them.

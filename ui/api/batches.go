@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -25,9 +26,11 @@ type Review struct {
 
 // Second tells in advance whether a second person has to approve.
 type Second struct {
-	After  int    `json:"after" doc:"How many plans one person may approve now; -1 for any number"`
-	Recent int    `json:"recent" doc:"Approvals that count toward the cap now"`
-	Text   string `json:"text,omitempty" doc:"Names the policy and the command that changes it"`
+	After   int    `json:"after" doc:"How many plans one person may approve now; -1 for any number"`
+	Recent  int    `json:"recent" doc:"Approvals that count toward the cap now"`
+	Text    string `json:"text,omitempty" doc:"Names the policy and the command that changes it; absent if one person is enough"`
+	First   string `json:"first,omitempty" doc:"Who has given the first approval"`
+	Refusal string `json:"refusal,omitempty" doc:"Why the caller cannot give the second"`
 }
 
 // ReviewRow is one machine of a review.
@@ -35,7 +38,9 @@ type ReviewRow struct {
 	MachineID string         `json:"machine_id"`
 	Name      string         `json:"name"`
 	Hostname  string         `json:"hostname"`
-	PlanHash  string         `json:"plan_hash,omitempty" doc:"Absent if there is a problem"`
+	Image     string         `json:"image,omitempty"`
+	TaskID    string         `json:"task_id,omitempty" doc:"The task that it already has, whose settings apply"`
+	PlanHash  string         `json:"plan_hash,omitempty" doc:"Absent if there is a problem, or if it has to netboot first"`
 	Problem   string         `json:"problem,omitempty"`
 	Erase     *wire.PlanDisk `json:"erase,omitempty"`
 	Contents  string         `json:"contents,omitempty" doc:"What is on that disk, in words"`
@@ -49,15 +54,15 @@ type ReviewRow struct {
 
 // BatchApproval is the body of POST /batches/{id}/approve.
 type BatchApproval struct {
-	Plans   []ApprovedPlan `json:"plans"`
-	Confirm int            `json:"confirm" doc:"The number of disks that will be erased"`
+	Plans   []ApprovedPlan `json:"plans" maxItems:"1000"`
+	Confirm int            `json:"confirm" doc:"The number of disks that will be erased: one for each plan_hash"`
 }
 
 // ApprovedPlan is a ticked row of a review.
 type ApprovedPlan struct {
-	MachineID string `json:"machine_id"`
-	Hostname  string `json:"hostname,omitempty" doc:"As in the review"`
-	PlanHash  string `json:"plan_hash,omitempty" doc:"Without it, the task is created and approved later"`
+	MachineID string `json:"machine_id" maxLength:"253"`
+	Hostname  string `json:"hostname,omitempty" maxLength:"253" doc:"As in the review"`
+	PlanHash  string `json:"plan_hash,omitempty" maxLength:"64" doc:"Without it, the task is created and approved later"`
 	HasData   bool   `json:"has_data,omitempty" doc:"Must be true to erase a disk that holds data"`
 }
 
@@ -78,7 +83,7 @@ type Batch struct {
 	Total      int         `json:"total"`
 	Up         int         `json:"up"`
 	Failed     int         `json:"failed" doc:"Failed, cancelled or left out"`
-	Waiting    int         `json:"waiting"`
+	Waiting    int         `json:"waiting" doc:"For an approval, or to be netbooted"`
 	FirstBy    string      `json:"first_by,omitempty" doc:"Who has approved, while a second person is needed"`
 	Actions    []string    `json:"actions" doc:"approve, cancel"`
 	Machines   []BatchItem `json:"machines,omitempty" doc:"Not in lists or on the socket"`
@@ -100,13 +105,56 @@ type BatchList struct {
 	Batches []Batch `json:"batches"`
 }
 
-// PresetList is the answer to GET /presets.
-type PresetList struct {
-	Presets []fleet.Preset `json:"presets"`
+// BatchView is the view of a batch in lists.
+func BatchView(b *fleet.Batch) Batch {
+	undecided := b.Count(fleet.StepReview, fleet.StepSecond)
+	v := Batch{ID: b.ID, Image: b.Image, By: b.By, Text: b.Summary(), FirstBy: b.FirstBy, CreatedAt: b.CreatedAt, FinishedAt: b.FinishedAt,
+		Total: len(b.Items), Up: b.Count(fleet.StepUp), Waiting: undecided + b.Count(fleet.StepNetboot),
+		Failed: b.Count(fleet.StepFailed, fleet.StepCancelled, fleet.StepLeftOut)}
+	switch {
+	case !b.FinishedAt.IsZero():
+		v.State, v.Actions = "done", []string{}
+	case undecided > 0:
+		v.State, v.Actions = "waiting", []string{"approve", "cancel"}
+	case b.Count(fleet.StepInstall, fleet.StepWritten) > 0:
+		v.State, v.Actions = "running", []string{"cancel"}
+	default:
+		v.State, v.Actions = "waiting", []string{"cancel"}
+	}
+	return v
 }
 
-// BatchView is the view of a batch in lists.
-func BatchView(b *fleet.Batch) Batch { return Batch{ID: b.ID} }
+// batchItem is the view of the machine at an index of a batch.
+func batchItem(st *fleet.State, b *fleet.Batch, i int) BatchItem {
+	item := b.Items[i]
+	v := BatchItem{MachineID: item.MachineID, Name: item.Name, TaskID: item.TaskID}
+	switch b.Step(i) {
+	case fleet.StepNetboot, fleet.StepSecond:
+		v.State, v.Reason = "waiting", taskText(st.Task(item.TaskID))
+	case fleet.StepReview:
+		v.State, v.Reason = "waiting", cmp.Or(item.Reason, taskText(st.Task(item.TaskID)))
+	case fleet.StepInstall:
+		v.State = "running"
+	case fleet.StepWritten:
+		v.State = "written"
+	case fleet.StepSilent:
+		v.State, v.Reason = "written", "the system has not reported that it came up; look at its console"
+	case fleet.StepUp:
+		v.State = "up"
+	case fleet.StepFailed:
+		v.State, v.Reason = "failed", taskText(st.Task(item.TaskID))
+	case fleet.StepCancelled:
+		v.State, v.Reason = "failed", "cancelled"
+	case fleet.StepLeftOut:
+		v.State, v.Reason = "left_out", item.Reason
+	}
+	return v
+}
 
-func (s *Server) batchRoutes()  {}
-func (s *Server) presetRoutes() {}
+func taskText(t *fleet.Task) string {
+	if t == nil {
+		return "its task has been deleted"
+	}
+	_, text := TaskPhase(t, t.Progress)
+	return text
+}

@@ -5,8 +5,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"strings"
-	"unicode"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -17,8 +15,9 @@ import (
 type Wish struct {
 	RegionID      string               `json:"region_id,omitempty" maxLength:"64" doc:"Defaults to the machine's region, or else this node's"`
 	TargetMAC     string               `json:"target_mac,omitempty" maxLength:"64" doc:"The machine's MAC in any common notation; or give machine_id"`
-	MachineID     string               `json:"machine_id,omitempty" maxLength:"64"`
-	OSType        string               `json:"os_type" maxLength:"64" example:"debian"`
+	MachineID     string               `json:"machine_id,omitempty" maxLength:"253" doc:"An ID, name, MAC or serial"`
+	Preset        string               `json:"preset,omitempty" maxLength:"64" doc:"Fills in what the request leaves out"`
+	OSType        string               `json:"os_type" required:"false" maxLength:"64" example:"debian" doc:"Defaults to the preset's image, or else the only one"`
 	OSVersion     string               `json:"os_version,omitempty" maxLength:"64" example:"12"`
 	DiskLayout    *fleet.DiskLayout    `json:"disk_layout,omitempty"`
 	NetworkConfig *fleet.NetworkConfig `json:"network_config,omitempty"`
@@ -50,8 +49,10 @@ type Preview struct {
 	Problem  string     `json:"problem" doc:"Why there is no plan"`
 	Confirm  string     `json:"confirm" doc:"The serial whose last 4 characters an approval has to give; empty when nothing would be lost"`
 	// Warnings and Copies are not part of the plan, whose hash all nodes have to agree on.
-	Warnings []string `json:"warnings,omitempty" doc:"Parts of the user data and network configuration that the installed system may ignore"`
+	Warnings []string `json:"warnings,omitempty" doc:"Settings that the installed system may ignore, a missing login, and limits that are near"`
 	Copies   *Copies  `json:"copies,omitempty" doc:"Where the image is"`
+	Second   Second   `json:"second"`
+	Restart  bool     `json:"restart,omitempty" doc:"The machine has to netboot before a plan can be approved"`
 }
 
 // TaskPage is a part of the list of tasks, newest first.
@@ -142,10 +143,10 @@ func (s *Server) showTask(id string) *taskOut {
 	}
 	out := &taskOut{ETag: etag(t), Body: s.Presenter().FullTask(t, m)}
 	if t.Open() {
-		// A task that an earlier release made may hold what is refused now.
-		warnings, err := firstBoot(t.Spec.UserData, t.Spec.NetworkConfig.Config)
+		// The machine may have reported since, and a task of an earlier release may hold what is refused now.
+		warnings, err := checkFirstBoot(t.Spec).on(m)
 		if err != nil {
-			warnings = []string{err.Error()}
+			warnings = append(warnings, err.Error())
 		}
 		out.Body.Warnings = warnings
 	}
@@ -166,19 +167,19 @@ func noTask(id string) *Problem {
 }
 
 func (s *Server) createTask(ctx context.Context, in *taskIn) (*taskOut, error) {
-	order, _, err := in.Body.tidy()
+	cmd, m, err := s.order(in.Body)
 	if err != nil {
 		return nil, err
 	}
-	m, mac, region, err := s.target(order)
+	if _, err := checkFirstBoot(cmd.Spec).on(m); err != nil {
+		return nil, err
+	}
+	s.cfg.Cluster.View(func(st *fleet.State) { _, err = st.CheckRoom(1, cmd.Spec) })
 	if err != nil {
-		return nil, err
+		return nil, err // before it takes room in the log
 	}
-	if err := s.chooseImage(&order, m); err != nil {
-		return nil, err
-	}
-	cmd := fleet.CreateTask{ID: s.cfg.NewID(), RegionID: region, TargetMAC: mac, Spec: order.spec(), PhoneToken: s.cfg.NewToken()}
-	if a := order.Approve; a != nil {
+	cmd.ID, cmd.PhoneToken = s.cfg.NewID(), s.cfg.NewToken()
+	if a := in.Body.Approve; a != nil {
 		if err := requirePlanHash(a.PlanHash); err != nil {
 			return nil, err
 		}
@@ -187,7 +188,7 @@ func (s *Server) createTask(ctx context.Context, in *taskIn) (*taskOut, error) {
 	_, err = s.cfg.Cluster.Propose(ctx, cmd)
 	if fleet.ErrorCode(err) == fleet.Precondition {
 		// If there is no plan, the refusal already says why.
-		now, _ := s.planFor(m, mac, order)
+		now, _ := s.planFor(cmd, m)
 		return nil, s.stale(err, cmd.Approve.PlanHash, now.Plan)
 	}
 	return s.result(cmd.ID, err)
@@ -216,128 +217,48 @@ func (s *Server) stale(err error, seen string, now *wire.Plan) *Problem {
 	return p
 }
 
-// target finds the machine that a request is for; nil if only its MAC is known so far.
-func (s *Server) target(w Wish) (m *fleet.Machine, mac, region string, err error) {
-	if err := w.check(); err != nil {
-		return nil, "", "", err
+func (s *Server) preview(ctx context.Context, in *taskIn) (*struct{ Body Preview }, error) {
+	cmd, m, err := s.order(in.Body)
+	if err != nil {
+		return nil, err
 	}
-	mac, region = w.TargetMAC, w.RegionID
+	warnings, err := checkFirstBoot(cmd.Spec).on(m)
+	if err != nil {
+		return nil, err
+	}
+	p, err := s.planFor(cmd, m)
+	if err != nil {
+		return nil, err
+	}
 	s.cfg.Cluster.View(func(st *fleet.State) {
-		switch {
-		case w.MachineID != "":
-			if m = st.Machine(w.MachineID); m == nil {
-				err = NewProblem(http.StatusNotFound, "there is no machine "+clip(w.MachineID))
-			} else if other := st.MachineByMAC(mac); mac != "" && other != m {
-				err = fieldProblem("target_mac", "MAC "+clip(mac)+" does not belong to machine "+m.Name)
-			}
-		case mac != "":
-			m = st.MachineByMAC(mac)
-		default:
-			err = fieldProblem("target_mac", "no machine given: set target_mac or machine_id")
-		}
+		near, _ := st.CheckRoom(1, cmd.Spec) // a limit that is reached is the plan's problem
+		p.Warnings, p.Second = append(warnings, near...), s.second(ctx, st, &fleet.Task{})
 	})
-	if err != nil {
-		return nil, "", "", err
-	}
-	if m != nil && mac == "" {
-		if mac = m.AgentMAC; mac == "" && len(m.IDs.MACs) > 0 {
-			mac = m.IDs.MACs[0]
-		}
-	}
-	if region == "" && m != nil {
-		region = m.RegionID
-	}
-	if region == "" {
-		region = s.cfg.Region
-	}
-	return m, mac, region, nil
-}
-
-// check refuses what no task could use, and what would make the log large: a task
-// is kept, and sent to every viewer. The rules refuse the rest.
-func (w Wish) check() error {
-	if !printable(w.RegionID, 64) {
-		return fieldProblem("region_id", "region_id contains unprintable characters")
-	}
-	for k, v := range w.Tags {
-		if k == "" || !printable(k, 64) || !printable(v, 256) {
-			return fieldProblem("tags", fmt.Sprintf("tag %.64q: must be printable, with at most 64 bytes in the name and 256 in the value", k))
-		}
-	}
-	if w.DiskLayout != nil && !printable(w.DiskLayout.Disk, 256) {
-		return fieldProblem("disk_layout.disk", "disk has to be the serial number or WWN of a disk")
-	}
-	if w.NetworkConfig != nil && len(w.NetworkConfig.SSHKeys) > 100 {
-		return fieldProblem("network_config.ssh_keys", fmt.Sprintf("%d keys; 100 at most", len(w.NetworkConfig.SSHKeys)))
-	}
-	return nil
-}
-
-// printable reports whether s is short enough and free of control characters.
-func printable(s string, most int) bool {
-	return len(s) <= most && strings.IndexFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }) < 0
-}
-
-func fieldProblem(field, message string) *Problem {
-	p := NewProblem(http.StatusBadRequest, message)
-	p.Errors = []FieldError{{Location: strings.TrimSuffix("body."+field, "."), Message: message}}
-	return p
-}
-
-func (w Wish) spec() fleet.Spec {
-	sp := fleet.Spec{OSType: w.OSType, OSVersion: w.OSVersion, UserData: w.UserData, Tags: w.Tags}
-	if w.DiskLayout != nil {
-		sp.DiskLayout = *w.DiskLayout
-	}
-	if w.NetworkConfig != nil {
-		sp.NetworkConfig = *w.NetworkConfig
-	}
-	return sp
-}
-
-func (s *Server) preview(_ context.Context, in *taskIn) (*struct{ Body Preview }, error) {
-	order, warnings, err := in.Body.tidy()
-	if err != nil {
-		return nil, err
-	}
-	m, mac, _, err := s.target(order)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.chooseImage(&order, m); err != nil {
-		return nil, err
-	}
-	p, err := s.planFor(m, mac, order)
-	if err != nil {
-		return nil, err
-	}
-	p.Warnings = warnings
+	p.Restart = m == nil || !m.RunsAgent()
 	return &struct{ Body Preview }{p}, nil
 }
 
 // planFor returns the plan for a request, or why there is none. An error means that no machine could
 // satisfy it.
-func (s *Server) planFor(m *fleet.Machine, mac string, w Wish) (Preview, error) {
-	spec := w.spec()
-	var img *fleet.Image
+func (s *Server) planFor(cmd fleet.CreateTask, m *fleet.Machine) (Preview, error) {
+	var plan wire.Plan
 	var err error
 	s.cfg.Cluster.View(func(st *fleet.State) {
-		err = cmp.Or(st.CheckFeatures(fleet.CreateTask{Spec: spec}), st.CheckTask(mac, spec)) // would creating the task be refused?
-		img = st.Image(spec.ImageName())
+		err = cmp.Or(st.CheckFeatures(cmd), st.CheckTask(cmd)) // would creating the task be refused?
+		if err == nil && m != nil && m.OutOfService != "" {
+			err = st.CheckFree(m, s.cfg.Now())
+		}
+		if err == nil && m != nil {
+			plan, err = st.MakePlan(m, cmd.Spec, st.Image(cmd.Spec.ImageName()))
+		}
 	})
-	var plan wire.Plan
-	switch {
-	case err != nil:
-	case m == nil:
-		return Preview{Problem: "machine " + mac + " has not been seen yet; the plan is created when it netboots"}, nil
-	default:
-		s.cfg.Cluster.View(func(st *fleet.State) { plan, err = st.MakePlan(m, spec, img) })
-	}
 	switch {
 	case fleet.ErrorCode(err) == fleet.Invalid:
 		return Preview{}, err
 	case err != nil:
 		return Preview{Problem: err.Error()}, nil
+	case m == nil:
+		return Preview{Problem: "machine " + cmd.TargetMAC + " has not been seen yet; the plan is created when it netboots"}, nil
 	}
 	p := Preview{Plan: &plan, PlanHash: plan.Hash(), Confirm: fleet.Confirm(&plan), Copies: s.copies().ofImage(plan.Image.Name, plan.Image.Digest)}
 	s.plans.remember(p.PlanHash, p.Plan)

@@ -1,8 +1,11 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
+	"net/http"
 	"strings"
+	"unicode"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -10,63 +13,118 @@ import (
 	"github.com/lpmos/lpmos/ui/textfile"
 )
 
-// tidy normalises typed or pasted input for the rules: the MAC's notation, byte-order marks, line
-// endings. Before anything is erased, it refuses what the installed system cannot use and warns of
-// what it may ignore.
-func (w Wish) tidy() (_ Wish, warnings []string, err error) {
-	if w.TargetMAC != "" {
-		if w.TargetMAC, err = wire.ParseMAC(w.TargetMAC); err != nil {
-			return w, nil, fieldProblem("target_mac", err.Error())
+// order turns a request into a command without ids. The machine is nil if only its MAC is known so far.
+func (s *Server) order(w Wish) (cmd fleet.CreateTask, m *fleet.Machine, err error) {
+	if err := w.check(); err != nil {
+		return cmd, nil, err
+	}
+	layout, network := cmp.Or(w.DiskLayout, &fleet.DiskLayout{}), cmp.Or(w.NetworkConfig, &fleet.NetworkConfig{})
+	set, err := tidySettings(fleet.Settings{Disk: layout.Disk, KeepRoot: layout.KeepRoot, SSHKeys: network.SSHKeys, NetworkConfig: network.Config, UserData: w.UserData})
+	if err != nil {
+		return cmd, nil, err
+	}
+	if m, cmd.TargetMAC, err = s.target(w); err != nil {
+		return cmd, nil, err
+	}
+	known := cmp.Or(m, &fleet.Machine{Name: cmd.TargetMAC})
+	set.Disk = cmp.Or(set.Disk, known.Disk)
+	if set, err = s.withPreset(set, w.Preset); err != nil {
+		return cmd, nil, err
+	}
+	if w.OSType == "" && w.OSVersion == "" {
+		w.OSType = set.Image
+	}
+	if err := s.chooseImage(&w, m); err != nil {
+		return cmd, nil, err
+	}
+	hostname := network.Hostname
+	if hostname == "" && set.Names != "" {
+		var names *fleet.Namer
+		if s.cfg.Cluster.View(func(st *fleet.State) { names, err = st.Namer(set.Names) }); err == nil {
+			hostname, err = names.Next(known)
 		}
 	}
-	if w.UserData, err = textfile.Decode("user data", []byte(w.UserData)); err != nil {
-		return w, nil, fieldProblem("user_data", err.Error())
-	}
-	if w.DiskLayout != nil {
-		layout := *w.DiskLayout
-		layout.Disk = strings.TrimSpace(layout.Disk)
-		if err := fleet.CheckDisk(layout.Disk); err != nil {
-			return w, nil, err
-		}
-		w.DiskLayout = &layout
-	}
-	if w.NetworkConfig != nil {
-		network := *w.NetworkConfig
-		if network.Config, err = textfile.Decode("network configuration", []byte(network.Config)); err != nil {
-			return w, nil, fieldProblem("network_config.config", err.Error())
-		}
-		network.SSHKeys = nil
-		for _, pasted := range w.NetworkConfig.SSHKeys {
-			network.SSHKeys = append(network.SSHKeys, textfile.Lines(pasted)...)
-		}
-		w.NetworkConfig = &network
-	}
-	warnings, err = firstBoot(w.UserData, w.spec().NetworkConfig.Config)
-	return w, warnings, err
+	cmd.RegionID, cmd.Spec = cmp.Or(w.RegionID, known.RegionID, s.cfg.Region), set.Spec()
+	cmd.Spec.OSType, cmd.Spec.OSVersion, cmd.Spec.Tags, cmd.Spec.NetworkConfig.Hostname = w.OSType, w.OSVersion, w.Tags, hostname
+	return cmd, m, cmp.Or(err, cmd.Spec.Check())
 }
 
-// firstBoot checks the user data and the network configuration.
-func firstBoot(userData, network string) (warnings []string, err error) {
-	for _, text := range []struct {
-		field, name, text string
-		check             func(string) ([]string, error)
-	}{
-		{"user_data", "user data", userData, cloudinit.CheckUserData},
-		{"network_config.config", "network configuration", network, cloudinit.CheckNetwork},
-	} {
-		if len(text.text) > 64<<10 { // the rules refuse it
-			continue
-		}
-		found, err := text.check(text.text)
-		if err != nil {
-			return nil, fieldProblem(text.field, text.name+", "+err.Error())
-		}
-		if i := strings.IndexRune(text.text, '\uFFFD'); i >= 0 {
-			found = append(found, fmt.Sprintf("line %d: a character was lost because the file was not saved as UTF-8", strings.Count(text.text[:i], "\n")+1))
-		}
-		for _, w := range found {
-			warnings = append(warnings, text.name+", "+w)
+// target finds the machine that a request is for, and the MAC that the task names it by.
+func (s *Server) target(w Wish) (m *fleet.Machine, mac string, err error) {
+	if w.TargetMAC == "" && w.MachineID == "" {
+		return nil, "", fieldProblem("target_mac", "no machine given: set target_mac or machine_id")
+	}
+	if w.TargetMAC != "" {
+		if mac, err = wire.ParseMAC(w.TargetMAC); err != nil {
+			return nil, "", fieldProblem("target_mac", err.Error())
 		}
 	}
-	return warnings, nil
+	var owner *fleet.Machine
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		if owner = st.MachineByMAC(mac); w.MachineID != "" {
+			m, err = findMachine(st, w.MachineID)
+		}
+	})
+	switch {
+	case m == nil:
+		return owner, mac, err
+	case mac != "" && owner != m:
+		return nil, "", fieldProblem("target_mac", "MAC "+mac+" does not belong to machine "+m.Name)
+	}
+	return m, cmp.Or(mac, m.TargetMAC()), nil
+}
+
+// check refuses what no task could use, and what would make the log large: a task
+// is kept, and sent to every viewer. The rules refuse the rest.
+func (w Wish) check() error {
+	if !printable(w.RegionID, 64) {
+		return fieldProblem("region_id", "region_id contains unprintable characters")
+	}
+	for k, v := range w.Tags {
+		if k == "" || !printable(k, 64) || !printable(v, 256) {
+			return fieldProblem("tags", fmt.Sprintf("tag %.64q: must be printable, with at most 64 bytes in the name and 256 in the value", k))
+		}
+	}
+	return nil
+}
+
+const maxSSHKeys = 100
+
+// tidySettings normalises typed or pasted text (byte-order marks, line endings, several keys in one
+// string) and refuses keys and disk rules that cannot work. Errors name the fields as a Wish does.
+func tidySettings(set fleet.Settings) (_ fleet.Settings, err error) {
+	if set.UserData, err = textfile.Decode("user data", []byte(set.UserData)); err != nil {
+		return set, fieldProblem("user_data", err.Error())
+	}
+	if set.NetworkConfig, err = textfile.Decode("network configuration", []byte(set.NetworkConfig)); err != nil {
+		return set, fieldProblem("network_config.config", err.Error())
+	}
+	var keys []string
+	for _, pasted := range set.SSHKeys {
+		keys = append(keys, textfile.Lines(pasted)...)
+	}
+	if len(keys) > maxSSHKeys {
+		return set, fieldProblem("network_config.ssh_keys", fmt.Sprintf("%d keys; %d at most", len(keys), maxSSHKeys))
+	}
+	for i, key := range keys {
+		if err := cloudinit.CheckKey(key); err != nil {
+			return set, fieldProblem(fmt.Sprintf("network_config.ssh_keys[%d]", i), fmt.Sprintf("SSH key %d: %v", i+1, err))
+		}
+	}
+	set.SSHKeys, set.Disk, set.Names = keys, strings.TrimSpace(set.Disk), strings.TrimSpace(set.Names)
+	if !printable(set.Disk, 256) {
+		return set, fieldProblem("disk_layout.disk", "disk has to be the serial number or WWN of a disk")
+	}
+	return set, fleet.CheckDisk(set.Disk)
+}
+
+// printable reports whether s is short enough and free of control characters.
+func printable(s string, most int) bool {
+	return len(s) <= most && strings.IndexFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }) < 0
+}
+
+func fieldProblem(field, message string) *Problem {
+	p := NewProblem(http.StatusBadRequest, message)
+	p.Errors = []FieldError{{Location: strings.TrimSuffix("body."+field, "."), Message: message}}
+	return p
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"github.com/goccy/go-yaml/ast"
 	"github.com/goccy/go-yaml/token"
@@ -74,10 +75,31 @@ func checkVersion1(config ast.Node) error {
 		if !ok {
 			return faultAt(tokenOf(item), "type %.40q is not one of physical, bond, bridge, vlan, nameserver, route, loopback and infiniband", scalar(name))
 		}
+		for _, subnet := range items(child(item, "subnets")) {
+			if err := checkAddresses(child(subnet, "address"), child(subnet, "gateway")); err != nil {
+				return err
+			}
+		}
 		for _, key := range keys {
 			if !has(all, key) && !has(all, "<<") {
 				return faultAt(tokenOf(item), "an entry of type %s needs %s", scalar(name), key)
 			}
+		}
+	}
+	return nil
+}
+
+// checkAddresses refuses plain values that are not IP addresses. A prefix length or a netmask may follow.
+func checkAddresses(values ...ast.Node) error {
+	for _, value := range values {
+		text := scalar(value)
+		host, mask, masked := strings.Cut(text, "/")
+		_, err := netip.ParseAddr(host)
+		if _, notMask := netip.ParseAddr(mask); masked && notMask != nil {
+			_, err = netip.ParsePrefix(text)
+		}
+		if text != "" && err != nil {
+			return faultAt(tokenOf(value), "%.60q is not an IP address", text)
 		}
 	}
 	return nil
@@ -111,6 +133,13 @@ func checkDevices(kind entry) (warnings []string, err error) {
 		}
 		settings := entries(device.value)
 		addresses, _ := find(settings, "addresses")
+		all := append(slices.Clone(items(addresses)), child(device.value, "gateway4"), child(device.value, "gateway6"))
+		for _, route := range items(child(device.value, "routes")) {
+			all = append(all, child(route, "via"))
+		}
+		if err := checkAddresses(append(all, items(child(child(device.value, "nameservers"), "addresses"))...)...); err != nil {
+			return warnings, err
+		}
 		for _, a := range items(addresses) {
 			if _, err := netip.ParseAddr(scalar(a)); err == nil {
 				warnings = append(warnings, fmt.Sprintf("line %d: the address %s needs a prefix length, such as %s/24", tokenOf(a).Position.Line, scalar(a), scalar(a)))

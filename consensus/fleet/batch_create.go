@@ -1,0 +1,187 @@
+package fleet
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+)
+
+type (
+	// CreateBatch creates and approves the tasks of a batch. A machine that is not as it was reviewed is
+	// left out; if all are, nothing is created. The result is a *Batch.
+	CreateBatch struct {
+		ID       string
+		RegionID string // for machines that have none
+		Settings Settings
+		Plans    []BatchPlan
+		Confirm  int // the number of disks, as typed
+	}
+
+	// BatchPlan is what a person has approved for one machine.
+	BatchPlan struct {
+		MachineID string
+		PlanHash  string `json:",omitempty"` // without it, the task is approved later
+		HasData   bool   `json:",omitempty"` // the person knows that the disk holds data
+		// Problem is a reason to leave the machine out that only the proposing node can see.
+		Problem string `json:",omitempty"`
+
+		// These are used if the machine needs a new task.
+		Hostname   string `json:",omitempty"`
+		TaskID     string `json:",omitempty"`
+		PhoneToken string `json:",omitempty"`
+	}
+)
+
+// String leaves out the token.
+func (p BatchPlan) String() string   { return "plan " + short(p.PlanHash) + " of machine " + p.MachineID }
+func (p BatchPlan) GoString() string { return p.String() }
+
+// CheckJoin reports why the machine cannot be part of a new batch.
+func (s *State) CheckJoin(m *Machine, at time.Time) error {
+	switch t := s.OpenTask(m); {
+	case m.Question != "":
+		return refuse(Conflict, "machine %s has an id conflict; resolve it first: %s", m.Name, m.Question)
+	case t == nil:
+	case t.underWay() || t.MachineID != m.ID:
+		return errBusy(m.Name, t)
+	case s.batches[t.BatchID] != nil:
+		return refuse(Conflict, "machine %s is waiting in batch %s; approve it there, or cancel its task", m.Name, t.BatchID)
+	}
+	return s.CheckFree(m, at)
+}
+
+// Draft returns the task that a machine would have in the batch, and changes nothing. A task that is
+// already waiting keeps its own settings. For a new one, the machine to store is returned too.
+func (s *State) Draft(b CreateBatch, p BatchPlan, at time.Time) (*Task, *Machine, error) {
+	m := s.machines[p.MachineID]
+	if m == nil {
+		return nil, nil, refuse(NotFound, "there is no machine %.70s", p.MachineID)
+	}
+	if err := s.CheckJoin(m, at); err != nil {
+		return nil, nil, err
+	}
+	if t := s.OpenTask(m); t != nil {
+		return s.Replanned(t), nil, nil
+	}
+	spec := b.Settings.Spec()
+	spec.DiskLayout.Disk = cmp.Or(m.Disk, spec.DiskLayout.Disk)
+	if p.Hostname != m.Name {
+		spec.NetworkConfig.Hostname = p.Hostname
+	}
+	if spec.Network != nil { // this much can be said before the machine has reported
+		if _, err := spec.Network.addressing(m); err != nil {
+			return nil, nil, err
+		}
+	}
+	t := newTask(CreateTask{ID: p.TaskID, RegionID: cmp.Or(m.RegionID, b.RegionID), TargetMAC: m.TargetMAC(), Spec: spec, PhoneToken: p.PhoneToken}, at)
+	return t, s.attach(t, m), nil
+}
+
+// Replanned returns a copy of the task. If it is undecided, its plan follows the machine's record and
+// the image as they are now.
+func (s *State) Replanned(old *Task) *Task {
+	t := old.clone()
+	if m := s.machines[t.MachineID]; m != nil && t.Undecided() {
+		if s.replan(t, m); t.PlanHash != old.PlanHash {
+			t.FormerPlan, t.FirstWord = old.Plan, nil
+		}
+	}
+	return t
+}
+
+func (b CreateBatch) apply(s *State, c Command) (any, error) {
+	if err := b.check(s); err != nil {
+		return nil, err
+	}
+	obsolete, err := s.obsoleteBatch()
+	if err != nil {
+		return nil, err
+	}
+	entries, err := b.entries(s, c)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.signAll(entries, c); err != nil {
+		return nil, err
+	}
+	if obsolete != "" {
+		delete(s.batches, obsolete)
+		s.events = append(s.events, Event{Type: EventBatchDeleted, ID: obsolete})
+	}
+	batch := &Batch{ID: b.ID, By: c.Actor, CreatedAt: c.At, Steps: slices.Repeat([]byte{byte(StepLeftOut)}, len(entries))}
+	var images []string
+	for _, e := range entries {
+		item := BatchItem{MachineID: e.MachineID, Name: e.MachineID}
+		if m := s.machines[e.MachineID]; m != nil {
+			item.Name = m.Name
+		}
+		if e.err == nil {
+			item.TaskID, item.Name = e.task.ID, cmp.Or(e.task.Spec.NetworkConfig.Hostname, item.Name)
+			images = append(images, e.task.Spec.ImageName())
+		}
+		batch.Items = append(batch.Items, item)
+	}
+	slices.Sort(images)
+	batch.Image = cut(strings.Join(slices.Compact(images), ", "))
+	s.storeEntries(batch, entries, c)
+	return batch, nil
+}
+
+func (b CreateBatch) check(s *State) error {
+	switch {
+	case s.level < 3:
+		return errUpgrading()
+	case b.ID == "" || s.batches[b.ID] != nil:
+		return invalid("id", "a new batch needs a new id")
+	}
+	ids := map[string]bool{"": true}
+	for _, p := range b.Plans {
+		if ids[p.TaskID] || s.Task(p.TaskID) != nil {
+			return invalid("id", "a new task needs a new id")
+		}
+		ids[p.TaskID] = true
+	}
+	return cmp.Or(CheckPlans(b.Plans, b.Confirm), b.Settings.Check())
+}
+
+// entries drafts the tasks and compares each with what was approved.
+func (b CreateBatch) entries(s *State, c Command) ([]*batchEntry, error) {
+	names, err := s.Namer("")
+	if err != nil {
+		return nil, err
+	}
+	var entries []*batchEntry
+	added := 0
+	for i, p := range b.Plans {
+		e := &batchEntry{BatchPlan: p, place: i}
+		entries = append(entries, e)
+		if e.task, e.machine, e.err = s.Draft(b, p, c.At); e.err == nil {
+			e.err = s.checkEntry(e)
+		}
+		if e.err != nil || e.machine == nil {
+			continue
+		}
+		if e.err = names.Take(e.machine, cmp.Or(p.Hostname, e.machine.Name)); e.err == nil {
+			added++
+		}
+	}
+	if added == 0 {
+		return entries, nil
+	}
+	_, err = s.CheckRoom(added, b.Settings.Spec())
+	return entries, cmp.Or(err, s.checkSpec(b.Settings.Spec()))
+}
+
+// obsoleteBatch returns the id of the batch that has to make way for a new one, or "".
+func (s *State) obsoleteBatch() (string, error) {
+	if len(s.batches) < maxBatches {
+		return "", nil
+	}
+	for _, b := range s.Batches() {
+		if !b.FinishedAt.IsZero() {
+			return b.ID, nil
+		}
+	}
+	return "", refuse(Conflict, "the limit of %d unfinished batches has been reached; approve or cancel one first", maxBatches)
+}

@@ -1,0 +1,175 @@
+package api
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// batchDraft is what an approval would do. The review shows it, and the approval works it out again.
+type batchDraft struct {
+	state    *fleet.State // a copy, so that a thousand plans are not made under the lock
+	preset   string
+	settings fleet.Settings
+	rows     []*draftRow
+	warnings []string
+}
+
+type draftRow struct {
+	machine  *fleet.Machine
+	task     *fleet.Task // without an ID if it is new; may be nil with err
+	warnings []string
+	err      error
+}
+
+func (s *Server) newDraft() *batchDraft {
+	d := &batchDraft{}
+	s.cfg.Cluster.View(func(st *fleet.State) { d.state = st.Clone() })
+	return d
+}
+
+// draftNew drafts a new batch, and fills in the host names that the plans lack.
+func (s *Server) draftNew(preset string, asked fleet.Settings, plans []fleet.BatchPlan) (*batchDraft, error) {
+	d, now := s.newDraft(), s.cfg.Now()
+	st := d.state
+	if err := st.CheckFeatures(fleet.CreateBatch{}); err != nil {
+		return nil, err
+	}
+	asked, err := s.chooseSettings(d, preset, asked, plans)
+	if err != nil {
+		return nil, err
+	}
+	names, err := st.Namer(d.settings.Names)
+	if err != nil {
+		return nil, err
+	}
+	added := 0
+	for i := range plans {
+		p, m := &plans[i], st.Machine(plans[i].MachineID)
+		if m == nil {
+			continue
+		}
+		row := &draftRow{machine: m, err: st.CheckJoin(m, now)}
+		d.rows = append(d.rows, row)
+		switch waiting := st.OpenTask(m); {
+		case row.err != nil:
+		case waiting != nil && !satisfies(waiting.Spec, asked):
+			row.err = fmt.Errorf("machine %s already has task %s, which installs %s with other settings; approve or cancel that one", m.Name, waiting.ID, waiting.Spec.ImageName())
+		case waiting != nil:
+			row.warnings = []string{"the task that was already waiting is used, which installs " + waiting.Spec.ImageName() + " with its own name and settings"}
+		case p.Hostname == "":
+			p.Hostname, row.err = names.Next(m)
+		default:
+			row.err = names.Take(m, p.Hostname)
+		}
+		if row.err != nil {
+			p.Hostname = ""
+			continue
+		}
+		if row.task, _, row.err = st.Draft(fleet.CreateBatch{Settings: d.settings}, *p, now); row.err == nil && row.task.ID == "" {
+			added++
+		}
+	}
+	if d.warnings, err = st.CheckRoom(added, d.settings.Spec()); err != nil {
+		return nil, err
+	}
+	d.checkRows()
+	return d, nil
+}
+
+// chooseSettings works out the draft's settings. It returns those that are not just defaults.
+func (s *Server) chooseSettings(d *batchDraft, preset string, asked fleet.Settings, plans []fleet.BatchPlan) (fleet.Settings, error) {
+	asked, err := checkSettings(asked)
+	if err != nil {
+		return asked, s.inSettings("body.settings.", err)
+	}
+	st := d.state
+	d.preset = cmp.Or(preset, cmp.Or(st.DefaultPreset(), &fleet.Preset{}).Name)
+	if d.settings, err = s.withPreset(asked, d.preset); err != nil {
+		return asked, err
+	}
+	if p := st.Preset(preset); p != nil && !p.Default {
+		asked = asked.Over(p.Settings)
+	}
+	needsTask := func(p fleet.BatchPlan) bool {
+		m := st.Machine(p.MachineID)
+		return m != nil && st.OpenTask(m) == nil
+	}
+	if asked.Image != "" || slices.ContainsFunc(plans, needsTask) {
+		if d.settings.Image, err = s.imageNamed(d.settings.Image); err != nil {
+			return asked, s.inSettings("body.settings.", err)
+		}
+	}
+	if asked.Image != "" {
+		asked.Image = d.settings.Image
+	}
+	return asked, nil
+}
+
+// satisfies reports whether a task has every setting that was asked for. Its host name is its own.
+func satisfies(sp fleet.Spec, asked fleet.Settings) bool {
+	has := fleet.Settings{Image: sp.ImageName(), Disk: sp.DiskLayout.Disk, KeepRoot: sp.DiskLayout.KeepRoot, UserData: sp.UserData,
+		SSHKeys: sp.NetworkConfig.SSHKeys, NetworkConfig: sp.NetworkConfig.Config, Network: sp.Network, Names: asked.Names}
+	return reflect.DeepEqual(asked.Over(has), has)
+}
+
+// draftWaiting drafts the approval of what waits for one in a batch.
+func (s *Server) draftWaiting(id string) (*batchDraft, error) {
+	d := s.newDraft()
+	b := d.state.Batch(id)
+	if b == nil {
+		return nil, noBatch(id)
+	}
+	d.settings.Image = b.Image
+	for i, item := range b.Items {
+		m := d.state.Machine(item.MachineID)
+		if step := b.Step(i); m == nil || step != fleet.StepReview && step != fleet.StepSecond {
+			continue
+		}
+		row := &draftRow{machine: m, task: d.state.Replanned(d.state.Task(item.TaskID)), err: d.state.CheckFree(m, s.cfg.Now())}
+		for _, doubt := range []string{row.task.Review, m.Question} {
+			if doubt != "" {
+				row.warnings = append(row.warnings, doubt)
+			}
+		}
+		d.rows = append(d.rows, row)
+	}
+	d.checkRows()
+	return d, nil
+}
+
+// checkRows compares each task's first-boot files with its machine.
+func (d *batchDraft) checkRows() {
+	type files struct {
+		userData, network string
+		keys              int
+	}
+	checked, addresses := map[files]firstBootCheck{}, map[string]int{}
+	for _, row := range d.rows {
+		if row.err != nil {
+			continue
+		}
+		sp := row.task.Spec
+		key := files{sp.UserData, sp.NetworkConfig.Config, len(sp.NetworkConfig.SSHKeys)}
+		check, ok := checked[key]
+		if !ok {
+			check = checkFirstBoot(sp)
+			checked[key] = check
+		}
+		warnings, err := check.on(row.machine)
+		const most = 20 // one file can cause thousands, for each of a thousand rows; the gravest come last
+		row.warnings, row.err = append(row.warnings, warnings[max(0, len(warnings)-most):]...), err
+		if row.task.Problem != "" {
+			row.err = errors.New(row.task.Problem)
+		}
+		if address := check.needs.Address; address != "" && row.err == nil {
+			if addresses[address]++; addresses[address] == 2 {
+				d.warnings = append(d.warnings, "the network configuration gives several machines the address "+address+"; the network form gives each the one in its record")
+			}
+		}
+	}
+}

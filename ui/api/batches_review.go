@@ -1,0 +1,105 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// review is the view of a draft.
+func (s *Server) review(ctx context.Context, d *batchDraft) Review {
+	v := Review{Preset: d.preset, Machines: make([]ReviewRow, len(d.rows))}
+	var approvable []*fleet.Task
+	var images []string
+	for i, row := range d.rows {
+		v.Machines[i] = reviewRow(d.state, row)
+		if row.err == nil {
+			images = append(images, v.Machines[i].Image)
+		}
+		if hash := v.Machines[i].PlanHash; hash != "" {
+			s.plans.remember(hash, row.task.Plan)
+			approvable = append(approvable, row.task)
+		}
+	}
+	slices.Sort(images)
+	v.Image = cmp.Or(strings.Join(slices.Compact(images), ", "), d.settings.Image)
+	v.Warnings = append(takeCommonWarnings(v.Machines), d.warnings...)
+	v.Second = s.second(ctx, d.state, approvable...)
+	return v
+}
+
+func reviewRow(st *fleet.State, row *draftRow) ReviewRow {
+	m, t := row.machine, row.task
+	v := ReviewRow{MachineID: m.ID, Name: m.Name, Hostname: m.Name}
+	if row.err != nil {
+		v.Problem = row.err.Error()
+		return v
+	}
+	v.Hostname, v.Image, v.TaskID = cmp.Or(t.Spec.NetworkConfig.Hostname, m.Name), t.Spec.ImageName(), t.ID
+	v.PlanHash, v.Restart, v.Warnings = t.PlanHash, !t.Undecided(), append(row.warnings, troubles(m)...)
+	plan := t.Plan
+	if img := st.Image(v.Image); v.Restart && m.Inventory != nil && img != nil {
+		// The last report shows what is at stake, though it cannot be approved.
+		if likely, err := st.MakePlan(m, t.Spec, img); err == nil {
+			plan = &likely
+		} else {
+			v.Warnings = append(v.Warnings, "by its last report, "+err.Error())
+		}
+	}
+	if plan == nil {
+		return v
+	}
+	v.Erase, v.Contents, v.HasData = &plan.Erase, contentsText(plan.Erase.Contents), !plan.Erase.Contents.Blank()
+	v.Network, v.Warnings = plan.FirstBoot.NetworkConfig, append(v.Warnings, plan.Warnings...)
+	for _, disk := range plan.Untouched {
+		v.Untouched = append(v.Untouched, DiskSummary{ID: disk.String(), Model: disk.Model, SizeBytes: disk.SizeBytes, ContentsText: contentsText(disk.Contents)})
+	}
+	return v
+}
+
+// takeCommonWarnings removes and returns the warnings that all rows without a problem have.
+func takeCommonWarnings(rows []ReviewRow) (common []string) {
+	first := true
+	for _, row := range rows {
+		switch {
+		case row.Problem != "":
+		case first:
+			common, first = slices.Clone(row.Warnings), false
+		default:
+			common = slices.DeleteFunc(common, func(w string) bool { return !slices.Contains(row.Warnings, w) })
+		}
+	}
+	for i := range rows {
+		rows[i].Warnings = slices.DeleteFunc(rows[i].Warnings, func(w string) bool { return slices.Contains(common, w) })
+	}
+	return common
+}
+
+// second says what the policy would make of the caller's approval of these tasks.
+func (s *Server) second(ctx context.Context, st *fleet.State, tasks ...*fleet.Task) (v Second) {
+	now := s.cfg.Now()
+	v.After, v.Recent = st.Allowance(now)
+	why := st.SecondNeeded(tasks, now)
+	if why == "" {
+		return v
+	}
+	v.Text = "a second person, who is an admin, has to approve too: " + why
+	if b := st.Batch(tasks[0].BatchID); b != nil && b.Count(fleet.StepSecond) > 0 {
+		v.After = 0 // choosing fewer does not help
+	}
+	caller, canSign := fleet.Command{}.AskedBy(fleet.OriginOf(ctx)), false
+	for _, t := range tasks {
+		v.Refusal = ""
+		if first := t.FirstApproval(now); first != nil {
+			v.First, v.Refusal = first.By, st.NotSecond("this", first, caller)
+		}
+		canSign = canSign || v.Refusal == ""
+	}
+	if canSign {
+		v.Refusal = ""
+	}
+	return v
+}

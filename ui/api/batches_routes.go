@@ -1,0 +1,170 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/auth"
+)
+
+type batchID struct {
+	ID string `path:"id" maxLength:"64"`
+}
+
+type approveBatchIn struct {
+	ID   string `path:"id" maxLength:"64"`
+	Body BatchApproval
+}
+
+type (
+	batchOut  struct{ Body Batch }
+	reviewOut struct{ Body Review }
+)
+
+func (s *Server) batchRoutes() {
+	route(s, http.MethodPost, "/batches/plan", 200, auth.Operator, "Preview what installing many machines would erase and write", s.planBatch)
+	route(s, http.MethodPost, "/batches", 201, auth.Operator, "Create a batch and approve its plans", s.createBatch)
+	route(s, http.MethodGet, "/batches", 200, auth.Viewer, "List batches, newest first", s.listBatches)
+	route(s, http.MethodGet, "/batches/{id}", 200, auth.Viewer, "Get a batch with its machines", s.getBatch)
+	route(s, http.MethodGet, "/batches/{id}/review", 200, auth.Operator, "Review what waits for an approval in a batch", s.reviewBatch)
+	route(s, http.MethodPost, "/batches/{id}/approve", 200, auth.Operator, "Approve plans that wait in a batch", s.approveBatch)
+	route(s, http.MethodPost, "/batches/{id}/cancel", 200, auth.Operator, "Cancel the open tasks of a batch", s.cancelBatch)
+}
+
+func (s *Server) listBatches(context.Context, *nothing) (*struct{ Body BatchList }, error) {
+	list := BatchList{Batches: []Batch{}}
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		for _, b := range slices.Backward(st.Batches()) {
+			list.Batches = append(list.Batches, BatchView(b))
+		}
+	})
+	return &struct{ Body BatchList }{list}, nil
+}
+
+func (s *Server) getBatch(_ context.Context, in *batchID) (out *batchOut, _ error) {
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		if b := st.Batch(in.ID); b != nil {
+			out = &batchOut{BatchView(b)}
+			for i := range b.Items {
+				out.Body.Machines = append(out.Body.Machines, batchItem(st, b, i))
+			}
+		}
+	})
+	if out == nil {
+		return nil, noBatch(in.ID)
+	}
+	return out, nil
+}
+
+func noBatch(id string) error { return NewProblem(http.StatusNotFound, "there is no batch "+clip(id)) }
+
+func (s *Server) planBatch(ctx context.Context, in *struct{ Body BatchRequest }) (*reviewOut, error) {
+	machines, err := s.selected(in.Body.Selection)
+	if err != nil {
+		return nil, err
+	}
+	if len(machines) > fleet.MaxBatch {
+		return nil, fieldProblem("select", fmt.Sprintf("%d machines are selected, and a batch has at most %d; narrow the selection", len(machines), fleet.MaxBatch))
+	}
+	plans := make([]fleet.BatchPlan, len(machines))
+	for i, m := range machines {
+		plans[i].MachineID = m.ID
+	}
+	d, err := s.draftNew(in.Body.Preset, in.Body.Settings, plans)
+	if err != nil {
+		return nil, err
+	}
+	return &reviewOut{s.review(ctx, d)}, nil
+}
+
+func (s *Server) createBatch(ctx context.Context, in *struct{ Body NewBatch }) (*batchOut, error) {
+	plans, err := s.approvedPlans(in.Body.BatchApproval)
+	if err != nil {
+		return nil, err
+	}
+	d, err := s.draftNew(in.Body.Preset, in.Body.Settings, plans)
+	if err != nil {
+		return nil, err
+	}
+	s.explain(plans, d)
+	id := "b-" + strings.TrimPrefix(s.cfg.NewID(), "t-")
+	for i := range plans {
+		plans[i].TaskID, plans[i].PhoneToken = s.cfg.NewID(), s.cfg.NewToken()
+	}
+	return s.proposeBatch(ctx, id, fleet.CreateBatch{ID: id, RegionID: s.cfg.Region, Settings: d.settings, Plans: plans, Confirm: in.Body.Confirm})
+}
+
+func (s *Server) reviewBatch(ctx context.Context, in *batchID) (*reviewOut, error) {
+	d, err := s.draftWaiting(in.ID)
+	if err != nil {
+		return nil, err
+	}
+	return &reviewOut{s.review(ctx, d)}, nil
+}
+
+func (s *Server) approveBatch(ctx context.Context, in *approveBatchIn) (*batchOut, error) {
+	d, err := s.draftWaiting(in.ID)
+	if err != nil {
+		return nil, err
+	}
+	plans, err := s.approvedPlans(in.Body)
+	if err != nil {
+		return nil, err
+	}
+	s.explain(plans, d)
+	return s.proposeBatch(ctx, in.ID, fleet.DecideBatch{ID: in.ID, Action: fleet.BatchApprove, Plans: plans, Confirm: in.Body.Confirm})
+}
+
+func (s *Server) cancelBatch(ctx context.Context, in *batchID) (*batchOut, error) {
+	return s.proposeBatch(ctx, in.ID, fleet.DecideBatch{ID: in.ID, Action: fleet.BatchCancel})
+}
+
+func (s *Server) proposeBatch(ctx context.Context, id string, cmd fleet.Body) (*batchOut, error) {
+	if _, err := s.cfg.Cluster.Propose(ctx, cmd); err != nil {
+		return nil, err
+	}
+	return s.getBatch(ctx, &batchID{id})
+}
+
+// approvedPlans finds the machines of an approval. One that has been forgotten falls out in the rule.
+func (s *Server) approvedPlans(a BatchApproval) (plans []fleet.BatchPlan, err error) {
+	for _, p := range a.Plans {
+		s.cfg.Cluster.View(func(st *fleet.State) {
+			var m *fleet.Machine
+			if m, err = findMachine(st, p.MachineID); err == nil {
+				p.MachineID = m.ID
+			}
+		})
+		if err != nil && s.problem(err).Status != http.StatusNotFound {
+			return nil, err
+		}
+		plans = append(plans, fleet.BatchPlan{MachineID: p.MachineID, Hostname: p.Hostname, PlanHash: p.PlanHash, HasData: p.HasData})
+	}
+	return plans, fleet.CheckPlans(plans, a.Confirm)
+}
+
+// explain adds the reasons for falling out that the rule cannot see: it reads no YAML, and does not know
+// the plans that were shown.
+func (s *Server) explain(plans []fleet.BatchPlan, d *batchDraft) {
+	rows := make(map[string]*draftRow, len(d.rows))
+	for _, row := range d.rows {
+		rows[row.machine.ID] = row
+	}
+	for i, p := range plans {
+		row := rows[p.MachineID]
+		if row == nil {
+			continue
+		}
+		err := row.err
+		if seen := s.plans.find(p.PlanHash); err == nil && seen != nil && row.task.Plan != nil && row.task.PlanHash != p.PlanHash {
+			err = fleet.PlanChanged(row.machine.Name, fleet.PlanChanges(seen, row.task.Plan))
+		}
+		if err != nil {
+			plans[i].Problem = fmt.Sprintf("%.400s", err) // a thousand have to fit into one command
+		}
+	}
+}

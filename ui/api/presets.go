@@ -1,0 +1,158 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/auth"
+)
+
+// PresetList is the answer to GET /presets.
+type PresetList struct {
+	Presets []fleet.Preset `json:"presets"`
+}
+
+type presetName struct {
+	Name string `path:"name" maxLength:"64"`
+}
+
+type presetIn struct {
+	Name string `path:"name" maxLength:"64"`
+	Body fleet.Preset
+}
+
+type presetOut struct{ Body fleet.Preset }
+
+func (s *Server) presetRoutes() {
+	route(s, http.MethodGet, "/presets", 200, auth.Viewer, "List presets", s.listPresets)
+	route(s, http.MethodGet, "/presets/{name}", 200, auth.Viewer, "Get a preset", s.getPreset)
+	route(s, http.MethodPut, "/presets/{name}", 200, auth.Operator, "Add or replace a preset", s.putPreset)
+	route(s, http.MethodDelete, "/presets/{name}", 204, auth.Operator, "Delete a preset", s.deletePreset)
+}
+
+// presetFor hides the user data from viewers, since it may contain passwords and keys.
+func presetFor(ctx context.Context, p fleet.Preset) fleet.Preset {
+	if !auth.Operator.Met(auth.CallerOf(ctx)) {
+		p.UserData = ""
+	}
+	return p
+}
+
+func (s *Server) listPresets(ctx context.Context, _ *nothing) (*struct{ Body PresetList }, error) {
+	list := PresetList{Presets: []fleet.Preset{}}
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		for _, p := range st.Presets() {
+			list.Presets = append(list.Presets, presetFor(ctx, *p))
+		}
+	})
+	return &struct{ Body PresetList }{list}, nil
+}
+
+func (s *Server) getPreset(ctx context.Context, in *presetName) (out *presetOut, err error) {
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		if p := st.Preset(in.Name); p != nil {
+			out = &presetOut{presetFor(ctx, *p)}
+		} else {
+			err = NewProblem(http.StatusNotFound, noPreset(st, in.Name))
+		}
+	})
+	return out, err
+}
+
+func noPreset(st *fleet.State, name string) string {
+	var have []string
+	for _, p := range st.Presets() {
+		have = append(have, p.Name)
+	}
+	return "there is no preset " + clip(name) + "; there are: " + cmp.Or(strings.Join(have, ", "), "none")
+}
+
+func (s *Server) putPreset(ctx context.Context, in *presetIn) (*presetOut, error) {
+	if in.Body.Name != "" && in.Body.Name != in.Name {
+		return nil, fieldProblem("name", "the body names preset "+clip(in.Body.Name)+" and the path names "+in.Name+"; leave the name out of the body")
+	}
+	set, err := checkSettings(in.Body.Settings)
+	if err == nil && set.Image != "" {
+		_, err = s.imageNamed(set.Image)
+	}
+	if err != nil {
+		return nil, s.inSettings("body.", err)
+	}
+	if _, err := s.cfg.Cluster.Propose(ctx, fleet.PutPreset{Preset: fleet.Preset{Name: in.Name, Default: in.Body.Default, Settings: set}}); err != nil {
+		return nil, err
+	}
+	return s.getPreset(ctx, &presetName{in.Name})
+}
+
+func (s *Server) deletePreset(ctx context.Context, in *presetName) (*nothing, error) {
+	_, err := s.cfg.Cluster.Propose(ctx, fleet.DeletePreset{Name: in.Name})
+	return nil, err
+}
+
+// checkSettings tidies settings, and refuses those that no machine could use.
+func checkSettings(set fleet.Settings) (fleet.Settings, error) {
+	set, err := tidySettings(set)
+	if err := cmp.Or(err, set.Check()); err != nil {
+		return set, err
+	}
+	_, err = firstBoot(set.UserData, set.NetworkConfig)
+	return set, err
+}
+
+var settingsFields = strings.NewReplacer("os_type", "image", "disk_layout.disk", "disk",
+	"network_config.ssh_keys", "ssh_keys", "network_config.config", "network_config")
+
+// inSettings moves an error about a field of a Wish to the same field of the settings at a location.
+func (s *Server) inSettings(location string, err error) error {
+	p := s.problem(err)
+	for i, e := range p.Errors {
+		p.Errors[i].Location = location + settingsFields.Replace(strings.TrimPrefix(e.Location, "body."))
+	}
+	return p
+}
+
+// withPreset fills in settings from the named preset, if any. After that, missing keys are the default
+// preset's, and a missing image is the only one in the store.
+func (s *Server) withPreset(set fleet.Settings, name string) (_ fleet.Settings, err error) {
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		if p := st.Preset(name); p != nil {
+			set = set.Over(p.Settings)
+		} else if name != "" {
+			err = fieldProblem("preset", noPreset(st, name))
+		}
+		if p := st.DefaultPreset(); p != nil {
+			set = set.Over(fleet.Settings{SSHKeys: p.SSHKeys})
+		}
+		if images := st.Images(); len(images) == 1 {
+			set.Image = cmp.Or(set.Image, images[0].Name)
+		}
+	})
+	return set, err
+}
+
+// imageNamed returns the full name of the image that a name means.
+func (s *Server) imageNamed(name string) (string, error) {
+	w := Wish{OSType: name}
+	if err := s.chooseImage(&w, nil); err != nil {
+		return "", err
+	}
+	var have []string
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		for _, img := range st.Images() {
+			have = append(have, img.Name)
+		}
+	})
+	switch {
+	case slices.Contains(have, w.OSType):
+		return w.OSType, nil
+	case len(have) == 0:
+		return "", fieldProblem("os_type", "no image has been imported yet (lpmos image import FILE)")
+	case name == "":
+		return "", fieldProblem("os_type", "choose an image; there are: "+strings.Join(have, ", "))
+	}
+	return "", fieldProblem("os_type", "there is no image "+clip(name)+"; there are: "+strings.Join(have, ", "))
+}

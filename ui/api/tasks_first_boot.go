@@ -1,0 +1,68 @@
+package api
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/cloudinit"
+)
+
+const noLogin = "no SSH key or password is set: nobody will be able to log in, unless the image has a login of its own"
+
+// firstBootCheck holds what is wrong with a spec's first-boot files. They are parsed once, however many
+// machines get them.
+type firstBootCheck struct {
+	warnings []string // what the installed system may ignore
+	err      error    // what it cannot use
+	needs    cloudinit.Needs
+}
+
+func checkFirstBoot(sp fleet.Spec) (c firstBootCheck) {
+	c.warnings, c.err = firstBoot(sp.UserData, sp.NetworkConfig.Config)
+	c.needs = cloudinit.NeedsOf(sp.NetworkConfig.Config)
+	if len(sp.NetworkConfig.SSHKeys) == 0 && !cloudinit.MayGiveLogin(sp.UserData) {
+		c.warnings = append(c.warnings, noLogin)
+	}
+	return c
+}
+
+// on adds what the inventory of a machine shows. m may be nil.
+func (c firstBootCheck) on(m *fleet.Machine) ([]string, error) {
+	warnings := slices.Clip(c.warnings)
+	if c.err != nil || m == nil || m.Inventory == nil {
+		return warnings, c.err
+	}
+	found, err := c.needs.Check(m.Inventory.MACs())
+	if err != nil {
+		return warnings, fieldProblem("network_config.config", "network configuration for "+m.Name+", "+err.Error())
+	}
+	for _, w := range found {
+		warnings = append(warnings, "network configuration, "+w)
+	}
+	return warnings, nil
+}
+
+// firstBoot checks the user data and the network configuration.
+func firstBoot(userData, network string) (warnings []string, err error) {
+	for _, text := range []struct {
+		field, name, text string
+		check             func(string) ([]string, error)
+	}{
+		{"user_data", "user data", userData, cloudinit.CheckUserData},
+		{"network_config.config", "network configuration", network, cloudinit.CheckNetwork},
+	} {
+		found, err := text.check(text.text)
+		if err != nil {
+			return nil, fieldProblem(text.field, text.name+", "+err.Error())
+		}
+		if i := strings.IndexRune(text.text, '\uFFFD'); i >= 0 {
+			found = append(found, fmt.Sprintf("line %d: a character was lost because the file was not saved as UTF-8", strings.Count(text.text[:i], "\n")+1))
+		}
+		for _, w := range found {
+			warnings = append(warnings, text.name+", "+w)
+		}
+	}
+	return warnings, nil
+}

@@ -1,0 +1,108 @@
+package cloudinit
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/goccy/go-yaml/ast"
+)
+
+// Needs is what a network configuration expects of a machine. It is read once, for any number of them.
+type Needs struct {
+	cards []card
+	// open is set if the configuration may also apply to cards that it does not name.
+	open bool
+	// Address is a fixed address that every machine would get, or "".
+	Address string
+}
+
+type card struct {
+	line      int
+	name, mac string
+}
+
+// NeedsOf reads a network configuration. One that cannot be read needs nothing.
+func NeedsOf(text string) (n Needs) {
+	root, _ := parse(text) // CheckNetwork reports the error
+	if inner := child(root, "network"); inner != nil {
+		root = inner
+	}
+	for _, item := range items(child(root, "config")) {
+		if scalar(child(item, "type")) == "physical" {
+			n.cards = append(n.cards, card{tokenOf(item).Position.Line, scalar(child(item, "name")), scalar(child(item, "mac_address"))})
+		}
+		for _, subnet := range items(child(item, "subnets")) {
+			n.Address = cmp.Or(n.Address, scalar(child(subnet, "address")))
+		}
+	}
+	defined := map[string]bool{"": true}
+	var members []ast.Node
+	for _, kind := range devices {
+		for _, device := range entries(child(root, kind)) {
+			defined[device.key] = true
+			members = append(append(members, items(child(device.value, "interfaces"))...), child(device.value, "link"))
+			for _, address := range items(child(device.value, "addresses")) {
+				n.Address = cmp.Or(n.Address, scalar(address))
+			}
+			if kind == "ethernets" && device.key != "lo" {
+				n.addEthernet(device)
+			}
+		}
+	}
+	for _, member := range members {
+		if name := scalar(member); !defined[name] {
+			defined[name] = true
+			n.cards = append(n.cards, card{line: tokenOf(member).Position.Line, name: name})
+		}
+	}
+	return n
+}
+
+func (n *Needs) addEthernet(device entry) {
+	c := card{line: device.at.Position.Line, name: device.key}
+	if match := child(device.value, "match"); match != nil {
+		c.name, c.mac = scalar(child(match, "name")), scalar(child(match, "macaddress"))
+	}
+	_, k := look(device.value)
+	inherits := k == isAlias || child(device.value, "<<") != nil
+	if scalar(child(device.value, "optional")) == "true" || c.mac == "" && (inherits || c.name == "" || strings.ContainsAny(c.name, "*?[")) {
+		n.open = true
+		return
+	}
+	n.cards = append(n.cards, c)
+}
+
+// child is the value of a key in a mapping, or nil.
+func child(n ast.Node, key string) ast.Node {
+	value, _ := find(entries(n), key)
+	return value
+}
+
+// Check compares the needs with the MACs of a machine's cards. It warns if some cards are missing, and
+// refuses if all are. Names such as eno1 are given by the installed system, so they can only be counted.
+func (n Needs) Check(macs []string) (warnings []string, err error) {
+	missing := slices.DeleteFunc(slices.Clone(n.cards), func(c card) bool {
+		if c.mac != "" {
+			return slices.Contains(macs, strings.ToLower(c.mac))
+		}
+		number, kernels := strings.CutPrefix(c.name, "eth")
+		i, _ := strconv.Atoi(number)
+		return !kernels || i < len(macs)
+	})
+	has := fmt.Sprintf("%d (%s)", len(macs), strings.Join(macs, ", "))
+	switch {
+	case len(missing) > 0:
+		text := fmt.Sprintf("line %d: the machine has no card %.40q; it has %s", missing[0].line, cmp.Or(missing[0].mac, missing[0].name), has)
+		if len(missing) == len(n.cards) && !n.open {
+			return nil, errors.New(text + "; name one of those, or mark the card optional: true")
+		}
+		return []string{text}, nil
+	case len(n.cards) > len(macs):
+		return []string{fmt.Sprintf("line %d: %d cards are named, and the machine has %s", n.cards[len(macs)].line, len(n.cards), has)}, nil
+	}
+	return nil, nil
+}

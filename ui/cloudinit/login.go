@@ -1,0 +1,40 @@
+package cloudinit
+
+import (
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+
+	"golang.org/x/crypto/ssh"
+)
+
+// CheckKey refuses a line that sshd would not read as a public key. The error never quotes the line,
+// which may be part of a private key.
+func CheckKey(line string) error {
+	key, _, _, _, err := ssh.ParseAuthorizedKey([]byte(line))
+	switch {
+	case err == nil && slices.Contains(strings.Fields(line), key.Type()):
+		return nil
+	case strings.Contains(line, "PRIVATE KEY") || strings.HasPrefix(line, "PuTTY-User-Key-File"):
+		return errors.New("this is a private key: keep it secret, and give the public one, from the .pub file")
+	case strings.Contains(line, "BEGIN SSH2 PUBLIC KEY"):
+		return errors.New("this key is not in OpenSSH's format; convert it: ssh-keygen -i -f FILE")
+	}
+	return errors.New("this is not a whole public key: give the one line of a file such as ~/.ssh/id_ed25519.pub")
+}
+
+var (
+	// idle matches comments, and keys whose value is empty.
+	idle = regexp.MustCompile(`(?m)(^|\s)#.*|\w+: *(\[ *\]|""|''|null\b)`)
+	// credential matches how cloud-configs, scripts and Ignition set a key or a password.
+	credential = regexp.MustCompile(`\b(ssh[-_]authorized[-_]keys|authorized_keys|ssh[-_]import[-_]id|TrustedUserCAKeys|` +
+		`password|(ch|hashed[-_]|plain[-_]text[-_])passwd|sshAuthorizedKeys|passwordHash)\b|[\s{]passwd\b`)
+)
+
+// MayGiveLogin reports whether user data seems to set a key or a password, or includes text that cannot
+// be seen from here. Scripts can do so in any way, so it goes by words.
+func MayGiveLogin(userData string) bool {
+	return strings.HasPrefix(known(userData), "#include") || strings.Contains(userData, "Content-Transfer-Encoding: base64") ||
+		credential.MatchString(idle.ReplaceAllString(userData, ""))
+}
