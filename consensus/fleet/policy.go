@@ -122,12 +122,12 @@ func (s *State) needsSecond(n int, at time.Time) bool {
 func (s *State) WhySecond(n int, at time.Time) string {
 	p := s.Policy()
 	if p.SecondApprover == SecondAlways {
-		return "the policy requires two people for every plan; an admin can change it: lpmos policy set --second cap"
+		return "the policy requires two people for every plan; an admin can change it: lpmos policy set --second-approver cap"
 	}
 	_, recent := s.Allowance(at)
 	change := fmt.Sprintf("--cap %d", recent+n)
 	if recent+n > maxCap {
-		change = "--second never"
+		change = "--second-approver never"
 	}
 	return fmt.Sprintf("%d approvals exceed the policy's cap of %d in %s; an admin can change it: lpmos policy set %s",
 		recent+n, p.ApprovalCap, minutes(p.ApprovalWindow), change)

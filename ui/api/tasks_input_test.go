@@ -26,14 +26,14 @@ func TestPastedTextIsTidied(t *testing.T) {
 		made := answer(t, s, "POST", "/api/v1/tasks", order(t, map[string]any{
 			"target_mac":     mac,
 			"user_data":      "\ufeff#cloud-config\r\nhostname: web-1\r\n",
-			"network_config": map[string]any{"config": "version: 2\r\n", "ssh_keys": []string{"\ufeffssh-ed25519 AAAA a@b\r\n# two\r\nssh-rsa BBBB c@d", ""}},
+			"network_config": map[string]any{"config": "version: 2\r\n", "ssh_keys": []string{"\ufeff" + teamKey + " a@b\r\n# two\r\n" + teamKey + " c@d", ""}},
 		}), 201)
 		if want := fmt.Sprintf("52:54:00:aa:07:%02d", i+1); made["target_mac"] != want {
 			t.Errorf("%q became %v", mac, made["target_mac"])
 		}
 		network := made["network_config"].(map[string]any)
 		if made["user_data"] != "#cloud-config\nhostname: web-1\n" || network["config"] != "version: 2\n" ||
-			fmt.Sprint(network["ssh_keys"]) != "[ssh-ed25519 AAAA a@b ssh-rsa BBBB c@d]" {
+			fmt.Sprint(network["ssh_keys"]) != "["+teamKey+" a@b "+teamKey+" c@d]" {
 			t.Errorf("it became %q and %q", made["user_data"], network)
 		}
 	}
@@ -71,7 +71,7 @@ func TestWhatTheSystemCannotUseIsRefused(t *testing.T) {
 func TestWhatItMayIgnoreIsWarnedOf(t *testing.T) {
 	t.Parallel()
 	_, s := newGallery(t)
-	body := order(t, map[string]any{"target_mac": "52:54:00:aa:09:01", "user_data": "#cloud-config\nrun_cmd: [a]\nfinal_message: sch\ufffdn\n"})
+	body := order(t, map[string]any{"target_mac": "52:54:00:aa:09:01", "user_data": "#cloud-config\nrun_cmd: [a]\nfinal_message: sch\ufffdn\npassword: x\n"})
 	const want = `[user data, line 2: cloud-init has no key "run_cmd", and ignores it user data, line 3: a character was lost because the file was not saved as UTF-8]`
 	for path, code := range map[string]int{"/api/v1/plan": 200, "/api/v1/tasks": 201} {
 		if got := fmt.Sprint(answer(t, s, "POST", path, body, code)["warnings"]); got != want {

@@ -1,0 +1,62 @@
+package fleet
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+func TestTheNetworkForm(t *testing.T) {
+	t.Parallel()
+	const bonded = `version: 2
+ethernets:
+  nic1:
+    match: {macaddress: "52:54:00:00:00:02"}
+    set-name: nic1
+  nic2:
+    match: {macaddress: "52:54:00:00:00:01"}
+    set-name: nic2
+bonds:
+  bond0:
+    interfaces: [nic1, nic2]
+    macaddress: "52:54:00:00:00:01"
+    parameters: {mode: 802.3ad, mii-monitor-interval: 100}
+vlans:
+  bond0.100:
+    id: 100
+    link: bond0
+    addresses: ["192.0.2.5/24"]
+    routes: [{to: 0.0.0.0/0, via: "192.0.2.1"}]
+    nameservers: {addresses: ["192.0.2.53"]}
+[network card 52:54:00:00:00:02 has no link`
+	for _, c := range []struct {
+		form          NetworkForm
+		address, want string
+	}{
+		{NetworkForm{Cards: []string{"1", "2"}, Bond: "802.3ad", VLAN: 100, Static: true, Prefix: 24, Gateway: "192.0.2.1", DNS: []string{"192.0.2.53"}}, "192.0.2.5", bonded},
+		{NetworkForm{}, "", "00:01\"}\n    dhcp4: true\n[]"},
+		{NetworkForm{Cards: []string{"525400000002"}}, "", "00:02\"}\n    dhcp4"},
+		{NetworkForm{Cards: []string{"3"}}, "", "has no network card 3; it has 2 cards"},
+		{NetworkForm{Cards: []string{"eth0"}}, "", "give boot, a place"},
+		{NetworkForm{Cards: []string{"1", "2"}}, "", "needs one of these modes"},
+		{NetworkForm{Cards: []string{"boot", "2"}, Bond: "802.3ad"}, "", "twice"},
+		{NetworkForm{VLAN: 4095}, "", "1 to 4094"},
+		{NetworkForm{DNS: []string{"a\nb"}}, "", "not an IP address"},
+		{NetworkForm{Static: true}, "", "no address in its record"},
+		{NetworkForm{Static: true}, "192.0.2.5", "no prefix length"},
+		{NetworkForm{Static: true}, "192.0.2.5/24", "no gateway is set"},
+		{NetworkForm{Static: true, Gateway: "198.51.100.1"}, "192.0.2.5/24", "cannot reach gateway"},
+	} {
+		m := &Machine{AgentMAC: mac1, Record: Record{Address: c.address},
+			Inventory: &wire.Inventory{NICs: []wire.NIC{{MAC: mac1, Bus: "0000:02:00.0"}, {MAC: mac2, Bus: "0000:01:00.0"}}}}
+		got := fmt.Sprint(c.form.check())
+		if c.form.check() == nil {
+			got = fmt.Sprint(c.form.render(m))
+		}
+		if !strings.Contains(got, c.want) {
+			t.Errorf("%+v gives\n%s\nwant\n%s", c.form, got, c.want)
+		}
+	}
+}
