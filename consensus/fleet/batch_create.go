@@ -46,7 +46,7 @@ func (s *State) CheckJoin(m *Machine, at time.Time) error {
 	case t.underWay() || t.MachineID != m.ID:
 		return errBusy(m.Name, t)
 	case s.batches[t.BatchID] != nil:
-		return refuse(Conflict, "machine %s is waiting in batch %s; approve it there, or cancel its task", m.Name, t.BatchID)
+		return refuse(Conflict, "machine %s is waiting in batch %s; cancel its task, or approve it there: lpmos batch approve %[2]s", m.Name, t.BatchID)
 	}
 	return s.CheckFree(m, at)
 }

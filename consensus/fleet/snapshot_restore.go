@@ -238,7 +238,7 @@ func (s *State) put(record any) error {
 	case *Preset:
 		return putOnce("preset", s.presets, v.Name, v)
 	case *Batch:
-		return putOnce("batch", s.batches, v.ID, v)
+		return s.restoreBatch(v)
 	case *Webhook:
 		return putOnce("webhook", s.webhooks, v.Name, v)
 	case *Change:
@@ -333,6 +333,11 @@ func (s *State) restored() error {
 	}
 	for _, m := range s.machines {
 		s.settle(m.TaskID)
+	}
+	for _, t := range s.tasks {
+		if b := s.batches[t.BatchID]; b != nil && (t.BatchPlace < 0 || t.BatchPlace >= len(b.Items)) {
+			return fmt.Errorf("read snapshot: task %q is not in its batch", t.ID)
+		}
 	}
 	return s.peopleRestored()
 }

@@ -143,6 +143,9 @@ func asProblem(_ huma.Context, _ string, v any) (any, error) {
 		return v, nil
 	}
 	p := NewProblem(ownStatus(m.Status), m.Detail)
+	if p.Status == http.StatusRequestEntityTooLarge {
+		p.Detail = "the request is too large: it may have 1 MiB, and user data or a network configuration in it 65536 bytes at most"
+	}
 	for i, e := range m.Errors {
 		if i == maxErrors {
 			break
