@@ -36,6 +36,7 @@ type prober struct {
 	kind  string // "arp" or "echo", the prefix of its counters
 	link  link
 	send  func(addr netip.Addr) error // asks once
+	heard func(netip.Addr)            // if set, is told every address that is in use
 	wait  time.Duration
 	again time.Duration
 	stats *counters
@@ -119,6 +120,9 @@ func (p *prober) question(addr netip.Addr, q *arpQuestion) {
 
 // answer ends a question.
 func (p *prober) answer(addr netip.Addr, card string) {
+	if card != "" && p.heard != nil {
+		p.heard(addr)
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	q, ok := p.asking[addr]

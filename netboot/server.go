@@ -76,6 +76,7 @@ type Server struct {
 	unknownClients unknownClients
 	newcomers      tokenBucket
 	waiting        arpWaiting
+	rollCall       RollCall
 	bound          pathBindings
 	queue          transferQueue
 	dhcpWarnings   rateLimit
@@ -311,25 +312,12 @@ func (s *Server) open(ctx context.Context) (services []func(context.Context) err
 			s.cfg.Log.Info("netboot observes an interface and answers nothing", "interface", l.Name, "network", l.subnet)
 			continue
 		}
-		if l.Mode == ModeDHCP && !l.NoProbe {
-			raw, err := openARP(l)
+		if !l.NoProbe {
+			probes, err := s.openProbes(ctx, l, r, &opened)
 			if err != nil {
 				return nil, err
 			}
-			opened = append(opened, raw)
-			prober := newARPProber(l, raw.send, &s.stats, s.cfg.Log, s.cfg.Now)
-			r.probe = prober.ask
-			services = append(services, func(ctx context.Context) error { return prober.serve(ctx, raw) })
-			if slices.ContainsFunc(l.all(), func(n link) bool { return n.behind }) {
-				echoes, err := openEchoes(ctx, l)
-				if err != nil {
-					return nil, err
-				}
-				opened = append(opened, echoes)
-				prober := echoes.prober(l, &s.stats, s.cfg.Log, s.cfg.Now)
-				r.echo = prober.ask
-				services = append(services, func(ctx context.Context) error { return echoes.serve(ctx, prober) })
-			}
+			services = append(services, probes...)
 		}
 		ports := map[int]answerFunc{dhcpServerPort: r.decide}
 		if l.Mode == ModeProxy {

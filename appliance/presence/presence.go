@@ -1,0 +1,133 @@
+// Package presence notices installed systems that stop answering on the network, and their return.
+package presence
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+const (
+	interval  = 30 * time.Second // between rounds
+	misses    = 3                // rounds without an answer before a system counts as not seen
+	perSecond = 100              // requests, most of which are broadcasts
+)
+
+// Watcher watches the systems that one node is responsible for.
+type Watcher struct {
+	Cluster interface {
+		View(func(*fleet.State))
+		Propose(context.Context, fleet.Body) (any, error)
+	}
+	RollCall interface {
+		Ask(netip.Addr) (sent bool)
+		Answers() map[netip.Addr]bool
+	}
+	// Networks returns those that this node watches now. Only one node watches each, or two with
+	// different views would keep contradicting each other.
+	Networks func() []Network
+
+	systems map[string]*system // by task
+}
+
+// Network is a watched network.
+type Network struct {
+	Prefix netip.Prefix
+	Pinged bool // so silence may only mean a firewall
+}
+
+type system struct {
+	machine  *fleet.Machine
+	addrs    []netip.Addr
+	reliable bool // silence means that it is gone
+	missed   int
+	seen     time.Time // its last answer, or else when watching began
+}
+
+// Run watches until ctx ends.
+func (w *Watcher) Run(ctx context.Context) error {
+	limit := rate.NewLimiter(perSecond, 1)
+	for {
+		w.list()
+		began := time.Now()
+		for task, s := range w.systems {
+			sent := false
+			for _, addr := range s.addrs {
+				sent = limit.Wait(ctx) == nil && w.RollCall.Ask(addr) || sent
+			}
+			if !sent {
+				delete(w.systems, task)
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(interval):
+		}
+		for changes := range slices.Chunk(w.judge(w.RollCall.Answers(), began), 500) {
+			_, _ = w.Cluster.Propose(ctx, fleet.NotePresence{Systems: changes}) // the next round finds the same difference
+		}
+	}
+}
+
+// list brings the set of systems up to date.
+func (w *Watcher) list() {
+	networks, before := w.Networks(), w.systems
+	w.systems = map[string]*system{}
+	w.Cluster.View(func(st *fleet.State) {
+		for _, m := range st.Machines() {
+			if !m.RunsSystem() {
+				continue
+			}
+			addrs := addresses(m, st.Task(m.Installed.TaskID))
+			i := slices.IndexFunc(networks, func(n Network) bool { return len(addrs) > 0 && n.Prefix.Contains(addrs[0]) })
+			if i < 0 {
+				continue
+			}
+			s := before[m.Installed.TaskID]
+			if s == nil {
+				s = &system{seen: time.Now(), reliable: !networks[i].Pinged}
+			}
+			s.machine, s.addrs = m, addrs
+			w.systems[m.Installed.TaskID] = s
+		}
+	})
+}
+
+// addresses lists where a system came up, and then where DHCP may have moved it.
+func addresses(m *fleet.Machine, t *fleet.Task) (addrs []netip.Addr) {
+	add := func(text string) {
+		if a, err := netip.ParseAddr(text); err == nil && !slices.Contains(addrs, a) {
+			addrs = append(addrs, a)
+		}
+	}
+	if t != nil && t.CameUp != nil {
+		add(t.CameUp.IP)
+	}
+	for _, mac := range m.IDs.MACs {
+		add(m.AddressOf(mac))
+	}
+	return addrs
+}
+
+// judge returns the systems about which the state is wrong.
+func (w *Watcher) judge(answers map[netip.Addr]bool, asked time.Time) (changes []fleet.Presence) {
+	for task, s := range w.systems {
+		s.missed++
+		if slices.ContainsFunc(s.addrs, func(a netip.Addr) bool { return answers[a] }) {
+			s.missed, s.seen, s.reliable = 0, asked, true
+		}
+		switch unseen := !s.machine.UnseenSince().IsZero(); {
+		case unseen && s.missed == 0:
+			changes = append(changes, fleet.Presence{MachineID: s.machine.ID, TaskID: task})
+		case !unseen && s.missed >= misses && s.reliable:
+			changes = append(changes, fleet.Presence{MachineID: s.machine.ID, TaskID: task, UnseenSince: s.seen.UTC()})
+		}
+	}
+	return changes
+}

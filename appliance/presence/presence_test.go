@@ -1,0 +1,77 @@
+package presence
+
+import (
+	"context"
+	"net/netip"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/lpmos/lpmos/consensus/consensustest"
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// rack has one installed system, which answers in the rounds marked + in its script.
+type rack struct {
+	state  *fleet.State
+	script string
+	addr   netip.Addr
+	logged int
+}
+
+func (r *rack) View(f func(*fleet.State)) { f(r.state) }
+
+func (r *rack) Propose(_ context.Context, b fleet.Body) (any, error) {
+	r.logged++
+	result, _, err := r.state.Apply(r.state.Index()+1, fleet.Command{Body: b})
+	return result, err
+}
+
+func (r *rack) Ask(addr netip.Addr) bool { r.addr = addr; return true }
+
+func (r *rack) Answers() map[netip.Addr]bool {
+	answers := map[netip.Addr]bool{r.addr: r.script[0] == '+'}
+	r.script = r.script[1:]
+	return answers
+}
+
+func TestSystemsThatStopAnswering(t *testing.T) {
+	local := Network{Prefix: netip.MustParsePrefix("10.1.0.0/16")}
+	routed := Network{Prefix: local.Prefix, Pinged: true}
+	for name, c := range map[string]struct {
+		network   Network
+		script    string
+		unseenFor time.Duration
+		logged    int
+	}{
+		"a restart is not worth an entry": {local, "+--+--+", 0, 0},
+		"switched off":                    {local, "++-----", 6 * interval, 1},
+		"off before the node started":     {local, "---", 3 * interval, 1},
+		"back again":                      {local, "+---+", 0, 2},
+		"drops pings":                     {routed, "-----", 0, 0},
+		"stopped answering pings":         {routed, "+---", 4 * interval, 1},
+		"another node's network":          {Network{}, "+----", 0, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := &rack{state: consensustest.Fleet(t, 1, 1), script: c.script, logged: -1}
+			if _, err := r.Propose(t.Context(), fleet.RaiseLevel{Level: fleet.Level}); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Test(t, func(t *testing.T) {
+				ctx, cancel := context.WithTimeout(t.Context(), time.Duration(len(c.script))*interval+time.Second)
+				defer cancel()
+				w := Watcher{Cluster: r, RollCall: r, Networks: func() []Network { return []Network{c.network} }}
+				if err := w.Run(ctx); err != nil {
+					t.Fatal(err)
+				}
+				var unseenFor time.Duration
+				if since := r.state.Machines()[0].UnseenSince(); !since.IsZero() {
+					unseenFor = time.Since(since).Round(interval)
+				}
+				if unseenFor != c.unseenFor || r.logged != c.logged {
+					t.Errorf("not seen for %s after %d log entries; want %s after %d", unseenFor, r.logged, c.unseenFor, c.logged)
+				}
+			})
+		})
+	}
+}

@@ -1,0 +1,40 @@
+package netboot
+
+import (
+	"context"
+	"io"
+	"net/netip"
+)
+
+// openProbes opens the sockets with which the responder checks addresses before it offers them, and
+// the roll call asks for installed systems. It adds them to opened, also on an error.
+func (s *Server) openProbes(ctx context.Context, l link, r *responder, opened *[]io.Closer) (services []func(context.Context) error, err error) {
+	raw, err := openARP(l)
+	if err != nil {
+		return nil, err
+	}
+	*opened = append(*opened, raw)
+	arp := newARPProber(l, raw.send, &s.stats, s.cfg.Log, s.cfg.Now)
+	r.probe, arp.heard = arp.ask, s.rollCall.hear
+	services = append(services, func(ctx context.Context) error { return arp.serve(ctx, raw) })
+
+	var ping *prober
+	for _, n := range l.all() {
+		if !n.behind {
+			s.rollCall.add(n.subnet, func(addr netip.Addr) error { return raw.send(arpWhoHas(n, addr), broadcastCard) })
+			continue
+		}
+		if ping == nil {
+			echoes, err := openEchoes(ctx, l)
+			if err != nil {
+				return nil, err
+			}
+			*opened = append(*opened, echoes)
+			ping = echoes.prober(l, &s.stats, s.cfg.Log, s.cfg.Now)
+			r.echo, ping.heard = ping.ask, s.rollCall.hear
+			services = append(services, func(ctx context.Context) error { return echoes.serve(ctx, ping) })
+		}
+		s.rollCall.add(n.subnet, ping.send)
+	}
+	return services, nil
+}
