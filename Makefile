@@ -83,7 +83,7 @@ test-ui: deps build ui/e2e/node_modules/.installed
 	npm --prefix ui/e2e test
 
 test-install: deps build images ui/e2e/node_modules/.installed
-	.ci/go-test install -count=1 -timeout 30m -tags journey -run 'TestFromPowerOnToInstalledSystem|TestInTheBrowser|TestAYearWithThreeNodes' ./appliance/journey
+	.ci/go-test install -count=1 -timeout 30m -tags journey -run 'TestFromPowerOnToInstalledSystem|TestInTheBrowser|TestARack|TestAYearWithThreeNodes' ./appliance/journey
 
 test-journey: deps build images ui/e2e/node_modules/.installed ## all installs in QEMU: killed nodes, awkward networks, HTTPS, profiles, wrong clocks
 	.ci/go-test images -count=1 -timeout 40m -tags journey -run TestImagesBoot ./images/osimage

@@ -15,12 +15,14 @@ import (
 	"sync"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/lpmos/lpmos/appliance/lab"
 	"github.com/lpmos/lpmos/appliance/lab/sim"
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
-	"github.com/spf13/cobra"
 )
 
 // fleetPlan is what "lab sim" passes to "lab fleet", which runs inside the rack.
@@ -28,6 +30,7 @@ type fleetPlan struct {
 	Dir      string            `json:"dir"` // of the rack
 	Machines int               `json:"machines"`
 	Install  int               `json:"install"`
+	IDs      []fleet.IDs       `json:"ids"` // of declared machines, which a person approves
 	Image    string            `json:"image"`
 	Shapes   []pxeclient.Shape `json:"shapes"`
 	Stagger  time.Duration     `json:"stagger"`
@@ -53,6 +56,7 @@ func labSim(node *nodeFlags, dir *string) *cobra.Command {
 	var kill, image string
 	var shapes []string
 	var shortMB float64
+	var expected bool
 	cmd := &cobra.Command{Use: "sim", Short: "Boot a fleet of simulated machines against a node or a cluster",
 		Long: "Powers on any number of simulated machines on a private network. They boot like real firmware and\n" +
 			"run the agent's own code, and the time of every step is printed. Uses the rack running in --dir\n" +
@@ -72,12 +76,18 @@ func labSim(node *nodeFlags, dir *string) *cobra.Command {
 			if err := p.check(file, nodes, kill); err != nil {
 				return &usageError{err}
 			}
+			if expected {
+				if err := p.playExpected(cmd.Context(), lab.NewClient(*dir)); err != nil {
+					return err
+				}
+			}
 			f := &fleetRun{plan: p, file: file, out: cmd.OutOrStdout(), json: node.json}
 			return f.run(cmd.Context(), *dir, nodes)
 		}}
 	f := cmd.Flags()
 	f.IntVar(&p.Machines, "machines", 100, "number of machines")
 	f.IntVar(&p.Install, "install", 0, "install this many of them, on sparse files; needs --image")
+	f.BoolVar(&expected, "expected", false, "power on the machines declared on the running rack; they wait for you to install them")
 	f.StringVar(&image, "image", "", "import this image to install, as `NAME=FILE`")
 	f.IntVar(&nodes, "nodes", 1, "number of nodes, unless a rack is already running")
 	f.StringSliceVar(&shapes, "firmware", []string{"bios", "uefi"}, "the machines' `firmware`, assigned in turn: bios, uefi, uefi-http, ipxe, ipxe-uefi")
@@ -88,6 +98,8 @@ func labSim(node *nodeFlags, dir *string) *cobra.Command {
 	f.BoolVar(&p.Quick, "quick", false, "UEFI takes the first offer instead of collecting offers for four seconds")
 	f.Uint64Var(&p.Seed, "seed", 1, "random seed")
 	f.DurationVar(&p.Limit, "limit", 10*time.Minute, "give up after this time")
+	cmd.MarkFlagsMutuallyExclusive("expected", "machines")
+	cmd.MarkFlagsMutuallyExclusive("expected", "install")
 	return cmd
 }
 
@@ -126,6 +138,27 @@ func (p *fleetPlan) check(file string, nodes int, kill string) error {
 		return err
 	case nodes < 3:
 		return fmt.Errorf("--kill-node with %d node(s): a cluster needs three nodes to survive losing one (--nodes 3)", nodes)
+	}
+	return nil
+}
+
+// playExpected makes the fleet consist of the rack's machines that are declared and not seen yet.
+func (p *fleetPlan) playExpected(ctx context.Context, rack *lab.Client) error {
+	state, err := rack.State(ctx)
+	if err != nil {
+		return &hinted{err, "--expected needs a running rack: lpmos lab up --fleet"}
+	}
+	machines, err := client.AtTheNode(state.Nodes[0].DataDir()).Machines(ctx)
+	if err != nil {
+		return err
+	}
+	for _, m := range machines {
+		if m.ReportedAt.IsZero() {
+			p.IDs = append(p.IDs, m.IDs)
+		}
+	}
+	if p.Machines, p.Install = len(p.IDs), len(p.IDs); p.Machines == 0 {
+		return &hinted{errors.New("the rack expects no machines"), "declare some first: lpmos machine import FILE"}
 	}
 	return nil
 }
@@ -204,14 +237,16 @@ func (f *fleetRun) run(ctx context.Context, dir string, nodes int) error {
 	return err
 }
 
-// prepare imports the image and turns off the second approval.
+// prepare imports the image and, for a fleet that approves itself, turns off the second approval.
 func (f *fleetRun) prepare(ctx context.Context, rack *lab.Client) error {
-	if f.plan.Install == 0 {
+	if f.plan.Install == 0 || f.file == "" {
 		return nil
 	}
 	return (&operator{rack: rack, limit: loadedLimit}).ask(ctx, func(ctx context.Context, c *client.Client, again bool) error {
-		if err := dropSecondApproval(ctx, c); err != nil {
-			return err
+		if f.plan.IDs == nil {
+			if err := dropSecondApproval(ctx, c); err != nil {
+				return err
+			}
 		}
 		known, err := c.Images(ctx)
 		if err != nil {
@@ -275,6 +310,9 @@ func labFleet() *cobra.Command {
 			Say:     func(format string, args ...any) { emit(fleetLine{Say: fmt.Sprintf(format, args...)}) },
 		}
 		options.First = sim.FirstUnused(options.Dir)
+		if p.IDs != nil {
+			options.IDs, options.Approve = p.IDs, nil
+		}
 		if p.Kill != "" {
 			options.Fault = &sim.Fault{Part: p.Part, After: p.After, What: "killing " + p.Kill,
 				Do: func(ctx context.Context) error { return o.rack.KillNode(ctx, p.Kill, false) }}

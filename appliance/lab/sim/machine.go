@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ import (
 	"github.com/lpmos/lpmos/agent/boot"
 	"github.com/lpmos/lpmos/agent/pin"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
 )
@@ -50,15 +52,24 @@ type machine struct {
 	at       string // the step it is at
 	asked    bool   // for an install
 	approved time.Time
+	hostname string
 	homes    []string // where an installed system says that it is up
 }
 
 func (r *run) newMachine(i int) *machine {
 	mac := net.HardwareAddr{0x52, 0x54, 0x01, 0x77, byte(i >> 8), byte(i)}
+	var ids fleet.IDs
+	if i-r.First < len(r.IDs) {
+		ids = r.IDs[i-r.First]
+	}
+	if len(ids.MACs) > 0 {
+		mac, _ = net.ParseMAC(ids.MACs[0]) // the state holds only valid ones
+	}
 	m := &machine{r: r, n: i, mac: mac, shape: r.Shapes[i%len(r.Shapes)], rng: r.rng(i), install: i-r.First < r.Install}
 	m.card = r.ether.newCard(mac, r.Short, &r.bytes)
 	m.card.late = func(d time.Duration) { r.fig.add(stepLate, d, 0, nil) }
 	m.hw = newHardware(i, mac, m.shape)
+	m.hw.inv.System.Serial = cmp.Or(ids.Serial, m.hw.inv.System.Serial)
 	if m.install {
 		m.hw.disk = filepath.Join(r.Dir, fmt.Sprintf(diskName, i))
 	}
@@ -253,7 +264,7 @@ func (m *machine) reported(ctx context.Context, begun time.Time) {
 		m.r.fig.add(stepPower, time.Since(m.powered), 0, nil)
 	}
 	m.mu.Lock()
-	ask := m.install && !m.asked
+	ask := m.install && !m.asked && m.r.Approve != nil
 	m.asked = m.asked || ask
 	if ask {
 		m.approved = time.Now()
@@ -282,7 +293,7 @@ func (m *machine) approvedAt() time.Time {
 // disk boots the machine's own disk. The installed system then reports that it is up.
 func (m *machine) disk(ctx context.Context, script string) error {
 	m.mu.Lock()
-	homes := m.homes
+	homes, hostname := m.homes, m.hostname
 	m.mu.Unlock()
 	if len(homes) == 0 {
 		return fmt.Errorf("told to boot from an empty disk: %s", said(script))
@@ -291,7 +302,7 @@ func (m *machine) disk(ctx context.Context, script string) error {
 	if _, err := m.firmware(pxeclient.System).DHCP(ctx); err != nil {
 		return fmt.Errorf("installed system: %w", err)
 	}
-	form := url.Values{"hostname": {fmt.Sprintf("sim%d", m.n)}}
+	form := url.Values{"hostname": {hostname}}
 	for try := 0; ; try++ { // try each node: the one that installed it may be gone
 		err := m.phone(ctx, homes[try%len(homes)], form)
 		if err == nil {
@@ -353,6 +364,10 @@ func (m *machine) Install(ctx context.Context, grant wire.Grant, allowed func() 
 	m.enter("install")
 	m.mu.Lock()
 	m.homes = append([]string{grant.PhoneHome}, grant.PhoneAlso...)
+	m.hostname = grant.Plan.FirstBoot.Hostname
+	if m.r.Approve == nil {
+		m.approved = time.Now()
+	}
 	m.mu.Unlock()
 	first := sync.OnceFunc(func() {
 		if m.r.BeforeWrite != nil {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
 )
 
@@ -29,7 +30,10 @@ type Options struct {
 	Seed     uint64            // for all randomness
 	Servers  int               // DHCP servers that have to answer before any machine powers on
 
-	// Approve creates and approves an install on the machine with this MAC. Needed with Install.
+	// IDs gives the first machines a MAC, a serial or both in place of their own.
+	IDs []fleet.IDs
+
+	// Approve creates and approves an install on the machine with this MAC. Without it, they wait for a person.
 	Approve func(ctx context.Context, mac, hostname string) error
 	// BeforeWrite, if set, is called when an install is about to write to its disk, and may hold it up.
 	BeforeWrite func(mac string)
@@ -65,8 +69,8 @@ func (o Options) defaults() (Options, error) {
 		return o, fmt.Errorf("no MACs are left for %d machines after the first %d; start a new rack", o.Machines, o.First)
 	case o.Install < 0 || o.Install > o.Machines:
 		return o, fmt.Errorf("install %d: must be 0 to %d, the number of machines", o.Install, o.Machines)
-	case o.Install > 0 && (o.Approve == nil || o.Dir == ""):
-		return o, errors.New("installing machines needs an approver and a directory for their disks")
+	case o.Install > 0 && o.Dir == "":
+		return o, errors.New("installing machines needs a directory for their disks")
 	case o.Loss < 0 || o.Loss >= 1:
 		return o, fmt.Errorf("loss %v: must be 0 or more and below 1", o.Loss)
 	}
