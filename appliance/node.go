@@ -27,7 +27,9 @@ import (
 	"github.com/lpmos/lpmos/appliance/cluster"
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/datadir"
+	"github.com/lpmos/lpmos/appliance/presence"
 	"github.com/lpmos/lpmos/appliance/systemd"
+	"github.com/lpmos/lpmos/appliance/webhook"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/images"
@@ -82,6 +84,7 @@ type node struct {
 	agents *agents.Server
 	boot   *netboot.Server
 	events *bootevents.Hub
+	hooks  *webhook.Sender
 	page   *ui.UI
 }
 
@@ -194,9 +197,11 @@ func (n *node) openServers(examine func(context.Context) api.Examination) error 
 		static, reload = os.DirFS(cfg.UIDir), true
 	}
 	boot := netbootAdapter{n.events, n.boot, n.limits, n.interfaces}
+	fetcher := images.NewFetcher(cfg.FetchPrefixes())
+	n.hooks = &webhook.Sender{Cluster: state, Secret: n.member.Identity.Secret, Transport: fetcher.Transport(), Log: n.log}
 	n.page, err = ui.New(ui.Config{
 		API: api.Config{
-			Cluster: clusterAdapter{state}, Images: imageAdapter{n.store, images.NewFetcher(cfg.FetchPrefixes())},
+			Cluster: clusterAdapter{state}, Images: imageAdapter{n.store, fetcher}, SealWebhook: n.hooks.Seal,
 			Sightings: boot, Leases: boot, Contact: n.agents, Membership: memberAdapter{n.member}, Examine: examine,
 			Name: cfg.Name, Region: cfg.Region, Version: n.version, Holdings: state.Status,
 			Now: time.Now, NewID: newTaskID, NewToken: newToken, Logger: n.log},
@@ -244,6 +249,8 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	group.Go(func() error { return n.grants.run(ctx) })
 	group.Go(func() error { return followFeed(ctx, state, n.agents.Notify) })
 	group.Go(func() error { return n.https.run(ctx) })
+	systems := presence.Watcher{Cluster: state, RollCall: n.boot.RollCall(), Networks: n.watchedNetworks}
+	group.Go(func() error { return systems.Run(ctx) })
 	machines := n.limits.contain(machineHandler(n.boot, n.agents, n.replica.Handler()))
 	for _, l := range n.bootPorts {
 		group.Go(func() error {
@@ -255,7 +262,8 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 		group.Go(func() error { return serve(ctx, l, n.limits.contain(n.boot.FirmwareHandler()), n.limits.watch, n.log) })
 	}
 
-	// Users and systemd.
+	// Users, their programs and systemd.
+	group.Go(func() error { return n.hooks.Run(ctx) })
 	group.Go(func() error { n.reloadOnRequest(ctx); return nil })
 	group.Go(func() error { return serve(ctx, n.dashboardPort, n.limits.limitBodyTime(n.page), nil, n.log) })
 	group.Go(func() error { return serveLocal(ctx, n.socket, n.page, n.log) })

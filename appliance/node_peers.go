@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/bootevents"
+	"github.com/lpmos/lpmos/appliance/presence"
 	"github.com/lpmos/lpmos/consensus"
 )
 
@@ -57,4 +58,14 @@ func (p *peerService) contacted(machineID string, at time.Time) {
 	if n := p.node.Load(); n != nil {
 		n.agents.Touched(machineID, at)
 	}
+}
+
+// watchedNetworks are those on which this node is the first of the nodes that answer.
+func (n *node) watchedNetworks() (watched []presence.Network) {
+	for _, network := range n.networks {
+		if self, alive := n.peers.Answering(network.Prefix, network.Mode); len(alive) > 0 && alive[0] == self {
+			watched = append(watched, presence.Network{Prefix: network.Prefix, Pinged: !network.OnWire})
+		}
+	}
+	return watched
 }

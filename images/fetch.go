@@ -43,6 +43,9 @@ func NewFetcher(allow []netip.Prefix) *Fetcher {
 	return f
 }
 
+// Transport makes requests to other URLs that users choose, under the same rules.
+func (f *Fetcher) Transport() http.RoundTripper { return f.client.Transport }
+
 func pause(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():
@@ -125,9 +128,9 @@ func (f *Fetcher) mayReach(ip netip.Addr) error {
 	}
 	switch {
 	case ip.IsLoopback(), ip.IsUnspecified(), zeroNet.Contains(ip):
-		return fmt.Errorf("%s is the node itself, and images are not fetched from there", ip)
+		return fmt.Errorf("%s is the node itself, which is refused unless fetch_from allows it", ip)
 	case ip.IsLinkLocalUnicast(), slices.Contains(metadata, ip):
-		return fmt.Errorf("%s is a link-local or cloud metadata address, and images are not fetched from there", ip)
+		return fmt.Errorf("%s is a link-local or cloud metadata address, which is refused unless fetch_from allows it", ip)
 	case ip.IsMulticast(), ip == netip.AddrFrom4([4]byte{255, 255, 255, 255}):
 		return fmt.Errorf("%s is not a unicast address", ip)
 	}
@@ -137,7 +140,7 @@ func (f *Fetcher) mayReach(ip netip.Addr) error {
 	}
 	for _, a := range own {
 		if p, err := netip.ParsePrefix(a.String()); err == nil && p.Addr().Unmap() == ip {
-			return fmt.Errorf("%s is the node itself, and images are not fetched from there", ip)
+			return fmt.Errorf("%s is the node itself, which is refused unless fetch_from allows it", ip)
 		}
 	}
 	return nil

@@ -63,7 +63,7 @@ func (f *Fetcher) mayAskFor(ctx context.Context, host string) error {
 		return fmt.Errorf("%.80q is not a host name; write an IPv4 address as four decimal numbers", host)
 	}
 	if slices.Contains(ownNames, host) || last == "localhost" {
-		return fmt.Errorf("%s is the node itself or a cloud metadata service, and images are not fetched from there", host)
+		return fmt.Errorf("%s is the node itself or a cloud metadata service, which is refused", host)
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupWait)
 	defer cancel()

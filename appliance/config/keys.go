@@ -84,7 +84,7 @@ var Keys = []Key{
 	{Name: "copy_limit", usual: "100",
 		Doc: "Limit for copying images from other nodes, in megabytes per second; 0 for no limit. Data that a machine is waiting for is never throttled."},
 	{Name: "fetch_from",
-		Doc: "Networks that images may be downloaded from although they are blocked by default: loopback (127.0.0.0/8), this host's own addresses, link-local addresses and cloud services. Use it for an image server on the node's own host."},
+		Doc: "Networks that image downloads and webhooks may reach although they are blocked by default: loopback (127.0.0.0/8), this host's own addresses, link-local addresses and cloud services. Use it for a server on the node's own host."},
 	{Name: "log_level", Reloads: true, usual: "info", choices: []string{"debug", "info", "warn", "error"},
 		Doc: "How much is logged: debug, info, warn or error."},
 	{Name: "log_format", usual: "text", choices: []string{"text", "json"},

@@ -198,6 +198,9 @@ type Config struct {
 	OnImport func(ImportProgress)
 	Logger   *slog.Logger
 
+	// SealWebhook, if set, makes a secret for a URL, and encrypts both for the log.
+	SealWebhook func(url string) (sealed []byte, secret string)
+
 	// Examine checks that this node's host can boot machines.
 	Examine func(context.Context) Examination
 }

@@ -1,0 +1,160 @@
+// Package webhook sends the fleet's changes to URLs, in order and at least once. Requests follow
+// Standard Webhooks 1.0.0, so receivers can verify them with its libraries.
+package webhook
+
+import (
+	"bytes"
+	"context"
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/url"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/lpmos/lpmos/appliance/trust"
+	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+const (
+	pollEvery  = 250 * time.Millisecond
+	maxBackoff = 5 * time.Minute
+	timeout    = 15 * time.Second
+	perEntry   = 100 // changes sent before the log is told, and so the most that a new leader repeats
+	keyBytes   = 32
+	purpose    = "webhook"
+)
+
+// Sender delivers changes while its node leads.
+type Sender struct {
+	Cluster   *consensus.Node
+	Secret    trust.Secret
+	Transport http.RoundTripper // decides which addresses may be dialled
+	Log       *slog.Logger
+}
+
+// Seal makes a signing key for a URL. It returns both encrypted for the log, and the key for the receiver.
+func (s *Sender) Seal(url string) (sealed []byte, secret string) {
+	key := make([]byte, keyBytes)
+	rand.Read(key)
+	return s.Secret.Seal(purpose, append(key, url...)), "whsec_" + base64.StdEncoding.EncodeToString(key)
+}
+
+// Run gives each webhook a goroutine, so that a slow one holds up no other, until ctx ends.
+func (s *Sender) Run(ctx context.Context) error {
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	var running sync.Map // by Sealed: a corrected URL does not wait for the old one's backoff
+	for sleep(ctx, pollEvery) {
+		var hooks []*fleet.Webhook
+		if s.Cluster.Leads() {
+			s.Cluster.View(func(st *fleet.State) { hooks = st.Webhooks() })
+		}
+		for _, w := range hooks {
+			if _, busy := running.LoadOrStore(string(w.Sealed), nil); !busy {
+				workers.Go(func() {
+					defer running.Delete(string(w.Sealed))
+					s.drain(ctx, w.Name, w.Sealed)
+				})
+			}
+		}
+	}
+	return nil
+}
+
+// drain returns when nothing is waiting, the webhook has changed, or another node leads.
+func (s *Sender) drain(ctx context.Context, name string, sealed []byte) {
+	for backoff := time.Duration(0); sleep(ctx, backoff) && s.Cluster.Leads(); {
+		var w *fleet.Webhook
+		var changes []*fleet.Change
+		s.Cluster.View(func(st *fleet.State) {
+			if w = st.Webhook(name); w != nil && bytes.Equal(w.Sealed, sealed) {
+				changes = st.ChangesAfter(w.Delivered)
+			}
+		})
+		if len(changes) == 0 {
+			return
+		}
+		note := fleet.NoteDelivery{Name: name, Delivered: w.Delivered}
+		var err error
+		for _, c := range changes[:min(len(changes), perEntry)] {
+			if err = s.send(ctx, sealed, c); err != nil {
+				note.Problem = err.Error()
+				break
+			}
+			note.Delivered, backoff = c.Seq, 0
+		}
+		if note.Delivered != w.Delivered || note.Problem != w.Problem {
+			_, unrecorded := s.Cluster.Propose(ctx, note)
+			err = errors.Join(err, unrecorded)
+		}
+		if err != nil && ctx.Err() == nil {
+			backoff = min(max(2*backoff, time.Second), maxBackoff)
+			s.Log.Warn("a webhook was not delivered", "webhook", name, "retry_in", backoff, "err", err)
+		}
+	}
+}
+
+func (s *Sender) send(ctx context.Context, sealed []byte, c *fleet.Change) error {
+	plain, err := s.Secret.Open(purpose, sealed)
+	if err != nil || len(plain) < keyBytes {
+		return errors.New("its URL was encrypted with a cluster secret that is gone; add the webhook again")
+	}
+	// After a restore, numbers are used again; with the time, ids are not.
+	id := fmt.Sprintf("chg_%d_%d", c.Seq, c.At.UnixMilli())
+	body, err := json.Marshal(map[string]any{"id": id, "type": c.Type, "timestamp": c.At, "data": c})
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, string(plain[keyBytes:]), bytes.NewReader(body))
+	if err != nil {
+		return withoutURL(err)
+	}
+	now := strconv.FormatInt(time.Now().Unix(), 10)
+	signature := hmac.New(sha256.New, plain[:keyBytes])
+	fmt.Fprintf(signature, "%s.%s.%s", id, now, body)
+	req.Header = http.Header{"Content-Type": {"application/json"}, "User-Agent": {"lpmos"}, "Webhook-Id": {id},
+		"Webhook-Timestamp": {now}, "Webhook-Signature": {"v1," + base64.StdEncoding.EncodeToString(signature.Sum(nil))}}
+	client := http.Client{Transport: s.Transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	resp, err := client.Do(req)
+	if err != nil {
+		return withoutURL(err)
+	}
+	defer resp.Body.Close()
+	_, _ = io.CopyN(io.Discard, resp.Body, 64<<10) // only the status counts
+	if resp.StatusCode/100 != 2 {
+		return fmt.Errorf("it answered %d %s", resp.StatusCode, http.StatusText(resp.StatusCode))
+	}
+	return nil
+}
+
+// withoutURL keeps the URL, which may hold a token, out of an error.
+func withoutURL(err error) error {
+	if e, ok := errors.AsType[net.Error](err); ok && e.Timeout() {
+		return fmt.Errorf("it did not answer within %s", timeout)
+	}
+	if e, ok := errors.AsType[*url.Error](err); ok {
+		return e.Err
+	}
+	return err
+}
+
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+	return ctx.Err() == nil
+}
