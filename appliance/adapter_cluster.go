@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 
+	"github.com/lpmos/lpmos/appliance/backup"
 	"github.com/lpmos/lpmos/appliance/cluster"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -39,7 +40,7 @@ func (m memberAdapter) Transfer(ctx context.Context, to, by string) error {
 }
 
 func (m memberAdapter) Backup(ctx context.Context, w io.Writer) error {
-	_, err := m.Member.Backup(ctx, w)
+	_, err := backup.Write(ctx, m.Node, w)
 	return err
 }
 

@@ -193,7 +193,7 @@ func TestARestoredBackupErasesNothing(t *testing.T) {
 		t.Run("backed up "+when, func(t *testing.T) {
 			cfg := consensustest.Config(filepath.Join(t.TempDir(), "raft"))
 			if _, err := consensus.Restore(consensus.Restoring{Dir: cfg.Dir, State: state, By: "ann", Logger: cfg.Logger,
-				Info: consensus.BackupInfo{Node: "n1", Index: state.Index(), Term: 3, Created: yesterday}}); err != nil {
+				Term: 3, Created: yesterday}); err != nil {
 				t.Fatal(err)
 			}
 			n := consensustest.Open(t, cfg)

@@ -2,7 +2,6 @@ package consensus
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -42,21 +41,6 @@ func CheckBolt(f io.ReaderAt, size int64) error { return boltcheck.CheckLogPages
 
 // CloseLog takes the log away, so that nothing can be written any more.
 func (n *Node) CloseLog() error { return n.disk.bolt.Close() }
-
-// WriteBackup writes a backup of a state that no node has.
-func WriteBackup(w io.Writer, info BackupInfo, s *fleet.State) (BackupInfo, error) {
-	info.describe(s)
-	return writeBackup(w, info, s.Snapshot())
-}
-
-// SealBackup gives the bytes a last line that fits them.
-func SealBackup(b []byte) []byte {
-	sum := sha256.Sum256(b)
-	return append(b, backupEnd(int64(len(b)), sum[:])...)
-}
-
-// BackupEndBytes is how long the last line is.
-var BackupEndBytes = int(backupEndBytes)
 
 // CrashAt makes a restore stop before the step, leaving everything as it is.
 func (r *Restoring) CrashAt(step int) {

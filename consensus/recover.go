@@ -2,15 +2,12 @@ package consensus
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -94,29 +91,6 @@ func (s *Survivor) read() error {
 // Others are all members but the survivor itself.
 func (s *Survivor) Others() []Member {
 	return slices.DeleteFunc(slices.Clone(s.Members), func(m Member) bool { return m.ID == s.Node })
-}
-
-// Answering returns the members whose address accepts connections. A live cluster must not be split in
-// two.
-func Answering(ctx context.Context, members []Member, dial func(ctx context.Context, network, address string) (net.Conn, error)) []Member {
-	answers := make([]bool, len(members))
-	var wg sync.WaitGroup
-	for i, m := range members {
-		wg.Go(func() {
-			if conn, err := dial(ctx, "tcp", m.Address); err == nil {
-				conn.Close()
-				answers[i] = true
-			}
-		})
-	}
-	wg.Wait()
-	var out []Member
-	for i, m := range members {
-		if answers[i] {
-			out = append(out, m)
-		}
-	}
-	return out
 }
 
 // Recover makes the node the only voter and keeps every entry that it has, committed or not. At its

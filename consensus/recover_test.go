@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"strings"
 	"testing"
@@ -88,25 +87,6 @@ func TestOnlyADirectoryOfANodeCanBeRecovered(t *testing.T) {
 		if found, err := os.ReadDir(dir); err != nil || len(found) > 1 {
 			t.Errorf("%s holds %v now (%v)", dir, found, err)
 		}
-	}
-}
-
-func TestAMemberThatAnswersIsFound(t *testing.T) {
-	alive, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer alive.Close()
-	dead, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	gone := dead.Addr().String()
-	dead.Close()
-	s := survivor(t, clusterDir(t, map[string]string{"n2": alive.Addr().String(), "n3": gone}).Dir)
-	var dialer net.Dialer
-	if found := consensus.Answering(context.Background(), s.Others(), dialer.DialContext); len(found) != 1 || found[0].ID != "n2" {
-		t.Errorf("it found %+v", found)
 	}
 }
 

@@ -6,17 +6,19 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
 // Restoring describes the restore of a backup into an empty directory.
 type Restoring struct {
-	Dir    string // the data directory to be, as Config.Dir; its parent is there
-	NodeID string // of the node to be; empty: one is made
-	Info   BackupInfo
-	State  *fleet.State
-	By     string // who restores it, for the audit
+	Dir     string // the data directory to be, as Config.Dir; its parent is there
+	NodeID  string // of the node to be; empty: one is made
+	Term    uint64 // in which the backup was made
+	Created time.Time
+	State   *fleet.State
+	By      string // who restores it, for the audit
 	// NewIdentity says that the cluster's keys are lost, so the node creates new ones.
 	NewIdentity bool
 
@@ -78,9 +80,9 @@ func (r Restoring) fill(d *dataDir) error {
 	}{
 		{"name the node", func() error { return d.prepare(r.NodeID) }},
 		{"note the new epoch", func() error {
-			return d.scheduleEpoch(newEpoch{By: r.By, Reason: fmt.Sprintf("restored from the backup of %s", r.Info.Created.Format("2006-01-02 15:04:05 MST")), NewIdentity: r.NewIdentity})
+			return d.scheduleEpoch(newEpoch{By: r.By, Reason: fmt.Sprintf("restored from the backup of %s", r.Created.Format("2006-01-02 15:04:05 MST")), NewIdentity: r.NewIdentity})
 		}},
-		{"create the log", func() error { return makeRestoredLog(d.file(dbFile), r.Info.Term) }},
+		{"create the log", func() error { return makeRestoredLog(d.file(dbFile), r.Term) }},
 		{"write the state", func() error { return r.writeState(d) }},
 		{"sync", func() error { return syncDir(d.path) }},
 	}
@@ -112,7 +114,7 @@ func (r Restoring) writeState(d *dataDir) error {
 		return err
 	}
 	alone, trans := clusterOfOne(d.id, d.id)
-	sink, err := snaps.Create(1, max(r.State.Index(), 1), max(r.Info.Term, 1), alone, 1, trans)
+	sink, err := snaps.Create(1, max(r.State.Index(), 1), max(r.Term, 1), alone, 1, trans)
 	if err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ var quiet = slog.New(slog.DiscardHandler)
 
 func restoring(dir string, s *fleet.State) consensus.Restoring {
 	return consensus.Restoring{Dir: dir, State: s, Logger: quiet,
-		Info: consensus.BackupInfo{Node: "n1", Index: s.Index(), Term: 3, Created: made}}
+		Term: 3, Created: made}
 }
 
 func stored(t testing.TB, dir string) *fleet.State {
@@ -40,17 +40,13 @@ func TestARestoredDirectoryHoldsTheSameState(t *testing.T) {
 	t.Parallel()
 	consensus.Slow(t)
 	for seed := range uint64(100) {
-		file, wrote := backupOf(t, anyState(t, randv2.New(randv2.NewPCG(seed, 18))))
-		_, s, err := consensus.ReadBackup(bytes.NewReader(file))
-		if err != nil {
-			t.Fatal(err)
-		}
+		s := anyState(t, randv2.New(randv2.NewPCG(seed, 18)))
 		dir := filepath.Join(t.TempDir(), "raft")
 		if _, err := consensus.Restore(restoring(dir, s)); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
-		if _, again := backupOf(t, stored(t, dir)); again.StateSHA256 != wrote.StateSHA256 {
-			t.Fatalf("seed %d: the state has hash %s, it had %s", seed, again.StateSHA256, wrote.StateSHA256)
+		if !bytes.Equal(snapshotOf(t, stored(t, dir)), snapshotOf(t, s)) {
+			t.Fatalf("seed %d: the restored state differs", seed)
 		}
 	}
 }

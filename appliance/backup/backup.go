@@ -11,7 +11,6 @@ import (
 	"math"
 	"os"
 
-	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -20,16 +19,16 @@ var ErrUnencrypted = errors.New("the backup is not encrypted (an older format): 
 
 // Read reads a file written by lpmos backup. It asks for the passphrase only if the file is encrypted.
 // The size and digest returned are those of the file, not of the plaintext.
-func Read(f *os.File, passphrase func() (Passphrase, error), allowPlain bool) (consensus.BackupInfo, *fleet.State, error) {
-	fail := func(err error) (consensus.BackupInfo, *fleet.State, error) {
-		return consensus.BackupInfo{}, nil, fmt.Errorf("%s: %w", f.Name(), err)
+func Read(f *os.File, passphrase func() (Passphrase, error), allowPlain bool) (Info, *fleet.State, error) {
+	fail := func(err error) (Info, *fleet.State, error) {
+		return Info{}, nil, fmt.Errorf("%s: %w", f.Name(), err)
 	}
 	is, err := isEncrypted(f)
 	if err != nil {
-		return consensus.BackupInfo{}, nil, fmt.Errorf("read backup: %w", err)
+		return Info{}, nil, fmt.Errorf("read backup: %w", err)
 	}
 	if !is {
-		info, state, err := consensus.ReadBackup(f)
+		info, state, err := ReadPlain(f)
 		switch {
 		case err != nil:
 			return fail(err)
@@ -40,18 +39,18 @@ func Read(f *os.File, passphrase func() (Passphrase, error), allowPlain bool) (c
 	}
 	p, err := passphrase()
 	if err != nil {
-		return consensus.BackupInfo{}, nil, err
+		return Info{}, nil, err
 	}
 	sum := sha256.New()
 	size, err := io.Copy(sum, io.NewSectionReader(f, 0, math.MaxInt64))
 	if err != nil {
-		return consensus.BackupInfo{}, nil, fmt.Errorf("read backup: %w", err)
+		return Info{}, nil, fmt.Errorf("read backup: %w", err)
 	}
 	plain, err := Decrypt(f, size, p)
 	if err != nil {
-		return fail(fmt.Errorf("%w: %w", consensus.ErrBackup, err))
+		return fail(fmt.Errorf("%w: %w", ErrUnusable, err))
 	}
-	info, state, err := consensus.ReadBackup(plain)
+	info, state, err := ReadPlain(plain)
 	if err != nil {
 		return fail(err)
 	}

@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/datadir"
@@ -37,7 +38,7 @@ type Restore struct {
 
 // Restored is the result of a restore.
 type Restored struct {
-	consensus.BackupInfo
+	Info
 	NodeID string `json:"node_id"` // of the node it is restored on
 	// NewIdentity means that the cluster has new keys, so the old nodes must join again.
 	NewIdentity bool `json:"new_identity"`
@@ -73,7 +74,7 @@ func (r Restore) Run(ctx context.Context) (out Restored, err error) {
 	}
 	defer dir.Close()
 	defer func() { err = errors.Join(err, giveBack()) }()
-	out = Restored{BackupInfo: info, NewIdentity: keys == nil}
+	out = Restored{Info: info, NewIdentity: keys == nil}
 	if c := state.Cluster(); keys == nil && c != nil {
 		out.NewFirmwareCA = len(c.FirmwareCert) > 0
 	}
@@ -82,15 +83,15 @@ func (r Restore) Run(ctx context.Context) (out Restored, err error) {
 			return Restored{}, err
 		}
 	}
-	out.NodeID, err = consensus.Restore(consensus.Restoring{Dir: datadir.Raft(r.DataDir), NodeID: out.NodeID, Info: info, State: state,
+	out.NodeID, err = consensus.Restore(consensus.Restoring{Dir: datadir.Raft(r.DataDir), NodeID: out.NodeID, Term: info.Term, Created: info.Created, State: state,
 		NewIdentity: out.NewIdentity, By: r.By, Logger: r.Log})
 	return out, err
 }
 
-func (r Restore) readBackup() (consensus.BackupInfo, *fleet.State, error) {
+func (r Restore) readBackup() (Info, *fleet.State, error) {
 	f, err := os.Open(r.File)
 	if err != nil {
-		return consensus.BackupInfo{}, nil, fmt.Errorf("read backup: %w", err)
+		return Info{}, nil, fmt.Errorf("read backup: %w", err)
 	}
 	defer f.Close()
 	return Read(f, r.Passphrase, r.Unsealed)
@@ -135,10 +136,33 @@ func (r Restore) checkGone(ctx context.Context, s *fleet.State) error {
 func checkGone(ctx context.Context, members []consensus.Member, what, instead string) error {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	if alive := consensus.Answering(ctx, members, (&net.Dialer{}).DialContext); len(alive) > 0 {
+	if alive := answering(ctx, members); len(alive) > 0 {
 		return &StillThere{Nodes: alive, What: what, Instead: instead}
 	}
 	return nil
+}
+
+// answering returns the members whose address accepts connections. A live cluster must not be split in
+// two.
+func answering(ctx context.Context, members []consensus.Member) []consensus.Member {
+	answers := make([]bool, len(members))
+	var wg sync.WaitGroup
+	for i, m := range members {
+		wg.Go(func() {
+			if conn, err := new(net.Dialer).DialContext(ctx, "tcp", m.Address); err == nil {
+				conn.Close()
+				answers[i] = true
+			}
+		})
+	}
+	wg.Wait()
+	var out []consensus.Member
+	for i, m := range members {
+		if answers[i] {
+			out = append(out, m)
+		}
+	}
+	return out
 }
 
 // StillThere reports that the cluster to be replaced is still running.

@@ -126,11 +126,11 @@ func sameTasks(t *testing.T, dir string, s *fleet.State, free *regexp.Regexp) {
 	kept(t, "tasks", decode(t, read(t, dir+"/tasks.json")), decode(t, now), free)
 }
 
-func readBackup(t *testing.T, dir string) (consensus.BackupInfo, *fleet.State) {
+func readBackup(t *testing.T, dir string) (backup.Info, *fleet.State) {
 	file := bytes.NewReader(read(t, dir+"/state.backup"))
 	plain, err := backup.Decrypt(file, file.Size(), backup.Passphrase("correct horse battery staple"))
 	check(t, err)
-	info, s, err := consensus.ReadBackup(plain)
+	info, s, err := backup.ReadPlain(plain)
 	check(t, err)
 	return info, s
 }
@@ -150,7 +150,7 @@ func TestTheBackupKeepsEveryValue(t *testing.T) {
 	sameState(t, dir, "state.jsonl", s, nil)
 	sameTasks(t, dir, s, nil)
 
-	_, err := consensus.Restore(consensus.Restoring{Dir: dir + "/new", NodeID: s.Leader().NodeID, Info: info, State: s, By: "ann", Logger: quiet})
+	_, err := consensus.Restore(consensus.Restoring{Dir: dir + "/new", NodeID: s.Leader().NodeID, Term: info.Term, Created: info.Created, State: s, By: "ann", Logger: quiet})
 	check(t, err)
 	sameState(t, dir, "restored.jsonl", stateOf(open(t, dir+"/new")), recomputed)
 }

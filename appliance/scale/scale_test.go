@@ -22,6 +22,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/backup"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -69,7 +70,7 @@ func TestScale(t *testing.T) {
 	s := consensustest.Fleet(t, machines, installs)
 	t.Logf("the fleet was made in %.1f s", time.Since(began).Seconds())
 	source := filepath.Join(dir, "source")
-	if _, err := consensus.Restore(consensus.Restoring{Dir: source, Info: consensus.BackupInfo{Term: 1, Created: time.Now()},
+	if _, err := consensus.Restore(consensus.Restoring{Dir: source, Term: 1, Created: time.Now(),
 		State: s, Logger: slog.New(slog.DiscardHandler)}); err != nil {
 		t.Fatal(err)
 	}
@@ -130,7 +131,7 @@ func backUp(t *testing.T, dir, file string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := n.Backup(context.Background(), out); err != nil {
+	if _, err := backup.Write(context.Background(), n, out); err != nil {
 		t.Fatal(err)
 	}
 	if err := out.Close(); err != nil {

@@ -14,7 +14,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/appliance/backup"
-	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
@@ -61,7 +60,7 @@ func warnUnconfirmed(cmd *cobra.Command, c *client.Client) {
 	fmt.Fprintln(cmd.ErrOrStderr(), "warning: the backup holds only what this node has.", why)
 }
 
-func showBackup(w io.Writer, info consensus.BackupInfo) {
+func showBackup(w io.Writer, info backup.Info) {
 	row(w, "created", fmt.Sprintf("%s by node %s", when(info.Created), info.Node))
 	row(w, "index", info.Index)
 	row(w, "machines", info.Machines)
@@ -96,7 +95,7 @@ type backupFile struct {
 
 // fetch writes the backup under a temporary name, reads it as a restore would, and only then renames
 // it.
-func (b backupFile) fetch(ctx context.Context, c *client.Client) (info consensus.BackupInfo, err error) {
+func (b backupFile) fetch(ctx context.Context, c *client.Client) (info backup.Info, err error) {
 	switch found, err := os.Stat(b.file); {
 	case err == nil && found.IsDir():
 		return info, &usageError{fmt.Errorf("%s is a directory; name the file to write", b.file)}
@@ -178,7 +177,7 @@ func restoreCommand(node *nodeFlags) *cobra.Command {
 			}
 			return node.print(cmd.OutOrStdout(), done, func(w io.Writer) {
 				row(w, "restored", r.DataDir)
-				showBackup(w, done.BackupInfo)
+				showBackup(w, done.Info)
 				row(w, "node", done.NodeID+", the only one in its cluster")
 				if done.NewIdentity {
 					row(w, "identity", "new: the cluster gets another certificate authority")

@@ -19,7 +19,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/lpmos/lpmos/appliance/backup"
-	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
@@ -146,7 +145,7 @@ func TestABackupShowsNothing(t *testing.T) {
 // unpack returns the state inside a backup.
 func unpack(t *testing.T, backup []byte) []byte {
 	t.Helper()
-	if _, _, err := consensus.ReadBackup(bytes.NewReader(backup)); err != nil {
+	if _, _, err := backup.ReadPlain(bytes.NewReader(backup)); err != nil {
 		t.Fatal(err)
 	}
 	_, packed, _ := bytes.Cut(backup, []byte("\n"))

@@ -74,7 +74,7 @@ func kept(dir, address string, more ...func(do func(fleet.Body) any)) (backup []
 		return nil, "", err
 	}
 	var b bytes.Buffer
-	if _, err := n.Backup(ctx, &b); err != nil {
+	if _, err := backup.Write(ctx, n, &b); err != nil {
 		return nil, "", err
 	}
 	return b.Bytes(), keys.Secret.Text(), keys.Founded()
@@ -232,7 +232,7 @@ func TestABackupIsKeptWholeOrNotAtAll(t *testing.T) {
 func TestAnUnconfirmedBackupIsShownAsSuch(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
-	showBackup(&out, consensus.BackupInfo{Unconfirmed: true})
+	showBackup(&out, backup.Info{Unconfirmed: true})
 	if !strings.Contains(out.String(), "UNCONFIRMED") {
 		t.Error(out.String())
 	}

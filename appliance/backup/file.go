@@ -1,4 +1,4 @@
-package consensus
+package backup
 
 import (
 	"context"
@@ -9,15 +9,18 @@ import (
 	"io"
 	"time"
 
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// A backup is one file: a line of JSON that describes it (BackupInfo), the compressed snapshot, and a
+// A backup is one file: a line of JSON that describes it (Info), the compressed snapshot, and a
 // last line with the length and SHA-256 of everything before it. The last line has a fixed length, so
 // truncation, changes and appended data are all detected.
 
-// BackupInfo is the header of a backup.
-type BackupInfo struct {
+// Info is the header of a backup.
+type Info struct {
 	Format   string    `json:"format"`
 	Version  int       `json:"version"`
 	Cluster  string    `json:"cluster,omitempty"` // id
@@ -47,8 +50,8 @@ const (
 	backupPacking = "zstd"
 )
 
-// ErrBackup means that a file is not a backup that this version can restore.
-var ErrBackup = errors.New("the backup cannot be used")
+// ErrUnusable means that a file is not a backup that this version can restore.
+var ErrUnusable = errors.New("the backup cannot be used")
 
 // backupEnd is the last line. Its length is the same for every backup.
 func backupEnd(length int64, sum []byte) string {
@@ -57,16 +60,16 @@ func backupEnd(length int64, sum []byte) string {
 
 var backupEndBytes = int64(len(backupEnd(0, make([]byte, sha256.Size))))
 
-// Backup writes the state to w, including everything acknowledged on any node before the call. A member
+// Write writes a node's state to w, including everything acknowledged on any node before the call. A member
 // without a majority writes what it has, marked as Unconfirmed. After an error, the output is invalid.
-func (n *Node) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
+func Write(ctx context.Context, n *consensus.Node, w io.Writer) (Info, error) {
 	err := n.Verify(ctx)
 	st := n.Status()
-	unconfirmed := errors.Is(err, ErrCutOff) && st.Applied > 0 && !st.Removed
+	unconfirmed := errors.Is(err, consensus.ErrCutOff) && st.Applied > 0 && !st.Removed
 	if err != nil && !unconfirmed {
-		return BackupInfo{}, err
+		return Info{}, err
 	}
-	info := BackupInfo{Node: n.dir.id, Term: n.raft.CurrentTerm(), Created: n.cfg.Now().UTC(), Unconfirmed: unconfirmed}
+	info := Info{Node: n.ID(), Term: st.Term, Created: time.Now().UTC(), Unconfirmed: unconfirmed}
 	var snapshot *fleet.Snapshot
 	n.View(func(s *fleet.State) {
 		snapshot = s.Snapshot()
@@ -76,7 +79,7 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
 }
 
 // describe fills in the header from the state.
-func (i *BackupInfo) describe(s *fleet.State) {
+func (i *Info) describe(s *fleet.State) {
 	i.Index, i.Machines, i.Tasks = s.Index(), len(s.Machines()), 0
 	for _, n := range s.TaskCounts() {
 		i.Tasks += n
@@ -86,14 +89,14 @@ func (i *BackupInfo) describe(s *fleet.State) {
 	}
 }
 
-func writeBackup(w io.Writer, info BackupInfo, snapshot *fleet.Snapshot) (BackupInfo, error) {
+func writeBackup(w io.Writer, info Info, snapshot *fleet.Snapshot) (Info, error) {
 	info.Format, info.Version, info.Packing = backupFormat, backupVersion, backupPacking
 	sum, length := sha256.New(), counter(0)
 	out := io.MultiWriter(w, sum, &length)
 	if err := json.NewEncoder(out).Encode(info); err != nil {
 		return info, fmt.Errorf("write backup: %w", err)
 	}
-	packed, err := packer(out)
+	packed, err := zstd.NewWriter(out, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest))
 	if err != nil {
 		return info, fmt.Errorf("write backup: %w", err)
 	}

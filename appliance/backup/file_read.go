@@ -1,4 +1,4 @@
-package consensus
+package backup
 
 import (
 	"bufio"
@@ -9,6 +9,9 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -19,34 +22,34 @@ const (
 	maxBackupState = 16 << 30
 )
 
-// ReadBackup reads a backup and returns its state. Only the header is parsed before the checksum is
-// verified. Errors are ErrBackup or read errors.
-func ReadBackup(r io.ReadSeeker) (BackupInfo, *fleet.State, error) {
+// ReadPlain reads a decrypted backup and returns its state. Only the header is parsed before the checksum is
+// verified. Errors are ErrUnusable or read errors.
+func ReadPlain(r io.ReadSeeker) (Info, *fleet.State, error) {
 	info, length, head, err := checkBackup(r)
 	if err != nil {
-		return BackupInfo{}, nil, err
+		return Info{}, nil, err
 	}
 	if _, err := r.Seek(head, io.SeekStart); err != nil {
-		return BackupInfo{}, nil, fmt.Errorf("read backup: %w", err)
+		return Info{}, nil, fmt.Errorf("read backup: %w", err)
 	}
-	packed, err := unpacker(io.LimitReader(r, length-head))
+	packed, err := zstd.NewReader(io.LimitReader(r, length-head), zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(64<<20))
 	if err != nil {
-		return BackupInfo{}, nil, fmt.Errorf("read backup: %w", err)
+		return Info{}, nil, fmt.Errorf("read backup: %w", err)
 	}
 	defer packed.Close()
 	sum := sha256.New()
 	s, err := fleet.Restore(io.TeeReader(io.LimitReader(packed, maxBackupState), sum))
 	switch {
 	case errors.Is(err, fleet.ErrNewerSnapshot):
-		return BackupInfo{}, nil, fmt.Errorf("%w: it was %w: %w", ErrBackup, ErrNewer, err)
+		return Info{}, nil, fmt.Errorf("%w: it was %w: %w", ErrUnusable, consensus.ErrNewer, err)
 	case err != nil:
-		return BackupInfo{}, nil, fmt.Errorf("%w: %w", ErrBackup, err)
+		return Info{}, nil, fmt.Errorf("%w: %w", ErrUnusable, err)
 	}
 	said := info
 	info.describe(s)
 	if info != said {
-		return BackupInfo{}, nil, fmt.Errorf("%w: its contents do not match its header: entry %d with %d machines and %d tasks, not entry %d with %d and %d",
-			ErrBackup, info.Index, info.Machines, info.Tasks, said.Index, said.Machines, said.Tasks)
+		return Info{}, nil, fmt.Errorf("%w: its contents do not match its header: entry %d with %d machines and %d tasks, not entry %d with %d and %d",
+			ErrUnusable, info.Index, info.Machines, info.Tasks, said.Index, said.Machines, said.Tasks)
 	}
 	info.StateSHA256 = fmt.Sprintf("%x", sum.Sum(nil))
 	return info, s, nil
@@ -54,7 +57,7 @@ func ReadBackup(r io.ReadSeeker) (BackupInfo, *fleet.State, error) {
 
 // checkBackup verifies the checksum and the format. It returns the length without the last line, and
 // the length of the first line.
-func checkBackup(r io.ReadSeeker) (info BackupInfo, length, head int64, err error) {
+func checkBackup(r io.ReadSeeker) (info Info, length, head int64, err error) {
 	size, err := r.Seek(0, io.SeekEnd)
 	if err == nil {
 		_, err = r.Seek(0, io.SeekStart)
@@ -71,7 +74,7 @@ func checkBackup(r io.ReadSeeker) (info BackupInfo, length, head int64, err erro
 	}
 	length = size - backupEndBytes
 	if length < int64(len(first)) {
-		return info, 0, 0, fmt.Errorf("%w: it is cut short", ErrBackup)
+		return info, 0, 0, fmt.Errorf("%w: it is cut short", ErrUnusable)
 	}
 	if _, err := r.Seek(0, io.SeekStart); err != nil {
 		return info, 0, 0, fmt.Errorf("read backup: %w", err)
@@ -86,29 +89,29 @@ func checkBackup(r io.ReadSeeker) (info BackupInfo, length, head int64, err erro
 	}
 	if string(end) != backupEnd(length, sum.Sum(nil)) {
 		if !bytes.HasPrefix(end, []byte(backupFormat+"-end ")) {
-			return info, 0, 0, fmt.Errorf("%w: its last line is missing: it was cut short, or something was appended", ErrBackup)
+			return info, 0, 0, fmt.Errorf("%w: its last line is missing: it was cut short, or something was appended", ErrUnusable)
 		}
-		return info, 0, 0, fmt.Errorf("%w: its checksum is wrong: it was altered, or damaged in transit", ErrBackup)
+		return info, 0, 0, fmt.Errorf("%w: its checksum is wrong: it was altered, or damaged in transit", ErrUnusable)
 	}
 	sum.Write(end)
 	info.Bytes, info.SHA256 = size, fmt.Sprintf("%x", sum.Sum(nil))
 	return info, length, int64(len(first)), nil
 }
 
-func parseHead(line []byte) (BackupInfo, error) {
-	var info BackupInfo
+func parseHead(line []byte) (Info, error) {
+	var info Info
 	if err := json.Unmarshal(line, &info); err != nil || info.Format != backupFormat || !bytes.HasSuffix(line, []byte("\n")) {
-		return info, fmt.Errorf("%w: the file was not written by lpmos backup", ErrBackup)
+		return info, fmt.Errorf("%w: the file was not written by lpmos backup", ErrUnusable)
 	}
 	switch {
 	case info.Version > backupVersion:
-		return info, fmt.Errorf("%w: it was %w (version %d); restore it with that one", ErrBackup, ErrNewer, info.Version)
+		return info, fmt.Errorf("%w: it was %w (version %d); restore it with that one", ErrUnusable, consensus.ErrNewer, info.Version)
 	case info.Version < 1:
-		return info, fmt.Errorf("%w: its version, %d, is invalid", ErrBackup, info.Version)
+		return info, fmt.Errorf("%w: its version, %d, is invalid", ErrUnusable, info.Version)
 	case info.Encryption != "":
-		return info, fmt.Errorf("%w: it is encrypted (%.40q), which this version of lpmos cannot read; use a newer one", ErrBackup, info.Encryption)
+		return info, fmt.Errorf("%w: it is encrypted (%.40q), which this version of lpmos cannot read; use a newer one", ErrUnusable, info.Encryption)
 	case info.Packing != backupPacking:
-		return info, fmt.Errorf("%w: it is compressed with %.40q, which this version of lpmos cannot read; use a newer one", ErrBackup, info.Packing)
+		return info, fmt.Errorf("%w: it is compressed with %.40q, which this version of lpmos cannot read; use a newer one", ErrUnusable, info.Packing)
 	}
 	info.Bytes, info.SHA256, info.StateSHA256 = 0, "", ""
 	return info, nil

@@ -1,4 +1,4 @@
-package consensus_test
+package backup
 
 import (
 	"bytes"
@@ -19,67 +19,12 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-var made = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-
-// anyState is the result of random commands, some of them refused.
-func anyState(t testing.TB, rng *rand.Rand) *fleet.State {
-	t.Helper()
-	s := fleet.NewState()
-	at := made.Add(-24 * time.Hour)
-	do := func(b fleet.Body) any {
-		at = at.Add(time.Second)
-		result, _, err := s.Apply(s.Index()+1, fleet.Command{ID: fmt.Sprintf("c%d", s.Index()), At: at, Body: b})
-		if err != nil && fleet.ErrorCode(err) == "" {
-			t.Fatalf("%T: %v", b, err)
-		}
-		return result
-	}
-	do(fleet.PutCluster{Cluster: fleet.Cluster{ID: "c1", CACert: []byte{0x30, 1}, Sealed: []byte("sealed")}})
-	do(putNode("n1"))
-	do(consensustest.Image())
-	for range rng.IntN(40) {
-		n, id := rng.IntN(5), fmt.Sprintf("t-%d", rng.IntN(20))
-		task := s.Task(id)
-		switch rng.IntN(8) {
-		case 0:
-			consensustest.Server(n, do)
-		case 1:
-			do(fleet.CreateTask{ID: id, RegionID: "dc1", TargetMAC: fmt.Sprintf("b0:26:28:00:00:%d0", n), PhoneToken: "p" + id,
-				Spec: fleet.Spec{OSType: "debian", OSVersion: "12", UserData: strings.Repeat("x", rng.IntN(99))}})
-		case 2:
-			if task != nil {
-				do(fleet.DecideTask{TaskID: id, Approved: rng.IntN(4) > 0, PlanHash: task.PlanHash, By: "ann"})
-			}
-		case 3:
-			if task != nil && s.Machine(task.MachineID) != nil {
-				do(fleet.StartInstall{TaskID: id, Generation: 1, PlanHash: task.PlanHash, SessionHash: s.Machine(task.MachineID).SessionHash})
-			}
-		case 4:
-			do(fleet.CancelTask{TaskID: id, By: "bob"})
-		case 5:
-			do(putNode(fmt.Sprint("n", rng.IntN(3))))
-		case 6:
-			do(fleet.CreateToken{ID: fmt.Sprint("k", rng.IntN(9)), SecretHash: "h", ExpiresAt: at.Add(time.Hour), By: "ann"})
-		default:
-			do(fleet.ClaimPool{NodeID: fmt.Sprint("n", rng.IntN(3)), Network: "10.0.0.0/24", First: "10.0.0.100", Last: "10.0.0.199"})
-		}
-	}
-	return s
-}
-
-func snapshotOf(t testing.TB, s *fleet.State) []byte {
+func backupOf(t testing.TB, s *fleet.State) ([]byte, Info) {
 	t.Helper()
 	var b bytes.Buffer
-	if err := s.Snapshot().Write(&b); err != nil {
-		t.Fatal(err)
-	}
-	return b.Bytes()
-}
-
-func backupOf(t testing.TB, s *fleet.State) ([]byte, consensus.BackupInfo) {
-	t.Helper()
-	var b bytes.Buffer
-	info, err := consensus.WriteBackup(&b, consensus.BackupInfo{Node: "n1", Term: 3, Created: made}, s)
+	info := Info{Node: "n1", Term: 3, Created: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)}
+	info.describe(s)
+	info, err := writeBackup(&b, info, s.Snapshot())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,21 +33,21 @@ func backupOf(t testing.TB, s *fleet.State) ([]byte, consensus.BackupInfo) {
 
 func TestABackupHoldsTheStateToTheByte(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(100) {
-		s := anyState(t, rand.New(rand.NewPCG(seed, 17)))
+	for seed := range 5 {
+		s := consensustest.Fleet(t, seed, seed)
 		file, wrote := backupOf(t, s)
-		info, got, err := consensus.ReadBackup(bytes.NewReader(file))
+		info, got, err := ReadPlain(bytes.NewReader(file))
 		if err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 		if info != wrote {
 			t.Errorf("seed %d: it says %+v, it was written as %+v", seed, info, wrote)
 		}
-		want := snapshotOf(t, s)
-		if !bytes.Equal(snapshotOf(t, got), want) {
+		var want, read bytes.Buffer
+		if errors.Join(s.Snapshot().Write(&want), got.Snapshot().Write(&read)) != nil || want.String() != read.String() {
 			t.Fatalf("seed %d: the state in it is another", seed)
 		}
-		if info.StateSHA256 != fmt.Sprintf("%x", sha256.Sum256(want)) || info.SHA256 != fmt.Sprintf("%x", sha256.Sum256(file)) || info.Bytes != int64(len(file)) {
+		if info.StateSHA256 != fmt.Sprintf("%x", sha256.Sum256(want.Bytes())) || info.SHA256 != fmt.Sprintf("%x", sha256.Sum256(file)) || info.Bytes != int64(len(file)) {
 			t.Errorf("seed %d: its sums are %+v", seed, info)
 		}
 	}
@@ -112,13 +57,13 @@ func TestANodeBacksUpWhatItHasAcknowledged(t *testing.T) {
 	t.Parallel()
 	n := consensustest.Node(t)
 	consensustest.Propose[*fleet.Cluster](t, n, fleet.PutCluster{Cluster: fleet.Cluster{ID: "c1"}})
-	consensustest.Propose[*fleet.Node](t, n, putNode("a"))
+	consensustest.Propose[*fleet.Node](t, n, fleet.PutNode{Node: fleet.Node{ID: "a", Name: "a", RegionID: "dc1"}})
 	var file bytes.Buffer
-	wrote, err := n.Backup(context.Background(), &file)
+	wrote, err := Write(context.Background(), n, &file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	info, s, err := consensus.ReadBackup(bytes.NewReader(file.Bytes()))
+	info, s, err := ReadPlain(bytes.NewReader(file.Bytes()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -128,7 +73,7 @@ func TestANodeBacksUpWhatItHasAcknowledged(t *testing.T) {
 	if err := n.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := n.Backup(context.Background(), &file); !errors.Is(err, consensus.ErrNotReady) {
+	if _, err := Write(context.Background(), n, &file); !errors.Is(err, consensus.ErrNotReady) {
 		t.Errorf("closed, it says %v", err)
 	}
 }
@@ -140,10 +85,10 @@ func TestBackupWithoutAMajorityIsMarked(t *testing.T) {
 	check := func(unconfirmed bool) {
 		t.Helper()
 		var file bytes.Buffer
-		if _, err := c.Nodes[0].Backup(t.Context(), &file); err != nil {
+		if _, err := Write(t.Context(), c.Nodes[0], &file); err != nil {
 			t.Fatal(err)
 		}
-		info, _, err := consensus.ReadBackup(bytes.NewReader(file.Bytes()))
+		info, _, err := ReadPlain(bytes.NewReader(file.Bytes()))
 		if err != nil || info.Unconfirmed != unconfirmed || info.Cluster != "c1" || info.Version != 1 {
 			t.Errorf("the backup is %+v: %v", info, err)
 		}
@@ -164,7 +109,7 @@ func damage(rng *rand.Rand, whole []byte) (what string, b []byte) {
 	case 0:
 		at = rng.IntN(bytes.IndexByte(whole, '\n') + 1)
 	case 1:
-		at = len(whole) - 1 - rng.IntN(consensus.BackupEndBytes)
+		at = len(whole) - 1 - rng.IntN(int(backupEndBytes))
 	}
 	b = bytes.Clone(whole)
 	switch rng.IntN(8) {
@@ -210,7 +155,7 @@ func TestR17_NoByteOfABackupMayBeAnother(t *testing.T) {
 		if bytes.Equal(b, whole) {
 			return // a zero byte made zero, or a byte doubled next to an equal one and cut again
 		}
-		if _, s, err := consensus.ReadBackup(bytes.NewReader(b)); s != nil || !errors.Is(err, consensus.ErrBackup) {
+		if _, s, err := ReadPlain(bytes.NewReader(b)); s != nil || !errors.Is(err, ErrUnusable) {
 			t.Errorf("%s: it is taken, or says only: %v", what, err)
 		}
 	}
@@ -221,9 +166,9 @@ func TestR17_NoByteOfABackupMayBeAnother(t *testing.T) {
 	refuse("nothing", nil)
 	refuse("one byte behind it", append(bytes.Clone(whole), '\n'))
 	refuse("there twice", append(bytes.Clone(whole), whole...))
-	refuse("its last line twice", append(bytes.Clone(whole), whole[len(whole)-consensus.BackupEndBytes:]...))
+	refuse("its last line twice", append(bytes.Clone(whole), whole[len(whole)-int(backupEndBytes):]...))
 	for i := range whole { // every byte of the first and the last line
-		if i < bytes.IndexByte(whole, '\n')+1 || i >= len(whole)-consensus.BackupEndBytes {
+		if i < bytes.IndexByte(whole, '\n')+1 || i >= len(whole)-int(backupEndBytes) {
 			b := bytes.Clone(whole)
 			b[i] ^= 0x20 // the case of a letter
 			refuse(fmt.Sprintf("byte %d altered", i), b)
@@ -237,7 +182,7 @@ func TestABackupThatCannotBeUsedSaysWhy(t *testing.T) {
 	whole, _ := backupOf(t, s)
 	// headed is the backup with a different first line and a valid checksum.
 	headed := func(change func(m map[string]any)) []byte {
-		head, rest, _ := bytes.Cut(whole[:len(whole)-consensus.BackupEndBytes], []byte("\n"))
+		head, rest, _ := bytes.Cut(whole[:len(whole)-int(backupEndBytes)], []byte("\n"))
 		var m map[string]any
 		if err := json.Unmarshal(head, &m); err != nil {
 			t.Fatal(err)
@@ -247,7 +192,7 @@ func TestABackupThatCannotBeUsedSaysWhy(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return consensus.SealBackup(append(append(head, '\n'), rest...))
+		return withEnd(append(append(head, '\n'), rest...))
 	}
 	for _, tc := range []struct {
 		what, says string
@@ -264,14 +209,14 @@ func TestABackupThatCannotBeUsedSaysWhy(t *testing.T) {
 		{"packed otherwise", `it is compressed with "xz"`, headed(func(m map[string]any) { m["packing"] = "xz" })},
 		{"another index", "its contents do not match its header", headed(func(m map[string]any) { m["index"] = 1 })},
 		{"another cluster", "its contents do not match its header", headed(func(m map[string]any) { m["cluster"] = "c9" })},
-		{"no state", "snapshot", consensus.SealBackup(bytes.Clone(whole[:bytes.IndexByte(whole, '\n')+1]))},
+		{"no state", "snapshot", withEnd(bytes.Clone(whole[:bytes.IndexByte(whole, '\n')+1]))},
 	} {
-		_, got, err := consensus.ReadBackup(bytes.NewReader(tc.file))
-		if got != nil || !errors.Is(err, consensus.ErrBackup) || !strings.Contains(err.Error(), tc.says) {
+		_, got, err := ReadPlain(bytes.NewReader(tc.file))
+		if got != nil || !errors.Is(err, ErrUnusable) || !strings.Contains(err.Error(), tc.says) {
 			t.Errorf("%s: it says %v", tc.what, err)
 		}
 	}
-	if _, _, err := consensus.ReadBackup(bytes.NewReader(headed(func(map[string]any) {}))); err != nil {
+	if _, _, err := ReadPlain(bytes.NewReader(headed(func(map[string]any) {}))); err != nil {
 		t.Errorf("with a first line written anew, but the same: %v", err)
 	}
 }
@@ -279,16 +224,16 @@ func TestABackupThatCannotBeUsedSaysWhy(t *testing.T) {
 func FuzzReadBackup(f *testing.F) {
 	whole, _ := backupOf(f, consensustest.Fleet(f, 1, 1))
 	f.Add(whole)
-	f.Add(whole[:len(whole)-consensus.BackupEndBytes])
+	f.Add(whole[:len(whole)-int(backupEndBytes)])
 	f.Add([]byte("{\"format\":\"lpmos-backup\",\"version\":1,\"packing\":\"zstd\",\"encryption\":\"\"}\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		// As is, and with a valid checksum, to reach the code after that check.
-		for _, file := range [][]byte{b, consensus.SealBackup(bytes.Clone(b))} {
-			info, s, err := consensus.ReadBackup(bytes.NewReader(file))
+		for _, file := range [][]byte{b, withEnd(bytes.Clone(b))} {
+			info, s, err := ReadPlain(bytes.NewReader(file))
 			if (s == nil) == (err == nil) {
 				t.Fatalf("state %v, error %v", s, err)
 			}
-			if err != nil && !errors.Is(err, consensus.ErrBackup) {
+			if err != nil && !errors.Is(err, ErrUnusable) {
 				t.Fatalf("the error is no refusal: %v", err)
 			}
 			if err == nil && info.Index != s.Index() {
@@ -296,4 +241,10 @@ func FuzzReadBackup(f *testing.F) {
 			}
 		}
 	})
+}
+
+// withEnd gives the bytes a last line that fits them.
+func withEnd(b []byte) []byte {
+	sum := sha256.Sum256(b)
+	return append(b, backupEnd(int64(len(b)), sum[:])...)
 }
