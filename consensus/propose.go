@@ -107,8 +107,11 @@ func (n *Node) commit(ctx context.Context, body fleet.Body) (any, error) {
 	defer n.waiters.drop(c.ID)
 	var o outcome
 	err = n.retry(ctx, func(raft.ServerID, string) (err error) {
-		o, err = n.submit(ctx, proposal{c, len(raw), make(chan error, 1)}, applied)
-		c.Retry = c.Retry || errors.Is(err, ErrUncertain)
+		o, err = n.submit(ctx, proposal{raw, make(chan error, 1)}, applied)
+		if errors.Is(err, ErrUncertain) {
+			c.Retry = true
+			raw, _ = c.Encode() // it was encoded before
+		}
 		return err
 	})
 	switch {

@@ -13,8 +13,7 @@ const (
 
 // proposal is one attempt to get a command into the log.
 type proposal struct {
-	command fleet.Command
-	size    int
+	command []byte
 	failed  chan error // success is reported by the state machine
 }
 
@@ -46,12 +45,12 @@ func (n *Node) sendProposals() {
 		case p := <-n.queue:
 			batch = append(batch, p)
 		}
-		commands, size := []fleet.Command{batch[0].command}, batch[0].size
+		commands, size := [][]byte{batch[0].command}, len(batch[0].command)
 		for len(n.queue) > 0 && len(batch) < maxBatch && size < maxEntry/2 {
 			p := <-n.queue
-			batch, commands, size = append(batch, p), append(commands, p.command), size+p.size
+			batch, commands, size = append(batch, p), append(commands, p.command), size+len(p.command)
 		}
-		if err := n.forward(commands); err != nil {
+		if err := n.forward(fleet.JoinEntry(commands)); err != nil {
 			for _, p := range batch {
 				p.failed <- err
 			}

@@ -13,14 +13,11 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// forward hands commands to the leader as one entry and returns when a majority has it.
+// forward hands an entry to the leader and returns when a majority has it.
 // Any error but ErrUncertain means that it was not taken.
-func (n *Node) forward(commands []fleet.Command) error {
-	entry, err := fleet.EncodeEntry(commands)
+func (n *Node) forward(entry []byte) error {
 	id, address, changed := n.leader.now()
 	switch {
-	case err != nil:
-		return err
 	case id == "":
 		return ErrNotReady
 	case string(id) == n.dir.id:
@@ -32,7 +29,7 @@ func (n *Node) forward(commands []fleet.Command) error {
 		sleep(ctx, proposeTimeout, changed)
 		cancel()
 	}()
-	err = n.ask(ctx, http.MethodPost, string(address), "/propose", entry, nil)
+	err := n.ask(ctx, http.MethodPost, string(address), "/propose", entry, nil)
 	if statusOf(err) == http.StatusUpgradeRequired {
 		err = n.forwardFramed(ctx, string(address), entry)
 	}

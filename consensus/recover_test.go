@@ -90,7 +90,7 @@ func TestOnlyADirectoryOfANodeCanBeRecovered(t *testing.T) {
 	}
 }
 
-func TestR19_ARecoverThatWasCutOffIsBegunAnewOrComplete(t *testing.T) {
+func TestARecoverThatWasCutOffIsBegunAnewOrComplete(t *testing.T) {
 	// Interrupted after noting the new epoch: the node is still in its old cluster.
 	cfg := clusterDir(t, map[string]string{"n2": "127.0.0.1:2"})
 	if err := os.WriteFile(cfg.Dir+"/raise-epoch", []byte("{}\n"), 0o600); err != nil {

@@ -123,7 +123,7 @@ func TestARestoredNodeBeginsANewEpochAlone(t *testing.T) {
 	}
 }
 
-func TestR19_ARestoreThatWasCutOffIsBegunAnew(t *testing.T) {
+func TestARestoreThatWasCutOffIsBegunAnew(t *testing.T) {
 	t.Parallel()
 	s := approvedState(t)
 	steps := 0

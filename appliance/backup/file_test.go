@@ -137,9 +137,9 @@ func damage(rng *rand.Rand, whole []byte) (what string, b []byte) {
 	}
 }
 
-// TestR17_NoByteOfABackupMayBeAnother damages a backup as often as
+// TestNoByteOfABackupMayBeAnother damages a backup as often as
 // LPMOS_DAMAGES says.
-func TestR17_NoByteOfABackupMayBeAnother(t *testing.T) {
+func TestNoByteOfABackupMayBeAnother(t *testing.T) {
 	t.Parallel()
 	rounds := 100
 	if v := os.Getenv("LPMOS_DAMAGES"); v != "" {

@@ -148,12 +148,12 @@ func TestARackInThreeCommands(t *testing.T) {
 func TestARackByTheScriptInTheDocs(t *testing.T) {
 	d := newDelivery(t)
 	d.run(d.lpmos("policy", "set", "--cap", fmt.Sprint(d.machines)))
-	var token struct{ Token string }
-	if status, text := d.call("POST", "/api/v1/tokens", map[string]string{"name": "script", "role": "operator"}, &token); token.Token == "" {
+	var token struct{ Key string }
+	if status, text := d.call("POST", "/api/v1/tokens", map[string]string{"name": "script", "role": "operator"}, &token); token.Key == "" {
 		t.Fatal(status, text)
 	}
 	script := exec.CommandContext(d.ctx, "sh", filepath.Join(repository(t), "docs/examples/install-rack.sh"), d.list, "role=worker", "tiny")
-	script.Env = append(os.Environ(), "LPMOS_NODE="+strings.TrimSuffix(d.URL(), "/"), "LPMOS_TOKEN="+token.Token)
+	script.Env = append(os.Environ(), "LPMOS_NODE="+strings.TrimSuffix(d.URL(), "/"), "LPMOS_TOKEN="+token.Key)
 	wait := d.start(script)
 	check := d.switchOn()
 	wait()

@@ -21,7 +21,7 @@ type envelope struct {
 	Version int    `json:"v"`
 	Type    string `json:"type"`
 	Command
-	Data json.RawMessage `json:"data"`
+	Data any `json:"data"`
 }
 
 // An entry is the JSON of one command, or several commands that are committed together and
@@ -29,22 +29,29 @@ type envelope struct {
 const several = '#'
 
 // EncodeEntry returns the log entry for the commands.
-func EncodeEntry(cmds []Command) ([]byte, error) {
-	switch len(cmds) {
-	case 0:
+func EncodeEntry(cmds []Command) (_ []byte, err error) {
+	if len(cmds) == 0 {
 		return nil, errors.New("encode log entry: no commands")
-	case 1:
-		return cmds[0].Encode()
 	}
-	out := []byte{several}
-	for _, c := range cmds {
-		raw, err := c.Encode()
-		if err != nil {
+	encoded := make([][]byte, len(cmds))
+	for i, c := range cmds {
+		if encoded[i], err = c.Encode(); err != nil {
 			return nil, err
 		}
-		out = fmt.Appendf(out, "%d:%s", len(raw), raw)
 	}
-	return out, nil
+	return JoinEntry(encoded), nil
+}
+
+// JoinEntry returns the log entry for one or more encoded commands.
+func JoinEntry(encoded [][]byte) []byte {
+	if len(encoded) == 1 {
+		return encoded[0]
+	}
+	parts := [][]byte{{several}}
+	for _, raw := range encoded {
+		parts = append(parts, fmt.Appendf(nil, "%d:", len(raw)), raw)
+	}
+	return bytes.Join(parts, nil)
 }
 
 // DecodeEntry reads what EncodeEntry wrote. See DecodeCommand for errors.
@@ -81,36 +88,49 @@ func (c Command) Encode() ([]byte, error) {
 	if name == "" {
 		return nil, fmt.Errorf("encode %T: not in the table of commands", c.Body)
 	}
-	data, err := json.Marshal(c.Body)
-	if err != nil {
-		return nil, fmt.Errorf("encode %s: %w", name, err)
-	}
 	c.At = c.At.UTC()
-	return json.Marshal(envelope{Version: commandVersion, Type: name, Command: c, Data: data})
+	return json.Marshal(envelope{Version: commandVersion, Type: name, Command: c, Data: c.Body})
 }
 
 // DecodeCommand reads one command. It returns ErrUnknownCommand for a type, version or level
 // that this build does not know.
 func DecodeCommand(b []byte) (Command, error) {
-	var e envelope
+	name, err := typeOf(b)
+	if err != nil {
+		return Command{}, err
+	}
+	body := reflect.New(reflect.TypeOf(bodies[name]))
+	e := envelope{Data: body.Interface()}
 	if err := json.Unmarshal(b, &e); err != nil {
-		return Command{}, fmt.Errorf("decode log entry: %w", err)
-	}
-	switch {
-	case bodies[e.Type] == nil || e.Version > commandVersion:
-		return Command{}, fmt.Errorf("%w (type %q version %d)", ErrUnknownCommand, e.Type, e.Version)
-	case e.Version < commandVersion:
-		return Command{}, fmt.Errorf("log entry of version %d: %w", e.Version, ErrOldFormat)
-	}
-	body := reflect.New(reflect.TypeOf(bodies[e.Type]))
-	if err := json.Unmarshal(e.Data, body.Interface()); err != nil {
-		return Command{}, fmt.Errorf("decode log entry %s: %w", e.Type, err)
+		return Command{}, fmt.Errorf("decode log entry %s: %w", name, err)
 	}
 	e.At, e.Body = e.At.UTC(), body.Elem().Interface().(Body)
 	if raise, ok := e.Body.(RaiseLevel); ok && raise.Level > Level {
 		return Command{}, fmt.Errorf("%w (level %d)", ErrUnknownCommand, raise.Level)
 	}
 	return e.Command, nil
+}
+
+// commandStart is how Encode begins every command.
+var commandStart = fmt.Appendf(nil, `{"v":%d,"type":"`, commandVersion)
+
+// typeOf returns the type of an encoded command. Reading it off the start saves parsing the JSON twice,
+// which is most of what a commit costs.
+func typeOf(b []byte) (string, error) {
+	rest, usual := bytes.CutPrefix(b, commandStart)
+	if name, _, _ := bytes.Cut(rest, []byte{'"'}); usual && bodies[string(name)] != nil {
+		return string(name), nil
+	}
+	var e envelope
+	switch err := json.Unmarshal(b, &e); {
+	case err != nil:
+		return "", fmt.Errorf("decode log entry: %w", err)
+	case bodies[e.Type] == nil || e.Version > commandVersion:
+		return "", fmt.Errorf("%w (type %q version %d)", ErrUnknownCommand, e.Type, e.Version)
+	case e.Version < commandVersion:
+		return "", fmt.Errorf("log entry of version %d: %w", e.Version, ErrOldFormat)
+	}
+	return e.Type, nil
 }
 
 // commandType returns the name of a body in the log, or "".
