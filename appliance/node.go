@@ -13,7 +13,6 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
-	"runtime/debug"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -27,6 +26,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/cluster"
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/datadir"
+	"github.com/lpmos/lpmos/appliance/memory"
 	"github.com/lpmos/lpmos/appliance/presence"
 	"github.com/lpmos/lpmos/appliance/systemd"
 	"github.com/lpmos/lpmos/appliance/webhook"
@@ -133,7 +133,7 @@ func (n *node) openStore(ctx context.Context, inv cluster.Invitation) error {
 	if err != nil {
 		return err
 	}
-	go limitGarbage() // not earlier: it would slow down reading the log
+	go memory.Limit() // not earlier: it would slow down reading the log
 	if n.store, err = images.OpenStore(filepath.Join(n.cfg.DataDir, "images"), images.StoreOptions{Log: n.log}); err != nil {
 		return err
 	}
@@ -299,15 +299,6 @@ func (n *node) record() fleet.Node {
 		r.Networks = append(r.Networks, s.Prefix.String())
 	}
 	return r
-}
-
-// limitGarbage collects when the heap has grown by 40% instead of 100%, unless GOGC is set, and
-// frees what reading the log took. Without it a node with 10,000 machines needs 70 MB more.
-func limitGarbage() {
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(40)
-	}
-	debug.FreeOSMemory()
 }
 
 // netbootConfig configures the boot server. Only a node without interfaces may lack the boot

@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"context"
+	"runtime"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
@@ -45,6 +46,7 @@ func (n *Node) sendProposals() {
 		case p := <-n.queue:
 			batch = append(batch, p)
 		}
+		runtime.Gosched() // callers that the last entry has just answered may have more
 		commands, size := [][]byte{batch[0].command}, len(batch[0].command)
 		for len(n.queue) > 0 && len(batch) < maxBatch && size < maxEntry/2 {
 			p := <-n.queue

@@ -12,12 +12,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/memory"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -61,7 +61,7 @@ func node(args []string) error {
 		return err
 	}
 	defer n.Close()
-	debug.SetGCPercent(40) // as every node does
+	memory.Limit() // as every node does
 	out := json.NewEncoder(os.Stdout)
 	if err := out.Encode(answer{ID: n.ID(), Address: network.Address()}); err != nil {
 		return err

@@ -171,7 +171,7 @@ func (s *State) changeOf(e Event, c Command) Change {
 			out.Type = "task.came_up"
 		}
 	case EventBatch:
-		if out.BatchID = e.Batch.ID; !e.Batch.FinishedAt.IsZero() {
+		if out.BatchID = e.Batch.ID; e.Batch.FinishedAt.Equal(c.At) {
 			out.Type = "batch.finished"
 		}
 	case EventAudit:

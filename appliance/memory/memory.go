@@ -1,0 +1,32 @@
+// Package memory sets how much garbage a node may hold.
+package memory
+
+import (
+	"os"
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
+)
+
+const (
+	// With Go's 100 %, a node with 10,000 machines needs 70 MB more.
+	garbagePercent = 40
+	// With 40 % of a small heap, a busy node spends a quarter of its time collecting.
+	minGarbage = 48 << 20
+)
+
+// Limit frees what starting took, and from then on limits garbage, unless GOGC is set.
+func Limit() {
+	debug.FreeOSMemory()
+	if os.Getenv("GOGC") == "" {
+		adjust([]metrics.Sample{{Name: "/gc/heap/live:bytes"}})
+	}
+}
+
+// adjust runs again after every collection.
+func adjust(live []metrics.Sample) {
+	metrics.Read(live)
+	heap := max(live[0].Value.Uint64(), 4<<20) // the runtime assumes as much
+	debug.SetGCPercent(int(max(garbagePercent, 100*minGarbage/heap)))
+	runtime.AddCleanup(new(*byte), adjust, live)
+}
