@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"io/fs"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -26,16 +27,32 @@ import (
 	"github.com/lpmos/lpmos/ui/api/apitest"
 )
 
-var script = flag.String("script", "--test-reporter=spec dashboard.test.mjs", "arguments of node, which runs in ui/e2e")
+var script = flag.String("script", "", "arguments of node, which runs in ui/e2e, in place of the tests")
 
-// TestDashboardInChromium runs a script against nodes in memory: the real handlers and
-// rules over apitest. The script starts and controls the nodes through e2e/node.mjs.
+// TestDashboardInChromium runs each e2e/NAME.test.mjs as the subtest NAME, against nodes in memory: the
+// real handlers and rules over apitest. The scripts start and control the nodes through e2e/node.mjs.
 func TestDashboardInChromium(t *testing.T) {
 	t.Parallel()
 	needBrowser(t)
+	if *script != "" {
+		runScript(t, strings.Fields(*script)...)
+		return
+	}
+	files, err := fs.Glob(os.DirFS("e2e"), "*.test.mjs")
+	if len(files) == 0 {
+		t.Fatalf("no tests in e2e (%v)", err)
+	}
+	for _, file := range files {
+		if name := strings.TrimSuffix(file, ".test.mjs"); name != "signin" { // needs a real node
+			t.Run(name, func(t *testing.T) { runScript(t, "--test-reporter=spec", file) })
+		}
+	}
+}
+
+func runScript(t *testing.T, args ...string) {
 	starter := httptest.NewServer(command(func(_ *http.Request, a rackArgs) any { return startRack(t, a) }))
 	defer starter.Close()
-	cmd := exec.CommandContext(t.Context(), "node", strings.Fields(*script)...)
+	cmd := exec.CommandContext(t.Context(), "node", args...)
 	cmd.Dir, cmd.Env = "e2e", append(os.Environ(), "LPMOS_TEST_NODES="+starter.URL)
 	cmd.Stdout, cmd.Stderr = t.Output(), t.Output()
 	if err := cmd.Run(); err != nil {
@@ -47,6 +64,9 @@ func TestDashboardInChromium(t *testing.T) {
 type rackArgs struct {
 	Machines    int
 	Machine     int // its number, from 1
+	IDs         []string
+	Step        string
+	Seconds     time.Duration
 	Phase       api.Phase
 	Percent     float64
 	Contents    wire.Contents // of the first disk
@@ -88,7 +108,7 @@ func startRack(t *testing.T, a rackArgs) string {
 		{ID: "link", Of: "eno2", Depth: 2, Verdict: "fail", Reason: "no carrier: nothing is plugged in, or the other end is off", Fix: "ip link show eno2"},
 		{ID: "bmc", Verdict: "skip", Reason: "this version does not power machines on"},
 	}})
-	cfg := Config{API: r.Config(), Static: Static(), Limits: Limits{Slow: 300 * time.Millisecond}}
+	cfg := Config{API: r.Config(), Static: os.DirFS("static"), Reload: true, Limits: Limits{Slow: 300 * time.Millisecond}}
 	cfg.API.Contact = r
 	cfg.API.Examine = func(context.Context) api.Examination { return *r.examination.Load() }
 	u, err := New(cfg)
@@ -123,6 +143,12 @@ func startRack(t *testing.T, a rackArgs) string {
 func (r *rack) control(q *http.Request, a rackArgs) any {
 	i := a.Machine
 	switch name := q.PathValue("command"); name {
+	case "step":
+		for _, id := range a.IDs {
+			r.step(id, a)
+		}
+	case "wait":
+		r.Clock.Move(a.Seconds * time.Second)
 	case "add":
 		r.add(i, a.Phase)
 	case "report":
@@ -199,7 +225,6 @@ func (r *rack) do(body fleet.Body) any {
 }
 
 func (r *rack) fill(a rackArgs) {
-	r.do(fleet.RaiseLevel{Level: fleet.Level})
 	r.do(fleet.PutPolicy{ApprovalCap: 1000, ApprovalWindow: time.Minute, SecondApprover: fleet.SecondOverCap, By: "anna"})
 	for _, m := range r.Membership.Status().Members {
 		r.do(fleet.PutNode{Node: fleet.Node{ID: m.ID, Name: m.Name, RegionID: m.Region, Address: m.Dashboard, Version: m.Version}})

@@ -49,7 +49,7 @@ type viewer struct {
 
 // thing is what a change is about.
 type thing struct {
-	kind rune // 't'ask, 'm'achine, 'i'mage, 'n'ode, or a record of the 'a'udit
+	kind rune // 't'ask, 'm'achine, 'i'mage, 'n'ode, 'b'atch, 'p'reset, or a record of the 'a'udit
 	id   string
 }
 
@@ -254,6 +254,12 @@ func (v *viewer) enqueue(e fleet.Event) {
 		k = thing{'i', e.Name}
 	case fleet.EventNode, fleet.EventNodeDeleted:
 		k = thing{'n', e.ID}
+	case fleet.EventBatch:
+		k = thing{'b', e.Batch.ID}
+	case fleet.EventBatchDeleted:
+		k = thing{'b', e.ID}
+	case fleet.EventPreset, fleet.EventPresetDeleted:
+		k = thing{'p', e.Name}
 	case fleet.EventAudit:
 		k = thing{'a', strconv.FormatUint(v.queued, 10)} // never coalesced
 	default:
@@ -328,8 +334,11 @@ func (v *viewer) frames(changes []change) []api.Frame {
 		f := api.Frame{Type: string(e.Type), Index: e.Index, Time: present.Now, TaskID: e.TaskID, MachineID: e.MachineID, Name: e.Name}
 		switch e.Type {
 		case fleet.EventTaskDeleted, fleet.EventMachineDeleted, fleet.EventImageDeleted:
-		case fleet.EventNodeDeleted:
+		case fleet.EventPreset, fleet.EventPresetDeleted: // only the name, as user data is for operators
+		case fleet.EventNodeDeleted, fleet.EventBatchDeleted:
 			f.ID = e.ID
+		case fleet.EventBatch:
+			f.Batch = new(api.BatchView(e.Batch))
 		case fleet.EventAudit:
 			f.Audit = e.Audit
 		case fleet.EventImage:

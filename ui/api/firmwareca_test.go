@@ -9,7 +9,7 @@ import (
 
 // An early caller learns what is missing, and nobody gets the key.
 func TestTheAuthorityForFirmwareIsShown(t *testing.T) {
-	p := newPeople(t)
+	p := newPeopleAt(t, 0)
 	const path = "/api/v1/cluster/firmware-ca"
 	p.wants(404, "upgrade them first", "oli", "GET", path, "")
 	p.must(fleet.RaiseLevel{Level: 1})

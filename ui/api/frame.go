@@ -29,11 +29,12 @@ type Frame struct {
 	Time      time.Time      `json:"time"`
 	TaskID    string         `json:"task_id,omitempty"`
 	MachineID string         `json:"machine_id,omitempty"`
-	Name      string         `json:"name,omitempty"` // of an image or node
-	ID        string         `json:"id,omitempty"`   // of a node that was removed
+	Name      string         `json:"name,omitempty"` // of an image, preset or node
+	ID        string         `json:"id,omitempty"`   // of a node or batch that was removed
 	Task      *Task          `json:"task,omitempty"`
 	Machine   *Machine       `json:"machine,omitempty"`
 	Image     *Image         `json:"image,omitempty"`
+	Batch     *Batch         `json:"batch,omitempty"`
 	Node      any            `json:"node,omitempty"` // the node's name in hello, the *fleet.Node in node
 	Stats     *Stats         `json:"stats,omitempty"`
 	Progress  *wire.Progress `json:"progress,omitempty"`
@@ -74,6 +75,7 @@ type Snapshot struct {
 	Machines []Machine     `json:"machines"`
 	Tasks    []Task        `json:"tasks"` // open ones, the latest of each machine, and the newest
 	Images   []Image       `json:"images"`
+	Batches  []Batch       `json:"batches,omitempty"`
 	Nodes    []*fleet.Node `json:"nodes"`
 	Stats    Stats         `json:"stats"`
 	Cluster  *ClusterView  `json:"cluster,omitempty"`
@@ -111,6 +113,11 @@ func (s *Server) Snapshot(p *Picture, keep func(taskID, machineID string) bool) 
 		}
 		snap.Tasks = append(snap.Tasks, present.Task(t, m))
 	}
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		for _, b := range st.Batches() {
+			snap.Batches = append(snap.Batches, BatchView(b))
+		}
+	})
 	use := p.ImageUse()
 	for _, img := range p.Images {
 		snap.Images = append(snap.Images, ImageView(img, use[img.Name]))

@@ -145,9 +145,11 @@ type people struct {
 }
 
 // newPeople makes an admin, ann, another, bob, and an operator, oli.
-func newPeople(t *testing.T) *people {
+func newPeople(t *testing.T) *people { return newPeopleAt(t, fleet.Level) }
+
+func newPeopleAt(t *testing.T, level int) *people {
 	t.Helper()
-	node, s := newGallery(t)
+	node, s := newGalleryAt(t, level)
 	p := &people{t: t, node: node, s: s}
 	for name, role := range map[string]fleet.Role{"ann": fleet.Admin, "bob": fleet.Admin, "oli": fleet.Admin} {
 		p.must(fleet.PutUser{ID: "u-" + name, Name: name, Role: role, PasswordHash: "$argon2id$v=19$m=19456,t=2,p=1$c2FsdA$aGFzaA"})
@@ -219,7 +221,7 @@ func TestATokenIsNoSecondPerson(t *testing.T) {
 }
 
 func TestThePolicySetsTheLifeOfAnApproval(t *testing.T) {
-	node, s := newGallery(t)
+	node, s := newGalleryAt(t, 0)
 	put := func(life string, status int) map[string]any {
 		t.Helper()
 		return answer(t, s, "PUT", "/api/v1/policy", `{"approval_cap":5,"approval_window_minutes":10,"second_approver":"cap"`+life+`}`, status)

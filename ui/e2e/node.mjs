@@ -1,12 +1,12 @@
 // Starts and controls nodes in memory. They are served by the Go test that runs this
 // script; ../browser_test.go has the commands.
 const starter = process.env.LPMOS_TEST_NODES;
-if (!starter) throw new Error('run this through Go: go test -tags browser ./ui -run Dashboard [-script "FILE ARGUMENTS"]');
+if (!starter) throw new Error('run this through Go: go test -tags browser ./ui -run Dashboard[/NAME] [-script "FILE ARGUMENTS"]');
 
-async function call(url, body) {
-  const res = await fetch(url, body && { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) });
+async function call(url, body, method = body && 'POST') {
+  const res = await fetch(url, method && { method, headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) });
   if (!res.ok) throw new Error(`${url}: ${res.status} ${await res.text()}`);
-  return res.json();
+  return res.status === 204 ? null : res.json();
 }
 
 /** A machine that is in no rack until it reports. */
@@ -16,9 +16,11 @@ export const unknown = { machine: 4080, mac: '52:54:00:00:0f:f0', address: '10.7
 export async function startNode({ machines, phase }) {
   const url = await call(starter, { machines, phase });
   const run = (command, args = {}) => call(`${url}test/${command}`, args);
-  const api = (path, body) => call(`${url}api/v1/${path}`, body);
+  const api = (path, body, method) => call(`${url}api/v1/${path}`, body, method);
   return {
     url, run, api,
+    /** Lets machines report ({contents}), progress ({percent}), finish, fail, come `up` or go `unseen`. */
+    step: (step, ids, args = {}) => run('step', { step, ids, ...args }),
     async taskOf(id) { return api(`tasks/${(await api(`machines/${id}`)).task_id}`); },
     async changeMembers(change) {
       const status = await run('status');

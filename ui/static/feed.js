@@ -7,7 +7,7 @@
 import { byUrgency, columns, compare } from './columns.js';
 import { text, when } from './text.js';
 
-export const phases = ['discovered', 'waiting', 'queued', 'erasing', 'installing', 'installed', 'failed', 'lost'];
+export const phases = ['expected', 'discovered', 'waiting', 'queued', 'erasing', 'installing', 'installed', 'failed', 'lost'];
 const groups = ['needs', 'fresh', 'working', 'rest'];
 const groupOf = {
   waiting: 'needs', failed: 'needs', lost: 'needs', discovered: 'fresh',
@@ -81,6 +81,7 @@ export class Store extends EventTarget {
     /** @type {Map<string, any>} */ this.machines = new Map();
     /** @type {Map<string, any>} */ this.tasks = new Map();
     /** @type {Map<string, any>} */ this.images = new Map();
+    /** @type {Map<string, any>} */ this.batches = new Map();
     /** @type {any[]} */ this.nodes = [];
     /** How the cluster looks from the node, null without one. @type {any} */ this.cluster = null;
     this.stats = {};
@@ -109,6 +110,8 @@ export class Store extends EventTarget {
       case 'machine_deleted': this.#deleteMachine(f.machine_id); break;
       case 'image': if (f.image) this.images.set(f.image.name, f.image); break;
       case 'image_deleted': this.images.delete(f.name ?? f.image?.name); break;
+      case 'batch': this.batches.set(f.batch.id, f.batch); break;
+      case 'batch_deleted': this.batches.delete(f.id); break;
       case 'node': if (f.node?.id) this.nodes = [...this.nodes.filter((n) => n.id !== f.node.id), f.node]; break;
       case 'node_deleted': this.nodes = this.nodes.filter((n) => n.id !== f.id); break;
       case 'cluster': this.cluster = f.cluster ?? this.cluster; break;
@@ -130,6 +133,7 @@ export class Store extends EventTarget {
     this.nodes = f.nodes ?? [];
     this.cluster = f.cluster ?? null;
     for (const i of f.images ?? []) this.images.set(i.name, i);
+    for (const b of f.batches ?? []) this.batches.set(b.id, b);
     for (const t of f.tasks ?? []) this.tasks.set(t.id, t);
     for (const m of f.machines ?? []) {
       this.machines.set(m.id, m);

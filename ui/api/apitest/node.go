@@ -39,9 +39,14 @@ type Node struct {
 }
 
 // NewNode starts with an empty fleet at noon of a day in 2026.
-func NewNode() *Node {
+func NewNode() *Node { return NewNodeAt(fleet.Level) }
+
+// NewNodeAt is a node in a cluster whose upgrade has only come as far as a level.
+func NewNodeAt(level int) *Node {
 	clock := &Clock{at: time.Date(2026, 3, 14, 12, 0, 0, 0, time.UTC)}
 	cluster := NewCluster(clock.Tick, 1000)
+	cluster.index++
+	_, _, _ = cluster.state.Apply(cluster.index, fleet.Command{At: clock.Now(), Body: fleet.RaiseLevel{Level: level}}) // never refused
 	return &Node{Cluster: cluster, Images: &Images{stored: map[string]bool{}}, Sightings: NewSightings(), Contact: &Contact{at: map[string]time.Time{}},
 		Membership: NewMembership(clock.Now, cluster), Leases: &Leases{}, Clock: clock}
 }

@@ -1,0 +1,88 @@
+//go:build browser
+
+package ui
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/apitest"
+)
+
+// step does the next thing that a machine would do, and whatever has to come before it. The machine is
+// given by id, name or MAC, so it and its task may have been made through the API.
+func (r *rack) step(key string, a rackArgs) {
+	var m *fleet.Machine
+	var t *fleet.Task
+	r.Cluster.View(func(s *fleet.State) {
+		for _, each := range s.Machines() {
+			if each.ID == key || each.Name == key || slices.Contains(each.IDs.MACs, key) {
+				m, t = each, s.Task(each.TaskID)
+			}
+		}
+	})
+	switch {
+	case m != nil && a.Step == "report":
+		r.netboot(m, a.Contents)
+		return
+	case t == nil:
+		r.t.Errorf("%s: there is no machine %s, or it has no task", a.Step, key)
+		return
+	case t.Status == wire.StatusApproved:
+		r.do(fleet.StartInstall{TaskID: t.ID, Generation: t.Generation, PlanHash: t.PlanHash, SessionHash: m.SessionHash})
+		r.do(fleet.Advance{Items: []fleet.AdvanceItem{{TaskID: t.ID, Generation: t.Generation, Progress: downloaded(20)}}})
+	}
+	finish := fleet.FinishInstall{TaskID: t.ID, Generation: t.Generation, SessionHash: m.SessionHash}
+	switch a.Step {
+	case "progress":
+		r.Cluster.Progress(t.ID, downloaded(a.Percent))
+	case "fail":
+		finish.Error = &wire.TaskError{Code: wire.CodeVerifyFailed, Message: "read at 1.2 GB: input/output error"}
+		r.do(finish)
+	case "finish":
+		r.do(finish)
+	case "up":
+		if t.Open() {
+			r.do(finish)
+		}
+		r.do(fleet.ReportUp{PhoneToken: t.PhoneToken, Hostname: t.Spec.NetworkConfig.Hostname, IP: m.AgentIP})
+	case "unseen":
+		r.do(fleet.NotePresence{Systems: []fleet.Presence{{MachineID: m.ID, TaskID: t.ID, UnseenSince: r.Clock.Now().Add(-12 * time.Minute)}}})
+	default:
+		r.t.Errorf("unknown step %q", a.Step)
+	}
+}
+
+// netboot starts a new agent on a machine, whose first disk has the given contents.
+func (r *rack) netboot(m *fleet.Machine, first wire.Contents) {
+	inv := *cmp.Or(m.Inventory, hardwareFor(m))
+	inv.Disks = slices.Clone(inv.Disks)
+	inv.Disks[0].Contents = first
+	boot, card := fmt.Sprintf("%x", sha256.Sum256([]byte(r.Clock.Now().String()))), inv.NICs[0]
+	r.do(fleet.ReportMachine{NewID: "m-" + boot[:8], RegionID: "dc1", BootID: boot[:32], SessionHash: boot, MAC: card.MAC, IP: card.IP, Inventory: inv})
+}
+
+// hardwareFor makes up a server that matches what was declared.
+func hardwareFor(m *fleet.Machine) *wire.Inventory {
+	inv, own := apitest.Server(), sha256.Sum256([]byte(m.ID))
+	inv.System.UUID = fmt.Sprintf("4c4c4544-0035-4d10-8052-%x", own[:6])
+	inv.System.Serial = cmp.Or(m.IDs.Serial, fmt.Sprintf("%X", own[:4]))
+	macs := m.IDs.MACs
+	if len(macs) == 0 {
+		macs = []string{"52:" + net.HardwareAddr(own[:5]).String()}
+	}
+	for n, mac := range macs {
+		inv.NICs = append(inv.NICs, wire.NIC{Name: fmt.Sprint("eno", n+1), MAC: mac, Link: true, Boot: n == 0})
+	}
+	inv.NICs[0].IP = cmp.Or(m.Assigned[macs[0]], fmt.Sprintf("10.78.%d.%d", own[0], own[1]))
+	for n := range inv.Disks {
+		inv.Disks[n].Serial, inv.Disks[n].WWN = fmt.Sprintf("%s-D%d", inv.System.Serial, n+1), fmt.Sprintf("0x5002%x%02x", own[:5], n)
+	}
+	return &inv
+}
