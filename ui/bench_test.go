@@ -137,7 +137,7 @@ func benchmarkHub(b *testing.B, machines, rows int) {
 func machineName(i int) string { return fmt.Sprintf("m-%05d", i) }
 
 // installing creates installing machines and returns their tasks.
-func installing(b *testing.B, cluster api.Cluster, machines int) (tasks []string) {
+func installing(b testing.TB, cluster api.Cluster, machines int) (tasks []string) {
 	do := func(body fleet.Body) error {
 		_, err := cluster.Propose(b.Context(), body)
 		return err

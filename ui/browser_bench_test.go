@@ -136,7 +136,9 @@ func dashboardOf(b *testing.B, n *consensus.Node) (url string) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	srv := httptest.NewServer(apitest.SignedIn(u))
+	srv := httptest.NewUnstartedServer(apitest.SignedIn(u))
+	srv.Config.ConnState = LimitUnsent
+	srv.Start()
 	b.Cleanup(func() { u.Close(); srv.Close() })
 	return srv.URL
 }
@@ -160,7 +162,7 @@ func (heardNow) LastContact(string) time.Time { return time.Now() }
 // lookWithBrowser is one run. Each begins where the last one has ended, since no
 // bar runs backwards. Machines speak to n, the browser looks at shown.
 func lookWithBrowser(b *testing.B, n, shown *consensus.Node, url string, tasks []string) looked {
-	eyes := startEyes(b, url)
+	eyes := startEyes(b, "bench.mjs", url)
 	defer eyes.stop()
 	var ready struct{ Rows int }
 	eyes.read(b, &ready)
@@ -287,9 +289,9 @@ type eyes struct {
 	out *bufio.Reader
 }
 
-func startEyes(b *testing.B, url string) *eyes {
+func startEyes(b *testing.B, args ...string) *eyes {
 	b.Helper()
-	cmd := exec.CommandContext(b.Context(), "node", "bench.mjs", url)
+	cmd := exec.CommandContext(b.Context(), "node", args...)
 	cmd.Dir, cmd.Stderr = "e2e", os.Stderr
 	// The script closes the browser when it is asked to end.
 	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(syscall.SIGTERM) }, 10*time.Second

@@ -25,6 +25,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 var script = flag.String("script", "", "arguments of node, which runs in ui/e2e, in place of the tests")
@@ -117,7 +118,7 @@ func startRack(t *testing.T, a rackArgs) string {
 		return ""
 	}
 	r.fill(a)
-	mux, page := http.NewServeMux(), apitest.SignedIn(u)
+	mux := http.NewServeMux()
 	mux.Handle("POST /test/{command}", command(r.control))
 	mux.HandleFunc("/", func(w http.ResponseWriter, q *http.Request) {
 		r.requests.Store(q.URL.Path, true)
@@ -125,7 +126,11 @@ func startRack(t *testing.T, a rackArgs) string {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
 		}
-		page.ServeHTTP(w, q)
+		who := apitest.Anna
+		if name := q.Header.Get("X-Test-User"); name != "" {
+			who.Name, who.UserID = name, "u-"+name
+		}
+		auth.As(who, u).ServeHTTP(w, q)
 	})
 	srv := httptest.NewUnstartedServer(mux)
 	srv.Config.ConnState = func(c net.Conn, s http.ConnState) {
@@ -147,6 +152,10 @@ func (r *rack) control(q *http.Request, a rackArgs) any {
 		for _, id := range a.IDs {
 			r.step(id, a)
 		}
+	case "twin": // another machine with its UUID
+		twin := rackReport(2000+i, a.Contents)
+		twin.Inventory.System.UUID, twin.Inventory.System.Serial = rackReport(i, a.Contents).Inventory.System.UUID, "TWIN"
+		_, _ = r.Cluster.Propose(q.Context(), twin) // refused until a person has settled it
 	case "wait":
 		r.Clock.Move(a.Seconds * time.Second)
 	case "add":
@@ -252,7 +261,9 @@ func (r *rack) firmware(i int) {
 	r.event(i, 900*time.Millisecond, api.Sighting{Kind: "router", Text: "asked for an IPv6 router"})
 }
 
-func (r *rack) report(i int, first wire.Contents) {
+func (r *rack) report(i int, first wire.Contents) { r.do(rackReport(i, first)) }
+
+func rackReport(i int, first wire.Contents) fleet.ReportMachine {
 	inv := apitest.Server()
 	inv.System.UUID, inv.System.Serial = fmt.Sprintf("4c4c4544-0035-4d10-8052-%012x", i), rackID("LAB", i)
 	inv.NICs = []wire.NIC{{Name: "eno1", MAC: rackMAC(i), IP: rackIP(i), Link: true, Boot: true}}
@@ -261,7 +272,7 @@ func (r *rack) report(i int, first wire.Contents) {
 	}
 	inv.Disks[0].Contents = first
 	inv.Disks[1].Contents.Partitions[1].FSLabel = "keep-me"
-	r.do(fleet.ReportMachine{NewID: rackID("m", i), RegionID: "dc1", BootID: rackID("b", i), SessionHash: rackID("s", i), MAC: rackMAC(i), IP: rackIP(i), Inventory: inv})
+	return fleet.ReportMachine{NewID: rackID("m", i), RegionID: "dc1", BootID: rackID("b", i), SessionHash: rackID("s", i), MAC: rackMAC(i), IP: rackIP(i), Inventory: inv}
 }
 
 // add takes a new machine through an install as far as a phase. Machine 1 has a whole

@@ -20,12 +20,11 @@ var update = flag.Bool("update", false, "rewrite the golden files")
 func TestFrameFixtures(t *testing.T) {
 	t.Parallel()
 	node, u := newUI(t)
-	v := u.hub.newViewer(apitest.Anna, func(context.Context, []byte) error { return nil })
 	var frames []json.RawMessage
-	v.send = func(_ context.Context, b []byte) error {
+	v := u.hub.newViewer(apitest.Anna, lineTo(func(_ context.Context, b []byte) error {
 		frames = append(frames, b)
 		return nil
-	}
+	}))
 	ctx := t.Context()
 	w := node.Cluster.SnapshotAndWatch(func(*fleet.State) {})
 	defer w.Close()

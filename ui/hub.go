@@ -1,8 +1,12 @@
 package ui
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -21,7 +25,11 @@ type hub struct {
 	close   func()
 
 	mu      sync.Mutex
-	viewers map[*viewer]struct{}
+	viewers map[*viewer]place
+	joined  uint64
+
+	listMu sync.Mutex
+	list   *sharedList // nil unless it is being read
 
 	pulseMu sync.Mutex
 	pulsed  time.Time
@@ -36,7 +44,7 @@ type pulse struct {
 }
 
 func newHub(cfg Config) *hub {
-	return &hub{cluster: cfg.API.Cluster, cfg: cfg, limits: cfg.Limits.withDefaults(), log: cfg.API.Logger, viewers: map[*viewer]struct{}{}}
+	return &hub{cluster: cfg.API.Cluster, cfg: cfg, limits: cfg.Limits.withDefaults(), log: cfg.API.Logger, viewers: map[*viewer]place{}}
 }
 
 // open subscribes to boot events; close unsubscribes and disconnects every viewer.
@@ -53,14 +61,47 @@ func (h *hub) open(server *api.Server) {
 
 func (h *hub) auth() *auth.Authenticator { return h.api.Auth() }
 
-// join lets a viewer in, unless there are too many.
-func (h *hub) join(v *viewer) bool {
+// place is a viewer's place among Limits.Viewers.
+type place struct {
+	owner owner
+	order uint64 // of arrival
+	end   context.CancelCauseFunc
+}
+
+// owner is an account or token at one address.
+type owner struct{ name, from string }
+
+// join lets a viewer in, unless there are too many. end is called if it loses its place.
+func (h *hub) join(v *viewer, end context.CancelCauseFunc) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if len(h.viewers) >= h.limits.Viewers || h.ctx.Err() != nil {
+	who := owner{v.caller.Name, v.caller.From}
+	if h.ctx.Err() != nil || len(h.viewers) >= h.limits.Viewers && !h.makeRoom(who) {
 		return false
 	}
-	h.viewers[v] = struct{}{}
+	h.joined++
+	h.viewers[v] = place{who, h.joined, end}
+	return true
+}
+
+// makeRoom ends the oldest viewer of whoever has the most, so that a script that leaks connections locks
+// out nobody but itself. It takes a lead of two, or owners would take a place from each other forever.
+func (h *hub) makeRoom(newcomer owner) bool {
+	held := map[owner]int{}
+	for _, p := range h.viewers {
+		held[p.owner]++
+	}
+	v := slices.MinFunc(slices.Collect(maps.Keys(h.viewers)), func(a, b *viewer) int {
+		p, q := h.viewers[a], h.viewers[b]
+		return cmp.Or(held[q.owner]-held[p.owner], cmp.Compare(p.order, q.order))
+	})
+	p := h.viewers[v]
+	if held[p.owner] < held[newcomer]+2 {
+		return false
+	}
+	h.log.Warn("too many viewers; closed the oldest connection of the client with the most", "who", p.owner.name, "from", p.owner.from, "connections", held[p.owner])
+	p.end(errors.New("its place went to another viewer"))
+	delete(h.viewers, v)
 	return true
 }
 
@@ -90,16 +131,22 @@ func (h *hub) pulse() pulse {
 	if !h.pulsed.IsZero() && now.Sub(h.pulsed) < h.limits.Slow*9/10 && now.After(h.pulsed) {
 		return h.last
 	}
-	p, present := h.api.Picture(), h.api.Presenter()
-	next := pulse{stats: h.api.Count(p), lost: map[string]string{}, cluster: h.api.Cluster()}
+	p := h.api.Picture()
+	h.pulsed, h.last = now, pulse{stats: h.api.Count(p), lost: h.lost(p), cluster: h.api.Cluster()}
+	return h.last
+}
+
+// lost says which machines and tasks are lost or stalled, and why.
+func (h *hub) lost(p *api.Picture) map[string]string {
+	present, lost := h.api.Presenter(), map[string]string{}
 	for _, m := range p.Machines {
 		if t := p.Task(m.TaskID); present.Lost(m, t) {
-			next.lost[m.ID] = present.Machine(m, t).PhaseText
+			lost[m.ID] = present.Machine(m, t).PhaseText
 		} else if _, text := present.ImageWait(m, t); text != "" {
-			next.lost[m.ID] = text
+			lost[m.ID] = text
 		}
 		if stall := present.StallOf(m.IDs.MACs...); stall != nil {
-			next.lost[m.ID] += "; " + stall.ID + " since " + stall.At.String()
+			lost[m.ID] += "; " + stall.ID + " since " + stall.At.String()
 		}
 	}
 	for _, t := range p.Tasks {
@@ -107,9 +154,8 @@ func (h *hub) pulse() pulse {
 			continue
 		}
 		if stall := present.StallOf(t.TargetMAC); stall != nil {
-			next.lost[taskMark+t.ID] = stall.ID + " since " + stall.At.String()
+			lost[taskMark+t.ID] = stall.ID + " since " + stall.At.String()
 		}
 	}
-	h.pulsed, h.last = now, next
-	return next
+	return lost
 }

@@ -1,7 +1,6 @@
 package ui
 
 import (
-	"context"
 	"io"
 	"net/http"
 	"strings"
@@ -61,8 +60,8 @@ func TestMetricsTellHowTheNodeIs(t *testing.T) {
 	node, u := newUI(t, func(c *Config) { c.Figures = figuresOfTest })
 	node.Membership.Silence()
 	// A viewer that does not read: two changes are queued.
-	v := u.hub.newViewer(apitest.Anna, func(context.Context, []byte) error { return nil })
-	if !u.hub.join(v) {
+	v := u.hub.newViewer(apitest.Anna, nil)
+	if !u.hub.join(v, nil) {
 		t.Fatal("nobody is let in")
 	}
 	v.mu.Lock()

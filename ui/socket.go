@@ -34,29 +34,34 @@ func (h *hub) socket(w http.ResponseWriter, r *http.Request) {
 		api.NewProblem(http.StatusBadRequest, err.Error()).WriteTo(w)
 		return
 	}
-	var conn *websocket.Conn
-	v := h.newViewer(auth.CallerOf(r.Context()), func(ctx context.Context, frame []byte) error {
-		// A started frame finishes or times out: cancelling a write makes the library close the connection
-		// without a close frame.
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), h.limits.Write)
-		defer cancel()
-		return conn.Write(ctx, websocket.MessageText, frame)
-	})
-	if !h.join(v) {
+	to := &socketLine{timeout: h.limits.Write}
+	v := h.newViewer(auth.CallerOf(r.Context()), to)
+	// The origin was compared above, exactly; the library's own check is by pattern.
+	options := &websocket.AcceptOptions{InsecureSkipVerify: true}
+	switch r.URL.Query().Get("view") {
+	case "":
+	case "list":
+		v.list, v.wants.rows = true, map[string]bool{}
+		options.CompressionMode = websocket.CompressionContextTakeover
+	default:
+		api.NewProblem(http.StatusBadRequest, "view has to be list, or absent for whole machines and tasks").WriteTo(w)
+		return
+	}
+	ctx, cancel := context.WithCancelCause(h.ctx)
+	defer cancel(nil)
+	if !h.join(v, cancel) {
 		api.NewProblem(http.StatusServiceUnavailable, "too many viewers; close another dashboard").WriteTo(w)
 		return
 	}
 	defer h.leave(v)
-	// The origin was compared above, exactly; the library's own check is by pattern.
-	conn, err = websocket.Accept(w, r, &websocket.AcceptOptions{InsecureSkipVerify: true})
+	conn, err := websocket.Accept(w, r, options)
 	if err != nil {
 		return // answered by Accept
 	}
 	defer conn.CloseNow()
 	conn.SetReadLimit(maxFrame)
+	to.conn = conn
 
-	ctx, cancel := context.WithCancelCause(h.ctx)
-	defer cancel(nil)
 	// Cancelling a read also closes the connection, so the reader runs until the close frame is sent.
 	reading, stopReading := context.WithCancel(context.Background())
 	defer stopReading()
@@ -65,7 +70,7 @@ func (h *hub) socket(w http.ResponseWriter, r *http.Request) {
 		defer close(heard)
 		cancel(v.listen(reading, conn))
 	}()
-	go keepAlive(ctx, conn, pingEvery, cancel)
+	go func() { cancel(to.keepAlive(ctx, pingEvery)) }()
 	err = v.run(ctx, since)
 	if cause := context.Cause(ctx); cause != nil {
 		err = cause
@@ -93,26 +98,6 @@ func goodbye(err error, closing bool) (websocket.StatusCode, string) {
 		return websocket.StatusPolicyViolation, bad.reason
 	default:
 		return websocket.StatusTryAgainLater, "reconnect with the last index you have seen"
-	}
-}
-
-// keepAlive detects a viewer that has disappeared.
-func keepAlive(ctx context.Context, conn *websocket.Conn, every time.Duration, cancel context.CancelCauseFunc) {
-	tick := time.NewTicker(every)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
-		pingCtx, done := context.WithTimeout(context.WithoutCancel(ctx), every)
-		err := conn.Ping(pingCtx)
-		done()
-		if err != nil {
-			cancel(fmt.Errorf("the viewer does not answer: %w", err))
-			return
-		}
 	}
 }
 
@@ -149,6 +134,10 @@ func (v *viewer) hear(frame []byte) error {
 	case "ping":
 		v.reply(api.Frame{Type: api.FramePong, Time: v.hub.cfg.API.Now()})
 	case "subscribe":
+		if v.list && (sub.Tasks != nil || sub.Machines != nil) {
+			v.reply(api.Frame{Type: api.FrameError, Time: v.hub.cfg.API.Now(), Text: "the list view has every machine; to choose tasks or machines, connect without view=list"})
+			break
+		}
 		next := wants{tasks: setOf(sub.Tasks), machines: setOf(sub.Machines), rows: setOf(sub.Rows)}
 		// A changed subscription needs a new snapshot.
 		if !sameSet(v.wants.tasks, next.tasks) || !sameSet(v.wants.machines, next.machines) {

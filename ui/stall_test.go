@@ -19,14 +19,14 @@ func TestStallsAreTold(t *testing.T) {
 	const known, expected = "52:54:00:12:00:03", "52:54:00:12:00:77"
 	propose(t, node, fleet.CreateTask{ID: "t-99", RegionID: "dc1", TargetMAC: expected, PhoneToken: "x", Spec: fleet.Spec{OSType: "tiny"}})
 	var frames []api.Frame
-	v := u.hub.newViewer(apitest.Anna, func(_ context.Context, b []byte) error {
+	v := u.hub.newViewer(apitest.Anna, lineTo(func(_ context.Context, b []byte) error {
 		var f api.Frame
 		if err := json.Unmarshal(b, &f); err != nil {
 			return err
 		}
 		frames = append(frames, f)
 		return nil
-	})
+	}))
 	pulse := func() map[string]string {
 		t.Helper()
 		frames = nil

@@ -1,7 +1,7 @@
 // Package ui serves a node's dashboard: its static files, the WebSocket that feeds them and the REST
 // API, all behind the same authentication.
 //
-// A browser gets a snapshot with its index, then changes. State changes are sent at once. Progress is
+// A browser gets a snapshot in parts, then changes. State changes are sent at once. Progress is
 // coalesced per viewer, so the newest value wins and no backlog forms: ten times a second for visible
 // rows, every 0.8 s for the others. A viewer that cannot keep up is disconnected and resumes from its
 // last index.
@@ -41,7 +41,7 @@ type Config struct {
 // Limits bound what viewers may cost. Zero values mean the defaults.
 type Limits struct {
 	Viewers int           // at once; 64
-	Write   time.Duration // for one frame to leave; 10 s
+	Write   time.Duration // for a frame, or 32 KiB of a long one, to leave; 10 s
 	Fast    time.Duration // between progress of rows on the screen; 100 ms
 	Slow    time.Duration // between progress of the others, and counts; 800 ms
 }

@@ -27,14 +27,10 @@ func TestSlowViewerIsCut(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer slow.CloseNow()
-	viewers := func() (n int) {
-		u.hub.each(func(*viewer) { n++ })
-		return n
-	}
 	// Big frames until the slow viewer's kernel buffer is full.
 	data := strings.Repeat("x", 60<<10)
 	deadline := time.Now().Add(30 * time.Second)
-	for i := 0; viewers() == 2; i++ {
+	for i := 0; viewersOf(u) == 2; i++ {
 		if time.Now().After(deadline) {
 			t.Fatal("the slow viewer is there still")
 		}
@@ -125,7 +121,7 @@ func FuzzSocketFrames(f *testing.F) {
 	}
 	_, u := newUI(f)
 	f.Fuzz(func(t *testing.T, frame []byte) {
-		v := u.hub.newViewer(apitest.Anna, func(context.Context, []byte) error { return nil })
+		v := u.hub.newViewer(apitest.Anna, nil)
 		for range 3 {
 			if v.hear(frame) != nil {
 				return

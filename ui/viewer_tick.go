@@ -11,6 +11,9 @@ import (
 	"github.com/lpmos/lpmos/ui/api"
 )
 
+// maxItems bounds a frame of progress, and so the time that a page spends on one.
+const maxItems = 250
+
 // sendTick sends the throttled updates: progress of the visible rows and, if all is set, of the others
 // too, with the counts and lost machines.
 func (v *viewer) sendTick(ctx context.Context, all bool) error {
@@ -19,8 +22,10 @@ func (v *viewer) sendTick(ctx context.Context, all bool) error {
 		return err
 	}
 	due, seen, importing := v.due(all)
-	if err := v.sendProgress(ctx, due); err != nil {
-		return err
+	for some := range slices.Chunk(due, maxItems) {
+		if err := v.sendProgress(ctx, some); err != nil {
+			return err
+		}
 	}
 	now := v.hub.cfg.API.Now()
 	for _, s := range seen {
@@ -40,7 +45,7 @@ func (v *viewer) sendTick(ctx context.Context, all bool) error {
 }
 
 // due takes the updates to send now.
-func (v *viewer) due(all bool) (progress []*fleet.Task, seen []api.Sighting, importing []api.ImportProgress) {
+func (v *viewer) due(all bool) (progress []report, seen []api.Sighting, importing []api.ImportProgress) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	for id, t := range v.progress {
@@ -57,20 +62,17 @@ func (v *viewer) due(all bool) (progress []*fleet.Task, seen []api.Sighting, imp
 
 // sendProgress sends the latest progress of tasks, batched if there are several. It needs no index of
 // its own, because a resuming viewer gets the progress of every install.
-func (v *viewer) sendProgress(ctx context.Context, tasks []*fleet.Task) error {
-	if len(tasks) == 0 {
-		return nil
-	}
+func (v *viewer) sendProgress(ctx context.Context, tasks []report) error {
 	present := v.hub.api.Presenter()
 	items := make([]api.ProgressItem, 0, len(tasks))
 	for _, t := range tasks {
 		// Look it up again: the log may be behind what was already sent.
-		p := present.Progress(t)
-		phase, text := api.TaskPhase(t, p)
-		items = append(items, api.ProgressItem{TaskID: t.ID, MachineID: t.MachineID, Progress: p, Phase: phase, PhaseText: text})
+		p := present.Progress(t.Task)
+		phase, text := api.TaskPhase(t.Task, p)
+		items = append(items, api.ProgressItem{TaskID: t.ID, MachineID: t.MachineID, Progress: p, Phase: phase, PhaseText: text, At: t.at})
 	}
 	f := api.Frame{Type: api.FrameProgressBatch, Index: v.complete, Time: present.Now, Items: items}
-	if len(items) == 1 {
+	if len(items) == 1 && !v.list {
 		i := items[0]
 		f = api.Frame{Type: string(fleet.EventProgress), Index: v.complete, Time: present.Now, TaskID: i.TaskID, MachineID: i.MachineID,
 			Progress: i.Progress, Phase: i.Phase, PhaseText: i.PhaseText}
@@ -94,7 +96,7 @@ func (v *viewer) sendPulse(ctx context.Context) error {
 			return err
 		}
 	}
-	var moved []change
+	var moved []*change
 	for id, text := range p.lost {
 		if v.lost[id] != text {
 			moved = append(moved, movedBy(id))
@@ -106,7 +108,7 @@ func (v *viewer) sendPulse(ctx context.Context) error {
 		}
 	}
 	v.lost = p.lost
-	for _, f := range v.frames(moved) {
+	for f := range v.frames(moved) {
 		if f.Index = v.complete; !v.wanted(f) {
 			continue
 		}
@@ -120,11 +122,11 @@ func (v *viewer) sendPulse(ctx context.Context) error {
 // taskMark tells the tasks of a pulse from its machines.
 const taskMark = "task "
 
-func movedBy(id string) change {
+func movedBy(id string) *change {
 	if task, ok := strings.CutPrefix(id, taskMark); ok {
-		return change{event: fleet.Event{Type: fleet.EventStatus, TaskID: task}}
+		return &change{event: fleet.Event{Type: fleet.EventStatus, TaskID: task}}
 	}
-	return change{event: fleet.Event{Type: fleet.EventMachine, MachineID: id}}
+	return &change{event: fleet.Event{Type: fleet.EventMachine, MachineID: id}}
 }
 
 // wanted reports whether the viewer has subscribed to a frame's subject.

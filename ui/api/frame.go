@@ -11,7 +11,8 @@ import (
 const (
 	FrameHello         = "hello"
 	FrameSnapshot      = "snapshot"
-	FrameResumed       = "resumed" // in place of a snapshot: what was missed follows
+	FrameSnapshotPart  = "snapshot_part" // only in the list view
+	FrameResumed       = "resumed"       // in place of a snapshot: what was missed follows
 	FrameProgressBatch = "progress_batch"
 	FrameStats         = "stats"
 	FrameCluster       = "cluster" // the cluster as the sending node sees it
@@ -65,6 +66,7 @@ type ProgressItem struct {
 	Progress  *wire.Progress `json:"progress"`
 	Phase     Phase          `json:"phase"`
 	PhaseText string         `json:"phase_text"`
+	At        time.Time      `json:"-"` // when it was reported, if known
 }
 
 // Snapshot is the full state that later frames update.
@@ -72,8 +74,8 @@ type Snapshot struct {
 	Type     string        `json:"type"`
 	Index    uint64        `json:"index"`
 	Time     time.Time     `json:"time"`
-	Machines []Machine     `json:"machines"`
-	Tasks    []Task        `json:"tasks"` // open ones, the latest of each machine, and the newest
+	Machines []Machine     `json:"machines,omitzero"`
+	Tasks    []Task        `json:"tasks,omitzero"` // open ones, the latest of each machine, and the newest
 	Images   []Image       `json:"images"`
 	Batches  []Batch       `json:"batches,omitempty"`
 	Nodes    []*fleet.Node `json:"nodes"`
@@ -91,36 +93,4 @@ type Subscribe struct {
 	// Rows are the machines on the screen: their progress comes ten times a
 	// second, that of the others once.
 	Rows []string `json:"rows,omitempty"`
-}
-
-// newestTasks limits the past tasks in a snapshot, of which there can be very many.
-const newestTasks = 200
-
-// Snapshot builds a viewer's first frame. keep selects tasks and machines; nil means all.
-func (s *Server) Snapshot(p *Picture, keep func(taskID, machineID string) bool) Snapshot {
-	present := s.Presenter()
-	snap := Snapshot{Type: FrameSnapshot, Index: p.Index, Time: present.Now, Machines: []Machine{}, Tasks: []Task{}, Images: []Image{}, Nodes: p.Nodes, Stats: s.Count(p), Cluster: s.Cluster()}
-	for _, m := range p.Machines {
-		if keep == nil || keep(m.TaskID, m.ID) {
-			snap.Machines = append(snap.Machines, present.Machine(m, p.Task(m.TaskID)))
-		}
-	}
-	for i, t := range p.Tasks {
-		m := p.Machine(t.MachineID)
-		latest := m != nil && m.TaskID == t.ID
-		if !t.Open() && !latest && i < len(p.Tasks)-newestTasks || keep != nil && !keep(t.ID, t.MachineID) {
-			continue
-		}
-		snap.Tasks = append(snap.Tasks, present.Task(t, m))
-	}
-	s.cfg.Cluster.View(func(st *fleet.State) {
-		for _, b := range st.Batches() {
-			snap.Batches = append(snap.Batches, BatchView(b))
-		}
-	})
-	use := p.ImageUse()
-	for _, img := range p.Images {
-		snap.Images = append(snap.Images, ImageView(img, use[img.Name]))
-	}
-	return snap
 }

@@ -79,7 +79,7 @@ func TestOpenAPIDocumentIsTheOneCheckedIn(t *testing.T) {
 
 func TestFixtures(t *testing.T) {
 	node, s := newGallery(t)
-	goldenJSON(t, "snapshot.json", s.Snapshot(s.Picture(), nil))
+	goldenJSON(t, "snapshot.json", snapshotOf(t, s))
 	for name, path := range map[string]string{
 		"machine.json": "/api/v1/machines/m-03",
 		"task.json":    "/api/v1/tasks/t-03",
@@ -102,7 +102,7 @@ func TestFixtures(t *testing.T) {
 // TestGalleryShowsEveryPhase keeps the gallery honest: each row is as its name says.
 func TestGalleryShowsEveryPhase(t *testing.T) {
 	_, s := newGallery(t)
-	snap := s.Snapshot(s.Picture(), nil)
+	snap := snapshotOf(t, s)
 	for _, want := range []struct {
 		name    string
 		phase   api.Phase

@@ -155,7 +155,7 @@ func TestNodeWithoutClusterSaysSo(t *testing.T) {
 	} {
 		answer(t, s, c.method, c.path, c.body, http.StatusNotImplemented)
 	}
-	if snap := s.Snapshot(s.Picture(), nil); snap.Cluster != nil {
+	if snap := snapshotOf(t, s); snap.Cluster != nil {
 		t.Errorf("the snapshot tells of a cluster: %+v", snap.Cluster)
 	}
 }

@@ -73,10 +73,6 @@ export class Store extends EventTarget {
   constructor(now = Date.now) {
     super();
     this.clock = now;
-    this.reset();
-  }
-
-  reset() {
     /** @type {Map<string, Row>} */ this.rows = new Map();
     /** @type {Map<string, any>} */ this.machines = new Map();
     /** @type {Map<string, any>} */ this.tasks = new Map();
@@ -86,11 +82,15 @@ export class Store extends EventTarget {
     /** How the cluster looks from the node, null without one. @type {any} */ this.cluster = null;
     this.stats = {};
     this.index = 0;
-    this.offset ??= 0;
+    this.offset = 0;
     this.heard = 0;
-    this.known ??= false;
+    this.known = false;
+    /** How many machines of a snapshot have yet to arrive. */
+    this.coming = 0;
+    /** The ids that it has brought so far. @type {{machines: Set<string>, tasks: Set<string>}|null} */
+    this.arrived = null;
     /** Bumped when the set, the order or the phases of rows may have changed. */
-    this.shape = (this.shape ?? 0) + 1;
+    this.shape = 0;
   }
 
   /** The node's time in ms: a laptop with a wrong clock shows no age of -3 s. */
@@ -103,6 +103,8 @@ export class Store extends EventTarget {
     this.heard = this.clock();
     if (f.index > this.index) this.index = f.index;
     switch (f.type) {
+      case 'hello': this.arrived = null; break;
+      case 'snapshot_part': this.#part(f); break;
       case 'snapshot': this.#snapshot(f); break;
       case 'progress': this.#progress(f); break;
       case 'progress_batch': for (const item of f.items ?? []) this.#progress(item); break;
@@ -116,7 +118,7 @@ export class Store extends EventTarget {
       case 'node_deleted': this.nodes = this.nodes.filter((n) => n.id !== f.id); break;
       case 'cluster': this.cluster = f.cluster ?? this.cluster; break;
       case 'stats': this.stats = f.stats ?? this.stats; break;
-      case 'hello': case 'resumed': case 'sighting': case 'import': case 'audit': case 'pong': case 'error': break;
+      case 'resumed': case 'sighting': case 'import': case 'audit': case 'pong': case 'error': break;
       default:
         if (f.task) this.#task(f.task, !f.machine);
         if (f.machine) this.#machine(f.machine);
@@ -124,42 +126,54 @@ export class Store extends EventTarget {
     this.dispatchEvent(new CustomEvent('frame', { detail: f }));
   }
 
+  /** Rows are shown as they arrive. Those from before stay until the snapshot is complete. */
+  #part(f) {
+    this.arrived ??= { machines: new Set(), tasks: new Set() };
+    this.index = 0; // half a snapshot is nothing to resume from
+    this.coming = f.coming ?? 0;
+    for (const t of f.tasks ?? []) {
+      this.arrived.tasks.add(t.id);
+      this.tasks.set(t.id, t);
+    }
+    for (const m of f.machines ?? []) {
+      this.arrived.machines.add(m.id);
+      this.#machine(m);
+    }
+    for (const t of f.tasks ?? []) if (!t.machine_id) this.#lone(t);
+    return this.arrived;
+  }
+
   #snapshot(f) {
-    const before = this.rows;
-    this.reset();
+    const { machines, tasks } = this.#part(f);
+    this.arrived = null;
+    for (const id of this.machines.keys()) if (!machines.has(id)) this.#deleteMachine(id);
+    for (const t of this.tasks.values()) if (tasks.has(t.id)) this.#lone(t); else this.#deleteTask(t.id);
     this.index = f.index ?? 0;
     this.known = true;
+    this.shape++;
     this.stats = f.stats ?? {};
     this.nodes = f.nodes ?? [];
     this.cluster = f.cluster ?? null;
-    for (const i of f.images ?? []) this.images.set(i.name, i);
-    for (const b of f.batches ?? []) this.batches.set(b.id, b);
-    for (const t of f.tasks ?? []) this.tasks.set(t.id, t);
-    for (const m of f.machines ?? []) {
-      this.machines.set(m.id, m);
-      this.#put(`m/${m.id}`, m, this.tasks.get(m.task_id) ?? null, before);
-    }
-    for (const t of this.tasks.values()) this.#lone(t, before);
+    this.images = new Map(f.images?.map((i) => [i.name, i]));
+    this.batches = new Map(f.batches?.map((b) => [b.id, b]));
   }
 
-  #put(key, machine, task, from = this.rows) {
-    const row = this.rows.get(key) ?? from.get(key) ?? new Row(key);
-    const was = row.phase;
+  #put(key, machine, task) {
+    const row = this.rows.get(key) ?? new Row(key);
     row.machine = machine;
     row.task = task;
     row.derive();
     this.rows.set(key, row);
     this.shape++;
-    if (was !== row.phase && this.known) this.dispatchEvent(new CustomEvent('moved', { detail: { row, was } }));
   }
 
   /** A task whose machine has not been seen is a row of its own. */
-  #lone(t, from) {
+  #lone(t) {
     const key = `t/${t.id}`;
     if (this.machines.has(t.machine_id)) {
       if (this.rows.delete(key)) this.shape++;
     } else {
-      this.#put(key, null, t, from);
+      this.#put(key, null, t);
     }
   }
 
@@ -194,6 +208,7 @@ export class Store extends EventTarget {
     if (!row || row.task !== t) return;
     // A lost machine is found when the node says so; an old figure does not find it.
     if (m && p.phase && !m.lost) { m.phase = p.phase; m.phase_text = p.phase_text ?? m.phase_text; }
+    if (m && p.at) m.contact_at = p.at;
     row.version++;
     const phase = (m ?? t).phase;
     if (phase !== row.phase) this.#put(row.key, m ?? null, t);
@@ -339,7 +354,7 @@ export class Socket extends EventTarget {
     if (this.ws) return;
     const since = this.store.known ? this.store.index : 0;
     this.greeted = false;
-    const ws = this.ws = this.env.open(since ? `/ws?since=${since}` : '/ws');
+    const ws = this.ws = this.env.open(`/ws?view=list${since ? `&since=${since}` : ''}`);
     this.#set(this.store.known ? 'reconnecting' : 'connecting');
     ws.onmessage = (e) => { if (this.ws === ws) this.#frame(JSON.parse(e.data)); };
     ws.onclose = (e) => {
@@ -351,7 +366,12 @@ export class Socket extends EventTarget {
       if (doubt) this.dispatchEvent(new CustomEvent('doubt', { detail: told }));
     };
     ws.onerror = () => ws.close();
-    // A connection that neither opens nor speaks in 10 s is given up.
+    this.#expect(ws);
+  }
+
+  /** Gives up a connection that is silent for 10 s before it is live. */
+  #expect(ws) {
+    clearTimeout(this.timer);
     this.timer = this.env.later(() => { if (this.ws === ws && !this.live) { ws.close(); this.#lost(ws); } }, 10000);
   }
 
@@ -406,6 +426,8 @@ export class Socket extends EventTarget {
       this.attempt = 0;
       this.#set('live');
       this.#send({ type: 'subscribe', rows: this.visible });
+    } else if (!this.live && this.ws) {
+      this.#expect(this.ws);
     }
   }
 

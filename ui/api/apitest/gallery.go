@@ -132,7 +132,7 @@ func blank(serial string, size uint64) wire.Disk {
 func (g *gallery) task(i int, name string) string {
 	id := fmt.Sprintf("t-%02d", i)
 	g.do(fleet.CreateTask{ID: id, RegionID: "dc1", TargetMAC: mac(i), PhoneToken: "secret-" + id, Spec: fleet.Spec{OSType: "debian", OSVersion: "12",
-		NetworkConfig: fleet.NetworkConfig{Hostname: name, SSHKeys: []string{"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5 ops@example"}}, UserData: "#cloud-config\npackages: [htop]\n", Tags: map[string]string{"rack": "r02"}}})
+		NetworkConfig: fleet.NetworkConfig{Hostname: name, SSHKeys: []string{"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGf0kM4s9qk0c2T4dZ0q1xv1iJwYj4i1oZ7n8xk2m3Qe ops@example"}}, UserData: "#cloud-config\npackages: [htop]\n", Tags: map[string]string{"rack": "r02"}}})
 	return id
 }
 

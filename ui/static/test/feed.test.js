@@ -147,7 +147,7 @@ function wired() {
 test('the socket is live once it has the whole picture, and says what is looked at', () => {
   const { socket, opened, say } = wired();
   socket.connect();
-  assert.equal(opened[0].path, '/ws');
+  assert.equal(opened[0].path, '/ws?view=list');
   say({ type: 'hello', node: 'n1', time: '2026-03-14T12:00:00Z' });
   assert.equal(socket.link, 'catching');
   socket.show(['m-01']);
@@ -167,7 +167,7 @@ test('a cut socket comes back after a wait and asks for what it missed', () => {
   const { f, ms } = timers.at(-1);
   assert.equal(ms, 500);
   f();
-  assert.equal(opened[1].path, `/ws?since=${last}`);
+  assert.equal(opened[1].path, `/ws?view=list&since=${last}`);
   say({ type: 'hello', node: 'n1' });
   assert.equal(socket.link, 'catching');
   say({ type: 'resumed', index: last });
@@ -220,4 +220,43 @@ test('an old figure does not find a lost machine', () => {
   assert.equal(row.phase, 'lost');
   s.take({ type: 'machine', index: 198, machine: { ...row.machine, phase: 'installing', phase_text: 'downloading 44 %', lost: false } });
   assert.equal(row.phase, 'installing');
+});
+
+test('rows show as their parts arrive, and each part renews the wait', () => {
+  const { store, socket, timers, say } = wired(), { machines, tasks, ...head } = fixture('snapshot');
+  socket.connect();
+  say({ type: 'hello' });
+  const waits = timers.length;
+  say({ type: 'snapshot_part', machines: machines.slice(0, 2), coming: 17 });
+  assert.deepEqual([store.rows.size, store.coming, store.known, timers.length], [2, 17, false, waits + 1]);
+  say({ type: 'snapshot_part', machines: machines.slice(2), tasks, coming: 0 });
+  say(head);
+  assert.deepEqual([store.rows.size, store.coming, socket.link], [filled().rows.size, 0, 'live']);
+});
+
+test('half a snapshot is not resumed from, and only a whole one removes rows', () => {
+  const s = filled(), n = s.rows.size, [first, second] = fixture('snapshot').machines;
+  s.take({ type: 'snapshot_part', machines: [first], coming: 1 });
+  assert.deepEqual([s.index, s.rows.size], [0, n]);
+  s.take({ type: 'hello' });
+  s.take({ type: 'snapshot_part', machines: [second], coming: 0 });
+  s.take({ type: 'snapshot', index: 7 });
+  assert.deepEqual([...s.rows.keys(), ...s.tasks.keys()], [`m/${second.id}`]);
+});
+
+test('progress renews when a machine was last seen, unless it is a repeat', () => {
+  const s = filled(), row = s.find('m-09'), before = row.seen, at = '2026-03-14T13:00:00Z';
+  s.take({ type: 'progress_batch', time: at, items: [{ task_id: 't-09' }] });
+  assert.equal(row.seen, before);
+  s.take({ type: 'progress_batch', time: at, items: [{ task_id: 't-09', at }] });
+  assert.equal(row.seen, Date.parse(at));
+});
+
+test('batches come and go', () => {
+  const s = new Store();
+  s.take({ type: 'snapshot', batches: [{ id: 'b-1' }] });
+  s.take({ type: 'batch', batch: { id: 'b-2' } });
+  assert.equal(s.batches.size, 2);
+  s.take({ type: 'batch_deleted', id: 'b-1' });
+  assert.deepEqual([...s.batches.keys()], ['b-2']);
 });

@@ -1,0 +1,171 @@
+package ui
+
+import (
+	"bufio"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/coder/websocket"
+	"golang.org/x/sys/unix"
+)
+
+// pieceBytes is how much of a long frame has to leave within Limits.Write. A viewer that keeps reading
+// never times out, however long the frame.
+const pieceBytes = 32 << 10
+
+// line carries frames to a viewer. Once ctx has ended, nothing more is begun.
+type line interface {
+	// send sends a frame at once.
+	send(ctx context.Context, frame []byte) error
+	// stream sends what write writes as one frame, piece by piece.
+	stream(ctx context.Context, write func(*bufio.Writer) error) error
+}
+
+// pieces is a writer that hands on at most pieceBytes at a time.
+type pieces func([]byte) error
+
+func (send pieces) Write(b []byte) (n int, err error) {
+	for piece := range slices.Chunk(b, pieceBytes) {
+		if err := send(piece); err != nil {
+			return n, err
+		}
+		n += len(piece)
+	}
+	return n, nil
+}
+
+// inPieces copies what write writes to w, and calls renew before each piece.
+func inPieces(ctx context.Context, w io.Writer, write func(*bufio.Writer) error, renew func()) error {
+	buffer := bufio.NewWriterSize(pieces(func(piece []byte) error {
+		if err := context.Cause(ctx); err != nil {
+			return err
+		}
+		renew()
+		_, err := w.Write(piece)
+		return err
+	}), pieceBytes)
+	if err := write(buffer); err != nil {
+		return err
+	}
+	return buffer.Flush()
+}
+
+// socketLine is a WebSocket. A write that has begun finishes or times out: cancelling it makes the
+// library close the connection without a close frame.
+type socketLine struct {
+	conn    *websocket.Conn
+	timeout time.Duration
+	sent    atomic.Int64 // bytes, roughly, since keepAlive last looked
+}
+
+func (l *socketLine) send(ctx context.Context, frame []byte) error {
+	if err := context.Cause(ctx); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), l.timeout)
+	defer cancel()
+	l.sent.Add(int64(len(frame)))
+	return l.conn.Write(ctx, websocket.MessageText, frame)
+}
+
+func (l *socketLine) stream(ctx context.Context, write func(*bufio.Writer) error) error {
+	writing, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	stuck := time.AfterFunc(l.timeout, cancel)
+	defer stuck.Stop()
+	w, err := l.conn.Writer(writing, websocket.MessageText)
+	if err != nil {
+		return err
+	}
+	err = inPieces(ctx, w, write, func() {
+		stuck.Reset(l.timeout)
+		l.sent.Add(pieceBytes)
+	})
+	if err != nil {
+		return err
+	}
+	return w.Close()
+}
+
+// keepAlive returns when the viewer of a quiet line stops answering. On a busy line a ping waits behind
+// the data, so there the timeout of writes decides.
+func (l *socketLine) keepAlive(ctx context.Context, every time.Duration) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(every):
+		}
+		if l.sent.Swap(0) > pieceBytes {
+			continue
+		}
+		pingCtx, done := context.WithTimeout(context.WithoutCancel(ctx), every)
+		err := l.conn.Ping(pingCtx)
+		done()
+		if err != nil && l.sent.Load() <= pieceBytes {
+			return fmt.Errorf("the viewer does not answer: %w", err)
+		}
+	}
+}
+
+// eventLine is a stream of server-sent events.
+type eventLine struct {
+	w       http.ResponseWriter
+	timeout time.Duration
+}
+
+func (l eventLine) send(ctx context.Context, frame []byte) error {
+	if err := context.Cause(ctx); err != nil {
+		return err
+	}
+	return l.print("data: %s\n\n", frame)
+}
+
+func (l eventLine) stream(ctx context.Context, write func(*bufio.Writer) error) error {
+	if err := l.print("data: "); err != nil {
+		return err
+	}
+	if err := inPieces(ctx, l.w, write, l.renew); err != nil {
+		return err
+	}
+	return l.print("\n\n")
+}
+
+func (l eventLine) print(format string, args ...any) error {
+	l.renew()
+	if _, err := fmt.Fprintf(l.w, format, args...); err != nil {
+		return err
+	}
+	return http.NewResponseController(l.w).Flush()
+}
+
+func (l eventLine) renew() {
+	_ = http.NewResponseController(l.w).SetWriteDeadline(time.Now().Add(l.timeout)) // only writers in tests lack deadlines
+}
+
+// LimitUnsent is the ConnState hook for the dashboard's server. Left alone, the kernel queues up to 4 MB
+// for a viewer and wakes the writer when a third has gone. A slow line then looks dead, its progress
+// is half a minute old, and a client that has stopped reading goes unnoticed for hours.
+func LimitUnsent(c net.Conn, state http.ConnState) {
+	if secure, ok := c.(*tls.Conn); ok {
+		c = secure.NetConn()
+	}
+	socket, ok := c.(syscall.Conn)
+	if !ok || state != http.StateNew {
+		return
+	}
+	if raw, err := socket.SyscallConn(); err == nil {
+		// The connection works without it.
+		_ = raw.Control(func(fd uintptr) {
+			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, pieceBytes)
+		})
+	}
+}

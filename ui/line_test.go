@@ -1,0 +1,121 @@
+package ui
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/coder/websocket"
+
+	"github.com/lpmos/lpmos/ui/api/apitest"
+	"github.com/lpmos/lpmos/ui/auth"
+)
+
+// lineTo hands each frame to a function.
+type lineTo func(context.Context, []byte) error
+
+func (f lineTo) send(ctx context.Context, frame []byte) error { return f(ctx, frame) }
+
+func (f lineTo) stream(ctx context.Context, write func(*bufio.Writer) error) error {
+	var b bytes.Buffer
+	return errors.Join(inPieces(ctx, &b, write, func() {}), f(ctx, b.Bytes()))
+}
+
+// pipes is a listener in memory, so that a test can run on synctest's clock.
+type pipes chan net.Conn
+
+func (p pipes) Addr() net.Addr { return &net.TCPAddr{} }
+func (p pipes) Close() error   { close(p); return nil }
+
+func (p pipes) Accept() (net.Conn, error) {
+	if c, ok := <-p; ok {
+		return loopback{c}, nil
+	}
+	return nil, net.ErrClosed
+}
+
+func (p pipes) dial(context.Context, string, string) (net.Conn, error) {
+	near, far := net.Pipe()
+	p <- far
+	return near, nil
+}
+
+type loopback struct{ net.Conn }
+
+func (loopback) RemoteAddr() net.Addr  { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
+func (l loopback) LocalAddr() net.Addr { return l.RemoteAddr() }
+
+func viewersOf(u *UI) (n int) {
+	u.hub.each(func(*viewer) { n++ })
+	return n
+}
+
+func TestAViewerStaysForAsLongAsItReads(t *testing.T) {
+	t.Parallel()
+	for _, path := range []string{"/ws", "/ws?view=list", "/api/v1/events"} {
+		synctest.Test(t, func(t *testing.T) {
+			node, u := newUI(t)
+			installing(t, node.Cluster, 700)
+			l, srv := make(pipes), &http.Server{Handler: apitest.SignedIn(u)}
+			go srv.Serve(l)
+			defer srv.Close()
+			feed := openFeed(t, &http.Client{Transport: &http.Transport{DialContext: l.dial}}, "http://localhost", path)
+			defer feed.Close()
+			for second := range 45 { // less than the snapshot, but longer than a write and a ping may take
+				if _, err := io.CopyN(io.Discard, feed, 14_000); err != nil {
+					t.Fatalf("%s was cut off after %d s: %v", path, second, err)
+				}
+				time.Sleep(time.Second)
+			}
+			time.Sleep(11 * time.Second)
+			if viewersOf(u) != 0 || node.Cluster.Watchers() != 0 {
+				t.Errorf("%s is kept although it has stopped reading", path)
+			}
+		})
+	}
+}
+
+// openFeed returns the text of all frames.
+func openFeed(t testing.TB, c *http.Client, origin, path string) io.ReadCloser {
+	t.Helper()
+	if path == "/api/v1/events" {
+		res, err := c.Get(origin + path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return res.Body
+	}
+	conn, _, err := websocket.Dial(t.Context(), origin+path, &websocket.DialOptions{HTTPClient: c, HTTPHeader: http.Header{"Origin": {origin}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return websocket.NetConn(t.Context(), conn, websocket.MessageText)
+}
+
+func TestOneClientCannotTakeEveryPlace(t *testing.T) {
+	t.Parallel()
+	_, u := newUI(t, func(c *Config) { c.Limits.Viewers = 3 })
+	for _, c := range []struct {
+		who      string
+		admitted bool
+	}{{"script", true}, {"script", true}, {"script", true}, {"script", false}, {"anna", true}, {"anna", false}, {"script", false}, {"bob", true}, {"carl", false}} {
+		v := u.hub.newViewer(auth.Caller{Name: c.who}, nil)
+		var ended bool
+		if got := u.hub.join(v, func(error) { ended = true }); got != c.admitted {
+			t.Fatalf("%s admitted: %v, after %d others", c.who, got, u.hub.joined)
+		}
+		oldest := u.hub.joined <= 2
+		defer func() {
+			if ended != oldest {
+				t.Errorf("a viewer of %s ended: %v; only the two oldest should", c.who, ended)
+			}
+		}()
+	}
+}

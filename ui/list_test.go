@@ -1,0 +1,139 @@
+package ui
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/coder/websocket"
+	"github.com/coder/websocket/wsjson"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/apitest"
+)
+
+// listed is any frame of the list view, read as the full views whose shapes it has.
+type listed struct {
+	api.Frame
+	Machines []api.Machine
+	Tasks    []api.Task
+	Coming   int
+	Items    []struct {
+		At       time.Time
+		Progress wire.Progress
+	} `json:"items"`
+}
+
+// lookAtList returns a function that reads on to the next frame of one of the given types.
+func lookAtList(t *testing.T, url string) func(types ...string) listed {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	t.Cleanup(cancel)
+	conn, res, err := dialAsPage(ctx, url, "/ws?view=list")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { conn.CloseNow() })
+	if !strings.Contains(res.Header.Get("Sec-WebSocket-Extensions"), "permessage-deflate") {
+		t.Error("the list is not compressed")
+	}
+	conn.SetReadLimit(150_000)
+	return func(types ...string) listed {
+		t.Helper()
+		for {
+			var f listed
+			if err := wsjson.Read(ctx, conn, &f); err != nil {
+				t.Fatal(err)
+			}
+			if slices.Contains(types, f.Type) {
+				return f
+			}
+		}
+	}
+}
+
+func dialAsPage(ctx context.Context, url, path string) (*websocket.Conn, *http.Response, error) {
+	return websocket.Dial(ctx, url+path, &websocket.DialOptions{HTTPHeader: http.Header{"Origin": {url}}, CompressionMode: websocket.CompressionContextTakeover})
+}
+
+func TestTheListComesInSlimParts(t *testing.T) {
+	t.Parallel()
+	node, _, c, url := newNode(t)
+	installing(t, node.Cluster, 150)
+	whole, until := look(t, c, 0).snapshot(), lookAtList(t, url)
+	var machines []api.Machine
+	var tasks []api.Task
+	for f := until("snapshot_part"); f.Type != "snapshot"; f = until("snapshot_part", "snapshot") {
+		machines, tasks = append(machines, f.Machines...), append(tasks, f.Tasks...)
+		if len(machines)+f.Coming != len(whole.Machines) {
+			t.Errorf("%d machines have come and %d are announced, of %d", len(machines), f.Coming, len(whole.Machines))
+		}
+	}
+	if len(machines) != len(whole.Machines) || len(tasks) != len(whole.Tasks) || machines[len(machines)-1].Phase != api.PhaseInstalled {
+		t.Errorf("%d machines and %d tasks came, the last machine %s", len(machines), len(tasks), machines[len(machines)-1].Phase)
+	}
+	node.Cluster.Progress("t-09", wire.Progress{Stage: wire.StageDownloading, Percentage: 50.12345, Message: "chunk 7"})
+	if i := until("progress_batch").Items[0]; !i.At.Equal(node.Clock.Now()) || i.Progress != (wire.Progress{Stage: wire.StageDownloading, Percentage: 50.12}) {
+		t.Errorf("the progress is %+v", i)
+	}
+	propose(t, node, fleet.CancelTask{TaskID: "t-03", By: "me"})
+	f := until("status")
+	if f.Task.Status != wire.StatusCancelled || f.Task.Logs != nil || f.Machine.Summary.Disks[0].ID != "S4EVNX0M902114" {
+		t.Errorf("the frame has %+v and %+v", f.Task, f.Machine)
+	}
+	if _, res, _ := dialAsPage(t.Context(), url, "/ws?view=lost"); res.StatusCode != http.StatusBadRequest {
+		t.Errorf("an unknown view is answered %d", res.StatusCode)
+	}
+}
+
+func TestViewersShareASnapshotAndMissNothing(t *testing.T) {
+	t.Parallel()
+	node, u, _, url := newNode(t)
+	list, w := u.hub.openList() // a slow viewer
+	defer w.Close()
+	propose(t, node, fleet.DeleteMachine{MachineID: "m-02"})
+	until := lookAtList(t, url)
+	if f := until("snapshot"); f.Index != list.head.Index {
+		t.Errorf("the second viewer's snapshot is of index %d, the first's of %d", f.Index, list.head.Index)
+	}
+	until("machine_deleted")
+	u.hub.closeList(list)
+	if f := lookAtList(t, url)("snapshot"); f.Index == list.head.Index {
+		t.Error("a snapshot was kept that nobody was reading")
+	}
+}
+
+func TestFramesOfOneEntry(t *testing.T) {
+	t.Parallel()
+	_, u := newUI(t)
+	var text string
+	var indexes []uint64
+	v := u.hub.newViewer(apitest.Anna, lineTo(func(_ context.Context, b []byte) error {
+		var f api.Frame
+		err := json.Unmarshal(b, &f)
+		text, indexes = text+string(b), append(indexes, f.Index)
+		return err
+	}))
+	v.list = true
+	v.enqueue(fleet.Event{Index: 9, Type: fleet.EventBatch, Batch: &fleet.Batch{ID: "b-2"}})
+	v.enqueue(fleet.Event{Index: 9, Type: fleet.EventBatchDeleted, ID: "b-1"})
+	v.enqueue(fleet.Event{Index: 9, Type: fleet.EventPreset, Name: "web", Preset: &fleet.Preset{Settings: fleet.Settings{UserData: "secret"}}})
+	v.enqueue(fleet.Event{Index: 9, Type: fleet.EventWebhook, Name: "secret"})
+	if err := v.sendChanges(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if !slices.Equal(indexes, []uint64{8, 8, 9}) {
+		t.Errorf("the indexes are %v; a page may resume after the entry only when it has all of it", indexes)
+	}
+	for part, want := range map[string]bool{`"batch":{"id":"b-2"`: true, `"id":"b-1"`: true, `"name":"web"`: true, "secret": false} {
+		if strings.Contains(text, part) != want {
+			t.Errorf("%s is sent: %v, in %s", part, !want, text)
+		}
+	}
+}

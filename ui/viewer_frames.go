@@ -1,0 +1,86 @@
+package ui
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api"
+)
+
+// frames builds the frames for changes from the current state. It builds a few at a time, because one
+// command can change every machine.
+func (v *viewer) frames(changes []*change) iter.Seq[api.Frame] {
+	return func(yield func(api.Frame) bool) {
+		for few := range slices.Chunk(changes, 100) {
+			for _, f := range v.build(few) {
+				if !yield(f) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (v *viewer) build(changes []*change) []api.Frame {
+	drawn := make([]pair, len(changes))
+	v.hub.cluster.View(func(s *fleet.State) {
+		for i, c := range changes {
+			drawn[i] = pairOf(s, c.event)
+		}
+	})
+	present, out := v.hub.api.Presenter(), make([]api.Frame, 0, len(changes))
+	for i, c := range changes {
+		e, d := c.event, drawn[i]
+		f := api.Frame{Type: string(e.Type), Index: e.Index, Time: present.Now, TaskID: e.TaskID, MachineID: e.MachineID, Name: e.Name}
+		switch e.Type {
+		case fleet.EventTaskDeleted, fleet.EventMachineDeleted, fleet.EventImageDeleted:
+		case fleet.EventPreset, fleet.EventPresetDeleted: // only the name, as user data is for operators
+		case fleet.EventNodeDeleted, fleet.EventBatchDeleted:
+			f.ID = e.ID
+		case fleet.EventBatch:
+			f.Batch = new(api.BatchView(e.Batch))
+		case fleet.EventAudit:
+			f.Audit = e.Audit
+		case fleet.EventImage:
+			img := api.ImageView(e.Image, d.used)
+			f.Image = &img
+		case fleet.EventNode:
+			f.Node = e.Node
+		default:
+			if d.task == nil && d.machine == nil {
+				continue // deleted since; that event follows
+			}
+			if d.task != nil && e.Type != fleet.EventMachine && e.Type != fleet.EventHardware {
+				t := present.Task(d.task, d.machine)
+				f.Task = &t
+			}
+			if d.machine != nil {
+				m := present.Machine(d.machine, d.latest)
+				f.Machine = &m
+			}
+		}
+		out = append(out, f)
+	}
+	return out
+}
+
+// pair is the state that a frame is built from.
+type pair struct {
+	task    *fleet.Task // the event's
+	machine *fleet.Machine
+	latest  *fleet.Task // the machine's
+	used    int
+}
+
+func pairOf(s *fleet.State, e fleet.Event) (p pair) {
+	if e.Type == fleet.EventImage {
+		p.used = api.PictureOf(s).ImageUse()[e.Name]
+		return p
+	}
+	p.task, p.machine = s.Task(e.TaskID), s.Machine(e.MachineID)
+	if p.machine != nil {
+		p.latest = s.Task(p.machine.TaskID)
+	}
+	return p
+}
