@@ -1,46 +1,54 @@
 // The columns of the machine list. One entry of `columns` is everything about a column:
-// header, cell, width, hiding, sort order and search.
+// header, cell, width, hiding, and sort order.
 
-import { memory, plural, rate, span, text } from './text.js';
+import { h, keep } from './html.js';
+import { memory, plural, rate, secondBar, span, text } from './text.js';
 
-/** @typedef {import('./feed.js').Row} Row */
-/** @typedef {{now: number, why: string}} Context The node's time in ms, and why actions are disabled. */
+/** @typedef {import('./row.js').Row} Row */
+/**
+ * @typedef {object} Context
+ * @property {number} now The node's time in ms.
+ * @property {string} why Why actions are disabled, or "".
+ * @property {any} who The user.
+ */
 
 /**
  * @typedef {object} Column
- * @property {string} id Its name in `?sort=ID`, in the search `ID:value` and in the class `c-ID`.
+ * @property {string} id Its name in `?sort=ID` and in the class `c-ID`.
  * @property {string} title
  * @property {string} width A CSS grid track.
  * @property {number} [hideAt] Hidden in windows of this many pixels or fewer. Give a new column 720 or more: from there down, a row is a card laid out in style.css.
  * @property {string} [classes] Any of `soft`, `code` and `right`.
  * @property {(row: Row, context: Context) => string} [text] The content of a plain cell.
  * @property {(td: HTMLElement) => (row: Row, context: Context) => void} [cell] In place of `text`: builds a cell and returns what updates it.
- * @property {(a: Row, b: Row) => number} [order] Makes the column sortable.
- * @property {(row: Row) => string} [search] The text that a search looks in.
+ * @property {(row: Row) => string} [order] Makes the column sortable: a key that is compared with <.
  */
 
-export const compare = new Intl.Collator('en', { numeric: true }).compare;
-const urgency = ['waiting', 'failed', 'lost', 'erasing', 'installing', 'queued', 'discovered', 'installed'];
+const byUrgency = ['waiting', 'failed', 'lost', 'erasing', 'installing', 'queued', 'discovered', 'expected', 'installed'];
 
-/** @param {Row} a @param {Row} b */
-export const byUrgency = (a, b) => urgency.indexOf(a.phase) - urgency.indexOf(b.phase);
+/** @param {Row} row */
+export const urgency = (row) => String(byUrgency.indexOf(row.phase));
 
-/** A value that is shown, searched and sorted as it is. @param {(row: Row) => string} get @returns {Partial<Column>} */
-const value = (get) => ({ text: get, search: get, order: (a, b) => compare(get(a), get(b)) });
+/** A key that puts web-9 before web-10: each number follows its length. Much cheaper than a collator. @param {string} s */
+export const natural = (s) => s.toLowerCase().replace(/0*(\d+)/g, (_, n) => `0${String.fromCharCode(n.length)}${n}`);
+
+/** A value that is shown and sorted as it is. @param {(row: Row) => string} get @returns {Partial<Column>} */
+const value = (get) => ({ text: get, order: (r) => natural(get(r)) });
 
 /** @type {Column[]} */
 export const columns = [
-  { id: 'state', title: 'State', width: '7.6rem', cell: stateCell, order: byUrgency },
-  { id: 'name', title: 'Machine', width: 'minmax(8rem, 1fr)', ...value((r) => r.name), cell: nameCell },
-  { id: 'doing', title: 'Status', width: 'minmax(12rem, 3fr)', cell: statusCell },
-  { id: 'rate', title: 'Speed', width: '5.4rem', hideAt: 1000, classes: 'soft right', text: (r) => rate(r.speed) },
-  { id: 'image', title: 'Image', width: 'minmax(5.5rem, .6fr)', hideAt: 900, ...value((r) => r.image) },
-  { id: 'serial', title: 'Serial', width: 'minmax(6rem, .8fr)', hideAt: 1000, classes: 'soft code', ...value((r) => r.machine?.ids?.serial ?? '') },
-  { id: 'mac', title: 'MAC', width: '9rem', hideAt: 1100, classes: 'soft code', text: (r) => r.mac, search: (r) => [r.mac, ...r.machine?.ids?.macs ?? []].join(' ') },
-  { id: 'ip', title: 'Address', width: '6.6rem', hideAt: 1240, classes: 'soft code', ...value((r) => r.ip) },
-  { id: 'hw', title: 'Hardware', width: '12.4rem', hideAt: 1480, classes: 'soft', text: hardware },
-  { id: 'seen', title: 'Last seen', width: '5.6rem', classes: 'soft right age', text: (r, { now }) => r.seen ? span(now - r.seen) : '', order: (a, b) => (b.seen || 0) - (a.seen || 0) },
-  { id: 'act', title: 'Action', width: '6rem', classes: 'right', cell: actionCell },
+  { id: 'pick', title: 'Select', width: '1.2rem', cell: pickCell },
+  { id: 'state', title: 'State', width: '7.6rem', cell: stateCell, order: urgency },
+  { id: 'name', title: 'Machine', width: 'minmax(9rem, 1.2fr)', ...value((r) => r.name), cell: nameCell },
+  { id: 'doing', title: 'Status', width: 'minmax(13rem, 3fr)', cell: statusCell },
+  { id: 'labels', title: 'Labels', width: 'var(--labels)', hideAt: 900, classes: 'soft', cell: labelsCell },
+  { id: 'image', title: 'Image', width: 'minmax(5.5rem, .6fr)', hideAt: 1100, ...value((r) => r.image) },
+  { id: 'ip', title: 'Address', width: '7.8rem', hideAt: 1240, classes: 'soft code', ...value((r) => r.ip) },
+  { id: 'serial', title: 'Serial', width: 'minmax(6rem, .7fr)', hideAt: 1400, classes: 'soft code', ...value((r) => r.machine?.ids?.serial ?? '') },
+  { id: 'mac', title: 'MAC', width: '9rem', hideAt: 1600, classes: 'soft code', text: (r) => r.mac },
+  { id: 'hw', title: 'Hardware', width: '12.4rem', hideAt: 1850, classes: 'soft', text: hardware },
+  { id: 'seen', title: 'Last seen', width: '5.2rem', classes: 'soft right age', text: (r, { now }) => r.seen ? span(now - r.seen) : '', order: (r) => String(9e14 - (r.seen || 0)) },
+  { id: 'act', title: 'Action', width: '6.2rem', classes: 'right', cell: actionCell },
 ];
 
 /** @param {Row} row */
@@ -50,49 +58,82 @@ function hardware(row) {
 }
 
 /** @param {HTMLElement} td @returns {(row: Row) => void} */
+function pickCell(td) {
+  const box = add(td, 'input', { type: 'checkbox', tabindex: '-1' });
+  return (row) => setAttrs(box, { 'aria-label': `Select ${row.name}` }).toggleAttribute('hidden', !row.machine);
+}
+
+/** @param {HTMLElement} td @returns {(row: Row) => void} */
 function stateCell(td) {
   add(td, 'i', { class: 'sign', 'aria-hidden': 'true' });
   const word = add(td, 'span');
-  /** @type {Record<string, string>} */ const names = text.phase;
-  return (row) => setText(word, row.question ? 'question' : names[row.phase] ?? row.phase);
+  return (row) => setText(word, row.state);
 }
 
 /** @param {HTMLElement} td @returns {(row: Row) => void} */
 function nameCell(td) {
-  const link = add(td, 'a');
-  return (row) => setText(setAttrs(link, { href: `#/${row.key}` }), row.name);
+  const link = add(td, 'a'), marks = add(td, 'span', { class: 'flags' });
+  return (row) => {
+    setText(setAttrs(link, { href: `#/${row.key}`, title: row.machine ? row.name : row.mac }), row.name);
+    showFlags(marks, row);
+  };
 }
 
-/** @param {HTMLElement} td @returns {(row: Row) => void} */
+/** Shows whether a machine is protected, is out of service or has a note. @param {HTMLElement} el @param {Row} row */
+export function showFlags(el, { machine: m }) {
+  const flags = { locked: m?.protected && 'Protected', out: m?.out_of_service && `Out of service: ${m.out_of_service}`, noted: m?.note && `Note: ${m.note}` };
+  keep(el, flags, () => Object.entries(flags).map(([kind, label]) => label && h(`i.${kind}`, { role: 'img', title: label, aria: { label } })));
+}
+
+/** @param {HTMLElement} td @returns {(row: Row, context: Context) => void} */
 function statusCell(td) {
-  const track = add(td, 'div', { class: 'track', role: 'progressbar', 'aria-valuemin': '0', 'aria-valuemax': '100' });
+  const track = add(td, 'div', { class: 'track', role: 'progressbar', 'aria-label': 'Progress' });
   const fill = add(track, 'i');
   const stalled = add(td, 'b', { class: 'stalled' });
   add(stalled, 'i', { 'aria-hidden': 'true' }).after(text.stalled);
-  const status = add(td, 'span');
-  return ({ bar, stall, says, name, working }) => {
-    track.hidden = bar === null;
+  const status = add(td, 'span'), aside = add(td, 'small');
+  return (row, { now }) => {
+    const { bar, stall } = row, says = row.status(now);
+    track.toggleAttribute('hidden', bar === null || Boolean(stall));
     if (bar !== null) {
       fill.style.transform = `scaleX(${(bar / 100).toFixed(4)})`;
-      setAttrs(track, { 'aria-valuenow': String(Math.round(bar)), 'aria-valuetext': says, 'aria-label': name });
+      setAttrs(track, { 'aria-valuenow': String(Math.round(bar)) });
     }
-    stalled.hidden = !stall;
-    setText(status, stall?.text ?? says);
-    setAttrs(status, { title: stall ? `${stall.text}\n${stall.hint}` : working ? '' : says });
+    stalled.toggleAttribute('hidden', !stall);
+    setText(setAttrs(status, { title: stall?.hint ?? (row.working ? '' : says) }), says);
+    setText(aside, row.group === 'needs' ? '' : row.working ? rate(row.speed) : row.machine?.note ?? '');
   };
+}
+
+/** The filter that finds a label. @param {string} key @param {string} v */
+export const labelFilter = (key, v) => `${key}=${/^[\w.-]+$/.test(v) ? v : JSON.stringify(v)}`;
+
+/** @param {HTMLElement} td @returns {(row: Row) => void} */
+function labelsCell(td) {
+  return ({ machine }) => keep(td, machine?.labels, () => {
+    const labels = Object.entries(machine?.labels ?? {});
+    td.title = labels.map((l) => l.join('=')).join('\n');
+    return labels.map(([key, v]) => {
+      const filter = labelFilter(key, v);
+      return h('a.tag', { href: `#/?q=${encodeURIComponent(filter)}`, tabIndex: -1, data: { filter } }, `${key}=${v}`);
+    });
+  });
 }
 
 /** @param {HTMLElement} td @returns {(row: Row, context: Context) => void} */
 function actionCell(td) {
   const button = add(td, 'button', { type: 'button', class: 'small', tabindex: '-1' });
   /** @type {Record<string, string>} */ const labels = text.action;
-  return ({ button: action, name }, { why }) => {
+  return ({ button: action, name, task }, { why, who }) => {
     const label = labels[action] ?? action;
-    button.hidden = !action;
+    button.toggleAttribute('hidden', !action || (action === 'approve' && Boolean(secondBar(task?.first_word?.by, who))));
     button.toggleAttribute('disabled', Boolean(why));
     setText(setAttrs(button, { 'aria-label': `${label} ${name}`, 'data-act': action, title: why }), label);
   };
 }
+
+/** An element of index.html. @param {string} id @returns {any} */
+export const $ = (id) => document.getElementById(id);
 
 /** Appends a new element. @param {Element} parent @param {string} tag @param {Record<string, string>} attributes */
 export function add(parent, tag, attributes = {}) {

@@ -1,38 +1,66 @@
-// @ts-check
-// The fleet: one table that draws only the rows on the screen. Rows are
-// recycled, a text is touched only if it differs, bars move by a transform. A
-// line belongs to its row by key, so focus travels with a machine when the order
-// changes.
+// The table of machines. It draws only the rows on the screen, and recycles them. A line belongs
+// to its row by key, so the focus travels with a machine when the order changes.
 
-import { add, columns, setAttrs, setText } from './columns.js';
-import { text } from './text.js';
+import { $, add, columns, setAttrs, setText } from './columns.js';
+import { h } from './html.js';
+import { Row } from './row.js';
+import { between } from './selection.js';
+
+/** @typedef {import('./columns.js').Context} Context */
+/** @typedef {import('./lines.js').Heading} Heading */
 
 const overscan = 4;
 /** More lines than any screen shows; it bounds the page on a wall of monitors. */
-const mostLines = 60;
+const mostLines = 120;
+const headingHeight = 36;
+/** How long a pointer that rests on no control keeps the rows in place, in ms. */
+const holdFor = 5000;
 
 /** @param {import('./columns.js').Column} c */
 const classes = (c) => `c-${c.id} ${c.classes ?? ''}`;
 
-/** A row on the screen: its cells and what they last showed. */
+/** A row or a heading on the screen, and what it last showed. */
 class Line {
-  constructor() {
-    this.tr = setAttrs(document.createElement('tr'), { role: 'row' });
-    this.updates = columns.map((c) => {
+  top = -1;
+  version = -1;
+  picked = -1;
+
+  /** @param {Row|Heading} item */
+  constructor(item) {
+    this.item = item;
+    this.tr = h('tr', { role: 'row' });
+    this.updates = (item instanceof Row ? columns : []).map((c) => {
       const td = add(this.tr, 'td', { role: 'cell', class: classes(c) });
-      return c.cell?.(td) ?? ((row, context) => setText(td, c.text(row, context)));
+      return c.cell?.(td) ?? ((/** @type {Row} */ row, /** @type {Context} */ context) => setText(td, c.text?.(row, context) ?? ''));
     });
-    this.link = /** @type {HTMLAnchorElement} */ (this.tr.querySelector('.c-name a'));
-    this.top = this.version = -1;
+    if (!(item instanceof Row)) {
+      setAttrs(this.tr, { class: 'group', 'data-group': item.key }).append(
+        h('td.c-pick', { role: 'cell' }, h('input', { type: 'checkbox' })), h('td', { role: 'cell' }, h('span'), ' ', h('b')));
+    }
+    this.link = this.tr.querySelector('.c-name a');
+    this.box = this.tr.querySelector('input');
   }
 
-  /** @param {import('./feed.js').Row} row @param {import('./columns.js').Context} context @param {boolean} tick */
-  patch(row, context, tick) {
-    if (!tick && this.version === row.version && this.why === context.why) return;
+  /** @param {Row} row @param {Context} context */
+  patch(row, context) {
     this.version = row.version;
-    this.why = context.why;
-    setAttrs(this.tr, { 'data-key': row.key, 'data-phase': row.phase });
+    setAttrs(this.tr, { 'data-key': row.key, 'data-phase': row.phase, 'data-state': row.state });
     for (const update of this.updates) update(row, context);
+  }
+
+  /** Shows what changes only with the order or the selection. @param {import('./selection.js').Selection} selection */
+  mark(selection) {
+    const { item, tr, box } = this;
+    this.picked = selection.version;
+    if (item instanceof Row) {
+      box.checked = tr.classList.toggle('picked', selection.has(item));
+      tr.classList.toggle('in-full', item.group === 'needs' && (!item.working || Boolean(item.stall)));
+      return;
+    }
+    selection.reflect(box, item.rows);
+    setAttrs(box, { 'aria-label': `Select all in: ${item.title}` });
+    setText(tr.querySelector('span'), item.title);
+    setText(tr.querySelector('b'), item.rows.length.toLocaleString('en'));
   }
 }
 
@@ -41,261 +69,246 @@ function layOut(table) {
   for (const c of columns) {
     const th = add(table.rows[0], 'th', { role: 'columnheader', scope: 'col', class: classes(c) });
     if (c.order) th.dataset.sort = c.id;
-    setText(c.order ? add(th, 'button', { type: 'button' }) : th, c.title);
+    if (c.id === 'pick') th.append(h('input', { type: 'checkbox', aria: { label: 'Select all that match' } }), h('span.vh', null, c.title));
+    else setText(c.order ? add(th, 'button', { type: 'button' }) : th, c.title);
   }
-  const sheet = /** @type {any} */ (document.querySelector('link[href="style.css"]')).sheet;
-  const rule = (css) => sheet.insertRule(css, sheet.cssRules.length);
-  const tracks = (px) => `.grid { --cols: ${columns.filter((c) => (c.hideAt ?? 0) < px).map((c) => c.width).join(' ')}; }`;
+  const sheet = /** @type {any} */ (document.querySelector('link[href="list.css"]')).sheet;
+  const rule = (/** @type {string} */ css) => sheet.insertRule(css, sheet.cssRules.length);
+  const tracks = (/** @type {number} */ px) => `.grid { --cols: ${columns.filter((c) => (c.hideAt ?? 0) < px).map((c) => c.width).join(' ')}; }`;
   rule(tracks(Infinity));
-  for (const c of columns.filter((c) => c.hideAt).sort((a, b) => b.hideAt - a.hideAt)) {
-    rule(`@media (max-width: ${c.hideAt}px) { ${tracks(c.hideAt)} .grid tr .c-${c.id} { display: none; } }`);
+  for (const { id, hideAt } of columns.toSorted((a, b) => (b.hideAt ?? 0) - (a.hideAt ?? 0))) {
+    if (hideAt) rule(`@media (max-width: ${hideAt}px) { ${tracks(hideAt)} .grid tr .c-${id} { display: none; } }`);
   }
 }
 
 export class Fleet {
-  /**
-   * @param {HTMLElement} root the section
-   * @param {import('./feed.js').Store} store
-   * @param {{act: (action: string, row: any) => void, go: (hash: string) => void, show: (ids: string[]) => void, why: () => string, dirty: () => void}} env
-   */
-  constructor(root, store, env) {
-    this.root = root;
-    this.store = store;
-    this.env = env;
-    this.table = /** @type {HTMLTableElement} */ (root.querySelector('table'));
-    this.body = this.table.tBodies[0];
-    this.empty = /** @type {HTMLElement} */ (root.querySelector('#empty'));
+  /** The key of the row that keys act on. */
+  cursor = '';
+  /** @type {Map<string, Line>} */ #used = new Map();
+  /** @type {Line[]} */ #free = [];
+  /** Where each item begins, and then where the last one ends. */
+  #tops = new Uint32Array(1);
+  #rowHeight = 0;
+  /** The heights of rows that turned out taller than usual. @type {Map<Row|Heading, number>} */
+  #heights = new Map();
+  #sizes = new ResizeObserver(() => this.#resized());
+  #restack = false;
+  #heldUntil = 0;
+  #picked = -1;
+
+  /** @param {import('./main.js').App} app @param {import('./list.js').List} list */
+  constructor(app, list) {
+    this.app = app;
+    this.list = list;
+    this.table = $('table');
+    /** @type {HTMLElement} */ this.body = this.table.tBodies[0];
     layOut(this.table);
-    this.groupTemplate = /** @type {any} */ (document.getElementById('group'));
-    this.query = '';
-    this.sort = '';
-    this.cursor = '';
-    /** @type {ReturnType<import('./feed.js').Store['lines']>} */ this.lines = [];
-    /** @type {Map<string, Line>} */ this.used = new Map();
-    /** @type {Map<string, {tr: any, top: number}>} */ this.heads = new Map();
-    /** @type {Line[]} */ this.free = [];
-    /** @type {number[]} */ this.tops = [];
-    this.shape = -1;
-    this.told = 0;
-
-    addEventListener('scroll', () => env.dirty(), { passive: true });
-    addEventListener('resize', () => { this.measure(); env.dirty(); });
-    this.body.addEventListener('click', (e) => this.#click(e));
-    this.body.addEventListener('focusin', (e) => {
-      const tr = /** @type {HTMLElement} */ (e.target).closest('tr');
-      if (tr?.dataset.key) this.#point(tr.dataset.key);
+    addEventListener('scroll', app.dirty, { passive: true });
+    addEventListener('resize', app.dirty);
+    this.table.tHead.onclick = (/** @type {any} */ e) => this.#clickHeader(e.target.closest('th'));
+    this.body.onclick = (e) => this.#click(e);
+    this.body.addEventListener('focusin', (/** @type {any} */ e) => {
+      this.cursor = e.target.closest('tr').dataset.key ?? this.cursor;
+      app.dirty();
     });
-    this.table.tHead?.addEventListener('click', (e) => {
-      const th = /** @type {HTMLElement} */ (e.target).closest('th');
-      if (th?.dataset.sort) this.onsort?.(this.#nextSort(th.dataset.sort));
-    });
-    this.measure();
+    this.body.onpointermove = (/** @type {any} */ e) => {
+      this.#heldUntil = e.target.closest('a, button, .c-pick') ? Infinity : performance.now() + holdFor;
+    };
+    this.body.onpointerleave = () => this.#release();
+    for (const event of ['keydown', 'blur', 'hashchange']) addEventListener(event, () => this.#release());
   }
 
-  /** @type {((sort: string) => void)|undefined} */
-  onsort;
+  /** Whether the user may be aiming at a row, which must then stay where it is. */
+  get held() { return performance.now() < this.#heldUntil && !this.app.store.coming; }
 
-  measure() {
-    const style = getComputedStyle(this.table);
-    const height = parseFloat(style.getPropertyValue('--row')) || 36;
-    if (height === this.height) return;
-    this.height = height;
-    this.headHeight = parseFloat(style.getPropertyValue('--head')) || height;
-    this.shape = -1;
+  #release() {
+    this.#heldUntil = 0;
+    this.app.dirty();
   }
 
-  /** @param {string} query @param {string} sort */
-  look(query, sort) {
-    if (query === this.query && sort === this.sort && this.shape >= 0) return;
-    this.query = query;
-    this.sort = sort;
-    this.shape = -1;
-    for (const th of this.table.tHead?.querySelectorAll('th') ?? []) {
-      if (!th.dataset.sort) continue;
-      const mine = sort.replace('-', '') === th.dataset.sort;
-      if (mine) th.setAttribute('aria-sort', sort.startsWith('-') ? 'descending' : 'ascending');
+  /** Follows a change of the list's lines. */
+  arrange() {
+    const { lines, look: { sort }, tally } = this.list;
+    for (const th of this.table.querySelectorAll('[data-sort]')) {
+      if (sort.replace('-', '') === th.dataset.sort) th.setAttribute('aria-sort', sort.startsWith('-') ? 'descending' : 'ascending');
       else th.removeAttribute('aria-sort');
     }
+    setAttrs(this.table, { 'aria-rowcount': String(lines.items.length + 1) }).classList.toggle('labelled', tally.labels.size > 0);
+    if (!this.app.store.rows.get(this.cursor)?.matches) this.cursor = lines.rows[0]?.key ?? '';
+    this.#rowHeight ||= this.#usualHeight();
+    this.#stack();
   }
 
-  #nextSort(key) {
-    if (this.sort === key) return `-${key}`;
-    return this.sort === `-${key}` ? '' : key;
+  #usualHeight() { return parseFloat(getComputedStyle(this.table).getPropertyValue('--row')); }
+
+  #stack() {
+    const { items } = this.list.lines, tops = this.#tops = new Uint32Array(items.length + 1);
+    items.forEach((item, i) => { tops[i + 1] = tops[i] + (item instanceof Row ? this.#heights.get(item) ?? this.#rowHeight : headingHeight); });
+    this.body.style.height = `${tops[items.length]}px`;
   }
 
-  /** Draws what is on the screen. @param {boolean} tick a second has passed: ages too */
-  paint(tick) {
-    if (this.root.hidden) return;
-    if (this.shape !== this.store.shape) this.#order();
-    const top = this.body.getBoundingClientRect().top;
-    const first = Math.max(0, this.#at(-top) - overscan);
-    const last = Math.min(this.lines.length, this.#at(innerHeight - top) + 1 + overscan, first + mostLines);
-    const keep = this.#visible(first, last);
-    this.#recycle(keep);
-    const context = { why: this.env.why(), now: this.store.now() };
-    const ids = [];
+  /** Makes room for sentences that wrap. */
+  #resized() {
+    if (!this.body.offsetWidth) return;
+    const usual = this.#usualHeight();
+    let changed = usual !== this.#rowHeight;
+    if (changed) this.#heights.clear();
+    this.#rowHeight = usual;
+    for (const { item, tr } of this.#used.values()) {
+      if (!(item instanceof Row) || tr.offsetHeight === (this.#heights.get(item) ?? usual)) continue;
+      if (tr.offsetHeight === usual) this.#heights.delete(item); else this.#heights.set(item, tr.offsetHeight);
+      changed = true;
+    }
+    if (!changed) return;
+    this.#restack = true;
+    this.app.dirty();
+  }
+
+  /** @param {Context} context @param {boolean} tick a second has passed: ages change too */
+  paint(context, tick) {
+    const { lines, selection } = this.list;
+    if (this.#restack) this.#stack();
+    this.#restack = false;
+    const visible = this.#visible();
+    this.#recycle(new Set(visible.map((i) => lines.items[i].key)));
     /** @type {Element|null} */ let before = null;
-    for (const [key, i] of keep) {
-      const item = this.lines[i];
-      const line = 'key' in item ? this.#row(key) : this.#head(key, item);
+    for (const i of visible) {
+      const item = lines.items[i], line = this.#line(item);
+      if (line.picked !== selection.version) line.mark(selection);
+      if (item instanceof Row) {
+        if (line.version < 0 || (!this.app.paused && (tick || line.version !== item.version))) line.patch(item, context);
+        const tabindex = item.key === this.cursor ? '0' : '-1';
+        for (const el of [line.box, line.link]) setAttrs(el, { tabindex });
+      }
       this.#put(line, i, before);
       before = line.tr;
-      if (!('key' in item)) continue;
-      line.patch(item, context, tick);
-      const tab = key === this.cursor ? 0 : -1;
-      if (line.link.tabIndex !== tab) line.link.tabIndex = tab;
-      if (item.machine) ids.push(item.machine.id);
     }
-    this.#tell(ids);
+    if (this.#picked !== selection.version) selection.reflect(this.table.tHead.querySelector('input'), lines.rows);
+    this.#picked = selection.version;
   }
 
-  /** Puts a line where its index says, in the page's order too: that is how it is read aloud. */
-  #put(line, i, before) {
-    const tr = line.tr;
-    if (line.top !== this.tops[i]) {
-      line.top = this.tops[i];
-      tr.style.transform = `translateY(${line.top}px)`;
-    }
-    setAttrs(tr, { 'aria-rowindex': String(i + 2) });
-    if (tr.parentNode === this.body && tr.previousElementSibling === before) return;
-    const next = before ? before.nextElementSibling : this.body.firstElementChild;
-    const focus = tr.contains(document.activeElement) ? /** @type {HTMLElement} */ (document.activeElement) : null;
-    this.body.insertBefore(tr, next);
-    focus?.focus({ preventScroll: true });
+  onScreen() { return [...this.#used.values()].map((l) => l.item).filter((item) => item instanceof Row); }
+
+  /** The indexes of the items on the screen, and of the row with the focus wherever it is. */
+  #visible() {
+    const { items } = this.list.lines, top = this.body.getBoundingClientRect().top;
+    const first = Math.max(0, this.#at(-top) - overscan);
+    const last = Math.min(items.length, this.#at(innerHeight - top) + 1 + overscan, first + mostLines);
+    const visible = Array.from({ length: last - first }, (_, i) => first + i);
+    const focused = this.#focused(), at = focused ? items.indexOf(focused.item) : -1;
+    if (at >= last) visible.push(at);
+    if (at >= 0 && at < first) visible.unshift(at);
+    return visible;
   }
 
-  /** Keys on the screen with their place, and the row that has the focus wherever it is. */
-  #visible(first, last) {
-    const keep = new Map();
-    for (let i = first; i < last; i++) {
-      const item = this.lines[i];
-      keep.set('key' in item ? item.key : `g/${item.group}`, i);
-    }
-    if (!keep.has(this.cursor) && this.used.get(this.cursor)?.tr.contains(document.activeElement)) {
-      const i = this.#place(this.cursor);
-      if (i >= 0 && i < first) return new Map([[this.cursor, i], ...keep]);
-      if (i >= 0) keep.set(this.cursor, i);
-    }
-    return keep;
+  #focused() {
+    const line = this.#used.get(this.cursor);
+    return line?.tr.contains(document.activeElement) ? line : null;
   }
 
-  #recycle(keep) {
-    for (const [key, line] of this.used) {
-      if (keep.has(key)) continue;
-      this.used.delete(key);
-      line.top = line.version = -1;
-      line.tr.remove();
-      this.free.push(line);
-    }
-    for (const [key, head] of this.heads) {
-      if (keep.has(key)) continue;
-      head.tr.remove();
-      this.heads.delete(key);
-    }
-  }
-
-  #row(key) {
-    let line = this.used.get(key);
-    if (!line) {
-      line = this.free.pop() ?? new Line();
-      this.used.set(key, line);
-    }
-    return line;
-  }
-
-  #head(key, item) {
-    let head = this.heads.get(key);
-    if (!head) {
-      head = { tr: this.groupTemplate.content.firstElementChild.cloneNode(true), top: -1 };
-      head.tr.dataset.group = item.group;
-      setText(head.tr.querySelector('span'), text.group[item.group] ?? item.group);
-      this.heads.set(key, head);
-    }
-    setText(head.tr.querySelector('b'), item.n.toLocaleString('en'));
-    return head;
-  }
-
-  #order() {
-    this.shape = this.store.shape;
-    this.lines = this.store.lines(this.query, this.sort);
-    let top = 0;
-    this.tops = this.lines.map((l) => {
-      const mine = top;
-      top += ('key' in l ? this.height : this.headHeight) ?? 36;
-      return mine;
-    });
-    this.body.style.height = `${top}px`;
-    this.table.setAttribute('aria-rowcount', String(this.lines.length + 1));
-    this.matched = this.lines.reduce((n, l) => n + ('key' in l ? 1 : 0), 0);
-    this.table.hidden = this.lines.length === 0;
-    this.empty.hidden = this.lines.length > 0;
-    if (this.#place(this.cursor) < 0) {
-      const first = this.lines.find((l) => 'key' in l);
-      this.cursor = first && 'key' in first ? first.key : '';
-    }
-  }
-
-  /** The node is told which machines are looked at, at most every 150 ms. */
-  #tell(ids) {
-    this.looking = ids;
-    this.told ||= window.setTimeout(() => { this.told = 0; this.env.show(this.looking ?? []); }, 150);
-  }
-
-  /** The line that lies y pixels below the top of the table's body. @param {number} y */
+  /** The item that lies y pixels below the top of the table's body. @param {number} y */
   #at(y) {
-    let low = 0, high = this.tops.length;
+    let low = 0, high = this.#tops.length;
     while (low < high) {
       const mid = (low + high) >> 1;
-      if (this.tops[mid] <= y) low = mid + 1; else high = mid;
+      if (this.#tops[mid] <= y) low = mid + 1; else high = mid;
     }
     return Math.max(0, low - 1);
   }
 
-  #place(key) { return this.lines.findIndex((l) => 'key' in l && l.key === key); }
-
-  #point(key) {
-    if (this.cursor === key) return;
-    this.cursor = key;
-    this.env.dirty();
+  /** @param {Set<string>} keep */
+  #recycle(keep) {
+    for (const [key, line] of this.#used) {
+      if (keep.has(key)) continue;
+      this.#used.delete(key);
+      this.#sizes.unobserve(line.tr);
+      line.top = line.version = line.picked = -1;
+      line.tr.remove();
+      if (line.item instanceof Row) this.#free.push(line);
+    }
   }
 
+  /** @param {Row|Heading} item */
+  #line(item) {
+    let line = this.#used.get(item.key);
+    if (!line) {
+      line = (item instanceof Row && this.#free.pop()) || new Line(item);
+      this.#used.set(item.key, line);
+      this.#sizes.observe(line.tr);
+    }
+    line.item = item;
+    return line;
+  }
+
+  /**
+   * Puts a line where its index says, in the document's order too: that is how it is read aloud.
+   * @param {Line} line @param {number} i @param {Element|null} before
+   */
+  #put(line, i, before) {
+    const tr = line.tr;
+    if (line.top !== this.#tops[i]) {
+      line.top = this.#tops[i];
+      tr.style.transform = `translateY(${line.top}px)`;
+    }
+    setAttrs(tr, { 'aria-rowindex': String(i + 2) });
+    if (tr.parentNode === this.body && tr.previousElementSibling === before) return;
+    const focus = tr.contains(document.activeElement) ? /** @type {HTMLElement} */ (document.activeElement) : null;
+    this.body.insertBefore(tr, before ? before.nextElementSibling : this.body.firstElementChild);
+    focus?.focus({ preventScroll: true });
+  }
+
+  /** @param {HTMLElement|null} th */
+  #clickHeader(th) {
+    const { list } = this, key = th?.dataset.sort, { sort } = list.look;
+    if (th?.matches('.c-pick')) list.selection.toggleAll(list.lines.rows);
+    if (key) list.change({ sort: sort === key ? `-${key}` : sort === `-${key}` ? '' : key });
+  }
+
+  /** @param {MouseEvent} e */
   #click(e) {
-    const target = /** @type {HTMLElement} */ (e.target);
-    const tr = target.closest('tr');
-    const row = tr?.dataset.key ? this.store.rows.get(tr.dataset.key) : null;
-    if (!row) return;
-    const button = target.closest('button');
-    if (button) this.env.act(button.dataset.act ?? '', row);
-    else if (!target.closest('a') && !String(getSelection())) this.env.go(`#/${row.key}`);
+    const { app, list } = this, target = /** @type {HTMLElement} */ (e.target);
+    const data = target.closest('tr')?.dataset, item = this.#used.get(data?.key ?? data?.group ?? '')?.item;
+    if (!(item instanceof Row)) {
+      if (item && target.closest('.c-pick')) list.selection.toggleAll(item.rows);
+    } else if (target.closest('.c-pick')) {
+      list.selection.toggle(item, e.shiftKey ? list.lines.rows : []);
+    } else if (target.dataset.act) {
+      this.#release();
+      app.act(target.dataset.act, item);
+    } else if (target.dataset.filter && !e.ctrlKey && !e.metaKey) {
+      e.preventDefault();
+      app.go(list.hash({ q: list.narrowed(target.dataset.filter) }));
+    } else if (!target.closest('a') && !String(getSelection())) {
+      app.go(`#/${item.key}`);
+    }
   }
 
-  /** Moves the cursor by rows and puts the focus there. @param {number} by */
-  move(by) {
-    let i = this.#place(this.cursor);
-    const focused = this.used.get(this.cursor)?.tr.contains(document.activeElement);
-    if (focused) do i += by; while (this.lines[i] && !('key' in this.lines[i]));
-    const line = this.lines[i];
-    if (!line || !('key' in line)) return;
-    this.cursor = line.key;
-    this.reveal(i);
-    this.paint(false);
-    this.used.get(line.key)?.link.focus({ preventScroll: true });
+  /** Ticks or unticks the row with the focus. @param {boolean} range */
+  pick(range) {
+    const row = this.#focused()?.item;
+    if (row instanceof Row) this.list.selection.toggle(row, range ? this.list.lines.rows : []);
   }
 
-  /** Scrolls as little as needed for line i to be clear of the sticky head. @param {number} i */
-  reveal(i) {
-    const h = this.height ?? 36;
-    if (this.shape !== this.store.shape) this.#order();
-    const head = this.table.tHead?.getBoundingClientRect();
-    const top = this.body.getBoundingClientRect().top + this.tops[i];
-    const ceiling = Math.max(0, head?.bottom ?? 0) + h;
-    if (top < ceiling) scrollBy(0, top - ceiling);
-    else if (top + 2 * h > innerHeight) scrollBy(0, top + 2 * h - innerHeight);
+  /** Moves the cursor by rows and puts the focus there. @param {number} by @param {boolean} select the rows on the way */
+  move(by, select) {
+    const { rows, items } = this.list.lines, from = rows.findIndex((r) => r.key === this.cursor);
+    if (from < 0) return;
+    const to = this.#focused() ? Math.max(0, Math.min(rows.length - 1, from + by)) : from;
+    if (select) this.list.selection.set(between(rows, from, to), true);
+    this.cursor = rows[to].key;
+    this.#reveal(items.indexOf(rows[to]));
+    this.list.paint(false);
+    this.focusCursor();
   }
 
-  /** The row the cursor is on. */
-  get current() { return this.store.rows.get(this.cursor) ?? null; }
+  /** Scrolls as little as needed for an item to be clear of the bars above and below. @param {number} i */
+  #reveal(i) {
+    const top = this.body.getBoundingClientRect().top;
+    const above = top + this.#tops[i] - 4 * headingHeight;
+    const below = top + this.#tops[i + 1] + Math.max($('selection').offsetHeight, headingHeight) + headingHeight - innerHeight;
+    if (above < 0) scrollBy(0, above);
+    else if (below > 0) scrollBy(0, below);
+  }
 
-  /** Puts the focus back on the row people came from. */
-  focusCursor() { this.used.get(this.cursor)?.link.focus({ preventScroll: true }); }
+  focusCursor() { this.#used.get(this.cursor)?.link.focus({ preventScroll: true }); }
 }

@@ -1,0 +1,214 @@
+// The page of machines: its filter and tools, and which rows the table or the rack picture shows.
+
+import { $, setAttrs, setText } from './columns.js';
+import { Fleet } from './fleet.js';
+import { h, keep } from './html.js';
+import { Lines, tally } from './lines.js';
+import { BatchLines } from './list_batches.js';
+import { phases } from './row.js';
+import { Selection } from './selection.js';
+import { plural, text } from './text.js';
+
+/** @typedef {{q: string, sort: string, group: string, view: string}} Look What the address says. */
+
+/** For each chip: its count in the tally, its filter and its word. */
+const chips = [
+  ['all', '', 'all'], ['needs', 'needs:you', 'need you'], ['stalled', 'is:stalled', 'stalled'],
+  ...phases.map((p) => [p, `state:${p}`, p]), ['unseen', 'is:unseen', 'not seen'],
+];
+
+/** Ordering and counting visit every row, so they rest for this many ms per row: 0.5 s at 10,000. */
+const restPerRow = 0.05;
+
+export class List {
+  /** @type {Look} */ look = { q: '', sort: '', group: '', view: '' };
+  lines = new Lines(this.look);
+  tally = tally(new Map());
+  /** Loaded when first shown. @type {import('./rack.js').Racks|null} */ #racks = null;
+  // The store's shape when it was last counted and ordered, and when that may happen again.
+  #counted = -1;
+  #ordered = -1;
+  #due = 0;
+  #loading = false;
+  #telling = 0;
+
+  /** @param {import('./main.js').App} app */
+  constructor(app) {
+    this.app = app;
+    /** @type {Selection} */ this.selection = new Selection(app);
+    /** @type {Fleet} */ this.table = new Fleet(app, this);
+    /** @type {BatchLines} */ this.batches = new BatchLines(app);
+    $('chips').append(...chips.map(([phase, filter, word]) =>
+      h('a', { data: { filter, phase } }, phases.includes(phase) && h('i.sign', { aria: { hidden: 'true' } }), h('b'), ` ${word}`)));
+    $('q').oninput = () => this.change({ q: $('q').value.trim() });
+    $('search').onsubmit = (/** @type {Event} */ e) => { e.preventDefault(); this.view?.move(1, false); };
+    $('group').onchange = () => this.change({ group: $('group').value, sort: '' });
+    $('add').onclick = () => app.dialog('record', (m) => m.open(app));
+    $('export').onclick = () => app.dialog('list_export', (m) => m.open(app));
+    acceptHostLists(app);
+  }
+
+  get view() { return this.look.view ? this.#racks : this.table; }
+  get title() { return (this.look.view ? 'Racks' : 'Machines') + (this.look.q && `: ${this.look.q}`); }
+
+  /** The list's address after a change. @param {Partial<Look>} change */
+  hash(change) {
+    const params = new URLSearchParams(Object.entries({ ...this.look, ...change }).filter(([, v]) => v));
+    return `#/?${params}`.replaceAll('%3A', ':').replaceAll('%3D', '=').replace(/\?$/, '');
+  }
+
+  /** The filter with one more word. @param {string} word */
+  narrowed(word) { return ` ${this.look.q} `.includes(` ${word} `) ? this.look.q : `${this.look.q} ${word}`.trim(); }
+
+  /** Changes the address without a new entry in the history. @param {Partial<Look>} change */
+  change(change) {
+    history.replaceState(null, '', this.hash(change));
+    this.app.router.route();
+  }
+
+  /** Follows the address. @param {URLSearchParams} params */
+  show(params) {
+    const [q, sort, group, view] = ['q', 'sort', 'group', 'view'].map((name) => params.get(name) ?? '');
+    this.look = { q, sort, group, view: view === 'racks' ? view : '' };
+    this.app.listHash = this.hash({});
+    this.lines = new Lines(this.look);
+    if ($('q').value.trim() !== q) $('q').value = q;
+    setText($('q-problem'), this.lines.filter.problem ?? '');
+    setAttrs($('as-list'), { href: this.hash({ view: '' }), 'aria-current': String(!this.look.view) });
+    setAttrs($('as-racks'), { href: this.hash({ view: 'racks' }), 'aria-current': String(Boolean(this.look.view)) });
+    if (!this.view) this.#loadRacks();
+    this.#count();
+    this.#order();
+    this.paint(true);
+  }
+
+  async #loadRacks() {
+    const module = await this.app.load('rack');
+    if (!module) return;
+    this.#racks ??= new module.Racks(this.app, this);
+    this.#order();
+    this.app.dirty();
+  }
+
+  /** Restores the place that the user left for another page. @param {number} y */
+  comeBack(y) {
+    scrollTo(0, y);
+    this.paint(true);
+    this.view?.focusCursor();
+  }
+
+  /** @param {boolean} tick a second has passed */
+  paint(tick) {
+    const { store, paused, why, socket } = this.app, shown = !$('fleet').hidden;
+    const held = this.view === this.table && this.table.held;
+    if (!paused) this.#catchUp(shown && !held);
+    if (!shown) return;
+    this.view?.paint({ why: why(), now: store.now(), who: socket.who }, tick);
+    this.selection.paint();
+    if (!paused) this.batches.paint(tick, held);
+    this.#summary(held && this.#ordered !== store.shape);
+    this.#empty();
+    // The node sends progress more often for the machines on the screen.
+    this.#telling ||= setTimeout(() => {
+      this.#telling = 0;
+      socket.show(this.view?.onScreen().flatMap((r) => r.machine?.id ?? []).slice(0, 500) ?? []);
+    }, 150);
+  }
+
+  /** @param {boolean} mayOrder */
+  #catchUp(mayOrder) {
+    const { store } = this.app, order = mayOrder && this.#ordered !== store.shape;
+    if (!order && this.#counted === store.shape) return;
+    const complete = this.#loading && !store.coming;
+    if (performance.now() < this.#due && !complete) {
+      this.app.dirty();
+      return;
+    }
+    this.#count();
+    if (order) this.#order();
+    this.#due = performance.now() + store.rows.size * restPerRow;
+  }
+
+  #count() {
+    const { store } = this.app, { q, group, view } = this.look;
+    if (this.#counted !== store.shape) this.tally = tally(store.rows);
+    this.#counted = store.shape;
+    this.#loading = store.coming > 0;
+    chips.forEach(([key, filter], i) => {
+      const n = this.tally.counts[key], on = filter === q, chip = $('chips').children[i];
+      setAttrs(chip, { href: this.hash({ q: on ? '' : filter }), 'aria-current': String(on) }).hidden = !n && !on && key !== 'all';
+      setText(chip.querySelector('b'), n.toLocaleString('en'));
+    });
+    const keys = [...new Set(['', group, ...this.tally.labels])].sort();
+    keep($('group'), [keys, group], () => keys.map((key) => h('option', { value: key, defaultSelected: key === group }, `Group by ${key || 'state'}`)));
+    $('group').hidden = Boolean(view) || keys.length === 1;
+  }
+
+  #order() {
+    this.#ordered = this.app.store.shape;
+    const none = !this.lines.update(this.app.store.rows).rows.length;
+    $('table').hidden = none || Boolean(this.look.view);
+    $('racks').hidden = none || !this.look.view;
+    $('empty').hidden = !none;
+    this.selection.prune();
+    this.view?.arrange();
+  }
+
+  /** @param {boolean} held rows would have moved but for the pointer */
+  #summary(held) {
+    const { store, paused } = this.app, { working } = this.tally;
+    const matches = this.look.q && store.known ? `${this.lines.rows.length.toLocaleString('en')} of ${plural(store.rows.size, 'machine', 'machines')}` : '';
+    setText($('shown'), store.coming ? `Loading ${store.coming.toLocaleString('en')} more…` : held ? 'Rows stay in place while you point at them' : matches);
+    setText($('load'), paused ? text.paused : text.working(working.length, working.reduce((sum, r) => sum + r.speed, 0) * 125000));
+  }
+
+  #empty() {
+    if ($('empty').hidden) return;
+    const { store, why, listHash } = this.app, loading = !store.known || this.#ordered !== store.shape && !this.look.q;
+    keep($('empty'), [loading, listHash, why()], () => {
+      if (loading) return h('p', null, text.empty.loading);
+      if (this.look.q) return [h('p', null, 'No machine matches this filter.'), h('a', { href: this.hash({ q: '' }) }, 'Clear the filter')];
+      return welcome(why());
+    });
+  }
+}
+
+/** The page without any machine. @param {string} why the user cannot add one, or "" */
+function welcome(why) {
+  /** @param {string} tag @param {string} id the tool that it stands for @param {string} label */
+  const button = (tag, id, label) => h(tag, { type: 'button', disabled: Boolean(why), data: { do: id }, onclick: () => $(id).click() }, label);
+  return [
+    h('h2', null, 'No machines yet'),
+    h('p', null, 'If you have a list of them, drop it anywhere on this page: CSV, YAML, JSON, or the hosts of dnsmasq, ISC dhcpd or Kea. You see what it would change first.'),
+    h('div.actions', null, button('button.primary', 'import', 'Import a host list…'), button('button', 'add', 'Add one machine…'), why),
+    h('p', null, 'Or start without a list:'),
+    h('ol', null, text.empty.nothingHow.map((step) => h('li', null, step))),
+    h('a', { href: '#/network' }, 'Watch network activity'),
+  ];
+}
+
+/** Opens the import for a file that is chosen, or dropped on any page. @param {import('./main.js').App} app */
+function acceptHostLists(app) {
+  /** @param {File[]} files */
+  const open = (...files) => {
+    const problem = app.why() || (files.length > 1 ? 'Drop one host list at a time.' : '');
+    if (problem) app.header.warn(problem);
+    else if (files.length) app.dialog('hostlist', (m) => m.open(app, files[0]));
+  };
+  $('import').onclick = () => $('file').click();
+  $('file').onchange = () => {
+    open(...$('file').files);
+    $('file').value = ''; // or choosing the same file again would do nothing
+  };
+  /** @param {DragEvent} e */
+  const drag = (e) => {
+    const unclaimed = e.dataTransfer?.types.includes('Files') && !e.defaultPrevented && !(e.target instanceof HTMLInputElement && e.target.type === 'file');
+    if (unclaimed) e.preventDefault(); // or the browser would leave the page for the file
+    const wanted = Boolean(unclaimed) && !document.querySelector('dialog[open], #signin');
+    document.body.classList.toggle('dropping', wanted && e.type === 'dragover');
+    if (wanted && e.type === 'drop') open(...e.dataTransfer?.files ?? []);
+  };
+  addEventListener('dragover', drag);
+  addEventListener('drop', drag);
+  addEventListener('dragleave', (e) => { if (!e.relatedTarget) drag(e); });
+}

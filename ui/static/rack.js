@@ -1,0 +1,282 @@
+// The rack picture. Each rack is a listbox, and has its machines drawn only while it is near the screen.
+
+import { $, labelFilter, natural, setAttrs, setText, showFlags } from './columns.js';
+import { h, keep } from './html.js';
+import { groupBy } from './lines.js';
+import { layOutRack } from './rack_layout.js';
+import { between } from './selection.js';
+import { styles } from './styles.js';
+import { plural } from './text.js';
+
+await styles('rack.css');
+
+/** @typedef {import('./row.js').Row} Row */
+/** @typedef {import('./list.js').List} List */
+
+/** Of the machines without a place, so many are drawn below their rack. */
+const mostLoose = 60;
+
+/** One machine in a rack. */
+class Unit {
+  version = -1;
+
+  /** @param {Row} row @param {string} where its place in words @param {string} area its place in the grid @param {string} kind */
+  constructor(row, where, area, kind) {
+    this.row = row;
+    this.where = where;
+    this.loose = kind === 'loose';
+    this.el = h(`div.unit.${kind}`, { role: 'option', id: `unit-${row.key}`, data: { key: row.key } },
+      this.fill = h('i.fill'), h('i.sign'), this.name = h('b'), this.flags = h('span.flags'), this.word = h('small'));
+    this.el.style.gridArea = area;
+  }
+
+  /** @param {number} now */
+  patch(now) {
+    const { row } = this, state = row.stall ? 'stalled' : row.state;
+    this.version = row.version;
+    this.fill.style.transform = `scaleX(${(row.bar ?? 0) / 100})`;
+    setText(this.name, row.name);
+    setText(this.word, row.working && !row.stall ? `${Math.round(row.percent)} %` : this.loose ? this.where : state);
+    showFlags(this.flags, row);
+    // A screen reader repeats a name that changes, so the progress is in the description.
+    const label = [row.name, this.where, state, row.machine.protected && 'protected'].filter(Boolean).join(', ');
+    setAttrs(this.el, { 'data-phase': row.phase, 'data-state': state, 'aria-label': label, title: `${row.name}: ${row.status(now)}` });
+  }
+}
+
+class Rack {
+  /** The machines that match the filter. @type {Row[]} */ matching = [];
+  /** @type {Unit[]} */ units = [];
+  layout = layOutRack([]);
+  /** The machines that are drawn below the units. */
+  loose = this.layout.loose;
+  top = 0;
+  height = 0;
+  near = false;
+  #revision = '';
+  #places = '';
+  #drawn = '';
+  #marked = '';
+
+  /** @param {string} name @param {List} list */
+  constructor(name, list) {
+    this.name = name;
+    this.order = natural(name);
+    this.list = list;
+    this.box = h('input', { type: 'checkbox', aria: { label: `Select all in rack ${name}` }, onclick: () => list.selection.toggleAll(this.matching) });
+    this.frame = h('div.frame', { role: 'listbox', tabIndex: 0, aria: { label: `Rack ${name}`, multiselectable: 'true', describedby: 'rack-keys' } });
+    this.el = h('div.rack', { data: { rack: name } },
+      h('div.nameplate', null, this.box, h('h2', { title: name }, name), this.count = h('span.soft')), this.frame, this.remarks = h('p.warn'));
+  }
+
+  /** @param {Row[]} rows all of its machines */
+  take(rows) {
+    this.matching = rows.filter((r) => r.matches);
+    const revision = `${rows.length} ${rows.reduce((most, r) => Math.max(most, r.revision), 0)}`;
+    if (revision === this.#revision) return;
+    this.#revision = revision;
+    this.layout = layOutRack(rows);
+  }
+
+  /** Reserves its room. All racks span the same units, so that they line up. @param {number} low @param {number} high */
+  size(low, high) {
+    const { slots, loose } = this.layout;
+    this.top = high;
+    this.height = slots.length ? high - low + 1 : 0;
+    this.loose = loose.filter((l) => l.row.matches).slice(0, mostLoose);
+    this.frame.style.setProperty('--units', this.height + this.loose.length);
+    this.#places = '';
+  }
+
+  /** The rows that can be selected, from the top down. */
+  get rows() { return [...this.layout.slots, ...this.loose].map((s) => s.row).filter((r) => r.matches); }
+
+  /** @param {number} now @param {boolean} tick @param {string} cursor */
+  paint(now, tick, cursor) {
+    const { selection, app } = this.list;
+    if (!this.#places) this.#draw();
+    for (const unit of this.units) {
+      if (unit.version < 0 || (!app.paused && (unit.version !== unit.row.version || (tick && unit.row.unseen)))) unit.patch(now);
+    }
+    if (this.#marked === selection.version + cursor) return;
+    this.#marked = selection.version + cursor;
+    selection.reflect(this.box, this.matching);
+    for (const { el, row } of this.units) {
+      setAttrs(el, { 'aria-selected': String(row.matches && selection.has(row)), 'aria-disabled': String(!row.matches) }).classList.toggle('cursor', row.key === cursor);
+    }
+    setAttrs(this.frame, { 'aria-activedescendant': this.frame.querySelector('.cursor')?.id ?? '' });
+  }
+
+  #draw() {
+    const { top, height, loose, layout: { slots } } = this;
+    this.#describe();
+    this.#places = [top, height, slots.map((s) => [s.row.key, s.low, s.high]), loose.map((l) => [l.row.key, l.why])].join();
+    if (this.#places === this.#drawn && this.units.every((u) => this.list.app.store.rows.get(u.row.key) === u.row)) return;
+    this.#drawn = this.#places;
+    this.#marked = '';
+    this.units = [
+      ...slots.map(({ row, low, high, lane, lanes }) => new Unit(row,
+        (low === high ? `unit ${low}` : `units ${low} to ${high}`) + (lanes > 1 ? ' (shared)' : ''),
+        `${top - high + 1} / ${2 + lane * 12 / lanes} / span ${high - low + 1} / span ${12 / lanes}`, lanes > 1 ? 'shared' : 'whole')),
+      ...loose.map(({ row, why }, i) => new Unit(row, why, `${height + i + 1} / 1 / auto / -1`, 'loose')),
+    ];
+    const numbers = Array.from({ length: height }, (_, i) => top - i).join('\n');
+    this.frame.replaceChildren(h('span.rail', { aria: { hidden: 'true' } }, numbers), ...this.units.map((u) => u.el));
+  }
+
+  #describe() {
+    const { list, matching } = this, needs = matching.filter((r) => r.group === 'needs').length;
+    setText(this.count, needs ? `${needs} of ${matching.length} ${needs === 1 ? 'needs' : 'need'} you` : plural(matching.length, 'machine', 'machines'));
+    this.count.className = needs ? 'warn' : 'soft';
+    const shared = [...new Set(this.layout.slots.filter((s) => s.lane > 0).map((s) => s.high))].reverse();
+    const more = matching.length - this.rows.length, href = list.hash({ view: '', q: list.narrowed(labelFilter('rack', this.name)) });
+    keep(this.remarks, [shared, more, href], () => [
+      shared.length && `More than one machine in ${shared.length > 1 ? 'units' : 'unit'} ${shared.join(', ')}. `,
+      more && h('a', { href }, `${more.toLocaleString('en')} more without a place`),
+    ]);
+  }
+
+  erase() {
+    if (!this.units.length) return;
+    this.units = [];
+    this.#places = this.#drawn = '';
+    this.frame.replaceChildren();
+    this.frame.removeAttribute('aria-activedescendant');
+  }
+}
+
+export class Racks {
+  /** The key of the row that keys act on. */
+  cursor = '';
+  /** By name, in order. @type {Map<string, Rack>} */ #racks = new Map();
+
+  /** @param {import('./main.js').App} app @param {List} list */
+  constructor(app, list) {
+    this.app = app;
+    this.list = list;
+    this.nearby = new IntersectionObserver((entries) => {
+      for (const { target, isIntersecting } of entries) {
+        const rack = this.#rackAt(target);
+        if (rack?.el === target) rack.near = isIntersecting;
+      }
+      app.dirty();
+    }, { rootMargin: '200px' });
+    this.unracked = h('p.note');
+    this.hint = h('p.soft', { id: 'rack-keys' }, 'Click or Space selects, with Shift a range. Double-click or Enter opens. Arrow keys move.');
+    this.floor = h('div.floor', {
+      onclick: (/** @type {MouseEvent} */ e) => { if (this.#pointAt(e)) this.pick(e.shiftKey); },
+      ondblclick: (/** @type {MouseEvent} */ e) => { if (this.#pointAt(e)) app.go(`#/${this.cursor}`); },
+      onfocusin: (/** @type {FocusEvent} */ e) => this.#enter(e),
+      onkeydown: (/** @type {KeyboardEvent} */ e) => this.#key(e),
+    });
+    $('racks').append(this.unracked, this.floor, this.hint);
+  }
+
+  /** Follows a change of the list's lines. Machines that the filter hides keep their units, greyed out. */
+  arrange() {
+    const { list } = this, before = this.#racks, racks = [];
+    const byRack = groupBy(this.app.store.rows.values(), (r) => r.label('rack'));
+    let low = Infinity, high = 0;
+    for (const [name, rows] of byRack) {
+      if (!name || !rows.some((r) => r.matches)) continue;
+      const rack = before.get(name) ?? new Rack(name, list);
+      rack.take(rows);
+      racks.push(rack);
+      for (const slot of rack.layout.slots) {
+        low = Math.min(low, slot.low);
+        high = Math.max(high, slot.high);
+      }
+    }
+    this.#racks = new Map(racks.sort((a, b) => a.order < b.order ? -1 : 1).map((r) => [r.name, r]));
+    for (const rack of before.values()) {
+      if (this.#racks.has(rack.name)) continue;
+      this.nearby.unobserve(rack.el);
+      rack.el.remove();
+    }
+    racks.forEach((rack, i) => {
+      rack.size(low, high);
+      if (before.has(rack.name)) return;
+      if (i) racks[i - 1].el.after(rack.el); else this.floor.prepend(rack.el);
+      this.nearby.observe(rack.el);
+    });
+    if (!this.#current()?.rows.some((r) => r.key === this.cursor)) this.cursor = '';
+    this.hint.hidden = !racks.length;
+    this.#explain(byRack.get('')?.filter((r) => r.matches).length ?? 0);
+  }
+
+  /** @param {number} n machines that are in no rack */
+  #explain(n) {
+    const href = this.list.hash({ view: '', q: this.list.narrowed('-rack=*') });
+    this.unracked.hidden = !n;
+    keep(this.unracked, [n, href], () => [h('a', { href }, plural(n, 'machine is in no rack', 'machines are in no rack')),
+      '. Labels give a machine its place: rack=r7, unit=12 and, if it takes several units, height=2.']);
+  }
+
+  /** @param {import('./columns.js').Context} context @param {boolean} tick */
+  paint({ now }, tick) {
+    const current = this.#current();
+    for (const rack of this.#racks.values()) {
+      if (rack.near || rack === current) rack.paint(now, tick, this.cursor); else rack.erase();
+    }
+  }
+
+  onScreen() { return [...this.#racks.values()].flatMap((r) => r.units).map((u) => u.row).filter((r) => r.working); }
+
+  #current() { return this.#racks.get(this.app.store.rows.get(this.cursor)?.label('rack') ?? ''); }
+
+  /** @param {any} el */
+  #rackAt(el) { return this.#racks.get(el.closest('.rack')?.dataset.rack); }
+
+  /** Moves the cursor to the machine under the pointer, if there is one. @param {MouseEvent} e */
+  #pointAt(e) {
+    const key = /** @type {Element} */ (e.target).closest('[aria-disabled=false]')?.getAttribute('data-key');
+    this.cursor = key ?? this.cursor;
+    return Boolean(key);
+  }
+
+  /** @param {FocusEvent} e */
+  #enter(e) {
+    const rack = this.#rackAt(e.target);
+    if (rack && rack !== this.#current()) this.cursor = rack.rows[0].key;
+    this.app.dirty();
+  }
+
+  /** The keys that the table does not have. @param {KeyboardEvent} e */
+  #key(e) {
+    const rack = this.#current();
+    if (!rack || e.target !== rack.frame || e.altKey || e.metaKey) return;
+    if (e.key === 'Enter') this.app.go(`#/${this.cursor}`);
+    if (e.key !== 'ArrowLeft' && e.key !== 'ArrowRight') return;
+    e.preventDefault();
+    const racks = [...this.#racks.values()], next = racks[racks.indexOf(rack) + (e.key === 'ArrowLeft' ? -1 : 1)];
+    if (!next) return;
+    const unit = rack.layout.slots.find((s) => s.row.key === this.cursor)?.high ?? -1;
+    this.#goTo(next.layout.slots.find((s) => s.row.matches && s.low <= unit)?.row ?? next.rows[next.rows.length - 1]);
+  }
+
+  /** Ticks or unticks the machine at the cursor. @param {boolean} range */
+  pick(range) {
+    const row = this.app.store.rows.get(this.cursor);
+    if (row) this.list.selection.toggle(row, range ? [...this.#racks.values()].flatMap((r) => r.rows) : []);
+  }
+
+  /** Moves the cursor within its rack. @param {number} by @param {boolean} select the machines on the way */
+  move(by, select) {
+    const rack = this.#current() ?? this.#rackAt(document.activeElement) ?? [...this.#racks.values()][0];
+    if (!rack) return;
+    const { rows } = rack, from = Math.max(0, rows.findIndex((r) => r.key === this.cursor));
+    const to = document.activeElement === rack.frame ? Math.max(0, Math.min(rows.length - 1, from + by)) : from;
+    if (select) this.list.selection.set(between(rows, from, to), true);
+    this.#goTo(rows[to]);
+  }
+
+  /** @param {Row} row */
+  #goTo(row) {
+    this.cursor = row.key;
+    this.list.paint(false);
+    this.focusCursor();
+    $(`unit-${row.key}`)?.scrollIntoView({ block: 'nearest' });
+  }
+
+  focusCursor() { this.#current()?.frame.focus({ preventScroll: true }); }
+}

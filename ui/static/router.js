@@ -1,0 +1,66 @@
+// Addresses: #/ is the list, with its filter, order, grouping and view; #/PLACE/ID is a page.
+
+import { $ } from './columns.js';
+
+/** For each place: its module, the tab that it belongs to, and its title unless the page has one. */
+const places = new Map([
+  ['m', ['machine', 'fleet', 'Machine']],
+  ['t', ['machine', 'fleet', 'Task']],
+  ['b', ['batch', 'fleet', 'Batch']],
+  ['images', ['images', 'images', 'Images']],
+  ['presets', ['presets', 'presets', 'Presets']],
+  ['network', ['network', 'network', 'Network']],
+  ['w', ['unknown', 'network', 'Unknown machine']],
+  ['c', ['cluster', 'c', 'Cluster']],
+  ['doctor', ['doctor', 'c', 'Checks']],
+  ['a', ['audit', 'a', 'Audit']],
+  ['u', ['access', '', 'Access']],
+]);
+
+export class Router {
+  /** "list", or the hash of the page. */
+  here = '';
+  #title = '';
+  #scrolled = 0;
+
+  /** @param {import('./main.js').App} app */
+  constructor(app) {
+    this.app = app;
+    history.scrollRestoration = 'manual';
+    // Opening a login link in this tab changes nothing but the hash.
+    addEventListener('hashchange', () => { if (location.hash.startsWith('#login=')) location.reload(); else this.route(); });
+  }
+
+  /** @returns {string} */
+  get title() { return this.here === 'list' ? this.app.list.title : this.app.page?.title || this.#title; }
+
+  async route() {
+    if (document.body.dataset.link === 'signed-out') return;
+    const { app } = this, from = this.here;
+    const [path, search] = location.hash.split(/\?(.*)/);
+    const [, place = '', id = ''] = path.split('/');
+    const [name, tab, title] = places.get(place) ?? ['', 'fleet', ''];
+    for (const a of document.querySelectorAll('.places a')) {
+      if (a.getAttribute('data-place') === tab) a.setAttribute('aria-current', 'page'); else a.removeAttribute('aria-current');
+    }
+    const here = this.here = name ? location.hash : 'list';
+    this.#title = title;
+    if (from === 'list') this.#scrolled = scrollY;
+    app.page?.leave?.();
+    app.page = null;
+    $('page').replaceChildren();
+    $('fleet').hidden = Boolean(name);
+    app.dirty();
+    if (!name) {
+      app.list.show(new URLSearchParams(search));
+      if (from && from !== 'list') app.list.comeBack(this.#scrolled);
+      return;
+    }
+    scrollTo(0, 0);
+    const module = await app.load(name);
+    if (!module || this.here !== here || app.page) return;
+    app.page = new module.Page($('page'), app, decodeURIComponent(id), place);
+    $('main').focus({ preventScroll: true });
+    app.dirty();
+  }
+}
