@@ -2,6 +2,7 @@
 //   go test -tags browser -count=1 ./ui -run Dashboard -script 'look.mjs DIR [NAME,NAME]'
 import { mkdir } from 'node:fs/promises';
 import { launch } from './browser.mjs';
+import { furnish } from './furnish.mjs';
 import { startNode, unknown } from './node.mjs';
 
 const dir = process.argv[2] ?? 'shots';
@@ -25,10 +26,15 @@ const silent = (p, n) => n.run('peer-down');
 const cutOff = (p, n) => n.run('cut-off');
 const stalls = (p, n) => n.stallTwo();
 const stalledPage = async (p, n) => { await stalls(p, n); await p.reload(); await p.waitForSelector('.stalled:visible'); };
+const racked = (p, n) => furnish(n);
+const picked = async (p, n) => { await furnish(n); await p.click('tr[data-key] input >> nth=1'); await p.click('tr[data-key] input >> nth=3', { modifiers: ['Shift'] }); await p.mouse.move(0, 0); };
+const racks = { hash: '#/?view=racks', machines: 72, then: racked };
 const only = process.argv[3];
 const shots = {
   fleet: {}, 'fleet-dark': { scheme: 'dark' }, 'fleet-1000': { machines: 1000 }, 'fleet-320': { width: 320, height: 640 }, 'fleet-900': { width: 900 },
   'fleet-730': { width: 730 }, 'fleet-1110': { width: 1110 }, 'fleet-1500': { width: 1500 },
+  labels: { then: racked }, selection: { then: picked, scheme: 'dark', hash: '#/?group=rack' }, 'selection-320': { then: picked, width: 320, height: 900 }, 'labels-910': { then: racked, width: 910 },
+  racks, 'racks-dark': { ...racks, scheme: 'dark' }, 'racks-320': { ...racks, width: 320 },
   empty: { machines: 0 },
   lost: { then: async (p, n) => { await n.run('offline'); await p.waitForTimeout(1500); } },
   machine: { hash: '#/m/m-3', height: 1500 }, 'machine-dark': { hash: '#/m/m-4', scheme: 'dark', height: 1500 }, 'machine-320': { hash: '#/m/m-4', width: 320, height: 1400 },

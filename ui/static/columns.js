@@ -105,8 +105,8 @@ function statusCell(td) {
   };
 }
 
-/** The filter that finds a label. @param {string} key @param {string} v */
-export const labelFilter = (key, v) => `${key}=${/^[\w.-]+$/.test(v) ? v : JSON.stringify(v)}`;
+/** The filter that finds a label, quoted as in a shell. @param {string} key @param {string} v */
+export const labelFilter = (key, v) => `${key}=${/^[\w.-]+$/.test(v) ? v : `"${v.replaceAll('"', `"'"'"`)}"`}`;
 
 /** @param {HTMLElement} td @returns {(row: Row) => void} */
 function labelsCell(td) {

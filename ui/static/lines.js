@@ -25,18 +25,26 @@ export class Lines {
   rows = [];
   /** The same with their headings. @type {(Row|Heading)[]} */
   items = [];
+  filter = parse('');
   #revision = 0;
+  #checked = false;
 
   /** A store's rows serve one Lines at a time. @param {Look} look */
   constructor({ q = '', sort = '', group = '' }) {
-    this.filter = parse(q);
+    this.query = q;
     this.direction = sort.startsWith('-') ? -1 : 1;
     this.sortKey = columns.find((c) => c.id === sort.replace(/^-/, ''))?.order;
     this.label = group;
   }
 
-  /** @param {Map<string, Row>} all */
-  update(all) {
+  /** @param {Map<string, Row>} all @param {boolean} complete the whole fleet has arrived */
+  update(all, complete = true) {
+    if (this.query && !this.#checked) {
+      // Whether an exclusion is misspelled depends on the fleet.
+      this.filter = parse(this.query, complete ? all.values() : []);
+      this.#checked = complete && !this.filter.problem;
+      this.#revision = 0;
+    }
     const rows = this.rows.filter((r) => r.revision <= this.#revision && all.get(r.key) === r);
     for (const row of all.values()) {
       if (row.revision <= this.#revision) continue;

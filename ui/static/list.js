@@ -73,7 +73,6 @@ export class List {
     this.app.listHash = this.hash({});
     this.lines = new Lines(this.look);
     if ($('q').value.trim() !== q) $('q').value = q;
-    setText($('q-problem'), this.lines.filter.problem ?? '');
     setAttrs($('as-list'), { href: this.hash({ view: '' }), 'aria-current': String(!this.look.view) });
     setAttrs($('as-racks'), { href: this.hash({ view: 'racks' }), 'aria-current': String(Boolean(this.look.view)) });
     if (!this.view) this.#loadRacks();
@@ -145,8 +144,10 @@ export class List {
   }
 
   #order() {
-    this.#ordered = this.app.store.shape;
-    const none = !this.lines.update(this.app.store.rows).rows.length;
+    const { store } = this.app;
+    this.#ordered = store.shape;
+    const none = !this.lines.update(store.rows, store.known).rows.length;
+    setText($('q-problem'), this.lines.filter.problem);
     $('table').hidden = none || Boolean(this.look.view);
     $('racks').hidden = none || !this.look.view;
     $('empty').hidden = !none;
@@ -164,7 +165,7 @@ export class List {
 
   #empty() {
     if ($('empty').hidden) return;
-    const { store, why, listHash } = this.app, loading = !store.known || this.#ordered !== store.shape && !this.look.q;
+    const { store, why, listHash } = this.app, loading = !store.known;
     keep($('empty'), [loading, listHash, why()], () => {
       if (loading) return h('p', null, text.empty.loading);
       if (this.look.q) return [h('p', null, 'No machine matches this filter.'), h('a', { href: this.hash({ q: '' }) }, 'Clear the filter')];

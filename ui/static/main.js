@@ -41,6 +41,8 @@ export class App {
   /** @param {string} hash */
   go = (hash) => { location.hash = hash; };
 
+  clearSelection() { this.list.selection.clear(); }
+
   /** Nothing can be decided, and not only for the moment that an election takes. */
   get cutOff() { return Boolean(this.store.cluster?.problem && !this.store.cluster.quorum); }
 

@@ -206,7 +206,7 @@ export class Racks {
 
   /** @param {number} n machines that are in no rack */
   #explain(n) {
-    const href = this.list.hash({ view: '', q: this.list.narrowed('-rack=*') });
+    const { list } = this, href = list.hash({ view: '', q: this.#racks.size ? list.narrowed('-rack=*') : list.look.q });
     this.unracked.hidden = !n;
     keep(this.unracked, [n, href], () => [h('a', { href }, plural(n, 'machine is in no rack', 'machines are in no rack')),
       '. Labels give a machine its place: rack=r7, unit=12 and, if it takes several units, height=2.']);

@@ -1,6 +1,6 @@
 // One entry of the machine list, and what follows from the node's views of it. No DOM.
 
-import { span, when } from './text.js';
+import { localTimes, span, when } from './text.js';
 
 export const phases = ['expected', 'discovered', 'waiting', 'queued', 'erasing', 'installing', 'installed', 'failed', 'lost'];
 
@@ -47,7 +47,7 @@ export class Row {
   }
 
   /** @returns {string} */
-  get says() { return this.question || (this.machine ?? this.task)?.phase_text || ''; }
+  get says() { return this.question || localTimes((this.machine ?? this.task)?.phase_text ?? '', Date.now()); }
   /** @returns {string} */
   get question() { return this.machine?.question ?? ''; }
   /** @returns {{text: string, hint: string}|null} */
