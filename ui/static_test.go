@@ -11,7 +11,7 @@ import (
 // What a browser may load before the fleet is on the screen.
 const (
 	firstLoadBytes    = 60_000 // of bodies, as they are sent to a browser that takes gzip
-	firstLoadRequests = 7      // the socket is one more
+	firstLoadRequests = 20     // all named by the page itself; the socket is one more
 )
 
 var (

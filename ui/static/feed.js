@@ -1,73 +1,11 @@
 // @ts-check
 // What the page hears and knows: one socket is the only input, and a store keeps
-// machines and tasks as the node last sent them, joined into rows, searched,
-// counted and put in order. No DOM, so that Node tests it. The node decides
+// machines and tasks as the node last sent them, joined into rows.
+// No DOM, so that Node tests it. The node decides
 // phases and actions; nothing here knows a rule of the fleet.
 
-import { byUrgency, columns, compare } from './columns.js';
-import { text, when } from './text.js';
-
-export const phases = ['expected', 'discovered', 'waiting', 'queued', 'erasing', 'installing', 'installed', 'failed', 'lost'];
-const groups = ['needs', 'fresh', 'working', 'rest'];
-const groupOf = {
-  waiting: 'needs', failed: 'needs', lost: 'needs', discovered: 'fresh',
-  queued: 'working', erasing: 'working', installing: 'working', installed: 'rest',
-};
-/** What one press of the row's button does, the first that the node allows. */
-const primary = ['release', 'resolve', 'settle', 'approve', 'retry', 'install'];
-const searchable = columns.filter((c) => c.search);
-
-/** One line of the fleet: a machine with its task, or a task whose machine has not been seen. */
-export class Row {
-  /** @param {string} key "m/ID" or "t/ID" */
-  constructor(key) {
-    this.key = key;
-    /** @type {any} */ this.machine = null;
-    /** @type {any} */ this.task = null;
-    this.version = 0;
-    this.name = '';
-    this.phase = 'discovered';
-    this.group = 'rest';
-    this.words = '';
-  }
-
-  /** Works out what follows from the two views. */
-  derive() {
-    const m = this.machine, t = this.task;
-    this.version++;
-    this.name = m?.name || t?.network_config?.hostname || text.newMachineName(t?.target_mac ?? '');
-    this.phase = (m ?? t).phase;
-    this.group = this.question || this.stall ? 'needs' : groupOf[this.phase] ?? 'rest';
-    this.words = [...searchable.map((c) => c.search(this)), m?.ids?.uuid,
-      m?.summary?.vendor, m?.summary?.product, this.key.slice(2), t?.id].filter(Boolean).join('\n').toLowerCase();
-  }
-
-  get says() { return this.question || (this.machine ?? this.task)?.phase_text || ''; }
-  get question() { return this.machine?.question ?? ''; }
-  /** Why it is stalled, or null. @returns {any} */
-  get stall() { return (this.machine ?? this.task)?.stall ?? null; }
-  get mac() { return this.task?.target_mac || this.machine?.ids?.macs?.[0] || ''; }
-  get ip() { return this.machine ? this.machine.assigned?.[this.mac] || this.machine.addresses?.[this.mac] || this.machine.agent_ip || '' : ''; }
-  get image() { return (this.working || this.task?.phase === 'waiting' ? this.task?.image : '') || this.machine?.installed?.image || this.task?.image || ''; }
-  get working() { return this.phase === 'installing' || this.phase === 'erasing'; }
-  get percent() { return this.task?.progress?.percentage ?? 0; }
-  /** How full the bar is, or null for none. A disk that is written stays full until its system comes up. */
-  get bar() { return this.working ? this.percent : this.task?.status === 'completed' && !this.task.came_up ? 100 : null; }
-  /** Megabits a second, while there are any. */
-  get speed() { return this.phase === 'installing' ? this.task?.progress?.details?.speed_mbps ?? 0 : 0; }
-  get seen() { return this.machine ? latest(this.machine.contact_at, this.machine.reported_at) : when(this.task?.created_at); }
-  /** What a person may do, as the node says, without duplicates. @returns {string[]} */
-  get actions() { return [...new Set([...(this.task?.actions ?? []), ...(this.machine?.actions ?? [])])]; }
-  get primary() { return primary.find((a) => this.actions.includes(a)) ?? ''; }
-  /** The button in the table: a system that runs is not one slip away from being installed again. */
-  get button() { return this.phase === 'installed' ? '' : this.primary; }
-}
-
-/** @param {...(string|undefined)} times */
-function latest(...times) {
-  const known = times.map(when).filter((n) => !Number.isNaN(n));
-  return known.length ? Math.max(...known) : NaN;
-}
+import { Row } from './row.js';
+import { when } from './text.js';
 
 export class Store extends EventTarget {
   constructor(now = Date.now) {
@@ -227,89 +165,8 @@ export class Store extends EventTarget {
     if (this.rows.delete(`m/${id}`)) this.shape++;
   }
 
-  /** How many rows are in each phase, and how many want a person. */
-  counts() {
-    /** @type {Record<string, number>} */
-    const n = { all: this.rows.size, needs: 0 };
-    for (const p of phases) n[p] = 0;
-    for (const r of this.rows.values()) {
-      n[r.phase]++;
-      if (r.group === 'needs') n.needs++;
-    }
-    return n;
-  }
-
-  /** Installs that run now and the bytes a second they draw together. */
-  load() {
-    let running = 0, mbps = 0;
-    for (const r of this.rows.values()) {
-      if (!r.working) continue;
-      running++;
-      mbps += r.speed;
-    }
-    return { running, bps: mbps * 125000 };
-  }
-
   /** The row of a machine or task id. @param {string} id */
   find(id) { return this.rows.get(`m/${id}`) ?? this.rows.get(`t/${id}`) ?? null; }
-
-  /**
-   * The lines of the table in order: rows that match, and with the default
-   * order a heading before each group.
-   * @param {string} query @param {string} sort "" or the id of a column; a leading "-" reverses it
-   * @returns {(Row|{group:string, n:number})[]}
-   */
-  lines(query, sort) {
-    const match = matcher(query);
-    const rows = [...this.rows.values()].filter(match);
-    const down = sort.startsWith('-');
-    const key = down ? sort.slice(1) : sort;
-    const by = columns.find((c) => c.id === key)?.order;
-    if (by) {
-      rows.sort((a, b) => (down ? -1 : 1) * by(a, b) || compare(a.name, b.name));
-      return rows;
-    }
-    rows.sort((a, b) => groups.indexOf(a.group) - groups.indexOf(b.group) || byUrgency(a, b) || compare(a.name, b.name) || compare(a.key, b.key));
-    const out = [];
-    let head = null;
-    for (const r of rows) {
-      if (r.group !== head?.group) out.push(head = { group: r.group, n: 0 });
-      head.n++;
-      out.push(r);
-    }
-    return out;
-  }
-}
-
-/** @type {Record<string, (r: Row, v: string) => boolean>} */
-const fields = {
-  ...Object.fromEntries(searchable.map((c) => [c.id, (r, v) => c.search(r).toLowerCase().includes(v)])),
-  state: (r, v) => r.phase === v,
-  needs: (r) => r.group === 'needs',
-  is: (r, v) => v === 'stalled' && Boolean(r.stall),
-  vendor: (r, v) => `${r.machine?.summary?.vendor} ${r.machine?.summary?.product}`.toLowerCase().includes(v),
-  region: (r, v) => (r.machine ?? r.task)?.region_id === v,
-  task: (r, v) => r.task?.id === v,
-};
-
-/**
- * Turns a search into a test of rows. Words are joined by and; "field:value"
- * looks in one field, "state:a,b" takes either, "-word" excludes.
- * @param {string} query @returns {(r: Row) => boolean}
- */
-export function matcher(query) {
-  const tests = query.toLowerCase().split(/\s+/).filter(Boolean).map((word) => {
-    const not = word.length > 1 && word.startsWith('-');
-    const w = not ? word.slice(1) : word;
-    const colon = w.indexOf(':');
-    const field = colon > 0 ? fields[w.slice(0, colon)] : undefined;
-    const value = w.slice(colon + 1);
-    const test = field
-      ? (/** @type {Row} */ r) => !value || value.split(',').some((v) => v && field(r, v))
-      : (/** @type {Row} */ r) => r.words.includes(w);
-    return not ? (/** @type {Row} */ r) => !test(r) : test;
-  });
-  return (r) => tests.every((t) => t(r));
 }
 
 /** Waits before the n-th new attempt, in ms: 0.5 s doubling to 15 s, half of it random. @param {number} n */

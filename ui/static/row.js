@@ -1,6 +1,6 @@
 // One entry of the machine list, and what follows from the node's views of it. No DOM.
 
-import { localTimes, span, when } from './text.js';
+import { localTimes, span, text, when } from './text.js';
 
 export const phases = ['expected', 'discovered', 'waiting', 'queued', 'erasing', 'installing', 'installed', 'failed', 'lost'];
 
@@ -40,8 +40,7 @@ export class Row {
     const m = this.machine, t = this.task;
     this.version++;
     this.revision = ++Row.revision;
-    // The MACs of one delivery differ only at the end.
-    this.name = m?.name || t?.network_config?.hostname || `…${this.mac.slice(-9)}`;
+    this.name = m?.name || t?.network_config?.hostname || text.newMachineName(this.mac);
     this.phase = (m ?? t).phase;
     this.group = this.question || this.stall ? 'needs' : groupOf[this.phase] ?? 'rest';
   }

@@ -19,9 +19,6 @@ export const text = {
     failed: 'stopped with an error',
     lost: 'its agent is not responding',
   },
-  group: {
-    needs: 'Needs you', fresh: 'New machines', working: 'In progress', rest: 'Installed and idle', all: 'Machines',
-  },
   action: {
     install: 'Install…', approve: 'Review…', reject: 'Reject', retry: 'Retry', cancel: 'Cancel task',
     delete: 'Delete task', forget: 'Forget machine', resolve: 'Resolve…',
@@ -93,24 +90,16 @@ export const text = {
   },
   activity: { title: 'Network activity', machine: 'Machine', address: 'Address', last: 'Last event', ago: 'Age', none: 'No machine has been seen on the network since this node started.', unknown: 'No agent has reported from it yet.' },
   paused: 'Updates paused',
-  all: 'All',
-  /** @param {number} n @param {number} of */
-  shown: (n, of) => n === of ? plural(n, 'row', 'rows') : `${n} of ${plural(of, 'row', 'rows')}`,
   /** @param {number} n @param {number} bps bytes a second */
   working: (n, bps) => n === 0 ? '' : `${plural(n, 'install', 'installs')} running` + (bps > 0 ? `, ${bytes(bps)}/s in total` : ''),
   newMachineName: (/** @type {string} */ mac) => `…${mac.slice(-9)} (not seen yet)`,
   empty: {
     loading: 'Loading…',
-    nothing: 'No machine has asked to boot yet.',
     nothingHow: [
       'Connect a machine to the network this node serves and switch it on.',
       'In its firmware setup, set it to boot from the network (PXE or HTTP, IPv4) at least once.',
       'It appears here a few seconds after the agent has scanned its disks. Nothing is ever erased before you say so.',
     ],
-    nothingWatch: 'Watch network activity',
-    nothingTask: 'Or prepare an install for a known MAC address',
-    noMatch: 'Nothing matches this search.',
-    clear: 'Clear the search',
     images: 'No images yet. Use a bootable disk image, just as its publisher ships it.',
     imagesHow: 'Add one above, or on the node: lpmos image import FILE',
     network: 'No requests since this node started.',
@@ -121,15 +110,12 @@ export const text = {
   },
   keys: [
     ['/', 'search'], ['j  k', 'next, previous row'], ['Enter', 'open the machine'], ['a', 'review, approve or install'],
-    ['r', 'retry'], ['n', 'new install'], ['p', 'pause or resume updates'], ['g then m  i  n  c  a  u', 'go to machines, images, network, cluster, audit, users'],
+    ['x', 'select; with Shift, a range'], ['*', 'select all that match'], ['i', 'install the selection'], ['v', 'list or racks'],
+    ['r', 'retry'], ['n', 'new install'], ['p', 'pause or resume updates'], ['g then m  i  p  n  c  a  u', 'go to machines, images, presets, network, cluster, audit, users'],
     ['?', 'this help'], ['Esc', 'back'],
   ],
-  filterHelp: 'Words match names, serials, MACs, addresses and images. state:waiting, mac:52:54, image:debian-12, vendor:dell, needs:you, is:stalled narrow it; a leading minus excludes.',
+  filterHelp: 'Words match names, labels, serials, MACs, addresses and images. role=worker, rack=r7,r8, name=web-*, state:waiting, disk:S4EV and is:stalled narrow it; a leading minus excludes.',
   live: {
-    /** @param {string} name @param {string} phase @param {string} why */
-    one: (name, phase, why) => `${name}: ${phase}${why ? `, ${why}` : ''}.`,
-    /** @param {number} n */
-    waiting: (n) => `${plural(n, 'machine is waiting', 'machines are waiting')} for you.`,
     lostLink: 'The connection to the node is lost.',
     gotLink: 'Connected again.',
     decides: 'The cluster accepts changes again.',

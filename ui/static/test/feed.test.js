@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { backoff, matcher, Socket, Store } from '../feed.js';
+import { backoff, Socket, Store } from '../feed.js';
+import { tally } from '../lines.js';
 
 // The same files the Go tests of the API write: one difference shows both ends.
 const fixture = (name) => JSON.parse(readFileSync(new URL(`fixtures/${name}.json`, import.meta.url), 'utf8'));
@@ -11,7 +12,6 @@ const filled = () => {
   return s;
 };
 const rowOf = (s, name) => [...s.rows.values()].find((r) => r.name === name);
-const names = (s, q, sort = '') => s.lines(q, sort).filter((l) => l.key).map((l) => l.name);
 
 test('every machine is a row, and so is a task whose machine has not been seen', () => {
   const snap = fixture('snapshot'), s = filled();
@@ -24,38 +24,12 @@ test('every machine is a row, and so is a task whose machine has not been seen',
 test('the counters agree with the node', () => {
   const s = filled();
   const { stats, tasks } = fixture('snapshot');
-  const n = s.counts();
+  const n = tally(s.rows).counts;
   for (const [phase, count] of Object.entries(stats.machines)) {
     const lone = tasks.filter((t) => !t.machine_id && t.phase === phase).length;
     assert.equal(n[phase], count + lone, phase);
   }
   assert.equal(n.needs, stats.needs_you);
-});
-
-test('what needs a person comes first', () => {
-  const heads = filled().lines('', '').filter((l) => !l.key);
-  assert.deepEqual(heads.map((x) => x.group), ['needs', 'fresh', 'working', 'rest']);
-  assert.equal(heads.reduce((sum, x) => sum + x.n, 0), filled().rows.size);
-});
-
-test('the search looks where it is told', () => {
-  const s = filled();
-  const waiting = names(s, 'state:waiting');
-  assert.ok(waiting.length > 0 && waiting.every((n) => rowOf(s, n).phase === 'waiting'));
-  assert.deepEqual(names(s, 'STATE:waiting,failed').length, s.counts().waiting + s.counts().failed);
-  assert.deepEqual(names(s, 'web-1'), ['web-1']);
-  assert.deepEqual(names(s, '52:54:00:12:00:01').map((n) => rowOf(s, n).machine.id), ['m-01']);
-  assert.deepEqual(names(s, 'mac:52:54:00:12:00:01').length, 1);
-  assert.equal(names(s, '-state:waiting').length, s.rows.size - waiting.length);
-  assert.equal(names(s, 'needs:you').length, s.counts().needs);
-  assert.deepEqual(names(s, 'no such machine'), []);
-  assert.equal(names(s, 'state:').length, s.rows.size, 'a half-typed filter hides nothing');
-  assert.ok(matcher('<img src=x>')({ words: 'a <img src=x> b' }));
-});
-
-test('sorting turns round', () => {
-  const s = filled();
-  assert.deepEqual(names(s, '', 'name'), names(s, '', '-name').reverse());
 });
 
 test('progress touches one row and no order', () => {
