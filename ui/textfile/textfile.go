@@ -46,6 +46,10 @@ func Decode(name string, data []byte) (string, error) {
 	if len(data) > Limit {
 		return "", tooLong(name)
 	}
+	return decode(name, data)
+}
+
+func decode(name string, data []byte) (string, error) {
 	if kind := binaryKind(data); kind != "" {
 		return "", fmt.Errorf("%s is %s, not plain text", name, kind)
 	}

@@ -1,0 +1,122 @@
+package hostlist
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"unicode"
+)
+
+// column is the meaning of a column's name.
+type column struct {
+	field string // as in Host's JSON, or "netmask", "label" or "secret"; empty if unknown
+	label string // the key, if it is or may become a label
+	rank  int    // of several columns for one field, the lowest counts
+}
+
+// knownColumns is keyed by lower-case letters and digits alone, so "MAC Address" finds macaddress.
+var knownColumns = func() map[string]column {
+	known := map[string]column{}
+	for field, names := range map[string]string{
+		"name":           "hostname name fqdn dnsname host machinename servername nodename devicename computername systemname rechnername machine server node nom nombre",
+		"macs":           "pxemac pxemacaddress bootmac bootmacaddress bootinterfacemacaddress mac macs macaddress macaddresses idsmacs hwaddress hwaddr hardwareaddress hardwareethernet ethernetaddress physicaladdress adressemac",
+		"serial":         "servicetag svctag systemserial systemserialnumber systemsn serial serialnumber serialno serialnum sn idsserial hardwareinfosystemserial seriennummer numérodesérie",
+		"address":        "ipv4 ipv4address primaryip4 primaryipv4 primaryip4address ip ipaddress ipaddr primaryip staticip hostip fixedaddress ipadresse adresseip address",
+		"netmask":        "netmask subnetmask mask prefixlength prefixlen prefix cidr subnet netzmaske subnetzmaske",
+		"gateway":        "gateway defaultgateway gateway4 gw router routers",
+		"dns":            "dns dnsserver dnsservers nameserver nameservers domainnameservers dns1 primarydns dns2 secondarydns dns3",
+		"disk":           "installdisk bootdisk rootdisk osdisk disk",
+		"labels":         "labels label tags tagnames",
+		"note":           "note notes description comment comments remark remarks bemerkung kommentar",
+		"out_of_service": "outofservice",
+		"bmc":            "poweraddress powerparameterspoweraddress",
+		"bmc_user":       "poweruser powerparameterspoweruser",
+
+		"label rack":     "rack rackname cabinet",
+		"label unit":     "unit rackunit u ru positionu uposition rackposition position",
+		"label role":     "role rolename devicerole devicerolename",
+		"label row":      "row",
+		"label room":     "room",
+		"label site":     "site sitename datacenter",
+		"label location": "location locationname",
+		"label zone":     "zone zonename",
+		"label pool":     "pool poolname resourcepool",
+	} {
+		field, label, _ := strings.Cut(field, " ")
+		for rank, name := range strings.Fields(names) {
+			known[name] = column{field, label, rank}
+		}
+	}
+	return known
+}()
+
+const bmcNames = `^(bmc|ipmi|idrac|drac|ilo|imm|xcc|cimc|redfish|oob)`
+
+var (
+	secretColumn  = regexp.MustCompile(`passw|passphrase|passcode|pwd|pswd|kennwort|motdepasse|contraseña|secret|token|credential|(api|private|license)key|(pass|pw)\d*$`)
+	bmcColumn     = regexp.MustCompile(bmcNames + `(ip|ipv4|host|hostname|url)?(addr|address)?$`)
+	bmcUserColumn = regexp.MustCompile(bmcNames + `(user|username|login)$`)
+	// Delivery lists number the cards: "NIC1 MAC", "MAC Address 2". A BMC's MAC is not among them.
+	cardColumn = regexp.MustCompile(`^(embedded|onboard|integrated|primary|host|nic|lom|lan|ethernet|eth|eno|port|\d)*mac(addr|address|adresse)?(nic|lom|lan|eth|eno|port|\d)*$`)
+	notInKey   = regexp.MustCompile(`[^a-z0-9._]+`)
+)
+
+func columnNamed(name string) column {
+	name = strings.ToLower(name)
+	for _, prefix := range []string{"label:", "label.", "labels."} {
+		if key, ok := strings.CutPrefix(name, prefix); ok {
+			return column{field: "label", label: strings.TrimSpace(key)}
+		}
+	}
+	plain := strings.Map(func(r rune) rune {
+		if unicode.IsLetter(r) || unicode.IsDigit(r) {
+			return r
+		}
+		return -1
+	}, name)
+	switch c, known := knownColumns[plain]; {
+	case known:
+		return c
+	case secretColumn.MatchString(plain):
+		return column{field: "secret"}
+	case bmcColumn.MatchString(plain):
+		return column{field: "bmc"}
+	case bmcUserColumn.MatchString(plain):
+		return column{field: "bmc_user"}
+	case cardColumn.MatchString(plain):
+		return column{field: "macs", rank: len(knownColumns)}
+	}
+	return column{label: labelKey(name)}
+}
+
+// labelKey makes a key of a column's or tag's name: "Asset Tag" becomes asset-tag.
+func labelKey(name string) string {
+	return strings.Trim(notInKey.ReplaceAllString(strings.ToLower(name), "-"), "-._")
+}
+
+func (c column) identifies() bool {
+	return c.field == "name" || c.field == "macs" || c.field == "serial"
+}
+
+// column is columnNamed, and reports what will be left out when it first sees a name.
+func (r *reader) column(name string) column {
+	c, seen := r.columns[name]
+	if seen {
+		return c
+	}
+	switch c = columnNamed(name); c.field {
+	case "secret":
+		r.warn("column %.60q was left out: passwords and other secrets are never stored", name)
+	case "":
+		if len(r.UnknownColumns) < maxColumns {
+			r.UnknownColumns = append(r.UnknownColumns, fmt.Sprintf("%.80s", name))
+		}
+		if r.unknownAsLabels && c.label != "" {
+			c.field, c.rank = "label", len(knownColumns)
+		} else if r.unknownAsLabels {
+			r.warn("column %.60q was left out: to become a label, its name needs letters from a to z", name)
+		}
+	}
+	r.columns[name] = c
+	return c
+}

@@ -1,0 +1,130 @@
+package hostlist
+
+import (
+	"fmt"
+	"iter"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// encoding/csv is not used for reading: after an unclosed quote, it swallows the rows that follow.
+
+// separators, in order of preference. Two spaces stand for aligned columns whose names contain one.
+var separators = []string{",", ";", "\t", "|", "  ", " "}
+
+var sepLine = regexp.MustCompile(`(?i)^"?sep=([^"\n])"?[,;\t ]*\n`) // Excel's
+
+func (r *reader) readCSV(text string) error {
+	candidates := separators
+	if m := sepLine.FindStringSubmatch(text); m != nil {
+		candidates, text = append([]string{m[1]}, separators...), text[len(m[0])-1:]
+	}
+	var best layout
+	var sep string
+	for _, s := range candidates {
+		if s[0] == ' ' && best.header.asHeader() > 1 || s == "  " && len(best.sample) > 0 {
+			break // spaces are the last resort
+		}
+		if l := layoutOf(csvRecords(text, s)); l.score > best.score {
+			best, sep = l, s
+		}
+	}
+	if best.score == 0 {
+		return errNoTable
+	}
+	r.readTable(csvRecords(text, sep), best, sep[0] == ' ')
+	return nil
+}
+
+func isHeaderLine(line string) bool {
+	return !strings.Contains(line, ": ") && slices.ContainsFunc(separators[:4], func(sep string) bool {
+		return record{cells: strings.Split(line, sep)}.asHeader() > 1
+	})
+}
+
+func csvRecords(text, sep string) iter.Seq[record] {
+	return func(yield func(record) bool) {
+		for line, rest := 1, text; rest != ""; {
+			first, next, _ := strings.Cut(rest, "\n")
+			// A line of nothing but separators is empty, and one with dashes is a rule.
+			if strings.Trim(first, " \t,;|-+=:") != "" {
+				rec, after := splitRecord(rest, sep)
+				start, _, _ := strings.Cut(first, sep)
+				rec.line, rec.comment = line, isComment(trim(start))
+				if trim(start) == "#" && sep[0] != ' ' && !slices.ContainsFunc(rec.cells, isMACs) {
+					rec.comment = false // the header of a column that counts the rows
+				}
+				if rec.problem == "" && !rec.comment {
+					next = after
+				}
+				if (rec.filled() > 0 || rec.problem != "") && !yield(rec) {
+					return
+				}
+			}
+			line += strings.Count(rest[:len(rest)-len(next)], "\n")
+			rest = next
+		}
+	}
+}
+
+// splitRecord reads the record at the start of s.
+func splitRecord(s, sep string) (rec record, rest string) {
+	padding := " \t\u00a0"
+	if sep == "\t" {
+		padding = " \u00a0"
+	}
+	for len(rec.cells) < maxColumns {
+		s = strings.TrimLeft(s, padding)
+		if sep[0] == ' ' && (s == "" || s[0] == '\n') {
+			return rec, strings.TrimPrefix(s, "\n")
+		}
+		quoted, closed := "", true
+		isQuoted := strings.HasPrefix(s, `"`)
+		if isQuoted {
+			quoted, s, closed = cutQuoted(s[1:])
+		}
+		end := 0
+		for end < len(s) && s[end] != '\n' && !strings.HasPrefix(s[end:], sep) {
+			end++
+		}
+		if !closed || isQuoted && trim(s[:end]) != "" || swallowsRow(quoted, sep, len(rec.cells)) {
+			rec.problem = `a quotation mark is not closed at the end of the cell; close it, and write "" for one inside`
+			return rec, ""
+		}
+		rec.cells, s = append(rec.cells, trim(quoted+s[:end])), s[end:]
+		if s == "" || s[0] == '\n' {
+			return rec, strings.TrimPrefix(s, "\n")
+		}
+		s = s[len(sep):]
+	}
+	beyond, rest, _ := strings.Cut(s, "\n")
+	if strings.Trim(beyond, sep) != "" {
+		rec.problem = fmt.Sprintf("the row has more than %d columns; remove those that are not needed", maxColumns)
+	}
+	return rec, rest
+}
+
+// cutQuoted reads up to the closing quotation mark.
+func cutQuoted(s string) (text, rest string, closed bool) {
+	for i := 0; i < len(s); i++ {
+		if strings.HasPrefix(s[i:], `""`) {
+			i++
+		} else if s[i] == '"' {
+			return strings.ReplaceAll(s[:i], `""`, `"`), s[i+1:], true
+		}
+	}
+	return "", "", false
+}
+
+// swallowsRow recognises a quote that a stray mark in a later row happens to close, as in 19".
+func swallowsRow(quoted, sep string, cellsBefore int) bool {
+	_, later, _ := strings.Cut(quoted, "\n")
+	for line := range strings.Lines(later) {
+		cells := strings.SplitN(line, sep, maxColumns)
+		if len(cells) > cellsBefore && slices.ContainsFunc(cells, isMACs) && !isMACs(line) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,142 @@
+package hostlist
+
+import (
+	"bytes"
+	"encoding/csv"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// File is an exported list.
+type File struct {
+	Name, ContentType string
+	Data              []byte
+}
+
+const plainText = "text/plain; charset=utf-8"
+
+var exports = map[string]struct {
+	name, contentType string
+	write             func(*writer)
+}{
+	"csv":     {"machines.csv", "text/csv; charset=utf-8", (*writer).csv},
+	"yaml":    {"machines.yaml", "application/yaml", (*writer).yaml},
+	"json":    {"machines.json", "application/json", (*writer).json},
+	"dnsmasq": {"dnsmasq-hosts.conf", plainText, (*writer).dnsmasq},
+	"isc":     {"dhcpd-hosts.conf", plainText, (*writer).isc},
+	"kea":     {"kea-hosts.json", "application/json", (*writer).kea},
+	"hosts":   {"hosts", plainText, (*writer).hostsFile},
+	"zone":    {"machines.zone", plainText, (*writer).zone},
+	"ansible": {"inventory.json", "application/json", (*writer).ansible},
+}
+
+type writer struct {
+	bytes.Buffer
+	hosts  []Host
+	domain string
+}
+
+// Write exports hosts, whose names have to be valid host names. The domain is for hosts and zone.
+func Write(format string, hosts []Host, domain string) (File, error) {
+	e, ok := exports[format]
+	if !ok {
+		return File{}, fmt.Errorf("there is no format %.40q; choose from %s", format, strings.Join(slices.Sorted(maps.Keys(exports)), ", "))
+	}
+	w := &writer{hosts: hosts, domain: strings.ToLower(strings.Trim(domain, "."))}
+	if domain != "" && !fleet.ValidFQDN(w.domain) {
+		return File{}, fmt.Errorf("%.80q is not a domain; write it as lab.example.com", domain)
+	}
+	e.write(w)
+	return File{e.name, e.contentType, w.Bytes()}, nil
+}
+
+func (w *writer) csv() {
+	rows := [][]string{{"name", "mac", "serial", "address", "gateway", "dns", "disk", "labels", "note", "out_of_service"}}
+	withBMC := slices.ContainsFunc(w.hosts, func(h Host) bool { return h.BMC+h.BMCUser != "" })
+	if withBMC {
+		rows[0] = append(rows[0], "bmc", "bmc_user")
+	}
+	ascii := true
+	for _, h := range w.hosts {
+		row := []string{h.Name, strings.Join(h.MACs, " "), h.Serial, h.Address, h.Gateway, strings.Join(h.DNS, " "), h.Disk,
+			joinLabels(h.Labels), h.Note, h.OutOfService, h.BMC, h.BMCUser}
+		for i, value := range row {
+			row[i], ascii = toSheet(value), ascii && len(value) == utf8.RuneCountInString(value)
+		}
+		rows = append(rows, row[:len(rows[0])])
+	}
+	if !ascii {
+		w.WriteString("\uFEFF") // Excel needs it to read UTF-8
+	}
+	_ = csv.NewWriter(w).WriteAll(rows) // a buffer cannot fail
+}
+
+var plainLabel = regexp.MustCompile(`^[\pL\pN._/:-]+$`)
+
+func joinLabels(labels map[string]string) string {
+	var all []string
+	for _, key := range slices.Sorted(maps.Keys(labels)) {
+		value := labels[key]
+		if !plainLabel.MatchString(value) {
+			value = strconv.Quote(value)
+		}
+		all = append(all, key+"="+value)
+	}
+	return strings.Join(all, ",")
+}
+
+func (w *writer) yaml() {
+	if len(w.hosts) == 0 {
+		w.WriteString("machines: []\n")
+		return
+	}
+	w.WriteString("machines:\n")
+	for _, h := range w.hosts {
+		var labels []string
+		for _, key := range slices.Sorted(maps.Keys(h.Labels)) {
+			labels = append(labels, yamlText(key)+": "+yamlText(h.Labels[key]))
+		}
+		fmt.Fprintf(w, "  - name: %s\n", yamlText(h.Name))
+		for _, c := range []cell{
+			{"macs", "[" + yamlText(h.MACs...) + "]"}, {"serial", yamlText(h.Serial)},
+			{"address", yamlText(h.Address)}, {"gateway", yamlText(h.Gateway)}, {"dns", "[" + yamlText(h.DNS...) + "]"},
+			{"disk", yamlText(h.Disk)}, {"labels", "{" + strings.Join(labels, ", ") + "}"},
+			{"note", yamlText(h.Note)}, {"out_of_service", yamlText(h.OutOfService)},
+			{"bmc", yamlText(h.BMC)}, {"bmc_user", yamlText(h.BMCUser)},
+		} {
+			if c.value != `""` && c.value != "[]" && c.value != "{}" {
+				fmt.Fprintf(w, "    %s: %s\n", c.name, c.value)
+			}
+		}
+	}
+}
+
+var yamlWord = regexp.MustCompile(`(?i)^(y|n|yes|no|on|off|true|false|null)$`)
+
+// yamlText quotes whatever any YAML parser might not take for text: in YAML 1.1, a MAC can be a number.
+func yamlText(values ...string) string {
+	var all []string
+	for _, s := range values {
+		if !ipv4.MatchString(s) && (!hostName.MatchString(s) || yamlWord.MatchString(s)) {
+			s = strconv.Quote(s)
+		}
+		all = append(all, s)
+	}
+	return strings.Join(all, ", ")
+}
+
+func (w *writer) json() { w.encode(map[string][]Host{"machines": append([]Host{}, w.hosts...)}) }
+
+func (w *writer) encode(v any) {
+	e := json.NewEncoder(w)
+	e.SetIndent("", "  ")
+	_ = e.Encode(v) // strings into a buffer cannot fail
+}

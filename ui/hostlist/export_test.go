@@ -1,0 +1,81 @@
+package hostlist
+
+import (
+	"bytes"
+	"encoding/csv"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"unicode"
+	"unicode/utf8"
+)
+
+var rack = []Host{
+	{Name: "web-1", ID: "m-1", State: "installed", MACs: []string{"52:54:00:00:07:01"}, Address: "10.0.0.5/24", Reachable: "10.0.0.5",
+		Note: "{{ 6 * 7 }}", Labels: map[string]string{"role": "web-eu", "9": "{% x %}"}},
+	{Name: "db.lab.test", ID: "m-2", State: "installed", MACs: []string{"52:54:00:00:07:02"}, Reachable: "10.0.0.6"},
+	{Name: "db.other.test", ID: "m-3", State: "expected", Serial: "S3", Reachable: "10.0.0.7"},
+	{Name: "12h", ID: "m-4", State: "discovered", MACs: []string{"52:54:00:00:07:04"}},
+	{Name: "12h", ID: "m-5", State: "discovered", MACs: []string{"52:54:00:00:07:05"}},
+}
+
+func export(t *testing.T, format string, hosts ...Host) []byte {
+	t.Helper()
+	file, err := Write(format, hosts, "lab.test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return file.Data
+}
+
+func TestExportsForOtherPrograms(t *testing.T) {
+	t.Parallel()
+	for format, parts := range map[string][]string{
+		"dnsmasq": {"dhcp-host=52:54:00:00:07:01,10.0.0.5,web-1 ", "# db.other.test has no MAC", ":07:04 dhcp-host"},
+		"zone":    {"$ORIGIN lab.test. web-1 IN A 10.0.0.5 db.lab.test. IN A 10.0.0.6 ; db.other.test. is in another domain"},
+		"ansible": {`"role_web_eu": { "hosts": [ "web-1" ] }`, `{ "__ansible_unsafe": "{{ 6 * 7 }}" }`, `{ "__ansible_unsafe": "{% x %}" }`, `"12h_m-4", "12h_m-5"`},
+	} {
+		got := strings.Join(strings.Fields(string(export(t, format, rack...))), " ")
+		for _, part := range parts {
+			if !strings.Contains(got, part) {
+				t.Errorf("%s lacks %s: %s", format, part, got)
+			}
+		}
+	}
+}
+
+func TestAnEmptyExportIsAnEmptyList(t *testing.T) {
+	t.Parallel()
+	for _, format := range []string{"csv", "yaml", "json", "dnsmasq", "isc", "kea"} {
+		if list, err := Read(export(t, format), false); err != nil || list.Rows != nil {
+			t.Errorf("%s: %+v, %v", format, list, err)
+		}
+	}
+}
+
+func FuzzTextComesBack(f *testing.F) {
+	for _, seed := range []string{"=1+1", "'=1", "'a'", `="a"`, "@x", "-", "no", "N/A", "0012", "1.5E+11", "12.0", "#REF!", "a;=1\n+2", `"a", b=c | \`,
+		"Zürich\u00a0😀", "a: b #c", "x\ndhcp-host=y", "hardware ethernet x", "was:\n52:54:00:00:07:09,eth0", "a\tb", "~"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		unprintable := func(r rune) bool { return !unicode.IsGraphic(r) && r != '\n' && r != '\t' }
+		if text == "" || len(text) > 2000 || text != trim(text) || !utf8.ValidString(text) || strings.ContainsFunc(text, unprintable) {
+			return // no record holds such text
+		}
+		line := strings.ReplaceAll(text, "\n", " ")
+		h := Host{Name: "a", MACs: []string{"52:54:00:00:07:01", "52:54:00:00:07:02"}, Address: "10.0.0.5/24", Gateway: "10.0.0.1", DNS: []string{"10.0.0.2", "fd00::2"},
+			Serial: line, Disk: line, Labels: map[string]string{"a.b/c.d": line, "unit": line}, Note: text, OutOfService: line, BMC: "10.9.0.1", BMCUser: line}
+		for _, format := range []string{"csv", "yaml", "json"} {
+			data := export(t, format, h)
+			if list, err := Read(data, false); err != nil || len(list.Rows) != 1 || !reflect.DeepEqual(list.Rows[0].Host, h) {
+				t.Errorf("%s\ncame back as %+v, %v", data, list, err)
+			}
+		}
+		rows, err := csv.NewReader(bytes.NewReader(export(t, "csv", h))).ReadAll()
+		if err != nil || slices.ContainsFunc(rows[1], func(c string) bool { return strings.ContainsAny(c[:1], "=+-@") }) {
+			t.Errorf("a spreadsheet would run %q (%v)", rows, err)
+		}
+	})
+}

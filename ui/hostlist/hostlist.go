@@ -1,0 +1,214 @@
+// Package hostlist reads and writes lists of machines as people and other programs keep them
+// (docs/host-lists.md). Each format's reader only finds named cells; row.go gives them their meaning.
+package hostlist
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/lpmos/lpmos/ui/textfile"
+)
+
+// MaxBytes is the size of the largest list.
+const MaxBytes = 8 << 20
+
+const (
+	maxHosts    = 20_000
+	maxColumns  = 256
+	maxCell     = 32 << 10
+	maxDepth    = 32
+	maxWarnings = 20
+	// maxExpanded bounds what a list may grow to through shared strings, aliases and inherited options.
+	maxExpanded  = 128 << 20
+	cellOverhead = 64
+)
+
+// Host is a machine in a list. An empty field says nothing about the machine.
+type Host struct {
+	Name         string            `json:"name,omitempty"`
+	MACs         []string          `json:"macs,omitempty"` // the address belongs to the first
+	Serial       string            `json:"serial,omitempty"`
+	Address      string            `json:"address,omitempty"` // with or without prefix length
+	Gateway      string            `json:"gateway,omitempty"`
+	DNS          []string          `json:"dns,omitempty"`
+	Disk         string            `json:"disk,omitempty"`
+	Labels       map[string]string `json:"labels,omitempty"`
+	Note         string            `json:"note,omitempty"`
+	OutOfService string            `json:"out_of_service,omitempty"`
+	BMC          string            `json:"bmc,omitempty"`
+	BMCUser      string            `json:"bmc_user,omitempty"`
+
+	// These are only written, and only to the formats that cannot be read.
+	ID, State, Reachable string `json:"-"`
+}
+
+// IP is the address without its prefix length.
+func (h Host) IP() string {
+	ip, _, _ := strings.Cut(h.Address, "/")
+	return ip
+}
+
+// Row is one host of a list that was read.
+type Row struct {
+	Host
+	Line    int
+	Problem string // why it cannot be used
+	Column  string // at fault
+
+	columns map[string]string
+}
+
+// ColumnOf returns the list's own name for a field, which is given by its name in JSON.
+func (r Row) ColumnOf(field string) string { return r.columns[field] }
+
+// List is the content of a file.
+type List struct {
+	Format         string
+	Rows           []Row
+	UnknownColumns []string
+	Warnings       []string
+}
+
+type reader struct {
+	List
+	unknownAsLabels bool
+	columns         map[string]column
+	expanded        int
+	overLimit       error // ends the reading
+}
+
+// Read recognises a list's format and reads it. A bad host is a Row with a Problem; an error means
+// that nothing can be used.
+func Read(data []byte, unknownAsLabels bool) (*List, error) {
+	r := &reader{unknownAsLabels: unknownAsLabels, columns: map[string]column{}}
+	err := r.read(data)
+	if err = cmp.Or(r.overLimit, err); err != nil {
+		return nil, err
+	}
+	if len(r.Rows) == 0 {
+		r.warn("the list has no hosts")
+	}
+	slices.SortStableFunc(r.Rows, func(a, b Row) int { return a.Line - b.Line })
+	return &r.List, nil
+}
+
+var (
+	jsonStart   = regexp.MustCompile(`^(\{\s*("|\}|<\?|#|/|$)|\[\s*(\]|\{\s*("|\}|$)|$)|"[\w-]+"\s*:\s*[\[{]|/\*)`)
+	yamlStart   = regexp.MustCompile(`^(---(\s|$)|%YAML|-(\s|$)|\{|\[\s*\{|[\w.-]+:\s*($|[#&\[{]))`)
+	yamlKey     = regexp.MustCompile(`^[\w-]+: `)
+	iscLine     = regexp.MustCompile(`(?i)\bhardware\s+ethernet\s|^(host\s+\S+|subnet\s+\S+\s+netmask\s+\S+)\s*\{`)
+	dnsmasqLine = regexp.MustCompile(`^dhcp-[a-z]+\s*=`)
+	// A line of a dhcp-hostsfile that is more than a table row.
+	hostsfileLine = regexp.MustCompile(`^(\w\w?:){5}\w\w?,(.*,)?((set|tag|id):|(infinite|ignore|\d+[mhdw])$)`)
+)
+
+func (r *reader) read(data []byte) error {
+	switch {
+	case len(data) > MaxBytes:
+		return fmt.Errorf("the list is larger than %d MiB; split it", MaxBytes>>20)
+	case bytes.HasPrefix(data, []byte("PK\x03\x04")):
+		r.Format = "xlsx"
+		return r.readXLSX(data)
+	case bytes.HasPrefix(data, []byte("\xd0\xcf\x11\xe0")):
+		return errors.New("this is an .xls file, or a workbook with a password; " + saveAs)
+	}
+	text, guessed, err := textfile.Guess("the list", data)
+	if err != nil {
+		return err
+	}
+	if guessed {
+		r.warn("the list is not UTF-8 and was read as Windows-1252; if letters look wrong, save it as UTF-8")
+	}
+	switch r.Format = formatOf(text); r.Format {
+	case "empty":
+		return nil
+	case "markup":
+		return errors.New("this is HTML or XML; " + saveAs)
+	case "json":
+		return r.readJSON(text)
+	case "yaml":
+		return r.readYAML(text)
+	case "isc":
+		return r.readISC(text)
+	case "dnsmasq":
+		r.readDnsmasq(text)
+		return nil
+	}
+	return r.readCSV(text)
+}
+
+// formatOf goes by the first line that gives a format away.
+func formatOf(text string) string {
+	format, lines := "csv", 0
+	for line := range strings.Lines(text) {
+		indented := strings.TrimLeftFunc(line, unicode.IsSpace) != line
+		if line = strings.TrimSpace(line); line == "" || isComment(line) {
+			continue
+		}
+		line = line[:min(len(line), 1000)]
+		switch lines++; {
+		case lines == 1 && line[0] == '<':
+			return "markup"
+		case lines == 1 && jsonStart.MatchString(line):
+			return "json"
+		case lines == 1 && (yamlStart.MatchString(line) || yamlKey.MatchString(line)):
+			format = "yaml" // unless it turns out to be a table's title
+		case lines <= maxTitle && isHeaderLine(line):
+			return "csv"
+		case format == "yaml":
+			if indented || strings.HasPrefix(line, "- ") {
+				return format
+			} else if !strings.Contains(line, ": ") && !yamlStart.MatchString(line) {
+				format = "csv"
+			}
+		case dnsmasqLine.MatchString(line), hostsfileLine.MatchString(line):
+			return "dnsmasq"
+		case iscLine.MatchString(line):
+			return "isc"
+		}
+	}
+	if lines == 0 {
+		return "empty"
+	}
+	return format
+}
+
+func isComment(line string) bool {
+	return strings.HasPrefix(line, "#") && !sheetError.MatchString(line) || strings.HasPrefix(line, "//")
+}
+
+func (r *reader) warn(format string, args ...any) {
+	switch text := fmt.Sprintf(format, args...); {
+	case slices.Contains(r.Warnings, text):
+	case len(r.Warnings) < maxWarnings:
+		r.Warnings = append(r.Warnings, text)
+	case len(r.Warnings) == maxWarnings:
+		r.Warnings = append(r.Warnings, "further warnings are not shown")
+	}
+}
+
+// spend counts a value toward maxExpanded and reports whether to go on.
+func (r *reader) spend(size int) bool {
+	if r.expanded += size + cellOverhead; r.expanded > maxExpanded && r.overLimit == nil {
+		r.overLimit = errors.New("the list has too many values; split it, or remove the columns that are not needed")
+	}
+	return r.overLimit == nil
+}
+
+func (r *reader) keep(row Row) {
+	if len(r.Rows) == maxHosts {
+		r.overLimit = fmt.Errorf("the list has more than %d hosts; split it", maxHosts)
+		return
+	}
+	r.Rows = append(r.Rows, row)
+}
+
+func (r *reader) refuse(line int, column, format string, args ...any) {
+	r.keep(Row{Line: line, Column: column, Problem: fmt.Sprintf(format, args...)})
+}

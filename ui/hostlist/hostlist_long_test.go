@@ -1,0 +1,64 @@
+//go:build long
+
+package hostlist
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestOtherProgramsReadTheExports(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ format, before, after, command, want string }{
+		{"dnsmasq", "", "", "dnsmasq --test -C list", "syntax check OK"},
+		{"isc", "", "", "dhcpd -t -cf list", ""},
+		{"kea", "", "", "kea-dhcp4 -t list", ""},
+		{"zone", "$TTL 60\n@ SOA web-1 root 1 1h 1h 1w 60\n@ NS web-1\n", "", "named-checkzone -i local -D lab.test list", "10.0.0.6"},
+		// The debug module runs on this host and connects to nothing.
+		{"ansible", "#!/bin/sh\ncat <<'END'\n", "END\n", "ansible -i list role_web_eu -c local -m debug -a msg={{lpmos_note}}{{lpmos_labels}}", "{{ 6 * 7 }}"},
+	} {
+		dir, args := t.TempDir(), strings.Fields(c.command)
+		if err := os.WriteFile(filepath.Join(dir, "list"), []byte(c.before+string(export(t, c.format, rack...))+c.after), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
+		cmd.Dir, cmd.Env = dir, append(os.Environ(), "HOME="+dir, "KEA_LOCKFILE_DIR="+dir, "LC_ALL=C.UTF-8")
+		if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), c.want) || strings.Contains(string(out), "[WARNING]") {
+			t.Errorf("%s: %v\n%s", c.command, err, out)
+		}
+	}
+}
+
+func TestTheLongestListComesBack(t *testing.T) {
+	hosts := make([]Host, maxHosts)
+	for i := range hosts {
+		hosts[i] = Host{Name: fmt.Sprint("web-", i), MACs: []string{fmt.Sprintf("52:54:00:00:%02x:%02x", i/256, i%256)}, Serial: fmt.Sprint("S", i),
+			Address: fmt.Sprintf("10.0.%d.%d/8", i/256, i%256), Gateway: "10.1.0.1", Labels: map[string]string{"role": "web", "rack": "r7", "unit": "12"}}
+	}
+	for _, format := range []string{"csv", "yaml", "json", "dnsmasq", "isc", "kea"} {
+		t.Run(format, func(t *testing.T) {
+			list, err := Read(export(t, format, hosts...), false)
+			if err != nil || len(list.Rows) != maxHosts || list.Rows[maxHosts-1].Name != hosts[maxHosts-1].Name {
+				t.Errorf("the list did not come back: %v", err)
+			}
+		})
+	}
+}
+
+func TestLimits(t *testing.T) {
+	aliases := "a: &a " + strings.Repeat("x", 30_000) + "\nb: &b [" + strings.Repeat("*a,", 500) + "]\nhosts:\n" + strings.Repeat("- disk: *b\n", 1000)
+	for _, c := range []listCase{
+		{"hosts", "serial\n" + strings.Repeat("S\n", maxHosts+1), "", "more than 20000 hosts"},
+		{"aliases", aliases, "", "too many values"},
+		{"deep YAML", "- " + strings.Repeat("[", 60_000), "1 !", "too long"},
+		{"JSON values", "[\n" + strings.Repeat("1,", 4_000_000), "", "too many values"},
+		{"columns", "mac,name\n" + strings.Repeat("x,", 4_000_000), "2 !257", "more than 256 columns"},
+		{"XML token", xlsx("<row " + strings.Repeat(`a="" `, 1_000_000) + "/>"), "", "damaged"},
+	} {
+		t.Run(c.name, c.check)
+	}
+}

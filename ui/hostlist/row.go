@@ -1,0 +1,228 @@
+package hostlist
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// cell is a value under the list's own name for it.
+type cell struct{ name, value string }
+
+// add makes a row of one host's cells.
+func (r *reader) add(line int, cells []cell) {
+	row := Row{Line: line, columns: map[string]string{}}
+	cells = slices.DeleteFunc(cells, func(c cell) bool {
+		if !r.spend(len(c.name)+len(c.value)) || trim(c.value) == "" {
+			return true
+		}
+		field := r.column(c.name).field
+		return field == "" || field == "secret"
+	})
+	order := func(c cell) int {
+		if col := r.column(c.name); col.field != "netmask" {
+			return col.rank
+		}
+		return len(knownColumns) // after the address
+	}
+	slices.SortStableFunc(cells, func(a, b cell) int { return order(a) - order(b) })
+	for _, c := range cells {
+		if err := r.set(&row, c); err != nil && row.Problem == "" {
+			row.Column, row.Problem = fmt.Sprintf("%.80s", c.name), err.Error()
+		}
+	}
+	if row.Problem == "" && row.Name == "" && row.Serial == "" && len(row.MACs) == 0 {
+		row.Problem = "nothing identifies this host; give it a MAC or a serial"
+	}
+	r.keep(row)
+}
+
+func (r *reader) set(row *Row, c cell) (err error) {
+	col, v := r.column(c.name), trim(c.value)
+	if len(v) > maxCell || len(row.Note) > maxCell {
+		return fmt.Errorf("the value is longer than %d KiB; shorten it", maxCell>>10)
+	}
+	if r.Format == "csv" || r.Format == "xlsx" {
+		if v, err = r.fromSheet(v, col, c.name); v == "" {
+			return err
+		}
+	}
+	earlier := row.columns[col.field]
+	row.columns[col.field] = cmp.Or(earlier, fmt.Sprintf("%.80s", c.name))
+	switch col.field {
+	case "macs":
+		return appendEach(&row.MACs, splitMACs(v), parseMAC)
+	case "dns":
+		return appendEach(&row.DNS, splitList(v), parseIP)
+	case "label":
+		row.label(col.label, v)
+		return nil
+	case "labels":
+		return row.parseLabels(v)
+	case "note":
+		row.Note = strings.TrimPrefix(row.Note+"; ", "; ") + v
+		return nil
+	}
+	if earlier != "" {
+		r.warn("where both are filled in, column %q is used and column %.60q is not", earlier, c.name)
+		return nil
+	}
+	switch col.field {
+	case "name":
+		row.Name = strings.TrimSuffix(v, ".")
+	case "serial":
+		row.Serial = v
+	case "address":
+		ip, mask, ok := strings.Cut(v, "/")
+		if row.Address, err = parseIP(trim(ip)); ok && err == nil {
+			err = row.joinMask(trim(mask))
+		}
+	case "netmask":
+		err = row.joinMask(v)
+	case "gateway":
+		row.Gateway, err = parseIP(v)
+	case "disk":
+		row.Disk = v
+	case "out_of_service":
+		row.OutOfService = v
+	case "bmc":
+		row.BMC = r.bmcAddress(v)
+	case "bmc_user":
+		row.BMCUser = v
+	}
+	return err
+}
+
+var (
+	sixGroups   = regexp.MustCompile(`^([[:xdigit:]]{1,2}:){5}[[:xdigit:]]{1,2}$`)
+	credentials = regexp.MustCompile(`(?s)^([\w+-]+://)?.*@`)
+	// A label is key="text", key=text or a tag.
+	nextLabel  = regexp.MustCompile(`^[\s,;|]*([^=,;|\n]*)(= *(?:("(?:[^"\\]|\\.)*")|([^,;|\n]*)))?`)
+	spacedPair = regexp.MustCompile(`\s[\w./-]+=`)
+)
+
+// trim also removes the invisible characters that come with pasted text.
+func trim(s string) string {
+	return strings.TrimFunc(s, func(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) })
+}
+
+func splitList(s string) []string {
+	return strings.FieldsFunc(s, func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(",;|", r) })
+}
+
+func splitMACs(s string) []string {
+	if parts := splitList(s); len(parts) > 0 && len(parts[0]) > 6 {
+		return parts
+	}
+	return []string{s} // one MAC with spaces in it
+}
+
+func appendEach(list *[]string, values []string, parse func(string) (string, error)) error {
+	for _, v := range values {
+		switch v, err := parse(v); {
+		case err != nil:
+			return err
+		case len(*list) == maxColumns:
+			return fmt.Errorf("there are more than %d values; give each host a row of its own", maxColumns)
+		case !slices.Contains(*list, v):
+			*list = append(*list, v)
+		}
+	}
+	return nil
+}
+
+// parseMAC also accepts bytes without their leading zero, as DHCP servers do.
+func parseMAC(s string) (string, error) {
+	if len(s) < 17 && sixGroups.MatchString(s) {
+		groups := strings.Split(s, ":")
+		for i, g := range groups {
+			groups[i] = fmt.Sprintf("%02s", g)
+		}
+		s = strings.Join(groups, ":")
+	}
+	return wire.ParseMAC(s)
+}
+
+func parseIP(s string) (string, error) {
+	ip, err := netip.ParseAddr(s)
+	if err != nil {
+		return "", fmt.Errorf("%.60q is not an IP address; write four numbers from 0 to 255 without leading zeros, such as 10.0.0.5", s)
+	}
+	return ip.String(), nil
+}
+
+// joinMask adds 255.255.255.0, 24, /24 or 10.0.0.0/24 to the address as its prefix length.
+func (h *Host) joinMask(mask string) error {
+	bits, err := strconv.Atoi(mask[strings.LastIndex(mask, "/")+1:])
+	if err != nil {
+		bits, _ = net.IPMask(net.ParseIP(mask).To4()).Size()
+	}
+	joined := h.IP() + "/" + strconv.Itoa(bits)
+	switch {
+	case h.Address == "":
+	case bits < 1 || bits > 32:
+		return fmt.Errorf("%.60q is not an IPv4 netmask; write it as 255.255.255.0 or 24", mask)
+	case h.Address != h.IP() && h.Address != joined:
+		return fmt.Errorf("the netmask %.60s contradicts the address %s; correct one of them", mask, h.Address)
+	default:
+		h.Address = joined
+	}
+	return nil
+}
+
+func (r *reader) bmcAddress(s string) string {
+	if prefix, err := netip.ParsePrefix(s); err == nil { // as NetBox has it
+		return prefix.Addr().String()
+	}
+	if credentials.MatchString(s) {
+		r.warn("the user and password in front of a BMC's address were left out")
+	}
+	return credentials.ReplaceAllString(s, "$1")
+}
+
+func (h *Host) label(key, value string) {
+	if h.Labels == nil {
+		h.Labels = map[string]string{}
+	}
+	if _, set := h.Labels[key]; !set {
+		h.Labels[key] = value
+	}
+}
+
+func (h *Host) parseLabels(s string) error {
+	for n := 0; s != ""; n++ {
+		if n == maxColumns {
+			return fmt.Errorf("there are more than %d labels; remove some", maxColumns)
+		}
+		m := nextLabel.FindStringSubmatch(s)
+		key, value, used := strings.ToLower(trim(m[1])), m[4], len(m[0])
+		if at := spacedPair.FindStringIndex(m[2]); at != nil && m[3] == "" { // role=worker rack=r7
+			value, used = m[2][1:at[0]], used-len(m[2])+at[0]
+		}
+		switch k, v, colon := strings.Cut(m[1], ":"); {
+		case m[3] != "":
+			text, err := strconv.Unquote(m[3])
+			if err != nil {
+				return errors.New(`a quoted label cannot be read; write \\ for a backslash`)
+			}
+			h.label(key, text)
+		case m[2] != "":
+			h.label(key, trim(value))
+		case colon:
+			h.label(labelKey(k), trim(v))
+		case key != "":
+			h.label(cmp.Or(labelKey(key), key), "true")
+		}
+		s = s[used:]
+	}
+	return nil
+}

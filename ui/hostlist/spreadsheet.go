@@ -1,0 +1,78 @@
+package hostlist
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// What spreadsheets do to a cell, and how to keep them from it.
+
+const (
+	saveAs = "open it in your spreadsheet and use File > Save As to save it as .xlsx or CSV"
+	asText = "format the column as text and enter the value again"
+	// A spreadsheet that expects another separator starts a new cell after it, whatever the quotes say.
+	cellStart    = `(^|[;\t\r\n])`
+	formulaStart = `([ "]*[=+\-@'#])`
+)
+
+var (
+	formula     = regexp.MustCompile(cellStart + formulaStart)
+	neutralised = regexp.MustCompile(cellStart + `'` + formulaStart)
+	sheetError  = regexp.MustCompile(`^#(N/A|NV|(REF|VALUE|NUM|NULL|SPILL|DIV/0|BEZUG|WERT)!|NAME\?)$`)
+	rounded     = regexp.MustCompile(`^\d([.,]\d+[eE]\+?|[eE]\+)\d+$`)
+	fragile     = regexp.MustCompile(`^(0\d+|\d{12,}|\d+\.0+|[\d.,]+[eE][-+]?\d+)$`) // changes when read as a number
+	wholeNumber = regexp.MustCompile(`^\d+\.0+$`)
+	digits      = regexp.MustCompile(`^[\d,]+$`)
+	date        = regexp.MustCompile(`^(\d\d?(-|\. )(Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)|\d\d?/\d\d?/\d{4}|\d{4}-\d\d-\d\d)$`)
+)
+
+// isPlaceholder recognises what people and programs write in place of an empty cell.
+func isPlaceholder(s string) bool {
+	return slices.Contains([]string{"-", "--", "–", "—", "?", "n/a", "n.a.", "none", "null", "nan", `\n`, "tbd"}, strings.ToLower(s))
+}
+
+func isNo(s string) bool {
+	return slices.Contains([]string{"no", "n", "false", "0"}, strings.ToLower(s))
+}
+
+func needsMark(s string) bool { return fragile.MatchString(s) || isPlaceholder(s) || isNo(s) }
+
+// toSheet puts an apostrophe, a spreadsheet's mark for text, before whatever would not stay as it is.
+func toSheet(s string) string {
+	if needsMark(s) {
+		return "'" + s
+	}
+	return formula.ReplaceAllString(s, "$1'$2")
+}
+
+// fromSheet undoes toSheet, and refuses a value that a spreadsheet has destroyed.
+func (r *reader) fromSheet(s string, col column, name string) (string, error) {
+	isIP := col.field == "address" || col.field == "gateway" || col.field == "dns" || col.field == "bmc"
+	text := neutralised.ReplaceAllString(s, "$1$2")
+	switch {
+	case text != s:
+	case s[0] == '\'' && needsMark(s[1:]):
+		return s[1:], nil
+	case s[0] == '\'' && (isIP || col.identifies()):
+		return strings.Trim(s, "'"), nil
+	case strings.HasPrefix(s, `="`) && strings.HasSuffix(s, `"`) && strings.Count(s, `"`) == 2:
+		return s[2 : len(s)-1], nil
+	case isPlaceholder(s), isIP && strings.EqualFold(s, "dhcp"), col.field == "out_of_service" && isNo(s):
+		return "", nil
+	case sheetError.MatchString(s):
+		return "", fmt.Errorf("the cell holds the spreadsheet's error %s; correct its formula", s)
+	case (col.identifies() || isIP || col.field == "disk") && rounded.MatchString(s):
+		return "", fmt.Errorf("a spreadsheet has rounded this to the number %.30s; %s", s, asText)
+	case col.field == "macs" && len(s) < 12 && digits.MatchString(s):
+		return "", fmt.Errorf("%s is too short for a MAC; if a spreadsheet dropped the zeros of %012s, %s", s, s, asText)
+	case isIP && digits.MatchString(s):
+		return "", fmt.Errorf("the address has become the number %.30s; %s", s, asText)
+	case (col.label == "unit" || col.field == "netmask" || col.identifies()) && wholeNumber.MatchString(s):
+		text, _, _ = strings.Cut(s, ".")
+	case col.field != "note" && date.MatchString(s):
+		r.warn("column %.60q holds dates; if a spreadsheet made them of values such as 1-2, %s", name, asText)
+	}
+	return text, nil
+}

@@ -1,0 +1,180 @@
+package hostlist
+
+import (
+	"errors"
+	"fmt"
+	"iter"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// maxTitle is how many rows are searched for the header.
+const maxTitle = 50
+
+var errNoTable = errors.New("found neither a header nor a MAC address in the list; begin it with a line such as: name,mac,ip")
+
+// record is a row of a CSV file or a sheet that is not empty.
+type record struct {
+	line    int
+	cells   []string
+	comment bool
+	problem string // of the cell after the last
+}
+
+func (rec record) filled() (n int) {
+	for _, c := range rec.cells {
+		if c != "" {
+			n++
+		}
+	}
+	return n
+}
+
+func (rec record) hasMAC() bool { return !rec.comment && slices.ContainsFunc(rec.cells, isMACs) }
+
+func isMACs(s string) bool {
+	if len(s) < 11 || len(s) > 200 {
+		return false
+	}
+	return !slices.ContainsFunc(splitMACs(s), func(s string) bool { return !meansMAC(s) })
+}
+
+func meansMAC(s string) bool {
+	return len(s) <= 20 && !ipv4.MatchString(s) && (sixGroups.MatchString(s) || wire.MeansMAC(s))
+}
+
+// asHeader counts the known columns. It is 0 for what cannot be a header.
+func (rec record) asHeader() (known int) {
+	identifies := false
+	for _, name := range rec.cells {
+		if c := columnNamed(name[:min(len(name), 200)]); c.field != "" && c.field != "secret" {
+			known++
+			identifies = identifies || c.identifies()
+		}
+	}
+	if !identifies || rec.comment && (known < 2 || 2*known <= rec.filled()) {
+		return 0
+	}
+	return known
+}
+
+// layout is what the first rows tell about a table.
+type layout struct {
+	header record   // its line is 0 if there is none
+	sample []record // rows with a MAC
+	score  int      // to choose among separators; 0 if this is no table of hosts
+}
+
+func layoutOf(records iter.Seq[record]) (l layout) {
+	best, seen, inData := 0, 0, false
+	for rec := range records {
+		if rec.hasMAC() {
+			l.sample = append(l.sample, rec)
+			l.score += min(rec.filled(), 2)
+			// Twelve digits in a title can be an order number.
+			inData = inData || !slices.ContainsFunc(rec.cells, isTwelveDigits)
+		} else if known := rec.asHeader(); !inData && known > 0 {
+			if known > best || known == best && rec.filled() > l.header.filled() || known > 1 && l.header.comment && !rec.comment {
+				best, l.header = known, rec
+			}
+		}
+		if seen++; seen >= maxTitle && !rec.comment || seen == 10*maxTitle {
+			break
+		}
+	}
+	l.score += best * best
+	return l
+}
+
+func isTwelveDigits(s string) bool { return len(s) == 12 && digits.MatchString(s) }
+
+// readTable reads the rows below the header. If exact is set, none may have fewer cells than it.
+func (r *reader) readTable(records iter.Seq[record], l layout, exact bool) {
+	names := l.header.cells
+	if names == nil {
+		names = r.guessColumns(l.sample)
+	}
+	// Where a separator is missing, a password would slide into the column before it.
+	exact = exact || r.Format == "csv" && slices.ContainsFunc(names, func(n string) bool { return columnNamed(n).field == "secret" })
+	nameOf := func(i int) string {
+		if i < len(names) && names[i] != "" {
+			return fmt.Sprintf("%.80s", names[i])
+		}
+		return strconv.Itoa(i + 1)
+	}
+	for rec := range records {
+		extra := record{cells: rec.cells[min(len(names), len(rec.cells)):]}
+		switch {
+		case !r.spend(0):
+			return
+		case rec.comment, rec.line <= l.header.line, slices.Equal(rec.cells, names):
+		case rec.problem != "":
+			r.refuse(rec.line, nameOf(len(rec.cells)), "%s", rec.problem)
+		case l.header.line == 0 && rec.line < l.sample[0].line && rec.filled() == 1 && !slices.ContainsFunc(splitList(rec.cells[0]), meansMAC):
+			r.warn("line %d was taken for a title", rec.line)
+		case r.Format == "csv" && extra.filled() > 0:
+			r.refuse(rec.line, nameOf(len(names)), "the row has %d cells for %d columns; put quotation marks around a value that contains the separator", len(rec.cells), len(names))
+		case exact && len(rec.cells) < len(names):
+			r.refuse(rec.line, nameOf(len(rec.cells)), "the row fills only %d of %d columns; write - for an empty cell", len(rec.cells), len(names))
+		default:
+			var cells []cell
+			for i, value := range rec.cells {
+				if i < len(names) && names[i] != "" {
+					cells = append(cells, cell{names[i], value})
+				} else if value != "" && r.spend(0) {
+					r.warn("column %d was left out because it has no name", i+1)
+				}
+			}
+			r.add(rec.line, cells)
+		}
+	}
+}
+
+var (
+	ipv4     = regexp.MustCompile(`^\d{1,3}(\.\d{1,3}){3}(/\d+)?$`)
+	hostName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9.-]*$`)
+	pairs    = regexp.MustCompile(`^[a-z][a-z0-9._-]*=[^=]`)
+)
+
+// guessColumns names the first column of each kind. Later ones could be a BMC's, or a password.
+func (r *reader) guessColumns(sample []record) []string {
+	width := len(slices.MaxFunc(sample, func(a, b record) int { return len(a.cells) - len(b.cells) }).cells)
+	names := make([]string, width)
+	var told []string
+	for i := range names {
+		votes, filled := map[string]int{}, 0
+		for _, rec := range sample {
+			if i < len(rec.cells) && rec.cells[i] != "" {
+				votes[kindOf(rec.cells[i])]++
+				filled++
+			}
+		}
+		for kind, n := range votes {
+			if kind != "" && 2*n > filled && !slices.Contains(names, kind) {
+				names[i], told = kind, append(told, fmt.Sprintf("column %d as %s", i+1, kind))
+			}
+		}
+	}
+	r.warn("the list has no header and was read with %s; add a header if that is wrong", strings.Join(told, ", "))
+	return names
+}
+
+func kindOf(value string) string {
+	switch {
+	case isMACs(value):
+		return "mac"
+	case strings.HasPrefix(value, "255."):
+		return "netmask"
+	case ipv4.MatchString(value):
+		return "ip"
+	case pairs.MatchString(value):
+		return "labels"
+	case hostName.MatchString(value):
+		return "name"
+	}
+	return ""
+}

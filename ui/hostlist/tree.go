@@ -1,0 +1,145 @@
+package hostlist
+
+import (
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// node is a value of JSON or YAML. Scalars keep their text, so the serial 0012345 is not a number.
+type node struct {
+	key, text     string
+	line          int
+	children      []node
+	isMap, isList bool
+}
+
+// get returns the zero node for a missing key.
+func (n node) get(key string) node {
+	for _, c := range n.children {
+		if c.key == key {
+			return c
+		}
+	}
+	return node{}
+}
+
+// listKeys are where a document keeps its hosts.
+var listKeys = []string{"machines", "hosts", "nodes", "servers", "devices", "results", "reservations"}
+
+var errNoHosts = errors.New(`found no hosts in the document; give a list of entries with name and mac, alone or under "machines"`)
+
+func (r *reader) readDocument(doc node) error {
+	if doc.get("next_cursor").text != "" || doc.get("next").text != "" {
+		r.warn("this is one page of a longer list; import the other pages too")
+	}
+	for _, key := range listKeys {
+		if list := doc.get(key); list.isList || list.isMap {
+			r.readEntries(list, key)
+			return nil
+		}
+	}
+	switch {
+	case doc.isHost():
+		r.readEntry(doc, "")
+	case doc.isList, slices.ContainsFunc(doc.children, node.isHost):
+		r.readEntries(doc, "")
+	default:
+		return errNoHosts
+	}
+	return nil
+}
+
+func (n node) isHost() bool {
+	return n.isMap && slices.ContainsFunc(n.children, func(c node) bool { return !c.isMap && columnNamed(c.key).identifies() })
+}
+
+// readEntries reads a list of hosts, or a mapping from their names to them.
+func (r *reader) readEntries(list node, under string) {
+	for _, entry := range list.children {
+		if r.overLimit == nil {
+			r.readEntry(entry, under)
+		}
+	}
+}
+
+func (r *reader) readEntry(entry node, under string) {
+	var cells []cell
+	switch {
+	case entry.get("hw-address").text != "":
+		r.readReservation(entry, nil, nil)
+		return
+	case isMACs(entry.text):
+		cells = []cell{{"mac", entry.text}}
+	case !entry.isMap:
+		r.refuse(entry.line, "", "this is not a host; give it keys such as name and mac")
+		return
+	}
+	// The API's view of a machine is mostly what the machine reported, which a list cannot set.
+	isView := entry.get("ids").isMap
+	seen := map[string]bool{}
+	for _, c := range entry.children {
+		switch {
+		case seen[c.key]:
+			r.refuse(entry.line, "", "the key %.60q is repeated on line %d; remove it, or start a new entry", c.key, c.line)
+			return
+		case under == "reservations" && c.key == "machine" && wire.MeansMAC(c.text): // the node's configuration
+			cells = append(cells, cell{"mac", c.text})
+		case under == "reservations" && c.key == "machine" && uuid.MatchString(c.text):
+			r.refuse(entry.line, c.key, "a machine cannot be declared by its UUID; give its MAC or serial")
+			return
+		case under == "reservations" && c.key == "machine":
+			cells = append(cells, cell{"serial", c.text})
+		case c.key == "out_of_service" && c.text == "false":
+		case !isView || c.key == "ids" || columnNamed(c.key).field != "":
+			cells = r.flatten(cells, c.key, c)
+		}
+		seen[c.key] = true
+	}
+	if meansMAC(entry.key) {
+		cells = append(cells, cell{"mac", entry.key})
+	} else {
+		cells = append(cells, cell{"host", entry.key})
+	}
+	r.add(entry.line, cells)
+}
+
+var uuid = regexp.MustCompile(`^\w{8}(-\w{4}){3}-\w{12}$`)
+
+// flatten makes cells of a value. From a mapping it takes the keys that have a meaning, such as
+// ids.macs or rack.name.
+func (r *reader) flatten(cells []cell, name string, n node) []cell {
+	if !r.spend(len(name)) {
+		return cells
+	}
+	if !n.isMap && !n.isList {
+		return append(cells, cell{name, n.text})
+	}
+	before := len(cells)
+	for _, c := range n.children {
+		inner := name + "." + c.key
+		switch {
+		case !r.spend(len(inner)):
+			return cells
+		case n.isList && !c.isList:
+			cells = r.flatten(cells, name, c)
+		case c.isMap || n.isList:
+		case name == "tags" && n.get("slug").text != "": // NetBox
+			return append(cells, cell{name, n.get("slug").text})
+		case name == "tags":
+			cells = append(cells, cell{"labels." + c.key, c.text})
+		case strings.Count(name, ".") > 1:
+		case columnNamed(inner).field != "":
+			cells = r.flatten(cells, inner, c)
+		case (name == "interfaces" || name == "nics") && columnNamed(c.key).field == "macs":
+			cells = append(cells, cell{c.key, c.text})
+		}
+	}
+	if n.isMap && len(n.children) > 0 && len(cells) == before {
+		r.warn("what is nested under %.60q was left out", name)
+	}
+	return cells
+}

@@ -1,0 +1,266 @@
+package hostlist
+
+import (
+	"archive/zip"
+	"bytes"
+	"cmp"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const (
+	maxUnpacked = 64 << 20
+	maxXMLToken = 1 << 20
+	maxSheets   = 100
+)
+
+// workbook is an .xlsx file (ECMA-376). Formulas are not evaluated; their saved results are read.
+type workbook struct {
+	*reader
+	zip      *zip.Reader
+	unpacked uint64
+	strings  []string
+	formats  []string // of numbers, by a cell's style
+}
+
+// readXLSX reads the first visible sheet that is a table of hosts.
+func (r *reader) readXLSX(data []byte) error {
+	z, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
+	if err != nil {
+		return errors.New("the workbook is damaged or incomplete; " + saveAs)
+	}
+	if !slices.ContainsFunc(z.File, func(f *zip.File) bool { return f.Name == "xl/workbook.xml" }) {
+		return errors.New("this is an .ods, .numbers, .xlsb or other ZIP file; " + saveAs)
+	}
+	w := &workbook{reader: r, zip: z}
+	sheets, err := w.open()
+	if err != nil {
+		return err
+	}
+	for _, sheet := range sheets[:min(len(sheets), maxSheets)] {
+		records, err := w.records(sheet.part)
+		if err != nil {
+			return err
+		}
+		l := layoutOf(slices.Values(records))
+		if l.score == 0 || l.score == 1 && len(sheets) > 1 { // a cover sheet may well say "Name"
+			continue
+		}
+		if len(sheets) > 1 {
+			r.warn("only sheet %.60q was read; to import another, save it as CSV", sheet.name)
+		}
+		r.readTable(slices.Values(records), l, false)
+		return nil
+	}
+	return errNoTable
+}
+
+type sheet struct{ name, part string }
+
+// open reads what all sheets share and returns the visible ones.
+func (w *workbook) open() (sheets []sheet, err error) {
+	byID, byType := map[string]string{}, map[string]string{}
+	err = w.walk("xl/_rels/workbook.xml.rels", func(e *element) {
+		target, absolute := strings.CutPrefix(e.attr("Target"), "/")
+		if !absolute {
+			target = path.Join("xl", target)
+		}
+		byID[e.attr("Id")], byType[path.Base(e.attr("Type"))] = target, target
+	})
+	err = cmp.Or(err, w.walk("xl/workbook.xml", func(e *element) {
+		if e.Name.Local == "sheet" && cmp.Or(e.attr("state"), "visible") == "visible" {
+			sheets = append(sheets, sheet{e.attr("name"), byID[e.attr("id")]})
+		}
+	}))
+	err = cmp.Or(err, w.walk(byType["sharedStrings"], func(e *element) {
+		if e.Name.Local == "si" {
+			w.strings = append(w.strings, e.value())
+		}
+	}))
+	codes := map[string]string{"14": "mm-dd-yy", "15": "d-mmm-yy", "16": "d-mmm", "17": "mmm-yy", "22": "m/d/yy h:mm"}
+	err = cmp.Or(err, w.walk(byType["styles"], func(e *element) {
+		if e.parent == "numFmts" {
+			codes[e.attr("numFmtId")] = fmt.Sprintf("%.40s", e.attr("formatCode"))
+		} else if e.parent == "cellXfs" {
+			w.formats = append(w.formats, codes[e.attr("numFmtId")])
+		}
+	}))
+	return sheets, err
+}
+
+func (w *workbook) records(part string) (all []record, err error) {
+	var rec record
+	line, next := 0, 0
+	err = w.walk(part, func(e *element) {
+		switch e.Name.Local {
+		case "c":
+			column, _ := position(e.attr("r"))
+			next = cmp.Or(column, next+1)
+			if value := w.cellText(e); value != "" && next > maxColumns {
+				w.warn("columns after the first %d were left out", maxColumns)
+			} else if value != "" {
+				w.put(&rec, next, value)
+			}
+		case "row":
+			_, row := position(e.attr("r"))
+			if line = max(row, line+1); rec.cells != nil {
+				rec.line, rec.comment = line, rec.cells[0] != "#" && isComment(rec.cells[0])
+				all = append(all, rec)
+				if hidden, _ := strconv.ParseBool(e.attr("hidden")); hidden {
+					w.warn("hidden rows were read too; delete those that should not be imported")
+				}
+			}
+			rec, next = record{}, 0
+		case "mergeCell":
+			w.fillMerged(all, e.attr("ref"))
+		}
+	})
+	return all, err
+}
+
+func (w *workbook) put(rec *record, column int, value string) {
+	gap := max(0, column-len(rec.cells))
+	w.expanded += 16 * gap
+	rec.cells = append(rec.cells, make([]string, gap)...)
+	rec.cells[column-1] = value
+}
+
+// fillMerged repeats a cell that spans rows, such as one rack for twenty machines.
+func (w *workbook) fillMerged(all []record, ref string) {
+	from, to, _ := strings.Cut(ref, ":")
+	column, top := position(from)
+	_, bottom := position(to)
+	first, found := slices.BinarySearchFunc(all, top, func(rec record, line int) int { return cmp.Compare(rec.line, line) })
+	if !found || column == 0 || column > len(all[first].cells) {
+		return
+	}
+	for i := first + 1; i < len(all) && all[i].line <= bottom && w.spend(0); i++ {
+		w.put(&all[i], column, all[first].cells[column-1])
+	}
+}
+
+// position reads "B7" as 2 and 7. A missing part is 0.
+func position(ref string) (column, row int) {
+	for ; ref != "" && ref[0] >= 'A' && ref[0] <= 'Z'; ref = ref[1:] {
+		column = min(column*26+int(ref[0]-'A')+1, maxColumns+1)
+	}
+	row, _ = strconv.Atoi(ref)
+	return column, min(row, 1<<30)
+}
+
+var dateFormat = regexp.MustCompile(`(?i)yy|mmm|dd`)
+
+func (w *workbook) cellText(e *element) string {
+	text, kind := e.value(), cmp.Or(e.attr("t"), "n")
+	switch n, err := strconv.ParseFloat(text, 64); {
+	case kind == "s":
+		return item(w.strings, text)
+	case text == "" && e.formula && kind == "n":
+		w.warn("formulas without a saved result were read as empty; %s", saveAs)
+	case kind == "b":
+		return strconv.FormatBool(text == "1")
+	case kind == "n" && err == nil:
+		return formatNumber(n, item(w.formats, e.attr("s")))
+	}
+	return text
+}
+
+func formatNumber(n float64, format string) string {
+	switch {
+	case n >= 1e15: // a spreadsheet keeps 15 digits
+		return strconv.FormatFloat(n, 'E', 5, 64)
+	case dateFormat.MatchString(format):
+		return time.Date(1899, 12, 30+int(n), 0, 0, 0, 0, time.UTC).Format(time.DateOnly)
+	case format != "" && strings.Trim(format, "0") == "": // shown with leading zeros
+		return fmt.Sprintf("%0*.0f", len(format), n)
+	}
+	return strconv.FormatFloat(n, 'g', 15, 64)
+}
+
+func item(list []string, index string) string {
+	if i, err := strconv.Atoi(index); err == nil && i >= 0 && i < len(list) {
+		return list[i]
+	}
+	return ""
+}
+
+// element is an XML element with the text of the values inside it.
+type element struct {
+	xml.StartElement
+	parent  string
+	text    []byte
+	formula bool
+}
+
+func (e *element) attr(name string) string {
+	for _, a := range e.Attr {
+		if a.Name.Local == name {
+			return a.Value
+		}
+	}
+	return ""
+}
+
+var unescapeXLSX = strings.NewReplacer("_x000D_", "", "_x000A_", "\n", "_x0009_", "\t", "_x005F_", "_")
+
+func (e *element) value() string { return trim(unescapeXLSX.Replace(string(e.text))) }
+
+// walk calls visit at the end of each element of a part, if the workbook names one.
+func (w *workbook) walk(part string, visit func(*element)) error {
+	if part == "" {
+		return nil
+	}
+	damaged := fmt.Errorf("the workbook's part %.80q is damaged; %s", part, saveAs)
+	i := slices.IndexFunc(w.zip.File, func(f *zip.File) bool { return strings.EqualFold(f.Name, part) })
+	if i < 0 {
+		return damaged
+	}
+	// archive/zip fails a file that is longer than it claims.
+	if w.unpacked += min(w.zip.File[i].UncompressedSize64, maxUnpacked+1); w.unpacked > maxUnpacked {
+		return fmt.Errorf("the workbook unpacks to more than %d MiB; save the sheet as CSV", maxUnpacked>>20)
+	}
+	f, err := w.zip.File[i].Open()
+	if err != nil {
+		return damaged
+	}
+	defer f.Close()
+	limited := &io.LimitedReader{R: f}
+	decoder, open := xml.NewDecoder(limited), []element{{}}
+	for w.overLimit == nil {
+		limited.N = maxXMLToken
+		token, err := decoder.Token()
+		if err == io.EOF && limited.N > 0 {
+			return nil
+		} else if err != nil || len(open) > maxDepth {
+			return damaged
+		}
+		e := &open[len(open)-1]
+		switch t := token.(type) {
+		case xml.StartElement:
+			w.spend(0)
+			open = append(open, element{StartElement: t, parent: e.Name.Local})
+		case xml.CharData:
+			if e.Name.Local == "t" || e.Name.Local == "v" {
+				e.text = append(e.text, t...)
+			}
+		case xml.EndElement:
+			visit(e)
+			open = open[:len(open)-1]
+			switch parent := &open[len(open)-1]; e.Name.Local {
+			case "t", "v", "r", "is": // but not rPh, the pronunciation
+				parent.text = append(parent.text, e.text...)
+			case "f":
+				parent.formula = true
+			}
+		}
+	}
+	return w.overLimit
+}

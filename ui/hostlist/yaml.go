@@ -1,0 +1,216 @@
+package hostlist
+
+import (
+	"errors"
+	"fmt"
+	"iter"
+	"regexp"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/goccy/go-yaml"
+	"github.com/goccy/go-yaml/ast"
+	"github.com/goccy/go-yaml/lexer"
+	"github.com/goccy/go-yaml/parser"
+
+	"github.com/lpmos/lpmos/ui/textfile"
+)
+
+// Each host is parsed by itself, so a mistake in one spares the others, and the parser, whose time
+// can grow with the square of its input, only sees small pieces.
+const (
+	maxYAMLPiece  = 64 << 10
+	maxYAMLTokens = 6000
+)
+
+var yamlList = regexp.MustCompile(`^(?:- +)?["']?(` + strings.Join(listKeys, "|") + `)["']?:\s*(#.*)?$`)
+
+// piece is one entry of a list of hosts, or the text between such lists.
+type piece struct {
+	text    string
+	line    int
+	isEntry bool
+	under   string // the list's key
+}
+
+// yamlPieces cuts a text by its indentation.
+func yamlPieces(text string) iter.Seq[piece] {
+	return func(yield func(piece) bool) {
+		var current piece
+		var under string
+		start, at, number := 0, 0, 0
+		keyIndent, entryIndent, inList, newDocument := -1, -1, false, true
+		for line := range strings.Lines(text) {
+			number, at = number+1, at+len(line)
+			content := strings.TrimSpace(line)
+			if content == "" || content[0] == '#' || line[0] == '%' {
+				continue
+			}
+			indent := len(line) - len(strings.TrimLeft(line, " "))
+			dash := content == "-" || strings.HasPrefix(content, "- ")
+			marker := strings.HasPrefix(line, "---") || strings.HasPrefix(line, "...")
+			if newDocument && dash {
+				inList, under, keyIndent, entryIndent = true, "", -1, -1
+			}
+			cut := newDocument || marker
+			switch {
+			case !inList, line[indent] != content[0], content[0] == '}', content[0] == ']':
+			case marker, indent < keyIndent, indent == keyIndent && !dash:
+				inList, cut = false, true
+			case entryIndent < 0, indent <= entryIndent:
+				entryIndent, cut = indent, true
+			}
+			if cut {
+				if current.text = text[start : at-len(line)]; current.line > 0 && !yield(current) {
+					return
+				}
+				current, start = piece{line: number, isEntry: inList, under: under}, at-len(line)
+			}
+			if m := yamlList.FindStringSubmatch(content); m != nil && !inList {
+				inList, under, keyIndent, entryIndent = true, m[1], indent, -1
+				current.under = under
+			}
+			newDocument = marker
+		}
+		current.text = text[start:]
+		yield(current)
+	}
+}
+
+func (r *reader) readYAML(text string) error {
+	y := &yamlParser{reader: r, anchors: map[string]node{}}
+	failure := errNoHosts
+	for p := range yamlPieces(text) {
+		switch n, err := y.parse(p); {
+		case !r.spend(1 << 10):
+			return r.overLimit
+		case err != nil && p.isEntry:
+			r.refuse(p.line, "", "%v", err)
+		case err != nil:
+			r.warn("%v", err)
+			failure = err
+		case p.isEntry && !n.isMap && !n.isList:
+			r.readEntry(n, p.under)
+		case p.isEntry:
+			r.readEntries(n, p.under)
+		case p.under == "" && r.readDocument(n) == nil && failure == errNoHosts:
+			failure = nil
+		}
+	}
+	if len(r.Rows) > 0 {
+		return nil
+	}
+	return failure
+}
+
+type yamlParser struct {
+	*reader
+	anchors   map[string]node
+	firstLine int
+	fault     error
+}
+
+func (y *yamlParser) parse(p piece) (n node, err error) {
+	defer func() {
+		if recover() != nil { // the parser panics on some tags
+			err = fmt.Errorf("line %d: this is not valid YAML; check its tags", p.line)
+		}
+	}()
+	y.firstLine, y.fault = p.line, nil
+	tooLong := fmt.Errorf(`line %d: this part of the YAML is too long; put each host on lines of its own under "machines:"`, p.line)
+	if len(p.text) > maxYAMLPiece {
+		return n, tooLong
+	}
+	if err := checkIndentation(p); err != nil {
+		return n, err
+	}
+	tokens := lexer.Tokenize(p.text)
+	if len(tokens) > maxYAMLTokens || !y.spend(len(tokens)*len(tokens)/4) {
+		return n, tooLong
+	}
+	file, err := parser.Parse(tokens, 0, parser.AllowDuplicateMapKey())
+	if fault, ok := errors.AsType[yaml.Error](err); ok {
+		at := fault.GetToken().Position
+		return n, fmt.Errorf("line %d, column %d: %.100s; check the indentation and the quotes", p.line+at.Line-1, at.Column, fault.GetMessage())
+	} else if err != nil {
+		return n, fmt.Errorf("line %d: this is not valid YAML", p.line)
+	}
+	for _, doc := range file.Docs {
+		if doc.Body != nil {
+			n = y.convert(doc.Body)
+		}
+	}
+	n.line = p.line
+	return n, y.fault
+}
+
+// checkIndentation finds pasted spaces, which YAML would silently make part of a key.
+func checkIndentation(p piece) error {
+	for i, line := range strings.Split(p.text, "\n") {
+		content := strings.TrimLeft(line, " -")
+		r, _ := utf8.DecodeRuneInString(content)
+		if name := textfile.Lookalike(r); name != "" && unicode.IsSpace(r) {
+			return fmt.Errorf("line %d, column %d: there is %s; indent with ordinary spaces", p.line+i, len(line)-len(content)+1, name)
+		}
+	}
+	return nil
+}
+
+func (y *yamlParser) lineOf(n ast.Node) int { return y.firstLine + n.GetToken().Position.Line - 1 }
+
+func (y *yamlParser) convert(from ast.Node) (n node) {
+	switch v := from.(type) {
+	case *ast.NullNode:
+	case *ast.TagNode:
+		n = y.convert(v.Value)
+	case *ast.AnchorNode:
+		n = y.convert(v.Value)
+		y.anchors[v.Name.GetToken().Value] = n
+	case *ast.AliasNode:
+		var known bool
+		if n, known = y.anchors[v.Value.GetToken().Value]; !known {
+			y.fault = fmt.Errorf("line %d: the alias has no anchor; put quotes around text that begins with *", y.lineOf(v))
+		}
+	case *ast.SequenceNode:
+		n.isList = true
+		for _, item := range v.Values {
+			n.children = append(n.children, y.convert(item))
+		}
+	case *ast.MappingNode:
+		n = y.mapping(v.Values)
+	case *ast.LiteralNode:
+		n.text = v.Value.Value
+	default:
+		n.text = v.GetToken().Value
+	}
+	n.line = y.lineOf(from)
+	return n
+}
+
+func (y *yamlParser) mapping(entries []*ast.MappingValueNode) node {
+	n, has := node{isMap: true}, map[string]bool{}
+	var merged []node
+	for _, e := range entries {
+		switch child := y.convert(e.Value); {
+		case !e.Key.IsMergeKey():
+			child.key, child.line = y.convert(e.Key).text, y.lineOf(e.Key)
+			n.children, has[child.key] = append(n.children, child), true
+		case !child.isList:
+			merged = append(merged, child)
+		case y.spend(len(child.children) * cellOverhead):
+			merged = append(merged, child.children...)
+		}
+	}
+	for _, defaults := range merged {
+		for _, child := range defaults.children {
+			if !y.spend(0) {
+				return n
+			}
+			if !has[child.key] {
+				n.children, has[child.key] = append(n.children, child), true
+			}
+		}
+	}
+	return n
+}
