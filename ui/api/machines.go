@@ -11,7 +11,7 @@ import (
 
 // Answer resolves an ID conflict: the body of POST /machines/{id}/settle.
 type Answer struct {
-	Accept bool `json:"accept" doc:"Use the new IDs for the machine; otherwise discard them"`
+	Accept bool `json:"accept" doc:"true: it is the same machine with replaced parts; false: they are two machines"`
 }
 
 // MachineList is a part of the list of machines, in the order they were first seen.
@@ -21,32 +21,39 @@ type MachineList struct {
 }
 
 type machineID struct {
-	ID string `path:"id" maxLength:"64"`
+	ID string `path:"id" maxLength:"256" doc:"An ID, name, MAC or serial"`
 }
 
 type listMachinesIn struct {
-	Phase    string `query:"phase" enum:"discovered,waiting,queued,erasing,installing,installed,failed,lost"`
+	Phase    string `query:"phase" enum:"expected,discovered,waiting,queued,erasing,installing,installed,failed,lost"`
+	Select   string `query:"select" maxLength:"2000" doc:"A filter, such as: role=worker state=discovered"`
 	RegionID string `query:"region_id" maxLength:"64"`
 	Limit    int    `query:"limit" minimum:"1" maximum:"1000" default:"200"`
 	Cursor   string `query:"cursor" maxLength:"64"`
 }
 
 type settleIn struct {
-	ID   string `path:"id" maxLength:"64"`
+	ID   string `path:"id" maxLength:"256"`
 	Body Answer
 }
 
 func (s *Server) machineRoutes() {
 	route(s, http.MethodGet, "/machines", 200, auth.Viewer, "List machines", s.listMachines)
 	route(s, http.MethodGet, "/machines/{id}", 200, auth.Viewer, "Get a machine with its hardware and boot events", s.getMachine)
+	route(s, http.MethodPut, "/machines/{id}", 200, auth.Operator, "Declare a machine, or change its record", s.putMachine)
+	route(s, http.MethodPost, "/machines/actions", 200, auth.Operator, "Do one thing to many machines", s.actOnMachines)
 	route(s, http.MethodDelete, "/machines/{id}", 204, auth.Operator, "Forget a machine", s.deleteMachine)
 	route(s, http.MethodPost, "/machines/{id}/settle", 200, auth.Operator, "Resolve an ID conflict", s.settle)
 }
 
-func (s *Server) listMachines(_ context.Context, in *listMachinesIn) (*struct{ Body MachineList }, error) {
+func (s *Server) listMachines(ctx context.Context, in *listMachinesIn) (*struct{ Body MachineList }, error) {
 	list := MachineList{Machines: []Machine{}}
 	p, present := s.Picture(), s.Presenter()
-	for _, m := range p.Machines {
+	machines, err := s.matching(p, in.Select)
+	if err != nil {
+		return nil, err
+	}
+	for _, m := range machines {
 		if m.ID <= in.Cursor || in.RegionID != "" && m.RegionID != in.RegionID {
 			continue
 		}
@@ -58,23 +65,56 @@ func (s *Server) listMachines(_ context.Context, in *listMachinesIn) (*struct{ B
 			list.NextCursor = list.Machines[in.Limit-1].ID
 			break
 		}
-		list.Machines = append(list.Machines, present.Machine(m, t))
+		list.Machines = append(list.Machines, withBMC(ctx, present.Machine(m, t), m))
 	}
 	return &struct{ Body MachineList }{list}, nil
 }
 
-func (s *Server) getMachine(_ context.Context, in *machineID) (*struct{ Body Machine }, error) {
+func (s *Server) getMachine(ctx context.Context, in *machineID) (_ *struct{ Body Machine }, err error) {
 	var m *fleet.Machine
 	var t *fleet.Task
 	s.cfg.Cluster.View(func(st *fleet.State) {
-		if m = st.Machine(in.ID); m != nil {
+		if m, err = findMachine(st, in.ID); err == nil {
 			t = st.Task(m.TaskID)
 		}
 	})
-	if m == nil {
-		return nil, NewProblem(http.StatusNotFound, "there is no machine "+clip(in.ID))
+	if err != nil {
+		return nil, err
 	}
-	return &struct{ Body Machine }{s.Presenter().FullMachine(m, t, s.events(m.IDs.MACs))}, nil
+	return &struct{ Body Machine }{withBMC(ctx, s.Presenter().FullMachine(m, t, s.events(m.IDs.MACs)), m)}, nil
+}
+
+// withBMC adds to a view what only admins see.
+func withBMC(ctx context.Context, v Machine, m *fleet.Machine) Machine {
+	if auth.Admin.Met(auth.CallerOf(ctx)) {
+		v.BMC, v.BMCUser = m.BMC, m.BMCUser
+	}
+	return v
+}
+
+// idOf resolves the key of a machine for a command. An unknown key is left to the rule, because this
+// node may not have heard of a new machine yet.
+func (s *Server) idOf(key string) (string, error) {
+	m, err := s.machine(key)
+	switch {
+	case err == nil:
+		return m.ID, nil
+	case s.problem(err).Status == http.StatusNotFound:
+		return key, nil
+	}
+	return "", err
+}
+
+// changeMachine proposes a command about one machine and answers with that machine.
+func (s *Server) changeMachine(ctx context.Context, key string, command func(id string) fleet.Body) (*struct{ Body Machine }, error) {
+	id, err := s.idOf(key)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := s.cfg.Cluster.Propose(ctx, command(id)); err != nil {
+		return nil, err
+	}
+	return s.getMachine(ctx, &machineID{ID: id})
 }
 
 // events of all the machine's cards, oldest first.
@@ -88,13 +128,16 @@ func (s *Server) events(macs []string) []Sighting {
 }
 
 func (s *Server) deleteMachine(ctx context.Context, in *machineID) (*nothing, error) {
-	_, err := s.cfg.Cluster.Propose(ctx, fleet.DeleteMachine{MachineID: in.ID})
+	id, err := s.idOf(in.ID)
+	if err != nil {
+		return nil, err
+	}
+	_, err = s.cfg.Cluster.Propose(ctx, fleet.DeleteMachine{MachineID: id})
 	return nil, err
 }
 
 func (s *Server) settle(ctx context.Context, in *settleIn) (*struct{ Body Machine }, error) {
-	if _, err := s.cfg.Cluster.Propose(ctx, fleet.SettleQuestion{MachineID: in.ID, Accept: in.Body.Accept, Remember: true}); err != nil {
-		return nil, err
-	}
-	return s.getMachine(ctx, &machineID{ID: in.ID})
+	return s.changeMachine(ctx, in.ID, func(id string) fleet.Body {
+		return fleet.SettleQuestion{MachineID: id, Accept: in.Body.Accept, NewID: s.newMachineID(), Remember: true}
+	})
 }

@@ -18,12 +18,12 @@ type AddressWish struct {
 }
 
 type assignIn struct {
-	ID   string `path:"id" maxLength:"64"`
+	ID   string `path:"id" maxLength:"256"`
 	Body AddressWish
 }
 
 type unassignIn struct {
-	ID  string `path:"id" maxLength:"64"`
+	ID  string `path:"id" maxLength:"256"`
 	MAC string `query:"mac" maxLength:"64" doc:"Only this interface"`
 }
 
@@ -42,17 +42,22 @@ func (s *Server) assign(ctx context.Context, in *assignIn) (*struct{ Body Machin
 	if err != nil {
 		return nil, err
 	}
-	var m *fleet.Machine
-	s.cfg.Cluster.View(func(st *fleet.State) { m = st.Machine(in.ID) })
-	if m != nil && s.cfg.Leases != nil {
-		if why := s.cfg.Leases.Objection(addr, m.IDs.MACs, []string{m.IDs.UUID, m.IDs.Serial}); why != "" {
+	if m, err := s.machine(in.ID); err == nil {
+		if why := s.objection(addr, m); why != "" {
 			return nil, NewProblem(http.StatusConflict, fmt.Sprintf("%s %s", addr, why))
 		}
 	}
-	if _, err := s.cfg.Cluster.Propose(ctx, fleet.AssignAddress{MachineID: in.ID, MAC: mac, Address: addr.String(), By: who(ctx)}); err != nil {
-		return nil, err
+	return s.changeMachine(ctx, in.ID, func(id string) fleet.Body {
+		return fleet.AssignAddress{MachineID: id, MAC: mac, Address: addr.String(), By: who(ctx)}
+	})
+}
+
+// objection is Leases.Objection for a machine.
+func (s *Server) objection(addr netip.Addr, m *fleet.Machine) string {
+	if s.cfg.Leases == nil {
+		return ""
 	}
-	return s.getMachine(ctx, &machineID{ID: in.ID})
+	return s.cfg.Leases.Objection(addr, m.IDs.MACs, []string{m.IDs.UUID, m.IDs.Serial})
 }
 
 func (s *Server) unassign(ctx context.Context, in *unassignIn) (*struct{ Body Machine }, error) {
@@ -60,10 +65,9 @@ func (s *Server) unassign(ctx context.Context, in *unassignIn) (*struct{ Body Ma
 	if err != nil {
 		return nil, err
 	}
-	if _, err := s.cfg.Cluster.Propose(ctx, fleet.AssignAddress{MachineID: in.ID, MAC: mac, By: who(ctx)}); err != nil {
-		return nil, err
-	}
-	return s.getMachine(ctx, &machineID{ID: in.ID})
+	return s.changeMachine(ctx, in.ID, func(id string) fleet.Body {
+		return fleet.AssignAddress{MachineID: id, MAC: mac, By: who(ctx)}
+	})
 }
 
 // cardMAC normalises an optional MAC address for the rules.

@@ -1,8 +1,17 @@
 package api
 
 import (
+	"cmp"
 	"context"
-	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // MachineRecord declares a machine or changes one. An absent field stays as it is, and an empty one
@@ -33,20 +42,136 @@ type Outcome struct {
 	Field     string   `json:"field,omitempty" doc:"The field at fault"`
 }
 
-// MachinesAction is the body of POST /machines/actions.
-type MachinesAction struct {
-	Selection
-	Action  string         `json:"action" enum:"cancel,retry,edit,protect,unprotect,boot,forget"`
-	Record  *MachineRecord `json:"record,omitempty" doc:"For edit"`
-	Profile string         `json:"profile,omitempty" doc:"For boot; one that erases nothing"`
+type putMachineIn struct {
+	ID   string `path:"id" maxLength:"256" doc:"A MAC, name, serial or ID"`
+	Body MachineRecord
 }
 
-// Outcomes has one outcome per selected machine.
-type Outcomes struct {
-	Machines []Outcome `json:"machines"`
+func (s *Server) putMachine(ctx context.Context, in *putMachineIn) (*struct{ Body Machine }, error) {
+	e, err := s.editOf(ctx, in.Body)
+	if err != nil {
+		return nil, err
+	}
+	m, err := s.machine(in.ID)
+	if err == nil {
+		e.MachineID = m.ID
+	} else if s.problem(err).Status == http.StatusNotFound {
+		err = declareBy(in.ID, &e)
+	}
+	if err != nil {
+		return nil, err
+	}
+	results, err := s.edit(ctx, []fleet.MachineEdit{e}, false)
+	if err != nil {
+		return nil, err
+	}
+	r := results[0]
+	if r.Refusal != nil {
+		return nil, r.Refusal
+	}
+	out, err := s.getMachine(ctx, &machineID{ID: r.After.ID})
+	if err == nil {
+		out.Body.Warnings = r.Warnings
+	}
+	return out, err
 }
+
+// declareBy adds the key of a PUT that matches no machine to the edit. A key that is not a MAC is taken
+// as a name, unless the body repeats it as the serial, so a misspelled name creates no machine.
+func declareBy(key string, e *fleet.MachineEdit) error {
+	switch mac, err := wire.ParseMAC(key); {
+	case strings.EqualFold(key, e.Serial), strings.EqualFold(key, e.Name), err == nil && len(e.MACs) > 0:
+	case err == nil:
+		e.MACs = []string{mac}
+	case strings.Contains(key, ":"):
+		return fieldProblem("macs", err.Error())
+	case e.Name == "" && (e.Serial != "" || len(e.MACs) > 0):
+		e.Name = key
+	default:
+		return NewProblem(http.StatusNotFound, "there is no machine "+clip(key)+"; to declare one, give its MAC or serial")
+	}
+	return nil
+}
+
+// editOf normalises a record for the rules.
+func (s *Server) editOf(ctx context.Context, r MachineRecord) (fleet.MachineEdit, error) {
+	e := fleet.MachineEdit{NewID: s.newMachineID(), RegionID: s.cfg.Region, Name: strings.TrimSpace(r.Name), Serial: strings.TrimSpace(r.Serial),
+		OutOfService: r.OutOfService, Address: r.Address, Gateway: r.Gateway, DNS: r.DNS, Disk: r.Disk, BMC: r.BMC, BMCUser: r.BMCUser, Labels: map[string]string{}}
+	if (r.BMC != nil || r.BMCUser != nil) && !auth.Admin.Met(auth.CallerOf(ctx)) {
+		return e, NewProblem(http.StatusForbidden, "only an admin can set a machine's BMC")
+	}
+	if r.Note != nil {
+		e.Note = new(strings.ReplaceAll(*r.Note, "\r\n", "\n"))
+	}
+	if r.DNS != nil && *r.DNS == nil {
+		e.DNS = &[]string{} // the log would store nil as absent
+	}
+	if len(r.Labels) > maxLabelChanges {
+		return e, fieldProblem("labels", fmt.Sprintf("at most %d labels can be changed at once", maxLabelChanges))
+	}
+	for _, key := range slices.Sorted(maps.Keys(r.Labels)) {
+		lower := strings.ToLower(strings.TrimSpace(key)) // filters ignore case
+		e.Labels[lower] = cmp.Or(r.Labels[key], e.Labels[lower])
+	}
+	for _, text := range r.MACs {
+		mac, err := wire.ParseMAC(text)
+		if err != nil {
+			return e, fieldProblem("macs", err.Error())
+		}
+		e.MACs = append(e.MACs, mac)
+	}
+	return e, nil
+}
+
+func (s *Server) newMachineID() string { return "m-" + strings.TrimPrefix(s.cfg.NewID(), "t-") }
 
 // putMachines returns one outcome per record, in order.
 func (s *Server) putMachines(ctx context.Context, records []MachineRecord, dryRun bool) ([]Outcome, error) {
-	return nil, errors.ErrUnsupported
+	out := make([]Outcome, len(records))
+	var edits []fleet.MachineEdit
+	var rows []int
+	for i, r := range records {
+		out[i].Name = clip(r.Name)
+		// Other tools' lists have /dev/sda in every row, which is no reason to refuse them all.
+		if d := r.Disk; d != nil && strings.HasPrefix(*d, "/dev/") && !strings.HasPrefix(*d, "/dev/disk/by-") {
+			r.Disk, out[i].Warnings = nil, []string{"disk " + clip(*d) + " was ignored: it may be another disk at the next boot; give a serial or a rule"}
+		}
+		if e, err := s.editOf(ctx, r); err != nil {
+			out[i].refuse(s.problem(err))
+		} else {
+			edits, rows = append(edits, e), append(rows, i)
+		}
+	}
+	results, err := s.edit(ctx, edits, dryRun)
+	for i, r := range results {
+		if out[rows[i]].describe(r); dryRun && r.Before == nil {
+			out[rows[i]].MachineID = ""
+		}
+	}
+	return out, err
+}
+
+func (o *Outcome) refuse(p *Problem) {
+	o.Result, o.Problem = "refused", p.Detail
+	if len(p.Errors) > 0 {
+		o.Field = strings.TrimPrefix(p.Errors[0].Location, "body.")
+	}
+}
+
+func (o *Outcome) describe(r fleet.EditResult) {
+	if m := cmp.Or(r.After, r.Before); m != nil {
+		o.MachineID, o.Name = m.ID, cmp.Or(o.Name, m.Name)
+	}
+	switch {
+	case r.Refusal != nil:
+		o.Result, o.Problem, o.Field = "refused", r.Refusal.Message, r.Refusal.Field
+		return
+	case r.Before == nil:
+		o.Result = "added"
+	case len(r.Changes) > 0:
+		o.Result = "changed"
+	default:
+		o.Result = "unchanged"
+	}
+	o.Name, o.Changes, o.Warnings = r.After.Name, r.Changes, append(o.Warnings, r.Warnings...)
 }

@@ -1,9 +1,15 @@
 package api
 
 import (
-	"errors"
+	"cmp"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/filter"
 )
 
 // Selection chooses machines by a filter or by a list.
@@ -13,9 +19,92 @@ type Selection struct {
 }
 
 // selected returns the chosen machines in the natural order of their names. It refuses an empty Selection.
-func (s *Server) selected(sel Selection) ([]*fleet.Machine, error) { return nil, errors.ErrUnsupported }
+func (s *Server) selected(sel Selection) (chosen []*fleet.Machine, err error) {
+	switch {
+	case sel.Select == "" && len(sel.Machines) == 0:
+		return nil, fieldProblem("select", "no machines given: name them or give a filter; * selects all")
+	case sel.Select != "" && len(sel.Machines) > 0:
+		return nil, fieldProblem("select", "give either a filter or a list of machines, not both")
+	case sel.Select != "":
+		if chosen, err = s.matching(s.Picture(), sel.Select); err != nil {
+			return nil, err
+		}
+	}
+	for _, key := range sel.Machines {
+		m, err := s.machine(key)
+		if err != nil {
+			return nil, err
+		}
+		chosen = append(chosen, m)
+	}
+	slices.SortFunc(chosen, func(a, b *fleet.Machine) int { return cmp.Or(compareNames(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
+	return slices.CompactFunc(chosen, func(a, b *fleet.Machine) bool { return a.ID == b.ID }), nil
+}
 
-// findMachine finds a machine by ID, name, MAC or serial: 404 for none, 409 for several.
+// matching returns the machines that match a filter, in the picture's order.
+func (s *Server) matching(p *Picture, query string) (out []*fleet.Machine, err error) {
+	if query == "" {
+		return p.Machines, nil
+	}
+	f, err := filter.Parse(query)
+	if err != nil {
+		return nil, fieldProblem("select", err.Error())
+	}
+	present, subjects := s.Presenter(), make([]filter.Machine, len(p.Machines))
+	for i, m := range p.Machines {
+		t := p.Task(m.TaskID)
+		if subjects[i] = filterSubject(present.Machine(m, t), t); f.Match(subjects[i]) {
+			out = append(out, m)
+		}
+	}
+	if err := f.Check(subjects); err != nil {
+		return nil, fieldProblem("select", err.Error())
+	}
+	return out, nil
+}
+
+// compareNames puts web-2 before web-10.
+func compareNames(a, b string) int {
+	const digits = "0123456789"
+	a, b = strings.ToLower(a), strings.ToLower(b)
+	for a != "" && b != "" {
+		i, j := len(a)-len(strings.TrimLeft(a, digits)), len(b)-len(strings.TrimLeft(b, digits))
+		if i == 0 || j == 0 {
+			i, j = 1, 1
+			if a[0] != b[0] {
+				break
+			}
+		}
+		x, y := strings.TrimLeft(a[:i], "0"), strings.TrimLeft(b[:j], "0")
+		if x != y {
+			return cmp.Or(cmp.Compare(len(x), len(y)), cmp.Compare(x, y))
+		}
+		a, b = a[i:], b[j:]
+	}
+	return cmp.Compare(a, b)
+}
+
+// machine is findMachine in the current state.
+func (s *Server) machine(key string) (m *fleet.Machine, err error) {
+	s.cfg.Cluster.View(func(st *fleet.State) { m, err = findMachine(st, key) })
+	return m, err
+}
+
+// findMachine finds a machine by ID, MAC, name or serial, in that order: 404 for none, 409 for several.
 func findMachine(st *fleet.State, key string) (*fleet.Machine, error) {
-	return nil, errors.ErrUnsupported
+	mac, _ := wire.ParseMAC(key) // no machine has the empty MAC
+	if m := cmp.Or(st.Machine(key), st.MachineByMAC(mac)); m != nil {
+		return m, nil
+	}
+	found, have := st.MachinesByName(key), "are called"
+	if len(found) == 0 {
+		found, have = st.MachinesBySerial(key), "have serial"
+	}
+	switch len(found) {
+	case 0:
+		return nil, NewProblem(http.StatusNotFound, "there is no machine "+clip(key))
+	case 1:
+		return found[0], nil
+	}
+	return nil, NewProblem(http.StatusConflict, fmt.Sprintf("%d machines %s %s; use a MAC or an ID, such as %s or %s", len(found), have, clip(key), found[0].ID, found[1].ID))
 }

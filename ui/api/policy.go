@@ -39,18 +39,16 @@ func (s *Server) policyRoutes() {
 
 func (s *Server) protect(protected bool) func(context.Context, *machineID) (*struct{ Body Machine }, error) {
 	return func(ctx context.Context, in *machineID) (*struct{ Body Machine }, error) {
-		if _, err := s.cfg.Cluster.Propose(ctx, fleet.ProtectMachine{MachineID: in.ID, Protected: protected, By: who(ctx)}); err != nil {
-			return nil, err
-		}
-		return s.getMachine(ctx, in)
+		return s.changeMachine(ctx, in.ID, func(id string) fleet.Body {
+			return fleet.ProtectMachine{MachineID: id, Protected: protected, By: who(ctx)}
+		})
 	}
 }
 
 func (s *Server) releaseMachine(ctx context.Context, in *machineID) (*struct{ Body Machine }, error) {
-	if _, err := s.cfg.Cluster.Propose(ctx, fleet.ReleaseHold{MachineID: in.ID, By: who(ctx)}); err != nil {
-		return nil, err
-	}
-	return s.getMachine(ctx, in)
+	return s.changeMachine(ctx, in.ID, func(id string) fleet.Body {
+		return fleet.ReleaseHold{MachineID: id, By: who(ctx)}
+	})
 }
 
 func (s *Server) releaseTask(ctx context.Context, in *taskID) (*taskOut, error) {

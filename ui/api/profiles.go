@@ -133,13 +133,13 @@ type profileName struct {
 type profileOut struct{ Body Profile }
 
 type previewBootIn struct {
-	ID      string `path:"id" maxLength:"64"`
+	ID      string `path:"id" maxLength:"256"`
 	Profile string `query:"profile" maxLength:"64" required:"true"`
 	Disk    string `query:"disk" maxLength:"256"`
 }
 
 type askBootIn struct {
-	ID   string `path:"id" maxLength:"64"`
+	ID   string `path:"id" maxLength:"256"`
 	Body BootWish
 }
 
@@ -316,13 +316,10 @@ func (s *Server) bootPlan(machine, profile, disk string) (*fleet.Profile, Previe
 	var p *fleet.Profile
 	var err error
 	s.cfg.Cluster.View(func(st *fleet.State) {
-		if m = st.Machine(machine); m != nil {
+		if m, err = findMachine(st, machine); err == nil {
 			p, err = st.CheckBoot(m, profile)
 		}
 	})
-	if m == nil {
-		return nil, Preview{}, NewProblem(http.StatusNotFound, "there is no machine "+clip(machine))
-	}
 	if err != nil {
 		return nil, Preview{}, err
 	}
@@ -347,7 +344,11 @@ func (s *Server) askBoot(ctx context.Context, in *askBootIn) (*struct{ Body Mach
 	if !printable(b.Disk, 256) {
 		return nil, fieldProblem("disk", "disk has to be the serial number or WWN of a disk")
 	}
-	cmd := fleet.AskBoot{ID: s.cfg.NewID(), MachineID: in.ID, Profile: b.Profile, Digest: b.Digest, Token: s.cfg.NewToken(), Disk: b.Disk, By: who(ctx)}
+	id, err := s.idOf(in.ID)
+	if err != nil {
+		return nil, err
+	}
+	cmd := fleet.AskBoot{ID: s.cfg.NewID(), MachineID: id, Profile: b.Profile, Digest: b.Digest, Token: s.cfg.NewToken(), Disk: b.Disk, By: who(ctx)}
 	var erases bool
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		if p := st.Profile(b.Profile); p != nil {
@@ -360,7 +361,7 @@ func (s *Server) askBoot(ctx context.Context, in *askBootIn) (*struct{ Body Mach
 		}
 		cmd.Approve = &fleet.Decision{PlanHash: b.PlanHash, Notes: b.Notes, By: who(ctx), ConfirmSerial: b.ConfirmSerial, CheckSerial: true}
 	}
-	_, err := s.cfg.Cluster.Propose(ctx, cmd)
+	_, err = s.cfg.Cluster.Propose(ctx, cmd)
 	if erases && fleet.ErrorCode(err) == fleet.Precondition {
 		_, now, _ := s.bootPlan(in.ID, b.Profile, b.Disk) // if there is no plan, the refusal already says why
 		return nil, s.stale(err, b.PlanHash, now.Plan)
@@ -368,12 +369,11 @@ func (s *Server) askBoot(ctx context.Context, in *askBootIn) (*struct{ Body Mach
 	if err != nil {
 		return nil, err
 	}
-	return s.getMachine(ctx, &machineID{ID: in.ID})
+	return s.getMachine(ctx, &machineID{ID: id})
 }
 
 func (s *Server) cancelBoot(ctx context.Context, in *machineID) (*struct{ Body Machine }, error) {
-	if _, err := s.cfg.Cluster.Propose(ctx, fleet.CancelBoot{MachineID: in.ID, By: who(ctx)}); err != nil {
-		return nil, err
-	}
-	return s.getMachine(ctx, in)
+	return s.changeMachine(ctx, in.ID, func(id string) fleet.Body {
+		return fleet.CancelBoot{MachineID: id, By: who(ctx)}
+	})
 }

@@ -39,6 +39,7 @@ type Task struct {
 	Review    string          `json:"review" doc:"Why it needs another review"`
 	Held      *fleet.Held     `json:"held" doc:"Why its machine, which has never reported, is held back from starting the agent again"`
 	FirstWord *fleet.Approval `json:"first_word" doc:"The first approval, while a second is needed"`
+	Second    *Second         `json:"second,omitempty" doc:"Whether it takes a second person; only when getting a single task that waits for an approval"`
 	Approval  *fleet.Approval `json:"approval"`
 	Progress  *wire.Progress  `json:"progress"`
 	Logs      []fleet.LogLine `json:"logs"`
@@ -72,8 +73,8 @@ type Machine struct {
 	Unfinished bool              `json:"unfinished" doc:"An install started but did not finish, so the disk will not boot"`
 	Question   string            `json:"question" doc:"An ID conflict that a person has to resolve"`
 	Rival      *fleet.IDs        `json:"rival"`
-	FirstSeen  time.Time         `json:"first_seen"`
-	ReportedAt time.Time         `json:"reported_at"`
+	FirstSeen  time.Time         `json:"first_seen,omitzero" doc:"Absent while it is only expected"`
+	ReportedAt time.Time         `json:"reported_at,omitzero"`
 	AgentIP    string            `json:"agent_ip"`
 	TrustTier  int               `json:"trust_tier" doc:"How far its netboot can be trusted: 0 means only as far as the rack's network (see SECURITY.md)"`
 	// PairingCode and Troubles are there when there is something to say.
@@ -91,6 +92,9 @@ type Machine struct {
 	Stall       *Stall          `json:"stall,omitempty" doc:"Why it is stalled"`
 
 	fleet.Record
+	BMC         string    `json:"bmc,omitempty" doc:"For admins only, and not on the socket"`
+	BMCUser     string    `json:"bmc_user,omitempty"`
+	Warnings    []string  `json:"warnings,omitempty" doc:"Only in the answer to a PUT"`
 	UnseenSince time.Time `json:"unseen_since,omitzero" doc:"When its installed system was last seen on the network; absent while it answers, or if no node can tell"`
 }
 
@@ -232,7 +236,7 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) Machine {
 		Protected: m.Protected, Held: m.Held,
 		Installed: m.Installed, Unfinished: m.Unfinished, Question: m.Question, Rival: m.Rival,
 		FirstSeen: m.FirstSeen, ReportedAt: m.ReportedAt, AgentIP: m.AgentIP, ContactAt: l.contact(m),
-		Lost: l.Lost(m, t), Summary: summary(m.Inventory),
+		Lost: l.Lost(m, t), Summary: summary(m),
 		TrustTier: tier(m), PairingCode: wire.PairingCode(m.SessionHash), Troubles: troubles(m),
 	}
 	v.NextBoot, v.LastBoot, v.NotBooted = nextBoot(m.NextBoot), lastBoot(m.LastBoot), m.NotBooted
@@ -320,7 +324,8 @@ func ImageView(img *fleet.Image, usedBy int) Image {
 		SectorBytes: img.Sector, Arch: img.Arch, Facts: img.Facts}
 }
 
-func summary(inv *wire.Inventory) Summary {
+func summary(m *fleet.Machine) Summary {
+	inv := m.Inventory
 	if inv == nil {
 		return Summary{Disks: []DiskSummary{}}
 	}
@@ -330,7 +335,7 @@ func summary(inv *wire.Inventory) Summary {
 		Disks: make([]DiskSummary, 0, len(inv.Disks)),
 	}
 	for _, d := range inv.Disks {
-		v.Disks = append(v.Disks, DiskSummary{ID: d.ID().String(), Model: d.Model, SizeBytes: d.SizeBytes, ContentsText: contentsText(d.Contents)})
+		v.Disks = append(v.Disks, DiskSummary{ID: d.ID().String(), Model: d.Model, SizeBytes: d.SizeBytes, ContentsText: diskText(m, d.Contents)})
 	}
 	return v
 }

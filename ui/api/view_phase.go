@@ -26,7 +26,7 @@ const (
 )
 
 // Phases in the order of an install, the odd ones last.
-var phases = []Phase{PhaseDiscovered, PhaseWaiting, PhaseQueued, PhaseErasing, PhaseInstalling, PhaseInstalled, PhaseFailed, PhaseLost}
+var phases = []Phase{PhaseExpected, PhaseDiscovered, PhaseWaiting, PhaseQueued, PhaseErasing, PhaseInstalling, PhaseInstalled, PhaseFailed, PhaseLost}
 
 // silence is how long an agent that should be talking may be quiet. It asks for
 // its approval every 25 s and reports progress more often.
@@ -108,13 +108,13 @@ func installing(p *wire.Progress) (Phase, string) {
 
 func installedText(t *fleet.Task) string {
 	if t.CameUp == nil {
-		return "installed, waiting for first boot"
+		return "written, waiting for first boot"
 	}
 	return cameUpText(t.CameUp)
 }
 
 func cameUpText(up *fleet.CameUp) string {
-	text := "came up " + up.At.UTC().Format("15:04:05") + " UTC"
+	text := "came up"
 	if up.Hostname != "" {
 		text += " as " + up.Hostname
 	}
@@ -126,11 +126,30 @@ func bootPhase(n *fleet.NextBoot) (Phase, string) {
 	if n.Erases && n.Approval == nil {
 		return PhaseWaiting, "profile " + n.Profile + ": " + n.Waits()
 	}
-	return PhaseQueued, "boots profile " + n.Profile + " once, " + n.Waits() + " (until " + n.Expires.UTC().Format("15:04") + " UTC)"
+	return PhaseQueued, "boots profile " + n.Profile + " once, " + n.Waits()
 }
 
-// machinePhase derives a machine's phase from its task or, failing that, from its disk.
+// machinePhase returns a machine's phase and its description. That holds no time of day, which only
+// the reader's own clock can show.
 func machinePhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress) (Phase, string) {
+	phase, text := workPhase(m, t, p)
+	idle := phase == PhaseDiscovered || phase == PhaseInstalled
+	switch {
+	case phase == PhaseDiscovered && m.Expected():
+		phase, text = PhaseExpected, "waiting for its first netboot"
+	case phase == PhaseQueued && m.Expected() && t != nil && t.Status == wire.StatusReady:
+		text = "waiting for the machine to netboot"
+	case phase == PhaseInstalled && !m.UnseenSince().IsZero():
+		text = "not seen on the network"
+	}
+	if idle && m.OutOfService != "" {
+		text = "out of service: " + m.OutOfService
+	}
+	return phase, text
+}
+
+// workPhase derives a machine's phase from its task or, failing that, from its disk.
+func workPhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress) (Phase, string) {
 	if m.Held != nil {
 		return PhaseWaiting, heldText(m.Held)
 	}
@@ -148,7 +167,7 @@ func machinePhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress) (Phase, str
 	case b != nil && b.Erases && b.CameUp != nil:
 		return PhaseInstalled, "was installed by profile " + b.Profile + ", and " + cameUpText(b.CameUp)
 	case b != nil && b.Erases:
-		return PhaseInstalling, "being installed by profile " + b.Profile + " since " + b.At.UTC().Format("15:04:05") + " UTC, no report yet"
+		return PhaseInstalling, "being installed by profile " + b.Profile + ", no report yet"
 	case m.Unfinished:
 		return PhaseFailed, "the install was stopped and its disk will not boot"
 	case m.Installed != nil:
@@ -201,6 +220,14 @@ func lostText(quiet time.Duration, t *fleet.Task) string {
 	return text
 }
 
+// diskText is contentsText, but names the image that LPMOS has installed, which the agent cannot tell.
+func diskText(m *fleet.Machine, c wire.Contents) string {
+	if c.Marker != nil && m.Installed != nil && c.Marker.Image == m.Installed.Digest {
+		c.OS = m.Installed.Image
+	}
+	return contentsText(c)
+}
+
 // contentsText summarises a disk's contents.
 func contentsText(c wire.Contents) string {
 	switch {
@@ -208,6 +235,10 @@ func contentsText(c wire.Contents) string {
 		return "unreadable: " + c.Unreadable
 	case c.Blank():
 		return "blank"
+	case c.Marker != nil && (c.OS == "" || c.OS == "unknown Linux"):
+		return "an earlier LPMOS install"
+	case c.Marker != nil:
+		return c.OS + ", installed by LPMOS"
 	}
 	var parts []string
 	if c.OS != "" {
@@ -220,10 +251,7 @@ func contentsText(c wire.Contents) string {
 		parts = append(parts, strings.Join(c.Signatures, ", "))
 	}
 	if len(parts) == 0 {
-		if c.Table != "" {
-			return "an empty " + strings.ToUpper(c.Table) + " table"
-		}
-		return "an earlier LPMOS install"
+		return "an empty " + strings.ToUpper(c.Table) + " table"
 	}
 	return strings.Join(parts, ", ")
 }

@@ -19,6 +19,7 @@ func TestContentsInAFewWords(t *testing.T) {
 		{wire.Contents{Table: "mbr", OS: "Windows", Partitions: []wire.Partition{part}}, "Windows, 1 partition"},
 		{wire.Contents{Table: "gpt", OS: "Debian 12", Partitions: []wire.Partition{part, part}}, "Debian 12, 2 partitions"},
 		{wire.Contents{Signatures: []string{"lvm2", "luks"}}, "lvm2, luks"},
+		{wire.Contents{Table: "gpt", OS: "unknown Linux", Marker: &wire.Marker{}}, "an earlier LPMOS install"},
 		{wire.Contents{Marker: &wire.Marker{TaskID: "t"}}, "an earlier LPMOS install"},
 		{wire.Contents{Table: "gpt", Unreadable: "input/output error at sector 0"}, "unreadable: input/output error at sector 0"},
 	} {
