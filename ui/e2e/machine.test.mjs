@@ -158,7 +158,7 @@ test('a second approver is announced, and the review is offered only to those wh
   await act('install');
   await sees('dialog .second', /second person.*lpmos policy/);
   await page.click(`${erase}:has-text("first approval")`);
-  await sees('#page .actions', 'has to come from someone else');
+  await sees('#page .actions', 'already approved');
   assert.equal(await page.$('#page [data-act=approve]'), null);
 });
 

@@ -45,13 +45,12 @@ export function changedNote(changed) {
 
 /**
  * Tells in advance that it takes two people.
- * @param {{after: number, text?: string}|undefined} second
- * @param {string} [firstBy] who has approved already @param {string} [barred] why this user cannot be the second
+ * @param {{after: number, text?: string, first?: string, refusal?: string}} [second]
  */
-export function secondNote(second, firstBy, barred) {
+export function secondNote(second) {
   if (second?.after !== 0) return null;
-  const lead = firstBy ? `${firstBy} has approved this. Yours is the second approval.` : 'Nothing is erased until a second person approves too.';
-  return h('div.note.second', null, h('p', null, h('b', null, barred || lead)), h('p', null, second.text));
+  const lead = second.first ? `${second.first} has approved this. A second person has to approve it too.` : 'Nothing is erased until a second person approves too.';
+  return h('div.note.second', null, h('p', null, h('b', null, lead)), h('p', null, second.refusal || second.text));
 }
 
 /** Says that a machine has an open task, and whose it is, or returns "". @param {any} store @param {string} [machineID] */

@@ -10,7 +10,7 @@ import { show } from './dialogs.js';
 import { field, showError, textInput } from './fields.js';
 import { h, keep } from './html.js';
 import { facts, openWith } from './sheet.js';
-import { bytes, diskName, localTimes, plural, secondBar } from './text.js';
+import { bytes, diskName, localTimes, plural } from './text.js';
 
 const macLike = /^([0-9a-f]{2}[:. -]?){5}[0-9a-f]{2}$/i;
 
@@ -208,17 +208,17 @@ class InstallDialog {
   get plan() { return this.offer.restart ? null : this.offer.plan; }
 
   /** Why this user's approval would be refused, or "". */
-  get barred() { return this.offer.second?.after === 0 ? secondBar(this.offer.first_word?.by, this.app.socket.who) : ''; }
+  get barred() { return this.offer.second?.refusal ?? ''; }
 
   paint() {
     const o = this.offer, warnings = warningsOf(o);
     keep(this.notice, [this.moved, this.changed], () => [this.moved && h('p.note.bad', { role: 'alert' }, this.moved), changedNote(this.changed)]);
     this.place.hidden = Boolean(this.moved);
-    keep(this.place, [o.plan_hash, o.problem, o.restart, o.second, o.first_word, warnings], () => [
+    keep(this.place, [o.plan_hash, o.problem, o.restart, o.second, warnings], () => [
       warnings.length > 0 && h('div.note', null, warnings.map((w) => h('p', null, w))),
       o.problem && h('p.note', null, o.problem),
       o.restart && o.plan && restartSteps(this.machine()),
-      this.plan && [secondNote(o.second, o.first_word?.by, this.barred), this.drawPlan()]]);
+      this.plan && [secondNote(o.second), this.drawPlan()]]);
     this.proof.ask(this.plan && !this.barred && !this.moved ? o : null, this.full?.installed);
     this.buttons();
   }
@@ -247,7 +247,7 @@ class InstallDialog {
 
   buttons() {
     const why = this.app.why() || this.moved || this.barred;
-    const p = this.plan, first = this.offer.second?.after === 0 && !this.offer.first_word;
+    const p = this.plan, first = this.offer.second?.after === 0 && !this.offer.second.first;
     this.go.hidden = !p;
     const label = p && (first ? `Give the first approval to erase ${diskName(p.erase)}` : `Erase ${diskName(p.erase)} and install ${p.image.name}`);
     keep(this.go, label, () => label);

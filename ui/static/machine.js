@@ -10,7 +10,7 @@ import { addressText, hardwareCard, memoryCard, networkCard } from './machine_ha
 import { reloadOn } from './reload.js';
 import { facts, mono, wideTable } from './sheet.js';
 import { stallNote, timeline } from './timeline.js';
-import { bytes, clock, diskID, duration, localTimes, plural, rate, secondBar, stamp, text, when } from './text.js';
+import { bytes, clock, diskID, duration, localTimes, plural, rate, stamp, text, when } from './text.js';
 
 const stages = { partitioning: 'erasing', downloading: 'writing', installing: 'verifying', configuring: 'making bootable' };
 /** Buttons that take something away come last, in this order. */
@@ -93,7 +93,7 @@ export class Page {
     this.head(row);
     this.show('notes', [row.stall, row.phase, row.says === t?.problem, this.problem,
       m && [m.unfinished, m.next_boot, m.last_boot, m.not_booted, m.protected, m.held, m.troubles, m.out_of_service, m.unseen_since],
-      t && [t.error, t.held, t.review, t.first_word, t.second, t.came_up, t.problem]], () => this.notes(row));
+      t && [t.error, t.held, t.review, t.first_word, t.came_up, t.problem]], () => this.notes(row));
     this.actions(row);
     this.way(row);
     const inv = m?.inventory ?? t?.hardware;
@@ -124,7 +124,7 @@ export class Page {
 
   actions(row) {
     const why = this.app.why();
-    const barred = this.task?.second?.after === 0 ? secondBar(row.task?.first_word?.by, this.app.socket.who) : '';
+    const barred = this.task?.second?.refusal;
     const names = [...row.actions.filter((a) => a !== 'approve' || !barred), ...(row.machine ? ['edit'] : [])];
     names.sort((a, b) => lastActions.indexOf(a) - lastActions.indexOf(b));
     const act = async (a) => (a === 'edit' ? (await import('./record.js')).open(this.app, row.machine) : this.app.act(a, row));
@@ -165,7 +165,7 @@ export class Page {
       t?.error && h('div.note.bad', null, h('p', null, h('b', null, t.error.message)), t.error.details && h('p.mono', null, t.error.details), h('p.soft', null, t.error.code)),
       (m?.held ?? t?.held) && h('div.note.bad', { role: 'alert' }, h('p', null, h('b', null, 'Held: '), `${(m?.held ?? t?.held).reason}.`), h('p', null, `It has been waiting since ${stamp((m?.held ?? t?.held).since, this.app.store.now())}, as its screen shows. Check its console, then release it.`)),
       t?.review && t.status === 'needs_review' && h('p.note.bad', null, h('b', null, 'Nothing is written until you review it: '), t.review),
-      t?.first_word && h('p.note', null, `${t.first_word.by || 'Somebody'} approved this plan at ${stamp(t.first_word.at, this.app.store.now())}. A second person has to approve it too.`, t.second?.text && [h('br'), t.second.text]),
+      t?.first_word && h('p.note', null, `${t.first_word.by || 'Somebody'} approved this plan at ${stamp(t.first_word.at, this.app.store.now())}. A second person has to approve it too.`),
       m?.next_boot && h('p.note', null, h('b', null, `Boots ${m.next_boot.profile} once: `), `requested by ${m.next_boot.by || 'somebody'}; ${m.next_boot.waits}. Until ${stamp(m.next_boot.expires, this.app.store.now())}.`, m.next_boot.erases && ` It may erase disk ${m.next_boot.disk}.`),
       m?.not_booted && h('p.note', null, `${m.not_booted.reason[0].toUpperCase()}${m.not_booted.reason.slice(1)}.`),
       m?.last_boot && h('p.note', null, `Booted ${m.last_boot.profile} at ${stamp(m.last_boot.at, this.app.store.now())}, as requested by ${m.last_boot.by || 'somebody'}${m.last_boot.disk ? `. It was allowed to erase disk ${m.last_boot.disk}` : ''}.`),
