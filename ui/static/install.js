@@ -195,7 +195,7 @@ class InstallDialog {
     const t = this.app.store.tasks.get(this.task?.id);
     if (this.form) this.moved = takenText(this.app.store, this.machineID);
     else if (!t) this.moved = 'This task has just been deleted.';
-    else this.moved = t.actions?.includes('approve') ? '' : `This task can no longer be approved: ${localTimes(t.phase_text, this.app.store.now())}.`;
+    else this.moved = t.actions?.includes('approve') ? '' : `This task can no longer be approved: ${t.phase_text}.`;
     if (!this.moved && this.followed !== this.watched()) {
       this.followed = this.watched();
       if (!this.form) this.refresh(t.plan_hash === this.offer.plan_hash ? this.changed : ['the machine reported again and its plan has changed']);

@@ -118,7 +118,7 @@ export class Page {
   head(row) {
     const now = this.app.store.now();
     const [phase, word] = row.state === 'not seen' ? ['lost', row.status(now)] : [row.phase, row.state];
-    const says = row.phase === 'installed' && row.task?.came_up ? '' : localTimes(row.says, now); // a note has it in full
+    const says = row.phase === 'installed' && row.task?.came_up ? '' : row.says; // a note has it in full
     this.show('head', [row.name, phase, word, says], () => [h('div.headline', null, h('h1', null, row.name), state(phase, word)), says && h('p', null, says)]);
   }
 
@@ -229,7 +229,7 @@ export class Page {
   }
 
   others() {
-    return [h('h2', null, 'Task history'), wideTable(['State', 'Image', 'Created', 'What happened'], this.earlier.map((t) => [state(t.phase, t.status.replaceAll('_', ' ')), t.image, stamp(t.created_at, this.app.store.now()), localTimes(t.phase_text, this.app.store.now())]))];
+    return [h('h2', null, 'Task history'), wideTable(['State', 'Image', 'Created', 'What happened'], this.earlier.map((t) => [state(t.phase, t.status.replaceAll('_', ' ')), t.image, stamp(t.created_at, this.app.store.now()), t.phase_text]))];
   }
 
   raw() {

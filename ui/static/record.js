@@ -20,6 +20,7 @@ export function open(app, machine) {
         const saved = await api.putMachine(m?.id ?? await newKey(record), record);
         dialog.close();
         if (!m) app.go(`#/m/${saved.id}`);
+        if (saved.warnings?.length) show({ title: `Saved ${saved.name}`, narrow: true, cancel: 'Close', body: saved.warnings.map((/** @type {string} */ w) => h('p.note', null, w)) });
       } catch (e) {
         save.disabled = false;
         showError(dialog, problem, e);

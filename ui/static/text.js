@@ -189,15 +189,9 @@ export function stamp(at, now) {
   return (today ? '' : d.toLocaleDateString('en-CA') + ' ') + d.toLocaleTimeString('en-GB');
 }
 
-/**
- * Rewrites the UTC times in a sentence of the node in the browser's time zone.
- * @param {string} sentence @param {number} now gives the day to a time without a date
- */
+/** Rewrites the UTC times in a sentence of the node in the browser's time zone. @param {string} sentence @param {number} now */
 export function localTimes(sentence, now) {
-  return sentence.replace(/(?:(\d{4}-\d\d-\d\d) )?(\d\d:\d\d)(:\d\d)? UTC/g, (all, day, minute, second) => {
-    const at = `${day ?? new Date(now).toISOString().slice(0, 10)}T${minute}${second ?? ':00'}Z`;
-    return (day ? stamp(at, now) : clock(at)).slice(0, second ? undefined : -3) || all;
-  });
+  return sentence.replace(/(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d) UTC/g, (all, day, time) => stamp(`${day}T${time}Z`, now) || all);
 }
 
 /**

@@ -3,7 +3,7 @@
 // why it is stalled, if it is.
 
 import { h } from './html.js';
-import { clock, duration, localTimes, stamp, text } from './text.js';
+import { clock, duration, stamp, text } from './text.js';
 
 /** The "stalled" badge. */
 export function stalledSign() { return h('b.stalled', null, h('i', { aria: { hidden: 'true' } }), text.stalled); }
@@ -38,12 +38,12 @@ function stop(m, longest) {
     m.stall && m.hint ? stalledSign() : h('b', null, t[m.milestone || m.step] ?? m.milestone),
     h('span.took', null, m.took_ms > 0 && [h('span.span', { aria: { hidden: 'true' } }, !m.waited && bar), h('span', null, took(m.took_ms)),
       m.slowest && h('em', null, t.slowest), m.waited && h('em.soft', null, t.waited)]),
-    h('span', null, localTimes(m.text, Date.parse(m.at)), m.hint && h('span.soft', null, ` ${text.whatToDo}: ${m.hint}`), node(m)));
+    h('span', null, m.text, m.hint && h('span.soft', null, ` ${text.whatToDo}: ${m.hint}`), node(m)));
 }
 
 /** Every moment, the newest first. @param {any[]} all */
 function seen(all) {
-  return h('ol.lines.kinds', { tabIndex: 0, aria: { label: text.timeline.every } }, [...all].reverse().map((m) => h('li', null, h('time', { title: m.at }, clock(m.at)), h('span.kind', null, m.source), h('span', null, localTimes(m.text, Date.parse(m.at)), node(m)))));
+  return h('ol.lines.kinds', { tabIndex: 0, aria: { label: text.timeline.every } }, [...all].reverse().map((m) => h('li', null, h('time', { title: m.at }, clock(m.at)), h('span.kind', null, m.source), h('span', null, m.text, node(m)))));
 }
 
 /** The node that saw it, if not this one. @param {any} m */

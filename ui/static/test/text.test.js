@@ -42,8 +42,8 @@ test('only a disk with nothing on it is blank', () => {
 test('the node’s times are shown by the local clock', () => {
   process.env.TZ = 'Europe/Berlin';
   const now = Date.parse('2026-12-18T21:50:00Z');
-  for (const [said, want] of [['came up 21:45:26 UTC as a', 'came up 22:45:26 as a'], ['(until 23:30 UTC)', '(until 00:30)'],
-    ['at 2026-07-01 22:30:00 UTC', 'at 2026-07-02 00:30:00'], ['99:99 UTC', '99:99 UTC']]) assert.equal(localTimes(said, now), want);
+  for (const [said, want] of [['at 2026-12-18 21:45:26 UTC: two', 'at 22:45:26: two'],
+    ['at 2026-07-01 22:30:00 UTC', 'at 2026-07-02 00:30:00']]) assert.equal(localTimes(said, now), want);
 });
 
 test('a disk is named after the install that its marker is from', () => {
