@@ -178,7 +178,7 @@ func TestNoByteOfABackupMayBeAnother(t *testing.T) {
 
 func TestABackupThatCannotBeUsedSaysWhy(t *testing.T) {
 	t.Parallel()
-	s := anyState(t, rand.New(rand.NewPCG(5, 17)))
+	s := consensustest.Fleet(t, 2, 1)
 	whole, _ := backupOf(t, s)
 	// headed is the backup with a different first line and a valid checksum.
 	headed := func(change func(m map[string]any)) []byte {

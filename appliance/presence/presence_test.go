@@ -53,10 +53,22 @@ func TestSystemsThatStopAnswering(t *testing.T) {
 		"another node's network":          {Network{}, "+----", 0, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := &rack{state: consensustest.Fleet(t, 1, 1), script: c.script, logged: -1}
-			if _, err := r.Propose(t.Context(), fleet.RaiseLevel{Level: fleet.Level}); err != nil {
-				t.Fatal(err)
+			r := &rack{state: consensustest.Fleet(t, 1, 0), script: c.script}
+			do := func(b fleet.Body) any {
+				result, err := r.Propose(t.Context(), b)
+				if err != nil {
+					t.Fatal(err)
+				}
+				return result
 			}
+			do(fleet.RaiseLevel{Level: fleet.Level})
+			consensustest.Install(0, 0, func(b fleet.Body) any {
+				if r.state.Machines()[0].RunsSystem() {
+					return nil // it does not go back into the agent
+				}
+				return do(b)
+			})
+			r.logged = 0
 			synctest.Test(t, func(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Duration(len(c.script))*interval+time.Second)
 				defer cancel()

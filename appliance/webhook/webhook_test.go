@@ -72,6 +72,7 @@ func TestANewLeaderDeliversWhatTheReceiverRefused(t *testing.T) {
 	do(fleet.RaiseLevel{Level: fleet.Level})
 	do(fleet.PutWebhook{Name: "cmdb", Sealed: sealed})
 	do(consensustest.Image())
+	consensustest.Server(0, do)
 	consensustest.Install(0, 0, do)
 	until := func(problem string, waiting bool) {
 		c.Until("the webhook's problem is "+problem, func() (is bool) {

@@ -104,6 +104,9 @@ func DecodeCommand(b []byte) (Command, error) {
 	if err := json.Unmarshal(b, &e); err != nil {
 		return Command{}, fmt.Errorf("decode log entry %s: %w", name, err)
 	}
+	if body.Elem().IsZero() && !bytes.Contains(b, []byte(`"data":`)) {
+		return Command{}, fmt.Errorf("decode log entry %s: it has no data", name)
+	}
 	e.At, e.Body = e.At.UTC(), body.Elem().Interface().(Body)
 	if raise, ok := e.Body.(RaiseLevel); ok && raise.Level > Level {
 		return Command{}, fmt.Errorf("%w (level %d)", ErrUnknownCommand, raise.Level)

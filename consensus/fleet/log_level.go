@@ -44,7 +44,7 @@ func LevelOf(b Body) int {
 		return 1
 	case Checkpoint:
 		return 2
-	case PutMachines, NotePresence, PutPreset, DeletePreset, CreateBatch, DecideBatch, PutWebhook, DeleteWebhook, NoteDelivery:
+	case PutMachines, ServeAddresses, NotePresence, PutPreset, DeletePreset, CreateBatch, DecideBatch, PutWebhook, DeleteWebhook, NoteDelivery:
 		return 3
 	}
 	return 0
