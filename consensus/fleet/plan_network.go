@@ -79,7 +79,7 @@ func (f *NetworkForm) cards(m *Machine) (found []wire.NIC, err error) {
 	})
 	wanted := f.Cards
 	if len(wanted) == 0 {
-		wanted = []string{"boot"}
+		wanted = []string{cmp.Or(m.AddressCard(), "boot")}
 	}
 	for _, card := range wanted {
 		i := cardPlace(card) - 1
@@ -113,7 +113,7 @@ func (f *NetworkForm) addressing(m *Machine) (string, error) {
 	if !f.Static {
 		return "    dhcp4: true\n" + dns, nil
 	}
-	text := cmp.Or(m.Address, m.Assigned[m.TargetMAC()])
+	text := cmp.Or(m.Address, m.Assigned[m.AddressCard()])
 	if text == "" {
 		return "", refuse(Conflict, "machine %s has no address in its record; give it one, or use DHCP", m.Name)
 	}
@@ -153,9 +153,10 @@ func (f *NetworkForm) render(m *Machine) (config string, warnings []string, err 
 		if f.Bond != "" || f.VLAN != 0 { // without netplan, they find their cards by the real name
 			config += "    set-name: " + names[i] + "\n"
 		}
-		if card.MAC == m.AgentMAC {
+		if card.MAC == m.AddressCard() {
 			bondMAC = card.MAC // DHCP knows the machine by it
-		} else if !card.Link {
+		}
+		if !card.Link && card.MAC != m.AgentMAC {
 			warnings = append(warnings, "network card "+card.MAC+" has no link; check its cable")
 		}
 	}

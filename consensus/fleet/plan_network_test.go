@@ -49,7 +49,7 @@ vlans:
 		{NetworkForm{Static: true}, "192.0.2.5/24", "no gateway is set"},
 		{NetworkForm{Static: true, Gateway: "198.51.100.1"}, "192.0.2.5/24", "cannot reach gateway"},
 	} {
-		m := &Machine{AgentMAC: mac1, Record: Record{Address: c.address},
+		m := &Machine{AgentMAC: mac1, IDs: IDs{MACs: []string{mac1, mac2}}, Record: Record{Address: c.address},
 			Inventory: &wire.Inventory{NICs: []wire.NIC{{MAC: mac1, Bus: "0000:02:00.0"}, {MAC: mac2, Bus: "0000:01:00.0"}}}}
 		got := fmt.Sprint(c.form.check())
 		if c.form.check() == nil {

@@ -259,6 +259,7 @@ func (s *State) put(record any) error {
 		}
 		s.shared.task(v)
 		s.indexTask(v)
+		s.load.replace(nil, v)
 	case *pack:
 		if m := s.machines[v.MachineID]; m != nil {
 			v.MachineID = m.ID

@@ -38,11 +38,7 @@ func (s *State) CheckRoom(n int, sp Spec) (warnings []string, err error) {
 	if s.level < 3 || n == 0 {
 		return nil, nil
 	}
-	var load taskLoad
-	for _, t := range s.tasks {
-		load.replace(nil, t)
-	}
-	tasks, bytes := load.tasks+n, load.bytes+n*sp.size()
+	tasks, bytes := s.load.tasks+n, s.load.bytes+n*sp.size()
 	if tasks >= maxOpenTasks/5*4 {
 		warnings = append(warnings, fmt.Sprintf("this makes %d open tasks, and the limit is %d", tasks, maxOpenTasks))
 	}

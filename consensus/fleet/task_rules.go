@@ -21,14 +21,14 @@ func (b CreateTask) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	t := newTask(b, c.At)
-	target := s.targetOf(mac, "")
+	target := s.targetOf(mac, b.MachineID)
 	if err := s.CheckFree(target, c.At); err != nil {
 		return nil, err
 	}
 	m := s.attach(t, target)
 	if b.Approve != nil {
 		if t.Status != wire.StatusPendingApproval {
-			return nil, refuse(Conflict, "machine %s is not running the agent, so there is no plan yet; create the task, restart the machine, then approve", mac)
+			return nil, refuse(Conflict, "machine %s is not running the agent, so there is no plan yet; create the task, restart the machine, then approve", cmp.Or(mac, b.MachineID))
 		}
 		if err := s.approve(t, *b.Approve, c); err != nil {
 			return nil, err
@@ -96,7 +96,7 @@ func (s *State) attach(t *Task, old *Machine) *Machine {
 	}
 	t.MachineID = m.ID
 	t.Status = wire.StatusReady
-	if m.Inventory == nil && s.level >= 3 {
+	if m.Expected() {
 		t.Status = wire.StatusPending // it is only declared, so there is nothing to restart
 	}
 	if m.RunsAgent() {
@@ -231,6 +231,7 @@ func (b DeleteTask) apply(s *State, c Command) (any, error) {
 		return nil, refuse(Conflict, "task %s is %s; cancel it before you delete it", t.ID, t.Status)
 	}
 	s.keepEvidence(t)
+	s.load.replace(t, nil)
 	delete(s.tasks, t.ID)
 	s.past.remove(t.ID)
 	delete(s.byToken, t.PhoneToken)

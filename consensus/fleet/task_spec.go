@@ -44,7 +44,7 @@ func ValidHostname(s string) bool {
 // (Invalid), or the open task or limit in its way (Conflict).
 func (s *State) CheckTask(b CreateTask) error {
 	mac := strings.ToLower(b.TargetMAC)
-	m := s.targetOf(mac, "")
+	m := s.targetOf(mac, b.MachineID)
 	if !validMAC(mac) && (mac != "" || m == nil) {
 		return invalid("target_mac", "%q is not a MAC address; write it as 52:54:00:12:34:56", b.TargetMAC)
 	}

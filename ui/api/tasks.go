@@ -126,6 +126,11 @@ func (s *Server) getTask(ctx context.Context, in *taskID) (*taskOut, error) {
 	if !auth.Operator.Met(auth.CallerOf(ctx)) {
 		out.Body.UserData, out.Body.Warnings = "", nil // it may contain passwords and keys
 	}
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		if t := st.Task(in.ID); t != nil && t.Undecided() {
+			out.Body.Second = new(s.second(ctx, st, t))
+		}
+	})
 	return out, nil
 }
 

@@ -27,6 +27,9 @@ func (s *Server) order(w Wish) (cmd fleet.CreateTask, m *fleet.Machine, err erro
 		return cmd, nil, err
 	}
 	known := cmp.Or(m, &fleet.Machine{Name: cmd.TargetMAC})
+	if cmd.TargetMAC == "" {
+		cmd.MachineID = known.ID
+	}
 	set.Disk = cmp.Or(set.Disk, known.Disk)
 	if set, err = s.withPreset(set, w.Preset); err != nil {
 		return cmd, nil, err
