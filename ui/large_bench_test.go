@@ -101,7 +101,7 @@ func largeNode(b *testing.B) *consensus.Node {
 	}
 	cfg := consensustest.Config(b.TempDir() + "/raft")
 	asInRack(&cfg)
-	must(consensus.Restore(consensus.Restoring{Dir: cfg.Dir, Info: consensus.BackupInfo{Term: 1, Created: time.Now()}, State: s, Logger: slog.New(slog.DiscardHandler)}))
+	must(consensus.Restore(consensus.Restoring{Dir: cfg.Dir, Term: 1, Created: time.Now(), State: s, Logger: slog.New(slog.DiscardHandler)}))
 	n := consensustest.Open(b, cfg)
 	propose := func(body fleet.Body) any { return must(n.Propose(context.Background(), body)) }
 

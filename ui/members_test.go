@@ -142,7 +142,7 @@ func TestAuditAndRemovalAreTold(t *testing.T) {
 		}
 	}
 	for i, s := range said {
-		if want := "anna made join token j-" + string(rune('1'+i)); !strings.HasPrefix(s, want) {
+		if want := "anna created join token j-" + string(rune('1'+i)); !strings.HasPrefix(s, want) {
 			t.Errorf("record %d says %q, want %q", i, s, want)
 		}
 	}
