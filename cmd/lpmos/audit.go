@@ -10,27 +10,38 @@ import (
 	"io/fs"
 	"os"
 
+	"github.com/spf13/cobra"
+
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/client"
-	"github.com/spf13/cobra"
 )
 
 func auditCommand(node *nodeFlags) *cobra.Command {
-	var limit int
+	var filter client.AuditFilter
 	cmd := &cobra.Command{Use: "audit", Short: "List what people and nodes have done, newest first", Args: cobra.NoArgs,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-			all, err := c.Audit(cmd.Context(), limit)
+			all, err := c.SearchAudit(cmd.Context(), filter)
 			if err != nil {
 				return err
 			}
-			return node.print(cmd.OutOrStdout(), all, func(w io.Writer) {
+			err = node.print(cmd.OutOrStdout(), all, func(w io.Writer) {
 				row(w, "WHEN", "INDEX", "WHAT")
 				for _, r := range all {
 					row(w, when(r.At), r.Index, r.What)
 				}
 			})
+			if n := len(all); n > 0 && n == filter.Limit && all[n-1].Seq > 1 && !node.json {
+				fmt.Fprintf(cmd.ErrOrStderr(), "hint: --before %d shows older records\n", all[n-1].Seq)
+			}
+			return err
 		})}
-	cmd.Flags().IntVar(&limit, "limit", 200, "maximum number of records; the last 10,000 are kept")
+	f := cmd.Flags()
+	f.StringVar(&filter.By, "by", "", "only what this `person` or token did")
+	f.StringVar(&filter.Machine, "machine", "", "only records about this machine (its id, name, MAC or serial)")
+	f.StringVar(&filter.Batch, "batch", "", "only records about the batch with this `id`")
+	f.StringVar(&filter.Text, "search", "", "only records that contain these `words`")
+	f.Uint64Var(&filter.Before, "before", 0, "only records older than the one with this sequence `number`; a full page ends with the one to give")
+	f.IntVar(&filter.Limit, "limit", 200, "maximum number of records; the last 10,000 are kept")
 	cmd.AddCommand(auditExport(node), auditVerify(node))
 	return cmd
 }

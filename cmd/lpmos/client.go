@@ -13,9 +13,10 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/spf13/cobra"
+
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/ui/api/client"
-	"github.com/spf13/cobra"
 )
 
 // nodeFlags are the flags of every command that talks to a running node.
@@ -81,7 +82,7 @@ func (n *nodeFlags) with(f func(cmd *cobra.Command, c *client.Client, args []str
 	}
 }
 
-// unreachable adds a hint if the node does not answer or requires signing in.
+// unreachable adds a hint if the node does not answer, requires signing in or is too old.
 func unreachable(c *client.Client, err error) error {
 	var away *url.Error
 	switch {
@@ -94,8 +95,20 @@ func unreachable(c *client.Client, err error) error {
 			"is a node running there? --node or LPMOS_NODE selects the node, lpmos up starts one"}
 	case client.StatusOf(err) == http.StatusUnauthorized:
 		return &hinted{err, "lpmos login " + c.Address() + " signs in, LPMOS_TOKEN is for programs; on the node's own host --config names its configuration, or LPMOS_DATA_DIR its data directory"}
+	case unknownRequest(err):
+		return &hinted{err, "the node may be older than this command; lpmos status shows its version"}
 	}
 	return err
+}
+
+// unknownRequest reports whether the node has no such route, parameter or field.
+func unknownRequest(err error) bool {
+	var p *client.Error
+	if !errors.As(err, &p) {
+		return false
+	}
+	return p.Status == http.StatusMethodNotAllowed || strings.HasPrefix(p.Detail, "there is nothing at ") ||
+		strings.Contains(p.Detail, "unknown query parameter") || strings.Contains(p.Detail, "unexpected property")
 }
 
 // cause strips the details of the request from a connection error.

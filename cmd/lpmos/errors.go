@@ -11,6 +11,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/cluster"
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
@@ -22,6 +23,7 @@ const (
 	exitNotFound = 3
 	exitDenied   = 4
 	exitConflict = 5
+	exitWaiting  = 6 // nothing went wrong, but a person still has to approve
 )
 
 // usageError is a malformed command line.
@@ -35,6 +37,11 @@ type conflictError struct{ err error }
 
 func (e *conflictError) Error() string { return e.err.Error() }
 func (e *conflictError) Unwrap() error { return e.err }
+
+// notFound is an error like the node's own for something that does not exist.
+func notFound(format string, args ...any) error {
+	return &client.Error{Problem: *api.NewProblem(http.StatusNotFound, fmt.Sprintf(format, args...))}
+}
 
 // hinted adds what to do next to an error.
 type hinted struct {

@@ -3,28 +3,26 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
+	"net/http"
+	"net/url"
 	"slices"
 	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
-	"github.com/spf13/cobra"
 )
 
 func machineCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "machine", Short: "List and manage machines"}
-	list := listCommand(node, "List machines", (*client.Client).Machines, func(w io.Writer, all []api.Machine) {
-		row(w, "ID", "NAME", "STATE", "SERIAL", "MAC", "ADDRESS", "DETAIL")
-		for _, m := range all {
-			mac, ip := first(m)
-			row(w, m.ID, m.Name, m.Phase, m.IDs.Serial, mac, ip, m.PhaseText)
-		}
-	})
-	show := &cobra.Command{Use: "show MACHINE", Short: "Show one machine: hardware, disks, network activity", Args: exactly(1, "a machine's id, name or MAC"),
+	show := &cobra.Command{Use: "show MACHINE", Short: "Show one machine: record, hardware, disks, network activity", Args: exactly(1, "a machine's id, name, MAC or serial"),
 		RunE: node.withMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
 			m, err := c.Machine(cmd.Context(), id)
 			if err != nil {
@@ -32,7 +30,7 @@ func machineCommand(node *nodeFlags) *cobra.Command {
 			}
 			return node.print(cmd.OutOrStdout(), m, func(w io.Writer) { showMachine(w, m) })
 		})}
-	forget := &cobra.Command{Use: "forget MACHINE", Short: "Forget a machine that has no open task", Args: exactly(1, "a machine's id, name or MAC"),
+	forget := &cobra.Command{Use: "forget MACHINE", Short: "Forget a machine that has no open task", Args: exactly(1, "a machine's id, name, MAC or serial"),
 		RunE: node.withMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
 			if err := c.DeleteMachine(cmd.Context(), id); err != nil {
 				return err
@@ -40,7 +38,7 @@ func machineCommand(node *nodeFlags) *cobra.Command {
 			return node.done(cmd.OutOrStdout(), "forgotten", id)
 		})}
 	var accept bool
-	settle := &cobra.Command{Use: "settle MACHINE", Short: "Resolve an id conflict: keep the stored ids, or --accept the new ones", Args: exactly(1, "a machine's id, name or MAC"),
+	settle := &cobra.Command{Use: "settle MACHINE", Short: "Resolve an id conflict: they are two machines, or with --accept the same one", Args: exactly(1, "a machine's id, name, MAC or serial"),
 		RunE: node.withMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
 			m, err := c.Settle(cmd.Context(), id, accept)
 			if err != nil {
@@ -48,7 +46,7 @@ func machineCommand(node *nodeFlags) *cobra.Command {
 			}
 			return node.print(cmd.OutOrStdout(), m, func(w io.Writer) { row(w, "settled", m.ID, m.Name, m.PhaseText) })
 		})}
-	settle.Flags().BoolVar(&accept, "accept", false, "replace the machine's ids with the newly seen ones")
+	settle.Flags().BoolVar(&accept, "accept", false, "it is the same machine with parts replaced: store its new ids")
 	protect := machineVerb(node, "protect", "Protect a machine: nothing can be installed on it", "protected",
 		func(c *client.Client, ctx context.Context, id string) (api.Machine, error) {
 			return c.Protect(ctx, id, true)
@@ -58,14 +56,63 @@ func machineCommand(node *nodeFlags) *cobra.Command {
 			return c.Protect(ctx, id, false)
 		})
 	release := machineVerb(node, "release", "Let a machine netboot again after it was held because its agent never reported", "released", (*client.Client).Release)
-	cmd.AddCommand(list, show, machineBoot(node), forget, settle, protect, unprotect, release, machineAddress(node))
+	cmd.AddCommand(machineList(node), show, machineBoot(node), settle, release, machineAddress(node),
+		machineAdd(node), machineSet(node), machineRename(node), machineLabel(node), machineImport(node), machineExport(node),
+		withSelect(node, forget, "forget %s"), withSelect(node, protect, ""), withSelect(node, unprotect, "unprotect %s"))
 	return cmd
+}
+
+func machineList(node *nodeFlags) *cobra.Command {
+	var filter string
+	cmd := &cobra.Command{Use: "list [FILTER…]", Short: "List machines, or those that match a filter", Long: "Lists machines. " + filterHelp,
+		Example: "  lpmos machine list role=worker state=discovered\n  lpmos machine list --select '-rack=r7 note:\"bad fan\"'",
+		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			all, err := c.SelectMachines(cmd.Context(), joinWords(append(args, filter)...))
+			if err != nil {
+				return err
+			}
+			return node.print(cmd.OutOrStdout(), all, func(w io.Writer) { showMachines(w, all) })
+		})}
+	selectFlag(cmd, &filter)
+	return cmd
+}
+
+// showMachines has a column for labels only if there are any.
+func showMachines(w io.Writer, all []api.Machine) {
+	columns := []any{"ID", "NAME", "STATE", "SERIAL", "MAC", "ADDRESS", "DETAIL"}
+	if slices.ContainsFunc(all, func(m api.Machine) bool { return len(m.Labels) > 0 }) {
+		columns = append(columns, "LABELS")
+	}
+	row(w, columns...)
+	for _, m := range all {
+		mac, ip := first(m)
+		cells := []any{m.ID, m.Name, m.Phase, m.IDs.Serial, mac, cmp.Or(ip, m.Address), machineDetail(m, time.Now()), labelText(m.Labels)}
+		row(w, cells[:len(columns)]...)
+	}
+}
+
+// machineDetail is a machine's phase in words, with whatever is wrong with it.
+func machineDetail(m api.Machine, now time.Time) string {
+	text := m.PhaseText
+	if m.OutOfService != "" && !strings.Contains(text, "out of service") {
+		text += "; out of service: " + m.OutOfService
+	}
+	switch unseen := now.Sub(m.UnseenSince); {
+	case m.UnseenSince.IsZero():
+	case unseen >= 48*time.Hour:
+		text += fmt.Sprintf("; not seen for %d days", unseen/(24*time.Hour))
+	case unseen >= 2*time.Hour:
+		text += fmt.Sprintf("; not seen for %d h", unseen/time.Hour)
+	default:
+		text += fmt.Sprintf("; not seen for %d min", max(1, unseen/time.Minute))
+	}
+	return text
 }
 
 // machineVerb is a command that does one thing to one machine, named by its id or
 // its name.
 func machineVerb(node *nodeFlags, verb, short, done string, do func(*client.Client, context.Context, string) (api.Machine, error)) *cobra.Command {
-	return &cobra.Command{Use: verb + " MACHINE", Short: short, Args: exactly(1, "a machine's id, name or MAC"),
+	return &cobra.Command{Use: verb + " MACHINE", Short: short, Args: exactly(1, "a machine's id, name, MAC or serial"),
 		RunE: node.withMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
 			m, err := do(c, cmd.Context(), id)
 			if err != nil {
@@ -86,8 +133,19 @@ func (n *nodeFlags) withMachine(f func(cmd *cobra.Command, c *client.Client, id 
 	})
 }
 
-// machineID resolves a name or MAC to a machine's id.
+// machineID has the node resolve a name, MAC or serial to a machine's id.
 func machineID(ctx context.Context, c *client.Client, name string) (string, error) {
+	m, err := c.Machine(ctx, name)
+	var away *url.Error
+	if status := client.StatusOf(err); m.ID != "" || status == http.StatusConflict || status == http.StatusUnauthorized || errors.As(err, &away) {
+		return m.ID, err
+	}
+	return searchMachines(ctx, c, name)
+}
+
+// searchMachines looks through the whole list. It serves older nodes, which only look up ids, and
+// names that are also routes, such as "export".
+func searchMachines(ctx context.Context, c *client.Client, name string) (string, error) {
 	mac, notMAC := wire.ParseMAC(name)
 	all, err := c.Machines(ctx)
 	if err != nil {
@@ -116,7 +174,7 @@ func machineID(ctx context.Context, c *client.Client, name string) (string, erro
 	if notMAC != nil && wire.MeansMAC(name) {
 		return "", &usageError{notMAC}
 	}
-	return name, nil // let the node report that there is none
+	return "", notFound("there is no machine %s", name)
 }
 
 func upDown(link bool) string {
@@ -145,7 +203,8 @@ func first(m api.Machine) (mac, ip string) {
 func showMachine(w io.Writer, m api.Machine) {
 	row(w, "machine", m.ID)
 	row(w, "name", m.Name)
-	row(w, "state", joinWords(string(m.Phase), "("+m.PhaseText+")"))
+	row(w, "state", joinWords(string(m.Phase), "("+machineDetail(m, time.Now())+")"))
+	showRecord(w, m)
 	row(w, "serial", m.IDs.Serial)
 	row(w, "uuid", m.IDs.UUID)
 	row(w, "macs", strings.Join(m.IDs.MACs, ", "))

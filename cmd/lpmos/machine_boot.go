@@ -17,13 +17,24 @@ func machineBoot(node *nodeFlags) *cobra.Command {
 	var req api.BootWish
 	var a approvalFlags
 	var cancel bool
-	cmd := &cobra.Command{Use: "boot MACHINE PROFILE", Short: "Boot a machine into a profile once, at its next netboot",
+	var filter string
+	cmd := &cobra.Command{Use: "boot MACHINE|--select FILTER PROFILE", Short: "Boot a machine into a profile once, at its next netboot",
 		Long: "Boots a machine into a profile once, at its next netboot within an hour\n" +
 			"(if it erases, before the approval expires). If the profile can erase a disk,\n" +
 			"shows the plan and asks for the serial of the disk. Without a terminal give --yes with --expect-serial\n" +
-			"or with --plan-hash; anything else is refused.",
+			"or with --plan-hash; anything else is refused. --select only takes profiles that erase nothing.",
 		Args: cobra.RangeArgs(1, 2),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			if cmd.Flags().Changed("select") {
+				if cancel || req.Disk != "" || a != (approvalFlags{}) {
+					return &usageError{errors.New("--select takes a profile and no other flags")}
+				}
+				sel, err := selection(args[:len(args)-1], filter)
+				if err != nil {
+					return err
+				}
+				return node.actOnMachines(cmd, c, api.MachinesAction{Selection: sel, Action: "boot", Profile: args[len(args)-1]})
+			}
 			if cancel != (len(args) == 1) {
 				return &usageError{errors.New("give a machine and a profile (lpmos profile list), or a machine and --cancel")}
 			}
@@ -67,11 +78,16 @@ func machineBoot(node *nodeFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return node.print(cmd.OutOrStdout(), m, func(w io.Writer) { row(w, "requested", m.ID, m.Name, m.PhaseText) })
+			err = node.print(cmd.OutOrStdout(), m, func(w io.Writer) { row(w, "requested", m.ID, m.Name, m.PhaseText) })
+			if err == nil && p.Profile.Erases && m.Phase == api.PhaseWaiting {
+				err = &exitStatus{exitWaiting}
+			}
+			return err
 		})}
 	f := cmd.Flags()
 	f.BoolVar(&cancel, "cancel", false, "cancel the one-time boot")
 	f.StringVar(&req.Disk, "disk", "", "serial number, WWN or path of the disk that may be erased (the smallest that fits if not given)")
+	selectFlag(cmd, &filter)
 	a.add(cmd)
 	return cmd
 }

@@ -29,8 +29,13 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 			"  lpmos doctor          check this host and its network; changes nothing\n" +
 			"  lpmos up              run a node on a real network\n" +
 			"  lpmos status          show the state of a running node\n" +
-			"  lpmos task list       work with a running node\n" +
-			"  lpmos watch MAC       watch a machine boot, or see why it does not",
+			"  lpmos machine import  declare machines from a host list\n" +
+			"  lpmos machine list    list machines, or those that match a filter\n" +
+			"  lpmos preset add      save an image, SSH keys and network settings under a name\n" +
+			"  lpmos install         install many machines with one review and one approval\n" +
+			"  lpmos watch MAC       watch a machine boot, or see why it does not\n\n" +
+			"Exit codes: 0 success, 1 error, 2 usage error, 3 not found, 4 not allowed, 5 conflict,\n" +
+			"6 a person still has to approve.",
 		Version:       version,
 		SilenceUsage:  true,
 		SilenceErrors: true,
@@ -44,6 +49,7 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 	root.PersistentFlags().StringVar(&node.url, "node", os.Getenv("LPMOS_NODE"), "address of the node to work with (LPMOS_NODE); if not given, the one on this host")
 	root.PersistentFlags().BoolVar(&node.json, "json", false, "print JSON")
 	root.AddCommand(upCommand(), configCommand(node), labCommand(node),
+		installCommand(node), batchCommand(node), presetCommand(node), inventoryCommand(node),
 		taskCommand(node), machineCommand(node), leaseCommand(node), watchCommand(node), imageCommand(node), profileCommand(node), bootFileCommand(node), nodeCommand(node), firmwareCACommand(node), auditCommand(node), policyCommand(node), statusCommand(node),
 		loginCommand(node), logoutCommand(node), node.socketOnly(loginLinkCommand(node)), node.socketOnly(setupCodeCommand(node)), userCommand(node), sessionCommand(node), tokenCommand(node),
 		backupCommand(node), withConfiguredDataDir(restoreCommand(node)), withConfiguredDataDir(recoverCommand(node)), doctorCommand(node), sbomCommand(), unitCommand())

@@ -7,12 +7,14 @@ import (
 	"testing/fstest"
 	"time"
 
+	"github.com/rogpeppe/go-internal/testscript"
+
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
-	"github.com/rogpeppe/go-internal/testscript"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // fleetKey finds a script's fleet among the values of its environment.
@@ -37,21 +39,7 @@ func fleetCommand(ts *testscript.TestScript, neg bool, args []string) {
 	node := ts.Value(fleetKey{}).(*apitest.Node)
 	if len(args) == 0 {
 		ts.Check(apitest.Gallery(node))
-		page, err := ui.New(ui.Config{API: node.Config(), Static: fstest.MapFS{"index.html": {Data: []byte("the dashboard")}}})
-		ts.Check(err)
-		l, err := net.Listen("tcp", "127.0.0.1:8080")
-		ts.Check(err)
-		srv := &http.Server{Handler: apitest.SignedIn(page)}
-		done := make(chan struct{})
-		go func() {
-			defer close(done)
-			_ = srv.Serve(l) // it ends when it is closed
-		}()
-		ts.Defer(func() {
-			page.Close()
-			_ = srv.Close()
-			<-done
-		})
+		serveFleet(ts, node, "127.0.0.1:8080", apitest.Anna)
 		return
 	}
 	switch args[0] {
@@ -82,4 +70,23 @@ func fleetCommand(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("a fleet cannot be %q", args[0])
 	}
 	node.Clock.Tick()
+}
+
+// serveFleet serves the node until the script ends, with one person signed in.
+func serveFleet(ts *testscript.TestScript, node *apitest.Node, address string, who auth.Caller) {
+	page, err := ui.New(ui.Config{API: node.Config(), Static: fstest.MapFS{"index.html": {Data: []byte("the dashboard")}}})
+	ts.Check(err)
+	l, err := net.Listen("tcp", address)
+	ts.Check(err)
+	srv := &http.Server{Handler: auth.As(who, page)}
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		_ = srv.Serve(l) // it ends when it is closed
+	}()
+	ts.Defer(func() {
+		page.Close()
+		_ = srv.Close()
+		<-done
+	})
 }

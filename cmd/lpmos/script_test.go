@@ -12,10 +12,11 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/lpmos/lpmos/images/bootimage"
-	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/vishvananda/netlink"
+
+	"github.com/lpmos/lpmos/images/bootimage"
+	"github.com/lpmos/lpmos/ui/api/apitest"
 )
 
 // The scripts in testdata run the real command line against a real node, each in
@@ -35,6 +36,7 @@ import (
 //	watch-machine NAME … let "lpmos watch" run, in the same way
 //	watched NAME PATTERN wait until it has printed a line like this
 //	fleet …              a fleet in memory with a cluster of three (script_fleet_test.go)
+//	rack …               a node in memory whose machines install (script_rack_test.go)
 //	agent report …       be the agent of a machine (script_agent_test.go)
 func TestScripts(t *testing.T) { runScripts(t, "testdata") }
 
@@ -51,6 +53,7 @@ func runScripts(t *testing.T, dir string) {
 			"disk":  disk,
 			"keep":  keep,
 			"fleet": fleetCommand,
+			"rack":  rackCommand,
 
 			"certificate": makeCertificate,
 

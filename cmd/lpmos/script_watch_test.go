@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"fmt"
 	"os"
 	"os/exec"
 	"regexp"
@@ -47,6 +48,7 @@ func begin(ts *testscript.TestScript, name string, args []string) {
 	cmd.Dir, cmd.Env = ts.MkAbs("."), append(os.Environ(), "LPMOS_DATA_DIR="+ts.Getenv("LPMOS_DATA_DIR"))
 	out, err := cmd.StdoutPipe()
 	ts.Check(err)
+	cmd.Stderr = cmd.Stdout
 	ts.Check(cmd.Start())
 	w := &watcher{more: make(chan struct{})}
 	ts.Value(watchersKey{}).(map[string]*watcher)[name] = w
@@ -58,8 +60,9 @@ func begin(ts *testscript.TestScript, name string, args []string) {
 		for lines.Scan() {
 			w.add(lines.Text())
 		}
+		_ = cmd.Wait() // it is killed when the script ends, if not before
+		w.add(fmt.Sprint("exit ", cmd.ProcessState.ExitCode()))
 		w.end()
-		_ = cmd.Wait() // it is killed when the script ends
 	}()
 	ts.Defer(func() {
 		_ = cmd.Process.Kill()

@@ -6,21 +6,23 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"strings"
+
+	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/textfile"
-	"github.com/spf13/cobra"
 )
 
 func taskCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "task", Short: "Create, approve and follow installs"}
 	cmd.AddCommand(taskList(node), taskShow(node), taskCreate(node), taskApprove(node), taskReject(node),
-		taskVerb(node, "cancel", "Cancel a task; a running install leaves its disk half written", (*client.Client).CancelTask),
-		taskVerb(node, "retry", "Restart a finished task; it has to be approved again", (*client.Client).RetryTask),
+		withSelect(node, taskVerb(node, "cancel", "Cancel a task; a running install leaves its disk half written", (*client.Client).CancelTask), "cancel the tasks of %s"),
+		withSelect(node, taskVerb(node, "retry", "Restart a finished task; it has to be approved again", (*client.Client).RetryTask), ""),
 		taskDelete(node), taskWatch(node))
 	return cmd
 }
@@ -30,9 +32,11 @@ func taskList(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List tasks, newest first", Args: cobra.NoArgs,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) (err error) {
 			if f.MachineID != "" {
-				if f.MachineID, err = machineID(cmd.Context(), c, f.MachineID); err != nil {
+				id, err := machineID(cmd.Context(), c, f.MachineID)
+				if err != nil && client.StatusOf(err) != http.StatusNotFound { // a forgotten machine may still have tasks
 					return err
 				}
+				f.MachineID = cmp.Or(id, f.MachineID)
 			}
 			tasks, err := c.Tasks(cmd.Context(), f)
 			if err != nil {
@@ -50,7 +54,7 @@ func taskList(node *nodeFlags) *cobra.Command {
 		})}
 	cmd.Flags().StringVar(&f.Status, "status", "", "only tasks with this status")
 	cmd.Flags().StringVar(&f.RegionID, "region", "", "only tasks in this region")
-	cmd.Flags().StringVar(&f.MachineID, "machine", "", "only tasks for this machine (its id, name or MAC)")
+	cmd.Flags().StringVar(&f.MachineID, "machine", "", "only tasks for this machine (its id, name, MAC or serial)")
 	return cmd
 }
 
@@ -73,6 +77,7 @@ func showTask(w io.Writer, t api.Task) {
 	} else {
 		row(w, "status", joinWords(string(t.Status), "("+t.PhaseText+")"))
 	}
+	optionalRows(w, "batch", t.BatchID)
 	row(w, "image", t.Image)
 	if t.Copies != nil && (t.Copies.Problem == "" || !strings.Contains(t.PhaseText, t.Copies.Problem)) {
 		showCopies(w, t.Copies)
@@ -86,9 +91,7 @@ func showTask(w io.Writer, t api.Task) {
 	}
 	if t.Error != nil {
 		row(w, "error", t.Error.Message)
-		if t.Error.Details != "" {
-			row(w, "details", t.Error.Details)
-		}
+		optionalRows(w, "details", t.Error.Details)
 		if t.Error.Code == wire.CodeDiskError && !strings.Contains(t.Error.Message, "replace") {
 			row(w, "what to do", "replace the disk or choose another one, then retry")
 		}
@@ -124,10 +127,16 @@ func showTask(w io.Writer, t api.Task) {
 	}
 }
 
-// taskFiles are the files given to task create.
+// taskFiles are the files that configure a system at its first boot.
 type taskFiles struct {
 	userData, network string
 	keys              []string
+}
+
+func (f *taskFiles) add(cmd *cobra.Command) {
+	cmd.Flags().StringArrayVar(&f.keys, "ssh-keys", nil, "`file` of public keys, in authorized_keys format")
+	cmd.Flags().StringVar(&f.userData, "user-data", "", "`file` of user data for cloud-init or the image's equivalent")
+	cmd.Flags().StringVar(&f.network, "network-config", "", "network configuration `file`: cloud-init version 1 or 2, or netplan (default: DHCP)")
 }
 
 // read loads the files. An empty one gets a hint: it may be intended, or left by a failed export.
@@ -186,8 +195,8 @@ User data may be compressed with gzip.`,
 			if req.TargetMAC == "" && req.MachineID == "" {
 				return &usageError{errors.New("say which machine: --mac or --machine")}
 			}
-			if req.OSType == "" {
-				return &usageError{errors.New("say what to install: --os, for example --os debian --os-version 12")}
+			if req.OSType == "" && req.Preset == "" {
+				return &usageError{errors.New("say what to install: --os, for example --os debian --os-version 12, or --preset")}
 			}
 			if err := files.read(&req, &net, cmd.ErrOrStderr()); err != nil {
 				return err
@@ -206,16 +215,15 @@ User data may be compressed with gzip.`,
 		})}
 	f := cmd.Flags()
 	f.StringVar(&req.TargetMAC, "mac", "", "MAC address of the machine, which need not be known yet")
-	f.StringVar(&req.MachineID, "machine", "", "a known machine: its id, name or MAC")
+	f.StringVar(&req.MachineID, "machine", "", "a known machine: its id, name, MAC or serial")
 	f.StringVar(&req.OSType, "os", "", "what to install: an image's name, with or without the version")
 	f.StringVar(&req.OSVersion, "os-version", "", "version of the image")
 	f.StringVar(&req.RegionID, "region", "", "region of the task (the machine's if not given)")
 	f.StringVar(&net.Hostname, "hostname", "", "host name of the installed system, with its domain if it has one")
-	f.StringArrayVar(&files.keys, "ssh-keys", nil, "`file` of public keys, in authorized_keys format")
 	f.StringVar(&layout.Disk, "disk", "", "disk to erase: its serial number, WWN or path, or a `rule` such as 'ssd <1TB' (the smallest that fits if not given)")
 	f.BoolVar(&layout.KeepRoot, "keep-root-size", false, "do not grow the root partition")
-	f.StringVar(&files.userData, "user-data", "", "`file` of user data for cloud-init or the image's equivalent")
-	f.StringVar(&files.network, "network-config", "", "network configuration `file`: cloud-init version 1 or 2, or netplan (default: DHCP)")
+	f.StringVar(&req.Preset, "preset", "", "take the settings that are not given from this preset")
+	files.add(cmd)
 	return cmd
 }
 
@@ -230,7 +238,7 @@ func taskApprove(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "approve TASK", Short: "Approve a task's plan, which erases the disk",
 		Long: "Shows the plan and asks for the serial number of the disk to erase, or its WWN or path if it has\n" +
 			"none. Without a terminal give --yes with --expect-serial or with --plan-hash; anything else is refused. If a\n" +
-			"second person has to approve too, nothing is erased until they do, and --json shows approved as false.",
+			"second person has to approve too, nothing is erased until they do, and the exit code is 6.",
 		Args: exactly(1, "a task's id"),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			t, err := c.Task(cmd.Context(), args[0])
@@ -246,6 +254,9 @@ func taskApprove(node *nodeFlags) *cobra.Command {
 					showCopies(w, t.Copies)
 				})
 			}
+			if s := t.Second; s != nil && !a.yes && (s.First == "" || s.Refusal != "") {
+				optionalRows(cmd.ErrOrStderr(), "SECOND APPROVAL:", cmp.Or(s.Refusal, s.Text))
+			}
 			if !a.yes && t.Copies != nil && t.Copies.Problem != "" {
 				fmt.Fprintln(cmd.ErrOrStderr(), "the install will wait, because", t.Copies.Problem)
 			}
@@ -256,13 +267,17 @@ func taskApprove(node *nodeFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return node.print(cmd.OutOrStdout(), decided{t, t.FirstWord == nil}, func(w io.Writer) {
+			err = node.print(cmd.OutOrStdout(), decided{t, t.FirstWord == nil}, func(w io.Writer) {
 				if t.FirstWord != nil {
 					row(w, "first approval", t.ID, t.PhaseText+": nothing is erased until then")
 					return
 				}
 				row(w, "approved", t.ID, t.PhaseText)
 			})
+			if err == nil && t.FirstWord != nil {
+				err = &exitStatus{exitWaiting}
+			}
+			return err
 		})}
 	a.add(cmd)
 	return cmd

@@ -39,16 +39,22 @@ func terminal(w io.Writer) io.Writer {
 // confirm has the user type the name, id or serial (what) of the thing at stake. untouched says what
 // did not happen if the answer is wrong.
 func confirm(cmd *cobra.Command, prompt, what, untouched string, matches func(string) bool) error {
+	answer, err := promptLine(cmd, prompt)
+	if err == nil && (answer == "" || !matches(answer)) {
+		err = fmt.Errorf("that is not its %s; %s", what, untouched)
+	}
+	return err
+}
+
+// promptLine asks for a line. One that is not ended with Enter counts as empty.
+func promptLine(cmd *cobra.Command, prompt string) (string, error) {
 	fmt.Fprint(cmd.ErrOrStderr(), prompt)
 	answer, err := readLine(cmd.Context(), cmd.InOrStdin())
-	if ctxErr := cmd.Context().Err(); ctxErr != nil {
+	if err != nil {
 		fmt.Fprintln(cmd.ErrOrStderr())
-		return ctxErr
+		answer = ""
 	}
-	if err != nil || !matches(answer) {
-		return fmt.Errorf("that is not its %s; %s", what, untouched)
-	}
-	return nil
+	return answer, cmd.Context().Err()
 }
 
 // readLine waits for a line until ctx ends. The reading goroutine then stays blocked, but the process

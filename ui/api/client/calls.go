@@ -19,12 +19,7 @@ type TaskFilter struct {
 
 // Tasks lists tasks, newest first, following the pages to the end.
 func (c *Client) Tasks(ctx context.Context, f TaskFilter) ([]api.Task, error) {
-	q := url.Values{"limit": {"1000"}}
-	for name, v := range map[string]string{"status": f.Status, "region_id": f.RegionID, "machine_id": f.MachineID} {
-		if v != "" {
-			q.Set(name, v)
-		}
-	}
+	q := nonEmpty(map[string]string{"limit": "1000", "status": f.Status, "region_id": f.RegionID, "machine_id": f.MachineID})
 	var all []api.Task
 	for {
 		var page api.TaskPage
@@ -76,7 +71,12 @@ func (c *Client) DeleteTask(ctx context.Context, id string) error {
 
 // Machines lists every machine.
 func (c *Client) Machines(ctx context.Context) ([]api.Machine, error) {
-	q := url.Values{"limit": {"1000"}}
+	return c.SelectMachines(ctx, "")
+}
+
+// SelectMachines lists the machines that match a filter.
+func (c *Client) SelectMachines(ctx context.Context, filter string) ([]api.Machine, error) {
+	q := nonEmpty(map[string]string{"limit": "1000", "select": filter})
 	all := []api.Machine{}
 	for {
 		var page api.MachineList
@@ -163,12 +163,7 @@ func (c *Client) Images(ctx context.Context) ([]api.Image, error) {
 
 // UploadImage sends an image, a file from its beginning or any reader to its end.
 func (c *Client) UploadImage(ctx context.Context, o api.ImageOrder, image io.Reader) (img api.Image, err error) {
-	q := url.Values{}
-	for name, v := range map[string]string{"name": o.Name, "os_type": o.OSType, "os_version": o.OSVersion, "sha256": o.SHA256, "sha512": o.SHA512} {
-		if v != "" {
-			q.Set(name, v)
-		}
-	}
+	q := nonEmpty(map[string]string{"name": o.Name, "os_type": o.OSType, "os_version": o.OSVersion, "sha256": o.SHA256, "sha512": o.SHA512})
 	err = c.send(ctx, http.MethodPost, "images", q, "application/octet-stream", image, &img)
 	return img, err
 }
@@ -258,7 +253,23 @@ func (c *Client) Transfer(ctx context.Context, to string) error {
 
 // Audit gives the newest records of what was done, at most limit of them.
 func (c *Client) Audit(ctx context.Context, limit int) ([]fleet.AuditRecord, error) {
-	l, err := call[api.AuditList](ctx, c, http.MethodGet, "audit", url.Values{"limit": {strconv.Itoa(limit)}}, nil)
+	return c.SearchAudit(ctx, AuditFilter{Limit: limit})
+}
+
+// AuditFilter narrows the audit; empty fields other than Limit narrow nothing.
+type AuditFilter struct {
+	By, Machine, Batch, Text string
+	Before                   uint64 // a record's Seq
+	Limit                    int
+}
+
+// SearchAudit returns the newest records that match.
+func (c *Client) SearchAudit(ctx context.Context, f AuditFilter) ([]fleet.AuditRecord, error) {
+	q := nonEmpty(map[string]string{"limit": strconv.Itoa(f.Limit), "by": f.By, "machine": f.Machine, "batch": f.Batch, "q": f.Text})
+	if f.Before > 0 {
+		q.Set("before", strconv.FormatUint(f.Before, 10))
+	}
+	l, err := call[api.AuditList](ctx, c, http.MethodGet, "audit", q, nil)
 	return l.Audit, err
 }
 

@@ -159,6 +159,17 @@ func (c *Client) readAll(body io.Reader) ([]byte, error) {
 	return answer, nil
 }
 
+// nonEmpty builds a query from the parameters that are set. Older nodes refuse those they do not know.
+func nonEmpty(params map[string]string) url.Values {
+	q := url.Values{}
+	for name, v := range params {
+		if v != "" {
+			q.Set(name, v)
+		}
+	}
+	return q
+}
+
 // segment escapes path elements and joins them.
 func segment(words ...string) string {
 	for i, w := range words {

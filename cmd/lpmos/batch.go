@@ -1,0 +1,150 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+const batchExitHelp = "The exit code is 6 if a person still has to approve, or else 1 if a machine was left out or did not come up."
+
+func batchCommand(node *nodeFlags) *cobra.Command {
+	cmd := &cobra.Command{Use: "batch", Short: "Follow, approve or cancel what lpmos install has started"}
+	list := listCommand(node, "List batches, newest first", (*client.Client).Batches, func(w io.Writer, all []api.Batch) {
+		row(w, "ID", "STATE", "IMAGE", "BY", "CREATED", "DETAIL")
+		for _, b := range all {
+			row(w, b.ID, b.State, b.Image, b.By, when(b.CreatedAt), b.Text)
+		}
+	})
+	show := &cobra.Command{Use: "show BATCH", Short: "Show one batch with its machines", Args: exactly(1, "a batch's id"),
+		RunE: node.withBatch(func(cmd *cobra.Command, _ *client.Client, b api.Batch) error {
+			return node.print(cmd.OutOrStdout(), b, func(w io.Writer) { showBatch(w, b) })
+		})}
+	watch := &cobra.Command{Use: "watch BATCH", Short: "Show a batch's progress until it is done", Args: exactly(1, "a batch's id"),
+		Long: "Shows progress until the batch is done, and keeps waiting while it needs an approval.\nThe exit code is 1 unless every machine came up.",
+		RunE: node.withBatch(func(cmd *cobra.Command, c *client.Client, b api.Batch) error {
+			b, err := awaitBatch(cmd, c, b, func(api.Batch) bool { return false })
+			if err != nil {
+				return err
+			}
+			return reportBatch(cmd, node, b, nil)
+		})}
+	cmd.AddCommand(list, show, batchApprove(node), batchCancel(node), watch)
+	return cmd
+}
+
+// withBatch is with for a command whose argument is a batch's id.
+func (n *nodeFlags) withBatch(f func(*cobra.Command, *client.Client, api.Batch) error) func(*cobra.Command, []string) error {
+	return n.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		b, err := c.Batch(cmd.Context(), args[0])
+		if err != nil {
+			return err
+		}
+		return f(cmd, c, b)
+	})
+}
+
+func batchApprove(node *nodeFlags) *cobra.Command {
+	var flags reviewFlags
+	cmd := &cobra.Command{Use: "approve BATCH", Short: "Review and approve the plans that wait in a batch", Args: exactly(1, "a batch's id"),
+		Long: "Shows the plans that need a second person, have changed, or belong to machines that netbooted later,\n" +
+			"and asks for the number of disks.\n\n" + batchExitHelp,
+		RunE: node.withBatch(func(cmd *cobra.Command, c *client.Client, b api.Batch) error {
+			review, err := c.ReviewBatch(cmd.Context(), b.ID)
+			if err != nil {
+				return err
+			}
+			if len(review.Machines) == 0 {
+				return &conflictError{fmt.Errorf("batch %s has nothing to approve: %s", b.ID, b.Text)}
+			}
+			return flags.run(cmd, node, c, review, func(a api.BatchApproval) (api.Batch, error) {
+				return c.ApproveBatch(cmd.Context(), b.ID, a)
+			})
+		})}
+	flags.add(cmd)
+	return cmd
+}
+
+func batchCancel(node *nodeFlags) *cobra.Command {
+	cmd := &cobra.Command{Use: "cancel BATCH", Short: "Cancel a batch's open installs; running ones leave their disks half written", Args: exactly(1, "a batch's id"),
+		RunE: node.withBatch(func(cmd *cobra.Command, c *client.Client, b api.Batch) error {
+			open := itemsIn(b, "waiting", "running")
+			if err := table(cmd.ErrOrStderr(), func(w io.Writer) { showItems(w, open) }); err != nil {
+				return err
+			}
+			if err := confirmCount(cmd, len(open), "cancel "+counted(len(open), "install")); err != nil {
+				return err
+			}
+			b, err := c.CancelBatch(cmd.Context(), b.ID)
+			if err != nil {
+				return err
+			}
+			return node.print(cmd.OutOrStdout(), b, func(w io.Writer) { row(w, "cancelled", b.ID, b.Text) })
+		})}
+	confirmFlag(cmd, "open installs")
+	return cmd
+}
+
+// itemsIn returns the machines of a batch that are in one of these states.
+func itemsIn(b api.Batch, states ...string) []api.BatchItem {
+	return slices.DeleteFunc(slices.Clone(b.Machines), func(m api.BatchItem) bool { return !slices.Contains(states, m.State) })
+}
+
+func showBatch(w io.Writer, b api.Batch) {
+	row(w, "batch", b.ID)
+	row(w, "state", b.State+" ("+b.Text+")")
+	row(w, "image", b.Image)
+	row(w, "created", "by "+b.By+" at "+when(b.CreatedAt))
+	optionalRows(w, "first approval", b.FirstBy)
+	optionalRows(w, "you can", strings.Join(b.Actions, ", "))
+	fmt.Fprintln(w)
+	showItems(w, b.Machines)
+}
+
+func showItems(w io.Writer, items []api.BatchItem) {
+	if len(items) > 0 {
+		row(w, "MACHINE", "STATE", "TASK", "DETAIL")
+	}
+	for _, m := range items {
+		row(w, m.Name, strings.ReplaceAll(m.State, "_", " "), m.TaskID, m.Reason)
+	}
+}
+
+// reportBatch prints what went wrong and the batch's closing sentence, and chooses the exit code.
+// leftOut are machines of the review that were not approved.
+func reportBatch(cmd *cobra.Command, node *nodeFlags, b api.Batch, leftOut []api.BatchItem) error {
+	bad := itemsIn(b, "failed", "left_out")
+	if b.State == "done" {
+		bad = append(bad, itemsIn(b, "written")...)
+	}
+	result := struct {
+		api.Batch
+		LeftOut []api.BatchItem `json:"left_out,omitempty"`
+	}{b, leftOut}
+	err := node.print(cmd.OutOrStdout(), result, func(w io.Writer) {
+		showItems(w, slices.Concat(bad, leftOut))
+		row(w, "batch "+b.ID+": "+b.Text)
+	})
+	switch {
+	case err != nil:
+		return err
+	case b.Waiting > 0 && !slices.Contains(b.Actions, "approve"):
+		fmt.Fprintf(cmd.ErrOrStderr(), "hint: netboot %s, then run lpmos batch approve %s\n", counted(b.Waiting, "waiting machine"), b.ID)
+		return &exitStatus{exitWaiting}
+	case b.Waiting > 0:
+		fmt.Fprintf(cmd.ErrOrStderr(), "hint: an approval is still needed for %s: lpmos batch approve %s\n", counted(b.Waiting, "machine"), b.ID)
+		return &exitStatus{exitWaiting}
+	case b.State != "done":
+		fmt.Fprintf(cmd.ErrOrStderr(), "hint: lpmos batch watch %s shows its progress\n", b.ID)
+	}
+	if len(bad) > 0 {
+		return fmt.Errorf("%d of %s did not come up", len(bad), counted(b.Total, "machine"))
+	}
+	return leftOutError(leftOut)
+}

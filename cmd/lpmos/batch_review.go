@@ -1,0 +1,188 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+// reviewFlags are the flags of the commands that approve erasing many disks.
+type reviewFlags struct {
+	eraseData, dryRun, wait bool
+}
+
+func (r *reviewFlags) add(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.BoolVar(&r.dryRun, "dry-run", false, "show the review and change nothing")
+	f.BoolVar(&r.eraseData, "erase-data", false, "also erase disks that hold data")
+	confirmFlag(cmd, "disks to erase")
+	f.BoolVar(&r.wait, "wait", false, "show progress until the batch is done, or only a person can move it on")
+}
+
+// choice is what is approved of a review, and what is not.
+type choice struct {
+	api.BatchApproval
+	withData int // of the approved disks
+	leftOut  []api.BatchItem
+}
+
+// whyNot returns the reason to leave a machine out, if there is one.
+func (r *reviewFlags) whyNot(m api.ReviewRow) string {
+	switch {
+	case m.Problem != "":
+		return m.Problem
+	case m.HasData && !r.eraseData:
+		return "its disk holds data; --erase-data includes it"
+	}
+	return ""
+}
+
+func (r *reviewFlags) choose(review api.Review) (ch choice) {
+	for _, m := range review.Machines {
+		if why := r.whyNot(m); why != "" {
+			ch.leftOut = append(ch.leftOut, api.BatchItem{MachineID: m.MachineID, Name: m.Name, State: "left_out", Reason: why})
+			continue
+		}
+		ch.Plans = append(ch.Plans, api.ApprovedPlan{MachineID: m.MachineID, Hostname: m.Hostname, PlanHash: m.PlanHash, HasData: m.HasData})
+		if m.PlanHash != "" {
+			ch.Confirm++
+			if m.HasData {
+				ch.withData++
+			}
+		}
+	}
+	return ch
+}
+
+// action says what approving does, as in "erase 40 disks".
+func (ch choice) action() string {
+	text := "erase " + counted(ch.Confirm, "disk")
+	if ch.withData > 0 {
+		text += fmt.Sprintf(" (%d with data)", ch.withData)
+	}
+	return text
+}
+
+// run shows a review, has it confirmed, passes it to approve and reports the result.
+func (r *reviewFlags) run(cmd *cobra.Command, node *nodeFlags, c *client.Client, review api.Review, approve func(api.BatchApproval) (api.Batch, error)) error {
+	ch := r.choose(review)
+	if r.dryRun {
+		result := struct {
+			api.Review
+			Confirm int             `json:"confirm"`
+			LeftOut []api.BatchItem `json:"left_out,omitempty"`
+		}{review, ch.Confirm, ch.leftOut}
+		err := node.print(cmd.OutOrStdout(), result, func(w io.Writer) {
+			r.show(w, review, ch)
+			fmt.Fprintf(w, "\ndry run: this would %s\n", ch.action())
+		})
+		return cmp.Or(err, leftOutError(ch.leftOut))
+	}
+	if second := review.Second; second.Refusal != "" {
+		return &hinted{&conflictError{errors.New(second.Refusal)}, second.Text}
+	}
+	// The review belongs with the question, so it stays visible when the result is piped.
+	if err := table(cmd.ErrOrStderr(), func(w io.Writer) { r.show(w, review, ch) }); err != nil {
+		return err
+	}
+	if len(ch.Plans) == 0 {
+		return errors.New("every machine was left out; nothing was changed")
+	}
+	if err := confirmCount(cmd, ch.Confirm, ch.action()); err != nil {
+		return err
+	}
+	b, err := approve(ch.BatchApproval)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintln(cmd.ErrOrStderr())
+	if r.wait {
+		if b, err = awaitBatch(cmd, c, b, needsPerson); err != nil {
+			return err
+		}
+	}
+	return reportBatch(cmd, node, b, ch.leftOut)
+}
+
+func leftOutError(leftOut []api.BatchItem) error {
+	if len(leftOut) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s left out", counted(len(leftOut), "machine"))
+}
+
+func (r *reviewFlags) show(w io.Writer, review api.Review, ch choice) {
+	switch second := review.Second; {
+	case second.First != "":
+		row(w, "SECOND APPROVAL: "+cmp.Or(second.Refusal, second.First+" gave the first approval"))
+		fmt.Fprintln(w)
+	case second.Text != "" && ch.Confirm > second.After:
+		row(w, "SECOND APPROVAL: "+second.Text)
+		fmt.Fprintln(w)
+	}
+	row(w, "image", review.Image)
+	optionalRows(w, "preset", review.Preset)
+	fmt.Fprintln(w)
+	row(w, "MACHINE", "HOSTNAME", "ACTION", "DISK", "CONTENTS", "UNTOUCHED")
+	var notes sharedNotes
+	for _, m := range review.Machines {
+		action := "erase"
+		switch why := r.whyNot(m); {
+		case why != "":
+			action = "leave out"
+			notes.add("LEFT OUT", why, m.Name)
+		case m.PlanHash == "":
+			action = "approve later"
+			notes.add("LATER", "not running the agent; netboot it, then approve its plan", m.Name)
+		case m.HasData:
+			action = "ERASE DATA"
+		}
+		for _, warning := range m.Warnings {
+			notes.add("WARNING", warning, m.Name)
+		}
+		erased := ""
+		if d := m.Erase; d != nil {
+			erased = joinWords(d.String(), size(d.SizeBytes), d.Model)
+		}
+		var kept []string
+		for _, d := range m.Untouched {
+			kept = append(kept, d.ID+" "+size(d.SizeBytes))
+		}
+		row(w, m.Name, m.Hostname, action, erased, m.Contents, strings.Join(kept, ", "))
+	}
+	if len(notes.order)+len(review.Warnings) > 0 {
+		fmt.Fprintln(w)
+	}
+	for _, n := range notes.order {
+		row(w, n.kind, strings.Join(notes.machines[n], ", ")+": "+n.text)
+	}
+	for _, warning := range review.Warnings {
+		row(w, "WARNING", warning)
+	}
+}
+
+// sharedNotes collects notes on machines, so that one that forty of them share is printed once.
+type sharedNotes struct {
+	order    []reviewNote
+	machines map[reviewNote][]string
+}
+
+type reviewNote struct{ kind, text string }
+
+func (s *sharedNotes) add(kind, text, machine string) {
+	if s.machines == nil {
+		s.machines = map[reviewNote][]string{}
+	}
+	n := reviewNote{kind, text}
+	if s.machines[n] == nil {
+		s.order = append(s.order, n)
+	}
+	s.machines[n] = append(s.machines[n], machine)
+}

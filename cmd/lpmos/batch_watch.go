@@ -1,0 +1,102 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+// needsPerson reports whether nothing more happens in a batch until someone approves.
+func needsPerson(b api.Batch) bool {
+	busy := func(m api.BatchItem) bool { // a written system has a reason once it is no longer expected
+		return m.State == "running" || m.State == "written" && m.Reason == ""
+	}
+	return b.Waiting > 0 && !slices.ContainsFunc(b.Machines, busy)
+}
+
+// awaitBatch shows progress on standard error until the batch is done or enough says so. It polls,
+// because the socket would begin with the whole fleet. If the node fails, it continues at another.
+func awaitBatch(cmd *cobra.Command, c *client.Client, b api.Batch, enough func(api.Batch) bool) (api.Batch, error) {
+	ctx, nodes := cmd.Context(), &ring{named: c}
+	if cluster, err := c.Cluster(ctx); err == nil {
+		nodes.learn(&cluster)
+	}
+	p := batchProgress{out: cmd.ErrOrStderr(), printed: map[string]string{}}
+	defer p.status("")
+	for b.State != "done" && !enough(b) {
+		p.once(b.ID, "", "following batch "+b.ID+"; Ctrl-C stops watching, not the installs")
+		at := nodes.asked()
+		now, machines, err := pollBatch(ctx, at, b.ID)
+		switch status := client.StatusOf(err); {
+		case err == nil:
+			b = now
+			p.show(b, machines)
+			delete(p.printed, at.Name())
+		case ctx.Err() != nil || status != 0 && status < http.StatusInternalServerError:
+			return b, err
+		default:
+			p.once(at.Name(), "", "node "+at.Name()+" does not answer; still trying")
+			nodes.next()
+		}
+		if b.State != "done" && nextPoll(ctx) != nil {
+			return b, ctx.Err()
+		}
+	}
+	return b, nil
+}
+
+func pollBatch(ctx context.Context, c *client.Client, id string) (api.Batch, []api.Machine, error) {
+	ctx, cancel := context.WithTimeout(ctx, silence)
+	defer cancel()
+	b, err := c.Batch(ctx, id)
+	if err != nil {
+		return b, nil, err
+	}
+	machines, err := c.SelectMachines(ctx, "batch="+id)
+	return b, machines, err
+}
+
+// batchProgress prints a line for each step of each machine. A terminal also gets a status line.
+type batchProgress struct {
+	out     io.Writer
+	printed map[string]string // the last step, by subject
+}
+
+func (p *batchProgress) show(b api.Batch, machines []api.Machine) {
+	phases := map[api.Phase]int{}
+	for _, m := range machines {
+		phases[m.Phase]++
+		if m.Stall != nil {
+			p.once(m.ID, m.Stall.ID, m.Name+": STALLED: "+m.Stall.Text+"; what to do: "+m.Stall.Hint)
+			continue
+		}
+		step := strings.TrimRight(m.PhaseText, "0123456789 %") // a new percentage is not a new step
+		p.once(m.ID, step, m.Name+": "+m.PhaseText)
+	}
+	p.status(fmt.Sprintf("%d of %d up (%s)", b.Up, b.Total, counts(phases)))
+}
+
+// once prints text, unless the subject's last line was about the same step.
+func (p *batchProgress) once(subject, step, text string) {
+	if last, ok := p.printed[subject]; ok && last == step {
+		return
+	}
+	p.printed[subject] = step
+	p.status("")
+	row(p.out, time.Now().Format(time.TimeOnly)+"  "+text)
+}
+
+func (p *batchProgress) status(text string) {
+	if isTerminal(p.out) {
+		fmt.Fprintf(p.out, "%s%.79s", clearLine, text) // a line that wraps could not be cleared
+	}
+}

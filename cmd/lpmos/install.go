@@ -1,0 +1,115 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+func installCommand(node *nodeFlags) *cobra.Command {
+	var req api.BatchRequest
+	var filter string
+	var patience time.Duration
+	var settings settingsFlags
+	var flags reviewFlags
+	cmd := &cobra.Command{Use: "install MACHINE…|--select FILTER", Short: "Install many machines with one review and one approval",
+		Long: "Shows which disk would be erased on each machine, and asks for the number of disks. Disks that hold data\n" +
+			"are left out unless you give --erase-data. Settings come from the preset, and flags override them.\n\n" +
+			batchExitHelp + "\n\n" + filterHelp,
+		Example: "  lpmos install --select role=worker --preset web --wait\n  lpmos install db-1 db-2 --image debian-12 --ssh-keys team.pub --confirm 2",
+		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
+			if req.Selection, err = selection(args, filter); err != nil {
+				return err
+			}
+			if req.Settings, err = overrides(cmd, c, req.Preset, &settings); err != nil {
+				return err
+			}
+			review, err := c.PlanBatch(cmd.Context(), req)
+			if err == nil && patience > 0 {
+				if err = awaitReports(cmd, c, review.Machines, patience); err == nil {
+					review, err = c.PlanBatch(cmd.Context(), req)
+				}
+			}
+			if err != nil {
+				return err
+			}
+			if len(review.Machines) == 0 {
+				return notFound("no machine matches %q", filter)
+			}
+			return flags.run(cmd, node, c, review, func(a api.BatchApproval) (api.Batch, error) {
+				return c.CreateBatch(cmd.Context(), api.NewBatch{Preset: review.Preset, Settings: req.Settings, BatchApproval: a})
+			})
+		})}
+	cmd.Flags().SortFlags = false
+	selectFlag(cmd, &filter)
+	cmd.Flags().StringVar(&req.Preset, "preset", "", "`name` of the preset (the default one if not given)")
+	flags.add(cmd)
+	cmd.Flags().DurationVar(&patience, "wait-for-machines", 0, "before the review, wait this long at most for declared machines to netboot, such as 15m")
+	settings.add(cmd)
+	return cmd
+}
+
+// overrides returns the settings that replace the preset's.
+func overrides(cmd *cobra.Command, c *client.Client, preset string, flags *settingsFlags) (s fleet.Settings, err error) {
+	// The node reads an empty setting as "use the preset's", the opposite of what was asked for.
+	for _, name := range []string{"image", "disk", "keep-root-size", "names", "ssh-keys", "user-data", "network-config"} {
+		if f := cmd.Flag(name); f.Changed && f.Value.String() == f.DefValue {
+			return s, &usageError{fmt.Errorf("--%s can replace a preset's setting but not clear it; give a value or use another preset", name)}
+		}
+	}
+	// It also replaces the network form as a whole, so --vlan alone would drop the preset's bond.
+	if networkFormGiven(cmd) {
+		all, err := c.Presets(cmd.Context())
+		if err != nil {
+			return s, err
+		}
+		for _, p := range all {
+			if p.Name == preset || preset == "" && p.Default {
+				s.Network = p.Network
+			}
+		}
+	}
+	err = flags.apply(cmd, &s)
+	return s, err
+}
+
+// awaitReports waits until each machine has reported its hardware. Running out of time is not an
+// error: the review shows which machines are missing.
+func awaitReports(cmd *cobra.Command, c *client.Client, rows []api.ReviewRow, patience time.Duration) error {
+	selected := map[string]bool{}
+	for _, r := range rows {
+		selected[r.MachineID] = true
+	}
+	for end, last := time.Now().Add(patience), 0; time.Now().Before(end); {
+		missing, err := c.SelectMachines(cmd.Context(), "state=expected -is:out-of-service")
+		missing = slices.DeleteFunc(missing, func(m api.Machine) bool { return !selected[m.ID] })
+		if err != nil || len(missing) == 0 {
+			return err
+		}
+		if len(missing) != last {
+			last = len(missing)
+			row(cmd.ErrOrStderr(), "waiting for "+counted(last, "machine")+" to netboot, including "+missing[0].Name)
+		}
+		if err := nextPoll(cmd.Context()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// nextPoll pauses between two requests for progress.
+func nextPoll(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(time.Second):
+		return nil
+	}
+}

@@ -1,0 +1,102 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+func machineImport(node *nodeFlags) *cobra.Command {
+	var o client.ImportOptions
+	cmd := &cobra.Command{Use: "import FILE", Short: "Declare or update machines from a host list", Args: exactly(1, "a host list, or - for standard input"),
+		Long: "Reads CSV, YAML, JSON, or the hosts of dnsmasq, ISC dhcpd or Kea. Importing a list again changes\n" +
+			"nothing. A bad row is reported with its line and does not stop the others; the exit code is then 1.",
+		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			// Hide Stat: the client would announce the whole size of a file that a shell has partly read.
+			var list io.Reader = io.NopCloser(cmd.InOrStdin())
+			if args[0] != "-" {
+				f, err := os.Open(args[0])
+				if err != nil {
+					return fmt.Errorf("read the host list: %w", err)
+				}
+				defer f.Close()
+				if info, err := f.Stat(); err == nil && info.IsDir() {
+					return &usageError{fmt.Errorf("%s is a directory; give a file", args[0])}
+				}
+				list = f
+			}
+			result, err := c.ImportMachines(cmd.Context(), list, o)
+			if err != nil {
+				return fmt.Errorf("import %s: %w", args[0], err)
+			}
+			if len(result.UnknownColumns) > 0 && !o.UnknownAsLabels {
+				row(cmd.ErrOrStderr(), "hint: ignored columns: "+strings.Join(result.UnknownColumns, ", ")+"; --unknown-as-labels keeps them as labels")
+			}
+			err = node.print(cmd.OutOrStdout(), result, func(w io.Writer) { showHostImport(w, result) })
+			if err == nil && result.Refused > 0 {
+				err = &hinted{fmt.Errorf("%s: %s refused", args[0], counted(result.Refused, "row")), "correct the list and import all of it again"}
+			}
+			return err
+		})}
+	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "show what would change, and change nothing")
+	cmd.Flags().BoolVar(&o.UnknownAsLabels, "unknown-as-labels", false, "turn unknown columns into labels")
+	return cmd
+}
+
+// showHostImport prints refused rows last, where a long list does not scroll them away.
+func showHostImport(w io.Writer, result api.HostImport) {
+	var taken, refused []api.HostRow
+	for _, r := range result.Rows {
+		if r.Result == "refused" {
+			refused = append(refused, r)
+		} else if r.Result != "unchanged" || len(r.Warnings) > 0 {
+			taken = append(taken, r)
+		}
+	}
+	for _, r := range append(taken, refused...) {
+		detail := outcomeDetail(r.Outcome)
+		if r.Column != "" {
+			detail = "column " + r.Column + ": " + detail
+		}
+		row(w, fmt.Sprintf("line %d", r.Line), r.Name, r.Result, detail)
+	}
+	for _, warning := range result.Warnings {
+		row(w, "WARNING: "+warning)
+	}
+	total := fmt.Sprintf("%d added, %d changed, %d unchanged, %d refused", result.Added, result.Changed, result.Unchanged, result.Refused)
+	if result.DryRun {
+		total += " (dry run: nothing was saved)"
+	}
+	row(w, total)
+}
+
+func machineExport(node *nodeFlags) *cobra.Command {
+	var o client.ExportOptions
+	cmd := &cobra.Command{Use: "export", Short: "Print machines as a host list, a hosts file or DNS records", Args: cobra.NoArgs,
+		Example: "  lpmos machine export > hosts.csv\n  lpmos machine export --format zone --domain example.org --select rack=r7",
+		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			if node.json {
+				if cmd.Flags().Changed("format") && o.Format != "json" {
+					return &usageError{errors.New("give --format or --json, not both")}
+				}
+				o.Format = "json"
+			}
+			list, err := c.ExportMachines(cmd.Context(), o)
+			if err != nil {
+				return err
+			}
+			_, err = cmd.OutOrStdout().Write(list)
+			return err
+		})}
+	cmd.Flags().StringVar(&o.Format, "format", "csv", "csv, yaml, json, dnsmasq, isc, kea, hosts, zone or ansible")
+	cmd.Flags().StringVar(&o.Domain, "domain", "", "the machines' DNS domain, for hosts and zone")
+	selectFlag(cmd, &o.Select)
+	return cmd
+}

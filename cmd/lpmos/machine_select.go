@@ -1,0 +1,155 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+const filterHelp = `A filter is a list of terms, all of which have to match:
+
+  role=worker       a label or field has this value; r1,r2 means either, and * matches anything
+  disk:S4EV         a field contains this text
+  is:protected      also is:stalled, is:unseen, is:out-of-service and needs:you
+  web               this text appears anywhere
+  -rack=r7          the term does not match`
+
+func selectFlag(cmd *cobra.Command, filter *string) {
+	cmd.Flags().StringVar(filter, "select", "", "the machines that match this `filter`, such as 'role=worker rack=r7'")
+}
+
+// selection takes machines by name or by filter. An empty filter is refused, because it is more
+// likely an unset shell variable than a wish to change every machine.
+func selection(names []string, filter string) (api.Selection, error) {
+	filter = strings.TrimSpace(filter)
+	if (len(names) == 0) == (filter == "") {
+		return api.Selection{}, &usageError{errors.New("give either machines (by id, name, MAC or serial) or --select FILTER")}
+	}
+	return api.Selection{Machines: names, Select: filter}, nil
+}
+
+// matching lists the machines that a filter selects, and fails if there are none.
+func matching(cmd *cobra.Command, c *client.Client, filter string) ([]api.Machine, error) {
+	if _, err := selection(nil, filter); err != nil {
+		return nil, err
+	}
+	all, err := c.SelectMachines(cmd.Context(), filter)
+	if err == nil && len(all) == 0 {
+		err = notFound("no machine matches %q", filter)
+	}
+	return all, err
+}
+
+// withSelect lets a command for one machine or task take --select instead. If there is a question,
+// such as "forget %s", the user has to confirm the number of machines.
+func withSelect(node *nodeFlags, cmd *cobra.Command, question string) *cobra.Command {
+	var filter string
+	selectFlag(cmd, &filter)
+	if question != "" {
+		confirmFlag(cmd, "machines that --select matches")
+	}
+	cmd.Use += "|--select FILTER"
+	checkOne, runOne := cmd.Args, cmd.RunE
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		switch {
+		case !cmd.Flags().Changed("select"):
+			return checkOne(cmd, args)
+		case len(args) > 0:
+			return &usageError{fmt.Errorf("give %q or --select, not both; a filter with several terms needs quotes", args[0])}
+		}
+		return nil
+	}
+	runMany := node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		all, err := matching(cmd, c, filter)
+		if err != nil {
+			return err
+		}
+		if question != "" {
+			if err := table(cmd.ErrOrStderr(), func(w io.Writer) { showMachines(w, all) }); err != nil {
+				return err
+			}
+			if err := confirmCount(cmd, len(all), fmt.Sprintf(question, counted(len(all), "machine"))); err != nil {
+				return err
+			}
+		}
+		// Send ids, so that a machine that begins to match while the user is reading is not touched.
+		action := api.MachinesAction{Action: cmd.Name()}
+		for _, m := range all {
+			action.Machines = append(action.Machines, m.ID)
+		}
+		return node.actOnMachines(cmd, c, action)
+	})
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if cmd.Flags().Changed("select") {
+			return runMany(cmd, args)
+		}
+		return runOne(cmd, args)
+	}
+	return cmd
+}
+
+func confirmFlag(cmd *cobra.Command, things string) {
+	cmd.Flags().Int("confirm", 0, "do not ask, provided that this is the `number` of "+things)
+}
+
+// confirmCount has the user give the number of things at stake, with --confirm or at the terminal.
+// action reads like "erase 40 disks".
+func confirmCount(cmd *cobra.Command, n int, action string) error {
+	want := strconv.Itoa(n)
+	switch given := cmd.Flag("confirm"); {
+	case given.Changed && given.Value.String() != want:
+		return &conflictError{fmt.Errorf("this would %s, but --confirm says %s; nothing was changed", action, given.Value)}
+	case given.Changed || n == 0:
+		return nil
+	case !isTerminal(cmd.InOrStdin()):
+		return &hinted{&usageError{errors.New("standard input is not a terminal; nothing was changed")}, "give --confirm " + want + " to " + action}
+	}
+	answer, err := promptLine(cmd, "\nType "+want+" to "+action+": ")
+	if err == nil && answer != want {
+		err = fmt.Errorf("that is not %d; nothing was changed", n)
+	}
+	return err
+}
+
+// actOnMachines prints what happened to each machine, and fails if any was refused.
+func (n *nodeFlags) actOnMachines(cmd *cobra.Command, c *client.Client, action api.MachinesAction) error {
+	outcomes, err := c.ActOnMachines(cmd.Context(), action)
+	if err != nil {
+		return err
+	}
+	if len(outcomes) == 0 {
+		return notFound("no machine matches %q", action.Select)
+	}
+	err = n.print(cmd.OutOrStdout(), outcomes, func(w io.Writer) {
+		for _, o := range outcomes {
+			row(w, o.Name, o.Result, outcomeDetail(o))
+		}
+	})
+	refused := 0
+	for _, o := range outcomes {
+		if o.Result == "refused" {
+			refused++
+		}
+	}
+	if err == nil && refused > 0 {
+		err = fmt.Errorf("refused for %d of %s", refused, counted(len(outcomes), "machine"))
+	}
+	return err
+}
+
+func outcomeDetail(o api.Outcome) string {
+	parts := slices.Clone(o.Changes)
+	for _, warning := range o.Warnings {
+		parts = append(parts, "WARNING: "+warning)
+	}
+	return cmp.Or(o.Problem, strings.Join(parts, "; "))
+}

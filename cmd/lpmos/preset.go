@@ -1,0 +1,116 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+func presetCommand(node *nodeFlags) *cobra.Command {
+	cmd := &cobra.Command{Use: "preset", Short: "Keep install settings under a name: image, disk, SSH keys, network"}
+	add := presetSave(node, true, &cobra.Command{Use: "add NAME", Short: "Create a preset; the first one becomes the default",
+		Example: "  lpmos preset add web --image debian-12 --ssh-keys team.pub --names 'web-{01..40}'\n" +
+			"  lpmos preset add db --image debian-12 --disk nvme --card 1,2 --bond 802.3ad --vlan 20 --static"})
+	set := presetSave(node, false, &cobra.Command{Use: "set NAME", Short: "Change a preset",
+		Long: "Changes the settings that are given and keeps the others. An empty value, as in --user-data '', clears\n" +
+			"a setting. --ssh-keys replaces all keys, and --network-config all network settings."})
+	list := listCommand(node, "List presets", (*client.Client).Presets, func(w io.Writer, all []fleet.Preset) {
+		row(w, "NAME", "DEFAULT", "IMAGE", "DISK", "KEYS", "NAMES", "NETWORK")
+		for _, p := range all {
+			row(w, p.Name, yesOrNo(p.Default), p.Image, p.Disk, len(p.SSHKeys), p.Names, networkText(p.Settings))
+		}
+	})
+	show := &cobra.Command{Use: "show NAME", Short: "Show one preset", Args: exactly(1, "a preset's name"),
+		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			p, err := c.Preset(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			return node.print(cmd.OutOrStdout(), p, func(w io.Writer) { showPreset(w, p) })
+		})}
+	remove := &cobra.Command{Use: "delete NAME", Short: "Delete a preset; tasks made from it keep their settings", Args: exactly(1, "a preset's name"),
+		RunE: node.act("deleted", (*client.Client).DeletePreset)}
+	cmd.AddCommand(add, set, list, show, remove)
+	return cmd
+}
+
+// presetSave completes add and set, which differ in whether the preset has to exist.
+func presetSave(node *nodeFlags, create bool, cmd *cobra.Command) *cobra.Command {
+	var settings settingsFlags
+	var isDefault bool
+	settings.add(cmd)
+	cmd.Flags().BoolVar(&isDefault, "default", false, "use this preset when lpmos install names none")
+	cmd.Args = exactly(1, "a preset's name")
+	cmd.RunE = node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		p, err := c.Preset(cmd.Context(), args[0])
+		switch {
+		case create && err == nil:
+			return &hinted{&conflictError{fmt.Errorf("preset %s already exists", p.Name)}, "lpmos preset set " + p.Name + " changes it"}
+		case create && client.StatusOf(err) == http.StatusNotFound:
+			p.Name = args[0]
+		case err != nil:
+			return err
+		}
+		setIfGiven(cmd, "default", &p.Default, isDefault)
+		if err := settings.apply(cmd, &p.Settings); err != nil {
+			return err
+		}
+		if p, err = c.PutPreset(cmd.Context(), p); err != nil {
+			return err
+		}
+		return node.print(cmd.OutOrStdout(), p, func(w io.Writer) { showPreset(w, p) })
+	})
+	return cmd
+}
+
+func showPreset(w io.Writer, p fleet.Preset) {
+	row(w, "preset", p.Name)
+	row(w, "default", yesOrNo(p.Default))
+	row(w, "image", p.Image)
+	row(w, "disk", cmp.Or(p.Disk, "the smallest that fits"))
+	row(w, "grow root", yesOrNo(!p.KeepRoot))
+	row(w, "host names", cmp.Or(p.Names, "the machines' names"))
+	optionalRows(w, "ssh keys", cmp.Or(strings.Join(p.SSHKeys, "\n"), "none"))
+	optionalRows(w, "network", cmp.Or(p.NetworkConfig, networkText(p.Settings)))
+	if p.UserData != "" { // it may hold passwords
+		row(w, "user data", counted(len(p.UserData), "byte")+"; --json shows it")
+	}
+}
+
+// networkText describes the network settings in one line.
+func networkText(s fleet.Settings) string {
+	if s.NetworkConfig != "" {
+		return "from a file"
+	}
+	form := cmp.Or(s.Network, &fleet.NetworkForm{})
+	text := "DHCP"
+	if form.Static {
+		text = "static"
+	}
+	if form.Prefix != 0 {
+		text += fmt.Sprintf(" /%d", form.Prefix)
+	}
+	if len(form.Cards) > 0 {
+		text += ", card " + strings.Join(form.Cards, "+")
+	}
+	if form.Bond != "" {
+		text += ", bond " + form.Bond
+	}
+	if form.VLAN != 0 {
+		text += fmt.Sprintf(", VLAN %d", form.VLAN)
+	}
+	if form.Gateway != "" {
+		text += ", gateway " + form.Gateway
+	}
+	if len(form.DNS) > 0 {
+		text += ", DNS " + strings.Join(form.DNS, " ")
+	}
+	return text
+}

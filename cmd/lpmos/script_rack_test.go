@@ -1,0 +1,66 @@
+package main
+
+import (
+	"context"
+	"strings"
+
+	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/apitest"
+	"github.com/lpmos/lpmos/ui/auth"
+)
+
+// rackCommand is a node in memory with the image tiny and no machines. Machine N is one digit.
+//
+//	rack                 start it: anna is signed in at port 8080, and olga at 8081
+//	rack blank N…        machines report MAC 52:54:00:00:07:0N, serial SN-N and the blank disk DISK-N
+//	rack used N…         the same, with Debian on the disk
+//	rack installs N…     they finish their approved installs and come up
+//	rack fails N…        their approved installs fail
+//	rack watch NAME ARGS… let "lpmos ARGS…" run; watched NAME sees both its outputs, and "exit CODE"
+func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
+	node := ts.Value(fleetKey{}).(*apitest.Node)
+	do := func(body fleet.Body) {
+		_, err := node.Cluster.Propose(context.Background(), body)
+		ts.Check(err)
+	}
+	if len(args) == 0 {
+		do(fleet.PutImage{Image: fleet.Image{Name: "tiny", OSType: "tiny", Digest: strings.Repeat("7", 64), SizeBytes: 64 << 20, Sector: 512}})
+		serveFleet(ts, node, "127.0.0.1:8080", apitest.Anna)
+		serveFleet(ts, node, "127.0.0.1:8081", auth.Caller{Name: "olga", Role: fleet.Admin})
+		return
+	}
+	if args[0] == "watch" {
+		begin(ts, args[1], args[2:])
+		return
+	}
+	for _, n := range args[1:] {
+		mac, session := "52:54:00:00:07:0"+n, "s-"+n
+		switch args[0] {
+		case "blank", "used":
+			inv := apitest.Server()
+			inv.System.Serial, inv.Disks[0].Serial = "SN-"+n, "DISK-"+n
+			inv.Disks[0].WWN, inv.Disks[1].WWN, inv.Disks[1].Serial = "", "", "KEPT-"+n
+			inv.NICs = []wire.NIC{{Name: "eno1", MAC: mac, Link: true, Boot: true}}
+			if args[0] == "used" {
+				inv.Disks[0].Contents = inv.Disks[1].Contents
+			}
+			do(fleet.ReportMachine{NewID: "m-" + n, RegionID: "dc1", BootID: "b-" + n, SessionHash: session, MAC: mac, Inventory: inv})
+		case "installs", "fails":
+			var t *fleet.Task
+			node.Cluster.View(func(s *fleet.State) { t = s.Task(s.MachineByMAC(mac).TaskID) })
+			do(fleet.StartInstall{TaskID: t.ID, Generation: t.Generation, PlanHash: t.PlanHash, SessionHash: session})
+			end := fleet.FinishInstall{TaskID: t.ID, Generation: t.Generation, SessionHash: session}
+			if args[0] == "fails" {
+				end.Error = &wire.TaskError{Code: wire.CodeVerifyFailed, Message: "chunk 17 differs"}
+			}
+			if do(end); end.Error == nil {
+				do(fleet.ReportUp{PhoneToken: t.PhoneToken})
+			}
+		default:
+			ts.Fatalf("rack has no command %q", args[0])
+		}
+	}
+}
