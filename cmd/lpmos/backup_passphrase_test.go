@@ -143,12 +143,12 @@ func TestABackupShowsNothing(t *testing.T) {
 }
 
 // unpack returns the state inside a backup.
-func unpack(t *testing.T, backup []byte) []byte {
+func unpack(t *testing.T, plain []byte) []byte {
 	t.Helper()
-	if _, _, err := backup.ReadPlain(bytes.NewReader(backup)); err != nil {
+	if _, _, err := backup.ReadPlain(bytes.NewReader(plain)); err != nil {
 		t.Fatal(err)
 	}
-	_, packed, _ := bytes.Cut(backup, []byte("\n"))
+	_, packed, _ := bytes.Cut(plain, []byte("\n"))
 	r, err := zstd.NewReader(bytes.NewReader(packed))
 	if err != nil {
 		t.Fatal(err)

@@ -27,7 +27,7 @@ import (
 
 // kept creates a node's data directory with some machines and, if address is set, another member
 // there. It returns a backup and the cluster secret. Further changes are applied if given.
-func kept(dir, address string, more ...func(do func(fleet.Body) any)) (backup []byte, secret string, err error) {
+func kept(dir, address string, more ...func(do func(fleet.Body) any)) (plain []byte, secret string, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	keys, err := trust.Found(dir, "", time.Now())
