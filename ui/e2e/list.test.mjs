@@ -77,7 +77,7 @@ test('racks place machines by their labels, for the pointer and the keyboard', a
   assert.ok(left.y === low.y && right.y === low.y && left.x + left.width <= right.x);
   await see(':text("More than one machine in unit 1.")');
   await see(':text("1 machine is in no rack")');
-  await see(`${unit(23)}[aria-label="web-23, no unit, lost"]`);
+  await see(`${unit(23)}[aria-label="lab-23, no unit, lost"]`);
   await furnished.step('progress', ['m-7'], { percent: 55 });
   await see(`${unit(7)} .fill[style*="0.55"]`);
   await page.click(unit(8));
@@ -86,7 +86,7 @@ test('racks place machines by their labels, for the pointer and the keyboard', a
   await selected(5);
   await see(`.frame:focus[aria-activedescendant$="m-24"] ${unit(24)}[aria-selected=true]`);
   await press('Escape', 'Enter');
-  await see('h1:text("web-24")');
+  await see('h1:text("lab-24")');
   await visit(furnished, '#/?view=racks&q=role=db');
   await see(`${unit(2)}[aria-disabled=true]`);
   await page.click('[data-rack=r1] input');
@@ -137,6 +137,7 @@ test('an action leaves out the selected machines that the filter hides, and says
 test('a row stays under the pointer while others arrive', async () => {
   const node = await visit(await startNode({ machines: 2, phase: 'discovered' }));
   await page.hover(`${row(2)} button`);
+  await press('Shift'); // as before a Shift-click
   const place = await box(row(2));
   await node.run('add', { machine: 3, phase: 'failed' });
   await startBatch(node, ['m-1']);

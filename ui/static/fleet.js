@@ -112,10 +112,11 @@ export class Fleet {
       app.dirty();
     });
     this.body.onpointermove = (/** @type {any} */ e) => {
-      this.#heldUntil = e.target.closest('a, button, .c-pick') ? Infinity : performance.now() + holdFor;
+      this.#heldUntil = e.target.closest('.c-name a, button, .c-pick') ? Infinity : performance.now() + holdFor;
     };
     this.body.onpointerleave = () => this.#release();
-    for (const event of ['keydown', 'blur', 'hashchange']) addEventListener(event, () => this.#release());
+    addEventListener('keydown', (e) => { if (!['Shift', 'Control', 'Meta'].includes(e.key)) this.#release(); });
+    for (const event of ['blur', 'hashchange']) addEventListener(event, () => this.#release());
   }
 
   /** Whether the user may be aiming at a row, which must then stay where it is. */

@@ -100,6 +100,8 @@ export class List {
   paint(tick) {
     const { store, paused, why, socket } = this.app, shown = !$('fleet').hidden;
     const held = this.view === this.table && this.table.held;
+    // Another line of chips would push the rows down.
+    $('chips').style.height = held ? $('chips').style.height || `${$('chips').getBoundingClientRect().height}px` : '';
     if (!paused) this.#catchUp(shown && !held);
     if (!shown) return;
     this.view?.paint({ why: why(), now: store.now(), who: socket.who }, tick);

@@ -1,6 +1,6 @@
 // One entry of the machine list, and what follows from the node's views of it. No DOM.
 
-import { localTimes, span, text, when } from './text.js';
+import { span, text, when } from './text.js';
 
 export const phases = ['expected', 'discovered', 'waiting', 'queued', 'erasing', 'installing', 'installed', 'failed', 'lost'];
 
@@ -46,7 +46,7 @@ export class Row {
   }
 
   /** @returns {string} */
-  get says() { return this.question || localTimes((this.machine ?? this.task)?.phase_text ?? '', Date.now()); }
+  get says() { return this.question || (this.machine ?? this.task)?.phase_text || ''; }
   /** @returns {string} */
   get question() { return this.machine?.question ?? ''; }
   /** @returns {{text: string, hint: string}|null} */
@@ -73,7 +73,7 @@ export class Row {
   /** When it was last heard from, in ms; NaN for never. */
   get seen() {
     const m = this.machine;
-    return Math.max(...[m?.contact_at, m?.reported_at, m?.unseen_since, this.task?.came_up?.at].map((at) => when(at) || 0)) || NaN;
+    return when(m?.unseen_since) || Math.max(...[m?.contact_at, m?.reported_at, this.task?.came_up?.at].map((at) => when(at) || 0)) || NaN;
   }
   /** What a person may do, according to the node. @returns {string[]} */
   get actions() { return [...new Set([...(this.task?.actions ?? []), ...(this.machine?.actions ?? [])])]; }
