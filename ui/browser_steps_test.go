@@ -45,13 +45,14 @@ func (r *rack) step(key string, a rackArgs) {
 	case "fail":
 		finish.Error = &wire.TaskError{Code: wire.CodeVerifyFailed, Message: "read at 1.2 GB: input/output error"}
 		r.do(finish)
-	case "finish":
-		r.do(finish)
-	case "up":
+	case "finish", "up":
 		if t.Open() {
+			r.do(fleet.Advance{Items: []fleet.AdvanceItem{{TaskID: t.ID, Generation: t.Generation, Progress: wire.Progress{Stage: wire.StageConfiguring, Percentage: 97}}}})
 			r.do(finish)
 		}
-		r.do(fleet.ReportUp{PhoneToken: t.PhoneToken, Hostname: t.Spec.NetworkConfig.Hostname, IP: m.AgentIP})
+		if a.Step == "up" {
+			r.do(fleet.ReportUp{PhoneToken: t.PhoneToken, Hostname: t.Spec.NetworkConfig.Hostname, IP: m.AgentIP})
+		}
 	case "unseen":
 		r.do(fleet.NotePresence{Systems: []fleet.Presence{{MachineID: m.ID, TaskID: t.ID, UnseenSince: r.Clock.Now().Add(-12 * time.Minute)}}})
 	default:

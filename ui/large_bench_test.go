@@ -170,6 +170,7 @@ func beginInstall(i int, server fleet.ReportMachine, do func(fleet.Body) any) (i
 	do(fleet.DecideTask{TaskID: id, Approved: true, PlanHash: t.PlanHash, By: "anna"})
 	do(fleet.StartInstall{TaskID: id, Generation: 1, PlanHash: t.PlanHash, SessionHash: server.SessionHash})
 	return id, func() {
+		do(fleet.Advance{Items: []fleet.AdvanceItem{{TaskID: id, Generation: 1, Progress: wire.Progress{Stage: wire.StageConfiguring, Percentage: 97}}}})
 		do(fleet.FinishInstall{TaskID: id, Generation: 1, SessionHash: server.SessionHash})
 		do(fleet.ReportUp{PhoneToken: id, Hostname: name, IP: server.IP})
 	}

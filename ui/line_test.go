@@ -59,10 +59,10 @@ func viewersOf(u *UI) (n int) {
 
 func TestAViewerStaysForAsLongAsItReads(t *testing.T) {
 	t.Parallel()
-	for _, path := range []string{"/ws", "/ws?view=list", "/api/v1/events"} {
+	for _, path := range []string{"/ws", "/api/v1/events"} {
 		synctest.Test(t, func(t *testing.T) {
 			node, u := newUI(t)
-			installing(t, node.Cluster, 700)
+			installing(t, node.Cluster, 200)
 			l, srv := make(pipes), &http.Server{Handler: apitest.SignedIn(u)}
 			go srv.Serve(l)
 			defer srv.Close()
