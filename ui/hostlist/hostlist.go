@@ -125,8 +125,15 @@ func (r *reader) read(data []byte) error {
 	if guessed {
 		r.warn("the list is not UTF-8 and was read as Windows-1252; if letters look wrong, save it as UTF-8")
 	}
+	if trim(text) == "" {
+		return errors.New("the list is empty; check that it was saved")
+	}
+	if strings.HasPrefix(text, "```") { // copied from Markdown
+		_, text, _ = strings.Cut(text, "\n")
+		text = "\n" + strings.TrimSuffix(strings.TrimRight(text, " \n"), "```")
+	}
 	switch r.Format = formatOf(text); r.Format {
-	case "empty":
+	case "empty": // only comments, as in the export of no machines
 		return nil
 	case "markup":
 		return errors.New("this is HTML or XML; " + saveAs)

@@ -42,6 +42,8 @@ var lists = []listCase{
 	{"quote closed by another row", "mac,note\nM1,\"open\nM2,19\"", `2 !note; 3 M2 19"`, "not closed"},
 	{"unquoted separator", "mac,labels\nM1,a=b,c=d\nM2,,,", "2 !3; 3 M2", "quotation marks around"},
 	{"mangled cells", "mac;serial;ip\n5,254E+11\n1122334455\nM1;1.23457E+15\nM2;;192168100101\n#REF!;S1\nM3;12E4567;N/A", "2 !mac; 3 !mac; 4 !serial; 5 !ip; 6 !mac; 7 M3 12E4567", "001122334455"},
+	{"footer", "serial,qty\nS1,1\nTotal,1\nThank you for your order", "2 S1 qty=1", "line 4 was taken"},
+	{"comma in a password", "mac,password,note\nM1,a,hunter2,", "2 !4", "quotation marks around"},
 	{"masks", "mask,mac,ip\n255.0.255.0,M1,10.0.0.5\n16,M2,10.0.0.6/24\n/24,M3,10.0.0.7", "2 !mask; 3 !mask; 4 M3 10.0.0.7/24", "contradicts"},
 
 	{"YAML", "base: &b\n  rack: 07\nmachines:\n- <<: *b\n  serial: 0012345\n  labels: {v: 1.10, ok: no}\n  macs:\n  - M1\n- name: \"open\n- {mac: 'M3', bmc: {address: h, password: hunter2}}\nother: 1", "4 M1 0012345 ok=no,rack=07,v=1.10; 9 !; 10 M3 h", "line 9, column 9"},
@@ -70,6 +72,8 @@ var lists = []listCase{
 		"reservations": [{"hw-address": "M1", "ip-address": "10.0.0.5", "hostname": "a.lab."}, # c
 		{"duid": "01:02"},]}]}]}}`, "4 a.lab M1 10.0.0.5/24 10.0.0.1; 5 !hw-address", "another file"},
 
+	{"fenced", "```yaml\n- mac: M1\n```\n", "2 M1", ""},
+	{"empty", "\r\n", "", "is empty"},
 	{"prose", "Dear Anna", "", "name,mac,ip"},
 	{"xls", "\xd0\xcf\x11\xe0", "", "Save As"},
 	{"ods", zipped("content.xml", ""), "", "Save As"},

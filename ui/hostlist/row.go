@@ -162,7 +162,7 @@ func parseIP(s string) (string, error) {
 
 // joinMask adds 255.255.255.0, 24, /24 or 10.0.0.0/24 to the address as its prefix length.
 func (h *Host) joinMask(mask string) error {
-	bits, err := strconv.Atoi(mask[strings.LastIndex(mask, "/")+1:])
+	bits, err := strconv.Atoi(strings.TrimSuffix(mask[strings.LastIndex(mask, "/")+1:], ".0"))
 	if err != nil {
 		bits, _ = net.IPMask(net.ParseIP(mask).To4()).Size()
 	}

@@ -1,6 +1,7 @@
 package hostlist
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"iter"
@@ -35,6 +36,18 @@ func (rec record) filled() (n int) {
 }
 
 func (rec record) hasMAC() bool { return !rec.comment && slices.ContainsFunc(rec.cells, isMACs) }
+
+var (
+	total    = regexp.MustCompile(`(?i)^((grand |sub)?total|summe|gesamt)(:|\s|$)`)
+	sentence = regexp.MustCompile(`^\pL+:? [^,;|]*$`)
+)
+
+// isRemark recognises a total, a subheading or a footer, which could otherwise pass for a serial.
+func (rec record) isRemark() bool {
+	first := cmp.Or(rec.cells...)
+	return (total.MatchString(first) || rec.filled() == 1 && sentence.MatchString(first)) &&
+		!rec.hasMAC() && !slices.ContainsFunc(splitList(first), meansMAC)
+}
 
 func isMACs(s string) bool {
 	if len(s) < 11 || len(s) > 200 {
@@ -92,13 +105,13 @@ func layoutOf(records iter.Seq[record]) (l layout) {
 
 func isTwelveDigits(s string) bool { return len(s) == 12 && digits.MatchString(s) }
 
-// readTable reads the rows below the header. If exact is set, none may have fewer cells than it.
+// readTable reads the rows below the header. If exact is set, each needs as many cells as it has.
 func (r *reader) readTable(records iter.Seq[record], l layout, exact bool) {
 	names := l.header.cells
 	if names == nil {
 		names = r.guessColumns(l.sample)
 	}
-	// Where a separator is missing, a password would slide into the column before it.
+	// Where a separator is missing or unquoted, a password would slide into another column.
 	exact = exact || r.Format == "csv" && slices.ContainsFunc(names, func(n string) bool { return columnNamed(n).field == "secret" })
 	nameOf := func(i int) string {
 		if i < len(names) && names[i] != "" {
@@ -116,7 +129,9 @@ func (r *reader) readTable(records iter.Seq[record], l layout, exact bool) {
 			r.refuse(rec.line, nameOf(len(rec.cells)), "%s", rec.problem)
 		case l.header.line == 0 && rec.line < l.sample[0].line && rec.filled() == 1 && !slices.ContainsFunc(splitList(rec.cells[0]), meansMAC):
 			r.warn("line %d was taken for a title", rec.line)
-		case r.Format == "csv" && extra.filled() > 0:
+		case len(names) > 1 && rec.isRemark():
+			r.warn("line %d was taken for a total or a remark, not a host", rec.line)
+		case r.Format == "csv" && extra.filled() > 0, exact && len(extra.cells) > 0:
 			r.refuse(rec.line, nameOf(len(names)), "the row has %d cells for %d columns; put quotation marks around a value that contains the separator", len(rec.cells), len(names))
 		case exact && len(rec.cells) < len(names):
 			r.refuse(rec.line, nameOf(len(rec.cells)), "the row fills only %d of %d columns; write - for an empty cell", len(rec.cells), len(names))

@@ -122,7 +122,7 @@ func (y *yamlParser) parse(p piece) (n node, err error) {
 	if len(p.text) > maxYAMLPiece {
 		return n, tooLong
 	}
-	if err := checkIndentation(p); err != nil {
+	if err := checkSpaces(p); err != nil {
 		return n, err
 	}
 	tokens := lexer.Tokenize(p.text)
@@ -145,13 +145,16 @@ func (y *yamlParser) parse(p piece) (n node, err error) {
 	return n, y.fault
 }
 
-// checkIndentation finds pasted spaces, which YAML would silently make part of a key.
-func checkIndentation(p piece) error {
+// checkSpaces finds pasted spaces, which YAML would silently make part of a key.
+func checkSpaces(p piece) error {
 	for i, line := range strings.Split(p.text, "\n") {
 		content := strings.TrimLeft(line, " -")
+		if key, _, ok := strings.Cut(content, ":\u00a0"); ok && !strings.Contains(key, " ") {
+			content = content[len(key)+1:]
+		}
 		r, _ := utf8.DecodeRuneInString(content)
 		if name := textfile.Lookalike(r); name != "" && unicode.IsSpace(r) {
-			return fmt.Errorf("line %d, column %d: there is %s; indent with ordinary spaces", p.line+i, len(line)-len(content)+1, name)
+			return fmt.Errorf("line %d, column %d: there is %s; replace it with an ordinary space", p.line+i, len(line)-len(content)+1, name)
 		}
 	}
 	return nil
