@@ -40,7 +40,7 @@ async function openMachine(n, phase) {
 
 /** Changes the node's answers on their way to the page. */
 const alter = (path, change) => page.route(`**/api/v1/${path}`, async (route) => {
-  const json = await node.api(path, route.request().postDataJSON() ?? undefined);
+  const json = await node.api(path, route.request().postDataJSON() ?? undefined, route.request().method());
   change(json);
   await route.fulfill({ json });
 });
@@ -142,6 +142,7 @@ test('with 30 disks the serial field is in view, and the default preset gives im
   await sees('dialog summary', '29 other disks are not touched');
   assert.ok(await page.$eval('.inside', (el) => el.scrollHeight <= el.clientHeight), 'nothing to scroll');
   assert.doesNotMatch(await page.textContent('dialog'), /log in/);
+  assert.equal(await page.$('.dies .free'), null, 'a file system on the whole disk is not drawn as free space');
   await looksRight('install');
   await page.fill('#proof', '3-D1');
   await page.keyboard.press('Enter');
@@ -163,6 +164,8 @@ test('a second approver is announced, and the review is offered only to those wh
 });
 
 test('a record is edited without undoing a colleague’s change, and shows both addresses', async () => {
+  // This node serves no DHCP, so it only records the address.
+  await alter('machines/m-24', (m) => { m.assigned = { [m.ids.macs[0]]: m.address }; });
   await openMachine(24, 'installed');
   await node.api('machines/m-24', { labels: { rack: 'r1', spare: 'yes' } }, 'PUT');
   await act('edit');

@@ -49,7 +49,7 @@ export function changedNote(changed) {
  */
 export function secondNote(second) {
   if (second?.after !== 0) return null;
-  const lead = second.first ? `${second.first} has approved this. A second person has to approve it too.` : 'Nothing is erased until a second person approves too.';
+  const lead = second.first ? `${second.first} has approved this.` : 'Your approval alone will not start this.';
   return h('div.note.second', null, h('p', null, h('b', null, lead)), h('p', null, second.refusal || second.text));
 }
 

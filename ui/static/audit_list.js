@@ -109,7 +109,7 @@ class Line {
   /** The author is in bold, and a link takes the place of the IDs that end a sentence. @param {Entry} e @param {boolean} named */
   show(e, named) {
     const { machines, tasks, batches } = this.store;
-    const [ids = '', then = ''] = / \(machine ([^\s,]+)(?:, task \S+)?\)$/.exec(e.what) ?? [];
+    const [ids = '', then = ''] = / \((?:machine ([^\s,]+)(?:, task \S+)?|batch \S+)\)$/.exec(e.what) ?? [];
     const m = machines.get(e.machine), t = tasks.get(e.task);
     let name = then, href = '';
     if (m) [name, href] = [m.name, `#/m/${m.id}`];
@@ -121,7 +121,8 @@ class Line {
       const by = e.by && e.what.startsWith(e.by) ? e.by : '';
       const rest = e.what.slice(by.length, e.what.length - ids.length);
       if (!named || !name) return [by && h('b', null, by), rest];
-      return [by && h('b', null, by), rest.endsWith(` ${name}`) ? rest.slice(0, -name.length) : `${rest} · `, href ? h('a', { href }, name) : name];
+      const words = rest.split(/([ :,])/), at = words.indexOf(name), link = href ? h('a', { href }, name) : name;
+      return [by && h('b', null, by), at < 0 ? [rest, ' · ', link] : [words.slice(0, at).join(''), link, words.slice(at + 1).join('')]];
     });
   }
 }

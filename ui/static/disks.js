@@ -10,8 +10,9 @@ const virtual = ['virtio', 'xen', 'hyperv'];
 
 /** A disk's contents in order of position: partitions, and the gaps between them. @param {any} d */
 export function segments(d) {
-  // The partitions of a fresh install are not known until the agent runs again.
-  if (d.contents?.marker && !d.contents.partitions?.length) return [{ size: d.size_bytes, part: { label: d.contents.os } }];
+  // Data without partitions: a volume on the whole disk, or an install that the agent has not looked at since.
+  const { marker, signatures, partitions, os } = d.contents ?? {};
+  if ((marker || signatures?.length) && !partitions?.length) return [{ size: d.size_bytes, part: { label: os || signatures?.join(', ') } }];
   const parts = [...(d.contents?.partitions ?? [])].sort((a, b) => a.start_bytes - b.start_bytes);
   const out = [];
   let at = 0;

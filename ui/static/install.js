@@ -106,7 +106,7 @@ class InstallDialog {
     const user = entry('user_data', 'User data', h('textarea', { rows: 3, spellcheck: false }), 'Passed to cloud-init unchanged.');
     const more = h('details', null, h('summary', null, 'Network and first boot'), h('div.inside-more', null, h('div.pair', null, net, user), keepRoot));
     const known = this.action === 'create' && h('datalist', { id: 'known' }, [...this.app.store.machines.values()].slice(0, 200).map((x) => h('option', { value: x.ids?.macs?.[0] ?? x.name }, x.name)));
-    return [target, known, h('div.pair', null, preset, image, disk), h('div.pair', null, host, keys), more];
+    return [target, known, h('div.pair.choices', null, preset, image, disk), h('div.pair', null, host, keys), more];
   }
 
   value(name) { return this.inputs[name]?.value.trim() ?? ''; }

@@ -118,7 +118,8 @@ export class Page {
   head(row) {
     const now = this.app.store.now();
     const [phase, word] = row.state === 'not seen' ? ['lost', row.status(now)] : [row.phase, row.state];
-    const says = row.phase === 'installed' && row.task?.came_up ? '' : row.says; // a note has it in full
+    const inNote = row.phase === 'installed' && row.task?.came_up || row.says === `out of service: ${row.machine?.out_of_service}`;
+    const says = inNote ? '' : row.says;
     this.show('head', [row.name, phase, word, says], () => [h('div.headline', null, h('h1', null, row.name), state(phase, word)), says && h('p', null, says)]);
   }
 
@@ -159,7 +160,7 @@ export class Page {
     const s = row.stall;
     return [
       s && stallNote(s, this.app.store.now()),
-      m?.out_of_service && h('p.note', null, h('b', null, 'Out of service: '), m.out_of_service, h('br'), 'Nothing is installed on it. To put it back in service, choose Edit.'),
+      m?.out_of_service && h('p.note', null, h('b', null, 'Out of service: '), m.out_of_service, h('br'), 'New installs are refused. To put it back in service, choose Edit.'),
       row.phase === 'expected' && h('p.note', null, 'Switch it on and let it boot from the network. Its hardware and disks appear here when it has reported.'),
       m?.unseen_since && h('p.note.bad', null, `Its system last answered on the network at ${stamp(m.unseen_since, this.app.store.now())}. Check its power, its cable and its console.`),
       t?.error && h('div.note.bad', null, h('p', null, h('b', null, t.error.message)), t.error.details && h('p.mono', null, t.error.details), h('p.soft', null, t.error.code)),
@@ -224,7 +225,7 @@ export class Page {
 
   log(logs) {
     return [h('h2', null, 'Log'), logs?.length
-      ? h('ol.lines', { tabIndex: 0, aria: { label: 'Log of the task' } }, [...logs].reverse().map((/** @type {any} */ l) => h('li', null, h('time', { title: l.at }, clock(l.at)), h('span', null, l.text))))
+      ? h('ol.lines', { tabIndex: 0, aria: { label: 'Log of the task' } }, [...logs].reverse().map((/** @type {any} */ l) => h('li', null, h('time', { title: l.at }, clock(l.at)), h('span', null, stages[l.text] ?? l.text))))
       : h('p.soft', null, text.empty.log)];
   }
 

@@ -13,6 +13,7 @@ export function open(app, machine) {
     const save = h('button.primary', { type: 'submit', data: { confirm: 'record' } }, m ? 'Save' : 'Add machine');
     const dialog = show({ title: m ? `Edit ${m.name}` : 'Add a machine', body: [form(m ?? {}), problem], buttons: [save] });
     dialog.querySelector('input')?.focus();
+    dialog.addEventListener('input', () => showError(dialog, problem));
     dialog.addEventListener('submit', async () => {
       save.disabled = true;
       try {
@@ -45,7 +46,7 @@ function form(m) {
     h('div.pair', null,
       entry('labels', 'Labels', labels, 'One per line, such as rack=r7 or unit=12.', 'textarea'),
       entry('note', 'Note', m.note, '', 'textarea')),
-    m.id && entry('out_of_service', 'Out of service because', m.out_of_service, 'Nothing is installed while there is a reason. Clear it to put the machine back in service.'),
+    m.id && entry('out_of_service', 'Out of service because', m.out_of_service, 'Installs are refused while there is a reason. Clear it to put the machine back in service.'),
     h('details', null, h('summary', null, 'Gateway, DNS and disk'), h('div.pair', null,
       entry('gateway', 'Gateway', m.gateway),
       entry('dns', 'DNS servers', m.dns?.join(', '), 'Separated by commas.'),
