@@ -58,7 +58,6 @@ export const api = {
   network: () => call('GET', '/network'),
   bootEvents: (/** @type {string} */ mac) => call('GET', `/wire/${id(mac)}`),
   leases: () => call('GET', '/leases'),
-  audit: (/** @type {number} */ limit) => call('GET', `/audit?limit=${limit}`),
   doctor: () => call('GET', '/doctor'),
   token: () => call('POST', '/cluster/tokens'),
   promote: (/** @type {string} */ n) => call('POST', `/cluster/nodes/${id(n)}/promote`),

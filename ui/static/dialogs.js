@@ -2,8 +2,8 @@
 // Dialogs: plain questions with a button that says what it does, and the help.
 
 import { api, Refused } from './api.js';
-import { h, state } from './html.js';
 import { phases } from './row.js';
+import { h, state } from './html.js';
 import { text } from './text.js';
 
 let serial = 0;
@@ -44,7 +44,7 @@ const questions = {
     run: () => api.decide(r.task.id, { approved: false, plan_hash: r.task.plan_hash || undefined }),
   }),
   retry: (r) => ({
-    title: `Try ${r.name} again?`, button: 'Retry', says: [r.task.error?.message ? `Last time: ${r.task.error.message}.` : '', 'The machine scans its disks again and waits for you to approve before anything is erased.'],
+    title: `Try ${r.name} again?`, button: 'Retry', says: [r.task.phase_text && `Last time: ${r.task.phase_text}.`, 'The machine scans its disks again and waits for you to approve before anything is erased.'],
     run: () => api.retry(r.task.id),
   }),
   cancel: (r) => (r.working ? {
@@ -62,10 +62,10 @@ const questions = {
   }),
   release: (r) => ({
     title: `Let ${r.name} netboot again?`, button: 'Release', says: ['It was sent the agent several times but never reported. Check its console first: if the agent fails again, the machine is held again.'],
-    run: () => (r.machine?.held ? api.release(r.machine.id) : api.releaseTask(r.task.id)),
+    run: () => (r.machine?.actions.includes('release') ? api.release(r.machine.id) : api.releaseTask(r.task.id)),
   }),
   cancel_boot: (r) => ({
-    title: `Cancel booting ${r.name} into ${r.machine.next_boot?.profile}?`, button: 'Cancel one-time boot', cancel: 'Go back', says: 'The request and its approval are removed. At its next netboot the machine boots its own disk.',
+    title: `Cancel the one-time boot of ${r.name}?`, button: 'Cancel one-time boot', cancel: 'Go back', says: 'The request and its approval are removed. At its next netboot the machine boots its own disk.',
     run: () => api.cancelBoot(r.machine.id),
   }),
   protect: (r) => ({
@@ -76,18 +76,7 @@ const questions = {
     title: `Unprotect ${r.name}?`, button: 'Unprotect', danger: true, says: 'An approved install can then erase its disk, as on any other machine.',
     run: () => api.unprotect(r.machine.id),
   }),
-  resolve: (r) => ({
-    title: `Which machine is ${r.name}?`, button: 'Same machine: use the new IDs', second: 'Keep the old IDs',
-    says: [`${r.question}.`, `Known so far: ${ids(r.machine.ids)}`, r.machine.rival ? `Reported now: ${ids(r.machine.rival)}` : '', 'If a board or a network card was replaced, use the new IDs. If it is a different computer, keep the old ones; you are asked again when it next reports.'],
-    run: (second) => api.settle(r.machine.id, !second),
-  }),
 };
-questions.settle = questions.resolve;
-
-/** @param {any} i */
-function ids(i) {
-  return [i.uuid && `UUID ${i.uuid}`, i.serial && `serial ${i.serial}`, i.macs?.length && `MACs ${i.macs.join(', ')}`].filter(Boolean).join('; ');
-}
 
 /** Asks before it acts. @param {any} app @param {string} action @param {any} row */
 export function open(app, action, row) {
@@ -118,6 +107,12 @@ export function ask(action, q) {
   (d.querySelector('input, select') ?? buttons.at(-1)).focus();
 }
 
+/** Draws "g then m  i" as g, then m or i. @param {string} keys */
+function keyCaps(keys) {
+  return keys.split(' then ').map((step, i) => [i > 0 && ', then ',
+    step.split(/\s+/).map((key, n, all) => [n > 0 && (n < all.length - 1 ? ', ' : ' or '), h('kbd', null, key)])]);
+}
+
 /** The keys, and what the signs mean. */
 export function help() {
   if (document.querySelector('dialog[open]')) return;
@@ -125,7 +120,7 @@ export function help() {
     title: 'Shortcuts and states', cancel: 'Close',
     body: [
       h('div.two', null,
-        h('table.plain', null, h('caption.vh', null, 'Keys'), h('tbody', null, text.keys.map(([k, what]) => h('tr', null, h('td', null, k.split(/\s+(?:then\s+)?/).map((x, i) => [i ? ' ' : '', h('kbd', null, x)])), h('td', null, what))))),
+        h('table.plain', null, h('caption.vh', null, 'Keys'), h('tbody', null, text.keys.map(([k, what]) => h('tr', null, h('td', null, keyCaps(k)), h('td', null, what))))),
         h('table.plain', null, h('caption.vh', null, 'States'), h('tbody', null, phases.map((p) => h('tr', null, h('td', null, state(p)), h('td', null, text.phaseMeans[p])))))),
       h('p.soft', null, text.filterHelp),
     ],

@@ -1,0 +1,185 @@
+// Host lists, presets, batches and actions for a selection, against nodes in memory.
+// LPMOS_SHOTS names a directory for pictures.
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { createRequire } from 'node:module';
+import { after, before, describe, test } from 'node:test';
+import { launch } from './browser.mjs';
+import { startNode } from './node.mjs';
+
+const axe = await readFile(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
+const key = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8g team@example.org';
+const contents = { table: 'gpt', os: 'Ubuntu 22.04', partitions: [{ number: 1, start_bytes: 1048576, size_bytes: 8e9, filesystem: 'ext4', fs_label: 'db' }] };
+const erase = '[data-confirm=erase]';
+let browser;
+before(async () => { browser = await launch(); });
+after(() => browser.close());
+
+async function visit(t, node, hash = '', extraHTTPHeaders = {}) {
+  const page = await browser.newPage({ viewport: { width: 1280, height: 800 }, extraHTTPHeaders });
+  const errors = [];
+  page.on('pageerror', (e) => errors.push(String(e)));
+  t.after(async () => {
+    await page.close();
+    assert.deepEqual(errors, []);
+  });
+  await page.goto(node.url + hash);
+  await page.waitForSelector('body[data-link=live]', { state: 'attached' });
+  return page;
+}
+
+/** Checks the open dialog, or else the page: nothing sticks out at any width, and axe finds nothing. */
+async function inspect(page, name) {
+  if (await page.evaluate(() => !window.axe)) await page.evaluate(axe);
+  const root = page.locator('#page, dialog').last();
+  for (const [width, colorScheme] of [[320], [360, 'dark'], [721], [1920], [1280, 'light']]) {
+    await page.setViewportSize({ width, height: 800 });
+    const outside = await root.evaluate((el) => [...el.querySelectorAll('*')].filter((e) => e.checkVisibility()
+      && (e.getBoundingClientRect().right > innerWidth || (!e.matches('input, textarea, select') && e.scrollWidth > e.clientWidth + 1))).map((e) => e.outerHTML.slice(0, 80)));
+    assert.deepEqual(outside, [], `${name} at ${width} px`);
+    if (!colorScheme) continue;
+    await page.emulateMedia({ colorScheme });
+    if (process.env.LPMOS_SHOTS) await page.screenshot({ path: `${process.env.LPMOS_SHOTS}/${name}-${width}.png` });
+    const found = await root.evaluate(async (el) => (await window.axe.run(el, { resultTypes: ['violations'], rules: { 'target-size': { enabled: true } } }))
+      .violations.map((v) => `${v.id}: ${v.nodes[0].html} ${v.nodes[0].failureSummary}`));
+    assert.deepEqual(found, [], `${name} in ${colorScheme}`);
+  }
+}
+
+async function forAll(page, action) {
+  await page.check('th.c-pick input');
+  await page.click(`#selection [data-do=${action}]`);
+}
+const sees = (page, selector, hasText) => page.locator(selector, { hasText }).first().waitFor();
+const ticked = (page) => page.$$eval('.review-rows tbody tr:has(:checked)', (rows) => rows.map((tr) => tr.dataset.machine));
+const setCap = (node, approval_cap) => node.api('policy', { approval_cap, approval_window_minutes: 10, second_approver: 'cap' }, 'PUT');
+
+async function approve(page, disks) {
+  await page.fill('#count', disks);
+  await page.keyboard.press('Enter');
+  await page.waitForSelector('dialog.review', { state: 'detached' });
+}
+
+describe('many machines', { concurrency: 2 }, () => {
+  test('a review follows what changes and approves only what is ticked', async (t) => {
+    const node = await startNode({ machines: 7, phase: 'discovered' });
+    await setCap(node, 2);
+    await node.run('report', { machine: 6, contents });
+    await node.api('machines/m-7/protect', {});
+    const page = await visit(t, node);
+    await forAll(page, 'install');
+    await sees(page, '#second', 'lpmos policy set');
+    await sees(page, '[data-machine=m-6]', /LAB-6-D1.*Holds data.*Ubuntu.*LAB-6-D2/);
+    await sees(page, '[data-machine=m-7]', 'protected');
+    await sees(page, '#warnings', 'log in');
+    assert.deepEqual(await ticked(page), ['m-1', 'm-2', 'm-3', 'm-4', 'm-5']);
+    await inspect(page, 'review');
+
+    await page.click('[data-do=raise-cap]');
+    await page.waitForSelector('#second .note', { state: 'detached' });
+    assert.equal((await node.api('policy')).approval_cap, 5);
+    await page.fill('#f-ssh_keys', 'ssh-rsa oops');
+    await page.waitForSelector('#f-ssh_keys[aria-invalid=true]');
+    await page.fill('#count', '5');
+    assert.ok(await page.isDisabled(erase), 'the table is not that of these settings');
+    await page.fill('#f-ssh_keys', key);
+    await page.click('text=Save keys as the default preset');
+    await sees(page, '#f-preset', 'default');
+    await page.waitForSelector('.review-rows[aria-busy=false]');
+    assert.doesNotMatch(await page.textContent('#warnings'), /log in/);
+    assert.deepEqual((await node.api('presets')).presets, [{ name: 'default', default: true, ssh_keys: [key] }]);
+
+    await page.fill('#count', '5');
+    await node.run('report', { machine: 4, contents });
+    await node.api('tasks', { machine_id: 'm-5', os_type: 'tiny' });
+    await sees(page, '.review-news', 'LAB-4, LAB-5');
+    assert.equal(await page.inputValue('#count'), '');
+    await page.check('[data-machine=m-6] input');
+    await page.fill('#count', '5');
+    assert.ok(await page.isDisabled(erase), 'four are ticked');
+    await approve(page, '4');
+    await page.waitForSelector('tr[data-key="m/m-6"][data-phase=queued]');
+    const { machines } = await node.api('machines');
+    assert.deepEqual(machines.filter((m) => m.phase === 'queued').map((m) => m.id).sort(), ['m-1', 'm-2', 'm-3', 'm-6']);
+  });
+
+  test('a second person approves in the same dialog, and the page of the batch follows it', async (t) => {
+    const node = await startNode({ machines: 3, phase: 'discovered' });
+    await setCap(node, 1);
+    const page = await visit(t, node);
+    await forAll(page, 'install');
+    await sees(page, erase, 'first of two');
+    await approve(page, '3');
+    const hash = `#/b/${(await node.api('batches')).batches[0].id}`;
+    await page.goto(node.url + hash);
+    await page.click('#page >> text=Review…');
+    await sees(page, '.review-count', 'Waiting for a second person');
+    await page.keyboard.press('Escape');
+
+    const olga = await visit(t, node, hash, { 'X-Test-User': 'olga' });
+    await olga.click('#page >> text=Review…');
+    await sees(olga, '#second', 'Yours is the second approval');
+    await approve(olga, '3');
+    await node.step('progress', ['m-1', 'm-2'], { percent: 40 });
+    await node.step('fail', ['m-2']);
+    await sees(page, '.batch-rows tbody tr:first-child', /LAB-2\s*failed/i);
+    await page.waitForSelector('.batch-rows [aria-valuenow="40"]');
+    await inspect(page, 'batch');
+    await page.click('text=Cancel the rest…');
+    await sees(page, 'dialog', 'Being written now: LAB-1.');
+    await page.click('[data-confirm=cancel]');
+    await sees(page, '#page .note', 'finished at');
+  });
+
+  test('a list is tried first, with bad rows on top; an action names each refusal', async (t) => {
+    const node = await startNode({ machines: 0 });
+    const page = await visit(t, node);
+    const list = 'hostname,mac,<b>owner</b>\nweb-1,52:54:00:00:07:01,ops\nweb-2,52:54:00:00:07:02,ops\nweb-3,52:54:00:00:07,ops\n';
+    await page.setInputFiles('#file', { name: 'hosts.csv', mimeType: 'text/csv', buffer: Buffer.from(list) });
+    await sees(page, 'dialog .check', '<b>owner</b>');
+    await page.$eval('.file-zone', (zone, text) => {
+      const dataTransfer = new DataTransfer();
+      dataTransfer.items.add(new File([text], 'rack.csv'));
+      zone.dispatchEvent(new DragEvent('drop', { dataTransfer, bubbles: true }));
+    }, list.replace('<b>owner</b>', 'budget'));
+    await page.getByLabel('as labels: budget').check();
+    await sees(page, '.host-rows tbody tr:first-child', /^4web-3refusedColumn mac/);
+    await page.waitForSelector('[data-confirm=import]:enabled');
+    await inspect(page, 'import');
+    assert.deepEqual((await node.api('machines')).machines, []);
+    await page.click('text=Import 2 machines');
+    await sees(page, '#table', 'web-2');
+
+    await forAll(page, 'label');
+    await page.fill('#f-labels', 'rack r7');
+    await page.keyboard.press('Enter');
+    await sees(page, 'dialog .note.bad', 'key=value');
+    await page.fill('#f-labels', 'rack=r7, team="web ops"');
+    await page.keyboard.press('Enter');
+    await page.waitForSelector('dialog', { state: 'detached' });
+    assert.deepEqual((await node.api('machines/web-2')).labels, { budget: 'ops', rack: 'r7', team: 'web ops' });
+    await node.api('machines/web-2/protect', {});
+    await forAll(page, 'forget');
+    await page.click('[data-confirm=forget]');
+    await sees(page, '.refusals', /^web-2.*protected/);
+    assert.equal((await node.api('machines')).machines.length, 1);
+  });
+
+  test('a preset is made with the network form, and a copy cannot replace it', async (t) => {
+    const node = await startNode({ machines: 0 });
+    const page = await visit(t, node, '#/presets');
+    await page.click('text=New preset');
+    for (const [name, value] of Object.entries({ name: 'web', ssh_keys: key, 'network.cards': '1, 2', 'network.vlan': '1o' })) await page.fill(`[id="f-${name}"]`, value);
+    await page.keyboard.press('Enter');
+    await page.fill('[id="f-network.vlan"][aria-invalid=true]', '10');
+    await inspect(page, 'preset');
+    await page.keyboard.press('Enter');
+    await sees(page, '[data-preset=web]', 'team@example.org');
+    assert.deepEqual((await node.api('presets/web')).network, { cards: ['1', '2'], bond: 'active-backup', vlan: 10 });
+    await inspect(page, 'presets');
+    await page.getByLabel('Copy web').click();
+    await page.fill('#f-name', 'web');
+    await page.keyboard.press('Enter');
+    await sees(page, '#w-name', 'already');
+  });
+});
