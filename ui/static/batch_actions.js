@@ -68,7 +68,7 @@ export function showRefusals(outcomes) {
   const refused = outcomes.filter((o) => o.problem);
   if (!refused.length) return;
   show({
-    title: `Left out: ${refused.length} of ${machines(outcomes.length)}`, cancel: 'Close',
+    title: `Not done for ${refused.length} of ${machines(outcomes.length)}`, cancel: 'Close',
     body: [refused.length < outcomes.length && h('p', null, 'The rest went ahead.'),
       h('dl.facts.refusals', { tabIndex: 0 }, refused.map((o) => [h('dt', null, o.name), h('dd', null, o.problem)]))],
   }).querySelector('button')?.focus();

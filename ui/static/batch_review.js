@@ -16,7 +16,7 @@ import { plural } from './text.js';
 /**
  * @typedef {{machines?: string[], batch?: string}} Subject
  * @typedef {{image: string, preset?: string, machines: import('./batch_ticks.js').ReviewRow[], warnings?: string[],
- *   second: {after: number, recent: number, text?: string}}} Review
+ *   second: {after: number, recent: number, text?: string, first?: string, refusal?: string}}} Review
  */
 
 const maxCap = 1000;
@@ -91,7 +91,7 @@ class ReviewDialog {
 
   /** @param {import('./settings_form.js').Preset[]} presets */
   addSettings(presets) {
-    this.settings = new BatchSettings(this.app.store, presets, { changed: () => this.edited(), failed: (e) => showError(this.dialog, this.wrong, e) });
+    this.settings = new BatchSettings(this.app.store, this.ids, presets, { changed: () => this.edited(), failed: (e) => showError(this.dialog, this.wrong, e) });
     this.warnings.before(this.settings.main);
     this.warnings.after(this.settings.more);
   }
@@ -140,16 +140,15 @@ class ReviewDialog {
    */
   secondPerson() {
     if (!this.review) return undefined;
-    const { after, recent, text = '' } = this.review.second, { confirm } = this.ticks.approval();
+    const { after, recent, text = '', first, refusal } = this.review.second, { confirm } = this.ticks.approval();
     // With nothing ticked yet, as when every disk holds data, it speaks of all rows.
     const disks = confirm || this.ticks.rows((line) => line.row.plan_hash).length;
-    if (after < 0 || disks <= after) return undefined;
-    const { who } = this.app.socket, admin = who?.role === 'admin';
+    if (!text || disks <= after) return undefined;
+    const admin = this.app.socket.who?.role === 'admin';
     const cap = admin && this.policy.second_approver === 'cap' && recent + disks <= maxCap ? recent + disks : undefined;
-    const first = this.app.store.batches.get(this.batch)?.first_by;
-    if (!first) return { headline: 'A second person has to approve this.', text: sentence(text), cap, waits: true };
-    if (admin && first !== who.name) return { headline: `${first} has approved this.`, text: 'Yours is the second approval, and erasing begins with it.' };
-    return { headline: `${first} has approved this. Now another person, an admin, has to.`, text: sentence(text), cap, barred: true };
+    if (!first) return { headline: 'This takes two people.', text: sentence(text), cap, waits: true };
+    if (!refusal) return { headline: `${first} has approved this.`, text: 'Yours is the second approval, and erasing begins with it.' };
+    return { headline: `${first} has approved this, and the second approval cannot be yours.`, text: sentence(text), cap, barred: true };
   }
 
   paintFooter() {
@@ -192,14 +191,17 @@ class ReviewDialog {
   }
 
   async approve() {
-    const approval = this.ticks.approval();
+    const approval = this.ticks.approval(), waits = this.secondPerson()?.waits;
     /** @type {{id: string, machines?: import('./batch.js').Item[]}} */
     const batch = await (this.batch ? api.approveBatch(this.batch, approval) : api.createBatch({ ...this.request, ...approval }));
     this.dialog.close();
     this.app.clearSelection();
     this.app.go(`#/?q=${encodeURIComponent(`batch=${batch.id}`)}`);
     const sent = (batch.machines ?? []).filter((item) => this.ticks.lines.get(item.machine_id)?.ticked);
-    showRefusals(sent.map((item) => ({ name: item.name, problem: item.state === 'left_out' ? item.reason : '' })));
+    showRefusals(sent.map(({ machine_id, name, state, reason }) => {
+      const stuck = state === 'waiting' && !waits && this.ticks.lines.get(machine_id)?.row.plan_hash;
+      return { name, problem: stuck || state === 'left_out' ? reason : '' };
+    }));
   }
 }
 

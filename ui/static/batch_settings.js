@@ -11,10 +11,10 @@ import { SettingsForm } from './settings_form.js';
 
 export class BatchSettings {
   /**
-   * @param {any} store @param {Preset[]} presets
+   * @param {any} store @param {string[]} ids the machines @param {Preset[]} presets
    * @param {{changed: () => void, failed: (error: unknown) => void}} on
    */
-  constructor(store, presets, on) {
+  constructor(store, ids, presets, on) {
     this.presets = presets;
     const newestFirst = (/** @type {Map<string, any>} */ all) => [...all.values()].sort((a, b) => Date.parse(b.created_at) - Date.parse(a.created_at));
     this.form = new SettingsForm(newestFirst(store.images).map((image) => [image.name, image.name]));
@@ -30,27 +30,29 @@ export class BatchSettings {
     this.main = h('div.review-settings', { oninput }, field('preset', 'Preset', this.choice), this.form.imageField, this.form.keysField);
     this.more = h('details', { oninput }, h('summary', null, 'More settings', this.gist), h('div.inside-more', null, this.form.otherFields));
     this.#list(presets.find((p) => p.default)?.name ?? '');
-    this.#fill();
+    // Tasks that already wait can join a batch only with their own image.
+    const tasks = ids.map((id) => store.find(id)?.task);
+    this.#fill(tasks.every((task) => task?.actions.includes('approve')) ? { image: tasks[0]?.image } : {});
   }
 
   get preset() { return this.presets.find((p) => p.name === this.choice.value); }
 
-  /** Sends what the form shows, so that a preset that is edited meanwhile cannot replace it. */
+  /** The preset's name, and the settings that differ from it. */
   request() {
-    const { preset } = this, settings = this.form.read();
-    if (!settings.network_config && (preset?.network || preset?.network_config)) settings.network ??= {};
-    return { preset: preset?.name, settings };
+    /** @type {Record<string, unknown>} */
+    const preset = this.preset ?? {}, shown = this.form.read();
+    if (!shown.network_config && (preset.network || preset.network_config)) shown.network ??= {}; // plain DHCP
+    const own = Object.entries(shown).filter(([key, value]) => value && JSON.stringify(value) !== JSON.stringify(preset[key]));
+    return { preset: preset.name, settings: Object.fromEntries(own) };
   }
 
   /** Follows other people's changes of the presets, keeping what the reader has changed. @param {Preset[]} presets */
   take(presets) {
     if (JSON.stringify(presets) === JSON.stringify(this.presets)) return;
-    /** @type {Record<string, unknown>} */
-    const before = this.preset ?? {};
-    const own = Object.entries(this.form.read()).filter(([key, value]) => value && JSON.stringify(value) !== JSON.stringify(before[key]));
+    const { settings } = this.request();
     this.presets = presets;
     this.#list((this.preset ?? presets.find((p) => p.default))?.name ?? '');
-    this.#fill(Object.fromEntries(own));
+    this.#fill(settings.network ? { ...settings, network_config: '' } : settings);
   }
 
   /** @param {string} chosen */

@@ -32,18 +32,19 @@ export class ReviewTable {
       const { tr, box } = this.drawn.get(id) ?? this.#add(id);
       box.checked = ticked;
       box.disabled = !canTick(row);
-      tr.className = !row.plan_hash ? 'has-problem' : row.has_data ? 'has-data' : '';
+      tr.className = row.problem ? 'has-problem' : row.has_data ? 'has-data' : '';
       const focused = document.activeElement === box;
       keep(tr, [{ ...row, plan_hash: Boolean(row.plan_hash), network_config: '' }, Boolean(changed)], () => cells(row, box, changed));
       if (focused) box.focus({ preventScroll: true });
     }
     const count = (/** @type {(line: import('./batch_ticks.js').Line) => unknown} */ which) => this.ticks.rows(which).length;
-    const total = this.ticks.lines.size, ticked = count((l) => l.ticked), blocked = count((l) => !canTick(l.row));
-    const data = count((l) => l.row.plan_hash && l.row.has_data), spared = count((l) => l.row.plan_hash && l.row.has_data && !l.ticked);
+    const total = this.ticks.lines.size, ticked = count((l) => l.ticked), blocked = count((l) => !canTick(l.row)), later = count((l) => l.row.restart);
+    const data = count((l) => l.row.has_data), spared = count((l) => l.row.has_data && !l.ticked);
     this.el.hidden = !total;
     this.all.checked = ticked > 0 && ticked + blocked + spared === total;
     this.all.indeterminate = ticked > 0 && ticked + blocked < total;
-    this.counts.textContent = [`${ticked} of ${total} ticked`, data && plural(data, 'disk holds data', 'disks hold data'), blocked && `${blocked} cannot be installed`].filter(Boolean).join(' · ');
+    this.counts.textContent = [`${ticked} of ${total} ticked`, data && plural(data, 'disk holds data', 'disks hold data'), blocked && `${blocked} cannot be installed`,
+      later && `${later} yet to netboot`].filter(Boolean).join(' · ');
     this.withData.hidden = spared < 2;
     this.withData.textContent = `Tick the ${spared} disks with data`;
   }
@@ -63,13 +64,11 @@ export class ReviewTable {
 function cells(row, box, changed) {
   const name = h('td', null, h('label.check', null, box, h('span', null, h('b', null, row.name),
     row.hostname && row.hostname !== row.name && h('span.soft', null, ` → ${row.hostname}`), changed && h('b.warn', null, ' changed'))));
-  if (!row.plan_hash || !row.erase) {
-    return [name, h('td', { colSpan: 3 }, h('p', null, row.problem), canTick(row) && h('p.soft', null, 'Tick it to create its task now and approve it once it has netbooted.'))];
-  }
-  const notes = [...row.warnings ?? [], ...row.restart ? ['Restart it from the network to begin.'] : []];
+  const notes = [row.restart && h('p.soft', null, 'Netboot it, then approve its disk. Until then it only gets a task.'), row.warnings?.map((warning) => h('p.warn', null, warning))];
+  if (!row.erase) return [name, h('td', { colSpan: 3 }, row.problem, notes)];
   return [name,
     h('td', { data: { head: 'Erase' } }, h('p', null, `${bytes(row.erase.size_bytes)} ${row.erase.model ?? ''}`), h('p.mono.soft', null, diskID(row.erase))),
-    h('td', { data: { head: 'On it' } }, h('p', null, row.has_data && h('strong', null, 'Holds data: '), row.contents), notes.map((note) => h('p.warn', null, note))),
+    h('td', { data: { head: 'On it' } }, h('p', null, row.has_data && h('strong', null, 'Holds data: '), row.contents), notes),
     h('td.soft', { data: { head: 'Stays' } }, untouched(row))];
 }
 

@@ -13,10 +13,10 @@
 export const canTick = (row) => Boolean(row.plan_hash || row.restart);
 
 /** @param {ReviewRow} row */
-const isSafe = (row) => Boolean(row.plan_hash) && !row.has_data;
+const isSafe = (row) => canTick(row) && !row.has_data;
 
 /** @param {ReviewRow} row */
-const urgency = (row) => (!row.plan_hash ? 1 : row.has_data ? 0 : 2);
+const urgency = (row) => (row.has_data ? 0 : row.plan_hash ? 2 : 1);
 
 export class Ticks {
   /** By machine id. Rows that need a look come first, and none moves afterwards. @type {Map<string, Line>} */

@@ -8,13 +8,19 @@ import { styles } from './styles.js';
 
 await styles('batch.css');
 
-/** @typedef {{cards?: string[], bond?: string, vlan?: number, static?: boolean, gateway?: string, dns?: string[]}} Network */
+/** @typedef {{cards?: string[], bond?: string, vlan?: number, static?: boolean, prefix?: number, gateway?: string, dns?: string[]}} Network */
 /** @typedef {{network?: Network, network_config?: string}} NetworkSettings */
 
 const bondModes = ['active-backup', '802.3ad', 'balance-rr', 'balance-xor', 'balance-tlb', 'balance-alb', 'broadcast'];
 
 /** @param {HTMLInputElement} input */
 const words = (input) => input.value.match(/[^\s,;]+/g) ?? undefined;
+
+/** A typing error must not mean "none": it becomes -1, for which the node names the range. @param {string} [text] */
+function number(text) {
+  if (!text) return undefined;
+  return /^\d{1,9}$/.test(text) ? Number(text) : -1;
+}
 
 /** A network in a few words. @param {NetworkSettings} settings */
 export function describeNetwork({ network: n = {}, network_config }) {
@@ -30,14 +36,16 @@ export class NetworkForm {
     this.bond = h('select', null, options(bondModes.map((mode) => [mode, mode])));
     this.vlan = textInput({ inputMode: 'numeric', placeholder: 'none' });
     this.address = h('select', null, options([['', 'DHCP'], ['static', 'From its record']]));
+    this.prefix = textInput({ inputMode: 'numeric', placeholder: 'from its record' });
     this.gateway = textInput({ placeholder: 'from its record' });
     this.dns = textInput({ placeholder: 'automatic' });
     this.yaml = textArea(9);
     this.form = h('fieldset', { aria: { label: 'Network' } },
       field('network.cards', 'Network cards', this.cards, 'boot, a place (1, 2) or a MAC'),
       field('network.bond', 'Bond mode', this.bond, 'For two or more cards'),
-      field('network.static', 'Address', this.address), field('network.vlan', 'VLAN', this.vlan),
-      field('network.gateway', 'Gateway', this.gateway), field('network.dns', 'DNS servers', this.dns));
+      field('network.vlan', 'VLAN', this.vlan), field('network.static', 'Address', this.address),
+      field('network.prefix', 'Prefix length', this.prefix), field('network.gateway', 'Gateway', this.gateway),
+      field('network.dns', 'DNS servers', this.dns));
     /** @type {HTMLElement} */
     this.el = h('div.network-form', { oninput: () => this.#enable() }, this.form,
       field('network_config', 'Or as YAML', this.yaml, 'cloud-init, version 2. Anything typed here replaces the form.'));
@@ -51,6 +59,7 @@ export class NetworkForm {
     this.bond.value = n.bond ?? bondModes[0];
     this.vlan.value = String(n.vlan ?? '');
     this.address.value = n.static ? 'static' : '';
+    this.prefix.value = String(n.prefix ?? '');
     this.gateway.value = n.gateway ?? '';
     this.dns.value = n.dns?.join(', ') ?? '';
     this.yaml.value = network_config;
@@ -61,12 +70,9 @@ export class NetworkForm {
   read() {
     if (this.form.disabled) return { network_config: this.yaml.value };
     const value = (/** @type {HTMLInputElement} */ input) => (!input.disabled && input.value.trim()) || undefined;
-    const vlan = value(this.vlan);
     const network = {
-      cards: words(this.cards), bond: value(this.bond), static: this.address.value ? true : undefined,
-      // A typing error must not mean "no VLAN": the node refuses -1 and names the range.
-      vlan: vlan === undefined ? undefined : /^\d+$/.test(vlan) ? Number(vlan) : -1,
-      gateway: value(this.gateway), dns: words(this.dns),
+      cards: words(this.cards), bond: value(this.bond), vlan: number(value(this.vlan)), static: this.address.value ? true : undefined,
+      prefix: number(value(this.prefix)?.replace('/', '')), gateway: value(this.gateway), dns: words(this.dns),
     };
     return Object.values(network).some(Boolean) ? { network } : {};
   }
@@ -77,6 +83,6 @@ export class NetworkForm {
   #enable() {
     this.form.disabled = Boolean(this.yaml.value.trim());
     this.bond.disabled = (words(this.cards)?.length ?? 0) < 2;
-    this.gateway.disabled = !this.address.value;
+    this.prefix.disabled = this.gateway.disabled = !this.address.value;
   }
 }

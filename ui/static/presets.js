@@ -83,7 +83,7 @@ function edit(app, preset) {
   const form = new SettingsForm([['', 'Choose at each install'], ...[...app.store.images.keys()].map((image) => [image, image])]);
   form.write(preset);
   const name = textInput({ value: preset.name, required: true, disabled: Boolean(preset.name) });
-  const isDefault = h('input', { type: 'checkbox', checked: preset.default });
+  const isDefault = h('input', { type: 'checkbox', checked: preset.default, disabled: preset.default });
   const wrong = h('div');
   const save = h('button.primary', { type: 'submit' }, 'Save preset');
   const dialog = show({

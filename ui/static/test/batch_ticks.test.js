@@ -12,10 +12,10 @@ function review(...rows) {
   return ticks;
 }
 
-test('only blank disks start ticked, and a task without a plan counts as no disk', () => {
+test('disks with data start unticked, and a task without a plan counts as no disk', () => {
   const ticks = review(row('blank'), row('broken', noPlan), row('data', { has_data: true }), row('off', { ...noPlan, restart: true }));
   assert.deepEqual([...ticks.lines.keys()], ['data', 'broken', 'off', 'blank']);
-  assert.equal(ticked(ticks), 'blank');
+  assert.equal(ticked(ticks), 'blank off');
   ticks.set(() => true, true);
   assert.equal(ticked(ticks), 'blank data off');
   assert.equal(ticks.approval().confirm, 2);
