@@ -1,0 +1,70 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"net/netip"
+	"slices"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/auth"
+	"github.com/lpmos/lpmos/ui/hostlist"
+)
+
+type exportHostsIn struct {
+	Format string `query:"format" enum:"csv,yaml,json,dnsmasq,isc,kea,hosts,zone,ansible" default:"csv"`
+	Select string `query:"select" maxLength:"2000" doc:"A filter; all machines if absent"`
+	Domain string `query:"domain" maxLength:"253" doc:"For hosts and zone"`
+}
+
+type exportHostsOut struct {
+	ContentType string `header:"Content-Type"`
+	Disposition string `header:"Content-Disposition"`
+	Body        []byte
+}
+
+func (s *Server) exportHosts(ctx context.Context, in *exportHostsIn) (*exportHostsOut, error) {
+	machines, err := s.selected(Selection{Select: cmp.Or(in.Select, "*")})
+	if err != nil {
+		return nil, err
+	}
+	p, present := s.Picture(), s.Presenter()
+	hosts := make([]hostlist.Host, len(machines))
+	for i, m := range machines {
+		t := p.Task(m.TaskID)
+		phase, _ := present.phase(m, t)
+		hosts[i] = hostlist.Host{Name: m.Name, MACs: cardFirst(m.IDs.MACs, m.AddressCard()), Serial: m.IDs.Serial,
+			Address: m.Address, Gateway: m.Gateway, DNS: m.DNS, Disk: m.Disk, Labels: m.Labels, Note: m.Note, OutOfService: m.OutOfService,
+			ID: m.ID, State: string(phase), Reachable: reachableAt(m, t)}
+		if auth.Admin.Met(auth.CallerOf(ctx)) {
+			hosts[i].BMC, hosts[i].BMCUser = m.BMC, m.BMCUser
+		}
+	}
+	file, err := hostlist.Write(in.Format, hosts, in.Domain)
+	if err != nil {
+		return nil, NewProblem(http.StatusBadRequest, err.Error())
+	}
+	return &exportHostsOut{file.ContentType, `attachment; filename="` + file.Name + `"`, file.Data}, nil
+}
+
+// cardFirst moves a MAC to the front, where a list has the card with the address.
+func cardFirst(macs []string, card string) []string {
+	if i := slices.Index(macs, card); i > 0 {
+		return slices.Concat([]string{card}, macs[:i], macs[i+1:])
+	}
+	return macs
+}
+
+// reachableAt is the address that a machine was given or, without one, the last that it was seen at.
+func reachableAt(m *fleet.Machine, t *fleet.Task) string {
+	card, cameUp := m.AddressCard(), ""
+	if t != nil && t.CameUp != nil {
+		cameUp = t.CameUp.IP
+	}
+	addr, err := netip.ParseAddr(cmp.Or(m.IP(), m.Assigned[card], cameUp, m.Addresses[card], m.AgentIP))
+	if err != nil {
+		return ""
+	}
+	return addr.WithZone("").String()
+}
