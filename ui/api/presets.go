@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -81,6 +82,9 @@ func (s *Server) putPreset(ctx context.Context, in *presetIn) (*presetOut, error
 	}
 	if err != nil {
 		return nil, s.inSettings("body.", err)
+	}
+	if reflect.ValueOf(set).IsZero() { // it would blank an existing one
+		return nil, NewProblem(http.StatusBadRequest, "preset "+in.Name+" would be empty: give all of its settings, such as an image or SSH keys")
 	}
 	if _, err := s.cfg.Cluster.Propose(ctx, fleet.PutPreset{Preset: fleet.Preset{Name: in.Name, Default: in.Body.Default, Settings: set}}); err != nil {
 		return nil, err

@@ -19,7 +19,8 @@ func TestPresets(t *testing.T) {
 	r.ask("POST /plan", `{"machine_id":"ser0"}`, 200, teamKey, "!hunter2", "!log in")
 	r.ask("POST /plan", `{"machine_id":"ser0","preset":"db"}`, 200, teamKey, `"hostname":"db-1"`, "nic1.7")
 	r.ask("POST /plan", `{"machine_id":"ser0","preset":"bd"}`, 400, "there are: db, team")
-	r.ask("PUT /presets/db", `{"default":true}`, 200)
+	r.ask("PUT /presets/db", `{"default":true}`, 400, "would be empty")
+	r.ask("PUT /presets/db", `{"default":true,"image":"tiny"}`, 200)
 	r.ask("DELETE /presets/db", "", 204)
 	r.ask("GET /presets", "", 200, "!default")
 }
