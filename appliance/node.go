@@ -266,7 +266,9 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	// Users, their programs and systemd.
 	group.Go(func() error { return n.hooks.Run(ctx) })
 	group.Go(func() error { n.reloadOnRequest(ctx); return nil })
-	group.Go(func() error { return serve(ctx, n.dashboardPort, n.limits.limitBodyTime(n.page), nil, n.log) })
+	group.Go(func() error {
+		return serve(ctx, n.dashboardPort, n.limits.limitBodyTime(n.page), ui.LimitUnsent, n.log)
+	})
 	group.Go(func() error { return serveLocal(ctx, n.socket, n.page, n.log) })
 	group.Go(func() error { return manager.Run(ctx, n.boot.Ready(), func() { state.View(func(*fleet.State) {}) }) })
 	select {

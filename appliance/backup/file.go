@@ -84,6 +84,7 @@ func (i *Info) describe(s *fleet.State) {
 	for _, n := range s.TaskCounts() {
 		i.Tasks += n
 	}
+	i.Cluster, i.Epoch = "", 0
 	if c := s.Cluster(); c != nil {
 		i.Cluster, i.Epoch = c.ID, c.Epoch
 	}

@@ -23,7 +23,7 @@ func (r *rack) View(f func(*fleet.State)) { f(r.state) }
 
 func (r *rack) Propose(_ context.Context, b fleet.Body) (any, error) {
 	r.logged++
-	result, _, err := r.state.Apply(r.state.Index()+1, fleet.Command{Body: b})
+	result, _, err := r.state.Apply(r.state.Index()+1, fleet.Command{At: time.Now(), Body: b})
 	return result, err
 }
 
