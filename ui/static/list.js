@@ -110,7 +110,8 @@ export class List {
     this.#summary(held && this.#ordered !== store.shape);
     this.#empty();
     // The node sends progress more often for the machines on the screen.
-    this.#telling ||= setTimeout(() => {
+    if (this.#telling) return;
+    this.#telling = setTimeout(() => {
       this.#telling = 0;
       socket.show(this.view?.onScreen().flatMap((r) => r.machine?.id ?? []).slice(0, 500) ?? []);
     }, 150);

@@ -26,7 +26,8 @@ class Unit {
     this.where = where;
     this.loose = kind === 'loose';
     this.el = h(`div.unit.${kind}`, { role: 'option', id: `unit-${row.key}`, data: { key: row.key } },
-      this.fill = h('i.fill'), h('i.sign'), this.name = h('b'), this.flags = h('span.flags'), this.word = h('small'));
+      this.fill = h('i.fill'), h('i.sign'), this.name = h('b'), this.flags = h('span.flags'),
+      this.spoken = h('span.vh'), this.word = h('small', { aria: { hidden: 'true' } }));
     this.el.style.gridArea = area;
   }
 
@@ -38,9 +39,9 @@ class Unit {
     setText(this.name, row.name);
     setText(this.word, row.working && !row.stall ? `${Math.round(row.percent)} %` : this.loose ? this.where : state);
     showFlags(this.flags, row);
-    // A screen reader repeats a name that changes, so the progress is in the description.
-    const label = [row.name, this.where, state, row.machine.protected && 'protected'].filter(Boolean).join(', ');
-    setAttrs(this.el, { 'data-phase': row.phase, 'data-state': state, 'aria-label': label, title: `${row.name}: ${row.status(now)}` });
+    // A screen reader repeats a name that changes, so the progress is only in the title.
+    setText(this.spoken, `, ${this.where}, ${state}`);
+    setAttrs(this.el, { 'data-phase': row.phase, 'data-state': state, title: `${row.name}: ${row.status(now)}` });
   }
 }
 
@@ -174,7 +175,8 @@ export class Racks {
 
   /** Follows a change of the list's lines. Machines that the filter hides keep their units, greyed out. */
   arrange() {
-    const { list } = this, before = this.#racks, racks = [];
+    const { list } = this, before = this.#racks;
+    /** @type {Rack[]} */ const racks = [];
     const byRack = groupBy(this.app.store.rows.values(), (r) => r.label('rack'));
     let low = Infinity, high = 0;
     for (const [name, rows] of byRack) {
