@@ -28,8 +28,10 @@ type hub struct {
 	viewers map[*viewer]place
 	joined  uint64
 
-	listMu sync.Mutex
-	list   *sharedList // nil unless it is being read
+	// snapshotMu lets arriving viewers read the state one at a time. Together they would hold its lock,
+	// and so the log, for seconds.
+	snapshotMu sync.Mutex
+	list       *sharedList // nil unless it is being read
 
 	pulseMu sync.Mutex
 	pulsed  time.Time
@@ -132,7 +134,8 @@ func (h *hub) pulse() pulse {
 		return h.last
 	}
 	p := h.api.Picture()
-	h.pulsed, h.last = now, pulse{stats: h.api.Count(p), lost: h.lost(p), cluster: h.api.Cluster()}
+	h.last = pulse{stats: h.api.Count(p), lost: h.lost(p), cluster: h.api.Cluster()}
+	h.pulsed = h.cfg.API.Now() // from the end, or on a busy node every waiting viewer would count again
 	return h.last
 }
 

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"runtime"
 	"slices"
 	"sync/atomic"
 	"syscall"
@@ -48,6 +49,8 @@ func inPieces(ctx context.Context, w io.Writer, write func(*bufio.Writer) error,
 		if err := context.Cause(ctx); err != nil {
 			return err
 		}
+		// With 64 viewers that each use up a time slice, heartbeats would wait a third of a second.
+		runtime.Gosched()
 		renew()
 		_, err := w.Write(piece)
 		return err

@@ -95,7 +95,9 @@ func TestTheListComesInSlimParts(t *testing.T) {
 func TestViewersShareASnapshotAndMissNothing(t *testing.T) {
 	t.Parallel()
 	node, u, _, url := newNode(t)
+	u.hub.snapshotMu.Lock()
 	list, w := u.hub.openList() // a slow viewer
+	u.hub.snapshotMu.Unlock()
 	defer w.Close()
 	propose(t, node, fleet.DeleteMachine{MachineID: "m-02"})
 	until := lookAtList(t, url)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"runtime"
 	"sync"
 	"time"
 
@@ -15,6 +16,8 @@ import (
 // begin returns a watcher, and a function that brings the viewer to where the watcher starts. That is
 // since if the events after it are still kept, and otherwise a snapshot. The function must be called.
 func (v *viewer) begin(ctx context.Context, since *uint64) (w api.Watcher, catchUp func() error) {
+	v.hub.snapshotMu.Lock()
+	defer v.hub.snapshotMu.Unlock()
 	if since != nil {
 		if w, err := v.hub.cluster.Watch(*since); err == nil {
 			return w, v.resume(ctx, *since)
@@ -68,6 +71,7 @@ func (v *viewer) sendList(ctx context.Context, list *sharedList) error {
 		if err := v.send(ctx, b); err != nil {
 			return err
 		}
+		runtime.Gosched() // as in inPieces
 	}
 	head := list.head
 	head.Time = v.hub.cfg.API.Now() // the page sets its clock by it
@@ -87,16 +91,14 @@ type sharedList struct {
 	head    api.Snapshot
 	parts   []func() ([]byte, error)
 	lost    map[string]string
-	readers int // guarded by hub.listMu
+	readers int // guarded by hub.snapshotMu
 }
 
 // shareFor bounds the age of a shared snapshot, and so what a viewer has to catch up on.
 const shareFor = time.Minute
 
-// openList returns a snapshot of the list and a watcher of what happens after it.
+// openList returns a snapshot of the list and a watcher of what happens after it. h.snapshotMu is held.
 func (h *hub) openList() (*sharedList, api.Watcher) {
-	h.listMu.Lock()
-	defer h.listMu.Unlock()
 	if list := h.list; list != nil && h.cfg.API.Now().Sub(list.head.Time) < shareFor {
 		if w, err := h.cluster.Watch(list.head.Index); err == nil {
 			list.readers++
@@ -120,8 +122,8 @@ func (h *hub) openList() (*sharedList, api.Watcher) {
 }
 
 func (h *hub) closeList(list *sharedList) {
-	h.listMu.Lock()
-	defer h.listMu.Unlock()
+	h.snapshotMu.Lock()
+	defer h.snapshotMu.Unlock()
 	if list.readers--; list.readers == 0 && h.list == list {
 		h.list = nil
 	}
