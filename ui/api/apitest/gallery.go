@@ -23,6 +23,7 @@ func Gallery(n *Node) error {
 	g.during()
 	g.after()
 	g.odd()
+	g.name()
 	for _, s := range []api.Sighting{
 		{Kind: "dhcp", Step: "offer", Stage: "pxe", File: "snponly.efi", Text: "asked for an address as UEFI amd64 PXE firmware; was offered 10.77.0.100 and the boot file snponly.efi"},
 		{Kind: "dhcp", Step: "ack", Stage: "pxe", File: "snponly.efi", Text: "PXE firmware (UEFI amd64) got address 10.77.0.100 and the boot file snponly.efi"},
@@ -59,6 +60,21 @@ func (g *gallery) do(body fleet.Body) any {
 		g.err = fmt.Errorf("%T: %w", body, err)
 	}
 	return v
+}
+
+// name calls each machine by its task's host name. Below level 3 the tasks have done that.
+func (g *gallery) name() {
+	var edits []fleet.MachineEdit
+	g.node.Cluster.View(func(s *fleet.State) {
+		for _, m := range s.Machines() {
+			if t := s.Task(m.TaskID); t != nil && s.Level() >= 3 {
+				edits = append(edits, fleet.MachineEdit{MachineID: m.ID, Name: t.Spec.NetworkConfig.Hostname})
+			}
+		}
+	})
+	if edits != nil {
+		g.do(fleet.PutMachines{Edits: edits})
+	}
 }
 
 func mac(i int) string { return fmt.Sprintf("52:54:00:12:00:%02x", i) }
