@@ -77,7 +77,7 @@ describe('many machines', { concurrency: 2 }, () => {
 
     await page.click('[data-do=raise-cap]');
     await page.waitForSelector('#second .note', { state: 'detached' });
-    assert.equal((await node.api('policy')).approval_cap, 5);
+    assert.equal((await node.api('policy')).approval_cap, 6);
     await page.fill('#f-ssh_keys', 'ssh-rsa oops');
     await page.waitForSelector('#f-ssh_keys[aria-invalid=true]');
     await page.fill('#count', '5');

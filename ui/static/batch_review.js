@@ -127,7 +127,8 @@ class ReviewDialog {
       h('p', null, h('b', null, second.headline), ' ', second.text),
       second.cap && h('button', { type: 'button', data: { do: 'raise-cap' }, onclick: () => this.attempt(() => this.raiseCap(second.cap)) }, `Raise the cap to ${second.cap} for everyone`)));
     const about = this.batch && review && (review.machines.length ? `Each ticked disk is erased and gets the image ${review.image}.` : 'Nothing in this batch waits for an approval.');
-    keep(this.warnings, [about, review?.warnings], () => [about && h('p', null, about), review?.warnings?.map((warning) => h('p.note', null, sentence(warning)))]);
+    keep(this.warnings, [about, review?.warnings], () => [about && h('p', null, about),
+      review?.warnings?.length && h('div.note', null, review.warnings.map((warning) => h('p', null, sentence(warning))))]);
     const changed = this.ticks.rows((line) => line.changed).map((row) => row.name);
     keep(this.news, changed, () => changed.length && h('p', null, h('b', null, 'Changed while you were reading, and unticked: '), someOf(changed)));
     this.table.paint();
@@ -142,8 +143,8 @@ class ReviewDialog {
     if (!this.review) return undefined;
     const { after, recent, text = '', first, refusal } = this.review.second, { confirm } = this.ticks.approval();
     // With nothing ticked yet, as when every disk holds data, it speaks of all rows.
-    const disks = confirm || this.ticks.rows((line) => line.row.plan_hash).length;
-    if (!text || disks <= after) return undefined;
+    const disks = this.ticks.rows((line) => line.row.plan_hash).length;
+    if (!text || (confirm || disks) <= after) return undefined;
     const admin = this.app.socket.who?.role === 'admin';
     const cap = admin && this.policy.second_approver === 'cap' && recent + disks <= maxCap ? recent + disks : undefined;
     if (!first) return { headline: 'This takes two people.', text: sentence(text), cap, waits: true };
@@ -162,7 +163,7 @@ class ReviewDialog {
     this.table.el.setAttribute('aria-busy', String(stale));
     const onlyTasks = !confirm && plans.length > 0;
     this.go.className = onlyTasks ? 'primary' : 'danger';
-    this.go.textContent = onlyTasks ? 'Create tasks, approve later' : second?.waits ? 'Approve as the first of two' : 'Erase and install';
+    this.go.textContent = onlyTasks ? 'Create tasks, approve later' : second?.waits ? 'Approve as the first of two' : `Erase and install ${this.review?.image ?? ''}`;
     this.go.disabled = Boolean(why) || stale || this.busy || !plans.length || (!onlyTasks && this.typed.value.trim() !== String(confirm));
   }
 

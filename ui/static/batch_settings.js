@@ -64,7 +64,7 @@ export class BatchSettings {
 
   #fill(own = {}) {
     this.form.write({ image: this.form.image.value || this.lastImage, ...this.preset, ...own });
-    this.form.fallBackTo(this.preset ?? {});
+    this.form.fallBackTo({ ssh_keys: this.presets.find((p) => p.default)?.ssh_keys, ...this.preset });
     this.#paint();
   }
 

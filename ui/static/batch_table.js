@@ -74,7 +74,7 @@ function cells(row, box, changed) {
 
 /** @param {ReviewRow} row */
 function untouched({ untouched: disks = [] }) {
-  const lines = () => disks.map((d) => h('p', null, `${bytes(d.size_bytes)} `, h('span.mono', null, d.id), `: ${d.contents_text}`));
+  const lines = () => disks.map((d) => h('p', null, `${bytes(d.size_bytes)} `, h('span.mono', null, d.id), h('br'), d.contents_text));
   if (disks.length <= 2) return disks.length ? lines() : 'no other disk';
   const list = h('div');
   return h('details', { ontoggle: () => keep(list, disks, lines) }, h('summary', null, `${disks.length} other disks`), list);

@@ -3,7 +3,7 @@
 // outlive a change that the reader did not make. No DOM, so that Node tests it.
 
 /**
- * @typedef {{machine_id: string, name: string, hostname: string, plan_hash?: string, problem?: string,
+ * @typedef {{machine_id: string, name: string, hostname: string, task_id?: string, plan_hash?: string, problem?: string,
  *   erase?: import('./text.js').Disk, contents?: string, has_data: boolean, restart?: boolean, warnings?: string[],
  *   untouched?: {id: string, model: string, size_bytes: number, contents_text: string}[], network_config?: string}} ReviewRow
  * @typedef {{row: ReviewRow, ticked: boolean, declined?: boolean, changed?: boolean}} Line
@@ -38,7 +38,7 @@ export class Ticks {
       const line = { ticked: false, ...old, row };
       this.lines.set(row.machine_id, line);
       const sameDisk = old && canTick(old.row) === canTick(row) && JSON.stringify(old.row.erase) === JSON.stringify(row.erase);
-      if (sameDisk && old.row.plan_hash === row.plan_hash) continue;
+      if (sameDisk && old.row.plan_hash === row.plan_hash && old.row.task_id === row.task_id) continue;
       differs = true;
       if (!asked) Object.assign(line, { ticked: false, changed: true });
       else if (!sameDisk) line.ticked = isSafe(row) && !line.declined && !line.changed;

@@ -2,8 +2,8 @@
 // Dialogs: plain questions with a button that says what it does, and the help.
 
 import { api, Refused } from './api.js';
-import { phases } from './row.js';
 import { h, state } from './html.js';
+import { phases } from './row.js';
 import { text } from './text.js';
 
 let serial = 0;

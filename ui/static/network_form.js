@@ -8,7 +8,7 @@ import { styles } from './styles.js';
 
 await styles('batch.css');
 
-/** @typedef {{cards?: string[], bond?: string, vlan?: number, static?: boolean, prefix?: number, gateway?: string, dns?: string[]}} Network */
+/** @typedef {{cards?: string[], bond?: string, vlan?: number|string, static?: boolean, prefix?: number|string, gateway?: string, dns?: string[]}} Network */
 /** @typedef {{network?: Network, network_config?: string}} NetworkSettings */
 
 const bondModes = ['active-backup', '802.3ad', 'balance-rr', 'balance-xor', 'balance-tlb', 'balance-alb', 'broadcast'];
@@ -16,10 +16,10 @@ const bondModes = ['active-backup', '802.3ad', 'balance-rr', 'balance-xor', 'bal
 /** @param {HTMLInputElement} input */
 const words = (input) => input.value.match(/[^\s,;]+/g) ?? undefined;
 
-/** A typing error must not mean "none": it becomes -1, for which the node names the range. @param {string} [text] */
+/** A typing error must not mean "none": it is sent as text, which the node refuses. @param {string} [text] */
 function number(text) {
   if (!text) return undefined;
-  return /^\d{1,9}$/.test(text) ? Number(text) : -1;
+  return /^\d{1,9}$/.test(text) ? Number(text) : text;
 }
 
 /** A network in a few words. @param {NetworkSettings} settings */

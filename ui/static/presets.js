@@ -54,7 +54,7 @@ export class Page {
 function card(app, p) {
   const facts = [
     ['Image', p.image ?? 'chosen at each install'],
-    ['SSH keys', p.ssh_keys?.map(keyName).join(', ') ?? h('span.warn', null, 'none')],
+    ['SSH keys', p.ssh_keys?.map(keyName).join(', ') ?? (p.default ? h('span.warn', null, 'none') : 'those of the default preset')],
     ['Host names', p.names ?? 'each machine’s name'],
     ['Disk', p.disk ?? 'the smallest that fits'],
     ['Network', describeNetwork(p)],
@@ -92,6 +92,7 @@ function edit(app, preset) {
       h('label.check', null, isDefault, 'Use as the default'), wrong],
   });
   dialog.classList.add('many');
+  dialog.addEventListener('input', () => showError(dialog, wrong));
   let known = preset;
   dialog.addEventListener('submit', async () => {
     save.disabled = true;

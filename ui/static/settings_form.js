@@ -26,7 +26,7 @@ export class SettingsForm {
     this.keysField = field('ssh_keys', 'SSH keys', this.keys);
     this.otherFields = [
       h('div.pair', null,
-        field('names', 'Host names', this.names, 'A pattern: web-{01..40}, or {role}-{rack}-{unit} from labels'),
+        field('names', 'Host names', this.names, 'web-{01..40}, or from labels: {role}-{rack}-{unit}'),
         field('disk', 'Disk', this.disk, 'A rule: largest, nvme, ssd <1TB, model=BOSS, not usb')),
       this.network.el,
       field('user_data', 'User data', this.userData, 'Passed to cloud-init unchanged'),
