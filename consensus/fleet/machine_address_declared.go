@@ -127,6 +127,9 @@ func (s *State) setAddress(m, old *Machine, e MachineEdit, at time.Time) *Error 
 			return invalid("address", "%s is the network or broadcast address of %s", ip, pool.Network)
 		}
 	}
+	if e.MachineID == "" && m.Address == old.IP() {
+		m.Address = old.Address // most lists have no place for the prefix length
+	}
 	if e.Address != nil && len(e.MACs) > 0 && m.IDs.has(e.MACs[0]) {
 		m.Card = e.MACs[0]
 	}

@@ -206,12 +206,11 @@ func (s *State) followEdit(r EditResult, c Command) {
 			s.review(t, "the approval was cancelled because "+why, c)
 		}
 	}
-	// A task without a host name installs the machine under its name.
-	if t != nil && t.Status == wire.StatusPendingApproval && t.Plan != nil && t.Spec.NetworkConfig.Hostname == "" && t.Plan.FirstBoot.Hostname != m.Name {
-		t = t.clone()
-		t.FormerPlan, t.FirstWord = t.Plan, nil
-		s.replan(t, m)
-		s.putTask(t, EventStatus)
+	// The plan holds the machine's name and, with a network form, its address.
+	if t = s.tasks[m.TaskID]; t != nil && t.Undecided() {
+		if now := s.Replanned(t); now.PlanHash != t.PlanHash || now.Problem != t.Problem {
+			s.putTask(now, EventStatus)
+		}
 	}
 }
 

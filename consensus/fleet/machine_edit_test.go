@@ -114,6 +114,9 @@ func TestADeclaredAddressIsServedOnceNobodyElseCanHaveIt(t *testing.T) {
 	}
 	r.edit(MachineEdit{NewID: "d1", MACs: []string{mac1}, Address: new("10.0.0.5/24")})
 	serves("d1", mac1, "") // another server leases addresses
+	if changes := r.edit(MachineEdit{MACs: []string{mac1}, Address: new("10.0.0.5")}).Changes; changes != nil {
+		t.Errorf("a list without prefix lengths changes %q", changes)
+	}
 	r.must(PutNode{Node{ID: "n1", Name: "n1"}}, ClaimPool{NodeID: "n1", Network: "10.0.0.0/24", First: "10.0.0.100", Last: "10.0.0.199"})
 	r.must(ServeAddresses{"n1", []string{"10.0.0.5"}})
 	serves("d1", mac1, "10.0.0.5")

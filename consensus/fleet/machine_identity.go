@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 )
 
 // A report whose ids partly match a machine overwrites nothing. It raises a question, and a person
@@ -146,7 +147,7 @@ func (b SettleQuestion) apply(s *State, c Command) (any, error) {
 	card, split := cmp.Or(old.RivalCard, rival.MACs[0]), false
 	switch {
 	case b.Accept:
-		if err := s.takeIDs(&m, rival, card); err != nil {
+		if err := s.takeIDs(&m, rival, card, c.At); err != nil {
 			return nil, err
 		}
 	case s.level < 3:
@@ -171,7 +172,7 @@ func (b SettleQuestion) apply(s *State, c Command) (any, error) {
 }
 
 // takeIDs gives a machine the ids of its replaced parts. card is the one that it now boots from.
-func (s *State) takeIDs(m *Machine, ids IDs, card string) error {
+func (s *State) takeIDs(m *Machine, ids IDs, card string, at time.Time) error {
 	for _, mac := range ids.MACs {
 		if other := s.byMAC[mac]; other != "" && other != m.ID {
 			return refuse(Conflict, "MAC %s belongs to machine %s; forget that one first", mac, s.machines[other].Name)
@@ -182,7 +183,11 @@ func (s *State) takeIDs(m *Machine, ids IDs, card string) error {
 	}
 	m.IDs, m.Shared = ids, s.sharedOf(ids)
 	if s.level >= 3 {
+		had := m.AddressOf(card)
 		m.moveAddresses(card)
+		if pool, _ := s.poolOf(m.AddressOf(card)); pool != nil && had == "" {
+			m.assign(card, m.AddressOf(card), at) // or it would keep the lease that it reports from
+		}
 		if m.AgentMAC != "" && !ids.has(m.AgentMAC) {
 			m.AgentMAC, m.AgentDone = card, true // that agent ran on the old parts
 		}

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -66,9 +67,11 @@ func TestReplacedPartsKeepTheMachine(t *testing.T) {
 	} {
 		t.Run(question, func(t *testing.T) {
 			r := recordRig(t)
+			r.must(PutNode{Node{ID: "n1", Name: "n1"}}, ClaimPool{NodeID: "n1", Network: "10.0.0.0/24", First: "10.0.0.1", Last: "10.0.0.99"})
 			r.must(report("b1"), create("t1"))
 			r.must(r.approve("t1"))
 			repaired := r.netbooted("m2", ids.UUID, ids.Serial, ids.MACs...)
+			repaired.IP = cmp.Or(r.machine("m1").AddressOf(ids.MACs[0]), "10.0.0.2")
 			r.asks("m1", question, repaired)
 			r.must(SettleQuestion{MachineID: "m1", Accept: true}, repaired)
 			if m := r.machine("m1"); len(r.s.machines) != 1 || m.AddressOf(ids.MACs[0]) != "10.0.0.1" || r.task("t1").TargetMAC != ids.MACs[0] {

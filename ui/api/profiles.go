@@ -302,10 +302,19 @@ func (s *Server) releaseFiles(files []fleet.ProfileFile) error {
 	return all
 }
 
-func (s *Server) previewBoot(_ context.Context, in *previewBootIn) (*struct{ Body BootPreview }, error) {
+func (s *Server) previewBoot(ctx context.Context, in *previewBootIn) (*struct{ Body BootPreview }, error) {
 	p, preview, err := s.bootPlan(in.ID, in.Profile, in.Disk)
 	if err != nil {
 		return nil, err
+	}
+	if preview.Second.After = -1; p.Erases {
+		s.cfg.Cluster.View(func(st *fleet.State) {
+			var approval fleet.Task // a boot is approved by the rules of a task
+			if m, err := findMachine(st, in.ID); err == nil && m.NextBoot != nil {
+				approval.PlanHash, approval.FirstWord = preview.PlanHash, m.NextBoot.FirstWord
+			}
+			preview.Second = s.second(ctx, st, &approval)
+		})
 	}
 	return &struct{ Body BootPreview }{BootPreview{profileView(p, false), preview}}, nil
 }

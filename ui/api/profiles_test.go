@@ -39,7 +39,7 @@ func TestProfilesAreMadeByAdmins(t *testing.T) {
 	if w := p.ask("oli", "GET", "/api/v1/profiles", ""); strings.Contains(w.Body.String(), "secret1") || !strings.Contains(w.Body.String(), "preseed.cfg") {
 		t.Errorf("the list says %s", w.Body)
 	}
-	p.wants(400, "unknown variable {{password}}", "ann", "POST", "/api/v1/profiles", strings.Replace(p.installer(""), "{{answers}}", "{{password}}", 1))
+	p.wants(400, "{{password}}: there is no such variable", "ann", "POST", "/api/v1/profiles", strings.Replace(p.installer(""), "{{answers}}", "{{password}}", 1))
 	p.wants(400, "is built in", "ann", "POST", "/api/v1/profiles", strings.Replace(p.installer(""), `"d-i"`, `"rescue"`, 1))
 	p.wants(400, "file name", "ann", "POST", "/api/v1/profile-files?name=../x", "x")
 	p.wants(400, "refused", "ann", "POST", "/api/v1/profile-files?name=x", "")
@@ -93,7 +93,7 @@ func TestAMachineIsAskedToBootAProfile(t *testing.T) {
 	p.wants(404, "there is no machine m-99", "oli", "POST", "/api/v1/machines/m-99/boot", `{"profile":"rescue"}`)
 	p.wants(409, "has open task t-03", "oli", "POST", "/api/v1/machines/m-03/boot", `{"profile":"rescue"}`)
 	p.wants(200, `"plan":null`, "oli", "GET", path+"?profile=rescue", "")
-	p.wants(200, "boots profile rescue once, at its next netboot (until ", "oli", "POST", path, `{"profile":"rescue"}`)
+	p.wants(200, "boots profile rescue once, at its next netboot", "oli", "POST", path, `{"profile":"rescue"}`)
 	p.wants(200, `"cancel_boot"`, "oli", "GET", "/api/v1/machines/m-02", "")
 	p.wants(409, "already due to boot profile rescue", "oli", "POST", path, `{"profile":"memtest"}`)
 	p.wants(200, `"boot"`, "oli", "DELETE", path, "")
