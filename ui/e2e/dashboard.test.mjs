@@ -65,7 +65,7 @@ test('the first load is small and asks no other host', async (t) => {
   t.diagnostic(`${urls.length} requests, ${bytes} bytes with headers`);
   assert.ok(urls.length <= 20, urls.join('\n'));
   assert.deepEqual((await node.run('requests')).filter((q) => q.includes('ico')), [], 'the picture of the tab comes later');
-  assert.ok(bytes <= 60_000, `${bytes} bytes`);
+  assert.ok(bytes <= 72_000, `${bytes} bytes`); // 60 kB of bodies, and 20 times the headers
   assert.ok(urls.every((u) => u.startsWith(url)), urls.join('\n'));
 });
 

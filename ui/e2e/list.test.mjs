@@ -79,7 +79,7 @@ test('racks place machines by their labels, for the pointer and the keyboard', a
   await see(':text("1 machine is in no rack")');
   await page.getByRole('option', { name: /^lab-23 ?, no unit, lost$/ }).waitFor();
   await furnished.step('progress', ['m-7'], { percent: 55 });
-  await see(`${unit(7)} .fill[style*="0.55"]`);
+  await see(`${unit(7)}[style*="55%"]`);
   await page.click(unit(8));
   await page.click(unit(5), { modifiers: ['Shift'] });
   await press('ArrowDown', 'ArrowRight', ' ');

@@ -18,6 +18,7 @@ import { memory, plural, rate, secondBar, span, text } from './text.js';
  * @property {string} title
  * @property {string} width A CSS grid track.
  * @property {number} [hideAt] Hidden in windows of this many pixels or fewer. Give a new column 720 or more: from there down, a row is a card laid out in style.css.
+ * @property {boolean} [live] It also changes with progress, the time or the connection.
  * @property {string} [classes] Any of `soft`, `code` and `right`.
  * @property {(row: Row, context: Context) => string} [text] The content of a plain cell.
  * @property {(td: HTMLElement) => (row: Row, context: Context) => void} [cell] In place of `text`: builds a cell and returns what updates it.
@@ -40,15 +41,15 @@ export const columns = [
   { id: 'pick', title: 'Select', width: '1.2rem', cell: pickCell },
   { id: 'state', title: 'State', width: '7.6rem', cell: stateCell, order: urgency },
   { id: 'name', title: 'Machine', width: 'minmax(9rem, 1.2fr)', ...value((r) => r.name), cell: nameCell },
-  { id: 'doing', title: 'Status', width: 'minmax(13rem, 3fr)', cell: statusCell },
+  { id: 'doing', title: 'Status', width: 'minmax(13rem, 3fr)', live: true, cell: statusCell },
   { id: 'labels', title: 'Labels', width: 'var(--labels)', hideAt: 900, classes: 'soft', cell: labelsCell },
   { id: 'image', title: 'Image', width: 'minmax(5.5rem, .6fr)', hideAt: 1100, ...value((r) => r.image) },
   { id: 'ip', title: 'Address', width: '7.8rem', hideAt: 1240, classes: 'soft code', ...value((r) => r.ip) },
   { id: 'serial', title: 'Serial', width: 'minmax(6rem, .7fr)', hideAt: 1400, classes: 'soft code', ...value((r) => r.machine?.ids?.serial ?? '') },
   { id: 'mac', title: 'MAC', width: '9rem', hideAt: 1600, classes: 'soft code', text: (r) => r.mac },
   { id: 'hw', title: 'Hardware', width: '12.4rem', hideAt: 1850, classes: 'soft', text: hardware },
-  { id: 'seen', title: 'Last seen', width: '5.2rem', classes: 'soft right age', text: (r, { now }) => r.seen ? span(now - r.seen) : '', order: (r) => String(9e14 - (r.seen || 0)) },
-  { id: 'act', title: 'Action', width: '6.2rem', classes: 'right', cell: actionCell },
+  { id: 'seen', title: 'Last seen', width: '5.2rem', classes: 'soft right age', live: true, text: (r, { now }) => r.seen ? span(now - r.seen) : '', order: (r) => String(9e14 - (r.seen || 0)) },
+  { id: 'act', title: 'Action', width: '6.2rem', classes: 'right', live: true, cell: actionCell },
 ];
 
 /** @param {Row} row */
@@ -148,5 +149,8 @@ export function setAttrs(el, attributes) {
 
 /** Sets the text if it differs. @param {Node} el @param {string} s */
 export function setText(el, s) {
-  if (el.textContent !== s) el.textContent = s;
+  if (el.textContent === s) return;
+  // Changing a text node costs less layout than replacing it.
+  const only = el.firstChild;
+  if (s && only instanceof Text && !only.nextSibling) only.data = s; else el.textContent = s;
 }

@@ -23,6 +23,7 @@ const classes = (c) => `c-${c.id} ${c.classes ?? ''}`;
 class Line {
   top = -1;
   version = -1;
+  revision = -1;
   picked = -1;
 
   /** @param {Row|Heading} item */
@@ -45,7 +46,8 @@ class Line {
   patch(row, context) {
     this.version = row.version;
     setAttrs(this.tr, { 'data-key': row.key, 'data-phase': row.phase, 'data-state': row.state });
-    for (const update of this.updates) update(row, context);
+    this.updates.forEach((update, i) => { if (columns[i].live || this.revision !== row.revision) update(row, context); });
+    this.revision = row.revision;
   }
 
   /** Shows what changes only with the order or the selection. @param {import('./selection.js').Selection} selection */

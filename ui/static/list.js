@@ -17,18 +17,18 @@ const chips = [
   ...phases.map((p) => [p, `state:${p}`, p]), ['unseen', 'is:unseen', 'not seen'],
 ];
 
-/** Ordering and counting visit every row, so they rest for this many ms per row: 0.5 s at 10,000. */
-const restPerRow = 0.05;
+/** Ordering and counting visit every row, so they rest for this many ms per row: a second at 10,000. */
+const restPerRow = 0.1;
 
 export class List {
   /** @type {Look} */ look = { q: '', sort: '', group: '', view: '' };
   lines = new Lines(this.look);
   tally = tally(new Map());
   /** Loaded when first shown. @type {import('./rack.js').Racks|null} */ #racks = null;
-  // The store's shape when it was last counted and ordered, and when that may happen again.
+  // The store's shape when it was last counted and ordered.
   #counted = -1;
   #ordered = -1;
-  #due = 0;
+  #resting = false;
   #loading = false;
   #telling = 0;
 
@@ -113,7 +113,7 @@ export class List {
     if (this.#telling) return;
     this.#telling = setTimeout(() => {
       this.#telling = 0;
-      socket.show(this.view?.onScreen().flatMap((r) => r.machine?.id ?? []).slice(0, 500) ?? []);
+      socket.show(this.view?.onScreen().flatMap((r) => r.machine?.id ?? []) ?? []);
     }, 150);
   }
 
@@ -121,14 +121,15 @@ export class List {
   #catchUp(mayOrder) {
     const { store } = this.app, order = mayOrder && this.#ordered !== store.shape;
     if (!order && this.#counted === store.shape) return;
-    const complete = this.#loading && !store.coming;
-    if (performance.now() < this.#due && !complete) {
-      this.app.dirty();
-      return;
-    }
+    const justLoaded = this.#loading && !store.coming;
+    if (this.#resting && !justLoaded) return;
     this.#count();
     if (order) this.#order();
-    this.#due = performance.now() + store.rows.size * restPerRow;
+    this.#resting = true;
+    setTimeout(() => {
+      this.#resting = false;
+      this.app.dirty();
+    }, store.rows.size * restPerRow);
   }
 
   #count() {

@@ -15,6 +15,8 @@ await styles('rack.css');
 
 /** Of the machines without a place, so many are drawn below their rack. */
 const mostLoose = 60;
+/** Hundreds of machines can be on the screen. So many are redrawn in one frame, and get frequent progress. */
+const mostPerFrame = 20, mostWatched = 48;
 
 /** One machine in a rack. */
 class Unit {
@@ -26,7 +28,7 @@ class Unit {
     this.where = where;
     this.loose = kind === 'loose';
     this.el = h(`div.unit.${kind}`, { role: 'option', id: `unit-${row.key}`, data: { key: row.key } },
-      this.fill = h('i.fill'), h('i.sign'), this.name = h('b'), this.flags = h('span.flags'),
+      h('i.sign'), this.name = h('b'), this.flags = h('span.flags'),
       this.spoken = h('span.vh'), this.word = h('small', { aria: { hidden: 'true' } }));
     this.el.style.gridArea = area;
   }
@@ -35,7 +37,7 @@ class Unit {
   patch(now) {
     const { row } = this, state = row.stall ? 'stalled' : row.state;
     this.version = row.version;
-    this.fill.style.transform = `scaleX(${(row.bar ?? 0) / 100})`;
+    this.el.style.backgroundSize = `${row.bar ?? 0}% 100%`;
     setText(this.name, row.name);
     setText(this.word, row.working && !row.stall ? `${Math.round(row.percent)} %` : this.loose ? this.where : state);
     showFlags(this.flags, row);
@@ -85,19 +87,20 @@ class Rack {
     this.top = high;
     this.height = slots.length ? high - low + 1 : 0;
     this.loose = loose.filter((l) => l.row.matches).slice(0, mostLoose);
-    this.frame.style.setProperty('--units', this.height + this.loose.length);
+    this.el.style.setProperty('--units', this.height + this.loose.length);
     this.#places = '';
   }
 
   /** The rows that can be selected, from the top down. */
   get rows() { return [...this.layout.slots, ...this.loose].map((s) => s.row).filter((r) => r.matches); }
 
-  /** @param {number} now @param {boolean} tick @param {string} cursor */
-  paint(now, tick, cursor) {
-    const { selection, app } = this.list;
+  /** @param {number} now @param {boolean} tick @param {string} cursor @param {Set<Unit>} stale gets what has changed */
+  paint(now, tick, cursor, stale) {
+    const { selection } = this.list;
     if (!this.#places) this.#draw();
     for (const unit of this.units) {
-      if (unit.version < 0 || (!app.paused && (unit.version !== unit.row.version || (tick && unit.row.unseen)))) unit.patch(now);
+      if (unit.version < 0) unit.patch(now);
+      else if (unit.version !== unit.row.version || (tick && unit.row.unseen)) stale.add(unit);
     }
     if (this.#marked === selection.version + cursor) return;
     this.#marked = selection.version + cursor;
@@ -150,6 +153,7 @@ export class Racks {
   /** The key of the row that keys act on. */
   cursor = '';
   /** By name, in order. @type {Map<string, Rack>} */ #racks = new Map();
+  /** What waits to be redrawn, oldest first. @type {Set<Unit>} */ #stale = new Set();
 
   /** @param {import('./main.js').App} app @param {List} list */
   constructor(app, list) {
@@ -217,12 +221,21 @@ export class Racks {
   /** @param {import('./columns.js').Context} context @param {boolean} tick */
   paint({ now }, tick) {
     const current = this.#current();
+    // Racks come into view a whole row at a time, but only one is drawn per frame.
+    const next = [...this.#racks.values()].find((r) => r.near && !r.units.length);
     for (const rack of this.#racks.values()) {
-      if (rack.near || rack === current) rack.paint(now, tick, this.cursor); else rack.erase();
+      if (rack === current || rack === next || (rack.near && rack.units.length)) rack.paint(now, tick, this.cursor, this.#stale);
+      else rack.erase();
     }
+    const due = this.app.paused ? [] : [...this.#stale].slice(0, mostPerFrame);
+    for (const unit of due) {
+      this.#stale.delete(unit);
+      unit.patch(now);
+    }
+    if (next || due.length) this.app.dirty();
   }
 
-  onScreen() { return [...this.#racks.values()].flatMap((r) => r.units).map((u) => u.row).filter((r) => r.working); }
+  onScreen() { return [...this.#racks.values()].flatMap((r) => r.units).map((u) => u.row).filter((r) => r.working).slice(0, mostWatched); }
 
   #current() { return this.#racks.get(this.app.store.rows.get(this.cursor)?.label('rack') ?? ''); }
 
