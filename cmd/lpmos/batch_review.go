@@ -144,12 +144,15 @@ func (r *reviewFlags) show(w io.Writer, review api.Review, ch choice) {
 		case m.HasData:
 			action = "ERASE DATA"
 		}
-		for _, warning := range m.Warnings {
-			notes.add("WARNING", warning, m.Name)
-		}
 		erased := ""
 		if d := m.Erase; d != nil {
 			erased = joinWords(d.String(), size(d.SizeBytes), d.Model)
+		}
+		for _, warning := range m.Warnings {
+			if m.Erase != nil { // the table names the disk, and without it many machines share the warning
+				warning = strings.TrimSuffix(warning, ": "+m.Erase.String())
+			}
+			notes.add("WARNING", warning, m.Name)
 		}
 		var kept []string
 		for _, d := range m.Untouched {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -78,7 +79,13 @@ func machineBoot(node *nodeFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			err = node.print(cmd.OutOrStdout(), m, func(w io.Writer) { row(w, "requested", m.ID, m.Name, m.PhaseText) })
+			err = node.print(cmd.OutOrStdout(), m, func(w io.Writer) {
+				text := m.PhaseText
+				if m.NextBoot != nil && m.Phase == api.PhaseQueued && !strings.Contains(text, "(until ") { // older nodes say it themselves
+					text += " (until " + m.NextBoot.Expires.UTC().Format("15:04 MST") + ")"
+				}
+				row(w, "requested", m.ID, m.Name, text)
+			})
 			if err == nil && p.Profile.Erases && m.Phase == api.PhaseWaiting {
 				err = &exitStatus{exitWaiting}
 			}

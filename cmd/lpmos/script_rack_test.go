@@ -29,7 +29,7 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 	if len(args) == 0 {
 		do(fleet.PutImage{Image: fleet.Image{Name: "tiny", OSType: "tiny", Digest: strings.Repeat("7", 64), SizeBytes: 64 << 20, Sector: 512}})
 		serveFleet(ts, node, "127.0.0.1:8080", apitest.Anna)
-		serveFleet(ts, node, "127.0.0.1:8081", auth.Caller{Name: "olga", Role: fleet.Admin})
+		serveFleet(ts, node, "127.0.0.1:8081", auth.Caller{Name: "olga", UserID: "u-olga", Role: fleet.Admin})
 		return
 	}
 	if args[0] == "watch" {
@@ -52,6 +52,10 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 			var t *fleet.Task
 			node.Cluster.View(func(s *fleet.State) { t = s.Task(s.MachineByMAC(mac).TaskID) })
 			do(fleet.StartInstall{TaskID: t.ID, Generation: t.Generation, PlanHash: t.PlanHash, SessionHash: session})
+			for i, stage := range []wire.Stage{wire.StagePartitioning, wire.StageDownloading, wire.StageInstalling, wire.StageConfiguring} {
+				progress := wire.Progress{Stage: stage, Percentage: float64(12 + 29*i)}
+				do(fleet.Advance{Items: []fleet.AdvanceItem{{TaskID: t.ID, Generation: t.Generation, Progress: progress}}})
+			}
 			end := fleet.FinishInstall{TaskID: t.ID, Generation: t.Generation, SessionHash: session}
 			if args[0] == "fails" {
 				end.Error = &wire.TaskError{Code: wire.CodeVerifyFailed, Message: "chunk 17 differs"}
