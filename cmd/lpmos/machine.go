@@ -86,7 +86,7 @@ func showMachines(w io.Writer, all []api.Machine) {
 	row(w, columns...)
 	for _, m := range all {
 		mac, ip := first(m)
-		cells := []any{m.ID, m.Name, m.Phase, m.IDs.Serial, mac, cmp.Or(ip, m.Address), machineDetail(m, time.Now()), labelText(m.Labels)}
+		cells := []any{m.ID, m.Name, m.Phase, m.IDs.Serial, mac, cmp.Or(ip, m.IP()), machineDetail(m, time.Now()), labelText(m.Labels)}
 		row(w, cells[:len(columns)]...)
 	}
 }
