@@ -23,7 +23,7 @@ func TestAuditIsNewestFirst(t *testing.T) {
 	if err := json.Unmarshal(w.Body.Bytes(), &list); err != nil || len(list.Audit) != 4 {
 		t.Fatalf("it answered %s (%v)", w.Body, err)
 	}
-	for i, want := range []string{"removed node n1", "node n2 leads since term 5", "made join token j-3", "made join token j-2"} {
+	for i, want := range []string{"removed node n1", "node n2 became leader in term 5", "created join token j-3", "created join token j-2"} {
 		if got := list.Audit[i]; !strings.Contains(got.What, want) {
 			t.Errorf("record %d says %q, want %q", i, got.What, want)
 		}

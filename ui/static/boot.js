@@ -86,7 +86,7 @@ class BootDialog {
     const o = this.offer, taken = takenText(this.app.store, this.machine.id);
     const ready = o && (o.plan || !o.profile.erases);
     keep(this.notice, taken, () => taken && h('p.note.bad', { role: 'alert' }, taken));
-    this.go.title = this.app.why() || taken || this.proof.missing;
+    this.go.title = this.app.why() || taken || o?.second?.refusal || this.proof.missing;
     this.go.disabled = Boolean(this.go.title) || this.busy || !ready;
   }
 
