@@ -53,7 +53,12 @@ func reviewRow(st *fleet.State, row *draftRow) ReviewRow {
 		return v
 	}
 	v.Erase, v.Contents, v.HasData = &plan.Erase, contentsText(plan.Erase.Contents), !plan.Erase.Contents.Blank()
-	v.Network, v.Warnings = plan.FirstBoot.NetworkConfig, append(v.Warnings, plan.Warnings...)
+	v.Network = plan.FirstBoot.NetworkConfig
+	for _, w := range plan.Warnings {
+		// The row names the disk. Without it, how the disk was chosen is said once for all rows.
+		w = strings.Replace(w, plan.Erase.String()+" was chosen", "the disk was chosen", 1)
+		v.Warnings = append(v.Warnings, strings.TrimSuffix(w, ": "+plan.Erase.String()))
+	}
 	for _, disk := range plan.Untouched {
 		v.Untouched = append(v.Untouched, DiskSummary{ID: disk.String(), Model: disk.Model, SizeBytes: disk.SizeBytes, ContentsText: contentsText(disk.Contents)})
 	}

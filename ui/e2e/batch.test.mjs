@@ -73,6 +73,7 @@ describe('many machines', { concurrency: 2 }, () => {
     await sees(page, '[data-machine=m-7]', 'protected');
     await sees(page, '#warnings', 'log in');
     assert.deepEqual(await ticked(page), ['m-1', 'm-2', 'm-3', 'm-4', 'm-5']);
+    await sees(page, '#warnings', 'the smallest of 2');
     await inspect(page, 'review');
 
     await page.click('[data-do=raise-cap]');
