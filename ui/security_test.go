@@ -804,6 +804,9 @@ func TestEmptyBodies(t *testing.T) {
 		}
 		path = regexp.MustCompile(`\{[^}]*\}`).ReplaceAllString(path, "x")
 		for _, body := range []string{"", "null", "[]", "{}", `{"spec":null}`, `"x"`, "0", "{"} {
+			if path == "/api/v1/machines/import" && body == "[]" {
+				continue // a valid list, of no hosts
+			}
 			res := h.ask(method, path, body, "Cookie", anna, "Content-Type", "application/json", "From", fmt.Sprintf("198.51.100.%d:1", tried%250))
 			tried++
 			if res.StatusCode < 400 || res.StatusCode > 499 {
