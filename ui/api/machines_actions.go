@@ -15,9 +15,12 @@ import (
 // MachinesAction is the body of POST /machines/actions.
 type MachinesAction struct {
 	Selection
-	Action  string         `json:"action" enum:"cancel,retry,edit,protect,unprotect,boot,forget"`
+	Action  string         `json:"action" enum:"cancel,retry,edit,protect,unprotect,boot,forget,power_on,power_off,power_cycle,confirm_bmc"`
 	Record  *MachineRecord `json:"record,omitempty" doc:"For edit"`
 	Profile string         `json:"profile,omitempty" doc:"For boot; one that erases nothing"`
+	Restart bool           `json:"restart,omitempty" doc:"For retry and boot: restart machines that are running a system"`
+	Hard    bool           `json:"hard,omitempty" doc:"For power_off and power_cycle"`
+	Netboot bool           `json:"netboot,omitempty" doc:"For power_on and power_cycle"`
 }
 
 // Outcomes has one outcome per selected machine.

@@ -92,6 +92,7 @@ type Machine struct {
 	Stall       *Stall          `json:"stall,omitempty" doc:"Why it is stalled"`
 
 	fleet.Record
+	Power       Power     `json:"power"`
 	BMC         string    `json:"bmc,omitempty" doc:"For admins only, and not on the socket"`
 	BMCUser     string    `json:"bmc_user,omitempty"`
 	Warnings    []string  `json:"warnings,omitempty" doc:"Only in the answer to a PUT"`
