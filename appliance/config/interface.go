@@ -154,7 +154,7 @@ var settings = []struct{ name, example, doc string }{
 	{"next_server", "10.0.0.9", "Another TFTP server, for devices that LPMOS does not boot: phones and switches that fetch their configuration, or boards with no loader here (siaddr, option 66). In mode dhcp. LPMOS still boots all other machines; to hand one of them to that server, set next_server in its reservation."},
 	{"boot_file", "boot.img", "The file they load from next_server (option 67)."},
 	{"beside_other_server", "false", "In mode dhcp: lease addresses to new machines even if another DHCP server is active on the network. Otherwise they are left to that server while it is active."},
-	{"no_probe", "false", "In mode dhcp: offer a new machine an address without first checking that it is free (by ARP, or by ping behind relays). Saves the machine up to half a second."},
+	{"no_probe", "false", "In mode dhcp: offer a new machine an address without first checking that it is free (by ARP, or by ping behind relays). Saves the machine up to half a second. Installed systems are then not watched either."},
 	{"relays", "[10.9.0.1]", "The relays that forward this network's requests (giaddr). By default any relay with an address in the network, unless this node's interface has one itself."},
 }
 
