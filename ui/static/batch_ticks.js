@@ -58,7 +58,8 @@ export class Ticks {
 
   /** The ticked rows as the API takes them; confirm is the number of disks. */
   approval() {
-    const plans = this.rows((line) => line.ticked).map(({ machine_id, hostname, plan_hash, has_data }) => ({ machine_id, hostname, plan_hash, has_data }));
+    const plans = this.rows((line) => line.ticked)
+      .map(({ machine_id, hostname, plan_hash, has_data }) => ({ machine_id, hostname, plan_hash, has_data: has_data || undefined }));
     return { plans, confirm: plans.filter((plan) => plan.plan_hash).length };
   }
 }
