@@ -1,4 +1,4 @@
-// Takes screenshots of the dashboard in every size and theme. docs/dashboard.png is "fleet".
+// Takes screenshots of the dashboard in every size and theme. docs/dashboard.png is "labels", docs/racks.png "racks".
 //   go test -tags browser -count=1 ./ui -run Dashboard -script 'look.mjs DIR [NAME,NAME]'
 import { mkdir } from 'node:fs/promises';
 import { launch } from './browser.mjs';
@@ -26,8 +26,8 @@ const silent = (p, n) => n.run('peer-down');
 const cutOff = (p, n) => n.run('cut-off');
 const stalls = (p, n) => n.stallTwo();
 const stalledPage = async (p, n) => { await stalls(p, n); await p.reload(); await p.waitForSelector('.stalled:visible'); };
-const racked = (p, n) => furnish(n);
-const picked = async (p, n) => { await furnish(n); await p.click('tr[data-key] input >> nth=1'); await p.click('tr[data-key] input >> nth=3', { modifiers: ['Shift'] }); await p.mouse.move(0, 0); };
+const racked = async (p, n) => { await furnish(n); await p.waitForSelector('#batches [aria-valuenow="50"]'); };
+const picked = async (p, n) => { await racked(p, n); await p.click('tr[data-key] input >> nth=1'); await p.click('tr[data-key] input >> nth=3', { modifiers: ['Shift'] }); await p.mouse.move(0, 0); };
 const racks = { hash: '#/?view=racks', machines: 72, then: racked };
 const only = process.argv[3];
 const shots = {

@@ -107,7 +107,7 @@ export class List {
     this.view?.paint({ why: why(), now: store.now(), who: socket.who }, tick);
     this.selection.paint();
     if (!paused) this.batches.paint(tick, held);
-    this.#summary(held && this.#ordered !== store.shape);
+    this.#summary(held && this.#ordered !== store.shape, tick);
     this.#empty();
     // The node sends progress more often for the machines on the screen.
     if (this.#telling) return;
@@ -159,12 +159,12 @@ export class List {
     this.view?.arrange();
   }
 
-  /** @param {boolean} held rows would have moved but for the pointer */
-  #summary(held) {
+  /** @param {boolean} held rows would have moved but for the pointer @param {boolean} tick */
+  #summary(held, tick) {
     const { store, paused } = this.app, { working } = this.tally;
     const matches = this.look.q && store.known ? `${this.lines.rows.length.toLocaleString('en')} of ${plural(store.rows.size, 'machine', 'machines')}` : '';
     setText($('shown'), store.coming ? `Loading ${store.coming.toLocaleString('en')} more…` : held ? 'Rows stay in place while you point at them' : matches);
-    setText($('load'), paused ? text.paused : text.working(working.length, working.reduce((sum, r) => sum + r.speed, 0) * 125000));
+    if (tick || paused) setText($('load'), paused ? text.paused : text.working(working.length, working.reduce((sum, r) => sum + r.speed, 0) * 125000));
   }
 
   #empty() {
