@@ -60,6 +60,7 @@ func (b AssignAddress) apply(s *State, c Command) (any, error) {
 	m.assign(b.MAC, b.Address, c.At)
 	s.putMachine(&m, EventMachine)
 	s.note(c, AuditRecord{By: b.By, Machine: m.ID, What: s.say("%s assigned machine %s the address %s on card %s", who(b.By), m.Name, b.Address, b.MAC)})
+	s.followRecord(&m, c)
 	return &m, nil
 }
 
@@ -80,6 +81,7 @@ func (s *State) unassign(old *Machine, b AssignAddress, c Command) (any, error) 
 	m.leave(old, c.At)
 	s.putMachine(&m, EventMachine)
 	s.note(c, AuditRecord{By: b.By, Machine: m.ID, What: s.say("%s removed the address assigned to machine %s", who(b.By), m.Name)})
+	s.followRecord(&m, c)
 	return &m, nil
 }
 

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/lpmos/lpmos/agent/wire"
 )
 
 // PutMachines declares machines or changes their records. An edit that is refused stops no other.
@@ -86,6 +84,11 @@ func (s *State) PlanEdit(e MachineEdit, at time.Time) (r EditResult) {
 	if r.Refusal = s.setIDs(&m, e, &r); r.Refusal != nil {
 		return r
 	}
+	// With other ids, the hardware would report as a new machine, which is not protected.
+	if m.Protected && !slices.Equal(slices.Sorted(slices.Values(m.IDs.all())), slices.Sorted(slices.Values(old.IDs.all()))) {
+		r.Refusal = refuse(Conflict, "machine %s is protected, so its MACs and serial cannot be changed; an admin can unprotect it: lpmos machine unprotect %[1]s", m.Name)
+		return r
+	}
 	if r.Refusal = cmp.Or(s.setName(&m, e, &r), m.setRecord(e)); r.Refusal != nil {
 		return r
 	}
@@ -94,6 +97,9 @@ func (s *State) PlanEdit(e MachineEdit, at time.Time) (r EditResult) {
 	}
 	if why := s.whyNotServed(&m, at); why != "" && m.IP() != old.IP() {
 		r.warn("%s", why)
+	}
+	if t := s.OpenTask(&m); t != nil && m.Disk != old.Disk && m.Disk != t.Spec.DiskLayout.Disk {
+		r.warn("task %s keeps the disk that it was created with; cancel it and install again to change that", t.ID)
 	}
 	r.After, r.Changes = &m, recordChanges(old, &m)
 	return r
@@ -193,47 +199,6 @@ func (s *State) setName(m *Machine, e MachineEdit, r *EditResult) *Error {
 		m.Name = e.Name
 	}
 	return nil
-}
-
-// followEdit brings the task and the boot request of a machine in line with its new record.
-func (s *State) followEdit(r EditResult, c Command) {
-	m := s.bindTask(r.After)
-	t := s.tasks[m.TaskID]
-	if m.OutOfService != "" {
-		why := who(c.Actor) + " took the machine out of service"
-		s.dropErasing(m, c, why)
-		if t != nil && t.Status == wire.StatusApproved {
-			s.review(t, "the approval was cancelled because "+why, c)
-		}
-	}
-	// The plan holds the machine's name and, with a network form, its address.
-	if t = s.tasks[m.TaskID]; t != nil && t.Undecided() {
-		if now := s.Replanned(t); now.PlanHash != t.PlanHash || now.Problem != t.Problem {
-			s.putTask(now, EventStatus)
-		}
-	}
-}
-
-// bindTask follows a change of a machine's MACs: its task moves to a card that it still has, and
-// without one it takes a task that waits for its MAC. It returns the updated machine.
-func (s *State) bindTask(m *Machine) *Machine {
-	if t := s.tasks[m.TaskID]; t != nil {
-		if len(m.IDs.MACs) > 0 && !m.IDs.has(t.TargetMAC) && t.Status != wire.StatusCompleted {
-			t = t.clone()
-			t.TargetMAC = m.AddressCard()
-			s.putTask(t, EventStatus)
-		}
-		return m
-	}
-	waiting := s.taskWaitingFor(m.IDs.MACs)
-	if waiting == nil {
-		return m
-	}
-	t, bound := waiting.clone(), *m
-	t.MachineID, t.Netboots, t.Held, bound.TaskID = m.ID, 0, nil, t.ID
-	s.putMachine(&bound, EventMachine)
-	s.putTask(t, EventStatus)
-	return &bound
 }
 
 // noteEdits sums up a long list, which would otherwise push the record of erased disks out of the audit.

@@ -25,7 +25,7 @@ func (s *State) identify(ids *IDs, b ReportMachine) (*Machine, string) {
 	}
 	booted := s.MachineByMAC(b.bootCard())
 	ids.MACs = slices.DeleteFunc(ids.MACs, func(mac string) bool {
-		return s.isShared(mac) && s.MachineByMAC(mac) != booted && mac != b.MAC
+		return s.isShared(mac) && b.bootCard() != "" && s.MachineByMAC(mac) != booted && mac != b.MAC
 	})
 	found := s.machinesWith(*ids)
 	if m := s.only(keySerial, ids.Serial); len(found) == 0 && m != nil && (!s.isShared(ids.Serial) || len(m.IDs.MACs) == 0) {

@@ -11,7 +11,7 @@ func TestACloneGoesItsOwnWay(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		r := newRig(t)
 		r.s.past.unpacked = 1
-		r.must(debian())
+		r.must(anyStart(rt)...)
 		steps := func() {
 			for range rapid.IntRange(1, 25).Draw(rt, "steps") {
 				r.do(anyBody(rt, r)) //nolint:errcheck // a refusal is a step like another

@@ -1,0 +1,106 @@
+package fleet
+
+// mirror is the state of a viewer that got every event.
+type mirror struct {
+	tasks    map[string]*Task
+	machines map[string]*Machine
+	images   map[string]*Image
+	nodes    map[string]*Node
+	cluster  *Cluster
+	tokens   map[string]*Token
+	pools    map[string]*Pool
+	leader   Leader
+	audit    []*AuditRecord
+	policy   Policy
+	profiles map[string]*Profile
+	presets  map[string]*Preset
+	batches  map[string]*Batch
+
+	evidence  []*Evidence
+	users     map[string]*User
+	sessions  map[string]*Session
+	apiTokens map[string]*APIToken
+	codes     map[string]*OneUseCode
+}
+
+func newMirror() *mirror {
+	return &mirror{policy: NewState().Policy(), profiles: map[string]*Profile{}, tasks: map[string]*Task{}, machines: map[string]*Machine{}, images: map[string]*Image{},
+		nodes: map[string]*Node{}, tokens: map[string]*Token{}, pools: map[string]*Pool{}, presets: map[string]*Preset{}, batches: map[string]*Batch{},
+		users: map[string]*User{}, sessions: map[string]*Session{}, apiTokens: map[string]*APIToken{}, codes: map[string]*OneUseCode{}}
+}
+
+func mirrorOf(s *State) *mirror {
+	tasks := map[string]*Task{}
+	for _, t := range s.Tasks() {
+		tasks[t.ID] = t
+	}
+	return &mirror{profiles: s.profiles, tasks: tasks, machines: s.machines, images: s.images, nodes: s.nodes, cluster: s.cluster,
+		tokens: s.tokens, pools: s.pools, leader: s.leader, audit: s.audit, policy: s.Policy(), presets: s.presets, batches: s.batches,
+		evidence: s.evidence, users: s.users, sessions: s.sessions, apiTokens: s.apiTokens, codes: s.codes}
+}
+
+func (m *mirror) see(ev Event) {
+	switch ev.Type {
+	case EventNodeDeleted:
+		delete(m.nodes, ev.ID)
+	case EventCluster:
+		m.cluster = ev.Cluster
+	case EventToken:
+		m.tokens[ev.ID] = ev.Token
+	case EventTokenDeleted:
+		delete(m.tokens, ev.ID)
+	case EventPool:
+		m.pools[ev.Name] = ev.Pool
+	case EventLeader:
+		m.leader = *ev.Leader
+	case EventAudit:
+		m.audit = append(m.audit, ev.Audit)
+	case EventPolicy:
+		m.policy = *ev.Policy
+	case EventProfile:
+		m.profiles[ev.Name] = ev.Profile
+	case EventProfileDeleted:
+		delete(m.profiles, ev.Name)
+	case EventPreset:
+		m.presets[ev.Name] = ev.Preset
+	case EventPresetDeleted:
+		delete(m.presets, ev.Name)
+	case EventBatch:
+		m.batches[ev.ID] = ev.Batch
+	case EventBatchDeleted:
+		delete(m.batches, ev.ID)
+	case EventWebhook: // it has only the name, since webhooks are for admins
+	case EventEvidence:
+		m.evidence = append(m.evidence, ev.Evidence)
+	case EventUser:
+		m.users[ev.ID] = ev.User
+	case EventUserDeleted:
+		delete(m.users, ev.ID)
+	case EventSession:
+		m.sessions[ev.ID] = ev.Session
+	case EventSessionEnded:
+		delete(m.sessions, ev.ID)
+	case EventAPIToken:
+		m.apiTokens[ev.ID] = ev.APIToken
+	case EventAPITokenDeleted:
+		delete(m.apiTokens, ev.ID)
+	case EventCode:
+		m.codes[ev.ID] = ev.Code
+	case EventCodeDeleted:
+		delete(m.codes, ev.ID)
+	case EventTaskDeleted:
+		delete(m.tasks, ev.TaskID)
+	case EventMachineDeleted:
+		delete(m.machines, ev.MachineID)
+	case EventImageDeleted:
+		delete(m.images, ev.Name)
+	case EventImage:
+		m.images[ev.Name] = ev.Image
+	case EventNode:
+		m.nodes[ev.Node.ID] = ev.Node
+	case EventHardware, EventMachine:
+		m.machines[ev.MachineID] = ev.Machine
+	default:
+		m.tasks[ev.TaskID] = ev.Task
+	}
+}

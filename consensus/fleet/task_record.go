@@ -1,0 +1,58 @@
+package fleet
+
+import "github.com/lpmos/lpmos/agent/wire"
+
+// followEdit brings the task and the boot request of a machine in line with its new record.
+func (s *State) followEdit(r EditResult, c Command) {
+	m := s.bindTask(r.After)
+	t := s.tasks[m.TaskID]
+	if m.OutOfService != "" {
+		why := who(c.Actor) + " took the machine out of service"
+		s.dropErasing(m, c, why)
+		if t != nil && t.Status == wire.StatusApproved {
+			s.review(t, "the approval was cancelled because "+why, c)
+		}
+	}
+	s.followRecord(m, c)
+}
+
+// bindTask follows a change of a machine's MACs: its task moves to a card that it still has, and
+// without one it takes a task that waits for its MAC. It returns the updated machine.
+func (s *State) bindTask(m *Machine) *Machine {
+	if t := s.tasks[m.TaskID]; t != nil {
+		if len(m.IDs.MACs) > 0 && !m.IDs.has(t.TargetMAC) && t.Status != wire.StatusCompleted {
+			t = t.clone()
+			t.TargetMAC = m.AddressCard()
+			s.putTask(t, EventStatus)
+		}
+		return m
+	}
+	waiting := s.taskWaitingFor(m.IDs.MACs)
+	if waiting == nil || m.NextBoot != nil { // its next report chooses between task and boot
+		return m
+	}
+	t, bound := waiting.clone(), *m
+	t.MachineID, t.Netboots, t.Held, bound.TaskID = m.ID, 0, nil, t.ID
+	s.putMachine(&bound, EventMachine)
+	s.putTask(t, EventStatus)
+	return &bound
+}
+
+// followRecord makes the plan of a machine's task anew, since it may hold the name and the address. An
+// approval ends if the network has changed: another machine may get the former address.
+func (s *State) followRecord(m *Machine, c Command) {
+	old := s.tasks[m.TaskID]
+	switch {
+	case old == nil || s.level < 3:
+	case old.Undecided():
+		if t := s.Replanned(old); t.PlanHash != old.PlanHash || t.Problem != old.Problem {
+			s.putTask(t, EventStatus)
+		}
+	case old.Status == wire.StatusApproved && old.Spec.Network != nil:
+		t := old.clone()
+		if s.replan(t, m); t.Plan == nil || t.Plan.FirstBoot.NetworkConfig != old.Plan.FirstBoot.NetworkConfig {
+			t.FormerPlan = old.Plan
+			s.review(t, "the approval was cancelled because "+who(c.Actor)+" changed the machine's network settings", c)
+		}
+	}
+}
