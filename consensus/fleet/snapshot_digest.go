@@ -36,7 +36,7 @@ func (sn *Snapshot) Digest() string {
 		add(p)
 	}
 	for _, b := range sn.batches {
-		add(b.ID, b.FinishedAt)
+		add(b.ID, b.Steps, b.FinishedAt)
 	}
 	for _, w := range sn.webhooks {
 		add(w, len(sn.changes))

@@ -120,7 +120,7 @@ func (s *State) dropDelivered() {
 	for _, w := range s.webhooks {
 		done = min(done, w.Delivered)
 	}
-	s.changes = s.ChangesAfter(done)
+	s.changes = s.changes[len(s.changes)-len(s.ChangesAfter(done)):] // not clipped, or the next change would copy all
 }
 
 // queueChanges keeps the events of a command for the webhooks.
