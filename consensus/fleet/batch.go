@@ -11,13 +11,6 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// Batches.
-const (
-	MaxBatch      = 1000             // machines
-	maxBatches    = 200              // that are kept
-	firstBootWait = 15 * time.Minute // for written systems to report; some images never do
-)
-
 // Batch is a set of installs that were reviewed and approved together. Its tasks are ordinary ones,
 // and it follows them.
 type Batch struct {

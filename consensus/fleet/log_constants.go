@@ -62,6 +62,37 @@ var trusted = []string{
 	"Microsoft Windows Production PCA 2011", "Windows UEFI CA 2023",
 }
 
+// Records of machines.
+const (
+	MaxEdits        = 1000 // in one command
+	maxAuditedEdits = 50   // more changes in one command make a single audit record
+	maxLabels       = 32
+	maxLabelKey     = 63
+	maxRecordText   = 256 // bytes of any field but the note
+	maxNote         = 2000
+	maxDeclaredMACs = 64
+	maxNameServers  = 8
+	maxRejected     = 16 // dismissed rivals that a machine remembers
+)
+
+// Open tasks are in every node's memory, uncompressed.
+const (
+	maxOpenTasks = maxMachines
+	maxOpenBytes = 64_000_000 // of their keys, user data, network configuration and tags
+)
+
+// Batches and presets.
+const (
+	MaxBatch      = 1000             // machines
+	maxBatches    = 200              // that are kept
+	firstBootWait = 15 * time.Minute // for written systems to report; some images never do
+	maxPresets    = 100
+	maxSetting    = 256 // bytes of a disk rule or a name pattern
+	maxFormList   = 8   // cards or DNS servers in a network form
+)
+
+var bondModes = []string{"active-backup", "802.3ad", "balance-rr", "balance-xor", "balance-tlb", "balance-alb", "broadcast"}
+
 // Webhooks.
 const (
 	maxWebhooks = 16

@@ -14,20 +14,24 @@ import (
 	"time"
 
 	gocmp "github.com/google/go-cmp/cmp"
+
+	"github.com/lpmos/lpmos/agent/wire"
 )
 
 var update = flag.Bool("update", false, "write the newest log of testdata again; never do this to a released one")
 
 // keptLogs are logs written by releases, each with its resulting state. A new kind goes into the
 // newest log, or into another one.
-var keptLogs = []string{"testdata/log-v3-addresses", "testdata/log-v3", "testdata/log-level1", "testdata/log-level2"}
+var keptLogs = []string{"testdata/log-v3-addresses", "testdata/log-v3", "testdata/log-level1", "testdata/log-level2", "testdata/log-level3"}
 
-// writeLog writes the newest log: level 2 features, before and after the cluster reaches that level.
+// writeLog writes the newest log: level 3 features, before and after the cluster reaches that level.
 func writeLog(t *testing.T, name string) {
 	r := newRig(t)
 	var out bytes.Buffer
+	actor := "ann"
 	do := func(b Body) {
 		c := r.command(b)
+		c.Actor, c.ActorRole = actor, Admin
 		raw, err := c.Encode()
 		if err != nil {
 			t.Fatal(err)
@@ -36,27 +40,58 @@ func writeLog(t *testing.T, name string) {
 		r.s.Apply(r.index, c) //nolint:errcheck // refusals belong to a log
 	}
 	do(debian())
-	do(lasting(4 * time.Hour)) // ignored
-	do(RaiseLevel{Level: 2})
-	do(PutNode{Node{ID: "n1", Name: "first", Level: 2}})
-	do(lasting(time.Second)) // refused
-	do(lasting(2 * time.Hour))
-	do(lasting(0))
-	do(create("t1"))
-	do(report("boot-1"))
-	do(r.approve("t1"))
-	r.at = r.at.Add(2 * time.Hour)
-	do(LapseApproval{TaskID: "t1"})
-	do(r.approve("t1"))
-	do(report("boot-2", withDebian(sda())))
-	do(r.approve("t1"))
-	r.at = r.at.Add(90 * time.Minute)
-	do(r.start("t1"))
-	do(CancelTask{TaskID: "t1", By: "ann"})
-	do(ask("rescue"))
-	do(CancelBoot{MachineID: "m1", By: "ann"})
-	do(NoteFailedLogins{[]FailedLogins{{Name: "x", From: "192.0.2.1", Count: 2}}})
-	do(Checkpoint{})
+	declare := PutMachines{[]MachineEdit{
+		{NewID: "m0", Name: "first", MACs: []string{rackReport(0, sda()).MAC}, Address: new("10.0.0.101/24"), Labels: map[string]string{"rack": "r7"}},
+		{NewID: "m1", Serial: "SER1", Address: new("10.0.0.21"), DNS: &[]string{"10.0.0.53"}, Disk: new("DISK-A")},
+		{NewID: "m2", Serial: "SER2", Address: new("10.0.0.22"), Note: new("late"), BMC: new("10.0.1.22"), BMCUser: new("root")},
+		{NewID: "m3", Serial: "SER3", Address: new("10.0.0.23"), OutOfService: new("fan")},
+	}}
+	do(declare) // refused
+	do(RaiseLevel{Level: 3})
+	do(PutNode{Node{ID: "n1", Name: "first", Level: 3}})
+	do(claim("n1", "100", "103"))
+	do(PutPolicy{ApprovalCap: 1, ApprovalWindow: time.Hour, SecondApprover: SecondOverCap})
+	do(PutWebhook{Name: "chat", Host: "chat.example", Sealed: []byte{1}})
+	do(PutWebhook{Name: "old", Host: "old.example", Sealed: []byte{2}})
+	do(declare)
+	do(ServeAddresses{NodeID: "n1", Addresses: []string{"10.0.0.101"}})
+	do(rackReport(0, sda()))
+	do(rackReport(1, sda()))
+
+	b := CreateBatch{ID: "b", Confirm: 2, Settings: Settings{Image: "debian-12", Names: "web-{0..9}",
+		Network: &NetworkForm{Cards: []string{"1"}, Bond: "802.3ad", VLAN: 7, Static: true, Prefix: 24, Gateway: "10.0.0.1"}}}
+	do(PutPreset{Preset{Name: "old"}})
+	do(PutPreset{Preset{Name: "web", Default: true, Settings: b.Settings}})
+	do(DeletePreset{Name: "old"})
+	for _, n := range []string{"0", "1", "2", "3"} {
+		p := BatchPlan{MachineID: "m" + n, Hostname: "web-" + n, TaskID: "t" + n, PhoneToken: "token-" + n}
+		if task, _, err := r.s.Draft(b, p, r.at); err == nil {
+			p.PlanHash = task.PlanHash
+		}
+		b.Plans = append(b.Plans, p)
+	}
+	do(b)
+	second := DecideBatch{ID: "b", Action: BatchApprove, Plans: b.Plans[:2], Confirm: 2}
+	do(second) // refused
+	actor = "bob"
+	do(second)
+	for _, task := range []string{"t0", "t1"} {
+		do(r.start(task))
+		do(r.advance(task, wire.StageConfiguring, 95))
+		do(r.finish(task, nil))
+	}
+	do(ReportUp{PhoneToken: "token-0"})
+	r.at = r.at.Add(firstBootWait)
+	do(DecideBatch{ID: "b", Action: batchGiveUp})
+	do(DecideBatch{ID: "b", Action: BatchCancel})
+	r.wantSummary("2 of 4 machines in 7 s, slowest web-0; 1 written but not heard from, 1 cancelled, 1 left out")
+	do(NotePresence{[]Presence{{MachineID: "m0", TaskID: "t0", UnseenSince: r.at}}})
+
+	do(seen("m4", uuid1, "SER4", mac1))
+	do(seen("m5", uuid1, "SER5", mac2)) // raises a question
+	do(SettleQuestion{MachineID: "m4", NewID: "m5"})
+	do(NoteDelivery{Name: "chat", Delivered: 40, Problem: "it answered 503"})
+	do(DeleteWebhook{Name: "old"})
 	if err := errors.Join(os.WriteFile(name+".jsonl", out.Bytes(), 0o644), os.WriteFile(name+".snapshot", snapshotOf(t, r.s), 0o644)); err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +113,7 @@ Keep the old behaviour for the existing levels and put the new one behind a new 
 Never rewrite the test data of a level that has been released.`
 
 // freeText matches the parts of a snapshot that may be reworded (see audit_wording.go).
-var freeText = regexp.MustCompile(`^done\.deeds\.e\.(message|changed)$|^task\.logs\.text$|plan\.(notes|warnings)$`)
+var freeText = regexp.MustCompile(`^batch\.items\.reason$|^done\.deeds\.e\.(message|changed)$|^task\.logs\.text$|plan\.(notes|warnings)$`)
 
 // meaning returns the lines of a snapshot with their free text blanked.
 func meaning(t testing.TB, snapshot []byte) (lines []map[string]any) {

@@ -20,19 +20,6 @@ type Record struct {
 	Disk         string            `json:"disk,omitempty"` // as in DiskLayout; it overrides a preset's
 }
 
-// Records of machines.
-const (
-	MaxEdits        = 1000 // in one command
-	maxAuditedEdits = 50   // more changes in one command make a single audit record
-	maxLabels       = 32
-	maxLabelKey     = 63
-	maxRecordText   = 256 // bytes of any field but the note
-	maxNote         = 2000
-	maxDeclaredMACs = 64
-	maxNameServers  = 8
-	maxRejected     = 16 // dismissed rivals that a machine remembers
-)
-
 // IP is the address without its prefix length.
 func (r Record) IP() string {
 	ip, _, _ := strings.Cut(r.Address, "/")

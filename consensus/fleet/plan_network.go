@@ -13,10 +13,6 @@ import (
 
 // The YAML written here is part of a plan's hash, so changing a byte of it needs a new Level.
 
-const maxFormList = 8 // cards or DNS servers in a network form
-
-var bondModes = []string{"active-backup", "802.3ad", "balance-rr", "balance-xor", "balance-tlb", "balance-alb", "broadcast"}
-
 // NetworkForm describes a network setup without naming one machine's cards or address.
 type NetworkForm struct {
 	Cards  []string `json:"cards,omitempty"`  // "boot", a place counted from "1", or a MAC

@@ -6,11 +6,6 @@ import (
 	"strings"
 )
 
-const (
-	maxPresets = 100
-	maxSetting = 256 // bytes of a disk rule or a name pattern
-)
-
 // Preset is a named set of install settings.
 type Preset struct {
 	Name    string `json:"name" required:"false"`

@@ -2,12 +2,6 @@ package fleet
 
 import "fmt"
 
-// Open tasks are in every node's memory, uncompressed.
-const (
-	maxOpenTasks = maxMachines
-	maxOpenBytes = 64_000_000 // of their keys, user data, network configuration and tags
-)
-
 // taskLoad is what open tasks take up.
 type taskLoad struct{ tasks, bytes int }
 
