@@ -25,6 +25,12 @@ var newer = []string{
 	"fleet.Cluster.FirmwareCert", "fleet.Cluster.FirmwareSealed", "fleet.ProfileFile.SignedBy",
 	"wire.Inventory.Version", "wire.Inventory.BootKeys", "wire.Disk.Path", "wire.DiskID.Path", "wire.Contents.Local",
 	"wire.Plan.Notes", "wire.Layout.Grow", "wire.Layout.NoSeed",
+	"fleet.State.presets", "fleet.State.batches", "fleet.State.webhooks", "fleet.State.changes",
+	"fleet.Task.BatchID", "fleet.Task.BatchPlace", "fleet.Spec.Network", "fleet.AuditRecord.Batch", "fleet.Installed.UnseenSince",
+	"fleet.Machine.Record", "fleet.Machine.Card", "fleet.Machine.BMC", "fleet.Machine.BMCUser",
+	"fleet.Machine.RivalCard", "fleet.Machine.Shared", "fleet.Machine.Rejected",
+	"fleet.Record.Labels", "fleet.Record.Note", "fleet.Record.OutOfService", "fleet.Record.Disk",
+	"fleet.Record.Address", "fleet.Record.Gateway", "fleet.Record.DNS",
 }
 
 // exempt lists the other fields that need no value.

@@ -75,7 +75,9 @@ func TestAuditIsFilteredAndPaged(t *testing.T) {
 	}
 	itsOwn := func(r fleet.AuditRecord) bool { return r.Machine == m.ID }
 	check("", func(fleet.AuditRecord) bool { return true })
-	check("q=WAS+installed+"+done.Task+"+"+done.Disks[0], func(r fleet.AuditRecord) bool { return r.Task == done.Task && strings.Contains(r.What, "was installed") })
+	check("q=WAS+installed+"+done.Task+"+"+done.Disks[0], func(r fleet.AuditRecord) bool {
+		return r.Task == done.Task && strings.Contains(r.What, "was installed")
+	})
 	for _, key := range []string{m.ID, m.Name, m.IDs.MACs[0]} {
 		check("machine="+key, itsOwn)
 	}

@@ -102,6 +102,7 @@ func TestFixtures(t *testing.T) {
 // TestGalleryShowsEveryPhase keeps the gallery honest: each row is as its name says.
 func TestGalleryShowsEveryPhase(t *testing.T) {
 	_, s := newGallery(t)
+	answer(t, s, "PUT", "/api/v1/machines/expected", `{"serial":"NEW-1"}`, 200)
 	snap := snapshotOf(t, s)
 	for _, want := range []struct {
 		name    string
@@ -109,6 +110,7 @@ func TestGalleryShowsEveryPhase(t *testing.T) {
 		text    string
 		actions string // of the task, or of a machine without one
 	}{
+		{"expected", api.PhaseExpected, "", "install forget protect"},
 		{"lab-01", api.PhaseDiscovered, "ready to install", "install boot forget protect"},
 		{"waiting", api.PhaseWaiting, "waits for you to approve", "approve reject cancel delete"},
 		{"too-small", api.PhaseWaiting, "no disk can take image debian-12", "reject cancel delete"},
@@ -119,8 +121,8 @@ func TestGalleryShowsEveryPhase(t *testing.T) {
 		{"downloading", api.PhaseInstalling, "downloading 43 %", "cancel"},
 		{"verifying", api.PhaseInstalling, "verifying 71 %", "cancel"},
 		{"configuring", api.PhaseInstalling, "configuring 97 %", "cancel"},
-		{"written", api.PhaseInstalled, "installed, waiting for first boot", "delete"},
-		{"web-1", api.PhaseInstalled, "came up 12:", "delete"},
+		{"written", api.PhaseInstalled, "written, waiting for first boot", "delete"},
+		{"web-1", api.PhaseInstalled, "came up as web-1", "delete"},
 		{"failed", api.PhaseFailed, "chunk 17 read back differs", "retry delete"},
 		{"interrupted", api.PhaseFailed, "interrupted while the disk was being written", "retry delete"},
 		{"rejected", api.PhaseDiscovered, "rejected by operator", "retry delete"},

@@ -70,7 +70,20 @@ func TestEveryRouteTakesItsMethodsAlone(t *testing.T) {
 		"/api/v1/machines/m-99/address":      "PUT DELETE",
 		"/api/v1/machines/m-99/release":      "POST",
 		"/api/v1/machines":                   "GET HEAD",
-		"/api/v1/machines/m-99":              "GET HEAD DELETE",
+		"/api/v1/machines/m-99":              "GET HEAD PUT DELETE",
+		"/api/v1/machines/actions":           "POST GET HEAD PUT DELETE", // a machine may have this name
+		"/api/v1/machines/import":            "POST GET HEAD PUT DELETE",
+		"/api/v1/machines/export":            "GET HEAD PUT DELETE",
+		"/api/v1/batches":                    "GET HEAD POST",
+		"/api/v1/batches/plan":               "POST GET HEAD",
+		"/api/v1/batches/none":               "GET HEAD",
+		"/api/v1/batches/none/review":        "GET HEAD",
+		"/api/v1/batches/none/approve":       "POST",
+		"/api/v1/batches/none/cancel":        "POST",
+		"/api/v1/presets":                    "GET HEAD",
+		"/api/v1/presets/none":               "GET HEAD PUT DELETE",
+		"/api/v1/webhooks":                   "GET HEAD",
+		"/api/v1/webhooks/none":              "PUT DELETE",
 		"/api/v1/machines/m-99/settle":       "POST",
 		"/api/v1/leases":                     "GET HEAD",
 		"/api/v1/leases/none/release":        "POST",
@@ -123,7 +136,7 @@ func TestEveryRouteTakesItsMethodsAlone(t *testing.T) {
 	if err := json.Unmarshal(s.OpenAPI(), &doc); err != nil {
 		t.Fatal(err)
 	}
-	names := strings.NewReplacer("tasks/{id}", "tasks/t-99", "machines/{id}", "machines/m-99", "nodes/{id}", "nodes/n-99", "users/{id}", "users/u-99", "tokens/{id}", "tokens/none", "sessions/{id}", "sessions/none", "{address}", "none", "{name}", "none", "{mac}", "none")
+	names := strings.NewReplacer("tasks/{id}", "tasks/t-99", "machines/{id}", "machines/m-99", "nodes/{id}", "nodes/n-99", "users/{id}", "users/u-99", "{id}", "none", "{address}", "none", "{name}", "none", "{mac}", "none")
 	for path, methods := range doc.Paths {
 		for method := range methods {
 			if !strings.Contains(routes[names.Replace(path)], strings.ToUpper(method)) && path != "/api/v1/events" {
@@ -270,7 +283,7 @@ func TestCreateAndApproveInOneClick(t *testing.T) {
 	if v["status"] != "approved" || v["plan_hash"] != hash || v["approval"].(map[string]any)["by"] != "anna" {
 		t.Errorf("the task is %v", v)
 	}
-	if v["user_data"] != nil || v["machine_name"] != "db-1" {
+	if v["user_data"] != nil || v["machine_name"] != "lab-01" { // until it is installed
 		t.Errorf("the task is %v", v)
 	}
 	var token string

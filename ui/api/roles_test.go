@@ -1,0 +1,32 @@
+package api_test
+
+import (
+	"testing"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+func TestAViewerOnlyReadsRecordsPresetsAndBatches(t *testing.T) {
+	t.Parallel()
+	_, s := newGallery(t)
+	viewer := batchRack{T: t, server: s}.as("vera", fleet.Viewer)
+	for route, status := range map[string]int{
+		"GET /machines/export":    200,
+		"PUT /machines/m-01":      403,
+		"POST /machines/actions":  403,
+		"POST /machines/import":   403,
+		"GET /presets":            200,
+		"GET /presets/x":          404,
+		"PUT /presets/x":          403,
+		"DELETE /presets/x":       403,
+		"GET /batches":            200,
+		"GET /batches/x":          404,
+		"POST /batches":           403,
+		"POST /batches/plan":      403,
+		"GET /batches/x/review":   403,
+		"POST /batches/x/approve": 403,
+		"POST /batches/x/cancel":  403,
+	} {
+		viewer.ask(route, "{}", status)
+	}
+}
