@@ -41,7 +41,7 @@ func (p BatchPlan) GoString() string { return p.String() }
 func (s *State) CheckJoin(m *Machine, at time.Time) error {
 	switch t := s.OpenTask(m); {
 	case m.Question != "":
-		return refuse(Conflict, "machine %s has an id conflict; resolve it first: %s", m.Name, m.Question)
+		return m.CheckIdentity()
 	case t == nil:
 	case t.underWay() || t.MachineID != m.ID:
 		return errBusy(m.Name, t)
@@ -49,6 +49,15 @@ func (s *State) CheckJoin(m *Machine, at time.Time) error {
 		return refuse(Conflict, "machine %s is waiting in batch %s; cancel its task, or approve it there: lpmos batch approve %[2]s", m.Name, t.BatchID)
 	}
 	return s.CheckFree(m, at)
+}
+
+// CheckIdentity keeps a machine with an id conflict out of a batch's approval: the agent that waits may
+// be on the wrong hardware, and one row among many is easily missed.
+func (m *Machine) CheckIdentity() error {
+	if m.Question == "" {
+		return nil
+	}
+	return refuse(Conflict, "machine %s has an id conflict; resolve it first: %s", m.Name, m.Question)
 }
 
 // Draft returns the task that a machine would have in the batch, and changes nothing. A task that is

@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -128,7 +129,7 @@ func (s *State) checkEntry(e *batchEntry) error {
 	case !e.HasData && !t.Plan.Erase.Contents.Blank():
 		return refuse(Precondition, "disk %s of machine %s holds data, and erasing it was not confirmed (has_data)", t.Plan.Erase, m.Name)
 	}
-	return erasable(m, "approved for")
+	return cmp.Or(m.CheckIdentity(), erasable(m, "approved for"))
 }
 
 // PlanChanged is the reason why a machine falls out whose plan is not the reviewed one.

@@ -207,3 +207,16 @@ func TestBatchesAndPresetsPrintNoSecrets(t *testing.T) {
 		}
 	}
 }
+
+func TestAMachineWithAnIDConflictFallsOutOfALaterApproval(t *testing.T) {
+	t.Parallel()
+	r := rackRig(t, 2)
+	b := r.reviewed("b", 2)
+	r.must(CreateBatch{ID: "b", Settings: b.Settings, Plans: []BatchPlan{
+		{MachineID: "m0", TaskID: "t0", Hostname: "web-0"}, {MachineID: "m1", TaskID: "t1", Hostname: "web-1"}}})
+	if _, err := r.do(seen("other", uuid2, "OTHER", r.machine("m0").AgentMAC)); err == nil {
+		t.Fatal("no question was raised")
+	}
+	r.must(DecideBatch{ID: "b", Action: BatchApprove, Plans: b.Plans, Confirm: 2})
+	r.wantSummary("2 machines: 1 waiting for approval, 1 installing")
+}

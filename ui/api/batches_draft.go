@@ -130,11 +130,9 @@ func (s *Server) draftWaiting(id string) (*batchDraft, error) {
 		if step := b.Step(i); m == nil || step != fleet.StepReview && step != fleet.StepSecond {
 			continue
 		}
-		row := &draftRow{machine: m, task: d.state.Replanned(d.state.Task(item.TaskID)), err: d.state.CheckFree(m, s.cfg.Now())}
-		for _, doubt := range []string{row.task.Review, m.Question} {
-			if doubt != "" {
-				row.warnings = append(row.warnings, doubt)
-			}
+		row := &draftRow{machine: m, task: d.state.Replanned(d.state.Task(item.TaskID)), err: cmp.Or(m.CheckIdentity(), d.state.CheckFree(m, s.cfg.Now()))}
+		if row.task.Review != "" {
+			row.warnings = []string{row.task.Review}
 		}
 		d.rows = append(d.rows, row)
 	}
