@@ -4,6 +4,7 @@
 
 import { api } from './api.js';
 import { AuditList } from './audit_list.js';
+import { labelFilter } from './columns.js';
 import { disks } from './disks.js';
 import { h, keep, state } from './html.js';
 import { addressText, hardwareCard, memoryCard, networkCard } from './machine_hardware.js';
@@ -136,10 +137,7 @@ export class Page {
 
   /** What people have said about the machine. Each label leads to the machines that share it. */
   record(m) {
-    const labels = Object.entries(m.labels ?? {}).map(([key, value]) => {
-      const filter = `${key}=${/^[\w.-]+$/.test(value) ? value : JSON.stringify(value)}`;
-      return h('a', { href: `#/?q=${encodeURIComponent(filter)}` }, `${key}=${value}`);
-    });
+    const labels = Object.entries(m.labels ?? {}).map(([key, value]) => h('a', { href: `#/?q=${encodeURIComponent(labelFilter(key, value))}` }, `${key}=${value}`));
     return [h('h2', null, 'Details'), facts([
       ['Labels', labels.length ? h('span.label-links', null, labels) : h('span.soft', null, 'none')], ['Note', m.note && h('span.typed', null, m.note)],
       ['Address', m.ids.macs.map((mac) => addressText(m, this.task, mac)).filter(Boolean).join('; ')],
