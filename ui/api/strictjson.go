@@ -12,7 +12,7 @@ import (
 // The limits of a JSON document from outside. The size is limited where it is read.
 const (
 	maxDepth  = 25
-	maxTokens = 10_000
+	maxTokens = 25_000 // enough to name every machine
 )
 
 // decodeJSON is json.Unmarshal for documents from outside.
