@@ -20,6 +20,7 @@ const filterHelp = `A filter is a list of terms, all of which have to match:
   role=worker       a label or field has this value; r1,r2 means either, and * matches anything
   disk:S4EV         a field contains this text
   is:protected      also is:stalled, is:unseen, is:out-of-service and needs:you
+  power=off         also power=on and power=unknown
   web               this text appears anywhere
   -rack=r7          the term does not match`
 

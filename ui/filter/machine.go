@@ -9,6 +9,7 @@ type Machine struct {
 	Vendor, Product, Firmware string
 	Disks                     []string // serials and models
 	Image, Task, Batch        string
+	Power                     string // on, off or unknown
 	Labels                    map[string]string
 	Note, OutOfService        string
 
@@ -41,6 +42,7 @@ var fields = []field{
 	{name: "image", bare: 1, values: func(m *Machine) []string { return []string{m.Image} }},
 	{name: "vendor", bare: 1, values: func(m *Machine) []string { return []string{m.Vendor, m.Product} }},
 	{name: "firmware", bare: opaque, whole: true, choices: []string{"bios", "uefi"}, values: func(m *Machine) []string { return []string{m.Firmware} }},
+	{name: "power", whole: true, choices: []string{"on", "off", "unknown"}, values: func(m *Machine) []string { return []string{m.Power} }},
 	{name: "note", bare: 1, values: func(m *Machine) []string { return []string{m.Note, m.OutOfService} }},
 	{name: "code", bare: opaque, values: func(m *Machine) []string { return []string{m.PairingCode} }},
 	{name: "uuid", bare: opaque, values: func(m *Machine) []string { return []string{m.UUID} }},

@@ -27,6 +27,7 @@ const fields = {
   image: { bare: 1, values: (m, t) => [['waiting', 'erasing', 'installing'].includes(m.phase) && t.image || m.installed?.image || t.image] },
   vendor: { bare: 1, values: (m) => [m.summary?.vendor, m.summary?.product] },
   firmware: { bare: opaque, whole: true, choices: ['bios', 'uefi'], values: (m) => [m.summary?.firmware] },
+  power: { whole: true, choices: ['on', 'off', 'unknown'], values: (m) => [m.power?.state || 'unknown'] },
   note: { bare: 1, values: (m) => [m.note, m.out_of_service] },
   code: { bare: opaque, values: (m) => [m.pairing_code] },
   uuid: { bare: opaque, values: (m) => [m.ids?.uuid] },

@@ -54,9 +54,10 @@ export class App {
     return this.cutOff ? text.noMajority : '';
   };
 
-  /** Every action opens a dialog that says what will happen. @param {string} action @param {import('./row.js').Row|null} row */
+  /** Every change opens a dialog that says what will happen. @param {string} action @param {import('./row.js').Row|null} row */
   act = (action, row) => {
-    if (!this.why()) this.dialog(dialogOf[action] ?? 'dialogs', (m) => m.open(this, action, row));
+    if (action === 'console') this.go(`#/console/${row?.machine.id}`);
+    else if (!this.why()) this.dialog(dialogOf[action] ?? 'dialogs', (m) => m.open(this, action, row));
   };
 
   /** Loads a module and lets it open its dialog, unless one is open. @param {string} name @param {(module: any) => void} open */

@@ -6,6 +6,7 @@ import { $ } from './columns.js';
 const places = new Map([
   ['m', ['machine', 'fleet', 'Machine']],
   ['t', ['machine', 'fleet', 'Task']],
+  ['console', ['console', 'fleet', 'Console']],
   ['b', ['batch', 'fleet', 'Batch']],
   ['images', ['images', 'images', 'Images']],
   ['presets', ['presets', 'presets', 'Presets']],

@@ -80,7 +80,8 @@ export class Row {
   /** The obvious next action. Installing over a system is never that, whatever the phase. */
   get button() {
     const action = primary.find((a) => this.actions.includes(a)) ?? '';
-    return this.phase === 'installed' || (action === 'install' && this.machine?.installed) ? '' : action;
+    if (action && this.phase !== 'installed' && !(action === 'install' && this.machine?.installed)) return action;
+    return this.stall && this.actions.includes('console') ? 'console' : '';
   }
 
   /** The state in a word. */

@@ -23,7 +23,7 @@ export const text = {
     install: 'Install…', approve: 'Review…', reject: 'Reject', retry: 'Retry', cancel: 'Cancel task',
     delete: 'Delete task', forget: 'Forget machine', resolve: 'Resolve…',
     boot: 'Boot once…', cancel_boot: 'Cancel one-time boot…',
-    protect: 'Protect', unprotect: 'Unprotect…', release: 'Release…', edit: 'Edit…',
+    protect: 'Protect', unprotect: 'Unprotect…', release: 'Release…', edit: 'Edit…', console: 'Console',
   },
   link: {
     live: 'live', catching: 'catching up', reconnecting: 'reconnecting', offline: 'offline', connecting: 'connecting',
@@ -114,7 +114,7 @@ export const text = {
     ['r', 'retry'], ['n', 'new install'], ['p', 'pause or resume updates'], ['g then m  i  p  n  c  a  u', 'go to machines, images, presets, network, cluster, audit, users'],
     ['?', 'this help'], ['Esc', 'back'],
   ],
-  filterHelp: 'Words match names, labels, serials, MACs, addresses and images. role=worker, rack=r7,r8, name=web-*, state:waiting, disk:S4EV and is:stalled narrow it; a leading minus excludes.',
+  filterHelp: 'Words match names, labels, serials, MACs, addresses and images. role=worker, rack=r7,r8, name=web-*, state:waiting, power=off, disk:S4EV and is:stalled narrow it; a leading minus excludes.',
   live: {
     lostLink: 'The connection to the node is lost.',
     gotLink: 'Connected again.',
