@@ -18,6 +18,7 @@ type NextBoot struct {
 	From    string    `json:"from,omitempty"`
 	At      time.Time `json:"at"`
 	Expires time.Time `json:"expires"`
+	Restart bool      `json:"restart,omitempty"` // as in Task
 
 	// If it erases: the approved plan, as for an install.
 	Disk      string     `json:"disk,omitempty"` // that was asked for
@@ -43,6 +44,7 @@ type (
 		Disk      string    `json:",omitempty"` // serial or WWN
 		Approve   *Decision `json:",omitempty"`
 		By        string
+		Restart   bool `json:",omitempty"`
 	}
 
 	// CancelBoot cancels the request, and LapseBoot removes the one with that ID if it has expired. The
@@ -85,6 +87,9 @@ func (n *NextBoot) Ready(at time.Time) bool {
 	fresh := at.IsZero() || at.Sub(n.CheckedAt) < diskCheckLife && !at.Before(n.CheckedAt.Add(-maxClockSkew))
 	return !n.Erases || n.Approval != nil && !n.CheckedAt.IsZero() && fresh
 }
+
+// WantsBoot reports whether the request has all the approvals that it needs.
+func (n *NextBoot) WantsBoot() bool { return !n.Erases || n.Approval != nil }
 
 // Agent reports whether the request is for a new hardware report.
 func (n *NextBoot) Agent() bool { return n.Profile == agentProfile }
@@ -151,6 +156,7 @@ func (b AskBoot) apply(s *State, c Command) (any, error) {
 		copied := *asked
 		n = &copied
 	}
+	n.Restart = n.Restart || b.Restart && s.level >= 3
 	m.NextBoot, m.NotBooted = n, nil
 	if p.Erases {
 		if err := s.approveBoot(&m, n, p, b, c); err != nil {

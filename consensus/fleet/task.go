@@ -19,6 +19,12 @@ type Task struct {
 	Spec       Spec        `json:"spec"`
 	Status     wire.Status `json:"status"`
 
+	// Restart says that a person lets LPMOS restart the machine for this task.
+	Restart bool `json:"restart,omitempty"`
+	// InAdvance is set while the plan rests on a report from an earlier boot. Nothing is erased until
+	// the agent has reported again.
+	InAdvance bool `json:"in_advance,omitempty"`
+
 	// Plan is what would be destroyed and written, from the latest report.
 	// Problem says why there is none.
 	Plan     *wire.Plan `json:"plan,omitempty"`
@@ -96,6 +102,8 @@ type Approval struct {
 	ExpiresAt time.Time `json:"expires_at,omitzero"`
 	// First is who approved the same plan before, where it takes two people.
 	First string `json:"first,omitempty"`
+	// Shown is the hash of the plan that was approved in advance, once PlanHash is that of the new report.
+	Shown string `json:"shown_plan_hash,omitempty"`
 }
 
 // CameUp is the installed system's report that it is running.
@@ -124,6 +132,12 @@ func (t *Task) Open() bool {
 // Undecided reports whether the task waits for a person's decision.
 func (t *Task) Undecided() bool {
 	return t.Status == wire.StatusPendingApproval || t.Status == wire.StatusNeedsReview
+}
+
+// WantsBoot reports whether the task waits for its machine and not for a person, so that a machine
+// that is not running the agent should netboot now.
+func (t *Task) WantsBoot() bool {
+	return t.Status == wire.StatusPending || t.Status == wire.StatusReady || t.Status == wire.StatusApproved
 }
 
 // underWay reports whether the task is approved and has yet to finish.
