@@ -26,6 +26,7 @@ async function load(address) {
       })();
     });
   });
+  await page.waitForTimeout(2000); // Chromium is still opening its own window, on the same cores
   await page.goto(address);
   const times = await page.evaluate(() => window.loaded);
   return { page, cdp, metric, times: { ...times, busy: await metric('TaskDuration') * 1000 } };

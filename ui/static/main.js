@@ -34,7 +34,10 @@ export class App {
     /** @type {List} */ this.list = new List(this);
     /** @type {Router} */ this.router = new Router(this);
     setInterval(this.#tick, 1000);
-    this.store.addEventListener('frame', this.dirty);
+    this.store.addEventListener('frame', (/** @type {any} */ e) => {
+      // Painting every part of a large snapshot would delay the rest. After the first, the tick is enough.
+      if (e.detail.type !== 'snapshot_part' || !this.list.lines.rows.length) this.dirty();
+    });
     this.socket.addEventListener('link', this.#tick);
   }
 
