@@ -91,6 +91,7 @@ type (
 		Spec       Spec
 		PhoneToken string
 		Approve    *Decision `json:",omitempty"`
+		Restart    bool      `json:",omitempty"` // as in Task
 	}
 
 	// Decision says who approved which plan. With CheckSerial, ConfirmSerial is what the person typed to
@@ -112,6 +113,7 @@ type (
 		By            string
 		ConfirmSerial string `json:",omitempty"` // as in Decision
 		CheckSerial   bool   `json:",omitempty"`
+		Restart       bool   `json:",omitempty"` // as in Task
 	}
 
 	// StartInstall is the compare-and-set approved → installing. The result is a *Task.
@@ -153,6 +155,7 @@ type (
 		TaskID     string
 		By         string
 		PhoneToken string
+		Restart    bool `json:",omitempty"` // as in Task
 	}
 
 	// DeleteTask deletes a task that is not installing.

@@ -29,6 +29,9 @@ type Task struct {
 	Phase     Phase       `json:"phase"`
 	PhaseText string      `json:"phase_text" doc:"The phase in a short sentence"`
 	Actions   []string    `json:"actions" doc:"Actions available now"`
+	Restart   bool        `json:"restart,omitempty" doc:"Its machine may be restarted for it"`
+	InAdvance bool        `json:"in_advance,omitempty" doc:"The plan rests on a report from an earlier boot"`
+	Start     *Start      `json:"start,omitempty" doc:"Only when getting a single open task"`
 
 	Plan      *wire.Plan      `json:"plan" doc:"What would be erased and written"`
 	PlanHash  string          `json:"plan_hash"`
@@ -161,7 +164,7 @@ func (l Presenter) Task(t *fleet.Task, m *fleet.Machine) Task {
 		ID: t.ID, Generation: t.Generation, RegionID: t.RegionID, TargetMAC: t.TargetMAC, MachineID: t.MachineID,
 		OSType: t.Spec.OSType, OSVersion: t.Spec.OSVersion, Image: t.Spec.ImageName(),
 		DiskLayout: t.Spec.DiskLayout, NetworkConfig: t.Spec.NetworkConfig, Tags: t.Spec.Tags,
-		BatchID: t.BatchID, Status: t.Status, Actions: t.Actions(),
+		BatchID: t.BatchID, Status: t.Status, Actions: t.Actions(), Restart: t.Restart, InAdvance: t.InAdvance,
 		Plan: withoutUserData(t.Plan), PlanHash: t.PlanHash, Problem: t.Problem,
 		Confirm: fleet.Confirm(t.Plan), Review: t.Review, Held: t.Held, FirstWord: t.FirstWord,
 		Approval: t.Approval, Progress: l.Progress(t), Logs: t.Logs, Error: t.Error, CameUp: t.CameUp,
