@@ -1,0 +1,61 @@
+package bmc
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+// Address is where a person says that a BMC is.
+type Address struct {
+	Protocol string // "" if none was named
+	Host     string // an IP address without brackets, or a name for the caller to resolve
+	Port     int    // 0 if none was named
+}
+
+// The last label has a letter, so that a mistyped IP address is not taken for a name.
+var hostName = regexp.MustCompile(`^([a-z0-9][a-z0-9_-]{0,62}\.)*([0-9][0-9_-]*)?[a-z][a-z0-9_-]*\.?$`)
+
+// ParseAddress reads HOST or HOST:PORT, alone or after ipmi://, redfish:// or https://.
+// A path, as copied from a browser, is ignored.
+func ParseAddress(text string) (Address, error) {
+	if strings.Contains(text, "@") { // not quoted, because it may hold a password
+		return Address{}, errors.New("a BMC address cannot hold a user or password; set them separately")
+	}
+	invalid := fmt.Errorf("%q is not a BMC address; write it like 10.0.0.5, bmc-7.example.com, ipmi://10.0.0.5 or redfish://10.0.0.5:8443", text)
+
+	a := Address{Host: strings.ToLower(strings.TrimSpace(text))}
+	if scheme, rest, found := strings.Cut(a.Host, "://"); found {
+		switch scheme {
+		case IPMI:
+			a.Protocol = IPMI
+		case Redfish, "https":
+			a.Protocol = Redfish
+		default:
+			return Address{}, invalid
+		}
+		a.Host, _, _ = strings.Cut(rest, "/")
+	}
+
+	if host, port, err := net.SplitHostPort(a.Host); err == nil {
+		number, err := strconv.ParseUint(port, 10, 16)
+		if err != nil || number == 0 {
+			return Address{}, invalid
+		}
+		a.Host, a.Port = host, int(number)
+	} else if strings.HasPrefix(a.Host, "[") && strings.HasSuffix(a.Host, "]") {
+		a.Host = a.Host[1 : len(a.Host)-1]
+	}
+
+	// A zone names an interface of one node, and any node may lead.
+	if ip, err := netip.ParseAddr(a.Host); err == nil && ip.Zone() == "" {
+		a.Host = ip.Unmap().String()
+	} else if len(a.Host) > 253 || !hostName.MatchString(a.Host) {
+		return Address{}, invalid
+	}
+	return a, nil
+}

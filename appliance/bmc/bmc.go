@@ -1,0 +1,146 @@
+// Package bmc switches machines on and off and opens their consoles: by Redfish, IPMI 2.0 and Wake-on-LAN.
+//
+// It talks to the one address that it is given. Whether that address may be dialled, and whether the
+// machine may be switched, is the caller's decision.
+package bmc
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"time"
+)
+
+// The protocols of a Target.
+const (
+	Redfish = "redfish"
+	IPMI    = "ipmi"
+)
+
+// Target is a BMC and the account to use there.
+type Target struct {
+	Protocol string // Redfish, IPMI, or "" to try them in that order
+	Addr     netip.Addr
+	Port     int // 0 means 443 for Redfish and 623 for IPMI
+
+	User, Password string
+
+	// Pin is Status.Pin from an earlier contact. Without one, any certificate is accepted.
+	Pin string
+
+	// UUID and Serial choose the machine if the BMC manages several.
+	UUID, Serial string
+}
+
+// Status is what a BMC says about its machine. What it does not say is empty.
+type Status struct {
+	On           bool // also while the machine is on its way up or down
+	Protocol     string
+	Pin          string // SHA-256 of the certificate's public key, in hex; Redfish only
+	UUID, Serial string // compare the UUID with SameUUID
+}
+
+// Action is a change of power.
+type Action string
+
+// There is no action for a cycle: Off, NetbootOnce and On is the order that works with every vendor.
+const (
+	On      Action = "on"
+	SoftOff Action = "soft-off" // asks the operating system, which may not react
+	Off     Action = "off"
+)
+
+func (a Action) phrase() string {
+	if a == SoftOff {
+		return "shut the machine down"
+	}
+	return "switch the machine " + string(a)
+}
+
+// Driver is a session with one machine's BMC. It is safe for concurrent use and sends one request at a time.
+// Its errors are an *Error, or the context's.
+type Driver interface {
+	Status(ctx context.Context) (Status, error)
+	// Power returns when the BMC has accepted the action; Status shows when it is done.
+	// It does nothing to a machine that is already in that state.
+	Power(ctx context.Context, action Action) error
+	// NetbootOnce makes the next start a network boot, and reads the setting back.
+	// Call it while the machine is off.
+	NetbootOnce(ctx context.Context, uefi bool) error
+	// Identify switches the light that shows where the machine is.
+	Identify(ctx context.Context, on bool) error
+	// Close logs out. BMCs have few sessions, so it has to be called.
+	Close() error
+}
+
+// patience says how long a BMC is waited for.
+type patience struct {
+	contact time.Duration // for the first sign of life, per protocol
+	answer  time.Duration // for each answer of a BMC that is alive
+	pause   time.Duration // before a request is repeated
+}
+
+func usualPatience() patience {
+	return patience{contact: 8 * time.Second, answer: 45 * time.Second, pause: 2 * time.Second}
+}
+
+// Open logs in. The context bounds only the login.
+func Open(ctx context.Context, t Target) (Driver, error) {
+	return open(ctx, t, usualPatience())
+}
+
+func open(ctx context.Context, t Target, p patience) (Driver, error) {
+	if err := t.check(); err != nil {
+		return nil, err
+	}
+	var noRedfish error
+	if t.Protocol != IPMI {
+		d, err := openRedfish(ctx, t, p)
+		if err == nil {
+			return d, nil
+		}
+		// With a pin there is no falling back: whoever took over the address could avoid the check that way.
+		if t.Protocol == Redfish || t.Pin != "" || KindOf(err) != KindUnreachable {
+			return nil, err
+		}
+		noRedfish = err
+	}
+	d, err := openIPMI(ctx, t, p)
+	switch {
+	case err == nil:
+		return d, nil
+	case noRedfish != nil && !t.fitsIPMI(): // the account is not meant for IPMI
+		return nil, noRedfish
+	case noRedfish != nil && KindOf(err) == KindUnreachable:
+		return nil, &Error{Kind: KindUnreachable, Text: noRedfish.Error() + " or IPMI", Hint: hintUnreachable}
+	}
+	return nil, err
+}
+
+func (t Target) check() error {
+	switch {
+	case !t.Addr.IsValid() || t.Addr.IsUnspecified() || t.Addr.IsMulticast() || t.Port < 0 || t.Port > 65535:
+		return &Error{Kind: KindRefused, Text: "the BMC has no usable address", Hint: "Correct the BMC's address."}
+	case t.Protocol != "" && t.Protocol != Redfish && t.Protocol != IPMI:
+		return &Error{Kind: KindRefused, Text: fmt.Sprintf("%q is not a BMC protocol", t.Protocol), Hint: "Use redfish or ipmi."}
+	case t.User == "":
+		return &Error{Kind: KindPassword, Text: "no user is set for the BMC", Hint: "Set a user and password for this BMC or its network."}
+	}
+	return nil
+}
+
+func (t Target) addrPort(usualPort uint16) netip.AddrPort {
+	if t.Port == 0 {
+		return netip.AddrPortFrom(t.Addr.Unmap(), usualPort)
+	}
+	return netip.AddrPortFrom(t.Addr.Unmap(), uint16(t.Port))
+}
+
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(d):
+		return nil
+	}
+}

@@ -1,0 +1,155 @@
+// Package bmcsim is a BMC for virtual machines and tests. It speaks IPMI 2.0 and Redfish, and
+// can be given the faults of real BMCs.
+package bmcsim
+
+import (
+	"cmp"
+	"context"
+	"crypto/rsa"
+	"io"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	ipmi "github.com/bougou/go-ipmi/pkg/bmc"
+)
+
+// maxSessions is an iDRAC's limit.
+const maxSessions = 8
+
+// Host is the machine that a BMC controls. Its methods must not call the BMC.
+type Host interface {
+	IsOn() bool
+	// PowerOn is called only while the machine is off; PowerOff and PressButton only while it is on.
+	PowerOn(netboot bool) error
+	PowerOff() error
+	PressButton() error
+	// Serial connects to the serial port. While a console is open, it is called again whenever it
+	// fails or its stream ends.
+	Serial() (io.ReadWriteCloser, error)
+}
+
+// Config describes a BMC.
+type Config struct {
+	Host           Host
+	User, Password string
+	UUID, Serial   string
+	UEFI           bool          // such a machine ignores an override that asks for a BIOS boot
+	Delay          time.Duration // of the fault "slow"; 30 s if zero
+	Elsewhere      string        // HOST:PORT for the faults "redirects-away" and "links-away"
+}
+
+// BMC is one machine's controller. Both protocols show the same state.
+type BMC struct {
+	config   Config
+	faults   atomic.Pointer[[]string]
+	ipmi     *ipmi.BMC
+	oldKey   func() (*rsa.PrivateKey, error)
+	logins   atomic.Int64
+	requests atomic.Int64 // Redfish requests in progress
+
+	mu        sync.Mutex
+	override  override
+	light     bool
+	struck    map[string]bool
+	sessions  map[string]*session // of Redfish, by token
+	version   int                 // the ETag
+	ipmiPort  int
+	keepValid bool // the IPMI override does not expire
+}
+
+// override says how the machine starts next.
+type override struct {
+	network, uefi, persistent bool
+	expires                   time.Time // zero for never
+}
+
+// New returns a BMC without faults.
+func New(config Config) *BMC {
+	b := &BMC{
+		config:   config,
+		oldKey:   sync.OnceValues(newOldKey),
+		override: override{uefi: config.UEFI},
+		struck:   map[string]bool{},
+		sessions: map[string]*session{},
+	}
+	b.ipmi = newIPMI(config)
+	b.SetFaults()
+	return b
+}
+
+// State is what can be seen of a BMC from inside.
+type State struct {
+	Light    bool
+	Sessions int // open now
+	Logins   int // attempts so far
+}
+
+// State returns the current state.
+func (b *BMC) State() State {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return State{Light: b.light, Sessions: len(b.sessions) + b.ipmi.Sessions.Count(), Logins: int(b.logins.Load())}
+}
+
+func (b *BMC) password() string {
+	if b.has("wrong-password") {
+		return "not " + b.config.Password
+	}
+	return b.config.Password
+}
+
+func (b *BMC) delay(ctx context.Context) {
+	if b.has("slow") {
+		select {
+		case <-ctx.Done():
+		case <-time.After(cmp.Or(b.config.Delay, 30*time.Second)):
+		}
+	}
+}
+
+// The callers of the methods below hold b.mu.
+
+func (b *BMC) setOverride(o override) {
+	if !b.has("ignores-override") {
+		b.override = o
+	}
+}
+
+func (b *BMC) powerOn() error {
+	if b.config.Host.IsOn() {
+		return nil
+	}
+	o := b.override
+	expired := !o.expires.IsZero() && (time.Now().After(o.expires) || b.has("valid-bit-expires"))
+	b.override.network, b.override.expires = o.network && o.persistent && !expired, time.Time{}
+	return b.config.Host.PowerOn(o.network && !expired && (o.uefi || !b.config.UEFI) && !b.has("loses-override"))
+}
+
+func (b *BMC) powerOff() error {
+	if !b.config.Host.IsOn() {
+		return nil
+	}
+	return b.config.Host.PowerOff()
+}
+
+func (b *BMC) shutDown() error {
+	if !b.config.Host.IsOn() {
+		return nil
+	}
+	return b.config.Host.PressButton()
+}
+
+func (b *BMC) pushButton() error {
+	if b.config.Host.IsOn() {
+		return b.shutDown()
+	}
+	return b.powerOn()
+}
+
+func (b *BMC) restart() error {
+	if err := b.powerOff(); err != nil {
+		return err
+	}
+	return b.powerOn()
+}

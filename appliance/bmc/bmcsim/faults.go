@@ -1,0 +1,97 @@
+package bmcsim
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Fault is a way in which a BMC can be made to misbehave.
+type Fault struct {
+	Name, Effect string
+}
+
+// Faults lists what SetFaults accepts.
+func Faults() []Fault {
+	return []Fault{
+		{"wrong-password", "has another password than the configured one"},
+		{"silent", "does not answer"},
+		{"slow", "takes 30 s for each Redfish request and each IPMI chassis command"},
+		{"ignores-override", "accepts a boot override and does not keep it"},
+		{"loses-override", "shows the boot override, and boots as usual"},
+		{"sessions-full", "has no free session"},
+		{"one-session", "allows one session at a time"},
+		{"sessions-expire", "ends a session after three requests"},
+		{"firmware-job", "is updating firmware"},
+		{"plain-light", "has an identify light that cannot blink (Redfish) or stay on (IPMI)"},
+
+		{"new-certificate", "Redfish: has another key"},
+		{"old-tls", "Redfish: has only TLS 1.0 with RSA key exchange, and so another key"},
+		{"negative-serial", "Redfish: has a certificate with a negative serial number"},
+		{"no-redfish", "Redfish: is missing from the web server"},
+		{"basic-only", "Redfish: has no sessions"},
+		{"one-request", "Redfish: fails requests that overlap"},
+		{"flaky", "Redfish: fails every second read"},
+		{"trailing-slash", "Redfish: redirects paths that do not end in a slash"},
+		{"redirects-away", "Redfish: redirects the login to another address"},
+		{"links-away", "Redfish: names another address in its links"},
+		{"huge-answer", "Redfish: describes the system in 2 MiB"},
+		{"several-systems", "Redfish: lists another machine first"},
+		{"button-only", "Redfish: offers only PushPowerButton and ForceOff, in an ActionInfo"},
+		{"on-conflict", "Redfish: refuses every other power-on with 409"},
+		{"chassis-light", "Redfish: has the light on the chassis, as LocationIndicatorActive"},
+		{"needs-mode", "Redfish: falls back to Legacy unless the override names a mode"},
+		{"no-mode", "Redfish: has no boot mode, and refuses an override that names one"},
+		{"read-only-mode", "Redfish: shows a boot mode, and refuses an override that names one"},
+		{"refused-but-set", "Redfish: refuses an override and sets it"},
+		{"uefi-target", "Redfish: shows UefiTarget for Pxe"},
+		{"in-post", "Redfish: refuses an override while the machine is on"},
+		{"boot-at-sd", "Redfish: takes an override only at /SD"},
+		{"boot-at-settings", "Redfish: takes an override only at @Redfish.Settings"},
+		{"needs-etag", "Redfish: demands If-Match on changes, and refuses it on actions"},
+		{"etag-race", "Redfish: changes the ETag just before every other change"},
+		{"broken-etag", "Redfish: does not recognise its own ETags"},
+
+		{"suite-3-only", "IPMI: has only cipher suite 3"},
+		{"suite-17-only", "IPMI: has only cipher suite 17"},
+		{"operator", "IPMI: gives the account the Operator role"},
+		{"needs-admin", "IPMI: allows boot options and the console only to administrators"},
+		{"doubles-packets", "IPMI: sends every packet twice"},
+		{"damaged-packets", "IPMI: sends a truncated copy before each encrypted packet"},
+		{"valid-bit-expires", "IPMI: acts as if 60 s passed between override and power-on"},
+		{"no-parameter-3", "IPMI: does not know the boot option that stops those 60 s"},
+	}
+}
+
+// SetFaults replaces the BMC's faults. Without names, it repairs the BMC.
+func (b *BMC) SetFaults(names ...string) error {
+	var known []string
+	for _, fault := range Faults() {
+		known = append(known, fault.Name)
+	}
+	for _, name := range names {
+		if !slices.Contains(known, name) {
+			return fmt.Errorf("%q is not a fault of a BMC; choose from %s", name, strings.Join(known, ", "))
+		}
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.faults.Store(new(slices.Clone(names)))
+	b.configureIPMI()
+	return nil
+}
+
+func (b *BMC) has(fault string) bool {
+	return slices.Contains(*b.faults.Load(), fault)
+}
+
+// everyOther is true at the first, third, fifth … occasion of a fault. The caller holds b.mu.
+func (b *BMC) everyOther(fault string) bool {
+	b.struck[fault] = b.has(fault) && !b.struck[fault]
+	return b.struck[fault]
+}
+
+// sessionsFull reports whether a login has to be refused.
+func (b *BMC) sessionsFull(open int) bool {
+	return b.has("sessions-full") || b.has("one-session") && open > 0 || open >= maxSessions
+}

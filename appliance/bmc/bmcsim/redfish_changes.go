@@ -1,0 +1,105 @@
+package bmcsim
+
+import (
+	"net/http"
+	"slices"
+)
+
+type bootRequest struct {
+	Enabled string `json:"BootSourceOverrideEnabled"`
+	Target  string `json:"BootSourceOverrideTarget"`
+	Mode    string `json:"BootSourceOverrideMode"`
+}
+
+func (b *BMC) patch(path, ifMatch string, body request) answer {
+	if b.everyOther("etag-race") || b.has("broken-etag") {
+		b.version++
+	}
+	switch {
+	case ifMatch == "" && b.has("needs-etag"):
+		return refuse(http.StatusPreconditionRequired, "PreconditionRequired", "The request needs an If-Match header.")
+	case ifMatch != "" && ifMatch != "*" && ifMatch != b.etag():
+		return refuse(http.StatusPreconditionFailed, "PreconditionFailed", "The ETag does not match.")
+	case body.Boot != nil:
+		return b.patchBoot(path, *body.Boot)
+	case body.IndicatorLED == "Blinking" && b.has("plain-light"):
+		return refuse(http.StatusBadRequest, "PropertyValueNotInList", "The value Blinking is not acceptable for IndicatorLED.")
+	case body.IndicatorLED != "" && path == systemPath && !b.has("chassis-light"):
+		b.light = body.IndicatorLED != "Off"
+	case body.LocationIndicatorActive != nil && path == chassisPath:
+		b.light = *body.LocationIndicatorActive
+	default:
+		return refuse(http.StatusBadRequest, "PropertyUnknown", "The request has no property that can be written here.")
+	}
+	b.version++
+	return done()
+}
+
+// bootPath is where the override can be written.
+func (b *BMC) bootPath() string {
+	switch {
+	case b.has("boot-at-sd"):
+		return systemPath + "/SD"
+	case b.has("boot-at-settings"):
+		return systemPath + "/Settings"
+	}
+	return systemPath
+}
+
+func (b *BMC) patchBoot(path string, boot bootRequest) answer {
+	readOnly := func(property string) answer {
+		return refuse(http.StatusBadRequest, "PropertyNotWritable", "The property "+property+" is read-only.")
+	}
+	switch {
+	case path != b.bootPath() && b.has("boot-at-sd"):
+		return refuse(http.StatusBadRequest, "OperationSupportedInFutureStateURI", "Boot properties have moved to the future state resource.")
+	case path != b.bootPath():
+		return readOnly("Boot")
+	case b.has("in-post") && b.config.Host.IsOn():
+		return refuse(http.StatusBadRequest, "UnableToModifyDuringSystemPOST", "The value cannot be changed during POST.")
+	case boot.Mode != "" && (b.has("no-mode") || b.has("read-only-mode")):
+		return readOnly("BootSourceOverrideMode")
+	case !slices.Contains([]string{"", "None", "Pxe"}, boot.Target):
+		return refuse(http.StatusBadRequest, "PropertyValueNotInList", "The boot target is not in the list of acceptable values.")
+	}
+
+	b.version++
+	b.setOverride(override{
+		network:    boot.Target == "Pxe" && (boot.Enabled == "Once" || boot.Enabled == "Continuous"),
+		persistent: boot.Enabled == "Continuous",
+		uefi:       boot.Mode == "UEFI" || boot.Mode == "" && b.override.uefi && !b.has("needs-mode"),
+	})
+	if b.has("refused-but-set") {
+		return readOnly("BootSourceOverrideMode")
+	}
+	return done()
+}
+
+func (b *BMC) resetTypes() []string {
+	if b.has("button-only") {
+		return []string{"ForceOff", "PushPowerButton"}
+	}
+	return []string{"On", "ForceOff", "GracefulShutdown", "ForceRestart", "PushPowerButton"}
+}
+
+func (b *BMC) reset(ifMatch, resetType string) answer {
+	switch {
+	case ifMatch != "" && b.has("needs-etag"):
+		return refuse(http.StatusPreconditionFailed, "PreconditionFailed", "An action has no ETag.")
+	case !slices.Contains(b.resetTypes(), resetType):
+		return refuse(http.StatusBadRequest, "ActionParameterNotSupported", "The reset type is not supported.")
+	case resetType == "On" && (b.config.Host.IsOn() || b.everyOther("on-conflict")):
+		return refuse(http.StatusConflict, "ActionParameterValueConflict", "The server cannot be powered on in its current state.")
+	}
+	action := map[string]func() error{
+		"On":               b.powerOn,
+		"ForceOff":         b.powerOff,
+		"GracefulShutdown": b.shutDown,
+		"ForceRestart":     b.restart,
+		"PushPowerButton":  b.pushButton,
+	}[resetType]
+	if err := action(); err != nil {
+		return refuse(http.StatusInternalServerError, "InternalError", err.Error())
+	}
+	return done()
+}

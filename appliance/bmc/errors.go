@@ -1,0 +1,75 @@
+package bmc
+
+import (
+	"errors"
+	"strings"
+	"unicode"
+)
+
+// Kind sorts errors by what can be done about them.
+type Kind string
+
+// Only KindUnreachable and KindBusy may pass by themselves. A refused password must not be tried
+// again, because BMCs lock accounts.
+const (
+	KindPassword    Kind = "password"
+	KindUnreachable Kind = "unreachable"
+	KindCertificate Kind = "certificate"
+	KindOverride    Kind = "override"
+	KindBusy        Kind = "busy"
+	KindRefused     Kind = "refused"
+)
+
+// Error is a failure that can be shown to any user: it holds neither the address nor the password.
+type Error struct {
+	Kind Kind
+	Text string // what happened, with the BMC's own words; lower case, without a full stop
+	Hint string // what to do, in whole sentences
+	Pin  string // for KindCertificate: the pin of the certificate that was seen
+}
+
+func (e *Error) Error() string { return e.Text }
+
+// KindOf returns the kind of an *Error, and "" for anything else.
+func KindOf(err error) Kind {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.Kind
+	}
+	return ""
+}
+
+const (
+	hintUnreachable = "Check the BMC's address and cable, and that the nodes can reach its network."
+	hintPassword    = "Set the right user and password for this BMC, and check that the account is not locked."
+	hintRole        = "Give the account the Operator or Administrator role on the BMC."
+	hintOverride    = "Put the network first in the machine's boot order, or choose it in the boot menu on the console."
+	hintSessions    = "Close other sessions on the BMC or wait until they expire, then try again."
+	hintConsole     = "Switch on IPMI over LAN and serial over LAN in the BMC's settings."
+	hintBusy        = "Try again in a few minutes."
+	hintRefused     = "Look at the BMC's own log. Restarting the BMC often helps."
+)
+
+func errIgnored(readBack string) error {
+	return &Error{Kind: KindOverride, Text: `the BMC ignored the boot override: it accepted a network boot, but shows "` + readBack + `"`, Hint: hintOverride}
+}
+
+// maxWords is how many characters of a BMC's text are kept.
+const maxWords = 240
+
+// clean makes a BMC's text fit for a page, a terminal and the log: one short line without secrets.
+func (t Target) clean(text string) string {
+	if t.Password != "" {
+		text = strings.ReplaceAll(text, t.Password, "***")
+	}
+	text = strings.ReplaceAll(text, t.Addr.Unmap().String(), "***")
+	return strings.TrimSuffix(oneLine(text), ".")
+}
+
+func oneLine(text string) string {
+	words := strings.FieldsFunc(text, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) })
+	line := []rune(strings.Join(words, " "))
+	if len(line) > maxWords {
+		line = append(line[:maxWords-1], '…')
+	}
+	return string(line)
+}

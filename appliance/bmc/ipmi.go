@@ -1,0 +1,292 @@
+package bmc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/bougou/go-ipmi/pkg/client"
+	"github.com/bougou/go-ipmi/pkg/command/app"
+	"github.com/bougou/go-ipmi/pkg/command/chassis"
+	"github.com/bougou/go-ipmi/pkg/types"
+)
+
+// maxIdle is how long an unused session is relied on. BMCs drop it without a word after 60 s.
+const maxIdle = 45 * time.Second
+
+type ipmiDriver struct {
+	target   Target
+	patience patience
+
+	mu       sync.Mutex
+	session  *ipmiSession
+	role     types.PrivilegeLevel
+	lastUsed time.Time
+	slow     bool    // an answer has taken longer than patience.contact
+	rejected error   // once the password was refused, it is not tried again
+	uuid     *string // nil until the BMC has been asked
+}
+
+func (t Target) fitsIPMI() bool { return len(t.User) <= 16 && len(t.Password) <= 20 }
+
+func openIPMI(ctx context.Context, t Target, p patience) (*ipmiDriver, error) {
+	if !t.fitsIPMI() { // go-ipmi would silently cut the password
+		return nil, &Error{
+			Kind: KindPassword,
+			Text: "the user or password is too long for IPMI, which allows 16 and 20 bytes",
+			Hint: "Set a shorter one, on the BMC and here.",
+		}
+	}
+	d := &ipmiDriver{target: t, patience: p, role: types.PrivilegeLevelOperator}
+	if err := d.login(ctx); err != nil {
+		return nil, err
+	}
+	return d, nil
+}
+
+// login replaces the session. It does not ask for the BMC's cipher suites: the answer is often missing or wrong.
+func (d *ipmiDriver) login(ctx context.Context) (err error) {
+	d.logout()
+	if d.rejected != nil {
+		return d.rejected
+	}
+	for _, suite := range []types.CipherSuiteID{types.CipherSuiteID17, types.CipherSuiteID3} {
+		d.session, err = login(ctx, d.target, d.patience, suite, d.role)
+		if err = explainIPMI(ctx, "open a session", err); KindOf(err) != KindRefused {
+			break
+		}
+	}
+	if KindOf(err) == KindPassword && d.role == types.PrivilegeLevelOperator {
+		d.rejected = err
+	}
+	d.lastUsed = time.Now()
+	return err
+}
+
+func (d *ipmiDriver) logout() {
+	if d.session != nil {
+		d.session.logout()
+		d.session = nil
+	}
+}
+
+// send runs a command, as an administrator if the BMC does not allow it to operators.
+func (d *ipmiDriver) send(ctx context.Context, request types.Request, response types.Response) error {
+	err := d.exchange(ctx, request, response)
+	if code, _ := completionCode(err); code != types.CodeInsufficientPrivilege || d.role != types.PrivilegeLevelOperator {
+		return err
+	}
+	d.role = types.PrivilegeLevelAdministrator
+	if d.login(ctx) != nil {
+		d.role = types.PrivilegeLevelOperator
+		return err
+	}
+	return d.exchange(ctx, request, response)
+}
+
+// exchange runs a command that may be repeated. Silence can mean a lost packet, a lost session,
+// a slow BMC or a dead one: a new login rules out the last, and the second try waits longer.
+func (d *ipmiDriver) exchange(ctx context.Context, request types.Request, response types.Response) (err error) {
+	for _, wait := range []time.Duration{d.patience.contact, d.patience.answer} {
+		if d.session == nil || time.Since(d.lastUsed) > maxIdle {
+			if err := d.login(ctx); err != nil {
+				return err
+			}
+		}
+		if d.slow {
+			wait = d.patience.answer
+		}
+		d.lastUsed = time.Now()
+		err = d.session.WithTimeout(wait).WithRetry(0).Exchange(ctx, request, response)
+		if answered(err) {
+			d.slow = d.slow || time.Since(d.lastUsed) > d.patience.contact
+			return err
+		}
+		d.logout()
+	}
+	return err
+}
+
+// raw runs a command that is given as bytes.
+func (d *ipmiDriver) raw(ctx context.Context, command types.Command, data ...byte) ([]byte, error) {
+	var response client.CommandRawResponse
+	err := d.send(ctx, &client.CommandRawRequest{NetFn: command.NetFn, Cmd: command.ID, Name: command.Name, Data: data}, &response)
+	return response.Response, err
+}
+
+func (d *ipmiDriver) isOn(ctx context.Context) (bool, error) {
+	var status chassis.GetChassisStatusResponse
+	err := d.send(ctx, &chassis.GetChassisStatusRequest{}, &status)
+	return status.PowerIsOn, explainIPMI(ctx, "show the power state", err)
+}
+
+func (d *ipmiDriver) Status(ctx context.Context) (Status, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.uuid == nil {
+		var system app.GetSystemGUIDResponse
+		err := explainIPMI(ctx, "show the UUID", d.send(ctx, &app.GetSystemGUIDRequest{}, &system))
+		if err != nil && KindOf(err) != KindRefused { // the command is optional
+			return Status{}, err
+		}
+		d.uuid = new(formatUUID(swapFields(system.GUID[:]))) // most BMCs use SMBIOS's byte order
+	}
+	on, err := d.isOn(ctx)
+	if err != nil {
+		return Status{}, err
+	}
+	return Status{On: on, Protocol: IPMI, UUID: *d.uuid}, nil
+}
+
+func (d *ipmiDriver) Power(ctx context.Context, action Action) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	control, known := map[Action]chassis.ChassisControl{
+		On:      chassis.ChassisControlPowerUp,
+		SoftOff: chassis.ChassisControlSoftShutdown,
+		Off:     chassis.ChassisControlPowerDown,
+	}[action]
+	if !known {
+		return &Error{Kind: KindRefused, Text: fmt.Sprintf("%q is not a power action", action)}
+	}
+	if on, err := d.isOn(ctx); err != nil || on == (action == On) {
+		return err
+	}
+	_, refusal := d.raw(ctx, types.CommandChassisControl, byte(control))
+	if refusal != nil && answered(refusal) {
+		if on, err := d.isOn(ctx); err == nil && on == (action == On) {
+			return nil
+		}
+	}
+	return explainIPMI(ctx, action.phrase(), refusal)
+}
+
+// Boot options, from section 28.13 of the IPMI 2.0 specification.
+const (
+	paramValidBitClearing = 3
+	keepAfterTimeout      = 0x08
+
+	paramBootFlags = 5
+	flagValid      = 0x80
+	flagEFI        = 0x20
+	deviceMask     = 0x3c
+	devicePXE      = 0x04
+)
+
+func (d *ipmiDriver) NetbootOnce(ctx context.Context, uefi bool) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	err := explainIPMI(ctx, "set the boot override", d.netbootOnce(ctx, uefi))
+	if KindOf(err) == KindRefused {
+		return &Error{Kind: KindOverride, Text: err.Error(), Hint: hintOverride}
+	}
+	return err
+}
+
+func (d *ipmiDriver) netbootOnce(ctx context.Context, uefi bool) error {
+	// Without this, the override is dropped unless the power-on follows within 60 s. OpenBMC refuses it.
+	if _, err := d.raw(ctx, types.CommandSetSystemBootOptions, paramValidBitClearing, keepAfterTimeout); !answered(err) {
+		return err
+	}
+	flags := byte(flagValid)
+	if uefi {
+		flags |= flagEFI
+	}
+	if _, err := d.raw(ctx, types.CommandSetSystemBootOptions, paramBootFlags, flags, devicePXE, 0, 0, 0); err != nil {
+		return err
+	}
+	got, err := d.raw(ctx, types.CommandGetSystemBootOptions, paramBootFlags, 0, 0)
+	if err != nil {
+		return err
+	}
+	// The answer is version, parameter, flags, device. Only the device counts, because some BMCs
+	// obey the flags without showing them.
+	if len(got) < 4 || got[3]&deviceMask != devicePXE {
+		return errIgnored(fmt.Sprintf("boot flags %.5x", got[min(2, len(got)):]))
+	}
+	return nil
+}
+
+func (d *ipmiDriver) Identify(ctx context.Context, on bool) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	const longest, indefinitely = 255, 1
+	request := []byte{0}
+	if on {
+		request = []byte{longest, indefinitely}
+	}
+	_, err := d.raw(ctx, types.CommandChassisIdentify, request...)
+	if on && err != nil && answered(err) { // the second byte is optional
+		_, err = d.raw(ctx, types.CommandChassisIdentify, longest)
+	}
+	return explainIPMI(ctx, "switch the identify light", err)
+}
+
+func (d *ipmiDriver) Close() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.logout()
+	return nil
+}
+
+// completionCode returns the code with which the BMC refused a command.
+func completionCode(err error) (types.CompletionCode, bool) {
+	if e, ok := errors.AsType[*types.ResponseError](err); ok {
+		return e.CompletionCode(), true
+	}
+	return 0, false
+}
+
+// answered reports whether the BMC carried out a command or refused it.
+func answered(err error) bool {
+	_, refused := completionCode(err)
+	return err == nil || refused
+}
+
+// explainIPMI turns any failure to do something into an *Error.
+func explainIPMI(ctx context.Context, what string, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case KindOf(err) != "":
+		return err
+	case errors.Is(err, client.ErrRAKPAuthentication):
+		return &Error{Kind: KindPassword, Text: "the BMC refused the user or password", Hint: hintPassword}
+	}
+	if e, ok := errors.AsType[*types.RmcpStatusError](err); ok {
+		return explainLogin(e.StatusCode())
+	}
+	code, refused := completionCode(err)
+	if !refused {
+		if errors.Is(err, types.ErrUnpackedDataTooShort) { // as some BMCs refuse a cipher suite
+			return explainLogin(types.RmcpStatusCodeNoCipherSuiteMatch)
+		}
+		return errNoIPMI()
+	}
+
+	e := &Error{Kind: KindRefused, Text: fmt.Sprintf(`the BMC refused to %s: "%s" (code %02Xh)`, what, code, byte(code)), Hint: hintRefused}
+	switch code {
+	case types.CodeOK:
+		e.Text = "the BMC's answer is not valid IPMI"
+	case types.CodeInsufficientPrivilege:
+		e.Hint = hintRole
+	case types.CodeNodeBusy, types.CodeProcessTimeout, types.CodeCannotProvideResponseFirmwareUpdate, types.CodeCannotProvideResponseBMCInitialize:
+		e.Kind, e.Hint = KindBusy, hintBusy
+	}
+	return e
+}
+
+func explainLogin(status types.RmcpStatusCode) error {
+	words := fmt.Sprintf(`"%s" (status %02Xh)`, status, byte(status))
+	switch status {
+	case types.RmcpStatusCodeUnauthorizedName, types.RmcpStatusCodeInvalidNameLength, types.RmcpStatusCodeInvalidIntegrityCheckValue:
+		return &Error{Kind: KindPassword, Text: "the BMC refused the user or password: " + words, Hint: hintPassword}
+	case types.RmcpStatusCodeNoResToCreateSess, types.RmcpStatusCodeNoResToCreateSessAtRole:
+		return &Error{Kind: KindBusy, Text: "the BMC has no free session: " + words, Hint: hintSessions}
+	}
+	return &Error{Kind: KindRefused, Text: "the BMC refused to open a session: " + words, Hint: hintRole + " Cipher suite 17 or 3 must be enabled."}
+}

@@ -1,0 +1,149 @@
+package bmc
+
+import (
+	"context"
+	"errors"
+	"net"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/bougou/go-ipmi/pkg/client"
+	"github.com/bougou/go-ipmi/pkg/protocol"
+	"github.com/bougou/go-ipmi/pkg/types"
+)
+
+// ipmiSession is one RMCP+ session on a socket of its own.
+type ipmiSession struct {
+	*client.Client
+	socket *ipmiSocket
+}
+
+// login does the steps of go-ipmi's Connect itself. Connect tries a refused password with each
+// cipher suite, hides why it failed, and starts a keepalive that races with other requests.
+func login(ctx context.Context, t Target, p patience, suite types.CipherSuiteID, role types.PrivilegeLevel) (*ipmiSession, error) {
+	addr := t.addrPort(623)
+	c, err := client.NewClient(addr.Addr().String(), int(addr.Port()), t.User, t.Password)
+	if err != nil {
+		return nil, err
+	}
+	conn, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(addr))
+	if err != nil {
+		return nil, errNoIPMI()
+	}
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	if !answersIPMI(conn, p.contact) {
+		conn.Close()
+		return nil, errNoIPMI()
+	}
+
+	s := &ipmiSession{Client: c, socket: &ipmiSocket{Conn: conn, client: c}}
+	s.WithUDPProxy(s.socket).WithCipherSuiteID(suite).WithMaxPrivilegeLevel(role)
+	s.WithTimeout(p.contact).WithRetry(int(p.answer / p.contact))
+	if err := s.handshake(ctx, suite); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	if _, err := s.SetSessionPrivilegeLevel(ctx, role); err != nil {
+		s.logout()
+		return nil, err
+	}
+	return s, nil
+}
+
+// answersIPMI sends the request that begins every IPMI conversation, and waits for any answer.
+func answersIPMI(conn net.Conn, wait time.Duration) bool {
+	request := []byte{
+		0x06, 0x00, 0xff, 0x07, // RMCP
+		0, 0, 0, 0, 0, 0, 0, 0, 0, 9, // IPMI 1.5, no session, 9 bytes
+		0x20, 0x18, 0xc8, 0x81, 0x00, 0x38, 0x8e, 0x04, 0xb5, // Get Channel Authentication Capabilities
+	}
+	const tries = 4
+	for range tries {
+		conn.SetReadDeadline(time.Now().Add(wait / tries))
+		if _, err := conn.Write(request); err != nil {
+			return false
+		}
+		if _, err := conn.Read(make([]byte, 512)); !errors.Is(err, os.ErrDeadlineExceeded) {
+			return err == nil
+		}
+	}
+	return false
+}
+
+func (s *ipmiSession) handshake(ctx context.Context, suite types.CipherSuiteID) error {
+	opened, err := s.OpenSession(ctx)
+	if err != nil {
+		return err
+	}
+	// go-ipmi would go along with any algorithms that the BMC names, even none.
+	auth, integrity, crypt, _ := types.GetCipherSuiteAlgorithms(suite)
+	if types.AuthAlg(opened.AuthAlg) != auth || types.IntegrityAlg(opened.IntegrityAlg) != integrity || types.CryptAlg(opened.CryptAlg) != crypt {
+		return types.NewRmcpStatusError(types.RmcpStatusCodeNoCipherSuiteMatch)
+	}
+	if _, err := s.RAKPMessage1(ctx); err != nil {
+		return err
+	}
+	_, err = s.RAKPMessage3(ctx)
+	return err
+}
+
+// logout hardly waits for the answer: the BMC drops an idle session after a minute anyway.
+func (s *ipmiSession) logout() {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	context.AfterFunc(ctx, func() { s.socket.Close() })
+	s.Close(ctx)
+}
+
+// ipmiSocket lets through only packets of the type that answers the last request.
+// go-ipmi would take a late or doubled answer for that of the next step of the login.
+type ipmiSocket struct {
+	net.Conn
+	client  *client.Client
+	awaited types.PayloadType
+}
+
+// Dial hands the socket to go-ipmi.
+func (s *ipmiSocket) Dial(_, _ string) (net.Conn, error) { return s, nil }
+
+func (s *ipmiSocket) Write(packet []byte) (int, error) {
+	s.awaited, _ = payloadType(packet)
+	if s.awaited != types.PayloadTypeIPMI {
+		s.awaited++ // the messages of the login are numbered in order
+	}
+	return s.Conn.Write(packet)
+}
+
+func (s *ipmiSocket) Read(packet []byte) (int, error) {
+	for {
+		n, err := s.Conn.Read(packet)
+		if err != nil || s.holds(packet[:n], s.awaited) {
+			return n, err
+		}
+	}
+}
+
+// holds reports whether a packet has a payload of this type that is safe to hand to go-ipmi.
+// A damaged one makes it panic, in a goroutine of its own where that would end the node.
+func (s *ipmiSocket) holds(packet []byte, want types.PayloadType) (safe bool) {
+	if kind, ok := payloadType(packet); !ok || kind != want {
+		return false
+	}
+	defer func() { safe = recover() == nil }()
+	s.client.ParseRmcpResponse(context.Background(), slices.Clip(packet), types.Command{}, &client.CommandRawResponse{})
+	return true
+}
+
+// payloadType returns the type of a well-formed RMCP+ packet.
+func payloadType(packet []byte) (types.PayloadType, bool) {
+	if len(packet) < 16 || packet[3] != 0x07 || types.AuthType(packet[4]) != types.AuthTypeRMCPPlus {
+		return 0, false
+	}
+	_, _, kind, _, _, ok := protocol.ParseRMCPPlusHeader(packet)
+	return types.PayloadType(kind), ok
+}
+
+func errNoIPMI() error {
+	return &Error{Kind: KindUnreachable, Text: "the BMC does not answer over IPMI", Hint: hintUnreachable + " IPMI over LAN must be switched on in the BMC."}
+}

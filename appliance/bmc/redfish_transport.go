@@ -1,0 +1,136 @@
+package bmc
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"crypto/tls"
+	"encoding/hex"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"sync/atomic"
+	"time"
+)
+
+// maxAnswer is the size of the largest Redfish resource that is read. Real ones have tens of kilobytes.
+const maxAnswer = 1 << 20
+
+// transport carries gofish's requests. It adds what gofish lacks: one address, a pin, limits,
+// a kept connection, and a context and a session that can be replaced.
+type transport struct {
+	addr     netip.AddrPort
+	patience patience
+	http     *http.Transport
+	pin      atomic.Pointer[string]
+
+	// The driver sets these between requests.
+	ctx         context.Context
+	credentials http.Header
+}
+
+func newTransport(target Target, p patience) *transport {
+	t := &transport{addr: target.addrPort(443), patience: p}
+	if target.Pin != "" {
+		t.pin.Store(&target.Pin)
+	}
+	t.http = &http.Transport{
+		DialTLSContext:         t.dial,
+		DisableCompression:     true, // it spoils the ETags of iDRACs
+		IdleConnTimeout:        4 * time.Second,
+		MaxResponseHeaderBytes: 64 << 10,
+	}
+	return t
+}
+
+func (t *transport) dial(ctx context.Context, _, _ string) (net.Conn, error) {
+	// Old BMCs have only RSA key exchange, which Go offers only when it is named.
+	suites := []uint16{
+		tls.TLS_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_RSA_WITH_AES_256_GCM_SHA384,
+		tls.TLS_RSA_WITH_AES_128_CBC_SHA, tls.TLS_RSA_WITH_AES_256_CBC_SHA,
+	}
+	for _, suite := range tls.CipherSuites() {
+		suites = append(suites, suite.ID)
+	}
+	dialer := tls.Dialer{
+		NetDialer: &net.Dialer{Timeout: t.patience.contact}, // includes the handshake
+		Config: &tls.Config{
+			InsecureSkipVerify: true, // self-signed, and the clock may be wrong: the pin decides
+			VerifyConnection:   t.checkPin,
+			MinVersion:         tls.VersionTLS10,
+			CipherSuites:       suites,
+		},
+	}
+	return dialer.DialContext(ctx, "tcp", t.addr.String())
+}
+
+// checkPin is part of every handshake, so nothing is sent to a BMC that fails it.
+func (t *transport) checkPin(state tls.ConnectionState) error {
+	sum := sha256.Sum256(state.PeerCertificates[0].RawSubjectPublicKeyInfo)
+	seen := hex.EncodeToString(sum[:])
+	t.pin.CompareAndSwap(nil, &seen)
+	if *t.pin.Load() == seen {
+		return nil
+	}
+	return &Error{
+		Kind: KindCertificate,
+		Text: "the BMC's certificate has changed, so the password was not sent",
+		Hint: "If the BMC was reset or replaced, an admin can trust the new certificate. Otherwise, find out what has taken its address.",
+		Pin:  seen,
+	}
+}
+
+// RoundTrip reads the whole answer, so its body holds nothing open.
+func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
+	if !t.isOwn(req.URL) {
+		return nil, &Error{Kind: KindRefused, Text: "the BMC redirects to another address", Hint: "Set the BMC's own address, not that of a proxy or chassis manager."}
+	}
+	ctx, cancel := context.WithTimeout(t.ctx, t.patience.answer)
+	defer cancel()
+	req = req.Clone(ctx)
+	req.Close = false
+	for name, values := range t.credentials {
+		req.Header[name] = values
+	}
+
+	resp, err := t.http.RoundTrip(req)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(body) > maxAnswer {
+		return nil, &Error{Kind: KindRefused, Text: "the BMC's answer is larger than 1 MiB", Hint: hintRefused}
+	}
+	resp.Body = io.NopCloser(bytes.NewReader(body))
+	return resp, nil
+}
+
+func (t *transport) isOwn(u *url.URL) bool {
+	addr, err := netip.ParseAddrPort(net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "443")))
+	return err == nil && addr == t.addr && u.Scheme == "https"
+}
+
+// checkRedirect stops loops, and redirects that would turn a command into a GET that seems to succeed.
+func checkRedirect(req *http.Request, via []*http.Request) error {
+	if len(via) > 3 || req.Method != via[0].Method {
+		return http.ErrUseLastResponse
+	}
+	return nil
+}
+
+// pathOf keeps only the path of a link. BMCs write their own host names into some.
+func pathOf(link string) (string, error) {
+	u, err := url.Parse(link)
+	if err != nil || u.Path == "" || u.RequestURI()[0] != '/' {
+		return "", errors.New("a link is missing or invalid")
+	}
+	return u.RequestURI(), nil
+}
