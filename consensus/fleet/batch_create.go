@@ -15,7 +15,8 @@ type (
 		RegionID string // for machines that have none
 		Settings Settings
 		Plans    []BatchPlan
-		Confirm  int // the number of disks, as typed
+		Confirm  int  // the number of disks, as typed
+		Restart  bool `json:",omitempty"`
 	}
 
 	// BatchPlan is what a person has approved for one machine.
@@ -71,6 +72,9 @@ func (s *State) Draft(b CreateBatch, p BatchPlan, at time.Time) (*Task, *Machine
 		return nil, nil, err
 	}
 	if t := s.OpenTask(m); t != nil {
+		if b.Restart {
+			t = s.WithRestart(t)
+		}
 		return s.Replanned(t), nil, nil
 	}
 	spec := b.Settings.Spec()
@@ -83,7 +87,7 @@ func (s *State) Draft(b CreateBatch, p BatchPlan, at time.Time) (*Task, *Machine
 			return nil, nil, err
 		}
 	}
-	t := newTask(CreateTask{ID: p.TaskID, RegionID: cmp.Or(m.RegionID, b.RegionID), TargetMAC: m.TargetMAC(), Spec: spec, PhoneToken: p.PhoneToken}, at)
+	t := newTask(CreateTask{ID: p.TaskID, RegionID: cmp.Or(m.RegionID, b.RegionID), TargetMAC: m.TargetMAC(), Spec: spec, PhoneToken: p.PhoneToken, Restart: b.Restart}, at)
 	return t, s.attach(t, m), nil
 }
 

@@ -17,6 +17,7 @@ type DecideBatch struct {
 	Action  string
 	Plans   []BatchPlan `json:",omitempty"` // to approve
 	Confirm int         `json:",omitempty"` // as in CreateBatch
+	Restart bool        `json:",omitempty"`
 }
 
 // The actions of DecideBatch.
@@ -75,8 +76,7 @@ func (d DecideBatch) approve(s *State, b *Batch, c Command) (*Batch, error) {
 			continue
 		}
 		e := &batchEntry{BatchPlan: p, place: place}
-		if t := s.tasks[b.Items[place].TaskID]; t != nil && t.MachineID == p.MachineID && t.Undecided() {
-			e.task = s.Replanned(t)
+		if e.task = s.Approvable(b.Items[place], d.Restart); e.task != nil {
 			e.err = s.checkEntry(e)
 		} else {
 			e.err = refuse(Conflict, "machine %s is not waiting for an approval", b.Items[place].Name)
@@ -89,6 +89,21 @@ func (d DecideBatch) approve(s *State, b *Batch, c Command) (*Batch, error) {
 	b.Items = slices.Clone(b.Items)
 	s.storeEntries(b, entries, c)
 	return b, nil
+}
+
+// Approvable returns a copy of the item's task with its current plan, or nil unless it can be decided now.
+func (s *State) Approvable(item BatchItem, restart bool) *Task {
+	t := s.tasks[item.TaskID]
+	if t == nil || t.MachineID != item.MachineID {
+		return nil
+	}
+	if restart {
+		t = s.WithRestart(t)
+	}
+	if !t.Undecided() {
+		return nil
+	}
+	return s.Replanned(t)
 }
 
 // CheckPlans refuses an approval whose list or typed count is wrong.

@@ -26,6 +26,7 @@ type NextBoot struct {
 	PlanHash  string     `json:"plan_hash,omitempty"`
 	FirstWord *Approval  `json:"first_word,omitempty"`
 	Approval  *Approval  `json:"approval,omitempty"`
+	InAdvance bool       `json:"in_advance,omitempty"` // as in Task
 	// CheckedAt is when the agent confirmed, after the approval, that the plan still applies. Nothing
 	// that erases is served before that.
 	CheckedAt time.Time `json:"checked_at,omitzero"`
@@ -235,6 +236,7 @@ func (s *State) approveBoot(m *Machine, n *NextBoot, p *Profile, b AskBoot, c Co
 		return err
 	}
 	n.Plan, n.PlanHash, n.FirstWord, n.Approval = t.Plan, t.PlanHash, t.FirstWord, t.Approval
+	n.InAdvance = n.Restart && !m.RunsAgent()
 	if n.Approval != nil {
 		n.Expires = n.Approval.ExpiresAt
 	}
@@ -318,10 +320,14 @@ func (s *State) checkNextBoot(m *Machine, c Command) *Machine {
 	if p != nil && p.Digest == n.Digest {
 		plan, err = s.ProfilePlan(m, p, n.Disk)
 	}
-	if err == nil && plan.Hash() == n.PlanHash {
+	checked := *n
+	if err == nil && n.InAdvance && len(s.changesSince(*n.Plan, &plan, m)) == 0 {
+		checked.Plan, checked.PlanHash, checked.Approval = &plan, plan.Hash(), n.Approval.movedTo(plan.Hash())
+		s.noteBoot(c, m, &checked, "", foundAsApproved(&plan, checked.Approval))
+	}
+	if err == nil && plan.Hash() == checked.PlanHash {
 		changed := *m
-		checked := *n
-		checked.CheckedAt = c.At
+		checked.CheckedAt, checked.InAdvance = c.At, false
 		changed.NextBoot = &checked
 		s.putMachine(&changed, EventMachine)
 		return &changed

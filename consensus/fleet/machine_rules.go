@@ -194,7 +194,7 @@ func (s *State) reportToTask(old *Task, m *Machine, newBoot bool, c Command) *Ma
 	t, at := old.clone(), c.At
 	t.MachineID, t.ReportedAt = m.ID, at
 	t.TargetMAC = cmp.Or(t.TargetMAC, m.AgentMAC) // a machine declared by its serial had none
-	t.Netboots, t.Held = 0, nil
+	t.Netboots, t.Held, t.InAdvance = 0, nil, false
 	if (t.Status != wire.StatusInstalling || newBoot) && t.finished(m) {
 		done := *m
 		s.complete(t, &done, wire.Progress{Stage: wire.StageConfiguring}, at)
@@ -231,10 +231,15 @@ func (s *State) reportToTask(old *Task, m *Machine, newBoot bool, c Command) *Ma
 	switch {
 	case t.Status == wire.StatusNeedsReview: // until a person reviews it
 	case t.Status != wire.StatusApproved:
-		if t.Status != wire.StatusPendingApproval {
+		if t.Status != wire.StatusPendingApproval || old.InAdvance {
 			t.log(at, "the agent reported from "+m.AgentIP)
 		}
 		t.Status = wire.StatusPendingApproval
+	case old.InAdvance && t.Lapsed(at):
+		s.lapse(t, c)
+		return m
+	case old.InAdvance:
+		s.confirmAdvance(t, before, m, c)
 	case t.Approval == nil || t.PlanHash != t.Approval.PlanHash:
 		text := s.say("the approval was cancelled because the machine has changed")
 		for _, ch := range s.planChanges(before, t.Plan) {

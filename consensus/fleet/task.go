@@ -168,7 +168,7 @@ func (t *Task) Actions() []string {
 }
 
 // ended drops the fields that only an open task needs.
-func (t *Task) ended() { t.FormerPlan, t.FirstWord, t.Held = nil, nil, nil }
+func (t *Task) ended() { t.FormerPlan, t.FirstWord, t.Held, t.InAdvance = nil, nil, nil, false }
 
 // clone returns a copy to modify. It shares Logs until log appends.
 func (t *Task) clone() *Task {

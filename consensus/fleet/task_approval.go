@@ -66,6 +66,11 @@ func (s *State) approveAs(what string, t *Task, d Decision, c Command) error {
 	if err := erasable(s.machines[t.MachineID], "approved for"); err != nil {
 		return err
 	}
+	if t.InAdvance {
+		if err := s.machines[t.MachineID].CheckIdentity(); err != nil {
+			return err
+		}
+	}
 	if err := s.sign(what, t, d, s.SecondNeeded([]*Task{t}, c.At), c); err != nil {
 		return err
 	}
@@ -169,11 +174,15 @@ func (a *Approval) people() string {
 // noteApproval adds an approval to the audit.
 func (s *State) noteApproval(c Command, t *Task, by string) {
 	by = c.by(by)
+	what := s.erasing(t)
+	if t.InAdvance {
+		what += " in advance, with a restart"
+	}
 	if t.Status == wire.StatusApproved {
-		s.noteTask(c, t, by, s.say("%s approved %s", who(t.Approval.people()), s.erasing(t)))
+		s.noteTask(c, t, by, s.say("%s approved %s", who(t.Approval.people()), what))
 		return
 	}
-	s.noteTask(c, t, by, s.say("%s approved %s", who(by), s.erasing(t))+s.say("; a second person has to approve it too"))
+	s.noteTask(c, t, by, s.say("%s approved %s", who(by), what)+s.say("; a second person has to approve it too"))
 }
 
 // erasable refuses a machine that people have put aside. It gets no task either, since it would

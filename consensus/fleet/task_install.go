@@ -44,6 +44,9 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 	if t.Status != wire.StatusApproved {
 		return nil, refuse(Conflict, "task %s is %s, not approved", t.ID, t.Status)
 	}
+	if t.InAdvance {
+		return nil, refuse(Conflict, "task %s was approved in advance; machine %s has to report its disks first", t.ID, m.Name)
+	}
 	if b.PlanHash != t.PlanHash || t.Approval == nil || t.Approval.PlanHash != t.PlanHash {
 		return nil, &Error{Code: Precondition, Message: "the plan of task " + t.ID + " is not the one that was approved"}
 	}
@@ -153,8 +156,7 @@ func (b FinishInstall) apply(s *State, c Command) (any, error) {
 		p := *t.Progress
 		s.complete(t, &changed, p, c.At)
 		t.log(c.At, "installed; the machine boots its own disk now")
-		changed.Inventory = withContents(m.Inventory, t.Plan.Erase.DiskID, wire.Contents{Table: "gpt", OS: t.Plan.Image.Name,
-			Marker: &wire.Marker{MachineID: m.ID, TaskID: t.ID, Generation: t.Generation, Image: t.Plan.Image.Digest}})
+		changed.Inventory = withContents(m.Inventory, t.Plan.Erase.DiskID, s.written(t))
 	}
 	changed.AgentDone = b.Error == nil
 	s.putTask(t, EventStatus)

@@ -48,6 +48,12 @@ func (s *State) followRecord(m *Machine, c Command) {
 		if t := s.Replanned(old); t.PlanHash != old.PlanHash || t.Problem != old.Problem {
 			s.putTask(t, EventStatus)
 		}
+	case old.Status == wire.StatusApproved && old.InAdvance: // its report would end the approval, but only after the restart
+		t := old.clone()
+		if s.replan(t, m); t.PlanHash != old.PlanHash {
+			t.FormerPlan = old.Plan
+			s.review(t, "the approval was cancelled because "+who(c.Actor)+" changed the machine's record, and with it the plan", c)
+		}
 	case old.Status == wire.StatusApproved && old.Spec.Network != nil:
 		t := old.clone()
 		if s.replan(t, m); t.Plan == nil || t.Plan.FirstBoot.NetworkConfig != old.Plan.FirstBoot.NetworkConfig {

@@ -15,7 +15,7 @@ func (b CreateTask) apply(s *State, c Command) (any, error) {
 		return nil, invalid("id", "a new task needs a new id")
 	}
 	if s.level < 3 {
-		b.Spec.Network = nil // older nodes do not see it
+		b.Spec.Network, b.Restart = nil, false // older nodes do not see them
 	}
 	if err := s.CheckTask(b); err != nil {
 		return nil, err
@@ -27,6 +27,9 @@ func (b CreateTask) apply(s *State, c Command) (any, error) {
 	}
 	m := s.attach(t, target)
 	if b.Approve != nil {
+		if t.Status != wire.StatusPendingApproval && b.Restart && m != nil {
+			return nil, refuse(Conflict, "machine %s cannot be approved in advance: %s; create the task, then approve once it has netbooted", m.Name, s.NotInAdvance(m))
+		}
 		if t.Status != wire.StatusPendingApproval {
 			return nil, refuse(Conflict, "machine %s is not running the agent, so there is no plan yet; create the task, restart the machine, then approve", cmp.Or(mac, b.MachineID))
 		}
@@ -47,7 +50,7 @@ func (b CreateTask) apply(s *State, c Command) (any, error) {
 
 func newTask(b CreateTask, at time.Time) *Task {
 	t := &Task{ID: b.ID, Generation: 1, RegionID: b.RegionID, TargetMAC: strings.ToLower(b.TargetMAC), Spec: b.Spec,
-		Status: wire.StatusPending, PhoneToken: b.PhoneToken, CreatedAt: at}
+		Status: wire.StatusPending, Restart: b.Restart, PhoneToken: b.PhoneToken, CreatedAt: at}
 	t.log(at, "task created: install "+b.Spec.ImageName())
 	return t
 }
@@ -79,8 +82,8 @@ func (s *State) CheckFree(m *Machine, at time.Time) error {
 	return cmp.Or(erasable(m, "installed on"), s.notAsked(m.TargetMAC(), at))
 }
 
-// attach binds a task to its machine, if known, and sets its status: with a waiting agent it can be
-// approved at once. It returns the machine to store.
+// attach binds a task to its machine, if known, and sets its status: with a waiting agent, or in advance,
+// it can be approved at once. It returns the machine to store.
 func (s *State) attach(t *Task, old *Machine) *Machine {
 	t.Status, t.MachineID = wire.StatusPending, "" // its former machine may have been deleted
 	if old == nil {
@@ -103,6 +106,7 @@ func (s *State) attach(t *Task, old *Machine) *Machine {
 		t.Status = wire.StatusPendingApproval
 		s.replan(t, &m)
 	}
+	s.planInAdvance(t, &m)
 	return &m
 }
 
@@ -125,6 +129,11 @@ func (b DecideTask) apply(s *State, c Command) (any, error) {
 	if t.Lapsed(c.At) {
 		t.Status = wire.StatusPendingApproval // as it would be, had its machine asked
 		t.Approval = nil
+	}
+	if b.Approved && b.Restart && s.level >= 3 {
+		if t = s.WithRestart(t); t.Status == wire.StatusApproved && !t.Restart {
+			return nil, refuse(Conflict, "task %s is already approved, without a restart; restart its machine: lpmos machine power %s cycle", t.ID, t.MachineID)
+		}
 	}
 	if t.Approval != nil && t.Approval.Approved == b.Approved && t.Approval.PlanHash == b.PlanHash &&
 		(t.Status == wire.StatusApproved || t.Status == wire.StatusRejected) {
@@ -207,7 +216,7 @@ func (b RetryTask) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	t.Generation++
-	t.PhoneToken = b.PhoneToken
+	t.PhoneToken, t.Restart = b.PhoneToken, b.Restart && s.level >= 3
 	t.Approval, t.Error, t.Progress, t.CameUp = nil, nil, nil, nil
 	t.FirstWord, t.Review, t.Netboots, t.Held = nil, "", 0, nil
 	t.Plan, t.FormerPlan, t.PlanHash, t.Problem, t.InstallBootID = nil, nil, "", "", ""

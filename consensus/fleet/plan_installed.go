@@ -1,0 +1,85 @@
+package fleet
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// written returns what a finished task has left on its disk. The agent does not report again, and the
+// image may be replaced before the next install, so its partitions are recorded now.
+func (s *State) written(t *Task) wire.Contents {
+	c := wire.Contents{Table: "gpt", OS: t.Plan.Image.Name,
+		Marker: &wire.Marker{MachineID: t.MachineID, TaskID: t.ID, Generation: t.Generation, Image: t.Plan.Image.Digest}}
+	if s.level < 3 {
+		return c
+	}
+	c = s.withLayout(c)
+	for i, p := range c.Partitions {
+		if grow := t.Plan.Layout.Grow; grow != nil && grow.Partition == p.Number {
+			c.Partitions[i].SizeBytes = grow.ToBytes
+		}
+	}
+	return c
+}
+
+// withLayout completes contents that only name an install, if its image is still there.
+func (s *State) withLayout(c wire.Contents) wire.Contents {
+	if c.Marker == nil || len(c.Partitions) > 0 {
+		return c
+	}
+	for _, img := range s.Images() {
+		if img.Digest != c.Marker.Image || img.Facts == nil {
+			continue
+		}
+		c.Table, c.OS, c.Partitions, c.Local = img.Facts.Table, cmp.Or(img.Facts.OS, c.OS), systemPartitions(img.Facts.Partitions), nil
+		for _, kind := range []string{"lvm2", "md", "zfs"} { // an image's volumes are all on its one disk
+			if slices.ContainsFunc(c.Partitions, func(p wire.Partition) bool { return p.Filesystem == kind }) {
+				c.Local = append(c.Local, kind)
+			}
+		}
+		break
+	}
+	return c
+}
+
+// sameInstall reports whether a disk still holds the install of m that was shown. Its partitions may
+// have grown and its system may have been updated. The marker alone proves too little: it lies at the
+// end of the disk, where it survives another installer.
+func sameInstall(shown, found wire.Contents, m *Machine) bool {
+	if shown.Marker == nil || found.Marker == nil || shown.Marker.MachineID != m.ID || len(shown.Partitions) == 0 {
+		return false
+	}
+	if marker := *shown.Marker; marker.Issued == 0 { // it is not in the log
+		marker.Issued = found.Marker.Issued
+		shown.Marker = &marker
+	}
+	if slices.EqualFunc(systemPartitions(shown.Partitions), systemPartitions(found.Partitions), sameOrGrown) {
+		shown.Partitions = found.Partitions
+	}
+	unnamed := m.Installed != nil && shown.OS == m.Installed.Image // the image has no readable os-release
+	if unnamed || distribution(shown.OS) == distribution(found.OS) {
+		shown.OS = found.OS
+	}
+	return asJSON(shown) == asJSON(found)
+}
+
+// systemPartitions returns a copy without the partition that holds the first-boot data.
+func systemPartitions(all []wire.Partition) []wire.Partition {
+	return slices.DeleteFunc(slices.Clone(all), func(p wire.Partition) bool {
+		return p.Filesystem == "vfat" && strings.EqualFold(p.FSLabel, "cidata") && p.SizeBytes <= SeedBytes
+	})
+}
+
+func sameOrGrown(was, now wire.Partition) bool {
+	was.SizeBytes = max(was.SizeBytes, now.SizeBytes)
+	return was == now
+}
+
+// distribution is the part of a system's name that updates keep: "Ubuntu" of "Ubuntu 24.04.1 LTS".
+func distribution(os string) string {
+	name, _, _ := strings.Cut(os, " ")
+	return name
+}
