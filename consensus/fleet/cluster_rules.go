@@ -55,6 +55,7 @@ func (b RaiseEpoch) apply(s *State, c Command) (any, error) {
 			voided++
 		}
 	}
+	s.dropPowerRequests(c)
 	s.endAllSessions()
 	for _, v := range sorted(s.apiTokens) { // the backup may know one that was revoked since
 		s.dropAPIToken(v)

@@ -241,6 +241,13 @@ var bodies = map[string]Body{
 	"delete_webhook":  DeleteWebhook{},
 	"note_delivery":   NoteDelivery{},
 
+	"put_bmc":            PutBMC{},
+	"put_bmc_network":    PutBMCNetwork{},
+	"delete_bmc_network": DeleteBMCNetwork{},
+	"ask_power":          AskPower{},
+	"note_power":         NotePower{},
+	"open_console":       OpenConsole{},
+
 	"put_user":           PutUser{},
 	"change_user":        ChangeUser{},
 	"delete_user":        DeleteUser{},

@@ -28,7 +28,7 @@ func anyBody(t *rapid.T, r *rig) Body {
 	if rapid.IntRange(0, 9).Draw(t, "stale") == 0 {
 		generation, hash = generation+1, "stale"
 	}
-	switch rapid.IntRange(0, 33).Draw(t, "kind") {
+	switch rapid.IntRange(0, 38).Draw(t, "kind") {
 	case 0:
 		if rapid.IntRange(0, 3).Draw(t, "level") == 0 {
 			return RaiseLevel{Level: rapid.IntRange(1, Level).Draw(t, "to")}
@@ -118,6 +118,8 @@ func anyBody(t *rapid.T, r *rig) Body {
 		return anyClusterBody(t, r)
 	case 21, 22:
 		return anyGuardBody(t, task, machine)
+	case 34, 35, 36, 37, 38:
+		return anyPowerBody(t, r, machine)
 	case 23, 24, 25:
 		return anyBootBody(t, r, machine, fresh)
 	default:

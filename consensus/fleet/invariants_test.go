@@ -176,6 +176,7 @@ func checkInvariants(t *rapid.T, s *State) {
 	}
 	for _, m := range s.Machines() {
 		checkBoots(t, s, m)
+		checkPower(t, s, m)
 	}
 	checkPeople(t, s)
 	checkBatches(t, s)

@@ -99,6 +99,18 @@ const (
 	maxChanges  = 50_000 // that wait for a webhook: about 2,500 installs
 )
 
+// Power.
+const (
+	powerRequestLife  = time.Hour
+	maxPowerLines     = 12 // of a machine's timeline
+	maxBMCNetworks    = 256
+	minBMCNetworkBits = 8
+	maxPowerGap       = time.Minute
+	maxSoftOff        = 30 * time.Minute
+	defaultPowerGap   = time.Second
+	defaultSoftOff    = 2 * time.Minute
+)
+
 // Address pools.
 const (
 	poolBlocks  = 16                       // per range, if it is large enough

@@ -12,6 +12,9 @@ func (s *State) CheckFeatures(b Body) error {
 			return refuse(Conflict, "to use presets and batches, first upgrade these nodes: %s", strings.Join(s.Behind(3), ", "))
 		}
 	}
+	if p, ok := b.(PutPolicy); ok && p.Power != nil && s.level < 3 {
+		return refuse(Conflict, "to change how machines are switched, first finish upgrading the nodes")
+	}
 	if s.level >= 1 {
 		return nil
 	}

@@ -20,7 +20,7 @@ import (
 //	   signed profiles; the cluster has a certificate authority for firmware
 //	2  the policy says how long approvals last; the audit is reworded (audit_wording.go); checkpoints
 //	3  machines are declared and have records; presets, batches and webhooks; open tasks have limits;
-//	   a task renames its machine only once it is installed; machines can share a UUID
+//	   a task renames its machine only once it is installed; machines can share a UUID; power control
 const Level = 3
 
 // RaiseLevel moves the cluster to a level that all of its nodes support. It does nothing if the
@@ -44,7 +44,8 @@ func LevelOf(b Body) int {
 		return 1
 	case Checkpoint:
 		return 2
-	case PutMachines, ServeAddresses, NotePresence, PutPreset, DeletePreset, CreateBatch, DecideBatch, PutWebhook, DeleteWebhook, NoteDelivery:
+	case PutMachines, ServeAddresses, NotePresence, PutPreset, DeletePreset, CreateBatch, DecideBatch, PutWebhook, DeleteWebhook, NoteDelivery,
+		PutBMC, PutBMCNetwork, DeleteBMCNetwork, AskPower, NotePower, OpenConsole:
 		return 3
 	}
 	return 0

@@ -92,6 +92,21 @@ func writeLog(t *testing.T, name string) {
 	do(SettleQuestion{MachineID: "m4", NewID: "m5"})
 	do(NoteDelivery{Name: "chat", Delivered: 40, Problem: "it answered 503"})
 	do(DeleteWebhook{Name: "old"})
+
+	do(PutPolicy{ApprovalCap: 9, ApprovalWindow: time.Hour, SecondApprover: SecondNever, Power: &PowerPolicy{Gap: 5 * time.Second}})
+	do(PutBMCNetwork{Network: bmcNet})
+	do(DeleteBMCNetwork{bmcNet})
+	do(PutBMCNetwork{Network: bmcNet, User: new("root"), Password: new(Secret("sealed"))})
+	do(PutBMC{MachineID: "m1", Address: new("10.0.9.1"), Password: new(Secret("sealed too"))})
+	do(AskBoot{ID: "b1", MachineID: "m1", Profile: "rescue", Token: "boot-1", Restart: true})
+	for step := PowerShutDown; step < PowerDone; step++ {
+		do(r.powerStep(step))
+	}
+	do(AskPower{MachineID: "m1", Action: PowerOff, Hard: true})
+	failed := r.powerStep(PowerDone)
+	failed.Problem = &PowerProblem{Kind: ProblemPassword, Text: "refused", Network: bmcNet.String()}
+	do(failed)
+	do(OpenConsole{MachineID: "m1"})
 	if err := errors.Join(os.WriteFile(name+".jsonl", out.Bytes(), 0o644), os.WriteFile(name+".snapshot", snapshotOf(t, r.s), 0o644)); err != nil {
 		t.Fatal(err)
 	}

@@ -20,6 +20,7 @@ type Machine struct {
 	// BMC and BMCUser are the address and account that an admin gave for its BMC.
 	BMC     string `json:"bmc,omitempty"`
 	BMCUser string `json:"bmc_user,omitempty"`
+	Power   Power  `json:"power,omitzero"`
 
 	// Inventory is what its agent last reported; its hash is part of every plan.
 	Inventory     *wire.Inventory `json:"inventory,omitempty"`
@@ -110,10 +111,16 @@ type IDs struct {
 	MACs   []string `json:"macs"`
 }
 
-// IDsOf takes the ids out of an inventory. Placeholders that vendors leave in
-// place of a number identify nothing and are dropped.
+// IDsOf takes the ids out of an inventory.
 func IDsOf(inv wire.Inventory) IDs {
-	ids := IDs{UUID: strings.ToLower(inv.System.UUID), Serial: inv.System.Serial, MACs: inv.MACs()}
+	ids := CleanIDs(inv.System.UUID, inv.System.Serial)
+	ids.MACs = inv.MACs()
+	return ids
+}
+
+// CleanIDs drops the placeholders that vendors leave in place of a number, which identify nothing.
+func CleanIDs(uuid, serial string) IDs {
+	ids := IDs{UUID: strings.ToLower(uuid), Serial: serial}
 	if PlaceholderUUID(ids.UUID) {
 		ids.UUID = ""
 	}

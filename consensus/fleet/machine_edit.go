@@ -101,6 +101,7 @@ func (s *State) PlanEdit(e MachineEdit, at time.Time) (r EditResult) {
 	if t := s.OpenTask(&m); t != nil && m.Disk != old.Disk && m.Disk != t.Spec.DiskLayout.Disk {
 		r.warn("task %s keeps the disk that it was created with; cancel it and install again to change that", t.ID)
 	}
+	m.followBMC(old)
 	r.After, r.Changes = &m, recordChanges(old, &m)
 	return r
 }

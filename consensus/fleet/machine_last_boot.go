@@ -47,6 +47,9 @@ func (b TakeBoot) apply(s *State, c Command) (any, error) {
 	case !n.Ready(c.At):
 		return nil, refuse(Precondition, "machine %s has not shown within the last %s that its disks are those that were approved", old.Name, minutes(diskCheckLife))
 	}
+	if err := old.checkPowerStays(); err != nil {
+		return nil, err
+	}
 	if n.Erases { // a last check that machine and disk are the approved ones
 		plan, err := s.ProfilePlan(old, p, n.Disk)
 		if err == nil && plan.Hash() != n.PlanHash {

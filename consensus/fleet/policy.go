@@ -25,9 +25,22 @@ type Policy struct {
 	// ApprovalLife is how long an unused approval stays valid, so that a machine powered on a week
 	// later is not erased. It is stored as 0 until someone sets it.
 	ApprovalLife time.Duration `json:"approval_life,omitempty"`
+	// Power is nil until someone changes it; see State.PowerPolicy.
+	Power *PowerPolicy `json:"power,omitempty"`
 
 	By        string    `json:"by,omitempty"` // who changed it last
 	ChangedAt time.Time `json:"changed_at,omitzero"`
+}
+
+// PowerPolicy says how machines are switched.
+type PowerPolicy struct {
+	Gap     time.Duration `json:"gap"`      // between two machines being powered on
+	SoftOff time.Duration `json:"soft_off"` // for a system to shut down before its power is cut
+}
+
+// PowerPolicy returns the current values, or the defaults.
+func (s *State) PowerPolicy() PowerPolicy {
+	return *cmp.Or(s.Policy().Power, &PowerPolicy{Gap: defaultPowerGap, SoftOff: defaultSoftOff})
 }
 
 // PutPolicy changes the policy. The result is a *Policy.
@@ -36,6 +49,7 @@ type PutPolicy struct {
 	ApprovalWindow time.Duration
 	SecondApprover string
 	ApprovalLife   time.Duration `json:",omitempty"` // 0 keeps the current value; see CheckApprovalLife
+	Power          *PowerPolicy  `json:",omitempty"` // nil keeps the current values
 	By             string
 }
 
@@ -64,7 +78,14 @@ func (s *State) CheckApprovalLife(life time.Duration) error {
 
 func (b PutPolicy) apply(s *State, c Command) (any, error) {
 	b.By = c.by(b.By)
-	switch {
+	if s.level < 3 {
+		b.Power = nil // older nodes do not see it
+	}
+	switch power := cmp.Or(b.Power, &PowerPolicy{}); {
+	case power.Gap < 0 || power.Gap > maxPowerGap:
+		return nil, invalid("power_gap_seconds", "the gap between power-ons must be from 0 to 60 seconds")
+	case power.SoftOff < 0 || power.SoftOff > maxSoftOff:
+		return nil, invalid("soft_off_seconds", "the time for a shutdown must be from 0 to 1800 seconds")
 	case b.ApprovalCap < 1 || b.ApprovalCap > maxCap:
 		return nil, invalid("approval_cap", "the cap must be from 1 to %d", maxCap)
 	case b.ApprovalWindow < time.Minute || b.ApprovalWindow > maxWindow:
@@ -80,7 +101,7 @@ func (b PutPolicy) apply(s *State, c Command) (any, error) {
 		life = b.ApprovalLife
 	}
 	s.policy = &Policy{ApprovalCap: b.ApprovalCap, ApprovalWindow: b.ApprovalWindow, SecondApprover: b.SecondApprover,
-		ApprovalLife: life, By: b.By, ChangedAt: c.At}
+		ApprovalLife: life, Power: cmp.Or(b.Power, s.Policy().Power), By: b.By, ChangedAt: c.At}
 	p := s.Policy()
 	s.events = append(s.events, Event{Type: EventPolicy, Policy: &p})
 	what := fmt.Sprintf("%s changed the policy: %d approvals in %s before a second person is asked, which is done: %s",
@@ -88,6 +109,9 @@ func (b PutPolicy) apply(s *State, c Command) (any, error) {
 	if s.level >= 2 {
 		what = fmt.Sprintf("%s changed the policy: cap of %d in %s; second approver: %s; approvals last %s",
 			who(b.By), p.ApprovalCap, minutes(p.ApprovalWindow), p.SecondApprover, minutes(p.ApprovalLife))
+	}
+	if b.Power != nil {
+		what += fmt.Sprintf("; %s between power-ons; %s for a shutdown", elapsed(b.Power.Gap), elapsed(b.Power.SoftOff))
 	}
 	s.note(c, AuditRecord{By: b.By, What: what})
 	return &p, nil

@@ -27,10 +27,14 @@ func (sn *Snapshot) Digest() string {
 	for _, m := range sn.machines {
 		c := *m
 		c.Inventory, c.NextBoot, c.LastBoot, c.NotBooted, c.Held = nil, nil, nil, nil, nil
+		c.Power.Logs = nil
 		add(c, m.NextBoot != nil, m.Held != nil)
 	}
 	for _, t := range sn.tasks {
 		add(t.ID, t.Generation, t.MachineID, t.Spec, t.Status, t.PlanHash, t.Approval, t.InstallBootID)
+	}
+	for _, n := range sn.bmcNetworks {
+		add(n)
 	}
 	for _, p := range sn.presets {
 		add(p)

@@ -183,6 +183,7 @@ var recordKinds = map[string]func([]byte) (any, error){
 	"batch":     decodeValue[Batch],
 	"webhook":   decodeValue[Webhook],
 	"change":    decodeValue[Change],
+	"bmc_net":   decodeValue[BMCNetwork],
 	"evidence":  decodeValue[Evidence],
 	"guard":     decodeValue[policyRecord],
 	"done":      decodeValue[doneRecord],
@@ -241,6 +242,8 @@ func (s *State) put(record any) error {
 		return s.restoreBatch(v)
 	case *Webhook:
 		return putOnce("webhook", s.webhooks, v.Name, v)
+	case *BMCNetwork:
+		return putOnce("BMC network", s.bmcNetworks, v.Network.String(), v)
 	case *Change:
 		return s.restoreChange(v)
 	case *Pool:

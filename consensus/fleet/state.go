@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -34,6 +35,8 @@ type State struct {
 	webhooks map[string]*Webhook
 	changes  []*Change // that a webhook has yet to receive, oldest first
 
+	bmcNetworks map[string]*BMCNetwork
+
 	evidence  []*Evidence // of tasks that are forgotten, oldest first
 	users     map[string]*User
 	sessions  map[string]*Session
@@ -65,7 +68,7 @@ func NewState() *State {
 		byTarget: map[string]string{}, byToken: map[string]string{}, bySession: map[string]string{}, byFormer: map[string]string{},
 		users: map[string]*User{}, sessions: map[string]*Session{}, apiTokens: map[string]*APIToken{}, codes: map[string]*OneUseCode{},
 		profiles: map[string]*Profile{}, byBoot: map[string]string{}, byKey: map[lookupKey][]string{},
-		presets: map[string]*Preset{}, batches: map[string]*Batch{}, webhooks: map[string]*Webhook{},
+		presets: map[string]*Preset{}, batches: map[string]*Batch{}, webhooks: map[string]*Webhook{}, bmcNetworks: map[string]*BMCNetwork{},
 	}
 }
 
@@ -89,6 +92,7 @@ func (s *State) ApplyAll(index uint64, cmds []Command, answer func(c Command, re
 	for _, c := range cmds {
 		before := len(s.events)
 		result, err := s.once(index, c)
+		s.followPower(c, s.events[before:])
 		s.followBatches(c, s.events[before:])
 		s.queueChanges(c, s.events[before:])
 		for i := before; i < len(s.events); i++ {
@@ -126,6 +130,11 @@ func (s *State) Machine(id string) *Machine { return s.machines[id] }
 
 // MachineByMAC finds the machine that has the hardware address, or nil.
 func (s *State) MachineByMAC(mac string) *Machine { return s.machines[s.byMAC[strings.ToLower(mac)]] }
+
+// MachineByUUID finds the one machine that has the lower-case UUID in either byte order, or nil.
+func (s *State) MachineByUUID(uuid string) *Machine {
+	return s.machines[cmp.Or(s.byUUID[uuid], s.byUUID[swapUUID(uuid)])]
+}
 
 // MachineByAddress finds the machine that keeps the IPv4 address, or nil.
 func (s *State) MachineByAddress(ip string) *Machine { return s.machines[s.byAddress[ip]] }

@@ -12,7 +12,7 @@ func (s *State) Clone() *State {
 	c.tokens, c.pools, c.audit = maps.Clone(s.tokens), maps.Clone(s.pools), slices.Clone(s.audit)
 	c.approvals, c.claims = slices.Clone(s.approvals), maps.Clone(s.claims)
 	c.presets, c.batches, c.webhooks, c.changes = maps.Clone(s.presets), maps.Clone(s.batches), maps.Clone(s.webhooks), slices.Clone(s.changes)
-	c.evidence = slices.Clone(s.evidence)
+	c.evidence, c.bmcNetworks = slices.Clone(s.evidence), maps.Clone(s.bmcNetworks)
 	c.done = doneCommands{byID: maps.Clone(s.done.byID), order: slices.Clone(s.done.order), floor: s.done.floor}
 	c.past = pastTasks{list: slices.Clone(s.past.list), unpacked: s.past.unpacked}
 	c.past.of = make(map[string][]*pack, len(s.past.of))

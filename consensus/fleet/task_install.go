@@ -50,6 +50,9 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 	if b.PlanHash != t.PlanHash || t.Approval == nil || t.Approval.PlanHash != t.PlanHash {
 		return nil, &Error{Code: Precondition, Message: "the plan of task " + t.ID + " is not the one that was approved"}
 	}
+	if err := m.checkPowerStays(); err != nil {
+		return nil, err
+	}
 	if t.Lapsed(c.At) {
 		life := t.Approval.life()
 		s.lapse(t, c)

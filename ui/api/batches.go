@@ -148,6 +148,7 @@ func batchItem(st *fleet.State, b *fleet.Batch, i int) BatchItem {
 	case fleet.StepLeftOut:
 		v.State, v.Reason = "left_out", item.Reason
 	}
+	v.addPower(st)
 	return v
 }
 

@@ -45,6 +45,7 @@ type listMachine struct {
 	TaskID       string            `json:"task_id,omitempty"`
 	Question     string            `json:"question,omitempty"`
 	Stall        *Stall            `json:"stall,omitempty"`
+	Power        Power             `json:"power,omitzero"` // absent without a driver
 	Lost         bool              `json:"lost,omitempty"`
 	PairingCode  string            `json:"pairing_code,omitempty"`
 	UnseenSince  time.Time         `json:"unseen_since,omitzero"`
@@ -92,7 +93,7 @@ type listTask struct {
 	FirstWord listApproval `json:"first_word,omitzero"`
 	Network   struct {
 		Hostname string `json:"hostname,omitempty"`
-	} `json:"network_config"`
+	} `json:"network_config,omitzero"`
 }
 
 type listApproval struct {
@@ -146,6 +147,9 @@ func (m Machine) forList() *listMachine {
 	for _, d := range s.Disks {
 		out.Summary.Disks = append(out.Summary.Disks, listDisk{d.ID, d.Model})
 	}
+	if m.Power.Driver != "button" {
+		out.Power = m.Power
+	}
 	if m.Installed != nil {
 		out.Installed.Image = m.Installed.Image
 	}
@@ -171,6 +175,9 @@ func (t Task) forList() *listTask {
 	}
 	if t.FirstWord != nil {
 		out.FirstWord.By = t.FirstWord.By
+	}
+	if t.CameUp != nil && t.MachineID != "" { // most tasks of a large fleet; the list shows none of these
+		out.Progress, out.Approval, out.Network.Hostname = listProgress{}, listApproval{}, ""
 	}
 	return out
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"golang.org/x/sync/errgroup"
 
@@ -48,6 +49,12 @@ func (s *Server) actOnMachines(ctx context.Context, in *struct{ Body MachinesAct
 	group.SetLimit(actionsAtOnce)
 	for i, m := range machines {
 		out[i] = Outcome{MachineID: m.ID, Name: m.Name, Result: "unchanged"}
+		if a.Action == "confirm_bmc" && m.BMC == "" {
+			if err := s.checkClaimedBMC(m); err != nil {
+				out[i].refuse(s.problem(err))
+				continue
+			}
+		}
 		if cmd := s.commandFor(a, m, who(ctx)); cmd != nil {
 			group.Go(func() error {
 				out[i].Result = "changed"
@@ -68,6 +75,8 @@ func (s *Server) checkAction(ctx context.Context, a MachinesAction) error {
 	switch {
 	case a.Action == "unprotect" && !auth.Admin.Met(auth.CallerOf(ctx)):
 		return NewProblem(http.StatusForbidden, "only an admin can unprotect machines")
+	case a.Action == "confirm_bmc" && !auth.Admin.Met(auth.CallerOf(ctx)):
+		return NewProblem(http.StatusForbidden, "only an admin can confirm BMC addresses")
 	case a.Action == "edit" && a.Record == nil:
 		return fieldProblem("record", "say in record what to change")
 	case a.Action == "boot" && profile == nil:
@@ -88,11 +97,15 @@ func (s *Server) commandFor(a MachinesAction, m *fleet.Machine, by string) fleet
 	case a.Action == "cancel" && m.NextBoot != nil:
 		return fleet.CancelBoot{MachineID: m.ID, By: by}
 	case a.Action == "retry" && t != nil && slices.Contains(t.Actions(), "retry"):
-		return fleet.RetryTask{TaskID: t.ID, By: by, PhoneToken: s.cfg.NewToken()}
+		return fleet.RetryTask{TaskID: t.ID, By: by, PhoneToken: s.cfg.NewToken(), Restart: a.Restart}
 	case a.Action == "protect" && !m.Protected, a.Action == "unprotect" && m.Protected:
 		return fleet.ProtectMachine{MachineID: m.ID, Protected: !m.Protected, By: by}
 	case a.Action == "boot" && (m.NextBoot == nil || m.NextBoot.Profile != a.Profile):
-		return fleet.AskBoot{ID: s.cfg.NewID(), MachineID: m.ID, Profile: a.Profile, Token: s.cfg.NewToken(), By: by}
+		return fleet.AskBoot{ID: s.cfg.NewID(), MachineID: m.ID, Profile: a.Profile, Token: s.cfg.NewToken(), By: by, Restart: a.Restart}
+	case strings.HasPrefix(a.Action, "power_"):
+		return fleet.AskPower{MachineID: m.ID, Action: strings.TrimPrefix(a.Action, "power_"), Hard: a.Hard, Netboot: a.Netboot}
+	case a.Action == "confirm_bmc" && m.BMC == "":
+		return fleet.PutBMC{MachineID: m.ID, Address: new(m.ClaimedBMC())}
 	case a.Action == "forget":
 		return fleet.DeleteMachine{MachineID: m.ID}
 	}

@@ -18,7 +18,7 @@ func filterSubject(m Machine, t *fleet.Task) filter.Machine {
 		Serial: m.IDs.Serial, UUID: m.IDs.UUID, PairingCode: m.PairingCode, MACs: m.IDs.MACs,
 		Addresses: []string{address, m.AgentIP},
 		Vendor:    m.Summary.Vendor, Product: m.Summary.Product, Firmware: m.Summary.Firmware,
-		Labels: m.Labels, Note: m.Note, OutOfService: m.OutOfService,
+		Power: cmp.Or(m.Power.State, "unknown"), Labels: m.Labels, Note: m.Note, OutOfService: m.OutOfService,
 		Stalled: m.Stall != nil, Protected: m.Protected, Unseen: !m.UnseenSince.IsZero(),
 	}
 	f.NeedsYou = f.Stalled || m.Question != "" || m.Phase == PhaseWaiting || m.Phase == PhaseFailed || m.Phase == PhaseLost

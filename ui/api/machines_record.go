@@ -100,6 +100,9 @@ func (s *Server) editOf(ctx context.Context, r MachineRecord) (fleet.MachineEdit
 	if (r.BMC != nil || r.BMCUser != nil) && !auth.Admin.Met(auth.CallerOf(ctx)) {
 		return e, NewProblem(http.StatusForbidden, "only an admin can set a machine's BMC")
 	}
+	if err := s.checkBMCAddress("bmc", r.BMC); err != nil {
+		return e, err
+	}
 	if r.Note != nil {
 		e.Note = new(strings.ReplaceAll(*r.Note, "\r\n", "\n"))
 	}

@@ -60,8 +60,10 @@ func (s *Server) releaseTask(ctx context.Context, in *taskID) (*taskOut, error) 
 
 func (s *Server) getPolicy(context.Context, *nothing) (*policyOut, error) {
 	var p fleet.Policy
-	s.cfg.Cluster.View(func(st *fleet.State) { p = st.Policy() })
+	var power fleet.PowerPolicy
+	s.cfg.Cluster.View(func(st *fleet.State) { p, power = st.Policy(), st.PowerPolicy() })
 	return &policyOut{ErasePolicy{ErasePolicyWish{ApprovalCap: p.ApprovalCap, ApprovalWindowMinutes: int(p.ApprovalWindow.Minutes()), SecondApprover: p.SecondApprover,
+		PowerGapSeconds: new(int(power.Gap.Seconds())), SoftOffSeconds: new(int(power.SoftOff.Seconds())),
 		ApprovalLifeMinutes: int(p.ApprovalLife.Minutes())}, p.By, p.ChangedAt}}, nil
 }
 
@@ -72,12 +74,29 @@ func (s *Server) putPolicy(ctx context.Context, in *policyIn) (*policyOut, error
 	if err != nil {
 		return nil, err
 	}
-	_, err = s.cfg.Cluster.Propose(ctx, fleet.PutPolicy{ApprovalLife: life, ApprovalCap: in.Body.ApprovalCap,
+	_, err = s.cfg.Cluster.Propose(ctx, fleet.PutPolicy{ApprovalLife: life, Power: s.changedPower(in.Body), ApprovalCap: in.Body.ApprovalCap,
 		ApprovalWindow: time.Duration(in.Body.ApprovalWindowMinutes) * time.Minute, SecondApprover: in.Body.SecondApprover, By: who(ctx)})
 	if err != nil {
 		return nil, err
 	}
 	return s.getPolicy(ctx, nil)
+}
+
+// changedPower returns nil unless a value changes: clients send back what they have read, also during an upgrade.
+func (s *Server) changedPower(wish ErasePolicyWish) *fleet.PowerPolicy {
+	var old fleet.PowerPolicy
+	s.cfg.Cluster.View(func(st *fleet.State) { old = st.PowerPolicy() })
+	p := old
+	if wish.PowerGapSeconds != nil {
+		p.Gap = time.Duration(*wish.PowerGapSeconds) * time.Second
+	}
+	if wish.SoftOffSeconds != nil {
+		p.SoftOff = time.Duration(*wish.SoftOffSeconds) * time.Second
+	}
+	if p == old {
+		return nil
+	}
+	return &p
 }
 
 // requirePlanHash refuses an approval that names no plan. The rule compares the hash, because this

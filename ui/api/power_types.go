@@ -10,7 +10,7 @@ type Power struct {
 	Doing     string    `json:"doing,omitempty" doc:"The current step, while a request runs"`
 	Problem   string    `json:"problem,omitempty" doc:"Why the last request or poll failed"`
 	Hint      string    `json:"hint,omitempty" doc:"What to do about the problem"`
-	Kind      string    `json:"kind,omitempty" doc:"Of the problem: password, unreachable, certificate, override, busy, refused, setup, identity, running, timeout or netboot"`
+	Kind      string    `json:"kind,omitempty" doc:"Of the problem: password, unreachable, certificate, override, busy, refused, setup, identity, timeout or netboot"`
 	Light     bool      `json:"light,omitempty" doc:"The identify light was switched on"`
 }
 
@@ -35,7 +35,7 @@ type MachineBMC struct {
 	User        string `json:"user"`
 	HasPassword bool   `json:"has_password" doc:"It has its own, and does not use its network's"`
 	Pin         string `json:"pin,omitempty" doc:"The fingerprint of the trusted certificate"`
-	SeenPin     string `json:"seen_pin,omitempty" doc:"That of a different certificate, which the BMC shows now"`
+	SeenPin     string `json:"seen_pin,omitempty" doc:"That of a different certificate, which the BMC shows now; or an identity that is not the machine's"`
 	Claimed     string `json:"claimed,omitempty" doc:"The address that the machine reported; set it as address to confirm it"`
 }
 

@@ -15,6 +15,7 @@ func TestAViewerOnlyReadsRecordsPresetsAndBatches(t *testing.T) {
 		"PUT /machines/m-01":      403,
 		"POST /machines/actions":  403,
 		"POST /machines/import":   403,
+		"POST /machines/x/power":  403,
 		"GET /presets":            200,
 		"GET /presets/x":          404,
 		"PUT /presets/x":          403,

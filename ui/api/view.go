@@ -173,6 +173,9 @@ func (l Presenter) Task(t *fleet.Task, m *fleet.Machine) Task {
 	v.Phase, v.PhaseText = TaskPhase(t, v.Progress)
 	if m != nil {
 		v.MachineName = m.Name
+		if t.Open() {
+			v.Phase, v.PhaseText = withPower(m, t, v.Phase, v.PhaseText)
+		}
 		if phase, text := l.ImageWait(m, t); text != "" && t.Open() {
 			v.Phase, v.PhaseText = phase, text
 		}
@@ -215,7 +218,7 @@ func (l Presenter) FullTask(t *fleet.Task, m *fleet.Machine) Task {
 	v := l.Task(t, m)
 	v.UserData, v.Copies = t.Spec.UserData, l.copies.ofTask(t)
 	if m != nil {
-		v.Hardware = m.Inventory
+		v.Hardware = withoutBMCAddress(m.Inventory)
 	}
 	return v
 }
@@ -236,7 +239,7 @@ func (l Presenter) Progress(t *fleet.Task) *wire.Progress {
 func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) Machine {
 	v := Machine{
 		ID: m.ID, Name: m.Name, RegionID: m.RegionID, IDs: m.IDs, Addresses: m.Addresses, Assigned: m.Assigned,
-		Actions: m.Actions(t), TaskID: m.TaskID, Record: m.Record, UnseenSince: m.UnseenSince(),
+		Actions: append(m.Actions(t), m.PowerActions(t)...), Power: powerView(m), TaskID: m.TaskID, Record: m.Record, UnseenSince: m.UnseenSince(),
 		Protected: m.Protected, Held: m.Held,
 		Installed: m.Installed, Unfinished: m.Unfinished, Question: m.Question, Rival: m.Rival,
 		FirstSeen: m.FirstSeen, ReportedAt: m.ReportedAt, AgentIP: m.AgentIP, ContactAt: l.contact(m),
@@ -317,7 +320,7 @@ func (l Presenter) phase(m *fleet.Machine, t *fleet.Task) (Phase, string) {
 // FullMachine is the view of one machine with its boot events.
 func (l Presenter) FullMachine(m *fleet.Machine, t *fleet.Task, events []Sighting) Machine {
 	v := l.Machine(m, t)
-	v.Inventory, v.Sightings, v.Timeline = m.Inventory, events, Timeline(events, m, t)
+	v.Inventory, v.Sightings, v.Timeline = withoutBMCAddress(m.Inventory), events, Timeline(events, m, t)
 	return v
 }
 

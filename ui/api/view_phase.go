@@ -61,6 +61,9 @@ func TaskPhase(t *fleet.Task, p *wire.Progress) (Phase, string) {
 		}
 		return PhaseWaiting, "needs review: " + t.Review
 	case wire.StatusApproved:
+		if t.InAdvance {
+			return PhaseQueued, "approved, waiting for the machine to netboot"
+		}
 		return PhaseQueued, "approved, the agent is about to begin"
 	case wire.StatusInstalling:
 		return installing(p)
@@ -137,15 +140,13 @@ func machinePhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress) (Phase, str
 	switch {
 	case phase == PhaseDiscovered && m.Expected():
 		phase, text = PhaseExpected, "waiting for its first netboot"
-	case phase == PhaseQueued && m.Expected() && t != nil && t.Status == wire.StatusReady:
-		text = "waiting for the machine to netboot"
 	case phase == PhaseInstalled && !m.UnseenSince().IsZero():
 		text = "not seen on the network"
 	}
 	if idle && m.OutOfService != "" {
 		text = "out of service: " + m.OutOfService
 	}
-	return phase, text
+	return withPower(m, t, phase, text)
 }
 
 // workPhase derives a machine's phase from its task or, failing that, from its disk.
@@ -181,7 +182,7 @@ func workPhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress) (Phase, string
 // Lost reports whether the machine's agent should be talking to us and has
 // been silent for too long.
 func (l Presenter) Lost(m *fleet.Machine, t *fleet.Task) bool {
-	if t == nil || m.Held != nil {
+	if t == nil || t.InAdvance || m.Held != nil || m.IsOff() || m.Power.Failed() != nil || m.AgentDone && t.Status != wire.StatusInstalling {
 		return false
 	}
 	switch t.Status {

@@ -44,6 +44,7 @@ func Timeline(seen []Sighting, m *fleet.Machine, t *fleet.Task) []Moment {
 		out = append(out, Moment{At: m.ReportedAt, Source: "machine", Milestone: "agent", Text: "agent sent the hardware list"})
 	}
 	out = append(out, bootMoments(m)...)
+	out = append(out, powerMoments(m)...)
 	slices.SortStableFunc(out, func(a, b Moment) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(rank(a), rank(b))) })
 	measure(out)
 	return out

@@ -54,7 +54,7 @@ func NewNodeAt(level int) *Node {
 // Config of an API backed by the node.
 func (n *Node) Config() api.Config {
 	return api.Config{
-		Cluster: n.Cluster, Images: n.Images, Sightings: n.Sightings, Contact: n.Contact, Membership: n.Membership, Leases: n.Leases,
+		Cluster: n.Cluster, Images: n.Images, Sightings: n.Sightings, Contact: n.Contact, Membership: n.Membership, Leases: n.Leases, BMCs: bmcs{},
 		Name: "n1", Region: "dc1", Version: "test",
 		Now:      n.Clock.Now,
 		NewID:    func() string { return fmt.Sprintf("t-new%02d", n.ids.Add(1)) },
@@ -67,6 +67,12 @@ func (n *Node) Config() api.Config {
 		},
 	}
 }
+
+// bmcs takes any address, and keeps no password.
+type bmcs struct{}
+
+func (bmcs) Seal(password string) fleet.Secret { return fleet.HashSecret(password) }
+func (bmcs) CheckAddress(string) error         { return nil }
 
 // Clock stands still until it is moved.
 type Clock struct {

@@ -1,0 +1,210 @@
+package fleet
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// WakeOnLAN, in place of a BMC's address, chooses Wake-on-LAN.
+const WakeOnLAN = "wol"
+
+// Power is what is known about a machine's BMC and power, and what is being done about it.
+type Power struct {
+	// Seq counts the changes that make the leader's work on this machine outdated.
+	Seq uint64 `json:"seq,omitempty"`
+
+	Password Secret `json:"password,omitempty"` // sealed
+	// Accepted is an identity that differs from the machine's, and that an admin has accepted from its BMC.
+	Accepted string `json:"accepted,omitempty"`
+
+	PowerReading
+	CheckedAt time.Time `json:"checked_at,omitzero"`
+	Light     bool      `json:"light,omitempty"`
+
+	Request *PowerRequest `json:"request,omitempty"`
+	Problem *PowerProblem `json:"problem,omitempty"`
+	// Served is the last need that was acted on, so that none restarts the machine twice.
+	Served string    `json:"served,omitempty"`
+	Logs   []LogLine `json:"logs,omitempty"`
+}
+
+// PowerReading is what a BMC has answered.
+type PowerReading struct {
+	State    string `json:"state,omitempty"` // PowerOn, PowerOff, or empty if unknown
+	Protocol string `json:"protocol,omitempty"`
+	Pin      string `json:"pin,omitempty"` // of its certificate
+}
+
+// The actions of a request. The first two are also states.
+const (
+	PowerOn          = "on"
+	PowerOff         = "off"
+	PowerCycle       = "cycle"
+	PowerStatus      = "status"
+	PowerIdentify    = "identify"
+	PowerIdentifyOff = "identify_off"
+)
+
+// PowerStep is how far a request has come. Steps only go forward, and each is in the log before the
+// BMC is told. A new leader may repeat the current one, which does no harm.
+type PowerStep int
+
+// The steps. Their numbers are stored.
+const (
+	PowerCheck PowerStep = iota + 1
+	PowerShutDown
+	PowerCut
+	PowerQueue // it is off: set the network boot and wait for its turn
+	PowerStart
+	PowerNetboot
+	PowerDone
+)
+
+// String says what is happening during the step.
+func (s PowerStep) String() string {
+	switch s {
+	case PowerCheck:
+		return "checking its power"
+	case PowerShutDown:
+		return "shutting down"
+	case PowerCut:
+		return "cutting the power"
+	case PowerQueue:
+		return "preparing to power on"
+	case PowerStart:
+		return "powering on"
+	case PowerNetboot:
+		return "waiting for the network boot"
+	}
+	return "done"
+}
+
+// PowerRequest is something that the leader is to do with a machine's power.
+type PowerRequest struct {
+	Action  string `json:"action"`
+	Hard    bool   `json:"hard,omitempty"`
+	Netboot bool   `json:"netboot,omitempty"`
+	// Anyway powers on even if the BMC does not take the network boot: the boot order may bring it.
+	Anyway bool `json:"anyway,omitempty"`
+	// AgentLeft says that the agent was just told to restart, so that there is no system to protect.
+	AgentLeft bool   `json:"agent_left,omitempty"`
+	ByAdmin   bool   `json:"by_admin,omitempty"`
+	For       string `json:"for,omitempty"` // the task or one-time boot; empty if a person asked directly
+
+	Step      PowerStep `json:"step"`
+	StartedAt time.Time `json:"started_at,omitzero"` // when it reached PowerStart
+	Expires   time.Time `json:"expires"`
+}
+
+// Switches reports whether there is a request that may change the power.
+func (r *PowerRequest) Switches() bool {
+	return r != nil && (r.Action == PowerOn || r.Action == PowerOff || r.Action == PowerCycle)
+}
+
+// PowerProblem is why a request or poll failed. Text and Hint hold no address or password.
+type PowerProblem struct {
+	Kind    string `json:"kind"`
+	Text    string `json:"text"`
+	Hint    string `json:"hint,omitempty"`
+	Seen    string `json:"seen,omitempty"`    // the pin or identity that an admin could accept
+	Network string `json:"network,omitempty"` // the BMC network that applied
+
+	// Stopped is the request that it ended, if a person has to deal with that.
+	Stopped *PowerRequest `json:"stopped,omitempty"`
+}
+
+// The kinds of problem that the rules tell apart.
+const (
+	ProblemPassword = "password"
+	ProblemSetup    = "setup" // no network or credential covers the BMC
+	ProblemIdentity = "identity"
+	ProblemRefused  = "refused"
+	ProblemTimeout  = "timeout"
+)
+
+// Is reports whether there is a problem of that kind.
+func (p *PowerProblem) Is(kind string) bool { return p != nil && p.Kind == kind }
+
+// Failed returns the request whose failure needs a person, or nil.
+func (p Power) Failed() *PowerRequest {
+	if p.Problem == nil {
+		return nil
+	}
+	return p.Problem.Stopped
+}
+
+func (p *Power) log(at time.Time, text string) {
+	kept := p.Logs[max(0, len(p.Logs)+1-maxPowerLines):]
+	p.Logs = append(slices.Clip(kept), LogLine{At: at, Text: cut(text)})
+}
+
+// NetbootBegun is the outcome of a request whose machine has asked to boot from the network.
+const NetbootBegun = "the network boot has begun"
+
+// Netbooting reports whether that is how the last request ended. It is for views only.
+func (p Power) Netbooting() bool {
+	return len(p.Logs) > 0 && p.Logs[len(p.Logs)-1].Text == NetbootBegun
+}
+
+// setRequest replaces or ends the request, and so stops the leader's work on the old one.
+func (p *Power) setRequest(r *PowerRequest) {
+	p.Request = r
+	p.Seq++
+}
+
+// HasBMC reports whether an admin has given the machine a BMC's address.
+func (m *Machine) HasBMC() bool { return m.BMC != "" && !strings.EqualFold(m.BMC, WakeOnLAN) }
+
+// IsOff reports whether the machine is known to be off.
+func (m *Machine) IsOff() bool { return m.Power.State == PowerOff }
+
+// PowerActions are what a person may do with the machine's power and console, given its latest task.
+func (m *Machine) PowerActions(t *Task) (can []string) {
+	if m.BMC != "" && m.Power.State != PowerOn {
+		can = append(can, "power_on")
+	}
+	if m.HasBMC() && !m.IsOff() && (t == nil || t.Status != wire.StatusInstalling) {
+		can = append(can, "power_off", "power_cycle")
+	}
+	if m.HasBMC() {
+		can = append(can, "identify")
+	}
+	if m.BMC == "" && m.ClaimedBMC() != "" {
+		can = append(can, "confirm_bmc")
+	}
+	if m.HasBMC() || !m.Expected() {
+		can = append(can, "console")
+	}
+	return can
+}
+
+// SwitchedMachines returns the machines that have a BMC or Wake-on-LAN, in no order.
+func (s *State) SwitchedMachines() (out []*Machine) {
+	for _, m := range s.machines {
+		if m.BMC != "" {
+			out = append(out, m)
+		}
+	}
+	return out
+}
+
+// machineForPower returns a copy of the machine for a command to change.
+func (s *State) machineForPower(id string) (*Machine, error) {
+	if s.level < 3 {
+		return nil, errUpgrading()
+	}
+	if s.machines[id] == nil {
+		return nil, refuse(NotFound, "there is no machine %s", id)
+	}
+	m := *s.machines[id]
+	return &m, nil
+}
+
+// notePower adds a line to the audit and to the machine's timeline.
+func (s *State) notePower(c Command, m *Machine, text string) {
+	m.Power.log(c.At, text)
+	s.note(c, AuditRecord{Machine: m.ID, Serial: m.IDs.Serial, What: text + " (machine " + m.Name + ")"})
+}

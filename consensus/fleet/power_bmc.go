@@ -1,0 +1,184 @@
+package fleet
+
+import (
+	"cmp"
+	"net/netip"
+	"strings"
+)
+
+// BMCNetwork is a network in which BMCs may be contacted, with the account for those that have none.
+type BMCNetwork struct {
+	Network  netip.Prefix `json:"network"`
+	User     string       `json:"user,omitempty"`
+	Password Secret       `json:"password,omitempty"` // sealed
+}
+
+// In these commands, fields that are absent stay as they are, and passwords are sealed.
+type (
+	// PutBMC changes how a machine's BMC is reached, and has it checked. The result is a *Machine.
+	PutBMC struct {
+		MachineID          string
+		Address, User, Pin *string `json:",omitempty"`
+		Password           *Secret `json:",omitempty"`
+	}
+
+	// PutBMCNetwork adds or changes a network.
+	PutBMCNetwork struct {
+		Network  netip.Prefix
+		User     *string `json:",omitempty"`
+		Password *Secret `json:",omitempty"`
+	}
+
+	// DeleteBMCNetwork deletes a network.
+	DeleteBMCNetwork struct{ Network netip.Prefix }
+)
+
+// BMCNetworks in a fixed order.
+func (s *State) BMCNetworks() []*BMCNetwork { return sorted(s.bmcNetworks) }
+
+// BMCNetworkOf returns the smallest network that contains the address, or nil.
+func (s *State) BMCNetworkOf(addr netip.Addr) (found *BMCNetwork) {
+	for _, n := range s.bmcNetworks {
+		if n.Network.Contains(addr) && (found == nil || n.Network.Bits() > found.Network.Bits()) {
+			found = n
+		}
+	}
+	return found
+}
+
+// ClaimedBMC is the BMC address that the machine has reported, or "". It is only a proposal.
+func (m *Machine) ClaimedBMC() string {
+	if m.Inventory == nil || m.Inventory.BMC == nil {
+		return ""
+	}
+	if addr, err := netip.ParseAddr(m.Inventory.BMC.IP); err == nil && addr.IsGlobalUnicast() && addr.Zone() == "" {
+		return addr.Unmap().String()
+	}
+	return ""
+}
+
+func (b PutBMC) apply(s *State, c Command) (any, error) {
+	m, err := s.machineForPower(b.MachineID)
+	if err != nil {
+		return nil, err
+	}
+	old, p := s.machines[m.ID], &m.Power
+	if err := m.setRecord(MachineEdit{BMC: b.Address, BMCUser: b.User}); err != nil {
+		return nil, err
+	}
+	m.followBMC(old)
+	p.Password = *cmp.Or(b.Password, &p.Password)
+	if b.Pin != nil {
+		if problem := old.Power.Problem; problem.Is(ProblemIdentity) && *b.Pin == problem.Seen {
+			p.Accepted = *b.Pin
+		} else if p.Pin = strings.ToLower(strings.ReplaceAll(*b.Pin, ":", "")); p.Pin != "" && (len(p.Pin) != 64 || strings.Trim(p.Pin, "0123456789abcdef") != "") {
+			return nil, invalid("pin", "a pin is the SHA-256 of the certificate's public key, as 64 hex digits")
+		}
+	}
+	if !m.HasBMC() && (p.Password != "" || p.Pin != "") {
+		return nil, invalid("address", "machine %s has no BMC address; give one too", m.Name)
+	}
+	p.tryAgain()
+	if m.HasBMC() && p.Request == nil {
+		p.setRequest(&PowerRequest{Action: PowerStatus, Step: PowerCheck, Expires: c.At.Add(powerRequestLife)})
+	}
+	s.putMachine(m, EventMachine)
+	s.noteMachine(c, m, b.describe(m))
+	return m, nil
+}
+
+// describe leaves out the values, which only admins may see.
+func (b PutBMC) describe(m *Machine) string {
+	var set []string
+	for i, given := range []bool{b.Address != nil, b.User != nil, b.Password != nil, b.Pin != nil} {
+		if given {
+			set = append(set, []string{"address", "user", "password", "pin"}[i])
+		}
+	}
+	switch {
+	case m.BMC == "":
+		return " removed the BMC"
+	case !m.HasBMC():
+		return " chose Wake-on-LAN"
+	case len(set) == 0:
+		return " had the BMC checked"
+	}
+	return " set the BMC's " + strings.Join(set, ", ")
+}
+
+// followBMC follows a change of the record. Nothing that was meant for one address goes to another.
+func (m *Machine) followBMC(old *Machine) {
+	p := &m.Power
+	if m.BMC != old.BMC || m.BMCUser != old.BMCUser {
+		p.tryAgain()
+	}
+	if m.BMC != old.BMC {
+		if r := p.Request; r != nil && r.For != "" && r.Step == PowerCheck {
+			p.Served = ""
+		}
+		*p = Power{Seq: p.Seq, Served: p.Served, Logs: p.Logs}
+	}
+}
+
+// tryAgain follows new settings. A task or one-time boot that failed before the machine was switched
+// gets a new request.
+func (p *Power) tryAgain() {
+	if r := p.Failed(); r != nil && r.For != "" && r.Step == PowerCheck {
+		p.Served = ""
+	}
+	p.Problem = nil
+	p.Seq++
+}
+
+func (b PutBMCNetwork) apply(s *State, c Command) (any, error) {
+	key := b.Network.String()
+	switch {
+	case s.level < 3:
+		return nil, errUpgrading()
+	case b.Network.Bits() < minBMCNetworkBits || b.Network != b.Network.Masked() || b.Network.Addr().Is4In6():
+		return nil, invalid("network", "name only the network that the BMCs are in, such as 10.0.9.0/24; the largest is a /%d", minBMCNetworkBits)
+	case s.bmcNetworks[key] == nil && len(s.bmcNetworks) >= maxBMCNetworks:
+		return nil, refuse(Conflict, "the limit of %d BMC networks has been reached; delete one first", maxBMCNetworks)
+	}
+	n := *cmp.Or(s.bmcNetworks[key], &BMCNetwork{Network: b.Network})
+	n.User, n.Password = strings.TrimSpace(*cmp.Or(b.User, &n.User)), *cmp.Or(b.Password, &n.Password)
+	if err := checkRecordText("user", n.User, maxRecordText); err != nil {
+		return nil, err
+	}
+	s.bmcNetworks[key] = &n
+	s.followBMCNetwork(b.Network)
+	s.note(c, AuditRecord{What: who(c.Actor) + " set a BMC network"}) // viewers read the audit
+	return nil, nil
+}
+
+func (b DeleteBMCNetwork) apply(s *State, c Command) (any, error) {
+	if s.bmcNetworks[b.Network.String()] == nil {
+		return nil, refuse(NotFound, "there is no BMC network %s; lpmos bmc-network list shows them all", b.Network)
+	}
+	delete(s.bmcNetworks, b.Network.String())
+	s.followBMCNetwork(b.Network)
+	s.note(c, AuditRecord{What: who(c.Actor) + " deleted a BMC network"})
+	return nil, nil
+}
+
+// followBMCNetwork has running requests look up their network again, and retries the BMCs that the
+// change may have helped.
+func (s *State) followBMCNetwork(changed netip.Prefix) {
+	for _, old := range s.Machines() {
+		m, problem := *old, old.Power.Problem
+		helped := problem.Is(ProblemSetup)
+		if problem.Is(ProblemPassword) && (m.Power.Password == "" || m.BMCUser == "") {
+			used, _ := netip.ParsePrefix(problem.Network) // the zero prefix overlaps nothing
+			helped = used.Overlaps(changed)
+		}
+		switch {
+		case helped:
+			m.Power.tryAgain()
+		case m.Power.Request != nil:
+			m.Power.Seq++
+		default:
+			continue
+		}
+		s.putMachine(&m, EventMachine)
+	}
+}

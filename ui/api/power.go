@@ -1,0 +1,179 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"net/netip"
+	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/auth"
+)
+
+// BMCs is what the API needs from the node to store a BMC's settings.
+type BMCs interface {
+	// Seal encrypts a password for the log.
+	Seal(password string) fleet.Secret
+	// CheckAddress says why text is not a BMC's address.
+	CheckAddress(text string) error
+}
+
+type powerIn struct {
+	ID   string `path:"id" maxLength:"256"`
+	Body PowerRequest
+}
+
+type putBMCIn struct {
+	ID   string `path:"id" maxLength:"256"`
+	Body BMCChange
+}
+
+type bmcNetworkIn struct {
+	Network string `query:"network" maxLength:"64" required:"true"`
+}
+
+func (s *Server) powerRoutes() {
+	route(s, http.MethodPost, "/machines/{id}/power", 200, auth.Operator, "Switch or check a machine's power; the outcome follows in its power field", s.askPower)
+	route(s, http.MethodGet, "/machines/{id}/bmc", 200, auth.Admin, "Get a machine's BMC settings", s.getBMC)
+	route(s, http.MethodPut, "/machines/{id}/bmc", 200, auth.Admin, "Change a machine's BMC settings, and try them", s.putBMC)
+	route(s, http.MethodDelete, "/machines/{id}/bmc", 204, auth.Admin, "Forget a machine's BMC", s.deleteBMC)
+	route(s, http.MethodGet, "/bmc-networks", 200, auth.Admin, "List the networks in which BMCs may be contacted", s.listBMCNetworks)
+	route(s, http.MethodPut, "/bmc-networks", 200, auth.Admin, "Add or change a BMC network", s.putBMCNetwork)
+	route(s, http.MethodDelete, "/bmc-networks", 204, auth.Admin, "Delete a BMC network", s.deleteBMCNetwork)
+}
+
+func (s *Server) askPower(ctx context.Context, in *powerIn) (*struct{ Body Machine }, error) {
+	return s.changeMachine(ctx, in.ID, func(id string) fleet.Body {
+		return fleet.AskPower{MachineID: id, Action: in.Body.Action, Hard: in.Body.Hard, Netboot: in.Body.Netboot}
+	})
+}
+
+func (s *Server) getBMC(_ context.Context, in *machineID) (*struct{ Body MachineBMC }, error) {
+	m, err := s.machine(in.ID)
+	if err != nil {
+		return nil, err
+	}
+	v := MachineBMC{Address: m.BMC, User: m.BMCUser, HasPassword: m.Power.Password != "", Pin: m.Power.Pin, Claimed: m.ClaimedBMC()}
+	if m.Power.Problem != nil {
+		v.SeenPin = m.Power.Problem.Seen
+	}
+	return &struct{ Body MachineBMC }{v}, nil
+}
+
+func (s *Server) putBMC(ctx context.Context, in *putBMCIn) (_ *struct{ Body MachineBMC }, err error) {
+	put := fleet.PutBMC{Address: in.Body.Address, User: in.Body.User, Pin: in.Body.Pin}
+	if err := s.checkBMCAddress("address", put.Address); err != nil {
+		return nil, err
+	}
+	if put.MachineID, err = s.idOf(in.ID); err != nil {
+		return nil, err
+	}
+	if put.Password, err = s.seal(in.Body.Password); err != nil {
+		return nil, err
+	}
+	if _, err := s.cfg.Cluster.Propose(ctx, put); err != nil {
+		return nil, err
+	}
+	return s.getBMC(ctx, &machineID{ID: put.MachineID})
+}
+
+func (s *Server) deleteBMC(ctx context.Context, in *machineID) (*nothing, error) {
+	_, err := s.putBMC(ctx, &putBMCIn{ID: in.ID, Body: BMCChange{Address: new(""), User: new("")}})
+	return nil, err
+}
+
+// checkBMCAddress comes before the command, since a refused one is logged too, and a URL may hold a password.
+func (s *Server) checkBMCAddress(field string, address *string) error {
+	if address == nil || *address == "" || s.cfg.BMCs == nil {
+		return nil
+	}
+	if err := s.cfg.BMCs.CheckAddress(*address); err != nil {
+		return fieldProblem(field, err.Error())
+	}
+	return nil
+}
+
+// seal leaves an absent password absent, and an empty one empty.
+func (s *Server) seal(password *string) (*fleet.Secret, error) {
+	switch {
+	case password == nil || *password == "":
+		return (*fleet.Secret)(password), nil
+	case s.cfg.BMCs == nil:
+		return nil, NewProblem(http.StatusNotFound, "this node controls no BMCs")
+	}
+	return new(s.cfg.BMCs.Seal(*password)), nil
+}
+
+// checkClaimedBMC guards a confirmation of many addresses, which nobody reads one by one.
+func (s *Server) checkClaimedBMC(m *fleet.Machine) (err error) {
+	addr, err := netip.ParseAddr(m.ClaimedBMC())
+	if err != nil {
+		return NewProblem(http.StatusConflict, "machine "+m.Name+" has reported no BMC address; set one: lpmos machine bmc "+m.Name+" ADDRESS")
+	}
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		switch {
+		case addr.String() == m.AgentIP || st.MachineByAddress(addr.String()) != nil:
+			err = NewProblem(http.StatusConflict, "machine "+m.Name+" names "+addr.String()+" as its BMC, but that is a machine's own address; do not confirm it")
+		case st.BMCNetworkOf(addr) == nil:
+			err = NewProblem(http.StatusConflict, "machine "+m.Name+" names "+addr.String()+" as its BMC, which is in no BMC network; add one first: lpmos bmc-network add")
+		}
+	})
+	return err
+}
+
+func bmcNetworkView(n *fleet.BMCNetwork) BMCNetwork {
+	return BMCNetwork{Network: n.Network.String(), User: n.User, HasPassword: n.Password != ""}
+}
+
+func (s *Server) listBMCNetworks(context.Context, *nothing) (*struct{ Body BMCNetworkList }, error) {
+	list := BMCNetworkList{Networks: []BMCNetwork{}}
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		for _, n := range st.BMCNetworks() {
+			list.Networks = append(list.Networks, bmcNetworkView(n))
+		}
+	})
+	return &struct{ Body BMCNetworkList }{list}, nil
+}
+
+func (s *Server) putBMCNetwork(ctx context.Context, in *struct{ Body BMCNetworkChange }) (_ *struct{ Body BMCNetwork }, err error) {
+	put := fleet.PutBMCNetwork{User: in.Body.User}
+	if put.Network, err = parseBMCNetwork(in.Body.Network); err != nil {
+		return nil, err
+	}
+	if put.Password, err = s.seal(in.Body.Password); err != nil {
+		return nil, err
+	}
+	if _, err := s.cfg.Cluster.Propose(ctx, put); err != nil {
+		return nil, err
+	}
+	var out struct{ Body BMCNetwork }
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		for _, n := range st.BMCNetworks() {
+			if n.Network == put.Network {
+				out.Body = bmcNetworkView(n)
+			}
+		}
+	})
+	return &out, nil
+}
+
+func (s *Server) deleteBMCNetwork(ctx context.Context, in *bmcNetworkIn) (*nothing, error) {
+	network, err := parseBMCNetwork(in.Network)
+	if err == nil {
+		_, err = s.cfg.Cluster.Propose(ctx, fleet.DeleteBMCNetwork{Network: network})
+	}
+	return nil, err
+}
+
+// parseBMCNetwork also takes a single address.
+func parseBMCNetwork(text string) (netip.Prefix, error) {
+	text = strings.TrimSpace(text)
+	if addr, err := netip.ParseAddr(text); err == nil {
+		return addr.Prefix(addr.BitLen())
+	}
+	network, err := netip.ParsePrefix(text)
+	if err != nil {
+		return network, fieldProblem("network", "write the network as 10.0.9.0/24")
+	}
+	return network.Masked(), nil
+}

@@ -1,0 +1,116 @@
+package api
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+func powerView(m *fleet.Machine) Power {
+	p := m.Power
+	v := Power{Driver: "button", State: cmp.Or(p.State, "unknown"), CheckedAt: p.CheckedAt, Light: p.Light}
+	if m.HasBMC() {
+		v.Driver = cmp.Or(p.Protocol, "bmc")
+	} else if m.BMC != "" {
+		v.Driver = fleet.WakeOnLAN
+	}
+	if p.Request != nil {
+		v.Doing = p.Request.Step.String()
+	} else if p.Problem != nil {
+		v.Problem, v.Hint, v.Kind = p.Problem.Text, p.Problem.Hint, p.Problem.Kind
+	}
+	return v
+}
+
+// withPower corrects a phase and its description by what is known about the machine's power.
+func withPower(m *fleet.Machine, t *fleet.Task, phase Phase, text string) (Phase, string) {
+	r, writing := m.Power.Request, t != nil && t.Status == wire.StatusInstalling
+	needed := m.NeedsNetboot(t)
+	switch {
+	case writing && m.IsOff():
+		return PhaseFailed, "it went off while its disk was being written; power it on, then retry"
+	case writing || m.Question != "" || m.Held != nil:
+	case m.Power.Failed() != nil:
+		return PhaseFailed, m.Power.Problem.Text
+	case r.Switches() && (r.For == "" || needed):
+		text = r.Step.String()
+	case needed && m.IsOff():
+		return PhaseWaiting, "off; power it on to continue"
+	case needed && m.NextBoot == nil:
+		text = startText(m)
+	case m.IsOff() && (phase == PhaseInstalled || phase == PhaseExpected) && m.OutOfService == "":
+		text = "off"
+	case m.IsOff():
+		text = "off; " + text
+	}
+	return phase, text
+}
+
+// startText says what the task of a machine waits for, when no request is starting it.
+func startText(m *fleet.Machine) string {
+	switch {
+	case m.Netboots > 0 || m.Power.Netbooting():
+		return "netbooting"
+	case m.BMC != "":
+		return "restart it to begin the install"
+	case m.RunsSystem() && m.UnseenSince().IsZero():
+		return "restart it" + placeOf(m) + " to begin the install"
+	}
+	return "press the power button of " + m.Name + placeOf(m) + ", or restart it"
+}
+
+// placeOf says where a machine stands, if its labels tell.
+func placeOf(m *fleet.Machine) string {
+	var parts []string
+	for _, key := range []string{"rack", "unit"} {
+		if value := m.Labels[key]; value != "" {
+			parts = append(parts, key+" "+value)
+		}
+	}
+	if len(parts) == 0 {
+		return ""
+	}
+	return " (" + strings.Join(parts, ", ") + ")"
+}
+
+// addPower says why a machine of a batch has not started yet.
+func (v *BatchItem) addPower(st *fleet.State) {
+	m, t := st.Machine(v.MachineID), st.Task(v.TaskID)
+	if m == nil || t == nil || !t.Open() || !m.NeedsNetboot(t) {
+		return
+	}
+	_, v.Reason = withPower(m, t, PhaseQueued, v.Reason)
+	switch {
+	case m.Power.Failed() != nil:
+		v.State, v.Reason = "failed", strings.TrimSpace(v.Reason+". "+m.Power.Problem.Hint)
+	case m.Power.Request.Switches() || m.Power.Netbooting():
+		v.State = "running"
+	}
+}
+
+// powerMoments are the timeline's lines about power.
+func powerMoments(m *fleet.Machine) (out []Moment) {
+	if m == nil {
+		return nil
+	}
+	for _, l := range m.Power.Logs {
+		out = append(out, Moment{At: l.At, Source: "machine", Text: l.Text})
+	}
+	if m.Power.Failed() != nil && len(out) > 0 {
+		out[len(out)-1].Hint = m.Power.Problem.Hint
+	}
+	return out
+}
+
+// withoutBMCAddress hides what only admins may see.
+func withoutBMCAddress(inv *wire.Inventory) *wire.Inventory {
+	if inv == nil || inv.BMC == nil {
+		return inv
+	}
+	shown := *inv
+	shown.BMC = new(*inv.BMC)
+	shown.BMC.IP = ""
+	return &shown
+}
