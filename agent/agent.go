@@ -132,6 +132,12 @@ func New(cfg Config) (*Agent, error) {
 
 // Run returns when the machine should restart or ctx ends.
 func (a *Agent) Run(ctx context.Context) (Outcome, error) {
+	defer a.node.http.Close()
+	if err := a.report(ctx); err != nil {
+		return "", err
+	}
+
+	// Not earlier: a node refuses the lines of a boot that it does not know.
 	logs, stop := context.WithCancel(ctx)
 	sent := make(chan struct{})
 	go func() {
@@ -139,11 +145,7 @@ func (a *Agent) Run(ctx context.Context) (Outcome, error) {
 		a.con.ship(logs, a.node, a.cfg.Sleep)
 	}()
 	defer func() { stop(); <-sent }()
-	defer a.node.http.Close()
 
-	if err := a.report(ctx); err != nil {
-		return "", err
-	}
 	for {
 		answer, err := a.node.approval(ctx)
 		if err != nil {

@@ -44,27 +44,32 @@ func (c *Console) Printf(format string, args ...any) {
 	defer c.mu.Unlock()
 	line := fmt.Sprintf("[%7.1fs] %s", c.now().Sub(c.start).Seconds(), text)
 	_, _ = fmt.Fprintf(c.out, "%s\r\n", line)
-	if len(c.lines) == maxKeptLines {
-		c.lines = c.lines[1:]
-		c.missed++
-	}
-	c.lines = append(c.lines, line)
+	c.keep(line)
 }
 
-// Banner identifies the machine, so that someone at its console can find it in the dashboard.
-func (c *Console) Banner(rows ...[2]string) {
-	var b strings.Builder
+// Banner identifies the machine, so that someone at its console can find it in the dashboard. The node gets
+// it without the pairing code, which proves nothing when it is read from the agent's own messages.
+func (c *Console) Banner(pairing string, rows ...[2]string) {
 	rule := strings.Repeat("=", 64)
-	b.WriteString("\r\n" + rule + "\r\n  LPMOS agent\r\n")
+	lines := []string{"", rule, "  LPMOS agent"}
 	for _, r := range rows {
 		if r[1] != "" {
-			fmt.Fprintf(&b, "  %-10s %s\r\n", r[0], r[1])
+			lines = append(lines, fmt.Sprintf("  %-10s %s", r[0], r[1]))
 		}
 	}
-	b.WriteString(rule + "\r\n")
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	_, _ = io.WriteString(c.out, b.String())
+	_, _ = fmt.Fprintf(c.out, "%s\r\n  pairing    %s (must match the code shown when you approve)\r\n%s\r\n", strings.Join(lines, "\r\n"), pairing, rule)
+	c.keep(append(lines, rule)...)
+}
+
+// keep queues lines for the node. c.mu is held.
+func (c *Console) keep(lines ...string) {
+	c.lines = append(c.lines, lines...)
+	if over := len(c.lines) - maxKeptLines; over > 0 {
+		c.lines = c.lines[over:]
+		c.missed += over
+	}
 }
 
 // setTask names the task later lines belong to.

@@ -3,6 +3,7 @@ package boot
 import (
 	"io"
 	"os"
+	"runtime"
 	"strings"
 	"syscall"
 	"time"
@@ -12,7 +13,7 @@ import (
 const stuckAfter = time.Second
 
 // Consoles writes to every console the kernel writes to, the screen and the serial line alike, to
-// the firmware's redirected console, and to the kernel's log. /dev/console is only the last one
+// the lines that a BMC may show, and to the kernel's log. /dev/console is only the last one
 // named on the command line.
 func Consoles() io.Writer {
 	var c consoles
@@ -25,7 +26,10 @@ func Consoles() io.Writer {
 	if len(c) == 0 {
 		c.open("/dev/console")
 	}
-	c.openFirmwareLine()
+	spcr, _ := os.ReadFile("/sys/firmware/acpi/tables/SPCR") // many machines have none
+	for name, speed := range bmcLines(spcr, runtime.GOARCH) {
+		c.openLine(name, speed)
+	}
 	if f, err := os.OpenFile("/dev/kmsg", os.O_WRONLY, 0); err == nil {
 		return io.MultiWriter(c, kernelLog{f})
 	}

@@ -2,7 +2,6 @@ package boot
 
 import (
 	"encoding/binary"
-	"os"
 	"syscall"
 	"unsafe"
 )
@@ -29,13 +28,21 @@ func firmwareLine(spcr []byte) (name string, speed uint32) {
 	return lines[binary.LittleEndian.Uint64(spcr[address+4:])], speed
 }
 
-// openFirmwareLine opens the line, unless it is already a console.
-func (c *consoles) openFirmwareLine() {
-	table, _ := os.ReadFile("/sys/firmware/acpi/tables/SPCR") // without one there is none
-	name, speed := firmwareLine(table)
-	if name == "" {
-		return
+// bmcLines returns the lines that a BMC may show, with their speeds. Firmware has no table unless its own
+// console is redirected, so a PC's COM1 and COM2 are always among them.
+func bmcLines(spcr []byte, arch string) map[string]uint32 {
+	all := map[string]uint32{}
+	if arch == "amd64" {
+		all["ttyS0"], all["ttyS1"] = syscall.B115200, syscall.B115200
 	}
+	if name, speed := firmwareLine(spcr); name != "" {
+		all[name] = speed
+	}
+	return all
+}
+
+// openLine opens a serial line, unless it is already a console.
+func (c *consoles) openLine(name string, speed uint32) {
 	for _, f := range *c {
 		if f.Name() == "/dev/"+name {
 			return

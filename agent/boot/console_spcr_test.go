@@ -1,6 +1,7 @@
 package boot
 
 import (
+	"maps"
 	"syscall"
 	"testing"
 )
@@ -32,6 +33,19 @@ func TestTheLineThatFirmwareShows(t *testing.T) {
 		if name, speed := firmwareLine(c.table); name != c.name || speed != c.speed {
 			t.Errorf("%s: %q at %d, want %q at %d", c.about, name, speed, c.name, c.speed)
 		}
+	}
+}
+
+func TestBothSerialPortsOfAPCAreWritten(t *testing.T) {
+	t.Parallel()
+	if got := bmcLines(nil, "amd64"); !maps.Equal(got, map[string]uint32{"ttyS0": syscall.B115200, "ttyS1": syscall.B115200}) {
+		t.Errorf("without a table: %v", got)
+	}
+	if got := bmcLines(spcrOf(1, 0x2f8, 4), "amd64"); got["ttyS1"] != syscall.B19200 {
+		t.Errorf("the firmware's speed is not used: %v", got)
+	}
+	if got := bmcLines(nil, "arm64"); len(got) > 0 {
+		t.Errorf("on arm64, where other devices hang on such lines: %v", got)
 	}
 }
 

@@ -9,10 +9,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/oklog/ulid/v2"
+
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/oklog/ulid/v2"
 )
 
 // Limits on what an agent may send, in bytes.
@@ -61,6 +62,8 @@ type Config struct {
 	// SameNetwork reports whether two addresses are on the same served network. If nil, a machine must use
 	// the address that its code was issued to.
 	SameNetwork func(a, b netip.Addr) bool
+	// Lines, if set, receives what an agent has printed on its console.
+	Lines func(machineID string, lines []string)
 	// Dashboard is the address people are sent to by the machine's console.
 	Dashboard string
 	// ReleaseAfter is how long a machine with data on its disks and no task stays in the agent before it
@@ -196,7 +199,7 @@ func (s *Server) refuseReport(w http.ResponseWriter, r *http.Request, c Claim, e
 	problem(w, http.StatusUnauthorized, "%v", err)
 }
 
-// console accepts an agent's console lines. They count as contact, but are not stored.
+// console accepts an agent's console lines. They count as contact.
 func (s *Server) console(w http.ResponseWriter, r *http.Request) {
 	var req wire.LogRequest
 	if !s.read(w, r, maxReport, &req) {
@@ -209,5 +212,8 @@ func (s *Server) console(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	s.contacts.touch(m.ID, s.cfg.Now())
+	if s.cfg.Lines != nil {
+		s.cfg.Lines(m.ID, req.Lines)
+	}
 	w.WriteHeader(http.StatusNoContent)
 }

@@ -256,13 +256,12 @@ func live(l bootState) {
 // banner shows which machine this is.
 func banner(con *agent.Console, cmd boot.Cmdline, lease *boot.Lease, pairing string) {
 	sys := inventory.Identity("")
-	con.Banner(
+	con.Banner(pairing,
 		[2]string{"version", version},
 		[2]string{"machine", strings.TrimSpace(sys.Vendor + " " + sys.Product)},
 		[2]string{"serial", sys.Serial},
 		[2]string{"MAC", lease.MAC.String()},
 		[2]string{"address", lease.Address.String()},
 		[2]string{"node", strings.Join(cmd.Nodes, " ")},
-		[2]string{"pairing", pairing + " (must match the code shown when you approve)"},
 	)
 }
