@@ -121,6 +121,8 @@ func (s *Server) verdict(mac, session string, r *http.Request) (wire.ApprovalRes
 	switch {
 	case m == nil:
 		return wire.ApprovalResponse{Verdict: wire.VerdictReport, Reason: "the node does not know this boot"}, long
+	case t != nil && t.Open() && t.InAdvance: // no grant is signed from an old report
+		return wire.ApprovalResponse{Verdict: wire.VerdictReport, Reason: "task " + t.ID + " needs a new report"}, long
 	case t != nil && (t.Status == wire.StatusApproved || t.Status == wire.StatusInstalling && t.InstallBootID == m.BootID):
 		if now := s.cfg.Now(); t.Lapsed(now) {
 			return wait("the approval of task %s expired at %s; approve it again at %s", t.ID, t.Approval.ExpiresAt.UTC().Format("15:04 UTC"), s.cfg.Dashboard)
