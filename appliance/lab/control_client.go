@@ -22,11 +22,13 @@ type Client struct {
 }
 
 // NewClient returns a client for the rack in dir. It connects when first used.
-func NewClient(dir string) *Client {
+func NewClient(dir string) *Client { return clientAt(dir, socketPath(dir)) }
+
+func clientAt(dir, socket string) *Client {
 	var d net.Dialer
 	return &Client{dir: dir, http: http.Client{Transport: &http.Transport{
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return d.DialContext(ctx, "unix", socketPath(dir))
+			return d.DialContext(ctx, "unix", socket)
 		},
 	}}}
 }
@@ -65,6 +67,11 @@ func (c *Client) PowerOff(ctx context.Context, machine string) error {
 // Reset presses a machine's reset button.
 func (c *Client) Reset(ctx context.Context, machine string) error {
 	return c.machine(ctx, machine, "reset")
+}
+
+// PutDiskFirst moves the installed system to the top of a machine's boot order. The machine must be off.
+func (c *Client) PutDiskFirst(ctx context.Context, machine string) error {
+	return c.machine(ctx, machine, "disk-first")
 }
 
 // SetDisks sets a machine's disks, in slot order. The machine must be off. Missing files are created

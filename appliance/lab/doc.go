@@ -14,6 +14,7 @@
 //
 //	DIR/lab.lock               held while the rack lives
 //	DIR/lab.sock               control socket, see Client
+//	DIR/bmc.sock               the same for the machines' BMCs, see BMCs
 //	DIR/node-NAME/             lpmos.yaml, node.log, joined and the node's data
 //	DIR/machines/NAME/         disks, UEFI variables, serial.log, serial.timed.log, qemu.log
 package lab

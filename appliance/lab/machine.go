@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Machine describes one computer of the rack. Only its disks can change.
+// Machine describes one computer of the rack. Only its disks and boot order can change.
 type Machine struct {
 	Name      string `json:"name"` // m1, m2, ...
 	Dir       string `json:"dir"`
@@ -26,7 +26,8 @@ type Machine struct {
 	Networks  string `json:"networks"` // as in Options
 	BMC       bool   `json:"bmc,omitempty"`
 	RTC       string `json:"rtc,omitempty"`
-	Disks     []Disk `json:"disks"` // in slot order
+	DiskFirst bool   `json:"disk_first,omitempty"` // BIOS only: UEFI keeps its boot order in its variables
+	Disks     []Disk `json:"disks"`                // in slot order
 }
 
 // Disk is one disk and its identity, which travels with it from slot to slot.

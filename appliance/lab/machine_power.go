@@ -23,6 +23,7 @@ var errState = errors.New("not possible in this state")
 type guest struct {
 	accel   string
 	console *console
+	taps    taps
 	say     func(format string, args ...any) // prints one event of this machine
 	now     func() time.Time
 
@@ -44,15 +45,15 @@ type qemuRun struct {
 	err      error         // how it ended; set before gone is closed
 }
 
-// on powers the machine on.
-func (g *guest) on() error {
+// PowerOn powers the machine on. With netboot, this one start tries the network first.
+func (g *guest) PowerOn(netboot bool) error {
 	g.press.Lock()
 	defer g.press.Unlock()
-	return g.start()
+	return g.start(netboot)
 }
 
 // start powers the machine on; the caller holds g.press.
-func (g *guest) start() error {
+func (g *guest) start(netboot bool) error {
 	m, run, _ := g.state()
 	if run != nil {
 		return fmt.Errorf("%s is already powered on: %w", m.Name, errState)
@@ -62,7 +63,12 @@ func (g *guest) start() error {
 			return fmt.Errorf("disk of %s: %w", m.Name, err)
 		}
 	}
-	run, err := g.startQEMU(m)
+	if netboot && m.Firmware == "uefi" {
+		if err := editVariables(m, variableStore.netbootOnce); err != nil {
+			return err
+		}
+	}
+	run, err := g.startQEMU(m, netboot)
 	if err != nil {
 		return fmt.Errorf("power on %s: %w", m.Name, err)
 	}
@@ -70,12 +76,15 @@ func (g *guest) start() error {
 	g.run, g.since, g.wanted = run, g.now(), true
 	g.mu.Unlock()
 	g.say("power on: %s, %s, %d disk(s)", m.Firmware, m.MAC, len(m.Disks))
+	if netboot {
+		g.say("its BMC asks for a network boot")
+	}
 	go g.watch(run)
 	return nil
 }
 
 // startQEMU returns once QEMU has built the machine and lets it run.
-func (g *guest) startQEMU(m Machine) (*qemuRun, error) {
+func (g *guest) startQEMU(m Machine, netboot bool) (*qemuRun, error) {
 	ours, theirs, err := socketPair()
 	if err != nil {
 		return nil, err
@@ -87,8 +96,9 @@ func (g *guest) startQEMU(m Machine) (*qemuRun, error) {
 		return nil, err
 	}
 	defer log.Close()
-	run := &qemuRun{cmd: exec.Command(qemuProgram, qemuArgs(m, g.accel)...), gone: make(chan struct{})}
-	run.cmd.Stdout, run.cmd.Stderr = g.console, log
+	args := append(qemuArgs(m, g.accel), bootOrderArgs(m, netboot)...)
+	run := &qemuRun{cmd: exec.Command(qemuProgram, args...), gone: make(chan struct{})}
+	run.cmd.Stdout, run.cmd.Stderr = io.MultiWriter(g.console, &g.taps), log
 	run.cmd.ExtraFiles = []*os.File{theirs} // becomes qmpFD
 	run.cmd.SysProcAttr = dieWithParent()
 	if run.keyboard, err = run.cmd.StdinPipe(); err != nil {
@@ -163,7 +173,7 @@ func (g *guest) revive() {
 		return
 	}
 	g.say("the emulator crashed: powering on again")
-	if err := g.start(); err != nil {
+	if err := g.start(false); err != nil {
 		g.say("%v", err)
 	}
 }

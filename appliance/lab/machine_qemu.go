@@ -18,8 +18,7 @@ const qemuProgram = "qemu-system-x86_64"
 const qmpFD = 3
 
 // qemuArgs is the machine as QEMU's command line; accel is "tcg" or "kvm".
-// The console is on standard input and output. The network card always boots
-// first: what a machine then does is the node's decision.
+// The console is on standard input and output.
 func qemuArgs(m Machine, accel string) []string {
 	a := []string{
 		"-nodefaults", "-no-user-config", "-display", "none",
@@ -64,7 +63,7 @@ func qemuArgs(m Machine, accel string) []string {
 // bootIndex puts the network before the disks for BIOS. UEFI gets no index: OVMF would reset its
 // BootOrder at every start, whereas a real machine keeps the one that the agent writes.
 func bootIndex(m Machine, n int) string {
-	if m.Firmware == "uefi" {
+	if m.Firmware == "uefi" || m.DiskFirst {
 		return ""
 	}
 	return fmt.Sprintf(",bootindex=%d", n)

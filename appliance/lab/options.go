@@ -62,7 +62,7 @@ type Options struct {
 	CPUs      int      // default 2
 	NIC       string   // "virtio", "e1000" or "e1000e"; default virtio
 	Networks  []string // assigned in turn: "rack", "far" (another network, behind a router) or "rack+far"; default rack
-	BMC       bool     // give every machine a simulated IPMI BMC on a KCS port
+	BMC       bool     // let the machines' own systems find a BMC on a KCS port; it is not the one on the network
 	RTC       string   // the machines' clock at power-on as QEMU's -rtc base takes it, such as 1970-01-01; default now
 
 	Disks     int    // per machine, default 1; at most 8, on ahci 6

@@ -132,11 +132,18 @@ func (r *rack) serve(ctx context.Context, fail context.CancelCauseFunc, ready *o
 	defer r.stopNodes()
 	defer r.powerOff() // machines first: none should see its node go away
 
-	control, err := r.listenControl()
+	if !r.Simulated {
+		bmcs, err := r.startBMCs(ctx)
+		if err != nil {
+			return err
+		}
+		defer bmcs.Close()
+	}
+	l, err := listenSocket(socketPath(r.Dir))
 	if err != nil {
 		return err
 	}
-	defer control.close()
+	defer serveControl(l, r).close()
 	if _, err := ready.Write([]byte{1}); err != nil {
 		return fmt.Errorf("tell lab up that the rack is ready: %w", err)
 	}
@@ -148,7 +155,9 @@ func (r *rack) serve(ctx context.Context, fail context.CancelCauseFunc, ready *o
 // reach sets up the routes and the MTU between a node and the machines.
 func (r *rack) reach(node *cable) (err error) {
 	if r.Simulated {
-		err = node.toFleet()
+		err = errors.Join(node.toFleet(), node.toBMCs(fleetPrefix))
+	} else {
+		err = node.toBMCs(bmcUplink)
 	}
 	if err == nil && hasFar(r.Machines) {
 		err = node.toFar()
@@ -233,9 +242,8 @@ func (r *rack) say(who, format string, args ...any) {
 	fmt.Fprintf(r.out, "%8.1fs  %-5s %s\n", time.Since(r.Start).Seconds(), who, fmt.Sprintf(format, args...))
 }
 
-func (r *rack) listenControl() (*control, error) {
-	path := socketPath(r.Dir)
-	// We hold the rack's lock, so a socket that is still there belongs to a dead rack.
+func listenSocket(path string) (net.Listener, error) {
+	// The rack is locked and runs one fleet at most, so a socket that is still there has no owner.
 	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("control socket: %w", err)
 	}
@@ -247,5 +255,5 @@ func (r *rack) listenControl() (*control, error) {
 		l.Close()
 		return nil, fmt.Errorf("control socket: %w", err)
 	}
-	return serveControl(l, r), nil
+	return l, nil
 }

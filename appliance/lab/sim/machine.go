@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"net/http"
-	"net/url"
 	"path"
 	"path/filepath"
 	"strings"
@@ -47,10 +45,10 @@ type machine struct {
 
 	install bool
 	powered time.Time
+	cameUp  bool // the system on its disk has reported
 
 	mu       sync.Mutex
 	at       string // the step it is at
-	asked    bool   // for an install
 	approved time.Time
 	hostname string
 	homes    []string // where an installed system says that it is up
@@ -70,21 +68,30 @@ func (r *run) newMachine(i int) *machine {
 	m.card.late = func(d time.Duration) { r.fig.add(stepLate, d, 0, nil) }
 	m.hw = newHardware(i, mac, m.shape)
 	m.hw.inv.System.Serial = cmp.Or(ids.Serial, m.hw.inv.System.Serial)
-	if m.install {
+	if m.install || r.AddBMC != nil {
 		m.hw.disk = filepath.Join(r.Dir, fmt.Sprintf(diskName, i))
 	}
 	return m
 }
 
-// live runs the machine from power-on until the fleet stops, and retries failed boots.
-func (m *machine) live(ctx context.Context, after time.Duration) {
+// live powers the machine on after a delay, and off when the fleet stops.
+func (m *machine) live(ctx context.Context, power *supply, after time.Duration) {
+	defer power.PowerOff()
 	if pause(ctx, after) != nil {
 		return
 	}
+	if power.PowerOn(false) == nil {
+		<-ctx.Done()
+	}
+}
+
+// run boots the machine until its power is cut, and retries failed boots.
+func (m *machine) run(ctx context.Context, netboot bool) {
 	m.powered = time.Now()
 	defer m.enter("")
 	for ctx.Err() == nil {
-		err := m.boot(ctx)
+		err := m.boot(ctx, netboot)
+		netboot = false
 		m.card.off()
 		if err == nil || ctx.Err() != nil {
 			continue
@@ -99,7 +106,10 @@ func (m *machine) live(ctx context.Context, after time.Duration) {
 }
 
 // boot is one start of the machine. Nil asks for the next.
-func (m *machine) boot(ctx context.Context) error {
+func (m *machine) boot(ctx context.Context, netboot bool) error {
+	if diskFirst := m.cameUp && m.r.AddBMC != nil; diskFirst && !netboot {
+		return m.disk(ctx, "")
+	}
 	m.enter("firmware")
 	res, err := m.firmware(m.shape).Boot(ctx)
 	if path.Base(res.Firmware.File) == pxe.LoaderNone { // firmware goes on with its boot order
@@ -262,87 +272,39 @@ func (m *machine) reported(ctx context.Context, begun time.Time) {
 	m.enter("agent")
 	if m.r.note(m.r.reported, m.mac.String()) {
 		m.r.fig.add(stepPower, time.Since(m.powered), 0, nil)
-	}
-	m.mu.Lock()
-	ask := m.install && !m.asked && m.r.Approve != nil
-	m.asked = m.asked || ask
-	if ask {
-		m.approved = time.Now()
-	}
-	m.mu.Unlock()
-	if ask {
-		go func() {
-			err := m.r.Approve(ctx, m.mac.String(), fmt.Sprintf("sim%d", m.n))
-			if ctx.Err() != nil {
-				return
-			}
-			m.r.fig.add(stepApproval, time.Since(m.approvedAt()), 0, err)
-			if err != nil {
-				m.r.fig.trouble("approval: " + err.Error())
-			}
-		}()
+		go m.enrol(ctx)
 	}
 }
+
+// enrol does what a person would do for a new machine: enter its BMC and approve its install.
+func (m *machine) enrol(ctx context.Context) {
+	if m.r.Register != nil {
+		if err := m.r.Register(ctx, m.mac.String()); err != nil && ctx.Err() == nil {
+			m.r.Say("%s: %v", m.name(), err)
+		}
+	}
+	if !m.install || m.r.Approve == nil {
+		return
+	}
+	m.mu.Lock()
+	m.approved = time.Now()
+	m.mu.Unlock()
+	err := m.r.Approve(ctx, m.mac.String(), m.name())
+	if ctx.Err() != nil {
+		return
+	}
+	m.r.fig.add(stepApproval, time.Since(m.approvedAt()), 0, err)
+	if err != nil {
+		m.r.fig.trouble("approval: " + err.Error())
+	}
+}
+
+func (m *machine) name() string { return fmt.Sprintf("sim%d", m.n) }
 
 func (m *machine) approvedAt() time.Time {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.approved
-}
-
-// disk boots the machine's own disk. The installed system then reports that it is up.
-func (m *machine) disk(ctx context.Context, script string) error {
-	m.mu.Lock()
-	homes, hostname := m.homes, m.hostname
-	m.mu.Unlock()
-	if len(homes) == 0 {
-		return fmt.Errorf("told to boot from an empty disk: %s", said(script))
-	}
-	m.enter("own disk")
-	if _, err := m.firmware(pxeclient.System).DHCP(ctx); err != nil {
-		return fmt.Errorf("installed system: %w", err)
-	}
-	form := url.Values{"hostname": {hostname}}
-	for try := 0; ; try++ { // try each node: the one that installed it may be gone
-		err := m.phone(ctx, homes[try%len(homes)], form)
-		if err == nil {
-			break
-		}
-		if pause(ctx, time.Second) != nil {
-			return nil
-		}
-	}
-	m.r.fig.add(stepUp, time.Since(m.approvedAt()), 0, nil)
-	m.r.note(m.r.up, m.mac.String())
-	<-ctx.Done()
-	return nil
-}
-
-func (m *machine) phone(ctx context.Context, home string, form url.Values) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, home, strings.NewReader(form.Encode()))
-	if err != nil {
-		return err
-	}
-	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	resp, err := m.card.http.Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode/100 != 2 {
-		return fmt.Errorf("POST /up: %s", resp.Status)
-	}
-	return nil
-}
-
-// said is what a boot script shows on the screen.
-func said(script string) string {
-	for _, line := range strings.Split(script, "\n") {
-		if text, ok := strings.CutPrefix(line, "echo "); ok {
-			return text
-		}
-	}
-	return "no reason given"
 }
 
 // pause waits, or fails with the end of ctx.
@@ -365,9 +327,10 @@ func (m *machine) Install(ctx context.Context, grant wire.Grant, allowed func() 
 	m.mu.Lock()
 	m.homes = append([]string{grant.PhoneHome}, grant.PhoneAlso...)
 	m.hostname = grant.Plan.FirstBoot.Hostname
-	if m.r.Approve == nil {
+	if m.r.Approve == nil || !m.install || m.cameUp { // a person has approved
 		m.approved = time.Now()
 	}
+	m.cameUp = false
 	m.mu.Unlock()
 	first := sync.OnceFunc(func() {
 		if m.r.BeforeWrite != nil {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/bmc/bmcsim"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
 )
@@ -35,6 +36,11 @@ type Options struct {
 
 	// Approve creates and approves an install on the machine with this MAC. Without it, they wait for a person.
 	Approve func(ctx context.Context, mac, hostname string) error
+	// AddBMC, if set, gives a machine a BMC. Then every machine can be installed, installed systems put
+	// their disk first in the boot order, and the fleet runs until its context ends.
+	AddBMC func(ctx context.Context, number int, name, mac string, config bmcsim.Config) error
+	// Register, if set, is called after a machine's first report, before Approve.
+	Register func(ctx context.Context, mac string) error
 	// BeforeWrite, if set, is called when an install is about to write to its disk, and may hold it up.
 	BeforeWrite func(mac string)
 	// Processes returns the PIDs of the running nodes, by name.
@@ -69,7 +75,7 @@ func (o Options) defaults() (Options, error) {
 		return o, fmt.Errorf("no MACs are left for %d machines after the first %d; start a new rack", o.Machines, o.First)
 	case o.Install < 0 || o.Install > o.Machines:
 		return o, fmt.Errorf("install %d: must be 0 to %d, the number of machines", o.Install, o.Machines)
-	case o.Install > 0 && o.Dir == "":
+	case (o.Install > 0 || o.AddBMC != nil) && o.Dir == "":
 		return o, errors.New("installing machines needs a directory for their disks")
 	case o.Loss < 0 || o.Loss >= 1:
 		return o, fmt.Errorf("loss %v: must be 0 or more and below 1", o.Loss)
@@ -108,7 +114,7 @@ func Run(ctx context.Context, o Options) (Result, error) {
 		return Result{}, err
 	}
 	defer w.Close()
-	if o.Install > 0 {
+	if o.Install > 0 || o.AddBMC != nil {
 		if err := os.MkdirAll(o.Dir, 0o755); err != nil {
 			return Result{}, err
 		}
@@ -126,13 +132,25 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	all.Go(func() { use.watch(fleet) })
 	for i := range o.Machines {
 		m := r.newMachine(o.First + i)
-		all.Go(func() { m.live(fleet, time.Duration(float64(o.Stagger)*float64(i)/float64(o.Machines))) })
+		power := &supply{fleet: fleet, run: m.run}
+		if o.AddBMC != nil {
+			inv := m.hw.inv
+			config := bmcsim.Config{Host: power, UUID: inv.System.UUID, Serial: inv.System.Serial, UEFI: inv.Firmware.Mode == "uefi"}
+			if err := o.AddBMC(fleet, m.n, m.name(), m.mac.String(), config); err != nil {
+				return Result{}, err
+			}
+		}
+		all.Go(func() { m.live(fleet, power, time.Duration(float64(o.Stagger)*float64(i)/float64(o.Machines))) })
 	}
 	if o.Fault != nil {
 		all.Go(func() { r.fault(fleet) })
 	}
 	err = r.await(ctx)
 	took := time.Since(r.began)
+	if err == nil && o.AddBMC != nil {
+		o.Say("all %d machines have reported and now obey their BMCs; Ctrl-C stops them", o.Machines)
+		<-ctx.Done()
+	}
 	stop()
 	all.Wait()
 	res := r.result(took)
@@ -153,7 +171,7 @@ func (r *run) await(ctx context.Context) error {
 		r.mu.Lock()
 		changed, reported, up := r.changed, len(r.reported), len(r.up)
 		r.mu.Unlock()
-		if reported == r.Machines && up == r.Install {
+		if reported == r.Machines && up >= r.Install {
 			return nil
 		}
 		select {

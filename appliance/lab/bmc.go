@@ -1,0 +1,211 @@
+package lab
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/lpmos/lpmos/appliance/bmc/bmcsim"
+)
+
+// The rack's BMCs share a network and an account. Neither is reachable from outside the rack.
+const (
+	BMCNetwork  = "10.79.0.0/16"
+	BMCUser     = "admin"
+	BMCPassword = "virtual-rack"
+)
+
+// bmcUplink is the card behind which nodes find the BMCs of QEMU machines.
+const bmcUplink = "10.77.0.254/24"
+
+func bmcSocketPath(dir string) string { return filepath.Join(dir, "bmc.sock") }
+
+// BMCState is a BMC, and what it has done to its machine.
+type BMCState struct {
+	Machine   string   `json:"machine"`
+	MAC       string   `json:"mac"`     // the machine's
+	Address   string   `json:"address"` // for a node; it names one protocol, though the BMC speaks both
+	Faults    []string `json:"faults,omitempty"`
+	Power     bool     `json:"power"`
+	PowerOns  int      `json:"power_ons"`
+	PowerOffs int      `json:"power_offs"`
+	Shutdowns int      `json:"shutdowns"` // presses of the power button
+}
+
+// BMCs serves the BMCs of a rack. They have a control socket of their own because they run where
+// their machines do: in the rack's process, or in that of a simulated fleet.
+type BMCs struct {
+	control *http.Server
+
+	mu  sync.Mutex
+	all []*controller
+}
+
+// OpenBMCs gives the calling thread's network namespace all addresses of BMCNetwork, and opens the
+// control socket in the rack's directory.
+func OpenBMCs(dir string) (*BMCs, error) {
+	if err := ip([]string{"route add local " + BMCNetwork + " dev lo"}); err != nil {
+		return nil, err
+	}
+	l, err := listenSocket(bmcSocketPath(dir))
+	if err != nil {
+		return nil, err
+	}
+	b := &BMCs{}
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /bmcs", func(w http.ResponseWriter, _ *http.Request) { reply(w, b.states(), nil) })
+	mux.HandleFunc("GET /bmcs/{machine}", b.serveOne)
+	mux.HandleFunc("PUT /bmcs/{machine}/faults", b.serveOne)
+	b.control = &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}
+	go b.control.Serve(l)
+	return b, nil
+}
+
+// Close removes the control socket.
+func (b *BMCs) Close() error { return b.control.Close() }
+
+// Add serves the BMC of the machine with this number, counted from 0, until ctx ends.
+func (b *BMCs) Add(ctx context.Context, number int, name, mac string, config bmcsim.Config) error {
+	addr := netip.AddrFrom4([4]byte{10, 79, byte((number + 1) >> 8), byte(number + 1)}).String()
+	scheme := []string{"ipmi://", "redfish://"}[number%2]
+	c := &controller{Host: config.Host, state: BMCState{Machine: name, MAC: mac, Address: scheme + addr}}
+	config.Host, config.User, config.Password = c, BMCUser, BMCPassword
+	c.bmc = bmcsim.New(config)
+	udp, err := net.ListenPacket("udp4", addr+":623")
+	if err != nil {
+		return fmt.Errorf("BMC of %s: %w", name, err)
+	}
+	tcp, err := net.Listen("tcp4", addr+":443")
+	if err != nil {
+		udp.Close()
+		return fmt.Errorf("BMC of %s: %w", name, err)
+	}
+	go c.bmc.ServeIPMI(ctx, udp)
+	go c.bmc.ServeRedfish(ctx, tcp)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.all = append(b.all, c)
+	return nil
+}
+
+func (b *BMCs) list() []*controller {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.all
+}
+
+func (b *BMCs) states() (states []BMCState) {
+	for _, c := range b.list() {
+		states = append(states, c.snapshot())
+	}
+	return states
+}
+
+// serveOne shows a BMC, after setting its faults if asked to.
+func (b *BMCs) serveOne(w http.ResponseWriter, req *http.Request) {
+	all, key := b.list(), req.PathValue("machine")
+	i := slices.IndexFunc(all, func(c *controller) bool { return c.state.Machine == key || strings.EqualFold(c.state.MAC, key) })
+	if i < 0 {
+		reply(w, nil, badRequest{fmt.Errorf("there is no machine %q; lpmos lab bmc lists them", key)})
+		return
+	}
+	if req.Method == http.MethodPut {
+		var faults []string
+		err := json.NewDecoder(http.MaxBytesReader(w, req.Body, maxRequest)).Decode(&faults)
+		if err == nil {
+			err = all[i].setFaults(faults)
+		}
+		if err != nil {
+			reply(w, nil, badRequest{err})
+			return
+		}
+	}
+	reply(w, all[i].snapshot(), nil)
+}
+
+// controller sits between a BMC and its machine, and counts the commands.
+type controller struct {
+	bmcsim.Host
+	bmc *bmcsim.BMC
+
+	mu    sync.Mutex
+	state BMCState
+}
+
+func (c *controller) PowerOn(netboot bool) error {
+	c.count(&c.state.PowerOns)
+	return c.Host.PowerOn(netboot)
+}
+
+func (c *controller) PowerOff() error {
+	c.count(&c.state.PowerOffs)
+	return c.Host.PowerOff()
+}
+
+func (c *controller) PressButton() error {
+	c.count(&c.state.Shutdowns)
+	return c.Host.PressButton()
+}
+
+func (c *controller) count(n *int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	*n++
+}
+
+func (c *controller) setFaults(faults []string) error {
+	if err := c.bmc.SetFaults(faults...); err != nil {
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.state.Faults = faults
+	return nil
+}
+
+func (c *controller) snapshot() BMCState {
+	c.mu.Lock()
+	state := c.state
+	c.mu.Unlock()
+	state.Power = c.IsOn()
+	return state
+}
+
+// BMCs returns the BMCs of all machines.
+func (c *Client) BMCs(ctx context.Context) (all []BMCState, err error) {
+	err = c.callBMCs(ctx, http.MethodGet, "/bmcs", nil, &all)
+	return all, err
+}
+
+// BMC returns the BMC of the machine with this name or MAC.
+func (c *Client) BMC(ctx context.Context, machine string) (s BMCState, err error) {
+	err = c.callBMCs(ctx, http.MethodGet, "/bmcs/"+url.PathEscape(machine), nil, &s)
+	return s, err
+}
+
+// SetBMCFaults replaces the faults of a machine's BMC. Package bmcsim names them.
+func (c *Client) SetBMCFaults(ctx context.Context, machine string, faults ...string) error {
+	return c.callBMCs(ctx, http.MethodPut, "/bmcs/"+url.PathEscape(machine)+"/faults", faults, nil)
+}
+
+func (c *Client) callBMCs(ctx context.Context, method, path string, in, out any) error {
+	if _, err := os.Stat(bmcSocketPath(c.dir)); err != nil {
+		if _, err := c.State(ctx); err != nil {
+			return err
+		}
+		return fmt.Errorf("the rack in %s has no BMCs: start a fleet with lpmos lab sim --bmc", c.dir)
+	}
+	bmcs := clientAt(c.dir, bmcSocketPath(c.dir))
+	defer bmcs.http.CloseIdleConnections()
+	return bmcs.call(ctx, method, path, in, out)
+}

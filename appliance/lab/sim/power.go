@@ -1,0 +1,55 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"io"
+	"sync"
+)
+
+// supply switches a machine on and off. It implements bmcsim.Host.
+type supply struct {
+	fleet context.Context
+	run   func(ctx context.Context, netboot bool) // the machine, until its power is cut
+
+	mu      sync.Mutex
+	cut     context.CancelFunc // nil while the machine is off
+	running sync.WaitGroup
+}
+
+func (s *supply) IsOn() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.cut != nil
+}
+
+func (s *supply) PowerOn(netboot bool) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.cut != nil || s.fleet.Err() != nil {
+		return s.fleet.Err()
+	}
+	ctx, cut := context.WithCancel(s.fleet)
+	s.cut = cut
+	s.running.Go(func() { s.run(ctx, netboot) })
+	return nil
+}
+
+// PowerOff returns when the machine has stopped.
+func (s *supply) PowerOff() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.cut != nil {
+		s.cut()
+		s.running.Wait()
+		s.cut = nil
+	}
+	return nil
+}
+
+// PressButton shuts the machine down, which takes no time.
+func (s *supply) PressButton() error { return s.PowerOff() }
+
+func (s *supply) Serial() (io.ReadWriteCloser, error) {
+	return nil, errors.New("a simulated machine has no serial port")
+}

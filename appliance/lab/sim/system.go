@@ -1,0 +1,68 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/lpmos/lpmos/netboot/pxeclient"
+)
+
+// disk boots the machine's own disk. At its first start, the installed system reports that it is up.
+func (m *machine) disk(ctx context.Context, script string) error {
+	m.mu.Lock()
+	homes, hostname := m.homes, m.hostname
+	m.mu.Unlock()
+	if len(homes) == 0 {
+		return fmt.Errorf("told to boot from an empty disk: %s", said(script))
+	}
+	m.enter("own disk")
+	if _, err := m.firmware(pxeclient.System).DHCP(ctx); err != nil {
+		return fmt.Errorf("installed system: %w", err)
+	}
+	form := url.Values{"hostname": {hostname}}
+	for try := 0; !m.cameUp; try++ { // try each node: the one that installed it may be gone
+		err := m.phone(ctx, homes[try%len(homes)], form)
+		if err == nil {
+			m.cameUp = true
+			m.r.fig.add(stepUp, time.Since(m.approvedAt()), 0, nil)
+			break
+		}
+		if pause(ctx, time.Second) != nil {
+			return nil
+		}
+	}
+	m.r.note(m.r.up, m.mac.String())
+	<-ctx.Done()
+	return nil
+}
+
+func (m *machine) phone(ctx context.Context, home string, form url.Values) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, home, strings.NewReader(form.Encode()))
+	if err != nil {
+		return err
+	}
+	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	resp, err := m.card.http.Do(req)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode/100 != 2 {
+		return fmt.Errorf("POST /up: %s", resp.Status)
+	}
+	return nil
+}
+
+// said is what a boot script shows on the screen.
+func said(script string) string {
+	for _, line := range strings.Split(script, "\n") {
+		if text, ok := strings.CutPrefix(line, "echo "); ok {
+			return text
+		}
+	}
+	return "no reason given"
+}
