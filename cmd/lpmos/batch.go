@@ -56,7 +56,7 @@ func batchApprove(node *nodeFlags) *cobra.Command {
 		Long: "Shows the plans that need a second person, have changed, or belong to machines that netbooted later,\n" +
 			"and asks for the number of disks.\n\n" + batchExitHelp,
 		RunE: node.withBatch(func(cmd *cobra.Command, c *client.Client, b api.Batch) error {
-			review, err := c.ReviewBatch(cmd.Context(), b.ID)
+			review, err := c.ReviewBatch(cmd.Context(), b.ID, flags.restart)
 			if err != nil {
 				return err
 			}

@@ -15,13 +15,14 @@ import (
 
 // reviewFlags are the flags of the commands that approve erasing many disks.
 type reviewFlags struct {
-	eraseData, dryRun, wait bool
+	eraseData, dryRun, wait, restart bool
 }
 
 func (r *reviewFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.BoolVar(&r.dryRun, "dry-run", false, "show the review and change nothing")
 	f.BoolVar(&r.eraseData, "erase-data", false, "also erase disks that hold data")
+	restartFlag(cmd, &r.restart)
 	confirmFlag(cmd, "disks to erase")
 	f.BoolVar(&r.wait, "wait", false, "show progress until the batch is done, or only a person can move it on")
 }
@@ -30,6 +31,7 @@ func (r *reviewFlags) add(cmd *cobra.Command) {
 type choice struct {
 	api.BatchApproval
 	withData int // of the approved disks
+	restarts int // machines that may be running
 	leftOut  []api.BatchItem
 }
 
@@ -45,12 +47,16 @@ func (r *reviewFlags) whyNot(m api.ReviewRow) string {
 }
 
 func (r *reviewFlags) choose(review api.Review) (ch choice) {
+	ch.Restart = r.restart
 	for _, m := range review.Machines {
 		if why := r.whyNot(m); why != "" {
 			ch.leftOut = append(ch.leftOut, api.BatchItem{MachineID: m.MachineID, Name: m.Name, State: "left_out", Reason: why})
 			continue
 		}
 		ch.Plans = append(ch.Plans, api.ApprovedPlan{MachineID: m.MachineID, Hostname: m.Hostname, PlanHash: m.PlanHash, HasData: m.HasData})
+		if m.Start != nil && m.Start.How == api.StartRestart {
+			ch.restarts++
+		}
 		if m.PlanHash != "" {
 			ch.Confirm++
 			if m.HasData {
@@ -66,6 +72,9 @@ func (ch choice) action() string {
 	text := "erase " + counted(ch.Confirm, "disk")
 	if ch.withData > 0 {
 		text += fmt.Sprintf(" (%d with data)", ch.withData)
+	}
+	if ch.restarts > 0 {
+		text += " and restart " + counted(ch.restarts, "machine")
 	}
 	return text
 }
@@ -140,9 +149,16 @@ func (r *reviewFlags) show(w io.Writer, review api.Review, ch choice) {
 			notes.add("LEFT OUT", why, m.Name)
 		case m.PlanHash == "":
 			action = "approve later"
-			notes.add("LATER", "not running the agent; netboot it, then approve its plan", m.Name)
+			notes.add("LATER", laterNote(m.Start), m.Name)
 		case m.HasData:
 			action = "ERASE DATA"
+		}
+		if s := m.Start; s != nil && r.whyNot(m) == "" {
+			notes.add("START", s.Text, m.Name)
+			if s.InAdvance {
+				m.Contents += " (seen " + when(s.ReportedAt) + ")"
+				notes.add("IN ADVANCE", advanceNote, m.Name)
+			}
 		}
 		erased := ""
 		if d := m.Erase; d != nil {

@@ -23,7 +23,8 @@ func installCommand(node *nodeFlags) *cobra.Command {
 		Long: "Shows which disk would be erased on each machine, and asks for the number of disks. Disks that hold data\n" +
 			"are left out unless you give --erase-data. Settings come from the preset, and flags override them.\n\n" +
 			batchExitHelp + "\n\n" + filterHelp,
-		Example: "  lpmos install --select role=worker --preset web --wait\n  lpmos install db-1 db-2 --image debian-12 --ssh-keys team.pub --confirm 2",
+		Example: "  lpmos install --select role=worker --preset web --wait\n  lpmos install db-1 db-2 --image debian-12 --ssh-keys team.pub --confirm 2\n" +
+			"  lpmos install web-3 --restart --erase-data --wait",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 			if req.Selection, err = selection(args, filter); err != nil {
 				return err
@@ -31,6 +32,7 @@ func installCommand(node *nodeFlags) *cobra.Command {
 			if req.Settings, err = overrides(cmd, c, req.Preset, &settings); err != nil {
 				return err
 			}
+			req.Restart = flags.restart
 			review, err := c.PlanBatch(cmd.Context(), req)
 			if err == nil && patience > 0 {
 				if err = awaitReports(cmd, c, review.Machines, patience); err == nil {

@@ -28,13 +28,13 @@ func machineBoot(node *nodeFlags) *cobra.Command {
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if cmd.Flags().Changed("select") {
 				if cancel || req.Disk != "" || a != (approvalFlags{}) {
-					return &usageError{errors.New("--select takes a profile and no other flags")}
+					return &usageError{errors.New("--select takes a profile and no other flags except --restart")}
 				}
 				sel, err := selection(args[:len(args)-1], filter)
 				if err != nil {
 					return err
 				}
-				return node.actOnMachines(cmd, c, api.MachinesAction{Selection: sel, Action: "boot", Profile: args[len(args)-1]})
+				return node.actOnMachines(cmd, c, api.MachinesAction{Selection: sel, Action: "boot", Profile: args[len(args)-1], Restart: req.Restart})
 			}
 			if cancel != (len(args) == 1) {
 				return &usageError{errors.New("give a machine and a profile (lpmos profile list), or a machine and --cancel")}
@@ -57,6 +57,9 @@ func machineBoot(node *nodeFlags) *cobra.Command {
 			}
 			if p.Profile.Erases && p.Plan == nil {
 				return &conflictError{fmt.Errorf("there is no plan to approve: %s", p.Problem)}
+			}
+			if err := table(cmd.ErrOrStderr(), func(w io.Writer) { showBootStart(w, args[0], p.Start, req.Restart) }); err != nil {
+				return err
 			}
 			if a.showOnly {
 				return node.print(cmd.OutOrStdout(), p, func(w io.Writer) {
@@ -94,7 +97,19 @@ func machineBoot(node *nodeFlags) *cobra.Command {
 	f := cmd.Flags()
 	f.BoolVar(&cancel, "cancel", false, "cancel the one-time boot")
 	f.StringVar(&req.Disk, "disk", "", "serial number, WWN or path of the disk that may be erased (the smallest that fits if not given)")
+	f.BoolVar(&req.Restart, "restart", false, "restart the machine if it is running, and approve a plan from its last report")
 	selectFlag(cmd, &filter)
 	a.add(cmd)
 	return cmd
+}
+
+// showBootStart is showStart for a preview, which assumes a restart.
+func showBootStart(w io.Writer, machine string, s *api.Start, restart bool) {
+	switch {
+	case s == nil:
+	case restart || s.How == api.StartPowerOn:
+		showStart(w, machine, s)
+	case s.How == api.StartRestart:
+		row(w, "START", machine+" is not restarted unless --restart is given")
+	}
 }

@@ -22,7 +22,7 @@ func taskCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "task", Short: "Create, approve and follow installs"}
 	cmd.AddCommand(taskList(node), taskShow(node), taskCreate(node), taskApprove(node), taskReject(node),
 		withSelect(node, taskVerb(node, "cancel", "Cancel a task; a running install leaves its disk half written", (*client.Client).CancelTask), "cancel the tasks of %s"),
-		withSelect(node, taskVerb(node, "retry", "Restart a finished task; it has to be approved again", (*client.Client).RetryTask), ""),
+		withSelect(node, taskRetry(node), ""),
 		taskDelete(node), taskWatch(node))
 	return cmd
 }
@@ -114,6 +114,7 @@ func showTask(w io.Writer, t api.Task) {
 	if t.CameUp != nil {
 		row(w, "came up", joinWords(when(t.CameUp.At), "as", t.CameUp.Hostname, t.CameUp.IP))
 	}
+	showStart(w, t.MachineName, t.Start)
 	if len(t.Actions) > 0 {
 		row(w, "you can", strings.Join(t.Actions, ", "))
 	}
@@ -223,6 +224,7 @@ User data may be compressed with gzip.`,
 	f.StringVar(&layout.Disk, "disk", "", "disk to erase: its serial number, WWN or path, or a `rule` such as 'ssd <1TB' (the smallest that fits if not given)")
 	f.BoolVar(&layout.KeepRoot, "keep-root-size", false, "do not grow the root partition")
 	f.StringVar(&req.Preset, "preset", "", "take the settings that are not given from this preset")
+	restartFlag(cmd, &req.Restart)
 	files.add(cmd)
 	return cmd
 }
@@ -235,23 +237,25 @@ type decided struct {
 
 func taskApprove(node *nodeFlags) *cobra.Command {
 	var a approvalFlags
+	var restart bool
 	cmd := &cobra.Command{Use: "approve TASK", Short: "Approve a task's plan, which erases the disk",
 		Long: "Shows the plan and asks for the serial number of the disk to erase, or its WWN or path if it has\n" +
 			"none. Without a terminal give --yes with --expect-serial or with --plan-hash; anything else is refused. If a\n" +
 			"second person has to approve too, nothing is erased until they do, and the exit code is 6.",
 		Args: exactly(1, "a task's id"),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			t, err := c.Task(cmd.Context(), args[0])
+			t, err := c.ReviewTask(cmd.Context(), args[0], restart)
 			if err != nil {
 				return err
 			}
 			if t.Plan == nil {
-				return &conflictError{fmt.Errorf("task %s has no plan to approve: %s", t.ID, joinWords(t.PhaseText, t.Problem))}
+				return noPlan(t)
 			}
 			if a.showOnly {
 				return node.print(cmd.OutOrStdout(), t.Plan, func(w io.Writer) {
 					showPlan(w, t.Plan, t.PlanHash)
 					showCopies(w, t.Copies)
+					showStart(w, t.MachineName, t.Start)
 				})
 			}
 			if s := t.Second; s != nil && !a.yes && (s.First == "" || s.Refusal != "") {
@@ -260,10 +264,13 @@ func taskApprove(node *nodeFlags) *cobra.Command {
 			if !a.yes && t.Copies != nil && t.Copies.Problem != "" {
 				fmt.Fprintln(cmd.ErrOrStderr(), "the install will wait, because", t.Copies.Problem)
 			}
+			if err := table(cmd.ErrOrStderr(), func(w io.Writer) { showStart(w, t.MachineName, t.Start) }); err != nil {
+				return err
+			}
 			if err := a.check(cmd, t.Plan, t.PlanHash, "lpmos task approve "+t.ID+" --plan"); err != nil {
 				return err
 			}
-			t, err = c.Decide(cmd.Context(), t.ID, api.Decision{Approved: true, PlanHash: cmp.Or(a.planHash, t.PlanHash), ConfirmSerial: t.Confirm, Notes: a.notes})
+			t, err = c.Decide(cmd.Context(), t.ID, api.Decision{Approved: true, PlanHash: cmp.Or(a.planHash, t.PlanHash), ConfirmSerial: t.Confirm, Notes: a.notes, Restart: restart})
 			if err != nil {
 				return err
 			}
@@ -280,7 +287,16 @@ func taskApprove(node *nodeFlags) *cobra.Command {
 			return err
 		})}
 	a.add(cmd)
+	restartFlag(cmd, &restart)
 	return cmd
+}
+
+func noPlan(t api.Task) error {
+	err := &conflictError{fmt.Errorf("task %s has no plan to approve: %s", t.ID, joinWords(t.PhaseText, t.Problem))}
+	if t.Start == nil || t.Problem != "" {
+		return err
+	}
+	return &hinted{err, t.MachineName + " is " + laterNote(t.Start)}
 }
 
 func taskReject(node *nodeFlags) *cobra.Command {

@@ -13,6 +13,7 @@ type BatchRequest struct {
 	Selection
 	Preset   string         `json:"preset,omitempty" doc:"The default preset if absent"`
 	Settings fleet.Settings `json:"settings,omitzero" required:"false" doc:"Each field that is set overrides the preset's"`
+	Restart  bool           `json:"restart,omitempty" doc:"As in POST /tasks"`
 }
 
 // Review is the table that a person checks before approving a batch.
@@ -48,14 +49,15 @@ type ReviewRow struct {
 	Untouched []DiskSummary  `json:"untouched,omitempty"`
 	Network   string         `json:"network_config,omitempty" doc:"The YAML that it gets"`
 	Warnings  []string       `json:"warnings,omitempty"`
-	// Restart is set for a machine that is not running the agent.
-	Restart bool `json:"restart,omitempty" doc:"It has to netboot before its install can begin"`
+	Start     *Start         `json:"start,omitempty" doc:"Absent if its agent is waiting"`
+	Restart   bool           `json:"restart,omitempty" doc:"It has to netboot before its plan can be approved"`
 }
 
 // BatchApproval is the body of POST /batches/{id}/approve.
 type BatchApproval struct {
 	Plans   []ApprovedPlan `json:"plans" maxItems:"1000"`
 	Confirm int            `json:"confirm" doc:"The number of disks that will be erased: one for each plan_hash"`
+	Restart bool           `json:"restart,omitempty" doc:"As in the request for the review"`
 }
 
 // ApprovedPlan is a ticked row of a review.

@@ -33,7 +33,7 @@ func (s *Server) newDraft() *batchDraft {
 }
 
 // draftNew drafts a new batch, and fills in the host names that the plans lack.
-func (s *Server) draftNew(preset string, asked fleet.Settings, plans []fleet.BatchPlan) (*batchDraft, error) {
+func (s *Server) draftNew(preset string, asked fleet.Settings, plans []fleet.BatchPlan, restart bool) (*batchDraft, error) {
 	d, now := s.newDraft(), s.cfg.Now()
 	st := d.state
 	if err := st.CheckFeatures(fleet.CreateBatch{}); err != nil {
@@ -70,7 +70,7 @@ func (s *Server) draftNew(preset string, asked fleet.Settings, plans []fleet.Bat
 			p.Hostname = ""
 			continue
 		}
-		if row.task, _, row.err = st.Draft(fleet.CreateBatch{Settings: d.settings}, *p, now); row.err == nil && row.task.ID == "" {
+		if row.task, _, row.err = st.Draft(fleet.CreateBatch{Settings: d.settings, Restart: restart}, *p, now); row.err == nil && row.task.ID == "" {
 			added++
 		}
 	}
@@ -118,19 +118,19 @@ func satisfies(sp fleet.Spec, asked fleet.Settings) bool {
 }
 
 // draftWaiting drafts the approval of what waits for one in a batch.
-func (s *Server) draftWaiting(id string) (*batchDraft, error) {
+func (s *Server) draftWaiting(id string, restart bool) (*batchDraft, error) {
 	d := s.newDraft()
 	b := d.state.Batch(id)
 	if b == nil {
 		return nil, noBatch(id)
 	}
 	d.settings.Image = b.Image
-	for i, item := range b.Items {
-		m := d.state.Machine(item.MachineID)
-		if step := b.Step(i); m == nil || step != fleet.StepReview && step != fleet.StepSecond {
+	for _, item := range b.Items {
+		m, t := d.state.Machine(item.MachineID), d.state.Approvable(item, restart)
+		if m == nil || t == nil {
 			continue
 		}
-		row := &draftRow{machine: m, task: d.state.Replanned(d.state.Task(item.TaskID)), err: cmp.Or(m.CheckIdentity(), d.state.CheckFree(m, s.cfg.Now()))}
+		row := &draftRow{machine: m, task: t, err: cmp.Or(m.CheckIdentity(), d.state.CheckFree(m, s.cfg.Now()))}
 		if row.task.Review != "" {
 			row.warnings = []string{row.task.Review}
 		}

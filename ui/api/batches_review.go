@@ -40,6 +40,7 @@ func reviewRow(st *fleet.State, row *draftRow) ReviewRow {
 	}
 	v.Hostname, v.Image, v.TaskID = cmp.Or(t.Spec.NetworkConfig.Hostname, m.Name), t.Spec.ImageName(), t.ID
 	v.PlanHash, v.Restart, v.Warnings = t.PlanHash, !t.Undecided(), append(row.warnings, troubles(m)...)
+	v.Start = startOf(st, m, t.Restart)
 	plan := t.Plan
 	if img := st.Image(v.Image); v.Restart && m.Inventory != nil && img != nil {
 		// The last report shows what is at stake, though it cannot be approved.
@@ -52,7 +53,7 @@ func reviewRow(st *fleet.State, row *draftRow) ReviewRow {
 	if plan == nil {
 		return v
 	}
-	v.Erase, v.Contents, v.HasData = &plan.Erase, contentsText(plan.Erase.Contents), !plan.Erase.Contents.Blank()
+	v.Erase, v.Contents, v.HasData = &plan.Erase, diskText(m, plan.Erase.Contents), !plan.Erase.Contents.Blank()
 	v.Network = plan.FirstBoot.NetworkConfig
 	for _, w := range plan.Warnings {
 		// The row names the disk. Without it, how the disk was chosen is said once for all rows.

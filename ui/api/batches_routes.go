@@ -74,7 +74,7 @@ func (s *Server) planBatch(ctx context.Context, in *struct{ Body BatchRequest })
 	for i, m := range machines {
 		plans[i].MachineID = m.ID
 	}
-	d, err := s.draftNew(in.Body.Preset, in.Body.Settings, plans)
+	d, err := s.draftNew(in.Body.Preset, in.Body.Settings, plans, in.Body.Restart)
 	if err != nil {
 		return nil, err
 	}
@@ -86,7 +86,7 @@ func (s *Server) createBatch(ctx context.Context, in *struct{ Body NewBatch }) (
 	if err != nil {
 		return nil, err
 	}
-	d, err := s.draftNew(in.Body.Preset, in.Body.Settings, plans)
+	d, err := s.draftNew(in.Body.Preset, in.Body.Settings, plans, in.Body.Restart)
 	if err != nil {
 		return nil, err
 	}
@@ -95,11 +95,11 @@ func (s *Server) createBatch(ctx context.Context, in *struct{ Body NewBatch }) (
 	for i := range plans {
 		plans[i].TaskID, plans[i].PhoneToken = s.cfg.NewID(), s.cfg.NewToken()
 	}
-	return s.proposeBatch(ctx, id, fleet.CreateBatch{ID: id, RegionID: s.cfg.Region, Settings: d.settings, Plans: plans, Confirm: in.Body.Confirm})
+	return s.proposeBatch(ctx, id, fleet.CreateBatch{ID: id, RegionID: s.cfg.Region, Settings: d.settings, Plans: plans, Confirm: in.Body.Confirm, Restart: in.Body.Restart})
 }
 
-func (s *Server) reviewBatch(ctx context.Context, in *batchID) (*reviewOut, error) {
-	d, err := s.draftWaiting(in.ID)
+func (s *Server) reviewBatch(ctx context.Context, in *restartIn) (*reviewOut, error) {
+	d, err := s.draftWaiting(in.ID, in.Restart)
 	if err != nil {
 		return nil, err
 	}
@@ -107,7 +107,7 @@ func (s *Server) reviewBatch(ctx context.Context, in *batchID) (*reviewOut, erro
 }
 
 func (s *Server) approveBatch(ctx context.Context, in *approveBatchIn) (*batchOut, error) {
-	d, err := s.draftWaiting(in.ID)
+	d, err := s.draftWaiting(in.ID, in.Body.Restart)
 	if err != nil {
 		return nil, err
 	}
@@ -116,7 +116,7 @@ func (s *Server) approveBatch(ctx context.Context, in *approveBatchIn) (*batchOu
 		return nil, err
 	}
 	s.explain(plans, d)
-	return s.proposeBatch(ctx, in.ID, fleet.DecideBatch{ID: in.ID, Action: fleet.BatchApprove, Plans: plans, Confirm: in.Body.Confirm})
+	return s.proposeBatch(ctx, in.ID, fleet.DecideBatch{ID: in.ID, Action: fleet.BatchApprove, Plans: plans, Confirm: in.Body.Confirm, Restart: in.Body.Restart})
 }
 
 func (s *Server) cancelBatch(ctx context.Context, in *batchID) (*batchOut, error) {

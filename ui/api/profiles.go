@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -70,6 +71,7 @@ type BootWish struct {
 	PlanHash      string `json:"plan_hash,omitempty" maxLength:"64" doc:"Hash of the reviewed plan; required if the profile erases"`
 	ConfirmSerial string `json:"confirm_serial,omitempty" maxLength:"128" doc:"The last 4 characters of the plan's confirm, if it has one"`
 	Notes         string `json:"notes,omitempty" maxLength:"4096"`
+	Restart       bool   `json:"restart,omitempty" doc:"Restart the machine if it is running; a plan is approved in advance"`
 }
 
 // BootPreview is a dry run of a one-time boot.
@@ -85,6 +87,7 @@ type NextBoot struct {
 	By        string          `json:"by"`
 	At        time.Time       `json:"at"`
 	Expires   time.Time       `json:"expires"`
+	Restart   bool            `json:"restart,omitempty"`
 	Waits     string          `json:"waits" doc:"What it is waiting for, as a phrase"`
 	Disk      string          `json:"disk,omitempty" doc:"Serial or WWN of the disk it may erase"`
 	PlanHash  string          `json:"plan_hash,omitempty"`
@@ -108,7 +111,7 @@ func nextBoot(n *fleet.NextBoot) *NextBoot {
 		return nil
 	}
 	v := &NextBoot{Profile: n.Profile, Erases: n.Erases, By: n.By, At: n.At, Expires: n.Expires, Waits: n.Waits(), PlanHash: n.PlanHash,
-		FirstWord: n.FirstWord, Approval: n.Approval, CheckedAt: n.CheckedAt}
+		FirstWord: n.FirstWord, Approval: n.Approval, CheckedAt: n.CheckedAt, Restart: n.Restart}
 	if d := n.EraseDisk(); d != nil {
 		v.Disk = d.String()
 	}
@@ -307,6 +310,7 @@ func (s *Server) previewBoot(ctx context.Context, in *previewBootIn) (*struct{ B
 	if err != nil {
 		return nil, err
 	}
+	preview.Start = s.bootStart(in.ID, preview.Plan != nil)
 	if preview.Second.After = -1; p.Erases {
 		s.cfg.Cluster.View(func(st *fleet.State) {
 			var approval fleet.Task // a boot is approved by the rules of a task
@@ -354,10 +358,10 @@ func (s *Server) askBoot(ctx context.Context, in *askBootIn) (*struct{ Body Mach
 		return nil, fieldProblem("disk", "disk has to be the serial number or WWN of a disk")
 	}
 	id, err := s.idOf(in.ID)
-	if err != nil {
+	if err := cmp.Or(err, s.checkRestart(b.Restart)); err != nil {
 		return nil, err
 	}
-	cmd := fleet.AskBoot{ID: s.cfg.NewID(), MachineID: id, Profile: b.Profile, Digest: b.Digest, Token: s.cfg.NewToken(), Disk: b.Disk, By: who(ctx)}
+	cmd := fleet.AskBoot{ID: s.cfg.NewID(), MachineID: id, Profile: b.Profile, Digest: b.Digest, Token: s.cfg.NewToken(), Disk: b.Disk, By: who(ctx), Restart: b.Restart}
 	var erases bool
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		if p := st.Profile(b.Profile); p != nil {

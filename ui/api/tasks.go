@@ -23,6 +23,7 @@ type Wish struct {
 	NetworkConfig *fleet.NetworkConfig `json:"network_config,omitempty"`
 	UserData      string               `json:"user_data,omitempty" doc:"cloud-init user-data; 64 KiB at most"`
 	Tags          map[string]string    `json:"tags,omitempty" maxProperties:"64"`
+	Restart       bool                 `json:"restart,omitempty" doc:"Plan from the last report of a machine that is not running the agent, and restart it once that is approved; at once if there is no such report"`
 	Approve       *WishApproval        `json:"approve,omitempty" doc:"Create and approve in one step; nothing is created if the plan has changed"`
 }
 
@@ -40,6 +41,7 @@ type Decision struct {
 	PlanHash string `json:"plan_hash,omitempty" maxLength:"64" doc:"The task's plan_hash as reviewed; required to approve"`
 	// ConfirmSerial shows that the approver knows which disk is erased.
 	ConfirmSerial string `json:"confirm_serial,omitempty" maxLength:"128" doc:"The last 4 characters of the task's confirm, if it has one; needed to approve"`
+	Restart       bool   `json:"restart,omitempty" doc:"Approve in advance, and restart the machine"`
 }
 
 // Preview is a dry run of a task.
@@ -53,6 +55,7 @@ type Preview struct {
 	Copies   *Copies  `json:"copies,omitempty" doc:"Where the image is"`
 	Second   Second   `json:"second"`
 	Restart  bool     `json:"restart,omitempty" doc:"The machine has to netboot before a plan can be approved"`
+	Start    *Start   `json:"start,omitempty" doc:"Absent if its agent is waiting. For a one-time boot: what a request with restart does"`
 }
 
 // TaskPage is a part of the list of tasks, newest first.
@@ -63,6 +66,12 @@ type TaskPage struct {
 
 type taskID struct {
 	ID string `path:"id" maxLength:"64"`
+}
+
+// restartIn names a task or a batch.
+type restartIn struct {
+	ID      string `path:"id" maxLength:"64"`
+	Restart bool   `query:"restart" doc:"As in POST /tasks; a GET shows what an approval with restart would cover"`
 }
 
 type taskOut struct {
@@ -118,8 +127,9 @@ func (s *Server) listTasks(_ context.Context, in *listTasksIn) (*struct{ Body Ta
 	return &struct{ Body TaskPage }{page}, nil
 }
 
-func (s *Server) getTask(ctx context.Context, in *taskID) (*taskOut, error) {
-	out := s.showTask(in.ID)
+func (s *Server) getTask(ctx context.Context, in *restartIn) (*taskOut, error) {
+	t, m := s.findTask(in.ID, in.Restart)
+	out := s.taskOut(t, m)
 	if out == nil {
 		return nil, noTask(in.ID)
 	}
@@ -127,22 +137,28 @@ func (s *Server) getTask(ctx context.Context, in *taskID) (*taskOut, error) {
 		out.Body.UserData, out.Body.Warnings = "", nil // it may contain passwords and keys
 	}
 	s.cfg.Cluster.View(func(st *fleet.State) {
-		if t := st.Task(in.ID); t != nil && t.Undecided() {
+		if t.Undecided() {
 			out.Body.Second = new(s.second(ctx, st, t))
 		}
 	})
 	return out, nil
 }
 
-// showTask is the task as it is now, or nil.
-func (s *Server) showTask(id string) *taskOut {
-	var t *fleet.Task
-	var m *fleet.Machine
+// findTask returns a task, as it is or as a restart would make it, and its machine. Either may be nil.
+func (s *Server) findTask(id string, restart bool) (t *fleet.Task, m *fleet.Machine) {
 	s.cfg.Cluster.View(func(st *fleet.State) {
-		if t = st.Task(id); t != nil {
-			m = st.Machine(t.MachineID)
+		if t = st.Task(id); t == nil {
+			return
+		}
+		if m = st.Machine(t.MachineID); restart {
+			t = st.WithRestart(t)
 		}
 	})
+	return t, m
+}
+
+// taskOut is the full view of a task, or nil.
+func (s *Server) taskOut(t *fleet.Task, m *fleet.Machine) *taskOut {
 	if t == nil {
 		return nil
 	}
@@ -154,6 +170,9 @@ func (s *Server) showTask(id string) *taskOut {
 			warnings = append(warnings, err.Error())
 		}
 		out.Body.Warnings = warnings
+		if t.Status != wire.StatusBooting && t.Approval == nil {
+			s.cfg.Cluster.View(func(st *fleet.State) { out.Body.Start = startOf(st, m, t.Restart) })
+		}
 	}
 	return out
 }
@@ -180,7 +199,7 @@ func (s *Server) createTask(ctx context.Context, in *taskIn) (*taskOut, error) {
 		return nil, err
 	}
 	s.cfg.Cluster.View(func(st *fleet.State) { _, err = st.CheckRoom(1, cmd.Spec) })
-	if err != nil {
+	if err := cmp.Or(err, s.checkRestart(cmd.Restart)); err != nil {
 		return nil, err // before it takes room in the log
 	}
 	cmd.ID, cmd.PhoneToken = s.cfg.NewID(), s.cfg.NewToken()
@@ -204,7 +223,7 @@ func (s *Server) result(id string, err error) (*taskOut, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := s.showTask(id)
+	out := s.taskOut(s.findTask(id, false))
 	if out == nil {
 		return nil, NewProblem(http.StatusNotFound, "task "+clip(id)+" has just been deleted")
 	}
@@ -238,8 +257,9 @@ func (s *Server) preview(ctx context.Context, in *taskIn) (*struct{ Body Preview
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		near, _ := st.CheckRoom(1, cmd.Spec) // a limit that is reached is the plan's problem
 		p.Warnings, p.Second = append(warnings, near...), s.second(ctx, st, &fleet.Task{})
+		p.Start = startOf(st, m, cmd.Restart)
 	})
-	p.Restart = m == nil || !m.RunsAgent()
+	p.Restart = m == nil || !m.RunsAgent() && (p.Start == nil || !p.Start.InAdvance)
 	return &struct{ Body Preview }{p}, nil
 }
 
@@ -277,11 +297,11 @@ func (s *Server) decideTask(ctx context.Context, in *decideIn) (*taskOut, error)
 		}
 	}
 	if in.Body.Approved {
-		if err := requirePlanHash(in.Body.PlanHash); err != nil {
+		if err := cmp.Or(requirePlanHash(in.Body.PlanHash), s.checkRestart(in.Body.Restart)); err != nil {
 			return nil, err
 		}
 	}
-	_, err := s.cfg.Cluster.Propose(ctx, fleet.DecideTask{TaskID: in.ID, Approved: in.Body.Approved,
+	_, err := s.cfg.Cluster.Propose(ctx, fleet.DecideTask{TaskID: in.ID, Approved: in.Body.Approved, Restart: in.Body.Restart,
 		PlanHash: in.Body.PlanHash, Notes: in.Body.Notes, By: who(ctx), ConfirmSerial: in.Body.ConfirmSerial, CheckSerial: true})
 	if fleet.ErrorCode(err) == fleet.Precondition {
 		return nil, s.stale(err, in.Body.PlanHash, s.planOf(in.ID))
@@ -293,11 +313,9 @@ func (s *Server) decideTask(ctx context.Context, in *decideIn) (*taskOut, error)
 // the rule compares.
 func (s *Server) checkMatch(in *decideIn) error {
 	var now string
-	s.cfg.Cluster.View(func(st *fleet.State) {
-		if t := st.Task(in.ID); t != nil {
-			now = etag(t)
-		}
-	})
+	if t, _ := s.findTask(in.ID, in.Body.Restart); t != nil {
+		now = etag(t)
+	}
 	switch now {
 	case "":
 		return noTask(in.ID)
@@ -322,8 +340,11 @@ func (s *Server) cancelTask(ctx context.Context, in *taskID) (*taskOut, error) {
 	return s.result(in.ID, err)
 }
 
-func (s *Server) retryTask(ctx context.Context, in *taskID) (*taskOut, error) {
-	_, err := s.cfg.Cluster.Propose(ctx, fleet.RetryTask{TaskID: in.ID, By: who(ctx), PhoneToken: s.cfg.NewToken()})
+func (s *Server) retryTask(ctx context.Context, in *restartIn) (*taskOut, error) {
+	if err := s.checkRestart(in.Restart); err != nil {
+		return nil, err
+	}
+	_, err := s.cfg.Cluster.Propose(ctx, fleet.RetryTask{TaskID: in.ID, By: who(ctx), PhoneToken: s.cfg.NewToken(), Restart: in.Restart})
 	return s.result(in.ID, err)
 }
 

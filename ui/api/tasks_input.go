@@ -47,7 +47,7 @@ func (s *Server) order(w Wish) (cmd fleet.CreateTask, m *fleet.Machine, err erro
 			hostname, err = names.Next(known)
 		}
 	}
-	cmd.RegionID, cmd.Spec = cmp.Or(w.RegionID, known.RegionID, s.cfg.Region), set.Spec()
+	cmd.RegionID, cmd.Spec, cmd.Restart = cmp.Or(w.RegionID, known.RegionID, s.cfg.Region), set.Spec(), w.Restart
 	cmd.Spec.OSType, cmd.Spec.OSVersion, cmd.Spec.Tags, cmd.Spec.NetworkConfig.Hostname = w.OSType, w.OSVersion, w.Tags, hostname
 	return cmd, m, cmp.Or(err, cmd.Spec.Check())
 }

@@ -1,12 +1,75 @@
 package api
 
-import "time"
+import (
+	"time"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
 
 // Start says beforehand how a machine that is not running the agent gets to netboot.
 type Start struct {
 	How        string    `json:"how" enum:"power_on,restart,by_hand"`
 	Text       string    `json:"text" doc:"Follows the machine's name, such as: is off: it will be powered on"`
 	InAdvance  bool      `json:"in_advance,omitempty" doc:"The plan can be approved now, from the last report"`
-	Later      string    `json:"later,omitempty" doc:"Why it cannot, in spite of restart"`
+	Later      string    `json:"later,omitempty" doc:"Why it cannot, even with restart"`
 	ReportedAt time.Time `json:"reported_at,omitzero" doc:"When the agent last saw the disks"`
+}
+
+// The values of Start.How.
+const (
+	StartPowerOn = "power_on"
+	StartRestart = "restart" // a running system is shut down
+	StartByHand  = "by_hand"
+)
+
+// startOf describes what a request does to start a machine. It is nil if there is nothing to do or to know.
+func startOf(st *fleet.State, m *fleet.Machine, restart bool) *Start {
+	if m == nil || m.RunsAgent() || st.CheckRestart() != nil {
+		return nil
+	}
+	v := &Start{Later: st.NotInAdvance(m), ReportedAt: m.ReportedAt}
+	v.InAdvance = restart && v.Later == ""
+	on := m.Power.State == fleet.PowerOn
+	switch {
+	case m.BMC == "" && m.Expected():
+		v.How, v.Text = StartByHand, "has no BMC set up: somebody has to press its power button"
+	case m.BMC == "":
+		v.How, v.Text = StartByHand, "has no BMC set up: somebody has to restart it or press its power button"
+	case !m.HasBMC():
+		v.How, v.Text = StartPowerOn, "will be woken over the network; if it is running, somebody has to restart it"
+	case m.IsOff():
+		v.How, v.Text = StartPowerOn, "is off: it will be powered on"
+	case on && restart:
+		v.How, v.Text = StartRestart, "is running: it will be shut down and restarted"
+	case on:
+		v.How, v.Text = StartByHand, "is running: somebody has to restart it"
+	case restart:
+		v.How, v.Text = StartRestart, "will be powered on or, if it is running, shut down and restarted"
+	default:
+		v.How, v.Text = StartPowerOn, "will be powered on; if it is running, somebody has to restart it"
+	}
+	if p := m.Power.Problem; p != nil && v.How != StartByHand {
+		v.Text += ", but that may fail: " + p.Text
+	}
+	return v
+}
+
+// bootStart is startOf for a one-time boot with a restart, which has a plan only if it erases.
+func (s *Server) bootStart(machine string, hasPlan bool) (v *Start) {
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		if m, err := findMachine(st, machine); err == nil {
+			v = startOf(st, m, true)
+		}
+	})
+	if v != nil {
+		v.InAdvance, v.Later = hasPlan, ""
+	}
+	return v
+}
+
+func (s *Server) checkRestart(restart bool) (err error) {
+	if restart {
+		s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckRestart() })
+	}
+	return err
 }

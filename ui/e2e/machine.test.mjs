@@ -98,14 +98,38 @@ test('a system that stops answering says for how long', async () => {
   assert.equal(await page.$('.note.good'), null);
 });
 
-test('a running machine is told to restart before any serial is asked for', async () => {
+test('a machine whose partitions are not on record has to netboot before any serial is asked for', async () => {
   await openMachine(23, 'installed');
   await act('install');
-  await sees('dialog .steps', 'web-23 runs its own system');
+  await sees('dialog .start', /web-23 .* power button.*You approve once it has netbooted/);
   assert.ok(await page.isHidden('#proof') && await page.isHidden(erase));
   await page.click('dialog .primary');
   await closed();
   assert.equal((await node.taskOf('m-23')).status, 'ready');
+});
+
+test('a running machine is announced, approved and restarted with one click', async () => {
+  await openMachine(33, 'installed');
+  await node.step('report', ['m-33'], { contents: { table: 'gpt', os: 'Windows' } });
+  const start = { how: 'restart', text: 'is running: it will be shut down and restarted', in_advance: true, reported_at: '2020-01-01T00:00:00Z' };
+  await page.route(/\/(plan$|boot\?)/, async (route) => route.fulfill({ json: { ...await (await route.fetch()).json(), start } }));
+  await page.locator('#page [data-act=boot]').dispatchEvent('click');
+  await sees('dialog [data-confirm=boot]', 'Restart, boot once');
+  await page.getByLabel('Restart it now').uncheck();
+  await page.click('dialog [data-confirm=boot]');
+  await closed();
+  assert.equal((await node.api('machines/m-33')).next_boot.restart, undefined);
+  await node.api('machines/m-33/boot', undefined, 'DELETE');
+
+  await act('install');
+  await sees('dialog .start', /web-33 is running: it will be shut down and restarted.*last seen \d+ d ago/);
+  await sees(`${erase}:disabled`, 'Restart, erase');
+  await looksRight('restart');
+  await page.fill('#proof', '3-D1');
+  await page.click(erase);
+  await closed();
+  const { status, restart } = await node.taskOf('m-33');
+  assert.deepEqual([status, restart], ['approved', true]);
 });
 
 test('an install warns that nobody could log in, and refuses broken settings at their fields', async () => {

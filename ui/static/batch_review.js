@@ -11,6 +11,7 @@ import { errorNote, show } from './dialogs.js';
 import { showError, textInput } from './fields.js';
 import { follow } from './follow.js';
 import { h, keep } from './html.js';
+import { checkedAgain } from './install_start.js';
 import { plural } from './text.js';
 
 /**
@@ -49,7 +50,7 @@ class ReviewDialog {
     this.wrong = h('div');
     this.refusal = h('div');
     this.news = h('div.review-news', { role: 'alert' });
-    this.table = new ReviewTable(this.ticks, () => this.paint());
+    this.table = new ReviewTable(this.ticks, () => this.paint(), () => app.store.now());
     this.typed = textInput({ id: 'count', inputMode: 'numeric', oninput: () => this.paintFooter() });
     this.prompt = h('label', { htmlFor: 'count' });
     this.go = h('button.danger', { type: 'button', data: { confirm: 'erase' }, onclick: () => this.attempt(() => this.approve()) });
@@ -106,7 +107,7 @@ class ReviewDialog {
       const request = this.settings?.request();
       const known = this.ids.filter((id) => this.app.store.machines.has(id));
       /** @type {Review} */
-      const review = await (this.batch ? api.reviewBatch(this.batch) : api.planBatch({ ...request, machines: known }));
+      const review = await (this.batch ? api.reviewBatch(this.batch) : api.planBatch({ ...request, machines: known, restart: true }));
       if (edits !== this.edits || this.busy) return;
       if (this.ticks.take(review.machines, edits !== this.answered)) this.typed.value = '';
       Object.assign(this, { review, request, answered: edits, failed: false });
@@ -127,7 +128,9 @@ class ReviewDialog {
       h('p', null, h('b', null, second.headline), ' ', second.text),
       second.cap && h('button', { type: 'button', data: { do: 'raise-cap' }, onclick: () => this.attempt(() => this.raiseCap(second.cap)) }, `Raise the cap to ${second.cap} for everyone`)));
     const about = this.batch && review && (review.machines.length ? `Each ticked disk is erased and gets the image ${review.image}.` : 'Nothing in this batch waits for an approval.');
-    keep(this.warnings, [about, review?.warnings], () => [about && h('p', null, about),
+    const inAdvance = review?.machines.some((row) => row.start?.in_advance);
+    keep(this.warnings, [about, inAdvance, review?.warnings], () => [about && h('p', null, about),
+      inAdvance && h('p', null, `Machines that are not running the agent are shown as they last reported. ${checkedAgain}`),
       review?.warnings?.length && h('div.note', null, review.warnings.map((warning) => h('p', null, sentence(warning))))]);
     const changed = this.ticks.rows((line) => line.changed).map((row) => row.name);
     keep(this.news, changed, () => changed.length && h('p', null, h('b', null, 'Changed while you were reading, and unticked: '), someOf(changed)));
@@ -163,7 +166,9 @@ class ReviewDialog {
     this.table.el.setAttribute('aria-busy', String(stale));
     const onlyTasks = !confirm && plans.length > 0;
     this.go.className = onlyTasks ? 'primary' : 'danger';
-    this.go.textContent = onlyTasks ? 'Create tasks, approve later' : second?.waits ? 'Approve as the first of two' : `Erase and install ${this.review?.image ?? ''}`;
+    const label = onlyTasks ? 'Create tasks, approve later' : second?.waits ? 'Approve as the first of two' : `Erase and install ${this.review?.image ?? ''}`;
+    const restarts = this.ticks.rows((line) => line.ticked && line.row.start?.how === 'restart').length;
+    this.go.textContent = restarts ? `${label} (restarts ${machines(restarts)})` : label;
     this.go.disabled = Boolean(why) || stale || this.busy || !plans.length || (!onlyTasks && this.typed.value.trim() !== String(confirm));
   }
 
@@ -193,8 +198,9 @@ class ReviewDialog {
 
   async approve() {
     const approval = this.ticks.approval(), waits = this.secondPerson()?.waits;
+    const restart = this.ticks.rows((line) => line.ticked && line.row.start).length > 0 || undefined;
     /** @type {{id: string, machines?: import('./batch.js').Item[]}} */
-    const batch = await (this.batch ? api.approveBatch(this.batch, approval) : api.createBatch({ ...this.request, ...approval }));
+    const batch = await (this.batch ? api.approveBatch(this.batch, approval) : api.createBatch({ ...this.request, ...approval, restart }));
     this.dialog.close();
     this.app.clearSelection();
     this.app.go(`#/?q=${encodeURIComponent(`batch=${batch.id}`)}`);

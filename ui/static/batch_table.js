@@ -1,8 +1,9 @@
 // @ts-check
 // The table of a review: each machine's disk, what is on it and what stays.
 
-import { canTick } from './batch_ticks.js';
+import { atRisk, canTick } from './batch_ticks.js';
 import { h, keep } from './html.js';
+import { lastSeen } from './install_start.js';
 import { bytes, diskID, plural } from './text.js';
 
 /** @typedef {import('./batch_ticks.js').ReviewRow} ReviewRow */
@@ -10,15 +11,16 @@ import { bytes, diskID, plural } from './text.js';
 export class ReviewTable {
   /** @type {Map<string, {tr: HTMLElement, box: HTMLInputElement}>} */ drawn = new Map();
 
-  /** @param {import('./batch_ticks.js').Ticks} ticks @param {() => void} onchange */
-  constructor(ticks, onchange) {
+  /** @param {import('./batch_ticks.js').Ticks} ticks @param {() => void} onchange @param {() => number} now */
+  constructor(ticks, onchange, now) {
+    this.now = now;
     this.ticks = ticks;
     this.tick = (/** @type {(row: ReviewRow) => boolean} */ which, /** @type {boolean} */ on) => {
       ticks.set(which, on);
       onchange();
     };
     // Disks with data have a button of their own, so that "all" never includes them by accident.
-    this.all = h('input', { type: 'checkbox', aria: { label: 'Every machine without data to lose' }, onchange: () => this.tick((row) => !this.all.checked || !row.has_data, this.all.checked) });
+    this.all = h('input', { type: 'checkbox', aria: { label: 'Every machine without data to lose' }, onchange: () => this.tick((row) => !this.all.checked || !atRisk(row), this.all.checked) });
     this.withData = h('button.small', { type: 'button', onclick: () => this.tick((row) => row.has_data, true) });
     this.counts = h('p.soft');
     this.body = h('tbody');
@@ -34,14 +36,14 @@ export class ReviewTable {
       box.disabled = !canTick(row);
       tr.className = row.problem ? 'has-problem' : row.has_data ? 'has-data' : '';
       const focused = document.activeElement === box;
-      keep(tr, [{ ...row, plan_hash: Boolean(row.plan_hash), network_config: '' }, Boolean(changed)], () => cells(row, box, changed));
+      keep(tr, [{ ...row, plan_hash: Boolean(row.plan_hash), network_config: '' }, Boolean(changed)], () => cells(row, box, this.now(), changed));
       if (focused) box.focus({ preventScroll: true });
     }
     const count = (/** @type {(line: import('./batch_ticks.js').Line) => unknown} */ which) => this.ticks.rows(which).length;
     const total = this.ticks.lines.size, ticked = count((l) => l.ticked), blocked = count((l) => !canTick(l.row)), later = count((l) => l.row.restart);
     const data = count((l) => l.row.has_data), spared = count((l) => l.row.has_data && !l.ticked);
     this.el.hidden = !total;
-    this.all.checked = ticked > 0 && ticked + blocked + spared === total;
+    this.all.checked = ticked > 0 && ticked + blocked + count((l) => atRisk(l.row) && !l.ticked) === total;
     this.all.indeterminate = ticked > 0 && ticked + blocked < total;
     this.counts.textContent = [`${ticked} of ${total} ticked`, data && plural(data, 'disk holds data', 'disks hold data'), blocked && `${blocked} cannot be installed`,
       later && `${later} yet to netboot`].filter(Boolean).join(' · ');
@@ -60,11 +62,13 @@ export class ReviewTable {
   }
 }
 
-/** @param {ReviewRow} row @param {HTMLElement} box @param {boolean} [changed] */
-function cells(row, box, changed) {
+/** @param {ReviewRow} row @param {HTMLElement} box @param {number} now @param {boolean} [changed] */
+function cells(row, box, now, changed) {
   const name = h('td', null, h('label.check', null, box, h('span', null, h('b', null, row.name),
     row.hostname && row.hostname !== row.name && h('span.soft', null, ` → ${row.hostname}`), changed && h('b.warn', null, ' changed'))));
-  const notes = [row.restart && h('p.soft', null, 'Netboot it, then approve its disk. Until then it only gets a task.'), row.warnings?.map((warning) => h('p.warn', null, warning))];
+  const { start } = row;
+  const notes = [start && h(start.how === 'restart' ? 'p.warn' : 'p.soft', null, `It ${start.text}. `, start.in_advance && lastSeen(start, now)),
+    row.restart && h('p.soft', null, 'Approve its disk once it has netbooted. Until then it only gets a task.'), row.warnings?.map((warning) => h('p.warn', null, warning))];
   if (!row.erase) return [name, h('td', { colSpan: 3 }, row.problem, notes)];
   return [name,
     h('td', { data: { head: 'Erase' } }, h('p', null, `${bytes(row.erase.size_bytes)} ${row.erase.model ?? ''}`), h('p.mono.soft', null, diskID(row.erase))),

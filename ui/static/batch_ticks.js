@@ -4,7 +4,7 @@
 
 /**
  * @typedef {{machine_id: string, name: string, hostname: string, task_id?: string, plan_hash?: string, problem?: string,
- *   erase?: import('./text.js').Disk, contents?: string, has_data: boolean, restart?: boolean, warnings?: string[],
+ *   erase?: import('./text.js').Disk, contents?: string, has_data: boolean, restart?: boolean, warnings?: string[], start?: import('./install_start.js').Start,
  *   untouched?: {id: string, model: string, size_bytes: number, contents_text: string}[], network_config?: string}} ReviewRow
  * @typedef {{row: ReviewRow, ticked: boolean, declined?: boolean, changed?: boolean}} Line
  */
@@ -12,8 +12,11 @@
 /** A machine that has yet to netboot can join without a plan, and is approved later. @param {ReviewRow} row */
 export const canTick = (row) => Boolean(row.plan_hash || row.restart);
 
+/** A running machine whose disks are unknown may have as much to lose as one with data. @param {ReviewRow} row */
+export const atRisk = (row) => row.has_data || (!row.plan_hash && row.start?.how === 'restart');
+
 /** @param {ReviewRow} row */
-const isSafe = (row) => canTick(row) && !row.has_data;
+const isSafe = (row) => canTick(row) && !atRisk(row);
 
 /** @param {ReviewRow} row */
 const urgency = (row) => (row.has_data ? 0 : row.plan_hash ? 2 : 1);
@@ -37,7 +40,7 @@ export class Ticks {
       const old = this.lines.get(row.machine_id);
       const line = { ticked: false, ...old, row };
       this.lines.set(row.machine_id, line);
-      const sameDisk = old && canTick(old.row) === canTick(row) && JSON.stringify(old.row.erase) === JSON.stringify(row.erase);
+      const sameDisk = old && canTick(old.row) === canTick(row) && atRisk(old.row) === atRisk(row) && JSON.stringify(old.row.erase) === JSON.stringify(row.erase);
       if (sameDisk && old.row.plan_hash === row.plan_hash && old.row.task_id === row.task_id) continue;
       differs = true;
       if (!asked) Object.assign(line, { ticked: false, changed: true });

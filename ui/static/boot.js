@@ -7,6 +7,7 @@ import { changedNote, Proof, secondNote, takenText } from './approval.js';
 import { planDisks } from './disks.js';
 import { errorNote, show } from './dialogs.js';
 import { h, keep } from './html.js';
+import { startLabel, startNote } from './install_start.js';
 import { openWith } from './sheet.js';
 import { diskName } from './text.js';
 
@@ -29,6 +30,8 @@ class BootDialog {
     this.disk = h('select', { id: 'f-disk', oninput: () => this.look() }, h('option', { value: '' }, 'The smallest that fits'),
       (machine.summary?.disks ?? []).map((/** @type {any} */ d) => h('option', { value: d.id }, [d.id, d.model].filter(Boolean).join(' '))));
     this.diskField = h('div.field', { hidden: true }, h('label', { htmlFor: 'f-disk' }, 'Disk that may be erased'), this.disk);
+    this.restart = h('input', { type: 'checkbox', checked: true, onchange: () => this.paint() });
+    this.restartField = h('div', { hidden: true }, h('label.check', null, this.restart, 'Restart it now'));
     this.notice = h('div');
     this.proof = new Proof('To let it erase the disk', () => this.buttons(), () => this.go.click());
     this.go = h('button.primary', { type: 'button', disabled: true, data: { confirm: 'boot' }, onclick: () => this.send() }, 'Boot once');
@@ -37,8 +40,8 @@ class BootDialog {
     app.store.addEventListener('frame', follow);
     this.dialog = show({
       title: `Boot ${machine.name} once into…`, cancel: 'Close', buttons: [this.go],
-      body: [h('p', null, 'Applies to its next netboot within an hour (if it erases, before the approval expires). After that it boots from its own disk. If it is running, restart it yourself.'),
-        h('div.field', null, h('label', { htmlFor: 'f-profile' }, 'Profile'), this.choice), this.diskField, this.notice, this.place, this.proof.element, this.wrong],
+      body: [h('p', null, 'Applies to its next netboot within an hour (if it erases, before the approval expires). After that it boots from its own disk.'),
+        h('div.field', null, h('label', { htmlFor: 'f-profile' }, 'Profile'), this.choice), this.diskField, this.restartField, this.notice, this.place, this.proof.element, this.wrong],
       closed: () => {
         app.socket.removeEventListener('link', follow);
         app.store.removeEventListener('frame', follow);
@@ -66,10 +69,18 @@ class BootDialog {
     if (this.asked === asked) this.paint();
   }
 
+  /** What the click does to the machine's power, unless the reader has declined it. */
+  get start() {
+    const start = this.offer?.start;
+    return start?.how === 'restart' && !this.restart.checked ? undefined : start;
+  }
+
   paint() {
-    const o = this.offer;
+    const o = this.offer, { start } = this;
+    this.restartField.hidden = o?.start?.how !== 'restart';
     this.diskField.hidden = !o?.profile.erases;
-    keep(this.place, [o, this.changed], () => [
+    keep(this.place, [o, this.changed, start], () => [
+      start ? startNote(this.machine.name, start, this.app.store.now()) : o && h('p', null, 'If it runs its own system, restart it yourself.'),
       changedNote(this.changed),
       o && !o.profile.erases && h('p.note', null, 'It erases nothing by itself. Anyone at its console can do anything.'),
       o?.problem && h('p.note', null, o.problem),
@@ -77,7 +88,7 @@ class BootDialog {
       o?.plan?.warnings?.length && h('div.note', null, o.plan.warnings.map((/** @type {string} */ w) => h('p', null, w))),
     ]);
     this.proof.ask(o, this.machine.installed);
-    this.go.textContent = o?.plan ? `Let ${o.profile.name} erase ${diskName(o.plan.erase)}` : 'Boot once';
+    this.go.textContent = startLabel(start, o?.plan ? `Let ${o.profile.name} erase ${diskName(o.plan.erase)}` : 'Boot once');
     this.go.className = o?.plan ? 'danger' : 'primary';
     this.buttons();
   }
@@ -96,7 +107,9 @@ class BootDialog {
     this.busy = true;
     this.buttons();
     try {
-      await api.boot(this.machine.id, { profile: o.profile.name, digest: o.profile.digest, disk: this.disk.value || undefined, plan_hash: o.plan_hash || undefined, confirm_serial: this.proof.typed });
+      // A machine that was shown as off may be running by now. Only an approval to erase it covers that.
+      const restart = this.start?.how === 'restart' || this.start?.in_advance;
+      await api.boot(this.machine.id, { restart, profile: o.profile.name, digest: o.profile.digest, disk: this.disk.value || undefined, plan_hash: o.plan_hash || undefined, confirm_serial: this.proof.typed });
       this.dialog.close();
     } catch (e) {
       if (e instanceof Refused && e.status === 412) return this.look(e.changed.length ? e.changed : [e.message]);

@@ -9,6 +9,7 @@ import { planDisks } from './disks.js';
 import { show } from './dialogs.js';
 import { field, showError, textInput } from './fields.js';
 import { h, keep } from './html.js';
+import { startLabel, startNote } from './install_start.js';
 import { facts, openWith } from './sheet.js';
 import { bytes, diskName, localTimes, plural } from './text.js';
 
@@ -161,7 +162,7 @@ class InstallDialog {
     this.stale = true;
     this.buttons();
     try {
-      const offer = incomplete ? {} : await (spec ? api.plan(spec, signal) : api.task(this.task.id));
+      const offer = incomplete ? {} : await (spec ? api.plan({ ...spec, restart: true }, signal) : api.task(this.task.id));
       if (signal.aborted) return;
       showError(this.dialog, this.wrong);
       this.set(offer, changed);
@@ -176,6 +177,7 @@ class InstallDialog {
     if (offer.plan_hash !== this.offer.plan_hash) this.proof.input.value = '';
     this.stale = false;
     this.offer = offer;
+    this.offered = this.machineID;
     this.changed = changed;
     const hostname = offer.plan?.first_boot?.hostname;
     if (this.form && hostname && !this.value('network_config.hostname')) this.inputs['network_config.hostname'].placeholder = hostname;
@@ -205,7 +207,7 @@ class InstallDialog {
   }
 
   /** The plan, if it can be approved now. */
-  get plan() { return this.offer.restart ? null : this.offer.plan; }
+  get plan() { return this.form && this.offer.restart ? null : this.offer.plan; }
 
   /** Why this user's approval would be refused, or "". */
   get barred() { return this.offer.second?.refusal ?? ''; }
@@ -214,10 +216,11 @@ class InstallDialog {
     const o = this.offer, warnings = warningsOf(o);
     keep(this.notice, [this.moved, this.changed], () => [this.moved && h('p.note.bad', { role: 'alert' }, this.moved), changedNote(this.changed)]);
     this.place.hidden = Boolean(this.moved);
-    keep(this.place, [o.plan_hash, o.problem, o.restart, o.second, warnings], () => [
+    keep(this.place, [o.plan_hash, o.problem, o.restart, o.start, o.second, warnings], () => [
+      o.start && startNote(this.machine()?.name ?? 'The machine', o.start, this.app.store.now()),
       warnings.length > 0 && h('div.note', null, warnings.map((w) => h('p', null, w))),
       o.problem && h('p.note', null, o.problem),
-      o.restart && o.plan && restartSteps(this.machine()),
+      o.plan && !this.plan && !o.start && restartSteps(this.machine()),
       this.plan && [secondNote(o.second), this.drawPlan()]]);
     this.proof.ask(this.plan && !this.barred && !this.moved ? o : null, this.full?.installed);
     this.buttons();
@@ -249,13 +252,14 @@ class InstallDialog {
     const why = this.app.why() || this.moved || this.barred;
     const p = this.plan, first = this.offer.second?.after === 0 && !this.offer.second.first;
     this.go.hidden = !p;
-    const label = p && (first ? `Give the first approval to erase ${diskName(p.erase)}` : `Erase ${diskName(p.erase)} and install ${p.image.name}`);
+    const label = p && (first ? `Give the first approval to erase ${diskName(p.erase)}` : startLabel(this.offer.start, `Erase ${diskName(p.erase)} and install ${p.image.name}`));
     keep(this.go, label, () => label);
     this.go.title = why || this.proof.missing;
     this.go.disabled = Boolean(this.go.title) || this.busy || this.stale;
     this.later.disabled = Boolean(why) || this.busy || !this.value('os_type') || !(this.machineID || this.value('target_mac'));
     this.later.title = why;
-    keep(this.later, Boolean(p), () => (p ? 'Create task, approve later' : 'Create task'));
+    const { start } = this.offer, later = p ? 'Create task, approve later' : startLabel(start?.later && start, 'Create task');
+    keep(this.later, later, () => later);
     this.later.className = p ? '' : 'primary';
   }
 
@@ -265,9 +269,11 @@ class InstallDialog {
     this.busy = true;
     this.buttons();
     const hash = this.offer.plan_hash, confirm_serial = this.proof.typed;
+    // Only a restart that the dialog has announced for this machine is asked for.
+    const restart = (this.offer.start && this.offered === this.machineID) || undefined;
     try {
       if (this.action === 'approve') await api.decide(this.task.id, { approved: true, plan_hash: hash, confirm_serial });
-      else await api.create({ ...this.spec(), ...(approve ? { approve: { plan_hash: hash, confirm_serial } } : {}) });
+      else await api.create({ ...this.spec(), restart, ...(approve ? { approve: { plan_hash: hash, confirm_serial } } : {}) });
       this.dialog.close();
     } catch (e) {
       this.busy = false;
@@ -282,7 +288,7 @@ class InstallDialog {
   }
 }
 
-/** How to install a machine that is not running the agent. @param {any} m */
+/** How to install a machine that is not running the agent, while the cluster has nodes that cannot restart it. @param {any} m */
 function restartSteps(m) {
   return h('div.note.steps', null, h('p', null, h('b', null, `${m?.name ?? 'The machine'} ${m?.installed ? 'runs its own system' : 'is not running the agent'}.`), ' Nothing is erased yet.'),
     h('ol', null, ['Create the task.', 'Restart the machine, so that it netboots and reports its disks.', 'Review which disk is erased, and approve.'].map((step) => h('li', null, step))));

@@ -51,8 +51,8 @@ func (c *Client) Batch(ctx context.Context, id string) (api.Batch, error) {
 }
 
 // ReviewBatch returns the plans of a batch that wait for an approval.
-func (c *Client) ReviewBatch(ctx context.Context, id string) (api.Review, error) {
-	return get[api.Review](ctx, c, segment("batches", id, "review"))
+func (c *Client) ReviewBatch(ctx context.Context, id string, restart bool) (api.Review, error) {
+	return call[api.Review](ctx, c, http.MethodGet, segment("batches", id, "review"), restartQuery(restart), nil)
 }
 
 // ApproveBatch approves plans that ReviewBatch returned.
