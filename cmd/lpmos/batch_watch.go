@@ -15,12 +15,12 @@ import (
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
-// needsPerson reports whether nothing more happens in a batch until someone approves.
+// needsPerson reports whether nothing more happens in a batch until someone approves or sees to a BMC.
 func needsPerson(b api.Batch) bool {
 	busy := func(m api.BatchItem) bool { // a written system has a reason once it is no longer expected
 		return m.State == "running" || m.State == "written" && m.Reason == ""
 	}
-	return b.Waiting > 0 && !slices.ContainsFunc(b.Machines, busy)
+	return !slices.ContainsFunc(b.Machines, busy)
 }
 
 // awaitBatch shows progress on standard error until the batch is done or enough says so. It polls,

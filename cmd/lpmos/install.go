@@ -34,6 +34,9 @@ func installCommand(node *nodeFlags) *cobra.Command {
 			}
 			req.Restart = flags.restart
 			review, err := c.PlanBatch(cmd.Context(), req)
+			if err == nil && patience > 0 && flags.restart && !flags.dryRun {
+				err = powerOnDeclared(cmd, c, review.Machines)
+			}
 			if err == nil && patience > 0 {
 				if err = awaitReports(cmd, c, review.Machines, patience); err == nil {
 					review, err = c.PlanBatch(cmd.Context(), req)
@@ -53,7 +56,7 @@ func installCommand(node *nodeFlags) *cobra.Command {
 	selectFlag(cmd, &filter)
 	cmd.Flags().StringVar(&req.Preset, "preset", "", "`name` of the preset (the default one if not given)")
 	flags.add(cmd)
-	cmd.Flags().DurationVar(&patience, "wait-for-machines", 0, "before the review, wait this long at most for declared machines to netboot, such as 15m")
+	cmd.Flags().DurationVar(&patience, "wait-for-machines", 0, "before the review, wait this long at most for declared machines to netboot, such as 15m; --restart powers them on")
 	settings.add(cmd)
 	return cmd
 }
@@ -80,6 +83,20 @@ func overrides(cmd *cobra.Command, c *client.Client, preset string, flags *setti
 	}
 	err = flags.apply(cmd, &s)
 	return s, err
+}
+
+// powerOnDeclared starts the machines that have no disks to review yet. One that is running is left alone.
+func powerOnDeclared(cmd *cobra.Command, c *client.Client, rows []api.ReviewRow) error {
+	for _, r := range rows {
+		if r.Start == nil || r.Start.How == api.StartByHand || !r.Start.ReportedAt.IsZero() {
+			continue
+		}
+		if _, err := c.Power(cmd.Context(), r.MachineID, api.PowerRequest{Action: fleet.PowerOn, Netboot: true}); err != nil {
+			return err
+		}
+		row(cmd.ErrOrStderr(), "powering on "+r.Name)
+	}
+	return nil
 }
 
 // awaitReports waits until each machine has reported its hardware. Running out of time is not an
