@@ -27,6 +27,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/datadir"
 	"github.com/lpmos/lpmos/appliance/memory"
+	"github.com/lpmos/lpmos/appliance/power"
 	"github.com/lpmos/lpmos/appliance/presence"
 	"github.com/lpmos/lpmos/appliance/systemd"
 	"github.com/lpmos/lpmos/appliance/webhook"
@@ -85,6 +86,7 @@ type node struct {
 	boot   *netboot.Server
 	events *bootevents.Hub
 	hooks  *webhook.Sender
+	power  *power.Controller
 	page   *ui.UI
 }
 
@@ -197,11 +199,12 @@ func (n *node) openServers(examine func(context.Context) api.Examination) error 
 		static, reload = os.DirFS(cfg.UIDir), true
 	}
 	boot := netbootAdapter{n.events, n.boot, n.limits, n.interfaces}
+	n.power = power.New(power.Config{Cluster: state, Secret: n.member.Identity.Secret, Contact: n.agents.LastContact, Asked: boot.asked, Log: n.log})
 	fetcher := images.NewFetcher(cfg.FetchPrefixes())
 	n.hooks = &webhook.Sender{Cluster: state, Secret: n.member.Identity.Secret, Transport: fetcher.Transport(), Log: n.log}
 	n.page, err = ui.New(ui.Config{
 		API: api.Config{
-			Cluster: clusterAdapter{state}, Images: imageAdapter{n.store, fetcher}, SealWebhook: n.hooks.Seal,
+			Cluster: clusterAdapter{state}, Images: imageAdapter{n.store, fetcher}, SealWebhook: n.hooks.Seal, BMCs: n.power,
 			Sightings: boot, Leases: boot, Contact: n.agents, Membership: memberAdapter{n.member}, Examine: examine,
 			Name: cfg.Name, Region: cfg.Region, Version: n.version, Holdings: state.Status,
 			Now: time.Now, NewID: newTaskID, NewToken: newToken, Logger: n.log},
@@ -250,6 +253,7 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	group.Go(func() error { return n.grants.run(ctx) })
 	group.Go(func() error { return followFeed(ctx, state, n.agents.Notify) })
 	group.Go(func() error { return n.https.run(ctx) })
+	group.Go(func() error { return n.power.Run(ctx) })
 	systems := presence.Watcher{Cluster: state, RollCall: n.boot.RollCall(), Networks: n.watchedNetworks}
 	group.Go(func() error { return systems.Run(ctx) })
 	machines := n.limits.contain(machineHandler(n.boot, n.agents, n.replica.Handler()))

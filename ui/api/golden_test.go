@@ -111,7 +111,7 @@ func TestGalleryShowsEveryPhase(t *testing.T) {
 		actions string // of the task, or of a machine without one
 	}{
 		{"expected", api.PhaseExpected, "", "install forget protect"},
-		{"lab-01", api.PhaseDiscovered, "ready to install", "install boot forget protect"},
+		{"lab-01", api.PhaseDiscovered, "ready to install", "install boot forget protect console"},
 		{"waiting", api.PhaseWaiting, "waits for you to approve", "approve reject cancel delete"},
 		{"too-small", api.PhaseWaiting, "no disk can take image debian-12", "reject cancel delete"},
 		{"ready", api.PhaseQueued, "restart it to begin the install", "cancel delete"},
@@ -127,7 +127,7 @@ func TestGalleryShowsEveryPhase(t *testing.T) {
 		{"interrupted", api.PhaseFailed, "interrupted while the disk was being written", "retry delete"},
 		{"rejected", api.PhaseDiscovered, "rejected by operator", "retry delete"},
 		{"cancelled", api.PhaseFailed, "the install was stopped and its disk will not boot", "retry delete"},
-		{"lab-18", api.PhaseWaiting, "reported with a MAC of this machine", "resolve forget protect"},
+		{"lab-18", api.PhaseWaiting, "reported with a MAC of this machine", "resolve forget protect console"},
 		{"lost", api.PhaseLost, "no response for 2 min while its disk was being written", "cancel"},
 	} {
 		var m *api.Machine

@@ -12,18 +12,18 @@ func TestOnlyAdminsSeeBMCsAndNobodyTheirPasswords(t *testing.T) {
 	t.Parallel()
 	node, s := recordGallery(t)
 	admin, operator := batchRack{T: t, server: s}.as("ann", fleet.Admin), batchRack{T: t, server: s}.as("otto", fleet.Operator)
-	const confirm = `{"action":"confirm_bmc","machines":["m-01"]}`
-	for _, route := range []string{"GET /bmc-networks", "PUT /bmc-networks", "DELETE /bmc-networks", "GET /machines/m-01/bmc",
-		"PUT /machines/m-01/bmc", "DELETE /machines/m-01/bmc", "POST /machines/actions"} {
+	const confirm = `{"action":"confirm_bmc","machines":["m-03"]}`
+	for _, route := range []string{"GET /bmc-networks", "PUT /bmc-networks", "DELETE /bmc-networks", "GET /machines/m-03/bmc",
+		"PUT /machines/m-03/bmc", "DELETE /machines/m-03/bmc", "POST /machines/actions"} {
 		operator.ask(route, confirm, 403)
 	}
-	operator.ask("POST /machines/m-01/power", `{"action":"on"}`, 409, "has no BMC")
+	operator.ask("POST /machines/m-03/power", `{"action":"on"}`, 409, "has no BMC")
 	admin.ask("POST /machines/actions", confirm, 200, "in no BMC network")
 	admin.ask("PUT /bmc-networks", `{"network":"0.0.0.0/0"}`, 400)
 	admin.ask("PUT /bmc-networks", `{"network":"10.77.1.1/24","user":"root","password":"hunter2"}`, 200, "10.77.1.0/24", `"has_password":true`, "!hunter2")
 	admin.ask("POST /machines/actions", confirm, 200, `"changed"`)
-	admin.ask("PUT /machines/m-01/bmc", `{"password":"hunter2"}`, 200, `"address":"10.77.1.21"`, "!hunter2")
-	for _, route := range []string{"GET /machines/m-01", "GET /machines", "GET /machines/export"} {
+	admin.ask("PUT /machines/m-03/bmc", `{"password":"hunter2"}`, 200, `"address":"10.77.1.21"`, "!hunter2")
+	for _, route := range []string{"GET /machines/m-03", "GET /machines", "GET /machines/export"} {
 		operator.ask(route, "", 200, "!10.77.1.")
 	}
 	admin.ask("GET /audit", "", 200, "set the BMC", "!10.77.1.", "!hunter2")
@@ -33,10 +33,10 @@ func TestOnlyAdminsSeeBMCsAndNobodyTheirPasswords(t *testing.T) {
 		t.Error("the state lacks the network, or holds its password")
 	}
 
-	operator.ask("POST /machines/m-01/protect", "", 200)
-	operator.ask("POST /machines/m-01/power", `{"action":"off"}`, 409, "protected")
-	admin.ask("DELETE /machines/m-01/bmc", "", 204)
-	admin.ask("GET /machines/m-01/bmc", "", 200, `"has_password":false`, `"claimed":"10.77.1.21"`)
+	operator.ask("POST /machines/m-03/protect", "", 200)
+	operator.ask("POST /machines/m-03/power", `{"action":"off"}`, 409, "protected")
+	admin.ask("DELETE /machines/m-03/bmc", "", 204)
+	admin.ask("GET /machines/m-03/bmc", "", 200, `"has_password":false`, `"claimed":"10.77.1.21"`)
 	admin.ask("DELETE /bmc-networks?network=10.77.1.0/24", "", 204)
 }
 

@@ -2,10 +2,12 @@ package api
 
 import (
 	"cmp"
+	"context"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 func powerView(m *fleet.Machine) Power {
@@ -38,8 +40,8 @@ func withPower(m *fleet.Machine, t *fleet.Task, phase Phase, text string) (Phase
 		text = r.Step.String()
 	case needed && m.IsOff():
 		return PhaseWaiting, "off; power it on to continue"
-	case needed && m.NextBoot == nil:
-		text = startText(m)
+	case needed && m.NextBoot == nil && (t.Status != wire.StatusApproved || m.AgentDone):
+		text = startText(m, t)
 	case m.IsOff() && (phase == PhaseInstalled || phase == PhaseExpected) && m.OutOfService == "":
 		text = "off"
 	case m.IsOff():
@@ -49,13 +51,13 @@ func withPower(m *fleet.Machine, t *fleet.Task, phase Phase, text string) (Phase
 }
 
 // startText says what the task of a machine waits for, when no request is starting it.
-func startText(m *fleet.Machine) string {
+func startText(m *fleet.Machine, t *fleet.Task) string {
 	switch {
 	case m.Netboots > 0 || m.Power.Netbooting():
 		return "netbooting"
 	case m.BMC != "":
 		return "restart it to begin the install"
-	case m.RunsSystem() && m.UnseenSince().IsZero():
+	case (m.RunsSystem() || t.Status == wire.StatusReady) && m.UnseenSince().IsZero():
 		return "restart it" + placeOf(m) + " to begin the install"
 	}
 	return "press the power button of " + m.Name + placeOf(m) + ", or restart it"
@@ -102,6 +104,13 @@ func powerMoments(m *fleet.Machine) (out []Moment) {
 		out[len(out)-1].Hint = m.Power.Problem.Hint
 	}
 	return out
+}
+
+// showBMCAddress gives an admin the whole inventory of a task's machine.
+func (s *Server) showBMCAddress(ctx context.Context, t *Task) {
+	if m, err := s.machine(t.MachineID); err == nil && t.Hardware != nil && auth.Admin.Met(auth.CallerOf(ctx)) {
+		t.Hardware = m.Inventory
+	}
 }
 
 // withoutBMCAddress hides what only admins may see.

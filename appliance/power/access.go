@@ -1,0 +1,140 @@
+package power
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lpmos/lpmos/appliance/bmc"
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+const (
+	purpose       = "bmc"
+	lookupTimeout = 8 * time.Second
+)
+
+// Seal encrypts a password for the log.
+func (c *Controller) Seal(password string) fleet.Secret {
+	return fleet.Secret(base64.StdEncoding.EncodeToString(c.Secret.Seal(purpose, []byte(password))))
+}
+
+// CheckAddress says why text is not a BMC's address.
+func (*Controller) CheckAddress(text string) error {
+	_, err := bmc.ParseAddress(text)
+	return err
+}
+
+// Console opens a machine's serial console, with the checks that apply to its power. It works on any node.
+func (c *Controller) Console(ctx context.Context, machineID string) (io.ReadWriteCloser, error) {
+	j := &job{Controller: c}
+	c.Cluster.View(func(s *fleet.State) { j.m = s.Machine(machineID) })
+	if j.m == nil || !j.m.HasBMC() {
+		return nil, &bmc.Error{Kind: fleet.ProblemSetup, Text: "the machine has no BMC", Hint: "An admin can set one: lpmos machine bmc"}
+	}
+	if p := j.m.Power; p.State == "" || p.Problem != nil { // not known to be this machine's BMC
+		if err := j.look(ctx); err != nil {
+			return nil, err
+		}
+	}
+	t, err := j.target(ctx)
+	if err != nil {
+		return nil, err
+	}
+	console, err := bmc.OpenConsole(ctx, t)
+	// An account that may not use IPMI can still be good for Redfish.
+	if bmc.KindOf(err) == bmc.KindPassword && t.Protocol == bmc.IPMI {
+		j.record(ctx, err)
+	}
+	return console, err
+}
+
+// target is the only source of addresses to dial. A name is resolved here, once, so that the address
+// that was checked is the one that is used.
+func (j *job) target(ctx context.Context) (t bmc.Target, err error) {
+	m := j.m
+	if p := m.Power.Problem; p.Is(fleet.ProblemPassword) { // BMCs lock accounts
+		return t, &bmc.Error{Kind: bmc.KindPassword, Text: p.Text, Hint: p.Hint}
+	}
+	setup := func(text, hint string) error { return &bmc.Error{Kind: fleet.ProblemSetup, Text: text, Hint: hint} }
+	a, err := bmc.ParseAddress(m.BMC)
+	if err != nil {
+		return t, setup("the BMC's address is not valid", "An admin can correct it: lpmos machine bmc "+m.Name+" ADDRESS")
+	}
+	addrs, err := j.resolve(ctx, a.Host)
+	if err != nil {
+		return t, &bmc.Error{Kind: bmc.KindUnreachable, Text: "the BMC's host name could not be resolved", Hint: "Check the name and the nodes' DNS, or use the BMC's IP address."}
+	}
+	j.network = nil
+	j.Cluster.View(func(s *fleet.State) {
+		for i := 0; i < len(addrs) && j.network == nil; i++ {
+			j.addr = addrs[i].Unmap()
+			j.network = s.BMCNetworkOf(j.addr)
+		}
+	})
+	if j.network == nil {
+		return t, setup("the BMC is outside the networks that may be contacted", "An admin can add its network: lpmos bmc-network add NETWORK")
+	}
+	setAccount := "An admin can set them for its network, or for this BMC: lpmos machine bmc " + m.Name + " --user USER --password-file FILE"
+	user, stored := cmp.Or(m.BMCUser, j.network.User), cmp.Or(m.Power.Password, j.network.Password)
+	if user == "" || stored == "" {
+		return t, setup("the BMC needs a user and a password", setAccount)
+	}
+	sealed, _ := base64.StdEncoding.DecodeString(string(stored)) // Open notices any damage
+	password, err := j.Secret.Open(purpose, sealed)
+	if err != nil {
+		return t, setup("the BMC's credentials were encrypted with a cluster secret that is gone", setAccount)
+	}
+	return bmc.Target{Protocol: cmp.Or(a.Protocol, m.Power.Protocol), Addr: j.addr, Port: a.Port, User: user, Password: string(password),
+		Pin: m.Power.Pin, UUID: m.IDs.UUID, Serial: m.IDs.Serial}, nil
+}
+
+func (c *Controller) resolve(ctx context.Context, host string) ([]netip.Addr, error) {
+	if addr, err := netip.ParseAddr(host); err == nil {
+		return []netip.Addr{addr}, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	return c.lookup(ctx, "ip", host)
+}
+
+// checkIdentity refuses a BMC that describes another machine. One that names none is taken on the
+// admin's word.
+func (j *job) checkIdentity(status bmc.Status) error {
+	m, seen := j.m, fleet.CleanIDs(status.UUID, status.Serial)
+	identity := cmp.Or(seen.UUID, seen.Serial)
+	if identity == "" || identity == m.Power.Accepted || bmc.SameUUID(seen.UUID, m.IDs.UUID) {
+		return nil
+	}
+	sameSerial := seen.Serial != "" && slices.ContainsFunc(serialsOf(m), func(s string) bool { return strings.EqualFold(s, seen.Serial) })
+	var owner *fleet.Machine
+	j.Cluster.View(func(s *fleet.State) {
+		owner = s.MachineByUUID(seen.UUID) // the blades of one chassis may share a serial
+		if others := s.MachinesBySerial(seen.Serial); owner == nil && !sameSerial && len(others) == 1 {
+			owner = others[0]
+		}
+	})
+	correct := "An admin can correct the address: lpmos machine bmc " + m.Name + " ADDRESS"
+	switch {
+	case owner != nil && owner.ID != m.ID:
+		return &bmc.Error{Kind: fleet.ProblemIdentity, Text: "the BMC belongs to machine " + owner.Name, Hint: correct}
+	case !sameSerial && (seen.UUID != "" && m.IDs.UUID != "" || seen.Serial != "" && m.IDs.Serial != ""):
+		return &bmc.Error{Kind: fleet.ProblemIdentity, Pin: identity, Text: fmt.Sprintf("the BMC describes a different machine (%.120s)", identity),
+			Hint: correct + ". If it is right, accept this identity with --trust."}
+	}
+	return nil
+}
+
+// serialsOf lists the serials that a BMC may give for the machine.
+func serialsOf(m *fleet.Machine) []string {
+	if m.Inventory == nil {
+		return []string{m.IDs.Serial}
+	}
+	return []string{m.IDs.Serial, m.Inventory.System.BoardSerial}
+}

@@ -1,0 +1,182 @@
+// Package power carries out the fleet's power requests and polls BMCs while its node leads. The rules
+// are in package fleet, and the protocols in package bmc.
+package power
+
+import (
+	"context"
+	"log/slog"
+	"math/rand/v2"
+	"net"
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/lpmos/lpmos/appliance/bmc"
+	"github.com/lpmos/lpmos/appliance/trust"
+	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// maxPolls is how many BMCs are polled at once. Requests have no limit, so that the last machine of a
+// batch reports a problem as early as the first.
+const maxPolls = 32
+
+// Config is what a Controller needs from its node.
+type Config struct {
+	Cluster *consensus.Node
+	Secret  trust.Secret
+	Log     *slog.Logger
+	// Contact returns when a machine's agent was last heard from.
+	Contact func(machineID string) time.Time
+	// Asked reports whether firmware, or an operating system, has used DHCP with a MAC since a time.
+	Asked func(mac string, since time.Time) (firmware, system bool)
+	// Booting, if set, is called before a BMC powers a machine on. Crowded, if set, is called when a BMC
+	// has no free session, so that a console can give up its own. Neither may block.
+	Booting, Crowded func(machineID string)
+}
+
+// Controller switches machines.
+type Controller struct {
+	Config
+	waits  waits
+	open   func(context.Context, bmc.Target) (bmc.Driver, error)
+	lookup func(ctx context.Context, network, host string) ([]netip.Addr, error)
+	wake   func(from, broadcast netip.Addr, mac net.HardwareAddr) error
+	queues sync.Map // netip.AddrPort → chan struct{}, which is full while that BMC has a session
+}
+
+// waits are the controller's times.
+type waits struct {
+	scan     time.Duration // between looks at the fleet
+	poll     time.Duration // between polls of an idle BMC
+	status   time.Duration // between readings while the power changes
+	change   time.Duration // for the power to change
+	override time.Duration // until a boot override is set again; IPMI drops it after a minute
+	trial    time.Duration // for an override while the machine is still on
+	agent    time.Duration // for a waiting agent to show that it is there; it asks every 25 s
+	netboot  time.Duration // large servers test their memory for many minutes
+}
+
+// New returns a controller, which acts once it is Run.
+func New(cfg Config) *Controller {
+	return &Controller{Config: cfg, open: bmc.Open, lookup: net.DefaultResolver.LookupNetIP, wake: bmc.Wake,
+		waits: waits{scan: 200 * time.Millisecond, poll: 2 * time.Minute, status: 2 * time.Second, change: 2 * time.Minute,
+			override: 20 * time.Second, trial: 15 * time.Second, agent: 40 * time.Second, netboot: 15 * time.Minute}}
+}
+
+// Run works whenever this node leads, until ctx ends.
+func (c *Controller) Run(ctx context.Context) error {
+	for sleep(ctx, c.waits.scan) {
+		if term := c.term(); term != 0 {
+			c.lead(ctx, term)
+		}
+	}
+	return nil
+}
+
+// term returns the term in which this node leads, or 0.
+func (c *Controller) term() uint64 {
+	var leader fleet.Leader
+	c.Cluster.View(func(s *fleet.State) { leader = s.Leader() })
+	if leader.NodeID != c.Cluster.ID() || !c.Cluster.Leads() {
+		return 0
+	}
+	return leader.Term
+}
+
+// worker is the goroutine that last worked on a machine.
+type worker struct {
+	seq      uint64
+	cancel   context.CancelFunc // nil once it has ended
+	nextPoll time.Time
+}
+
+// lead keeps at most one goroutine per machine at work, until the term ends.
+func (c *Controller) lead(ctx context.Context, term uint64) {
+	var group sync.WaitGroup
+	defer group.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	turns := make(chan struct{})
+	group.Go(func() { c.giveTurns(ctx, turns) })
+
+	var mu sync.Mutex // guards the workers and polls
+	workers, polls := map[string]*worker{}, 0
+	start := func(w *worker, m *fleet.Machine) {
+		ctx, cancel := context.WithCancel(ctx)
+		w.seq, w.cancel, w.nextPoll = m.Power.Seq, cancel, time.Now().Add(c.waits.poll)
+		j := &job{Controller: c, m: m, leads: term, turns: turns}
+		work, weight := j.carryOut, 0
+		if m.Power.Request == nil {
+			work, weight = j.poll, 1
+		}
+		polls += weight
+		group.Go(func() {
+			work(ctx)
+			cancel()
+			mu.Lock()
+			defer mu.Unlock()
+			w.cancel, polls = nil, polls-weight
+		})
+	}
+	for sleep(ctx, c.waits.scan) && c.term() == term {
+		mu.Lock()
+		now := time.Now()
+		for _, m := range c.stopOutdated(workers) {
+			w := workers[m.ID]
+			if w == nil { // spread out, so that a new leader does not poll every BMC at once
+				w = &worker{nextPoll: now.Add(rand.N(c.waits.poll))}
+				workers[m.ID] = w
+			}
+			if w.cancel == nil && (m.Power.Request != nil || polls < maxPolls && w.pollDue(m, now)) {
+				start(w, m)
+			}
+		}
+		mu.Unlock()
+	}
+}
+
+// stopOutdated cancels the work that a command has overtaken, and returns the machines to look after.
+func (c *Controller) stopOutdated(workers map[string]*worker) (machines []*fleet.Machine) {
+	c.Cluster.View(func(s *fleet.State) {
+		machines = s.SwitchedMachines()
+		for id, w := range workers {
+			switch m := s.Machine(id); {
+			case w.cancel != nil && (m == nil || m.Power.Seq != w.seq):
+				w.cancel()
+			case m == nil:
+				delete(workers, id)
+			}
+		}
+	})
+	return machines
+}
+
+func (w *worker) pollDue(m *fleet.Machine, now time.Time) bool {
+	untried := m.Power.State == "" && m.Power.Problem == nil && m.Power.Seq != w.seq
+	return m.HasBMC() && (untried || now.After(w.nextPoll))
+}
+
+// giveTurns lets one machine at a time power on. It waits first, since the previous leader may just
+// have started one.
+func (c *Controller) giveTurns(ctx context.Context, turns chan<- struct{}) {
+	for sleep(ctx, c.policy().Gap) {
+		select {
+		case turns <- struct{}{}:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (c *Controller) policy() (p fleet.PowerPolicy) {
+	c.Cluster.View(func(s *fleet.State) { p = s.PowerPolicy() })
+	return p
+}
+
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+	return ctx.Err() == nil
+}

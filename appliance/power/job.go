@@ -1,0 +1,146 @@
+package power
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/netip"
+
+	"github.com/lpmos/lpmos/appliance/bmc"
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// job is one request or poll, with its session at the BMC.
+type job struct {
+	*Controller
+	m     *fleet.Machine // as of the last step
+	leads uint64         // the term; 0 for a console
+	turns <-chan struct{}
+
+	addr    netip.Addr
+	network *fleet.BMCNetwork
+	driver  bmc.Driver
+	queue   chan struct{}
+	reading fleet.PowerReading
+}
+
+// errOvertaken means that the request or the leadership has changed. There is nothing to report.
+var errOvertaken = errors.New("the power request was overtaken")
+
+// connect waits until the BMC is free, logs in and reads the state.
+func (j *job) connect(ctx context.Context) error {
+	j.reading.State = ""
+	t, err := j.target(ctx)
+	if err != nil {
+		return err
+	}
+	stored, _ := j.queues.LoadOrStore(netip.AddrPortFrom(t.Addr, uint16(t.Port)), make(chan struct{}, 1))
+	queue := stored.(chan struct{})
+	select {
+	case queue <- struct{}{}:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	driver, err := j.open(ctx, t)
+	if bmc.KindOf(err) == bmc.KindBusy && j.Crowded != nil && j.leads != 0 && j.m.Power.Request != nil {
+		j.Crowded(j.m.ID)
+		sleep(ctx, j.waits.status)
+		driver, err = j.open(ctx, t)
+	}
+	if err != nil {
+		<-queue
+		return err
+	}
+	j.driver, j.queue = driver, queue
+	return j.read(ctx)
+}
+
+func (j *job) disconnect() {
+	if j.driver != nil {
+		j.driver.Close()
+		j.driver = nil
+		<-j.queue
+	}
+}
+
+// read asks the BMC for the state, which is unknown after an error.
+func (j *job) read(ctx context.Context) error {
+	j.reading.State = ""
+	status, err := j.driver.Status(ctx)
+	if err != nil {
+		return err
+	}
+	if err := j.checkIdentity(status); err != nil {
+		return err
+	}
+	j.reading = fleet.PowerReading{State: fleet.PowerOff, Protocol: status.Protocol, Pin: status.Pin}
+	if status.On {
+		j.reading.State = fleet.PowerOn
+	}
+	return nil
+}
+
+func (j *job) isOn() bool { return j.reading.State == fleet.PowerOn }
+
+func (j *job) poll(ctx context.Context) { _ = j.look(ctx) } // look records the error
+
+// look reads and records the state outside a request.
+func (j *job) look(ctx context.Context) error {
+	defer j.disconnect()
+	err := j.connect(ctx)
+	if bmc.KindOf(err) != bmc.KindBusy { // a console may hold its only session
+		j.record(ctx, err)
+	}
+	return err
+}
+
+// record writes a reading to the log, but only if it is news.
+func (j *job) record(ctx context.Context, err error) {
+	p, problem := j.m.Power, j.problemOf(err)
+	was, is := cmp.Or(p.Problem, &fleet.PowerProblem{}), cmp.Or(problem, &fleet.PowerProblem{})
+	news := (was.Kind != is.Kind || was.Seen != is.Seen) && (p.Failed() == nil || problem.Is(fleet.ProblemPassword))
+	outdated := false // the network's password may have been corrected meanwhile
+	j.Cluster.View(func(s *fleet.State) { outdated = s.BMCNetworkOf(j.addr) != j.network })
+	if !outdated && (news || j.reading.State != p.State || p.Pin == "" && j.reading.Pin != "") {
+		_ = j.note(ctx, fleet.NotePower{Problem: problem}) // the next poll tries again
+	}
+}
+
+func (j *job) problemOf(err error) *fleet.PowerProblem {
+	if err == nil {
+		return nil
+	}
+	e, ok := errors.AsType[*bmc.Error](err)
+	if !ok { // its text may hold the address
+		e = &bmc.Error{Kind: bmc.KindUnreachable, Text: "the connection to the BMC failed", Hint: "Try again."}
+	}
+	problem := &fleet.PowerProblem{Kind: string(e.Kind), Text: e.Text, Hint: e.Hint, Seen: e.Pin}
+	if j.network != nil {
+		problem.Network = j.network.Network.String()
+	} else if old := j.m.Power.Problem; old != nil {
+		problem.Network = old.Network
+	}
+	return problem
+}
+
+func (j *job) note(ctx context.Context, n fleet.NotePower) error {
+	n.MachineID, n.Seq, n.Term, n.Reading = j.m.ID, j.m.Power.Seq, j.leads, j.reading
+	result, err := j.Cluster.Propose(ctx, n)
+	if err != nil {
+		return errOvertaken
+	}
+	if n.Problem != nil {
+		j.Log.Warn("power control failed", "machine", j.m.Name, "reason", n.Problem.Text)
+	}
+	j.m = result.(*fleet.Machine)
+	return nil
+}
+
+// step returns nil once the log allows this node to take the step.
+func (j *job) step(ctx context.Context, step fleet.PowerStep) error {
+	seq := j.m.Power.Seq
+	if j.note(ctx, fleet.NotePower{Step: step}) != nil || j.m.Power.Seq != seq || j.term() != j.leads {
+		return errOvertaken
+	}
+	return nil
+}

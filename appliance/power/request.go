@@ -1,0 +1,219 @@
+package power
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/lpmos/lpmos/appliance/bmc"
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+const (
+	kindNetboot = "netboot" // the machine was started, and did not boot from the network
+	maxMisses   = 3         // unanswered readings in a row; BMCs stall while the power changes
+)
+
+// carryOut takes the machine's request from its current step to the end.
+func (j *job) carryOut(ctx context.Context) {
+	outcome, err := j.run(ctx, *j.m.Power.Request)
+	j.disconnect()
+	if errors.Is(err, errOvertaken) {
+		sleep(ctx, j.waits.status) // spare the BMC if the log takes no entries
+		return
+	}
+	end := fleet.NotePower{Step: fleet.PowerDone, Problem: j.problemOf(err), Outcome: outcome}
+	for j.note(ctx, end) != nil && sleep(ctx, j.waits.status) { // starting over could repeat a refused password
+	}
+}
+
+func (j *job) run(ctx context.Context, r fleet.PowerRequest) (outcome string, err error) {
+	switch {
+	case r.Step == fleet.PowerNetboot:
+		j.reading = j.m.Power.PowerReading
+		return j.awaitNetboot(ctx)
+	case !j.m.HasBMC():
+		return j.wakeUp(ctx, r)
+	}
+	if err := j.connect(ctx); err != nil {
+		return "", err
+	}
+	switch r.Action {
+	case fleet.PowerStatus:
+		return "", nil
+	case fleet.PowerIdentify, fleet.PowerIdentifyOff:
+		return "", j.driver.Identify(ctx, r.Action == fleet.PowerIdentify)
+	case fleet.PowerOff:
+		return "it is off", j.powerOff(ctx, r)
+	}
+	if r.Step == fleet.PowerCheck && j.isOn() {
+		switch {
+		case r.AgentLeft && !j.m.Protected && time.Since(j.Contact(j.m.ID)) < j.waits.agent:
+			r.Hard = true
+		case r.For != "" && j.m.RunsAgent() && (r.Action == fleet.PowerOn || j.agentAnswers(ctx)):
+			return "", nil
+		case r.Action == fleet.PowerOn:
+			return "it is already on, and was not restarted", nil
+		default:
+			// A trial, so that a system is not shut down for nothing. Some BMCs take the override only
+			// while the machine is off, so other errors do not count.
+			trial, cancel := context.WithTimeout(ctx, j.waits.trial)
+			defer cancel()
+			if err := j.override(trial, r); bmc.KindOf(err) == bmc.KindOverride || bmc.KindOf(err) == bmc.KindPassword {
+				return "", err
+			}
+		}
+	}
+	if r.Step < fleet.PowerQueue {
+		if err := j.powerOff(ctx, r); err != nil {
+			return "", err
+		}
+	}
+	if err := j.powerOn(ctx, r); err != nil || !r.Netboot {
+		return "it is on", err
+	}
+	j.disconnect()
+	return j.awaitNetboot(ctx)
+}
+
+// agentAnswers tells a waiting agent from one that has hung or was replaced by the machine's system.
+func (j *job) agentAnswers(ctx context.Context) bool {
+	last := j.Contact(j.m.ID)
+	for end := time.Now().Add(j.waits.agent); time.Now().Before(end); {
+		if !sleep(ctx, j.waits.scan) || j.Contact(j.m.ID).After(last) {
+			return true
+		}
+	}
+	return false
+}
+
+// powerOff asks the system to shut down, and cuts the power if it does not. The agent has nothing to save.
+func (j *job) powerOff(ctx context.Context, r fleet.PowerRequest) error {
+	inAgent := j.m.RunsAgent() && time.Since(j.Contact(j.m.ID)) < j.waits.agent
+	if limit := j.policy().SoftOff; j.isOn() && !r.Hard && !inAgent && limit > 0 && r.Step <= fleet.PowerShutDown {
+		// A soft off is optional in IPMI, so a BMC may refuse it.
+		err := j.change(ctx, fleet.PowerShutDown, bmc.SoftOff, limit)
+		if kind := bmc.KindOf(err); kind != fleet.ProblemTimeout && (kind != bmc.KindRefused || !j.isOn()) {
+			return err
+		}
+	}
+	if !j.isOn() {
+		return nil
+	}
+	return j.change(ctx, fleet.PowerCut, bmc.Off, j.waits.change)
+}
+
+// powerOn sets the network boot before it waits for its turn, so that a BMC that ignores it is named at once.
+func (j *job) powerOn(ctx context.Context, r fleet.PowerRequest) error {
+	if j.isOn() { // by the previous leader, or by hand
+		return nil
+	}
+	if err := j.step(ctx, max(r.Step, fleet.PowerQueue)); err != nil {
+		return err
+	}
+	if err := j.override(ctx, r); err != nil {
+		return err
+	}
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-j.turns:
+	case <-time.After(j.waits.override): // neither the session nor the override would last
+		j.disconnect()
+		if err := j.awaitTurn(ctx); err != nil {
+			return err
+		}
+		if err := j.connect(ctx); err != nil || j.isOn() {
+			return err
+		}
+		if err := j.override(ctx, r); err != nil {
+			return err
+		}
+	}
+	if j.Booting != nil {
+		j.Booting(j.m.ID)
+	}
+	return j.change(ctx, fleet.PowerStart, bmc.On, j.waits.change)
+}
+
+func (j *job) awaitTurn(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+	case <-j.turns:
+	}
+	return ctx.Err()
+}
+
+func (j *job) override(ctx context.Context, r fleet.PowerRequest) error {
+	if !r.Netboot {
+		return nil
+	}
+	firmware := j.m.Labels["firmware"]
+	if j.m.Inventory != nil {
+		firmware = j.m.Inventory.Firmware.Mode
+	}
+	err := j.driver.NetbootOnce(ctx, firmware != "bios")
+	e, ok := errors.AsType[*bmc.Error](err)
+	switch {
+	case !ok || e.Kind != bmc.KindOverride:
+		return err
+	case r.Anyway:
+		return nil
+	}
+	return &bmc.Error{Kind: e.Kind, Text: e.Text, Hint: e.Hint + " To start it regardless: lpmos machine power " + j.m.Name + " cycle"}
+}
+
+// change is the only place that switches a BMC: first the log, then the BMC, then the wait for the result.
+func (j *job) change(ctx context.Context, step fleet.PowerStep, action bmc.Action, limit time.Duration) error {
+	if err := j.step(ctx, step); err != nil {
+		return err
+	}
+	if err := j.driver.Power(ctx, action); err != nil {
+		return err
+	}
+	end, misses := time.Now().Add(limit), 0
+	for pause := j.waits.scan; sleep(ctx, pause); pause = j.waits.status {
+		err := j.read(ctx)
+		switch kind := bmc.KindOf(err); {
+		case (kind == bmc.KindUnreachable || kind == bmc.KindBusy) && misses+1 < maxMisses:
+			misses++
+		case err != nil || j.isOn() == (action == bmc.On):
+			return err
+		case time.Now().After(end):
+			return &bmc.Error{Kind: fleet.ProblemTimeout, Hint: "Check the machine's power supplies and the BMC's own log.",
+				Text: fmt.Sprintf("the BMC accepted the command, but the machine is still %s after %.0f s", j.reading.State, limit.Seconds())}
+		default:
+			misses = 0
+		}
+	}
+	return ctx.Err()
+}
+
+// awaitNetboot waits for the only proof of a network boot: the machine's own request.
+func (j *job) awaitNetboot(ctx context.Context) (outcome string, err error) {
+	if err := j.step(ctx, fleet.PowerNetboot); err != nil {
+		return "", err
+	}
+	since := j.m.Power.Request.StartedAt
+	for time.Since(since) < j.waits.netboot && sleep(ctx, j.waits.status) {
+		fromDisk := false
+		for _, mac := range j.m.IDs.MACs {
+			firmware, system := j.Asked(mac, since)
+			if firmware {
+				return fleet.NetbootBegun, nil
+			}
+			fromDisk = fromDisk || system
+		}
+		if fromDisk {
+			return "", &bmc.Error{Kind: kindNetboot, Text: "the machine started its installed system instead of booting from the network",
+				Hint: "Enable network boot for its card and put it first in the boot order, then restart the machine."}
+		}
+	}
+	did, hint := "was powered on", "Look at its console. Check that network boot is enabled for its card, and the card's cable and VLAN."
+	if !j.m.HasBMC() {
+		did, hint = "was sent a Wake-on-LAN packet", "If it is running, restart it. Otherwise enable Wake-on-LAN in its firmware and put the network first in its boot order."
+	}
+	return "", &bmc.Error{Kind: kindNetboot, Hint: hint,
+		Text: fmt.Sprintf("the machine %s, but did not boot from the network within %.0f minutes", did, j.waits.netboot.Minutes())}
+}
