@@ -21,6 +21,7 @@ SEEDS    ?= 200
 LAB_DIR  ?= build/rack
 LISTEN   ?= 127.0.0.1:8080
 MACHINES ?= 1000
+BMC_JUDGES := ipmitool openipmi redfishtool python3-sushy
 
 # $(call sources,PACKAGE) are the files a program is made of: the Go files of its packages in this
 # module, for every architecture, and what they embed. Tests and the boot image are not among them.
@@ -40,7 +41,7 @@ IMAGE_FILES := $(call sources,./images/osimage)
 AGENT_VERSION := $(or $(shell git describe --tags --exact-match 2>/dev/null),$(shell git log -1 --abbrev=12 --format=%h -- $(AGENT_FILES) 2>/dev/null),$(VERSION))
 endif
 
-.PHONY: help run demo sim check test test-all test-long test-install test-unit test-journey test-ui test-firmware build agent boot-image images image-debian bench bench-raft bench-scale bench-netboot lint fuzz fuzz-long reproducible sbom vuln supply kill-test chaos clients deps clean
+.PHONY: help run demo sim check test test-all test-long test-install test-unit test-journey test-ui test-firmware build agent boot-image images image-debian bench bench-raft bench-scale bench-netboot lint fuzz fuzz-long reproducible sbom vuln supply kill-test chaos clients bmc-table deps clean
 
 help: ## this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort | column -t -s "$$(printf '\t')"
@@ -48,9 +49,8 @@ help: ## this list
 run: deps build image-debian ## start a node and a virtual rack of two machines, one BIOS and one UEFI
 	exec bin/lpmos lab up --dir $(LAB_DIR) --machines 2 --firmware bios,uefi --listen $(LISTEN) --image debian-12=build/images/debian-12.raw
 
-demo: deps build image-debian ## the same, unattended: install Debian 12 on both and wait until they are up
-	bin/lpmos lab up --dir $(LAB_DIR) --machines 2 --firmware bios,uefi --listen $(LISTEN) --image debian-12=build/images/debian-12.raw \
-	  --auto-approve --until-up
+demo: deps build image-debian ## the same, unattended: power both on through their BMCs, install Debian 12, then reinstall them while they run
+	bin/lpmos lab up --dir $(LAB_DIR) --machines 2 --firmware bios,uefi --listen $(LISTEN) --image debian-12=build/images/debian-12.raw --demo
 
 sim: build ## $(MACHINES) simulated machines power on at once against one node, and against three of which one is killed half-way
 	bin/lpmos lab sim --dir build/sim --machines $(MACHINES)
@@ -75,6 +75,7 @@ test-unit: deps build
 	CGO_ENABLED=1 .ci/go-test race -race -p 3 -parallel 4 -timeout 20m $$($(GO) list ./... | grep -vE '$(NO_RACE)')
 
 test-long: deps build ## unit tests of load, huge inputs, and other people's clients and servers; the race detector for the rest
+	@./build-deps $(BMC_JUDGES)
 	.ci/go-test long -tags long -timeout 60m ./...
 	CGO_ENABLED=1 .ci/go-test long-race -race -timeout 60m $$($(GO) list ./... | grep -E '$(NO_RACE)')
 
@@ -83,7 +84,7 @@ test-ui: deps build ui/e2e/node_modules/.installed
 	npm --prefix ui/e2e test
 
 test-install: deps build images ui/e2e/node_modules/.installed
-	.ci/go-test install -count=1 -timeout 30m -tags journey -run 'TestFromPowerOnToInstalledSystem|TestInTheBrowser|TestARack|TestAYearWithThreeNodes' ./appliance/journey
+	.ci/go-test install -count=1 -timeout 30m -tags journey -run 'TestFromPowerOnToInstalledSystem|TestInTheBrowser|TestARack|TestBMCFaults|TestAYearWithThreeNodes' ./appliance/journey
 
 test-journey: deps build images ui/e2e/node_modules/.installed ## all installs in QEMU: killed nodes, awkward networks, HTTPS, profiles, wrong clocks
 	.ci/go-test images -count=1 -timeout 40m -tags journey -run TestImagesBoot ./images/osimage
@@ -94,6 +95,10 @@ test-firmware: deps build ## boot SeaBIOS, OVMF, AAVMF and U-Boot in every way a
 
 clients: deps ## run the DHCP, TFTP and HTTP clients of others against this server, and write netboot/CLIENTS.md
 	LPMOS_CLIENT_TABLE=$(CURDIR)/netboot/CLIENTS.md $(GO) test -count=1 -tags long -v -run TestClientTable ./netboot/
+
+bmc-table: ## try the BMC drivers and the simulated BMC with other people's programs, and write the table in docs/bmcs.md
+	@./build-deps $(BMC_JUDGES)
+	LPMOS_BMC_TABLE=$(CURDIR)/docs/bmcs.md $(GO) test -count=1 -tags long -v -run TestJudges ./appliance/bmc/
 
 kill-test: deps build images ## kill -9 the node that serves an install, $(KILLS) times: one alone, and one of three
 	LPMOS_KILLS=$(KILLS) $(GO) test -count=1 -timeout 240m -tags journey -run 'TestNodeKilled|TestServingNodeKilled' ./appliance/journey -v

@@ -8,9 +8,10 @@ import (
 	"os"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"github.com/lpmos/lpmos/appliance/lab"
 	"github.com/lpmos/lpmos/images/bootimage"
-	"github.com/spf13/cobra"
 )
 
 func labCommand(node *nodeFlags) *cobra.Command {
@@ -20,7 +21,7 @@ func labCommand(node *nodeFlags) *cobra.Command {
 		labDo(dir, "on MACHINE", "Power a machine on", (*lab.Client).PowerOn),
 		labDo(dir, "off MACHINE", "Power a machine off", (*lab.Client).PowerOff),
 		labDo(dir, "reset MACHINE", "Press a machine's reset button", (*lab.Client).Reset),
-		labKill(dir), labSim(node, dir), labFleet(),
+		labBMC(node, dir), labKill(dir), labSim(node, dir), labFleet(),
 		labDo(dir, "pause NODE", "Freeze a node; heal resumes it", (*lab.Client).PauseNode),
 		labDo(dir, "cut NODE", "Disconnect a node from the network; heal reconnects it", (*lab.Client).CutNode),
 		labDo(dir, "heal NODE", "Undo kill, pause and cut: restart, resume and reconnect a node", (*lab.Client).HealNode),
@@ -33,13 +34,13 @@ func labUp(dir *string) *cobra.Command {
 	var o lab.Options
 	var images []string
 	var diskGB int64
-	var autoApprove, untilUp bool
+	var autoApprove, untilUp, demo bool
 	cmd := &cobra.Command{Use: "up", Short: "Build the rack and run it until Ctrl-C",
 		Long: "Builds a private network with a cluster of one or more nodes, and virtual machines with real\n" +
-			"firmware and empty disks. lpmos lab kill, pause, cut and heal test what the cluster survives.\n" +
+			"firmware, BMCs and empty disks. lpmos lab kill, pause, cut and heal test what the cluster survives.\n" +
 			"This host's network is not touched. Ctrl-C removes everything except the files in --dir.", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			s := &labRun{out: cmd.OutOrStdout(), autoApprove: autoApprove, untilUp: untilUp}
+			s := &labRun{out: cmd.OutOrStdout(), autoApprove: autoApprove, untilUp: untilUp, demo: demo}
 			for _, i := range images {
 				name, file, ok := strings.Cut(i, "=")
 				if !ok {
@@ -52,6 +53,9 @@ func labUp(dir *string) *cobra.Command {
 			}
 			if autoApprove && len(s.images) == 0 {
 				return &usageError{fmt.Errorf("--auto-approve needs an image to install: --image NAME=FILE")}
+			}
+			if demo && len(s.images) == 0 {
+				return &usageError{fmt.Errorf("--demo needs an image to install: --image NAME=FILE")}
 			}
 			o.Dir, o.Out, o.DiskBytes, o.Reset = *dir, cmd.OutOrStdout(), diskGB<<30, true
 			if o.Simulated {
@@ -82,6 +86,10 @@ func labUp(dir *string) *cobra.Command {
 	f.StringArrayVar(&images, "image", nil, "import this image, as `NAME=FILE`; may be repeated")
 	f.BoolVar(&autoApprove, "auto-approve", false, "install the first image on every machine without asking (the disks are the rack's own)")
 	f.BoolVar(&untilUp, "until-up", false, "exit when every machine has booted from its own disk")
+	f.BoolVar(&demo, "demo", false, "install the first image on machines that are off, reinstall them while they run, and exit")
+	for _, other := range []string{"auto-approve", "until-up", "fleet"} {
+		cmd.MarkFlagsMutuallyExclusive("demo", other)
+	}
 	return cmd
 }
 
@@ -97,11 +105,7 @@ func labStatus(node *nodeFlags, dir *string) *cobra.Command {
 					row(w, n.Name, n.Region, n.URL, nodeState(n), n.Log)
 				}
 				for _, m := range s.Machines {
-					power := "off"
-					if m.Power {
-						power = "on"
-					}
-					row(w, m.Name, m.Firmware, m.MAC, "power "+power, m.SerialLog)
+					row(w, m.Name, m.Firmware, m.MAC, "power "+labPower(m.Power), m.SerialLog)
 				}
 			})
 		}}

@@ -96,9 +96,13 @@ func refusedAgain(err error, again bool) bool {
 	return again && client.StatusOf(err) == http.StatusConflict
 }
 
-// dropSecondApproval lets one person approve any number of installs, since a rack has only one user.
+// onePersonPolicy lets one person approve any number of installs, since a rack has only one user.
+func onePersonPolicy() api.ErasePolicyWish {
+	return api.ErasePolicyWish{ApprovalCap: 1000, ApprovalWindowMinutes: 1, SecondApprover: fleet.SecondNever}
+}
+
 func dropSecondApproval(ctx context.Context, c *client.Client) error {
-	if _, err := c.SetPolicy(ctx, api.ErasePolicyWish{ApprovalCap: 1000, ApprovalWindowMinutes: 1, SecondApprover: fleet.SecondNever}); err != nil {
+	if _, err := c.SetPolicy(ctx, onePersonPolicy()); err != nil {
 		return fmt.Errorf("turn off the second approval: %w", err)
 	}
 	return nil

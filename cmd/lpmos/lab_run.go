@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,12 +10,13 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/lab"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
-	"golang.org/x/sync/errgroup"
 )
 
 // labRun runs a rack and prints one line per event, with the seconds since its start.
@@ -23,11 +25,13 @@ type labRun struct {
 	images      []labImage
 	autoApprove bool
 	untilUp     bool
+	demo        bool
 
-	rack     *lab.Rack
-	operator *operator
-	machines []lab.MachineState
-	asked    map[string]bool // machines that have a task
+	rack       *lab.Rack
+	operator   *operator
+	machines   []lab.MachineState
+	asked      map[string]bool // machines that have a task
+	registered map[string]bool // machines whose BMC the node knows
 
 	mu      sync.Mutex
 	printed map[string]string    // task or machine → its last line
@@ -45,6 +49,7 @@ var errUp = errors.New("every machine is up")
 func (s *labRun) run(ctx context.Context, o lab.Options) error {
 	s.printed, s.tasks, s.asked = map[string]string{}, map[string]api.Task{}, map[string]bool{}
 	s.powered, s.reports, s.logins = map[string]time.Time{}, map[string]time.Time{}, map[string]lab.Match{}
+	s.registered = map[string]bool{}
 	o.StartOff = true
 	rackCtx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -59,10 +64,12 @@ func (s *labRun) run(ctx context.Context, o lab.Options) error {
 		return gone
 	}
 	if errors.Is(err, errUp) {
-		s.figures()
+		if s.untilUp {
+			s.figures()
+		}
 		return nil
 	}
-	if s.untilUp && err == nil {
+	if (s.untilUp || s.demo) && err == nil {
 		return errors.New("stopped before every machine was up")
 	}
 	return err
@@ -87,6 +94,9 @@ func (s *labRun) drive(ctx context.Context) error {
 		if err := dropSecondApproval(ctx, node); err != nil {
 			return err
 		}
+	}
+	if err := s.operator.addBMCNetwork(ctx); err != nil {
+		return err
 	}
 	state, err := s.rack.Client().State(ctx)
 	if err != nil {
@@ -120,6 +130,9 @@ func (s *labRun) drive(ctx context.Context) error {
 	}
 	if err := s.invite(ctx, state.Nodes); err != nil {
 		return errors.Join(err, group.Wait())
+	}
+	if s.demo {
+		group.Go(func() error { return labDemo{s, node}.play(ctx) })
 	}
 	return group.Wait()
 }
@@ -165,10 +178,10 @@ func (s *labRun) update(ctx context.Context, u client.Update) error {
 		}
 		s.reported(f.Machine)
 		s.sayOnce(f.MachineID, s.machineName(firstMAC(f.Machine)), "reported: "+hardware(f.Machine.Summary))
-		return s.install(ctx, f.Machine)
+		return s.machine(ctx, f.Machine)
 	case "machine":
 		if f.Machine != nil {
-			return s.install(ctx, f.Machine)
+			return s.machine(ctx, f.Machine)
 		}
 	case "task_created", "status", "progress":
 		if f.Task != nil {
@@ -199,7 +212,7 @@ func (s *labRun) catchUp(ctx context.Context, snap *api.Snapshot) error {
 	}
 	for _, m := range snap.Machines {
 		s.reported(&m)
-		if err := s.install(ctx, &m); err != nil {
+		if err := s.machine(ctx, &m); err != nil {
 			return err
 		}
 	}
@@ -208,7 +221,7 @@ func (s *labRun) catchUp(ctx context.Context, snap *api.Snapshot) error {
 
 // checkFailed ends the run if a task failed that had to succeed.
 func (s *labRun) checkFailed(t *api.Task) error {
-	if t.Status == wire.StatusFailed && s.untilUp {
+	if t.Status == wire.StatusFailed && (s.untilUp || s.demo) {
 		return fmt.Errorf("task %s failed: %s", t.ID, t.Error.Message)
 	}
 	return nil
@@ -248,6 +261,21 @@ func (s *labRun) progress(taskID string, p *wire.Progress) {
 	}
 	s.mu.Unlock()
 	s.sayOnce(taskID, who, fmt.Sprintf("%s, %d %%", p.Stage, int(p.Percentage)/10*10))
+}
+
+// machine registers the BMC of a machine that has reported, and prints what the node does with it.
+func (s *labRun) machine(ctx context.Context, m *api.Machine) error {
+	mac := firstMAC(m)
+	if ours := s.hostname(mac) != ""; ours && !m.ReportedAt.IsZero() && !s.registered[m.ID] {
+		s.registered[m.ID] = true
+		if err := s.operator.registerBMC(ctx, mac); err != nil {
+			s.say("rack", "%v", err) // the user may have removed the BMC network
+		}
+	}
+	if text := cmp.Or(m.Power.Doing, m.Power.Problem); text != "" {
+		s.sayOnce("power of "+m.ID, s.machineName(mac), m.Power.Driver+": "+text)
+	}
+	return s.install(ctx, m)
 }
 
 // install creates and approves an install of the first image on a waiting machine. The rack's disks
@@ -312,67 +340,6 @@ func (s *labRun) machineName(mac string) string {
 	}
 	return mac
 }
-
-// awaitLogin waits for the login prompt of the installed system, with the
-// hostname it was given.
-func (s *labRun) awaitLogin(ctx context.Context, m lab.MachineState) error {
-	found, err := s.rack.Client().WaitSerial(ctx, m.Name, m.Name+"-"+m.Firmware+` login:`, 0)
-	if err != nil {
-		if ctx.Err() != nil {
-			return nil
-		}
-		return err
-	}
-	s.say(m.Name, "login prompt on its own disk: %s", strings.TrimSpace(found.Text))
-	if err := s.awaitUp(ctx, m.MAC); err != nil {
-		return err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.logins[m.Name] = found
-	if len(s.logins) == len(s.machines) {
-		return errUp
-	}
-	return nil
-}
-
-// awaitUp waits until the node has heard from the installed system.
-func (s *labRun) awaitUp(ctx context.Context, mac string) error {
-	for {
-		s.mu.Lock()
-		t := s.tasks[mac]
-		s.mu.Unlock()
-		if t.CameUp != nil {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(200 * time.Millisecond):
-		}
-	}
-}
-
-// figures prints the timings.
-func (s *labRun) figures() {
-	err := table(s.out, func(w io.Writer) {
-		fmt.Fprintln(w)
-		row(w, "machine", "power-on to agent", "approve to installed", "approve to login", "hostname")
-		for _, m := range s.machines {
-			t, login := s.tasks[m.MAC], s.logins[m.Name]
-			if t.Approval == nil || t.CameUp == nil {
-				continue
-			}
-			row(w, m.Name, seconds(s.reports[m.MAC].Sub(s.powered[m.Name])), seconds(t.FinishedAt.Sub(t.Approval.At)),
-				seconds(login.At.Sub(t.Approval.At)), t.CameUp.Hostname)
-		}
-	})
-	if err != nil {
-		s.say("rack", "cannot print the timings: %v", err)
-	}
-}
-
-func seconds(d time.Duration) string { return fmt.Sprintf("%.1f s", d.Seconds()) }
 
 // say prints a line the way the rack prints its own.
 func (s *labRun) say(who, format string, args ...any) {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -37,6 +38,7 @@ type fleetPlan struct {
 	Loss     float64           `json:"loss"`
 	Short    int64             `json:"short"`
 	Quick    bool              `json:"quick"`
+	BMC      bool              `json:"bmc"`
 	Seed     uint64            `json:"seed"`
 	Kill     string            `json:"kill"` // the node to kill, if any
 	Part     float64           `json:"part"`
@@ -72,6 +74,11 @@ func labSim(node *nodeFlags, dir *string) *cobra.Command {
 			p.Image = name
 			if running, err := lab.NewClient(*dir).State(cmd.Context()); err == nil {
 				nodes = len(running.Nodes)
+			} else if p.BMC {
+				return &hinted{err, "--bmc needs a running rack: lpmos lab up --fleet"}
+			}
+			if p.BMC && !cmd.Flags().Changed("limit") {
+				p.Limit = math.MaxInt64
 			}
 			if err := p.check(file, nodes, kill); err != nil {
 				return &usageError{err}
@@ -88,6 +95,7 @@ func labSim(node *nodeFlags, dir *string) *cobra.Command {
 	f.IntVar(&p.Machines, "machines", 100, "number of machines")
 	f.IntVar(&p.Install, "install", 0, "install this many of them, on sparse files; needs --image")
 	f.BoolVar(&expected, "expected", false, "power on the machines declared on the running rack; they wait for you to install them")
+	f.BoolVar(&p.BMC, "bmc", false, "give them BMCs, and keep them on the running rack until Ctrl-C")
 	f.StringVar(&image, "image", "", "import this image to install, as `NAME=FILE`")
 	f.IntVar(&nodes, "nodes", 1, "number of nodes, unless a rack is already running")
 	f.StringSliceVar(&shapes, "firmware", []string{"bios", "uefi"}, "the machines' `firmware`, assigned in turn: bios, uefi, uefi-http, ipxe, ipxe-uefi")
@@ -224,6 +232,9 @@ func (f *fleetRun) run(ctx context.Context, dir string, nodes int) error {
 		return err
 	}
 	err = rack.Simulate(ctx, plan, f)
+	if f.plan.BMC && ctx.Err() != nil {
+		return nil // Ctrl-C is how such a fleet ends
+	}
 	if f.result != nil {
 		if f.json {
 			enc := json.NewEncoder(f.out)
@@ -239,11 +250,11 @@ func (f *fleetRun) run(ctx context.Context, dir string, nodes int) error {
 
 // prepare imports the image and, for a fleet that approves itself, turns off the second approval.
 func (f *fleetRun) prepare(ctx context.Context, rack *lab.Client) error {
-	if f.plan.Install == 0 || f.file == "" {
+	if f.plan.Install == 0 && !f.plan.BMC || f.file == "" {
 		return nil
 	}
 	return (&operator{rack: rack, limit: loadedLimit}).ask(ctx, func(ctx context.Context, c *client.Client, again bool) error {
-		if f.plan.IDs == nil {
+		if f.plan.IDs == nil && f.plan.Install > 0 {
 			if err := dropSecondApproval(ctx, c); err != nil {
 				return err
 			}
@@ -312,6 +323,17 @@ func labFleet() *cobra.Command {
 		options.First = sim.FirstUnused(options.Dir)
 		if p.IDs != nil {
 			options.IDs, options.Approve = p.IDs, nil
+		}
+		if p.BMC {
+			bmcs, err := lab.OpenBMCs(p.Dir)
+			if err != nil {
+				return err
+			}
+			defer bmcs.Close()
+			if err := o.addBMCNetwork(ctx); err != nil {
+				return err
+			}
+			options.AddBMC, options.Register = bmcs.Add, o.registerBMC
 		}
 		if p.Kill != "" {
 			options.Fault = &sim.Fault{Part: p.Part, After: p.After, What: "killing " + p.Kill,

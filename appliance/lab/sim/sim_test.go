@@ -238,7 +238,7 @@ func TestOptionsThatMakeNoSenseAreRefused(t *testing.T) {
 	}{
 		{Options{}, "machines 0"},
 		{Options{Machines: 1, Install: 2}, "install 2"},
-		{Options{Machines: 1, Install: 1}, "needs an approver"},
+		{Options{Machines: 1, Install: 1}, "needs a directory"},
 		{Options{Machines: 1, Loss: 1}, "loss 1"},
 		{Options{Machines: 1, Device: "nothere0"}, "nothere0"},
 	} {

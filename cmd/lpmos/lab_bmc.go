@@ -1,0 +1,93 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/appliance/bmc/bmcsim"
+	"github.com/lpmos/lpmos/appliance/lab"
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+func labBMC(node *nodeFlags, dir *string) *cobra.Command {
+	var faults []string
+	var heal bool
+	help := "Shows each BMC and how often it has switched its machine. The faults are:\n"
+	for _, f := range bmcsim.Faults() {
+		help += fmt.Sprintf("\n  %-18s %s", f.Name, f.Effect)
+	}
+	cmd := &cobra.Command{Use: "bmc [MACHINE]", Short: "Show the rack's BMCs, or make one misbehave", Args: cobra.MaximumNArgs(1),
+		Long: help,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			ctx, rack := cmd.Context(), lab.NewClient(*dir)
+			if heal || len(faults) > 0 {
+				if len(args) == 0 {
+					return &usageError{errors.New("give a machine's name, for example m1")}
+				}
+				if err := rack.SetBMCFaults(ctx, args[0], faults...); err != nil {
+					return err
+				}
+			}
+			bmcs, err := chosenBMCs(ctx, rack, args)
+			if err != nil {
+				return err
+			}
+			return node.print(cmd.OutOrStdout(), bmcs, func(w io.Writer) {
+				row(w, "MACHINE", "MAC", "ADDRESS", "POWER", "ONS", "OFFS", "SHUTDOWNS", "FAULTS")
+				for _, b := range bmcs {
+					row(w, b.Machine, b.MAC, b.Address, labPower(b.Power), fmt.Sprint(b.PowerOns), fmt.Sprint(b.PowerOffs), fmt.Sprint(b.Shutdowns), strings.Join(b.Faults, ", "))
+				}
+			})
+		}}
+	cmd.Flags().StringSliceVar(&faults, "fault", nil, "replace its faults with these `names`")
+	cmd.Flags().BoolVar(&heal, "heal", false, "remove its faults")
+	cmd.MarkFlagsMutuallyExclusive("fault", "heal")
+	return cmd
+}
+
+func chosenBMCs(ctx context.Context, rack *lab.Client, args []string) ([]lab.BMCState, error) {
+	if len(args) == 0 {
+		return rack.BMCs(ctx)
+	}
+	one, err := rack.BMC(ctx, args[0])
+	return []lab.BMCState{one}, err
+}
+
+func labPower(on bool) string {
+	if on {
+		return "on"
+	}
+	return "off"
+}
+
+// addBMCNetwork lets the nodes contact the rack's BMCs.
+func (o *operator) addBMCNetwork(ctx context.Context) error {
+	user, password := lab.BMCUser, lab.BMCPassword
+	return o.ask(ctx, func(ctx context.Context, c *client.Client, _ bool) error {
+		if _, err := c.PutBMCNetwork(ctx, api.BMCNetworkChange{Network: lab.BMCNetwork, User: &user, Password: &password}); err != nil {
+			return fmt.Errorf("add the rack's BMC network: %w", err)
+		}
+		return nil
+	})
+}
+
+// registerBMC enters the BMC of a machine that has reported.
+func (o *operator) registerBMC(ctx context.Context, mac string) error {
+	b, err := o.rack.BMC(ctx, mac)
+	if err != nil {
+		return err
+	}
+	return o.ask(ctx, func(ctx context.Context, c *client.Client, _ bool) error {
+		// A rehearsed host list may name the user of the real BMC.
+		if _, err := c.SetBMC(ctx, mac, api.BMCChange{Address: &b.Address, User: new(string)}); err != nil {
+			return fmt.Errorf("register the BMC of %s: %w", b.Machine, err)
+		}
+		return nil
+	})
+}

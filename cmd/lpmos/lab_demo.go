@@ -1,0 +1,204 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/lpmos/lpmos/appliance/lab"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+// demoSoftOff is how many seconds a system has to shut down. Small images ignore the power button.
+const demoSoftOff = 20
+
+// labDemo installs machines that are off, and reinstalls them while they run.
+type labDemo struct {
+	*labRun
+	node *client.Client
+}
+
+// play returns errUp when all went well.
+func (d labDemo) play(ctx context.Context) error {
+	policy, softOff := onePersonPolicy(), demoSoftOff
+	policy.SoftOffSeconds = &softOff
+	if _, err := d.node.SetPolicy(ctx, policy); err != nil {
+		return err
+	}
+	steps := []struct {
+		title string
+		do    func(context.Context) error
+	}{
+		{"the machines report their disks and are switched off", d.each(d.switchOff)},
+		{"one approval powers them on and installs them", d.installAll},
+		{"their systems are put first in the boot order, so they no longer netboot", d.each(d.bootFromDisk)},
+		{"one request each reinstalls the running machines", d.each(d.reinstall)},
+	}
+	for i, step := range steps {
+		d.say("demo", "step %d of %d: %s", i+1, len(steps), step.title)
+		began := time.Now()
+		if err := step.do(ctx); err != nil {
+			return fmt.Errorf("step %d of the demo: %w", i+1, err)
+		}
+		d.say("demo", "step %d took %s", i+1, seconds(time.Since(began)))
+	}
+	return errUp
+}
+
+// each makes a step that runs for all machines at once.
+func (d labDemo) each(do func(context.Context, lab.MachineState) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		state, err := d.rack.Client().State(ctx)
+		if err != nil {
+			return err
+		}
+		group, ctx := errgroup.WithContext(ctx)
+		for _, m := range state.Machines {
+			group.Go(func() error {
+				if err := do(ctx, m); err != nil {
+					return fmt.Errorf("%s: %w", m.Name, err)
+				}
+				return nil
+			})
+		}
+		return group.Wait()
+	}
+}
+
+func (d labDemo) switchOff(ctx context.Context, m lab.MachineState) error {
+	if err := d.awaitPower(ctx, m, "on"); err != nil {
+		return err
+	}
+	if _, err := d.node.PutMachine(ctx, m.MAC, api.MachineRecord{Name: d.hostname(m.MAC)}); err != nil {
+		return err
+	}
+	return d.power(ctx, m, api.PowerRequest{Action: "off", Hard: true})
+}
+
+func (d labDemo) installAll(ctx context.Context) error {
+	batch := api.NewBatch{Settings: fleet.Settings{Image: d.images[0].name}}
+	review, err := d.node.PlanBatch(ctx, api.BatchRequest{Selection: api.Selection{Select: "*"}, Settings: batch.Settings, Restart: true})
+	if err != nil {
+		return err
+	}
+	for _, r := range review.Machines {
+		if r.PlanHash == "" {
+			return fmt.Errorf("no plan for %s: %s", r.Name, r.Problem)
+		}
+		d.say("demo", "approving: erase %s of %s, install %s", r.Erase, r.Name, review.Image)
+		batch.Plans = append(batch.Plans, api.ApprovedPlan{MachineID: r.MachineID, Hostname: r.Hostname, PlanHash: r.PlanHash})
+	}
+	batch.Confirm, batch.Restart = len(batch.Plans), true
+	if _, err := d.node.CreateBatch(ctx, batch); err != nil {
+		return err
+	}
+	return d.each(func(ctx context.Context, m lab.MachineState) error { return d.awaitSystem(ctx, m, d.hostname(m.MAC)) })(ctx)
+}
+
+// bootFromDisk changes the firmware's boot order, and checks that a plain start now skips the network.
+func (d labDemo) bootFromDisk(ctx context.Context, m lab.MachineState) error {
+	rack := d.rack.Client()
+	if err := d.power(ctx, m, api.PowerRequest{Action: "off"}); err != nil {
+		return err
+	}
+	if err := rack.PutDiskFirst(ctx, m.Name); err != nil {
+		return err
+	}
+	if err := d.power(ctx, m, api.PowerRequest{Action: "on"}); err != nil {
+		return err
+	}
+	first, err := rack.WaitSerial(ctx, m.Name, `Booting from (Hard Disk|ROM)|BdsDxe: loading Boot\w+ ".*"`, m.Lines)
+	if err != nil {
+		return err
+	}
+	if !strings.Contains(first.Text, "Hard Disk") && !strings.Contains(first.Text, `"LPMOS"`) {
+		return fmt.Errorf("its firmware did not try the disk first: %s", first.Text)
+	}
+	d.say(m.Name, "its firmware's first choice: %s", first.Text)
+	return d.awaitPrompt(ctx, m.Name, d.hostname(m.MAC), first.Line)
+}
+
+func (d labDemo) reinstall(ctx context.Context, m lab.MachineState) error {
+	hostname := m.Name + "-again"
+	osType, osVersion, _ := strings.Cut(d.images[0].name, "-")
+	wish := api.Wish{TargetMAC: m.MAC, OSType: osType, OSVersion: osVersion, NetworkConfig: &fleet.NetworkConfig{Hostname: hostname}, Restart: true}
+	p, err := d.node.Plan(ctx, wish)
+	if err != nil {
+		return err
+	}
+	if p.Plan == nil {
+		return fmt.Errorf("no plan: %s", p.Problem)
+	}
+	wish.Approve = &api.WishApproval{PlanHash: p.PlanHash, ConfirmSerial: p.Confirm, Notes: "approved by the virtual rack"}
+	if _, err := d.node.CreateTask(ctx, wish); err != nil {
+		return err
+	}
+	return d.awaitSystem(ctx, m, hostname)
+}
+
+// power has the node switch a machine on or off, and waits until it has.
+func (d labDemo) power(ctx context.Context, m lab.MachineState, r api.PowerRequest) error {
+	if _, err := d.node.Power(ctx, m.MAC, r); err != nil {
+		return err
+	}
+	return d.awaitPower(ctx, m, r.Action)
+}
+
+func (d labDemo) awaitPower(ctx context.Context, m lab.MachineState, state string) error {
+	return d.await(ctx, m, func(now api.Machine) (bool, error) {
+		return now.BMC != "" && now.Power.Doing == "" && now.Power.State == state, nil
+	})
+}
+
+// awaitSystem waits until the machine's newest install has reported and shows its login prompt.
+func (d labDemo) awaitSystem(ctx context.Context, m lab.MachineState, hostname string) error {
+	err := d.await(ctx, m, func(now api.Machine) (bool, error) {
+		t, err := d.node.Task(ctx, now.TaskID)
+		if err == nil && t.Review != "" {
+			err = fmt.Errorf("its approval did not hold: %s", t.Review)
+		}
+		return t.CameUp != nil, err
+	})
+	if err != nil {
+		return err
+	}
+	return d.awaitPrompt(ctx, m.Name, hostname, m.Lines)
+}
+
+func (d labDemo) awaitPrompt(ctx context.Context, machine, hostname string, from int) error {
+	_, err := d.rack.Client().WaitSerial(ctx, machine, hostname+" login:", from)
+	if err == nil {
+		d.say(machine, "login prompt on its own disk: %s", hostname)
+	}
+	return err
+}
+
+// await polls the node's view of a machine. A problem with its BMC ends the wait.
+func (d labDemo) await(ctx context.Context, m lab.MachineState, holds func(api.Machine) (bool, error)) error {
+	for {
+		now, err := d.node.Machine(ctx, m.MAC)
+		switch {
+		case client.StatusOf(err) == http.StatusNotFound: // it has not reported yet
+		case err != nil:
+			return err
+		case now.Power.Problem != "":
+			return &hinted{errors.New(now.Power.Problem), now.Power.Hint}
+		default:
+			if done, err := holds(now); done || err != nil {
+				return err
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(askAgain):
+		}
+	}
+}
