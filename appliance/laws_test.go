@@ -106,7 +106,7 @@ func TestArrowsRunDownOnly(t *testing.T) {
 // Packages that are not listed come after those that are.
 var layers = map[string][]string{
 	"appliance": {"appliance/bench appliance/journey appliance/released appliance/scale", "appliance/lab appliance/doctor", "appliance/lab/sim", "appliance",
-		"appliance/backup appliance/bootevents appliance/cluster appliance/power appliance/presence appliance/webhook", "appliance/datadir"},
+		"appliance/backup appliance/bootevents appliance/cluster appliance/console appliance/power appliance/presence appliance/webhook", "appliance/datadir"},
 	"netboot":   {"netboot/bench", "netboot/pxeclient", "netboot", "netboot/stall", "netboot/lease netboot/tftp", "netboot/event"},
 	"ui":        {"ui", "ui/api/apitest ui/api/client", "ui/api"},
 	"consensus": {"consensus/chaos", "consensus"},

@@ -25,6 +25,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/bootevents"
 	"github.com/lpmos/lpmos/appliance/cluster"
 	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/console"
 	"github.com/lpmos/lpmos/appliance/datadir"
 	"github.com/lpmos/lpmos/appliance/memory"
 	"github.com/lpmos/lpmos/appliance/power"
@@ -80,14 +81,15 @@ type node struct {
 	https                 *httpsBoot // nil if it is off
 
 	// openServers
-	peers  *cluster.Peers
-	grants *grantor
-	agents *agents.Server
-	boot   *netboot.Server
-	events *bootevents.Hub
-	hooks  *webhook.Sender
-	power  *power.Controller
-	page   *ui.UI
+	peers    *cluster.Peers
+	grants   *grantor
+	agents   *agents.Server
+	boot     *netboot.Server
+	events   *bootevents.Hub
+	hooks    *webhook.Sender
+	power    *power.Controller
+	consoles *console.Hub
+	page     *ui.UI
 }
 
 func run(ctx context.Context, cfg config.Config, inv cluster.Invitation, version string, log *slog.Logger, process *Process, welcome Welcome) (err error) {
@@ -184,6 +186,7 @@ func (n *node) openServers(examine func(context.Context) api.Examination) error 
 	n.agents = agents.New(agents.Config{
 		Cluster: state, Scheduler: schedulerAdapter{images.NewScheduler(n.replica)}, Region: cfg.Region, Nodes: n.peers.NodesOf,
 		Claim: claimAdapter{n.member.Identity.Claims()}.read, SameNetwork: n.peers.SameNetwork, Sign: n.grants.sign, Ready: imageCheck(state, n.replica),
+		Lines:     func(id string, lines []string) { n.consoles.AgentLines(id, lines) }, // consoles need power, which needs agents
 		Dashboard: n.dashboard, ReleaseAfter: cfg.ReleaseAfter, Now: time.Now, Logger: n.log})
 
 	c, err := n.netbootConfig()
@@ -202,13 +205,15 @@ func (n *node) openServers(examine func(context.Context) api.Examination) error 
 	n.power = power.New(power.Config{Cluster: state, Secret: n.member.Identity.Secret, Contact: n.agents.LastContact, Asked: boot.asked, Log: n.log})
 	fetcher := images.NewFetcher(cfg.FetchPrefixes())
 	n.hooks = &webhook.Sender{Cluster: state, Secret: n.member.Identity.Secret, Transport: fetcher.Transport(), Log: n.log}
+	n.consoles = console.New(state, consoleAdapter{n.power})
+	n.power.Booting, n.power.Crowded = n.consoles.RecordBoot, n.consoles.Yield
 	n.page, err = ui.New(ui.Config{
 		API: api.Config{
 			Cluster: clusterAdapter{state}, Images: imageAdapter{n.store, fetcher}, SealWebhook: n.hooks.Seal, BMCs: n.power,
 			Sightings: boot, Leases: boot, Contact: n.agents, Membership: memberAdapter{n.member}, Examine: examine,
 			Name: cfg.Name, Region: cfg.Region, Version: n.version, Holdings: state.Status,
 			Now: time.Now, NewID: newTaskID, NewToken: newToken, Logger: n.log},
-		Static: static, Reload: reload, Hosts: cfg.Hosts, Figures: state.Figures})
+		Static: static, Reload: reload, Hosts: cfg.Hosts, Consoles: n.consoles, Figures: state.Figures})
 	if err != nil {
 		return errors.Join(err, n.boot.Close()) // otherwise its Run closes it
 	}
@@ -217,6 +222,7 @@ func (n *node) openServers(examine func(context.Context) api.Examination) error 
 
 // serve runs every part until ctx ends or one of them fails.
 func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welcome) error {
+	defer n.consoles.Close()
 	defer n.page.Close()
 	state := n.member.Node
 	group, ctx := errgroup.WithContext(ctx)

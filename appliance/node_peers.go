@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/bootevents"
+	"github.com/lpmos/lpmos/appliance/console"
 	"github.com/lpmos/lpmos/appliance/presence"
 	"github.com/lpmos/lpmos/consensus"
 )
@@ -16,7 +17,7 @@ type peerService struct {
 	node atomic.Pointer[node] // nil while it starts
 }
 
-// ServeHTTP serves boot events and image chunks. A starting node answers 503, because 404 would
+// ServeHTTP serves boot events, consoles and image chunks. A starting node answers 503, because 404 would
 // mean that it lacks the chunk.
 func (p *peerService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch n := p.node.Load(); {
@@ -24,6 +25,8 @@ func (p *peerService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "this node is starting", http.StatusServiceUnavailable)
 	case r.Method == http.MethodGet && r.URL.Path == bootevents.Path:
 		n.events.ServeHTTP(w, r)
+	case r.Method == http.MethodPost && r.URL.Path == console.Path:
+		n.consoles.ServeHTTP(w, r)
 	default:
 		n.store.PeerHandler().ServeHTTP(w, r)
 	}

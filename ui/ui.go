@@ -34,13 +34,15 @@ type Config struct {
 	// Loopback ones always work. If there are none, any IP address is taken too.
 	Hosts  []string
 	Limits Limits
+	// Consoles, if set, reaches the consoles of machines.
+	Consoles api.Consoles
 	// Figures, if set, returns the consensus node's metrics.
 	Figures func() consensus.Figures
 }
 
 // Limits bound what viewers may cost. Zero values mean the defaults.
 type Limits struct {
-	Viewers int           // at once; 64
+	Viewers int           // at once, and as many of consoles; 64
 	Write   time.Duration // for a frame, or 32 KiB of a long one, to leave; 10 s
 	Fast    time.Duration // between progress of rows on the screen; 100 ms
 	Slow    time.Duration // between progress of the others, and counts; 800 ms
@@ -93,6 +95,7 @@ func New(cfg Config) (*UI, error) {
 	mux.Handle("GET /api/v1/events", auth.Viewer, http.HandlerFunc(h.events))
 	mux.Handle("/api/v1/events", auth.Anyone, readOnly{})
 	mux.Handle("GET /ws", auth.Viewer, http.HandlerFunc(h.socket))
+	mux.Handle("GET /api/v1/machines/{id}/console", auth.Operator, consoleSockets{h, make(chan struct{}, h.limits.Viewers)})
 	mux.Handle("GET /metrics", auth.Viewer, figures)
 	mux.Handle("/metrics", auth.Anyone, readOnly{})
 	mux.Handle("/", auth.Anyone, files) // needed to sign in

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net/http"
 
 	"github.com/coder/websocket"
 
@@ -25,17 +24,10 @@ type Watch struct{ conn *websocket.Conn }
 func (c *Client) Watch(ctx context.Context, since uint64) (*Watch, error) {
 	u := c.base.JoinPath("/ws")
 	u.RawQuery = sinceQuery(since)
-	// The node accepts only its own origin.
-	header := http.Header{"Origin": {c.base.Scheme + "://" + c.base.Host}}
-	c.show(header)
-	conn, res, err := websocket.Dial(ctx, u.String(), &websocket.DialOptions{HTTPClient: c.http, HTTPHeader: header})
+	conn, err := c.dial(ctx, u)
 	if err != nil {
-		if res != nil && res.StatusCode != http.StatusSwitchingProtocols {
-			return nil, &Error{Problem: *api.NewProblem(res.StatusCode, "the node refused the WebSocket: "+res.Status)}
-		}
-		return nil, fmt.Errorf("open the socket of node %s: %w", c.name, err)
+		return nil, err
 	}
-	conn.SetReadLimit(maxAnswer)
 	return &Watch{conn: conn}, nil
 }
 

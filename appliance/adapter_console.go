@@ -1,0 +1,29 @@
+package appliance
+
+import (
+	"crypto/sha256"
+	"fmt"
+
+	"github.com/lpmos/lpmos/appliance/power"
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// consoleAdapter lets consoles reach BMCs under the rules for power.
+type consoleAdapter struct{ *power.Controller }
+
+// Settings includes all BMC networks, because a host name may resolve into any of them.
+func (a consoleAdapter) Settings(machineID string) (settings string) {
+	a.Cluster.View(func(s *fleet.State) {
+		m := s.Machine(machineID)
+		if m == nil || !m.HasBMC() {
+			return
+		}
+		sum := sha256.New()
+		fmt.Fprintln(sum, m.BMC, m.BMCUser, string(m.Power.Password), m.Power.Pin, m.Power.Accepted)
+		for _, n := range s.BMCNetworks() {
+			fmt.Fprintln(sum, n.Network, n.User, string(n.Password))
+		}
+		settings = string(sum.Sum(nil))
+	})
+	return settings
+}

@@ -1,0 +1,127 @@
+package ui
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/coder/websocket"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/auth"
+)
+
+// consoleSockets serves GET /api/v1/machines/{id}/console: frames of JSON to the viewer, keys from it.
+type consoleSockets struct {
+	*hub
+	places chan struct{} // one per open socket
+}
+
+func (c consoleSockets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if !ourOrigin(r) {
+		api.NewProblem(http.StatusForbidden, "cross-site WebSocket refused").WriteTo(w)
+		return
+	}
+	conn, err := websocket.Accept(w, r, &websocket.AcceptOptions{InsecureSkipVerify: true}) // the origin was compared above
+	if err != nil {
+		return // answered by Accept
+	}
+	defer conn.CloseNow()
+	conn.SetReadLimit(api.MaxConsoleKeys)
+	v := consoleViewer{c, auth.CallerOf(r.Context()), &socketLine{conn: conn, timeout: c.limits.Write}}
+
+	code := websocket.StatusNormalClosure
+	if err := v.run(r); err != nil {
+		code, _ = goodbye(err, c.ctx.Err() != nil)
+		// In a frame, because a browser does not tell its page why a socket was refused.
+		_ = v.send(c.ctx, api.ConsoleFrame{Error: err.Error()})
+	}
+	_ = conn.Close(code, "") // the viewer may be gone already
+}
+
+// consoleViewer is one open socket.
+type consoleViewer struct {
+	consoleSockets
+	caller auth.Caller
+	line   *socketLine
+}
+
+func (v consoleViewer) run(r *http.Request) error {
+	select {
+	case v.places <- struct{}{}:
+		defer func() { <-v.places }()
+	default:
+		return fmt.Errorf("%d consoles are open on this node; close one", cap(v.places))
+	}
+	if v.cfg.Consoles == nil {
+		return errors.New("this node serves no consoles")
+	}
+	id, err := v.api.MachineID(r.PathValue("id"))
+	if err != nil {
+		return err
+	}
+	if _, err := v.cluster.Propose(r.Context(), fleet.OpenConsole{MachineID: id}); err != nil {
+		return fmt.Errorf("the console cannot be opened: %w", err)
+	}
+	query := r.URL.Query()
+	req := api.ConsoleRequest{MachineID: id, Agent: query.Get("agent") == "true", Dump: query.Get("dump") == "true"}
+
+	ctx, cancel := context.WithCancelCause(v.ctx)
+	defer cancel(nil)
+	go func() { cancel(v.forwardKeys(ctx, req)) }()
+	go func() { cancel(v.line.keepAlive(ctx, pingEvery)) }()
+	go func() { cancel(v.whileSignedIn(ctx)) }()
+	err = v.cfg.Consoles.Watch(ctx, req, func(f api.ConsoleFrame) error { return v.send(ctx, f) })
+	return cmp.Or(context.Cause(ctx), err)
+}
+
+func (v consoleViewer) send(ctx context.Context, f api.ConsoleFrame) error {
+	frame, err := json.Marshal(f)
+	if err = cmp.Or(err, context.Cause(ctx)); err != nil {
+		return err
+	}
+	// A frame that has begun is finished, or the one that says why the socket closes could not follow.
+	return v.line.stream(context.WithoutCancel(ctx), func(w *bufio.Writer) error {
+		_, err := w.Write(frame)
+		return err
+	})
+}
+
+// forwardKeys returns when the socket is closed.
+func (v consoleViewer) forwardKeys(ctx context.Context, req api.ConsoleRequest) error {
+	for {
+		_, keys, err := v.line.conn.Read(context.WithoutCancel(ctx)) // cancelling would close without a close frame
+		if err != nil {
+			return err
+		}
+		if !v.auth().StillValid(v.caller) {
+			return errSignedOut
+		}
+		if req.Agent || req.Dump {
+			continue
+		}
+		v.auth().Used(v.caller)
+		if err := v.cfg.Consoles.Type(ctx, req.MachineID, keys); err != nil {
+			if err := v.send(ctx, api.ConsoleFrame{Error: "keys were not delivered: " + err.Error()}); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+func (v consoleViewer) whileSignedIn(ctx context.Context) error {
+	for v.auth().StillValid(v.caller) {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(v.limits.Slow):
+		}
+	}
+	return errSignedOut
+}
