@@ -56,7 +56,7 @@ func machineCommand(node *nodeFlags) *cobra.Command {
 			return c.Protect(ctx, id, false)
 		})
 	release := machineVerb(node, "release", "Let a machine netboot again after it was held because its agent never reported", "released", (*client.Client).Release)
-	cmd.AddCommand(machineList(node), show, machineBoot(node), settle, release, machineAddress(node),
+	cmd.AddCommand(machineList(node), show, machineBoot(node), machineConsole(node), settle, release, machineAddress(node),
 		machineAdd(node), machineSet(node), machineRename(node), machineLabel(node), machineImport(node), machineExport(node),
 		withSelect(node, forget, "forget %s"), withSelect(node, protect, ""), withSelect(node, unprotect, "unprotect %s"))
 	return cmd

@@ -1,0 +1,135 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"sync"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sys/unix"
+
+	"github.com/lpmos/lpmos/appliance/console"
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+// leaveKey is Ctrl-], as in telnet and virsh.
+const leaveKey = 0x1d
+
+func machineConsole(node *nodeFlags) *cobra.Command {
+	var req api.ConsoleRequest
+	cmd := &cobra.Command{Use: "console MACHINE", Short: "Open a machine's serial console, or its agent's log if it has no BMC",
+		Long: `Shows what is recorded of a machine's console, then follows it. Every key goes to the machine, Ctrl-C too.
+Ctrl-] leaves. Everyone who has the console open sees the same screen.`,
+		Args: exactly(1, "a machine's id, name, MAC or serial"),
+		RunE: node.withMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
+			req.MachineID = id
+			con, err := c.Console(cmd.Context(), req)
+			if err != nil {
+				return err
+			}
+			defer con.Close()
+			first, err := con.Next(cmd.Context())
+			switch {
+			case err != nil:
+				return fmt.Errorf("read the console of %s: %w", cmd.Flags().Arg(0), err)
+			case first.Error != "":
+				return errors.New(first.Error)
+			case !req.Dump:
+				return attachConsole(cmd, con, first)
+			case first.Output == "":
+				fmt.Fprintf(cmd.ErrOrStderr(), "nothing is recorded of the console of %s\n", cmd.Flags().Arg(0))
+			}
+			return node.print(cmd.OutOrStdout(), first, func(io.Writer) {
+				for line := range strings.Lines(console.Plain(first.Output)) {
+					fmt.Fprintln(cmd.OutOrStdout(), strings.TrimRight(line, " \n")) // not as a table
+				}
+			})
+		})}
+	cmd.Flags().BoolVar(&req.Dump, "dump", false, "print what is recorded as plain text, and exit")
+	cmd.Flags().BoolVar(&req.Agent, "agent", false, "show the agent's log, even if the machine has a BMC")
+	return cmd
+}
+
+// attachConsole connects the terminal to a console, from frame f on. The node has already removed every
+// escape sequence that does more than draw.
+func attachConsole(cmd *cobra.Command, con *client.Console, f api.ConsoleFrame) error {
+	ctx, leave := context.WithCancel(cmd.Context())
+	defer leave()
+	in, out := cmd.InOrStdin(), cmd.OutOrStdout()
+	note := func(text string) { fmt.Fprintf(cmd.ErrOrStderr(), "\r\n[%s]\r\n", text) }
+	readOnly := f.Source == api.ConsoleAgent
+	startTyping := sync.OnceFunc(func() { go forwardKeys(ctx, in, con, readOnly, leave) })
+	if isTerminal(in) {
+		restore, err := makeRaw(in.(*os.File))
+		if err != nil {
+			return fmt.Errorf("put the terminal into raw mode: %w", err)
+		}
+		defer restore()
+		note("Ctrl-] leaves the console.")
+		startTyping()
+	}
+	if isTerminal(out) {
+		defer fmt.Fprint(out, console.Restore+"\r\n")
+	}
+	for shown := ""; ; {
+		if text := cmp.Or(f.Error, f.Text); text != shown {
+			shown = text
+			note(text)
+		}
+		if _, err := io.WriteString(out, f.Output); err != nil {
+			return err
+		}
+		if f.State == api.ConsoleLive {
+			startTyping() // keys from a pipe wait until they can be delivered
+		}
+		var err error
+		if f, err = con.Next(ctx); ctx.Err() != nil {
+			return nil
+		} else if err != nil {
+			return fmt.Errorf("the node closed the console of %s; run the command again to reconnect", cmd.Flags().Arg(0))
+		}
+	}
+}
+
+// forwardKeys types what it reads, up to leaveKey. Where nothing can be typed, Ctrl-C leaves too.
+func forwardKeys(ctx context.Context, in io.Reader, con *client.Console, readOnly bool, leave func()) {
+	buffer := make([]byte, api.MaxConsoleKeys)
+	for {
+		n, err := in.Read(buffer)
+		keys, _, leaving := bytes.Cut(buffer[:n], []byte{leaveKey})
+		if readOnly {
+			leaving = leaving || bytes.Contains(keys, []byte{0x03})
+		} else if con.Type(ctx, keys) != nil {
+			return // the reader of frames reports it
+		}
+		if leaving {
+			leave()
+		}
+		if leaving || err != nil {
+			return
+		}
+	}
+}
+
+// makeRaw lets every byte pass unchanged in both directions, like cfmakeraw(3).
+func makeRaw(f *os.File) (restore func(), err error) {
+	fd := int(f.Fd())
+	before, err := unix.IoctlGetTermios(fd, unix.TCGETS)
+	if err != nil {
+		return nil, err
+	}
+	raw := *before
+	raw.Iflag &^= unix.BRKINT | unix.ISTRIP | unix.INLCR | unix.IGNCR | unix.ICRNL | unix.IXON
+	raw.Oflag &^= unix.OPOST
+	raw.Lflag &^= unix.ECHO | unix.ECHONL | unix.ICANON | unix.ISIG | unix.IEXTEN
+	raw.Cc[unix.VMIN], raw.Cc[unix.VTIME] = 1, 0
+	restore = func() { _ = unix.IoctlSetTermios(fd, unix.TCSETS, before) } // fails only if the terminal is gone
+	return restore, unix.IoctlSetTermios(fd, unix.TCSETS, &raw)
+}
