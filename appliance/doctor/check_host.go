@@ -9,12 +9,13 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/confine"
 	"github.com/lpmos/lpmos/appliance/systemd"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/images/bootimage"
-	"golang.org/x/sys/unix"
 )
 
 // Host is what is examined: this host and its node's configuration.
@@ -61,9 +62,7 @@ func Checks(h *Host) []Check {
 			{ID: "port-cluster", Look: h.portCluster},
 		}, h.interfaces()...)},
 		{ID: "boot-image", Look: h.bootImage, Under: []Check{h.selfTest()}},
-		{ID: "bmc", Look: func(context.Context) Finding {
-			return skip("this version cannot power machines on: use the power button")
-		}},
+		{ID: "bmc", Look: h.bmcs},
 		{ID: "service", Look: h.service},
 	}
 }

@@ -73,7 +73,7 @@ func (l evidence) agentNeverSpoke() (event.Stall, bool) {
 	}
 	if system {
 		return event.Stall{ID: "agent-unheard", Since: l.seen[i].At, Text: fmt.Sprintf("started and has an address, but its agent has not reported for %s", event.Duration(l.since(l.seen[i]))),
-			Hint: "its console says why: TLS to the boot port may be blocked, or the agent has another cluster's pin"}, true
+			Hint: "its console (lpmos machine console MACHINE) says why: TLS to the boot port may be blocked, or the agent has another cluster's pin"}, true
 	}
 	quiet := event.Duration(l.since(l.seen[i]))
 	if s, ok := l.last(event.StepScript); ok && s.Memory > 0 && s.Memory < agentMemory {
@@ -85,7 +85,7 @@ func (l evidence) agentNeverSpoke() (event.Stall, bool) {
 			Hint: "check its screen. The agent is not signed for HTTPS boot: disable Secure Boot, or boot over PXE"}, true
 	}
 	return event.Stall{ID: "agent-never-spoke", Since: l.seen[i].At, Text: fmt.Sprintf("loaded the agent, then silent for %s: its kernel stopped, or it has less than 512 MB of memory or no driver for the network card", quiet),
-		Hint: "check its console (the screen, or serial port 1 at 115200; set kernel_args: console=ttyS1,115200 if the BMC shows port 2) for a kernel panic, too little memory, a missing network driver or a link that is slow to come up"}, true
+		Hint: "check its console (lpmos machine console MACHINE, or its screen) for a kernel panic, too little memory, a missing network driver or a link that is slow to come up"}, true
 }
 
 // agentSilent finds an agent that stopped reporting.
@@ -100,5 +100,5 @@ func (l evidence) agentSilent() (event.Stall, bool) {
 		}
 	}
 	return event.Stall{ID: "agent-silent", Since: l.state.AgentSpoke, Text: "its agent has not responded for " + event.Duration(quiet),
-		Hint: "check its console: the machine has lost power or its link, or the agent has stopped. It resumes by itself at the next network boot"}, true
+		Hint: "check its console (lpmos machine console MACHINE): the machine has lost power or its link, or the agent has stopped. It resumes by itself at the next network boot"}, true
 }

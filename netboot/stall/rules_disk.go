@@ -61,10 +61,10 @@ func (l evidence) neverCameUp() (event.Stall, bool) {
 	switch {
 	case ok && toDisk && told.At.After(l.state.Installed) && l.since(told) >= limit:
 		return event.Stall{ID: "never-came-up", Since: told.At, Text: fmt.Sprintf("was installed and told to boot its disk, but the new system has not come up after %s; %s", event.Duration(l.since(told)), before),
-			Hint: "check its console: does the firmware find the disk (boot order, RAID or NVMe driver, UEFI or BIOS), does the system start, and does it get an address?"}, true
+			Hint: "check its console (lpmos machine console MACHINE): does the firmware find the disk (boot order, RAID or NVMe driver, UEFI or BIOS), does the system start, and does it get an address?"}, true
 	case !ok && l.now.Sub(l.state.Installed) >= rebootTime && slices.ContainsFunc(l.all, netboots):
 		return event.Stall{ID: "never-came-up", Since: l.state.Installed, Text: fmt.Sprintf("was installed %s ago, and neither its firmware nor the new system has been seen since", event.Duration(l.now.Sub(l.state.Installed))),
-			Hint: "check its console: it may be off, waiting for a key, or running without a network"}, true
+			Hint: "check its console (lpmos machine console MACHINE): it may be off, waiting for a key, or running without a network"}, true
 	}
 	return event.Stall{}, false
 }

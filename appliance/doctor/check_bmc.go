@@ -1,0 +1,44 @@
+package doctor
+
+import (
+	"context"
+	"time"
+
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+// bmcs reports what the running node knows. It contacts no BMC: a wrong password could lock an account.
+func (h *Host) bmcs(ctx context.Context) Finding {
+	if !h.node.runs {
+		return skip("only a running node knows its machines' BMCs")
+	}
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	machines, err := client.AtTheNode(h.Config.DataDir).Machines(ctx)
+	if err != nil {
+		return warn("lpmos machine list", "ask the node for its machines: %v", err)
+	}
+	return judgeBMCs(machines)
+}
+
+func judgeBMCs(machines []api.Machine) Finding {
+	var switched int
+	var failing []api.Machine
+	for _, m := range machines {
+		if m.Power.Driver == "" || m.Power.Driver == "button" { // older nodes name no driver
+			continue
+		}
+		switched++
+		if m.Power.Problem != "" {
+			failing = append(failing, m)
+		}
+	}
+	switch {
+	case switched == 0:
+		return skip("no machine has a BMC set up; lpmos machine bmc --help says how")
+	case len(failing) > 0:
+		return warn("lpmos machine bmc --select '*'", "power control fails for %d of %d machines; %s: %s", len(failing), switched, failing[0].Name, failing[0].Power.Problem)
+	}
+	return ok("power control is set up for %d of %d machines, with no known problem", switched, len(machines))
+}
