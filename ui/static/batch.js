@@ -7,6 +7,7 @@ import { ask, errorNote } from './dialogs.js';
 import { follow } from './follow.js';
 import { h, keep, state, table } from './html.js';
 import { stamp } from './text.js';
+import { consoleLink } from './timeline.js';
 
 /** @typedef {{machine_id: string, name: string, task_id?: string, state: string, reason?: string}} Item */
 
@@ -75,7 +76,7 @@ export class Page {
       const [phase, word] = item.state === 'running' && row ? [row.phase, row.phase] : looks[item.state];
       const percent = row?.working ? Math.round(row.percent) : null, says = row?.stall?.text || item.reason || row?.says;
       keep(sign, word, () => state(phase, word));
-      keep(doing, [percent, says], () => [percent !== null && bar(phase, percent, item.name), says]);
+      keep(doing, [percent, says], () => [percent !== null && bar(phase, percent, item.name), says, row?.stall && consoleLink(this.app, row.machine)]);
     });
   }
 

@@ -2,15 +2,20 @@
 // One action for many machines: a question, then each refusal by name.
 
 import { api, Refused } from './api.js';
+import { claimWarning } from './bmc.js';
 import { ask, errorNote, show } from './dialogs.js';
 import { field, options, textInput } from './fields.js';
 import { h } from './html.js';
+import { powerQuestion, restartChoice } from './power_questions.js';
 import { styles } from './styles.js';
 import { plural } from './text.js';
 
 await styles('batch.css');
 
 /** @typedef {Omit<import('./dialogs.js').Question, 'run'> & {request?: () => object}} Question */
+
+/** So many BMC addresses are shown, and confirmed, at a time. */
+const mostClaims = 500;
 
 /** @param {number} n */
 export const machines = (n) => plural(n, 'machine', 'machines');
@@ -31,7 +36,22 @@ export function cancelQuestion(rows) {
 /** @type {Record<string, (which: string, rows: any[]) => Question|Promise<Question>>} */
 const questions = {
   cancel: (which, rows) => ({ title: `Cancel the installs of ${which}?`, ...cancelQuestion(rows) }),
-  retry: (which) => ({ title: `Try ${which} again?`, button: 'Retry', says: 'Each machine scans its disks again and waits for an approval before anything is erased.' }),
+  retry(which, rows) {
+    const restart = restartChoice(rows);
+    return { title: `Try ${which} again?`, button: 'Retry', says: 'Nothing is erased before the new plans are approved.', body: [restart.el], request: () => ({ restart: restart.chosen() }) };
+  },
+  power_on: (which, rows) => powerQuestion('on', which, rows),
+  power_off: (which, rows) => powerQuestion('off', which, rows),
+  power_cycle: (which, rows) => powerQuestion('cycle', which, rows),
+  async confirm_bmc(_, rows) {
+    const open = rows.filter((r) => r.actions.includes('confirm_bmc')), shown = open.slice(0, mostClaims);
+    const bmcs = await Promise.all(shown.map((r) => api.bmc(r.machine.id)));
+    return {
+      title: `Confirm the BMCs of ${machines(shown.length)}?`, button: 'Confirm', request: () => ({ machines: shown.map((r) => r.machine.id) }),
+      says: [claimWarning, open.length > shown.length && `Repeat this for the other ${machines(open.length - shown.length)}.`],
+      body: [h('dl.facts', { tabIndex: 0 }, shown.map((r, i) => [h('dt', null, r.name), h('dd.mono', null, bmcs[i].claimed)]))],
+    };
+  },
   protect: (which) => ({ title: `Protect ${which}?`, button: 'Protect', says: 'Nobody can install on a protected machine or remove it until an admin unprotects it. Waiting approvals are cancelled.' }),
   unprotect: (which) => ({ title: `Unprotect ${which}?`, button: 'Unprotect', danger: true, says: 'An approved install can then erase a disk, as on any other machine.' }),
   forget: (which) => ({ title: `Forget ${which}?`, button: 'Forget', danger: true, says: 'Names, labels, notes and reserved addresses are deleted. Disks are not touched. A machine that netboots again appears as a new one.' }),
@@ -42,14 +62,15 @@ const questions = {
       body: [field('labels', 'Labels', input, 'Other labels stay. To remove one, leave its value empty: role=')],
     };
   },
-  async boot(which) {
+  async boot(which, rows) {
+    const restart = restartChoice(rows);
     /** @type {{profiles: any[]}} */
     const { profiles } = await api.profiles();
     const choice = h('select', null, options(profiles.filter((p) => !p.erases && p.kind !== 'loader').map((p) => [p.name, [p.name, p.text].filter(Boolean).join(': ')])));
     return {
-      title: `Boot ${which} once into…`, button: 'Boot once', request: () => ({ profile: choice.value }),
-      says: 'Applies to each machine’s next netboot within an hour. Restart running machines yourself.',
-      body: [field('profile', 'Profile', choice, 'A profile that may erase is approved on each machine’s page.')],
+      title: `Boot ${which} once into…`, button: 'Boot once', request: () => ({ profile: choice.value, restart: restart.chosen() }),
+      says: 'Applies to each machine’s next netboot within an hour. Those that are off and have a BMC are powered on.',
+      body: [field('profile', 'Profile', choice, 'A profile that may erase is approved on each machine’s page.'), restart.el],
     };
   },
 };

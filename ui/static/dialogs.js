@@ -3,6 +3,7 @@
 
 import { api, Refused } from './api.js';
 import { h, state } from './html.js';
+import { restartChoice } from './power_questions.js';
 import { phases } from './row.js';
 import { text } from './text.js';
 
@@ -43,9 +44,9 @@ const questions = {
     title: `Reject the install of ${r.name}?`, button: 'Reject', says: 'Nothing is written. The machine boots its own disk. The task stays and can be retried.',
     run: () => api.decide(r.task.id, { approved: false, plan_hash: r.task.plan_hash || undefined }),
   }),
-  retry: (r) => ({
-    title: `Try ${r.name} again?`, button: 'Retry', says: [r.task.phase_text && `Last time: ${r.task.phase_text}.`, 'The machine scans its disks again and waits for you to approve before anything is erased.'],
-    run: () => api.retry(r.task.id),
+  retry: (r, restart = restartChoice([r])) => ({
+    title: `Try ${r.name} again?`, button: 'Retry', says: [r.task.phase_text && `Last time: ${r.task.phase_text}.`, 'Nothing is erased before you approve the new plan.'],
+    body: [restart.el], run: () => api.retry(r.task.id, restart.chosen()),
   }),
   cancel: (r) => (r.working ? {
     title: `Cancel the install of ${r.name} halfway?`, button: 'Cancel and leave it half written', cancel: 'Go back', danger: true,

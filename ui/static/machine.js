@@ -8,9 +8,10 @@ import { labelFilter } from './columns.js';
 import { disks } from './disks.js';
 import { h, keep, state } from './html.js';
 import { addressText, hardwareCard, memoryCard, networkCard } from './machine_hardware.js';
+import { PowerCard, powerActions, problemNote } from './machine_power.js';
 import { reloadOn } from './reload.js';
 import { facts, mono, wideTable } from './sheet.js';
-import { stallNote, timeline } from './timeline.js';
+import { consoleLink, stallNote, timeline } from './timeline.js';
 import { bytes, clock, diskID, duration, localTimes, plural, rate, stamp, text, when } from './text.js';
 
 const stages = { partitioning: 'erasing', downloading: 'writing', installing: 'verifying', configuring: 'making bootable' };
@@ -31,8 +32,9 @@ export class Page {
     const part = (/** @type {string} */ name, /** @type {string} */ tag = 'section.card') => (this.part[name] = h(tag, { hidden: true }));
     this.history = new AuditList(app, place === 't' ? { q: id } : { machine: id }, { pageSize: 10, named: false });
     this.timeline = h('details.card', null, h('summary', null, h('h2', null, text.timeline.title)), part('timeline', 'div'));
+    this.power = new PowerCard(app);
     this.body = h('div.stack', { hidden: true },
-      h('div.two', null, part('record'), part('plan')), part('disks'), this.timeline,
+      h('div.two', null, part('record'), part('plan')), this.power.el, part('disks'), this.timeline,
       h('div.columns', null, part('hardware'), part('nics'), part('memory'), part('log')),
       h('section.card', null, h('h2', null, 'History'), this.history.element), part('earlier'), part('raw', 'div'));
     root.replaceChildren(h('article.sheet.machine', null,
@@ -68,6 +70,7 @@ export class Page {
         [this.task, this.earlier] = await Promise.all([
           full.task_id ? api.task(full.task_id).catch(() => null) : null,
           api.tasksOf(full.id).then((r) => r.tasks, () => []),
+          this.power.load(full.id),
         ]);
         this.full = full;
       }
@@ -92,10 +95,11 @@ export class Page {
       return;
     }
     this.head(row);
-    this.show('notes', [row.stall, row.phase, row.says === t?.problem, this.problem,
+    this.show('notes', [row.stall, row.phase, row.machine?.power, row.actions, row.says === t?.problem, this.problem,
       m && [m.unfinished, m.next_boot, m.last_boot, m.not_booted, m.protected, m.held, m.troubles, m.out_of_service, m.unseen_since],
       t && [t.error, t.held, t.review, t.first_word, t.came_up, t.problem]], () => this.notes(row));
     this.actions(row);
+    this.power.paint(row);
     this.way(row);
     const inv = m?.inventory ?? t?.hardware;
     const dies = beforeErasing.includes(row.task?.status) && row.task.id === t?.id ? t.plan?.erase : null;
@@ -104,7 +108,7 @@ export class Page {
     const eventful = row.phase !== 'installed' || Boolean(row.stall);
     if (eventful !== this.eventful) this.timeline.open = this.eventful = eventful;
     this.timeline.hidden = row.phase === 'expected' && !moments.length;
-    this.show('record', m && [m.labels, m.note, m.address, m.assigned, m.addresses, m.gateway, m.dns, m.disk, m.bmc, m.ids, m.reported_at, t?.came_up], () => m && this.record(m));
+    this.show('record', m && [m.labels, m.note, m.address, m.assigned, m.addresses, m.gateway, m.dns, m.disk, m.ids, m.reported_at, t?.came_up], () => m && this.record(m));
     this.show('disks', [inv?.disks, dies, m?.installed], () => inv?.disks && [h('h2', null, 'Disks'), inv.disks.length ? disks(inv.disks, dies, m?.installed) : h('p.soft', null, 'The agent found no disk.')]);
     this.show('plan', [t?.id, t?.status, t?.updated_at, m?.installed, batch?.text], () => this.plan(batch));
     this.show('log', t?.logs, () => t && this.log(t.logs));
@@ -120,14 +124,15 @@ export class Page {
     const now = this.app.store.now();
     const [phase, word] = row.state === 'not seen' ? ['lost', row.status(now)] : [row.phase, row.state];
     const inNote = row.phase === 'installed' && row.task?.came_up || row.says === `out of service: ${row.machine?.out_of_service}`;
-    const says = inNote ? '' : row.says;
+    const problem = row.machine?.power?.problem;
+    const says = inNote || (problem && row.says.includes(problem)) ? '' : row.says;
     this.show('head', [row.name, phase, word, says], () => [h('div.headline', null, h('h1', null, row.name), state(phase, word)), says && h('p', null, says)]);
   }
 
   actions(row) {
     const why = this.app.why();
     const barred = this.task?.second?.refusal;
-    const names = [...row.actions.filter((a) => a !== 'approve' || !barred), ...(row.machine ? ['edit'] : [])];
+    const names = [...row.actions.filter((a) => !powerActions.includes(a) && (a !== 'approve' || !barred)), ...(row.machine ? ['edit'] : [])];
     names.sort((a, b) => lastActions.indexOf(a) - lastActions.indexOf(b));
     const act = async (a) => (a === 'edit' ? (await import('./record.js')).open(this.app, row.machine) : this.app.act(a, row));
     this.show('actions', [names, row.button, why, barred], () => [
@@ -142,7 +147,7 @@ export class Page {
       ['Labels', labels.length ? h('span.label-links', null, labels) : h('span.soft', null, 'none')], ['Note', m.note && h('span.typed', null, m.note)],
       ['Address', m.ids.macs.map((mac) => addressText(m, this.task, mac)).filter(Boolean).join('; ')],
       ['Fixed address', !Object.values(m.assigned ?? {}).includes(m.address) && m.address],
-      ['Gateway', m.gateway], ['DNS', m.dns?.join(', ')], ['Install disk', m.disk], ['BMC', m.bmc],
+      ['Gateway', m.gateway], ['DNS', m.dns?.join(', ')], ['Install disk', m.disk],
       ['Serial', mono(m.ids.serial)], ['MAC', mono(m.inventory ? this.row.mac : m.ids.macs.join(', '))],
     ])];
   }
@@ -155,12 +160,13 @@ export class Page {
 
   notes(row) {
     const m = this.full, t = this.task;
-    const s = row.stall;
+    const s = row.stall, power = row.machine?.power;
     return [
-      s && stallNote(s, this.app.store.now()),
+      power?.problem && problemNote(power),
+      s && stallNote(s, this.app.store.now(), consoleLink(this.app, row.machine)),
       m?.out_of_service && h('p.note', null, h('b', null, 'Out of service: '), m.out_of_service, h('br'), 'New installs are refused. To put it back in service, choose Edit.'),
-      row.phase === 'expected' && h('p.note', null, 'Switch it on and let it boot from the network. Its hardware and disks appear here when it has reported.'),
-      m?.unseen_since && h('p.note.bad', null, `Its system last answered on the network at ${stamp(m.unseen_since, this.app.store.now())}. Check its power, its cable and its console.`),
+      row.phase === 'expected' && h('p.note', null, power ? 'Power it on below, or start an install. ' : 'Switch it on and let it boot from the network. ', 'Its hardware and disks appear here when it has reported.'),
+      m?.unseen_since && power?.state !== 'off' && h('p.note.bad', null, `Its system last answered on the network at ${stamp(m.unseen_since, this.app.store.now())}. Check its power, its cable and its console.`),
       t?.error && h('div.note.bad', null, h('p', null, h('b', null, t.error.message)), t.error.details && h('p.mono', null, t.error.details), h('p.soft', null, t.error.code)),
       (m?.held ?? t?.held) && h('div.note.bad', { role: 'alert' }, h('p', null, h('b', null, 'Held: '), `${(m?.held ?? t?.held).reason}.`), h('p', null, `It has been waiting since ${stamp((m?.held ?? t?.held).since, this.app.store.now())}, as its screen shows. Check its console, then release it.`)),
       t?.review && t.status === 'needs_review' && h('p.note.bad', null, h('b', null, 'Nothing is written until you review it: '), t.review),

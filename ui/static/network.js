@@ -2,9 +2,10 @@
 // This node's network activity: interfaces, clients, boot events and leases.
 
 import { api } from './api.js';
+import { BMCNetworks } from './bmc_networks.js';
 import { h, keep } from './html.js';
 import { stacking } from './sheet.js';
-import { stalledSign } from './timeline.js';
+import { consoleLink, stalledSign } from './timeline.js';
 import { clock, span, text, when } from './text.js';
 
 const most = 200;
@@ -23,9 +24,10 @@ export class Page {
     this.top = h('section.card');
     this.activity = h('section.card');
     this.list = h('section.card');
+    this.bmcs = new BMCNetworks(app);
     this.used = h('section.card');
     /** @type {any[]} */ this.leases = [];
-    root.replaceChildren(h('article.sheet', null, h('header', null, h('h1', null, 'Network')), this.top, this.activity, this.list, this.used));
+    root.replaceChildren(h('article.sheet', null, h('header', null, h('h1', null, 'Network')), this.top, this.bmcs.el, this.activity, this.list, this.used));
     this.onframe = (/** @type {any} */ e) => {
       const f = e.detail;
       if (f.type === 'sighting') {
@@ -39,6 +41,7 @@ export class Page {
   }
 
   leave() {
+    this.bmcs.stop();
     this.app.store.removeEventListener('frame', this.onframe);
     clearTimeout(this.timer);
   }
@@ -63,6 +66,7 @@ export class Page {
 
   /** @param {boolean} tick */
   paint(tick) {
+    this.bmcs.paint();
     const n = this.network;
     const now = this.app.store.now();
     /** Stalled machines come first. @type {any[]} */ const machines = [...(n?.machines ?? [])].sort((a, b) => Number(Boolean(b.stall)) - Number(Boolean(a.stall)));
@@ -98,7 +102,7 @@ export class Page {
       h('tbody', null, machines.map((m) => h('tr', { data: { mac: m.mac } },
         h('td', null, m.machine_id ? h('a', { href: `#/m/${m.machine_id}`, title: m.mac }, m.name) : h('a.mono', { href: `#/w/${m.mac}` }, m.mac)),
         h('td.mono', null, m.address ?? ''),
-        h('td', null, m.stall ? [h('p', null, stalledSign(), ' ', m.stall.text), h('p.soft', null, `${text.whatToDo}: ${m.stall.hint}`)] : m.text, m.node && h('span.soft', null, ` (${m.node})`)),
+        h('td', null, m.stall ? [h('p', null, stalledSign(), ' ', m.stall.text), h('p.soft', null, `${text.whatToDo}: ${m.stall.hint} `, consoleLink(this.app, this.app.store.machines.get(m.machine_id)))] : m.text, m.node && h('span.soft', null, ` (${m.node})`)),
         h('td.age', null, span(now - when(m.at)))))))));
   }
 

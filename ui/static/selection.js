@@ -6,7 +6,12 @@ import { h } from './html.js';
 
 /** @typedef {import('./row.js').Row} Row */
 
-const actions = { install: 'Install…', label: 'Label…', retry: 'Retry…', cancel: 'Cancel tasks…', boot: 'Boot once…', protect: 'Protect…', unprotect: 'Unprotect…', forget: 'Forget…' };
+const actions = {
+  install: 'Install…', label: 'Label…', retry: 'Retry…', cancel: 'Cancel tasks…', boot: 'Boot once…',
+  power_on: 'Power on…', power_off: 'Power off…', power_cycle: 'Restart…', confirm_bmc: 'Confirm BMCs…',
+  protect: 'Protect…', unprotect: 'Unprotect…', forget: 'Forget…',
+};
+const forAdmins = ['unprotect', 'confirm_bmc'];
 
 export class Selection {
   /** Rises when checkboxes may have to change. */
@@ -115,7 +120,7 @@ export class Selection {
       for (const action of task?.actions ?? []) allowed.add(action);
     }
     for (const b of this.buttons) {
-      const title = why(b.dataset.do === 'unprotect' ? 'admin' : 'operator');
+      const title = why(forAdmins.includes(b.dataset.do) ? 'admin' : 'operator');
       Object.assign(b, { hidden: !allowed.has(b.dataset.do), disabled: Boolean(title), title });
     }
   }

@@ -8,9 +8,14 @@ import { clock, duration, stamp, text } from './text.js';
 /** The "stalled" badge. */
 export function stalledSign() { return h('b.stalled', null, h('i', { aria: { hidden: 'true' } }), text.stalled); }
 
-/** Why it is stalled and what to do. @param {any} s @param {number} now */
-export function stallNote(s, now) {
-  return h('div.note.bad.stall', { role: 'alert' }, h('p', null, stalledSign(), ' ', h('b', null, s.text)), h('p', null, h('b', null, `${text.whatToDo}: `), s.hint),
+/** A link to a machine's console, if it has one that the user may open. @param {any} app @param {any} machine */
+export function consoleLink(app, machine) {
+  return machine?.actions?.includes('console') && app.socket.who?.role !== 'viewer' && h('a.console-link', { href: `#/console/${machine.id}` }, text.action.console);
+}
+
+/** Why it is stalled and what to do. @param {any} s @param {number} now @param {any} [link] to its console */
+export function stallNote(s, now, link) {
+  return h('div.note.bad.stall', { role: 'alert' }, h('p', null, stalledSign(), ' ', h('b', null, s.text)), h('p', null, h('b', null, `${text.whatToDo}: `), s.hint, ' ', link),
     h('p.soft', null, text.stalledSince(stamp(s.since, now)), s.node && ` Seen by node ${s.node}.`));
 }
 
