@@ -58,7 +58,8 @@ func machineCommand(node *nodeFlags) *cobra.Command {
 	release := machineVerb(node, "release", "Let a machine netboot again after it was held because its agent never reported", "released", (*client.Client).Release)
 	cmd.AddCommand(machineList(node), show, machineBoot(node), machineConsole(node), settle, release, machineAddress(node),
 		machineAdd(node), machineSet(node), machineRename(node), machineLabel(node), machineImport(node), machineExport(node),
-		withSelect(node, forget, "forget %s"), withSelect(node, protect, ""), withSelect(node, unprotect, "unprotect %s"))
+		withSelect(node, forget, "forget %s"), withSelect(node, protect, ""), withSelect(node, unprotect, "unprotect %s"),
+		machinePower(node), machineBMC(node))
 	return cmd
 }
 
@@ -204,6 +205,8 @@ func showMachine(w io.Writer, m api.Machine) {
 	row(w, "machine", m.ID)
 	row(w, "name", m.Name)
 	row(w, "state", joinWords(string(m.Phase), "("+machineDetail(m, time.Now())+")"))
+	showPower(w, m.Power)
+	showPowerProblem(w, m.Power)
 	showRecord(w, m)
 	row(w, "serial", m.IDs.Serial)
 	row(w, "uuid", m.IDs.UUID)

@@ -75,15 +75,13 @@ func withSelect(node *nodeFlags, cmd *cobra.Command, question string) *cobra.Com
 			return err
 		}
 		if question != "" {
-			if err := table(cmd.ErrOrStderr(), func(w io.Writer) { showMachines(w, all) }); err != nil {
-				return err
-			}
-			if err := confirmCount(cmd, len(all), fmt.Sprintf(question, counted(len(all), "machine"))); err != nil {
+			if err := confirmMachines(cmd, all, question); err != nil {
 				return err
 			}
 		}
 		// Send ids, so that a machine that begins to match while the user is reading is not touched.
 		action := api.MachinesAction{Action: cmd.Name()}
+		action.Restart, _ = cmd.Flags().GetBool("restart") // false if the command has no such flag
 		for _, m := range all {
 			action.Machines = append(action.Machines, m.ID)
 		}
@@ -96,6 +94,14 @@ func withSelect(node *nodeFlags, cmd *cobra.Command, question string) *cobra.Com
 		return runOne(cmd, args)
 	}
 	return cmd
+}
+
+// confirmMachines lists the machines at stake, and has the user confirm their number.
+func confirmMachines(cmd *cobra.Command, all []api.Machine, question string) error {
+	if err := table(cmd.ErrOrStderr(), func(w io.Writer) { showMachines(w, all) }); err != nil {
+		return err
+	}
+	return confirmCount(cmd, len(all), fmt.Sprintf(question, counted(len(all), "machine")))
 }
 
 func confirmFlag(cmd *cobra.Command, things string) {

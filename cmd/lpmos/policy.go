@@ -12,7 +12,7 @@ import (
 )
 
 func policyCommand(node *nodeFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "policy", Short: "Show or change the rules for approving installs"}
+	cmd := &cobra.Command{Use: "policy", Short: "Show or change the rules for approving installs and switching machines"}
 	show := &cobra.Command{Use: "show", Short: "Show the policy", Args: cobra.NoArgs,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			p, err := c.Policy(cmd.Context())
@@ -21,7 +21,7 @@ func policyCommand(node *nodeFlags) *cobra.Command {
 			}
 			return node.print(cmd.OutOrStdout(), p, func(w io.Writer) { showPolicy(w, p) })
 		})}
-	var limit, window, life int
+	var limit, window, life, gap, softOff int
 	var second string
 	set := &cobra.Command{Use: "set", Short: "Change the policy; settings that are not given keep their values", Args: cobra.NoArgs,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
@@ -41,6 +41,13 @@ func policyCommand(node *nodeFlags) *cobra.Command {
 			if cmd.Flags().Changed("second-approver") {
 				p.SecondApprover = second
 			}
+			p.PowerGapSeconds, p.SoftOffSeconds = nil, nil // a cluster that is being upgraded cannot store them
+			if cmd.Flags().Changed("power-gap") {
+				p.PowerGapSeconds = &gap
+			}
+			if cmd.Flags().Changed("soft-off") {
+				p.SoftOffSeconds = &softOff
+			}
 			if p, err = c.SetPolicy(cmd.Context(), p.ErasePolicyWish); err != nil {
 				return err
 			}
@@ -50,6 +57,8 @@ func policyCommand(node *nodeFlags) *cobra.Command {
 	set.Flags().IntVar(&window, "window", 10, "the window, in minutes")
 	set.Flags().IntVar(&life, "approval-life", 60, "how long a new approval stays valid, in minutes (5 to 1440)")
 	set.Flags().StringVar(&second, "second-approver", "cap", "when a second person has to approve: cap (beyond the cap), always, never")
+	set.Flags().IntVar(&gap, "power-gap", 1, "`seconds` between two machines being powered on (0 to 60)")
+	set.Flags().IntVar(&softOff, "soft-off", 120, "`seconds` that a system has to shut down before its power is cut (0 to 1800)")
 	cmd.AddCommand(show, set)
 	return cmd
 }
@@ -59,6 +68,10 @@ func showPolicy(w io.Writer, p api.ErasePolicy) {
 	row(w, "second approver", map[string]string{"cap": "cap: beyond the cap", "always": "always: for every plan", "never": "never"}[p.SecondApprover])
 	if p.ApprovalLifeMinutes > 0 { // older nodes do not report it
 		row(w, "approval life", fmt.Sprintf("%d min", p.ApprovalLifeMinutes))
+	}
+	if p.PowerGapSeconds != nil && p.SoftOffSeconds != nil {
+		row(w, "power gap", fmt.Sprintf("%d s between power-ons", *p.PowerGapSeconds))
+		row(w, "soft off", fmt.Sprintf("%d s to shut down", *p.SoftOffSeconds))
 	}
 	if p.By != "" {
 		row(w, "changed", fmt.Sprintf("by %s at %s", p.By, when(p.ChangedAt)))

@@ -31,6 +31,7 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 			"  lpmos status          show the state of a running node\n" +
 			"  lpmos machine import  declare machines from a host list\n" +
 			"  lpmos machine list    list machines, or those that match a filter\n" +
+			"  lpmos machine power   switch machines on or off through their BMCs\n" +
 			"  lpmos preset add      save an image, SSH keys and network settings under a name\n" +
 			"  lpmos install         install many machines with one review and one approval\n" +
 			"  lpmos watch MAC       watch a machine boot, or see why it does not\n\n" +
@@ -49,7 +50,7 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 	root.PersistentFlags().StringVar(&node.url, "node", os.Getenv("LPMOS_NODE"), "address of the node to work with (LPMOS_NODE); if not given, the one on this host")
 	root.PersistentFlags().BoolVar(&node.json, "json", false, "print JSON")
 	root.AddCommand(upCommand(), configCommand(node), labCommand(node),
-		installCommand(node), batchCommand(node), presetCommand(node), inventoryCommand(node), webhookCommand(node),
+		installCommand(node), batchCommand(node), presetCommand(node), inventoryCommand(node), webhookCommand(node), bmcNetworkCommand(node),
 		taskCommand(node), machineCommand(node), leaseCommand(node), watchCommand(node), imageCommand(node), profileCommand(node), bootFileCommand(node), nodeCommand(node), firmwareCACommand(node), auditCommand(node), policyCommand(node), statusCommand(node),
 		loginCommand(node), logoutCommand(node), node.socketOnly(loginLinkCommand(node)), node.socketOnly(setupCodeCommand(node)), userCommand(node), sessionCommand(node), tokenCommand(node),
 		backupCommand(node), withConfiguredDataDir(restoreCommand(node)), withConfiguredDataDir(recoverCommand(node)), doctorCommand(node), sbomCommand(), unitCommand())

@@ -1,0 +1,41 @@
+package main
+
+import (
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+func bmcNetworkCommand(node *nodeFlags) *cobra.Command {
+	cmd := &cobra.Command{Use: "bmc-network", Short: "Name the networks in which BMCs may be contacted (admins only)"}
+	network := exactly(1, "a network, such as 10.0.9.0/24")
+	var credential credentialFlags
+	add := &cobra.Command{Use: "add NETWORK", Short: "Add a network, or change the default user and password of its BMCs", Args: network,
+		Example: "  lpmos bmc-network add 10.0.9.0/24 --user root --ask-password",
+		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			user, secret, err := credential.read(cmd)
+			if err != nil {
+				return err
+			}
+			n, err := c.PutBMCNetwork(cmd.Context(), api.BMCNetworkChange{Network: args[0], User: user, Password: secret})
+			if err != nil {
+				return err
+			}
+			return node.print(cmd.OutOrStdout(), n, func(w io.Writer) { showBMCNetworks(w, []api.BMCNetwork{n}) })
+		})}
+	credential.register(add)
+	cmd.AddCommand(add, listCommand(node, "List the BMC networks", (*client.Client).BMCNetworks, showBMCNetworks),
+		&cobra.Command{Use: "delete NETWORK", Short: "Stop contacting the BMCs of a network, and forget its password", Args: network,
+			RunE: node.act("deleted", (*client.Client).DeleteBMCNetwork)})
+	return cmd
+}
+
+func showBMCNetworks(w io.Writer, all []api.BMCNetwork) {
+	row(w, "NETWORK", "DEFAULT USER", "DEFAULT PASSWORD")
+	for _, n := range all {
+		row(w, n.Network, n.User, map[bool]string{true: "set"}[n.HasPassword])
+	}
+}

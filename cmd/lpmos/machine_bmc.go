@@ -1,0 +1,201 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+// bmcOptions are the flags of "machine bmc".
+type bmcOptions struct {
+	credentialFlags
+	filter, trust           string
+	confirm, delete, noWait bool
+}
+
+// bmcResult is a machine's BMC with what came of the last contact.
+type bmcResult struct {
+	MachineID string `json:"machine_id"`
+	Name      string `json:"name"`
+	api.MachineBMC
+	Power api.Power `json:"power"`
+}
+
+func machineBMC(node *nodeFlags) *cobra.Command {
+	var o bmcOptions
+	cmd := &cobra.Command{Use: "bmc MACHINE [ADDRESS]|--select FILTER", Short: "Show or set how a machine's BMC is reached (admins only)",
+		Long: "Shows the settings of a BMC, or changes them and waits until they have been tried. ADDRESS is an address\n" +
+			"or host name within a BMC network (see lpmos bmc-network). ipmi://HOST or redfish://HOST chooses the\n" +
+			"protocol, and wol chooses Wake-on-LAN. A BMC without a user and password uses those of its network.",
+		Example: "  lpmos machine bmc web-3 10.0.9.13 --user root --ask-password\n" +
+			"  lpmos machine bmc --select rack=r7            # lists the addresses that the machines report\n" +
+			"  lpmos machine bmc --select rack=r7 --confirm",
+		Args: o.check,
+		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			if len(args) == 0 {
+				return o.runSelected(cmd, node, c)
+			}
+			return o.runOne(cmd, node, c, args)
+		})}
+	o.register(cmd)
+	selectFlag(cmd, &o.filter)
+	cmd.Flags().BoolVar(&o.confirm, "confirm", false, "accept the address that the machine reports, unless one is set")
+	cmd.Flags().StringVar(&o.trust, "trust", "", "trust the certificate with this `fingerprint` instead of the pinned one, or the BMC that describes its machine so")
+	cmd.Flags().BoolVar(&o.delete, "delete", false, "forget the BMC with its password and certificate")
+	cmd.Flags().BoolVar(&o.noWait, "no-wait", false, "do not wait until new settings have been tried")
+	return cmd
+}
+
+func (o *bmcOptions) check(cmd *cobra.Command, args []string) error {
+	given := cmd.Flags().Changed
+	switch {
+	case given("select") == (len(args) > 0) || len(args) > 2 || slices.Contains(args, ""):
+		return &usageError{errors.New("give a machine, with or without its BMC's address, or --select FILTER")}
+	case given("trust") && o.trust == "": // an unset shell variable must not trust any certificate
+		return &usageError{errors.New("--trust needs the fingerprint that lpmos machine bmc MACHINE shows")}
+	case given("select") && (o.delete || given("trust")):
+		return &usageError{errors.New("--trust and --delete are for one machine at a time")}
+	case o.confirm && len(args) == 2:
+		return &usageError{errors.New("give an address or --confirm, not both")}
+	case o.delete && o.changes(cmd, args):
+		return &usageError{errors.New("--delete cannot be combined with new settings")}
+	}
+	return nil
+}
+
+func (o *bmcOptions) changes(cmd *cobra.Command, args []string) bool {
+	return len(args) == 2 || o.confirm || o.trust != "" || o.given(cmd)
+}
+
+// setter reads the password once, and returns what applies the flags to a machine.
+func (o *bmcOptions) setter(cmd *cobra.Command, c *client.Client, args []string) (func(id string) error, error) {
+	user, secret, err := o.read(cmd)
+	return func(id string) error {
+		change := api.BMCChange{User: user, Password: secret}
+		if len(args) == 2 {
+			change.Address = &args[1]
+		}
+		if o.trust != "" {
+			change.Pin = &o.trust
+		}
+		if o.confirm {
+			if err := confirmBMC(cmd.Context(), c, id); err != nil || change == (api.BMCChange{}) {
+				return err
+			}
+		}
+		_, err := c.SetBMC(cmd.Context(), id, change)
+		return err
+	}, err
+}
+
+// confirmBMC leaves it to the node to take the reported address, because it refuses a suspicious one.
+func confirmBMC(ctx context.Context, c *client.Client, id string) error {
+	outcomes, err := c.ActOnMachines(ctx, api.MachinesAction{Action: "confirm_bmc", Selection: api.Selection{Machines: []string{id}}})
+	if len(outcomes) == 1 && outcomes[0].Problem != "" {
+		return &client.Error{Problem: *api.NewProblem(http.StatusConflict, outcomes[0].Problem)}
+	}
+	return err
+}
+
+func (o *bmcOptions) runOne(cmd *cobra.Command, node *nodeFlags, c *client.Client, args []string) error {
+	ctx := cmd.Context()
+	id, err := machineID(ctx, c, args[0])
+	if err != nil {
+		return err
+	}
+	if o.delete {
+		if err := c.DeleteBMC(ctx, id); err != nil {
+			return err
+		}
+		return node.print(cmd.OutOrStdout(), map[string]string{"deleted": id}, func(w io.Writer) { row(w, "deleted the BMC of "+args[0]) })
+	}
+	var tried powerResult
+	if o.changes(cmd, args) {
+		set, err := o.setter(cmd, c, args)
+		if err == nil {
+			err = set(id)
+		}
+		if err == nil && !o.noWait {
+			tried, err = awaitPower(cmd, c, id)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	m, err := c.Machine(ctx, id)
+	if err != nil {
+		return err
+	}
+	b, err := c.BMC(ctx, id)
+	if err != nil {
+		return err
+	}
+	r := bmcResult{m.ID, m.Name, b, m.Power}
+	return cmp.Or(node.print(cmd.OutOrStdout(), r, func(w io.Writer) {
+		showBMC(w, r)
+		if tried.err() == nil {
+			showPowerProblem(w, r.Power)
+		}
+	}), tried.err())
+}
+
+func (o *bmcOptions) runSelected(cmd *cobra.Command, node *nodeFlags, c *client.Client) error {
+	all, err := matching(cmd, c, o.filter)
+	if err != nil {
+		return err
+	}
+	if o.changes(cmd, nil) {
+		set, err := o.setter(cmd, c, nil)
+		if err != nil {
+			return err
+		}
+		return node.powerEach(cmd, c, all, !o.noWait, set)
+	}
+	var results []bmcResult
+	for _, m := range all {
+		b, err := c.BMC(cmd.Context(), m.ID)
+		if err != nil {
+			return err
+		}
+		results = append(results, bmcResult{m.ID, m.Name, b, m.Power})
+	}
+	return node.print(cmd.OutOrStdout(), results, func(w io.Writer) {
+		row(w, "NAME", "ADDRESS", "REPORTED", "USER", "POWER", "PROBLEM")
+		for _, r := range results {
+			row(w, r.Name, r.Address, r.Claimed, r.User, r.Power.State, r.Power.Problem)
+		}
+	})
+}
+
+func showBMC(w io.Writer, r bmcResult) {
+	const fallback = "the network's default"
+	row(w, "machine", r.Name)
+	row(w, "address", cmp.Or(r.Address, "none"))
+	optionalRows(w, "reported address", r.Claimed)
+	if r.Address != "" && r.Power.Driver != "wol" {
+		row(w, "user", cmp.Or(r.User, fallback))
+		row(w, "password", map[bool]string{true: "its own", false: fallback}[r.HasPassword])
+	}
+	showPower(w, r.Power)
+	optionalRows(w, "trusted certificate", r.Pin)
+	switch {
+	case r.Power.Kind == "identity":
+		row(w, "IT DESCRIBES", r.SeenPin)
+		row(w, "if that is this machine", fmt.Sprintf("lpmos machine bmc %s --trust '%s'", r.MachineID, strings.ReplaceAll(r.SeenPin, "'", `'\''`)))
+	case r.SeenPin != "":
+		row(w, "NEW CERTIFICATE", r.SeenPin)
+		row(w, "to trust it", fmt.Sprintf("lpmos machine bmc %s --trust %s", r.MachineID, r.SeenPin))
+	case r.Address == "" && r.Claimed != "":
+		row(w, "to use it", fmt.Sprintf("lpmos machine bmc %s --confirm", r.MachineID))
+	}
+}

@@ -1,0 +1,210 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+var powerVerbs = []string{"status", "on", "off", "cycle", "identify", "identify-off"}
+
+// powerPoll is how often a command asks whether a power request is over.
+const powerPoll = 200 * time.Millisecond
+
+// powerResult is how a request ended for one machine.
+type powerResult struct {
+	MachineID string `json:"machine_id"`
+	Name      string `json:"name"`
+	api.Power
+}
+
+// powerOptions are the arguments and flags of "machine power".
+type powerOptions struct {
+	request api.PowerRequest
+	filter  string
+	noWait  bool
+}
+
+func machinePower(node *nodeFlags) *cobra.Command {
+	var o powerOptions
+	cmd := &cobra.Command{Use: "power MACHINE|--select FILTER " + strings.Join(powerVerbs, "|"), Short: "Switch machines on or off, restart them, or ask whether they are on",
+		Long: "Switches machines through their BMCs (see lpmos machine bmc) and waits until that is done. off and cycle\n" +
+			"ask the system to shut down, and cut the power if it takes longer than the policy allows. identify\n" +
+			"switches on the light at the front. The exit code is 1 if it failed for any machine. Ctrl-C only stops\n" +
+			"the waiting.",
+		Example: "  lpmos machine power web-3 cycle --netboot\n  lpmos machine power --select 'rack=r7 power=off' on",
+		Args:    o.parse,
+		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			if len(args) == 1 {
+				return o.switchSelected(cmd, node, c)
+			}
+			return o.switchOne(cmd, node, c, args[0])
+		})}
+	selectFlag(cmd, &o.filter)
+	confirmFlag(cmd, "machines that --select matches (for off and cycle)")
+	cmd.Flags().BoolVar(&o.request.Hard, "hard", false, "for off and cycle: cut the power without a shutdown")
+	cmd.Flags().BoolVar(&o.request.Netboot, "netboot", false, "for on and cycle: boot from the network this time")
+	cmd.Flags().BoolVar(&o.noWait, "no-wait", false, "return as soon as the node has accepted the request")
+	return cmd
+}
+
+func (o *powerOptions) parse(cmd *cobra.Command, args []string) error {
+	want := 2
+	if cmd.Flags().Changed("select") {
+		want = 1
+	}
+	if len(args) != want || !slices.Contains(powerVerbs, args[want-1]) {
+		return &usageError{fmt.Errorf("give a machine or --select FILTER, and then one of %s", strings.Join(powerVerbs, ", "))}
+	}
+	r := &o.request
+	r.Action = strings.ReplaceAll(args[want-1], "-", "_")
+	switch {
+	case r.Hard && r.Action != "off" && r.Action != "cycle":
+		return &usageError{errors.New("--hard is only for off and cycle")}
+	case r.Netboot && r.Action != "on" && r.Action != "cycle":
+		return &usageError{errors.New("--netboot is only for on and cycle")}
+	}
+	return nil
+}
+
+func (o *powerOptions) switchOne(cmd *cobra.Command, node *nodeFlags, c *client.Client, name string) error {
+	id, err := machineID(cmd.Context(), c, name)
+	if err != nil {
+		return err
+	}
+	m, err := c.Power(cmd.Context(), id, o.request)
+	if err != nil {
+		return err
+	}
+	r := powerResult{m.ID, m.Name, m.Power}
+	if !o.noWait {
+		if r, err = awaitPower(cmd, c, id); err != nil {
+			return err
+		}
+	}
+	return cmp.Or(node.print(cmd.OutOrStdout(), r, func(w io.Writer) { row(w, r.Name, powerText(r.Power)) }), r.err())
+}
+
+func (o *powerOptions) switchSelected(cmd *cobra.Command, node *nodeFlags, c *client.Client) error {
+	all, err := matching(cmd, c, o.filter)
+	if err != nil {
+		return err
+	}
+	if question := map[string]string{"off": "power off %s", "cycle": "restart %s"}[o.request.Action]; question != "" {
+		if err := confirmMachines(cmd, all, question); err != nil {
+			return err
+		}
+	}
+	return node.powerEach(cmd, c, all, !o.noWait, func(id string) error {
+		_, err := c.Power(cmd.Context(), id, o.request)
+		return err
+	})
+}
+
+// powerEach starts a request for every machine, and then prints how each has ended. One machine's
+// refusal does not stop the others.
+func (n *nodeFlags) powerEach(cmd *cobra.Command, c *client.Client, all []api.Machine, wait bool, start func(id string) error) (err error) {
+	results := make([]powerResult, len(all))
+	for i, m := range all {
+		r := powerResult{m.ID, m.Name, api.Power{Driver: m.Power.Driver, State: m.Power.State}}
+		switch err := start(m.ID); {
+		case err == nil:
+			r.Doing = "requested"
+		case slices.Contains([]int{http.StatusBadRequest, http.StatusNotFound, http.StatusConflict, http.StatusUnprocessableEntity}, client.StatusOf(err)):
+			r.Problem = err.Error()
+		default:
+			return fmt.Errorf("stopped at %s, after %d of %s: %w", m.Name, i, counted(len(all), "machine"), err)
+		}
+		results[i] = r
+	}
+	var failures []powerResult
+	for i, r := range results {
+		if wait && r.Doing != "" {
+			if results[i], err = awaitPower(cmd, c, r.MachineID); err != nil {
+				return err
+			}
+		}
+		if results[i].err() != nil {
+			failures = append(failures, results[i])
+		}
+	}
+	err = n.print(cmd.OutOrStdout(), results, func(w io.Writer) {
+		for _, r := range results {
+			if r.err() == nil {
+				row(w, r.Name, powerText(r.Power))
+			}
+		}
+		for _, r := range failures {
+			row(w, r.Name, joinWords("FAILED:", r.Problem+".", r.Hint))
+		}
+	})
+	if err == nil && len(failures) > 0 {
+		err = fmt.Errorf("failed for %d of %s", len(failures), counted(len(all), "machine"))
+	}
+	return err
+}
+
+// awaitPower waits until a machine's request is over, and shows its steps on a terminal.
+func awaitPower(cmd *cobra.Command, c *client.Client, id string) (powerResult, error) {
+	for step := ""; ; {
+		m, err := c.Machine(cmd.Context(), id)
+		if err != nil || m.Power.Doing == "" {
+			return powerResult{m.ID, m.Name, m.Power}, err
+		}
+		if m.Power.Doing != step && isTerminal(cmd.ErrOrStderr()) {
+			step = m.Power.Doing
+			row(cmd.ErrOrStderr(), m.Name+": "+step)
+		}
+		select {
+		case <-cmd.Context().Done():
+			return powerResult{}, cmd.Context().Err()
+		case <-time.After(powerPoll):
+		}
+	}
+}
+
+// err is why the request failed, or nil if it has not.
+func (r powerResult) err() error {
+	if r.Problem == "" || r.Doing != "" {
+		return nil
+	}
+	err := errors.New(strings.Map(harmless, r.Name+": "+r.Problem))
+	if r.Hint == "" {
+		return err
+	}
+	return &hinted{err, r.Hint}
+}
+
+func powerText(p api.Power) string {
+	text := p.State
+	if p.Light {
+		text += ", identify light on"
+	}
+	if p.Doing != "" {
+		text += "; " + p.Doing
+	}
+	return text
+}
+
+// showPower has nothing to say about a machine that is switched by hand.
+func showPower(w io.Writer, p api.Power) {
+	by := map[string]string{"redfish": "Redfish", "ipmi": "IPMI", "wol": "Wake-on-LAN", "bmc": "its BMC has not answered yet"}[p.Driver]
+	if by != "" {
+		row(w, "power", powerText(p)+" ("+by+")")
+	}
+}
+
+func showPowerProblem(w io.Writer, p api.Power) {
+	optionalRows(w, "POWER PROBLEM", p.Problem)
+	optionalRows(w, "what to do", p.Hint)
+}
