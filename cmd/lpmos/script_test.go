@@ -37,6 +37,7 @@ import (
 //	watched NAME PATTERN wait until it has printed a line like this
 //	fleet …              a fleet in memory with a cluster of three (script_fleet_test.go)
 //	rack …               a node in memory whose machines install (script_rack_test.go)
+//	bmc …                a simulated BMC (script_bmc_test.go)
 //	agent report …       be the agent of a machine (script_agent_test.go)
 func TestScripts(t *testing.T) { runScripts(t, "testdata") }
 
@@ -54,6 +55,7 @@ func runScripts(t *testing.T, dir string) {
 			"keep":  keep,
 			"fleet": fleetCommand,
 			"rack":  rackCommand,
+			"bmc":   bmcCommand,
 
 			"certificate": makeCertificate,
 
@@ -76,6 +78,7 @@ func runScripts(t *testing.T, dir string) {
 func setUp(e *testscript.Env) error {
 	e.Values[nodeKey{}] = &testNode{}
 	e.Values[fleetKey{}] = apitest.NewNode()
+	e.Values[bmcKey{}] = newScriptBMC()
 	e.Values[watchersKey{}] = map[string]*watcher{}
 	e.Setenv("LPMOS_USER", "root") // a script's directory is closed to others
 	// Where the commands look for a node's own socket.
