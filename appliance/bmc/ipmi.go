@@ -23,6 +23,7 @@ type ipmiDriver struct {
 	mu       sync.Mutex
 	session  *ipmiSession
 	role     types.PrivilegeLevel
+	raised   bool // the administrator's role has been asked for
 	lastUsed time.Time
 	slow     bool    // an answer has taken longer than patience.contact
 	rejected error   // once the password was refused, it is not tried again
@@ -75,10 +76,10 @@ func (d *ipmiDriver) logout() {
 // send runs a command, as an administrator if the BMC does not allow it to operators.
 func (d *ipmiDriver) send(ctx context.Context, request types.Request, response types.Response) error {
 	err := d.exchange(ctx, request, response)
-	if code, _ := completionCode(err); code != types.CodeInsufficientPrivilege || d.role != types.PrivilegeLevelOperator {
+	if code, _ := completionCode(err); code != types.CodeInsufficientPrivilege || d.raised {
 		return err
 	}
-	d.role = types.PrivilegeLevelAdministrator
+	d.role, d.raised = types.PrivilegeLevelAdministrator, true
 	if d.login(ctx) != nil {
 		d.role = types.PrivilegeLevelOperator
 		return err
@@ -201,9 +202,8 @@ func (d *ipmiDriver) netbootOnce(ctx context.Context, uefi bool) error {
 	if err != nil {
 		return err
 	}
-	// The answer is version, parameter, flags, device. Only the device counts, because some BMCs
-	// obey the flags without showing them.
-	if len(got) < 4 || got[3]&deviceMask != devicePXE {
+	// The answer is version, parameter, flags, device. OpenIPMI's BMC shows no flags at all.
+	if len(got) < 4 || got[3]&deviceMask != devicePXE || got[2] != 0 && got[2]&flagValid == 0 {
 		return errIgnored(fmt.Sprintf("boot flags %.5x", got[min(2, len(got)):]))
 	}
 	return nil
@@ -268,7 +268,7 @@ func explainIPMI(ctx context.Context, what string, err error) error {
 		return errNoIPMI()
 	}
 
-	e := &Error{Kind: KindRefused, Text: fmt.Sprintf(`the BMC refused to %s: "%s" (code %02Xh)`, what, code, byte(code)), Hint: hintRefused}
+	e := &Error{Kind: KindRefused, Text: fmt.Sprintf(`the BMC refused to %s: "%s" (code %02Xh)`, what, code.String(), byte(code)), Hint: hintRefused}
 	switch code {
 	case types.CodeOK:
 		e.Text = "the BMC's answer is not valid IPMI"
@@ -281,7 +281,7 @@ func explainIPMI(ctx context.Context, what string, err error) error {
 }
 
 func explainLogin(status types.RmcpStatusCode) error {
-	words := fmt.Sprintf(`"%s" (status %02Xh)`, status, byte(status))
+	words := fmt.Sprintf(`"%s" (status %02Xh)`, status.String(), byte(status))
 	switch status {
 	case types.RmcpStatusCodeUnauthorizedName, types.RmcpStatusCodeInvalidNameLength, types.RmcpStatusCodeInvalidIntegrityCheckValue:
 		return &Error{Kind: KindPassword, Text: "the BMC refused the user or password: " + words, Hint: hintPassword}

@@ -10,8 +10,12 @@ import (
 
 	"github.com/bougou/go-ipmi/pkg/client"
 	"github.com/bougou/go-ipmi/pkg/protocol"
+	"github.com/bougou/go-ipmi/pkg/rmcpplus"
 	"github.com/bougou/go-ipmi/pkg/types"
 )
+
+// goodbye is how long the end of a session is waited for. The BMC drops an idle one anyway.
+const goodbye = 2 * time.Second
 
 // ipmiSession is one RMCP+ session on a socket of its own.
 type ipmiSession struct {
@@ -82,15 +86,23 @@ func (s *ipmiSession) handshake(ctx context.Context, suite types.CipherSuiteID) 
 		return types.NewRmcpStatusError(types.RmcpStatusCodeNoCipherSuiteMatch)
 	}
 	if _, err := s.RAKPMessage1(ctx); err != nil {
+		if errors.Is(err, client.ErrRAKPAuthentication) {
+			s.abandon(ctx, opened.ManagedSystemSessionID)
+		}
 		return err
 	}
 	_, err = s.RAKPMessage3(ctx)
 	return err
 }
 
-// logout hardly waits for the answer: the BMC drops an idle session after a minute anyway.
+// abandon frees a half-open session, which would take up one of the BMC's few for a minute.
+func (s *ipmiSession) abandon(ctx context.Context, id uint32) {
+	giveUp := &rmcpplus.RAKPMessage3{RmcpStatusCode: types.RmcpStatusCodeInvalidIntegrityCheckValue, ManagedSystemSessionID: id}
+	s.WithTimeout(goodbye).WithRetry(0).Exchange(ctx, giveUp, &rmcpplus.RAKPMessage4{})
+}
+
 func (s *ipmiSession) logout() {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), goodbye)
 	defer cancel()
 	context.AfterFunc(ctx, func() { s.socket.Close() })
 	s.Close(ctx)

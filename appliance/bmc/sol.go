@@ -36,9 +36,11 @@ type console struct {
 	end   context.CancelCauseFunc
 	ended chan struct{} // closed after the logout
 
-	output chan []byte
-	unread []byte
-	acks   chan types.SOLPayloadPacket
+	received solReceiver
+	lastAck  time.Time
+	output   chan []byte
+	unread   []byte
+	acks     chan types.SOLPayloadPacket
 
 	sending sync.Mutex // keeps packets in the order of their session sequence numbers
 	typing  sync.Mutex
@@ -100,7 +102,6 @@ func (c *console) run() {
 
 // receive handles the BMC's packets until the console ends.
 func (c *console) receive() error {
-	var received solReceiver
 	buffer := make([]byte, 4096)
 	heard := time.Now()
 	for c.open.Err() == nil {
@@ -124,16 +125,25 @@ func (c *console) receive() error {
 		}
 		// While the reader is behind, nothing is acknowledged, and the BMC sends it again.
 		if packet.SequenceNumber != 0 && len(c.output) < cap(c.output) {
-			if fresh := received.fresh(packet.SequenceNumber, packet.CharacterData); len(fresh) > 0 {
-				c.output <- fresh
-			}
-			c.sendSOL(types.SOLPayloadPacket{AckedSequenceNumber: packet.SequenceNumber, AcceptedCharacterCount: uint8(len(packet.CharacterData))})
+			c.accept(packet.SequenceNumber, packet.CharacterData)
 		}
 		if packet.ControlByte&solDeactivating != 0 {
 			return &Error{Kind: KindBusy, Text: "the BMC closed the console", Hint: "Another session may have taken it over. Open it again."}
 		}
 	}
 	return nil
+}
+
+// accept passes output on and acknowledges it. A repeat right after an acknowledgement has crossed it
+// and gets none: with a BMC that answers every packet, the repeats would multiply.
+func (c *console) accept(seq uint8, data []byte) {
+	if fresh := c.received.fresh(seq, data); len(fresh) > 0 {
+		c.output <- fresh
+	} else if len(data) > 0 && time.Since(c.lastAck) < 20*time.Millisecond {
+		return
+	}
+	c.lastAck = time.Now()
+	c.sendSOL(types.SOLPayloadPacket{AckedSequenceNumber: seq, AcceptedCharacterCount: uint8(len(data))})
 }
 
 // solReceiver removes repeats from the BMC's output.

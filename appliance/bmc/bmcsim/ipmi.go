@@ -27,7 +27,11 @@ func newIPMI(config Config) *ipmi.BMC {
 
 	board := mock.New()
 	board.SetConsole(serialPort{config.Host})
-	return ipmi.New(ipmi.DeviceInfo{DeviceID: 32, IPMIVersion: 0x02}, guid, board)
+	b := ipmi.New(ipmi.DeviceInfo{DeviceID: 32, IPMIVersion: 0x02}, guid, board)
+	const paramConsoleRole, paramConsoleRetries = 2, 4
+	b.SOL.Config().SetParam(paramConsoleRole, []byte{byte(ipmi.PrivilegeLevelOperator)})
+	b.SOL.Config().SetParam(paramConsoleRetries, []byte{7, 50}) // 500 ms apart, so that a busy host loses no output
+	return b
 }
 
 // configureIPMI applies the faults that are settings of go-ipmi's server.

@@ -1,0 +1,72 @@
+package bmc
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"testing"
+
+	"github.com/bougou/go-ipmi/pkg/types"
+)
+
+func TestTheConsoleCarriesEveryByteOnce(t *testing.T) {
+	t.Parallel()
+	var text strings.Builder // enough for the sequence numbers to wrap
+	for i := range 600 {
+		fmt.Fprintf(&text, "\x1b[A%d\x00\xff\r\n", i)
+	}
+	for _, faults := range []string{"", "operator", "needs-admin", "doubles-packets", "damaged-packets"} {
+		t.Run(faults, func(t *testing.T) {
+			t.Parallel()
+			eachProtocol(t, faults, func(t *testing.T, r *rig) {
+				console, err := OpenConsole(t.Context(), r.target)
+				must(t, err)
+				expectEcho(t, console, text.String())
+				must(t, console.Close())
+				if rest, err := io.ReadAll(console); len(rest) > 0 || !errors.Is(err, net.ErrClosed) {
+					t.Errorf("after Close: %q, %v", rest, err)
+				}
+				if n := r.State().Sessions; n != 0 {
+					t.Errorf("%d sessions are left", n)
+				}
+			})
+		})
+	}
+}
+
+func TestABMCHasOneConsole(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, IPMI, "")
+	first, err := OpenConsole(t.Context(), r.target)
+	must(t, err)
+	_, err = OpenConsole(t.Context(), r.target)
+	expectError(t, err, KindBusy, "in use")
+	must(t, r.netboot(t))
+	expectEcho(t, first, "still mine")
+
+	_, err = r.open(t).(*ipmiDriver).raw(t.Context(), types.CommandDeactivatePayload, byte(types.PayloadTypeSOL), 1, 0, 0, 0, 0)
+	must(t, err)
+	_, err = io.ReadAll(first)
+	expectError(t, err, KindBusy, "closed the console")
+
+	second, err := OpenConsole(t.Context(), r.target)
+	must(t, err)
+	defer second.Close()
+	must(t, first.Close())
+	expectEcho(t, second, "mine now")
+}
+
+func TestRepeatedOutputIsDropped(t *testing.T) {
+	t.Parallel()
+	var r solReceiver
+	for i, p := range []struct {
+		seq        uint8
+		data, want string
+	}{{15, "ab", "ab"}, {15, "ab", ""}, {15, "abc", "c"}, {15, "a", ""}, {1, "d", "d"}, {15, "abc", ""}, {4, "after a gap", "after a gap"}} {
+		if got := string(r.fresh(p.seq, []byte(p.data))); got != p.want {
+			t.Errorf("packet %d gave %q, want %q", i, got, p.want)
+		}
+	}
+}

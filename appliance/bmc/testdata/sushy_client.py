@@ -1,0 +1,21 @@
+"""Does one action with OpenStack's Redfish client: URL USER PASSWORD ACTION."""
+import sys
+
+import sushy
+
+url, user, password, action = sys.argv[1:]
+with sushy.auth.SessionAuth(user, password) as session:
+    bmc = sushy.Sushy(url, auth=session, verify=False)
+    system = bmc.get_system()
+    if action == "state":
+        print(system.power_state)
+    elif action == "netboot":
+        system.set_system_boot_options(
+            sushy.BootSource.PXE,
+            sushy.BootSourceOverrideEnabled.ONCE,
+            sushy.BootSourceOverrideMode.UEFI,
+        )
+    elif action == "identify":
+        system.set_indicator_led(sushy.IndicatorLED.BLINKING)
+    else:
+        system.reset_system(sushy.ResetType(action))
