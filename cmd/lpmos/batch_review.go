@@ -165,9 +165,6 @@ func (r *reviewFlags) show(w io.Writer, review api.Review, ch choice) {
 			erased = joinWords(d.String(), size(d.SizeBytes), d.Model)
 		}
 		for _, warning := range m.Warnings {
-			if m.Erase != nil { // the table names the disk, and without it many machines share the warning
-				warning = strings.TrimSuffix(warning, ": "+m.Erase.String())
-			}
 			notes.add("WARNING", warning, m.Name)
 		}
 		var kept []string

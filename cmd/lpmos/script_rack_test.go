@@ -17,6 +17,7 @@ import (
 //	rack                 start it: anna is signed in at port 8080, and olga at 8081
 //	rack blank N…        machines report MAC 52:54:00:00:07:0N, serial SN-N and the blank disk DISK-N
 //	rack used N…         the same, with Debian on the disk
+//	rack leaves N…       they leave the agent for their own disks
 //	rack installs N…     they finish their approved installs and come up
 //	rack fails N…        their approved installs fail
 //	rack watch NAME ARGS… let "lpmos ARGS…" run; watched NAME sees both its outputs, and "exit CODE"
@@ -48,6 +49,8 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 				inv.Disks[0].Contents = inv.Disks[1].Contents
 			}
 			do(fleet.ReportMachine{NewID: "m-" + n, RegionID: "dc1", BootID: "b-" + n, SessionHash: session, MAC: mac, Inventory: inv})
+		case "leaves":
+			do(fleet.LeaveAgent{SessionHash: session})
 		case "installs", "fails":
 			var t *fleet.Task
 			node.Cluster.View(func(s *fleet.State) { t = s.Task(s.MachineByMAC(mac).TaskID) })

@@ -83,6 +83,8 @@ func (b *Batch) clone() *Batch {
 // stepOf returns the step that one of the batch's tasks has reached.
 func (b *Batch) stepOf(t *Task) Step {
 	switch {
+	case t.NotStarted && t.WantsBoot(): // it stays open, and reopens the batch if it continues
+		return StepFailed
 	case t.Undecided() && t.FirstWord != nil:
 		return StepSecond
 	case t.Undecided():

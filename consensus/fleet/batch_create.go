@@ -71,6 +71,9 @@ func (s *State) Draft(b CreateBatch, p BatchPlan, at time.Time) (*Task, *Machine
 	if err := s.CheckJoin(m, at); err != nil {
 		return nil, nil, err
 	}
+	if m.IsOff() && s.NotInAdvance(m) != "" {
+		b.Restart = false // it was shown as off and nothing is approved: leave it alone if it is running by now
+	}
 	if t := s.OpenTask(m); t != nil {
 		if b.Restart {
 			t = s.WithRestart(t)

@@ -45,7 +45,7 @@ func (d DecideBatch) apply(s *State, c Command) (any, error) {
 		return nil, refuse(NotFound, "there is no batch %.70s", d.ID)
 	case d.Action == BatchApprove:
 		return d.approve(s, old.clone(), c)
-	case d.Action == BatchCancel && old.FinishedAt.IsZero():
+	case d.Action == BatchCancel && s.Cancellable(old):
 		return s.cancelBatch(old.clone(), c), nil
 	case d.Action == batchGiveUp && old.overdue(c.At):
 		return s.giveUp(old.clone(), c), nil
@@ -227,6 +227,15 @@ func (s *State) storeEntries(b *Batch, entries []*batchEntry, c Command) {
 	}
 	s.note(c, AuditRecord{Batch: b.ID, What: what + " (batch " + b.ID + ")"})
 	s.putBatch(b, c)
+}
+
+// Cancellable reports whether anything in the batch is open. In a finished one, that is the task of a
+// machine that could not be started.
+func (s *State) Cancellable(b *Batch) bool {
+	return b.FinishedAt.IsZero() || slices.ContainsFunc(b.Items, func(item BatchItem) bool {
+		t := s.tasks[item.TaskID]
+		return t != nil && t.Open()
+	})
 }
 
 // cancelBatch cancels every open task, running installs too, and ends the batch.

@@ -24,6 +24,8 @@ type Task struct {
 	// InAdvance is set while the plan rests on a report from an earlier boot. Nothing is erased until
 	// the agent has reported again.
 	InAdvance bool `json:"in_advance,omitempty"`
+	// NotStarted says that its machine could not be started; see Machine.Power.
+	NotStarted bool `json:"not_started,omitempty"`
 
 	// Plan is what would be destroyed and written, from the latest report.
 	// Problem says why there is none.
@@ -168,7 +170,10 @@ func (t *Task) Actions() []string {
 }
 
 // ended drops the fields that only an open task needs.
-func (t *Task) ended() { t.FormerPlan, t.FirstWord, t.Held, t.InAdvance = nil, nil, nil, false }
+func (t *Task) ended() {
+	t.FormerPlan, t.FirstWord, t.Held = nil, nil, nil
+	t.InAdvance, t.NotStarted = false, false
+}
 
 // clone returns a copy to modify. It shares Logs until log appends.
 func (t *Task) clone() *Task {

@@ -49,6 +49,9 @@ func (s *Server) getBatch(_ context.Context, in *batchID) (out *batchOut, _ erro
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		if b := st.Batch(in.ID); b != nil {
 			out = &batchOut{BatchView(b)}
+			if len(out.Body.Actions) == 0 && st.Cancellable(b) {
+				out.Body.Actions = []string{"cancel"}
+			}
 			for i := range b.Items {
 				out.Body.Machines = append(out.Body.Machines, batchItem(st, b, i))
 			}

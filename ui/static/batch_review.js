@@ -11,7 +11,7 @@ import { errorNote, show } from './dialogs.js';
 import { showError, textInput } from './fields.js';
 import { follow } from './follow.js';
 import { h, keep } from './html.js';
-import { checkedAgain } from './install_start.js';
+import { allowsRestart, checkedAgain } from './install_start.js';
 import { plural } from './text.js';
 
 /**
@@ -198,7 +198,7 @@ class ReviewDialog {
 
   async approve() {
     const approval = this.ticks.approval(), waits = this.secondPerson()?.waits;
-    const restart = this.ticks.rows((line) => line.ticked && line.row.start).length > 0 || undefined;
+    const restart = this.ticks.rows((line) => line.ticked && allowsRestart(line.row.start)).length > 0 || undefined;
     /** @type {{id: string, machines?: import('./batch.js').Item[]}} */
     const batch = await (this.batch ? api.approveBatch(this.batch, approval) : api.createBatch({ ...this.request, ...approval, restart }));
     this.dialog.close();

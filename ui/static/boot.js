@@ -7,7 +7,7 @@ import { changedNote, Proof, secondNote, takenText } from './approval.js';
 import { planDisks } from './disks.js';
 import { errorNote, show } from './dialogs.js';
 import { h, keep } from './html.js';
-import { startLabel, startNote } from './install_start.js';
+import { allowsRestart, startLabel, startNote } from './install_start.js';
 import { openWith } from './sheet.js';
 import { diskName } from './text.js';
 
@@ -107,8 +107,7 @@ class BootDialog {
     this.busy = true;
     this.buttons();
     try {
-      // A machine that was shown as off may be running by now. Only an approval to erase it covers that.
-      const restart = this.start?.how === 'restart' || this.start?.in_advance;
+      const restart = allowsRestart(this.start);
       await api.boot(this.machine.id, { restart, profile: o.profile.name, digest: o.profile.digest, disk: this.disk.value || undefined, plan_hash: o.plan_hash || undefined, confirm_serial: this.proof.typed });
       this.dialog.close();
     } catch (e) {

@@ -9,7 +9,7 @@ import { planDisks } from './disks.js';
 import { show } from './dialogs.js';
 import { field, showError, textInput } from './fields.js';
 import { h, keep } from './html.js';
-import { startLabel, startNote } from './install_start.js';
+import { allowsRestart, startLabel, startNote } from './install_start.js';
 import { facts, openWith } from './sheet.js';
 import { bytes, diskName, localTimes, plural } from './text.js';
 
@@ -270,7 +270,7 @@ class InstallDialog {
     this.buttons();
     const hash = this.offer.plan_hash, confirm_serial = this.proof.typed;
     // Only a restart that the dialog has announced for this machine is asked for.
-    const restart = (this.offer.start && this.offered === this.machineID) || undefined;
+    const restart = (allowsRestart(this.offer.start) && this.offered === this.machineID) || undefined;
     try {
       if (this.action === 'approve') await api.decide(this.task.id, { approved: true, plan_hash: hash, confirm_serial });
       else await api.create({ ...this.spec(), restart, ...(approve ? { approve: { plan_hash: hash, confirm_serial } } : {}) });

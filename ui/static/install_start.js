@@ -18,6 +18,13 @@ export function startNote(name, start, now) {
     start.later && h('p', null, `Nothing is erased yet. You approve once it has netbooted, because ${start.later}.`));
 }
 
+/**
+ * Whether the click allows a restart. A machine that was shown as off may be running by now, and only an
+ * approval to erase it covers that.
+ * @param {Start|undefined} start
+ */
+export const allowsRestart = (start) => start?.how === 'restart' || start?.in_advance;
+
 /** Begins a button's label with what its click does to the power. @param {Start|undefined} start @param {string} label */
 export function startLabel(start, label) {
   if (!start || start.how === 'by_hand') return label;
