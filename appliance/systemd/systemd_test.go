@@ -33,7 +33,7 @@ func TestTheUnitIsClosedIn(t *testing.T) {
 		}
 	}
 	for name, want := range map[string][]string{
-		"ExecReload":              {"/bin/kill -HUP $MAINPID"},
+		"ExecReload":              {"/bin/sh -c 'kill -HUP $$MAINPID'"},
 		"Restart":                 {"always"},
 		"StartLimitIntervalSec":   {"0"},
 		"AmbientCapabilities":     {"CAP_NET_BIND_SERVICE CAP_NET_RAW"},

@@ -1,0 +1,31 @@
+case $1 in abort-*) exit 0 ;; esac
+
+getent group lpmos >/dev/null || groupadd --system lpmos
+getent passwd lpmos >/dev/null ||
+  useradd --system --gid lpmos --home-dir /var/lib/lpmos --no-create-home --shell /usr/sbin/nologin --comment 'LPMOS node' lpmos
+
+# lpmos setup writes to this file. If the package owned it, upgrades would stop to ask about that.
+[ -e /etc/lpmos/lpmos.yaml ] || install -D -m 644 /usr/share/lpmos/lpmos.yaml /etc/lpmos/lpmos.yaml
+
+if set_up_by_hand; then
+  cat <<'END'
+This host has a node that was set up by hand, and it was left as it is. To run it
+from the package, with its data and configuration, take a backup and type as root:
+
+  systemctl disable --now lpmos
+  rm /etc/systemd/system/lpmos.service /usr/local/bin/lpmos
+  /usr/bin/lpmos setup
+
+END
+  exit 0
+fi
+
+if booted; then
+  systemctl daemon-reload || true
+  # A node may wait for its peers for ever, and the package manager must not.
+  systemctl is-enabled lpmos.service | grep -q masked || timeout 90 systemctl try-restart lpmos.service ||
+    echo 'The LPMOS node is not ready after its restart. Read journalctl -u lpmos before you upgrade another one.' >&2
+fi
+if ! systemctl -q is-enabled lpmos.service 2>/dev/null && ! { booted && systemctl -q is-active lpmos.service; }; then
+  echo 'LPMOS is installed and not running. To choose a network and start it: sudo lpmos setup'
+fi

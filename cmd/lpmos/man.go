@@ -1,0 +1,111 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+func manCommand() *cobra.Command {
+	return &cobra.Command{Use: "man DIR", Short: "Write a manual page for every command",
+		Args: exactly(1, "a directory for the pages, such as /usr/local/share/man/man1; lpmos help shows the same text"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := os.MkdirAll(args[0], 0o755); err != nil {
+				return err
+			}
+			return writeManPages(args[0], cmd.Root())
+		}}
+}
+
+func writeManPages(dir string, cmd *cobra.Command) error {
+	for _, c := range documented(cmd) {
+		if err := writeManPages(dir, c); err != nil {
+			return err
+		}
+	}
+	return os.WriteFile(filepath.Join(dir, manName(cmd)+".1"), []byte(manPage(cmd)), 0o644)
+}
+
+// documented returns the subcommands that the help lists.
+func documented(cmd *cobra.Command) []*cobra.Command {
+	return slices.DeleteFunc(slices.Clone(cmd.Commands()), func(c *cobra.Command) bool { return !c.IsAvailableCommand() })
+}
+
+func manName(cmd *cobra.Command) string { return strings.ReplaceAll(cmd.CommandPath(), " ", "-") }
+
+// manPage is a command's help in the format of man(7). It has no date, so that it is reproducible.
+func manPage(cmd *cobra.Command) string {
+	var b, commands strings.Builder
+	section := func(title, body string) {
+		if body != "" {
+			fmt.Fprintf(&b, ".SH %s\n%s", title, body)
+		}
+	}
+	for _, c := range documented(cmd) {
+		fmt.Fprintf(&commands, ".TP\n.BR %s (1)\n%s\n", roff(manName(c)), roff(c.Short))
+	}
+	own, inherited := manFlags(cmd.NonInheritedFlags()), manFlags(cmd.InheritedFlags())
+	fmt.Fprintf(&b, ".TH %s 1 \"\" \"lpmos %s\" \"LPMOS Manual\"\n.nh\n.ad l\n", strings.ToUpper(manName(cmd)), cmd.Root().Version)
+	section("NAME", manName(cmd)+` \- `+roff(cmd.Short)+"\n")
+	section("SYNOPSIS", roff(cmd.UseLine())+"\n")
+	section("DESCRIPTION", manText(cmd.Long))
+	section("COMMANDS", commands.String())
+	section("OPTIONS", own)
+	section("GLOBAL OPTIONS", inherited)
+	section("EXAMPLES", manText(cmd.Example))
+	if cmd.HasParent() {
+		section("SEE ALSO", ".BR "+roff(manName(cmd.Parent()))+" (1)\n")
+	}
+	return b.String()
+}
+
+func manFlags(flags *pflag.FlagSet) string {
+	var b strings.Builder
+	flags.VisitAll(func(f *pflag.Flag) {
+		if f.Hidden {
+			return
+		}
+		name := "--" + f.Name
+		if f.Shorthand != "" {
+			name = "-" + f.Shorthand + ", " + name
+		}
+		value, text := pflag.UnquoteUsage(f)
+		if !slices.Contains([]string{"", "false", "0", "0s", "[]"}, f.DefValue) {
+			text += " (default " + f.DefValue + ")"
+		}
+		fmt.Fprintf(&b, ".TP\n\\fB%s\\fR \\fI%s\\fR\n%s", roff(name), roff(value), manText(text))
+	})
+	return b.String()
+}
+
+// manText lets prose flow, and keeps indented lines, which are commands and tables, as they are.
+func manText(text string) string {
+	var b strings.Builder
+	for line := range strings.Lines(text) {
+		switch line = strings.TrimRight(line, " \n"); {
+		case line == "":
+			b.WriteString(".PP\n")
+		case line[0] == ' ' || line[0] == '\t':
+			b.WriteString(".nf\n" + roff(line) + "\n.fi\n")
+		default:
+			b.WriteString(roff(line) + "\n")
+		}
+	}
+	return b.String()
+}
+
+// roffEscapes covers the characters that roff would interpret, or replace with ones that a shell does not know.
+var roffEscapes = strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "`", `\(ga`, "~", `\(ti`, "^", `\(ha`)
+
+// roff escapes one line of text.
+func roff(line string) string {
+	if strings.HasPrefix(line, ".") {
+		return `\&` + roffEscapes.Replace(line)
+	}
+	return roffEscapes.Replace(line)
+}

@@ -1,0 +1,81 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/systemd/systemctl"
+)
+
+func setupCommand() *cobra.Command {
+	return &cobra.Command{Use: "setup", Short: "Ask which network to serve and how, then start the service", Args: cobra.NoArgs,
+		Long: "Asks which network to serve and how, unless " + defaultConfig + " says so already, and saves\n" +
+			"the answers there. Then it starts the systemd service lpmos, now and at every boot.\n\n" +
+			"A new node starts a cluster of its own. To add it to an existing one, run lpmos up --join first.",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := checkService(cmd.Context(), configFile(cmd)); err != nil {
+				return err
+			}
+			asked, err := chooseServiceNetwork(cmd)
+			if err != nil {
+				return err
+			}
+			verb := "start"
+			if asked {
+				verb = "restart" // it may be running without a network
+			}
+			fmt.Fprintln(cmd.ErrOrStderr(), "Starting the service …")
+			if err := systemctl.Run(cmd.Context(), "enable"); err != nil {
+				return err
+			}
+			if err := systemctl.Run(cmd.Context(), verb); err != nil {
+				return &hinted{err, "journalctl -u lpmos says why; lpmos doctor checks this host"}
+			}
+			fmt.Fprint(cmd.OutOrStdout(), "The node is running, and starts at every boot. Next:\n\n"+
+				"  sudo lpmos login-link         a link that opens the dashboard\n"+
+				"  sudo lpmos setup-code         a code that creates the first administrator\n"+
+				"  sudo lpmos image import FILE  add a system to install\n")
+			return nil
+		}}
+}
+
+// checkService finds what would keep the service from starting, before anybody is asked anything.
+func checkService(ctx context.Context, file string) error {
+	switch {
+	case file != "" && file != defaultConfig:
+		return &hinted{fmt.Errorf("the service reads %s, not %s", defaultConfig, file), "leave out --config and LPMOS_CONFIG, or use lpmos up"}
+	case !systemctl.Booted():
+		return &hinted{errors.New("systemd is not running on this host"), "lpmos up runs a node without it"}
+	case os.Geteuid() != 0:
+		return &hinted{errors.New("only root can set up the service"), "sudo lpmos setup"}
+	}
+	if err := systemctl.Run(ctx, "cat"); err != nil {
+		return &hinted{err, "install the package, or run: lpmos unit > /etc/systemd/system/lpmos.service"}
+	}
+	return nil
+}
+
+// chooseServiceNetwork makes sure that the configuration file lists interfaces, if only as none.
+func chooseServiceNetwork(cmd *cobra.Command) (asked bool, err error) {
+	load := func() (config.Config, config.Origins, error) {
+		// The service does not see this shell's variables.
+		return config.Load(configFile(cmd), func(string) string { return "" }, nil)
+	}
+	cfg, from, err := load()
+	if err != nil || from["interfaces"] != "default" {
+		return false, err
+	}
+	if err := askForNetwork(cmd, &cfg, from, false); err != nil {
+		return false, err
+	}
+	if _, from, err = load(); err == nil && from["interfaces"] == "default" {
+		err = &hinted{fmt.Errorf("%s names no network; nothing was started", defaultConfig),
+			"add interfaces to it, or run lpmos setup in a terminal once the interface is up and has an address"}
+	}
+	return true, err
+}
