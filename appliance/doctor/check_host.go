@@ -233,7 +233,10 @@ func (h *Host) selfTest() Check {
 		}}
 }
 
-const unitFile = "/etc/systemd/system/lpmos.service"
+const (
+	unitFile        = "/etc/systemd/system/lpmos.service"
+	packageUnitFile = "/usr/lib/systemd/system/lpmos.service"
+)
 
 func (h *Host) service(context.Context) Finding {
 	if _, err := os.Stat("/run/systemd/system"); err != nil {
@@ -242,6 +245,9 @@ func (h *Host) service(context.Context) Finding {
 	b, err := os.ReadFile(unitFile)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
+		if _, err := os.Stat(packageUnitFile); err == nil {
+			return ok("the package's unit is installed")
+		}
 		return skip("no lpmos service is installed; lpmos unit prints one")
 	case err != nil:
 		return skip("%v", err)

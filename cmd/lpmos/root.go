@@ -27,6 +27,7 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 		Long: "lpmos is both the node that machines boot from and the tool that manages it.\n\n" +
 			"  lpmos lab up          try it: nodes and virtual machines on a private network\n" +
 			"  lpmos doctor          check this host and its network; changes nothing\n" +
+			"  lpmos setup           choose a network and start the service\n" +
 			"  lpmos up              run a node on a real network\n" +
 			"  lpmos status          show the state of a running node\n" +
 			"  lpmos machine import  declare machines from a host list\n" +
@@ -53,7 +54,7 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 		installCommand(node), batchCommand(node), presetCommand(node), inventoryCommand(node), webhookCommand(node), bmcNetworkCommand(node),
 		taskCommand(node), machineCommand(node), leaseCommand(node), watchCommand(node), imageCommand(node), profileCommand(node), bootFileCommand(node), nodeCommand(node), firmwareCACommand(node), auditCommand(node), policyCommand(node), statusCommand(node),
 		loginCommand(node), logoutCommand(node), node.socketOnly(loginLinkCommand(node)), node.socketOnly(setupCodeCommand(node)), userCommand(node), sessionCommand(node), tokenCommand(node),
-		backupCommand(node), withConfiguredDataDir(restoreCommand(node)), withConfiguredDataDir(recoverCommand(node)), doctorCommand(node), sbomCommand(), unitCommand())
+		backupCommand(node), withConfiguredDataDir(restoreCommand(node)), withConfiguredDataDir(recoverCommand(node)), doctorCommand(node), sbomCommand(), unitCommand(), setupCommand(), manCommand())
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
 	strict(root)
