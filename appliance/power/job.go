@@ -110,6 +110,9 @@ func (j *job) problemOf(err error) *fleet.PowerProblem {
 	if err == nil {
 		return nil
 	}
+	if old := j.m.Power.Problem; old.Is(fleet.ProblemPassword) { // it was not tried again
+		return &fleet.PowerProblem{Kind: old.Kind, Text: old.Text, Hint: old.Hint, Network: old.Network}
+	}
 	e, ok := errors.AsType[*bmc.Error](err)
 	if !ok { // its text may hold the address
 		e = &bmc.Error{Kind: bmc.KindUnreachable, Text: "the connection to the BMC failed", Hint: "Try again."}
@@ -117,8 +120,12 @@ func (j *job) problemOf(err error) *fleet.PowerProblem {
 	problem := &fleet.PowerProblem{Kind: string(e.Kind), Text: e.Text, Hint: e.Hint, Seen: e.Pin}
 	if j.network != nil {
 		problem.Network = j.network.Network.String()
-	} else if old := j.m.Power.Problem; old != nil {
-		problem.Network = old.Network
+	}
+	switch e.Kind {
+	case bmc.KindPassword:
+		problem.Hint += " As an admin: lpmos machine bmc " + j.m.Name + " --user USER --ask-password"
+	case bmc.KindCertificate:
+		problem.Hint += " As an admin: lpmos machine bmc " + j.m.Name + " --trust " + e.Pin
 	}
 	return problem
 }

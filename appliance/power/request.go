@@ -161,7 +161,11 @@ func (j *job) override(ctx context.Context, r fleet.PowerRequest) error {
 	case r.Anyway:
 		return nil
 	}
-	return &bmc.Error{Kind: e.Kind, Text: e.Text, Hint: e.Hint + " To start it regardless: lpmos machine power " + j.m.Name + " cycle"}
+	action := fleet.PowerOn
+	if j.isOn() {
+		action = fleet.PowerCycle
+	}
+	return &bmc.Error{Kind: e.Kind, Text: e.Text, Hint: e.Hint + " To start it regardless: lpmos machine power " + j.m.Name + " " + action}
 }
 
 // change is the only place that switches a BMC: first the log, then the BMC, then the wait for the result.

@@ -31,6 +31,10 @@ var newer = []string{
 	"fleet.Machine.RivalCard", "fleet.Machine.Shared", "fleet.Machine.Rejected",
 	"fleet.Record.Labels", "fleet.Record.Note", "fleet.Record.OutOfService", "fleet.Record.Disk",
 	"fleet.Record.Address", "fleet.Record.Gateway", "fleet.Record.DNS",
+	"fleet.Task.Restart", "fleet.Task.InAdvance", "fleet.Task.NotStarted", "fleet.Approval.Shown", "fleet.NextBoot.Restart", "fleet.NextBoot.InAdvance",
+	"fleet.State.bmcNetworks", "fleet.Policy.Power", "fleet.Machine.Power", "fleet.Power.Seq", "fleet.Power.Password", "fleet.Power.Accepted",
+	"fleet.Power.CheckedAt", "fleet.Power.Light", "fleet.Power.Request", "fleet.Power.Problem", "fleet.Power.Served", "fleet.Power.Logs",
+	"fleet.Power.PowerReading", "fleet.PowerReading.State", "fleet.PowerReading.Protocol", "fleet.PowerReading.Pin",
 }
 
 // exempt lists the other fields that need no value.

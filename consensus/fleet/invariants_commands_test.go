@@ -77,13 +77,14 @@ func anyBody(t *rapid.T, r *rig) Body {
 		return ServeBoot{MAC: rapid.SampledFrom(macs).Draw(t, "mac")}
 	case 6:
 		b := create("t" + fresh)
+		b.Restart = rapid.Bool().Draw(t, "restart")
 		b.TargetMAC = rapid.SampledFrom(macs).Draw(t, "mac")
 		if rapid.Bool().Draw(t, "at once") {
 			b.Approve = &Decision{PlanHash: hash, By: "ann"}
 		}
 		return b
 	case 7:
-		return DecideTask{TaskID: task, Approved: rapid.IntRange(0, 3).Draw(t, "yes") > 0, PlanHash: hash,
+		return DecideTask{TaskID: task, Restart: rapid.Bool().Draw(t, "restart"), Approved: rapid.IntRange(0, 3).Draw(t, "yes") > 0, PlanHash: hash,
 			By: rapid.SampledFrom([]string{"ann", "ann", "bob"}).Draw(t, "by")}
 	case 8:
 		return StartInstall{TaskID: task, Generation: generation, PlanHash: hash, SessionHash: session}
@@ -106,7 +107,7 @@ func anyBody(t *rapid.T, r *rig) Body {
 	case 12:
 		return CancelTask{TaskID: task, By: "ann"}
 	case 13:
-		return RetryTask{TaskID: task, By: "ann", PhoneToken: "token-" + fresh}
+		return RetryTask{TaskID: task, Restart: rapid.Bool().Draw(t, "restart"), By: "ann", PhoneToken: "token-" + fresh}
 	case 14:
 		return SettleQuestion{MachineID: machine, NewID: "m" + fresh, Accept: rapid.Bool().Draw(t, "accept")}
 	case 15:
@@ -181,7 +182,7 @@ func anyBootBody(t *rapid.T, r *rig, machine, fresh string) Body {
 			return ReportUp{PhoneToken: m.LastBoot.Token, Hostname: "up" + fresh}
 		}
 	}
-	b := AskBoot{ID: "b" + fresh, MachineID: machine, Profile: rapid.SampledFrom([]string{"rescue", "d-i"}).Draw(t, "profile"), Token: "boot-" + fresh,
+	b := AskBoot{ID: "b" + fresh, Restart: rapid.Bool().Draw(t, "restart"), MachineID: machine, Profile: rapid.SampledFrom([]string{"rescue", "d-i"}).Draw(t, "profile"), Token: "boot-" + fresh,
 		By: rapid.SampledFrom([]string{"ann", "ann", "bob"}).Draw(t, "by")}
 	if p := r.s.Profile(b.Profile); p != nil && p.Erases && m != nil {
 		if plan, err := r.s.ProfilePlan(m, p, ""); err == nil {

@@ -24,7 +24,8 @@ func rackStart() []Body {
 
 // anyStart begins most sequences at the newest level.
 func anyStart(t *rapid.T) []Body {
-	return oneOf(t, "start", rackStart(), []Body{debian()}, rackStart(), rackStart()[:2])
+	switched := append(rackStart(), PutBMC{MachineID: "m1", Address: new("10.0.9.1")}, LeaveAgent{SessionHash: "s-b1"})
+	return oneOf(t, "start", rackStart(), []Body{debian()}, switched, rackStart()[:2])
 }
 
 // signed names the approver of a batch, which has no field for one.
@@ -68,7 +69,7 @@ func anyEdit(t *rapid.T, machine, fresh string) MachineEdit {
 
 // anyBatchBody approves what a review would show, so that most of it is accepted.
 func anyBatchBody(t *rapid.T, r *rig) Body {
-	b := CreateBatch{ID: fmt.Sprint("batch", r.index), Settings: Settings{Image: "debian-12",
+	b := CreateBatch{ID: fmt.Sprint("batch", r.index), Restart: rapid.Bool().Draw(t, "restart"), Settings: Settings{Image: "debian-12",
 		Network: oneOf(t, "network", nil, &NetworkForm{}, &NetworkForm{Static: true, Prefix: 24})}}
 	old := oneOf(t, "batch", append(r.s.Batches(), nil)...)
 	for _, m := range r.s.Machines() {
@@ -89,7 +90,7 @@ func anyBatchBody(t *rapid.T, r *rig) Body {
 	if old == nil {
 		return b
 	}
-	return DecideBatch{ID: old.ID, Action: oneOf(t, "action", BatchApprove, BatchApprove, BatchCancel, batchGiveUp), Plans: b.Plans, Confirm: b.Confirm}
+	return DecideBatch{ID: old.ID, Restart: b.Restart, Action: oneOf(t, "action", BatchApprove, BatchApprove, BatchCancel, batchGiveUp), Plans: b.Plans, Confirm: b.Confirm}
 }
 
 // nextOfMachine takes a machine one step further.
@@ -158,7 +159,7 @@ func checkBatches(t *rapid.T, s *State) {
 			if task.BatchID != b.ID || task.BatchPlace != i || b.stepOf(task) != b.Step(i) {
 				t.Fatalf("batch %s has step %c at place %d for %s", b.ID, b.Step(i), i, asJSON(task))
 			}
-			waits = waits || task.Open()
+			waits = waits || task.Open() && !task.NotStarted
 		}
 		if waits != b.FinishedAt.IsZero() {
 			t.Fatalf("batch %s with steps %s finished at %v", b.ID, b.Steps, b.FinishedAt)

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Tasks and one-time boots know nothing about power. Their requests are derived from the state after
+// Tasks and one-time boots do not switch anything themselves. Their requests are derived from the state after
 // each command, and end when the reason for them is gone.
 
 // need is a reason for a machine to netboot. The zero value is none.
@@ -48,7 +48,7 @@ func (s *State) followPower(c Command, events []Event) {
 	var followed map[string]bool
 	for _, e := range events {
 		old := s.machines[e.MachineID]
-		if old == nil || old.BMC == "" || e.Type == EventProgress || followed[old.ID] { // no machine has a BMC below level 3
+		if old == nil || old.Power.Seq == 0 || e.Type == EventProgress || followed[old.ID] { // Seq is 0 until it gets a BMC, and so below level 3
 			continue
 		}
 		if followed == nil {
@@ -65,9 +65,17 @@ func (s *State) followPower(c Command, events []Event) {
 		case LeaveAgent:
 			left = m.NextBoot != nil
 		}
-		m.Power.follow(n, left, c.At)
+		if m.BMC != "" {
+			m.Power.follow(n, left, c.At)
+		}
 		if m.Power.Seq != old.Power.Seq || m.Power.Served != old.Power.Served {
 			s.putMachine(&m, EventMachine)
+		}
+		// The task carries the failure to its batch, which would otherwise wait for ever.
+		if t := s.tasks[m.TaskID]; t != nil && t.NotStarted != (t.WantsBoot() && !m.RunsAgent() && m.Power.Failed() != nil) {
+			t = t.clone()
+			t.NotStarted = !t.NotStarted
+			s.putTask(t, EventStatus)
 		}
 	}
 }

@@ -142,6 +142,16 @@ func TestACorrectedPasswordContinuesOnlyWhatWasNotSwitched(t *testing.T) {
 	r.wantPower("")
 }
 
+func TestABatchDoesNotWaitForAMachineThatCannotBeStarted(t *testing.T) {
+	t.Parallel()
+	r := switched(t)
+	r.must(LeaveAgent{SessionHash: "s-boot-1"}, CreateBatch{ID: "b", Settings: Settings{Image: "debian-12"}, Plans: []BatchPlan{{MachineID: "m1", TaskID: "t1"}}})
+	r.failPower(ProblemSetup)
+	r.wantSummary("1 machine: 1 failed")
+	r.must(PutBMCNetwork{Network: bmcNet})
+	r.wantSummary("1 machine: 1 yet to netboot")
+}
+
 func TestANewAddressDropsPinAndPassword(t *testing.T) {
 	t.Parallel()
 	for address, kept := range map[string]bool{"10.0.9.1": true, "10.0.9.2": false} {
@@ -162,6 +172,8 @@ func anyPowerBody(t *rapid.T, r *rig, machine string) Body {
 		return rapid.SampledFrom([]Body{PutBMCNetwork{Network: bmcNet}, DeleteBMCNetwork{bmcNet}, OpenConsole{machine}}).Draw(t, "command")
 	case m.BMC == "" || kind == 1:
 		return PutBMC{MachineID: machine, Address: new(rapid.SampledFrom([]string{"10.0.9.1", "10.0.9.2", WakeOnLAN, ""}).Draw(t, "bmc"))}
+	case kind == 3 && m.RunsAgent():
+		return LeaveAgent{SessionHash: m.SessionHash}
 	case kind == 2:
 		return AskPower{MachineID: machine, Action: rapid.SampledFrom([]string{PowerOn, PowerOff, PowerCycle, PowerStatus}).Draw(t, "action")}
 	default:
@@ -174,6 +186,8 @@ func anyPowerBody(t *rapid.T, r *rig, machine string) Body {
 func checkPower(t *rapid.T, s *State, m *Machine) {
 	r, task := m.Power.Request, s.Task(m.TaskID)
 	switch {
+	case task != nil && task.InAdvance && task.Status == wire.StatusInstalling:
+		t.Fatalf("task %s is installing before its machine has reported", task.ID)
 	case r == nil:
 	case m.BMC == "" || r.For != "" && r.For != s.needOf(m).id:
 		t.Fatalf("machine %s has request %+v without a driver or a reason", m.ID, r)
