@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"io/fs"
 	"net/url"
 	"runtime/debug"
 
@@ -23,7 +24,7 @@ func sbomCommand() *cobra.Command {
 				return errors.New("this binary was built without module information")
 			}
 			files, err := bootimage.ReadSources()
-			if err != nil {
+			if err != nil && !errors.Is(err, fs.ErrNotExist) { // go install builds no boot image
 				return err
 			}
 			return writeSBOM(cmd.OutOrStdout(), info, files)
