@@ -5,7 +5,7 @@ version_schema: none
 release: "1"
 arch: ${PACKAGE_ARCH}
 section: admin
-maintainer: LPMOS maintainers <lpmos@users.noreply.github.com>
+maintainer: LPMOS maintainers <maintainers@lpmos.invalid>
 homepage: https://github.com/lpmos/lpmos
 license: Apache-2.0
 description: |-
