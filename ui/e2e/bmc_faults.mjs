@@ -91,6 +91,7 @@ async function seeFaults() {
     await open(name);
     await sees('.power-problem b', sentence);
     await sees('.power-problem', /What to do: \w/);
+    await sees('.way-line', sentence);
   }
 }
 

@@ -282,3 +282,30 @@ test('the first user can only be an admin, and users and network fit a phone', a
   await sees('td', '10.77.0.50');
   await looksRight('network');
 });
+
+test('a reported BMC is confirmed on its page or for a selection, and a stall leads to the console', async () => {
+  const confirm = async () => {
+    const [response] = await Promise.all([page.waitForResponse((r) => r.request().method() !== 'GET'), page.click('dialog [data-confirm]')]);
+    await closed();
+    return response;
+  };
+  await node.api('bmc-networks', { network: '10.77.1.0/24' }, 'PUT');
+  await openMachine(51, 'failed');
+  await act('confirm_bmc');
+  await sees('dialog', '10.77.1.21');
+  await confirm();
+  await act('remove_bmc');
+  await confirm();
+  await go('#/?q=name%3Dlab-51');
+  await page.click('tr[data-key="m/m-51"] input');
+  await page.click('[data-do=confirm_bmc]');
+  await sees('dialog dd', '10.77.1.21');
+  await confirm();
+  await node.run('stall', { machine: 51 });
+  await openMachine(51);
+  await sees('.power dd', '10.77.1.21');
+  await sees('.stall a[href="#/console/m-51"]', 'Console');
+  await act('retry');
+  await page.check('dialog [name=restart]');
+  assert.match((await confirm()).url(), /retry\?restart=true$/);
+});

@@ -16,14 +16,14 @@ export const claimWarning = 'A machine can report any address. Once you confirm 
  * @param {{user?: string, has_password?: boolean}} stored @param {string} fallback what applies if a field is empty
  */
 export function credentialFields(stored, fallback) {
-  const user = textInput({ value: stored.user ?? '', placeholder: fallback });
+  const user = textInput({ defaultValue: stored.user ?? '', placeholder: fallback });
   const password = textInput({ type: 'password', autocomplete: 'new-password', placeholder: stored.has_password ? 'unchanged' : fallback });
   const remove = h('input', { type: 'checkbox', onchange: () => { password.disabled = remove.checked; } });
   return {
     password,
     fields: [field('user', 'User', user), field('password', 'Password', password, 'It is stored encrypted and never shown again.'),
       stored.has_password && h('label.check', null, remove, 'Remove the stored password')],
-    read: () => ({ user: user.value.trim(), password: remove.checked ? '' : password.value || undefined }),
+    read: () => ({ user: user.value === user.defaultValue ? undefined : user.value.trim(), password: remove.checked ? '' : password.value || undefined }),
   };
 }
 

@@ -165,7 +165,7 @@ export class Page {
       power?.problem && problemNote(power),
       s && stallNote(s, this.app.store.now(), consoleLink(this.app, row.machine)),
       m?.out_of_service && h('p.note', null, h('b', null, 'Out of service: '), m.out_of_service, h('br'), 'New installs are refused. To put it back in service, choose Edit.'),
-      row.phase === 'expected' && h('p.note', null, power ? 'Power it on below, or start an install. ' : 'Switch it on and let it boot from the network. ', 'Its hardware and disks appear here when it has reported.'),
+      row.phase === 'expected' && h('p.note', null, power ? 'Boot it from the network with the power buttons below, or start an install. ' : 'Switch it on and let it boot from the network. ', 'Its hardware and disks appear here when it has reported.'),
       m?.unseen_since && power?.state !== 'off' && h('p.note.bad', null, `Its system last answered on the network at ${stamp(m.unseen_since, this.app.store.now())}. Check its power, its cable and its console.`),
       t?.error && h('div.note.bad', null, h('p', null, h('b', null, t.error.message)), t.error.details && h('p.mono', null, t.error.details), h('p.soft', null, t.error.code)),
       (m?.held ?? t?.held) && h('div.note.bad', { role: 'alert' }, h('p', null, h('b', null, 'Held: '), `${(m?.held ?? t?.held).reason}.`), h('p', null, `It has been waiting since ${stamp((m?.held ?? t?.held).since, this.app.store.now())}, as its screen shows. Check its console, then release it.`)),

@@ -72,7 +72,7 @@ export class Page {
     /** Stalled machines come first. @type {any[]} */ const machines = [...(n?.machines ?? [])].sort((a, b) => Number(Boolean(b.stall)) - Number(Boolean(a.stall)));
     if (tick || this.painted !== n) {
       this.painted = n;
-      keep(this.activity, machines.map((m) => [m, span(now - when(m.at))]), () => n && [h('h2', null, text.activity.title), machines.length ? this.clients(machines, now) : h('p.soft', null, text.activity.none)]);
+      keep(this.activity, n && machines.map((m) => [m, span(now - when(m.at))]), () => n && [h('h2', null, text.activity.title), machines.length ? this.clients(machines, now) : h('p.soft', null, text.activity.none)]);
     }
     keep(this.top, [n?.interfaces, n?.counters, this.problem], () => [
       this.problem && h('p.note.bad', null, this.problem),

@@ -24,7 +24,7 @@ export function timeline(all, titled = true) {
   const t = text.timeline;
   if (!all.length) return [titled && h('h2', null, t.title), h('p.soft', null, text.empty.timeline)];
   const from = Math.max(0, all.findLastIndex((m) => m.begins && m.milestone === 'asks'));
-  const line = all.slice(from).filter((m) => m.milestone || m.stall);
+  const line = all.slice(from).filter((m) => m.milestone || m.stall || m.hint);
   const longest = Math.max(1, ...line.map((m) => m.waited ? 0 : m.took_ms ?? 0));
   const before = all.slice(0, from);
   return [titled && h('h2', null, t.title),
@@ -38,9 +38,9 @@ function stop(m, longest) {
   const t = text.timeline;
   const bar = h('i');
   bar.style.transform = `scaleX(${Math.min(1, (m.took_ms ?? 0) / longest).toFixed(4)})`;
-  return h('li', { data: { milestone: m.milestone || m.step, ...(m.slowest ? { slowest: '' } : {}) } },
+  return h('li', { data: { milestone: m.milestone || m.step || 'failed', ...(m.slowest ? { slowest: '' } : {}) } },
     h('time', { title: m.at }, clock(m.at)),
-    m.stall && m.hint ? stalledSign() : h('b', null, t[m.milestone || m.step] ?? m.milestone),
+    m.stall && m.hint ? stalledSign() : h('b', null, t[m.milestone || m.step] ?? m.milestone ?? t.failed),
     h('span.took', null, m.took_ms > 0 && [h('span.span', { aria: { hidden: 'true' } }, !m.waited && bar), h('span', null, took(m.took_ms)),
       m.slowest && h('em', null, t.slowest), m.waited && h('em.soft', null, t.waited)]),
     h('span', null, m.text, m.hint && h('span.soft', null, ` ${text.whatToDo}: ${m.hint}`), node(m)));
