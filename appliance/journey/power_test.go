@@ -125,6 +125,9 @@ func TestARackWithFaultyBMCsLosesItsLeader(t *testing.T) {
 		return batch.Up+len(troubled) >= n
 	})
 	t.Logf("after %.1f s: %s", time.Since(began).Seconds(), batch.Text)
+	if batch.State == "running" || batch.Waiting+batch.Failed != len(faults) {
+		t.Errorf("the batch is %s and does not ask for a person: %s", batch.State, batch.Text)
+	}
 	for i, b := range r.bmcs() {
 		m := r.behind(b)
 		item := batch.Machines[slices.IndexFunc(batch.Machines, func(it api.BatchItem) bool { return it.MachineID == m.ID })]

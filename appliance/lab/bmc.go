@@ -79,6 +79,7 @@ func (b *BMCs) Add(ctx context.Context, number int, name, mac string, config bmc
 	addr := netip.AddrFrom4([4]byte{10, 79, byte((number + 1) >> 8), byte(number + 1)}).String()
 	scheme := []string{"ipmi://", "redfish://"}[number%2]
 	c := &controller{Host: config.Host, state: BMCState{Machine: name, MAC: mac, Address: scheme + addr}}
+	c.keys = []string{name, mac, strings.ToLower(config.Serial)}
 	config.Host, config.User, config.Password = c, BMCUser, BMCPassword
 	c.bmc = bmcsim.New(config)
 	udp, err := net.ListenPacket("udp4", addr+":623")
@@ -114,7 +115,7 @@ func (b *BMCs) states() (states []BMCState) {
 // serveOne shows a BMC, after setting its faults if asked to.
 func (b *BMCs) serveOne(w http.ResponseWriter, req *http.Request) {
 	all, key := b.list(), req.PathValue("machine")
-	i := slices.IndexFunc(all, func(c *controller) bool { return c.state.Machine == key || strings.EqualFold(c.state.MAC, key) })
+	i := slices.IndexFunc(all, func(c *controller) bool { return slices.Contains(c.keys, strings.ToLower(key)) })
 	if i < 0 {
 		reply(w, nil, badRequest{fmt.Errorf("there is no machine %q; lpmos lab bmc lists them", key)})
 		return
@@ -136,7 +137,8 @@ func (b *BMCs) serveOne(w http.ResponseWriter, req *http.Request) {
 // controller sits between a BMC and its machine, and counts the commands.
 type controller struct {
 	bmcsim.Host
-	bmc *bmcsim.BMC
+	bmc  *bmcsim.BMC
+	keys []string // name, MAC and serial; nodes name a new machine after its serial
 
 	mu    sync.Mutex
 	state BMCState
@@ -187,7 +189,7 @@ func (c *Client) BMCs(ctx context.Context) (all []BMCState, err error) {
 	return all, err
 }
 
-// BMC returns the BMC of the machine with this name or MAC.
+// BMC returns the BMC of the machine with this name, MAC or serial.
 func (c *Client) BMC(ctx context.Context, machine string) (s BMCState, err error) {
 	err = c.callBMCs(ctx, http.MethodGet, "/bmcs/"+url.PathEscape(machine), nil, &s)
 	return s, err
