@@ -114,7 +114,7 @@ func (d labDemo) bootFromDisk(ctx context.Context, m lab.MachineState) error {
 	if err := d.power(ctx, m, api.PowerRequest{Action: "on"}); err != nil {
 		return err
 	}
-	first, err := rack.WaitSerial(ctx, m.Name, `Booting from (Hard Disk|ROM)|BdsDxe: loading Boot\w+ ".*"`, m.Lines)
+	first, err := rack.WaitSerial(ctx, m.Name, `Booting from (Hard Disk|ROM)|iPXE \d|Start PXE|BdsDxe: loading Boot\w+ ".*"`, m.Lines)
 	if err != nil {
 		return err
 	}
