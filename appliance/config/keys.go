@@ -39,6 +39,9 @@ func (k Key) Variable() string { return "LPMOS_" + strings.ToUpper(k.Name) }
 // Default is the key's default value.
 func (k Key) Default() string { return k.usual }
 
+// Choices are the values that the key allows, or nil for any.
+func (k Key) Choices() []string { return k.choices }
+
 // Keys lists every key, in the order of the reference file.
 var Keys = []Key{
 	{Name: "region", usual: "dc1",

@@ -14,12 +14,13 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/confine"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/images"
-	"golang.org/x/sys/unix"
 )
 
 const (
@@ -278,6 +279,9 @@ func (h *Host) tlsCertificate(context.Context) Finding {
 		return fail("date", "%s is not valid before %s", h.Config.TLSCert, day(leaf.NotBefore))
 	case leaf.NotAfter.Sub(now) < 14*24*time.Hour:
 		return warn("get a new one; it is reloaded when it changes", "%s expires on %s", h.Config.TLSCert, day(leaf.NotAfter))
+	}
+	if f := keyPairAccess(h.Config); f.Verdict == Fail {
+		return f
 	}
 	return ok("%s is valid until %s", h.Config.TLSCert, day(leaf.NotAfter))
 }
