@@ -15,20 +15,25 @@ import (
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
+const needsRoot = "run this command with sudo, or sign in with lpmos login"
+
 // checkSocket returns nil if dir holds a node's socket that this user may open.
 func checkSocket(dir string) error { return unix.Access(client.SocketIn(dir), unix.W_OK) }
 
 // configuredNode connects to the node that lpmos up would run with the same configuration.
 func (n *nodeFlags) configuredNode() (*client.Client, error) {
 	dir, err := config.DataDir(configFile(n.root), os.Getenv)
+	if errors.Is(err, fs.ErrPermission) {
+		return nil, &hinted{err, needsRoot}
+	}
 	if err != nil {
 		return nil, &hinted{err, "lpmos config check checks the file; LPMOS_DATA_DIR names the data directory without it"}
 	}
 	switch err := checkSocket(dir); {
 	case errors.Is(err, fs.ErrPermission):
-		return nil, &hinted{fmt.Errorf("cannot reach the node in %s: %w", dir, err), "run this command with sudo, or sign in with lpmos login"}
+		return nil, &hinted{fmt.Errorf("cannot reach the node in %s: %w", dir, err), needsRoot}
 	case err != nil:
-		return nil, &hinted{fmt.Errorf("no node is running in %s", dir), "lpmos up starts it"}
+		return nil, &hinted{fmt.Errorf("no node is running in %s", dir), "lpmos up starts it, or sudo lpmos setup as a service"}
 	}
 	return client.AtTheNode(dir), nil
 }
@@ -49,6 +54,9 @@ func (n *nodeFlags) explainLocal(c *client.Client, err error) error {
 	}
 	_, local := n.configuredNode()
 	var why *hinted
+	if errors.Is(local, fs.ErrPermission) && errors.Is(err, syscall.ECONNREFUSED) {
+		return local // the node may well be running, at another address
+	}
 	if errors.As(local, &why) && (configFile(n.root) != "" || errors.Is(local, fs.ErrPermission)) {
 		return &hinted{err, why.Error() + "; " + why.hint}
 	}

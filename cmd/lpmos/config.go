@@ -2,31 +2,64 @@ package main
 
 import (
 	"fmt"
+	"io"
+	"strings"
 
 	"github.com/goccy/go-yaml"
-	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/doctor"
 )
 
 func configCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "config", Short: "Print and check a node's configuration"}
-	cmd.AddCommand(&cobra.Command{
-		Use:   "reference",
-		Short: "Print a commented file with every key and its default",
-		Args:  cobra.NoArgs,
-		Run:   func(cmd *cobra.Command, _ []string) { fmt.Fprint(cmd.OutOrStdout(), config.Reference()) },
-	})
+	cmd.AddCommand(configReference(node), configCheck(node), configShow(node))
+	return cmd
+}
 
-	check := &cobra.Command{Use: "check", Short: "Check a configuration; exit 0 if a node would accept it", Args: cobra.NoArgs}
-	loadCheck := configFlags(check)
-	check.RunE = func(cmd *cobra.Command, _ []string) error {
-		if _, _, err := loadCheck(); err != nil {
+func configReference(node *nodeFlags) *cobra.Command {
+	return &cobra.Command{Use: "reference", Short: "Print a commented file with every key and its default", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			var keys []map[string]any
+			for _, k := range config.Keys {
+				keys = append(keys, map[string]any{"key": k.Name, "flag": "--" + k.Flag(), "variable": k.Variable(),
+					"default": k.Default(), "choices": k.Choices(), "reloads": k.Reloads, "description": k.Doc})
+			}
+			return node.print(cmd.OutOrStdout(), keys, func(w io.Writer) { fmt.Fprint(w, config.Reference()) })
+		}}
+}
+
+func configCheck(node *nodeFlags) *cobra.Command {
+	cmd := &cobra.Command{Use: "check", Short: "Check a configuration; exit 0 if a node on this host would accept it", Args: cobra.NoArgs,
+		Long: "Checks keys and values, and then that this host has the interfaces, addresses, user and\n" +
+			"certificate that they name. With sudo it also checks that the node's user can read the key."}
+	syntaxOnly := cmd.Flags().Bool("syntax-only", false, "do not look at this host, because the configuration is for another")
+	load := configFlags(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		cfg, _, err := load()
+		if err != nil {
 			return err
 		}
-		fmt.Fprintln(cmd.OutOrStdout(), "the configuration is valid")
-		return nil
+		if !*syntaxOnly {
+			if err := checkOnThisHost(cfg); err != nil {
+				return &hinted{err, "if it is meant for another host, check it with --syntax-only"}
+			}
+		}
+		return node.print(cmd.OutOrStdout(), map[string]bool{"valid": true}, func(w io.Writer) { fmt.Fprintln(w, "the configuration is valid") })
 	}
+	return cmd
+}
 
+// checkOnThisHost lists what would keep a node with this configuration from starting here.
+func checkOnThisHost(cfg config.Config) error {
+	if err := doctor.Preflight(cfg); err != nil {
+		return &config.Error{Where: "configuration", Text: strings.ReplaceAll("it does not fit this host:\n"+err.Error(), "\n", "\n  ")}
+	}
+	return nil
+}
+
+func configShow(node *nodeFlags) *cobra.Command {
 	show := &cobra.Command{Use: "show", Short: "Print the effective configuration", Args: cobra.NoArgs}
 	origin := show.Flags().Bool("origin", false, "show where each value came from")
 	loadShow := configFlags(show)
@@ -39,12 +72,7 @@ func configCommand(node *nodeFlags) *cobra.Command {
 			from = nil
 		}
 		if node.json {
-			// A round trip through YAML yields the file's keys, and option numbers as strings for JSON.
-			text, err := yaml.Marshal(cfg)
-			var values map[string]any
-			if err == nil {
-				err = yaml.Unmarshal(text, &values)
-			}
+			values, err := configValues(cfg)
 			if err != nil {
 				return fmt.Errorf("print the configuration: %w", err)
 			}
@@ -56,6 +84,14 @@ func configCommand(node *nodeFlags) *cobra.Command {
 		fmt.Fprint(cmd.OutOrStdout(), config.Show(cfg, from))
 		return nil
 	}
-	cmd.AddCommand(check, show)
-	return cmd
+	return show
+}
+
+// configValues goes through YAML, which yields the file's keys, and option numbers as strings for JSON.
+func configValues(cfg config.Config) (values map[string]any, err error) {
+	text, err := yaml.Marshal(cfg)
+	if err == nil {
+		err = yaml.Unmarshal(text, &values)
+	}
+	return values, err
 }

@@ -26,8 +26,7 @@ type exitStatus struct{ code int }
 func (f *exitStatus) Error() string { return fmt.Sprintf("exit code %d", f.code) }
 
 func doctorCommand(node *nodeFlags) *cobra.Command {
-	var load func() (config.Config, config.Origins, error)
-	var listen time.Duration
+	var host func() *doctor.Host
 	cmd := &cobra.Command{Use: "doctor", Short: "Find out what keeps machines from booting from this host",
 		Long: "Checks everything a node needs, in order of dependency, and says how to fix what it finds.\n" +
 			"Checks that depend on a failed one are skipped, so the first ✘ is the cause. It works whether\n" +
@@ -38,15 +37,12 @@ func doctorCommand(node *nodeFlags) *cobra.Command {
 			"The exit code is 0 if all is well, 1 with warnings, 2 if something fails or the command is wrong.",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			cfg, _, err := load()
-			h := &doctor.Host{Config: cfg, ConfigErr: err, File: configFile(cmd), Version: version,
-				BootFiles: bootimage.Files(), Now: time.Now, Inner: selfTestArgs, Listen: listen, CheckDir: datadir.Check}
 			p := doctor.Printer{Out: cmd.OutOrStdout(), Colour: colourful(cmd.OutOrStdout())}
 			onResult := p.Line
 			if node.json {
 				onResult = nil
 			}
-			r := doctor.Examine(cmd.Context(), doctor.Checks(h), onResult)
+			r := doctor.Examine(cmd.Context(), doctor.Checks(host()), onResult)
 			if err := cmd.Context().Err(); err != nil {
 				return err
 			}
@@ -58,13 +54,24 @@ func doctorCommand(node *nodeFlags) *cobra.Command {
 			}
 			return nil
 		}}
-	cmd.Flags().DurationVar(&listen, "listen-for", 5*time.Second, "how long to listen for other DHCP servers on each interface")
-	load = configFlags(cmd)
+	host = doctorFlags(cmd)
 	cmd.AddCommand(&cobra.Command{Use: "self-test", Hidden: true, Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return doctor.SelfTest(cmd.Context(), selfTestArgs, args, bootimage.Files(), cmd.InOrStdin(), cmd.OutOrStdout())
 		}})
 	return cmd
+}
+
+// doctorFlags adds the flags of a command that examines this host, and returns a function that
+// describes the host by them.
+func doctorFlags(cmd *cobra.Command) func() *doctor.Host {
+	listen := cmd.Flags().Duration("listen-for", 5*time.Second, "how long to listen for other DHCP servers on each interface")
+	load := configFlags(cmd)
+	return func() *doctor.Host {
+		cfg, _, err := load()
+		return &doctor.Host{Config: cfg, ConfigErr: err, File: configFile(cmd), Version: version,
+			BootFiles: bootimage.Files(), Now: time.Now, Inner: selfTestArgs, Listen: *listen, CheckDir: datadir.Check}
+	}
 }
 
 // colourful reports whether to use colours: on a terminal, unless turned off (no-color.org).

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -52,31 +53,66 @@ type hinted struct {
 func (e *hinted) Error() string { return e.err.Error() }
 func (e *hinted) Unwrap() error { return e.err }
 
+// failure is how a command ends after an error.
+type failure struct {
+	Error    string `json:"error"` // empty if the command has said everything itself
+	Hint     string `json:"hint,omitempty"`
+	ExitCode int    `json:"exit_code"`
+}
+
 // report prints "error:" with what failed and, if known, "hint:" with what to do. It returns the exit
 // code.
 func report(w io.Writer, err error) int {
-	if errors.Is(err, context.Canceled) {
-		fmt.Fprintln(w, "error: interrupted")
-		return exitError
+	f := failureOf(err)
+	if f.Error != "" {
+		fmt.Fprintf(w, "error: %s\n", f.Error)
 	}
-	var f *exitStatus
-	if errors.As(err, &f) {
-		return f.code
+	if f.Hint != "" {
+		fmt.Fprintf(w, "hint: %s\n", f.Hint)
 	}
-	fmt.Fprintf(w, "error: %s\n", strings.TrimSpace(err.Error()))
+	return f.ExitCode
+}
+
+// reportJSON is report for --json. It writes one line, so that a script can tell it from warnings.
+func reportJSON(w io.Writer, err error) int {
+	f := failureOf(err)
+	if f.Error != "" {
+		_ = json.NewEncoder(w).Encode(f) // nobody to tell
+	}
+	return f.ExitCode
+}
+
+func failureOf(err error) failure {
+	var status *exitStatus
+	switch {
+	case errors.Is(err, context.Canceled):
+		return failure{Error: "interrupted", ExitCode: exitError}
+	case errors.As(err, &status):
+		return failure{ExitCode: status.code}
+	}
+	return failure{strings.TrimSpace(err.Error()), hintOf(err), exitCodeOf(err)}
+}
+
+func hintOf(err error) string {
 	var h *hinted
+	var c *config.Error
+	var u *usageError
+	switch {
+	case errors.As(err, &h):
+		return h.hint
+	case errors.As(err, &c) && c.Hint != "":
+		return c.Hint
+	case errors.As(err, &u):
+		return "lpmos help lists the commands, and --help after a command lists its flags"
+	}
+	return ""
+}
+
+func exitCodeOf(err error) int {
 	var clash *conflictError
 	var c *config.Error
 	var p *client.Error
 	var u *usageError
-	switch {
-	case errors.As(err, &h):
-		fmt.Fprintf(w, "hint: %s\n", h.hint)
-	case errors.As(err, &c) && c.Hint != "":
-		fmt.Fprintf(w, "hint: %s\n", c.Hint)
-	case errors.As(err, &u):
-		fmt.Fprintln(w, "hint: lpmos help lists the commands, and --help after a command lists its flags")
-	}
 	if errors.As(err, &p) {
 		switch p.Status {
 		case http.StatusNotFound:

@@ -10,11 +10,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/images/osimage"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
-	"github.com/spf13/cobra"
 )
 
 func imageCommand(node *nodeFlags) *cobra.Command {
@@ -40,7 +41,7 @@ func imageCommand(node *nodeFlags) *cobra.Command {
 		})}
 	remove := &cobra.Command{Use: "delete NAME", Short: "Delete an image that no open task uses", Args: exactly(1, "an image's name"),
 		RunE: node.act("deleted", (*client.Client).DeleteImage)}
-	cmd.AddCommand(list, show, imageImport(node), remove, imageBuild())
+	cmd.AddCommand(list, show, imageImport(node), remove, imageBuild(node))
 	return cmd
 }
 
@@ -154,7 +155,7 @@ func showFacts(w io.Writer, f *wire.ImageFacts) {
 	}
 }
 
-func imageBuild() *cobra.Command {
+func imageBuild(node *nodeFlags) *cobra.Command {
 	var out string
 	var sector int
 	cmd := &cobra.Command{Use: "build " + strings.Join(osimage.Names(), "|"), Short: "Build a bootable image (BIOS and UEFI) from Debian packages", Args: exactly(1, "what to build: "+strings.Join(osimage.Names(), " or ")),
@@ -178,8 +179,7 @@ func imageBuild() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			fmt.Fprintln(cmd.OutOrStdout(), out)
-			return nil
+			return node.print(cmd.OutOrStdout(), map[string]string{"file": out}, func(w io.Writer) { fmt.Fprintln(w, out) })
 		}}
 	cmd.Flags().StringVar(&out, "out", "", "file to write (NAME.raw if not given)")
 	cmd.Flags().IntVar(&sector, "sector", 512, "sector size of the target disks in bytes: 512, or 4096, which only UEFI can boot")

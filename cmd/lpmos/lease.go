@@ -6,14 +6,14 @@ import (
 	"fmt"
 	"io"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
+
+	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
-	"github.com/spf13/cobra"
 )
 
 func leaseCommand(node *nodeFlags) *cobra.Command {
@@ -49,7 +49,8 @@ func leaseExport(node *nodeFlags) *cobra.Command {
 		Long: "csv      one line per address, with a header\n" +
 			"dnsmasq  a file for dnsmasq's dhcp-hostsfile: MAC,ADDRESS,NAME\n" +
 			"isc      host declarations for dhcpd.conf\n\n" +
-			"dnsmasq and isc list the kept, reserved and lent addresses whose MAC is known.",
+			"dnsmasq and isc list the kept, reserved and lent addresses whose MAC is known. A card\n" +
+			"that is moving to another address is listed once, with the new one.",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			write, ok := leaseFormats[format]
 			if !ok {
@@ -58,6 +59,9 @@ func leaseExport(node *nodeFlags) *cobra.Command {
 			leases, err := c.Leases(cmd.Context(), false)
 			if err != nil {
 				return err
+			}
+			if node.json && !cmd.Flags().Changed("format") {
+				return printJSON(cmd.OutOrStdout(), leases)
 			}
 			return write(cmd.OutOrStdout(), leases)
 		})}
@@ -104,14 +108,35 @@ func leasesISC(w io.Writer, leases []api.Lease) error {
 	return nil
 }
 
-// held returns the leases whose address is in use.
+// held returns one lease for each card, since other DHCP servers take only one.
 func held(leases []api.Lease) (out []api.Lease) {
+	best := map[string]api.Lease{}
 	for _, l := range leases {
-		if slices.Contains([]string{api.LeaseKept, api.LeaseLent, api.LeaseReserved}, l.State) && l.MAC != "" {
+		if l.MAC != "" && precedence(l) > precedence(best[l.MAC]) {
+			best[l.MAC] = l
+		}
+	}
+	for _, l := range leases {
+		if best[l.MAC] == l {
 			out = append(out, l)
 		}
 	}
 	return out
+}
+
+// precedence is highest for the address that a node would offer the card, and 0 for one not in use.
+func precedence(l api.Lease) int {
+	switch {
+	case l.State == api.LeaseReserved:
+		return 4
+	case l.State == api.LeaseKept && l.Why != "": // assigned manually
+		return 3
+	case l.State == api.LeaseKept:
+		return 2
+	case l.State == api.LeaseLent:
+		return 1
+	}
+	return 0
 }
 
 var notInHostNames = regexp.MustCompile(`[^a-z0-9-]+`)

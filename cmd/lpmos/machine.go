@@ -30,13 +30,6 @@ func machineCommand(node *nodeFlags) *cobra.Command {
 			}
 			return node.print(cmd.OutOrStdout(), m, func(w io.Writer) { showMachine(w, m) })
 		})}
-	forget := &cobra.Command{Use: "forget MACHINE", Short: "Forget a machine that has no open task", Args: exactly(1, "a machine's id, name, MAC or serial"),
-		RunE: node.withMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
-			if err := c.DeleteMachine(cmd.Context(), id); err != nil {
-				return err
-			}
-			return node.done(cmd.OutOrStdout(), "forgotten", id)
-		})}
 	var accept bool
 	settle := &cobra.Command{Use: "settle MACHINE", Short: "Resolve an id conflict: they are two machines, or with --accept the same one", Args: exactly(1, "a machine's id, name, MAC or serial"),
 		RunE: node.withMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
@@ -58,9 +51,30 @@ func machineCommand(node *nodeFlags) *cobra.Command {
 	release := machineVerb(node, "release", "Let a machine netboot again after it was held because its agent never reported", "released", (*client.Client).Release)
 	cmd.AddCommand(machineList(node), show, machineBoot(node), machineConsole(node), settle, release, machineAddress(node),
 		machineAdd(node), machineSet(node), machineRename(node), machineLabel(node), machineImport(node), machineExport(node),
-		withSelect(node, forget, "forget %s"), withSelect(node, protect, ""), withSelect(node, unprotect, "unprotect %s"),
+		withSelect(node, machineForget(node), "forget %s"), withSelect(node, protect, ""), withSelect(node, unprotect, "unprotect %s"),
 		machinePower(node), machineBMC(node))
 	return cmd
+}
+
+func machineForget(node *nodeFlags) *cobra.Command {
+	return &cobra.Command{Use: "forget MACHINE", Short: "Forget a machine that has no open task", Args: exactly(1, "a machine's id, name, MAC or serial"),
+		Long: "Forgets a machine's record, addresses and BMC settings; its disks are not touched. At a terminal it\n" +
+			"shows the machine and asks first, unless you give its id, --confirm 1 or --json.",
+		RunE: node.withMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
+			if cmd.Flags().Arg(0) != id && isTerminal(cmd.InOrStdin()) && !node.json {
+				m, err := c.Machine(cmd.Context(), id)
+				if err != nil {
+					return err
+				}
+				if err := confirmMachines(cmd, []api.Machine{m}, "forget %s"); err != nil {
+					return err
+				}
+			}
+			if err := c.DeleteMachine(cmd.Context(), id); err != nil {
+				return err
+			}
+			return node.done(cmd.OutOrStdout(), "forgotten", id)
+		})}
 }
 
 func machineList(node *nodeFlags) *cobra.Command {

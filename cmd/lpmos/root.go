@@ -1,11 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 )
@@ -14,10 +17,27 @@ import (
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	root := rootCommand(stdout, stderr)
 	root.SetArgs(args)
-	if err := root.ExecuteContext(ctx); err != nil {
-		return report(stderr, err)
+	cmd, err := root.ExecuteContextC(ctx)
+	if err == nil {
+		return exitOK
 	}
-	return exitOK
+	if err = inFlagWords(cmd, err); wantsJSON(args) {
+		return reportJSON(stderr, err)
+	}
+	return report(stderr, err)
+}
+
+// wantsJSON looks for --json itself, because parsing stops at the first wrong flag.
+func wantsJSON(args []string) (on bool) {
+	for _, arg := range args {
+		if arg == "--" {
+			break
+		}
+		if name, value, _ := strings.Cut(arg, "="); name == "--json" {
+			on, _ = strconv.ParseBool(cmp.Or(value, "true")) // cobra reports a wrong value
+		}
+	}
+	return on
 }
 
 func rootCommand(stdout, stderr io.Writer) *cobra.Command {
@@ -44,17 +64,19 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 	}
 	root.SetOut(stdout)
 	root.SetErr(stderr)
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return &usageError{err} })
+	root.SetFlagErrorFunc(flagError)
 
 	node := &nodeFlags{root: root}
 	root.PersistentFlags().String("config", "", "configuration `FILE` (YAML) of the node on this host; if not given, LPMOS_CONFIG or "+defaultConfig+" if it exists")
 	root.PersistentFlags().StringVar(&node.url, "node", os.Getenv("LPMOS_NODE"), "address of the node to work with (LPMOS_NODE); if not given, the one on this host")
-	root.PersistentFlags().BoolVar(&node.json, "json", false, "print JSON")
+	root.PersistentFlags().BoolVar(&node.json, "json", false, "print results and errors as JSON")
 	root.AddCommand(upCommand(), configCommand(node), labCommand(node),
 		installCommand(node), batchCommand(node), presetCommand(node), inventoryCommand(node), webhookCommand(node), bmcNetworkCommand(node),
 		taskCommand(node), machineCommand(node), leaseCommand(node), watchCommand(node), imageCommand(node), profileCommand(node), bootFileCommand(node), nodeCommand(node), firmwareCACommand(node), auditCommand(node), policyCommand(node), statusCommand(node),
 		loginCommand(node), logoutCommand(node), node.socketOnly(loginLinkCommand(node)), node.socketOnly(setupCodeCommand(node)), userCommand(node), sessionCommand(node), tokenCommand(node),
-		backupCommand(node), withConfiguredDataDir(restoreCommand(node)), withConfiguredDataDir(recoverCommand(node)), doctorCommand(node), sbomCommand(), unitCommand(), setupCommand(), manCommand())
+		backupCommand(node), withConfiguredDataDir(restoreCommand(node)), withConfiguredDataDir(recoverCommand(node)),
+		doctorCommand(node), supportCommand(node), sbomCommand(), unitCommand(), setupCommand(), manCommand())
+	completeValues(root, node)
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
 	strict(root)
@@ -71,13 +93,8 @@ func strict(cmd *cobra.Command) {
 			if len(args) == 0 {
 				return nil
 			}
-			err := &usageError{fmt.Errorf("unknown command %q", cmd.CommandPath()+" "+args[0])}
-			if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
-				return &hinted{err, "did you mean " + cmd.CommandPath() + " " + near[0] + "?"}
-			}
-			return err
+			return unknownCommand(cmd, args[0])
 		}
-		cmd.SuggestionsMinimumDistance = 2
 	} else if check := cmd.Args; check != nil {
 		cmd.Args = func(cmd *cobra.Command, args []string) error {
 			var usage *usageError

@@ -70,6 +70,10 @@ func runScripts(t *testing.T, dir string) {
 			if c == "bootimage" {
 				return bootimage.Check() == nil, nil
 			}
+			if c == "otherusers" { // a user namespace has only its root
+				setgroups, err := os.ReadFile("/proc/self/setgroups")
+				return string(setgroups) == "allow\n", err
+			}
 			return false, fmt.Errorf("there is no condition %q", c)
 		},
 	})

@@ -6,9 +6,10 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/spf13/cobra"
+
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
-	"github.com/spf13/cobra"
 )
 
 func userCommand(node *nodeFlags) *cobra.Command {
@@ -88,8 +89,7 @@ func userPasswd(node *nodeFlags) *cobra.Command {
 				if err := c.ChangePassword(cmd.Context(), api.NewPassword{Old: old, New: secret}); err != nil {
 					return err
 				}
-				fmt.Fprintln(cmd.OutOrStdout(), "changed; sign in again")
-				return nil
+				return node.print(cmd.OutOrStdout(), map[string]string{"changed": "password"}, func(w io.Writer) { fmt.Fprintln(w, "changed; sign in again") })
 			}
 			secret, err := newPassword(cmd, file, "New password for "+args[0])
 			if err != nil {

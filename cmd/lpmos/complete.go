@@ -1,0 +1,161 @@
+package main
+
+import (
+	"context"
+	"maps"
+	"net"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/images/osimage"
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+// candidates lists the values that an argument or a flag can have.
+type candidates func(context.Context) []string
+
+// completeValues lets the shell complete the values of arguments and flags.
+func completeValues(root *cobra.Command, node *nodeFlags) {
+	machines := namesAt(node, (*client.Client).Machines, func(m api.Machine) string {
+		if shellWord.MatchString(m.Name) {
+			return m.Name
+		}
+		return m.ID
+	})
+	tasks := namesAt(node, func(c *client.Client, ctx context.Context) ([]api.Task, error) {
+		return c.Tasks(ctx, client.TaskFilter{})
+	}, func(t api.Task) string { return t.ID })
+	nodes := namesAt(node, func(c *client.Client, ctx context.Context) ([]api.Member, error) {
+		view, err := c.Cluster(ctx)
+		return view.Members, err
+	}, func(m api.Member) string { return m.Name })
+	batches := namesAt(node, (*client.Client).Batches, func(b api.Batch) string { return b.ID })
+	images := namesAt(node, (*client.Client).Images, func(i api.Image) string { return i.Name })
+	presets := namesAt(node, (*client.Client).Presets, func(p fleet.Preset) string { return p.Name })
+	profiles := namesAt(node, (*client.Client).Profiles, func(p api.Profile) string { return p.Name })
+	users := namesAt(node, (*client.Client).Users, func(u api.User) string { return u.Name })
+	roles := oneOf("viewer", "operator", "admin")
+
+	// The keys are flags, or arguments as the usage line has them. One that begins with a command or its
+	// group applies only there.
+	values := map[string]candidates{
+		"MACHINE": machines, "MAC|MACHINE": machines, "--machine": machines,
+		"TASK": tasks, "NODE": nodes, "PROFILE": profiles, "BATCH": batches, "--batch": batches,
+		"image NAME": images, "--image": images, "task --os": images,
+		"preset NAME": presets, "--preset": presets,
+		"user NAME": users, "login-link --user": users, "ROLE": roles, "--role": roles,
+
+		"SESSION":              namesAt(node, (*client.Client).Sessions, func(s api.Session) string { return s.ID }),
+		"token TOKEN":          namesAt(node, (*client.Client).APITokens, func(t api.APIToken) string { return t.Name }),
+		"webhook NAME":         namesAt(node, (*client.Client).Webhooks, func(w api.Webhook) string { return w.Name }),
+		"--interface":          interfaceNames,
+		"--second-approver":    oneOf("cap", "always", "never"),
+		"lease --format":       oneOf(slices.Collect(maps.Keys(leaseFormats))...),
+		"firmware-ca --format": oneOf(slices.Collect(maps.Keys(firmwareFormats))...),
+		"machine --format":     oneOf("csv", "yaml", "json", "dnsmasq", "isc", "kea", "hosts", "zone", "ansible"),
+		"task --status": oneOf("pending", "ready", "booting", "pending_approval", "needs_review", "approved", "installing",
+			"completed", "failed", "rejected", "cancelled", "interrupted"),
+	}
+	for _, words := range [][]string{powerVerbs, osimage.Names()} {
+		values[strings.Join(words, "|")] = oneOf(words...)
+	}
+	for _, k := range config.Keys {
+		if k.Choices() != nil {
+			values["--"+k.Flag()] = oneOf(k.Choices()...)
+		}
+	}
+	for _, group := range root.Commands() {
+		if group.Name() == "lab" { // its machines and images are not a node's
+			continue
+		}
+		completeCommand(group, func(key string) candidates {
+			if own := values[group.Name()+" "+key]; own != nil {
+				return own
+			}
+			return values[key]
+		})
+	}
+}
+
+func completeCommand(cmd *cobra.Command, find func(key string) candidates) {
+	for _, sub := range cmd.Commands() {
+		completeCommand(sub, find)
+	}
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if list := find("--" + f.Name); list != nil {
+			_ = cmd.RegisterFlagCompletionFunc(f.Name, list.complete) // fails only if the flag has its own
+		}
+	})
+	if cmd.ValidArgsFunction != nil || cmd.HasSubCommands() || cmd.Name() == "add" { // add takes a new name
+		return
+	}
+	cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
+		if list := find(placeholder(cmd, len(args))); list != nil {
+			return list.complete(cmd, args, prefix)
+		}
+		return nil, cobra.ShellCompDirectiveDefault
+	}
+}
+
+// placeholder returns what a command's usage line calls its nth argument, counted from 0.
+func placeholder(cmd *cobra.Command, n int) string {
+	words := strings.Fields(strings.NewReplacer("|--select FILTER", "", "[", "", "]", "").Replace(cmd.Use))[1:]
+	if cmd.Flags().Changed("select") && len(words) > 0 {
+		words = words[1:] // the filter takes the place of the first
+	}
+	for i, word := range words {
+		if name, repeats := strings.CutSuffix(word, "…"); repeats || i == n {
+			return name
+		}
+	}
+	return ""
+}
+
+// shellWord matches what is safe to offer: names can come from firmware, and shells expand completions.
+var shellWord = regexp.MustCompile(`^\w[\w.@+-]*$`)
+
+func (list candidates) complete(cmd *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
+	ctx, cancel := context.WithTimeout(cmd.Context(), 3*time.Second)
+	defer cancel()
+	var found []string
+	for _, value := range list(ctx) {
+		if strings.HasPrefix(value, prefix) && shellWord.MatchString(value) {
+			found = append(found, value)
+		}
+	}
+	slices.Sort(found)
+	return slices.Compact(found), cobra.ShellCompDirectiveNoFileComp
+}
+
+func oneOf(values ...string) candidates { return func(context.Context) []string { return values } }
+
+// namesAt asks the node. If that fails there are no candidates: an error would garble the line being typed.
+func namesAt[T any](node *nodeFlags, fetch func(*client.Client, context.Context) ([]T, error), name func(T) string) candidates {
+	return func(ctx context.Context) (names []string) {
+		c, err := node.client()
+		if err != nil {
+			return nil
+		}
+		all, _ := fetch(c, ctx)
+		for _, one := range all {
+			names = append(names, name(one))
+		}
+		return names
+	}
+}
+
+func interfaceNames(context.Context) (names []string) {
+	all, _ := net.Interfaces() // then there are no candidates
+	for _, i := range all {
+		names = append(names, i.Name)
+	}
+	return names
+}

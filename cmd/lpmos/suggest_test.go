@@ -1,0 +1,41 @@
+package main
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+)
+
+func TestMistakesLeadToTheRightCommand(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]string{
+		"logs -f":     "journalctl -u lpmos",
+		"start":       "sudo lpmos setup",
+		"serve":       "lpmos up",
+		"stop":        "systemctl stop lpmos",
+		"restart":     "systemctl restart lpmos",
+		"health":      "lpmos status",
+		"upgrade":     "one node at a time",
+		"ps":          "lpmos machine list",
+		"show":        "lpmos machine show",
+		"approve":     "did you mean lpmos batch approve or lpmos task approve?",
+		"Machines":    "did you mean lpmos machine?",
+		"docter":      "did you mean lpmos doctor?",
+		"machine rm":  "did you mean lpmos machine forget?",
+		"image ls":    "did you mean lpmos image list?",
+		"ip":          "hint: lpmos --help lists",
+		"node reboot": "hint: lpmos node --help lists",
+
+		"policy set --cap many":  `error: --cap: must be a whole number, not "many"`,
+		"doctor --listen-for 5":  "must be a duration such as",
+		"status --colour --json": `{"error":"unknown flag: --colour","hint":"lpmos status --help describes its arguments and flags","exit_code":2}`,
+		"status --json=false -x": "error: unknown shorthand",
+		"status -- --json":       "error: lpmos status does not take",
+	} {
+		var stdout, stderr bytes.Buffer
+		code := run(t.Context(), strings.Fields(line), &stdout, &stderr)
+		if code != exitUsage || stdout.Len() > 0 || !strings.Contains(stderr.String(), want) {
+			t.Errorf("lpmos %s: exit code %d and %q, want %q", line, code, &stderr, want)
+		}
+	}
+}

@@ -1,0 +1,120 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/doctor"
+	"github.com/lpmos/lpmos/appliance/support"
+	"github.com/lpmos/lpmos/appliance/systemd/systemctl"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+func supportCommand(node *nodeFlags) *cobra.Command {
+	cmd := &cobra.Command{Use: "support [FILE]", Short: "Write one file for a bug report, without secrets", Args: cobra.MaximumNArgs(1),
+		Long: "Writes the log, leases, state and configuration of this host's node, and the findings of lpmos\n" +
+			"doctor, to one JSON file; - is standard output. Run it with sudo. It also works when the node is\n" +
+			"down. With --node it collects what that node's API offers, which is neither log nor configuration.\n\n" +
+			"User data, passwords, tokens, codes and keys stay out. Host names, addresses and serial numbers\n" +
+			"are in it. Nothing is uploaded."}
+	logFile := cmd.Flags().String("log", "", "read the node's log from this `FILE` instead of the journal")
+	host := doctorFlags(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		r := support.New(version, time.Now())
+		if *logFile != "" {
+			log, err := support.ReadLog(*logFile)
+			if err != nil {
+				return fmt.Errorf("--log: %w", err)
+			}
+			r.AddLog(log, nil)
+		}
+		if node.url == "" {
+			collectHere(cmd, r, host())
+		} else if err := collectRemote(cmd, r, node); err != nil {
+			return err
+		}
+		if err := cmd.Context().Err(); err != nil {
+			return err
+		}
+		file := r.CreatedAt.Format("lpmos-support-20060102-150405.json")
+		if len(args) > 0 {
+			file = args[0]
+		}
+		return node.saveReport(cmd.OutOrStdout(), r, file)
+	}
+	return cmd
+}
+
+// collectHere never fails: what cannot be collected is itself a finding.
+func collectHere(cmd *cobra.Command, r *support.Report, h *doctor.Host) {
+	ctx := cmd.Context()
+	if isTerminal(cmd.ErrOrStderr()) {
+		fmt.Fprintln(cmd.ErrOrStderr(), "Checking this host and its networks …")
+	}
+	kernel, err := os.ReadFile("/proc/sys/kernel/osrelease")
+	r.Add("host", map[string]any{"kernel": strings.TrimSpace(string(kernel)), "arch": runtime.GOARCH, "cpus": runtime.NumCPU(), "uid": os.Geteuid()}, err)
+	values, err := configValues(h.Config)
+	r.Add("configuration", values, cmp.Or(h.ConfigErr, err))
+	if r.Sections["log"] == nil {
+		log, err := systemctl.Journal(ctx, support.LogLines)
+		if err != nil {
+			err = fmt.Errorf("%w; use sudo, or --log FILE", err)
+		}
+		r.AddLog(log, err)
+	}
+	// An error in the file keeps the flag and the variable from being applied.
+	dir := cmp.Or(cmd.Flag("data-dir").Value.String(), os.Getenv("LPMOS_DATA_DIR"), h.Config.DataDir, config.DefaultDataDir)
+	if err := r.AddState(ctx, client.AtTheNode(dir)); err != nil {
+		r.Add("health", nil, fmt.Errorf("no node answers in %s (%w), so cluster, machines and tasks are missing too", dir, cause(err)))
+	}
+	r.AddDataDir(dir)
+	r.Add("doctor", doctor.Examine(ctx, doctor.Checks(h), nil), nil)
+}
+
+func collectRemote(cmd *cobra.Command, r *support.Report, node *nodeFlags) error {
+	return node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		if err := r.AddState(cmd.Context(), c); err != nil {
+			return err
+		}
+		findings, err := c.Examine(cmd.Context())
+		r.Add("doctor", findings, err)
+		elsewhere := errors.New("run sudo lpmos support on the node's host, without --node")
+		r.Add("configuration", nil, elsewhere)
+		if r.Sections["log"] == nil {
+			r.AddLog(nil, elsewhere)
+		}
+		return nil
+	})(cmd, nil)
+}
+
+func (n *nodeFlags) saveReport(out io.Writer, r *support.Report, file string) error {
+	if file == "-" {
+		return printJSON(out, r)
+	}
+	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return &hinted{err, "name another file, or - for standard output"}
+	}
+	if err := errors.Join(printJSON(f, r), f.Close()); err != nil {
+		return errors.Join(err, os.Remove(file))
+	}
+	return n.print(out, map[string]any{"file": file, "missing": r.Missing}, func(w io.Writer) {
+		row(w, "wrote", file)
+		row(w, "contains", strings.Join(slices.Sorted(maps.Keys(r.Sections)), ", "))
+		for _, section := range slices.Sorted(maps.Keys(r.Missing)) {
+			row(w, "missing", section+": "+r.Missing[section])
+		}
+		fmt.Fprintln(w, "\nIt shows host names, addresses and serial numbers. Read it before you pass it on.")
+	})
+}
