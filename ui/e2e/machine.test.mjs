@@ -70,7 +70,7 @@ test('an installed machine is described by its image and by the browser’s cloc
   assert.equal(await page.$('.disk:first-child .free'), null);
   assert.deepEqual((await page.innerText('.machine > header')).match(/came up.*?\d\d:/gi), ['Came up from its own disk at 13:']);
   assert.ok(await page.isHidden('.way-line'), 'the timeline is folded');
-  assert.deepEqual((await page.locator('#page [data-act]').allTextContents()).slice(-2), ['Delete task', 'Forget machine']);
+  assert.deepEqual((await page.locator('#page header [data-act]').allTextContents()).slice(-2), ['Delete task', 'Forget machine']);
 });
 
 test('a one-time boot marks no disk for erasing and suggests no install', async () => {
