@@ -1,0 +1,84 @@
+//go:build journey
+
+package journey
+
+import (
+	"cmp"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/lpmos/lpmos/appliance/lab"
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+// declareWithBMCs makes the machines and their BMCs known without booting them.
+func (r *rack) declareWithBMCs() []lab.BMCState {
+	r.await("the BMCs' network is allowed", func() bool {
+		status, _ := r.call("PUT", "/api/v1/bmc-networks", map[string]string{"network": lab.BMCNetwork, "user": lab.BMCUser, "password": lab.BMCPassword}, nil)
+		return status == 200
+	})
+	for _, b := range r.bmcs() {
+		r.run(r.lpmos("machine", "add", b.Machine, "--mac", b.MAC, "--bmc", b.Address))
+		r.askPower(b, api.PowerRequest{Action: "status"})
+		r.awaitPower(b, "off")
+	}
+	return r.bmcs()
+}
+
+func (r *rack) recorded(args ...string) string {
+	out, err := r.lpmos(append([]string{"machine", "console", "--dump"}, args...)...).Output()
+	r.do(err)
+	return string(out)
+}
+
+func TestConsoleOfABootThatNobodyWatched(t *testing.T) {
+	t.Parallel()
+	r := emptyRack(t, lab.Options{CPUs: 1})
+	b := r.declareWithBMCs()[0]
+	r.askPower(b, api.PowerRequest{Action: "on"})
+	r.await("the agent reports", func() bool { return r.behind(b).PairingCode != "" })
+	var serial, log string
+	r.await("both records say so", func() bool {
+		serial, log = r.recorded(b.MAC), r.recorded(b.MAC, "--agent")
+		return strings.Contains(serial, "reported to") && strings.Contains(log, "reported to")
+	})
+	t.Logf("serial:\n%s\nlog:\n%s", serial, log)
+	code := r.behind(b).PairingCode
+	if !strings.Contains(serial, "iPXE") || !strings.Contains(serial, code) {
+		t.Errorf("the serial record lacks the firmware, or the pairing code %s", code)
+	}
+	if !strings.Contains(log, "LPMOS agent") || strings.Contains(log, code) {
+		t.Errorf("the agent's log lacks the banner, or has the pairing code %s", code)
+	}
+}
+
+// Chromium works the firmware's menu of one machine at each of two nodes, so one of them relays.
+// LPMOS_SHOTS=DIR keeps the screenshots.
+func TestConsoleInChromium(t *testing.T) {
+	t.Parallel()
+	firmware := []string{"bios", "uefi"}
+	menus := []string{"iPXE configuration settings", "Devices List"}
+	r := emptyRack(t, lab.Options{Nodes: 2, Machines: 2, CPUs: 1, Firmware: firmware})
+	for i, b := range r.declareWithBMCs() {
+		node := r.Nodes()[i]
+		code, err := client.AtTheNode(node.DataDir()).NewLoginCode(r.ctx, "")
+		r.do(err)
+		browser := exec.CommandContext(r.ctx, "node", "console.mjs")
+		browser.Dir = filepath.Join(repository(t), "ui/e2e")
+		browser.Env = append(os.Environ(), "LPMOS_URL="+client.LoginLink(node.URL, code.Code), "LPMOS_MACHINE="+r.behind(b).ID,
+			"LPMOS_FIRMWARE="+firmware[i], "LPMOS_SHOTS="+cmp.Or(os.Getenv("LPMOS_SHOTS"), t.TempDir()))
+		if out, err := browser.CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v\n%s", firmware[i], err, out)
+		}
+
+		r.askPower(b, api.PowerRequest{Action: "off", Hard: true})
+		r.awaitPower(b, "off")
+		if dump := r.recorded(b.MAC); !strings.Contains(dump, menus[i]) {
+			t.Errorf("the record of %s: %q", b.Machine, dump)
+		}
+	}
+}
