@@ -17,12 +17,13 @@ const (
 
 // drawing matches the escape sequences (ECMA-48, DEC VT220) that do nothing but draw. All others are dropped:
 // they could set a viewer's title or clipboard, or make every viewer's terminal type an answer.
-var drawing = regexp.MustCompile(`^\x1b(?:[78DEM]|[()][0B]|\[(?:[0-9;]*[@A-HKLMPSTXdfmr]|0?[012]?J|[su]|4[hl]|\?(?:1|6|7|25)[hl]))$`)
+// Wrapping cannot be switched off either: SeaBIOS leaves it off, which would cut every long line after it.
+var drawing = regexp.MustCompile(`^\x1b(?:[78DEM]|[()][0B]|\[(?:[0-9;]*[@A-HKLMPSTXdfmr]|0?[012]?J|[su]|4[hl]|\?(?:1|6|25)[hl]))$`)
 
 // Restore undoes every mode that a console's output can set, and leaves the cursor where it is.
 const Restore = "\x1b7\x1b[r\x1b[?6l\x1b8" + plainModes
 
-const plainModes = "\x1b[m\x1b(B\x1b)B\x0f\x1b[4l\x1b[?1l\x1b[?7h\x1b[?25h"
+const plainModes = "\x1b[m\x1b(B\x1b)B\x0f\x1b[4l\x1b[?1l\x1b[?25h"
 
 // reset stands in for ESC c, which in many terminals also erases the scrollback and the title.
 const reset = plainModes + "\x1b[?6l\x1b[r\x1b[H\x1b[2J"
@@ -106,7 +107,7 @@ func (f *filter) continueSequence(out []byte, b byte) []byte {
 
 var control = regexp.MustCompile(`\x1b\[(\d*)[0-9;]*([Hf])|\x1b(?:\[[?0-9;]*|[()])?.|[\x00-\x08\x0a-\x1f]`)
 
-// Plain turns a console's output into lines of text. What was erased or overwritten stays.
+// Plain turns a console's output into lines of text. Screens that were cleared stay.
 func Plain(output string) string {
 	var text []byte
 	row, fresh, from := "", false, 0 // fresh: the cursor has left the line
@@ -126,6 +127,10 @@ func Plain(output string) string {
 		case at[4] >= 0:
 			to := output[at[2]:at[3]]
 			row, fresh = to, fresh || to != row || to == ""
+		case output[at[0]] == '\b':
+			if last, size := utf8.DecodeLastRune(text); last != '\n' {
+				text = text[:len(text)-size]
+			}
 		case output[at[0]] == '\r':
 			fresh = true
 		case output[at[0]] == '\n':

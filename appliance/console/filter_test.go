@@ -16,7 +16,7 @@ var filtered = []struct{ about, in, want string }{
 	{"other strings", "a\x1bP$q\x1b\\\x1b_G\x1b\\b", "ab"},
 	{"a string that never ends", "\x1b]noise\nlogin:", "\nlogin:"},
 	{"questions", "a\x1b[6n\x1b[c\x1bZ\x05\x1b[21tb", "ab"},
-	{"modes of the viewer's terminal", "\x1b[?1000h\x1b[3J\x1b[5i\x1b[>4;2m\x1b%@\x1b[=3h", ""},
+	{"modes of the viewer's terminal", "\x1b[?1000h\x1b[3J\x1b[5i\x1b[>4;2m\x1b%@\x1b[=3h\x1b[?7l", ""},
 	{"controls of eight bits", "\u009d0;x\u009c\x9b\u202e", "0;x¢"},
 	{"a sequence within a sequence", "\x1b\x1b[6n]0;x\x1b\x00]0;y\a", "]0;x"},
 	{"a long sequence", "\x1b[" + strings.Repeat("1;", 99) + "mx", "x"},
@@ -57,7 +57,7 @@ func FuzzFilter(f *testing.F) {
 
 func TestPlain(t *testing.T) {
 	t.Parallel()
-	got := Plain(reset + "\x1b[1mone\r\r\n\r\n1%\r2%\x1b[05;01HBo\x1b[05;03Hot\x1b[06;01HExit")
+	got := Plain(reset + "\x1b[1monx\b \be\r\r\n\r\n1%\r2%\x1b[05;01HBo\x1b[05;03Hot\x1b[06;01HExit")
 	if want := "one\n\n1%\n2%\nBoot\nExit"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

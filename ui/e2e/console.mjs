@@ -46,6 +46,6 @@ try {
   await menus[firmware]();
 } finally {
   console.log(await page.innerText('main'));
-  await page.screenshot({ path: `${shots}/console-${firmware}.png` });
+  await page.screenshot({ path: `${shots}/console-${firmware}.png`, fullPage: true });
   await browser.close();
 }

@@ -8,7 +8,7 @@ import { TerminalView } from './terminal_view.js';
 await styles('console.css');
 
 const maxMessage = 4096, maxPaste = 65536; // bytes
-const sizes = ['80 × 25', '80 × 24', '100 × 31', '132 × 43'];
+const sizes = ['Automatic', '80 × 25', '80 × 24', '80 × 50', '100 × 31', '132 × 43'];
 /** Keys that a browser keeps for itself, or a small keyboard lacks. */
 const awkwardKeys = ['Escape', 'Delete', ...Array.from({ length: 12 }, (_, i) => `F${i + 1}`), ...[...'BCNTVW]'].map((key) => `Ctrl+${key}`)];
 
@@ -51,6 +51,7 @@ export class Page {
       h('header', null, h('a.crumb', { href: `#/m/${encodeURIComponent(id)}` }, '← Machine'), this.#head, this.#status,
         h('div.actions', null, this.#sources, this.#keys, h('button', { onclick: () => this.#copy() }, 'Copy all'), this.#notice)),
       view.element, this.#help));
+    this.paint(); // a paused dashboard would not
   }
 
   /** Called at least once a second, so it also reconnects. */
@@ -96,9 +97,10 @@ export class Page {
 
   /** Prepares for a record, which the node sends from its beginning. @param {boolean} serial */
   #begin(serial) {
-    const [columns, rows] = serial ? this.#size.value.split('×').map(Number) : [120, 30];
+    const fixed = serial ? this.#size.value.match(/\d+/g)?.map(Number) : [120, 30];
+    const [columns, rows] = fixed ?? [80, 25];
     this.#pause = 1000;
-    this.#view.reset(columns, rows);
+    this.#view.reset(columns, rows, !fixed);
     this.#view.input.disabled = this.#keys.hidden = !serial;
     this.#sources.hidden &&= !serial;
     this.#help.textContent = serial

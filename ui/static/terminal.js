@@ -8,6 +8,9 @@ import { plain, restyle } from './terminal_style.js';
 /** Lines kept above the screen. */
 export const scrollback = 5000;
 
+/** UEFI's text modes are 80 × 25, 80 × 50 and 100 × 31. */
+const largest = { columns: 100, rows: 50 };
+
 // eslint-disable-next-line no-control-regex
 const tokens = /\x1b\[(\??)([\d;]*)([@-~])|\x1b[()]?[0-~]|[^]/gu;
 const wide = /[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\uff01-\uff60\p{Emoji_Presentation}]/u;
@@ -25,15 +28,16 @@ export class Terminal {
   /** The cursor, with all that is saved along with it. `full` says that the next character begins a new line. */
   cursor = { x: 0, y: 0, full: false, style: plain, g0: false, g1: false, shifted: false };
   #saved = { ...this.cursor };
-  /** Modes that are set: ?1 application cursor keys, ?6 origin, ?7 wrap, ?25 visible cursor, 4 insert. */
-  modes = new Set(['?7', '?25']);
+  /** Modes that are set: ?1 application cursor keys, ?6 origin, ?25 visible cursor, 4 insert. */
+  modes = new Set(['?25']);
   /** Lines that have left the screen; the view takes them away. @type {Cell[][]} */
   scrolled = [];
   #top = 0;
   #bottom;
 
-  /** @param {number} columns @param {number} rows */
-  constructor(columns, rows) {
+  /** @param {number} columns @param {number} rows @param {boolean} grows to UEFI's larger modes, when the machine draws there */
+  constructor(columns, rows, grows = false) {
+    this.grows = grows;
     this.columns = columns;
     this.rows = rows;
     this.#bottom = rows - 1;
@@ -60,7 +64,7 @@ export class Terminal {
     }
     if (c.shifted ? c.g1 : c.g0) text = graphics[text.charCodeAt(0) - 0x5f] ?? text;
     const cells = (wide.test(text) ? [text, ''] : [text]).map((part) => ({ text: part, style: c.style }));
-    if (this.modes.has('?7') && (c.full || c.x + cells.length > this.columns)) this.#control('\x1bE');
+    if (c.full || c.x + cells.length > this.columns) this.#control('\x1bE');
     this.#splice(c.x, this.modes.has('4') ? 0 : cells.length, cells);
     c.full = c.x + cells.length >= this.columns;
     c.x = Math.min(c.x + cells.length, this.columns - 1);
@@ -137,7 +141,17 @@ export class Terminal {
 
   /** @param {number} x @param {number} y counted from the scroll region in origin mode */
   #address(x, y) {
+    // Programs that look for the corner go much further.
+    if (this.grows && (x > this.columns || y >= this.rows) && x < largest.columns && y < largest.rows) this.#grow(x, y);
     this.#move(x, this.modes.has('?6') ? Math.min(this.#top + y, this.#bottom) : y);
+  }
+
+  /** @param {number} x @param {number} y */
+  #grow(x, y) {
+    if (x > this.columns) this.columns = largest.columns;
+    this.rows = Math.max(this.rows, y < 31 ? 31 : largest.rows);
+    this.#bottom = this.rows - 1;
+    this.lines = this.#blankLines(this.rows).map((line, row) => Object.assign(line, this.lines[row]));
   }
 
   /** Moves a line down or up, and scrolls at the edge of the region. @param {1|-1} by */

@@ -54,13 +54,11 @@ export class TerminalView {
     this.element = h('div.terminal', null, this.output, this.input);
   }
 
-  /** Begins with an empty screen. @param {number} columns @param {number} rows */
-  reset(columns, rows) {
-    this.terminal = new Terminal(columns, rows);
-    this.element.style.setProperty('--columns', columns);
-    this.element.style.setProperty('--rows', rows);
+  /** Begins with an empty screen. @param {number} columns @param {number} rows @param {boolean} grows */
+  reset(columns, rows, grows = false) {
+    this.terminal = new Terminal(columns, rows, grows);
     this.#past.replaceChildren();
-    this.#screen.replaceChildren(...this.terminal.lines.map(() => h('div')));
+    this.#screen.replaceChildren();
     this.#paint();
   }
 
@@ -83,13 +81,15 @@ export class TerminalView {
 
   #paint = () => {
     this.#planned = false;
-    const { output, terminal: { lines, cursor, modes, scrolled } } = this;
+    const { output, terminal: { columns, rows, lines, cursor, modes, scrolled } } = this;
     const following = output.scrollHeight - output.scrollTop - output.clientHeight < 8;
+    this.element.style.setProperty('--columns', columns);
+    this.element.style.setProperty('--rows', rows);
     this.#past.append(...scrolled.splice(0).slice(-scrollback).map((line) => h('div', null, draw(runsOf(line)))));
     for (let n = this.#past.childElementCount; n > scrollback; n--) this.#past.firstChild.remove();
     for (const [y, line] of lines.entries()) {
       const runs = runsOf(line, y === cursor.y && modes.has('?25') ? cursor.x : -1);
-      keep(this.#screen.children[y], runs, () => draw(runs));
+      keep(this.#screen.children[y] ?? this.#screen.appendChild(h('div')), runs, () => draw(runs));
     }
     if (following) output.scrollTop = output.scrollHeight;
   };

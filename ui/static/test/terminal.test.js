@@ -14,7 +14,6 @@ const four = 'aaa\r\nbbb\r\nccc\r\nddd';
 
 for (const [about, output, screen, scrolled = ''] of [
   ['a full line wraps only when more follows', '123456\r\n1234567', '123456|123456|7|'],
-  ['without wrapping the last cell is overwritten', '^[?7l12345678', '123458|||'],
   ['the last cell does not scroll', '^[99;99Hx', '|||     x'],
   ['addresses may have leading zeros or be left out', '^[02;03Hx^[;2Hy^[Hz', 'zy|  x||'],
   ['relative moves', '^[2B^[3Cx^[A^[3Dy\b\bz\tt', '|zy   t|   x|'],
@@ -37,6 +36,16 @@ for (const [about, output, screen, scrolled = ''] of [
     assert.deepEqual([t.lines, t.scrolled].map((lines) => lines.map(textOf).join('|')), [screen, scrolled]);
   });
 }
+
+test('the screen grows for a large menu, and not for a search for the corner', () => {
+  const t = new Terminal(80, 25, true);
+  t.write('a\x1b[999;999H\x1b[25;81H');
+  assert.equal(t.lines.length, 25);
+  t.write('\x1b[31;100Hz');
+  assert.deepEqual([textOf(t.lines[0]), t.lines[0].length, t.lines[30][99].text], ['a', 100, 'z']);
+  t.write('\x1b[32H');
+  assert.equal(t.lines.length, 50);
+});
 
 test('colours', () => {
   const cells = after('^[44m^[2J^[1;37ma^[0;7mb^[0;38;5;46;48;2;1;2;3mc^[0;34md').lines[0].map((c) => css(c.style));
@@ -69,7 +78,7 @@ test('random output keeps the screen in shape', () => {
   const t = new Terminal(6, 4);
   for (let i = 0; i < 10000; i++) {
     const output = pick([
-      `\x1b[${number()};${number()};${number()}${pick('@ABCDEFGHJKLMPSTXdfmrsuz')}`, `\x1b[${pick(['?6', '?7', '4'])}${pick('hl')}`,
+      `\x1b[${number()};${number()};${number()}${pick('@ABCDEFGHJKLMPSTXdfmrsuz')}`, `\x1b[${pick(['?6', '4'])}${pick('hl')}`,
       `\x1b${pick('78DEM[(')}`, pick('x日\u0301\ud800\b\t\n\r\x0e'),
     ]);
     t.write(output);
