@@ -7,6 +7,7 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+	"kernel.org/pub/linux/libs/security/libcap/psx"
 )
 
 // Kept are the capabilities of a node that is not root: ports below 1024, and
@@ -77,16 +78,15 @@ func CloseMemory() error {
 	return nil
 }
 
-// everyThread makes a system call on all threads, because privileges are per thread.
+// everyThread makes a system call on all threads, because privileges are per thread. Go can do that
+// only without cgo, which a plain go install turns on. psx does it for both, and ends the process if
+// the threads' results differ.
 //
 //go:uintptrescapes
 func everyThread(call, a, b, c uintptr) error {
-	_, _, errno := syscall.AllThreadsSyscall(call, a, b, c)
-	switch errno {
-	case 0:
-		return nil
-	case syscall.ENOTSUP: // Go refuses if C code may have created threads
-		return errors.New("this binary is linked with C code; build it with CGO_ENABLED=0, as make build does, or run it with user: root")
+	// With six arguments, because prctl checks that the unused ones are zero.
+	if _, _, errno := psx.Syscall6(call, a, b, c, 0, 0, 0); errno != 0 {
+		return errno
 	}
-	return errno
+	return nil
 }

@@ -59,8 +59,7 @@ func TestMain(m *testing.M) {
 // programDir holds the program, once a test has needed it.
 var programDir string
 
-// program builds the node as shipped: Go cannot act on all threads in a binary with C code, which go
-// test -race produces.
+// program builds the node as shipped, without cgo.
 var program = sync.OnceValues(func() (string, error) {
 	dir, err := os.MkdirTemp("", "lpmos-confine")
 	if err != nil {
@@ -517,7 +516,7 @@ func TestWhatCannotBeHandedOver(t *testing.T) {
 // lifted.
 const asChild = "LPMOS_TEST_CHILD"
 
-var children = map[string]func(){"forbid": tryToExec}
+var children = map[string]func(){"forbid": tryToExec, "become": becomeAndWait}
 
 // tryToExec tries every way to start a program, on old and new threads, and reports the results.
 func tryToExec() {
