@@ -15,7 +15,7 @@ import (
 // images, the benches, the control of the service, and doctor, which reads the firewall's rules for whoever calls it.
 // A serving node uses none of them: under appliance/confine it can start nothing, so its doctor skips
 // those checks.
-var starters = []string{"appliance/lab", "appliance/bench", "appliance/doctor", "appliance/systemd/systemctl", "netboot/bench", "images/debian", "images/osimage", "images/bootimage/mkboot"}
+var starters = []string{"appliance/lab", "appliance/bench", "appliance/doctor", "appliance/systemd/systemctl", "netboot/bench", "images/debian", "images/osimage", "images/bootimage/builder"}
 
 // No input can be executed, because nothing is: node and agent code starts no program, and nothing at
 // all calls a shell.
@@ -129,12 +129,12 @@ func TestNoTemplates(t *testing.T) {
 }
 
 // An archive is never unpacked into files. images reads the one disk out of it, and
-// uses the names in it for messages only, which its own test checks.
+// uses the names in it for messages only, which its own test checks. A boot image is read in place.
 func TestNoArchiveIsUnpacked(t *testing.T) {
 	t.Parallel()
 	for pkg, p := range packages(t) {
 		for _, never := range []string{"archive/tar", "archive/zip"} {
-			if slices.Contains(p.Imports, never) && !slices.Contains(starters, pkg) && pkg != "images" {
+			if slices.Contains(p.Imports, never) && !slices.Contains(starters, pkg) && pkg != "images" && pkg != "images/bootimage" {
 				t.Errorf("%s imports %s: say here how a name in it is kept from leading out, and test that", pkg, never)
 			}
 		}

@@ -50,7 +50,7 @@ var readPackages = sync.OnceValues(func() (map[string]*build.Package, error) {
 
 // room is the part of the house a package belongs to.
 func room(pkg string) string {
-	for _, r := range []string{"cmd/lpmos-agent", "cmd", "appliance/agents", "appliance", "netboot", "agent/wire", "agent/disk", "agent",
+	for _, r := range []string{".", "cmd/lpmos-agent", "cmd", "appliance/agents", "appliance", "netboot", "agent/wire", "agent/disk", "agent",
 		"images", "ui", "consensus/consensustest", "consensus/fleet", "consensus"} {
 		if pkg == r || strings.HasPrefix(pkg, r+"/") {
 			return r

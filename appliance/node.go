@@ -318,16 +318,14 @@ func (n *node) record() fleet.Node {
 // image: any other would leave machines stuck.
 func (n *node) netbootConfig() (c netboot.Config, err error) {
 	cfg, state, serves := n.cfg, n.member.Node, len(n.interfaces) > 0
-	if err := bootimage.Check(); err != nil {
-		if serves {
-			return c, err
-		}
-		n.log.Warn("no boot image in this binary", "err", err)
+	image := bootimage.Files()
+	if n.process != nil && n.process.BootFiles != nil {
+		image = n.process.BootFiles
 	}
-	if serves && !bootimage.HasARM64(bootimage.Files()) {
-		n.log.Warn("this binary was built without the agent for arm64 machines; they cannot be booted")
+	if serves && !bootimage.HasARM64(image) {
+		n.log.Warn("the boot image was built without the agent for arm64 machines; they cannot be booted")
 	}
-	files, err := netboot.LoadFiles(bootimage.Files())
+	files, err := netboot.LoadFiles(image)
 	if err != nil && serves {
 		return c, err
 	}

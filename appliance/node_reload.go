@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"strings"
@@ -14,8 +15,10 @@ import (
 	"github.com/lpmos/lpmos/ui/api"
 )
 
-// Process is what a node gets from the program that runs it. All fields are required.
+// Process is what a node gets from the program that runs it. All fields but the first are required.
 type Process struct {
+	BootFiles fs.FS // the boot image; nil means the one in the binary
+
 	// Examine checks the node's host for problems that keep machines from booting. It is passed in
 	// because it uses packages that may start programs, which this one must not import.
 	Examine func(context.Context, config.Config) api.Examination

@@ -76,7 +76,7 @@ func TestANodeWithoutARM64SaysSo(t *testing.T) {
 		t.Errorf("its timeline has %+v", seen)
 	}
 	found, _ := new(stall.Detector).Find(seen, stall.MachineState{}, stall.OtherServers{}, s.clock())
-	if last := seen[len(seen)-1]; last.End != event.EndNoLoader || !strings.Contains(found.Hint, "make boot-image") {
+	if last := seen[len(seen)-1]; last.End != event.EndNoLoader || !strings.Contains(found.Hint, "lpmos boot-image build") {
 		t.Errorf("it ends with %+v", last)
 	}
 	if reply, _ := s.ask(t, packet{kind: discover, opts: map[uint8][]byte{60: []byte("PXEClient:Arch:00007:UNDI:003016")}}); reply.BootFileName != pxe.LoaderUEFI {

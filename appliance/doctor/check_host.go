@@ -29,6 +29,9 @@ type Host struct {
 	Now       func() time.Time
 	Inner     []string      // arguments that run this program as a process of the self-test
 	Listen    time.Duration // for other DHCP servers, on each interface
+	// BootErr is why there are no BootFiles, and BootWarning says that they are of another version.
+	BootErr     error
+	BootWarning string
 	// Inside means that this is the node itself, which has its ports open, cannot run programs and is not
 	// root.
 	Inside bool
@@ -193,14 +196,22 @@ func (h *Host) clock(context.Context) Finding {
 }
 
 func (h *Host) bootImage(context.Context) Finding {
-	if err := bootimage.Damage(h.BootFiles); err != nil {
-		fix := "make boot-image build"
-		if strings.Contains(err.Error(), "damaged") {
-			fix = "download the binary again, or run make boot-image build"
-		}
-		return fail(fix, "%v", err)
+	const fix = "sudo lpmos boot-image build, or sudo lpmos boot-image import FILE"
+	err := h.BootErr
+	if err == nil {
+		err = bootimage.Damage(h.BootFiles)
 	}
-	const whole = "%d files are in this binary, each matching the SHA-256 recorded at build time"
+	switch {
+	case errors.Is(err, fs.ErrPermission):
+		return skip("only the node's user can read it: run sudo lpmos doctor")
+	case err != nil && h.BootErr == nil && strings.Contains(err.Error(), "damaged"):
+		return fail("download the binary again, or run "+fix, "%v", err)
+	case err != nil:
+		return fail(fix, "%v", err)
+	case h.BootWarning != "":
+		return warn(fix, "%s", h.BootWarning)
+	}
+	const whole = "%d files, each matching the SHA-256 recorded at build time"
 	if !bootimage.HasARM64(h.BootFiles) {
 		return ok(whole+"; there is no agent for arm64 machines among them", len(bootimage.Names()))
 	}

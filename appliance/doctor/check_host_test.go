@@ -106,7 +106,7 @@ func TestTheFirstFailureIsTheCause(t *testing.T) {
 			}},
 		{name: "the wrong subnet", with: config.Interface{Name: "eth0", Mode: "dhcp", Range: "10.88.0.100-10.88.0.199"},
 			cause: "network", reason: "is outside its network 10.77.0.0/24", fix: "name a range in 10.77.0.0/24"},
-		{name: "no boot image", with: lends, cause: "boot-image", reason: "missing vmlinuz", fix: "make boot-image", hidden: []string{"self-test", "self-test-bios"},
+		{name: "no boot image", with: lends, cause: "boot-image", reason: "missing vmlinuz", fix: "lpmos boot-image build", hidden: []string{"self-test", "self-test-bios"},
 			make: func(t *testing.T, o *office, h *Host) {
 				h.BootFiles = madeUp(func(m fstest.MapFS) { delete(m, bootimage.Kernel) })
 			}},

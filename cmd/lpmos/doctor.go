@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"time"
 
@@ -14,7 +15,6 @@ import (
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/datadir"
 	"github.com/lpmos/lpmos/appliance/doctor"
-	"github.com/lpmos/lpmos/images/bootimage"
 )
 
 // selfTestArgs run this program as a process of the self-test.
@@ -57,7 +57,11 @@ func doctorCommand(node *nodeFlags) *cobra.Command {
 	host = doctorFlags(cmd)
 	cmd.AddCommand(&cobra.Command{Use: "self-test", Hidden: true, Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return doctor.SelfTest(cmd.Context(), selfTestArgs, args, bootimage.Files(), cmd.InOrStdin(), cmd.OutOrStdout())
+			files, err := inheritedBootImage()
+			if err != nil {
+				return err
+			}
+			return doctor.SelfTest(cmd.Context(), selfTestArgs, args, files, cmd.InOrStdin(), cmd.OutOrStdout())
 		}})
 	return cmd
 }
@@ -69,8 +73,10 @@ func doctorFlags(cmd *cobra.Command) func() *doctor.Host {
 	load := configFlags(cmd)
 	return func() *doctor.Host {
 		cfg, _, err := load()
-		return &doctor.Host{Config: cfg, ConfigErr: err, File: configFile(cmd), Version: version,
-			BootFiles: bootimage.Files(), Now: time.Now, Inner: selfTestArgs, Listen: *listen, CheckDir: datadir.Check}
+		h := &doctor.Host{Config: cfg, ConfigErr: err, File: configFile(cmd), Version: version,
+			Now: time.Now, Inner: selfTestArgs, Listen: *listen, CheckDir: datadir.Check}
+		h.BootFiles, h.BootWarning, h.BootErr = doctorBootImage(cfg.DataDir)
+		return h
 	}
 }
 
@@ -81,9 +87,9 @@ func colourful(w io.Writer) bool {
 
 // examine runs the checks of lpmos doctor inside the node. A node cannot run programs and is not
 // root, so some checks are skipped.
-func examine(ctx context.Context, cfg config.Config) api.Examination {
+func examine(ctx context.Context, cfg config.Config, bootFiles fs.FS) api.Examination {
 	var e api.Examination
-	h := &doctor.Host{Config: cfg, Version: version, Inside: true, BootFiles: bootimage.Files(), Now: time.Now, CheckDir: datadir.Check}
+	h := &doctor.Host{Config: cfg, Version: version, Inside: true, BootFiles: bootFiles, Now: time.Now, CheckDir: datadir.Check}
 	r := doctor.Examine(ctx, doctor.Checks(h), func(depth int, r doctor.Result) {
 		e.Checks = append(e.Checks, api.Check{ID: r.ID, Of: r.Of, Depth: depth, Verdict: string(r.Verdict), Reason: r.Reason, Fix: r.Fix})
 	})

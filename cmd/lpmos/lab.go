@@ -64,8 +64,11 @@ func labUp(dir *string) *cobra.Command {
 				}
 				o.Machines = 0
 			}
-			// Without a boot image there is no kernel, which the node will report.
-			o.Kernel, _ = fs.ReadFile(bootimage.Files(), bootimage.Kernel)
+			files, err := rackBootImage(cmd.Context(), cmd.ErrOrStderr())
+			if err != nil {
+				return err
+			}
+			o.Kernel, _ = fs.ReadFile(files, bootimage.Kernel)
 			return s.run(cmd.Context(), o)
 		}}
 	f := cmd.Flags()

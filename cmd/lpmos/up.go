@@ -1,17 +1,19 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/appliance"
 	"github.com/lpmos/lpmos/appliance/cluster"
 	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/ui/api"
 )
 
 func upCommand() *cobra.Command {
@@ -28,6 +30,7 @@ func upCommand() *cobra.Command {
 			"Only configured interfaces are touched. If there are none and it runs in a terminal, it asks\n" +
 			"for one and saves the answer in the configuration file; lpmos doctor checks the result.\n" +
 			"Every other flag is also a key in that file (lpmos config reference) and an LPMOS_… variable.\n\n" +
+			"A program from go install first builds its boot image; see lpmos boot-image.\n\n" +
 			"SIGHUP reloads reservations, log_level, hosts, tls_cert and tls_key; the log names other\n" +
 			"changed keys, which need a restart. Closing the terminal does not stop the node.",
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -43,7 +46,7 @@ func upCommand() *cobra.Command {
 			hangups := catchHangups()
 			cfg, from, warning, err := config.LoadToStart(configFile(cmd), os.Getenv, options())
 			if err != nil {
-				return err
+				return logFailure(cmd.ErrOrStderr(), cfg, err)
 			}
 			if token == "-" {
 				if token, err = readLine(cmd.Context(), cmd.InOrStdin()); err != nil {
@@ -54,23 +57,49 @@ func upCommand() *cobra.Command {
 				return err
 			}
 			log, level := logger(cmd.ErrOrStderr(), cfg)
-			process := &appliance.Process{Examine: examine, Reload: hangups, Load: reloader(cmd, options()), LogLevel: level}
+			process := &appliance.Process{Reload: hangups, Load: reloader(cmd, options()), LogLevel: level}
 			if warning != nil {
 				log.Warn("the configuration has an error that lpmos config check rejects; starting anyway, as earlier releases did", "fault", warning)
 			}
-			if err := appliance.Confine(cfg, log); err != nil {
-				return err
+			var invitation *cluster.Invitation
+			if len(args) > 0 {
+				invitation = &cluster.Invitation{Token: token, Address: args[0]}
 			}
-			if len(args) == 0 {
-				return appliance.Run(cmd.Context(), cfg, version, log, process, appliance.Welcome{To: cmd.ErrOrStderr(), Person: isTerminal(cmd.ErrOrStderr())})
-			}
-			return appliance.Join(cmd.Context(), cfg, cluster.Invitation{Token: token, Address: args[0]}, version, log, process)
+			return logFailure(cmd.ErrOrStderr(), cfg, runNode(cmd, cfg, invitation, log, process))
 		},
 	}
 	cmd.Flags().StringVar(&token, "join", "", "join the cluster that printed this `TOKEN`; - reads it from standard input")
 	options = configOptions(cmd)
 	return cmd
 }
+
+// runNode turns this process into a node. invitation is nil unless it joins a cluster.
+func runNode(cmd *cobra.Command, cfg config.Config, invitation *cluster.Invitation, log *slog.Logger, process *appliance.Process) error {
+	ctx, stderr := cmd.Context(), cmd.ErrOrStderr()
+	slog.SetDefault(log) // for libraries that use package log
+	if !slices.ContainsFunc(cfg.Interfaces, answersMachines) {
+		log.Warn("this node serves no network, so no machine can boot from it: give it an interface in mode dhcp or proxy (interfaces in the configuration, or --interface NAME,mode=proxy)")
+	}
+	files, err := nodeBootImage(ctx, cfg, log)
+	if err != nil {
+		return err
+	}
+	process.BootFiles = files
+	process.Examine = func(ctx context.Context, cfg config.Config) api.Examination { return examine(ctx, cfg, files) }
+	if err := appliance.Confine(cfg, log); err != nil {
+		return err
+	}
+	if invitation != nil {
+		return appliance.Join(ctx, cfg, *invitation, version, log, process)
+	}
+	var welcome appliance.Welcome
+	if !recordsOnly(stderr, cfg) {
+		welcome = appliance.Welcome{To: stderr, Person: isTerminal(stderr)}
+	}
+	return appliance.Run(ctx, cfg, version, log, process, welcome)
+}
+
+func answersMachines(i config.Interface) bool { return i.Mode == "dhcp" || i.Mode == "proxy" }
 
 // configFlags adds a flag for every configuration key, and returns a function that loads the
 // configuration.
@@ -139,15 +168,4 @@ func usage(k config.Key) string {
 		return k.Doc
 	}
 	return fmt.Sprintf("%s (default %s)", k.Doc, k.Default())
-}
-
-// logger returns the node's logger and its level, which a reload may change.
-func logger(w io.Writer, cfg config.Config) (*slog.Logger, *slog.LevelVar) {
-	level := new(slog.LevelVar)
-	level.Set(cfg.Level())
-	opts := &slog.HandlerOptions{Level: level, ReplaceAttr: fitToLog}
-	if cfg.LogFormat == "json" {
-		return slog.New(newRateLimited(slog.NewJSONHandler(w, opts))), level
-	}
-	return slog.New(newRateLimited(slog.NewTextHandler(w, opts))), level
 }

@@ -3,13 +3,52 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"strings"
 	"sync"
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/lpmos/lpmos/appliance/config"
 )
+
+// logger returns the node's logger and its level, which a reload may change.
+func logger(w io.Writer, cfg config.Config) (*slog.Logger, *slog.LevelVar) {
+	level := new(slog.LevelVar)
+	level.Set(cfg.Level())
+	opts := &slog.HandlerOptions{Level: level, ReplaceAttr: fitToLog}
+	if isJournal(w) {
+		w = &journalWriter{to: w}
+	}
+	var h slog.Handler = slog.NewTextHandler(w, opts)
+	if cfg.LogFormat == "json" {
+		h = slog.NewJSONHandler(w, opts)
+	}
+	if journal, ok := w.(*journalWriter); ok {
+		h = journalHandler{h, journal}
+	}
+	return slog.New(newRateLimited(h)), level
+}
+
+// recordsOnly reports whether programs collect the log, which is then no place for prose or a setup code.
+func recordsOnly(w io.Writer, cfg config.Config) bool { return cfg.LogFormat == "json" || isJournal(w) }
+
+// logFailure makes the error that ends a node the last record of such a log, and keeps its exit code.
+func logFailure(w io.Writer, cfg config.Config, err error) error {
+	if err == nil || !recordsOnly(w, cfg) {
+		return err
+	}
+	f := failureOf(err)
+	attrs := []any{"err", f.Error}
+	if f.Hint != "" {
+		attrs = append(attrs, "hint", f.Hint)
+	}
+	log, _ := logger(w, cfg)
+	log.Error("this node cannot run", attrs...)
+	return &exitStatus{f.ExitCode}
+}
 
 // Much of the log comes from untrusted machines, and is read on terminals and by programs that expect
 // one event per line.
@@ -27,7 +66,7 @@ func fitToLog(_ []string, a slog.Attr) slog.Attr {
 	switch a.Key {
 	case slog.TimeKey, slog.LevelKey:
 		return a
-	case slog.MessageKey, "err", "error", "reason":
+	case slog.MessageKey, "err", "error", "reason", "hint":
 		most = loggedError
 	case "stack":
 		most = loggedStack
@@ -35,6 +74,8 @@ func fitToLog(_ []string, a slog.Attr) slog.Attr {
 	switch v := a.Value.Resolve(); v.Kind() {
 	case slog.KindString:
 		a.Value = slog.StringValue(shown(v.String(), most))
+	case slog.KindDuration: // JSON would have nanoseconds
+		a.Value = slog.StringValue(v.Duration().String())
 	case slog.KindAny:
 		a.Value = slog.StringValue(shown(fmt.Sprint(v.Any()), most))
 	}

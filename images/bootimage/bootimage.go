@@ -1,6 +1,6 @@
 // Package bootimage carries the files a netbooting machine is given: the
 // agent's kernel and initramfs, and the loaders. They are made from Debian
-// packages by the program in mkboot and embedded in the node's binary.
+// packages by package builder, and embedded in the node's binary or kept in one file.
 package bootimage
 
 import (
@@ -8,6 +8,7 @@ import (
 	"embed"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -67,8 +68,13 @@ func Files() fs.FS {
 	return sub
 }
 
-// Check reports what is missing from this binary and how to build it.
-func Check() error { return check(Files()) }
+// Check reports an error if this binary has no boot image.
+func Check() error {
+	if check(Files()) != nil {
+		return errors.New("this binary was built without the boot image; make build includes it")
+	}
+	return nil
+}
 
 func check(files fs.FS) error {
 	var missing []string
@@ -78,7 +84,7 @@ func check(files fs.FS) error {
 		}
 	}
 	if len(missing) > 0 {
-		return fmt.Errorf("this binary was built without the boot image (missing %s); run: make boot-image build", strings.Join(missing, ", "))
+		return fmt.Errorf("the boot image is incomplete (missing %s)", strings.Join(missing, ", "))
 	}
 	return nil
 }
@@ -98,13 +104,13 @@ func Damage(files fs.FS) error {
 	}
 	var bad []string
 	names := Names()
-	if want[KernelARM64] != "" {
+	if want[KernelARM64] != "" || HasARM64(files) {
 		names = append(names, NamesARM64()...)
 	}
 	for _, name := range names {
 		f, err := files.Open(name)
 		if err != nil {
-			return fmt.Errorf("boot image: %w", err)
+			return fmt.Errorf("the boot image is damaged: %v", err)
 		}
 		sum := sha256.New()
 		_, err = io.Copy(sum, f)

@@ -9,7 +9,7 @@ import (
 	"testing/fstest"
 )
 
-func TestCheckSaysHowToBuild(t *testing.T) {
+func TestCheckNamesWhatIsMissing(t *testing.T) {
 	files := fstest.MapFS{Sources: {Data: []byte("[]")}, Initrd: {}}
 	for _, name := range Names() {
 		if name != Kernel && name != Initrd {
@@ -17,7 +17,7 @@ func TestCheckSaysHowToBuild(t *testing.T) {
 		}
 	}
 	err := check(files)
-	if err == nil || !strings.Contains(err.Error(), "missing vmlinuz, initrd)") || !strings.Contains(err.Error(), "make boot-image") {
+	if err == nil || !strings.Contains(err.Error(), "missing vmlinuz, initrd)") {
 		t.Errorf("got %v", err)
 	}
 	files[Kernel] = &fstest.MapFile{Data: []byte("x")}

@@ -136,9 +136,29 @@ func checkSum(path, want string) error {
 	return nil
 }
 
+// CheckTools reports the first program that fetching a kernel needs and this host lacks.
+func CheckTools() error {
+	for _, tool := range []struct{ program, pkg string }{{"apt-get", "apt"}, {"dpkg-deb", "dpkg"}, {"depmod", "kmod"}} {
+		if _, err := exec.LookPath(locate(tool.program)); err != nil {
+			return fmt.Errorf("this host has no %s, which is in the Debian package %s", tool.program, tool.pkg)
+		}
+	}
+	return nil
+}
+
+// locate also finds programs that are not on the PATH, as depmod is not for ordinary users.
+func locate(program string) string {
+	for _, dir := range []string{"", "/usr/bin/", "/usr/sbin/", "/sbin/"} {
+		if path, err := exec.LookPath(dir + program); err == nil {
+			return path
+		}
+	}
+	return program
+}
+
 // run returns a program's output; its stderr becomes part of the error.
 func run(ctx context.Context, dir, program string, args ...string) ([]byte, error) {
-	cmd := exec.CommandContext(ctx, program, args...)
+	cmd := exec.CommandContext(ctx, locate(program), args...)
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "LC_ALL=C.UTF-8")
 	var complaint bytes.Buffer

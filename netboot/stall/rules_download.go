@@ -31,7 +31,7 @@ func (l evidence) missing() (event.Stall, bool) {
 	}
 	hint := "another DHCP server or a fixed option 67 names that file: change it to " + pxe.LoaderBIOS + " or " + pxe.LoaderUEFI + ", or leave the boot file to LPMOS"
 	if pxe.IsOurs(last.File) {
-		hint = "this node was built without that file: rebuild with make boot-image and restart the node"
+		hint = "this node was built without that file: run lpmos boot-image build and restart the node"
 	}
 	return event.Stall{ID: "file-missing", Since: first.At, Text: fmt.Sprintf("asked for the boot file %s, which this node does not have", last.File), Hint: hint}, true
 }

@@ -187,7 +187,7 @@ func (l evidence) noLoader() (event.Stall, bool) {
 
 func noLoaderHint(firmware string) string {
 	if firmware == (pxe.Firmware{Stage: pxe.StagePXE, Platform: "uefi", CPU: "arm64"}).String() {
-		return "this node was built without arm64 files: run make boot-image build on a host where apt has arm64 packages"
+		return "this node was built without arm64 files: run lpmos boot-image build on a host where apt has arm64 packages"
 	}
 	return "LPMOS boots x86-64 (BIOS or UEFI) and arm64 (UEFI): choose another boot mode in the firmware setup, if there is one"
 }

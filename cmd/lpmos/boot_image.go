@@ -1,0 +1,131 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/images/bootimage"
+)
+
+func bootImageCommand(node *nodeFlags) *cobra.Command {
+	var dir string
+	cmd := &cobra.Command{Use: "boot-image", Short: "Build, import, export or show what machines boot into (on the node's host)",
+		Long: "The boot image is the agent with its kernel, drivers and loaders. Packages and make build put it into\n" +
+			"the program; a node from go install keeps it in its data directory. A node reads it when it starts.",
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) (err error) {
+			if cmd.Flags().Changed("node") {
+				return &usageError{errors.New("lpmos boot-image works on this host's files and takes no --node: run it on the node's host")}
+			}
+			if builtIn, _ := cmd.Flags().GetBool("built-in"); dir == "" && !builtIn && !cmd.HasSubCommands() {
+				dir, err = config.DataDir(configFile(cmd), os.Getenv)
+			}
+			return err
+		}}
+	cmd.PersistentFlags().StringVar(&dir, "data-dir", "", "the node's data `DIRECTORY`; if not given, data_dir of the configuration")
+	show := func(cmd *cobra.Command, _ []string) error { return showBootImage(cmd, node, dir) }
+	stored := func(cmd *cobra.Command, err error) error {
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(cmd.ErrOrStderr(), "Saved in %s. If the node is running, restart it.\n", bootImageIn(dir))
+		return show(cmd, nil)
+	}
+	cmd.AddCommand(bootImageExport(node, &dir),
+		&cobra.Command{Use: "show", Short: "Check the boot image, and list its files with their packages", Args: cobra.NoArgs, RunE: show},
+		&cobra.Command{Use: "build", Short: "Build the boot image from Debian packages", Args: cobra.NoArgs,
+			Long: "Fetches the kernel and the loaders through this host's apt, without installing them, and compiles\n" +
+				"the agent from the source in this program. It needs Debian 12 with kmod, and Go.",
+			RunE: func(cmd *cobra.Command, _ []string) error {
+				return stored(cmd, buildBootImage(cmd.Context(), dir, linesTo(cmd.ErrOrStderr())))
+			}},
+		&cobra.Command{Use: "import FILE", Short: "Take the boot image from a release's file, or from an export",
+			Long: "Checks the file's digests and copies it into the data directory. They reveal damage, not forgery:\n" +
+				"machines run this file as root, so compare it with the release's SHA-256 sums first.",
+			Args: exactly(1, "the file to import, such as lpmos-boot-image_VERSION.zip"),
+			RunE: func(cmd *cobra.Command, args []string) error { return stored(cmd, importBootImage(dir, args[0])) }})
+	return cmd
+}
+
+func linesTo(w io.Writer) func(string, ...any) {
+	return func(format string, args ...any) { fmt.Fprintf(w, format+"\n", args...) }
+}
+
+func importBootImage(dataDir, file string) error {
+	image, err := bootimage.Open(file)
+	if err != nil {
+		return &hinted{err, "give a release's lpmos-boot-image_VERSION.zip, or a file from lpmos boot-image export"}
+	}
+	defer image.Close()
+	if image.Stamp != ownStamp() && bootimage.Check() == nil {
+		return &conflictError{fmt.Errorf("%s, whose built-in one would be used instead; nothing was imported", otherBuild(image))}
+	}
+	return storeBootImage(dataDir, image.Export)
+}
+
+func showBootImage(cmd *cobra.Command, node *nodeFlags, dataDir string) error {
+	image, warning, err := openBootImage(dataDir)
+	if err != nil {
+		return err
+	}
+	defer image.Close()
+	if err := bootimage.Damage(image); err != nil {
+		return err
+	}
+	view := struct {
+		bootimage.Stamp
+		Path    string             `json:"path,omitempty"`
+		Current bool               `json:"current"`
+		Warning string             `json:"warning,omitempty"`
+		Files   []bootimage.Source `json:"files"`
+	}{image.Stamp, image.Path, image.Stamp == ownStamp(), warning, image.Sources}
+	return node.print(cmd.OutOrStdout(), view, func(w io.Writer) {
+		row(w, "boot image", cmp.Or(image.Path, "built into this program"))
+		row(w, "version", image.Version)
+		optionalRows(w, "warning", warning)
+		row(w)
+		row(w, "FILE", "PACKAGE", "VERSION", "ARCHITECTURE")
+		for _, s := range image.Sources {
+			row(w, s.File, s.Package, s.Version, s.Architecture)
+		}
+	})
+}
+
+func bootImageExport(node *nodeFlags, dataDir *string) *cobra.Command {
+	var force, builtIn bool
+	cmd := &cobra.Command{Use: "export FILE", Short: "Write the boot image to a file that other nodes can import", Args: exactly(1, "the file to write"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			image, err := builtInBootImage()
+			if !builtIn {
+				image, _, err = openBootImage(*dataDir)
+			}
+			if err != nil {
+				return err
+			}
+			defer image.Close()
+			switch info, err := os.Lstat(args[0]); {
+			case err == nil && !info.Mode().IsRegular():
+				return fmt.Errorf("%s is not a regular file; give the name of the file to write", args[0])
+			case err == nil && !force:
+				return &hinted{&conflictError{fmt.Errorf("%s already exists; nothing was written", args[0])}, "give another name, or --force to overwrite it"}
+			}
+			root, err := os.OpenRoot(filepath.Dir(args[0]))
+			if err != nil {
+				return err
+			}
+			defer root.Close()
+			if err := replaceIn(root, filepath.Base(args[0]), 0o644, func(f *os.File) error { return image.Export(f) }); err != nil {
+				return fmt.Errorf("write %s: %w", args[0], err)
+			}
+			return node.done(cmd.OutOrStdout(), "exported", args[0])
+		}}
+	cmd.Flags().BoolVar(&force, "force", false, "overwrite the file if it exists")
+	cmd.Flags().BoolVar(&builtIn, "built-in", false, "export the one in this program, whatever the data directory holds")
+	return cmd
+}

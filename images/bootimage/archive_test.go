@@ -1,0 +1,80 @@
+package bootimage
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+	"testing/fstest"
+)
+
+// exported is a small image, of whose files only the given ones have a digest.
+func exported(t testing.TB, recorded []string) []byte {
+	files := fstest.MapFS{}
+	for _, name := range append(Names(), NamesARM64()...) {
+		files[name] = &fstest.MapFile{Data: []byte("this is " + name)}
+	}
+	var sources []Source
+	for _, name := range recorded {
+		sources = append(sources, Source{File: name, SHA256: fmt.Sprintf("%x", sha256.Sum256(files[name].Data))})
+	}
+	list, _ := json.Marshal(sources)
+	files[Sources] = &fstest.MapFile{Data: list}
+	var out bytes.Buffer
+	if err := (&Image{FS: files, Stamp: Stamp{"v1.2.3", "ab"}}).Export(&out); err != nil {
+		t.Fatal(err)
+	}
+	return out.Bytes()
+}
+
+func TestAnArchiveIsServedInPlaceAndExportedUnchanged(t *testing.T) {
+	t.Parallel()
+	data := exported(t, append(Names(), NamesARM64()...))
+	image, err := readArchive(bytes.NewReader(data), int64(len(data)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	f, err := image.Open(InitrdARM64)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if tail, err := io.ReadAll(io.NewSectionReader(f.(io.ReaderAt), 8, 1000)); err != nil || string(tail) != InitrdARM64 {
+		t.Errorf("read %q: %v", tail, err)
+	}
+	var again bytes.Buffer
+	if err := image.Export(&again); err != nil || !bytes.Equal(again.Bytes(), data) {
+		t.Errorf("the second export differs: %v", err)
+	}
+}
+
+func TestBadArchivesAreRefused(t *testing.T) {
+	t.Parallel()
+	good := exported(t, append(Names(), NamesARM64()...))
+	with := func(old, other string) []byte { return bytes.ReplaceAll(good, []byte(old), []byte(other)) }
+	for want, data := range map[string][]byte{
+		"only a part":                 good[:len(good)/2],
+		"rescue does not match":       with("this is rescue", "that is rescue"),
+		"missing undionly.kpxe":       with("undionly", "../../up"),
+		"no valid VERSION.json":       with(`"v1.2.3"`, "12345678"),
+		"initrd-arm64 does not match": exported(t, Names()),
+	} {
+		if _, err := readArchive(bytes.NewReader(data), int64(len(data))); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
+func FuzzReadArchive(f *testing.F) {
+	f.Add(exported(f, append(Names(), NamesARM64()...)))
+	f.Add(exported(f, nil))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		if image, err := readArchive(bytes.NewReader(data), int64(len(data))); err == nil {
+			if err := image.Export(io.Discard); err != nil {
+				t.Errorf("an accepted image cannot be exported: %v", err)
+			}
+		}
+	})
+}
