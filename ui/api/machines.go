@@ -88,9 +88,6 @@ func (s *Server) getMachine(ctx context.Context, in *machineID) (_ *struct{ Body
 func withBMC(ctx context.Context, v Machine, m *fleet.Machine) Machine {
 	if auth.Admin.Met(auth.CallerOf(ctx)) {
 		v.BMC, v.BMCUser = m.BMC, m.BMCUser
-		if v.Inventory != nil {
-			v.Inventory = m.Inventory
-		}
 	}
 	return v
 }

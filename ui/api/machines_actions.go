@@ -22,6 +22,8 @@ type MachinesAction struct {
 	Restart bool           `json:"restart,omitempty" doc:"For retry and boot: restart machines that are running a system"`
 	Hard    bool           `json:"hard,omitempty" doc:"For power_off and power_cycle"`
 	Netboot bool           `json:"netboot,omitempty" doc:"For power_on and power_cycle"`
+
+	BMCs map[string]string `json:"bmcs,omitempty" doc:"For confirm_bmc: the reported address that you have checked, by machine id"`
 }
 
 // Outcomes has one outcome per selected machine.
@@ -50,7 +52,7 @@ func (s *Server) actOnMachines(ctx context.Context, in *struct{ Body MachinesAct
 	for i, m := range machines {
 		out[i] = Outcome{MachineID: m.ID, Name: m.Name, Result: "unchanged"}
 		if a.Action == "confirm_bmc" && m.BMC == "" {
-			if err := s.checkClaimedBMC(m); err != nil {
+			if err := s.checkClaimedBMC(m, a.BMCs[m.ID]); err != nil {
 				out[i].refuse(s.problem(err))
 				continue
 			}
@@ -105,7 +107,7 @@ func (s *Server) commandFor(a MachinesAction, m *fleet.Machine, by string) fleet
 	case strings.HasPrefix(a.Action, "power_"):
 		return fleet.AskPower{MachineID: m.ID, Action: strings.TrimPrefix(a.Action, "power_"), Hard: a.Hard, Netboot: a.Netboot}
 	case a.Action == "confirm_bmc" && m.BMC == "":
-		return fleet.PutBMC{MachineID: m.ID, Address: new(m.ClaimedBMC())}
+		return fleet.PutBMC{MachineID: m.ID, Address: new(a.BMCs[m.ID])}
 	case a.Action == "forget":
 		return fleet.DeleteMachine{MachineID: m.ID}
 	}

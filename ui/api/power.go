@@ -104,14 +104,16 @@ func (s *Server) seal(password *string) (*fleet.Secret, error) {
 	return new(s.cfg.BMCs.Seal(*password)), nil
 }
 
-// checkClaimedBMC guards a confirmation of many addresses, which nobody reads one by one.
-func (s *Server) checkClaimedBMC(m *fleet.Machine) (err error) {
+// checkClaimedBMC refuses any address but the one that the admin was shown, and mistakes that a long list hides.
+func (s *Server) checkClaimedBMC(m *fleet.Machine, shown string) (err error) {
 	addr, err := netip.ParseAddr(m.ClaimedBMC())
 	if err != nil {
 		return NewProblem(http.StatusConflict, "machine "+m.Name+" has reported no BMC address; set one: lpmos machine bmc "+m.Name+" ADDRESS")
 	}
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		switch {
+		case addr.String() != shown:
+			err = NewProblem(http.StatusConflict, "machine "+m.Name+" names "+addr.String()+" as its BMC, which is not the address that you confirmed; check it and confirm again")
 		case addr.String() == m.AgentIP || st.MachineByAddress(addr.String()) != nil:
 			err = NewProblem(http.StatusConflict, "machine "+m.Name+" names "+addr.String()+" as its BMC, but that is a machine's own address; do not confirm it")
 		case st.BMCNetworkOf(addr) == nil:

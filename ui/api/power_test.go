@@ -8,11 +8,11 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-func TestOnlyAdminsSeeBMCsAndNobodyTheirPasswords(t *testing.T) {
+func TestOnlyAdminsSeeBMCSettingsAndNobodyTheirPasswords(t *testing.T) {
 	t.Parallel()
 	node, s := recordGallery(t)
 	admin, operator := batchRack{T: t, server: s}.as("ann", fleet.Admin), batchRack{T: t, server: s}.as("otto", fleet.Operator)
-	const confirm = `{"action":"confirm_bmc","machines":["m-03"]}`
+	const confirm = `{"action":"confirm_bmc","machines":["m-03"],"bmcs":{"m-03":"10.77.1.21"}}`
 	for _, route := range []string{"GET /bmc-networks", "PUT /bmc-networks", "DELETE /bmc-networks", "GET /machines/m-03/bmc",
 		"PUT /machines/m-03/bmc", "DELETE /machines/m-03/bmc", "POST /machines/actions"} {
 		operator.ask(route, confirm, 403)
@@ -21,10 +21,16 @@ func TestOnlyAdminsSeeBMCsAndNobodyTheirPasswords(t *testing.T) {
 	admin.ask("POST /machines/actions", confirm, 200, "in no BMC network")
 	admin.ask("PUT /bmc-networks", `{"network":"0.0.0.0/0"}`, 400)
 	admin.ask("PUT /bmc-networks", `{"network":"10.77.1.1/24","user":"root","password":"hunter2"}`, 200, "10.77.1.0/24", `"has_password":true`, "!hunter2")
+	for _, unseen := range []string{strings.Replace(confirm, ".21", ".22", 1), `{"action":"confirm_bmc","machines":["m-03"]}`} {
+		admin.ask("POST /machines/actions", unseen, 200, "not the address that you confirmed")
+	}
 	admin.ask("POST /machines/actions", confirm, 200, `"changed"`)
 	admin.ask("PUT /machines/m-03/bmc", `{"password":"hunter2"}`, 200, `"address":"10.77.1.21"`, "!hunter2")
+	admin.ask("PUT /machines/m-03/bmc", `{"address":"10.77.1.99","password":"hunter2"}`, 200)
+	viewer := batchRack{T: t, server: s}.as("vera", fleet.Viewer)
+	viewer.ask("GET /machines/m-03", "", 200, `"ip":"10.77.1.21"`)
 	for _, route := range []string{"GET /machines/m-03", "GET /machines", "GET /machines/export"} {
-		operator.ask(route, "", 200, "!10.77.1.")
+		operator.ask(route, "", 200, "!10.77.1.99")
 	}
 	admin.ask("GET /audit", "", 200, "set the BMC", "!10.77.1.", "!hunter2")
 	var stored bytes.Buffer

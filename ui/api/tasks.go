@@ -133,7 +133,6 @@ func (s *Server) getTask(ctx context.Context, in *restartIn) (*taskOut, error) {
 	if out == nil {
 		return nil, noTask(in.ID)
 	}
-	s.showBMCAddress(ctx, &out.Body)
 	if !auth.Operator.Met(auth.CallerOf(ctx)) {
 		out.Body.UserData, out.Body.Warnings = "", nil // it may contain passwords and keys
 	}

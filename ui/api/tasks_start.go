@@ -37,6 +37,8 @@ func startOf(st *fleet.State, m *fleet.Machine, restart bool) *Start {
 		v.How, v.Text = StartByHand, "has no BMC set up: somebody has to restart it or press its power button"
 	case !m.HasBMC():
 		v.How, v.Text = StartPowerOn, "will be woken over the network; if it is running, somebody has to restart it"
+	case m.IsOff() && v.InAdvance: // the reading may be minutes old, and the approval allows a restart
+		v.How, v.Text = StartPowerOn, "is off: it will be powered on, or restarted if somebody has switched it on by then"
 	case m.IsOff():
 		v.How, v.Text = StartPowerOn, "is off: it will be powered on"
 	case on && restart:

@@ -218,7 +218,7 @@ func (l Presenter) FullTask(t *fleet.Task, m *fleet.Machine) Task {
 	v := l.Task(t, m)
 	v.UserData, v.Copies = t.Spec.UserData, l.copies.ofTask(t)
 	if m != nil {
-		v.Hardware = withoutBMCAddress(m.Inventory)
+		v.Hardware = m.Inventory
 	}
 	return v
 }
@@ -320,7 +320,7 @@ func (l Presenter) phase(m *fleet.Machine, t *fleet.Task) (Phase, string) {
 // FullMachine is the view of one machine with its boot events.
 func (l Presenter) FullMachine(m *fleet.Machine, t *fleet.Task, events []Sighting) Machine {
 	v := l.Machine(m, t)
-	v.Inventory, v.Sightings, v.Timeline = withoutBMCAddress(m.Inventory), events, Timeline(events, m, t)
+	v.Inventory, v.Sightings, v.Timeline = m.Inventory, events, Timeline(events, m, t)
 	return v
 }
 

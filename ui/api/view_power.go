@@ -2,12 +2,10 @@ package api
 
 import (
 	"cmp"
-	"context"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/auth"
 )
 
 func powerView(m *fleet.Machine) Power {
@@ -104,22 +102,4 @@ func powerMoments(m *fleet.Machine) (out []Moment) {
 		out[len(out)-1].Hint = m.Power.Problem.Hint
 	}
 	return out
-}
-
-// showBMCAddress gives an admin the whole inventory of a task's machine.
-func (s *Server) showBMCAddress(ctx context.Context, t *Task) {
-	if m, err := s.machine(t.MachineID); err == nil && t.Hardware != nil && auth.Admin.Met(auth.CallerOf(ctx)) {
-		t.Hardware = m.Inventory
-	}
-}
-
-// withoutBMCAddress hides what only admins may see.
-func withoutBMCAddress(inv *wire.Inventory) *wire.Inventory {
-	if inv == nil || inv.BMC == nil {
-		return inv
-	}
-	shown := *inv
-	shown.BMC = new(*inv.BMC)
-	shown.BMC.IP = ""
-	return &shown
 }
