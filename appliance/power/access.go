@@ -47,12 +47,29 @@ func (c *Controller) Console(ctx context.Context, machineID string) (io.ReadWrit
 	if err != nil {
 		return nil, err
 	}
+	if stored, ok := c.refusals.Load(machineID); ok {
+		if last := stored.(refusal); last.seq == j.m.Power.Seq && last.network == j.network {
+			return nil, last.err
+		}
+	}
 	console, err := bmc.OpenConsole(ctx, t)
+	if bmc.KindOf(err) != bmc.KindPassword {
+		return console, err
+	}
+	c.refusals.Store(machineID, refusal{j.m.Power.Seq, j.network, err})
 	// An account that may not use IPMI can still be good for Redfish.
-	if bmc.KindOf(err) == bmc.KindPassword && t.Protocol == bmc.IPMI {
+	if t.Protocol == bmc.IPMI {
 		j.record(ctx, err)
 	}
-	return console, err
+	return nil, err
+}
+
+// refusal is a console's refused login. It stands until the next power request or new settings, or
+// else a few reloads of the page would lock the account.
+type refusal struct {
+	seq     uint64
+	network *fleet.BMCNetwork
+	err     error
 }
 
 // target is the only source of addresses to dial. A name is resolved here, once, so that the address
@@ -109,10 +126,12 @@ func (c *Controller) resolve(ctx context.Context, host string) ([]netip.Addr, er
 func (j *job) checkIdentity(status bmc.Status) error {
 	m, seen := j.m, fleet.CleanIDs(status.UUID, status.Serial)
 	identity := cmp.Or(seen.UUID, seen.Serial)
-	if identity == "" || identity == m.Power.Accepted || bmc.SameUUID(seen.UUID, m.IDs.UUID) {
+	sameSerial := seen.Serial != "" && slices.ContainsFunc(serialsOf(m), func(s string) bool { return strings.EqualFold(s, seen.Serial) })
+	sameUUID := bmc.SameUUID(seen.UUID, m.IDs.UUID)
+	j.identified = sameUUID || sameSerial
+	if identity == "" || sameUUID {
 		return nil
 	}
-	sameSerial := seen.Serial != "" && slices.ContainsFunc(serialsOf(m), func(s string) bool { return strings.EqualFold(s, seen.Serial) })
 	var owner *fleet.Machine
 	j.Cluster.View(func(s *fleet.State) {
 		owner = s.MachineByUUID(seen.UUID) // the blades of one chassis may share a serial
@@ -124,9 +143,26 @@ func (j *job) checkIdentity(status bmc.Status) error {
 	switch {
 	case owner != nil && owner.ID != m.ID:
 		return &bmc.Error{Kind: fleet.ProblemIdentity, Text: "the BMC belongs to machine " + owner.Name, Hint: correct}
+	case identity == m.Power.Accepted:
 	case !sameSerial && (seen.UUID != "" && m.IDs.UUID != "" || seen.Serial != "" && m.IDs.Serial != ""):
 		return &bmc.Error{Kind: fleet.ProblemIdentity, Pin: identity, Text: fmt.Sprintf("the BMC describes a different machine (%.120s)", identity),
 			Hint: correct + ". If it is right, accept this identity with --trust."}
+	}
+	return nil
+}
+
+// checkNotShared catches an address that was entered twice, where no identity shows whose BMC it is.
+func (j *job) checkNotShared() error {
+	if j.identified {
+		return nil
+	}
+	var all []*fleet.Machine
+	j.Cluster.View(func(s *fleet.State) { all = s.SwitchedMachines() })
+	for _, other := range all {
+		if other.ID != j.m.ID && other.BMC == j.m.BMC {
+			return &bmc.Error{Kind: fleet.ProblemIdentity, Text: "machine " + other.Name + " has the same BMC address, and the BMC does not show whose it is",
+				Hint: "An admin can correct the wrong one: lpmos machine bmc MACHINE ADDRESS"}
+		}
 	}
 	return nil
 }

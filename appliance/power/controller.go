@@ -17,9 +17,11 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// maxPolls is how many BMCs are polled at once. Requests have no limit, so that the last machine of a
-// batch reports a problem as early as the first.
-const maxPolls = 32
+const (
+	maxPolls = 32 // BMCs that are polled at once
+	// maxSessions is high, so that the last machine of a batch reports a problem as early as the first.
+	maxSessions = 1024
+)
 
 // Config is what a Controller needs from its node.
 type Config struct {
@@ -43,6 +45,9 @@ type Controller struct {
 	lookup func(ctx context.Context, network, host string) ([]netip.Addr, error)
 	wake   func(from, broadcast netip.Addr, mac net.HardwareAddr) error
 	queues sync.Map // netip.AddrPort → chan struct{}, which is full while that BMC has a session
+
+	sessions chan struct{} // one per open session
+	refusals sync.Map      // machine ID → refusal
 }
 
 // waits are the controller's times.
@@ -59,7 +64,7 @@ type waits struct {
 
 // New returns a controller, which acts once it is Run.
 func New(cfg Config) *Controller {
-	return &Controller{Config: cfg, open: bmc.Open, lookup: net.DefaultResolver.LookupNetIP, wake: bmc.Wake,
+	return &Controller{Config: cfg, open: bmc.Open, lookup: net.DefaultResolver.LookupNetIP, wake: bmc.Wake, sessions: make(chan struct{}, maxSessions),
 		waits: waits{scan: 200 * time.Millisecond, poll: 2 * time.Minute, status: 2 * time.Second, change: 2 * time.Minute,
 			override: 20 * time.Second, trial: 15 * time.Second, agent: 40 * time.Second, netboot: 15 * time.Minute}}
 }

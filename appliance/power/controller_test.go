@@ -12,13 +12,15 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/bmc"
+	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
 func TestABootRestartsOnlyWhatAPersonAllowed(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 1, func(c *Controller) {
-		c.waits.override = 0 // as after a long queue
+		c.sessions = make(chan struct{}, 1) // one that is not given back stops the rest
+		c.waits.override = 0                // as after a long queue
 		c.Contact = func(string) time.Time { return time.Now() }
 	})
 	for _, protocol := range []string{"ipmi", "redfish"} {
@@ -52,7 +54,7 @@ func TestFaultsAreNamedWithoutWaitingForATurn(t *testing.T) {
 	first, queued := r.add("ipmi", false, "loses-override"), r.add("redfish", false)
 	r.setGap(time.Minute)
 	r.cycle(first)
-	r.want(first, "disk", kindNetboot)
+	r.want(first, "disk", fleet.ProblemNetboot)
 	r.cycle(queued)
 	faulty := map[*host]string{
 		r.add("ipmi", true, "wrong-password"):      "password",
@@ -131,6 +133,9 @@ func TestTheBMCOfAnotherMachineIsNotSwitched(t *testing.T) {
 	if r.want(h, "", ""); other.history() != "" {
 		t.Errorf("the other machine got %q", other.history())
 	}
+	consensustest.Server(2, r.do) // the accepted identity turns out to be another machine's
+	r.cycle(h)
+	r.want(h, "", fleet.ProblemIdentity)
 }
 
 func TestWakeOnLANStaysOnServedNetworks(t *testing.T) {
@@ -147,7 +152,7 @@ func TestWakeOnLANStaysOnServedNetworks(t *testing.T) {
 	r.want(h, "", "unreachable")
 	r.do(fleet.PutNode{Node: fleet.Node{ID: "n1", RegionID: "dc1", Level: fleet.Level, Networks: []string{"192.0.2.64/26"}}})
 	r.do(on)
-	if r.want(h, "", kindNetboot); len(sent) != 2 || <-sent != "192.0.2.127" {
+	if r.want(h, "", fleet.ProblemNetboot); len(sent) != 2 || <-sent != "192.0.2.127" {
 		t.Error("want one packet per card, to the network's broadcast address")
 	}
 }
@@ -210,5 +215,61 @@ func TestALeaderLostAtAnyStepCyclesNoMachineTwice(t *testing.T) {
 		if got := strings.ReplaceAll(h.history(), "button button", "button"); got != "button off netboot" {
 			t.Errorf("stopped at place %d, the machine got %q", place, h.history())
 		}
+	}
+}
+
+// nameless is a BMC that reports no identity.
+type nameless struct{ bmc.Driver }
+
+func (d nameless) Status(ctx context.Context) (bmc.Status, error) {
+	status, err := d.Driver.Status(ctx)
+	status.UUID, status.Serial = "", ""
+	return status, err
+}
+
+func TestAnAddressEnteredTwiceSwitchesNothingOff(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1, func(c *Controller) {
+		c.open = func(ctx context.Context, target bmc.Target) (bmc.Driver, error) {
+			d, err := bmc.Open(ctx, target)
+			return nameless{d}, err
+		}
+	})
+	h, other := r.newHost("ipmi", true), r.add("ipmi", true)
+	r.do(fleet.PutBMC{MachineID: h.id, Address: &other.address})
+	r.do(fleet.AskPower{MachineID: h.id, Action: fleet.PowerOff})
+	r.want(h, "", fleet.ProblemIdentity)
+	r.want(other, "", "")
+}
+
+func TestAShutdownIsNotResumedAfterALongBreak(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1, func(c *Controller) {
+		c.waits.change = -time.Second // every break is long
+		c.open = func(ctx context.Context, target bmc.Target) (bmc.Driver, error) {
+			d, err := bmc.Open(ctx, target)
+			return stopping{d, func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }}, err
+		}
+	})
+	h := r.add("ipmi", true)
+	r.do(fleet.AskPower{MachineID: h.id, Action: fleet.PowerOff})
+	r.Until("it is shutting down", func() bool { return r.machine(h).Power.Request.Step == fleet.PowerShutDown })
+	r.do(fleet.PutBMC{MachineID: h.id}) // starts the work again, as a new leader would
+	r.want(h, "", fleet.ProblemTimeout)
+}
+
+func TestEachViewerOfAConsoleDoesNotRepeatARefusedLogin(t *testing.T) {
+	t.Parallel()
+	var controller *Controller
+	r := newRig(t, 1, func(c *Controller) { controller = c })
+	h := r.add("redfish", true, "wrong-password")
+	before := h.State().Logins
+	for range 3 {
+		if _, err := controller.Console(t.Context(), h.id); bmc.KindOf(err) != bmc.KindPassword {
+			t.Fatal(err)
+		}
+	}
+	if tries := h.State().Logins - before; tries != 1 {
+		t.Errorf("the password was tried %d times", tries)
 	}
 }

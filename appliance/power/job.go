@@ -22,6 +22,8 @@ type job struct {
 	driver  bmc.Driver
 	queue   chan struct{}
 	reading fleet.PowerReading
+
+	identified bool // the BMC has named the machine's UUID or serial
 }
 
 // errOvertaken means that the request or the leadership has changed. There is nothing to report.
@@ -41,6 +43,12 @@ func (j *job) connect(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+	select {
+	case j.sessions <- struct{}{}:
+	case <-ctx.Done():
+		<-queue
+		return ctx.Err()
+	}
 	driver, err := j.open(ctx, t)
 	if bmc.KindOf(err) == bmc.KindBusy && j.Crowded != nil && j.leads != 0 && j.m.Power.Request != nil {
 		j.Crowded(j.m.ID)
@@ -48,6 +56,7 @@ func (j *job) connect(ctx context.Context) error {
 		driver, err = j.open(ctx, t)
 	}
 	if err != nil {
+		<-j.sessions
 		<-queue
 		return err
 	}
@@ -59,6 +68,7 @@ func (j *job) disconnect() {
 	if j.driver != nil {
 		j.driver.Close()
 		j.driver = nil
+		<-j.sessions
 		<-j.queue
 	}
 }
@@ -88,7 +98,7 @@ func (j *job) poll(ctx context.Context) { _ = j.look(ctx) } // look records the 
 func (j *job) look(ctx context.Context) error {
 	defer j.disconnect()
 	err := j.connect(ctx)
-	if bmc.KindOf(err) != bmc.KindBusy { // a console may hold its only session
+	if ctx.Err() == nil && bmc.KindOf(err) != bmc.KindBusy { // a console may hold its only session
 		j.record(ctx, err)
 	}
 	return err

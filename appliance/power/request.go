@@ -10,16 +10,14 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-const (
-	kindNetboot = "netboot" // the machine was started, and did not boot from the network
-	maxMisses   = 3         // unanswered readings in a row; BMCs stall while the power changes
-)
+// maxMisses is how many readings in a row may go unanswered. BMCs stall while the power changes.
+const maxMisses = 3
 
 // carryOut takes the machine's request from its current step to the end.
 func (j *job) carryOut(ctx context.Context) {
 	outcome, err := j.run(ctx, *j.m.Power.Request)
 	j.disconnect()
-	if errors.Is(err, errOvertaken) {
+	if ctx.Err() != nil || errors.Is(err, errOvertaken) { // a node that stops leaves the request to its successor
 		sleep(ctx, j.waits.status) // spare the BMC if the log takes no entries
 		return
 	}
@@ -90,8 +88,18 @@ func (j *job) agentAnswers(ctx context.Context) bool {
 
 // powerOff asks the system to shut down, and cuts the power if it does not. The agent has nothing to save.
 func (j *job) powerOff(ctx context.Context, r fleet.PowerRequest) error {
+	if !j.isOn() {
+		return nil
+	}
+	if r.Step > fleet.PowerCheck && time.Since(j.m.Power.CheckedAt) > j.policy().SoftOff+j.waits.change {
+		return &bmc.Error{Kind: fleet.ProblemTimeout, Text: "the shutdown was interrupted, and somebody may have started the machine since",
+			Hint: "Power it off or cycle it, if that is still wanted."}
+	}
+	if err := j.checkNotShared(); err != nil {
+		return err
+	}
 	inAgent := j.m.RunsAgent() && time.Since(j.Contact(j.m.ID)) < j.waits.agent
-	if limit := j.policy().SoftOff; j.isOn() && !r.Hard && !inAgent && limit > 0 && r.Step <= fleet.PowerShutDown {
+	if limit := j.policy().SoftOff; !r.Hard && !inAgent && limit > 0 && r.Step <= fleet.PowerShutDown {
 		// A soft off is optional in IPMI, so a BMC may refuse it.
 		err := j.change(ctx, fleet.PowerShutDown, bmc.SoftOff, limit)
 		if kind := bmc.KindOf(err); kind != fleet.ProblemTimeout && (kind != bmc.KindRefused || !j.isOn()) {
@@ -210,14 +218,14 @@ func (j *job) awaitNetboot(ctx context.Context) (outcome string, err error) {
 			fromDisk = fromDisk || system
 		}
 		if fromDisk {
-			return "", &bmc.Error{Kind: kindNetboot, Text: "the machine started its installed system instead of booting from the network",
-				Hint: "Enable network boot for its card and put it first in the boot order, then restart the machine."}
+			p := fleet.BootedFromDisk()
+			return "", &bmc.Error{Kind: bmc.Kind(p.Kind), Text: p.Text, Hint: p.Hint}
 		}
 	}
 	did, hint := "was powered on", "Look at its console. Check that network boot is enabled for its card, and the card's cable and VLAN."
 	if !j.m.HasBMC() {
 		did, hint = "was sent a Wake-on-LAN packet", "If it is running, restart it. Otherwise enable Wake-on-LAN in its firmware and put the network first in its boot order."
 	}
-	return "", &bmc.Error{Kind: kindNetboot, Hint: hint,
+	return "", &bmc.Error{Kind: fleet.ProblemNetboot, Hint: hint,
 		Text: fmt.Sprintf("the machine %s, but did not boot from the network within %.0f minutes", did, j.waits.netboot.Minutes())}
 }

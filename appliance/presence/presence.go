@@ -123,6 +123,8 @@ func (w *Watcher) judge(answers map[netip.Addr]bool, asked time.Time) (changes [
 			s.missed, s.seen, s.reliable = 0, asked, true
 		}
 		switch unseen := !s.machine.UnseenSince().IsZero(); {
+		case s.machine.Power.AwaitsNetboot() && answersAtOwnAddress(s.machine, answers):
+			changes = append(changes, fleet.Presence{MachineID: s.machine.ID, TaskID: task, PowerSeq: s.machine.Power.Seq})
 		case unseen && s.missed == 0:
 			changes = append(changes, fleet.Presence{MachineID: s.machine.ID, TaskID: task})
 		case !unseen && s.missed >= misses && s.reliable:
@@ -130,4 +132,9 @@ func (w *Watcher) judge(answers map[netip.Addr]bool, asked time.Time) (changes [
 		}
 	}
 	return changes
+}
+
+// answersAtOwnAddress leaves out a mere lease, which may have passed to another host while the machine was off.
+func answersAtOwnAddress(m *fleet.Machine, answers map[netip.Addr]bool) bool {
+	return slices.ContainsFunc(addresses(m, nil), func(a netip.Addr) bool { return answers[a] })
 }

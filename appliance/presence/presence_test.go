@@ -87,3 +87,16 @@ func TestSystemsThatStopAnswering(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyAMachinesOwnAddressShowsThatItBootedFromDisk(t *testing.T) {
+	t.Parallel()
+	m := &fleet.Machine{Addresses: map[string]string{"card": "10.1.0.7"}, Power: fleet.Power{Seq: 4, Request: &fleet.PowerRequest{Step: fleet.PowerNetboot}}}
+	m.IDs.MACs = []string{"card"}
+	for text, want := range map[string]bool{"10.1.0.7": true, "10.1.0.200": false} {
+		addr := netip.MustParseAddr(text)
+		w := Watcher{systems: map[string]*system{"t1": {machine: m, addrs: []netip.Addr{addr}}}}
+		if got := w.judge(map[netip.Addr]bool{addr: true}, time.Now()); (len(got) == 1 && got[0].PowerSeq == 4) != want {
+			t.Errorf("an answer from %s gives %+v", text, got)
+		}
+	}
+}

@@ -10,13 +10,20 @@ type NotePresence struct{ Systems []Presence }
 type Presence struct {
 	MachineID, TaskID string
 	UnseenSince       time.Time `json:",omitzero"` // zero if it answers
+	// PowerSeq is Power.Seq if the system answered while a network boot was awaited.
+	PowerSeq uint64 `json:",omitempty"`
 }
 
-func (b NotePresence) apply(s *State, _ Command) (any, error) {
+func (b NotePresence) apply(s *State, c Command) (any, error) {
 	if s.level < 3 {
 		return nil, errUpgrading()
 	}
 	for _, p := range b.Systems {
+		if old := s.machines[p.MachineID]; old != nil && old.Power.AwaitsNetboot() && old.Power.Seq == p.PowerSeq {
+			m := *old
+			s.failPower(&m, BootedFromDisk(), c)
+			s.putMachine(&m, EventMachine)
+		}
 		old := s.machines[p.MachineID]
 		if old == nil || old.Installed == nil || old.Installed.TaskID != p.TaskID || old.Installed.UnseenSince.IsZero() == p.UnseenSince.IsZero() {
 			continue

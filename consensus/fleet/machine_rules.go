@@ -195,6 +195,7 @@ func (s *State) reportToTask(old *Task, m *Machine, newBoot bool, c Command) *Ma
 	t.MachineID, t.ReportedAt = m.ID, at
 	t.TargetMAC = cmp.Or(t.TargetMAC, m.AgentMAC) // a machine declared by its serial had none
 	t.Netboots, t.Held, t.InAdvance = 0, nil, false
+	t.Restart = false // it has served its purpose, and must not pass to an approval that is given days later
 	if (t.Status != wire.StatusInstalling || newBoot) && t.finished(m) {
 		done := *m
 		s.complete(t, &done, wire.Progress{Stage: wire.StageConfiguring}, at)

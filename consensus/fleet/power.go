@@ -123,7 +123,14 @@ const (
 	ProblemIdentity = "identity"
 	ProblemRefused  = "refused"
 	ProblemTimeout  = "timeout"
+	ProblemNetboot  = "netboot" // the machine was started, and did not boot from the network
 )
+
+// BootedFromDisk is the problem of a machine whose system was heard from while a network boot was awaited.
+func BootedFromDisk() PowerProblem {
+	return PowerProblem{Kind: ProblemNetboot, Text: "the machine started its installed system instead of booting from the network",
+		Hint: "Enable network boot for its card and put it first in the boot order, then restart the machine."}
+}
 
 // Is reports whether there is a problem of that kind.
 func (p *PowerProblem) Is(kind string) bool { return p != nil && p.Kind == kind }
@@ -144,7 +151,10 @@ func (p *Power) log(at time.Time, text string) {
 // NetbootBegun is the outcome of a request whose machine has asked to boot from the network.
 const NetbootBegun = "the network boot has begun"
 
-// Netbooting reports whether that is how the last request ended. It is for views only.
+// AwaitsNetboot reports whether the machine has been started, and has yet to boot from the network.
+func (p Power) AwaitsNetboot() bool { return p.Request != nil && p.Request.Step == PowerNetboot }
+
+// Netbooting reports whether the last request ended with NetbootBegun. It is for views only.
 func (p Power) Netbooting() bool {
 	return len(p.Logs) > 0 && p.Logs[len(p.Logs)-1].Text == NetbootBegun
 }

@@ -172,10 +172,13 @@ func (s *State) stepProblem(m *Machine, step PowerStep, at time.Time) *PowerProb
 	if step < PowerShutDown || step > PowerStart {
 		return nil
 	}
-	if !at.Before(m.Power.Request.Expires) {
+	// A long queue must not leave machines off that a person has asked to cycle.
+	r := m.Power.Request
+	itsTurn := r.For == "" && r.Step == PowerQueue && step == PowerStart
+	if !at.Before(r.Expires) && !itsTurn {
 		return &PowerProblem{Kind: ProblemTimeout, Text: "the request expired before it could be carried out", Hint: "Power the machine on, off or cycle it, if that is still wanted."}
 	}
-	if err := s.checkCut(m, m.Power.Request, at); err != nil && step <= PowerCut {
+	if err := s.checkCut(m, r, at); err != nil && step <= PowerCut {
 		return &PowerProblem{Kind: ProblemRefused, Text: err.Message}
 	}
 	return nil

@@ -165,6 +165,37 @@ func TestANewAddressDropsPinAndPassword(t *testing.T) {
 	}
 }
 
+func TestARestartDoesNotPassToALaterApproval(t *testing.T) {
+	t.Parallel()
+	r := reinstalling(t)
+	r.must(report("boot-2"))
+	r.at = r.at.Add(72 * time.Hour)
+	r.must(r.approve("t1"))
+	r.wantPower(PowerOn)
+}
+
+func TestACycleOutlastsALongQueue(t *testing.T) {
+	t.Parallel()
+	r := switched(t)
+	r.must(AskPower{MachineID: "m1", Action: PowerCycle})
+	r.must(r.powerStep(PowerQueue))
+	r.at = r.at.Add(powerRequestLife)
+	r.must(r.powerStep(PowerStart))
+	r.wantPower(PowerCycle)
+}
+
+func TestASystemThatAnswersEndsTheWaitForANetboot(t *testing.T) {
+	t.Parallel()
+	r := reinstalling(t)
+	r.must(r.approve("t1"))
+	r.must(r.powerStep(PowerNetboot), NotePresence{[]Presence{{MachineID: "m1", PowerSeq: r.power().Seq - 1}}})
+	r.wantPower(PowerCycle)
+	r.must(NotePresence{[]Presence{{MachineID: "m1", PowerSeq: r.power().Seq}}})
+	if !r.power().Problem.Is(ProblemNetboot) || !r.s.Task("t1").NotStarted {
+		t.Errorf("the wait goes on: %+v", r.power())
+	}
+}
+
 // anyPowerBody is anyBody for BMCs and power.
 func anyPowerBody(t *rapid.T, r *rig, machine string) Body {
 	switch m, kind := r.s.Machine(machine), rapid.IntRange(0, 5).Draw(t, "power kind"); {
