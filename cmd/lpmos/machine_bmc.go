@@ -49,7 +49,7 @@ func machineBMC(node *nodeFlags) *cobra.Command {
 		})}
 	o.register(cmd)
 	selectFlag(cmd, &o.filter)
-	cmd.Flags().BoolVar(&o.confirm, "confirm", false, "accept the address that the machine reports, unless one is set")
+	cmd.Flags().BoolVar(&o.confirm, "confirm", false, "show the address that the machine reports and ask whether to use it, unless one is set")
 	cmd.Flags().StringVar(&o.trust, "trust", "", "trust the certificate with this `fingerprint` instead of the pinned one, or the BMC that describes its machine so")
 	cmd.Flags().BoolVar(&o.delete, "delete", false, "forget the BMC with its password and certificate")
 	cmd.Flags().BoolVar(&o.noWait, "no-wait", false, "do not wait until new settings have been tried")
@@ -77,8 +77,14 @@ func (o *bmcOptions) changes(cmd *cobra.Command, args []string) bool {
 	return len(args) == 2 || o.confirm || o.trust != "" || o.given(cmd)
 }
 
-// setter reads the password once, and returns what applies the flags to a machine.
-func (o *bmcOptions) setter(cmd *cobra.Command, c *client.Client, args []string) (func(id string) error, error) {
+// setter asks its questions once, and returns what applies the flags to a machine.
+func (o *bmcOptions) setter(cmd *cobra.Command, c *client.Client, args []string, all []api.Machine) (_ func(id string) error, err error) {
+	var shown map[string]string
+	if o.confirm {
+		if shown, err = reviewClaims(cmd, c, all); err != nil {
+			return nil, err
+		}
+	}
 	user, secret, err := o.read(cmd)
 	return func(id string) error {
 		change := api.BMCChange{User: user, Password: secret}
@@ -89,7 +95,7 @@ func (o *bmcOptions) setter(cmd *cobra.Command, c *client.Client, args []string)
 			change.Pin = &o.trust
 		}
 		if o.confirm {
-			if err := confirmBMC(cmd.Context(), c, id); err != nil || change == (api.BMCChange{}) {
+			if err := confirmBMC(cmd.Context(), c, id, shown[id]); err != nil || change == (api.BMCChange{}) {
 				return err
 			}
 		}
@@ -98,9 +104,35 @@ func (o *bmcOptions) setter(cmd *cobra.Command, c *client.Client, args []string)
 	}, err
 }
 
+// reviewClaims has the admin read and accept the reported addresses, and returns them by machine.
+func reviewClaims(cmd *cobra.Command, c *client.Client, all []api.Machine) (map[string]string, error) {
+	shown := map[string]string{}
+	for _, m := range all {
+		b, err := c.BMC(cmd.Context(), m.ID)
+		if err != nil {
+			return nil, err
+		}
+		if b.Address == "" && b.Claimed != "" {
+			shown[m.ID] = b.Claimed
+			row(cmd.ErrOrStderr(), m.Name+" reports its BMC at "+b.Claimed)
+		}
+	}
+	if len(shown) == 0 {
+		return shown, nil
+	}
+	if !isTerminal(cmd.InOrStdin()) {
+		return nil, &hinted{&usageError{errors.New("standard input is not a terminal; nothing was changed")}, "name the address: lpmos machine bmc MACHINE ADDRESS"}
+	}
+	answer, err := promptLine(cmd, "\nType yes to send the BMC password there: ")
+	if err == nil && answer != "yes" {
+		err = errors.New("not confirmed; nothing was changed")
+	}
+	return shown, err
+}
+
 // confirmBMC leaves it to the node to take the reported address, because it refuses a suspicious one.
-func confirmBMC(ctx context.Context, c *client.Client, id string) error {
-	outcomes, err := c.ActOnMachines(ctx, api.MachinesAction{Action: "confirm_bmc", Selection: api.Selection{Machines: []string{id}}})
+func confirmBMC(ctx context.Context, c *client.Client, id, address string) error {
+	outcomes, err := c.ActOnMachines(ctx, api.MachinesAction{Action: "confirm_bmc", Selection: api.Selection{Machines: []string{id}}, BMCs: map[string]string{id: address}})
 	if len(outcomes) == 1 && outcomes[0].Problem != "" {
 		return &client.Error{Problem: *api.NewProblem(http.StatusConflict, outcomes[0].Problem)}
 	}
@@ -121,7 +153,7 @@ func (o *bmcOptions) runOne(cmd *cobra.Command, node *nodeFlags, c *client.Clien
 	}
 	var tried powerResult
 	if o.changes(cmd, args) {
-		set, err := o.setter(cmd, c, args)
+		set, err := o.setter(cmd, c, args, []api.Machine{{ID: id, Name: args[0]}})
 		if err == nil {
 			err = set(id)
 		}
@@ -155,7 +187,7 @@ func (o *bmcOptions) runSelected(cmd *cobra.Command, node *nodeFlags, c *client.
 		return err
 	}
 	if o.changes(cmd, nil) {
-		set, err := o.setter(cmd, c, nil)
+		set, err := o.setter(cmd, c, nil, all)
 		if err != nil {
 			return err
 		}

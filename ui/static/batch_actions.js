@@ -47,7 +47,8 @@ const questions = {
     const open = rows.filter((r) => r.actions.includes('confirm_bmc')), shown = open.slice(0, mostClaims);
     const bmcs = await Promise.all(shown.map((r) => api.bmc(r.machine.id)));
     return {
-      title: `Confirm the BMCs of ${machines(shown.length)}?`, button: 'Confirm', request: () => ({ machines: shown.map((r) => r.machine.id) }),
+      title: `Confirm the BMCs of ${machines(shown.length)}?`, button: 'Confirm',
+      request: () => ({ machines: shown.map((r) => r.machine.id), bmcs: Object.fromEntries(shown.map((r, i) => [r.machine.id, bmcs[i].claimed])) }),
       says: [claimWarning, open.length > shown.length && `Repeat this for the other ${machines(open.length - shown.length)}.`],
       body: [h('dl.facts', { tabIndex: 0 }, shown.map((r, i) => [h('dt', null, r.name), h('dd.mono', null, bmcs[i].claimed)]))],
     };
