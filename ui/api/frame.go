@@ -25,34 +25,34 @@ const (
 // Frame is one JSON document from node to viewer, other than the snapshot. Type determines which
 // fields are set. The viewer has every change up to Index and resumes from there.
 type Frame struct {
-	Type      string         `json:"type"`
+	Type      string         `json:"type" doc:"Such as hello, task_created, status, machine or progress; docs/events.md lists the fields of each. Ignore types that you do not know"`
 	Index     uint64         `json:"index,omitempty"`
 	Time      time.Time      `json:"time"`
 	TaskID    string         `json:"task_id,omitempty"`
 	MachineID string         `json:"machine_id,omitempty"`
-	Name      string         `json:"name,omitempty"` // of an image, preset or node
-	ID        string         `json:"id,omitempty"`   // of a node or batch that was removed
+	Name      string         `json:"name,omitempty" doc:"Of an image, preset or node"`
+	ID        string         `json:"id,omitempty" doc:"Of a node or batch that was removed"`
 	Task      *Task          `json:"task,omitempty"`
 	Machine   *Machine       `json:"machine,omitempty"`
 	Image     *Image         `json:"image,omitempty"`
 	Batch     *Batch         `json:"batch,omitempty"`
-	Node      any            `json:"node,omitempty"` // the node's name in hello, the *fleet.Node in node
+	Node      any            `json:"node,omitempty" doc:"The node's name in hello, a Node in node"`
 	Stats     *Stats         `json:"stats,omitempty"`
 	Progress  *wire.Progress `json:"progress,omitempty"`
 	Phase     Phase          `json:"phase,omitempty"`
 	PhaseText string         `json:"phase_text,omitempty"`
-	Items     []ProgressItem `json:"items,omitempty"` // of a progress_batch
+	Items     []ProgressItem `json:"items,omitempty" doc:"Of a progress_batch"`
 
-	Version string          `json:"version,omitempty"` // in hello
-	Who     *Who            `json:"who,omitempty"`     // in hello: the viewer
-	At      time.Time       `json:"at,omitzero"`       // At to Seen describe a boot event
+	Version string          `json:"version,omitempty" doc:"In hello"`
+	Who     *Who            `json:"who,omitempty" doc:"In hello: the viewer"`
+	At      time.Time       `json:"at,omitzero" doc:"Of a sighting, as are mac, kind, step, stall, hint and seen"`
 	MAC     string          `json:"mac,omitempty"`
 	Kind    string          `json:"kind,omitempty"`
-	Text    string          `json:"text,omitempty"` // of an event or error
+	Text    string          `json:"text,omitempty" doc:"Of an event or error"`
 	Step    string          `json:"step,omitempty"`
 	Stall   string          `json:"stall,omitempty"`
 	Hint    string          `json:"hint,omitempty"`
-	Seen    string          `json:"seen,omitempty"` // the node that saw it, if not this one
+	Seen    string          `json:"seen,omitempty" doc:"The node that saw it, if not this one"`
 	Import  *ImportProgress `json:"import,omitempty"`
 	Cluster *ClusterView    `json:"cluster,omitempty"`
 
@@ -71,11 +71,11 @@ type ProgressItem struct {
 
 // Snapshot is the full state that later frames update.
 type Snapshot struct {
-	Type     string        `json:"type"`
+	Type     string        `json:"type" enum:"snapshot"`
 	Index    uint64        `json:"index"`
 	Time     time.Time     `json:"time"`
-	Machines []Machine     `json:"machines,omitzero"`
-	Tasks    []Task        `json:"tasks,omitzero"` // open ones, the latest of each machine, and the newest
+	Machines []Machine     `json:"machines,omitzero" required:"true"`
+	Tasks    []Task        `json:"tasks,omitzero" required:"true" doc:"Open ones, the latest of each machine, and the newest"`
 	Images   []Image       `json:"images"`
 	Batches  []Batch       `json:"batches,omitempty"`
 	Nodes    []*fleet.Node `json:"nodes"`

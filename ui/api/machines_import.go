@@ -44,9 +44,10 @@ func (s *Server) hostListRoutes() {
 	turn := make(chan struct{}, 1)
 	op := huma.Operation{
 		OperationID: "post-machines-import", Method: http.MethodPost, Path: "/api/v1/machines/import", Tags: []string{"machines"},
-		Summary: "Declare or change the machines of a list: CSV, .xlsx, YAML, JSON, dnsmasq, ISC dhcpd or Kea", Description: needText(auth.Operator),
+		Summary:      "Declare or change the machines of a list: CSV, .xlsx, YAML, JSON, dnsmasq, ISC dhcpd or Kea",
 		MaxBodyBytes: hostlist.MaxBytes + 1, BodyReadTimeout: 2 * time.Minute,
 	}
+	describeNeed(&op, auth.Operator)
 	s.mux.Need(op.Method+" "+op.Path, auth.Operator)
 	huma.Register(s.api, op, func(ctx context.Context, in *importHostsIn) (*struct{ Body HostImport }, error) {
 		select {

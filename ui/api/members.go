@@ -181,6 +181,7 @@ type handoverIn struct{ Body Handover }
 
 func (s *Server) memberRoutes() {
 	route(s, http.MethodGet, "/cluster", 200, auth.Viewer, "Get the cluster as this node sees it", s.getCluster)
+	route(s, http.MethodGet, "/cluster/authority", 200, auth.Anyone, "Get the cluster's certificate authority", s.getAuthority)
 	route(s, http.MethodGet, "/cluster/firmware-ca", 200, auth.Viewer, "Get the certificate that firmware must trust for HTTPS boot", s.getFirmwareCA)
 	route(s, http.MethodPost, "/cluster/tokens", 201, auth.Admin, "Create a join token", s.newToken)
 	route(s, http.MethodPost, "/cluster/nodes/{id}/promote", 204, auth.Admin, "Make a node a voter", s.changeMember(Membership.Promote))

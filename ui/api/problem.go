@@ -24,6 +24,7 @@ type Problem struct {
 	Errors []FieldError `json:"errors,omitempty" doc:"The fields at fault"`
 	// Changed comes with 412: what is different from what was approved.
 	Changed []string `json:"changed,omitempty" doc:"With 412: what has changed since it was reviewed"`
+	TaskID  string   `json:"task_id,omitempty" doc:"With 409 from POST /tasks: the open task that the machine already has"`
 
 	header http.Header // sent with it; nil for none
 }

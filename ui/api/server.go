@@ -2,13 +2,11 @@ package api
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"reflect"
-	"strconv"
 	"strings"
 	"time"
 
@@ -49,14 +47,7 @@ func New(cfg Config) (*Server, error) {
 	s.auth = auth.New(auth.Config{Cluster: cfg.Cluster, Now: cfg.Now, Logger: s.log})
 	format := huma.Format{Marshal: huma.DefaultJSONFormat.Marshal, Unmarshal: decodeJSON}
 	s.api = huma.NewAPI(huma.Config{
-		OpenAPI: &huma.OpenAPI{
-			OpenAPI: "3.1.0",
-			Info: &huma.Info{Title: "LPMOS", Version: "v1",
-				Description: "Machines, tasks and images of a fleet. Every change is a command that the cluster agrees on; " +
-					"the response says whether it was accepted, and the changes are sent on the WebSocket /ws."},
-			Components:     &huma.Components{Schemas: huma.NewMapRegistry("#/components/schemas/", huma.DefaultSchemaNamer)},
-			OnAddOperation: []huma.AddOpFunc{describeErrors},
-		},
+		OpenAPI: newDocument(),
 		// The short name is what huma makes of application/problem+json.
 		Formats:                      map[string]huma.Format{"application/json": format, "json": format},
 		DefaultFormat:                "application/json",
@@ -81,14 +72,12 @@ func New(cfg Config) (*Server, error) {
 	s.auditRoutes()
 	s.signInRoutes()
 	s.peopleRoutes()
-	for _, unused := range []string{"ErrorModel", "ErrorDetail"} { // huma's, which asProblem replaces
-		delete(s.api.OpenAPI().Components.Schemas.Map(), unused)
-	}
-	doc, err := json.MarshalIndent(s.api.OpenAPI(), "", "  ")
+	describeEvents(s.api.OpenAPI())
+	doc, err := publish(*s.api.OpenAPI())
 	if err != nil {
 		return nil, fmt.Errorf("write the OpenAPI document: %w", err)
 	}
-	s.openapi = append(doc, '\n')
+	s.openapi = doc
 	s.mux.Handle("GET /openapi.json", auth.Anyone, http.HandlerFunc(s.getOpenAPI))
 	s.mux.Handle("GET /healthz", auth.Anyone, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
@@ -173,18 +162,6 @@ func (r *statusRecorder) Header() http.Header         { return r.header }
 func (r *statusRecorder) Write(b []byte) (int, error) { return len(b), nil }
 func (r *statusRecorder) WriteHeader(status int)      { r.status = status }
 
-// describeErrors documents what every operation may answer beside its success.
-func describeErrors(oapi *huma.OpenAPI, op *huma.Operation) {
-	schema := oapi.Components.Schemas.Schema(problemType, true, "Problem")
-	for status := range op.Responses {
-		if code, err := strconv.Atoi(status); err != nil || code >= 400 {
-			delete(op.Responses, status)
-		}
-	}
-	op.Responses["default"] = &huma.Response{Description: "An RFC 9457 problem",
-		Content: map[string]*huma.MediaType{"application/problem+json": {Schema: schema}}}
-}
-
 // who names the caller, for approvals and the audit.
 func who(ctx context.Context) string { return auth.CallerOf(ctx).Name }
 
@@ -210,9 +187,10 @@ func (s *Server) Count(p *Picture) Stats {
 // route registers an operation under /api/v1, for those who meet the need.
 func route[I, O any](s *Server, method, path string, status int, need auth.Need, summary string, f func(context.Context, *I) (*O, error)) {
 	op := huma.Operation{
-		OperationID: operationID(method, path), Method: method, Path: "/api/v1" + path, Summary: summary, Description: needText(need),
+		OperationID: operationID(method, path), Method: method, Path: "/api/v1" + path, Summary: summary,
 		Tags: []string{strings.Split(path, "/")[1]}, DefaultStatus: status, MaxBodyBytes: maxBody, BodyReadTimeout: 10 * time.Second,
 	}
+	describeNeed(&op, need)
 	s.mux.Need(method+" "+op.Path, need)
 	huma.Register(s.api, op, func(ctx context.Context, in *I) (*O, error) {
 		out, err := f(ctx, in)
@@ -225,7 +203,7 @@ func route[I, O any](s *Server, method, path string, status int, need auth.Need,
 
 // raw registers an operation that reads and writes on its own.
 func (s *Server) raw(op *huma.Operation, need auth.Need, f func(huma.Context)) {
-	op.Description = strings.TrimSpace(op.Description + " " + needText(need))
+	describeNeed(op, need)
 	s.mux.Need(op.Method+" "+op.Path, need)
 	s.api.OpenAPI().AddOperation(op)
 	s.api.Adapter().Handle(op, f)
@@ -246,20 +224,4 @@ func upload[T any](s *Server, op *huma.Operation, f func(http.ResponseWriter, *h
 		w.WriteHeader(http.StatusCreated)
 		_ = huma.DefaultJSONFormat.Marshal(w, created) // fails only if the client has gone
 	})
-}
-
-// needText says in the document who may call an operation.
-func needText(need auth.Need) string {
-	switch need {
-	case auth.Anyone:
-		return "No sign-in required."
-	case auth.Local:
-		return "Only on the node's local socket."
-	}
-	return fmt.Sprintf("Needs the role %s.", need)
-}
-
-// operationID names an operation for client generators: "put-tasks-id-approve".
-func operationID(method, path string) string {
-	return strings.NewReplacer("/", "-", "{", "", "}", "").Replace(strings.ToLower(method + path))
 }

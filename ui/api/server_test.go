@@ -107,6 +107,7 @@ func TestEveryRouteTakesItsMethodsAlone(t *testing.T) {
 		"/api/v1/cluster/tokens":             "POST",
 		"/api/v1/cluster/introduce":          "POST",
 		"/api/v1/cluster/nodes/n-99/renew":   "POST",
+		"/api/v1/cluster/authority":          "GET HEAD",
 		"/api/v1/cluster/transfer":           "POST",
 		"/api/v1/cluster/nodes/n-99":         "DELETE",
 		"/api/v1/cluster/nodes/n-99/promote": "POST",

@@ -103,13 +103,19 @@ func (s *Server) signIn(ctx context.Context, in *struct{ Body SignIn }) (*cookie
 	var secret string
 	var session *fleet.Session
 	var err error
+	// The same words for an unknown or disabled user, so that names cannot be guessed.
+	wrong := "wrong name or password"
 	switch b := in.Body; {
 	case b.Code != "" && (b.Name != "" || b.Password != ""):
 		return nil, fieldProblem("code", "give either a name and password or a code, not both")
 	case b.Code != "":
+		wrong = "the login link is wrong, used or expired; lpmos login-link on the node prints another"
 		secret, session, err = s.auth.Redeem(ctx, from, b.Code)
 	default:
 		secret, session, err = s.auth.Login(ctx, from, b.Name, b.Password)
+	}
+	if p := authProblem(err); p != nil && p.Status == http.StatusUnauthorized {
+		return nil, NewProblem(p.Status, wrong)
 	}
 	return s.signedIn(r, secret, session, err)
 }

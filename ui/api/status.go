@@ -4,8 +4,6 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/danielgtaylor/huma/v2"
-
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/auth"
@@ -48,16 +46,6 @@ func (s *Server) clusterRoutes() {
 	route(s, http.MethodGet, "/network", 200, auth.Viewer, "Get this node's network activity", s.getNetwork)
 
 	route(s, http.MethodGet, "/wire/{mac}", 200, auth.Viewer, "Get the boot events of a MAC address, known or not", s.getWire)
-
-	// Served by the dashboard's hub, which has the frames; described with the rest.
-	s.api.OpenAPI().AddOperation(&huma.Operation{
-		OperationID: "get-events", Method: http.MethodGet, Path: "/api/v1/events", Tags: []string{"events"},
-		Summary:     "Stream changes as server-sent events",
-		Description: "The frames of the WebSocket /ws, one JSON document per event: hello, a snapshot, then changes. With since, the changes after that index replace the snapshot, if the node still has them.",
-		Parameters:  []*huma.Param{{Name: "since", In: "query", Schema: &huma.Schema{Type: huma.TypeInteger}}},
-		Responses: map[string]*huma.Response{"200": {Description: "An endless stream",
-			Content: map[string]*huma.MediaType{"text/event-stream": {Schema: &huma.Schema{Type: huma.TypeString}}}}},
-	})
 }
 
 func (s *Server) listRegions(context.Context, *struct{}) (*struct{ Body RegionList }, error) {

@@ -215,7 +215,25 @@ func (s *Server) createTask(ctx context.Context, in *taskIn) (*taskOut, error) {
 		now, _ := s.planFor(cmd, m)
 		return nil, s.stale(err, cmd.Approve.PlanHash, now.Plan)
 	}
+	if fleet.ErrorCode(err) == fleet.Conflict {
+		return nil, s.withOpenTask(err, cmd)
+	}
 	return s.result(cmd.ID, err)
+}
+
+// withOpenTask names the task that is in the way, so that a script can repeat a request and carry on.
+func (s *Server) withOpenTask(refusal error, cmd fleet.CreateTask) *Problem {
+	p := s.problem(refusal)
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		open := st.TaskForMAC(cmd.TargetMAC)
+		if m := st.Machine(cmd.MachineID); m != nil && cmd.TargetMAC == "" {
+			open = st.OpenTask(m)
+		}
+		if open != nil {
+			p.TaskID = open.ID
+		}
+	})
+	return p
 }
 
 // result is the task after a command, or the command's refusal.

@@ -1,0 +1,133 @@
+package api
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/lpmos/lpmos/ui/auth"
+)
+
+func newRegistry() huma.Registry {
+	return huma.NewMapRegistry("#/components/schemas/", huma.DefaultSchemaNamer)
+}
+
+// newDocument is the OpenAPI document before any route is added.
+func newDocument() *huma.OpenAPI {
+	return &huma.OpenAPI{
+		OpenAPI: "3.1.0",
+		Info: &huma.Info{Title: "LPMOS", Version: "v1",
+			Description: "Machines, tasks and images of a fleet. Every change is a command that the cluster agrees on; " +
+				"the response says whether it was accepted, and the changes are sent on /api/v1/events and the WebSocket /ws. " +
+				"Later versions may add fields, enum values and frame types to answers. A request with an unknown field is refused."},
+		Servers:  []*huma.Server{{URL: "/", Description: "The node that serves this document. Any node of the cluster will do"}},
+		Security: []map[string][]string{{"token": {}}, {"session": {}}},
+		Components: &huma.Components{Schemas: newRegistry(), SecuritySchemes: map[string]*huma.SecurityScheme{
+			"token": {Type: "http", Scheme: "bearer", Description: "The key that lpmos token create prints"},
+			"session": {Type: "apiKey", In: "cookie", Name: "__Host-lpmos",
+				Description: "Set by POST /api/v1/session. Over plain HTTP on loopback the cookie has another name"},
+		}},
+		OnAddOperation: []huma.AddOpFunc{describeErrors},
+	}
+}
+
+// describeErrors documents what every operation may answer beside its success.
+func describeErrors(oapi *huma.OpenAPI, op *huma.Operation) {
+	schema := oapi.Components.Schemas.Schema(problemType, true, "Problem")
+	for status := range op.Responses {
+		if code, err := strconv.Atoi(status); err != nil || code >= 400 {
+			delete(op.Responses, status)
+		}
+	}
+	op.Responses["default"] = &huma.Response{Description: "An RFC 9457 problem",
+		Content: map[string]*huma.MediaType{"application/problem+json": {Schema: schema}}}
+}
+
+// describeNeed documents who may call an operation.
+func describeNeed(op *huma.Operation, need auth.Need) {
+	text := fmt.Sprintf("Needs the role %s.", need)
+	switch need {
+	case auth.Anyone:
+		// Optional rather than none, or generated clients would ask who they are without their credentials.
+		text, op.Security = "No sign-in required.", []map[string][]string{{"token": {}}, {"session": {}}, {}}
+	case auth.Local:
+		text, op.Security = "Only on the node's local socket.", []map[string][]string{}
+	}
+	op.Description = strings.TrimSpace(op.Description + " " + text)
+}
+
+// describeEvents documents the stream that package ui serves.
+func describeEvents(doc *huma.OpenAPI) {
+	schemas := doc.Components.Schemas
+	frames := &huma.Schema{AnyOf: []*huma.Schema{
+		schemas.Schema(reflect.TypeFor[Snapshot](), true, ""), schemas.Schema(reflect.TypeFor[Frame](), true, "")}}
+	op := &huma.Operation{
+		OperationID: "get-events", Method: http.MethodGet, Path: "/api/v1/events", Tags: []string{"events"},
+		Summary: "Stream changes as server-sent events",
+		Description: "The frames of the WebSocket /ws: hello, a snapshot, then changes. " +
+			"A client that resumes gets the changes that it missed instead of the snapshot, if the node still has them.",
+		Parameters: []*huma.Param{
+			{Name: "since", In: "query", Description: "Resume after this index", Schema: &huma.Schema{Type: huma.TypeInteger}},
+			{Name: "Last-Event-ID", In: "header", Description: "Resume after the event with this id; overrides since", Schema: &huma.Schema{Type: huma.TypeString}},
+		},
+		Responses: map[string]*huma.Response{"200": {Description: "An endless stream. The schema describes the JSON in the data field of each event",
+			Content: map[string]*huma.MediaType{"text/event-stream": {Schema: frames}}}},
+	}
+	describeNeed(op, auth.Viewer)
+	doc.AddOperation(op)
+}
+
+// operationID names an operation for client generators: "put-tasks-id-approve".
+func operationID(method, path string) string {
+	return strings.NewReplacer("/", "-", "{", "", "}", "").Replace(strings.ToLower(method + path))
+}
+
+// publish encodes the document with room for new fields in every answer. It changes copies of the
+// schemas, because requests are validated against the originals.
+func publish(doc huma.OpenAPI) ([]byte, error) {
+	schemas := newRegistry()
+	for name, schema := range doc.Components.Schemas.Map() {
+		if name != "ErrorModel" && name != "ErrorDetail" { // huma's, which asProblem replaces
+			schemas.Map()[name] = new(*schema)
+		}
+	}
+	doc.Components = &huma.Components{Schemas: schemas, SecuritySchemes: doc.Components.SecuritySchemes}
+	for _, path := range doc.Paths {
+		for _, op := range []*huma.Operation{path.Get, path.Post, path.Put, path.Patch, path.Delete} {
+			if op == nil {
+				continue
+			}
+			for _, response := range op.Responses {
+				for _, content := range response.Content {
+					allowNewFields(schemas, content.Schema)
+				}
+			}
+		}
+	}
+	b, err := json.MarshalIndent(&doc, "", "  ")
+	return append(b, '\n'), err
+}
+
+// allowNewFields opens every named object that s refers to, directly or not.
+func allowNewFields(schemas huma.Registry, s *huma.Schema) {
+	if s == nil {
+		return
+	}
+	if s.Ref != "" {
+		if s = schemas.SchemaFromRef(s.Ref); s.AdditionalProperties == nil {
+			return // visited
+		}
+		s.AdditionalProperties = nil
+	}
+	values, _ := s.AdditionalProperties.(*huma.Schema)
+	for _, part := range slices.Concat(slices.Collect(maps.Values(s.Properties)), s.AnyOf, []*huma.Schema{s.Items, values}) {
+		allowNewFields(schemas, part)
+	}
+}
