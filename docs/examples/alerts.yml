@@ -1,0 +1,69 @@
+# Alert rules for the job in prometheus.yml. Every node reports the whole fleet, hence max rather than sum.
+groups:
+  - name: lpmos
+    rules:
+      - alert: LPMOSNodeDown
+        expr: up{job=~"lpmos.*"} == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Cannot scrape {{ $labels.instance }}. Check the service, and whether the token has expired."
+
+      - alert: LPMOSNoMajority
+        expr: lpmos_raft_quorum == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no majority, so no install can start there. Run lpmos status on it."
+
+      - alert: LPMOSPeerUnreachable
+        expr: min by (cluster, name) (lpmos_raft_peer_reachable) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Another node cannot reach {{ $labels.name }}. Run lpmos node list."
+
+      - alert: LPMOSFrequentElections
+        expr: max by (cluster) (changes(lpmos_raft_term[15m])) > 4
+        labels: {severity: warning}
+        annotations:
+          summary: "Elections keep being called. Check disks and links, or raise election_timeout."
+
+      - alert: LPMOSClocksDiffer
+        expr: max by (cluster) (abs(lpmos_raft_peer_clock_offset_seconds)) > 2
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Clocks differ by more than 2 s. lpmos node list shows which is off."
+
+      - alert: LPMOSSlowDisk
+        expr: rate(lpmos_fsync_seconds_sum[5m]) / rate(lpmos_fsync_seconds_count[5m]) > 0.1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Writing the log takes {{ $labels.instance }} more than 100 ms. Check the disk of data_dir."
+
+      - alert: LPMOSCertificateExpires
+        expr: max by (cluster, name) (lpmos_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.name }} has not renewed its certificate. Run lpmos node renew {{ $labels.name }}."
+
+      - alert: LPMOSMachinesNeedHelp
+        expr: max by (cluster, phase) (lpmos_machines{phase=~"failed|lost"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "There are {{ $labels.phase }} machines. lpmos machine list says why."
+
+      - alert: LPMOSNetbootFails
+        expr: |
+          increase(lpmos_netboot_events_total{event=~"stall.+|dhcp.drop.no address left|dhcp.drop.lease not stored"}[15m]) > 0
+          # A counter appears with its first event, which increase() does not see.
+          or lpmos_netboot_events_total{event=~"stall.+|dhcp.drop.no address left|dhcp.drop.lease not stored"}
+            unless lpmos_netboot_events_total offset 15m
+            and on (job, instance) up offset 15m == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "A machine could not netboot at {{ $labels.instance }} ({{ $labels.event }}). See the Network page."

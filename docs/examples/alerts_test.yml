@@ -1,0 +1,129 @@
+# promtool test rules alerts_test.yml
+# Each alert is silent after 20 minutes and fires after 30.
+rule_files: [alerts.yml]
+tests:
+  - interval: 1m
+    input_series:
+      - series: up{job="lpmos", cluster="dc1", instance="n1"}
+        values: 1x17 0x2 1 0x20
+    alert_rule_test:
+      - {alertname: LPMOSNodeDown, eval_time: 20m, exp_alerts: []}
+      - alertname: LPMOSNodeDown
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: lpmos, cluster: dc1, instance: n1}
+            exp_annotations: {summary: "Cannot scrape n1. Check the service, and whether the token has expired."}
+
+  - interval: 1m
+    input_series:
+      - series: lpmos_raft_quorum{job="lpmos", cluster="dc1", instance="n1"}
+        values: 1x19 0 1 0x20
+    alert_rule_test:
+      - {alertname: LPMOSNoMajority, eval_time: 20m, exp_alerts: []}
+      - alertname: LPMOSNoMajority
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: lpmos, cluster: dc1, instance: n1}
+            exp_annotations: {summary: "n1 has no majority, so no install can start there. Run lpmos status on it."}
+
+  - interval: 1m
+    input_series:
+      - series: lpmos_raft_peer_reachable{cluster="dc1", instance="n1", name="n3"}
+        values: 1x17 0x20
+      - series: lpmos_raft_peer_reachable{cluster="dc1", instance="n2", name="n3"}
+        values: 1x40
+    alert_rule_test:
+      - {alertname: LPMOSPeerUnreachable, eval_time: 20m, exp_alerts: []}
+      - alertname: LPMOSPeerUnreachable
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: dc1, name: n3}
+            exp_annotations: {summary: "Another node cannot reach n3. Run lpmos node list."}
+
+  - interval: 1m
+    input_series:
+      - series: lpmos_raft_term{job="lpmos", cluster="dc1", instance="n1"}
+        values: 1x17 2+1x20
+    alert_rule_test:
+      - {alertname: LPMOSFrequentElections, eval_time: 20m, exp_alerts: []}
+      - alertname: LPMOSFrequentElections
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: dc1}
+            exp_annotations: {summary: "Elections keep being called. Check disks and links, or raise election_timeout."}
+
+  - interval: 1m
+    input_series:
+      - series: lpmos_raft_peer_clock_offset_seconds{cluster="dc1", instance="n1", name="n3"}
+        values: 1x20 -3x20
+      - series: lpmos_raft_peer_clock_offset_seconds{cluster="dc1", instance="n2", name="n3"}
+        values: 0x40
+    alert_rule_test:
+      - {alertname: LPMOSClocksDiffer, eval_time: 20m, exp_alerts: []}
+      - alertname: LPMOSClocksDiffer
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: dc1}
+            exp_annotations: {summary: "Clocks differ by more than 2 s. lpmos node list shows which is off."}
+
+  - interval: 1m
+    input_series:
+      - series: lpmos_fsync_seconds_sum{job="lpmos", cluster="dc1", instance="n1"}
+        values: 0+1x20 50+30x20
+      - series: lpmos_fsync_seconds_count{job="lpmos", cluster="dc1", instance="n1"}
+        values: 0+60x40
+    alert_rule_test:
+      - {alertname: LPMOSSlowDisk, eval_time: 20m, exp_alerts: []}
+      - alertname: LPMOSSlowDisk
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lpmos, cluster: dc1, instance: n1}
+            exp_annotations: {summary: "Writing the log takes n1 more than 100 ms. Check the disk of data_dir."}
+
+  - interval: 1m
+    input_series:
+      - series: lpmos_certificate_expiry_timestamp_seconds{cluster="dc1", instance="n1", name="n3"}
+        values: 1210860x40
+      - series: lpmos_certificate_expiry_timestamp_seconds{cluster="dc1", instance="n2", name="n3"}
+        values: 1000x40
+    alert_rule_test:
+      - {alertname: LPMOSCertificateExpires, eval_time: 20m, exp_alerts: []}
+      - alertname: LPMOSCertificateExpires
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: dc1, name: n3}
+            exp_annotations: {summary: "n3 has not renewed its certificate. Run lpmos node renew n3."}
+
+  - interval: 1m
+    input_series:
+      - series: lpmos_machines{job="lpmos", cluster="dc1", instance="n1", phase="failed"}
+        values: 0x10 2x30
+      - series: lpmos_machines{job="lpmos", cluster="dc1", instance="n1", phase="installed"}
+        values: 9x40
+    alert_rule_test:
+      - {alertname: LPMOSMachinesNeedHelp, eval_time: 20m, exp_alerts: []}
+      - alertname: LPMOSMachinesNeedHelp
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: dc1, phase: failed}
+            exp_annotations: {summary: "There are failed machines. lpmos machine list says why."}
+
+  - interval: 1m
+    input_series:
+      - series: up{job="lpmos", cluster="dc1", instance="n1"}
+        values: 1x40
+      - series: lpmos_netboot_events_total{job="lpmos", cluster="dc1", instance="n1", event="stall.loader-silent"}
+        values: _x25 1x15
+      - series: lpmos_netboot_events_total{job="lpmos", cluster="dc1", instance="n1", event="dhcp.drop.no address left"}
+        values: 4x25 5x15
+      - series: lpmos_netboot_events_total{job="lpmos", cluster="dc1", instance="n1", event="dhcp.ack"}
+        values: 0+5x40
+    alert_rule_test:
+      - {alertname: LPMOSNetbootFails, eval_time: 20m, exp_alerts: []}
+      - alertname: LPMOSNetbootFails
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lpmos, cluster: dc1, instance: n1, event: stall.loader-silent}
+            exp_annotations: {summary: "A machine could not netboot at n1 (stall.loader-silent). See the Network page."}
+          - exp_labels: {severity: warning, job: lpmos, cluster: dc1, instance: n1, event: dhcp.drop.no address left}
+            exp_annotations: {summary: "A machine could not netboot at n1 (dhcp.drop.no address left). See the Network page."}
