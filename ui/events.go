@@ -24,7 +24,8 @@ func (h *hub) events(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithCancelCause(h.ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(r.Context(), func() { cancel(nil) })()
-	v := h.newViewer(auth.CallerOf(r.Context()), eventLine{w, h.limits.Write})
+	v := h.newViewer(auth.CallerOf(r.Context()), nil)
+	v.line = eventLine{w, h.limits.Write, &v.complete}
 	if !h.join(v, cancel) {
 		api.NewProblem(http.StatusServiceUnavailable, "too many viewers; close another dashboard").WriteTo(w)
 		return

@@ -121,15 +121,16 @@ func (l *socketLine) keepAlive(ctx context.Context, every time.Duration) error {
 
 // eventLine is a stream of server-sent events.
 type eventLine struct {
-	w       http.ResponseWriter
-	timeout time.Duration
+	w        http.ResponseWriter
+	timeout  time.Duration
+	resumeAt *uint64 // for a client that has received the current frame
 }
 
 func (l eventLine) send(ctx context.Context, frame []byte) error {
 	if err := context.Cause(ctx); err != nil {
 		return err
 	}
-	return l.print("data: %s\n\n", frame)
+	return l.print("data: %s\n%s\n", frame, l.id())
 }
 
 func (l eventLine) stream(ctx context.Context, write func(*bufio.Writer) error) error {
@@ -139,7 +140,15 @@ func (l eventLine) stream(ctx context.Context, write func(*bufio.Writer) error) 
 	if err := inPieces(ctx, l.w, write, l.renew); err != nil {
 		return err
 	}
-	return l.print("\n\n")
+	return l.print("\n%s\n", l.id())
+}
+
+// id is the line whose value a client sends back as Last-Event-ID. The hello has none.
+func (l eventLine) id() string {
+	if *l.resumeAt == 0 {
+		return ""
+	}
+	return fmt.Sprintf("id: %d\n", *l.resumeAt)
 }
 
 func (l eventLine) print(format string, args ...any) error {

@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -193,15 +194,15 @@ func sameSet(a, b map[string]bool) bool {
 	return (a == nil) == (b == nil) && maps.Equal(a, b)
 }
 
-// sinceOf reads ?since=INDEX.
+// sinceOf reads where to resume. The header wins, because an EventSource reconnects to its first URL.
 func sinceOf(r *http.Request) (*uint64, error) {
-	text := r.URL.Query().Get("since")
+	text := cmp.Or(r.Header.Get("Last-Event-ID"), r.URL.Query().Get("since"))
 	if text == "" {
 		return nil, nil
 	}
 	n, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
-		return nil, errors.New("since has to be the index of a frame")
+		return nil, errors.New("since has to be the index of a frame, and Last-Event-ID the id of an event")
 	}
 	return &n, nil
 }

@@ -48,7 +48,7 @@ type viewer struct {
 	stats    api.Stats
 	lost     map[string]string
 	cluster  clusterSent
-	complete uint64 // everything up to this index was sent
+	complete uint64 // with the frame being sent, the viewer has everything up to this index
 }
 
 // report is a task as of its newest progress.
@@ -279,15 +279,22 @@ func (v *viewer) sendChanges(ctx context.Context) error {
 		unsent[c.event.Index]++
 	}
 	for f := range v.frames(waiting) {
-		// One entry of the log can make a thousand frames. A page that is cut off among them must resume
+		// One entry of the log can make a thousand frames. A viewer that is cut off among them must resume
 		// before that entry.
-		if unsent[f.Index]--; v.list && unsent[f.Index] > 0 {
-			f.Index--
+		whole := f.Index
+		if unsent[f.Index]--; unsent[f.Index] > 0 {
+			whole--
+		}
+		v.complete = max(v.complete, whole)
+		if v.list {
+			f.Index = whole
 		}
 		if err := v.sendFrame(ctx, f); err != nil {
 			return err
 		}
-		v.complete = max(v.complete, f.Index)
+	}
+	for index := range unsent { // a thing that was deleted since has had no frame
+		v.complete = max(v.complete, index)
 	}
 	return nil
 }
