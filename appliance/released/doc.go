@@ -10,4 +10,13 @@
 //	tasks.json      its tasks, including the packed ones
 //	restored.jsonl  the state after the release restored the backup
 //	agent.json      what the release's agent sent next, and the answers it accepted
+//
+// The other files named 49fb182-* come from that release too, and must not change:
+//
+//	openapi.json.zst  its /openapi.json, and the schemas that huma derives from its frame types
+//	config.yaml       its "lpmos config reference", without the prose
+//	leases.db.zst     its leases after twelve simulated machines had booted
+//	commands.txt      its commands and flags by --help; "=" marks a flag that takes a value
+//
+// Package main cannot be imported, so commands and exit codes are tested in cmd/lpmos/released_test.go.
 package released

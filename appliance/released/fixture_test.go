@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/klauspost/compress/zstd"
+
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
@@ -37,12 +38,16 @@ func read(t *testing.T, path string) []byte {
 	return b
 }
 
+func unzstd(t *testing.T, path string) io.Reader {
+	z, err := zstd.NewReader(bytes.NewReader(read(t, path)))
+	check(t, err)
+	t.Cleanup(z.Close)
+	return z
+}
+
 // unpack returns a directory with a copy of the test data.
 func unpack(t *testing.T) string {
-	z, err := zstd.NewReader(bytes.NewReader(read(t, "testdata/49fb182.tar.zst")))
-	check(t, err)
-	defer z.Close()
-	dir, archive := t.TempDir(), tar.NewReader(z)
+	dir, archive := t.TempDir(), tar.NewReader(unzstd(t, "testdata/49fb182.tar.zst"))
 	for {
 		h, err := archive.Next()
 		if err == io.EOF {

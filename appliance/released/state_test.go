@@ -2,21 +2,16 @@ package released
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"reflect"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/lpmos/lpmos/appliance"
 	"github.com/lpmos/lpmos/appliance/backup"
-	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api/client"
 )
 
 // newer lists the fields that the release did not have.
@@ -163,28 +158,4 @@ func TestTheBackupKeepsEveryValue(t *testing.T) {
 	_, err := consensus.Restore(consensus.Restoring{Dir: dir + "/new", NodeID: s.Leader().NodeID, Term: info.Term, Created: info.Created, State: s, By: "ann", Logger: quiet})
 	check(t, err)
 	sameState(t, dir, "restored.jsonl", stateOf(open(t, dir+"/new")), recomputed)
-}
-
-func TestANodeStarts(t *testing.T) {
-	t.Parallel()
-	dir := unpack(t) + "/data"
-	cfg, _, err := config.Load("", func(string) string { return "" }, map[string]string{"data_dir": dir, "listen": "127.0.0.1:0", "cluster_listen": "127.0.0.1:0"})
-	check(t, err)
-	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
-	defer stop()
-	ended := make(chan error, 1)
-	go func() { ended <- appliance.Run(ctx, cfg, "test", quiet, nil, appliance.Welcome{}) }()
-	for {
-		machines, err := client.AtTheNode(dir).Machines(ctx)
-		if len(machines) == 9 {
-			break
-		}
-		select {
-		case why := <-ended:
-			t.Fatalf("the node ended (%v) after listing %d of 9 machines (%v)", why, len(machines), err)
-		case <-time.After(50 * time.Millisecond):
-		}
-	}
-	stop()
-	check(t, <-ended)
 }

@@ -1,0 +1,60 @@
+package main
+
+import (
+	"errors"
+	"io"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+// See appliance/released for the rest of what the last release promised.
+func TestReleasedCommandsAndFlagsRemain(t *testing.T) {
+	t.Parallel()
+	text, err := os.ReadFile("../../appliance/released/testdata/49fb182-commands.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	root := rootCommand(io.Discard, io.Discard)
+	root.InitDefaultVersionFlag()
+	for line := range strings.Lines(string(text)) {
+		path, flags, _ := strings.Cut(line, ":")
+		cmd, rest, err := root.Find(strings.Fields(path)[1:])
+		if err != nil || len(rest) > 0 {
+			t.Errorf("%s is gone", path)
+			continue
+		}
+		for word := range strings.FieldsSeq(flags) {
+			name := strings.Trim(word, "-=")
+			flag := cmd.Flag(name)
+			if len(name) == 1 {
+				flag = cmd.Flags().ShorthandLookup(name)
+			}
+			if flag == nil || (flag.NoOptDefVal == "") != strings.HasSuffix(word, "=") {
+				t.Errorf("%s no longer takes %s", path, word)
+			}
+		}
+	}
+}
+
+func TestReleasedExitCodesRemain(t *testing.T) {
+	t.Parallel()
+	failed := errors.New("failed")
+	refused := func(status int) error { return &client.Error{Problem: *api.NewProblem(status, "")} }
+	for want, causes := range map[int][]error{
+		1: {failed, refused(429), refused(500), refused(503)},
+		2: {&usageError{failed}, refused(400)},
+		3: {refused(404)},
+		4: {refused(401), refused(403)},
+		5: {&conflictError{failed}, refused(409), refused(412)},
+	} {
+		for _, err := range causes {
+			if got := report(io.Discard, err); got != want {
+				t.Errorf("%T %v exits with %d, want %d", err, err, got, want)
+			}
+		}
+	}
+}
