@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -48,17 +49,25 @@ func (n *nodeFlags) client() (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	address := cmp.Or(n.url, login.Node, defaultNode)
 	token := os.Getenv("LPMOS_TOKEN")
 	if n.url == "" && (n.needsSocket || login.Cookie == "" && token == "") {
 		if c, err := n.configuredNode(); err == nil {
 			return c, nil
 		}
 	}
+	trusted, err := readAuthority("")
+	if err != nil {
+		return nil, err
+	}
+	login.Authority = cmp.Or(trusted, login.Authority)
+	address, _, err := parseAddress(cmp.Or(n.url, login.Node, defaultNode), trusted != "" || login.Node == "https://"+n.url)
+	if err != nil {
+		return nil, err
+	}
 	var c *client.Client
-	if login.Cookie != "" && token == "" && strings.TrimSuffix(address, "/") == login.Node {
+	if login.Cookie != "" && token == "" && address == login.Node {
 		c, err = login.client(address)
-	} else if c, err = client.New(address, login.http()); err == nil && token != "" {
+	} else if c, err = client.New(address, login.Authority.http()); err == nil && token != "" {
 		c = c.With(client.Key{Token: token})
 	}
 	if err != nil {
@@ -82,10 +91,13 @@ func (n *nodeFlags) with(f func(cmd *cobra.Command, c *client.Client, args []str
 	}
 }
 
-// unreachable adds a hint if the node does not answer, requires signing in or is too old.
+// unreachable adds a hint if the node is not trusted, does not answer, requires signing in or is too old.
 func unreachable(c *client.Client, err error) error {
 	var away *url.Error
+	var certificate *tls.CertificateVerificationError
 	switch {
+	case errors.As(err, &certificate):
+		return untrusted(c.Address(), certificate.Err)
 	case errors.As(err, &away):
 		at := c.Address()
 		if c.Local() {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"encoding/hex"
 	"encoding/json"
@@ -11,25 +10,25 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
-	"github.com/spf13/cobra"
 )
 
 // savedLogin is the session that lpmos login saves for later commands. Only its owner can read the
 // file: until it expires, the cookie is as good as the password.
 type savedLogin struct {
-	Node      string `json:"node"`                // address
-	Authority string `json:"authority,omitempty"` // key hash of the pinned certificate authority; empty: use this host's trust store
-	Cookie    string `json:"cookie"`              // name=value
-	Name      string `json:"name"`
+	Node      string    `json:"node"`                // address
+	Authority authority `json:"authority,omitempty"` // accepted at sign-in
+	Cookie    string    `json:"cookie"`              // name=value
+	Name      string    `json:"name"`
 }
 
 func loginFile() (string, error) {
@@ -88,7 +87,7 @@ func (l savedLogin) write() error {
 
 // client returns a client with this session, which is valid on every node of the cluster.
 func (l savedLogin) client(address string) (*client.Client, error) {
-	c, err := client.New(address, l.http())
+	c, err := client.New(address, l.Authority.http())
 	if err != nil {
 		return nil, err
 	}
@@ -96,72 +95,28 @@ func (l savedLogin) client(address string) (*client.Client, error) {
 	return c.With(client.Key{Cookie: &http.Cookie{Name: name, Value: value}}), nil
 }
 
-// http returns a client pinned to the certificate authority that was accepted at sign-in.
-func (l savedLogin) http() *http.Client {
-	if l.Authority == "" {
-		return nil
-	}
-	return pinned(l.Authority, nil)
-}
-
-// pinned trusts only the certificate authority with this key hash. seen, if set, gets the node's chain
-// before it is verified.
-func pinned(authority string, seen func([]*x509.Certificate) error) *http.Client {
-	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.TLSClientConfig = &tls.Config{
-		MinVersion: tls.VersionTLS13,
-		// Verified below: crypto/tls identifies roots by certificate, but people compare key hashes.
-		InsecureSkipVerify: true,
-		VerifyConnection: func(s tls.ConnectionState) error {
-			if seen != nil {
-				if err := seen(s.PeerCertificates); err != nil {
-					return err
-				}
-			}
-			return verifyChain(s.PeerCertificates, s.ServerName, authority)
-		},
-	}
-	return &http.Client{Transport: transport}
-}
-
-// verifyChain checks that a chain ends at the authority and is for this name.
-func verifyChain(chain []*x509.Certificate, name, authority string) error {
-	roots, between := x509.NewCertPool(), x509.NewCertPool()
-	found := false
-	for _, c := range chain[1:] {
-		sum := trust.FingerprintOf(c)
-		if hex.EncodeToString(sum[:]) == authority {
-			roots.AddCert(c)
-			found = true
-		} else {
-			between.AddCert(c)
-		}
-	}
-	if !found {
-		return errors.New("the node's certificate authority has changed since you signed in; if that is expected, sign in again")
-	}
-	_, err := chain[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: between, DNSName: name})
-	return err
-}
-
 func loginCommand(node *nodeFlags) *cobra.Command {
-	var name, passwordFile, authority string
+	var name, passwordFile, authorityFlag string
 	cmd := &cobra.Command{Use: "login ADDRESS", Short: "Sign in to a node from another host", Args: exactly(1, "the node's address, or a login link"),
 		Long: "Opens a session and saves it for later commands by this user on this host.\n" +
-			"ADDRESS is the dashboard's address, or a link from lpmos login-link.\n\n" +
+			"ADDRESS is the dashboard's address, such as 10.0.0.1:8080, or a link from lpmos login-link.\n\n" +
 			"This is not needed on a node's own host: anyone who can read its data directory has access.",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			address, code, err := splitLink(args[0])
+			trusted, err := readAuthority(authorityFlag)
 			if err != nil {
-				return &usageError{err}
+				return err
 			}
-			l := savedLogin{Node: address, Authority: strings.ToLower(strings.ReplaceAll(authority, " ", ""))}
+			address, code, err := parseAddress(args[0], trusted != "")
+			if err != nil {
+				return err
+			}
+			l := savedLogin{Node: address, Authority: trusted}
 			if strings.HasPrefix(address, "https:") && l.Authority == "" {
 				if l.Authority, err = askAuthority(cmd, address); err != nil {
 					return err
 				}
 			}
-			c, err := client.New(address, l.http())
+			c, err := client.New(address, l.Authority.http())
 			if err != nil {
 				return &usageError{err}
 			}
@@ -175,7 +130,12 @@ func loginCommand(node *nodeFlags) *cobra.Command {
 				}
 			}
 			who, key, err := c.SignIn(cmd.Context(), in)
-			if err != nil {
+			switch refused := client.StatusOf(err) == http.StatusUnauthorized; {
+			case refused && code == "":
+				return &hinted{err, "an admin can check the account with lpmos user list, and set a new password with lpmos user passwd NAME"}
+			case refused:
+				return err
+			case err != nil:
 				return unreachable(c, err)
 			}
 			l.Cookie, l.Name = key.Cookie.Name+"="+key.Cookie.Value, who.Name
@@ -186,23 +146,13 @@ func loginCommand(node *nodeFlags) *cobra.Command {
 		}}
 	cmd.Flags().StringVar(&name, "name", "", "user name; prompted for if not given")
 	cmd.Flags().StringVar(&passwordFile, "password-file", "", "read the password from the first line of this `FILE`")
-	cmd.Flags().StringVar(&authority, "authority", "", "trust the certificate authority with this `FINGERPRINT`, as printed by lpmos up, without asking")
+	cmd.Flags().StringVar(&authorityFlag, "authority", "", "trust the certificate authority with this `FINGERPRINT` or PEM file, from lpmos node authority (LPMOS_AUTHORITY)")
 	return cmd
-}
-
-// splitLink takes a login link apart into the address and its code.
-func splitLink(word string) (address, code string, err error) {
-	u, err := url.Parse(word)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		return "", "", fmt.Errorf("node address %q: write it as https://10.0.0.1:8080", word)
-	}
-	code, _ = strings.CutPrefix(u.Fragment, "login=")
-	return u.Scheme + "://" + u.Host, code, nil
 }
 
 // askAuthority decides whether to trust the node: either this host trusts its certificate, or the user
 // confirms its certificate authority.
-func askAuthority(cmd *cobra.Command, address string) (authority string, err error) {
+func askAuthority(cmd *cobra.Command, address string) (authority, error) {
 	errLooked := errors.New("looked")
 	var chain []*x509.Certificate
 	look := pinned("", func(c []*x509.Certificate) error { chain = c; return errLooked })
@@ -224,20 +174,20 @@ func askAuthority(cmd *cobra.Command, address string) (authority string, err err
 	}
 	last := chain[len(chain)-1]
 	if len(chain) < 2 {
-		return "", errors.New("this host does not trust the node's certificate, and the node sent no issuer; add its certificate authority to this host's trust store")
+		return "", &hinted{errors.New("this host does not trust the node's certificate, and the node sent no issuer"), "give --authority with the issuer's PEM file"}
 	}
 	sum := trust.FingerprintOf(last)
 	if !isTerminal(cmd.InOrStdin()) {
 		return "", &hinted{&usageError{errors.New("this host does not know the node's certificate authority, and standard input is not a terminal")},
-			"give --authority with the fingerprint that lpmos up printed on the node"}
+			"give --authority with the fingerprint that lpmos node authority prints on the node"}
 	}
 	out := cmd.ErrOrStderr()
-	fmt.Fprintf(out, "This host does not know the node's certificate authority:\n\n  %s\n\nIs it the one that lpmos up printed? Type yes or no: ", sum)
+	fmt.Fprintf(out, "This host does not know the node's certificate authority:\n\n  %s\n\nIs it the one that lpmos node authority prints on the node? Type yes or no: ", sum)
 	answer, err := readLine(cmd.Context(), cmd.InOrStdin())
 	if err != nil || answer != "yes" {
 		return "", errors.New("not signed in")
 	}
-	return hex.EncodeToString(sum[:]), nil
+	return authority(hex.EncodeToString(sum[:])), nil
 }
 
 func askName(cmd *cobra.Command, name string) (string, error) {

@@ -11,9 +11,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
-	"github.com/spf13/cobra"
 )
 
 func nodeCommand(node *nodeFlags) *cobra.Command {
@@ -21,7 +22,7 @@ func nodeCommand(node *nodeFlags) *cobra.Command {
 	cmd.AddCommand(nodeToken(node), nodeList(node), nodeShow(node),
 		nodeVerb(node, "promote", "Make a node a voter", "promoted", (*client.Client).Promote),
 		nodeVerb(node, "demote", "Make a node a standby; it still serves machines and users", "demoted", (*client.Client).Demote),
-		nodeTransfer(node), nodeRemove(node), nodeIntroduce(node), nodeCertificates(node), nodeRenew(node))
+		nodeTransfer(node), nodeRemove(node), nodeIntroduce(node), nodeAuthority(node), nodeCertificates(node), nodeRenew(node))
 	return cmd
 }
 

@@ -1,0 +1,35 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"net/url"
+	"strings"
+)
+
+// parseAddress reads a node's address or a login link. Without a scheme it means HTTPS, by default on
+// port 8080. Loopback needs no certificate and gets plain HTTP, unless the user expects one.
+func parseAddress(word string, expectsTLS bool) (address, code string, err error) {
+	text := strings.TrimSpace(word)
+	if net.ParseIP(text) != nil {
+		text = net.JoinHostPort(text, "") // brackets for IPv6
+	}
+	bare := !strings.Contains(text, "://")
+	if bare {
+		text = "https://" + text
+	}
+	u, err := url.Parse(text)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || bare && u.Hostname() == "" {
+		return "", "", &usageError{fmt.Errorf("node address %q: write it as 10.0.0.1:8080 or https://lpmos.example.org", word)}
+	}
+	if bare {
+		host := u.Hostname()
+		u.Host = net.JoinHostPort(host, cmp.Or(u.Port(), "8080"))
+		if !expectsTLS && (host == "localhost" || net.ParseIP(host).IsLoopback()) {
+			u.Scheme = "http"
+		}
+	}
+	origin := url.URL{Scheme: u.Scheme, Host: u.Host}
+	return origin.String(), strings.TrimPrefix(u.Fragment, "login="), nil
+}
