@@ -48,10 +48,10 @@ var fields = map[string]string{
 
 // logFields are the attributes of log records. Tokens, sessions, pairing codes and the paths of
 // requests are not among them.
-const logFields = `time level msg action addr address after asked because capabilities card certificate_until changed cluster
+const logFields = `time level msg action addr address after asked because capabilities card certificate_until change changed cluster
 	connections copy count dashboard disks doing ends err error fault file folder from heard hint hostname image index interface ip keys
-	last_from left_out_before mac machine method mode name names network next node nodes noticed_by panic profile range reason
-	refused_before region reservations retry_in server stack stage stall status step task term to version was webhook what which who why`
+	last_from left_out_before mac machine method mode name names network next node nodes noticed_by panic part profile range reason
+	refused_before region reservations retry_in server stack stage stall status step task term to user version was webhook what which who why`
 
 type allowList map[string]bool
 

@@ -18,7 +18,7 @@ const (
 var (
 	// sender is what journalctl and syslog put before a line: time, host and program.
 	sender    = regexp.MustCompile(`^[\w:.+ -]{1,120} (lpmos|\(lpmos\)|systemd)\[\d+\]: `)
-	attribute = regexp.MustCompile(`^([\w.-]+)=("(?:[^"\\]|\\.)*"|[^\s"]*)(?: |$)`)
+	attribute = regexp.MustCompile(`^([\w.-]+|"[\w. -]+")=("(?:[^"\\]|\\.)*"|[^\s"]*)(?: |$)`)
 	// lastWords are the lines of a node that fails or crashes. Calls are not: they show their arguments.
 	lastWords = regexp.MustCompile(`^((error|hint|panic|fatal error): |goroutine \d+ |\s+\S+\.go:\d+( \+0x\w+)?$)`)
 )

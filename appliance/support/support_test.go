@@ -30,6 +30,7 @@ func TestLogLines(t *testing.T) {
 		journal + "lpmos[7]:   setup code   anything":                journal + "lpmos[7]: [omitted]",
 		journal + "systemd[1]: lpmos.service: Failed":                journal + "systemd[1]: lpmos.service: Failed",
 
+		`level=INFO "a b"=x node=n1`:                      `level=INFO "a b"=[omitted] node=n1`,
 		`{"msg":"m","new":{"msg":"x"}}`:                   `{"msg":"m","new":"[omitted]"}`,
 		`level=WARN err="Post \"https://a:b@h/x?y\": no"`: `level=WARN err="Post \"https://h/[omitted]\": no"`,
 		`level=WARN new="cut off msg=x`:                   `level=WARN [omitted]`,

@@ -103,6 +103,9 @@ func strict(cmd *cobra.Command) {
 			case err == nil || errors.As(err, &usage):
 				return err
 			case len(args) > 0:
+				if len(args) > 1 && check(cmd, args[:1]) == nil {
+					args = args[1:] // the first is fine
+				}
 				err = fmt.Errorf("%s does not take the argument %q", cmd.CommandPath(), args[0])
 			}
 			return &usageError{err}

@@ -26,6 +26,7 @@ func TestMistakesLeadToTheRightCommand(t *testing.T) {
 		"ip":          "hint: lpmos --help lists",
 		"node reboot": "hint: lpmos node --help lists",
 
+		"support a b":            `does not take the argument "b"`,
 		"policy set --cap many":  `error: --cap: must be a whole number, not "many"`,
 		"doctor --listen-for 5":  "must be a duration such as",
 		"status --colour --json": `{"error":"unknown flag: --colour","hint":"lpmos status --help describes its arguments and flags","exit_code":2}`,
