@@ -1,3 +1,6 @@
+// As in go.mod, whose setting go install does not read.
+//go:debug x509negativeserial=1
+
 // Command lpmos is an LPMOS node and the tool to work with one.
 package main
 
