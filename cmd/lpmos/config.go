@@ -31,22 +31,25 @@ func configReference(node *nodeFlags) *cobra.Command {
 }
 
 func configCheck(node *nodeFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "check", Short: "Check a configuration; exit 0 if a node on this host would accept it", Args: cobra.NoArgs,
+	cmd := &cobra.Command{Use: "check", Short: "Check a configuration, and whether it fits this host", Args: cobra.NoArgs,
 		Long: "Checks keys and values, and then that this host has the interfaces, addresses, user and\n" +
 			"certificate that they name. With sudo it also checks that the node's user can read the key."}
-	syntaxOnly := cmd.Flags().Bool("syntax-only", false, "do not look at this host, because the configuration is for another")
+	strict := cmd.Flags().Bool("strict", false, "fail if it does not fit this host; otherwise that is a warning, since it may be meant for another")
 	load := configFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		cfg, _, err := load()
 		if err != nil {
 			return err
 		}
-		if !*syntaxOnly {
-			if err := checkOnThisHost(cfg); err != nil {
-				return &hinted{err, "if it is meant for another host, check it with --syntax-only"}
-			}
+		verdict, misfit := "the configuration is valid", checkOnThisHost(cfg)
+		if misfit != nil && *strict {
+			return misfit
 		}
-		return node.print(cmd.OutOrStdout(), map[string]bool{"valid": true}, func(w io.Writer) { fmt.Fprintln(w, "the configuration is valid") })
+		if misfit != nil {
+			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", misfit)
+			verdict += ", but a node would not start with it on this host"
+		}
+		return node.print(cmd.OutOrStdout(), map[string]bool{"valid": true, "fits_host": misfit == nil}, func(w io.Writer) { fmt.Fprintln(w, verdict) })
 	}
 	return cmd
 }

@@ -58,18 +58,9 @@ func machineCommand(node *nodeFlags) *cobra.Command {
 
 func machineForget(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "forget MACHINE", Short: "Forget a machine that has no open task", Args: exactly(1, "a machine's id, name, MAC or serial"),
-		Long: "Forgets a machine's record, addresses and BMC settings; its disks are not touched. At a terminal it\n" +
-			"shows the machine and asks first, unless you give its id, --confirm 1 or --json.",
+		Long: "Forgets a machine's record, addresses and BMC settings; its disks are not touched. It does not ask,\n" +
+			"except with --select. The machine is listed as a new one when it next netboots.",
 		RunE: node.withMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
-			if cmd.Flags().Arg(0) != id && isTerminal(cmd.InOrStdin()) && !node.json {
-				m, err := c.Machine(cmd.Context(), id)
-				if err != nil {
-					return err
-				}
-				if err := confirmMachines(cmd, []api.Machine{m}, "forget %s"); err != nil {
-					return err
-				}
-			}
 			if err := c.DeleteMachine(cmd.Context(), id); err != nil {
 				return err
 			}
