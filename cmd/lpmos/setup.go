@@ -21,7 +21,7 @@ func setupCommand() *cobra.Command {
 			if err := checkService(cmd.Context(), configFile(cmd)); err != nil {
 				return err
 			}
-			asked, err := chooseServiceNetwork(cmd)
+			asked, err := configureService(cmd)
 			if err != nil {
 				return err
 			}
@@ -60,13 +60,16 @@ func checkService(ctx context.Context, file string) error {
 	return nil
 }
 
-// chooseServiceNetwork makes sure that the configuration file lists interfaces, if only as none.
-func chooseServiceNetwork(cmd *cobra.Command) (asked bool, err error) {
+// configureService makes sure that the configuration file fits this host and lists interfaces, if only as none.
+func configureService(cmd *cobra.Command) (asked bool, err error) {
 	load := func() (config.Config, config.Origins, error) {
 		// The service does not see this shell's variables.
 		return config.Load(configFile(cmd), func(string) string { return "" }, nil)
 	}
 	cfg, from, err := load()
+	if err == nil {
+		err = checkOnThisHost(cfg)
+	}
 	if err != nil || from["interfaces"] != "default" {
 		return false, err
 	}
