@@ -14,6 +14,10 @@ BUILD    := build -buildvcs=false
 export GOFLAGS += -trimpath
 export CGO_ENABLED ?= 0
 ASSETS   := images/bootimage/assets
+ARCHES   ?= amd64 arm64
+# Every file in a package has the time of the commit.
+SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null || echo 1)
+PACK      = GO="$(GO)" SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) appliance/packaging/pack
 FUZZTIME ?= 60s
 EXECS    ?= 10000000
 KILLS    ?= 20
@@ -29,7 +33,7 @@ LIST     := {{with .Module}}{{if .Main}}{{range $$.GoFiles}}{{$$.Dir}}/{{.}} {{e
 sources   = $(filter-out %_test.go $(ASSETS)/%,$(patsubst $(CURDIR)/%,%,$(shell cd $(CURDIR) && PATH="$(PATH)" $(GO) list -e -deps -f '$(LIST)' $(1) 2>/dev/null)))
 
 # Listing takes a second, so it is left out where nothing is built.
-ifneq ($(filter-out help check lint deps clean,$(or $(MAKECMDGOALS),help)),)
+ifneq ($(filter-out help check lint build-tools deps clean,$(or $(MAKECMDGOALS),help)),)
 AGENT_FILES := $(call sources,./cmd/lpmos-agent)
 BOOT_FILES  := $(call sources,./images/bootimage/mkboot)
 NODE_FILES  := $(call sources,./cmd/lpmos)
@@ -41,7 +45,7 @@ IMAGE_FILES := $(call sources,./images/osimage)
 AGENT_VERSION := $(or $(shell git describe --tags --exact-match 2>/dev/null),$(shell git log -1 --abbrev=12 --format=%h -- $(AGENT_FILES) 2>/dev/null),$(VERSION))
 endif
 
-.PHONY: help run demo sim check test test-all test-long test-install test-unit test-journey test-ui test-firmware build agent boot-image images image-debian bench bench-raft bench-scale bench-netboot lint fuzz fuzz-long reproducible sbom vuln supply kill-test chaos clients bmc-table deps clean
+.PHONY: help run demo sim check test test-all test-long test-install test-unit test-journey test-ui test-firmware build agent boot-image images image-debian bench bench-raft bench-scale bench-netboot lint fuzz fuzz-long reproducible sbom vuln supply kill-test chaos clients bmc-table packages release test-packages build-tools deps clean
 
 help: ## this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort | column -t -s "$$(printf '\t')"
@@ -64,7 +68,7 @@ test: deps lint test-unit test-ui test-install ## what every change has to pass:
 	echo "all tests passed; $$skipped skipped for want of root or a tool"; \
 	[ -z "$(NO_SKIPS)" ] || [ "$$skipped" = 0 ]
 
-test-all: test test-long test-journey test-firmware chaos bench ## everything, before a release; hours
+test-all: test test-long test-journey test-firmware test-packages chaos bench ## everything, before a release; hours
 
 # These mostly crunch bytes, which the race detector makes ten times slower; test-long runs them with it.
 NO_RACE := /(agent/(disk|install|inventory)|images/.*|consensus/(fleet|chaos))$$
@@ -93,6 +97,16 @@ test-journey: deps build images ui/e2e/node_modules/.installed ## all installs i
 test-firmware: deps build ## boot SeaBIOS, OVMF, AAVMF and U-Boot in every way against the netboot code alone
 	LPMOS_TEST_QEMU=1 LPMOS_TEST_KERNEL=$(CURDIR)/$(ASSETS)/vmlinuz $(GO) test -count=1 -timeout 60m -tags long -v -run TestRealFirmware ./netboot
 
+test-packages: deps build images build/test-packages/root.tar ## install, upgrade, remove and purge the packages in a fresh, booted Debian; go install; needs root
+	@command -v systemd-nspawn >/dev/null || ./build-deps systemd-container
+	$(PACK) build/test-packages/last v0.0.1 $$($(GO) env GOHOSTARCH)
+	$(PACK) build/test-packages/next v0.0.2 $$($(GO) env GOHOSTARCH)
+	.ci/go-test packages -count=1 -timeout 60m -tags journey,packages -run 'TestPackages|TestGoInstall' ./appliance/journey
+
+build/test-packages/root.tar: appliance/packaging/testdata/mkroot | deps
+	rm -rf $(@D)
+	$< $(@D)
+
 clients: deps ## run the DHCP, TFTP and HTTP clients of others against this server, and write netboot/CLIENTS.md
 	LPMOS_CLIENT_TABLE=$(CURDIR)/netboot/CLIENTS.md $(GO) test -count=1 -tags long -v -run TestClientTable ./netboot/
 
@@ -109,10 +123,20 @@ chaos: ## the long runs of consensus/chaos: $(SEEDS) seeds of faults, 1,000 kill
 
 build: bin/lpmos ## the node's binary, bin/lpmos, with the boot image in it
 
+packages: boot-image ## .deb, .rpm and tarball for amd64 and arm64, with an SBOM and sums, in build/packages
+	$(PACK) build/packages $(VERSION) $(ARCHES)
+
+release: ## the packages of the tagged commit, built twice and compared, in build/release
+	@test -z "$$(git status --porcelain)" || { echo "error: there are uncommitted changes; commit or remove them" >&2; exit 1; }
+	@git tag --points-at HEAD 'v[0-9]*.[0-9]*.[0-9]*' | grep -qxF '$(VERSION)' || { echo "error: this commit has no version; tag it: git tag -a v1.2.3" >&2; exit 1; }
+	$(MAKE) --no-print-directory reproducible
+	rm -rf build/release && mv build/reproducible build/release
+	cd build/release && sha256sum -c SHA256SUMS
+
 agent: bin/lpmos-agent bin/lpmos-agent-arm64 ## the agent's binaries, bin/lpmos-agent and bin/lpmos-agent-arm64
 
 build/agent/lpmos-agent-arm64: export GOARCH := arm64
-build/agent/lpmos-agent build/agent/lpmos-agent-arm64: $(AGENT_FILES) go.mod
+build/agent/lpmos-agent build/agent/lpmos-agent-arm64: $(AGENT_FILES) go.mod | build-tools
 	$(GO) $(BUILD) -tags nethttpomithttp2 -ldflags "-s -w -X main.version=$(AGENT_VERSION)" -o $@ ./cmd/lpmos-agent
 	@size=$$(stat -c %s $@); echo "$@: $$size bytes"; test $$size -le 7000000 || { echo "the agent is larger than 7000000 bytes" >&2; exit 1; }
 
@@ -150,22 +174,23 @@ bench-netboot: deps build ## TFTP, DHCP, HTTP and boots beside the servers that 
 bench-scale: build ## a node that knows 10,000 machines and 100,000 past tasks: restart, memory, backup, restore, lists
 	$(GO) test -count=1 -timeout 30m -tags scale -run TestScale -v ./appliance/scale
 
-lint: deps ui/e2e/node_modules/.installed ## gofmt, vet and staticcheck; ESLint and tsc on new JavaScript
+lint: deps ui/e2e/node_modules/.installed ## gofmt, vet and staticcheck; ESLint and tsc on new JavaScript; generated API clients; alert rules
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { gofmt -l $$(git ls-files '*.go'); echo "run gofmt -w on these" >&2; exit 1; }
-	$(GO) vet -tags journey,scale,long,browser ./...
-	$(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags journey,scale,long,browser ./...
+	$(GO) vet -tags journey,scale,long,browser,packages ./...
+	$(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags journey,scale,long,browser,packages ./...
 	cd appliance/bench && $(GO) vet .
 	npm --prefix ui/e2e run lint
+	GO="$(GO)" .ci/clients
+	.ci/monitoring
 
-reproducible: deps ## build everything twice, in two places and without a cache, and compare every byte
+reproducible: build-tools ## build everything twice, in two places and without a cache, and compare every byte
 	@tmp=$$(mktemp -d); trap 'chmod -R u+w "$$tmp"; rm -rf "$$tmp"' EXIT; \
 	for place in "$$tmp/one" "$$tmp/another/place"; do \
 	  mkdir -p "$$place"; git ls-files -co --exclude-standard -z | xargs -0 cp --parents -t "$$place"; \
-	  GOCACHE="$$tmp/cache-$$(basename "$$place")" $(MAKE) --no-print-directory -C "$$place" build VERSION=$(VERSION) AGENT_VERSION=$(AGENT_VERSION); \
+	  GOCACHE="$$tmp/cache-$$(basename "$$place")" $(MAKE) --no-print-directory -C "$$place" packages VERSION=$(VERSION) AGENT_VERSION=$(AGENT_VERSION) SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH); \
 	done; \
-	for f in bin/lpmos bin/lpmos-agent bin/lpmos-agent-arm64 $(ASSETS)/initrd $(ASSETS)/SOURCES.json; do \
-	  cmp "$$tmp/one/$$f" "$$tmp/another/place/$$f"; sha256sum "$$tmp/one/$$f" | sed "s|$$tmp/one/||"; \
-	done
+	for dir in $(ASSETS) build/packages; do diff -rq "$$tmp/one/$$dir" "$$tmp/another/place/$$dir"; done; \
+	mkdir -p build; rm -rf build/reproducible; mv "$$tmp/one/build/packages" build/reproducible
 
 sbom: build ## what the node's binary is made of (CycloneDX), in build/sbom.json
 	@mkdir -p build
@@ -194,7 +219,11 @@ ui/e2e/node_modules/.installed: ui/e2e/package.json
 	npm --prefix ui/e2e install --no-audit --no-fund --no-package-lock
 	@touch $@
 
-deps: ## install the Debian packages that building and testing need
+# Building needs far less than testing: these and Go.
+build-tools:
+	@ONLY="ca-certificates git kmod" ./build-deps
+
+deps: build-tools ## install the Debian packages that building and testing need
 	@./build-deps
 
 clean: ## remove what was built
