@@ -129,12 +129,13 @@ func TestNoTemplates(t *testing.T) {
 }
 
 // An archive is never unpacked into files. images reads the one disk out of it, and
-// uses the names in it for messages only, which its own test checks. A boot image is read in place.
+// uses the names in it for messages only, which its own test checks. A boot image is read in place,
+// and a spreadsheet in memory.
 func TestNoArchiveIsUnpacked(t *testing.T) {
 	t.Parallel()
 	for pkg, p := range packages(t) {
 		for _, never := range []string{"archive/tar", "archive/zip"} {
-			if slices.Contains(p.Imports, never) && !slices.Contains(starters, pkg) && pkg != "images" && pkg != "images/bootimage" {
+			if slices.Contains(p.Imports, never) && !slices.Contains(starters, pkg) && !slices.Contains([]string{"images", "images/bootimage", "ui/hostlist"}, pkg) {
 				t.Errorf("%s imports %s: say here how a name in it is kept from leading out, and test that", pkg, never)
 			}
 		}

@@ -74,8 +74,6 @@ func fitToLog(_ []string, a slog.Attr) slog.Attr {
 	switch v := a.Value.Resolve(); v.Kind() {
 	case slog.KindString:
 		a.Value = slog.StringValue(shown(v.String(), most))
-	case slog.KindDuration: // JSON would have nanoseconds
-		a.Value = slog.StringValue(v.Duration().String())
 	case slog.KindAny:
 		a.Value = slog.StringValue(shown(fmt.Sprint(v.Any()), most))
 	}
