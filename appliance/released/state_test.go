@@ -3,6 +3,7 @@ package released
 import (
 	"bytes"
 	"encoding/json"
+	"io"
 	"reflect"
 	"regexp"
 	"slices"
@@ -131,11 +132,15 @@ func sameTasks(t *testing.T, dir string, s *fleet.State, free *regexp.Regexp) {
 	kept(t, "tasks", decode(t, read(t, dir+"/tasks.json")), decode(t, now), free)
 }
 
-func readBackup(t *testing.T, dir string) (backup.Info, *fleet.State) {
+func decrypt(t *testing.T, dir string) *io.SectionReader {
 	file := bytes.NewReader(read(t, dir+"/state.backup"))
 	plain, err := backup.Decrypt(file, file.Size(), backup.Passphrase("correct horse battery staple"))
 	check(t, err)
-	info, s, err := backup.ReadPlain(plain)
+	return plain
+}
+
+func readBackup(t *testing.T, dir string) (backup.Info, *fleet.State) {
+	info, s, err := backup.ReadPlain(decrypt(t, dir))
 	check(t, err)
 	return info, s
 }
@@ -158,4 +163,15 @@ func TestTheBackupKeepsEveryValue(t *testing.T) {
 	_, err := consensus.Restore(consensus.Restoring{Dir: dir + "/new", NodeID: s.Leader().NodeID, Term: info.Term, Created: info.Created, State: s, By: "ann", Logger: quiet})
 	check(t, err)
 	sameState(t, dir, "restored.jsonl", stateOf(open(t, dir+"/new")), recomputed)
+}
+
+func TestTheBackupKeepsItsHeader(t *testing.T) {
+	t.Parallel()
+	dir := unpack(t)
+	var was any
+	check(t, json.NewDecoder(decrypt(t, dir)).Decode(&was))
+	info, _ := readBackup(t, dir)
+	now, err := json.Marshal(info)
+	check(t, err)
+	kept(t, "header", was, decode(t, now), nil)
 }
