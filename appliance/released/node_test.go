@@ -26,22 +26,27 @@ func TestANodeStartsWithItsMachinesAndLeases(t *testing.T) {
 	defer stop()
 	ended := make(chan error, 1)
 	go func() { ended <- appliance.Run(ctx, cfg, "test", quiet, nil, appliance.Welcome{}) }()
+	var leases []api.Lease
 	for {
 		machines, err := client.AtTheNode(dir).Machines(ctx)
-		if len(machines) == 9 {
+		if err == nil {
+			leases, err = client.AtTheNode(dir).Leases(ctx, true)
+		}
+		// Ended leases rest, without their time, until the node knows that it is up to date.
+		resting := slices.ContainsFunc(leases, func(l api.Lease) bool { return l.State == api.LeaseResting })
+		if err == nil && len(machines) == 9 && !resting {
 			break
 		}
 		select {
 		case why := <-ended:
-			t.Fatalf("the node ended (%v) after listing %d of 9 machines (%v)", why, len(machines), err)
+			t.Fatalf("the node ended (%v) after listing %d of 9 machines and the leases %v (%v)", why, len(machines), leases, err)
 		case <-time.After(50 * time.Millisecond):
 		}
 	}
-	leases, err := client.AtTheNode(dir).Leases(ctx, true)
 	leases = slices.DeleteFunc(leases, func(l api.Lease) bool { return l.State == api.LeaseKept })
 	until := time.Date(2026, 12, 18, 22, 56, 54, 208236892, time.UTC)
 	if len(leases) != 12 || leases[0].Address != "10.77.64.1" || leases[0].MAC != "52:54:01:77:00:00" || !leases[0].Until.Equal(until) {
-		t.Errorf("the release's twelve leases are now %v (%v)", leases, err)
+		t.Errorf("the release's twelve leases are now %v", leases)
 	}
 	stop()
 	check(t, <-ended)
