@@ -131,7 +131,8 @@ func TestEveryTypeOfFrameIsStillSent(t *testing.T) {
 	expect("status")
 	d.do(t, fleet.DeleteTask{TaskID: "t-99"})
 	d.do(t, fleet.DeleteMachine{MachineID: "m-02"})
-	expect("task_deleted", "machine_deleted")
+	d.Clock.Tick() // counts are cached by this clock
+	expect("task_deleted", "machine_deleted", "stats")
 
 	const mac = "52:54:00:aa:00:01"
 	d.Sightings.Add(api.Sighting{MAC: mac, Kind: "dhcp"})
@@ -146,7 +147,7 @@ func TestEveryTypeOfFrameIsStillSent(t *testing.T) {
 	d.do(t, fleet.PutNode{Node: fleet.Node{ID: "n-1", Name: "n1", RegionID: "dc1", Version: "next"}})
 	check(t, d.Membership.Remove(ctx, "n-3", "ann"))
 	d.Clock.Tick()
-	expect("image_deleted", "node", "node_deleted", "stats", "cluster")
+	expect("image_deleted", "node", "node_deleted", "cluster")
 
 	check(t, w.Send(ctx, []byte(`{"type":"ping"}`)))
 	check(t, w.Send(ctx, []byte(`{"type":"other"}`)))
