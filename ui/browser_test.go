@@ -67,7 +67,7 @@ type rackArgs struct {
 	Machine     int // its number, from 1
 	IDs         []string
 	Step        string
-	Seconds     time.Duration
+	Seconds     int
 	Phase       api.Phase
 	Percent     float64
 	Contents    wire.Contents // of the first disk
@@ -157,7 +157,7 @@ func (r *rack) control(q *http.Request, a rackArgs) any {
 		twin.Inventory.System.UUID, twin.Inventory.System.Serial = rackReport(i, a.Contents).Inventory.System.UUID, "TWIN"
 		_, _ = r.Cluster.Propose(q.Context(), twin) // refused until a person has settled it
 	case "wait":
-		r.Clock.Move(a.Seconds * time.Second)
+		r.Clock.Move(time.Duration(a.Seconds) * time.Second)
 	case "add":
 		r.add(i, a.Phase)
 	case "report":

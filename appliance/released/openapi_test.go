@@ -118,9 +118,6 @@ func TestRoutesAndFieldsRemain(t *testing.T) {
 	var was, is document
 	check(t, json.NewDecoder(unzstd(t, "testdata/49fb182-openapi.json.zst")).Decode(&was))
 	check(t, json.Unmarshal(newDashboard(t).get(t, "/openapi.json"), &is))
-	// These are absent only from machines that were declared and never seen, which the release cannot make.
-	machine := was.Components.Schemas["Machine"]
-	machine.Required = without(machine.Required, []string{"first_seen", "reported_at"})
 
 	requests := comparison{t, &was, &is, true, map[[2]*schema]bool{}}
 	answers := comparison{t, &was, &is, false, map[[2]*schema]bool{}}

@@ -76,8 +76,8 @@ type Machine struct {
 	Unfinished bool              `json:"unfinished" doc:"An install started but did not finish, so the disk will not boot"`
 	Question   string            `json:"question" doc:"An ID conflict that a person has to resolve"`
 	Rival      *fleet.IDs        `json:"rival"`
-	FirstSeen  time.Time         `json:"first_seen,omitzero" doc:"Absent while it is only expected"`
-	ReportedAt time.Time         `json:"reported_at,omitzero"`
+	FirstSeen  time.Time         `json:"first_seen" doc:"The zero time while it is only expected"`
+	ReportedAt time.Time         `json:"reported_at"`
 	AgentIP    string            `json:"agent_ip"`
 	TrustTier  int               `json:"trust_tier" doc:"How far its netboot can be trusted: 0 means only as far as the rack's network (see SECURITY.md)"`
 	// PairingCode and Troubles are there when there is something to say.
