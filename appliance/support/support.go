@@ -4,12 +4,16 @@
 package support
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/lpmos/lpmos/netboot/lease"
@@ -98,19 +102,27 @@ func listFiles(dir string) (map[string]string, error) {
 	})
 }
 
+// maxLeaseFile is far more than a million leases take.
+const maxLeaseFile = 1 << 30
+
 // storedLeases reads a copy of the lease store, because opening the original would lock out a node
 // that is starting.
 func storedLeases(dir string) ([]lease.Lease, error) {
-	data, err := os.ReadFile(filepath.Join(dir, "leases.db"))
+	// Root runs this, and the node's user could have put a link or a pipe there.
+	original, err := os.OpenFile(filepath.Join(dir, "leases.db"), os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return nil, err
+	}
+	defer original.Close()
+	if info, err := original.Stat(); err != nil || !info.Mode().IsRegular() || info.Size() > maxLeaseFile {
+		return nil, cmp.Or(err, fmt.Errorf("%s is not a regular file of at most %d MiB", original.Name(), maxLeaseFile>>20))
 	}
 	f, err := os.CreateTemp("", "lpmos-leases-")
 	if err != nil {
 		return nil, err
 	}
 	defer os.Remove(f.Name())
-	_, err = f.Write(data)
+	_, err = io.Copy(f, io.LimitReader(original, maxLeaseFile))
 	if err := errors.Join(err, f.Close()); err != nil {
 		return nil, err
 	}

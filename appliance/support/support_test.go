@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -83,6 +84,25 @@ func TestLeasesAreReadWhileANodeHoldsTheFile(t *testing.T) {
 	leases, readErr := storedLeases(dir)
 	if err := errors.Join(err, readErr, store.Close()); err != nil || len(leases) != 1 || leases[0].Addr != addr {
 		t.Errorf("%v, %v", leases, err)
+	}
+}
+
+func TestLeasesAreReadOnlyFromAnOrdinaryFile(t *testing.T) {
+	t.Parallel()
+	for want, create := range map[string]func(file string) error{
+		"symbolic links": func(file string) error { return os.Symlink("elsewhere", file) },
+		"not a regular":  func(file string) error { return syscall.Mkfifo(file, 0o600) },
+		"at most": func(file string) error {
+			return errors.Join(os.WriteFile(file, nil, 0o600), os.Truncate(file, maxLeaseFile+1))
+		},
+	} {
+		dir := t.TempDir()
+		if err := create(filepath.Join(dir, "leases.db")); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := storedLeases(dir); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
 	}
 }
 
