@@ -23,10 +23,14 @@ func parseAddress(word string, expectsTLS bool) (address, code string, err error
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || bare && u.Hostname() == "" {
 		return "", "", &usageError{fmt.Errorf("node address %q: write it as 10.0.0.1:8080 or https://lpmos.example.org", word)}
 	}
+	host := u.Hostname()
+	loopback := host == "localhost" || net.ParseIP(host).IsLoopback()
+	if expectsTLS && u.Scheme == "http" && !loopback {
+		return "", "", &usageError{fmt.Errorf("a certificate authority is given, but http://%s cannot be verified; nothing was sent: use https://%[1]s", u.Host)}
+	}
 	if bare {
-		host := u.Hostname()
 		u.Host = net.JoinHostPort(host, cmp.Or(u.Port(), "8080"))
-		if !expectsTLS && (host == "localhost" || net.ParseIP(host).IsLoopback()) {
+		if !expectsTLS && loopback {
 			u.Scheme = "http"
 		}
 	}

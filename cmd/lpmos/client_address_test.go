@@ -30,6 +30,15 @@ func TestParseAddress(t *testing.T) {
 	}
 }
 
+func TestAnAuthorityRulesOutPlainHTTPToOtherHosts(t *testing.T) {
+	t.Parallel()
+	for word, allowed := range map[string]bool{"http://lpmos.example:8080": false, "lpmos.example": true, defaultNode: true} {
+		if _, _, err := parseAddress(word, true); (err == nil) != allowed {
+			t.Errorf("%s: allowed should be %t, got %v", word, allowed, err)
+		}
+	}
+}
+
 func FuzzNodeAddress(f *testing.F) {
 	for word := range nodeAddresses {
 		f.Add(word)
