@@ -2,6 +2,7 @@ package config
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,6 +13,7 @@ import (
 	"syscall"
 
 	"github.com/goccy/go-yaml"
+
 	"github.com/lpmos/lpmos/ui/textfile"
 )
 
@@ -27,8 +29,9 @@ func Remember(file string, interfaces []Interface) error {
 	if err != nil {
 		return fmt.Errorf("add to the configuration: %w", err)
 	}
-	if made {
-		err = os.MkdirAll(filepath.Dir(file), 0o755)
+	if _, absent := os.Stat(filepath.Dir(file)); made && absent != nil {
+		// Whatever root's umask, the node's user has to get in.
+		err = cmp.Or(os.MkdirAll(filepath.Dir(file), 0o755), os.Chmod(filepath.Dir(file), 0o755))
 	}
 	if err == nil {
 		err = replace(file, now)

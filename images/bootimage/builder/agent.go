@@ -108,6 +108,9 @@ func trusted(path string) bool {
 		if err != nil || !slices.Contains(owners, fmt.Sprint(info.Sys().(*syscall.Stat_t).Uid)) {
 			return false
 		}
+		if info.Mode()&0o002 != 0 && info.Mode()&(os.ModeSticky|os.ModeSymlink) == 0 { // anyone can write to it
+			return false
+		}
 	}
 	return true
 }
