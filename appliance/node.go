@@ -137,7 +137,6 @@ func (n *node) openStore(ctx context.Context, inv cluster.Invitation) error {
 	if err != nil {
 		return err
 	}
-	go memory.Limit() // not earlier: it would slow down reading the log
 	if n.store, err = images.OpenStore(filepath.Join(n.cfg.DataDir, "images"), images.StoreOptions{Log: n.log}); err != nil {
 		return err
 	}
@@ -285,6 +284,7 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	case <-n.boot.Ready():
 		printWelcome(ctx, n.member, n.page.Auth(), n.dashboard, welcome, n.log)
 		n.log.Info("node is ready", "dashboard", n.dashboard, "region", n.cfg.Region, "version", n.version, "after", time.Since(n.started).Round(time.Millisecond))
+		go memory.Limit() // not earlier: it would slow down the start, and leave its garbage
 	case <-ctx.Done():
 	}
 	return group.Wait()

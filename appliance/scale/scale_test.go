@@ -58,8 +58,8 @@ func (f *figures) seconds(what string, d time.Duration, limit float64) {
 	f.add(what, d.Seconds(), limit, "s")
 }
 
-// TestScale makes the data directory of such a node and measures it. The budgets
-// are those of the closing note; the machine is meant to do nothing else.
+// TestScale makes the data directory of such a node and measures it.
+// The machine is meant to do nothing else.
 func TestScale(t *testing.T) {
 	dir := t.TempDir()
 	f := &figures{t: t}
