@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -54,6 +55,20 @@ func (t *tftpFiles) open(name string, from netip.Addr) (*io.SectionReader, func(
 	return got.file, got.served, nil
 }
 
+// overtaken reports whether iPXE has asked for an address since the machine's last transfer began. A busy
+// node can hear of that before the transfer's end, and must not wait for a loader that has started.
+func (t *tftpFiles) overtaken(mac string) bool {
+	for _, e := range slices.Backward(t.events.Of(mac)) {
+		if e.Kind == event.KindTFTP {
+			break
+		}
+		if e.Stage == pxe.StageIPXE && e.Step != event.StepScript {
+			return true
+		}
+	}
+	return false
+}
+
 // report turns the start or the end of a transfer into a counter, a log line and a boot event.
 func (t *tftpFiles) report(r tftp.Report) {
 	if r.End != tftp.Running {
@@ -71,6 +86,9 @@ func (t *tftpFiles) report(r tftp.Report) {
 		e.Step = event.StepServed
 		if !inProfile { // a profile may have a shim of its own
 			t.loaders.fetched(e.MAC, r.File, e.At)
+		}
+		if t.overtaken(e.MAC) {
+			t.loaders.runs(e.MAC)
 		}
 	case tftp.Probe:
 		t.log.Debug("TFTP size probe", about...)

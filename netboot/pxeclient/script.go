@@ -113,7 +113,7 @@ func (in *interpreter) line(ctx context.Context, text string) (label string, err
 func (in *interpreter) command(ctx context.Context, args []string) (label string, ok bool, err error) {
 	last := args[len(args)-1]
 	switch args[0] {
-	case "echo", "imgfree", "dhcp":
+	case "echo", "imgfree", "dhcp", "shim":
 		return "", true, nil
 	case "goto":
 		return last, true, nil

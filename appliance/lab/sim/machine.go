@@ -91,7 +91,7 @@ func (m *machine) run(ctx context.Context, netboot bool) {
 	defer m.enter("")
 	for ctx.Err() == nil {
 		err := m.boot(ctx, netboot)
-		netboot = false
+		netboot = netboot && err != nil // as firmware with PXE retries enabled
 		m.card.off()
 		if err == nil || ctx.Err() != nil {
 			continue
