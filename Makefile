@@ -71,12 +71,15 @@ test: deps lint test-unit test-ui test-install ## what every change has to pass:
 test-all: test test-long test-journey test-firmware test-packages chaos bench ## everything, before a release; hours
 
 # These mostly crunch bytes, which the race detector makes ten times slower; test-long runs them with it.
-NO_RACE := /(agent/(disk|install|inventory)|images/.*|consensus/(fleet|chaos))$$
+NO_RACE := /(agent/(disk|install|inventory)|images|images/.*|consensus/(fleet|chaos))$$
+# But these tests of package images are about goroutines.
+IMAGES_RACE := $$(grep -ohP '^func \KTest\w+' images/{replica,scheduler}*_test.go | paste -sd'|')
 
 # Most tests wait, so more of them run at once than there are processors.
 test-unit: deps build
 	.ci/go-test unit -p 3 -parallel 4 $$($(GO) list ./... | grep -E '$(NO_RACE)')
 	CGO_ENABLED=1 .ci/go-test race -race -p 3 -parallel 4 -timeout 20m $$($(GO) list ./... | grep -vE '$(NO_RACE)')
+	CGO_ENABLED=1 .ci/go-test images-race -race -parallel 4 -run "^($(IMAGES_RACE))$$" ./images
 
 test-long: deps build ## unit tests of load, huge inputs, and other people's clients and servers; the race detector for the rest
 	@./build-deps $(BMC_JUDGES)
