@@ -73,6 +73,9 @@ type Config struct {
 	Sleep     func(context.Context, time.Duration) error                           // nil: really sleeps; ends early with ctx's error
 	Dial      func(ctx context.Context, network, address string) (net.Conn, error) // nil: TCP
 	Silence   time.Duration                                                        // fail over when a node sends nothing for this long; 0: 5 s
+
+	Listen     func() (net.Listener, error) // opens the port that neighbours fetch chunks from, for one install; nil: none are served
+	CacheBytes int                          // memory for the chunks that are served; the rest is read from the disk
 }
 
 // Outcome says why Run returned.

@@ -63,6 +63,12 @@ type ProgressDetails struct {
 	BytesTotal      uint64  `json:"bytes_total"`      // on the wire
 	BytesWritten    uint64  `json:"bytes_written,omitempty"`
 	SpeedMbps       float64 `json:"speed_mbps"` // megabits a second on the wire
+	// BytesFromNeighbours is the part of BytesDownloaded that other machines sent. Nodes sent the rest.
+	BytesFromNeighbours uint64 `json:"bytes_from_neighbours,omitempty"`
+	// BytesKept is how much of the image the disk already held, and was not fetched.
+	BytesKept uint64 `json:"bytes_kept,omitempty"`
+	// Queue is the machine's place, from 1, among those that wait for a free source of its image.
+	Queue int `json:"queue,omitempty"`
 }
 
 // TaskError says why a task failed.
