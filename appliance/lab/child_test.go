@@ -5,6 +5,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/appliance/lab/netns"
 )
 
 // Threads come and go while nodes are started and killed; no machine may end with one.
@@ -37,7 +39,7 @@ func TestNoChildEndsWithAThread(t *testing.T) {
 	for range 20 { // each takes threads that others have used, and throws them away
 		var threads sync.WaitGroup
 		for range 16 {
-			threads.Go(func() { _ = apart(func() error { time.Sleep(time.Millisecond); return nil }) })
+			threads.Go(func() { _ = netns.Apart(func() error { time.Sleep(time.Millisecond); return nil }) })
 		}
 		threads.Wait()
 	}

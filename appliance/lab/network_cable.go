@@ -1,14 +1,11 @@
 package lab
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
-	"runtime"
 	"strings"
-	"syscall"
 
-	"golang.org/x/sys/unix"
+	"github.com/lpmos/lpmos/appliance/lab/netns"
 )
 
 // cableEnd is the far end of every cable, and the only network card in its namespace.
@@ -27,7 +24,7 @@ type cable struct {
 
 // plug connects a new namespace and gives it the address.
 func plug(port, prefix string) (*cable, error) {
-	ns, err := newNamespace()
+	ns, err := netns.New()
 	if err != nil {
 		return nil, err
 	}
@@ -48,63 +45,11 @@ func plug(port, prefix string) (*cable, error) {
 	return c, nil
 }
 
-// newNamespace makes an empty network namespace. It lives as long as the file is
-// open or a process is in it.
-func newNamespace() (*os.File, error) {
-	var ns *os.File
-	err := apart(func() error {
-		if err := syscall.Unshare(syscall.CLONE_NEWNET); err != nil {
-			return fmt.Errorf("new network namespace: %w", err)
-		}
-		var err error
-		ns, err = os.Open("/proc/thread-self/ns/net")
-		return err
-	})
-	return ns, err
-}
-
-// apart runs f on its own thread, whose namespace f may change. The thread exits with f, and Pdeathsig
-// kills what f has started.
-func apart(f func() error) error {
-	done := make(chan error)
-	go func() {
-		runtime.LockOSThread() // and never unlock: the runtime throws the thread away
-		done <- f()
-	}()
-	return <-done
-}
-
 // inside runs f on a thread in the namespace.
-func (c *cable) inside(f func() error) error {
-	return apart(func() error {
-		if err := unix.Setns(int(c.ns.Fd()), unix.CLONE_NEWNET); err != nil {
-			return fmt.Errorf("enter the network namespace behind %s: %w", c.port, err)
-		}
-		return f()
-	})
-}
+func (c *cable) inside(f func() error) error { return netns.Do(c.ns, f) }
 
 // start runs a program in the namespace and calls ended once when it exits.
-func (c *cable) start(cmd *exec.Cmd, ended func(error)) error {
-	started, failed := make(chan struct{}), make(chan error, 1)
-	go func() {
-		failed <- c.inside(func() error {
-			if err := cmd.Start(); err != nil {
-				return err
-			}
-			close(started)
-			// Waiting here keeps the thread, and by Pdeathsig the program, alive.
-			ended(cmd.Wait())
-			return nil
-		})
-	}()
-	select {
-	case <-started:
-		return nil
-	case err := <-failed:
-		return err
-	}
-}
+func (c *cable) start(cmd *exec.Cmd, ended func(error)) error { return netns.Start(c.ns, cmd, ended) }
 
 // toFleet routes the simulated machines' addresses through their shared card. All racks on a host
 // share the kernel's ARP table, 1,024 entries by default, and a fleet would need a thousand per node.

@@ -6,6 +6,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/appliance/lab/netns"
 )
 
 // A narrow cable passes packets up to its MTU in both directions, and silently drops longer ones.
@@ -17,7 +19,7 @@ func TestANarrowPath(t *testing.T) {
 		t.Skip(err)
 	}
 	const mtu, headers = 1400, 28 // IP and UDP
-	err := apart(func() error {
+	err := netns.Apart(func() error {
 		if err := syscall.Unshare(syscall.CLONE_NEWNET); err != nil {
 			return err
 		}

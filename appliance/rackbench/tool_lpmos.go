@@ -1,0 +1,165 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os/exec"
+	"slices"
+	"syscall"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+// installs is LPMOS as a transfer: an agent on each machine of a rack.
+type installs struct {
+	node   *node // the one that is asked
+	agents []*agentProcess
+}
+
+// agentProcess is a machine (machine.go) from the outside.
+type agentProcess struct {
+	*process
+	spec   machineSpec
+	output bytes.Buffer
+	task   api.Task      // as of the last poll
+	report machineReport // set by check
+}
+
+func (b *bench) lpmos(ctx context.Context, r *rack) (transfer, error) {
+	node, err := b.startNode(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	return bootAgents(ctx, r, node, func(i int) machineSpec {
+		spec := machineSpec{Image: b.image, CacheBytes: b.cacheMB << 20}
+		if i == 0 {
+			spec.Profile = b.profile
+		}
+		return spec
+	})
+}
+
+// bootAgents powers all machines on as new ones, and returns when they have reported.
+func bootAgents(ctx context.Context, r *rack, n *node, spec func(i int) machineSpec) (*installs, error) {
+	if err := n.await(ctx, func() error { return n.declare(ctx, r.machines) }); err != nil {
+		return nil, err
+	}
+	in := &installs{node: n}
+	for i, h := range r.machines {
+		a := &agentProcess{spec: spec(i)}
+		a.spec.Name, a.spec.MAC, a.spec.IP = h.name, h.mac, h.ip
+		arg, err := json.Marshal(a.spec)
+		if err != nil {
+			return nil, err
+		}
+		cmd := exec.Command("/proc/self/exe", machineCommand, string(arg))
+		cmd.Stdout = &a.output
+		if a.process, err = h.start(cmd); err != nil {
+			return nil, err
+		}
+		in.agents = append(in.agents, a)
+	}
+	for _, a := range in.agents {
+		if err := a.awaitLog(ctx, reported(a.cmd.Process.Pid)); err != nil {
+			return nil, err
+		}
+	}
+	return in, nil
+}
+
+// start approves the machines as one batch.
+func (in *installs) start(ctx context.Context, machines []int) (time.Time, error) {
+	request := api.BatchRequest{Settings: fleet.Settings{Image: imageName}}
+	for _, i := range machines {
+		request.Machines = append(request.Machines, in.agents[i].spec.MAC)
+	}
+	var review api.Review
+	// This node may not have heard of a report that another has taken.
+	err := in.node.await(ctx, func() (err error) { review, err = in.node.api.PlanBatch(ctx, request); return err })
+	if err != nil {
+		return time.Time{}, err
+	}
+	batch := api.NewBatch{Settings: request.Settings}
+	for _, m := range review.Machines {
+		if m.PlanHash == "" {
+			return time.Time{}, fmt.Errorf("%s has no plan: %s", m.Name, m.Problem)
+		}
+		batch.Plans = append(batch.Plans, api.ApprovedPlan{MachineID: m.MachineID, Hostname: m.Hostname, PlanHash: m.PlanHash, HasData: m.HasData})
+	}
+	batch.Confirm = len(batch.Plans)
+	began := time.Now()
+	_, err = in.node.api.CreateBatch(ctx, batch)
+	return began, err
+}
+
+func (in *installs) poll(ctx context.Context, machines []int) ([]progress, error) {
+	tasks, err := in.node.api.Tasks(ctx, client.TaskFilter{})
+	if err != nil {
+		return nil, err
+	}
+	var all []progress
+	for _, i := range machines {
+		a := in.agents[i]
+		if at := slices.IndexFunc(tasks, func(t api.Task) bool { return t.TargetMAC == a.spec.MAC }); at >= 0 {
+			a.task = tasks[at]
+		}
+		p := progress{bytes: int64(a.details().BytesDownloaded)}
+		switch {
+		case a.exited():
+			return nil, fmt.Errorf("an agent has stopped; see %s", a.log)
+		case a.task.Error != nil:
+			return nil, fmt.Errorf("an install has failed: %w; see %s", a.task.Error, a.log)
+		case a.task.Status == wire.StatusCompleted:
+			p.done = a.task.FinishedAt
+		}
+		all = append(all, p)
+	}
+	return all, nil
+}
+
+func (a *agentProcess) details() wire.ProgressDetails {
+	return cmp.Or(a.task.Progress, &wire.Progress{}).Details
+}
+
+func (in *installs) kill(machine int) { in.agents[machine].kill() }
+
+// check stops the machines, each of which then compares its disk with the image.
+func (in *installs) check(ctx context.Context, machines []int) error {
+	var all errgroup.Group
+	for _, i := range machines {
+		a := in.agents[i]
+		all.Go(func() error {
+			if err := errors.Join(a.cmd.Process.Signal(syscall.SIGTERM), a.wait(ctx)); err != nil {
+				return err
+			}
+			return json.Unmarshal(a.output.Bytes(), &a.report)
+		})
+	}
+	return all.Wait()
+}
+
+// finish waits until the machines are installed, and checks their disks.
+func (in *installs) finish(ctx context.Context, machines []int) error {
+	for {
+		all, err := in.poll(ctx, machines)
+		if err != nil {
+			return err
+		}
+		if allDone(all) {
+			return in.check(ctx, machines)
+		}
+		if err := pause(ctx, pollEvery); err != nil {
+			return err
+		}
+	}
+}
