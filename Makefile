@@ -45,7 +45,7 @@ IMAGE_FILES := $(call sources,./images/osimage)
 AGENT_VERSION := $(or $(shell git describe --tags --exact-match 2>/dev/null),$(shell git log -1 --abbrev=12 --format=%h -- $(AGENT_FILES) 2>/dev/null),$(VERSION))
 endif
 
-.PHONY: help run demo sim check test test-all test-long test-install test-unit test-journey test-ui test-firmware build agent boot-image images image-debian bench bench-raft bench-scale bench-netboot lint fuzz fuzz-long reproducible sbom vuln supply kill-test chaos clients bmc-table packages release test-packages build-tools deps clean
+.PHONY: help run demo sim check test test-all test-long test-install test-unit test-journey test-ui test-firmware build agent boot-image images image-debian bench bench-raft bench-scale bench-netboot bench-rack lint fuzz fuzz-long reproducible sbom vuln supply kill-test chaos clients bmc-table packages release test-packages build-tools deps clean
 
 help: ## this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort | column -t -s "$$(printf '\t')"
@@ -71,7 +71,7 @@ test: deps lint test-unit test-ui test-install ## what every change has to pass:
 test-all: test test-long test-journey test-firmware test-packages chaos bench ## everything, before a release; hours
 
 # These mostly crunch bytes, which the race detector makes ten times slower; test-long runs them with it.
-NO_RACE := /(agent/(disk|install|inventory)|images|images/.*|consensus/(fleet|chaos))$$
+NO_RACE := /(appliance/rackbench|agent/(disk|install|inventory)|images|images/.*|consensus/(fleet|chaos))$$
 # But these tests of package images are about goroutines.
 IMAGES_RACE := $$(grep -ohP '^func \KTest\w+' images/{replica,scheduler}*_test.go | paste -sd'|')
 
@@ -173,6 +173,11 @@ bench-raft: deps ## three nodes beside three etcd on the same disk: updates a se
 bench-netboot: deps build ## TFTP, DHCP, HTTP and boots beside the servers that others use, in one run; PARTS=dhcp,http for some of it; needs root, a quarter of an hour
 	$(GO) build -o build/bench-netboot ./netboot/bench
 	GO="$(GO)" build/bench-netboot -parts "$(PARTS)"
+
+bench-rack: deps build image-debian ## one machine and racks of 8 and 32 behind capped links, beside nginx, udpcast and BitTorrent; ARGS=-h lists the options; needs root, 20 minutes
+	@./build-deps nginx udpcast mktorrent python3-libtorrent
+	$(GO) build -o build/bench-rack ./appliance/rackbench
+	build/bench-rack $(ARGS)
 
 bench-scale: build ## a node that knows 10,000 machines and 100,000 past tasks: restart, memory, backup, restore, lists
 	$(GO) test -count=1 -timeout 30m -tags scale -run TestScale -v ./appliance/scale
