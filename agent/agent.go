@@ -25,10 +25,11 @@ import (
 
 	"github.com/lpmos/lpmos/agent/grant"
 	"github.com/lpmos/lpmos/agent/pin"
+	"github.com/lpmos/lpmos/agent/share"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// Source is where an installer gets an image from. The agent's client is one;
+// Source is where an installer gets an image from. Package
 // agent/install declares the same methods on its side.
 type Source interface {
 	// Manifest fetches the manifest of an image.
@@ -36,7 +37,9 @@ type Source interface {
 	// Next asks the node what to fetch next and from where.
 	Next(ctx context.Context, req wire.NextRequest) (wire.NextResponse, error)
 	// Fetch opens one chunk, as the gzip member it is stored as.
-	Fetch(ctx context.Context, url string) (io.ReadCloser, error)
+	Fetch(ctx context.Context, url string) (share.Body, error)
+	// Cache returns where the install keeps chunks for neighbours.
+	Cache() *share.Cache
 }
 
 // Installer writes an image to a disk as a grant allows. It calls allowed right before the first

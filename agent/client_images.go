@@ -2,12 +2,14 @@ package agent
 
 import (
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
 	"net/url"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/share"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -19,8 +21,12 @@ func (c *client) Manifest(ctx context.Context, digest string) (m wire.Manifest, 
 
 // Next asks what to fetch next and from where.
 func (c *client) Next(ctx context.Context, req wire.NextRequest) (resp wire.NextResponse, err error) {
-	err = c.image(ctx, query{method: "POST", path: "/api/v1/agent/next", body: req, into: &resp, limit: requestTime})
+	err = c.image(ctx, nextQuery(req, &resp))
 	return resp, wrap("ask for the next chunks", err)
+}
+
+func nextQuery(req wire.NextRequest, resp *wire.NextResponse) query {
+	return query{method: "POST", path: "/api/v1/agent/next", body: req, into: resp, limit: requestTime}
 }
 
 // image is withSession for image data: what one node lacks or has found damaged, another may have.
@@ -50,24 +56,26 @@ func imageFailure(err error) error {
 // Fetch opens one chunk, once: the installer asks Next again when it fails. A path without a host
 // is one of the node's own. Chunks are content-addressed and come without TLS, which would use all
 // the CPU of a slow machine.
-func (c *client) Fetch(ctx context.Context, where string) (io.ReadCloser, error) {
+func (c *client) Fetch(ctx context.Context, where string) (share.Body, error) {
 	if strings.HasPrefix(where, "/") {
 		where = wire.PlainURL(c.base()) + where
 	}
 	if c.nodes.away(where) {
 		// The next request is answered by another node, which names itself.
-		return nil, fmt.Errorf("fetch %s: the node is not responding", where)
+		return share.Body{}, errors.New("the node is not responding")
 	}
 	resp, err := c.http.Do(ctx, nil, "GET", where, nil)
 	if err != nil {
 		c.record(ctx, c.nodes.of(where), err)
-		return nil, fmt.Errorf("fetch %s: %w", where, err)
+		return share.Body{}, err
 	}
 	if resp.StatusCode != 200 {
 		_ = resp.Body.Close()
-		return nil, fmt.Errorf("fetch %s: the node answered %d", where, resp.StatusCode)
+		return share.Body{}, fmt.Errorf("it answered %d", resp.StatusCode)
 	}
-	return &chunkBody{ReadCloser: resp.Body, failed: func(err error) { c.record(ctx, c.nodes.of(where), err) }}, nil
+	pieces, _ := base64.StdEncoding.DecodeString(resp.Header.Get(wire.HeaderPieces)) // checked by their sum
+	body := &chunkBody{ReadCloser: resp.Body, failed: func(err error) { c.record(ctx, c.nodes.of(where), err) }}
+	return share.Body{ReadCloser: body, Size: int(resp.ContentLength), Pieces: pieces}, nil
 }
 
 // chunkBody notices that the node stops responding in the middle of a chunk.

@@ -38,9 +38,11 @@ func (a *Agent) work(ctx context.Context, signed *wire.SignedGrant) (done bool, 
 		a.con.Printf("the node refused to start the install: %v", err)
 		return false, a.cfg.Sleep(ctx, refusedPause)
 	}
+	cache, stop := a.share()
+	defer stop()
 	// After any failed install, report the disks again: a plan based on their old contents could be
 	// approved but never carried out.
-	last, err := a.install(ctx, &granted, allowed)
+	last, err := a.install(ctx, &granted, allowed, source{a.node, cache})
 	switch {
 	case ctx.Err() != nil:
 		return false, ctx.Err()
@@ -65,6 +67,7 @@ func (a *Agent) work(ctx context.Context, signed *wire.SignedGrant) (done bool, 
 		return false, a.report(ctx)
 	}
 	a.con.Printf("installed")
+	a.stay(ctx, &granted, cache)
 	return true, nil
 }
 
@@ -86,7 +89,7 @@ func (a *Agent) check(g *wire.Grant) *wire.TaskError {
 }
 
 // install runs the installer, sends its progress to the node, and returns the last value.
-func (a *Agent) install(ctx context.Context, g *wire.Grant, allowed func() error) (last wire.Progress, err error) {
+func (a *Agent) install(ctx context.Context, g *wire.Grant, allowed func() error, src Source) (last wire.Progress, err error) {
 	work, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	p := newProgress(g.TaskID, g.Generation, a.cfg.Now)
@@ -95,7 +98,7 @@ func (a *Agent) install(ctx context.Context, g *wire.Grant, allowed func() error
 		defer close(sent)
 		p.send(work, a.node.progress, a.cfg.Sleep, cancel)
 	}()
-	err = a.cfg.Installer.Install(work, *g, allowed, a.node, func(pr wire.Progress) {
+	err = a.cfg.Installer.Install(work, *g, allowed, src, func(pr wire.Progress) {
 		if now, show := p.put(pr); show {
 			a.con.Printf("%3.0f %% %s %s", now.Percentage, now.Stage, now.Message)
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"net/netip"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -16,8 +17,8 @@ import (
 // schedulerAdapter gives agents the image store's chunk scheduler.
 type schedulerAdapter struct{ *images.Scheduler }
 
-func (s schedulerAdapter) Next(ctx context.Context, base string, req wire.NextRequest) (wire.NextResponse, error) {
-	res, err := s.Scheduler.Next(ctx, base, req)
+func (s schedulerAdapter) Next(ctx context.Context, base string, from netip.Addr, req wire.NextRequest) (wire.NextResponse, error) {
+	res, err := s.Scheduler.Next(ctx, base, from, req)
 	return res, chunkError(err)
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"testing"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/install"
 	"github.com/lpmos/lpmos/agent/inventory"
+	"github.com/lpmos/lpmos/agent/share"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
@@ -142,6 +142,9 @@ func (m *fileMachine) Next(_ context.Context, req wire.NextRequest) (res wire.Ne
 	return res, nil
 }
 
-func (m *fileMachine) Fetch(_ context.Context, chunk string) (io.ReadCloser, error) {
-	return m.store.OpenChunk(chunk)
+func (m *fileMachine) Fetch(_ context.Context, chunk string) (share.Body, error) {
+	f, err := m.store.OpenChunk(chunk)
+	return share.Body{ReadCloser: f}, err
 }
+
+func (m *fileMachine) Cache() *share.Cache { return share.NewCache(0) }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"net/netip"
 	"os"
 	"strings"
 	"sync"
@@ -193,7 +194,7 @@ func TestSchedulerOnANodeThatHasNothingYet(t *testing.T) {
 		t.Helper()
 		req.TaskID, req.Image = "t", digest
 		to.replica.nowhere = map[string]*absence{} // a second passes
-		return sched.Next(t.Context(), base, req)
+		return sched.Next(t.Context(), base, netip.Addr{}, req)
 	}
 	s.nodes[0].setDown(true)
 	if _, err := ask(wire.NextRequest{Need: []int{2}}); !errors.Is(err, ErrNotYet) || errors.Is(err, ErrNotFound) {
@@ -240,7 +241,7 @@ func TestADamagedChunkIsMendedUnderAnInstall(t *testing.T) {
 	req := wire.NextRequest{TaskID: "t", Image: digest, Need: []int{3}, Bad: []wire.BadChunk{{Index: 3, URL: base + "/chunk/" + m.Chunks[3]}}}
 
 	flip(t, to.store.chunkPath(m.Chunks[3]), 1000)
-	resp, err := sched.Next(t.Context(), base, req)
+	resp, err := sched.Next(t.Context(), base, netip.Addr{}, req)
 	if err != nil || len(resp.Fetch) != 1 {
 		t.Fatalf("%+v, %v", resp, err)
 	}
@@ -252,7 +253,7 @@ func TestADamagedChunkIsMendedUnderAnInstall(t *testing.T) {
 	// Out of reach is not lost: the install waits.
 	flip(t, to.store.chunkPath(m.Chunks[3]), 1000)
 	s.nodes[0].setDown(true)
-	if resp, err := sched.Next(t.Context(), base, req); err != nil || len(resp.Fetch) != 0 {
+	if resp, err := sched.Next(t.Context(), base, netip.Addr{}, req); err != nil || len(resp.Fetch) != 0 {
 		t.Errorf("%+v, %v", resp, err)
 	}
 	// Nobody has it: that ends the install, and says so.
@@ -261,7 +262,7 @@ func TestADamagedChunkIsMendedUnderAnInstall(t *testing.T) {
 	if err := s.nodes[0].store.VerifyChunk(m.Chunks[3]); !errors.Is(err, ErrCorrupt) {
 		t.Fatal(err)
 	}
-	if _, err := sched.Next(t.Context(), base, req); !errors.Is(err, ErrCorrupt) {
+	if _, err := sched.Next(t.Context(), base, netip.Addr{}, req); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("lost everywhere: %v", err)
 	}
 	mustImport(t, s.nodes[0].store, raw)

@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"net/netip"
 	"net/url"
 	"strings"
 	"sync"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/images/swarm"
 )
 
 // Limits of the conversation about chunks.
@@ -28,16 +31,12 @@ var ErrBadRequest = errors.New("bad request for chunks")
 // ErrSourceExhausted means that a chunk could not be fetched from any source.
 var ErrSourceExhausted = errors.New("no source left")
 
-// Scheduler decides which chunk an installing machine fetches next and from
-// where. It keeps only a count of failures: what a machine holds and what it
-// wants comes with each request, so a node that restarts, or another node, goes
-// on with the conversation.
-//
-// The node itself is the one source today; what it has not got it fetches while
-// the machine waits. Every chunk is picked by source, so that a machine that holds
-// chunks can become one without a change to what is said on the wire.
+// Scheduler decides which chunk an installing machine fetches next and from where: from a neighbour that
+// the swarm names, or from this node, which fetches what it lacks while the machine waits. What a machine
+// holds and wants comes with each request, so a node that restarts, or another node, can go on.
 type Scheduler struct {
 	replica *Replicator
+	swarms  *swarm.Tracker // nil: the node is the only source
 
 	mu    sync.Mutex
 	fails map[string]map[failure]int // by task
@@ -54,12 +53,17 @@ func NewScheduler(r *Replicator) *Scheduler {
 	return &Scheduler{replica: r, fails: map[string]map[failure]int{}}
 }
 
-// Next answers a machine. base is the URL under which this node's Handler is
+// Share lets machines serve each other. Call it before the first request.
+func (s *Scheduler) Share(locate func(netip.Addr) swarm.Place, log *slog.Logger) {
+	s.swarms = swarm.NewTracker(locate, s.replica.store.memberSize, log)
+}
+
+// Next answers the machine at an address. base is the URL under which this node's Handler is
 // reached by it, for instance "http://10.77.0.1:80". The error is ErrBadRequest
 // for a request that is invalid, ErrNotFound for an image the fleet does not
 // know, ErrSourceExhausted or ErrCorrupt when a wanted chunk is unavailable from
 // any node; these end the install. After ErrNotYet the machine asks again.
-func (s *Scheduler) Next(ctx context.Context, base string, req wire.NextRequest) (wire.NextResponse, error) {
+func (s *Scheduler) Next(ctx context.Context, base string, from netip.Addr, req wire.NextRequest) (wire.NextResponse, error) {
 	m, err := s.replica.Manifest(ctx, req.Image)
 	if err != nil {
 		return wire.NextResponse{}, err
@@ -67,15 +71,53 @@ func (s *Scheduler) Next(ctx context.Context, base string, req wire.NextRequest)
 	if err := checkRequest(m, req); err != nil {
 		return wire.NextResponse{}, err
 	}
-	store := s.replica.store
-	ours := map[int]bool{} // failures that are this node's
-	for _, bad := range req.Bad {
+	s.note(req, s.counting(m, req.Bad))
+	if s.swarms == nil || req.Swarm == nil {
+		return s.fromNode(ctx, base, m, req)
+	}
+	answer, err := s.swarms.Next(ctx, from, m, req)
+	if err != nil {
+		return wire.NextResponse{}, fmt.Errorf("%w: %w", ErrBadRequest, err)
+	}
+	resp := wire.NextResponse{Lanes: answer.Lanes, Queue: answer.Queue, Stay: answer.Stay}
+	if answer.Source == nil {
+		return resp, nil
+	}
+	source := *answer.Source
+	var pieces wire.Pieces
+	if answer.Relay {
+		pieces = s.replica.store.pieces(m.Chunks[source.Index])
+	}
+	if source.URL == "" {
+		req.Need = []int{source.Index}
+		own, err := s.fromNode(ctx, base, m, req)
+		if own.Lanes = resp.Lanes; len(own.Fetch) == 0 {
+			return own, err
+		}
+		source.URL, source.Pieces = own.Fetch[0].URL, pieces
+	} else if pieces != nil {
+		source.PiecesSum = pieces.Sum()
+	}
+	resp.Fetch = []wire.ChunkSource{source}
+	return resp, nil
+}
+
+// counting returns the failures that count against a task: not those of neighbours or of this node's disk.
+func (s *Scheduler) counting(m wire.Manifest, all []wire.BadChunk) (out []wire.BadChunk) {
+	for _, bad := range all {
 		// Wrong bytes may be the machine's memory, the network or this node's disk; only the last can be
 		// checked from here. A chunk that was not here was on its way to the machine when something went
 		// wrong, and is waited for.
-		ours[bad.Index] = store.VerifyChunk(m.Chunks[bad.Index]) != nil
+		if _, neighbour := wire.NeighbourOf(bad.URL); !neighbour && s.replica.store.VerifyChunk(m.Chunks[bad.Index]) == nil {
+			out = append(out, bad)
+		}
 	}
-	s.note(req, ours)
+	return out
+}
+
+// fromNode names this node as the source of the needed chunks that it has or can get.
+func (s *Scheduler) fromNode(ctx context.Context, base string, m wire.Manifest, req wire.NextRequest) (wire.NextResponse, error) {
+	store := s.replica.store
 	here := map[int]bool{}
 	var lacking []string
 	for _, index := range req.Need {
@@ -108,6 +150,9 @@ func (s *Scheduler) Next(ctx context.Context, base string, req wire.NextRequest)
 
 // Forget drops what is remembered of a task that has ended.
 func (s *Scheduler) Forget(taskID string) {
+	if s.swarms != nil {
+		s.swarms.Forget(taskID)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.fails, taskID)
@@ -125,16 +170,12 @@ func (s *Scheduler) pick(base, task string, index int, name string) (string, err
 	return own, nil
 }
 
-// note counts failures, all but those that are this node's, and forgives a chunk
-// that has arrived since.
-func (s *Scheduler) note(req wire.NextRequest, ours map[int]bool) {
+// note counts failures, and forgives a chunk that has arrived since.
+func (s *Scheduler) note(req wire.NextRequest, failed []wire.BadChunk) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	fails := s.fails[req.TaskID]
-	for _, bad := range req.Bad {
-		if ours[bad.Index] {
-			continue
-		}
+	for _, bad := range failed {
 		if fails == nil {
 			if len(s.fails) >= maxTasks {
 				// Start over rather than grow without bound: it costs a few retries at most.

@@ -3,6 +3,7 @@ package images
 import (
 	"encoding/json"
 	"errors"
+	"net/netip"
 	"os"
 	"slices"
 	"testing"
@@ -17,7 +18,7 @@ func TestSchedulerNamesTheNode(t *testing.T) {
 	m, digest := mustImport(t, s, diskImage(12*wire.ChunkBytes, 1))
 	sched := NewScheduler(alone(s))
 
-	resp, err := sched.Next(t.Context(), base+"/", wire.NextRequest{TaskID: "t", Image: digest, Need: []int{11, 10, 9, 8, 7, 6, 5, 4, 3, 2, 0}})
+	resp, err := sched.Next(t.Context(), base+"/", netip.Addr{}, wire.NextRequest{TaskID: "t", Image: digest, Need: []int{11, 10, 9, 8, 7, 6, 5, 4, 3, 2, 0}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,7 +32,7 @@ func TestSchedulerNamesTheNode(t *testing.T) {
 	if want := []int{11, 10, 9, 8, 7, 6, 5, 4}; !slices.Equal(indexes, want) {
 		t.Errorf("answered %v, want %v: the order asked for, eight at most", indexes, want)
 	}
-	resp, err = sched.Next(t.Context(), base, wire.NextRequest{TaskID: "t", Image: digest})
+	resp, err = sched.Next(t.Context(), base, netip.Addr{}, wire.NextRequest{TaskID: "t", Image: digest})
 	if err != nil || resp.Fetch == nil || len(resp.Fetch) != 0 || resp.RetryAfterMS != 0 {
 		t.Errorf("nothing needed: %+v, %v", resp, err)
 	}
@@ -44,11 +45,11 @@ func TestSchedulerWaitsForAMissingChunk(t *testing.T) {
 		t.Fatal(err)
 	}
 	sched := NewScheduler(alone(s))
-	resp, err := sched.Next(t.Context(), base, wire.NextRequest{TaskID: "t", Image: digest, Need: []int{3, 2}})
+	resp, err := sched.Next(t.Context(), base, netip.Addr{}, wire.NextRequest{TaskID: "t", Image: digest, Need: []int{3, 2}})
 	if err != nil || len(resp.Fetch) != 1 || resp.Fetch[0].Index != 2 {
 		t.Errorf("%+v, %v: want chunk 2 alone", resp, err)
 	}
-	resp, err = sched.Next(t.Context(), base, wire.NextRequest{TaskID: "t", Image: digest, Need: []int{3}})
+	resp, err = sched.Next(t.Context(), base, netip.Addr{}, wire.NextRequest{TaskID: "t", Image: digest, Need: []int{3}})
 	if err != nil || len(resp.Fetch) != 0 || resp.RetryAfterMS <= 0 {
 		t.Errorf("%+v, %v: want to be told to ask again", resp, err)
 	}
@@ -60,7 +61,7 @@ func TestSchedulerGivesUpAfterThreeFailures(t *testing.T) {
 	bad := wire.BadChunk{Index: 2, URL: base + "/chunk/" + m.Chunks[2], Reason: "connection reset"}
 	ask := func(sched *Scheduler, req wire.NextRequest) error {
 		req.TaskID, req.Image = "t", digest
-		_, err := sched.Next(t.Context(), base, req)
+		_, err := sched.Next(t.Context(), base, netip.Addr{}, req)
 		return err
 	}
 	fail := wire.NextRequest{Bad: []wire.BadChunk{bad}, Need: []int{2}}
@@ -95,7 +96,7 @@ func TestSchedulerFindsItsOwnDiskAtFault(t *testing.T) {
 	s := openStore(t, t.TempDir())
 	m, digest := mustImport(t, s, diskImage(3*wire.ChunkBytes, 1))
 	flip(t, s.chunkPath(m.Chunks[2]), 1000)
-	_, err := NewScheduler(alone(s)).Next(t.Context(), base, wire.NextRequest{
+	_, err := NewScheduler(alone(s)).Next(t.Context(), base, netip.Addr{}, wire.NextRequest{
 		TaskID: "t", Image: digest, Need: []int{2}, Bad: []wire.BadChunk{{Index: 2, URL: base + "/chunk/" + m.Chunks[2]}},
 	})
 	if !errors.Is(err, ErrCorrupt) {
@@ -118,11 +119,11 @@ func TestSchedulerRefusesWhatMakesNoSense(t *testing.T) {
 		"bad chunk of zero":    {Image: digest, Bad: []wire.BadChunk{{Index: 1}}},
 		"bad too many":         {Image: digest, Bad: make([]wire.BadChunk, 65)},
 	} {
-		if _, err := sched.Next(t.Context(), base, req); !errors.Is(err, ErrBadRequest) {
+		if _, err := sched.Next(t.Context(), base, netip.Addr{}, req); !errors.Is(err, ErrBadRequest) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if _, err := sched.Next(t.Context(), base, wire.NextRequest{Image: "../x"}); !errors.Is(err, ErrNotFound) {
+	if _, err := sched.Next(t.Context(), base, netip.Addr{}, wire.NextRequest{Image: "../x"}); !errors.Is(err, ErrNotFound) {
 		t.Errorf("unknown image: %v", err)
 	}
 }
@@ -138,7 +139,7 @@ func FuzzScheduler(f *testing.F) {
 			return
 		}
 		req.Image = digest
-		resp, err := NewScheduler(alone(s)).Next(t.Context(), base, req)
+		resp, err := NewScheduler(alone(s)).Next(t.Context(), base, netip.Addr{}, req)
 		if err != nil {
 			return
 		}

@@ -21,8 +21,9 @@ const (
 // chunk is a chunk that something references.
 type chunk struct {
 	state  chunkState
-	claims int      // imports and copies under way
-	images []*image // that name it
+	claims int         // imports and copies under way
+	images []*image    // that name it
+	pieces wire.Pieces // of its file, once a swarm has asked for them
 }
 
 // image is a manifest that is here, and how many of its chunks are.
@@ -45,7 +46,7 @@ func (c *chunk) here() bool { return c.state == unchecked || c.state == good }
 // set changes the state and the counts of the images that name the chunk.
 func (c *chunk) set(state chunkState) {
 	was := c.here()
-	c.state = state
+	c.state, c.pieces = state, nil
 	step := 0
 	switch is := c.here(); {
 	case is && !was:

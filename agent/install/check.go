@@ -82,6 +82,7 @@ func (in *installer) checkContents() error {
 	if err != nil {
 		return in.diskFailed(err, cannotRead, 0)
 	}
+	in.unfinished = found && headClean
 	mine := marker(in.Grant)
 	if found {
 		if err := in.spent(old.Marker, mine, old.State == stateCommitting && !headClean); err != nil {
@@ -164,21 +165,14 @@ func (in *installer) checkImage(ctx context.Context) error {
 		return fail(wire.CodeImageError, nil, "the image begins with %d zeros: not a disk image", man.ChunkLen(0))
 	}
 
+	in.cache = in.Source.Cache()
 	in.fetch = &fetcher{
 		src: in.Source, task: in.Grant.TaskID, image: digest, man: man,
-		workers: workers, stall: in.StallTimeout, after: in.after,
+		cache: in.cache, stall: in.StallTimeout, after: in.after,
 		meter: in.meter, buffers: in.buffers, logf: in.logf,
 	}
-	var first []byte
-	for _, name := range man.Chunks {
-		if name != "" {
-			in.meter.expect(1)
-		}
-	}
-	err = in.fetch.run(ctx, []int{0}, func(_ int, raw []byte) error {
-		first = slices.Clone(raw)
-		return nil
-	})
+	in.fetch.start(ctx)
+	first, err := in.fetch.one(ctx, 0)
 	if err != nil {
 		return err
 	}

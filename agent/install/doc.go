@@ -5,9 +5,9 @@
 // byte everything is only checked: that the grant is what was approved, that
 // exactly one disk of the machine has the approved identity and still holds
 // what the person was shown, that the image fits and is a disk image. Then old
-// signatures are wiped, chunks fetched, verified and written, the written bytes
-// read back from the medium, and the first-boot seed and the partition table
-// put in place.
+// signatures are wiped, the chunks that the disk lacks (reuse.go) are fetched, verified and written
+// (write.go), the written bytes read back from the medium (verify.go), and the first-boot seed and the
+// partition table put in place.
 //
 // The image's first chunk, which carries the boot sector and the partition table, stays in memory
 // until all else is on the disk, and its first sector is written last. A disk whose install was

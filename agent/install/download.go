@@ -4,21 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"slices"
+	"runtime"
 	"sync"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/share"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// workers is how many chunks are fetched, verified and written at once.
-const workers = 4
-
-// window is how many chunks are asked for at once, the most a request may name.
-// None beyond the first window of missing chunks is ever fetched, which is what
-// tells a resumed install where it may stop looking.
-const window = 64
+// workers is how many chunks are inflated, verified and written at once: one for each core, and two that
+// wait for the disk. Each needs up to 8 MiB.
+func workers() int { return min(runtime.GOMAXPROCS(0)+2, 16) }
 
 // Source is the node as an install sees it. An error that wraps a
 // *wire.TaskError is final; after any other the call is repeated, for as long
@@ -29,194 +25,104 @@ type Source interface {
 	// Next tells the node what is here and what is missing, and asks where to
 	// fetch.
 	Next(ctx context.Context, req wire.NextRequest) (wire.NextResponse, error)
-	// Fetch opens a chunk's gzip member as it is stored.
-	Fetch(ctx context.Context, url string) (io.ReadCloser, error)
+	// Fetch opens a chunk's gzip member, at a node or a neighbour.
+	Fetch(ctx context.Context, url string) (share.Body, error)
+	// Cache returns where this install keeps chunks for neighbours.
+	Cache() *share.Cache
 }
 
-// fetcher gets chunks by number. It lives as long as the install, because each request reports the
-// chunks received and failed since the last.
+// fetcher gets chunks by number. Lanes receive them (download_lane.go) and hand them to workers
+// (download_chunk.go), so the network never waits for a core or the disk while one is free.
 type fetcher struct {
 	src     Source
+	cache   *share.Cache
 	task    string
 	image   string
 	man     wire.Manifest
-	workers int
 	stall   time.Duration
 	after   func(time.Duration) <-chan time.Time
 	meter   *meter
 	buffers *chunkBuffers
 	logf    func(string, ...any)
 
-	got []int
-	bad []wire.BadChunk
+	arrivals chan arrival
+	life     context.Context
+	end      context.CancelCauseFunc
+	running  sync.WaitGroup
+
+	mu       sync.Mutex
+	changed  sync.Cond // of wants, missing, lanes and life
+	sink     sink
+	wants    wire.ChunkSet // missing, and not with a lane or a worker
+	missing  int
+	lanes    int // in use
+	failures int // of nodes, in a row
+	got      []int
+	wrong    []wire.BadChunk
 }
 
-// job is a chunk to fetch. The round is that of the answer that named its source.
-type job struct {
-	src   wire.ChunkSource
-	round int
-}
+// sink takes a verified chunk, and returns a place where the disk now holds it, or 0. It is called from
+// several goroutines and must not keep the bytes.
+type sink func(i int, raw []byte) (place int, err error)
 
-// fetched is how a worker's attempt ended.
-type fetched struct {
-	job
-	err   error // of the source: try again
-	final error // of the sink: give up
-}
-
-// run fetches the wanted chunks, in their order, and hands each, verified, to sink, which is
-// called from several goroutines and must not keep the bytes. It ends with all
-// of them there, with sink's error, with a final error of the source or with
-// the context.
-func (f *fetcher) run(ctx context.Context, want []int, sink func(i int, raw []byte) error) error {
-	ctx, cancel := context.WithCancel(ctx)
-	jobs := make(chan job, window)
-	results := make(chan fetched, window)
-	var wg sync.WaitGroup
-	for range f.workers {
-		wg.Go(func() {
-			var z inflater
-			for j := range jobs {
-				err, final := f.one(ctx, &z, j.src, sink)
-				results <- fetched{job: j, err: err, final: final}
-			}
-		})
+// start runs the lanes and workers until stop. They outlive each run, which thus never waits for a lane's
+// last report to the node.
+func (f *fetcher) start(ctx context.Context) {
+	f.life, f.end = context.WithCancelCause(ctx)
+	f.changed.L, f.lanes = &f.mu, 1
+	f.arrivals = make(chan arrival, wire.MaxLanes/2)
+	context.AfterFunc(f.life, func() { f.update(func() {}) })
+	for lane := range wire.MaxLanes {
+		f.running.Go(func() { f.lane(lane) })
 	}
-	defer func() {
-		cancel()
-		close(jobs)
-		wg.Wait()
-	}()
-
-	missing := slices.Clone(want)
-	assigned := make(map[int]bool) // never more than window, so the channels never block
-	failures := 0                  // in a row
-	round := 0                     // answers of the node so far
-	var wait <-chan time.Time      // before the next request; nil: now
-	for len(missing) > 0 {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		need := missing[:min(window, len(missing))]
-		need = slices.DeleteFunc(slices.Clone(need), func(i int) bool { return assigned[i] })
-		if wait == nil && len(need) > 0 && len(assigned) < 2*f.workers {
-			sources, pause, err := f.ask(ctx, need)
-			var final *wire.TaskError
-			switch {
-			case errors.As(err, &final):
-				return final
-			case err != nil:
-				failures++
-				f.trouble(fmt.Sprintf("waiting for the node: %v", err))
-				pause = max(backoff(failures), 250*time.Millisecond)
-			case len(sources) == 0:
-				failures++ // so that the next chunk clears the message
-				f.meter.message(fmt.Sprintf("waiting for chunk %d: the node knows no source for it", need[0]))
-			}
-			if err == nil {
-				round++
-			}
-			for _, s := range sources {
-				assigned[s.Index] = true
-				jobs <- job{s, round}
-			}
-			if pause > 0 {
-				wait = f.after(pause)
-			}
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-wait:
-			wait = nil
-		case r := <-results:
-			delete(assigned, r.src.Index)
-			switch {
-			case r.final != nil:
-				return r.final
-			case r.err != nil && ctx.Err() != nil:
-				return ctx.Err()
-			case r.err != nil:
-				// A failure of a source from an earlier round is no reason to delay sources named since.
-				if r.round == round {
-					failures++
-				}
-				f.bad = append(f.bad, wire.BadChunk{Index: r.src.Index, URL: r.src.URL, Reason: r.err.Error()})
-				f.trouble(fmt.Sprintf("chunk %d from %s: %v", r.src.Index, r.src.URL, r.err))
-				if pause := backoff(failures); r.round == round && pause > 0 && wait == nil {
-					wait = f.after(pause)
-				}
-			default:
-				if failures > 0 {
-					f.meter.recovered()
-				}
-				failures = 0
-				f.got = append(f.got, r.src.Index)
-				at, _ := slices.BinarySearch(missing, r.src.Index)
-				missing = slices.Delete(missing, at, at+1)
-			}
-		}
+	for range workers() {
+		f.running.Go(f.work)
 	}
-	return nil
 }
 
-// ask sends one request. It returns the sources to use, and how long to wait
-// before the next request when the answer holds none.
-func (f *fetcher) ask(ctx context.Context, need []int) ([]wire.ChunkSource, time.Duration, error) {
-	resp, err := f.src.Next(ctx, wire.NextRequest{
-		TaskID: f.task, Image: f.image,
-		Got: nonNil(f.got), Bad: f.bad, Need: need,
+// stop returns when nothing is fetched or written any more.
+func (f *fetcher) stop() {
+	f.end(nil)
+	f.running.Wait()
+}
+
+// run fetches the wanted chunks, in the order that the node chooses. It ends with all of them in the sink,
+// with the sink's error, with a final error of the source or with the context.
+func (f *fetcher) run(ctx context.Context, want []int, to sink) error {
+	defer context.AfterFunc(ctx, func() { f.end(context.Cause(ctx)) })()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.sink, f.missing = to, len(want)
+	for _, i := range want {
+		f.wants.Add(i)
+	}
+	f.changed.Broadcast()
+	for f.missing > 0 && f.life.Err() == nil {
+		f.changed.Wait()
+	}
+	return context.Cause(f.life)
+}
+
+// one fetches a chunk into memory.
+func (f *fetcher) one(ctx context.Context, i int) ([]byte, error) {
+	f.meter.expect(1)
+	chunk := make([]byte, f.man.ChunkLen(i))
+	return chunk, f.run(ctx, []int{i}, func(_ int, raw []byte) (int, error) {
+		copy(chunk, raw)
+		return 0, nil
 	})
-	if err != nil {
-		return nil, 0, err
-	}
-	f.got, f.bad = nil, nil
-	var use []wire.ChunkSource
-	for _, s := range resp.Fetch {
-		// Ignore duplicates and chunks that were not requested.
-		if at := slices.Index(need, s.Index); at >= 0 {
-			use = append(use, s)
-			need = slices.Delete(need, at, at+1)
-		}
-	}
-	if len(use) > 0 {
-		return use, 0, nil
-	}
-	pause := time.Duration(resp.RetryAfterMS) * time.Millisecond
-	if pause <= 0 {
-		pause = time.Second
-	}
-	return nil, max(100*time.Millisecond, min(pause, 30*time.Second)), nil
 }
 
-// finish tells the node once about the last chunks, so that it can send others
-// here for them. Nothing depends on it.
-func (f *fetcher) finish(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	if _, _, err := f.ask(ctx, []int{}); err != nil {
-		f.logf("could not report the last chunks to the node: %v", err)
-	}
+func (f *fetcher) update(change func()) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	change()
+	f.changed.Broadcast()
 }
 
-// one fetches a chunk and hands it on. The first error is the source's, the
-// second the sink's.
-func (f *fetcher) one(ctx context.Context, z *inflater, src wire.ChunkSource, sink func(int, []byte) error) (err, final error) {
-	if err := ctx.Err(); err != nil {
-		return err, nil
-	}
-	raw := f.buffers.get(f.man.ChunkLen(src.Index))
-	defer f.buffers.put(raw)
-	n, err := fetchChunk(ctx, f.src, z, src, f.man.Chunks[src.Index], raw, f.stall)
-	f.meter.fetched(n, err == nil)
-	if err != nil {
-		return err, nil
-	}
-	return nil, sink(src.Index, raw)
-}
-
-// trouble reports the reason for a delay.
+// trouble reports a failure of a node as the reason for a delay.
 func (f *fetcher) trouble(message string) {
+	f.update(func() { f.failures++ })
 	f.logf("%s", message)
 	f.meter.message(message)
 }
@@ -250,11 +156,4 @@ func retry[T any](ctx context.Context, in *installer, what string, f func() (T, 
 		case <-in.after(max(backoff(n), 250*time.Millisecond)):
 		}
 	}
-}
-
-func nonNil(s []int) []int {
-	if s == nil {
-		return []int{}
-	}
-	return s
 }

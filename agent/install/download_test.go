@@ -9,10 +9,10 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/inflate"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -51,7 +51,7 @@ func TestSourceFaults(t *testing.T) {
 		{"another chunk of the image", func([]byte) (io.ReadCloser, error) { return member(sound.members[0]) }, "its SHA-256 is"},
 		{"a short chunk", func([]byte) (io.ReadCloser, error) { return member(gz(t, raw[:len(raw)-1])) }, "cut short"},
 		{"a long chunk", func([]byte) (io.ReadCloser, error) { return member(gz(t, append(bytes.Clone(raw), 0))) }, "more than"},
-		{"a second member", func(m []byte) (io.ReadCloser, error) { return member(append(bytes.Clone(m), m...)) }, "after the gzip member"},
+		{"a second member", func(m []byte) (io.ReadCloser, error) { return member(append(bytes.Clone(m), gz(t, nil)...)) }, "after the gzip member"},
 		{"a broken checksum", func(m []byte) (io.ReadCloser, error) {
 			m = bytes.Clone(m)
 			m[len(m)-8]++
@@ -105,6 +105,9 @@ func (e *emptyBlocks) Read(p []byte) (int, error) {
 	}
 	// Stored blocks of no bytes: 00, length 0, its complement.
 	n := len(p) / 5 * 5
+	if n == 0 {
+		return len(p), nil
+	}
 	for i := 0; i < n; i += 5 {
 		copy(p[i:], []byte{0, 0, 0, 0xff, 0xff})
 	}
@@ -122,7 +125,7 @@ func TestTheNodeAnswersOddly(t *testing.T) {
 		case 3:
 			return wire.NextResponse{RetryAfterMS: 10}, nil
 		case 6: // what nobody asked for, and one chunk twice
-			i := req.Need[0]
+			i := append(req.Need, 0)[0]
 			return wire.NextResponse{Fetch: []wire.ChunkSource{{Index: -1}, {Index: 99}, {Index: 1 << 30}, {Index: i, URL: fmt.Sprint(i)}, {Index: i, URL: fmt.Sprint(i)}}}, nil
 		}
 		return wire.NextResponse{}, nil
@@ -160,47 +163,6 @@ func TestAFinalAnswerEndsTheInstall(t *testing.T) {
 	err := installTo(context.Background(), g, src, newMemDisk(32*mib, 512), nil)
 	if code(err) != wire.CodeInternal || !strings.Contains(err.Error(), "cancelled") {
 		t.Errorf("%v", err)
-	}
-}
-
-func TestNoRequestAsksForMoreThanAWindow(t *testing.T) {
-	t.Parallel()
-	const chunkBytes = 4096 // only the number of chunks matters
-	raw := make([]byte, chunkBytes)
-	raw[7] = 7
-	const chunks = 3*window + 5
-	src := &memSource{members: map[int][]byte{}, fetches: map[int]int{}, got: map[int]bool{}}
-	src.man = wire.Manifest{Version: 1, SizeBytes: chunks * chunkBytes, ChunkBytes: chunkBytes, SectorBytes: 512}
-	member := gz(t, raw)
-	var want []int
-	for i := range chunks {
-		src.man.Chunks = append(src.man.Chunks, digest(raw))
-		src.members[i] = member
-		want = append(want, i)
-	}
-	// Until the first window is done, nothing beyond it may be asked for:
-	// a resumed install relies on it.
-	most, furthest := 0, 0
-	done := make(map[int]bool)
-	src.next = func(_ int, req wire.NextRequest) (wire.NextResponse, error) {
-		most = max(most, len(req.Need))
-		for _, i := range req.Got {
-			done[i] = true
-		}
-		furthest = max(furthest, req.Need[len(req.Need)-1]-len(done))
-		return wire.NextResponse{}, nil
-	}
-	f := &fetcher{
-		src: src, man: src.man, workers: 3, stall: time.Minute, after: atOnce, buffers: new(chunkBuffers), logf: t.Logf,
-		meter: &meter{report: func(wire.Progress) {}, now: time.Now},
-	}
-	var sunk atomic.Int64
-	err := f.run(t.Context(), want, func(int, []byte) error { sunk.Add(1); return nil })
-	if err != nil || sunk.Load() != chunks {
-		t.Fatalf("%d of %d chunks, %v", sunk.Load(), chunks, err)
-	}
-	if most > window || furthest >= window {
-		t.Errorf("asked for %d chunks at once, and for one %d beyond what is here; want less than %d", most, furthest, window)
 	}
 }
 
@@ -260,9 +222,9 @@ func FuzzInflate(f *testing.F) {
 	f.Add(b.Bytes()[:10])
 	name := digest(raw)
 	f.Fuzz(func(t *testing.T, in []byte) {
-		var z inflater
+		var z inflate.Decoder
 		out := make([]byte, len(raw))
-		if err := z.chunk(bytes.NewReader(in), name, out); err == nil && !bytes.Equal(out, raw) {
+		if err := unpack(&z, out, in, name); err == nil && !bytes.Equal(out, raw) {
 			t.Errorf("%x passes for the chunk", in)
 		}
 	})

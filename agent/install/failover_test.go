@@ -17,6 +17,7 @@ import (
 	"github.com/lpmos/lpmos/agent"
 	"github.com/lpmos/lpmos/agent/grant/granttest"
 	"github.com/lpmos/lpmos/agent/pin/pintest"
+	"github.com/lpmos/lpmos/agent/share"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -166,16 +167,17 @@ type counted struct {
 	whole map[string]int // by the URL's last segment
 }
 
-func (c *counted) Fetch(ctx context.Context, url string) (io.ReadCloser, error) {
+func (c *counted) Fetch(ctx context.Context, url string) (share.Body, error) {
 	rc, err := c.Source.Fetch(ctx, url)
 	if err != nil {
-		return nil, err
+		return rc, err
 	}
-	return &countedBody{rc, func() {
+	rc.ReadCloser = &countedBody{rc.ReadCloser, func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.whole[url[strings.LastIndex(url, "/")+1:]]++
-	}}, nil
+	}}
+	return rc, nil
 }
 
 type countedBody struct {

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/share"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -72,7 +73,7 @@ func gptImage(t testing.TB, size int) []byte {
 	noise(image[2*mib:3*mib], 2)
 	noise(image[5*mib:6*mib], 3)
 	for at := 12 * mib; at+mib <= size-mib; at += mib {
-		noise(image[at:at+mib/8], uint64(at)) // the rest compresses well
+		noise(image[at:at+mib/8], uint64(at/mib)) // the rest compresses well
 	}
 	images.Store(size, bytes.Clone(image))
 	return image
@@ -99,7 +100,6 @@ type memSource struct {
 
 	mu       sync.Mutex
 	fetches  map[int]int // by chunk
-	got      map[int]bool
 	bad      []wire.BadChunk
 	requests int
 	// fault may spoil an attempt, counted from 1, to fetch a chunk.
@@ -110,7 +110,7 @@ type memSource struct {
 
 func newSource(t testing.TB, image []byte, sector int) *memSource {
 	t.Helper()
-	s := &memSource{man: manifestOf(image, sector), members: map[int][]byte{}, fetches: map[int]int{}, got: map[int]bool{}}
+	s := &memSource{man: manifestOf(image, sector), members: map[int][]byte{}, fetches: map[int]int{}}
 	for i, name := range s.man.Chunks {
 		if name != "" {
 			off := i * chunkBytes
@@ -122,7 +122,7 @@ func newSource(t testing.TB, image []byte, sector int) *memSource {
 
 // again returns a fresh source for the same image.
 func (s *memSource) again() *memSource {
-	return &memSource{man: s.man, members: s.members, fetches: map[int]int{}, got: map[int]bool{}}
+	return &memSource{man: s.man, members: s.members, fetches: map[int]int{}}
 }
 
 // gz makes a member that is quick to inflate: compression is not what the tests
@@ -152,9 +152,6 @@ func (s *memSource) Next(_ context.Context, req wire.NextRequest) (wire.NextResp
 			return resp, err
 		}
 	}
-	for _, i := range req.Got {
-		s.got[i] = true
-	}
 	s.bad = append(s.bad, req.Bad...)
 	var resp wire.NextResponse
 	for _, i := range req.Need {
@@ -163,7 +160,9 @@ func (s *memSource) Next(_ context.Context, req wire.NextRequest) (wire.NextResp
 	return resp, nil
 }
 
-func (s *memSource) Fetch(_ context.Context, url string) (io.ReadCloser, error) {
+func (s *memSource) Cache() *share.Cache { return share.NewCache(0) }
+
+func (s *memSource) Fetch(_ context.Context, url string) (share.Body, error) {
 	var i int
 	fmt.Sscan(url, &i)
 	s.mu.Lock()
@@ -172,10 +171,10 @@ func (s *memSource) Fetch(_ context.Context, url string) (io.ReadCloser, error) 
 	s.mu.Unlock()
 	if fault != nil {
 		if rc, err := fault(i, attempt, s.members[i]); rc != nil || err != nil {
-			return rc, err
+			return share.Body{ReadCloser: rc}, err
 		}
 	}
-	return io.NopCloser(bytes.NewReader(s.members[i])), nil
+	return share.Body{ReadCloser: io.NopCloser(bytes.NewReader(s.members[i])), Size: len(s.members[i])}, nil
 }
 
 // grantFor approves a disk of size bytes for an image.

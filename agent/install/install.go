@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/grant"
+	"github.com/lpmos/lpmos/agent/share"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -75,15 +76,17 @@ var (
 // installer is one install under way.
 type installer struct {
 	Options
-	plan    wire.Plan
-	man     wire.Manifest
-	cand    Candidate
-	disk    Device
-	journal journal
-	begun   bool // this grant has written to the disk, in this run or in one before it
-	resume  bool // the first sector is zero and chunks of this image may be there
-	fetch   *fetcher
-	table   table
+	plan       wire.Plan
+	man        wire.Manifest
+	cand       Candidate
+	disk       Device
+	journal    journal
+	begun      bool // this grant has written to the disk, in this run or in one before it
+	resume     bool // the first sector is zero and chunks of this image may be there
+	unfinished bool // the disk holds a part of some install
+	cache      *share.Cache
+	fetch      *fetcher
+	table      table
 	// espNamed says that the image's files name the EFI system partition by its GUID.
 	espNamed atomic.Bool
 	seed     []byte
@@ -103,6 +106,9 @@ type installer struct {
 func Run(ctx context.Context, opt Options) error {
 	in := newInstaller(opt)
 	defer func() {
+		if in.fetch != nil {
+			in.fetch.stop()
+		}
 		if in.disk != nil {
 			in.disk.Close()
 		}
@@ -168,16 +174,12 @@ func (in *installer) run(ctx context.Context) error {
 	}
 	// From here on the disk is written.
 	in.begun = true
-	have, err := in.prepare(ctx)
+	kept, err := in.prepare(ctx)
 	if err != nil {
 		return err
 	}
-	in.meter.stage(wire.StageDownloading, "writing the image")
-	if err := in.download(ctx, have); err != nil {
-		return err
-	}
-	in.meter.stage(wire.StageInstalling, "reading the disk back")
-	if err := in.verify(ctx); err != nil {
+	defer in.cache.Attach(in.readChunk)()
+	if err := in.write(ctx, kept); err != nil {
 		return err
 	}
 	in.renewESP()
@@ -193,30 +195,29 @@ func (in *installer) run(ctx context.Context) error {
 	return nil
 }
 
-// prepare makes the disk ready for chunks and returns those that an earlier
-// attempt has left on it.
-func (in *installer) prepare(ctx context.Context) ([]int, error) {
-	var have []int
-	if in.resume {
-		var err error
-		if have, err = in.present(ctx); err != nil {
+// prepare makes the disk ready for chunks and returns those that it already holds.
+func (in *installer) prepare(ctx context.Context) (wire.ChunkSet, error) {
+	if !in.resume {
+		if err := in.note(stateWiping); err != nil {
 			return nil, err
 		}
-	} else if err := in.wipe(); err != nil {
+		if err := wipeFirstSector(in.disk); err != nil {
+			return nil, in.diskFailed(err, cannotWipe, 0)
+		}
+	}
+	kept, err := in.findKept(ctx)
+	if err == nil && !in.resume {
+		err = in.wipe(kept)
+	}
+	if err != nil {
 		return nil, err
 	}
-	if err := in.note(stateWriting); err != nil {
-		return nil, err
-	}
-	return have, in.zero(ctx)
+	return kept, in.note(stateWriting)
 }
 
-func (in *installer) wipe() error {
+func (in *installer) wipe(kept wire.ChunkSet) error {
 	in.meter.message("wiping old signatures")
-	if err := in.note(stateWiping); err != nil {
-		return err
-	}
-	spans := wipeSpans(in.disk.Size(), in.plan.Erase.Contents.Partitions)
+	spans := sparing(wipeSpans(in.disk.Size(), in.plan.Erase.Contents.Partitions), kept, int64(in.man.SizeBytes))
 	if err := wipe(in.disk, spans, func(part float64) { in.meter.progress(0.5 * part) }); err != nil {
 		var io *ioError
 		if errors.As(err, &io) {
@@ -236,32 +237,6 @@ func (in *installer) note(s journalState) error {
 	if err := in.journal.write(in.disk); err != nil {
 		return in.diskFailed(err, cannotWrite, journalOffset(in.disk.Size()))
 	}
-	return nil
-}
-
-func (in *installer) download(ctx context.Context, have []int) error {
-	var want []int
-	for i, name := range in.man.Chunks {
-		if i > 0 && name != "" && !slices.Contains(have, i) {
-			want = append(want, i)
-		}
-	}
-	in.fetch.got = append(in.fetch.got, have...)
-	in.meter.expect(-len(have))
-	var done atomic.Int64
-	done.Store(int64(len(have)))
-	err := in.fetch.run(ctx, want, func(i int, raw []byte) error {
-		if _, err := in.disk.WriteAt(raw, int64(i)*chunkBytes); err != nil {
-			return in.diskFailed(err, cannotWrite, int64(i)*chunkBytes)
-		}
-		in.meter.wrote(len(raw))
-		in.meter.progress(float64(done.Add(1)) / float64(len(have)+len(want)))
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	in.fetch.finish(ctx)
 	return nil
 }
 

@@ -48,6 +48,15 @@ func (m *meter) progress(part float64) {
 	m.at(part)
 }
 
+// progressOf is progress for work that spans stages, and counts in only one of them.
+func (m *meter) progressOf(s wire.Stage, part float64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.current.Stage == s {
+		m.at(part)
+	}
+}
+
 // message reports a sentence with the figures as they are.
 func (m *meter) message(s string) {
 	m.mu.Lock()
@@ -67,7 +76,7 @@ func (m *meter) at(part float64) {
 	m.report(m.current)
 }
 
-// expect adds chunks to those that have to be fetched, or takes some away.
+// expect adds chunks to those that have to be fetched.
 func (m *meter) expect(chunks int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -76,11 +85,14 @@ func (m *meter) expect(chunks int) {
 
 // fetched counts received bytes, including those of bad chunks. The total is an estimate until the
 // last chunk arrives, because compressed sizes are not known in advance.
-func (m *meter) fetched(bytes uint64, good bool) {
+func (m *meter) fetched(bytes uint64, good, fromNeighbour bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	d := &m.current.Details
 	d.BytesDownloaded += bytes
+	if fromNeighbour {
+		d.BytesFromNeighbours += bytes
+	}
 	if good {
 		m.good++
 		m.useful += bytes
@@ -105,4 +117,22 @@ func (m *meter) wrote(bytes int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.current.Details.BytesWritten += uint64(bytes)
+}
+
+// kept counts bytes of the image that were found on the disk.
+func (m *meter) kept(bytes int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.current.Details.BytesKept += uint64(bytes)
+	m.report(m.current)
+}
+
+// queued reports the machine's place in the node's queue, or 0.
+func (m *meter) queued(place int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.current.Details.Queue != place {
+		m.current.Details.Queue = place
+		m.report(m.current)
+	}
 }

@@ -29,14 +29,14 @@ func TestMeter(t *testing.T) {
 	m.expect(11)
 	for range 10 {
 		now = now.Add(time.Second)
-		m.fetched(1e6, true)
+		m.fetched(1e6, true, false)
 	}
 	m.progress(1)
 	if d := last.Details; d.BytesDownloaded != 10e6 || d.BytesTotal != 11e6 || d.SpeedMbps != 8 {
 		t.Errorf("a megabyte a second for ten of eleven chunks is %+v", d)
 	}
-	m.fetched(500, false)
-	m.fetched(1e6, true)
+	m.fetched(500, false, true)
+	m.fetched(1e6, true, false)
 	m.progress(1)
 	if d := last.Details; d.BytesDownloaded != 11e6+500 || d.BytesTotal != d.BytesDownloaded {
 		t.Errorf("all chunks and a bad one are %+v", d)
@@ -44,7 +44,7 @@ func TestMeter(t *testing.T) {
 	// Two seconds of ten times the speed show after the window has passed.
 	for range 60 {
 		now = now.Add(100 * time.Millisecond)
-		m.fetched(1e6, true)
+		m.fetched(1e6, true, false)
 	}
 	m.progress(1)
 	if s := last.Details.SpeedMbps; s < 79 || s > 81 {

@@ -3,6 +3,7 @@ package install
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -84,10 +85,31 @@ func planTable(first []byte, w tableSpec) (table, error) {
 // compressing are file systems whose files may not be found by reading the disk.
 var compressing = []string{"btrfs", "bcachefs", "erofs", "f2fs", "luks", "squashfs", "zfs"}
 
-// names reports whether the bytes have a GUID as text: in lower case as udev writes it,
-// or in upper case as loaders do.
+// names reports whether b has a GUID as text, in lower or in upper case. The whole image passes through
+// here, so it looks at one pair of bytes in each stretch that the GUID would cover, and searches only
+// around the pairs that occur in it.
 func names(b []byte, id string) bool {
-	return bytes.Contains(b, []byte(id)) || bytes.Contains(b, []byte(strings.ToUpper(id)))
+	lower, upper := []byte(id), []byte(strings.ToUpper(id))
+	var pairs [1 << 16]bool
+	for i := range len(id) - 1 {
+		pairs[binary.LittleEndian.Uint16(lower[i:])], pairs[binary.LittleEndian.Uint16(upper[i:])] = true, true
+	}
+	for at := 0; at+2 <= len(b); at += len(id) - 1 {
+		if !pairs[binary.LittleEndian.Uint16(b[at:])] {
+			continue
+		}
+		if near := b[max(0, at-len(id)):min(len(b), at+len(id))]; bytes.Contains(near, lower) || bytes.Contains(near, upper) {
+			return true
+		}
+	}
+	return false
+}
+
+// noteESP looks in a chunk for the GUID of the EFI system partition.
+func (in *installer) noteESP(raw []byte) {
+	if in.table.kept != "" && !in.espNamed.Load() && names(raw, in.table.kept) {
+		in.espNamed.Store(true)
+	}
 }
 
 // renewESP gives the EFI system partition a GUID of its own, so that an entry in the firmware for
@@ -164,11 +186,11 @@ func (r *chunkReader) fetch(i int) error {
 		r.have[i] = make([]byte, r.in.man.ChunkLen(i))
 		return nil
 	}
-	r.in.meter.expect(1)
-	return r.in.fetch.run(r.ctx, []int{i}, func(_ int, raw []byte) error {
-		r.have[i] = slices.Clone(raw)
-		return nil
-	})
+	chunk, err := r.in.fetch.one(r.ctx, i)
+	if err == nil {
+		r.have[i] = chunk
+	}
+	return err
 }
 
 // newGUID derives a GUID from the install, so that resuming after a power cut gives the same one.

@@ -3,66 +3,148 @@ package install
 import (
 	"bytes"
 	"context"
-	"sync"
+	"hash/maphash"
+	"sync/atomic"
+	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// chunkOnDisk reads chunk i and reports whether the disk holds it.
-func (in *installer) chunkOnDisk(i int) (bool, error) {
-	raw := in.buffers.get(in.man.ChunkLen(i))
-	defer in.buffers.put(raw)
-	if _, err := in.disk.ReadAt(raw, int64(i)*chunkBytes); err != nil {
-		return false, in.diskFailed(err, cannotRead, int64(i)*chunkBytes)
-	}
-	if in.man.Chunks[i] == "" {
-		return allZero(raw), nil
-	}
-	if in.table.kept != "" && !in.espNamed.Load() && names(raw, in.table.kept) {
-		in.espNamed.Store(true)
-	}
-	return digest(raw) == in.man.Chunks[i], nil
+const (
+	// flushEvery is the least time between two flushes of the disk's cache while chunks are written.
+	flushEvery = 100 * time.Millisecond
+	// The start of some chunks is read once more at the end. A disk with a faked size passes a read right
+	// after each write, and overwrites those chunks with later ones.
+	spotChecks = 32
+	spotBytes  = 64 << 10
+)
+
+// verifier reads chunks back from the medium while later ones are written. What was written had matched
+// its SHA-256, so a keyed 64-bit hash, which is ten times as fast, is enough to recognise it.
+type verifier struct {
+	in      *installer
+	seed    maphash.Seed
+	queue   chan written // has room for all
+	queued  atomic.Int64
+	all     chan struct{} // closed when the last is in the queue
+	writing atomic.Int64
 }
 
-// verify reads every chunk but the first back from the medium. The first is not
-// there yet.
-func (in *installer) verify(ctx context.Context) error {
-	if err := in.disk.Sync(); err != nil {
-		return in.diskFailed(err, cannotWrite, noPlace)
-	}
-	in.disk.DropCache()
+// written is a chunk to read back. Zeros have no sums.
+type written struct {
+	place     int
+	sum, spot uint64
+}
 
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	next := make(chan int)
-	var wg sync.WaitGroup
-	var mu sync.Mutex
-	done := 0
-	for range workers {
-		wg.Go(func() {
-			for i := range next {
-				switch held, err := in.chunkOnDisk(i); {
-				case err != nil:
-					cancel(err)
-				case !held:
-					cancel(in.differs(int64(i) * chunkBytes))
-				}
-				mu.Lock()
-				done++
-				in.meter.progress(0.9 * float64(done) / float64(len(in.man.Chunks)))
-				mu.Unlock()
-			}
-		})
+// newVerifier takes the number of chunks that will be written or zeroed.
+func newVerifier(in *installer, chunks int) *verifier {
+	return &verifier{in: in, seed: maphash.MakeSeed(), queue: make(chan written, chunks), all: make(chan struct{})}
+}
+
+// write puts a chunk on the disk.
+func (v *verifier) write(place int, raw []byte) error {
+	w := written{place, maphash.Bytes(v.seed, raw), maphash.Bytes(v.seed, raw[:min(spotBytes, len(raw))])}
+	v.writing.Add(1)
+	defer v.writing.Add(-1)
+	if _, err := v.in.disk.WriteAt(raw, int64(place)*chunkBytes); err != nil {
+		return v.in.diskFailed(err, cannotWrite, int64(place)*chunkBytes)
 	}
-	for i := 1; i < len(in.man.Chunks) && ctx.Err() == nil; i++ {
+	v.add(w)
+	return nil
+}
+
+// zeroed notes that the chunks in [from, to) were zeroed.
+func (v *verifier) zeroed(from, to int) {
+	for place := from; place < to; place++ {
+		v.add(written{place: place})
+	}
+}
+
+func (v *verifier) add(w written) {
+	v.queue <- w
+	if v.queued.Add(1) == int64(cap(v.queue)) {
+		close(v.all)
+	}
+}
+
+// run returns when every chunk has been read back.
+func (v *verifier) run(ctx context.Context) error {
+	var data []written
+	var done atomic.Int64
+	flush := time.NewTicker(flushEvery)
+	defer flush.Stop()
+	for done.Load() < int64(cap(v.queue)) {
+		most := cap(v.queue)
 		select {
-		case next <- i:
 		case <-ctx.Done():
+			return ctx.Err()
+		case <-v.all:
+		case <-flush.C:
+			// A spinning disk loses more to seeks than it gains by overlap, so it reads only in its idle time.
+			if v.in.cand.Rotational {
+				most = 16 * int(max(0, 1-v.writing.Load()))
+			}
+		}
+		batch := make([]written, min(most, len(v.queue)))
+		if len(batch) == 0 {
+			continue
+		}
+		for i := range batch {
+			if batch[i] = <-v.queue; v.in.man.Chunks[batch[i].place] != "" {
+				data = append(data, batch[i])
+			}
+		}
+		err := v.fromMedium(ctx, batch, func(w written) error {
+			v.in.meter.progressOf(wire.StageInstalling, 0.9*float64(done.Add(1))/float64(cap(v.queue)))
+			return v.check(w)
+		})
+		if err != nil {
+			return err
 		}
 	}
-	close(next)
-	wg.Wait()
-	return context.Cause(ctx)
+	return v.fromMedium(ctx, spread(data, spotChecks), v.checkSpot)
+}
+
+// fromMedium empties the caches and then runs the checks.
+func (v *verifier) fromMedium(ctx context.Context, batch []written, check func(written) error) error {
+	if err := v.in.disk.Sync(); err != nil {
+		return v.in.diskFailed(err, cannotWrite, noPlace)
+	}
+	v.in.disk.DropCache()
+	return each(ctx, batch, check)
+}
+
+func (v *verifier) check(w written) error {
+	return v.in.readChunk(w.place, func(raw []byte) error {
+		if zeros := v.in.man.Chunks[w.place] == ""; zeros && !allZero(raw) || !zeros && maphash.Bytes(v.seed, raw) != w.sum {
+			return v.in.differs(int64(w.place) * chunkBytes)
+		}
+		return nil
+	})
+}
+
+func (v *verifier) checkSpot(w written) error {
+	return v.in.readStart(w.place, spotBytes, func(raw []byte) error {
+		if maphash.Bytes(v.seed, raw) != w.spot {
+			return v.in.differs(int64(w.place) * chunkBytes)
+		}
+		return nil
+	})
+}
+
+// readChunk passes what the disk holds at a chunk's place to use, which must not keep it.
+func (in *installer) readChunk(place int, use func(raw []byte) error) error {
+	return in.readStart(place, chunkBytes, use)
+}
+
+// readStart is readChunk for the first n bytes.
+func (in *installer) readStart(place, n int, use func(raw []byte) error) error {
+	raw := in.buffers.get(min(n, in.man.ChunkLen(place)))
+	defer in.buffers.put(raw)
+	if _, err := in.disk.ReadAt(raw, int64(place)*chunkBytes); err != nil {
+		return in.diskFailed(err, cannotRead, int64(place)*chunkBytes)
+	}
+	return use(raw)
 }
 
 // put writes bytes durably and reads them back.
@@ -84,72 +166,4 @@ func (in *installer) put(off int64, data []byte) error {
 		return in.differs(off)
 	}
 	return nil
-}
-
-// zeroRuns lists the runs of zero chunks, the first chunk aside.
-func zeroRuns(m wire.Manifest) []span {
-	var runs []span
-	for i := 1; i < len(m.Chunks); i++ {
-		if m.Chunks[i] != "" {
-			continue
-		}
-		off, n := int64(i)*chunkBytes, int64(m.ChunkLen(i))
-		if last := len(runs) - 1; last >= 0 && runs[last].off+runs[last].n == off {
-			runs[last].n += n
-		} else {
-			runs = append(runs, span{off, n})
-		}
-	}
-	return runs
-}
-
-// zero makes the image's zero chunks zeros on the disk, in pieces so that the
-// bar moves where the disk cannot do it by itself.
-func (in *installer) zero(ctx context.Context) error {
-	runs := zeroRuns(in.man)
-	var total, done int64
-	for _, r := range runs {
-		total += r.n
-	}
-	for _, r := range runs {
-		for r.n > 0 {
-			if err := ctx.Err(); err != nil {
-				return err
-			}
-			n := min(r.n, 256*mib)
-			if err := in.disk.Zero(r.off, n); err != nil {
-				return in.diskFailed(err, cannotWipe, r.off)
-			}
-			r.off, r.n, done = r.off+n, r.n-n, done+n
-			in.meter.progress(0.5 + 0.5*float64(done)/float64(total))
-		}
-	}
-	return nil
-}
-
-// present lists the chunks of an earlier attempt that are on the disk. Chunks
-// are fetched from a window over the missing ones, so after a whole window of
-// them nothing more can have been written.
-func (in *installer) present(ctx context.Context) ([]int, error) {
-	var have []int
-	missing := 0
-	for i := 1; i < len(in.man.Chunks) && missing < window; i++ {
-		if err := ctx.Err(); err != nil {
-			return nil, err
-		}
-		if in.man.Chunks[i] == "" {
-			continue
-		}
-		held, err := in.chunkOnDisk(i)
-		if err != nil {
-			return nil, err
-		}
-		if held {
-			have = append(have, i)
-		} else {
-			missing++
-		}
-	}
-	in.logf("resuming an earlier attempt: %d chunks are already on the disk", len(have))
-	return have, nil
 }

@@ -42,12 +42,11 @@ func wipeSpans(size int64, old []wire.Partition) []span {
 	return slices.Compact(out)
 }
 
-// wipe zeroes the spans and verifies them. It starts with the first sector, which is how an
-// interrupted wipe is recognised.
+// wipeFirstSector comes before wipe, and is how an interrupted one is recognised.
+func wipeFirstSector(d Device) error { return errors.Join(d.Zero(0, int64(d.Sector())), d.Sync()) }
+
+// wipe zeroes the spans and verifies them.
 func wipe(d Device, spans []span, done func(part float64)) error {
-	if err := errors.Join(d.Zero(0, int64(d.Sector())), d.Sync()); err != nil {
-		return &ioError{cannotWipe, 0, err}
-	}
 	for i, s := range spans {
 		// Old tables may have unaligned offsets; the disk needs whole sectors.
 		sector := int64(d.Sector())

@@ -22,7 +22,8 @@ import (
 
 const (
 	maxHeaderBytes = 64 << 10 // of a reply and all the 1xx replies before it
-	maxIdle        = 8
+	maxIdle        = 64
+	maxIdlePerHost = wire.MaxLanes + 2
 	idleTimeout    = 20 * time.Second // nodes limit their connections
 	// A node is at most one region away, and a dead one must not keep its machines waiting.
 	dialTimeout = 2500 * time.Millisecond
@@ -67,7 +68,7 @@ func New(trust *tls.Config, stall time.Duration, dial func(ctx context.Context, 
 		DisableCompression:     true,
 		MaxResponseHeaderBytes: maxHeaderBytes,
 		MaxIdleConns:           maxIdle,
-		MaxIdleConnsPerHost:    maxIdle,
+		MaxIdleConnsPerHost:    maxIdlePerHost,
 		IdleConnTimeout:        idleTimeout,
 		ReadBufferSize:         16 << 10,
 	}}

@@ -173,36 +173,6 @@ type ProgressRequest struct {
 	Progress
 }
 
-// NextRequest asks what to fetch next and from where: POST /api/v1/agent/next.
-type NextRequest struct {
-	TaskID string     `json:"task_id"`
-	Image  string     `json:"image"` // manifest digest
-	Got    []int      `json:"got"`   // chunks verified since the last request
-	Bad    []BadChunk `json:"bad,omitempty"`
-	Need   []int      `json:"need"` // chunks wanted, at most 64, in the order they suit the agent
-}
-
-// BadChunk is a source that failed or served wrong bytes.
-type BadChunk struct {
-	Index  int    `json:"index"`
-	URL    string `json:"url"`
-	Reason string `json:"reason"`
-}
-
-// NextResponse names a source for each chunk to fetch now. It may name fewer
-// than were asked for; none means ask again after RetryAfterMS.
-type NextResponse struct {
-	Fetch        []ChunkSource `json:"fetch"`
-	RetryAfterMS int           `json:"retry_after_ms,omitempty"`
-}
-
-// ChunkSource is where a chunk can be fetched: a GET answered with one gzip member
-// that inflates to the chunk's raw bytes.
-type ChunkSource struct {
-	Index int    `json:"index"`
-	URL   string `json:"url"`
-}
-
 // LogRequest carries lines of the agent's console to the node:
 // POST /api/v1/agent/log.
 type LogRequest struct {

@@ -40,8 +40,8 @@ type Cluster interface {
 
 // Scheduler decides where an agent fetches its chunks.
 type Scheduler interface {
-	Next(ctx context.Context, baseURL string, req wire.NextRequest) (wire.NextResponse, error)
-	// Forget drops what is remembered of a task's failures.
+	Next(ctx context.Context, baseURL string, from netip.Addr, req wire.NextRequest) (wire.NextResponse, error)
+	// Forget drops what is remembered of a task's attempt.
 	Forget(taskID string)
 }
 

@@ -127,7 +127,7 @@ func (c chunks) Forget(taskID string) {
 	}
 }
 
-func (chunks) Next(_ context.Context, base string, req wire.NextRequest) (wire.NextResponse, error) {
+func (chunks) Next(_ context.Context, base string, _ netip.Addr, req wire.NextRequest) (wire.NextResponse, error) {
 	return wire.NextResponse{Fetch: []wire.ChunkSource{{Index: req.Need[0], URL: base + "/chunk/x"}}}, nil
 }
 

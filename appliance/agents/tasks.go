@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"strings"
 
@@ -47,7 +48,8 @@ func (s *Server) status(w http.ResponseWriter, r *http.Request) {
 		s.refused(w, r, "status "+string(req.Status), t.ID, err)
 		return
 	}
-	if req.Status == wire.StatusInstalling { // sources that failed in an earlier attempt may work now
+	// Sources that failed in an earlier attempt may work now, and a machine that has failed serves no more.
+	if req.Status != wire.StatusCompleted {
 		s.cfg.Scheduler.Forget(t.ID)
 	}
 	s.log.Info("task status changed", "task", t.ID, "status", req.Status)
@@ -137,17 +139,20 @@ func (s *Server) next(w http.ResponseWriter, r *http.Request) {
 	if !s.read(w, r, maxReport, &req) {
 		return
 	}
-	t, ok := s.task(w, r, req.TaskID, func(t *fleet.Task) bool {
-		return t.Status == wire.StatusInstalling && t.Plan != nil && t.Plan.Image.Digest == req.Image
-	})
+	takesPart := func(t *fleet.Task) bool {
+		stays := t.Status == wire.StatusCompleted && req.Swarm != nil && req.Swarm.Done && len(req.Need)+len(req.Bad) == 0
+		return (t.Status == wire.StatusInstalling || stays) && t.Plan != nil && t.Plan.Image.Digest == req.Image
+	}
+	t, ok := s.task(w, r, req.TaskID, takesPart)
 	if !ok {
 		return
 	}
-	if t.Status != wire.StatusInstalling || t.Plan == nil || t.Plan.Image.Digest != req.Image {
+	if !takesPart(t) {
 		problem(w, http.StatusConflict, "task %s is %s and needs no chunks of this image", t.ID, t.Status)
 		return
 	}
-	res, err := s.cfg.Scheduler.Next(r.Context(), wire.PlainURL(baseURL(r)), req)
+	from, _ := netip.ParseAddrPort(r.RemoteAddr)
+	res, err := s.cfg.Scheduler.Next(r.Context(), wire.PlainURL(baseURL(r)), from.Addr().Unmap(), req)
 	if err != nil {
 		s.refused(w, r, "next chunk", t.ID, err)
 		return

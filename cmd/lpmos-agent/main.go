@@ -230,7 +230,8 @@ func live(l bootState) {
 			return inventory.Collect(inventory.Options{BootMAC: mac})
 		},
 		Installer: installer{mac: mac, logf: con.Printf},
-		Console:   con, Rand: rand.Float64,
+		Listen:    listen, CacheBytes: budgetMemory(),
+		Console: con, Rand: rand.Float64,
 	})
 	if err != nil {
 		con.Printf("%v", err)

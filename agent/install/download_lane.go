@@ -1,0 +1,168 @@
+package install
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// neighbourStall is how long a neighbour may pause in the middle of a chunk. It is short because everyone
+// downstream waits too, and allows for three retransmissions in a row (Linux: 0.2, 0.4 and 0.8 s).
+const neighbourStall = 2 * time.Second
+
+// lane asks for a chunk and receives it, over and over. It asks once more after its last, which frees the
+// source for others.
+func (f *fetcher) lane(n int) {
+	var bad []wire.BadChunk
+	for owes := false; f.turn(n, owes); {
+		req := f.request(n, bad)
+		resp, err := f.src.Next(f.life, req)
+		var final *wire.TaskError
+		switch {
+		case errors.As(err, &final):
+			f.end(final)
+		case err != nil && f.life.Err() == nil:
+			f.trouble(fmt.Sprintf("waiting for the node: %v", err))
+			bad = req.Bad[:min(len(req.Bad), wire.MaxLanes)]
+			f.pause(250 * time.Millisecond)
+		case err == nil:
+			var from wire.ChunkSource
+			if from, owes = f.take(resp); owes {
+				bad = f.receive(from)
+				f.pause(0)
+			} else if bad = nil; len(req.Need) > 0 {
+				f.idle(resp, req.Need[0])
+			}
+		}
+	}
+}
+
+// turn waits until a lane has a reason to ask. It returns false at the end.
+func (f *fetcher) turn(lane int, owes bool) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for !owes && (lane >= f.lanes || f.wants.Len() == 0) && f.life.Err() == nil {
+		f.changed.Wait()
+	}
+	return f.life.Err() == nil
+}
+
+func (f *fetcher) request(lane int, bad []wire.BadChunk) wire.NextRequest {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	req := wire.NextRequest{TaskID: f.task, Image: f.image, Got: f.got, Bad: slices.Concat(bad, f.wrong), Swarm: f.cache.State()}
+	req.Swarm.Lane, req.Swarm.Wants = lane, slices.Clone(f.wants)
+	f.got, f.wrong = nil, nil
+	for i := range f.wants.All() { // enough that each lane finds one of its own
+		if req.Need = append(req.Need, i); len(req.Need) == wire.MaxLanes {
+			break
+		}
+	}
+	return req
+}
+
+// take claims the first chunk of an answer that is still wanted.
+func (f *fetcher) take(resp wire.NextResponse) (from wire.ChunkSource, ok bool) {
+	f.meter.queued(resp.Queue)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if lanes := max(1, cmp.Or(resp.Lanes, wire.MaxLanes)); lanes != f.lanes {
+		f.lanes = lanes
+		f.changed.Broadcast()
+	}
+	for _, from := range resp.Fetch {
+		if f.wants.Contains(from.Index) {
+			f.wants.Remove(from.Index)
+			return from, true
+		}
+	}
+	return from, false
+}
+
+// idle follows an answer that had nothing for the lane.
+func (f *fetcher) idle(resp wire.NextResponse, needed int) {
+	if resp.RetryAfterMS > 0 {
+		f.meter.message(fmt.Sprintf("waiting for chunk %d: the node knows no source for it", needed))
+		f.update(func() { f.failures = max(f.failures, 1) }) // so that the next chunk clears the message
+	}
+	f.pause(time.Duration(max(20, min(resp.RetryAfterMS, 30_000))) * time.Millisecond)
+}
+
+// pause waits for least, or longer while nodes keep failing. All lanes failing at once count as one failure.
+func (f *fetcher) pause(least time.Duration) {
+	f.mu.Lock()
+	d := max(least, backoff(f.failures/f.lanes))
+	f.mu.Unlock()
+	if d > 0 {
+		select {
+		case <-f.after(d):
+		case <-f.life.Done():
+		}
+	}
+}
+
+// receive gets a chunk and hands it to a worker, or returns what to tell the node.
+func (f *fetcher) receive(from wire.ChunkSource) []wire.BadChunk {
+	a := arrival{from: from, chunk: f.cache.Add(from.Index, f.man.Chunks[from.Index])}
+	var err error
+	if a.member, err = f.read(a); err != nil {
+		bad := f.reject(a, err)
+		f.update(func() { f.wants.Add(from.Index) })
+		return []wire.BadChunk{bad}
+	}
+	select {
+	case f.arrivals <- a:
+	case <-f.life.Done():
+	}
+	return nil
+}
+
+// read returns the bytes that came over the network, also with an error.
+func (f *fetcher) read(a arrival) (_ []byte, err error) {
+	ctx, cancel := context.WithCancelCause(f.life)
+	defer cancel(nil)
+	defer func() {
+		if err != nil {
+			err = cmp.Or(context.Cause(ctx), err)
+		}
+	}()
+	if within := time.Duration(a.from.WithinMS) * time.Millisecond; within > 0 {
+		defer time.AfterFunc(within, func() { cancel(fmt.Errorf("too slow: not here after %v", within)) }).Stop()
+	}
+	stall := f.stall
+	if a.fromNeighbour() {
+		stall = min(stall, neighbourStall)
+	}
+	watchdog := time.AfterFunc(f.stall, func() { cancel(fmt.Errorf("no data received for %v", stall)) })
+	defer watchdog.Stop()
+
+	body, err := f.src.Fetch(ctx, a.from.URL)
+	if err != nil {
+		return nil, err
+	}
+	// Not every reader heeds the context of the call that opened it.
+	rc := body.ReadCloser
+	context.AfterFunc(ctx, func() { rc.Close() })
+	body.ReadCloser = watched{rc, func() { watchdog.Reset(stall) }}
+	return a.chunk.Receive(a.from, body)
+}
+
+// watched calls alive whenever bytes arrive.
+type watched struct {
+	io.ReadCloser
+	alive func()
+}
+
+func (w watched) Read(p []byte) (int, error) {
+	n, err := w.ReadCloser.Read(p)
+	if n > 0 {
+		w.alive()
+	}
+	return n, err
+}

@@ -1,0 +1,118 @@
+package install
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// write puts every chunk but the first and the kept ones on the disk, and reads it back. Fetching, zeroing
+// and reading back overlap.
+func (in *installer) write(ctx context.Context, kept wire.ChunkSet) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	check := func(err error) {
+		if err != nil {
+			cancel(err)
+		}
+	}
+	v := newVerifier(in, len(in.man.Chunks)-1-kept.Len())
+	var zeroing, reading sync.WaitGroup
+	zeroing.Go(func() { check(in.zero(ctx, v)) })
+	if in.cand.Rotational { // its head would jump between the zeros and the data
+		zeroing.Wait()
+	}
+	reading.Go(func() { check(v.run(ctx)) })
+	in.meter.stage(wire.StageDownloading, "writing the image")
+	if check(in.download(ctx, kept, v)); ctx.Err() == nil {
+		in.meter.stage(wire.StageInstalling, "reading the disk back")
+	}
+	zeroing.Wait()
+	reading.Wait()
+	return context.Cause(ctx)
+}
+
+// download fetches and writes the missing chunks. Equal chunks are fetched once, under the number of the
+// first.
+func (in *installer) download(ctx context.Context, kept wire.ChunkSet, v *verifier) error {
+	first := map[string]int{}
+	places := map[int][]int{}
+	total := 0
+	for _, i := range dataChunks(in.man) {
+		name := in.man.Chunks[i]
+		if first[name] == 0 || in.man.ChunkLen(i) != chunkBytes {
+			first[name] = i
+		}
+		if total++; !kept.Contains(i) {
+			places[first[name]] = append(places[first[name]], i)
+		}
+	}
+	for name, i := range first {
+		if places[i] == nil {
+			in.cache.Add(i, name).Written(i)
+		}
+	}
+	in.meter.expect(len(places))
+	var done atomic.Int64
+	done.Store(int64(kept.Len()))
+	return in.fetch.run(ctx, slices.Collect(maps.Keys(places)), func(i int, raw []byte) (int, error) {
+		in.noteESP(raw)
+		for _, place := range places[i] {
+			if err := ctx.Err(); err != nil {
+				return 0, err
+			}
+			if err := v.write(place, raw); err != nil {
+				return 0, err
+			}
+			in.meter.wrote(len(raw))
+			in.meter.progress(float64(done.Add(1)) / float64(total))
+		}
+		return places[i][0], nil
+	})
+}
+
+// zero makes the image's zero chunks zeros on the disk, in steps so that the bar moves where the disk
+// cannot do it by itself.
+func (in *installer) zero(ctx context.Context, v *verifier) error {
+	const step = 64 // chunks
+	chunks := in.man.Chunks
+	for i := 1; i < len(chunks) && ctx.Err() == nil; {
+		if chunks[i] != "" {
+			i++
+			continue
+		}
+		from, n := i, int64(0)
+		for ; i < len(chunks) && i < from+step && chunks[i] == ""; i++ {
+			n += int64(in.man.ChunkLen(i))
+		}
+		if err := in.disk.Zero(int64(from)*chunkBytes, n); err != nil {
+			return in.diskFailed(err, cannotWipe, int64(from)*chunkBytes)
+		}
+		v.zeroed(from, i)
+		in.meter.progressOf(wire.StagePartitioning, 0.5+0.5*float64(i)/float64(len(chunks)))
+	}
+	return ctx.Err()
+}
+
+// each calls do for the items, several at once, and stops at the first error.
+func each[T any](ctx context.Context, items []T, do func(T) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	var next atomic.Int64
+	var wg sync.WaitGroup
+	for range min(4, len(items)) {
+		wg.Go(func() {
+			for i := next.Add(1) - 1; i < int64(len(items)) && ctx.Err() == nil; i = next.Add(1) - 1 {
+				if err := do(items[i]); err != nil {
+					cancel(err)
+				}
+			}
+		})
+	}
+	wg.Wait()
+	return context.Cause(ctx)
+}

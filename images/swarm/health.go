@@ -1,0 +1,191 @@
+package swarm
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+	"time"
+)
+
+const (
+	// A transfer is overdue when it has taken overdueFactor times as long as usual, plus jitter.
+	overdueFactor = 4
+	jitter        = 100 * time.Millisecond
+	// untimed stands in for that until a transfer has been timed.
+	untimed = 15 * time.Second
+	// One overdue or failed transfer may be the fault of either end. This many in a row are the receiver's.
+	slowAfter    = 2
+	isolateAfter = 3
+	// maxAccusations is how many sources one machine can have dropped. If it sees wrong bytes from still
+	// more, its own memory or network card is the likelier cause.
+	maxAccusations = 2
+)
+
+// health is what a machine's transfers have shown.
+type health struct {
+	speed       float64 // of its recent downloads, in bytes a second; 0 before the first
+	late        int     // overdue downloads in a row
+	resting     backoff // from uploads
+	cutOff      backoff // from its neighbours, as by port isolation
+	dropped     bool    // it has sent wrong bytes
+	accusations int
+}
+
+// backoff keeps something out of use for a time that doubles with each failure in a row.
+type backoff struct {
+	failures int
+	until    time.Time
+}
+
+// fail counts a failure. The nth starts the first pause.
+func (b *backoff) fail(now time.Time, nth int, pause time.Duration) {
+	if b.active(now) { // several transfers were under way
+		return
+	}
+	if b.failures++; b.failures >= nth {
+		b.until = now.Add(pause << min(b.failures-nth, 5))
+	}
+}
+
+func (b *backoff) active(now time.Time) bool { return now.Before(b.until) }
+
+// slow reports whether the machine lags behind, or is dead. Nobody waits for it.
+func (m *member) slow() bool { return m.late >= slowAfter }
+
+// trails reports whether the machine only takes. Its downloads hold no slot.
+func (m *member) trails(now time.Time) bool { return m.slow() || !m.serves(now) }
+
+// quick reports whether the machine has shown that it keeps up. Only then may it pass chunks on while they
+// arrive, because everyone after it in a chain gets them at its speed.
+func (m *member) quick() bool {
+	return m.speed > m.net.outside.median*float64(TAIL)/100 && m.late == 0 && m.resting.failures == 0
+}
+
+// heldUp reports whether the transfer's source did not get the chunk in time itself.
+func (t *transfer) heldUp() bool { return t.after != nil && (!t.after.arrived || t.after.overdue) }
+
+// isolated reports whether the machine gets everything from the node.
+func (m *member) isolated(now time.Time) bool {
+	return m.cutOff.active(now) || m.accusations > maxAccusations
+}
+
+// serves reports whether others may be sent to the machine.
+func (m *member) serves(now time.Time) bool {
+	leaving := !m.finished.IsZero() && now.Sub(m.finished) >= linger
+	return m.addr.Port() != 0 && !m.dropped && !m.resting.active(now) && !m.isolated(now) && !leaving
+}
+
+// pace is the speed of recent transfers, in bytes a second.
+type pace struct {
+	recent []float64
+	median float64
+}
+
+func (p *pace) add(speed float64) {
+	p.recent = append(p.recent[max(0, len(p.recent)-30):], speed)
+	p.median = slices.Sorted(slices.Values(p.recent))[len(p.recent)/2]
+}
+
+// allowed is how long a transfer may take before it is overdue. A neighbour has to keep up with the node
+// too, but not the node with neighbours: it may be behind an uplink or a limit.
+func (s *swarm) allowed(t *transfer) time.Duration {
+	speed := t.to.net.outside.median
+	if t.inside() {
+		speed = max(speed, t.to.net.inside.median)
+	}
+	if speed == 0 {
+		return untimed
+	}
+	seconds := float64(max(s.image.sizes[t.chunk], s.image.telling)) / speed
+	return time.Duration(overdueFactor*seconds*float64(time.Second)) + time.Duration(1+t.hops)*jitter
+}
+
+// deadline is when a machine should give up on a neighbour.
+func (s *swarm) deadline(t *transfer) time.Duration {
+	if t.to.slow() {
+		return 2 * forgetAfter
+	}
+	return s.allowed(t) + time.Second
+}
+
+// markOverdue finds the transfers that have taken too long, and holds it against both ends.
+func (s *swarm) markOverdue(now time.Time) {
+	for _, t := range s.transfers {
+		if t.after != nil && t.after.overdue && !t.after.arrived {
+			// The chain has broken further up. If it still counted, it could become its own source.
+			t.overdue = true
+		}
+		if t.overdue || now.Sub(t.began) <= s.allowed(t) {
+			continue
+		}
+		if t.overdue = true; t.heldUp() {
+			continue
+		}
+		if t.from == nil || !t.from.trails(now) {
+			t.to.late++
+		}
+		if t.from != nil && !t.to.slow() {
+			t.from.resting.fail(now, 2, 2*s.allowed(t))
+		}
+	}
+}
+
+// arrived notes a transfer that has succeeded.
+func (s *swarm) arrived(t *transfer, now time.Time) {
+	t.arrived = true
+	t.to.received++
+	timing := &t.to.net.outside
+	switch {
+	case t.inside():
+		timing = &t.to.net.inside
+		t.to.cutOff = backoff{}
+	case t.from != nil:
+		t.to.net.cutOff = backoff{}
+	}
+	size, took := s.image.sizes[t.chunk], max(now.Sub(t.began), time.Microsecond)
+	if size < s.image.telling || t.after != nil && t.after.overdue {
+		return
+	}
+	if took <= s.allowed(t)/2 {
+		t.to.late = 0
+		if t.from != nil {
+			t.from.resting.failures = 0
+		}
+	}
+	speed := float64(size) / took.Seconds()
+	timing.add(speed)
+	t.to.speed = (speed + cmp.Or(t.to.speed, speed)) / 2
+}
+
+// failed notes a transfer that has broken off. The node's own are counted by the caller of the Tracker.
+func (s *swarm) failed(t *transfer, now time.Time) {
+	switch {
+	case t.from == nil:
+	case t.heldUp():
+		t.after.overdue = true
+	case !t.inside():
+		t.to.net.cutOff.fail(now, isolateAfter, 30*time.Second)
+	case t.from.serves(now): // otherwise the cause is known
+		t.from.resting.fail(now, 1, 2*time.Second)
+		t.to.cutOff.fail(now, isolateAfter, 10*time.Second)
+		if t.to.cutOff.failures == isolateAfter {
+			s.log.Warn("a machine cannot fetch from its neighbours, so this node sends it the image; look for port isolation or a firewall between them",
+				"task", t.to.task, "machine", t.to.addr.Addr(), "neighbour", t.from.addr)
+		}
+	}
+}
+
+// accuse drops the machine at an address as a source.
+func (s *swarm) accuse(by *member, at netip.AddrPort, chunk int) {
+	source := s.find(func(m *member) bool { return m.addr == at && !m.dropped })
+	if source == nil {
+		return
+	}
+	if by.accusations++; by.accusations > maxAccusations {
+		s.log.Warn("a machine receives wrong bytes from several neighbours; check its memory and network card", "task", by.task, "machine", by.addr.Addr())
+		return
+	}
+	source.dropped = true
+	s.log.Warn("a machine sent wrong bytes and is no longer a source; check its memory and network card",
+		"task", source.task, "machine", at.Addr(), "chunk", chunk, "reported_by", by.addr.Addr())
+}

@@ -1,0 +1,219 @@
+package swarm
+
+import (
+	"log/slog"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+const (
+	// forgetAfter is how long a silent machine stays a member. If it was only slow, it joins again.
+	forgetAfter = time.Minute
+	// linger is how long a machine is given new uploads after its own install.
+	linger = 15 * time.Second
+)
+
+// swarm is the machines that install one image.
+type swarm struct {
+	image     image
+	log       *slog.Logger
+	members   []*member
+	waiting   []*request  // oldest first
+	transfers []*transfer // under way, oldest first
+	copies    []int       // by chunk: the members that have it or are receiving it
+}
+
+// member is one machine's attempt to install.
+type member struct {
+	task string
+	key  string
+	addr netip.AddrPort // port 0: it serves nobody
+	net  *network
+
+	seq      uint64
+	has      wire.ChunkSet
+	wants    wire.ChunkSet // without what it is receiving
+	lanes    [wire.MaxLanes]*transfer
+	received int
+	heard    time.Time
+	finished time.Time // zero while it installs
+
+	health
+	load load // set by survey
+}
+
+// network is the members that reach each other without crossing an uplink.
+type network struct {
+	name            string
+	inside, outside pace    // of transfers from members, and of those from the node or other networks
+	cutOff          backoff // from the machines of other networks
+	stock           stock   // set by survey
+}
+
+// transfer is a chunk on its way.
+type transfer struct {
+	chunk    int
+	from, to *member // from is nil for the node
+	began    time.Time
+	relay    bool      // to may pass the chunk on while it arrives
+	after    *transfer // that was still bringing the chunk to from when this one began
+	hops     int       // the length of that chain
+	overdue  bool
+	arrived  bool
+}
+
+// inside reports whether the transfer stays within one network.
+func (t *transfer) inside() bool { return t.from != nil && t.from.net == t.to.net }
+
+// request is a lane that waits for a source, or a finished machine that waits for leave to go.
+type request struct {
+	by     *member
+	lane   int
+	answer chan Answer // holds one
+}
+
+func newSwarm(img image, log *slog.Logger) *swarm {
+	return &swarm{image: img, log: log, copies: make([]int, len(img.names))}
+}
+
+// join adds a machine, in place of any earlier attempt of its task.
+func (s *swarm) join(task, key, networkName string) *member {
+	s.remove(func(m *member) bool { return m.task == task })
+	m := &member{task: task, key: key, net: &network{name: networkName}}
+	if i := slices.IndexFunc(s.members, func(o *member) bool { return o.net.name == networkName }); i >= 0 {
+		m.net = s.members[i].net
+	}
+	s.members = append(s.members, m)
+	return m
+}
+
+// find returns the first member that matches, or nil.
+func (s *swarm) find(match func(*member) bool) *member {
+	if i := slices.IndexFunc(s.members, match); i >= 0 {
+		return s.members[i]
+	}
+	return nil
+}
+
+// remove forgets the members that match.
+func (s *swarm) remove(match func(*member) bool) {
+	s.members = slices.DeleteFunc(s.members, func(m *member) bool {
+		if !match(m) {
+			return false
+		}
+		s.setHas(m, nil)
+		s.closeLanes(m)
+		return true
+	})
+}
+
+// ask takes in what a machine reports and queues its request. The caller runs deal next.
+func (s *swarm) ask(m *member, from netip.Addr, state wire.SwarmState, bad []wire.BadChunk, now time.Time) *request {
+	m.heard = now
+	if t := m.lanes[state.Lane]; t != nil {
+		switch {
+		case state.Has.Contains(t.chunk):
+			s.arrived(t, now)
+		case slices.ContainsFunc(bad, func(b wire.BadChunk) bool { return b.Index == t.chunk }):
+			s.failed(t, now)
+		}
+	}
+	s.closeLane(m, state.Lane)
+	for _, b := range bad {
+		if at, ok := wire.NeighbourOf(b.URL); ok && b.Wrong {
+			s.accuse(m, at, b.Index)
+		}
+	}
+	if state.Seq >= m.seq {
+		m.seq, m.addr, m.wants = state.Seq, netip.AddrPortFrom(from, state.Port), state.Wants
+		s.setHas(m, state.Has)
+		for _, t := range m.lanes {
+			if t != nil { // the answer may not have reached the machine yet
+				m.wants.Remove(t.chunk)
+			}
+		}
+	}
+	if state.Done && m.finished.IsZero() {
+		m.finished = now
+		s.closeLanes(m)
+	}
+	r := &request{by: m, lane: state.Lane, answer: make(chan Answer, 1)}
+	s.waiting = append(s.waiting, r)
+	return r
+}
+
+func (s *swarm) setHas(m *member, has wire.ChunkSet) {
+	for c := range has.Select(has, m.has) {
+		s.copies[c]++
+	}
+	for c := range m.has.Select(m.has, has) {
+		s.copies[c]--
+	}
+	m.has = has
+}
+
+// closeLane ends whatever a lane was doing.
+func (s *swarm) closeLane(m *member, lane int) {
+	if t := m.lanes[lane]; t != nil {
+		s.copies[t.chunk]--
+		m.lanes[lane] = nil
+		t.overdue = t.overdue || !t.arrived
+		s.transfers = slices.DeleteFunc(s.transfers, func(o *transfer) bool { return o == t })
+	}
+	if i := slices.IndexFunc(s.waiting, func(r *request) bool { return r.by == m && r.lane == lane }); i >= 0 {
+		s.reply(s.waiting[i], Answer{})
+	}
+}
+
+func (s *swarm) closeLanes(m *member) {
+	for lane := range m.lanes {
+		s.closeLane(m, lane)
+	}
+}
+
+// reply answers a request, unless that has been done.
+func (s *swarm) reply(r *request, a Answer) {
+	if i := slices.Index(s.waiting, r); i >= 0 {
+		s.waiting = slices.Delete(s.waiting, i, i+1)
+		a.Lanes = s.lanes(r.by)
+		r.answer <- a
+	}
+}
+
+// timeOut answers a request that has been held for long enough.
+func (s *swarm) timeOut(r *request) {
+	a := Answer{Stay: !r.by.finished.IsZero()}
+	place := 0
+	for _, m := range s.members {
+		if m.wants.Len() > 0 && m.lanes == [wire.MaxLanes]*transfer{} {
+			if place++; m == r.by {
+				a.Queue = place
+			}
+		}
+	}
+	s.reply(r, a)
+}
+
+// needed reports whether a finished machine should put off its restart. It does not wait for slow
+// machines, and one machine stays for each that is still downloading.
+func (s *swarm) needed(m *member, now time.Time) bool {
+	if m.load.prompt > 0 {
+		return true
+	}
+	if !m.serves(now) {
+		return false
+	}
+	takers, staying := 0, 0
+	for _, o := range s.members {
+		switch {
+		case !o.finished.IsZero() && o.serves(now):
+			staying++
+		case !o.slow() && !o.isolated(now) && exists(o.wants.Select(m.has, nil)):
+			takers++
+		}
+	}
+	return staying <= takers
+}

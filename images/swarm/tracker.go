@@ -1,0 +1,161 @@
+package swarm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+const (
+	// hold is how long a request waits for a source before the machine is told its place in the queue.
+	hold = 5 * time.Second
+	// tick is how often a quiet swarm is checked for overdue transfers.
+	tick   = 50 * time.Millisecond
+	maxKey = 64
+)
+
+// Place is where a machine is.
+type Place struct {
+	Network string // machines of one network serve each other first
+	// Limited says that the network's uplink has a limit. Only the node can keep to it, so no chunks are
+	// exchanged with other networks.
+	Limited bool
+}
+
+// Answer is what a lane is to do. Lanes, Queue and Stay are as in wire.NextResponse.
+type Answer struct {
+	Source *wire.ChunkSource // nil: nothing to fetch now; without a URL: from the node
+	Relay  bool              // others may be sent for the chunk while it arrives
+	Lanes  int
+	Queue  int
+	Stay   bool
+}
+
+// Tracker runs the swarms of a node. It is safe for concurrent use.
+type Tracker struct {
+	locate func(netip.Addr) Place
+	size   func(name string) int
+	log    *slog.Logger
+
+	mu     sync.Mutex
+	swarms map[swarmID]*swarm
+}
+
+type swarmID struct{ image, limitedNetwork string }
+
+// NewTracker returns a tracker. size returns a chunk's packed size, or 0 if that is not known.
+func NewTracker(locate func(netip.Addr) Place, size func(name string) int, log *slog.Logger) *Tracker {
+	return &Tracker{locate: locate, size: size, log: log, swarms: map[swarmID]*swarm{}}
+}
+
+// Next answers a request with a Swarm field from the machine at an address, and may hold it for some
+// seconds. An error means that the request is invalid.
+func (t *Tracker) Next(ctx context.Context, from netip.Addr, man wire.Manifest, req wire.NextRequest) (Answer, error) {
+	s, r, err := t.ask(from, man, req)
+	if err != nil {
+		return Answer{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, hold)
+	defer cancel()
+	select {
+	case a := <-r.answer:
+		return a, nil
+	case <-ctx.Done():
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		s.timeOut(r)
+		return <-r.answer, nil
+	}
+}
+
+func (t *Tracker) ask(from netip.Addr, man wire.Manifest, req wire.NextRequest) (*swarm, *request, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	state := *req.Swarm
+	s, m := t.find(req)
+	var place Place
+	if m == nil {
+		place = t.locate(from)
+		s = t.swarmFor(req.Image, man, place)
+	}
+	if err := s.image.check(state); err != nil {
+		return nil, nil, err
+	}
+	if m == nil {
+		m = s.join(req.TaskID, state.Key, place.Network)
+	}
+	state.Wants = slices.Clone(state.Wants)
+	now := time.Now()
+	r := s.ask(m, from, state, req.Bad, now)
+	s.deal(now)
+	return s, r, nil
+}
+
+// find returns the member that a request comes from, if it has joined.
+func (t *Tracker) find(req wire.NextRequest) (*swarm, *member) {
+	for id, s := range t.swarms {
+		if id.image != req.Image {
+			continue
+		}
+		if m := s.find(func(m *member) bool { return m.task == req.TaskID && m.key == req.Swarm.Key }); m != nil {
+			return s, m
+		}
+	}
+	return nil, nil
+}
+
+// swarmFor returns the swarm for machines at a place, and starts it if there is none.
+func (t *Tracker) swarmFor(digest string, man wire.Manifest, place Place) *swarm {
+	id := swarmID{image: digest}
+	if place.Limited {
+		id.limitedNetwork = place.Network
+	}
+	if t.swarms[id] == nil {
+		t.swarms[id] = newSwarm(newImage(man, t.size), t.log)
+		t.watch(id)
+	}
+	return t.swarms[id]
+}
+
+// watch keeps a swarm moving between requests, until its last member is gone.
+func (t *Tracker) watch(id swarmID) {
+	time.AfterFunc(tick, func() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		s := t.swarms[id]
+		if s.deal(time.Now()); len(s.members) == 0 {
+			delete(t.swarms, id)
+			return
+		}
+		t.watch(id)
+	})
+}
+
+// Forget removes a task's machine from its swarm.
+func (t *Tracker) Forget(taskID string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, s := range t.swarms {
+		s.remove(func(m *member) bool { return m.task == taskID })
+	}
+}
+
+// check validates what a machine says of itself.
+func (img image) check(state wire.SwarmState) error {
+	switch {
+	case state.Lane < 0 || state.Lane >= wire.MaxLanes:
+		return fmt.Errorf("lane %d of %d", state.Lane, wire.MaxLanes)
+	case len(state.Key) > maxKey:
+		return fmt.Errorf("the key is longer than %d bytes", maxKey)
+	case exists(state.Has.Select(state.Has, img.data)), exists(state.Wants.Select(state.Wants, img.data)):
+		return errors.New("it names a chunk that is zeros or not in the image")
+	}
+	return nil
+}
