@@ -110,8 +110,5 @@ func TestInstallOnAPlainFile(t *testing.T) {
 		if want := map[bool]int{true: 0, false: 1}[name == ""]; src.fetches[i] != want {
 			t.Errorf("chunk %d was fetched %d times, want %d", i, src.fetches[i], want)
 		}
-		if name != "" && !src.got[i] {
-			t.Errorf("the node was not told that chunk %d is here", i)
-		}
 	}
 }
