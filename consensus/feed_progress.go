@@ -93,6 +93,7 @@ func (n *Node) advance(it fleet.AdvanceItem, own bool) {
 	if t == nil || n.broken != nil {
 		return
 	}
+	it.Progress = n.state.StoredProgress(it.Progress) // or the log would never catch up with it
 	// The lock is held while publishing, so that the values of one task reach watchers in order.
 	n.progress.mu.Lock()
 	defer n.progress.mu.Unlock()

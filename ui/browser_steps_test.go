@@ -42,12 +42,14 @@ func (r *rack) step(key string, a rackArgs) {
 	switch a.Step {
 	case "progress":
 		r.Cluster.Progress(t.ID, downloaded(a.Percent))
+	case "download":
+		r.Cluster.Progress(t.ID, wire.Progress{Stage: wire.StageDownloading, Percentage: a.Percent, Details: a.Details})
 	case "fail":
 		finish.Error = &wire.TaskError{Code: wire.CodeVerifyFailed, Message: "read at 1.2 GB: input/output error"}
 		r.do(finish)
 	case "finish", "up":
 		if t.Open() {
-			r.do(fleet.Advance{Items: []fleet.AdvanceItem{{TaskID: t.ID, Generation: t.Generation, Progress: wire.Progress{Stage: wire.StageConfiguring, Percentage: 97}}}})
+			r.do(fleet.Advance{Items: []fleet.AdvanceItem{{TaskID: t.ID, Generation: t.Generation, Progress: wire.Progress{Stage: wire.StageConfiguring, Percentage: 97, Details: a.Details}}}})
 			r.do(finish)
 		}
 		if a.Step == "up" {

@@ -70,6 +70,7 @@ type rackArgs struct {
 	Seconds     int
 	Phase       api.Phase
 	Percent     float64
+	Details     wire.ProgressDetails
 	Contents    wire.Contents // of the first disk
 	Status      *consensus.Status
 	Examination *api.Examination

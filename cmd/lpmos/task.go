@@ -69,6 +69,21 @@ func taskShow(node *nodeFlags) *cobra.Command {
 		})}
 }
 
+// sources says where the bytes of an install came from.
+func sources(d wire.ProgressDetails) string {
+	var parts []string
+	if d.BytesFromNeighbours > 0 {
+		parts = append(parts, size(d.BytesFromNeighbours)+" from neighbours")
+	}
+	if d.BytesDownloaded > d.BytesFromNeighbours {
+		parts = append(parts, size(d.BytesDownloaded-d.BytesFromNeighbours)+" from a node")
+	}
+	if d.BytesKept > 0 {
+		parts = append(parts, size(d.BytesKept)+" already on the disk")
+	}
+	return strings.Join(parts, ", ")
+}
+
 func showTask(w io.Writer, t api.Task) {
 	row(w, "task", t.ID)
 	// A problem or an error gets its own line below.
@@ -85,6 +100,7 @@ func showTask(w io.Writer, t api.Task) {
 	row(w, "machine", joinWords(t.MachineName, t.TargetMAC))
 	if p := t.Progress; p != nil {
 		row(w, "progress", fmt.Sprintf("%.0f %% %s %s", p.Percentage, p.Stage, p.Message))
+		optionalRows(w, "sources", sources(p.Details))
 	}
 	if t.Problem != "" {
 		row(w, "problem", t.Problem)

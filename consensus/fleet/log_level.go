@@ -20,7 +20,8 @@ import (
 //	   signed profiles; the cluster has a certificate authority for firmware
 //	2  the policy says how long approvals last; the audit is reworded (audit_wording.go); checkpoints
 //	3  machines are declared and have records; presets, batches and webhooks; open tasks have limits;
-//	   a task renames its machine only once it is installed; machines can share a UUID; power control
+//	   a task renames its machine only once it is installed; machines can share a UUID; power control;
+//	   progress says where bytes came from, and who is queued
 const Level = 3
 
 // RaiseLevel moves the cluster to a level that all of its nodes support. It does nothing if the

@@ -97,7 +97,7 @@ func (b Advance) apply(s *State, c Command) (any, error) {
 			continue
 		}
 		t := old.clone()
-		p := it.Progress
+		p := s.StoredProgress(it.Progress)
 		t.Progress = &p
 		t.UpdatedAt = c.At
 		if old.Progress == nil || old.Progress.Stage != p.Stage {
@@ -107,6 +107,23 @@ func (b Advance) apply(s *State, c Command) (any, error) {
 		s.events = append(s.events, Event{Type: EventProgress, TaskID: t.ID, MachineID: t.MachineID, Task: t})
 	}
 	return nil, nil
+}
+
+// StoredProgress returns an agent's progress as the state keeps it. Impossible sources and places are
+// clamped, not refused: no install should fail over them.
+func (s *State) StoredProgress(p wire.Progress) wire.Progress {
+	const maxKept, maxQueue = 1 << 50, 1_000_000
+	d := &p.Details
+	if s.level < 3 {
+		d.BytesFromNeighbours, d.BytesKept, d.Queue = 0, 0, 0
+	}
+	if p.Stage != wire.StageDownloading {
+		d.Queue = 0
+	}
+	d.BytesFromNeighbours = min(d.BytesFromNeighbours, d.BytesDownloaded)
+	d.BytesKept = min(d.BytesKept, maxKept)
+	d.Queue = max(0, min(d.Queue, maxQueue))
+	return p
 }
 
 // CheckProgress refuses a progress that cannot follow the task's last one.

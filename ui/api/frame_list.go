@@ -104,7 +104,10 @@ type listProgress struct {
 	Stage      wire.Stage `json:"stage"`
 	Percentage float64    `json:"percentage"`
 	Details    struct {
-		SpeedMbps float64 `json:"speed_mbps"`
+		SpeedMbps           float64 `json:"speed_mbps"`
+		BytesDownloaded     uint64  `json:"bytes_downloaded,omitempty"`
+		BytesFromNeighbours uint64  `json:"bytes_from_neighbours,omitempty"`
+		Queue               int     `json:"queue,omitempty"`
 	} `json:"details,omitzero"`
 }
 
@@ -187,7 +190,20 @@ func progressForList(p *wire.Progress) (out listProgress) {
 		out.Stage, out.Percentage = p.Stage, math.Round(p.Percentage*100)/100
 		out.Details.SpeedMbps = math.Round(p.Details.SpeedMbps*10) / 10
 	}
+	if out.Stage == wire.StageDownloading {
+		d := &out.Details
+		d.BytesDownloaded, d.BytesFromNeighbours, d.Queue = threeDigits(p.Details.BytesDownloaded), threeDigits(p.Details.BytesFromNeighbours), p.Details.Queue
+	}
 	return out
+}
+
+// threeDigits rounds to three significant digits, which are enough for a share and compress well.
+func threeDigits(n uint64) uint64 {
+	unit := uint64(1)
+	for n/unit >= 1000 {
+		unit *= 10
+	}
+	return (n/unit + n%unit*2/unit) * unit
 }
 
 // partRows makes a part about 20 kB on the wire, or a sixth of a second at 1 Mbit/s.

@@ -102,6 +102,9 @@ func installing(p *wire.Progress) (Phase, string) {
 	case wire.StagePartitioning:
 		return PhaseErasing, "erasing" + percent
 	case wire.StageDownloading:
+		if place := p.Details.Queue; place > 0 {
+			return PhaseInstalling, fmt.Sprintf("queued, place %d", place)
+		}
 		return PhaseInstalling, "downloading" + percent
 	case wire.StageInstalling:
 		return PhaseInstalling, "verifying" + percent

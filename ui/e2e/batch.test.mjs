@@ -5,6 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { after, before, describe, test } from 'node:test';
 import { launch } from './browser.mjs';
+import { startBatch } from './furnish.mjs';
 import { startNode } from './node.mjs';
 
 const axe = await readFile(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
@@ -61,6 +62,25 @@ async function approve(page, disks) {
 }
 
 describe('many machines', { concurrency: 2 }, () => {
+  test('the list, a batch and a machine say where the bytes come from', async (t) => {
+    const node = await startNode({ machines: 5, phase: 'discovered' });
+    const batch = await startBatch(node, ['m-1', 'm-2', 'm-3', 'm-4']);
+    await startBatch(node, ['m-5']);
+    const page = await visit(t, node);
+    const details = { bytes_downloaded: 200e6, bytes_from_neighbours: 190e6, bytes_kept: 500e6, speed_mbps: 900 };
+    await node.step('download', ['m-1', 'm-2', 'm-5'], { percent: 40, details });
+    await node.step('download', ['m-3'], { percent: 40, details: { ...details, bytes_from_neighbours: 70e6 } });
+    await node.step('download', ['m-4'], { percent: 20, details: { queue: 2 } });
+    await sees(page, '#downloads', '4 downloading: 3 from neighbours, 1 from a node · 1 queued · neighbours sent 80 %');
+    await sees(page, 'tr[data-key="m/m-4"]', 'queued, place 2');
+    await page.goto(`${node.url}#/b/${batch.id}`);
+    await sees(page, '.downloads', '3 downloading: 2 from neighbours, 1 from a node · 1 queued · neighbours sent 75 %');
+    await node.step('up', ['m-1', 'm-2', 'm-3', 'm-4'], { details });
+    await page.waitForSelector('.downloads', { state: 'hidden' });
+    await page.click('#page a[href="#/m/m-1"]');
+    await sees(page, '#page', '190 MB from neighbours, 10.0 MB from a node, 500 MB already on the disk');
+  });
+
   test('a review follows what changes and approves only what is ticked', async (t) => {
     const node = await startNode({ machines: 7, phase: 'discovered' });
     await setCap(node, 2);

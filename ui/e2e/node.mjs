@@ -19,7 +19,7 @@ export async function startNode({ machines, phase }) {
   const api = (path, body, method) => call(`${url}api/v1/${path}`, body, method);
   return {
     url, run, api,
-    /** Lets machines report ({contents}), progress ({percent}), finish, fail, come `up` or go `unseen`. */
+    /** Lets machines report ({contents}), progress ({percent}), download ({percent, details}), finish, fail, come `up` or go `unseen`. */
     step: (step, ids, args = {}) => run('step', { step, ids, ...args }),
     async taskOf(id) { return api(`tasks/${(await api(`machines/${id}`)).task_id}`); },
     async changeMembers(change) {

@@ -6,6 +6,7 @@ import { cancelQuestion, machines, run } from './batch_actions.js';
 import { ask, errorNote } from './dialogs.js';
 import { follow } from './follow.js';
 import { h, keep, state, table } from './html.js';
+import { downloads } from './sources.js';
 import { stamp } from './text.js';
 import { consoleLink } from './timeline.js';
 
@@ -32,11 +33,12 @@ export class Page {
     this.id = id;
     this.heading = h('h1', null, this.title);
     this.about = h('div');
+    this.downloads = h('p.soft.downloads');
     this.actions = h('div.actions');
     this.wrong = h('div');
     this.list = h('div.card.batch-rows');
     root.replaceChildren(h('article.sheet.many', null,
-      h('header', null, h('p.crumb', null, h('a', { href: app.listHash }, '← Machines')), this.heading, this.about, this.actions), this.wrong, this.list));
+      h('header', null, h('p.crumb', null, h('a', { href: app.listHash }, '← Machines')), this.heading, this.about, this.actions, this.downloads), this.wrong, this.list));
     this.leave = follow(app.store, (f) => (f.batch?.id ?? f.task?.batch_id ?? f.id) === id, () => this.load()).stop;
   }
 
@@ -67,6 +69,9 @@ export class Page {
     keep(this.about, [b.text, tone, b.finished_at], () => h(`div.note${tone}`, null, h('p', null, h('b', null, b.text)),
       h('p.soft', null, `Started by ${b.by} at ${stamp(b.created_at, store.now())}`, b.finished_at && `, finished at ${stamp(b.finished_at, store.now())}`)));
     this.paintActions();
+    const line = downloads(items.map((item) => this.row(item)));
+    keep(this.downloads, line, () => line);
+    this.downloads.hidden = !line;
     keep(this.list, items.map((item) => [item.machine_id, item.name]), () => {
       this.cells = items.map(() => [h('span'), h('div.batch-doing')]);
       return table(['Machine', 'State', 'Details'], items.map((item, i) => [h('a', { href: `#/m/${item.machine_id}` }, item.name), ...this.cells[i]]));

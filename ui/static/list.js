@@ -7,6 +7,7 @@ import { Lines, tally } from './lines.js';
 import { BatchLines } from './list_batches.js';
 import { phases } from './row.js';
 import { Selection } from './selection.js';
+import { downloads } from './sources.js';
 import { plural, text } from './text.js';
 
 /** @typedef {{q: string, sort: string, group: string, view: string}} Look What the address says. */
@@ -100,14 +101,15 @@ export class List {
   paint(tick) {
     const { store, paused, why, socket } = this.app, shown = !$('fleet').hidden;
     const held = this.view === this.table && this.table.held;
-    // Another line of chips would push the rows down.
-    $('chips').style.height = held ? $('chips').style.height || `${$('chips').getBoundingClientRect().height}px` : '';
+    // Another line would push the rows down.
+    for (const el of [$('chips'), $('downloads')]) el.style.height = held ? el.style.height || `${el.getBoundingClientRect().height}px` : '';
     if (!paused) this.#catchUp(shown && !held);
     if (!shown) return;
     this.view?.paint({ why: why(), now: store.now(), who: socket.who }, tick);
     this.selection.paint();
     if (!paused) this.batches.paint(tick, held);
     this.#summary(held && this.#ordered !== store.shape, tick);
+    if (tick && !paused) setText($('downloads'), downloads(this.tally.working));
     this.#empty();
     // The node sends progress more often for the machines on the screen.
     if (this.#telling) return;

@@ -11,6 +11,7 @@ import { addressText, hardwareCard, memoryCard, networkCard } from './machine_ha
 import { PowerCard, powerActions, problemNote } from './machine_power.js';
 import { reloadOn } from './reload.js';
 import { facts, mono, wideTable } from './sheet.js';
+import { sources } from './sources.js';
 import { consoleLink, stallNote, timeline } from './timeline.js';
 import { bytes, clock, diskID, duration, localTimes, plural, rate, stamp, text, when } from './text.js';
 
@@ -40,7 +41,7 @@ export class Page {
     root.replaceChildren(h('article.sheet.machine', null,
       h('header', null, h('a.crumb', { href: app.listHash }, '← Machines'), part('head', 'div'), part('notes', 'div.notes'), part('actions', 'div.actions'), part('way', 'div.way')), this.body));
     this.details = reloadOn(app.store, (f) => this.concerns(f), () => this.load());
-    // No frame has the byte counts, or tells when the need for a second approval lapses.
+    // No frame has all the byte counts, or tells when the need for a second approval lapses.
     this.timer = setInterval(() => { if (app.socket.live && (this.row?.working || this.task?.first_word)) this.details.reload(); }, 2000);
   }
 
@@ -110,7 +111,7 @@ export class Page {
     this.timeline.hidden = row.phase === 'expected' && !moments.length;
     this.show('record', m && [m.labels, m.note, m.address, m.assigned, m.addresses, m.gateway, m.dns, m.disk, m.ids, m.reported_at, t?.came_up], () => m && this.record(m));
     this.show('disks', [inv?.disks, dies, m?.installed], () => inv?.disks && [h('h2', null, 'Disks'), inv.disks.length ? disks(inv.disks, dies, m?.installed) : h('p.soft', null, 'The agent found no disk.')]);
-    this.show('plan', [t?.id, t?.status, t?.updated_at, m?.installed, batch?.text], () => this.plan(batch));
+    this.show('plan', [t?.id, t?.status, t?.updated_at, sources(t?.progress?.details), m?.installed, batch?.text], () => this.plan(batch));
     this.show('log', t?.logs, () => t && this.log(t.logs));
     this.show('timeline', moments, () => timeline(moments, false));
     this.show('hardware', [m?.reported_at, m?.ids], () => m?.inventory && hardwareCard(m, store.now()));
@@ -204,7 +205,7 @@ export class Page {
     this.track.setAttribute('aria-valuetext', row.says);
     keep(this.steps, p.stage ?? '', () => Object.entries(stages).map(([s, word]) => h('li', { aria: s === p.stage ? { current: 'step' } : {} }, word)));
     const started = when(this.task?.started_at);
-    const left = pc > 5 && pc < 100 && started ? (this.app.store.now() - started) * (100 - pc) / pc : 0;
+    const left = pc > 5 && pc < 100 && started && !p.details?.queue ? (this.app.store.now() - started) * (100 - pc) / pc : 0;
     const says = [`${pc.toFixed(1)} %`, row.working ? message !== p.stage && message : 'written', d.bytes_total ? `${bytes(d.bytes_downloaded)} of ${bytes(d.bytes_total)} fetched` : '', d.bytes_written && `${bytes(d.bytes_written)} written`, rate(row.speed), left > 0 && `about ${duration(left)} left`].filter(Boolean).join(' · ');
     if (this.figures.textContent !== says) this.figures.textContent = says;
   }
@@ -219,6 +220,7 @@ export class Page {
     return [h('h2', null, t ? 'Task' : 'Installed'), facts([
       ['Image', t?.image ?? m.installed.image], ['Disk', t?.plan ? [bytes(t.plan.erase.size_bytes), t.plan.erase.model, diskID(t.plan.erase)].filter(Boolean).join(' ') : t?.disk_layout?.disk],
       ['Not touched', untouched.length > 3 ? `${untouched.length} other disks` : untouched.map((/** @type {any} */ d) => `${bytes(d.size_bytes)} ${diskID(d)}`).join(', ')],
+      ['Sources', sources(t?.progress?.details)],
       ['Batch', batch && h('a', { href: `#/b/${batch.id}` }, batch.text)],
       ['Host name', fb.hostname], ['SSH keys', fb.ssh_keys?.length ? plural(fb.ssh_keys.length, 'key', 'keys') : ''],
       ['Approved', t?.approval ? `${t.approval.approved ? 'by' : 'rejected by'} ${t.approval.by || 'operator'} at ${stamp(t.approval.at, now)}${t.approval.notes ? `: ${t.approval.notes}` : ''}` : ''],
