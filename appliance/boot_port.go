@@ -11,6 +11,7 @@ import (
 	"github.com/lpmos/lpmos/agent/firstbyte"
 	"github.com/lpmos/lpmos/agent/pin"
 	"github.com/lpmos/lpmos/appliance/agents"
+	"github.com/lpmos/lpmos/appliance/traffic"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/netboot"
 	"github.com/lpmos/lpmos/netboot/pxe"
@@ -19,12 +20,13 @@ import (
 // machineHandler serves everything that machines request. Without TLS it serves only firmware and
 // installed systems, which do not know the cluster's CA, and chunks, which clients verify by their
 // hash.
-func machineHandler(boot *netboot.Server, server *agents.Server, images http.Handler) http.Handler {
+func (n *node) machineHandler(link *traffic.Link) http.Handler {
+	images := n.replica.Handler()
 	mux := http.NewServeMux()
-	mux.Handle(pxe.BootPath, boot.Handler())
-	mux.Handle("/up/", server.Handler())
-	mux.Handle("/chunk/", agents.Alive(images))
-	mux.Handle("/api/v1/agent/", server.Handler())
+	mux.Handle(pxe.BootPath, link.Boot(n.boot.Handler()))
+	mux.Handle("/up/", n.agents.Handler())
+	mux.Handle("/chunk/", link.Chunks(agents.Alive(n.chunks.Apply(images))))
+	mux.Handle("/api/v1/agent/", traffic.Urgent(n.agents.Handler()))
 	mux.Handle("/manifest/", agents.OverTLS(agents.Alive(images)))
 	return mux
 }

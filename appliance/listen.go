@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/traffic"
 	"github.com/lpmos/lpmos/netboot"
 )
 
@@ -75,6 +76,7 @@ func (n *node) findNetworks() error {
 		}
 		n.networks = append(n.networks, all...)
 		for _, s := range all {
+			n.chunks.AddNetwork(s.Prefix, c.UplinkLimitOf(s.Prefix))
 			if s.OnWire { // machines behind relays use the address of the interface
 				n.addrs = append(n.addrs, s.Addr)
 			}
@@ -138,7 +140,7 @@ func scheme(at string) string {
 func serve(ctx context.Context, l net.Listener, h http.Handler, watch func(net.Conn, http.ConnState), log *slog.Logger) error {
 	srv := &http.Server{Handler: h, ReadHeaderTimeout: 5 * time.Second, IdleTimeout: 2 * time.Minute,
 		MaxHeaderBytes: 16 << 10, ConnState: watch, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug),
-		BaseContext: func(net.Listener) context.Context { return ctx }}
+		ConnContext: traffic.ConnContext, BaseContext: func(net.Listener) context.Context { return ctx }}
 	stopped := make(chan struct{})
 	go func() {
 		defer close(stopped)

@@ -31,6 +31,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/power"
 	"github.com/lpmos/lpmos/appliance/presence"
 	"github.com/lpmos/lpmos/appliance/systemd"
+	"github.com/lpmos/lpmos/appliance/traffic"
 	"github.com/lpmos/lpmos/appliance/webhook"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -73,6 +74,7 @@ type node struct {
 
 	// openPorts
 	limits                *connLimits
+	chunks                traffic.Limits
 	dashboard             string // URL
 	dashboardPort, socket net.Listener
 	interfaces            []netboot.Interface
@@ -148,6 +150,7 @@ func (n *node) openStore(ctx context.Context, inv cluster.Invitation) error {
 // openPorts opens the listeners for users and machines. Clients wait in their queues until serve.
 func (n *node) openPorts() error {
 	n.limits = newConnLimits(n.log)
+	n.chunks.SetTotal(n.cfg.SendLimit)
 	l, err := listenDashboard(n.cfg.Listen)
 	if err != nil {
 		return err
@@ -215,7 +218,7 @@ func (n *node) openServers(examine func(context.Context) api.Examination) error 
 			Sightings: boot, Leases: boot, Contact: n.agents, Membership: memberAdapter{n.member}, Examine: examine,
 			Name: cfg.Name, Region: cfg.Region, Version: n.version, Holdings: state.Status,
 			Now: time.Now, NewID: newTaskID, NewToken: newToken, Logger: n.log},
-		Static: static, Reload: reload, Hosts: cfg.Hosts, Consoles: n.consoles, Figures: state.Figures})
+		Static: static, Reload: reload, Hosts: cfg.Hosts, Consoles: n.consoles, Figures: state.Figures, ChunkBytes: n.chunks.Sent})
 	if err != nil {
 		return errors.Join(err, n.boot.Close()) // otherwise its Run closes it
 	}
@@ -264,15 +267,17 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	group.Go(func() error { return n.power.Run(ctx) })
 	systems := presence.Watcher{Cluster: state, RollCall: n.boot.RollCall(), Networks: n.watchedNetworks}
 	group.Go(func() error { return systems.Run(ctx) })
-	machines := n.limits.contain(machineHandler(n.boot, n.agents, n.replica.Handler()))
-	for _, l := range n.bootPorts {
+	links := make([]traffic.Link, len(n.addrs)) // each address has one port of either kind
+	for i, l := range n.bootPorts {
+		machines := n.limits.contain(n.machineHandler(&links[i]))
 		group.Go(func() error {
 			return serve(ctx, withOptionalTLS(l, n.member.Identity), machines, n.limits.watch, n.log)
 		})
 	}
-	for _, l := range n.httpsPorts {
+	for i, l := range n.httpsPorts {
+		firmware := n.limits.contain(links[i].Boot(n.boot.FirmwareHandler()))
 		l = tls.NewListener(l, n.boot.FirmwareTLS(n.https.certificate))
-		group.Go(func() error { return serve(ctx, l, n.limits.contain(n.boot.FirmwareHandler()), n.limits.watch, n.log) })
+		group.Go(func() error { return serve(ctx, l, firmware, n.limits.watch, n.log) })
 	}
 
 	// Users, their programs and systemd.

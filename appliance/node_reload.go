@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -97,6 +98,9 @@ func (n *node) reload(ctx context.Context) error {
 		changed = append(changed, "certificate")
 	}
 	n.https.reload(cfg, cert)
+	if slices.Contains(changed, "send_limit") {
+		n.chunks.SetTotal(cfg.SendLimit)
+	}
 	n.page.SetHosts(cfg.Hosts)
 	n.process.LogLevel.Set(cfg.Level())
 

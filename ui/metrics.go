@@ -58,6 +58,7 @@ var (
 	descMachines  = describe("machines", "Machines by phase.", "phase")
 	descTasks     = describe("tasks", "Tasks by status.", "status")
 	descTransfers = describe("boot_transfers", "Running and queued transfers of kernels and initramfs.", "state")
+	descChunks    = describe("chunk_sent_bytes_total", "Bytes of images that this node has sent to installing machines.")
 	descNetboot   = describe("netboot_events_total", "Requests and replies on this node's boot networks.", "event")
 )
 
@@ -65,7 +66,7 @@ var (
 func (f figures) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{descBuild, descTerm, descLeads, descApplied, descCommitted, descQuorum,
 		descPeerLag, descPeerTrip, descPeerClock, descPeerThere, descCertEnd, descCAEnd, descCommit, descFsync, descProgress,
-		descWatchers, descFeedLag, descMachines, descTasks, descNetboot, descTransfers} {
+		descWatchers, descFeedLag, descMachines, descTasks, descNetboot, descTransfers, descChunks} {
 		out <- d
 	}
 }
@@ -88,6 +89,9 @@ func (f figures) Collect(out chan<- prometheus.Metric) {
 		out <- histogram(descCommit, n.Commit)
 		out <- histogram(descFsync, n.Fsync)
 		count(descProgress, n.Flushes)
+	}
+	if f.hub.cfg.ChunkBytes != nil {
+		count(descChunks, f.hub.cfg.ChunkBytes())
 	}
 	watchers, lag := 0, 0
 	f.hub.each(func(v *viewer) {

@@ -38,6 +38,8 @@ type Config struct {
 	Consoles api.Consoles
 	// Figures, if set, returns the consensus node's metrics.
 	Figures func() consensus.Figures
+	// ChunkBytes, if set, returns how many bytes of images the node has sent to machines.
+	ChunkBytes func() uint64
 }
 
 // Limits bound what viewers may cost. Zero values mean the defaults.

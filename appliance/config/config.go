@@ -37,6 +37,8 @@ type Config struct {
 	QuietRouters    bool          `yaml:"no_router_advertisement"`
 	TFTPOnePort     bool          `yaml:"tftp_single_port"`
 	CopyLimit       int           `yaml:"copy_limit"` // megabytes per second; 0 for no limit
+	SendLimit       int           `yaml:"send_limit"` // likewise
+	NoSharing       bool          `yaml:"no_sharing"`
 	FetchFrom       []string      `yaml:"fetch_from"` // networks, see FetchPrefixes
 	LogLevel        string        `yaml:"log_level"`
 	LogFormat       string        `yaml:"log_format"`
@@ -133,13 +135,19 @@ func (c Config) check(lenient bool) error {
 		return fault("election_timeout", "use a duration from 100ms to 4s")
 	case c.ReleaseAfter < 0:
 		return fault("release_after", "a duration cannot be negative")
-	case c.CopyLimit < 0 || c.CopyLimit > 100_000:
-		return fault("copy_limit", "%d is not a valid number of megabytes per second; write 100, or 0 for no limit", c.CopyLimit)
+	case !validLimit(c.CopyLimit):
+		return fault("copy_limit", badLimit, c.CopyLimit)
+	case !validLimit(c.SendLimit):
+		return fault("send_limit", badLimit, c.SendLimit)
 	case c.Region == "" || c.Name == "":
 		return fault("region", "a node needs a name and a region")
 	}
 	return nil
 }
+
+const badLimit = "%d is not a valid number of megabytes per second; write 100, or 0 for no limit"
+
+func validLimit(megabytes int) bool { return megabytes >= 0 && megabytes <= 100_000 }
 
 // FetchPrefixes returns the networks of fetch_from, which check has validated.
 func (c Config) FetchPrefixes() []netip.Prefix {

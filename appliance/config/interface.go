@@ -16,6 +16,7 @@ type Interface struct {
 	Range          string   `yaml:"range,omitempty"`
 	Router         Several  `yaml:"router,omitempty"`
 	DNS            []string `yaml:"dns,omitempty"`
+	UplinkLimit    int      `yaml:"uplink_limit,omitempty"` // megabytes per second; 0 for no limit
 	NetworkOptions `yaml:",inline"`
 
 	BesideOtherServer bool      `yaml:"beside_other_server,omitempty"`
@@ -30,6 +31,7 @@ type Network struct {
 	Range          string   `yaml:"range,omitempty"`
 	Router         Several  `yaml:"router,omitempty"`
 	DNS            []string `yaml:"dns,omitempty"`
+	UplinkLimit    int      `yaml:"uplink_limit,omitempty"` // megabytes per second; 0 for no limit
 	NetworkOptions `yaml:",inline"`
 }
 
@@ -71,12 +73,22 @@ func (i Interface) check() error {
 	return err
 }
 
+// UplinkLimitOf returns the uplink_limit of one of the interface's networks, which may be its own.
+func (i Interface) UplinkLimitOf(network netip.Prefix) int {
+	for _, n := range i.Networks {
+		if n.Network == network.String() {
+			return n.UplinkLimit
+		}
+	}
+	return i.UplinkLimit
+}
+
 // Netboot converts the interface for package netboot.
 func (i Interface) Netboot() (netboot.Interface, error) {
 	n := netboot.Interface{Name: i.Name, Mode: netboot.Mode(i.Mode), BesideOtherServer: i.BesideOtherServer, NoProbe: i.NoProbe}
 	var err error
 	fault := func(err error) error { return fmt.Errorf("interface %s: %w", i.Name, err) }
-	own := Network{Range: i.Range, Router: i.Router, DNS: i.DNS, NetworkOptions: i.NetworkOptions}
+	own := Network{Range: i.Range, Router: i.Router, DNS: i.DNS, UplinkLimit: i.UplinkLimit, NetworkOptions: i.NetworkOptions}
 	if n.Range, n.Router, n.DNS, n.Options, err = own.netboot(); err != nil {
 		return n, fault(err)
 	}
@@ -100,6 +112,10 @@ func (i Interface) Netboot() (netboot.Interface, error) {
 }
 
 func (n Network) netboot() (r lease.Range, router netip.Addr, dns []netip.Addr, o netboot.Options, err error) {
+	if !validLimit(n.UplinkLimit) {
+		err = fmt.Errorf("uplink_limit: "+badLimit, n.UplinkLimit)
+		return
+	}
 	if n.Range != "" {
 		if r, err = lease.ParseRange(n.Range); err != nil {
 			return
@@ -153,6 +169,7 @@ var settings = []struct{ name, example, doc string }{
 	{"lease_time", "1h", "Lease time for operating systems, 1m to 90m, in mode dhcp. A longer lease could outlast the time after which the cluster reassigns an address. Firmware and loaders always get 10 minutes, because they never release their address."},
 	{"next_server", "10.0.0.9", "Another TFTP server, for devices that LPMOS does not boot: phones and switches that fetch their configuration, or boards with no loader here (siaddr, option 66). In mode dhcp. LPMOS still boots all other machines; to hand one of them to that server, set next_server in its reservation."},
 	{"boot_file", "boot.img", "The file they load from next_server (option 67)."},
+	{"uplink_limit", "0", "Limit for sending images from this node to the machines of this network, in megabytes per second; 0 for no limit. With a limit, they share images only with each other."},
 	{"beside_other_server", "false", "In mode dhcp: lease addresses to new machines even if another DHCP server is active on the network. Otherwise they are left to that server while it is active."},
 	{"no_probe", "false", "In mode dhcp: offer a new machine an address without first checking that it is free (by ARP, or by ping behind relays). Saves the machine up to half a second. Installed systems are then not watched either."},
 	{"relays", "[10.9.0.1]", "The relays that forward this network's requests (giaddr). By default any relay with an address in the network, unless this node's interface has one itself."},
