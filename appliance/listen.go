@@ -16,6 +16,7 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/traffic"
+	"github.com/lpmos/lpmos/images/swarm"
 	"github.com/lpmos/lpmos/netboot"
 )
 
@@ -83,6 +84,15 @@ func (n *node) findNetworks() error {
 		}
 	}
 	return nil
+}
+
+// locate finds a machine's network by its prefix, not by a lease: in mode proxy there is none.
+func (n *node) locate(addr netip.Addr) swarm.Place {
+	network, limited := n.chunks.Network(addr)
+	if !network.IsValid() {
+		return swarm.Place{}
+	}
+	return swarm.Place{Network: network.String(), Limited: limited}
 }
 
 func portError(key, addr string, err error) error {

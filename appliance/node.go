@@ -37,7 +37,6 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/images"
 	"github.com/lpmos/lpmos/images/bootimage"
-	"github.com/lpmos/lpmos/images/swarm"
 	"github.com/lpmos/lpmos/netboot"
 	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/ui"
@@ -187,7 +186,9 @@ func (n *node) openServers(examine func(context.Context) api.Examination) error 
 	n.peers = cluster.NewPeers(state, n.networks)
 	n.grants = &grantor{cluster: state, secret: n.member.Identity.Secret, log: n.log}
 	scheduler := images.NewScheduler(n.replica)
-	scheduler.Share(func(netip.Addr) swarm.Place { return swarm.Place{} }, n.log)
+	if !cfg.NoSharing {
+		scheduler.Share(n.locate, n.log)
+	}
 	n.agents = agents.New(agents.Config{
 		Cluster: state, Scheduler: schedulerAdapter{scheduler}, Region: cfg.Region, Nodes: n.peers.NodesOf,
 		Claim: claimAdapter{n.member.Identity.Claims()}.read, SameNetwork: n.peers.SameNetwork, Sign: n.grants.sign, Ready: imageCheck(state, n.replica),

@@ -21,6 +21,7 @@ var newer = []string{
 	"fleet.Cluster.FirmwareCert", "fleet.Cluster.FirmwareSealed", "fleet.ProfileFile.SignedBy",
 	"wire.Inventory.Version", "wire.Inventory.BootKeys", "wire.Disk.Path", "wire.DiskID.Path", "wire.Contents.Local",
 	"wire.Plan.Notes", "wire.Layout.Grow", "wire.Layout.NoSeed",
+	"wire.ProgressDetails.BytesFromNeighbours", "wire.ProgressDetails.BytesKept", "wire.ProgressDetails.Queue",
 	"fleet.State.presets", "fleet.State.batches", "fleet.State.webhooks", "fleet.State.changes",
 	"fleet.Task.BatchID", "fleet.Task.BatchPlace", "fleet.Spec.Network", "fleet.AuditRecord.Batch", "fleet.Installed.UnseenSince",
 	"fleet.Machine.Record", "fleet.Machine.Card", "fleet.Machine.BMC", "fleet.Machine.BMCUser",

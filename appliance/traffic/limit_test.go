@@ -29,16 +29,16 @@ func (r *receiver) ReadFrom(from io.Reader) (int64, error) {
 
 func TestLimits(t *testing.T) {
 	t.Parallel()
-	chunk := bytes.Repeat([]byte("0123456789"), 5000) // 200 of them are 10 MB
+	chunk := bytes.Repeat([]byte("0123456789"), 2000) // 200 of them are 4 MB
 	for name, c := range map[string]struct {
 		total, uplink   int
 		inside, outside float64 // seconds for 200 machines in the network, and for 200 others
 	}{
 		"none":   {0, 0, 0, 0},
-		"total":  {1, 0, 20, 20},
-		"uplink": {0, 1, 10, 0},
-		"both":   {5, 1, 10, 2.5},
-		"lowest": {1, 1, 20, 20},
+		"total":  {1, 0, 8, 8},
+		"uplink": {0, 1, 4, 0},
+		"both":   {5, 1, 4, 1},
+		"lowest": {1, 1, 8, 8},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -65,7 +65,7 @@ func TestLimits(t *testing.T) {
 					})
 				}
 				both.Wait()
-				if l.Sent() != 20e6 {
+				if l.Sent() != 8e6 {
 					t.Errorf("counted %d bytes", l.Sent())
 				}
 			})

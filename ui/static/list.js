@@ -103,13 +103,14 @@ export class List {
     const held = this.view === this.table && this.table.held;
     // Another line would push the rows down.
     for (const el of [$('chips'), $('downloads')]) el.style.height = held ? el.style.height || `${el.getBoundingClientRect().height}px` : '';
+    const counted = this.tally;
     if (!paused) this.#catchUp(shown && !held);
     if (!shown) return;
     this.view?.paint({ why: why(), now: store.now(), who: socket.who }, tick);
     this.selection.paint();
     if (!paused) this.batches.paint(tick, held);
     this.#summary(held && this.#ordered !== store.shape, tick);
-    if (tick && !paused) setText($('downloads'), downloads(this.tally.working));
+    if (!paused && (tick || counted !== this.tally)) setText($('downloads'), downloads(this.tally.working));
     this.#empty();
     // The node sends progress more often for the machines on the screen.
     if (this.#telling) return;
