@@ -235,6 +235,7 @@ func (m *machine) agent(ctx context.Context, cmdline string) error {
 		Nodes: cmd.Nodes, MAC: m.mac.String(), BootMAC: cmd.MAC, IP: lease.Addr.Addr().String(), Version: "simulated",
 		Trust: pin.NewVerifier(cmd.Pin, clock), Claim: cmd.Claim,
 		Collect: m.hw.collect, Installer: m, Rand: m.random, Dial: m.dial,
+		Listen: func() (net.Listener, error) { return net.Listen("tcp4", lease.Addr.Addr().String()+":0") }, CacheBytes: m.r.cacheBytes(),
 		Reported: func(string) { m.reported(ctx, begun) },
 	})
 	if err != nil {
@@ -338,11 +339,19 @@ func (m *machine) Install(ctx context.Context, grant wire.Grant, allowed func() 
 		}
 		m.r.fig.add(stepFirstByte, time.Since(m.approvedAt()), 0, nil)
 	})
+	var last wire.ProgressDetails
+	defer func() {
+		m.r.imageBytes.Add(last.BytesDownloaded)
+		m.r.fromNeighbours.Add(last.BytesFromNeighbours)
+	}()
 	return m.hw.install(ctx, grant, func() error {
 		err := allowed()
 		if err == nil {
 			first()
 		}
 		return err
-	}, src, m.mac.String(), report)
+	}, src, m.mac.String(), func(p wire.Progress) {
+		last = p.Details
+		report(p)
+	})
 }

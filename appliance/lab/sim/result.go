@@ -29,6 +29,9 @@ type Result struct {
 	Nodes     map[string]Usage `json:"nodes,omitempty"`
 	// Counters are each node's network counters, by node name.
 	Counters map[string]map[string]uint64 `json:"counters,omitempty"`
+
+	ImageBytes     uint64 `json:"image_bytes"` // that installs have fetched
+	FromNeighbours uint64 `json:"image_bytes_from_neighbours"`
 }
 
 // Step is the duration of one step, in seconds, over all machines.
@@ -119,7 +122,8 @@ func (r *run) result(took time.Duration) Result {
 	r.fig.mu.Lock()
 	defer r.fig.mu.Unlock()
 	res := Result{Machines: r.Machines, Agents: len(r.reported), Wanted: r.Install, Installed: len(r.up), Seconds: took.Seconds(),
-		Bytes: r.bytes.Load(), Dials: r.dials.Load(), Restarts: r.fig.restarts, Trouble: r.fig.troubles}
+		Bytes: r.bytes.Load(), Dials: r.dials.Load(), Restarts: r.fig.restarts, Trouble: r.fig.troubles,
+		ImageBytes: r.imageBytes.Load(), FromNeighbours: r.fromNeighbours.Load()}
 	r.ether.mu.Lock()
 	res.Packets, res.Lost = r.ether.sent, r.ether.lost
 	r.ether.mu.Unlock()
@@ -158,6 +162,9 @@ func (r Result) Print(w io.Writer) {
 		fmt.Fprintf(w, " (%d packets were lost)", r.Lost)
 	}
 	fmt.Fprintf(w, ", fetched %.2f GB to boot and opened %d connections as agents.\n", float64(r.Bytes)/1e9, r.Dials)
+	if r.ImageBytes > 0 {
+		fmt.Fprintf(w, "Installs fetched %.1f MB, %.1f MB of it from neighbours.\n", float64(r.ImageBytes)/1e6, float64(r.FromNeighbours)/1e6)
+	}
 	for _, name := range sorted(r.Restarts) {
 		fmt.Fprintf(w, "%d boots restarted: %s\n", r.Restarts[name], name)
 	}

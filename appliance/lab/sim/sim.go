@@ -83,6 +83,17 @@ func (o Options) defaults() (Options, error) {
 	return o, nil
 }
 
+// fleetCache is the memory that all machines together keep chunks in. They serve the rest from their disks.
+const fleetCache = 1 << 30
+
+// cacheBytes is the share of one machine that has a disk.
+func (o Options) cacheBytes() int {
+	if o.AddBMC != nil {
+		return fleetCache / o.Machines
+	}
+	return fleetCache / max(1, o.Install)
+}
+
 // countersTime is the timeout for reading the nodes' counters.
 const countersTime = 10 * time.Second
 
@@ -94,6 +105,8 @@ type run struct {
 	fig   *figures
 	bytes atomic.Int64
 	dials atomic.Int64
+
+	imageBytes, fromNeighbours atomic.Uint64
 
 	mu       sync.Mutex
 	reported map[string]bool

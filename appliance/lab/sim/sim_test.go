@@ -197,6 +197,7 @@ func TestTheTableSaysWhatWasMeasured(t *testing.T) {
 		f.restart(fmt.Errorf("GET http://10.77.0.%d/boot/vmlinuz: reset", n))
 	}
 	r := (&run{Options: Options{Machines: 2, Install: 1}, ether: &ethernet{sent: 12, lost: 3}, fig: f, reported: map[string]bool{"a": true}}).result(20 * time.Second)
+	r.ImageBytes, r.FromNeighbours = 22e6, 10.5e6
 	r.Nodes = map[string]Usage{"n1": {CPUSeconds: 1.5, MaxRSS: 50e6}}
 	r.Counters = map[string]map[string]uint64{"n1": {"dhcp.ack": 6, "dhcp.drop.busy": 2, "http.file": 3, "tftp.failed": 0}}
 	var out bytes.Buffer
@@ -207,6 +208,7 @@ func TestTheTableSaysWhatWasMeasured(t *testing.T) {
           kernel  0  0.0 ms  0.0 ms  0.0 ms  0.0 ms        0       1
 
 1 of 2 machines reached the agent, 0 of 1 are installed and up, in 20.0 s. They sent 12 DHCP packets, 6.0 each (3 packets were lost), fetched 0.00 GB to boot and opened 0 connections as agents.
+Installs fetched 22.0 MB, 10.5 MB of it from neighbours.
 2 boots restarted: GET … reset
 n1: 1.5 s of CPU time, at most 50 MB of memory
 n1 counted: dhcp.drop.busy 2
