@@ -117,7 +117,8 @@ bmc-table: ## try the BMC drivers and the simulated BMC with other people's prog
 	@./build-deps $(BMC_JUDGES)
 	LPMOS_BMC_TABLE=$(CURDIR)/docs/bmcs.md $(GO) test -count=1 -tags long -v -run TestJudges ./appliance/bmc/
 
-kill-test: deps build images ## kill -9 the node that serves an install, $(KILLS) times: one alone, and one of three
+kill-test: deps build images ## kill -9 the node that serves an install, $(KILLS) times: one alone, and one of three; and any machine or node of a swarm
+	LPMOS_KILLS=$(KILLS) $(GO) test -count=1 -timeout 60m -tags long -run TestASwarmSurvivesAnyKill ./appliance/rackbench -v
 	LPMOS_KILLS=$(KILLS) $(GO) test -count=1 -timeout 240m -tags journey -run 'TestNodeKilled|TestServingNodeKilled' ./appliance/journey -v
 
 chaos: ## the long runs of consensus/chaos: $(SEEDS) seeds of faults, 1,000 kills, 200 fail-overs, 1,000 flipped bits; hours

@@ -25,6 +25,7 @@ const packedName = "image.gz"
 
 type bench struct {
 	binary, image, dir string
+	link               link // without a rate
 	cacheMB            int
 	profile            string
 
@@ -58,6 +59,8 @@ func run() error {
 	flag.StringVar(&b.dir, "dir", "build/rackbench", "for logs and the packed image")
 	flag.IntVar(&b.cacheMB, "cache", 256, "MiB of chunks that a machine keeps in memory")
 	flag.StringVar(&b.profile, "profile", "", "write a CPU profile of the first machine's last install to this `file`")
+	flag.IntVar(&b.link.queueKiB, "queue", 0, "KiB that the switch queues for a port (default: 5 ms, at least 32)")
+	flag.IntVar(&b.link.burstKiB, "burst", 0, "KiB that an idle link passes at once (default: 2 ms, at least 32)")
 	flag.Parse()
 
 	var rows []row
@@ -142,7 +145,7 @@ func (b *bench) cached(name string, write func(path string) error) error {
 
 // pack has a node import the image, and joins its chunks.
 func (b *bench) pack(ctx context.Context, path string) error {
-	r, err := newRack(filepath.Join(b.dir, "logs", "import"), 1, 0, 0)
+	r, err := newRack(filepath.Join(b.dir, "logs", "import"), 1, 0, link{})
 	if err != nil {
 		return err
 	}

@@ -50,7 +50,7 @@ func (b *bench) wireLimit(mbit float64) time.Duration {
 
 // measure runs one tool on a new rack.
 func (b *bench) measure(ctx context.Context, row row, tool tool) (res result, err error) {
-	r, err := newRack(filepath.Join(b.dir, "logs", row.name+"-"+tool.name), 1, row.machines, row.mbit)
+	r, err := newRack(filepath.Join(b.dir, "logs", row.name+"-"+tool.name), 1, row.machines, b.link.at(row.mbit))
 	if err != nil {
 		return res, err
 	}
@@ -61,7 +61,7 @@ func (b *bench) measure(ctx context.Context, row row, tool tool) (res result, er
 	}
 	switch row.name {
 	case rowSlow:
-		err = r.machines[row.machines-1].limit(row.mbit / 10)
+		err = r.machines[row.machines-1].limit(b.link.at(row.mbit / 10))
 	case rowLoss:
 		err = r.lose(1)
 	}
@@ -155,6 +155,8 @@ func (r *race) run(ctx context.Context) (result, error) {
 		return result{}, err
 	}
 	since := time.Now()
+	// One that kept up until the fault may only be waiting for a timeout.
+	steady := r.steady && received(first)/total < 0.5/hopeless
 	for pause(ctx, pollEvery) == nil {
 		all, err := r.poll(ctx, timed)
 		if err != nil {
@@ -165,7 +167,7 @@ func (r *race) run(ctx context.Context) (result, error) {
 		}
 		elapsed, got := r.ratio(time.Since(r.began[0])), received(all)
 		cut := elapsed > hopeless && time.Since(since) > 30*time.Second
-		cutEarly := r.steady && elapsed > hopeless*got/total && time.Since(since) > 6*time.Second
+		cutEarly := steady && elapsed > hopeless*got/total && time.Since(since) > 6*time.Second
 		if cut || cutEarly {
 			speed := (got - received(first)) / r.ratio(time.Since(since))
 			return result{last: elapsed + max(0, total-got)/speed, projected: true}, nil

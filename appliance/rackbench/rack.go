@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -15,10 +16,20 @@ import (
 const (
 	subnet      = "10.78.0.0/24"
 	maxMachines = 100
-	// A switch has little memory for a port; a host queues a thousand packets.
-	portQueue = 128 << 10
-	hostQueue = 1000 * 1514
+	hostQueue   = 1000 * 1514 // bytes; Linux queues a thousand packets for a card
 )
+
+// link is the cap on a cable, in each direction.
+type link struct {
+	mbit     float64 // 0: none
+	queueKiB int     // of the switch's port; 0: 5 ms, at least 32
+	burstKiB int     // of the token bucket; 0: 2 ms, at least 32
+}
+
+func (l link) at(mbit float64) link {
+	l.mbit = mbit
+	return l
+}
 
 // rack is a switch with servers and machines. Each is a network namespace that only this process and
 // its children hold.
@@ -37,9 +48,8 @@ type host struct {
 	ns            *os.File
 }
 
-// newRack builds a rack whose links all carry this many Mbit/s, or are not capped if that is 0. It
-// empties dir.
-func newRack(dir string, servers, machines int, mbit float64) (*rack, error) {
+// newRack builds a rack whose links are all alike. It empties dir.
+func newRack(dir string, servers, machines int, l link) (*rack, error) {
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o755)); err != nil {
 		return nil, err
 	}
@@ -51,7 +61,7 @@ func newRack(dir string, servers, machines int, mbit float64) (*rack, error) {
 	for i := 1; i <= machines; i++ {
 		r.machines = append(r.machines, r.newHost(fmt.Sprint("m", i), 100+i))
 	}
-	if err := r.build(mbit); err != nil {
+	if err := r.build(l); err != nil {
 		r.close()
 		return nil, err
 	}
@@ -64,7 +74,7 @@ func (r *rack) newHost(name string, n int) *host {
 
 func (r *rack) hosts() []*host { return slices.Concat(r.servers, r.machines) }
 
-func (r *rack) build(mbit float64) error {
+func (r *rack) build(l link) error {
 	if err := r.bridge.create(); err != nil {
 		return err
 	}
@@ -75,7 +85,7 @@ func (r *rack) build(mbit float64) error {
 		if err := h.plug(); err != nil {
 			return err
 		}
-		if err := h.limit(mbit); err != nil {
+		if err := h.limit(l); err != nil {
 			return err
 		}
 	}
@@ -127,18 +137,20 @@ func (h *host) plug() error {
 	return h.batch("ip", lines...)
 }
 
-// limit caps the link in both directions. The bucket holds 2 ms or 32 KiB. TCP's packets pass in
-// trains of a third of that, which costs far less processor time than one by one.
-func (h *host) limit(mbit float64) error {
-	if mbit == 0 {
+// limit caps the host's link. TCP's packets pass in short trains, as with a real card's offloads, which
+// costs far less processor time than one by one.
+func (h *host) limit(l link) error {
+	if l.mbit == 0 {
 		return nil
 	}
-	burst := max(32<<10, int(mbit*250))
+	perMillisecond := int(l.mbit * 125)
+	queue := cmp.Or(l.queueKiB<<10, max(32<<10, 5*perMillisecond))
+	burst := cmp.Or(l.burstKiB<<10, max(32<<10, 2*perMillisecond))
 	const tbf = "qdisc replace dev %s root tbf rate %.0fbit burst %d limit %d"
 	return errors.Join(
-		h.batch("ip", fmt.Sprint("link set eth0 gso_max_segs ", burst/3/1514)),
-		h.batch("tc", fmt.Sprintf(tbf, "eth0", mbit*1e6, burst, hostQueue)),
-		h.rack.bridge.batch("tc", fmt.Sprintf(tbf, h.name, mbit*1e6, burst, max(portQueue, 2*burst))))
+		h.batch("ip", fmt.Sprint("link set eth0 gso_max_segs ", max(1, min(queue, burst)/4/1514))),
+		h.batch("tc", fmt.Sprintf(tbf, "eth0", l.mbit*1e6, burst, hostQueue)),
+		h.rack.bridge.batch("tc", fmt.Sprintf(tbf, h.name, l.mbit*1e6, burst, queue)))
 }
 
 // unplug takes the link down, so that others get no answer at all.

@@ -41,7 +41,7 @@ type cost struct {
 // alone runs a measurement on a new rack of one machine, whose link is not capped.
 func (b *bench) alone(measure func(*single, context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
-		r, err := newRack(filepath.Join(b.dir, "logs", "one"), 1, 1, 0)
+		r, err := newRack(filepath.Join(b.dir, "logs", "one"), 1, 1, link{})
 		if err != nil {
 			return err
 		}
@@ -132,10 +132,10 @@ func (s *single) dd(args ...string) *exec.Cmd {
 func (s *single) wireBound(ctx context.Context) error {
 	fmt.Println("\nOne machine behind a capped link, writing to a file with O_DIRECT")
 	for _, mbit := range []float64{100, 1000} {
-		if err := errors.Join(s.rack.servers[0].limit(mbit), s.rack.machines[0].limit(mbit)); err != nil {
+		if err := errors.Join(s.rack.servers[0].limit(s.link.at(mbit)), s.rack.machines[0].limit(s.link.at(mbit))); err != nil {
 			return err
 		}
-		link, err := s.pipeline(ctx, curl("-o", os.DevNull, s.url+packedName))
+		plain, err := s.pipeline(ctx, curl("-o", os.DevNull, s.url+packedName))
 		if err != nil {
 			return err
 		}
@@ -144,7 +144,7 @@ func (s *single) wireBound(ctx context.Context) error {
 			return err
 		}
 		fmt.Printf("  %4.0f Mbit/s: lpmos %.2f s (%.2f s of processor time), curl to /dev/null %.2f s: %.2f × the wire's speed\n",
-			mbit, own.seconds, own.cpu, link.seconds, link.seconds/own.seconds)
+			mbit, own.seconds, own.cpu, plain.seconds, plain.seconds/own.seconds)
 	}
 	return nil
 }

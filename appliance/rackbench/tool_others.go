@@ -151,7 +151,7 @@ func (m *multicast) nextSession() (err error) {
 	}
 	// By default, everybody waits 200 retries for a dead receiver.
 	m.sender, err = m.rack.servers[0].start(m.program("udp-sender", m.source, "--full-duplex",
-		"--min-receivers", strconv.Itoa(m.waiting), "--rexmit-hello-interval", "100", "--retries-until-drop", "15"))
+		"--min-receivers", strconv.Itoa(m.waiting), "--rexmit-hello-interval", "100", "--retries-until-drop", "11"))
 	m.waiting = 0
 	return err
 }

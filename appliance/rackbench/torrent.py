@@ -25,16 +25,12 @@ session = lt.session({
     "enable_incoming_utp": False,
     "out_enc_policy": int(lt.enc_policy.disabled),
     "unchoke_slots_limit": -1,
-    # Short request queues keep machines from asking the seed for the same piece.
-    "request_queue_time": 1,
-    "max_out_request_queue": int(os.environ.get("Q", 16)),
 })
 params = lt.add_torrent_params()
 params.ti = lt.torrent_info(meta)
 params.ti.rename_file(0, os.path.basename(path))
 params.save_path = os.path.dirname(path)
 params.flags &= ~(lt.torrent_flags.paused | lt.torrent_flags.auto_managed)
-if not peers and os.environ.get("S"): params.flags |= lt.torrent_flags.super_seeding
 torrent = session.add_torrent(params)
 
 

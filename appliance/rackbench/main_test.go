@@ -1,0 +1,153 @@
+package main
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// TestMain lets the test binary be a machine, and gives it a user namespace if it is not root.
+func TestMain(m *testing.M) {
+	var err error
+	switch {
+	case len(os.Args) == 3 && os.Args[1] == machineCommand:
+		err = runWatchedMachine(os.Args[2])
+	case os.Geteuid() != 0:
+		cmd := exec.Command("unshare", append([]string{"--map-root-user"}, os.Args...)...)
+		cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+		cmd.Env = append(os.Environ(), "PATH="+os.Getenv("PATH")+":/usr/sbin")
+		err = cmd.Run()
+	default:
+		m.Run()
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "error:", err)
+		os.Exit(1)
+	}
+}
+
+const (
+	nodeBinary = "../../bin/lpmos"
+	testChunks = 16
+	noiseBytes = 192 << 10 // in each chunk; the rest is zeros
+	testPacked = testChunks * noiseBytes
+	testMbit   = 16
+)
+
+// swarm is a cluster with a small image, and machines whose disks are files.
+type swarm struct {
+	*testing.T
+	rack       *rack
+	nodes      []*node
+	dir, image string
+}
+
+func newSwarm(t *testing.T, nodes, machines int) *swarm {
+	if testing.Short() {
+		t.Skip("starts a rack")
+	}
+	t.Parallel()
+	if _, err := os.Stat(nodeBinary); err != nil {
+		t.Fatalf("%v; run make build", err)
+	}
+	s := &swarm{T: t, dir: t.TempDir()}
+	s.image = filepath.Join(s.dir, "image.raw")
+	s.must(os.WriteFile(s.image, testImage(), 0o600))
+	var err error
+	s.rack, err = newRack(filepath.Join(s.dir, "logs"), nodes, machines, link{mbit: testMbit})
+	s.must(err)
+	t.Cleanup(s.close)
+	s.nodes, err = startCluster(t.Context(), s.rack, nodeBinary, s.dir, s.image)
+	s.must(err)
+	return s
+}
+
+// testImage has an MBR with one partition, and no two equal chunks.
+func testImage() []byte {
+	image := make([]byte, testChunks*wire.ChunkBytes)
+	noise := rand.NewChaCha8([32]byte{})
+	for chunk := range slices.Chunk(image, wire.ChunkBytes) {
+		noise.Read(chunk[len(chunk)-noiseBytes:])
+	}
+	copy(image, "\xeb\xfe") // boot code
+	copy(image[446:], "\x80\x00\x00\x00\x83")
+	binary.LittleEndian.PutUint32(image[454:], 2048)
+	binary.LittleEndian.PutUint32(image[458:], uint32(len(image)/sectorBytes-2048))
+	copy(image[510:], "\x55\xaa")
+	return image
+}
+
+func (s *swarm) close() {
+	s.rack.close()
+	if s.logged(wrongBytes) > 0 {
+		s.Error("a machine wrote or served bytes that are not the image's")
+	}
+	if !s.Failed() {
+		return
+	}
+	for _, h := range s.rack.hosts() {
+		log := s.log(h)
+		s.Logf("the end of %s's log:\n%s", h.name, log[max(0, len(log)-2500):])
+	}
+}
+
+func (s *swarm) must(err error) {
+	s.Helper()
+	if err != nil {
+		s.Fatal(err)
+	}
+}
+
+func (s *swarm) log(h *host) string {
+	text, _ := os.ReadFile(filepath.Join(s.rack.dir, h.name+".log")) // absent if nothing ran there
+	return string(text)
+}
+
+// logged counts a text in the logs of all machines.
+func (s *swarm) logged(text string) (n int) {
+	for _, h := range s.rack.machines {
+		n += strings.Count(s.log(h), text)
+	}
+	return n
+}
+
+// approve boots all machines with empty disks and approves them at a node. Every other machine has
+// no room for a chunk in memory, so it serves from its disk.
+func (s *swarm) approve(at *node, liars ...int) *installs {
+	s.Helper()
+	in, err := bootAgents(s.Context(), s.rack, at, func(i int) machineSpec {
+		spec := machineSpec{Image: s.image, Disk: filepath.Join(s.dir, fmt.Sprint("disk", i)), CacheBytes: []int{64 << 20, 1}[i%2]}
+		if slices.Contains(liars, i) {
+			spec.Disk += liarSuffix
+		}
+		s.must(blankDisk(spec.Disk, testChunks*wire.ChunkBytes))
+		return spec
+	})
+	s.must(err)
+	_, err = in.start(s.Context(), upTo(len(in.agents)))
+	s.must(err)
+	return in
+}
+
+// finish fails unless the machines complete with disks that equal the image. It returns the bytes
+// that they got from neighbours, according to the API.
+func (s *swarm) finish(in *installs, machines []int) (fromNeighbours uint64) {
+	s.Helper()
+	ctx, cancel := context.WithTimeout(s.Context(), 2*time.Minute)
+	defer cancel()
+	s.must(in.finish(ctx, machines))
+	for _, i := range machines {
+		fromNeighbours += in.agents[i].details().BytesFromNeighbours
+	}
+	return fromNeighbours
+}
