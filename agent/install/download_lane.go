@@ -23,6 +23,8 @@ func (f *fetcher) lane(n int) {
 	for owes := false; f.turn(n, owes); {
 		req := f.request(n, bad)
 		resp, err := f.src.Next(f.life, req)
+		// The node may have set a chunk aside for this lane, and gives it to no other until the lane asks again.
+		owes = err != nil || len(req.Need) > 0 && (len(resp.Fetch) > 0 || resp.RetryAfterMS > 0)
 		var final *wire.TaskError
 		switch {
 		case errors.As(err, &final):
@@ -32,9 +34,8 @@ func (f *fetcher) lane(n int) {
 			bad = req.Bad[:min(len(req.Bad), wire.MaxLanes)]
 			f.pause(250 * time.Millisecond)
 		case err == nil:
-			var from wire.ChunkSource
-			if from, owes = f.take(resp); owes {
-				bad = f.receive(from)
+			if from, ok := f.take(resp); ok {
+				bad, owes = f.receive(from), true
 				f.pause(0)
 			} else if bad = nil; len(req.Need) > 0 {
 				f.idle(resp, req.Need[0])
@@ -58,6 +59,10 @@ func (f *fetcher) request(lane int, bad []wire.BadChunk) wire.NextRequest {
 	defer f.mu.Unlock()
 	req := wire.NextRequest{TaskID: f.task, Image: f.image, Got: f.got, Bad: slices.Concat(bad, f.wrong), Swarm: f.cache.State()}
 	req.Swarm.Lane, req.Swarm.Wants = lane, slices.Clone(f.wants)
+	// A backup table's chunk is fetched twice, and the node does not send what a machine offers.
+	for i := range f.wants.Select(req.Swarm.Has, nil) {
+		req.Swarm.Has.Remove(i)
+	}
 	f.got, f.wrong = nil, nil
 	for i := range f.wants.All() { // enough that each lane finds one of its own
 		if req.Need = append(req.Need, i); len(req.Need) == wire.MaxLanes {

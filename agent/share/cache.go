@@ -62,6 +62,7 @@ func (c *Cache) Add(index int, name string) *Chunk {
 	defer c.mu.Unlock()
 	k := &Chunk{cache: c, index: index, name: name}
 	c.chunks[name] = k
+	c.has.Remove(index)
 	c.added.raise()
 	return k
 }
