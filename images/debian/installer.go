@@ -79,7 +79,7 @@ func fillPreseed(mirror, rootPassword string, keys []string, early, trust, late 
 	}
 	login := "d-i passwd/root-login boolean true\nd-i passwd/root-password-crypted password " + rootPassword
 	if rootPassword == "" {
-		login = "d-i passwd/root-login boolean true\nd-i passwd/root-password-crypted password !"
+		login = "d-i passwd/root-login boolean true\nd-i passwd/root-password-crypted password *" // locked; the installer takes "!" for no answer, and asks
 	}
 	return strings.NewReplacer("@MIRROR_HOST@", u.Host, "@MIRROR_DIRECTORY@", "/"+strings.Trim(u.Path, "/"), "@LOGIN@", login,
 		"@KEYS@", strings.Join(keys, `\n`), "@EARLY@", early, "@TRUST@", trust, "@LATE@", late).Replace(preseed), nil
