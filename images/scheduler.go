@@ -89,6 +89,9 @@ func (s *Scheduler) Next(ctx context.Context, base string, from netip.Addr, req 
 		pieces = s.replica.store.pieces(m.Chunks[source.Index])
 	}
 	if source.URL == "" {
+		if answer.Relay { // these are likely to be dealt next, and the node's link should not wait for them
+			go s.replica.store.preparePieces(m, req.Need)
+		}
 		req.Need = []int{source.Index}
 		own, err := s.fromNode(ctx, base, m, req)
 		if own.Lanes = resp.Lanes; len(own.Fetch) == 0 {

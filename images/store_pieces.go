@@ -47,3 +47,10 @@ func (s *Store) hashPieces(name string) wire.Pieces {
 	}
 	return wire.PiecesOf(member)
 }
+
+// preparePieces makes later calls of pieces quick.
+func (s *Store) preparePieces(m wire.Manifest, chunks []int) {
+	for _, c := range chunks {
+		s.pieces(m.Chunks[c])
+	}
+}

@@ -61,6 +61,9 @@ func (d *Decoder) Gunzip(dst, member []byte) error {
 	return nil
 }
 
+// CRC returns the CRC-32 (IEEE) of what the last successful Gunzip has produced.
+func (d *Decoder) CRC() uint32 { return d.out.crc }
+
 // The flags of a member's header (RFC 1952, 2.3.1).
 const (
 	flagCRC      = 0x02

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -217,29 +216,4 @@ func ioctl(f *os.File, req, arg uintptr) error {
 		return errno
 	}
 	return nil
-}
-
-// alignedBuffer returns n bytes fit for direct transfers.
-func alignedBuffer(n int) []byte {
-	b := make([]byte, n+directAlign)
-	skip := 0
-	if r := int(uintptr(unsafe.Pointer(&b[0])) % directAlign); r != 0 {
-		skip = directAlign - r
-	}
-	return b[skip : skip+n : skip+n]
-}
-
-// chunkBuffers keeps chunk buffers for reuse.
-type chunkBuffers struct{ p sync.Pool }
-
-func (c *chunkBuffers) get(n int) []byte {
-	if b, ok := c.p.Get().(*[]byte); ok {
-		return (*b)[:n]
-	}
-	return alignedBuffer(max(n, chunkBytes))[:n]
-}
-
-func (c *chunkBuffers) put(b []byte) {
-	b = b[:cap(b)]
-	c.p.Put(&b)
 }

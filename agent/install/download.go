@@ -61,9 +61,9 @@ type fetcher struct {
 	wrong    []wire.BadChunk
 }
 
-// sink takes a verified chunk, and returns a place where the disk now holds it, or 0. It is called from
-// several goroutines and must not keep the bytes.
-type sink func(i int, raw []byte) (place int, err error)
+// sink takes a verified chunk and its CRC-32, and returns a place where the disk now holds it, or 0. It is
+// called from several goroutines and must not keep the bytes.
+type sink func(i int, raw []byte, crc uint32) (place int, err error)
 
 // start runs the lanes and workers until stop. They outlive each run, which thus never waits for a lane's
 // last report to the node.
@@ -107,7 +107,7 @@ func (f *fetcher) run(ctx context.Context, want []int, to sink) error {
 func (f *fetcher) one(ctx context.Context, i int) ([]byte, error) {
 	f.meter.expect(1)
 	chunk := make([]byte, f.man.ChunkLen(i))
-	return chunk, f.run(ctx, []int{i}, func(_ int, raw []byte) (int, error) {
+	return chunk, f.run(ctx, []int{i}, func(_ int, raw []byte, _ uint32) (int, error) {
 		copy(chunk, raw)
 		return 0, nil
 	})

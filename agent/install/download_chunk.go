@@ -52,7 +52,7 @@ func (f *fetcher) deliver(z *inflate.Decoder, a arrival) {
 	}
 	a.chunk.Verified(a.member)
 	f.meter.fetched(uint64(len(a.member)), true, a.fromNeighbour())
-	place, err := f.sink(i, raw)
+	place, err := f.sink(i, raw, z.CRC())
 	if err != nil {
 		f.end(err)
 		return

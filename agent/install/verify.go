@@ -3,7 +3,7 @@ package install
 import (
 	"bytes"
 	"context"
-	"hash/maphash"
+	"hash/crc32"
 	"sync/atomic"
 	"time"
 
@@ -20,10 +20,9 @@ const (
 )
 
 // verifier reads chunks back from the medium while later ones are written. What was written had matched
-// its SHA-256, so a keyed 64-bit hash, which is ten times as fast, is enough to recognise it.
+// its SHA-256, and a failing disk forges nothing, so gzip's CRC-32 is enough to recognise it.
 type verifier struct {
 	in      *installer
-	seed    maphash.Seed
 	queue   chan written // has room for all
 	queued  atomic.Int64
 	all     chan struct{} // closed when the last is in the queue
@@ -33,17 +32,17 @@ type verifier struct {
 // written is a chunk to read back. Zeros have no sums.
 type written struct {
 	place     int
-	sum, spot uint64
+	sum, spot uint32
 }
 
 // newVerifier takes the number of chunks that will be written or zeroed.
 func newVerifier(in *installer, chunks int) *verifier {
-	return &verifier{in: in, seed: maphash.MakeSeed(), queue: make(chan written, chunks), all: make(chan struct{})}
+	return &verifier{in: in, queue: make(chan written, chunks), all: make(chan struct{})}
 }
 
 // write puts a chunk on the disk.
-func (v *verifier) write(place int, raw []byte) error {
-	w := written{place, maphash.Bytes(v.seed, raw), maphash.Bytes(v.seed, raw[:min(spotBytes, len(raw))])}
+func (v *verifier) write(place int, raw []byte, crc uint32) error {
+	w := written{place, crc, crc32.ChecksumIEEE(raw[:min(spotBytes, len(raw))])}
 	v.writing.Add(1)
 	defer v.writing.Add(-1)
 	if _, err := v.in.disk.WriteAt(raw, int64(place)*chunkBytes); err != nil {
@@ -116,7 +115,7 @@ func (v *verifier) fromMedium(ctx context.Context, batch []written, check func(w
 
 func (v *verifier) check(w written) error {
 	return v.in.readChunk(w.place, func(raw []byte) error {
-		if zeros := v.in.man.Chunks[w.place] == ""; zeros && !allZero(raw) || !zeros && maphash.Bytes(v.seed, raw) != w.sum {
+		if zeros := v.in.man.Chunks[w.place] == ""; zeros && !allZero(raw) || !zeros && crc32.ChecksumIEEE(raw) != w.sum {
 			return v.in.differs(int64(w.place) * chunkBytes)
 		}
 		return nil
@@ -125,7 +124,7 @@ func (v *verifier) check(w written) error {
 
 func (v *verifier) checkSpot(w written) error {
 	return v.in.readStart(w.place, spotBytes, func(raw []byte) error {
-		if maphash.Bytes(v.seed, raw) != w.spot {
+		if crc32.ChecksumIEEE(raw) != w.spot {
 			return v.in.differs(int64(w.place) * chunkBytes)
 		}
 		return nil

@@ -59,13 +59,13 @@ func (in *installer) download(ctx context.Context, kept wire.ChunkSet, v *verifi
 	in.meter.expect(len(places))
 	var done atomic.Int64
 	done.Store(int64(kept.Len()))
-	return in.fetch.run(ctx, slices.Collect(maps.Keys(places)), func(i int, raw []byte) (int, error) {
+	return in.fetch.run(ctx, slices.Collect(maps.Keys(places)), func(i int, raw []byte, crc uint32) (int, error) {
 		in.noteESP(raw)
 		for _, place := range places[i] {
 			if err := ctx.Err(); err != nil {
 				return 0, err
 			}
-			if err := v.write(place, raw); err != nil {
+			if err := v.write(place, raw, crc); err != nil {
 				return 0, err
 			}
 			in.meter.wrote(len(raw))
