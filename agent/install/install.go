@@ -204,6 +204,9 @@ func (in *installer) prepare(ctx context.Context) (wire.ChunkSet, error) {
 		if err := wipeFirstSector(in.disk); err != nil {
 			return nil, in.diskFailed(err, cannotWipe, 0)
 		}
+		if err := in.wipeAroundImage(); err != nil {
+			return nil, err
+		}
 	}
 	kept, err := in.findKept(ctx)
 	if err == nil && !in.resume {
@@ -213,6 +216,19 @@ func (in *installer) prepare(ctx context.Context) (wire.ChunkSet, error) {
 		return nil, err
 	}
 	return kept, in.note(stateWriting)
+}
+
+// wipeAroundImage wipes what cannot be kept before the search, which may take minutes. If the install ended
+// meanwhile, no table would tell the next one where the old partitions were.
+func (in *installer) wipeAroundImage() error {
+	if len(in.plan.Erase.Contents.Partitions) == 0 {
+		return nil
+	}
+	var data wire.ChunkSet
+	for _, i := range dataChunks(in.man) {
+		data.Add(i)
+	}
+	return in.wipe(data)
 }
 
 func (in *installer) wipe(kept wire.ChunkSet) error {
