@@ -84,7 +84,7 @@ var tools = []tool{
 	{name: ours, prepare: (*bench).lpmos},
 	{"nginx", (*bench).nginx, true, "one TCP stream fills one link"},
 	{"udpcast", (*bench).udpcast, true, "multicast reaches all machines at once, with shorter headers and hardly any acknowledgements"},
-	{"bittorrent", (*bench).bittorrent, false, "its pieces are smaller, so they are passed on sooner"},
+	{"bittorrent", (*bench).bittorrent, false, "each machine fetches from all the others at once, and asks no node"},
 }
 
 const method = `Times are multiples of the wire's limit for one: packed bytes × 8 / link rate. TCP's headers alone make it 1.046.
@@ -136,6 +136,9 @@ func verdict(cells map[string]result) (text string) {
 		if other, ok := cells[tool.name]; ok && other.last <= cells[ours].last {
 			text += fmt.Sprintf("  lpmos is %.1f %% behind %s, which installs nothing: %s\n", 100*(cells[ours].last/other.last-1), tool.name, tool.edge)
 		}
+	}
+	if text != "" && cells[ours].busy > 0.9 {
+		text += "  this host's processors were the limit for lpmos; try a lower -rate\n"
 	}
 	return text
 }

@@ -170,7 +170,7 @@ func (b *bench) bittorrent(ctx context.Context, r *rack) (transfer, error) {
 	}
 	source, meta, script := filepath.Join(b.cache, packedName), filepath.Join(r.dir, "image.torrent"), filepath.Join(r.dir, "torrent.py")
 	server := r.servers[0]
-	if err := errors.Join(os.WriteFile(script, torrentClient, 0o644), server.run("", "mktorrent", "-l", "18", "-o", meta, source)); err != nil {
+	if err := errors.Join(os.WriteFile(script, torrentClient, 0o644), server.run("", "mktorrent", "-l", "16", "-o", meta, source)); err != nil {
 		return nil, err
 	}
 	const python = "/usr/bin/python3" // the one that sees Debian's modules

@@ -25,6 +25,14 @@ session = lt.session({
     "enable_incoming_utp": False,
     "out_enc_policy": int(lt.enc_policy.disabled),
     "unchoke_slots_limit": -1,
+    # With the default, long queues, many machines ask the seed for the same piece.
+    "request_queue_time": 1,
+    "max_out_request_queue": 16,
+    "send_buffer_watermark": 32768,
+    "send_not_sent_low_watermark": 16384,
+    "whole_pieces_threshold": 0,
+    "initial_picker_threshold": 0,  # rarest first from the start
+    "tick_interval": 100,
 })
 params = lt.add_torrent_params()
 params.ti = lt.torrent_info(meta)
