@@ -6,40 +6,54 @@ import (
 	"cmp"
 	"math/rand/v2"
 	"os"
-	"slices"
 	"strconv"
 	"testing"
 	"time"
 )
 
-// In each of LPMOS_KILLS rounds, a node or a machine in turn gets kill -9 during the transfer.
+// Each of LPMOS_KILLS transfers has one kill -9. Half of them hit a node, and half a machine.
 func TestASwarmSurvivesAnyKill(t *testing.T) {
-	const nodes, machines = 3, 6
-	const wireLimit = testPacked * 8 / testMbit * time.Microsecond // nobody can be done sooner
-	s := newSwarm(t, nodes, machines)
+	t.Parallel()
 	kills, err := strconv.Atoi(cmp.Or(os.Getenv("LPMOS_KILLS"), "2"))
-	s.must(err)
-	for round := range kills {
-		victim, after := rand.N(nodes), rand.N(wireLimit)
-		if round%2 == 1 {
-			victim = nodes + rand.N(machines)
-		}
-		survivor := s.nodes[(victim+1)%nodes]
-		t.Logf("round %d: killing %s after %s", round+1, s.rack.hosts()[victim].name, after.Round(time.Millisecond))
-		in := s.approve(survivor)
-		time.Sleep(after)
-		if machine := victim - nodes; machine >= 0 {
-			in.kill(machine)
-			s.finish(in, slices.Delete(upTo(machines), machine, machine+1))
-			continue
-		}
-		n := s.nodes[victim]
-		n.kill()
-		s.finish(in, upTo(machines))
-		s.must(n.start(t.Context()))
-		s.must(n.await(t.Context(), func() error { return n.seesAll(t.Context(), nodes) }))
+	if err != nil {
+		t.Fatal(err)
 	}
-	if s.logged(servedChunk) == 0 {
-		t.Error("no machine served a chunk")
+	const nodes, machines = 3, 6
+	for name, round := range map[string]func(*swarm){"node": killANode, "machine": killAMachine} {
+		t.Run(name, func(t *testing.T) {
+			s := newSwarm(t, nodes, machines)
+			for range (kills + 1) / 2 {
+				round(s)
+			}
+			if s.logged(servedChunk) == 0 {
+				t.Error("no machine served a chunk")
+			}
+		})
 	}
+}
+
+func killANode(s *swarm) {
+	order := rand.Perm(len(s.nodes))
+	victim := s.nodes[order[0]]
+	in := s.approve(s.nodes[order[1]])
+	s.killMidway(victim.host.name, victim.process)
+	s.finish(in, upTo(len(in.agents)))
+	s.must(victim.start(s.Context()))
+	s.must(victim.await(s.Context(), func() error { return victim.seesAll(s.Context(), len(s.nodes)) }))
+}
+
+func killAMachine(s *swarm) {
+	in := s.approve(s.nodes[0])
+	order := rand.Perm(len(in.agents))
+	victim := in.agents[order[0]]
+	s.killMidway(victim.spec.Name, victim.process)
+	s.finish(in, order[1:])
+}
+
+// killMidway kills at a random moment within the wire's limit, before which nobody can be done.
+func (s *swarm) killMidway(name string, p *process) {
+	after := rand.N(testPacked * 8 / testMbit * time.Microsecond)
+	time.Sleep(after)
+	p.kill()
+	s.Logf("killed %s after %s", name, after.Round(time.Millisecond))
 }

@@ -76,6 +76,10 @@ func (m *machine) run() error {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	cmd, err := m.netboot(ctx)
+	for err != nil && pause(ctx, pollEvery) == nil { // a node may not yet know the address's reservation
+		m.console.Printf("%v; booting again", err)
+		cmd, err = m.netboot(ctx)
+	}
 	if err != nil {
 		return err
 	}

@@ -79,27 +79,32 @@ func bootAgents(ctx context.Context, r *rack, n *node, spec func(i int) machineS
 
 // start approves the machines as one batch.
 func (in *installs) start(ctx context.Context, machines []int) (time.Time, error) {
+	var batch api.NewBatch
+	// This node may not yet have heard of a report that another has taken.
+	err := in.node.await(ctx, func() (err error) { batch, err = in.review(ctx, machines); return err })
+	if err != nil {
+		return time.Time{}, err
+	}
+	began := time.Now()
+	_, err = in.node.api.CreateBatch(ctx, batch)
+	return began, err
+}
+
+func (in *installs) review(ctx context.Context, machines []int) (api.NewBatch, error) {
 	request := api.BatchRequest{Settings: fleet.Settings{Image: imageName}}
 	for _, i := range machines {
 		request.Machines = append(request.Machines, in.agents[i].spec.MAC)
 	}
-	var review api.Review
-	// This node may not have heard of a report that another has taken.
-	err := in.node.await(ctx, func() (err error) { review, err = in.node.api.PlanBatch(ctx, request); return err })
-	if err != nil {
-		return time.Time{}, err
-	}
+	review, err := in.node.api.PlanBatch(ctx, request)
 	batch := api.NewBatch{Settings: request.Settings}
 	for _, m := range review.Machines {
 		if m.PlanHash == "" {
-			return time.Time{}, fmt.Errorf("%s has no plan: %s", m.Name, m.Problem)
+			return batch, fmt.Errorf("%s has no plan: %s", m.Name, cmp.Or(m.Problem, "it has not reported"))
 		}
 		batch.Plans = append(batch.Plans, api.ApprovedPlan{MachineID: m.MachineID, Hostname: m.Hostname, PlanHash: m.PlanHash, HasData: m.HasData})
 	}
 	batch.Confirm = len(batch.Plans)
-	began := time.Now()
-	_, err = in.node.api.CreateBatch(ctx, batch)
-	return began, err
+	return batch, err
 }
 
 func (in *installs) poll(ctx context.Context, machines []int) ([]progress, error) {
