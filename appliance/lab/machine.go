@@ -22,6 +22,7 @@ type Machine struct {
 	HTTPSBoot bool   `json:"https_boot,omitempty"`
 	MemoryMB  int    `json:"memory_mb"`
 	CPUs      int    `json:"cpus"`
+	CPUModel  string `json:"cpu_model,omitempty"`
 	NIC       string `json:"nic"`
 	Networks  string `json:"networks"` // as in Options
 	BMC       bool   `json:"bmc,omitempty"`
@@ -82,6 +83,7 @@ func machines(o Options) []Machine {
 			Firmware: o.Firmware[i%len(o.Firmware)],
 			MemoryMB: o.MemoryMB,
 			CPUs:     o.CPUs,
+			CPUModel: o.CPUModel,
 			NIC:      o.NIC,
 			Networks: o.Networks[i%len(o.Networks)],
 			BMC:      o.BMC,

@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 )
@@ -29,7 +30,7 @@ func qemuArgs(m Machine, accel string) []string {
 	if accel == "kvm" {
 		a = append(a, "-accel", "kvm", "-cpu", "host")
 	} else {
-		a = append(a, "-accel", "tcg,thread=multi", "-cpu", "max")
+		a = append(a, "-accel", "tcg,thread=multi", "-cpu", cmp.Or(m.CPUModel, "max"))
 	}
 	a = append(a,
 		"-smp", strconv.Itoa(m.CPUs),

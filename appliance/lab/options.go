@@ -60,6 +60,7 @@ type Options struct {
 	HTTPSBoot bool     // UEFI machines boot only over HTTPS, and trust Machine.Trusts
 	MemoryMB  int      // default 1024
 	CPUs      int      // default 2
+	CPUModel  string   // what QEMU emulates when it has no KVM; default max
 	NIC       string   // "virtio", "e1000" or "e1000e"; default virtio
 	Networks  []string // assigned in turn: "rack", "far" (another network, behind a router) or "rack+far"; default rack
 	BMC       bool     // let the machines' own systems find a BMC on a KCS port; it is not the one on the network
