@@ -45,7 +45,7 @@ IMAGE_FILES := $(call sources,./images/osimage)
 AGENT_VERSION := $(or $(shell git describe --tags --exact-match 2>/dev/null),$(shell git log -1 --abbrev=12 --format=%h -- $(AGENT_FILES) 2>/dev/null),$(VERSION))
 endif
 
-.PHONY: help run demo sim check test test-all test-long test-install test-unit test-journey test-ui test-firmware build agent boot-image images image-debian bench bench-raft bench-scale bench-netboot bench-rack lint fuzz fuzz-long reproducible sbom vuln supply kill-test chaos clients bmc-table packages release test-packages build-tools deps clean
+.PHONY: help run demo sim check test test-all test-long test-install test-unit test-journey test-ui test-firmware build agent boot-image images image-debian bench bench-raft bench-scale bench-netboot bench-install bench-rack lint fuzz fuzz-long reproducible sbom vuln supply kill-test chaos clients bmc-table packages release test-packages build-tools deps clean
 
 help: ## this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort | column -t -s "$$(printf '\t')"
@@ -180,13 +180,16 @@ bench-rack: deps build image-debian ## one machine and racks of 8 and 32 behind 
 	$(GO) build -o build/bench-rack ./appliance/rackbench
 	build/bench-rack $(ARGS)
 
+bench-install: deps build image-debian ## one machine in QEMU, beside dd and Debian's installer; PARTS=lpmos,dd,installer for some of it, LINK=100mbit for a slower link; needs root
+	LPMOS_LINK=$(LINK) $(GO) test -count=1 -timeout 3h -tags journey,bench -v -run "TestInstallBesideOthers/$$(tr , '|' <<<'($(PARTS))')" ./appliance/journey
+
 bench-scale: build ## a node that knows 10,000 machines and 100,000 past tasks: restart, memory, backup, restore, lists
 	$(GO) test -count=1 -timeout 30m -tags scale -run TestScale -v ./appliance/scale
 
 lint: deps ui/e2e/node_modules/.installed ## gofmt, vet and staticcheck; ESLint and tsc on new JavaScript; generated API clients; alert rules
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { gofmt -l $$(git ls-files '*.go'); echo "run gofmt -w on these" >&2; exit 1; }
-	$(GO) vet -tags journey,scale,long,browser,packages ./...
-	$(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags journey,scale,long,browser,packages ./...
+	$(GO) vet -tags journey,scale,long,browser,packages,bench ./...
+	$(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags journey,scale,long,browser,packages,bench ./...
 	cd appliance/bench && $(GO) vet .
 	npm --prefix ui/e2e run lint
 	GO="$(GO)" .ci/clients

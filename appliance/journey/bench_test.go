@@ -1,0 +1,134 @@
+//go:build journey && bench
+
+package journey
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"text/tabwriter"
+	"time"
+
+	"github.com/lpmos/lpmos/appliance/lab"
+	"github.com/lpmos/lpmos/appliance/lab/netns"
+)
+
+// One machine gets Debian 12 in several ways, each on a new rack with the same virtual hardware
+// and link. It is a measurement, which make bench-install runs.
+func TestInstallBesideOthers(t *testing.T) {
+	link := cmp.Or(os.Getenv("LPMOS_LINK"), "1gbit")
+	table := tabwriter.NewWriter(os.Stdout, 0, 0, 3, ' ', 0)
+	defer table.Flush()
+	fmt.Fprintf(table, "one emulated core, 1 GB of memory, %s\tseconds\tQEMU's processor seconds\tMB received\n", link)
+	for _, way := range []struct {
+		name, text string
+		install    func(*bench) (from, to reading)
+	}{
+		{"lpmos", "LPMOS, from approval to installed", (*bench).lpmos},
+		{"dd-zstd", "wget | zstd -d | dd, until synced", (*bench).ddZstd},
+		{"dd-raw", "wget | dd, until synced", (*bench).ddRaw},
+		{"installer", "Debian's installer, from init to restart", (*bench).debianInstaller},
+	} {
+		t.Run(way.name, func(t *testing.T) {
+			from, to := way.install(newBench(t, link))
+			if !t.Failed() {
+				fmt.Fprintf(table, "%s\t%.1f\t%.1f\t%d\n", way.text, to.at.Sub(from.at).Seconds(), (to.cpu - from.cpu).Seconds(), (to.received-from.received)/1e6)
+			}
+		})
+	}
+}
+
+// bench is a rack with one machine, whose agent is waiting.
+type bench struct {
+	*rack
+	machine lab.MachineState
+	image   string
+}
+
+func newBench(t *testing.T, link string) *bench {
+	r := emptyRack(t, lab.Options{CPUs: 1, CPUModel: withoutAVX, MemoryMB: 1024, DiskBytes: 8 << 30})
+	r.powerOn("m1")
+	m := r.state().Machines[0]
+	r.do(shell(`nsenter -t "$1" -n tc qdisc add dev "$2" root tbf rate "$3" burst 256kb latency 50ms`, strconv.Itoa(m.PID), m.Tap, link))
+	r.machineOf(m.MAC)
+	return &bench{r, m, filepath.Join(repository(t), "build/images/debian-12.raw")}
+}
+
+func (b *bench) lpmos() (from, to reading) {
+	b.importImage("debian-12", b.image)
+	b.haltAtRestart(b.machine.Name)
+	from = b.read()
+	done := b.until(b.approveImage("debian-12", b.machine.MAC, "bench", "").ID, "completes", completed)
+	to = b.read()
+	from.at, to.at = done.Approval.At, done.FinishedAt
+	sameAsImage(b.t, b.machine.Disks[0].Path, b.image)
+	return from, to
+}
+
+// reading is what the machine has used so far. On a busy host, processor time says more than the clock.
+type reading struct {
+	at       time.Time
+	cpu      time.Duration
+	received int64
+}
+
+func (b *bench) read() reading {
+	// number reads the nth field after a mark in one of QEMU's files in /proc.
+	number := func(file, mark string, n int) int64 {
+		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", b.machine.PID, file))
+		b.do(err)
+		_, rest, _ := strings.Cut(string(text), mark)
+		value, err := strconv.ParseInt(strings.Fields(rest)[n], 10, 64)
+		b.do(err)
+		return value
+	}
+	const userTicks, systemTicks, bytesSent, tick = 11, 12, 8, 10 * time.Millisecond
+	ticks := number("stat", ")", userTicks) + number("stat", ")", systemTicks)
+	return reading{time.Now(), time.Duration(ticks) * tick, number("net/dev", b.machine.Tap+":", bytesSent)}
+}
+
+// timeProfile boots the machine into a kernel profile, and takes a reading at each of two lines on its console.
+func (b *bench) timeProfile(profile map[string]any, start, end string, limit time.Duration) (from, to reading) {
+	profile["name"], profile["kind"] = "bench", "kernel"
+	if code, text := b.call("POST", "/api/v1/profiles", profile, nil); code != 201 {
+		b.t.Fatalf("profile: %d %s", code, text)
+	}
+	var offer task
+	path, disk := "/api/v1/machines/"+b.machineOf(b.machine.MAC).ID+"/boot", b.machine.Disks[0].Serial
+	if code, text := b.call("GET", path+"?profile=bench&disk="+disk, nil, &offer); code != 200 {
+		b.t.Fatalf("plan: %d %s", code, text)
+	}
+	before := b.lines(b.machine.Name)
+	if code, text := b.call("POST", path, map[string]any{"profile": "bench", "disk": disk, "plan_hash": offer.PlanHash, "confirm_serial": offer.Confirm}, nil); code != 200 {
+		b.t.Fatalf("boot: %d %s", code, text)
+	}
+	started := b.waitSerial(b.machine.Name, start, before)
+	from = b.read()
+	ctx, cancel := context.WithTimeout(b.ctx, limit)
+	defer cancel()
+	_, err := b.c.WaitSerial(ctx, b.machine.Name, end, started.Line)
+	b.do(err)
+	return from, b.read()
+}
+
+// serve starts a web server beside the node, so that it is reached over the same link, and returns its URL.
+func (b *bench) serve(handler http.Handler) string {
+	node := b.state().Nodes[0]
+	namespace := open(b.t, fmt.Sprintf("/proc/%d/ns/net", node.PID))
+	var listener net.Listener
+	b.do(netns.Do(namespace, func() (err error) {
+		listener, err = net.Listen("tcp", node.IP+":0")
+		return err
+	}))
+	server := &http.Server{Handler: handler}
+	go server.Serve(listener)
+	b.t.Cleanup(func() { server.Close() })
+	return "http://" + listener.Addr().String()
+}
