@@ -21,8 +21,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/lab"
 )
 
-// withoutAVX is the processor for machines that hash gigabytes: QEMU emulates SHA-256 with AVX2 far
-// more slowly than with plain instructions.
+// withoutAVX is the processor for machines that move gigabytes: QEMU emulates it faster than its default.
 const withoutAVX = "Westmere"
 
 // The large image is 4.2 GB, and packs to twice the small machine's memory.
