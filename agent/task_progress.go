@@ -32,11 +32,14 @@ type progress struct {
 	last    wire.Progress
 	shown   time.Time
 	wake    chan struct{} // holds one signal
-	done    chan struct{} // closed when nothing more comes
+	open    context.Context
+	close   context.CancelFunc // says that no more values come; send returns when all are delivered
 }
 
 func newProgress(taskID string, gen uint64, now func() time.Time) *progress {
-	return &progress{taskID: taskID, gen: gen, now: now, wake: make(chan struct{}, 1), done: make(chan struct{})}
+	p := &progress{taskID: taskID, gen: gen, now: now, wake: make(chan struct{}, 1)}
+	p.open, p.close = context.WithCancel(context.Background())
+	return p
 }
 
 // put takes a value. It returns the value with its percentage kept from going
@@ -74,13 +77,13 @@ func (p *progress) take() (wire.Progress, bool) {
 	return v, true
 }
 
-// close says that no more values come. send returns when all are delivered.
-func (p *progress) close() { close(p.done) }
-
 // send posts values until close, and then what is left. post retries while the node is
 // unreachable; a refusal means the task is no longer this agent's, and revoke is called with the
 // reason.
 func (p *progress) send(ctx context.Context, post func(context.Context, wire.ProgressRequest) error, sleep func(context.Context, time.Duration) error, revoke context.CancelCauseFunc) {
+	pausing, hurry := context.WithCancel(ctx)
+	defer hurry()
+	defer context.AfterFunc(p.open, hurry)() // the end of the task waits for what is left
 	for {
 		v, ok := p.take()
 		if !ok {
@@ -89,7 +92,7 @@ func (p *progress) send(ctx context.Context, post func(context.Context, wire.Pro
 				return
 			case <-p.wake:
 				continue
-			case <-p.done:
+			case <-p.open.Done():
 				if v, ok = p.take(); !ok {
 					return
 				}
@@ -100,12 +103,11 @@ func (p *progress) send(ctx context.Context, post func(context.Context, wire.Pro
 			revoke(errors.Join(errRevoked, err))
 			return
 		}
-		select {
-		case <-p.done: // the end of the task waits for this: no pause
-		default:
-			if sleep(ctx, progressEvery) != nil {
-				return
-			}
+		if p.open.Err() == nil {
+			_ = sleep(pausing, progressEvery)
+		}
+		if ctx.Err() != nil {
+			return
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"runtime/debug"
 	"sync"
 	"time"
 
@@ -12,9 +13,12 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// workers is how many chunks are inflated, verified and written at once: one for each core, and two that
-// wait for the disk. Each needs up to 8 MiB.
-func workers() int { return min(runtime.GOMAXPROCS(0)+2, 16) }
+// workers is how many chunks are inflated, verified and written at once: one for each core, and those that
+// wait for the disk. Each needs up to 10 MiB, and all may take a quarter of the memory.
+func workers() int {
+	affordable := debug.SetMemoryLimit(-1) / 4 / (10 * mib)
+	return int(min(int64(runtime.GOMAXPROCS(0))+writers, max(2, affordable), 16))
+}
 
 // Source is the node as an install sees it. An error that wraps a
 // *wire.TaskError is final; after any other the call is repeated, for as long

@@ -2,8 +2,10 @@ package install
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"hash/crc32"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -11,8 +13,12 @@ import (
 )
 
 const (
+	// readers is how many chunks are read from the disk at once.
+	readers = 4
+	// writers is the same for writing. Two keep any disk busy, and a flush would have to wait for more.
+	writers = 2
 	// flushEvery is the least time between two flushes of the disk's cache while chunks are written.
-	flushEvery = 100 * time.Millisecond
+	flushEvery = 50 * time.Millisecond
 	// The start of some chunks is read once more at the end. A disk with a faked size passes a read right
 	// after each write, and overwrites those chunks with later ones.
 	spotChecks = 32
@@ -26,7 +32,7 @@ type verifier struct {
 	queue   chan written // has room for all
 	queued  atomic.Int64
 	all     chan struct{} // closed when the last is in the queue
-	writing atomic.Int64
+	writing chan struct{} // one for each write under way
 }
 
 // written is a chunk to read back. Zeros have no sums.
@@ -37,26 +43,19 @@ type written struct {
 
 // newVerifier takes the number of chunks that will be written or zeroed.
 func newVerifier(in *installer, chunks int) *verifier {
-	return &verifier{in: in, queue: make(chan written, chunks), all: make(chan struct{})}
+	return &verifier{in: in, queue: make(chan written, chunks), all: make(chan struct{}), writing: make(chan struct{}, writers)}
 }
 
 // write puts a chunk on the disk.
 func (v *verifier) write(place int, raw []byte, crc uint32) error {
 	w := written{place, crc, crc32.ChecksumIEEE(raw[:min(spotBytes, len(raw))])}
-	v.writing.Add(1)
-	defer v.writing.Add(-1)
+	v.writing <- struct{}{}
+	defer func() { <-v.writing }()
 	if _, err := v.in.disk.WriteAt(raw, int64(place)*chunkBytes); err != nil {
 		return v.in.diskFailed(err, cannotWrite, int64(place)*chunkBytes)
 	}
 	v.add(w)
 	return nil
-}
-
-// zeroed notes that the chunks in [from, to) were zeroed.
-func (v *verifier) zeroed(from, to int) {
-	for place := from; place < to; place++ {
-		v.add(written{place: place})
-	}
 }
 
 func (v *verifier) add(w written) {
@@ -68,49 +67,67 @@ func (v *verifier) add(w written) {
 
 // run returns when every chunk has been read back.
 func (v *verifier) run(ctx context.Context) error {
-	var data []written
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	flushed := make(chan written, cap(v.queue))
 	var done atomic.Int64
-	flush := time.NewTicker(flushEvery)
-	defer flush.Stop()
-	for done.Load() < int64(cap(v.queue)) {
-		most := cap(v.queue)
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-v.all:
-		case <-flush.C:
-			// A spinning disk loses more to seeks than it gains by overlap, so it reads only in its idle time.
-			if v.in.cand.Rotational {
-				most = 16 * int(max(0, 1-v.writing.Load()))
+	var reading sync.WaitGroup
+	for range readers {
+		reading.Go(func() {
+			for w := range flushed {
+				if err := cmp.Or(v.check(w), ctx.Err()); err != nil {
+					cancel(err)
+					return
+				}
+				v.in.meter.progressOf(wire.StageInstalling, 0.9*float64(done.Add(1))/float64(cap(v.queue)))
 			}
-		}
-		batch := make([]written, min(most, len(v.queue)))
-		if len(batch) == 0 {
-			continue
-		}
-		for i := range batch {
-			if batch[i] = <-v.queue; v.in.man.Chunks[batch[i].place] != "" {
-				data = append(data, batch[i])
-			}
-		}
-		err := v.fromMedium(ctx, batch, func(w written) error {
-			v.in.meter.progressOf(wire.StageInstalling, 0.9*float64(done.Add(1))/float64(cap(v.queue)))
-			return v.check(w)
 		})
-		if err != nil {
-			return err
-		}
 	}
-	return v.fromMedium(ctx, spread(data, spotChecks), v.checkSpot)
+	data, err := v.flush(ctx, flushed)
+	if err != nil {
+		cancel(err)
+	}
+	close(flushed)
+	reading.Wait()
+	v.in.disk.DropCache()
+	return each(ctx, spread(data, spotChecks), v.checkSpot)
 }
 
-// fromMedium empties the caches and then runs the checks.
-func (v *verifier) fromMedium(ctx context.Context, batch []written, check func(written) error) error {
-	if err := v.in.disk.Sync(); err != nil {
-		return v.in.diskFailed(err, cannotWrite, noPlace)
+// flush passes chunks on once they are on the medium and in no cache. It returns those that are not zeros.
+func (v *verifier) flush(ctx context.Context, flushed chan<- written) (data []written, err error) {
+	tick := time.NewTicker(flushEvery)
+	defer tick.Stop()
+	for left := cap(v.queue); left > 0; {
+		n := left
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-v.all:
+		case <-tick.C:
+			n = len(v.queue)
+			// A spinning disk loses more to seeks than it gains by overlap, so it reads only in its idle time.
+			if v.in.cand.Rotational {
+				if len(v.writing) > 0 || len(flushed) > 0 {
+					continue
+				}
+				n = min(n, 16)
+			}
+		}
+		if n == 0 {
+			continue
+		}
+		if err := v.in.disk.Sync(); err != nil {
+			return nil, v.in.diskFailed(err, cannotWrite, noPlace)
+		}
+		v.in.disk.DropCache()
+		for left -= n; n > 0; n-- {
+			w := <-v.queue
+			if flushed <- w; v.in.man.Chunks[w.place] != "" {
+				data = append(data, w)
+			}
+		}
 	}
-	v.in.disk.DropCache()
-	return each(ctx, batch, check)
+	return data, nil
 }
 
 func (v *verifier) check(w written) error {

@@ -75,25 +75,18 @@ func (in *installer) download(ctx context.Context, kept wire.ChunkSet, v *verifi
 	})
 }
 
-// zero makes the image's zero chunks zeros on the disk, in steps so that the bar moves where the disk
-// cannot do it by itself.
+// zero makes the image's zero chunks zeros on the disk. It takes one at a time, because Linux locks the
+// whole device for each call, which holds up reading back.
 func (in *installer) zero(ctx context.Context, v *verifier) error {
-	const step = 64 // chunks
-	chunks := in.man.Chunks
-	for i := 1; i < len(chunks) && ctx.Err() == nil; {
-		if chunks[i] != "" {
-			i++
+	for i := 1; i < len(in.man.Chunks) && ctx.Err() == nil; i++ {
+		if in.man.Chunks[i] != "" {
 			continue
 		}
-		from, n := i, int64(0)
-		for ; i < len(chunks) && i < from+step && chunks[i] == ""; i++ {
-			n += int64(in.man.ChunkLen(i))
+		if err := in.disk.Zero(int64(i)*chunkBytes, int64(in.man.ChunkLen(i))); err != nil {
+			return in.diskFailed(err, cannotWipe, int64(i)*chunkBytes)
 		}
-		if err := in.disk.Zero(int64(from)*chunkBytes, n); err != nil {
-			return in.diskFailed(err, cannotWipe, int64(from)*chunkBytes)
-		}
-		v.zeroed(from, i)
-		in.meter.progressOf(wire.StagePartitioning, 0.5+0.5*float64(i)/float64(len(chunks)))
+		v.add(written{place: i})
+		in.meter.progressOf(wire.StagePartitioning, 0.5+0.5*float64(i)/float64(len(in.man.Chunks)))
 	}
 	return ctx.Err()
 }
@@ -104,7 +97,7 @@ func each[T any](ctx context.Context, items []T, do func(T) error) error {
 	defer cancel(nil)
 	var next atomic.Int64
 	var wg sync.WaitGroup
-	for range min(4, len(items)) {
+	for range min(readers, len(items)) {
 		wg.Go(func() {
 			for i := next.Add(1) - 1; i < int64(len(items)) && ctx.Err() == nil; i = next.Add(1) - 1 {
 				if err := do(items[i]); err != nil {
