@@ -90,7 +90,7 @@ func (s *Scheduler) Next(ctx context.Context, base string, from netip.Addr, req 
 	}
 	if source.URL == "" {
 		if answer.Relay { // these are likely to be dealt next, and the node's link should not wait for them
-			go s.replica.store.preparePieces(m, req.Need)
+			s.replica.store.preparePieces(m, req.Need)
 		}
 		req.Need = []int{source.Index}
 		own, err := s.fromNode(ctx, base, m, req)

@@ -19,38 +19,37 @@ func (s *Store) memberSize(name string) int {
 // pieces returns the hashes by which machines pass a chunk on while it arrives, or nil if it is missing or
 // damaged. The node vouches for them, so they are made from bytes that have just matched the chunk's name.
 func (s *Store) pieces(name string) wire.Pieces {
-	pieces, _, _ := s.checking.Do("pieces "+name, func() (any, error) {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		c := s.chunks[name]
-		if c == nil {
-			return wire.Pieces(nil), nil
-		}
-		if c.pieces == nil {
-			s.mu.Unlock()
-			made := s.hashPieces(name)
-			s.mu.Lock()
-			if made != nil {
-				c.set(good)
-			}
-			c.pieces = made
-		}
-		return c.pieces, nil
-	})
-	return pieces.(wire.Pieces)
-}
-
-func (s *Store) hashPieces(name string) wire.Pieces {
-	member, err := os.ReadFile(s.chunkPath(name))
-	if err != nil || verifyMember(bytes.NewReader(member), name) != nil {
-		return nil // serving it brings the fault to light
+	if s.knownPieces(name) == nil {
+		_, _, _ = s.checking.Do("pieces "+name, func() (any, error) { s.hashPieces(name); return nil, nil })
 	}
-	return wire.PiecesOf(member)
+	return s.knownPieces(name)
 }
 
 // preparePieces makes later calls of pieces quick.
 func (s *Store) preparePieces(m wire.Manifest, chunks []int) {
-	for _, c := range chunks {
-		s.pieces(m.Chunks[c])
+	for _, c := range chunks[:min(len(chunks), wire.MaxLanes)] {
+		go s.pieces(m.Chunks[c])
+	}
+}
+
+func (s *Store) knownPieces(name string) wire.Pieces {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if c := s.chunks[name]; c != nil {
+		return c.pieces
+	}
+	return nil
+}
+
+func (s *Store) hashPieces(name string) {
+	member, err := os.ReadFile(s.chunkPath(name))
+	if err != nil || verifyMember(bytes.NewReader(member), name) != nil {
+		return // serving it brings the fault to light
+	}
+	pieces := wire.PiecesOf(member)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if c := s.chunks[name]; c != nil && c.here() {
+		c.state, c.pieces = good, pieces
 	}
 }

@@ -1,6 +1,7 @@
 package swarm
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 	"time"
@@ -9,6 +10,9 @@ import (
 )
 
 const (
+	// slots is how many transfers a host sends at once, and how many it receives. The second fills the link
+	// while the first waits for the node's answer. More would only compete for the switch's buffers.
+	slots = 2
 	// maxUploads limits what a machine sends at once, including the transfers that hold no slot.
 	maxUploads = 6
 	// maxNodeUploads limits the node's slots in one swarm, however many networks it has.
@@ -17,17 +21,6 @@ const (
 	// machine's writes close together, and its requests within what neighbours still have in memory.
 	horizon = 64
 )
-
-// load counts a machine's uploads. Only the prompt ones hold a slot.
-type load struct{ prompt, lagging int }
-
-// stock is what a group of machines can give to others.
-type stock struct {
-	covered wire.ChunkSet // held by a healthy machine, or on its way to one
-	offered wire.ChunkSet // held by a healthy machine with a free slot
-	spare   wire.ChunkSet // held by a machine with room for a slow receiver
-	inbound int           // prompt transfers from outside the group
-}
 
 // deal answers the waiting requests that can be answered now. It takes time linear in the members, and
 // that again for each transfer that it starts.
@@ -38,7 +31,7 @@ func (s *swarm) deal(now time.Time) {
 	for _, r := range s.inTurn(now) {
 		m := r.by
 		switch {
-		case !slices.Contains(s.waiting, r):
+		case r.answered:
 		case !m.finished.IsZero():
 			if !s.needed(m, now) {
 				s.remove(func(o *member) bool { return o == m })
@@ -72,72 +65,9 @@ func (s *swarm) inTurn(now time.Time) []*request {
 // to, and gets more lanes to hide the round trips.
 func (s *swarm) lanes(m *member) int {
 	if len(s.members) == 1 {
-		return min(s.image.slots+m.received, wire.MaxLanes)
+		return min(slots+2*max(0, m.received-1), wire.MaxLanes)
 	}
-	return s.image.slots
-}
-
-// survey works out each member's load and each network's stock, and returns the stock of the whole swarm.
-func (s *swarm) survey(now time.Time) (all stock) {
-	for _, m := range s.members {
-		m.load, m.net.stock = load{}, stock{}
-	}
-	for _, t := range s.transfers {
-		all.count(t, now)
-	}
-	for _, m := range s.members {
-		if !m.serves(now) {
-			continue
-		}
-		for _, st := range []*stock{&m.net.stock, &all} {
-			if !m.slow() && m.load.lagging < maxUploads {
-				st.covered.AddAll(m.has)
-			}
-			if s.hasRoom(m, false) {
-				st.offered.AddAll(m.has)
-				for _, t := range m.lanes {
-					if t != nil && m.relays(t.chunk) != nil {
-						st.offered.Add(t.chunk)
-					}
-				}
-			}
-			if s.hasRoom(m, true) {
-				st.spare.AddAll(m.has)
-			}
-		}
-	}
-	return all
-}
-
-// count adds a transfer to a survey.
-func (all *stock) count(t *transfer, now time.Time) {
-	if t.overdue || t.to.trails(now) {
-		if t.from != nil {
-			t.from.load.lagging++
-		}
-		return
-	}
-	if t.from != nil {
-		t.from.load.prompt++
-	} else {
-		all.inbound++
-	}
-	if !t.inside() {
-		t.to.net.stock.inbound++
-	}
-	t.to.net.stock.covered.Add(t.chunk)
-	all.covered.Add(t.chunk)
-}
-
-// hasRoom reports whether a machine can start another upload.
-func (s *swarm) hasRoom(m *member, toSlow bool) bool {
-	switch {
-	case m.load.prompt+m.load.lagging >= maxUploads:
-		return false
-	case toSlow:
-		return m.load.lagging < 2
-	}
-	return !m.slow() && m.load.prompt < U
+	return slots
 }
 
 // choose finds a chunk and a source for a machine, or nil.
@@ -156,13 +86,18 @@ func (s *swarm) choose(m *member, all stock, now time.Time) *transfer {
 	if t := s.fromOutside(m, all, now); t != nil {
 		return t
 	}
+	if near.extra < slots && (m.heldBack() || s.shouldTryNode(m, now)) {
+		t := cmp.Or(s.fromNode(m, near.covered), s.fromNode(m, nil))
+		t.extra = true
+		return t
+	}
 	return s.fromMachine(m, m.wants.Select(near.offered, nil), true, now)
 }
 
 // fromOutside brings in a chunk that the machine's network lacks.
 func (s *swarm) fromOutside(m *member, all stock, now time.Time) *transfer {
 	near := m.net.stock
-	if near.inbound >= s.lanes(m)-K+F {
+	if near.inbound >= s.lanes(m) {
 		return nil
 	}
 	if m.net.cutOff.active(now) {
@@ -176,10 +111,13 @@ func (s *swarm) fromOutside(m *member, all stock, now time.Time) *transfer {
 
 // fromNode deals a chunk that is not covered.
 func (s *swarm) fromNode(m *member, covered wire.ChunkSet) *transfer {
-	for _, chunks := range []iter.Seq[int]{m.wants.Select(s.image.probes, covered), m.wants.Select(m.wants, covered)} {
-		if c, ok := s.rarest(chunks); ok {
+	for _, c := range s.image.probes {
+		if m.wants.Contains(c) && s.copies[c] == 0 {
 			return &transfer{chunk: c, to: m}
 		}
+	}
+	if c, ok := s.rarest(m.wants.Select(m.wants, covered)); ok {
+		return &transfer{chunk: c, to: m}
 	}
 	return nil
 }
@@ -192,31 +130,33 @@ func (s *swarm) fromMachine(m *member, chunks iter.Seq[int], inside bool, now ti
 		return nil
 	}
 	var best *transfer
+	trails := m.trails(now)
 	for _, o := range s.members {
-		if o == m || (o.net == m.net) != inside || !o.has.Contains(c) && (m.trails(now) || o.relays(c) == nil) || !o.serves(now) || !s.hasRoom(o, m.trails(now)) {
+		if o == m || (o.net == m.net) != inside || !o.serves(now) || !o.hasRoom(trails) {
 			continue
 		}
-		t := &transfer{chunk: c, from: o, to: m, after: o.relays(c)}
-		if t.after != nil {
-			t.hops = t.after.hops + 1
-		}
-		cost := func(t *transfer) int {
-			if MODE&2 != 0 {
-				return t.hops*8 + t.from.load.prompt
+		t := &transfer{chunk: c, from: o, to: m}
+		if !o.has.Contains(c) {
+			lane := slices.IndexFunc(o.lanes[:], func(in *transfer) bool { return in.relayed() && in.chunk == c })
+			if lane < 0 || trails {
+				continue
 			}
-			return t.hops + 100*(t.from.load.prompt+t.from.load.lagging+t.from.late)
+			t.after, t.hops = o.lanes[lane], o.lanes[lane].hops+1
 		}
-		if best == nil || cost(t) < cost(best) {
+		if best == nil || cmp.Or(o.burden()-best.from.burden(), t.hops-best.hops) < 0 {
 			best = t
 		}
 	}
 	return best
 }
 
+func (m *member) burden() int { return m.load.prompt + m.load.lagging + m.late }
+
+// rarest returns the first of the chunks with the fewest copies.
 func (s *swarm) rarest(chunks iter.Seq[int]) (best int, ok bool) {
 	seen := 0
 	for c := range chunks {
-		if seen == 0 || MODE&4 == 0 && s.copies[c] < s.copies[best] || MODE&4 != 0 && s.copies[c] > s.copies[best] {
+		if seen == 0 || s.copies[c] < s.copies[best] {
 			best = c
 		}
 		if seen++; seen == horizon {
@@ -228,8 +168,11 @@ func (s *swarm) rarest(chunks iter.Seq[int]) (best int, ok bool) {
 
 // start gives a transfer to a lane.
 func (s *swarm) start(r *request, t *transfer, now time.Time) {
-	t.began = now
-	t.relay = len(s.members) > 1 && t.to.quick() && (t.from == nil || t.after != nil || t.from.quick())
+	t.asked, t.began = r.asked, now
+	if t.from == nil && s.image.sizes[t.chunk] >= s.image.telling {
+		t.to.triedNode = now
+	}
+	t.relay = len(s.members) > 1 && t.to.quick() && (t.from == nil || t.after != nil || t.from.quick()) && s.image.here(t.chunk)
 	t.to.lanes[r.lane] = t
 	s.transfers = append(s.transfers, t)
 	t.to.wants.Remove(t.chunk)
@@ -248,13 +191,4 @@ func exists(chunks iter.Seq[int]) bool {
 		return true
 	}
 	return false
-}
-
-func (m *member) relays(chunk int) *transfer {
-	for _, t := range m.lanes {
-		if t != nil && t.chunk == chunk && t.relay && !t.overdue {
-			return t
-		}
-	}
-	return nil
 }

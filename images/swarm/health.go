@@ -1,18 +1,11 @@
 package swarm
 
 import (
-	"cmp"
 	"net/netip"
-	"slices"
 	"time"
 )
 
 const (
-	// A transfer is overdue when it has taken overdueFactor times as long as usual, plus jitter.
-	overdueFactor = 4
-	jitter        = 100 * time.Millisecond
-	// untimed stands in for that until a transfer has been timed.
-	untimed = 15 * time.Second
 	// One overdue or failed transfer may be the fault of either end. This many in a row are the receiver's.
 	slowAfter    = 2
 	isolateAfter = 3
@@ -23,11 +16,10 @@ const (
 
 // health is what a machine's transfers have shown.
 type health struct {
-	speed       float64 // of its recent downloads, in bytes a second; 0 before the first
 	late        int     // overdue downloads in a row
 	resting     backoff // from uploads
 	cutOff      backoff // from its neighbours, as by port isolation
-	dropped     bool    // it has sent wrong bytes
+	dropped     bool    // as a source, for good
 	accusations int
 }
 
@@ -50,16 +42,13 @@ func (b *backoff) fail(now time.Time, nth int, pause time.Duration) {
 func (b *backoff) active(now time.Time) bool { return now.Before(b.until) }
 
 // slow reports whether the machine lags behind, or is dead. Nobody waits for it.
-func (m *member) slow() bool { return m.late >= slowAfter }
+func (m *member) slow() bool {
+	best := max(m.speed, m.direct)
+	return m.late >= slowAfter || best > 0 && best < m.net.outside.median/overdueFactor
+}
 
 // trails reports whether the machine only takes. Its downloads hold no slot.
 func (m *member) trails(now time.Time) bool { return m.slow() || !m.serves(now) }
-
-// quick reports whether the machine has shown that it keeps up. Only then may it pass chunks on while they
-// arrive, because everyone after it in a chain gets them at its speed.
-func (m *member) quick() bool {
-	return m.speed > m.net.outside.median*float64(TAIL)/100 && m.late == 0 && m.resting.failures == 0
-}
 
 // heldUp reports whether the transfer's source did not get the chunk in time itself.
 func (t *transfer) heldUp() bool { return t.after != nil && (!t.after.arrived || t.after.overdue) }
@@ -75,39 +64,6 @@ func (m *member) serves(now time.Time) bool {
 	return m.addr.Port() != 0 && !m.dropped && !m.resting.active(now) && !m.isolated(now) && !leaving
 }
 
-// pace is the speed of recent transfers, in bytes a second.
-type pace struct {
-	recent []float64
-	median float64
-}
-
-func (p *pace) add(speed float64) {
-	p.recent = append(p.recent[max(0, len(p.recent)-30):], speed)
-	p.median = slices.Sorted(slices.Values(p.recent))[len(p.recent)/2]
-}
-
-// allowed is how long a transfer may take before it is overdue. A neighbour has to keep up with the node
-// too, but not the node with neighbours: it may be behind an uplink or a limit.
-func (s *swarm) allowed(t *transfer) time.Duration {
-	speed := t.to.net.outside.median
-	if t.inside() {
-		speed = max(speed, t.to.net.inside.median)
-	}
-	if speed == 0 {
-		return untimed
-	}
-	seconds := float64(max(s.image.sizes[t.chunk], s.image.telling)) / speed
-	return time.Duration(overdueFactor*seconds*float64(time.Second)) + time.Duration(1+t.hops)*jitter
-}
-
-// deadline is when a machine should give up on a neighbour.
-func (s *swarm) deadline(t *transfer) time.Duration {
-	if t.to.slow() {
-		return 2 * forgetAfter
-	}
-	return s.allowed(t) + time.Second
-}
-
 // markOverdue finds the transfers that have taken too long, and holds it against both ends.
 func (s *swarm) markOverdue(now time.Time) {
 	for _, t := range s.transfers {
@@ -121,7 +77,7 @@ func (s *swarm) markOverdue(now time.Time) {
 		if t.overdue = true; t.heldUp() {
 			continue
 		}
-		if t.from == nil || !t.from.trails(now) {
+		if t.from == nil || !t.from.trails(now) && t.to.direct <= 2*t.from.speed {
 			t.to.late++
 		}
 		if t.from != nil && !t.to.slow() {
@@ -134,27 +90,22 @@ func (s *swarm) markOverdue(now time.Time) {
 func (s *swarm) arrived(t *transfer, now time.Time) {
 	t.arrived = true
 	t.to.received++
-	timing := &t.to.net.outside
 	switch {
 	case t.inside():
-		timing = &t.to.net.inside
 		t.to.cutOff = backoff{}
 	case t.from != nil:
 		t.to.net.cutOff = backoff{}
 	}
-	size, took := s.image.sizes[t.chunk], max(now.Sub(t.began), time.Microsecond)
-	if size < s.image.telling || t.after != nil && t.after.overdue {
+	if s.image.sizes[t.chunk] < s.image.telling || t.after != nil && t.after.overdue {
 		return
 	}
-	if took <= s.allowed(t)/2 {
+	if now.Sub(t.began) <= s.allowed(t)/2 {
 		t.to.late = 0
 		if t.from != nil {
 			t.from.resting.failures = 0
 		}
 	}
-	speed := float64(size) / took.Seconds()
-	timing.add(speed)
-	t.to.speed = (speed + cmp.Or(t.to.speed, speed)) / 2
+	s.measure(t, now)
 }
 
 // failed notes a transfer that has broken off. The node's own are counted by the caller of the Tracker.

@@ -2,28 +2,29 @@ package swarm
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-var K, U, F, HEAD, TAIL, MODE = 3, 3, 3, 6, 50, 0
+// probes is how many small chunks are dealt first. Machines pass on only whole chunks until they have been
+// timed, and links idle meanwhile.
+const probes = 12
 
 // image is what a swarm knows of its chunks.
 type image struct {
 	names   []string
-	sizes   []int         // packed
-	data    wire.ChunkSet // the chunks that are not zeros
-	telling int           // the size from which a transfer's time says more about the links than about round trips
-	// slots is how many transfers a host sends at once, and how many it receives.
-	slots int
-	// probes are dealt first: the smallest chunks that tell how fast a machine is.
-	probes wire.ChunkSet
+	size    func(name string) int // packed; 0 if this node does not have the chunk yet
+	sizes   []int                 // the same by chunk, with a guess for those
+	data    wire.ChunkSet         // the chunks that are not zeros
+	telling int                   // the size from which a transfer's time says more about the links than about round trips
+	probes  []int                 // the smallest telling chunks, smallest first
 }
 
-// newImage takes size, which is 0 for a chunk that this node does not have yet.
 func newImage(m wire.Manifest, size func(name string) int) image {
-	img := image{names: m.Chunks, sizes: make([]int, len(m.Chunks))}
+	img := image{size: size, names: m.Chunks, sizes: make([]int, len(m.Chunks))}
 	var distinct []int
 	seen := map[string]int{}
 	total := 0
@@ -40,12 +41,27 @@ func newImage(m wire.Manifest, size func(name string) int) image {
 		img.data.Add(c)
 	}
 	img.telling = min(128<<10, total/max(1, len(distinct))/2)
-	img.slots = K
 	slices.SortStableFunc(distinct, func(a, b int) int { return img.sizes[a] - img.sizes[b] })
 	for _, c := range distinct {
-		if img.sizes[c] >= img.telling && img.probes.Len() < HEAD {
-			img.probes.Add(c)
+		if img.sizes[c] >= img.telling && len(img.probes) < probes {
+			img.probes = append(img.probes, c)
 		}
 	}
 	return img
+}
+
+// here reports whether the node has a chunk, without which it cannot vouch for its pieces.
+func (img image) here(chunk int) bool { return img.size(img.names[chunk]) > 0 }
+
+// check validates what a machine says of itself.
+func (img image) check(state wire.SwarmState) error {
+	switch {
+	case state.Lane < 0 || state.Lane >= wire.MaxLanes:
+		return fmt.Errorf("lane %d of %d", state.Lane, wire.MaxLanes)
+	case len(state.Key) > maxKey:
+		return fmt.Errorf("the key is longer than %d bytes", maxKey)
+	case exists(state.Has.Select(state.Has, img.data)), exists(state.Wants.Select(state.Wants, img.data)):
+		return errors.New("it names a chunk that is zeros or not in the image")
+	}
+	return nil
 }

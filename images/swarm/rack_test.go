@@ -33,7 +33,7 @@ type rack struct {
 
 const (
 	wireSpeed = 2.5e6
-	roundTrip = 0.03
+	roundTrip = 0.01
 	stallTime = 5 // an agent gives up on a silent source
 )
 
@@ -49,6 +49,7 @@ type host struct {
 	starts   float64
 	dies     float64 // 0: never
 	lies     bool
+	slows    float64 // when its link drops to a fifth; 0: never
 
 	state wire.SwarmState
 	lanes [wire.MaxLanes]lane
@@ -57,6 +58,8 @@ type host struct {
 	done  float64
 	left  bool // it has restarted
 }
+
+func (h *host) setSpeed(share float64) { h.up.speed, h.down.speed = share*wireSpeed, share*wireSpeed }
 
 type lane struct {
 	asked *request
@@ -123,6 +126,11 @@ func (r *rack) run(watched []*host) (took, sent float64) {
 			r.swarm.remove(func(*member) bool { return true })
 			r.failOver = 0
 		}
+		for _, h := range r.hosts {
+			if h.slows > 0 && r.now >= h.slows {
+				h.setSpeed(0.2)
+			}
+		}
 		r.swarm.deal(r.clock())
 		r.eachLane(r.ask)
 		r.eachLane(r.hear)
@@ -188,7 +196,7 @@ func (r *rack) hear(h *host, i int) {
 
 // advance moves bytes for one step of time.
 func (r *rack) advance() {
-	const step = roundTrip / 2
+	const step = 2 * roundTrip
 	var flows []*lane
 	r.eachLane(func(h *host, i int) {
 		switch l := &h.lanes[i]; {
@@ -266,7 +274,7 @@ func (r *rack) ready(l *lane) float64 {
 	size := float64(r.swarm.image.sizes[l.source.Index])
 	for i := range l.from.lanes {
 		if o := &l.from.lanes[i]; o.from != nil && o.source.Index == l.source.Index && !o.from.lies {
-			return math.Floor((size-o.left)/32768)*32768 - (size - l.left)
+			return math.Floor((size-o.left)/wire.PieceBytes)*wire.PieceBytes - (size - l.left)
 		}
 	}
 	return 0

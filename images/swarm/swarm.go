@@ -10,6 +10,8 @@ import (
 )
 
 const (
+	// maxMembers bounds the work for each request and the length of chains. More machines form another swarm.
+	maxMembers = 100
 	// forgetAfter is how long a silent machine stays a member. If it was only slow, it joins again.
 	forgetAfter = time.Minute
 	// linger is how long a machine is given new uploads after its own install.
@@ -42,6 +44,7 @@ type member struct {
 	finished time.Time // zero while it installs
 
 	health
+	timing
 	load load // set by survey
 }
 
@@ -55,14 +58,15 @@ type network struct {
 
 // transfer is a chunk on its way.
 type transfer struct {
-	chunk    int
-	from, to *member // from is nil for the node
-	began    time.Time
-	relay    bool      // to may pass the chunk on while it arrives
-	after    *transfer // that was still bringing the chunk to from when this one began
-	hops     int       // the length of that chain
-	overdue  bool
-	arrived  bool
+	chunk        int
+	from, to     *member // from is nil for the node
+	asked, began time.Time
+	relay        bool      // to may pass the chunk on while it arrives
+	after        *transfer // that was still bringing the chunk to from when this one began
+	hops         int       // the length of that chain
+	overdue      bool      // or broken off
+	extra        bool      // from the node, beyond its slots
+	arrived      bool
 }
 
 // inside reports whether the transfer stays within one network.
@@ -70,9 +74,11 @@ func (t *transfer) inside() bool { return t.from != nil && t.from.net == t.to.ne
 
 // request is a lane that waits for a source, or a finished machine that waits for leave to go.
 type request struct {
-	by     *member
-	lane   int
-	answer chan Answer // holds one
+	by       *member
+	lane     int
+	asked    time.Time
+	answer   chan Answer // holds one
+	answered bool
 }
 
 func newSwarm(img image, log *slog.Logger) *swarm {
@@ -85,6 +91,7 @@ func (s *swarm) join(task, key, networkName string) *member {
 	m := &member{task: task, key: key, net: &network{name: networkName}}
 	if i := slices.IndexFunc(s.members, func(o *member) bool { return o.net.name == networkName }); i >= 0 {
 		m.net = s.members[i].net
+		m.latecomer = len(m.net.outside.recent) >= machineWindow
 	}
 	s.members = append(s.members, m)
 	return m
@@ -128,21 +135,42 @@ func (s *swarm) ask(m *member, from netip.Addr, state wire.SwarmState, bad []wir
 		}
 	}
 	if state.Seq >= m.seq {
-		m.seq, m.addr, m.wants = state.Seq, netip.AddrPortFrom(from, state.Port), state.Wants
+		m.seq, m.wants = state.Seq, state.Wants
+		s.setAddr(m, netip.AddrPortFrom(from, state.Port))
 		s.setHas(m, state.Has)
-		for _, t := range m.lanes {
-			if t != nil { // the answer may not have reached the machine yet
+		for lane, t := range m.lanes {
+			switch {
+			case t == nil || !m.wants.Contains(t.chunk):
+			case now.Sub(t.began) > hold: // the lane has turned to another node
+				s.closeLane(m, lane)
+			default: // the answer is still on its way
 				m.wants.Remove(t.chunk)
 			}
 		}
 	}
 	if state.Done && m.finished.IsZero() {
 		m.finished = now
+		for _, t := range m.lanes {
+			if t != nil { // its own report was overtaken
+				t.arrived = true
+			}
+		}
 		s.closeLanes(m)
 	}
-	r := &request{by: m, lane: state.Lane, answer: make(chan Answer, 1)}
+	r := &request{by: m, lane: state.Lane, asked: now, answer: make(chan Answer, 1)}
 	s.waiting = append(s.waiting, r)
 	return r
+}
+
+// setAddr gives an address to a member. Another that had it has restarted, or is behind the same NAT.
+func (s *swarm) setAddr(m *member, addr netip.AddrPort) {
+	if m.addr == addr {
+		return
+	}
+	for _, o := range s.members {
+		o.dropped = o.dropped || o.addr == addr
+	}
+	m.addr = addr
 }
 
 func (s *swarm) setHas(m *member, has wire.ChunkSet) {
@@ -180,6 +208,7 @@ func (s *swarm) reply(r *request, a Answer) {
 		s.waiting = slices.Delete(s.waiting, i, i+1)
 		a.Lanes = s.lanes(r.by)
 		r.answer <- a
+		r.answered = true
 	}
 }
 

@@ -2,8 +2,6 @@ package swarm
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
 	"net/netip"
 	"slices"
@@ -48,7 +46,10 @@ type Tracker struct {
 	swarms map[swarmID]*swarm
 }
 
-type swarmID struct{ image, limitedNetwork string }
+type swarmID struct {
+	image, limitedNetwork string
+	n                     int // counts up as swarms fill
+}
 
 // NewTracker returns a tracker. size returns a chunk's packed size, or 0 if that is not known.
 func NewTracker(locate func(netip.Addr) Place, size func(name string) int, log *slog.Logger) *Tracker {
@@ -117,6 +118,9 @@ func (t *Tracker) swarmFor(digest string, man wire.Manifest, place Place) *swarm
 	if place.Limited {
 		id.limitedNetwork = place.Network
 	}
+	for t.swarms[id] != nil && len(t.swarms[id].members) >= maxMembers {
+		id.n++
+	}
 	if t.swarms[id] == nil {
 		t.swarms[id] = newSwarm(newImage(man, t.size), t.log)
 		t.watch(id)
@@ -145,17 +149,4 @@ func (t *Tracker) Forget(taskID string) {
 	for _, s := range t.swarms {
 		s.remove(func(m *member) bool { return m.task == taskID })
 	}
-}
-
-// check validates what a machine says of itself.
-func (img image) check(state wire.SwarmState) error {
-	switch {
-	case state.Lane < 0 || state.Lane >= wire.MaxLanes:
-		return fmt.Errorf("lane %d of %d", state.Lane, wire.MaxLanes)
-	case len(state.Key) > maxKey:
-		return fmt.Errorf("the key is longer than %d bytes", maxKey)
-	case exists(state.Has.Select(state.Has, img.data)), exists(state.Wants.Select(state.Wants, img.data)):
-		return errors.New("it names a chunk that is zeros or not in the image")
-	}
-	return nil
 }

@@ -1,0 +1,5 @@
+//go:build long
+
+package swarm
+
+func init() { seeds = 8 }

@@ -1,0 +1,79 @@
+package swarm
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+)
+
+// seeds is raised by the build tag long.
+var seeds uint64 = 1
+
+// Time is simulated, so these bounds do not depend on the host. A fault strikes the first machine, whose
+// own time does not count.
+func TestRacks(t *testing.T) {
+	first := func(change func(h *host)) func(*rack) { return func(r *rack) { change(r.hosts[0]) } }
+	ahead := func(seconds float64, change func(h *host)) func(*rack) {
+		return func(r *rack) {
+			change(r.hosts[0])
+			for _, h := range r.hosts[1:] {
+				h.starts += seconds
+			}
+		}
+	}
+	slow := func(h *host) { h.setSpeed(0.1) }
+	twoNetworks := func(r *rack) {
+		for _, h := range r.hosts[4:] {
+			h.network = "other"
+		}
+	}
+	for _, c := range []struct {
+		name     string
+		machines int
+		prepare  func(*rack)
+		took     float64 // at most, in the wire's limit for one
+		sent     float64 // by the node at most, in images
+	}{
+		{"eight", 8, func(*rack) {}, 1.06, 1.05},
+		{"thirty-two", 32, func(*rack) {}, 1.09, 1.05},
+		{"one is slow", 8, first(slow), 1.09, 1.1},
+		{"one is a little slow", 8, first(func(h *host) { h.setSpeed(0.5) }), 1.2, 1.2},
+		{"a slow one came first", 8, ahead(100, slow), 1.2, 1.25},
+		{"a slow one came first, and one follows", 2, ahead(400, slow), 1.15, 1.7},
+		{"the leader slows down", 8, ahead(1, func(h *host) { h.slows = 30 }), 1.25, 1.2},
+		{"one sends slowly", 8, first(func(h *host) { h.up.speed /= 10 }), 1.3, 1.2},
+		{"all but one are late", 8, ahead(40, func(*host) {}), 1.15, 1.5},
+		{"one is late", 8, func(r *rack) { r.hosts[1].starts = 40 }, 1.12, 1.5},
+		{"one dies", 8, first(func(h *host) { h.dies = 40 }), 1.15, 1.1},
+		{"the leader dies", 8, ahead(1, func(h *host) { h.dies = 40 }), 1.2, 1.1},
+		{"one lies", 8, first(func(h *host) { h.lies = true }), 1.3, 1.2},
+		{"another node takes over", 8, func(r *rack) { r.failOver = 40 }, 1.12, 1.1},
+		{"the node's link is slow", 8, func(r *rack) { r.node.up.speed /= 3 }, 3.2, 1.05},
+		{"isolated ports", 4, func(r *rack) { r.blocked = func(_, _ *host) bool { return true } }, 4.3, 4.01},
+		{"two networks", 8, twoNetworks, 1.2, 1.1},
+		{"a firewall between two networks", 8, func(r *rack) {
+			twoNetworks(r)
+			r.blocked = func(from, to *host) bool { return from.network != to.network }
+		}, 2.3, 2.1},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			var figures []string
+			for seed := range seeds {
+				r := newRack(t, c.machines, seed)
+				c.prepare(r)
+				took, sent := r.run(r.hosts[1:])
+				if figures = append(figures, fmt.Sprintf("%.2f/%.2f", took, sent)); took > c.took || sent > c.sent {
+					t.Errorf("seed %d: took %.3f, and the node sent %.2f; want at most %v and %v", seed, took, sent, c.took, c.sent)
+				}
+				if in := r.crossed / r.bytes; r.hosts[c.machines-1].network != "" && in > 2.2 {
+					t.Errorf("seed %d: %.1f images came into two networks", seed, in)
+				}
+				if r.swarm.remove(func(*member) bool { return true }); len(r.swarm.transfers)+len(r.swarm.waiting) > 0 || slices.Max(r.swarm.copies) != 0 {
+					t.Errorf("seed %d: an empty swarm has transfers, requests or copies left", seed)
+				}
+			}
+			t.Log(c.name, figures)
+		})
+	}
+}
