@@ -53,7 +53,7 @@ func run() error {
 	rowNames := flag.String("rows", "1,8,slow,late,killed,loss,32", "numbers of machines, and faults")
 	toolNames := flag.String("tools", "lpmos,nginx,udpcast,bittorrent", "what to measure in each row")
 	machines := flag.Int("machines", 8, "in the rows with a fault")
-	mbit := flag.Float64("rate", 0, "Mbit/s of every link in the rows (default: 200 for one machine, 60 for up to 10, 20 for 32)")
+	mbit := flag.Float64("rate", 0, "Mbit/s of every link in the rows (default: 200 for one machine, 40 for 8, 12 for 32)")
 	flag.StringVar(&b.image, "image", "build/images/debian-12.raw", "a raw disk image")
 	flag.StringVar(&b.binary, "node", "bin/lpmos", "the node's binary")
 	flag.StringVar(&b.dir, "dir", "build/rackbench", "for logs and the packed image")

@@ -131,7 +131,7 @@ func (s *single) dd(args ...string) *exec.Cmd {
 
 func (s *single) wireBound(ctx context.Context) error {
 	fmt.Println("\nOne machine behind a capped link, writing to a file with O_DIRECT")
-	for _, mbit := range []float64{100, 1000} {
+	for _, mbit := range []float64{100, 400, 1000} {
 		if err := errors.Join(s.rack.servers[0].limit(s.link.at(mbit)), s.rack.machines[0].limit(s.link.at(mbit))); err != nil {
 			return err
 		}
@@ -158,8 +158,9 @@ func (s *single) diskBound(ctx context.Context) (err error) {
 		fmt.Println("  not measured:", err)
 		return nil
 	}
-	// Skipping blocks of zeros has dd write the same bytes as an install.
-	plain, err := s.pipeline(ctx, s.dd("if="+s.image, "oflag=direct", "conv=sparse"))
+	// Not conv=sparse, which would leave old data where the image has zeros. The throttle counts zeroing
+	// as writing, so both move the same bytes.
+	plain, err := s.pipeline(ctx, s.dd("if="+s.image, "oflag=direct"))
 	if err != nil {
 		return err
 	}
@@ -167,7 +168,7 @@ func (s *single) diskBound(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	fmt.Printf("  lpmos %.2f s with its read-back, dd conv=sparse of a local file %.2f s: %.2f × the disk's speed\n", own.seconds, plain.seconds, plain.seconds/own.seconds)
+	fmt.Printf("  lpmos %.2f s with its read-back, dd of a local file %.2f s: %.2f × the disk's speed\n", own.seconds, plain.seconds, plain.seconds/own.seconds)
 	return nil
 }
 

@@ -41,7 +41,7 @@ func newRow(name string, machines int, mbit float64) (row, error) {
 	if machines < least || machines > maxMachines {
 		return row{}, fmt.Errorf("row %s: want %d to %d machines", name, least, maxMachines)
 	}
-	rate := min(60, 640/float64(machines))
+	rate := min(40, 384/float64(machines))
 	if machines == 1 {
 		rate = 200
 	}
