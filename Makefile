@@ -71,7 +71,7 @@ test: deps lint test-unit test-ui test-install ## what every change has to pass:
 test-all: test test-long test-journey test-firmware test-packages chaos bench ## everything, before a release; hours
 
 # These mostly crunch bytes, which the race detector makes ten times slower; test-long runs them with it.
-NO_RACE := /(appliance/rackbench|agent/(disk|install|inventory)|images|images/.*|consensus/(fleet|chaos))$$
+NO_RACE := /(appliance/rackbench|agent/(disk|inflate|install|inventory)|images|images/.*|consensus/(fleet|chaos))$$
 # But these tests of package images are about goroutines.
 IMAGES_RACE := $$(grep -ohP '^func \KTest\w+' images/{replica,scheduler}*_test.go | paste -sd'|')
 
@@ -175,7 +175,7 @@ bench-netboot: deps build ## TFTP, DHCP, HTTP and boots beside the servers that 
 	$(GO) build -o build/bench-netboot ./netboot/bench
 	GO="$(GO)" build/bench-netboot -parts "$(PARTS)"
 
-bench-rack: deps build image-debian ## one machine and racks of 8 and 32 behind capped links, beside nginx, udpcast and BitTorrent; ARGS=-h lists the options; needs root, 20 minutes
+bench-rack: deps build image-debian ## one machine and racks of 8 and 32 behind capped links, beside nginx, udpcast and BitTorrent; ARGS=-h lists the options; needs root, half an hour
 	@./build-deps nginx udpcast mktorrent python3-libtorrent
 	$(GO) build -o build/bench-rack ./appliance/rackbench
 	build/bench-rack $(ARGS)
