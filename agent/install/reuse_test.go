@@ -51,14 +51,15 @@ func TestEqualChunksAreFetchedOnce(t *testing.T) {
 	}
 }
 
-// wrapping is a disk with a faked size: chunk 4 lands on chunk 1, once that has been read back.
+// wrapping is a disk with a faked size: chunk 4 lands on another, once that has been read back.
 type wrapping struct {
 	*memDisk
+	victim   int64
 	readBack chan struct{}
 }
 
 func (d wrapping) ReadAt(p []byte, off int64) (int, error) {
-	if off == chunkBytes && len(p) == chunkBytes {
+	if off == d.victim*chunkBytes && len(p) == chunkBytes {
 		defer close(d.readBack)
 	}
 	return d.memDisk.ReadAt(p, off)
@@ -67,17 +68,25 @@ func (d wrapping) ReadAt(p []byte, off int64) (int, error) {
 func (d wrapping) WriteAt(p []byte, off int64) (int, error) {
 	if off == 4*chunkBytes {
 		<-d.readBack
-		d.memDisk.WriteAt(p, chunkBytes)
+		d.memDisk.WriteAt(p, d.victim*chunkBytes)
 	}
 	return d.memDisk.WriteAt(p, off)
 }
 
 func TestAChunkThatIsOverwrittenAfterItsReadBackIsNoticed(t *testing.T) {
 	t.Parallel()
-	src := newSource(t, gptImage(t, 25*mib), 512)
-	d := wrapping{newMemDisk(40*mib, 512), make(chan struct{})}
-	if err := installTo(t.Context(), grantFor(src.man, 40*mib, wire.Contents{}), src, d, nil); code(err) != wire.CodeVerifyFailed {
-		t.Errorf("got %v, want a failed verification", err)
+	image := gptImage(t, 25*mib)
+	src := newSource(t, image, 512)
+	for kind, victim := range map[string]int64{"written": 1, "zeroed": 2, "kept": 3} {
+		d := wrapping{newMemDisk(40*mib, 512), victim, make(chan struct{})}
+		var old wire.Contents
+		if kind == "kept" {
+			old.Table = "gpt"
+			copy(d.view, image[:4*chunkBytes])
+		}
+		if err := installTo(t.Context(), grantFor(src.man, 40*mib, old), src, d, nil); code(err) != wire.CodeVerifyFailed {
+			t.Errorf("a %s chunk: got %v, want a failed verification", kind, err)
+		}
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"hash/crc32"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,8 +20,8 @@ const (
 	writers = 2
 	// flushEvery is the least time between two flushes of the disk's cache while chunks are written.
 	flushEvery = 50 * time.Millisecond
-	// The start of some chunks is read once more at the end. A disk with a faked size passes a read right
-	// after each write, and overwrites those chunks with later ones.
+	// The start of some written, zeroed and kept chunks is read once more at the end. A disk with a faked
+	// size passes a read right after each write, and overwrites those chunks with later ones.
 	spotChecks = 32
 	spotBytes  = 64 << 10
 )
@@ -32,6 +33,7 @@ type verifier struct {
 	queue   chan written // has room for all
 	queued  atomic.Int64
 	all     chan struct{} // closed when the last is in the queue
+	spots   []written     // to read once more at the end
 	writing chan struct{} // one for each write under way
 }
 
@@ -44,6 +46,20 @@ type written struct {
 // newVerifier takes the number of chunks that will be written or zeroed.
 func newVerifier(in *installer, chunks int) *verifier {
 	return &verifier{in: in, queue: make(chan written, chunks), all: make(chan struct{}), writing: make(chan struct{}, writers)}
+}
+
+// keep notes some of the chunks that stay as they are, before anything is written.
+func (v *verifier) keep(kept wire.ChunkSet) error {
+	for _, place := range spread(slices.Collect(kept.All()), spotChecks) {
+		err := v.in.readStart(place, spotBytes, func(raw []byte) error {
+			v.spots = append(v.spots, written{place: place, spot: crc32.ChecksumIEEE(raw)})
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // write puts a chunk on the disk.
@@ -75,7 +91,7 @@ func (v *verifier) run(ctx context.Context) error {
 	for range readers {
 		reading.Go(func() {
 			for w := range flushed {
-				if err := cmp.Or(v.check(w), ctx.Err()); err != nil {
+				if err := cmp.Or(v.check(w.place, chunkBytes, w.sum), ctx.Err()); err != nil {
 					cancel(err)
 					return
 				}
@@ -83,25 +99,25 @@ func (v *verifier) run(ctx context.Context) error {
 			}
 		})
 	}
-	data, err := v.flush(ctx, flushed)
-	if err != nil {
+	if err := v.flush(ctx, flushed); err != nil {
 		cancel(err)
 	}
 	close(flushed)
 	reading.Wait()
 	v.in.disk.DropCache()
-	return each(ctx, spread(data, spotChecks), v.checkSpot)
+	return each(ctx, v.spots, func(w written) error { return v.check(w.place, spotBytes, w.spot) })
 }
 
-// flush passes chunks on once they are on the medium and in no cache. It returns those that are not zeros.
-func (v *verifier) flush(ctx context.Context, flushed chan<- written) (data []written, err error) {
+// flush passes chunks on once they are on the medium and in no cache.
+func (v *verifier) flush(ctx context.Context, flushed chan<- written) error {
+	var data, zeros []written
 	tick := time.NewTicker(flushEvery)
 	defer tick.Stop()
 	for left := cap(v.queue); left > 0; {
 		n := left
 		select {
 		case <-ctx.Done():
-			return nil, ctx.Err()
+			return ctx.Err()
 		case <-v.all:
 		case <-tick.C:
 			n = len(v.queue)
@@ -117,32 +133,27 @@ func (v *verifier) flush(ctx context.Context, flushed chan<- written) (data []wr
 			continue
 		}
 		if err := v.in.disk.Sync(); err != nil {
-			return nil, v.in.diskFailed(err, cannotWrite, noPlace)
+			return v.in.diskFailed(err, cannotWrite, noPlace)
 		}
 		v.in.disk.DropCache()
 		for left -= n; n > 0; n-- {
 			w := <-v.queue
 			if flushed <- w; v.in.man.Chunks[w.place] != "" {
 				data = append(data, w)
+			} else {
+				zeros = append(zeros, w)
 			}
 		}
 	}
-	return data, nil
+	v.spots = slices.Concat(v.spots, spread(data, spotChecks), spread(zeros, spotChecks))
+	return nil
 }
 
-func (v *verifier) check(w written) error {
-	return v.in.readChunk(w.place, func(raw []byte) error {
-		if zeros := v.in.man.Chunks[w.place] == ""; zeros && !allZero(raw) || !zeros && crc32.ChecksumIEEE(raw) != w.sum {
-			return v.in.differs(int64(w.place) * chunkBytes)
-		}
-		return nil
-	})
-}
-
-func (v *verifier) checkSpot(w written) error {
-	return v.in.readStart(w.place, spotBytes, func(raw []byte) error {
-		if crc32.ChecksumIEEE(raw) != w.spot {
-			return v.in.differs(int64(w.place) * chunkBytes)
+// check reads the first n bytes of a chunk back.
+func (v *verifier) check(place, n int, crc uint32) error {
+	return v.in.readStart(place, n, func(raw []byte) error {
+		if zeros := v.in.man.Chunks[place] == ""; zeros && !allZero(raw) || !zeros && crc32.ChecksumIEEE(raw) != crc {
+			return v.in.differs(int64(place) * chunkBytes)
 		}
 		return nil
 	})

@@ -21,6 +21,9 @@ func (in *installer) write(ctx context.Context, kept wire.ChunkSet) error {
 		}
 	}
 	v := newVerifier(in, len(in.man.Chunks)-1-kept.Len())
+	if err := v.keep(kept); err != nil {
+		return err
+	}
 	var zeroing, reading sync.WaitGroup
 	zeroing.Go(func() { check(in.zero(ctx, v)) })
 	if in.cand.Rotational { // its head would jump between the zeros and the data
