@@ -101,6 +101,7 @@ func (s *Server) progress(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if t.Status != wire.StatusInstalling || t.Generation != req.Generation {
+		s.leaveSwarm(t)
 		problem(w, http.StatusConflict, "task %s is %s in generation %d: it accepts no progress for generation %d", t.ID, t.Status, t.Generation, req.Generation)
 		return
 	}
@@ -148,6 +149,7 @@ func (s *Server) next(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if !takesPart(t) {
+		s.leaveSwarm(t)
 		problem(w, http.StatusConflict, "task %s is %s and needs no chunks of this image", t.ID, t.Status)
 		return
 	}
@@ -158,6 +160,13 @@ func (s *Server) next(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	answer(w, res)
+}
+
+// leaveSwarm keeps others from being sent to a machine whose install was cancelled.
+func (s *Server) leaveSwarm(t *fleet.Task) {
+	if t.Status == wire.StatusCancelled {
+		s.cfg.Scheduler.Forget(t.ID)
+	}
 }
 
 // up receives the installed system's first-boot report, as sent by cloud-init's phone_home. Only the

@@ -117,7 +117,7 @@ func (s *State) StoredProgress(p wire.Progress) wire.Progress {
 	if s.level < 3 {
 		d.BytesFromNeighbours, d.BytesKept, d.Queue = 0, 0, 0
 	}
-	if p.Stage != wire.StageDownloading {
+	if p.Stage != wire.StageDownloading && p.Stage != wire.StagePartitioning { // which fetches the first chunk
 		d.Queue = 0
 	}
 	d.BytesFromNeighbours = min(d.BytesFromNeighbours, d.BytesDownloaded)

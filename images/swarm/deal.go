@@ -80,6 +80,9 @@ func (s *swarm) choose(m *member, all stock, now time.Time) *transfer {
 		if t := s.fromMachine(m, m.wants.Select(near.spare, nil), true, now); t != nil {
 			return t
 		}
+		if m.starved && near.inbound < slots {
+			return s.fromNode(m, nil)
+		}
 		return s.fromOutside(m, all, now)
 	}
 	// What the network lacks comes first: no machine can finish before all of it has come in.
@@ -173,7 +176,7 @@ func (s *swarm) start(r *request, t *transfer, now time.Time) {
 		t.to.triedNode = now
 	}
 	t.relay = len(s.members) > 1 && t.to.quick() && (t.from == nil || t.after != nil || t.from.quick()) && s.image.here(t.chunk)
-	t.to.lanes[r.lane] = t
+	t.to.lanes[r.lane], t.to.lastDealt, t.to.starved = t, now, false
 	s.transfers = append(s.transfers, t)
 	t.to.wants.Remove(t.chunk)
 	s.copies[t.chunk]++

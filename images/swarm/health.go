@@ -6,6 +6,7 @@ import (
 )
 
 const (
+	firstRest = 2 * time.Second
 	// One overdue or failed transfer may be the fault of either end. This many in a row are the receiver's.
 	slowAfter    = 2
 	isolateAfter = 3
@@ -16,10 +17,11 @@ const (
 
 // health is what a machine's transfers have shown.
 type health struct {
-	late        int     // overdue downloads in a row
-	resting     backoff // from uploads
-	cutOff      backoff // from its neighbours, as by port isolation
-	dropped     bool    // as a source, for good
+	late        int       // overdue downloads in a row
+	resting     backoff   // from uploads
+	lastFailed  time.Time // an upload
+	cutOff      backoff   // from its neighbours, as by port isolation
+	dropped     bool      // as a source, for good
 	accusations int
 }
 
@@ -114,10 +116,16 @@ func (s *swarm) failed(t *transfer, now time.Time) {
 	case t.from == nil:
 	case t.heldUp():
 		t.after.overdue = true
+	case !t.from.serves(now): // the cause is known
+	case t.from.resting.failures > 0 && t.from.heard.Before(t.from.lastFailed): // it is probably dead
+		t.from.resting.fail(now, 1, firstRest)
 	case !t.inside():
+		t.from.lastFailed = now
+		t.from.resting.fail(now, 2, firstRest)
 		t.to.net.cutOff.fail(now, isolateAfter, 30*time.Second)
-	case t.from.serves(now): // otherwise the cause is known
-		t.from.resting.fail(now, 1, 2*time.Second)
+	default:
+		t.from.lastFailed = now
+		t.from.resting.fail(now, 1, firstRest)
 		t.to.cutOff.fail(now, isolateAfter, 10*time.Second)
 		if t.to.cutOff.failures == isolateAfter {
 			s.log.Warn("a machine cannot fetch from its neighbours, so this node sends it the image; look for port isolation or a firewall between them",

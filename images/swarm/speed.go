@@ -64,7 +64,7 @@ func (s *swarm) measure(t *transfer, now time.Time) {
 // too, but not the node with neighbours: it may be behind an uplink or a limit.
 func (s *swarm) allowed(t *transfer) time.Duration {
 	speed := t.to.net.outside.median
-	if t.inside() {
+	if t.inside() && t.after == nil { // a relayed chunk comes no faster than the node sends it
 		speed = max(speed, t.to.net.inside.median)
 	}
 	if speed == 0 {

@@ -35,13 +35,15 @@ type member struct {
 	addr netip.AddrPort // port 0: it serves nobody
 	net  *network
 
-	seq      uint64
-	has      wire.ChunkSet
-	wants    wire.ChunkSet // without what it is receiving
-	lanes    [wire.MaxLanes]*transfer
-	received int
-	heard    time.Time
-	finished time.Time // zero while it installs
+	seq       uint64
+	has       wire.ChunkSet
+	wants     wire.ChunkSet // without what it is receiving
+	lanes     [wire.MaxLanes]*transfer
+	received  int
+	lastDealt time.Time
+	starved   bool // it has been told its place in the queue
+	heard     time.Time
+	finished  time.Time // zero while it installs
 
 	health
 	timing
@@ -111,6 +113,7 @@ func (s *swarm) remove(match func(*member) bool) {
 		if !match(m) {
 			return false
 		}
+		m.dropped = true
 		s.setHas(m, nil)
 		s.closeLanes(m)
 		return true
@@ -214,16 +217,16 @@ func (s *swarm) reply(r *request, a Answer) {
 
 // timeOut answers a request that has been held for long enough.
 func (s *swarm) timeOut(r *request) {
-	a := Answer{Stay: !r.by.finished.IsZero()}
-	place := 0
+	var queue []*member // that wait with every lane, the longest first
 	for _, m := range s.members {
 		if m.wants.Len() > 0 && m.lanes == [wire.MaxLanes]*transfer{} {
-			if place++; m == r.by {
-				a.Queue = place
-			}
+			queue = append(queue, m)
 		}
 	}
-	s.reply(r, a)
+	slices.SortStableFunc(queue, func(a, b *member) int { return a.lastDealt.Compare(b.lastDealt) })
+	place := slices.Index(queue, r.by) + 1
+	r.by.starved = place > 0
+	s.reply(r, Answer{Stay: !r.by.finished.IsZero(), Queue: place})
 }
 
 // needed reports whether a finished machine should put off its restart. It does not wait for slow

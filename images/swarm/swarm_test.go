@@ -49,8 +49,18 @@ func TestRacks(t *testing.T) {
 		{"one lies", 8, first(func(h *host) { h.lies = true }), 1.3, 1.2},
 		{"another node takes over", 8, func(r *rack) { r.failOver = 40 }, 1.12, 1.1},
 		{"the node's link is slow", 8, func(r *rack) { r.node.up.speed /= 3 }, 3.2, 1.05},
+		{"the node has a low limit", 4, func(r *rack) {
+			for _, h := range r.hosts {
+				h.setSpeed(100)
+			}
+			r.node.up.speed /= 3
+		}, 3.1, 1.01},
 		{"isolated ports", 4, func(r *rack) { r.blocked = func(_, _ *host) bool { return true } }, 4.3, 4.01},
 		{"two networks", 8, twoNetworks, 1.2, 1.1},
+		{"one of two networks loses a machine", 8, func(r *rack) {
+			twoNetworks(r)
+			r.hosts[0].dies = 40
+		}, 1.25, 1.15},
 		{"a firewall between two networks", 8, func(r *rack) {
 			twoNetworks(r)
 			r.blocked = func(from, to *host) bool { return from.network != to.network }

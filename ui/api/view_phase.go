@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -98,14 +99,15 @@ func installing(p *wire.Progress) (Phase, string) {
 		return PhaseErasing, "about to erase"
 	}
 	percent := fmt.Sprintf(" %.0f %%", p.Percentage)
+	queued := ""
+	if place := p.Details.Queue; place > 0 {
+		queued = fmt.Sprintf("queued, place %d", place)
+	}
 	switch p.Stage {
 	case wire.StagePartitioning:
-		return PhaseErasing, "erasing" + percent
+		return PhaseErasing, cmp.Or(queued, "erasing"+percent)
 	case wire.StageDownloading:
-		if place := p.Details.Queue; place > 0 {
-			return PhaseInstalling, fmt.Sprintf("queued, place %d", place)
-		}
-		return PhaseInstalling, "downloading" + percent
+		return PhaseInstalling, cmp.Or(queued, "downloading"+percent)
 	case wire.StageInstalling:
 		return PhaseInstalling, "verifying" + percent
 	}
