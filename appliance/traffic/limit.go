@@ -36,7 +36,7 @@ func newLimit(megabytes int) *limit {
 }
 
 func (l *limit) step() int {
-	return max(minStep, int(l.bucket.Limit())/turnsPerSecond/int(l.responses.Load()))
+	return int(min(maxStep, max(minStep, float64(l.bucket.Limit())/turnsPerSecond/float64(l.responses.Load()))))
 }
 
 // Limits counts and limits the chunks that a node sends. The zero value limits nothing.
@@ -46,8 +46,20 @@ type Limits struct {
 	sent    atomic.Uint64
 }
 
-// SetTotal limits all responses that begin from now on, in megabytes per second; 0 for no limit.
-func (l *Limits) SetTotal(megabytes int) { l.total.Store(newLimit(megabytes)) }
+// SetTotal limits all responses, in megabytes per second; 0 for no limit. Those that began without a limit
+// end without one.
+func (l *Limits) SetTotal(megabytes int) {
+	switch old, next := l.total.Load(), newLimit(megabytes); {
+	case old == nil:
+		l.total.Store(next)
+	case next == nil:
+		l.total.Store(nil)
+		old.bucket.SetLimit(rate.Inf)
+	default:
+		old.bucket.SetLimit(next.bucket.Limit())
+		old.bucket.SetBurst(next.bucket.Burst())
+	}
+}
 
 // AddNetwork adds a network with its limit, as for SetTotal. Call it before anything is served.
 func (l *Limits) AddNetwork(network netip.Prefix, megabytes int) {
