@@ -6,7 +6,9 @@ import (
 	"cmp"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 )
@@ -33,9 +35,14 @@ func TestASwarmSurvivesAnyKill(t *testing.T) {
 }
 
 func killANode(s *swarm) {
-	order := rand.Perm(len(s.nodes))
-	victim := s.nodes[order[0]]
-	in := s.approve(s.nodes[order[1]])
+	in := s.boot(s.nodes[0])
+	// The victim is the node that some machine has last reported to.
+	log := s.log(s.rack.machines[rand.N(len(in.agents))])
+	last := log[strings.LastIndex(log, "reported to "):]
+	i := slices.IndexFunc(s.nodes, func(n *node) bool { return strings.HasPrefix(last, "reported to https://"+n.host.ip+":") })
+	victim := s.nodes[i]
+	in.node = s.nodes[(i+1)%len(s.nodes)]
+	s.start(in, upTo(len(in.agents)))
 	s.killMidway(victim.host.name, victim.process)
 	s.finish(in, upTo(len(in.agents)))
 	s.must(victim.start(s.Context()))

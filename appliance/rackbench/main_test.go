@@ -121,12 +121,12 @@ func (s *swarm) logged(text string) (n int) {
 	return n
 }
 
-// approve boots all machines with empty disks and approves them at a node. Every other machine has
-// no room for a chunk in memory, so it serves from its disk.
-func (s *swarm) approve(at *node, liars ...int) *installs {
+// boot starts all machines with empty disks. Every other one, from the first, has no room for a chunk in
+// memory, so it serves from its disk.
+func (s *swarm) boot(at *node, liars ...int) *installs {
 	s.Helper()
 	in, err := bootAgents(s.Context(), s.rack, at, func(i int) machineSpec {
-		spec := machineSpec{Image: s.image, Disk: filepath.Join(s.dir, fmt.Sprint("disk", i)), CacheBytes: []int{64 << 20, 1}[i%2]}
+		spec := machineSpec{Image: s.image, Disk: filepath.Join(s.dir, fmt.Sprint("disk", i)), CacheBytes: []int{1, 64 << 20}[i%2]}
 		if slices.Contains(liars, i) {
 			spec.Disk += liarSuffix
 		}
@@ -134,9 +134,42 @@ func (s *swarm) approve(at *node, liars ...int) *installs {
 		return spec
 	})
 	s.must(err)
-	_, err = in.start(s.Context(), upTo(len(in.agents)))
-	s.must(err)
 	return in
+}
+
+// approve boots all machines and approves them at a node.
+func (s *swarm) approve(at *node) *installs {
+	in := s.boot(at)
+	s.start(in, upTo(len(in.agents)))
+	return in
+}
+
+func (s *swarm) start(in *installs, machines []int) {
+	_, err := in.start(s.Context(), machines)
+	s.must(err)
+}
+
+// staggered gives the first machine a head start. The node's link is slow until the condition holds.
+func (s *swarm) staggered(in *installs, until func() bool) {
+	s.must(s.rack.servers[0].limit(link{mbit: 2}))
+	s.start(in, upTo(1))
+	s.await(func() bool {
+		_, err := in.poll(s.Context(), upTo(1))
+		s.must(err)
+		return in.agents[0].details().BytesWritten >= 4*wire.ChunkBytes
+	})
+	s.start(in, upTo(len(in.agents))[1:])
+	s.await(until)
+	s.must(s.rack.servers[0].limit(link{mbit: testMbit}))
+}
+
+func (s *swarm) await(holds func() bool) {
+	s.Helper()
+	ctx, cancel := context.WithTimeout(s.Context(), 2*time.Minute)
+	defer cancel()
+	for !holds() {
+		s.must(pause(ctx, 20*time.Millisecond))
+	}
 }
 
 // finish fails unless the machines complete with disks that equal the image. It returns the bytes

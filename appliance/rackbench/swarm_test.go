@@ -1,6 +1,7 @@
 package main
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -14,16 +15,26 @@ func TestMachinesServeEachOther(t *testing.T) {
 	if sent > 1.5*testPacked || shared < 2.5*testPacked {
 		t.Error("want at most 1.5 × from the node, and the rest from machines")
 	}
-	if !strings.Contains(s.log(s.rack.machines[1])+s.log(s.rack.machines[3]), servedChunk) {
+}
+
+func TestALatecomerIsServedFromADisk(t *testing.T) {
+	s := newSwarm(t, 1, 2)
+	in := s.boot(s.nodes[0])
+	s.staggered(in, func() bool { return strings.Count(s.log(s.rack.machines[0]), servedChunk) >= 4 })
+	s.await(func() bool { return strings.Contains(s.log(s.rack.machines[0]), "of them from the disk") })
+	s.finish(in, upTo(2))
+	if strings.Contains(s.log(s.rack.machines[0]), " 0 of them from the disk") {
 		t.Error("no chunk was served from a disk")
 	}
 }
 
-func TestWrongBytesOfANeighbourReachNoDisk(t *testing.T) {
+func TestAMachineThatSendsWrongBytesIsDropped(t *testing.T) {
 	s := newSwarm(t, 1, 3)
-	s.finish(s.approve(s.nodes[0], 0), upTo(3))
-	if s.logged(flippedByte) == 0 {
-		t.Fatal("nobody fetched from the machine that flips bytes")
+	in := s.boot(s.nodes[0], 0)
+	s.staggered(in, func() bool { return s.logged(flippedByte) > 0 })
+	s.finish(in, upTo(3))
+	if !regexp.MustCompile("no longer a source.*machine=" + s.rack.machines[0].ip).MatchString(s.log(s.rack.servers[0])) {
+		t.Error("the node's log does not name the machine")
 	}
 }
 
