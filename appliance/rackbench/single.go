@@ -131,6 +131,12 @@ func (s *single) dd(args ...string) *exec.Cmd {
 
 func (s *single) wireBound(ctx context.Context) error {
 	fmt.Println("\nOne machine behind a capped link, writing to a file with O_DIRECT")
+	// The disk is empty, so skipping zeros has dd write the same bytes as an install.
+	local, err := s.pipeline(ctx, s.dd("if="+s.image, "oflag=direct", "conv=sparse"))
+	if err != nil {
+		return err
+	}
+	fmt.Printf("  the disk alone: dd conv=sparse of a local file %.2f s\n", local.seconds)
 	for _, mbit := range []float64{100, 400, 1000} {
 		if err := errors.Join(s.rack.servers[0].limit(s.link.at(mbit)), s.rack.machines[0].limit(s.link.at(mbit))); err != nil {
 			return err
