@@ -71,6 +71,9 @@ func (c *client) Fetch(ctx context.Context, where string) (share.Body, error) {
 	}
 	if resp.StatusCode != 200 {
 		_ = resp.Body.Close()
+		if resp.StatusCode == 404 {
+			return share.Body{}, fmt.Errorf("it answered 404: %w", share.ErrGone)
+		}
 		return share.Body{}, fmt.Errorf("it answered %d", resp.StatusCode)
 	}
 	pieces, _ := base64.StdEncoding.DecodeString(resp.Header.Get(wire.HeaderPieces)) // checked by their sum

@@ -90,7 +90,8 @@ func (n *node) findNetworks() error {
 func (n *node) locate(addr netip.Addr) swarm.Place {
 	network, limited := n.chunks.Network(addr)
 	if !network.IsValid() {
-		return swarm.Place{}
+		// Its own node has failed. What lies between it and others is unknown here, so it shares only with its own /24.
+		network, limited = netip.PrefixFrom(addr.Unmap(), 24).Masked(), true
 	}
 	return swarm.Place{Network: network.String(), Limited: limited}
 }

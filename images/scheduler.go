@@ -55,7 +55,7 @@ func NewScheduler(r *Replicator) *Scheduler {
 
 // Share lets machines serve each other. Call it before the first request.
 func (s *Scheduler) Share(locate func(netip.Addr) swarm.Place, log *slog.Logger) {
-	s.swarms = swarm.NewTracker(locate, s.replica.store.memberSize, log)
+	s.swarms = swarm.NewTracker(locate, s.replica.store, log)
 }
 
 // Next answers the machine at an address. base is the URL under which this node's Handler is
@@ -85,11 +85,11 @@ func (s *Scheduler) Next(ctx context.Context, base string, from netip.Addr, req 
 	}
 	source := *answer.Source
 	var pieces wire.Pieces
-	if answer.Relay {
+	if answer.Shared {
 		pieces = s.replica.store.pieces(m.Chunks[source.Index])
 	}
 	if source.URL == "" {
-		if answer.Relay { // these are likely to be dealt next, and the node's link should not wait for them
+		if answer.Shared { // these are likely to be dealt next, and the node's link should not wait for them
 			s.replica.store.preparePieces(m, req.Need)
 		}
 		req.Need = []int{source.Index}

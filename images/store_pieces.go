@@ -7,13 +7,21 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// memberSize is the packed size of a chunk, or 0 if it is not here.
-func (s *Store) memberSize(name string) int {
+// PackedSize is the size of a chunk's file, or 0 if it is not here.
+func (s *Store) PackedSize(name string) int {
 	st, err := os.Stat(s.chunkPath(name))
 	if err != nil {
 		return 0
 	}
 	return int(st.Size())
+}
+
+// Holds is HasChunk without a look at the disk.
+func (s *Store) Holds(name string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c := s.chunks[name]
+	return c != nil && c.here()
 }
 
 // pieces returns the hashes by which machines pass a chunk on while it arrives, or nil if it is missing or

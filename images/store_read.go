@@ -85,14 +85,7 @@ func (s *Store) names(chunk string) bool {
 // HasChunk reports whether the chunk of that digest is here, and not known to be
 // damaged.
 func (s *Store) HasChunk(digest string) bool {
-	if !wire.IsDigest(digest) {
-		return false
-	}
-	s.mu.Lock()
-	c := s.chunks[digest]
-	here := c != nil && c.here()
-	s.mu.Unlock()
-	if !here {
+	if !wire.IsDigest(digest) || !s.Holds(digest) {
 		return false
 	}
 	_, err := os.Stat(s.chunkPath(digest))

@@ -20,14 +20,15 @@ type Cache struct {
 	key    string
 	budget int
 
-	mu      sync.Mutex
-	port    uint16
-	seq     uint64
-	has     wire.ChunkSet
-	chunks  map[string]*Chunk // by name
-	added   signal
-	written []*Chunk // in memory and on the disk, oldest first
-	used    int      // by those
+	mu       sync.Mutex
+	port     uint16
+	seq      uint64
+	has      wire.ChunkSet
+	repacked wire.ChunkSet
+	chunks   map[string]*Chunk // by name
+	added    signal
+	written  []*Chunk // in memory and on the disk, oldest first
+	used     int      // by those
 
 	diskMu sync.RWMutex // held while the disk is read
 	disk   Disk
@@ -53,7 +54,7 @@ func (c *Cache) State() *wire.SwarmState {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.seq++
-	return &wire.SwarmState{Seq: c.seq, Has: slices.Clone(c.has), Port: c.port, Key: c.key}
+	return &wire.SwarmState{Seq: c.seq, Has: slices.Clone(c.has), Repacked: slices.Clone(c.repacked), Port: c.port, Key: c.key}
 }
 
 // Add starts a chunk, in place of any earlier attempt at it.
@@ -63,6 +64,7 @@ func (c *Cache) Add(index int, name string) *Chunk {
 	k := &Chunk{cache: c, index: index, name: name}
 	c.chunks[name] = k
 	c.has.Remove(index)
+	c.repacked.Remove(index)
 	c.added.raise()
 	return k
 }
@@ -96,6 +98,7 @@ func (c *Cache) evict() {
 		c.written = c.written[1:]
 		c.used -= cap(oldest.member)
 		oldest.member, oldest.pieces = nil, nil
+		c.repacked.Add(oldest.index)
 	}
 }
 

@@ -39,7 +39,12 @@ func (k *Chunk) Receive(from wire.ChunkSource, body Body) ([]byte, error) {
 	member, err := k.read(body, pieces)
 	if err == nil {
 		// Offering it now saves a request to the node. Whoever comes for it waits until it is verified.
-		k.update(func() { k.cache.has.Add(k.index) })
+		k.update(func() {
+			k.cache.has.Add(k.index)
+			if from.PiecesSum != nil && k.good < len(member) {
+				k.cache.repacked.Add(k.index)
+			}
+		})
 	}
 	return member, err
 }
@@ -88,6 +93,9 @@ func (k *Chunk) Written(place int) {
 	k.update(func() {
 		k.place = place
 		c.has.Add(k.index)
+		if k.member == nil {
+			c.repacked.Add(k.index)
+		}
 		c.written = append(c.written, k)
 		c.used += cap(k.member)
 		c.evict()

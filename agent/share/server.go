@@ -14,6 +14,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -27,12 +28,17 @@ const (
 	// it is coming before this machine does.
 	earlyTime  = time.Second
 	uploadTime = 2 * time.Minute
+	// A receiver that takes no stepBytes in stepTime is dropped. One that has lost power sends no reset, and would
+	// keep others from the disk.
+	stepBytes = 256 << 10
+	stepTime  = 10 * time.Second
 	// maxConns and maxFromDisk bound the memory that others can make this machine use.
 	maxConns    = 256
 	maxFromDisk = 4
 )
 
-var errGone = errors.New("this machine does not have the chunk")
+// ErrGone is what a source means by 404.
+var ErrGone = errors.New("the chunk is not there")
 
 // Server answers GET /chunk/NAME?ticket=TICKET from a cache.
 type Server struct {
@@ -108,7 +114,7 @@ func (c *Cache) await(ctx context.Context, name string) (*Chunk, error) {
 		select {
 		case <-added:
 		case <-tooLate:
-			return nil, errGone
+			return nil, ErrGone
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
@@ -124,7 +130,7 @@ func (s *Server) send(ctx context.Context, w http.ResponseWriter, k *Chunk) erro
 		case now.discarded && member != nil:
 			panic(http.ErrAbortHandler)
 		case now.discarded:
-			return errGone
+			return ErrGone
 		case member == nil && now.member != nil:
 			if member = now.member; now.pieces == nil {
 				now.pieces = wire.PiecesOf(member)
@@ -170,13 +176,14 @@ func (c *Cache) pack(name string, place int) ([]byte, error) {
 	c.diskMu.RLock()
 	defer c.diskMu.RUnlock()
 	if c.disk == nil {
-		return nil, errGone
+		return nil, ErrGone
 	}
 	var member bytes.Buffer
 	err := c.disk(place, func(raw []byte) error {
 		if sum := sha256.Sum256(raw); hex.EncodeToString(sum[:]) != name {
-			return errGone
+			return ErrGone
 		}
+		member.Grow(len(raw) + len(raw)/1024)                // by doubling it could reach twice that
 		z, _ := gzip.NewWriterLevel(&member, gzip.BestSpeed) // the level is valid
 		_, err := z.Write(raw)
 		return errors.Join(err, z.Close())
@@ -191,7 +198,11 @@ func announce(w http.ResponseWriter, size int) {
 
 // write sends bytes at once, or drops the connection.
 func write(w http.ResponseWriter, b []byte) {
-	if _, err := w.Write(b); err != nil || http.NewResponseController(w).Flush() != nil {
-		panic(http.ErrAbortHandler)
+	conn := http.NewResponseController(w)
+	for step := range slices.Chunk(b, stepBytes) {
+		_ = conn.SetWriteDeadline(time.Now().Add(stepTime)) // if this fails, so does the write
+		if _, err := w.Write(step); err != nil || conn.Flush() != nil {
+			panic(http.ErrAbortHandler)
+		}
 	}
 }

@@ -114,7 +114,7 @@ func TestAnEarlyRequestWaitsBriefly(t *testing.T) {
 		if _, err := c.await(t.Context(), "soon"); err != nil {
 			t.Error(err)
 		}
-		if _, err := c.await(t.Context(), "never"); !errors.Is(err, errGone) {
+		if _, err := c.await(t.Context(), "never"); !errors.Is(err, ErrGone) {
 			t.Errorf("a chunk that never comes: %v", err)
 		}
 	})

@@ -34,6 +34,9 @@ type SwarmState struct {
 	Wants ChunkSet `json:"wants"`          // missing, and in no lane
 	Port  uint16   `json:"port,omitempty"` // where it serves, at the address that the request comes from; 0: nowhere
 	Key   string   `json:"key"`            // for tickets; new in each attempt to install
+	// Repacked is the part of Has that would not be sent in the node's bytes, because it is read from this disk or
+	// was from another. It matches no Pieces, so a receiver can pass it on only when it is whole.
+	Repacked ChunkSet `json:"repacked,omitempty"`
 	// Done says that the install has ended, and asks whether to stay for others.
 	Done bool `json:"done,omitempty"`
 }
@@ -44,6 +47,7 @@ type BadChunk struct {
 	URL    string `json:"url"`
 	Reason string `json:"reason"`
 	Wrong  bool   `json:"wrong,omitempty"` // the bytes arrived, but are not the chunk
+	Gone   bool   `json:"gone,omitempty"`  // the source answered that it does not have the chunk
 }
 
 // NextResponse names a source for each chunk to fetch now. It may name fewer
@@ -51,7 +55,7 @@ type BadChunk struct {
 type NextResponse struct {
 	Fetch        []ChunkSource `json:"fetch"`
 	RetryAfterMS int           `json:"retry_after_ms,omitempty"`
-	Lanes        int           `json:"lanes,omitempty"` // how many to use from now on; 0: all
+	Lanes        int           `json:"lanes,omitempty"` // the most to use from now on; 0: MaxLanes
 	Queue        int           `json:"queue,omitempty"` // the machine's place, if none of its lanes has a source
 	Stay         bool          `json:"stay,omitempty"`  // after Done: others still need this machine, so ask again
 }
@@ -62,7 +66,7 @@ type ChunkSource struct {
 	Index    int    `json:"index"`
 	URL      string `json:"url"`
 	WithinMS int    `json:"within_ms,omitempty"` // give up after this long, since another source will be faster
-	// One of these is set if neighbours may be sent for the chunk while it arrives: Pieces for a chunk from
+	// One of these lets the machine serve the chunk before it has inflated it: Pieces for a chunk from
 	// the node, or the sum of those that the neighbour will send.
 	Pieces    Pieces `json:"pieces,omitempty"`
 	PiecesSum []byte `json:"pieces_sum,omitempty"`

@@ -25,7 +25,7 @@ const (
 // deal answers the waiting requests that can be answered now. It takes time linear in the members, and
 // that again for each transfer that it starts.
 func (s *swarm) deal(now time.Time) {
-	s.remove(func(m *member) bool { return now.Sub(m.heard) > forgetAfter })
+	s.remove(func(m *member) bool { return m.silent(now) })
 	s.markOverdue(now)
 	all := s.survey(now)
 	for _, r := range s.inTurn(now) {
@@ -61,10 +61,10 @@ func (s *swarm) inTurn(now time.Time) []*request {
 	return append(first, last...)
 }
 
-// lanes is how many chunks a machine receives at once. One that stays alone has nobody to pass chunks on
-// to, and gets more lanes to hide the round trips.
+// lanes is how many chunks a machine receives at once. One that has nobody to pass them on to may use more
+// lanes, to hide the round trips.
 func (s *swarm) lanes(m *member) int {
-	if len(s.members) == 1 {
+	if s.find(func(o *member) bool { return o != m && o.finished.IsZero() && !o.slow() }) == nil {
 		return min(slots+2*max(0, m.received-1), wire.MaxLanes)
 	}
 	return slots
@@ -77,7 +77,7 @@ func (s *swarm) choose(m *member, all stock, now time.Time) *transfer {
 	}
 	near := m.net.stock
 	if m.trails(now) {
-		if t := s.fromMachine(m, m.wants.Select(near.spare, nil), true, now); t != nil {
+		if t := s.fromMachine(m, m.wants.Select(near.available(m), nil), true, now); t != nil {
 			return t
 		}
 		if m.starved && near.inbound < slots {
@@ -103,13 +103,16 @@ func (s *swarm) fromOutside(m *member, all stock, now time.Time) *transfer {
 	if near.inbound >= s.lanes(m) {
 		return nil
 	}
-	if m.net.cutOff.active(now) {
+	// Other networks are judged by the speed from the node, so that has to be known.
+	if m.net.cutOff.active(now) || m.net.direct.median == 0 {
 		return s.fromNode(m, near.covered)
 	}
 	if t := s.fromMachine(m, m.wants.Select(all.offered, near.covered), false, now); t != nil || all.inbound >= maxNodeUploads {
 		return t
 	}
-	return s.fromNode(m, all.covered)
+	covered := slices.Clone(all.covered)
+	covered.AddAll(near.covered)
+	return s.fromNode(m, covered)
 }
 
 // fromNode deals a chunk that is not covered.
@@ -133,27 +136,36 @@ func (s *swarm) fromMachine(m *member, chunks iter.Seq[int], inside bool, now ti
 		return nil
 	}
 	var best *transfer
-	trails := m.trails(now)
 	for _, o := range s.members {
-		if o == m || (o.net == m.net) != inside || !o.serves(now) || !o.hasRoom(trails) {
+		if o == m || (o.net == m.net) != inside || !inside && o.net.remote || !o.serves(now) || !o.hasRoom(m.slow()) {
 			continue
 		}
 		t := &transfer{chunk: c, from: o, to: m}
 		if !o.has.Contains(c) {
 			lane := slices.IndexFunc(o.lanes[:], func(in *transfer) bool { return in.relayed() && in.chunk == c })
-			if lane < 0 || trails {
+			if lane < 0 || m.slow() {
 				continue
 			}
 			t.after, t.hops = o.lanes[lane], o.lanes[lane].hops+1
 		}
-		if best == nil || cmp.Or(o.burden()-best.from.burden(), t.hops-best.hops) < 0 {
+		if best == nil || cmp.Or(t.burden()-best.burden(), t.hops-best.hops) < 0 {
 			best = t
 		}
 	}
 	return best
 }
 
-func (m *member) burden() int { return m.load.prompt + m.load.lagging + m.late }
+// burden ranks the sources of a chunk.
+func (t *transfer) burden() int {
+	n := t.from.load.prompt + t.from.load.lagging + t.from.late
+	if t.repacked() {
+		n += slots
+	}
+	return n
+}
+
+// repacked reports whether a machine sends other bytes for the chunk than the node would.
+func (t *transfer) repacked() bool { return t.from.repacked.Contains(t.chunk) }
 
 // rarest returns the first of the chunks with the fewest copies.
 func (s *swarm) rarest(chunks iter.Seq[int]) (best int, ok bool) {
@@ -175,7 +187,8 @@ func (s *swarm) start(r *request, t *transfer, now time.Time) {
 	if t.from == nil && s.image.sizes[t.chunk] >= s.image.telling {
 		t.to.triedNode = now
 	}
-	t.relay = len(s.members) > 1 && t.to.quick() && (t.from == nil || t.after != nil || t.from.quick()) && s.image.here(t.chunk)
+	shared := len(s.members) > 1 && s.image.here(t.chunk)
+	t.relay = shared && t.to.quick() && (t.from == nil || t.after != nil || t.from.quick() && !t.repacked())
 	t.to.lanes[r.lane], t.to.lastDealt, t.to.starved = t, now, false
 	s.transfers = append(s.transfers, t)
 	t.to.wants.Remove(t.chunk)
@@ -186,7 +199,7 @@ func (s *swarm) start(r *request, t *transfer, now time.Time) {
 		source.URL = wire.NeighbourURL(t.from.addr, name, wire.Ticket(t.from.key, name, t.to.addr.Addr()))
 		source.WithinMS = int(s.deadline(t).Milliseconds())
 	}
-	s.reply(r, Answer{Source: &source, Relay: t.relay})
+	s.reply(r, Answer{Source: &source, Shared: shared})
 }
 
 func exists(chunks iter.Seq[int]) bool {

@@ -2,7 +2,10 @@ package swarm
 
 import (
 	"net/netip"
+	"slices"
 	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
 )
 
 const (
@@ -49,7 +52,7 @@ func (m *member) slow() bool {
 	return m.late >= slowAfter || best > 0 && best < m.net.outside.median/overdueFactor
 }
 
-// trails reports whether the machine only takes. Its downloads hold no slot.
+// trails reports whether the machine only takes. Its downloads hold no slot of the node.
 func (m *member) trails(now time.Time) bool { return m.slow() || !m.serves(now) }
 
 // heldUp reports whether the transfer's source did not get the chunk in time itself.
@@ -76,6 +79,10 @@ func (s *swarm) markOverdue(now time.Time) {
 		if t.overdue || now.Sub(t.began) <= s.allowed(t) {
 			continue
 		}
+		if t.from == nil && s.nodeHasSlowed(t) {
+			s.forgetPace(t.to.net)
+			continue
+		}
 		if t.overdue = true; t.heldUp() {
 			continue
 		}
@@ -84,6 +91,23 @@ func (s *swarm) markOverdue(now time.Time) {
 		}
 		if t.from != nil && !t.to.slow() {
 			t.from.resting.fail(now, 2, 2*s.allowed(t))
+		}
+	}
+}
+
+// nodeHasSlowed reports whether t is the second late transfer from the node to machines that used to keep up.
+func (s *swarm) nodeHasSlowed(t *transfer) bool {
+	return t.relay && t.to.net.outside.median > 0 && slices.ContainsFunc(s.transfers, func(o *transfer) bool {
+		return o.from == nil && o.relay && o.overdue && o.to != t.to && o.to.net == t.to.net
+	})
+}
+
+// forgetPace has a network timed anew, and forgives its machines.
+func (s *swarm) forgetPace(n *network) {
+	n.inside, n.outside = pace{}, pace{}
+	for _, m := range s.members {
+		if m.net == n {
+			m.late, m.direct = 0, 0
 		}
 	}
 }
@@ -98,7 +122,7 @@ func (s *swarm) arrived(t *transfer, now time.Time) {
 	case t.from != nil:
 		t.to.net.cutOff = backoff{}
 	}
-	if s.image.sizes[t.chunk] < s.image.telling || t.after != nil && t.after.overdue {
+	if s.image.sizes[t.chunk] < s.image.telling || t.after != nil && t.after.overdue || t.from != nil && t.from.slow() {
 		return
 	}
 	if now.Sub(t.began) <= s.allowed(t)/2 {
@@ -111,12 +135,14 @@ func (s *swarm) arrived(t *transfer, now time.Time) {
 }
 
 // failed notes a transfer that has broken off. The node's own are counted by the caller of the Tracker.
-func (s *swarm) failed(t *transfer, now time.Time) {
+func (s *swarm) failed(t *transfer, how wire.BadChunk, now time.Time) {
 	switch {
 	case t.from == nil:
 	case t.heldUp():
 		t.after.overdue = true
 	case !t.from.serves(now): // the cause is known
+	case how.Gone: // the way to it is open
+		t.from.resting.fail(now, 1, firstRest)
 	case t.from.resting.failures > 0 && t.from.heard.Before(t.from.lastFailed): // it is probably dead
 		t.from.resting.fail(now, 1, firstRest)
 	case !t.inside():

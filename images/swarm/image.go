@@ -13,18 +13,26 @@ import (
 // timed, and links idle meanwhile.
 const probes = 12
 
+// Store is a node's chunks.
+type Store interface {
+	// PackedSize is 0 for a chunk that is not there.
+	PackedSize(name string) int
+	// Holds must not wait for a disk.
+	Holds(name string) bool
+}
+
 // image is what a swarm knows of its chunks.
 type image struct {
 	names   []string
-	size    func(name string) int // packed; 0 if this node does not have the chunk yet
-	sizes   []int                 // the same by chunk, with a guess for those
-	data    wire.ChunkSet         // the chunks that are not zeros
-	telling int                   // the size from which a transfer's time says more about the links than about round trips
-	probes  []int                 // the smallest telling chunks, smallest first
+	store   Store
+	sizes   []int         // packed; a guess for chunks that the node did not have yet
+	data    wire.ChunkSet // the chunks that are not zeros
+	telling int           // the size from which a transfer's time says more about the links than about round trips
+	probes  []int         // the smallest telling chunks, smallest first
 }
 
-func newImage(m wire.Manifest, size func(name string) int) image {
-	img := image{size: size, names: m.Chunks, sizes: make([]int, len(m.Chunks))}
+func newImage(m wire.Manifest, store Store) image {
+	img := image{store: store, names: m.Chunks, sizes: make([]int, len(m.Chunks))}
 	var distinct []int
 	seen := map[string]int{}
 	total := 0
@@ -33,7 +41,7 @@ func newImage(m wire.Manifest, size func(name string) int) image {
 			continue
 		}
 		if seen[name] == 0 {
-			seen[name] = cmp.Or(size(name), wire.ChunkBytes/3) // what operating systems pack to
+			seen[name] = cmp.Or(store.PackedSize(name), wire.ChunkBytes/3) // what operating systems pack to
 			total += seen[name]
 			distinct = append(distinct, c)
 		}
@@ -51,7 +59,7 @@ func newImage(m wire.Manifest, size func(name string) int) image {
 }
 
 // here reports whether the node has a chunk, without which it cannot vouch for its pieces.
-func (img image) here(chunk int) bool { return img.size(img.names[chunk]) > 0 }
+func (img image) here(chunk int) bool { return img.store.Holds(img.names[chunk]) }
 
 // check validates what a machine says of itself.
 func (img image) check(state wire.SwarmState) error {
@@ -60,8 +68,10 @@ func (img image) check(state wire.SwarmState) error {
 		return fmt.Errorf("lane %d of %d", state.Lane, wire.MaxLanes)
 	case len(state.Key) > maxKey:
 		return fmt.Errorf("the key is longer than %d bytes", maxKey)
-	case exists(state.Has.Select(state.Has, img.data)), exists(state.Wants.Select(state.Wants, img.data)):
+	case img.lacks(state.Has), img.lacks(state.Wants), img.lacks(state.Repacked):
 		return errors.New("it names a chunk that is zeros or not in the image")
 	}
 	return nil
 }
+
+func (img image) lacks(chunks wire.ChunkSet) bool { return exists(chunks.Select(chunks, img.data)) }

@@ -29,11 +29,14 @@ type rack struct {
 	blocked func(from, to *host) bool
 	// failOver is when another node takes over.
 	failOver float64
+	// The line of the network called "far", in each direction.
+	toFar, fromFar link
 }
 
 const (
 	wireSpeed = 2.5e6
 	roundTrip = 0.01
+	streams   = 4 // the most lanes that an agent opens with such round trips
 	stallTime = 5 // an agent gives up on a silent source
 )
 
@@ -49,7 +52,7 @@ type host struct {
 	starts   float64
 	dies     float64 // 0: never
 	lies     bool
-	slows    float64 // when its link drops to a fifth; 0: never
+	slows    float64 // when its link drops to a tenth; 0: never
 
 	state wire.SwarmState
 	lanes [wire.MaxLanes]lane
@@ -71,14 +74,21 @@ type lane struct {
 	began, fed  float64
 	left, speed float64
 	ready       link // what the source can send in this step
+	path        []*link
 }
+
+// sizesOf is a node's chunks.
+type sizesOf map[string]int
+
+func (s sizesOf) PackedSize(name string) int { return s[name] }
+func (s sizesOf) Holds(name string) bool     { return s[name] > 0 }
 
 // newRack has an image shaped like Debian's: an incompressible initramfs, a few almost empty chunks, and
 // the rest packed to about a third.
 func newRack(t testing.TB, machines int, seed uint64) *rack {
 	r := &rack{t: t, rng: rand.New(rand.NewPCG(seed, 0)), blocked: func(_, _ *host) bool { return false }}
 	var man wire.Manifest
-	sizes := map[string]int{}
+	sizes := sizesOf{}
 	for c := range 160 {
 		name := fmt.Sprint(c)
 		switch man.Chunks = append(man.Chunks, name); {
@@ -91,7 +101,7 @@ func newRack(t testing.TB, machines int, seed uint64) *rack {
 		}
 		r.bytes += float64(sizes[name])
 	}
-	r.swarm = newSwarm(newImage(man, func(name string) int { return sizes[name] }), slog.New(slog.DiscardHandler))
+	r.swarm = newSwarm(newImage(man, sizes), slog.New(slog.DiscardHandler))
 	r.node = &host{network: "node", up: link{speed: wireSpeed}}
 	for i := range machines {
 		r.hosts = append(r.hosts, &host{
@@ -126,9 +136,9 @@ func (r *rack) run(watched []*host) (took, sent float64) {
 			r.swarm.remove(func(*member) bool { return true })
 			r.failOver = 0
 		}
-		for _, h := range r.hosts {
+		for _, h := range append([]*host{r.node}, r.hosts...) {
 			if h.slows > 0 && r.now >= h.slows {
-				h.setSpeed(0.2)
+				h.setSpeed(0.1)
 			}
 		}
 		r.swarm.deal(r.clock())
@@ -180,7 +190,7 @@ func (r *rack) hear(h *host, i int) {
 		return
 	}
 	a := <-l.asked.answer
-	l.asked, h.open, h.left = nil, a.Lanes, h.state.Done && i == 0 && !a.Stay
+	l.asked, h.open, h.left = nil, min(a.Lanes, streams), h.state.Done && i == 0 && !a.Stay
 	if a.Source != nil {
 		source := *a.Source
 		if !h.state.Wants.Contains(source.Index) {
@@ -190,6 +200,14 @@ func (r *rack) hear(h *host, i int) {
 		*l = lane{source: source, from: r.node, to: h, began: r.now, fed: r.now, left: float64(r.swarm.image.sizes[source.Index])}
 		if at, ok := wire.NeighbourOf(source.URL); ok {
 			l.from = r.hosts[slices.IndexFunc(r.hosts, func(o *host) bool { return o.addr == at })]
+		}
+		l.path = []*link{&l.from.up, &h.down, &l.ready}
+		switch {
+		case l.from.network == h.network:
+		case h.network == "far":
+			l.path = append(l.path, &r.toFar)
+		case l.from.network == "far":
+			l.path = append(l.path, &r.fromFar)
 		}
 	}
 }
@@ -239,13 +257,17 @@ func (l *lane) fail(wrong bool) {
 // shareLinks sets the speeds: the flows of the most crowded link get equal shares of it, and so on.
 func shareLinks(flows []*lane) {
 	for _, l := range flows {
-		for _, k := range []*link{&l.from.up, &l.to.down, &l.ready} {
+		for _, k := range l.path {
 			k.left = k.speed
 			k.flows++
 		}
 	}
 	share := func(l *lane) float64 {
-		return min(l.ready.left, l.from.up.left/float64(l.from.up.flows), l.to.down.left/float64(l.to.down.flows))
+		least := math.Inf(1)
+		for _, k := range l.path {
+			least = min(least, k.left/float64(k.flows))
+		}
+		return least
 	}
 	for len(flows) > 0 {
 		least := math.Inf(1)
@@ -257,7 +279,7 @@ func shareLinks(flows []*lane) {
 				return false
 			}
 			l.speed = least
-			for _, k := range []*link{&l.from.up, &l.to.down, &l.ready} {
+			for _, k := range l.path {
 				k.left -= least
 				k.flows--
 			}

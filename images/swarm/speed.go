@@ -10,6 +10,8 @@ const (
 	// A transfer is overdue when it has taken overdueFactor times as long as usual, plus jitter.
 	overdueFactor = 4
 	jitter        = 100 * time.Millisecond
+	// muchFaster is a difference in speed that sharing a link does not explain.
+	muchFaster = 2.5
 	// untimed stands in for that until a transfer has been timed.
 	untimed = 15 * time.Second
 	// retryNode is how long a machine's speed from the node counts as known.
@@ -49,6 +51,7 @@ func (s *swarm) measure(t *transfer, now time.Time) {
 	m.overall.add(since(t.asked), machineWindow)
 	if t.from == nil {
 		m.direct = speed
+		m.net.direct.add(speed, machineWindow)
 	}
 	if t.extra && speed > overdueFactor*m.net.outside.median {
 		m.net.outside = pace{} // it was that of slow machines
@@ -91,7 +94,7 @@ func (m *member) quick() bool {
 // heldBack reports whether the machine would be much faster without its neighbours: a slow one has the
 // node's slots, or they pack chunks from their disks for a fast link.
 func (m *member) heldBack() bool {
-	return (m.latecomer || len(m.overall.recent) == machineWindow) && m.direct > 2.5*m.overall.median
+	return (m.latecomer || len(m.overall.recent) == machineWindow) && m.direct > muchFaster*m.overall.median
 }
 
 // shouldTryNode reports whether the machine needs a chunk from the node to learn if it is held back. Of

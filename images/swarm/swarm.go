@@ -14,6 +14,8 @@ const (
 	maxMembers = 100
 	// forgetAfter is how long a silent machine stays a member. If it was only slow, it joins again.
 	forgetAfter = time.Minute
+	// longestTransfer is the same while it receives a chunk.
+	longestTransfer = 5 * time.Minute
 	// linger is how long a machine is given new uploads after its own install.
 	linger = 15 * time.Second
 )
@@ -37,6 +39,7 @@ type member struct {
 
 	seq       uint64
 	has       wire.ChunkSet
+	repacked  wire.ChunkSet
 	wants     wire.ChunkSet // without what it is receiving
 	lanes     [wire.MaxLanes]*transfer
 	received  int
@@ -50,12 +53,22 @@ type member struct {
 	load load // set by survey
 }
 
+// idle reports whether the machine is receiving nothing.
+func (m *member) idle() bool { return m.lanes == [wire.MaxLanes]*transfer{} }
+
+// silent reports whether it is time to forget the machine.
+func (m *member) silent(now time.Time) bool {
+	return now.Sub(m.heard) > longestTransfer || now.Sub(m.heard) > forgetAfter && m.idle()
+}
+
 // network is the members that reach each other without crossing an uplink.
 type network struct {
 	name            string
 	inside, outside pace    // of transfers from members, and of those from the node or other networks
+	direct          pace    // of those from the node alone
 	cutOff          backoff // from the machines of other networks
 	stock           stock   // set by survey
+	remote          bool    // behind a much slower line than another network, and so no source for it; set by survey
 }
 
 // transfer is a chunk on its way.
@@ -124,11 +137,12 @@ func (s *swarm) remove(match func(*member) bool) {
 func (s *swarm) ask(m *member, from netip.Addr, state wire.SwarmState, bad []wire.BadChunk, now time.Time) *request {
 	m.heard = now
 	if t := m.lanes[state.Lane]; t != nil {
+		failure := slices.IndexFunc(bad, func(b wire.BadChunk) bool { return b.Index == t.chunk })
 		switch {
 		case state.Has.Contains(t.chunk):
 			s.arrived(t, now)
-		case slices.ContainsFunc(bad, func(b wire.BadChunk) bool { return b.Index == t.chunk }):
-			s.failed(t, now)
+		case failure >= 0:
+			s.failed(t, bad[failure], now)
 		}
 	}
 	s.closeLane(m, state.Lane)
@@ -138,7 +152,7 @@ func (s *swarm) ask(m *member, from netip.Addr, state wire.SwarmState, bad []wir
 		}
 	}
 	if state.Seq >= m.seq {
-		m.seq, m.wants = state.Seq, state.Wants
+		m.seq, m.wants, m.repacked = state.Seq, state.Wants, state.Repacked
 		s.setAddr(m, netip.AddrPortFrom(from, state.Port))
 		s.setHas(m, state.Has)
 		for lane, t := range m.lanes {
@@ -219,7 +233,7 @@ func (s *swarm) reply(r *request, a Answer) {
 func (s *swarm) timeOut(r *request) {
 	var queue []*member // that wait with every lane, the longest first
 	for _, m := range s.members {
-		if m.wants.Len() > 0 && m.lanes == [wire.MaxLanes]*transfer{} {
+		if m.wants.Len() > 0 && m.idle() {
 			queue = append(queue, m)
 		}
 	}

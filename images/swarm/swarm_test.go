@@ -27,6 +27,12 @@ func TestRacks(t *testing.T) {
 			h.network = "other"
 		}
 	}
+	far := func(seconds, to, from float64) func(*rack) {
+		return func(r *rack) {
+			ahead(seconds, func(h *host) { h.network = "far" })(r)
+			r.toFar.speed, r.fromFar.speed = to*wireSpeed, from*wireSpeed
+		}
+	}
 	for _, c := range []struct {
 		name     string
 		machines int
@@ -38,15 +44,15 @@ func TestRacks(t *testing.T) {
 		{"thirty-two", 32, func(*rack) {}, 1.09, 1.05},
 		{"one is slow", 8, first(slow), 1.09, 1.1},
 		{"one is a little slow", 8, first(func(h *host) { h.setSpeed(0.5) }), 1.2, 1.2},
-		{"a slow one came first", 8, ahead(100, slow), 1.2, 1.25},
+		{"a slow one came first", 8, ahead(100, slow), 1.3, 1.25},
 		{"a slow one came first, and one follows", 2, ahead(400, slow), 1.15, 1.7},
 		{"the leader slows down", 8, ahead(1, func(h *host) { h.slows = 30 }), 1.25, 1.2},
-		{"one sends slowly", 8, first(func(h *host) { h.up.speed /= 10 }), 1.3, 1.2},
+		{"one sends slowly", 8, first(func(h *host) { h.up.speed /= 10 }), 1.25, 1.2},
 		{"all but one are late", 8, ahead(40, func(*host) {}), 1.15, 1.5},
 		{"one is late", 8, func(r *rack) { r.hosts[1].starts = 40 }, 1.12, 1.5},
 		{"one dies", 8, first(func(h *host) { h.dies = 40 }), 1.15, 1.1},
 		{"the leader dies", 8, ahead(1, func(h *host) { h.dies = 40 }), 1.2, 1.1},
-		{"one lies", 8, first(func(h *host) { h.lies = true }), 1.3, 1.2},
+		{"one lies", 8, first(func(h *host) { h.lies = true }), 1.1, 1.1},
 		{"another node takes over", 8, func(r *rack) { r.failOver = 40 }, 1.12, 1.1},
 		{"the node's link is slow", 8, func(r *rack) { r.node.up.speed /= 3 }, 3.2, 1.05},
 		{"the node has a low limit", 4, func(r *rack) {
@@ -55,8 +61,17 @@ func TestRacks(t *testing.T) {
 			}
 			r.node.up.speed /= 3
 		}, 3.1, 1.01},
+		{"the node slows down", 16, func(r *rack) { r.node.slows = r.limit() * 0.8 }, 3.3, 1.03},
+		{"a far site came first", 2, far(600, 0.1, 0.1), 1.08, 2},
+		{"a far site starts too", 8, far(0, 0.1, 0.1), 1.08, 1.2},
+		{"a far site sends slowly", 4, far(60, 1, 0.05), 1.6, 2.1},
 		{"isolated ports", 4, func(r *rack) { r.blocked = func(_, _ *host) bool { return true } }, 4.3, 4.01},
 		{"two networks", 8, twoNetworks, 1.2, 1.1},
+		{"two networks and a slow node", 8, func(r *rack) {
+			twoNetworks(r)
+			ahead(100, func(*host) {})(r)
+			r.node.up.speed /= 5
+		}, 4.2, 1.1},
 		{"one of two networks loses a machine", 8, func(r *rack) {
 			twoNetworks(r)
 			r.hosts[0].dies = 40
@@ -79,7 +94,7 @@ func TestRacks(t *testing.T) {
 				if in := r.crossed / r.bytes; r.hosts[c.machines-1].network != "" && in > 2.2 {
 					t.Errorf("seed %d: %.1f images came into two networks", seed, in)
 				}
-				if r.swarm.remove(func(*member) bool { return true }); len(r.swarm.transfers)+len(r.swarm.waiting) > 0 || slices.Max(r.swarm.copies) != 0 {
+				if r.swarm.remove(func(*member) bool { return true }); len(r.swarm.transfers)+len(r.swarm.waiting) > 0 || slices.Max(r.swarm.copies) != 0 || slices.Min(r.swarm.copies) != 0 {
 					t.Errorf("seed %d: an empty swarm has transfers, requests or copies left", seed)
 				}
 			}

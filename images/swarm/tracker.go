@@ -30,7 +30,7 @@ type Place struct {
 // Answer is what a lane is to do. Lanes, Queue and Stay are as in wire.NextResponse.
 type Answer struct {
 	Source *wire.ChunkSource // nil: nothing to fetch now; without a URL: from the node
-	Relay  bool              // others may be sent for the chunk while it arrives
+	Shared bool              // others may be sent for the chunk, so the machine needs its pieces
 	Lanes  int
 	Queue  int
 	Stay   bool
@@ -39,11 +39,12 @@ type Answer struct {
 // Tracker runs the swarms of a node. It is safe for concurrent use.
 type Tracker struct {
 	locate func(netip.Addr) Place
-	size   func(name string) int
+	store  Store
 	log    *slog.Logger
 
 	mu     sync.Mutex
 	swarms map[swarmID]*swarm
+	images map[string]func() image // of the swarms, by digest
 }
 
 type swarmID struct {
@@ -51,15 +52,15 @@ type swarmID struct {
 	n                     int // counts up as swarms fill
 }
 
-// NewTracker returns a tracker. size returns a chunk's packed size, or 0 if that is not known.
-func NewTracker(locate func(netip.Addr) Place, size func(name string) int, log *slog.Logger) *Tracker {
-	return &Tracker{locate: locate, size: size, log: log, swarms: map[swarmID]*swarm{}}
+// NewTracker returns a tracker.
+func NewTracker(locate func(netip.Addr) Place, store Store, log *slog.Logger) *Tracker {
+	return &Tracker{locate: locate, store: store, log: log, swarms: map[swarmID]*swarm{}, images: map[string]func() image{}}
 }
 
 // Next answers a request with a Swarm field from the machine at an address, and may hold it for some
 // seconds. An error means that the request is invalid.
 func (t *Tracker) Next(ctx context.Context, from netip.Addr, man wire.Manifest, req wire.NextRequest) (Answer, error) {
-	s, r, err := t.ask(from, man, req)
+	s, r, err := t.ask(from, t.image(req.Image, man), req)
 	if err != nil {
 		return Answer{}, err
 	}
@@ -76,7 +77,18 @@ func (t *Tracker) Next(ctx context.Context, from netip.Addr, man wire.Manifest, 
 	}
 }
 
-func (t *Tracker) ask(from netip.Addr, man wire.Manifest, req wire.NextRequest) (*swarm, *request, error) {
+// image looks an image's chunks up once, and without the lock: a slow disk must not hold up other swarms.
+func (t *Tracker) image(digest string, man wire.Manifest) image {
+	t.mu.Lock()
+	if t.images[digest] == nil {
+		t.images[digest] = sync.OnceValue(func() image { return newImage(man, t.store) })
+	}
+	load := t.images[digest]
+	t.mu.Unlock()
+	return load()
+}
+
+func (t *Tracker) ask(from netip.Addr, img image, req wire.NextRequest) (*swarm, *request, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	state := *req.Swarm
@@ -84,7 +96,7 @@ func (t *Tracker) ask(from netip.Addr, man wire.Manifest, req wire.NextRequest) 
 	var place Place
 	if m == nil {
 		place = t.locate(from)
-		s = t.swarmFor(req.Image, man, place)
+		s = t.swarmFor(req.Image, img, place)
 	}
 	if err := s.image.check(state); err != nil {
 		return nil, nil, err
@@ -113,7 +125,7 @@ func (t *Tracker) find(req wire.NextRequest) (*swarm, *member) {
 }
 
 // swarmFor returns the swarm for machines at a place, and starts it if there is none.
-func (t *Tracker) swarmFor(digest string, man wire.Manifest, place Place) *swarm {
+func (t *Tracker) swarmFor(digest string, img image, place Place) *swarm {
 	id := swarmID{image: digest}
 	if place.Limited {
 		id.limitedNetwork = place.Network
@@ -122,7 +134,7 @@ func (t *Tracker) swarmFor(digest string, man wire.Manifest, place Place) *swarm
 		id.n++
 	}
 	if t.swarms[id] == nil {
-		t.swarms[id] = newSwarm(newImage(man, t.size), t.log)
+		t.swarms[id] = newSwarm(img, t.log)
 		t.watch(id)
 	}
 	return t.swarms[id]
@@ -136,6 +148,7 @@ func (t *Tracker) watch(id swarmID) {
 		s := t.swarms[id]
 		if s.deal(time.Now()); len(s.members) == 0 {
 			delete(t.swarms, id)
+			delete(t.images, id.image)
 			return
 		}
 		t.watch(id)

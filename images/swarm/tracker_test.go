@@ -23,7 +23,7 @@ func twoNetworks() *Tracker {
 		}
 		return Place{Network: "near"}
 	}
-	return NewTracker(locate, func(string) int { return 1 << 20 }, slog.New(slog.DiscardHandler))
+	return NewTracker(locate, sizesOf{"a": 1 << 20, "c": 1 << 20, "d": 1 << 20}, slog.New(slog.DiscardHandler))
 }
 
 func askAs(t *testing.T, tr *Tracker, machine byte, state wire.SwarmState, bad ...wire.BadChunk) Answer {
@@ -67,6 +67,77 @@ func TestTrackerChoosesBetweenNeighbourAndNode(t *testing.T) {
 	}
 }
 
+func TestARepackedChunkIsTheSecondChoice(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		tr, first := twoNetworks(), wire.ChunkSet{1}
+		askAs(t, tr, 1, wire.SwarmState{Has: first, Repacked: first})
+		askAs(t, tr, 2, wire.SwarmState{Has: first})
+		if a := askAs(t, tr, 3, wire.SwarmState{Wants: first}); !strings.Contains(a.Source.URL, "192.0.2.2:") || !a.Shared {
+			t.Errorf("sent to %s, shared: %v", a.Source.URL, a.Shared)
+		}
+	})
+}
+
+func TestOnlyNeighboursThatDoNotAnswerMeanIsolatedPorts(t *testing.T) {
+	t.Parallel()
+	for _, gone := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			tr, wants := twoNetworks(), wire.SwarmState{Wants: wire.ChunkSet{1}}
+			for holder := range byte(isolateAfter + 1) {
+				askAs(t, tr, holder, wire.SwarmState{Has: wire.ChunkSet{1}})
+			}
+			a := askAs(t, tr, 9, wants)
+			for range isolateAfter {
+				a = askAs(t, tr, 9, wants, wire.BadChunk{URL: a.Source.URL, Gone: gone})
+			}
+			if (a.Source.URL != "") != gone {
+				t.Errorf("they answered 404: %v; then sent to %q", gone, a.Source.URL)
+			}
+		})
+	}
+}
+
+func TestMachinesWithoutASourceAreQueued(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		tr := twoNetworks()
+		for machine, want := range []int{0, 1, 2} { // the first is receiving the only chunk
+			if a := askAs(t, tr, byte(machine), wire.SwarmState{Wants: wire.ChunkSet{1}}); a.Queue != want {
+				t.Errorf("machine %d has place %d, want %d", machine, a.Queue, want)
+			}
+		}
+	})
+}
+
+// stalled is a node whose disk hangs at one chunk.
+type stalled struct {
+	sizesOf
+	until <-chan struct{}
+}
+
+func (s stalled) PackedSize(name string) int {
+	if name == "stalls" {
+		<-s.until
+	}
+	return 1
+}
+
+func TestAStalledDiskHoldsUpNoOtherSwarm(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		tr := twoNetworks()
+		tr.store = stalled{until: t.Context().Done()}
+		other := wire.NextRequest{Image: "other", Swarm: new(wire.SwarmState)}
+		go tr.Next(t.Context(), netip.MustParseAddr("192.0.2.9"), wire.Manifest{Chunks: []string{"stalls"}}, other)
+		synctest.Wait()
+		if !tr.mu.TryLock() {
+			t.Fatal("the tracker is locked")
+		}
+		tr.mu.Unlock()
+	})
+}
+
 // FuzzTracker sends a series of requests. Each is answered, and nothing is left behind.
 func FuzzTracker(f *testing.F) {
 	f.Add(`{"swarm":{"wants":"DQ==","port":1}} {"swarm":{"has":"DQ==","port":1}} {"task_id":"b","swarm":{"wants":"DQ=="}} {"swarm":{"done":true}}`)
@@ -85,11 +156,11 @@ func FuzzTracker(f *testing.F) {
 					t.Errorf("dealt zeros to %+v", req.Swarm)
 				}
 			}
-			time.Sleep(2 * forgetAfter)
+			time.Sleep(2 * longestTransfer)
 			tr.mu.Lock()
 			defer tr.mu.Unlock()
-			if len(tr.swarms) != 0 {
-				t.Errorf("%d swarms are left", len(tr.swarms))
+			if len(tr.swarms)+len(tr.images) != 0 {
+				t.Errorf("%d swarms and %d images are left", len(tr.swarms), len(tr.images))
 			}
 		})
 	})
