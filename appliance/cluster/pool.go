@@ -47,6 +47,7 @@ type PoolKeeper struct {
 	log   *slog.Logger
 
 	claimed map[netip.Prefix]time.Time
+	level   int // of the cluster before those claims
 }
 
 // NewPoolKeeper returns a keeper for the networks that this node serves.
@@ -107,8 +108,12 @@ func (k *PoolKeeper) reconcile(ctx context.Context) {
 		return // cut off: the known share stays usable for a day, and nothing changes hands
 	}
 	k.peers.setSynced(began)
-	recorded := false
-	k.cluster.View(func(st *fleet.State) { recorded = st.Node(k.cluster.ID()) != nil })
+	recorded, level := false, 0
+	k.cluster.View(func(st *fleet.State) { recorded, level = st.Node(k.cluster.ID()) != nil, st.Level() })
+	if level != k.level { // new rules may give the same claim more addresses
+		clear(k.claimed)
+		k.level = level
+	}
 	for _, s := range k.peers.served {
 		if recorded && s.Mode == netboot.ModeDHCP && k.now().Sub(k.claimed[s.Prefix]) >= claimEvery {
 			if k.propose(ctx, "claim", fleet.ClaimPool{NodeID: k.cluster.ID(), Network: s.Prefix.String(), First: s.Range.First.String(), Last: s.Range.Last.String()}) {

@@ -46,7 +46,7 @@ func (b ClaimPool) apply(s *State, c Command) (any, error) {
 	}
 	p.First, p.Last = address(r.first), address(r.last)
 	p.fit(b.NodeID, r, c.At)
-	for _, gap := range p.gaps(r) {
+	for _, gap := range p.gaps(r, s.level) {
 		for _, piece := range gap.pieces(r) {
 			p.Blocks = append(p.Blocks, piece.block(b.NodeID))
 		}
@@ -112,8 +112,9 @@ func (b PoolBlock) between(first, last uint32) PoolBlock {
 	return b
 }
 
-// gaps returns the parts of the range that no block covers.
-func (p *Pool) gaps(r span) []span {
+// gaps returns the parts of the range that no block covers. Below level 3, a block above the range
+// hides the gap at its end.
+func (p *Pool) gaps(r span, level int) []span {
 	var covered []span
 	for _, b := range p.Blocks {
 		covered = append(covered, b.span())
@@ -122,6 +123,9 @@ func (p *Pool) gaps(r span) []span {
 	var out []span
 	next := uint64(r.first) // may pass the highest IPv4 address
 	for _, c := range covered {
+		if level >= 3 && c.first > r.last {
+			break
+		}
 		if uint64(c.first) > next && c.first <= r.last {
 			out = append(out, span{uint32(next), c.first - 1})
 		}

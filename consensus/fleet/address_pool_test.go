@@ -272,3 +272,27 @@ func (p *Pool) Lender(addr netip.Addr) string {
 	}
 	return ""
 }
+
+func TestARangeThatMovesDownIsLentFromLevel3(t *testing.T) {
+	for _, last := range []uint64{50, 99} {
+		r := newRig(t)
+		moved := claim("a", "10", fmt.Sprint(last))
+		r.must(nodes("a")...)
+		r.must(claim("a", "100", "200"))
+		for _, c := range []struct {
+			level int
+			want  uint64
+		}{{2, 0}, {3, last - 9}} {
+			r.must(RaiseLevel{Level: c.level}, moved)
+			var got uint64
+			for _, b := range r.s.Pool(lan).Blocks {
+				if b.Lends("a") {
+					got += b.span().size()
+				}
+			}
+			if got != c.want {
+				t.Errorf("level %d lends %d addresses, want %d: %s", c.level, got, c.want, lent(r.s.Pool(lan)))
+			}
+		}
+	}
+}

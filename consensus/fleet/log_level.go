@@ -21,7 +21,7 @@ import (
 //	2  the policy says how long approvals last; the audit is reworded (audit_wording.go); checkpoints
 //	3  machines are declared and have records; presets, batches and webhooks; open tasks have limits;
 //	   a task renames its machine only once it is installed; machines can share a UUID; power control;
-//	   progress says where bytes came from, and who is queued
+//	   progress says where bytes came from, and who is queued; a DHCP range can move down
 const Level = 3
 
 // RaiseLevel moves the cluster to a level that all of its nodes support. It does nothing if the

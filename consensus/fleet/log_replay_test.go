@@ -107,6 +107,7 @@ func writeLog(t *testing.T, name string) {
 	failed.Problem = &PowerProblem{Kind: ProblemPassword, Text: "refused", Network: bmcNet.String()}
 	do(failed)
 	do(OpenConsole{MachineID: "m1"})
+	do(claim("n1", "90", "91")) // below all of its blocks
 	if err := errors.Join(os.WriteFile(name+".jsonl", out.Bytes(), 0o644), os.WriteFile(name+".snapshot", snapshotOf(t, r.s), 0o644)); err != nil {
 		t.Fatal(err)
 	}
