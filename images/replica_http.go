@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -17,8 +18,10 @@ import (
 const (
 	chunkWait    = 25 * time.Second
 	manifestWait = 10 * time.Second
-	// memberTime is how long a machine may take to read a chunk out of memory.
+	// memberTime is how long a machine may take to read memberStep bytes of a chunk out of memory. The step
+	// is small because thousands of responses may share a low send_limit.
 	memberTime = time.Minute
+	memberStep = 4 << 10
 )
 
 // Handler serves machines: the store's Handler, and what is not here yet by
@@ -62,8 +65,7 @@ func (r *Replicator) serveChunk(w http.ResponseWriter, req *http.Request, digest
 		// A machine that was switched off must not keep its slot. A writer without deadlines is not a
 		// connection and cannot hang.
 		timed := http.NewResponseController(w)
-		_ = timed.SetWriteDeadline(time.Now().Add(memberTime))
-		serveMember(w, req, digest, int64(len(member)), bytes.NewReader(member))
+		serveMember(renewingWriter{w, timed}, req, digest, int64(len(member)), bytes.NewReader(member))
 		_ = timed.SetWriteDeadline(time.Time{})
 		return
 	}
@@ -76,6 +78,23 @@ func (r *Replicator) serveChunk(w http.ResponseWriter, req *http.Request, digest
 		return
 	}
 	r.store.serveFile(w, req, digest, f)
+}
+
+// renewingWriter renews the write deadline as bytes go out.
+type renewingWriter struct {
+	http.ResponseWriter
+	timed *http.ResponseController
+}
+
+func (w renewingWriter) Write(p []byte) (written int, err error) {
+	for step := range slices.Chunk(p, memberStep) {
+		_ = w.timed.SetWriteDeadline(time.Now().Add(memberTime))
+		n, err := w.ResponseWriter.Write(step)
+		if written += n; err != nil {
+			return written, err
+		}
+	}
+	return written, nil
 }
 
 func (r *Replicator) serveManifest(w http.ResponseWriter, req *http.Request, digest string) {

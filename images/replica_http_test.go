@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"os"
 	"strings"
@@ -282,5 +283,37 @@ func TestADamagedChunkIsNotServed(t *testing.T) {
 	}
 	if w := n.machine("/chunk/" + m.Chunks[3]); w.Code != 200 {
 		t.Errorf("a good one: %d", w.Code)
+	}
+}
+
+// slowLine is a connection that takes 100 bytes a second, by a clock of its own.
+type slowLine struct {
+	*httptest.ResponseRecorder
+	left time.Duration // until the deadline
+}
+
+func (l *slowLine) SetWriteDeadline(end time.Time) error {
+	l.left = time.Until(end)
+	return nil
+}
+
+func (l *slowLine) Write(p []byte) (int, error) {
+	if l.left -= time.Duration(len(p)) * time.Second / 100; l.left < 0 {
+		return 0, os.ErrDeadlineExceeded
+	}
+	return l.ResponseRecorder.Write(p)
+}
+
+func TestAChunkFromMemoryMayGoOutSlowly(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 2, nil)
+	m, digest := s.imported(0, diskImage(6*wire.ChunkBytes, 1))
+	to, name := s.nodes[1], m.Chunks[2]
+	to.machine("/manifest/" + digest)
+	to.setSpace(0)
+	w := &slowLine{ResponseRecorder: httptest.NewRecorder()}
+	to.replica.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/chunk/"+name, nil))
+	if err := verifyMember(w.Body, name); err != nil {
+		t.Errorf("status %d: %v", w.Code, err)
 	}
 }
