@@ -190,7 +190,8 @@ func progressForList(p *wire.Progress) (out listProgress) {
 		out.Stage, out.Percentage = p.Stage, math.Round(p.Percentage*100)/100
 		out.Details.SpeedMbps = math.Round(p.Details.SpeedMbps*10) / 10
 	}
-	if out.Stage == wire.StageDownloading {
+	// A machine that is queued for its first chunk is still partitioning.
+	if out.Stage == wire.StageDownloading || out.Stage == wire.StagePartitioning && p.Details.Queue > 0 {
 		d := &out.Details
 		d.BytesDownloaded, d.BytesFromNeighbours, d.Queue = threeDigits(p.Details.BytesDownloaded), threeDigits(p.Details.BytesFromNeighbours), p.Details.Queue
 	}

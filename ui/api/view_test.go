@@ -138,3 +138,14 @@ func TestWhereAnImageCameFromIsNoSecret(t *testing.T) {
 		}
 	}
 }
+
+func TestTheListKnowsWhoIsQueued(t *testing.T) {
+	t.Parallel()
+	for stage, want := range map[wire.Stage]int{wire.StagePartitioning: 2, wire.StageDownloading: 2, wire.StageInstalling: 0} {
+		p := &wire.Progress{Stage: stage}
+		p.Details.Queue = 2
+		if got := progressForList(p).Details.Queue; got != want {
+			t.Errorf("%s: place %d, want %d", stage, got, want)
+		}
+	}
+}

@@ -7,7 +7,8 @@ export function downloads(rows) {
   let active = 0, queued = 0, neighbours = 0, node = 0, shared = 0, total = 0;
   for (const row of rows) {
     const p = row?.task?.progress;
-    if (!row?.working || p?.stage !== 'downloading') continue;
+    const awaitsFirstChunk = p?.stage === 'partitioning' && p.details?.queue;
+    if (!row?.working || (p?.stage !== 'downloading' && !awaitsFirstChunk)) continue;
     const { bytes_downloaded: all = 0, bytes_from_neighbours: part = 0, queue } = p.details ?? {};
     total += all;
     shared += part;
