@@ -293,3 +293,20 @@ func TestACommandThatAMemberDoesNotKnowIsRefused(t *testing.T) {
 	}
 	consensustest.Propose[any](t, n, fleet.RaiseLevel{Level: 1})
 }
+
+func TestHandingOverWaitsForASlowNode(t *testing.T) {
+	t.Parallel()
+	consensus.Slow(t)
+	const timeout, to = time.Second, 2
+	c := consensustest.NewCluster(t, 3, func(i int, cfg *consensus.Config) {
+		if cfg.Heartbeat = timeout; i == to {
+			cfg.Heartbeat *= 4 // a node that has begun its own election ignores a transfer until that ends
+		}
+	})
+	from := c.Leader()
+	c.Isolate(to)
+	defer time.AfterFunc(timeout*3/2, c.Net.Heal).Stop() // too late for the first try
+	if err := c.Nodes[from].TransferLeadership(t.Context(), consensustest.Name(to), "ann"); err != nil {
+		t.Fatal(err)
+	}
+}

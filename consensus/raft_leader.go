@@ -71,6 +71,8 @@ const (
 	retryPause = 50 * time.Millisecond
 	// leaderlessLimit is how long the cluster may be without a leader before commands are refused at once.
 	leaderlessLimit = 3 * time.Second
+	// handOverTries is how often a leader tries to hand over. A try takes up to two election timeouts.
+	handOverTries = 3
 )
 
 // retry repeats try, through elections, until it succeeds, a rule refuses it, or there is no point in waiting.
@@ -153,15 +155,24 @@ func (n *Node) Leads() bool {
 }
 
 // handOver transfers leadership to the named node, or to any that has caught up.
-// The library allows it one election timeout, which a busy machine may miss.
+// The library allows it one election timeout, which a busy machine may miss. After that it refuses
+// further tries until its call to the other node has returned, so those do not count.
 func (n *Node) handOver(id string) (err error) {
 	transfer := n.raft.LeadershipTransfer
 	if s, ok := n.server(id); ok {
 		transfer = func() raft.Future { return n.raft.LeadershipTransferToServer(s.ID, s.Address) }
 	}
-	for range 3 {
+	// The limit keeps a dead node from holding up a shutdown, or writes for one call after another.
+	ctx, cancel := context.WithTimeout(n.ctx, 2*handOverTries*n.cfg.Heartbeat)
+	defer cancel()
+	for tries := 0; tries < handOverTries; {
 		if err = n.await(transfer()); err == nil || n.raft.State() != raft.Leader {
 			return nil
+		}
+		if !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
+			tries++
+		} else if !sleep(ctx, retryPause, nil) {
+			return fmt.Errorf("the other node did not answer in time: %w", err)
 		}
 	}
 	return err
