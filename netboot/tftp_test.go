@@ -125,8 +125,10 @@ func TestTFTPOnAWire(t *testing.T) {
 		if b, err := os.ReadFile(out); err != nil || !bytes.Equal(b, testFiles[file].Data) {
 			t.Errorf("%s: %d bytes, %v", c.name, len(b), err)
 		}
-		if err := eventually(t.Context(), func() error {
-			seen := s.events.Of(mac)
+		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
+		if err := eventually(ctx, func() error {
+			// So many fetches of a loader look like a boot loop, and that stall may be recorded at any time.
+			seen := slices.DeleteFunc(s.events.Of(mac), func(e event.Event) bool { return e.Kind != event.KindTFTP })
 			if len(seen) == 0 {
 				return errors.New("no sighting")
 			}
@@ -138,6 +140,7 @@ func TestTFTPOnAWire(t *testing.T) {
 		}); err != nil {
 			t.Errorf("%s: %v", c.name, err)
 		}
+		cancel()
 	}
 
 	for _, c := range []struct {
