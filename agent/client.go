@@ -39,10 +39,12 @@ type client struct {
 	hello    wire.ReportRequest // repeated when a node has forgotten the session
 	renew    sync.Mutex         // one report at a time
 	trusted  bool               // a node has passed verification
+	warned   map[string]bool    // nodes that the console says are failing
+	warnings int                // printed so far
 }
 
 func newClient(cfg Config) *client {
-	return &client{cfg: cfg, http: transport.New(cfg.Trust.Config(), cmp.Or(cfg.Silence, silence), cfg.Dial), nodes: newNodes(wire.Nodes(cfg.Nodes))}
+	return &client{cfg: cfg, warned: map[string]bool{}, http: transport.New(cfg.Trust.Config(), cmp.Or(cfg.Silence, silence), cfg.Dial), nodes: newNodes(wire.Nodes(cfg.Nodes))}
 }
 
 // isRevoked reports whether the node says that the task is not this agent's any

@@ -129,6 +129,9 @@ func (c *client) record(ctx context.Context, node string, err error) {
 	case node == "" || ctx.Err() != nil: // nobody's fault
 	case !isTransient(err):
 		c.nodes.heard(node)
+		c.mu.Lock()
+		delete(c.warned, node)
+		c.mu.Unlock()
 	case errors.As(err, &cannot):
 		c.nodes.heard(node)
 		c.nodes.turn(node)
@@ -140,7 +143,7 @@ func (c *client) record(ctx context.Context, node string, err error) {
 // retry repeats a request across all nodes, with exponential backoff, until one answers or
 // refuses.
 func (c *client) retry(ctx context.Context, q query) error {
-	pause, doubts := firstPause, 0
+	pause, doubts, warnings := firstPause, 0, -1
 	for try := 1; ; try++ {
 		node := c.base()
 		err := c.once(ctx, node, q)
@@ -162,7 +165,7 @@ func (c *client) retry(ctx context.Context, q query) error {
 			return err
 		}
 		if try == 1 || try%10 == 0 {
-			c.cfg.Console.Printf("the node at %s %v; will keep trying", node, trouble{err})
+			warnings = c.warn(node, err, warnings)
 		}
 		// Machines that lost the same node must not come back all at once.
 		spread := time.Duration(float64(pause) * (0.75 + 0.5*c.cfg.Rand()))
@@ -173,6 +176,19 @@ func (c *client) retry(ctx context.Context, q query) error {
 			pause = min(2*pause, longestPause)
 		}
 	}
+}
+
+// warn says that a node fails, once for all concurrent requests. seen is what it last returned to this
+// request, or -1: a request repeats the warning only if no other has since then.
+func (c *client) warn(node string, err error, seen int) int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.warned[node] || seen == c.warnings {
+		c.warned[node] = true
+		c.warnings++
+		c.cfg.Console.Printf("the node at %s %v; will keep trying", node, trouble{err})
+	}
+	return c.warnings
 }
 
 // trouble explains on the console why a request to a node failed.
