@@ -14,11 +14,21 @@ import (
 )
 
 // workers is how many chunks are inflated, verified and written at once: one for each core, and those that
-// wait for the disk. Each needs up to 10 MiB, and all may take a quarter of the memory.
-func workers() int {
-	affordable := debug.SetMemoryLimit(-1) / 4 / (10 * mib)
-	return int(min(int64(runtime.GOMAXPROCS(0))+writers, max(2, affordable), 16))
+// wait for the disk.
+func workers() int { return affordable(min(runtime.NumCPU()+writers, 16), 10*mib, 5) }
+
+// backlog is how many received chunks can wait for a worker. They keep the link busy while the disk
+// flushes, or while a part of the image inflates slowly.
+func backlog() int { return affordable(32, chunkBytes, 16) }
+
+// affordable returns how many of n things of a size fit into one of so many parts of the memory, at least 2.
+func affordable(n int, size, parts int64) int {
+	return int(min(int64(n), max(2, debug.SetMemoryLimit(-1)/parts/size)))
 }
+
+// Threads is the GOMAXPROCS that an install needs. With one thread for each core, the workers take them
+// all, and Go attends to the network and the disk only every 10 ms.
+func Threads() int { return max(runtime.NumCPU(), workers()+readers+2) }
 
 // Source is the node as an install sees it. An error that wraps a
 // *wire.TaskError is final; after any other the call is repeated, for as long
@@ -60,6 +70,8 @@ type fetcher struct {
 	wants    wire.ChunkSet // missing, and not with a lane or a worker
 	missing  int
 	lanes    int // in use
+	allowed  int // lanes, by the node
+	busy     int // lanes that are past their round trips
 	failures int // of nodes, in a row
 	got      []int
 	wrong    []wire.BadChunk
@@ -74,7 +86,7 @@ type sink func(i int, raw []byte, crc uint32) (place int, err error)
 func (f *fetcher) start(ctx context.Context) {
 	f.life, f.end = context.WithCancelCause(ctx)
 	f.changed.L, f.lanes = &f.mu, 1
-	f.arrivals = make(chan arrival, wire.MaxLanes/2)
+	f.arrivals = make(chan arrival, backlog())
 	context.AfterFunc(f.life, func() { f.update(func() {}) })
 	for lane := range wire.MaxLanes {
 		f.running.Go(func() { f.lane(lane) })

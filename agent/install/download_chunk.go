@@ -3,6 +3,7 @@ package install
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 
 	"github.com/lpmos/lpmos/agent/inflate"
@@ -80,7 +81,7 @@ func (f *fetcher) reject(a arrival, err error) wire.BadChunk {
 	default:
 		f.trouble(fmt.Sprintf("chunk %d from %s: %v", a.from.Index, a.from.URL, err))
 	}
-	return wire.BadChunk{Index: a.from.Index, URL: a.from.URL, Reason: fmt.Sprintf("%.300s", err)}
+	return wire.BadChunk{Index: a.from.Index, URL: a.from.URL, Reason: fmt.Sprintf("%.300s", err), Gone: errors.Is(err, share.ErrGone)}
 }
 
 // unpack inflates a member into raw, which is as long as the chunk, and checks it against the chunk's name.

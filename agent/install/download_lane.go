@@ -16,6 +16,9 @@ import (
 // downstream waits too, and allows for three retransmissions in a row (Linux: 0.2, 0.4 and 0.8 s).
 const neighbourStall = 2 * time.Second
 
+// streams is how many chunks should be arriving at once, if the node allows it. More would only end later.
+const streams = 4
+
 // lane asks for a chunk and receives it, over and over. It asks once more after its last, which frees the
 // source for others.
 func (f *fetcher) lane(n int) {
@@ -64,6 +67,9 @@ func (f *fetcher) request(lane int, bad []wire.BadChunk) wire.NextRequest {
 		req.Swarm.Has.Remove(i)
 	}
 	f.got, f.wrong = nil, nil
+	if req.Swarm.Closing = lane >= f.lanes; req.Swarm.Closing {
+		return req
+	}
 	for i := range f.wants.All() { // enough that each lane finds one of its own
 		if req.Need = append(req.Need, i); len(req.Need) == wire.MaxLanes {
 			break
@@ -77,10 +83,8 @@ func (f *fetcher) take(resp wire.NextResponse) (from wire.ChunkSource, ok bool) 
 	f.meter.queued(resp.Queue)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if lanes := max(1, cmp.Or(resp.Lanes, wire.MaxLanes)); lanes != f.lanes {
-		f.lanes = lanes
-		f.changed.Broadcast()
-	}
+	f.allowed = max(1, min(cmp.Or(resp.Lanes, wire.MaxLanes), wire.MaxLanes))
+	f.setLanes(f.lanes)
 	for _, from := range resp.Fetch {
 		if f.wants.Contains(from.Index) {
 			f.wants.Remove(from.Index)
@@ -88,6 +92,33 @@ func (f *fetcher) take(resp wire.NextResponse) (from wire.ChunkSource, ok bool) 
 		}
 	}
 	return from, false
+}
+
+// setLanes changes the number of lanes, within its bounds. The lock is held.
+func (f *fetcher) setLanes(n int) {
+	if n = min(max(n, streams), f.allowed); n != f.lanes {
+		f.lanes = n
+		f.changed.Broadcast()
+	}
+}
+
+// stream counts a lane as busy until done is called. On a long line most lanes are waiting for an answer
+// at any moment, so more are opened.
+func (f *fetcher) stream() (done func()) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.busy++
+	return func() {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		switch {
+		case f.busy > streams:
+			f.setLanes(f.lanes - 1)
+		case f.busy <= streams/2 && len(f.arrivals) < cap(f.arrivals)/2:
+			f.setLanes(f.lanes + 1)
+		}
+		f.busy--
+	}
 }
 
 // idle follows an answer that had nothing for the lane.
@@ -151,6 +182,7 @@ func (f *fetcher) read(a arrival) (_ []byte, err error) {
 	if err != nil {
 		return nil, err
 	}
+	defer f.stream()()
 	// Not every reader heeds the context of the call that opened it.
 	rc := body.ReadCloser
 	context.AfterFunc(ctx, func() { rc.Close() })

@@ -22,7 +22,11 @@ type silent struct{ closed chan struct{} }
 func (s silent) Read([]byte) (int, error) { <-s.closed; return 0, errors.New("closed") }
 func (s silent) Close() error             { close(s.closed); return nil }
 
-func member(b []byte) (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(b)), nil }
+type inMemory struct{ *bytes.Reader }
+
+func (inMemory) Close() error { return nil }
+
+func member(b []byte) (io.ReadCloser, error) { return inMemory{bytes.NewReader(b)}, nil }
 
 // Any damage a source does to a chunk is detected and reported to the node. The chunk is refetched and
 // the disk ends up correct.
@@ -181,12 +185,13 @@ func TestADiskThatFails(t *testing.T) {
 		{"a zero chunk", 2 * chunkBytes},
 		{"the seed", seedAt},
 		{"the boot record", 0},
-		{"the first chunk", 512},
+		{"the partition table", 512},
+		{"the first chunk", 8192},
 	} {
 		d := newMemDisk(size, 512)
 		d.spoil = func(off int64, p []byte) []byte {
 			// The wipe goes well: it writes other bytes at these places.
-			if off == c.off && (len(p) == chunkBytes || len(p) == chunkBytes-512 || len(p) == 512 && !allZero(p)) {
+			if off == c.off && (len(p) == chunkBytes || len(p) == chunkBytes-8192 || len(p) == 8192-512 || len(p) == 512 && !allZero(p)) {
 				p[len(p)-1] ^= 0x10
 			}
 			return p

@@ -171,7 +171,11 @@ func (s *memSource) Fetch(_ context.Context, url string) (share.Body, error) {
 	s.mu.Unlock()
 	if fault != nil {
 		if rc, err := fault(i, attempt, s.members[i]); rc != nil || err != nil {
-			return share.Body{ReadCloser: rc}, err
+			body := share.Body{ReadCloser: rc}
+			if known, ok := rc.(inMemory); ok && attempt%2 == 0 { // with and without Content-Length
+				body.Size = known.Len()
+			}
+			return body, err
 		}
 	}
 	return share.Body{ReadCloser: io.NopCloser(bytes.NewReader(s.members[i])), Size: len(s.members[i])}, nil

@@ -196,44 +196,35 @@ func (in *installer) run(ctx context.Context) error {
 }
 
 // prepare makes the disk ready for chunks and returns those that it already holds.
-func (in *installer) prepare(ctx context.Context) (wire.ChunkSet, error) {
+func (in *installer) prepare(ctx context.Context) (*keptChunks, error) {
+	kept := new(keptChunks)
+	// The search may take minutes. If the install ended meanwhile, no table would tell the next one where the
+	// old partitions were, so they are wiped first.
 	if !in.resume {
-		if err := in.note(stateWiping); err != nil {
-			return nil, err
-		}
-		if err := wipeFirstSector(in.disk); err != nil {
-			return nil, in.diskFailed(err, cannotWipe, 0)
-		}
-		if err := in.wipeAroundImage(); err != nil {
+		if err := in.wipe(ctx, kept); err != nil {
 			return nil, err
 		}
 	}
-	kept, err := in.findKept(ctx)
-	if err == nil && !in.resume {
-		err = in.wipe(kept)
-	}
-	if err != nil {
+	if err := in.note(stateWriting); err != nil {
 		return nil, err
 	}
-	return kept, in.note(stateWriting)
+	return kept, in.findKept(ctx, kept)
 }
 
-// wipeAroundImage wipes what cannot be kept before the search, which may take minutes. If the install ended
-// meanwhile, no table would tell the next one where the old partitions were.
-func (in *installer) wipeAroundImage() error {
-	if len(in.plan.Erase.Contents.Partitions) == 0 {
-		return nil
+// wipe removes the old table and signatures, except those that are the image's own.
+func (in *installer) wipe(ctx context.Context, kept *keptChunks) error {
+	if err := in.note(stateWiping); err != nil {
+		return err
 	}
-	var data wire.ChunkSet
-	for _, i := range dataChunks(in.man) {
-		data.Add(i)
+	spans := wipeSpans(in.disk.Size(), in.plan.Erase.Contents.Partitions)
+	if err := in.search(ctx, kept, chunksIn(in.man, spans)); err != nil {
+		return err
 	}
-	return in.wipe(data)
-}
-
-func (in *installer) wipe(kept wire.ChunkSet) error {
 	in.meter.message("wiping old signatures")
-	spans := sparing(wipeSpans(in.disk.Size(), in.plan.Erase.Contents.Partitions), kept, int64(in.man.SizeBytes))
+	if err := wipeFirstSector(in.disk); err != nil {
+		return in.diskFailed(err, cannotWipe, 0)
+	}
+	spans = sparing(spans, kept.ChunkSet, int64(in.man.SizeBytes))
 	if err := wipe(in.disk, spans, func(part float64) { in.meter.progress(0.5 * part) }); err != nil {
 		var io *ioError
 		if errors.As(err, &io) {
@@ -268,7 +259,12 @@ func (in *installer) commit() error {
 		}
 	}
 	in.meter.progress(0.3)
-	if err := in.put(int64(rest), head[rest:]); err != nil {
+	// In two parts, so that the larger is aligned for direct I/O.
+	aligned := min(2*directAlign, len(head))
+	if err := in.put(int64(aligned), head[aligned:]); err != nil {
+		return err
+	}
+	if err := in.put(int64(rest), head[rest:aligned]); err != nil {
 		return err
 	}
 	in.meter.progress(0.6)

@@ -2,8 +2,10 @@ package install
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/lpmos/lpmos/agent/wire"
 )
@@ -11,47 +13,70 @@ import (
 // samples is how many chunks of another system are compared before the rest is taken to differ too.
 const samples = 16
 
-// findKept returns the chunks that the disk already holds at their places, left by an earlier attempt or
-// by a similar image.
-func (in *installer) findKept(ctx context.Context) (kept wire.ChunkSet, err error) {
-	if !in.unfinished && in.plan.Erase.Contents.Table == "" {
-		return nil, nil
+// keptChunks is the chunks that the disk already holds at their places, left by an earlier attempt or by a
+// similar image.
+type keptChunks struct {
+	mu sync.Mutex // during a search
+	wire.ChunkSet
+	spots    []written
+	compared wire.ChunkSet
+}
+
+// findKept searches the whole image, if a sample gives reason to.
+func (in *installer) findKept(ctx context.Context, kept *keptChunks) error {
+	all := dataChunks(in.man)
+	if err := in.search(ctx, kept, spread(all, samples)); err != nil || kept.Len() == 0 && !in.resume {
+		return err
 	}
-	in.meter.message("looking for parts of the image that are already on the disk")
-	in.disk.DropCache()
-	var mu sync.Mutex
-	compare := func(i int) error {
-		return in.readChunk(i, func(raw []byte) error {
-			if allZero(raw) || digest(raw) != in.man.Chunks[i] {
-				return nil
-			}
-			in.noteESP(raw)
-			in.meter.kept(len(raw))
-			mu.Lock()
-			defer mu.Unlock()
-			kept.Add(i)
-			return nil
-		})
-	}
-	// A sector that cannot be read is no reason to fail: disks replace it when it is written.
-	search := func(chunks []int) error {
-		return each(ctx, chunks, func(i int) error {
-			if err := compare(i); err != nil {
-				in.logf("chunk %d cannot be read from the disk, so it is fetched", i)
-			}
-			return nil
-		})
-	}
-	rest := dataChunks(in.man)
-	sample := spread(rest, samples)
-	if err := search(sample); err != nil || kept.Len() == 0 && !in.unfinished {
-		return nil, err
-	}
-	if err := search(slices.DeleteFunc(rest, func(i int) bool { return slices.Contains(sample, i) })); err != nil {
-		return nil, err
+	if err := in.search(ctx, kept, all); err != nil {
+		return err
 	}
 	in.logf("%d chunks are already on the disk", kept.Len())
-	return kept, nil
+	return nil
+}
+
+// search compares chunks with what is at their places, each only once.
+func (in *installer) search(ctx context.Context, kept *keptChunks, chunks []int) error {
+	chunks = slices.DeleteFunc(slices.Clone(chunks), kept.compared.Contains)
+	if len(chunks) == 0 || !in.unfinished && in.plan.Erase.Contents.Table == "" {
+		return nil
+	}
+	for _, i := range chunks {
+		kept.compared.Add(i)
+	}
+	in.disk.DropCache()
+	var done atomic.Int64
+	return each(ctx, chunks, func(i int) error {
+		// Reports keep the machine from looking lost, and their answers bring a cancellation.
+		in.meter.message(fmt.Sprintf("looking for parts of the image that are already on the disk (%d of %d)", done.Add(1), len(chunks)))
+		err := in.readChunk(i, func(raw []byte) error {
+			if !allZero(raw) && digest(raw) == in.man.Chunks[i] {
+				in.noteESP(raw)
+				in.meter.kept(len(raw))
+				kept.add(i, raw)
+			}
+			return nil
+		})
+		if err != nil { // no reason to fail: disks replace a bad sector when it is written
+			in.logf("chunk %d cannot be read from the disk, so it is fetched", i)
+		}
+		return nil
+	})
+}
+
+func (k *keptChunks) add(place int, raw []byte) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.Add(place)
+	k.spots = append(k.spots, written{place: place, spot: spotSum(raw)})
+}
+
+// chunksIn lists the data chunks that overlap the spans.
+func chunksIn(m wire.Manifest, spans []span) []int {
+	return slices.DeleteFunc(dataChunks(m), func(i int) bool {
+		start := int64(i) * chunkBytes
+		return !slices.ContainsFunc(spans, func(s span) bool { return s.off < start+chunkBytes && start < s.off+s.n })
+	})
 }
 
 // dataChunks lists the chunks that are not zeros, the first aside.

@@ -20,10 +20,12 @@ const (
 	writers = 2
 	// flushEvery is the least time between two flushes of the disk's cache while chunks are written.
 	flushEvery = 50 * time.Millisecond
-	// The start of some written, zeroed and kept chunks is read once more at the end. A disk with a faked
-	// size passes a read right after each write, and overwrites those chunks with later ones.
-	spotChecks = 32
-	spotBytes  = 64 << 10
+	// cachedChunks is the 512 MiB that the largest spinning disks cache. A flush does not make them forget, so
+	// they read a chunk back only after so many others were written, or at the end.
+	cachedChunks = 128
+	// spotBytes of each chunk that was read before the last write are read once more at the end. A disk with a
+	// faked size passes a read right after each write, and overwrites those chunks with later ones.
+	spotBytes = 16 << 10
 )
 
 // verifier reads chunks back from the medium while later ones are written. What was written had matched
@@ -43,28 +45,19 @@ type written struct {
 	sum, spot uint32
 }
 
-// newVerifier takes the number of chunks that will be written or zeroed.
-func newVerifier(in *installer, chunks int) *verifier {
-	return &verifier{in: in, queue: make(chan written, chunks), all: make(chan struct{}), writing: make(chan struct{}, writers)}
-}
+func spotSum(raw []byte) uint32 { return crc32.ChecksumIEEE(raw[:min(spotBytes, len(raw))]) }
 
-// keep notes some of the chunks that stay as they are, before anything is written.
-func (v *verifier) keep(kept wire.ChunkSet) error {
-	for _, place := range spread(slices.Collect(kept.All()), spotChecks) {
-		err := v.in.readStart(place, spotBytes, func(raw []byte) error {
-			v.spots = append(v.spots, written{place: place, spot: crc32.ChecksumIEEE(raw)})
-			return nil
-		})
-		if err != nil {
-			return err
-		}
+// newVerifier expects every chunk but the first and the kept ones to be written or zeroed.
+func newVerifier(in *installer, kept *keptChunks) *verifier {
+	return &verifier{
+		in: in, spots: kept.spots, queue: make(chan written, len(in.man.Chunks)-1-kept.Len()),
+		all: make(chan struct{}), writing: make(chan struct{}, writers),
 	}
-	return nil
 }
 
 // write puts a chunk on the disk.
 func (v *verifier) write(place int, raw []byte, crc uint32) error {
-	w := written{place, crc, crc32.ChecksumIEEE(raw[:min(spotBytes, len(raw))])}
+	w := written{place, crc, spotSum(raw)}
 	v.writing <- struct{}{}
 	defer func() { <-v.writing }()
 	if _, err := v.in.disk.WriteAt(raw, int64(place)*chunkBytes); err != nil {
@@ -105,12 +98,16 @@ func (v *verifier) run(ctx context.Context) error {
 	close(flushed)
 	reading.Wait()
 	v.in.disk.DropCache()
-	return each(ctx, v.spots, func(w written) error { return v.check(w.place, spotBytes, w.spot) })
+	slices.SortFunc(v.spots, func(a, b written) int { return a.place - b.place })
+	done.Store(0)
+	return each(ctx, v.spots, func(w written) error {
+		v.in.meter.progressOf(wire.StageInstalling, 0.9+0.1*float64(done.Add(1))/float64(len(v.spots)))
+		return v.check(w.place, spotBytes, w.spot)
+	})
 }
 
-// flush passes chunks on once they are on the medium and in no cache.
+// flush passes chunks on once they are on the medium.
 func (v *verifier) flush(ctx context.Context, flushed chan<- written) error {
-	var data, zeros []written
 	tick := time.NewTicker(flushEvery)
 	defer tick.Stop()
 	for left := cap(v.queue); left > 0; {
@@ -126,10 +123,10 @@ func (v *verifier) flush(ctx context.Context, flushed chan<- written) error {
 				if len(v.writing) > 0 || len(flushed) > 0 {
 					continue
 				}
-				n = min(n, 16)
+				n = min(n-cachedChunks, 16)
 			}
 		}
-		if n == 0 {
+		if n <= 0 {
 			continue
 		}
 		if err := v.in.disk.Sync(); err != nil {
@@ -138,14 +135,11 @@ func (v *verifier) flush(ctx context.Context, flushed chan<- written) error {
 		v.in.disk.DropCache()
 		for left -= n; n > 0; n-- {
 			w := <-v.queue
-			if flushed <- w; v.in.man.Chunks[w.place] != "" {
-				data = append(data, w)
-			} else {
-				zeros = append(zeros, w)
+			if flushed <- w; left > 0 {
+				v.spots = append(v.spots, w)
 			}
 		}
 	}
-	v.spots = slices.Concat(v.spots, spread(data, spotChecks), spread(zeros, spotChecks))
 	return nil
 }
 
@@ -174,9 +168,10 @@ func (in *installer) readStart(place, n int, use func(raw []byte) error) error {
 	return use(raw)
 }
 
-// put writes bytes durably and reads them back.
+// put writes up to a chunk of bytes durably and reads them back.
 func (in *installer) put(off int64, data []byte) error {
-	buf := alignedBuffer(len(data))
+	buf := in.buffers.get(len(data))
+	defer in.buffers.put(buf)
 	copy(buf, data)
 	if _, err := in.disk.WriteAt(buf, off); err != nil {
 		return in.diskFailed(err, cannotWrite, off)
@@ -185,11 +180,11 @@ func (in *installer) put(off int64, data []byte) error {
 		return in.diskFailed(err, cannotWrite, off)
 	}
 	in.disk.DropCache()
-	back := alignedBuffer(len(data))
-	if _, err := in.disk.ReadAt(back, off); err != nil {
+	clear(buf)
+	if _, err := in.disk.ReadAt(buf, off); err != nil {
 		return in.diskFailed(err, cannotRead, off)
 	}
-	if !bytes.Equal(back, data) {
+	if !bytes.Equal(buf, data) {
 		return in.differs(off)
 	}
 	return nil

@@ -12,20 +12,26 @@ import (
 func TestAnInstallThatStopsWhileSearchingHasWipedOldPartitions(t *testing.T) {
 	t.Parallel()
 	const size = 40 * mib
+	// One is where the image has data, and the other beyond the image.
+	starts := []uint64{13 * mib, 28 * mib}
 	src := newSource(t, gptImage(t, 25*mib), 512)
 	d := newMemDisk(size, 512)
-	d.view[28*mib] = 1
-	old := wire.Contents{Table: "gpt", Partitions: []wire.Partition{{StartBytes: 28 * mib, SizeBytes: mib}}}
+	d.view[0] = 1
+	old := wire.Contents{Table: "gpt"}
+	for _, at := range starts {
+		d.view[at] = 1
+		old.Partitions = append(old.Partitions, wire.Partition{StartBytes: at, SizeBytes: mib})
+	}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	err := installTo(ctx, grantFor(src.man, size, old), src, d, func(o *Options) {
 		o.Report = func(p wire.Progress) {
-			if strings.Contains(p.Message, "already on the disk") {
+			if strings.Contains(p.Message, "already on the disk") && d.view[0] == 0 {
 				cancel()
 			}
 		}
 	})
-	if !errors.Is(err, context.Canceled) || d.view[28*mib] != 0 {
-		t.Errorf("%v; the old partition begins with %d, want 0", err, d.view[28*mib])
+	if !errors.Is(err, context.Canceled) || d.view[starts[0]]+d.view[starts[1]] != 0 {
+		t.Errorf("%v; the old partitions begin with %d and %d, want 0", err, d.view[starts[0]], d.view[starts[1]])
 	}
 }

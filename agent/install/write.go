@@ -12,7 +12,7 @@ import (
 
 // write puts every chunk but the first and the kept ones on the disk, and reads it back. Fetching, zeroing
 // and reading back overlap.
-func (in *installer) write(ctx context.Context, kept wire.ChunkSet) error {
+func (in *installer) write(ctx context.Context, kept *keptChunks) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	check := func(err error) {
@@ -20,10 +20,7 @@ func (in *installer) write(ctx context.Context, kept wire.ChunkSet) error {
 			cancel(err)
 		}
 	}
-	v := newVerifier(in, len(in.man.Chunks)-1-kept.Len())
-	if err := v.keep(kept); err != nil {
-		return err
-	}
+	v := newVerifier(in, kept)
 	var zeroing, reading sync.WaitGroup
 	zeroing.Go(func() { check(in.zero(ctx, v)) })
 	if in.cand.Rotational { // its head would jump between the zeros and the data
@@ -31,7 +28,7 @@ func (in *installer) write(ctx context.Context, kept wire.ChunkSet) error {
 	}
 	reading.Go(func() { check(v.run(ctx)) })
 	in.meter.stage(wire.StageDownloading, "writing the image")
-	if check(in.download(ctx, kept, v)); ctx.Err() == nil {
+	if check(in.download(ctx, kept.ChunkSet, v)); ctx.Err() == nil {
 		in.meter.stage(wire.StageInstalling, "reading the disk back")
 	}
 	zeroing.Wait()

@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"net/netip"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -78,6 +80,9 @@ func TestTheOldestChunkComesFromTheDiskUntilThatIsDetached(t *testing.T) {
 	})
 	m.hold(1, old)
 	m.hold(2, recent)
+	if got := slices.Collect(m.State().Repacked.All()); !slices.Equal(got, []int{1}) {
+		t.Errorf("it would repack %v, want 1", got)
+	}
 	m.serves(old)
 	m.serves(recent)
 	detach()
@@ -138,4 +143,36 @@ func TestConnectionsAreLimited(t *testing.T) {
 	if !admits() {
 		t.Error("a closed connection still counts")
 	}
+}
+
+// pipes is a listener in memory.
+type pipes chan net.Conn
+
+func (p pipes) Addr() net.Addr { return new(net.TCPAddr) }
+func (p pipes) Close() error   { close(p); return nil }
+
+func (p pipes) Accept() (net.Conn, error) {
+	if c, ok := <-p; ok {
+		return c, nil
+	}
+	return nil, net.ErrClosed
+}
+
+func TestADeadReceiverDoesNotKeepTheDisk(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, s, l := NewCache(0), newSample(1), make(pipes)
+		c.Add(1, s.name).Written(1)
+		c.Attach(func(_ int, use func([]byte) error) error { return use(s.raw) })
+		server := Serve(c, l)
+		defer server.Close()
+		near, far := net.Pipe()
+		l <- near
+		fmt.Fprintf(far, "GET /chunk/%s?ticket=%s HTTP/1.0\r\n\r\n", s.name, wire.Ticket(c.key, s.name, netip.Addr{}))
+		for _, want := range []int{1, 0} {
+			if time.Sleep(stepTime * 2 / 3); len(server.reading) != want {
+				t.Fatalf("%d uploads from the disk, want %d", len(server.reading), want)
+			}
+		}
+	})
 }

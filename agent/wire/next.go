@@ -37,6 +37,8 @@ type SwarmState struct {
 	// Repacked is the part of Has that would not be sent in the node's bytes, because it is read from this disk or
 	// was from another. It matches no Pieces, so a receiver can pass it on only when it is whole.
 	Repacked ChunkSet `json:"repacked,omitempty"`
+	// Closing says that the lane only reports, and takes no chunk.
+	Closing bool `json:"closing,omitempty"`
 	// Done says that the install has ended, and asks whether to stay for others.
 	Done bool `json:"done,omitempty"`
 }

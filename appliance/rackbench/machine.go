@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"os/signal"
+	"runtime"
 	"runtime/pprof"
 	"strings"
 	"syscall"
@@ -75,6 +76,7 @@ func newMachine(spec string) (*machine, error) {
 func (m *machine) run() error {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
+	runtime.GOMAXPROCS(install.Threads())
 	cmd, err := m.netboot(ctx)
 	for err != nil && pause(ctx, pollEvery) == nil { // a node may not yet know the address's reservation
 		m.console.Printf("%v; booting again", err)

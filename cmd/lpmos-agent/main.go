@@ -230,7 +230,7 @@ func live(l bootState) {
 			return inventory.Collect(inventory.Options{BootMAC: mac})
 		},
 		Installer: installer{mac: mac, logf: con.Printf},
-		Listen:    listen, CacheBytes: budgetMemory(),
+		Listen:    listen, CacheBytes: budget(),
 		Console: con, Rand: rand.Float64,
 	})
 	if err != nil {

@@ -43,6 +43,11 @@ func TestRacks(t *testing.T) {
 		{"eight", 8, func(*rack) {}, 1.06, 1.05},
 		{"thirty-two", 32, func(*rack) {}, 1.09, 1.05},
 		{"one is slow", 8, first(slow), 1.09, 1.1},
+		{"most are slow", 12, func(r *rack) {
+			for _, h := range r.hosts[2:] {
+				h.setSpeed(0.2)
+			}
+		}, 6.5, 2.5},
 		{"one is a little slow", 8, first(func(h *host) { h.setSpeed(0.5) }), 1.2, 1.2},
 		{"a slow one came first", 8, ahead(100, slow), 1.3, 1.25},
 		{"a slow one came first, and one follows", 2, ahead(400, slow), 1.15, 1.7},

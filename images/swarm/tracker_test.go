@@ -98,6 +98,15 @@ func TestOnlyNeighboursThatDoNotAnswerMeanIsolatedPorts(t *testing.T) {
 	}
 }
 
+func TestAClosingLaneIsDealtNothing(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		if a := askAs(t, twoNetworks(), 1, wire.SwarmState{Wants: wire.ChunkSet{1}, Closing: true}); a.Source != nil {
+			t.Errorf("dealt %+v", a.Source)
+		}
+	})
+}
+
 func TestMachinesWithoutASourceAreQueued(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -1,0 +1,59 @@
+package install
+
+import (
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// emptyDisk holds zeros, and notes which chunks are read.
+type emptyDisk struct {
+	Device
+	mu          sync.Mutex
+	whole, spot wire.ChunkSet
+}
+
+func (d *emptyDisk) Sync() error { return nil }
+func (d *emptyDisk) DropCache()  {}
+
+func (d *emptyDisk) ReadAt(p []byte, off int64) (int, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if len(p) == chunkBytes {
+		d.whole.Add(int(off / chunkBytes))
+	} else {
+		d.spot.Add(int(off / chunkBytes))
+	}
+	clear(p)
+	return len(p), nil
+}
+
+func TestEveryChunkIsReadAfterTheLastWrite(t *testing.T) {
+	t.Parallel()
+	const last = cachedChunks + 11
+	for spinning, early := range map[bool]int{false: last - 1, true: 10} {
+		synctest.Test(t, func(t *testing.T) {
+			in, d := newInstaller(Options{}), new(emptyDisk)
+			in.disk, in.cand.Rotational = d, spinning
+			in.man = wire.Manifest{SizeBytes: (last + 1) * chunkBytes, ChunkBytes: chunkBytes, Chunks: make([]string, last+1)}
+			v := newVerifier(in, new(keptChunks))
+			for place := 1; place < last; place++ {
+				v.add(written{place: place})
+			}
+			time.AfterFunc(time.Minute+flushEvery/2, func() {
+				d.mu.Lock()
+				defer d.mu.Unlock()
+				if d.whole.Len() != early || d.spot.Len() != 0 {
+					t.Errorf("spinning %v: %d chunks and %d spots were read before the last write, want %d and 0", spinning, d.whole.Len(), d.spot.Len(), early)
+				}
+				v.add(written{place: last})
+			})
+			if err := v.run(t.Context()); err != nil || d.whole.Len() != last || d.spot.Len() != early {
+				t.Errorf("spinning %v: %v; %d chunks and %d spots were read, want %d and %d", spinning, err, d.whole.Len(), d.spot.Len(), last, early)
+			}
+		})
+	}
+}
