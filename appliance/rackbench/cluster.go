@@ -24,8 +24,15 @@ user: root
 listen: 127.0.0.1:8080
 boot_port: 80
 cluster_listen: %s:7000
-interfaces: [{name: eth0, mode: dhcp, range: 10.78.0.10-10.78.0.99}]
+interfaces: [{name: eth0, mode: dhcp, range: 10.78.0.10-10.78.0.99, uplink_limit: %d}]
+no_sharing: %t
 `
+
+// settings is the part of nodeConfig that tests vary.
+type settings struct {
+	uplinkLimit int
+	noSharing   bool
+}
 
 // node is "lpmos up" on a server.
 type node struct {
@@ -38,12 +45,12 @@ type node struct {
 
 // startCluster starts a node on each server, and returns when all have the image. Their data is
 // below dir.
-func startCluster(ctx context.Context, r *rack, binary, dir, image string) ([]*node, error) {
+func startCluster(ctx context.Context, r *rack, binary, dir, image string, with settings) ([]*node, error) {
 	var nodes []*node
 	for _, h := range r.servers {
 		n := &node{host: h, binary: binary, data: filepath.Join(dir, h.name)}
 		n.api = client.AtTheNode(n.data)
-		if err := n.create(ctx, nodes); err != nil {
+		if err := n.create(ctx, nodes, with); err != nil {
 			return nil, err
 		}
 		nodes = append(nodes, n)
@@ -75,7 +82,7 @@ func (b *bench) startNode(ctx context.Context, r *rack) (*node, error) {
 	if err := errors.Join(os.RemoveAll(dir), r.servers[0].run("", "cp", "-a", filepath.Join(b.cache, "node"), dir)); err != nil {
 		return nil, err
 	}
-	nodes, err := startCluster(ctx, r, b.binary, dir, b.image)
+	nodes, err := startCluster(ctx, r, b.binary, dir, b.image, settings{})
 	if err != nil {
 		return nil, err
 	}
@@ -84,8 +91,8 @@ func (b *bench) startNode(ctx context.Context, r *rack) (*node, error) {
 }
 
 // create starts the node for the first time. It joins the others, if there are any.
-func (n *node) create(ctx context.Context, others []*node) error {
-	if err := os.WriteFile(n.data+".yaml", fmt.Appendf(nil, nodeConfig, n.host.name, n.data, n.host.ip), 0o644); err != nil {
+func (n *node) create(ctx context.Context, others []*node, with settings) error {
+	if err := os.WriteFile(n.data+".yaml", fmt.Appendf(nil, nodeConfig, n.host.name, n.data, n.host.ip, with.uplinkLimit, with.noSharing), 0o644); err != nil {
 		return err
 	}
 	if len(others) == 0 {
@@ -159,4 +166,8 @@ func (n *node) seesAll(ctx context.Context, count int) error {
 		return fmt.Errorf("fewer than %d nodes have the image", count)
 	}
 	return err
+}
+
+func (n *node) chunkFiles() ([]string, error) {
+	return filepath.Glob(filepath.Join(n.data, "images/chunks/*/*"))
 }

@@ -49,7 +49,7 @@ func run() error {
 		return m.run()
 	}
 	var b bench
-	parts := flag.String("parts", "one,rack", "rack, and one or some of it: wire, disk, cpu, reinstall")
+	parts := flag.String("parts", "one,rack", "rack, and one or some of it: wire, large, disk, cpu, reinstall, boot")
 	rowNames := flag.String("rows", "1,8,slow,late,killed,loss,32", "numbers of machines, and faults")
 	toolNames := flag.String("tools", "lpmos,nginx,udpcast,bittorrent", "what to measure in each row")
 	machines := flag.Int("machines", 8, "in the rows with a fault")
@@ -82,12 +82,13 @@ func run() error {
 	known := map[string]func(context.Context) error{
 		"wire": b.alone((*single).wireBound), "disk": b.alone((*single).diskBound),
 		"cpu": b.alone((*single).processorTime), "reinstall": b.alone((*single).reinstall),
+		"large": b.large, "boot": b.alone((*single).bootFirst),
 		"rack": func(ctx context.Context) error { return b.table(ctx, rows, chosen) },
 	}
 	steps := []func(context.Context) error{b.prepare}
-	for name := range strings.SplitSeq(strings.ReplaceAll(*parts, "one", "wire,disk,cpu,reinstall"), ",") {
+	for name := range strings.SplitSeq(strings.ReplaceAll(*parts, "one", "wire,large,disk,cpu,reinstall,boot"), ",") {
 		if known[name] == nil {
-			return fmt.Errorf("parts %q: want rack, one, wire, disk, cpu or reinstall", *parts)
+			return fmt.Errorf("parts %q: want rack, one, wire, large, disk, cpu, reinstall or boot", *parts)
 		}
 		steps = append(steps, known[name])
 	}
@@ -154,11 +155,11 @@ func (b *bench) pack(ctx context.Context, path string) error {
 	if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o755)); err != nil {
 		return err
 	}
-	nodes, err := startCluster(ctx, r, b.binary, dir, b.image)
+	nodes, err := startCluster(ctx, r, b.binary, dir, b.image, settings{})
 	if err != nil {
 		return err
 	}
-	chunks, err := filepath.Glob(filepath.Join(nodes[0].data, "images/chunks/*/*"))
+	chunks, err := nodes[0].chunkFiles()
 	if err != nil {
 		return err
 	}

@@ -53,6 +53,10 @@ type swarm struct {
 }
 
 func newSwarm(t *testing.T, nodes, machines int) *swarm {
+	return newSwarmWith(t, nodes, machines, settings{})
+}
+
+func newSwarmWith(t *testing.T, nodes, machines int, with settings) *swarm {
 	if testing.Short() {
 		t.Skip("starts a rack")
 	}
@@ -67,7 +71,7 @@ func newSwarm(t *testing.T, nodes, machines int) *swarm {
 	s.rack, err = newRack(filepath.Join(s.dir, "logs"), nodes, machines, link{mbit: testMbit})
 	s.must(err)
 	t.Cleanup(s.close)
-	s.nodes, err = startCluster(t.Context(), s.rack, nodeBinary, s.dir, s.image)
+	s.nodes, err = startCluster(t.Context(), s.rack, nodeBinary, s.dir, s.image, with)
 	s.must(err)
 	return s
 }

@@ -31,6 +31,13 @@ func (l link) at(mbit float64) link {
 	return l
 }
 
+func (l link) String() string {
+	if l.burstKiB > 0 {
+		return fmt.Sprintf("%.0f Mbit/s with bursts of %d KiB", l.mbit, l.burstKiB)
+	}
+	return fmt.Sprintf("%.0f Mbit/s", l.mbit)
+}
+
 // rack is a switch with servers and machines. Each is a network namespace that only this process and
 // its children hold.
 type rack struct {

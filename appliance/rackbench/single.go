@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -127,32 +126,6 @@ func (s *single) pipeline(ctx context.Context, cmds ...*exec.Cmd) (c cost, err e
 
 func (s *single) dd(args ...string) *exec.Cmd {
 	return exec.Command("dd", append(args, "of="+s.disk, "bs=4M", "iflag=fullblock", "conv=fsync,notrunc")...)
-}
-
-func (s *single) wireBound(ctx context.Context) error {
-	fmt.Println("\nOne machine behind a capped link, writing to a file with O_DIRECT")
-	// The disk is empty, so skipping zeros has dd write the same bytes as an install.
-	local, err := s.pipeline(ctx, s.dd("if="+s.image, "oflag=direct", "conv=sparse"))
-	if err != nil {
-		return err
-	}
-	fmt.Printf("  the disk alone: dd conv=sparse of a local file %.2f s\n", local.seconds)
-	for _, mbit := range []float64{100, 400, 1000} {
-		if err := errors.Join(s.rack.servers[0].limit(s.link.at(mbit)), s.rack.machines[0].limit(s.link.at(mbit))); err != nil {
-			return err
-		}
-		plain, err := s.pipeline(ctx, curl("-o", os.DevNull, s.url+packedName))
-		if err != nil {
-			return err
-		}
-		own, err := s.install(ctx)
-		if err != nil {
-			return err
-		}
-		fmt.Printf("  %4.0f Mbit/s: lpmos %.2f s (%.2f s of processor time), curl to /dev/null %.2f s: %.2f × the wire's speed\n",
-			mbit, own.seconds, own.cpu, plain.seconds, plain.seconds/own.seconds)
-	}
-	return nil
 }
 
 func (s *single) diskBound(ctx context.Context) (err error) {

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestMachinesServeEachOther(t *testing.T) {
@@ -43,5 +44,26 @@ func TestMachinesThatCannotReachEachOtherAreServedByTheNode(t *testing.T) {
 	s.must(s.rack.drop(`iifname "m*" oifname "m*"`))
 	if shared := s.finish(s.approve(s.nodes[0]), upTo(2)); shared != 0 {
 		t.Errorf("%d bytes are said to have come from neighbours", shared)
+	}
+}
+
+func TestWithoutSharingTheNodeSendsEverything(t *testing.T) {
+	s := newSwarmWith(t, 1, 2, settings{noSharing: true})
+	if shared := s.finish(s.approve(s.nodes[0]), upTo(2)); shared != 0 || s.logged(servedChunk) != 0 {
+		t.Errorf("%d bytes came from neighbours, which served %d chunks", shared, s.logged(servedChunk))
+	}
+}
+
+func TestARackKeepsToItsUplinkLimit(t *testing.T) {
+	s := newSwarmWith(t, 1, 3, settings{uplinkLimit: 1})
+	in := s.boot(s.nodes[0])
+	began := time.Now()
+	s.start(in, upTo(3))
+	if shared := s.finish(in, upTo(3)); shared < 1.5*testPacked {
+		t.Errorf("machines sent only %.2f × the image", float64(shared)/testPacked)
+	}
+	// A slow host cannot make this fail.
+	if rate := testPacked / in.agents[0].task.FinishedAt.Sub(began).Seconds(); rate > 1.05e6 {
+		t.Errorf("the image came in at %.2f MB/s, want at most 1", rate/1e6)
 	}
 }
