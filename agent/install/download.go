@@ -60,6 +60,7 @@ type fetcher struct {
 	logf    func(string, ...any)
 
 	arrivals chan arrival
+	awaited  chan arrival // those that neighbours may ask for, but cannot get before they are verified
 	life     context.Context
 	end      context.CancelCauseFunc
 	running  sync.WaitGroup
@@ -86,7 +87,7 @@ type sink func(i int, raw []byte, crc uint32) (place int, err error)
 func (f *fetcher) start(ctx context.Context) {
 	f.life, f.end = context.WithCancelCause(ctx)
 	f.changed.L, f.lanes = &f.mu, 1
-	f.arrivals = make(chan arrival, backlog())
+	f.arrivals, f.awaited = make(chan arrival, backlog()), make(chan arrival, 2)
 	context.AfterFunc(f.life, func() { f.update(func() {}) })
 	for lane := range wire.MaxLanes {
 		f.running.Go(func() { f.lane(lane) })

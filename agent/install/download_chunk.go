@@ -30,6 +30,8 @@ func (f *fetcher) work() {
 	var z inflate.Decoder
 	for f.life.Err() == nil {
 		select {
+		case a := <-f.awaited:
+			f.deliver(&z, a)
 		case a := <-f.arrivals:
 			f.deliver(&z, a)
 		case <-f.life.Done():

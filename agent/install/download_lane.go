@@ -152,8 +152,12 @@ func (f *fetcher) receive(from wire.ChunkSource) []wire.BadChunk {
 		f.update(func() { f.wants.Add(from.Index) })
 		return []wire.BadChunk{bad}
 	}
+	queue := f.arrivals
+	if a.fromNeighbour() && !a.chunk.Servable() {
+		queue = f.awaited
+	}
 	select {
-	case f.arrivals <- a:
+	case queue <- a:
 	case <-f.life.Done():
 	}
 	return nil

@@ -166,6 +166,11 @@ func (in *installer) run(ctx context.Context) error {
 	if err := in.check(ctx); err != nil {
 		return err
 	}
+	// Signatures that are the image's own are not wiped.
+	kept, spans := new(keptChunks), wipeSpans(in.disk.Size(), in.plan.Erase.Contents.Partitions)
+	if err := in.search(ctx, kept, chunksIn(in.man, spans)); err != nil {
+		return err
+	}
 	if in.Allowed == nil {
 		return fail(wire.CodeInternal, nil, "the grant has not been verified")
 	}
@@ -174,8 +179,12 @@ func (in *installer) run(ctx context.Context) error {
 	}
 	// From here on the disk is written.
 	in.begun = true
-	kept, err := in.prepare(ctx)
-	if err != nil {
+	if err := in.prepare(sparing(spans, kept.ChunkSet, int64(in.man.SizeBytes))); err != nil {
+		return err
+	}
+	// This may take minutes, so it follows the wipe: once the old table is gone, nothing would tell another
+	// install where the old partitions were.
+	if err := in.findKept(ctx, kept); err != nil {
 		return err
 	}
 	defer in.cache.Attach(in.readChunk)()
@@ -195,36 +204,25 @@ func (in *installer) run(ctx context.Context) error {
 	return nil
 }
 
-// prepare makes the disk ready for chunks and returns those that it already holds.
-func (in *installer) prepare(ctx context.Context) (*keptChunks, error) {
-	kept := new(keptChunks)
-	// The search may take minutes. If the install ended meanwhile, no table would tell the next one where the
-	// old partitions were, so they are wiped first.
+// prepare makes the disk ready for chunks.
+func (in *installer) prepare(toWipe []span) error {
 	if !in.resume {
-		if err := in.wipe(ctx, kept); err != nil {
-			return nil, err
+		if err := in.wipe(toWipe); err != nil {
+			return err
 		}
 	}
-	if err := in.note(stateWriting); err != nil {
-		return nil, err
-	}
-	return kept, in.findKept(ctx, kept)
+	return in.note(stateWriting)
 }
 
-// wipe removes the old table and signatures, except those that are the image's own.
-func (in *installer) wipe(ctx context.Context, kept *keptChunks) error {
+// wipe removes the old table and signatures.
+func (in *installer) wipe(spans []span) error {
 	if err := in.note(stateWiping); err != nil {
 		return err
 	}
-	spans := wipeSpans(in.disk.Size(), in.plan.Erase.Contents.Partitions)
-	if err := in.search(ctx, kept, chunksIn(in.man, spans)); err != nil {
-		return err
-	}
-	in.meter.message("wiping old signatures")
 	if err := wipeFirstSector(in.disk); err != nil {
 		return in.diskFailed(err, cannotWipe, 0)
 	}
-	spans = sparing(spans, kept.ChunkSet, int64(in.man.SizeBytes))
+	in.meter.message("wiping old signatures")
 	if err := wipe(in.disk, spans, func(part float64) { in.meter.progress(0.5 * part) }); err != nil {
 		var io *ioError
 		if errors.As(err, &io) {

@@ -26,6 +26,8 @@ const (
 	// spotBytes of each chunk that was read before the last write are read once more at the end. A disk with a
 	// faked size passes a read right after each write, and overwrites those chunks with later ones.
 	spotBytes = 16 << 10
+	// maxSeeks limits those reads on a spinning disk, to about five seconds.
+	maxSeeks = 512
 )
 
 // verifier reads chunks back from the medium while later ones are written. What was written had matched
@@ -99,6 +101,9 @@ func (v *verifier) run(ctx context.Context) error {
 	reading.Wait()
 	v.in.disk.DropCache()
 	slices.SortFunc(v.spots, func(a, b written) int { return a.place - b.place })
+	if v.in.cand.Rotational {
+		v.spots = spread(v.spots, maxSeeks)
+	}
 	done.Store(0)
 	return each(ctx, v.spots, func(w written) error {
 		v.in.meter.progressOf(wire.StageInstalling, 0.9+0.1*float64(done.Add(1))/float64(len(v.spots)))

@@ -82,6 +82,12 @@ func (k *Chunk) read(body Body, pieces wire.Pieces) ([]byte, error) {
 	return member, nil
 }
 
+// Servable reports whether all of the chunk can be served from memory.
+func (k *Chunk) Servable() bool {
+	now, _ := k.look()
+	return now.member != nil && now.good == len(now.member)
+}
+
 // Verified says that what Receive returned inflates to the bytes of the chunk's name.
 func (k *Chunk) Verified(member []byte) {
 	k.update(func() { k.member, k.good = member, len(member) })

@@ -71,7 +71,7 @@ func (s *swarm) lanes(m *member) int {
 }
 
 // choose finds a chunk and a source for a machine, or nil.
-func (s *swarm) choose(m *member, all stock, now time.Time) *transfer {
+func (s *swarm) choose(m *member, all overview, now time.Time) *transfer {
 	if m.isolated(now) {
 		return s.fromNode(m, nil)
 	}
@@ -98,20 +98,21 @@ func (s *swarm) choose(m *member, all stock, now time.Time) *transfer {
 }
 
 // fromOutside brings in a chunk that the machine's network lacks.
-func (s *swarm) fromOutside(m *member, all stock, now time.Time) *transfer {
+func (s *swarm) fromOutside(m *member, all overview, now time.Time) *transfer {
 	near := m.net.stock
 	if near.inbound >= s.lanes(m) {
 		return nil
 	}
-	// Other networks are judged by the speed from the node, so that has to be known.
-	if m.net.cutOff.active(now) || m.net.direct.median == 0 {
+	if m.net.cutOff.active(now) {
 		return s.fromNode(m, near.covered)
 	}
-	if t := s.fromMachine(m, m.wants.Select(all.offered, near.covered), false, now); t != nil || all.inbound >= maxNodeUploads {
+	covered, offered := near.covered, wire.ChunkSet(nil)
+	if m.net.direct.median > 0 { // other networks are judged by it
+		covered, offered = all.within(m.net)
+	}
+	if t := s.fromMachine(m, m.wants.Select(offered, near.covered), false, now); t != nil || all.nodeUploads >= maxNodeUploads {
 		return t
 	}
-	covered := slices.Clone(all.covered)
-	covered.AddAll(near.covered)
 	return s.fromNode(m, covered)
 }
 
@@ -137,7 +138,7 @@ func (s *swarm) fromMachine(m *member, chunks iter.Seq[int], inside bool, now ti
 	}
 	var best *transfer
 	for _, o := range s.members {
-		if o == m || (o.net == m.net) != inside || !inside && o.net.remote || !o.serves(now) || !o.hasRoom(m.slow()) {
+		if o == m || (o.net == m.net) != inside || !o.net.feeds(m.net) || !o.serves(now) || !o.hasRoom(m.slow()) {
 			continue
 		}
 		t := &transfer{chunk: c, from: o, to: m}

@@ -76,6 +76,9 @@ func (s *swarm) markOverdue(now time.Time) {
 			// The chain has broken further up. If it still counted, it could become its own source.
 			t.overdue = true
 		}
+		if t.overdue && now.Sub(t.to.heard) > forgetAfter {
+			t.to.late = max(t.to.late, slowAfter)
+		}
 		if t.overdue || now.Sub(t.began) <= s.allowed(t) {
 			continue
 		}
@@ -104,7 +107,7 @@ func (s *swarm) nodeHasSlowed(t *transfer) bool {
 
 // forgetPace has a network timed anew, and forgives its machines.
 func (s *swarm) forgetPace(n *network) {
-	n.inside, n.outside = pace{}, pace{}
+	n.inside, n.outside, n.direct = pace{}, pace{}, pace{}
 	for _, m := range s.members {
 		if m.net == n {
 			m.late, m.direct = 0, 0

@@ -10,10 +10,10 @@ const (
 	// A transfer is overdue when it has taken overdueFactor times as long as usual, plus jitter.
 	overdueFactor = 4
 	jitter        = 100 * time.Millisecond
-	// muchFaster is a difference in speed that sharing a link does not explain.
-	muchFaster = 2.5
 	// untimed stands in for that until a transfer has been timed.
 	untimed = 15 * time.Second
+	// muchFaster is a difference in speed that sharing a link does not explain.
+	muchFaster = 2.5
 	// retryNode is how long a machine's speed from the node counts as known.
 	retryNode = 30 * time.Second
 	// How many transfers make the pace of a network, and of a machine.

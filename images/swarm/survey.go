@@ -1,6 +1,7 @@
 package swarm
 
 import (
+	"slices"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -9,38 +10,53 @@ import (
 // load counts a machine's uploads. Only the prompt ones hold a slot.
 type load struct{ prompt, lagging int }
 
-// stock is what a group of machines can give to others.
+// stock is what a network's machines can give to others.
 type stock struct {
 	covered wire.ChunkSet // held by a healthy machine, or on its way to one
 	offered wire.ChunkSet // held by a healthy machine with a free slot, or relayed by one
 	spare   wire.ChunkSet // held by a machine with room for a slow receiver
-	inbound int           // prompt transfers from outside the group
+	inbound int           // prompt transfers from outside the network
 	extra   int           // those of them that exceed the slots
 }
 
-// survey works out each member's load and each network's stock, and returns the stock of the whole swarm.
-func (s *swarm) survey(now time.Time) (all stock) {
-	var fastest float64
-	for _, m := range s.members {
-		fastest = max(fastest, m.net.direct.median)
-	}
+// overview is the result of a survey.
+type overview struct {
+	networks    []*network
+	nodeUploads int // the prompt ones
+}
+
+// survey works out each member's load and each network's stock.
+func (s *swarm) survey(now time.Time) (all overview) {
 	for _, m := range s.members {
 		m.load, m.net.stock = load{}, stock{}
-		m.net.remote = m.net.direct.median < fastest/muchFaster
+		if !slices.Contains(all.networks, m.net) {
+			all.networks = append(all.networks, m.net)
+		}
 	}
 	for _, t := range s.transfers {
-		t.count(&all, now)
+		all.count(t, now)
 	}
 	for _, m := range s.members {
-		if !m.serves(now) || m.slow() {
-			continue
-		}
-		if m.net.stock.add(m); !m.net.remote {
-			all.add(m)
+		if m.serves(now) && !m.slow() {
+			m.net.stock.add(m)
 		}
 	}
 	return all
 }
+
+// within returns what is covered and offered in a network and in those that can feed it.
+func (all *overview) within(to *network) (covered, offered wire.ChunkSet) {
+	for _, n := range all.networks {
+		if n.feeds(to) {
+			covered.AddAll(n.stock.covered)
+			offered.AddAll(n.stock.offered)
+		}
+	}
+	return covered, offered
+}
+
+// feeds reports whether a network is worth fetching from: one behind a much slower line is not.
+func (n *network) feeds(to *network) bool { return n.direct.median >= to.direct.median/muchFaster }
 
 // add adds what a healthy machine can give.
 func (st *stock) add(m *member) {
@@ -60,7 +76,7 @@ func (st *stock) add(m *member) {
 	}
 }
 
-// available is what a machine can fetch from the group now.
+// available is what a machine can fetch from the network now.
 func (st *stock) available(to *member) wire.ChunkSet {
 	if to.slow() {
 		return st.spare
@@ -69,7 +85,7 @@ func (st *stock) available(to *member) wire.ChunkSet {
 }
 
 // count adds a transfer to a survey.
-func (t *transfer) count(all *stock, now time.Time) {
+func (all *overview) count(t *transfer, now time.Time) {
 	switch {
 	case t.from == nil:
 	case t.overdue || t.to.slow():
@@ -81,7 +97,7 @@ func (t *transfer) count(all *stock, now time.Time) {
 		return
 	}
 	if t.from == nil {
-		all.inbound++
+		all.nodeUploads++
 	}
 	if t.extra {
 		t.to.net.stock.extra++
@@ -90,9 +106,6 @@ func (t *transfer) count(all *stock, now time.Time) {
 		t.to.net.stock.inbound++
 	}
 	t.to.net.stock.covered.Add(t.chunk)
-	if !t.to.net.remote {
-		all.covered.Add(t.chunk)
-	}
 }
 
 // hasRoom reports whether a machine can start another upload.

@@ -68,7 +68,6 @@ type network struct {
 	direct          pace    // of those from the node alone
 	cutOff          backoff // from the machines of other networks
 	stock           stock   // set by survey
-	remote          bool    // behind a much slower line than another network, and so no source for it; set by survey
 }
 
 // transfer is a chunk on its way.

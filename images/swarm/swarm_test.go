@@ -77,6 +77,14 @@ func TestRacks(t *testing.T) {
 			ahead(100, func(*host) {})(r)
 			r.node.up.speed /= 5
 		}, 4.2, 1.1},
+		{"one of five networks is fast", 9, func(r *rack) {
+			for i, h := range r.hosts[:8] {
+				h.network = fmt.Sprint((i + 1) / 2)
+			}
+			r.hosts[7].network = ""
+			r.node.setSpeed(10)
+			r.hosts[0].setSpeed(10)
+		}, 1.2, 2.5},
 		{"one of two networks loses a machine", 8, func(r *rack) {
 			twoNetworks(r)
 			r.hosts[0].dies = 40
