@@ -147,7 +147,7 @@ func NewReplicator(opts ReplicatorOptions) *Replicator {
 	close(r.noUrgent)
 	r.life, r.end = context.WithCancel(context.Background())
 	r.store.mu.Lock()
-	r.store.onLoss = r.Wake
+	r.store.onLoss = r.wake
 	r.store.mu.Unlock()
 	return r
 }
@@ -165,9 +165,15 @@ func (r *Replicator) Run(ctx context.Context) {
 	r.running.Wait()
 }
 
-// Wake makes Run look at once: the fleet's images have changed, or something is
-// missing that was here.
+// Wake tells the replicator that the fleet's images have changed. It reads them at once: Run may be busy
+// copying, and would take an import that is added and deleted meanwhile for one that is still to be added.
 func (r *Replicator) Wake() {
+	r.settle()
+	r.wake()
+}
+
+// wake makes Run look again.
+func (r *Replicator) wake() {
 	for _, c := range []chan struct{}{r.wakePull, r.wakeForget} {
 		select {
 		case c <- struct{}{}:
@@ -225,11 +231,7 @@ func (r *Replicator) rest(ctx context.Context, wake <-chan struct{}, d time.Dura
 // more, moved that something arrived.
 func (r *Replicator) pullAll(ctx context.Context) (whole, moved bool) {
 	whole = true
-	before := r.store.stamped()
-	wanted := r.fleet.Wanted()
-	for _, w := range wanted {
-		r.store.settle(w.Digest, before[w.Digest].stamp)
-	}
+	wanted := r.settle()
 	r.dropWaiting(wanted)
 	for _, w := range wanted {
 		n, err := r.pull(ctx, w)
@@ -241,6 +243,16 @@ func (r *Replicator) pullAll(ctx context.Context) (whole, moved bool) {
 		whole = whole && err == nil
 	}
 	return whole, moved
+}
+
+// settle returns the images that the fleet wants, and notes that it knows their imports.
+func (r *Replicator) settle() []Want {
+	before := r.store.stamped()
+	wanted := r.fleet.Wanted()
+	for _, w := range wanted {
+		r.store.settle(w.Digest, before[w.Digest].stamp)
+	}
+	return wanted
 }
 
 // explain keeps why an image is incomplete, and logs it once: figures in it change with

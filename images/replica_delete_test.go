@@ -78,6 +78,17 @@ func TestAnImportIsKeptUntilTheFleetKnowsIt(t *testing.T) {
 	look("it was deleted", false)
 }
 
+// Copying another image can keep a node from its next pass for minutes.
+func TestAnImportIsDeletedBetweenTwoPasses(t *testing.T) {
+	s := newSite(t, 1, nil)
+	n := s.nodes[0]
+	s.imported(0, diskImage(4*wire.ChunkBytes, 1))
+	s.want()
+	if !n.replica.forget(t.Context()) || len(files(t, n.dir)) != 0 {
+		t.Errorf("left: %v", files(t, n.dir))
+	}
+}
+
 // The fleet's list is read before the images it names are marked as known, so
 // that an import in between is not taken for one that was deleted.
 func TestASettledImportIsTheOneTheFleetSaw(t *testing.T) {

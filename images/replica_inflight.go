@@ -118,7 +118,7 @@ func (r *Replicator) manifestFlight(digest string) *flight {
 			return nil, fmt.Errorf("image %.12s: %w", digest, err)
 		}
 		if !r.wants(digest) {
-			r.Wake() // it was deleted while its manifest was on the way
+			r.wake() // it was deleted while its manifest was on the way
 		}
 		return nil, nil
 	})
