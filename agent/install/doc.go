@@ -6,7 +6,7 @@
 // exactly one disk of the machine has the approved identity and still holds
 // what the person was shown, that the image fits and is a disk image. Then old
 // signatures are wiped, the chunks that the disk lacks (reuse.go) are fetched, verified and written
-// (write.go), the written bytes read back from the medium (verify.go), and the first-boot seed and the
+// with the first-boot seed (write.go), the written bytes read back from the medium (verify.go), and the
 // partition table put in place.
 //
 // The image's first chunk, which carries the boot sector and the partition table, stays in memory

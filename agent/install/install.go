@@ -193,7 +193,7 @@ func (in *installer) run(ctx context.Context) error {
 	}
 	in.renewESP()
 	in.bootEntry()
-	in.meter.stage(wire.StageConfiguring, "writing the first-boot data")
+	in.meter.stage(wire.StageConfiguring, "making the disk bootable")
 	if err := in.commit(); err != nil {
 		return err
 	}
@@ -251,12 +251,6 @@ func (in *installer) note(s journalState) error {
 func (in *installer) commit() error {
 	head := in.table.Head
 	rest := in.disk.Sector()
-	if in.seed != nil {
-		if err := in.put(in.table.seedOff, in.seed); err != nil {
-			return err
-		}
-	}
-	in.meter.progress(0.3)
 	// In two parts, so that the larger is aligned for direct I/O.
 	aligned := min(2*directAlign, len(head))
 	if err := in.put(int64(aligned), head[aligned:]); err != nil {

@@ -68,7 +68,7 @@ func (k *keptChunks) add(place int, raw []byte) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.Add(place)
-	k.spots = append(k.spots, written{place: place, spot: spotSum(raw)})
+	k.spots = append(k.spots, written{span: span{int64(place) * chunkBytes, int64(len(raw))}, spot: spotSum(raw)})
 }
 
 // chunksIn lists the data chunks that overlap the spans.

@@ -41,29 +41,34 @@ type verifier struct {
 	writing chan struct{} // one for each write under way
 }
 
-// written is a chunk to read back. Zeros have no sums.
+// written is a chunk or the seed, to read back.
 type written struct {
-	place     int
-	sum, spot uint32
+	span
+	zeros     bool
+	sum, spot uint32 // unless zeros
 }
 
 func spotSum(raw []byte) uint32 { return crc32.ChecksumIEEE(raw[:min(spotBytes, len(raw))]) }
 
-// newVerifier expects every chunk but the first and the kept ones to be written or zeroed.
+// newVerifier expects the seed, and every chunk but the first and the kept ones, to be written or zeroed.
 func newVerifier(in *installer, kept *keptChunks) *verifier {
+	expected := len(in.man.Chunks) - 1 - kept.Len()
+	if in.seed != nil {
+		expected++
+	}
 	return &verifier{
-		in: in, spots: kept.spots, queue: make(chan written, len(in.man.Chunks)-1-kept.Len()),
+		in: in, spots: kept.spots, queue: make(chan written, expected),
 		all: make(chan struct{}), writing: make(chan struct{}, writers),
 	}
 }
 
-// write puts a chunk on the disk.
-func (v *verifier) write(place int, raw []byte, crc uint32) error {
-	w := written{place, crc, spotSum(raw)}
+// write puts up to a chunk of bytes on the disk.
+func (v *verifier) write(off int64, raw []byte, crc uint32) error {
+	w := written{span: span{off, int64(len(raw))}, sum: crc, spot: spotSum(raw)}
 	v.writing <- struct{}{}
 	defer func() { <-v.writing }()
-	if _, err := v.in.disk.WriteAt(raw, int64(place)*chunkBytes); err != nil {
-		return v.in.diskFailed(err, cannotWrite, int64(place)*chunkBytes)
+	if _, err := v.in.disk.WriteAt(raw, off); err != nil {
+		return v.in.diskFailed(err, cannotWrite, off)
 	}
 	v.add(w)
 	return nil
@@ -86,7 +91,7 @@ func (v *verifier) run(ctx context.Context) error {
 	for range readers {
 		reading.Go(func() {
 			for w := range flushed {
-				if err := cmp.Or(v.check(w.place, chunkBytes, w.sum), ctx.Err()); err != nil {
+				if err := cmp.Or(v.check(w, w.n, w.sum), ctx.Err()); err != nil {
 					cancel(err)
 					return
 				}
@@ -100,14 +105,14 @@ func (v *verifier) run(ctx context.Context) error {
 	close(flushed)
 	reading.Wait()
 	v.in.disk.DropCache()
-	slices.SortFunc(v.spots, func(a, b written) int { return a.place - b.place })
+	slices.SortFunc(v.spots, func(a, b written) int { return cmp.Compare(a.off, b.off) })
 	if v.in.cand.Rotational {
 		v.spots = spread(v.spots, maxSeeks)
 	}
 	done.Store(0)
 	return each(ctx, v.spots, func(w written) error {
 		v.in.meter.progressOf(wire.StageInstalling, 0.9+0.1*float64(done.Add(1))/float64(len(v.spots)))
-		return v.check(w.place, spotBytes, w.spot)
+		return v.check(w, min(w.n, spotBytes), w.spot)
 	})
 }
 
@@ -148,27 +153,32 @@ func (v *verifier) flush(ctx context.Context, flushed chan<- written) error {
 	return nil
 }
 
-// check reads the first n bytes of a chunk back.
-func (v *verifier) check(place, n int, crc uint32) error {
-	return v.in.readStart(place, n, func(raw []byte) error {
-		if zeros := v.in.man.Chunks[place] == ""; zeros && !allZero(raw) || !zeros && crc32.ChecksumIEEE(raw) != crc {
-			return v.in.differs(int64(place) * chunkBytes)
+// check reads the first n bytes back.
+func (v *verifier) check(w written, n int64, crc uint32) error {
+	return v.in.read(span{w.off, n}, func(raw []byte) error {
+		if w.zeros && !allZero(raw) || !w.zeros && crc32.ChecksumIEEE(raw) != crc {
+			return v.in.differs(w.off)
 		}
 		return nil
 	})
 }
 
-// readChunk passes what the disk holds at a chunk's place to use, which must not keep it.
-func (in *installer) readChunk(place int, use func(raw []byte) error) error {
-	return in.readStart(place, chunkBytes, use)
+// chunkAt is where a chunk lies on the disk.
+func (in *installer) chunkAt(place int) span {
+	return span{int64(place) * chunkBytes, int64(in.man.ChunkLen(place))}
 }
 
-// readStart is readChunk for the first n bytes.
-func (in *installer) readStart(place, n int, use func(raw []byte) error) error {
-	raw := in.buffers.get(min(n, in.man.ChunkLen(place)))
+// readChunk passes what the disk holds at a chunk's place to use, which must not keep it.
+func (in *installer) readChunk(place int, use func(raw []byte) error) error {
+	return in.read(in.chunkAt(place), use)
+}
+
+// read is readChunk for any span that is no longer than a chunk.
+func (in *installer) read(s span, use func(raw []byte) error) error {
+	raw := in.buffers.get(int(s.n))
 	defer in.buffers.put(raw)
-	if _, err := in.disk.ReadAt(raw, int64(place)*chunkBytes); err != nil {
-		return in.diskFailed(err, cannotRead, int64(place)*chunkBytes)
+	if _, err := in.disk.ReadAt(raw, s.off); err != nil {
+		return in.diskFailed(err, cannotRead, s.off)
 	}
 	return use(raw)
 }

@@ -2,6 +2,7 @@ package install
 
 import (
 	"context"
+	"hash/crc32"
 	"maps"
 	"slices"
 	"sync"
@@ -10,8 +11,8 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// write puts every chunk but the first and the kept ones on the disk, and reads it back. Fetching, zeroing
-// and reading back overlap.
+// write puts the seed, and every chunk but the first and the kept ones, on the disk and reads them back.
+// Fetching, zeroing and reading back overlap.
 func (in *installer) write(ctx context.Context, kept *keptChunks) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -22,7 +23,10 @@ func (in *installer) write(ctx context.Context, kept *keptChunks) error {
 	}
 	v := newVerifier(in, kept)
 	var zeroing, reading sync.WaitGroup
-	zeroing.Go(func() { check(in.zero(ctx, v)) })
+	zeroing.Go(func() {
+		check(in.writeSeed(v))
+		check(in.zero(ctx, v))
+	})
 	if in.cand.Rotational { // its head would jump between the zeros and the data
 		zeroing.Wait()
 	}
@@ -65,7 +69,7 @@ func (in *installer) download(ctx context.Context, kept wire.ChunkSet, v *verifi
 			if err := ctx.Err(); err != nil {
 				return 0, err
 			}
-			if err := v.write(place, raw, crc); err != nil {
+			if err := v.write(in.chunkAt(place).off, raw, crc); err != nil {
 				return 0, err
 			}
 			in.meter.wrote(len(raw))
@@ -75,6 +79,18 @@ func (in *installer) download(ctx context.Context, kept wire.ChunkSet, v *verifi
 	})
 }
 
+// writeSeed writes the seed like a chunk. On a disk with a faked size it can land in the image, which only
+// reading both back shows.
+func (in *installer) writeSeed(v *verifier) error {
+	if in.seed == nil {
+		return nil
+	}
+	buf := in.buffers.get(len(in.seed))
+	defer in.buffers.put(buf)
+	copy(buf, in.seed)
+	return v.write(in.table.seedOff, buf, crc32.ChecksumIEEE(buf))
+}
+
 // zero makes the image's zero chunks zeros on the disk. It takes one at a time, because Linux locks the
 // whole device for each call, which holds up reading back.
 func (in *installer) zero(ctx context.Context, v *verifier) error {
@@ -82,10 +98,11 @@ func (in *installer) zero(ctx context.Context, v *verifier) error {
 		if in.man.Chunks[i] != "" {
 			continue
 		}
-		if err := in.disk.Zero(int64(i)*chunkBytes, int64(in.man.ChunkLen(i))); err != nil {
-			return in.diskFailed(err, cannotWipe, int64(i)*chunkBytes)
+		s := in.chunkAt(i)
+		if err := in.disk.Zero(s.off, s.n); err != nil {
+			return in.diskFailed(err, cannotWipe, s.off)
 		}
-		v.add(written{place: i})
+		v.add(written{span: s, zeros: true})
 		in.meter.progressOf(wire.StagePartitioning, 0.5+0.5*float64(i)/float64(len(in.man.Chunks)))
 	}
 	return ctx.Err()
