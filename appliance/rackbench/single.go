@@ -138,8 +138,8 @@ func (s *single) diskBound(ctx context.Context) (err error) {
 		return nil
 	}
 	// Not conv=sparse, which would leave old data where the image has zeros. The throttle counts zeroing
-	// as writing, so both move the same bytes.
-	plain, err := s.pipeline(ctx, s.dd("if="+s.image, "oflag=direct"))
+	// as writing, so both move the same bytes. Without cat, dd would write 30 MB before it is throttled.
+	plain, err := s.pipeline(ctx, exec.Command("cat", s.image), s.dd("oflag=direct"))
 	if err != nil {
 		return err
 	}
