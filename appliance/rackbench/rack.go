@@ -45,6 +45,7 @@ type rack struct {
 	bridge   *host
 	servers  []*host
 	machines []*host
+	lossy    bool
 	undo     []func()
 }
 
@@ -170,6 +171,7 @@ func (r *rack) lose(percent int) error {
 			return err
 		}
 	}
+	r.lossy = true
 	return r.drop(fmt.Sprint("numgen random mod 100 < ", percent))
 }
 

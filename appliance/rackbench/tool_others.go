@@ -149,9 +149,12 @@ func (m *multicast) nextSession() (err error) {
 	if m.waiting == 0 || m.sender != nil && !m.sender.exited() {
 		return nil
 	}
-	// By default, everybody waits 200 retries for a dead receiver.
+	retries := "11" // by default, everybody waits 200 retries for a dead receiver
+	if m.rack.lossy {
+		retries = "200" // or living ones are dropped too
+	}
 	m.sender, err = m.rack.servers[0].start(m.program("udp-sender", m.source, "--full-duplex",
-		"--min-receivers", strconv.Itoa(m.waiting), "--rexmit-hello-interval", "100", "--retries-until-drop", "11"))
+		"--min-receivers", strconv.Itoa(m.waiting), "--rexmit-hello-interval", "100", "--retries-until-drop", retries))
 	m.waiting = 0
 	return err
 }
