@@ -23,7 +23,7 @@ func TestMachinesAreLocatedWithoutLeases(t *testing.T) {
 		"127.0.0.9":       {Network: "127.0.0.0/8", Limited: true},
 		"10.8.0.9":        {Network: "10.8.0.0/24"},
 		"::ffff:10.9.0.9": {Network: "10.9.0.0/24", Limited: true},
-		"10.7.0.9":        {},
+		"10.7.0.9":        {Network: "10.7.0.0/24", Limited: true}, // no network of this node
 	} {
 		if got := n.locate(netip.MustParseAddr(addr)); got != want {
 			t.Errorf("%s is in %+v, want %+v", addr, got, want)

@@ -2,10 +2,12 @@ package ui
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/coder/websocket"
@@ -16,30 +18,53 @@ import (
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
-// TestSlowViewerIsCut: a viewer that does not read blocks nobody, and is dropped.
+// TestSlowViewerIsCut: a viewer that does not read blocks nobody, and is dropped. The clock is simulated,
+// because on a busy host the quick viewer can miss any real limit too.
 func TestSlowViewerIsCut(t *testing.T) {
 	t.Parallel()
-	node, u, c, url := newNode(t, func(c *Config) { c.Limits.Write = 100 * time.Millisecond })
-	quick := look(t, c, 0)
-	quick.snapshot()
-	slow, _, err := websocket.Dial(t.Context(), url+"/ws", &websocket.DialOptions{HTTPHeader: http.Header{"Origin": {url}}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer slow.CloseNow()
-	// Big frames until the slow viewer's kernel buffer is full.
-	data := strings.Repeat("x", 60<<10)
-	deadline := time.Now().Add(30 * time.Second)
-	for i := 0; viewersOf(u) == 2; i++ {
-		if time.Now().After(deadline) {
-			t.Fatal("the slow viewer is there still")
+	synctest.Test(t, func(t *testing.T) {
+		node, u := newUI(t)
+		l, srv := make(pipes), &http.Server{Handler: apitest.SignedIn(u)}
+		go srv.Serve(l)
+		defer srv.Close()
+		c := &http.Client{Transport: &http.Transport{DialContext: l.dial}}
+		quick, slow := openFeed(t, c, "http://localhost", "/ws"), openFeed(t, c, "http://localhost", "/ws")
+		defer quick.Close()
+		defer slow.Close()
+		var snapshot api.Frame
+		for frames := json.NewDecoder(slow); snapshot.Type != api.FrameSnapshot; {
+			if err := frames.Decode(&snapshot); err != nil {
+				t.Fatal(err)
+			}
 		}
-		id := fmt.Sprintf("t-s%04d", i)
-		propose(t, node, fleet.CreateTask{ID: id, RegionID: "dc1", TargetMAC: fmt.Sprintf("52:54:00:bb:%02x:%02x", i>>8, i&255), PhoneToken: id,
-			Spec: fleet.Spec{OSType: "tiny", NetworkConfig: fleet.NetworkConfig{Config: data}}})
-		for quick.until("task_created").TaskID != id {
+		created := make(chan string, 100)
+		go func() {
+			defer close(created)
+			for frames := json.NewDecoder(quick); ; {
+				var f api.Frame
+				if frames.Decode(&f) != nil {
+					return
+				}
+				if f.Type == "task_created" {
+					created <- f.TaskID
+				}
+			}
+		}()
+		synctest.Wait()
+		// Half of these come while the slow viewer is stuck, and half after the 10 s that a write may take.
+		for i := range 4 {
+			if viewers := viewersOf(u); viewers != 2-i/2 {
+				t.Fatalf("%d viewers after %d s", viewers, 6*i)
+			}
+			id, began := fmt.Sprint("t-s", i), time.Now()
+			propose(t, node, fleet.CreateTask{ID: id, RegionID: "dc1", TargetMAC: fmt.Sprintf("52:54:00:bb:00:%02x", i), PhoneToken: id,
+				Spec: fleet.Spec{OSType: "tiny", NetworkConfig: fleet.NetworkConfig{Config: strings.Repeat("x", 60<<10)}}})
+			if got := <-created; got != id || time.Since(began) > time.Second {
+				t.Fatalf("the quick viewer got %q after %v, want %s at once", got, time.Since(began), id)
+			}
+			time.Sleep(6 * time.Second)
 		}
-	}
+	})
 }
 
 func TestTooManyViewersAreTurnedAway(t *testing.T) {
