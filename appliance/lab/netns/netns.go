@@ -32,8 +32,15 @@ func New() (*os.File, error) {
 func Apart(f func() error) error {
 	done := make(chan error)
 	go func() {
-		runtime.LockOSThread() // and never unlock: the runtime throws the thread away
-		done <- f()
+		runtime.LockOSThread() // and never unlock after f: the runtime throws the thread away
+		if syscall.Gettid() != syscall.Getpid() {
+			done <- f()
+			return
+		}
+		// The main thread cannot exit, and its namespace is the one that "nsenter -t PID" enters.
+		// While it is locked here, f gets another.
+		defer runtime.UnlockOSThread()
+		done <- Apart(f)
 	}()
 	return <-done
 }
