@@ -138,7 +138,7 @@ func (s *single) diskBound(ctx context.Context) (err error) {
 		return nil
 	}
 	// Not conv=sparse, which would leave old data where the image has zeros. The throttle counts zeroing
-	// as writing, so both move the same bytes. Without cat, dd would write 30 MB before it is throttled.
+	// as writing, so both move the same bytes. Without cat, dd would start writing before it is throttled.
 	plain, err := s.pipeline(ctx, exec.Command("cat", s.image), s.dd("oflag=direct"))
 	if err != nil {
 		return err
