@@ -17,7 +17,7 @@ ASSETS   := images/bootimage/assets
 ARCHES   ?= amd64 arm64
 # Every file in a package has the time of the commit.
 SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null || echo 1)
-PACK      = GO="$(GO)" SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) appliance/packaging/pack
+PACK      = GO="$(GO)" SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) appliance/host/packaging/pack
 FUZZTIME ?= 60s
 EXECS    ?= 10000000
 KILLS    ?= 20
@@ -71,7 +71,7 @@ test: deps lint test-unit test-ui test-install ## what every change has to pass:
 test-all: test test-long test-journey test-firmware test-packages chaos bench ## everything, before a release; hours
 
 # These mostly crunch bytes, which the race detector makes ten times slower; test-long runs them with it.
-NO_RACE := /(appliance/rackbench|agent/(disk|inflate|install|inventory)|images|images/.*|consensus/(fleet|chaos))$$
+NO_RACE := /(appliance/bench/rack|agent/(disk|inflate|install|inventory)|images|images/.*|consensus/(fleet|chaos))$$
 # But these tests of package images are about goroutines.
 IMAGES_RACE := $$(grep -ohP '^func \KTest\w+' images/{replica,scheduler}*_test.go | paste -sd'|')
 
@@ -91,11 +91,11 @@ test-ui: deps build ui/e2e/node_modules/.installed
 	npm --prefix ui/e2e test
 
 test-install: deps build images ui/e2e/node_modules/.installed
-	.ci/go-test install -count=1 -timeout 30m -tags journey -run 'TestFromPowerOnToInstalledSystem|TestInTheBrowser|TestARack|TestBMCFaults|TestAYearWithThreeNodes' ./appliance/journey
+	.ci/go-test install -count=1 -timeout 30m -tags journey -run 'TestFromPowerOnToInstalledSystem|TestInTheBrowser|TestARack|TestBMCFaults|TestAYearWithThreeNodes' ./appliance/e2e/journey
 
 test-journey: deps build images ui/e2e/node_modules/.installed ## all installs in QEMU: killed nodes, awkward networks, HTTPS, profiles, wrong clocks
 	.ci/go-test images -count=1 -timeout 40m -tags journey -run TestImagesBoot ./images/osimage
-	.ci/go-test journey -count=1 -timeout 90m -parallel 4 -tags journey ./appliance/journey
+	.ci/go-test journey -count=1 -timeout 90m -parallel 4 -tags journey ./appliance/e2e/journey
 
 test-firmware: deps build ## boot SeaBIOS, OVMF, AAVMF and U-Boot in every way against the netboot code alone
 	LPMOS_TEST_QEMU=1 LPMOS_TEST_KERNEL=$(CURDIR)/$(ASSETS)/vmlinuz $(GO) test -count=1 -timeout 60m -tags long -v -run TestRealFirmware ./netboot
@@ -104,9 +104,9 @@ test-packages: deps build images build/test-packages/root.tar ## install, upgrad
 	@command -v systemd-nspawn >/dev/null || ./build-deps systemd-container
 	$(PACK) build/test-packages/last v0.0.1 $$($(GO) env GOHOSTARCH)
 	$(PACK) build/test-packages/next v0.0.2 $$($(GO) env GOHOSTARCH)
-	.ci/go-test packages -count=1 -timeout 60m -tags journey,packages -run 'TestPackages|TestGoInstall' ./appliance/journey
+	.ci/go-test packages -count=1 -timeout 60m -tags journey,packages -run 'TestPackages|TestGoInstall' ./appliance/e2e/journey
 
-build/test-packages/root.tar: appliance/packaging/testdata/mkroot | deps
+build/test-packages/root.tar: appliance/host/packaging/testdata/mkroot | deps
 	rm -rf $(@D)
 	$< $(@D)
 
@@ -115,11 +115,11 @@ clients: deps ## run the DHCP, TFTP and HTTP clients of others against this serv
 
 bmc-table: ## try the BMC drivers and the simulated BMC with other people's programs, and write the table in docs/bmcs.md
 	@./build-deps $(BMC_JUDGES)
-	LPMOS_BMC_TABLE=$(CURDIR)/docs/bmcs.md $(GO) test -count=1 -tags long -v -run TestJudges ./appliance/bmc/
+	LPMOS_BMC_TABLE=$(CURDIR)/docs/bmcs.md $(GO) test -count=1 -tags long -v -run TestJudges ./appliance/power/bmc/
 
 kill-test: deps build images ## kill -9 the node that serves an install, $(KILLS) times: one alone, and one of three; and any machine or node of a swarm
-	LPMOS_KILLS=$(KILLS) $(GO) test -count=1 -timeout 60m -tags long -run TestASwarmSurvivesAnyKill ./appliance/rackbench -v
-	LPMOS_KILLS=$(KILLS) $(GO) test -count=1 -timeout 240m -tags journey -run 'TestNodeKilled|TestServingNodeKilled' ./appliance/journey -v
+	LPMOS_KILLS=$(KILLS) $(GO) test -count=1 -timeout 60m -tags long -run TestASwarmSurvivesAnyKill ./appliance/bench/rack -v
+	LPMOS_KILLS=$(KILLS) $(GO) test -count=1 -timeout 240m -tags journey -run 'TestNodeKilled|TestServingNodeKilled' ./appliance/e2e/journey -v
 
 chaos: ## the long runs of consensus/chaos: $(SEEDS) seeds of faults, 1,000 kills, 200 fail-overs, 1,000 flipped bits; hours
 	LPMOS_SEEDS=$(SEEDS) LPMOS_SEED_SECONDS=30 LPMOS_KILLS=1000 LPMOS_FAILOVERS=200 LPMOS_CALM_SECONDS=600 LPMOS_FLIPS=1000 LPMOS_FAULTS=200 LPMOS_FULLS=100 \
@@ -169,7 +169,7 @@ bench: build ui/e2e/node_modules/.installed ## figures of the parts, and of a br
 
 bench-raft: deps ## three nodes beside three etcd on the same disk: updates a second, latency, processor time
 	@./build-deps etcd-server
-	cd appliance/bench && $(GO) run .
+	cd appliance/bench/raft && $(GO) run .
 
 bench-netboot: deps build ## TFTP, DHCP, HTTP and boots beside the servers that others use, in one run; PARTS=dhcp,http for some of it; needs root, a quarter of an hour
 	$(GO) build -o build/bench-netboot ./netboot/bench
@@ -177,20 +177,20 @@ bench-netboot: deps build ## TFTP, DHCP, HTTP and boots beside the servers that 
 
 bench-rack: deps build image-debian ## one machine and racks of 8 and 32 behind capped links, beside nginx, udpcast and BitTorrent; ARGS=-h lists the options; needs root, half an hour
 	@./build-deps nginx udpcast mktorrent python3-libtorrent
-	$(GO) build -o build/bench-rack ./appliance/rackbench
+	$(GO) build -o build/bench-rack ./appliance/bench/rack
 	build/bench-rack $(ARGS)
 
 bench-install: deps build image-debian ## one machine in QEMU, beside dd and Debian's installer; PARTS=lpmos,dd,installer for some of it, LINK=100mbit for a slower link; needs root
-	LPMOS_LINK=$(LINK) $(GO) test -count=1 -timeout 3h -tags journey,bench -v -run "TestInstallBesideOthers/$$(tr , '|' <<<'($(PARTS))')" ./appliance/journey
+	LPMOS_LINK=$(LINK) $(GO) test -count=1 -timeout 3h -tags journey,bench -v -run "TestInstallBesideOthers/$$(tr , '|' <<<'($(PARTS))')" ./appliance/e2e/journey
 
 bench-scale: build ## a node that knows 10,000 machines and 100,000 past tasks: restart, memory, backup, restore, lists
-	$(GO) test -count=1 -timeout 30m -tags scale -run TestScale -v ./appliance/scale
+	$(GO) test -count=1 -timeout 30m -tags scale -run TestScale -v ./appliance/bench/scale
 
 lint: deps ui/e2e/node_modules/.installed ## gofmt, vet and staticcheck; ESLint and tsc on new JavaScript; generated API clients; alert rules
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { gofmt -l $$(git ls-files '*.go'); echo "run gofmt -w on these" >&2; exit 1; }
 	$(GO) vet -tags journey,scale,long,browser,packages,bench ./...
 	$(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags journey,scale,long,browser,packages,bench ./...
-	cd appliance/bench && $(GO) vet .
+	cd appliance/bench/raft && $(GO) vet .
 	npm --prefix ui/e2e run lint
 	GO="$(GO)" .ci/clients
 	.ci/monitoring

@@ -13,9 +13,9 @@ import (
 
 // starters are the packages that may start programs: the virtual rack, what builds
 // images, the benches, the control of the service, and doctor, which reads the firewall's rules for whoever calls it.
-// A serving node uses none of them: under appliance/confine it can start nothing, so its doctor skips
+// A serving node uses none of them: under appliance/host/confine it can start nothing, so its doctor skips
 // those checks.
-var starters = []string{"appliance/lab", "appliance/lab/netns", "appliance/rackbench", "appliance/bench", "appliance/doctor", "appliance/systemd/systemctl", "netboot/bench", "images/debian", "images/osimage", "images/bootimage/builder"}
+var starters = []string{"appliance/lab", "appliance/lab/netns", "appliance/bench/rack", "appliance/bench/raft", "appliance/doctor", "appliance/host/systemd/systemctl", "netboot/bench", "images/debian", "images/osimage", "images/bootimage/builder"}
 
 // No input can be executed, because nothing is: node and agent code starts no program, and nothing at
 // all calls a shell.

@@ -6,8 +6,8 @@ import (
 	"syscall"
 
 	"github.com/lpmos/lpmos/appliance/config"
-	"github.com/lpmos/lpmos/appliance/confine"
-	"github.com/lpmos/lpmos/appliance/datadir"
+	"github.com/lpmos/lpmos/appliance/host/confine"
+	"github.com/lpmos/lpmos/appliance/host/datadir"
 )
 
 // Confine drops the privileges that a node does not need. Call it before Run, in a process that does

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/bootevents"
-	"github.com/lpmos/lpmos/appliance/console"
+	"github.com/lpmos/lpmos/appliance/power/console"
 	"github.com/lpmos/lpmos/appliance/presence"
 	"github.com/lpmos/lpmos/consensus"
 )

@@ -8,7 +8,7 @@ import (
 	"log/slog"
 	"os"
 
-	"github.com/lpmos/lpmos/appliance/datadir"
+	"github.com/lpmos/lpmos/appliance/host/datadir"
 	"github.com/lpmos/lpmos/consensus"
 )
 

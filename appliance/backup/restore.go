@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lpmos/lpmos/appliance/datadir"
+	"github.com/lpmos/lpmos/appliance/host/datadir"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/config"
-	"github.com/lpmos/lpmos/appliance/datadir"
+	"github.com/lpmos/lpmos/appliance/host/datadir"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"

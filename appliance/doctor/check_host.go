@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/lpmos/lpmos/appliance/config"
-	"github.com/lpmos/lpmos/appliance/confine"
-	"github.com/lpmos/lpmos/appliance/systemd"
+	"github.com/lpmos/lpmos/appliance/host/confine"
+	"github.com/lpmos/lpmos/appliance/host/systemd"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/images/bootimage"
 )

@@ -10,8 +10,8 @@ import (
 	"syscall"
 
 	"github.com/lpmos/lpmos/appliance/config"
-	"github.com/lpmos/lpmos/appliance/confine"
-	"github.com/lpmos/lpmos/appliance/systemd/systemctl"
+	"github.com/lpmos/lpmos/appliance/host/confine"
+	"github.com/lpmos/lpmos/appliance/host/systemd/systemctl"
 	"github.com/lpmos/lpmos/netboot"
 )
 

@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lpmos/lpmos/appliance/bmc/bmcsim"
+	"github.com/lpmos/lpmos/appliance/power/bmc/bmcsim"
 )
 
 // The rack's BMCs share a network and an account. Neither is reachable from outside the rack.

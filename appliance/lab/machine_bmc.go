@@ -9,7 +9,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/lpmos/lpmos/appliance/bmc/bmcsim"
+	"github.com/lpmos/lpmos/appliance/power/bmc/bmcsim"
 )
 
 // startBMCs gives every QEMU machine a BMC. They share one cable.

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lpmos/lpmos/appliance/bmc"
+	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"

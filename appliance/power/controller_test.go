@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lpmos/lpmos/appliance/bmc"
+	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )

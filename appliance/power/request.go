@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/lpmos/lpmos/appliance/bmc"
+	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 

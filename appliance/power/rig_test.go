@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lpmos/lpmos/appliance/bmc/bmcsim"
+	"github.com/lpmos/lpmos/appliance/power/bmc/bmcsim"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"

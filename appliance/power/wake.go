@@ -7,7 +7,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/lpmos/lpmos/appliance/bmc"
+	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 

@@ -12,7 +12,7 @@ import (
 	"syscall"
 
 	"github.com/lpmos/lpmos"
-	"github.com/lpmos/lpmos/appliance/datadir"
+	"github.com/lpmos/lpmos/appliance/host/datadir"
 	"github.com/lpmos/lpmos/images/bootimage"
 	"github.com/lpmos/lpmos/images/bootimage/builder"
 	"github.com/lpmos/lpmos/netboot"

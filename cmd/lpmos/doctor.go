@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/appliance/config"
-	"github.com/lpmos/lpmos/appliance/datadir"
 	"github.com/lpmos/lpmos/appliance/doctor"
+	"github.com/lpmos/lpmos/appliance/host/datadir"
 )
 
 // selfTestArgs run this program as a process of the self-test.

@@ -11,10 +11,10 @@ import (
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
-// See appliance/released for the rest of what the last release promised.
+// See appliance/e2e/released for the rest of what the last release promised.
 func TestReleasedCommandsAndFlagsRemain(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../../appliance/released/testdata/49fb182-commands.txt")
+	text, err := os.ReadFile("../../appliance/e2e/released/testdata/49fb182-commands.txt")
 	if err != nil {
 		t.Fatal(err)
 	}

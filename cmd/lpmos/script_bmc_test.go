@@ -6,7 +6,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/lpmos/lpmos/appliance/bmc/bmcsim"
+	"github.com/lpmos/lpmos/appliance/power/bmc/bmcsim"
 )
 
 // bmcKey finds a script's BMC among the values of its environment.

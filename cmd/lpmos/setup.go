@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/appliance/config"
-	"github.com/lpmos/lpmos/appliance/systemd/systemctl"
+	"github.com/lpmos/lpmos/appliance/host/systemd/systemctl"
 )
 
 func setupCommand() *cobra.Command {

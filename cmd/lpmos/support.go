@@ -16,8 +16,8 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/doctor"
+	"github.com/lpmos/lpmos/appliance/host/systemd/systemctl"
 	"github.com/lpmos/lpmos/appliance/support"
-	"github.com/lpmos/lpmos/appliance/systemd/systemctl"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 

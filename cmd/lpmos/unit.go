@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/appliance/systemd"
+	"github.com/lpmos/lpmos/appliance/host/systemd"
 )
 
 func unitCommand() *cobra.Command {

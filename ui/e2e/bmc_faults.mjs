@@ -1,5 +1,5 @@
 // Sets up four BMCs in the dashboard of a real node, sees each fail in its own way, and repairs two.
-// appliance/journey/bmc_faults_test.go runs it:
+// appliance/e2e/journey/bmc_faults_test.go runs it:
 //
 //   node bmc_faults.mjs LOGIN_LINK PASSWORD SCREENSHOT_DIR FAULT=ADDRESS…
 //

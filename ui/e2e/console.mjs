@@ -1,5 +1,5 @@
 // Switches a QEMU machine on and works its firmware's menu from the dashboard. Run by
-// appliance/journey/console_test.go, with a login link in LPMOS_URL.
+// appliance/e2e/journey/console_test.go, with a login link in LPMOS_URL.
 import assert from 'node:assert/strict';
 import { launch } from './browser.mjs';
 

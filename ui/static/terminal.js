@@ -1,5 +1,5 @@
 // The screen of a VT220 with colours, without a DOM. The node sends text in which every escape sequence
-// is whole and one of those below (appliance/console/filter.go).
+// is whole and one of those below (appliance/power/console/filter.go).
 
 import { plain, restyle } from './terminal_style.js';
 

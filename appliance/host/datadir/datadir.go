@@ -12,7 +12,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/lpmos/lpmos/appliance/confine"
+	"github.com/lpmos/lpmos/appliance/host/confine"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/flock"
 	"github.com/lpmos/lpmos/netboot"

@@ -195,7 +195,7 @@ type node struct {
 	cpu   float64       // seconds of all cores until then
 }
 
-func program() string { return filepath.Join("..", "..", "bin", "lpmos") }
+func program() string { return filepath.Join("..", "..", "..", "bin", "lpmos") }
 
 func lpmos(t *testing.T, args ...string) {
 	t.Helper()

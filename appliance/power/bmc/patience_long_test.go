@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lpmos/lpmos/appliance/bmc/bmcsim"
+	"github.com/lpmos/lpmos/appliance/power/bmc/bmcsim"
 )
 
 // These cases use the real time limits. They only wait, so all run at once, whatever -parallel says.

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/appliance/memory"
+	"github.com/lpmos/lpmos/appliance/host/memory"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"

@@ -11,7 +11,7 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/lpmos/lpmos/appliance/confine"
+	"github.com/lpmos/lpmos/appliance/host/confine"
 )
 
 // becomeAndWait gives up root while threads are being created, and stays until its input ends.

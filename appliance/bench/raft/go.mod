@@ -1,4 +1,4 @@
-module github.com/lpmos/lpmos/appliance/bench
+module github.com/lpmos/lpmos/appliance/bench/raft
 
 go 1.26.6
 
@@ -41,4 +41,4 @@ require (
 	google.golang.org/protobuf v1.36.12 // indirect
 )
 
-replace github.com/lpmos/lpmos => ../..
+replace github.com/lpmos/lpmos => ../../..

@@ -27,7 +27,7 @@ const patience = 8 * time.Minute
 // repository is the top of the tree.
 func repository(t *testing.T) string {
 	t.Helper()
-	dir, err := filepath.Abs("../..")
+	dir, err := filepath.Abs("../../..")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/lpmos/lpmos/appliance/bmc"
+	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/ui/api"
 )
 

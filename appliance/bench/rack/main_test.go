@@ -37,7 +37,7 @@ func TestMain(m *testing.M) {
 }
 
 const (
-	nodeBinary = "../../bin/lpmos"
+	nodeBinary = "../../../bin/lpmos"
 	testChunks = 16
 	noiseBytes = 192 << 10 // in each chunk; the rest is zeros
 	testPacked = testChunks * noiseBytes

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lpmos/lpmos/appliance/bmc/bmcsim"
+	"github.com/lpmos/lpmos/appliance/power/bmc/bmcsim"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lpmos/lpmos/appliance/bmc/bmcsim"
+	"github.com/lpmos/lpmos/appliance/power/bmc/bmcsim"
 )
 
 const (

@@ -24,7 +24,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"github.com/lpmos/lpmos/appliance/confine"
+	"github.com/lpmos/lpmos/appliance/host/confine"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
 )
 
@@ -67,7 +67,7 @@ var program = sync.OnceValues(func() (string, error) {
 	}
 	programDir = dir
 	file := filepath.Join(dir, "lpmos")
-	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-o", file, "../../cmd/lpmos") // as make build, which has compiled it
+	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-o", file, "../../../cmd/lpmos") // as make build, which has compiled it
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build the node: %w\n%s", err, out)

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lpmos/lpmos/appliance/bmc/bmcsim"
+	"github.com/lpmos/lpmos/appliance/power/bmc/bmcsim"
 )
 
 func TestEveryActionWorksDespiteQuirks(t *testing.T) {
