@@ -58,7 +58,7 @@ func TestWhatLiesInAnImageIsServed(t *testing.T) {
 	store, length := isoOf(t, map[string]string{".treeinfo": "[general]", "Packages/l/libstdc++-11.4.1-3.el9.x86_64.rpm": "a package"})
 	node := consensustest.Node(t)
 	digest := strings.Repeat("cc", 32)
-	consensustest.Propose[any](t, node, fleet.RaiseLevel{Level: 1})
+	consensustest.Propose[any](t, node, fleet.RaiseLevel{Level: fleet.Level})
 	consensustest.Propose[*fleet.Profile](t, node, fleet.PutProfile{Profile: fleet.Profile{Name: "rocky", Kind: fleet.ProfileKernel, Args: "inst.stage2={{tree:installer.iso}}",
 		Kernel: &fleet.ProfileFile{Name: "vmlinuz", Digest: strings.Repeat("aa", 32), SizeBytes: 9},
 		Files:  []fleet.ProfileFile{{Name: "installer.iso", Digest: digest, SizeBytes: uint64(length)}}}})
@@ -88,7 +88,7 @@ func TestAnImageGoesIntoMemoryWithItsAnswers(t *testing.T) {
 	store, length := isoOf(t, map[string]string{"boot/linux26": "a kernel", ".cd-info": "x"})
 	node := consensustest.Node(t)
 	m := profileMachine(t, node)
-	consensustest.Propose[any](t, node, fleet.RaiseLevel{Level: 1})
+	consensustest.Propose[any](t, node, fleet.RaiseLevel{Level: fleet.Level})
 	file := func(name, digit string, size int64) fleet.ProfileFile {
 		return fleet.ProfileFile{Name: name, Digest: strings.Repeat(digit, 64), SizeBytes: uint64(size)}
 	}

@@ -229,7 +229,7 @@ func TestLoadersThatAreNotHereStartNoMachine(t *testing.T) {
 	t.Parallel()
 	node := consensustest.Node(t)
 	there, gone := strings.Repeat("aa", 32), strings.Repeat("bb", 32)
-	consensustest.Propose[any](t, node, fleet.RaiseLevel{Level: 1})
+	consensustest.Propose[any](t, node, fleet.RaiseLevel{Level: fleet.Level})
 	consensustest.Propose[*fleet.Profile](t, node, fleet.PutProfile{Profile: fleet.Profile{Name: "loader-amd64", Kind: fleet.ProfileLoader, Files: []fleet.ProfileFile{
 		{Name: "ipxe-shim.efi", Digest: there, SizeBytes: 9, SignedBy: []string{"a"}}, {Name: "ipxe.efi", Digest: gone, SizeBytes: 9, SignedBy: []string{"a"}}}}})
 	if got := (profileAdapter{node, profileStore{}, time.Now}).Loaders("amd64"); len(got) != 2 {

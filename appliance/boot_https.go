@@ -142,7 +142,7 @@ func (h *httpsBoot) make(ctx context.Context) error {
 	switch {
 	case len(record.FirmwareCert) > 0:
 		return nil
-	case record.ID == "" || level < 1: // older nodes do not know the command
+	case record.ID == "" || level < fleet.LevelRacks: // older nodes do not know the command
 		return errors.New("not all nodes of the cluster run a version that supports it")
 	}
 	ca, err := trust.NewFirmwareCA(record.ID)

@@ -26,7 +26,7 @@ func TestFirmwareIsSentToANameInTheCertificate(t *testing.T) {
 	node := consensustest.Node(t)
 	clusters := &httpsBoot{member: &cluster.Member{Node: node}}
 	consensustest.Propose[any](t, node, fleet.PutCluster{Cluster: fleet.Cluster{ID: "c1"}})
-	consensustest.Propose[any](t, node, fleet.RaiseLevel{Level: 1})
+	consensustest.Propose[any](t, node, fleet.RaiseLevel{Level: fleet.Level})
 	if got := clusters.host(at); got != "" {
 		t.Errorf("while there is no certificate it is sent to %q", got)
 	}

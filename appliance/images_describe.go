@@ -21,7 +21,7 @@ func describeImages(ctx context.Context, cluster *consensus.Node, store *images.
 		var todo []*fleet.Image
 		cluster.View(func(s *fleet.State) {
 			for _, img := range s.Images() {
-				if s.Level() >= 1 && img.Facts == nil && !failed[img.Digest] {
+				if s.Level() >= fleet.LevelRacks && img.Facts == nil && !failed[img.Digest] {
 					todo = append(todo, img)
 				}
 			}

@@ -285,13 +285,13 @@ func TestACommandThatAMemberDoesNotKnowIsRefused(t *testing.T) {
 	if err := n.Admit(t.Context(), "old", consensustest.Address(t)); err != nil {
 		t.Fatal(err)
 	}
-	consensustest.Propose[any](t, n, fleet.PutNode{Node: fleet.Node{ID: "old", Name: "rack7", Level: 1}})
-	for _, body := range []fleet.Body{fleet.Checkpoint{}, fleet.RaiseLevel{Level: 2}} {
+	consensustest.Propose[any](t, n, fleet.PutNode{Node: fleet.Node{ID: "old", Name: "rack7"}})
+	for _, body := range []fleet.Body{fleet.Checkpoint{}, fleet.RaiseLevel{Level: fleet.Level}} {
 		if _, err := n.Propose(t.Context(), body); fleet.ErrorCode(err) != fleet.Conflict || !strings.Contains(err.Error(), "upgrade these nodes: rack7") {
 			t.Errorf("%T: %v", body, err)
 		}
 	}
-	consensustest.Propose[any](t, n, fleet.RaiseLevel{Level: 1})
+	consensustest.Propose[any](t, n, fleet.NoteLeader{NodeID: "old"})
 }
 
 func TestHandingOverWaitsForASlowNode(t *testing.T) {

@@ -49,7 +49,7 @@ func (n *Node) Propose(ctx context.Context, body fleet.Body) (any, error) {
 
 // below names the members that do not support a level, by their last answer or else by their record.
 func (n *Node) below(level int) (names []string) {
-	if level == 0 {
+	if level == fleet.LevelFirst {
 		return nil
 	}
 	for _, s := range n.others(n.servers()) {

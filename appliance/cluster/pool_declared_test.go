@@ -13,7 +13,7 @@ func TestADeclaredAddressInTheRangeWaitsForItsLeaseToEnd(t *testing.T) {
 	t.Parallel()
 	const mac, ip = "52:54:00:00:00:01", "10.77.0.120"
 	node := consensustest.NewCluster(t, 1, nil).Nodes[0]
-	if _, err := node.Propose(t.Context(), fleet.RaiseLevel{Level: 3}); err != nil {
+	if _, err := node.Propose(t.Context(), fleet.RaiseLevel{Level: fleet.Level}); err != nil {
 		t.Fatal(err)
 	}
 	keeper := newRackNode(t, node, 0, netboot.ModeDHCP).keeper

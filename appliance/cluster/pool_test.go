@@ -211,7 +211,7 @@ func TestANodeClaimsAgainWhenTheLevelRises(t *testing.T) {
 	if n.keeper.reconcile(t.Context()); len(n.lends()) != 0 {
 		t.Fatalf("by the old rule it lends %v", n.lends())
 	}
-	if _, err := node.Propose(t.Context(), fleet.RaiseLevel{Level: 3}); err != nil {
+	if _, err := node.Propose(t.Context(), fleet.RaiseLevel{Level: fleet.Level}); err != nil {
 		t.Fatal(err)
 	}
 	if n.keeper.reconcile(t.Context()); len(n.lends()) != 16 {

@@ -73,7 +73,7 @@ func newRig(t *testing.T, nodes int, tune func(*Controller)) *rig {
 	t.Cleanup(r.running.Wait)
 	r.node = r.Nodes[(r.Leader()+1)%nodes]
 	cfg := Config{Secret: trust.NewSecret(), Log: slog.New(slog.DiscardHandler), Contact: func(string) time.Time { return time.Time{} }, Asked: r.asked}
-	r.do(fleet.RaiseLevel{Level: 3})
+	r.do(fleet.RaiseLevel{Level: fleet.Level})
 	r.do(consensustest.Image())
 	r.do(fleet.PutBMCNetwork{Network: netip.MustParsePrefix("127.0.0.1/32"), User: new("admin"), Password: new(New(cfg).Seal(password))})
 	r.setGap(0)

@@ -112,7 +112,7 @@ func (b PoolBlock) between(first, last uint32) PoolBlock {
 	return b
 }
 
-// gaps returns the parts of the range that no block covers. Below level 3, a block above the range
+// gaps returns the parts of the range that no block covers. Below LevelRacks, a block above the range
 // hides the gap at its end.
 func (p *Pool) gaps(r span, level int) []span {
 	var covered []span
@@ -123,7 +123,7 @@ func (p *Pool) gaps(r span, level int) []span {
 	var out []span
 	next := uint64(r.first) // may pass the highest IPv4 address
 	for _, c := range covered {
-		if level >= 3 && c.first > r.last {
+		if level >= LevelRacks && c.first > r.last {
 			break
 		}
 		if uint64(c.first) > next && c.first <= r.last {

@@ -12,15 +12,15 @@ import "fmt"
 
 // say formats text for the audit in the wording of the cluster's level.
 func (s *State) say(format string, args ...any) string {
-	for _, w := range rewordedAtLevel2 {
-		if s.level < 2 && w.now == format {
+	for _, w := range rewordedSinceLevel0 {
+		if s.level < LevelRacks && w.now == format {
 			return fmt.Sprintf(w.before, args...)
 		}
 	}
 	return fmt.Sprintf(format, args...)
 }
 
-var rewordedAtLevel2 = []struct{ now, before string }{
+var rewordedSinceLevel0 = []struct{ now, before string }{
 	{"the machine's hardware has changed", "the machine's hardware is not what it was"},
 	{"the contents of disk %s have changed", "what lies on disk %s has changed"},
 	{"image %s has been replaced", "image %s has other bytes"},

@@ -26,12 +26,12 @@ func TestTheWordingOfTheAuditDoesNotChange(t *testing.T) {
 			rules = append(rules, text...)
 		}
 	}
-	for _, w := range rewordedAtLevel2 {
+	for _, w := range rewordedSinceLevel0 {
 		if !bytes.Contains(rules, []byte(strconv.Quote(w.now))) {
 			t.Errorf("no rule says %q any more.\n%s", w.now, needsALevel)
 		}
 	}
-	if sum := crc32.ChecksumIEEE(fmt.Append(nil, rewordedAtLevel2)); sum != 0x6a3ba2d {
-		t.Errorf("rewordedAtLevel2 has changed (checksum %#x).\n%s", sum, needsALevel)
+	if sum := crc32.ChecksumIEEE(fmt.Append(nil, rewordedSinceLevel0)); sum != 0x6a3ba2d {
+		t.Errorf("rewordedSinceLevel0 has changed (checksum %#x).\n%s", sum, needsALevel)
 	}
 }

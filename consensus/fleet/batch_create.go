@@ -146,7 +146,7 @@ func (b CreateBatch) apply(s *State, c Command) (any, error) {
 
 func (b CreateBatch) check(s *State) error {
 	switch {
-	case s.level < 3:
+	case s.level < LevelRacks:
 		return errUpgrading()
 	case b.ID == "" || s.batches[b.ID] != nil:
 		return invalid("id", "a new batch needs a new id")

@@ -39,7 +39,7 @@ type batchEntry struct {
 func (d DecideBatch) apply(s *State, c Command) (any, error) {
 	old := s.batches[d.ID]
 	switch {
-	case s.level < 3:
+	case s.level < LevelRacks:
 		return nil, errUpgrading()
 	case old == nil:
 		return nil, refuse(NotFound, "there is no batch %.70s", d.ID)

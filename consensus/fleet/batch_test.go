@@ -19,7 +19,7 @@ func rackReport(i int, disk wire.Disk) ReportMachine {
 // rackRig has machines m0, m1, … that run the agent.
 func rackRig(t *testing.T, n int) *rig {
 	r := newRig(t)
-	r.must(RaiseLevel{Level: 3}, debian())
+	r.must(RaiseLevel{Level: LevelRacks}, debian())
 	for i := range n {
 		r.must(rackReport(i, sda()))
 	}
@@ -128,7 +128,7 @@ func TestARefusedBatchChangesNothing(t *testing.T) {
 		c.spoil(&b)
 		r.refused(c.code, b)
 	}
-	r.s.level = 2
+	r.s.level = LevelFirst
 	for _, b := range []Body{r.reviewed("b", 2), DecideBatch{}, PutPreset{}, DeletePreset{}} {
 		r.refused(Conflict, b)
 	}

@@ -11,7 +11,7 @@ type PutFirmwareKey struct {
 
 func (b PutFirmwareKey) apply(s *State, _ Command) (any, error) {
 	switch {
-	case s.level < 1:
+	case s.level < LevelRacks:
 		return nil, refuse(Conflict, "not all nodes support HTTPS boot yet: upgrade them first")
 	case s.cluster == nil || s.cluster.ID != b.ClusterID:
 		return nil, refuse(Conflict, "the key belongs to another cluster, %s", b.ClusterID)

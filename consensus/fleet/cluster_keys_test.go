@@ -9,7 +9,7 @@ func TestTheFirstAuthorityForFirmwareIsKept(t *testing.T) {
 	}
 	r.must(PutCluster{Cluster{ID: "c1"}})
 	r.refused(Conflict, key("c1", 1)) // nodes that do not know it would stop
-	r.must(RaiseLevel{Level: 1})
+	r.must(RaiseLevel{Level: LevelRacks})
 	r.refused(Conflict, key("c2", 1))
 	r.refused(Invalid, PutFirmwareKey{ClusterID: "c1", Cert: []byte{1}})
 	r.must(key("c1", 1), key("c1", 2))

@@ -167,7 +167,7 @@ type (
 		MachineID string
 		Accept    bool
 		NewID     string `json:",omitempty"`
-		// Remember keeps a dismissed rival from raising the conflict again. From level 3 on, it is implied.
+		// Remember keeps a dismissed rival from raising the conflict again. From LevelRacks on, it is implied.
 		Remember bool `json:",omitempty"`
 	}
 

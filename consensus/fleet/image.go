@@ -18,7 +18,7 @@ type Image struct {
 	Sector    int    `json:"sector_bytes"`
 	Arch      string `json:"arch,omitempty"` // GOARCH that it is for; empty when it does not say
 	Source    string `json:"source,omitempty"`
-	// Facts is nil for an image imported below level 1.
+	// Facts is nil for an image imported below LevelRacks.
 	Facts     *wire.ImageFacts `json:"facts,omitempty"`
 	CreatedAt time.Time        `json:"created_at"`
 }

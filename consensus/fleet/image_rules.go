@@ -13,7 +13,7 @@ func (b PutImage) apply(s *State, c Command) (any, error) {
 		return nil, invalid("size_bytes", "image %s is empty", img.Name)
 	}
 	img.CreatedAt = c.At
-	if s.level < 1 {
+	if s.level < LevelRacks {
 		img.Facts = nil
 	}
 	s.images[img.Name] = &img
@@ -48,7 +48,7 @@ type DescribeImage struct {
 
 func (b DescribeImage) apply(s *State, _ Command) (any, error) {
 	old := s.images[b.Name]
-	if old == nil || old.Digest != b.Digest || old.Facts != nil || s.level < 1 {
+	if old == nil || old.Digest != b.Digest || old.Facts != nil || s.level < LevelRacks {
 		return old, nil
 	}
 	img := *old

@@ -8,30 +8,30 @@ import "strings"
 func (s *State) CheckFeatures(b Body) error {
 	switch b.(type) {
 	case PutPreset, CreateBatch:
-		if s.level < 3 && len(s.Behind(3)) > 0 {
-			return refuse(Conflict, "to use presets and batches, first upgrade these nodes: %s", strings.Join(s.Behind(3), ", "))
+		if s.level < LevelRacks && len(s.Behind(LevelRacks)) > 0 {
+			return refuse(Conflict, "to use presets and batches, first upgrade these nodes: %s", strings.Join(s.Behind(LevelRacks), ", "))
 		}
 	}
-	if p, ok := b.(PutPolicy); ok && p.Power != nil && s.level < 3 {
+	if p, ok := b.(PutPolicy); ok && p.Power != nil && s.level < LevelRacks {
 		return refuse(Conflict, "to change how machines are switched, first finish upgrading the nodes")
 	}
-	if s.level >= 1 {
+	if s.level >= LevelRacks {
 		return nil
 	}
-	feature, behind := featureOfLevel1(b), s.Behind(1)
+	feature, behind := featureOfRacks(b), s.Behind(LevelRacks)
 	if feature == "" || len(behind) == 0 {
 		return nil
 	}
 	return refuse(Conflict, "to use %s, first upgrade these nodes: %s", feature, strings.Join(behind, ", "))
 }
 
-func featureOfLevel1(b Body) string {
+func featureOfRacks(b Body) string {
 	switch b := b.(type) {
 	case PutProfile:
 		if b.Profile.Kind == ProfileLoader {
 			return "your own loaders"
 		}
-		if b.Profile.check(0) != nil && b.Profile.check(1) == nil {
+		if b.Profile.check(LevelFirst) != nil && b.Profile.check(LevelRacks) == nil {
 			return "this profile's templates and files"
 		}
 	case CreateTask:

@@ -21,7 +21,7 @@ func TestNewFeaturesNameTheNodesToUpgrade(t *testing.T) {
 		if err := s.CheckFeatures(b); ErrorCode(err) != Conflict || !strings.HasSuffix(err.Error(), "these nodes: n2") {
 			t.Errorf("%+v: %v", b, err)
 		}
-		s.level = 1
+		s.level = LevelRacks
 		if err := s.CheckFeatures(b); err != nil {
 			t.Errorf("%+v after the upgrade: %v", b, err)
 		}

@@ -2,27 +2,27 @@ package fleet
 
 import (
 	"slices"
-
-	"github.com/lpmos/lpmos/agent/wire"
+	"strings"
 )
 
 // Nodes reach the same state because they apply the same log with the same rules. A build that
 // changed a rule would diverge from nodes that still run the previous build. So each such change
 // belongs to a level, and the cluster uses the highest level that all of its nodes support. The
-// rules of lower levels stay in the code.
+// rules that only released logs still need stand in the files level0*.go and level3*.go.
 
-// Level is the highest level that this build supports.
-//
-//	0  the rules that every log starts with
-//	1  images have facts, and plans come from MakePlan; disks can be identified by path and
-//	   chosen by a rule; host names can be fully qualified; profile templates can contain other
-//	   languages' braces, and a kernel can come with more files; machines with Secure Boot boot
-//	   signed profiles; the cluster has a certificate authority for firmware
-//	2  the policy says how long approvals last; the audit is reworded (audit_wording.go); checkpoints
-//	3  machines are declared and have records; presets, batches and webhooks; open tasks have limits;
-//	   a task renames its machine only once it is installed; machines can share a UUID; power control;
-//	   progress says where bytes came from, and who is queued; a DHCP range can move down
-const Level = 3
+// The levels. Their numbers are stored; 1 and 2 were never released.
+const (
+	// LevelFirst has the rules that every log starts with.
+	LevelFirst = 0
+	// LevelRacks has facts about images, disk rules, Secure Boot profiles, records of machines, presets,
+	// batches, webhooks and power control.
+	LevelRacks = 3
+	// LevelConsent has approvals that bind several disks and the power, and audit records without sentences.
+	LevelConsent = 4
+
+	// Level is the highest level that this build supports.
+	Level = LevelConsent
+)
 
 // RaiseLevel moves the cluster to a level that all of its nodes support. It does nothing if the
 // cluster is already there, so every node may propose it.
@@ -40,21 +40,29 @@ func (b RaiseLevel) apply(s *State, c Command) (any, error) {
 func LevelOf(b Body) int {
 	switch b := b.(type) {
 	case RaiseLevel:
-		return max(b.Level, 1)
-	case DescribeImage, PutFirmwareKey:
-		return 1
-	case Checkpoint:
-		return 2
-	case PutMachines, ServeAddresses, NotePresence, PutPreset, DeletePreset, CreateBatch, DecideBatch, PutWebhook, DeleteWebhook, NoteDelivery,
+		return max(b.Level, LevelRacks)
+	case DescribeImage, PutFirmwareKey, Checkpoint, PutMachines, ServeAddresses, NotePresence, PutPreset, DeletePreset, CreateBatch, DecideBatch, PutWebhook, DeleteWebhook, NoteDelivery,
 		PutBMC, PutBMCNetwork, DeleteBMCNetwork, AskPower, NotePower, OpenConsole:
-		return 3
+		return LevelRacks
 	}
-	return 0
+	return LevelFirst
 }
 
 // errUpgrading refuses a command that every node can read, but whose level the cluster has yet to reach.
 func errUpgrading() error {
 	return refuse(Conflict, "the cluster is still finishing its upgrade; try again in a moment")
+}
+
+// CheckLevel refuses what needs a level that the cluster has yet to reach, and names the nodes to upgrade.
+// The purpose completes "to …". Ask before proposing: the rules of a lower level would ignore new fields.
+func (s *State) CheckLevel(level int, purpose string) error {
+	if s.level >= level {
+		return nil
+	}
+	if behind := s.Behind(level); len(behind) > 0 {
+		return refuse(Conflict, "to %s, first upgrade these nodes: %s", purpose, strings.Join(behind, ", "))
+	}
+	return errUpgrading()
 }
 
 // Level returns the cluster's current level.
@@ -69,14 +77,4 @@ func (s *State) Behind(level int) (names []string) {
 	}
 	slices.Sort(names)
 	return names
-}
-
-// inventoryLevel0 removes the inventory fields that nodes at level 0 would drop.
-func inventoryLevel0(inv wire.Inventory) wire.Inventory {
-	inv.Version, inv.BootKeys = 0, nil
-	inv.Disks = slices.Clone(inv.Disks)
-	for i := range inv.Disks {
-		inv.Disks[i].Path, inv.Disks[i].Contents.Local = "", nil
-	}
-	return inv
 }

@@ -22,7 +22,7 @@ var update = flag.Bool("update", false, "write the newest log of testdata again;
 
 // keptLogs are logs written by releases, each with its resulting state. A new kind goes into the
 // newest log, or into another one.
-var keptLogs = []string{"testdata/log-v3-addresses", "testdata/log-v3", "testdata/log-level1", "testdata/log-level2", "testdata/log-level3"}
+var keptLogs = []string{"testdata/log-v3-addresses", "testdata/log-v3", "testdata/log-level3-images", "testdata/log-level3-policy", "testdata/log-level3"}
 
 // writeLog writes the newest log: level 3 features, before and after the cluster reaches that level.
 func writeLog(t *testing.T, name string) {
@@ -47,7 +47,7 @@ func writeLog(t *testing.T, name string) {
 		{NewID: "m3", Serial: "SER3", Address: new("10.0.0.23"), OutOfService: new("fan")},
 	}}
 	do(declare) // refused
-	do(RaiseLevel{Level: 3})
+	do(RaiseLevel{Level: LevelRacks})
 	do(PutNode{Node{ID: "n1", Name: "first", Level: 3}})
 	do(claim("n1", "100", "103"))
 	do(PutPolicy{ApprovalCap: 1, ApprovalWindow: time.Hour, SecondApprover: SecondOverCap})

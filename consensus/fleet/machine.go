@@ -86,7 +86,7 @@ type Machine struct {
 	// Shared are those of its ids, in lower case, that other machines have too.
 	Shared []string `json:"shared,omitempty"`
 	// Rejected are digests of dismissed rivals. They report again every few seconds, and must not raise
-	// the question each time. Below level 3, only the last question is kept, in Dismissed.
+	// the question each time. Below LevelRacks, only the last question is kept, in Dismissed.
 	Rejected  []string `json:"rejected,omitempty"`
 	Dismissed string   `json:"dismissed,omitempty"`
 }
@@ -244,7 +244,7 @@ func (m *Machine) Expected() bool { return m.Inventory == nil }
 // firstName is machineName, unless another machine has that name.
 func (s *State) firstName(id string, ids IDs) string {
 	for _, name := range []string{machineName(ids), machineName(IDs{MACs: ids.MACs})} {
-		if s.level < 3 || s.named(name) == nil {
+		if s.level < LevelRacks || s.named(name) == nil {
 			return name
 		}
 	}

@@ -54,7 +54,7 @@ func (b AssignAddress) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	m := *old
-	if s.level >= 3 {
+	if s.level >= LevelRacks {
 		m.recordAssigned(b.MAC, b.Address)
 	}
 	m.assign(b.MAC, b.Address, c.At)

@@ -20,7 +20,7 @@ type ServeAddresses struct {
 }
 
 func (b ServeAddresses) apply(s *State, c Command) (any, error) {
-	if s.level < 3 {
+	if s.level < LevelRacks {
 		return nil, errUpgrading()
 	}
 	for _, ip := range b.Addresses {

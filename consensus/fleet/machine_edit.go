@@ -39,7 +39,7 @@ func (r *EditResult) warn(format string, args ...any) {
 }
 
 func (b PutMachines) apply(s *State, c Command) (any, error) {
-	if s.level < 3 {
+	if s.level < LevelRacks {
 		return nil, errUpgrading()
 	}
 	if len(b.Edits) > MaxEdits {
@@ -60,15 +60,7 @@ func (b PutMachines) apply(s *State, c Command) (any, error) {
 }
 
 // CheckRecords says why the cluster cannot take PutMachines yet, so that a dry run says so too.
-func (s *State) CheckRecords() error {
-	if s.level >= 3 {
-		return nil
-	}
-	if behind := s.Behind(3); len(behind) > 0 {
-		return refuse(Conflict, "to add or edit machines, first upgrade these nodes: %s", strings.Join(behind, ", "))
-	}
-	return errUpgrading()
-}
+func (s *State) CheckRecords() error { return s.CheckLevel(LevelRacks, "add or edit machines") }
 
 // PlanEdit works out what an edit would do, and changes nothing.
 func (s *State) PlanEdit(e MachineEdit, at time.Time) (r EditResult) {

@@ -16,7 +16,7 @@ func nthMAC(n int) string { return fmt.Sprintf("52:54:00:00:%02x:%02x", n>>8, n&
 // recordRig is at level 3, and at the end compares its indexes with those of a restored snapshot.
 func recordRig(t *testing.T) *rig {
 	r := newRig(t)
-	r.must(RaiseLevel{Level: 3}, debian())
+	r.must(RaiseLevel{Level: LevelRacks}, debian())
 	t.Cleanup(func() {
 		back, err := Restore(bytes.NewReader(snapshotOf(t, r.s)))
 		if err != nil {

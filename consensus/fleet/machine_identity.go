@@ -16,7 +16,7 @@ import (
 // identify finds the machine that a report is from, or the question that it raises about one. It
 // removes from ids the shared MACs that are another machine's.
 func (s *State) identify(ids *IDs, b ReportMachine) (*Machine, string) {
-	if s.level < 3 {
+	if s.level < LevelRacks {
 		known, question := s.recognise(*ids)
 		if question == "" && known != nil {
 			question = doubt(known, *ids, b)
@@ -92,7 +92,7 @@ func (s *State) raiseQuestion(id, question string, ids IDs, b ReportMachine, c C
 		s.dropErasing(m, c, question)
 	}
 	m := *s.machines[id]
-	if s.level < 3 {
+	if s.level < LevelRacks {
 		if m.Dismissed == question {
 			return refuse(Conflict, "%s; they were marked as two machines: forget %s on the dashboard if that was wrong", question, m.Name)
 		}
@@ -150,7 +150,7 @@ func (b SettleQuestion) apply(s *State, c Command) (any, error) {
 		if err := s.takeIDs(&m, rival, card, c.At); err != nil {
 			return nil, err
 		}
-	case s.level < 3:
+	case s.level < LevelRacks:
 		if b.Remember {
 			m.Dismissed = old.Question
 		}
@@ -165,7 +165,7 @@ func (b SettleQuestion) apply(s *State, c Command) (any, error) {
 	if split {
 		s.declareRival(b.NewID, &m, rival, c)
 	}
-	if s.level >= 3 {
+	if s.level >= LevelRacks {
 		s.bindTask(&m)
 	}
 	return s.dropErasing(s.machines[m.ID], c, s.say("an id conflict was resolved")), nil
@@ -182,7 +182,7 @@ func (s *State) takeIDs(m *Machine, ids IDs, card string, at time.Time) error {
 		return refuse(Conflict, "UUID %s belongs to machine %s; forget that one first", ids.UUID, s.machines[other].Name)
 	}
 	m.IDs, m.Shared = ids, s.sharedOf(ids)
-	if s.level >= 3 {
+	if s.level >= LevelRacks {
 		had := m.AddressOf(card)
 		m.moveAddresses(card)
 		if pool, _ := s.poolOf(m.AddressOf(card)); pool != nil && had == "" {

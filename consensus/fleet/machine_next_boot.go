@@ -157,7 +157,7 @@ func (b AskBoot) apply(s *State, c Command) (any, error) {
 		copied := *asked
 		n = &copied
 	}
-	n.Restart = n.Restart || b.Restart && s.level >= 3
+	n.Restart = n.Restart || b.Restart && s.level >= LevelRacks
 	m.NextBoot, m.NotBooted = n, nil
 	if p.Erases {
 		if err := s.approveBoot(&m, n, p, b, c); err != nil {

@@ -15,7 +15,7 @@ type Presence struct {
 }
 
 func (b NotePresence) apply(s *State, c Command) (any, error) {
-	if s.level < 3 {
+	if s.level < LevelRacks {
 		return nil, errUpgrading()
 	}
 	for _, p := range b.Systems {

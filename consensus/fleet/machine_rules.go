@@ -14,7 +14,7 @@ import (
 // apply finds or creates the reporting machine. Conflicting ids raise a question and overwrite
 // nothing.
 func (b ReportMachine) apply(s *State, c Command) (any, error) {
-	if s.level < 1 {
+	if s.level < LevelRacks {
 		b.Inventory = inventoryLevel0(b.Inventory)
 	}
 	ids := IDsOf(b.Inventory)
@@ -111,31 +111,6 @@ func (s *State) cancelRivals(of *Task, macs []string, at time.Time) {
 			s.putTask(t, EventStatus)
 		}
 	}
-}
-
-// recognise is identify below level 3.
-func (s *State) recognise(ids IDs) (*Machine, string) {
-	found := s.machinesWith(ids)
-	for _, m := range found {
-		known := m.IDs
-		if s.level >= 1 && known.UUID == swapUUID(ids.UUID) {
-			known.UUID = ids.UUID
-		}
-		q := clash(known, ids)
-		if q == "" {
-			q = missing(m.IDs, ids)
-		}
-		if q != "" {
-			return m, q
-		}
-	}
-	switch len(found) {
-	case 0:
-		return nil, ""
-	case 1:
-		return found[0], ""
-	}
-	return found[0], "a machine reported with MACs that belong to " + found[0].Name + " and to " + found[1].Name
 }
 
 // machinesWith are the known machines that have one of the ids.

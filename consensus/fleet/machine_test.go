@@ -14,7 +14,7 @@ func TestAUUIDInTheOtherByteOrderIsTheSame(t *testing.T) {
 	t.Parallel()
 	const read, now = "33221100-5544-7766-8899-aabbccddeeff", "00112233-4455-6677-8899-aabbccddeeff"
 	r := newRig(t)
-	r.must(seen("m1", read, "A", mac1), RaiseLevel{Level: 1}, seen("m9", now, "A", mac1))
+	r.must(seen("m1", read, "A", mac1), RaiseLevel{Level: LevelRacks}, seen("m9", now, "A", mac1))
 	if m := r.machine("m1"); m.IDs.UUID != now || m.Question != "" {
 		t.Errorf("%+v", m)
 	}

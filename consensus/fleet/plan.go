@@ -29,10 +29,10 @@ func (s *State) planAtLevel(m *Machine, spec Spec, img *Image) (wire.Plan, error
 	// An agent that has been waiting since before the upgrade would hash a newer plan differently and
 	// refuse it.
 	waits := m.Inventory != nil && m.Inventory.Version < 1 && m.SessionHash != "" && !m.AgentDone
-	if waits && s.level >= 1 && img.Facts != nil && img.Facts.Root == 0 {
+	if waits && s.level >= LevelRacks && img.Facts != nil && img.Facts.Root == 0 {
 		spec.DiskLayout.KeepRoot = true // it would grow the last partition, root or not
 	}
-	if s.level < 1 || waits {
+	if s.level < LevelRacks || waits {
 		return planLevel0(m, spec, img)
 	}
 	return MakePlan(m, spec, img)

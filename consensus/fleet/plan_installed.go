@@ -13,7 +13,7 @@ import (
 func (s *State) written(t *Task) wire.Contents {
 	c := wire.Contents{Table: "gpt", OS: t.Plan.Image.Name,
 		Marker: &wire.Marker{MachineID: t.MachineID, TaskID: t.ID, Generation: t.Generation, Image: t.Plan.Image.Digest}}
-	if s.level < 3 {
+	if s.level < LevelRacks {
 		return c
 	}
 	c = s.withLayout(c)

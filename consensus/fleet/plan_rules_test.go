@@ -221,7 +221,7 @@ func TestAnAgentOfBeforeGetsAPlanThatItKnows(t *testing.T) {
 	r := newRig(t)
 	img := debian()
 	img.Image.Facts = facts()
-	r.must(RaiseLevel{Level: 1}, img, create("t1"), report("boot-1"))
+	r.must(RaiseLevel{Level: LevelRacks}, img, create("t1"), report("boot-1"))
 	if p := r.task("t1").Plan; p == nil || p.Layout.Grow != nil || len(p.Notes) > 0 {
 		t.Fatalf("an old agent gets %+v", p)
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -61,24 +60,20 @@ func (s *State) Policy() Policy {
 }
 
 // CheckApprovalLife reports why the policy cannot be given this approval life. Call it before
-// proposing PutPolicy: below level 2 the rule has to ignore the field, as older nodes do.
+// proposing PutPolicy: at LevelFirst the rule has to ignore the field, as older nodes do.
 func (s *State) CheckApprovalLife(life time.Duration) error {
 	switch {
 	case life == 0 || life == s.Policy().ApprovalLife:
 		return nil
 	case life < minApprovalLife || life > maxApprovalLife:
 		return invalid("approval_life", "an approval must last between 5 minutes and 24 hours")
-	case s.level >= 2:
-		return nil
-	case len(s.Behind(2)) == 0:
-		return errUpgrading()
 	}
-	return refuse(Conflict, "to change how long approvals last, first upgrade these nodes: %s", strings.Join(s.Behind(2), ", "))
+	return s.CheckLevel(LevelRacks, "change how long approvals last")
 }
 
 func (b PutPolicy) apply(s *State, c Command) (any, error) {
 	b.By = c.by(b.By)
-	if s.level < 3 {
+	if s.level < LevelRacks {
 		b.Power = nil // older nodes do not see it
 	}
 	switch power := cmp.Or(b.Power, &PowerPolicy{}); {
@@ -94,7 +89,7 @@ func (b PutPolicy) apply(s *State, c Command) (any, error) {
 		return nil, invalid("second_approver", "the second approver must be cap, always or never, not %q", b.SecondApprover)
 	}
 	life := cmp.Or(s.policy, &defaultPolicy).ApprovalLife
-	if s.level >= 2 && b.ApprovalLife != 0 {
+	if s.level >= LevelRacks && b.ApprovalLife != 0 {
 		if err := s.CheckApprovalLife(b.ApprovalLife); err != nil {
 			return nil, err
 		}
@@ -106,7 +101,7 @@ func (b PutPolicy) apply(s *State, c Command) (any, error) {
 	s.events = append(s.events, Event{Type: EventPolicy, Policy: &p})
 	what := fmt.Sprintf("%s changed the policy: %d approvals in %s before a second person is asked, which is done: %s",
 		who(b.By), p.ApprovalCap, p.ApprovalWindow, p.SecondApprover)
-	if s.level >= 2 {
+	if s.level >= LevelRacks {
 		what = fmt.Sprintf("%s changed the policy: cap of %d in %s; second approver: %s; approvals last %s",
 			who(b.By), p.ApprovalCap, minutes(p.ApprovalWindow), p.SecondApprover, minutes(p.ApprovalLife))
 	}
@@ -178,14 +173,14 @@ type policyRecord struct {
 }
 
 func (s *State) policyRecords() []*policyRecord {
-	if s.policy == nil && len(s.approvals) == 0 && s.level == 0 {
+	if s.policy == nil && len(s.approvals) == 0 && s.level == LevelFirst {
 		return nil
 	}
 	return []*policyRecord{{Policy: s.policy, Approvals: slices.Clone(s.approvals), Level: s.level}}
 }
 
 func (s *State) restorePolicy(r *policyRecord) error {
-	if s.policy != nil || len(s.approvals) > 0 || s.level > 0 || len(r.Approvals) > maxCap {
+	if s.policy != nil || len(s.approvals) > 0 || s.level > LevelFirst || len(r.Approvals) > maxCap {
 		return fmt.Errorf("the policy appears twice, or has more than %d approvals", maxCap)
 	}
 	if r.Level > Level {

@@ -16,7 +16,7 @@ func lasting(life time.Duration) PutPolicy {
 func TestAnApprovalLastsAsLongAsThePolicySaidWhenItWasGiven(t *testing.T) {
 	for _, life := range []time.Duration{minApprovalLife, 4 * time.Hour, maxApprovalLife} {
 		r := at(t, wire.StatusPendingApproval)
-		r.must(RaiseLevel{Level: 2}, lasting(life), r.approve("t1"), lasting(time.Hour))
+		r.must(RaiseLevel{Level: LevelRacks}, lasting(life), r.approve("t1"), lasting(time.Hour))
 		end := r.task("t1").Approval.At.Add(life)
 		if r.task("t1").Lapsed(end.Add(-time.Second)) {
 			t.Errorf("an approval for %s expires early", life)
@@ -30,7 +30,7 @@ func TestAnApprovalLastsAsLongAsThePolicySaidWhenItWasGiven(t *testing.T) {
 
 func TestABootThatErasesExpiresWithItsApproval(t *testing.T) {
 	r := reported(t)
-	r.must(RaiseLevel{Level: 2}, lasting(4*time.Hour))
+	r.must(RaiseLevel{Level: LevelRacks}, lasting(4*time.Hour))
 	r.must(r.askErase("ann"))
 	if early := r.s.LapsedBoots(r.at.Add(3 * time.Hour)); early != nil {
 		t.Errorf("expired early: %v", early)
@@ -44,7 +44,7 @@ func TestABootThatErasesExpiresWithItsApproval(t *testing.T) {
 
 func TestTheApprovalLifeIsBoundedAndKept(t *testing.T) {
 	r := newRig(t)
-	r.must(RaiseLevel{Level: 2}, lasting(4*time.Hour), lasting(0))
+	r.must(RaiseLevel{Level: LevelRacks}, lasting(4*time.Hour), lasting(0))
 	for _, bad := range []time.Duration{-time.Hour, minApprovalLife - 1, maxApprovalLife + 1} {
 		r.refused(Invalid, lasting(bad))
 	}
@@ -60,7 +60,7 @@ func TestTheApprovalLifeIsBoundedAndKept(t *testing.T) {
 func TestTheApprovalLifeWaitsForAllNodes(t *testing.T) {
 	after := func(life time.Duration) *State {
 		r := newRig(t)
-		r.must(PutNode{Node{ID: "n1", Name: "new", Level: 2}}, PutNode{Node{ID: "n2", Name: "old", Level: 1}}, RaiseLevel{Level: 1}, lasting(life))
+		r.must(PutNode{Node{ID: "n1", Name: "new", Level: LevelRacks}}, PutNode{Node{ID: "n2", Name: "old"}}, lasting(life))
 		return r.s
 	}
 	s := after(0) // as a node that does not know the field reads the command

@@ -203,7 +203,7 @@ func (s *State) SwitchedMachines() (out []*Machine) {
 
 // machineForPower returns a copy of the machine for a command to change.
 func (s *State) machineForPower(id string) (*Machine, error) {
-	if s.level < 3 {
+	if s.level < LevelRacks {
 		return nil, errUpgrading()
 	}
 	if s.machines[id] == nil {

@@ -48,7 +48,7 @@ func (s *State) followPower(c Command, events []Event) {
 	var followed map[string]bool
 	for _, e := range events {
 		old := s.machines[e.MachineID]
-		if old == nil || old.Power.Seq == 0 || e.Type == EventProgress || followed[old.ID] { // Seq is 0 until it gets a BMC, and so below level 3
+		if old == nil || old.Power.Seq == 0 || e.Type == EventProgress || followed[old.ID] { // Seq is 0 until it gets a BMC, and so below LevelRacks
 			continue
 		}
 		if followed == nil {
@@ -145,7 +145,7 @@ func (p *Power) dismiss() {
 func (s *State) dropPowerRequests(c Command) {
 	for _, old := range s.Machines() {
 		n := s.needOf(old)
-		if s.level < 3 || n.id == "" && old.Power.Request == nil {
+		if s.level < LevelRacks || n.id == "" && old.Power.Request == nil {
 			continue
 		}
 		m := *old

@@ -81,7 +81,7 @@ type (
 func (b PutPreset) apply(s *State, c Command) (any, error) {
 	p, old := b.Preset, s.presets[b.Preset.Name]
 	switch {
-	case s.level < 3:
+	case s.level < LevelRacks:
 		return nil, errUpgrading()
 	case !ValidName(p.Name):
 		return nil, invalid("name", "preset name %.70q: use a-z, 0-9, dot, dash and underscore, 64 at most", p.Name)
@@ -114,7 +114,7 @@ func (s *State) putPreset(p *Preset) {
 
 // apply makes no other preset the default: its keys would get onto machines without anyone's choice.
 func (b DeletePreset) apply(s *State, c Command) (any, error) {
-	if s.level < 3 {
+	if s.level < LevelRacks {
 		return nil, errUpgrading()
 	}
 	if s.presets[b.Name] == nil {

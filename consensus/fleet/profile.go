@@ -208,7 +208,7 @@ func (p Profile) checkKind(level int) error {
 		extra = "kernel"
 	case p.Kind != ProfileScript && p.Script != "":
 		extra = "script"
-	case p.Kind != ProfileScript && p.Kind != ProfileLoader && (level < 1 || p.Kind != ProfileKernel) && len(p.Files) > 0:
+	case p.Kind != ProfileScript && p.Kind != ProfileLoader && (level < LevelRacks || p.Kind != ProfileKernel) && len(p.Files) > 0:
 		extra = "files"
 	case p.Kind != ProfileProgram && (p.BIOS != nil || p.UEFI != nil):
 		extra = "program"
@@ -228,7 +228,7 @@ func (p Profile) checkKind(level int) error {
 		if err := p.checkTemplate(level, "args", p.Args, maxArgs); err != nil {
 			return err
 		}
-		if level < 1 {
+		if level < LevelRacks {
 			return p.checkArgsLevel0()
 		}
 		return p.checkArgs()
@@ -268,7 +268,7 @@ func (p Profile) checkTemplate(level int, field, text string, most int) error {
 	if len(text) > most {
 		return invalid(field, "profile %s: %s has %d bytes; %d at most", p.Name, field, len(text), most)
 	}
-	if level < 1 {
+	if level < LevelRacks {
 		return p.checkTemplateLevel0(field, text)
 	}
 	_, err := expand(text, func(name string) (string, error) {

@@ -35,7 +35,7 @@ func TestMachinesWithSecureBootBootWhatIsSigned(t *testing.T) {
 		{"a script", Profile{Name: "own", Kind: ProfileScript, Script: "#!ipxe\nshell\n"}, "an iPXE script"},
 	} {
 		r := reported(t)
-		r.must(RaiseLevel{Level: 1}, reportOf(func(i *wire.Inventory) {
+		r.must(RaiseLevel{Level: LevelRacks}, reportOf(func(i *wire.Inventory) {
 			i.Firmware.Mode, i.Firmware.SecureBoot, i.BootKeys = "uefi", true, []string{"Acme Kernels"}
 		}))
 		name := c.name
@@ -71,7 +71,7 @@ func TestLoadersThatPeopleBring(t *testing.T) {
 		bad.Files = []ProfileFile{good.Files[0], good.Files[1]}
 		change(&bad)
 		r := newRig(t)
-		r.must(RaiseLevel{Level: 1})
+		r.must(RaiseLevel{Level: LevelRacks})
 		if err := r.refused(Invalid, PutProfile{bad}); !strings.Contains(err.Message, because) {
 			t.Errorf("refused with %q, want %q in it", err.Message, because)
 		}
@@ -81,7 +81,7 @@ func TestLoadersThatPeopleBring(t *testing.T) {
 		t.Errorf("where nodes know none it is refused with %q", err.Message)
 	}
 	script := PutProfile{Profile{Name: "own", Kind: ProfileScript, Script: "#!ipxe\nshell\n"}}
-	r.must(RaiseLevel{Level: 1}, script, reportOf(func(i *wire.Inventory) { i.Firmware.SecureBoot, i.CPU.Arch = true, "amd64" }))
+	r.must(RaiseLevel{Level: LevelRacks}, script, reportOf(func(i *wire.Inventory) { i.Firmware.SecureBoot, i.CPU.Arch = true, "amd64" }))
 	r.refused(Conflict, ask("own"))
 	r.must(PutProfile{good})
 	if p := r.s.Loader("amd64"); p == nil || r.s.Loader("arm64") != nil {
@@ -99,7 +99,7 @@ func TestALoaderTakesThePlaceOfLoadersAlone(t *testing.T) {
 	kernel := PutProfile{Profile{Name: "loader-amd64", Kind: ProfileKernel, Kernel: &file}}
 	for _, c := range [][2]PutProfile{{loader, kernel}, {kernel, loader}} {
 		r := newRig(t)
-		r.must(RaiseLevel{Level: 1}, c[0], c[0])
+		r.must(RaiseLevel{Level: LevelRacks}, c[0], c[0])
 		if err := r.refused(Conflict, c[1]); !strings.Contains(err.Message, "lpmos profile remove loader-amd64") {
 			t.Errorf("refused with %q", err.Message)
 		}
@@ -116,10 +116,10 @@ func TestSignersHaveNoPartInAProfileAtLevel0(t *testing.T) {
 		r.must(RaiseLevel{Level: level}, b)
 		return r.s.Profile("d-i").Digest
 	}
-	if digest(0, plain) != digest(0, signed) {
+	if digest(LevelFirst, plain) != digest(LevelFirst, signed) {
 		t.Error("the same profile has two digests")
 	}
-	if digest(1, plain) == digest(1, signed) {
-		t.Error("who has signed is forgotten at level 1, too")
+	if digest(LevelRacks, plain) == digest(LevelRacks, signed) {
+		t.Error("who has signed is forgotten at LevelRacks, too")
 	}
 }

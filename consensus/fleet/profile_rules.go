@@ -15,7 +15,7 @@ type DeleteProfile struct{ Name string }
 
 func (b PutProfile) apply(s *State, c Command) (any, error) {
 	p := b.Profile
-	if s.level < 1 {
+	if s.level < LevelRacks {
 		if p.Kind == ProfileLoader { // older nodes refuse it, too
 			return nil, refuse(Conflict, "not all nodes support custom loaders yet: upgrade them first")
 		}
@@ -27,7 +27,7 @@ func (b PutProfile) apply(s *State, c Command) (any, error) {
 	switch old := s.profiles[p.Name]; {
 	case old == nil && len(s.profiles) >= maxProfiles:
 		return nil, refuse(Conflict, "the limit of %d profiles has been reached; remove one", maxProfiles)
-	case old != nil && s.level >= 1 && (old.Kind == ProfileLoader) != (p.Kind == ProfileLoader):
+	case old != nil && s.level >= LevelRacks && (old.Kind == ProfileLoader) != (p.Kind == ProfileLoader):
 		return nil, refuse(Conflict, "a profile %s of kind %s already exists; remove it first: lpmos profile remove %s", p.Name, old.Kind, p.Name)
 	}
 	if err := s.unused(p.Name, c.At); err != nil {
@@ -86,7 +86,7 @@ func (p *Profile) fits(m *Machine, s *State) error {
 		return nil // the agent has already run there
 	case p.BuiltIn() && arch != "" && arch != "amd64":
 		return refuse(Conflict, "machine %s has an %s processor, and profile %s is for amd64 only", m.Name, arch, p.Name)
-	case f.SecureBoot && s.level >= 1:
+	case f.SecureBoot && s.level >= LevelRacks:
 		return p.startsSigned(m, s.Loader(arch) != nil)
 	case f.SecureBoot:
 		return refuse(Conflict, "machine %s has Secure Boot on, and profiles are started by iPXE, which is not signed; switch it off in the machine's setup", m.Name)

@@ -130,7 +130,7 @@ func TestProfilesAreCheckedByTheClustersLevel(t *testing.T) {
 		change(&b.Profile)
 		r := newRig(t)
 		r.refused(Invalid, b)
-		r.must(RaiseLevel{Level: 1}, b)
+		r.must(RaiseLevel{Level: LevelRacks}, b)
 		if r.s.Profile(b.Profile.Name) == nil {
 			t.Errorf("%s: it is not there", name)
 		}

@@ -134,7 +134,7 @@ func (s *State) Snapshot() *Snapshot {
 // version returns the oldest version that holds everything, since older nodes silently drop unknown
 // fields.
 func (sn *Snapshot) version() int {
-	if len(sn.policy) > 0 && sn.policy[0].Level > 0 {
+	if len(sn.policy) > 0 && sn.policy[0].Level > LevelFirst {
 		return snapshotVersion
 	}
 	for _, m := range sn.machines {

@@ -70,7 +70,7 @@ func (s *State) only(kind keyKind, value string) *Machine {
 	return nil
 }
 
-// MachinesByName ignores case. Only machines that were named below level 3 can share a name.
+// MachinesByName ignores case. Only machines that were named below LevelRacks can share a name.
 func (s *State) MachinesByName(name string) []*Machine { return s.lookUp(keyName, name) }
 
 // MachinesBySerial ignores case.

@@ -16,15 +16,7 @@ import (
 // From then on it is an ordinary approval, which any difference cancels.
 
 // CheckRestart refuses a request for a restart that older nodes would ignore.
-func (s *State) CheckRestart() error {
-	if s.level >= 3 {
-		return nil
-	}
-	if behind := s.Behind(3); len(behind) > 0 {
-		return refuse(Conflict, "to have machines restarted, first upgrade these nodes: %s", strings.Join(behind, ", "))
-	}
-	return errUpgrading()
-}
+func (s *State) CheckRestart() error { return s.CheckLevel(LevelRacks, "have machines restarted") }
 
 // NotInAdvance says why the machine's last report cannot carry an approval, or "".
 func (s *State) NotInAdvance(m *Machine) string {
@@ -45,7 +37,7 @@ func (s *State) NotInAdvance(m *Machine) string {
 // WithRestart returns a copy of an unapproved task as it is once a person allows the restart.
 func (s *State) WithRestart(old *Task) *Task {
 	t := old.clone()
-	if s.level >= 3 && t.Open() && !t.underWay() {
+	if s.level >= LevelRacks && t.Open() && !t.underWay() {
 		t.Restart = true
 		s.planInAdvance(t, s.machines[t.MachineID])
 	}

@@ -43,7 +43,8 @@ func installedAt(t *testing.T, level int) *rig {
 	r := newRig(t)
 	r.must(RaiseLevel{Level: level}, imageWithFacts(), create("t0"), holding("boot-0", wire.Contents{}))
 	r.install("t0")
-	r.must(RaiseLevel{Level: 3})
+	img := imageWithFacts().Image
+	r.must(RaiseLevel{Level: LevelRacks}, DescribeImage{Name: img.Name, Digest: img.Digest, Facts: *img.Facts})
 	return r
 }
 
@@ -108,7 +109,7 @@ func TestWhatMayChangeAfterAnApprovalInAdvance(t *testing.T) {
 		"wiped":                       {func(f found) { *f.Contents = wire.Contents{} }, contents},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := installedAt(t, 3).approveInAdvance()
+			r := installedAt(t, LevelRacks).approveInAdvance()
 			shown := r.task("t1").PlanHash
 			r.refused(Conflict, r.start("t1")) // the former agent's session is still valid
 			b := holding("boot-1", afterRunning())
@@ -134,7 +135,7 @@ func TestOtherContentsHaveToBeExactlyAsShown(t *testing.T) {
 	for i, shown := range all {
 		for j, found := range all {
 			r := newRig(t)
-			r.must(RaiseLevel{Level: 3}, imageWithFacts(), holding("boot-0", shown), LeaveAgent{SessionHash: "s-boot-0"})
+			r.must(RaiseLevel{Level: LevelRacks}, imageWithFacts(), holding("boot-0", shown), LeaveAgent{SessionHash: "s-boot-0"})
 			r.approveInAdvance().must(holding("boot-1", found))
 			if _, err := r.do(r.start("t1")); (err == nil) != (i == j) {
 				t.Errorf("shown %s, found %s: %v", asJSON(shown), asJSON(found), err)
@@ -169,7 +170,7 @@ func TestWhatEndsAnApprovalInAdvance(t *testing.T) {
 		},
 	} {
 		t.Run(why, func(t *testing.T) {
-			r := installedAt(t, 3).approveInAdvance()
+			r := installedAt(t, LevelRacks).approveInAdvance()
 			happen(r)
 			r.must(holding("boot-1", afterRunning()))
 			r.wantStopped(why)
@@ -180,7 +181,7 @@ func TestWhatEndsAnApprovalInAdvance(t *testing.T) {
 func TestTwoPeopleApproveInAdvance(t *testing.T) {
 	t.Parallel()
 	for _, both := range []bool{false, true} {
-		r := installedAt(t, 3)
+		r := installedAt(t, LevelRacks)
 		r.must(PutPolicy{ApprovalCap: 10, ApprovalWindow: time.Hour, SecondApprover: SecondAlways})
 		r.approveInAdvance().wantStopped("a second person")
 		if both {
@@ -197,13 +198,13 @@ func TestTwoPeopleApproveInAdvance(t *testing.T) {
 
 func TestAnInstallIsRecognisedByItsRecordOrItsImage(t *testing.T) {
 	t.Parallel()
-	recorded := installedAt(t, 3)
+	recorded := installedAt(t, LevelRacks)
 	recorded.must(newerImage())
-	for _, r := range []*rig{recorded, installedAt(t, 2)} {
+	for _, r := range []*rig{recorded, installedAt(t, LevelFirst)} {
 		r.approveInAdvance().must(holding("boot-1", afterRunning()))
 		r.writeDisk("t1", nil)
 	}
-	neither := installedAt(t, 2)
+	neither := installedAt(t, LevelFirst)
 	neither.must(newerImage(), reinstall())
 	if got := neither.task("t1"); got.Plan != nil || !got.WantsBoot() {
 		t.Errorf("the task is %s, want it to netboot first", got.Status)
@@ -212,7 +213,7 @@ func TestAnInstallIsRecognisedByItsRecordOrItsImage(t *testing.T) {
 
 func TestNoApprovalInAdvanceUnlessAskedFor(t *testing.T) {
 	t.Parallel()
-	r := installedAt(t, 3)
+	r := installedAt(t, LevelRacks)
 	r.must(create("t1"))
 	decide := DecideTask{TaskID: "t1", Approved: true, PlanHash: r.s.WithRestart(r.task("t1")).PlanHash, CheckSerial: true}
 	r.refused(Conflict, decide)
@@ -222,7 +223,7 @@ func TestNoApprovalInAdvanceUnlessAskedFor(t *testing.T) {
 	r.must(decide, CancelTask{TaskID: "t1"}, RetryTask{TaskID: "t1", PhoneToken: "again"})
 
 	upgrading := newRig(t)
-	upgrading.must(RaiseLevel{Level: 2}, debian(), report("boot-0"), LeaveAgent{SessionHash: "s-boot-0"}, reinstall())
+	upgrading.must(debian(), report("boot-0"), LeaveAgent{SessionHash: "s-boot-0"}, reinstall())
 	for _, got := range []*Task{r.task("t1"), upgrading.task("t1")} {
 		if got.Restart || got.InAdvance || got.Status != wire.StatusReady {
 			t.Errorf("want a task without a restart: %s", asJSON(got))
@@ -233,7 +234,7 @@ func TestNoApprovalInAdvanceUnlessAskedFor(t *testing.T) {
 func TestAProfileIsApprovedInAdvanceAndNothingAfterIt(t *testing.T) {
 	t.Parallel()
 	boot := func(restart bool, found wire.Contents) (*rig, error) {
-		r := installedAt(t, 3)
+		r := installedAt(t, LevelRacks)
 		r.must(PutProfile{Profile: Profile{Name: "setup", Kind: ProfileScript, Script: "#!ipxe\nexit\n", Erases: true}})
 		plan, err := r.s.ProfilePlan(r.machine("m1"), r.s.Profile("setup"), "")
 		if err != nil {
@@ -264,7 +265,7 @@ func TestAProfileIsApprovedInAdvanceAndNothingAfterIt(t *testing.T) {
 
 func TestABatchIsApprovedInAdvance(t *testing.T) {
 	t.Parallel()
-	r := installedAt(t, 3)
+	r := installedAt(t, LevelRacks)
 	b := CreateBatch{ID: "b", Settings: Settings{Image: "debian-12"}, Restart: true, Confirm: 1, Plans: []BatchPlan{{MachineID: "m1", TaskID: "t1", PhoneToken: "k"}}}
 	draft, _, err := r.s.Draft(b, b.Plans[0], r.at)
 	if err != nil {

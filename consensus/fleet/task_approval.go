@@ -186,7 +186,7 @@ func (s *State) noteApproval(c Command, t *Task, by string) {
 }
 
 // erasable refuses a machine that people have put aside. It gets no task either, since it would
-// netboot and wait for an approval that nobody can give. No machine is out of service below level 3.
+// netboot and wait for an approval that nobody can give. No machine is out of service below LevelRacks.
 func erasable(m *Machine, done string) error {
 	switch {
 	case m == nil:

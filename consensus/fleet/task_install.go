@@ -114,7 +114,7 @@ func (b Advance) apply(s *State, c Command) (any, error) {
 func (s *State) StoredProgress(p wire.Progress) wire.Progress {
 	const maxKept, maxQueue = 1 << 50, 1_000_000
 	d := &p.Details
-	if s.level < 3 {
+	if s.level < LevelRacks {
 		d.BytesFromNeighbours, d.BytesKept, d.Queue = 0, 0, 0
 	}
 	if p.Stage != wire.StageDownloading && p.Stage != wire.StagePartitioning { // which fetches the first chunk
@@ -198,7 +198,7 @@ func (s *State) complete(t *Task, m *Machine, p wire.Progress, at time.Time) {
 	m.Installed = &Installed{TaskID: t.ID, Image: t.Plan.Image.Name, Digest: t.Plan.Image.Digest,
 		Disk: t.Plan.Erase.DiskID, Hostname: t.Plan.FirstBoot.Hostname, At: at}
 	h := t.Plan.FirstBoot.Hostname
-	if s.level >= 3 {
+	if s.level >= LevelRacks {
 		h = t.Spec.NetworkConfig.Hostname // without one, a rename during the install stands
 		if other := s.named(h); other != nil && other.ID != m.ID {
 			t.log(at, "another machine is called "+h+", so this one stays listed as "+m.Name)

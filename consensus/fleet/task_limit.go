@@ -29,7 +29,7 @@ func (sp Spec) size() int {
 
 // CheckRoom refuses n more tasks like sp if they would exceed a limit, and warns from 80 % of it.
 func (s *State) CheckRoom(n int, sp Spec) (warnings []string, err error) {
-	if s.level < 3 || n == 0 {
+	if s.level < LevelRacks || n == 0 {
 		return nil, nil
 	}
 	tasks, bytes := s.load.tasks+n, s.load.bytes+n*sp.size()

@@ -30,6 +30,6 @@ func TestOpenTasksHaveLimits(t *testing.T) {
 	for _, b := range []Body{create("t2"), RetryTask{TaskID: "b-0"}, r.reviewed("c", 2)} {
 		r.refused(Conflict, b)
 	}
-	r.s.level = 2
+	r.s.level = LevelFirst
 	r.must(create("t2"))
 }

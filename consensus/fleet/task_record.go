@@ -43,7 +43,7 @@ func (s *State) bindTask(m *Machine) *Machine {
 func (s *State) followRecord(m *Machine, c Command) {
 	old := s.tasks[m.TaskID]
 	switch {
-	case old == nil || s.level < 3:
+	case old == nil || s.level < LevelRacks:
 	case old.Undecided():
 		if t := s.Replanned(old); t.PlanHash != old.PlanHash || t.Problem != old.Problem {
 			s.putTask(t, EventStatus)

@@ -14,7 +14,7 @@ func (b CreateTask) apply(s *State, c Command) (any, error) {
 	if b.ID == "" || s.Task(b.ID) != nil {
 		return nil, invalid("id", "a new task needs a new id")
 	}
-	if s.level < 3 {
+	if s.level < LevelRacks {
 		b.Spec.Network, b.Restart = nil, false // older nodes do not see them
 	}
 	if err := s.CheckTask(b); err != nil {
@@ -57,7 +57,7 @@ func newTask(b CreateTask, at time.Time) *Task {
 
 // targetOf finds a task's machine, or nil. One that was declared by its serial has no MAC yet.
 func (s *State) targetOf(mac, machineID string) *Machine {
-	if mac == "" && s.level >= 3 {
+	if mac == "" && s.level >= LevelRacks {
 		return s.machines[machineID]
 	}
 	return s.MachineByMAC(mac)
@@ -94,7 +94,7 @@ func (s *State) attach(t *Task, old *Machine) *Machine {
 	if m.Held == nil {
 		m.Netboots = 0 // earlier boots were not for a task
 	}
-	if h := t.Spec.NetworkConfig.Hostname; h != "" && s.level < 3 {
+	if h := t.Spec.NetworkConfig.Hostname; h != "" && s.level < LevelRacks {
 		m.Name = h
 	}
 	t.MachineID = m.ID
@@ -130,7 +130,7 @@ func (b DecideTask) apply(s *State, c Command) (any, error) {
 		t.Status = wire.StatusPendingApproval // as it would be, had its machine asked
 		t.Approval = nil
 	}
-	if b.Approved && b.Restart && s.level >= 3 {
+	if b.Approved && b.Restart && s.level >= LevelRacks {
 		if t = s.WithRestart(t); t.Status == wire.StatusApproved && !t.Restart {
 			return nil, refuse(Conflict, "task %s is already approved, without a restart; restart its machine: lpmos machine power %s cycle", t.ID, t.MachineID)
 		}
@@ -209,14 +209,14 @@ func (b RetryTask) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	err = s.CheckFree(target, c.At)
-	if err == nil || s.level < 3 { // older nodes keep it even if they refuse
+	if err == nil || s.level < LevelRacks { // older nodes keep it even if they refuse
 		s.keepEvidence(t)
 	}
 	if err != nil {
 		return nil, err
 	}
 	t.Generation++
-	t.PhoneToken, t.Restart = b.PhoneToken, b.Restart && s.level >= 3
+	t.PhoneToken, t.Restart = b.PhoneToken, b.Restart && s.level >= LevelRacks
 	t.Approval, t.Error, t.Progress, t.CameUp = nil, nil, nil, nil
 	t.FirstWord, t.Review, t.Netboots, t.Held = nil, "", 0, nil
 	t.Plan, t.FormerPlan, t.PlanHash, t.Problem, t.InstallBootID = nil, nil, "", "", ""

@@ -105,7 +105,7 @@ func (s *State) checkSpec(sp Spec) error {
 func (sp Spec) Check() error { return sp.check(Level) }
 
 func (sp Spec) check(level int) error {
-	if h := sp.NetworkConfig.Hostname; h != "" && !ValidHostname(h) && (level < 1 || !ValidFQDN(h)) {
+	if h := sp.NetworkConfig.Hostname; h != "" && !ValidHostname(h) && (level < LevelRacks || !ValidFQDN(h)) {
 		return invalid("network_config.hostname", "hostname %.80q: use letters, digits and dashes, 63 at most", h)
 	}
 	for i, k := range sp.NetworkConfig.SSHKeys {

@@ -33,7 +33,7 @@ func newBatchRack(t *testing.T, machines int) batchRack {
 		t.Fatal(err)
 	}
 	r := batchRack{t, node, server, apitest.Anna}
-	r.propose(fleet.RaiseLevel{Level: 3})
+	r.propose(fleet.RaiseLevel{Level: fleet.Level})
 	r.propose(fleet.PutImage{Image: fleet.Image{Name: "tiny", Digest: strings.Repeat("a", 64), SizeBytes: 1 << 20}})
 	for i := range machines {
 		r.netboot(i, "")

@@ -20,7 +20,7 @@ func (s *Server) getFirmwareCA(context.Context, *struct{}) (*struct{ Body Firmwa
 		if c := st.Cluster(); c != nil {
 			der = c.FirmwareCert
 		}
-		if st.Level() < 1 {
+		if st.Level() < fleet.LevelRacks {
 			why = "not all of its nodes support HTTPS boot; upgrade them first"
 		}
 	})

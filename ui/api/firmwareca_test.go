@@ -12,7 +12,7 @@ func TestTheAuthorityForFirmwareIsShown(t *testing.T) {
 	p := newPeopleAt(t, 0)
 	const path = "/api/v1/cluster/firmware-ca"
 	p.wants(404, "upgrade them first", "oli", "GET", path, "")
-	p.must(fleet.RaiseLevel{Level: 1})
+	p.must(fleet.RaiseLevel{Level: fleet.Level})
 	p.wants(404, "start a node with https_boot: cluster", "oli", "GET", path, "")
 	var id string
 	p.node.Cluster.View(func(st *fleet.State) {

@@ -17,7 +17,7 @@ const machinesURL = "/api/v1/machines/"
 func recordGallery(t *testing.T) (*apitest.Node, *api.Server) {
 	t.Helper()
 	node, s := newGallery(t)
-	if _, err := node.Cluster.Propose(t.Context(), fleet.RaiseLevel{Level: 3}); err != nil {
+	if _, err := node.Cluster.Propose(t.Context(), fleet.RaiseLevel{Level: fleet.Level}); err != nil {
 		t.Fatal(err)
 	}
 	return node, s

@@ -230,7 +230,7 @@ func TestThePolicySetsTheLifeOfAnApproval(t *testing.T) {
 	if v := put(`,"approval_life_minutes":240`, 409); !strings.Contains(v["detail"].(string), "upgrade these nodes: n1") {
 		t.Errorf("with an older node: %v", v)
 	}
-	if _, err := node.Cluster.Propose(t.Context(), fleet.RaiseLevel{Level: 2}); err != nil {
+	if _, err := node.Cluster.Propose(t.Context(), fleet.RaiseLevel{Level: fleet.Level}); err != nil {
 		t.Fatal(err)
 	}
 	put(`,"approval_life_minutes":4`, 400)

@@ -78,7 +78,7 @@ func TestProfilesAreMadeByAdmins(t *testing.T) {
 	}
 	p.wants(200, files[1].Digest, "ann", "GET", "/api/v1/profiles/d-i", "")
 	p.wants(403, "only an operator", "oli2", "POST", "/api/v1/machines/m-01/boot", `{"profile":"rescue"}`)
-	p.must(fleet.RaiseLevel{Level: 1})
+	p.must(fleet.RaiseLevel{Level: fleet.Level})
 	p.wants(201, "", "ann", "POST", "/api/v1/profiles", strings.ReplaceAll(p.installer(""), `"digest":`, `"signed_by":["Eve"],"digest":`))
 	if w := p.ask("ann", "GET", "/api/v1/profiles/d-i", ""); strings.Contains(w.Body.String(), "Eve") {
 		t.Errorf("who has signed a file is the caller's word: %s", w.Body)

@@ -67,7 +67,7 @@ func (g *gallery) name() {
 	var edits []fleet.MachineEdit
 	g.node.Cluster.View(func(s *fleet.State) {
 		for _, m := range s.Machines() {
-			if t := s.Task(m.TaskID); t != nil && s.Level() >= 3 {
+			if t := s.Task(m.TaskID); t != nil && s.Level() >= fleet.LevelRacks {
 				edits = append(edits, fleet.MachineEdit{MachineID: m.ID, Name: t.Spec.NetworkConfig.Hostname})
 			}
 		}
