@@ -108,7 +108,7 @@ func TestMachineStates(t *testing.T) {
 		"its agent is to leave":    {m: fleet.Machine{ReportedAt: at(5), AgentDone: true}, t: &fleet.Task{Status: wire.StatusInstalling}, want: stall.MachineState{AgentSpoke: at(5)}},
 		"it is installed":          {m: fleet.Machine{ReportedAt: at(5)}, t: &fleet.Task{Status: wire.StatusCompleted, FinishedAt: at(8)}, want: stall.MachineState{AgentSpoke: at(5), Installed: at(8)}},
 		"it is up":                 {m: fleet.Machine{ReportedAt: at(5)}, t: &fleet.Task{Status: wire.StatusCompleted, FinishedAt: at(8), CameUp: &fleet.CameUp{At: at(9)}}, want: stall.MachineState{AgentSpoke: at(5), Installed: at(8), CameUp: at(9)}},
-		"a person has to look":     {m: fleet.Machine{Question: "which?"}, want: stall.MachineState{Question: "which?"}},
+		"a person has to look":     {m: fleet.Machine{IDConflict: "which?"}, want: stall.MachineState{IDConflict: "which?"}},
 		"the next task is waiting": {m: fleet.Machine{ReportedAt: at(5)}, t: &fleet.Task{Status: wire.StatusReady, FinishedAt: at(8)}, want: stall.MachineState{AgentSpoke: at(5)}},
 	} {
 		if got := machineStateOf(&c.m, c.t, c.contact); got != c.want {

@@ -44,14 +44,14 @@ func (s netbootAdapter) Interfaces() []api.Interface {
 	for _, i := range s.interfaces {
 		networks, err := netboot.ServedNetworks(i)
 		if err != nil {
-			networks = []netboot.ServedNetwork{{Interface: i, OnWire: true}} // it is shown without its address
+			networks = []netboot.ServedNetwork{{Interface: i, SeenClient: true}} // it is shown without its address
 		}
 		for _, n := range networks {
 			one := api.Interface{Name: n.Name, Mode: string(n.Mode), Range: n.Range.String()}
-			if n.OnWire && n.Addr.IsValid() {
+			if n.SeenClient && n.Addr.IsValid() {
 				one.Address = n.Addr.String()
 			}
-			if !n.OnWire {
+			if !n.SeenClient {
 				one.BehindRelays = n.Prefix.String()
 			}
 			out = append(out, one)

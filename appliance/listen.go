@@ -78,7 +78,7 @@ func (n *node) findNetworks() error {
 		n.networks = append(n.networks, all...)
 		for _, s := range all {
 			n.chunks.AddNetwork(s.Prefix, c.UplinkLimitOf(s.Prefix))
-			if s.OnWire { // machines behind relays use the address of the interface
+			if s.SeenClient { // machines behind relays use the address of the interface
 				n.addrs = append(n.addrs, s.Addr)
 			}
 		}

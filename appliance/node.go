@@ -181,7 +181,7 @@ func (n *node) openPorts() error {
 }
 
 // openServers creates the servers for agents, firmware and users.
-func (n *node) openServers(examine func(context.Context) api.Examination) error {
+func (n *node) openServers(examine func(context.Context) api.DoctorReport) error {
 	cfg, state := n.cfg, n.member.Node
 	n.peers = cluster.NewPeers(state, n.networks)
 	n.grants = &grantor{cluster: state, secret: n.member.Identity.Secret, log: n.log}

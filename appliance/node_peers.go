@@ -67,7 +67,7 @@ func (p *peerService) contacted(machineID string, at time.Time) {
 func (n *node) watchedNetworks() (watched []presence.Network) {
 	for _, network := range n.networks {
 		if self, alive := n.peers.Answering(network.Prefix, network.Mode); len(alive) > 0 && alive[0] == self {
-			watched = append(watched, presence.Network{Prefix: network.Prefix, Pinged: !network.OnWire})
+			watched = append(watched, presence.Network{Prefix: network.Prefix, Pinged: !network.SeenClient})
 		}
 	}
 	return watched

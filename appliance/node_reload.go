@@ -22,7 +22,7 @@ type Process struct {
 
 	// Examine checks the node's host for problems that keep machines from booting. It is passed in
 	// because it uses packages that may start programs, which this one must not import.
-	Examine func(context.Context, config.Config) api.Examination
+	Examine func(context.Context, config.Config) api.DoctorReport
 
 	Reload   <-chan os.Signal                              // requests to reload
 	Load     func() (config.Config, config.Origins, error) // reads the configuration again
@@ -51,11 +51,11 @@ func (n *node) reloadable(dashboard *tls.Config) *tls.Config {
 }
 
 // examiner checks the host against the configuration in effect.
-func (n *node) examiner() func(context.Context) api.Examination {
+func (n *node) examiner() func(context.Context) api.DoctorReport {
 	if n.process == nil {
 		return nil
 	}
-	return func(ctx context.Context) api.Examination { return n.process.Examine(ctx, n.live.Load().cfg) }
+	return func(ctx context.Context) api.DoctorReport { return n.process.Examine(ctx, n.live.Load().cfg) }
 }
 
 // reloadOnRequest serves requests to reload until ctx ends.

@@ -90,10 +90,10 @@ func InterfaceNetwork(name string) (netip.Prefix, error) {
 
 // ServedNetwork is a network an interface leads to, with this node's address there.
 type ServedNetwork struct {
-	Interface              // with the range of that network
-	Addr      netip.Addr   // machines of the network reach this node by it
-	Prefix    netip.Prefix // masked
-	OnWire    bool         // and not behind relays
+	Interface               // with the range of that network
+	Addr       netip.Addr   // machines of the network reach this node by it
+	Prefix     netip.Prefix // masked
+	SeenClient bool         // and not behind relays
 }
 
 // ServedNetworks are all networks of an interface, its own first.
@@ -104,7 +104,7 @@ func ServedNetworks(in Interface) ([]ServedNetwork, error) {
 	}
 	var out []ServedNetwork
 	for _, n := range l.all() {
-		out = append(out, ServedNetwork{Interface: n.Interface, Addr: n.addr, Prefix: n.subnet, OnWire: !n.behind})
+		out = append(out, ServedNetwork{Interface: n.Interface, Addr: n.addr, Prefix: n.subnet, SeenClient: !n.behind})
 	}
 	return out, nil
 }

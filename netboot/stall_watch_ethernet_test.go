@@ -456,7 +456,7 @@ func TestStallsOnTheWireAreNamed(t *testing.T) {
 		{how: "comes back three times", id: "disk-loop", says: "was told to boot its own disk 3 times", boots: disk},
 		{how: "boots", id: "agent-silent", says: "its agent has not responded for", journey: stall.MachineState{AgentDue: true}},
 		{how: "boots its disk", id: "never-came-up", says: "was installed and told to boot its disk", boots: disk, journey: stall.MachineState{Installed: ago(time.Minute), UpTook: 20 * time.Second}},
-		{how: "boots", id: "two-machines", says: "may be two machines: a machine with UUID b reported", journey: stall.MachineState{Question: "a machine with UUID b reported"}},
+		{how: "boots", id: "two-machines", says: "may be two machines: a machine with UUID b reported", journey: stall.MachineState{IDConflict: "a machine with UUID b reported"}},
 	}
 	machines, order := map[string]provoked{}, []stuck{}
 	for i, p := range all {

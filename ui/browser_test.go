@@ -63,17 +63,17 @@ func runScript(t *testing.T, args ...string) {
 
 // rackArgs are the arguments of all commands; each uses a few.
 type rackArgs struct {
-	Machines    int
-	Machine     int // its number, from 1
-	IDs         []string
-	Step        string
-	Seconds     int
-	Phase       api.Phase
-	Percent     float64
-	Details     wire.ProgressDetails
-	Contents    wire.Contents // of the first disk
-	Status      *consensus.Status
-	Examination *api.Examination
+	Machines     int
+	Machine      int // its number, from 1
+	IDs          []string
+	Step         string
+	Seconds      int
+	Phase        api.Phase
+	Percent      float64
+	Details      wire.ProgressDetails
+	Contents     wire.Contents // of the first disk
+	Status       *consensus.Status
+	DoctorReport *api.DoctorReport
 }
 
 func command(run func(*http.Request, rackArgs) any) http.HandlerFunc {
@@ -95,7 +95,7 @@ type rack struct {
 	sockets     sync.Map // net.Conn
 	requests    sync.Map // paths
 	offline     atomic.Bool
-	examination atomic.Pointer[api.Examination]
+	examination atomic.Pointer[api.DoctorReport]
 }
 
 // rackPhases are the phases of machines 1 to 12; further machines repeat them.
@@ -104,7 +104,7 @@ var rackPhases = []api.Phase{"installed", "installed", "installing", "waiting", 
 // startRack serves a new node until the test ends, and returns its URL.
 func startRack(t *testing.T, a rackArgs) string {
 	r := &rack{Node: apitest.NewNode(), t: t}
-	r.examination.Store(&api.Examination{Verdict: "fail", Checks: []api.Check{
+	r.examination.Store(&api.DoctorReport{Verdict: "fail", Checks: []api.Check{
 		{ID: "configuration", Verdict: "ok", Reason: "the node was started with it"},
 		{ID: "clock", Depth: 1, Verdict: "warn", Reason: "not synchronised", Fix: "sudo timedatectl set-ntp true"},
 		{ID: "link", Of: "eno2", Depth: 2, Verdict: "fail", Reason: "no carrier: nothing is plugged in, or the other end is off", Fix: "ip link show eno2"},
@@ -112,7 +112,7 @@ func startRack(t *testing.T, a rackArgs) string {
 	}})
 	cfg := Config{API: r.Config(), Static: os.DirFS("static"), Reload: true, Limits: Limits{Slow: 300 * time.Millisecond}}
 	cfg.API.Contact = r
-	cfg.API.Examine = func(context.Context) api.Examination { return *r.examination.Load() }
+	cfg.API.Examine = func(context.Context) api.DoctorReport { return *r.examination.Load() }
 	u, err := New(cfg)
 	if err != nil {
 		t.Error(err)
@@ -190,7 +190,7 @@ func (r *rack) control(q *http.Request, a rackArgs) any {
 	case "cut-off":
 		r.Membership.CutOff()
 	case "doctor":
-		r.examination.Store(a.Examination)
+		r.examination.Store(a.DoctorReport)
 	case "offline":
 		r.offline.Store(true)
 		for c := range r.sockets.Range {

@@ -62,8 +62,8 @@ func threeNodes(t *testing.T) (*consensustest.Cluster, []*client.Client, []strin
 }
 
 // order is a task for a MAC nobody has seen.
-func order(i int) api.Wish {
-	return api.Wish{TargetMAC: fmt.Sprintf("52:54:00:cc:00:%02x", i), OSType: "tiny"}
+func order(i int) api.TaskRequest {
+	return api.TaskRequest{TargetMAC: fmt.Sprintf("52:54:00:cc:00:%02x", i), OSType: "tiny"}
 }
 
 // hears reads on to a frame of a task, and fails if a snapshot comes in between.

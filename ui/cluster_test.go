@@ -57,12 +57,12 @@ func TestInstallSeenOverARealNode(t *testing.T) {
 	if f := e.until("hardware"); f.Machine.Phase != api.PhaseDiscovered {
 		t.Errorf("a new machine is %s", f.Machine.Phase)
 	}
-	order := api.Wish{MachineID: "m-1", OSType: "tiny"}
+	order := api.TaskRequest{MachineID: "m-1", OSType: "tiny"}
 	plan, err := c.Plan(ctx, order)
 	if err != nil || plan.Plan == nil || plan.Plan.Erase.Serial != "D1" {
 		t.Fatalf("the plan is %+v (%v)", plan, err)
 	}
-	order.Approve = &api.WishApproval{PlanHash: "another"}
+	order.Approve = &api.TaskApproval{PlanHash: "another"}
 	if _, err := c.CreateTask(ctx, order); client.StatusOf(err) != 412 {
 		t.Errorf("another plan was answered: %v", err)
 	}

@@ -312,7 +312,7 @@ func TestViewersReadNoSecrets(t *testing.T) {
 func TestTokenConfusion(t *testing.T) {
 	h := newHouse(t)
 	anna := h.session("anna")
-	var made api.MadeAPIToken
+	var made api.CreatedAPIToken
 	body := text(t, h.ask("POST", "/api/v1/tokens", `{"name":"ci","role":"operator","days":1}`, "Cookie", anna))
 	if err := json.Unmarshal([]byte(body), &made); err != nil || made.Key == "" {
 		t.Fatalf("%v in %s", err, body)

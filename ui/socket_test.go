@@ -98,7 +98,7 @@ func TestSnapshotFirstThenWhatChanges(t *testing.T) {
 	if len(snap.Machines) != 19 || len(snap.Tasks) != 17 || len(snap.Images) != 2 || len(snap.Nodes) != 3 || len(snap.Cluster.Members) != 3 {
 		t.Fatalf("the snapshot holds %d machines, %d tasks, %d images, %d nodes", len(snap.Machines), len(snap.Tasks), len(snap.Images), len(snap.Nodes))
 	}
-	task, err := c.CreateTask(t.Context(), api.Wish{MachineID: "m-01", OSType: "tiny"})
+	task, err := c.CreateTask(t.Context(), api.TaskRequest{MachineID: "m-01", OSType: "tiny"})
 	if err != nil {
 		t.Fatal(err)
 	}

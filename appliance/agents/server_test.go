@@ -662,7 +662,7 @@ func TestClashingMachineIsAQuestion(t *testing.T) {
 	}
 	r.c.View(func(s *fleet.State) {
 		m := s.MachineByMAC(mac)
-		if m.Question == "" || m.BootID != "boot-0001" {
+		if m.IDConflict == "" || m.BootID != "boot-0001" {
 			t.Errorf("the machine was overwritten or nobody asks: %+v", m)
 		}
 	})

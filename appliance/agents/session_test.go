@@ -300,7 +300,7 @@ func TestACodeForOneMACDoesNotTakeAnotherMachine(t *testing.T) {
 		t.Errorf("the rogue is answered %d %s", status, body)
 	}
 	r.c.View(func(s *fleet.State) {
-		if m := s.MachineByMAC(mac); m.SessionHash != session || m.BootID != "boot-0001" || m.Question == "" || s.MachineByMAC(rogue) != nil {
+		if m := s.MachineByMAC(mac); m.SessionHash != session || m.BootID != "boot-0001" || m.IDConflict == "" || s.MachineByMAC(rogue) != nil {
 			t.Errorf("the machine is %+v", m)
 		}
 	})

@@ -349,15 +349,15 @@ func (s *Hub) Stall(mac string) *api.Stall {
 	return nil
 }
 
-// OnWire returns the n machines seen last, newest first, and all that are stalled.
-func (s *Hub) OnWire(n int) []api.OnWire {
-	by := map[string]api.OnWire{}
+// SeenClient returns the n machines seen last, newest first, and all that are stalled.
+func (s *Hub) SeenClients(n int) []api.SeenClient {
+	by := map[string]api.SeenClient{}
 	add := func(seen *event.Log, stalls []event.Stalled, node string) {
-		for _, m := range seen.OnWire(n) {
+		for _, m := range seen.SeenClients(n) {
 			if old, ok := by[m.MAC]; ok && !old.At.Before(m.Last.At) {
 				continue
 			}
-			v := api.OnWire{MAC: m.MAC, At: m.Last.At, Text: m.Last.Text, Node: node}
+			v := api.SeenClient{MAC: m.MAC, At: m.Last.At, Text: m.Last.Text, Node: node}
 			if m.Addr.IsValid() {
 				v.Address = m.Addr.String()
 			}
@@ -365,7 +365,7 @@ func (s *Hub) OnWire(n int) []api.OnWire {
 		}
 		for _, st := range stalls {
 			if _, ok := by[st.MAC]; !ok { // stalled so long that it is not among the latest n
-				by[st.MAC] = api.OnWire{MAC: st.MAC, At: st.Since, Text: st.Text, Node: node}
+				by[st.MAC] = api.SeenClient{MAC: st.MAC, At: st.Since, Text: st.Text, Node: node}
 			}
 		}
 	}
@@ -377,9 +377,9 @@ func (s *Hub) OnWire(n int) []api.OnWire {
 	for i := range out {
 		out[i].Stall = s.Stall(out[i].MAC)
 	}
-	slices.SortFunc(out, func(a, b api.OnWire) int { return cmp.Or(b.At.Compare(a.At), cmp.Compare(a.MAC, b.MAC)) })
+	slices.SortFunc(out, func(a, b api.SeenClient) int { return cmp.Or(b.At.Compare(a.At), cmp.Compare(a.MAC, b.MAC)) })
 	if len(out) <= n {
 		return out
 	}
-	return append(out[:n], slices.DeleteFunc(out[n:], func(m api.OnWire) bool { return m.Stall == nil })...)
+	return append(out[:n], slices.DeleteFunc(out[n:], func(m api.SeenClient) bool { return m.Stall == nil })...)
 }

@@ -75,7 +75,7 @@ func TestNodesTellEachOtherWhatTheySee(t *testing.T) {
 	if r := b.Recent(2); len(r) != 2 || r[0].Text != "and there" || r[1].Text != "here" {
 		t.Errorf("recent: %v", r)
 	}
-	if w := b.OnWire(10); len(w) != 1 || w[0].Text != "and there" || w[0].Node != "node-a" {
+	if w := b.SeenClients(10); len(w) != 1 || w[0].Text != "and there" || w[0].Node != "node-a" {
 		t.Errorf("on the wire: %v", w)
 	}
 	if more := b.elsewhere(mac); len(more) != 2 {
@@ -87,11 +87,11 @@ func TestNodesTellEachOtherWhatTheySee(t *testing.T) {
 	if s := b.Stall(mac); s == nil || s.ID != "loader-silent" || s.Node != "node-a" {
 		t.Errorf("stall %v", s)
 	}
-	if w := b.OnWire(0); len(w) != 1 || w[0].Stall == nil {
+	if w := b.SeenClients(0); len(w) != 1 || w[0].Stall == nil {
 		t.Errorf("who stands is not on the wire: %v", w)
 	}
 	b.now = func() time.Time { return time.Now().Add(staleAfter) }
-	if s := b.Stall(mac); s != nil || len(b.OnWire(0)) != 0 {
+	if s := b.Stall(mac); s != nil || len(b.SeenClients(0)) != 0 {
 		t.Errorf("the word of a silent node counts: %v", s)
 	}
 	b.now = time.Now

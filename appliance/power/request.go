@@ -166,7 +166,7 @@ func (j *job) override(ctx context.Context, r fleet.PowerRequest) error {
 	switch {
 	case !ok || e.Kind != bmc.KindOverride:
 		return err
-	case r.Anyway:
+	case r.NetbootOptional:
 		return nil
 	}
 	action := fleet.PowerOn

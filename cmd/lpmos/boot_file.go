@@ -31,7 +31,7 @@ func bootFileCommand(node *nodeFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			w := api.ProfileWish{Name: "loader-" + arch, Kind: fleet.ProfileLoader, Text: "starts " + arch + " machines with Secure Boot", Erases: new(false)}
+			w := api.ProfileRequest{Name: "loader-" + arch, Kind: fleet.ProfileLoader, Text: "starts " + arch + " machines with Secure Boot", Erases: new(false)}
 			if err := (profileFiles{files: paths}).send(cmd.Context(), c, &w); err != nil {
 				return err
 			}

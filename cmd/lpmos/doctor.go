@@ -87,8 +87,8 @@ func colourful(w io.Writer) bool {
 
 // examine runs the checks of lpmos doctor inside the node. A node cannot run programs and is not
 // root, so some checks are skipped.
-func examine(ctx context.Context, cfg config.Config, bootFiles fs.FS) api.Examination {
-	var e api.Examination
+func examine(ctx context.Context, cfg config.Config, bootFiles fs.FS) api.DoctorReport {
+	var e api.DoctorReport
 	h := &doctor.Host{Config: cfg, Version: version, Inside: true, BootFiles: bootFiles, Now: time.Now, CheckDir: datadir.Check}
 	r := doctor.Examine(ctx, doctor.Checks(h), func(depth int, r doctor.Result) {
 		e.Checks = append(e.Checks, api.Check{ID: r.ID, Of: r.Of, Depth: depth, Verdict: string(r.Verdict), Reason: r.Reason, Fix: r.Fix})

@@ -128,7 +128,7 @@ func (d labDemo) bootFromDisk(ctx context.Context, m lab.MachineState) error {
 func (d labDemo) reinstall(ctx context.Context, m lab.MachineState) error {
 	hostname := m.Name + "-again"
 	osType, osVersion, _ := strings.Cut(d.images[0].name, "-")
-	wish := api.Wish{TargetMAC: m.MAC, OSType: osType, OSVersion: osVersion, NetworkConfig: &fleet.NetworkConfig{Hostname: hostname}, Restart: true}
+	wish := api.TaskRequest{TargetMAC: m.MAC, OSType: osType, OSVersion: osVersion, NetworkConfig: &fleet.NetworkConfig{Hostname: hostname}, Restart: true}
 	p, err := d.node.Plan(ctx, wish)
 	if err != nil {
 		return err
@@ -136,7 +136,7 @@ func (d labDemo) reinstall(ctx context.Context, m lab.MachineState) error {
 	if p.Plan == nil {
 		return fmt.Errorf("no plan: %s", p.Problem)
 	}
-	wish.Approve = &api.WishApproval{PlanHash: p.PlanHash, ConfirmSerial: p.Confirm, Notes: "approved by the virtual rack"}
+	wish.Approve = &api.TaskApproval{PlanHash: p.PlanHash, ConfirmSerial: p.Confirm, Notes: "approved by the virtual rack"}
 	if _, err := d.node.CreateTask(ctx, wish); err != nil {
 		return err
 	}

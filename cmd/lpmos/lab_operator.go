@@ -97,8 +97,8 @@ func refusedAgain(err error, again bool) bool {
 }
 
 // onePersonPolicy lets one person approve any number of installs, since a rack has only one user.
-func onePersonPolicy() api.ErasePolicyWish {
-	return api.ErasePolicyWish{ApprovalCap: 1000, ApprovalWindowMinutes: 1, SecondApprover: fleet.SecondNever}
+func onePersonPolicy() api.PolicyRequest {
+	return api.PolicyRequest{ApprovalCap: 1000, ApprovalWindowMinutes: 1, SecondApprover: fleet.SecondNever}
 }
 
 func dropSecondApproval(ctx context.Context, c *client.Client) error {
@@ -111,7 +111,7 @@ func dropSecondApproval(ctx context.Context, c *client.Client) error {
 // approve creates and approves an install. The disk it erases is a file.
 func (o *operator) approve(ctx context.Context, image, mac, hostname string) error {
 	osType, osVersion, _ := strings.Cut(image, "-")
-	req := api.Wish{TargetMAC: mac, OSType: osType, OSVersion: osVersion, NetworkConfig: &fleet.NetworkConfig{Hostname: hostname}}
+	req := api.TaskRequest{TargetMAC: mac, OSType: osType, OSVersion: osVersion, NetworkConfig: &fleet.NetworkConfig{Hostname: hostname}}
 	return o.ask(ctx, func(ctx context.Context, c *client.Client, again bool) error {
 		p, err := c.Plan(ctx, req)
 		switch {
@@ -122,7 +122,7 @@ func (o *operator) approve(ctx context.Context, image, mac, hostname string) err
 		case p.Plan == nil:
 			return fmt.Errorf("no plan: %s", p.Problem)
 		}
-		req.Approve = &api.WishApproval{PlanHash: p.PlanHash, ConfirmSerial: p.Confirm, Notes: "approved by the simulated fleet"}
+		req.Approve = &api.TaskApproval{PlanHash: p.PlanHash, ConfirmSerial: p.Confirm, Notes: "approved by the simulated fleet"}
 		if _, err = c.CreateTask(ctx, req); refusedAgain(err, again) {
 			return nil
 		}

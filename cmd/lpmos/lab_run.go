@@ -149,7 +149,7 @@ func (s *labRun) reach(m api.Member) *client.Client {
 
 // invite prints the dashboards' addresses. One sign-in link covers the whole cluster.
 func (s *labRun) invite(ctx context.Context, nodes []lab.NodeState) error {
-	var code api.OneCode
+	var code api.SignInCode
 	err := s.operator.ask(ctx, func(ctx context.Context, c *client.Client, _ bool) (err error) {
 		code, err = c.NewLoginCode(ctx, "")
 		return err
@@ -289,7 +289,7 @@ func (s *labRun) install(ctx context.Context, m *api.Machine) error {
 	}
 	mac := firstMAC(m)
 	osType, osVersion, _ := strings.Cut(s.images[0].name, "-")
-	req := api.Wish{MachineID: m.ID, OSType: osType, OSVersion: osVersion,
+	req := api.TaskRequest{MachineID: m.ID, OSType: osType, OSVersion: osVersion,
 		NetworkConfig: &fleet.NetworkConfig{Hostname: s.hostname(mac)}}
 	var p api.Preview
 	err := s.operator.ask(ctx, func(ctx context.Context, c *client.Client, _ bool) (err error) {
@@ -303,7 +303,7 @@ func (s *labRun) install(ctx context.Context, m *api.Machine) error {
 		return fmt.Errorf("no plan for %s: %s", s.machineName(mac), p.Problem)
 	}
 	s.say(s.machineName(mac), "auto-approving: erase %s (%s), install %s", p.Plan.Erase, size(p.Plan.Erase.SizeBytes), p.Plan.Image.Name)
-	req.Approve = &api.WishApproval{PlanHash: p.PlanHash, ConfirmSerial: p.Confirm, Notes: "approved by the virtual rack"}
+	req.Approve = &api.TaskApproval{PlanHash: p.PlanHash, ConfirmSerial: p.Confirm, Notes: "approved by the virtual rack"}
 	err = s.operator.ask(ctx, func(ctx context.Context, c *client.Client, again bool) error {
 		t, err := c.CreateTask(ctx, req)
 		if refusedAgain(err, again) {

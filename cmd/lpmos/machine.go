@@ -224,8 +224,8 @@ func showMachine(w io.Writer, m api.Machine) {
 			row(w, "address", m.Addresses[mac]+" ("+mac+")")
 		}
 	}
-	if m.Question != "" {
-		row(w, "QUESTION", m.Question)
+	if m.IDConflict != "" {
+		row(w, "QUESTION", m.IDConflict)
 	}
 	for _, t := range m.Troubles {
 		row(w, "TROUBLE", t)

@@ -38,7 +38,7 @@ the one the machine already has. --clear removes it, and the machine gets an add
 			case clear:
 				m, err = c.ClearAddress(cmd.Context(), id, mac)
 			case len(args) == 2:
-				m, err = c.AssignAddress(cmd.Context(), id, api.AddressWish{Address: args[1], MAC: mac})
+				m, err = c.AssignAddress(cmd.Context(), id, api.AddressRequest{Address: args[1], MAC: mac})
 			default:
 				m, err = c.Machine(cmd.Context(), id)
 			}

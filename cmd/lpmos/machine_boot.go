@@ -15,7 +15,7 @@ import (
 
 // machineBoot requests a one-time boot into a profile.
 func machineBoot(node *nodeFlags) *cobra.Command {
-	var req api.BootWish
+	var req api.BootRequest
 	var a approvalFlags
 	var cancel bool
 	var filter string

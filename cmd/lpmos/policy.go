@@ -48,7 +48,7 @@ func policyCommand(node *nodeFlags) *cobra.Command {
 			if cmd.Flags().Changed("soft-off") {
 				p.SoftOffSeconds = &softOff
 			}
-			if p, err = c.SetPolicy(cmd.Context(), p.ErasePolicyWish); err != nil {
+			if p, err = c.SetPolicy(cmd.Context(), p.PolicyRequest); err != nil {
 				return err
 			}
 			return node.print(cmd.OutOrStdout(), p, func(w io.Writer) { showPolicy(w, p) })

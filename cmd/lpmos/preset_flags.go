@@ -40,7 +40,7 @@ func networkFormGiven(cmd *cobra.Command) bool {
 // apply changes the settings whose flags were given.
 func (s *settingsFlags) apply(cmd *cobra.Command, to *fleet.Settings) error {
 	s.files.keys = slices.DeleteFunc(s.files.keys, func(path string) bool { return path == "" }) // which clears them
-	var wish api.Wish
+	var wish api.TaskRequest
 	var net fleet.NetworkConfig
 	if err := s.files.read(&wish, &net, cmd.ErrOrStderr()); err != nil {
 		return err

@@ -104,7 +104,7 @@ type profileFiles struct {
 
 func profileAdd(node *nodeFlags) *cobra.Command {
 	var f profileFiles
-	w := api.ProfileWish{}
+	w := api.ProfileRequest{}
 	vars := fleet.TemplateVariables()
 	var known strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(vars)) {
@@ -147,7 +147,7 @@ func profileAdd(node *nodeFlags) *cobra.Command {
 }
 
 // make sends the files and then the profile that names them.
-func (f profileFiles) make(cmd *cobra.Command, c *client.Client, w api.ProfileWish) (api.Profile, error) {
+func (f profileFiles) make(cmd *cobra.Command, c *client.Client, w api.ProfileRequest) (api.Profile, error) {
 	if f.erases != "yes" && f.erases != "no" {
 		return api.Profile{}, &usageError{fmt.Errorf("--erases %s: must be yes or no", f.erases)}
 	}
@@ -218,7 +218,7 @@ func withOwn(built, own []fleet.AnswerFile, args string) []fleet.AnswerFile {
 }
 
 // check validates the profile with placeholders for its files.
-func (f *profileFiles) check(w api.ProfileWish) error {
+func (f *profileFiles) check(w api.ProfileRequest) error {
 	file := func(path string) *fleet.ProfileFile {
 		if path == "" {
 			return nil
@@ -263,7 +263,7 @@ func packageCache(cmd *cobra.Command) (debian.Cache, error) {
 }
 
 // debian fills in the kernel, initramfs and preseed of Debian's installer.
-func (f *profileFiles) debian(cmd *cobra.Command, w *api.ProfileWish) error {
+func (f *profileFiles) debian(cmd *cobra.Command, w *api.ProfileRequest) error {
 	keys, err := f.keys()
 	if err != nil {
 		return err
@@ -292,7 +292,7 @@ func (f *profileFiles) debian(cmd *cobra.Command, w *api.ProfileWish) error {
 }
 
 // send sends every file to the node.
-func (f profileFiles) send(ctx context.Context, c *client.Client, w *api.ProfileWish) error {
+func (f profileFiles) send(ctx context.Context, c *client.Client, w *api.ProfileRequest) error {
 	one := func(path string) (*fleet.ProfileFile, error) {
 		if path == "" {
 			return nil, nil

@@ -17,7 +17,7 @@ import (
 
 // iso fills in the profile from an installer ISO. Extracted files go into a temporary directory, which
 // done removes.
-func (f *profileFiles) iso(cmd *cobra.Command, w *api.ProfileWish, own []fleet.AnswerFile) (done func(), err error) {
+func (f *profileFiles) iso(cmd *cobra.Command, w *api.ProfileRequest, own []fleet.AnswerFile) (done func(), err error) {
 	on, err := os.Open(f.fromISO)
 	if err != nil {
 		return nil, &usageError{err}

@@ -118,7 +118,7 @@ func showTask(w io.Writer, t api.Task) {
 	if t.Approval != nil {
 		row(w, "decided", fmt.Sprintf("by %s at %s %s", t.Approval.By, when(t.Approval.At), t.Approval.Notes))
 	}
-	if approval := t.FirstWord; approval != nil {
+	if approval := t.FirstApproval; approval != nil {
 		row(w, "first approval", fmt.Sprintf("by %s at %s; a second person has to approve it too", approval.By, when(approval.At)))
 	}
 	if t.Status == wire.StatusNeedsReview {
@@ -157,7 +157,7 @@ func (f *taskFiles) add(cmd *cobra.Command) {
 }
 
 // read loads the files. An empty one gets a hint: it may be intended, or left by a failed export.
-func (f taskFiles) read(req *api.Wish, net *fleet.NetworkConfig, hints io.Writer) error {
+func (f taskFiles) read(req *api.TaskRequest, net *fleet.NetworkConfig, hints io.Writer) error {
 	empty := func(path string) { fmt.Fprintf(hints, "hint: %s is empty\n", path) }
 	for _, path := range f.keys {
 		text, err := textfile.ReadFile(path)
@@ -191,7 +191,7 @@ func (f taskFiles) read(req *api.Wish, net *fleet.NetworkConfig, hints io.Writer
 }
 
 func taskCreate(node *nodeFlags) *cobra.Command {
-	var req api.Wish
+	var req api.TaskRequest
 	var files taskFiles
 	net := fleet.NetworkConfig{}
 	var layout fleet.DiskLayout
@@ -290,14 +290,14 @@ func taskApprove(node *nodeFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			err = node.print(cmd.OutOrStdout(), decided{t, t.FirstWord == nil}, func(w io.Writer) {
-				if t.FirstWord != nil {
+			err = node.print(cmd.OutOrStdout(), decided{t, t.FirstApproval == nil}, func(w io.Writer) {
+				if t.FirstApproval != nil {
 					row(w, "first approval", t.ID, t.PhaseText+": nothing is erased until then")
 					return
 				}
 				row(w, "approved", t.ID, t.PhaseText)
 			})
-			if err == nil && t.FirstWord != nil {
+			if err == nil && t.FirstApproval != nil {
 				err = &exitStatus{exitWaiting}
 			}
 			return err

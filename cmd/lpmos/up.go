@@ -85,7 +85,7 @@ func runNode(cmd *cobra.Command, cfg config.Config, invitation *cluster.Invitati
 		return err
 	}
 	process.BootFiles = files
-	process.Examine = func(ctx context.Context, cfg config.Config) api.Examination { return examine(ctx, cfg, files) }
+	process.Examine = func(ctx context.Context, cfg config.Config) api.DoctorReport { return examine(ctx, cfg, files) }
 	if err := appliance.Confine(cfg, log); err != nil {
 		return err
 	}

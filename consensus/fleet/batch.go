@@ -85,7 +85,7 @@ func (b *Batch) stepOf(t *Task) Step {
 	switch {
 	case t.NotStarted && t.WantsBoot(): // it stays open, and reopens the batch if it continues
 		return StepFailed
-	case t.Undecided() && t.FirstWord != nil:
+	case t.Undecided() && t.FirstApproval != nil:
 		return StepSecond
 	case t.Undecided():
 		return StepReview
@@ -111,7 +111,7 @@ func (b *Batch) follow(t *Task, at time.Time) {
 	b.Steps[t.BatchPlace] = byte(step)
 	switch {
 	case step == StepSecond:
-		b.FirstBy = t.FirstWord.By
+		b.FirstBy = t.FirstApproval.By
 	case step == StepInstall:
 		b.StartedAt = cmp.Or(b.StartedAt, at)
 	case t.Status == wire.StatusCompleted && b.FinishedAt.IsZero():
@@ -130,7 +130,7 @@ func (s *State) followBatches(c Command, events []Event) {
 			continue
 		}
 		t, b := e.Task, s.batches[e.Task.BatchID]
-		if step := b.stepOf(t); step == b.Step(t.BatchPlace) && (step != StepSecond || t.FirstWord.By == b.FirstBy) {
+		if step := b.stepOf(t); step == b.Step(t.BatchPlace) && (step != StepSecond || t.FirstApproval.By == b.FirstBy) {
 			continue
 		}
 		if !slices.Contains(changed, b) {

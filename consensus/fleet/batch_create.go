@@ -41,7 +41,7 @@ func (p BatchPlan) GoString() string { return p.String() }
 // CheckJoin reports why the machine cannot be part of a new batch.
 func (s *State) CheckJoin(m *Machine, at time.Time) error {
 	switch t := s.OpenTask(m); {
-	case m.Question != "":
+	case m.IDConflict != "":
 		return m.CheckIdentity()
 	case t == nil:
 	case t.underWay() || t.MachineID != m.ID:
@@ -55,10 +55,10 @@ func (s *State) CheckJoin(m *Machine, at time.Time) error {
 // CheckIdentity keeps a machine with an id conflict out of a batch's approval: the agent that waits may
 // be on the wrong hardware, and one row among many is easily missed.
 func (m *Machine) CheckIdentity() error {
-	if m.Question == "" {
+	if m.IDConflict == "" {
 		return nil
 	}
-	return refuse(Conflict, "machine %s has an id conflict; resolve it first: %s", m.Name, m.Question)
+	return refuse(Conflict, "machine %s has an id conflict; resolve it first: %s", m.Name, m.IDConflict)
 }
 
 // Draft returns the task that a machine would have in the batch, and changes nothing. A task that is
@@ -100,7 +100,7 @@ func (s *State) Replanned(old *Task) *Task {
 	t := old.clone()
 	if m := s.machines[t.MachineID]; m != nil && t.Undecided() {
 		if s.replan(t, m); t.PlanHash != old.PlanHash {
-			t.FormerPlan, t.FirstWord = old.Plan, nil
+			t.FormerPlan, t.FirstApproval = old.Plan, nil
 		}
 	}
 	return t

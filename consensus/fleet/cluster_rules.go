@@ -37,11 +37,11 @@ func (b RaiseEpoch) apply(s *State, c Command) (any, error) {
 	s.putCluster(&cl)
 	voided := 0
 	for _, old := range s.CurrentTasks() {
-		if old.Status != wire.StatusApproved && old.FirstWord == nil {
+		if old.Status != wire.StatusApproved && old.FirstApproval == nil {
 			continue
 		}
 		t := old.clone()
-		t.FirstWord = nil
+		t.FirstApproval = nil
 		if t.Status == wire.StatusApproved {
 			t.Status, t.Approval = wire.StatusPendingApproval, nil
 		}

@@ -161,9 +161,9 @@ type (
 	// DeleteTask deletes a task that is not installing.
 	DeleteTask struct{ TaskID string }
 
-	// SettleQuestion resolves an id conflict: the machine takes the rival's ids, or the rival is
+	// ResolveIDConflict resolves an id conflict: the machine takes the rival's ids, or the rival is
 	// another machine, which gets NewID. The result is a *Machine.
-	SettleQuestion struct {
+	ResolveIDConflict struct {
 		MachineID string
 		Accept    bool
 		NewID     string `json:",omitempty"`
@@ -200,7 +200,7 @@ var bodies = map[string]Body{
 	"cancel_task":     CancelTask{},
 	"retry_task":      RetryTask{},
 	"delete_task":     DeleteTask{},
-	"settle_question": SettleQuestion{},
+	"settle_question": ResolveIDConflict{},
 	"delete_machine":  DeleteMachine{},
 	"put_cluster":     PutCluster{},
 	"raise_epoch":     RaiseEpoch{},

@@ -45,13 +45,13 @@ func anyMixUp(t *rapid.T, r *rig) Body {
 	m := r.s.Machine("m1")
 	switch rapid.IntRange(0, 8).Draw(t, "kind") {
 	case 0:
-		if m.Unseen == "" && m.NextBoot == nil {
+		if m.WrittenBy == "" && m.NextBoot == nil {
 			b := r.askErase("ann")
 			b.ID, b.Token = fmt.Sprint("b", r.index), fmt.Sprint("tok", r.index)
 			return b
 		}
 	case 1:
-		return SettleQuestion{MachineID: "m1", Accept: rapid.Bool().Draw(t, "accept"), Remember: rapid.Bool().Draw(t, "remember")}
+		return ResolveIDConflict{MachineID: "m1", Accept: rapid.Bool().Draw(t, "accept"), Remember: rapid.Bool().Draw(t, "remember")}
 	case 2:
 		return seen("m2", uuid2, "SER2", mac1)
 	case 3:
@@ -100,7 +100,7 @@ func checkBoots(t *rapid.T, s *State, m *Machine) {
 		t.Fatalf("machine %s is to boot %+v, and the profile is %+v", m.ID, n, p)
 	case n.Erases && m.Protected:
 		t.Fatalf("machine %s is protected and to boot %s, which erases", m.ID, n.Profile)
-	case n.Erases && (n.Plan == nil || n.Plan.Hash() != n.PlanHash || (n.Approval == nil) == (n.FirstWord == nil)):
+	case n.Erases && (n.Plan == nil || n.Plan.Hash() != n.PlanHash || (n.Approval == nil) == (n.FirstApproval == nil)):
 		t.Fatalf("machine %s is to boot %+v", m.ID, n)
 	case n.Approval != nil && n.Approval.PlanHash != n.PlanHash:
 		t.Fatalf("machine %s is to boot %+v by approval %+v", m.ID, n, n.Approval)

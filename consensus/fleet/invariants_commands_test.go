@@ -109,7 +109,7 @@ func anyBody(t *rapid.T, r *rig) Body {
 	case 13:
 		return RetryTask{TaskID: task, Restart: rapid.Bool().Draw(t, "restart"), By: "ann", PhoneToken: "token-" + fresh}
 	case 14:
-		return SettleQuestion{MachineID: machine, NewID: "m" + fresh, Accept: rapid.Bool().Draw(t, "accept")}
+		return ResolveIDConflict{MachineID: machine, NewID: "m" + fresh, Accept: rapid.Bool().Draw(t, "accept")}
 	case 15:
 		if rapid.Bool().Draw(t, "what") {
 			return DeleteTask{TaskID: task}

@@ -96,8 +96,8 @@ func anyBatchBody(t *rapid.T, r *rig) Body {
 // nextOfMachine takes a machine one step further.
 func nextOfMachine(r *rig, m *Machine) Body {
 	switch t := r.s.Task(m.TaskID); {
-	case m.Question != "":
-		return SettleQuestion{MachineID: m.ID, NewID: fmt.Sprint("r", r.index), Accept: r.index%2 == 0}
+	case m.IDConflict != "":
+		return ResolveIDConflict{MachineID: m.ID, NewID: fmt.Sprint("r", r.index), Accept: r.index%2 == 0}
 	case t == nil:
 		return CreateTask{ID: fmt.Sprint("t", r.index), MachineID: m.ID, Spec: Spec{OSType: "debian-12"}}
 	case t.Status == wire.StatusApproved:
@@ -134,7 +134,7 @@ func TestABatchApprovesOnlyWhatWasReviewedAndAllowed(t *testing.T) {
 				if !strings.Contains(asJSON(c.Body), task.PlanHash) {
 					rt.Fatalf("%s approved plan %s", asJSON(c.Body), task.PlanHash)
 				}
-				if first := was.FirstWord; left < 0 && (first == nil || first.By == c.Actor || first.PlanHash != task.PlanHash) {
+				if first := was.FirstApproval; left < 0 && (first == nil || first.By == c.Actor || first.PlanHash != task.PlanHash) {
 					rt.Fatalf("%s alone approved task %s beyond the cap", c.Actor, task.ID)
 				}
 			}

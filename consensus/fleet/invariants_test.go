@@ -58,7 +58,7 @@ func TestNoSequenceOfCommandsBreaksAnInvariant(t *testing.T) {
 					rt.Fatalf("event %+v is not of entry %d at %v", ev, r.index, r.at)
 				}
 				seen.see(ev)
-				question = question || ev.Type == EventMachine && (ev.Machine.Question != "" || ev.Machine.Doubled.Equal(r.at) ||
+				question = question || ev.Type == EventMachine && (ev.Machine.IDConflict != "" || ev.Machine.Doubled.Equal(r.at) ||
 					ev.Machine.NotBooted != nil && ev.Machine.NotBooted.Since.Equal(r.at))
 			}
 			if err != nil && ErrorCode(err) == "" {
@@ -134,7 +134,7 @@ func checkInvariants(t *rapid.T, s *State) {
 				t.Fatalf("task %s is %s by approval %+v of plan %s", task.ID, task.Status, task.Approval, task.PlanHash)
 			}
 		}
-		if w := task.FirstWord; w != nil && (w.PlanHash != task.PlanHash || task.Status != wire.StatusPendingApproval && task.Status != wire.StatusNeedsReview) {
+		if w := task.FirstApproval; w != nil && (w.PlanHash != task.PlanHash || task.Status != wire.StatusPendingApproval && task.Status != wire.StatusNeedsReview) {
 			t.Fatalf("task %s, which is %s, has a first word %+v for plan %s", task.ID, task.Status, w, task.PlanHash)
 		}
 		if task.Status == wire.StatusApproved && m != nil && (m.Protected || m.OutOfService != "") {

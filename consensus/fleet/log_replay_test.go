@@ -89,7 +89,7 @@ func writeLog(t *testing.T, name string) {
 
 	do(seen("m4", uuid1, "SER4", mac1))
 	do(seen("m5", uuid1, "SER5", mac2)) // raises a question
-	do(SettleQuestion{MachineID: "m4", NewID: "m5"})
+	do(ResolveIDConflict{MachineID: "m4", NewID: "m5"})
 	do(NoteDelivery{Name: "chat", Delivered: 40, Problem: "it answered 503"})
 	do(DeleteWebhook{Name: "old"})
 

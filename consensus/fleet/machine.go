@@ -66,9 +66,9 @@ type Machine struct {
 	// NextBoot is its pending one-time boot, and LastBoot the last one that it started.
 	NextBoot *NextBoot    `json:"next_boot,omitempty"`
 	LastBoot *ProfileBoot `json:"last_boot,omitempty"`
-	// Unseen names a profile that may have written to its disk since the last report, so the inventory's
+	// WrittenBy names a profile that may have written to its disk since the last report, so the inventory's
 	// disk contents cannot be trusted.
-	Unseen string `json:"unseen,omitempty"`
+	WrittenBy string `json:"unseen,omitempty"`
 	// NotBooted says why and when a one-time boot was cancelled.
 	NotBooted *Held `json:"not_booted,omitempty"`
 
@@ -78,9 +78,9 @@ type Machine struct {
 	Netboots int   `json:"netboots,omitempty"`
 	Held     *Held `json:"held,omitempty"`
 
-	// Question describes an id conflict that a person has to resolve.
-	Question string `json:"question,omitempty"`
-	Rival    *IDs   `json:"rival,omitempty"` // the ids that clash
+	// IDConflict describes an id conflict that a person has to resolve.
+	IDConflict string `json:"question,omitempty"`
+	Rival      *IDs   `json:"rival,omitempty"` // the ids that clash
 	// RivalCard is the MAC that the rival netbooted with.
 	RivalCard string `json:"rival_card,omitempty"`
 	// Shared are those of its ids, in lower case, that other machines have too.
@@ -284,7 +284,7 @@ func (m *Machine) Actions(t *Task) (can []string) {
 		can = append(can, "release")
 	}
 	switch {
-	case m.Question != "":
+	case m.IDConflict != "":
 		can = append(can, "resolve")
 	case t != nil && t.Open(), m.Protected, m.OutOfService != "":
 	default:
@@ -293,13 +293,13 @@ func (m *Machine) Actions(t *Task) (can []string) {
 	switch {
 	case m.NextBoot != nil:
 		can = append(can, "cancel_boot")
-	case m.Question == "" && len(m.IDs.MACs) > 0 && (t == nil || !t.Open()):
+	case m.IDConflict == "" && len(m.IDs.MACs) > 0 && (t == nil || !t.Open()):
 		can = append(can, "boot")
 	}
 	if m.Protected {
 		return append(can, "unprotect")
 	}
-	if t == nil || !t.Open() || m.Question != "" {
+	if t == nil || !t.Open() || m.IDConflict != "" {
 		can = append(can, "forget")
 	}
 	return append(can, "protect")

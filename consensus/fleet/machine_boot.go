@@ -68,8 +68,8 @@ func (s *State) BootAt(mac string, now time.Time) BootDecision {
 		d.Action, d.Reason = BootLocal, m.Installed.Image+" was installed by task "+m.Installed.TaskID
 	case m.LastBoot != nil && m.LastBoot.Erases:
 		d.Action, d.Reason = BootLocal, "profile "+m.LastBoot.Profile+" was booted to install it"
-	case m.Unseen != "":
-		d.Action, d.Reason = BootLocal, "profile "+m.Unseen+" was booted to install it"
+	case m.WrittenBy != "":
+		d.Action, d.Reason = BootLocal, "profile "+m.WrittenBy+" was booted to install it"
 	case m.Expected():
 		d.Action, d.Reason = BootAgent, "it is expected: the agent lists its hardware and changes nothing"
 	case allBlank(m.Inventory.Disks):

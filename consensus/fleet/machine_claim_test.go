@@ -143,8 +143,8 @@ func TestAClaimBeginsASessionOfItsOwnMachineAlone(t *testing.T) {
 		t.Fatalf("a code for another MAC: %v", err)
 	}
 	want := *was
-	want.Question, want.Rival = r.machine("m1").Question, &IDs{UUID: uuid1, Serial: "SER1", MACs: []string{mac1, rogue}}
-	if got := r.machine("m1"); !strings.Contains(got.Question, rogue) || asJSON(got) != asJSON(&want) {
+	want.IDConflict, want.Rival = r.machine("m1").IDConflict, &IDs{UUID: uuid1, Serial: "SER1", MACs: []string{mac1, rogue}}
+	if got := r.machine("m1"); !strings.Contains(got.IDConflict, rogue) || asJSON(got) != asJSON(&want) {
 		t.Errorf("the machine is\n%s, not\n%s", asJSON(got), asJSON(&want))
 	}
 	if task := r.task("t1"); task.Status != wire.StatusApproved || r.s.UsedClaim("c2") != nil {
@@ -152,7 +152,7 @@ func TestAClaimBeginsASessionOfItsOwnMachineAlone(t *testing.T) {
 	}
 	r.refused(Conflict, theirs)
 	// A person may say that it is the machine all the same, with a new card.
-	r.must(SettleQuestion{MachineID: "m1", Accept: true}, theirs)
+	r.must(ResolveIDConflict{MachineID: "m1", Accept: true}, theirs)
 
 	// A machine nobody knows is known by the MAC of its code, too.
 	fresh := seen("m2", uuid2, "SER2", mac2)
@@ -183,7 +183,7 @@ func TestARenewalTakesNoIdAway(t *testing.T) {
 			if _, err := r.do(more); ErrorCode(err) != Conflict {
 				t.Fatalf("the renewal: %v", err)
 			}
-			if m := r.machine("m1"); m.Question == "" || len(m.IDs.MACs) != 3 {
+			if m := r.machine("m1"); m.IDConflict == "" || len(m.IDs.MACs) != 3 {
 				t.Errorf("the machine is %+v", m)
 			}
 		})
@@ -194,7 +194,7 @@ func TestARenewalTakesNoIdAway(t *testing.T) {
 		first.NewID = "m1"
 		first.Inventory = inventory(uuid1, "SER1", []string{mac1, mac2}, sda())
 		r.must(first, r.claimed("boot-2", "c2", "next"))
-		if m := r.machine("m1"); m.Question != "" || len(m.IDs.MACs) != 1 {
+		if m := r.machine("m1"); m.IDConflict != "" || len(m.IDs.MACs) != 1 {
 			t.Errorf("the machine is %+v", m)
 		}
 	})

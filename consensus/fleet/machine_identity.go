@@ -86,8 +86,8 @@ func questionAbout(m *Machine, seen IDs, b ReportMachine) string {
 	return ""
 }
 
-// raiseQuestion refuses a report, and asks about it unless a person has answered already.
-func (s *State) raiseQuestion(id, question string, ids IDs, b ReportMachine, c Command) error {
+// raiseIDConflict refuses a report, and asks about it unless a person has answered already.
+func (s *State) raiseIDConflict(id, question string, ids IDs, b ReportMachine, c Command) error {
 	for _, m := range s.machinesWith(ids) { // either of them may netboot next
 		s.dropErasing(m, c, question)
 	}
@@ -96,8 +96,8 @@ func (s *State) raiseQuestion(id, question string, ids IDs, b ReportMachine, c C
 		if m.Dismissed == question {
 			return refuse(Conflict, "%s; they were marked as two machines: forget %s on the dashboard if that was wrong", question, m.Name)
 		}
-		if m.Question != question {
-			m.Question, m.Rival = question, &ids
+		if m.IDConflict != question {
+			m.IDConflict, m.Rival = question, &ids
 			s.putMachine(&m, EventMachine)
 		}
 		return refuse(Conflict, "%s; resolve the conflict on the dashboard", question)
@@ -107,7 +107,7 @@ func (s *State) raiseQuestion(id, question string, ids IDs, b ReportMachine, c C
 	}
 	// An open question stays, so that the answer is about the report that the person has read.
 	if m.RivalCard == "" {
-		m.Question, m.Rival, m.RivalCard = question, &ids, b.bootCard()
+		m.IDConflict, m.Rival, m.RivalCard = question, &ids, b.bootCard()
 		s.putMachine(&m, EventMachine)
 	}
 	return refuse(Conflict, "machine %s: %s Answer on the dashboard", m.Name, question)
@@ -134,16 +134,16 @@ func (s *State) sharedOf(ids IDs) (out []string) {
 	return out
 }
 
-func (b SettleQuestion) apply(s *State, c Command) (any, error) {
+func (b ResolveIDConflict) apply(s *State, c Command) (any, error) {
 	old := s.machines[b.MachineID]
 	if old == nil {
 		return nil, refuse(NotFound, "there is no machine %s", b.MachineID)
 	}
-	if old.Question == "" || old.Rival == nil {
+	if old.IDConflict == "" || old.Rival == nil {
 		return nil, refuse(Conflict, "machine %s has no id conflict to resolve", old.Name)
 	}
 	m, rival := *old, *old.Rival
-	m.Question, m.Rival, m.RivalCard, m.Dismissed = "", nil, "", ""
+	m.IDConflict, m.Rival, m.RivalCard, m.Dismissed = "", nil, "", ""
 	card, split := cmp.Or(old.RivalCard, rival.MACs[0]), false
 	switch {
 	case b.Accept:
@@ -152,7 +152,7 @@ func (b SettleQuestion) apply(s *State, c Command) (any, error) {
 		}
 	case s.level < LevelRacks:
 		if b.Remember {
-			m.Dismissed = old.Question
+			m.Dismissed = old.IDConflict
 		}
 	case m.IDs.has(card) || !m.share(rival):
 		// DHCP cannot tell two machines apart that netboot with one MAC.

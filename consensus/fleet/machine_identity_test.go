@@ -19,7 +19,7 @@ func (r *rig) netbooted(id, uuid, serial string, macs ...string) ReportMachine {
 func (r *rig) asks(id, question string, b ReportMachine) {
 	r.t.Helper()
 	_, err := r.do(b)
-	if got := r.machine(id).Question; ErrorCode(err) != Conflict || !strings.Contains(got, question) || question == "" && got != "" {
+	if got := r.machine(id).IDConflict; ErrorCode(err) != Conflict || !strings.Contains(got, question) || question == "" && got != "" {
 		r.t.Fatalf("error %v and question %q, want %q", err, got, question)
 	}
 }
@@ -40,8 +40,8 @@ func TestTwoMachinesIsSettledForGood(t *testing.T) {
 			}
 			r.must(board(1))
 			r.asks("m1", "two machines?", board(2))
-			r.asks("m1", r.machine("m1").Question, board(3))
-			r.must(SettleQuestion{MachineID: "m1", NewID: "m2"})
+			r.asks("m1", r.machine("m1").IDConflict, board(3))
+			r.must(ResolveIDConflict{MachineID: "m1", NewID: "m2"})
 			if !r.machine("m2").IDs.has(mac2) {
 				t.Error("the answer was not about the first rival")
 			}
@@ -50,7 +50,7 @@ func TestTwoMachinesIsSettledForGood(t *testing.T) {
 			}
 			r.must(DeleteMachine{MachineID: "m3"}, board(4))
 			for _, m := range r.s.Machines() {
-				if len(r.s.machines) != 3 || m.Expected() || m.Question != "" || r.s.only(keyName, m.Name) != m {
+				if len(r.s.machines) != 3 || m.Expected() || m.IDConflict != "" || r.s.only(keyName, m.Name) != m {
 					t.Errorf("one of %d machines is %+v", len(r.s.machines), m)
 				}
 			}
@@ -73,7 +73,7 @@ func TestReplacedPartsKeepTheMachine(t *testing.T) {
 			repaired := r.netbooted("m2", ids.UUID, ids.Serial, ids.MACs...)
 			repaired.IP = cmp.Or(r.machine("m1").AddressOf(ids.MACs[0]), "10.0.0.2")
 			r.asks("m1", question, repaired)
-			r.must(SettleQuestion{MachineID: "m1", Accept: true}, repaired)
+			r.must(ResolveIDConflict{MachineID: "m1", Accept: true}, repaired)
 			if m := r.machine("m1"); len(r.s.machines) != 1 || m.AddressOf(ids.MACs[0]) != "10.0.0.1" || r.task("t1").TargetMAC != ids.MACs[0] {
 				t.Errorf("one of %d machines is %+v", len(r.s.machines), m)
 			}
@@ -89,7 +89,7 @@ func TestRivalsWithTheSameBootMACStayOut(t *testing.T) {
 	rivals := []ReportMachine{r.netbooted("m2", uuid2, "SER2", mac1), r.netbooted("m3", "", "", mac1)}
 	for _, rival := range rivals {
 		r.asks("m1", "Is it this machine, or another?", rival)
-		r.must(SettleQuestion{MachineID: "m1", NewID: "new"})
+		r.must(ResolveIDConflict{MachineID: "m1", NewID: "new"})
 	}
 	r.must(report("b1"))
 	for _, rival := range rivals {

@@ -69,7 +69,7 @@ func (b TakeBoot) apply(s *State, c Command) (any, error) {
 		did += ", which may erase disk " + disk.String() + " now"
 		// From here on, only the installer knows what is on the disk.
 		m.Installed, m.Unfinished, m.Erasing = nil, false, nil
-		m.Unseen, m.AgentDone = p.Name, true // its firmware has asked, so its agent is gone
+		m.WrittenBy, m.AgentDone = p.Name, true // its firmware has asked, so its agent is gone
 		m.Inventory = withContents(m.Inventory, disk.DiskID, wire.Contents{Table: "gpt", OS: p.planName()})
 		s.keepBootEvidence(c, &m, n)
 		m.TaskID = "" // what a task has put there is gone
@@ -146,7 +146,7 @@ func (s *State) AnswerFor(token, name, node, addr string, at time.Time) (text st
 // agent has reported, and answer files are still being served.
 func (m *Machine) installing(at time.Time) bool {
 	b := m.LastBoot
-	return b != nil && b.Erases && b.CameUp == nil && m.Unseen != "" && at.Sub(b.At) <= answerLife
+	return b != nil && b.Erases && b.CameUp == nil && m.WrittenBy != "" && at.Sub(b.At) <= answerLife
 }
 
 func (m *Machine) refuseInstalling() error {

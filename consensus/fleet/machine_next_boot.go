@@ -21,12 +21,12 @@ type NextBoot struct {
 	Restart bool      `json:"restart,omitempty"` // as in Task
 
 	// If it erases: the approved plan, as for an install.
-	Disk      string     `json:"disk,omitempty"` // that was asked for
-	Plan      *wire.Plan `json:"plan,omitempty"`
-	PlanHash  string     `json:"plan_hash,omitempty"`
-	FirstWord *Approval  `json:"first_word,omitempty"`
-	Approval  *Approval  `json:"approval,omitempty"`
-	InAdvance bool       `json:"in_advance,omitempty"` // as in Task
+	Disk          string     `json:"disk,omitempty"` // that was asked for
+	Plan          *wire.Plan `json:"plan,omitempty"`
+	PlanHash      string     `json:"plan_hash,omitempty"`
+	FirstApproval *Approval  `json:"first_word,omitempty"`
+	Approval      *Approval  `json:"approval,omitempty"`
+	InAdvance     bool       `json:"in_advance,omitempty"` // as in Task
 	// CheckedAt is when the agent confirmed, after the approval, that the plan still applies. Nothing
 	// that erases is served before that.
 	CheckedAt time.Time `json:"checked_at,omitzero"`
@@ -193,8 +193,8 @@ func (s *State) CheckBoot(m *Machine, profile string) (*Profile, error) {
 		return nil, refuse(NotFound, "there is no profile %.64s; there are: %s", profile, strings.Join(have, ", "))
 	}
 	switch t := s.tasks[m.TaskID]; {
-	case m.Question != "":
-		return nil, refuse(Conflict, "machine %s has an id conflict; resolve it first: %s", m.Name, m.Question)
+	case m.IDConflict != "":
+		return nil, refuse(Conflict, "machine %s has an id conflict; resolve it first: %s", m.Name, m.IDConflict)
 	case t != nil && t.Open():
 		return nil, refuse(Conflict, "machine %s has open task %s (%s); cancel it first", m.Name, t.ID, t.Status)
 	case len(m.IDs.MACs) == 0:
@@ -231,11 +231,11 @@ func (s *State) approveBoot(m *Machine, n *NextBoot, p *Profile, b AskBoot, c Co
 	decision := *b.Approve
 	decision.By = b.By
 	decision.CheckSerial = true
-	t := &Task{MachineID: m.ID, Plan: &plan, PlanHash: plan.Hash(), FirstWord: n.FirstWord}
+	t := &Task{MachineID: m.ID, Plan: &plan, PlanHash: plan.Hash(), FirstApproval: n.FirstApproval}
 	if err := s.approveAs("the boot of machine "+m.Name+" into profile "+p.Name, t, decision, c); err != nil {
 		return err
 	}
-	n.Plan, n.PlanHash, n.FirstWord, n.Approval = t.Plan, t.PlanHash, t.FirstWord, t.Approval
+	n.Plan, n.PlanHash, n.FirstApproval, n.Approval = t.Plan, t.PlanHash, t.FirstApproval, t.Approval
 	n.InAdvance = n.Restart && !m.RunsAgent()
 	if n.Approval != nil {
 		n.Expires = n.Approval.ExpiresAt

@@ -334,8 +334,8 @@ func TestTheAgentIsBootedForALook(t *testing.T) {
 		t.Error(d.Reason)
 	}
 	r.must(report("boot-3", withDebian(sda())))
-	if m := r.machine("m1"); m.NextBoot != nil || m.Unseen != "" {
-		t.Errorf("when it has looked: %+v, unseen %q", m.NextBoot, m.Unseen)
+	if m := r.machine("m1"); m.NextBoot != nil || m.WrittenBy != "" {
+		t.Errorf("when it has looked: %+v, unseen %q", m.NextBoot, m.WrittenBy)
 	}
 	if records := r.s.Audit(1 << 30); records[0].What != "machine ser1: its agent has looked at it anew, as ann asked" {
 		t.Errorf("the audit says %q", records[0].What)
@@ -433,9 +433,9 @@ func TestAWishToEraseEndsWithDoubtAboutWhichMachineItIs(t *testing.T) {
 	rival := seen("m2", uuid2, "SER2", mac1)
 	for name, settle := range map[string]func(r *rig){
 		"nobody has answered": func(*rig) {},
-		"it is the other":     func(r *rig) { r.must(SettleQuestion{MachineID: "m1", Accept: true}) },
-		"it is not the other": func(r *rig) { r.must(SettleQuestion{MachineID: "m1"}) },
-		"and never is":        func(r *rig) { r.must(SettleQuestion{MachineID: "m1", Remember: true}) },
+		"it is the other":     func(r *rig) { r.must(ResolveIDConflict{MachineID: "m1", Accept: true}) },
+		"it is not the other": func(r *rig) { r.must(ResolveIDConflict{MachineID: "m1"}) },
+		"and never is":        func(r *rig) { r.must(ResolveIDConflict{MachineID: "m1", Remember: true}) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := reported(t)
@@ -455,7 +455,7 @@ func TestAWishToEraseEndsWithDoubtAboutWhichMachineItIs(t *testing.T) {
 	t.Run("somebody has said before that it is another", func(t *testing.T) {
 		r := reported(t)
 		_, _ = r.do(rival)
-		r.must(SettleQuestion{MachineID: "m1", Remember: true}, r.askErase("ann"), report("boot-2", withDebian(sda())))
+		r.must(ResolveIDConflict{MachineID: "m1", Remember: true}, r.askErase("ann"), report("boot-2", withDebian(sda())))
 		_, _ = r.do(rival)
 		r.refused(Conflict, TakeBoot{MAC: mac1, ID: "b1"})
 	})
@@ -470,7 +470,7 @@ func TestAWishToEraseEndsWithDoubtAboutWhichMachineItIs(t *testing.T) {
 		r := reported(t)
 		r.must(ask("rescue"))
 		_, _ = r.do(rival)
-		r.must(SettleQuestion{MachineID: "m1"}, TakeBoot{MAC: mac1, ID: "b1"})
+		r.must(ResolveIDConflict{MachineID: "m1"}, TakeBoot{MAC: mac1, ID: "b1"})
 	})
 	t.Run("a word for an install does not pass on either", func(t *testing.T) {
 		r := reported(t)
@@ -478,7 +478,7 @@ func TestAWishToEraseEndsWithDoubtAboutWhichMachineItIs(t *testing.T) {
 		r.must(report("boot-2", withDebian(sda())))
 		r.must(r.approve("t1"))
 		_, _ = r.do(rival)
-		r.must(SettleQuestion{MachineID: "m1", Accept: true})
+		r.must(ResolveIDConflict{MachineID: "m1", Accept: true})
 		r.must(rival) // erasing needs a report, and a report rebuilds the plan
 		if task := r.task("t1"); task.Approval != nil || task.Status != wire.StatusNeedsReview {
 			t.Errorf("the task is %s, approved by %+v", task.Status, task.Approval)
@@ -498,7 +498,7 @@ func TestWhatErasesTakesTwoPeopleWherePolicySaysSo(t *testing.T) {
 	r := reported(t)
 	r.must(PutPolicy{ApprovalCap: 10, ApprovalWindow: time.Hour, SecondApprover: SecondAlways})
 	r.must(r.askErase("ann"))
-	if n := r.machine("m1").NextBoot; n.Approval != nil || n.FirstWord == nil {
+	if n := r.machine("m1").NextBoot; n.Approval != nil || n.FirstApproval == nil {
 		t.Fatalf("after one word it is %+v", n)
 	}
 	r.bootsAt(BootLocal)

@@ -37,7 +37,7 @@ func (b ReportMachine) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	if question != "" {
-		return nil, s.raiseQuestion(known.ID, question, ids, b, c)
+		return nil, s.raiseIDConflict(known.ID, question, ids, b, c)
 	}
 	m := &Machine{ID: b.NewID, Name: s.firstName(b.NewID, ids)}
 	if known != nil {
@@ -64,7 +64,7 @@ func (b ReportMachine) apply(s *State, c Command) (any, error) {
 	m.AgentMAC, m.AgentIP, m.AgentDone, m.ReportedAt = b.MAC, b.IP, false, c.At
 	m.Addresses, m.ClockOff = s.keepAddress(m, b.MAC, b.IP, c.At), b.ClockOff
 	s.serveAddress(m, c.At)
-	m.Unseen = ""
+	m.WrittenBy = ""
 	m.Netboots, m.Held = 0, nil // the agent does start
 	s.useClaim(b, m, c)
 
@@ -202,7 +202,7 @@ func (s *State) reportToTask(old *Task, m *Machine, newBoot bool, c Command) *Ma
 	before := t.Plan
 	s.replan(t, m)
 	if before != nil && before.Hash() != t.PlanHash {
-		t.FormerPlan, t.FirstWord = before, nil
+		t.FormerPlan, t.FirstApproval = before, nil
 	}
 	switch {
 	case t.Status == wire.StatusNeedsReview: // until a person reviews it

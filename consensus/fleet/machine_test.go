@@ -15,7 +15,7 @@ func TestAUUIDInTheOtherByteOrderIsTheSame(t *testing.T) {
 	const read, now = "33221100-5544-7766-8899-aabbccddeeff", "00112233-4455-6677-8899-aabbccddeeff"
 	r := newRig(t)
 	r.must(seen("m1", read, "A", mac1), RaiseLevel{Level: LevelRacks}, seen("m9", now, "A", mac1))
-	if m := r.machine("m1"); m.IDs.UUID != now || m.Question != "" {
+	if m := r.machine("m1"); m.IDs.UUID != now || m.IDConflict != "" {
 		t.Errorf("%+v", m)
 	}
 	r = newRig(t)
@@ -77,7 +77,7 @@ func TestWhichMachineReports(t *testing.T) {
 				t.Fatalf("it is %+v (%v), want a question", result, err)
 			}
 			m := r.machine(c.question)
-			if m.Question == "" || m.Rival == nil || m.SessionHash != "s-"+c.question {
+			if m.IDConflict == "" || m.Rival == nil || m.SessionHash != "s-"+c.question {
 				t.Errorf("machine %s is overwritten or has no question: %+v", m.ID, m)
 			}
 			if len(r.events) != 1 || r.events[0].Machine != m || r.events[0].Index == 0 {
@@ -121,33 +121,33 @@ func TestAQuestionIsSettled(t *testing.T) {
 	}
 	t.Run("the machine takes the new ids", func(t *testing.T) {
 		r := clash(t)
-		r.must(SettleQuestion{MachineID: "m1", Accept: true}, seen("m9", uuid2, "B", mac1))
-		if m := r.machine("m1"); m.IDs.UUID != uuid2 || m.Question != "" || m.Rival != nil {
+		r.must(ResolveIDConflict{MachineID: "m1", Accept: true}, seen("m9", uuid2, "B", mac1))
+		if m := r.machine("m1"); m.IDs.UUID != uuid2 || m.IDConflict != "" || m.Rival != nil {
 			t.Errorf("the machine is %+v", m)
 		}
 	})
 	t.Run("the rival is forgotten", func(t *testing.T) {
 		r := clash(t)
-		r.must(SettleQuestion{MachineID: "m1"}, seen("m9", uuid1, "A", mac1))
-		if m := r.machine("m1"); m.IDs.UUID != uuid1 || m.Question != "" || m.Rival != nil {
+		r.must(ResolveIDConflict{MachineID: "m1"}, seen("m9", uuid1, "A", mac1))
+		if m := r.machine("m1"); m.IDs.UUID != uuid1 || m.IDConflict != "" || m.Rival != nil {
 			t.Errorf("the machine is %+v", m)
 		}
-		r.refused(Conflict, SettleQuestion{MachineID: "m1"})
+		r.refused(Conflict, ResolveIDConflict{MachineID: "m1"})
 	})
 	t.Run("a rival that was forgotten is not asked about again, another is", func(t *testing.T) {
 		r := clash(t)
-		r.must(SettleQuestion{MachineID: "m1", Remember: true})
+		r.must(ResolveIDConflict{MachineID: "m1", Remember: true})
 		if err := r.refused(Conflict, seen("m9", uuid2, "B", mac1)); !strings.Contains(err.Message, "two machines") {
 			t.Errorf("the rival is told %q", err.Message)
 		}
 		r.must(seen("m1", uuid1, "A", mac1)) // the machine itself goes on
 		const uuid3 = "11111111-2222-3333-4444-555555555503"
-		if _, err := r.do(seen("m9", uuid3, "C", mac1)); err == nil || r.machine("m1").Question == "" {
-			t.Errorf("a third machine with the same MAC raises %q (%v)", r.machine("m1").Question, err)
+		if _, err := r.do(seen("m9", uuid3, "C", mac1)); err == nil || r.machine("m1").IDConflict == "" {
+			t.Errorf("a third machine with the same MAC raises %q (%v)", r.machine("m1").IDConflict, err)
 		}
-		r.must(SettleQuestion{MachineID: "m1", Accept: true})
-		if _, err := r.do(seen("m9", uuid2, "B", mac1)); err == nil || r.machine("m1").Question == "" {
-			t.Errorf("after another answer the first rival raises %q (%v)", r.machine("m1").Question, err)
+		r.must(ResolveIDConflict{MachineID: "m1", Accept: true})
+		if _, err := r.do(seen("m9", uuid2, "B", mac1)); err == nil || r.machine("m1").IDConflict == "" {
+			t.Errorf("after another answer the first rival raises %q (%v)", r.machine("m1").IDConflict, err)
 		}
 	})
 	t.Run("not with the MAC of a third", func(t *testing.T) {
@@ -156,13 +156,13 @@ func TestAQuestionIsSettled(t *testing.T) {
 		if _, err := r.do(seen("m9", "", "", mac1, mac2)); err == nil {
 			t.Fatal("no question was raised")
 		}
-		r.refused(Conflict, SettleQuestion{MachineID: "m1", Accept: true})
-		r.must(DeleteMachine{MachineID: "m2"}, SettleQuestion{MachineID: "m1", Accept: true})
+		r.refused(Conflict, ResolveIDConflict{MachineID: "m1", Accept: true})
+		r.must(DeleteMachine{MachineID: "m2"}, ResolveIDConflict{MachineID: "m1", Accept: true})
 	})
 	t.Run("not with the UUID of a third", func(t *testing.T) {
 		r := clash(t)
 		r.must(seen("m2", uuid2, "B", mac2))
-		r.refused(Conflict, SettleQuestion{MachineID: "m1", Accept: true})
+		r.refused(Conflict, ResolveIDConflict{MachineID: "m1", Accept: true})
 	})
 }
 

@@ -87,8 +87,8 @@ type PowerRequest struct {
 	Action  string `json:"action"`
 	Hard    bool   `json:"hard,omitempty"`
 	Netboot bool   `json:"netboot,omitempty"`
-	// Anyway powers on even if the BMC does not take the network boot: the boot order may bring it.
-	Anyway bool `json:"anyway,omitempty"`
+	// NetbootOptional powers on even if the BMC does not take the network boot: the boot order may bring it.
+	NetbootOptional bool `json:"anyway,omitempty"`
 	// AgentLeft says that the agent was just told to restart, so that there is no system to protect.
 	AgentLeft bool   `json:"agent_left,omitempty"`
 	ByAdmin   bool   `json:"by_admin,omitempty"`

@@ -28,7 +28,7 @@ func (m *Machine) NeedsNetboot(t *Task) bool { return m.need(t).id != "" && !m.R
 
 func (m *Machine) need(t *Task) need {
 	switch {
-	case m.Question != "" || m.Held != nil:
+	case m.IDConflict != "" || m.Held != nil:
 		return need{}
 	case m.NextBoot != nil && m.NextBoot.WantsBoot():
 		return need{id: m.NextBoot.ID, restart: m.NextBoot.Restart, expires: m.NextBoot.Expires}
@@ -59,7 +59,7 @@ func (s *State) followPower(c Command, events []Event) {
 		left := false
 		switch c.Body.(type) {
 		case ServeBoot, TakeBoot, ReportMachine:
-			if m.Question == "" {
+			if m.IDConflict == "" {
 				m.noteNetboot(n, c.At)
 			}
 		case LeaveAgent:

@@ -49,7 +49,7 @@ func (b AskPower) apply(s *State, c Command) (any, error) {
 	}
 	need := s.needOf(m)
 	if need.id != "" && !r.Netboot && (r.Action == PowerOn || r.Action == PowerCycle) {
-		r.Netboot, r.Anyway = true, true
+		r.Netboot, r.NetbootOptional = true, true
 	}
 	switch old := m.Power.Request; {
 	case !old.Switches():

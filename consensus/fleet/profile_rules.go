@@ -99,8 +99,8 @@ func (p *Profile) fits(m *Machine, s *State) error {
 // ProfilePlan returns the plan to approve for a profile that erases: the disk and its contents. Only
 // the profile knows what will be written.
 func (s *State) ProfilePlan(m *Machine, p *Profile, disk string) (wire.Plan, error) {
-	if m.Unseen != "" {
-		return wire.Plan{}, refuse(Conflict, "boot the agent first: profile %s may have changed the disk of machine %s; run lpmos machine boot %s agent, then restart it", m.Unseen, m.Name, m.Name)
+	if m.WrittenBy != "" {
+		return wire.Plan{}, refuse(Conflict, "boot the agent first: profile %s may have changed the disk of machine %s; run lpmos machine boot %s agent, then restart it", m.WrittenBy, m.Name, m.Name)
 	}
 	plan, err := s.MakePlan(m, Spec{DiskLayout: DiskLayout{Disk: disk, KeepRoot: true}}, &Image{Name: p.planName(), Digest: p.Digest})
 	if err != nil {

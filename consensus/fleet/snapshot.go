@@ -138,7 +138,7 @@ func (sn *Snapshot) version() int {
 		return snapshotVersion
 	}
 	for _, m := range sn.machines {
-		if m.NextBoot != nil || m.LastBoot != nil || m.NotBooted != nil || m.Unseen != "" || len(m.Assigned) > 0 || len(m.Left) > 0 {
+		if m.NextBoot != nil || m.LastBoot != nil || m.NotBooted != nil || m.WrittenBy != "" || len(m.Assigned) > 0 || len(m.Left) > 0 {
 			return snapshotNoLevel
 		}
 	}

@@ -36,8 +36,8 @@ type Task struct {
 	FormerPlan *wire.Plan `json:"former_plan,omitempty"`
 
 	Approval *Approval `json:"approval,omitempty"`
-	// FirstWord is an approval that waits for a second person's.
-	FirstWord *Approval `json:"first_word,omitempty"`
+	// FirstApproval is an approval that waits for a second person's.
+	FirstApproval *Approval `json:"first_word,omitempty"`
 	// Review says why a person has to look again at a task that needs review.
 	Review   string          `json:"review,omitempty"`
 	Progress *wire.Progress  `json:"progress,omitempty"`
@@ -171,7 +171,7 @@ func (t *Task) Actions() []string {
 
 // ended drops the fields that only an open task needs.
 func (t *Task) ended() {
-	t.FormerPlan, t.FirstWord, t.Held = nil, nil, nil
+	t.FormerPlan, t.FirstApproval, t.Held = nil, nil, nil
 	t.InAdvance, t.NotStarted = false, false
 }
 

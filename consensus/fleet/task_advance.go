@@ -23,8 +23,8 @@ func (s *State) NotInAdvance(m *Machine) string {
 	switch {
 	case m.Expected():
 		return "it has never reported its disks"
-	case m.Unseen != "":
-		return "profile " + m.Unseen + " may have written to its disks since its last report"
+	case m.WrittenBy != "":
+		return "profile " + m.WrittenBy + " may have written to its disks since its last report"
 	}
 	for _, d := range m.Inventory.Disks {
 		if d.Contents.Marker != nil && len(s.withLayout(d.Contents).Partitions) == 0 {
@@ -80,7 +80,7 @@ func foundAsApproved(p *wire.Plan, a *Approval) string {
 // changesSince lists what keeps an approval in advance from covering the plan from m's new report.
 // It excuses what may differ and compares all the rest, so a field that plans gain is compared too.
 func (s *State) changesSince(shown wire.Plan, fresh *wire.Plan, m *Machine) []string {
-	if m.Question != "" {
+	if m.IDConflict != "" {
 		return []string{"another machine has reported with its ids"}
 	}
 	shown.Untouched = fresh.Untouched // the inventory's hash covers which fixed disks there are

@@ -100,9 +100,9 @@ func (s *State) SecondNeeded(tasks []*Task, at time.Time) string {
 	return s.WhySecond(n, at)
 }
 
-// FirstApproval returns the approval that a second person's would complete now, or nil.
-func (t *Task) FirstApproval(at time.Time) *Approval {
-	if first := t.FirstWord; first != nil && first.PlanHash == t.PlanHash && !first.Lapsed(at) {
+// ValidFirstApproval returns the approval that a second person's would complete now, or nil.
+func (t *Task) ValidFirstApproval(at time.Time) *Approval {
+	if first := t.FirstApproval; first != nil && first.PlanHash == t.PlanHash && !first.Lapsed(at) {
 		return first
 	}
 	return nil
@@ -114,9 +114,9 @@ func (s *State) sign(what string, t *Task, d Decision, whySecond string, c Comma
 	approval := Approval{Approved: true, By: d.By, Notes: d.Notes, PlanHash: d.PlanHash, At: c.At, From: c.From, ByID: c.ActorID}
 	approval.ExpiresAt = c.At.Add(s.Policy().ApprovalLife)
 	if whySecond != "" {
-		first := t.FirstApproval(c.At)
+		first := t.ValidFirstApproval(c.At)
 		if first == nil {
-			t.FirstWord = &approval
+			t.FirstApproval = &approval
 			t.log(c.At, cut("approved by "+who(d.By)+"; a second person has to approve it too: "+whySecond))
 			return nil
 		}
@@ -126,7 +126,7 @@ func (s *State) sign(what string, t *Task, d Decision, whySecond string, c Comma
 		}
 		approval.First = first.By
 	}
-	t.FirstWord, t.Review = nil, ""
+	t.FirstApproval, t.Review = nil, ""
 	t.Approval = &approval
 	t.Status = wire.StatusApproved
 	t.log(c.At, fmt.Sprintf("approved by %s: erase %s (%s) and write %s", approval.people(), t.Plan.Erase, Bytes(t.Plan.Erase.SizeBytes), t.Plan.Image.Name))
@@ -257,7 +257,7 @@ func (s *State) review(old *Task, why string, c Command) {
 }
 
 func (t *Task) needsReview(why string, at time.Time) {
-	t.Status, t.Approval, t.FirstWord = wire.StatusNeedsReview, nil, nil
+	t.Status, t.Approval, t.FirstApproval = wire.StatusNeedsReview, nil, nil
 	t.Review = cut(why)
 	t.log(at, t.Review)
 }

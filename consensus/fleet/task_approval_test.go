@@ -221,8 +221,8 @@ func TestOnePersonsWordErasesTenMachinesAtOnce(t *testing.T) {
 		t.Fatalf("%d are approved by one person", n)
 	}
 	eleventh := r.task("t010")
-	if eleventh.Status != wire.StatusPendingApproval || eleventh.FirstWord == nil || eleventh.FirstWord.By != "mallory" {
-		t.Fatalf("the eleventh is %s with first word %+v", eleventh.Status, eleventh.FirstWord)
+	if eleventh.Status != wire.StatusPendingApproval || eleventh.FirstApproval == nil || eleventh.FirstApproval.By != "mallory" {
+		t.Fatalf("the eleventh is %s with first word %+v", eleventh.Status, eleventh.FirstApproval)
 	}
 	r.refused(Conflict, r.start("t010"))
 	err := r.refused(Conflict, r.approveAs("t010", "mallory"))
@@ -231,7 +231,7 @@ func TestOnePersonsWordErasesTenMachinesAtOnce(t *testing.T) {
 	}
 	r.refused(Precondition, DecideTask{TaskID: "t010", Approved: true, PlanHash: r.task("t011").PlanHash, By: "ann"})
 	r.must(r.approveAs("t010", "ann"))
-	if task := r.task("t010"); task.Status != wire.StatusApproved || task.Approval.By != "ann" || task.Approval.First != "mallory" || task.FirstWord != nil {
+	if task := r.task("t010"); task.Status != wire.StatusApproved || task.Approval.By != "ann" || task.Approval.First != "mallory" || task.FirstApproval != nil {
 		t.Fatalf("with a second word it is %s, %+v", task.Status, task.Approval)
 	}
 	r.must(r.start("t010"))
@@ -259,7 +259,7 @@ func TestSecondApproverAlwaysAndNever(t *testing.T) {
 	r.refused(Conflict, r.approveAs("t020", "ann"))
 	r.at = r.at.Add(defaultApprovalLife)
 	r.must(r.approveAs("t020", "bob")) // ann's approval expired: bob's is the first now
-	if w := r.task("t020").FirstWord; w == nil || w.By != "bob" {
+	if w := r.task("t020").FirstApproval; w == nil || w.By != "bob" {
 		t.Fatalf("the first word is %+v", w)
 	}
 	r.must(r.approveAs("t020", "ann"))
@@ -267,11 +267,11 @@ func TestSecondApproverAlwaysAndNever(t *testing.T) {
 	// A first approval covers only the plan seen, in its own epoch.
 	r.must(r.approveAs("t021", "ann"), ReportMachine{BootID: "b2", SessionHash: "s", MAC: r.task("t021").TargetMAC,
 		Inventory: inventory("", "SER21", []string{r.task("t021").TargetMAC}, disk("OTHER", 100))})
-	if w := r.task("t021").FirstWord; w != nil {
+	if w := r.task("t021").FirstApproval; w != nil {
 		t.Errorf("for another plan, the first word is %+v", w)
 	}
 	r.must(PutCluster{Cluster{ID: "c1"}}, r.approveAs("t022", "ann"), RaiseEpoch{Reason: "restored", By: "ann"})
-	if w := r.task("t022").FirstWord; w != nil {
+	if w := r.task("t022").FirstApproval; w != nil {
 		t.Errorf("in another epoch, the first word is %+v", w)
 	}
 }

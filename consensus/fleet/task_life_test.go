@@ -114,7 +114,7 @@ func TestPeopleAreOfferedExactlyWhatTheRulesAllow(t *testing.T) {
 func TestWhatIsNamedHasToExist(t *testing.T) {
 	r := newRig(t)
 	for _, b := range []Body{DecideTask{TaskID: "x"}, StartInstall{TaskID: "x"}, FinishInstall{TaskID: "x"}, CancelTask{TaskID: "x"},
-		RetryTask{TaskID: "x"}, DeleteTask{TaskID: "x"}, ReportUp{PhoneToken: "x"}, ReportUp{}, SettleQuestion{MachineID: "x"},
+		RetryTask{TaskID: "x"}, DeleteTask{TaskID: "x"}, ReportUp{PhoneToken: "x"}, ReportUp{}, ResolveIDConflict{MachineID: "x"},
 		DeleteMachine{MachineID: "x"}, DeleteImage{Name: "x"}} {
 		r.refused(NotFound, b)
 	}

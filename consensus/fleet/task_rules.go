@@ -218,7 +218,7 @@ func (b RetryTask) apply(s *State, c Command) (any, error) {
 	t.Generation++
 	t.PhoneToken, t.Restart = b.PhoneToken, b.Restart && s.level >= LevelRacks
 	t.Approval, t.Error, t.Progress, t.CameUp = nil, nil, nil, nil
-	t.FirstWord, t.Review, t.Netboots, t.Held = nil, "", 0, nil
+	t.FirstApproval, t.Review, t.Netboots, t.Held = nil, "", 0, nil
 	t.Plan, t.FormerPlan, t.PlanHash, t.Problem, t.InstallBootID = nil, nil, "", "", ""
 	t.ReportedAt, t.WasUnfinished = time.Time{}, false
 	t.StartedAt, t.FinishedAt = time.Time{}, time.Time{}

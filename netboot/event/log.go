@@ -285,21 +285,21 @@ func (s *Log) machine(mac string) *machineEvents {
 	return t
 }
 
-// OnWire is a machine seen on the network, with its last event.
-type OnWire struct {
+// SeenClient is a machine seen on the network, with its last event.
+type SeenClient struct {
 	MAC  string
 	Addr netip.Addr
 	Last Event
 }
 
-// OnWire returns the n most recently seen machines, newest first.
-func (s *Log) OnWire(n int) []OnWire {
+// SeenClients returns the n most recently seen machines, newest first.
+func (s *Log) SeenClients(n int) []SeenClient {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var out []OnWire
+	var out []SeenClient
 	for e := s.recent.Front(); e != nil && len(out) < n; e = e.Next() {
 		t := e.Value.(*machineEvents)
-		m := OnWire{MAC: t.mac, Addr: t.addr}
+		m := SeenClient{MAC: t.mac, Addr: t.addr}
 		for i := len(t.seen) - 1; i >= 0; i-- {
 			ev := &t.seen[i]
 			if ev.Kind == KindStall || ev.Kind == KindAlarm {

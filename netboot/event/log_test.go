@@ -173,7 +173,7 @@ func BenchmarkRecent(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		s.Recent(200)
-		s.OnWire(200)
+		s.SeenClients(200)
 	}
 }
 
@@ -187,11 +187,11 @@ func TestOnWireIsWhoWasSeenLast(t *testing.T) {
 	s.Add(Event{At: at(3), MAC: "m2", Text: "asked"})
 	s.Add(Event{At: at(4), MAC: "m1", Kind: KindStall, Text: "stands"})
 	s.Add(Event{At: at(5), MAC: "m3", Kind: KindAlarm, Text: "is a server"})
-	got := s.OnWire(10)
+	got := s.SeenClients(10)
 	if len(got) != 2 || got[0].MAC != "m1" || got[0].Last.Text != "loaded" || got[0].Addr != addr || got[1].MAC != "m2" {
 		t.Errorf("on the wire: %v", got)
 	}
-	if len(s.OnWire(1)) != 1 {
+	if len(s.SeenClients(1)) != 1 {
 		t.Error("more than were asked for")
 	}
 }

@@ -89,12 +89,12 @@ func (l evidence) proxyNotTaken() (event.Stall, bool) {
 
 func (l evidence) twoMachines() (event.Stall, bool) {
 	const hint = "compare the labels of both machines. The usual cause is a manually set MAC (bonding, virtual machines, a replaced card). Nothing is overwritten until the conflict is settled"
-	if l.state.Question != "" {
+	if l.state.IDConflict != "" {
 		at := l.now
 		if len(l.all) > 0 {
 			at = l.all[len(l.all)-1].At
 		}
-		return event.Stall{ID: "two-machines", Text: "may be two machines: " + l.state.Question, Since: at,
+		return event.Stall{ID: "two-machines", Text: "may be two machines: " + l.state.IDConflict, Since: at,
 			Hint: "check both machines, then settle the conflict on the machine's page or with lpmos machine settle"}, true
 	}
 	uuid := map[pxe.Stage]event.Event{}

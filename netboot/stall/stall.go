@@ -19,8 +19,8 @@ type MachineState struct {
 	Installed  time.Time // when its last install was completed, if the disk is to be booted
 	CameUp     time.Time // when the installed system first reported from its disk
 	// UpTook is the longest time from Installed to CameUp on this machine so far; 0 if unknown.
-	UpTook   time.Duration
-	Question string // a clash of ids that a person has to settle
+	UpTook     time.Duration
+	IDConflict string // a clash of ids that a person has to settle
 }
 
 // How long a machine may be silent: longer than in a healthy boot, but mostly under a minute.

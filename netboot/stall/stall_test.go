@@ -168,7 +168,7 @@ func TestStalls(t *testing.T) {
 		"two machines":                           {seen: []seenAt{{0, but(pxeAck, func(s *event.Event) { s.UUID = "a" })}, {3, but(pxeAck, func(s *event.Event) { s.UUID = "b" })}}, now: 4, id: "two-machines", says: "one says its UUID is a, another b"},
 		"the stages may differ":                  {seen: []seenAt{{0, but(pxeAck, func(s *event.Event) { s.UUID = "a" })}, {3, but(ipxeAck, func(s *event.Event) { s.UUID = "b" })}}, now: 4},
 		"a new board":                            {seen: []seenAt{{0, but(pxeAck, func(s *event.Event) { s.UUID = "a" })}, {700, but(pxeAck, func(s *event.Event) { s.UUID = "b" })}}, now: 701},
-		"a clash the fleet has found":            {seen: whole, j: MachineState{AgentSpoke: after(30), Question: "a machine with UUID b reported"}, now: 31, id: "two-machines", says: "may be two machines: a machine with UUID b reported"},
+		"a clash the fleet has found":            {seen: whole, j: MachineState{AgentSpoke: after(30), IDConflict: "a machine with UUID b reported"}, now: 31, id: "two-machines", says: "may be two machines: a machine with UUID b reported"},
 	} {
 		var trail []event.Event
 		for _, s := range c.seen {

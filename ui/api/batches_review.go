@@ -99,7 +99,7 @@ func (s *Server) second(ctx context.Context, st *fleet.State, tasks ...*fleet.Ta
 	caller, canSign := fleet.Command{}.AskedBy(fleet.OriginOf(ctx)), false
 	for _, t := range tasks {
 		v.Refusal = ""
-		if first := t.FirstApproval(now); first != nil {
+		if first := t.ValidFirstApproval(now); first != nil {
 			v.First, v.Refusal = first.By, st.NotSecond("this", first, caller)
 		}
 		canSign = canSign || v.Refusal == ""

@@ -99,8 +99,8 @@ type Sightings interface {
 	Alarms() []string
 	// Stall returns why the machine with this MAC is stalled, or nil.
 	Stall(mac string) *Stall
-	// OnWire returns up to n recently seen machines, newest first, and all stalled ones.
-	OnWire(n int) []OnWire
+	// SeenClient returns up to n recently seen machines, newest first, and all stalled ones.
+	SeenClients(n int) []SeenClient
 }
 
 // Leases are the addresses that this node leases to unknown clients.
@@ -138,8 +138,8 @@ type Stall struct {
 	Node  string    `json:"node,omitempty" doc:"The node that detected it, if not this one"`
 }
 
-// OnWire is a client seen on the network, known or not.
-type OnWire struct {
+// SeenClient is a client seen on the network, known or not.
+type SeenClient struct {
 	MAC       string    `json:"mac"`
 	Address   string    `json:"address,omitempty"`
 	MachineID string    `json:"machine_id,omitempty" doc:"If its agent has reported"`
@@ -203,5 +203,5 @@ type Config struct {
 	SealWebhook func(url string) (sealed []byte, secret string)
 
 	// Examine checks that this node's host can boot machines.
-	Examine func(context.Context) Examination
+	Examine func(context.Context) DoctorReport
 }

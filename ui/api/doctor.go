@@ -7,8 +7,8 @@ import (
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
-// Examination is the result of the checks of lpmos doctor that a node can run itself, in tree order.
-type Examination struct {
+// DoctorReport is the result of the checks of lpmos doctor that a node can run itself, in tree order.
+type DoctorReport struct {
 	Verdict string  `json:"verdict" enum:"ok,warn,fail" doc:"The worst verdict of all checks"`
 	Checks  []Check `json:"checks" doc:"The first that failed is the cause"`
 }
@@ -24,7 +24,7 @@ type Check struct {
 }
 
 // getDoctor runs the checks for one request at a time, because they measure the disk.
-func (s *Server) getDoctor(ctx context.Context, _ *struct{}) (*struct{ Body Examination }, error) {
+func (s *Server) getDoctor(ctx context.Context, _ *struct{}) (*struct{ Body DoctorReport }, error) {
 	if s.cfg.Examine == nil {
 		return nil, NewProblem(http.StatusNotImplemented, "this node cannot check its host")
 	}
@@ -38,7 +38,7 @@ func (s *Server) getDoctor(ctx context.Context, _ *struct{}) (*struct{ Body Exam
 	if e.Checks == nil {
 		e.Checks = []Check{}
 	}
-	return &struct{ Body Examination }{e}, nil
+	return &struct{ Body DoctorReport }{e}, nil
 }
 
 func (s *Server) doctorRoutes() {

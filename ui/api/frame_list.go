@@ -43,7 +43,7 @@ type listMachine struct {
 	PhaseText    string            `json:"phase_text"`
 	Actions      []string          `json:"actions"`
 	TaskID       string            `json:"task_id,omitempty"`
-	Question     string            `json:"question,omitempty"`
+	IDConflict   string            `json:"question,omitempty"`
 	Stall        *Stall            `json:"stall,omitempty"`
 	Power        Power             `json:"power,omitzero"` // absent without a driver
 	Lost         bool              `json:"lost,omitempty"`
@@ -73,25 +73,25 @@ type listDisk struct {
 }
 
 type listTask struct {
-	ID        string       `json:"id"`
-	MachineID string       `json:"machine_id,omitempty"`
-	BatchID   string       `json:"batch_id,omitempty"`
-	TargetMAC string       `json:"target_mac"`
-	RegionID  string       `json:"region_id"`
-	Image     string       `json:"image"`
-	Status    wire.Status  `json:"status"`
-	Phase     Phase        `json:"phase"`
-	PhaseText string       `json:"phase_text"`
-	Actions   []string     `json:"actions"`
-	Progress  listProgress `json:"progress,omitzero"`
-	PlanHash  string       `json:"plan_hash,omitempty"` // while it is open
-	CameUp    fleet.CameUp `json:"came_up,omitzero"`
-	Stall     *Stall       `json:"stall,omitempty"`
-	CreatedAt time.Time    `json:"created_at"`
-	UpdatedAt time.Time    `json:"updated_at"`
-	Approval  listApproval `json:"approval,omitzero"`
-	FirstWord listApproval `json:"first_word,omitzero"`
-	Network   struct {
+	ID            string       `json:"id"`
+	MachineID     string       `json:"machine_id,omitempty"`
+	BatchID       string       `json:"batch_id,omitempty"`
+	TargetMAC     string       `json:"target_mac"`
+	RegionID      string       `json:"region_id"`
+	Image         string       `json:"image"`
+	Status        wire.Status  `json:"status"`
+	Phase         Phase        `json:"phase"`
+	PhaseText     string       `json:"phase_text"`
+	Actions       []string     `json:"actions"`
+	Progress      listProgress `json:"progress,omitzero"`
+	PlanHash      string       `json:"plan_hash,omitempty"` // while it is open
+	CameUp        fleet.CameUp `json:"came_up,omitzero"`
+	Stall         *Stall       `json:"stall,omitempty"`
+	CreatedAt     time.Time    `json:"created_at"`
+	UpdatedAt     time.Time    `json:"updated_at"`
+	Approval      listApproval `json:"approval,omitzero"`
+	FirstApproval listApproval `json:"first_word,omitzero"`
+	Network       struct {
 		Hostname string `json:"hostname,omitempty"`
 	} `json:"network_config,omitzero"`
 }
@@ -143,7 +143,7 @@ func (m Machine) forList() *listMachine {
 		ID: m.ID, Name: m.Name, RegionID: m.RegionID, IDs: m.IDs, Addresses: m.Addresses, Assigned: m.Assigned, AgentIP: m.AgentIP,
 		Address: m.Address, Labels: m.Labels, Note: m.Note, OutOfService: m.OutOfService, Protected: m.Protected,
 		Phase: m.Phase, PhaseText: m.PhaseText, Actions: m.Actions, TaskID: m.TaskID,
-		Question: m.Question, Stall: m.Stall, Lost: m.Lost, PairingCode: m.PairingCode,
+		IDConflict: m.IDConflict, Stall: m.Stall, Lost: m.Lost, PairingCode: m.PairingCode,
 		UnseenSince: toSecond(m.UnseenSince), ContactAt: toSecond(m.ContactAt), ReportedAt: toSecond(m.ReportedAt),
 		Summary: listSummary{Vendor: s.Vendor, Product: s.Product, Firmware: s.Firmware, Cores: s.Cores, Threads: s.Threads, MemoryBytes: s.MemoryBytes},
 	}
@@ -176,8 +176,8 @@ func (t Task) forList() *listTask {
 	if t.Approval != nil {
 		out.Approval.By = t.Approval.By
 	}
-	if t.FirstWord != nil {
-		out.FirstWord.By = t.FirstWord.By
+	if t.FirstApproval != nil {
+		out.FirstApproval.By = t.FirstApproval.By
 	}
 	if t.CameUp != nil && t.MachineID != "" { // most tasks of a large fleet; the list shows none of these
 		out.Progress, out.Approval, out.Network.Hostname = listProgress{}, listApproval{}, ""

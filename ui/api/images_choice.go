@@ -12,7 +12,7 @@ import (
 
 // chooseImage finds the image that a request means. The rules need the full name; people say "rocky"
 // and "9". An exact match always wins. Without any match the request is left for the rules to refuse.
-func (s *Server) chooseImage(w *Wish, m *fleet.Machine) error {
+func (s *Server) chooseImage(w *TaskRequest, m *fleet.Machine) error {
 	var all []*fleet.Image
 	s.cfg.Cluster.View(func(st *fleet.State) { all = st.Images() })
 	asked := fleet.Spec{OSType: w.OSType, OSVersion: w.OSVersion}.ImageName()

@@ -90,7 +90,7 @@ func (f *copyFinder) ofTask(t *fleet.Task) *Copies {
 // is empty if it does not.
 func (l Presenter) ImageWait(m *fleet.Machine, t *fleet.Task) (Phase, string) {
 	const waits = "approved, but nothing is erased while "
-	if l.copies == nil || m.Held != nil || m.Question != "" {
+	if l.copies == nil || m.Held != nil || m.IDConflict != "" {
 		return "", ""
 	}
 	if next := m.NextBoot; next != nil && next.Approval != nil {

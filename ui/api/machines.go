@@ -138,6 +138,6 @@ func (s *Server) deleteMachine(ctx context.Context, in *machineID) (*nothing, er
 
 func (s *Server) settle(ctx context.Context, in *settleIn) (*struct{ Body Machine }, error) {
 	return s.changeMachine(ctx, in.ID, func(id string) fleet.Body {
-		return fleet.SettleQuestion{MachineID: id, Accept: in.Body.Accept, NewID: s.newMachineID(), Remember: true}
+		return fleet.ResolveIDConflict{MachineID: id, Accept: in.Body.Accept, NewID: s.newMachineID(), Remember: true}
 	})
 }

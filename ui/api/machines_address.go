@@ -11,15 +11,15 @@ import (
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
-// AddressWish is the body of PUT /machines/{id}/address.
-type AddressWish struct {
+// AddressRequest is the body of PUT /machines/{id}/address.
+type AddressRequest struct {
 	Address string `json:"address" maxLength:"45" doc:"An IPv4 address in a network where the nodes serve DHCP, outside the dynamic range"`
 	MAC     string `json:"mac,omitempty" maxLength:"64" doc:"The interface that gets it; by default the one that the agent last used"`
 }
 
 type assignIn struct {
 	ID   string `path:"id" maxLength:"256"`
-	Body AddressWish
+	Body AddressRequest
 }
 
 type unassignIn struct {

@@ -21,7 +21,7 @@ func filterSubject(m Machine, t *fleet.Task) filter.Machine {
 		Power: cmp.Or(m.Power.State, "unknown"), Labels: m.Labels, Note: m.Note, OutOfService: m.OutOfService,
 		Stalled: m.Stall != nil, Protected: m.Protected, Unseen: !m.UnseenSince.IsZero(),
 	}
-	f.NeedsYou = f.Stalled || m.Question != "" || m.Phase == PhaseWaiting || m.Phase == PhaseFailed || m.Phase == PhaseLost
+	f.NeedsYou = f.Stalled || m.IDConflict != "" || m.Phase == PhaseWaiting || m.Phase == PhaseFailed || m.Phase == PhaseLost
 	f.Addresses = slices.AppendSeq(f.Addresses, maps.Values(m.Assigned))
 	f.Addresses = slices.AppendSeq(f.Addresses, maps.Values(m.Addresses))
 	for _, d := range m.Summary.Disks {

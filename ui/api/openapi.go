@@ -89,6 +89,14 @@ func operationID(method, path string) string {
 	return strings.NewReplacer("/", "-", "{", "", "}", "").Replace(strings.ToLower(method + path))
 }
 
+// renamedSchemas keeps the names that released documents had, so that code written against a generated
+// client still compiles.
+var renamedSchemas = map[string]string{
+	"Wish": "TaskRequest", "WishApproval": "TaskApproval", "BootWish": "BootRequest", "AddressWish": "AddressRequest",
+	"ProfileWish": "ProfileRequest", "ErasePolicyWish": "PolicyRequest", "MadeAPIToken": "CreatedAPIToken",
+	"OneCode": "SignInCode", "OnWire": "SeenClient", "Examination": "DoctorReport",
+}
+
 // publish encodes the document with room for new fields in every answer. It changes copies of the
 // schemas, because requests are validated against the originals.
 func publish(doc huma.OpenAPI) ([]byte, error) {
@@ -110,6 +118,9 @@ func publish(doc huma.OpenAPI) ([]byte, error) {
 				}
 			}
 		}
+	}
+	for released, name := range renamedSchemas {
+		schemas.Map()[released] = &huma.Schema{Ref: "#/components/schemas/" + name, Deprecated: true, Description: "The former name of " + name}
 	}
 	b, err := json.MarshalIndent(&doc, "", "  ")
 	return append(b, '\n'), err

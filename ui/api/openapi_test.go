@@ -36,7 +36,7 @@ func TestAnswersMayGainFieldsAndRequestsMayNot(t *testing.T) {
 	if err := json.Unmarshal(s.OpenAPI(), &doc); err != nil {
 		t.Fatal(err)
 	}
-	for name, want := range map[string]any{"Task": nil, "Partition": nil, "NetworkConfig": nil, "Problem": nil, "Frame": nil, "Wish": false} {
+	for name, want := range map[string]any{"Task": nil, "Partition": nil, "NetworkConfig": nil, "Problem": nil, "Frame": nil, "TaskRequest": false} {
 		if schema := doc.Components.Schemas[name]; schema == nil || schema["additionalProperties"] != want {
 			t.Errorf("%s is %v, want additionalProperties %v", name, schema, want)
 		}

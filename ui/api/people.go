@@ -81,8 +81,8 @@ type NewAPIToken struct {
 	Days int    `json:"days,omitempty" minimum:"1" maximum:"366" doc:"Days until it expires; 90 by default"`
 }
 
-// MadeAPIToken is a token with its key, which is shown this once.
-type MadeAPIToken struct {
+// CreatedAPIToken is a token with its key, which is shown this once.
+type CreatedAPIToken struct {
 	APIToken
 	Key string `json:"key" doc:"Shown only once. Send it as Authorization: Bearer KEY"`
 }
@@ -280,7 +280,7 @@ func (s *Server) listTokens(context.Context, *struct{}) (*struct{ Body APITokenL
 	return &struct{ Body APITokenList }{list}, nil
 }
 
-func (s *Server) createToken(ctx context.Context, in *struct{ Body NewAPIToken }) (*struct{ Body MadeAPIToken }, error) {
+func (s *Server) createToken(ctx context.Context, in *struct{ Body NewAPIToken }) (*struct{ Body CreatedAPIToken }, error) {
 	if err := noToken(ctx, "create another token"); err != nil {
 		return nil, err
 	}
@@ -301,9 +301,9 @@ func (s *Server) createToken(ctx context.Context, in *struct{ Body NewAPIToken }
 	if !ok {
 		return nil, fmt.Errorf("the cluster answered with %T for an API token", out)
 	}
-	made := MadeAPIToken{Key: key}
+	made := CreatedAPIToken{Key: key}
 	s.cfg.Cluster.View(func(st *fleet.State) { made.APIToken = viewToken(st, t) })
-	return &struct{ Body MadeAPIToken }{made}, nil
+	return &struct{ Body CreatedAPIToken }{made}, nil
 }
 
 func (s *Server) deleteToken(ctx context.Context, in *userID) (*nothing, error) {

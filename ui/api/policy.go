@@ -9,8 +9,8 @@ import (
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
-// ErasePolicyWish is the body of PUT /policy.
-type ErasePolicyWish struct {
+// PolicyRequest is the body of PUT /policy.
+type PolicyRequest struct {
 	ApprovalCap           int    `json:"approval_cap" minimum:"1" maximum:"1000" doc:"How many plans may be approved in the window before a second approver is required"`
 	ApprovalWindowMinutes int    `json:"approval_window_minutes" minimum:"1" maximum:"1440"`
 	SecondApprover        string `json:"second_approver" enum:"cap,always,never" doc:"When a second approver is required: above the cap, always, or never"`
@@ -21,14 +21,14 @@ type ErasePolicyWish struct {
 
 // ErasePolicy limits how much one person can approve.
 type ErasePolicy struct {
-	ErasePolicyWish
+	PolicyRequest
 	By        string    `json:"by,omitempty" doc:"Who changed it last"`
 	ChangedAt time.Time `json:"changed_at,omitzero"`
 }
 
 type policyOut struct{ Body ErasePolicy }
 
-type policyIn struct{ Body ErasePolicyWish }
+type policyIn struct{ Body PolicyRequest }
 
 func (s *Server) policyRoutes() {
 	route(s, http.MethodPost, "/machines/{id}/protect", 200, auth.Operator, "Protect a machine from installs and removal", s.protect(true))
@@ -62,7 +62,7 @@ func (s *Server) getPolicy(context.Context, *nothing) (*policyOut, error) {
 	var p fleet.Policy
 	var power fleet.PowerPolicy
 	s.cfg.Cluster.View(func(st *fleet.State) { p, power = st.Policy(), st.PowerPolicy() })
-	return &policyOut{ErasePolicy{ErasePolicyWish{ApprovalCap: p.ApprovalCap, ApprovalWindowMinutes: int(p.ApprovalWindow.Minutes()), SecondApprover: p.SecondApprover,
+	return &policyOut{ErasePolicy{PolicyRequest{ApprovalCap: p.ApprovalCap, ApprovalWindowMinutes: int(p.ApprovalWindow.Minutes()), SecondApprover: p.SecondApprover,
 		PowerGapSeconds: new(int(power.Gap.Seconds())), SoftOffSeconds: new(int(power.SoftOff.Seconds())),
 		ApprovalLifeMinutes: int(p.ApprovalLife.Minutes())}, p.By, p.ChangedAt}}, nil
 }
@@ -83,7 +83,7 @@ func (s *Server) putPolicy(ctx context.Context, in *policyIn) (*policyOut, error
 }
 
 // changedPower returns nil unless a value changes: clients send back what they have read, also during an upgrade.
-func (s *Server) changedPower(wish ErasePolicyWish) *fleet.PowerPolicy {
+func (s *Server) changedPower(wish PolicyRequest) *fleet.PowerPolicy {
 	var old fleet.PowerPolicy
 	s.cfg.Cluster.View(func(st *fleet.State) { old = st.PowerPolicy() })
 	p := old

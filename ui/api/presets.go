@@ -110,7 +110,7 @@ func checkSettings(set fleet.Settings) (fleet.Settings, error) {
 var settingsFields = strings.NewReplacer("os_type", "image", "disk_layout.disk", "disk",
 	"network_config.ssh_keys", "ssh_keys", "network_config.config", "network_config")
 
-// inSettings moves an error about a field of a Wish to the same field of the settings at a location.
+// inSettings moves an error about a field of a TaskRequest to the same field of the settings at a location.
 func (s *Server) inSettings(location string, err error) error {
 	p := s.problem(err)
 	for i, e := range p.Errors {
@@ -140,7 +140,7 @@ func (s *Server) withPreset(set fleet.Settings, name string) (_ fleet.Settings, 
 
 // imageNamed returns the full name of the image that a name means.
 func (s *Server) imageNamed(name string) (string, error) {
-	w := Wish{OSType: name}
+	w := TaskRequest{OSType: name}
 	if err := s.chooseImage(&w, nil); err != nil {
 		return "", err
 	}

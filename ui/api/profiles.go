@@ -22,8 +22,8 @@ import (
 // images of installers are files of profiles, too.
 const maxProfileFile = 64 << 30
 
-// ProfileWish is the body of POST /profiles.
-type ProfileWish struct {
+// ProfileRequest is the body of POST /profiles.
+type ProfileRequest struct {
 	Name    string              `json:"name" maxLength:"64"`
 	Kind    fleet.ProfileKind   `json:"kind" enum:"kernel,script,program,loader" doc:"A kernel with its initramfs, an iPXE script, a program that firmware starts, or a loader for machines with Secure Boot"`
 	Text    string              `json:"text,omitempty" maxLength:"200" doc:"A one-line description"`
@@ -63,8 +63,8 @@ type ProfileList struct {
 	Profiles []Profile `json:"profiles"`
 }
 
-// BootWish requests a one-time boot: the body of POST /machines/{id}/boot.
-type BootWish struct {
+// BootRequest requests a one-time boot: the body of POST /machines/{id}/boot.
+type BootRequest struct {
 	Profile       string `json:"profile" maxLength:"64"`
 	Digest        string `json:"digest,omitempty" maxLength:"64" doc:"Digest of the profile as reviewed; not checked if absent"`
 	Disk          string `json:"disk,omitempty" maxLength:"256" doc:"Serial or WWN of the disk that may be erased; the smallest that fits if not given"`
@@ -82,18 +82,18 @@ type BootPreview struct {
 
 // NextBoot is a pending one-time boot.
 type NextBoot struct {
-	Profile   string          `json:"profile"`
-	Erases    bool            `json:"erases"`
-	By        string          `json:"by"`
-	At        time.Time       `json:"at"`
-	Expires   time.Time       `json:"expires"`
-	Restart   bool            `json:"restart,omitempty"`
-	Waits     string          `json:"waits" doc:"What it is waiting for, as a phrase"`
-	Disk      string          `json:"disk,omitempty" doc:"Serial or WWN of the disk it may erase"`
-	PlanHash  string          `json:"plan_hash,omitempty"`
-	FirstWord *fleet.Approval `json:"first_word,omitempty" doc:"The first approval, while a second is needed"`
-	Approval  *fleet.Approval `json:"approval,omitempty"`
-	CheckedAt time.Time       `json:"checked_at,omitzero" doc:"When the agent confirmed, after the approval, that the plan still holds"`
+	Profile       string          `json:"profile"`
+	Erases        bool            `json:"erases"`
+	By            string          `json:"by"`
+	At            time.Time       `json:"at"`
+	Expires       time.Time       `json:"expires"`
+	Restart       bool            `json:"restart,omitempty"`
+	Waits         string          `json:"waits" doc:"What it is waiting for, as a phrase"`
+	Disk          string          `json:"disk,omitempty" doc:"Serial or WWN of the disk it may erase"`
+	PlanHash      string          `json:"plan_hash,omitempty"`
+	FirstApproval *fleet.Approval `json:"first_word,omitempty" doc:"The first approval, while a second is needed"`
+	Approval      *fleet.Approval `json:"approval,omitempty"`
+	CheckedAt     time.Time       `json:"checked_at,omitzero" doc:"When the agent confirmed, after the approval, that the plan still holds"`
 }
 
 // LastBoot is the profile that a machine booted last.
@@ -111,7 +111,7 @@ func nextBoot(n *fleet.NextBoot) *NextBoot {
 		return nil
 	}
 	v := &NextBoot{Profile: n.Profile, Erases: n.Erases, By: n.By, At: n.At, Expires: n.Expires, Waits: n.Waits(), PlanHash: n.PlanHash,
-		FirstWord: n.FirstWord, Approval: n.Approval, CheckedAt: n.CheckedAt, Restart: n.Restart}
+		FirstApproval: n.FirstApproval, Approval: n.Approval, CheckedAt: n.CheckedAt, Restart: n.Restart}
 	if d := n.EraseDisk(); d != nil {
 		v.Disk = d.String()
 	}
@@ -143,7 +143,7 @@ type previewBootIn struct {
 
 type askBootIn struct {
 	ID   string `path:"id" maxLength:"256"`
-	Body BootWish
+	Body BootRequest
 }
 
 func (s *Server) profileRoutes() {
@@ -244,7 +244,7 @@ func CleanScript(script string) string {
 	return first
 }
 
-func (s *Server) putProfile(ctx context.Context, in *struct{ Body ProfileWish }) (*profileOut, error) {
+func (s *Server) putProfile(ctx context.Context, in *struct{ Body ProfileRequest }) (*profileOut, error) {
 	b := in.Body
 	b.Script = CleanScript(b.Script)
 	p := fleet.Profile{Name: b.Name, Kind: b.Kind, Text: b.Text, Kernel: b.Kernel, Initrds: b.Initrds, Args: b.Args, Script: b.Script,
@@ -315,7 +315,7 @@ func (s *Server) previewBoot(ctx context.Context, in *previewBootIn) (*struct{ B
 		s.cfg.Cluster.View(func(st *fleet.State) {
 			var approval fleet.Task // a boot is approved by the rules of a task
 			if m, err := findMachine(st, in.ID); err == nil && m.NextBoot != nil {
-				approval.PlanHash, approval.FirstWord = preview.PlanHash, m.NextBoot.FirstWord
+				approval.PlanHash, approval.FirstApproval = preview.PlanHash, m.NextBoot.FirstApproval
 			}
 			preview.Second = s.second(ctx, st, &approval)
 		})

@@ -47,8 +47,8 @@ type LinkFor struct {
 	User string `json:"user,omitempty" maxLength:"64" doc:"The user to sign in as; by default an administrator without an account"`
 }
 
-// OneCode is a code that works once.
-type OneCode struct {
+// SignInCode is a code that works once.
+type SignInCode struct {
 	Code      string    `json:"code"`
 	ExpiresAt time.Time `json:"expires_at"`
 }
@@ -188,7 +188,7 @@ func (s *Server) changeOwn(ctx context.Context, in *struct{ Body NewPassword }) 
 	return &noCookieOut{s.auth.Cookie(requestOf(ctx), "")}, nil
 }
 
-func (s *Server) newLink(ctx context.Context, in *struct{ Body LinkFor }) (*struct{ Body OneCode }, error) {
+func (s *Server) newLink(ctx context.Context, in *struct{ Body LinkFor }) (*struct{ Body SignInCode }, error) {
 	id := ""
 	if in.Body.User != "" {
 		u, err := s.userNamed(in.Body.User)
@@ -198,15 +198,15 @@ func (s *Server) newLink(ctx context.Context, in *struct{ Body LinkFor }) (*stru
 		id = u.ID
 	}
 	code, expires, err := s.auth.NewLoginCode(ctx, id, who(ctx))
-	return &struct{ Body OneCode }{OneCode{code, expires}}, err
+	return &struct{ Body SignInCode }{SignInCode{code, expires}}, err
 }
 
-func (s *Server) newSetupCode(ctx context.Context, _ *struct{}) (*struct{ Body OneCode }, error) {
+func (s *Server) newSetupCode(ctx context.Context, _ *struct{}) (*struct{ Body SignInCode }, error) {
 	if s.auth.HasUsers() {
 		return nil, NewProblem(http.StatusConflict, auth.ErrSetUp.Error())
 	}
 	code, expires, err := s.auth.NewSetupCode(ctx, who(ctx))
-	return &struct{ Body OneCode }{OneCode{code, expires}}, err
+	return &struct{ Body SignInCode }{SignInCode{code, expires}}, err
 }
 
 // authProblem converts a failed sign-in into a problem and leaves other errors unchanged.

@@ -20,12 +20,12 @@ type Network struct {
 	Counters   map[string]uint64 `json:"counters" doc:"Packets since the node started, by outcome"`
 	Transfers  Transfers         `json:"transfers" doc:"Boot files being sent over HTTP"`
 	Sightings  []Sighting        `json:"sightings" doc:"The last 200 boot events, newest first"`
-	Machines   []OnWire          `json:"machines" doc:"Recently seen and stalled machines, newest first"`
+	Machines   []SeenClient      `json:"machines" doc:"Recently seen and stalled machines, newest first"`
 }
 
 // Wire is the timeline of one MAC address: the response of GET /wire/{mac}.
 type Wire struct {
-	OnWire
+	SeenClient
 	Timeline []Moment `json:"timeline" doc:"Oldest first"`
 }
 
@@ -69,13 +69,13 @@ func (s *Server) getNetwork(context.Context, *struct{}) (*struct{ Body Network }
 	if n.Sightings == nil {
 		n.Sightings = []Sighting{}
 	}
-	n.Machines = s.named(s.cfg.Sightings.OnWire(shownMachines))
+	n.Machines = s.named(s.cfg.Sightings.SeenClients(shownMachines))
 	return &struct{ Body Network }{n}, nil
 }
 
 // named adds the ID and name of each known machine.
-func (s *Server) named(seen []OnWire) []OnWire {
-	out := append([]OnWire{}, seen...)
+func (s *Server) named(seen []SeenClient) []SeenClient {
+	out := append([]SeenClient{}, seen...)
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		for i := range out {
 			if m := st.MachineByMAC(out[i].MAC); m != nil {
@@ -108,7 +108,7 @@ func (s *Server) getWire(_ context.Context, in *wireMAC) (*struct{ Body Wire }, 
 	if m == nil && t == nil && len(seen) == 0 {
 		return nil, NewProblem(http.StatusNotFound, "no activity from "+clip(in.MAC)+" on this cluster's networks, and no machine or task has that address")
 	}
-	w := Wire{OnWire: OnWire{MAC: mac, Stall: s.Presenter().StallOf(macs...)}, Timeline: Timeline(seen, m, t)}
+	w := Wire{SeenClient: SeenClient{MAC: mac, Stall: s.Presenter().StallOf(macs...)}, Timeline: Timeline(seen, m, t)}
 	if m != nil {
 		w.MachineID, w.Name, w.Address = m.ID, m.Name, m.AddressOf(mac)
 	}

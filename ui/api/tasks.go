@@ -11,8 +11,8 @@ import (
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
-// Wish is a task request: the body of POST /tasks and POST /plan.
-type Wish struct {
+// TaskRequest is a task request: the body of POST /tasks and POST /plan.
+type TaskRequest struct {
 	RegionID      string               `json:"region_id,omitempty" maxLength:"64" doc:"Defaults to the machine's region, or else this node's"`
 	TargetMAC     string               `json:"target_mac,omitempty" maxLength:"64" doc:"The machine's MAC in any common notation; or give machine_id"`
 	MachineID     string               `json:"machine_id,omitempty" maxLength:"253" doc:"An ID, name, MAC or serial"`
@@ -24,11 +24,11 @@ type Wish struct {
 	UserData      string               `json:"user_data,omitempty" doc:"cloud-init user-data; 64 KiB at most"`
 	Tags          map[string]string    `json:"tags,omitempty" maxProperties:"64"`
 	Restart       bool                 `json:"restart,omitempty" doc:"Plan from the last report of a machine that is not running the agent, and restart it once that is approved; at once if there is no such report"`
-	Approve       *WishApproval        `json:"approve,omitempty" doc:"Create and approve in one step; nothing is created if the plan has changed"`
+	Approve       *TaskApproval        `json:"approve,omitempty" doc:"Create and approve in one step; nothing is created if the plan has changed"`
 }
 
-// WishApproval approves the plan that POST /plan has shown.
-type WishApproval struct {
+// TaskApproval approves the plan that POST /plan has shown.
+type TaskApproval struct {
 	PlanHash      string `json:"plan_hash,omitempty" maxLength:"64" doc:"Hash of the reviewed plan; required"`
 	ConfirmSerial string `json:"confirm_serial,omitempty" maxLength:"128" doc:"The last 4 characters of the plan's confirm, if it has one"`
 	Notes         string `json:"notes,omitempty" maxLength:"4096"`
@@ -89,7 +89,7 @@ type listTasksIn struct {
 	Cursor    string `query:"cursor" maxLength:"64"`
 }
 
-type taskIn struct{ Body Wish }
+type taskIn struct{ Body TaskRequest }
 
 type decideIn struct {
 	ID      string `path:"id" maxLength:"64"`

@@ -14,7 +14,7 @@ import (
 )
 
 // order turns a request into a command without ids. The machine is nil if only its MAC is known so far.
-func (s *Server) order(w Wish) (cmd fleet.CreateTask, m *fleet.Machine, err error) {
+func (s *Server) order(w TaskRequest) (cmd fleet.CreateTask, m *fleet.Machine, err error) {
 	if err := w.check(); err != nil {
 		return cmd, nil, err
 	}
@@ -53,7 +53,7 @@ func (s *Server) order(w Wish) (cmd fleet.CreateTask, m *fleet.Machine, err erro
 }
 
 // target finds the machine that a request is for, and the MAC that the task names it by.
-func (s *Server) target(w Wish) (m *fleet.Machine, mac string, err error) {
+func (s *Server) target(w TaskRequest) (m *fleet.Machine, mac string, err error) {
 	if w.TargetMAC == "" && w.MachineID == "" {
 		return nil, "", fieldProblem("target_mac", "no machine given: set target_mac or machine_id")
 	}
@@ -79,7 +79,7 @@ func (s *Server) target(w Wish) (m *fleet.Machine, mac string, err error) {
 
 // check refuses what no task could use, and what would make the log large: a task
 // is kept, and sent to every viewer. The rules refuse the rest.
-func (w Wish) check() error {
+func (w TaskRequest) check() error {
 	if !printable(w.RegionID, 64) {
 		return fieldProblem("region_id", "region_id contains unprintable characters")
 	}
@@ -94,7 +94,7 @@ func (w Wish) check() error {
 const maxSSHKeys = 100
 
 // tidySettings normalises typed or pasted text (byte-order marks, line endings, several keys in one
-// string) and refuses keys and disk rules that cannot work. Errors name the fields as a Wish does.
+// string) and refuses keys and disk rules that cannot work. Errors name the fields as a TaskRequest does.
 func tidySettings(set fleet.Settings) (_ fleet.Settings, err error) {
 	if set.UserData, err = textfile.Decode("user data", []byte(set.UserData)); err != nil {
 		return set, fieldProblem("user_data", err.Error())

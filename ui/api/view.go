@@ -33,23 +33,23 @@ type Task struct {
 	InAdvance bool        `json:"in_advance,omitempty" doc:"The plan rests on a report from an earlier boot"`
 	Start     *Start      `json:"start,omitempty" doc:"Only when getting a single open task"`
 
-	Plan      *wire.Plan      `json:"plan" doc:"What would be erased and written"`
-	PlanHash  string          `json:"plan_hash"`
-	Problem   string          `json:"problem" doc:"Why there is no plan"`
-	Confirm   string          `json:"confirm" doc:"The serial whose last 4 characters an approval has to give; empty when nothing would be lost"`
-	Warnings  []string        `json:"warnings,omitempty" doc:"Parts of the user data and network configuration that the installed system may ignore; only when an operator gets a single open task"`
-	Copies    *Copies         `json:"copies,omitempty" doc:"Where its image is; only when getting a single open task"`
-	Review    string          `json:"review" doc:"Why it needs another review"`
-	Held      *fleet.Held     `json:"held" doc:"Why its machine, which has never reported, is held back from starting the agent again"`
-	FirstWord *fleet.Approval `json:"first_word" doc:"The first approval, while a second is needed"`
-	Second    *Second         `json:"second,omitempty" doc:"Whether it takes a second person; only when getting a single task that waits for an approval"`
-	Approval  *fleet.Approval `json:"approval"`
-	Progress  *wire.Progress  `json:"progress"`
-	Logs      []fleet.LogLine `json:"logs"`
-	Error     *wire.TaskError `json:"error"`
-	CameUp    *fleet.CameUp   `json:"came_up" doc:"The installed system's report that it is running"`
-	Stall     *Stall          `json:"stall,omitempty" doc:"Why its machine, which has never reported, is stalled"`
-	Hardware  *wire.Inventory `json:"hardware,omitempty" doc:"Only when getting a single task"`
+	Plan          *wire.Plan      `json:"plan" doc:"What would be erased and written"`
+	PlanHash      string          `json:"plan_hash"`
+	Problem       string          `json:"problem" doc:"Why there is no plan"`
+	Confirm       string          `json:"confirm" doc:"The serial whose last 4 characters an approval has to give; empty when nothing would be lost"`
+	Warnings      []string        `json:"warnings,omitempty" doc:"Parts of the user data and network configuration that the installed system may ignore; only when an operator gets a single open task"`
+	Copies        *Copies         `json:"copies,omitempty" doc:"Where its image is; only when getting a single open task"`
+	Review        string          `json:"review" doc:"Why it needs another review"`
+	Held          *fleet.Held     `json:"held" doc:"Why its machine, which has never reported, is held back from starting the agent again"`
+	FirstApproval *fleet.Approval `json:"first_word" doc:"The first approval, while a second is needed"`
+	Second        *Second         `json:"second,omitempty" doc:"Whether it takes a second person; only when getting a single task that waits for an approval"`
+	Approval      *fleet.Approval `json:"approval"`
+	Progress      *wire.Progress  `json:"progress"`
+	Logs          []fleet.LogLine `json:"logs"`
+	Error         *wire.TaskError `json:"error"`
+	CameUp        *fleet.CameUp   `json:"came_up" doc:"The installed system's report that it is running"`
+	Stall         *Stall          `json:"stall,omitempty" doc:"Why its machine, which has never reported, is stalled"`
+	Hardware      *wire.Inventory `json:"hardware,omitempty" doc:"Only when getting a single task"`
 
 	CreatedAt  time.Time `json:"created_at"`
 	UpdatedAt  time.Time `json:"updated_at"`
@@ -74,7 +74,7 @@ type Machine struct {
 	Protected  bool              `json:"protected" doc:"Nothing can be installed on it"`
 	Held       *fleet.Held       `json:"held" doc:"Why it is held back from starting the agent again"`
 	Unfinished bool              `json:"unfinished" doc:"An install started but did not finish, so the disk will not boot"`
-	Question   string            `json:"question" doc:"An ID conflict that a person has to resolve"`
+	IDConflict string            `json:"question" doc:"An ID conflict that a person has to resolve"`
 	Rival      *fleet.IDs        `json:"rival"`
 	FirstSeen  time.Time         `json:"first_seen" doc:"The zero time while it is only expected"`
 	ReportedAt time.Time         `json:"reported_at"`
@@ -166,7 +166,7 @@ func (l Presenter) Task(t *fleet.Task, m *fleet.Machine) Task {
 		DiskLayout: t.Spec.DiskLayout, NetworkConfig: t.Spec.NetworkConfig, Tags: t.Spec.Tags,
 		BatchID: t.BatchID, Status: t.Status, Actions: t.Actions(), Restart: t.Restart, InAdvance: t.InAdvance,
 		Plan: withoutUserData(t.Plan), PlanHash: t.PlanHash, Problem: t.Problem,
-		Confirm: fleet.Confirm(t.Plan), Review: t.Review, Held: t.Held, FirstWord: t.FirstWord,
+		Confirm: fleet.Confirm(t.Plan), Review: t.Review, Held: t.Held, FirstApproval: t.FirstApproval,
 		Approval: t.Approval, Progress: l.Progress(t), Logs: t.Logs, Error: t.Error, CameUp: t.CameUp,
 		CreatedAt: t.CreatedAt, UpdatedAt: t.UpdatedAt, ReportedAt: t.ReportedAt, StartedAt: t.StartedAt, FinishedAt: t.FinishedAt,
 	}
@@ -241,7 +241,7 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) Machine {
 		ID: m.ID, Name: m.Name, RegionID: m.RegionID, IDs: m.IDs, Addresses: m.Addresses, Assigned: m.Assigned,
 		Actions: append(m.Actions(t), m.PowerActions(t)...), Power: powerView(m), TaskID: m.TaskID, Record: m.Record, UnseenSince: m.UnseenSince(),
 		Protected: m.Protected, Held: m.Held,
-		Installed: m.Installed, Unfinished: m.Unfinished, Question: m.Question, Rival: m.Rival,
+		Installed: m.Installed, Unfinished: m.Unfinished, IDConflict: m.IDConflict, Rival: m.Rival,
 		FirstSeen: m.FirstSeen, ReportedAt: m.ReportedAt, AgentIP: m.AgentIP, ContactAt: l.contact(m),
 		Lost: l.Lost(m, t), Summary: summary(m),
 		TrustTier: tier(m), PairingCode: wire.PairingCode(m.SessionHash), Troubles: troubles(m),

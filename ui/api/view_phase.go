@@ -49,7 +49,7 @@ func TaskPhase(t *fleet.Task, p *wire.Progress) (Phase, string) {
 		if t.Problem != "" {
 			return PhaseWaiting, t.Problem
 		}
-		if w := t.FirstWord; w != nil {
+		if w := t.FirstApproval; w != nil {
 			return PhaseWaiting, "approved by " + w.By + "; a second person has to approve it too"
 		}
 		return PhaseWaiting, "waits for you to approve"
@@ -57,7 +57,7 @@ func TaskPhase(t *fleet.Task, p *wire.Progress) (Phase, string) {
 		if t.Problem != "" {
 			return PhaseWaiting, t.Problem
 		}
-		if w := t.FirstWord; w != nil {
+		if w := t.FirstApproval; w != nil {
 			return PhaseWaiting, "reviewed and approved by " + w.By + "; a second person has to approve it too"
 		}
 		return PhaseWaiting, "needs review: " + t.Review
@@ -159,15 +159,15 @@ func workPhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress) (Phase, string
 	if m.Held != nil {
 		return PhaseWaiting, heldText(m.Held)
 	}
-	asked := m.NextBoot != nil && m.Question == ""
+	asked := m.NextBoot != nil && m.IDConflict == ""
 	if t != nil && !asked && t.Status != wire.StatusRejected && t.Status != wire.StatusCancelled {
-		if phase, text := TaskPhase(t, p); m.Question == "" || phase == PhaseErasing || phase == PhaseInstalling {
+		if phase, text := TaskPhase(t, p); m.IDConflict == "" || phase == PhaseErasing || phase == PhaseInstalling {
 			return phase, text
 		}
 	}
 	switch b := m.LastBoot; {
-	case m.Question != "":
-		return PhaseWaiting, m.Question
+	case m.IDConflict != "":
+		return PhaseWaiting, m.IDConflict
 	case m.NextBoot != nil:
 		return bootPhase(m.NextBoot)
 	case b != nil && b.Erases && b.CameUp != nil:

@@ -31,7 +31,7 @@ func withPower(m *fleet.Machine, t *fleet.Task, phase Phase, text string) (Phase
 	switch {
 	case writing && m.IsOff():
 		return PhaseFailed, "it went off while its disk was being written; power it on, then retry"
-	case writing || m.Question != "" || m.Held != nil:
+	case writing || m.IDConflict != "" || m.Held != nil:
 	case m.Power.Failed() != nil:
 		return PhaseFailed, m.Power.Problem.Text
 	case r.Switches() && (r.For == "" || needed):

@@ -104,9 +104,9 @@ func TestQuestionDoesNotHideAnInstall(t *testing.T) {
 	}{
 		{wire.StatusInstalling, PhaseInstalling}, {wire.StatusPendingApproval, PhaseWaiting}, {wire.StatusCompleted, PhaseWaiting}, {wire.StatusFailed, PhaseWaiting},
 	} {
-		m := &fleet.Machine{Question: "which is it?"}
+		m := &fleet.Machine{IDConflict: "which is it?"}
 		phase, text := machinePhase(m, &fleet.Task{Status: c.status}, &wire.Progress{Stage: wire.StageDownloading, Percentage: 30})
-		if phase != c.want || phase == PhaseWaiting && text != m.Question {
+		if phase != c.want || phase == PhaseWaiting && text != m.IDConflict {
 			t.Errorf("%s with a question is %s, %q; want %s", c.status, phase, text, c.want)
 		}
 	}

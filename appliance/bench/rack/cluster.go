@@ -57,7 +57,7 @@ func startCluster(ctx context.Context, r *rack, binary, dir, image string, with 
 	}
 	first := nodes[0]
 	err := first.await(ctx, func() error {
-		_, err := first.api.SetPolicy(ctx, api.ErasePolicyWish{ApprovalCap: 1000, ApprovalWindowMinutes: 1, SecondApprover: fleet.SecondNever})
+		_, err := first.api.SetPolicy(ctx, api.PolicyRequest{ApprovalCap: 1000, ApprovalWindowMinutes: 1, SecondApprover: fleet.SecondNever})
 		return err
 	})
 	if err != nil {

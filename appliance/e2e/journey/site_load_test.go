@@ -50,7 +50,7 @@ func (s *site) startLoad() *load {
 func (l *load) write(h *host, mac net.HardwareAddr) {
 	l.quiet.RLock()
 	defer l.quiet.RUnlock()
-	made, err := h.CreateTask(l.Context(), api.Wish{TargetMAC: mac.String(), OSType: "tiny"})
+	made, err := h.CreateTask(l.Context(), api.TaskRequest{TargetMAC: mac.String(), OSType: "tiny"})
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.refusal[h] = err; err == nil {
@@ -114,10 +114,10 @@ func (l *load) interrupt(h *host, signal syscall.Signal, n int) {
 func (l *load) approve(ctx context.Context, mac, _ string) error {
 	for {
 		h := l.hosts[rand.IntN(len(l.hosts))]
-		wish := api.Wish{TargetMAC: mac, OSType: "tiny"}
+		wish := api.TaskRequest{TargetMAC: mac, OSType: "tiny"}
 		plan, err := h.Plan(ctx, wish)
 		if err == nil {
-			wish.Approve = &api.WishApproval{PlanHash: plan.PlanHash, ConfirmSerial: plan.Confirm}
+			wish.Approve = &api.TaskApproval{PlanHash: plan.PlanHash, ConfirmSerial: plan.Confirm}
 			_, err = h.CreateTask(ctx, wish)
 		}
 		if err == nil || !pause(ctx, time.Second) {

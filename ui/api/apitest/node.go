@@ -59,8 +59,8 @@ func (n *Node) Config() api.Config {
 		Now:      n.Clock.Now,
 		NewID:    func() string { return fmt.Sprintf("t-new%02d", n.ids.Add(1)) },
 		NewToken: func() string { return fmt.Sprintf("%032x", n.ids.Add(1)) },
-		Examine: func(context.Context) api.Examination {
-			return api.Examination{Verdict: "fail", Checks: []api.Check{
+		Examine: func(context.Context) api.DoctorReport {
+			return api.DoctorReport{Verdict: "fail", Checks: []api.Check{
 				{ID: "configuration", Verdict: "ok", Reason: "it is what this node was started with"},
 				{ID: "link", Of: "eth0", Depth: 1, Verdict: "fail", Reason: "it is switched off", Fix: "sudo ip link set eth0 up"},
 			}}
@@ -248,15 +248,15 @@ func (s *Sightings) Stall(mac string) *api.Stall {
 	return s.stalls[mac]
 }
 
-// OnWire is every machine that was seen.
-func (s *Sightings) OnWire(n int) (out []api.OnWire) {
+// SeenClient is every machine that was seen.
+func (s *Sightings) SeenClients(n int) (out []api.SeenClient) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	seen := map[string]bool{}
 	for i := len(s.all) - 1; i >= 0 && len(out) < n; i-- {
 		sg := s.all[i]
 		if !seen[sg.MAC] && sg.Kind != "stall" {
-			out = append(out, api.OnWire{MAC: sg.MAC, Address: s.addrs[sg.MAC], At: sg.At, Text: sg.Text, Stall: s.stalls[sg.MAC], Node: sg.Node})
+			out = append(out, api.SeenClient{MAC: sg.MAC, Address: s.addrs[sg.MAC], At: sg.At, Text: sg.Text, Stall: s.stalls[sg.MAC], Node: sg.Node})
 			seen[sg.MAC] = true
 		}
 	}

@@ -40,12 +40,12 @@ func (c *Client) Task(ctx context.Context, id string) (api.Task, error) {
 }
 
 // CreateTask creates a task.
-func (c *Client) CreateTask(ctx context.Context, w api.Wish) (api.Task, error) {
+func (c *Client) CreateTask(ctx context.Context, w api.TaskRequest) (api.Task, error) {
 	return call[api.Task](ctx, c, http.MethodPost, "tasks", nil, w)
 }
 
 // Plan says what a task would erase and write.
-func (c *Client) Plan(ctx context.Context, w api.Wish) (api.Preview, error) {
+func (c *Client) Plan(ctx context.Context, w api.TaskRequest) (api.Preview, error) {
 	return call[api.Preview](ctx, c, http.MethodPost, "plan", nil, w)
 }
 
@@ -122,7 +122,7 @@ func (c *Client) Protect(ctx context.Context, id string, protected bool) (api.Ma
 
 // AssignAddress assigns a fixed address to the interface with the given MAC, or else to the boot
 // interface.
-func (c *Client) AssignAddress(ctx context.Context, id string, order api.AddressWish) (api.Machine, error) {
+func (c *Client) AssignAddress(ctx context.Context, id string, order api.AddressRequest) (api.Machine, error) {
 	return call[api.Machine](ctx, c, http.MethodPut, segment("machines", id, "address"), nil, order)
 }
 
@@ -151,7 +151,7 @@ func (c *Client) Policy(ctx context.Context) (api.ErasePolicy, error) {
 }
 
 // SetPolicy changes it.
-func (c *Client) SetPolicy(ctx context.Context, p api.ErasePolicyWish) (api.ErasePolicy, error) {
+func (c *Client) SetPolicy(ctx context.Context, p api.PolicyRequest) (api.ErasePolicy, error) {
 	return call[api.ErasePolicy](ctx, c, http.MethodPut, "policy", nil, p)
 }
 
@@ -195,8 +195,8 @@ func (c *Client) Health(ctx context.Context) (api.Health, error) {
 }
 
 // Examine has the node check its own host.
-func (c *Client) Examine(ctx context.Context) (api.Examination, error) {
-	return get[api.Examination](ctx, c, "doctor")
+func (c *Client) Examine(ctx context.Context) (api.DoctorReport, error) {
+	return get[api.DoctorReport](ctx, c, "doctor")
 }
 
 // Network returns the node's netboot activity.

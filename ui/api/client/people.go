@@ -60,13 +60,13 @@ func (c *Client) WhoAmI(ctx context.Context) (api.Who, error) {
 
 // NewLoginCode makes a code that signs in once: the user of this name, or an
 // administrator without an account.
-func (c *Client) NewLoginCode(ctx context.Context, user string) (api.OneCode, error) {
-	return call[api.OneCode](ctx, c, http.MethodPost, "login-links", nil, api.LinkFor{User: user})
+func (c *Client) NewLoginCode(ctx context.Context, user string) (api.SignInCode, error) {
+	return call[api.SignInCode](ctx, c, http.MethodPost, "login-links", nil, api.LinkFor{User: user})
 }
 
 // NewSetupCode returns a code for creating the first administrator.
-func (c *Client) NewSetupCode(ctx context.Context) (api.OneCode, error) {
-	return call[api.OneCode](ctx, c, http.MethodPost, "setup-codes", nil, nil)
+func (c *Client) NewSetupCode(ctx context.Context) (api.SignInCode, error) {
+	return call[api.SignInCode](ctx, c, http.MethodPost, "setup-codes", nil, nil)
 }
 
 // Users lists every user.
@@ -102,8 +102,8 @@ func (c *Client) APITokens(ctx context.Context) ([]api.APIToken, error) {
 }
 
 // CreateAPIToken creates an API token.
-func (c *Client) CreateAPIToken(ctx context.Context, n api.NewAPIToken) (api.MadeAPIToken, error) {
-	return call[api.MadeAPIToken](ctx, c, http.MethodPost, "tokens", nil, n)
+func (c *Client) CreateAPIToken(ctx context.Context, n api.NewAPIToken) (api.CreatedAPIToken, error) {
+	return call[api.CreatedAPIToken](ctx, c, http.MethodPost, "tokens", nil, n)
 }
 
 // RevokeAPIToken ends the API token of this id or name.

@@ -28,7 +28,7 @@ func (c *Client) UploadProfileFile(ctx context.Context, name string, file io.Rea
 }
 
 // PutProfile creates or replaces a profile.
-func (c *Client) PutProfile(ctx context.Context, w api.ProfileWish) (api.Profile, error) {
+func (c *Client) PutProfile(ctx context.Context, w api.ProfileRequest) (api.Profile, error) {
 	return call[api.Profile](ctx, c, http.MethodPost, "profiles", nil, w)
 }
 
@@ -47,7 +47,7 @@ func (c *Client) PreviewBoot(ctx context.Context, machine, profile, disk string)
 }
 
 // AskBoot has a machine boot a profile once.
-func (c *Client) AskBoot(ctx context.Context, machine string, w api.BootWish) (api.Machine, error) {
+func (c *Client) AskBoot(ctx context.Context, machine string, w api.BootRequest) (api.Machine, error) {
 	return call[api.Machine](ctx, c, http.MethodPost, segment("machines", machine, "boot"), nil, w)
 }
 
