@@ -4,8 +4,9 @@ package power
 
 import (
 	"context"
+	"errors"
+	"hash/crc32"
 	"log/slog"
-	"math/rand/v2"
 	"net"
 	"net/netip"
 	"sync"
@@ -13,7 +14,6 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/appliance/trust"
-	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -23,9 +23,17 @@ const (
 	maxSessions = 1024
 )
 
+// Cluster is what a Controller needs of the consensus node.
+type Cluster interface {
+	ID() string
+	Leads() bool
+	View(f func(*fleet.State))
+	Propose(ctx context.Context, body fleet.Body) (any, error)
+}
+
 // Config is what a Controller needs from its node.
 type Config struct {
-	Cluster *consensus.Node
+	Cluster Cluster
 	Secret  trust.Secret
 	Log     *slog.Logger
 	// Contact returns when a machine's agent was last heard from.
@@ -67,6 +75,16 @@ func New(cfg Config) *Controller {
 	return &Controller{Config: cfg, open: bmc.Open, lookup: net.DefaultResolver.LookupNetIP, wake: bmc.Wake, sessions: make(chan struct{}, maxSessions),
 		waits: waits{scan: 200 * time.Millisecond, poll: 2 * time.Minute, status: 2 * time.Second, change: 2 * time.Minute,
 			override: 20 * time.Second, trial: 15 * time.Second, agent: 40 * time.Second, netboot: 15 * time.Minute}}
+}
+
+// Simulated returns a controller for machines that exist only in memory. It reaches their BMCs through open,
+// sends nothing to a network, and looks at the fleet once per scan.
+func Simulated(cfg Config, open func(context.Context, bmc.Target) (bmc.Driver, error), scan time.Duration) *Controller {
+	c := New(cfg)
+	c.open, c.waits.scan = open, scan
+	c.lookup = func(context.Context, string, string) ([]netip.Addr, error) { return nil, errors.ErrUnsupported }
+	c.wake = func(netip.Addr, netip.Addr, net.HardwareAddr) error { return errors.ErrUnsupported }
+	return c
 }
 
 // Run works whenever this node leads, until ctx ends.
@@ -130,7 +148,7 @@ func (c *Controller) lead(ctx context.Context, term uint64) {
 		for _, m := range c.stopOutdated(workers) {
 			w := workers[m.ID]
 			if w == nil { // spread out, so that a new leader does not poll every BMC at once
-				w = &worker{nextPoll: now.Add(rand.N(c.waits.poll))}
+				w = &worker{nextPoll: now.Add(c.firstPoll(m))}
 				workers[m.ID] = w
 			}
 			if w.cancel == nil && (m.Power.Request != nil || polls < maxPolls && w.pollDue(m, now)) {
@@ -139,6 +157,12 @@ func (c *Controller) lead(ctx context.Context, term uint64) {
 		}
 		mu.Unlock()
 	}
+}
+
+// firstPoll is the machine's place in the round of polls.
+func (c *Controller) firstPoll(m *fleet.Machine) time.Duration {
+	const places = 1024
+	return c.waits.poll / places * time.Duration(crc32.ChecksumIEEE([]byte(m.ID))%places)
 }
 
 // stopOutdated cancels the work that a command has overtaken, and returns the machines to look after.
