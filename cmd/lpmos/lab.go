@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/appliance/lab"
+	"github.com/lpmos/lpmos/appliance/lab/scenario"
 	"github.com/lpmos/lpmos/images/bootimage"
 )
 
@@ -40,7 +41,7 @@ func labUp(dir *string) *cobra.Command {
 			"firmware, BMCs and empty disks. lpmos lab kill, pause, cut and heal test what the cluster survives.\n" +
 			"This host's network is not touched. Ctrl-C removes everything except the files in --dir.", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			s := &labRun{out: cmd.OutOrStdout(), autoApprove: autoApprove, untilUp: untilUp, demo: demo}
+			s := scenario.Options{Out: cmd.OutOrStdout(), AutoApprove: autoApprove, UntilUp: untilUp, Demo: demo, Commands: labCommands{}}
 			for _, i := range images {
 				name, file, ok := strings.Cut(i, "=")
 				if !ok {
@@ -49,12 +50,12 @@ func labUp(dir *string) *cobra.Command {
 				if _, err := os.Stat(file); err != nil {
 					return &hinted{fmt.Errorf("image %s: %w", name, err), "lpmos image build debian-12 --out FILE builds one"}
 				}
-				s.images = append(s.images, labImage{name, file})
+				s.Images = append(s.Images, scenario.Image{Name: name, File: file})
 			}
-			if autoApprove && len(s.images) == 0 {
+			if autoApprove && len(s.Images) == 0 {
 				return &usageError{fmt.Errorf("--auto-approve needs an image to install: --image NAME=FILE")}
 			}
-			if demo && len(s.images) == 0 {
+			if demo && len(s.Images) == 0 {
 				return &usageError{fmt.Errorf("--demo needs an image to install: --image NAME=FILE")}
 			}
 			o.Dir, o.Out, o.DiskBytes, o.Reset = *dir, cmd.OutOrStdout(), diskGB<<30, true
@@ -69,7 +70,7 @@ func labUp(dir *string) *cobra.Command {
 				return err
 			}
 			o.Kernel, _ = fs.ReadFile(files, bootimage.Kernel)
-			return s.run(cmd.Context(), o)
+			return runScenario(cmd.Context(), o, s)
 		}}
 	f := cmd.Flags()
 	f.IntVar(&o.Nodes, "nodes", 1, "number of nodes, 1 to 5")

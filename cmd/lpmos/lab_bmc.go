@@ -11,8 +11,6 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/lab"
 	"github.com/lpmos/lpmos/appliance/power/bmc/bmcsim"
-	"github.com/lpmos/lpmos/ui/api"
-	"github.com/lpmos/lpmos/ui/api/client"
 )
 
 func labBMC(node *nodeFlags, dir *string) *cobra.Command {
@@ -64,30 +62,4 @@ func labPower(on bool) string {
 		return "on"
 	}
 	return "off"
-}
-
-// addBMCNetwork lets the nodes contact the rack's BMCs.
-func (o *operator) addBMCNetwork(ctx context.Context) error {
-	user, password := lab.BMCUser, lab.BMCPassword
-	return o.ask(ctx, func(ctx context.Context, c *client.Client, _ bool) error {
-		if _, err := c.PutBMCNetwork(ctx, api.BMCNetworkChange{Network: lab.BMCNetwork, User: &user, Password: &password}); err != nil {
-			return fmt.Errorf("add the rack's BMC network: %w", err)
-		}
-		return nil
-	})
-}
-
-// registerBMC enters the BMC of a machine that has reported.
-func (o *operator) registerBMC(ctx context.Context, mac string) error {
-	b, err := o.rack.BMC(ctx, mac)
-	if err != nil {
-		return err
-	}
-	return o.ask(ctx, func(ctx context.Context, c *client.Client, _ bool) error {
-		// A rehearsed host list may name the user of the real BMC.
-		if _, err := c.SetBMC(ctx, mac, api.BMCChange{Address: &b.Address, User: new(string)}); err != nil {
-			return fmt.Errorf("register the BMC of %s: %w", b.Machine, err)
-		}
-		return nil
-	})
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/appliance/lab"
+	"github.com/lpmos/lpmos/appliance/lab/scenario"
 	"github.com/lpmos/lpmos/appliance/lab/sim"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
@@ -256,9 +257,9 @@ func (f *fleetRun) prepare(ctx context.Context, rack *lab.Client) error {
 	if f.plan.Install == 0 && !f.plan.BMC || f.file == "" {
 		return nil
 	}
-	return (&operator{rack: rack, limit: loadedLimit}).ask(ctx, func(ctx context.Context, c *client.Client, again bool) error {
+	return scenario.NewFleetOperator(rack).Ask(ctx, func(ctx context.Context, c *client.Client, again bool) error {
 		if f.plan.IDs == nil && f.plan.Install > 0 {
-			if err := dropSecondApproval(ctx, c); err != nil {
+			if err := scenario.DropSecondApproval(ctx, c); err != nil {
 				return err
 			}
 		}
@@ -271,7 +272,7 @@ func (f *fleetRun) prepare(ctx context.Context, rack *lab.Client) error {
 				return nil
 			}
 		}
-		if _, err := (&importing{order: api.ImageOrder{Name: f.plan.Image}}).run(ctx, c, f.file); err != nil && !refusedAgain(err, again) {
+		if _, err := (&importing{order: api.ImageOrder{Name: f.plan.Image}}).run(ctx, c, f.file); err != nil && !scenario.RefusedAgain(err, again) {
 			return fmt.Errorf("import image %s: %w", f.plan.Image, err)
 		}
 		return nil
@@ -316,11 +317,12 @@ func labFleet() *cobra.Command {
 			defer printing.Unlock()
 			_ = out.Encode(l) // the reader is gone, and ctx will end
 		}
-		o := &operator{rack: lab.NewClient(p.Dir), limit: loadedLimit}
+		rack := lab.NewClient(p.Dir)
+		o := scenario.NewFleetOperator(rack)
 		options := sim.Options{
 			Device: "eth0", Dir: filepath.Join(p.Dir, "machines"), Machines: p.Machines, Install: p.Install, Shapes: p.Shapes, Stagger: p.Stagger,
-			Loss: p.Loss, Short: p.Short, Quick: p.Quick, Seed: p.Seed, Servers: len(o.processes(ctx)), Processes: o.processes, Counters: o.counters,
-			Approve: func(ctx context.Context, mac, hostname string) error { return o.approve(ctx, p.Image, mac, hostname) },
+			Loss: p.Loss, Short: p.Short, Quick: p.Quick, Seed: p.Seed, Servers: len(o.Processes(ctx)), Processes: o.Processes, Counters: o.Counters,
+			Approve: func(ctx context.Context, mac, hostname string) error { return o.Approve(ctx, p.Image, mac, hostname) },
 			Say:     func(format string, args ...any) { emit(fleetLine{Say: fmt.Sprintf(format, args...)}) },
 		}
 		options.First = sim.FirstUnused(options.Dir)
@@ -333,14 +335,14 @@ func labFleet() *cobra.Command {
 				return err
 			}
 			defer bmcs.Close()
-			if err := o.addBMCNetwork(ctx); err != nil {
+			if err := o.AddBMCNetwork(ctx); err != nil {
 				return err
 			}
-			options.AddBMC, options.Register = bmcs.Add, o.registerBMC
+			options.AddBMC, options.Register = bmcs.Add, o.RegisterBMC
 		}
 		if p.Kill != "" {
 			options.Fault = &sim.Fault{Part: p.Part, After: p.After, What: "killing " + p.Kill,
-				Do: func(ctx context.Context) error { return o.rack.KillNode(ctx, p.Kill, false) }}
+				Do: func(ctx context.Context) error { return rack.KillNode(ctx, p.Kill, false) }}
 		}
 		res, err := sim.Run(ctx, options)
 		emit(fleetLine{Result: &res})

@@ -1,9 +1,7 @@
-package main
+package scenario
 
 import (
 	"context"
-	"fmt"
-	"io"
 	"strings"
 	"time"
 
@@ -12,7 +10,7 @@ import (
 
 // awaitLogin waits for the login prompt of the installed system, with the
 // hostname it was given.
-func (s *labRun) awaitLogin(ctx context.Context, m lab.MachineState) error {
+func (s *run) awaitLogin(ctx context.Context, m lab.MachineState) error {
 	found, err := s.rack.Client().WaitSerial(ctx, m.Name, m.Name+"-"+m.Firmware+` login:`, 0)
 	if err != nil {
 		if ctx.Err() != nil {
@@ -34,7 +32,7 @@ func (s *labRun) awaitLogin(ctx context.Context, m lab.MachineState) error {
 }
 
 // awaitUp waits until the node has heard from the installed system.
-func (s *labRun) awaitUp(ctx context.Context, mac string) error {
+func (s *run) awaitUp(ctx context.Context, mac string) error {
 	for {
 		s.mu.Lock()
 		t := s.tasks[mac]
@@ -50,23 +48,29 @@ func (s *labRun) awaitUp(ctx context.Context, mac string) error {
 	}
 }
 
-// figures prints the timings.
-func (s *labRun) figures() {
-	err := table(s.out, func(w io.Writer) {
-		fmt.Fprintln(w)
-		row(w, "machine", "power-on to agent", "approve to installed", "approve to login", "hostname")
-		for _, m := range s.machines {
-			t, login := s.tasks[m.MAC], s.logins[m.Name]
-			if t.Approval == nil || t.CameUp == nil {
-				continue
-			}
-			row(w, m.Name, seconds(s.reports[m.MAC].Sub(s.powered[m.Name])), seconds(t.FinishedAt.Sub(t.Approval.At)),
-				seconds(login.At.Sub(t.Approval.At)), t.CameUp.Hostname)
-		}
-	})
-	if err != nil {
-		s.say("rack", "cannot print the timings: %v", err)
-	}
+// Timing is how long one machine took.
+type Timing struct {
+	Machine, Hostname  string
+	PowerOnToAgent     time.Duration
+	ApproveToInstalled time.Duration
+	ApproveToLogin     time.Duration
 }
 
-func seconds(d time.Duration) string { return fmt.Sprintf("%.1f s", d.Seconds()) }
+// timings has an entry for each machine that came up.
+func (s *run) timings() []Timing {
+	var all []Timing
+	for _, m := range s.machines {
+		t, login := s.tasks[m.MAC], s.logins[m.Name]
+		if t.Approval == nil || t.CameUp == nil {
+			continue
+		}
+		all = append(all, Timing{
+			Machine:            m.Name,
+			Hostname:           t.CameUp.Hostname,
+			PowerOnToAgent:     s.reports[m.MAC].Sub(s.powered[m.Name]),
+			ApproveToInstalled: t.FinishedAt.Sub(t.Approval.At),
+			ApproveToLogin:     login.At.Sub(t.Approval.At),
+		})
+	}
+	return all
+}

@@ -1,4 +1,4 @@
-package main
+package scenario
 
 import (
 	"errors"
@@ -56,7 +56,7 @@ func TestOperatorTellsRefusalFromAbsence(t *testing.T) {
 		}
 	}
 	// The first try may have succeeded, so a refusal of the second means it is done.
-	if refusedAgain(problem(409), false) || !refusedAgain(problem(409), true) || refusedAgain(problem(412), true) {
+	if RefusedAgain(problem(409), false) || !RefusedAgain(problem(409), true) || RefusedAgain(problem(412), true) {
 		t.Error("only a conflict of a repeated call is taken for done")
 	}
 }

@@ -1,4 +1,4 @@
-package main
+package scenario
 
 import (
 	"context"
@@ -9,9 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lpmos/lpmos/consensus/fleet"
-
 	"github.com/lpmos/lpmos/appliance/lab"
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
@@ -22,8 +21,8 @@ const (
 	loadedLimit = 2 * time.Minute        // the same under the load of a simulated fleet
 )
 
-// operator does what a person would, at any healthy node of a rack.
-type operator struct {
+// Operator does what a person would, at any healthy node of a rack.
+type Operator struct {
 	rack  *lab.Client
 	limit time.Duration // for one attempt
 
@@ -31,9 +30,14 @@ type operator struct {
 	at string // name of the node that was asked last
 }
 
-// ask calls f with a healthy node, and retries while nodes are unavailable. again tells f that an
+// NewFleetOperator returns an operator who is patient enough for a rack with a simulated fleet.
+func NewFleetOperator(rack *lab.Client) *Operator {
+	return &Operator{rack: rack, limit: loadedLimit}
+}
+
+// Ask calls f with a healthy node, and retries while nodes are unavailable. again tells f that an
 // earlier attempt may have succeeded.
-func (o *operator) ask(ctx context.Context, f func(ctx context.Context, c *client.Client, again bool) error) error {
+func (o *Operator) Ask(ctx context.Context, f func(ctx context.Context, c *client.Client, again bool) error) error {
 	for again := false; ; again = true {
 		n, err := o.choose(ctx)
 		if err != nil {
@@ -54,7 +58,7 @@ func (o *operator) ask(ctx context.Context, f func(ctx context.Context, c *clien
 }
 
 // choose waits for a healthy node, and prefers the one that it chose last.
-func (o *operator) choose(ctx context.Context) (*lab.NodeState, error) {
+func (o *Operator) choose(ctx context.Context) (*lab.NodeState, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for {
@@ -91,8 +95,8 @@ func wellNode(nodes []lab.NodeState, name string) *lab.NodeState {
 	return best
 }
 
-// refusedAgain reports whether a retry was refused because the first attempt succeeded.
-func refusedAgain(err error, again bool) bool {
+// RefusedAgain reports whether a retry was refused because the first attempt succeeded.
+func RefusedAgain(err error, again bool) bool {
 	return again && client.StatusOf(err) == http.StatusConflict
 }
 
@@ -101,21 +105,22 @@ func onePersonPolicy() api.PolicyRequest {
 	return api.PolicyRequest{ApprovalCap: 1000, ApprovalWindowMinutes: 1, SecondApprover: fleet.SecondNever}
 }
 
-func dropSecondApproval(ctx context.Context, c *client.Client) error {
+// DropSecondApproval lets one person approve any number of installs.
+func DropSecondApproval(ctx context.Context, c *client.Client) error {
 	if _, err := c.SetPolicy(ctx, onePersonPolicy()); err != nil {
 		return fmt.Errorf("turn off the second approval: %w", err)
 	}
 	return nil
 }
 
-// approve creates and approves an install. The disk it erases is a file.
-func (o *operator) approve(ctx context.Context, image, mac, hostname string) error {
+// Approve creates and approves an install. The disk it erases is a file.
+func (o *Operator) Approve(ctx context.Context, image, mac, hostname string) error {
 	osType, osVersion, _ := strings.Cut(image, "-")
 	req := api.TaskRequest{TargetMAC: mac, OSType: osType, OSVersion: osVersion, NetworkConfig: &fleet.NetworkConfig{Hostname: hostname}}
-	return o.ask(ctx, func(ctx context.Context, c *client.Client, again bool) error {
+	return o.Ask(ctx, func(ctx context.Context, c *client.Client, again bool) error {
 		p, err := c.Plan(ctx, req)
 		switch {
-		case refusedAgain(err, again):
+		case RefusedAgain(err, again):
 			return nil // the first attempt succeeded
 		case err != nil:
 			return err
@@ -123,15 +128,15 @@ func (o *operator) approve(ctx context.Context, image, mac, hostname string) err
 			return fmt.Errorf("no plan: %s", p.Problem)
 		}
 		req.Approve = &api.TaskApproval{PlanHash: p.PlanHash, ConfirmSerial: p.Confirm, Notes: "approved by the simulated fleet"}
-		if _, err = c.CreateTask(ctx, req); refusedAgain(err, again) {
+		if _, err = c.CreateTask(ctx, req); RefusedAgain(err, again) {
 			return nil
 		}
 		return err
 	})
 }
 
-// processes returns the PIDs of the running nodes.
-func (o *operator) processes(ctx context.Context) map[string]int {
+// Processes returns the PIDs of the running nodes.
+func (o *Operator) Processes(ctx context.Context) map[string]int {
 	state, err := o.rack.State(ctx)
 	if err != nil {
 		return nil
@@ -145,8 +150,8 @@ func (o *operator) processes(ctx context.Context) map[string]int {
 	return all
 }
 
-// counters returns the network counters of the healthy nodes.
-func (o *operator) counters(ctx context.Context) map[string]map[string]uint64 {
+// Counters returns the network counters of the healthy nodes.
+func (o *Operator) Counters(ctx context.Context) map[string]map[string]uint64 {
 	state, err := o.rack.State(ctx)
 	if err != nil {
 		return nil
@@ -161,4 +166,30 @@ func (o *operator) counters(ctx context.Context) map[string]map[string]uint64 {
 		}
 	}
 	return all
+}
+
+// AddBMCNetwork lets the nodes contact the rack's BMCs.
+func (o *Operator) AddBMCNetwork(ctx context.Context) error {
+	user, password := lab.BMCUser, lab.BMCPassword
+	return o.Ask(ctx, func(ctx context.Context, c *client.Client, _ bool) error {
+		if _, err := c.PutBMCNetwork(ctx, api.BMCNetworkChange{Network: lab.BMCNetwork, User: &user, Password: &password}); err != nil {
+			return fmt.Errorf("add the rack's BMC network: %w", err)
+		}
+		return nil
+	})
+}
+
+// RegisterBMC enters the BMC of a machine that has reported.
+func (o *Operator) RegisterBMC(ctx context.Context, mac string) error {
+	b, err := o.rack.BMC(ctx, mac)
+	if err != nil {
+		return err
+	}
+	return o.Ask(ctx, func(ctx context.Context, c *client.Client, _ bool) error {
+		// A rehearsed host list may name the user of the real BMC.
+		if _, err := c.SetBMC(ctx, mac, api.BMCChange{Address: &b.Address, User: new(string)}); err != nil {
+			return fmt.Errorf("register the BMC of %s: %w", b.Machine, err)
+		}
+		return nil
+	})
 }

@@ -1,4 +1,4 @@
-package main
+package scenario
 
 import (
 	"cmp"
@@ -19,16 +19,35 @@ import (
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
-// labRun runs a rack and prints one line per event, with the seconds since its start.
-type labRun struct {
-	out         io.Writer
-	images      []labImage
-	autoApprove bool
-	untilUp     bool
-	demo        bool
+// Options say what is to happen on the rack.
+type Options struct {
+	Out         io.Writer
+	Images      []Image // to import; the first is the one to install
+	AutoApprove bool    // install every machine that reports
+	UntilUp     bool    // end when every machine has booted from its own disk
+	Demo        bool    // install machines that are off, reinstall them while they run, and end
+	Commands    Commands
+}
+
+// Image is a file to import, and the name that it gets.
+type Image struct{ Name, File string }
+
+// Commands are the parts of the command line that a run uses, so that it acts and speaks as they do.
+type Commands interface {
+	// Import sends an image to a node.
+	Import(ctx context.Context, node *client.Client, image Image) (api.Image, error)
+	// Follow passes every update to f. If the node fails, it continues at one that reach returns.
+	Follow(ctx context.Context, node *client.Client, reach func(api.Member) *client.Client, f func(client.Update) error) error
+	// Hardware describes a machine in one line.
+	Hardware(api.Summary) string
+}
+
+// run runs a rack and prints one line per event, with the seconds since its start.
+type run struct {
+	Options
 
 	rack       *lab.Rack
-	operator   *operator
+	operator   *Operator
 	machines   []lab.MachineState
 	asked      map[string]bool // machines that have a task
 	registered map[string]bool // machines whose BMC the node knows
@@ -41,12 +60,13 @@ type labRun struct {
 	logins  map[string]lab.Match // machine's name → its login prompt
 }
 
-type labImage struct{ name, file string }
-
 // errUp ends the run when all machines are up.
 var errUp = errors.New("every machine is up")
 
-func (s *labRun) run(ctx context.Context, o lab.Options) error {
+// Run builds a rack and runs it until ctx ends or the scenario is over. With UntilUp, it returns how
+// long the machines took.
+func Run(ctx context.Context, o lab.Options, scenario Options) ([]Timing, error) {
+	s := &run{Options: scenario}
 	s.printed, s.tasks, s.asked = map[string]string{}, map[string]api.Task{}, map[string]bool{}
 	s.powered, s.reports, s.logins = map[string]time.Time{}, map[string]time.Time{}, map[string]lab.Match{}
 	s.registered = map[string]bool{}
@@ -55,47 +75,47 @@ func (s *labRun) run(ctx context.Context, o lab.Options) error {
 	defer stop()
 	rack, err := lab.Start(rackCtx, o)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	s.rack, s.operator = rack, &operator{rack: rack.Client(), limit: askLimit}
+	s.rack, s.operator = rack, &Operator{rack: rack.Client(), limit: askLimit}
 	err = s.drive(ctx)
 	stop()
 	if gone := rack.Wait(); gone != nil {
-		return gone
+		return nil, gone
 	}
 	if errors.Is(err, errUp) {
-		if s.untilUp {
-			s.figures()
+		if s.UntilUp {
+			return s.timings(), nil
 		}
-		return nil
+		return nil, nil
 	}
-	if (s.untilUp || s.demo) && err == nil {
-		return errors.New("stopped before every machine was up")
+	if (s.UntilUp || s.Demo) && err == nil {
+		return nil, errors.New("stopped before every machine was up")
 	}
-	return err
+	return nil, err
 }
 
 // drive prepares the cluster, powers the machines on and follows their progress.
-func (s *labRun) drive(ctx context.Context) error {
+func (s *run) drive(ctx context.Context) error {
 	at, err := s.operator.choose(ctx)
 	if err != nil {
 		return err
 	}
 	node := client.AtTheNode(at.DataDir())
-	for _, i := range s.images {
-		s.say(at.Name, "importing image %s from %s", i.name, i.file)
-		img, err := (&importing{order: api.ImageOrder{Name: i.name}}).run(ctx, node, i.file)
+	for _, i := range s.Images {
+		s.say(at.Name, "importing image %s from %s", i.Name, i.File)
+		img, err := s.Commands.Import(ctx, node, i)
 		if err != nil {
-			return fmt.Errorf("import image %s: %w", i.name, err)
+			return fmt.Errorf("import image %s: %w", i.Name, err)
 		}
-		s.say(at.Name, "image %s is ready: %s, stored %s", img.Name, size(img.SizeBytes), size(img.StoredBytes))
+		s.say(at.Name, "image %s is ready: %s, stored %s", img.Name, fleet.Bytes(img.SizeBytes), fleet.Bytes(img.StoredBytes))
 	}
-	if s.autoApprove {
-		if err := dropSecondApproval(ctx, node); err != nil {
+	if s.AutoApprove {
+		if err := DropSecondApproval(ctx, node); err != nil {
 			return err
 		}
 	}
-	if err := s.operator.addBMCNetwork(ctx); err != nil {
+	if err := s.operator.AddBMCNetwork(ctx); err != nil {
 		return err
 	}
 	state, err := s.rack.Client().State(ctx)
@@ -115,7 +135,7 @@ func (s *labRun) drive(ctx context.Context) error {
 		}
 	})
 	group.Go(func() error {
-		return followAt(ctx, &ring{named: node, reach: s.reach}, func(u client.Update) error { return s.update(ctx, u) })
+		return s.Commands.Follow(ctx, node, s.reach, func(u client.Update) error { return s.update(ctx, u) })
 	})
 	for _, m := range s.machines {
 		s.mu.Lock()
@@ -124,21 +144,21 @@ func (s *labRun) drive(ctx context.Context) error {
 		if err := s.rack.Client().PowerOn(ctx, m.Name); err != nil {
 			return errors.Join(err, group.Wait())
 		}
-		if s.untilUp {
+		if s.UntilUp {
 			group.Go(func() error { return s.awaitLogin(ctx, m) })
 		}
 	}
 	if err := s.invite(ctx, state.Nodes); err != nil {
 		return errors.Join(err, group.Wait())
 	}
-	if s.demo {
-		group.Go(func() error { return labDemo{s, node}.play(ctx) })
+	if s.Demo {
+		group.Go(func() error { return demo{s, node}.play(ctx) })
 	}
 	return group.Wait()
 }
 
 // reach connects to another node of the rack through its local socket.
-func (s *labRun) reach(m api.Member) *client.Client {
+func (s *run) reach(m api.Member) *client.Client {
 	for _, n := range s.rack.Nodes() {
 		if n.Name == m.Name {
 			return client.AtTheNode(n.DataDir())
@@ -148,25 +168,25 @@ func (s *labRun) reach(m api.Member) *client.Client {
 }
 
 // invite prints the dashboards' addresses. One sign-in link covers the whole cluster.
-func (s *labRun) invite(ctx context.Context, nodes []lab.NodeState) error {
+func (s *run) invite(ctx context.Context, nodes []lab.NodeState) error {
 	var code api.SignInCode
-	err := s.operator.ask(ctx, func(ctx context.Context, c *client.Client, _ bool) (err error) {
+	err := s.operator.Ask(ctx, func(ctx context.Context, c *client.Client, _ bool) (err error) {
 		code, err = c.NewLoginCode(ctx, "")
 		return err
 	})
 	if err != nil {
 		return fmt.Errorf("create a login link: %w", err)
 	}
-	fmt.Fprintf(s.out, "\n          open %s\n", client.LoginLink(nodes[0].URL, code.Code))
+	_, _ = fmt.Fprintf(s.Out, "\n          open %s\n", client.LoginLink(nodes[0].URL, code.Code))
 	for _, n := range nodes[1:] {
-		fmt.Fprintf(s.out, "          then also %s\n", n.URL)
+		_, _ = fmt.Fprintf(s.Out, "          then also %s\n", n.URL)
 	}
-	fmt.Fprintf(s.out, "          (the link works once; LPMOS_DATA_DIR=%s lpmos login-link prints another. Ctrl-C stops the rack)\n\n", nodes[0].DataDir())
+	_, _ = fmt.Fprintf(s.Out, "          (the link works once; LPMOS_DATA_DIR=%s lpmos login-link prints another. Ctrl-C stops the rack)\n\n", nodes[0].DataDir())
 	return nil
 }
 
 // update prints a change and, with --auto-approve, acts on it.
-func (s *labRun) update(ctx context.Context, u client.Update) error {
+func (s *run) update(ctx context.Context, u client.Update) error {
 	if u.Snapshot != nil {
 		return s.catchUp(ctx, u.Snapshot)
 	}
@@ -177,7 +197,7 @@ func (s *labRun) update(ctx context.Context, u client.Update) error {
 			return nil
 		}
 		s.reported(f.Machine)
-		s.sayOnce(f.MachineID, s.machineName(firstMAC(f.Machine)), "reported: "+hardware(f.Machine.Summary))
+		s.sayOnce(f.MachineID, s.machineName(firstMAC(f.Machine)), "reported: "+s.Commands.Hardware(f.Machine.Summary))
 		return s.machine(ctx, f.Machine)
 	case "machine":
 		if f.Machine != nil {
@@ -203,7 +223,7 @@ func (s *labRun) update(ctx context.Context, u client.Update) error {
 }
 
 // catchUp processes a snapshot, since changes during a disconnect are not sent again.
-func (s *labRun) catchUp(ctx context.Context, snap *api.Snapshot) error {
+func (s *run) catchUp(ctx context.Context, snap *api.Snapshot) error {
 	for _, t := range snap.Tasks {
 		s.task(t)
 		if err := s.checkFailed(&t); err != nil {
@@ -220,15 +240,15 @@ func (s *labRun) catchUp(ctx context.Context, snap *api.Snapshot) error {
 }
 
 // checkFailed ends the run if a task failed that had to succeed.
-func (s *labRun) checkFailed(t *api.Task) error {
-	if t.Status == wire.StatusFailed && (s.untilUp || s.demo) {
+func (s *run) checkFailed(t *api.Task) error {
+	if t.Status == wire.StatusFailed && (s.UntilUp || s.Demo) {
 		return fmt.Errorf("task %s failed: %s", t.ID, t.Error.Message)
 	}
 	return nil
 }
 
 // reported records when a machine's agent first reported.
-func (s *labRun) reported(m *api.Machine) {
+func (s *run) reported(m *api.Machine) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if mac := firstMAC(m); s.reports[mac].IsZero() {
@@ -236,7 +256,7 @@ func (s *labRun) reported(m *api.Machine) {
 	}
 }
 
-func (s *labRun) task(t api.Task) {
+func (s *run) task(t api.Task) {
 	s.mu.Lock()
 	s.tasks[t.TargetMAC] = t
 	s.mu.Unlock()
@@ -248,7 +268,7 @@ func (s *labRun) task(t api.Task) {
 }
 
 // progress prints each new stage and every ten percent of an install.
-func (s *labRun) progress(taskID string, p *wire.Progress) {
+func (s *run) progress(taskID string, p *wire.Progress) {
 	if p == nil {
 		return
 	}
@@ -264,11 +284,11 @@ func (s *labRun) progress(taskID string, p *wire.Progress) {
 }
 
 // machine registers the BMC of a machine that has reported, and prints what the node does with it.
-func (s *labRun) machine(ctx context.Context, m *api.Machine) error {
+func (s *run) machine(ctx context.Context, m *api.Machine) error {
 	mac := firstMAC(m)
 	if ours := s.hostname(mac) != ""; ours && !m.ReportedAt.IsZero() && !s.registered[m.ID] {
 		s.registered[m.ID] = true
-		if err := s.operator.registerBMC(ctx, mac); err != nil {
+		if err := s.operator.RegisterBMC(ctx, mac); err != nil {
 			s.say("rack", "%v", err) // the user may have removed the BMC network
 		}
 	}
@@ -280,19 +300,19 @@ func (s *labRun) machine(ctx context.Context, m *api.Machine) error {
 
 // install creates and approves an install of the first image on a waiting machine. The rack's disks
 // hold nobody's data.
-func (s *labRun) install(ctx context.Context, m *api.Machine) error {
-	if !s.autoApprove || m.Phase != api.PhaseDiscovered || len(m.IDs.MACs) == 0 {
+func (s *run) install(ctx context.Context, m *api.Machine) error {
+	if !s.AutoApprove || m.Phase != api.PhaseDiscovered || len(m.IDs.MACs) == 0 {
 		return nil
 	}
 	if s.asked[m.ID] {
 		return nil
 	}
 	mac := firstMAC(m)
-	osType, osVersion, _ := strings.Cut(s.images[0].name, "-")
+	osType, osVersion, _ := strings.Cut(s.Images[0].Name, "-")
 	req := api.TaskRequest{MachineID: m.ID, OSType: osType, OSVersion: osVersion,
 		NetworkConfig: &fleet.NetworkConfig{Hostname: s.hostname(mac)}}
 	var p api.Preview
-	err := s.operator.ask(ctx, func(ctx context.Context, c *client.Client, _ bool) (err error) {
+	err := s.operator.Ask(ctx, func(ctx context.Context, c *client.Client, _ bool) (err error) {
 		p, err = c.Plan(ctx, req)
 		return err
 	})
@@ -302,11 +322,11 @@ func (s *labRun) install(ctx context.Context, m *api.Machine) error {
 	if p.Plan == nil {
 		return fmt.Errorf("no plan for %s: %s", s.machineName(mac), p.Problem)
 	}
-	s.say(s.machineName(mac), "auto-approving: erase %s (%s), install %s", p.Plan.Erase, size(p.Plan.Erase.SizeBytes), p.Plan.Image.Name)
+	s.say(s.machineName(mac), "auto-approving: erase %s (%s), install %s", p.Plan.Erase, fleet.Bytes(p.Plan.Erase.SizeBytes), p.Plan.Image.Name)
 	req.Approve = &api.TaskApproval{PlanHash: p.PlanHash, ConfirmSerial: p.Confirm, Notes: "approved by the virtual rack"}
-	err = s.operator.ask(ctx, func(ctx context.Context, c *client.Client, again bool) error {
+	err = s.operator.Ask(ctx, func(ctx context.Context, c *client.Client, again bool) error {
 		t, err := c.CreateTask(ctx, req)
-		if refusedAgain(err, again) {
+		if RefusedAgain(err, again) {
 			return nil // the task arrives through the feed
 		}
 		if err == nil {
@@ -322,7 +342,7 @@ func (s *labRun) install(ctx context.Context, m *api.Machine) error {
 }
 
 // hostname of a machine of this rack: its name and its firmware.
-func (s *labRun) hostname(mac string) string {
+func (s *run) hostname(mac string) string {
 	for _, m := range s.machines {
 		if m.MAC == mac {
 			return m.Name + "-" + m.Firmware
@@ -332,7 +352,7 @@ func (s *labRun) hostname(mac string) string {
 }
 
 // machineName is what the rack calls a machine.
-func (s *labRun) machineName(mac string) string {
+func (s *run) machineName(mac string) string {
 	for _, m := range s.machines {
 		if m.MAC == mac {
 			return m.Name
@@ -341,13 +361,20 @@ func (s *labRun) machineName(mac string) string {
 	return mac
 }
 
+func firstMAC(m *api.Machine) string {
+	if len(m.IDs.MACs) == 0 {
+		return ""
+	}
+	return m.IDs.MACs[0]
+}
+
 // say prints a line the way the rack prints its own.
-func (s *labRun) say(who, format string, args ...any) {
-	fmt.Fprintf(s.out, "%8.1fs  %-5s %s\n", time.Since(s.rack.Started()).Seconds(), who, fmt.Sprintf(format, args...))
+func (s *run) say(who, format string, args ...any) {
+	_, _ = fmt.Fprintf(s.Out, "%8.1fs  %-5s %s\n", time.Since(s.rack.Started()).Seconds(), who, fmt.Sprintf(format, args...))
 }
 
 // sayOnce prints a line about a thing unless it repeats the previous one.
-func (s *labRun) sayOnce(thing, who, text string) {
+func (s *run) sayOnce(thing, who, text string) {
 	s.mu.Lock()
 	again := s.printed[thing] == text
 	s.printed[thing] = text

@@ -1,8 +1,7 @@
-package main
+package scenario
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -19,14 +18,19 @@ import (
 // demoSoftOff is how many seconds a system has to shut down. Small images ignore the power button.
 const demoSoftOff = 20
 
-// labDemo installs machines that are off, and reinstalls them while they run.
-type labDemo struct {
-	*labRun
+// PowerError is a problem with a machine's BMC that has ended the demo.
+type PowerError struct{ Problem, Hint string }
+
+func (e *PowerError) Error() string { return e.Problem }
+
+// demo installs machines that are off, and reinstalls them while they run.
+type demo struct {
+	*run
 	node *client.Client
 }
 
 // play returns errUp when all went well.
-func (d labDemo) play(ctx context.Context) error {
+func (d demo) play(ctx context.Context) error {
 	policy, softOff := onePersonPolicy(), demoSoftOff
 	policy.SoftOffSeconds = &softOff
 	if _, err := d.node.SetPolicy(ctx, policy); err != nil {
@@ -47,13 +51,13 @@ func (d labDemo) play(ctx context.Context) error {
 		if err := step.do(ctx); err != nil {
 			return fmt.Errorf("step %d of the demo: %w", i+1, err)
 		}
-		d.say("demo", "step %d took %s", i+1, seconds(time.Since(began)))
+		d.say("demo", "step %d took %.1f s", i+1, time.Since(began).Seconds())
 	}
 	return errUp
 }
 
 // each makes a step that runs for all machines at once.
-func (d labDemo) each(do func(context.Context, lab.MachineState) error) func(context.Context) error {
+func (d demo) each(do func(context.Context, lab.MachineState) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		state, err := d.rack.Client().State(ctx)
 		if err != nil {
@@ -72,7 +76,7 @@ func (d labDemo) each(do func(context.Context, lab.MachineState) error) func(con
 	}
 }
 
-func (d labDemo) switchOff(ctx context.Context, m lab.MachineState) error {
+func (d demo) switchOff(ctx context.Context, m lab.MachineState) error {
 	if err := d.awaitPower(ctx, m, "on"); err != nil {
 		return err
 	}
@@ -82,8 +86,8 @@ func (d labDemo) switchOff(ctx context.Context, m lab.MachineState) error {
 	return d.power(ctx, m, api.PowerRequest{Action: "off", Hard: true})
 }
 
-func (d labDemo) installAll(ctx context.Context) error {
-	batch := api.NewBatch{Settings: fleet.Settings{Image: d.images[0].name}}
+func (d demo) installAll(ctx context.Context) error {
+	batch := api.NewBatch{Settings: fleet.Settings{Image: d.Images[0].Name}}
 	review, err := d.node.PlanBatch(ctx, api.BatchRequest{Selection: api.Selection{Select: "*"}, Settings: batch.Settings, Restart: true})
 	if err != nil {
 		return err
@@ -103,7 +107,7 @@ func (d labDemo) installAll(ctx context.Context) error {
 }
 
 // bootFromDisk changes the firmware's boot order, and checks that a plain start now skips the network.
-func (d labDemo) bootFromDisk(ctx context.Context, m lab.MachineState) error {
+func (d demo) bootFromDisk(ctx context.Context, m lab.MachineState) error {
 	rack := d.rack.Client()
 	if err := d.power(ctx, m, api.PowerRequest{Action: "off"}); err != nil {
 		return err
@@ -125,9 +129,9 @@ func (d labDemo) bootFromDisk(ctx context.Context, m lab.MachineState) error {
 	return d.awaitPrompt(ctx, m.Name, d.hostname(m.MAC), first.Line)
 }
 
-func (d labDemo) reinstall(ctx context.Context, m lab.MachineState) error {
+func (d demo) reinstall(ctx context.Context, m lab.MachineState) error {
 	hostname := m.Name + "-again"
-	osType, osVersion, _ := strings.Cut(d.images[0].name, "-")
+	osType, osVersion, _ := strings.Cut(d.Images[0].Name, "-")
 	wish := api.TaskRequest{TargetMAC: m.MAC, OSType: osType, OSVersion: osVersion, NetworkConfig: &fleet.NetworkConfig{Hostname: hostname}, Restart: true}
 	p, err := d.node.Plan(ctx, wish)
 	if err != nil {
@@ -144,21 +148,21 @@ func (d labDemo) reinstall(ctx context.Context, m lab.MachineState) error {
 }
 
 // power has the node switch a machine on or off, and waits until it has.
-func (d labDemo) power(ctx context.Context, m lab.MachineState, r api.PowerRequest) error {
+func (d demo) power(ctx context.Context, m lab.MachineState, r api.PowerRequest) error {
 	if _, err := d.node.Power(ctx, m.MAC, r); err != nil {
 		return err
 	}
 	return d.awaitPower(ctx, m, r.Action)
 }
 
-func (d labDemo) awaitPower(ctx context.Context, m lab.MachineState, state string) error {
+func (d demo) awaitPower(ctx context.Context, m lab.MachineState, state string) error {
 	return d.await(ctx, m, func(now api.Machine) (bool, error) {
 		return now.BMC != "" && now.Power.Doing == "" && now.Power.State == state, nil
 	})
 }
 
 // awaitSystem waits until the machine's newest install has reported and shows its login prompt.
-func (d labDemo) awaitSystem(ctx context.Context, m lab.MachineState, hostname string) error {
+func (d demo) awaitSystem(ctx context.Context, m lab.MachineState, hostname string) error {
 	err := d.await(ctx, m, func(now api.Machine) (bool, error) {
 		t, err := d.node.Task(ctx, now.TaskID)
 		if err == nil && t.Review != "" {
@@ -172,7 +176,7 @@ func (d labDemo) awaitSystem(ctx context.Context, m lab.MachineState, hostname s
 	return d.awaitPrompt(ctx, m.Name, hostname, m.Lines)
 }
 
-func (d labDemo) awaitPrompt(ctx context.Context, machine, hostname string, from int) error {
+func (d demo) awaitPrompt(ctx context.Context, machine, hostname string, from int) error {
 	_, err := d.rack.Client().WaitSerial(ctx, machine, hostname+" login:", from)
 	if err == nil {
 		d.say(machine, "login prompt on its own disk: %s", hostname)
@@ -181,7 +185,7 @@ func (d labDemo) awaitPrompt(ctx context.Context, machine, hostname string, from
 }
 
 // await polls the node's view of a machine. A problem with its BMC ends the wait.
-func (d labDemo) await(ctx context.Context, m lab.MachineState, holds func(api.Machine) (bool, error)) error {
+func (d demo) await(ctx context.Context, m lab.MachineState, holds func(api.Machine) (bool, error)) error {
 	for {
 		now, err := d.node.Machine(ctx, m.MAC)
 		switch {
@@ -189,7 +193,7 @@ func (d labDemo) await(ctx context.Context, m lab.MachineState, holds func(api.M
 		case err != nil:
 			return err
 		case now.Power.Problem != "":
-			return &hinted{errors.New(now.Power.Problem), now.Power.Hint}
+			return &PowerError{Problem: now.Power.Problem, Hint: now.Power.Hint}
 		default:
 			if done, err := holds(now); done || err != nil {
 				return err

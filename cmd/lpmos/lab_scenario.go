@@ -1,0 +1,48 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/lpmos/lpmos/appliance/lab"
+	"github.com/lpmos/lpmos/appliance/lab/scenario"
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+// runScenario runs a rack, and prints the timings if it was to end when its machines are up.
+func runScenario(ctx context.Context, rack lab.Options, s scenario.Options) error {
+	timings, err := scenario.Run(ctx, rack, s)
+	var power *scenario.PowerError
+	if errors.As(err, &power) {
+		return &hinted{err, power.Hint}
+	}
+	if err != nil || !s.UntilUp {
+		return err
+	}
+	return table(s.Out, func(w io.Writer) {
+		row(w)
+		row(w, "machine", "power-on to agent", "approve to installed", "approve to login", "hostname")
+		for _, t := range timings {
+			row(w, t.Machine, seconds(t.PowerOnToAgent), seconds(t.ApproveToInstalled), seconds(t.ApproveToLogin), t.Hostname)
+		}
+	})
+}
+
+func seconds(d time.Duration) string { return fmt.Sprintf("%.1f s", d.Seconds()) }
+
+// labCommands lends a scenario what it shares with "image import" and the commands that watch.
+type labCommands struct{}
+
+func (labCommands) Import(ctx context.Context, node *client.Client, image scenario.Image) (api.Image, error) {
+	return (&importing{order: api.ImageOrder{Name: image.Name}}).run(ctx, node, image.File)
+}
+
+func (labCommands) Follow(ctx context.Context, node *client.Client, reach func(api.Member) *client.Client, f func(client.Update) error) error {
+	return followAt(ctx, &ring{named: node, reach: reach}, f)
+}
+
+func (labCommands) Hardware(s api.Summary) string { return hardware(s) }
