@@ -169,7 +169,7 @@ func TestNoNodeGrantsWhatIsNotApproved(t *testing.T) {
 		}
 	}
 	report()
-	g.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{OSType: "tiny"}, PhoneToken: "x"})
+	g.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}, PhoneToken: "x"})
 	nobody(wire.StatusPendingApproval)
 	decide(false)
 	nobody(wire.StatusRejected)

@@ -133,7 +133,7 @@ func TestAnImageStaysForTheTaskThatInstallsIt(t *testing.T) {
 	consensustest.Propose[*fleet.Image](t, cluster, fleet.PutImage{Image: image})
 	consensustest.Propose[*fleet.Machine](t, cluster, fleet.ReportMachine{NewID: "m-1", RegionID: "dc1", BootID: "b", SessionHash: "s", MAC: inv.NICs[0].MAC, IP: "10.77.0.9", Inventory: inv})
 	consensustest.Propose[*fleet.Task](t, cluster, fleet.CreateTask{ID: "t-1", RegionID: "dc1", TargetMAC: inv.NICs[0].MAC, PhoneToken: "p",
-		Spec: fleet.Spec{OSType: "tiny", NetworkConfig: fleet.NetworkConfig{Hostname: "web-1"}}})
+		Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}, Hostname: "web-1"}})
 	var task fleet.Task
 	cluster.View(func(s *fleet.State) { task = *s.Task("t-1") })
 	consensustest.Propose[*fleet.Task](t, cluster, fleet.DecideTask{TaskID: "t-1", Approved: true, PlanHash: task.PlanHash, By: "operator"})

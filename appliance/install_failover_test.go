@@ -228,7 +228,7 @@ func TestAnInstallOutlivesItsNode(t *testing.T) {
 				ended <- err
 			}()
 			consensustest.Propose[*fleet.Task](t, s.c.Nodes[1], fleet.CreateTask{ID: "t-1", RegionID: "dc1", TargetMAC: inv.NICs[0].MAC, PhoneToken: "p",
-				Spec: fleet.Spec{OSType: "tiny", NetworkConfig: fleet.NetworkConfig{Hostname: "web-1"}}})
+				Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}, Hostname: "web-1"}})
 			s.c.Until("there is a plan", func() bool { return s.task(1).PlanHash != "" })
 			consensustest.Propose[*fleet.Task](t, s.c.Nodes[1], fleet.DecideTask{TaskID: "t-1", Approved: true, PlanHash: s.task(1).PlanHash, By: "anna"})
 			if err := <-ended; err != nil {

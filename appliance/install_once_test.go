@@ -117,7 +117,7 @@ func (g *testMachine) report() {
 func (g *testMachine) approved() *fleet.Task {
 	g.propose(fleet.PutImage{Image: fleet.Image{Name: "tiny", OSType: "tiny", Digest: fmt.Sprintf("%064d", 1), SizeBytes: 64 << 20, Sector: 512}})
 	g.report()
-	task := g.propose(fleet.CreateTask{ID: "t-1", TargetMAC: g.mac, Spec: fleet.Spec{OSType: "tiny"}, PhoneToken: "x"}).(*fleet.Task)
+	task := g.propose(fleet.CreateTask{ID: "t-1", TargetMAC: g.mac, Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}, PhoneToken: "x"}).(*fleet.Task)
 	return g.propose(fleet.DecideTask{TaskID: "t-1", Approved: true, PlanHash: task.PlanHash, By: "anna"}).(*fleet.Task)
 }
 

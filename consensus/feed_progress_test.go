@@ -20,7 +20,7 @@ func installing(t testing.TB, n *consensus.Node, i int) *fleet.Task {
 		consensustest.Propose[*fleet.Image](t, n, fleet.PutImage{Image: fleet.Image{Name: "tiny", OSType: "tiny", Digest: strings.Repeat("ab", 32), SizeBytes: 1 << 20}})
 	}
 	mac, id, session := fmt.Sprintf("52:54:00:00:%02x:%02x", i>>8, i&255), fmt.Sprintf("t%d", i), fmt.Sprintf("s%d", i)
-	consensustest.Propose[*fleet.Task](t, n, fleet.CreateTask{ID: id, TargetMAC: mac, Spec: fleet.Spec{OSType: "tiny"}, PhoneToken: "token-" + id})
+	consensustest.Propose[*fleet.Task](t, n, fleet.CreateTask{ID: id, TargetMAC: mac, Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}, PhoneToken: "token-" + id})
 	consensustest.Propose[*fleet.Machine](t, n, fleet.ReportMachine{NewID: fmt.Sprintf("m%d", i), BootID: "boot", SessionHash: session, MAC: mac,
 		Inventory: wire.Inventory{NICs: []wire.NIC{{MAC: mac}}, Disks: []wire.Disk{{Name: "sda", Serial: "D", SizeBytes: 100 << 30, LogicalSector: 512}}}})
 	var hash string

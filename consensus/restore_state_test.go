@@ -38,7 +38,7 @@ func anyState(t testing.TB, rng *rand.Rand) *fleet.State {
 			consensustest.Server(n, do)
 		case 1:
 			do(fleet.CreateTask{ID: id, RegionID: "dc1", TargetMAC: fmt.Sprintf("b0:26:28:00:00:%d0", n), PhoneToken: "p" + id,
-				Spec: fleet.Spec{OSType: "debian", OSVersion: "12", UserData: strings.Repeat("x", rng.IntN(99))}})
+				Spec: fleet.Spec{Settings: fleet.Settings{Image: "debian-12", UserData: strings.Repeat("x", rng.IntN(99))}, OSVersion: "12"}})
 		case 2:
 			if task != nil {
 				do(fleet.DecideTask{TaskID: id, Approved: rng.IntN(4) > 0, PlanHash: task.PlanHash, By: "ann"})

@@ -70,7 +70,7 @@ func approvedState(t testing.TB) *fleet.State {
 	}
 	for i, id := range []string{"approved", "installing"} {
 		task := do(fleet.CreateTask{ID: id, RegionID: "dc1", TargetMAC: fmt.Sprintf("b0:26:28:00:00:%d0", i), PhoneToken: "p-" + id,
-			Spec: fleet.Spec{OSType: "debian", OSVersion: "12"}}).(*fleet.Task)
+			Spec: fleet.Spec{Settings: fleet.Settings{Image: "debian-12"}, OSVersion: "12"}}).(*fleet.Task)
 		do(fleet.DecideTask{TaskID: id, Approved: true, PlanHash: task.PlanHash, By: "ann"})
 		if id == "installing" {
 			do(fleet.StartInstall{TaskID: id, Generation: 1, PlanHash: task.PlanHash, SessionHash: s.Machine(task.MachineID).SessionHash})

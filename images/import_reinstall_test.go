@@ -112,7 +112,7 @@ func (m *fileMachine) report() {
 }
 
 func (m *fileMachine) approve(id string) {
-	m.apply(fleet.CreateTask{ID: id, RegionID: "dc1", TargetMAC: fileMachineMAC, Spec: fleet.Spec{OSType: "os"}, PhoneToken: id, Restart: true})
+	m.apply(fleet.CreateTask{ID: id, RegionID: "dc1", TargetMAC: fileMachineMAC, Spec: fleet.Spec{Settings: fleet.Settings{Image: "os"}}, PhoneToken: id, Restart: true})
 	m.apply(fleet.DecideTask{TaskID: id, Approved: true, PlanHash: m.state.Task(id).PlanHash})
 }
 

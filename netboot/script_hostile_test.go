@@ -52,8 +52,8 @@ func scriptOf(t *testing.T, value string) string {
 	}
 	do(fleet.PutImage{Image: fleet.Image{Name: "tiny", OSType: "tiny", Digest: strings.Repeat("ab", 32), SizeBytes: 1 << 30, Sector: 512, Source: value}})
 	do(fleet.ReportMachine{NewID: "m-1", BootID: "boot-0001", SessionHash: strings.Repeat("0", 64), MAC: macA, IP: "10.77.0.120", Inventory: inv})
-	do(fleet.CreateTask{ID: "t-1", TargetMAC: macA, Spec: fleet.Spec{OSType: "tiny", UserData: value, Tags: map[string]string{value: value}}})
-	do(fleet.CreateTask{ID: "t-2" + value, TargetMAC: macB, Spec: fleet.Spec{OSType: "tiny" + value, OSVersion: value}})
+	do(fleet.CreateTask{ID: "t-1", TargetMAC: macA, Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny", UserData: value}, Tags: map[string]string{value: value}}})
+	do(fleet.CreateTask{ID: "t-2" + value, TargetMAC: macB, Spec: fleet.Spec{Settings: fleet.Settings{Image: fleet.ImageName("tiny"+value, value)}, OSVersion: value}})
 	s.cfg.Fleet = stateFleet{s.fleet, st}
 	q := url.Values{"uuid": {value}, "platform": {value}, "serial": {value}, "manufacturer": {value}, "hostname": {value}, "user-class": {value}}
 	w := s.get("GET", "/boot/"+s.path(macA)+"/script?mac="+macA+"&"+q.Encode())

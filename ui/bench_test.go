@@ -161,7 +161,7 @@ func installing(b testing.TB, cluster api.Cluster, machines int) (tasks []string
 			if err := do(fleet.ReportMachine{NewID: machineName(i), RegionID: "dc1", BootID: "b", SessionHash: session, MAC: mac, Inventory: inv}); err != nil {
 				return err
 			}
-			if err := do(fleet.CreateTask{ID: id, RegionID: "dc1", TargetMAC: mac, PhoneToken: id, Spec: fleet.Spec{OSType: "tiny"}}); err != nil {
+			if err := do(fleet.CreateTask{ID: id, RegionID: "dc1", TargetMAC: mac, PhoneToken: id, Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}}); err != nil {
 				return err
 			}
 			var hash string

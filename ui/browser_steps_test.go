@@ -53,7 +53,7 @@ func (r *rack) step(key string, a rackArgs) {
 			r.do(finish)
 		}
 		if a.Step == "up" {
-			r.do(fleet.ReportUp{PhoneToken: t.PhoneToken, Hostname: t.Spec.NetworkConfig.Hostname, IP: m.AgentIP})
+			r.do(fleet.ReportUp{PhoneToken: t.PhoneToken, Hostname: t.Spec.Hostname, IP: m.AgentIP})
 		}
 	case "unseen":
 		r.do(fleet.NotePresence{Systems: []fleet.Presence{{MachineID: m.ID, TaskID: t.ID, UnseenSince: r.Clock.Now().Add(-12 * time.Minute)}}})

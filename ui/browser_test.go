@@ -289,7 +289,7 @@ func (r *rack) add(i int, phase api.Phase) {
 		return
 	}
 	task, _ := r.do(fleet.CreateTask{ID: rackID("t", i), RegionID: "dc1", TargetMAC: rackMAC(i), PhoneToken: rackID("token", i),
-		Spec: fleet.Spec{OSType: "debian", OSVersion: "12", NetworkConfig: fleet.NetworkConfig{Hostname: rackID("web", i)}}}).(*fleet.Task)
+		Spec: fleet.Spec{Settings: fleet.Settings{Image: "debian-12"}, OSVersion: "12", Hostname: rackID("web", i)}}).(*fleet.Task)
 	if task == nil || phase == api.PhaseWaiting {
 		return
 	}

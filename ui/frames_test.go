@@ -44,7 +44,7 @@ func TestFrameFixtures(t *testing.T) {
 	if err := v.sendFrame(ctx, api.Frame{Type: api.FrameHello, Node: "n1", Version: "test", Time: node.Clock.Now()}); err != nil {
 		t.Fatal(err)
 	}
-	propose(t, node, fleet.CreateTask{ID: "t-99", RegionID: "dc1", TargetMAC: "52:54:00:12:00:01", PhoneToken: "x", Spec: fleet.Spec{OSType: "tiny"}})
+	propose(t, node, fleet.CreateTask{ID: "t-99", RegionID: "dc1", TargetMAC: "52:54:00:12:00:01", PhoneToken: "x", Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}})
 	tell()
 	propose(t, node, fleet.CancelTask{TaskID: "t-99", By: "operator at 127.0.0.1"})
 	tell()

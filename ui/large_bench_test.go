@@ -166,7 +166,7 @@ func beginInstall(i int, server fleet.ReportMachine, do func(fleet.Body) any) (i
 	id, name := randomID("t-"), fmt.Sprint("web-", i)
 	do(server)
 	t := do(fleet.CreateTask{ID: id, RegionID: "dc1", TargetMAC: server.MAC, PhoneToken: id,
-		Spec: fleet.Spec{OSType: "debian", OSVersion: "12", NetworkConfig: fleet.NetworkConfig{Hostname: name}}}).(*fleet.Task)
+		Spec: fleet.Spec{Settings: fleet.Settings{Image: "debian-12"}, OSVersion: "12", Hostname: name}}).(*fleet.Task)
 	do(fleet.DecideTask{TaskID: id, Approved: true, PlanHash: t.PlanHash, By: "anna"})
 	do(fleet.StartInstall{TaskID: id, Generation: 1, PlanHash: t.PlanHash, SessionHash: server.SessionHash})
 	return id, func() {

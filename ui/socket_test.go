@@ -141,7 +141,7 @@ func TestResumeMissesNothing(t *testing.T) {
 	var want []string
 	for i := range 20 {
 		id := fmt.Sprintf("t-r%02d", i)
-		propose(t, node, fleet.CreateTask{ID: id, RegionID: "dc1", TargetMAC: fmt.Sprintf("52:54:00:aa:00:%02x", i), PhoneToken: id, Spec: fleet.Spec{OSType: "tiny"}})
+		propose(t, node, fleet.CreateTask{ID: id, RegionID: "dc1", TargetMAC: fmt.Sprintf("52:54:00:aa:00:%02x", i), PhoneToken: id, Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}})
 		want = append(want, id)
 	}
 	e = look(t, c, since)

@@ -17,7 +17,7 @@ func TestStallsAreTold(t *testing.T) {
 	t.Parallel()
 	node, u := newUI(t)
 	const known, expected = "52:54:00:12:00:03", "52:54:00:12:00:77"
-	propose(t, node, fleet.CreateTask{ID: "t-99", RegionID: "dc1", TargetMAC: expected, PhoneToken: "x", Spec: fleet.Spec{OSType: "tiny"}})
+	propose(t, node, fleet.CreateTask{ID: "t-99", RegionID: "dc1", TargetMAC: expected, PhoneToken: "x", Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}})
 	var frames []api.Frame
 	v := u.hub.newViewer(apitest.Anna, lineTo(func(_ context.Context, b []byte) error {
 		var f api.Frame

@@ -58,7 +58,7 @@ func TestSlowViewerIsCut(t *testing.T) {
 			}
 			id, began := fmt.Sprint("t-s", i), time.Now()
 			propose(t, node, fleet.CreateTask{ID: id, RegionID: "dc1", TargetMAC: fmt.Sprintf("52:54:00:bb:00:%02x", i), PhoneToken: id,
-				Spec: fleet.Spec{OSType: "tiny", NetworkConfig: fleet.NetworkConfig{Config: strings.Repeat("x", 60<<10)}}})
+				Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny", NetworkConfig: strings.Repeat("x", 60<<10)}}})
 			if got := <-created; got != id || time.Since(began) > time.Second {
 				t.Fatalf("the quick viewer got %q after %v, want %s at once", got, time.Since(began), id)
 			}

@@ -237,7 +237,7 @@ func TestTheAgentLearnsOfOtherNodes(t *testing.T) {
 	if v := r.poll(session); !slices.Equal(v.Nodes, want) {
 		t.Errorf("a waiting agent is told of %v", v.Nodes)
 	}
-	r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{OSType: "tiny"}, PhoneToken: "token-1"})
+	r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}, PhoneToken: "token-1"})
 	r.propose(fleet.DecideTask{TaskID: "t-1", Approved: true, PlanHash: r.task("t-1").PlanHash, By: "anna"})
 	g := granted(t, r.poll(session))
 	if g.PhoneHome != wire.PlainURL(r.url)+"/up/token-1" || !slices.Equal(g.PhoneAlso, []string{"http://10.77.0.2:80/up/token-1", "http://10.77.0.3:80/up/token-1"}) {

@@ -282,7 +282,7 @@ func (r *rig) task(id string) (t *fleet.Task) {
 func (r *rig) approved() (session string, g wire.Grant) {
 	r.t.Helper()
 	session = r.report(machineReport())
-	r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{OSType: "tiny"}, PhoneToken: "token-1"})
+	r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}, PhoneToken: "token-1"})
 	r.propose(fleet.DecideTask{TaskID: "t-1", Approved: true, PlanHash: r.task("t-1").PlanHash, By: "anna"})
 	res := r.poll(session)
 	if res.Verdict != wire.VerdictInstall {
@@ -355,7 +355,7 @@ func TestLongPollWakesWhenApproved(t *testing.T) {
 	r := newRig(t)
 	r.s.cfg.PollHold = time.Minute
 	session := r.report(machineReport())
-	r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{OSType: "tiny"}, PhoneToken: "x"})
+	r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}, PhoneToken: "x"})
 	got := make(chan wire.ApprovalResponse, 1)
 	go func() { got <- r.poll(session) }()
 	for { // the poll is held
@@ -405,12 +405,12 @@ func TestVerdicts(t *testing.T) {
 		}, wire.VerdictReboot, "no task was created"},
 		{"to be approved", func(r *rig) string {
 			s := r.report(machineReport())
-			r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{OSType: "tiny"}})
+			r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}})
 			return s
 		}, wire.VerdictWait, "nobody has approved task t-1"},
 		{"rejected, a system on disk", func(r *rig) string {
 			s := r.report(withOS)
-			r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{OSType: "tiny"}})
+			r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}})
 			r.propose(fleet.DecideTask{TaskID: "t-1", By: "anna"})
 			return s
 		}, wire.VerdictReboot, "it has no task"},
@@ -450,7 +450,7 @@ func TestVerdicts(t *testing.T) {
 // refusedInstall is a machine whose agent found a disk other than the approved one.
 func refusedInstall(r *rig, req wire.ReportRequest) (session string) {
 	session = r.report(req)
-	r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{OSType: "tiny"}, PhoneToken: "token-1"})
+	r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}, PhoneToken: "token-1"})
 	r.propose(fleet.DecideTask{TaskID: "t-1", Approved: true, PlanHash: r.task("t-1").PlanHash, By: "anna"})
 	code, body := r.post(session, "/api/v1/agent/status", wire.StatusRequest{TaskID: "t-1", Generation: 1, Status: wire.StatusFailed,
 		Error: &wire.TaskError{Code: wire.CodePlanMismatch, Message: "another disk"}})
@@ -469,7 +469,7 @@ func TestAnAgentThatIsSentAwayIsNotWaitedWith(t *testing.T) {
 	if v := r.poll(session).Verdict; v != wire.VerdictReboot {
 		t.Fatalf("told to %s", v)
 	}
-	r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{OSType: "tiny"}})
+	r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}})
 	if got := r.task("t-1").Status; got != wire.StatusReady {
 		t.Errorf("a task for a machine that has left is %s", got)
 	}
@@ -494,7 +494,7 @@ func TestForgedProgressIsRefused(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			r := newRig(t)
 			session, _ := r.installing()
-			r.propose(fleet.CreateTask{ID: "t-2", TargetMAC: "52:54:00:aa:bb:02", Spec: fleet.Spec{OSType: "tiny"}})
+			r.propose(fleet.CreateTask{ID: "t-2", TargetMAC: "52:54:00:aa:bb:02", Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}})
 			if code, body := r.post(session, "/api/v1/agent/progress", progressOf(wire.StagePartitioning, 5)); code != 204 {
 				t.Fatalf("setting up: %d %s", code, body)
 			}
@@ -551,7 +551,7 @@ func TestProgressThatRunsBackwardsChangesNothing(t *testing.T) {
 func TestNothingIsErasedWithoutApproval(t *testing.T) {
 	r := newRig(t)
 	session := r.report(machineReport())
-	r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{OSType: "tiny"}})
+	r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}})
 	start := wire.StatusRequest{TaskID: "t-1", Generation: 1, Status: wire.StatusInstalling, PlanHash: r.task("t-1").PlanHash}
 	if code, _ := r.post(session, "/api/v1/agent/status", start); code != 409 {
 		t.Errorf("an install began without approval: %d", code)

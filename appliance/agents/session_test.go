@@ -76,7 +76,7 @@ func TestAnApprovedTaskIsFrozenWhenItsClaimIsDoubled(t *testing.T) {
 	if status, body := r.reports(first, with); status != 200 {
 		t.Fatalf("%d %s", status, body)
 	}
-	r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{OSType: "tiny"}, PhoneToken: "token-1"})
+	r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}, PhoneToken: "token-1"})
 	r.propose(fleet.DecideTask{TaskID: "t-1", Approved: true, PlanHash: r.task("t-1").PlanHash, By: "anna"})
 	if v := r.poll(first.Session()); v.Verdict != wire.VerdictInstall {
 		t.Fatalf("told %+v", v)
@@ -336,7 +336,7 @@ func TestADisplacedAgentThatAsksGivesTheAlarm(t *testing.T) {
 	first := r.report(machineReport())
 	r.c.now = r.c.now.Add(time.Hour)
 	second := r.report(func() wire.ReportRequest { q := machineReport(); q.BootID = "boot-0002"; return q }())
-	r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{OSType: "tiny"}, PhoneToken: "token-1"})
+	r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}, PhoneToken: "token-1"})
 	r.propose(fleet.DecideTask{TaskID: "t-1", Approved: true, PlanHash: r.task("t-1").PlanHash, By: "anna"})
 	r.raw("GET", r.cluster.Caller().Session(), "/api/v1/agent/approval/"+mac, nil) // an unknown client
 	if v := r.poll(second); v.Verdict != wire.VerdictInstall {

@@ -64,12 +64,8 @@ func TestABackupShowsNothing(t *testing.T) {
 	w := func(n int) string { words[canary(n)] = true; return canary(n) }
 	plain, secret, err := kept(t.TempDir(), "", func(do func(fleet.Body) any) {
 		mac := "52:54:00:49:49:49"
-		do(fleet.CreateTask{ID: "t-49", RegionID: "dc1", TargetMAC: mac, PhoneToken: w(1), Spec: fleet.Spec{
-			OSType: "debian", OSVersion: "12", UserData: "#cloud-config\npassword: " + w(2) + "\n",
-			Tags:       map[string]string{"owner": w(3), w(4): "x"},
-			DiskLayout: fleet.DiskLayout{Disk: w(5)},
-			NetworkConfig: fleet.NetworkConfig{Hostname: w(6), Config: "wifi: " + w(7),
-				SSHKeys: []string{"ssh-ed25519 " + base64.StdEncoding.EncodeToString([]byte(w(8)+"..")) + " " + w(9)}}}})
+		do(fleet.CreateTask{ID: "t-49", RegionID: "dc1", TargetMAC: mac, PhoneToken: w(1), Spec: fleet.Spec{Settings: fleet.Settings{Image: "debian-12", Disk: w(5), NetworkConfig: "wifi: " + w(7), SSHKeys: []string{"ssh-ed25519 " + base64.StdEncoding.EncodeToString([]byte(w(8)+"..")) + " " + w(9)}, UserData: "#cloud-config\npassword: " + w(2) + "\n"},
+			OSVersion: "12", Hostname: w(6), Tags: map[string]string{"owner": w(3), w(4): "x"}}})
 		do(fleet.CancelTask{TaskID: "t-49", By: w(10)})
 		do(fleet.CreateToken{ID: "0123456789abcdef", SecretHash: w(12), ExpiresAt: time.Now().Add(time.Hour), By: w(11)})
 	})

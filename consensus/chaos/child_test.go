@@ -133,7 +133,7 @@ func carry(n *consensus.Node, o order) (t told) {
 	var err error
 	switch o.Kind {
 	case "create":
-		got, err = n.Propose(ctx, fleet.CreateTask{ID: o.ID, RegionID: "dc1", TargetMAC: macOf(o.ID), PhoneToken: "phone-" + o.ID, Spec: fleet.Spec{OSType: "debian", OSVersion: "12"}})
+		got, err = n.Propose(ctx, fleet.CreateTask{ID: o.ID, RegionID: "dc1", TargetMAC: macOf(o.ID), PhoneToken: "phone-" + o.ID, Spec: fleet.Spec{Settings: fleet.Settings{Image: "debian-12"}, OSVersion: "12"}})
 	case "cancel":
 		got, err = n.Propose(ctx, fleet.CancelTask{TaskID: o.ID, By: "ann"})
 	case "retry":

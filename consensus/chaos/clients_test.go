@@ -85,7 +85,7 @@ func begin(t *testing.T, n *consensus.Node, a access) *story {
 	for k := range tasks {
 		must(reportOf(k, 1))
 		must(fleet.CreateTask{ID: taskID(k), RegionID: "dc1", TargetMAC: fmt.Sprintf("52:54:00:00:00:%02x", k), PhoneToken: fmt.Sprint("phone-", k),
-			Spec: fleet.Spec{OSType: "debian", OSVersion: "12", NetworkConfig: fleet.NetworkConfig{Hostname: fmt.Sprint("web", k)}}})
+			Spec: fleet.Spec{Settings: fleet.Settings{Image: "debian-12"}, OSVersion: "12", Hostname: fmt.Sprint("web", k)}})
 		n.View(func(st *fleet.State) { s.hash = append(s.hash, st.Task(taskID(k)).PlanHash) })
 	}
 	return s

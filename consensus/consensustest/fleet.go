@@ -60,9 +60,9 @@ func Server(n int, do func(fleet.Body) any) { report(n, 0, do) }
 func Install(n, k int, do func(fleet.Body) any) {
 	id, host, phone := taskID(n, k), fmt.Sprintf("web-%05d", n), fmt.Sprintf("%016x%016x", n, k)
 	t := do(fleet.CreateTask{ID: id, RegionID: "dc1", TargetMAC: mac(n, 0), PhoneToken: phone,
-		Spec: fleet.Spec{OSType: "debian", OSVersion: "12", Tags: map[string]string{"role": "web", "rack": fmt.Sprint("r", n/40)},
-			NetworkConfig: fleet.NetworkConfig{Hostname: host, SSHKeys: []string{
-				"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGf0kM4s9qk0c2T4dZ0q1xv1iJwYj4i1oZ7n8xk2m3Qe operator@example.org"}}}}).(*fleet.Task)
+		Spec: fleet.Spec{Settings: fleet.Settings{Image: "debian-12", SSHKeys: []string{
+			"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGf0kM4s9qk0c2T4dZ0q1xv1iJwYj4i1oZ7n8xk2m3Qe operator@example.org"}},
+			OSVersion: "12", Hostname: host, Tags: map[string]string{"role": "web", "rack": fmt.Sprint("r", n/40)}}}).(*fleet.Task)
 	do(fleet.DecideTask{TaskID: id, Approved: true, PlanHash: t.PlanHash, By: "operator at 10.0.0.9"})
 	do(fleet.StartInstall{TaskID: id, Generation: 1, PlanHash: t.PlanHash, SessionHash: session(n, k)})
 	half, whole := uint64(gb/4), uint64(gb/2)

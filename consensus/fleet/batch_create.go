@@ -81,9 +81,9 @@ func (s *State) Draft(b CreateBatch, p BatchPlan, at time.Time) (*Task, *Machine
 		return s.Replanned(t), nil, nil
 	}
 	spec := b.Settings.Spec()
-	spec.DiskLayout.Disk = cmp.Or(m.Disk, spec.DiskLayout.Disk)
+	spec.Disk = cmp.Or(m.Disk, spec.Disk)
 	if p.Hostname != m.Name {
-		spec.NetworkConfig.Hostname = p.Hostname
+		spec.Hostname = p.Hostname
 	}
 	if spec.Network != nil { // this much can be said before the machine has reported
 		if _, err := spec.Network.addressing(m); err != nil {
@@ -133,7 +133,7 @@ func (b CreateBatch) apply(s *State, c Command) (any, error) {
 			item.Name = m.Name
 		}
 		if e.err == nil {
-			item.TaskID, item.Name = e.task.ID, cmp.Or(e.task.Spec.NetworkConfig.Hostname, item.Name)
+			item.TaskID, item.Name = e.task.ID, cmp.Or(e.task.Spec.Hostname, item.Name)
 			images = append(images, e.task.Spec.ImageName())
 		}
 		batch.Items = append(batch.Items, item)

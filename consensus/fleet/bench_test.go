@@ -77,8 +77,8 @@ func largeFleet(t testing.TB, machines, tasks int) *State {
 		inv := rack.server(i)
 		id, secret, mac := fmt.Sprintf("01jt%022d", n), random(n), inv.NICs[0].MAC
 		do(CreateTask{ID: id, RegionID: "dc1", TargetMAC: mac, PhoneToken: secret[:43],
-			Spec: Spec{OSType: "debian", OSVersion: "12", Tags: map[string]string{"rack": fmt.Sprint("r", i/40)},
-				NetworkConfig: NetworkConfig{Hostname: fmt.Sprintf("web-%d", i), SSHKeys: []string{"ssh-ed25519 " + strings.Repeat("A", 68) + " ann@example.org"}}}})
+			Spec: Spec{Settings: Settings{Image: "debian-12", SSHKeys: []string{"ssh-ed25519 " + strings.Repeat("A", 68) + " ann@example.org"}},
+				OSVersion: "12", Hostname: fmt.Sprintf("web-%d", i), Tags: map[string]string{"rack": fmt.Sprint("r", i/40)}}})
 		do(ServeBoot{MAC: mac})
 		do(ReportMachine{NewID: fmt.Sprintf("01jm%022d", i), RegionID: "dc1", BootID: secret[:36], SessionHash: secret, MAC: mac,
 			IP: fmt.Sprintf("10.0.%d.%d", i>>8, i&255), Inventory: inv})

@@ -99,7 +99,7 @@ func nextOfMachine(r *rig, m *Machine) Body {
 	case m.IDConflict != "":
 		return ResolveIDConflict{MachineID: m.ID, NewID: fmt.Sprint("r", r.index), Accept: r.index%2 == 0}
 	case t == nil:
-		return CreateTask{ID: fmt.Sprint("t", r.index), MachineID: m.ID, Spec: Spec{OSType: "debian-12"}}
+		return CreateTask{ID: fmt.Sprint("t", r.index), MachineID: m.ID, Spec: Spec{Settings: Settings{Image: "debian-12"}}}
 	case t.Status == wire.StatusApproved:
 		return r.start(t.ID)
 	case t.Status == wire.StatusInstalling && t.Progress.Stage != wire.StageConfiguring:

@@ -24,7 +24,7 @@ func planLevel0(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
 	if img.Arch != "" && cpu != "" && img.Arch != cpu {
 		return wire.Plan{}, refuse(Conflict, "image %s is for %s machines and %s is an %s machine: it would not start", img.Name, img.Arch, m.Name, cpu)
 	}
-	disk, warnings, err := chooseDiskLevel0(m.Inventory.Disks, spec.DiskLayout.Disk, img)
+	disk, warnings, err := chooseDiskLevel0(m.Inventory.Disks, spec.Disk, img)
 	if err != nil {
 		return wire.Plan{}, err
 	}
@@ -40,11 +40,11 @@ func planLevel0(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
 		InventoryHash: m.InventoryHash,
 		Erase:         planDisk(disk),
 		Image:         wire.PlanImage{Name: img.Name, Digest: img.Digest, SizeBytes: img.SizeBytes},
-		Layout:        wire.Layout{GrowRoot: !spec.DiskLayout.KeepRoot},
+		Layout:        wire.Layout{GrowRoot: !spec.KeepRoot},
 		FirstBoot: wire.FirstBoot{
-			Hostname:      cmp.Or(spec.NetworkConfig.Hostname, m.Name),
-			SSHKeys:       spec.NetworkConfig.SSHKeys,
-			NetworkConfig: spec.NetworkConfig.Config,
+			Hostname:      cmp.Or(spec.Hostname, m.Name),
+			SSHKeys:       spec.SSHKeys,
+			NetworkConfig: spec.NetworkConfig,
 			UserData:      spec.UserData,
 		},
 		Untouched: []wire.PlanDisk{},
@@ -76,7 +76,7 @@ func chooseDiskLevel0(disks []wire.Disk, want string, img *Image) (wire.Disk, []
 		}
 	}
 	if named > 1 {
-		return wire.Disk{}, nil, invalid("disk_layout.disk", "%d disks of this machine answer to %q; give the other of serial and WWN", named, want)
+		return wire.Disk{}, nil, invalid("disk", "%d disks of this machine answer to %q; give the other of serial and WWN", named, want)
 	}
 	for _, d := range disks {
 		reason := unfitLevel0(d, want, img)
@@ -96,7 +96,7 @@ func chooseDiskLevel0(disks []wire.Disk, want string, img *Image) (wire.Disk, []
 		if want != "" {
 			what = fmt.Sprintf("disk %q cannot take image %s", want, img.Name)
 			if len(why) == 0 {
-				return wire.Disk{}, nil, invalid("disk_layout.disk", "no disk of this machine has serial or WWN %q", want)
+				return wire.Disk{}, nil, invalid("disk", "no disk of this machine has serial or WWN %q", want)
 			}
 		}
 		if len(why) > 0 {

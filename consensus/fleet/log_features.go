@@ -35,10 +35,10 @@ func featureOfRacks(b Body) string {
 			return "this profile's templates and files"
 		}
 	case CreateTask:
-		if name := b.Spec.NetworkConfig.Hostname; !ValidHostname(name) && ValidFQDN(name) {
+		if name := b.Spec.Hostname; !ValidHostname(name) && ValidFQDN(name) {
 			return "a host name with a domain"
 		}
-		disk := b.Spec.DiskLayout.Disk
+		disk := b.Spec.Disk
 		if rule, _ := parseDiskRule(disk); rule != nil && len(rule.conds) > 0 || strings.HasPrefix(disk, "/dev/disk/by-path/") {
 			return "a rule or a path for the disk"
 		}

@@ -9,7 +9,7 @@ func TestNewFeaturesNameTheNodesToUpgrade(t *testing.T) {
 	t.Parallel()
 	s := &State{nodes: map[string]*Node{"a": {ID: "a", Name: "n1", Level: Level}, "b": {ID: "b", Name: "n2"}}}
 	task := func(hostname, disk string) Body {
-		return CreateTask{Spec: Spec{NetworkConfig: NetworkConfig{Hostname: hostname}, DiskLayout: DiskLayout{Disk: disk}}}
+		return CreateTask{Spec: Spec{Settings: Settings{Disk: disk}, Hostname: hostname}}
 	}
 	for _, b := range []Body{task("", ""), task("web", "S3Z9NB0K"), task("not valid", ""), PutProfile{}} {
 		if err := s.CheckFeatures(b); err != nil {

@@ -90,7 +90,7 @@ func (s *State) PlanEdit(e MachineEdit, at time.Time) (r EditResult) {
 	if why := s.whyNotServed(&m, at); why != "" && m.IP() != old.IP() {
 		r.warn("%s", why)
 	}
-	if t := s.OpenTask(&m); t != nil && m.Disk != old.Disk && m.Disk != t.Spec.DiskLayout.Disk {
+	if t := s.OpenTask(&m); t != nil && m.Disk != old.Disk && m.Disk != t.Spec.Disk {
 		r.warn("task %s keeps the disk that it was created with; cancel it and install again to change that", t.ID)
 	}
 	m.followBMC(old)

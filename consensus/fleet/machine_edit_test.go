@@ -154,7 +154,7 @@ func TestATaskFollowsItsMachinesRecord(t *testing.T) {
 	t.Parallel()
 	r := recordRig(t)
 	task := create("t1")
-	task.Spec.NetworkConfig.Hostname = ""
+	task.Spec.Hostname = ""
 	r.must(task)
 	if r.edit(MachineEdit{NewID: "m1", MACs: []string{mac1}}); r.task("t1").MachineID != "m1" {
 		t.Error("the task still waits for an unknown machine")

@@ -17,7 +17,7 @@ type Record struct {
 	Address      string            `json:"address,omitempty"`        // 10.0.0.5, or 10.0.0.5/24
 	Gateway      string            `json:"gateway,omitempty"`
 	DNS          []string          `json:"dns,omitempty"`
-	Disk         string            `json:"disk,omitempty"` // as in DiskLayout; it overrides a preset's
+	Disk         string            `json:"disk,omitempty"` // as in Settings; it overrides a preset's
 }
 
 // IP is the address without its prefix length.

@@ -19,7 +19,7 @@ func (s *State) MakePlan(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
 	if err != nil {
 		return wire.Plan{}, err
 	}
-	spec.NetworkConfig.Config = config
+	spec.NetworkConfig = config
 	p, err := s.planAtLevel(m, spec, img)
 	p.Warnings = append(p.Warnings, warnings...)
 	return p, err
@@ -30,7 +30,7 @@ func (s *State) planAtLevel(m *Machine, spec Spec, img *Image) (wire.Plan, error
 	// refuse it.
 	waits := m.Inventory != nil && m.Inventory.Version < 1 && m.SessionHash != "" && !m.AgentDone
 	if waits && s.level >= LevelRacks && img.Facts != nil && img.Facts.Root == 0 {
-		spec.DiskLayout.KeepRoot = true // it would grow the last partition, root or not
+		spec.KeepRoot = true // it would grow the last partition, root or not
 	}
 	if s.level < LevelRacks || waits {
 		return planLevel0(m, spec, img)
@@ -49,7 +49,7 @@ func MakePlan(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
 	if img.Arch != "" && cpu != "" && img.Arch != cpu {
 		return wire.Plan{}, refuse(Conflict, "image %s is for %s machines and %s is an %s machine: it would not start", img.Name, img.Arch, m.Name, cpu)
 	}
-	choice, err := chooseDisk(m.Inventory.Disks, spec.DiskLayout.Disk, img)
+	choice, err := chooseDisk(m.Inventory.Disks, spec.Disk, img)
 	if err != nil {
 		return wire.Plan{}, err
 	}
@@ -63,9 +63,9 @@ func MakePlan(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
 		Erase:         planDisk(disk),
 		Image:         wire.PlanImage{Name: img.Name, Digest: img.Digest, SizeBytes: img.SizeBytes},
 		FirstBoot: wire.FirstBoot{
-			Hostname:      cmp.Or(spec.NetworkConfig.Hostname, m.Name),
-			SSHKeys:       spec.NetworkConfig.SSHKeys,
-			NetworkConfig: spec.NetworkConfig.Config,
+			Hostname:      cmp.Or(spec.Hostname, m.Name),
+			SSHKeys:       spec.SSHKeys,
+			NetworkConfig: spec.NetworkConfig,
 			UserData:      spec.UserData,
 		},
 		Untouched: []wire.PlanDisk{},
@@ -80,7 +80,7 @@ func MakePlan(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
 	slices.SortFunc(p.Untouched, func(a, b wire.PlanDisk) int {
 		return strings.Compare(a.WWN+"/"+a.Serial+"/"+a.Path, b.WWN+"/"+b.Serial+"/"+b.Path)
 	})
-	layOut(&p, spec.DiskLayout, img)
+	layOut(&p, spec.Settings, img)
 	p.Warnings = append(p.Warnings, doubts(m, &p, img)...)
 	return p, nil
 }

@@ -27,10 +27,10 @@ func chooseDisk(disks []wire.Disk, want string, img *Image) (choice, error) {
 	disks, paths := onePath(disks)
 	named := slices.DeleteFunc(slices.Clone(disks), func(d wire.Disk) bool { return !isNamed(d, want) })
 	if len(named) > 1 {
-		return choice{}, invalid("disk_layout.disk", "%d disks of this machine answer to %q; give the other of serial and WWN", len(named), want)
+		return choice{}, invalid("disk", "%d disks of this machine answer to %q; give the other of serial and WWN", len(named), want)
 	}
 	if len(named) == 0 && rule == nil {
-		return choice{}, invalid("disk_layout.disk", "no disk of this machine has serial, WWN or path %q; it has %s", want, listDisks(disks))
+		return choice{}, invalid("disk", "no disk of this machine has serial, WWN or path %q; it has %s", want, listDisks(disks))
 	}
 	if len(named) == 1 {
 		rule = nil

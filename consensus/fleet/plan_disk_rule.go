@@ -31,11 +31,11 @@ func CheckDisk(want string) error {
 // parseDiskRule parses a rule. It returns nil if the text can only be a disk's name.
 func parseDiskRule(want string) (*diskRule, error) {
 	if strings.HasPrefix(want, "/dev/") && !strings.HasPrefix(want, "/dev/disk/by-") {
-		return nil, invalid("disk_layout.disk", "%s may be a different disk at the next boot: give the serial number, the WWN, a path such as /dev/disk/by-path/…, or a rule (%s)", want, diskRuleHelp)
+		return nil, invalid("disk", "%s may be a different disk at the next boot: give the serial number, the WWN, a path such as /dev/disk/by-path/…, or a rule (%s)", want, diskRuleHelp)
 	}
 	words, err := ruleWords(want)
 	if err != nil {
-		return nil, invalid("disk_layout.disk", "disk rule %q: %v", want, err)
+		return nil, invalid("disk", "disk rule %q: %v", want, err)
 	}
 	r := &diskRule{}
 	not := false
@@ -46,12 +46,12 @@ func parseDiskRule(want string) (*diskRule, error) {
 		}
 		cond, err := r.cond(w, not)
 		if err != nil {
-			return nil, invalid("disk_layout.disk", "disk rule %q: %v", want, err)
+			return nil, invalid("disk", "disk rule %q: %v", want, err)
 		}
 		if cond == nil {
 			// A serial number may contain spaces, but no comparison.
 			if strings.ContainsAny(want, "<>=") {
-				return nil, invalid("disk_layout.disk", "disk rule %q: %q is not one of %s", want, w, diskRuleHelp)
+				return nil, invalid("disk", "disk rule %q: %q is not one of %s", want, w, diskRuleHelp)
 			}
 			return nil, nil
 		}

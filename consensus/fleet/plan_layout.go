@@ -10,7 +10,7 @@ import (
 )
 
 // layOut says what becomes of the image's partitions on the disk.
-func layOut(p *wire.Plan, want DiskLayout, img *Image) {
+func layOut(p *wire.Plan, want Settings, img *Image) {
 	f := img.Facts
 	if f == nil { // imported without facts, or a profile
 		p.Layout.GrowRoot = !want.KeepRoot

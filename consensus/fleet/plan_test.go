@@ -95,7 +95,7 @@ func TestWhichDiskIsErased(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			inv := inventory(uuid1, "SER1", []string{mac1}, c.disks...)
 			m := &Machine{ID: "m1", Name: "web1", Inventory: &inv, InventoryHash: inv.Hash()}
-			p, err := MakePlan(m, Spec{DiskLayout: DiskLayout{Disk: c.named}}, &img)
+			p, err := MakePlan(m, Spec{Settings: Settings{Disk: c.named}}, &img)
 			if ErrorCode(err) != c.code {
 				t.Fatalf("error %v, want code %q", err, c.code)
 			}
@@ -261,15 +261,15 @@ func TestWhatATaskMayAskFor(t *testing.T) {
 		return b
 	}
 	for field, b := range map[string]CreateTask{
-		"id":                      change(func(b *CreateTask) { b.ID = "" }),
-		"target_mac":              change(func(b *CreateTask) { b.TargetMAC = "52-54-00-00-00-01" }),
-		"os_type":                 change(func(b *CreateTask) { b.Spec.OSType = "plan9" }),
-		"network_config.hostname": change(func(b *CreateTask) { b.Spec.NetworkConfig.Hostname = "web 1" }),
-		"network_config.ssh_keys[1]": change(func(b *CreateTask) {
-			b.Spec.NetworkConfig.SSHKeys = []string{"ssh-ed25519 AAAA ann", "ssh-ed25519 AAAA\nssh-rsa BBBB"}
+		"id":         change(func(b *CreateTask) { b.ID = "" }),
+		"target_mac": change(func(b *CreateTask) { b.TargetMAC = "52-54-00-00-00-01" }),
+		"image":      change(func(b *CreateTask) { b.Spec.Image = "plan9-12" }),
+		"hostname":   change(func(b *CreateTask) { b.Spec.Hostname = "web 1" }),
+		"ssh_keys[1]": change(func(b *CreateTask) {
+			b.Spec.SSHKeys = []string{"ssh-ed25519 AAAA ann", "ssh-ed25519 AAAA\nssh-rsa BBBB"}
 		}),
-		"network_config.config": change(func(b *CreateTask) { b.Spec.NetworkConfig.Config = strings.Repeat("x", 65537) }),
-		"user_data":             change(func(b *CreateTask) { b.Spec.UserData = strings.Repeat("x", 65537) }),
+		"network_config": change(func(b *CreateTask) { b.Spec.NetworkConfig = strings.Repeat("x", 65537) }),
+		"user_data":      change(func(b *CreateTask) { b.Spec.UserData = strings.Repeat("x", 65537) }),
 	} {
 		r := newRig(t)
 		r.must(debian())

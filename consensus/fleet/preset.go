@@ -1,9 +1,7 @@
 package fleet
 
 import (
-	"cmp"
 	"fmt"
-	"strings"
 )
 
 // Preset is a named set of install settings.
@@ -13,61 +11,10 @@ type Preset struct {
 	Settings
 }
 
-// Settings say how to install any number of machines.
-type Settings struct {
-	Image    string   `json:"image,omitempty"`
-	Disk     string   `json:"disk,omitempty"` // as in DiskLayout
-	KeepRoot bool     `json:"keep_root_size,omitempty"`
-	SSHKeys  []string `json:"ssh_keys,omitempty"`
-	UserData string   `json:"user_data,omitempty"`
-	// Names is a pattern for host names: web-{01..40}, or {role}-{rack}-{unit} from labels.
-	Names string `json:"names,omitempty"`
-	// Network and NetworkConfig, cloud-init's YAML, exclude each other. Without either, DHCP is used.
-	Network       *NetworkForm `json:"network,omitempty"`
-	NetworkConfig string       `json:"network_config,omitempty"`
-}
-
-// String names the image only, because user data may hold secrets.
-func (set Settings) String() string { return fmt.Sprintf("settings for image %q", set.Image) }
-
 // String names the preset.
 func (p Preset) String() string { return "preset " + p.Name }
 
-func (set Settings) GoString() string { return set.String() }
-func (p Preset) GoString() string     { return p.String() }
-
-// Over fills in from base whatever is not set.
-func (set Settings) Over(base Settings) Settings {
-	set.Image, set.Disk, set.Names = cmp.Or(set.Image, base.Image), cmp.Or(set.Disk, base.Disk), cmp.Or(set.Names, base.Names)
-	set.UserData, set.KeepRoot = cmp.Or(set.UserData, base.UserData), set.KeepRoot || base.KeepRoot
-	if len(set.SSHKeys) == 0 {
-		set.SSHKeys = base.SSHKeys
-	}
-	if set.Network == nil && set.NetworkConfig == "" {
-		set.Network, set.NetworkConfig = base.Network, base.NetworkConfig
-	}
-	return set
-}
-
-// Spec is what the settings ask of every machine.
-func (set Settings) Spec() Spec {
-	return Spec{OSType: set.Image, DiskLayout: DiskLayout{Disk: set.Disk, KeepRoot: set.KeepRoot}, UserData: set.UserData,
-		NetworkConfig: NetworkConfig{SSHKeys: set.SSHKeys, Config: set.NetworkConfig}, Network: set.Network}
-}
-
-// Check refuses settings that no machine could use. Errors name the fields as a Spec does.
-func (set Settings) Check() error {
-	switch {
-	case len(set.Image) > maxSetting:
-		return invalid("os_type", "%.70q is too long for the name of an image", set.Image)
-	case len(set.Disk) > maxSetting:
-		return invalid("disk_layout.disk", "a disk rule of %d bytes; %d at most", len(set.Disk), maxSetting)
-	case len(strings.Join(set.SSHKeys, "\n")) > maxFirstBootFile:
-		return invalid("network_config.ssh_keys", "the SSH keys may have %d bytes in all", maxFirstBootFile)
-	}
-	_, err := parseNames(set.Names)
-	return cmp.Or(err, CheckDisk(set.Disk), set.Spec().Check())
-}
+func (p Preset) GoString() string { return p.String() }
 
 type (
 	// PutPreset adds or replaces a preset. The first one is the default until another is made so.

@@ -93,8 +93,8 @@ func (s *State) Namer(pattern string) (*Namer, error) {
 		add(m.Name, m.ID)
 	}
 	for _, t := range s.tasks {
-		if t.Open() && t.Spec.NetworkConfig.Hostname != "" {
-			add(t.Spec.NetworkConfig.Hostname, cmp.Or(t.MachineID, t.ID))
+		if t.Open() && t.Spec.Hostname != "" {
+			add(t.Spec.Hostname, cmp.Or(t.MachineID, t.ID))
 		}
 	}
 	return n, nil

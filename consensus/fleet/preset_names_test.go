@@ -9,7 +9,7 @@ func TestNamePatterns(t *testing.T) {
 	t.Parallel()
 	r := rackRig(t, 3)
 	promised := create("t1")
-	promised.Spec.NetworkConfig.Hostname = "web-02"
+	promised.Spec.Hostname = "web-02"
 	r.must(promised)
 	r.machine("m1").Name = "web-01"
 	r.machine("m0").Labels, r.machine("m1").Labels = map[string]string{"rack": "Row 7"}, map[string]string{"rack": "r8"}

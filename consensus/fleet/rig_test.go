@@ -151,7 +151,7 @@ func report(boot string, disks ...wire.Disk) ReportMachine {
 
 func create(id string) CreateTask {
 	return CreateTask{ID: id, RegionID: "dc1", TargetMAC: mac1, PhoneToken: "token-" + id,
-		Spec: Spec{OSType: "debian", OSVersion: "12", NetworkConfig: NetworkConfig{Hostname: "web1"}}}
+		Spec: Spec{Settings: Settings{Image: "debian-12"}, OSVersion: "12", Hostname: "web1"}}
 }
 
 func (r *rig) approve(task string) DecideTask {

@@ -12,7 +12,7 @@ func (t Task) String() string {
 
 // String summarises the spec, with only the size of the user-data.
 func (sp Spec) String() string {
-	return fmt.Sprintf("%s for %q with %d bytes of user-data", sp.ImageName(), sp.NetworkConfig.Hostname, len(sp.UserData))
+	return fmt.Sprintf("%s for %q with %d bytes of user-data", sp.ImageName(), sp.Hostname, len(sp.UserData))
 }
 
 // String names the new task.

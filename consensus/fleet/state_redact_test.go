@@ -9,7 +9,7 @@ import (
 
 func TestSecretsAreNotPrinted(t *testing.T) {
 	const secret = "canary-of-redact"
-	spec := Spec{OSType: "debian", OSVersion: "12", UserData: secret, NetworkConfig: NetworkConfig{Hostname: "web-1", Config: secret}}
+	spec := Spec{Settings: Settings{Image: "debian-12", NetworkConfig: secret, UserData: secret}, OSVersion: "12", Hostname: "web-1"}
 	task := Task{ID: "t-1", PhoneToken: secret, Spec: spec}
 	profile := Profile{Name: "d-i", Kind: ProfileKernel, Args: secret, Script: secret, Answers: []AnswerFile{{Name: "preseed.cfg", Text: secret}}}
 	next, last := NextBoot{ID: "b1", Profile: "d-i", Token: secret}, ProfileBoot{ID: "b1", Profile: "d-i", Token: secret}

@@ -64,33 +64,6 @@ type Task struct {
 	FinishedAt time.Time `json:"finished_at,omitzero"`
 }
 
-// Spec is what a person asked for.
-type Spec struct {
-	OSType        string            `json:"os_type"`
-	OSVersion     string            `json:"os_version,omitempty"`
-	DiskLayout    DiskLayout        `json:"disk_layout"`
-	NetworkConfig NetworkConfig     `json:"network_config"`
-	UserData      string            `json:"user_data,omitempty"`
-	Tags          map[string]string `json:"tags,omitempty"`
-	// Network becomes the network configuration when the plan is made, since it needs the machine's cards.
-	Network *NetworkForm `json:"network,omitempty"`
-}
-
-// DiskLayout says which disk is written and how.
-type DiskLayout struct {
-	// Disk is the serial or WWN of the disk; empty lets LPMOS choose the smallest
-	// that fits, and the plan names it.
-	Disk     string `json:"disk,omitempty"`
-	KeepRoot bool   `json:"keep_root_size,omitempty"` // do not grow the root partition
-}
-
-// NetworkConfig is what the installed system is told about itself.
-type NetworkConfig struct {
-	Hostname string   `json:"hostname,omitempty"`
-	SSHKeys  []string `json:"ssh_keys,omitempty"`
-	Config   string   `json:"config,omitempty"` // cloud-init network-config version 2; empty means DHCP
-}
-
 // Approval is a person's decision on one plan.
 type Approval struct {
 	Approved bool      `json:"approved"`

@@ -50,7 +50,7 @@ func installedAt(t *testing.T, level int) *rig {
 
 func reinstall() CreateTask {
 	b := create("t1")
-	b.Restart, b.Spec.NetworkConfig.Hostname = true, ""
+	b.Restart, b.Spec.Hostname = true, ""
 	return b
 }
 

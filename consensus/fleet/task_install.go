@@ -199,7 +199,7 @@ func (s *State) complete(t *Task, m *Machine, p wire.Progress, at time.Time) {
 		Disk: t.Plan.Erase.DiskID, Hostname: t.Plan.FirstBoot.Hostname, At: at}
 	h := t.Plan.FirstBoot.Hostname
 	if s.level >= LevelRacks {
-		h = t.Spec.NetworkConfig.Hostname // without one, a rename during the install stands
+		h = t.Spec.Hostname // without one, a rename during the install stands
 		if other := s.named(h); other != nil && other.ID != m.ID {
 			t.log(at, "another machine is called "+h+", so this one stays listed as "+m.Name)
 			return

@@ -17,8 +17,8 @@ func (l *taskLoad) replace(old, now *Task) {
 
 // size counts the parts of a spec that can be large.
 func (sp Spec) size() int {
-	n := len(sp.UserData) + len(sp.NetworkConfig.Config)
-	for _, key := range sp.NetworkConfig.SSHKeys {
+	n := len(sp.UserData) + len(sp.NetworkConfig)
+	for _, key := range sp.SSHKeys {
 		n += len(key)
 	}
 	for name, value := range sp.Tags {

@@ -17,6 +17,7 @@ func (b CreateTask) apply(s *State, c Command) (any, error) {
 	if s.level < LevelRacks {
 		b.Spec.Network, b.Restart = nil, false // older nodes do not see them
 	}
+	b.Spec = b.Spec.atLevel(s.level)
 	if err := s.CheckTask(b); err != nil {
 		return nil, err
 	}
@@ -94,7 +95,7 @@ func (s *State) attach(t *Task, old *Machine) *Machine {
 	if m.Held == nil {
 		m.Netboots = 0 // earlier boots were not for a task
 	}
-	if h := t.Spec.NetworkConfig.Hostname; h != "" && s.level < LevelRacks {
+	if h := t.Spec.Hostname; h != "" && s.level < LevelRacks {
 		m.Name = h
 	}
 	t.MachineID = m.ID

@@ -1,17 +1,21 @@
 package fleet
 
-import (
-	"fmt"
-	"strings"
-)
+import "strings"
 
-// ImageName is the image a spec asks for: "debian-12" for debian and 12.
-func (sp Spec) ImageName() string {
-	if sp.OSVersion == "" {
-		return sp.OSType
-	}
-	return sp.OSType + "-" + sp.OSVersion
+// Spec is what a task installs on its machine. task_spec_stored.go has its JSON.
+type Spec struct {
+	Settings // without Names: the pattern has been turned into Hostname
+
+	Hostname string // empty keeps the machine's name
+	Tags     map[string]string
+	// Preset names the preset that the settings came from, if any.
+	Preset string
+	// OSVersion is the end of the image's name, if it was asked for apart: 12 for debian-12.
+	OSVersion string
 }
+
+// ImageName is the name of the image that the spec asks for.
+func (sp Spec) ImageName() string { return sp.Image }
 
 // ValidName is the grammar of names that end up in paths, scripts and screens.
 func ValidName(s string) bool {
@@ -84,8 +88,8 @@ func errBusy(machine string, open *Task) error {
 }
 
 func (s *State) checkSpec(sp Spec) error {
-	if sp.OSType == "" {
-		return invalid("os_type", "a task needs an os_type, for instance debian")
+	if sp.OSType() == "" {
+		return invalid("image", "a task needs an os_type, for instance debian")
 	}
 	if s.images[sp.ImageName()] == nil {
 		var have []string
@@ -93,9 +97,9 @@ func (s *State) checkSpec(sp Spec) error {
 			have = append(have, i.Name)
 		}
 		if len(have) == 0 {
-			return invalid("os_type", "there is no image %s; no image has been imported yet (lpmos image import FILE --name %s)", sp.ImageName(), sp.ImageName())
+			return invalid("image", "there is no image %s; no image has been imported yet (lpmos image import FILE --name %s)", sp.ImageName(), sp.ImageName())
 		}
-		return invalid("os_type", "there is no image %s; there are: %s", sp.ImageName(), strings.Join(have, ", "))
+		return invalid("image", "there is no image %s; there are: %s", sp.ImageName(), strings.Join(have, ", "))
 	}
 	return sp.check(s.level)
 }
@@ -105,27 +109,17 @@ func (s *State) checkSpec(sp Spec) error {
 func (sp Spec) Check() error { return sp.check(Level) }
 
 func (sp Spec) check(level int) error {
-	if h := sp.NetworkConfig.Hostname; h != "" && !ValidHostname(h) && (level < LevelRacks || !ValidFQDN(h)) {
-		return invalid("network_config.hostname", "hostname %.80q: use letters, digits and dashes, 63 at most", h)
+	if !validHostnameAt(level, sp.Hostname) {
+		return invalid("hostname", "hostname %.80q: use letters, digits and dashes, 63 at most", sp.Hostname)
 	}
-	for i, k := range sp.NetworkConfig.SSHKeys {
-		if strings.ContainsAny(k, "\r\n\x00") || len(k) > maxSSHKey || len(strings.Fields(k)) < 2 {
-			return invalid(fmt.Sprintf("network_config.ssh_keys[%d]", i), "this is not a line from an authorized_keys file")
-		}
+	return sp.checkFirstBoot()
+}
+
+func validHostnameAt(level int, name string) bool {
+	if name == "" || ValidHostname(name) {
+		return true
 	}
-	if len(sp.UserData) > maxFirstBootFile {
-		return invalid("user_data", "user data of %d bytes; 65536 at most", len(sp.UserData))
-	}
-	if len(sp.NetworkConfig.Config) > maxFirstBootFile {
-		return invalid("network_config.config", "network config of %d bytes; 65536 at most", len(sp.NetworkConfig.Config))
-	}
-	if sp.Network == nil {
-		return nil
-	}
-	if sp.NetworkConfig.Config != "" {
-		return invalid("network", "give the network as a form or as YAML, not both")
-	}
-	return sp.Network.check()
+	return level >= LevelRacks && ValidFQDN(name)
 }
 
 // ValidFQDN is a host name with its domain: labels of RFC 1123 with dots between them.

@@ -112,9 +112,8 @@ func (s *Server) chooseSettings(d *batchDraft, preset string, asked fleet.Settin
 
 // satisfies reports whether a task has every setting that was asked for. Its host name is its own.
 func satisfies(sp fleet.Spec, asked fleet.Settings) bool {
-	has := fleet.Settings{Image: sp.ImageName(), Disk: sp.DiskLayout.Disk, KeepRoot: sp.DiskLayout.KeepRoot, UserData: sp.UserData,
-		SSHKeys: sp.NetworkConfig.SSHKeys, NetworkConfig: sp.NetworkConfig.Config, Network: sp.Network, Names: asked.Names}
-	return reflect.DeepEqual(asked.Over(has), has)
+	asked.Names = ""
+	return reflect.DeepEqual(asked.Over(sp.Settings), sp.Settings)
 }
 
 // draftWaiting drafts the approval of what waits for one in a batch.
@@ -152,7 +151,7 @@ func (d *batchDraft) checkRows() {
 			continue
 		}
 		sp := row.task.Spec
-		key := files{sp.UserData, sp.NetworkConfig.Config, len(sp.NetworkConfig.SSHKeys)}
+		key := files{sp.UserData, sp.NetworkConfig, len(sp.SSHKeys)}
 		check, ok := checked[key]
 		if !ok {
 			check = checkFirstBoot(sp)

@@ -38,7 +38,7 @@ func reviewRow(st *fleet.State, row *draftRow) ReviewRow {
 		v.Problem = row.err.Error()
 		return v
 	}
-	v.Hostname, v.Image, v.TaskID = cmp.Or(t.Spec.NetworkConfig.Hostname, m.Name), t.Spec.ImageName(), t.ID
+	v.Hostname, v.Image, v.TaskID = cmp.Or(t.Spec.Hostname, m.Name), t.Spec.ImageName(), t.ID
 	v.PlanHash, v.Restart, v.Warnings = t.PlanHash, !t.Undecided(), append(row.warnings, troubles(m)...)
 	v.Start = startOf(st, m, t.Restart)
 	plan := t.Plan

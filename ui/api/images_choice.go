@@ -10,16 +10,15 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// chooseImage finds the image that a request means. The rules need the full name; people say "rocky"
-// and "9". An exact match always wins. Without any match the request is left for the rules to refuse.
-func (s *Server) chooseImage(w *TaskRequest, m *fleet.Machine) error {
+// chooseImage finds the image that a spec means. The rules need the full name; people say "rocky"
+// and "9". An exact match always wins. Without any match the spec is left for the rules to refuse.
+func (s *Server) chooseImage(sp *fleet.Spec, m *fleet.Machine) error {
 	var all []*fleet.Image
 	s.cfg.Cluster.View(func(st *fleet.State) { all = st.Images() })
-	asked := fleet.Spec{OSType: w.OSType, OSVersion: w.OSVersion}.ImageName()
-	if asked == "" || slices.ContainsFunc(all, func(img *fleet.Image) bool { return img.Name == asked }) {
+	if sp.Image == "" || slices.ContainsFunc(all, func(img *fleet.Image) bool { return img.Name == sp.Image }) {
 		return nil
 	}
-	fit := fitting(all, strings.ToLower(w.OSType), strings.ToLower(w.OSVersion)) // people write Rocky, too
+	fit := fitting(all, strings.ToLower(sp.OSType()), strings.ToLower(sp.OSVersion)) // people write Rocky, too
 	if len(fit) > 1 && m != nil && m.Inventory != nil && m.Inventory.CPU.Arch != "" {
 		if starts := slices.DeleteFunc(slices.Clone(fit), func(img *fleet.Image) bool { return img.Arch != "" && img.Arch != m.Inventory.CPU.Arch }); len(starts) > 0 {
 			fit = starts
@@ -29,15 +28,15 @@ func (s *Server) chooseImage(w *TaskRequest, m *fleet.Machine) error {
 	case 0:
 		return nil
 	case 1:
-		w.OSType, w.OSVersion = fit[0].Name, ""
+		sp.Image, sp.OSVersion = fit[0].Name, ""
 		return nil
 	}
 	names := make([]string, len(fit))
 	for i, img := range fit {
 		names[i] = img.Name
 	}
-	return fieldProblem("os_type", fmt.Sprintf("%d images fit %s: %s; give the full name of one as os_type (--os %s)",
-		len(fit), clip(strings.TrimSpace(w.OSType+" "+w.OSVersion)), strings.Join(names, ", "), names[0]))
+	return fieldProblem("image", fmt.Sprintf("%d images fit %s: %s; give the full name of one as os_type (--os %s)",
+		len(fit), clip(strings.TrimSpace(sp.OSType()+" "+sp.OSVersion)), strings.Join(names, ", "), names[0]))
 }
 
 // askedSystem parses a short name such as "opensuse-leap-15.6", "rocky9" or "jammy". Anything longer
@@ -47,14 +46,14 @@ var askedSystem = regexp.MustCompile(`^[a-z]+(-(linux|leap|stream|coreos))?(-?(\
 // fitting returns the images of a system, and of a version if one is given: 9 matches 9.8.
 func fitting(all []*fleet.Image, osType, osVersion string) (fit []*fleet.Image) {
 	asked := []system{{osType, osVersion}}
-	if whole := (fleet.Spec{OSType: osType, OSVersion: osVersion}).ImageName(); askedSystem.MatchString(whole) {
+	if whole := fleet.ImageName(osType, osVersion); askedSystem.MatchString(whole) {
 		if known, ok := recognise(whole); ok {
 			asked = append(asked, known)
 		}
 	}
 	for _, img := range all {
 		has := []system{{img.OSType, img.OSVersion}}
-		if (fleet.Spec{OSType: img.OSType, OSVersion: img.OSVersion}).ImageName() == img.Name { // no system was given at import
+		if fleet.ImageName(img.OSType, img.OSVersion) == img.Name { // no system was given at import
 			if known, ok := recognise(img.Name); ok {
 				has = append(has, known)
 			}

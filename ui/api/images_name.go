@@ -140,7 +140,7 @@ func (i Image) System() string {
 		return i.Facts.OS
 	}
 	_, known := recognise(i.Name)
-	if !known && (fleet.Spec{OSType: i.OSType, OSVersion: i.OSVersion}).ImageName() == i.Name {
+	if !known && fleet.ImageName(i.OSType, i.OSVersion) == i.Name {
 		return "" // just its name, split
 	}
 	return strings.TrimSpace(i.OSType + " " + i.OSVersion)

@@ -32,7 +32,7 @@ func TestFilterCases(t *testing.T) {
 		var task *fleet.Task
 		if r.Task != nil {
 			osType, version, _ := strings.Cut(r.Task.Image, "-")
-			task = &fleet.Task{ID: r.Task.ID, BatchID: r.Task.BatchID, Spec: fleet.Spec{OSType: osType, OSVersion: version}}
+			task = &fleet.Task{ID: r.Task.ID, BatchID: r.Task.BatchID, Spec: fleet.Spec{Settings: fleet.Settings{Image: fleet.ImageName(osType, version)}, OSVersion: version}}
 		}
 		all = append(all, filterSubject(r.Machine, task))
 	}

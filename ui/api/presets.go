@@ -107,14 +107,11 @@ func checkSettings(set fleet.Settings) (fleet.Settings, error) {
 	return set, err
 }
 
-var settingsFields = strings.NewReplacer("os_type", "image", "disk_layout.disk", "disk",
-	"network_config.ssh_keys", "ssh_keys", "network_config.config", "network_config")
-
-// inSettings moves an error about a field of a TaskRequest to the same field of the settings at a location.
+// inSettings moves an error about a field of the settings to where the request has them.
 func (s *Server) inSettings(location string, err error) error {
 	p := s.problem(err)
 	for i, e := range p.Errors {
-		p.Errors[i].Location = location + settingsFields.Replace(strings.TrimPrefix(e.Location, "body."))
+		p.Errors[i].Location = location + strings.TrimPrefix(e.Location, "body.")
 	}
 	return p
 }
@@ -140,8 +137,8 @@ func (s *Server) withPreset(set fleet.Settings, name string) (_ fleet.Settings, 
 
 // imageNamed returns the full name of the image that a name means.
 func (s *Server) imageNamed(name string) (string, error) {
-	w := TaskRequest{OSType: name}
-	if err := s.chooseImage(&w, nil); err != nil {
+	sp := fleet.Settings{Image: name}.Spec()
+	if err := s.chooseImage(&sp, nil); err != nil {
 		return "", err
 	}
 	var have []string
@@ -151,12 +148,12 @@ func (s *Server) imageNamed(name string) (string, error) {
 		}
 	})
 	switch {
-	case slices.Contains(have, w.OSType):
-		return w.OSType, nil
+	case slices.Contains(have, sp.Image):
+		return sp.Image, nil
 	case len(have) == 0:
-		return "", fieldProblem("os_type", "no image has been imported yet (lpmos image import FILE)")
+		return "", fieldProblem("image", "no image has been imported yet (lpmos image import FILE)")
 	case name == "":
-		return "", fieldProblem("os_type", "choose an image; there are: "+strings.Join(have, ", "))
+		return "", fieldProblem("image", "choose an image; there are: "+strings.Join(have, ", "))
 	}
-	return "", fieldProblem("os_type", "there is no image "+clip(name)+"; there are: "+strings.Join(have, ", "))
+	return "", fieldProblem("image", "there is no image "+clip(name)+"; there are: "+strings.Join(have, ", "))
 }

@@ -17,6 +17,7 @@ type TaskRequest struct {
 	TargetMAC     string               `json:"target_mac,omitempty" maxLength:"64" doc:"The machine's MAC in any common notation; or give machine_id"`
 	MachineID     string               `json:"machine_id,omitempty" maxLength:"253" doc:"An ID, name, MAC or serial"`
 	Preset        string               `json:"preset,omitempty" maxLength:"64" doc:"Fills in what the request leaves out"`
+	Settings      fleet.Settings       `json:"settings,omitzero" required:"false" doc:"As in a batch. os_type, disk_layout, network_config and user_data say the same in another way, and take precedence"`
 	OSType        string               `json:"os_type" required:"false" maxLength:"64" example:"debian" doc:"Defaults to the preset's image, or else the only one"`
 	OSVersion     string               `json:"os_version,omitempty" maxLength:"64" example:"12"`
 	DiskLayout    *fleet.DiskLayout    `json:"disk_layout,omitempty"`
@@ -99,13 +100,13 @@ type decideIn struct {
 
 func (s *Server) taskRoutes() {
 	route(s, http.MethodGet, "/tasks", 200, auth.Viewer, "List tasks, newest first", s.listTasks)
-	route(s, http.MethodPost, "/tasks", 201, auth.Operator, "Create a task, and optionally approve it", s.createTask)
+	route(s, http.MethodPost, "/tasks", 201, auth.Operator, "Create a task, and optionally approve it", locatingErrors(s, s.createTask))
 	route(s, http.MethodGet, "/tasks/{id}", 200, auth.Viewer, "Get a task", s.getTask)
 	route(s, http.MethodDelete, "/tasks/{id}", 204, auth.Operator, "Delete a task", s.deleteTask)
 	route(s, http.MethodPut, "/tasks/{id}/approve", 200, auth.Operator, "Approve or reject what a task would erase", s.decideTask)
 	route(s, http.MethodPost, "/tasks/{id}/cancel", 200, auth.Operator, "Cancel a task", s.cancelTask)
 	route(s, http.MethodPost, "/tasks/{id}/retry", 200, auth.Operator, "Retry a task that has ended", s.retryTask)
-	route(s, http.MethodPost, "/plan", 200, auth.Operator, "Preview what a task would erase and write", s.preview)
+	route(s, http.MethodPost, "/plan", 200, auth.Operator, "Preview what a task would erase and write", locatingErrors(s, s.preview))
 }
 
 func (s *Server) listTasks(_ context.Context, in *listTasksIn) (*struct{ Body TaskPage }, error) {

@@ -20,9 +20,9 @@ type firstBootCheck struct {
 }
 
 func checkFirstBoot(sp fleet.Spec) (c firstBootCheck) {
-	c.warnings, c.err = firstBoot(sp.UserData, sp.NetworkConfig.Config)
-	c.needs = cloudinit.NeedsOf(sp.NetworkConfig.Config)
-	if len(sp.NetworkConfig.SSHKeys) == 0 && !cloudinit.MayGiveLogin(sp.UserData) {
+	c.warnings, c.err = firstBoot(sp.UserData, sp.NetworkConfig)
+	c.needs = cloudinit.NeedsOf(sp.NetworkConfig)
+	if len(sp.SSHKeys) == 0 && !cloudinit.MayGiveLogin(sp.UserData) {
 		c.warnings = append(c.warnings, noLogin)
 	}
 	return c
@@ -36,7 +36,7 @@ func (c firstBootCheck) on(m *fleet.Machine) ([]string, error) {
 	}
 	found, err := c.needs.Check(m.Inventory.MACs())
 	if err != nil {
-		return warnings, fieldProblem("network_config.config", "network configuration for "+m.Name+", "+err.Error())
+		return warnings, fieldProblem("network_config", "network configuration for "+m.Name+", "+err.Error())
 	}
 	for _, w := range found {
 		warnings = append(warnings, "network configuration, "+w)
@@ -51,7 +51,7 @@ func firstBoot(userData, network string) (warnings []string, err error) {
 		check             func(string) ([]string, error)
 	}{
 		{"user_data", "user data", userData, cloudinit.CheckUserData},
-		{"network_config.config", "network configuration", network, cloudinit.CheckNetwork},
+		{"network_config", "network configuration", network, cloudinit.CheckNetwork},
 	} {
 		found, err := text.check(text.text)
 		if err != nil {

@@ -18,9 +18,8 @@ func (s *Server) order(w TaskRequest) (cmd fleet.CreateTask, m *fleet.Machine, e
 	if err := w.check(); err != nil {
 		return cmd, nil, err
 	}
-	layout, network := cmp.Or(w.DiskLayout, &fleet.DiskLayout{}), cmp.Or(w.NetworkConfig, &fleet.NetworkConfig{})
-	set, err := tidySettings(fleet.Settings{Disk: layout.Disk, KeepRoot: layout.KeepRoot, SSHKeys: network.SSHKeys, NetworkConfig: network.Config, UserData: w.UserData})
-	if err != nil {
+	spec := w.spec()
+	if spec.Settings, err = tidySettings(spec.Settings); err != nil {
 		return cmd, nil, err
 	}
 	if m, cmd.TargetMAC, err = s.target(w); err != nil {
@@ -30,26 +29,32 @@ func (s *Server) order(w TaskRequest) (cmd fleet.CreateTask, m *fleet.Machine, e
 	if cmd.TargetMAC == "" {
 		cmd.MachineID = known.ID
 	}
-	set.Disk = cmp.Or(set.Disk, known.Disk)
-	if set, err = s.withPreset(set, w.Preset); err != nil {
+	spec.Disk = cmp.Or(spec.Disk, known.Disk)
+	if spec.Settings, err = s.withPreset(spec.Settings, w.Preset); err != nil {
 		return cmd, nil, err
 	}
-	if w.OSType == "" && w.OSVersion == "" {
-		w.OSType = set.Image
-	}
-	if err := s.chooseImage(&w, m); err != nil {
+	if err := s.chooseImage(&spec, m); err != nil {
 		return cmd, nil, err
 	}
-	hostname := network.Hostname
-	if hostname == "" && set.Names != "" {
-		var names *fleet.Namer
-		if s.cfg.Cluster.View(func(st *fleet.State) { names, err = st.Namer(set.Names) }); err == nil {
-			hostname, err = names.Next(known)
+	if spec.Hostname == "" && spec.Names != "" {
+		if spec.Hostname, err = s.nextName(spec.Names, known); err != nil {
+			return cmd, nil, err
 		}
 	}
-	cmd.RegionID, cmd.Spec, cmd.Restart = cmp.Or(w.RegionID, known.RegionID, s.cfg.Region), set.Spec(), w.Restart
-	cmd.Spec.OSType, cmd.Spec.OSVersion, cmd.Spec.Tags, cmd.Spec.NetworkConfig.Hostname = w.OSType, w.OSVersion, w.Tags, hostname
-	return cmd, m, cmp.Or(err, cmd.Spec.Check())
+	spec.Names = ""
+	cmd.RegionID, cmd.Spec, cmd.Restart = cmp.Or(w.RegionID, known.RegionID, s.cfg.Region), spec, w.Restart
+	return cmd, m, spec.Check()
+}
+
+// nextName returns the host name that a pattern gives the machine.
+func (s *Server) nextName(pattern string, m *fleet.Machine) (string, error) {
+	var names *fleet.Namer
+	var err error
+	s.cfg.Cluster.View(func(st *fleet.State) { names, err = st.Namer(pattern) })
+	if err != nil {
+		return "", err
+	}
+	return names.Next(m)
 }
 
 // target finds the machine that a request is for, and the MAC that the task names it by.
@@ -94,29 +99,29 @@ func (w TaskRequest) check() error {
 const maxSSHKeys = 100
 
 // tidySettings normalises typed or pasted text (byte-order marks, line endings, several keys in one
-// string) and refuses keys and disk rules that cannot work. Errors name the fields as a TaskRequest does.
+// string) and refuses keys and disk rules that cannot work.
 func tidySettings(set fleet.Settings) (_ fleet.Settings, err error) {
 	if set.UserData, err = textfile.Decode("user data", []byte(set.UserData)); err != nil {
 		return set, fieldProblem("user_data", err.Error())
 	}
 	if set.NetworkConfig, err = textfile.Decode("network configuration", []byte(set.NetworkConfig)); err != nil {
-		return set, fieldProblem("network_config.config", err.Error())
+		return set, fieldProblem("network_config", err.Error())
 	}
 	var keys []string
 	for _, pasted := range set.SSHKeys {
 		keys = append(keys, textfile.Lines(pasted)...)
 	}
 	if len(keys) > maxSSHKeys {
-		return set, fieldProblem("network_config.ssh_keys", fmt.Sprintf("%d keys; %d at most", len(keys), maxSSHKeys))
+		return set, fieldProblem("ssh_keys", fmt.Sprintf("%d keys; %d at most", len(keys), maxSSHKeys))
 	}
 	for i, key := range keys {
 		if err := cloudinit.CheckKey(key); err != nil {
-			return set, fieldProblem(fmt.Sprintf("network_config.ssh_keys[%d]", i), fmt.Sprintf("SSH key %d: %v", i+1, err))
+			return set, fieldProblem(fmt.Sprintf("ssh_keys[%d]", i), fmt.Sprintf("SSH key %d: %v", i+1, err))
 		}
 	}
 	set.SSHKeys, set.Disk, set.Names = keys, strings.TrimSpace(set.Disk), strings.TrimSpace(set.Names)
 	if !printable(set.Disk, 256) {
-		return set, fieldProblem("disk_layout.disk", "disk has to be the serial number or WWN of a disk")
+		return set, fieldProblem("disk", "disk has to be the serial number or WWN of a disk")
 	}
 	return set, fleet.CheckDisk(set.Disk)
 }

@@ -129,7 +129,7 @@ func prepare(ctx context.Context, n *consensus.Node) error {
 			Inventory: wire.Inventory{NICs: []wire.NIC{{Name: "eth0", MAC: mac}}, Disks: []wire.Disk{{Name: "vda", Serial: fmt.Sprintf("D%d", i), SizeBytes: 8 << 30, LogicalSector: 512}}}}); err != nil {
 			return err
 		}
-		made, err := propose(fleet.CreateTask{ID: taskID(i), TargetMAC: mac, Spec: fleet.Spec{OSType: "tiny"}, PhoneToken: "phone-" + mac})
+		made, err := propose(fleet.CreateTask{ID: taskID(i), TargetMAC: mac, Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}, PhoneToken: "phone-" + mac})
 		if err != nil {
 			return err
 		}

@@ -125,7 +125,7 @@ func TestEveryTypeOfFrameIsStillSent(t *testing.T) {
 		}
 	}
 	expect("hello", "snapshot")
-	d.do(t, fleet.CreateTask{ID: "t-99", RegionID: "dc1", TargetMAC: "52:54:00:12:00:01", PhoneToken: "x", Spec: fleet.Spec{OSType: "tiny"}})
+	d.do(t, fleet.CreateTask{ID: "t-99", RegionID: "dc1", TargetMAC: "52:54:00:12:00:01", PhoneToken: "x", Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}})
 	expect("task_created", "machine", "audit")
 	d.do(t, fleet.CancelTask{TaskID: "t-99", By: "ann"})
 	expect("status")

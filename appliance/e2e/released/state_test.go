@@ -23,7 +23,7 @@ var newer = []string{
 	"wire.Plan.Notes", "wire.Layout.Grow", "wire.Layout.NoSeed",
 	"wire.ProgressDetails.BytesFromNeighbours", "wire.ProgressDetails.BytesKept", "wire.ProgressDetails.Queue",
 	"fleet.State.presets", "fleet.State.batches", "fleet.State.webhooks", "fleet.State.changes",
-	"fleet.Task.BatchID", "fleet.Task.BatchPlace", "fleet.Spec.Network", "fleet.AuditRecord.Batch", "fleet.Installed.UnseenSince",
+	"fleet.Task.BatchID", "fleet.Task.BatchPlace", "fleet.Settings.Network", "fleet.Settings.Names", "fleet.Spec.Preset", "fleet.AuditRecord.Batch", "fleet.Installed.UnseenSince",
 	"fleet.Machine.Record", "fleet.Machine.Card", "fleet.Machine.BMC", "fleet.Machine.BMCUser",
 	"fleet.Machine.RivalCard", "fleet.Machine.Shared", "fleet.Machine.Rejected",
 	"fleet.Record.Labels", "fleet.Record.Note", "fleet.Record.OutOfService", "fleet.Record.Disk",

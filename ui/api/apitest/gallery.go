@@ -68,7 +68,7 @@ func (g *gallery) name() {
 	g.node.Cluster.View(func(s *fleet.State) {
 		for _, m := range s.Machines() {
 			if t := s.Task(m.TaskID); t != nil && s.Level() >= fleet.LevelRacks {
-				edits = append(edits, fleet.MachineEdit{MachineID: m.ID, Name: t.Spec.NetworkConfig.Hostname})
+				edits = append(edits, fleet.MachineEdit{MachineID: m.ID, Name: t.Spec.Hostname})
 			}
 		}
 	})
@@ -147,8 +147,8 @@ func blank(serial string, size uint64) wire.Disk {
 // task asks for debian-12 on machine i under a name, and gives the task's id.
 func (g *gallery) task(i int, name string) string {
 	id := fmt.Sprintf("t-%02d", i)
-	g.do(fleet.CreateTask{ID: id, RegionID: "dc1", TargetMAC: mac(i), PhoneToken: "secret-" + id, Spec: fleet.Spec{OSType: "debian", OSVersion: "12",
-		NetworkConfig: fleet.NetworkConfig{Hostname: name, SSHKeys: []string{"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGf0kM4s9qk0c2T4dZ0q1xv1iJwYj4i1oZ7n8xk2m3Qe ops@example"}}, UserData: "#cloud-config\npackages: [htop]\n", Tags: map[string]string{"rack": "r02"}}})
+	g.do(fleet.CreateTask{ID: id, RegionID: "dc1", TargetMAC: mac(i), PhoneToken: "secret-" + id, Spec: fleet.Spec{Settings: fleet.Settings{Image: "debian-12", SSHKeys: []string{"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGf0kM4s9qk0c2T4dZ0q1xv1iJwYj4i1oZ7n8xk2m3Qe ops@example"}, UserData: "#cloud-config\npackages: [htop]\n"},
+		OSVersion: "12", Hostname: name, Tags: map[string]string{"rack": "r02"}}})
 	return id
 }
 
@@ -163,8 +163,8 @@ func (g *gallery) atRest() {
 func (g *gallery) before() {
 	// The plan would erase the disk that holds Debian.
 	i := g.machine(Server(), "s-3")
-	g.do(fleet.CreateTask{ID: "t-03", RegionID: "dc1", TargetMAC: mac(i), PhoneToken: "secret-t-03", Spec: fleet.Spec{OSType: "debian", OSVersion: "12",
-		DiskLayout: fleet.DiskLayout{Disk: "PHAB1234001L1P9S"}, NetworkConfig: fleet.NetworkConfig{Hostname: "waiting"}}})
+	g.do(fleet.CreateTask{ID: "t-03", RegionID: "dc1", TargetMAC: mac(i), PhoneToken: "secret-t-03", Spec: fleet.Spec{Settings: fleet.Settings{Image: "debian-12", Disk: "PHAB1234001L1P9S"},
+		OSVersion: "12", Hostname: "waiting"}})
 	i = g.machine(small(blank("LAB-4-D1", 1*gb)), "s-4")
 	g.task(i, "too-small")
 	i = g.machine(small(blank("LAB-5-D1", 8*gb)), "")
@@ -173,7 +173,7 @@ func (g *gallery) before() {
 	g.task(i, "booting")
 	g.do(fleet.ServeBoot{MAC: mac(i)})
 	g.approved("approved")
-	g.do(fleet.CreateTask{ID: "t-00", RegionID: "dc1", TargetMAC: "52:54:00:99:00:01", PhoneToken: "secret-t-00", Spec: fleet.Spec{OSType: "tiny", NetworkConfig: fleet.NetworkConfig{Hostname: "pending"}}})
+	g.do(fleet.CreateTask{ID: "t-00", RegionID: "dc1", TargetMAC: "52:54:00:99:00:01", PhoneToken: "secret-t-00", Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}, Hostname: "pending"}})
 }
 
 // approved is a machine with an approved task; it gives the task as it stands.

@@ -1,0 +1,91 @@
+package fleet
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"strings"
+)
+
+// Settings say how to install any number of machines. Presets, batches, tasks and the API all use
+// this one type, and errors name its fields by their JSON names.
+type Settings struct {
+	Image string `json:"image,omitempty"`
+	// Disk is a serial, a WWN, a path or a rule. Without it the smallest disk that fits is chosen.
+	Disk     string   `json:"disk,omitempty"`
+	KeepRoot bool     `json:"keep_root_size,omitempty"` // do not grow the root partition
+	SSHKeys  []string `json:"ssh_keys,omitempty"`
+	UserData string   `json:"user_data,omitempty"`
+	// Names is a pattern for host names: web-{01..40}, or {role}-{rack}-{unit} from labels.
+	Names string `json:"names,omitempty"`
+	// Network and NetworkConfig, cloud-init's YAML, exclude each other. Without either, DHCP is used.
+	Network       *NetworkForm `json:"network,omitempty"`
+	NetworkConfig string       `json:"network_config,omitempty"`
+}
+
+// String names the image only, because user data may hold secrets.
+func (set Settings) String() string   { return fmt.Sprintf("settings for image %q", set.Image) }
+func (set Settings) GoString() string { return set.String() }
+
+// Over fills in from base whatever is not set.
+func (set Settings) Over(base Settings) Settings {
+	if set.Network != nil || set.NetworkConfig != "" { // two ways to give one setting
+		base.Network, base.NetworkConfig = nil, ""
+	}
+	fields, baseFields := reflect.ValueOf(&set).Elem(), reflect.ValueOf(base)
+	for i := range fields.NumField() {
+		if isUnset(fields.Field(i)) {
+			fields.Field(i).Set(baseFields.Field(i))
+		}
+	}
+	return set
+}
+
+func isUnset(field reflect.Value) bool {
+	if field.Kind() == reflect.Slice {
+		return field.Len() == 0
+	}
+	return field.IsZero()
+}
+
+// Spec is what the settings ask of every machine.
+func (set Settings) Spec() Spec {
+	set.Names = ""
+	return Spec{Settings: set}
+}
+
+// Check refuses settings that no machine could use.
+func (set Settings) Check() error {
+	switch {
+	case len(set.Image) > maxSetting:
+		return invalid("image", "%.70q is too long for the name of an image", set.Image)
+	case len(set.Disk) > maxSetting:
+		return invalid("disk", "a disk rule of %d bytes; %d at most", len(set.Disk), maxSetting)
+	case len(strings.Join(set.SSHKeys, "\n")) > maxFirstBootFile:
+		return invalid("ssh_keys", "the SSH keys may have %d bytes in all", maxFirstBootFile)
+	}
+	_, err := parseNames(set.Names)
+	return cmp.Or(err, CheckDisk(set.Disk), set.checkFirstBoot())
+}
+
+// checkFirstBoot refuses what cannot be handed to the installed system.
+func (set Settings) checkFirstBoot() error {
+	for i, key := range set.SSHKeys {
+		if strings.ContainsAny(key, "\r\n\x00") || len(key) > maxSSHKey || len(strings.Fields(key)) < 2 {
+			return invalid(fmt.Sprintf("ssh_keys[%d]", i), "this is not a line from an authorized_keys file")
+		}
+	}
+	if len(set.UserData) > maxFirstBootFile {
+		return invalid("user_data", "user data of %d bytes; 65536 at most", len(set.UserData))
+	}
+	if len(set.NetworkConfig) > maxFirstBootFile {
+		return invalid("network_config", "network config of %d bytes; 65536 at most", len(set.NetworkConfig))
+	}
+	if set.Network == nil {
+		return nil
+	}
+	if set.NetworkConfig != "" {
+		return invalid("network", "give the network as a form or as YAML, not both")
+	}
+	return set.Network.check()
+}
