@@ -36,6 +36,7 @@ type nodeView struct {
 	Name  string
 	PID   int
 	Links []string
+	Env   []string
 	Args  []string // how it was started, after the configuration
 }
 
@@ -140,7 +141,7 @@ func (n *fakeNode) forNodes() http.Handler {
 func (n *fakeNode) forPeople(args []string) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /", func(w http.ResponseWriter, _ *http.Request) {
-		seen := nodeView{Name: n.name, PID: os.Getpid(), Args: args}
+		seen := nodeView{Name: n.name, PID: os.Getpid(), Args: args, Env: os.Environ()}
 		links, _ := net.Interfaces()
 		for _, l := range links {
 			seen.Links = append(seen.Links, l.Name)

@@ -140,6 +140,7 @@ func (r *Rack) launch(ctx context.Context, o Options) error {
 
 	// Cancel asks first; what still lives after WaitDelay is killed.
 	r.cmd = exec.CommandContext(ctx, o.Binary, "lab", "inner")
+	r.cmd.Env = rackEnvironment(os.Environ()) // everything in the rack descends from this process
 	r.cmd.Cancel = func() error { return r.cmd.Process.Signal(syscall.SIGTERM) }
 	r.cmd.WaitDelay = takedownLimit
 	r.cmd.Stdin = bytes.NewReader(plan)

@@ -181,7 +181,7 @@ func (s *run) invite(ctx context.Context, nodes []lab.NodeState) error {
 	for _, n := range nodes[1:] {
 		_, _ = fmt.Fprintf(s.Out, "          then also %s\n", n.URL)
 	}
-	_, _ = fmt.Fprintf(s.Out, "          (the link works once; LPMOS_DATA_DIR=%s lpmos login-link prints another. Ctrl-C stops the rack)\n\n", nodes[0].DataDir())
+	_, _ = fmt.Fprintf(s.Out, "          (the link works once; LPMOS_NODE= LPMOS_DATA_DIR=%s lpmos login-link prints another. Ctrl-C stops the rack)\n\n", nodes[0].DataDir())
 	return nil
 }
 
