@@ -88,11 +88,18 @@ func (s *Sender) drain(ctx context.Context, name string, sealed []byte) {
 		note := fleet.NoteDelivery{Name: name, Delivered: w.Delivered}
 		var err error
 		for _, c := range changes[:min(len(changes), perEntry)] {
-			if err = s.send(ctx, sealed, c); err != nil {
+			if !s.stillWanted(name, sealed) {
+				break
+			}
+			err = s.send(ctx, sealed, c)
+			if err != nil {
 				note.Problem = err.Error()
 				break
 			}
 			note.Delivered, backoff = c.Seq, 0
+		}
+		if !s.stillWanted(name, sealed) {
+			return // what the old URL did says nothing about a new one
 		}
 		if note.Delivered != w.Delivered || note.Problem != w.Problem {
 			_, unrecorded := s.Cluster.Propose(ctx, note)
@@ -103,6 +110,13 @@ func (s *Sender) drain(ctx context.Context, name string, sealed []byte) {
 			s.Log.Warn("a webhook was not delivered", "webhook", name, "retry_in", backoff, "err", err)
 		}
 	}
+}
+
+// stillWanted reports whether the webhook still exists with this URL and key.
+func (s *Sender) stillWanted(name string, sealed []byte) bool {
+	var w *fleet.Webhook
+	s.Cluster.View(func(st *fleet.State) { w = st.Webhook(name) })
+	return w != nil && bytes.Equal(w.Sealed, sealed)
 }
 
 func (s *Sender) send(ctx context.Context, sealed []byte, c *fleet.Change) error {

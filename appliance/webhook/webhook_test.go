@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/lpmos/lpmos/appliance/trust"
@@ -108,5 +109,39 @@ func TestProblemsDoNotShowTheURL(t *testing.T) {
 	sealed, _ := s.Seal(receiver.URL + "/hunter2")
 	if err := s.send(t.Context(), sealed, &fleet.Change{}); err == nil || strings.Contains(err.Error()+string(sealed), "hunter2") {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestADeletedOrChangedWebhookGetsNoFurtherRequest(t *testing.T) {
+	t.Parallel()
+	for name, change := range map[string]fleet.Body{
+		"deleted": fleet.DeleteWebhook{Name: "cmdb"},
+		"changed": fleet.PutWebhook{Name: "cmdb", Sealed: []byte("another URL and key")},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := consensustest.Open(t, consensustest.Config(t.TempDir()))
+			do := func(b fleet.Body) {
+				if _, err := n.Propose(t.Context(), b); err != nil {
+					t.Error(err)
+				}
+			}
+			var requests atomic.Int32
+			receiver := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+				if requests.Add(1) == 1 {
+					do(change)
+				}
+			}))
+			defer receiver.Close()
+			s := &Sender{Cluster: n, Secret: trust.NewSecret(), Transport: receiver.Client().Transport, Log: slog.New(slog.DiscardHandler)}
+			sealed, _ := s.Seal(receiver.URL)
+			do(fleet.RaiseLevel{Level: fleet.Level})
+			for range 10 { // each is a change that waits
+				do(fleet.PutWebhook{Name: "cmdb", Sealed: sealed})
+			}
+			s.drain(t.Context(), "cmdb", sealed)
+			if got := requests.Load(); got != 1 {
+				t.Errorf("the old URL got %d requests, want only the one that was under way", got)
+			}
+		})
 	}
 }
