@@ -25,18 +25,31 @@ func (u User) Groups() (ids []int) {
 // asks the kernel, so that ACLs, links and the directories above count. Only root can find out: for
 // anybody else the answer is false.
 func Denied(u User, groups []int, file string) bool {
-	denied := make(chan bool)
-	go func() {
-		runtime.LockOSThread() // never unlocked, so nothing else runs with the changed ids
+	return onSpareThread(func() bool {
 		if errors.Join(unix.Setgroups(groups), unix.Setfsgid(u.GID), unix.Setfsuid(u.UID)) != nil {
-			denied <- false
-			return
+			return false
 		}
 		f, err := os.Open(file)
 		if err == nil {
-			f.Close()
+			_ = f.Close() // nothing was written
 		}
-		denied <- errors.Is(err, os.ErrPermission)
+		return errors.Is(err, os.ErrPermission)
+	})
+}
+
+// onSpareThread runs f on a thread that ends with it, so that f may change the thread's ids.
+func onSpareThread(f func() bool) bool {
+	result := make(chan bool)
+	go func() {
+		runtime.LockOSThread() // never unlocked after f: the runtime throws the thread away
+		if unix.Gettid() != unix.Getpid() {
+			result <- f()
+			return
+		}
+		// The main thread cannot end, and its ids are those that the process shows. While it is locked
+		// here, f gets another.
+		defer runtime.UnlockOSThread()
+		result <- onSpareThread(f)
 	}()
-	return <-denied
+	return <-result
 }
