@@ -50,6 +50,8 @@ type Node struct {
 	waiters  waiters
 	deferred *deferred
 
+	followers followers // who accepts this node as leader (verify_voters.go)
+
 	leader   *leaderView
 	joining  atomic.Bool   // the node is still catching up and must not vote
 	copied   atomic.Bool   // its directory is a copy, of unknown age so far (data_history.go)

@@ -80,6 +80,16 @@ func (t transport) RequestPreVote(id raft.ServerID, to raft.ServerAddress, req *
 	return t.NetworkTransport.RequestPreVote(id, to, req, resp)
 }
 
+// AppendEntries notes who accepts this node as leader. Heartbeats take this way, too.
+func (t transport) AppendEntries(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	sent := time.Now()
+	err := t.NetworkTransport.AppendEntries(id, to, req, resp)
+	if err == nil && resp.Success {
+		t.n.followers.note(id, acceptance{term: req.Term, sent: sent})
+	}
+	return err
+}
+
 // Consumer returns the requests that Raft may see.
 func (t transport) Consumer() <-chan raft.RPC { return t.rpcs }
 

@@ -46,12 +46,13 @@ func (n *Node) Verify(ctx context.Context) error {
 
 // verifyHere finds the newest committed command, and confirms that this node still leads.
 func (n *Node) verifyHere() (readIndex, error) {
+	term := n.raft.CurrentTerm()
 	if !n.Leads() { // a new leader does not know yet what its predecessors acknowledged
 		return readIndex{}, ErrNotReady
 	}
 	newest := n.raft.CommitIndex()
-	if err := n.await(n.raft.VerifyLeader()); err != nil {
-		return readIndex{}, notReady(err)
+	if err := n.confirmLead(term); err != nil {
+		return readIndex{}, err
 	}
 	// The state counts only commands, so skip the entries that Raft writes for itself.
 	var e raft.Log

@@ -196,3 +196,21 @@ func TestASnapshotThatCameJustBeforeAStopIsRestored(t *testing.T) {
 		}
 	})
 }
+
+// The voters on the other side may have elected another leader already.
+func TestAStandbyDoesNotConfirmALeaderThatIsCutOff(t *testing.T) {
+	t.Parallel()
+	c := consensustest.NewCluster(t, 4, func(_ int, cfg *consensus.Config) { cfg.Heartbeat = 500 * time.Millisecond })
+	leader := c.Nodes[c.Leader()]
+	if err := leader.Verify(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	for _, m := range leader.Status().Members {
+		if m.Voter && m.ID != leader.ID() {
+			c.Net.Isolate(m.ID)
+		}
+	}
+	if _, err := leader.Verified(); err == nil {
+		t.Error("a leader that reaches only a standby has confirmed a read")
+	}
+}
