@@ -3,6 +3,7 @@ package consensus
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"sync"
 	"syscall"
 	"time"
@@ -42,6 +43,17 @@ const (
 // errHangs says that the disk has not answered within the deadline.
 var errHangs = errors.New("the disk has not responded")
 
+// errNotSynced says that a write may be on the disk although it failed: bbolt makes a transaction
+// visible before its last sync, and some storage reports only then that it is full.
+var errNotSynced = errors.New("the log could not be synced")
+
+// failedAtSync reports whether a full disk was noticed by a sync. bbolt returns the error of a sync
+// bare, and that of a write with the file's path.
+func failedAtSync(err error) bool {
+	var atWrite *fs.PathError
+	return full(err) && !errors.As(err, &atWrite)
+}
+
 func freeBytes(dir string) (uint64, error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(dir, &st); err != nil {
@@ -55,7 +67,7 @@ func full(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
-// write performs one log write. A write that hangs is abandoned, and its entries count as unwritten.
+// write performs one log write. If it hangs or its sync fails, its entries count as unwritten.
 // If they land after all, undo removes them before the next write: Raft may replace them with fewer,
 // and a log must not end with entries of an older leader.
 func (g *diskHealth) write(f, undo func() error) error {
@@ -88,6 +100,10 @@ func (g *diskHealth) write(f, undo func() error) error {
 	}()
 	select {
 	case <-done:
+		if failedAtSync(err) {
+			g.undoLater(left, undo)
+			return g.note(fmt.Errorf("%w: %w", errNotSynced, err))
+		}
 		if err == nil && left != nil {
 			g.mu.Lock()
 			g.undo = nil
@@ -95,17 +111,22 @@ func (g *diskHealth) write(f, undo func() error) error {
 		}
 		return g.note(err)
 	case <-timer.C:
-		g.mu.Lock()
-		g.undo = func() error {
-			if left != nil {
-				if err := left(); err != nil {
-					return err
-				}
-			}
-			return undo()
-		}
-		g.mu.Unlock()
+		g.undoLater(left, undo)
 		return g.note(fmt.Errorf("%w for %v", errHangs, g.deadline))
+	}
+}
+
+// undoLater has the next write begin with what earlier ones left to undo, if anything, and with undo.
+func (g *diskHealth) undoLater(left, undo func() error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.undo = func() error {
+		if left != nil {
+			if err := left(); err != nil {
+				return err
+			}
+		}
+		return undo()
 	}
 }
 

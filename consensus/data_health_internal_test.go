@@ -2,6 +2,8 @@ package consensus
 
 import (
 	"errors"
+	"fmt"
+	"io/fs"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -63,5 +65,30 @@ func TestHowMuchRoomIsRoom(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestAWriteWhoseSyncFailedIsUncertain(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		disk, want error
+		undone     bool
+	}{
+		"at the sync":  {syscall.ENOSPC, ErrUncertain, true},
+		"at the write": {&fs.PathError{Op: "write", Path: dbFile, Err: syscall.ENOSPC}, ErrNoSpace, false},
+	} {
+		g := &diskHealth{deadline: time.Minute}
+		undone := false
+		err := g.write(func() error { return c.disk }, func() error { undone = true; return nil })
+		asRaftHasIt := fmt.Errorf("unable to store logs: %q", err)
+		if got := appendOutcome(asRaftHasIt); !errors.Is(got, c.want) {
+			t.Errorf("%s: the caller is told %v, want %v", name, got, c.want)
+		}
+		if !errors.Is(g.state(), ErrNoSpace) {
+			t.Errorf("%s: the disk does not count as full: %v", name, g.state())
+		}
+		if err := g.write(func() error { return nil }, nil); err != nil || undone != c.undone {
+			t.Errorf("%s: the next write gives %v, and undone is %v", name, err, undone)
+		}
 	}
 }

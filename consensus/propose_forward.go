@@ -77,13 +77,20 @@ func (n *Node) append(entry []byte) error {
 	if n.epochDue.Load() || n.outdated.Load() {
 		return ErrNotReady
 	}
-	err := n.await(n.raft.Apply(entry, proposeTimeout))
+	return appendOutcome(n.await(n.raft.Apply(entry, proposeTimeout)))
+}
+
+// appendOutcome tells from Raft's error whether the entry may be in the log. Raft's log cache passes
+// the disk's errors on as text.
+func appendOutcome(err error) error {
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrEnqueueTimeout), errors.Is(err, raft.ErrLeadershipTransferInProgress):
 		return notReady(err)
-	case full(err), strings.Contains(err.Error(), syscall.ENOSPC.Error()): // Raft's log cache passes errors on as text
+	case strings.Contains(err.Error(), errNotSynced.Error()):
+		return uncertain(err) // a restart may find it
+	case full(err), strings.Contains(err.Error(), syscall.ENOSPC.Error()):
 		return ErrNoSpace // no follower has seen it
 	}
 	return uncertain(err)
