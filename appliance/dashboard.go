@@ -12,15 +12,14 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/cluster"
 	"github.com/lpmos/lpmos/appliance/config"
-	"github.com/lpmos/lpmos/appliance/host/datadir"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -32,27 +31,28 @@ import (
 // read the node's keys anyway. The directory is locked, so an existing socket is stale.
 func listenLocal(dataDir string) (net.Listener, error) {
 	path := client.SocketIn(dataDir)
-	// Create it in a private directory and move it after chmod, so that it is never open to others.
-	dir := filepath.Join(dataDir, datadir.NewSocket)
-	if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700)); err != nil {
+	if err := os.RemoveAll(path); err != nil {
 		return nil, fmt.Errorf("open the node's socket: %w", err)
 	}
-	defer os.RemoveAll(dir)
-	made := filepath.Join(dir, "s")
-	short, done, err := client.ShortPath(made)
+	short, done, err := client.ShortPath(path)
 	if err != nil {
 		return nil, fmt.Errorf("open the node's socket: %w", err)
 	}
 	defer done()
-	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: short, Net: "unix"})
+	l, err := (&net.ListenConfig{Control: ownerOnly}).Listen(context.Background(), "unix", short)
 	if err != nil {
 		return nil, fmt.Errorf("open the node's socket %s: %w", path, err)
 	}
-	l.SetUnlinkOnClose(false)
-	if err := errors.Join(os.Chmod(made, 0o600), os.Rename(made, path)); err != nil {
-		return nil, errors.Join(fmt.Errorf("open the node's socket %s: %w", path, err), l.Close())
-	}
+	l.(*net.UnixListener).SetUnlinkOnClose(false)
 	return &nodeSocket{l, path}, nil
+}
+
+// ownerOnly sets a socket's mode before it is bound. Linux creates the file with that mode, so it is
+// never open to others, and needs no private directory, for which a full disk has no room.
+func ownerOnly(_, _ string, c syscall.RawConn) error {
+	var chmod error
+	err := c.Control(func(fd uintptr) { chmod = syscall.Fchmod(int(fd), 0o600) })
+	return errors.Join(err, chmod)
 }
 
 type nodeSocket struct {

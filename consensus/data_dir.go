@@ -209,7 +209,7 @@ func lockDir(path string) (*flock.File, error) {
 	if err == nil {
 		_, err = f.WriteAt([]byte(strconv.Itoa(os.Getpid())+"\n"), 0)
 	}
-	if err != nil {
+	if err != nil && !full(err) {
 		return nil, errors.Join(fmt.Errorf("lock data directory %s: %w", path, err), held.Close())
 	}
 	return held, nil

@@ -154,6 +154,12 @@ func (g *diskHealth) state() error {
 	return g.problem
 }
 
+// nearlyFull reports whether the next write may find no room.
+func (g *diskHealth) nearlyFull() bool {
+	n, err := g.free(g.dir)
+	return err == nil && n < roomAgain
+}
+
 // room waits while the disk is full, because the node would win and lose elections endlessly. It
 // returns false if the node stops.
 func (g *diskHealth) room() bool {

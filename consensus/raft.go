@@ -19,8 +19,13 @@ func (n *Node) startRaft() error {
 	alone := votesAlone(n.disk.members, rc.LocalID)
 	if alone {
 		rc.HeartbeatTimeout, rc.ElectionTimeout = 2*rc.HeartbeatTimeout, 2*rc.ElectionTimeout // see below
-	} else if rc.NoSnapshotRestoreOnStart, err = n.preview(); err != nil {
-		return err
+	}
+	// The only voter elects itself at once and needs no preview, unless it cannot store its vote.
+	if !alone || n.health.nearlyFull() {
+		rc.NoSnapshotRestoreOnStart, err = n.preview()
+		if err != nil {
+			return err
+		}
 	}
 	var trans raft.Transport
 	started := make(chan struct{})

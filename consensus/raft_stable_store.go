@@ -83,9 +83,13 @@ func stripChecksum(key, b []byte) ([]byte, error) {
 
 // SetUint64 keeps a number.
 func (v stableStore) SetUint64(key []byte, val uint64) error {
-	err := v.persist(func() error {
-		return v.BoltStore.Set(key, withChecksum(key, binary.BigEndian.AppendUint64(nil, val)))
-	})
+	value := withChecksum(key, binary.BigEndian.AppendUint64(nil, val))
+	// Raft starts by storing the term that it has just read, which must not wait for room on the disk.
+	stored, unread := v.BoltStore.Get(key)
+	if unread == nil && bytes.Equal(stored, value) {
+		return nil
+	}
+	err := v.persist(func() error { return v.BoltStore.Set(key, value) })
 	if errors.Is(err, errStopping) && string(key) == boltcheck.KeyTerm {
 		// Raft panics over this one. A term that is forgotten does no harm while no
 		// vote is given in it, and none is: those are refused below.

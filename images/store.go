@@ -74,7 +74,7 @@ func OpenStore(dir string, opts StoreOptions) (*Store, error) {
 		opts.Log = slog.New(slog.DiscardHandler)
 	}
 	s := &Store{dir: dir, opts: opts, chunks: map[string]*chunk{}, images: map[string]*image{}, onLoss: func() {}}
-	if err := os.RemoveAll(s.path("tmp")); err != nil {
+	if err := emptyDir(s.path("tmp")); err != nil {
 		return nil, fmt.Errorf("image store: empty the temporary folder: %w", err)
 	}
 	for _, sub := range []string{"tmp", "chunks", "manifests"} {
@@ -89,6 +89,20 @@ func OpenStore(dir string, opts StoreOptions) (*Store, error) {
 		return nil, fmt.Errorf("image store: %w", err)
 	}
 	return s, nil
+}
+
+// emptyDir keeps the folder itself, which could not be made again on a full disk.
+func emptyDir(dir string) error {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return os.RemoveAll(dir) // it is missing, or no folder
+	}
+	for _, e := range entries {
+		if err := os.RemoveAll(filepath.Join(dir, e.Name())); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // loadManifests reads every manifest and counts the chunks they name.

@@ -127,6 +127,9 @@ func (m *Member) awaitState(ctx context.Context) error {
 			return fmt.Errorf("wait for the log: %w", err)
 		case known != "" && m.Status().Removed: // watch logs it
 			return nil
+		case known != "" && m.Status().Problem != "":
+			m.log.Warn("this node serves its last known state", "problem", m.Status().Problem)
+			return nil
 		case known != "":
 			m.log.Warn("a majority of the cluster is unreachable; this node serves its last known state, and nothing can be changed until a majority is back")
 			return nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -199,4 +200,38 @@ func aLeaderWhoseDiskIsFull(t *testing.T, kind string) {
 			}
 		})
 	}
+}
+
+func TestANodeStartsOnAFullDisk(t *testing.T) {
+	onEach(t, func(t *testing.T, kind string) {
+		dir := small(t, kind, filepath.Join(t.TempDir(), "disk"), 96)
+		cfg := consensustest.Config(filepath.Join(dir, "node"))
+		n := consensustest.Open(t, cfg)
+		consensustest.Propose[*fleet.Node](t, n, large("before"))
+		if err := n.Close(); err != nil {
+			t.Fatal(err)
+		}
+		// Without the space of the old process id, not even the new one can be written.
+		if err := os.Truncate(filepath.Join(cfg.Dir, "lock"), 0); err != nil {
+			t.Fatal(err)
+		}
+		empty := fill(t, dir)
+		n, err := consensus.Open(cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		n.View(func(s *fleet.State) {
+			if s.Node("before") == nil {
+				t.Error("the node does not show what it has")
+			}
+		})
+		empty()
+		soon(t, "writes are acknowledged", 30*time.Second, func() bool {
+			_, err := n.Propose(t.Context(), large("after"))
+			return err == nil
+		})
+		if err := n.Close(); err != nil {
+			t.Error(err)
+		}
+	})
 }

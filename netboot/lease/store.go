@@ -89,10 +89,12 @@ func Open(path string, now func() time.Time) (*Store, error) {
 	}
 	l := New(now, nil)
 	l.db = db
-	err = db.Update(func(tx *bolt.Tx) error {
-		b, err := tx.CreateBucketIfNotExists(leaseBucket)
-		if err != nil {
-			return err
+	isNew := false
+	err = db.View(func(tx *bolt.Tx) error { // an existing file is only read, as the disk may be full
+		b := tx.Bucket(leaseBucket)
+		if b == nil {
+			isNew = true
+			return nil
 		}
 		return b.ForEach(func(k, v []byte) error {
 			lease, err := readLease(k, v)
@@ -103,6 +105,12 @@ func Open(path string, now func() time.Time) (*Store, error) {
 			return nil
 		})
 	})
+	if isNew {
+		err = db.Update(func(tx *bolt.Tx) error {
+			_, err := tx.CreateBucket(leaseBucket)
+			return err
+		})
+	}
 	if errors.Is(err, ErrDamaged) {
 		return nil, errors.Join(err, db.Close())
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/lpmos/lpmos/netboot"
 )
 
-// NewSocket is the subdirectory in which the local socket is created.
+// NewSocket is the subdirectory in which earlier releases created the local socket. A crash may have left it.
 const NewSocket = "socket.new"
 
 // Raft returns the subdirectory of the replicated log.
