@@ -54,7 +54,8 @@ func (in *installer) openDisk() error {
 	}
 	// A disk may have been swapped between listing and claiming it. The claim pins the name, so this
 	// second check is final.
-	if paths, err = in.paths(); err != nil {
+	paths, err = in.paths()
+	if err != nil {
 		return err
 	}
 	at := slices.IndexFunc(paths, func(c Candidate) bool { return c.Path == in.cand.Path })
@@ -203,7 +204,8 @@ func (in *installer) planBoot(first []byte, end io.ReaderAt) error {
 	if in.plan.Layout.NoSeed {
 		return nil
 	}
-	if in.seed, err = seedVolume(in.Grant, in.BootMAC, in.table.seedOff, in.disk.Sector()); err != nil {
+	in.seed, err = seedVolume(in.Grant, in.BootMAC, in.table.seedOff, in.disk.Sector())
+	if err != nil {
 		return fail(wire.CodeBootSetup, err, "the first-boot data cannot be put on a partition")
 	}
 	return nil

@@ -62,7 +62,8 @@ func (in *installer) claim(paths []Candidate) error {
 		err := usable(c)
 		if err == nil {
 			in.cand = c
-			if in.disk, err = in.Open(c); err != nil {
+			in.disk, err = in.Open(c)
+			if err != nil {
 				err = openFailed(c, err)
 			} else if _, err = isZero(in.disk, 0, int64(in.disk.Sector())); err != nil {
 				err = in.diskFailed(err, cannotRead, 0)

@@ -40,8 +40,11 @@ func (f *fetcher) lane(n int) {
 			if from, ok := f.take(resp); ok {
 				bad, owes = f.receive(from), true
 				f.pause(0)
-			} else if bad = nil; len(req.Need) > 0 {
-				f.idle(resp, req.Need[0])
+			} else {
+				bad = nil
+				if len(req.Need) > 0 {
+					f.idle(resp, req.Need[0])
+				}
 			}
 		}
 	}
@@ -67,11 +70,13 @@ func (f *fetcher) request(lane int, bad []wire.BadChunk) wire.NextRequest {
 		req.Swarm.Has.Remove(i)
 	}
 	f.got, f.wrong = nil, nil
-	if req.Swarm.Closing = lane >= f.lanes; req.Swarm.Closing {
+	req.Swarm.Closing = lane >= f.lanes
+	if req.Swarm.Closing {
 		return req
 	}
 	for i := range f.wants.All() { // enough that each lane finds one of its own
-		if req.Need = append(req.Need, i); len(req.Need) == wire.MaxLanes {
+		req.Need = append(req.Need, i)
+		if len(req.Need) == wire.MaxLanes {
 			break
 		}
 	}
@@ -96,7 +101,8 @@ func (f *fetcher) take(resp wire.NextResponse) (from wire.ChunkSource, ok bool) 
 
 // setLanes changes the number of lanes, within its bounds. The lock is held.
 func (f *fetcher) setLanes(n int) {
-	if n = min(max(n, streams), f.allowed); n != f.lanes {
+	n = min(max(n, streams), f.allowed)
+	if n != f.lanes {
 		f.lanes = n
 		f.changed.Broadcast()
 	}
@@ -147,7 +153,8 @@ func (f *fetcher) pause(least time.Duration) {
 func (f *fetcher) receive(from wire.ChunkSource) []wire.BadChunk {
 	a := arrival{from: from, chunk: f.cache.Add(from.Index, f.man.Chunks[from.Index])}
 	var err error
-	if a.member, err = f.read(a); err != nil {
+	a.member, err = f.read(a)
+	if err != nil {
 		bad := f.reject(a, err)
 		f.update(func() { f.wants.Add(from.Index) })
 		return []wire.BadChunk{bad}

@@ -86,7 +86,8 @@ func readJournal(d Device) (j journal, ok bool, err error) {
 		if _, err := d.ReadAt(b, journalOffset(d.Size())+i*journalBytes); err != nil {
 			return j, false, fmt.Errorf("read the journal: %w", err)
 		}
-		if j, ok = decodeJournal(b); ok {
+		j, ok = decodeJournal(b)
+		if ok {
 			return j, true, nil
 		}
 	}

@@ -51,7 +51,8 @@ func (in *installer) download(ctx context.Context, kept wire.ChunkSet, v *verifi
 		if first[name] == 0 || in.man.ChunkLen(i) != chunkBytes {
 			first[name] = i
 		}
-		if total++; !kept.Contains(i) {
+		total++
+		if !kept.Contains(i) {
 			places[first[name]] = append(places[first[name]], i)
 		}
 	}

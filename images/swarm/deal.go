@@ -175,7 +175,8 @@ func (s *swarm) rarest(chunks iter.Seq[int]) (best int, ok bool) {
 		if seen == 0 || s.copies[c] < s.copies[best] {
 			best = c
 		}
-		if seen++; seen == horizon {
+		seen++
+		if seen == horizon {
 			break
 		}
 	}

@@ -39,7 +39,8 @@ func (b *backoff) fail(now time.Time, nth int, pause time.Duration) {
 	if b.active(now) { // several transfers were under way
 		return
 	}
-	if b.failures++; b.failures >= nth {
+	b.failures++
+	if b.failures >= nth {
 		b.until = now.Add(pause << min(b.failures-nth, 5))
 	}
 }
@@ -86,7 +87,8 @@ func (s *swarm) markOverdue(now time.Time) {
 			s.forgetPace(t.to.net)
 			continue
 		}
-		if t.overdue = true; t.heldUp() {
+		t.overdue = true
+		if t.heldUp() {
 			continue
 		}
 		if t.from == nil || !t.from.trails(now) && t.to.direct <= 2*t.from.speed {
@@ -169,7 +171,8 @@ func (s *swarm) accuse(by *member, at netip.AddrPort, chunk int) {
 	if source == nil {
 		return
 	}
-	if by.accusations++; by.accusations > maxAccusations {
+	by.accusations++
+	if by.accusations > maxAccusations {
 		s.log.Warn("a machine receives wrong bytes from several neighbours; check its memory and network card", "task", by.task, "machine", by.addr.Addr())
 		return
 	}

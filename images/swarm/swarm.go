@@ -174,7 +174,8 @@ func (s *swarm) ask(m *member, from netip.Addr, state wire.SwarmState, bad []wir
 		s.closeLanes(m)
 	}
 	r := &request{by: m, lane: state.Lane, asked: now, answer: make(chan Answer, 1)}
-	if s.waiting = append(s.waiting, r); state.Closing {
+	s.waiting = append(s.waiting, r)
+	if state.Closing {
 		s.reply(r, Answer{})
 	}
 	return r
