@@ -60,7 +60,7 @@ sim: build ## $(MACHINES) simulated machines power on at once against one node, 
 	bin/lpmos lab sim --dir build/sim --machines $(MACHINES)
 	bin/lpmos lab sim --dir build/sim --machines $(MACHINES) --nodes 3 --kill-node 50%
 
-check: ## in two minutes: format, vet, staticcheck and short tests of what has changed and who imports it; SINCE=REF compares with another commit
+check: ## in two minutes: format, vet, staticcheck, golangci-lint and short tests of what has changed and who imports it; SINCE=REF compares with another commit
 	@GO="$(GO)" SINCE="$(SINCE)" .ci/check
 
 test: deps lint test-unit test-ui test-install ## what every change has to pass: rules, packets, a real browser, installs in QEMU
@@ -186,11 +186,13 @@ bench-install: deps build image-debian ## one machine in QEMU, beside dd and Deb
 bench-scale: build ## a node that knows 10,000 machines and 100,000 past tasks: restart, memory, backup, restore, lists
 	$(GO) test -count=1 -timeout 30m -tags scale -run TestScale -v ./appliance/bench/scale
 
-lint: deps ui/e2e/node_modules/.installed ## gofmt, vet and staticcheck; ESLint and tsc on new JavaScript; generated API clients; alert rules
-	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { gofmt -l $$(git ls-files '*.go'); echo "run gofmt -w on these" >&2; exit 1; }
+lint: deps ui/e2e/node_modules/.installed ## gofmt, vet and staticcheck; golangci-lint on new Go; ESLint and tsc on new JavaScript; generated API clients; alert rules
+	@unformatted=$$(find . \( -path ./build -o -name node_modules \) -prune -o -name '*.go' -exec gofmt -l {} +); \
+	[ -z "$$unformatted" ] || { echo "$$unformatted"; echo "run gofmt -w on these" >&2; exit 1; }
 	$(GO) vet -tags journey,scale,long,browser,packages,bench ./...
 	$(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags journey,scale,long,browser,packages,bench ./...
 	cd appliance/bench/raft && $(GO) vet .
+	GO="$(GO)" .ci/lint-new
 	npm --prefix ui/e2e run lint
 	GO="$(GO)" .ci/clients
 	.ci/monitoring

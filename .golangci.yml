@@ -1,0 +1,9 @@
+# Read by .ci/lint-new, which picks the build tags and the lines that are new.
+version: "2"
+run:
+  allow-parallel-runners: true # two checkouts do not refuse each other
+linters:
+  default: standard
+issues:
+  max-issues-per-linter: 0
+  max-same-issues: 0
