@@ -52,7 +52,8 @@ func TestARackPoweredOnAtOnce(t *testing.T) {
 	if len(seen) != machines {
 		t.Errorf("%d machines have an address, want %d", len(seen), machines)
 	}
-	if st := s.Stats(); st["http.script"] != machines || st["tftp.sent"] != machines || st["tftp.failed"] != 0 || st["dhcp.nak"] != 0 {
+	s.awaitCount(t, "tftp.sent", machines)
+	if st := s.Stats(); st["http.script"] != machines || st["tftp.failed"] != 0 || st["dhcp.nak"] != 0 {
 		t.Errorf("stats: %v", st)
 	}
 }

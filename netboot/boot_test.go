@@ -114,8 +114,8 @@ func TestAMachineWithNothingToDoBootsItsDisk(t *testing.T) {
 		if res.Outcome != pxeclient.Disk || res.Drive != 0 {
 			t.Errorf("UEFI: outcome %s of drive %#x, want to leave to the boot order", res.Outcome, res.Drive)
 		}
-		if served := s.fleet.told(); len(served) != 2 || served[0].Action != pxe.BootLocal {
-			t.Errorf("the fleet heard of %v", s.fleet.served)
+		if served := s.awaitTold(t, 2); len(served) != 2 || served[0].Action != pxe.BootLocal {
+			t.Errorf("the fleet heard of %v", served)
 		}
 	})
 }

@@ -303,7 +303,7 @@ func TestAMachineBootsInAFlood(t *testing.T) {
 	if err != nil || res.Outcome != pxeclient.Kernel || res.Loader.Addr.Addr() != netip.MustParseAddr("10.77.0.42") {
 		t.Errorf("the known machine: %+v, %v", res, err)
 	}
-	if told := s.fleet.told(); len(told) != 1 {
+	if told := s.awaitTold(t, 1); len(told) != 1 {
 		t.Errorf("the fleet was told of %d boots", len(told))
 	}
 }
@@ -424,6 +424,7 @@ func TestRogueDHCPServer(t *testing.T) {
 	if !strings.Contains(alarm, "10.77.0.66") || !strings.Contains(alarm, card) || !strings.Contains(alarm, "br0") || !strings.Contains(alarm, "what to boot") {
 		t.Errorf("the alarm does not say who it is: %s", alarm)
 	}
+	s.await(t, "the alarm is an event", func() bool { return len(seen.of(event.KindAlarm)) > 0 })
 	if told := seen.of(event.KindAlarm); len(told) != 1 || told[0].MAC != card || told[0].Text != alarm {
 		t.Errorf("sightings: %+v", told)
 	}

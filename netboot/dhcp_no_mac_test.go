@@ -25,12 +25,10 @@ func TestAMachineOnInfiniBandIsNamed(t *testing.T) {
 			t.Errorf("it is answered: %q", got)
 		}
 	}
+	s.awaitCount(t, "dhcp.drop.InfiniBand", 2)
 	got := s.Alarms()
 	if len(got) != 1 || !strings.Contains(got[0], "over InfiniBand on 10.77.0.0/24 (client identifier ff000000010002c9)") || !strings.Contains(got[0], "Ethernet card") {
 		t.Errorf("alarms: %q", got)
-	}
-	if n := s.Stats()["dhcp.drop.InfiniBand"]; n != 2 {
-		t.Errorf("%d were counted", n)
 	}
 	s.pass(alarmLasts)
 	if got := s.Alarms(); len(got) != 0 {
@@ -54,6 +52,7 @@ func TestACardWithoutAnAddressIsNamed(t *testing.T) {
 	if got := w.datagram(t, "10.77.0.1:67", packet{kind: discover, mac: "00:00:00:00:00:00"}.bytes()); got != nil {
 		t.Errorf("it is answered: %q", got)
 	}
+	s.await(t, "there is an alarm", func() bool { return len(s.Alarms()) > 0 })
 	if got := s.Alarms(); len(got) != 1 || !strings.Contains(got[0], `with the hardware address "00:00:00:00:00:00" of type 1 on 10.77.0.0/24 (client identifier none)`) {
 		t.Errorf("alarms: %q", got)
 	}

@@ -173,8 +173,8 @@ func TestAnotherMachinesScriptIsNotHad(t *testing.T) {
 			t.Errorf("%s: %d %s", name, w.Code, w.Body)
 		}
 	}
-	if len(s.fleet.served) != 1 {
-		t.Errorf("the fleet was told of %d scripts", len(s.fleet.served))
+	if told := s.awaitTold(t, 1); len(told) != 1 {
+		t.Errorf("the fleet was told of %d scripts", len(told))
 	}
 	s.pass(11 * time.Minute)
 	if w := s.get("GET", good); w.Code != 404 {

@@ -240,7 +240,8 @@ func TestGarbageIsCounted(t *testing.T) {
 			t.Errorf("%d bytes of garbage were answered with %q", len(b), got)
 		}
 	}
-	if st := s.Stats(); st["dhcp.drop.malformed"] != 3 || st["dhcp.drop.panic"] != 0 {
+	s.awaitCount(t, "dhcp.drop.malformed", 3)
+	if st := s.Stats(); st["dhcp.drop.panic"] != 0 {
 		t.Errorf("stats: %v", st)
 	}
 }

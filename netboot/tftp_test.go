@@ -148,6 +148,10 @@ func TestTFTPOnAWire(t *testing.T) {
 		send []byte
 		want string // first bytes of the answer; empty: none
 	}{
+		// These come first, so that a later answer proves that they were counted.
+		{"no end of the name", []byte("\x00\x01snponly.efi"), ""},
+		{"an acknowledgement of nothing", []byte("\x00\x04\x00\x01"), ""},
+		{"one byte", []byte{0}, ""},
 		{"a write", []byte("\x00\x02x\x00octet\x00"), "\x00\x05"},
 		{"a file that is not there", []byte("\x00\x01../../etc/shadow\x00octet\x00"), "\x00\x05\x00\x01file not found"},
 		{"a plain read", []byte("\x00\x01autoexec.ipxe\x00octet\x00"), "\x00\x03\x00\x01#!ipxe"},
@@ -155,11 +159,12 @@ func TestTFTPOnAWire(t *testing.T) {
 		{"the size", []byte("\x00\x01snponly.efi\x00octet\x00tsize\x000\x00"), "\x00\x06tsize\x00200000\x00"},
 		{"a window", []byte("\x00\x01snponly.efi\x00octet\x00windowsize\x0065535\x00"), "\x00\x06windowsize\x0064\x00"},
 		{"blocks of 0", []byte("\x00\x01snponly.efi\x00octet\x00blksize\x000\x00"), "\x00\x03\x00\x01uefi"},
-		{"no end of the name", []byte("\x00\x01snponly.efi"), ""},
-		{"an acknowledgement of nothing", []byte("\x00\x04\x00\x01"), ""},
-		{"one byte", []byte{0}, ""},
 	} {
-		got := w.datagram(t, "10.77.0.1:69", c.send)
+		ask := w.answerTo
+		if c.want == "" {
+			ask = w.datagram
+		}
+		got := ask(t, "10.77.0.1:69", c.send)
 		if !strings.HasPrefix(string(got), c.want) || c.want == "" && got != nil {
 			t.Errorf("%s: %q, want %q", c.name, got, c.want)
 		}
@@ -173,13 +178,11 @@ func TestTFTPOnAWire(t *testing.T) {
 	if got := w.datagram(t, "10.77.0.255:69", rrq("snponly.efi", "octet")); got != nil {
 		t.Errorf("a request to everybody was answered: %.20q", got)
 	}
-	if s.Stats()["tftp.refused.malformed"] != before+1 {
-		t.Error("a request to everybody did not come")
-	}
+	s.awaitCount(t, "tftp.refused.malformed", before+1)
 
 	// A block is never longer than what fits the link, as it is now.
 	w.run("ip", "link", "set", "br0", "mtu", "1400")
-	if got := w.datagram(t, "10.77.0.1:69", rrq("snponly.efi", "octet", "blksize", "1468")); string(got) != "\x00\x06blksize\x001368\x00" {
+	if got := w.answerTo(t, "10.77.0.1:69", rrq("snponly.efi", "octet", "blksize", "1468")); string(got) != "\x00\x06blksize\x001368\x00" {
 		t.Errorf("on a link of 1400 bytes blocks are %q", got)
 	}
 	w.run("ip", "link", "set", "br0", "mtu", "1500")
@@ -199,13 +202,25 @@ func TestTFTPOnAWire(t *testing.T) {
 
 const datagramEnv = "LPMOS_TEST_DATAGRAM"
 
-// datagram sends one from the machines' side and returns the first answer, or
-// nil when none came. It refuses what it got, so that transfers end.
+// datagram sends one that should not be answered, and returns what came back within a moment.
 func (w *ethernet) datagram(t *testing.T, to string, b []byte) []byte {
+	t.Helper()
+	return w.exchange(t, to, b, 400*time.Millisecond)
+}
+
+// answerTo sends a datagram that should be answered, and waits for the answer.
+func (w *ethernet) answerTo(t *testing.T, to string, b []byte) []byte {
+	t.Helper()
+	return w.exchange(t, to, b, patience)
+}
+
+// exchange sends a datagram from the machines' side and returns the first answer, or
+// nil when none came in time. It refuses what it got, so that transfers end.
+func (w *ethernet) exchange(t *testing.T, to string, b []byte, wait time.Duration) []byte {
 	t.Helper()
 	out := filepath.Join(t.TempDir(), "answer")
 	cmd := w.command(os.Args[0], "-test.run=^TestDatagramProcess$", "-test.count=1")
-	cmd.Env = append(os.Environ(), datagramEnv+"="+to+"\n"+out+"\n"+hexOf(b))
+	cmd.Env = append(os.Environ(), datagramEnv+"="+to+"\n"+out+"\n"+hexOf(b)+"\n"+wait.String())
 	if o, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, o)
 	}
@@ -219,11 +234,15 @@ func (w *ethernet) datagram(t *testing.T, to string, b []byte) []byte {
 	return got
 }
 
-// TestDatagramProcess is the other end of datagram.
+// TestDatagramProcess is the other end of exchange.
 func TestDatagramProcess(t *testing.T) {
-	spec := strings.SplitN(os.Getenv(datagramEnv), "\n", 3)
-	if len(spec) != 3 {
+	spec := strings.SplitN(os.Getenv(datagramEnv), "\n", 4)
+	if len(spec) != 4 {
 		return // only does something when another test starts it
+	}
+	wait, err := time.ParseDuration(spec[3])
+	if err != nil {
+		t.Fatal(err)
 	}
 	c, err := net.ListenUDP("udp4", nil)
 	if err != nil {
@@ -237,7 +256,7 @@ func TestDatagramProcess(t *testing.T) {
 	if _, err := c.WriteTo(unhex(t, spec[2]), to); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.SetReadDeadline(time.Now().Add(400 * time.Millisecond)); err != nil {
+	if err := c.SetReadDeadline(time.Now().Add(wait)); err != nil {
 		t.Fatal(err)
 	}
 	buf := make([]byte, 2048)
@@ -483,11 +502,7 @@ func (r *tftpRig) hear(c *net.UDPConn, wait time.Duration) ([]byte, netip.AddrPo
 // until waits for something the server does.
 func (r *tftpRig) until(what string, ok func() bool) {
 	r.t.Helper()
-	for end := time.Now().Add(30 * time.Second); !ok(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			r.t.Fatalf("never: %s; %v", what, r.Stats())
-		}
-	}
+	r.await(r.t, what, ok)
 }
 
 func rrq(fields ...string) []byte {

@@ -33,7 +33,7 @@ func TestAMachineThatIsHeldWaits(t *testing.T) {
 	if last := seen[len(seen)-1].Text; !strings.Contains(last, "was told to wait: it does not start") {
 		t.Errorf("its timeline says %q", last)
 	}
-	if served := s.fleet.told(); len(served) != 1 || served[0].Action != pxe.BootHold {
+	if served := s.awaitTold(t, 1); len(served) != 1 || served[0].Action != pxe.BootHold {
 		t.Errorf("the fleet was told %+v", served)
 	}
 }
