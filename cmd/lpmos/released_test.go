@@ -14,9 +14,13 @@ import (
 // See appliance/e2e/released for the rest of what the last release promised.
 func TestReleasedCommandsAndFlagsRemain(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../../appliance/e2e/released/testdata/49fb182-commands.txt")
-	if err != nil {
-		t.Fatal(err)
+	var text []byte
+	for _, release := range []string{"49fb182", "23ec394"} {
+		commands, err := os.ReadFile("../../appliance/e2e/released/testdata/" + release + "-commands.txt")
+		if err != nil {
+			t.Fatal(err)
+		}
+		text = append(text, commands...)
 	}
 	root := rootCommand(io.Discard, io.Discard)
 	root.InitDefaultVersionFlag()

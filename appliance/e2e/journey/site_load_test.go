@@ -80,8 +80,16 @@ func (l *load) flows() {
 // held at their first write until the node is gone.
 func (l *load) interrupt(h *host, signal syscall.Signal, n int) {
 	l.Helper()
+	release := l.holdInstalls(n)
+	h.stop(signal)
+	release()
+	l.flows()
+}
+
+// holdInstalls begins n installs, and holds them at their first write until release is called.
+func (l *load) holdInstalls(n int) (release func()) {
+	l.Helper()
 	held, release := context.WithCancel(l.Context())
-	defer release()
 	var writing sync.Map
 	o := sim.Options{Device: "eth0", Dir: l.hosts[0].root + "/disks", First: len(l.machines), Machines: n, Install: n, Short: 64 << 10, Quick: true, Approve: l.approve, Say: l.say,
 		BeforeWrite: func(mac string) {
@@ -105,9 +113,7 @@ func (l *load) interrupt(h *host, signal syscall.Signal, n int) {
 		}
 		return nil
 	})
-	h.stop(signal)
-	release()
-	l.flows()
+	return release
 }
 
 // approve orders an install at any node, which may not have heard of the machine yet.
@@ -157,4 +163,5 @@ func (l *load) verify() {
 	}
 	l.say("all nodes have %d acknowledged writes and %d installs", len(written), len(l.machines))
 	l.sameAudit()
+	l.sameDigest()
 }

@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/backup"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
@@ -197,6 +198,31 @@ func (s *site) sameAudit() {
 	for _, h := range s.hosts {
 		h.run("lpmos audit export --force audit; lpmos audit verify audit")
 	}
+}
+
+// sameDigest checks that all nodes arrive at one state. Nodes compare their digests only with nodes of
+// their own version, so this compares their backups.
+func (s *site) sameDigest() {
+	s.Helper()
+	s.await("all nodes have the same state", func(ctx context.Context) error {
+		var digests []string
+		for _, h := range s.hosts {
+			var b bytes.Buffer
+			if err := h.Backup(ctx, &b); err != nil {
+				return err
+			}
+			_, state, err := backup.ReadPlain(bytes.NewReader(b.Bytes()))
+			if err != nil {
+				return err
+			}
+			digests = append(digests, state.Snapshot().Digest())
+		}
+		if len(slices.Compact(slices.Clone(digests))) > 1 {
+			return fmt.Errorf("their digests are %v", digests)
+		}
+		s.say("all nodes have digest %.12s", digests[0])
+		return nil
+	})
 }
 
 func (h *host) dataDir() string { return h.root + "/var/lib/lpmos" }

@@ -20,15 +20,23 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// firstRelease is the oldest commit whose nodes run in one cluster with this build's.
-const firstRelease = "49fb182"
+// releases are the commits whose nodes run in one cluster with this build's.
+var releases = []string{"49fb182", "23ec394"}
 
-// A cluster of the first release is upgraded node by node, under writes and installs. On the way one
+// A cluster of each release is upgraded node by node, under writes and installs. On the way one
 // node is killed and one goes back. LPMOS_UPGRADES is the number of rounds; LPMOS_SEED repeats the
 // choices of a round.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
-	old := releasedBuild(t)
+	for _, release := range releases {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			upgradeRounds(t, releasedBuild(t, release))
+		})
+	}
+}
+
+func upgradeRounds(t *testing.T, old string) {
 	var rounds sync.WaitGroup
 	slots := make(chan struct{}, 5) // a round mostly waits
 	for n := range setting(t, "LPMOS_UPGRADES", 1) {
@@ -50,19 +58,19 @@ func setting(t *testing.T, name string, usual uint64) uint64 {
 	return n
 }
 
-// releasedBuild builds the first release with today's boot files, once.
-func releasedBuild(t *testing.T) string {
+// releasedBuild builds a release with today's boot files, once.
+func releasedBuild(t *testing.T, release string) string {
 	t.Helper()
-	binary := filepath.Join(repository(t), "build/lpmos-"+firstRelease)
+	binary := filepath.Join(repository(t), "build/lpmos-"+release)
 	if _, err := os.Stat(binary); err == nil {
 		return binary
 	}
 	err := shell(`cd "$1"; git -C "$2" archive "$3" | tar x
 		cp "$2"/images/bootimage/assets/* images/bootimage/assets
 		CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags "-s -w -X main.version=$3" -o "$4.new" ./cmd/lpmos
-		mv "$4.new" "$4"`, t.TempDir(), repository(t), firstRelease, binary)
+		mv "$4.new" "$4"`, t.TempDir(), repository(t), release, binary)
 	if err != nil {
-		t.Fatalf("build %s (a shallow clone needs git fetch --unshallow): %v", firstRelease, err)
+		t.Fatalf("build %s (a shallow clone needs git fetch --unshallow): %v", release, err)
 	}
 	return binary
 }
@@ -81,10 +89,14 @@ func upgradeOnce(t *testing.T, old string) {
 	}{{order[0], current}, {order[1], current}, {back, old}, {order[2], current}, {back, current}}
 	last := len(steps) - 1
 	killAfter := random.IntN(last)
+	var finishInstall func()
 	for i, step := range steps {
 		h := l.hosts[step.host]
 		l.say("%s changes to %s", h.name, filepath.Base(step.binary))
 		l.interrupt(h, syscall.SIGTERM, 1)
+		if i == last {
+			finishInstall = l.holdInstalls(1) // approved by the old rules, finished by the new ones
+		}
 		h.use(step.binary)
 		h.start()
 		l.whole()
@@ -114,6 +126,7 @@ func upgradeOnce(t *testing.T, old string) {
 		}
 		return err
 	})
+	finishInstall()
 	l.hosts[back].tryNewFeatures()
 	l.verify()
 }

@@ -39,28 +39,30 @@ type exchange struct {
 // Another has just netbooted and reports for the first time.
 func TestARunningAgentCarriesOn(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct{ level, skip int }{
-		"beside older nodes":      {0, 0},
-		"at the newest level":     {fleet.Level, 0},
-		"without reporting again": {fleet.Level, 1},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			dir := unpack(t)
-			node := open(t, dir+"/data/raft")
-			_, err := node.Propose(t.Context(), fleet.RaiseLevel{Level: c.level})
-			check(t, err)
-			server := serve(t, dir+"/data", node)
-			var conversation []exchange
-			check(t, json.Unmarshal(read(t, dir+"/agent.json"), &conversation))
-			for _, e := range conversation[c.skip:] {
-				e.replay(t, server)
-			}
-			if s := stateOf(node); s.Task("t9").Status != wire.StatusCompleted || len(s.Machines()) != 10 {
-				t.Errorf("%v and %d machines; want it completed, and 10", s.Task("t9"), len(s.Machines()))
-			}
-		})
-	}
+	eachRelease(t, func(t *testing.T, r release) {
+		for name, c := range map[string]struct{ level, skip int }{
+			"beside older nodes":      {r.level, 0},
+			"at the newest level":     {fleet.Level, 0},
+			"without reporting again": {fleet.Level, 1},
+		} {
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				dir := r.unpack(t)
+				node := open(t, dir+"/data/raft")
+				_, err := node.Propose(t.Context(), fleet.RaiseLevel{Level: c.level})
+				check(t, err)
+				server := serve(t, dir+"/data", node)
+				var conversation []exchange
+				check(t, json.Unmarshal(read(t, dir+"/agent.json"), &conversation))
+				for _, e := range conversation[c.skip:] {
+					e.replay(t, server)
+				}
+				if s := stateOf(node); s.Task("t9").Status != wire.StatusCompleted || len(s.Machines()) != r.machines+1 {
+					t.Errorf("%v and %d machines; want it completed, and %d", s.Task("t9"), len(s.Machines()), r.machines+1)
+				}
+			})
+		}
+	})
 }
 
 type noPeers struct{ images.Fleet }

@@ -1,7 +1,7 @@
-// Package released tests that this build works with what release 49fb182 left behind. It has no
-// code of its own.
+// Package released tests that this build works with what the releases 49fb182 and 23ec394 left
+// behind. It has no code of its own.
 //
-// testdata/49fb182.tar.zst was written by that release (see testdata/generate.go.txt) and must
+// testdata/COMMIT.tar.zst was written by that release (see testdata/generate-COMMIT.go.txt) and must
 // not be regenerated with newer code. Its keys belong to no real cluster. It holds:
 //
 //	data/           a data directory with a snapshot and later log entries
@@ -11,11 +11,11 @@
 //	restored.jsonl  the state after the release restored the backup
 //	agent.json      what the release's agent sent next, and the answers it accepted
 //
-// The other files named 49fb182-* come from that release too, and must not change:
+// The other files named COMMIT-* come from that release too, and must not change:
 //
 //	openapi.json.zst  its /openapi.json, and the schemas that huma derives from its frame types
 //	config.yaml       its "lpmos config reference", without the prose
-//	leases.db.zst     its leases after twelve simulated machines had booted
+//	leases.db.zst     its leases after twelve simulated machines had booted (49fb182 only)
 //	commands.txt      its commands and flags by --help; "=" marks a flag that takes a value
 //
 // Package main cannot be imported, so commands and exit codes are tested in cmd/lpmos/released_test.go.

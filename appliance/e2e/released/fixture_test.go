@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"testing"
 	"time"
 
@@ -18,6 +19,32 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
+
+// release is a released commit, with what its test data holds.
+type release struct {
+	commit   string
+	level    int
+	machines int      // in its state
+	keys     int      // of its configuration
+	lacks    []string // stored fields that have no value in its state
+}
+
+var releases = []release{
+	{commit: "49fb182", level: fleet.LevelFirst, machines: 9, keys: 23, lacks: slices.Concat(addedIn23ec394, newer)},
+	{commit: "23ec394", level: fleet.LevelRacks, machines: 24, keys: 27, lacks: slices.Concat(onlyAtLevelFirst, newer)},
+}
+
+func eachRelease(t *testing.T, test func(*testing.T, release)) {
+	for _, r := range releases {
+		t.Run(r.commit, func(t *testing.T) {
+			t.Parallel()
+			test(t, r)
+		})
+	}
+}
+
+// file returns the path of one of the release's files.
+func (r release) file(suffix string) string { return "testdata/" + r.commit + suffix }
 
 var quiet = slog.New(slog.DiscardHandler)
 
@@ -46,8 +73,8 @@ func unzstd(t *testing.T, path string) io.Reader {
 }
 
 // unpack returns a directory with a copy of the test data.
-func unpack(t *testing.T) string {
-	dir, archive := t.TempDir(), tar.NewReader(unzstd(t, "testdata/49fb182.tar.zst"))
+func (r release) unpack(t *testing.T) string {
+	dir, archive := t.TempDir(), tar.NewReader(unzstd(t, r.file(".tar.zst")))
 	for {
 		h, err := archive.Next()
 		if err == io.EOF {

@@ -16,38 +16,40 @@ import (
 
 func TestANodeStartsWithItsMachinesAndLeases(t *testing.T) {
 	t.Parallel()
-	dir := unpack(t) + "/data"
-	db, err := io.ReadAll(unzstd(t, "testdata/49fb182-leases.db.zst"))
-	check(t, err)
-	check(t, os.WriteFile(dir+"/leases.db", db, 0o600))
-	cfg, _, err := config.Load("", noVariables, map[string]string{"data_dir": dir, "listen": "127.0.0.1:0", "cluster_listen": "127.0.0.1:0"})
-	check(t, err)
-	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
-	defer stop()
-	ended := make(chan error, 1)
-	go func() { ended <- appliance.Run(ctx, cfg, "test", quiet, nil, appliance.Welcome{}) }()
-	var leases []api.Lease
-	for {
-		machines, err := client.AtTheNode(dir).Machines(ctx)
-		if err == nil {
-			leases, err = client.AtTheNode(dir).Leases(ctx, true)
+	eachRelease(t, func(t *testing.T, r release) {
+		dir := r.unpack(t) + "/data"
+		db, err := io.ReadAll(unzstd(t, "testdata/49fb182-leases.db.zst"))
+		check(t, err)
+		check(t, os.WriteFile(dir+"/leases.db", db, 0o600))
+		cfg, _, err := config.Load("", noVariables, map[string]string{"data_dir": dir, "listen": "127.0.0.1:0", "cluster_listen": "127.0.0.1:0"})
+		check(t, err)
+		ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+		defer stop()
+		ended := make(chan error, 1)
+		go func() { ended <- appliance.Run(ctx, cfg, "test", quiet, nil, appliance.Welcome{}) }()
+		var leases []api.Lease
+		for {
+			machines, err := client.AtTheNode(dir).Machines(ctx)
+			if err == nil {
+				leases, err = client.AtTheNode(dir).Leases(ctx, true)
+			}
+			// Ended leases rest, without their time, until the node knows that it is up to date.
+			resting := slices.ContainsFunc(leases, func(l api.Lease) bool { return l.State == api.LeaseResting })
+			if err == nil && len(machines) == r.machines && !resting {
+				break
+			}
+			select {
+			case why := <-ended:
+				t.Fatalf("the node ended (%v) after listing %d of %d machines and the leases %v (%v)", why, len(machines), r.machines, leases, err)
+			case <-time.After(50 * time.Millisecond):
+			}
 		}
-		// Ended leases rest, without their time, until the node knows that it is up to date.
-		resting := slices.ContainsFunc(leases, func(l api.Lease) bool { return l.State == api.LeaseResting })
-		if err == nil && len(machines) == 9 && !resting {
-			break
+		leases = slices.DeleteFunc(leases, func(l api.Lease) bool { return l.State == api.LeaseKept })
+		until := time.Date(2026, 12, 18, 22, 56, 54, 208236892, time.UTC)
+		if len(leases) != 12 || leases[0].Address != "10.77.64.1" || leases[0].MAC != "52:54:01:77:00:00" || !leases[0].Until.Equal(until) {
+			t.Errorf("the release's twelve leases are now %v", leases)
 		}
-		select {
-		case why := <-ended:
-			t.Fatalf("the node ended (%v) after listing %d of 9 machines and the leases %v (%v)", why, len(machines), leases, err)
-		case <-time.After(50 * time.Millisecond):
-		}
-	}
-	leases = slices.DeleteFunc(leases, func(l api.Lease) bool { return l.State == api.LeaseKept })
-	until := time.Date(2026, 12, 18, 22, 56, 54, 208236892, time.UTC)
-	if len(leases) != 12 || leases[0].Address != "10.77.64.1" || leases[0].MAC != "52:54:01:77:00:00" || !leases[0].Until.Equal(until) {
-		t.Errorf("the release's twelve leases are now %v", leases)
-	}
-	stop()
-	check(t, <-ended)
+		stop()
+		check(t, <-ended)
+	})
 }

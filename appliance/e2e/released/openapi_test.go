@@ -9,6 +9,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 )
 
@@ -115,34 +116,43 @@ func without[T comparable](all, some []T) []T {
 
 func TestRoutesAndFieldsRemain(t *testing.T) {
 	t.Parallel()
-	var was, is document
-	check(t, json.NewDecoder(unzstd(t, "testdata/49fb182-openapi.json.zst")).Decode(&was))
-	check(t, json.Unmarshal(newDashboard(t).get(t, "/openapi.json"), &is))
+	eachRelease(t, func(t *testing.T, r release) {
+		var was, is document
+		check(t, json.NewDecoder(unzstd(t, r.file("-openapi.json.zst"))).Decode(&was))
+		check(t, json.Unmarshal(newDashboard(t).get(t, "/openapi.json"), &is))
 
-	requests := comparison{t, &was, &is, true, map[[2]*schema]bool{}}
-	answers := comparison{t, &was, &is, false, map[[2]*schema]bool{}}
-	for route, methods := range was.Paths {
-		for method, old := range methods {
-			where, op := method+" "+route, is.Paths[route][method]
-			if op.OperationID != old.OperationID {
-				t.Errorf("%s is gone, or no longer named %s", where, old.OperationID)
-				continue
-			}
-			requests.schemas(where+" parameters", old.parameters(), op.parameters())
-			requests.messages(where, &old.RequestBody, &op.RequestBody)
-			for status, response := range old.Responses {
-				answers.messages(where+" "+status, response, op.Responses[status])
+		requests := comparison{t, &was, &is, true, map[[2]*schema]bool{}}
+		answers := comparison{t, &was, &is, false, map[[2]*schema]bool{}}
+		for route, methods := range was.Paths {
+			for method, old := range methods {
+				where, op := method+" "+route, is.Paths[route][method]
+				if op.OperationID != old.OperationID {
+					t.Errorf("%s is gone, or no longer named %s", where, old.OperationID)
+					continue
+				}
+				requests.schemas(where+" parameters", old.parameters(), op.parameters())
+				requests.messages(where, &old.RequestBody, &op.RequestBody)
+				for status, response := range old.Responses {
+					answers.messages(where+" "+status, response, op.Responses[status])
+				}
 			}
 		}
-	}
-	for _, name := range []string{"Frame", "Snapshot"} {
-		answers.schemas(name, &schema{Ref: name}, &schema{Ref: name})
-	}
+		for _, name := range []string{"Frame", "Snapshot"} {
+			answers.schemas(name, &schema{Ref: name}, &schema{Ref: name})
+		}
 
-	// What clients send on the socket is not in the document.
-	var subscribe schema
-	text, err := json.Marshal(huma.SchemaFromType(huma.NewMapRegistry("", huma.DefaultSchemaNamer), reflect.TypeFor[api.Subscribe]()))
-	check(t, err)
-	check(t, json.Unmarshal(text, &subscribe))
-	requests.schemas("Subscribe", &schema{Ref: "Subscribe"}, &subscribe)
+		// Generated clients name their types after the schemas.
+		for name := range was.Components.Schemas {
+			if r.level >= fleet.LevelRacks && is.Components.Schemas[name] == nil {
+				t.Errorf("schema %s is gone; keep its name as a deprecated alias", name)
+			}
+		}
+
+		// What clients send on the socket is not in the document.
+		var subscribe schema
+		text, err := json.Marshal(huma.SchemaFromType(huma.NewMapRegistry("", huma.DefaultSchemaNamer), reflect.TypeFor[api.Subscribe]()))
+		check(t, err)
+		check(t, json.Unmarshal(text, &subscribe))
+		requests.schemas("Subscribe", &schema{Ref: "Subscribe"}, &subscribe)
+	})
 }

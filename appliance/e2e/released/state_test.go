@@ -15,15 +15,15 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// newer lists the fields that the release did not have.
-var newer = []string{
+// addedIn23ec394 lists the fields that 49fb182 did not have and 23ec394 has. New ones go into newer.
+var addedIn23ec394 = []string{
 	"fleet.State.level", "fleet.Node.Level", "fleet.Policy.ApprovalLife", "fleet.Image.Facts",
 	"fleet.Cluster.FirmwareCert", "fleet.Cluster.FirmwareSealed", "fleet.ProfileFile.SignedBy",
 	"wire.Inventory.Version", "wire.Inventory.BootKeys", "wire.Disk.Path", "wire.DiskID.Path", "wire.Contents.Local",
 	"wire.Plan.Notes", "wire.Layout.Grow", "wire.Layout.NoSeed",
 	"wire.ProgressDetails.BytesFromNeighbours", "wire.ProgressDetails.BytesKept", "wire.ProgressDetails.Queue",
 	"fleet.State.presets", "fleet.State.batches", "fleet.State.webhooks", "fleet.State.changes",
-	"fleet.Task.BatchID", "fleet.Task.BatchPlace", "fleet.Settings.Network", "fleet.Settings.Names", "fleet.Spec.Preset", "fleet.AuditRecord.Batch", "fleet.Installed.UnseenSince",
+	"fleet.Task.BatchID", "fleet.Task.BatchPlace", "fleet.Settings.Network", "fleet.Settings.Names", "fleet.AuditRecord.Batch", "fleet.Installed.UnseenSince",
 	"fleet.Machine.Record", "fleet.Machine.Card", "fleet.Machine.BMC", "fleet.Machine.BMCUser",
 	"fleet.Machine.RivalCard", "fleet.Machine.Shared", "fleet.Machine.Rejected",
 	"fleet.Record.Labels", "fleet.Record.Note", "fleet.Record.OutOfService", "fleet.Record.Disk",
@@ -34,9 +34,18 @@ var newer = []string{
 	"fleet.Power.PowerReading", "fleet.PowerReading.State", "fleet.PowerReading.Protocol", "fleet.PowerReading.Pin",
 }
 
+// onlyAtLevelFirst lists the fields that the rules of later levels do not set.
+var onlyAtLevelFirst = []string{"fleet.Machine.Dismissed"}
+
+// newer lists the fields that no release has, one to a line.
+var newer = []string{
+	"fleet.Spec.Preset",
+}
+
 // exempt lists the other fields that need no value.
 var exempt = []string{
 	"fleet.State.events", "fleet.packs.packer", // never stored
+	"fleet.Webhook.Missed",     // set after 50,000 changes
 	"fleet.doneCommands.floor", // set after 16,384 commands; package fleet tests that it is restored
 }
 
@@ -67,20 +76,27 @@ func visit(v reflect.Value, set map[string]bool, seen map[uintptr]bool) {
 
 func TestTheTestDataSetsEveryField(t *testing.T) {
 	t.Parallel()
-	_, s := readBackup(t, unpack(t))
-	set := map[string]bool{}
-	visit(reflect.ValueOf(s), set, map[uintptr]bool{})
-	listed := slices.Concat(newer, exempt)
-	for name, has := range set {
-		if !has && !slices.Contains(listed, name) {
-			t.Errorf("%s has no value: if the release had it, it is no longer read; if it is new, add it to the list newer", name)
+	eachRelease(t, func(t *testing.T, r release) {
+		_, s := readBackup(t, r.unpack(t))
+		set := map[string]bool{}
+		visit(reflect.ValueOf(s), set, map[uintptr]bool{})
+		listed := slices.Concat(r.lacks, exempt)
+		for name, has := range set {
+			if !has && !slices.Contains(listed, name) {
+				t.Errorf("%s has no value: if the release had it, it is no longer read; if it is new, add it to the list newer", name)
+			}
 		}
-	}
-	for _, name := range listed {
-		if has, exists := set[name]; has || !exists {
-			t.Errorf("%s has a value or no longer exists: remove it from its list", name)
+		for _, name := range listed {
+			has, reached := set[name]
+			if has {
+				t.Errorf("%s has a value: remove it from its list", name)
+			}
+			// An older release's state does not lead to every type.
+			if !reached && r.commit == releases[len(releases)-1].commit {
+				t.Errorf("%s no longer exists: remove it from its list", name)
+			}
 		}
-	}
+	})
 }
 
 // recomputed matches what may differ once rules have run: text that is neither hashed nor read by a
@@ -122,7 +138,12 @@ func sameState(t *testing.T, dir, file string, s *fleet.State, free *regexp.Rege
 	check(t, json.NewDecoder(bytes.NewReader(read(t, dir+"/state.jsonl"))).Decode(&header))
 	var now bytes.Buffer
 	check(t, s.Snapshot().Write(&now))
-	kept(t, "state", records(t, read(t, dir+"/"+file), header.Index), records(t, now.Bytes(), header.Index), free)
+	was, is := records(t, read(t, dir+"/"+file), header.Index), records(t, now.Bytes(), header.Index)
+	// What a starting node adds to the audit is also a change for the webhooks.
+	hadChanges, _ := was["change"].([]any)
+	hasChanges, _ := is["change"].([]any)
+	is["change"] = hasChanges[:min(len(hasChanges), len(hadChanges))]
+	kept(t, "state", was, is, free)
 	check(t, fleet.VerifyAudit(s.AuditTrail()))
 }
 
@@ -148,31 +169,37 @@ func readBackup(t *testing.T, dir string) (backup.Info, *fleet.State) {
 
 func TestTheDataDirectoryKeepsEveryValue(t *testing.T) {
 	t.Parallel()
-	dir := unpack(t)
-	s := stateOf(open(t, dir+"/data/raft"))
-	sameState(t, dir, "state.jsonl", s, recomputed)
-	sameTasks(t, dir, s, recomputed)
+	eachRelease(t, func(t *testing.T, r release) {
+		dir := r.unpack(t)
+		s := stateOf(open(t, dir+"/data/raft"))
+		sameState(t, dir, "state.jsonl", s, recomputed)
+		sameTasks(t, dir, s, recomputed)
+	})
 }
 
 func TestTheBackupKeepsEveryValue(t *testing.T) {
 	t.Parallel()
-	dir := unpack(t)
-	info, s := readBackup(t, dir)
-	sameState(t, dir, "state.jsonl", s, nil)
-	sameTasks(t, dir, s, nil)
+	eachRelease(t, func(t *testing.T, r release) {
+		dir := r.unpack(t)
+		info, s := readBackup(t, dir)
+		sameState(t, dir, "state.jsonl", s, nil)
+		sameTasks(t, dir, s, nil)
 
-	_, err := consensus.Restore(consensus.Restoring{Dir: dir + "/new", NodeID: s.Leader().NodeID, Term: info.Term, Created: info.Created, State: s, By: "ann", Logger: quiet})
-	check(t, err)
-	sameState(t, dir, "restored.jsonl", stateOf(open(t, dir+"/new")), recomputed)
+		_, err := consensus.Restore(consensus.Restoring{Dir: dir + "/new", NodeID: s.Leader().NodeID, Term: info.Term, Created: info.Created, State: s, By: "ann", Logger: quiet})
+		check(t, err)
+		sameState(t, dir, "restored.jsonl", stateOf(open(t, dir+"/new")), recomputed)
+	})
 }
 
 func TestTheBackupKeepsItsHeader(t *testing.T) {
 	t.Parallel()
-	dir := unpack(t)
-	var was any
-	check(t, json.NewDecoder(decrypt(t, dir)).Decode(&was))
-	info, _ := readBackup(t, dir)
-	now, err := json.Marshal(info)
-	check(t, err)
-	kept(t, "header", was, decode(t, now), nil)
+	eachRelease(t, func(t *testing.T, r release) {
+		dir := r.unpack(t)
+		var was any
+		check(t, json.NewDecoder(decrypt(t, dir)).Decode(&was))
+		info, _ := readBackup(t, dir)
+		now, err := json.Marshal(info)
+		check(t, err)
+		kept(t, "header", was, decode(t, now), nil)
+	})
 }
