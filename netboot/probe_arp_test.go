@@ -142,7 +142,7 @@ func TestAnAddressIsAskedForOnce(t *testing.T) {
 func TestAFloodIsNoneOfARP(t *testing.T) {
 	t.Parallel()
 	p, _ := askable(func(netip.Addr) string { return "" })
-	p.wait = time.Second // so that none ends before all have begun
+	p.wait = time.Hour // so that none ends before all have begun
 	var begun, wg sync.WaitGroup
 	ctx, cancel := context.WithCancel(t.Context())
 	for i := range 2000 {
@@ -159,6 +159,9 @@ func TestAFloodIsNoneOfARP(t *testing.T) {
 	wg.Wait()
 	if n := p.stats.snapshot()["arp.asked"]; n > arpAtOnce {
 		t.Errorf("%d addresses asked for at once, want at most %d", n, arpAtOnce)
+	}
+	for i := range 2000 {
+		p.answer(netip.AddrFrom4([4]byte{10, 78, byte(i >> 8), byte(i)}), "")
 	}
 
 	p, sent := askable(func(netip.Addr) string { return "" })

@@ -340,8 +340,13 @@ func TestBlockByBlock(t *testing.T) {
 		if _, err := c.WriteToUDPAddrPort([]byte{0, opAck, 0, ack}, at); err != nil {
 			t.Fatal(err)
 		}
+		acknowledged := ack
 		for range 16 {
 			got, _ := r.hear(c, 10*time.Second)
+			// While the link was changed, the server may have sent the last window again.
+			for len(got) > 4 && got[1] == opData && got[3] <= acknowledged {
+				got, _ = r.hear(c, 10*time.Second)
+			}
 			if ack++; !bytes.HasPrefix(got, []byte{0, opData, 0, ack}) {
 				t.Fatalf("%.20q, want block %d", got, ack)
 			}
