@@ -11,11 +11,50 @@ const macForm = "write it as 52:54:00:12:34:56"
 
 // ParseMAC reads the Ethernet address of a network card in any common notation, and gives it in
 // lower case with colons: 52:54:00:AB:CD:0E, 52-54-00-ab-cd-0e as Windows writes it,
-// 5254.00ab.cd0e as Cisco does, 5254-00ab-cd0e, 525400-abcd0e, and 525400ABCD0E as on a label.
-// Multicast and zero addresses are rejected.
+// 5254.00ab.cd0e as Cisco does, 5254-00ab-cd0e, 525400-abcd0e, 525400ABCD0E as on a label, and
+// 52:54:0:ab:cd:e as macOS prints it. Multicast and zero addresses are rejected.
 func ParseMAC(s string) (string, error) {
-	// Pasted text often has invisible characters around it.
-	text := strings.TrimFunc(s, func(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) })
+	return parseMAC(s, withLeadingZeros(trimPasted(s)))
+}
+
+// ParseFullMAC is ParseMAC for the notations that have all twelve digits. The fleet's rules use it,
+// because they have to accept the same on nodes of every version.
+func ParseFullMAC(s string) (string, error) {
+	return parseMAC(s, trimPasted(s))
+}
+
+// trimPasted removes the space and the invisible characters that pasted text often has around it.
+func trimPasted(s string) string {
+	return strings.TrimFunc(s, func(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) })
+}
+
+// withLeadingZeros completes six bytes between colons. It leaves 52:54:00:12:34:5 as it is: whoever
+// writes the zeros of one byte has lost a digit of the only short one.
+func withLeadingZeros(s string) string {
+	groups := strings.Split(s, ":")
+	if len(groups) != 6 || strings.Trim(s, "0123456789abcdefABCDEF:") != "" {
+		return s
+	}
+	short, padded := 0, 0
+	for i, group := range groups {
+		switch {
+		case len(group) == 1:
+			short++
+			groups[i] = "0" + group
+		case len(group) != 2:
+			return s
+		case group[0] == '0':
+			padded++
+		}
+	}
+	if short == 1 && padded > 0 {
+		return s
+	}
+	return strings.Join(groups, ":")
+}
+
+// parseMAC reads text. Its errors quote s, which is what was typed.
+func parseMAC(s, text string) (string, error) {
 	fault := func(format string, args ...any) (string, error) {
 		return "", fmt.Errorf("%.60q is not a MAC address: %s; %s", s, fmt.Sprintf(format, args...), macForm)
 	}
@@ -58,7 +97,7 @@ func MeansMAC(s string) bool {
 	if _, err := ParseMAC(s); err == nil {
 		return true
 	}
-	s = strings.TrimSpace(s)
+	s = withLeadingZeros(strings.TrimSpace(s))
 	for _, form := range []struct {
 		separator     string
 		groups, width int

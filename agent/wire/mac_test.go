@@ -9,7 +9,7 @@ func TestMACsAreTakenInAllUsualForms(t *testing.T) {
 	t.Parallel()
 	for _, in := range []string{
 		"52:54:00:ab:cd:0e", "52:54:00:AB:CD:0E", "52-54-00-AB-CD-0E", "5254.00ab.cd0e", "5254-00ab-cd0e", "525400-abcd0e",
-		"525400ABCD0E", "52 54 00 ab cd 0e", " 52:54:00:ab:cd:0e\r\n", "\u200e52-54-00-ab-cd-0e\u00a0",
+		"52:54:0:ab:cd:e", " 52:54:0:AB:CD:E\n", "525400ABCD0E", "52 54 00 ab cd 0e", " 52:54:00:ab:cd:0e\r\n", "\u200e52-54-00-ab-cd-0e\u00a0",
 	} {
 		if got, err := ParseMAC(in); err != nil || got != "52:54:00:ab:cd:0e" || !MeansMAC(in) {
 			t.Errorf("%q: %q, %v", in, got, err)
@@ -26,6 +26,12 @@ func TestWhatIsNotAMACIsRefusedByItsFault(t *testing.T) {
 		{"52:54:00:12:34:6O", "character 17 is the letter O, not a zero", true},
 		{"52:54:00:12:34:l6", "character 16 is the letter l, not a one", true},
 		{"52:54:00:12:34:5", "it has 11 digits", true},
+		{"1:0:5e:0:0:1", "a group's address", true},
+		{"0:0:0:0:0:0", "zero", true},
+		{"52:54:0:0:9:aO", "character 14 is the letter O", false},
+		{"52:54:0:0:9", "it has 7 digits", false},
+		{"52:54::0:9:ad", "it has 8 digits", false},
+		{"24-1-5-10-30-2", "it has 9 digits", false},
 		{"52:54:00:12:34", "it has 10 digits", true},
 		{"52-54-00-12-34-5g", `character 17 is 'g'`, true},
 		{"5254.0012.34567", "it has 13 digits", true},
@@ -55,6 +61,7 @@ func TestWhatIsNotAMACIsRefusedByItsFault(t *testing.T) {
 
 func FuzzParseMAC(f *testing.F) {
 	f.Add("52:54:00:AB:CD:0E")
+	f.Add("52:54:0:0:9:ad")
 	f.Add("5254.00ab.cd0e")
 	f.Add("\u200e525400-abcd0e ")
 	f.Fuzz(func(t *testing.T, s string) {

@@ -44,7 +44,7 @@ func (f *NetworkForm) check() error {
 		return invalid("network.static", "DHCP sets the gateway and the prefix length: leave them out, or use static addresses")
 	}
 	for _, card := range f.Cards {
-		_, err := wire.ParseMAC(card)
+		_, err := wire.ParseFullMAC(card)
 		if card != "boot" && cardPlace(card) == 0 && (err != nil || len(card) > maxSetting) {
 			return invalid("network.cards", "card %.50q: give boot, a place such as 1, or a MAC; names differ from one system to the next", card)
 		}
@@ -82,7 +82,7 @@ func (f *NetworkForm) cards(m *Machine) (found []wire.NIC, err error) {
 		if i < 0 {
 			mac := m.AgentMAC
 			if card != "boot" {
-				mac, _ = wire.ParseMAC(card) // check has accepted it
+				mac, _ = wire.ParseFullMAC(card) // check has accepted it
 			}
 			i = slices.IndexFunc(nics, func(n wire.NIC) bool { return n.MAC == mac })
 		}

@@ -60,3 +60,11 @@ vlans:
 		}
 	}
 }
+
+// Nodes of earlier releases refuse such a card, so the rules must too. The API completes it first.
+func TestTheRulesTakeOnlyFullMACsAsCards(t *testing.T) {
+	t.Parallel()
+	if err := (&NetworkForm{Cards: []string{"52:54:0:0:9:ad"}}).check(); err == nil {
+		t.Error("a MAC without its leading zeros was accepted")
+	}
+}

@@ -15,8 +15,15 @@ import { bytes, diskName, localTimes, plural } from './text.js';
 
 const macLike = /^([0-9a-f]{2}[:. -]?){5}[0-9a-f]{2}$/i;
 
+/** Completes a MAC address as macOS prints it, by the rule of the node's withLeadingZeros. @param {string} word */
+function withLeadingZeros(word) {
+  if (!/^([0-9a-f]{1,2}:){5}[0-9a-f]{1,2}$/i.test(word)) return word;
+  const lostADigit = word.length === 16 && /\b0\w/.test(word);
+  return lostADigit ? word : word.replace(/\b\w\b/g, '0$&');
+}
+
 /** Normalises a MAC address; lowercases anything else. @param {string} word */
-const asMAC = (word) => (macLike.test(word) ? word.match(/[0-9a-f]{2}/gi).join(':') : word).toLowerCase();
+const asMAC = (word) => (macLike.test(word) ? word.match(/[0-9a-f]{2}/gi).join(':') : withLeadingZeros(word)).toLowerCase();
 
 /** @param {any} app @param {"install"|"approve"|"create"} action @param {any} row */
 export function open(app, action, row) {
