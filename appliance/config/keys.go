@@ -106,19 +106,25 @@ type Origins map[string]string
 // Load puts a configuration together: defaults, then the file (if one is
 // named), then the environment, then the flags that were given, by key name.
 func Load(file string, getenv func(string) string, flags map[string]string) (Config, Origins, error) {
-	return load(file, getenv, flags, false)
+	return load(file, getenv, flags, strictly)
 }
 
 // LoadToStart is Load for starting a node. A configuration that worked before an upgrade has to work
 // after it: if only a newer check fails, its error is returned as warning, and err is nil.
 func LoadToStart(file string, getenv func(string) string, flags map[string]string) (c Config, from Origins, warning, err error) {
-	if c, from, err = load(file, getenv, flags, false); err == nil {
+	if c, from, err = load(file, getenv, flags, strictly); err == nil {
 		return c, from, nil, nil
 	}
-	if before, origins, stillErr := load(file, getenv, flags, true); stillErr == nil {
+	if before, origins, stillErr := load(file, getenv, flags, leniently); stillErr == nil {
 		return before, origins, err, nil
 	}
 	return c, from, nil, err
+}
+
+// LoadToReload is Load for a running node. A file that sets nothing is an error: tools empty a file
+// before they write it, and the node would drop its reservations and hosts in between.
+func LoadToReload(file string, getenv func(string) string, flags map[string]string) (Config, Origins, error) {
+	return load(file, getenv, flags, toReload)
 }
 
 // DataDir returns the data_dir of a node that starts with this file and environment. If the file sets
@@ -150,7 +156,17 @@ func (c Config) Reloaded(next Config) (_ Config, changed, restart []string) {
 	return c, changed, restart
 }
 
-func load(file string, getenv func(string) string, flags map[string]string, lenient bool) (Config, Origins, error) {
+// loadMode says what load refuses.
+type loadMode int
+
+const (
+	leniently loadMode = iota // what earlier releases refused
+	strictly                  // every mistake
+	toReload                  // also a file without keys
+)
+
+func load(file string, getenv func(string) string, flags map[string]string, mode loadMode) (Config, Origins, error) {
+	lenient := mode == leniently
 	var c Config
 	from := Origins{}
 	for _, k := range Keys {
@@ -172,6 +188,10 @@ func load(file string, getenv func(string) string, flags map[string]string, leni
 		found, at, err = parseYAML(file, text, &c, lenient)
 		if err != nil {
 			return c, from, err
+		}
+		if mode == toReload && len(found) == 0 && file != os.DevNull {
+			return c, from, &Error{Where: file, Text: "the file is empty or has only comments, as it may be while a program rewrites it",
+				Hint: "to really remove all reservations and hosts, write the lines reservations: [] and hosts: []"}
 		}
 		for _, k := range found {
 			from[k] = file

@@ -34,7 +34,7 @@ func reloader(cmd *cobra.Command, flags map[string]string) func() (config.Config
 		if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() && file != os.DevNull {
 			return config.Config{}, nil, fmt.Errorf("%s is not a regular file, so it can be read only at startup", file)
 		}
-		cfg, from, err := config.Load(file, os.Getenv, flags)
+		cfg, from, err := config.LoadToReload(file, os.Getenv, flags)
 		var mistake *config.Error
 		switch {
 		case errors.Is(err, fs.ErrPermission):

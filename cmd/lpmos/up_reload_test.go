@@ -147,6 +147,25 @@ func TestSIGHUPReloadsAllOrNothing(t *testing.T) {
 	}
 }
 
+func TestSIGHUPOnAnEmptyFileDropsNothing(t *testing.T) {
+	t.Parallel()
+	n := newReloadNode(t)
+	n.write("node.yaml", reloadBase+"hosts: [rack.example]\nreservations: [{machine: '52:54:0:0:9:ad', address: 10.0.0.50}]\n")
+	n.start()
+	n.await(`node is ready`)
+	for _, text := range []string{"", " \n\n", "# managed by Ansible\n", "\ufeff", "---\n# nothing yet\n", "\r\n"} {
+		n.write("node.yaml", text)
+		n.check(n.up.Process.Signal(syscall.SIGHUP))
+		n.await(`not reloaded.*node.yaml: the file is empty.*reservations: \[\] and hosts: \[\]`)
+	}
+	if !n.reserves("52:54:00:00:09:ad") {
+		t.Fatal("the reservation is gone")
+	}
+	n.write("node.yaml", "reservations: []\nhosts: []\n")
+	n.check(n.up.Process.Signal(syscall.SIGHUP))
+	n.await(`changed=hosts,reservations reservations=0`)
+}
+
 func TestFlagsOutrankAReloadedFile(t *testing.T) {
 	t.Parallel()
 	n := newReloadNode(t)
