@@ -27,9 +27,13 @@ func (f fleetAdapter) Decide(_ context.Context, m netboot.Machine) netboot.Decis
 	var d fleet.BootDecision
 	var t *fleet.Task
 	var machine *fleet.Machine
+	var reported time.Time
 	look := func() {
 		f.cluster.View(func(s *fleet.State) {
 			d = s.BootAt(m.MAC, f.now())
+			if known := s.Machine(d.MachineID); known != nil {
+				reported = known.ReportedAt
+			}
 			if t = s.TaskForMAC(m.MAC); t != nil {
 				machine = s.Machine(t.MachineID)
 			}
@@ -47,7 +51,7 @@ func (f fleetAdapter) Decide(_ context.Context, m netboot.Machine) netboot.Decis
 		}
 	}
 	out := netboot.Decision{Action: pxe.Action(d.Action), MachineID: d.MachineID, Name: d.Name,
-		Reason: d.Reason, LocalDrive: d.LocalDrive, SecureBoot: d.SecureBoot, Counted: d.MachineID != "" || t != nil}
+		Reason: d.Reason, LocalDrive: d.LocalDrive, SecureBoot: d.SecureBoot, ReportedAt: reported, Counted: d.MachineID != "" || t != nil}
 	if d.Once != nil {
 		out.BootRequest = &netboot.BootRequest{ID: d.Once.ID, Profile: d.Once.Profile}
 	}

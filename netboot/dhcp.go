@@ -52,6 +52,7 @@ type responder struct {
 // decide is the server side of RFC 2131: it picks the reply to req, if any. Only a RELEASE blocks.
 func (r *responder) decide(ctx context.Context, req request) (reply, bool) {
 	r.reserved.saw(req.machine)
+	r.loaders.saw(req.machine)
 	r, known := r.forRequest(req)
 	if !known || r.foreign(req) {
 		return r.drop(req, "another network", "")

@@ -24,11 +24,11 @@ func (r *responder) bootFile(ctx context.Context, req request, addr netip.Addr) 
 		return "", " and nothing to boot"
 	}
 	loader := r.loader(fw)
-	signed := r.signedOnly(req, d.SecureBoot)
+	grubStarts := action == pxe.BootAgent || action == pxe.BootHold || action == pxe.BootProfile
+	signed := r.signedOnly(req, d, grubStarts && fw.Stage != pxe.StageHTTP)
 	if d.Reason == unknownClientTried && req.kind == dhcpv4.MessageTypeDiscover && (signed || loader == pxe.LoaderGRUBARM64) {
 		r.record(req, "boots from its disk: it was "+unknownClientTried)
 	}
-	grubStarts := action == pxe.BootAgent || action == pxe.BootHold || action == pxe.BootProfile
 	if signed && grubStarts {
 		if own := firstLoader(r.profiles, fw.CPU); own != "" {
 			return r.where(req, own), ""
@@ -49,7 +49,6 @@ func (r *responder) bootFile(ctx context.Context, req request, addr netip.Addr) 
 	}
 	switch {
 	case fw.Stage == pxe.StageIPXE:
-		r.loaders.runs(req.machine.MAC)
 		return bootURL(r.link.addr, r.bootPort, ipxe{}.name(r.paths.new(req.machine.MAC, addr))), ""
 	case loader == "":
 		r.stats.add("dhcp.no loader")
@@ -83,8 +82,8 @@ func (r *responder) where(req request, loader string) string {
 	return bootURL(r.link.addr, r.bootPort, loader)
 }
 
-// signedOnly reports whether the firmware only starts signed loaders. secure means its agent said so.
-func (r *responder) signedOnly(req request, secure bool) bool {
+// signedOnly reports whether the firmware only starts signed loaders.
+func (r *responder) signedOnly(req request, d Decision, shimBoots bool) bool {
 	fw := req.machine.Firmware
 	files, ok := agentFor(fw.CPU)
 	if !ok || fw.Platform != "uefi" || fw.Loader() == "" || !r.files.has(files.shim, files.grub) {
@@ -96,10 +95,14 @@ func (r *responder) signedOnly(req request, secure bool) bool {
 	case UEFILoaderIPXE, UEFILoaderDrivers:
 		return false
 	}
-	signed, notStarted := r.loaders.asks(req.machine.MAC, secure, r.now())
+	signed, notStarted := r.loaders.asks(req.machine.MAC, d, shimBoots, r.now())
 	if notStarted != "" {
 		r.stats.add("dhcp.loader not started")
-		r.record(req, refused(notStarted))
+		text := refused(notStarted)
+		if notStarted == pxe.LoaderUEFI && !signed {
+			text = "fetched " + notStarted + " but did not start it: was it reset? Its agent reported that Secure Boot is off, so it gets the same file once more"
+		}
+		r.record(req, text)
 	}
 	return signed
 }

@@ -14,6 +14,7 @@ import (
 // proxyOffer answers a netbooting client's DISCOVER with a boot file but no address (PXE 2.1, section
 // 2.2).
 func (r *responder) proxyOffer(ctx context.Context, req request) (reply, bool) {
+	r.loaders.saw(req.machine)
 	r, known := r.forRequest(req)
 	if known && req.kind == dhcpv4.MessageTypeRequest && req.machine.Firmware.Netboots() && r.link.subnet.Contains(req.requested) {
 		// A broadcast REQUEST to the other server. Without a recent DISCOVER it is probably forged.
@@ -51,6 +52,7 @@ func (r *responder) proxyBoot(ctx context.Context, req request) (reply, bool) {
 		return reply{}, false
 	}
 	r = r.at(r.networks[at])
+	r.loaders.saw(req.machine)
 	from := req.from.Addr()
 	if fixed, known := r.fixed(req.machine.MAC); known && fixed != from && req.machine.Firmware.Stage == pxe.StageIPXE {
 		// The reply would reveal the machine's boot path to another host.

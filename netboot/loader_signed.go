@@ -39,11 +39,14 @@ type loading struct {
 	gets UEFILoader // set once it has refused the other loader
 	took string     // the loader it fetched that has not shown up yet, if any
 	at   time.Time  // when
+
+	misses   int       // how often in a row it fetched iPXE without starting it
+	reported time.Time // Decision.ReportedAt at the last of them
 }
 
-// asks is called when firmware wants a loader; secure means Secure Boot is known to be on. It reports
-// whether the machine gets shim, and the loader that it last fetched but did not start.
-func (l *loaders) asks(mac string, secure bool, now time.Time) (shim bool, notStarted string) {
+// asks is called when firmware wants a loader. It reports whether the machine gets shim, and the loader
+// that it last fetched but did not start. shimBoots says whether shim could do what d says.
+func (l *loaders) asks(mac string, d Decision, shimBoots bool, now time.Time) (shim bool, notStarted string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	m, known := l.byMAC[mac]
@@ -53,11 +56,32 @@ func (l *loaders) asks(mac string, secure bool, now time.Time) (shim bool, notSt
 			if m.gets = UEFILoaderShim; pxe.IsShim(notStarted) || strings.HasPrefix(notStarted, pxe.OwnLoaderDir) {
 				m.gets = UEFILoaderIPXE
 			}
+			if notStarted == pxe.LoaderUEFI {
+				m.misses++
+				m.reported = d.ReportedAt
+			}
 		}
 		m.took = ""
 		l.byMAC[mac] = m
 	}
-	return m.gets == UEFILoaderShim || m.gets == "" && secure, notStarted
+	switch m.gets {
+	case "":
+		return d.SecureBoot, notStarted
+	case UEFILoaderShim:
+		return !m.triesIPXEAgain(d, shimBoots), notStarted
+	}
+	return false, notStarted
+}
+
+// triesIPXEAgain reports whether a single miss is better explained by a reset than by Secure Boot,
+// which the agent has reported to be off. It may have been switched on since, so shim comes first
+// where it can start the agent, whose next report decides.
+func (m loading) triesIPXEAgain(d Decision, shimBoots bool) bool {
+	reportedOff := !d.ReportedAt.IsZero() && !d.SecureBoot
+	if m.misses != 1 || !reportedOff {
+		return false
+	}
+	return !shimBoots || d.ReportedAt.After(m.reported)
 }
 
 // fetched is called when a machine has a whole file.
@@ -94,11 +118,18 @@ func (l *loaders) runs(mac string) {
 	m, known := l.byMAC[mac]
 	switch {
 	case !known:
-	case m.gets == "":
+	case m.gets == "", m.gets == UEFILoaderShim && m.took == pxe.LoaderUEFI:
 		delete(l.byMAC, mac) // nothing special to remember
 	default:
 		m.took = ""
 		l.byMAC[mac] = m
+	}
+}
+
+// saw notes that iPXE runs, even if another node answers it.
+func (l *loaders) saw(m Machine) {
+	if m.Firmware.Stage == pxe.StageIPXE {
+		l.runs(m.MAC)
 	}
 }
 

@@ -40,7 +40,7 @@ func TestALoaderThatIsNotStartedIsKnownByItsSilence(t *testing.T) {
 		for _, what := range c.story {
 			switch what {
 			case "asks":
-				l.asks(macA, false, now)
+				l.asks(macA, Decision{}, true, now)
 			case "runs":
 				l.runs(macA)
 			case "an hour":
@@ -50,7 +50,7 @@ func TestALoaderThatIsNotStartedIsKnownByItsSilence(t *testing.T) {
 			}
 			now = now.Add(time.Second)
 		}
-		if shim, notStarted := l.asks(macA, false, now); shim != c.shim || notStarted != c.vain {
+		if shim, notStarted := l.asks(macA, Decision{}, true, now); shim != c.shim || notStarted != c.vain {
 			t.Errorf("%s: shim %v, in vain %q; want %v, %q", c.name, shim, notStarted, c.shim, c.vain)
 		}
 	}
@@ -177,4 +177,52 @@ func TestAShimOfAProfileIsNoLoader(t *testing.T) {
 		}
 		s.loaders.runs(macA)
 	}
+}
+
+func TestIPXEThatAnotherNodeAnswersHasStarted(t *testing.T) {
+	t.Parallel()
+	for _, mode := range []Mode{ModeDHCP, ModeProxy} {
+		s := newSetup(t, mode)
+		s.cfg.Peers = &beside{self: "a", alive: []string{"b"}}
+		s.loaders.fetched(macA, pxe.LoaderUEFI, s.cfg.Now())
+		r := s.responder(s.link)
+		answer := r.decide
+		if mode == ModeProxy {
+			answer = r.proxyOffer
+		}
+		fromIPXE := packet{kind: discover, opts: map[uint8][]byte{60: []byte("PXEClient:Arch:00007:UNDI:003010"), 77: []byte("iPXE"), 175: {19, 1, 1}}}
+		req, _ := parseRequest(fromIPXE.bytes(), netip.MustParseAddrPort("0.0.0.0:68"))
+		if _, answered := answer(t.Context(), req); answered {
+			t.Fatalf("%s: the request was not left to the other node", mode)
+		}
+		if shim, _ := s.loaders.asks(macA, Decision{}, false, s.cfg.Now()); shim {
+			t.Errorf("%s: the next boot is taken for a refusal of iPXE", mode)
+		}
+	}
+}
+
+func TestAResetIsNotTakenForSecureBoot(t *testing.T) {
+	t.Parallel()
+	s := newSetup(t, ModeDHCP)
+	reported := s.cfg.Now() // that Secure Boot is off
+	expect := func(when string, action pxe.Action, want string) {
+		t.Helper()
+		s.fleet.boots(macA, Decision{Action: action, ReportedAt: reported})
+		reply, _ := s.ask(t, packet{kind: discover, opts: map[uint8][]byte{60: []byte("PXEClient:Arch:00007:UNDI:003016")}})
+		if reply.BootFileName != want {
+			t.Errorf("%s, for %s: given %q, want %q", when, action, reply.BootFileName, want)
+		}
+	}
+	s.loaders.fetched(macA, pxe.LoaderUEFI, s.cfg.Now())
+	expect("after one miss", pxe.BootLocal, pxe.LoaderUEFI)
+	expect("after one miss", pxe.BootAgent, pxe.LoaderShim)
+	reported = reported.Add(time.Minute)
+	expect("after a new report", pxe.BootAgent, pxe.LoaderUEFI)
+
+	s.loaders.fetched(macA, pxe.LoaderUEFI, s.cfg.Now())
+	s.loaders.runs(macA)
+	s.loaders.fetched(macA, pxe.LoaderUEFI, s.cfg.Now())
+	expect("after a start and another miss", pxe.BootLocal, pxe.LoaderUEFI)
+	s.loaders.fetched(macA, pxe.LoaderUEFI, s.cfg.Now())
+	expect("after two misses in a row", pxe.BootLocal, pxe.LoaderNone)
 }

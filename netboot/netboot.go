@@ -9,6 +9,7 @@ package netboot
 import (
 	"context"
 	"net/netip"
+	"time"
 
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
@@ -38,6 +39,7 @@ type Decision struct {
 	Reason      string       // half a sentence for the console and the timeline: "no task is waiting"
 	LocalDrive  int          // BIOS drive that BootLocal boots, counted from 0
 	SecureBoot  bool         // the machine's agent said that Secure Boot is on
+	ReportedAt  time.Time    // when its agent last reported; zero if never
 	BootRequest *BootRequest // for BootProfile
 	Counted     bool         // the fleet counts how often the machine netboots; else netboot does
 }
