@@ -9,6 +9,9 @@ import (
 	"strings"
 )
 
+// MaxLabels is how many labels a machine can have.
+const MaxLabels = maxLabels
+
 // Record is what people say about a machine, as opposed to what its agent reports.
 type Record struct {
 	Labels       map[string]string `json:"labels,omitempty"`

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	editBytes       = 1 << 20 // after which a command takes no more edits
-	maxLabelChanges = 64      // enough to replace every label
+	editBytes       = 1 << 20             // after which a command takes no more edits
+	maxLabelChanges = 2 * fleet.MaxLabels // enough to replace every label
 )
 
 // edit tries the edits and then, unless this is a dry run, commits those that passed.

@@ -39,11 +39,13 @@ type importHostsIn struct {
 	RawBody         []byte `contentType:"application/octet-stream"`
 }
 
+const importHostsID = "post-machines-import"
+
 func (s *Server) hostListRoutes() {
 	// Reading a list takes many times its size in memory.
 	turn := make(chan struct{}, 1)
 	op := huma.Operation{
-		OperationID: "post-machines-import", Method: http.MethodPost, Path: "/api/v1/machines/import", Tags: []string{"machines"},
+		OperationID: importHostsID, Method: http.MethodPost, Path: "/api/v1/machines/import", Tags: []string{"machines"},
 		Summary:      "Declare or change the machines of a list: CSV, .xlsx, YAML, JSON, dnsmasq, ISC dhcpd or Kea",
 		MaxBodyBytes: hostlist.MaxBytes + 1, BodyReadTimeout: 2 * time.Minute,
 	}

@@ -110,7 +110,7 @@ func (s *Server) editOf(ctx context.Context, r MachineRecord) (fleet.MachineEdit
 		e.DNS = &[]string{} // the log would store nil as absent
 	}
 	if len(r.Labels) > maxLabelChanges {
-		return e, fieldProblem("labels", fmt.Sprintf("at most %d labels can be changed at once", maxLabelChanges))
+		return e, fieldProblem("labels", fmt.Sprintf("%d labels are given; a machine can have %d, and one request can remove as many again", len(r.Labels), fleet.MaxLabels))
 	}
 	for _, key := range slices.Sorted(maps.Keys(r.Labels)) {
 		lower := strings.ToLower(strings.TrimSpace(key)) // filters ignore case

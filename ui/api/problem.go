@@ -4,9 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -135,17 +137,34 @@ const (
 	maxEcho   = 200 // bytes of a value
 )
 
+// tooLargeFor names the limit of an operation's body.
+func tooLargeFor(op *huma.Operation) string {
+	limit := op.MaxBodyBytes >> 20
+	if op.OperationID == importHostsID {
+		return fmt.Sprintf("the file is too large: a host list may have %d MiB at most; check that it is the right file, or split it", limit)
+	}
+	text := fmt.Sprintf("the request is too large: it may have %d MiB at most", limit)
+	if slices.ContainsFunc(op.Tags, takesInstallSettings) {
+		text += ", and user data or a network configuration in it 65536 bytes"
+	}
+	return text
+}
+
+func takesInstallSettings(tag string) bool {
+	return tag == "tasks" || tag == "presets" || tag == "batches"
+}
+
 // asProblem is a huma transformer: it gives huma's own errors our shape. Huma answers
 // what does not fit the schema with 422 and with all of the body; here that is
 // 400, with a few fields and short values.
-func asProblem(_ huma.Context, _ string, v any) (any, error) {
+func asProblem(ctx huma.Context, _ string, v any) (any, error) {
 	m, ok := v.(*huma.ErrorModel)
 	if !ok {
 		return v, nil
 	}
 	p := NewProblem(ownStatus(m.Status), m.Detail)
 	if p.Status == http.StatusRequestEntityTooLarge {
-		p.Detail = "the request is too large: it may have 1 MiB, and user data or a network configuration in it 65536 bytes at most"
+		p.Detail = tooLargeFor(ctx.Operation())
 	}
 	for i, e := range m.Errors {
 		if i == maxErrors {

@@ -80,7 +80,8 @@ type reader struct {
 	unknownAsLabels bool
 	columns         map[string]column
 	expanded        int
-	overLimit       error // ends the reading
+	skipped         []string // quoted names of the sections that are not read
+	overLimit       error    // ends the reading
 }
 
 // Read recognises a list's format and reads it. A bad host is a Row with a Problem; an error means
@@ -90,6 +91,9 @@ func Read(data []byte, unknownAsLabels bool) (*List, error) {
 	err := r.read(data)
 	if err = cmp.Or(r.overLimit, err); err != nil {
 		return nil, err
+	}
+	if len(r.skipped) > 0 { // not by warn, whose limit could hide it
+		r.Warnings = append(r.Warnings, "only hosts are imported; these sections were not read: "+strings.Join(r.skipped, ", "))
 	}
 	if len(r.Rows) == 0 {
 		r.warn("the list has no hosts")

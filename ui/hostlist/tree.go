@@ -2,6 +2,7 @@ package hostlist
 
 import (
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -39,6 +40,7 @@ func (r *reader) readDocument(doc node) error {
 	for _, key := range listKeys {
 		if list := doc.get(key); list.isList || list.isMap {
 			r.readEntries(list, key)
+			r.skipSections(doc, func(section node) bool { return section.key == key })
 			return nil
 		}
 	}
@@ -51,6 +53,30 @@ func (r *reader) readDocument(doc node) error {
 		return errNoHosts
 	}
 	return nil
+}
+
+// skipSections notes the lists and mappings that stand beside the hosts, for a warning.
+func (r *reader) skipSections(doc node, hasHosts func(section node) bool) {
+	if !doc.isMap {
+		return
+	}
+	for _, section := range doc.children {
+		if len(section.children) == 0 || hasHosts(section) {
+			continue
+		}
+		name := fmt.Sprintf("%.60q", section.key)
+		if len(r.skipped) < maxColumns && !slices.Contains(r.skipped, name) {
+			r.skipped = append(r.skipped, name)
+		}
+	}
+}
+
+// endsWithKey reports whether the last line of a value is the key alone, at any depth.
+func (n node) endsWithKey(key string) bool {
+	if len(n.children) == 0 {
+		return n.key == key
+	}
+	return n.children[len(n.children)-1].endsWithKey(key)
 }
 
 func (n node) isHost() bool {

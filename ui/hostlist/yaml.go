@@ -94,7 +94,11 @@ func (r *reader) readYAML(text string) error {
 			r.readEntry(n, p.under)
 		case p.isEntry:
 			r.readEntries(n, p.under)
-		case p.under == "" && r.readDocument(n) == nil && failure == errNoHosts:
+		case p.under != "": // the text before or after a list of hosts
+			r.skipSections(n, func(section node) bool { return section.endsWithKey(p.under) })
+		case r.readDocument(n) != nil: // another document may have the hosts
+			r.skipSections(n, func(node) bool { return false })
+		case failure == errNoHosts:
 			failure = nil
 		}
 	}
