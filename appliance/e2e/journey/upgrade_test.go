@@ -31,19 +31,20 @@ func TestRollingUpgrade(t *testing.T) {
 	for _, release := range releases {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
-			upgradeRounds(t, releasedBuild(t, release))
+			upgradeRounds(t, release)
 		})
 	}
 }
 
-func upgradeRounds(t *testing.T, old string) {
+func upgradeRounds(t *testing.T, release string) {
+	old := releasedBuild(t, release)
 	var rounds sync.WaitGroup
 	slots := make(chan struct{}, 5) // a round mostly waits
 	for n := range setting(t, "LPMOS_UPGRADES", 1) {
 		slots <- struct{}{}
 		rounds.Go(func() {
 			defer func() { <-slots }()
-			t.Run(fmt.Sprint(n+1), func(t *testing.T) { isolated(t, func() { upgradeOnce(t, old) }) })
+			t.Run(fmt.Sprint(n+1), func(t *testing.T) { isolated(t, func() { upgradeOnce(t, release, old) }) })
 		})
 	}
 	rounds.Wait()
@@ -75,11 +76,15 @@ func releasedBuild(t *testing.T, release string) string {
 	return binary
 }
 
-func upgradeOnce(t *testing.T, old string) {
+func upgradeOnce(t *testing.T, release, old string) {
 	seed := setting(t, "LPMOS_SEED", rand.Uint64())
 	t.Logf("LPMOS_SEED=%d", seed)
 	random := rand.New(rand.NewPCG(seed, 1))
 	l := newSite(t, old).startLoad()
+	var withBMC *restarted
+	if release != "49fb182" { // which has no power control
+		withBMC = l.newRestarted()
+	}
 	order := random.Perm(3)
 	back, current := order[random.IntN(2)], thisBuild(t)
 	// The node that went back comes last: the others must not count on what it once supported.
@@ -97,10 +102,16 @@ func upgradeOnce(t *testing.T, old string) {
 		if i == last {
 			finishInstall = l.holdInstalls(1) // approved by the old rules, finished by the new ones
 		}
+		if withBMC != nil {
+			withBMC.install(l.hosts[(step.host+1)%3])
+		}
 		h.use(step.binary)
 		h.start()
 		l.whole()
 		l.flows()
+		if withBMC != nil {
+			withBMC.awaitInstalls()
+		}
 		h.lead() // so that each build forwards writes to the other
 		l.flows()
 		if i == killAfter {
