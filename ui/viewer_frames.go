@@ -41,7 +41,7 @@ func (v *viewer) build(changes []*change) []api.Frame {
 		case fleet.EventBatch:
 			f.Batch = new(api.BatchView(e.Batch))
 		case fleet.EventAudit:
-			f.Audit = e.Audit
+			f.Audit = new(e.Audit.Worded())
 		case fleet.EventImage:
 			img := api.ImageView(e.Image, d.used)
 			f.Image = &img

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
@@ -40,20 +41,42 @@ func auditCommand(node *nodeFlags) *cobra.Command {
 	f.StringVar(&filter.Machine, "machine", "", "only records about this machine (its id, name, MAC or serial)")
 	f.StringVar(&filter.Batch, "batch", "", "only records about the batch with this `id`")
 	f.StringVar(&filter.Text, "search", "", "only records that contain these `words`")
+	f.StringSliceVar(&filter.Kinds, "kind", nil, "only records of these `kinds` (user.created) or about these subjects (user,token); lpmos audit kinds lists them")
+	f.Var(periodFlag{at: &filter.Since}, "since", "only records from this date, time or age on: 2026-03-01, \"2026-03-01 14:30\", 12h, 7d")
+	f.Var(periodFlag{at: &filter.Until, isEnd: true}, "until", "only records before this time or age, or up to the end of this date")
 	f.Uint64Var(&filter.Before, "before", 0, "only records older than the one with this sequence `number`; a full page ends with the one to give")
-	f.IntVar(&filter.Limit, "limit", 200, "maximum number of records; the last 10,000 are kept")
-	cmd.AddCommand(auditExport(node), auditVerify(node))
+	f.IntVar(&filter.Limit, "limit", 200, "maximum number of records, up to 10,000")
+	cmd.AddCommand(auditExport(node), auditVerify(node), auditKinds(node))
 	return cmd
 }
 
+func auditKinds(node *nodeFlags) *cobra.Command {
+	return &cobra.Command{Use: "kinds", Short: "List the kinds of records, for --kind", Args: cobra.NoArgs,
+		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			summary, err := c.AuditSummary(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return node.print(cmd.OutOrStdout(), summary.Kinds, func(w io.Writer) {
+				for _, kind := range summary.Kinds {
+					row(w, kind)
+				}
+			})
+		})}
+}
+
 func auditExport(node *nodeFlags) *cobra.Command {
-	var force bool
+	var force, stored bool
 	cmd := &cobra.Command{Use: "export FILE", Short: "Write the whole audit to a file, one JSON document per line", Args: exactly(1, "the file to write, or - for standard output"),
 		Long: "Writes the audit, oldest record first. Each record holds the hash of the previous one, so an\n" +
 			"export, or just its last hash, proves later that nothing up to that point was changed.",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			export := c.ExportAudit
+			if stored {
+				export = c.ExportStoredAudit
+			}
 			if args[0] == "-" {
-				return c.ExportAudit(cmd.Context(), cmd.OutOrStdout())
+				return export(cmd.Context(), cmd.OutOrStdout())
 			}
 			flags := os.O_CREATE | os.O_WRONLY | os.O_EXCL
 			if force {
@@ -66,12 +89,13 @@ func auditExport(node *nodeFlags) *cobra.Command {
 			if err != nil {
 				return fmt.Errorf("export the audit: %w", err)
 			}
-			if err := errors.Join(c.ExportAudit(cmd.Context(), f), f.Sync(), f.Close()); err != nil {
+			if err := errors.Join(export(cmd.Context(), f), f.Sync(), f.Close()); err != nil {
 				return err
 			}
 			return node.done(cmd.OutOrStdout(), "exported", args[0])
 		})}
 	cmd.Flags().BoolVar(&force, "force", false, "overwrite the file if it exists")
+	cmd.Flags().BoolVar(&stored, "stored", false, "leave out the sentences that no hash covers")
 	return cmd
 }
 
@@ -93,6 +117,7 @@ func auditVerify(node *nodeFlags) *cobra.Command {
 			if err != nil {
 				return &conflictError{fmt.Errorf("%s: %w", args[0], err)}
 			}
+			warnOfOtherWording(cmd.ErrOrStderr(), records)
 			last := ""
 			if n := len(records); n > 0 {
 				last = records[n-1].Hash
@@ -100,9 +125,24 @@ func auditVerify(node *nodeFlags) *cobra.Command {
 			return node.print(cmd.OutOrStdout(), map[string]any{"records": len(records), "last": last}, func(w io.Writer) {
 				row(w, "records", len(records))
 				row(w, "intact", "each record follows the previous one")
+				if unbroken := fleet.UnbrokenAudit(records); len(unbroken) < len(records) {
+					row(w, "complete since", when(unbroken[0].At)+"; before that, the node kept only "+lastingRecords)
+				}
 				row(w, "last hash", last)
 			})
 		}}
+}
+
+// lastingRecords names the records that are kept longer than the others.
+const lastingRecords = "records about people, tokens, policy and protection"
+
+// warnOfOtherWording names the sentences that this version would not write. The chain does not cover them.
+func warnOfOtherWording(w io.Writer, records []*fleet.AuditRecord) {
+	for _, r := range records {
+		if now := r.Sentence(); r.What != "" && r.What != now {
+			_, _ = fmt.Fprintf(w, "warning: record %d is worded as %q; this version reads it as %q\n", r.Seq, r.What, now)
+		}
+	}
 }
 
 func readAudit(in io.Reader) (records []*fleet.AuditRecord, err error) {
@@ -111,9 +151,13 @@ func readAudit(in io.Reader) (records []*fleet.AuditRecord, err error) {
 	for n := 1; lines.Scan(); n++ {
 		dec := json.NewDecoder(bytes.NewReader(lines.Bytes()))
 		dec.DisallowUnknownFields() // an unknown field could not be verified
-		r := new(fleet.AuditRecord)
-		if err := dec.Decode(r); err != nil {
+		var line api.AuditLine
+		if err := dec.Decode(&line); err != nil {
 			return nil, fmt.Errorf("line %d is not an audit record: %w", n, err)
+		}
+		r, err := line.Record()
+		if err != nil {
+			return nil, err
 		}
 		records = append(records, r)
 	}

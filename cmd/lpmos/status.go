@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/spf13/cobra"
@@ -21,13 +22,16 @@ type nodeStatus struct {
 	Stats      api.Stats       `json:"stats"`
 	// Cluster is nil if the node is not in one.
 	Cluster *api.ClusterView `json:"cluster"`
+	// Audit is nil if the node is too old to tell.
+	Audit *fleet.AuditExtent `json:"audit,omitempty"`
 }
 
 func statusCommand(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "status", Short: "Show a running node's cluster, networks, machines and tasks", Args: cobra.NoArgs,
 		Long: "Shows a running node's cluster, networks, machines and tasks.\n\n" +
 			"The exit code is 0 if all is well with the nodes, and 1 if a PROBLEM\n" +
-			"is shown or the node does not answer. Network alarms and waiting machines do not change it.",
+			"is shown or the node does not answer. Network alarms, waiting machines and dropped audit records\n" +
+			"do not change it.",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			var s nodeStatus
 			var err error
@@ -46,6 +50,12 @@ func statusCommand(node *nodeFlags) *cobra.Command {
 			case err == nil:
 				s.Cluster = &cluster
 			case client.StatusOf(err) != http.StatusNotImplemented:
+				return err
+			}
+			switch audit, err := c.AuditSummary(cmd.Context()); {
+			case err == nil:
+				s.Audit = &audit.AuditExtent
+			case client.StatusOf(err) != http.StatusNotFound:
 				return err
 			}
 			health := s.Cluster.Assess()
@@ -81,6 +91,9 @@ func showStatus(w io.Writer, s nodeStatus, problems []string) {
 	row(w, "machines", counts(s.Stats.Machines))
 	row(w, "tasks", counts(s.Stats.Tasks))
 	row(w, "images", s.Stats.Images)
+	if s.Audit != nil && s.Audit.Dropped > 0 {
+		row(w, "audit", fmt.Sprintf("old records were dropped (%d); it is complete since %s; lpmos audit export saves the rest", s.Audit.Dropped, when(s.Audit.CompleteSince)))
+	}
 	row(w, "needs you", needsYou)
 }
 

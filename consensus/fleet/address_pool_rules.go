@@ -2,7 +2,6 @@ package fleet
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"net/netip"
 	"slices"
@@ -220,8 +219,8 @@ func (b YieldPool) apply(s *State, c Command) (any, error) {
 	}
 	s.putPool(p)
 	for _, to := range slices.Sorted(maps.Keys(yielded)) {
-		s.note(c, AuditRecord{Node: b.NodeID, What: fmt.Sprintf("node %s yielded %d of the %d blocks of %s to node %s",
-			s.nodeName(b.NodeID), yielded[to], len(p.Blocks), p.Network, s.nodeName(to))})
+		s.record(c, AuditRecord{Node: b.NodeID}, fact{"pool.yielded",
+			args{"node": s.nodeName(b.NodeID), "blocks": yielded[to], "total": len(p.Blocks), "network": p.Network, "to": s.nodeName(to)}})
 	}
 	return p, nil
 }
@@ -254,8 +253,8 @@ func (b TakePool) apply(s *State, c Command) (any, error) {
 	}
 	s.putPool(p)
 	for _, from := range slices.Sorted(maps.Keys(taken)) {
-		s.note(c, AuditRecord{Node: b.NodeID, What: s.say("node %s took over %d of the %d blocks of %s, which node %s no longer uses",
-			s.nodeName(b.NodeID), taken[from], len(p.Blocks), p.Network, s.nodeName(from))})
+		s.record(c, AuditRecord{Node: b.NodeID}, fact{"pool.taken_over",
+			args{"node": s.nodeName(b.NodeID), "blocks": taken[from], "total": len(p.Blocks), "network": p.Network, "from": s.nodeName(from)}})
 	}
 	return p, nil
 }

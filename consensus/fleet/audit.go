@@ -2,26 +2,26 @@ package fleet
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/hex"
-	"fmt"
+	"encoding/json"
 	"slices"
+	"strings"
 	"time"
 )
 
-// AuditRecord says who did what, as a sentence and as searchable fields.
+// AuditRecord says who did what. From LevelConsent on it is stored as a kind and its arguments, and
+// Worded makes the sentence. An older record has a sentence and no kind.
 //
-// Records form a chain: each holds its predecessor's hash and its own. The hash is the SHA-256 of
-// the record's JSON from json.Marshal, without the last member, "hash". Empty fields are omitted, so
-// fields can be added. One hash kept elsewhere proves that nothing before it was changed.
+// Empty fields are omitted, so fields can be added. audit_chain.go says how records are hashed.
 type AuditRecord struct {
-	Index   uint64    `json:"index"`
-	At      time.Time `json:"at"`
-	By      string    `json:"by,omitempty"` // a person; empty when a node or machine did it
-	What    string    `json:"what"`
-	Node    string    `json:"node,omitempty"`    // id
-	Machine string    `json:"machine,omitempty"` // id
-	Task    string    `json:"task,omitempty"`    // id
+	Index   uint64          `json:"index"`
+	At      time.Time       `json:"at"`
+	By      string          `json:"by,omitempty"` // a person; empty when a node or machine did it
+	What    string          `json:"what,omitempty" required:"true" doc:"A sentence for people. If the record has a kind, a later version may word it differently"`
+	Kind    string          `json:"kind,omitempty" doc:"Such as user.created; absent in records from before the cluster had kinds"`
+	Args    json.RawMessage `json:"args,omitempty" doc:"An object with the named arguments of the kind"`
+	Node    string          `json:"node,omitempty"`    // id
+	Machine string          `json:"machine,omitempty"` // id
+	Task    string          `json:"task,omitempty"`    // id
 
 	Seq      uint64   `json:"seq,omitempty"`    // counts from 1
 	From     string   `json:"from,omitempty"`   // the client's address, or "socket"
@@ -32,129 +32,113 @@ type AuditRecord struct {
 	Image    string   `json:"image,omitempty"`  // digest
 	Result   string   `json:"result,omitempty"` // the task's resulting status, or the outcome
 	Batch    string   `json:"batch,omitempty"`  // id
+	Anchor   string   `json:"anchor,omitempty" doc:"The hash of the last record before this one that is kept longer"`
 	Prev     string   `json:"prev,omitempty"`
 	Hash     string   `json:"hash,omitempty"` // must stay the last field
 }
 
-// Audit returns the newest n records, newest first.
+// Audit returns the newest n records, newest first, with their sentences.
 func (s *State) Audit(n int) []AuditRecord {
-	n = max(0, min(n, len(s.audit)))
-	out := make([]AuditRecord, 0, n)
-	for i := len(s.audit) - 1; len(out) < n; i-- {
-		out = append(out, *s.audit[i])
+	var out []AuditRecord
+	for _, r := range slices.Backward(s.AuditTrail()) {
+		if len(out) >= n {
+			break
+		}
+		out = append(out, r.Worded())
 	}
 	return out
 }
 
-// AuditTrail returns all records, oldest first, as VerifyAudit expects them. Prev of the first is
-// the hash of the last record that was dropped.
-func (s *State) AuditTrail() []*AuditRecord { return slices.Clone(s.audit) }
+// AuditTrail returns all records as they are stored, oldest first, as VerifyAudit expects them.
+func (s *State) AuditTrail() []*AuditRecord { return slices.Concat(s.olderAudit, s.audit) }
 
-// note appends an audit record with the command's index and time.
-func (s *State) note(c Command, r AuditRecord) {
-	r.Index, r.At, r.What, r.By = s.index, c.At, cut(r.What), cut(c.by(r.By))
-	if r.From == "" {
-		r.From = c.From
-	}
-	r.From = cut(r.From)
-	r.Seq = 1
-	if len(s.audit) > 0 {
-		last := s.audit[len(s.audit)-1]
-		r.Seq, r.Prev = last.Seq+1, last.Hash
-	}
-	r.Hash = r.sum()
-	s.audit = append(s.audit, &r)
-	if n := len(s.audit) - maxAudit; n > 0 {
-		s.audit = s.audit[n:]
-	}
-	s.events = append(s.events, Event{Type: EventAudit, Audit: &r})
+// AuditExtent says how much of the audit is still there.
+type AuditExtent struct {
+	Records       int       `json:"records" doc:"How many are kept"`
+	Dropped       uint64    `json:"dropped" doc:"How many old ones have made room for newer ones"`
+	CompleteSince time.Time `json:"complete_since,omitzero" doc:"No record after this time was dropped; absent if none was"`
 }
 
-// noteTask adds an audit record about a task.
-func (s *State) noteTask(c Command, t *Task, by, did string) {
-	name := t.TargetMAC
-	m := s.machines[t.MachineID]
-	if m != nil {
-		name = m.Name
+// AuditExtent counts the records that are kept and those that were dropped.
+func (s *State) AuditExtent() AuditExtent {
+	extent := AuditExtent{Records: len(s.olderAudit) + len(s.audit)}
+	if extent.Records == 0 {
+		return extent
 	}
-	r := AuditRecord{By: by, Machine: t.MachineID, Task: t.ID, What: s.say("%[3]s (machine %[1]s, task %[2]s)", name, t.ID, did)}
-	r.Result, r.Batch = string(t.Status), t.BatchID
-	if m != nil {
-		r.Serial = m.IDs.Serial
+	extent.Dropped = s.audit[len(s.audit)-1].Seq - uint64(extent.Records)
+	if extent.Dropped > 0 {
+		extent.CompleteSince = UnbrokenAudit(s.AuditTrail())[0].At
+	}
+	return extent
+}
+
+// record adds a fact to the audit. r has the fields by which it is found.
+func (s *State) record(c Command, r AuditRecord, f fact) {
+	r.By = c.by(r.By)
+	if s.level < LevelConsent {
+		r.What = s.wording().sentence(&r, f.kind, f.args.quoted())
+	} else {
+		r.Kind, r.Args = f.kind, f.args.stored()
+	}
+	s.appendRecord(c, r)
+}
+
+// recordTask adds a fact about a task to the audit.
+func (s *State) recordTask(c Command, t *Task, by string, f fact) {
+	r := AuditRecord{By: by, Machine: t.MachineID, Task: t.ID, Result: string(t.Status), Batch: t.BatchID}
+	name := t.TargetMAC
+	if m := s.machines[t.MachineID]; m != nil {
+		name, r.Serial = m.Name, m.IDs.Serial
 	}
 	if t.Plan != nil {
 		r.Disks, r.PlanHash, r.Image = []string{t.Plan.Erase.String()}, t.PlanHash, t.Plan.Image.Digest
 	}
-	s.note(c, r)
+	s.record(c, r, f.with("machine", name))
 }
 
-// noteMachine records what a person did to a machine.
-func (s *State) noteMachine(c Command, m *Machine, did string) {
-	s.note(c, AuditRecord{Machine: m.ID, Serial: m.IDs.Serial, What: s.say("%[2]s%[3]s (machine %[1]s)", m.Name, who(c.Actor), did)})
+// recordMachine adds a fact about a machine to the audit.
+func (s *State) recordMachine(c Command, m *Machine, f fact) {
+	s.record(c, AuditRecord{Machine: m.ID, Serial: m.IDs.Serial}, f.with("machine", m.Name))
 }
 
-// answered says how a person resolved an id conflict.
-func (s *State) answered(yes bool) string {
-	if yes {
-		return s.say(" confirmed that the conflicting report came from this machine")
-	}
-	return s.say(" said that the conflicting report came from another machine")
-}
-
-// sum computes the record's Hash.
-func (r AuditRecord) sum() string {
-	r.Hash = ""
-	sum := sha256.Sum256([]byte(asJSON(r)))
-	return hex.EncodeToString(sum[:])
-}
-
-// VerifyAudit checks records, oldest first, and names the first that was altered or moved. The list
-// may start in the middle of the chain.
-func VerifyAudit(records []*AuditRecord) error {
-	var last *AuditRecord
-	for _, r := range records {
-		if err := r.intact(); err != nil {
-			return err
+// appendRecord gives a record the command's index and time, and its place in the chain.
+func (s *State) appendRecord(c Command, r AuditRecord) {
+	r.Index, r.At, r.Seq = s.index, c.At, 1
+	r.What, r.By, r.From = cut(r.What), cut(r.By), cut(cmp.Or(r.From, c.From))
+	if len(s.audit) > 0 {
+		last := s.audit[len(s.audit)-1]
+		r.Seq, r.Prev = last.Seq+1, last.Hash
+		if s.level >= LevelConsent {
+			r.Anchor = last.nextAnchor()
 		}
-		if err := r.follows(last); err != nil {
-			return err
-		}
-		last = r
 	}
-	return nil
+	r.Hash = r.sum()
+	s.audit = append(s.audit, &r)
+	s.dropOldestRecord()
+	s.events = append(s.events, Event{Type: EventAudit, Audit: &r})
 }
 
-func (r *AuditRecord) broken(why string) error {
-	return fmt.Errorf("the audit is broken at record %d (%s, log entry %d, %.100q): %s", r.Seq, r.At.Format(time.RFC3339), r.Index, r.What, why)
-}
-
-// intact checks a record by itself. That is most of the work, and can run in parallel.
-func (r *AuditRecord) intact() error {
-	switch {
-	case r.Seq == 0:
-		return r.broken("it has no number")
-	case r.Hash != r.sum():
-		return r.broken("it has been altered")
-	case r.Seq == 1 && r.Prev != "":
-		return r.broken("it is the first but names a predecessor")
-	case r.Seq > 1 && r.Prev == "":
-		return r.broken("it names no predecessor")
+// dropOldestRecord keeps the newest maxAudit records, and before them the newest maxOlderAudit that are lasting.
+func (s *State) dropOldestRecord() {
+	if len(s.audit) <= maxAudit {
+		return
 	}
-	return nil
-}
-
-// follows checks a record against the one before it, nil if that is not known.
-func (r *AuditRecord) follows(last *AuditRecord) error {
-	switch {
-	case last == nil:
-		return nil
-	case r.Seq != last.Seq+1:
-		return r.broken(fmt.Sprintf("it follows record %d", last.Seq))
-	case r.Prev != last.Hash:
-		return r.broken("it names a different predecessor")
+	oldest := s.audit[0]
+	s.audit = s.audit[1:]
+	if s.level >= LevelConsent && oldest.lasting() {
+		s.olderAudit = append(s.olderAudit, oldest)
 	}
-	return nil
+	if len(s.olderAudit) > maxOlderAudit {
+		s.olderAudit = s.olderAudit[1:]
+	}
 }
 
-// who begins a sentence about what a person did.
-func who(by string) string { return cmp.Or(by, "somebody") }
+// lasting reports whether the record has the allowance that installs and power do not use up. So has
+// every record from before LevelConsent: it has no anchor, so it could not be verified across a gap.
+func (r *AuditRecord) lasting() bool {
+	if r.Anchor == "" {
+		return true
+	}
+	subject, _, _ := strings.Cut(r.Kind, ".")
+	return slices.Contains(lastingSubjects, subject)
+}

@@ -1,37 +1,121 @@
 package fleet
 
 import (
-	"bytes"
-	"fmt"
+	"go/ast"
 	"go/build"
-	"hash/crc32"
-	"os"
-	"strconv"
+	"go/parser"
+	"go/token"
+	"regexp"
+	"slices"
+	"strings"
 	"testing"
 )
 
-// A sentence that is edited in its rule would silently lose its older wording.
-func TestTheWordingOfTheAuditDoesNotChange(t *testing.T) {
+var markedName = regexp.MustCompile(`(?:\{|\[!?)(\w+)`)
+
+// Every fact and phrase in the rules has a template, and gives it the arguments that it names.
+func TestEveryKindHasAWording(t *testing.T) {
 	p, err := build.ImportDir(".", 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var rules []byte
+	templates := map[string]map[string]string{"fact": currentWording.kinds, "phrase": currentWording.phrases}
+	implied := map[string][]string{"fact": {"by", "machine", "task", "batch"}}
+	seen := 0
 	for _, name := range p.GoFiles {
-		text, err := os.ReadFile(name)
+		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if name != "audit_wording.go" {
-			rules = append(rules, text...)
+		for node := range ast.Preorder(file) {
+			typeName, kind, given := literalOf(node)
+			if templates[typeName] == nil {
+				continue
+			}
+			seen++
+			template := templates[typeName][kind]
+			if template == "" {
+				t.Errorf("%s: %s %s has no wording in audit_wording.go", name, typeName, kind)
+			}
+			for _, mark := range markedName.FindAllStringSubmatch(template, -1) {
+				if !slices.Contains(given, mark[1]) && !slices.Contains(implied[typeName], mark[1]) {
+					t.Errorf("%s: %s %s lacks the argument %s", name, typeName, kind, mark[1])
+				}
+			}
 		}
 	}
-	for _, w := range rewordedSinceLevel0 {
-		if !bytes.Contains(rules, []byte(strconv.Quote(w.now))) {
-			t.Errorf("no rule says %q any more.\n%s", w.now, needsALevel)
+	if seen < 40 {
+		t.Errorf("only %d facts and phrases were found", seen)
+	}
+}
+
+// literalOf reads a literal such as fact{"kind", args{"name": value}}. typeName is empty for anything else.
+func literalOf(node ast.Node) (typeName, kind string, given []string) {
+	literal, ok := node.(*ast.CompositeLit)
+	if !ok || len(literal.Elts) != 2 {
+		return "", "", nil
+	}
+	ident, isNamed := literal.Type.(*ast.Ident)
+	first, isText := literal.Elts[0].(*ast.BasicLit)
+	if !isNamed || !isText {
+		return "", "", nil
+	}
+	for inner := range ast.Preorder(literal.Elts[1]) {
+		if pair, ok := inner.(*ast.KeyValueExpr); ok {
+			if key, ok := pair.Key.(*ast.BasicLit); ok {
+				given = append(given, strings.Trim(key.Value, `"`))
+			}
 		}
 	}
-	if sum := crc32.ChecksumIEEE(fmt.Append(nil, rewordedSinceLevel0)); sum != 0x6a3ba2d {
-		t.Errorf("rewordedSinceLevel0 has changed (checksum %#x).\n%s", sum, needsALevel)
+	return ident.Name, strings.Trim(first.Value, `"`), given
+}
+
+// It changes the wording for a moment, so it must not run in parallel.
+func TestRewordingChangesNoHash(t *testing.T) {
+	play := func() *State {
+		r := newRig(t)
+		r.must(RaiseLevel{LevelConsent}, debian())
+		return r.s
+	}
+	before := play()
+	template := currentWording.kinds["image.added"]
+	t.Cleanup(func() { currentWording.kinds["image.added"] = template })
+	currentWording.kinds["image.added"] = "{image} is new"
+	if play().Snapshot().Digest() != before.Snapshot().Digest() {
+		t.Error("the digest has changed")
+	}
+	worded := before.Audit(1)[0]
+	if err := VerifyAudit([]*AuditRecord{&worded}); err != nil || worded.What != "debian-12 is new" {
+		t.Errorf("the record reads %q: %v", worded.What, err)
+	}
+}
+
+func TestOlderRecordsAreRecognisedByTheirSentence(t *testing.T) {
+	for _, level := range []int{LevelFirst, LevelRacks} {
+		r := newRig(t)
+		r.must(RaiseLevel{level}, user("ann", Admin), debian(), create("t1"), report("boot-1"))
+		r.install("t1")
+		r.must(ProtectMachine{MachineID: "m1", Protected: true})
+		var got []string
+		for _, a := range r.s.AuditTrail() {
+			got = append(got, a.LikelyKind())
+		}
+		want := "user.created image.added task.created task.approved task.started task.installed protection.set"
+		if !strings.HasSuffix(strings.Join(got, " "), want) {
+			t.Errorf("at level %d the kinds are %v", level, got)
+		}
+	}
+}
+
+func TestSavingAPresetSaysWhatChanged(t *testing.T) {
+	const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f"
+	r := newRig(t)
+	r.must(RaiseLevel{LevelConsent},
+		PutPreset{Preset{Name: "prod", Settings: Settings{Image: "a", SSHKeys: []string{key + " ann@desk"}}}},
+		PutPreset{Preset{Name: "prod", Settings: Settings{Image: "b", SSHKeys: []string{key}, UserData: "#cloud-config\npassword: hunter2\n"}}})
+	want := "somebody saved preset prod with 1 SSH key, as the default: image a → b; added the user data; " +
+		"added key SHA256:ZkAslGjFiUHdGf/WUL8rQvkib4PTvQatUV0OUQSncCA; removed key ann@desk (SHA256:ZkAslGjFiUHdGf/WUL8rQvkib4PTvQatUV0OUQSncCA)"
+	if got := r.s.Audit(1)[0]; got.What != want || strings.Contains(string(got.Args), "hunter2") {
+		t.Errorf("the record is %q with %s", got.What, got.Args)
 	}
 }

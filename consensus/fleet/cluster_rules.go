@@ -104,7 +104,7 @@ func (b CreateToken) apply(s *State, c Command) (any, error) {
 	}
 	t := &Token{ID: b.ID, SecretHash: b.SecretHash, ExpiresAt: b.ExpiresAt.UTC(), By: b.By, CreatedAt: c.At}
 	s.putToken(t)
-	s.note(c, AuditRecord{By: b.By, What: s.say("%s created join token %s, valid until %s", who(b.By), t.ID, t.ExpiresAt.Format(time.RFC3339))})
+	s.record(c, AuditRecord{By: b.By}, fact{"token.join_created", args{"id": t.ID, "expires": t.ExpiresAt}})
 	return t, nil
 }
 
@@ -131,7 +131,7 @@ func (b RedeemToken) apply(s *State, c Command) (any, error) {
 	t := *old
 	t.UsedBy, t.UsedAt = b.NodeID, c.At
 	s.putToken(&t)
-	s.note(c, AuditRecord{Node: b.NodeID, What: "node " + b.NodeID + " used join token " + t.ID})
+	s.record(c, AuditRecord{Node: b.NodeID}, fact{"token.join_used", args{"node": b.NodeID, "id": t.ID}})
 	return &t, nil
 }
 
@@ -149,7 +149,7 @@ func (b RemoveNode) apply(s *State, c Command) (any, error) {
 	if n == nil {
 		return nil, refuse(NotFound, "there is no node %s", b.ID)
 	}
-	what := who(b.By) + " removed node " + s.nodeName(n.ID)
+	name := s.nodeName(n.ID)
 	delete(s.nodes, n.ID)
 	s.events = append(s.events, Event{Type: EventNodeDeleted, ID: n.ID, Name: n.Name})
 	freed := c.At
@@ -157,7 +157,7 @@ func (b RemoveNode) apply(s *State, c Command) (any, error) {
 		freed = freed.Add(-cutOffGrace)
 	}
 	s.freePools(n.ID, freed)
-	s.note(c, AuditRecord{By: b.By, Node: n.ID, What: what})
+	s.record(c, AuditRecord{By: b.By, Node: n.ID}, fact{"cluster.node_removed", args{"node": name}})
 	return nil, nil
 }
 
@@ -174,11 +174,11 @@ func (b SeatNode) apply(s *State, c Command) (any, error) {
 	n.StandsBy = b.StandsBy
 	s.nodes[n.ID] = &n
 	s.events = append(s.events, Event{Type: EventNode, ID: n.ID, Name: n.Name, Node: &n})
-	did := s.say(" made node %s a voter", s.nodeName(n.ID))
+	seated := fact{"cluster.voter_made", args{"node": s.nodeName(n.ID)}}
 	if b.StandsBy {
-		did = s.say(" made node %s a standby", s.nodeName(n.ID))
+		seated = fact{"cluster.standby_made", args{"node": s.nodeName(n.ID)}}
 	}
-	s.note(c, AuditRecord{By: b.By, Node: n.ID, What: who(b.By) + did})
+	s.record(c, AuditRecord{By: b.By, Node: n.ID}, seated)
 	return &n, nil
 }
 
@@ -193,7 +193,7 @@ func (b NoteLeader) apply(s *State, c Command) (any, error) {
 	s.leader = leader
 	name := cmp.Or(b.Name, s.nodeName(b.NodeID))
 	s.events = append(s.events, Event{Type: EventLeader, ID: b.NodeID, Name: b.Name, Leader: &leader})
-	s.note(c, AuditRecord{Node: b.NodeID, What: s.say("node %s became leader in term %d", name, b.Term)})
+	s.record(c, AuditRecord{Node: b.NodeID}, fact{"node.became_leader", args{"node": name, "term": b.Term}})
 	return nil, nil
 }
 
@@ -209,7 +209,7 @@ func (b PutNode) apply(s *State, c Command) (any, error) {
 	s.nodes[n.ID] = &n
 	s.events = append(s.events, Event{Type: EventNode, ID: n.ID, Name: n.Name, Node: &n})
 	if !known {
-		s.note(c, AuditRecord{Node: n.ID, What: s.say("node %s joined", s.nodeName(n.ID))})
+		s.record(c, AuditRecord{Node: n.ID}, fact{"node.joined", args{"node": s.nodeName(n.ID)}})
 	}
 	return &n, nil
 }

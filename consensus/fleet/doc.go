@@ -4,8 +4,8 @@
 // It is pure. Only Apply changes a State, with a Command that carries every outside input: the time,
 // new ids, tokens. The same commands in the same order give the same state on every node and in
 // every replay, so nothing here reads a clock, a file or the network; a test enforces that. Map
-// order must not affect a rule or its messages either. Before changing a rule, read log_level.go,
-// log_constants.go and audit_wording.go.
+// order must not affect a rule or its messages either. Before changing a rule, read log_level.go
+// and log_constants.go.
 //
 // The state remembers the ids and outcomes of recent commands, including refusals. A command whose
 // response was lost can therefore be retried: it is not applied twice, and gets the same outcome on

@@ -18,7 +18,7 @@ func (b PutImage) apply(s *State, c Command) (any, error) {
 	}
 	s.images[img.Name] = &img
 	s.events = append(s.events, Event{Type: EventImage, Name: img.Name, Image: &img})
-	s.note(c, AuditRecord{Image: img.Digest, What: s.say("%s added image %s", who(c.Actor), img.Name)})
+	s.record(c, AuditRecord{Image: img.Digest}, fact{"image.added", args{"image": img.Name}})
 	return &img, nil
 }
 
@@ -34,7 +34,7 @@ func (b DeleteImage) apply(s *State, c Command) (any, error) {
 	}
 	delete(s.images, b.Name)
 	s.events = append(s.events, Event{Type: EventImageDeleted, Name: b.Name})
-	s.note(c, AuditRecord{Image: img.Digest, What: who(c.Actor) + " deleted image " + img.Name})
+	s.record(c, AuditRecord{Image: img.Digest}, fact{"image.deleted", args{"image": img.Name}})
 	return img, nil
 }
 

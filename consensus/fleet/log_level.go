@@ -31,7 +31,7 @@ type RaiseLevel struct{ Level int }
 func (b RaiseLevel) apply(s *State, c Command) (any, error) {
 	if b.Level > s.level {
 		s.level = b.Level
-		s.note(c, AuditRecord{What: s.say("the cluster moved to level %d, which all of its nodes support", b.Level)})
+		s.record(c, AuditRecord{}, fact{"cluster.level_raised", args{"level": b.Level}})
 	}
 	return nil, nil
 }

@@ -128,7 +128,7 @@ Keep the old behaviour for the existing levels and put the new one behind a new 
 (log_level.go). Then add a log to keptLogs, describe it in writeLog and run go test -update.
 Never rewrite the test data of a level that has been released.`
 
-// freeText matches the parts of a snapshot that may be reworded (see audit_wording.go).
+// freeText matches the parts of a snapshot that may be reworded: no hash covers them, and no rule reads them.
 var freeText = regexp.MustCompile(`^batch\.items\.reason$|^done\.deeds\.e\.(message|changed)$|^task\.logs\.text$|plan\.(notes|warnings)$`)
 
 // meaning returns the lines of a snapshot with their free text blanked.
@@ -277,7 +277,7 @@ func TestASnapshotThatIsNotWholeIsRefused(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	for name, b := range map[string]string{"version": `{"format":"lpmos-fleet","version":6,"records":0}`,
+	for name, b := range map[string]string{"version": `{"format":"lpmos-fleet","version":7,"records":0}`,
 		"record": oneRecord + `{"kind":"tunnel","value":{}}`} {
 		if _, err := Restore(strings.NewReader(b)); !errors.Is(err, ErrNewerSnapshot) {
 			t.Errorf("a newer %s gives %v", name, err)

@@ -59,7 +59,7 @@ func (b AssignAddress) apply(s *State, c Command) (any, error) {
 	}
 	m.assign(b.MAC, b.Address, c.At)
 	s.putMachine(&m, EventMachine)
-	s.note(c, AuditRecord{By: b.By, Machine: m.ID, What: s.say("%s assigned machine %s the address %s on card %s", who(b.By), m.Name, b.Address, b.MAC)})
+	s.record(c, AuditRecord{By: b.By, Machine: m.ID}, fact{"machine.address_assigned", args{"machine": m.Name, "address": b.Address, "mac": b.MAC}})
 	s.followRecord(&m, c)
 	return &m, nil
 }
@@ -80,7 +80,7 @@ func (s *State) unassign(old *Machine, b AssignAddress, c Command) (any, error) 
 	}
 	m.leave(old, c.At)
 	s.putMachine(&m, EventMachine)
-	s.note(c, AuditRecord{By: b.By, Machine: m.ID, What: s.say("%s removed the address assigned to machine %s", who(b.By), m.Name)})
+	s.record(c, AuditRecord{By: b.By, Machine: m.ID}, fact{"machine.address_removed", args{"machine": m.Name}})
 	s.followRecord(&m, c)
 	return &m, nil
 }

@@ -60,18 +60,20 @@ func (s *State) alarm(c Command, m *Machine, session string) {
 		m.FormerSessions = former
 	}
 	s.putMachine(m, EventMachine)
-	what := s.say("a second agent reported as this machine: either two machines share its ids, or one is impersonating it")
-	did := what
+	why := phrase{"second_agent", nil}
+	what, suspended := s.wordPhrase(why), false
 	if t := s.tasks[m.TaskID]; t != nil && t.Open() {
 		t = t.clone()
+		text := what
 		if t.Status == wire.StatusApproved {
 			t.Status, t.Approval, t.Review = wire.StatusNeedsReview, nil, what
-			did += s.say("; the approval of task %s is suspended until someone reviews it", t.ID)
+			text += "; the approval of task " + t.ID + " is suspended until someone reviews it"
+			suspended = true
 		}
-		t.log(c.At, did)
+		t.log(c.At, text)
 		s.putTask(t, EventStatus)
 	}
-	s.note(c, AuditRecord{Machine: m.ID, Task: m.TaskID, What: "ALARM: machine " + m.Name + ": " + did})
+	s.record(c, AuditRecord{Machine: m.ID, Task: m.TaskID}, fact{"machine.alarm", args{"machine": m.Name, "reason": why, "suspended": suspended}})
 	s.dropErasing(m, c, what)
 }
 

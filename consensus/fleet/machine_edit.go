@@ -27,9 +27,11 @@ type MachineEdit struct {
 
 // EditResult says what an edit does.
 type EditResult struct {
-	Before   *Machine // nil if it is new
-	After    *Machine // nil if the edit is refused
-	Changes  []string
+	Before  *Machine // nil if it is new
+	After   *Machine // nil if the edit is refused
+	Changes []string
+
+	changes  []phrase // the same, for the audit
 	Warnings []string
 	Refusal  *Error
 }
@@ -94,7 +96,10 @@ func (s *State) PlanEdit(e MachineEdit, at time.Time) (r EditResult) {
 		r.warn("task %s keeps the disk that it was created with; cancel it and install again to change that", t.ID)
 	}
 	m.followBMC(old)
-	r.After, r.Changes = &m, recordChanges(old, &m)
+	r.After, r.changes = &m, recordChanges(old, &m)
+	for _, change := range r.changes {
+		r.Changes = append(r.Changes, s.wordPhrase(change))
+	}
 	return r
 }
 
@@ -204,15 +209,14 @@ func (s *State) noteEdits(changed []EditResult, c Command) {
 				added++
 			}
 		}
-		s.note(c, AuditRecord{What: fmt.Sprintf("%s added %d and changed %d machines: %s", who(c.Actor), added, len(changed)-added, strings.Join(names, ", "))})
+		s.record(c, AuditRecord{}, fact{"machine.many_edited", args{"added": added, "changed": len(changed) - added, "machines": names}})
 		return
 	}
 	for _, r := range changed {
-		did, changes := "changed", r.Changes
 		if r.Before == nil {
-			did, changes = "added", changes[1:] // without the name
+			s.recordMachine(c, r.After, fact{"machine.added", args{"changes": r.changes[1:]}}) // without the name
+		} else {
+			s.recordMachine(c, r.After, fact{"machine.changed", args{"changes": r.changes}})
 		}
-		s.note(c, AuditRecord{Machine: r.After.ID, Serial: r.After.IDs.Serial,
-			What: fmt.Sprintf("%s %s machine %s: %s", who(c.Actor), did, r.After.Name, strings.Join(changes, ", "))})
 	}
 }

@@ -26,6 +26,9 @@ type ReleaseHold struct {
 // holdReason is shown by firmware, so it must be short and plain ASCII.
 var holdReason = fmt.Sprintf("told %d times to start the agent, which never reported; it waits until somebody releases it", maxNetboots)
 
+// neverReported is holdReason for the audit.
+var neverReported = phrase{"never_reported", args{"netboots": maxNetboots}}
+
 // countNetboot counts a boot into the agent and holds the machine after too many. It reports whether
 // the machine is held.
 func (s *State) countNetboot(mac string, c Command) bool {
@@ -40,7 +43,7 @@ func (s *State) countNetboot(mac string, c Command) bool {
 		}
 		s.putMachine(&m, EventMachine)
 		if m.Held != nil {
-			s.note(c, AuditRecord{Machine: m.ID, What: "machine " + m.Name + " is held: " + m.Held.Reason})
+			s.record(c, AuditRecord{Machine: m.ID}, fact{"machine.held", args{"machine": m.Name, "reason": neverReported}})
 		}
 		return m.Held != nil
 	}
@@ -54,7 +57,7 @@ func (s *State) countNetboot(mac string, c Command) bool {
 	}
 	s.putTask(t, EventStatus)
 	if t.Held != nil {
-		s.noteTask(c, t, "", "it is held: "+t.Held.Reason)
+		s.recordTask(c, t, "", fact{"task.held", args{"reason": neverReported}})
 	}
 	return t.Held != nil
 }
@@ -89,7 +92,7 @@ func (b ReleaseHold) apply(s *State, c Command) (any, error) {
 		t.Held, t.Netboots = nil, 0
 		t.log(c.At, "released by "+who(b.By)+"; the machine may netboot again")
 		s.putTask(t, EventStatus)
-		s.noteTask(c, t, b.By, who(b.By)+" let it netboot again")
+		s.recordTask(c, t, b.By, fact{"task.released", nil})
 		return t, nil
 	}
 	old := s.machines[b.MachineID]
@@ -102,6 +105,6 @@ func (b ReleaseHold) apply(s *State, c Command) (any, error) {
 	m := *old
 	m.Held, m.Netboots = nil, 0
 	s.putMachine(&m, EventMachine)
-	s.note(c, AuditRecord{By: b.By, Machine: m.ID, What: who(b.By) + " let machine " + m.Name + " netboot again"})
+	s.record(c, AuditRecord{By: b.By, Machine: m.ID}, fact{"machine.released", args{"machine": m.Name}})
 	return &m, nil
 }

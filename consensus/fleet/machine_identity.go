@@ -161,14 +161,18 @@ func (b ResolveIDConflict) apply(s *State, c Command) (any, error) {
 		split = true
 	}
 	s.putMachine(&m, EventMachine)
-	s.noteMachine(c, &m, s.answered(b.Accept))
+	if b.Accept {
+		s.recordMachine(c, &m, fact{"machine.ids_accepted", nil})
+	} else {
+		s.recordMachine(c, &m, fact{"machine.ids_rejected", nil})
+	}
 	if split {
 		s.declareRival(b.NewID, &m, rival, c)
 	}
 	if s.level >= LevelRacks {
 		s.bindTask(&m)
 	}
-	return s.dropErasing(s.machines[m.ID], c, s.say("an id conflict was resolved")), nil
+	return s.dropErasing(s.machines[m.ID], c, s.wordPhrase(phrase{"conflict_resolved", nil})), nil
 }
 
 // takeIDs gives a machine the ids of its replaced parts. card is the one that it now boots from.
@@ -215,5 +219,5 @@ func (s *State) declareRival(id string, first *Machine, ids IDs, c Command) {
 	}
 	m := &Machine{ID: id, Name: s.firstName(id, ids), RegionID: first.RegionID, IDs: ids, Shared: s.sharedOf(ids)}
 	s.putMachine(m, EventMachine)
-	s.noteMachine(c, s.bindTask(m), " said that this is another machine than "+first.Name)
+	s.recordMachine(c, s.bindTask(m), fact{"machine.told_apart", args{"other": first.Name}})
 }

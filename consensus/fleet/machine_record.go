@@ -2,7 +2,6 @@ package fleet
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"net/netip"
 	"slices"
@@ -138,37 +137,35 @@ func (r Record) checkNetwork() *Error {
 
 // recordChanges lists what an edit changes. It goes into the audit, so it leaves out the values
 // that only admins may see.
-func recordChanges(old, m *Machine) (changes []string) {
-	compare := func(what, was, is string) {
-		switch {
-		case was == is:
-		case was == "":
-			changes = append(changes, what+" "+is)
-		default:
-			changes = append(changes, fmt.Sprintf("%s %s → %s", what, was, cmp.Or(is, "none")))
+func recordChanges(old, m *Machine) (changes []phrase) {
+	compare := func(field, was, is string) {
+		if was != is {
+			changes = append(changes, phrase{"field_changed", args{"field": field, "from": was, "to": is}})
 		}
 	}
 	compare("name", old.Name, m.Name)
-	compare("MAC", strings.Join(old.IDs.MACs, " "), strings.Join(m.IDs.MACs, " "))
+	compare("mac", strings.Join(old.IDs.MACs, " "), strings.Join(m.IDs.MACs, " "))
 	compare("serial", old.IDs.Serial, m.IDs.Serial)
 	compare("address", old.Address, m.Address)
 	if old.Address != "" && m.Address != "" {
-		compare("card of the address", old.AddressCard(), m.AddressCard())
+		compare("address_card", old.AddressCard(), m.AddressCard())
 	}
 	compare("gateway", old.Gateway, m.Gateway)
-	compare("DNS", strings.Join(old.DNS, " "), strings.Join(m.DNS, " "))
+	compare("dns", strings.Join(old.DNS, " "), strings.Join(m.DNS, " "))
 	compare("disk", old.Disk, m.Disk)
-	compare("out of service:", old.OutOfService, m.OutOfService)
+	compare("out_of_service", old.OutOfService, m.OutOfService)
 	keys := slices.AppendSeq(slices.Collect(maps.Keys(old.Labels)), maps.Keys(m.Labels))
 	slices.Sort(keys)
 	for _, key := range slices.Compact(keys) {
-		compare("label "+key, old.Labels[key], m.Labels[key])
+		if was, is := old.Labels[key], m.Labels[key]; was != is {
+			changes = append(changes, phrase{"label_changed", args{"key": key, "from": was, "to": is}})
+		}
 	}
 	if old.Note != m.Note {
-		changes = append(changes, "note")
+		changes = append(changes, phrase{"field_edited", args{"field": "note"}})
 	}
 	if old.BMC != m.BMC || old.BMCUser != m.BMCUser {
-		changes = append(changes, "BMC")
+		changes = append(changes, phrase{"field_edited", args{"field": "bmc"}})
 	}
 	return changes
 }

@@ -58,7 +58,7 @@ func (b PutUser) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	u := b.make(s, c)
-	s.note(c, AuditRecord{By: b.By, User: u.Name, What: s.say("%s created user %s with role %s", who(b.By), u.Name, u.Role)})
+	s.record(c, AuditRecord{By: b.By, User: u.Name}, fact{"user.created", args{"user": u.Name, "role": u.Role}})
 	return u, nil
 }
 
@@ -87,27 +87,27 @@ func (b ChangeUser) apply(s *State, c Command) (any, error) {
 		return nil, refuse(NotFound, "there is no user %.40s", b.ID)
 	}
 	u := *old
-	var did []string
+	var did []phrase
 	if b.Role != nil && *b.Role != u.Role {
 		if !b.Role.Valid() {
 			return nil, invalid("role", "%.40q is not a role; use viewer, operator or admin", *b.Role)
 		}
 		u.Role = *b.Role
-		did = append(did, s.say("changed the role of user %s to %s", u.Name, string(u.Role)))
+		did = append(did, phrase{"role_changed", args{"user": u.Name, "from": old.Role, "role": u.Role}})
 	}
 	if b.PasswordHash != nil && *b.PasswordHash != u.PasswordHash {
 		if !validPassword(*b.PasswordHash) {
 			return nil, invalid("password", "the password of user %s is not a hash in PHC format", u.Name)
 		}
 		u.PasswordHash = *b.PasswordHash
-		did = append(did, "changed the password of user "+u.Name)
+		did = append(did, phrase{"password_changed", args{"user": u.Name}})
 	}
 	if b.Disabled != nil && *b.Disabled != u.Disabled {
 		u.Disabled = *b.Disabled
 		if u.Disabled {
-			did = append(did, "disabled user "+u.Name)
+			did = append(did, phrase{"user_disabled", args{"user": u.Name}})
 		} else {
-			did = append(did, "enabled user "+u.Name)
+			did = append(did, phrase{"user_enabled", args{"user": u.Name}})
 		}
 	}
 	if len(did) == 0 {
@@ -124,7 +124,7 @@ func (b ChangeUser) apply(s *State, c Command) (any, error) {
 	} else {
 		s.lowerTokensOf(&u)
 	}
-	s.note(c, AuditRecord{By: b.By, User: u.Name, What: s.say("%s %s; sessions ended: %d", who(b.By), strings.Join(did, " and "), sessions)})
+	s.record(c, AuditRecord{By: b.By, User: u.Name}, fact{"user.changed", args{"changes": did, "sessions": sessions}})
 	return &u, nil
 }
 
@@ -141,7 +141,7 @@ func (b DeleteUser) apply(s *State, c Command) (any, error) {
 	s.dropHeldBy(u.ID)
 	delete(s.users, u.ID)
 	s.events = append(s.events, Event{Type: EventUserDeleted, ID: u.ID, Name: u.Name})
-	s.note(c, AuditRecord{By: b.By, User: u.Name, What: who(b.By) + " deleted user " + u.Name})
+	s.record(c, AuditRecord{By: b.By, User: u.Name}, fact{"user.deleted", args{"user": u.Name}})
 	return nil, nil
 }
 

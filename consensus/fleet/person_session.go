@@ -74,7 +74,7 @@ func (b CreateSession) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	v := b.make(s, c, u.ID, "")
-	s.note(c, AuditRecord{By: u.Name, User: u.Name, From: v.From, What: u.Name + " signed in", Result: "signed_in"})
+	s.record(c, AuditRecord{By: u.Name, User: u.Name, From: v.From, Result: "signed_in"}, fact{"session.signed_in", args{"user": u.Name}})
 	return v, nil
 }
 
@@ -106,11 +106,11 @@ func (b EndSession) apply(s *State, c Command) (any, error) {
 	}
 	s.dropSession(v)
 	whose, by := s.holder(v.UserID), b.By
-	did := who(by) + " ended a session of " + whose
+	ended := fact{"session.ended", args{"user": whose}}
 	if by == "" || by == whose {
-		by, did = whose, whose+" signed out"
+		by, ended = whose, fact{"session.signed_out", args{"user": whose}}
 	}
-	s.note(c, AuditRecord{By: by, User: whose, What: did, Result: "signed_out"})
+	s.record(c, AuditRecord{By: by, User: whose, Result: "signed_out"}, ended)
 	return nil, nil
 }
 
@@ -151,13 +151,6 @@ func (s *State) noteFailed(c Command, name string, it FailedLogins) {
 			return
 		}
 	}
-	whose := "user " + name
-	if name == "" {
-		whose = s.say("unknown users")
-	}
-	what := s.say("%[2]d failed sign-ins for %[1]s, the last from %[3]s", whose, it.Count, quoteOrNone(it.From))
-	if it.Count == 1 {
-		what = s.say("1 failed sign-in for %s, from %s", whose, quoteOrNone(it.From))
-	}
-	s.note(c, AuditRecord{User: name, From: it.From, Result: failedSignIn, What: what})
+	s.record(c, AuditRecord{User: name, From: it.From, Result: failedSignIn},
+		fact{"sign_in.failed", args{"user": name, "count": it.Count, "several": it.Count != 1, "from": it.From}})
 }

@@ -42,7 +42,7 @@ func (b CreateAPIToken) apply(s *State, c Command) (any, error) {
 	}
 	v := &APIToken{ID: b.ID, Name: b.Name, SecretHash: b.SecretHash, Role: b.Role, UserID: b.UserID, By: b.By, CreatedAt: c.At, ExpiresAt: b.ExpiresAt.UTC()}
 	s.putAPIToken(v)
-	s.note(c, AuditRecord{By: b.By, What: s.say("%s created API token %s (%q) with role %s, valid until %s", who(b.By), v.ID, v.Name, v.Role, v.ExpiresAt.Format(time.RFC3339))})
+	s.record(c, AuditRecord{By: b.By}, fact{"token.created", args{"id": v.ID, "name": v.Name, "role": v.Role, "expires": v.ExpiresAt}})
 	return v, nil
 }
 
@@ -85,7 +85,7 @@ func (b DeleteAPIToken) apply(s *State, c Command) (any, error) {
 		return nil, refuse(NotFound, "there is no API token %.40s", b.ID)
 	}
 	s.dropAPIToken(v)
-	s.note(c, AuditRecord{By: b.By, What: fmt.Sprintf("%s deleted API token %s (%q)", who(b.By), v.ID, v.Name)})
+	s.record(c, AuditRecord{By: b.By}, fact{"token.deleted", args{"id": v.ID, "name": v.Name}})
 	return nil, nil
 }
 
@@ -125,11 +125,12 @@ func (b CreateCode) apply(s *State, c Command) (any, error) {
 	}
 	v := &OneUseCode{ID: b.ID, Kind: b.Kind, SecretHash: b.SecretHash, UserID: b.UserID, Role: b.Role, By: b.By, CreatedAt: c.At, ExpiresAt: b.ExpiresAt.UTC()}
 	s.putCode(v)
-	what, name := "a setup code", ""
 	if v.Kind == CodeLogin {
-		what, name = "a login link for "+s.holder(v.UserID), s.holder(v.UserID)
+		name := s.holder(v.UserID)
+		s.record(c, AuditRecord{By: b.By, User: name}, fact{"token.login_link_created", args{"user": name, "role": v.Role, "expires": v.ExpiresAt}})
+	} else {
+		s.record(c, AuditRecord{By: b.By}, fact{"token.setup_code_created", args{"expires": v.ExpiresAt}})
 	}
-	s.note(c, AuditRecord{By: b.By, User: name, What: s.say("%s created %s, valid until %s", who(v.By), what, v.ExpiresAt.Format(time.RFC3339))})
 	return v, nil
 }
 
@@ -175,7 +176,7 @@ func (b RedeemSetup) apply(s *State, c Command) (any, error) {
 	}
 	s.use(v, c.At)
 	u := first.make(s, c)
-	s.note(c, AuditRecord{By: u.Name, User: u.Name, What: s.say("%s became the first admin with setup code %s", u.Name, v.ID)})
+	s.record(c, AuditRecord{By: u.Name, User: u.Name}, fact{"user.first_admin", args{"user": u.Name, "code": v.ID}})
 	return u, nil
 }
 
@@ -190,7 +191,6 @@ func (b RedeemLogin) apply(s *State, c Command) (any, error) {
 	s.use(v, c.At)
 	got := b.Session.make(s, c, v.UserID, v.Role)
 	whose := s.holder(v.UserID)
-	s.note(c, AuditRecord{By: whose, User: whose, From: got.From, Result: "signed_in",
-		What: s.say("%s signed in with a login link created by %s", whose, who(v.By))})
+	s.record(c, AuditRecord{By: whose, User: whose, From: got.From, Result: "signed_in"}, fact{"session.link_used", args{"user": whose, "creator": v.By}})
 	return got, nil
 }

@@ -18,7 +18,7 @@ type choice struct {
 // chooseDisk finds the disk to erase. Naming a disk gives that disk or an error. A rule (by default,
 // the smallest that fits) skips disks that are removable, unreadable, on a storage network or part
 // of storage that spans disks. Read-only and indistinguishable disks are never written.
-// Its errors can end up in the audit: see audit_wording.go before rewording them.
+// Below LevelConsent its errors can end up in the audit, so they cannot be reworded there (level3_audit.go).
 func chooseDisk(disks []wire.Disk, want string, img *Image) (choice, error) {
 	rule, err := parseDiskRule(want)
 	if err != nil {

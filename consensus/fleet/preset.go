@@ -1,8 +1,6 @@
 package fleet
 
-import (
-	"fmt"
-)
+import ()
 
 // Preset is a named set of install settings.
 type Preset struct {
@@ -46,11 +44,7 @@ func (b PutPreset) apply(s *State, c Command) (any, error) {
 		s.putPreset(&Preset{Name: former.Name, Settings: former.Settings})
 	}
 	s.putPreset(&p)
-	what := fmt.Sprintf("%s saved preset %s with %s", who(c.Actor), p.Name, howMany(len(p.SSHKeys), "SSH key"))
-	if p.Default {
-		what += ", as the default"
-	}
-	s.note(c, AuditRecord{What: what})
+	s.record(c, AuditRecord{}, fact{"preset.saved", args{"preset": p.Name, "keys": len(p.SSHKeys), "default": p.Default, "changes": presetChanges(old, &p)}})
 	return &p, nil
 }
 
@@ -69,7 +63,7 @@ func (b DeletePreset) apply(s *State, c Command) (any, error) {
 	}
 	delete(s.presets, b.Name)
 	s.events = append(s.events, Event{Type: EventPresetDeleted, Name: b.Name})
-	s.note(c, AuditRecord{What: who(c.Actor) + " deleted preset " + b.Name})
+	s.record(c, AuditRecord{}, fact{"preset.deleted", args{"preset": b.Name}})
 	return nil, nil
 }
 

@@ -37,11 +37,7 @@ func (b PutProfile) apply(s *State, c Command) (any, error) {
 	p.Digest = p.sum()
 	s.profiles[p.Name] = &p
 	s.events = append(s.events, Event{Type: EventProfile, Name: p.Name, Profile: &p})
-	does := "erases nothing"
-	if p.Erases {
-		does = s.say("erases a disk")
-	}
-	s.note(c, AuditRecord{By: p.By, Image: p.Digest, What: s.say("%s created profile %s, which %s", who(p.By), p.Name, does)})
+	s.record(c, AuditRecord{By: p.By, Image: p.Digest}, fact{"profile.created", args{"profile": p.Name, "erases": p.Erases}})
 	return &p, nil
 }
 
@@ -58,7 +54,7 @@ func (b DeleteProfile) apply(s *State, c Command) (any, error) {
 	}
 	delete(s.profiles, p.Name)
 	s.events = append(s.events, Event{Type: EventProfileDeleted, Name: p.Name})
-	s.note(c, AuditRecord{Image: p.Digest, What: who(c.Actor) + " removed profile " + p.Name})
+	s.record(c, AuditRecord{Image: p.Digest}, fact{"profile.removed", args{"profile": p.Name}})
 	return nil, nil
 }
 

@@ -233,7 +233,7 @@ func (p *Profile) names(variable string) (found bool) {
 
 // CheckValues says why the profile's templates cannot be filled in for the machine. Node and address
 // are not known until it boots.
-// Its errors can end up in the audit: see audit_wording.go before rewording them.
+// Below LevelConsent its errors can end up in the audit, so they cannot be reworded there (level3_audit.go).
 func (p *Profile) CheckValues(m *Machine, disk *wire.PlanDisk) error {
 	var why error
 	for _, text := range p.texts() {

@@ -12,7 +12,8 @@ import (
 // snapshotVersion is raised when an older node would misread a snapshot. A state that uses nothing
 // new is written in the older version, which allows a downgrade.
 const (
-	snapshotVersion = 5
+	snapshotVersion = 6
+	snapshotNoKinds = 5 // has only audit records with sentences, and the rules below LevelConsent
 	snapshotNoLevel = 4 // knows no levels, so only the rules of level 0
 	snapshotNoBoots = 3 // nor one-time boots or assigned addresses; the oldest that was released
 )
@@ -97,7 +98,7 @@ const commandsPerRecord = 256
 // Snapshot takes a snapshot; it copies only pointers.
 func (s *State) Snapshot() *Snapshot {
 	sn := &Snapshot{index: s.index, tokens: s.Tokens(), nodes: s.Nodes(), images: s.Images(), profiles: s.MadeProfiles(), pools: s.Pools(),
-		machines: s.Machines(), claims: sorted(s.claims), tasks: s.CurrentTasks(), audit: slices.Clone(s.audit), policy: s.policyRecords(), evidence: slices.Clone(s.evidence)}
+		machines: s.Machines(), claims: sorted(s.claims), tasks: s.CurrentTasks(), audit: s.AuditTrail(), policy: s.policyRecords(), evidence: slices.Clone(s.evidence)}
 	sn.presets, sn.batches, sn.webhooks, sn.changes = s.Presets(), s.Batches(), s.Webhooks(), slices.Clone(s.changes)
 	sn.bmcNetworks = s.BMCNetworks()
 	if s.cluster != nil {
@@ -134,8 +135,11 @@ func (s *State) Snapshot() *Snapshot {
 // version returns the oldest version that holds everything, since older nodes silently drop unknown
 // fields.
 func (sn *Snapshot) version() int {
-	if len(sn.policy) > 0 && sn.policy[0].Level > LevelFirst {
+	if len(sn.policy) > 0 && sn.policy[0].Level >= LevelConsent {
 		return snapshotVersion
+	}
+	if len(sn.policy) > 0 && sn.policy[0].Level > LevelFirst {
+		return snapshotNoKinds
 	}
 	for _, m := range sn.machines {
 		if m.NextBoot != nil || m.LastBoot != nil || m.NotBooted != nil || m.WrittenBy != "" || len(m.Assigned) > 0 || len(m.Left) > 0 {

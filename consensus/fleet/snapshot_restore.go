@@ -278,16 +278,6 @@ func (s *State) put(record any) error {
 		}
 		s.past.list = append(s.past.list, v.Tasks...)
 	case *AuditRecord:
-		if len(s.audit) == maxAudit {
-			return fmt.Errorf("more than %d audit records", maxAudit)
-		}
-		var last *AuditRecord
-		if len(s.audit) > 0 {
-			last = s.audit[len(s.audit)-1]
-		}
-		if err := v.follows(last); err != nil {
-			return err
-		}
 		s.audit = append(s.audit, v)
 	case *policyRecord:
 		return s.restorePolicy(v)
@@ -342,6 +332,9 @@ func (s *State) restored() error {
 		if b := s.batches[t.BatchID]; b != nil && (t.BatchPlace < 0 || t.BatchPlace >= len(b.Items)) {
 			return fmt.Errorf("read snapshot: task %q is not in its batch", t.ID)
 		}
+	}
+	if err := s.auditRestored(); err != nil {
+		return err
 	}
 	return s.peopleRestored()
 }

@@ -23,12 +23,14 @@ type State struct {
 	pools     map[string]*Pool // by network
 	claims    map[string]*UsedClaim
 	leader    Leader
-	audit     []*AuditRecord      // the oldest first
+	audit     []*AuditRecord      // the newest, oldest first
 	policy    *Policy             // nil: defaultPolicy
 	profiles  map[string]*Profile // that people have made
 	approvals []time.Time         // when plans were approved lately, oldest first
 	done      doneCommands
 	level     int // see Level
+
+	olderAudit []*AuditRecord // the lasting records from before those in audit
 
 	presets  map[string]*Preset
 	batches  map[string]*Batch

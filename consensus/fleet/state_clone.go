@@ -10,6 +10,7 @@ func (s *State) Clone() *State {
 	c := *s
 	c.machines, c.tasks, c.images, c.nodes = maps.Clone(s.machines), maps.Clone(s.tasks), maps.Clone(s.images), maps.Clone(s.nodes)
 	c.tokens, c.pools, c.audit = maps.Clone(s.tokens), maps.Clone(s.pools), slices.Clone(s.audit)
+	c.olderAudit = slices.Clone(s.olderAudit)
 	c.approvals, c.claims = slices.Clone(s.approvals), maps.Clone(s.claims)
 	c.presets, c.batches, c.webhooks, c.changes = maps.Clone(s.presets), maps.Clone(s.batches), maps.Clone(s.webhooks), slices.Clone(s.changes)
 	c.evidence, c.bmcNetworks = slices.Clone(s.evidence), maps.Clone(s.bmcNetworks)

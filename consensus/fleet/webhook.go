@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
@@ -31,7 +32,11 @@ type Change struct {
 	MachineID string    `json:"machine_id,omitempty"`
 	TaskID    string    `json:"task_id,omitempty"`
 	BatchID   string    `json:"batch_id,omitempty"`
-	Text      string    `json:"text,omitempty"` // of an audit record
+
+	// Of an audit record.
+	Text string          `json:"text,omitempty"`
+	Kind string          `json:"kind,omitempty"`
+	Args json.RawMessage `json:"args,omitempty"`
 }
 
 type (
@@ -84,7 +89,7 @@ func (b PutWebhook) apply(s *State, c Command) (any, error) {
 		return nil, refuse(Conflict, "the limit of %d webhooks has been reached; delete one first", maxWebhooks)
 	}
 	s.putWebhook(&w)
-	s.note(c, AuditRecord{What: fmt.Sprintf("%s set webhook %s, which sends changes to %s", who(c.Actor), w.Name, w.Host)})
+	s.record(c, AuditRecord{}, fact{"webhook.set", args{"webhook": w.Name, "host": w.Host}})
 	return nil, nil
 }
 
@@ -95,7 +100,7 @@ func (b DeleteWebhook) apply(s *State, c Command) (any, error) {
 	delete(s.webhooks, b.Name)
 	s.dropDelivered()
 	s.events = append(s.events, Event{Type: EventWebhook, Name: b.Name})
-	s.note(c, AuditRecord{What: who(c.Actor) + " deleted webhook " + b.Name})
+	s.record(c, AuditRecord{}, fact{"webhook.deleted", args{"webhook": b.Name}})
 	return nil, nil
 }
 
@@ -175,7 +180,8 @@ func (s *State) changeOf(e Event, c Command) Change {
 			out.Type = "batch.finished"
 		}
 	case EventAudit:
-		out.MachineID, out.TaskID, out.BatchID, out.Text = e.Audit.Machine, e.Audit.Task, e.Audit.Batch, e.Audit.What
+		out.MachineID, out.TaskID, out.BatchID = e.Audit.Machine, e.Audit.Task, e.Audit.Batch
+		out.Text, out.Kind, out.Args = e.Audit.Sentence(), e.Audit.Kind, e.Audit.Args
 	}
 	if m := s.machines[out.MachineID]; m != nil {
 		out.Name = m.Name

@@ -95,3 +95,14 @@ func TestAuditIsFilteredAndPaged(t *testing.T) {
 		t.Errorf("the name of a forgotten machine finds %v, without its install %d", got, done.Seq)
 	}
 }
+
+func TestAuditFindsEveryFormOfErase(t *testing.T) {
+	t.Parallel()
+	_, s := newGallery(t)
+	want, _ := auditOf(t, s, "q=erasing")
+	for _, word := range []string{"erase", "Erased"} {
+		if got, _ := auditOf(t, s, "q="+word); len(got) == 0 || !slices.Equal(got, want) {
+			t.Errorf("%s finds %v, and erasing %v", word, got, want)
+		}
+	}
+}

@@ -264,6 +264,13 @@ test('the audit folds a batch, filters, and goes back in time', async () => {
   await fill('machine', 'lab-8');
   await fill('q', 'r11');
   await page.waitForFunction(() => location.hash === '#/a?by=anna&machine=lab-8&q=r11' && document.querySelectorAll('.deeds li').length === 1);
+  await go('#/a');
+  await page.selectOption('#f-kind', 'protection');
+  await page.waitForFunction(() => location.hash === '#/a?kind=protection' && !document.querySelector('.deeds summary'));
+  await sees('.deeds li', 'protected machine lab-10');
+  await fill('until', '2001-01-01');
+  await sees('.audit-list', 'No entry matches.');
+  await page.waitForFunction(() => !document.querySelector('.deeds li'));
   const [download] = await Promise.all([page.waitForEvent('download'), page.click('text=Export all')]);
   assert.match(download.suggestedFilename(), /audit\.ndjson$/);
 });

@@ -1,12 +1,30 @@
 // Who did what. The filter is part of the address, so that it can be passed on.
 
+import { call } from './api.js';
 import { AuditList } from './audit_list.js';
-import { field, textInput } from './fields.js';
+import { field, options, textInput } from './fields.js';
 import { h } from './html.js';
 import './sheet.js';
-import { text } from './text.js';
+import { stamp, text } from './text.js';
 
 const filters = [['by', 'Person', 'user name'], ['machine', 'Machine', 'name, MAC or serial'], ['q', 'Words', 'such as a disk’s serial']];
+
+/** When a day begins in the viewer's time zone, or '' for no date. @param {string} date as 2026-03-01 @param {number} daysLater */
+function startOfDay(date, daysLater) {
+  const day = new Date(`${date}T00:00`);
+  day.setDate(day.getDate() + daysLater);
+  return day.getFullYear() <= 9999 ? day.toISOString() : '';
+}
+
+/** One group for each subject, which can also be chosen as a whole. @param {string[]} kinds such as user.created */
+function kindOptions(kinds) {
+  const words = (/** @type {string} */ name) => name.replace(/[._]/g, ' ');
+  const subjects = new Set(kinds.map((kind) => kind.split('.')[0]));
+  return [...subjects].map((subject) => h('optgroup', { label: words(subject) }, options([
+    [subject, `${words(subject)}: all`],
+    ...kinds.filter((kind) => kind.startsWith(`${subject}.`)).map((kind) => [kind, words(kind.replace('.', ': '))]),
+  ])));
+}
 
 export class Page {
   title = 'Audit';
@@ -16,7 +34,13 @@ export class Page {
     this.app = app;
     this.timer = 0;
     /** @type {AuditList|null} */ this.list = null;
-    this.inputs = filters.map(([name, , placeholder]) => textInput({ type: 'search', name, placeholder, maxLength: 256 }));
+    /** @type {string[]} */ this.kinds = [];
+    this.kind = h('select', { name: 'kind' });
+    /** @type {[string, HTMLInputElement|HTMLSelectElement][]} */
+    const labelled = filters.map(([name, label, placeholder]) => [label, textInput({ type: 'search', name, placeholder, maxLength: 256 })]);
+    labelled.push(['Kind', this.kind], ['First day', textInput({ type: 'date', name: 'since' })], ['Last day', textInput({ type: 'date', name: 'until' })]);
+    this.inputs = labelled.map(([, input]) => input);
+    this.dropped = h('p.soft', { hidden: true });
     this.card = h('section.card');
     const oninput = () => {
       clearTimeout(this.timer);
@@ -24,15 +48,34 @@ export class Page {
     };
     root.replaceChildren(h('article.sheet', null,
       h('header.with-button', null, h('h1', null, this.title), h('a.button', { href: '/api/v1/audit/export', download: '' }, 'Export all')),
-      h('div.pair', { role: 'search', aria: { label: 'Audit' }, oninput },
-        filters.map(([name, label], i) => field(name, label, this.inputs[i]))),
-      this.card));
+      h('div.pair.audit-filters', { role: 'search', aria: { label: 'Audit' }, oninput },
+        labelled.map(([label, input]) => field(input.name, label, input))),
+      this.card, this.dropped));
     addEventListener('hashchange', this.readAddress);
     this.readAddress();
+    this.loadSummary().catch(() => {}); // the list says when the node does not answer
+  }
+
+  async loadSummary() {
+    const summary = await call('GET', '/audit/summary');
+    this.kinds = summary.kinds;
+    this.offerKinds(this.kind.value);
+    if (!summary.dropped) return;
+    this.dropped.hidden = false;
+    this.dropped.textContent = `Old entries were dropped (${summary.dropped.toLocaleString('en')}). The audit is complete since ${stamp(summary.complete_since, this.app.store.now())}; ` +
+      'entries about people, tokens, policy and protection are kept longer.';
+  }
+
+  /** @param {string} chosen is offered even if it is not in the list: an address may name several kinds */
+  offerKinds(chosen) {
+    this.kind.replaceChildren(...options([['', 'any']]), ...kindOptions(this.kinds));
+    if (![...this.kind.options].some((option) => option.value === chosen)) this.kind.append(...options([[chosen, chosen]]));
+    this.kind.value = chosen;
   }
 
   readAddress = () => {
     const params = new URLSearchParams(location.hash.split('?')[1]);
+    this.offerKinds(params.get('kind') ?? '');
     for (const input of this.inputs) input.value = params.get(input.name) ?? '';
     this.search();
   };
@@ -43,7 +86,9 @@ export class Page {
     const params = String(new URLSearchParams(query));
     history.replaceState(null, '', params ? `#/a?${params}` : '#/a');
     // What was searched for is not hidden inside a batch.
-    if (!query.machine && !query.q) query.fold = 'true';
+    if (!query.machine && !query.q && !query.kind) query.fold = 'true';
+    if (query.since) query.since = startOfDay(query.since, 0);
+    if (query.until) query.until = startOfDay(query.until, 1);
     this.list?.stop();
     this.list = new AuditList(this.app, query, { empty: params ? 'No entry matches.' : text.empty.audit });
     this.card.replaceChildren(this.list.element);

@@ -39,6 +39,10 @@ var onlyAtLevelFirst = []string{"fleet.Machine.Dismissed"}
 
 // newer lists the fields that no release has, one to a line.
 var newer = []string{
+	"fleet.State.olderAudit",
+	"fleet.AuditRecord.Kind",
+	"fleet.AuditRecord.Args",
+	"fleet.AuditRecord.Anchor",
 	"fleet.Spec.Preset",
 }
 

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
+	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
@@ -259,18 +261,32 @@ func (c *Client) Audit(ctx context.Context, limit int) ([]fleet.AuditRecord, err
 // AuditFilter narrows the audit; empty fields other than Limit narrow nothing.
 type AuditFilter struct {
 	By, Machine, Batch, Text string
+	Kinds                    []string // or their subjects
+	Since, Until             time.Time
 	Before                   uint64 // a record's Seq
 	Limit                    int
 }
 
 // SearchAudit returns the newest records that match.
 func (c *Client) SearchAudit(ctx context.Context, f AuditFilter) ([]fleet.AuditRecord, error) {
-	q := nonEmpty(map[string]string{"limit": strconv.Itoa(f.Limit), "by": f.By, "machine": f.Machine, "batch": f.Batch, "q": f.Text})
+	q := nonEmpty(map[string]string{"limit": strconv.Itoa(f.Limit), "by": f.By, "machine": f.Machine, "batch": f.Batch, "q": f.Text,
+		"kind": strings.Join(f.Kinds, ",")})
+	if !f.Since.IsZero() {
+		q.Set("since", f.Since.UTC().Format(time.RFC3339Nano))
+	}
+	if !f.Until.IsZero() {
+		q.Set("until", f.Until.UTC().Format(time.RFC3339Nano))
+	}
 	if f.Before > 0 {
 		q.Set("before", strconv.FormatUint(f.Before, 10))
 	}
 	l, err := call[api.AuditList](ctx, c, http.MethodGet, "audit", q, nil)
 	return l.Audit, err
+}
+
+// AuditSummary says how much of the audit is kept, and which kinds of records there are.
+func (c *Client) AuditSummary(ctx context.Context) (api.AuditSummary, error) {
+	return call[api.AuditSummary](ctx, c, http.MethodGet, "audit/summary", nil, nil)
 }
 
 // Backup writes the cluster's state to w. After an error the output is unusable.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"github.com/lpmos/lpmos/ui/api"
@@ -124,7 +125,16 @@ func (c *Client) EndSession(ctx context.Context, id string) error {
 
 // ExportAudit writes the whole audit, the oldest record first, one JSON document a line.
 func (c *Client) ExportAudit(ctx context.Context, w io.Writer) error {
-	res, err := c.open(ctx, http.MethodGet, "audit/export", nil, "", nil)
+	return c.exportAudit(ctx, w, nil)
+}
+
+// ExportStoredAudit is ExportAudit without the sentences that no hash covers.
+func (c *Client) ExportStoredAudit(ctx context.Context, w io.Writer) error {
+	return c.exportAudit(ctx, w, url.Values{"stored": {"true"}})
+}
+
+func (c *Client) exportAudit(ctx context.Context, w io.Writer, query url.Values) error {
+	res, err := c.open(ctx, http.MethodGet, "audit/export", query, "", nil)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,122 @@
+package api
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+type listAuditIn struct {
+	Limit   int       `query:"limit" minimum:"1" maximum:"10000" default:"200"`
+	By      string    `query:"by" maxLength:"256" doc:"The name of the person who acted"`
+	Machine string    `query:"machine" maxLength:"256" doc:"An ID, name, MAC or serial; a forgotten machine is found by ID, serial or the name it had"`
+	Batch   string    `query:"batch" maxLength:"64"`
+	Words   string    `query:"q" maxLength:"256" doc:"Words that must all occur in the sentence, the serials, the IDs or the client's address; any form of erase finds all of them"`
+	Kinds   []string  `query:"kind" maxItems:"100" doc:"Kinds such as user.created, or subjects such as user; /audit/summary lists the kinds"`
+	Since   time.Time `query:"since" doc:"Only records from this time on"`
+	Until   time.Time `query:"until" doc:"Only records before this time"`
+	Before  uint64    `query:"before" doc:"Only records with a lower seq"`
+	Fold    bool      `query:"fold" doc:"Only one record of each batch"`
+}
+
+// check refuses a filter that could only find nothing, which would look as if nothing had happened.
+func (in *listAuditIn) check() error {
+	kinds := fleet.AuditKinds()
+	for _, want := range in.Kinds {
+		if !slices.ContainsFunc(kinds, func(kind string) bool { return isOfKind(kind, want) }) {
+			return queryProblem("kind", fmt.Sprintf("%.60q is not a kind of audit record; use one of %s, or a whole kind such as user.created",
+				want, strings.Join(auditSubjects(kinds), ", ")))
+		}
+	}
+	if !in.Until.IsZero() && in.Until.Before(in.Since) {
+		return queryProblem("until", "the end of the period is before its start; swap since and until")
+	}
+	return nil
+}
+
+func queryProblem(parameter, message string) *Problem {
+	p := NewProblem(http.StatusBadRequest, message)
+	p.Errors = []FieldError{{Location: "query." + parameter, Message: message}}
+	return p
+}
+
+func auditSubjects(sortedKinds []string) (subjects []string) {
+	for _, kind := range sortedKinds {
+		subject, _, _ := strings.Cut(kind, ".")
+		subjects = append(subjects, subject)
+	}
+	return slices.Compact(subjects)
+}
+
+// isOfKind reports whether want is the kind or its subject.
+func isOfKind(kind, want string) bool { return kind == want || strings.HasPrefix(kind, want+".") }
+
+// keeps reports whether a record passes the filter. machine is the one that in.Machine names, or nil.
+// The checks that need the sentence come last.
+func (in *listAuditIn) keeps(r *fleet.AuditRecord, machine *fleet.Machine) bool {
+	switch {
+	case in.By != "" && !strings.EqualFold(r.By, in.By):
+		return false
+	case in.Batch != "" && r.Batch != in.Batch:
+		return false
+	case r.At.Before(in.Since):
+		return false
+	case !in.Until.IsZero() && !r.At.Before(in.Until):
+		return false
+	case in.Machine != "" && !auditIsAbout(r, machine, in.Machine):
+		return false
+	case len(in.Kinds) > 0 && !auditIsOfKind(r, in.Kinds):
+		return false
+	}
+	return in.Words == "" || auditMentions(r, strings.Fields(strings.ToLower(in.Words)))
+}
+
+func auditIsOfKind(r *fleet.AuditRecord, wanted []string) bool {
+	kind := r.LikelyKind()
+	return slices.ContainsFunc(wanted, func(want string) bool { return isOfKind(kind, want) })
+}
+
+// auditIsAbout reports whether a record is about m, which may be nil, or about a machine that went by
+// this key at the time.
+func auditIsAbout(r *fleet.AuditRecord, m *fleet.Machine, key string) bool {
+	switch {
+	case m != nil && r.Machine == m.ID:
+		return true
+	case r.Machine == key, r.Task == key, strings.EqualFold(r.Serial, key):
+		return true
+	case r.Machine == "" && r.Task == "":
+		return false
+	case r.Kind != "" && !bytes.Contains(bytes.ToLower(r.Args), []byte(strings.ToLower(key))):
+		return false // which saves wording every record for a machine's page
+	}
+	for word := range strings.FieldsSeq(r.Sentence()) {
+		if strings.EqualFold(strings.Trim(word, "(),:;"), key) {
+			return true
+		}
+	}
+	return false
+}
+
+// formsOfErase are found by one another: people ask who erased a disk, and sentences say who approved erasing it.
+var formsOfErase = []string{"erase", "erased", "erases", "erasing", "erasure"}
+
+// auditMentions reports whether a record contains all of the lower-case words.
+func auditMentions(r *fleet.AuditRecord, words []string) bool {
+	fields := append([]string{r.Sentence(), r.By, r.From, r.User, r.Serial, r.Machine, r.Task, r.Batch}, r.Disks...)
+	text := strings.ToLower(strings.Join(fields, " "))
+	for _, word := range words {
+		forms := []string{word}
+		if slices.Contains(formsOfErase, word) {
+			forms = formsOfErase
+		}
+		if !slices.ContainsFunc(forms, func(form string) bool { return strings.Contains(text, form) }) {
+			return false
+		}
+	}
+	return true
+}
