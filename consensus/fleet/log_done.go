@@ -64,7 +64,7 @@ func outcomeOf(index uint64, c Command, result any, err error) *doneCommand {
 	if err != nil {
 		d.Error = &refusal{Message: cut(err.Error())}
 		if e, ok := errors.AsType[*Error](err); ok {
-			d.Error.Code, d.Error.Field = e.Code, cut(e.Field)
+			d.Error.Code, d.Error.Field = e.Code, cut(storedField(e.Field))
 			for _, ch := range e.Changed {
 				d.Error.Changed = append(d.Error.Changed, cut(ch))
 			}

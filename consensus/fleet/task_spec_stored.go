@@ -74,6 +74,22 @@ func (st storedSpec) spec() Spec {
 	return sp
 }
 
+// storedField is the name that a stored refusal has for a field of a spec.
+func storedField(field string) string {
+	switch field {
+	case "image":
+		return "os_type"
+	case "disk":
+		return "disk_layout.disk"
+	case "network_config":
+		return "network_config.config"
+	}
+	if field == "hostname" || strings.HasPrefix(field, "ssh_keys") {
+		return "network_config." + field
+	}
+	return field
+}
+
 // atLevel drops what the nodes of a lower level do not read.
 func (sp Spec) atLevel(level int) Spec {
 	if level >= LevelConsent {
