@@ -15,13 +15,14 @@ import (
 
 // reviewFlags are the flags of the commands that approve erasing many disks.
 type reviewFlags struct {
-	eraseData, dryRun, wait, restart bool
+	showUserData, eraseData, dryRun, wait, restart bool
 }
 
 func (r *reviewFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.BoolVar(&r.dryRun, "dry-run", false, "show the review and change nothing")
 	f.BoolVar(&r.eraseData, "erase-data", false, "also erase disks that hold data")
+	showUserDataFlag(cmd, &r.showUserData)
 	restartFlag(cmd, &r.restart)
 	confirmFlag(cmd, "disks to erase")
 	f.BoolVar(&r.wait, "wait", false, "show progress until the batch is done, or only a person can move it on")
@@ -53,7 +54,7 @@ func (r *reviewFlags) choose(review api.Review) (ch choice) {
 			ch.leftOut = append(ch.leftOut, api.BatchItem{MachineID: m.MachineID, Name: m.Name, State: "left_out", Reason: why})
 			continue
 		}
-		ch.Plans = append(ch.Plans, api.ApprovedPlan{MachineID: m.MachineID, Hostname: m.Hostname, PlanHash: m.PlanHash, HasData: m.HasData})
+		ch.Plans = append(ch.Plans, api.ApprovedPlan{MachineID: m.MachineID, Hostname: m.Hostname, SettingsHash: m.SettingsHash, PlanHash: m.PlanHash, HasData: m.HasData})
 		if m.Start != nil && m.Start.How == api.StartRestart {
 			ch.restarts++
 		}
@@ -138,6 +139,7 @@ func (r *reviewFlags) show(w io.Writer, review api.Review, ch choice) {
 	}
 	row(w, "image", review.Image)
 	optionalRows(w, "preset", review.Preset)
+	showReviewSettings(w, review, r.showUserData)
 	fmt.Fprintln(w)
 	row(w, "MACHINE", "HOSTNAME", "ACTION", "DISK", "CONTENTS", "UNTOUCHED")
 	var notes sharedNotes

@@ -40,7 +40,7 @@ func imageCommand(node *nodeFlags) *cobra.Command {
 			return node.print(cmd.OutOrStdout(), img, func(w io.Writer) { showImage(w, img) })
 		})}
 	remove := &cobra.Command{Use: "delete NAME", Short: "Delete an image that no open task uses", Args: exactly(1, "an image's name"),
-		RunE: node.act("deleted", (*client.Client).DeleteImage)}
+		RunE: node.with(node.deleteImage)}
 	cmd.AddCommand(list, show, imageImport(node), remove, imageBuild(node))
 	return cmd
 }

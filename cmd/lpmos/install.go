@@ -2,7 +2,8 @@ package main
 
 import (
 	"context"
-	"fmt"
+	"errors"
+	"reflect"
 	"slices"
 	"time"
 
@@ -14,75 +15,95 @@ import (
 )
 
 func installCommand(node *nodeFlags) *cobra.Command {
+	return installing(node, false, &cobra.Command{Use: "install MACHINE…|--select FILTER", Short: "Install many machines with one review and one approval",
+		Long: "Shows which disk would be erased on each machine, and asks for the number of disks. Disks that hold data\n" +
+			"are left out unless you give --erase-data. Settings come from the preset, and flags override them.\n\n" +
+			batchExitHelp + "\n\n" + filterHelp,
+		Example: "  lpmos install --select role=worker --preset web --wait\n  lpmos install db-1 db-2 --image debian-12 --ssh-keys team.pub --confirm 2\n" +
+			"  lpmos install web-3 --restart --erase-data --wait"})
+}
+
+func reinstallCommand(node *nodeFlags) *cobra.Command {
+	return installing(node, true, &cobra.Command{Use: "reinstall MACHINE…|--select FILTER", Short: "Install machines again, each with its own settings",
+		Long: "Works as lpmos install does, but each machine gets the preset that its record names, or else the settings\n" +
+			"that it was installed with. Flags override them.\n\n" + batchExitHelp + "\n\n" + filterHelp,
+		Example: "  lpmos reinstall db-1 --restart --erase-data --wait\n  lpmos reinstall --select role=db --image debian-13 --dry-run"})
+}
+
+// installing completes install and reinstall, which differ in where the settings come from.
+func installing(node *nodeFlags, reinstall bool, cmd *cobra.Command) *cobra.Command {
 	var req api.BatchRequest
 	var filter string
 	var patience time.Duration
 	var settings settingsFlags
 	var flags reviewFlags
-	cmd := &cobra.Command{Use: "install MACHINE…|--select FILTER", Short: "Install many machines with one review and one approval",
-		Long: "Shows which disk would be erased on each machine, and asks for the number of disks. Disks that hold data\n" +
-			"are left out unless you give --erase-data. Settings come from the preset, and flags override them.\n\n" +
-			batchExitHelp + "\n\n" + filterHelp,
-		Example: "  lpmos install --select role=worker --preset web --wait\n  lpmos install db-1 db-2 --image debian-12 --ssh-keys team.pub --confirm 2\n" +
-			"  lpmos install web-3 --restart --erase-data --wait",
-		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
-			if req.Selection, err = selection(args, filter); err != nil {
-				return err
+	cmd.RunE = node.with(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
+		if req.Selection, err = selection(args, filter); err != nil {
+			return err
+		}
+		req.Reinstall = reinstall && req.Preset == ""
+		base, err := baseNetwork(cmd, c, req)
+		if err != nil {
+			return err
+		}
+		if req.Settings, err = settings.overrides(cmd, base); err != nil {
+			return err
+		}
+		req.Restart = flags.restart
+		review, err := c.PlanBatch(cmd.Context(), req)
+		if err == nil && patience > 0 && flags.restart && !flags.dryRun {
+			err = powerOnDeclared(cmd, c, review.Machines)
+		}
+		if err == nil && patience > 0 {
+			if err = awaitReports(cmd, c, review.Machines, patience); err == nil {
+				review, err = c.PlanBatch(cmd.Context(), req)
 			}
-			if req.Settings, err = overrides(cmd, c, req.Preset, &settings); err != nil {
-				return err
-			}
-			req.Restart = flags.restart
-			review, err := c.PlanBatch(cmd.Context(), req)
-			if err == nil && patience > 0 && flags.restart && !flags.dryRun {
-				err = powerOnDeclared(cmd, c, review.Machines)
-			}
-			if err == nil && patience > 0 {
-				if err = awaitReports(cmd, c, review.Machines, patience); err == nil {
-					review, err = c.PlanBatch(cmd.Context(), req)
-				}
-			}
-			if err != nil {
-				return err
-			}
-			if len(review.Machines) == 0 {
-				return notFound("no machine matches %q", filter)
-			}
-			return flags.run(cmd, node, c, review, func(a api.BatchApproval) (api.Batch, error) {
-				return c.CreateBatch(cmd.Context(), api.NewBatch{Preset: review.Preset, Settings: req.Settings, BatchApproval: a})
-			})
-		})}
+		}
+		if err != nil {
+			return err
+		}
+		if len(review.Machines) == 0 {
+			return notFound("no machine matches %q", filter)
+		}
+		return flags.run(cmd, node, c, review, func(a api.BatchApproval) (api.Batch, error) {
+			return c.CreateBatch(cmd.Context(), api.NewBatch{Preset: review.Preset, Reinstall: req.Reinstall, Settings: req.Settings, BatchApproval: a})
+		})
+	})
 	cmd.Flags().SortFlags = false
 	selectFlag(cmd, &filter)
-	cmd.Flags().StringVar(&req.Preset, "preset", "", "`name` of the preset (the default one if not given)")
+	cmd.Flags().StringVar(&req.Preset, "preset", "", "`name` of the preset to take the settings from")
 	flags.add(cmd)
 	cmd.Flags().DurationVar(&patience, "wait-for-machines", 0, "before the review, wait this long at most for declared machines to netboot, such as 15m; --restart powers them on")
 	settings.add(cmd)
 	return cmd
 }
 
-// overrides returns the settings that replace the preset's.
-func overrides(cmd *cobra.Command, c *client.Client, preset string, flags *settingsFlags) (s fleet.Settings, err error) {
-	// The node reads an empty setting as "use the preset's", the opposite of what was asked for.
-	for _, name := range []string{"image", "disk", "keep-root-size", "names", "ssh-keys", "user-data", "network-config"} {
-		if f := cmd.Flag(name); f.Changed && f.Value.String() == f.DefValue {
-			return s, &usageError{fmt.Errorf("--%s can replace a preset's setting but not clear it; give a value or use another preset", name)}
-		}
+// baseNetwork returns the network that the network flags change. The node replaces the form as a whole,
+// so --vlan alone would drop a bond.
+func baseNetwork(cmd *cobra.Command, c *client.Client, req api.BatchRequest) (*fleet.NetworkForm, error) {
+	if !networkFormGiven(cmd) {
+		return nil, nil
 	}
-	// It also replaces the network form as a whole, so --vlan alone would drop the preset's bond.
-	if networkFormGiven(cmd) {
+	if !req.Reinstall {
 		all, err := c.Presets(cmd.Context())
-		if err != nil {
-			return s, err
-		}
 		for _, p := range all {
-			if p.Name == preset || preset == "" && p.Default {
-				s.Network = p.Network
+			if p.Name == req.Preset || (req.Preset == "" && p.Default) {
+				return p.Network, nil
 			}
 		}
+		return nil, err
 	}
-	err = flags.apply(cmd, &s)
-	return s, err
+	req.Settings.Image = cmd.Flag("image").Value.String() // their own may be gone
+	review, err := c.PlanBatch(cmd.Context(), req)
+	if err != nil || len(review.Settings) == 0 {
+		return nil, err
+	}
+	for _, s := range review.Settings {
+		if !reflect.DeepEqual(s.Network, review.Settings[0].Network) {
+			return nil, &usageError{errors.New("these machines have different networks, so one set of network flags cannot change them; reinstall them apart")}
+		}
+	}
+	return review.Settings[0].Network, nil
 }
 
 // powerOnDeclared starts the machines that have no disks to review yet. One that is running is left alone.

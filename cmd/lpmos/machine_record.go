@@ -34,6 +34,7 @@ func (r *recordFlags) add(cmd *cobra.Command) {
 	f.String("gateway", "", "default gateway, for presets with --static")
 	f.StringSliceVar(&r.dns, "dns", nil, "`addresses` of name servers, for presets with --static")
 	f.String("disk", "", "disk to install on: a serial number, WWN, path or `rule`; overrides a preset's")
+	f.String("preset", "", "`name` of the preset that lpmos reinstall uses for it")
 	f.String("bmc", "", "`address` of its BMC (admins only)")
 	f.String("bmc-user", "", "user `name` at its BMC")
 }
@@ -48,7 +49,7 @@ func (r *recordFlags) record(cmd *cobra.Command) (api.MachineRecord, error) {
 		return &value
 	}
 	rec := api.MachineRecord{Serial: r.serial, Note: given("note"), OutOfService: given("out-of-service"),
-		Address: given("address"), Gateway: given("gateway"), Disk: given("disk"), BMC: given("bmc"), BMCUser: given("bmc-user")}
+		Address: given("address"), Gateway: given("gateway"), Disk: given("disk"), Preset: given("preset"), BMC: given("bmc"), BMCUser: given("bmc-user")}
 	for _, typed := range r.macs {
 		mac, err := wire.ParseMAC(typed)
 		if err != nil {
@@ -210,6 +211,11 @@ func showRecord(w io.Writer, r api.Machine) {
 	optionalRows(w, "gateway", r.Gateway)
 	optionalRows(w, "dns", strings.Join(r.DNS, ", "))
 	optionalRows(w, "install on", r.Disk)
+	optionalRows(w, "preset", r.Preset)
+	if with := r.InstalledWith; with != nil {
+		optionalRows(w, "installed from preset", with.Preset)
+		row(w, "installed network", with.NetworkText)
+	}
 	optionalRows(w, "bmc", r.BMC)
 	optionalRows(w, "bmc user", r.BMCUser)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
@@ -24,7 +25,7 @@ func presetCommand(node *nodeFlags) *cobra.Command {
 	list := listCommand(node, "List presets", (*client.Client).Presets, func(w io.Writer, all []fleet.Preset) {
 		row(w, "NAME", "DEFAULT", "IMAGE", "DISK", "KEYS", "NAMES", "NETWORK")
 		for _, p := range all {
-			row(w, p.Name, yesOrNo(p.Default), p.Image, p.Disk, len(p.SSHKeys), p.Names, networkText(p.Settings))
+			row(w, p.Name, yesOrNo(p.Default), p.Image, p.Disk, len(p.SSHKeys), p.Names, api.NetworkText(p.Settings))
 		}
 	})
 	show := &cobra.Command{Use: "show NAME", Short: "Show one preset", Args: exactly(1, "a preset's name"),
@@ -36,7 +37,7 @@ func presetCommand(node *nodeFlags) *cobra.Command {
 			return node.print(cmd.OutOrStdout(), p, func(w io.Writer) { showPreset(w, p) })
 		})}
 	remove := &cobra.Command{Use: "delete NAME", Short: "Delete a preset; tasks made from it keep their settings", Args: exactly(1, "a preset's name"),
-		RunE: node.act("deleted", (*client.Client).DeletePreset)}
+		RunE: node.with(node.deletePreset)}
 	cmd.AddCommand(add, set, list, show, remove)
 	return cmd
 }
@@ -78,39 +79,8 @@ func showPreset(w io.Writer, p fleet.Preset) {
 	row(w, "grow root", yesOrNo(!p.KeepRoot))
 	row(w, "host names", cmp.Or(p.Names, "the machines' names"))
 	optionalRows(w, "ssh keys", cmp.Or(strings.Join(p.SSHKeys, "\n"), "none"))
-	optionalRows(w, "network", cmp.Or(p.NetworkConfig, networkText(p.Settings)))
+	optionalRows(w, "network", cmp.Or(p.NetworkConfig, api.NetworkText(p.Settings)))
 	if p.UserData != "" { // it may hold passwords
 		row(w, "user data", counted(len(p.UserData), "byte")+"; --json shows it")
 	}
-}
-
-// networkText describes the network settings in one line.
-func networkText(s fleet.Settings) string {
-	if s.NetworkConfig != "" {
-		return "from a file"
-	}
-	form := cmp.Or(s.Network, &fleet.NetworkForm{})
-	text := "DHCP"
-	if form.Static {
-		text = "static"
-	}
-	if form.Prefix != 0 {
-		text += fmt.Sprintf(" /%d", form.Prefix)
-	}
-	if len(form.Cards) > 0 {
-		text += ", card " + strings.Join(form.Cards, "+")
-	}
-	if form.Bond != "" {
-		text += ", bond " + form.Bond
-	}
-	if form.VLAN != 0 {
-		text += fmt.Sprintf(", VLAN %d", form.VLAN)
-	}
-	if form.Gateway != "" {
-		text += ", gateway " + form.Gateway
-	}
-	if len(form.DNS) > 0 {
-		text += ", DNS " + strings.Join(form.DNS, " ")
-	}
-	return text
 }

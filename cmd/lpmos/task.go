@@ -15,7 +15,6 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
-	"github.com/lpmos/lpmos/ui/textfile"
 )
 
 func taskCommand(node *nodeFlags) *cobra.Command {
@@ -59,14 +58,17 @@ func taskList(node *nodeFlags) *cobra.Command {
 }
 
 func taskShow(node *nodeFlags) *cobra.Command {
-	return &cobra.Command{Use: "show TASK", Short: "Show one task with its plan and log", Args: exactly(1, "a task's id"),
+	var whole bool
+	cmd := &cobra.Command{Use: "show TASK", Short: "Show one task with its plan and log", Args: exactly(1, "a task's id"),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			t, err := c.Task(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
-			return node.print(cmd.OutOrStdout(), t, func(w io.Writer) { showTask(w, t) })
+			return node.print(cmd.OutOrStdout(), t, func(w io.Writer) { showTask(w, t, whole) })
 		})}
+	showUserDataFlag(cmd, &whole)
+	return cmd
 }
 
 // sources says where the bytes of an install came from.
@@ -84,7 +86,7 @@ func sources(d wire.ProgressDetails) string {
 	return strings.Join(parts, ", ")
 }
 
-func showTask(w io.Writer, t api.Task) {
+func showTask(w io.Writer, t api.Task, wholeUserData bool) {
 	row(w, "task", t.ID)
 	// A problem or an error gets its own line below.
 	if t.PhaseText == t.Problem || t.Error != nil && t.PhaseText == t.Error.Message {
@@ -98,6 +100,7 @@ func showTask(w io.Writer, t api.Task) {
 		showCopies(w, t.Copies)
 	}
 	row(w, "machine", joinWords(t.MachineName, t.TargetMAC))
+	showSettings(w, t.Settings, wholeUserData)
 	if p := t.Progress; p != nil {
 		row(w, "progress", fmt.Sprintf("%.0f %% %s %s", p.Percentage, p.Stage, p.Message))
 		optionalRows(w, "sources", sources(p.Details))
@@ -144,57 +147,11 @@ func showTask(w io.Writer, t api.Task) {
 	}
 }
 
-// taskFiles are the files that configure a system at its first boot.
-type taskFiles struct {
-	userData, network string
-	keys              []string
-}
-
-func (f *taskFiles) add(cmd *cobra.Command) {
-	cmd.Flags().StringArrayVar(&f.keys, "ssh-keys", nil, "`file` of public keys, in authorized_keys format")
-	cmd.Flags().StringVar(&f.userData, "user-data", "", "`file` of user data for cloud-init or the image's equivalent")
-	cmd.Flags().StringVar(&f.network, "network-config", "", "network configuration `file`: cloud-init version 1 or 2, or netplan (default: DHCP)")
-}
-
-// read loads the files. An empty one gets a hint: it may be intended, or left by a failed export.
-func (f taskFiles) read(req *api.TaskRequest, net *fleet.NetworkConfig, hints io.Writer) error {
-	empty := func(path string) { fmt.Fprintf(hints, "hint: %s is empty\n", path) }
-	for _, path := range f.keys {
-		text, err := textfile.ReadFile(path)
-		if err != nil {
-			return fmt.Errorf("read SSH keys: %w", err)
-		}
-		keys := textfile.Lines(text)
-		if len(keys) == 0 {
-			empty(path)
-		}
-		net.SSHKeys = append(net.SSHKeys, keys...)
-	}
-	var err error
-	if f.userData != "" {
-		if req.UserData, err = textfile.ReadPacked(f.userData); err != nil {
-			return fmt.Errorf("read user data: %w", err)
-		}
-		if strings.TrimSpace(req.UserData) == "" {
-			empty(f.userData)
-		}
-	}
-	if f.network != "" {
-		if net.Config, err = textfile.ReadFile(f.network); err != nil {
-			return fmt.Errorf("read the network configuration: %w", err)
-		}
-		if strings.TrimSpace(net.Config) == "" {
-			empty(f.network)
-		}
-	}
-	return nil
-}
-
 func taskCreate(node *nodeFlags) *cobra.Command {
 	var req api.TaskRequest
-	var files taskFiles
+	var settings settingsFlags
+	var whole bool
 	net := fleet.NetworkConfig{}
-	var layout fleet.DiskLayout
 	cmd := &cobra.Command{Use: "create --mac MAC --os NAME [--os-version VERSION]", Short: "Request an install; it still has to be approved", Args: cobra.NoArgs,
 		Long: `Requests an install; it still has to be approved. Without --disk it uses the smallest disk that fits. --disk takes
 one disk by its serial number, WWN or /dev/disk/by-path/…, or a rule that suits many machines. All its terms have to
@@ -212,36 +169,40 @@ User data may be compressed with gzip.`,
 			if req.TargetMAC == "" && req.MachineID == "" {
 				return &usageError{errors.New("say which machine: --mac or --machine")}
 			}
-			if req.OSType == "" && req.Preset == "" {
+			if settings.given.Image == "" && req.Preset == "" {
 				return &usageError{errors.New("say what to install: --os, for example --os debian --os-version 12, or --preset")}
 			}
-			if err := files.read(&req, &net, cmd.ErrOrStderr()); err != nil {
+			if req.Preset != "" {
+				if req.Settings.Network, err = baseNetwork(cmd, c, api.BatchRequest{Preset: req.Preset}); err != nil {
+					return err
+				}
+			}
+			if err := settings.apply(cmd, &req.Settings); err != nil {
 				return err
 			}
+			// The task keeps system and version apart.
+			req.OSType, req.OSVersion, req.Settings.Image = settings.given.Image, settings.osVersion, ""
 			if req.MachineID != "" {
 				if req.MachineID, err = machineID(cmd.Context(), c, req.MachineID); err != nil {
 					return err
 				}
 			}
-			req.DiskLayout, req.NetworkConfig = &layout, &net
+			req.NetworkConfig = &net
 			t, err := c.CreateTask(cmd.Context(), req)
 			if err != nil {
 				return err
 			}
-			return node.print(cmd.OutOrStdout(), t, func(w io.Writer) { showTask(w, t) })
+			return node.print(cmd.OutOrStdout(), t, func(w io.Writer) { showTask(w, t, whole) })
 		})}
 	f := cmd.Flags()
 	f.StringVar(&req.TargetMAC, "mac", "", "MAC address of the machine, which need not be known yet")
 	f.StringVar(&req.MachineID, "machine", "", "a known machine: its id, name, MAC or serial")
-	f.StringVar(&req.OSType, "os", "", "what to install: an image's name, with or without the version")
-	f.StringVar(&req.OSVersion, "os-version", "", "version of the image")
 	f.StringVar(&req.RegionID, "region", "", "region of the task (the machine's if not given)")
 	f.StringVar(&net.Hostname, "hostname", "", "host name of the installed system, with its domain if it has one")
-	f.StringVar(&layout.Disk, "disk", "", "disk to erase: its serial number, WWN or path, or a `rule` such as 'ssd <1TB' (the smallest that fits if not given)")
-	f.BoolVar(&layout.KeepRoot, "keep-root-size", false, "do not grow the root partition")
 	f.StringVar(&req.Preset, "preset", "", "take the settings that are not given from this preset")
 	restartFlag(cmd, &req.Restart)
-	files.add(cmd)
+	settings.add(cmd)
+	showUserDataFlag(cmd, &whole)
 	return cmd
 }
 
@@ -253,7 +214,7 @@ type decided struct {
 
 func taskApprove(node *nodeFlags) *cobra.Command {
 	var a approvalFlags
-	var restart bool
+	var restart, whole bool
 	cmd := &cobra.Command{Use: "approve TASK", Short: "Approve a task's plan, which erases the disk",
 		Long: "Shows the plan and asks for the serial number of the disk to erase, or its WWN or path if it has\n" +
 			"none. Without a terminal give --yes with --expect-serial or with --plan-hash; anything else is refused. If a\n" +
@@ -270,6 +231,7 @@ func taskApprove(node *nodeFlags) *cobra.Command {
 			if a.showOnly {
 				return node.print(cmd.OutOrStdout(), t.Plan, func(w io.Writer) {
 					showPlan(w, t.Plan, t.PlanHash)
+					showSettings(w, t.Settings, whole)
 					showCopies(w, t.Copies)
 					showStart(w, t.MachineName, t.Start)
 				})
@@ -282,6 +244,11 @@ func taskApprove(node *nodeFlags) *cobra.Command {
 			}
 			if err := table(cmd.ErrOrStderr(), func(w io.Writer) { showStart(w, t.MachineName, t.Start) }); err != nil {
 				return err
+			}
+			if !a.yes || whole {
+				if err := table(cmd.ErrOrStderr(), func(w io.Writer) { showSettings(w, t.Settings, whole) }); err != nil {
+					return err
+				}
 			}
 			if err := a.check(cmd, t.Plan, t.PlanHash, "lpmos task approve "+t.ID+" --plan"); err != nil {
 				return err
@@ -303,6 +270,7 @@ func taskApprove(node *nodeFlags) *cobra.Command {
 			return err
 		})}
 	a.add(cmd)
+	showUserDataFlag(cmd, &whole)
 	restartFlag(cmd, &restart)
 	return cmd
 }

@@ -14,9 +14,12 @@ type (
 		ID       string
 		RegionID string // for machines that have none
 		Settings Settings
-		Plans    []BatchPlan
-		Confirm  int  // the number of disks, as typed
-		Restart  bool `json:",omitempty"`
+		Preset   string `json:",omitempty"` // where Settings came from
+		// Reinstall gives each machine its own settings, which Settings override.
+		Reinstall bool `json:",omitempty"`
+		Plans     []BatchPlan
+		Confirm   int  // the number of disks, as typed
+		Restart   bool `json:",omitempty"`
 	}
 
 	// BatchPlan is what a person has approved for one machine.
@@ -28,9 +31,10 @@ type (
 		Problem string `json:",omitempty"`
 
 		// These are used if the machine needs a new task.
-		Hostname   string `json:",omitempty"`
-		TaskID     string `json:",omitempty"`
-		PhoneToken string `json:",omitempty"`
+		SettingsHash string `json:",omitempty"` // of the settings that were shown
+		Hostname     string `json:",omitempty"`
+		TaskID       string `json:",omitempty"`
+		PhoneToken   string `json:",omitempty"`
 	}
 )
 
@@ -80,8 +84,13 @@ func (s *State) Draft(b CreateBatch, p BatchPlan, at time.Time) (*Task, *Machine
 		}
 		return s.Replanned(t), nil, nil
 	}
-	spec := b.Settings.Spec()
-	spec.Disk = cmp.Or(m.Disk, spec.Disk)
+	spec, err := s.SpecFor(b, m)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := p.checkShown(m, spec); err != nil {
+		return nil, nil, err
+	}
 	if p.Hostname != m.Name {
 		spec.Hostname = p.Hostname
 	}
@@ -107,6 +116,7 @@ func (s *State) Replanned(old *Task) *Task {
 }
 
 func (b CreateBatch) apply(s *State, c Command) (any, error) {
+	b = b.settingsAtLevel(s.level)
 	if err := b.check(s); err != nil {
 		return nil, err
 	}
@@ -184,6 +194,9 @@ func (b CreateBatch) entries(s *State, c Command) ([]*batchEntry, error) {
 	}
 	if added == 0 {
 		return entries, nil
+	}
+	if b.Reinstall {
+		return entries, s.checkReinstall(entries, added)
 	}
 	_, err = s.CheckRoom(added, b.Settings.Spec())
 	return entries, cmp.Or(err, s.checkSpec(b.Settings.Spec()))

@@ -56,6 +56,8 @@ type Machine struct {
 
 	TaskID    string     `json:"task_id,omitempty"` // the open task, else the last one
 	Installed *Installed `json:"installed,omitempty"`
+	// KeptSpec is how it was installed, once that task has been deleted; see State.InstalledWith.
+	KeptSpec *Spec `json:"kept_spec,omitempty"`
 	// Unfinished is set from the first destructive byte until the install
 	// completes: the disk does not boot.
 	Unfinished bool `json:"unfinished,omitempty"`

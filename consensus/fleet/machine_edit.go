@@ -22,7 +22,7 @@ type MachineEdit struct {
 	Labels       map[string]string `json:",omitempty"` // an empty value removes one
 	DNS          *[]string         `json:",omitempty"`
 
-	Note, OutOfService, Address, Gateway, Disk, BMC, BMCUser *string `json:",omitempty"`
+	Note, OutOfService, Address, Gateway, Disk, BMC, BMCUser, Preset *string `json:",omitempty"`
 }
 
 // EditResult says what an edit does.
@@ -66,6 +66,9 @@ func (s *State) CheckRecords() error { return s.CheckLevel(LevelRacks, "add or e
 
 // PlanEdit works out what an edit would do, and changes nothing.
 func (s *State) PlanEdit(e MachineEdit, at time.Time) (r EditResult) {
+	if s.level < LevelConsent {
+		e.Preset = nil
+	}
 	if e.Serial != "" && placeholderSerial(e.Serial) {
 		r.warn("serial %.60q identifies no machine and was ignored", e.Serial)
 		e.Serial = ""
@@ -94,6 +97,9 @@ func (s *State) PlanEdit(e MachineEdit, at time.Time) (r EditResult) {
 	}
 	if t := s.OpenTask(&m); t != nil && m.Disk != old.Disk && m.Disk != t.Spec.Disk {
 		r.warn("task %s keeps the disk that it was created with; cancel it and install again to change that", t.ID)
+	}
+	if m.Preset != old.Preset && m.Preset != "" && s.presets[m.Preset] == nil {
+		r.warn("there is no preset %s yet; add it before you reinstall the machine", m.Preset)
 	}
 	m.followBMC(old)
 	r.After, r.changes = &m, recordChanges(old, &m)

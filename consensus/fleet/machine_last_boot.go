@@ -69,6 +69,7 @@ func (b TakeBoot) apply(s *State, c Command) (any, error) {
 		did += ", which may erase disk " + disk.String() + " now"
 		// From here on, only the installer knows what is on the disk.
 		m.Installed, m.Unfinished, m.Erasing = nil, false, nil
+		m.KeptSpec = nil
 		m.WrittenBy, m.AgentDone = p.Name, true // its firmware has asked, so its agent is gone
 		m.Inventory = withContents(m.Inventory, disk.DiskID, wire.Contents{Table: "gpt", OS: p.planName()})
 		s.keepBootEvidence(c, &m, n)

@@ -19,7 +19,8 @@ type Record struct {
 	Address      string            `json:"address,omitempty"`        // 10.0.0.5, or 10.0.0.5/24
 	Gateway      string            `json:"gateway,omitempty"`
 	DNS          []string          `json:"dns,omitempty"`
-	Disk         string            `json:"disk,omitempty"` // as in Settings; it overrides a preset's
+	Disk         string            `json:"disk,omitempty"`   // as in Settings; it overrides a preset's
+	Preset       string            `json:"preset,omitempty"` // what a reinstall uses
 }
 
 // IP is the address without its prefix length.
@@ -40,6 +41,7 @@ func (m *Machine) setRecord(e MachineEdit) *Error {
 		{"address", &m.Address, e.Address, maxRecordText},
 		{"gateway", &m.Gateway, e.Gateway, maxRecordText},
 		{"disk", &m.Disk, e.Disk, maxRecordText},
+		{"preset", &m.Preset, e.Preset, maxRecordText},
 		{"bmc", &m.BMC, e.BMC, maxRecordText},
 		{"bmc_user", &m.BMCUser, e.BMCUser, maxRecordText},
 	} {
@@ -56,6 +58,9 @@ func (m *Machine) setRecord(e MachineEdit) *Error {
 	}
 	if _, err := parseDiskRule(m.Disk); err != nil {
 		return invalid("disk", "%v", err)
+	}
+	if m.Preset != "" && !ValidName(m.Preset) {
+		return invalid("preset", "%.70q cannot be the name of a preset; see lpmos preset list", m.Preset)
 	}
 	if strings.ContainsAny(m.BMC, "@ ") {
 		return invalid("bmc", "give the BMC as an address, a host name or a URL, without user or password")
@@ -154,6 +159,7 @@ func recordChanges(old, m *Machine) (changes []phrase) {
 	compare("dns", strings.Join(old.DNS, " "), strings.Join(m.DNS, " "))
 	compare("disk", old.Disk, m.Disk)
 	compare("out_of_service", old.OutOfService, m.OutOfService)
+	compare("preset", old.Preset, m.Preset)
 	keys := slices.AppendSeq(slices.Collect(maps.Keys(old.Labels)), maps.Keys(m.Labels))
 	slices.Sort(keys)
 	for _, key := range slices.Compact(keys) {

@@ -253,6 +253,7 @@ func (s *State) put(record any) error {
 			return err
 		}
 		s.shared.inventory(v.Inventory)
+		s.shared.spec(v.KeptSpec)
 		s.indexMachine(v)
 	case *UsedClaim:
 		return putOnce("claim", s.claims, v.ID, v)

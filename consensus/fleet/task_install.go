@@ -195,6 +195,7 @@ func (s *State) complete(t *Task, m *Machine, p wire.Progress, at time.Time) {
 	p.Percentage, p.Message = 100, "installed"
 	t.Progress = &p
 	m.Unfinished, m.Erasing, m.LastBoot = false, nil, nil
+	m.KeptSpec = nil
 	m.Installed = &Installed{TaskID: t.ID, Image: t.Plan.Image.Name, Digest: t.Plan.Image.Digest,
 		Disk: t.Plan.Erase.DiskID, Hostname: t.Plan.FirstBoot.Hostname, At: at}
 	h := t.Plan.FirstBoot.Hostname

@@ -241,6 +241,7 @@ func (b DeleteTask) apply(s *State, c Command) (any, error) {
 		return nil, refuse(Conflict, "task %s is %s; cancel it before you delete it", t.ID, t.Status)
 	}
 	s.keepEvidence(t)
+	s.keepSpec(t)
 	s.load.replace(t, nil)
 	delete(s.tasks, t.ID)
 	s.past.remove(t.ID)

@@ -11,18 +11,20 @@ import (
 // BatchRequest is the body of POST /batches/plan.
 type BatchRequest struct {
 	Selection
-	Preset   string         `json:"preset,omitempty" doc:"The default preset if absent"`
-	Settings fleet.Settings `json:"settings,omitzero" required:"false" doc:"Each field that is set overrides the preset's"`
-	Restart  bool           `json:"restart,omitempty" doc:"As in POST /tasks"`
+	Reinstall bool           `json:"reinstall,omitempty" doc:"In place of a preset, each machine gets the one that its record names, or else what it was installed with"`
+	Preset    string         `json:"preset,omitempty" doc:"The default preset if absent"`
+	Settings  fleet.Settings `json:"settings,omitzero" required:"false" doc:"Each field that is set overrides the preset's"`
+	Restart   bool           `json:"restart,omitempty" doc:"As in POST /tasks"`
 }
 
 // Review is the table that a person checks before approving a batch.
 type Review struct {
-	Preset   string      `json:"preset,omitempty"`
-	Image    string      `json:"image"`
-	Machines []ReviewRow `json:"machines"`
-	Warnings []string    `json:"warnings,omitempty" doc:"Those that apply to every machine"`
-	Second   Second      `json:"second"`
+	Preset   string         `json:"preset,omitempty"`
+	Image    string         `json:"image"`
+	Machines []ReviewRow    `json:"machines"`
+	Settings []SettingsView `json:"settings,omitempty" doc:"Those of the rows, each once"`
+	Warnings []string       `json:"warnings,omitempty" doc:"Those that apply to every machine"`
+	Second   Second         `json:"second"`
 }
 
 // Second tells in advance whether a second person has to approve.
@@ -36,21 +38,22 @@ type Second struct {
 
 // ReviewRow is one machine of a review.
 type ReviewRow struct {
-	MachineID string         `json:"machine_id"`
-	Name      string         `json:"name"`
-	Hostname  string         `json:"hostname"`
-	Image     string         `json:"image,omitempty"`
-	TaskID    string         `json:"task_id,omitempty" doc:"The task that it already has, whose settings apply"`
-	PlanHash  string         `json:"plan_hash,omitempty" doc:"Absent if there is a problem, or if it has to netboot first"`
-	Problem   string         `json:"problem,omitempty"`
-	Erase     *wire.PlanDisk `json:"erase,omitempty"`
-	Contents  string         `json:"contents,omitempty" doc:"What is on that disk, in words"`
-	HasData   bool           `json:"has_data"`
-	Untouched []DiskSummary  `json:"untouched,omitempty"`
-	Network   string         `json:"network_config,omitempty" doc:"The YAML that it gets"`
-	Warnings  []string       `json:"warnings,omitempty"`
-	Start     *Start         `json:"start,omitempty" doc:"Absent if its agent is waiting"`
-	Restart   bool           `json:"restart,omitempty" doc:"It has to netboot before its plan can be approved"`
+	SettingsHash string         `json:"settings_hash,omitempty" doc:"Which of the review's settings it gets"`
+	MachineID    string         `json:"machine_id"`
+	Name         string         `json:"name"`
+	Hostname     string         `json:"hostname"`
+	Image        string         `json:"image,omitempty"`
+	TaskID       string         `json:"task_id,omitempty" doc:"The task that it already has, whose settings apply"`
+	PlanHash     string         `json:"plan_hash,omitempty" doc:"Absent if there is a problem, or if it has to netboot first"`
+	Problem      string         `json:"problem,omitempty"`
+	Erase        *wire.PlanDisk `json:"erase,omitempty"`
+	Contents     string         `json:"contents,omitempty" doc:"What is on that disk, in words"`
+	HasData      bool           `json:"has_data"`
+	Untouched    []DiskSummary  `json:"untouched,omitempty"`
+	Network      string         `json:"network_config,omitempty" doc:"The YAML that it gets"`
+	Warnings     []string       `json:"warnings,omitempty"`
+	Start        *Start         `json:"start,omitempty" doc:"Absent if its agent is waiting"`
+	Restart      bool           `json:"restart,omitempty" doc:"It has to netboot before its plan can be approved"`
 }
 
 // BatchApproval is the body of POST /batches/{id}/approve.
@@ -62,16 +65,18 @@ type BatchApproval struct {
 
 // ApprovedPlan is a ticked row of a review.
 type ApprovedPlan struct {
-	MachineID string `json:"machine_id" maxLength:"253"`
-	Hostname  string `json:"hostname,omitempty" maxLength:"253" doc:"As in the review"`
-	PlanHash  string `json:"plan_hash,omitempty" maxLength:"64" doc:"Without it, the task is created and approved later"`
-	HasData   bool   `json:"has_data,omitempty" doc:"Must be true to erase a disk that holds data"`
+	SettingsHash string `json:"settings_hash,omitempty" maxLength:"64" doc:"As in the review; the machine is left out if its settings have changed"`
+	MachineID    string `json:"machine_id" maxLength:"253"`
+	Hostname     string `json:"hostname,omitempty" maxLength:"253" doc:"As in the review"`
+	PlanHash     string `json:"plan_hash,omitempty" maxLength:"64" doc:"Without it, the task is created and approved later"`
+	HasData      bool   `json:"has_data,omitempty" doc:"Must be true to erase a disk that holds data"`
 }
 
 // NewBatch is the body of POST /batches.
 type NewBatch struct {
-	Preset   string         `json:"preset,omitempty"`
-	Settings fleet.Settings `json:"settings,omitzero" required:"false"`
+	Preset    string         `json:"preset,omitempty"`
+	Settings  fleet.Settings `json:"settings,omitzero" required:"false"`
+	Reinstall bool           `json:"reinstall,omitempty" doc:"In place of a preset, each machine gets the one that its record names, or else what it was installed with"`
 	BatchApproval
 }
 

@@ -33,13 +33,17 @@ func (s *Server) newDraft() *batchDraft {
 }
 
 // draftNew drafts a new batch, and fills in the host names that the plans lack.
-func (s *Server) draftNew(preset string, asked fleet.Settings, plans []fleet.BatchPlan, restart bool) (*batchDraft, error) {
+func (s *Server) draftNew(preset string, reinstall bool, asked fleet.Settings, plans []fleet.BatchPlan, restart bool) (*batchDraft, error) {
 	d, now := s.newDraft(), s.cfg.Now()
 	st := d.state
 	if err := st.CheckFeatures(fleet.CreateBatch{}); err != nil {
 		return nil, err
 	}
-	asked, err := s.chooseSettings(d, preset, asked, plans)
+	choose := s.chooseSettings
+	if reinstall {
+		choose = s.chooseOverrides
+	}
+	asked, err := choose(d, preset, asked, plans)
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +74,7 @@ func (s *Server) draftNew(preset string, asked fleet.Settings, plans []fleet.Bat
 			p.Hostname = ""
 			continue
 		}
-		if row.task, _, row.err = st.Draft(fleet.CreateBatch{Settings: d.settings, Restart: restart}, *p, now); row.err == nil && row.task.ID == "" {
+		if row.task, _, row.err = st.Draft(fleet.CreateBatch{Settings: d.settings, Preset: d.preset, Reinstall: reinstall, Restart: restart}, *p, now); row.err == nil && row.task.ID == "" {
 			added++
 		}
 	}
@@ -107,6 +111,25 @@ func (s *Server) chooseSettings(d *batchDraft, preset string, asked fleet.Settin
 	if asked.Image != "" {
 		asked.Image = d.settings.Image
 	}
+	return asked, nil
+}
+
+// chooseOverrides is chooseSettings for a reinstall, whose machines bring their own settings.
+func (s *Server) chooseOverrides(d *batchDraft, preset string, asked fleet.Settings, _ []fleet.BatchPlan) (fleet.Settings, error) {
+	if err := d.state.CheckLevel(fleet.LevelConsent, "reinstall machines with their own settings"); err != nil {
+		return asked, err
+	}
+	if preset != "" {
+		return asked, fieldProblem("preset", "give either a preset or reinstall")
+	}
+	asked, err := checkSettings(asked)
+	if err == nil && asked.Image != "" {
+		asked.Image, err = s.imageNamed(asked.Image)
+	}
+	if err != nil {
+		return asked, s.inSettings("body.settings.", err)
+	}
+	d.settings = asked
 	return asked, nil
 }
 

@@ -27,6 +27,7 @@ func (s *Server) review(ctx context.Context, d *batchDraft) Review {
 	slices.Sort(images)
 	v.Image = cmp.Or(strings.Join(slices.Compact(images), ", "), d.settings.Image)
 	v.Warnings = append(takeCommonWarnings(v.Machines), d.warnings...)
+	v.showSettings(d)
 	v.Second = s.second(ctx, d.state, approvable...)
 	return v
 }

@@ -77,7 +77,7 @@ func (s *Server) planBatch(ctx context.Context, in *struct{ Body BatchRequest })
 	for i, m := range machines {
 		plans[i].MachineID = m.ID
 	}
-	d, err := s.draftNew(in.Body.Preset, in.Body.Settings, plans, in.Body.Restart)
+	d, err := s.draftNew(in.Body.Preset, in.Body.Reinstall, in.Body.Settings, plans, in.Body.Restart)
 	if err != nil {
 		return nil, err
 	}
@@ -89,7 +89,7 @@ func (s *Server) createBatch(ctx context.Context, in *struct{ Body NewBatch }) (
 	if err != nil {
 		return nil, err
 	}
-	d, err := s.draftNew(in.Body.Preset, in.Body.Settings, plans, in.Body.Restart)
+	d, err := s.draftNew(in.Body.Preset, in.Body.Reinstall, in.Body.Settings, plans, in.Body.Restart)
 	if err != nil {
 		return nil, err
 	}
@@ -98,7 +98,8 @@ func (s *Server) createBatch(ctx context.Context, in *struct{ Body NewBatch }) (
 	for i := range plans {
 		plans[i].TaskID, plans[i].PhoneToken = s.cfg.NewID(), s.cfg.NewToken()
 	}
-	return s.proposeBatch(ctx, id, fleet.CreateBatch{ID: id, RegionID: s.cfg.Region, Settings: d.settings, Plans: plans, Confirm: in.Body.Confirm, Restart: in.Body.Restart})
+	return s.proposeBatch(ctx, id, fleet.CreateBatch{ID: id, RegionID: s.cfg.Region, Settings: d.settings, Preset: d.preset, Reinstall: in.Body.Reinstall,
+		Plans: plans, Confirm: in.Body.Confirm, Restart: in.Body.Restart})
 }
 
 func (s *Server) reviewBatch(ctx context.Context, in *restartIn) (*reviewOut, error) {
@@ -145,7 +146,7 @@ func (s *Server) approvedPlans(a BatchApproval) (plans []fleet.BatchPlan, err er
 		if err != nil && s.problem(err).Status != http.StatusNotFound {
 			return nil, err
 		}
-		plans = append(plans, fleet.BatchPlan{MachineID: p.MachineID, Hostname: p.Hostname, PlanHash: p.PlanHash, HasData: p.HasData})
+		plans = append(plans, fleet.BatchPlan{MachineID: p.MachineID, Hostname: p.Hostname, SettingsHash: p.SettingsHash, PlanHash: p.PlanHash, HasData: p.HasData})
 	}
 	return plans, fleet.CheckPlans(plans, a.Confirm)
 }

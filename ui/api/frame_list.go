@@ -38,6 +38,7 @@ type listMachine struct {
 	Labels       map[string]string `json:"labels,omitempty"`
 	Note         string            `json:"note,omitempty"`
 	OutOfService string            `json:"out_of_service,omitempty"`
+	Preset       string            `json:"preset,omitempty"`
 	Protected    bool              `json:"protected,omitempty"`
 	Phase        Phase             `json:"phase"`
 	PhaseText    string            `json:"phase_text"`
@@ -141,7 +142,7 @@ func (m Machine) forList() *listMachine {
 	s := m.Summary
 	out := &listMachine{
 		ID: m.ID, Name: m.Name, RegionID: m.RegionID, IDs: m.IDs, Addresses: m.Addresses, Assigned: m.Assigned, AgentIP: m.AgentIP,
-		Address: m.Address, Labels: m.Labels, Note: m.Note, OutOfService: m.OutOfService, Protected: m.Protected,
+		Address: m.Address, Labels: m.Labels, Note: m.Note, Preset: m.Preset, OutOfService: m.OutOfService, Protected: m.Protected,
 		Phase: m.Phase, PhaseText: m.PhaseText, Actions: m.Actions, TaskID: m.TaskID,
 		IDConflict: m.IDConflict, Stall: m.Stall, Lost: m.Lost, PairingCode: m.PairingCode,
 		UnseenSince: toSecond(m.UnseenSince), ContactAt: toSecond(m.ContactAt), ReportedAt: toSecond(m.ReportedAt),

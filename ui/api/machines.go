@@ -73,15 +73,18 @@ func (s *Server) listMachines(ctx context.Context, in *listMachinesIn) (*struct{
 func (s *Server) getMachine(ctx context.Context, in *machineID) (_ *struct{ Body Machine }, err error) {
 	var m *fleet.Machine
 	var t *fleet.Task
+	var with *InstalledWith
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		if m, err = findMachine(st, in.ID); err == nil {
-			t = st.Task(m.TaskID)
+			t, with = st.Task(m.TaskID), installedWith(st, m)
 		}
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &struct{ Body Machine }{withBMC(ctx, s.Presenter().FullMachine(m, t, s.events(m.IDs.MACs)), m)}, nil
+	v := withBMC(ctx, s.Presenter().FullMachine(m, t, s.events(m.IDs.MACs)), m)
+	v.InstalledWith = with
+	return &struct{ Body Machine }{v}, nil
 }
 
 // withBMC adds to a view what only admins see.

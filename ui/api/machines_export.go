@@ -35,7 +35,7 @@ func (s *Server) exportHosts(ctx context.Context, in *exportHostsIn) (*exportHos
 		t := p.Task(m.TaskID)
 		phase, _ := present.phase(m, t)
 		hosts[i] = hostlist.Host{Name: m.Name, MACs: cardFirst(m.IDs.MACs, m.AddressCard()), Serial: m.IDs.Serial,
-			Address: m.Address, Gateway: m.Gateway, DNS: m.DNS, Disk: m.Disk, Labels: m.Labels, Note: m.Note, OutOfService: m.OutOfService,
+			Address: m.Address, Gateway: m.Gateway, DNS: m.DNS, Disk: m.Disk, Preset: m.Preset, Labels: m.Labels, Note: m.Note, OutOfService: m.OutOfService,
 			ID: m.ID, State: string(phase), Reachable: reachableAt(m, t)}
 		if auth.Admin.Met(auth.CallerOf(ctx)) {
 			hosts[i].BMC, hosts[i].BMCUser = m.BMC, m.BMCUser

@@ -129,7 +129,7 @@ func (s *Server) listedRecord(row hostlist.Row) MachineRecord {
 		return &value
 	}
 	r := MachineRecord{Name: row.Name, MACs: row.MACs, Serial: row.Serial, Labels: row.Labels,
-		Note: given(row.Note), OutOfService: given(row.OutOfService), Address: given(row.Address), Gateway: given(row.Gateway),
+		Preset: given(row.Preset), Note: given(row.Note), OutOfService: given(row.OutOfService), Address: given(row.Address), Gateway: given(row.Gateway),
 		Disk: given(row.Disk), BMC: given(row.BMC), BMCUser: given(row.BMCUser)}
 	if row.DNS != nil {
 		r.DNS = &row.DNS

@@ -27,6 +27,7 @@ type MachineRecord struct {
 	Gateway      *string           `json:"gateway,omitempty"`
 	DNS          *[]string         `json:"dns,omitempty"`
 	Disk         *string           `json:"disk,omitempty" doc:"The disk to install on: a serial, a path or a rule"`
+	Preset       *string           `json:"preset,omitempty" doc:"The preset that a reinstall uses"`
 	BMC          *string           `json:"bmc,omitempty" doc:"The address of its BMC; for admins only"`
 	BMCUser      *string           `json:"bmc_user,omitempty"`
 }
@@ -96,12 +97,19 @@ func declareBy(key string, e *fleet.MachineEdit) error {
 // editOf normalises a record for the rules.
 func (s *Server) editOf(ctx context.Context, r MachineRecord) (fleet.MachineEdit, error) {
 	e := fleet.MachineEdit{NewID: s.newMachineID(), RegionID: s.cfg.Region, Name: strings.TrimSpace(r.Name), Serial: strings.TrimSpace(r.Serial),
-		OutOfService: r.OutOfService, Address: r.Address, Gateway: r.Gateway, DNS: r.DNS, Disk: r.Disk, BMC: r.BMC, BMCUser: r.BMCUser, Labels: map[string]string{}}
+		OutOfService: r.OutOfService, Address: r.Address, Gateway: r.Gateway, DNS: r.DNS, Disk: r.Disk, Preset: r.Preset, BMC: r.BMC, BMCUser: r.BMCUser, Labels: map[string]string{}}
 	if (r.BMC != nil || r.BMCUser != nil) && !auth.Admin.Met(auth.CallerOf(ctx)) {
 		return e, NewProblem(http.StatusForbidden, "only an admin can set a machine's BMC")
 	}
 	if err := s.checkBMCAddress("bmc", r.BMC); err != nil {
 		return e, err
+	}
+	if r.Preset != nil {
+		var err error
+		s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelConsent, "name a machine's preset") })
+		if err != nil {
+			return e, err
+		}
 	}
 	if r.Note != nil {
 		e.Note = new(strings.ReplaceAll(*r.Note, "\r\n", "\n"))

@@ -52,11 +52,12 @@ type Preview struct {
 	Problem  string     `json:"problem" doc:"Why there is no plan"`
 	Confirm  string     `json:"confirm" doc:"The serial whose last 4 characters an approval has to give; empty when nothing would be lost"`
 	// Warnings and Copies are not part of the plan, whose hash all nodes have to agree on.
-	Warnings []string `json:"warnings,omitempty" doc:"Settings that the installed system may ignore, a missing login, and limits that are near"`
-	Copies   *Copies  `json:"copies,omitempty" doc:"Where the image is"`
-	Second   Second   `json:"second"`
-	Restart  bool     `json:"restart,omitempty" doc:"The machine has to netboot before a plan can be approved"`
-	Start    *Start   `json:"start,omitempty" doc:"Absent if its agent is waiting. For a one-time boot: what a request with restart does"`
+	Warnings []string      `json:"warnings,omitempty" doc:"Settings that the installed system may ignore, a missing login, and limits that are near"`
+	Copies   *Copies       `json:"copies,omitempty" doc:"Where the image is"`
+	Settings *SettingsView `json:"settings,omitempty"`
+	Second   Second        `json:"second"`
+	Restart  bool          `json:"restart,omitempty" doc:"The machine has to netboot before a plan can be approved"`
+	Start    *Start        `json:"start,omitempty" doc:"Absent if its agent is waiting. For a one-time boot: what a request with restart does"`
 }
 
 // TaskPage is a part of the list of tasks, newest first.
@@ -135,7 +136,7 @@ func (s *Server) getTask(ctx context.Context, in *restartIn) (*taskOut, error) {
 		return nil, noTask(in.ID)
 	}
 	if !auth.Operator.Met(auth.CallerOf(ctx)) {
-		out.Body.UserData, out.Body.Warnings = "", nil // it may contain passwords and keys
+		out.Body.UserData, out.Body.Warnings, out.Body.Settings = "", nil, nil // it may contain passwords and keys
 	}
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		if t.Undecided() {
@@ -164,13 +165,17 @@ func (s *Server) taskOut(t *fleet.Task, m *fleet.Machine) *taskOut {
 		return nil
 	}
 	out := &taskOut{ETag: etag(t), Body: s.Presenter().FullTask(t, m)}
+	var img *fleet.Image
+	var lost []string
+	s.cfg.Cluster.View(func(st *fleet.State) { img, lost = st.Image(t.Spec.Image), losses(st, m, t.Spec.Settings) })
+	out.Body.Settings = new(settingsView(t.Spec, img))
 	if t.Open() {
 		// The machine may have reported since, and a task of an earlier release may hold what is refused now.
 		warnings, err := checkFirstBoot(t.Spec).on(m)
 		if err != nil {
 			warnings = append(warnings, err.Error())
 		}
-		out.Body.Warnings = warnings
+		out.Body.Warnings = append(warnings, lost...)
 		if t.Status != wire.StatusBooting && t.Approval == nil {
 			s.cfg.Cluster.View(func(st *fleet.State) { out.Body.Start = startOf(st, m, t.Restart) })
 		}
@@ -273,11 +278,14 @@ func (s *Server) preview(ctx context.Context, in *taskIn) (*struct{ Body Preview
 	if err != nil {
 		return nil, err
 	}
+	var img *fleet.Image
 	s.cfg.Cluster.View(func(st *fleet.State) {
+		img, warnings = st.Image(cmd.Spec.Image), append(warnings, losses(st, m, cmd.Spec.Settings)...)
 		near, _ := st.CheckRoom(1, cmd.Spec) // a limit that is reached is the plan's problem
 		p.Warnings, p.Second = append(warnings, near...), s.second(ctx, st, &fleet.Task{})
 		p.Start = startOf(st, m, cmd.Restart)
 	})
+	p.Settings = new(settingsView(cmd.Spec, img))
 	p.Restart = m == nil || !m.RunsAgent() && (p.Start == nil || !p.Start.InAdvance)
 	return &struct{ Body Preview }{p}, nil
 }

@@ -14,7 +14,7 @@ import (
 
 // spec reads what the request asks for.
 func (w TaskRequest) spec() fleet.Spec {
-	sp := fleet.Spec{Settings: w.ownSettings().Over(w.Settings), Tags: w.Tags, OSVersion: w.OSVersion}
+	sp := fleet.Spec{Settings: w.ownSettings().Over(w.Settings), Preset: w.Preset, Tags: w.Tags, OSVersion: w.OSVersion}
 	if w.NetworkConfig != nil {
 		sp.Hostname = w.NetworkConfig.Hostname
 	}
@@ -37,7 +37,8 @@ func (w TaskRequest) locate(field string) string {
 	if name == "hostname" {
 		return "network_config.hostname"
 	}
-	if !isSetting(name) {
+	// A stored refusal, or that of an older node, already names the request's own field.
+	if !isSetting(name) || strings.HasPrefix(field, "network_config.") {
 		return field
 	}
 	own, given := w.ownField(name)

@@ -24,6 +24,7 @@ type Task struct {
 	NetworkConfig fleet.NetworkConfig `json:"network_config"`
 	UserData      string              `json:"user_data,omitempty" doc:"Only when an operator gets a single task"`
 	Tags          map[string]string   `json:"tags"`
+	Settings      *SettingsView       `json:"settings,omitempty" doc:"Only when an operator gets a single task"`
 
 	Status    wire.Status `json:"status"`
 	Phase     Phase       `json:"phase"`
@@ -93,6 +94,8 @@ type Machine struct {
 	Sightings   []Sighting      `json:"sightings,omitempty" doc:"Only when getting a single machine"`
 	Timeline    []Moment        `json:"timeline,omitempty" doc:"Its history, oldest first; only when getting a single machine"`
 	Stall       *Stall          `json:"stall,omitempty" doc:"Why it is stalled"`
+
+	InstalledWith *InstalledWith `json:"installed_with,omitempty" doc:"Only when getting a single machine"`
 
 	fleet.Record
 	Power       Power     `json:"power"`

@@ -28,6 +28,7 @@ var knownColumns = func() map[string]column {
 		"disk":           "installdisk bootdisk rootdisk osdisk disk",
 		"labels":         "labels label tags tagnames",
 		"note":           "note notes description comment comments remark remarks bemerkung kommentar",
+		"preset":         "preset",
 		"out_of_service": "outofservice",
 		"bmc":            "poweraddress powerparameterspoweraddress",
 		"bmc_user":       "poweruser powerparameterspoweruser",

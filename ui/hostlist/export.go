@@ -64,10 +64,16 @@ func (w *writer) csv() {
 	if withBMC {
 		rows[0] = append(rows[0], "bmc", "bmc_user")
 	}
+	withPreset := slices.ContainsFunc(w.hosts, func(h Host) bool { return h.Preset != "" })
+	columns := len(rows[0])
+	if withPreset {
+		rows[0] = append(rows[0], "preset")
+	}
 	ascii := true
 	for _, h := range w.hosts {
 		row := []string{h.Name, strings.Join(h.MACs, " "), h.Serial, h.Address, h.Gateway, strings.Join(h.DNS, " "), h.Disk,
 			joinLabels(h.Labels), h.Note, h.OutOfService, h.BMC, h.BMCUser}
+		row = append(row[:columns], h.Preset)
 		for i, value := range row {
 			row[i], ascii = toSheet(value), ascii && len(value) == utf8.RuneCountInString(value)
 		}
@@ -108,7 +114,7 @@ func (w *writer) yaml() {
 		for _, c := range []cell{
 			{"macs", "[" + yamlText(h.MACs...) + "]"}, {"serial", yamlText(h.Serial)},
 			{"address", yamlText(h.Address)}, {"gateway", yamlText(h.Gateway)}, {"dns", "[" + yamlText(h.DNS...) + "]"},
-			{"disk", yamlText(h.Disk)}, {"labels", "{" + strings.Join(labels, ", ") + "}"},
+			{"disk", yamlText(h.Disk)}, {"preset", yamlText(h.Preset)}, {"labels", "{" + strings.Join(labels, ", ") + "}"},
 			{"note", yamlText(h.Note)}, {"out_of_service", yamlText(h.OutOfService)},
 			{"bmc", yamlText(h.BMC)}, {"bmc_user", yamlText(h.BMCUser)},
 		} {

@@ -38,6 +38,7 @@ type Host struct {
 	Gateway      string            `json:"gateway,omitempty"`
 	DNS          []string          `json:"dns,omitempty"`
 	Disk         string            `json:"disk,omitempty"`
+	Preset       string            `json:"preset,omitempty"`
 	Labels       map[string]string `json:"labels,omitempty"`
 	Note         string            `json:"note,omitempty"`
 	OutOfService string            `json:"out_of_service,omitempty"`

@@ -92,6 +92,8 @@ func (r *reader) set(row *Row, c cell) (err error) {
 		row.Gateway, err = parseIP(v)
 	case "disk":
 		row.Disk = v
+	case "preset":
+		row.Preset = v
 	case "out_of_service":
 		row.OutOfService = v
 	case "bmc":

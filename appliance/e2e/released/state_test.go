@@ -44,6 +44,8 @@ var newer = []string{
 	"fleet.AuditRecord.Args",
 	"fleet.AuditRecord.Anchor",
 	"fleet.Spec.Preset",
+	"fleet.Machine.KeptSpec",
+	"fleet.Record.Preset",
 }
 
 // exempt lists the other fields that need no value.

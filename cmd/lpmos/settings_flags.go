@@ -1,0 +1,150 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/textfile"
+)
+
+// settingsFlags are the install settings that preset, install, reinstall and task create take.
+type settingsFlags struct {
+	given     fleet.Settings
+	osVersion string
+	form      fleet.NetworkForm
+	files     settingsFiles
+}
+
+func (s *settingsFlags) add(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVar(&s.given.Image, "image", "", "`name` of the image to install")
+	f.StringVar(&s.given.Image, "os", "", "the same as --image: a `name`, with or without the version")
+	f.StringVar(&s.osVersion, "os-version", "", "`version` of the image")
+	f.StringVar(&s.given.Disk, "disk", "", "`rule` for the disk to erase, such as 'ssd <1TB' (see lpmos task create --help)")
+	f.BoolVar(&s.given.KeepRoot, "keep-root-size", false, "do not grow the root partition")
+	f.StringVar(&s.given.Names, "names", "", "`pattern` for host names: 'web-{01..40}', or '{role}-{rack}-{unit}' from labels")
+	s.files.add(cmd)
+	f.StringSliceVar(&s.form.Cards, "card", nil, "network `cards` to configure: boot, a position counted from 1, or a MAC")
+	f.StringVar(&s.form.Bond, "bond", "", "bond the cards in this `mode`, such as 802.3ad or active-backup")
+	f.IntVar(&s.form.VLAN, "vlan", 0, "VLAN `id`; 0 for none")
+	f.BoolVar(&s.form.Static, "static", false, "configure the address in each machine's record; --static=false uses DHCP")
+	f.IntVar(&s.form.Prefix, "prefix", 0, "prefix `length` for addresses that are recorded without one, with --static")
+	f.StringVar(&s.form.Gateway, "gateway", "", "`address` of the default gateway, with --static")
+	f.StringSliceVar(&s.form.DNS, "dns", nil, "`addresses` of name servers")
+}
+
+func networkFormGiven(cmd *cobra.Command) bool {
+	return slices.ContainsFunc([]string{"card", "bond", "vlan", "static", "prefix", "gateway", "dns"}, cmd.Flags().Changed)
+}
+
+// apply changes the settings whose flags were given.
+func (s *settingsFlags) apply(cmd *cobra.Command, to *fleet.Settings) error {
+	s.files.keys = slices.DeleteFunc(s.files.keys, func(path string) bool { return path == "" }) // which clears them
+	var read fleet.Settings
+	if err := s.files.read(&read, cmd.ErrOrStderr()); err != nil {
+		return err
+	}
+	image := fleet.ImageName(s.given.Image, s.osVersion)
+	setIfGiven(cmd, "image", &to.Image, image)
+	setIfGiven(cmd, "os", &to.Image, image)
+	if s.osVersion != "" && s.given.Image == "" {
+		return &usageError{errors.New("--os-version needs --os")}
+	}
+	setIfGiven(cmd, "disk", &to.Disk, s.given.Disk)
+	setIfGiven(cmd, "keep-root-size", &to.KeepRoot, s.given.KeepRoot)
+	setIfGiven(cmd, "names", &to.Names, s.given.Names)
+	setIfGiven(cmd, "ssh-keys", &to.SSHKeys, read.SSHKeys)
+	setIfGiven(cmd, "user-data", &to.UserData, read.UserData)
+	if cmd.Flags().Changed("network-config") {
+		to.Network, to.NetworkConfig = nil, read.NetworkConfig
+	}
+	if !networkFormGiven(cmd) {
+		return nil
+	}
+	if to.NetworkConfig != "" {
+		return &hinted{&usageError{errors.New("a network configuration file cannot be combined with network flags such as --card or --vlan")},
+			"--network-config '' drops the file"}
+	}
+	if to.Network == nil {
+		to.Network = &fleet.NetworkForm{}
+	}
+	setIfGiven(cmd, "card", &to.Network.Cards, s.form.Cards)
+	setIfGiven(cmd, "bond", &to.Network.Bond, s.form.Bond)
+	setIfGiven(cmd, "vlan", &to.Network.VLAN, s.form.VLAN)
+	setIfGiven(cmd, "static", &to.Network.Static, s.form.Static)
+	setIfGiven(cmd, "prefix", &to.Network.Prefix, s.form.Prefix)
+	setIfGiven(cmd, "gateway", &to.Network.Gateway, s.form.Gateway)
+	setIfGiven(cmd, "dns", &to.Network.DNS, s.form.DNS)
+	return nil
+}
+
+// overrides returns the settings that replace a preset's. The network flags change base, which may be nil.
+func (s *settingsFlags) overrides(cmd *cobra.Command, base *fleet.NetworkForm) (fleet.Settings, error) {
+	set := fleet.Settings{Network: base}
+	// The node reads an empty setting as "use the preset's", the opposite of what was asked for.
+	for _, name := range []string{"image", "os", "disk", "keep-root-size", "names", "ssh-keys", "user-data", "network-config"} {
+		if f := cmd.Flag(name); f.Changed && f.Value.String() == f.DefValue {
+			return set, &usageError{fmt.Errorf("--%s can replace a preset's setting but not clear it; give a value or use another preset", name)}
+		}
+	}
+	err := s.apply(cmd, &set)
+	return set, err
+}
+
+func setIfGiven[T any](cmd *cobra.Command, flag string, field *T, value T) {
+	if cmd.Flags().Changed(flag) {
+		*field = value
+	}
+}
+
+// settingsFiles are the files that configure a system at its first boot.
+type settingsFiles struct {
+	userData, network string
+	keys              []string
+}
+
+func (f *settingsFiles) add(cmd *cobra.Command) {
+	cmd.Flags().StringArrayVar(&f.keys, "ssh-keys", nil, "`file` of public keys, in authorized_keys format")
+	cmd.Flags().StringVar(&f.userData, "user-data", "", "`file` of user data for cloud-init or the image's equivalent")
+	cmd.Flags().StringVar(&f.network, "network-config", "", "network configuration `file`: cloud-init version 1 or 2, or netplan (default: DHCP)")
+}
+
+// read loads the files. An empty one gets a hint: it may be intended, or left by a failed export.
+func (f settingsFiles) read(to *fleet.Settings, hints io.Writer) error {
+	empty := func(path string) { row(hints, "hint: "+path+" is empty") }
+	for _, path := range f.keys {
+		text, err := textfile.ReadFile(path)
+		if err != nil {
+			return fmt.Errorf("read SSH keys: %w", err)
+		}
+		keys := textfile.Lines(text)
+		if len(keys) == 0 {
+			empty(path)
+		}
+		to.SSHKeys = append(to.SSHKeys, keys...)
+	}
+	var err error
+	if f.userData != "" {
+		if to.UserData, err = textfile.ReadPacked(f.userData); err != nil {
+			return fmt.Errorf("read user data: %w", err)
+		}
+		if strings.TrimSpace(to.UserData) == "" {
+			empty(f.userData)
+		}
+	}
+	if f.network != "" {
+		if to.NetworkConfig, err = textfile.ReadFile(f.network); err != nil {
+			return fmt.Errorf("read the network configuration: %w", err)
+		}
+		if strings.TrimSpace(to.NetworkConfig) == "" {
+			empty(f.network)
+		}
+	}
+	return nil
+}

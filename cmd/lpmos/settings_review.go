@@ -1,0 +1,65 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/ui/api"
+)
+
+func showUserDataFlag(cmd *cobra.Command, whole *bool) {
+	cmd.Flags().BoolVar(whole, "show-user-data", false, "print the whole user data and network file")
+}
+
+// showSettings shows who gets access to a machine, and how it is reached. s is nil for viewers.
+func showSettings(w io.Writer, s *api.SettingsView, whole bool) {
+	if s == nil {
+		return
+	}
+	if len(s.Keys) == 0 {
+		row(w, "ssh key", "none")
+	}
+	for _, key := range s.Keys {
+		text := key.Fingerprint + " " + key.Comment
+		if key.InUserData {
+			text += " (in the user data)"
+		}
+		row(w, "ssh key", text)
+	}
+	row(w, "log in as", s.Login)
+	row(w, "network", s.NetworkText)
+	if whole {
+		optionalRows(w, " ", s.NetworkConfig)
+		optionalRows(w, "user data", s.UserData)
+		return
+	}
+	if s.UserData != "" {
+		first, _, _ := strings.Cut(s.UserData, "\n")
+		row(w, "user data", fmt.Sprintf("%s, beginning %.60q; --show-user-data prints it", counted(len(s.UserData), "byte"), first))
+		optionalRows(w, " ", s.UserDataNote)
+	}
+}
+
+// showReviewSettings shows each set of settings once, with its machines if there are several sets.
+func showReviewSettings(w io.Writer, review api.Review, whole bool) {
+	for _, s := range review.Settings {
+		if len(review.Settings) > 1 {
+			var names []string
+			for _, m := range review.Machines {
+				if m.SettingsHash == s.Hash {
+					names = append(names, m.Name)
+				}
+			}
+			row(w, " ")
+			row(w, "FOR", strings.Join(names, ", "))
+			row(w, "image", s.Image)
+		}
+		if s.Preset != review.Preset {
+			optionalRows(w, "preset", s.Preset)
+		}
+		showSettings(w, &s, whole)
+	}
+}

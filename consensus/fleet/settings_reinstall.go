@@ -1,0 +1,122 @@
+package fleet
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"slices"
+)
+
+// InstalledWith returns how the machine's system was installed, if that is known. The task says so
+// for as long as it exists, so that large user data is not stored a second time.
+func (s *State) InstalledWith(m *Machine) (Spec, bool) {
+	if m.Installed == nil {
+		return Spec{}, false
+	}
+	if m.KeptSpec != nil {
+		return *m.KeptSpec, true
+	}
+	t := s.Task(m.Installed.TaskID)
+	if t == nil {
+		return Spec{}, false
+	}
+	return t.Spec, true
+}
+
+// keepSpec leaves the settings of a task that is being deleted with the machine that it installed.
+func (s *State) keepSpec(t *Task) {
+	old := s.machines[t.MachineID]
+	if s.level < LevelConsent || old == nil || old.Installed == nil || old.Installed.TaskID != t.ID {
+		return
+	}
+	m := *old
+	m.KeptSpec = &Spec{Settings: t.Spec.Settings, Preset: t.Spec.Preset}
+	s.shared.spec(m.KeptSpec)
+	s.putMachine(&m, EventMachine)
+}
+
+// spec interns the large texts of a spec that no reader has seen yet. It may be nil.
+func (s *shared) spec(sp *Spec) {
+	if sp == nil {
+		return
+	}
+	sp.UserData, sp.NetworkConfig = s.word(sp.UserData), s.word(sp.NetworkConfig)
+	sp.SSHKeys = slices.Clone(sp.SSHKeys)
+	for i, key := range sp.SSHKeys {
+		sp.SSHKeys[i] = s.word(key)
+	}
+}
+
+// ownSpec is what a reinstall gives the machine: the preset that its record names, or else what it was
+// installed with.
+func (s *State) ownSpec(m *Machine) (Spec, error) {
+	was, known := s.InstalledWith(m)
+	if m.Preset == "" {
+		if !known {
+			return Spec{}, refuse(Conflict, "it is not known how machine %s was installed; use lpmos install, or name its preset: lpmos machine set %[1]s --preset NAME", m.Name)
+		}
+		return Spec{Settings: was.Settings, Preset: was.Preset}, nil
+	}
+	p := s.presets[m.Preset]
+	if p == nil {
+		return Spec{}, refuse(Conflict, "the record of machine %s names preset %s, which does not exist; add it, or name another: lpmos machine set %[1]s --preset NAME", m.Name, m.Preset)
+	}
+	fallback := Settings{Image: was.Image, SSHKeys: cmp.Or(s.DefaultPreset(), p).SSHKeys}
+	return Spec{Settings: p.Over(fallback), Preset: p.Name}, nil
+}
+
+// SpecFor returns what a new task of the batch would install on the machine.
+func (s *State) SpecFor(b CreateBatch, m *Machine) (Spec, error) {
+	base := Spec{Preset: b.Preset}
+	if b.Reinstall {
+		var err error
+		if base, err = s.ownSpec(m); err != nil {
+			return Spec{}, err
+		}
+	}
+	spec := b.Settings.Over(base.Settings).Spec()
+	spec.Preset, spec.Disk = base.Preset, cmp.Or(m.Disk, spec.Disk)
+	if b.Reinstall && s.images[spec.Image] == nil {
+		return Spec{}, refuse(Conflict, "machine %s needs image %s, which is not in the store; import it, or choose another with --image", m.Name, cmp.Or(spec.Image, "(none named)"))
+	}
+	return spec, nil
+}
+
+// Hash identifies what a review shows of the settings. The disk is left out: the plan names it.
+func (set Settings) Hash() string {
+	set.Disk = ""
+	sum := sha256.Sum256([]byte(asJSON(set)))
+	return hex.EncodeToString(sum[:])
+}
+
+// checkShown refuses settings other than those that were reviewed, also where there is no plan yet.
+func (p BatchPlan) checkShown(m *Machine, spec Spec) error {
+	if p.SettingsHash == "" || p.SettingsHash == spec.Hash() {
+		return nil
+	}
+	return refuse(Precondition, "the settings for machine %s have changed since the review; review it again", m.Name)
+}
+
+// checkReinstall is the check of room and settings for a batch whose machines each have their own.
+func (s *State) checkReinstall(entries []*batchEntry, added int) error {
+	var largest Spec
+	for _, e := range entries {
+		if e.err == nil && e.task.Spec.size() > largest.size() {
+			largest = e.task.Spec
+		}
+	}
+	_, err := s.CheckRoom(added, largest)
+	return err
+}
+
+// settingsAtLevel drops what the nodes of a lower level do not read.
+func (b CreateBatch) settingsAtLevel(level int) CreateBatch {
+	if level >= LevelConsent {
+		return b
+	}
+	b.Preset, b.Reinstall, b.Plans = "", false, slices.Clone(b.Plans)
+	for i := range b.Plans {
+		b.Plans[i].SettingsHash = ""
+	}
+	return b
+}

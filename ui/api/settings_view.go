@@ -1,0 +1,201 @@
+package api
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"golang.org/x/crypto/ssh"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/cloudinit"
+)
+
+// SettingsView is what a review shows of install settings.
+type SettingsView struct {
+	Hash          string             `json:"hash" doc:"The settings_hash of the rows that get these settings"`
+	Preset        string             `json:"preset,omitempty"`
+	Image         string             `json:"image"`
+	Keys          []KeyView          `json:"keys,omitempty"`
+	NetworkText   string             `json:"network_text" doc:"The network in one line"`
+	Network       *fleet.NetworkForm `json:"network,omitempty"`
+	NetworkConfig string             `json:"network_config,omitempty"`
+	UserData      string             `json:"user_data,omitempty"`
+	UserDataNote  string             `json:"user_data_note,omitempty" doc:"Present if the user data may grant access that keys does not list"`
+	Login         string             `json:"login" doc:"The user to log in as, in words"`
+}
+
+// KeyView is a public key as people compare it.
+type KeyView struct {
+	Comment     string `json:"comment"`
+	Fingerprint string `json:"fingerprint" doc:"As ssh-keygen -l prints it"`
+	InUserData  bool   `json:"in_user_data,omitempty"`
+}
+
+// settingsView holds user data, so it is for operators only. img may be nil.
+func settingsView(sp fleet.Spec, img *fleet.Image) SettingsView {
+	v := SettingsView{Hash: sp.Hash(), Preset: sp.Preset, Image: sp.Image, NetworkText: NetworkText(sp.Settings),
+		Network: sp.Network, NetworkConfig: sp.NetworkConfig, UserData: sp.UserData, Login: loginText(sp.UserData, img)}
+	for _, line := range sp.SSHKeys {
+		v.Keys = append(v.Keys, keyView(line))
+	}
+	for _, line := range cloudinit.KeysIn(sp.UserData) {
+		key := keyView(line)
+		key.InUserData = true
+		v.Keys = append(v.Keys, key)
+	}
+	if cloudinit.MayGiveLogin(sp.UserData) {
+		v.UserDataNote = "it may set keys or passwords of its own"
+	}
+	return v
+}
+
+func keyView(line string) KeyView {
+	key, comment, _, _, err := ssh.ParseAuthorizedKey([]byte(line))
+	if err != nil {
+		return KeyView{Comment: clip(line), Fingerprint: "unreadable"}
+	}
+	return KeyView{Comment: cmp.Or(comment, "(no comment)"), Fingerprint: ssh.FingerprintSHA256(key)}
+}
+
+// defaultUsers are those of the distributions' own cloud images.
+var defaultUsers = map[string]string{"debian": "debian", "ubuntu": "ubuntu", "rocky": "rocky", "alma": "almalinux",
+	"almalinux": "almalinux", "fedora": "fedora", "rhel": "cloud-user", "alpine": "alpine", "arch": "arch"}
+
+func loginText(userData string, img *fleet.Image) string {
+	var parts []string
+	names, keepsDefault := cloudinit.Users(userData)
+	if len(names) > 0 {
+		parts = append(parts, strings.Join(names, ", ")+" (from the user data)")
+	}
+	switch {
+	case !keepsDefault:
+	case img != nil && defaultUsers[img.OSType] != "":
+		parts = append(parts, defaultUsers[img.OSType]+" (the default user of "+img.OSType+" cloud images)")
+	default:
+		parts = append(parts, "the image's default user, whose name is not known")
+	}
+	return cmp.Or(strings.Join(parts, ", or "), "nobody: the user data replaces the default user and names no other")
+}
+
+// NetworkText describes the network settings in one line.
+func NetworkText(s fleet.Settings) string {
+	if s.NetworkConfig != "" {
+		return "from a file"
+	}
+	form := cmp.Or(s.Network, &fleet.NetworkForm{})
+	text := "DHCP"
+	if form.Static {
+		text = "static"
+	}
+	if form.Prefix != 0 {
+		text += fmt.Sprintf(" /%d", form.Prefix)
+	}
+	if len(form.Cards) > 0 {
+		text += ", card " + strings.Join(form.Cards, "+")
+	}
+	if form.Bond != "" {
+		text += ", bond " + form.Bond
+	}
+	if form.VLAN != 0 {
+		text += fmt.Sprintf(", VLAN %d", form.VLAN)
+	}
+	if form.Gateway != "" {
+		text += ", gateway " + form.Gateway
+	}
+	if len(form.DNS) > 0 {
+		text += ", DNS " + strings.Join(form.DNS, " ")
+	}
+	return text
+}
+
+// showSettings adds the settings of the rows to a review, each once.
+func (v *Review) showSettings(d *batchDraft) {
+	shown := map[string]bool{}
+	for i, row := range d.rows {
+		if row.err != nil {
+			continue
+		}
+		sp := row.task.Spec
+		hash := sp.Hash()
+		v.Machines[i].SettingsHash = hash
+		v.Machines[i].Warnings = append(v.Machines[i].Warnings, losses(d.state, row.machine, sp.Settings)...)
+		if !shown[hash] {
+			shown[hash] = true
+			v.Settings = append(v.Settings, settingsView(sp, d.state.Image(sp.Image)))
+		}
+	}
+}
+
+// losses warns of what the machine was installed with and would not get again. m may be nil.
+func losses(st *fleet.State, m *fleet.Machine, now fleet.Settings) (warnings []string) {
+	if m == nil {
+		return nil
+	}
+	was, known := st.InstalledWith(m)
+	if !known {
+		return nil
+	}
+	had, gets := networkParts(was.Settings), networkParts(now)
+	if slices.ContainsFunc(had, func(part string) bool { return !slices.Contains(gets, part) }) {
+		warnings = append(warnings, m.Name+" has "+wordList(had)+"; this gives "+cmp.Or(wordList(gets), "DHCP"))
+	}
+	if was.UserData != "" && now.UserData == "" {
+		warnings = append(warnings, m.Name+" was installed with user data; this gives none")
+	}
+	kept := map[string]bool{}
+	for _, line := range now.SSHKeys {
+		kept[keyView(line).Fingerprint] = true
+	}
+	var lost []string
+	for _, line := range was.SSHKeys {
+		if key := keyView(line); !kept[key.Fingerprint] {
+			lost = append(lost, key.Comment)
+		}
+	}
+	if len(lost) > 0 {
+		warnings = append(warnings, m.Name+" has SSH keys that this does not give: "+clip(wordList(lost)))
+	}
+	return warnings
+}
+
+// networkParts lists what sets a network apart from plain DHCP.
+func networkParts(set fleet.Settings) (parts []string) {
+	if set.NetworkConfig != "" {
+		return []string{"a network configuration from a file"}
+	}
+	form := cmp.Or(set.Network, &fleet.NetworkForm{})
+	if form.Bond != "" {
+		parts = append(parts, "a bond")
+	}
+	if form.VLAN != 0 {
+		parts = append(parts, fmt.Sprint("VLAN ", form.VLAN))
+	}
+	if form.Static {
+		parts = append(parts, "a static address")
+	}
+	return parts
+}
+
+// wordList joins words as in "a, b and c".
+func wordList(words []string) string {
+	if len(words) < 2 {
+		return strings.Join(words, "")
+	}
+	return strings.Join(words[:len(words)-1], ", ") + " and " + words[len(words)-1]
+}
+
+// InstalledWith is what everybody may see of how a machine was installed.
+type InstalledWith struct {
+	Preset      string `json:"preset,omitempty"`
+	NetworkText string `json:"network_text"`
+}
+
+func installedWith(st *fleet.State, m *fleet.Machine) *InstalledWith {
+	sp, known := st.InstalledWith(m)
+	if !known {
+		return nil
+	}
+	return &InstalledWith{Preset: sp.Preset, NetworkText: NetworkText(sp.Settings)}
+}
