@@ -12,11 +12,12 @@ import { showError, textInput } from './fields.js';
 import { follow } from './follow.js';
 import { h, keep } from './html.js';
 import { allowsRestart, checkedAgain } from './install_start.js';
+import { reinstallButton, reviewSettings } from './settings_review.js';
 import { plural } from './text.js';
 
 /**
- * @typedef {{machines?: string[], batch?: string}} Subject
- * @typedef {{image: string, preset?: string, machines: import('./batch_ticks.js').ReviewRow[], warnings?: string[],
+ * @typedef {{machines?: string[], batch?: string, reinstall?: boolean}} Subject
+ * @typedef {{image: string, preset?: string, machines: import('./batch_ticks.js').ReviewRow[], warnings?: string[], settings?: import('./settings_review.js').Shown[],
  *   second: {after: number, recent: number, text?: string, first?: string, refusal?: string}}} Review
  */
 
@@ -45,6 +46,8 @@ class ReviewDialog {
     this.app = app;
     this.ids = subject.machines ?? [];
     this.batch = subject.batch;
+    this.reinstall = subject.reinstall;
+    this.shown = h('div', { id: 'shown' });
     this.second = h('div', { id: 'second', aria: { live: 'polite' } });
     this.warnings = h('div', { id: 'warnings', aria: { live: 'polite' } }, h('p.soft', null, 'Looking at the disks…'));
     this.wrong = h('div');
@@ -64,8 +67,8 @@ class ReviewDialog {
     app.socket.addEventListener('link', onlink);
     this.follower = follow(app.store, (frame) => this.concerns(frame), () => this.load());
     this.dialog = show({
-      title: this.batch ? 'Approve these installs?' : `Install ${machines(this.ids.length)}`, cancel: 'Close',
-      body: [this.second, this.warnings, this.wrong, this.refusal, this.table.el],
+      title: this.batch ? 'Approve these installs?' : `${this.reinstall ? 'Reinstall' : 'Install'} ${machines(this.ids.length)}`, cancel: 'Close',
+      body: [this.second, this.warnings, this.shown, this.wrong, this.refusal, this.table.el],
       buttons: [h('div.review-count', null, this.prompt, this.typed), this.go],
       closed: () => {
         this.follower.stop();
@@ -95,16 +98,17 @@ class ReviewDialog {
     this.settings = new BatchSettings(this.app.store, this.ids, presets, { changed: () => this.edited(), failed: (e) => showError(this.dialog, this.wrong, e) });
     this.warnings.before(this.settings.main);
     this.warnings.after(this.settings.more);
+    if (this.ids.some((id) => this.app.store.machines.get(id)?.installed?.image)) this.settings.main.before(reinstallButton(this.app, this.ids));
   }
 
   async load() {
     const { edits } = this, first = !this.policy;
     try {
-      const [policy, list] = await Promise.all([api.policy(), !this.batch && api.presets()]);
+      const [policy, list] = await Promise.all([api.policy(), !this.batch && !this.reinstall && api.presets()]);
       this.policy = policy;
       if (this.settings) this.settings.take(list.presets);
       else if (list) this.addSettings(list.presets);
-      const request = this.settings?.request();
+      const request = this.reinstall ? { reinstall: true } : this.settings?.request();
       const known = this.ids.filter((id) => this.app.store.machines.has(id));
       /** @type {Review} */
       const review = await (this.batch ? api.reviewBatch(this.batch) : api.planBatch({ ...request, machines: known, restart: true }));
@@ -132,6 +136,7 @@ class ReviewDialog {
     keep(this.warnings, [about, inAdvance, review?.warnings], () => [about && h('p', null, about),
       inAdvance && h('p', null, `Machines that are not running the agent are shown as they last reported. ${checkedAgain}`),
       review?.warnings?.length && h('div.note', null, review.warnings.map((warning) => h('p', null, sentence(warning))))]);
+    keep(this.shown, review?.machines.map((row) => row.settings_hash), () => review && reviewSettings(review.settings ?? [], review.machines));
     const changed = this.ticks.rows((line) => line.changed).map((row) => row.name);
     keep(this.news, changed, () => changed.length && h('p', null, h('b', null, 'Changed while you were reading, and unticked: '), someOf(changed)));
     this.table.paint();

@@ -3,7 +3,7 @@
 // outlive a change that the reader did not make. No DOM, so that Node tests it.
 
 /**
- * @typedef {{machine_id: string, name: string, hostname: string, task_id?: string, plan_hash?: string, problem?: string,
+ * @typedef {{machine_id: string, name: string, hostname: string, task_id?: string, plan_hash?: string, settings_hash?: string, problem?: string,
  *   erase?: import('./text.js').Disk, contents?: string, has_data: boolean, restart?: boolean, warnings?: string[], start?: import('./install_start.js').Start,
  *   untouched?: {id: string, model: string, size_bytes: number, contents_text: string}[], network_config?: string}} ReviewRow
  * @typedef {{row: ReviewRow, ticked: boolean, declined?: boolean, changed?: boolean}} Line
@@ -41,7 +41,7 @@ export class Ticks {
       const line = { ticked: false, ...old, row };
       this.lines.set(row.machine_id, line);
       const sameDisk = old && canTick(old.row) === canTick(row) && atRisk(old.row) === atRisk(row) && JSON.stringify(old.row.erase) === JSON.stringify(row.erase);
-      if (sameDisk && old.row.plan_hash === row.plan_hash && old.row.task_id === row.task_id) continue;
+      if (sameDisk && old.row.plan_hash === row.plan_hash && old.row.task_id === row.task_id && old.row.settings_hash === row.settings_hash) continue;
       differs = true;
       if (!asked) Object.assign(line, { ticked: false, changed: true });
       else if (!sameDisk) line.ticked = isSafe(row) && !line.declined && !line.changed;
@@ -62,7 +62,7 @@ export class Ticks {
   /** The ticked rows as the API takes them; confirm is the number of disks. */
   approval() {
     const plans = this.rows((line) => line.ticked)
-      .map(({ machine_id, hostname, plan_hash, has_data }) => ({ machine_id, hostname, plan_hash, has_data: has_data || undefined }));
+      .map(({ machine_id, hostname, plan_hash, settings_hash, has_data }) => ({ machine_id, hostname, plan_hash, ...(settings_hash && { settings_hash }), has_data: has_data || undefined }));
     return { plans, confirm: plans.filter((plan) => plan.plan_hash).length };
   }
 }

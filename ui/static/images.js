@@ -5,6 +5,7 @@
 import { api, Refused } from './api.js';
 import { errorNote, show } from './dialogs.js';
 import { h, keep } from './html.js';
+import { imageUsers } from './settings_users.js';
 import { imageName } from './imagename.js';
 import { stacking } from './sheet.js';
 import { bytes, plural, stamp, text } from './text.js';
@@ -136,7 +137,7 @@ export class Page {
     const yes = h('button.danger', { type: 'button', onclick: async () => {
       try { await api.removeImage(image.name); d.close(); } catch (e) { wrong.replaceChildren(errorNote(e)); }
     } }, `Delete ${image.name}`);
-    const d = show({ title: `Delete image ${image.name}?`, narrow: true, body: [h('p', null, 'Machines installed from it are not affected. To install it later, add it again.'), wrong], buttons: [yes] });
+    const d = show({ title: `Delete image ${image.name}?`, narrow: true, body: [h('p', null, 'Machines installed from it are not affected. To install it later, add it again.'), imageUsers(this.app.store, image.name), wrong], buttons: [yes] });
   }
 }
 

@@ -10,6 +10,7 @@ import { show } from './dialogs.js';
 import { field, showError, textInput } from './fields.js';
 import { h, keep } from './html.js';
 import { allowsRestart, startLabel, startNote } from './install_start.js';
+import { reinstallButton, settingsFacts } from './settings_review.js';
 import { facts, openWith } from './sheet.js';
 import { bytes, diskName, localTimes, plural } from './text.js';
 
@@ -114,7 +115,8 @@ class InstallDialog {
     const user = entry('user_data', 'User data', h('textarea', { rows: 3, spellcheck: false }), 'Passed to cloud-init unchanged.');
     const more = h('details', null, h('summary', null, 'Network and first boot'), h('div.inside-more', null, h('div.pair', null, net, user), keepRoot));
     const known = this.action === 'create' && h('datalist', { id: 'known' }, [...this.app.store.machines.values()].slice(0, 200).map((x) => h('option', { value: x.ids?.macs?.[0] ?? x.name }, x.name)));
-    return [target, known, h('div.pair.choices', null, preset, image, disk), h('div.pair', null, host, keys), more];
+    const again = (m?.installed_with || m?.preset) && reinstallButton(this.app, [m.id]);
+    return [again, target, known, h('div.pair.choices', null, preset, image, disk), h('div.pair', null, host, keys), more];
   }
 
   value(name) { return this.inputs[name]?.value.trim() ?? ''; }
@@ -241,9 +243,6 @@ class InstallDialog {
       ['Pairing code', m?.pairing_code && `${m.pairing_code}, should match its console`],
       ['Image', `${p.image.name}, ${bytes(p.image.size_bytes)}, ${p.image.digest.slice(0, 12)}`],
       ['Host name', fb.hostname],
-      ['SSH keys', fb.ssh_keys?.length ? plural(fb.ssh_keys.length, 'key', 'keys') : 'none'],
-      ['Network', fb.network_config ? 'custom' : 'DHCP'],
-      ['User data', fb.user_data ? 'custom' : ''],
       ['Root partition', p.notes?.length ? '' : p.layout?.grow_root ? 'grows to the end of the disk' : 'same size as in the image'],
     ];
     return [
@@ -252,6 +251,7 @@ class InstallDialog {
       m?.troubles?.length ? h('div.note', null, m.troubles.map((/** @type {string} */ t) => h('p', null, localTimes(t, this.app.store.now())))) : null,
       p.warnings?.length ? h('div.note', null, p.warnings.map((/** @type {string} */ w) => h('p', null, w))) : null,
       this.action === 'approve' ? facts(settings) : null,
+      this.offer.settings ? settingsFacts(this.offer.settings) : null,
     ];
   }
 

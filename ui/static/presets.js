@@ -8,6 +8,7 @@ import { follow } from './follow.js';
 import { h, keep } from './html.js';
 import { describeNetwork } from './network_form.js';
 import { SettingsForm } from './settings_form.js';
+import { presetUsers } from './settings_users.js';
 import { plural } from './text.js';
 
 /** @typedef {import('./settings_form.js').Preset} Preset */
@@ -71,7 +72,7 @@ function card(app, p) {
       button('Copy', () => edit(app, { ...p, name: '', default: false })),
       button('Delete', () => ask('delete', {
         title: `Delete the preset ${p.name}?`, button: 'Delete preset', run: () => api.removePreset(p.name),
-        says: ['Installs that were made from it keep their settings.', p.default && 'There will be no default until you choose one.'],
+        says: ['Installs that were made from it keep their settings.', presetUsers(app.store, p.name), p.default && 'There will be no default until you choose one.'],
       }))));
 }
 

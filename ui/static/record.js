@@ -50,6 +50,7 @@ function form(m) {
     h('details', null, h('summary', null, 'Gateway, DNS and disk'), h('div.pair', null,
       entry('gateway', 'Gateway', m.gateway),
       entry('dns', 'DNS servers', m.dns?.join(', '), 'Separated by commas.'),
+      entry('preset', 'Preset', m.preset, 'A reinstall uses it.'),
       entry('disk', 'Install disk', m.disk, 'A serial number or a rule.'))),
   ];
 }
