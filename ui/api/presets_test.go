@@ -25,6 +25,14 @@ func TestPresets(t *testing.T) {
 	r.ask("GET /presets", "", 200, "!default")
 }
 
+func TestACardsMACMayLackItsLeadingZeros(t *testing.T) {
+	r := newBatchRack(t, 1)
+	const form = `{"network":{"cards":["52:54:0:0:9:ad","2"],"bond":"active-backup"}}`
+	r.ask("PUT /presets/db", form, 200, `"cards":["52:54:00:00:09:ad","2"]`)
+	r.ask("POST /plan", `{"target_mac":"52:54:00:00:09:ad","settings":`+form+`}`, 200, "!52:54:0:0:9:ad")
+	r.ask("PUT /presets/db", `{"network":{"cards":["52:54:00:12:34:5"]}}`, 400, "body.network.cards")
+}
+
 func TestEveryPlanWarnsThatNobodyCouldLogIn(t *testing.T) {
 	r := newBatchRack(t, 2)
 	const warning = `"warnings":["no SSH key or password is set: nobody will be able to log in`

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -120,10 +121,30 @@ func tidySettings(set fleet.Settings) (_ fleet.Settings, err error) {
 		}
 	}
 	set.SSHKeys, set.Disk, set.Names = keys, strings.TrimSpace(set.Disk), strings.TrimSpace(set.Names)
+	set.Network = withFullMACs(set.Network)
 	if !printable(set.Disk, 256) {
 		return set, fieldProblem("disk", "disk has to be the serial number or WWN of a disk")
 	}
 	return set, fleet.CheckDisk(set.Disk)
+}
+
+// withFullMACs completes the MACs among a form's cards that lack leading zeros, which the rules refuse.
+// Other notations stay as typed, so that settings that are sent again equal the stored ones.
+func withFullMACs(form *fleet.NetworkForm) *fleet.NetworkForm {
+	if form == nil {
+		return nil
+	}
+	full := *form
+	full.Cards = slices.Clone(form.Cards)
+	for i, card := range form.Cards {
+		if _, err := wire.ParseFullMAC(card); err == nil {
+			continue
+		}
+		if mac, err := wire.ParseMAC(card); err == nil {
+			full.Cards[i] = mac
+		}
+	}
+	return &full
 }
 
 // printable reports whether s is short enough and free of control characters.
