@@ -83,7 +83,7 @@ func hardwareFor(m *fleet.Machine) *wire.Inventory {
 	for n, mac := range macs {
 		inv.NICs = append(inv.NICs, wire.NIC{Name: fmt.Sprint("eno", n+1), MAC: mac, Link: true, Boot: n == 0})
 	}
-	inv.NICs[0].IP = cmp.Or(m.Assigned[macs[0]], fmt.Sprintf("10.78.%d.%d", own[0], own[1]))
+	inv.NICs[0].IP = cmp.Or(m.AssignedAddresses()[macs[0]], fmt.Sprintf("10.78.%d.%d", own[0], own[1]))
 	for n := range inv.Disks {
 		inv.Disks[n].Serial, inv.Disks[n].WWN = fmt.Sprintf("%s-D%d", inv.System.Serial, n+1), fmt.Sprintf("0x5002%x%02x", own[:5], n)
 	}

@@ -162,8 +162,14 @@ func checkInvariants(t *rapid.T, s *State) {
 		for _, ip := range m.Addresses {
 			once("address", addresses, ip)
 		}
-		for _, ip := range m.Assigned {
+		for _, ip := range m.AssignedAddresses() {
 			once("address", addresses, ip)
+		}
+		if s.level >= LevelConsent && m.Assigned != nil {
+			t.Fatalf("machine %s has addresses outside its record: %v", m.ID, m.Assigned)
+		}
+		if m.ServedOn != "" && (m.Address == "" || m.OtherAddresses[m.ServedOn] != "") {
+			t.Fatalf("machine %s serves %q on %s, and has %v", m.ID, m.Address, m.ServedOn, m.OtherAddresses)
 		}
 	}
 	for _, p := range s.Pools() {

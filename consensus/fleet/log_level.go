@@ -31,6 +31,9 @@ type RaiseLevel struct{ Level int }
 func (b RaiseLevel) apply(s *State, c Command) (any, error) {
 	if b.Level > s.level {
 		s.level = b.Level
+		if s.level >= LevelConsent {
+			s.moveAssignedIntoRecords()
+		}
 		s.record(c, AuditRecord{}, fact{"cluster.level_raised", args{"level": b.Level}})
 	}
 	return nil, nil

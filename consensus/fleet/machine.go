@@ -17,6 +17,8 @@ type Machine struct {
 	Record
 	// Card is the MAC that the address in the record was declared for; see AddressCard.
 	Card string `json:"card,omitempty"`
+	// ServedOn is the card that DHCP gives that address to. It is empty while the address has to wait.
+	ServedOn string `json:"served_on,omitempty"`
 	// BMC and BMCUser are the address and account that an admin gave for its BMC.
 	BMC     string `json:"bmc,omitempty"`
 	BMCUser string `json:"bmc_user,omitempty"`
@@ -28,7 +30,7 @@ type Machine struct {
 
 	// Addresses are the IPv4 addresses it keeps permanently, by MAC.
 	Addresses map[string]string `json:"addresses,omitempty"`
-	// Assigned are addresses set by a person, by MAC. They take precedence over Addresses.
+	// Assigned are the addresses that people set below LevelConsent, by MAC. Read AssignedAddresses instead.
 	Assigned map[string]string `json:"assigned,omitempty"`
 	// Left are unassigned addresses, with the time: it may use one until its lease expires.
 	Left map[string]time.Time `json:"left,omitempty"`

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"maps"
 	"net/netip"
 	"slices"
@@ -8,8 +9,8 @@ import (
 	"time"
 )
 
-// A known machine keeps its address. A person may assign a different one to one of its cards, which
-// then takes precedence on every node.
+// A known machine keeps its address. A person may assign a different one to one of its cards. That goes
+// into the machine's record, and takes precedence on every node.
 //
 // It must not be one that nodes lease to unknown clients: an earlier lease may still be in use, and
 // only the node that issued it knows. So it has to be outside the ranges, or the card's current
@@ -47,17 +48,18 @@ func (b AssignAddress) apply(s *State, c Command) (any, error) {
 	case b.MAC == "":
 		return nil, invalid("mac", "machine %s has several cards: choose one by its MAC (%s)", old.Name, strings.Join(old.IDs.MACs, ", "))
 	}
-	if old.Assigned[b.MAC] == b.Address {
+	if old.assignedTo(b.MAC) == b.Address {
 		return old, nil
 	}
 	if err := s.mayAssign(old, b.MAC, b.Address, c.At); err != nil {
 		return nil, err
 	}
 	m := *old
-	if s.level >= LevelRacks {
-		m.recordAssigned(b.MAC, b.Address)
+	if s.level >= LevelConsent {
+		m.setCardAddress(b.MAC, b.Address, c.At)
+	} else {
+		s.level3SetCardAddress(&m, b.MAC, b.Address, c.At)
 	}
-	m.assign(b.MAC, b.Address, c.At)
 	s.putMachine(&m, EventMachine)
 	s.record(c, AuditRecord{By: b.By, Machine: m.ID}, fact{"machine.address_assigned", args{"machine": m.Name, "address": b.Address, "mac": b.MAC}})
 	s.followRecord(&m, c)
@@ -67,16 +69,17 @@ func (b AssignAddress) apply(s *State, c Command) (any, error) {
 // unassign removes assignments. The card returns to its earlier address, or to the pool.
 func (s *State) unassign(old *Machine, b AssignAddress, c Command) (any, error) {
 	m := *old
-	m.Assigned = maps.Clone(old.Assigned)
-	maps.DeleteFunc(m.Assigned, func(mac, _ string) bool { return b.MAC == "" || mac == b.MAC })
+	isMeant := func(mac, _ string) bool { return b.MAC == "" || mac == b.MAC }
+	m.OtherAddresses = withoutAddresses(old.OtherAddresses, isMeant)
+	m.Assigned = withoutAddresses(old.Assigned, isMeant)
 	if b.MAC == "" || b.MAC == old.AddressCard() {
-		m.Address, m.Card = "", ""
+		m.Address, m.Card, m.ServedOn = "", "", ""
 	}
-	if len(m.Assigned) == len(old.Assigned) && m.Address == old.Address {
+	if b.MAC == old.ServedOn {
+		m.ServedOn = ""
+	}
+	if m.Address == old.Address && maps.Equal(m.AssignedAddresses(), old.AssignedAddresses()) {
 		return old, nil
-	}
-	if len(m.Assigned) == 0 {
-		m.Assigned = nil
 	}
 	m.leave(old, c.At)
 	s.putMachine(&m, EventMachine)
@@ -92,8 +95,8 @@ func (m *Machine) leave(old *Machine, at time.Time) {
 	if m.Left == nil {
 		m.Left = map[string]time.Time{}
 	}
-	for mac, ip := range old.Assigned {
-		if m.Assigned[mac] != ip {
+	for mac, ip := range old.AssignedAddresses() {
+		if m.assignedTo(mac) != ip {
 			m.Left[ip] = at
 		}
 	}
@@ -111,8 +114,8 @@ func (s *State) mayAssign(m *Machine, mac, text string, now time.Time) error {
 	if other := s.machines[s.byAddress[text]]; other != nil && other.ID != m.ID {
 		return refuse(Conflict, "%s belongs to machine %s", text, other.Name)
 	}
-	for _, card := range slices.Sorted(maps.Keys(m.Assigned)) { // sorted, so that every node gives the same refusal
-		if m.Assigned[card] == text && card != mac {
+	for _, card := range slices.Sorted(maps.Keys(m.AssignedAddresses())) { // sorted, so that every node gives the same refusal
+		if m.assignedTo(card) == text && card != mac {
 			return refuse(Conflict, "%s is assigned to another card of the machine, %s; unassign it there first", text, card)
 		}
 	}
@@ -197,8 +200,5 @@ func isEnd(network string, addr netip.Addr) bool {
 // AddressOf returns a card's permanent IPv4 address: the assigned one, else the one it keeps, else
 // "".
 func (m *Machine) AddressOf(mac string) string {
-	if given := m.Assigned[mac]; given != "" {
-		return given
-	}
-	return m.Addresses[mac]
+	return cmp.Or(m.assignedTo(mac), m.Addresses[mac])
 }

@@ -26,7 +26,7 @@ func (b ServeAddresses) apply(s *State, c Command) (any, error) {
 	for _, ip := range b.Addresses {
 		if old := s.MachineByAddress(ip); old != nil && old.IP() == ip && s.mayServe(old, b.NodeID, c.At) {
 			m := *old
-			m.assign(m.AddressCard(), ip, c.At)
+			s.assign(&m, m.AddressCard(), ip, c.At)
 			s.putMachine(&m, EventMachine)
 		}
 	}
@@ -47,10 +47,10 @@ func (s *State) AwaitingAddress(node string, at time.Time) (out []*Machine) {
 // or, with "", of none.
 func (s *State) mayServe(m *Machine, node string, at time.Time) bool {
 	ip := m.IP()
-	if ip == "" || len(s.pools) == 0 || len(m.IDs.MACs) == 0 || m.cardWith(m.Assigned) != "" {
+	if ip == "" || len(s.pools) == 0 || len(m.IDs.MACs) == 0 || m.servedCard() != "" {
 		return false
 	}
-	if m.Assigned[m.Card] == ip && m.Assigned[m.AddressCard()] != "" {
+	if m.assignedTo(m.Card) == ip && m.assignedTo(m.AddressCard()) != "" {
 		return false // its card is missing, which must not cost another card its address
 	}
 	pool, block := s.poolOf(ip)
@@ -94,7 +94,7 @@ func (s *State) poolOf(ip string) (pool *Pool, block *PoolBlock) {
 
 // AddressCard is the MAC that the address in the record belongs to; empty while no card is known.
 func (m *Machine) AddressCard() string {
-	for _, mac := range slices.Concat([]string{m.cardWith(m.Addresses), m.Card, m.cardWith(m.Assigned), m.AgentMAC}, m.IDs.MACs) {
+	for _, mac := range slices.Concat([]string{m.cardWith(m.Addresses), m.Card, m.servedCard(), m.AgentMAC}, m.IDs.MACs) {
 		if m.IDs.has(mac) {
 			return mac
 		}
@@ -134,7 +134,7 @@ func (s *State) setAddress(m, old *Machine, e MachineEdit, at time.Time) *Error 
 		m.Card = e.MACs[0]
 	}
 	if ip != old.IP() {
-		m.assign("", old.IP(), at)
+		s.stopServing(m, old.Address, at)
 	}
 	s.serveAddress(m, at)
 	return nil
@@ -142,32 +142,9 @@ func (s *State) setAddress(m, old *Machine, e MachineEdit, at time.Time) *Error 
 
 // serveAddress assigns the declared address to its card, unless it has to wait for a node.
 func (s *State) serveAddress(m *Machine, at time.Time) {
-	if m.cardWith(m.Assigned) != "" || s.mayServe(m, "", at) {
-		m.assign(m.AddressCard(), m.IP(), at)
+	if m.servedCard() != "" || s.mayServe(m, "", at) {
+		s.assign(m, m.AddressCard(), m.IP(), at)
 	}
-}
-
-// assign gives an address to one card alone or, with "", to none.
-func (m *Machine) assign(mac, ip string, at time.Time) {
-	old, assigned := *m, map[string]string{}
-	maps.Copy(assigned, m.Assigned)
-	maps.DeleteFunc(assigned, func(_, other string) bool { return other == ip })
-	if mac != "" {
-		assigned[mac] = ip
-	}
-	m.Assigned = nilIfEmpty(assigned)
-	m.leave(&old, at)
-}
-
-// recordAssigned keeps the record in step with AssignAddress, unless that is about a further card.
-func (m *Machine) recordAssigned(mac, ip string) {
-	if m.Address != "" && m.IP() != ip && mac != m.AddressCard() {
-		return
-	}
-	if prefix, err := netip.ParsePrefix(m.Address); err == nil && prefix.Contains(netip.MustParseAddr(ip)) {
-		ip += m.Address[len(m.IP()):]
-	}
-	m.Address, m.Card = ip, mac
 }
 
 // moveAddresses gives a new card the address of the card that it replaces.
@@ -182,5 +159,10 @@ func (m *Machine) moveAddresses(to string) {
 		}
 		return addresses
 	}
-	m.Addresses, m.Assigned = move(m.Addresses), move(m.Assigned)
+	m.Addresses = move(m.Addresses)
+	if m.Assigned != nil { // below LevelConsent
+		m.Assigned = move(m.Assigned)
+		return
+	}
+	m.recordAddresses(move(m.AssignedAddresses()))
 }

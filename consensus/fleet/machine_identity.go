@@ -190,7 +190,7 @@ func (s *State) takeIDs(m *Machine, ids IDs, card string, at time.Time) error {
 		had := m.AddressOf(card)
 		m.moveAddresses(card)
 		if pool, _ := s.poolOf(m.AddressOf(card)); pool != nil && had == "" {
-			m.assign(card, m.AddressOf(card), at) // or it would keep the lease that it reports from
+			s.assign(m, card, m.AddressOf(card), at) // or it would keep the lease that it reports from
 		}
 		if m.AgentMAC != "" && !ids.has(m.AgentMAC) {
 			m.AgentMAC, m.AgentDone = card, true // that agent ran on the old parts

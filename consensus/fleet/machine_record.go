@@ -21,6 +21,8 @@ type Record struct {
 	DNS          []string          `json:"dns,omitempty"`
 	Disk         string            `json:"disk,omitempty"`   // as in Settings; it overrides a preset's
 	Preset       string            `json:"preset,omitempty"` // what a reinstall uses
+	// OtherAddresses are those of its further cards, by MAC.
+	OtherAddresses map[string]string `json:"other_addresses,omitempty"`
 }
 
 // IP is the address without its prefix length.

@@ -109,7 +109,7 @@ func (f *NetworkForm) addressing(m *Machine) (string, error) {
 	if !f.Static {
 		return "    dhcp4: true\n" + dns, nil
 	}
-	text := cmp.Or(m.Address, m.Assigned[m.AddressCard()])
+	text := cmp.Or(m.Address, m.assignedTo(m.AddressCard()))
 	if text == "" {
 		return "", refuse(Conflict, "machine %s has no address in its record; give it one, or use DHCP", m.Name)
 	}

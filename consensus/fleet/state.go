@@ -272,7 +272,7 @@ func (s *State) indexMachine(m *Machine) {
 	for _, ip := range m.Addresses {
 		s.byAddress[ip] = m.ID
 	}
-	for _, ip := range m.Assigned {
+	for _, ip := range m.AssignedAddresses() {
 		s.byAddress[ip] = m.ID
 	}
 	for _, token := range m.bootTokens() {
@@ -294,7 +294,7 @@ func (s *State) unindexMachine(m *Machine) {
 	for _, ip := range m.Addresses {
 		delete(s.byAddress, ip)
 	}
-	for _, ip := range m.Assigned {
+	for _, ip := range m.AssignedAddresses() {
 		delete(s.byAddress, ip)
 	}
 	for _, token := range m.bootTokens() {

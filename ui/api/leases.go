@@ -62,12 +62,13 @@ func (s *Server) listLeases(_ context.Context, in *listLeasesIn) (*struct{ Body 
 	}
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		for _, m := range st.Machines() {
+			assigned := m.AssignedAddresses()
 			for mac, addr := range m.Addresses {
-				if m.Assigned[mac] != addr {
+				if assigned[mac] != addr {
 					list.Leases = append(list.Leases, Lease{Address: addr, State: LeaseKept, MAC: mac, MachineID: m.ID, Machine: m.Name})
 				}
 			}
-			for mac, addr := range m.Assigned {
+			for mac, addr := range assigned {
 				list.Leases = append(list.Leases, Lease{Address: addr, State: LeaseKept, MAC: mac, MachineID: m.ID, Machine: m.Name, Why: "assigned manually"})
 			}
 		}
@@ -77,7 +78,7 @@ func (s *Server) listLeases(_ context.Context, in *listLeasesIn) (*struct{ Body 
 			}
 			if m := st.MachineByMAC(l.MAC); m != nil {
 				l.MachineID, l.Machine = m.ID, m.Name
-				if (m.Addresses[l.MAC] == l.Address || m.Assigned[l.MAC] == l.Address) && l.State != LeaseResting {
+				if (m.Addresses[l.MAC] == l.Address || m.AssignedAddresses()[l.MAC] == l.Address) && l.State != LeaseResting {
 					continue // a lease from before it was known
 				}
 			}

@@ -62,7 +62,7 @@ func reachableAt(m *fleet.Machine, t *fleet.Task) string {
 	if t != nil && t.CameUp != nil {
 		cameUp = t.CameUp.IP
 	}
-	addr, err := netip.ParseAddr(cmp.Or(m.IP(), m.Assigned[card], cameUp, m.Addresses[card], m.AgentIP))
+	addr, err := netip.ParseAddr(cmp.Or(m.IP(), m.AssignedAddresses()[card], cameUp, m.Addresses[card], m.AgentIP))
 	if err != nil {
 		return ""
 	}

@@ -66,7 +66,7 @@ type Machine struct {
 	RegionID   string            `json:"region_id"`
 	IDs        fleet.IDs         `json:"ids"`
 	Addresses  map[string]string `json:"addresses" doc:"IPv4 addresses by MAC"`
-	Assigned   map[string]string `json:"assigned,omitempty" doc:"Manually assigned addresses, which take precedence"`
+	Assigned   map[string]string `json:"assigned,omitempty" doc:"The addresses of its record that are served, by MAC; they take precedence"`
 	Phase      Phase             `json:"phase"`
 	PhaseText  string            `json:"phase_text"`
 	Actions    []string          `json:"actions"`
@@ -241,7 +241,7 @@ func (l Presenter) Progress(t *fleet.Task) *wire.Progress {
 // Machine is the view of a machine in lists; t is its open or last task, or nil.
 func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) Machine {
 	v := Machine{
-		ID: m.ID, Name: m.Name, RegionID: m.RegionID, IDs: m.IDs, Addresses: m.Addresses, Assigned: m.Assigned,
+		ID: m.ID, Name: m.Name, RegionID: m.RegionID, IDs: m.IDs, Addresses: m.Addresses, Assigned: m.AssignedAddresses(),
 		Actions: append(m.Actions(t), m.PowerActions(t)...), Power: powerView(m), TaskID: m.TaskID, Record: m.Record, UnseenSince: m.UnseenSince(),
 		Protected: m.Protected, Held: m.Held,
 		Installed: m.Installed, Unfinished: m.Unfinished, IDConflict: m.IDConflict, Rival: m.Rival,

@@ -46,6 +46,8 @@ var newer = []string{
 	"fleet.Spec.Preset",
 	"fleet.Machine.KeptSpec",
 	"fleet.Record.Preset",
+	"fleet.Record.OtherAddresses",
+	"fleet.Machine.ServedOn",
 }
 
 // exempt lists the other fields that need no value.
