@@ -43,6 +43,8 @@ var newer = []string{
 	"fleet.AuditRecord.Kind",
 	"fleet.AuditRecord.Args",
 	"fleet.AuditRecord.Anchor",
+	"fleet.Change.Kind",
+	"fleet.Change.Args",
 	"fleet.Spec.Preset",
 	"fleet.Machine.KeptSpec",
 	"fleet.Record.Preset",
