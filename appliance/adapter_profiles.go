@@ -99,15 +99,15 @@ func profileFor(st *fleet.State, m netboot.Machine, d netboot.Decision, node net
 		}
 		out.Initrds = append(out.Initrds, at)
 	}
-	disk := machine.NextBoot.EraseDisk()
-	args, err := p.Expand(p.Args, machine, values, disk)
+	disks := machine.NextBoot.Disks()
+	args, err := p.Expand(p.Args, machine, values, disks)
 	if err == nil {
 		out.Args, err = fleet.KernelLine(args)
 	}
 	if err != nil {
 		return out, err
 	}
-	out.Script, err = p.Expand(p.Script, machine, values, disk)
+	out.Script, err = p.Expand(p.Script, machine, values, disks)
 	return out, err
 }
 

@@ -17,6 +17,9 @@ func (in *installer) check(ctx context.Context) error {
 	if in.Grant.PlanHash != in.plan.Hash() {
 		return fail(wire.CodePlanMismatch, nil, "the plan in the grant is not the one that was approved")
 	}
+	if len(in.plan.AlsoErase) > 0 || in.plan.Erase.Emptied {
+		return fail(wire.CodePlanMismatch, nil, "this agent writes one disk and empties none; netboot the machine again")
+	}
 	if err := in.openDisk(); err != nil {
 		return err
 	}

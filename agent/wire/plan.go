@@ -1,6 +1,9 @@
 package wire
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Plan is what would be destroyed and written. People approve a plan, not a
 // machine: its hash is what an approval binds, and any difference invalidates it.
@@ -10,8 +13,9 @@ type Plan struct {
 	SystemSerial  string     `json:"system_serial,omitempty"`
 	MACs          []string   `json:"macs"`
 	InventoryHash string     `json:"inventory_hash"`
-	Erase         PlanDisk   `json:"erase"`     // the one disk that is erased and written
-	Untouched     []PlanDisk `json:"untouched"` // every other disk, named so that people see they stay
+	Erase         PlanDisk   `json:"erase"`                // the first of Disks
+	AlsoErase     []PlanDisk `json:"also_erase,omitempty"` // the rest of Disks
+	Untouched     []PlanDisk `json:"untouched"`            // every other disk, named so that people see they stay
 	Image         PlanImage  `json:"image"`
 	Layout        Layout     `json:"layout"`
 	FirstBoot     FirstBoot  `json:"first_boot"`
@@ -27,6 +31,25 @@ type PlanDisk struct {
 	Transport     string   `json:"transport,omitempty"`
 	LogicalSector int      `json:"logical_sector"`
 	Contents      Contents `json:"contents"`
+	// Emptied says of a disk to erase that nothing is written to it afterwards.
+	Emptied bool `json:"emptied,omitempty"`
+}
+
+// Disks returns the disks that are erased. The first has a field of its own, because agents that know
+// no other hash the plan too.
+func (p *Plan) Disks() []PlanDisk { return append([]PlanDisk{p.Erase}, p.AlsoErase...) }
+
+// DiskNames returns the serial, or else the WWN or path, of each of Disks.
+func (p *Plan) DiskNames() (names []string) {
+	for _, d := range p.Disks() {
+		names = append(names, d.String())
+	}
+	return names
+}
+
+// LosesData reports whether any of Disks holds something.
+func (p *Plan) LosesData() bool {
+	return slices.ContainsFunc(p.Disks(), func(d PlanDisk) bool { return !d.Contents.Blank() })
 }
 
 // PlanImage names the bytes that are written.
@@ -80,13 +103,18 @@ type FirstBoot struct {
 func (p Plan) Hash() string {
 	p.Erase.Name = ""
 	p.Notes, p.Warnings = nil, nil
-	untouched := make([]PlanDisk, len(p.Untouched))
-	for i, d := range p.Untouched {
-		d.Name = ""
-		untouched[i] = d
-	}
-	p.Untouched = untouched
+	p.AlsoErase, p.Untouched = WithoutNames(p.AlsoErase), WithoutNames(p.Untouched)
 	return hashJSON(p)
+}
+
+// WithoutNames returns a copy of the disks without the names that the kernel gave them.
+func WithoutNames(disks []PlanDisk) []PlanDisk {
+	out := make([]PlanDisk, len(disks))
+	for i, d := range disks {
+		d.Name = ""
+		out[i] = d
+	}
+	return out
 }
 
 // Grant is the one-use permission to erase that follows from an approval.

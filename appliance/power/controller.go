@@ -120,7 +120,8 @@ func (c *Controller) lead(ctx context.Context, term uint64) {
 	defer group.Wait()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	turns := make(chan struct{})
+	places, turns := make(chan struct{}), make(chan struct{})
+	group.Go(func() { c.giveTurns(ctx, places) })
 	group.Go(func() { c.giveTurns(ctx, turns) })
 
 	var mu sync.Mutex // guards the workers and polls
@@ -128,7 +129,7 @@ func (c *Controller) lead(ctx context.Context, term uint64) {
 	start := func(w *worker, m *fleet.Machine) {
 		ctx, cancel := context.WithCancel(ctx)
 		w.seq, w.cancel, w.nextPoll = m.Power.Seq, cancel, time.Now().Add(c.waits.poll)
-		j := &job{Controller: c, m: m, leads: term, turns: turns}
+		j := &job{Controller: c, m: m, leads: term, places: places, turns: turns}
 		work, weight := j.carryOut, 0
 		if m.Power.Request == nil {
 			work, weight = j.poll, 1
@@ -186,7 +187,7 @@ func (w *worker) pollDue(m *fleet.Machine, now time.Time) bool {
 	return m.HasBMC() && (untried || now.After(w.nextPoll))
 }
 
-// giveTurns lets one machine at a time power on. It waits first, since the previous leader may just
+// giveTurns lets one machine at a time go on. It waits first, since the previous leader may just
 // have started one.
 func (c *Controller) giveTurns(ctx context.Context, turns chan<- struct{}) {
 	for sleep(ctx, c.policy().Gap) {

@@ -15,7 +15,10 @@ type job struct {
 	*Controller
 	m     *fleet.Machine // as of the last step
 	leads uint64         // the term; 0 for a console
-	turns <-chan struct{}
+	// A machine takes a place before it is shut down, and a turn before it is powered on. Both are given
+	// out at one rate, so none that was shut down waits long, however many are to start.
+	places, turns <-chan struct{}
+	hasPlace      bool
 
 	addr    netip.Addr
 	network *fleet.BMCNetwork

@@ -45,20 +45,22 @@ func (j *job) run(ctx context.Context, r fleet.PowerRequest) (outcome string, er
 	case fleet.PowerOff:
 		return "it is off", j.powerOff(ctx, r)
 	}
+	j.hasPlace = r.Step > fleet.PowerCheck || j.m.Power.Shutdown != fleet.NoShutdown
+	if r.Action == fleet.PowerOn && r.Step == fleet.PowerCheck && j.m.Power.Shutdown == fleet.ShutdownSent {
+		if err := j.awaitShutdown(ctx); err != nil {
+			return "", err
+		}
+	}
 	if r.Step == fleet.PowerCheck && j.isOn() {
 		switch {
-		case r.AgentLeft && !j.m.Protected && time.Since(j.Contact(j.m.ID)) < j.waits.agent:
-			r.Hard = true
-		case r.For != "" && j.m.RunsAgent() && (r.Action == fleet.PowerOn || j.agentAnswers(ctx)):
+		case r.AgentLeft && !j.m.Protected && j.heardFromAgent():
+			r.Hard = true // only the agent ran, and it is restarting anyway
+		case j.agentWillDo(ctx, r):
 			return "", nil
 		case r.Action == fleet.PowerOn:
 			return "it is already on, and was not restarted", nil
 		default:
-			// A trial, so that a system is not shut down for nothing. Some BMCs take the override only
-			// while the machine is off, so other errors do not count.
-			trial, cancel := context.WithTimeout(ctx, j.waits.trial)
-			defer cancel()
-			if err := j.override(trial, r); bmc.KindOf(err) == bmc.KindOverride || bmc.KindOf(err) == bmc.KindPassword {
+			if err := j.prepareRestart(ctx, r); err != nil {
 				return "", err
 			}
 		}
@@ -73,6 +75,59 @@ func (j *job) run(ctx context.Context, r fleet.PowerRequest) (outcome string, er
 	}
 	j.disconnect()
 	return j.awaitNetboot(ctx)
+}
+
+func (j *job) heardFromAgent() bool { return time.Since(j.Contact(j.m.ID)) < j.waits.agent }
+
+// agentWillDo reports whether the network boot is wanted only to get the agent running, which it is.
+func (j *job) agentWillDo(ctx context.Context, r fleet.PowerRequest) bool {
+	if r.For == "" || !j.m.RunsAgent() {
+		return false
+	}
+	return r.Action == fleet.PowerOn || j.agentAnswers(ctx)
+}
+
+// prepareRestart leaves a system running until it is known that the BMC takes the network boot, and it
+// is nearly the machine's turn.
+func (j *job) prepareRestart(ctx context.Context, r fleet.PowerRequest) error {
+	// Some BMCs take the override only while the machine is off, so other errors do not count.
+	trial, cancel := context.WithTimeout(ctx, j.waits.trial)
+	defer cancel()
+	if err := j.override(trial, r); bmc.KindOf(err) == bmc.KindOverride || bmc.KindOf(err) == bmc.KindPassword {
+		return err
+	}
+	if j.hasPlace {
+		return nil
+	}
+	select {
+	case <-j.places:
+	case <-time.After(j.waits.status):
+		j.disconnect()
+		if err := j.step(ctx, fleet.PowerCheck); err != nil { // shows that it waits
+			return err
+		}
+		if err := j.await(ctx, j.places); err != nil {
+			return err
+		}
+		if err := j.connect(ctx); err != nil {
+			return err
+		}
+	}
+	j.hasPlace = true
+	return nil
+}
+
+// awaitShutdown lets a system finish a shutdown that was meant for a restart. It cuts no power.
+func (j *job) awaitShutdown(ctx context.Context) error {
+	if !j.isOn() {
+		return nil
+	}
+	err := j.awaitState(ctx, false, max(j.policy().SoftOff, j.waits.change))
+	if bmc.KindOf(err) != fleet.ProblemTimeout {
+		return err
+	}
+	return &bmc.Error{Kind: fleet.ProblemTimeout, Text: "it was told to shut down for a restart that was called off, and is still on",
+		Hint: "Check that its system is running. Then clear this: lpmos machine power " + j.m.Name + " on"}
 }
 
 // agentAnswers tells a waiting agent from one that has hung or was replaced by the machine's system.
@@ -98,7 +153,7 @@ func (j *job) powerOff(ctx context.Context, r fleet.PowerRequest) error {
 	if err := j.checkNotShared(); err != nil {
 		return err
 	}
-	inAgent := j.m.RunsAgent() && time.Since(j.Contact(j.m.ID)) < j.waits.agent
+	inAgent := j.m.RunsAgent() && j.heardFromAgent()
 	if limit := j.policy().SoftOff; !r.Hard && !inAgent && limit > 0 && r.Step <= fleet.PowerShutDown {
 		// A soft off is optional in IPMI, so a BMC may refuse it.
 		err := j.change(ctx, fleet.PowerShutDown, bmc.SoftOff, limit)
@@ -123,11 +178,9 @@ func (j *job) powerOn(ctx context.Context, r fleet.PowerRequest) error {
 	if err := j.override(ctx, r); err != nil {
 		return err
 	}
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-j.turns:
-	case <-time.After(j.waits.override): // neither the session nor the override would last
+	soon, cancel := context.WithTimeout(ctx, j.waits.override) // neither the session nor the override would last longer
+	defer cancel()
+	if j.awaitTurn(soon) != nil {
 		j.disconnect()
 		if err := j.awaitTurn(ctx); err != nil {
 			return err
@@ -145,12 +198,24 @@ func (j *job) powerOn(ctx context.Context, r fleet.PowerRequest) error {
 	return j.change(ctx, fleet.PowerStart, bmc.On, j.waits.change)
 }
 
+// awaitTurn waits until the machine may be powered on.
 func (j *job) awaitTurn(ctx context.Context) error {
+	if !j.hasPlace {
+		if err := j.await(ctx, j.places); err != nil {
+			return err
+		}
+		j.hasPlace = true
+	}
+	return j.await(ctx, j.turns)
+}
+
+func (j *job) await(ctx context.Context, turns <-chan struct{}) error {
 	select {
 	case <-ctx.Done():
-	case <-j.turns:
+		return ctx.Err()
+	case <-turns:
+		return nil
 	}
-	return ctx.Err()
 }
 
 func (j *job) override(ctx context.Context, r fleet.PowerRequest) error {
@@ -184,13 +249,18 @@ func (j *job) change(ctx context.Context, step fleet.PowerStep, action bmc.Actio
 	if err := j.driver.Power(ctx, action); err != nil {
 		return err
 	}
+	return j.awaitState(ctx, action == bmc.On, limit)
+}
+
+// awaitState reads the power until the machine is on, or off.
+func (j *job) awaitState(ctx context.Context, on bool, limit time.Duration) error {
 	end, misses := time.Now().Add(limit), 0
 	for pause := j.waits.scan; sleep(ctx, pause); pause = j.waits.status {
 		err := j.read(ctx)
 		switch kind := bmc.KindOf(err); {
 		case (kind == bmc.KindUnreachable || kind == bmc.KindBusy) && misses+1 < maxMisses:
 			misses++
-		case err != nil || j.isOn() == (action == bmc.On):
+		case err != nil || j.isOn() == on:
 			return err
 		case time.Now().After(end):
 			return &bmc.Error{Kind: fleet.ProblemTimeout, Hint: "Check the machine's power supplies and the BMC's own log.",

@@ -91,7 +91,7 @@ func (s *State) recordTask(c Command, t *Task, by string, f fact) {
 		name, r.Serial = m.Name, m.IDs.Serial
 	}
 	if t.Plan != nil {
-		r.Disks, r.PlanHash, r.Image = []string{t.Plan.Erase.String()}, t.PlanHash, t.Plan.Image.Digest
+		r.Disks, r.PlanHash, r.Image = t.Plan.DiskNames(), t.PlanHash, t.Plan.Image.Digest
 	}
 	s.record(c, r, f.with("machine", name))
 }

@@ -1,7 +1,6 @@
 package fleet
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
@@ -19,7 +18,7 @@ type Batch struct {
 	By    string      `json:"by"`
 	Items []BatchItem `json:"items"`
 	// Steps has one Step per item. It is kept apart from them so that a change copies little.
-	Steps   []byte `json:"steps"`
+	Steps   []Step `json:"steps"`
 	FirstBy string `json:"first_by,omitempty"` // who has approved, while a second person is needed
 
 	Slowest     string        `json:"slowest,omitempty"` // host name
@@ -39,7 +38,7 @@ type BatchItem struct {
 	Reason    string `json:"reason,omitempty"`  // why it fell out of its latest approval
 }
 
-// Step is how far one machine of a batch has come.
+// Step is how far one machine of a batch has come. Its values are stored.
 type Step byte
 
 // The steps. A batch is finished when no machine is at one of the first five.
@@ -62,13 +61,12 @@ func (s *State) Batch(id string) *Batch { return s.batches[id] }
 // Batches, oldest first.
 func (s *State) Batches() []*Batch { return sorted(s.batches) }
 
-// Step returns the step of the item at an index.
-func (b *Batch) Step(i int) Step { return Step(b.Steps[i]) }
-
 // Count returns how many machines are at any of the steps.
 func (b *Batch) Count(steps ...Step) (n int) {
-	for _, step := range steps {
-		n += bytes.Count(b.Steps, []byte{byte(step)})
+	for _, step := range b.Steps {
+		if slices.Contains(steps, step) {
+			n++
+		}
 	}
 	return n
 }
@@ -99,16 +97,25 @@ func (b *Batch) stepOf(t *Task) Step {
 		return StepFailed
 	case t.CameUp != nil:
 		return StepUp
-	case t.Plan.Layout.NoSeed || b.Step(t.BatchPlace) == StepSilent: // without a seed it cannot know where to report
+	case t.Plan.Layout.NoSeed || b.Steps[t.BatchPlace] == StepSilent: // without a seed it cannot know where to report
 		return StepSilent
 	}
 	return StepWritten
 }
 
-// follow takes in a change of one of the batch's tasks.
+// isCurrent reports whether the batch already shows its task as it is.
+func (b *Batch) isCurrent(t *Task) bool {
+	step := b.stepOf(t)
+	if step == StepSecond && t.FirstApproval.By != b.FirstBy {
+		return false
+	}
+	return step == b.Steps[t.BatchPlace]
+}
+
+// follow records a change of one of the batch's tasks.
 func (b *Batch) follow(t *Task, at time.Time) {
 	step := b.stepOf(t)
-	b.Steps[t.BatchPlace] = byte(step)
+	b.Steps[t.BatchPlace] = step
 	switch {
 	case step == StepSecond:
 		b.FirstBy = t.FirstApproval.By
@@ -130,7 +137,7 @@ func (s *State) followBatches(c Command, events []Event) {
 			continue
 		}
 		t, b := e.Task, s.batches[e.Task.BatchID]
-		if step := b.stepOf(t); step == b.Step(t.BatchPlace) && (step != StepSecond || t.FirstApproval.By == b.FirstBy) {
+		if b.isCurrent(t) {
 			continue
 		}
 		if !slices.Contains(changed, b) {
@@ -148,7 +155,7 @@ func (s *State) followBatches(c Command, events []Event) {
 func (s *State) leaveBatch(t *Task, c Command) {
 	if old := s.batches[t.BatchID]; old != nil && t.Open() {
 		b := old.clone()
-		b.Steps[t.BatchPlace] = byte(StepCancelled)
+		b.Steps[t.BatchPlace] = StepCancelled
 		s.putBatch(b, c)
 	}
 }

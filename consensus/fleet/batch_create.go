@@ -20,13 +20,16 @@ type (
 		Plans     []BatchPlan
 		Confirm   int  // the number of disks, as typed
 		Restart   bool `json:",omitempty"`
+		OverCap   bool `json:",omitempty"` // an admin lifts the policy's cap for this approval
 	}
 
 	// BatchPlan is what a person has approved for one machine.
 	BatchPlan struct {
 		MachineID string
-		PlanHash  string `json:",omitempty"` // without it, the task is approved later
-		HasData   bool   `json:",omitempty"` // the person knows that the disk holds data
+		PlanHash  string      `json:",omitempty"` // without it, the task is approved later
+		HasData   bool        `json:",omitempty"` // the person knows that the disk holds data
+		Disks     int         `json:",omitempty"` // how many the plan erases, if more than one
+		Power     PowerChange `json:",omitempty"` // as it was shown
 		// Problem is a reason to leave the machine out that only the proposing node can see.
 		Problem string `json:",omitempty"`
 
@@ -42,27 +45,27 @@ type (
 func (p BatchPlan) String() string   { return "plan " + short(p.PlanHash) + " of machine " + p.MachineID }
 func (p BatchPlan) GoString() string { return p.String() }
 
+// diskCount is what the row adds to the number that is typed.
+func (p BatchPlan) diskCount() int {
+	if p.PlanHash == "" {
+		return 0
+	}
+	return max(p.Disks, 1)
+}
+
 // CheckJoin reports why the machine cannot be part of a new batch.
 func (s *State) CheckJoin(m *Machine, at time.Time) error {
 	switch t := s.OpenTask(m); {
 	case m.IDConflict != "":
 		return m.CheckIdentity()
 	case t == nil:
+		return s.CheckFree(m, at)
 	case t.underWay() || t.MachineID != m.ID:
 		return errBusy(m.Name, t)
 	case s.batches[t.BatchID] != nil:
 		return refuse(Conflict, "machine %s is waiting in batch %s; cancel its task, or approve it there: lpmos batch approve %[2]s", m.Name, t.BatchID)
 	}
 	return s.CheckFree(m, at)
-}
-
-// CheckIdentity keeps a machine with an id conflict out of a batch's approval: the agent that waits may
-// be on the wrong hardware, and one row among many is easily missed.
-func (m *Machine) CheckIdentity() error {
-	if m.IDConflict == "" {
-		return nil
-	}
-	return refuse(Conflict, "machine %s has an id conflict; resolve it first: %s", m.Name, m.IDConflict)
 }
 
 // Draft returns the task that a machine would have in the batch, and changes nothing. A task that is
@@ -79,10 +82,11 @@ func (s *State) Draft(b CreateBatch, p BatchPlan, at time.Time) (*Task, *Machine
 		b.Restart = false // it was shown as off and nothing is approved: leave it alone if it is running by now
 	}
 	if t := s.OpenTask(m); t != nil {
+		t = s.Replanned(t)
 		if b.Restart {
 			t = s.WithRestart(t)
 		}
-		return s.Replanned(t), nil, nil
+		return t, nil, nil
 	}
 	spec, err := s.SpecFor(b, m)
 	if err != nil {
@@ -107,10 +111,17 @@ func (s *State) Draft(b CreateBatch, p BatchPlan, at time.Time) (*Task, *Machine
 // the image as they are now.
 func (s *State) Replanned(old *Task) *Task {
 	t := old.clone()
-	if m := s.machines[t.MachineID]; m != nil && t.Undecided() {
-		if s.replan(t, m); t.PlanHash != old.PlanHash {
-			t.FormerPlan, t.FirstApproval = old.Plan, nil
-		}
+	m := s.machines[t.MachineID]
+	if m == nil || !t.Undecided() {
+		return t
+	}
+	s.replan(t, m)
+	if t.PlanHash == old.PlanHash {
+		return t
+	}
+	t.FormerPlan = old.Plan
+	if t.FirstApproval != nil {
+		s.withdraw(&t.Consent)
 	}
 	return t
 }
@@ -128,14 +139,14 @@ func (b CreateBatch) apply(s *State, c Command) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.signAll(entries, c); err != nil {
+	if err := s.approveEntries(entries, b.OverCap, c); err != nil {
 		return nil, err
 	}
 	if obsolete != "" {
 		delete(s.batches, obsolete)
 		s.events = append(s.events, Event{Type: EventBatchDeleted, ID: obsolete})
 	}
-	batch := &Batch{ID: b.ID, By: c.Actor, CreatedAt: c.At, Steps: slices.Repeat([]byte{byte(StepLeftOut)}, len(entries))}
+	batch := &Batch{ID: b.ID, By: c.Actor, CreatedAt: c.At, Steps: slices.Repeat([]Step{StepLeftOut}, len(entries))}
 	var images []string
 	for _, e := range entries {
 		item := BatchItem{MachineID: e.MachineID, Name: e.MachineID}
@@ -150,7 +161,7 @@ func (b CreateBatch) apply(s *State, c Command) (any, error) {
 	}
 	slices.Sort(images)
 	batch.Image = cut(strings.Join(slices.Compact(images), ", "))
-	s.storeEntries(batch, entries, c)
+	s.storeEntries(batch, entries, b.OverCap, c)
 	return batch, nil
 }
 
@@ -182,13 +193,15 @@ func (b CreateBatch) entries(s *State, c Command) ([]*batchEntry, error) {
 	for i, p := range b.Plans {
 		e := &batchEntry{BatchPlan: p, place: i}
 		entries = append(entries, e)
-		if e.task, e.machine, e.err = s.Draft(b, p, c.At); e.err == nil {
+		e.task, e.machine, e.err = s.Draft(b, p, c.At)
+		if e.err == nil {
 			e.err = s.checkEntry(e)
 		}
 		if e.err != nil || e.machine == nil {
 			continue
 		}
-		if e.err = names.Take(e.machine, cmp.Or(p.Hostname, e.machine.Name)); e.err == nil {
+		e.err = names.Take(e.machine, cmp.Or(p.Hostname, e.machine.Name))
+		if e.err == nil {
 			added++
 		}
 	}

@@ -1,12 +1,8 @@
 package fleet
 
 import (
-	"bytes"
-	"cmp"
 	"fmt"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
 )
@@ -18,22 +14,25 @@ type DecideBatch struct {
 	Plans   []BatchPlan `json:",omitempty"` // to approve
 	Confirm int         `json:",omitempty"` // as in CreateBatch
 	Restart bool        `json:",omitempty"`
+	OverCap bool        `json:",omitempty"`
 }
 
 // The actions of DecideBatch.
 const (
 	BatchApprove = "approve"
 	BatchCancel  = "cancel"
+	BatchReject  = "reject"  // what waits for an approval
 	batchGiveUp  = "give_up" // on written systems that are overdue
 )
 
 // batchEntry is one machine on its way through an approval. Nothing is stored until all are judged.
 type batchEntry struct {
 	BatchPlan
-	place   int
-	task    *Task
-	machine *Machine // to store, if the task is new
-	err     error    // why it falls out
+	place    int
+	task     *Task
+	machine  *Machine   // to store, if the task is new
+	approval *candidate // nil if its plan is approved later
+	err      error      // why it falls out
 }
 
 func (d DecideBatch) apply(s *State, c Command) (any, error) {
@@ -47,6 +46,8 @@ func (d DecideBatch) apply(s *State, c Command) (any, error) {
 		return d.approve(s, old.clone(), c)
 	case d.Action == BatchCancel && s.Cancellable(old):
 		return s.cancelBatch(old.clone(), c), nil
+	case d.Action == BatchReject && s.level >= LevelConsent:
+		return s.rejectBatch(old.clone(), c)
 	case d.Action == batchGiveUp && old.overdue(c.At):
 		return s.giveUp(old.clone(), c), nil
 	case d.Action == BatchCancel || d.Action == batchGiveUp:
@@ -69,25 +70,26 @@ func (d DecideBatch) approve(s *State, b *Batch, c Command) (*Batch, error) {
 	var entries []*batchEntry
 	for _, p := range d.Plans {
 		place, ok := places[p.MachineID]
-		if !ok || b.Step(place) == StepLeftOut {
+		if !ok || b.Steps[place] == StepLeftOut {
 			return nil, invalid("plans", "machine %.70s has no task in batch %s", p.MachineID, b.ID)
 		}
 		if p.PlanHash == "" {
 			continue
 		}
 		e := &batchEntry{BatchPlan: p, place: place}
-		if e.task = s.Approvable(b.Items[place], d.Restart); e.task != nil {
+		e.task = s.Approvable(b.Items[place], d.Restart)
+		if e.task != nil {
 			e.err = s.checkEntry(e)
 		} else {
 			e.err = refuse(Conflict, "machine %s is not waiting for an approval", b.Items[place].Name)
 		}
 		entries = append(entries, e)
 	}
-	if err := s.signAll(entries, c); err != nil {
+	if err := s.approveEntries(entries, d.OverCap, c); err != nil {
 		return nil, err
 	}
 	b.Items = slices.Clone(b.Items)
-	s.storeEntries(b, entries, c)
+	s.storeEntries(b, entries, d.OverCap, c)
 	return b, nil
 }
 
@@ -97,13 +99,14 @@ func (s *State) Approvable(item BatchItem, restart bool) *Task {
 	if t == nil || t.MachineID != item.MachineID {
 		return nil
 	}
+	t = s.Replanned(t)
 	if restart {
 		t = s.WithRestart(t)
 	}
 	if !t.Undecided() {
 		return nil
 	}
-	return s.Replanned(t)
+	return t
 }
 
 // CheckPlans refuses an approval whose list or typed count is wrong.
@@ -117,9 +120,7 @@ func CheckPlans(plans []BatchPlan, confirm int) error {
 			return invalid("plans", "machine %.70s is listed twice", p.MachineID)
 		}
 		seen[p.MachineID] = true
-		if p.PlanHash != "" {
-			disks++
-		}
+		disks += p.diskCount()
 	}
 	if confirm != disks {
 		return invalid("confirm", "nothing was approved: this erases %s, and you confirmed %d", howMany(disks, "disk"), confirm)
@@ -127,49 +128,41 @@ func CheckPlans(plans []BatchPlan, confirm int) error {
 	return nil
 }
 
-// checkEntry compares a task with what the person has approved.
+// checkEntry says why a machine falls out of a batch.
 func (s *State) checkEntry(e *batchEntry) error {
-	t, m := e.task, s.machines[e.MachineID]
 	switch {
 	case e.Problem != "":
 		return refuse(Precondition, "%s", e.Problem)
 	case e.PlanHash == "":
 		return nil
-	case !t.Undecided():
-		return refuse(Precondition, "machine %s is not running the agent; netboot it and review it again", m.Name)
-	case t.Plan == nil:
-		return refuse(Precondition, "machine %s has no plan to approve: %s", m.Name, t.Problem)
-	case e.PlanHash != t.PlanHash:
-		return PlanChanged(m.Name, nil)
-	case !e.HasData && !t.Plan.Erase.Contents.Blank():
-		return refuse(Precondition, "disk %s of machine %s holds data, and erasing it was not confirmed (has_data)", t.Plan.Erase, m.Name)
+	case !e.task.Undecided():
+		return refuse(Precondition, "machine %s is not running the agent; netboot it and review it again", s.machines[e.MachineID].Name)
 	}
-	return cmp.Or(m.CheckIdentity(), erasable(m, "approved for"))
+	e.approval = s.candidateOf(e.task, Decision{PlanHash: e.PlanHash, Power: e.Power})
+	e.approval.subject, e.approval.row = "this batch", &e.BatchPlan
+	return s.checkGuards(e.approval)
 }
 
-// PlanChanged is the reason why a machine falls out whose plan is not the reviewed one.
-func PlanChanged(machine string, changes []string) error {
-	how := ""
-	if len(changes) > 0 {
-		how = " (" + strings.Join(changes, "; ") + ")"
-	}
-	return refuse(Precondition, "the plan of machine %s has changed since the review%s; review it again", machine, how)
-}
-
-// signAll approves the entries that are still in. The policy is asked once, for all of them. It is an
-// error if none is left.
-func (s *State) signAll(entries []*batchEntry, c Command) error {
+// approveEntries approves the entries that are still in. The policy is asked once, for all of them. It is
+// an error if none is left.
+func (s *State) approveEntries(entries []*batchEntry, overCap bool, c Command) error {
 	var tasks []*Task
 	for _, e := range entries {
-		if e.err == nil && e.PlanHash != "" {
+		if e.err == nil && e.approval != nil {
 			tasks = append(tasks, e.task)
 		}
 	}
-	whySecond := s.SecondNeeded(tasks, c.At)
+	whySecond := s.SecondNeeded(s.PlansAtStake(tasks...), c.At)
+	if overCap && s.level >= LevelConsent {
+		if err := s.checkOverCap(c); err != nil {
+			return err
+		}
+		whySecond = ""
+	}
 	var reasons []string
 	for _, e := range entries {
-		if e.err == nil && e.PlanHash != "" {
-			e.err = s.sign("this batch", e.task, Decision{PlanHash: e.PlanHash, By: c.Actor}, whySecond, c)
+		if e.err == nil {
+			e.err = s.approveEntry(e, whySecond, c)
 		}
 		if e.err != nil {
 			reasons = append(reasons, e.err.Error())
@@ -178,7 +171,8 @@ func (s *State) signAll(entries []*batchEntry, c Command) error {
 	if len(reasons) < len(entries) {
 		return nil
 	}
-	if reasons = slices.Compact(reasons); len(reasons) == 1 {
+	reasons = slices.Compact(reasons)
+	if len(reasons) == 1 {
 		return entries[0].err
 	}
 	const shown = 5
@@ -186,9 +180,49 @@ func (s *State) signAll(entries []*batchEntry, c Command) error {
 		Message: fmt.Sprintf("none of the %d machines can be installed as reviewed; review them again", len(entries))}
 }
 
+func (s *State) approveEntry(e *batchEntry, whySecond string, c Command) error {
+	if e.approval == nil {
+		s.allowStart(e.task, e.Power, c)
+		return nil
+	}
+	if err := s.sign(e.approval, whySecond, c); err != nil {
+		return err
+	}
+	e.task.followApproval(whySecond, c.At)
+	return nil
+}
+
+// PlansAtStake is the number by which the policy judges an approval of these tasks, of one batch or of
+// none. All that wait for a second person in the batch count too, so that the first cannot let them
+// through a few at a time.
+func (s *State) PlansAtStake(tasks ...*Task) int {
+	if len(tasks) == 0 || s.batches[tasks[0].BatchID] == nil {
+		return len(tasks)
+	}
+	b := s.batches[tasks[0].BatchID]
+	n := b.Count(StepSecond)
+	for _, t := range tasks {
+		if b.Steps[t.BatchPlace] != StepSecond {
+			n++
+		}
+	}
+	return n
+}
+
+// checkOverCap lets an admin, who could change the cap anyway, lift it for one approval.
+func (s *State) checkOverCap(c Command) error {
+	if !s.byAdmin(c) {
+		return refuse(Conflict, "only an admin can approve more than the policy's cap, and %s is not one", who(c.Actor))
+	}
+	if s.Policy().SecondApprover == SecondAlways {
+		return refuse(Conflict, "%s", s.SecondNeeded(1, c.At))
+	}
+	return nil
+}
+
 // storeEntries stores the tasks and the batch. The audit gets a record for each disk and one for all.
-func (s *State) storeEntries(b *Batch, entries []*batchEntry, c Command) {
-	var stored, signed, approved int
+func (s *State) storeEntries(b *Batch, entries []*batchEntry, overCap bool, c Command) {
+	var stored, signed, approved, disks int
 	for _, e := range entries {
 		if e.err != nil {
 			b.Items[e.place].Reason = cut(e.err.Error())
@@ -205,69 +239,30 @@ func (s *State) storeEntries(b *Batch, entries []*batchEntry, c Command) {
 		}
 		b.follow(t, c.At)
 		if e.PlanHash == "" {
-			s.noteTask(c, t, "", who(c.Actor)+" asked to install "+t.Spec.ImageName())
+			s.noteTask(c, t, "", who(c.Actor)+" asked to install "+t.Spec.ImageName()+t.startText())
 			continue
 		}
 		s.noteApproval(c, t, "")
 		signed++
+		disks += len(t.Plan.Disks())
 		if t.Status == wire.StatusApproved {
 			approved++
 		}
 	}
 	s.countApprovals(approved, c.At)
-	what := fmt.Sprintf("%s approved erasing %s and installing %s", who(c.Actor), howMany(signed, "disk"), b.Image)
+	what := fmt.Sprintf("%s approved erasing %s and installing %s", who(c.Actor), howMany(disks, "disk"), b.Image)
 	if signed == 0 {
 		what = fmt.Sprintf("%s asked to install %s on %s", who(c.Actor), b.Image, howMany(stored, "machine"))
 	}
 	if approved < signed {
 		what += "; a second person has to approve it too"
 	}
+	if overCap && s.level >= LevelConsent {
+		what += "; the cap was lifted for this approval"
+	}
 	if stored < len(entries) {
 		what += fmt.Sprintf("; %d left out", len(entries)-stored)
 	}
 	s.note(c, AuditRecord{Batch: b.ID, What: what + " (batch " + b.ID + ")"})
 	s.putBatch(b, c)
-}
-
-// Cancellable reports whether anything in the batch is open. In a finished one, that is the task of a
-// machine that could not be started.
-func (s *State) Cancellable(b *Batch) bool {
-	return b.FinishedAt.IsZero() || slices.ContainsFunc(b.Items, func(item BatchItem) bool {
-		t := s.tasks[item.TaskID]
-		return t != nil && t.Open()
-	})
-}
-
-// cancelBatch cancels every open task, running installs too, and ends the batch.
-func (s *State) cancelBatch(b *Batch, c Command) *Batch {
-	for _, item := range b.Items {
-		if old := s.tasks[item.TaskID]; old != nil && old.Open() {
-			t := old.clone()
-			s.cancel(t, who(c.Actor), c)
-			b.follow(t, c.At)
-		}
-	}
-	s.note(c, AuditRecord{Batch: b.ID, What: who(c.Actor) + " cancelled batch " + b.ID})
-	return s.giveUp(b, c)
-}
-
-// giveUp stops waiting for written systems to report.
-func (s *State) giveUp(b *Batch, c Command) *Batch {
-	b.Steps = bytes.ReplaceAll(b.Steps, []byte{byte(StepWritten)}, []byte{byte(StepSilent)})
-	s.putBatch(b, c)
-	return b
-}
-
-func (b *Batch) overdue(at time.Time) bool {
-	return b.Count(StepWritten) > 0 && at.Sub(b.LastAt) >= firstBootWait
-}
-
-// OverdueBatches returns the commands that end the wait for systems that have not reported in time.
-func (s *State) OverdueBatches(at time.Time) (commands []Body) {
-	for _, b := range s.Batches() {
-		if b.overdue(at) {
-			commands = append(commands, DecideBatch{ID: b.ID, Action: batchGiveUp})
-		}
-	}
-	return commands
 }

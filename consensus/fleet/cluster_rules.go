@@ -37,14 +37,11 @@ func (b RaiseEpoch) apply(s *State, c Command) (any, error) {
 	s.putCluster(&cl)
 	voided := 0
 	for _, old := range s.CurrentTasks() {
-		if old.Status != wire.StatusApproved && old.FirstApproval == nil {
+		if !s.endsWithEpoch(old) {
 			continue
 		}
 		t := old.clone()
-		t.FirstApproval = nil
-		if t.Status == wire.StatusApproved {
-			t.Status, t.Approval = wire.StatusPendingApproval, nil
-		}
+		s.reopen(t)
 		t.log(c.At, cut("the approval was cancelled because the cluster started a new epoch: "+b.Reason))
 		s.putTask(t, EventStatus)
 		voided++
@@ -65,6 +62,15 @@ func (b RaiseEpoch) apply(s *State, c Command) (any, error) {
 		s.forgetCluster()
 	}
 	return &cl, nil
+}
+
+// endsWithEpoch reports whether the task holds a consent, which may have been used since the backup.
+func (s *State) endsWithEpoch(t *Task) bool {
+	if t.Status == wire.StatusApproved || t.FirstApproval != nil {
+		return true
+	}
+	waiting := t.Open() && t.Status != wire.StatusInstalling
+	return s.level >= LevelConsent && waiting && t.allowsAnything()
 }
 
 // forgetCluster leaves the state without an identity.

@@ -90,8 +90,9 @@ type (
 		MachineID  string `json:",omitempty"` // in place of TargetMAC, for a machine known only by its serial
 		Spec       Spec
 		PhoneToken string
-		Approve    *Decision `json:",omitempty"`
-		Restart    bool      `json:",omitempty"` // as in Task
+		Approve    *Decision   `json:",omitempty"`
+		Restart    bool        `json:",omitempty"` // as in Consent
+		Power      PowerChange `json:",omitempty"` // as it was shown
 	}
 
 	// Decision says who approved which plan. With CheckSerial, ConfirmSerial is what the person typed to
@@ -100,8 +101,9 @@ type (
 		PlanHash      string
 		Notes         string
 		By            string
-		ConfirmSerial string `json:",omitempty"`
-		CheckSerial   bool   `json:",omitempty"`
+		ConfirmSerial string      `json:",omitempty"`
+		CheckSerial   bool        `json:",omitempty"`
+		Power         PowerChange `json:"-"` // the command carries it
 	}
 
 	// DecideTask approves or rejects; the result is a *Task.
@@ -111,9 +113,10 @@ type (
 		PlanHash      string
 		Notes         string
 		By            string
-		ConfirmSerial string `json:",omitempty"` // as in Decision
-		CheckSerial   bool   `json:",omitempty"`
-		Restart       bool   `json:",omitempty"` // as in Task
+		ConfirmSerial string      `json:",omitempty"` // as in Decision
+		CheckSerial   bool        `json:",omitempty"`
+		Restart       bool        `json:",omitempty"` // as in Consent
+		Power         PowerChange `json:",omitempty"` // as it was shown
 	}
 
 	// StartInstall is the compare-and-set approved → installing. The result is a *Task.
@@ -150,12 +153,14 @@ type (
 		By     string
 	}
 
-	// RetryTask restarts a finished task with a higher generation.
+	// RetryTask restarts a finished task with a higher generation, or repeats the failed start of an open
+	// task's machine.
 	RetryTask struct {
 		TaskID     string
 		By         string
 		PhoneToken string
-		Restart    bool `json:",omitempty"` // as in Task
+		Restart    bool        `json:",omitempty"` // as in Consent
+		Power      PowerChange `json:",omitempty"` // as it was shown
 	}
 
 	// DeleteTask deletes a task that is not installing.
@@ -247,6 +252,7 @@ var bodies = map[string]Body{
 	"ask_power":          AskPower{},
 	"note_power":         NotePower{},
 	"open_console":       OpenConsole{},
+	"scan_again":         ScanAgain{},
 
 	"put_user":           PutUser{},
 	"change_user":        ChangeUser{},

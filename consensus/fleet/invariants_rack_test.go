@@ -156,8 +156,8 @@ func checkBatches(t *rapid.T, s *State) {
 			if task == nil {
 				continue
 			}
-			if task.BatchID != b.ID || task.BatchPlace != i || b.stepOf(task) != b.Step(i) {
-				t.Fatalf("batch %s has step %c at place %d for %s", b.ID, b.Step(i), i, asJSON(task))
+			if task.BatchID != b.ID || task.BatchPlace != i || b.stepOf(task) != b.Steps[i] {
+				t.Fatalf("batch %s has step %c at place %d for %s", b.ID, b.Steps[i], i, asJSON(task))
 			}
 			waits = waits || task.Open() && !task.NotStarted
 		}

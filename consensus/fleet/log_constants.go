@@ -49,6 +49,7 @@ const (
 	maxProfiles     = 200
 	maxProfileFiles = 16
 	maxAnswers      = 16
+	maxProfileDisks = 9
 	maxTemplate     = 64 << 10
 	maxArgs         = 1024
 	maxLoader       = 16 << 20

@@ -30,6 +30,9 @@ type RaiseLevel struct{ Level int }
 
 func (b RaiseLevel) apply(s *State, c Command) (any, error) {
 	if b.Level > s.level {
+		if s.level < LevelConsent && b.Level >= LevelConsent {
+			s.adoptPowerOfLevel3()
+		}
 		s.level = b.Level
 		if s.level >= LevelConsent {
 			s.moveAssignedIntoRecords()
@@ -47,6 +50,8 @@ func LevelOf(b Body) int {
 	case DescribeImage, PutFirmwareKey, Checkpoint, PutMachines, ServeAddresses, NotePresence, PutPreset, DeletePreset, CreateBatch, DecideBatch, PutWebhook, DeleteWebhook, NoteDelivery,
 		PutBMC, PutBMCNetwork, DeleteBMCNetwork, AskPower, NotePower, OpenConsole:
 		return LevelRacks
+	case ScanAgain:
+		return LevelConsent
 	}
 	return LevelFirst
 }

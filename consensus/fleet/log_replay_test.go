@@ -22,9 +22,10 @@ var update = flag.Bool("update", false, "write the newest log of testdata again;
 
 // keptLogs are logs written by releases, each with its resulting state. A new kind goes into the
 // newest log, or into another one.
-var keptLogs = []string{"testdata/log-v3-addresses", "testdata/log-v3", "testdata/log-level3-images", "testdata/log-level3-policy", "testdata/log-level3"}
+var keptLogs = []string{"testdata/log-v3-addresses", "testdata/log-v3", "testdata/log-level3-images", "testdata/log-level3-policy", "testdata/log-level3",
+	"testdata/log-level4"}
 
-// writeLog writes the newest log: level 3 features, before and after the cluster reaches that level.
+// writeLog writes the newest log: a rack, before and after the cluster reaches the newest level.
 func writeLog(t *testing.T, name string) {
 	r := newRig(t)
 	var out bytes.Buffer
@@ -47,8 +48,8 @@ func writeLog(t *testing.T, name string) {
 		{NewID: "m3", Serial: "SER3", Address: new("10.0.0.23"), OutOfService: new("fan")},
 	}}
 	do(declare) // refused
-	do(RaiseLevel{Level: LevelRacks})
-	do(PutNode{Node{ID: "n1", Name: "first", Level: 3}})
+	do(RaiseLevel{Level: LevelConsent})
+	do(PutNode{Node{ID: "n1", Name: "first", Level: LevelConsent}})
 	do(claim("n1", "100", "103"))
 	do(PutPolicy{ApprovalCap: 1, ApprovalWindow: time.Hour, SecondApprover: SecondOverCap})
 	do(PutWebhook{Name: "chat", Host: "chat.example", Sealed: []byte{1}})
@@ -108,6 +109,14 @@ func writeLog(t *testing.T, name string) {
 	do(failed)
 	do(OpenConsole{MachineID: "m1"})
 	do(claim("n1", "90", "91")) // below all of its blocks
+
+	do(PutPolicy{ApprovalCap: 9, ApprovalWindow: time.Hour, SecondApprover: SecondNever, ConfirmShutdowns: new(true)})
+	do(CancelBoot{MachineID: "m1"})
+	do(PutBMC{MachineID: "m1", Password: new(Secret("mended"))})
+	do(CreateTask{ID: "t9", TargetMAC: rackReport(1, sda()).MAC, Spec: Spec{Settings: Settings{Image: "debian-12"}}, PhoneToken: "token-9", Restart: true})
+	do(ScanAgain{TaskID: "t9", Power: ChangeRestart})
+	do(r.powerStep(PowerShutDown))
+	do(CancelTask{TaskID: "t9"})
 	if err := errors.Join(os.WriteFile(name+".jsonl", out.Bytes(), 0o644), os.WriteFile(name+".snapshot", snapshotOf(t, r.s), 0o644)); err != nil {
 		t.Fatal(err)
 	}

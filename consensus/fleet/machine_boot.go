@@ -89,7 +89,10 @@ func (s *State) BootAt(mac string, now time.Time) BootDecision {
 // asked reports whether the machine is to boot a profile, or the agent before that.
 func (m *Machine) asked(now time.Time) bool {
 	n := m.NextBoot
-	return n != nil && (now.IsZero() || !n.Lapsed(now)) && (!n.Erases || n.Approval != nil)
+	if n == nil || !n.WantsBoot() {
+		return false
+	}
+	return now.IsZero() || !n.Lapsed(now)
 }
 
 // bootTokens are the secrets of its boots into profiles.

@@ -66,7 +66,8 @@ func (s *State) alarm(c Command, m *Machine, session string) {
 		t = t.clone()
 		text := what
 		if t.Status == wire.StatusApproved {
-			t.Status, t.Approval, t.Review = wire.StatusNeedsReview, nil, what
+			s.withdraw(&t.Consent)
+			t.Status, t.Review = wire.StatusNeedsReview, what
 			text += "; the approval of task " + t.ID + " is suspended until someone reviews it"
 			suspended = true
 		}

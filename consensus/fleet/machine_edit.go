@@ -101,7 +101,7 @@ func (s *State) PlanEdit(e MachineEdit, at time.Time) (r EditResult) {
 	if m.Preset != old.Preset && m.Preset != "" && s.presets[m.Preset] == nil {
 		r.warn("there is no preset %s yet; add it before you reinstall the machine", m.Preset)
 	}
-	m.followBMC(old)
+	s.followBMC(&m, old)
 	r.After, r.changes = &m, recordChanges(old, &m)
 	for _, change := range r.changes {
 		r.Changes = append(r.Changes, s.wordPhrase(change))

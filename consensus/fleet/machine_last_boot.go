@@ -20,9 +20,18 @@ type ProfileBoot struct {
 	By      string    `json:"by"`
 	At      time.Time `json:"at"` // when its script was served
 
-	Disk     *wire.PlanDisk `json:"disk,omitempty"` // that may be erased
-	PlanHash string         `json:"plan_hash,omitempty"`
-	CameUp   *CameUp        `json:"came_up,omitempty"`
+	Disk      *wire.PlanDisk  `json:"disk,omitempty"` // that may be erased
+	AlsoDisks []wire.PlanDisk `json:"also_disks,omitempty"`
+	PlanHash  string          `json:"plan_hash,omitempty"`
+	CameUp    *CameUp         `json:"came_up,omitempty"`
+}
+
+// Disks are those that the profile was allowed to erase.
+func (b *ProfileBoot) Disks() []wire.PlanDisk {
+	if b.Disk == nil {
+		return nil
+	}
+	return append([]wire.PlanDisk{*b.Disk}, b.AlsoDisks...)
 }
 
 // apply hands the request to the first caller. A second node, or a second attempt, is refused.
@@ -42,7 +51,7 @@ func (b TakeBoot) apply(s *State, c Command) (any, error) {
 		return nil, s.refuseAnother(old, b, c)
 	case n.Lapsed(c.At):
 		return nil, refuse(Precondition, "machine %s did not boot profile %s within %s", old.Name, n.Profile, minutes(n.life()))
-	case n.Erases && (n.Approval == nil || n.Approval.PlanHash != n.PlanHash || n.Approval.Lapsed(c.At)):
+	case n.Erases && (!n.coversPlan() || n.Approval.Lapsed(c.At)):
 		return nil, refuse(Precondition, "what profile %s would erase on machine %s is not approved", n.Profile, old.Name)
 	case !n.Ready(c.At):
 		return nil, refuse(Precondition, "machine %s has not shown within the last %s that its disks are those that were approved", old.Name, minutes(diskCheckLife))
@@ -51,7 +60,7 @@ func (b TakeBoot) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	if n.Erases { // a last check that machine and disk are the approved ones
-		plan, err := s.ProfilePlan(old, p, n.Disk)
+		plan, err := s.BootPlan(old, p, n)
 		if err == nil && plan.Hash() != n.PlanHash {
 			err = refuse(Precondition, "%s", strings.Join(s.planChanges(n.Plan, &plan), "; "))
 		}
@@ -64,14 +73,15 @@ func (b TakeBoot) apply(s *State, c Command) (any, error) {
 	taken := &ProfileBoot{ID: n.ID, Profile: n.Profile, Digest: n.Digest, Erases: n.Erases, Token: n.Token, MAC: strings.ToLower(b.MAC), By: n.By, At: c.At}
 	did := s.say("booting into profile %s, as requested by %s", n.Profile, who(n.By))
 	if n.Erases {
-		disk := n.Plan.Erase
-		taken.Disk, taken.PlanHash = &disk, n.PlanHash
-		did += ", which may erase disk " + disk.String() + " now"
+		taken.Disk, taken.AlsoDisks, taken.PlanHash = new(n.Plan.Erase), n.Plan.AlsoErase, n.PlanHash
+		did += ", which may erase " + disksText(n.Plan) + " now"
 		// From here on, only the installer knows what is on the disk.
 		m.Installed, m.Unfinished, m.Erasing = nil, false, nil
 		m.KeptSpec = nil
 		m.WrittenBy, m.AgentDone = p.Name, true // its firmware has asked, so its agent is gone
-		m.Inventory = withContents(m.Inventory, disk.DiskID, wire.Contents{Table: "gpt", OS: p.planName()})
+		for _, disk := range n.Disks() {
+			m.Inventory = withContents(m.Inventory, disk.DiskID, wire.Contents{Table: "gpt", OS: p.planName()})
+		}
 		s.keepBootEvidence(c, &m, n)
 		m.TaskID = "" // what a task has put there is gone
 	}
@@ -103,7 +113,7 @@ func (s *State) refuseAnother(m *Machine, b TakeBoot, c Command) error {
 
 // keepBootEvidence records which disk was handed to a profile, and who approved it.
 func (s *State) keepBootEvidence(c Command, m *Machine, n *NextBoot) {
-	s.addEvidence(&Evidence{MachineID: m.ID, TaskID: n.ID, Serial: m.IDs.Serial, Disks: []string{n.Plan.Erase.String()},
+	s.addEvidence(&Evidence{MachineID: m.ID, TaskID: n.ID, Serial: m.IDs.Serial, Disks: n.Plan.DiskNames(),
 		Held: n.Plan.Erase.Contents.OS, PlanHash: n.PlanHash, ApprovedBy: n.Approval.people(), ApprovedFrom: n.Approval.From, ApprovedAt: n.Approval.At,
 		Image: n.Plan.Image.Name, Digest: n.Digest, StartedAt: c.At, Result: ResultHandedOver})
 }
@@ -136,7 +146,7 @@ func (s *State) AnswerFor(token, name, node, addr string, at time.Time) (text st
 	}
 	for _, a := range p.Answers {
 		if a.Name == name {
-			text, err = p.Expand(a.Text, m, Values{Node: node, MAC: b.MAC, Addr: addr, Token: token}, b.Disk)
+			text, err = p.Expand(a.Text, m, Values{Node: node, MAC: b.MAC, Addr: addr, Token: token}, b.Disks())
 			return text, m, err
 		}
 	}
@@ -147,7 +157,11 @@ func (s *State) AnswerFor(token, name, node, addr string, at time.Time) (text st
 // agent has reported, and answer files are still being served.
 func (m *Machine) installing(at time.Time) bool {
 	b := m.LastBoot
-	return b != nil && b.Erases && b.CameUp == nil && m.WrittenBy != "" && at.Sub(b.At) <= answerLife
+	if b == nil || !b.Erases {
+		return false
+	}
+	reported := b.CameUp != nil || m.WrittenBy == ""
+	return !reported && at.Sub(b.At) <= answerLife
 }
 
 func (m *Machine) refuseInstalling() error {

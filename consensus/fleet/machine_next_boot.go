@@ -18,22 +18,17 @@ type NextBoot struct {
 	From    string    `json:"from,omitempty"`
 	At      time.Time `json:"at"`
 	Expires time.Time `json:"expires"`
-	Restart bool      `json:"restart,omitempty"` // as in Task
 
-	// If it erases: the approved plan, as for an install.
-	Disk          string     `json:"disk,omitempty"` // that was asked for
-	Plan          *wire.Plan `json:"plan,omitempty"`
-	PlanHash      string     `json:"plan_hash,omitempty"`
-	FirstApproval *Approval  `json:"first_word,omitempty"`
-	Approval      *Approval  `json:"approval,omitempty"`
-	InAdvance     bool       `json:"in_advance,omitempty"` // as in Task
+	// Consent has a plan only if the profile erases. Disk and AlsoDisks are the disks that were asked for.
+	Consent
+	Disk      string   `json:"disk,omitempty"`
+	AlsoDisks []string `json:"also_disks,omitempty"`
 	// CheckedAt is when the agent confirmed, after the approval, that the plan still applies. Nothing
 	// that erases is served before that.
 	CheckedAt time.Time `json:"checked_at,omitzero"`
 }
 
 type (
-
 	// AskBoot requests a one-time boot into a profile. If the profile erases, Approve approves the plan.
 	// The result is a *Machine.
 	AskBoot struct {
@@ -43,9 +38,11 @@ type (
 		Digest    string `json:",omitempty"` // of the profile as it was seen; "" takes any
 		Token     string
 		Disk      string    `json:",omitempty"` // serial or WWN
+		AlsoDisks []string  `json:",omitempty"`
 		Approve   *Decision `json:",omitempty"`
 		By        string
-		Restart   bool `json:",omitempty"`
+		Restart   bool        `json:",omitempty"`
+		Power     PowerChange `json:",omitempty"` // as it was shown
 	}
 
 	// CancelBoot cancels the request, and LapseBoot removes the one with that ID if it has expired. The
@@ -85,8 +82,14 @@ func (n *NextBoot) life() time.Duration {
 // Ready reports whether the profile may be served: it erases nothing, or the plan was approved and
 // recently checked again. With the zero time, a check of any age counts.
 func (n *NextBoot) Ready(at time.Time) bool {
-	fresh := at.IsZero() || at.Sub(n.CheckedAt) < diskCheckLife && !at.Before(n.CheckedAt.Add(-maxClockSkew))
-	return !n.Erases || n.Approval != nil && !n.CheckedAt.IsZero() && fresh
+	if !n.Erases {
+		return true
+	}
+	if n.Approval == nil || n.CheckedAt.IsZero() {
+		return false
+	}
+	recent := at.Sub(n.CheckedAt) < diskCheckLife && !at.Before(n.CheckedAt.Add(-maxClockSkew))
+	return recent || at.IsZero()
 }
 
 // WantsBoot reports whether the request has all the approvals that it needs.
@@ -106,12 +109,20 @@ func (n *NextBoot) Waits() string {
 	return "at its next netboot"
 }
 
-// EraseDisk is the disk that may be erased, or nil.
-func (n *NextBoot) EraseDisk() *wire.PlanDisk {
+// Disks are those that may be erased.
+func (n *NextBoot) Disks() []wire.PlanDisk {
 	if n.Plan == nil {
 		return nil
 	}
-	return &n.Plan.Erase
+	return n.Plan.Disks()
+}
+
+// waitsForSecond reports whether an approval of the profile would be the second.
+func (n *NextBoot) waitsForSecond(profile string) bool { return n.Profile == profile && !n.WantsBoot() }
+
+// BootPlan is ProfilePlan for the disks that a request asks for.
+func (s *State) BootPlan(m *Machine, p *Profile, n *NextBoot) (wire.Plan, error) {
+	return s.ProfilePlan(m, p, n.Disk, n.AlsoDisks...)
 }
 
 // LapsedBoots returns a command for each expired request.
@@ -141,34 +152,44 @@ func (b AskBoot) apply(s *State, c Command) (any, error) {
 	if asked != nil && asked.Lapsed(c.At) {
 		asked = nil
 	}
-	second := asked != nil && asked.Profile == p.Name && asked.Erases && asked.Approval == nil && b.Approve != nil
+	second := asked != nil && asked.waitsForSecond(p.Name) && b.Approve != nil
 	switch {
 	case asked != nil && !second:
 		return nil, refuse(Conflict, "machine %s is already due to boot profile %s; cancel that first: lpmos machine boot %s --cancel", old.Name, asked.Profile, old.Name)
 	case old.installing(c.At) && !p.Erases && p.Kind != ProfileAgent: // erasing needs a plan, and so a new report
 		return nil, old.refuseInstalling()
-	case !second && (b.ID == "" || b.Token == "" || s.machines[s.byBoot[b.Token]] != nil):
+	case !second && !b.hasNewIDs(s):
 		return nil, invalid("id", "a new boot request needs a new id and a new token")
 	}
 	m := *old
 	n := &NextBoot{ID: b.ID, Profile: p.Name, Digest: p.Digest, Erases: p.Erases, Token: b.Token, By: b.By, From: c.From,
 		At: c.At, Expires: c.At.Add(NextBootLife), Disk: b.Disk}
-	if second {
-		copied := *asked
-		n = &copied
+	if s.level >= LevelConsent {
+		n.AlsoDisks = b.AlsoDisks
 	}
-	n.Restart = n.Restart || b.Restart && s.level >= LevelRacks
+	if second {
+		n = new(*asked)
+	}
+	if b.Restart && s.level >= LevelRacks {
+		n.Restart = true
+	}
 	m.NextBoot, m.NotBooted = n, nil
 	if p.Erases {
-		if err := s.approveBoot(&m, n, p, b, c); err != nil {
-			return nil, err
-		}
-	} else if err := p.CheckValues(&m, nil); err != nil {
+		err = s.approveBoot(&m, n, p, b, c)
+	} else {
+		err = p.CheckValues(&m, nil)
+		s.allowPower(&n.Consent, b.Power, c.At)
+	}
+	if err != nil {
 		return nil, err
 	}
 	s.putMachine(&m, EventMachine)
-	s.noteBoot(c, &m, n, b.By, s.say("%s requested a one-time boot into profile %s%s", who(b.By), n.Profile, s.bootEffect(n)))
+	s.noteBoot(c, &m, n, b.By, s.say("%s requested a one-time boot into profile %s%s", who(b.By), n.Profile, s.bootEffect(n))+powerText(n.Power))
 	return &m, nil
+}
+
+func (b AskBoot) hasNewIDs(s *State) bool {
+	return b.ID != "" && b.Token != "" && s.machines[s.byBoot[b.Token]] == nil
 }
 
 // bootEffect says what a boot may erase.
@@ -177,9 +198,9 @@ func (s *State) bootEffect(n *NextBoot) string {
 	case !n.Erases:
 		return ", which erases nothing"
 	case n.Approval == nil:
-		return s.say(" and approved erasing disk %s; a second person has to approve it too", n.Plan.Erase.String())
+		return s.say(" and approved erasing disk %s; a second person has to approve it too", strings.Join(n.Plan.DiskNames(), ", "))
 	}
-	return s.say(" and approved erasing disk %s (%s)", n.Plan.Erase.String(), n.Approval.people())
+	return s.say(" and approved erasing disk %s (%s)", strings.Join(n.Plan.DiskNames(), ", "), n.Approval.people())
 }
 
 // CheckBoot says why the machine cannot be asked to boot the profile now.
@@ -194,7 +215,7 @@ func (s *State) CheckBoot(m *Machine, profile string) (*Profile, error) {
 	}
 	switch t := s.tasks[m.TaskID]; {
 	case m.IDConflict != "":
-		return nil, refuse(Conflict, "machine %s has an id conflict; resolve it first: %s", m.Name, m.IDConflict)
+		return nil, m.CheckIdentity()
 	case t != nil && t.Open():
 		return nil, refuse(Conflict, "machine %s has open task %s (%s); cancel it first", m.Name, t.ID, t.Status)
 	case len(m.IDs.MACs) == 0:
@@ -218,10 +239,9 @@ func (s *State) notAsked(mac string, at time.Time) error {
 	return nil
 }
 
-// approveBoot binds an approval to the plan from the agent's last report, by the rules of an
-// install.
+// approveBoot approves the plan from the agent's last report.
 func (s *State) approveBoot(m *Machine, n *NextBoot, p *Profile, b AskBoot, c Command) error {
-	plan, err := s.ProfilePlan(m, p, n.Disk)
+	plan, err := s.BootPlan(m, p, n)
 	if err != nil {
 		return err
 	}
@@ -229,13 +249,13 @@ func (s *State) approveBoot(m *Machine, n *NextBoot, p *Profile, b AskBoot, c Co
 		return &Error{Code: Precondition, Field: "plan_hash", Message: "profile " + p.Name + " erases a disk: say which plan is approved"}
 	}
 	decision := *b.Approve
-	decision.By = b.By
-	decision.CheckSerial = true
-	t := &Task{MachineID: m.ID, Plan: &plan, PlanHash: plan.Hash(), FirstApproval: n.FirstApproval}
-	if err := s.approveAs("the boot of machine "+m.Name+" into profile "+p.Name, t, decision, c); err != nil {
+	decision.By, decision.CheckSerial, decision.Power = b.By, true, b.Power
+	n.Plan, n.PlanHash = &plan, plan.Hash()
+	subject := "the boot of machine " + m.Name + " into profile " + p.Name
+	a := &candidate{subject: subject, machine: m, consent: &n.Consent, decision: decision}
+	if err := s.approveOne(a, s.SecondNeeded(1, c.At), c); err != nil {
 		return err
 	}
-	n.Plan, n.PlanHash, n.FirstApproval, n.Approval = t.Plan, t.PlanHash, t.FirstApproval, t.Approval
 	n.InAdvance = n.Restart && !m.RunsAgent()
 	if n.Approval != nil {
 		n.Expires = n.Approval.ExpiresAt
@@ -247,7 +267,7 @@ func (s *State) approveBoot(m *Machine, n *NextBoot, p *Profile, b AskBoot, c Co
 func (s *State) noteBoot(c Command, m *Machine, n *NextBoot, by, did string) {
 	r := AuditRecord{By: by, Machine: m.ID, Serial: m.IDs.Serial, Image: n.Digest, What: s.say("%[2]s (machine %[1]s)", m.Name, did)}
 	if n.Plan != nil {
-		r.Disks, r.PlanHash = []string{n.Plan.Erase.String()}, n.PlanHash
+		r.Disks, r.PlanHash = n.Plan.DiskNames(), n.PlanHash
 	}
 	s.note(c, r)
 }
@@ -318,12 +338,14 @@ func (s *State) checkNextBoot(m *Machine, c Command) *Machine {
 	var plan wire.Plan
 	err := error(refuse(NotFound, "there is no profile %s any more", n.Profile))
 	if p != nil && p.Digest == n.Digest {
-		plan, err = s.ProfilePlan(m, p, n.Disk)
+		plan, err = s.BootPlan(m, p, n)
 	}
 	checked := *n
-	if err == nil && n.InAdvance && len(s.changesSince(*n.Plan, &plan, m)) == 0 {
-		checked.Plan, checked.PlanHash, checked.Approval = &plan, plan.Hash(), n.Approval.movedTo(plan.Hash())
-		s.noteBoot(c, m, &checked, "", foundAsApproved(&plan, checked.Approval))
+	if err == nil && n.InAdvance {
+		changes := s.confirmAdvance(&checked.Consent, n.Plan, &plan, m)
+		if len(changes) == 0 {
+			s.noteBoot(c, m, &checked, "", foundAsApproved(&checked.Consent))
+		}
 	}
 	if err == nil && plan.Hash() == checked.PlanHash {
 		changed := *m

@@ -583,10 +583,10 @@ func TestNothingIsInjectedIntoATemplate(t *testing.T) {
 				d.Serial = bad
 			}
 			p := &Profile{Name: "x", Kind: ProfileKernel, Erases: true, Args: "{{" + field + "}}"}
-			if got, err := p.Expand(p.Args, m, Values{}, d); err == nil {
+			if got, err := p.Expand(p.Args, m, Values{}, disksOf(d)); err == nil {
 				t.Errorf("%s %q becomes %q", field, bad, got)
 			}
-			if err := p.CheckValues(m, d); ErrorCode(err) != Conflict {
+			if err := p.CheckValues(m, disksOf(d)); ErrorCode(err) != Conflict {
 				t.Errorf("%s %q may be asked for: %v", field, bad, err)
 			}
 		}
@@ -624,7 +624,7 @@ func FuzzTemplate(f *testing.F) {
 		m := &Machine{Name: name, IDs: IDs{UUID: uuid1, Serial: "S1"}}
 		d := &wire.PlanDisk{DiskID: wire.DiskID{WWN: "naa.5000c500a0b1c2d3", SizeBytes: 1}}
 		p.Args = ""
-		got, err2 := p.Expand(text, m, Values{Node: "http://10.0.0.1:81", MAC: mac1, Addr: "10.0.0.2", Token: "t"}, d)
+		got, err2 := p.Expand(text, m, Values{Node: "http://10.0.0.1:81", MAC: mac1, Addr: "10.0.0.2", Token: "t"}, disksOf(d))
 		if err == nil && err2 != nil && word(name) {
 			t.Fatalf("%q was taken and cannot be filled in: %v", text, err2)
 		}
@@ -634,7 +634,7 @@ func FuzzTemplate(f *testing.F) {
 		if err2 == nil && strings.Count(got, "\n") > strings.Count(text, "\n") {
 			t.Fatalf("%q with name %q has more lines: %q", text, name, got)
 		}
-		if errors.Is(err2, nil) && p.CheckValues(m, d) != nil {
+		if errors.Is(err2, nil) && p.CheckValues(m, disksOf(d)) != nil {
 			t.Fatalf("%q can be filled in and may not be asked for", text)
 		}
 	})

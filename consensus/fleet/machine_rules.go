@@ -1,7 +1,6 @@
 package fleet
 
 import (
-	"cmp"
 	"maps"
 	"net/netip"
 	"slices"
@@ -164,90 +163,6 @@ func (s *State) keepAddress(m *Machine, mac, ip string, at time.Time) map[string
 	return out
 }
 
-// reportToTask updates the open task after a report and returns the updated machine.
-func (s *State) reportToTask(old *Task, m *Machine, newBoot bool, c Command) *Machine {
-	t, at := old.clone(), c.At
-	t.MachineID, t.ReportedAt = m.ID, at
-	t.TargetMAC = cmp.Or(t.TargetMAC, m.AgentMAC) // a machine declared by its serial had none
-	t.Netboots, t.Held, t.InAdvance = 0, nil, false
-	t.Restart = false // it has served its purpose, and must not pass to an approval that is given days later
-	if (t.Status != wire.StatusInstalling || newBoot) && t.finished(m) {
-		done := *m
-		s.complete(t, &done, wire.Progress{Stage: wire.StageConfiguring}, at)
-		t.log(at, "its disk already holds this task's finished install; there is nothing left to do")
-		s.putTask(t, EventStatus)
-		s.putMachine(&done, EventMachine)
-		s.noteTask(c, t, "", s.say("the disk already holds the finished install"))
-		return &done
-	}
-	if t.Status == wire.StatusInstalling {
-		if !newBoot {
-			// An agent that restarted within the same boot continues. Its errors no longer prove that the disk
-			// is untouched, since the earlier run may have written, unless the disk itself shows otherwise.
-			t.WasUnfinished = t.WasUnfinished || !m.spared()
-			t.log(at, "the agent restarted and is continuing")
-			s.putTask(t, EventStatus)
-			return m
-		}
-		t.Status = wire.StatusInterrupted
-		t.FinishedAt = at
-		text := "the machine restarted while its disk was being written; the disk does not boot until the task is retried"
-		if m.spared() {
-			text = "the machine restarted before its disk was written"
-		}
-		t.log(at, text)
-		s.putTask(t, EventStatus)
-		return m
-	}
-	before := t.Plan
-	s.replan(t, m)
-	if before != nil && before.Hash() != t.PlanHash {
-		t.FormerPlan, t.FirstApproval = before, nil
-	}
-	switch {
-	case t.Status == wire.StatusNeedsReview: // until a person reviews it
-	case t.Status != wire.StatusApproved:
-		if t.Status != wire.StatusPendingApproval || old.InAdvance {
-			t.log(at, "the agent reported from "+m.AgentIP)
-		}
-		t.Status = wire.StatusPendingApproval
-	case old.InAdvance && t.Lapsed(at):
-		s.lapse(t, c)
-		return m
-	case old.InAdvance:
-		s.confirmAdvance(t, before, m, c)
-	case t.Approval == nil || t.PlanHash != t.Approval.PlanHash:
-		text := s.say("the approval was cancelled because the machine has changed")
-		for _, ch := range s.planChanges(before, t.Plan) {
-			text += "; " + ch
-		}
-		t.needsReview(text, at)
-		s.noteTask(c, t, "", s.say("nothing will be written until someone reviews the task: %s", text))
-	case t.Lapsed(at):
-		s.lapse(t, c)
-		return m
-	}
-	t.UpdatedAt = at
-	s.putTask(t, EventStatus)
-	return m
-}
-
-// replan gives the task the plan that follows from the machine's latest report.
-func (s *State) replan(t *Task, m *Machine) {
-	t.Plan, t.PlanHash, t.Problem = nil, "", ""
-	img := s.images[t.Spec.ImageName()]
-	if img == nil {
-		t.Problem = "there is no image " + t.Spec.ImageName() + " any more; import it or retry with another"
-		return
-	}
-	p, err := s.MakePlan(m, t.Spec, img)
-	if err != nil {
-		t.Problem = err.Error()
-		return
-	}
-	t.Plan, t.PlanHash = &p, p.Hash()
-}
-
 func (b LeaveAgent) apply(s *State, _ Command) (any, error) {
 	m := s.MachineBySession(b.SessionHash)
 	if m == nil || m.AgentDone {
@@ -300,6 +215,9 @@ func (b DeleteMachine) apply(s *State, c Command) (any, error) {
 	}
 	if m.Protected {
 		return nil, refuse(Conflict, "machine %s is protected, so it cannot be forgotten; an admin can unprotect it: lpmos machine unprotect %s", m.Name, m.Name)
+	}
+	if s.level >= LevelConsent && m.Power.Request.isSwitching() {
+		return nil, refuse(Conflict, "machine %s is busy %s, and might stay off; forget it when that is done", m.Name, m.Power.Request.Step)
 	}
 	s.unindexMachine(m)
 	delete(s.machines, m.ID)

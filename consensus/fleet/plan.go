@@ -109,7 +109,8 @@ func (s *State) planChanges(old, new *wire.Plan) []string {
 		new.Erase, Bytes(new.Erase.SizeBytes), old.Erase, Bytes(old.Erase.SizeBytes))
 	sameDisk := old.Erase.DiskID == new.Erase.DiskID
 	add(sameDisk && asJSON(old.Erase.Contents) != asJSON(new.Erase.Contents), "the contents of disk %s have changed", new.Erase)
-	add(asJSON(withoutNames(old.Untouched)) != asJSON(withoutNames(new.Untouched)), "the other disks have changed")
+	add(asJSON(wire.WithoutNames(old.AlsoErase)) != asJSON(wire.WithoutNames(new.AlsoErase)), "the further disks to erase, or their contents, have changed")
+	add(asJSON(wire.WithoutNames(old.Untouched)) != asJSON(wire.WithoutNames(new.Untouched)), "the other disks have changed")
 	add(old.Image.Digest != new.Image.Digest, "image %s has been replaced", new.Image.Name)
 	add(asJSON(old.FirstBoot) != asJSON(new.FirstBoot) || asJSON(old.Layout) != asJSON(new.Layout), "the first-boot settings or the layout have changed")
 	if len(out) == 0 && old.Hash() != new.Hash() {
@@ -129,14 +130,6 @@ func Bytes(n uint64) string {
 		return fmt.Sprintf("%.0f %s", f, units[u])
 	}
 	return fmt.Sprintf("%.3g %s", f, units[u])
-}
-
-func withoutNames(disks []wire.PlanDisk) []wire.PlanDisk {
-	out := slices.Clone(disks)
-	for i := range out {
-		out[i].Name = ""
-	}
-	return out
 }
 
 func asJSON(v any) string {

@@ -26,6 +26,9 @@ type Policy struct {
 	ApprovalLife time.Duration `json:"approval_life,omitempty"`
 	// Power is nil until someone changes it; see State.PowerPolicy.
 	Power *PowerPolicy `json:"power,omitempty"`
+	// ConfirmShutdowns makes programs, too, give the number of running machines that a request shuts down.
+	// The API enforces it; each command then carries what was counted for its machine.
+	ConfirmShutdowns bool `json:"confirm_shutdowns,omitempty"`
 
 	By        string    `json:"by,omitempty"` // who changed it last
 	ChangedAt time.Time `json:"changed_at,omitzero"`
@@ -44,12 +47,13 @@ func (s *State) PowerPolicy() PowerPolicy {
 
 // PutPolicy changes the policy. The result is a *Policy.
 type PutPolicy struct {
-	ApprovalCap    int
-	ApprovalWindow time.Duration
-	SecondApprover string
-	ApprovalLife   time.Duration `json:",omitempty"` // 0 keeps the current value; see CheckApprovalLife
-	Power          *PowerPolicy  `json:",omitempty"` // nil keeps the current values
-	By             string
+	ApprovalCap      int
+	ApprovalWindow   time.Duration
+	SecondApprover   string
+	ApprovalLife     time.Duration `json:",omitempty"` // 0 keeps the current value; see CheckApprovalLife
+	Power            *PowerPolicy  `json:",omitempty"` // nil keeps the current values
+	ConfirmShutdowns *bool         `json:",omitempty"` // nil keeps the current value
+	By               string
 }
 
 // Policy returns the current policy, with defaults filled in.
@@ -76,6 +80,10 @@ func (b PutPolicy) apply(s *State, c Command) (any, error) {
 	if s.level < LevelRacks {
 		b.Power = nil // older nodes do not see it
 	}
+	confirmShutdowns := s.Policy().ConfirmShutdowns
+	if b.ConfirmShutdowns != nil && s.level >= LevelConsent {
+		confirmShutdowns = *b.ConfirmShutdowns
+	}
 	switch power := cmp.Or(b.Power, &PowerPolicy{}); {
 	case power.Gap < 0 || power.Gap > maxPowerGap:
 		return nil, invalid("power_gap_seconds", "the gap between power-ons must be from 0 to 60 seconds")
@@ -96,7 +104,7 @@ func (b PutPolicy) apply(s *State, c Command) (any, error) {
 		life = b.ApprovalLife
 	}
 	s.policy = &Policy{ApprovalCap: b.ApprovalCap, ApprovalWindow: b.ApprovalWindow, SecondApprover: b.SecondApprover,
-		ApprovalLife: life, Power: cmp.Or(b.Power, s.Policy().Power), By: b.By, ChangedAt: c.At}
+		ApprovalLife: life, Power: cmp.Or(b.Power, s.Policy().Power), ConfirmShutdowns: confirmShutdowns, By: b.By, ChangedAt: c.At}
 	p := s.Policy()
 	s.events = append(s.events, Event{Type: EventPolicy, Policy: &p})
 	what := fmt.Sprintf("%s changed the policy: %d approvals in %s before a second person is asked, which is done: %s",
@@ -107,6 +115,9 @@ func (b PutPolicy) apply(s *State, c Command) (any, error) {
 	}
 	if b.Power != nil {
 		what += fmt.Sprintf("; %s between power-ons; %s for a shutdown", elapsed(b.Power.Gap), elapsed(b.Power.SoftOff))
+	}
+	if confirmShutdowns {
+		what += "; programs have to confirm shutdowns"
 	}
 	s.note(c, AuditRecord{By: b.By, What: what})
 	return &p, nil
@@ -131,19 +142,17 @@ func (s *State) Allowance(at time.Time) (left, recent int) {
 	return max(0, p.ApprovalCap-recent), recent
 }
 
-// needsSecond says whether approving n plans takes two people.
-func (s *State) needsSecond(n int, at time.Time) bool {
-	left, _ := s.Allowance(at)
-	return left >= 0 && n > left
-}
-
-// WhySecond names the policy by which n plans take two people, and the command that changes it.
-func (s *State) WhySecond(n int, at time.Time) string {
+// SecondNeeded names the policy by which approving n plans takes two people, and the command that
+// changes it. It is "" if one person is enough.
+func (s *State) SecondNeeded(n int, at time.Time) string {
+	left, recent := s.Allowance(at)
+	if left < 0 || n <= left {
+		return ""
+	}
 	p := s.Policy()
 	if p.SecondApprover == SecondAlways {
 		return "the policy requires two people for every plan; an admin can change it: lpmos policy set --second-approver cap"
 	}
-	_, recent := s.Allowance(at)
 	change := fmt.Sprintf("--cap %d", recent+n)
 	if recent+n > maxCap {
 		change = "--second-approver never"

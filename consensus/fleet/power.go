@@ -27,8 +27,12 @@ type Power struct {
 	Request *PowerRequest `json:"request,omitempty"`
 	Problem *PowerProblem `json:"problem,omitempty"`
 	// Served is the last need that was acted on, so that none restarts the machine twice.
-	Served string    `json:"served,omitempty"`
+	Served NeedKey   `json:"served,omitzero"`
 	Logs   []LogLine `json:"logs,omitempty"`
+
+	// Earlier is a failed start that still needs a person, though the BMC has been tried again since.
+	Earlier  *PowerProblem `json:"earlier,omitempty"`
+	Shutdown Shutdown      `json:"shutdown,omitempty"`
 }
 
 // PowerReading is what a BMC has answered.
@@ -97,50 +101,40 @@ type PowerRequest struct {
 	Step      PowerStep `json:"step"`
 	StartedAt time.Time `json:"started_at,omitzero"` // when it reached PowerStart
 	Expires   time.Time `json:"expires"`
+
+	// BringsBack says that it undoes the shutdown for a restart that was called off.
+	BringsBack bool `json:"brings_back,omitempty"`
+	// Queued says that the machine keeps running until it is nearly its turn.
+	Queued bool `json:"queued,omitempty"`
 }
+
+// Doing says what is happening.
+func (r *PowerRequest) Doing() string {
+	if r.Queued && r.Step == PowerCheck {
+		return "running until its turn to restart"
+	}
+	return r.Step.String()
+}
+
+func (r *PowerRequest) byPerson() bool { return r.For == "" && !r.BringsBack }
+
+// cuts reports whether it takes the power from a machine that is running.
+func (r *PowerRequest) cuts() bool { return r.Action == PowerOff || r.Action == PowerCycle }
+
+// starts reports whether the machine is to run afterwards.
+func (r *PowerRequest) starts() bool { return r.Action == PowerOn || r.Action == PowerCycle }
+
+// isStopping reports whether there is a request, and the BMC may have been told to switch the machine off.
+func (r *PowerRequest) isStopping() bool {
+	return r != nil && (r.Step == PowerShutDown || r.Step == PowerCut)
+}
+
+// isSwitching reports whether there is a request that is not yet done with the BMC.
+func (r *PowerRequest) isSwitching() bool { return r.Switches() && r.Step < PowerNetboot }
 
 // Switches reports whether there is a request that may change the power.
 func (r *PowerRequest) Switches() bool {
-	return r != nil && (r.Action == PowerOn || r.Action == PowerOff || r.Action == PowerCycle)
-}
-
-// PowerProblem is why a request or poll failed. Text and Hint hold no address or password.
-type PowerProblem struct {
-	Kind    string `json:"kind"`
-	Text    string `json:"text"`
-	Hint    string `json:"hint,omitempty"`
-	Seen    string `json:"seen,omitempty"`    // the pin or identity that an admin could accept
-	Network string `json:"network,omitempty"` // the BMC network that applied
-
-	// Stopped is the request that it ended, if a person has to deal with that.
-	Stopped *PowerRequest `json:"stopped,omitempty"`
-}
-
-// The kinds of problem that the rules tell apart.
-const (
-	ProblemPassword = "password"
-	ProblemSetup    = "setup" // no network or credential covers the BMC
-	ProblemIdentity = "identity"
-	ProblemRefused  = "refused"
-	ProblemTimeout  = "timeout"
-	ProblemNetboot  = "netboot" // the machine was started, and did not boot from the network
-)
-
-// BootedFromDisk is the problem of a machine whose system was heard from while a network boot was awaited.
-func BootedFromDisk() PowerProblem {
-	return PowerProblem{Kind: ProblemNetboot, Text: "the machine started its installed system instead of booting from the network",
-		Hint: "Enable network boot for its card and put it first in the boot order, then restart the machine."}
-}
-
-// Is reports whether there is a problem of that kind.
-func (p *PowerProblem) Is(kind string) bool { return p != nil && p.Kind == kind }
-
-// Failed returns the request whose failure needs a person, or nil.
-func (p Power) Failed() *PowerRequest {
-	if p.Problem == nil {
-		return nil
-	}
-	return p.Problem.Stopped
+	return r != nil && (r.cuts() || r.starts())
 }
 
 func (p *Power) log(at time.Time, text string) {
@@ -176,7 +170,8 @@ func (m *Machine) PowerActions(t *Task) (can []string) {
 	if m.BMC != "" && m.Power.State != PowerOn {
 		can = append(can, "power_on")
 	}
-	if m.HasBMC() && !m.IsOff() && (t == nil || t.Status != wire.StatusInstalling) {
+	writing := t != nil && t.Status == wire.StatusInstalling
+	if m.HasBMC() && !m.IsOff() && !writing {
 		can = append(can, "power_off", "power_cycle")
 	}
 	if m.HasBMC() {
@@ -213,8 +208,12 @@ func (s *State) machineForPower(id string) (*Machine, error) {
 	return &m, nil
 }
 
-// notePower adds a line to the audit and to the machine's timeline.
-func (s *State) notePower(c Command, m *Machine, text string) {
+// notePowerOf adds a line about a request to the machine's timeline and, unless it only reads the power,
+// to the audit.
+func (s *State) notePowerOf(r *PowerRequest, c Command, m *Machine, text string) {
 	m.Power.log(c.At, text)
+	if r.Action == PowerStatus && s.level >= LevelConsent {
+		return
+	}
 	s.note(c, AuditRecord{Machine: m.ID, Serial: m.IDs.Serial, What: text + " (machine " + m.Name + ")"})
 }

@@ -66,25 +66,37 @@ func (b PutBMC) apply(s *State, c Command) (any, error) {
 	if err := m.setRecord(MachineEdit{BMC: b.Address, BMCUser: b.User}); err != nil {
 		return nil, err
 	}
-	m.followBMC(old)
+	s.followBMC(m, old)
 	p.Password = *cmp.Or(b.Password, &p.Password)
 	if b.Pin != nil {
-		if problem := old.Power.Problem; problem.Is(ProblemIdentity) && *b.Pin == problem.Seen {
-			p.Accepted = *b.Pin
-		} else if p.Pin = strings.ToLower(strings.ReplaceAll(*b.Pin, ":", "")); p.Pin != "" && (len(p.Pin) != 64 || strings.Trim(p.Pin, "0123456789abcdef") != "") {
-			return nil, invalid("pin", "a pin is the SHA-256 of the certificate's public key, as 64 hex digits")
+		if err := p.trust(*b.Pin, old.Power.Problem); err != nil {
+			return nil, err
 		}
 	}
 	if !m.HasBMC() && (p.Password != "" || p.Pin != "") {
 		return nil, invalid("address", "machine %s has no BMC address; give one too", m.Name)
 	}
-	p.tryAgain()
+	s.tryAgain(p)
 	if m.HasBMC() && p.Request == nil {
 		p.setRequest(&PowerRequest{Action: PowerStatus, Step: PowerCheck, Expires: c.At.Add(powerRequestLife)})
 	}
 	s.putMachine(m, EventMachine)
 	s.noteMachine(c, m, b.describe(m))
 	return m, nil
+}
+
+// trust accepts the identity that the problem is about, or else pins a certificate.
+func (p *Power) trust(pin string, problem *PowerProblem) error {
+	if problem.Is(ProblemIdentity) && pin == problem.Seen {
+		p.Accepted = pin
+		return nil
+	}
+	p.Pin = strings.ToLower(strings.ReplaceAll(pin, ":", ""))
+	isDigest := len(p.Pin) == 64 && strings.Trim(p.Pin, "0123456789abcdef") == ""
+	if p.Pin != "" && !isDigest {
+		return invalid("pin", "a pin is the SHA-256 of the certificate's public key, as 64 hex digits")
+	}
+	return nil
 }
 
 // describe leaves out the values, which only admins may see.
@@ -107,27 +119,23 @@ func (b PutBMC) describe(m *Machine) string {
 }
 
 // followBMC follows a change of the record. Nothing that was meant for one address goes to another.
-func (m *Machine) followBMC(old *Machine) {
+func (s *State) followBMC(m, old *Machine) {
 	p := &m.Power
 	if m.BMC != old.BMC || m.BMCUser != old.BMCUser {
-		p.tryAgain()
+		s.tryAgain(p)
 	}
-	if m.BMC != old.BMC {
-		if r := p.Request; r != nil && r.For != "" && r.Step == PowerCheck {
-			p.Served = ""
-		}
-		*p = Power{Seq: p.Seq, Served: p.Served, Logs: p.Logs}
+	if m.BMC == old.BMC {
+		return
 	}
-}
-
-// tryAgain follows new settings. A task or one-time boot that failed before the machine was switched
-// gets a new request.
-func (p *Power) tryAgain() {
-	if r := p.Failed(); r != nil && r.For != "" && r.Step == PowerCheck {
-		p.Served = ""
+	if r := p.Request; r != nil && r.For != "" && r.Step == PowerCheck {
+		p.Served = NeedKey{}
 	}
-	p.Problem = nil
-	p.Seq++
+	*p = Power{Seq: p.Seq, Served: p.Served, Logs: p.Logs, Earlier: p.Earlier}
+	if m.BMC == "" {
+		p.Earlier = nil // nothing could end it
+	} else if old.Power.owesStart() {
+		m.name("its BMC was changed while it was being restarted, so it may be off", old.Power.CheckedAt)
+	}
 }
 
 func (b PutBMCNetwork) apply(s *State, c Command) (any, error) {
@@ -173,7 +181,7 @@ func (s *State) followBMCNetwork(changed netip.Prefix) {
 		}
 		switch {
 		case helped:
-			m.Power.tryAgain()
+			s.tryAgain(&m.Power)
 		case m.Power.Request != nil:
 			m.Power.Seq++
 		default:

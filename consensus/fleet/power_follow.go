@@ -11,79 +11,163 @@ import (
 
 // need is a reason for a machine to netboot. The zero value is none.
 type need struct {
-	id       string // of the one-time boot, or of one run of a task
-	approval string // each new approval may start the machine again
-	restart  bool   // a person has agreed to restart a running system
-	expires  time.Time
+	NeedKey
+	allows  PowerChange
+	expires time.Time
 }
 
-// key is stored in Power.Served. Without an approval it is a prefix of the key with one, so losing an
-// approval is no new need.
-func (n need) key() string { return n.id + "/" + n.approval }
+// NeedKey tells needs apart, so that none starts a machine twice.
+type NeedKey struct {
+	id      string // of the one-time boot, or of one run of a task
+	consent string // each new consent may start the machine again
+	set     bool   // a restore stores a key without an id, which differs from none in the released format
+}
 
-func (s *State) needOf(m *Machine) need { return m.need(s.tasks[m.TaskID]) }
+// MarshalText writes the key as it is stored.
+func (k NeedKey) MarshalText() ([]byte, error) { return []byte(k.id + "/" + k.consent), nil }
+
+// UnmarshalText reads what MarshalText wrote.
+func (k *NeedKey) UnmarshalText(text []byte) error {
+	last := strings.LastIndex(string(text), "/")
+	if last < 0 {
+		return fmt.Errorf("%.70q is not the key of a power request", text)
+	}
+	*k = NeedKey{id: string(text[:last]), consent: string(text[last+1:]), set: true}
+	return nil
+}
+
+func (n need) exists() bool { return n.id != "" }
+
+// servedBy reports whether the need has been acted on. Losing a consent makes no new need.
+func (n need) servedBy(served NeedKey) bool {
+	return served.id == n.id && (n.consent == "" || served.consent == n.consent)
+}
+
+func (p *Power) serve(n need) { p.Served = NeedKey{id: n.id, consent: n.consent, set: true} }
 
 // NeedsNetboot reports whether the machine's task or one-time boot waits only for the machine.
-func (m *Machine) NeedsNetboot(t *Task) bool { return m.need(t).id != "" && !m.RunsAgent() }
+func (m *Machine) NeedsNetboot(t *Task) bool { return m.waitingFor(t) != nil && !m.RunsAgent() }
 
-func (m *Machine) need(t *Task) need {
+// waitingFor returns the consent of the one-time boot or task that waits for a network boot, or nil.
+func (m *Machine) waitingFor(t *Task) *Consent {
 	switch {
 	case m.IDConflict != "" || m.Held != nil:
-		return need{}
+		return nil
 	case m.NextBoot != nil && m.NextBoot.WantsBoot():
-		return need{id: m.NextBoot.ID, restart: m.NextBoot.Restart, expires: m.NextBoot.Expires}
-	case t == nil || !t.WantsBoot() || m.Protected || m.OutOfService != "":
+		return &m.NextBoot.Consent
+	case t == nil || !t.WantsBoot() || m.IsPutAside():
+		return nil
+	}
+	return &t.Consent
+}
+
+// IsPutAside reports whether the machine is protected or out of service.
+func (m *Machine) IsPutAside() bool { return m.Protected || m.OutOfService != "" }
+
+func (s *State) needOf(m *Machine) need {
+	t := s.tasks[m.TaskID]
+	consent := m.waitingFor(t)
+	if consent == nil {
 		return need{}
 	}
-	// A machine that is already on its way to the agent is not restarted.
-	n := need{id: fmt.Sprint(t.ID, "/", t.Generation), restart: t.Restart && m.Netboots == 0, expires: t.UpdatedAt.Add(powerRequestLife)}
-	if a := t.Approval; a != nil {
-		n.approval, n.expires = fmt.Sprint(a.At.UnixNano()), a.ExpiresAt
+	if m.NextBoot != nil && consent == &m.NextBoot.Consent {
+		return need{NeedKey: NeedKey{id: m.NextBoot.ID}, allows: s.powerOfBoot(m.NextBoot).Change, expires: m.NextBoot.Expires}
+	}
+	n := need{NeedKey: NeedKey{id: fmt.Sprint(t.ID, "/", t.Generation)}, allows: ChangeNone}
+	power, expires := s.powerOfTask(t)
+	if power == nil {
+		return n
+	}
+	n.allows, n.expires = power.Change, expires
+	if !power.At.IsZero() {
+		n.consent = fmt.Sprint(power.At.UnixNano())
+	}
+	if n.allows == ChangeRestart && m.Netboots > 0 {
+		n.allows = ChangePowerOn // it is already on its way to the agent
 	}
 	return n
+}
+
+func (s *State) powerOfBoot(n *NextBoot) *PowerConsent {
+	if s.level < LevelConsent || n.Power == nil {
+		return &PowerConsent{Change: n.askedChange()}
+	}
+	return n.Power
+}
+
+// powerOfTask returns the task's consent about the power, which may be nil, and when that expires.
+func (s *State) powerOfTask(t *Task) (*PowerConsent, time.Time) {
+	switch {
+	case s.level < LevelConsent:
+		return t.powerAtLevel3()
+	case t.Approval != nil:
+		return t.Power, t.Approval.ExpiresAt
+	case t.Power == nil:
+		return nil, time.Time{}
+	case t.Power.At.IsZero(): // it was adopted from the level before
+		return t.Power, t.UpdatedAt.Add(powerRequestLife)
+	}
+	return t.Power, t.Power.At.Add(powerRequestLife)
 }
 
 // followPower updates the power requests of the machines that a command has touched.
 func (s *State) followPower(c Command, events []Event) {
 	var followed map[string]bool
 	for _, e := range events {
-		old := s.machines[e.MachineID]
-		if old == nil || old.Power.Seq == 0 || e.Type == EventProgress || followed[old.ID] { // Seq is 0 until it gets a BMC, and so below LevelRacks
+		m := s.machines[e.MachineID]
+		if m == nil || !m.Power.everControlled() {
+			continue
+		}
+		if e.Type == EventProgress || followed[m.ID] {
 			continue
 		}
 		if followed == nil {
 			followed = map[string]bool{}
 		}
-		followed[old.ID] = true
-		m, n := *old, s.needOf(old)
-		left := false
-		switch c.Body.(type) {
-		case ServeBoot, TakeBoot, ReportMachine:
-			if m.IDConflict == "" {
-				m.noteNetboot(n, c.At)
-			}
-		case LeaveAgent:
-			left = m.NextBoot != nil
-		}
-		if m.BMC != "" {
-			m.Power.follow(n, left, c.At)
-		}
-		if m.Power.Seq != old.Power.Seq || m.Power.Served != old.Power.Served {
-			s.putMachine(&m, EventMachine)
-		}
-		// The task carries the failure to its batch, which would otherwise wait for ever.
-		if t := s.tasks[m.TaskID]; t != nil && t.NotStarted != (t.WantsBoot() && !m.RunsAgent() && m.Power.Failed() != nil) {
-			t = t.clone()
-			t.NotStarted = !t.NotStarted
-			s.putTask(t, EventStatus)
-		}
+		followed[m.ID] = true
+		s.followMachine(m, c)
 	}
 }
 
-// noteNetboot takes in that the machine has netbooted, whoever started it.
-func (m *Machine) noteNetboot(n need, at time.Time) {
-	p, r := &m.Power, m.Power.Request
-	if r != nil && (r.Step == PowerShutDown || r.Step == PowerCut) {
+// everControlled reports whether the machine has, or once had, a BMC or Wake-on-LAN.
+func (p *Power) everControlled() bool { return p.Seq > 0 }
+
+func (s *State) followMachine(old *Machine, c Command) {
+	m, n := *old, s.needOf(old)
+	agentLeft := false
+	switch c.Body.(type) {
+	case ServeBoot, TakeBoot, ReportMachine:
+		if m.IDConflict == "" {
+			m.Power.noteNetboot(n, c.At)
+		}
+	case LeaveAgent:
+		agentLeft = m.NextBoot != nil
+	}
+	if m.BMC != "" {
+		m.Power.endOutdated(n, c.At)
+		m.Power.startFor(n, agentLeft, c.At)
+		m.bringBack(c.At)
+	}
+	if m.Power.Seq != old.Power.Seq || m.Power.Served != old.Power.Served {
+		s.putMachine(&m, EventMachine)
+	}
+	// The task carries the failure to its batch, which would otherwise wait for ever.
+	t := s.tasks[m.TaskID]
+	if t == nil {
+		return
+	}
+	notStarted := t.WantsBoot() && !m.RunsAgent() && m.Power.Failed() != nil
+	if t.NotStarted != notStarted {
+		t = t.clone()
+		t.NotStarted = notStarted
+		s.putTask(t, EventStatus)
+	}
+}
+
+// noteNetboot records that the machine has netbooted, whoever started it.
+func (p *Power) noteNetboot(n need, at time.Time) {
+	r := p.Request
+	if r.isStopping() {
 		return // too late: the BMC may have been told
 	}
 	if r != nil && (r.For != "" || r.Step >= PowerQueue) {
@@ -91,70 +175,68 @@ func (m *Machine) noteNetboot(n need, at time.Time) {
 		r = nil
 	}
 	p.setRequest(r) // an earlier reading of "off" must not be recorded now
-	if n.id != "" {
-		p.Served = n.key()
+	if n.exists() {
+		p.serve(n)
 	}
 	if p.State == PowerOff {
 		p.State, p.CheckedAt = PowerOn, at
+	}
+	if r == nil || p.Shutdown != ShutdownSent {
+		p.Shutdown = NoShutdown
 	}
 	if failed := p.Failed(); failed != nil && failed.Action != PowerOff {
 		p.dismiss()
 	}
 }
 
-// follow ends what was done for another need, and starts a request for a new one. An agent that has
-// left for a one-time boot restarts by itself, but its firmware may prefer the disk.
-func (p *Power) follow(n need, agentLeft bool, at time.Time) {
-	if failed := p.Failed(); failed != nil && failed.For != "" && failed.For != n.id {
+// endOutdated ends what was done for another need.
+func (p *Power) endOutdated(n need, at time.Time) {
+	if p.lastFailed().isForAnother(n) {
 		p.dismiss()
 	}
-	if r := p.Request; r != nil && r.For != "" && r.For != n.id {
-		if r.Step > PowerCheck {
-			p.log(at, "stopped while "+r.Step.String()+": the network boot is no longer wanted")
-		}
-		p.setRequest(nil)
-	}
-	switch r := p.Request; {
-	case n.id == "" || !at.Before(n.expires), strings.HasPrefix(p.Served, n.key()) && !agentLeft:
-	case r != nil && r.Netboot && r.Step > PowerCheck: // it is on its way already
-		p.Served = n.key()
-	case r.Switches() && r.For == "": // a person's request goes first
-	default:
-		r = &PowerRequest{Action: PowerOn, Netboot: true, AgentLeft: agentLeft, For: n.id, Step: PowerCheck, Expires: n.expires}
-		if n.restart {
-			r.Action = PowerCycle
-		}
-		p.dismiss()
-		p.setRequest(r)
-		p.Served = n.key()
-	}
-}
-
-// dismiss drops a problem that no longer holds anything up. A refused password stays on record, so
-// that it is not tried again.
-func (p *Power) dismiss() {
-	if p.Seq++; !p.Problem.Is(ProblemPassword) {
-		p.Problem = nil
+	r := p.Request
+	if !r.isForAnother(n) {
 		return
 	}
-	p.Problem = new(*p.Problem)
-	p.Problem.Stopped = nil
+	if r.Step > PowerCheck {
+		p.log(at, "stopped while "+r.Step.String()+": the network boot is no longer wanted")
+	}
+	p.setRequest(nil)
 }
 
-// dropPowerRequests ends all requests after a restore: they may have been carried out since the backup.
-func (s *State) dropPowerRequests(c Command) {
-	for _, old := range s.Machines() {
-		n := s.needOf(old)
-		if s.level < LevelRacks || n.id == "" && old.Power.Request == nil {
-			continue
-		}
-		m := *old
-		if m.Power.Request != nil {
-			m.Power.log(c.At, "the power request was cancelled because the cluster started a new epoch")
-		}
-		m.Power.dismiss()
-		m.Power.setRequest(nil)
-		m.Power.Served = n.key()
-		s.putMachine(&m, EventMachine)
+// isForAnother reports whether r, which may be nil, was made for a need that is not this one.
+func (r *PowerRequest) isForAnother(n need) bool { return r != nil && r.For != "" && r.For != n.id }
+
+// startFor starts a request for a need that has not been served. An agent that has left for a one-time
+// boot restarts by itself, but its firmware may prefer the disk.
+func (p *Power) startFor(n need, agentLeft bool, at time.Time) {
+	if !n.exists() || !at.Before(n.expires) {
+		return
 	}
+	if n.servedBy(p.Served) && !agentLeft {
+		return
+	}
+	running := p.Request
+	if running != nil && running.Netboot && running.Step > PowerCheck {
+		p.serve(n) // it is on its way already
+		return
+	}
+	if running.Switches() && running.byPerson() {
+		return // that goes first
+	}
+	p.serve(n)
+	if n.allows == ChangeNone && !agentLeft {
+		if running != nil && running.For != "" {
+			p.setRequest(nil)
+		}
+		return
+	}
+	r := &PowerRequest{Action: PowerOn, Netboot: true, AgentLeft: agentLeft, For: n.id, Step: PowerCheck, Expires: n.expires}
+	if n.allows == ChangeRestart {
+		r.Action = PowerCycle
+	}
+	earlier := p.Earlier // a failure that is being retried
+	p.dismiss()
+	p.Earlier = earlier
+	p.setRequest(r)
 }

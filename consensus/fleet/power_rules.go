@@ -1,7 +1,6 @@
 package fleet
 
 import (
-	"cmp"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -12,6 +11,10 @@ type (
 	AskPower struct {
 		MachineID, Action string
 		Hard, Netboot     bool `json:",omitempty"`
+		// Erases, if set, is the hash of the approved plan that the person was told a start would carry out,
+		// or "" if they were told of none. CancelInstall cancels that plan instead.
+		Erases        *string `json:",omitempty"`
+		CancelInstall bool    `json:",omitempty"`
 	}
 
 	// NotePower records what a BMC has answered. With a Step, it is the compare-and-set by which the
@@ -42,56 +45,128 @@ func (b AskPower) apply(s *State, c Command) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &PowerRequest{Action: b.Action, Hard: b.Hard, Netboot: b.Netboot, ByAdmin: c.ActorRole.AtLeast(Admin),
-		Step: PowerCheck, Expires: c.At.Add(powerRequestLife)}
+	r := b.request(c)
 	if err := s.checkPowerRequest(m, r, c.At); err != nil {
 		return nil, err
 	}
+	if s.level >= LevelConsent && r.starts() {
+		if err := b.settleApprovedErase(s, m, c); err != nil {
+			return nil, err
+		}
+	}
 	need := s.needOf(m)
-	if need.id != "" && !r.Netboot && (r.Action == PowerOn || r.Action == PowerCycle) {
+	if need.exists() && r.starts() && !r.Netboot {
 		r.Netboot, r.NetbootOptional = true, true
 	}
-	switch old := m.Power.Request; {
-	case !old.Switches():
-	case r.Action == PowerStatus:
-		return m, nil // the running request keeps the state current
-	case old.Step == PowerNetboot: // it only waits
-	case !r.Switches():
-		return nil, refuse(Conflict, "machine %s is busy %s; try again when that is done", m.Name, old.Step)
-	case old.For == "" && old.Action == r.Action && old.Hard == r.Hard && old.Netboot == r.Netboot:
-		return m, nil // a double click must not cycle twice
+	if old := m.Power.Request; old.Switches() {
+		switch {
+		case r.Action == PowerStatus:
+			return m, nil // the running request keeps the state current
+		case old.isSwitching() && !r.Switches():
+			return nil, refuse(Conflict, "machine %s is busy %s; try again when that is done", m.Name, old.Step)
+		case old.isSwitching() && old.repeatedBy(r):
+			return m, nil // a double click must not cycle twice
+		}
 	}
-	if r.Switches() && need.id != "" {
-		m.Power.Served = need.key() // the person has taken over
+	if r.Switches() && need.exists() {
+		m.Power.serve(need) // the person has taken over
+	}
+	if s.level >= LevelConsent {
+		m.Power.handOver(r)
 	}
 	m.Power.setRequest(r)
 	m.Power.Problem = nil
-	text := who(c.Actor) + " asked to " + powerWords[r.Action]
-	if r.Hard {
-		text += ", without a shutdown"
-	}
-	if r.Netboot {
-		text += ", with a network boot"
-	}
-	s.notePower(c, m, text)
+	s.notePowerOf(r, c, m, b.describe(s, m, r, c))
 	s.putMachine(m, EventMachine)
 	return m, nil
 }
 
+func (b AskPower) request(c Command) *PowerRequest {
+	return &PowerRequest{Action: b.Action, Hard: b.Hard, Netboot: b.Netboot, ByAdmin: c.ActorRole.AtLeast(Admin),
+		Step: PowerCheck, Expires: c.At.Add(powerRequestLife)}
+}
+
+// CheckPower says why a person's request would be refused, and changes nothing.
+func (s *State) CheckPower(b AskPower, c Command) error {
+	m, err := s.machineForPower(b.MachineID)
+	if err != nil {
+		return err
+	}
+	if err := s.checkPowerRequest(m, b.request(c), c.At); err != nil {
+		return err
+	}
+	return nil
+}
+
+func (r *PowerRequest) repeatedBy(again *PowerRequest) bool {
+	same := r.Action == again.Action && r.Hard == again.Hard && r.Netboot == again.Netboot
+	return same && r.byPerson()
+}
+
+// handOver keeps what a person's request inherits from the one before it.
+func (p *Power) handOver(r *PowerRequest) {
+	p.setProblemAside()
+	switch {
+	case r.Action == PowerOff:
+		p.Shutdown = NoShutdown
+	case r.starts() && p.Request.isStopping():
+		p.Shutdown = ShutdownSent // it may still be on, but not for long
+	}
+}
+
+// settleApprovedErase keeps a start from erasing disks that the person was not told about. It updates m.
+func (b AskPower) settleApprovedErase(s *State, m *Machine, c Command) error {
+	t := s.tasks[m.TaskID]
+	approved := m.ApprovedErase(t, c.At)
+	switch {
+	case approved == nil:
+		return nil
+	case b.CancelInstall && m.NextBoot != nil:
+		*m = *s.dropBoot(m, c, c.Actor, who(c.Actor)+" cancelled the one-time boot into "+m.NextBoot.Profile)
+		m.Power.endOutdated(s.needOf(m), c.At)
+	case b.CancelInstall:
+		s.cancel(t.clone(), who(c.Actor), c)
+		m.Power.endOutdated(s.needOf(m), c.At)
+	case b.Erases != nil && *b.Erases != approved.PlanHash:
+		return refuse(Precondition, "an approved install is waiting for machine %s: starting it erases %s; look at it again, or cancel the install", m.Name, disksText(approved.Plan))
+	}
+	return nil
+}
+
+// describe says what was asked, apart from what follows from it.
+func (b AskPower) describe(s *State, m *Machine, r *PowerRequest, c Command) string {
+	text := who(c.Actor) + " asked to " + powerWords[r.Action]
+	if r.Hard {
+		text += ", without a shutdown"
+	}
+	if b.Netboot || (r.Netboot && s.level < LevelConsent) {
+		text += ", with a network boot"
+	}
+	if s.level < LevelConsent || !r.starts() {
+		return text
+	}
+	if approved := m.ApprovedErase(s.tasks[m.TaskID], c.At); approved != nil {
+		return text + "; this starts the approved install, erasing " + disksText(approved.Plan)
+	}
+	if r.NetbootOptional {
+		return text + "; it boots from the network, since something waits for that"
+	}
+	return text
+}
+
 func (s *State) checkPowerRequest(m *Machine, r *PowerRequest, at time.Time) *Error {
-	cuts := r.Action == PowerOff || r.Action == PowerCycle
 	switch {
 	case powerWords[r.Action] == "":
 		return invalid("action", "%.20q is not a power action; use status, on, off, cycle, identify or identify_off", r.Action)
-	case r.Hard && !cuts:
+	case r.Hard && !r.cuts():
 		return invalid("hard", "hard applies only to off and cycle")
-	case r.Netboot && r.Action != PowerOn && r.Action != PowerCycle:
+	case r.Netboot && !r.starts():
 		return invalid("netboot", "netboot applies only to on and cycle")
 	case m.BMC == "":
 		return refuse(Conflict, "machine %s has no BMC; use its power button, or have an admin set one: lpmos machine bmc %[1]s ADDRESS", m.Name)
 	case !m.HasBMC() && r.Action != PowerOn:
 		return refuse(Conflict, "machine %s uses Wake-on-LAN, which can only power it on", m.Name)
-	case cuts:
+	case r.cuts():
 		return s.checkCut(m, r, at)
 	}
 	return nil
@@ -112,103 +187,10 @@ func (s *State) checkCut(m *Machine, r *PowerRequest, at time.Time) *Error {
 
 // checkPowerStays is the other half of checkCut: nothing starts on a machine that is being switched off.
 func (m *Machine) checkPowerStays() error {
-	if r := m.Power.Request; r != nil && (r.Step == PowerShutDown || r.Step == PowerCut) {
+	if m.Power.Request.isStopping() {
 		return refuse(Conflict, "machine %s is being switched off; it continues at its next network boot", m.Name)
 	}
 	return nil
-}
-
-func (b NotePower) apply(s *State, c Command) (any, error) {
-	m, err := s.machineForPower(b.MachineID)
-	if err != nil {
-		return nil, err
-	}
-	p, r := &m.Power, m.Power.Request
-	switch {
-	case b.Seq != p.Seq, b.Step != 0 && (r == nil || b.Step < r.Step || b.Step > PowerDone):
-		return nil, refuse(Conflict, "the power request of machine %s has changed", m.Name)
-	case b.Step != 0 && b.Term != s.leader.Term:
-		return nil, refuse(Conflict, "another node is now in charge of the power of machine %s", m.Name)
-	}
-	p.PowerReading = PowerReading{State: b.Reading.State, Protocol: cmp.Or(b.Reading.Protocol, p.Protocol), Pin: cmp.Or(p.Pin, b.Reading.Pin)}
-	p.CheckedAt = c.At
-	if m.IsOff() && m.RunsAgent() {
-		m.AgentDone = true
-	}
-	switch problem := cmp.Or(b.Problem, s.stepProblem(m, b.Step, c.At)); {
-	case b.Step == 0:
-		p.notePoll(problem)
-	case problem != nil:
-		s.failPower(m, *problem, c)
-	case b.Step == PowerDone:
-		if r.Action == PowerIdentify || r.Action == PowerIdentifyOff {
-			p.Light = r.Action == PowerIdentify
-		}
-		if b.Outcome != "" {
-			p.log(c.At, b.Outcome)
-		}
-		p.setRequest(nil)
-		p.Problem = nil
-	default:
-		s.stepPower(m, b.Step, c)
-	}
-	s.putMachine(m, EventMachine)
-	return m, nil
-}
-
-// notePoll keeps the reason for a failed request until a person has dealt with it. Only a refused
-// password replaces it, because that has to stop the polls.
-func (p *Power) notePoll(problem *PowerProblem) {
-	if failed := p.Failed(); failed == nil {
-		p.Problem = problem
-	} else if problem.Is(ProblemPassword) {
-		p.Problem = new(*problem)
-		p.Problem.Stopped = failed
-	}
-}
-
-// stepProblem checks again, right before the power is switched, what allowed the request.
-func (s *State) stepProblem(m *Machine, step PowerStep, at time.Time) *PowerProblem {
-	if step < PowerShutDown || step > PowerStart {
-		return nil
-	}
-	// A long queue must not leave machines off that a person has asked to cycle.
-	r := m.Power.Request
-	itsTurn := r.For == "" && r.Step == PowerQueue && step == PowerStart
-	if !at.Before(r.Expires) && !itsTurn {
-		return &PowerProblem{Kind: ProblemTimeout, Text: "the request expired before it could be carried out", Hint: "Power the machine on, off or cycle it, if that is still wanted."}
-	}
-	if err := s.checkCut(m, r, at); err != nil && step <= PowerCut {
-		return &PowerProblem{Kind: ProblemRefused, Text: err.Message}
-	}
-	return nil
-}
-
-func (s *State) stepPower(m *Machine, step PowerStep, c Command) {
-	r := *m.Power.Request
-	if step != r.Step && (step == PowerShutDown || step == PowerCut || step == PowerStart) {
-		text := step.String()
-		if r.For != "" {
-			text += " for a network boot"
-		}
-		s.notePower(c, m, text)
-	}
-	if r.Step = step; step >= PowerStart && r.StartedAt.IsZero() {
-		r.StartedAt = c.At
-	}
-	m.Power.Request, m.Power.Problem = &r, nil
-}
-
-func (s *State) failPower(m *Machine, problem PowerProblem, c Command) {
-	r := m.Power.Request
-	problem.Text, problem.Hint = cut(problem.Text), cut(problem.Hint)
-	// A waiting agent continues without the BMC.
-	if r.Switches() && (r.For == "" || !m.RunsAgent() || r.Step > PowerCheck) {
-		problem.Stopped = r
-	}
-	s.notePower(c, m, "stopped while "+r.Step.String()+": "+problem.Text)
-	m.Power.setRequest(nil)
-	m.Power.Problem = &problem
 }
 
 func (b OpenConsole) apply(s *State, c Command) (any, error) {

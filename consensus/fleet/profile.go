@@ -272,6 +272,9 @@ func (p Profile) checkTemplate(level int, field, text string, most int) error {
 		return p.checkTemplateLevel0(field, text)
 	}
 	_, err := expand(text, func(name string) (string, error) {
+		if level >= LevelConsent {
+			name, _ = diskVariable(name)
+		}
 		kind, file, _ := strings.Cut(name, ":")
 		switch {
 		case (kind == "file" || kind == "tree") && p.file(file) != nil:

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -92,9 +93,9 @@ func (p *Profile) fits(m *Machine, s *State) error {
 	return nil
 }
 
-// ProfilePlan returns the plan to approve for a profile that erases: the disk and its contents. Only
+// ProfilePlan returns the plan to approve for a profile that erases: the disks and their contents. Only
 // the profile knows what will be written.
-func (s *State) ProfilePlan(m *Machine, p *Profile, disk string) (wire.Plan, error) {
+func (s *State) ProfilePlan(m *Machine, p *Profile, disk string, alsoDisks ...string) (wire.Plan, error) {
 	if m.WrittenBy != "" {
 		return wire.Plan{}, refuse(Conflict, "boot the agent first: profile %s may have changed the disk of machine %s; run lpmos machine boot %s agent, then restart it", m.WrittenBy, m.Name, m.Name)
 	}
@@ -102,7 +103,10 @@ func (s *State) ProfilePlan(m *Machine, p *Profile, disk string) (wire.Plan, err
 	if err != nil {
 		return wire.Plan{}, err
 	}
-	if err := p.CheckValues(m, &plan.Erase); err != nil {
+	if err := p.addDisks(&plan, m, disk, alsoDisks); err != nil {
+		return wire.Plan{}, err
+	}
+	if err := p.CheckValues(m, plan.Disks()); err != nil {
 		return wire.Plan{}, err
 	}
 	warning := "profile " + p.Name + " does its own writing: LPMOS tells it which disk to use but cannot enforce that"
@@ -111,6 +115,36 @@ func (s *State) ProfilePlan(m *Machine, p *Profile, disk string) (wire.Plan, err
 	}
 	plan.Warnings = append(plan.Warnings, warning)
 	return plan, nil
+}
+
+// addDisks gives a plan the further disks that are asked for, or that the profile's templates refer to.
+// Those that nobody has named are chosen by the first disk's rule.
+func (p *Profile) addDisks(plan *wire.Plan, m *Machine, first string, wanted []string) error {
+	count := max(p.diskCount(), 1+len(wanted))
+	if count > maxProfileDisks {
+		return invalid("disks", "a profile can take %d disks at most", maxProfileDisks)
+	}
+	if rule, _ := parseDiskRule(first); rule == nil {
+		first = "" // it names one disk
+	}
+	for i := range count - 1 {
+		want := first
+		if i < len(wanted) {
+			want = wanted[i]
+		}
+		taken := plan.Disks()
+		free := slices.DeleteFunc(slices.Clone(m.Inventory.Disks), func(d wire.Disk) bool {
+			return slices.ContainsFunc(taken, func(t wire.PlanDisk) bool { return t.DiskID == d.ID() })
+		})
+		choice, err := chooseDisk(free, want, &Image{Name: p.planName()})
+		if err != nil {
+			return refuse(ErrorCode(err), "profile %s takes %d disks, and machine %s has none besides %s: %v", p.Name, count, m.Name, disksText(plan), err)
+		}
+		plan.AlsoErase = append(plan.AlsoErase, planDisk(choice.disk))
+		plan.Untouched = slices.DeleteFunc(plan.Untouched, func(d wire.PlanDisk) bool { return d.DiskID == choice.disk.ID() })
+		plan.Notes, plan.Warnings = append(plan.Notes, choice.notes...), append(plan.Warnings, choice.warnings...)
+	}
+	return nil
 }
 
 // planName takes the place of the image's name in a plan.

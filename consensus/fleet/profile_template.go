@@ -34,7 +34,38 @@ var variables = map[string]string{
 }
 
 // TemplateVariables returns the template variables with their descriptions.
-func TemplateVariables() map[string]string { return maps.Clone(variables) }
+func TemplateVariables() map[string]string {
+	all := maps.Clone(variables)
+	all["disk2"] = "the second disk, with disk2_bytes, disk2_key and disk2_id; and so on up to disk9"
+	return all
+}
+
+// diskVariable turns disk2_id into disk_id and the disk's place, counted from 0. Any other name comes
+// back as it is.
+func diskVariable(name string) (variable string, place int) {
+	rest, isDisk := strings.CutPrefix(name, "disk")
+	if !isDisk || rest == "" {
+		return name, 0
+	}
+	variable, number := "disk"+rest[1:], int(rest[0]-'0')
+	if number < 2 || number > maxProfileDisks || variables[variable] == "" {
+		return name, 0
+	}
+	return variable, number - 1
+}
+
+// diskCount is how many disks its templates refer to, or 1.
+func (p *Profile) diskCount() int {
+	count := 1
+	for _, text := range p.texts() {
+		_, _ = expand(text, func(name string) (string, error) { // they were checked when it was made
+			_, place := diskVariable(name)
+			count = max(count, place+1)
+			return "", nil
+		})
+	}
+	return count
+}
 
 // expand puts values in. The error names the place in the text.
 func expand(text string, value func(name string) (string, error)) (string, error) {
@@ -142,14 +173,15 @@ type Values struct {
 }
 
 // Expand fills in a template of the profile for a machine that is booted with it. The
-// disk is nil where nothing is erased.
-func (p *Profile) Expand(text string, m *Machine, v Values, disk *wire.PlanDisk) (string, error) {
-	return expand(text, func(name string) (string, error) { return p.value(name, m, v, disk) })
+// disks are those that it may erase.
+func (p *Profile) Expand(text string, m *Machine, v Values, disks []wire.PlanDisk) (string, error) {
+	return expand(text, func(name string) (string, error) { return p.value(name, m, v, disks) })
 }
 
 // value is one variable, or why it has none that may be used.
-func (p *Profile) value(name string, m *Machine, v Values, disk *wire.PlanDisk) (string, error) {
+func (p *Profile) value(name string, m *Machine, v Values, disks []wire.PlanDisk) (string, error) {
 	value := ""
+	name, place := diskVariable(name)
 	switch name {
 	case "name":
 		value = m.Name
@@ -168,9 +200,10 @@ func (p *Profile) value(name string, m *Machine, v Values, disk *wire.PlanDisk) 
 	case "up":
 		value = v.Node + "/up/" + v.Token
 	case "disk", "disk_bytes", "disk_key", "disk_id":
-		if disk == nil {
+		if place >= len(disks) {
 			return "", fmt.Errorf("no disk was approved")
 		}
+		disk := &disks[place]
 		if name == "disk_bytes" {
 			return fmt.Sprint(disk.SizeBytes), nil
 		}
@@ -234,11 +267,11 @@ func (p *Profile) names(variable string) (found bool) {
 // CheckValues says why the profile's templates cannot be filled in for the machine. Node and address
 // are not known until it boots.
 // Below LevelConsent its errors can end up in the audit, so they cannot be reworded there (level3_audit.go).
-func (p *Profile) CheckValues(m *Machine, disk *wire.PlanDisk) error {
+func (p *Profile) CheckValues(m *Machine, disks []wire.PlanDisk) error {
 	var why error
 	for _, text := range p.texts() {
 		_, _ = expand(text, func(name string) (string, error) { // the templates were checked when it was made
-			_, err := p.value(name, m, Values{Node: "http://192.0.2.1:80", MAC: "52:54:00:00:00:01", Addr: "192.0.2.1", Token: "x"}, disk)
+			_, err := p.value(name, m, Values{Node: "http://192.0.2.1:80", MAC: "52:54:00:00:00:01", Addr: "192.0.2.1", Token: "x"}, disks)
 			if err != nil && why == nil {
 				why = refuse(Conflict, "machine %s cannot boot profile %s, which names its %s: %v", m.Name, p.Name, name, err)
 			}

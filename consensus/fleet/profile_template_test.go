@@ -32,7 +32,7 @@ func TestBracesOfOthersStay(t *testing.T) {
 			want = text
 		}
 		p.Answers[0].Text = text
-		got, err := p.Expand(text, m, Values{Node: "http://n"}, d)
+		got, err := p.Expand(text, m, Values{Node: "http://n"}, disksOf(d))
 		if err != nil || got != want {
 			t.Errorf("%s becomes %q, %v", text, got, err)
 		}
@@ -141,4 +141,12 @@ func TestProfilesAreCheckedByTheClustersLevel(t *testing.T) {
 	if _, err := r.do(b); err == nil || !strings.HasSuffix(err.Error(), "at byte 1: unknown variable {{password}}; use name, mac, serial, uuid, address, node, answers, up, and, if it erases, disk and disk_bytes; file:NAME for one of its files") {
 		t.Errorf("at level 0 it says %v", err)
 	}
+}
+
+// disksOf is the list with one disk, or with none.
+func disksOf(d *wire.PlanDisk) []wire.PlanDisk {
+	if d == nil {
+		return nil
+	}
+	return []wire.PlanDisk{*d}
 }

@@ -19,25 +19,15 @@ type Task struct {
 	Spec       Spec        `json:"spec"`
 	Status     wire.Status `json:"status"`
 
-	// Restart says that a person lets LPMOS restart the machine for this task.
-	Restart bool `json:"restart,omitempty"`
-	// InAdvance is set while the plan rests on a report from an earlier boot. Nothing is erased until
-	// the agent has reported again.
-	InAdvance bool `json:"in_advance,omitempty"`
+	Consent
 	// NotStarted says that its machine could not be started; see Machine.Power.
 	NotStarted bool `json:"not_started,omitempty"`
 
-	// Plan is what would be destroyed and written, from the latest report.
-	// Problem says why there is none.
-	Plan     *wire.Plan `json:"plan,omitempty"`
-	PlanHash string     `json:"plan_hash,omitempty"`
-	Problem  string     `json:"problem,omitempty"`
+	// Problem says why there is no plan.
+	Problem string `json:"problem,omitempty"`
 	// FormerPlan is the previous plan, kept to tell someone who approves it what has changed.
 	FormerPlan *wire.Plan `json:"former_plan,omitempty"`
 
-	Approval *Approval `json:"approval,omitempty"`
-	// FirstApproval is an approval that waits for a second person's.
-	FirstApproval *Approval `json:"first_word,omitempty"`
 	// Review says why a person has to look again at a task that needs review.
 	Review   string          `json:"review,omitempty"`
 	Progress *wire.Progress  `json:"progress,omitempty"`
@@ -62,23 +52,6 @@ type Task struct {
 	ReportedAt time.Time `json:"reported_at,omitzero"`
 	StartedAt  time.Time `json:"started_at,omitzero"` // first destructive byte allowed
 	FinishedAt time.Time `json:"finished_at,omitzero"`
-}
-
-// Approval is a person's decision on one plan.
-type Approval struct {
-	Approved bool      `json:"approved"`
-	By       string    `json:"by"`
-	Notes    string    `json:"notes,omitempty"`
-	PlanHash string    `json:"plan_hash,omitempty"`
-	At       time.Time `json:"at"`
-	From     string    `json:"from,omitempty"`  // the address it came from, or "socket"
-	ByID     string    `json:"by_id,omitempty"` // the approver's Origin.ActorID
-	// ExpiresAt is when an unused approval expires.
-	ExpiresAt time.Time `json:"expires_at,omitzero"`
-	// First is who approved the same plan before, where it takes two people.
-	First string `json:"first,omitempty"`
-	// Shown is the hash of the plan that was approved in advance, once PlanHash is that of the new report.
-	Shown string `json:"shown_plan_hash,omitempty"`
 }
 
 // CameUp is the installed system's report that it is running.
@@ -125,12 +98,18 @@ func (t *Task) Actions() []string {
 	if t.Held != nil {
 		return []string{"release", "cancel", "delete"}
 	}
+	if t.NotStarted && t.underWay() {
+		return []string{"retry", "cancel"}
+	}
+	if t.NotStarted {
+		return []string{"retry", "cancel", "delete"}
+	}
 	switch t.Status {
 	case wire.StatusPending, wire.StatusReady, wire.StatusBooting:
 		return []string{"cancel", "delete"}
 	case wire.StatusPendingApproval, wire.StatusNeedsReview:
 		if t.Plan == nil {
-			return []string{"reject", "cancel", "delete"}
+			return []string{"scan", "reject", "cancel", "delete"}
 		}
 		return []string{"approve", "reject", "cancel", "delete"}
 	case wire.StatusApproved, wire.StatusInstalling:
@@ -144,7 +123,7 @@ func (t *Task) Actions() []string {
 
 // ended drops the fields that only an open task needs.
 func (t *Task) ended() {
-	t.FormerPlan, t.FirstApproval, t.Held = nil, nil, nil
+	t.FormerPlan, t.FirstApproval, t.Power, t.Held = nil, nil, nil, nil
 	t.InAdvance, t.NotStarted = false, false
 }
 

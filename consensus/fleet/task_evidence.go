@@ -43,7 +43,7 @@ func evidenceOf(t *Task) *Evidence {
 		return nil
 	}
 	e := &Evidence{MachineID: t.MachineID, TaskID: t.ID, Generation: t.Generation, Serial: t.Plan.SystemSerial,
-		Disks: []string{t.Plan.Erase.String()}, Held: t.Plan.Erase.Contents.OS, PlanHash: t.PlanHash, Image: t.Plan.Image.Name, Digest: t.Plan.Image.Digest,
+		Disks: t.Plan.DiskNames(), Held: t.Plan.Erase.Contents.OS, PlanHash: t.PlanHash, Image: t.Plan.Image.Name, Digest: t.Plan.Image.Digest,
 		StartedAt: t.StartedAt, EndedAt: t.FinishedAt, Result: t.Status, Error: t.Error, CameUp: t.CameUp}
 	if a := t.Approval; a != nil {
 		e.ApprovedBy, e.ApprovedFrom, e.ApprovedAt = a.By, a.From, a.At

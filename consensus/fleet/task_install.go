@@ -47,7 +47,7 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 	if t.InAdvance {
 		return nil, refuse(Conflict, "task %s was approved in advance; machine %s has to report its disks first", t.ID, m.Name)
 	}
-	if b.PlanHash != t.PlanHash || t.Approval == nil || t.Approval.PlanHash != t.PlanHash {
+	if b.PlanHash != t.PlanHash || !t.coversPlan() {
 		return nil, &Error{Code: Precondition, Message: "the plan of task " + t.ID + " is not the one that was approved"}
 	}
 	if err := m.checkPowerStays(); err != nil {
@@ -62,7 +62,7 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 	t.InstallBootID = m.BootID
 	t.StartedAt = c.At
 	t.Progress = &wire.Progress{Stage: wire.StagePartitioning}
-	t.log(c.At, "the agent may erase disk "+t.Plan.Erase.String()+" now")
+	t.log(c.At, "the agent may erase "+disksText(t.Plan)+" now")
 	changed := *m
 	t.WasUnfinished = m.Unfinished
 	changed.Unfinished, changed.Erasing, changed.LastBoot = true, nil, nil // a profile's install no longer matters
@@ -238,7 +238,7 @@ func untouched(code string) bool {
 // sector is what an install wipes before anything else.
 func (m *Machine) spared() bool {
 	was := m.Erasing
-	if !m.Unfinished || was == nil || was.Contents.Table == "" || was.Contents.NoHead || was.Contents.Unreadable != "" {
+	if !m.Unfinished || was == nil || !hasTable(was.Contents) {
 		return false
 	}
 	for _, d := range m.Inventory.Disks {
@@ -248,6 +248,8 @@ func (m *Machine) spared() bool {
 	}
 	return false
 }
+
+func hasTable(c wire.Contents) bool { return c.Table != "" && !c.NoHead && c.Unreadable == "" }
 
 // spare clears the machine's Unfinished mark and logs that in the task.
 func (s *State) spare(m *Machine, c Command) *Machine {

@@ -9,9 +9,7 @@ func (s *State) followEdit(r EditResult, c Command) {
 	if m.OutOfService != "" {
 		why := who(c.Actor) + " took the machine out of service"
 		s.dropErasing(m, c, why)
-		if t != nil && t.Status == wire.StatusApproved {
-			s.review(t, "the approval was cancelled because "+why, c)
-		}
+		s.putAside(t, "the approval was cancelled because "+why, c)
 	}
 	s.followRecord(m, c)
 }
@@ -42,21 +40,25 @@ func (s *State) bindTask(m *Machine) *Machine {
 // approval ends if the network has changed: another machine may get the former address.
 func (s *State) followRecord(m *Machine, c Command) {
 	old := s.tasks[m.TaskID]
+	if old == nil || s.level < LevelRacks {
+		return
+	}
 	switch {
-	case old == nil || s.level < LevelRacks:
 	case old.Undecided():
 		if t := s.Replanned(old); t.PlanHash != old.PlanHash || t.Problem != old.Problem {
 			s.putTask(t, EventStatus)
 		}
 	case old.Status == wire.StatusApproved && old.InAdvance: // its report would end the approval, but only after the restart
 		t := old.clone()
-		if s.replan(t, m); t.PlanHash != old.PlanHash {
+		s.replan(t, m)
+		if t.PlanHash != old.PlanHash {
 			t.FormerPlan = old.Plan
 			s.review(t, "the approval was cancelled because "+who(c.Actor)+" changed the machine's record, and with it the plan", c)
 		}
 	case old.Status == wire.StatusApproved && old.Spec.Network != nil:
 		t := old.clone()
-		if s.replan(t, m); t.Plan == nil || t.Plan.FirstBoot.NetworkConfig != old.Plan.FirstBoot.NetworkConfig {
+		s.replan(t, m)
+		if t.Plan == nil || t.Plan.FirstBoot.NetworkConfig != old.Plan.FirstBoot.NetworkConfig {
 			t.FormerPlan = old.Plan
 			s.review(t, "the approval was cancelled because "+who(c.Actor)+" changed the machine's network settings", c)
 		}

@@ -34,15 +34,18 @@ func (b CreateTask) apply(s *State, c Command) (any, error) {
 		if t.Status != wire.StatusPendingApproval {
 			return nil, refuse(Conflict, "machine %s is not running the agent, so there is no plan yet; create the task, restart the machine, then approve", cmp.Or(mac, b.MachineID))
 		}
-		if err := s.approve(t, *b.Approve, c); err != nil {
+		decision := *b.Approve
+		decision.Power = b.Power
+		if err := s.approve(t, decision, c); err != nil {
 			return nil, err
 		}
 	}
+	s.allowStart(t, b.Power, c)
 	if m != nil {
 		s.putMachine(m, EventMachine)
 	}
 	s.putTask(t, EventTaskCreated)
-	s.noteTask(c, t, "", who(c.Actor)+" asked to install "+b.Spec.ImageName())
+	s.noteTask(c, t, "", who(c.Actor)+" asked to install "+b.Spec.ImageName()+t.startText())
 	if b.Approve != nil {
 		s.noteApproval(c, t, c.by(b.Approve.By))
 	}
@@ -51,7 +54,7 @@ func (b CreateTask) apply(s *State, c Command) (any, error) {
 
 func newTask(b CreateTask, at time.Time) *Task {
 	t := &Task{ID: b.ID, Generation: 1, RegionID: b.RegionID, TargetMAC: strings.ToLower(b.TargetMAC), Spec: b.Spec,
-		Status: wire.StatusPending, Restart: b.Restart, PhoneToken: b.PhoneToken, CreatedAt: at}
+		Status: wire.StatusPending, Consent: Consent{Restart: b.Restart}, PhoneToken: b.PhoneToken, CreatedAt: at}
 	t.log(at, "task created: install "+b.Spec.ImageName())
 	return t
 }
@@ -127,39 +130,57 @@ func (b DecideTask) apply(s *State, c Command) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if t.Lapsed(c.At) {
-		t.Status = wire.StatusPendingApproval // as it would be, had its machine asked
-		t.Approval = nil
+	if s.lapsedApproval(t, c.At) != nil {
+		s.reopen(t) // as it would be, had its machine asked
 	}
 	if b.Approved && b.Restart && s.level >= LevelRacks {
-		if t = s.WithRestart(t); t.Status == wire.StatusApproved && !t.Restart {
+		t = s.WithRestart(t)
+		if t.Status == wire.StatusApproved && !t.Restart {
 			return nil, refuse(Conflict, "task %s is already approved, without a restart; restart its machine: lpmos machine power %s cycle", t.ID, t.MachineID)
 		}
 	}
-	if t.Approval != nil && t.Approval.Approved == b.Approved && t.Approval.PlanHash == b.PlanHash &&
-		(t.Status == wire.StatusApproved || t.Status == wire.StatusRejected) {
-		return t, nil // the same decision again
+	if b.repeats(t) {
+		return t, nil
 	}
 	if !t.Undecided() {
 		return nil, refuse(Conflict, "task %s is %s: there is nothing to approve or reject", t.ID, t.Status)
 	}
-	if b.Approved {
-		if err := s.approve(t, Decision{PlanHash: b.PlanHash, Notes: b.Notes, By: b.By, ConfirmSerial: b.ConfirmSerial, CheckSerial: b.CheckSerial}, c); err != nil {
-			return nil, err
-		}
-	} else {
-		t.Approval = &Approval{By: b.By, Notes: b.Notes, PlanHash: b.PlanHash, At: c.At, From: c.From}
-		t.Status = wire.StatusRejected
-		t.FinishedAt = c.At
-		t.log(c.At, "rejected by "+b.By)
+	decision := Decision{PlanHash: b.PlanHash, Notes: b.Notes, By: b.By, ConfirmSerial: b.ConfirmSerial, CheckSerial: b.CheckSerial, Power: b.Power}
+	if !b.Approved {
+		s.reject(t, decision, c)
+		return t, nil
+	}
+	if err := s.approve(t, decision, c); err != nil {
+		return nil, err
 	}
 	s.putTask(t, EventStatus)
-	if b.Approved {
-		s.noteApproval(c, t, b.By)
-	} else {
-		s.noteTask(c, t, b.By, who(b.By)+" rejected the plan")
-	}
+	s.noteApproval(c, t, b.By)
 	return t, nil
+}
+
+// repeats reports whether the task already has this very decision.
+func (b DecideTask) repeats(t *Task) bool {
+	decided := t.Status == wire.StatusApproved || t.Status == wire.StatusRejected
+	if !decided || t.Approval == nil {
+		return false
+	}
+	return t.Approval.Approved == b.Approved && t.Approval.PlanHash == b.PlanHash
+}
+
+func (s *State) reject(t *Task, d Decision, c Command) {
+	t.Approval = &Approval{By: d.By, Notes: d.Notes, PlanHash: d.PlanHash, At: c.At, From: c.From}
+	t.Status, t.FinishedAt = wire.StatusRejected, c.At
+	t.log(c.At, "rejected by "+d.By)
+	s.putTask(t, EventStatus)
+	s.noteTask(c, t, d.By, who(d.By)+" rejected the plan")
+}
+
+// startText is powerText for a task whose machine is started before anything can be approved.
+func (t *Task) startText() string {
+	if t.Approval != nil {
+		return ""
+	}
+	return powerText(t.Power)
 }
 
 func short(hash string) string { return hash[:min(len(hash), 12)] }
@@ -199,8 +220,11 @@ func (b RetryTask) apply(s *State, c Command) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if t.NotStarted && s.level >= LevelConsent {
+		return b.retryStart(s, t, c)
+	}
 	if t.Open() || t.Status == wire.StatusCompleted {
-		return nil, refuse(Conflict, "task %s is %s: only an ended task that did not complete can be retried", t.ID, t.Status)
+		return nil, refuse(Conflict, "task %s is %s: only one that has failed or was cancelled, or whose machine could not be started, can be retried", t.ID, t.Status)
 	}
 	target := s.targetOf(t.TargetMAC, t.MachineID)
 	if target == nil && t.TargetMAC == "" {
@@ -217,18 +241,19 @@ func (b RetryTask) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	t.Generation++
-	t.PhoneToken, t.Restart = b.PhoneToken, b.Restart && s.level >= LevelRacks
-	t.Approval, t.Error, t.Progress, t.CameUp = nil, nil, nil, nil
-	t.FirstApproval, t.Review, t.Netboots, t.Held = nil, "", 0, nil
-	t.Plan, t.FormerPlan, t.PlanHash, t.Problem, t.InstallBootID = nil, nil, "", "", ""
+	t.PhoneToken, t.Consent = b.PhoneToken, Consent{Restart: b.Restart && s.level >= LevelRacks}
+	t.Error, t.Progress, t.CameUp = nil, nil, nil
+	t.Review, t.Netboots, t.Held = "", 0, nil
+	t.FormerPlan, t.Problem, t.InstallBootID = nil, "", ""
 	t.ReportedAt, t.WasUnfinished = time.Time{}, false
 	t.StartedAt, t.FinishedAt = time.Time{}, time.Time{}
 	t.log(c.At, "retried by "+b.By)
 	if m := s.attach(t, target); m != nil {
 		s.putMachine(m, EventMachine)
 	}
+	s.allowStart(t, b.Power, c)
 	s.putTask(t, EventStatus)
-	s.noteTask(c, t, b.By, s.say("%s retried the task", who(b.By)))
+	s.noteTask(c, t, b.By, s.say("%s retried the task", who(b.By))+t.startText())
 	return t, nil
 }
 

@@ -121,7 +121,7 @@ func TestInstallersAreKnownAndToldEverything(t *testing.T) {
 			}
 			m, d := &fleet.Machine{Name: "web1"}, &wire.PlanDisk{DiskID: wire.DiskID{WWN: "naa.5000c500a0b1c2d3", SizeBytes: 8 << 30}}
 			fill := func(text string) string {
-				got, err := p.Expand(text, m, fleet.Values{Node: "http://10.0.0.1:80", MAC: "52:54:00:00:00:01", Addr: "10.0.0.2", Token: "tok"}, d)
+				got, err := p.Expand(text, m, fleet.Values{Node: "http://10.0.0.1:80", MAC: "52:54:00:00:00:01", Addr: "10.0.0.2", Token: "tok"}, []wire.PlanDisk{*d})
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -58,18 +58,21 @@ type ReviewRow struct {
 
 // BatchApproval is the body of POST /batches/{id}/approve.
 type BatchApproval struct {
-	Plans   []ApprovedPlan `json:"plans" maxItems:"1000"`
-	Confirm int            `json:"confirm" doc:"The number of disks that will be erased: one for each plan_hash"`
-	Restart bool           `json:"restart,omitempty" doc:"As in the request for the review"`
+	Plans     []ApprovedPlan `json:"plans" maxItems:"1000"`
+	Confirm   int            `json:"confirm" doc:"The number of disks that will be erased: one for each plan_hash"`
+	Restart   bool           `json:"restart,omitempty" doc:"As in the request for the review"`
+	Shutdowns *int           `json:"shutdowns,omitempty" minimum:"0" doc:"The number of plans whose power is restart. It is checked if given, and the policy may demand it"`
+	OverCap   bool           `json:"over_cap,omitempty" doc:"An admin lifts the policy's cap for this approval only"`
 }
 
 // ApprovedPlan is a ticked row of a review.
 type ApprovedPlan struct {
-	SettingsHash string `json:"settings_hash,omitempty" maxLength:"64" doc:"As in the review; the machine is left out if its settings have changed"`
-	MachineID    string `json:"machine_id" maxLength:"253"`
-	Hostname     string `json:"hostname,omitempty" maxLength:"253" doc:"As in the review"`
-	PlanHash     string `json:"plan_hash,omitempty" maxLength:"64" doc:"Without it, the task is created and approved later"`
-	HasData      bool   `json:"has_data,omitempty" doc:"Must be true to erase a disk that holds data"`
+	SettingsHash string            `json:"settings_hash,omitempty" maxLength:"64" doc:"As in the review; the machine is left out if its settings have changed"`
+	MachineID    string            `json:"machine_id" maxLength:"253"`
+	Hostname     string            `json:"hostname,omitempty" maxLength:"253" doc:"As in the review"`
+	PlanHash     string            `json:"plan_hash,omitempty" maxLength:"64" doc:"Without it, the task is created and approved later"`
+	HasData      bool              `json:"has_data,omitempty" doc:"Must be true to erase a disk that holds data"`
+	Power        fleet.PowerChange `json:"power,omitempty" enum:"none,power_on,restart" doc:"As in POST /tasks"`
 }
 
 // NewBatch is the body of POST /batches.
@@ -92,7 +95,7 @@ type Batch struct {
 	Failed     int         `json:"failed" doc:"Failed, cancelled or left out"`
 	Waiting    int         `json:"waiting" doc:"For an approval, or to be netbooted"`
 	FirstBy    string      `json:"first_by,omitempty" doc:"Who has approved, while a second person is needed"`
-	Actions    []string    `json:"actions" doc:"approve, cancel"`
+	Actions    []string    `json:"actions" doc:"approve, reject, cancel"`
 	Machines   []BatchItem `json:"machines,omitempty" doc:"Not in lists or on the socket"`
 	CreatedAt  time.Time   `json:"created_at"`
 	FinishedAt time.Time   `json:"finished_at,omitzero"`
@@ -101,7 +104,8 @@ type Batch struct {
 // BatchItem is one machine of a batch.
 type BatchItem struct {
 	MachineID string `json:"machine_id"`
-	Name      string `json:"name"`
+	Name      string `json:"name" doc:"The name that the machine has now"`
+	Hostname  string `json:"hostname,omitempty" doc:"The name that it gets, if that is another"`
 	TaskID    string `json:"task_id,omitempty"`
 	State     string `json:"state" enum:"waiting,running,written,up,failed,left_out"`
 	Reason    string `json:"reason,omitempty"`
@@ -122,7 +126,7 @@ func BatchView(b *fleet.Batch) Batch {
 	case !b.FinishedAt.IsZero():
 		v.State, v.Actions = "done", []string{}
 	case undecided > 0:
-		v.State, v.Actions = "waiting", []string{"approve", "cancel"}
+		v.State, v.Actions = "waiting", []string{"approve", "reject", "cancel"}
 	case b.Count(fleet.StepInstall, fleet.StepWritten) > 0:
 		v.State, v.Actions = "running", []string{"cancel"}
 	default:
@@ -135,7 +139,10 @@ func BatchView(b *fleet.Batch) Batch {
 func batchItem(st *fleet.State, b *fleet.Batch, i int) BatchItem {
 	item := b.Items[i]
 	v := BatchItem{MachineID: item.MachineID, Name: item.Name, TaskID: item.TaskID}
-	switch b.Step(i) {
+	if m := st.Machine(item.MachineID); m != nil && m.Name != item.Name {
+		v.Name, v.Hostname = m.Name, item.Name
+	}
+	switch b.Steps[i] {
 	case fleet.StepNetboot, fleet.StepSecond:
 		v.State, v.Reason = "waiting", taskText(st.Task(item.TaskID))
 	case fleet.StepReview:
@@ -151,12 +158,25 @@ func batchItem(st *fleet.State, b *fleet.Batch, i int) BatchItem {
 	case fleet.StepFailed:
 		v.State, v.Reason = "failed", taskText(st.Task(item.TaskID))
 	case fleet.StepCancelled:
-		v.State, v.Reason = "failed", "cancelled"
+		v.State, v.Reason = "failed", cancelledText(st.Machine(item.MachineID))
 	case fleet.StepLeftOut:
 		v.State, v.Reason = "left_out", item.Reason
 	}
 	v.addPower(st)
 	return v
+}
+
+// cancelledText says what becomes of a machine, which may be nil, that was shut down for a cancelled task.
+func cancelledText(m *fleet.Machine) string {
+	switch {
+	case m == nil || m.Power.Shutdown == fleet.NoShutdown:
+		return "cancelled"
+	case m.Power.Failure() != nil:
+		return "cancelled; it may be off: " + m.Power.Failure().Text
+	case m.Power.Request != nil && m.Power.Request.BringsBack:
+		return "cancelled; it was shut down, and is being started again"
+	}
+	return "cancelled"
 }
 
 func taskText(t *fleet.Task) string {

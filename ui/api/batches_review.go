@@ -15,7 +15,7 @@ func (s *Server) review(ctx context.Context, d *batchDraft) Review {
 	var approvable []*fleet.Task
 	var images []string
 	for i, row := range d.rows {
-		v.Machines[i] = reviewRow(d.state, row)
+		v.Machines[i] = s.reviewRow(d.state, row)
 		if row.err == nil {
 			images = append(images, v.Machines[i].Image)
 		}
@@ -28,11 +28,11 @@ func (s *Server) review(ctx context.Context, d *batchDraft) Review {
 	v.Image = cmp.Or(strings.Join(slices.Compact(images), ", "), d.settings.Image)
 	v.Warnings = append(takeCommonWarnings(v.Machines), d.warnings...)
 	v.showSettings(d)
-	v.Second = s.second(ctx, d.state, approvable...)
+	v.Second = s.secondForTasks(ctx, d.state, approvable...)
 	return v
 }
 
-func reviewRow(st *fleet.State, row *draftRow) ReviewRow {
+func (s *Server) reviewRow(st *fleet.State, row *draftRow) ReviewRow {
 	m, t := row.machine, row.task
 	v := ReviewRow{MachineID: m.ID, Name: m.Name, Hostname: m.Name}
 	if row.err != nil {
@@ -41,7 +41,7 @@ func reviewRow(st *fleet.State, row *draftRow) ReviewRow {
 	}
 	v.Hostname, v.Image, v.TaskID = cmp.Or(t.Spec.Hostname, m.Name), t.Spec.ImageName(), t.ID
 	v.PlanHash, v.Restart, v.Warnings = t.PlanHash, !t.Undecided(), append(row.warnings, troubles(m)...)
-	v.Start = startOf(st, m, t.Restart)
+	v.Start = s.startOf(m, t.Restart)
 	plan := t.Plan
 	if img := st.Image(v.Image); v.Restart && m.Inventory != nil && img != nil {
 		// The last report shows what is at stake, though it cannot be approved.
@@ -54,7 +54,7 @@ func reviewRow(st *fleet.State, row *draftRow) ReviewRow {
 	if plan == nil {
 		return v
 	}
-	v.Erase, v.Contents, v.HasData = &plan.Erase, diskText(m, plan.Erase.Contents), !plan.Erase.Contents.Blank()
+	v.Erase, v.Contents, v.HasData = &plan.Erase, diskText(m, plan.Erase.Contents), plan.LosesData()
 	v.Network = plan.FirstBoot.NetworkConfig
 	for _, w := range plan.Warnings {
 		// The row names the disk. Without it, how the disk was chosen is said once for all rows.
@@ -85,22 +85,36 @@ func takeCommonWarnings(rows []ReviewRow) (common []string) {
 	return common
 }
 
-// second says what the policy would make of the caller's approval of these tasks.
-func (s *Server) second(ctx context.Context, st *fleet.State, tasks ...*fleet.Task) (v Second) {
+// secondForTasks is second for tasks of one batch, or of none.
+func (s *Server) secondForTasks(ctx context.Context, st *fleet.State, tasks ...*fleet.Task) Second {
+	var consents []*fleet.Consent
+	for _, t := range tasks {
+		consents = append(consents, &t.Consent)
+	}
+	v := s.second(ctx, st, st.PlansAtStake(tasks...), consents...)
+	if v.Text == "" {
+		return v
+	}
+	if b := st.Batch(tasks[0].BatchID); b != nil && b.Count(fleet.StepSecond) > 0 {
+		v.After = 0 // choosing fewer does not help
+	}
+	return v
+}
+
+// second says what the policy would make of the caller's approval of n plans, of which the consents may
+// hold a first approval.
+func (s *Server) second(ctx context.Context, st *fleet.State, n int, consents ...*fleet.Consent) (v Second) {
 	now := s.cfg.Now()
 	v.After, v.Recent = st.Allowance(now)
-	why := st.SecondNeeded(tasks, now)
+	why := st.SecondNeeded(n, now)
 	if why == "" {
 		return v
 	}
 	v.Text = "a second person, who is an admin, has to approve too: " + why
-	if b := st.Batch(tasks[0].BatchID); b != nil && b.Count(fleet.StepSecond) > 0 {
-		v.After = 0 // choosing fewer does not help
-	}
 	caller, canSign := fleet.Command{}.AskedBy(fleet.OriginOf(ctx)), false
-	for _, t := range tasks {
+	for _, consent := range consents {
 		v.Refusal = ""
-		if first := t.ValidFirstApproval(now); first != nil {
+		if first := consent.ValidFirstApproval(now); first != nil {
 			v.First, v.Refusal = first.By, st.NotSecond("this", first, caller)
 		}
 		canSign = canSign || v.Refusal == ""

@@ -33,6 +33,7 @@ func (s *Server) batchRoutes() {
 	route(s, http.MethodGet, "/batches/{id}/review", 200, auth.Operator, "Review what waits for an approval in a batch", s.reviewBatch)
 	route(s, http.MethodPost, "/batches/{id}/approve", 200, auth.Operator, "Approve plans that wait in a batch", s.approveBatch)
 	route(s, http.MethodPost, "/batches/{id}/cancel", 200, auth.Operator, "Cancel the open tasks of a batch", s.cancelBatch)
+	route(s, http.MethodPost, "/batches/{id}/reject", 200, auth.Operator, "Reject the plans that wait in a batch", s.rejectBatch)
 }
 
 func (s *Server) listBatches(context.Context, *nothing) (*struct{ Body BatchList }, error) {
@@ -94,12 +95,15 @@ func (s *Server) createBatch(ctx context.Context, in *struct{ Body NewBatch }) (
 		return nil, err
 	}
 	s.explain(plans, d)
+	if err := s.confirmBatch(plans, d, in.Body.BatchApproval); err != nil {
+		return nil, err
+	}
 	id := "b-" + strings.TrimPrefix(s.cfg.NewID(), "t-")
 	for i := range plans {
 		plans[i].TaskID, plans[i].PhoneToken = s.cfg.NewID(), s.cfg.NewToken()
 	}
 	return s.proposeBatch(ctx, id, fleet.CreateBatch{ID: id, RegionID: s.cfg.Region, Settings: d.settings, Preset: d.preset, Reinstall: in.Body.Reinstall,
-		Plans: plans, Confirm: in.Body.Confirm, Restart: in.Body.Restart})
+		Plans: plans, Confirm: in.Body.Confirm, Restart: in.Body.Restart, OverCap: in.Body.OverCap})
 }
 
 func (s *Server) reviewBatch(ctx context.Context, in *restartIn) (*reviewOut, error) {
@@ -120,11 +124,54 @@ func (s *Server) approveBatch(ctx context.Context, in *approveBatchIn) (*batchOu
 		return nil, err
 	}
 	s.explain(plans, d)
-	return s.proposeBatch(ctx, in.ID, fleet.DecideBatch{ID: in.ID, Action: fleet.BatchApprove, Plans: plans, Confirm: in.Body.Confirm, Restart: in.Body.Restart})
+	if err := s.confirmBatch(plans, d, in.Body); err != nil {
+		return nil, err
+	}
+	return s.proposeBatch(ctx, in.ID, fleet.DecideBatch{ID: in.ID, Action: fleet.BatchApprove, Plans: plans, Confirm: in.Body.Confirm, Restart: in.Body.Restart, OverCap: in.Body.OverCap})
 }
 
 func (s *Server) cancelBatch(ctx context.Context, in *batchID) (*batchOut, error) {
 	return s.proposeBatch(ctx, in.ID, fleet.DecideBatch{ID: in.ID, Action: fleet.BatchCancel})
+}
+
+func (s *Server) rejectBatch(ctx context.Context, in *batchID) (*batchOut, error) {
+	if err := s.checkLevel("reject a batch"); err != nil {
+		return nil, err
+	}
+	return s.proposeBatch(ctx, in.ID, fleet.DecideBatch{ID: in.ID, Action: fleet.BatchReject})
+}
+
+// checkLevel refuses what nodes of the release before would ignore.
+func (s *Server) checkLevel(purpose string) (err error) {
+	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelConsent, purpose) })
+	return err
+}
+
+// confirmBatch fills in what each plan allows for the power, and checks the number of shutdowns. That
+// includes machines that have fallen out since the review, as the person has counted them.
+func (s *Server) confirmBatch(plans []fleet.BatchPlan, d *batchDraft, a BatchApproval) error {
+	if a.OverCap {
+		if err := s.checkLevel("lift the cap for one batch"); err != nil {
+			return err
+		}
+	}
+	restarts := map[string]bool{}
+	for _, row := range d.rows {
+		restarts[row.machine.ID] = row.task != nil && row.task.Restart
+	}
+	shutdowns := 0
+	for i := range plans {
+		p := &plans[i]
+		restart := restarts[p.MachineID]
+		if p.Power == fleet.ChangeRestart {
+			restart = true // the rule allows it only if it was asked for
+		}
+		p.Power = s.allowedPower(p.Power, d.state.Machine(p.MachineID), restart)
+		if p.Power == fleet.ChangeRestart {
+			shutdowns++
+		}
+	}
+	return s.checkShutdowns(shutdowns, a.Shutdowns)
 }
 
 func (s *Server) proposeBatch(ctx context.Context, id string, cmd fleet.Body) (*batchOut, error) {
@@ -146,7 +193,7 @@ func (s *Server) approvedPlans(a BatchApproval) (plans []fleet.BatchPlan, err er
 		if err != nil && s.problem(err).Status != http.StatusNotFound {
 			return nil, err
 		}
-		plans = append(plans, fleet.BatchPlan{MachineID: p.MachineID, Hostname: p.Hostname, SettingsHash: p.SettingsHash, PlanHash: p.PlanHash, HasData: p.HasData})
+		plans = append(plans, fleet.BatchPlan{MachineID: p.MachineID, Hostname: p.Hostname, SettingsHash: p.SettingsHash, PlanHash: p.PlanHash, HasData: p.HasData, Power: p.Power})
 	}
 	return plans, fleet.CheckPlans(plans, a.Confirm)
 }

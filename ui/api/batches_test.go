@@ -174,5 +174,5 @@ func TestAWaitingTaskJoinsABatchWithItsOwnSettings(t *testing.T) {
 	r.ask("POST /tasks", `{"machine_id":"SER1","network_config":{"hostname":"db"}}`, 201)
 	r.netboot(1, "")
 	r.ask("POST /batches/plan", `{"select":"ser","settings":{"user_data":"#!/bin/sh"}}`, 200, "with other settings")
-	r.create(r.tick(r.ask("POST /batches/plan", wholeRack, 200, "already waiting")), "2 installing", `"name":"db"`)
+	r.create(r.tick(r.ask("POST /batches/plan", wholeRack, 200, "already waiting")), "2 installing", `"hostname":"db"`)
 }

@@ -27,32 +27,33 @@ type SnapshotPart struct {
 }
 
 type listMachine struct {
-	ID           string            `json:"id"`
-	Name         string            `json:"name"`
-	RegionID     string            `json:"region_id"`
-	IDs          fleet.IDs         `json:"ids"`
-	Addresses    map[string]string `json:"addresses,omitempty"`
-	Assigned     map[string]string `json:"assigned,omitempty"`
-	AgentIP      string            `json:"agent_ip,omitempty"`
-	Address      string            `json:"address,omitempty"`
-	Labels       map[string]string `json:"labels,omitempty"`
-	Note         string            `json:"note,omitempty"`
-	OutOfService string            `json:"out_of_service,omitempty"`
-	Preset       string            `json:"preset,omitempty"`
-	Protected    bool              `json:"protected,omitempty"`
-	Phase        Phase             `json:"phase"`
-	PhaseText    string            `json:"phase_text"`
-	Actions      []string          `json:"actions"`
-	TaskID       string            `json:"task_id,omitempty"`
-	IDConflict   string            `json:"question,omitempty"`
-	Stall        *Stall            `json:"stall,omitempty"`
-	Power        Power             `json:"power,omitzero"` // absent without a driver
-	Lost         bool              `json:"lost,omitempty"`
-	PairingCode  string            `json:"pairing_code,omitempty"`
-	UnseenSince  time.Time         `json:"unseen_since,omitzero"`
-	ContactAt    time.Time         `json:"contact_at,omitzero"`
-	ReportedAt   time.Time         `json:"reported_at,omitzero"`
-	Installed    struct {
+	ID              string            `json:"id"`
+	Name            string            `json:"name"`
+	RegionID        string            `json:"region_id"`
+	IDs             fleet.IDs         `json:"ids"`
+	Addresses       map[string]string `json:"addresses,omitempty"`
+	Assigned        map[string]string `json:"assigned,omitempty"`
+	AgentIP         string            `json:"agent_ip,omitempty"`
+	Address         string            `json:"address,omitempty"`
+	Labels          map[string]string `json:"labels,omitempty"`
+	Note            string            `json:"note,omitempty"`
+	OutOfService    string            `json:"out_of_service,omitempty"`
+	Preset          string            `json:"preset,omitempty"`
+	Protected       bool              `json:"protected,omitempty"`
+	Phase           Phase             `json:"phase"`
+	PhaseText       string            `json:"phase_text"`
+	Actions         []string          `json:"actions"`
+	TaskID          string            `json:"task_id,omitempty"`
+	IDConflict      string            `json:"question,omitempty"`
+	Stall           *Stall            `json:"stall,omitempty"`
+	Power           Power             `json:"power,omitzero"` // absent without a driver
+	ApprovedInstall *ApprovedInstall  `json:"approved_install,omitempty"`
+	Lost            bool              `json:"lost,omitempty"`
+	PairingCode     string            `json:"pairing_code,omitempty"`
+	UnseenSince     time.Time         `json:"unseen_since,omitzero"`
+	ContactAt       time.Time         `json:"contact_at,omitzero"`
+	ReportedAt      time.Time         `json:"reported_at,omitzero"`
+	Installed       struct {
 		Image string `json:"image"`
 	} `json:"installed,omitzero"`
 	Summary listSummary `json:"summary"`
@@ -144,7 +145,7 @@ func (m Machine) forList() *listMachine {
 		ID: m.ID, Name: m.Name, RegionID: m.RegionID, IDs: m.IDs, Addresses: m.Addresses, Assigned: m.Assigned, AgentIP: m.AgentIP,
 		Address: m.Address, Labels: m.Labels, Note: m.Note, Preset: m.Preset, OutOfService: m.OutOfService, Protected: m.Protected,
 		Phase: m.Phase, PhaseText: m.PhaseText, Actions: m.Actions, TaskID: m.TaskID,
-		IDConflict: m.IDConflict, Stall: m.Stall, Lost: m.Lost, PairingCode: m.PairingCode,
+		IDConflict: m.IDConflict, Stall: m.Stall, ApprovedInstall: m.ApprovedInstall, Lost: m.Lost, PairingCode: m.PairingCode,
 		UnseenSince: toSecond(m.UnseenSince), ContactAt: toSecond(m.ContactAt), ReportedAt: toSecond(m.ReportedAt),
 		Summary: listSummary{Vendor: s.Vendor, Product: s.Product, Firmware: s.Firmware, Cores: s.Cores, Threads: s.Threads, MemoryBytes: s.MemoryBytes},
 	}

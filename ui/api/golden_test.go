@@ -113,7 +113,7 @@ func TestGalleryShowsEveryPhase(t *testing.T) {
 		{"expected", api.PhaseExpected, "", "install forget protect"},
 		{"lab-01", api.PhaseDiscovered, "ready to install", "install boot forget protect console"},
 		{"waiting", api.PhaseWaiting, "waits for you to approve", "approve reject cancel delete"},
-		{"too-small", api.PhaseWaiting, "no disk can take image debian-12", "reject cancel delete"},
+		{"too-small", api.PhaseWaiting, "no disk can take image debian-12", "scan reject cancel delete"},
 		{"ready", api.PhaseQueued, "restart it to begin the install", "cancel delete"},
 		{"booting", api.PhaseQueued, "netbooting", "cancel delete"},
 		{"approved", api.PhaseQueued, "approved, the agent is about to begin", "cancel"},

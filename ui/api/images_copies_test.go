@@ -18,7 +18,7 @@ func TestAnApprovedTaskSaysWhereItsImageIs(t *testing.T) {
 		}
 		return m
 	}
-	task := &fleet.Task{ID: "t", Status: wire.StatusApproved, Plan: &wire.Plan{}}
+	task := &fleet.Task{ID: "t", Status: wire.StatusApproved, Consent: fleet.Consent{Plan: &wire.Plan{}}}
 	task.Plan.Image.Name, task.Plan.Image.Digest = "big", "d"
 	m := &fleet.Machine{TaskID: "t"}
 	for _, tc := range []struct {

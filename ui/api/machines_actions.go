@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"slices"
-	"strings"
 
 	"golang.org/x/sync/errgroup"
 
@@ -16,19 +14,25 @@ import (
 // MachinesAction is the body of POST /machines/actions.
 type MachinesAction struct {
 	Selection
-	Action  string         `json:"action" enum:"cancel,retry,edit,protect,unprotect,boot,forget,power_on,power_off,power_cycle,confirm_bmc"`
+	Action  string         `json:"action" enum:"cancel,retry,scan,edit,protect,unprotect,boot,forget,power_on,power_off,power_cycle,confirm_bmc"`
 	Record  *MachineRecord `json:"record,omitempty" doc:"For edit"`
 	Profile string         `json:"profile,omitempty" doc:"For boot; one that erases nothing"`
-	Restart bool           `json:"restart,omitempty" doc:"For retry and boot: restart machines that are running a system"`
+	Restart bool           `json:"restart,omitempty" doc:"For retry, scan and boot: restart machines that are running a system"`
 	Hard    bool           `json:"hard,omitempty" doc:"For power_off and power_cycle"`
 	Netboot bool           `json:"netboot,omitempty" doc:"For power_on and power_cycle"`
 
 	BMCs map[string]string `json:"bmcs,omitempty" doc:"For confirm_bmc: the reported address that you have checked, by machine id"`
+
+	DryRun        bool              `json:"dry_run,omitempty" doc:"Change nothing, and answer with the effect on each machine; not for edit"`
+	Shown         map[string]Effect `json:"shown,omitempty" doc:"The effects of the dry run, by machine id. Nothing else is switched or erased"`
+	Shutdowns     *int              `json:"shutdowns,omitempty" minimum:"0" doc:"As in the dry run. It is checked if given, and the policy may demand it"`
+	CancelInstall bool              `json:"cancel_install,omitempty" doc:"For power_on and power_cycle: cancel approved installs instead of starting them"`
 }
 
 // Outcomes has one outcome per selected machine.
 type Outcomes struct {
-	Machines []Outcome `json:"machines"`
+	Machines  []Outcome `json:"machines"`
+	Shutdowns int       `json:"shutdowns,omitempty" doc:"How many machines are shut down"`
 }
 
 // actionsAtOnce is how many commands are in flight, so that they share log entries.
@@ -45,29 +49,48 @@ func (s *Server) actOnMachines(ctx context.Context, in *struct{ Body MachinesAct
 	}
 	out := make([]Outcome, len(machines))
 	if a.Action == "edit" {
-		return &struct{ Body Outcomes }{Outcomes{out}}, s.editAll(ctx, machines, *a.Record, out)
+		return &struct{ Body Outcomes }{Outcomes{Machines: out}}, s.editAll(ctx, machines, *a.Record, out)
+	}
+	commands, shutdowns := make([]fleet.Body, len(machines)), 0
+	for i, m := range machines {
+		planned := s.stepFor(ctx, a, m)
+		if a.Action == "confirm_bmc" && m.BMC == "" {
+			planned.refusal = s.checkClaimedBMC(m, a.BMCs[m.ID])
+		}
+		out[i] = Outcome{MachineID: m.ID, Name: m.Name, Result: "unchanged", Effect: planned.effect, LeftOut: planned.leftOut}
+		switch {
+		case planned.refusal != nil:
+			out[i].refuse(s.problem(planned.refusal))
+		case planned.command != nil:
+			commands[i], out[i].Result = planned.command, "changed"
+		case planned.nothing != "":
+			out[i].Warnings = []string{planned.nothing}
+		}
+		if planned.effect.ShutsDown() {
+			shutdowns++
+		}
+	}
+	answer := &struct{ Body Outcomes }{Outcomes{Machines: out, Shutdowns: shutdowns}}
+	if a.DryRun {
+		return answer, nil
+	}
+	if err := s.checkShutdowns(shutdowns, a.Shutdowns); err != nil {
+		return nil, err
 	}
 	var group errgroup.Group
 	group.SetLimit(actionsAtOnce)
-	for i, m := range machines {
-		out[i] = Outcome{MachineID: m.ID, Name: m.Name, Result: "unchanged"}
-		if a.Action == "confirm_bmc" && m.BMC == "" {
-			if err := s.checkClaimedBMC(m, a.BMCs[m.ID]); err != nil {
+	for i, cmd := range commands {
+		if cmd == nil {
+			continue
+		}
+		group.Go(func() error {
+			if _, err := s.cfg.Cluster.Propose(ctx, cmd); err != nil {
 				out[i].refuse(s.problem(err))
-				continue
 			}
-		}
-		if cmd := s.commandFor(a, m, who(ctx)); cmd != nil {
-			group.Go(func() error {
-				out[i].Result = "changed"
-				if _, err := s.cfg.Cluster.Propose(ctx, cmd); err != nil {
-					out[i].refuse(s.problem(err))
-				}
-				return nil
-			})
-		}
+			return nil
+		})
 	}
-	return &struct{ Body Outcomes }{Outcomes{out}}, group.Wait()
+	return answer, group.Wait()
 }
 
 // checkAction refuses what would be refused for every machine.
@@ -79,6 +102,8 @@ func (s *Server) checkAction(ctx context.Context, a MachinesAction) error {
 		return NewProblem(http.StatusForbidden, "only an admin can unprotect machines")
 	case a.Action == "confirm_bmc" && !auth.Admin.Met(auth.CallerOf(ctx)):
 		return NewProblem(http.StatusForbidden, "only an admin can confirm BMC addresses")
+	case a.Action == "edit" && a.DryRun:
+		return fieldProblem("dry_run", "an edit has no dry run; import a list with dry_run instead")
 	case a.Action == "edit" && a.Record == nil:
 		return fieldProblem("record", "say in record what to change")
 	case a.Action == "boot" && profile == nil:
@@ -89,23 +114,15 @@ func (s *Server) checkAction(ctx context.Context, a MachinesAction) error {
 	return nil
 }
 
-// commandFor returns the command that an action means for a machine, or nil if there is nothing to do.
-func (s *Server) commandFor(a MachinesAction, m *fleet.Machine, by string) fleet.Body {
-	var t *fleet.Task
-	s.cfg.Cluster.View(func(st *fleet.State) { t = st.Task(m.TaskID) })
+// commandFor returns the command for an action that switches nothing, or nil if there is nothing to do.
+func commandFor(a MachinesAction, m *fleet.Machine, t *fleet.Task, by string) fleet.Body {
 	switch {
 	case a.Action == "cancel" && t != nil && t.Open():
 		return fleet.CancelTask{TaskID: t.ID, By: by}
 	case a.Action == "cancel" && m.NextBoot != nil:
 		return fleet.CancelBoot{MachineID: m.ID, By: by}
-	case a.Action == "retry" && t != nil && slices.Contains(t.Actions(), "retry"):
-		return fleet.RetryTask{TaskID: t.ID, By: by, PhoneToken: s.cfg.NewToken(), Restart: a.Restart}
 	case a.Action == "protect" && !m.Protected, a.Action == "unprotect" && m.Protected:
 		return fleet.ProtectMachine{MachineID: m.ID, Protected: !m.Protected, By: by}
-	case a.Action == "boot" && (m.NextBoot == nil || m.NextBoot.Profile != a.Profile):
-		return fleet.AskBoot{ID: s.cfg.NewID(), MachineID: m.ID, Profile: a.Profile, Token: s.cfg.NewToken(), By: by, Restart: a.Restart}
-	case strings.HasPrefix(a.Action, "power_"):
-		return fleet.AskPower{MachineID: m.ID, Action: strings.TrimPrefix(a.Action, "power_"), Hard: a.Hard, Netboot: a.Netboot}
 	case a.Action == "confirm_bmc" && m.BMC == "":
 		return fleet.PutBMC{MachineID: m.ID, Address: new(a.BMCs[m.ID])}
 	case a.Action == "forget":

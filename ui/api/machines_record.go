@@ -41,6 +41,9 @@ type Outcome struct {
 	Warnings  []string `json:"warnings,omitempty"`
 	Problem   string   `json:"problem,omitempty" doc:"Why it was refused"`
 	Field     string   `json:"field,omitempty" doc:"The field at fault"`
+
+	Effect  *Effect `json:"effect,omitempty" doc:"For actions that can switch a machine"`
+	LeftOut string  `json:"left_out,omitempty" doc:"Why the action does not switch this machine"`
 }
 
 type putMachineIn struct {

@@ -17,6 +17,7 @@ type PolicyRequest struct {
 	ApprovalLifeMinutes   int    `json:"approval_life_minutes,omitempty" minimum:"5" maximum:"1440" doc:"How long a new approval stays valid; omit it to keep the current value"`
 	PowerGapSeconds       *int   `json:"power_gap_seconds,omitempty" minimum:"0" maximum:"60" doc:"Between two machines being powered on; omit it to keep the current value"`
 	SoftOffSeconds        *int   `json:"soft_off_seconds,omitempty" minimum:"0" maximum:"1800" doc:"How long a system has to shut down before its power is cut; omit it to keep the current value"`
+	ConfirmShutdowns      string `json:"confirm_shutdowns,omitempty" enum:"interactive,always" doc:"Who has to give the number of machines that a request shuts down: people at a terminal or on the page, or programs too; omit it to keep the current value"`
 }
 
 // ErasePolicy limits how much one person can approve.
@@ -64,6 +65,7 @@ func (s *Server) getPolicy(context.Context, *nothing) (*policyOut, error) {
 	s.cfg.Cluster.View(func(st *fleet.State) { p, power = st.Policy(), st.PowerPolicy() })
 	return &policyOut{ErasePolicy{PolicyRequest{ApprovalCap: p.ApprovalCap, ApprovalWindowMinutes: int(p.ApprovalWindow.Minutes()), SecondApprover: p.SecondApprover,
 		PowerGapSeconds: new(int(power.Gap.Seconds())), SoftOffSeconds: new(int(power.SoftOff.Seconds())),
+		ConfirmShutdowns:    confirmShutdownsOf(p),
 		ApprovalLifeMinutes: int(p.ApprovalLife.Minutes())}, p.By, p.ChangedAt}}, nil
 }
 
@@ -74,12 +76,39 @@ func (s *Server) putPolicy(ctx context.Context, in *policyIn) (*policyOut, error
 	if err != nil {
 		return nil, err
 	}
-	_, err = s.cfg.Cluster.Propose(ctx, fleet.PutPolicy{ApprovalLife: life, Power: s.changedPower(in.Body), ApprovalCap: in.Body.ApprovalCap,
+	confirm, err := s.changedConfirmShutdowns(in.Body.ConfirmShutdowns)
+	if err != nil {
+		return nil, err
+	}
+	_, err = s.cfg.Cluster.Propose(ctx, fleet.PutPolicy{ConfirmShutdowns: confirm, ApprovalLife: life, Power: s.changedPower(in.Body), ApprovalCap: in.Body.ApprovalCap,
 		ApprovalWindow: time.Duration(in.Body.ApprovalWindowMinutes) * time.Minute, SecondApprover: in.Body.SecondApprover, By: who(ctx)})
 	if err != nil {
 		return nil, err
 	}
 	return s.getPolicy(ctx, nil)
+}
+
+// The values of ConfirmShutdowns.
+const (
+	ConfirmInteractive = "interactive"
+	ConfirmAlways      = "always"
+)
+
+func confirmShutdownsOf(p fleet.Policy) string {
+	if p.ConfirmShutdowns {
+		return ConfirmAlways
+	}
+	return ConfirmInteractive
+}
+
+// changedConfirmShutdowns returns nil unless the value changes, as changedPower does.
+func (s *Server) changedConfirmShutdowns(asked string) (*bool, error) {
+	var p fleet.Policy
+	s.cfg.Cluster.View(func(st *fleet.State) { p = st.Policy() })
+	if asked == "" || asked == confirmShutdownsOf(p) {
+		return nil, nil
+	}
+	return new(asked == ConfirmAlways), s.checkLevel("have programs confirm shutdowns")
 }
 
 // changedPower returns nil unless a value changes: clients send back what they have read, also during an upgrade.

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/netip"
@@ -43,9 +44,32 @@ func (s *Server) powerRoutes() {
 }
 
 func (s *Server) askPower(ctx context.Context, in *powerIn) (*struct{ Body Machine }, error) {
-	return s.changeMachine(ctx, in.ID, func(id string) fleet.Body {
-		return fleet.AskPower{MachineID: id, Action: in.Body.Action, Hard: in.Body.Hard, Netboot: in.Body.Netboot}
-	})
+	id, err := s.idOf(in.ID)
+	if err != nil {
+		return nil, err
+	}
+	r := in.Body
+	ask := fleet.AskPower{MachineID: id, Action: r.Action, Hard: r.Hard, Netboot: r.Netboot, Erases: r.Erases, CancelInstall: r.CancelInstall}
+	shutdowns := 0
+	if r.Action == fleet.PowerOff || r.Action == fleet.PowerCycle {
+		shutdowns = 1 // whatever the last reading says, which may be minutes old
+	}
+	if err := cmp.Or(s.checkPower(ctx, ask), s.checkShutdowns(shutdowns, r.Shutdowns)); err != nil {
+		return nil, err
+	}
+	return s.changeMachine(ctx, id, func(string) fleet.Body { return ask })
+}
+
+// checkPower says why a request would be refused.
+func (s *Server) checkPower(ctx context.Context, ask fleet.AskPower) (err error) {
+	if ask.CancelInstall {
+		if err := s.checkLevel("cancel an install with a power request"); err != nil {
+			return err
+		}
+	}
+	asked := fleet.Command{At: s.cfg.Now()}.AskedBy(fleet.OriginOf(ctx))
+	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckPower(ask, asked) })
+	return err
 }
 
 func (s *Server) getBMC(_ context.Context, in *machineID) (*struct{ Body MachineBMC }, error) {

@@ -67,5 +67,5 @@ func TestAMachineSaysWhatItsStartWaitsFor(t *testing.T) {
 	admin.ask("GET /machines/cold-3", "", 200, `"phase":"failed"`, `stopped while checking its power: the BMC is busy","hint":"Wait."`)
 	admin.ask("POST /machines/cold-3/power", `{"action":"status"}`, 200, `"doing"`)
 	end(fleet.NotePower{Reading: fleet.PowerReading{State: fleet.PowerOff, Protocol: "ipmi"}})
-	admin.ask("GET /machines/cold-3", "", 200, `"driver":"ipmi","state":"off"`, "off; power it on", `"power_on"`, "!power_off")
+	admin.ask("GET /machines/cold-3", "", 200, `"driver":"ipmi","state":"off"`, `"phase":"failed"`, "not started: the BMC is busy", `"power_on"`, "!power_off")
 }

@@ -19,6 +19,10 @@ type PowerRequest struct {
 	Action  string `json:"action" enum:"status,on,off,cycle,identify,identify_off"`
 	Hard    bool   `json:"hard,omitempty" doc:"For off and cycle: do not ask the system to shut down first"`
 	Netboot bool   `json:"netboot,omitempty" doc:"For on and cycle: boot from the network once"`
+
+	Shutdowns     *int    `json:"shutdowns,omitempty" minimum:"0" doc:"1 for off and cycle. It is checked if given, and the policy may demand it"`
+	Erases        *string `json:"erases,omitempty" maxLength:"64" doc:"For on and cycle: the plan_hash of the approved_install that was shown, or empty if there was none. Any other is not started"`
+	CancelInstall bool    `json:"cancel_install,omitempty" doc:"For on and cycle: cancel the approved install instead of starting it"`
 }
 
 // BMCChange is the body of PUT /machines/{id}/bmc. Fields that are absent stay as they are.

@@ -65,13 +65,15 @@ type ProfileList struct {
 
 // BootRequest requests a one-time boot: the body of POST /machines/{id}/boot.
 type BootRequest struct {
-	Profile       string `json:"profile" maxLength:"64"`
-	Digest        string `json:"digest,omitempty" maxLength:"64" doc:"Digest of the profile as reviewed; not checked if absent"`
-	Disk          string `json:"disk,omitempty" maxLength:"256" doc:"Serial or WWN of the disk that may be erased; the smallest that fits if not given"`
-	PlanHash      string `json:"plan_hash,omitempty" maxLength:"64" doc:"Hash of the reviewed plan; required if the profile erases"`
-	ConfirmSerial string `json:"confirm_serial,omitempty" maxLength:"128" doc:"The last 4 characters of the plan's confirm, if it has one"`
-	Notes         string `json:"notes,omitempty" maxLength:"4096"`
-	Restart       bool   `json:"restart,omitempty" doc:"Restart the machine if it is running; a plan is approved in advance"`
+	Profile       string   `json:"profile" maxLength:"64"`
+	Digest        string   `json:"digest,omitempty" maxLength:"64" doc:"Digest of the profile as reviewed; not checked if absent"`
+	Disk          string   `json:"disk,omitempty" maxLength:"256" doc:"Serial or WWN of the disk that may be erased; the smallest that fits if not given"`
+	PlanHash      string   `json:"plan_hash,omitempty" maxLength:"64" doc:"Hash of the reviewed plan; required if the profile erases"`
+	ConfirmSerial string   `json:"confirm_serial,omitempty" maxLength:"128" doc:"The last 4 characters of the plan's confirm, if it has one"`
+	Notes         string   `json:"notes,omitempty" maxLength:"4096"`
+	Restart       bool     `json:"restart,omitempty" doc:"Restart the machine if it is running; a plan is approved in advance"`
+	AlsoDisks     []string `json:"also_disks,omitempty" maxItems:"8" doc:"Further disks that may be erased, as disk"`
+	ShownPower
 }
 
 // BootPreview is a dry run of a one-time boot.
@@ -90,6 +92,7 @@ type NextBoot struct {
 	Restart       bool            `json:"restart,omitempty"`
 	Waits         string          `json:"waits" doc:"What it is waiting for, as a phrase"`
 	Disk          string          `json:"disk,omitempty" doc:"Serial or WWN of the disk it may erase"`
+	Disks         []string        `json:"disks,omitempty" doc:"All that it may erase"`
 	PlanHash      string          `json:"plan_hash,omitempty"`
 	FirstApproval *fleet.Approval `json:"first_word,omitempty" doc:"The first approval, while a second is needed"`
 	Approval      *fleet.Approval `json:"approval,omitempty"`
@@ -103,6 +106,7 @@ type LastBoot struct {
 	By      string        `json:"by"`
 	At      time.Time     `json:"at" doc:"When it was given the profile's script"`
 	Disk    string        `json:"disk,omitempty" doc:"Serial or WWN of the disk it was allowed to erase"`
+	Disks   []string      `json:"disks,omitempty" doc:"All that it was allowed to erase"`
 	CameUp  *fleet.CameUp `json:"came_up,omitempty" doc:"The report of the booted system, if any"`
 }
 
@@ -112,8 +116,8 @@ func nextBoot(n *fleet.NextBoot) *NextBoot {
 	}
 	v := &NextBoot{Profile: n.Profile, Erases: n.Erases, By: n.By, At: n.At, Expires: n.Expires, Waits: n.Waits(), PlanHash: n.PlanHash,
 		FirstApproval: n.FirstApproval, Approval: n.Approval, CheckedAt: n.CheckedAt, Restart: n.Restart}
-	if d := n.EraseDisk(); d != nil {
-		v.Disk = d.String()
+	if n.Plan != nil {
+		v.Disk, v.Disks = n.Plan.Erase.String(), n.Plan.DiskNames()
 	}
 	return v
 }
@@ -126,6 +130,9 @@ func lastBoot(b *fleet.ProfileBoot) *LastBoot {
 	if b.Disk != nil {
 		v.Disk = b.Disk.String()
 	}
+	for _, d := range b.Disks() {
+		v.Disks = append(v.Disks, d.String())
+	}
 	return v
 }
 
@@ -136,9 +143,10 @@ type profileName struct {
 type profileOut struct{ Body Profile }
 
 type previewBootIn struct {
-	ID      string `path:"id" maxLength:"256"`
-	Profile string `query:"profile" maxLength:"64" required:"true"`
-	Disk    string `query:"disk" maxLength:"256"`
+	ID        string   `path:"id" maxLength:"256"`
+	Profile   string   `query:"profile" maxLength:"64" required:"true"`
+	Disk      string   `query:"disk" maxLength:"256"`
+	AlsoDisks []string `query:"also_disk,explode" maxItems:"8"`
 }
 
 type askBootIn struct {
@@ -306,25 +314,32 @@ func (s *Server) releaseFiles(files []fleet.ProfileFile) error {
 }
 
 func (s *Server) previewBoot(ctx context.Context, in *previewBootIn) (*struct{ Body BootPreview }, error) {
-	p, preview, err := s.bootPlan(in.ID, in.Profile, in.Disk)
+	m, err := s.machine(in.ID)
 	if err != nil {
 		return nil, err
 	}
-	preview.Start = s.bootStart(in.ID, preview.Plan != nil)
-	if preview.Second.After = -1; p.Erases {
-		s.cfg.Cluster.View(func(st *fleet.State) {
-			var approval fleet.Task // a boot is approved by the rules of a task
-			if m, err := findMachine(st, in.ID); err == nil && m.NextBoot != nil {
-				approval.PlanHash, approval.FirstApproval = preview.PlanHash, m.NextBoot.FirstApproval
-			}
-			preview.Second = s.second(ctx, st, &approval)
-		})
+	p, preview, err := s.bootPlan(in.ID, in.Profile, in.Disk, in.AlsoDisks)
+	if err != nil {
+		return nil, err
+	}
+	preview.Start, preview.Second.After = s.bootStart(m, preview.Plan != nil), -1
+	if p.Erases {
+		consent := fleet.Consent{PlanHash: preview.PlanHash}
+		if m.NextBoot != nil {
+			consent.FirstApproval = m.NextBoot.FirstApproval
+		}
+		s.cfg.Cluster.View(func(st *fleet.State) { preview.Second = s.second(ctx, st, 1, &consent) })
 	}
 	return &struct{ Body BootPreview }{BootPreview{profileView(p, false), preview}}, nil
 }
 
 // bootPlan returns the plan for booting a profile, or why there is none.
-func (s *Server) bootPlan(machine, profile, disk string) (*fleet.Profile, Preview, error) {
+func (s *Server) bootPlan(machine, profile, disk string, alsoDisks []string) (*fleet.Profile, Preview, error) {
+	if len(alsoDisks) > 0 {
+		if err := s.checkLevel("give a profile several disks"); err != nil {
+			return nil, Preview{}, err
+		}
+	}
 	var m *fleet.Machine
 	var p *fleet.Profile
 	var err error
@@ -340,7 +355,10 @@ func (s *Server) bootPlan(machine, profile, disk string) (*fleet.Profile, Previe
 		return p, Preview{}, p.CheckValues(m, nil)
 	}
 	var plan wire.Plan
-	s.cfg.Cluster.View(func(st *fleet.State) { plan, err = st.ProfilePlan(m, p, disk) })
+	if n := m.NextBoot; n != nil && n.Profile == p.Name && !n.WantsBoot() {
+		disk, alsoDisks = n.Disk, n.AlsoDisks // a second person approves what the first has asked for
+	}
+	s.cfg.Cluster.View(func(st *fleet.State) { plan, err = st.ProfilePlan(m, p, disk, alsoDisks...) })
 	switch {
 	case fleet.ErrorCode(err) == fleet.Invalid:
 		return nil, Preview{}, err
@@ -354,14 +372,19 @@ func (s *Server) bootPlan(machine, profile, disk string) (*fleet.Profile, Previe
 
 func (s *Server) askBoot(ctx context.Context, in *askBootIn) (*struct{ Body Machine }, error) {
 	b := in.Body
-	if !printable(b.Disk, 256) {
+	if slices.ContainsFunc(append([]string{b.Disk}, b.AlsoDisks...), func(disk string) bool { return !printable(disk, 256) }) {
 		return nil, fieldProblem("disk", "disk has to be the serial number or WWN of a disk")
 	}
-	id, err := s.idOf(in.ID)
+	m, err := s.machine(in.ID)
 	if err := cmp.Or(err, s.checkRestart(b.Restart)); err != nil {
 		return nil, err
 	}
-	cmd := fleet.AskBoot{ID: s.cfg.NewID(), MachineID: id, Profile: b.Profile, Digest: b.Digest, Token: s.cfg.NewToken(), Disk: b.Disk, By: who(ctx), Restart: b.Restart}
+	id, firstAskedRestart := m.ID, m.NextBoot != nil && m.NextBoot.Restart
+	power, err := s.confirmedPower(b.ShownPower, m, b.Restart || firstAskedRestart)
+	if err != nil {
+		return nil, err
+	}
+	cmd := fleet.AskBoot{AlsoDisks: b.AlsoDisks, Power: power, ID: s.cfg.NewID(), MachineID: id, Profile: b.Profile, Digest: b.Digest, Token: s.cfg.NewToken(), Disk: b.Disk, By: who(ctx), Restart: b.Restart}
 	var erases bool
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		if p := st.Profile(b.Profile); p != nil {
@@ -376,7 +399,7 @@ func (s *Server) askBoot(ctx context.Context, in *askBootIn) (*struct{ Body Mach
 	}
 	_, err = s.cfg.Cluster.Propose(ctx, cmd)
 	if erases && fleet.ErrorCode(err) == fleet.Precondition {
-		_, now, _ := s.bootPlan(in.ID, b.Profile, b.Disk) // if there is no plan, the refusal already says why
+		_, now, _ := s.bootPlan(in.ID, b.Profile, b.Disk, b.AlsoDisks) // if there is no plan, the refusal already says why
 		return nil, s.stale(err, b.PlanHash, now.Plan)
 	}
 	if err != nil {

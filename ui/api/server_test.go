@@ -62,6 +62,8 @@ func TestEveryRouteTakesItsMethodsAlone(t *testing.T) {
 		"/api/v1/tasks/t-99/approve":         "PUT",
 		"/api/v1/tasks/t-99/cancel":          "POST",
 		"/api/v1/tasks/t-99/retry":           "POST",
+		"/api/v1/tasks/t-99/scan":            "POST",
+		"/api/v1/batches/none/reject":        "POST",
 		"/api/v1/tasks/t-99/release":         "POST",
 		"/api/v1/plan":                       "POST",
 		"/api/v1/policy":                     "GET HEAD PUT",

@@ -26,6 +26,7 @@ type TaskRequest struct {
 	Tags          map[string]string    `json:"tags,omitempty" maxProperties:"64"`
 	Restart       bool                 `json:"restart,omitempty" doc:"Plan from the last report of a machine that is not running the agent, and restart it once that is approved; at once if there is no such report"`
 	Approve       *TaskApproval        `json:"approve,omitempty" doc:"Create and approve in one step; nothing is created if the plan has changed"`
+	ShownPower
 }
 
 // TaskApproval approves the plan that POST /plan has shown.
@@ -43,6 +44,7 @@ type Decision struct {
 	// ConfirmSerial shows that the approver knows which disk is erased.
 	ConfirmSerial string `json:"confirm_serial,omitempty" maxLength:"128" doc:"The last 4 characters of the task's confirm, if it has one; needed to approve"`
 	Restart       bool   `json:"restart,omitempty" doc:"Approve in advance, and restart the machine"`
+	ShownPower
 }
 
 // Preview is a dry run of a task.
@@ -76,6 +78,21 @@ type restartIn struct {
 	Restart bool   `query:"restart" doc:"As in POST /tasks; a GET shows what an approval with restart would cover"`
 }
 
+// startIn names a task whose machine is to be started.
+type startIn struct {
+	ID        string            `path:"id" maxLength:"64"`
+	Restart   bool              `query:"restart" doc:"As in POST /tasks"`
+	Power     fleet.PowerChange `query:"power" enum:"none,power_on,restart" doc:"As in POST /tasks"`
+	Shutdowns int               `query:"shutdowns" minimum:"-1" default:"-1" doc:"As in POST /tasks; -1 for not given"`
+}
+
+func (in *startIn) shown() ShownPower {
+	if in.Shutdowns < 0 {
+		return ShownPower{Power: in.Power}
+	}
+	return ShownPower{Power: in.Power, Shutdowns: &in.Shutdowns}
+}
+
 type taskOut struct {
 	ETag string `header:"ETag"`
 	Body Task
@@ -106,7 +123,8 @@ func (s *Server) taskRoutes() {
 	route(s, http.MethodDelete, "/tasks/{id}", 204, auth.Operator, "Delete a task", s.deleteTask)
 	route(s, http.MethodPut, "/tasks/{id}/approve", 200, auth.Operator, "Approve or reject what a task would erase", s.decideTask)
 	route(s, http.MethodPost, "/tasks/{id}/cancel", 200, auth.Operator, "Cancel a task", s.cancelTask)
-	route(s, http.MethodPost, "/tasks/{id}/retry", 200, auth.Operator, "Retry a task that has ended", s.retryTask)
+	route(s, http.MethodPost, "/tasks/{id}/retry", 200, auth.Operator, "Retry a task that has ended, or the failed start of its machine", s.retryTask)
+	route(s, http.MethodPost, "/tasks/{id}/scan", 200, auth.Operator, "Have a waiting task's machine report its hardware again", s.scanTask)
 	route(s, http.MethodPost, "/plan", 200, auth.Operator, "Preview what a task would erase and write", locatingErrors(s, s.preview))
 }
 
@@ -140,7 +158,7 @@ func (s *Server) getTask(ctx context.Context, in *restartIn) (*taskOut, error) {
 	}
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		if t.Undecided() {
-			out.Body.Second = new(s.second(ctx, st, t))
+			out.Body.Second = new(s.secondForTasks(ctx, st, t))
 		}
 	})
 	return out, nil
@@ -177,7 +195,7 @@ func (s *Server) taskOut(t *fleet.Task, m *fleet.Machine) *taskOut {
 		}
 		out.Body.Warnings = append(warnings, lost...)
 		if t.Status != wire.StatusBooting && t.Approval == nil {
-			s.cfg.Cluster.View(func(st *fleet.State) { out.Body.Start = startOf(st, m, t.Restart) })
+			out.Body.Start = s.startOf(m, t.Restart)
 		}
 	}
 	return out
@@ -208,6 +226,9 @@ func (s *Server) createTask(ctx context.Context, in *taskIn) (*taskOut, error) {
 	if err := cmp.Or(err, s.checkRestart(cmd.Restart)); err != nil {
 		return nil, err // before it takes room in the log
 	}
+	if cmd.Power, err = s.powerOfNewTask(in.Body.ShownPower, m, cmd.Restart, in.Body.Approve != nil); err != nil {
+		return nil, err
+	}
 	cmd.ID, cmd.PhoneToken = s.cfg.NewID(), s.cfg.NewToken()
 	if a := in.Body.Approve; a != nil {
 		if err := requirePlanHash(a.PlanHash); err != nil {
@@ -225,6 +246,15 @@ func (s *Server) createTask(ctx context.Context, in *taskIn) (*taskOut, error) {
 		return nil, s.withOpenTask(err, cmd)
 	}
 	return s.result(cmd.ID, err)
+}
+
+// powerOfNewTask is confirmedPower for a task that is created or retried. Unless it is approved at once,
+// it starts only a machine that has no plan to approve.
+func (s *Server) powerOfNewTask(shown ShownPower, m *fleet.Machine, restart, approved bool) (fleet.PowerChange, error) {
+	if !approved && s.isApprovedFirst(m, restart) {
+		return fleet.ChangeNone, nil
+	}
+	return s.confirmedPower(shown, m, restart)
 }
 
 // withOpenTask names the task that is in the way, so that a script can repeat a request and carry on.
@@ -282,9 +312,9 @@ func (s *Server) preview(ctx context.Context, in *taskIn) (*struct{ Body Preview
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		img, warnings = st.Image(cmd.Spec.Image), append(warnings, losses(st, m, cmd.Spec.Settings)...)
 		near, _ := st.CheckRoom(1, cmd.Spec) // a limit that is reached is the plan's problem
-		p.Warnings, p.Second = append(warnings, near...), s.second(ctx, st, &fleet.Task{})
-		p.Start = startOf(st, m, cmd.Restart)
+		p.Warnings, p.Second = append(warnings, near...), s.second(ctx, st, 1)
 	})
+	p.Start = s.startOf(m, cmd.Restart)
 	p.Settings = new(settingsView(cmd.Spec, img))
 	p.Restart = m == nil || !m.RunsAgent() && (p.Start == nil || !p.Start.InAdvance)
 	return &struct{ Body Preview }{p}, nil
@@ -323,17 +353,28 @@ func (s *Server) decideTask(ctx context.Context, in *decideIn) (*taskOut, error)
 			return nil, err
 		}
 	}
-	if in.Body.Approved {
-		if err := cmp.Or(requirePlanHash(in.Body.PlanHash), s.checkRestart(in.Body.Restart)); err != nil {
-			return nil, err
-		}
+	power, err := s.powerOfDecision(in)
+	if err != nil {
+		return nil, err
 	}
-	_, err := s.cfg.Cluster.Propose(ctx, fleet.DecideTask{TaskID: in.ID, Approved: in.Body.Approved, Restart: in.Body.Restart,
+	_, err = s.cfg.Cluster.Propose(ctx, fleet.DecideTask{TaskID: in.ID, Power: power, Approved: in.Body.Approved, Restart: in.Body.Restart,
 		PlanHash: in.Body.PlanHash, Notes: in.Body.Notes, By: who(ctx), ConfirmSerial: in.Body.ConfirmSerial, CheckSerial: true})
 	if fleet.ErrorCode(err) == fleet.Precondition {
 		return nil, s.stale(err, in.Body.PlanHash, s.planOf(in.ID))
 	}
 	return s.result(in.ID, err)
+}
+
+// powerOfDecision checks an approval, and returns what it lets LPMOS do to the power.
+func (s *Server) powerOfDecision(in *decideIn) (fleet.PowerChange, error) {
+	if !in.Body.Approved {
+		return "", nil
+	}
+	if err := cmp.Or(requirePlanHash(in.Body.PlanHash), s.checkRestart(in.Body.Restart)); err != nil {
+		return "", err
+	}
+	t, m := s.findTask(in.ID, in.Body.Restart)
+	return s.confirmedPower(in.Body.ShownPower, m, t != nil && t.Restart)
 }
 
 // checkMatch refuses a decision on a task that has changed. The final check is the plan's hash, which
@@ -367,11 +408,27 @@ func (s *Server) cancelTask(ctx context.Context, in *taskID) (*taskOut, error) {
 	return s.result(in.ID, err)
 }
 
-func (s *Server) retryTask(ctx context.Context, in *restartIn) (*taskOut, error) {
+func (s *Server) retryTask(ctx context.Context, in *startIn) (*taskOut, error) {
 	if err := s.checkRestart(in.Restart); err != nil {
 		return nil, err
 	}
-	_, err := s.cfg.Cluster.Propose(ctx, fleet.RetryTask{TaskID: in.ID, By: who(ctx), PhoneToken: s.cfg.NewToken(), Restart: in.Restart})
+	t, m := s.findTask(in.ID, false)
+	startsAgain := t != nil && t.NotStarted
+	power, err := s.powerOfNewTask(in.shown(), m, in.Restart || (startsAgain && t.Restart), startsAgain)
+	if err != nil {
+		return nil, err
+	}
+	_, err = s.cfg.Cluster.Propose(ctx, fleet.RetryTask{TaskID: in.ID, By: who(ctx), PhoneToken: s.cfg.NewToken(), Restart: in.Restart, Power: power})
+	return s.result(in.ID, err)
+}
+
+func (s *Server) scanTask(ctx context.Context, in *startIn) (*taskOut, error) {
+	_, m := s.findTask(in.ID, false)
+	power, err := s.confirmedPower(in.shown(), m, in.Restart)
+	if err != nil {
+		return nil, err
+	}
+	_, err = s.cfg.Cluster.Propose(ctx, fleet.ScanAgain{TaskID: in.ID, Power: power})
 	return s.result(in.ID, err)
 }
 

@@ -23,12 +23,18 @@ const (
 )
 
 // startOf describes what a request does to start a machine. It is nil if there is nothing to do or to know.
-func startOf(st *fleet.State, m *fleet.Machine, restart bool) *Start {
-	if m == nil || m.RunsAgent() || st.CheckRestart() != nil {
+// Call it outside Cluster.View.
+func (s *Server) startOf(m *fleet.Machine, restart bool) *Start {
+	if m == nil || s.checkRestart(true) != nil {
 		return nil
 	}
-	v := &Start{Later: st.NotInAdvance(m), ReportedAt: m.ReportedAt}
+	if m.RunsAgent() {
+		return s.startOfSilentAgent(m, restart)
+	}
+	v := &Start{ReportedAt: m.ReportedAt}
+	s.cfg.Cluster.View(func(st *fleet.State) { v.Later = st.NotInAdvance(m) })
 	v.InAdvance = restart && v.Later == ""
+	restart = restart && !m.Protected
 	on := m.Power.State == fleet.PowerOn
 	switch {
 	case m.BMC == "" && m.Expected():
@@ -37,8 +43,6 @@ func startOf(st *fleet.State, m *fleet.Machine, restart bool) *Start {
 		v.How, v.Text = StartByHand, "has no BMC set up: somebody has to restart it or press its power button"
 	case !m.HasBMC():
 		v.How, v.Text = StartPowerOn, "will be woken over the network; if it is running, somebody has to restart it"
-	case m.IsOff() && v.InAdvance: // the reading may be minutes old, and the approval allows a restart
-		v.How, v.Text = StartPowerOn, "is off: it will be powered on, or restarted if somebody has switched it on by then"
 	case m.IsOff():
 		v.How, v.Text = StartPowerOn, "is off: it will be powered on"
 	case on && restart:
@@ -56,15 +60,21 @@ func startOf(st *fleet.State, m *fleet.Machine, restart bool) *Start {
 	return v
 }
 
+// startOfSilentAgent offers a restart where the agent has hung, or a system has taken its place.
+func (s *Server) startOfSilentAgent(m *fleet.Machine, restart bool) *Start {
+	present := s.Presenter()
+	silent := present.Now.Sub(present.lastHeard(m)) > silence
+	if !restart || !silent || !m.HasBMC() {
+		return nil
+	}
+	return &Start{How: StartRestart, Text: "has an agent that does not answer: it will be shut down and restarted", ReportedAt: m.ReportedAt}
+}
+
 // bootStart is startOf for a one-time boot with a restart, which has a plan only if it erases.
-func (s *Server) bootStart(machine string, hasPlan bool) (v *Start) {
-	s.cfg.Cluster.View(func(st *fleet.State) {
-		if m, err := findMachine(st, machine); err == nil {
-			v = startOf(st, m, true)
-		}
-	})
+func (s *Server) bootStart(m *fleet.Machine, hasPlan bool) *Start {
+	v := s.startOf(m, true)
 	if v != nil {
-		v.InAdvance, v.Later = hasPlan, ""
+		v.InAdvance, v.Later = hasPlan && !m.RunsAgent(), ""
 	}
 	return v
 }

@@ -60,7 +60,7 @@ func TestPreviewsSayHowAMachineIsStarted(t *testing.T) {
 	}
 	says("press its power button")
 	r.propose(fleet.PutBMC{MachineID: "m0", Address: new("192.0.2.5")})
-	for state, text := range map[string]string{"": "if it is running, shut down", "on": "is running: it will be shut down", "off": "is off: it will be powered on, or restarted if"} {
+	for state, text := range map[string]string{"": "if it is running, shut down", "on": "is running: it will be shut down", "off": "is off: it will be powered on"} {
 		reading := fleet.NotePower{MachineID: "m0", Reading: fleet.PowerReading{State: state}}
 		r.node.Cluster.View(func(st *fleet.State) { reading.Seq = st.Machine("m0").Power.Seq })
 		r.propose(reading)

@@ -98,11 +98,12 @@ type Machine struct {
 	InstalledWith *InstalledWith `json:"installed_with,omitempty" doc:"Only when getting a single machine"`
 
 	fleet.Record
-	Power       Power     `json:"power"`
-	BMC         string    `json:"bmc,omitempty" doc:"For admins only, and not on the socket"`
-	BMCUser     string    `json:"bmc_user,omitempty"`
-	Warnings    []string  `json:"warnings,omitempty" doc:"Only in the answer to a PUT"`
-	UnseenSince time.Time `json:"unseen_since,omitzero" doc:"When its installed system was last seen on the network; absent while it answers, or if no node can tell"`
+	Power           Power            `json:"power"`
+	ApprovedInstall *ApprovedInstall `json:"approved_install,omitempty" doc:"What a start of the machine would carry out"`
+	BMC             string           `json:"bmc,omitempty" doc:"For admins only, and not on the socket"`
+	BMCUser         string           `json:"bmc_user,omitempty"`
+	Warnings        []string         `json:"warnings,omitempty" doc:"Only in the answer to a PUT"`
+	UnseenSince     time.Time        `json:"unseen_since,omitzero" doc:"When its installed system was last seen on the network; absent while it answers, or if no node can tell"`
 }
 
 // Summary is a machine's hardware on one line.
@@ -251,6 +252,7 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) Machine {
 	}
 	v.NextBoot, v.LastBoot, v.NotBooted = nextBoot(m.NextBoot), lastBoot(m.LastBoot), m.NotBooted
 	v.Phase, v.PhaseText = l.phase(m, t)
+	v.ApprovedInstall = approvedInstall(m, t, l.Now)
 	v.Stall = l.StallOf(m.IDs.MACs...)
 	if v.Addresses == nil {
 		v.Addresses = map[string]string{}

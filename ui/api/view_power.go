@@ -17,7 +17,7 @@ func powerView(m *fleet.Machine) Power {
 		v.Driver = fleet.WakeOnLAN
 	}
 	if p.Request != nil {
-		v.Doing = p.Request.Step.String()
+		v.Doing = p.Request.Doing()
 	} else if p.Problem != nil {
 		v.Problem, v.Hint, v.Kind = p.Problem.Text, p.Problem.Hint, p.Problem.Kind
 	}
@@ -33,9 +33,9 @@ func withPower(m *fleet.Machine, t *fleet.Task, phase Phase, text string) (Phase
 		return PhaseFailed, "it went off while its disk was being written; power it on, then retry"
 	case writing || m.IDConflict != "" || m.Held != nil:
 	case m.Power.Failed() != nil:
-		return PhaseFailed, m.Power.Problem.Text
+		return PhaseFailed, failureText(m.Power)
 	case r.Switches() && (r.For == "" || needed):
-		text = r.Step.String()
+		text = r.Doing()
 	case needed && m.IsOff():
 		return PhaseWaiting, "off; power it on to continue"
 	case needed && m.NextBoot == nil && (t.Status != wire.StatusApproved || m.AgentDone):
@@ -46,6 +46,29 @@ func withPower(m *fleet.Machine, t *fleet.Task, phase Phase, text string) (Phase
 		text = "off; " + text
 	}
 	return phase, text
+}
+
+// failureText says why a machine needs a person. The BMC may have answered since.
+func failureText(p fleet.Power) string {
+	failure := p.Failure()
+	if failure == p.Problem {
+		return failure.Text
+	}
+	return "not started: " + failure.Text
+}
+
+// failureHint says what to do about it. t may be nil.
+func failureHint(m *fleet.Machine, t *fleet.Task) string {
+	failure := m.Power.Failure()
+	switch {
+	case failure == m.Power.Problem:
+		return failure.Hint
+	case t != nil && t.NotStarted:
+		return "To try again: lpmos task retry " + t.ID
+	case failure.Stopped.Action == fleet.PowerCycle:
+		return "To try again: lpmos machine power " + m.Name + " cycle"
+	}
+	return "To start it: lpmos machine power " + m.Name + " on"
 }
 
 // startText says what the task of a machine waits for, when no request is starting it.
@@ -84,7 +107,7 @@ func (v *BatchItem) addPower(st *fleet.State) {
 	_, v.Reason = withPower(m, t, PhaseQueued, v.Reason)
 	switch {
 	case m.Power.Failed() != nil:
-		v.State, v.Reason = "failed", strings.TrimSpace(v.Reason+". "+m.Power.Problem.Hint)
+		v.State, v.Reason = "failed", strings.TrimSpace(v.Reason+". "+failureHint(m, t))
 	case m.Power.Request.Switches() || m.Power.Netbooting():
 		v.State = "running"
 	}
@@ -99,7 +122,7 @@ func powerMoments(m *fleet.Machine) (out []Moment) {
 		out = append(out, Moment{At: l.At, Source: "machine", Text: l.Text})
 	}
 	if m.Power.Failed() != nil && len(out) > 0 {
-		out[len(out)-1].Hint = m.Power.Problem.Hint
+		out[len(out)-1].Hint = failureHint(m, nil)
 	}
 	return out
 }

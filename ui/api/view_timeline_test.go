@@ -39,7 +39,7 @@ func TestTimeline(t *testing.T) {
 	boot(9000)
 	m := &fleet.Machine{ReportedAt: at(30)}
 	task := &fleet.Task{Status: wire.StatusCompleted, CreatedAt: at(40), ReportedAt: at(35), StartedAt: at(101), FinishedAt: at(180), CameUp: &fleet.CameUp{At: at(260)},
-		Approval: &fleet.Approval{Approved: true, At: at(100)},
+		Consent: fleet.Consent{Approval: &fleet.Approval{Approved: true, At: at(100)}},
 		Logs: []fleet.LogLine{{At: at(40), Text: "task made: install tiny"}, {At: at(100), Text: "approved by anna"}, {At: at(101), Text: "the agent may erase disk D1 now"},
 			{At: at(102), Text: "partitioning"}, {At: at(110), Text: "downloading"}, {At: at(160), Text: "installing"}, {At: at(170), Text: "configuring"}, {At: at(180), Text: "installed"}}}
 
@@ -74,7 +74,7 @@ func TestTimeline(t *testing.T) {
 // A task that is made and approved with one click has one time for both.
 func TestTimelineOfOneClick(t *testing.T) {
 	at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	task := &fleet.Task{CreatedAt: at, Approval: &fleet.Approval{Approved: true, At: at}, Logs: []fleet.LogLine{{At: at, Text: "task made: install tiny"}, {At: at, Text: "approved by anna"}}}
+	task := &fleet.Task{CreatedAt: at, Consent: fleet.Consent{Approval: &fleet.Approval{Approved: true, At: at}}, Logs: []fleet.LogLine{{At: at, Text: "task made: install tiny"}, {At: at, Text: "approved by anna"}}}
 	got := api.Timeline(nil, nil, task)
 	if len(got) != 2 || got[0].Milestone != "task" || got[0].Text != "task made: install tiny" || got[1].Milestone != "approved" || got[1].Text != "approved by anna" {
 		t.Errorf("moments %v", got)

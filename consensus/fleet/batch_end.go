@@ -1,0 +1,69 @@
+package fleet
+
+import (
+	"slices"
+	"time"
+)
+
+// Cancellable reports whether anything in the batch is open. In a finished one, that is the task of a
+// machine that could not be started.
+func (s *State) Cancellable(b *Batch) bool {
+	return b.FinishedAt.IsZero() || slices.ContainsFunc(b.Items, func(item BatchItem) bool {
+		t := s.tasks[item.TaskID]
+		return t != nil && t.Open()
+	})
+}
+
+// cancelBatch cancels every open task, running installs too, and ends the batch.
+func (s *State) cancelBatch(b *Batch, c Command) *Batch {
+	for _, item := range b.Items {
+		if old := s.tasks[item.TaskID]; old != nil && old.Open() {
+			t := old.clone()
+			s.cancel(t, who(c.Actor), c)
+			b.follow(t, c.At)
+		}
+	}
+	s.note(c, AuditRecord{Batch: b.ID, What: who(c.Actor) + " cancelled batch " + b.ID})
+	return s.giveUp(b, c)
+}
+
+// rejectBatch rejects the plans that wait for an approval. What is approved goes on.
+func (s *State) rejectBatch(b *Batch, c Command) (*Batch, error) {
+	if b.Count(StepReview, StepSecond) == 0 {
+		return nil, refuse(Conflict, "nothing in batch %s waits for an approval; to stop it: lpmos batch cancel %[1]s", b.ID)
+	}
+	for _, item := range b.Items {
+		if old := s.tasks[item.TaskID]; old != nil && old.Undecided() {
+			t := old.clone()
+			s.reject(t, Decision{By: c.Actor, PlanHash: t.PlanHash}, c)
+			b.follow(t, c.At)
+		}
+	}
+	s.putBatch(b, c)
+	return b, nil
+}
+
+// giveUp stops waiting for written systems to report.
+func (s *State) giveUp(b *Batch, c Command) *Batch {
+	for i, step := range b.Steps {
+		if step == StepWritten {
+			b.Steps[i] = StepSilent
+		}
+	}
+	s.putBatch(b, c)
+	return b
+}
+
+func (b *Batch) overdue(at time.Time) bool {
+	return b.Count(StepWritten) > 0 && at.Sub(b.LastAt) >= firstBootWait
+}
+
+// OverdueBatches returns the commands that end the wait for systems that have not reported in time.
+func (s *State) OverdueBatches(at time.Time) (commands []Body) {
+	for _, b := range s.Batches() {
+		if b.overdue(at) {
+			commands = append(commands, DecideBatch{ID: b.ID, Action: batchGiveUp})
+		}
+	}
+	return commands
+}

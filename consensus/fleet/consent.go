@@ -1,0 +1,156 @@
+package fleet
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// Consent is what people were shown for one machine, and have agreed to. A task and a one-time boot
+// each hold one, and a batch is approved through those of its tasks. It is given in consent_approve.go,
+// past the guards of consent_guards.go.
+type Consent struct {
+	// Plan has the disks to erase and the settings. An approval is bound to its hash.
+	Plan     *wire.Plan `json:"plan,omitempty"`
+	PlanHash string     `json:"plan_hash,omitempty"`
+	// InAdvance is set while the plan rests on an outdated report. Nothing is erased until the agent has
+	// reported again.
+	InAdvance bool `json:"in_advance,omitempty"`
+
+	// FirstApproval waits for a second person's, which then becomes the Approval.
+	FirstApproval *Approval `json:"first_word,omitempty"`
+	Approval      *Approval `json:"approval,omitempty"`
+
+	// Restart says that a person has asked for a restart, so that reviews offer one.
+	Restart bool `json:"restart,omitempty"`
+	// Power is what LPMOS may do to get the machine to netboot. Without it, nothing is switched.
+	Power *PowerConsent `json:"power,omitempty"`
+}
+
+// PowerChange is what happens to the power of a machine, as a review shows it.
+type PowerChange string
+
+// The changes. Each allows what the one before it does.
+const (
+	ChangeNone    PowerChange = "none"
+	ChangePowerOn PowerChange = "power_on" // if it is off
+	ChangeRestart PowerChange = "restart"  // a running system is shut down
+)
+
+// PowerConsent lets LPMOS start a machine once.
+type PowerConsent struct {
+	Change PowerChange `json:"change"`
+	At     time.Time   `json:"at,omitzero"`
+}
+
+// Approval is a person's decision on one plan.
+type Approval struct {
+	Approved bool      `json:"approved"`
+	By       string    `json:"by"`
+	Notes    string    `json:"notes,omitempty"`
+	PlanHash string    `json:"plan_hash,omitempty"`
+	At       time.Time `json:"at"`
+	From     string    `json:"from,omitempty"`  // the address it came from, or "socket"
+	ByID     string    `json:"by_id,omitempty"` // the approver's Origin.ActorID
+	// ExpiresAt is when an unused approval expires.
+	ExpiresAt time.Time `json:"expires_at,omitzero"`
+	// First is who approved the same plan before, where it takes two people.
+	First string `json:"first,omitempty"`
+	// Shown is the hash of the plan that was approved in advance, once PlanHash is that of the new report.
+	Shown string `json:"shown_plan_hash,omitempty"`
+}
+
+// Lapsed reports whether the approval has expired. One dated in the future by a wrong clock counts
+// as expired, or it would last too long.
+func (a *Approval) Lapsed(at time.Time) bool {
+	return !at.Before(a.ExpiresAt) || at.Before(a.At.Add(-maxClockSkew))
+}
+
+// life is how long the approval was given for.
+func (a *Approval) life() time.Duration { return a.ExpiresAt.Sub(a.At) }
+
+// people is who has approved.
+func (a *Approval) people() string {
+	if a.First == "" {
+		return a.By
+	}
+	return who(a.First) + " and " + who(a.By)
+}
+
+// ValidFirstApproval returns the approval that a second person's would complete now, or nil.
+func (c *Consent) ValidFirstApproval(at time.Time) *Approval {
+	first := c.FirstApproval
+	if first == nil || first.PlanHash != c.PlanHash || first.Lapsed(at) {
+		return nil
+	}
+	return first
+}
+
+// coversPlan reports whether there is an approval, and it is of the current plan.
+func (c *Consent) coversPlan() bool { return c.Approval != nil && c.Approval.PlanHash == c.PlanHash }
+
+// allowPower records the change that a person was shown. A restart also has to have been asked for.
+func (s *State) allowPower(c *Consent, shown PowerChange, at time.Time) {
+	if s.level < LevelConsent {
+		return
+	}
+	change := ChangeNone
+	switch shown {
+	case ChangePowerOn:
+		change = ChangePowerOn
+	case ChangeRestart, "": // a node that has yet to learn of this level names none
+		change = c.askedChange()
+	}
+	c.Power = &PowerConsent{Change: change, At: at}
+}
+
+// askedChange is the most that the request allows, whatever was shown.
+func (c *Consent) askedChange() PowerChange {
+	if c.Restart {
+		return ChangeRestart
+	}
+	return ChangePowerOn
+}
+
+// withdraw ends the approvals, and with them all that they allowed.
+func (s *State) withdraw(c *Consent) {
+	c.Approval, c.FirstApproval = nil, nil
+	if s.level >= LevelConsent {
+		c.Restart, c.Power = false, nil
+	}
+}
+
+// ApprovedErase returns the consent by which the machine's disks are erased at its next network boot,
+// or nil. t is its latest task.
+func (m *Machine) ApprovedErase(t *Task, at time.Time) *Consent {
+	var c *Consent
+	switch {
+	case t != nil && t.Status == wire.StatusApproved:
+		c = &t.Consent
+	case m.NextBoot != nil:
+		c = &m.NextBoot.Consent
+	}
+	if c == nil || c.Approval == nil || c.Approval.Lapsed(at) {
+		return nil
+	}
+	return c
+}
+
+// disksText names the disks that a plan erases: "disk A", or "disks A and B".
+func disksText(p *wire.Plan) string {
+	names := p.DiskNames()
+	last := len(names) - 1
+	if last == 0 {
+		return "disk " + names[0]
+	}
+	return "disks " + strings.Join(names[:last], ", ") + " and " + names[last]
+}
+
+func minutes(d time.Duration) string {
+	if d == time.Minute {
+		return "1 minute"
+	}
+	return fmt.Sprintf("%d minutes", int(d.Minutes()))
+}

@@ -1,0 +1,62 @@
+package fleet
+
+import "github.com/lpmos/lpmos/agent/wire"
+
+// A machine that is off or runs its system can be approved in advance, from its last report. Such an
+// approval erases nothing by itself. When the agent reports, the plan is made again, and the approval
+// moves to the new plan, once, if the two differ in nothing but:
+//
+//   - the disks that are not erased: their contents, and which removable ones are there;
+//   - what running does to a system that LPMOS has installed on a disk to erase (sameInstall).
+//
+// From then on it is an ordinary approval, which any difference cancels.
+
+// NotInAdvance says why the machine's last report cannot carry an approval, or "".
+func (s *State) NotInAdvance(m *Machine) string {
+	switch {
+	case m.Expected():
+		return "it has never reported its disks"
+	case m.WrittenBy != "":
+		return "profile " + m.WrittenBy + " may have written to its disks since its last report"
+	}
+	for _, d := range m.Inventory.Disks {
+		if d.Contents.Marker != nil && len(s.withLayout(d.Contents).Partitions) == 0 {
+			return "the partitions of its last install are not on record"
+		}
+	}
+	return ""
+}
+
+// confirmAdvance moves an approval in advance from the plan that was shown to the one from m's new
+// report. If it cannot, it changes nothing and lists why.
+func (s *State) confirmAdvance(c *Consent, shown, fresh *wire.Plan, m *Machine) (changes []string) {
+	changes = s.changesSince(*shown, fresh, m)
+	if len(changes) > 0 {
+		return changes
+	}
+	moved := *c.Approval
+	moved.Shown, moved.PlanHash = c.Approval.PlanHash, fresh.Hash()
+	c.Plan, c.PlanHash, c.Approval = fresh, moved.PlanHash, &moved
+	return nil
+}
+
+// changesSince excuses what may differ and compares all the rest, so a field that plans gain is
+// compared too.
+func (s *State) changesSince(shown wire.Plan, fresh *wire.Plan, m *Machine) []string {
+	if m.IDConflict != "" {
+		return []string{"another machine has reported with its ids"}
+	}
+	shown.Untouched = fresh.Untouched // the inventory's hash covers which fixed disks there are
+	disks, found := shown.Disks(), fresh.Disks()
+	for i := range min(len(disks), len(found)) {
+		if sameInstall(s.withLayout(disks[i].Contents), found[i].Contents, m) {
+			disks[i].Contents = found[i].Contents
+		}
+	}
+	shown.Erase, shown.AlsoErase = disks[0], disks[1:]
+	return s.planChanges(&shown, fresh)
+}
+
+func foundAsApproved(c *Consent) string {
+	return "the agent found " + disksText(c.Plan) + " as it was approved in advance (plan " + short(c.Approval.Shown) + ")"
+}

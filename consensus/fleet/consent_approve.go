@@ -1,0 +1,83 @@
+package fleet
+
+import (
+	"fmt"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// candidate is one machine on its way through an approval. Its consent is part of a copy, which the
+// caller stores unless there is a refusal.
+type candidate struct {
+	subject  string // in messages: "task t-1"
+	machine  *Machine
+	consent  *Consent
+	decision Decision
+	row      *BatchPlan // if it is one of a batch
+
+	problem    string     // why there is no plan
+	formerPlan *wire.Plan // to say what has changed
+}
+
+// approveOne approves a task or a one-time boot by itself. whySecond is empty if one person is enough.
+func (s *State) approveOne(a *candidate, whySecond string, c Command) error {
+	if err := s.checkGuards(a); err != nil {
+		return err
+	}
+	if err := s.sign(a, whySecond, c); err != nil {
+		return err
+	}
+	if a.consent.Approval != nil {
+		s.countApprovals(1, c.At)
+	}
+	return nil
+}
+
+// sign adds a person's approval to a consent that has passed the guards. If it takes two people, the
+// first approval is kept until the second arrives.
+func (s *State) sign(a *candidate, whySecond string, c Command) error {
+	d, consent := a.decision, a.consent
+	approval := &Approval{Approved: true, By: c.by(d.By), Notes: d.Notes, PlanHash: d.PlanHash, At: c.At, From: c.From, ByID: c.ActorID,
+		ExpiresAt: c.At.Add(s.Policy().ApprovalLife)}
+	if whySecond != "" {
+		first := consent.ValidFirstApproval(c.At)
+		if first == nil {
+			consent.FirstApproval = approval
+			return nil
+		}
+		c.Actor = approval.By
+		if refusal := s.NotSecond(a.subject, first, c); refusal != "" {
+			return refuse(Conflict, "%s: %s", refusal, whySecond)
+		}
+		approval.First = first.By
+	}
+	consent.FirstApproval, consent.Approval = nil, approval
+	s.allowPower(consent, d.Power, c.At)
+	return nil
+}
+
+// NotSecond says why the actor of c cannot give the second approval, or "". That takes a different
+// person who is an admin. It compares ids, because a token has its own name but belongs to its owner.
+func (s *State) NotSecond(what string, first *Approval, c Command) string {
+	samePerson := first.By == c.Actor
+	if first.ByID != "" && c.ActorID != "" {
+		samePerson = first.ByID == c.ActorID
+	}
+	switch {
+	case samePerson:
+		return fmt.Sprintf("%s has already approved %s; a second person has to approve it too", who(first.By), what)
+	case c.ByToken:
+		return fmt.Sprintf("a person has to approve %s too, and %s is a program", what, c.Actor)
+	case !s.byAdmin(c):
+		return fmt.Sprintf("an admin has to approve %s too, and %s is not one", what, c.Actor)
+	}
+	return ""
+}
+
+func (s *State) byAdmin(c Command) bool {
+	if c.ActorRole != "" {
+		return c.ActorRole.AtLeast(Admin)
+	}
+	u := s.UserByName(c.Actor) // a command without an origin has only the name
+	return u == nil || u.Role.AtLeast(Admin)
+}

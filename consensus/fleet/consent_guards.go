@@ -1,0 +1,164 @@
+package fleet
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// guards stand between a click and an erased disk, for a task, each machine of a batch and a profile
+// alike. The first that refuses gives the reason. A new one applies since the newest level.
+var guards = []struct {
+	since int
+	check func(*State, *candidate) error
+}{
+	{LevelFirst, hasPlan},
+	{LevelFirst, planIsAsShown},
+	{LevelFirst, lossIsConfirmed},
+	{LevelFirst, identityIsCertain},
+	{LevelFirst, notPutAside},
+	{LevelConsent, disksAreCounted},
+}
+
+func (s *State) checkGuards(a *candidate) error {
+	for _, guard := range guards {
+		if s.level < guard.since {
+			continue
+		}
+		if err := guard.check(s, a); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func hasPlan(_ *State, a *candidate) error {
+	switch {
+	case a.consent.Plan != nil:
+		return nil
+	case a.row != nil:
+		return refuse(Precondition, "machine %s has no plan to approve: %s", a.machine.Name, a.problem)
+	}
+	return refuse(Conflict, "%s has no plan to approve: %s", a.subject, a.problem)
+}
+
+func planIsAsShown(_ *State, a *candidate) error {
+	shown, now := a.decision.PlanHash, a.consent.PlanHash
+	switch {
+	case shown == now:
+		return nil
+	case a.row != nil:
+		return PlanChanged(a.machine.Name, nil)
+	case shown == "":
+		return &Error{Code: Precondition, Field: "plan_hash", Message: "say which plan is approved: plan_hash is the task's plan_hash as you saw it"}
+	}
+	changed := []string{"the plan is now " + short(now) + ", you approved " + short(shown)}
+	if a.formerPlan != nil && a.formerPlan.Hash() == shown {
+		changed = PlanChanges(a.formerPlan, a.consent.Plan)
+	}
+	return &Error{Code: Precondition, Field: "plan_hash", Changed: changed,
+		Message: fmt.Sprintf("the plan of %s has changed since you saw it; review it again", a.subject)}
+}
+
+// PlanChanged is the reason why a machine falls out of a batch whose plan is not the reviewed one.
+func PlanChanged(machine string, changes []string) error {
+	how := ""
+	if len(changes) > 0 {
+		how = " (" + strings.Join(changes, "; ") + ")"
+	}
+	return refuse(Precondition, "the plan of machine %s has changed since the review%s; review it again", machine, how)
+}
+
+// lossIsConfirmed wants a sign that the person knows of the data on the disks: a tick in a batch, and
+// otherwise the end of each serial. The proposing node cannot check that, as it may have seen an older plan.
+func lossIsConfirmed(_ *State, a *candidate) error {
+	plan := a.consent.Plan
+	switch {
+	case a.row == nil && a.decision.CheckSerial:
+		return CheckConfirm(plan, a.decision.ConfirmSerial)
+	case a.row != nil && plan.LosesData() && !a.row.HasData:
+		return refuse(Precondition, "%s of machine %s holds data, and erasing it was not confirmed (has_data)", disksText(plan), a.machine.Name)
+	}
+	return nil
+}
+
+// identityIsCertain refuses a machine with an id conflict, whose agent may be on the wrong hardware. A
+// person who reviews just this machine and its fresh report sees the conflict, and may judge for themselves.
+func identityIsCertain(_ *State, a *candidate) error {
+	if a.row == nil && !a.consent.InAdvance {
+		return nil
+	}
+	return a.machine.CheckIdentity()
+}
+
+// CheckIdentity refuses a machine that has an id conflict.
+func (m *Machine) CheckIdentity() error {
+	if m.IDConflict == "" {
+		return nil
+	}
+	return refuse(Conflict, "machine %s has an id conflict; resolve it first: %s", m.Name, m.IDConflict)
+}
+
+func notPutAside(_ *State, a *candidate) error { return erasable(a.machine, "approved for") }
+
+// erasable refuses a machine that people have put aside. It gets no task either, since it would
+// netboot and wait for an approval that nobody can give. m may be nil.
+func erasable(m *Machine, done string) error {
+	if m == nil {
+		return nil
+	}
+	if m.Protected {
+		return refuse(Conflict, "machine %s is protected, so nothing can be %s it; an admin can unprotect it: lpmos machine unprotect %s", m.Name, done, m.Name)
+	}
+	if m.OutOfService != "" {
+		return refuse(Conflict, "machine %s is out of service (%s), so nothing can be %s it; put it back in service first", m.Name, m.OutOfService, done)
+	}
+	return nil
+}
+
+// disksAreCounted keeps the number that was typed for a batch true.
+func disksAreCounted(_ *State, a *candidate) error {
+	disks := len(a.consent.Plan.Disks())
+	if a.row == nil || a.row.diskCount() == disks {
+		return nil
+	}
+	return refuse(Precondition, "the plan of machine %s erases %s, and you confirmed %d; review it again", a.machine.Name, howMany(disks, "disk"), a.row.diskCount())
+}
+
+// Confirm returns the serials whose last characters the approver must type because these disks hold
+// data, with commas between them. It is "" if all are blank.
+func Confirm(p *wire.Plan) string { return strings.Join(disksWithData(p), ",") }
+
+func disksWithData(p *wire.Plan) (serials []string) {
+	if p == nil {
+		return nil
+	}
+	for _, d := range p.Disks() {
+		if !d.Contents.Blank() {
+			serials = append(serials, d.String())
+		}
+	}
+	return serials
+}
+
+// CheckConfirm refuses an approval of the plan without the serials that it asks for, in any order.
+func CheckConfirm(p *wire.Plan, typed string) error {
+	serials := disksWithData(p)
+	answers := []string{strings.TrimSpace(typed)}
+	if len(serials) > 1 {
+		answers = append(strings.Split(typed, ","), strings.Split(typed, " ")...)
+	}
+	for _, serial := range serials {
+		tail := serial[max(0, len(serial)-confirmChars):]
+		confirms := func(answer string) bool {
+			answer = strings.TrimSpace(answer)
+			return strings.EqualFold(answer, tail) || strings.EqualFold(answer, serial)
+		}
+		if !slices.ContainsFunc(answers, confirms) {
+			return invalid("confirm_serial", "the data on disk %s would be lost: give the last %d characters of its serial as confirm_serial", serial, len(tail))
+		}
+	}
+	return nil
+}

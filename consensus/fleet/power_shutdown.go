@@ -1,0 +1,90 @@
+package fleet
+
+import "time"
+
+// No machine that LPMOS has switched off for a restart stays off in silence. Whatever ends the restart
+// half-way, the machine is started again, or named as needing a person.
+
+// Shutdown is how far LPMOS has taken a machine down that is to run again.
+type Shutdown int
+
+// Their numbers are stored.
+const (
+	NoShutdown       Shutdown = iota
+	ShutdownSent              // the BMC may have been told, and the system may be on its way down
+	ShutdownDone              // it has been seen off since
+	ShutdownIgnored           // it went on running for longer than a shutdown may take
+	ShutdownPossible          // the state is from a backup, and the machine was not known to be off then
+)
+
+func (p Power) owesStart() bool { return p.Shutdown == ShutdownSent || p.Shutdown == ShutdownDone }
+
+// noteReading follows the machine on its way down and up again.
+func (m *Machine) noteReading(at time.Time) {
+	p := &m.Power
+	switch {
+	case p.State == PowerOn && (p.Shutdown == ShutdownDone || p.Shutdown == ShutdownPossible):
+		p.Shutdown = NoShutdown
+	case p.State == PowerOff && (p.Shutdown == ShutdownSent || p.Shutdown == ShutdownIgnored):
+		p.Shutdown = ShutdownDone
+	case p.State == PowerOff && p.Shutdown == ShutdownPossible:
+		p.Shutdown = NoShutdown
+		if !p.Request.Switches() {
+			m.name("it is off, and may have been shut down after the backup that the cluster was restored from", at)
+		}
+	}
+	if p.State == PowerOn {
+		p.noteRunning()
+	}
+}
+
+// bringBack starts a machine again that LPMOS has shut down, if nothing else is going to.
+func (m *Machine) bringBack(at time.Time) {
+	p := &m.Power
+	if !p.owesStart() || p.Request.Switches() || p.Failed() != nil {
+		return
+	}
+	if m.OutOfService != "" { // somebody may have their hands in it
+		m.name("it was shut down for a restart, and is not started again because it is out of service", at)
+		p.Seq++
+		return
+	}
+	p.log(at, "starting it again, since it was shut down for a restart")
+	p.setRequest(&PowerRequest{Action: PowerOn, BringsBack: true, Step: PowerCheck, Expires: at.Add(powerRequestLife)})
+}
+
+// dropPowerRequests ends all requests after a restore: they may have been carried out since the backup.
+func (s *State) dropPowerRequests(c Command) {
+	if s.level < LevelRacks {
+		return
+	}
+	for _, old := range s.Machines() {
+		m, n := *old, s.needOf(old)
+		forgets := s.level >= LevelConsent && m.HasBMC()
+		if !forgets && !n.exists() && m.Power.Request == nil {
+			continue
+		}
+		if m.Power.Request != nil {
+			m.Power.log(c.At, "the power request was cancelled because the cluster started a new epoch")
+		}
+		m.Power.dismiss()
+		m.Power.setRequest(nil)
+		m.Power.serve(n)
+		if forgets {
+			m.forgetReading(old.Power, c.At)
+		}
+		s.putMachine(&m, EventMachine)
+	}
+}
+
+// forgetReading drops what a backup knew of the machine's power. Nothing is switched on its word.
+func (m *Machine) forgetReading(then Power, at time.Time) {
+	p := &m.Power
+	p.State, p.CheckedAt, p.Shutdown = "", time.Time{}, ShutdownPossible
+	switch {
+	case then.owesStart():
+		m.name("it was being restarted when the backup was made, and may be off", at)
+	case then.State == PowerOff && !then.Request.Switches():
+		p.Shutdown = NoShutdown
+	}
+}

@@ -1,0 +1,111 @@
+package fleet
+
+import (
+	"cmp"
+	"time"
+)
+
+func (b NotePower) apply(s *State, c Command) (any, error) {
+	m, err := s.machineForPower(b.MachineID)
+	if err != nil {
+		return nil, err
+	}
+	p, r := &m.Power, m.Power.Request
+	isPoll := b.Step == 0
+	switch {
+	case b.Seq != p.Seq, !isPoll && !r.canGoTo(b.Step):
+		return nil, refuse(Conflict, "the power request of machine %s has changed", m.Name)
+	case !isPoll && b.Term != s.leader.Term:
+		return nil, refuse(Conflict, "another node is now in charge of the power of machine %s", m.Name)
+	}
+	p.PowerReading = PowerReading{State: b.Reading.State, Protocol: cmp.Or(b.Reading.Protocol, p.Protocol), Pin: cmp.Or(p.Pin, b.Reading.Pin)}
+	p.CheckedAt = c.At
+	if m.IsOff() && m.RunsAgent() {
+		m.AgentDone = true
+	}
+	if s.level >= LevelConsent {
+		m.noteReading(c.At)
+	}
+	switch problem := cmp.Or(b.Problem, s.stepProblem(m, b.Step, c.At)); {
+	case isPoll:
+		p.notePoll(problem)
+	case problem != nil:
+		s.failPower(m, *problem, c)
+	case b.Step == PowerDone:
+		p.finish(b.Outcome, c.At)
+	default:
+		s.stepPower(m, b.Step, c)
+	}
+	s.putMachine(m, EventMachine)
+	return m, nil
+}
+
+func (r *PowerRequest) canGoTo(step PowerStep) bool {
+	return r != nil && step >= r.Step && step <= PowerDone
+}
+
+// finish ends a request that has been carried out.
+func (p *Power) finish(outcome string, at time.Time) {
+	r := p.Request
+	if r.Action == PowerIdentify || r.Action == PowerIdentifyOff {
+		p.Light = r.Action == PowerIdentify
+	}
+	if outcome != "" {
+		p.log(at, outcome)
+	}
+	if r.Switches() {
+		p.Shutdown = NoShutdown
+	}
+	// A task or one-time boot still waits for its machine, unless that was really switched.
+	if earlier := p.Earlier.stopped(); r.Switches() && earlier != nil && !earlier.Netboot {
+		p.Earlier = nil
+	}
+	p.setRequest(nil)
+	p.Problem = nil
+}
+
+// stepProblem checks again, right before the power is switched, what allowed the request.
+func (s *State) stepProblem(m *Machine, step PowerStep, at time.Time) *PowerProblem {
+	if step < PowerShutDown || step > PowerStart {
+		return nil
+	}
+	// A long queue must not leave machines off that a person has asked to cycle.
+	r := m.Power.Request
+	itsTurn := r.For == "" && r.Step == PowerQueue && step == PowerStart
+	if !at.Before(r.Expires) && !itsTurn {
+		return &PowerProblem{Kind: ProblemTimeout, Text: "the request expired before it could be carried out", Hint: "Power the machine on, off or cycle it, if that is still wanted."}
+	}
+	if err := s.checkCut(m, r, at); err != nil && step <= PowerCut {
+		return &PowerProblem{Kind: ProblemRefused, Text: err.Message}
+	}
+	return nil
+}
+
+func (s *State) stepPower(m *Machine, step PowerStep, c Command) {
+	p, r := &m.Power, *m.Power.Request
+	tellsBMC := step == PowerShutDown || step == PowerCut || step == PowerStart
+	if tellsBMC && step != r.Step {
+		text := step.String()
+		if r.For != "" {
+			text += " for a network boot"
+		}
+		s.notePowerOf(&r, c, m, text)
+	}
+	r.Step = step
+	if step >= PowerStart && r.StartedAt.IsZero() {
+		r.StartedAt = c.At
+	}
+	p.Request, p.Problem = &r, nil
+	if s.level < LevelConsent {
+		return
+	}
+	r.Queued = step == PowerCheck
+	if step > PowerCheck {
+		p.Earlier = nil
+	}
+	if r.isStopping() && r.Action != PowerOff {
+		p.Shutdown = ShutdownSent
+	} else if step == PowerNetboot {
+		p.Shutdown = NoShutdown
+	}
+}

@@ -1,0 +1,120 @@
+package fleet
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// reportToTask updates the open task after a report and returns the updated machine.
+func (s *State) reportToTask(old *Task, m *Machine, newBoot bool, c Command) *Machine {
+	t, at := old.clone(), c.At
+	t.MachineID, t.ReportedAt = m.ID, at
+	t.TargetMAC = cmp.Or(t.TargetMAC, m.AgentMAC) // a machine declared by its serial had none
+	t.Netboots, t.Held, t.InAdvance = 0, nil, false
+	t.Restart, t.Power = false, nil // the machine is there, and a later restart needs a new consent
+	if (t.Status != wire.StatusInstalling || newBoot) && t.finished(m) {
+		done := *m
+		s.complete(t, &done, wire.Progress{Stage: wire.StageConfiguring}, at)
+		t.log(at, "its disk already holds this task's finished install; there is nothing left to do")
+		s.putTask(t, EventStatus)
+		s.putMachine(&done, EventMachine)
+		s.noteTask(c, t, "", s.say("the disk already holds the finished install"))
+		return &done
+	}
+	if t.Status == wire.StatusInstalling {
+		if !newBoot {
+			// An agent that restarted within the same boot continues. Its errors no longer prove that the disk
+			// is untouched, since the earlier run may have written, unless the disk itself shows otherwise.
+			t.WasUnfinished = t.WasUnfinished || !m.spared()
+			t.log(at, "the agent restarted and is continuing")
+			s.putTask(t, EventStatus)
+			return m
+		}
+		t.Status = wire.StatusInterrupted
+		t.FinishedAt = at
+		text := "the machine restarted while its disk was being written; the disk does not boot until the task is retried"
+		if m.spared() {
+			text = "the machine restarted before its disk was written"
+		}
+		t.log(at, text)
+		s.putTask(t, EventStatus)
+		return m
+	}
+	before := t.Plan
+	s.replan(t, m)
+	if before != nil && before.Hash() != t.PlanHash {
+		t.FormerPlan, t.FirstApproval = before, nil
+	}
+	if t.Status == wire.StatusApproved {
+		s.recheckApproval(t, old, m, c)
+		return m
+	}
+	if t.Status != wire.StatusNeedsReview { // which lasts until a person has reviewed it
+		if t.Status != wire.StatusPendingApproval || old.InAdvance {
+			t.log(at, "the agent reported from "+m.AgentIP)
+		}
+		t.Status = wire.StatusPendingApproval
+	}
+	t.UpdatedAt = at
+	s.putTask(t, EventStatus)
+	return m
+}
+
+// recheckApproval stores an approved task, which has just got the plan from m's new report. The approval
+// stays only if it still covers that plan.
+func (s *State) recheckApproval(t, old *Task, m *Machine, c Command) {
+	changed := !old.InAdvance && !t.coversPlan()
+	switch {
+	case changed:
+		text := s.say("the approval was cancelled because the machine has changed")
+		for _, change := range s.planChanges(old.Plan, t.Plan) {
+			text += "; " + change
+		}
+		s.sendBack(t, text, c.At)
+		s.noteTask(c, t, "", s.say("nothing will be written until someone reviews the task: %s", text))
+	case t.Lapsed(c.At):
+		s.lapse(t, c)
+		return
+	case old.InAdvance:
+		s.settleAdvance(t, old.Plan, m, c)
+	}
+	t.UpdatedAt = c.At
+	s.putTask(t, EventStatus)
+}
+
+// settleAdvance confirms or cancels a task's approval in advance.
+func (s *State) settleAdvance(t *Task, shown *wire.Plan, m *Machine, c Command) {
+	const cancelled = "the approval in advance was cancelled: "
+	changes := []string{t.Problem}
+	if t.Plan != nil {
+		changes = s.confirmAdvance(&t.Consent, shown, t.Plan, m)
+	}
+	if len(changes) == 0 {
+		t.log(c.At, foundAsApproved(&t.Consent))
+		s.noteTask(c, t, "", foundAsApproved(&t.Consent))
+		return
+	}
+	s.sendBack(t, cancelled+strings.Join(changes, "; "), c.At)
+	s.noteTask(c, t, "", "nothing will be written until someone reviews the task: "+t.Review)
+	if t.Plan == nil && s.level >= LevelConsent {
+		t.Review = cancelled + "the approved plan no longer applied" // the problem is shown only for as long as it lasts
+	}
+}
+
+// replan gives the task the plan that follows from the machine's latest report.
+func (s *State) replan(t *Task, m *Machine) {
+	t.Plan, t.PlanHash, t.Problem = nil, "", ""
+	img := s.images[t.Spec.ImageName()]
+	if img == nil {
+		t.Problem = "there is no image " + t.Spec.ImageName() + " any more; import it or retry with another"
+		return
+	}
+	p, err := s.MakePlan(m, t.Spec, img)
+	if err != nil {
+		t.Problem = err.Error()
+		return
+	}
+	t.Plan, t.PlanHash = &p, p.Hash()
+}

@@ -1,0 +1,118 @@
+package fleet
+
+import "github.com/lpmos/lpmos/agent/wire"
+
+// ScanAgain has the machine of a task that waits for an approval report its hardware again, as after a
+// disk was replaced. The result is a *Task.
+type ScanAgain struct {
+	TaskID string
+	Power  PowerChange `json:",omitempty"` // as it was shown
+}
+
+// CheckRestart refuses a request for a restart that older nodes would ignore.
+func (s *State) CheckRestart() error { return s.CheckLevel(LevelRacks, "have machines restarted") }
+
+// WithRestart returns a copy of an unapproved task as it is once a person asks for a restart.
+func (s *State) WithRestart(old *Task) *Task {
+	t := old.clone()
+	if s.level >= LevelRacks && t.Open() && !t.underWay() {
+		t.Restart = true
+		s.planInAdvance(t, s.machines[t.MachineID])
+	}
+	return t
+}
+
+// planInAdvance lets a task be approved before its machine, which may be nil, is restarted.
+func (s *State) planInAdvance(t *Task, m *Machine) {
+	if !t.Restart || m == nil {
+		return
+	}
+	if m.RunsAgent() || s.NotInAdvance(m) != "" {
+		return
+	}
+	t.InAdvance = true
+	if !t.Undecided() {
+		t.Status = wire.StatusPendingApproval
+		s.replan(t, m)
+	}
+}
+
+// allowStart lets LPMOS start the machine of a task that cannot be approved before it has netbooted.
+func (s *State) allowStart(t *Task, shown PowerChange, c Command) {
+	if t.WantsBoot() && t.Approval == nil {
+		s.allowPower(&t.Consent, shown, c.At)
+	}
+}
+
+// retryStart has the machine of an open task started again after that has failed. The task keeps its
+// approval, and the failure stays on record until the machine is switched.
+func (b RetryTask) retryStart(s *State, t *Task, c Command) (*Task, error) {
+	if t.Lapsed(c.At) {
+		return nil, refuse(Conflict, "the approval of task %s has expired; approve it again", t.ID)
+	}
+	m := *s.machines[t.MachineID]
+	if err := erasable(&m, "installed on"); err != nil {
+		return nil, err
+	}
+	t.Restart = t.Restart || b.Restart
+	s.allowPower(&t.Consent, b.Power, c.At)
+	if t.Power.Change == ChangeNone {
+		return nil, refuse(Conflict, "machine %s is running; to shut it down for the install: lpmos task retry %s --restart", m.Name, t.ID)
+	}
+	m.startOver()
+	t.log(c.At, "the start of the machine was retried by "+b.By)
+	s.putMachine(&m, EventMachine)
+	s.putTask(t, EventStatus)
+	s.noteTask(c, t, b.By, who(b.By)+" retried the start of the machine"+powerText(t.Power))
+	return t, nil
+}
+
+// startOver lets a new request try the BMC again, and restart a machine whose last netboot led nowhere.
+func (m *Machine) startOver() {
+	m.Power.setProblemAside()
+	if m.Held == nil {
+		m.Netboots = 0
+	}
+}
+
+func (b ScanAgain) apply(s *State, c Command) (any, error) {
+	if s.level < LevelConsent {
+		return nil, errUpgrading()
+	}
+	t, err := s.task(b.TaskID)
+	if err != nil {
+		return nil, err
+	}
+	if !t.Undecided() {
+		return nil, refuse(Conflict, "task %s is %s; only one that waits for an approval can have its machine scanned again", t.ID, t.Status)
+	}
+	m := *s.machines[t.MachineID]
+	if err := erasable(&m, "installed on"); err != nil {
+		return nil, err
+	}
+	if m.RunsAgent() && b.Power != ChangeRestart {
+		t.InAdvance = true // the agent is asked for a new report
+	} else {
+		t.Consent = Consent{Restart: b.Power == ChangeRestart}
+		t.Status, t.Problem, t.Review = wire.StatusReady, "", ""
+		s.allowStart(t, b.Power, c)
+		m.AgentDone = true
+		m.startOver()
+		s.putMachine(&m, EventMachine)
+	}
+	t.log(c.At, who(c.Actor)+" asked for a new report of the hardware")
+	s.putTask(t, EventStatus)
+	s.noteTask(c, t, "", who(c.Actor)+" asked for a new report of the hardware"+powerText(t.Power))
+	return t, nil
+}
+
+// powerText ends a sentence of the audit with what may happen to the power. p may be nil.
+func powerText(p *PowerConsent) string {
+	switch {
+	case p == nil || p.Change == ChangeNone:
+		return ""
+	case p.Change == ChangeRestart:
+		return "; the machine may be shut down and restarted"
+	}
+	return "; the machine may be powered on"
+}

@@ -1,0 +1,134 @@
+package api
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// Effect is what an action does to a machine's power and disks.
+type Effect struct {
+	Power   string           `json:"power" enum:"none,power_on,restart,power_off"`
+	Install *ApprovedInstall `json:"install,omitempty" doc:"What the start carries out"`
+}
+
+const effectPowerOff = "power_off"
+
+// ShutsDown reports whether a running machine would lose its power. e may be nil.
+func (e *Effect) ShutsDown() bool {
+	return e != nil && (e.Power == string(fleet.ChangeRestart) || e.Power == effectPowerOff)
+}
+
+// ErasedPlan is what a power request gives as erases. e may be nil.
+func (e *Effect) ErasedPlan() *string {
+	if e == nil || e.Install == nil {
+		return new("")
+	}
+	return new(e.Install.PlanHash)
+}
+
+// step is what an action means for one machine.
+type step struct {
+	command fleet.Body // nil if there is nothing to do
+	effect  *Effect    // nil unless the action can switch machines
+	leftOut string
+	nothing string // why there is nothing to do, if that could surprise
+	refusal error
+}
+
+// stepFor works out an action for one machine of a selection.
+func (s *Server) stepFor(ctx context.Context, a MachinesAction, m *fleet.Machine) step {
+	var t *fleet.Task
+	s.cfg.Cluster.View(func(st *fleet.State) { t = st.Task(m.TaskID) })
+	var planned step
+	switch {
+	case strings.HasPrefix(a.Action, "power_"):
+		planned = s.powerStep(ctx, a, m, t)
+	case a.Action == "retry" || a.Action == "scan" || a.Action == "boot":
+		planned = s.startStep(ctx, a, m, t)
+	default:
+		return step{command: commandFor(a, m, t, who(ctx))}
+	}
+	if planned.command == nil {
+		return planned
+	}
+	if why := whyLeftOut(m, planned.effect); why != "" {
+		return step{leftOut: why}
+	}
+	if shown, ok := a.Shown[m.ID]; a.Shown != nil && (!ok || shown.Power != planned.effect.Power) {
+		return step{leftOut: "this was not shown for it"}
+	}
+	return planned
+}
+
+// whyLeftOut keeps a selection from switching machines that people have put aside.
+func whyLeftOut(m *fleet.Machine, e *Effect) string {
+	switch {
+	case m.OutOfService != "" && e.Power != string(fleet.ChangeNone):
+		return "it is out of service: " + m.OutOfService
+	case m.Protected && e.ShutsDown():
+		return "it is protected"
+	}
+	return ""
+}
+
+func (s *Server) powerStep(ctx context.Context, a MachinesAction, m *fleet.Machine, t *fleet.Task) step {
+	ask := fleet.AskPower{MachineID: m.ID, Action: strings.TrimPrefix(a.Action, "power_"), Hard: a.Hard, Netboot: a.Netboot, CancelInstall: a.CancelInstall}
+	if err := s.checkPower(ctx, ask); err != nil {
+		return step{refusal: err}
+	}
+	effect := &Effect{Power: a.Action}
+	if ask.Action == fleet.PowerCycle {
+		effect.Power = string(fleet.ChangeRestart)
+	}
+	if ask.Action != fleet.PowerOff {
+		effect.Install = approvedInstall(m, t, s.cfg.Now())
+	}
+	if shown, ok := a.Shown[m.ID]; ok {
+		ask.Erases = shown.ErasedPlan()
+	}
+	return step{command: ask, effect: effect}
+}
+
+// startStep is for the actions after which a machine has to netboot.
+func (s *Server) startStep(ctx context.Context, a MachinesAction, m *fleet.Machine, t *fleet.Task) step {
+	restart := a.Restart
+	switch {
+	case a.Action == "boot" && m.NextBoot != nil && m.NextBoot.Profile == a.Profile:
+		return step{}
+	case a.Action == "boot" && restart && m.Protected:
+		return step{leftOut: "it is protected"}
+	case a.Action == "retry" && (t == nil || !slices.Contains(t.Actions(), "retry")):
+		return step{nothing: "it has no failed task to retry"}
+	case a.Action == "scan" && (t == nil || !t.Undecided()):
+		return step{nothing: "it has no task that waits for an approval"}
+	case a.Action == "retry" && t.NotStarted:
+		restart = restart || t.Restart
+	}
+	power := s.startOf(m, restart).Change()
+	if shown, ok := a.Shown[m.ID]; ok && shown.Power != effectPowerOff {
+		power = s.allowedPower(fleet.PowerChange(shown.Power), m, restart)
+	}
+	planned := step{effect: &Effect{Power: string(power)}}
+	switch a.Action {
+	case "boot":
+		planned.command = fleet.AskBoot{ID: s.cfg.NewID(), MachineID: m.ID, Profile: a.Profile, Token: s.cfg.NewToken(), By: who(ctx), Restart: a.Restart, Power: power}
+	case "scan":
+		planned.command = fleet.ScanAgain{TaskID: t.ID, Power: power}
+	default:
+		planned.command = fleet.RetryTask{TaskID: t.ID, By: who(ctx), PhoneToken: s.cfg.NewToken(), Restart: a.Restart, Power: power}
+		planned.effect.Install = approvedInstall(m, t, s.cfg.Now())
+		if !t.NotStarted && s.isApprovedFirst(m, restart) {
+			planned.effect.Power = string(fleet.ChangeNone)
+		}
+	}
+	return planned
+}
+
+// isApprovedFirst reports whether a new task's machine stays as it is until its plan is approved.
+func (s *Server) isApprovedFirst(m *fleet.Machine, restart bool) bool {
+	start := s.startOf(m, restart)
+	return m != nil && (m.RunsAgent() || (start != nil && start.InAdvance))
+}
