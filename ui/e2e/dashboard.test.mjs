@@ -583,7 +583,7 @@ test('the doctor names the cause and the fix, in words and not by colour', async
   assert.match(await page.textContent('.checks li:nth-child(2)'), /Fix: sudo timedatectl/);
   await page.setViewportSize({ width: 320, height: 640 });
   assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), 'nothing runs off the side at 320 pixels');
-  await node.run('doctor', { examination: { verdict: 'ok', checks: [{ id: 'configuration', depth: 0, verdict: 'ok', reason: 'fine' }] } });
+  await node.run('doctor', { doctorReport: { verdict: 'ok', checks: [{ id: 'configuration', depth: 0, verdict: 'ok', reason: 'fine' }] } });
   await page.click('text=Check again');
   await page.waitForSelector('.note.bad', { state: 'detached' });
 });
