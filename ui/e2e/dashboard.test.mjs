@@ -125,7 +125,7 @@ test('approving names every disk and wants the serial where something would be l
   await page.fill('#proof', '7-D2');
   assert.ok(await erase.isDisabled(), 'another disk\'s serial opens nothing');
   await page.fill('#proof', '7-d1');
-  await page.selectOption('#f-os_type', 'tiny');
+  await page.selectOption('#f-image', 'tiny');
   await page.waitForFunction(() => document.querySelector('[data-confirm=erase]').textContent.endsWith('install tiny'));
   assert.ok(await erase.isDisabled(), 'another plan wants its own proof');
   await page.fill('#proof', '7-D1');

@@ -50,7 +50,7 @@ async function journey() {
   const row = `tr[data-key="${key}"]`;
   await page.click(`${row} button[data-act=install]`);
   await page.waitForSelector('dialog[open]');
-  await page.selectOption('#f-os_type', image);
+  await page.selectOption('#f-image', image);
   if (hostname) await page.fill('[id="f-network_config.hostname"]', hostname);
   const erase = page.locator('button[data-confirm=erase]');
   await page.waitForFunction(([i, h]) => {

@@ -137,12 +137,24 @@ test('an install warns that nobody could log in, and refuses broken settings at 
   await act('install');
   await sees('dialog .note', 'log in');
   await page.click('dialog summary');
-  for (const [name, value] of [['network_config.config', 'ethernets: [oops'], ['network_config.ssh_keys', 'ssh-rsa oops']]) {
+  for (const [name, value] of [['network_config', 'ethernets: [oops'], ['ssh_keys', 'ssh-rsa oops']]) {
     await fill(name, value);
     await sees(`[id="w-${name}"]`, /./);
     assert.ok(await page.isHidden(erase), name);
     await fill(name, '');
   }
+});
+
+test('one machine is installed with the network form', async () => {
+  await openMachine(34, 'discovered');
+  await act('install');
+  await page.click('dialog summary');
+  await fill('network.vlan', '20');
+  await sees('dialog [data-settings]', 'VLAN 20');
+  await looksRight('install-network');
+  await page.click(erase);
+  await closed();
+  assert.match((await node.taskOf('m-34')).settings.network_text, /VLAN 20/);
 });
 
 test('an open install dialog notices a colleague’s install', async () => {

@@ -28,7 +28,7 @@ export class BatchSettings {
       on.changed();
     };
     this.main = h('div.review-settings', { oninput }, field('preset', 'Preset', this.choice), this.form.imageField, this.form.keysField);
-    this.more = h('details', { oninput }, h('summary', null, 'More settings', this.gist), h('div.inside-more', null, this.form.otherFields));
+    this.more = h('details', { oninput }, h('summary', null, 'More settings', this.gist), h('div.inside-more', null, this.form.otherFields()));
     this.#list(presets.find((p) => p.default)?.name ?? '');
     // Tasks that already wait can join a batch only with their own image.
     const tasks = ids.map((id) => store.find(id)?.task);
@@ -39,11 +39,7 @@ export class BatchSettings {
 
   /** The preset's name, and the settings that differ from it. */
   request() {
-    /** @type {Record<string, unknown>} */
-    const preset = this.preset ?? {}, shown = this.form.read();
-    if (!shown.network_config && (preset.network || preset.network_config)) shown.network ??= {}; // plain DHCP
-    const own = Object.entries(shown).filter(([key, value]) => value && JSON.stringify(value) !== JSON.stringify(preset[key]));
-    return { preset: preset.name, settings: Object.fromEntries(own) };
+    return { preset: this.preset?.name, settings: this.form.differenceFrom(this.preset ?? {}) };
   }
 
   /** Follows other people's changes of the presets, keeping what the reader has changed. @param {Preset[]} presets */

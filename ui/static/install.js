@@ -10,9 +10,10 @@ import { show } from './dialogs.js';
 import { field, showError, textInput } from './fields.js';
 import { h, keep } from './html.js';
 import { allowsRestart, startLabel, startNote } from './install_start.js';
+import { SettingsForm } from './settings_form.js';
 import { reinstallButton, settingsFacts } from './settings_review.js';
 import { facts, openWith } from './sheet.js';
-import { bytes, diskName, localTimes, plural } from './text.js';
+import { bytes, diskName, localTimes } from './text.js';
 
 const macLike = /^([0-9a-f]{2}[:. -]?){5}[0-9a-f]{2}$/i;
 
@@ -49,6 +50,8 @@ class InstallDialog {
     this.moved = '';
     this.followed = this.watched();
     this.inputs = {};
+    /** The preset that the form was last filled from. */
+    this.preset = {};
     this.wrong = h('div');
     this.notice = h('div');
     this.place = h('div', { aria: { live: 'polite' } });
@@ -92,48 +95,40 @@ class InstallDialog {
       this.timer = setTimeout(() => this.refresh(), 250);
     };
     const entry = (/** @type {string} */ name, /** @type {string} */ label, /** @type {any} */ input, hint = '') => {
-      input.addEventListener('input', change);
       this.inputs[name] = input;
       return field(name, label, input, hint);
     };
     const target = this.action === 'create' && entry('target_mac', 'Machine', textInput({ placeholder: '52:54:00:12:34:56', list: 'known' }), 'Any MAC address, or the name or serial number of a known machine.');
     const preset = this.presets.length > 0 && entry('preset', 'Preset', h('select', { oninput: () => this.usePreset() }, h('option', { value: '' }, 'None'),
       this.presets.map((p) => h('option', { value: p.name, selected: Boolean(p.default) }, p.name))));
-    const image = entry('os_type', 'Image', h('select', null, images.map((i) => h('option', { value: i.name, selected: i.name === before?.image }, `${i.name}  (${bytes(i.size_bytes)})`))),
-      images.length ? '' : 'No images yet: add one under Images, or on the node with lpmos image import.');
+    const disks = m?.inventory && (m.summary?.disks ?? []).map((/** @type {any} */ d) => [d.id, [bytes(d.size_bytes), d.model, d.id, d.contents_text && `(${d.contents_text})`].filter(Boolean).join(' ')]);
+    const form = this.settings = new SettingsForm(images.map((i) => [i.name, `${i.name}  (${bytes(i.size_bytes)})`]), disks);
+    form.write({ image: this.app.store.images.has(before?.image) ? before.image : undefined });
+    if (!images.length) form.imageField.append(h('span.hint', null, 'No images yet: add one under Images, or on the node with lpmos image import.'));
+    if (!preset) form.keysField.append(h('span.hint', null, 'To type them only once, ', h('a', { href: '#/presets', onclick: () => this.dialog.close() }, 'create a preset'), '.'));
     // A finished install has named the machine, which may have been renamed since.
     const host = entry('network_config.hostname', 'Host name', textInput({ value: before?.status === 'completed' ? '' : before?.network_config?.hostname, placeholder: m?.name ?? 'the machine’s name' }));
-    const keys = entry('network_config.ssh_keys', 'SSH keys', h('textarea', { rows: 2, spellcheck: false }),
-      preset ? '' : ['To type them only once, ', h('a', { href: '#/presets', onclick: () => this.dialog.close() }, 'create a preset'), '.']);
-    const disk = m?.inventory
-      ? entry('disk_layout.disk', 'Disk', h('select', null, h('option', { value: '' }), (m.summary?.disks ?? []).map((/** @type {any} */ d) => h('option', { value: d.id }, [bytes(d.size_bytes), d.model, d.id, d.contents_text && `(${d.contents_text})`].filter(Boolean).join(' ')))))
-      : entry('disk_layout.disk', 'Disk', textInput(), 'A serial number, a WWN or a rule: largest, nvme, ssd <1TB, model=BOSS, not usb. You approve when the disk is known.');
-    const keepRoot = entry('disk_layout.keep_root_size', 'Do not grow the root partition', h('input', { type: 'checkbox' }));
-    keepRoot.className = 'check';
-    keepRoot.prepend(keepRoot.querySelector('input'));
-    const net = entry('network_config.config', 'Network configuration', h('textarea', { rows: 3, spellcheck: false }), 'cloud-init, version 2.');
-    const user = entry('user_data', 'User data', h('textarea', { rows: 3, spellcheck: false }), 'Passed to cloud-init unchanged.');
-    const more = h('details', null, h('summary', null, 'Network and first boot'), h('div.inside-more', null, h('div.pair', null, net, user), keepRoot));
+    const more = h('details', null, h('summary', null, 'Network and first boot'), h('div.inside-more', null, form.firstBootFields));
     const known = this.action === 'create' && h('datalist', { id: 'known' }, [...this.app.store.machines.values()].slice(0, 200).map((x) => h('option', { value: x.ids?.macs?.[0] ?? x.name }, x.name)));
     const again = (m?.installed_with || m?.preset) && reinstallButton(this.app, [m.id]);
-    return [again, target, known, h('div.pair.choices', null, preset, image, disk), h('div.pair', null, host, keys), more];
+    const parts = [target, h('div.pair.choices', null, preset, form.imageField, form.diskField), h('div.pair', null, host, form.keysField), more].filter(Boolean);
+    for (const part of parts) part.addEventListener('input', change);
+    return [again, known, parts];
   }
 
   value(name) { return this.inputs[name]?.value.trim() ?? ''; }
 
-  /** Shows what the chosen preset gives to the fields that are left empty. */
+  /** Fills the form from the chosen preset. What the reader has typed stays. */
   usePreset() {
+    const form = this.settings, own = form.differenceFrom(this.preset);
     const p = this.presets.find((x) => x.name === this.value('preset')) ?? {};
-    const from = `from preset ${p.name}`;
-    if (this.app.store.images.has(p.image)) this.inputs['os_type'].value = p.image;
-    const disk = this.inputs['disk_layout.disk'], rule = this.full?.disk || p.disk || 'The smallest that fits';
-    if (disk.options) disk.options[0].text = rule; else disk.placeholder = rule;
-    Object.assign(this.inputs['disk_layout.keep_root_size'], { checked: Boolean(p.keep_root_size), disabled: Boolean(p.keep_root_size) });
-    const keys = this.inputs['network_config.ssh_keys'];
-    keys.placeholder = p.ssh_keys?.length ? `${plural(p.ssh_keys.length, 'key', 'keys')} ${from}` : 'ssh-ed25519 AAAA… one per line';
-    keys.defaultValue = p.ssh_keys?.length ? '' : (this.task?.network_config?.ssh_keys ?? []).join('\n'); // typed keys stay
-    this.inputs['network_config.config'].placeholder = p.network || p.network_config ? from : 'DHCP';
-    this.inputs['user_data'].placeholder = p.user_data ? from : '#cloud-config';
+    const earlierKeys = this.task?.network_config?.ssh_keys;
+    if (String(own.ssh_keys) === String(earlierKeys)) delete own.ssh_keys;
+    if (own.network) own.network_config = '';
+    const image = this.app.store.images.has(p.image) ? p.image : form.image.value;
+    form.write({ ssh_keys: earlierKeys, ...p, ...own, image, disk: own.disk });
+    form.fallBackTo({ ...p, disk: this.full?.disk || p.disk });
+    this.preset = { ...p, disk: undefined }; // the machine's own disk comes before the preset's, so a chosen one is always sent
   }
 
   /** The machine that is meant, if this node knows it. */
@@ -149,16 +144,11 @@ class InstallDialog {
 
   /** What is asked for, as POST /tasks and POST /plan take it. */
   spec() {
-    const image = this.app.store.images.get(this.value('os_type'));
-    const composed = image && [image.os_type, image.os_version].filter(Boolean).join('-') === image.name;
-    const lines = this.value('network_config.ssh_keys').split('\n').map((l) => l.trim()).filter(Boolean);
     return {
       preset: this.value('preset') || undefined,
       ...(this.machineID ? { machine_id: this.machineID } : { target_mac: asMAC(this.value('target_mac')) }),
-      os_type: composed ? image.os_type : image?.name ?? '', os_version: composed ? image.os_version : '',
-      disk_layout: { disk: this.value('disk_layout.disk') || undefined, keep_root_size: this.inputs['disk_layout.keep_root_size'].checked || undefined },
-      network_config: { hostname: this.value('network_config.hostname') || undefined, ssh_keys: lines.length ? lines : undefined, config: this.value('network_config.config') || undefined },
-      user_data: this.value('user_data') || undefined,
+      settings: { ...this.settings.differenceFrom(this.preset), image: this.settings.image.value },
+      network_config: { hostname: this.value('network_config.hostname') || undefined },
     };
   }
 
@@ -167,7 +157,7 @@ class InstallDialog {
     this.asking?.abort();
     const { signal } = this.asking = new AbortController();
     const spec = this.form && this.spec();
-    const incomplete = spec && (!spec.os_type || (!spec.machine_id && !macLike.test(spec.target_mac)));
+    const incomplete = spec && (!spec.settings.image || (!spec.machine_id && !macLike.test(spec.target_mac)));
     this.stale = true;
     this.buttons();
     try {
@@ -190,6 +180,7 @@ class InstallDialog {
     this.changed = changed;
     const hostname = offer.plan?.first_boot?.hostname;
     if (this.form && hostname && !this.value('network_config.hostname')) this.inputs['network_config.hostname'].placeholder = hostname;
+    this.settings?.network.preview(offer.settings?.network_config);
     this.follow();
   }
 
@@ -263,7 +254,7 @@ class InstallDialog {
     keep(this.go, label, () => label);
     this.go.title = why || this.proof.missing;
     this.go.disabled = Boolean(this.go.title) || this.busy || this.stale;
-    this.later.disabled = Boolean(why) || this.busy || !this.value('os_type') || !(this.machineID || this.value('target_mac'));
+    this.later.disabled = Boolean(why) || this.busy || !this.settings?.image.value || !(this.machineID || this.value('target_mac'));
     this.later.title = why;
     const { start } = this.offer, later = p ? 'Create task, approve later' : startLabel(start?.later && start, 'Create task');
     keep(this.later, later, () => later);

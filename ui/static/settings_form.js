@@ -1,5 +1,5 @@
 // @ts-check
-// The fields of install settings, shared by the preset editor and the review of a batch.
+// The fields of install settings, shared by the preset editor, the install dialog and the review of a batch.
 
 import { field, options, textArea, textInput } from './fields.js';
 import { h } from './html.js';
@@ -12,33 +12,40 @@ import { NetworkForm } from './network_form.js';
  */
 
 export class SettingsForm {
-  /** @param {string[][]} images the choices: value and text */
-  constructor(images) {
+  /**
+   * @param {string[][]} images the choices: value and text
+   * @param {string[][]} [disks] the same for the disks of one machine; without them a rule is typed
+   */
+  constructor(images, disks) {
     this.images = images;
     this.image = h('select');
     this.keys = textArea(2);
     this.names = textInput();
-    this.disk = textInput();
+    this.disk = disks ? h('select', null, options([['', ''], ...disks])) : textInput();
     this.userData = textArea(3);
     this.keepRoot = h('input', { type: 'checkbox' });
     this.network = new NetworkForm();
     this.imageField = field('image', 'Image', this.image);
     this.keysField = field('ssh_keys', 'SSH keys', this.keys);
-    this.otherFields = [
-      h('div.pair', null,
-        field('names', 'Host names', this.names, 'web-{01..40}, or from labels: {role}-{rack}-{unit}'),
-        field('disk', 'Disk', this.disk, 'A rule: largest, nvme, ssd <1TB, model=BOSS, not usb')),
+    this.namesField = field('names', 'Host names', this.names, 'web-{01..40}, or from labels: {role}-{rack}-{unit}');
+    this.diskField = field('disk', 'Disk', this.disk, disks ? '' : 'A serial, a WWN or a rule: largest, nvme, ssd <1TB, model=BOSS, not usb');
+    this.firstBootFields = [
       this.network.el,
       field('user_data', 'User data', this.userData, 'Passed to cloud-init unchanged'),
       h('label.check', null, this.keepRoot, 'Do not grow the root partition')];
     this.fallBackTo({});
   }
 
+  /** All fields but those of the image and the keys. */
+  otherFields() { return [h('div.pair', null, this.namesField, this.diskField), this.firstBootFields]; }
+
   /** Shows in each empty field what applies then. @param {Settings} s */
   fallBackTo(s) {
     this.keys.placeholder = s.ssh_keys?.join('\n') ?? 'ssh-ed25519 AAAA… one per line';
     this.names.placeholder = s.names ?? 'each machine’s name';
-    this.disk.placeholder = s.disk ?? 'the smallest that fits';
+    const rule = s.disk ?? 'the smallest that fits';
+    if (this.disk.options) this.disk.options[0].text = rule;
+    else this.disk.placeholder = rule;
     this.userData.placeholder = s.user_data ?? '#cloud-config';
     this.keepRoot.disabled = Boolean(s.keep_root_size);
   }
@@ -54,6 +61,13 @@ export class SettingsForm {
     this.userData.value = s.user_data ?? '';
     this.keepRoot.checked = Boolean(s.keep_root_size);
     this.network.write(s);
+  }
+
+  /** The settings that differ from those of a preset. @param {Settings & Record<string, unknown>} preset @returns {Settings} */
+  differenceFrom(preset) {
+    const shown = this.read();
+    if (!shown.network_config && (preset.network || preset.network_config)) shown.network ??= {}; // plain DHCP
+    return Object.fromEntries(Object.entries(shown).filter(([key, value]) => value && JSON.stringify(value) !== JSON.stringify(preset[key])));
   }
 
   /** @returns {Settings} */
