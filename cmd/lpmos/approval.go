@@ -4,10 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
-	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/agent/wire"
 )
 
 // approvalFlags are the flags of the commands that approve erasing a disk.
@@ -19,19 +21,19 @@ type approvalFlags struct {
 func (a *approvalFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&a.planHash, "plan-hash", "", "approve only the plan with this hash")
-	f.StringVar(&a.serial, "expect-serial", "", "serial number, WWN or path of the disk that may be erased")
+	f.StringVar(&a.serial, "expect-serial", "", "serial number, WWN or path of the disk that may be erased; of several, with commas between them")
 	f.StringVar(&a.notes, "notes", "", "note to store with the approval")
 	f.BoolVar(&a.yes, "yes", false, "do not ask for confirmation")
+	confirmFlag(cmd, shutDownMachines)
 	f.BoolVar(&a.showOnly, "plan", false, "show the plan and change nothing")
 }
 
 // check makes sure that the user knows which disk is erased, by flags or at the terminal. The node
 // compares planHash. howToShow is the command that prints the plan.
 func (a *approvalFlags) check(cmd *cobra.Command, plan *wire.Plan, hash, howToShow string) error {
-	disk := plan.Erase
 	switch {
-	case a.serial != "" && !isDisk(disk.DiskID, a.serial):
-		return &hinted{&conflictError{fmt.Errorf("the plan erases %s, not %s; nothing was approved", disk, a.serial)},
+	case a.serial != "" && !areDisks(plan.Disks(), a.serial):
+		return &hinted{&conflictError{fmt.Errorf("the plan erases %s, not %s; nothing was approved", strings.Join(plan.DiskNames(), " and "), a.serial)},
 			howToShow + " shows what it would erase"}
 	case a.yes && a.serial == "" && a.planHash == "":
 		return &hinted{&usageError{errors.New("--yes needs to know what may be erased; nothing was approved")},
@@ -47,16 +49,40 @@ func (a *approvalFlags) check(cmd *cobra.Command, plan *wire.Plan, hash, howToSh
 	if err := table(cmd.ErrOrStderr(), func(w io.Writer) { showPlan(w, plan, hash) }); err != nil {
 		return err
 	}
-	kind := idKind(disk.DiskID)
-	prompt := fmt.Sprintf("\nType the %s of the disk to erase (%s): ", kind, disk)
-	return confirm(cmd, prompt, kind, "nothing was approved", func(answer string) bool { return isDisk(disk.DiskID, answer) })
+	for _, disk := range plan.Disks() {
+		kind := idKind(disk.DiskID)
+		prompt := fmt.Sprintf("\nType the %s of the disk to erase (%s): ", kind, disk)
+		if err := confirm(cmd, prompt, kind, "nothing was approved", func(answer string) bool { return isDisk(disk.DiskID, answer) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// areDisks reports whether what somebody typed names each of the disks.
+func areDisks(disks []wire.PlanDisk, typed string) bool {
+	names := []string{typed} // one serial may contain a comma
+	if len(disks) > 1 {
+		names = strings.Split(typed, ",")
+	}
+	for _, disk := range disks {
+		if !slices.ContainsFunc(names, func(name string) bool { return isDisk(disk.DiskID, name) }) {
+			return false
+		}
+	}
+	return true
 }
 
 // showPlan shows what is erased and what is kept, like the dashboard's dialog.
 func showPlan(w io.Writer, p *wire.Plan, hash string) {
-	row(w, "ERASE", diskLine(p.Erase))
-	for _, line := range contents(p.Erase.Contents) {
-		row(w, " ", "  "+line)
+	for _, disk := range p.Disks() {
+		row(w, "ERASE", diskLine(disk))
+		for _, line := range contents(disk.Contents) {
+			row(w, " ", "  "+line)
+		}
+		if disk.Emptied {
+			row(w, " ", "  it stays empty")
+		}
 	}
 	if p.Image.SizeBytes > 0 {
 		row(w, "write", fmt.Sprintf("%s (%s), hostname %s", p.Image.Name, size(p.Image.SizeBytes), p.FirstBoot.Hostname))

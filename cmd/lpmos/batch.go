@@ -15,7 +15,7 @@ import (
 const batchExitHelp = "The exit code is 6 if a person still has to approve, or else 1 if a machine was left out or did not come up."
 
 func batchCommand(node *nodeFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "batch", Short: "Follow, approve or cancel what lpmos install has started"}
+	cmd := &cobra.Command{Use: "batch", Short: "Follow, approve, reject or cancel what lpmos install has started"}
 	list := listCommand(node, "List batches, newest first", (*client.Client).Batches, func(w io.Writer, all []api.Batch) {
 		row(w, "ID", "STATE", "IMAGE", "BY", "CREATED", "DETAIL")
 		for _, b := range all {
@@ -35,7 +35,7 @@ func batchCommand(node *nodeFlags) *cobra.Command {
 			}
 			return reportBatch(cmd, node, b, nil)
 		})}
-	cmd.AddCommand(list, show, batchApprove(node), batchCancel(node), watch)
+	cmd.AddCommand(list, show, batchApprove(node), batchReject(node), batchCancel(node), watch)
 	return cmd
 }
 
@@ -71,6 +71,17 @@ func batchApprove(node *nodeFlags) *cobra.Command {
 	return cmd
 }
 
+func batchReject(node *nodeFlags) *cobra.Command {
+	return &cobra.Command{Use: "reject BATCH", Short: "Reject the plans that wait in a batch; what is approved goes on", Args: exactly(1, "a batch's id"),
+		RunE: node.withBatch(func(cmd *cobra.Command, c *client.Client, b api.Batch) error {
+			b, err := c.RejectBatch(cmd.Context(), b.ID)
+			if err != nil {
+				return err
+			}
+			return node.print(cmd.OutOrStdout(), b, func(w io.Writer) { row(w, "rejected", b.ID, b.Text) })
+		})}
+}
+
 func batchCancel(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "cancel BATCH", Short: "Cancel a batch's open installs; running ones leave their disks half written", Args: exactly(1, "a batch's id"),
 		RunE: node.withBatch(func(cmd *cobra.Command, c *client.Client, b api.Batch) error {
@@ -78,16 +89,23 @@ func batchCancel(node *nodeFlags) *cobra.Command {
 			if err := table(cmd.ErrOrStderr(), func(w io.Writer) { showItems(w, open) }); err != nil {
 				return err
 			}
-			if err := confirmCount(cmd, len(open), "cancel "+counted(len(open), "install")); err != nil {
+			if err := confirmAtMost(cmd, len(open), "cancel "+counted(len(open), "install")); err != nil {
 				return err
 			}
 			b, err := c.CancelBatch(cmd.Context(), b.ID)
 			if err != nil {
 				return err
 			}
-			return node.print(cmd.OutOrStdout(), b, func(w io.Writer) { row(w, "cancelled", b.ID, b.Text) })
+			return node.print(cmd.OutOrStdout(), b, func(w io.Writer) {
+				row(w, "cancelled", b.ID, b.Text)
+				for _, m := range b.Machines {
+					if m.ShutDown {
+						row(w, m.Name, m.Reason)
+					}
+				}
+			})
 		})}
-	confirmFlag(cmd, "open installs")
+	confirmFlag(cmd, "open installs, or any larger one")
 	return cmd
 }
 
@@ -112,7 +130,11 @@ func showItems(w io.Writer, items []api.BatchItem) {
 		row(w, "MACHINE", "STATE", "TASK", "DETAIL")
 	}
 	for _, m := range items {
-		row(w, m.Name, strings.ReplaceAll(m.State, "_", " "), m.TaskID, m.Reason)
+		detail := m.Reason
+		if m.Hostname != "" && m.State != "failed" {
+			detail = strings.TrimSuffix("becomes "+m.Hostname+"; "+detail, "; ")
+		}
+		row(w, m.Name, strings.ReplaceAll(m.State, "_", " "), m.TaskID, detail)
 	}
 }
 

@@ -9,13 +9,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
 // reviewFlags are the flags of the commands that approve erasing many disks.
 type reviewFlags struct {
-	showUserData, eraseData, dryRun, wait, restart bool
+	showUserData, eraseData, dryRun, wait, restart, overCap bool
 }
 
 func (r *reviewFlags) add(cmd *cobra.Command) {
@@ -24,16 +25,18 @@ func (r *reviewFlags) add(cmd *cobra.Command) {
 	f.BoolVar(&r.eraseData, "erase-data", false, "also erase disks that hold data")
 	showUserDataFlag(cmd, &r.showUserData)
 	restartFlag(cmd, &r.restart)
-	confirmFlag(cmd, "disks to erase")
+	confirmFlag(cmd, "disks to erase, plus that of running machines that are shut down before they have a plan")
+	f.BoolVar(&r.overCap, "over-cap", false, "as an admin, lift the policy's cap for this approval only")
 	f.BoolVar(&r.wait, "wait", false, "show progress until the batch is done, or only a person can move it on")
 }
 
 // choice is what is approved of a review, and what is not.
 type choice struct {
 	api.BatchApproval
-	withData int // of the approved disks
-	restarts int // machines that may be running
-	leftOut  []api.BatchItem
+	withData  int // of the approved disks
+	restarts  int // machines that may be running
+	unplanned int // those of them that have no disk to approve yet
+	leftOut   []api.BatchItem
 }
 
 // whyNot returns the reason to leave a machine out, if there is one.
@@ -48,15 +51,19 @@ func (r *reviewFlags) whyNot(m api.ReviewRow) string {
 }
 
 func (r *reviewFlags) choose(review api.Review) (ch choice) {
-	ch.Restart = r.restart
+	ch.Restart, ch.OverCap = r.restart, r.overCap
 	for _, m := range review.Machines {
 		if why := r.whyNot(m); why != "" {
 			ch.leftOut = append(ch.leftOut, api.BatchItem{MachineID: m.MachineID, Name: m.Name, State: "left_out", Reason: why})
 			continue
 		}
-		ch.Plans = append(ch.Plans, api.ApprovedPlan{MachineID: m.MachineID, Hostname: m.Hostname, SettingsHash: m.SettingsHash, PlanHash: m.PlanHash, HasData: m.HasData})
-		if m.Start != nil && m.Start.How == api.StartRestart {
+		ch.Plans = append(ch.Plans, api.ApprovedPlan{MachineID: m.MachineID, Hostname: m.Hostname, SettingsHash: m.SettingsHash, PlanHash: m.PlanHash, HasData: m.HasData,
+			Power: m.Start.Change()})
+		if m.Start.Change() == fleet.ChangeRestart {
 			ch.restarts++
+			if m.PlanHash == "" {
+				ch.unplanned++
+			}
 		}
 		if m.PlanHash != "" {
 			ch.Confirm++
@@ -65,7 +72,17 @@ func (r *reviewFlags) choose(review api.Review) (ch choice) {
 			}
 		}
 	}
+	ch.Shutdowns = new(ch.restarts)
 	return ch
+}
+
+// confirm has the user give the number of machines that lose a disk or their power.
+func (ch choice) confirm(cmd *cobra.Command, c *client.Client) error {
+	n := ch.Confirm + ch.unplanned
+	if ch.unplanned == 0 || (ch.Confirm > 0 && !cmd.Flag("confirm").Changed) {
+		return confirmCount(cmd, n, ch.action())
+	}
+	return confirmShutdowns(cmd, c, n, ch.action(), ch.Confirm)
 }
 
 // action says what approving does, as in "erase 40 disks".
@@ -95,7 +112,7 @@ func (r *reviewFlags) run(cmd *cobra.Command, node *nodeFlags, c *client.Client,
 		})
 		return cmp.Or(err, leftOutError(ch.leftOut))
 	}
-	if second := review.Second; second.Refusal != "" {
+	if second := review.Second; second.Refusal != "" && !r.overCap {
 		return &hinted{&conflictError{errors.New(second.Refusal)}, second.Text}
 	}
 	// The review belongs with the question, so it stays visible when the result is piped.
@@ -105,7 +122,7 @@ func (r *reviewFlags) run(cmd *cobra.Command, node *nodeFlags, c *client.Client,
 	if len(ch.Plans) == 0 {
 		return errors.New("every machine was left out; nothing was changed")
 	}
-	if err := confirmCount(cmd, ch.Confirm, ch.action()); err != nil {
+	if err := ch.confirm(cmd, c); err != nil {
 		return err
 	}
 	b, err := approve(ch.BatchApproval)
@@ -130,6 +147,9 @@ func leftOutError(leftOut []api.BatchItem) error {
 
 func (r *reviewFlags) show(w io.Writer, review api.Review, ch choice) {
 	switch second := review.Second; {
+	case r.overCap && second.Text != "":
+		row(w, "OVER THE CAP: no second person is asked for this approval")
+		_, _ = fmt.Fprintln(w)
 	case second.First != "":
 		row(w, "SECOND APPROVAL: "+cmp.Or(second.Refusal, second.First+" gave the first approval"))
 		fmt.Fprintln(w)

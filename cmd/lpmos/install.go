@@ -112,7 +112,7 @@ func powerOnDeclared(cmd *cobra.Command, c *client.Client, rows []api.ReviewRow)
 		if r.Start == nil || r.Start.How == api.StartByHand || !r.Start.ReportedAt.IsZero() {
 			continue
 		}
-		if _, err := c.Power(cmd.Context(), r.MachineID, api.PowerRequest{Action: fleet.PowerOn, Netboot: true}); err != nil {
+		if _, err := c.Power(cmd.Context(), r.MachineID, api.PowerRequest{Action: fleet.PowerOn, Netboot: true, Erases: new("")}); err != nil {
 			return err
 		}
 		row(cmd.ErrOrStderr(), "powering on "+r.Name)

@@ -212,6 +212,9 @@ func showMachine(w io.Writer, m api.Machine) {
 	row(w, "state", joinWords(string(m.Phase), "("+machineDetail(m, time.Now())+")"))
 	showPower(w, m.Power)
 	showPowerProblem(w, m.Power)
+	if install := m.ApprovedInstall; install != nil {
+		row(w, "APPROVED", "still approved until "+when(install.Until)+": its next network boot erases "+strings.Join(install.Disks, ", "))
+	}
 	showRecord(w, m)
 	row(w, "serial", m.IDs.Serial)
 	row(w, "uuid", m.IDs.UUID)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
@@ -27,8 +28,8 @@ func machineBoot(node *nodeFlags) *cobra.Command {
 		Args: cobra.RangeArgs(1, 2),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if cmd.Flags().Changed("select") {
-				if cancel || req.Disk != "" || a != (approvalFlags{}) {
-					return &usageError{errors.New("--select takes a profile and no other flags except --restart")}
+				if cancel || req.Disk != "" || len(req.AlsoDisks) > 0 || a != (approvalFlags{}) {
+					return &usageError{errors.New("--select takes a profile and no other flags except --restart and --confirm")}
 				}
 				sel, err := selection(args[:len(args)-1], filter)
 				if err != nil {
@@ -51,13 +52,14 @@ func machineBoot(node *nodeFlags) *cobra.Command {
 				return node.print(cmd.OutOrStdout(), m, func(w io.Writer) { row(w, "cancelled", m.ID, m.Name) })
 			}
 			req.Profile, req.PlanHash, req.Notes = args[1], a.planHash, a.notes
-			p, err := c.PreviewBoot(cmd.Context(), id, req.Profile, req.Disk)
+			p, err := c.PreviewBoot(cmd.Context(), id, req.Profile, req.Disk, req.AlsoDisks...)
 			if err != nil {
 				return err
 			}
 			if p.Profile.Erases && p.Plan == nil {
 				return &conflictError{fmt.Errorf("there is no plan to approve: %s", p.Problem)}
 			}
+			req.Restart = req.Restart || p.RestartAsked
 			if err := table(cmd.ErrOrStderr(), func(w io.Writer) { showBootStart(w, args[0], p.Start, req.Restart) }); err != nil {
 				return err
 			}
@@ -76,6 +78,12 @@ func machineBoot(node *nodeFlags) *cobra.Command {
 				}
 				req.PlanHash = cmp.Or(a.planHash, p.PlanHash)
 				req.ConfirmSerial = p.Confirm
+				req.ShownPower, err = a.confirmRestart(cmd, c, args[0], bootChange(p.Start, req.Restart))
+			} else {
+				req.ShownPower, err = confirmRestart(cmd, c, args[0], bootChange(p.Start, req.Restart))
+			}
+			if err != nil {
+				return err
 			}
 			req.Digest = p.Profile.Digest
 			m, err := c.AskBoot(cmd.Context(), id, req)
@@ -97,10 +105,19 @@ func machineBoot(node *nodeFlags) *cobra.Command {
 	f := cmd.Flags()
 	f.BoolVar(&cancel, "cancel", false, "cancel the one-time boot")
 	f.StringVar(&req.Disk, "disk", "", "serial number, WWN or path of the disk that may be erased (the smallest that fits if not given)")
+	f.StringArrayVar(&req.AlsoDisks, "also-disk", nil, "a further `disk` that may be erased, for a profile that takes several; can be repeated")
 	f.BoolVar(&req.Restart, "restart", false, "restart the machine if it is running, and approve a plan from its last report")
 	selectFlag(cmd, &filter)
 	a.add(cmd)
 	return cmd
+}
+
+// bootChange is what showBootStart has said about the power.
+func bootChange(s *api.Start, restart bool) fleet.PowerChange {
+	if s.Change() == fleet.ChangeRestart && !restart {
+		return fleet.ChangePowerOn
+	}
+	return s.Change()
 }
 
 // showBootStart is showStart for a preview, which assumes a restart.
@@ -110,6 +127,6 @@ func showBootStart(w io.Writer, machine string, s *api.Start, restart bool) {
 	case restart || s.How == api.StartPowerOn:
 		showStart(w, machine, s)
 	case s.How == api.StartRestart:
-		row(w, "START", machine+" is not restarted unless --restart is given")
+		row(w, "START", machine+" is not restarted unless --restart is given; it is powered on if it is off")
 	}
 }

@@ -51,7 +51,8 @@ func machinePower(node *nodeFlags) *cobra.Command {
 			return o.switchOne(cmd, node, c, args[0])
 		})}
 	selectFlag(cmd, &o.filter)
-	confirmFlag(cmd, "machines that --select matches (for off and cycle)")
+	confirmFlag(cmd, "machines that off or cycle shuts down")
+	cmd.Flags().BoolVar(&o.request.CancelInstall, "cancel-install", false, "for on and cycle: cancel an approved install that the start would carry out")
 	cmd.Flags().BoolVar(&o.request.Hard, "hard", false, "for off and cycle: cut the power without a shutdown")
 	cmd.Flags().BoolVar(&o.request.Netboot, "netboot", false, "for on and cycle: boot from the network this time")
 	cmd.Flags().BoolVar(&o.noWait, "no-wait", false, "return as soon as the node has accepted the request")
@@ -73,6 +74,8 @@ func (o *powerOptions) parse(cmd *cobra.Command, args []string) error {
 		return &usageError{errors.New("--hard is only for off and cycle")}
 	case r.Netboot && r.Action != "on" && r.Action != "cycle":
 		return &usageError{errors.New("--netboot is only for on and cycle")}
+	case r.CancelInstall && !o.starts():
+		return &usageError{errors.New("--cancel-install is only for on and cycle")}
 	}
 	return nil
 }
@@ -82,7 +85,14 @@ func (o *powerOptions) switchOne(cmd *cobra.Command, node *nodeFlags, c *client.
 	if err != nil {
 		return err
 	}
-	m, err := c.Power(cmd.Context(), id, o.request)
+	m, err := c.Machine(cmd.Context(), id)
+	if err != nil {
+		return err
+	}
+	if err := o.confirmOne(cmd, c, m); err != nil {
+		return err
+	}
+	m, err = c.Power(cmd.Context(), id, o.requestFor(m.ApprovedInstall))
 	if err != nil {
 		return err
 	}
@@ -95,20 +105,98 @@ func (o *powerOptions) switchOne(cmd *cobra.Command, node *nodeFlags, c *client.
 	return cmp.Or(node.print(cmd.OutOrStdout(), r, func(w io.Writer) { row(w, r.Name, powerText(r.Power)) }), r.err())
 }
 
+func (o *powerOptions) starts() bool { return o.request.Action == "on" || o.request.Action == "cycle" }
+
+// question is what has to be confirmed, such as "restart %s". It is empty unless machines are shut down.
+func (o *powerOptions) question() string {
+	return map[string]string{"off": "power off %s", "cycle": "restart %s"}[o.request.Action]
+}
+
+// requestFor binds the request to the install, which may be nil, that was shown for its machine.
+func (o *powerOptions) requestFor(shown *api.ApprovedInstall) api.PowerRequest {
+	r := o.request
+	if o.question() != "" {
+		r.Shutdowns = new(1)
+	}
+	if o.starts() {
+		r.Erases = (&api.Effect{Install: shown}).ErasedPlan()
+	}
+	return r
+}
+
+// confirmOne says what switching a machine that was named leads to, and has that confirmed.
+func (o *powerOptions) confirmOne(cmd *cobra.Command, c *client.Client, m api.Machine) (err error) {
+	erases := o.starts() && m.ApprovedInstall != nil
+	err = table(cmd.ErrOrStderr(), func(w io.Writer) {
+		if m.OutOfService != "" && (o.starts() || o.question() != "") {
+			row(w, "WARNING", m.Name+" is out of service: "+m.OutOfService)
+		}
+		if erases {
+			showApprovedInstall(w, m.Name, m.ApprovedInstall, o.request.CancelInstall)
+		}
+	})
+	if err == nil && erases && !o.request.CancelInstall {
+		o.request.CancelInstall, err = askAboutInstalls(cmd)
+	}
+	if err != nil || o.question() == "" {
+		return err
+	}
+	return confirmShutdowns(cmd, c, 1, fmt.Sprintf(o.question(), m.Name))
+}
+
 func (o *powerOptions) switchSelected(cmd *cobra.Command, node *nodeFlags, c *client.Client) error {
 	all, err := matching(cmd, c, o.filter)
 	if err != nil {
 		return err
 	}
-	if question := map[string]string{"off": "power off %s", "cycle": "restart %s"}[o.request.Action]; question != "" {
-		if err := confirmMachines(cmd, all, question); err != nil {
+	installs := map[string]*api.ApprovedInstall{}
+	if o.starts() || o.question() != "" {
+		if all, err = o.confirmSelected(cmd, c, all, installs); err != nil {
 			return err
 		}
 	}
 	return node.powerEach(cmd, c, all, !o.noWait, func(id string) error {
-		_, err := c.Power(cmd.Context(), id, o.request)
+		_, err := c.Power(cmd.Context(), id, o.requestFor(installs[id]))
 		return err
 	})
+}
+
+// confirmSelected returns the machines that are not left out, and notes the installs that it has shown.
+func (o *powerOptions) confirmSelected(cmd *cobra.Command, c *client.Client, matched []api.Machine, installs map[string]*api.ApprovedInstall) ([]api.Machine, error) {
+	action := api.MachinesAction{Action: "power_" + o.request.Action, Hard: o.request.Hard, Netboot: o.request.Netboot}
+	for _, m := range matched {
+		action.Machines = append(action.Machines, m.ID)
+	}
+	plan, err := c.PlanAction(cmd.Context(), action)
+	if err != nil {
+		return nil, err
+	}
+	leftOut := map[string]bool{}
+	for _, outcome := range plan.Machines {
+		leftOut[outcome.MachineID] = outcome.LeftOut != ""
+		if outcome.Effect != nil && outcome.Effect.Install != nil {
+			installs[outcome.MachineID] = outcome.Effect.Install
+		}
+	}
+	all := slices.DeleteFunc(slices.Clone(matched), func(m api.Machine) bool { return leftOut[m.ID] })
+	err = table(cmd.ErrOrStderr(), func(w io.Writer) {
+		if o.question() != "" {
+			showMachines(w, all)
+		}
+	})
+	if err == nil {
+		err = table(cmd.ErrOrStderr(), func(w io.Writer) { showEffects(w, plan.Machines, o.request.CancelInstall) })
+	}
+	if err == nil && len(installs) > 0 && !o.request.CancelInstall {
+		o.request.CancelInstall, err = askAboutInstalls(cmd)
+	}
+	if err != nil || o.question() == "" {
+		return all, err
+	}
+	if given, _ := cmd.Flags().GetInt("confirm"); given == len(matched) {
+		return all, nil // it covers them, and is what releases have asked for
+	}
+	return all, confirmCount(cmd, len(all), fmt.Sprintf(o.question(), counted(len(all), "machine")))
 }
 
 // powerEach starts a request for every machine, and then prints how each has ended. One machine's
@@ -120,7 +208,7 @@ func (n *nodeFlags) powerEach(cmd *cobra.Command, c *client.Client, all []api.Ma
 		switch err := start(m.ID); {
 		case err == nil:
 			r.Doing = "requested"
-		case slices.Contains([]int{http.StatusBadRequest, http.StatusNotFound, http.StatusConflict, http.StatusUnprocessableEntity}, client.StatusOf(err)):
+		case slices.Contains([]int{http.StatusBadRequest, http.StatusNotFound, http.StatusConflict, http.StatusPreconditionFailed, http.StatusUnprocessableEntity}, client.StatusOf(err)):
 			r.Problem = err.Error()
 		default:
 			return fmt.Errorf("stopped at %s, after %d of %s: %w", m.Name, i, counted(len(all), "machine"), err)

@@ -101,7 +101,11 @@ func confirmMachines(cmd *cobra.Command, all []api.Machine, question string) err
 	if err := table(cmd.ErrOrStderr(), func(w io.Writer) { showMachines(w, all) }); err != nil {
 		return err
 	}
-	return confirmCount(cmd, len(all), fmt.Sprintf(question, counted(len(all), "machine")))
+	action := fmt.Sprintf(question, counted(len(all), "machine"))
+	if cmd.Name() == "cancel" {
+		return confirmAtMost(cmd, len(all), action)
+	}
+	return confirmCount(cmd, len(all), action)
 }
 
 func confirmFlag(cmd *cobra.Command, things string) {
@@ -129,6 +133,11 @@ func confirmCount(cmd *cobra.Command, n int, action string) error {
 
 // actOnMachines prints what happened to each machine, and fails if any was refused.
 func (n *nodeFlags) actOnMachines(cmd *cobra.Command, c *client.Client, action api.MachinesAction) error {
+	if slices.Contains([]string{"retry", "scan", "boot"}, action.Action) {
+		if err := reviewAction(cmd, c, &action); err != nil {
+			return err
+		}
+	}
 	outcomes, err := c.ActOnMachines(cmd.Context(), action)
 	if err != nil {
 		return err
@@ -157,6 +166,9 @@ func outcomeDetail(o api.Outcome) string {
 	parts := slices.Clone(o.Changes)
 	for _, warning := range o.Warnings {
 		parts = append(parts, "WARNING: "+warning)
+	}
+	if o.LeftOut != "" {
+		parts = append(parts, "left out: "+o.LeftOut)
 	}
 	return cmp.Or(o.Problem, strings.Join(parts, "; "))
 }

@@ -22,7 +22,7 @@ func policyCommand(node *nodeFlags) *cobra.Command {
 			return node.print(cmd.OutOrStdout(), p, func(w io.Writer) { showPolicy(w, p) })
 		})}
 	var limit, window, life, gap, softOff int
-	var second string
+	var second, confirmShutdowns string
 	set := &cobra.Command{Use: "set", Short: "Change the policy; settings that are not given keep their values", Args: cobra.NoArgs,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			p, err := c.Policy(cmd.Context())
@@ -48,6 +48,7 @@ func policyCommand(node *nodeFlags) *cobra.Command {
 			if cmd.Flags().Changed("soft-off") {
 				p.SoftOffSeconds = &softOff
 			}
+			p.ConfirmShutdowns = confirmShutdowns
 			if p, err = c.SetPolicy(cmd.Context(), p.PolicyRequest); err != nil {
 				return err
 			}
@@ -59,6 +60,7 @@ func policyCommand(node *nodeFlags) *cobra.Command {
 	set.Flags().StringVar(&second, "second-approver", "cap", "when a second person has to approve: cap (beyond the cap), always, never")
 	set.Flags().IntVar(&gap, "power-gap", 1, "`seconds` between two machines being powered on (0 to 60)")
 	set.Flags().IntVar(&softOff, "soft-off", 120, "`seconds` that a system has to shut down before its power is cut (0 to 1800)")
+	set.Flags().StringVar(&confirmShutdowns, "confirm-shutdowns", "", "`who` has to give the number of running machines that are shut down: interactive (people), always (scripts too)")
 	cmd.AddCommand(show, set)
 	return cmd
 }
@@ -73,6 +75,7 @@ func showPolicy(w io.Writer, p api.ErasePolicy) {
 		row(w, "power gap", fmt.Sprintf("%d s between power-ons", *p.PowerGapSeconds))
 		row(w, "soft off", fmt.Sprintf("%d s to shut down", *p.SoftOffSeconds))
 	}
+	optionalRows(w, "confirm shutdowns", p.ConfirmShutdowns)
 	if p.By != "" {
 		row(w, "changed", fmt.Sprintf("by %s at %s", p.By, when(p.ChangedAt)))
 	}

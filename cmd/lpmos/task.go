@@ -21,7 +21,7 @@ func taskCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "task", Short: "Create, approve and follow installs"}
 	cmd.AddCommand(taskList(node), taskShow(node), taskCreate(node), taskApprove(node), taskReject(node),
 		withSelect(node, taskVerb(node, "cancel", "Cancel a task; a running install leaves its disk half written", (*client.Client).CancelTask), "cancel the tasks of %s"),
-		withSelect(node, taskRetry(node), ""),
+		withSelect(node, taskRetry(node), ""), withSelect(node, taskScan(node), ""),
 		taskDelete(node), taskWatch(node))
 	return cmd
 }
@@ -188,6 +188,9 @@ User data may be compressed with gzip.`,
 				}
 			}
 			req.NetworkConfig = &net
+			if req.ShownPower, err = confirmNewTask(cmd, c, req); err != nil {
+				return err
+			}
 			t, err := c.CreateTask(cmd.Context(), req)
 			if err != nil {
 				return err
@@ -201,6 +204,7 @@ User data may be compressed with gzip.`,
 	f.StringVar(&net.Hostname, "hostname", "", "host name of the installed system, with its domain if it has one")
 	f.StringVar(&req.Preset, "preset", "", "take the settings that are not given from this preset")
 	restartFlag(cmd, &req.Restart)
+	confirmFlag(cmd, shutDownMachines)
 	settings.add(cmd)
 	showUserDataFlag(cmd, &whole)
 	return cmd
@@ -253,7 +257,11 @@ func taskApprove(node *nodeFlags) *cobra.Command {
 			if err := a.check(cmd, t.Plan, t.PlanHash, "lpmos task approve "+t.ID+" --plan"); err != nil {
 				return err
 			}
-			t, err = c.Decide(cmd.Context(), t.ID, api.Decision{Approved: true, PlanHash: cmp.Or(a.planHash, t.PlanHash), ConfirmSerial: t.Confirm, Notes: a.notes, Restart: restart})
+			shown, err := a.confirmRestart(cmd, c, t.MachineName, t.Start.Change())
+			if err != nil {
+				return err
+			}
+			t, err = c.Decide(cmd.Context(), t.ID, api.Decision{ShownPower: shown, Approved: true, PlanHash: cmp.Or(a.planHash, t.PlanHash), ConfirmSerial: t.Confirm, Notes: a.notes, Restart: restart})
 			if err != nil {
 				return err
 			}

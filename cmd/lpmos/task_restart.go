@@ -1,11 +1,12 @@
 package main
 
 import (
-	"context"
+	"cmp"
 	"io"
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
@@ -42,13 +43,72 @@ func laterNote(s *api.Start) string {
 }
 
 func taskRetry(node *nodeFlags) *cobra.Command {
+	return startingTask(node, "retry", "Try a finished task again, which needs a new approval, or repeat the failed start of its machine")
+}
+
+func taskScan(node *nodeFlags) *cobra.Command {
+	return startingTask(node, "scan", "Have a waiting task's machine report its hardware again, as after a disk was replaced")
+}
+
+// startingTask is a command after which a task's machine may have to netboot.
+func startingTask(node *nodeFlags, verb, short string) *cobra.Command {
 	var restart bool
-	cmd := taskVerb(node, "retry", "Try a finished task again; it needs a new approval", func(c *client.Client, ctx context.Context, id string) (api.Task, error) {
-		if restart {
-			return c.RetryWithRestart(ctx, id)
-		}
-		return c.RetryTask(ctx, id)
-	})
+	cmd := &cobra.Command{Use: verb + " TASK", Short: short, Args: exactly(1, "a task's id"),
+		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			shown, err := confirmStart(cmd, c, args[0], api.MachinesAction{Action: verb, Restart: restart})
+			if err != nil {
+				return err
+			}
+			t, err := c.StartTask(cmd.Context(), args[0], verb, restart, shown)
+			if err != nil {
+				return err
+			}
+			return node.print(cmd.OutOrStdout(), t, func(w io.Writer) { row(w, t.ID, t.Status, t.PhaseText) })
+		})}
 	restartFlag(cmd, &restart)
+	confirmFlag(cmd, shutDownMachines)
 	return cmd
+}
+
+// confirmStart shows what an action does to a task's machine, and has a shutdown confirmed.
+func confirmStart(cmd *cobra.Command, c *client.Client, taskID string, action api.MachinesAction) (shown api.ShownPower, err error) {
+	t, err := c.ReviewTask(cmd.Context(), taskID, false)
+	if err != nil {
+		return shown, err
+	}
+	m, err := c.Machine(cmd.Context(), t.MachineID)
+	if t.MachineID == "" || err != nil || m.TaskID != t.ID { // the node says what is wrong, or counts for itself
+		if given, _ := cmd.Flags().GetInt("confirm"); cmd.Flag("confirm").Changed {
+			shown.Shutdowns = &given
+		}
+		return shown, nil
+	}
+	action.Machines = []string{m.ID}
+	plan, err := c.PlanAction(cmd.Context(), action)
+	if err != nil || plan.Machines[0].Effect == nil {
+		return shown, err
+	}
+	if err := table(cmd.ErrOrStderr(), func(w io.Writer) { showEffects(w, plan.Machines, false) }); err != nil {
+		return shown, err
+	}
+	return confirmRestart(cmd, c, m.Name, fleet.PowerChange(plan.Machines[0].Effect.Power))
+}
+
+// confirmNewTask has a shutdown confirmed that comes before any approval, since the machine has no plan yet.
+func confirmNewTask(cmd *cobra.Command, c *client.Client, req api.TaskRequest) (shown api.ShownPower, err error) {
+	if !req.Restart {
+		return shown, nil
+	}
+	p, err := c.Plan(cmd.Context(), req)
+	if err != nil {
+		return shown, err
+	}
+	if !p.Restart || p.Start.Change() != fleet.ChangeRestart {
+		return api.ShownPower{Shutdowns: new(0)}, nil
+	}
+	machine := cmp.Or(cmd.Flag("machine").Value.String(), req.TargetMAC)
+	if err := table(cmd.ErrOrStderr(), func(w io.Writer) { showStart(w, machine, p.Start) }); err != nil {
+		return shown, err
+	}
+	return confirmRestart(cmd, c, machine, fleet.ChangeRestart)
 }

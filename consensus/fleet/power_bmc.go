@@ -133,7 +133,7 @@ func (s *State) followBMC(m, old *Machine) {
 	*p = Power{Seq: p.Seq, Served: p.Served, Logs: p.Logs, Earlier: p.Earlier}
 	if m.BMC == "" {
 		p.Earlier = nil // nothing could end it
-	} else if old.Power.owesStart() {
+	} else if old.Power.OwesStart() {
 		m.name("its BMC was changed while it was being restarted, so it may be off", old.Power.CheckedAt)
 	}
 }

@@ -17,7 +17,8 @@ const (
 	ShutdownPossible          // the state is from a backup, and the machine was not known to be off then
 )
 
-func (p Power) owesStart() bool { return p.Shutdown == ShutdownSent || p.Shutdown == ShutdownDone }
+// OwesStart reports whether LPMOS has shut the machine down, and has yet to see it run again.
+func (p Power) OwesStart() bool { return p.Shutdown == ShutdownSent || p.Shutdown == ShutdownDone }
 
 // noteReading follows the machine on its way down and up again.
 func (m *Machine) noteReading(at time.Time) {
@@ -41,7 +42,7 @@ func (m *Machine) noteReading(at time.Time) {
 // bringBack starts a machine again that LPMOS has shut down, if nothing else is going to.
 func (m *Machine) bringBack(at time.Time) {
 	p := &m.Power
-	if !p.owesStart() || p.Request.Switches() || p.Failed() != nil {
+	if !p.OwesStart() || p.Request.Switches() || p.Failed() != nil {
 		return
 	}
 	if m.OutOfService != "" { // somebody may have their hands in it
@@ -82,7 +83,7 @@ func (m *Machine) forgetReading(then Power, at time.Time) {
 	p := &m.Power
 	p.State, p.CheckedAt, p.Shutdown = "", time.Time{}, ShutdownPossible
 	switch {
-	case then.owesStart():
+	case then.OwesStart():
 		m.name("it was being restarted when the backup was made, and may be off", at)
 	case then.State == PowerOff && !then.Request.Switches():
 		p.Shutdown = NoShutdown

@@ -109,6 +109,7 @@ type BatchItem struct {
 	TaskID    string `json:"task_id,omitempty"`
 	State     string `json:"state" enum:"waiting,running,written,up,failed,left_out"`
 	Reason    string `json:"reason,omitempty"`
+	ShutDown  bool   `json:"shut_down,omitempty" doc:"Its task was cancelled after it was shut down, and it is not running again yet"`
 }
 
 // BatchList is the answer to GET /batches, newest first.
@@ -158,7 +159,10 @@ func batchItem(st *fleet.State, b *fleet.Batch, i int) BatchItem {
 	case fleet.StepFailed:
 		v.State, v.Reason = "failed", taskText(st.Task(item.TaskID))
 	case fleet.StepCancelled:
-		v.State, v.Reason = "failed", cancelledText(st.Machine(item.MachineID))
+		v.State, v.Reason = "failed", "cancelled"
+		if m := st.Machine(item.MachineID); m != nil && m.Power.OwesStart() {
+			v.ShutDown, v.Reason = true, "cancelled; "+shutDownText(m)
+		}
 	case fleet.StepLeftOut:
 		v.State, v.Reason = "left_out", item.Reason
 	}
@@ -166,17 +170,12 @@ func batchItem(st *fleet.State, b *fleet.Batch, i int) BatchItem {
 	return v
 }
 
-// cancelledText says what becomes of a machine, which may be nil, that was shut down for a cancelled task.
-func cancelledText(m *fleet.Machine) string {
-	switch {
-	case m == nil || m.Power.Shutdown == fleet.NoShutdown:
-		return "cancelled"
-	case m.Power.Failure() != nil:
-		return "cancelled; it may be off: " + m.Power.Failure().Text
-	case m.Power.Request != nil && m.Power.Request.BringsBack:
-		return "cancelled; it was shut down, and is being started again"
+// shutDownText says what becomes of a machine that was shut down for a cancelled task.
+func shutDownText(m *fleet.Machine) string {
+	if failure := m.Power.Failure(); failure != nil {
+		return "it may be off: " + failure.Text
 	}
-	return "cancelled"
+	return "it was shut down, and is being started again"
 }
 
 func taskText(t *fleet.Task) string {

@@ -80,6 +80,7 @@ type BootRequest struct {
 type BootPreview struct {
 	Profile Profile `json:"profile"`
 	Preview
+	RestartAsked bool `json:"restart_asked,omitempty" doc:"The first approver has asked for a restart"`
 }
 
 // NextBoot is a pending one-time boot.
@@ -330,7 +331,7 @@ func (s *Server) previewBoot(ctx context.Context, in *previewBootIn) (*struct{ B
 		}
 		s.cfg.Cluster.View(func(st *fleet.State) { preview.Second = s.second(ctx, st, 1, &consent) })
 	}
-	return &struct{ Body BootPreview }{BootPreview{profileView(p, false), preview}}, nil
+	return &struct{ Body BootPreview }{BootPreview{profileView(p, false), preview, m.NextBoot != nil && m.NextBoot.Restart}}, nil
 }
 
 // bootPlan returns the plan for booting a profile, or why there is none.

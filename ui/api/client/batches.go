@@ -64,3 +64,8 @@ func (c *Client) ApproveBatch(ctx context.Context, id string, a api.BatchApprova
 func (c *Client) CancelBatch(ctx context.Context, id string) (api.Batch, error) {
 	return call[api.Batch](ctx, c, http.MethodPost, segment("batches", id, "cancel"), nil, nil)
 }
+
+// RejectBatch rejects the plans that wait in a batch.
+func (c *Client) RejectBatch(ctx context.Context, id string) (api.Batch, error) {
+	return call[api.Batch](ctx, c, http.MethodPost, segment("batches", id, "reject"), nil, nil)
+}

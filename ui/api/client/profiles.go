@@ -38,8 +38,8 @@ func (c *Client) DeleteProfile(ctx context.Context, name string) error {
 }
 
 // PreviewBoot is a dry run of a one-time boot.
-func (c *Client) PreviewBoot(ctx context.Context, machine, profile, disk string) (api.BootPreview, error) {
-	q := url.Values{"profile": {profile}}
+func (c *Client) PreviewBoot(ctx context.Context, machine, profile, disk string, alsoDisks ...string) (api.BootPreview, error) {
+	q := url.Values{"profile": {profile}, "also_disk": alsoDisks}
 	if disk != "" {
 		q.Set("disk", disk)
 	}

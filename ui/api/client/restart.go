@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"strconv"
 
 	"github.com/lpmos/lpmos/ui/api"
 )
@@ -13,9 +14,22 @@ func (c *Client) ReviewTask(ctx context.Context, id string, restart bool) (api.T
 	return call[api.Task](ctx, c, http.MethodGet, segment("tasks", id), restartQuery(restart), nil)
 }
 
-// RetryWithRestart is RetryTask, and lets the task's machine be restarted.
-func (c *Client) RetryWithRestart(ctx context.Context, id string) (api.Task, error) {
-	return call[api.Task](ctx, c, http.MethodPost, segment("tasks", id, "retry"), restartQuery(true), nil)
+// StartTask retries a task, or has its machine scanned again: verb is retry or scan.
+func (c *Client) StartTask(ctx context.Context, id, verb string, restart bool, shown api.ShownPower) (api.Task, error) {
+	q := nonEmpty(map[string]string{"power": string(shown.Power)})
+	if restart {
+		q.Set("restart", "true")
+	}
+	if shown.Shutdowns != nil {
+		q.Set("shutdowns", strconv.Itoa(*shown.Shutdowns))
+	}
+	return call[api.Task](ctx, c, http.MethodPost, segment("tasks", id, verb), q, nil)
+}
+
+// PlanAction says what an action would do to each machine, and changes nothing.
+func (c *Client) PlanAction(ctx context.Context, a api.MachinesAction) (api.Outcomes, error) {
+	a.DryRun = true
+	return call[api.Outcomes](ctx, c, http.MethodPost, "machines/actions", nil, a)
 }
 
 func restartQuery(restart bool) url.Values {

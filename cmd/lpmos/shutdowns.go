@@ -1,0 +1,136 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+const shutDownMachines = "running machines that are shut down"
+
+// confirmShutdowns has the user give the number n of machines at stake, of which some are shut down. A
+// script may leave it out, or give a number that releases have taken, unless the policy says otherwise.
+func confirmShutdowns(cmd *cobra.Command, c *client.Client, n int, action string, released ...int) error {
+	given := cmd.Flag("confirm")
+	number, _ := strconv.Atoi(given.Value.String()) // the flag takes only numbers
+	asReleased := !isTerminal(cmd.InOrStdin())
+	if given.Changed {
+		asReleased = slices.Contains(released, number)
+	}
+	if !asReleased {
+		return confirmCount(cmd, n, action)
+	}
+	return confirmIfDemanded(cmd, c, n, action)
+}
+
+// confirmIfDemanded asks for the number only if the policy makes scripts give it.
+func confirmIfDemanded(cmd *cobra.Command, c *client.Client, n int, action string) error {
+	policy, err := c.Policy(cmd.Context())
+	if err != nil || policy.ConfirmShutdowns != api.ConfirmAlways {
+		return err
+	}
+	return confirmCount(cmd, n, action)
+}
+
+// confirmRestart is confirmShutdowns for one machine. It returns what the request has to carry.
+func confirmRestart(cmd *cobra.Command, c *client.Client, machine string, change fleet.PowerChange) (api.ShownPower, error) {
+	shown := shownPower(change)
+	return shown, confirmShutdowns(cmd, c, *shown.Shutdowns, "shut down and restart "+machine)
+}
+
+// confirmRestart is for an approval. Whoever types a disk's serial has confirmed the restart with it.
+func (a *approvalFlags) confirmRestart(cmd *cobra.Command, c *client.Client, machine string, change fleet.PowerChange) (api.ShownPower, error) {
+	shown, action := shownPower(change), "shut down and restart "+machine
+	switch {
+	case cmd.Flag("confirm").Changed:
+		return shown, confirmCount(cmd, *shown.Shutdowns, action)
+	case a.yes:
+		return shown, confirmIfDemanded(cmd, c, *shown.Shutdowns, action)
+	}
+	return shown, nil
+}
+
+func shownPower(change fleet.PowerChange) api.ShownPower {
+	if change == fleet.ChangeRestart {
+		return api.ShownPower{Power: change, Shutdowns: new(1)}
+	}
+	return api.ShownPower{Power: change, Shutdowns: new(0)}
+}
+
+// showEffects says which machines are shut down, which disks that erases, and who is left out.
+func showEffects(w io.Writer, outcomes []api.Outcome, cancelInstall bool) {
+	var notes sharedNotes
+	for _, o := range outcomes {
+		switch {
+		case o.LeftOut != "":
+			notes.add("LEFT OUT", o.LeftOut, o.Name)
+		case o.Effect.ShutsDown():
+			notes.add("SHUT DOWN", "everything that runs there stops", o.Name)
+		}
+		if o.Effect != nil && o.Effect.Install != nil {
+			showApprovedInstall(w, o.Name, o.Effect.Install, cancelInstall)
+		}
+	}
+	for _, n := range notes.order {
+		row(w, n.kind, strings.Join(notes.machines[n], ", ")+": "+n.text)
+	}
+}
+
+func showApprovedInstall(w io.Writer, machine string, install *api.ApprovedInstall, cancelled bool) {
+	if cancelled {
+		row(w, "CANCEL", machine+": its approved install is cancelled, and nothing is erased")
+		return
+	}
+	row(w, "ERASE", fmt.Sprintf("%s: an approved install is waiting until %s, so this erases %s", machine, when(install.Until), strings.Join(install.Disks, ", ")))
+}
+
+// reviewAction shows what an action that starts machines would do, has that confirmed, and binds the
+// action to it.
+func reviewAction(cmd *cobra.Command, c *client.Client, action *api.MachinesAction) error {
+	plan, err := c.PlanAction(cmd.Context(), *action)
+	if err != nil || len(plan.Machines) == 0 {
+		return err
+	}
+	if err := table(cmd.ErrOrStderr(), func(w io.Writer) { showEffects(w, plan.Machines, false) }); err != nil {
+		return err
+	}
+	action.Selection, action.Shown, action.Shutdowns = api.Selection{}, map[string]api.Effect{}, &plan.Shutdowns
+	for _, o := range plan.Machines {
+		action.Machines = append(action.Machines, o.MachineID)
+		if o.Effect != nil {
+			action.Shown[o.MachineID] = *o.Effect
+		}
+	}
+	return confirmShutdowns(cmd, c, plan.Shutdowns, "shut down and restart "+counted(plan.Shutdowns, "machine"))
+}
+
+// askAboutInstalls lets a person at a terminal choose between starting approved installs and cancelling them.
+func askAboutInstalls(cmd *cobra.Command) (cancel bool, err error) {
+	if !isTerminal(cmd.InOrStdin()) || cmd.Flag("confirm").Changed {
+		_, err = fmt.Fprintln(cmd.ErrOrStderr(), "hint: --cancel-install starts a machine without erasing it")
+		return false, err
+	}
+	answer, err := promptLine(cmd, "\nType install to erase and install, or cancel to start without that: ")
+	if err == nil && answer != "install" && answer != "cancel" {
+		err = errors.New("that is neither install nor cancel; nothing was changed")
+	}
+	return answer == "cancel", err
+}
+
+// confirmAtMost is confirmCount for cancelling. What is open shrinks by the second, so any --confirm
+// that covers it will do.
+func confirmAtMost(cmd *cobra.Command, n int, action string) error {
+	if given, err := cmd.Flags().GetInt("confirm"); err == nil && given > n {
+		return nil
+	}
+	return confirmCount(cmd, n, action)
+}
