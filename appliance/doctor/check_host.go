@@ -49,6 +49,7 @@ func Checks(h *Host) []Check {
 			{ID: "node", Look: h.lookForNode, Under: []Check{
 				{ID: "cluster", Look: h.cluster},
 				{ID: "alarms", Look: h.alarms},
+				{ID: "shutdowns", Look: h.shutdowns},
 			}},
 			{ID: "privileges", Look: h.privileges},
 			{ID: "clock", Look: h.clock},

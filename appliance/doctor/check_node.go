@@ -20,6 +20,8 @@ type running struct {
 	runs bool
 	pid  int // 0 if it is in another PID namespace, as in a container
 	view *api.ClusterView
+
+	confirmShutdowns string // of its policy; empty if it does not say
 }
 
 // others returns the reachable members of its cluster.
@@ -59,6 +61,9 @@ func (h *Host) lookForNode(ctx context.Context) Finding {
 		h.node.view = &view
 	case client.StatusOf(err) != http.StatusNotImplemented:
 		return fail("", "the node on %s (process %d) cannot report on its cluster: %v", h.Config.DataDir, pid, err)
+	}
+	if policy, err := c.Policy(ctx); err == nil {
+		h.node.confirmShutdowns = policy.ConfirmShutdowns
 	}
 	if health.Version != h.Version {
 		return warn("sudo systemctl restart lpmos, or stop it and run lpmos up", "%s is running (process %d) with version %s, but this is version %s", health.Node, pid, health.Version, h.Version)
@@ -102,6 +107,18 @@ func (h *Host) cluster(context.Context) Finding {
 		return warn("lpmos node list", "%s", problems)
 	}
 	return ok("%s", v.Summary)
+}
+
+// shutdowns only recommends. The default policy is no fault, and a warning would change the exit code
+// that scripts rely on.
+func (h *Host) shutdowns(context.Context) Finding {
+	switch h.node.confirmShutdowns {
+	case api.ConfirmAlways:
+		return ok("scripts have to say how many machines they shut down")
+	case api.ConfirmInteractive:
+		return ok("scripts can shut down machines without saying how many; recommended: lpmos policy set --confirm-shutdowns always")
+	}
+	return skip("the node does not say whether scripts have to confirm shutdowns")
 }
 
 // alarms reports the network problems that the node has seen since it started.

@@ -10,12 +10,14 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/host/systemd/systemctl"
+	"github.com/lpmos/lpmos/ui/api/client"
 )
 
 func setupCommand() *cobra.Command {
 	return &cobra.Command{Use: "setup", Short: "Ask which network to serve and how, then start the service", Args: cobra.NoArgs,
 		Long: "Asks which network to serve and how, unless " + defaultConfig + " says so already, and saves\n" +
-			"the answers there. Then it starts the systemd service lpmos, now and at every boot.\n\n" +
+			"the answers there. Then it starts the systemd service lpmos, now and at every boot.\n" +
+			"If it has asked, it also offers the policy that scripts have to confirm shutdowns.\n\n" +
 			"A new node starts a cluster of its own. To add it to an existing one, run lpmos up --join first.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := checkService(cmd.Context(), configFile(cmd)); err != nil {
@@ -36,13 +38,24 @@ func setupCommand() *cobra.Command {
 			if err := systemctl.Run(cmd.Context(), verb); err != nil {
 				return &hinted{err, "journalctl -u lpmos says why; lpmos doctor checks this host"}
 			}
+			demanded := false
+			if dir, err := config.DataDir(configFile(cmd), serviceEnv); err == nil {
+				demanded = offerConfirmShutdowns(cmd, client.AtTheNode(dir), asked && isTerminal(cmd.InOrStdin()))
+			}
 			fmt.Fprint(cmd.OutOrStdout(), "The node is running, and starts at every boot. Next:\n\n"+
 				"  sudo lpmos login-link         a link that opens the dashboard\n"+
 				"  sudo lpmos setup-code         a code that creates the first administrator\n"+
 				"  sudo lpmos image import FILE  add a system to install\n")
+			if !demanded {
+				_, _ = fmt.Fprint(cmd.OutOrStdout(), "  sudo lpmos policy set --confirm-shutdowns always\n"+
+					"                                have scripts say how many machines they shut down\n")
+			}
 			return nil
 		}}
 }
+
+// serviceEnv stands in for os.Getenv: the service does not see this shell's variables.
+func serviceEnv(string) string { return "" }
 
 // checkService finds what would keep the service from starting, before anybody is asked anything.
 func checkService(ctx context.Context, file string) error {
@@ -63,8 +76,7 @@ func checkService(ctx context.Context, file string) error {
 // configureService makes sure that the configuration file fits this host and lists interfaces, if only as none.
 func configureService(cmd *cobra.Command) (asked bool, err error) {
 	load := func() (config.Config, config.Origins, error) {
-		// The service does not see this shell's variables.
-		return config.Load(configFile(cmd), func(string) string { return "" }, nil)
+		return config.Load(configFile(cmd), serviceEnv, nil)
 	}
 	cfg, from, err := load()
 	if err == nil {
