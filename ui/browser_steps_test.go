@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -30,6 +31,9 @@ func (r *rack) step(key string, a rackArgs) {
 	switch {
 	case m != nil && a.Step == "report":
 		r.netboot(m, a.Contents)
+		return
+	case m != nil && strings.HasPrefix(a.Step, "bmc-"):
+		r.askBMC(m, a.Step)
 		return
 	case t == nil:
 		r.t.Errorf("%s: there is no machine %s, or it has no task", a.Step, key)
@@ -60,6 +64,23 @@ func (r *rack) step(key string, a rackArgs) {
 	default:
 		r.t.Errorf("unknown step %q", a.Step)
 	}
+}
+
+// askBMC notes what the leader hears from a machine's BMC: it "answers" that the machine is on, says
+// that it is "off", or "fails".
+func (r *rack) askBMC(m *fleet.Machine, step string) {
+	note := fleet.NotePower{MachineID: m.ID, Seq: m.Power.Seq, Reading: fleet.PowerReading{State: fleet.PowerOn}}
+	r.Cluster.View(func(s *fleet.State) { note.Term = s.Leader().Term })
+	if m.Power.Request != nil {
+		note.Step = fleet.PowerDone
+	}
+	switch step {
+	case "bmc-off":
+		note.Reading.State = fleet.PowerOff
+	case "bmc-fails":
+		note.Step, note.Problem = fleet.PowerCheck, &fleet.PowerProblem{Text: "its BMC refuses the password"}
+	}
+	r.do(note)
 }
 
 // netboot starts a new agent on a machine, whose first disk has the given contents.

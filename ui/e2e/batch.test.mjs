@@ -55,6 +55,19 @@ const sees = (page, selector, hasText) => page.locator(selector, { hasText }).fi
 const ticked = (page) => page.$$eval('.review-rows tbody tr:has(:checked)', (rows) => rows.map((tr) => tr.dataset.machine));
 const setCap = (node, approval_cap) => node.api('policy', { approval_cap, approval_window_minutes: 10, second_approver: 'cap' }, 'PUT');
 
+/** Starts a node whose machines run their systems and have BMCs. It demands the number of every shutdown. */
+async function startRunning(machines) {
+  const node = await startNode({ machines, phase: 'installed' });
+  await node.api('policy', { approval_cap: 100, approval_window_minutes: 10, second_approver: 'cap', confirm_shutdowns: 'always' }, 'PUT');
+  await node.api('bmc-networks', { network: '10.77.1.0/24', user: 'root', password: 'secret' }, 'PUT');
+  for (let i = 1; i <= machines; i++) {
+    await node.api(`machines/m-${i}/bmc`, { address: `10.77.1.${i}` }, 'PUT');
+    await node.step('bmc-answers', [`m-${i}`]);
+  }
+  return node;
+}
+const switched = async (node) => (await node.api('machines')).machines.filter((m) => m.power.doing).map((m) => m.id).sort();
+
 async function approve(page, disks) {
   await page.fill('#count', disks);
   await page.keyboard.press('Enter');
@@ -96,9 +109,8 @@ describe('many machines', { concurrency: 2 }, () => {
     await sees(page, '#warnings', 'the smallest of 2');
     await inspect(page, 'review');
 
-    await page.click('[data-do=raise-cap]');
-    await page.waitForSelector('#second .note', { state: 'detached' });
-    assert.equal((await node.api('policy')).approval_cap, 6);
+    await page.click('[data-do=over-cap]');
+    await sees(page, '#second', 'lifted for this batch only');
     await page.fill('#f-ssh_keys', 'ssh-rsa oops');
     await page.waitForSelector('#f-ssh_keys[aria-invalid=true]');
     await page.fill('#count', '5');
@@ -122,6 +134,7 @@ describe('many machines', { concurrency: 2 }, () => {
     await page.waitForSelector('tr[data-key="m/m-6"][data-phase=queued]');
     const { machines } = await node.api('machines');
     assert.deepEqual(machines.filter((m) => m.phase === 'queued').map((m) => m.id).sort(), ['m-1', 'm-2', 'm-3', 'm-6']);
+    assert.equal((await node.api('policy')).approval_cap, 2);
   });
 
   test('a second person approves in the same dialog, and the page of the batch follows it', async (t) => {
@@ -150,6 +163,97 @@ describe('many machines', { concurrency: 2 }, () => {
     await sees(page, 'dialog', 'Being written now: LAB-1.');
     await page.click('[data-confirm=cancel]');
     await sees(page, '#page .note', 'finished at');
+  });
+
+  test('the second person sees the keys and the user data, and can reject', async (t) => {
+    const node = await startNode({ machines: 2, phase: 'discovered' });
+    await setCap(node, 1);
+    await node.api('presets/web', { name: 'web', image: 'tiny', ssh_keys: [key], user_data: '#cloud-config\nruncmd: [reboot]\n' }, 'PUT');
+    const page = await visit(t, node);
+    await forAll(page, 'install');
+    await sees(page, erase, 'first of two');
+    await approve(page, '2');
+    const olga = await visit(t, node, `#/b/${(await node.api('batches')).batches[0].id}`, { 'X-Test-User': 'olga' });
+    await olga.click('#page >> text=Review…');
+    await sees(olga, '#shown', /team@example.org SHA256:.*runcmd/s);
+    await inspect(olga, 'second-review');
+    await olga.click('[data-do=reject]');
+    await olga.waitForSelector('dialog', { state: 'detached' });
+    assert.equal((await node.taskOf('m-1')).status, 'rejected');
+  });
+
+  test('running machines are counted before they are shut down, and those left out are named', async (t) => {
+    const node = await startRunning(4);
+    await node.api('machines/m-4/protect', {});
+    const page = await visit(t, node);
+    await forAll(page, 'power_cycle');
+    await sees(page, '[data-power=restart]', /: web-1, web-2, web-3$/);
+    await sees(page, '.left-out', 'web-4: it is protected');
+    await page.fill('#shutdowns', '4');
+    assert.ok(await page.isDisabled('[data-confirm=power_cycle]'));
+    await inspect(page, 'restart-many');
+    await page.fill('#shutdowns', '3');
+    await page.keyboard.press('Enter');
+    await page.waitForSelector('dialog', { state: 'detached' });
+    assert.deepEqual(await switched(node), ['m-1', 'm-2', 'm-3']);
+  });
+
+  test('a reinstall that erases nothing yet still asks for the number of shutdowns', async (t) => {
+    const node = await startRunning(2);
+    const page = await visit(t, node);
+    await forAll(page, 'install');
+    await page.click('[data-do=reinstall]');
+    await sees(page, 'dialog h2', 'Reinstall 2 machines');
+    for (const id of ['m-1', 'm-2']) await page.check(`[data-machine=${id}] input`);
+    assert.ok(await page.isDisabled(erase));
+    await inspect(page, 'reinstall');
+    await page.fill('#shutdowns', '2');
+    await page.keyboard.press('Enter');
+    await page.waitForSelector('dialog', { state: 'detached' });
+    assert.deepEqual(await switched(node), ['m-1', 'm-2']);
+  });
+
+  test('a failed start stays approved: Retry and Restart name the disk, and Restart can cancel the install', async (t) => {
+    const node = await startRunning(1);
+    await node.step('report', ['m-1'], { contents });
+    await node.step('bmc-off', ['m-1']); // which ends its agent
+    await node.step('bmc-answers', ['m-1']);
+    const page = await visit(t, node, '#/m/m-1');
+    await page.click('#page [data-act=install]');
+    await sees(page, erase, 'Restart, erase');
+    await page.fill('#proof', '1-D1');
+    await page.click(erase);
+    await page.waitForSelector('dialog', { state: 'detached' });
+    await node.step('bmc-fails', ['m-1']);
+    await page.goto(`${node.url}#/`);
+    await sees(page, 'tr[data-phase=failed]', /refuses the password.*still approved until .*\d\d:\d\d/);
+    await page.click('tr [data-act=retry]');
+    await sees(page, '.effects', /this erases LAB-1-D1.*Shut down and restarted/);
+    await page.click('dialog >> text=Retry and install');
+    await page.waitForSelector('dialog', { state: 'detached' });
+    assert.deepEqual(await switched(node), ['m-1']);
+
+    await node.step('bmc-fails', ['m-1']);
+    await page.goto(`${node.url}#/m/m-1`);
+    await sees(page, '.power-problem', 'refuses the password');
+    await page.click('.power [data-act=power_cycle]');
+    await sees(page, 'dialog', 'An approved install is waiting: this erases LAB-1-D1.');
+    await sees(page, '[data-confirm=power_cycle]', 'Restart and install');
+    await inspect(page, 'restart-approved');
+    await page.click('text=Cancel the install and restart');
+    await page.waitForSelector('dialog', { state: 'detached' });
+    assert.equal((await node.taskOf('m-1')).status, 'cancelled');
+    assert.deepEqual(await switched(node), ['m-1']);
+  });
+
+  test('a task without a plan is scanned again from its row', async (t) => {
+    const node = await startNode({ machines: 1, phase: 'discovered' });
+    await node.api('tasks', { machine_id: 'm-1', settings: { image: 'tiny', disk: 'model=NONE' } });
+    const page = await visit(t, node);
+    await page.click('tr [data-act=scan]');
+    await page.click('[data-confirm=scan]');
+    await page.waitForSelector('dialog', { state: 'detached' });
+    assert.match((await node.taskOf('m-1')).logs.at(-1).text, /asked for a new report/);
   });
 
   test('a list is tried first, with bad rows on top; an action names each refusal', async (t) => {

@@ -127,7 +127,7 @@ async function switchByHand() {
   await page.check('dialog [name=hard]');
   await looksRight('off');
   const [request] = await Promise.all([page.waitForRequest('**/power'), confirm()]);
-  assert.deepEqual(request.postDataJSON(), { action: 'off', hard: true, netboot: false });
+  assert.deepEqual(request.postDataJSON(), { action: 'off', hard: true, netboot: false, erases: '', shutdowns: 1 });
   await powerIs('off');
   await page.click('.power .console-link');
   await page.waitForURL(/#\/console\/.+/);

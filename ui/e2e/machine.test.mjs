@@ -326,5 +326,7 @@ test('a reported BMC is confirmed on its page or for a selection, and a stall le
   await sees('.stall a[href="#/console/m-51"]', 'Console');
   await act('retry');
   await page.check('dialog [name=restart]');
-  assert.match((await confirm()).url(), /retry\?restart=true$/);
+  await page.waitForSelector('dialog [data-confirm]:enabled');
+  const { action, restart, shown } = (await confirm()).request().postDataJSON();
+  assert.deepEqual([action, restart, Object.keys(shown)], ['retry', true, ['m-51']]);
 });

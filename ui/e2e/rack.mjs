@@ -71,7 +71,7 @@ async function review() {
   await page.keyboard.press('Control+V');
   assert.equal(await page.inputValue('#f-ssh_keys'), sshKey);
   await page.waitForSelector('.review-rows[aria-busy=false]');
-  const raise = page.locator('[data-do=raise-cap]');
+  const raise = page.locator('[data-do=over-cap]');
   if (await raise.isVisible()) {
     step(await raise.textContent());
     await raise.click();

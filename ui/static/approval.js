@@ -1,14 +1,15 @@
 // The parts that the install and boot dialogs share: what a person is told and asked before a disk is erased.
 
+import { erasedDisks } from './disks.js';
 import { h, keep } from './html.js';
-import { contents, diskIDKind } from './text.js';
+import { contents, diskID, diskIDKind } from './text.js';
 
 /** The field for the end of a disk's serial, which a disk with data on it asks for. */
 export class Proof {
   /** @param {string} purpose begins the label @param {() => void} oninput @param {() => void} onenter */
   constructor(purpose, oninput, onenter) {
     this.purpose = purpose;
-    this.serial = '';
+    /** @type {string[]} */ this.serials = [];
     this.kind = '';
     this.input = h('input', { type: 'text', autocomplete: 'off', spellcheck: false, id: 'proof', oninput, aria: { describedby: 'proof-hint' },
       onkeydown: (/** @type {KeyboardEvent} */ e) => { if (e.key === 'Enter' && !e.isComposing) onenter(); } });
@@ -19,21 +20,25 @@ export class Proof {
 
   /** Shows the field if the node wants it for this plan. @param {{plan: any, confirm?: string}|null} offer @param {any} installed */
   ask(offer, installed) {
-    this.serial = offer?.confirm ?? '';
-    this.element.hidden = !this.serial;
+    this.serials = [];
+    this.element.hidden = !offer?.confirm;
     if (!offer?.confirm) return;
-    const disk = offer.plan.erase;
-    this.kind = diskIDKind(disk);
-    keep(this.label, this.kind, () => `${this.purpose}, type the last 4 characters of its ${this.kind}`);
-    keep(this.hint, disk, () => `Disk contents: ${contents(disk.contents, installed)}. Its ${this.kind}: ${this.serial}`);
+    const erased = erasedDisks(offer.plan);
+    this.serials = erased.length > 1 ? offer.confirm.split(',') : [offer.confirm];
+    const disks = this.serials.map((serial) => erased.find((d) => diskID(d) === serial) ?? erased[0]);
+    this.kind = diskIDKind(disks[0]);
+    const which = disks.length > 1 ? `each ${this.kind}, with commas between them` : `its ${this.kind}`;
+    keep(this.label, which, () => `${this.purpose}, type the last 4 characters of ${which}`);
+    keep(this.hint, disks, () => disks.map((d, i) => h('div', null, `Disk contents: ${contents(d.contents, installed)}. Its ${diskIDKind(d)}: ${this.serials[i]}`)));
   }
 
   /** @returns {string|undefined} */
-  get typed() { return this.serial ? this.input.value.trim() : undefined; }
+  get typed() { return this.serials.length ? this.input.value.trim().replace(/\s*,\s*/g, ',') : undefined; }
 
   /** What is still to be typed, as a sentence, or "". */
   get missing() {
-    return !this.serial || this.typed?.toLowerCase() === this.serial.slice(-4).toLowerCase() ? '' : `Type the last 4 characters of the ${this.kind} first.`;
+    const wanted = this.serials.map((serial) => serial.slice(-4)).join(',').toLowerCase();
+    return !wanted || this.typed?.toLowerCase() === wanted ? '' : `Type the last 4 characters of the ${this.kind} first.`;
   }
 }
 

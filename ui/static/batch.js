@@ -10,7 +10,7 @@ import { downloads } from './sources.js';
 import { stamp } from './text.js';
 import { consoleLink } from './timeline.js';
 
-/** @typedef {{machine_id: string, name: string, task_id?: string, state: string, reason?: string}} Item */
+/** @typedef {{machine_id: string, name: string, hostname?: string, task_id?: string, state: string, reason?: string}} Item */
 
 /** The sign and the word of each state, in the order of the table. @type {Record<string, [string, string]>} */
 const looks = {
@@ -72,9 +72,9 @@ export class Page {
     const line = downloads(items.map((item) => this.row(item)));
     keep(this.downloads, line, () => line);
     this.downloads.hidden = !line;
-    keep(this.list, items.map((item) => [item.machine_id, item.name]), () => {
+    keep(this.list, items.map((item) => [item.machine_id, item.name, item.hostname]), () => {
       this.cells = items.map(() => [h('span'), h('div.batch-doing')]);
-      return table(['Machine', 'State', 'Details'], items.map((item, i) => [h('a', { href: `#/m/${item.machine_id}` }, item.name), ...this.cells[i]]));
+      return table(['Machine', 'State', 'Details'], items.map((item, i) => [nameCell(item), ...this.cells[i]]));
     });
     items.forEach((item, i) => {
       const row = this.row(item), [sign, doing] = this.cells[i];
@@ -91,6 +91,9 @@ export class Page {
     const button = (/** @type {string} */ tag, /** @type {string} */ label, /** @type {() => void} */ onclick) => h(tag, { type: 'button', disabled: Boolean(why), onclick }, label);
     keep(this.actions, [actions, failed, why], () => [
       actions.includes('approve') && button('button.primary', 'Review…', async () => (await import('./batch_review.js')).open(app, { batch: id })),
+      actions.includes('reject') && button('button', 'Reject…', () => ask('reject', {
+        title: 'Reject the installs that wait for an approval?', button: 'Reject', says: 'Nothing is written. Their tasks stay and can be retried.', run: () => api.rejectBatch(id),
+      })),
       failed.length && button('button', `Retry ${machines(failed.length)}…`, () => run(app, 'retry', failed)),
       actions.includes('cancel') && button('button', 'Cancel the rest…', () => ask('cancel', {
         title: 'Cancel the unfinished installs of this batch?', ...cancelQuestion(this.items.map((item) => this.row(item)).filter(Boolean)), run: () => api.cancelBatch(id),
@@ -99,6 +102,11 @@ export class Page {
       h('a.batch-link', { href: `#/a?batch=${encodeURIComponent(id)}` }, 'Audit'),
       actions.length && why && h('span.soft', null, why)]);
   }
+}
+
+/** @param {Item} item */
+function nameCell({ machine_id, name, hostname }) {
+  return [h('a', { href: `#/m/${machine_id}` }, name), hostname && hostname !== name && h('span.soft', null, ` → ${hostname}`)];
 }
 
 /** @param {string} phase @param {number} percent @param {string} name */

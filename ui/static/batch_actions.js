@@ -3,7 +3,8 @@
 
 import { api, Refused } from './api.js';
 import { claimWarning } from './bmc.js';
-import { ask, errorNote, show } from './dialogs.js';
+import { ask, errorNote, open as askAboutTask, show } from './dialogs.js';
+import { askWithEffects } from './effects.js';
 import { field, options, textInput } from './fields.js';
 import { h } from './html.js';
 import { powerQuestion, restartChoice } from './power_questions.js';
@@ -16,6 +17,9 @@ await styles('batch.css');
 
 /** So many BMC addresses are shown, and confirmed, at a time. */
 const mostClaims = 500;
+
+/** Actions that may switch machines, and are therefore tried first. */
+const switching = ['retry', 'scan', 'boot', 'power_on', 'power_off', 'power_cycle'];
 
 /** @param {number} n */
 export const machines = (n) => plural(n, 'machine', 'machines');
@@ -37,8 +41,19 @@ export function cancelQuestion(rows) {
 const questions = {
   cancel: (which, rows) => ({ title: `Cancel the installs of ${which}?`, ...cancelQuestion(rows) }),
   retry(which, rows) {
-    const restart = restartChoice(rows);
-    return { title: `Try ${which} again?`, button: 'Retry', says: 'Nothing is erased before the new plans are approved.', body: [restart.el], request: () => ({ restart: restart.chosen() }) };
+    // A failed start is repeated as it was approved, so there is nothing to choose.
+    const onlyStarts = rows.every((r) => r.machine.approved_install), restart = restartChoice(rows, onlyStarts);
+    return {
+      title: `Try ${which} again?`, button: 'Retry', body: [!onlyStarts && restart.el], request: () => ({ restart: restart.chosen() }),
+      says: [rows.length === 1 && rows[0].says && `Last time: ${rows[0].says}.`, !onlyStarts && 'A task that needs a new plan erases nothing before that is approved.'],
+    };
+  },
+  scan(which, rows) {
+    const restart = restartChoice(rows, true);
+    return {
+      title: `Scan the disks of ${which} again?`, button: 'Scan again', body: [restart.el], request: () => ({ restart: restart.chosen() }),
+      says: 'The agent reports the disks anew. Nothing is erased before the new plan is approved.',
+    };
   },
   power_on: (which, rows) => powerQuestion('on', which, rows),
   power_off: (which, rows) => powerQuestion('off', which, rows),
@@ -96,13 +111,43 @@ export function showRefusals(outcomes) {
   }).querySelector('button')?.focus();
 }
 
+/** @param {string} action @param {string[]} ids @param {Question} question */
+function askAfterDryRun(action, ids, question) {
+  const request = () => ({ action, machines: ids, ...question.request?.() });
+  askWithEffects(action, {
+    ...question,
+    preview: () => api.actOnMachines({ ...request(), dry_run: true }),
+    async run(consent) {
+      const answer = await api.actOnMachines({ ...request(), ...consent, machines: Object.keys(consent.shown) });
+      /** @type {import('./effects.js').Outcome[]} */
+      const answered = answer.machines;
+      const outcomes = answered.map((o) => ({ name: o.name, problem: o.problem || o.left_out || (o.effect ? '' : o.warnings?.[0]) }));
+      if (ids.length === 1 && outcomes[0]?.problem) throw new Refused(0, { detail: outcomes[0].problem });
+      return outcomes;
+    },
+    done: showRefusals,
+  });
+}
+
+/** Retries or scans one row. @param {any} app @param {string} action @param {any} row */
+export function open(app, action, row) {
+  if (row.machine) run(app, action, [row.machine.id]);
+  else askAboutTask(app, action, row);
+}
+
 /** @param {any} app @param {string} action a key of questions @param {string[]} ids */
 export async function run(app, action, ids) {
   const rows = ids.map((id) => app.store.find(id)).filter(Boolean);
+  const named = switching.includes(action) && rows.length === 1;
   try {
-    const question = await questions[action](machines(ids.length), rows);
+    const question = await questions[action](named ? rows[0].name : machines(ids.length), rows);
+    const says = [!named && h('b', null, someOf(rows.map((r) => r.name))), question.says].flat();
+    if (switching.includes(action)) {
+      askAfterDryRun(action, ids, { ...question, says });
+      return;
+    }
     ask(action, {
-      ...question, says: [h('b', null, someOf(rows.map((r) => r.name))), question.says].flat(),
+      ...question, says,
       run: () => api.actOnMachines({ action, machines: ids, ...question.request?.() }),
       done: (answer) => showRefusals(answer.machines),
     });

@@ -21,7 +21,6 @@ import { plural } from './text.js';
  *   second: {after: number, recent: number, text?: string, first?: string, refusal?: string}}} Review
  */
 
-const maxCap = 1000;
 const typingPause = 300;
 
 /** @param {any} app @param {Subject} subject machines for a new batch, or a batch that waits */
@@ -40,6 +39,8 @@ class ReviewDialog {
   answered = 0;
   failed = false;
   busy = false;
+  /** An admin has lifted the cap for this batch. */
+  overCap = false;
 
   /** @param {any} app @param {Subject} subject */
   constructor(app, subject) {
@@ -56,9 +57,13 @@ class ReviewDialog {
     this.table = new ReviewTable(this.ticks, () => this.paint(), () => app.store.now());
     this.typed = textInput({ id: 'count', inputMode: 'numeric', oninput: () => this.paintFooter() });
     this.prompt = h('label', { htmlFor: 'count' });
+    this.typedShutdowns = textInput({ id: 'shutdowns', inputMode: 'numeric', oninput: () => this.paintFooter() });
+    this.shutdownsPrompt = h('label', { htmlFor: 'shutdowns' });
+    this.shutdownsField = h('div.review-count', { hidden: true }, this.shutdownsPrompt, this.typedShutdowns);
+    this.reject = h('button', { type: 'button', hidden: true, data: { do: 'reject' }, onclick: () => this.attempt(() => this.rejectBatch()) }, 'Reject');
     this.go = h('button.danger', { type: 'button', data: { confirm: 'erase' }, onclick: () => this.attempt(() => this.approve()) });
     // Not a submit button: Enter in a setting or on a checkbox must not erase anything.
-    this.typed.onkeydown = (e) => {
+    this.typed.onkeydown = this.typedShutdowns.onkeydown = (e) => {
       if (e.key !== 'Enter') return;
       e.preventDefault();
       this.go.click();
@@ -69,7 +74,7 @@ class ReviewDialog {
     this.dialog = show({
       title: this.batch ? 'Approve these installs?' : `${this.reinstall ? 'Reinstall' : 'Install'} ${machines(this.ids.length)}`, cancel: 'Close',
       body: [this.second, this.warnings, this.shown, this.wrong, this.refusal, this.table.el],
-      buttons: [h('div.review-count', null, this.prompt, this.typed), this.go],
+      buttons: [this.reject, h('div.review-count', null, this.prompt, this.typed), this.shutdownsField, this.go],
       closed: () => {
         this.follower.stop();
         app.socket.removeEventListener('link', onlink);
@@ -86,9 +91,14 @@ class ReviewDialog {
     return /^(preset|image|batch|audit)/.test(frame.type) || Boolean(machine && (!this.review || this.ticks.lines.has(machine)));
   }
 
+  clearNumbers() {
+    this.typed.value = '';
+    this.typedShutdowns.value = '';
+  }
+
   edited() {
     this.edits++;
-    this.typed.value = '';
+    this.clearNumbers();
     this.follower.again(typingPause);
     this.paintFooter();
   }
@@ -113,7 +123,7 @@ class ReviewDialog {
       /** @type {Review} */
       const review = await (this.batch ? api.reviewBatch(this.batch) : api.planBatch({ ...request, machines: known, restart: true }));
       if (edits !== this.edits || this.busy) return;
-      if (this.ticks.take(review.machines, edits !== this.answered)) this.typed.value = '';
+      if (this.ticks.take(review.machines, edits !== this.answered)) this.clearNumbers();
       Object.assign(this, { review, request, answered: edits, failed: false });
       this.settings?.form.network.preview(review.machines.find((row) => row.network_config)?.network_config);
       showError(this.dialog, this.wrong);
@@ -130,7 +140,7 @@ class ReviewDialog {
     const { review } = this, second = this.secondPerson();
     keep(this.second, second, () => second && h('div.note.offer', null,
       h('p', null, h('b', null, second.headline), ' ', second.text),
-      second.cap && h('button', { type: 'button', data: { do: 'raise-cap' }, onclick: () => this.attempt(() => this.raiseCap(second.cap)) }, `Raise the cap to ${second.cap} for everyone`)));
+      second.mayLift && h('button', { type: 'button', data: { do: 'over-cap' }, onclick: () => this.liftCap() }, 'Lift the cap for this batch only')));
     const about = this.batch && review && (review.machines.length ? `Each ticked disk is erased and gets the image ${review.image}.` : 'Nothing in this batch waits for an approval.');
     const inAdvance = review?.machines.some((row) => row.start?.in_advance);
     keep(this.warnings, [about, inAdvance, review?.warnings], () => [about && h('p', null, about),
@@ -145,36 +155,45 @@ class ReviewDialog {
 
   /**
    * What the policy means for the ticked rows, if anything.
-   * @returns {{headline: string, text: string, cap?: number, barred?: boolean, waits?: boolean}|undefined}
+   * @returns {{headline: string, text: string, mayLift?: boolean, lifted?: boolean, barred?: boolean, waits?: boolean}|undefined}
    */
   secondPerson() {
     if (!this.review) return undefined;
-    const { after, recent, text = '', first, refusal } = this.review.second, { confirm } = this.ticks.approval();
+    const { after, text = '', first, refusal } = this.review.second, { confirm } = this.ticks.approval();
     // With nothing ticked yet, as when every disk holds data, it speaks of all rows.
     const disks = this.ticks.rows((line) => line.row.plan_hash).length;
     if (!text || (confirm || disks) <= after) return undefined;
     const admin = this.app.socket.who?.role === 'admin';
-    const cap = admin && this.policy.second_approver === 'cap' && recent + disks <= maxCap ? recent + disks : undefined;
-    if (!first) return { headline: 'This takes two people.', text: sentence(text), cap, waits: true };
+    const mayLift = admin && this.policy.second_approver === 'cap';
+    if (mayLift && this.overCap) return { headline: 'The cap is lifted for this batch only.', text: 'Your approval is enough. The policy stays as it is.', lifted: true };
+    if (!first) return { headline: 'This takes two people.', text: sentence(text), mayLift, waits: true };
     if (!refusal) return { headline: `${first} has approved this.`, text: 'Yours is the second approval, and erasing begins with it.' };
-    return { headline: `${first} has approved this, and the second approval cannot be yours.`, text: sentence(text), cap, barred: true };
+    return { headline: `${first} has approved this, and the second approval cannot be yours.`, text: sentence(text), mayLift, barred: true };
   }
 
   paintFooter() {
-    const { plans, confirm } = this.ticks.approval(), second = this.secondPerson();
+    const { plans, confirm, shutdowns } = this.ticks.approval(), second = this.secondPerson();
     const withData = plans.filter((plan) => plan.plan_hash && plan.has_data).length;
     const why = this.app.why() || (second?.barred ? 'Waiting for a second person.' : '');
     const stale = this.failed || this.edits !== this.answered;
-    keep(this.prompt, [why, confirm, withData], () => why || (confirm
-      ? ['Type ', h('b', null, confirm), ` to erase ${plural(confirm, 'disk', 'disks')}`, withData && h('b.refused', null, `, ${withData} with data`)] : 'No disk is ticked.'));
+    const idle = plans.length ? 'Nothing is erased yet.' : 'No disk is ticked.';
+    // Where both numbers are the same, it is typed once.
+    const both = shutdowns > 1 && shutdowns === confirm, running = plural(shutdowns, 'running machine', 'running machines');
+    keep(this.prompt, [why, confirm, withData, both, idle], () => why || (confirm
+      ? ['Type ', h('b', null, confirm), ` to ${both ? `shut down ${running} and ` : ''}erase ${plural(confirm, 'disk', 'disks')}`, withData && h('b.refused', null, `, ${withData} with data`)] : idle));
+    keep(this.shutdownsPrompt, shutdowns, () => ['Type ', h('b', null, shutdowns), ` to shut down ${running}`]);
+    this.shutdownsField.hidden = shutdowns < 2 || both || Boolean(why);
+    this.reject.hidden = !this.app.store.batches.get(this.batch)?.actions?.includes('reject');
+    this.reject.disabled = Boolean(this.app.why()) || this.busy;
     this.typed.hidden = !confirm || Boolean(second?.barred);
     this.table.el.setAttribute('aria-busy', String(stale));
     const onlyTasks = !confirm && plans.length > 0;
-    this.go.className = onlyTasks ? 'primary' : 'danger';
+    this.go.className = onlyTasks && !shutdowns ? 'primary' : 'danger';
     const label = onlyTasks ? 'Create tasks, approve later' : second?.waits ? 'Approve as the first of two' : `Erase and install ${this.review?.image ?? ''}`;
-    const restarts = this.ticks.rows((line) => line.ticked && line.row.start?.how === 'restart').length;
-    this.go.textContent = restarts ? `${label} (restarts ${machines(restarts)})` : label;
-    this.go.disabled = Boolean(why) || stale || this.busy || !plans.length || (!onlyTasks && this.typed.value.trim() !== String(confirm));
+    this.go.textContent = shutdowns ? `${label} (restarts ${machines(shutdowns)})` : label;
+    const disksCounted = onlyTasks || this.typed.value.trim() === String(confirm);
+    const shutdownsCounted = this.shutdownsField.hidden || this.typedShutdowns.value.trim() === String(shutdowns);
+    this.go.disabled = Boolean(why) || stale || this.busy || !plans.length || !disksCounted || !shutdownsCounted;
   }
 
   /** Runs one request at a time, shows its refusal, and looks again. @param {() => Promise<void>} request */
@@ -186,7 +205,7 @@ class ReviewDialog {
     try {
       await request();
     } catch (e) {
-      this.typed.value = '';
+      this.clearNumbers();
       this.refusal.replaceChildren(errorNote(e));
       this.refusal.scrollIntoView({ block: 'nearest' });
     }
@@ -194,15 +213,20 @@ class ReviewDialog {
     this.follower.again();
   }
 
-  /** @param {number} [cap] */
-  async raiseCap(cap) {
-    const { approval_window_minutes, second_approver } = await api.policy();
-    await api.putPolicy({ approval_cap: cap, approval_window_minutes, second_approver });
+  liftCap() {
+    this.overCap = true;
+    this.paint();
     this.typed.focus();
   }
 
+  async rejectBatch() {
+    if (this.batch) await api.rejectBatch(this.batch);
+    this.dialog.close();
+  }
+
   async approve() {
-    const approval = this.ticks.approval(), waits = this.secondPerson()?.waits;
+    const { waits, lifted } = this.secondPerson() ?? {};
+    const approval = { ...this.ticks.approval(), over_cap: lifted };
     const restart = this.ticks.rows((line) => line.ticked && allowsRestart(line.row.start)).length > 0 || undefined;
     /** @type {{id: string, machines?: import('./batch.js').Item[]}} */
     const batch = await (this.batch ? api.approveBatch(this.batch, approval) : api.createBatch({ ...this.request, ...approval, restart }));

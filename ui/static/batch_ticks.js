@@ -2,6 +2,8 @@
 // Which rows of a review are ticked. A tick is given for what the row showed, so it does not
 // outlive a change that the reader did not make. No DOM, so that Node tests it.
 
+import { shownPower } from './install_start.js';
+
 /**
  * @typedef {{machine_id: string, name: string, hostname: string, task_id?: string, plan_hash?: string, settings_hash?: string, problem?: string,
  *   erase?: import('./text.js').Disk, contents?: string, has_data: boolean, restart?: boolean, warnings?: string[], start?: import('./install_start.js').Start,
@@ -13,7 +15,10 @@
 export const canTick = (row) => Boolean(row.plan_hash || row.restart);
 
 /** A running machine whose disks are unknown may have as much to lose as one with data. @param {ReviewRow} row */
-export const atRisk = (row) => row.has_data || (!row.plan_hash && row.start?.how === 'restart');
+export const atRisk = (row) => row.has_data || (!row.plan_hash && shutsDown(row));
+
+/** @param {ReviewRow} row */
+const shutsDown = (row) => row.start?.how === 'restart';
 
 /** @param {ReviewRow} row */
 const isSafe = (row) => canTick(row) && !atRisk(row);
@@ -40,10 +45,11 @@ export class Ticks {
       const old = this.lines.get(row.machine_id);
       const line = { ticked: false, ...old, row };
       this.lines.set(row.machine_id, line);
-      const sameDisk = old && canTick(old.row) === canTick(row) && atRisk(old.row) === atRisk(row) && JSON.stringify(old.row.erase) === JSON.stringify(row.erase);
+      const newShutdown = old && shutsDown(row) && !shutsDown(old.row);
+      const sameDisk = old && !newShutdown && canTick(old.row) === canTick(row) && atRisk(old.row) === atRisk(row) && JSON.stringify(old.row.erase) === JSON.stringify(row.erase);
       if (sameDisk && old.row.plan_hash === row.plan_hash && old.row.task_id === row.task_id && old.row.settings_hash === row.settings_hash) continue;
       differs = true;
-      if (!asked) Object.assign(line, { ticked: false, changed: true });
+      if (!asked || newShutdown) Object.assign(line, { ticked: false, changed: true });
       else if (!sameDisk) line.ticked = isSafe(row) && !line.declined && !line.changed;
     }
     return differs;
@@ -59,10 +65,10 @@ export class Ticks {
   /** @param {(line: Line) => unknown} which */
   rows(which) { return [...this.lines.values()].filter(which).map((line) => line.row); }
 
-  /** The ticked rows as the API takes them; confirm is the number of disks. */
+  /** The ticked rows as the API takes them; confirm is the number of disks, shutdowns that of running machines. */
   approval() {
     const plans = this.rows((line) => line.ticked)
-      .map(({ machine_id, hostname, plan_hash, settings_hash, has_data }) => ({ machine_id, hostname, plan_hash, ...(settings_hash && { settings_hash }), has_data: has_data || undefined }));
-    return { plans, confirm: plans.filter((plan) => plan.plan_hash).length };
+      .map(({ machine_id, hostname, plan_hash, settings_hash, has_data, start }) => ({ machine_id, hostname, plan_hash, power: shownPower(start), ...(settings_hash && { settings_hash }), has_data: has_data || undefined }));
+    return { plans, confirm: plans.filter((plan) => plan.plan_hash).length, shutdowns: plans.filter((plan) => plan.power === 'restart').length };
   }
 }

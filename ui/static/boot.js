@@ -4,10 +4,10 @@
 
 import { api, Refused } from './api.js';
 import { changedNote, Proof, secondNote, takenText } from './approval.js';
-import { planDisks } from './disks.js';
+import { erasedDisks, planDisks } from './disks.js';
 import { errorNote, show } from './dialogs.js';
 import { h, keep } from './html.js';
-import { allowsRestart, startLabel, startNote } from './install_start.js';
+import { allowsRestart, powerConsent, startLabel, startNote } from './install_start.js';
 import { openWith } from './sheet.js';
 import { diskName } from './text.js';
 
@@ -88,7 +88,7 @@ class BootDialog {
       o?.plan?.warnings?.length && h('div.note', null, o.plan.warnings.map((/** @type {string} */ w) => h('p', null, w))),
     ]);
     this.proof.ask(o, this.machine.installed);
-    this.go.textContent = startLabel(start, o?.plan ? `Let ${o.profile.name} erase ${diskName(o.plan.erase)}` : 'Boot once');
+    this.go.textContent = startLabel(start, o?.plan ? `Let ${o.profile.name} erase ${erasedDisks(o.plan).map(diskName).join(' and ')}` : 'Boot once');
     this.go.className = o?.plan ? 'danger' : 'primary';
     this.buttons();
   }
@@ -108,7 +108,7 @@ class BootDialog {
     this.buttons();
     try {
       const restart = allowsRestart(this.start);
-      await api.boot(this.machine.id, { restart, profile: o.profile.name, digest: o.profile.digest, disk: this.disk.value || undefined, plan_hash: o.plan_hash || undefined, confirm_serial: this.proof.typed });
+      await api.boot(this.machine.id, { restart, ...powerConsent(this.start), profile: o.profile.name, digest: o.profile.digest, disk: this.disk.value || undefined, plan_hash: o.plan_hash || undefined, confirm_serial: this.proof.typed });
       this.dialog.close();
     } catch (e) {
       if (e instanceof Refused && e.status === 412) return this.look(e.changed.length ? e.changed : [e.message]);

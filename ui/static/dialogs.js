@@ -3,7 +3,6 @@
 
 import { api, Refused } from './api.js';
 import { h, state } from './html.js';
-import { restartChoice } from './power_questions.js';
 import { phases } from './row.js';
 import { text } from './text.js';
 
@@ -44,9 +43,9 @@ const questions = {
     title: `Reject the install of ${r.name}?`, button: 'Reject', says: 'Nothing is written. The machine boots its own disk. The task stays and can be retried.',
     run: () => api.decide(r.task.id, { approved: false, plan_hash: r.task.plan_hash || undefined }),
   }),
-  retry: (r, restart = restartChoice([r])) => ({
+  retry: (r) => ({ // of a task whose machine has not been seen
     title: `Try ${r.name} again?`, button: 'Retry', says: [r.task.phase_text && `Last time: ${r.task.phase_text}.`, 'Nothing is erased before you approve the new plan.'],
-    body: [restart.el], run: () => api.retry(r.task.id, restart.chosen()),
+    run: () => api.retry(r.task.id),
   }),
   cancel: (r) => (r.working ? {
     title: `Cancel the install of ${r.name} halfway?`, button: 'Cancel and leave it half written', cancel: 'Go back', danger: true,

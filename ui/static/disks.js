@@ -63,11 +63,14 @@ export function disks(disks, eraseID, installed) {
   }));
 }
 
-/** The disks of a plan: the one to erase, then the untouched ones, folded if they are many. @param {any} plan @param {any} [installed] */
+/** Every disk that a plan erases. @param {any} plan @returns {any[]} */
+export const erasedDisks = (plan) => [plan.erase, ...plan.also_erase ?? []];
+
+/** The disks of a plan: those to erase, then the untouched ones, folded if they are many. @param {any} plan @param {any} [installed] */
 export function planDisks(plan, installed) {
   const others = plan.untouched ?? [];
-  const largest = Math.max(plan.erase.size_bytes, ...others.map((/** @type {any} */ d) => d.size_bytes));
+  const largest = Math.max(...[...erasedDisks(plan), ...others].map((/** @type {any} */ d) => d.size_bytes));
   const stay = others.map((/** @type {any} */ d) => disk(d, largest, 'stays', 'Not touched', installed));
-  return h('ul.disks', null, disk(plan.erase, largest, 'dies', 'Will be erased', installed),
+  return h('ul.disks', null, erasedDisks(plan).map((d) => disk(d, largest, 'dies', 'Will be erased', installed)),
     stay.length < 2 ? stay : h('li', null, h('details', null, h('summary', null, `${stay.length} other disks are not touched`), h('ul.disks', null, stay))));
 }

@@ -9,7 +9,7 @@ import { planDisks } from './disks.js';
 import { show } from './dialogs.js';
 import { field, showError, textInput } from './fields.js';
 import { h, keep } from './html.js';
-import { allowsRestart, startLabel, startNote } from './install_start.js';
+import { allowsRestart, powerConsent, startLabel, startNote } from './install_start.js';
 import { SettingsForm } from './settings_form.js';
 import { reinstallButton, settingsFacts } from './settings_review.js';
 import { facts, openWith } from './sheet.js';
@@ -268,10 +268,13 @@ class InstallDialog {
     this.buttons();
     const hash = this.offer.plan_hash, confirm_serial = this.proof.typed;
     // Only a restart that the dialog has announced for this machine is asked for.
-    const restart = (allowsRestart(this.offer.start) && this.offered === this.machineID) || undefined;
+    const start = this.offered === this.machineID ? this.offer.start : undefined;
+    const restart = allowsRestart(start) || undefined;
+    // A plan that is left for later switches nothing now.
+    const consent = powerConsent(approve || !this.plan ? start : undefined);
     try {
-      if (this.action === 'approve') await api.decide(this.task.id, { approved: true, plan_hash: hash, confirm_serial });
-      else await api.create({ ...this.spec(), restart, ...(approve ? { approve: { plan_hash: hash, confirm_serial } } : {}) });
+      if (this.action === 'approve') await api.decide(this.task.id, { approved: true, plan_hash: hash, confirm_serial, ...consent });
+      else await api.create({ ...this.spec(), restart, ...consent, ...(approve ? { approve: { plan_hash: hash, confirm_serial } } : {}) });
       this.dialog.close();
     } catch (e) {
       this.busy = false;

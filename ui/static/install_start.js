@@ -25,6 +25,12 @@ export function startNote(name, start, now) {
  */
 export const allowsRestart = (start) => start?.how === 'restart' || start?.in_advance;
 
+/** What a review has shown of the power, as the API takes it. @param {Start|undefined} start */
+export const shownPower = (start) => (start?.how === 'power_on' || start?.how === 'restart' ? start.how : 'none');
+
+/** The same for one machine, whose shutdown the dialog's button confirms. @param {Start|undefined} start */
+export const powerConsent = (start) => ({ power: shownPower(start), shutdowns: start?.how === 'restart' ? 1 : 0 });
+
 /** Begins a button's label with what its click does to the power. @param {Start|undefined} start @param {string} label */
 export function startLabel(start, label) {
   if (!start || start.how === 'by_hand') return label;

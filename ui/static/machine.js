@@ -96,7 +96,7 @@ export class Page {
       return;
     }
     this.head(row);
-    this.show('notes', [row.stall, row.phase, row.machine?.power, row.actions, row.says === t?.problem, this.problem,
+    this.show('notes', [row.stall, row.phase, row.machine?.power, row.machine?.approved_install, row.actions, row.says === t?.problem, this.problem,
       m && [m.unfinished, m.next_boot, m.last_boot, m.not_booted, m.protected, m.held, m.troubles, m.out_of_service, m.unseen_since],
       t && [t.error, t.held, t.review, t.first_word, t.came_up, t.problem]], () => this.notes(row));
     this.actions(row);
@@ -161,9 +161,10 @@ export class Page {
 
   notes(row) {
     const m = this.full, t = this.task;
-    const s = row.stall, power = row.machine?.power;
+    const s = row.stall, power = row.machine?.power, approved = row.stillApproved(this.app.store.now());
     return [
       power?.problem && problemNote(power),
+      approved && h('p.note', null, `The install is ${approved}: when this machine starts, it erases ${row.machine.approved_install.disks.join(', ')}.`),
       s && stallNote(s, this.app.store.now(), consoleLink(this.app, row.machine)),
       m?.out_of_service && h('p.note', null, h('b', null, 'Out of service: '), m.out_of_service, h('br'), 'New installs are refused. To put it back in service, choose Edit.'),
       row.phase === 'expected' && h('p.note', null, power ? 'Boot it from the network with the power buttons below, or start an install. ' : 'Switch it on and let it boot from the network. ', 'Its hardware and disks appear here when it has reported.'),
@@ -223,7 +224,7 @@ export class Page {
       ['Sources', sources(t?.progress?.details)],
       ['Batch', batch && h('a', { href: `#/b/${batch.id}` }, batch.text)],
       ['Host name', fb.hostname], ['SSH keys', fb.ssh_keys?.length ? plural(fb.ssh_keys.length, 'key', 'keys') : ''],
-      ['Approved', t?.approval ? `${t.approval.approved ? 'by' : 'rejected by'} ${t.approval.by || 'operator'} at ${stamp(t.approval.at, now)}${t.approval.notes ? `: ${t.approval.notes}` : ''}` : ''],
+      ['Approved', t?.approval ? `${t.approval.approved ? 'by' : 'rejected by'} ${[t.approval.first, t.approval.by || 'operator'].filter(Boolean).join(' and ')} at ${stamp(t.approval.at, now)}${t.approval.notes ? `: ${t.approval.notes}` : ''}` : ''],
       ['Created', t && stamp(t.created_at, now)], ['Started writing', t && stamp(t.started_at, now)], ['Ended', t && stamp(t.finished_at, now) + (took > 0 ? `, after ${duration(took)}` : '')],
       ['On this machine', m?.installed && `${m.installed.image} since ${stamp(m.installed.at, now)}`], ['Task', t && h('span.mono', null, `${t.id}, generation ${t.generation}`)],
     ])];

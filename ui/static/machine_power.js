@@ -2,7 +2,8 @@
 
 import { api } from './api.js';
 import { confirmAddress, editBMC, removeBMC, trustCertificate, trustIdentity } from './bmc.js';
-import { ask, errorNote } from './dialogs.js';
+import { errorNote } from './dialogs.js';
+import { askWithEffects } from './effects.js';
 import { h, keep } from './html.js';
 import { powerQuestion } from './power_questions.js';
 import { facts, mono } from './sheet.js';
@@ -24,6 +25,21 @@ const drivers = {
 /** @param {Power} power one with a problem */
 export function problemNote({ problem, hint }) {
   return h('div.note.bad.power-problem', { role: 'alert' }, h('p', null, h('b', null, problem)), hint && h('p', null, h('b', null, `${text.whatToDo}: `), hint));
+}
+
+const effectOf = { on: 'power_on', off: 'power_off', cycle: 'restart' };
+
+/** @param {'on'|'off'|'cycle'} action @param {Row} row */
+function askToSwitch(action, row) {
+  const { id } = row.machine, question = powerQuestion(action, row.name, [row]);
+  askWithEffects(`power_${action}`, {
+    ...question,
+    async preview() {
+      const install = action === 'off' ? undefined : row.machine.approved_install;
+      return { machines: [{ machine_id: id, name: row.name, effect: { power: effectOf[action], install } }], shutdowns: action === 'on' ? 0 : 1 };
+    },
+    run: ({ shown, shutdowns, cancel_install }) => api.power(id, { action, ...question.request(), erases: shown[id].install?.plan_hash ?? '', shutdowns, cancel_install }),
+  });
 }
 
 export class PowerCard {
@@ -72,10 +88,7 @@ export class PowerCard {
       this.#refusal.replaceChildren();
       api.power(id, { action }).catch((e) => this.#refusal.replaceChildren(errorNote(e)));
     };
-    const askFirst = (/** @type {'on'|'off'|'cycle'} */ action) => {
-      const question = powerQuestion(action, row.name, [row]);
-      ask(`power_${action}`, { ...question, run: () => api.power(id, { action, ...question.request() }) });
-    };
+    const askFirst = (/** @type {'on'|'off'|'cycle'} */ action) => askToSwitch(action, row);
     return [
       actions.includes('power_on') && this.#button('power_on', 'Power on…', () => askFirst('on')),
       actions.includes('power_off') && this.#button('power_off', 'Power off…', () => askFirst('off')),

@@ -12,7 +12,7 @@ import { text } from './text.js';
 const ranks = ['viewer', 'operator', 'admin'];
 
 /** Actions that need more than a plain question. @type {Record<string, string>} */
-const dialogOf = { install: 'install', approve: 'install', create: 'install', boot: 'boot', resolve: 'identity', settle: 'identity' };
+const dialogOf = { retry: 'batch_actions', scan: 'batch_actions', install: 'install', approve: 'install', create: 'install', boot: 'boot', resolve: 'identity', settle: 'identity' };
 
 /** What pages and dialogs may use. */
 export class App {

@@ -17,19 +17,20 @@ export function powerQuestion(action, which, rows) {
   netboot.input.checked = action === 'on' && rows.every((r) => r.phase === 'expected'); // so that they report
   const request = () => ({ hard: hard.input.checked, netboot: netboot.input.checked });
   if (action === 'on') {
-    return { title: `Power on ${which}?`, button: 'Power on', says: rows.length > 1 && 'Machines start one after another, to spare the power supply.', body: [netboot.el], request };
+    return { title: `Power on ${which}?`, button: 'Power on', mayCancelInstall: true, says: rows.length > 1 && 'Machines start one after another, to spare the power supply.', body: [netboot.el], request };
   }
   const button = action === 'off' ? 'Power off' : 'Restart';
   return {
-    title: `${button} ${which}?`, button, danger: true, request,
+    title: `${button} ${which}?`, button, danger: true, mayCancelInstall: action === 'cycle', request,
     says: `Everything that runs on ${rows.length > 1 ? 'them' : 'it'} stops. A system is asked to shut down, and its power is cut if that takes too long.`,
     body: [hard.el, action === 'cycle' && netboot.el],
   };
 }
 
 /** The choice to restart running systems so that they netboot. It is left out if none can be restarted. @param {Row[]} rows */
-export function restartChoice(rows) {
+export function restartChoice(rows, ticked = false) {
   const { input, el } = checkbox('restart', rows.length > 1 ? 'Restart those that are running a system' : 'Restart it if it is running a system');
   const possible = rows.some((r) => r.actions.includes('power_cycle') && r.machine.power?.state !== 'off');
+  input.checked = possible && ticked;
   return { el: possible && el, chosen: () => input.checked || undefined };
 }

@@ -1,6 +1,6 @@
 // One entry of the machine list, and what follows from the node's views of it. No DOM.
 
-import { span, text, when } from './text.js';
+import { span, stamp, text, when } from './text.js';
 
 export const phases = ['expected', 'discovered', 'waiting', 'queued', 'erasing', 'installing', 'installed', 'failed', 'lost'];
 
@@ -10,7 +10,7 @@ const groupOf = {
   queued: 'working', erasing: 'working', installing: 'working', installed: 'rest',
 };
 /** The row's button is the first of these that the node allows. */
-const primary = ['release', 'resolve', 'settle', 'approve', 'retry', 'install'];
+const primary = ['release', 'resolve', 'settle', 'approve', 'retry', 'scan', 'install'];
 
 /** A machine with its task, or a task whose machine has not been seen. */
 export class Row {
@@ -79,7 +79,7 @@ export class Row {
   get actions() { return [...new Set([...(this.task?.actions ?? []), ...(this.machine?.actions ?? [])])]; }
   /** The obvious next action. Installing over a system is never that, whatever the phase. */
   get button() {
-    const action = primary.find((a) => this.actions.includes(a)) ?? '';
+    const action = primary.find((a) => this.actions.includes(a) && (a !== 'scan' || this.group === 'needs')) ?? '';
     if (action && this.phase !== 'installed' && !(action === 'install' && this.machine?.installed)) return action;
     return this.stall && this.actions.includes('console') ? 'console' : '';
   }
@@ -91,8 +91,21 @@ export class Row {
     return this.written ? 'written' : this.phase;
   }
 
+  /** Says for how long a start would erase the machine, or "". @param {number} now */
+  stillApproved(now) {
+    const install = this.machine?.approved_install;
+    if (!install || this.working) return '';
+    const until = stamp(install.until, now).slice(0, -3); // without the seconds
+    return until ? `still approved until ${until}` : 'still approved';
+  }
+
   /** The state in a sentence. @param {number} now the node's time in ms */
   status(now) {
+    return [this.#situation(now), this.stillApproved(now)].filter(Boolean).join(' · ');
+  }
+
+  /** @param {number} now */
+  #situation(now) {
     if (this.stall) return this.stall.text;
     if (this.state === 'not seen') return `not seen for ${span(now - when(this.machine.unseen_since))}`;
     const reason = this.machine?.out_of_service;

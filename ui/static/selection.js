@@ -7,7 +7,7 @@ import { h } from './html.js';
 /** @typedef {import('./row.js').Row} Row */
 
 const actions = {
-  install: 'Install…', label: 'Label…', retry: 'Retry…', cancel: 'Cancel tasks…', boot: 'Boot once…',
+  install: 'Install…', label: 'Label…', retry: 'Retry…', scan: 'Scan again…', cancel: 'Cancel tasks…', boot: 'Boot once…',
   power_on: 'Power on…', power_off: 'Power off…', power_cycle: 'Restart…', confirm_bmc: 'Confirm BMCs…',
   protect: 'Protect…', unprotect: 'Unprotect…', forget: 'Forget…',
 };

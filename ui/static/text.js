@@ -20,7 +20,7 @@ export const text = {
     lost: 'its agent is not responding',
   },
   action: {
-    install: 'Install…', approve: 'Review…', reject: 'Reject', retry: 'Retry', cancel: 'Cancel task',
+    install: 'Install…', approve: 'Review…', reject: 'Reject', retry: 'Retry', scan: 'Scan again…', cancel: 'Cancel task',
     delete: 'Delete task', forget: 'Forget machine', resolve: 'Resolve…',
     boot: 'Boot once…', cancel_boot: 'Cancel one-time boot…',
     protect: 'Protect', unprotect: 'Unprotect…', release: 'Release…', edit: 'Edit…', console: 'Console',

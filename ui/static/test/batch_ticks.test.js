@@ -29,6 +29,15 @@ test('what changes, goes or arrives while the table is read is not ticked', () =
   assert.equal(ticks.take(next, false), false);
 });
 
+test('each plan says what was shown of its power, and a shutdown that was not shown is not ticked', () => {
+  const off = { start: { how: 'power_on' } }, running = { start: { how: 'restart' } };
+  const ticks = review(row('agent'), row('off', off), row('running', running), row('started', off));
+  ticks.take([row('agent'), row('off', off), row('running', running), row('started', running)], true);
+  const { plans, shutdowns } = ticks.approval();
+  assert.deepEqual(plans.map((plan) => plan.power), ['none', 'power_on', 'restart']);
+  assert.equal(shutdowns, 1);
+});
+
 test('new settings keep a choice for the same disk, and never tick another disk with data', () => {
   const data = { has_data: true }, other = { erase: { serial: 'other' } };
   const ticks = review(row('same', data), row('moved', data), row('declined'), row('blank'));
