@@ -217,7 +217,7 @@ func (n *node) openServers(examine func(context.Context) api.DoctorReport) error
 		API: api.Config{
 			Cluster: clusterAdapter{state}, Images: imageAdapter{n.store, fetcher}, SealWebhook: n.hooks.Seal, BMCs: n.power,
 			Sightings: boot, Leases: boot, Contact: n.agents, Membership: memberAdapter{n.member}, Examine: examine,
-			Name: cfg.Name, Region: cfg.Region, Version: n.version, Holdings: state.Status,
+			Name: cfg.Name, Region: cfg.Region, Version: n.version, Holdings: state.Status, CheckDHCP: checkMachineOptions,
 			Now: time.Now, NewID: newTaskID, NewToken: newToken, Logger: n.log},
 		Static: static, Reload: reload, Hosts: cfg.Hosts, Consoles: n.consoles, Figures: state.Figures, ChunkBytes: n.chunks.Sent})
 	if err != nil {
@@ -341,7 +341,7 @@ func (n *node) netbootConfig() (c netboot.Config, err error) {
 	known := fleetAdapter{state, time.Now}
 	c = netboot.Config{
 		Interfaces: n.interfaces, DataDir: cfg.DataDir, BootPort: cfg.BootPort, Files: files, Log: n.log, Peers: n.peers,
-		Fleet: known, Owners: known.owners, Profiles: profileAdapter{state, n.replica, time.Now}, Journey: machineStates{state, n.agents}.of,
+		Fleet: known, Owners: known.owners, Record: known.record, Profiles: profileAdapter{state, n.replica, time.Now}, Journey: machineStates{state, n.agents}.of,
 		KernelArgs: cfg.KernelArgs, UEFILoader: netboot.UEFILoader(cfg.UEFILoader), NoRouterAdverts: cfg.QuietRouters, TFTPSinglePort: cfg.TFTPOnePort}
 	if c.Reservations, err = cfg.NetbootReservations(); err != nil {
 		return c, err

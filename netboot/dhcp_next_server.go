@@ -7,7 +7,7 @@ import (
 )
 
 // A network's next server boots the devices that this node has no loader for, such as phones and
-// switches. A reservation can name one too; this node then never boots that machine.
+// switches. A reservation or a record can name one too; this node then never boots that machine.
 
 // options returns the network's options with the machine's own on top.
 func (r *responder) options(req request) Options {

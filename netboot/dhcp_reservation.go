@@ -25,6 +25,11 @@ type Owner struct {
 	Card string // the MAC that its agent last reported from: the boot card
 }
 
+// Record is what a known machine's record says about one of its cards.
+type Record struct {
+	Options Options // override those of its network, and yield to those of a reservation
+}
+
 const (
 	// reservedTo is how long one card of an unknown machine keeps the reservation from its other cards.
 	reservedTo = time.Hour
@@ -38,6 +43,7 @@ const (
 type reservations struct {
 	Fleet
 	owners func(ids []string) map[string][]Owner // see Config.Owners; may be nil
+	record func(mac string) Record               // see Config.Record; may be nil
 	leases *lease.Store
 	now    func() time.Time
 	list   atomic.Pointer[reservationList]
@@ -171,7 +177,14 @@ func (r *reservations) optionsFor(mac string) Options {
 	}
 	list := r.list.Load()
 	addr, _ := r.reserved(list, mac)
-	return list.options[addr]
+	return r.recordOf(mac).Options.override(list.options[addr])
+}
+
+func (r *reservations) recordOf(mac string) Record {
+	if r.record == nil {
+		return Record{}
+	}
+	return r.record(mac)
 }
 
 // Address returns the machine's reserved address, or else its fixed one.

@@ -46,6 +46,8 @@ type Config struct {
 	Reservations []Reservation // optional
 	// Owners (optional) finds known machines by lower-case UUID or serial number, oldest first.
 	Owners func(ids []string) map[string][]Owner
+	// Record (optional) returns what the record of a known machine says about a card. It answers from memory.
+	Record func(mac string) Record
 
 	KernelArgs      string                              // optional: appended to the agent's kernel command line
 	UEFILoader      UEFILoader                          // optional: UEFILoaderAuto
@@ -136,6 +138,7 @@ func New(cfg Config) (*Server, error) {
 	if err != nil {
 		return nil, errors.Join(err, leases.Close())
 	}
+	reserved.record = cfg.Record
 	cfg.Fleet = reserved
 	s := &Server{
 		cfg:       cfg,

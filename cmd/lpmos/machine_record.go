@@ -18,9 +18,9 @@ import (
 
 // recordFlags are the flags that fill in a machine's record.
 type recordFlags struct {
-	macs, labels, dns []string
-	serial            string
-	inService         bool
+	macs, labels, dns, dhcp []string
+	serial                  string
+	inService               bool
 }
 
 func (r *recordFlags) add(cmd *cobra.Command) {
@@ -33,6 +33,8 @@ func (r *recordFlags) add(cmd *cobra.Command) {
 	f.String("address", "", "fixed address, such as 10.0.0.5 or 10.0.0.5/24")
 	f.String("gateway", "", "default gateway, for presets with --static")
 	f.StringSliceVar(&r.dns, "dns", nil, "`addresses` of name servers, for presets with --static")
+	f.StringArrayVar(&r.dhcp, "dhcp", nil, "a DHCP option for this machine as `KEY=VALUE`, or KEY= to remove it; may be repeated. The keys are\n"+
+		"domain, search, ntp, routes, mtu, lease_time, and for admins next_server, boot_file, option.NUMBER")
 	f.String("disk", "", "disk to install on: a serial number, WWN, path or `rule`; overrides a preset's")
 	f.String("preset", "", "`name` of the preset that lpmos reinstall uses for it")
 	f.String("bmc", "", "`address` of its BMC (admins only)")
@@ -67,32 +69,38 @@ func (r *recordFlags) record(cmd *cobra.Command) (api.MachineRecord, error) {
 		rec.OutOfService = new(string)
 	}
 	var err error
+	rec.DHCP, err = parsePairs("DHCP option", r.dhcp)
+	if err != nil {
+		return rec, err
+	}
 	rec.Labels, err = parseLabels(r.labels)
 	return rec, err
 }
 
-// parseLabels reads KEY=VALUE words. A word may hold several, as machine list prints them; a comma
+func parseLabels(words []string) (map[string]string, error) { return parsePairs("label", words) }
+
+// parsePairs reads KEY=VALUE words. A word may hold several, as machine list prints them; a comma
 // that is not followed by another KEY= is part of the value.
-func parseLabels(words []string) (map[string]string, error) {
+func parsePairs(what string, words []string) (map[string]string, error) {
 	if len(words) == 0 {
 		return nil, nil
 	}
-	labels := map[string]string{}
+	pairs := map[string]string{}
 	for _, word := range words {
 		last := ""
 		for part := range strings.SplitSeq(word, ",") {
 			key, value, isPair := strings.Cut(part, "=")
 			switch key = strings.TrimSpace(key); {
 			case isPair && key != "":
-				labels[key], last = value, key
+				pairs[key], last = value, key
 			case last != "":
-				labels[last] += "," + part
+				pairs[last] += "," + part
 			default:
-				return nil, &usageError{fmt.Errorf("label %q: write it as KEY=VALUE, or KEY= to remove it", word)}
+				return nil, &usageError{fmt.Errorf("%s %q: write it as KEY=VALUE, or KEY= to remove it", what, word)}
 			}
 		}
 	}
-	return labels, nil
+	return pairs, nil
 }
 
 func labelText(labels map[string]string) string {
@@ -210,6 +218,7 @@ func showRecord(w io.Writer, r api.Machine) {
 	optionalRows(w, "fixed address", r.Address)
 	optionalRows(w, "gateway", r.Gateway)
 	optionalRows(w, "dns", strings.Join(r.DNS, ", "))
+	optionalRows(w, "dhcp options", labelText(r.DHCP))
 	optionalRows(w, "install on", r.Disk)
 	optionalRows(w, "preset", r.Preset)
 	if with := r.InstalledWith; with != nil {

@@ -118,6 +118,7 @@ var currentWording = wording{
 
 		"field_changed":        "{field:word} [from|{from} → ][to|{to}][!to|none]",
 		"label_changed":        "label {key} [from|{from} → ][to|{to}][!to|none]",
+		"dhcp_changed":         "DHCP {key} [from|{from} → ][to|{to}][!to|none]",
 		"field_edited":         "{field:word}",
 		"field.mac":            "MAC",
 		"field.address_card":   "card of the address",

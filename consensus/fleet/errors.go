@@ -15,6 +15,7 @@ const (
 	Conflict     Code = "conflict"     // not in this state
 	Precondition Code = "precondition" // what was approved is not what is there now
 	Uncertain    Code = "uncertain"    // repeated too late to know whether it was done before
+	Forbidden    Code = "forbidden"    // not for this role; never from a rule
 )
 
 // Error is a refusal by a rule. Nothing was changed.

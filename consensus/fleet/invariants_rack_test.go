@@ -63,6 +63,7 @@ func anyEdit(t *rapid.T, machine, fresh string) MachineEdit {
 		Serial:       oneOf(t, "serial", "", "", "A", "B"),
 		MACs:         oneOf(t, "macs", nil, nil, []string{mac2}, []string{nthMAC(3)}, []string{mac2, mac1}),
 		Address:      oneOf(t, "address", nil, new("10.0.0.2"), new("10.0.0.200/24"), new("10.0.0.1"), new("")),
+		DHCP:         oneOf(t, "dhcp", nil, nil, map[string]string{"mtu": "9000"}, map[string]string{"mtu": ""}),
 		OutOfService: oneOf(t, "out of service", nil, new(""), nil, new("fan")),
 	}
 }

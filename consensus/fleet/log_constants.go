@@ -73,7 +73,9 @@ const (
 	maxNote         = 2000
 	maxDeclaredMACs = 64
 	maxNameServers  = 8
-	maxRejected     = 16 // dismissed rivals that a machine remembers
+	maxDHCPOptions  = 32
+	maxDHCPValue    = 4096 // bytes; the longest option takes 3,075 in hexadecimal
+	maxRejected     = 16   // dismissed rivals that a machine remembers
 )
 
 // Open tasks are in every node's memory, uncompressed.

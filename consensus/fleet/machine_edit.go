@@ -20,6 +20,7 @@ type MachineEdit struct {
 	Name, Serial string            `json:",omitempty"`
 	MACs         []string          `json:",omitempty"` // Address belongs to the first
 	Labels       map[string]string `json:",omitempty"` // an empty value removes one
+	DHCP         map[string]string `json:",omitempty"` // likewise
 	DNS          *[]string         `json:",omitempty"`
 
 	Note, OutOfService, Address, Gateway, Disk, BMC, BMCUser, Preset *string `json:",omitempty"`
@@ -67,7 +68,7 @@ func (s *State) CheckRecords() error { return s.CheckLevel(LevelRacks, "add or e
 // PlanEdit works out what an edit would do, and changes nothing.
 func (s *State) PlanEdit(e MachineEdit, at time.Time) (r EditResult) {
 	if s.level < LevelConsent {
-		e.Preset = nil
+		e.Preset, e.DHCP = nil, nil
 	}
 	if e.Serial != "" && placeholderSerial(e.Serial) {
 		r.warn("serial %.60q identifies no machine and was ignored", e.Serial)

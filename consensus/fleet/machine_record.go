@@ -23,6 +23,8 @@ type Record struct {
 	Preset       string            `json:"preset,omitempty"` // what a reinstall uses
 	// OtherAddresses are those of its further cards, by MAC.
 	OtherAddresses map[string]string `json:"other_addresses,omitempty"`
+	// DHCP are its own DHCP options, as the flag --reservations writes them: mtu → 9000.
+	DHCP map[string]string `json:"dhcp,omitempty"`
 }
 
 // IP is the address without its prefix length.
@@ -67,7 +69,7 @@ func (m *Machine) setRecord(e MachineEdit) *Error {
 	if strings.ContainsAny(m.BMC, "@ ") {
 		return invalid("bmc", "give the BMC as an address, a host name or a URL, without user or password")
 	}
-	return cmp.Or(m.setLabels(e.Labels), m.checkNetwork())
+	return cmp.Or(m.setLabels(e.Labels), m.setDHCP(e.DHCP), m.checkNetwork())
 }
 
 // checkRecordText refuses what would act on a terminal or reorder the text around it.
@@ -169,6 +171,7 @@ func recordChanges(old, m *Machine) (changes []phrase) {
 			changes = append(changes, phrase{"label_changed", args{"key": key, "from": was, "to": is}})
 		}
 	}
+	changes = append(changes, dhcpChanges(old.DHCP, m.DHCP)...)
 	if old.Note != m.Note {
 		changes = append(changes, phrase{"field_edited", args{"field": "note"}})
 	}

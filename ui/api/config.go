@@ -202,6 +202,9 @@ type Config struct {
 	// SealWebhook, if set, makes a secret for a URL, and encrypts both for the log.
 	SealWebhook func(url string) (sealed []byte, secret string)
 
+	// CheckDHCP, if set, says what is wrong with a machine's DHCP options.
+	CheckDHCP func(options map[string]string) error
+
 	// Examine checks that this node's host can boot machines.
 	Examine func(context.Context) DoctorReport
 }

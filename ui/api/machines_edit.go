@@ -16,7 +16,7 @@ const (
 
 // edit tries the edits and then, unless this is a dry run, commits those that passed.
 func (s *Server) edit(ctx context.Context, edits []fleet.MachineEdit, dryRun bool) ([]fleet.EditResult, error) {
-	results, err := s.tryEdits(edits)
+	results, err := s.tryEdits(ctx, edits)
 	if err != nil || dryRun {
 		return results, err
 	}
@@ -52,7 +52,7 @@ func (s *Server) edit(ctx context.Context, edits []fleet.MachineEdit, dryRun boo
 
 // tryEdits applies the rules to a copy of the state, so that each edit sees those before it. It also
 // refuses what the rules cannot know: a machine that is listed twice, and this node's objections.
-func (s *Server) tryEdits(edits []fleet.MachineEdit) (results []fleet.EditResult, err error) {
+func (s *Server) tryEdits(ctx context.Context, edits []fleet.MachineEdit) (results []fleet.EditResult, err error) {
 	view, now := s.cfg.Cluster.View, s.cfg.Now()
 	var trial *fleet.State
 	view(func(st *fleet.State) {
@@ -68,7 +68,11 @@ func (s *Server) tryEdits(edits []fleet.MachineEdit) (results []fleet.EditResult
 		}
 		var r fleet.EditResult
 		view(func(st *fleet.State) { r = st.PlanEdit(e, now) })
-		if refusal := s.objectTo(r, listed); refusal != nil {
+		refusal := s.objectTo(r, listed)
+		if refusal == nil {
+			refusal = s.objectToDHCP(ctx, e, r)
+		}
+		if refusal != nil {
 			r = fleet.EditResult{Before: r.Before, Refusal: refusal}
 		} else if listed[r.After.ID] = true; trial != nil && len(r.Changes) > 0 {
 			_, _, err = trial.Apply(trial.Index(), fleet.Command{At: now, Body: fleet.PutMachines{Edits: []fleet.MachineEdit{e}}})

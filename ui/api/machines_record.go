@@ -26,6 +26,7 @@ type MachineRecord struct {
 	Address      *string           `json:"address,omitempty" doc:"10.0.0.5 or 10.0.0.5/24"`
 	Gateway      *string           `json:"gateway,omitempty"`
 	DNS          *[]string         `json:"dns,omitempty"`
+	DHCP         map[string]string `json:"dhcp,omitempty" doc:"Added to the machine's own DHCP options; an empty value removes one. The keys are domain, search, ntp, routes, mtu and lease_time, and for admins next_server, boot_file and option.NUMBER. Join the items of a list with +"`
 	Disk         *string           `json:"disk,omitempty" doc:"The disk to install on: a serial, a path or a rule"`
 	Preset       *string           `json:"preset,omitempty" doc:"The preset that a reinstall uses"`
 	BMC          *string           `json:"bmc,omitempty" doc:"The address of its BMC; for admins only"`
@@ -114,6 +115,10 @@ func (s *Server) editOf(ctx context.Context, r MachineRecord) (fleet.MachineEdit
 			return e, err
 		}
 	}
+	if err := s.checkDHCPEdit(r.DHCP); err != nil {
+		return e, err
+	}
+	e.DHCP = r.DHCP
 	if r.Note != nil {
 		e.Note = new(strings.ReplaceAll(*r.Note, "\r\n", "\n"))
 	}

@@ -123,6 +123,8 @@ func statusOf(code fleet.Code) int {
 	switch code {
 	case fleet.NotFound:
 		return http.StatusNotFound
+	case fleet.Forbidden:
+		return http.StatusForbidden
 	case fleet.Conflict, fleet.Uncertain:
 		return http.StatusConflict
 	case fleet.Precondition:

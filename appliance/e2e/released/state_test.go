@@ -50,6 +50,7 @@ var newer = []string{
 	"fleet.Record.Preset",
 	"fleet.Record.OtherAddresses",
 	"fleet.Machine.ServedOn",
+	"fleet.Record.DHCP",
 }
 
 // exempt lists the other fields that need no value.

@@ -1,0 +1,38 @@
+package netboot
+
+import (
+	"encoding/binary"
+	"net/netip"
+	"testing"
+)
+
+// withRecords gives the setup reservations and the records of known machines.
+func (s *setup) withRecords(t *testing.T, reserved []Reservation, records map[string]Record) {
+	t.Helper()
+	var err error
+	s.reserved, err = reserve(s.fleet, reserved, nil, s.leases, s.clock)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.reserved.record = func(mac string) Record { return records[mac] }
+	s.cfg.Fleet = s.reserved
+}
+
+func TestARecordsOptionsComeBetweenTheNetworksAndAReservations(t *testing.T) {
+	t.Parallel()
+	in := testInterface(ModeDHCP)
+	in.Options = Options{MTU: 1400, Domain: "network.example"}
+	s := newSetupAt(t, in, "10.77.0.1/24", nil)
+	record := Record{Options: Options{MTU: 9000, NextServer: netip.MustParseAddr("10.77.0.9"), BootFile: "other.efi"}}
+	s.withRecords(t, []Reservation{{Machine: macB, Addr: netip.MustParseAddr("10.77.0.50"), Options: Options{MTU: 4000}}},
+		map[string]Record{macA: record, macB: record})
+	for mac, mtu := range map[string]uint16{macA: 9000, macB: 4000, card(5): 1400} {
+		d, _ := s.ask(t, packet{kind: discover, mac: mac, opts: map[uint8][]byte{60: []byte("PXEClient:Arch:00000:UNDI:002001"), 93: {0, 0}}})
+		if binary.BigEndian.Uint16(d.Options[26]) != mtu || string(d.Options[15]) != "network.example" {
+			t.Errorf("%s is told %v", mac, d.Options)
+		}
+		if elsewhere := d.BootFileName == "other.efi"; elsewhere != (mac != card(5)) {
+			t.Errorf("%s boots %q", mac, d.BootFileName)
+		}
+	}
+}
