@@ -157,6 +157,22 @@ test('one machine is installed with the network form', async () => {
   assert.match((await node.taskOf('m-34')).settings.network_text, /VLAN 20/);
 });
 
+test('a profile that takes two disks shows both as erased, and asks for both serials', async () => {
+  await node.api('profiles', { name: 'mirror', kind: 'script', script: '#!ipxe\necho {{disk}} {{disk2}}\n' });
+  await openMachine(35, 'discovered');
+  await node.run('report', { machine: 35, contents: { signatures: ['ext4'] } });
+  await act('boot');
+  await page.selectOption('#f-profile', 'mirror');
+  await sees('dialog [data-confirm=boot]', /LAB-35-D1 and .*LAB-35-D2/);
+  assert.equal(await page.locator('dialog .disk.dies').count(), 2);
+  assert.equal(await page.inputValue('#f-disk2'), 'LAB-35-D2');
+  await page.fill('#proof', '5-D1');
+  assert.ok(await page.isDisabled('dialog [data-confirm=boot]'));
+  await page.fill('#proof', '5-D1, 5-D2');
+  await page.click('dialog [data-confirm=boot]');
+  await sees('#page .note', 'It may erase disks LAB-35-D1, LAB-35-D2');
+});
+
 test('an open install dialog notices a colleague’s install', async () => {
   await openMachine(2);
   await act('install');

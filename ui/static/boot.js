@@ -6,10 +6,11 @@ import { api, Refused } from './api.js';
 import { changedNote, Proof, secondNote, takenText } from './approval.js';
 import { erasedDisks, planDisks } from './disks.js';
 import { errorNote, show } from './dialogs.js';
+import { field } from './fields.js';
 import { h, keep } from './html.js';
 import { allowsRestart, powerConsent, startLabel, startNote } from './install_start.js';
 import { openWith } from './sheet.js';
-import { diskName } from './text.js';
+import { diskID, diskName } from './text.js';
 
 /** @param {any} app @param {string} _action @param {any} row */
 export function open(app, _action, row) {
@@ -25,10 +26,10 @@ class BootDialog {
     this.busy = true;
     this.wrong = h('div');
     this.place = h('div', { aria: { live: 'polite' } });
-    this.choice = h('select', { id: 'f-profile', oninput: () => this.look() },
+    this.choice = h('select', { id: 'f-profile', oninput: () => this.startOver() },
       profiles.filter((/** @type {any} */ p) => p.kind !== 'loader').map((/** @type {any} */ p) => h('option', { value: p.name }, [p.name, p.text].filter(Boolean).join(': '))));
-    this.disk = h('select', { id: 'f-disk', oninput: () => this.look() }, h('option', { value: '' }, 'The smallest that fits'),
-      (machine.summary?.disks ?? []).map((/** @type {any} */ d) => h('option', { value: d.id }, [d.id, d.model].filter(Boolean).join(' '))));
+    this.disk = h('select', { id: 'f-disk', oninput: () => this.startOver() }, h('option', { value: '' }, 'The smallest that fits'), this.diskOptions());
+    this.furtherDisks = h('div.pair', { hidden: true, oninput: () => this.look() });
     this.diskField = h('div.field', { hidden: true }, h('label', { htmlFor: 'f-disk' }, 'Disk that may be erased'), this.disk);
     this.restart = h('input', { type: 'checkbox', checked: true, onchange: () => this.paint() });
     this.restartField = h('div', { hidden: true }, h('label.check', null, this.restart, 'Restart it now'));
@@ -41,7 +42,7 @@ class BootDialog {
     this.dialog = show({
       title: `Boot ${machine.name} once into…`, cancel: 'Close', buttons: [this.go],
       body: [h('p', null, 'Applies to its next netboot within an hour (if it erases, before the approval expires). After that it boots from its own disk.'),
-        h('div.field', null, h('label', { htmlFor: 'f-profile' }, 'Profile'), this.choice), this.diskField, this.restartField, this.notice, this.place, this.proof.element, this.wrong],
+        h('div.field', null, h('label', { htmlFor: 'f-profile' }, 'Profile'), this.choice), this.diskField, this.furtherDisks, this.restartField, this.notice, this.place, this.proof.element, this.wrong],
       closed: () => {
         app.socket.removeEventListener('link', follow);
         app.store.removeEventListener('frame', follow);
@@ -49,6 +50,26 @@ class BootDialog {
     });
     this.choice.focus();
     this.look();
+  }
+
+  diskOptions(chosen = '') {
+    return (this.machine.summary?.disks ?? []).map((/** @type {any} */ d) => h('option', { value: d.id, selected: d.id === chosen }, [d.id, d.model].filter(Boolean).join(' ')));
+  }
+
+  get alsoDisks() { return [...this.furtherDisks.querySelectorAll('select')].map((select) => select.value); }
+
+  /** With another profile or first disk, the node proposes the further disks anew. */
+  startOver() {
+    this.furtherDisks.replaceChildren();
+    this.look();
+  }
+
+  /** Offers a choice for each further disk that the profile takes. @param {any[]} disks */
+  offerFurtherDisks(disks) {
+    if (!this.alsoDisks.length) {
+      this.furtherDisks.append(...disks.map((d, i) => field(`disk${i + 2}`, `Disk ${i + 2} that may be erased`, h('select', null, this.diskOptions(diskID(d))))));
+    }
+    this.furtherDisks.hidden = !this.alsoDisks.length;
   }
 
   /** Fetches the preview of the choice. */
@@ -61,7 +82,7 @@ class BootDialog {
     this.wrong.replaceChildren();
     this.paint();
     try {
-      const offer = await api.bootOffer(this.machine.id, this.choice.value, this.disk.value);
+      const offer = await api.bootOffer(this.machine.id, this.choice.value, this.disk.value, this.alsoDisks);
       if (this.asked === asked) this.offer = offer;
     } catch (e) {
       if (this.asked === asked) this.wrong.replaceChildren(errorNote(e));
@@ -79,6 +100,7 @@ class BootDialog {
     const o = this.offer, { start } = this;
     this.restartField.hidden = o?.start?.how !== 'restart';
     this.diskField.hidden = !o?.profile.erases;
+    this.offerFurtherDisks(o?.plan?.also_erase ?? []);
     keep(this.place, [o, this.changed, start], () => [
       start ? startNote(this.machine.name, start, this.app.store.now()) : o && h('p', null, 'If it runs its own system, restart it yourself.'),
       changedNote(this.changed),
@@ -108,7 +130,7 @@ class BootDialog {
     this.buttons();
     try {
       const restart = allowsRestart(this.start);
-      await api.boot(this.machine.id, { restart, ...powerConsent(this.start), profile: o.profile.name, digest: o.profile.digest, disk: this.disk.value || undefined, plan_hash: o.plan_hash || undefined, confirm_serial: this.proof.typed });
+      await api.boot(this.machine.id, { restart, ...powerConsent(this.start), profile: o.profile.name, digest: o.profile.digest, disk: this.disk.value || undefined, also_disks: this.alsoDisks, plan_hash: o.plan_hash || undefined, confirm_serial: this.proof.typed });
       this.dialog.close();
     } catch (e) {
       if (e instanceof Refused && e.status === 412) return this.look(e.changed.length ? e.changed : [e.message]);

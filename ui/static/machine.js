@@ -20,6 +20,9 @@ const stages = { partitioning: 'erasing', downloading: 'writing', installing: 'v
 const lastActions = ['reject', 'cancel', 'delete', 'forget'];
 const beforeErasing = ['pending_approval', 'needs_review', 'approved'];
 
+/** The disks of a one-time boot. @param {{disk: string, disks?: string[]}} boot */
+const bootDisks = ({ disk, disks = [] }) => (disks.length > 1 ? `disks ${disks.join(', ')}` : `disk ${disk}`);
+
 export class Page {
   constructor(root, app, id, place) {
     this.app = app;
@@ -173,9 +176,9 @@ export class Page {
       (m?.held ?? t?.held) && h('div.note.bad', { role: 'alert' }, h('p', null, h('b', null, 'Held: '), `${(m?.held ?? t?.held).reason}.`), h('p', null, `It has been waiting since ${stamp((m?.held ?? t?.held).since, this.app.store.now())}, as its screen shows. Check its console, then release it.`)),
       t?.review && t.status === 'needs_review' && h('p.note.bad', null, h('b', null, 'Nothing is written until you review it: '), t.review),
       t?.first_word && h('p.note', null, `${t.first_word.by || 'Somebody'} approved this plan at ${stamp(t.first_word.at, this.app.store.now())}. A second person has to approve it too.`),
-      m?.next_boot && h('p.note', null, h('b', null, `Boots ${m.next_boot.profile} once: `), `requested by ${m.next_boot.by || 'somebody'}; ${m.next_boot.waits}. Until ${stamp(m.next_boot.expires, this.app.store.now())}.`, m.next_boot.erases && ` It may erase disk ${m.next_boot.disk}.`),
+      m?.next_boot && h('p.note', null, h('b', null, `Boots ${m.next_boot.profile} once: `), `requested by ${m.next_boot.by || 'somebody'}; ${m.next_boot.waits}. Until ${stamp(m.next_boot.expires, this.app.store.now())}.`, m.next_boot.erases && ` It may erase ${bootDisks(m.next_boot)}.`),
       m?.not_booted && h('p.note', null, `${m.not_booted.reason[0].toUpperCase()}${m.not_booted.reason.slice(1)}.`),
-      m?.last_boot && h('p.note', null, `Booted ${m.last_boot.profile} at ${stamp(m.last_boot.at, this.app.store.now())}, as requested by ${m.last_boot.by || 'somebody'}${m.last_boot.disk ? `. It was allowed to erase disk ${m.last_boot.disk}` : ''}.`),
+      m?.last_boot && h('p.note', null, `Booted ${m.last_boot.profile} at ${stamp(m.last_boot.at, this.app.store.now())}, as requested by ${m.last_boot.by || 'somebody'}${m.last_boot.disk ? `. It was allowed to erase ${bootDisks(m.last_boot)}` : ''}.`),
       m?.protected && h('p.note.good', null, 'Protected: nothing can be installed on this machine.'),
       m?.unfinished && !row.working && h('p.note.bad', null, 'Its disk holds an unfinished install and does not boot.'),
       m?.troubles?.map((/** @type {string} */ s) => h('p.note', null, localTimes(s, this.app.store.now()))),
