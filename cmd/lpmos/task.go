@@ -119,7 +119,7 @@ func showTask(w io.Writer, t api.Task, wholeUserData bool) {
 		row(w, "WARNING", warning)
 	}
 	if t.Approval != nil {
-		row(w, "decided", fmt.Sprintf("by %s at %s %s", t.Approval.By, when(t.Approval.At), t.Approval.Notes))
+		row(w, "decided", fmt.Sprintf("by %s at %s %s", t.Approval.People(), when(t.Approval.At), t.Approval.Notes))
 	}
 	if approval := t.FirstApproval; approval != nil {
 		row(w, "first approval", fmt.Sprintf("by %s at %s; a second person has to approve it too", approval.By, when(approval.At)))

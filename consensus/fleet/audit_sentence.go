@@ -149,6 +149,8 @@ func (w *wording) format(value any, name, format string) string {
 		return who(last(w.texts(value)))
 	case "and":
 		return strings.Join(w.texts(value), " and ")
+	case "disks":
+		return namedDisks(w.texts(value))
 	case ";":
 		return strings.Join(w.texts(value), "; ")
 	case "word": // one of a few values, whose wording is the phrase name.value

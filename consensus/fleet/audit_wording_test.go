@@ -119,3 +119,45 @@ func TestSavingAPresetSaysWhatChanged(t *testing.T) {
 		t.Errorf("the record is %q with %s", got.What, got.Args)
 	}
 }
+
+func TestPolicyAndProtectionAreKeptLonger(t *testing.T) {
+	r := newRig(t)
+	r.must(RaiseLevel{LevelConsent}, debian(), report("boot-1"),
+		PutPolicy{ApprovalCap: 3, ApprovalWindow: maxWindow, SecondApprover: SecondNever, ConfirmShutdowns: new(true), By: "ann"})
+	policy := r.s.Audit(1)[0]
+	r.must(ProtectMachine{MachineID: "m1", Protected: true, By: "ann"})
+	protection := r.s.Audit(1)[0]
+	if policy.Kind != "policy.changed" || !policy.lasting() || !strings.HasSuffix(policy.What, "; programs have to confirm shutdowns") {
+		t.Errorf("the policy's record is %s", asJSON(policy))
+	}
+	if protection.Kind != "protection.set" || !protection.lasting() {
+		t.Errorf("the protection's record is %s", asJSON(protection))
+	}
+}
+
+func TestAnInstallNamesBothApprovers(t *testing.T) {
+	r := newRig(t)
+	r.must(RaiseLevel{LevelConsent}, debian(), create("t1"), report("boot-1"),
+		PutPolicy{ApprovalCap: 3, ApprovalWindow: maxWindow, SecondApprover: SecondAlways, By: "ann"})
+	for _, name := range []string{"ann", "bob"} {
+		if _, _, err := r.s.Apply(r.index, r.from(Origin{Name: name}, r.approve("t1"))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r.must(r.start("t1"))
+	if got := r.s.Audit(1)[0]; got.Kind != "task.started" || !strings.Contains(got.What, "as approved by ann and bob") {
+		t.Errorf("the record is %s", asJSON(got))
+	}
+	if got := r.s.Evidence("m1")[0].ApprovedBy; got != "ann and bob" {
+		t.Errorf("the evidence names %q", got)
+	}
+}
+
+func TestEveryPowerStepHasItsWords(t *testing.T) {
+	for step := PowerCheck; step <= PowerDone; step++ {
+		key := "step." + powerStepNames[step]
+		if currentWording.phrases[key] == "" || level3Wording.phrases[key] == "" {
+			t.Errorf("step %d (%s) lacks the phrase %s", step, step, key)
+		}
+	}
+}

@@ -169,13 +169,30 @@ func (s *State) putBatch(b *Batch, c Command) {
 		b.FinishedAt = time.Time{}
 	} else if b.FinishedAt.IsZero() {
 		b.FinishedAt = c.At
-		s.note(c, AuditRecord{Batch: b.ID, Result: "finished", What: fmt.Sprintf("%s (batch %s)", b.Summary(), b.ID)})
+		s.record(c, AuditRecord{Batch: b.ID, Result: "finished"}, b.outcome())
 	}
 	s.batches[b.ID] = b
 	s.events = append(s.events, Event{Type: EventBatch, ID: b.ID, Batch: b})
 }
 
-// Summary describes the batch in one line. That of a finished batch goes into the audit.
+// outcome says how a finished batch has ended.
+func (b *Batch) outcome() fact {
+	var rest []phrase
+	add := func(p phrase) {
+		if p.args["count"] != 0 {
+			rest = append(rest, p)
+		}
+	}
+	add(phrase{"machines_silent", args{"count": b.Count(StepSilent)}})
+	add(phrase{"machines_failed", args{"count": b.Count(StepFailed)}})
+	add(phrase{"machines_cancelled", args{"count": b.Count(StepCancelled)}})
+	add(phrase{"machines_left_out", args{"count": b.Count(StepLeftOut)}})
+	done := b.Count(StepUp, StepSilent)
+	return fact{"batch.finished", args{"machines": len(b.Items), "done": done, "not_done": len(b.Items) - done,
+		"took": b.LastAt.Sub(b.StartedAt), "several": done > 1, "slowest": b.Slowest, "rest": rest}}
+}
+
+// Summary describes the batch in one line.
 func (b *Batch) Summary() string {
 	var parts []string
 	add := func(step Step, text string) {

@@ -239,10 +239,10 @@ func (s *State) storeEntries(b *Batch, entries []*batchEntry, overCap bool, c Co
 		}
 		b.follow(t, c.At)
 		if e.PlanHash == "" {
-			s.noteTask(c, t, "", who(c.Actor)+" asked to install "+t.Spec.ImageName()+t.startText())
+			s.recordCreated(c, t)
 			continue
 		}
-		s.noteApproval(c, t, "")
+		s.recordApproval(c, t, "")
 		signed++
 		disks += len(t.Plan.Disks())
 		if t.Status == wire.StatusApproved {
@@ -250,19 +250,11 @@ func (s *State) storeEntries(b *Batch, entries []*batchEntry, overCap bool, c Co
 		}
 	}
 	s.countApprovals(approved, c.At)
-	what := fmt.Sprintf("%s approved erasing %s and installing %s", who(c.Actor), howMany(disks, "disk"), b.Image)
+	leftOut := len(entries) - stored
+	did := fact{"batch.approved", args{"disks": disks, "image": b.Image, "needs_second": approved < signed, "over_cap": overCap, "left_out": leftOut}}
 	if signed == 0 {
-		what = fmt.Sprintf("%s asked to install %s on %s", who(c.Actor), b.Image, howMany(stored, "machine"))
+		did = fact{"batch.created", args{"image": b.Image, "machines": stored, "over_cap": overCap, "left_out": leftOut}}
 	}
-	if approved < signed {
-		what += "; a second person has to approve it too"
-	}
-	if overCap && s.level >= LevelConsent {
-		what += "; the cap was lifted for this approval"
-	}
-	if stored < len(entries) {
-		what += fmt.Sprintf("; %d left out", len(entries)-stored)
-	}
-	s.note(c, AuditRecord{Batch: b.ID, What: what + " (batch " + b.ID + ")"})
+	s.record(c, AuditRecord{Batch: b.ID}, did)
 	s.putBatch(b, c)
 }

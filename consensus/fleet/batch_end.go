@@ -23,7 +23,7 @@ func (s *State) cancelBatch(b *Batch, c Command) *Batch {
 			b.follow(t, c.At)
 		}
 	}
-	s.note(c, AuditRecord{Batch: b.ID, What: who(c.Actor) + " cancelled batch " + b.ID})
+	s.record(c, AuditRecord{Batch: b.ID}, fact{"batch.cancelled", nil})
 	return s.giveUp(b, c)
 }
 

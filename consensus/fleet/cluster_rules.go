@@ -48,7 +48,7 @@ func (b RaiseEpoch) apply(s *State, c Command) (any, error) {
 	}
 	for _, m := range s.Machines() {
 		if m.NextBoot != nil {
-			s.dropBoot(m, c, b.By, s.say("the boot into profile %s was cancelled because the cluster started a new epoch", m.NextBoot.Profile))
+			s.dropBoot(m, c, b.By, fact{"boot.voided_by_epoch", args{"profile": m.NextBoot.Profile}})
 			voided++
 		}
 	}
@@ -57,7 +57,7 @@ func (b RaiseEpoch) apply(s *State, c Command) (any, error) {
 	for _, v := range sorted(s.apiTokens) { // the backup may know one that was revoked since
 		s.dropAPIToken(v)
 	}
-	s.note(c, AuditRecord{By: b.By, What: s.say("%s started epoch %d (%s); approvals cancelled: %d", who(b.By), cl.Epoch, b.Reason, voided)})
+	s.record(c, AuditRecord{By: b.By}, fact{"cluster.epoch_started", args{"epoch": cl.Epoch, "reason": b.Reason, "cancelled": voided}})
 	if b.NewIdentity {
 		s.forgetCluster()
 	}

@@ -45,6 +45,14 @@ type PowerConsent struct {
 	At     time.Time   `json:"at,omitzero"`
 }
 
+// allowed is the change that the audit names, or "" if there is none. p may be nil.
+func (p *PowerConsent) allowed() PowerChange {
+	if p == nil || p.Change == ChangeNone {
+		return ""
+	}
+	return p.Change
+}
+
 // Approval is a person's decision on one plan.
 type Approval struct {
 	Approved bool      `json:"approved"`
@@ -71,12 +79,20 @@ func (a *Approval) Lapsed(at time.Time) bool {
 // life is how long the approval was given for.
 func (a *Approval) life() time.Duration { return a.ExpiresAt.Sub(a.At) }
 
-// people is who has approved.
-func (a *Approval) people() string {
+// People is who has approved.
+func (a *Approval) People() string {
 	if a.First == "" {
 		return a.By
 	}
 	return who(a.First) + " and " + who(a.By)
+}
+
+// approvers lists who has approved, in order.
+func (a *Approval) approvers() []string {
+	if a.First == "" {
+		return []string{a.By}
+	}
+	return []string{a.First, who(a.By)}
 }
 
 // ValidFirstApproval returns the approval that a second person's would complete now, or nil.
@@ -139,11 +155,12 @@ func (m *Machine) ApprovedErase(t *Task, at time.Time) *Consent {
 }
 
 // disksText names the disks that a plan erases: "disk A", or "disks A and B".
-func disksText(p *wire.Plan) string {
-	names := p.DiskNames()
+func disksText(p *wire.Plan) string { return namedDisks(p.DiskNames()) }
+
+func namedDisks(names []string) string {
 	last := len(names) - 1
-	if last == 0 {
-		return "disk " + names[0]
+	if last <= 0 {
+		return "disk " + strings.Join(names, "")
 	}
 	return "disks " + strings.Join(names[:last], ", ") + " and " + names[last]
 }

@@ -29,7 +29,7 @@ func (s *State) NotInAdvance(m *Machine) string {
 
 // confirmAdvance moves an approval in advance from the plan that was shown to the one from m's new
 // report. If it cannot, it changes nothing and lists why.
-func (s *State) confirmAdvance(c *Consent, shown, fresh *wire.Plan, m *Machine) (changes []string) {
+func (s *State) confirmAdvance(c *Consent, shown, fresh *wire.Plan, m *Machine) (changes []phrase) {
 	changes = s.changesSince(*shown, fresh, m)
 	if len(changes) > 0 {
 		return changes
@@ -42,9 +42,9 @@ func (s *State) confirmAdvance(c *Consent, shown, fresh *wire.Plan, m *Machine) 
 
 // changesSince excuses what may differ and compares all the rest, so a field that plans gain is
 // compared too.
-func (s *State) changesSince(shown wire.Plan, fresh *wire.Plan, m *Machine) []string {
+func (s *State) changesSince(shown wire.Plan, fresh *wire.Plan, m *Machine) []phrase {
 	if m.IDConflict != "" {
-		return []string{"another machine has reported with its ids"}
+		return []phrase{{"ids_in_conflict", nil}}
 	}
 	shown.Untouched = fresh.Untouched // the inventory's hash covers which fixed disks there are
 	disks, found := shown.Disks(), fresh.Disks()
@@ -54,9 +54,16 @@ func (s *State) changesSince(shown wire.Plan, fresh *wire.Plan, m *Machine) []st
 		}
 	}
 	shown.Erase, shown.AlsoErase = disks[0], disks[1:]
-	return s.planChanges(&shown, fresh)
+	return planChanges(&shown, fresh)
 }
 
-func foundAsApproved(c *Consent) string {
-	return "the agent found " + disksText(c.Plan) + " as it was approved in advance (plan " + short(c.Approval.Shown) + ")"
+// noPlan is the change that no plan follows from m's new report. problem is the planner's error.
+func noPlan(m *Machine, problem string) phrase {
+	var disks []string
+	if m.Inventory != nil {
+		for _, d := range m.Inventory.Disks {
+			disks = append(disks, planDisk(d).String())
+		}
+	}
+	return phrase{"no_plan", args{"problem": prose(problem), "disks": disks}}
 }

@@ -75,7 +75,7 @@ func (s *State) alarm(c Command, m *Machine, session string) {
 		s.putTask(t, EventStatus)
 	}
 	s.record(c, AuditRecord{Machine: m.ID, Task: m.TaskID}, fact{"machine.alarm", args{"machine": m.Name, "reason": why, "suspended": suspended}})
-	s.dropErasing(m, c, what)
+	s.dropErasing(m, c, why)
 }
 
 // liveClaims counts the used codes that have not expired.

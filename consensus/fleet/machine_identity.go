@@ -88,8 +88,9 @@ func questionAbout(m *Machine, seen IDs, b ReportMachine) string {
 
 // raiseIDConflict refuses a report, and asks about it unless a person has answered already.
 func (s *State) raiseIDConflict(id, question string, ids IDs, b ReportMachine, c Command) error {
+	why := phrase{"conflicting_report", args{"question": prose(question), "macs": ids.MACs, "serial": ids.Serial, "uuid": ids.UUID}}
 	for _, m := range s.machinesWith(ids) { // either of them may netboot next
-		s.dropErasing(m, c, question)
+		s.dropErasing(m, c, why)
 	}
 	m := *s.machines[id]
 	if s.level < LevelRacks {
@@ -172,7 +173,7 @@ func (b ResolveIDConflict) apply(s *State, c Command) (any, error) {
 	if s.level >= LevelRacks {
 		s.bindTask(&m)
 	}
-	return s.dropErasing(s.machines[m.ID], c, s.wordPhrase(phrase{"conflict_resolved", nil})), nil
+	return s.dropErasing(s.machines[m.ID], c, phrase{"conflict_resolved", nil}), nil
 }
 
 // takeIDs gives a machine the ids of its replaced parts. card is the one that it now boots from.

@@ -62,7 +62,7 @@ func (b TakeBoot) apply(s *State, c Command) (any, error) {
 	if n.Erases { // a last check that machine and disk are the approved ones
 		plan, err := s.BootPlan(old, p, n)
 		if err == nil && plan.Hash() != n.PlanHash {
-			err = refuse(Precondition, "%s", strings.Join(s.planChanges(n.Plan, &plan), "; "))
+			err = refuse(Precondition, "%s", strings.Join(PlanChanges(n.Plan, &plan), "; "))
 		}
 		if err != nil {
 			return nil, refuse(Precondition, "what profile %s would erase on machine %s is not what was approved: %v", n.Profile, old.Name, err)
@@ -71,10 +71,10 @@ func (b TakeBoot) apply(s *State, c Command) (any, error) {
 	m := *old
 	m.NextBoot = nil
 	taken := &ProfileBoot{ID: n.ID, Profile: n.Profile, Digest: n.Digest, Erases: n.Erases, Token: n.Token, MAC: strings.ToLower(b.MAC), By: n.By, At: c.At}
-	did := s.say("booting into profile %s, as requested by %s", n.Profile, who(n.By))
+	var disks []string
 	if n.Erases {
 		taken.Disk, taken.AlsoDisks, taken.PlanHash = new(n.Plan.Erase), n.Plan.AlsoErase, n.PlanHash
-		did += ", which may erase " + disksText(n.Plan) + " now"
+		disks = n.Plan.DiskNames()
 		// From here on, only the installer knows what is on the disk.
 		m.Installed, m.Unfinished, m.Erasing = nil, false, nil
 		m.KeptSpec = nil
@@ -90,7 +90,7 @@ func (b TakeBoot) apply(s *State, c Command) (any, error) {
 	if old.TaskID != m.TaskID {
 		s.settle(old.TaskID)
 	}
-	s.noteBoot(c, &m, n, "", did)
+	s.recordBoot(c, &m, n, "", fact{"boot.started", args{"profile": n.Profile, "requester": n.By, "disks": disks}})
 	return &m, nil
 }
 
@@ -103,18 +103,18 @@ func (b TakeBoot) another(ids IDs) bool {
 // refuseAnother handles a machine with a known MAC but a different UUID. A request that erases is
 // cancelled; any other stays for the intended machine.
 func (s *State) refuseAnother(m *Machine, b TakeBoot, c Command) error {
-	what := fmt.Sprintf("a machine with UUID %.40s netbooted with MAC %s of this machine, whose UUID is %s", b.UUIDs[0], strings.ToLower(b.MAC), m.IDs.UUID)
+	why := phrase{"other_uuid", args{"seen": fmt.Sprintf("%.40s", b.UUIDs[0]), "mac": strings.ToLower(b.MAC), "uuid": m.IDs.UUID}}
 	if m.NextBoot.Erases {
-		s.note(c, AuditRecord{Machine: m.ID, What: "ALARM: machine " + m.Name + ": " + what})
-		s.dropErasing(m, c, what)
+		s.record(c, AuditRecord{Machine: m.ID}, fact{"machine.alarm", args{"machine": m.Name, "reason": why, "suspended": false}})
+		s.dropErasing(m, c, why)
 	}
-	return refuse(Conflict, "%s", what)
+	return refuse(Conflict, "%s", s.wordPhrase(why))
 }
 
 // keepBootEvidence records which disk was handed to a profile, and who approved it.
 func (s *State) keepBootEvidence(c Command, m *Machine, n *NextBoot) {
 	s.addEvidence(&Evidence{MachineID: m.ID, TaskID: n.ID, Serial: m.IDs.Serial, Disks: n.Plan.DiskNames(),
-		Held: n.Plan.Erase.Contents.OS, PlanHash: n.PlanHash, ApprovedBy: n.Approval.people(), ApprovedFrom: n.Approval.From, ApprovedAt: n.Approval.At,
+		Held: n.Plan.Erase.Contents.OS, PlanHash: n.PlanHash, ApprovedBy: n.Approval.People(), ApprovedFrom: n.Approval.From, ApprovedAt: n.Approval.At,
 		Image: n.Plan.Image.Name, Digest: n.Digest, StartedAt: c.At, Result: ResultHandedOver})
 }
 
@@ -183,16 +183,16 @@ func (s *State) bootUp(b ReportUp, c Command) (any, error) {
 	m, boot := *old, *old.LastBoot
 	boot.CameUp = &CameUp{At: c.At, Hostname: b.Hostname, IP: b.IP}
 	m.LastBoot = &boot
-	but := ""
+	nameOf := ""
 	switch other := s.named(b.Hostname); {
 	case !boot.Erases || !ValidHostname(b.Hostname):
 	case other != nil && other.ID != m.ID: // a shared name could mislead an approver
-		but = ", which is machine " + other.ID + "'s name, so it keeps its own"
+		nameOf = other.ID
 	default:
 		m.Name = b.Hostname
 	}
 	s.putMachine(&m, EventMachine)
-	s.note(c, AuditRecord{Machine: m.ID, Serial: m.IDs.Serial, Image: boot.Digest, PlanHash: boot.PlanHash,
-		What: s.say("the system started by profile %[2]s reported as %[3]s%[4]s (machine %[1]s)", m.Name, boot.Profile, quoteOrNone(b.Hostname), but)})
+	s.record(c, AuditRecord{Machine: m.ID, Serial: m.IDs.Serial, Image: boot.Digest, PlanHash: boot.PlanHash},
+		fact{"boot.came_up", args{"machine": m.Name, "profile": boot.Profile, "hostname": b.Hostname, "name_of": nameOf}})
 	return &m, nil
 }

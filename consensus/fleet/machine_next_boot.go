@@ -184,7 +184,7 @@ func (b AskBoot) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	s.putMachine(&m, EventMachine)
-	s.noteBoot(c, &m, n, b.By, s.say("%s requested a one-time boot into profile %s%s", who(b.By), n.Profile, s.bootEffect(n))+powerText(n.Power))
+	s.recordBoot(c, &m, n, b.By, n.requested())
 	return &m, nil
 }
 
@@ -192,15 +192,17 @@ func (b AskBoot) hasNewIDs(s *State) bool {
 	return b.ID != "" && b.Token != "" && s.machines[s.byBoot[b.Token]] == nil
 }
 
-// bootEffect says what a boot may erase.
-func (s *State) bootEffect(n *NextBoot) string {
-	switch {
-	case !n.Erases:
-		return ", which erases nothing"
-	case n.Approval == nil:
-		return s.say(" and approved erasing disk %s; a second person has to approve it too", strings.Join(n.Plan.DiskNames(), ", "))
+// requested says what was asked for, and what it may erase.
+func (n *NextBoot) requested() fact {
+	var disks, approvers []string
+	if n.Erases {
+		disks = n.Plan.DiskNames()
 	}
-	return s.say(" and approved erasing disk %s (%s)", strings.Join(n.Plan.DiskNames(), ", "), n.Approval.people())
+	if n.Approval != nil {
+		approvers = n.Approval.approvers()
+	}
+	return fact{"boot.requested", args{"profile": n.Profile, "disks": disks, "approvers": approvers,
+		"needs_second": n.Erases && n.Approval == nil, "power": n.Power.allowed()}}
 }
 
 // CheckBoot says why the machine cannot be asked to boot the profile now.
@@ -263,13 +265,13 @@ func (s *State) approveBoot(m *Machine, n *NextBoot, p *Profile, b AskBoot, c Co
 	return nil
 }
 
-// noteBoot adds an audit record about a boot request.
-func (s *State) noteBoot(c Command, m *Machine, n *NextBoot, by, did string) {
-	r := AuditRecord{By: by, Machine: m.ID, Serial: m.IDs.Serial, Image: n.Digest, What: s.say("%[2]s (machine %[1]s)", m.Name, did)}
+// recordBoot adds a fact about a boot request to the audit.
+func (s *State) recordBoot(c Command, m *Machine, n *NextBoot, by string, f fact) {
+	r := AuditRecord{By: by, Machine: m.ID, Serial: m.IDs.Serial, Image: n.Digest}
 	if n.Plan != nil {
 		r.Disks, r.PlanHash = n.Plan.DiskNames(), n.PlanHash
 	}
-	s.note(c, r)
+	s.record(c, r, f.with("machine", m.Name))
 }
 
 func (b CancelBoot) apply(s *State, c Command) (any, error) {
@@ -282,13 +284,13 @@ func (b CancelBoot) apply(s *State, c Command) (any, error) {
 		m := *old
 		m.LastBoot = nil // and with it the secret of its answers and of its report
 		s.putMachine(&m, EventMachine)
-		s.note(c, AuditRecord{By: b.By, Machine: m.ID, Serial: m.IDs.Serial, Image: old.LastBoot.Digest,
-			What: s.say("%[2]s abandoned the install by profile %[3]s (machine %[1]s)", m.Name, who(b.By), old.LastBoot.Profile)})
+		s.record(c, AuditRecord{By: b.By, Machine: m.ID, Serial: m.IDs.Serial, Image: old.LastBoot.Digest},
+			fact{"boot.abandoned", args{"machine": m.Name, "profile": old.LastBoot.Profile}})
 		return &m, nil
 	case old.NextBoot == nil:
 		return nil, refuse(Conflict, "machine %s has no one-time boot to cancel", old.Name)
 	}
-	return s.dropBoot(old, c, b.By, s.say("%s cancelled the one-time boot into %s", who(b.By), old.NextBoot.Profile)), nil
+	return s.dropBoot(old, c, b.By, fact{"boot.cancelled", args{"profile": old.NextBoot.Profile}}), nil
 }
 
 func (b LapseBoot) apply(s *State, c Command) (any, error) {
@@ -297,28 +299,28 @@ func (b LapseBoot) apply(s *State, c Command) (any, error) {
 		return nil, refuse(NotFound, "there is no machine %s", b.MachineID)
 	}
 	if n := m.NextBoot; n != nil && n.ID == b.ID && n.Lapsed(c.At) {
-		m = s.dropBoot(m, c, "", s.say("the machine did not netboot within %s, so the boot into profile %s expired", minutes(n.life()), n.Profile))
+		m = s.dropBoot(m, c, "", fact{"boot.expired", args{"life": n.life(), "profile": n.Profile}})
 	}
 	return m, nil
 }
 
 // dropBoot cancels the machine's boot request.
-func (s *State) dropBoot(old *Machine, c Command, by, why string) *Machine {
+func (s *State) dropBoot(old *Machine, c Command, by string, why fact) *Machine {
 	m := *old
-	m.NextBoot, m.NotBooted = nil, &Held{Reason: cut(why), Since: c.At}
+	m.NextBoot, m.NotBooted = nil, &Held{Reason: cut(s.word(why.with("by", by))), Since: c.At}
 	s.putMachine(&m, EventMachine)
-	s.noteBoot(c, &m, old.NextBoot, by, why)
+	s.recordBoot(c, &m, old.NextBoot, by, why)
 	return &m
 }
 
 // dropErasing cancels a boot request only if it may erase: it was approved for one machine, whose
 // identity is now in doubt.
-func (s *State) dropErasing(m *Machine, c Command, why string) *Machine {
+func (s *State) dropErasing(m *Machine, c Command, why phrase) *Machine {
 	n := m.NextBoot
 	if n == nil || !n.Erases {
 		return m
 	}
-	return s.dropBoot(m, c, "", s.say("the boot into profile %s, which may erase a disk, was cancelled: %s", n.Profile, why))
+	return s.dropBoot(m, c, "", fact{"boot.voided_by_doubt", args{"profile": n.Profile, "reason": why}})
 }
 
 // checkNextBoot compares a new report with the approved plan and returns the updated machine.
@@ -328,7 +330,7 @@ func (s *State) checkNextBoot(m *Machine, c Command) *Machine {
 		looked := *m
 		looked.NextBoot = nil
 		s.putMachine(&looked, EventMachine)
-		s.noteBoot(c, &looked, n, "", s.say("the agent reported the hardware again, as %s requested", who(n.By)))
+		s.recordBoot(c, &looked, n, "", fact{"boot.rescanned", args{"requester": n.By}})
 		return &looked
 	}
 	if n == nil || !n.Erases || n.Approval == nil {
@@ -344,7 +346,7 @@ func (s *State) checkNextBoot(m *Machine, c Command) *Machine {
 	if err == nil && n.InAdvance {
 		changes := s.confirmAdvance(&checked.Consent, n.Plan, &plan, m)
 		if len(changes) == 0 {
-			s.noteBoot(c, m, &checked, "", foundAsApproved(&checked.Consent))
+			s.recordBoot(c, m, &checked, "", fact{"boot.approval_confirmed", args{"disks": plan.DiskNames(), "shown": checked.Approval.Shown}})
 		}
 	}
 	if err == nil && plan.Hash() == checked.PlanHash {
@@ -354,11 +356,11 @@ func (s *State) checkNextBoot(m *Machine, c Command) *Machine {
 		s.putMachine(&changed, EventMachine)
 		return &changed
 	}
-	why := s.say("the boot into profile %s was cancelled because the approved plan no longer applies", n.Profile)
+	var changes []phrase
 	if err != nil {
-		why += ": " + err.Error()
+		changes = []phrase{noPlan(m, err.Error())}
 	} else {
-		why += ": " + strings.Join(s.planChanges(n.Plan, &plan), "; ")
+		changes = planChanges(n.Plan, &plan)
 	}
-	return s.dropBoot(m, c, "", why)
+	return s.dropBoot(m, c, "", fact{"boot.voided_by_change", args{"profile": n.Profile, "changes": changes}})
 }

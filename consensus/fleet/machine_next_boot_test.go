@@ -504,7 +504,7 @@ func TestWhatErasesTakesTwoPeopleWherePolicySaysSo(t *testing.T) {
 	r.bootsAt(BootLocal)
 	r.refused(Conflict, r.askErase("ann"))
 	r.must(r.askErase("bob"))
-	if n := r.machine("m1").NextBoot; n.Approval == nil || n.Approval.people() != "ann and bob" || n.ID != "b1" {
+	if n := r.machine("m1").NextBoot; n.Approval == nil || n.Approval.People() != "ann and bob" || n.ID != "b1" {
 		t.Fatalf("after two words it is %+v", n)
 	}
 	r.bootsAt(BootAgent)

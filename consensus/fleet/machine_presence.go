@@ -21,7 +21,7 @@ func (b NotePresence) apply(s *State, c Command) (any, error) {
 	for _, p := range b.Systems {
 		if old := s.machines[p.MachineID]; old != nil && old.Power.AwaitsNetboot() && old.Power.Seq == p.PowerSeq {
 			m := *old
-			s.failPower(&m, BootedFromDisk(), c)
+			s.failPower(&m, BootedFromDisk(), false, c)
 			s.putMachine(&m, EventMachine)
 		}
 		old := s.machines[p.MachineID]

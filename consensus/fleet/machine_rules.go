@@ -76,7 +76,7 @@ func (b ReportMachine) apply(s *State, c Command) (any, error) {
 	}
 	s.putMachine(m, EventHardware)
 	if m.NextBoot != nil && t != nil && t.Open() {
-		m = s.dropBoot(m, c, "", s.say("task %s replaced the one-time boot into profile %s", t.ID, m.NextBoot.Profile))
+		m = s.dropBoot(m, c, "", fact{"boot.replaced", args{"new_task": t.ID, "profile": m.NextBoot.Profile}})
 	}
 	m = s.checkNextBoot(m, c)
 	if t != nil && t.Open() {
@@ -223,6 +223,6 @@ func (b DeleteMachine) apply(s *State, c Command) (any, error) {
 	delete(s.machines, m.ID)
 	s.settle(m.TaskID)
 	s.events = append(s.events, Event{Type: EventMachineDeleted, MachineID: m.ID})
-	s.noteMachine(c, m, " forgot the machine")
+	s.recordMachine(c, m, fact{"machine.forgotten", nil})
 	return nil, nil
 }

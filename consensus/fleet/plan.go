@@ -91,31 +91,30 @@ func planDisk(d wire.Disk) wire.PlanDisk {
 }
 
 // PlanChanges says in sentences how two plans differ.
-func PlanChanges(old, new *wire.Plan) []string { return (&State{level: Level}).planChanges(old, new) }
+func PlanChanges(old, new *wire.Plan) []string {
+	return currentWording.texts(valueOf(planChanges(old, new), false))
+}
 
-func (s *State) planChanges(old, new *wire.Plan) []string {
+func planChanges(old, new *wire.Plan) []phrase {
 	if old == nil || new == nil {
-		return []string{"there was no plan to compare with"}
+		return []phrase{{"no_former_plan", nil}}
 	}
-	var out []string
-	add := func(changed bool, format string, args ...any) {
+	var out []phrase
+	add := func(changed bool, change phrase) {
 		if changed {
-			out = append(out, s.say(format, args...))
+			out = append(out, change)
 		}
 	}
-	add(old.MachineID != new.MachineID, "it is another machine")
-	add(old.InventoryHash != new.InventoryHash, "the machine's hardware has changed")
-	add(old.Erase.DiskID != new.Erase.DiskID, "the disk to erase is %s (%s), it was %s (%s)",
-		new.Erase, Bytes(new.Erase.SizeBytes), old.Erase, Bytes(old.Erase.SizeBytes))
+	add(old.MachineID != new.MachineID, phrase{"other_machine", nil})
+	add(old.InventoryHash != new.InventoryHash, phrase{"hardware_changed", nil})
 	sameDisk := old.Erase.DiskID == new.Erase.DiskID
-	add(sameDisk && asJSON(old.Erase.Contents) != asJSON(new.Erase.Contents), "the contents of disk %s have changed", new.Erase)
-	add(asJSON(wire.WithoutNames(old.AlsoErase)) != asJSON(wire.WithoutNames(new.AlsoErase)), "the further disks to erase, or their contents, have changed")
-	add(asJSON(wire.WithoutNames(old.Untouched)) != asJSON(wire.WithoutNames(new.Untouched)), "the other disks have changed")
-	add(old.Image.Digest != new.Image.Digest, "image %s has been replaced", new.Image.Name)
-	add(asJSON(old.FirstBoot) != asJSON(new.FirstBoot) || asJSON(old.Layout) != asJSON(new.Layout), "the first-boot settings or the layout have changed")
-	if len(out) == 0 && old.Hash() != new.Hash() {
-		out = append(out, "the machine's ids have changed")
-	}
+	add(!sameDisk, phrase{"other_disk", args{"disk": new.Erase.String(), "size": new.Erase.SizeBytes, "former": old.Erase.String(), "former_size": old.Erase.SizeBytes}})
+	add(sameDisk && asJSON(old.Erase.Contents) != asJSON(new.Erase.Contents), phrase{"contents_changed", args{"disk": new.Erase.String()}})
+	add(asJSON(wire.WithoutNames(old.AlsoErase)) != asJSON(wire.WithoutNames(new.AlsoErase)), phrase{"further_disks_changed", nil})
+	add(asJSON(wire.WithoutNames(old.Untouched)) != asJSON(wire.WithoutNames(new.Untouched)), phrase{"other_disks_changed", nil})
+	add(old.Image.Digest != new.Image.Digest, phrase{"image_replaced", args{"image": new.Image.Name}})
+	add(asJSON(old.FirstBoot) != asJSON(new.FirstBoot) || asJSON(old.Layout) != asJSON(new.Layout), phrase{"settings_changed", nil})
+	add(len(out) == 0 && old.Hash() != new.Hash(), phrase{"ids_changed", nil})
 	return out
 }
 

@@ -107,19 +107,12 @@ func (b PutPolicy) apply(s *State, c Command) (any, error) {
 		ApprovalLife: life, Power: cmp.Or(b.Power, s.Policy().Power), ConfirmShutdowns: confirmShutdowns, By: b.By, ChangedAt: c.At}
 	p := s.Policy()
 	s.events = append(s.events, Event{Type: EventPolicy, Policy: &p})
-	what := fmt.Sprintf("%s changed the policy: %d approvals in %s before a second person is asked, which is done: %s",
-		who(b.By), p.ApprovalCap, p.ApprovalWindow, p.SecondApprover)
-	if s.level >= LevelRacks {
-		what = fmt.Sprintf("%s changed the policy: cap of %d in %s; second approver: %s; approvals last %s",
-			who(b.By), p.ApprovalCap, minutes(p.ApprovalWindow), p.SecondApprover, minutes(p.ApprovalLife))
-	}
+	var gap, softOff any // named only if they were set
 	if b.Power != nil {
-		what += fmt.Sprintf("; %s between power-ons; %s for a shutdown", elapsed(b.Power.Gap), elapsed(b.Power.SoftOff))
+		gap, softOff = b.Power.Gap, b.Power.SoftOff
 	}
-	if confirmShutdowns {
-		what += "; programs have to confirm shutdowns"
-	}
-	s.note(c, AuditRecord{By: b.By, What: what})
+	s.record(c, AuditRecord{By: b.By}, fact{"policy.changed", args{"cap": p.ApprovalCap, "window": p.ApprovalWindow, "second_approver": p.SecondApprover,
+		"approval_life": p.ApprovalLife, "power_gap": gap, "soft_off": softOff, "confirm_shutdowns": confirmShutdowns}})
 	return &p, nil
 }
 

@@ -67,6 +67,12 @@ const (
 	PowerDone
 )
 
+// powerStepNames are the steps as the audit stores them.
+var powerStepNames = map[PowerStep]string{
+	PowerCheck: "check", PowerShutDown: "shut_down", PowerCut: "cut", PowerQueue: "queue",
+	PowerStart: "start", PowerNetboot: "netboot", PowerDone: "done",
+}
+
 // String says what is happening during the step.
 func (s PowerStep) String() string {
 	switch s {
@@ -208,12 +214,12 @@ func (s *State) machineForPower(id string) (*Machine, error) {
 	return &m, nil
 }
 
-// notePowerOf adds a line about a request to the machine's timeline and, unless it only reads the power,
+// recordPower adds a fact about a request to the machine's timeline and, unless it only reads the power,
 // to the audit.
-func (s *State) notePowerOf(r *PowerRequest, c Command, m *Machine, text string) {
-	m.Power.log(c.At, text)
+func (s *State) recordPower(r *PowerRequest, c Command, m *Machine, f fact) {
+	m.Power.log(c.At, s.word(f.with("by", c.Actor)))
 	if r.Action == PowerStatus && s.level >= LevelConsent {
 		return
 	}
-	s.note(c, AuditRecord{Machine: m.ID, Serial: m.IDs.Serial, What: text + " (machine " + m.Name + ")"})
+	s.recordMachine(c, m, f)
 }

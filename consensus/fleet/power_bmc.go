@@ -81,7 +81,7 @@ func (b PutBMC) apply(s *State, c Command) (any, error) {
 		p.setRequest(&PowerRequest{Action: PowerStatus, Step: PowerCheck, Expires: c.At.Add(powerRequestLife)})
 	}
 	s.putMachine(m, EventMachine)
-	s.noteMachine(c, m, b.describe(m))
+	s.recordMachine(c, m, b.describe(m))
 	return m, nil
 }
 
@@ -100,7 +100,7 @@ func (p *Power) trust(pin string, problem *PowerProblem) error {
 }
 
 // describe leaves out the values, which only admins may see.
-func (b PutBMC) describe(m *Machine) string {
+func (b PutBMC) describe(m *Machine) fact {
 	var set []string
 	for i, given := range []bool{b.Address != nil, b.User != nil, b.Password != nil, b.Pin != nil} {
 		if given {
@@ -109,13 +109,13 @@ func (b PutBMC) describe(m *Machine) string {
 	}
 	switch {
 	case m.BMC == "":
-		return " removed the BMC"
+		return fact{"bmc.removed", nil}
 	case !m.HasBMC():
-		return " chose Wake-on-LAN"
+		return fact{"bmc.wake_on_lan_chosen", nil}
 	case len(set) == 0:
-		return " had the BMC checked"
+		return fact{"bmc.checked", nil}
 	}
-	return " set the BMC's " + strings.Join(set, ", ")
+	return fact{"bmc.set", args{"fields": set}}
 }
 
 // followBMC follows a change of the record. Nothing that was meant for one address goes to another.
@@ -155,7 +155,7 @@ func (b PutBMCNetwork) apply(s *State, c Command) (any, error) {
 	}
 	s.bmcNetworks[key] = &n
 	s.followBMCNetwork(b.Network)
-	s.note(c, AuditRecord{What: who(c.Actor) + " set a BMC network"}) // viewers read the audit
+	s.record(c, AuditRecord{}, fact{"bmc_network.set", nil}) // viewers read the audit
 	return nil, nil
 }
 
@@ -165,7 +165,7 @@ func (b DeleteBMCNetwork) apply(s *State, c Command) (any, error) {
 	}
 	delete(s.bmcNetworks, b.Network.String())
 	s.followBMCNetwork(b.Network)
-	s.note(c, AuditRecord{What: who(c.Actor) + " deleted a BMC network"})
+	s.record(c, AuditRecord{}, fact{"bmc_network.deleted", nil})
 	return nil, nil
 }
 

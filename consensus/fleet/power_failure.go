@@ -131,7 +131,8 @@ func (m *Machine) name(text string, at time.Time) {
 	m.Power.Earlier = &PowerProblem{Kind: ProblemRefused, Text: text, Stopped: &PowerRequest{Action: PowerOn, Step: PowerCheck, Expires: at}}
 }
 
-func (s *State) failPower(m *Machine, problem PowerProblem, c Command) {
+// failPower ends the request. reported says that the problem came with the command, and not from a rule.
+func (s *State) failPower(m *Machine, problem PowerProblem, reported bool, c Command) {
 	p, r := &m.Power, m.Power.Request
 	problem.Text, problem.Hint = cut(problem.Text), cut(problem.Hint)
 	agentGoesOn := r.For != "" && m.RunsAgent() && r.Step == PowerCheck // it needs no BMC
@@ -141,7 +142,11 @@ func (s *State) failPower(m *Machine, problem PowerProblem, c Command) {
 	if r.Action == PowerOn && p.State == PowerOn && p.Shutdown == ShutdownSent {
 		p.Shutdown = ShutdownIgnored
 	}
-	s.notePowerOf(r, c, m, "stopped while "+r.Step.String()+": "+problem.Text)
+	var text any = prose(problem.Text)
+	if reported {
+		text = problem.Text
+	}
+	s.recordPower(r, c, m, fact{"power.failed", args{"step": powerStepNames[r.Step], "problem": text, "cause": problem.Kind}})
 	p.setRequest(nil)
 	p.Problem = &problem
 }

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"slices"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -34,11 +35,7 @@ type (
 	OpenConsole struct{ MachineID string }
 )
 
-// powerWords describes the actions in the audit.
-var powerWords = map[string]string{
-	PowerOn: "power on", PowerOff: "power off", PowerCycle: "cycle the power", PowerStatus: "check the power",
-	PowerIdentify: "switch the identify light on", PowerIdentifyOff: "switch the identify light off",
-}
+var powerActions = []string{PowerOn, PowerOff, PowerCycle, PowerStatus, PowerIdentify, PowerIdentifyOff}
 
 func (b AskPower) apply(s *State, c Command) (any, error) {
 	m, err := s.machineForPower(b.MachineID)
@@ -76,7 +73,7 @@ func (b AskPower) apply(s *State, c Command) (any, error) {
 	}
 	m.Power.setRequest(r)
 	m.Power.Problem = nil
-	s.notePowerOf(r, c, m, b.describe(s, m, r, c))
+	s.recordPower(r, c, m, b.describe(s, m, r, c))
 	s.putMachine(m, EventMachine)
 	return m, nil
 }
@@ -122,7 +119,7 @@ func (b AskPower) settleApprovedErase(s *State, m *Machine, c Command) error {
 	case approved == nil:
 		return nil
 	case b.CancelInstall && m.NextBoot != nil:
-		*m = *s.dropBoot(m, c, c.Actor, who(c.Actor)+" cancelled the one-time boot into "+m.NextBoot.Profile)
+		*m = *s.dropBoot(m, c, c.Actor, fact{"boot.cancelled", args{"profile": m.NextBoot.Profile}})
 		m.Power.endOutdated(s.needOf(m), c.At)
 	case b.CancelInstall:
 		s.cancel(t.clone(), who(c.Actor), c)
@@ -134,29 +131,33 @@ func (b AskPower) settleApprovedErase(s *State, m *Machine, c Command) error {
 }
 
 // describe says what was asked, apart from what follows from it.
-func (b AskPower) describe(s *State, m *Machine, r *PowerRequest, c Command) string {
-	text := who(c.Actor) + " asked to " + powerWords[r.Action]
-	if r.Hard {
-		text += ", without a shutdown"
+func (b AskPower) describe(s *State, m *Machine, r *PowerRequest, c Command) fact {
+	netboot := b.Netboot || (r.Netboot && s.level < LevelConsent)
+	var follows any
+	if r.starts() {
+		follows = s.whatStarts(m, r, c.At)
 	}
-	if b.Netboot || (r.Netboot && s.level < LevelConsent) {
-		text += ", with a network boot"
+	return fact{"power.asked", args{"action": r.Action, "hard": r.Hard, "netboot": netboot, "follows": follows}}
+}
+
+// whatStarts returns a phrase for what waits for the machine that a request starts, or nil.
+func (s *State) whatStarts(m *Machine, r *PowerRequest, at time.Time) any {
+	t := s.tasks[m.TaskID]
+	approved := m.ApprovedErase(t, at)
+	switch {
+	case approved != nil && t != nil && approved == &t.Consent:
+		return phrase{"starts_task", args{"task": t.ID, "disks": approved.Plan.DiskNames(), "plan": approved.PlanHash}}
+	case approved != nil:
+		return phrase{"starts_profile", args{"profile": m.NextBoot.Profile, "disks": approved.Plan.DiskNames(), "plan": approved.PlanHash}}
+	case r.NetbootOptional:
+		return phrase{"starts_netboot", nil}
 	}
-	if s.level < LevelConsent || !r.starts() {
-		return text
-	}
-	if approved := m.ApprovedErase(s.tasks[m.TaskID], c.At); approved != nil {
-		return text + "; this starts the approved install, erasing " + disksText(approved.Plan)
-	}
-	if r.NetbootOptional {
-		return text + "; it boots from the network, since something waits for that"
-	}
-	return text
+	return nil
 }
 
 func (s *State) checkPowerRequest(m *Machine, r *PowerRequest, at time.Time) *Error {
 	switch {
-	case powerWords[r.Action] == "":
+	case !slices.Contains(powerActions, r.Action):
 		return invalid("action", "%.20q is not a power action; use status, on, off, cycle, identify or identify_off", r.Action)
 	case r.Hard && !r.cuts():
 		return invalid("hard", "hard applies only to off and cycle")
@@ -196,7 +197,7 @@ func (m *Machine) checkPowerStays() error {
 func (b OpenConsole) apply(s *State, c Command) (any, error) {
 	m, err := s.machineForPower(b.MachineID)
 	if err == nil {
-		s.noteMachine(c, m, " opened the console")
+		s.recordMachine(c, m, fact{"bmc.console_opened", nil})
 	}
 	return nil, err
 }

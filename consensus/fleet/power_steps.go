@@ -30,7 +30,7 @@ func (b NotePower) apply(s *State, c Command) (any, error) {
 	case isPoll:
 		p.notePoll(problem)
 	case problem != nil:
-		s.failPower(m, *problem, c)
+		s.failPower(m, *problem, b.Problem != nil, c)
 	case b.Step == PowerDone:
 		p.finish(b.Outcome, c.At)
 	default:
@@ -85,11 +85,7 @@ func (s *State) stepPower(m *Machine, step PowerStep, c Command) {
 	p, r := &m.Power, *m.Power.Request
 	tellsBMC := step == PowerShutDown || step == PowerCut || step == PowerStart
 	if tellsBMC && step != r.Step {
-		text := step.String()
-		if r.For != "" {
-			text += " for a network boot"
-		}
-		s.notePowerOf(&r, c, m, text)
+		s.recordPower(&r, c, m, fact{"power.switched", args{"step": powerStepNames[step], "for_netboot": r.For != ""}})
 	}
 	r.Step = step
 	if step >= PowerStart && r.StartedAt.IsZero() {

@@ -44,23 +44,19 @@ func (t *Task) followApproval(whySecond string, at time.Time) {
 		return
 	}
 	t.Status, t.Review = wire.StatusApproved, ""
-	t.log(at, fmt.Sprintf("approved by %s: erase %s (%s) and write %s", t.Approval.people(), t.Plan.Erase, Bytes(t.Plan.Erase.SizeBytes), t.Plan.Image.Name))
+	t.log(at, fmt.Sprintf("approved by %s: erase %s (%s) and write %s", t.Approval.People(), t.Plan.Erase, Bytes(t.Plan.Erase.SizeBytes), t.Plan.Image.Name))
 }
 
-// noteApproval adds an approval to the audit.
-func (s *State) noteApproval(c Command, t *Task, by string) {
-	by = c.by(by)
-	what := s.erasing(t)
-	if t.InAdvance && s.level < LevelConsent {
-		what += " in advance, with a restart"
-	} else if t.InAdvance {
-		what += " in advance"
+// recordApproval adds an approval to the audit.
+func (s *State) recordApproval(c Command, t *Task, by string) {
+	approved := t.Status == wire.StatusApproved
+	approvers, power := []string{c.by(by)}, PowerChange("")
+	if approved {
+		approvers, power = t.Approval.approvers(), t.Power.allowed()
 	}
-	if t.Status == wire.StatusApproved {
-		s.noteTask(c, t, by, s.say("%s approved %s", who(t.Approval.people()), what)+powerText(t.Power))
-		return
-	}
-	s.noteTask(c, t, by, s.say("%s approved %s", who(by), what)+s.say("; a second person has to approve it too"))
+	disks := t.Plan.DiskNames()
+	s.recordTask(c, t, by, fact{"task.approved", args{"approvers": approvers, "disks": disks, "several": len(disks) > 1, "size": erasedBytes(t.Plan),
+		"image": t.Plan.Image.Name, "in_advance": t.InAdvance, "needs_second": !approved, "power": power}})
 }
 
 // Lapsed reports whether the task's approval has expired.
@@ -94,9 +90,9 @@ func (s *State) lapsedApproval(t *Task, at time.Time) *Approval {
 func (s *State) lapse(t *Task, c Command) {
 	said := s.lapsedApproval(t, c.At)
 	s.reopen(t)
-	t.log(c.At, "the approval by "+said.people()+" expired "+minutes(said.life())+" after it was given; approve it again")
+	t.log(c.At, "the approval by "+said.People()+" expired "+minutes(said.life())+" after it was given; approve it again")
 	s.putTask(t, EventStatus)
-	s.noteTask(c, t, "", s.say("the approval by %s expired unused", said.people()))
+	s.recordTask(c, t, "", fact{"task.approval_expired", args{"approvers": said.approvers()}})
 }
 
 // reopen withdraws a task's approvals, so that it waits for a new one.
@@ -120,27 +116,27 @@ func (b LapseApproval) apply(s *State, c Command) (any, error) {
 
 // review requires a new approval before anything is written. A running install continues: the disk
 // is already erased, and a person can cancel it.
-func (s *State) review(old *Task, why string, c Command) {
+func (s *State) review(old *Task, why phrase, c Command) {
 	t := old.clone()
 	if t.Status == wire.StatusInstalling {
-		t.log(c.At, cut(why))
+		t.log(c.At, cut(s.wordPhrase(why)))
 	} else {
 		s.sendBack(t, why, c.At)
 	}
 	s.putTask(t, EventStatus)
-	s.noteTask(c, t, "", s.say("the task needs review: %s", why))
+	s.recordTask(c, t, "", fact{"task.needs_review", args{"reason": why}})
 }
 
 // sendBack withdraws a task's approvals, for a reason that the next approver has to read.
-func (s *State) sendBack(t *Task, why string, at time.Time) {
+func (s *State) sendBack(t *Task, why phrase, at time.Time) {
 	s.withdraw(&t.Consent)
-	t.Status, t.Review = wire.StatusNeedsReview, cut(why)
+	t.Status, t.Review = wire.StatusNeedsReview, cut(s.wordPhrase(why))
 	t.log(at, t.Review)
 }
 
 // putAside ends what was allowed for the task of a machine that is now protected or out of service. t may
 // be nil.
-func (s *State) putAside(t *Task, why string, c Command) {
+func (s *State) putAside(t *Task, why phrase, c Command) {
 	switch {
 	case t == nil || !t.Open():
 		return
@@ -149,7 +145,7 @@ func (s *State) putAside(t *Task, why string, c Command) {
 	case s.level >= LevelConsent && t.Status != wire.StatusInstalling && t.allowsAnything():
 		t = t.clone()
 		s.withdraw(&t.Consent)
-		t.log(c.At, cut(why))
+		t.log(c.At, cut(s.wordPhrase(why)))
 		s.putTask(t, EventStatus)
 	}
 }
@@ -168,16 +164,16 @@ func (b ProtectMachine) apply(s *State, c Command) (any, error) {
 	m := *old
 	m.Protected = b.Protected
 	s.putMachine(&m, EventMachine)
-	did := s.say(" unprotected machine ")
+	did := fact{"protection.removed", nil}
 	if b.Protected {
-		did = " protected machine "
+		did = fact{"protection.set", nil}
 	}
-	s.note(c, AuditRecord{By: b.By, Machine: m.ID, What: who(b.By) + did + m.Name})
+	s.record(c, AuditRecord{By: b.By, Machine: m.ID}, did.with("machine", m.Name))
 	if b.Protected && m.NextBoot != nil && m.NextBoot.Erases {
-		s.dropBoot(&m, c, b.By, s.say("%s protected the machine, which cancelled its boot into profile %s", who(b.By), m.NextBoot.Profile))
+		s.dropBoot(&m, c, b.By, fact{"boot.voided_by_protection", args{"profile": m.NextBoot.Profile}})
 	}
 	if b.Protected {
-		s.putAside(s.tasks[m.TaskID], s.say("the approval was cancelled because %s protected the machine", who(b.By)), c)
+		s.putAside(s.tasks[m.TaskID], phrase{"protected", args{"by": b.By}}, c)
 	}
 	return s.machines[m.ID], nil
 }
@@ -205,7 +201,10 @@ func (t *Task) wrote(marker *wire.Marker, m *Machine) bool {
 	return marker.TaskID == t.ID && marker.Generation >= t.Generation && marker.MachineID == m.ID
 }
 
-// erasing says what the approved plan of a task does to its disk.
-func (s *State) erasing(t *Task) string {
-	return s.say("erasing disk %s (%s) and installing %s", t.Plan.Erase, Bytes(t.Plan.Erase.SizeBytes), t.Plan.Image.Name)
+// erasedBytes is the size of all disks that a plan erases.
+func erasedBytes(p *wire.Plan) (total uint64) {
+	for _, d := range p.Disks() {
+		total += d.SizeBytes
+	}
+	return total
 }

@@ -38,7 +38,7 @@ type Evidence struct {
 const evidenceTasks = 200
 
 // evidenceOf returns what a task did to its disk, or nil if it never started.
-func evidenceOf(t *Task) *Evidence {
+func (s *State) evidenceOf(t *Task) *Evidence {
 	if t.StartedAt.IsZero() || t.Plan == nil {
 		return nil
 	}
@@ -47,6 +47,9 @@ func evidenceOf(t *Task) *Evidence {
 		StartedAt: t.StartedAt, EndedAt: t.FinishedAt, Result: t.Status, Error: t.Error, CameUp: t.CameUp}
 	if a := t.Approval; a != nil {
 		e.ApprovedBy, e.ApprovedFrom, e.ApprovedAt = a.By, a.From, a.At
+		if s.level >= LevelConsent {
+			e.ApprovedBy = a.People()
+		}
 	}
 	return e
 }
@@ -54,7 +57,7 @@ func evidenceOf(t *Task) *Evidence {
 // keepEvidence saves a task's evidence before a rule discards it. All other evidence is derived from
 // the tasks.
 func (s *State) keepEvidence(t *Task) {
-	if e := evidenceOf(t); e != nil {
+	if e := s.evidenceOf(t); e != nil {
 		s.addEvidence(e)
 	}
 }
@@ -88,7 +91,7 @@ func (s *State) Evidence(machineID string) []*Evidence {
 		}
 	}
 	for _, t := range s.TaskPage(TaskQuery{MachineID: machineID, Limit: evidenceTasks}).Tasks() {
-		if e := evidenceOf(t); e != nil {
+		if e := s.evidenceOf(t); e != nil {
 			out = append(out, e)
 		}
 	}

@@ -72,7 +72,9 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 	}
 	s.putTask(t, EventStatus)
 	s.putMachine(&changed, EventMachine)
-	s.noteTask(c, t, "", s.say("the agent was cleared to start %s, as approved by %s", s.erasing(t), who(t.Approval.By)))
+	disks := t.Plan.DiskNames()
+	s.recordTask(c, t, "", fact{"task.started", args{"disks": disks, "several": len(disks) > 1, "size": erasedBytes(t.Plan),
+		"image": t.Plan.Image.Name, "approvers": t.Approval.approvers()}})
 	return t, nil
 }
 
@@ -182,9 +184,9 @@ func (b FinishInstall) apply(s *State, c Command) (any, error) {
 	s.putTask(t, EventStatus)
 	s.putMachine(&changed, EventMachine)
 	if b.Error != nil {
-		s.noteTask(c, t, "", "the install failed: "+b.Error.Message)
+		s.recordTask(c, t, "", fact{"task.failed", args{"error": b.Error.Message}})
 	} else {
-		s.noteTask(c, t, "", t.Plan.Image.Name+" was installed")
+		s.recordTask(c, t, "", fact{"task.installed", args{"image": t.Plan.Image.Name}})
 	}
 	return t, nil
 }

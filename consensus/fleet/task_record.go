@@ -7,9 +7,8 @@ func (s *State) followEdit(r EditResult, c Command) {
 	m := s.bindTask(r.After)
 	t := s.tasks[m.TaskID]
 	if m.OutOfService != "" {
-		why := who(c.Actor) + " took the machine out of service"
-		s.dropErasing(m, c, why)
-		s.putAside(t, "the approval was cancelled because "+why, c)
+		s.dropErasing(m, c, phrase{"taken_out_of_service", args{"by": c.Actor}})
+		s.putAside(t, phrase{"out_of_service", args{"by": c.Actor}}, c)
 	}
 	s.followRecord(m, c)
 }
@@ -53,14 +52,14 @@ func (s *State) followRecord(m *Machine, c Command) {
 		s.replan(t, m)
 		if t.PlanHash != old.PlanHash {
 			t.FormerPlan = old.Plan
-			s.review(t, "the approval was cancelled because "+who(c.Actor)+" changed the machine's record, and with it the plan", c)
+			s.review(t, phrase{"record_changed", args{"by": c.Actor}}, c)
 		}
 	case old.Status == wire.StatusApproved && old.Spec.Network != nil:
 		t := old.clone()
 		s.replan(t, m)
 		if t.Plan == nil || t.Plan.FirstBoot.NetworkConfig != old.Plan.FirstBoot.NetworkConfig {
 			t.FormerPlan = old.Plan
-			s.review(t, "the approval was cancelled because "+who(c.Actor)+" changed the machine's network settings", c)
+			s.review(t, phrase{"network_changed", args{"by": c.Actor}}, c)
 		}
 	}
 }

@@ -2,7 +2,6 @@ package fleet
 
 import (
 	"cmp"
-	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
 )
@@ -20,7 +19,7 @@ func (s *State) reportToTask(old *Task, m *Machine, newBoot bool, c Command) *Ma
 		t.log(at, "its disk already holds this task's finished install; there is nothing left to do")
 		s.putTask(t, EventStatus)
 		s.putMachine(&done, EventMachine)
-		s.noteTask(c, t, "", s.say("the disk already holds the finished install"))
+		s.recordTask(c, t, "", fact{"task.found_installed", nil})
 		return &done
 	}
 	if t.Status == wire.StatusInstalling {
@@ -68,12 +67,7 @@ func (s *State) recheckApproval(t, old *Task, m *Machine, c Command) {
 	changed := !old.InAdvance && !t.coversPlan()
 	switch {
 	case changed:
-		text := s.say("the approval was cancelled because the machine has changed")
-		for _, change := range s.planChanges(old.Plan, t.Plan) {
-			text += "; " + change
-		}
-		s.sendBack(t, text, c.At)
-		s.noteTask(c, t, "", s.say("nothing will be written until someone reviews the task: %s", text))
+		s.voidApproval(t, phrase{"machine_changed", args{"changes": planChanges(old.Plan, t.Plan)}}, c)
 	case t.Lapsed(c.At):
 		s.lapse(t, c)
 		return
@@ -86,21 +80,27 @@ func (s *State) recheckApproval(t, old *Task, m *Machine, c Command) {
 
 // settleAdvance confirms or cancels a task's approval in advance.
 func (s *State) settleAdvance(t *Task, shown *wire.Plan, m *Machine, c Command) {
-	const cancelled = "the approval in advance was cancelled: "
-	changes := []string{t.Problem}
+	changes := []phrase{noPlan(m, t.Problem)}
 	if t.Plan != nil {
 		changes = s.confirmAdvance(&t.Consent, shown, t.Plan, m)
 	}
 	if len(changes) == 0 {
-		t.log(c.At, foundAsApproved(&t.Consent))
-		s.noteTask(c, t, "", foundAsApproved(&t.Consent))
+		found := fact{"task.approval_confirmed", args{"disks": t.Plan.DiskNames(), "shown": t.Approval.Shown}}
+		t.log(c.At, s.word(found))
+		s.recordTask(c, t, "", found)
 		return
 	}
-	s.sendBack(t, cancelled+strings.Join(changes, "; "), c.At)
-	s.noteTask(c, t, "", "nothing will be written until someone reviews the task: "+t.Review)
+	s.voidApproval(t, phrase{"not_as_shown", args{"changes": changes}}, c)
 	if t.Plan == nil && s.level >= LevelConsent {
-		t.Review = cancelled + "the approved plan no longer applied" // the problem is shown only for as long as it lasts
+		// The problem is shown only for as long as it lasts.
+		t.Review = "the approval in advance was cancelled: the approved plan no longer applied"
 	}
+}
+
+// voidApproval sends a task back whose machine has reported something else than was approved.
+func (s *State) voidApproval(t *Task, why phrase, c Command) {
+	s.sendBack(t, why, c.At)
+	s.recordTask(c, t, "", fact{"task.approval_voided", args{"reason": why}})
 }
 
 // replan gives the task the plan that follows from the machine's latest report.

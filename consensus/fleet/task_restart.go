@@ -63,7 +63,7 @@ func (b RetryTask) retryStart(s *State, t *Task, c Command) (*Task, error) {
 	t.log(c.At, "the start of the machine was retried by "+b.By)
 	s.putMachine(&m, EventMachine)
 	s.putTask(t, EventStatus)
-	s.noteTask(c, t, b.By, who(b.By)+" retried the start of the machine"+powerText(t.Power))
+	s.recordTask(c, t, b.By, fact{"task.start_retried", args{"power": t.Power.allowed()}})
 	return t, nil
 }
 
@@ -102,17 +102,6 @@ func (b ScanAgain) apply(s *State, c Command) (any, error) {
 	}
 	t.log(c.At, who(c.Actor)+" asked for a new report of the hardware")
 	s.putTask(t, EventStatus)
-	s.noteTask(c, t, "", who(c.Actor)+" asked for a new report of the hardware"+powerText(t.Power))
+	s.recordTask(c, t, "", fact{"task.scan_asked", args{"power": t.Power.allowed()}})
 	return t, nil
-}
-
-// powerText ends a sentence of the audit with what may happen to the power. p may be nil.
-func powerText(p *PowerConsent) string {
-	switch {
-	case p == nil || p.Change == ChangeNone:
-		return ""
-	case p.Change == ChangeRestart:
-		return "; the machine may be shut down and restarted"
-	}
-	return "; the machine may be powered on"
 }

@@ -45,9 +45,9 @@ func (b CreateTask) apply(s *State, c Command) (any, error) {
 		s.putMachine(m, EventMachine)
 	}
 	s.putTask(t, EventTaskCreated)
-	s.noteTask(c, t, "", who(c.Actor)+" asked to install "+b.Spec.ImageName()+t.startText())
+	s.recordCreated(c, t)
 	if b.Approve != nil {
-		s.noteApproval(c, t, c.by(b.Approve.By))
+		s.recordApproval(c, t, c.by(b.Approve.By))
 	}
 	return t, nil
 }
@@ -154,7 +154,7 @@ func (b DecideTask) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	s.putTask(t, EventStatus)
-	s.noteApproval(c, t, b.By)
+	s.recordApproval(c, t, b.By)
 	return t, nil
 }
 
@@ -172,15 +172,19 @@ func (s *State) reject(t *Task, d Decision, c Command) {
 	t.Status, t.FinishedAt = wire.StatusRejected, c.At
 	t.log(c.At, "rejected by "+d.By)
 	s.putTask(t, EventStatus)
-	s.noteTask(c, t, d.By, who(d.By)+" rejected the plan")
+	s.recordTask(c, t, d.By, fact{"task.rejected", nil})
 }
 
-// startText is powerText for a task whose machine is started before anything can be approved.
-func (t *Task) startText() string {
+func (s *State) recordCreated(c Command, t *Task) {
+	s.recordTask(c, t, "", fact{"task.created", args{"image": t.Spec.ImageName(), "power": t.powerBeforeApproval()}})
+}
+
+// powerBeforeApproval is what is allowed for a task whose machine is started before anything can be approved.
+func (t *Task) powerBeforeApproval() PowerChange {
 	if t.Approval != nil {
 		return ""
 	}
-	return powerText(t.Power)
+	return t.Power.allowed()
 }
 
 func short(hash string) string { return hash[:min(len(hash), 12)] }
@@ -202,16 +206,16 @@ func (b CancelTask) apply(s *State, c Command) (any, error) {
 }
 
 func (s *State) cancel(t *Task, by string, c Command) {
-	text, did := "cancelled by "+by, " cancelled the task"
-	if t.Status == wire.StatusInstalling {
+	text := "cancelled by " + by
+	writing := t.Status == wire.StatusInstalling
+	if writing {
 		text += " while the disk was being written; the disk does not boot"
-		did += " while the disk was being written"
 	}
 	t.Status = wire.StatusCancelled
 	t.FinishedAt = c.At
 	t.log(c.At, text)
 	s.putTask(t, EventStatus)
-	s.noteTask(c, t, by, who(by)+did)
+	s.recordTask(c, t, by, fact{"task.cancelled", args{"writing": writing}})
 }
 
 func (b RetryTask) apply(s *State, c Command) (any, error) {
@@ -253,7 +257,7 @@ func (b RetryTask) apply(s *State, c Command) (any, error) {
 	}
 	s.allowStart(t, b.Power, c)
 	s.putTask(t, EventStatus)
-	s.noteTask(c, t, b.By, s.say("%s retried the task", who(b.By))+t.startText())
+	s.recordTask(c, t, b.By, fact{"task.retried", args{"power": t.powerBeforeApproval()}})
 	return t, nil
 }
 
@@ -280,7 +284,7 @@ func (b DeleteTask) apply(s *State, c Command) (any, error) {
 		changed.TaskID = ""
 		s.putMachine(&changed, EventMachine)
 	}
-	s.noteTask(c, t, "", who(c.Actor)+" deleted the task")
+	s.recordTask(c, t, "", fact{"task.deleted", nil})
 	s.leaveBatch(t, c)
 	return nil, nil
 }
