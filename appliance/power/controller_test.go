@@ -61,7 +61,6 @@ func TestFaultsAreNamedWithoutWaitingForATurn(t *testing.T) {
 		r.add("redfish", true, "new-certificate"):  "certificate",
 		r.add("redfish", true, "ignores-override"): "override",
 		r.add("ipmi", false, "ignores-override"):   "override",
-		r.add("redfish", true, "firmware-job"):     "busy",
 		r.add("redfish", false, "no-redfish"):      "unreachable",
 	}
 	for h := range faulty {

@@ -19,7 +19,7 @@ func rackReport(i int, disk wire.Disk) ReportMachine {
 // rackRig has machines m0, m1, … that run the agent.
 func rackRig(t *testing.T, n int) *rig {
 	r := newRig(t)
-	r.must(RaiseLevel{Level: LevelRacks}, debian())
+	r.must(RaiseLevel{Level: Level}, debian())
 	for i := range n {
 		r.must(rackReport(i, sda()))
 	}

@@ -15,7 +15,7 @@ var bmcNet = netip.MustParsePrefix("10.0.9.0/24")
 // switched returns a rig whose machine m1 has a BMC and runs the agent.
 func switched(t *testing.T) *rig {
 	r := newRig(t)
-	r.must(debian(), RaiseLevel{Level: LevelRacks}, PutCluster{Cluster{ID: "c"}}, report("boot-1"), PutBMC{MachineID: "m1", Address: new("10.0.9.1")})
+	r.must(debian(), RaiseLevel{Level: Level}, PutCluster{Cluster{ID: "c"}}, report("boot-1"), PutBMC{MachineID: "m1", Address: new("10.0.9.1")})
 	r.must(r.powerStep(PowerDone))
 	return r
 }

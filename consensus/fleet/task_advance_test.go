@@ -44,7 +44,7 @@ func installedAt(t *testing.T, level int) *rig {
 	r.must(RaiseLevel{Level: level}, imageWithFacts(), create("t0"), holding("boot-0", wire.Contents{}))
 	r.install("t0")
 	img := imageWithFacts().Image
-	r.must(RaiseLevel{Level: LevelRacks}, DescribeImage{Name: img.Name, Digest: img.Digest, Facts: *img.Facts})
+	r.must(RaiseLevel{Level: Level}, DescribeImage{Name: img.Name, Digest: img.Digest, Facts: *img.Facts})
 	return r
 }
 
@@ -135,7 +135,7 @@ func TestOtherContentsHaveToBeExactlyAsShown(t *testing.T) {
 	for i, shown := range all {
 		for j, found := range all {
 			r := newRig(t)
-			r.must(RaiseLevel{Level: LevelRacks}, imageWithFacts(), holding("boot-0", shown), LeaveAgent{SessionHash: "s-boot-0"})
+			r.must(RaiseLevel{Level: Level}, imageWithFacts(), holding("boot-0", shown), LeaveAgent{SessionHash: "s-boot-0"})
 			r.approveInAdvance().must(holding("boot-1", found))
 			if _, err := r.do(r.start("t1")); (err == nil) != (i == j) {
 				t.Errorf("shown %s, found %s: %v", asJSON(shown), asJSON(found), err)
