@@ -20,6 +20,7 @@ var guards = []struct {
 	{LevelFirst, identityIsCertain},
 	{LevelFirst, notPutAside},
 	{LevelConsent, disksAreCounted},
+	{LevelConsent, sparesProtectedStorage},
 }
 
 func (s *State) checkGuards(a *candidate) error {
@@ -125,6 +126,23 @@ func disksAreCounted(_ *State, a *candidate) error {
 		return nil
 	}
 	return refuse(Precondition, "the plan of machine %s erases %s, and you confirmed %d; review it again", a.machine.Name, howMany(disks, "disk"), a.row.diskCount())
+}
+
+// sparesProtectedStorage refuses a disk on a storage network that a protected machine has too. Erasing
+// it from here would get around that machine's protection.
+func sparesProtectedStorage(s *State, a *candidate) error {
+	for _, disk := range a.consent.Plan.Disks() {
+		if disk.WWN == "" || !networked(wire.Disk{Transport: disk.Transport}) {
+			continue
+		}
+		same := func(d wire.Disk) bool { return d.WWN == disk.WWN }
+		for _, other := range s.Machines() {
+			if other.Protected && other.Inventory != nil && slices.ContainsFunc(other.Inventory.Disks, same) {
+				return refuse(Conflict, "disk %s of machine %s is also a disk of machine %s, which is protected; choose another disk", disk, a.machine.Name, other.Name)
+			}
+		}
+	}
+	return nil
 }
 
 // Confirm returns the serials whose last characters the approver must type because these disks hold

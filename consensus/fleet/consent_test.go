@@ -231,3 +231,29 @@ func TestRejectingABatchEndsWhatWaits(t *testing.T) {
 	r.wantSummary("2 machines: 2 cancelled")
 	r.refused(Conflict, DecideBatch{ID: "b", Action: BatchReject})
 }
+
+func TestNoApprovalErasesTheStorageOfAProtectedMachine(t *testing.T) {
+	t.Parallel()
+	lun := sda()
+	lun.Transport = "fc"
+	r := rackRig(t, 0)
+	r.must(installer(), rackReport(0, lun), rackReport(1, lun), ProtectMachine{MachineID: "m1", Protected: true})
+	plan, err := r.s.ProfilePlan(r.machine("m0"), r.s.Profile("d-i"), lun.Serial)
+	if err != nil {
+		t.Fatal(err)
+	}
+	settings := Settings{Image: "debian-12", Disk: lun.Serial}
+	install, err := r.s.MakePlan(r.machine("m0"), Spec{Settings: settings}, r.s.Image("debian-12"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, b := range []Body{
+		CreateTask{ID: "t", TargetMAC: rackReport(0, lun).MAC, Spec: Spec{Settings: settings}, Approve: &Decision{PlanHash: install.Hash()}},
+		CreateBatch{ID: "b", Settings: settings, Confirm: 1, Plans: []BatchPlan{{MachineID: "m0", TaskID: "t", PlanHash: install.Hash()}}},
+		AskBoot{ID: "b1", MachineID: "m0", Profile: "d-i", Token: "tok", Disk: lun.Serial, Approve: &Decision{PlanHash: plan.Hash()}},
+	} {
+		if refusal := r.refused(Conflict, b); !strings.Contains(refusal.Message, "also a disk of machine") {
+			t.Errorf("%T: %v", b, refusal)
+		}
+	}
+}
