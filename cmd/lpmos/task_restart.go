@@ -106,9 +106,12 @@ func confirmNewTask(cmd *cobra.Command, c *client.Client, req api.TaskRequest) (
 	if !p.Restart || p.Start.Change() != fleet.ChangeRestart {
 		return api.ShownPower{Shutdowns: new(0)}, nil
 	}
-	machine := cmp.Or(cmd.Flag("machine").Value.String(), req.TargetMAC)
-	if err := table(cmd.ErrOrStderr(), func(w io.Writer) { showStart(w, machine, p.Start) }); err != nil {
+	m, err := c.Machine(cmd.Context(), cmp.Or(req.MachineID, req.TargetMAC))
+	if err != nil {
 		return shown, err
 	}
-	return confirmRestart(cmd, c, machine, fleet.ChangeRestart)
+	if err := table(cmd.ErrOrStderr(), func(w io.Writer) { showStart(w, m.Name, p.Start) }); err != nil {
+		return shown, err
+	}
+	return confirmRestart(cmd, c, m.Name, fleet.ChangeRestart)
 }
