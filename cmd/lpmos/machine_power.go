@@ -180,7 +180,7 @@ func (o *powerOptions) confirmSelected(cmd *cobra.Command, c *client.Client, mat
 	}
 	all := slices.DeleteFunc(slices.Clone(matched), func(m api.Machine) bool { return leftOut[m.ID] })
 	err = table(cmd.ErrOrStderr(), func(w io.Writer) {
-		if o.question() != "" {
+		if o.question() != "" && len(all) > 0 {
 			showMachines(w, all)
 		}
 	})
