@@ -45,7 +45,7 @@ IMAGE_FILES := $(call sources,./images/osimage)
 AGENT_VERSION := $(or $(shell git describe --tags --exact-match 2>/dev/null),$(shell git log -1 --abbrev=12 --format=%h -- $(AGENT_FILES) 2>/dev/null),$(VERSION))
 endif
 
-.PHONY: help run demo sim check test test-all test-long test-install test-unit test-journey test-ui test-firmware build agent boot-image images image-debian bench bench-raft bench-scale bench-netboot bench-install bench-rack lint fuzz fuzz-long reproducible sbom vuln supply kill-test chaos clients bmc-table packages release test-packages build-tools deps clean
+.PHONY: help run demo sim check test test-all test-long test-install test-unit test-journey test-ui test-firmware build agent boot-image images image-debian bench bench-raft bench-scale bench-netboot bench-install bench-rack lint fuzz fuzz-long reproducible sbom vuln supply kill-test test-operators chaos clients bmc-table packages release test-packages build-tools deps clean
 
 help: ## this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort | column -t -s "$$(printf '\t')"
@@ -68,10 +68,10 @@ test: deps lint test-unit test-ui test-install ## what every change has to pass:
 	echo "all tests passed; $$skipped skipped for want of root or a tool"; \
 	[ -z "$(NO_SKIPS)" ] || [ "$$skipped" = 0 ]
 
-test-all: test test-long test-journey test-firmware test-packages chaos bench ## everything, before a release; hours
+test-all: test test-long test-journey test-firmware test-packages test-operators chaos bench ## everything, before a release; hours
 
 # These mostly crunch bytes, which the race detector makes ten times slower; test-long runs them with it.
-NO_RACE := /(appliance/bench/rack|agent/(disk|inflate|install|inventory)|images|images/.*|consensus/(fleet|chaos))$$
+NO_RACE := /(appliance/(bench/rack|e2e/operators)|agent/(disk|inflate|install|inventory)|images|images/.*|consensus/(fleet|chaos))$$
 # But these tests of package images are about goroutines.
 IMAGES_RACE := $$(grep -ohP '^func \KTest\w+' images/{replica,scheduler}*_test.go | paste -sd'|')
 
@@ -120,6 +120,9 @@ bmc-table: ## try the BMC drivers and the simulated BMC with other people's prog
 kill-test: deps build images ## kill -9 the node that serves an install, $(KILLS) times: one alone, and one of three; and any machine or node of a swarm
 	LPMOS_KILLS=$(KILLS) $(GO) test -count=1 -timeout 60m -tags long -run TestASwarmSurvivesAnyKill ./appliance/bench/rack -v
 	LPMOS_KILLS=$(KILLS) $(GO) test -count=1 -timeout 240m -tags journey -run 'TestNodeKilled|TestServingNodeKilled' ./appliance/e2e/journey -v
+
+test-operators: ## random operators play 10,000 sequences: nothing is erased or shut down unseen, and nothing stays off unnamed
+	LPMOS_SEQUENCES=10000 $(GO) test -count=1 -timeout 60m -v ./appliance/e2e/operators
 
 chaos: ## the long runs of consensus/chaos: $(SEEDS) seeds of faults, 1,000 kills, 200 fail-overs, 1,000 flipped bits; hours
 	LPMOS_SEEDS=$(SEEDS) LPMOS_SEED_SECONDS=30 LPMOS_KILLS=1000 LPMOS_FAILOVERS=200 LPMOS_CALM_SECONDS=600 LPMOS_FLIPS=1000 LPMOS_FAULTS=200 LPMOS_FULLS=100 \

@@ -1,0 +1,134 @@
+package operators
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/lpmos/lpmos/appliance/power/bmc"
+)
+
+// fault is what is wrong with a BMC.
+type fault string
+
+const (
+	healthy                 fault = ""
+	silent                  fault = "does not answer"
+	refusesPassword         fault = "refuses the password"
+	refusesPowerOn          fault = "refuses to power on"
+	losesAnswers            fault = "switches, but its answer is lost"
+	losesOverride           fault = "loses the boot override"
+	firmwareIgnoresOverride fault = "keeps a boot override that the firmware ignores"
+)
+
+var faults = []fault{silent, refusesPassword, refusesPowerOn, losesAnswers, losesOverride, firmwareIgnoresOverride}
+
+// driver is a session with a host's BMC.
+type driver struct{ h *host }
+
+func (w *world) openBMC(ctx context.Context, t bmc.Target) (bmc.Driver, error) {
+	d := driver{w.hosts[slices.IndexFunc(w.hosts, func(h *host) bool { return h.bmcAddress == t.Addr.String() })]}
+	err := d.request(ctx, func() error {
+		if d.h.fault == refusesPassword {
+			return d.failure(bmc.KindPassword)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return d, nil
+}
+
+// request does something at once, and answers a moment later.
+func (d driver) request(ctx context.Context, do func() error) error {
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	d.h.mu.Lock()
+	err, delay := d.failure(bmc.KindUnreachable), 8*time.Second
+	if d.h.fault != silent {
+		err, delay = do(), d.h.between(50*time.Millisecond, time.Second)
+	}
+	d.h.mu.Unlock()
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(delay):
+		return err
+	}
+}
+
+func (d driver) failure(kind bmc.Kind) error {
+	return &bmc.Error{Kind: kind, Text: "the BMC " + string(d.h.fault), Hint: "Mend it."}
+}
+
+func (d driver) Status(ctx context.Context) (status bmc.Status, err error) {
+	err = d.request(ctx, func() error {
+		status = bmc.Status{On: d.h.stage != off, Protocol: bmc.IPMI, UUID: d.h.uuid, Serial: d.h.serial}
+		return nil
+	})
+	return status, err
+}
+
+func (d driver) Power(ctx context.Context, action bmc.Action) error {
+	h := d.h
+	return d.request(ctx, func() error {
+		h.say("LPMOS tells the BMC of %s: %s", h.name, action)
+		switch {
+		case action == bmc.On && h.fault == refusesPowerOn:
+			return d.failure(bmc.KindRefused)
+		case action == bmc.On && h.stage == off:
+			h.poweredOn()
+			h.start()
+		case action != bmc.On && h.stage != off:
+			h.switchOff(action)
+		}
+		if h.fault == losesAnswers {
+			return d.failure(bmc.KindUnreachable)
+		}
+		return nil
+	})
+}
+
+func (h *host) switchOff(action bmc.Action) {
+	lostPower := h.judgeShutdown()
+	stop := func() {
+		lostPower()
+		h.stop()
+	}
+	switch {
+	case action == bmc.Off || h.stage != inSystem:
+		stop()
+	case h.shutdownTime > 0:
+		h.next(h.shutdownTime, h.shutdownTime+time.Second, stop)
+	}
+}
+
+func (d driver) NetbootOnce(ctx context.Context, _ bool) error {
+	return d.request(ctx, func() error {
+		if d.h.fault == losesOverride {
+			return d.failure(bmc.KindOverride)
+		}
+		d.h.override = true
+		return nil
+	})
+}
+
+func (driver) Identify(context.Context, bool) error { return nil }
+func (driver) Close() error                         { return nil }
+
+func (w *world) breakBMC() {
+	h := pick(w, w.hosts)
+	h.fault = pick(w, faults)
+	w.say("the BMC of %s %s", h.name, h.fault)
+}
+
+func (w *world) mendBMCs() {
+	for _, h := range w.hosts {
+		if h.fault != healthy {
+			h.fault = healthy
+			w.say("the BMC of %s is mended", h.name)
+		}
+	}
+}

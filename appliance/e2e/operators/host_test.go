@@ -1,0 +1,226 @@
+package operators
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// stage is what a machine is doing.
+type stage string
+
+const (
+	off        stage = "off"
+	inFirmware stage = "in its firmware"
+	inAgent    stage = "in the agent"
+	writing    stage = "writing its disk"
+	inSystem   stage = "running its system"
+	inProfile  stage = "running a profile"
+)
+
+// host is a machine's hardware.
+type host struct {
+	*world
+	ledger
+	dice
+
+	name, mac, uuid, serial, bmcAddress string
+
+	disks        []wire.Disk
+	netbootFirst bool
+	shutdownTime time.Duration // of its system; 0 if that ignores the power button
+
+	stage    stage
+	boot     int // counts starts and stops, each of which ends what the machine was about to do
+	override bool
+	fault    fault
+	phone    string // the token that its system reports with
+
+	firmwareAsked, systemAsked time.Time // when it last used DHCP
+	agent                      agent
+}
+
+func (w *world) newHost(n int) *host {
+	h := &host{world: w, dice: newDice(w.random.Uint64()), name: fmt.Sprint("web-", n), mac: fmt.Sprintf("52:54:00:00:00:%02x", n), serial: fmt.Sprintf("SRV%05d", n),
+		uuid: fmt.Sprintf("4c4c4544-0051-4a10-8053-%012x", n), bmcAddress: fmt.Sprint("192.0.2.", n), stage: off, netbootFirst: w.chance(50)}
+	if w.chance(85) {
+		h.shutdownTime = w.between(3*time.Second, 90*time.Second)
+	}
+	h.disks = []wire.Disk{w.newDisk(480, w.chance(75)), w.newDisk(960, w.chance(50))}
+	return h
+}
+
+func (w *world) newDisk(gigabytes uint64, used bool) wire.Disk {
+	d := wire.Disk{Name: "sda", Serial: fmt.Sprintf("DISK%04d", w.serials.Add(1)), Transport: "sata", SizeBytes: gigabytes * 1e9, LogicalSector: 512, PhysicalSector: 512}
+	if used {
+		d.Contents = w.otherSystem()
+	}
+	return d
+}
+
+// otherSystem is a system that is like no other.
+func (w *world) otherSystem() wire.Contents {
+	return wire.Contents{Table: "gpt", OS: fmt.Sprint("Linux-", w.serials.Add(1)), Partitions: partitions()}
+}
+
+func partitions() []wire.Partition {
+	return []wire.Partition{{Number: 1, StartBytes: 1 << 20, SizeBytes: 1 << 30, Type: "Linux", Filesystem: "ext4"}}
+}
+
+func (h *host) inventory() wire.Inventory {
+	return wire.Inventory{Version: 1, System: wire.System{Serial: h.serial, UUID: h.uuid}, Firmware: wire.Firmware{Mode: "uefi"},
+		CPU: wire.CPU{Arch: "amd64"}, Disks: slices.Clone(h.disks), NICs: []wire.NIC{{Name: "eth0", MAC: h.mac, Link: true, Boot: true}}}
+}
+
+func (h *host) disk(serial string) *wire.Disk {
+	for i := range h.disks {
+		if h.disks[i].Serial == serial {
+			return &h.disks[i]
+		}
+	}
+	return nil
+}
+
+// next schedules what the machine does next, unless it is stopped or restarted before.
+func (h *host) next(least, most time.Duration, f func()) {
+	boot := h.boot
+	h.after(h.between(least, most), func() {
+		if h.boot == boot {
+			f()
+		}
+	})
+}
+
+func (h *host) enter(s stage) {
+	h.stage = s
+	h.say("%s is %s", h.name, s)
+}
+
+func (h *host) stop() {
+	h.boot++
+	h.enter(off)
+}
+
+// start is a power-on or a restart.
+func (h *host) start() {
+	h.boot++
+	h.enter(inFirmware)
+	h.next(25*time.Second, 80*time.Second, func() {
+		overridden := h.override && h.fault != firmwareIgnoresOverride
+		h.override = false
+		if overridden || h.netbootFirst || !h.bootable() {
+			h.netboot()
+		} else {
+			h.bootDisk()
+		}
+	})
+}
+
+func (h *host) bootable() bool {
+	return slices.ContainsFunc(h.disks, func(d wire.Disk) bool { return d.Contents.OS != "" })
+}
+
+func (h *host) bootDisk() {
+	if !h.bootable() {
+		return
+	}
+	h.next(20*time.Second, 30*time.Second, func() {
+		h.enter(inSystem)
+		h.systemAsked = time.Now()
+		if h.phone != "" {
+			_, _ = h.propose(fleet.ReportUp{PhoneToken: h.phone}) // a system reports once, whatever the answer
+			h.phone = ""
+		}
+	})
+}
+
+func (h *host) netboot() {
+	h.firmwareAsked = time.Now()
+	var d fleet.BootDecision
+	known := false
+	h.leader().View(func(s *fleet.State) {
+		d = s.BootAt(h.mac, time.Now())
+		known = d.MachineID != "" || s.TaskForMAC(h.mac) != nil
+	})
+	h.say("%s netboots, and is told: %s", h.name, d.Action)
+	switch d.Action {
+	case fleet.BootLocal:
+		h.bootDisk()
+	case fleet.BootOnce:
+		h.bootProfile(d.Once)
+	case fleet.BootAgent, fleet.BootHold:
+		if known {
+			_, _ = h.propose(fleet.ServeBoot{MAC: h.mac}) // the script is served even without a leader
+		}
+		if d.Action == fleet.BootAgent {
+			h.next(5*time.Second, 30*time.Second, h.startAgent)
+		}
+	}
+}
+
+func (h *host) bootProfile(once *fleet.NextBoot) {
+	result, err := h.propose(fleet.TakeBoot{MAC: h.mac, ID: once.ID, UUIDs: []string{h.uuid}})
+	if err != nil {
+		h.bootDisk()
+		return
+	}
+	h.enter(inProfile)
+	if once.Profile != installer {
+		h.end(oneTimeBoot)
+		return
+	}
+	d := h.disk(result.(*fleet.Machine).LastBoot.Disk.Serial)
+	if d == nil {
+		h.end(oneTimeBoot)
+		return
+	}
+	h.judgeWrite(d, installer)
+	h.count(profileErased)
+	d.Contents = wire.Contents{}
+	h.next(time.Minute, 2*time.Minute, func() {
+		d.Contents, h.phone = h.otherSystem(), once.Token
+		h.start()
+	})
+}
+
+// asked tells the controller what the network has heard from a machine.
+func (w *world) asked(mac string, since time.Time) (firmware, system bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	h := w.hostWith(mac)
+	return !h.firmwareAsked.Before(since), !h.systemAsked.Before(since)
+}
+
+func (w *world) hostWith(mac string) *host {
+	return w.hosts[slices.IndexFunc(w.hosts, func(h *host) bool { return h.mac == mac })]
+}
+
+func (w *world) pressButton() {
+	h := pick(w, w.hosts)
+	w.say("somebody presses the power button of %s", h.name)
+	h.startedBy = nil
+	if h.stage == off {
+		h.owed = nil
+		h.start()
+	} else if w.chance(50) {
+		h.start()
+	} else {
+		h.stop()
+	}
+}
+
+// changeDisk is what happens to a disk behind LPMOS's back.
+func (w *world) changeDisk() {
+	h := pick(w, w.hosts)
+	switch h.stage {
+	case off:
+		h.disks[0] = w.newDisk(480, w.chance(50))
+		w.say("somebody puts disk %s into %s", h.disks[0].Serial, h.name)
+	case inSystem:
+		h.disks[0].Contents = w.otherSystem()
+		w.say("somebody installs another system on %s", h.name)
+	}
+}

@@ -1,0 +1,237 @@
+package operators
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// The laws are judged from what people were shown and what the hardware was told. Nothing here reads
+// the fleet's state.
+
+const (
+	oneTimeBoot = "the one-time boot" // as the subject of a consent
+	// requestLife is how long a consent lasts that approves no plan.
+	requestLife = time.Hour
+	// cycleTime is how long a cycle may take. LPMOS cannot tell that somebody has started a machine
+	// between two readings of its power.
+	cycleTime = 5 * time.Minute
+)
+
+// erasure is a write to a disk as it was shown.
+type erasure struct{ disk, holds, image string }
+
+func erasureOf(serial string, c wire.Contents, image string) erasure {
+	if c.Marker != nil {
+		return erasure{serial, "the install of " + c.Marker.TaskID, image}
+	}
+	return erasure{serial, c.OS, image}
+}
+
+// consent is what one person was shown about one machine, and then asked for.
+type consent struct {
+	by        person
+	subject   string // a task, oneTimeBoot, or empty for a power request
+	at, until time.Time
+
+	erases   erasure
+	complete bool // as many people have approved the erasure as the policy demands
+
+	shutdown     bool
+	askedRestart bool
+	cutAt        time.Time // when it first cost the machine its power
+
+	action       string // of a power request
+	installShown bool   // the power request said that it starts an approved install
+}
+
+func (c *consent) lasts() bool { return c != nil && time.Now().Before(c.until) }
+
+func (c *consent) allowsShutdown() bool {
+	return c.lasts() && c.shutdown && (c.cutAt.IsZero() || time.Since(c.cutAt) < cycleTime)
+}
+
+// debt is a shutdown that nobody wanted to last.
+type debt struct {
+	since    time.Time
+	restored bool // only the BMC can tell LPMOS of it
+}
+
+// ledger is what people have allowed for a machine, and what LPMOS owes it.
+type ledger struct {
+	consents  []*consent // to tasks and one-time boots
+	request   *consent   // the power request that is being carried out
+	startedBy *consent   // the power request that started the machine last
+	owed      *debt
+	stopping  *debt // becomes owed when the system has shut down
+
+	// restartEnded is a task whose approval was cancelled. Its restart has to be asked for again.
+	restartEnded string
+}
+
+func (h *host) allow(c consent) {
+	c.at, c.until = time.Now(), time.Now().Add(requestLife)
+	if c.erases != (erasure{}) {
+		c.until = c.at.Add(h.approvalLife)
+		c.complete = !h.twoPeople || slices.ContainsFunc(h.consents, func(first *consent) bool {
+			return first.lasts() && first.erases == c.erases && first.by != c.by
+		})
+		c.shutdown = c.shutdown && c.complete
+	}
+	if c.askedRestart {
+		h.restartEnded = ""
+	} else if c.subject == h.restartEnded {
+		c.shutdown = false // a line in the review is not enough
+	}
+	h.consents = append(h.consents, &c)
+}
+
+func (h *host) allowRequest(c consent) {
+	c.at, c.until = time.Now(), time.Now().Add(requestLife)
+	h.request = &c
+	if c.action == "off" {
+		h.owed, h.stopping = nil, nil
+	}
+}
+
+// end ends the consents to a task or to the one-time boot.
+func (h *host) end(subject string) {
+	h.consents = slices.DeleteFunc(h.consents, func(c *consent) bool { return c.subject == subject })
+}
+
+func (h *host) cancelled(subject string) {
+	if h.inCycle() {
+		h.count(cancelledInCycle)
+	}
+	h.end(subject)
+}
+
+// protected ends everything but an admin's own power request, which protection does not stop.
+func (h *host) protected(approvedTask string) {
+	h.consents, h.restartEnded = nil, cmp.Or(approvedTask, h.restartEnded)
+	if h.request != nil && !h.request.by.isAdmin() {
+		h.request.shutdown = false
+	}
+}
+
+// outOfService ends the consents to installs.
+func (h *host) outOfService(approvedTask string) {
+	h.restartEnded = cmp.Or(approvedTask, h.restartEnded)
+	h.consents = slices.DeleteFunc(h.consents, func(c *consent) bool { return c.subject != oneTimeBoot || c.erases != erasure{} })
+}
+
+// forgotten hands a machine over to the person, if the list had told them that it needs one.
+func (h *host) forgotten(wasNamed bool) {
+	h.consents, h.request = nil, nil
+	if wasNamed {
+		h.owed, h.stopping = nil, nil
+	}
+}
+
+func (h *host) restored(b *backup) {
+	h.consents, h.request, h.restartEnded = nil, nil, b.approved[h]
+	h.owed, h.stopping = h.owed.afterRestore(h, b), h.stopping.afterRestore(h, b)
+}
+
+// afterRestore forgives what cannot be known: all that has happened since the backup to a machine that
+// was off then, or whose BMC it does not have.
+func (d *debt) afterRestore(h *host, b *backup) *debt {
+	if d == nil || !b.hasBMC[h] || (b.knownOff[h] && d.since.After(b.at)) {
+		return nil
+	}
+	return &debt{since: d.since, restored: true}
+}
+
+func (h *host) inCycle() bool { return h.owed != nil || h.stopping != nil }
+
+func (w *world) anyInCycle() bool { return slices.ContainsFunc(w.hosts, (*host).inCycle) }
+
+// judgeShutdown is called when the BMC is told to stop a machine that is on. The result is to be called
+// when the machine has lost its power.
+func (h *host) judgeShutdown() (lostPower func()) {
+	c := h.consentToShutdown()
+	// The agent has restarted the machine for a one-time boot, and nothing runs on it yet.
+	restarting := h.stage == inFirmware && time.Since(h.agent.left) < time.Minute
+	if c == nil && !restarting {
+		h.fail("law 1: %s is switched off while it is %s, and no consent to that lasts", h.name, h.stage)
+	}
+	h.count(shutDown)
+	h.stopping = &debt{since: time.Now()}
+	if h.request.lasts() && h.request.action == "off" {
+		h.stopping = nil
+	}
+	return func() {
+		h.owed, h.stopping = h.stopping, nil
+		if c != nil && c.cutAt.IsZero() {
+			c.cutAt = time.Now()
+		}
+	}
+}
+
+func (h *host) consentToShutdown() *consent {
+	if h.request.allowsShutdown() {
+		return h.request
+	}
+	for _, c := range h.consents {
+		if c.allowsShutdown() {
+			return c
+		}
+	}
+	return nil
+}
+
+// poweredOn is called when the BMC starts the machine. A cycle is over then, and its consent used up.
+func (h *host) poweredOn() {
+	h.count(poweredOn)
+	h.owed, h.stopping, h.startedBy = nil, nil, nil
+	if h.request.lasts() && h.request.action != "off" {
+		h.startedBy, h.request = h.request, nil
+	}
+	for _, c := range h.consents {
+		if !c.cutAt.IsZero() {
+			c.shutdown = false
+		}
+	}
+}
+
+// judgeWrite is called before the first byte of a disk is changed.
+func (h *host) judgeWrite(d *wire.Disk, image string) {
+	write := erasureOf(d.Serial, d.Contents, image)
+	var approval *consent
+	for _, c := range h.consents {
+		if c.lasts() && c.complete && c.erases == write {
+			approval = c
+		}
+	}
+	h.consents = nil
+	switch start := h.startedBy; {
+	case approval == nil:
+		h.fail("law 1: %s writes %+v, and no consent to that lasts", h.name, write)
+	case start == nil || approval.at.After(start.at):
+	case !start.installShown:
+		h.fail("law 1: %s writes %+v because %s asked for power %s, who was not shown that", h.name, write, start.by.name, start.action)
+	default:
+		h.count(installedByPowerRequest)
+	}
+	if h.twoPeople {
+		h.count(approvedByTwo)
+	}
+}
+
+// judgeOff is called when things have settled.
+func (w *world) judgeOff() {
+	named := w.needingAPerson()
+	for _, h := range w.hosts {
+		if h.stage != off || h.owed == nil {
+			continue
+		}
+		unknowable := h.owed.restored && h.fault != healthy
+		if named[h] {
+			w.count(namedWhileOff)
+		} else if !unknowable {
+			w.fail("law 2: LPMOS switched %s off at %s, and it is still off and not listed as needing a person", h.name, h.owed.since.Format(clock))
+		}
+	}
+}

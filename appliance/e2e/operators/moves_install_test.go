@@ -1,0 +1,213 @@
+package operators
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/ui/api"
+)
+
+// shown is what a review says of one machine.
+type shown struct {
+	start  *api.Start
+	erases erasure
+}
+
+func (w *world) review(p person, machineID string, start *api.Start, disk *wire.PlanDisk, image string) shown {
+	s := shown{start: start}
+	if p.script {
+		s.start = nil
+	}
+	if disk != nil {
+		s.erases = erasureOf(disk.Serial, disk.Contents, image)
+	}
+	w.say("%s is shown for %s: erase %v; start %q", p.name, w.hostOf[machineID].name, s.erases, s.how())
+	return s
+}
+
+func (s shown) how() string {
+	if s.start == nil {
+		return ""
+	}
+	return s.start.How
+}
+
+func (s shown) restarts() bool { return s.how() == api.StartRestart }
+
+// consent is what a click on the review allows. A machine whose plan can be approved in advance keeps
+// running until that is done.
+func (s shown) consent(p person, subject string, restart bool) consent {
+	waitsForApproval := s.start != nil && s.start.InAdvance && s.erases == erasure{}
+	return consent{by: p, subject: subject, erases: s.erases, shutdown: s.restarts() && !waitsForApproval, askedRestart: restart}
+}
+
+// sentBack repeats the review in a request.
+func (s shown) sentBack(p person) api.ShownPower {
+	if p.script {
+		return api.ShownPower{}
+	}
+	return api.ShownPower{Power: s.start.Change(), Shutdowns: shutdownsOf(s.consent(p, "", false).shutdown)}
+}
+
+func shutdownsOf(shutsDown bool) *int {
+	if shutsDown {
+		return new(1)
+	}
+	return new(0)
+}
+
+func diskOf(plan *wire.Plan) *wire.PlanDisk {
+	if plan == nil {
+		return nil
+	}
+	return &plan.Erase
+}
+
+func (w *world) install() {
+	p := w.somebody()
+	m, ok := w.choose(p, func(m api.Machine) bool { return slices.Contains(m.Actions, "install") })
+	request := api.TaskRequest{MachineID: m.ID, Restart: w.chance(70)}
+	var preview api.Preview
+	if !ok || !w.read(p, "POST /plan", request, &preview) {
+		return
+	}
+	var disk *wire.PlanDisk
+	if preview.Plan != nil && !preview.Restart && w.chance(80) {
+		disk, request.Approve = diskOf(preview.Plan), &api.TaskApproval{PlanHash: preview.PlanHash, ConfirmSerial: preview.Confirm}
+	}
+	s := w.review(p, m.ID, preview.Start, disk, image)
+	request.ShownPower = s.sentBack(p)
+	w.click(func() {
+		var t api.Task
+		if w.send(p, "POST /tasks", request, &t) {
+			w.say("    it is task %s", t.ID)
+			w.hostOf[m.ID].allow(s.consent(p, t.ID, request.Restart))
+		}
+	})
+}
+
+// approve is the first approval or the second, or now and then a rejection.
+func (w *world) approve() {
+	p := w.somebody()
+	m, ok := w.choose(p, func(m api.Machine) bool { return hasTask(m) && !slices.Contains(m.Actions, "install") })
+	restart := w.chance(50)
+	var t api.Task
+	if !ok || !w.read(p, fmt.Sprintf("GET /tasks/%s?restart=%t", m.TaskID, restart), nil, &t) || !slices.Contains(t.Actions, "approve") {
+		return
+	}
+	s := w.review(p, m.ID, t.Start, diskOf(t.Plan), image)
+	decision := api.Decision{Approved: w.chance(90), PlanHash: t.PlanHash, ConfirmSerial: t.Confirm, Restart: restart, ShownPower: s.sentBack(p)}
+	w.click(func() {
+		if !w.send(p, "PUT /tasks/"+t.ID+"/approve", decision, nil) {
+			return
+		}
+		if decision.Approved {
+			w.hostOf[m.ID].allow(s.consent(p, t.ID, restart))
+		} else {
+			w.hostOf[m.ID].cancelled(t.ID)
+		}
+	})
+}
+
+// tick takes the rows of a review that have no problem.
+func (w *world) tick(p person, review api.Review, restart bool) (api.BatchApproval, map[string]shown) {
+	approval, rows := api.BatchApproval{Restart: restart}, map[string]shown{}
+	shutdowns := 0
+	for _, row := range review.Machines {
+		if row.Problem != "" {
+			continue
+		}
+		var disk *wire.PlanDisk
+		if row.PlanHash != "" {
+			disk = row.Erase
+			approval.Confirm++
+		}
+		s := w.review(p, row.MachineID, row.Start, disk, image)
+		rows[row.MachineID] = s
+		if s.restarts() {
+			shutdowns++
+		}
+		approval.Plans = append(approval.Plans, api.ApprovedPlan{MachineID: row.MachineID, Hostname: row.Hostname, PlanHash: row.PlanHash,
+			HasData: row.HasData, Power: s.sentBack(p).Power})
+	}
+	if !p.script {
+		approval.Shutdowns = &shutdowns
+	}
+	return approval, rows
+}
+
+func (w *world) sendBatch(p person, request string, body any, restart bool, rows map[string]shown) {
+	w.click(func() {
+		var b api.Batch
+		if !w.send(p, request, body, &b) {
+			return
+		}
+		for _, item := range b.Machines {
+			w.say("    %s in batch %s: %s %s %s", item.Name, b.ID, item.TaskID, item.State, item.Reason)
+			s, ticked := rows[item.MachineID]
+			if ticked && item.TaskID != "" {
+				w.hostOf[item.MachineID].allow(s.consent(p, item.TaskID, restart))
+			}
+		}
+	})
+}
+
+func (w *world) installBatch() {
+	p := w.somebody()
+	selection, _ := w.several(p)
+	request := api.BatchRequest{Selection: selection, Restart: w.chance(70)}
+	var review api.Review
+	if !w.read(p, "POST /batches/plan", request, &review) {
+		return
+	}
+	approval, rows := w.tick(p, review, request.Restart)
+	if len(rows) > 0 {
+		w.sendBatch(p, "POST /batches", api.NewBatch{BatchApproval: approval}, approval.Restart, rows)
+	}
+}
+
+func (w *world) chooseBatch(p person, action string) (id string, ok bool) {
+	var list api.BatchList
+	w.read(p, "GET /batches", nil, &list)
+	fitting := slices.DeleteFunc(list.Batches, func(b api.Batch) bool { return !slices.Contains(b.Actions, action) })
+	if len(fitting) == 0 {
+		return "", false
+	}
+	return pick(w, fitting).ID, true
+}
+
+func (w *world) approveBatch() {
+	p := w.somebody()
+	id, ok := w.chooseBatch(p, "approve")
+	restart := w.chance(50)
+	var review api.Review
+	if !ok || !w.read(p, fmt.Sprintf("GET /batches/%s/review?restart=%t", id, restart), nil, &review) {
+		return
+	}
+	approval, rows := w.tick(p, review, restart)
+	if approval.Confirm > 0 {
+		w.sendBatch(p, "POST /batches/"+id+"/approve", approval, restart, rows)
+	}
+}
+
+// bootOnce asks for a one-time boot, or gives the second approval of one.
+func (w *world) bootOnce() {
+	p := w.somebody()
+	m, ok := w.choose(p, func(m api.Machine) bool { return m.NextBoot != nil || slices.Contains(m.Actions, "boot") })
+	request := api.BootRequest{Profile: pick(w, []string{"agent", "rescue", installer, installer}), Restart: w.chance(70)}
+	var preview api.BootPreview
+	if !ok || !w.read(p, "GET /machines/"+m.ID+"/boot?profile="+request.Profile, nil, &preview) {
+		return
+	}
+	if preview.Start != nil && preview.Start.How == api.StartRestart && !request.Restart {
+		preview.Start.How = api.StartByHand // the preview assumes a restart
+	}
+	s := w.review(p, m.ID, preview.Start, diskOf(preview.Plan), installer)
+	request.PlanHash, request.ConfirmSerial, request.ShownPower = preview.PlanHash, preview.Confirm, s.sentBack(p)
+	w.click(func() {
+		if w.send(p, "POST /machines/"+m.ID+"/boot", request, nil) {
+			w.hostOf[m.ID].allow(s.consent(p, oneTimeBoot, request.Restart))
+		}
+	})
+}

@@ -1,0 +1,131 @@
+package operators
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/lpmos/lpmos/appliance/power"
+	"github.com/lpmos/lpmos/appliance/trust"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/apitest"
+)
+
+// milestone is something that sequences have to reach, or else the laws would hold for lack of events.
+type milestone string
+
+const (
+	installed               milestone = "an install was completed"
+	approvedByTwo           milestone = "a disk was written that two people had approved"
+	installedByPowerRequest milestone = "a power request started an approved install"
+	profileErased           milestone = "a profile erased a disk"
+	shutDown                milestone = "a machine was shut down"
+	poweredOn               milestone = "a machine was powered on"
+	cancelledInCycle        milestone = "somebody cancelled in the middle of a cycle"
+	leaderLostInCycle       milestone = "the leader was lost in the middle of a cycle"
+	restoredInCycle         milestone = "a backup was restored in the middle of a cycle"
+	approvalExpired         milestone = "an approval expired"
+	lateClickRefused        milestone = "a click was refused after others had acted"
+	scriptRefused           milestone = "a script was refused"
+	namedWhileOff           milestone = "a machine stayed off and was named"
+)
+
+// leastPercent is the share of sequences that has to reach each milestone.
+var leastPercent = map[milestone]int{
+	installed: 30, approvedByTwo: 2, installedByPowerRequest: 1, profileErased: 2, shutDown: 50, poweredOn: 50, cancelledInCycle: 4,
+	leaderLostInCycle: 4, restoredInCycle: 2, approvalExpired: 2, lateClickRefused: 20, scriptRefused: 10, namedWhileOff: 1,
+}
+
+func TestRandomOperators(t *testing.T) {
+	const usual = 300
+	first, sequences := setting(t, "LPMOS_SEED", 1), setting(t, "LPMOS_SEQUENCES", usual)
+	s := newSite(t)
+	reached := map[milestone]int{}
+	for seed := first; seed < first+sequences; seed++ {
+		w := s.play(t, seed)
+		if w.failure != "" {
+			t.Fatalf("seed %d: %s\n%s\nTo repeat: LPMOS_SEED=%[1]d LPMOS_SEQUENCES=1 go test ./appliance/e2e/operators", seed, w.failure, strings.Join(w.story, "\n"))
+		}
+		for m := range w.reached {
+			reached[m]++
+		}
+	}
+	for m, percent := range leastPercent {
+		t.Logf("in %5d of %d sequences, %s", reached[m], sequences, m)
+		if sequences >= usual && reached[m]*100 < percent*sequences {
+			t.Errorf("only in %d of %d sequences %s; want %d %%", reached[m], sequences, m, percent)
+		}
+	}
+}
+
+func setting(t *testing.T, name string, usual int) int {
+	text := os.Getenv(name)
+	if text == "" {
+		return usual
+	}
+	n, err := strconv.Atoi(text)
+	if err != nil {
+		t.Fatalf("%s: %v", name, err)
+	}
+	return n
+}
+
+// site is one API server for all sequences, since it takes longer to make than a sequence takes to play.
+// It answers for the world that is being played.
+type site struct {
+	api.Cluster // for the event feed, which nobody reads
+	server      *api.Server
+	secret      trust.Secret
+	world       *world
+}
+
+func newSite(t *testing.T) *site {
+	cfg := apitest.NewNode().Config()
+	s := &site{Cluster: cfg.Cluster, secret: trust.NewSecret()}
+	cfg.Cluster, cfg.Contact, cfg.BMCs, cfg.Now = s, s, power.New(power.Config{Secret: s.secret}), s.now
+	cfg.NewID = func() string { return s.world.newID("t") }
+	cfg.NewToken = func() string { return fmt.Sprintf("%032x", s.world.serials.Add(1)) }
+	server, err := api.New(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.server = server
+	return s
+}
+
+// now lets the server start before any simulated clock does.
+func (s *site) now() time.Time {
+	if s.world == nil {
+		return time.Time{}
+	}
+	return time.Now()
+}
+
+func (s *site) Propose(ctx context.Context, body fleet.Body) (any, error) {
+	return s.world.leader().Propose(ctx, body)
+}
+
+func (s *site) View(f func(*fleet.State)) { s.world.leader().View(f) }
+
+func (s *site) LastContact(machineID string) time.Time { return s.world.contact.LastContact(machineID) }
+
+func (s *site) play(t *testing.T, seed int) *world {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, stop := context.WithCancel(t.Context())
+		w := &world{ctx: ctx, handler: s.server, secret: s.secret, contact: apitest.NewNode().Contact,
+			dice: newDice(uint64(seed)), hostOf: map[string]*host{}, reached: map[milestone]bool{}}
+		s.world = w
+		w.mu.Lock()
+		w.play()
+		stop()
+		w.mu.Unlock()
+		w.controllers.Wait()
+	})
+	return s.world
+}

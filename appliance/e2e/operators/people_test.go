@@ -1,0 +1,178 @@
+package operators
+
+import (
+	"bytes"
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/auth"
+)
+
+// person is somebody who uses the API. A script was written for an earlier release: it reads plans, but
+// knows nothing of what happens to the power, and sends none of the fields about it.
+type person struct {
+	name   string
+	role   fleet.Role
+	script bool
+}
+
+var (
+	anna   = person{name: "anna", role: fleet.Admin}
+	bert   = person{name: "bert", role: fleet.Admin}
+	olga   = person{name: "olga", role: fleet.Operator}
+	script = person{name: "script", role: fleet.Admin, script: true}
+)
+
+func (p person) isAdmin() bool { return p.role == fleet.Admin }
+
+func (w *world) somebody() person {
+	if w.withScripts && w.chance(30) {
+		return script
+	}
+	return pick(w, []person{anna, bert, olga})
+}
+
+// call sends a request such as "POST /tasks", and returns the reason for a refusal, or "".
+func (w *world) call(p person, request string, in, out any) (refusal string) {
+	var body bytes.Buffer
+	if in != nil {
+		if err := json.NewEncoder(&body).Encode(in); err != nil {
+			w.fail("%s: %v", request, err)
+		}
+	}
+	method, path, _ := strings.Cut(request, " ")
+	ctx := auth.With(w.ctx, auth.Caller{Name: p.name, UserID: "u-" + p.name, Role: p.role})
+	r, err := http.NewRequestWithContext(ctx, method, "/api/v1"+path, &body)
+	if err != nil {
+		w.fail("%s: %v", request, err)
+		return err.Error()
+	}
+	r.Header.Set("Content-Type", "application/json")
+	answer := httptest.NewRecorder()
+	w.handler.ServeHTTP(answer, r)
+	var problem api.Problem
+	if answer.Code >= http.StatusBadRequest {
+		out = &problem
+	}
+	if out != nil {
+		if err := json.Unmarshal(answer.Body.Bytes(), out); err != nil {
+			w.fail("%s: %v", request, err)
+		}
+	}
+	if answer.Code >= http.StatusInternalServerError {
+		w.fail("%s: %d %s", request, answer.Code, problem.Detail)
+	}
+	return problem.Detail
+}
+
+// read is a request that changes nothing. It reports whether there is an answer.
+func (w *world) read(p person, request string, in, out any) bool {
+	return w.call(p, request, in, out) == ""
+}
+
+// send is a request that changes something. It reports whether it was accepted.
+func (w *world) send(p person, request string, in, out any) bool {
+	refusal := w.call(p, request, in, out)
+	text, _ := json.Marshal(in) // call has encoded it, too
+	if in == nil {
+		text = nil
+	}
+	w.say("%s: %s %s", p.name, request, text)
+	if refusal == "" {
+		return true
+	}
+	w.say("    refused: %s", refusal)
+	w.refusals++
+	if p.script {
+		w.count(scriptRefused)
+	}
+	return false
+}
+
+func (w *world) must(p person, request string, in any) {
+	if !w.send(p, request, in, nil) {
+		w.fail("%s was refused", request)
+	}
+}
+
+// click is what a person does after reading: at once, or when others have acted.
+func (w *world) click(f func()) {
+	if w.chance(65) {
+		f()
+		return
+	}
+	w.clicks = append(w.clicks, func() {
+		before := w.refusals
+		f()
+		if w.refusals > before {
+			w.count(lateClickRefused)
+		}
+	})
+}
+
+// look returns the list of machines. A power request that it no longer shows is over.
+func (w *world) look(p person) []api.Machine {
+	var list api.MachineList
+	w.read(p, "GET /machines", nil, &list)
+	for _, m := range list.Machines {
+		h := w.hostWith(m.IDs.MACs[0])
+		w.hostOf[m.ID] = h
+		if m.Power.Doing == "" {
+			h.request = nil
+		}
+	}
+	return list.Machines
+}
+
+func (w *world) needingAPerson() map[*host]bool {
+	var list api.MachineList
+	w.read(anna, "GET /machines?select=needs:you", nil, &list)
+	named := map[*host]bool{}
+	for _, m := range list.Machines {
+		named[w.hostWith(m.IDs.MACs[0])] = true
+	}
+	return named
+}
+
+// approvedTask returns the id of the machine's task if that is approved and has yet to begin.
+func (w *world) approvedTask(m api.Machine) string {
+	var t api.Task
+	if !hasTask(m) || !w.read(anna, "GET /tasks/"+m.TaskID, nil, &t) || t.Status != wire.StatusApproved {
+		return ""
+	}
+	return t.ID
+}
+
+// choose picks a machine from the list, if any fits.
+func (w *world) choose(p person, fits func(api.Machine) bool) (api.Machine, bool) {
+	var fitting []api.Machine
+	for _, m := range w.look(p) {
+		if fits(m) {
+			fitting = append(fitting, m)
+		}
+	}
+	if len(fitting) == 0 {
+		return api.Machine{}, false
+	}
+	m := pick(w, fitting)
+	w.say("%s looks at %s (%s): %s, %s; power %s", p.name, w.hostOf[m.ID].name, m.ID, m.Phase, m.PhaseText, m.Power.State)
+	return m, true
+}
+
+func anyMachine(api.Machine) bool { return true }
+func hasTask(m api.Machine) bool  { return m.TaskID != "" }
+
+// several ticks some machines of the list.
+func (w *world) several(p person) (selection api.Selection, ticked []api.Machine) {
+	for _, m := range w.look(p) {
+		if w.chance(70) {
+			selection.Machines, ticked = append(selection.Machines, m.ID), append(ticked, m)
+		}
+	}
+	return selection, ticked
+}
