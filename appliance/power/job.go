@@ -112,6 +112,9 @@ func (j *job) record(ctx context.Context, err error) {
 	p, problem := j.m.Power, j.problemOf(err)
 	was, is := cmp.Or(p.Problem, &fleet.PowerProblem{}), cmp.Or(problem, &fleet.PowerProblem{})
 	news := (was.Kind != is.Kind || was.Seen != is.Seen) && (p.Failed() == nil || problem.Is(fleet.ProblemPassword))
+	if problem == nil && p.AwaitsReading() {
+		news = true
+	}
 	outdated := false // the network's password may have been corrected meanwhile
 	j.Cluster.View(func(s *fleet.State) { outdated = s.BMCNetworkOf(j.addr) != j.network })
 	if !outdated && (news || j.reading.State != p.State || p.Pin == "" && j.reading.Pin != "") {

@@ -33,6 +33,8 @@ type Power struct {
 	// Earlier is a failed start that still needs a person, though the BMC has been tried again since.
 	Earlier  *PowerProblem `json:"earlier,omitempty"`
 	Shutdown Shutdown      `json:"shutdown,omitempty"`
+	// DoubtUntil is how long after a restore a running system may still be on its way down.
+	DoubtUntil time.Time `json:"doubt_until,omitzero"`
 }
 
 // PowerReading is what a BMC has answered.

@@ -20,19 +20,27 @@ const (
 // OwesStart reports whether LPMOS has shut the machine down, and has yet to see it run again.
 func (p Power) OwesStart() bool { return p.Shutdown == ShutdownSent || p.Shutdown == ShutdownDone }
 
+// isAttended reports whether the machine is being switched, or is listed as needing a person.
+func (p Power) isAttended() bool { return p.Request.Switches() || p.Failure() != nil }
+
+// AwaitsReading reports whether a reading matters after a restore, even if it is the same as the last.
+func (p Power) AwaitsReading() bool {
+	return p.Shutdown == ShutdownPossible && (p.State == PowerOn || !p.isAttended())
+}
+
 // noteReading follows the machine on its way down and up again.
 func (m *Machine) noteReading(at time.Time) {
 	p := &m.Power
 	switch {
-	case p.State == PowerOn && (p.Shutdown == ShutdownDone || p.Shutdown == ShutdownPossible):
+	case p.State == PowerOn && p.Shutdown == ShutdownDone:
+		p.Shutdown = NoShutdown
+	case p.State == PowerOn && p.Shutdown == ShutdownPossible && !at.Before(p.DoubtUntil):
 		p.Shutdown = NoShutdown
 	case p.State == PowerOff && (p.Shutdown == ShutdownSent || p.Shutdown == ShutdownIgnored):
 		p.Shutdown = ShutdownDone
-	case p.State == PowerOff && p.Shutdown == ShutdownPossible:
-		p.Shutdown = NoShutdown
-		if !p.Request.Switches() {
-			m.name("it is off, and may have been shut down after the backup that the cluster was restored from", at)
-		}
+	case p.State == PowerOff && p.Shutdown == ShutdownPossible && !p.isAttended():
+		// The doubt stays, so that it is named again if a start is called off.
+		m.name("it is off, and may have been shut down after the backup that the cluster was restored from", at)
 	}
 	if p.State == PowerOn {
 		p.noteRunning()
@@ -73,6 +81,7 @@ func (s *State) dropPowerRequests(c Command) {
 		m.Power.serve(n)
 		if forgets {
 			m.forgetReading(old.Power, c.At)
+			m.Power.DoubtUntil = c.At.Add(2 * s.PowerPolicy().SoftOff) // nobody cuts the power of a slow system now
 		}
 		s.putMachine(&m, EventMachine)
 	}

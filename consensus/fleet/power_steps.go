@@ -53,7 +53,8 @@ func (p *Power) finish(outcome string, at time.Time) {
 	if outcome != "" {
 		p.log(at, outcome)
 	}
-	if r.Switches() {
+	mayStillStop := p.Shutdown == ShutdownPossible && p.State == PowerOn && r.Step == PowerCheck
+	if r.Switches() && !mayStillStop {
 		p.Shutdown = NoShutdown
 	}
 	// A task or one-time boot still waits for its machine, unless that was really switched.
