@@ -146,7 +146,7 @@ func (j *job) powerOff(ctx context.Context, r fleet.PowerRequest) error {
 	if !j.isOn() {
 		return nil
 	}
-	if r.Step > fleet.PowerCheck && time.Since(j.m.Power.CheckedAt) > j.policy().SoftOff+j.waits.change {
+	if j.resumesTooLate(r) {
 		return &bmc.Error{Kind: fleet.ProblemTimeout, Text: "the shutdown was interrupted, and somebody may have started the machine since",
 			Hint: "Power it off or cycle it, if that is still wanted."}
 	}
@@ -165,6 +165,17 @@ func (j *job) powerOff(ctx context.Context, r fleet.PowerRequest) error {
 		return nil
 	}
 	return j.change(ctx, fleet.PowerCut, bmc.Off, j.waits.change)
+}
+
+// resumesTooLate reports whether a system may have come up since a shutdown was interrupted.
+func (j *job) resumesTooLate(r fleet.PowerRequest) bool {
+	if r.Step == fleet.PowerCheck {
+		return false
+	}
+	if r.AgentLeft && r.Action == fleet.PowerOn { // nobody has allowed a system to be shut down
+		return !j.heardFromAgent()
+	}
+	return time.Since(j.m.Power.CheckedAt) > j.policy().SoftOff+j.waits.change
 }
 
 // powerOn sets the network boot before it waits for its turn, so that a BMC that ignores it is named at once.
