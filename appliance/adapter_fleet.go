@@ -10,7 +10,6 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/agents"
-	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/netboot"
@@ -103,30 +102,6 @@ func (f fleetAdapter) Address(mac string) (netip.Addr, bool) {
 	})
 	addr, err := netip.ParseAddr(text)
 	return addr, err == nil
-}
-
-// record returns what netboot needs of a machine's record.
-func (f fleetAdapter) record(mac string) (r netboot.Record) {
-	var options map[string]string
-	f.cluster.View(func(s *fleet.State) {
-		if m := s.MachineByMAC(mac); m != nil {
-			options = m.DHCP
-		}
-	})
-	if len(options) == 0 {
-		return r
-	}
-	// They were checked when they were set. If two edits have crossed, the network's options apply.
-	if parsed, err := config.ParseMachineOptions(options); err == nil {
-		r.Options = parsed
-	}
-	return r
-}
-
-// checkMachineOptions says what is wrong with the DHCP options of a record.
-func checkMachineOptions(options map[string]string) error {
-	_, err := config.ParseMachineOptions(options)
-	return err
 }
 
 // owners returns the machines that have the given lower-case UUIDs or serial numbers.

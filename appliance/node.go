@@ -260,6 +260,7 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 		pools.Claim(ctx) // before DHCP starts: a node leases only addresses that it has claimed
 		group.Go(func() error { return pools.Run(ctx) })
 		group.Go(func() error { return pools.ServeDeclared(ctx, n.boot.AddressConflict) })
+		group.Go(func() error { return pools.ShareReservations(ctx, n.reservationsByMAC, n.boot.AddressConflict) })
 		return n.boot.Run(ctx)
 	})
 	group.Go(func() error { return n.grants.run(ctx) })

@@ -36,3 +36,27 @@ func TestARecordsOptionsComeBetweenTheNetworksAndAReservations(t *testing.T) {
 		}
 	}
 }
+
+// takenFleet has every address in some record, and serves none yet.
+type takenFleet struct{ Fleet }
+
+func (takenFleet) Taken(netip.Addr) bool { return true }
+
+func TestAReservationIsServedWhileItsCopyInTheRecordWaits(t *testing.T) {
+	t.Parallel()
+	s := newSetup(t, ModeDHCP)
+	own := Reservation{Machine: macA, Addr: netip.MustParseAddr("10.77.0.50")}
+	anothers := Reservation{Machine: macB, Addr: netip.MustParseAddr("10.77.0.51")}
+	shared := Reservation{Addr: own.Addr, Options: Options{MTU: 1400, Domain: "shared.example"}}
+	s.withRecords(t, []Reservation{own, anothers}, map[string]Record{macA: {Shared: shared, Options: Options{MTU: 9000}}})
+	s.reserved.Fleet = takenFleet{s.fleet}
+	if addr, _ := s.reserved.Address(macA); addr != own.Addr {
+		t.Errorf("it gets %s", addr)
+	}
+	if addr, ok := s.reserved.Address(macB); ok {
+		t.Errorf("%s was taken from another machine", addr)
+	}
+	if o := s.reserved.optionsFor(macA); o.MTU != 9000 || o.Domain != "shared.example" {
+		t.Errorf("its options are %+v", o)
+	}
+}

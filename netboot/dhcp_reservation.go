@@ -28,6 +28,8 @@ type Owner struct {
 // Record is what a known machine's record says about one of its cards.
 type Record struct {
 	Options Options // override those of its network, and yield to those of a reservation
+	// Shared is what the record has from the reservation of some node. Its options yield to Options.
+	Shared Reservation
 }
 
 const (
@@ -177,7 +179,8 @@ func (r *reservations) optionsFor(mac string) Options {
 	}
 	list := r.list.Load()
 	addr, _ := r.reserved(list, mac)
-	return r.recordOf(mac).Options.override(list.options[addr])
+	record := r.recordOf(mac)
+	return record.Shared.Options.override(record.Options).override(list.options[addr])
 }
 
 func (r *reservations) recordOf(mac string) Record {
@@ -195,7 +198,11 @@ func (r *reservations) Address(mac string) (netip.Addr, bool) {
 		return kept, known
 	}
 	// An address in use is not taken away. The machine gets it once it is free.
-	if held, lent := r.leases.At(addr); r.Fleet.Taken(addr) || lent && held.MAC != mac && r.now().Before(held.Until) {
+	// That the machine's own record has it from a reservation is no reason to wait.
+	taken := r.Fleet.Taken(addr) && r.recordOf(mac).Shared.Addr != addr
+	held, lent := r.leases.At(addr)
+	lentToAnother := lent && held.MAC != mac && r.now().Before(held.Until)
+	if taken || lentToAnother {
 		return kept, known
 	}
 	return addr, true

@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,6 +25,27 @@ func ParseMachineOptions(values map[string]string) (netboot.Options, error) {
 		}
 	}
 	return r.netboot()
+}
+
+// MachineOptions is the inverse of ParseMachineOptions.
+func (r Reservation) MachineOptions() map[string]string {
+	values := map[string]string{}
+	if reflect.ValueOf(r.NetworkOptions).IsZero() {
+		return values
+	}
+	for code, value := range r.Options {
+		values["option."+strconv.Itoa(code)] = value
+	}
+	for _, name := range optionNames() {
+		f := field(&r, name)
+		if list, isList := f.Interface().([]string); isList {
+			values[name] = strings.Join(list, "+")
+		} else if !f.IsZero() {
+			values[name] = fmt.Sprint(f.Interface())
+		}
+	}
+	maps.DeleteFunc(values, func(_, value string) bool { return value == "" })
+	return values
 }
 
 // isMachineOption takes only one spelling of a number, since a record is edited by key.

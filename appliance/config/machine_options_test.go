@@ -1,6 +1,7 @@
 package config
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -20,6 +21,19 @@ func TestParseMachineOptions(t *testing.T) {
 		if _, err := ParseMachineOptions(map[string]string{key: value}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", pair, err, want)
 		}
+	}
+}
+
+func TestAReservationsOptionsMeanTheSameInARecord(t *testing.T) {
+	t.Parallel()
+	r := Reservation{NetworkOptions: NetworkOptions{Domain: "lab.example", Search: []string{"a.example", "b.example"}, NTP: []string{"10.0.0.1"},
+		Routes: []string{"10.8.0.0/16 via 10.0.0.254"}, MTU: 9000, Options: map[int]string{43: "text:a+b "}, LeaseTime: "5m", NextServer: "10.0.0.9", BootFile: "a.efi"}}
+	want, err := r.netboot()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := ParseMachineOptions(r.MachineOptions()); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, %v; want %+v", got, err, want)
 	}
 }
 

@@ -219,6 +219,12 @@ func showRecord(w io.Writer, r api.Machine) {
 	optionalRows(w, "gateway", r.Gateway)
 	optionalRows(w, "dns", strings.Join(r.DNS, ", "))
 	optionalRows(w, "dhcp options", labelText(r.DHCP))
+	for _, mac := range slices.Sorted(maps.Keys(r.Reserved)) {
+		reserved := r.Reserved[mac]
+		if given := joinWords(reserved.Address, labelText(reserved.DHCP)); given != "" {
+			row(w, "reserved", given+" ("+mac+"), in the configuration of node "+reserved.NodeID)
+		}
+	}
 	optionalRows(w, "install on", r.Disk)
 	optionalRows(w, "preset", r.Preset)
 	if with := r.InstalledWith; with != nil {

@@ -246,6 +246,8 @@ var bodies = map[string]Body{
 	"delete_webhook":  DeleteWebhook{},
 	"note_delivery":   NoteDelivery{},
 
+	"put_reservations": PutReservations{},
+
 	"put_bmc":            PutBMC{},
 	"put_bmc_network":    PutBMCNetwork{},
 	"delete_bmc_network": DeleteBMCNetwork{},

@@ -48,6 +48,10 @@ func anyRackBody(t *rapid.T, r *rig) Body {
 	case 2, 3:
 		return nextOfMachine(r, m)
 	case 6:
+		if rapid.Bool().Draw(t, "reserves") {
+			entry := Reservation{MachineID: m.ID, MAC: oneOf(t, "card", mac1, mac2, m.AddressCard()), Address: oneOf(t, "reserved", "10.0.0.2", "10.0.0.200", "")}
+			return PutReservations{NodeID: "n1", Changes: []Reservation{entry}}
+		}
 		return ServeAddresses{NodeID: oneOf(t, "node", "n1", "n2"), Addresses: []string{m.IP(), "10.0.0.2"}}
 	case 7:
 		return NotePresence{[]Presence{{MachineID: m.ID, TaskID: m.TaskID, UnseenSince: oneOf(t, "unseen", r.at, time.Time{})}}}

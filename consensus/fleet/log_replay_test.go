@@ -117,6 +117,8 @@ func writeLog(t *testing.T, name string) {
 	do(ScanAgain{TaskID: "t9", Power: ChangeRestart})
 	do(r.powerStep(PowerShutDown))
 	do(CancelTask{TaskID: "t9"})
+	do(PutMachines{[]MachineEdit{{NewID: "m8", MACs: []string{nthMAC(88)}, DHCP: map[string]string{"mtu": "9000"}}}})
+	do(PutReservations{NodeID: "n1", Changes: []Reservation{{MachineID: "m8", MAC: nthMAC(88), Address: "10.0.0.88", DHCP: map[string]string{"domain": "lab.example"}}}})
 	if err := errors.Join(os.WriteFile(name+".jsonl", out.Bytes(), 0o644), os.WriteFile(name+".snapshot", snapshotOf(t, r.s), 0o644)); err != nil {
 		t.Fatal(err)
 	}

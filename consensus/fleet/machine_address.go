@@ -48,7 +48,7 @@ func (b AssignAddress) apply(s *State, c Command) (any, error) {
 	case b.MAC == "":
 		return nil, invalid("mac", "machine %s has several cards: choose one by its MAC (%s)", old.Name, strings.Join(old.IDs.MACs, ", "))
 	}
-	if old.assignedTo(b.MAC) == b.Address {
+	if old.assignedTo(b.MAC) == b.Address && !old.isReserved(b.Address) {
 		return old, nil
 	}
 	if err := s.mayAssign(old, b.MAC, b.Address, c.At); err != nil {
@@ -57,6 +57,7 @@ func (b AssignAddress) apply(s *State, c Command) (any, error) {
 	m := *old
 	if s.level >= LevelConsent {
 		m.setCardAddress(b.MAC, b.Address, c.At)
+		m.adopt(b.Address)
 	} else {
 		s.level3SetCardAddress(&m, b.MAC, b.Address, c.At)
 	}

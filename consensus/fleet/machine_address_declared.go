@@ -133,6 +133,9 @@ func (s *State) setAddress(m, old *Machine, e MachineEdit, at time.Time) *Error 
 	if e.Address != nil && len(e.MACs) > 0 && m.IDs.has(e.MACs[0]) {
 		m.Card = e.MACs[0]
 	}
+	if e.Address != nil {
+		m.adopt(ip)
+	}
 	if ip != old.IP() {
 		s.stopServing(m, old.Address, at)
 	}

@@ -25,6 +25,8 @@ type Record struct {
 	OtherAddresses map[string]string `json:"other_addresses,omitempty"`
 	// DHCP are its own DHCP options, as the flag --reservations writes them: mtu → 9000.
 	DHCP map[string]string `json:"dhcp,omitempty"`
+	// Reserved is what the reservations of nodes have added, by MAC.
+	Reserved map[string]Reserved `json:"reserved,omitempty"`
 }
 
 // IP is the address without its prefix length.
@@ -158,6 +160,9 @@ func recordChanges(old, m *Machine) (changes []phrase) {
 	compare("address", old.Address, m.Address)
 	if old.Address != "" && m.Address != "" {
 		compare("address_card", old.AddressCard(), m.AddressCard())
+	}
+	if old.isReserved(m.IP()) && !m.isReserved(m.IP()) {
+		changes = append(changes, phrase{"address_adopted", args{"address": m.IP()}})
 	}
 	compare("gateway", old.Gateway, m.Gateway)
 	compare("dns", strings.Join(old.DNS, " "), strings.Join(m.DNS, " "))

@@ -51,6 +51,7 @@ var newer = []string{
 	"fleet.Record.OtherAddresses",
 	"fleet.Machine.ServedOn",
 	"fleet.Record.DHCP",
+	"fleet.Record.Reserved",
 }
 
 // exempt lists the other fields that need no value.

@@ -1,0 +1,56 @@
+package appliance
+
+import (
+	"net/netip"
+
+	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/netboot"
+)
+
+// record returns what netboot needs of a machine's record.
+func (f fleetAdapter) record(mac string) netboot.Record {
+	var m *fleet.Machine
+	f.cluster.View(func(s *fleet.State) { m = s.MachineByMAC(mac) })
+	if m == nil {
+		return netboot.Record{}
+	}
+	reserved := m.Reserved[mac]
+	shared := netboot.Reservation{Machine: mac, Options: machineOptions(reserved.DHCP)}
+	if reserved.Address != "" {
+		shared.Addr, _ = netip.ParseAddr(reserved.Address) // the rules have checked it
+	}
+	return netboot.Record{Options: machineOptions(m.DHCP), Shared: shared}
+}
+
+// machineOptions reads options that were checked when they were set. If two edits have crossed and left
+// some that do not fit together, the network's options apply.
+func machineOptions(values map[string]string) netboot.Options {
+	if len(values) == 0 {
+		return netboot.Options{}
+	}
+	options, err := config.ParseMachineOptions(values)
+	if err != nil {
+		return netboot.Options{}
+	}
+	return options
+}
+
+// checkMachineOptions says what is wrong with the DHCP options of a record.
+func checkMachineOptions(values map[string]string) error {
+	_, err := config.ParseMachineOptions(values)
+	return err
+}
+
+// reservationsByMAC returns the current reservations that name a MAC. As in netboot, the last one for a card counts.
+func (n *node) reservationsByMAC() map[string]fleet.Reservation {
+	byMAC := map[string]fleet.Reservation{}
+	for _, r := range n.live.Load().cfg.Reservations {
+		mac, isMAC := netboot.ParseMAC(r.Machine)
+		parsed, err := r.Netboot()
+		if isMAC && err == nil {
+			byMAC[mac] = fleet.Reservation{Address: parsed.Addr.String(), DHCP: r.MachineOptions()}
+		}
+	}
+	return byMAC
+}
