@@ -32,6 +32,7 @@ var addedIn23ec394 = []string{
 	"fleet.State.bmcNetworks", "fleet.Policy.Power", "fleet.Machine.Power", "fleet.Power.Seq", "fleet.Power.Password", "fleet.Power.Accepted",
 	"fleet.Power.CheckedAt", "fleet.Power.Light", "fleet.Power.Request", "fleet.Power.Problem", "fleet.Power.Served", "fleet.Power.Logs",
 	"fleet.Power.PowerReading", "fleet.PowerReading.State", "fleet.PowerReading.Protocol", "fleet.PowerReading.Pin",
+	"fleet.Consent.InAdvance", "fleet.Consent.Restart", "fleet.NeedKey.consent", "fleet.NeedKey.id", "fleet.NeedKey.set",
 }
 
 // onlyAtLevelFirst lists the fields that the rules of later levels do not set.
@@ -52,6 +53,17 @@ var newer = []string{
 	"fleet.Machine.ServedOn",
 	"fleet.Record.DHCP",
 	"fleet.Record.Reserved",
+	"fleet.Consent.Power",
+	"fleet.NextBoot.AlsoDisks",
+	"fleet.Policy.ConfirmShutdowns",
+	"fleet.Power.DoubtUntil",
+	"fleet.Power.Earlier",
+	"fleet.Power.Shutdown",
+	"fleet.PowerRequest.BringsBack",
+	"fleet.PowerRequest.Queued",
+	"fleet.ProfileBoot.AlsoDisks",
+	"wire.Plan.AlsoErase",
+	"wire.PlanDisk.Emptied",
 }
 
 // exempt lists the other fields that need no value.
