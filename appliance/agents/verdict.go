@@ -1,0 +1,153 @@
+package agents
+
+import (
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// untilWoken is the wait for something that only a change of the state brings.
+const untilWoken = time.Hour
+
+// order is what an agent should do now and, if that is to wait, for how long at most.
+type order struct {
+	wire.ApprovalResponse
+	within time.Duration
+}
+
+func orderTo(verdict wire.Verdict, reason string) order {
+	return order{wire.ApprovalResponse{Verdict: verdict, Reason: reason}, untilWoken}
+}
+
+func waitFor(within time.Duration, format string, args ...any) order {
+	return order{wire.ApprovalResponse{Verdict: wire.VerdictWait, Reason: fmt.Sprintf(format, args...)}, within}
+}
+
+// verdict answers an agent: an open task decides, then a one-time boot, and otherwise it is idle.
+func (s *Server) verdict(mac, session string, r *http.Request) (wire.ApprovalResponse, time.Duration) {
+	var m *fleet.Machine
+	var t *fleet.Task
+	var boot fleet.BootDecision
+	var cluster fleet.Cluster
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		m = st.MachineBySession(session)
+		if m != nil {
+			t, boot = st.Task(m.TaskID), st.BootAt(mac, s.cfg.Now())
+		}
+		if c := st.Cluster(); c != nil {
+			cluster = *c
+		}
+	})
+	var o order
+	switch {
+	case m == nil:
+		o = orderTo(wire.VerdictReport, "the node does not know this boot")
+	case t != nil && t.Open():
+		o = s.orderForTask(r, m, t, cluster)
+	case boot.Action == fleet.BootOnce:
+		o = s.orderForProfile(r, m, boot)
+	case boot.Action == fleet.BootAgent && s.needsNewReport(m.NextBoot):
+		o = orderTo(wire.VerdictReport, boot.Reason)
+	case boot.Action == fleet.BootLocal:
+		o = s.orderToLeave(m, t, boot)
+	default:
+		o = s.orderToStay(t)
+	}
+	return o.ApprovalResponse, o.within
+}
+
+func (s *Server) orderForTask(r *http.Request, m *fleet.Machine, t *fleet.Task, cluster fleet.Cluster) order {
+	installing := t.Status == wire.StatusInstalling
+	if installing {
+		if end, kept := s.cfg.Cluster.DeferredFor(t.ID); kept && end.Generation == t.Generation {
+			return orderForDeferredEnd(t, end.Error)
+		}
+	}
+	continues := installing && t.InstallBootID == m.BootID
+	switch {
+	case t.InAdvance: // no grant is signed from an old report
+		return orderTo(wire.VerdictReport, "task "+t.ID+" needs a new report")
+	case t.Status == wire.StatusApproved || continues:
+		return s.orderToInstall(r, m, t, cluster)
+	case t.Status == wire.StatusNeedsReview:
+		return waitFor(untilWoken, "task %s needs review, nothing is written: %s; review it at %s", t.ID, t.Review, s.cfg.Dashboard)
+	case t.Problem != "":
+		return waitFor(untilWoken, "task %s cannot continue: %s", t.ID, t.Problem)
+	}
+	return waitFor(untilWoken, "nobody has approved task %s yet; approve it at %s", t.ID, s.cfg.Dashboard)
+}
+
+// orderForDeferredEnd is for an install whose end this node could not record yet.
+func orderForDeferredEnd(t *fleet.Task, failure *wire.TaskError) order {
+	if failure != nil {
+		return waitFor(untilWoken, "task %s failed (%s); the other nodes will be updated when they are reachable", t.ID, failure.Message)
+	}
+	return orderTo(wire.VerdictReboot, "the disk is written; the other nodes will be updated when they are reachable")
+}
+
+func (s *Server) orderToInstall(r *http.Request, m *fleet.Machine, t *fleet.Task, cluster fleet.Cluster) order {
+	if t.Lapsed(s.cfg.Now()) {
+		return waitFor(untilWoken, "the approval of task %s expired at %s; approve it again at %s", t.ID, t.Approval.ExpiresAt.UTC().Format("15:04 UTC"), s.cfg.Dashboard)
+	}
+	if err := s.imageReady(r.Context(), t); err != nil {
+		return waitFor(imageAgain, "task %s is approved, but nothing is erased yet: %v", t.ID, err)
+	}
+	signed, err := s.cfg.Sign(s.grant(r, m, t, cluster))
+	if err != nil {
+		s.log.Error("cannot sign a grant", "task", t.ID, "machine", m.Name, "err", err)
+		return waitFor(signAgain, "task %s is approved, but this node cannot sign the grant for it; see its log", t.ID)
+	}
+	o := orderTo(wire.VerdictInstall, "approved by "+t.Approval.By)
+	o.SignedGrant = &signed
+	return o
+}
+
+func (s *Server) orderForProfile(r *http.Request, m *fleet.Machine, boot fleet.BootDecision) order {
+	if err := s.profileReady(r.Context(), m.NextBoot); err != nil {
+		return waitFor(imageAgain, "profile %s is approved, but nothing is erased yet: %v", boot.Once.Profile, err)
+	}
+	return orderTo(wire.VerdictReboot, "it will boot profile "+boot.Once.Profile+", "+boot.Reason)
+}
+
+// needsNewReport reports whether a one-time boot, which may be nil, was requested or approved after the
+// agent's last report.
+func (s *Server) needsNewReport(n *fleet.NextBoot) bool {
+	if n == nil {
+		return false
+	}
+	return n.Agent() || (n.Approval != nil && !n.Ready(s.cfg.Now()))
+}
+
+// orderToLeave sends a machine to its own disk. After a failure that wrote nothing, people get as long to
+// retry as they get to create a task for a new machine.
+func (s *Server) orderToLeave(m *fleet.Machine, t *fleet.Task, boot fleet.BootDecision) order {
+	if t != nil && t.Error != nil {
+		left := t.FinishedAt.Add(s.cfg.ReleaseAfter).Sub(s.cfg.Now())
+		if left > 0 {
+			return waitFor(left, "task %s failed (%s); the machine boots its own disk in %s unless it is retried at %s",
+				t.ID, t.Error.Message, left.Round(time.Second), s.cfg.Dashboard)
+		}
+	}
+	if t != nil || m.Installed != nil {
+		return orderTo(wire.VerdictReboot, boot.Reason)
+	}
+	left := m.ReportedAt.Add(s.cfg.ReleaseAfter).Sub(s.cfg.Now())
+	if left <= 0 {
+		return orderTo(wire.VerdictReboot, "no task was created for this machine")
+	}
+	return waitFor(left, "there is no task for this machine; it boots its own disk in %s unless an image is chosen at %s", left.Round(time.Second), s.cfg.Dashboard)
+}
+
+// orderToStay is for a machine that has nothing to boot. t is its last task, or nil.
+func (s *Server) orderToStay(t *fleet.Task) order {
+	switch {
+	case t == nil:
+		return waitFor(untilWoken, "there is no task for this machine; choose an image for it at %s", s.cfg.Dashboard)
+	case t.Error != nil:
+		return waitFor(untilWoken, "task %s failed (%s); retry it at %s", t.ID, t.Error.Message, s.cfg.Dashboard)
+	}
+	return waitFor(untilWoken, "task %s was %s; retry it at %s", t.ID, t.Status, s.cfg.Dashboard)
+}
