@@ -15,6 +15,7 @@ const (
 	ShutdownDone              // it has been seen off since
 	ShutdownIgnored           // it went on running for longer than a shutdown may take
 	ShutdownPossible          // the state is from a backup, and the machine was not known to be off then
+	ShutdownFoundOff          // it has been seen off since that restore
 )
 
 // OwesStart reports whether LPMOS has shut the machine down, and has yet to see it run again.
@@ -25,22 +26,21 @@ func (p Power) isAttended() bool { return p.Request.Switches() || p.Failure() !=
 
 // AwaitsReading reports whether a reading matters after a restore, even if it is the same as the last.
 func (p Power) AwaitsReading() bool {
-	return p.Shutdown == ShutdownPossible && (p.State == PowerOn || !p.isAttended())
+	return p.Shutdown == ShutdownPossible && p.State == PowerOn
 }
 
 // noteReading follows the machine on its way down and up again.
 func (m *Machine) noteReading(at time.Time) {
 	p := &m.Power
 	switch {
-	case p.State == PowerOn && p.Shutdown == ShutdownDone:
+	case p.State == PowerOn && (p.Shutdown == ShutdownDone || p.Shutdown == ShutdownFoundOff):
 		p.Shutdown = NoShutdown
 	case p.State == PowerOn && p.Shutdown == ShutdownPossible && !at.Before(p.DoubtUntil):
 		p.Shutdown = NoShutdown
 	case p.State == PowerOff && (p.Shutdown == ShutdownSent || p.Shutdown == ShutdownIgnored):
 		p.Shutdown = ShutdownDone
-	case p.State == PowerOff && p.Shutdown == ShutdownPossible && !p.isAttended():
-		// The doubt stays, so that it is named again if a start is called off.
-		m.name("it is off, and may have been shut down after the backup that the cluster was restored from", at)
+	case p.State == PowerOff && p.Shutdown == ShutdownPossible:
+		p.Shutdown = ShutdownFoundOff
 	}
 	if p.State == PowerOn {
 		p.noteRunning()
@@ -50,6 +50,11 @@ func (m *Machine) noteReading(at time.Time) {
 // bringBack starts a machine again that LPMOS has shut down, if nothing else is going to.
 func (m *Machine) bringBack(at time.Time) {
 	p := &m.Power
+	if p.Shutdown == ShutdownFoundOff && !p.isAttended() { // it may be off on purpose, so a person decides
+		m.name("it is off, and may have been shut down after the backup that the cluster was restored from", at)
+		p.Seq++
+		return
+	}
 	if !p.OwesStart() || p.Request.Switches() || p.Failed() != nil {
 		return
 	}
