@@ -99,7 +99,7 @@ func (m *Machine) forgetReading(then Power, at time.Time) {
 	switch {
 	case then.OwesStart():
 		m.name("it was being restarted when the backup was made, and may be off", at)
-	case then.State == PowerOff && !then.Request.Switches():
+	case then.State == PowerOff && then.Shutdown == NoShutdown && !then.Request.Switches():
 		p.Shutdown = NoShutdown
 	}
 }
