@@ -57,7 +57,7 @@ func TestClientChangesThings(t *testing.T) {
 	if task, err := c.CancelTask(ctx, "t-05"); err != nil || task.Status != wire.StatusCancelled {
 		t.Errorf("cancelled: %+v (%v)", task.Status, err)
 	}
-	if task, err := c.RetryTask(ctx, "t-05"); err != nil || task.Generation != 2 {
+	if task, err := c.StartTask(ctx, "t-05", "retry", false, api.ShownPower{}); err != nil || task.Generation != 2 {
 		t.Errorf("retried: %+v (%v)", task.Generation, err)
 	}
 	if err := c.DeleteTask(ctx, "t-05"); err != nil {

@@ -61,11 +61,6 @@ func (c *Client) CancelTask(ctx context.Context, id string) (api.Task, error) {
 	return call[api.Task](ctx, c, http.MethodPost, segment("tasks", id, "cancel"), nil, nil)
 }
 
-// RetryTask restarts a task that has ended.
-func (c *Client) RetryTask(ctx context.Context, id string) (api.Task, error) {
-	return call[api.Task](ctx, c, http.MethodPost, segment("tasks", id, "retry"), nil, nil)
-}
-
 // DeleteTask deletes a task.
 func (c *Client) DeleteTask(ctx context.Context, id string) error {
 	return c.request(ctx, http.MethodDelete, segment("tasks", id), nil, nil, nil)
