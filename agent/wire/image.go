@@ -43,7 +43,35 @@ type ImageFacts struct {
 
 	// Unchecked says why the kernel's drivers could not be listed.
 	Unchecked string `json:"unchecked,omitempty"`
+
+	// Mounts says where the system mounts its partitions, as far as its fstab tells.
+	Mounts []ImageMount `json:"mounts,omitempty"`
+	// Var is the number of a partition for /var that lies last. It grows in place of the root, and Root is 0.
+	Var int `json:"var,omitempty"`
+	// MirrorReady says that the system starts from arrays over all of Mounts, and that each of those
+	// partitions leaves MirrorRoom. Otherwise NoMirror is a clause that says what it lacks.
+	MirrorReady bool   `json:"mirror_ready,omitempty"`
+	NoMirror    string `json:"no_mirror,omitempty"`
+	// Tools are the programs for data disks that the system has, sorted.
+	Tools []Tool `json:"tools,omitempty"`
 }
+
+// ImageMount is a partition of an image and the place where its system mounts it.
+type ImageMount struct {
+	Partition int    `json:"partition"` // its number, from 1
+	Path      string `json:"path"`
+}
+
+// Tool is a program that a system needs to make data disks.
+type Tool string
+
+// The values are stored, and are the programs' names.
+const (
+	ToolLVM   Tool = "lvm"
+	ToolMdadm Tool = "mdadm"
+	ToolExt4  Tool = "mkfs.ext4"
+	ToolXFS   Tool = "mkfs.xfs"
+)
 
 // FactsVersion rises when the import learns to find more. Nodes then look at their images again.
 const FactsVersion = 1

@@ -19,6 +19,7 @@ type Plan struct {
 	Relabel       []SeedDisk `json:"relabel,omitempty"`    // neither erased nor untouched
 	SeedsLeft     []string   `json:"seeds_left,omitempty"` // disks and drives with old first-boot data that is not relabelled
 	Erasure       *Erasure   `json:"erasure,omitempty"`    // set if a disk is Emptied
+	Storage       *Storage   `json:"storage,omitempty"`    // set for a mirror or data disks
 	Image         PlanImage  `json:"image"`
 	Layout        Layout     `json:"layout"`
 	FirstBoot     FirstBoot  `json:"first_boot"`

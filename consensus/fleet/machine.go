@@ -126,6 +126,8 @@ type Installed struct {
 	// Config and User are those of the image's facts.
 	Config wire.Configurer `json:"config,omitempty"`
 	User   string          `json:"user,omitempty"`
+	// Storage is nil for a system on one disk, without data disks.
+	Storage *Storage `json:"storage,omitempty"`
 }
 
 // IDs is the set of ids a machine is known by.

@@ -25,6 +25,13 @@ type Settings struct {
 	NetworkConfig string       `json:"network_config,omitempty"`
 	// EraseOthers is the method by which an install empties the machine's other disks.
 	EraseOthers wire.EraseMethod `json:"erase_others,omitempty"`
+	// Mirror puts the system on two disks. Disk then picks the pair.
+	Mirror bool `json:"mirror,omitempty"`
+	// Data are the disks for data, chosen in this order from those that the system leaves.
+	Data []DataDisks `json:"data,omitempty"`
+	// OldData says what becomes of data disks that an earlier install made. Without it an install erases
+	// them, and a reinstall keeps them.
+	OldData OldData `json:"old_data,omitempty"`
 
 	// Erase is the method of a task that installs nothing. It excludes all settings above.
 	Erase wire.EraseMethod `json:"erase,omitempty"`

@@ -82,6 +82,7 @@ func (set Settings) atLevel(level int) Settings {
 	set.Network = set.Network.atLevel(level)
 	if level < LevelConsent {
 		set.Erase, set.EraseDisks, set.EraseOthers = "", nil, ""
+		set.Mirror, set.Data, set.OldData = false, nil, ""
 	}
 	return set
 }
