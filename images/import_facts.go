@@ -50,7 +50,7 @@ func (s *Store) factsOf(m wire.Manifest) (wire.ImageFacts, string, error) {
 	if err := fits(r, t, size, &facts); err != nil {
 		return facts, "", err
 	}
-	look := &inspector{r: r, table: t, facts: &facts, budget: rootfs.Budget{R: r}}
+	look := &inspector{r: r, table: t, facts: &facts, budget: rootfs.Budget{R: r}, headers: map[int]rootfs.Header{}}
 	for i, p := range t.Partitions {
 		if err := look.at(i, p); err != nil {
 			return facts, "", err
@@ -72,7 +72,11 @@ func (s *Store) factsOf(m wire.Manifest) (wire.ImageFacts, string, error) {
 	facts.RootOnLVM = slices.ContainsFunc(facts.Partitions, func(p wire.Partition) bool {
 		return p.Number == facts.Root && p.Filesystem == "lvm2"
 	})
-	return facts, arch, nil
+	look.mounts()
+	facts.Var, facts.Tools = look.varPartition(), look.tools()
+	facts.NoMirror = disk.Clean(look.whyNoMirror())
+	facts.MirrorReady = facts.NoMirror == ""
+	return facts, arch, look.budget.Err()
 }
 
 // fits tries to fit the table to a disk just large enough for the image.
@@ -114,6 +118,10 @@ type inspector struct {
 	unread   string   // why a partition that may hold the root could not be read
 	words    []string // of the kernel lines in boot menus
 	setup    string   // what lays out the disk when the system first starts
+
+	headers    map[int]rootfs.Header // by the number of the partition
+	fstab      []fstabEntry          // of the system
+	rootByDisk string                // a root= of a boot menu that names a partition or a device
 }
 
 // at looks at one partition.
@@ -126,6 +134,7 @@ func (l *inspector) at(i int, p disk.Partition) error {
 	}
 	v := disk.Open(l.r, p.Start, p.Size)
 	part.Filesystem, part.FSLabel = v.Identify()
+	l.headers[p.Number] = rootfs.ReadHeader(part.Filesystem, io.NewSectionReader(&l.budget, p.Start, p.Size))
 	l.readLoaders(p, v)
 	trees, err := openTrees(part.Filesystem, io.NewSectionReader(&l.budget, p.Start, p.Size))
 	for _, tree := range trees {
@@ -140,12 +149,7 @@ func (l *inspector) at(i int, p disk.Partition) error {
 // root is the number of the partition that may grow: the last on the disk, if it holds the root
 // file system. Otherwise why gives the reason.
 func (l *inspector) root() (number int, why string) {
-	last := -1
-	for i, p := range l.table.Partitions {
-		if !p.Extended() && p.Label != disk.SeedName && (last < 0 || p.Start > l.table.Partitions[last].Start) {
-			last = i
-		}
-	}
+	last := l.last()
 	if last < 0 {
 		return 0, "the image has none"
 	}
@@ -168,6 +172,17 @@ func (l *inspector) root() (number int, why string) {
 		return p.Number, ""
 	}
 	return 0, "the last, " + name + ", is not a root file system"
+}
+
+// last is the place in the table of the partition that lies last on the disk, or -1.
+func (l *inspector) last() int {
+	last := -1
+	for i, p := range l.table.Partitions {
+		if !p.Extended() && p.Label != disk.SeedName && (last < 0 || p.Start > l.table.Partitions[last].Start) {
+			last = i
+		}
+	}
+	return last
 }
 
 // only reports whether no other partition could hold the root of a Linux.

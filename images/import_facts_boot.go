@@ -43,6 +43,7 @@ func (l *inspector) readLoaders(p disk.Partition, v *disk.Volume) {
 	if kernels := namesIn(f, "EFI/Linux", ".efi"); len(kernels) > 0 {
 		b, _ := f.ReadFile("EFI/Linux/"+kernels[0], 4<<20)
 		l.noteWords(b)
+		l.noteRoot(b)
 	}
 	l.readMenus(f)
 }
@@ -74,7 +75,10 @@ func (l *inspector) readMenus(tree fileTree) {
 		for _, path := range paths {
 			b, _ := tree.ReadFile(dir+path, 256<<10) // most do not exist
 			l.noteWords(b)
+			l.noteRoot(b)
 		}
+		b, _ := tree.ReadFile(dir+"grub2/grubenv", 4<<10) // Red Hat 8 keeps the kernel line there
+		l.noteRoot(b)
 	}
 }
 

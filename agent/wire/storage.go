@@ -27,6 +27,9 @@ type SystemArray struct {
 // array has a whole number of MiB, without the last.
 const MirrorRoom = 2 << 20
 
+// MirrorMark is the file by which a system says that it was made ready for a mirror.
+const MirrorMark = "/etc/lpmos/mirror-ready"
+
 // DataSet is one or more disks that become one device for data: a partition, an array, or a volume group
 // on either. The agent makes one partition on each disk, and the system does the rest at its first boot.
 type DataSet struct {

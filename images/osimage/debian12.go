@@ -9,6 +9,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
 )
 
 // debianPackages are what the image holds besides Debian's essential set. The
@@ -17,6 +19,7 @@ var debianPackages = []string{
 	"linux-image-amd64", "initramfs-tools", "zstd", "systemd-sysv", "dbus", "udev", "kmod", "e2fsprogs",
 	"cloud-init", "netplan.io", "systemd-resolved", "iproute2", "iputils-ping", "openssh-server", "ca-certificates",
 	"sudo", "procps", "less", "nano", "login",
+	"mdadm", "fdisk", "efibootmgr", // for a mirror, and to replace one of its disks
 }
 
 // debianExclude are files a server does without, as dpkg's path-exclude. The
@@ -52,6 +55,11 @@ func buildDebian(ctx context.Context, b *builder) error {
 	for _, pattern := range debianExclude {
 		args = append(args, "--dpkgopt=path-exclude="+pattern)
 	}
+	hooks, err := mirrorHooks(b.work)
+	if err != nil {
+		return err
+	}
+	args = append(args, hooks...)
 	if err := b.run(ctx, sources, "mmdebstrap", append(args, "bookworm", root, "-")...); err != nil {
 		return err
 	}
@@ -59,7 +67,7 @@ func buildDebian(ctx context.Context, b *builder) error {
 	if err := finishDebian(root, uuid); err != nil {
 		return err
 	}
-	return b.makeDisk(ctx, diskSpec{size: 1280 * mib, esp: 64 * mib, fat: 32, root: root, rootUID: uuid})
+	return b.makeDisk(ctx, diskSpec{size: 1280 * mib, esp: 64 * mib, fat: 32, room: wire.MirrorRoom, root: root, rootUID: uuid})
 }
 
 // debianSources lists where this machine's own apt gets a Debian release from,
@@ -126,6 +134,7 @@ func finishDebian(root, uuid string) error {
 		"etc/machine-id":                     "",
 		"etc/fstab":                          "UUID=" + uuid + " / ext4 errors=remount-ro 0 1\nLABEL=ESP /boot/efi vfat umask=0077,nofail 0 2\n",
 		"etc/cloud/cloud.cfg.d/99_lpmos.cfg": cloudConfig,
+		wire.MirrorMark:                      "This system was built to start from a mirror.\n",
 		// Without a locale, cloud-init would generate one at the first boot.
 		"etc/default/locale": "LANG=C.UTF-8\n",
 		"boot/grub/grub.cfg": "set timeout=1\n" +

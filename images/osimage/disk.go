@@ -33,6 +33,7 @@ type diskSpec struct {
 	size    int64  // of the whole; a multiple of 4 MiB
 	esp     int64  // of the EFI system partition
 	fat     int    // its FAT bits with sectors of 512 bytes: 16 or 32
+	room    int64  // that each file system leaves free at the end of its partition
 	root    string // folder that becomes the root file system
 	rootUID string // UUID of the root file system
 }
@@ -81,7 +82,7 @@ func (b *builder) makeDisk(ctx context.Context, d diskSpec) error {
 	if err := b.makeESP(ctx, prefix, espAt, d); err != nil {
 		return err
 	}
-	if err := b.makeRoot(ctx, rootAt, parts[len(parts)-1].Size, d); err != nil {
+	if err := b.makeRoot(ctx, rootAt, parts[len(parts)-1].Size-d.room, d); err != nil {
 		return err
 	}
 	return f.Sync()
@@ -127,7 +128,7 @@ func (b *builder) makeESP(ctx context.Context, prefix string, at int64, d diskSp
 		return err
 	}
 	volume := fmt.Sprintf("%s@@%d", b.image, at)
-	format := []string{"-i", volume, "-T", fmt.Sprint(d.esp / b.sector), "-h", "64", "-s", "32",
+	format := []string{"-i", volume, "-T", fmt.Sprint((d.esp - d.room) / b.sector), "-h", "64", "-s", "32",
 		"-H", fmt.Sprint(at / b.sector), "-N", b.uuid("esp volume")[:8], "-v", "ESP"}
 	switch {
 	case b.sector != biosSector:

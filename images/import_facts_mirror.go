@@ -1,0 +1,101 @@
+package images
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/disk"
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// tools lists the programs for data disks that the system has.
+func (l *inspector) tools() (found []wire.Tool) {
+	if l.system == nil {
+		return nil
+	}
+	for _, tool := range []wire.Tool{wire.ToolLVM, wire.ToolMdadm, wire.ToolExt4, wire.ToolXFS} {
+		holds := func(dir string) bool { return hasFile(l.system, dir+string(tool)) }
+		if slices.ContainsFunc([]string{"usr/sbin/", "sbin/", "usr/bin/"}, holds) {
+			found = append(found, tool)
+		}
+	}
+	return found
+}
+
+// whyNoMirror is a clause that says why the system would not start from the arrays that the agent writes,
+// or would use one half of them alone. It is empty if the image is ready. What preparing cannot mend comes first.
+func (l *inspector) whyNoMirror() string {
+	f := l.facts
+	switch {
+	case f.Config.Ignition() || f.Config.Talos():
+		return "its system lays out the disk itself"
+	case f.Config == wire.ConfigWindows:
+		return "it is not Linux"
+	case l.system == nil:
+		return l.whyNoSystem()
+	case f.Table != "gpt":
+		return "its partition table is not a GPT"
+	case f.Partitions[l.systems[0]].Filesystem == "lvm2":
+		return "its root is on LVM"
+	case !hasFile(l.system, strings.TrimPrefix(wire.MirrorMark, "/")):
+		return "it has not been prepared"
+	case !slices.Contains(f.Tools, wire.ToolMdadm):
+		return "it has no mdadm"
+	case l.rootByDisk != "":
+		return "its loader names the root on one disk: " + l.rootByDisk
+	}
+	for _, e := range l.fstab {
+		number := l.partitionOf(e)
+		switch {
+		case e.path == "" && number > 0:
+			return fmt.Sprintf("it swaps to partition %d, which would not be mirrored", number)
+		case strings.HasPrefix(e.tag, "PART") && number > 0, e.tag == "" && diskDevice.MatchString(e.value):
+			return "its fstab names a partition of one disk: " + e.source()
+		}
+	}
+	for _, p := range l.table.Partitions {
+		why := l.whyNoArray(p)
+		if why != "" {
+			return why
+		}
+	}
+	return ""
+}
+
+// whyNoArray says what keeps a partition from becoming an array, if it has to be one.
+func (l *inspector) whyNoArray(p disk.Partition) string {
+	mount, size := l.mountOf(p.Number), l.headers[p.Number].Bytes
+	switch {
+	case mount == "" && (p.ESP() || p.Kind.String() == extendedBoot):
+		// systemd would find it by its type, and updates of the loader would reach one disk at most.
+		return fmt.Sprintf("its fstab does not mount partition %d, which it boots from", p.Number)
+	case mount == "":
+		return ""
+	case size == 0:
+		return fmt.Sprintf("partition %d (%s) is not ext, xfs or FAT", p.Number, mount)
+	case p.Size < wire.MirrorRoom || size > uint64(p.Size-wire.MirrorRoom):
+		return fmt.Sprintf("the file system of partition %d (%s) leaves no room for an array's superblock", p.Number, mount)
+	}
+	return ""
+}
+
+// extendedBoot is the type of a /boot in the Discoverable Partitions Specification.
+const extendedBoot = "bc13c2ff-59e6-4262-a352-b275fd6f7172"
+
+// diskDevice matches the names of disks and their partitions, but not those of optical drives, zram or arrays.
+var diskDevice = regexp.MustCompile(`^/dev/((sd|vd|xvd|hd)[a-z]|nvme|mmcblk|disk/by-(id|path)/)`)
+
+// rootWord matches the root= of a kernel line, outside comments.
+var rootWord = regexp.MustCompile(`(?m)^[ \t]*#.*|\broot=["']?([A-Za-z0-9/=:._-]{1,80})`)
+
+// noteRoot remembers a kernel line that would mount one half of a mirror. With UUID= or LABEL= only the array is found.
+func (l *inspector) noteRoot(menu []byte) {
+	for _, match := range rootWord.FindAllSubmatch(menu, 4096) {
+		tag, value := splitSource(string(match[1]))
+		if strings.HasPrefix(tag, "PART") || (tag == "" && diskDevice.MatchString(value)) {
+			l.rootByDisk = "root=" + string(match[1])
+		}
+	}
+}
