@@ -6,5 +6,5 @@ import "embed"
 
 // AgentSource holds everything that cmd/lpmos-agent imports from this module.
 //
-//go:embed go.mod cmd/lpmos-agent/*.go agent/*.go agent/*/*.go
+//go:embed go.mod cmd/lpmos-agent/*.go agent/*.go agent/*/*.go agent/storage/*.sh
 var AgentSource embed.FS

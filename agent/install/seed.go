@@ -102,6 +102,9 @@ func vendorData(g wire.Grant) string {
 	if g.Plan.Layout.GrowVolumes {
 		scripts += archivePart("text/cloud-boothook", "lpmos-grow", growHook)
 	}
+	if g.Plan.Storage != nil {
+		scripts += archivePart("text/cloud-boothook", "lpmos-disks", storageHook(*g.Plan.Storage, homes))
+	}
 	if hasUserData {
 		scripts += archivePart("text/cloud-boothook", "lpmos-merge", mergeHook(fb.SSHKeys))
 	}
