@@ -83,7 +83,7 @@ func (r *reviewFlags) choose(review api.Review) (ch choice) {
 
 // shownDisks is the number that the approval of a plan which empties disks has to give, and else 0.
 func shownDisks(m api.ReviewRow) int {
-	if m.Erasure == nil {
+	if m.Erasure == nil && m.Disks < 2 {
 		return 0
 	}
 	return m.Disks

@@ -21,13 +21,15 @@ func installCommand(node *nodeFlags) *cobra.Command {
 			"An --image that the node lacks is fetched first, if lpmos image catalog lists it.\n\n" +
 			batchExitHelp + "\n\n" + filterHelp,
 		Example: "  lpmos install --select role=worker --preset web --wait\n  lpmos install db-1 db-2 --image debian-12 --ssh-keys team.pub --confirm 2\n" +
+			"  lpmos install db-3 --mirror --data 'raid=1 mount=/srv'\n" +
 			"  lpmos install web-3 --restart --erase-data --wait"})
 }
 
 func reinstallCommand(node *nodeFlags) *cobra.Command {
 	return installing(node, true, &cobra.Command{Use: "reinstall MACHINE…|--select FILTER", Short: "Install machines again, each with its own settings",
 		Long: "Works as lpmos install does, but each machine gets the preset that its record names, or else the settings\n" +
-			"that it was installed with. Flags override them.\n\n" + batchExitHelp + "\n\n" + filterHelp,
+			"that it was installed with. Flags override them. Data disks that LPMOS has made are kept and mounted again, also\n" +
+			"with --erase-data, unless you give --old-data erase.\n\n" + batchExitHelp + "\n\n" + filterHelp,
 		Example: "  lpmos reinstall db-1 --restart --erase-data --wait\n  lpmos reinstall --select role=db --image debian-13 --dry-run"})
 }
 

@@ -18,11 +18,12 @@ func presetCommand(node *nodeFlags) *cobra.Command {
 	add := presetSave(node, true, &cobra.Command{Use: "add NAME", Short: "Create a preset; the first one becomes the default",
 		Example: "  lpmos preset add web --image debian-12 --ssh-keys team.pub --names 'web-{01..40}'\n" +
 			"  lpmos preset add db --image debian-12 --disk nvme --card 1,2 --bond 802.3ad --vlan 20 --static\n" +
+			"  lpmos preset add files --image debian-12 --mirror --disk ssd --data 'disks=hdd raid=6 fs=xfs mount=/srv'\n" +
 			"  lpmos preset add ceph --card 1,2 --bond 802.3ad --static --network 'card=3,4 bond=802.3ad mtu=9000 label=storage-ip'"})
 	set := presetSave(node, false, &cobra.Command{Use: "set NAME", Short: "Change a preset",
 		Long: "Changes the settings that are given and keeps the others. An empty value, as in --user-data '', clears\n" +
-			"a setting. --ssh-keys replaces all keys, --route all routes, --network all further networks, and\n" +
-			"--network-config all network settings."})
+			"a setting. --ssh-keys replaces all keys, --route all routes, --network all further networks,\n" +
+			"--network-config all network settings, and --data all data disks. --mirror=false switches the mirror off."})
 	list := listCommand(node, "List presets", (*client.Client).Presets, func(w io.Writer, all []api.Preset) {
 		row(w, "NAME", "DEFAULT", "IMAGE", "DISK", "KEYS", "NAMES", "NETWORK")
 		for _, p := range all {
@@ -77,6 +78,7 @@ func showPreset(w io.Writer, p api.Preset) {
 	row(w, "default", yesOrNo(p.Default))
 	row(w, "image", p.Image)
 	row(w, "disk", cmp.Or(p.Disk, "the smallest that fits"))
+	showStorageSettings(w, p.Mirror, p.Data, p.OldData)
 	optionalRows(w, "erase others", string(p.EraseOthers))
 	row(w, "grow root", yesOrNo(!p.KeepRoot))
 	row(w, "host names", cmp.Or(p.Names, "the machines' names"))

@@ -19,6 +19,7 @@ type settingsFlags struct {
 	given     fleet.Settings
 	osVersion string
 	others    string
+	storage   storageFlags
 	network   networkFlags
 	files     settingsFiles
 }
@@ -29,6 +30,7 @@ func (s *settingsFlags) add(cmd *cobra.Command) {
 	f.StringVar(&s.given.Image, "os", "", "the same as --image: a `name`, with or without the version")
 	f.StringVar(&s.osVersion, "os-version", "", "`version` of the image")
 	f.StringVar(&s.given.Disk, "disk", "", "`rule` for the disk to erase, such as 'ssd <1TB' (see lpmos task create --help)")
+	s.storage.add(cmd)
 	f.BoolVar(&s.given.KeepRoot, "keep-root-size", false, "do not grow the root partition")
 	f.StringVar(&s.others, "erase-others", "", "also empty the machine's other disks, by this `method`: quick, clear or purge; none switches it off in a preset")
 	f.Lookup("erase-others").NoOptDefVal = string(wire.EraseQuick)
@@ -53,6 +55,9 @@ func (s *settingsFlags) apply(cmd *cobra.Command, to *fleet.Settings) error {
 	setIfGiven(cmd, "disk", &to.Disk, s.given.Disk)
 	setIfGiven(cmd, "keep-root-size", &to.KeepRoot, s.given.KeepRoot)
 	if err := s.applyEraseOthers(cmd, to); err != nil {
+		return err
+	}
+	if err := s.storage.apply(cmd, to); err != nil {
 		return err
 	}
 	setIfGiven(cmd, "names", &to.Names, s.given.Names)
@@ -98,6 +103,9 @@ func (s *settingsFlags) overrides(cmd *cobra.Command, base *fleet.NetworkForm) (
 		if f := cmd.Flag(name); f.Changed && f.Value.String() == f.DefValue {
 			return set, &usageError{fmt.Errorf("--%s can replace a preset's setting but not clear it; give a value or use another preset", name)}
 		}
+	}
+	if err := s.storage.refuseClearing(cmd); err != nil {
+		return set, err
 	}
 	err := s.apply(cmd, &set)
 	return set, err

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 )
 
@@ -30,6 +31,7 @@ func showSettings(w io.Writer, s *api.SettingsView, whole bool) {
 		}
 		row(w, "ssh key", text)
 	}
+	showStorageSettings(w, s.Mirror, s.Data, s.OldData)
 	optionalRows(w, "erase others", string(s.EraseOthers))
 	row(w, "log in as", s.Login)
 	row(w, "network", s.NetworkText)
@@ -42,6 +44,17 @@ func showSettings(w io.Writer, s *api.SettingsView, whole bool) {
 		row(w, "user data", fmt.Sprintf("%s, %s; --show-user-data prints it", counted(len(s.UserData), "byte"), userDataGist(s.UserData)))
 		optionalRows(w, " ", s.UserDataNote)
 	}
+}
+
+// showStorageSettings prints data disks as --data takes them.
+func showStorageSettings(w io.Writer, mirror bool, data []fleet.DataDisks, old fleet.OldData) {
+	if mirror {
+		row(w, "mirror", "yes")
+	}
+	for _, d := range data {
+		row(w, "data", api.DataText(d))
+	}
+	optionalRows(w, "old data", string(old))
 }
 
 // userDataGist quotes only a header. The first line of other files may hold keys and tokens.

@@ -176,6 +176,9 @@ User data may be compressed with gzip.`,
 				return &usageError{errors.New("say what to install: --os, for example --os debian --os-version 12, or --preset")}
 			}
 			if req.Preset != "" {
+				if err := settings.storage.refuseClearing(cmd); err != nil {
+					return err
+				}
 				if req.Settings.Network, err = baseNetwork(cmd, c, api.BatchRequest{Preset: req.Preset}); err != nil {
 					return err
 				}
@@ -294,9 +297,9 @@ func taskApprove(node *nodeFlags) *cobra.Command {
 	return cmd
 }
 
-// approvedDisks is the number that the approval of a plan which empties disks has to give, and else 0.
+// approvedDisks is the number that the approval of a plan which empties disks or has storage has to give, and else 0.
 func approvedDisks(p *wire.Plan) int {
-	if p.Erasure == nil {
+	if p.Erasure == nil && p.Storage == nil {
 		return 0
 	}
 	return len(p.Disks())

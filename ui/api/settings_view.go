@@ -18,6 +18,9 @@ type SettingsView struct {
 	Preset        string             `json:"preset,omitempty"`
 	Image         string             `json:"image"`
 	EraseOthers   wire.EraseMethod   `json:"erase_others,omitempty" doc:"The method by which the other disks are emptied"`
+	Mirror        bool               `json:"mirror,omitempty" doc:"The system is put on two disks"`
+	Data          []fleet.DataDisks  `json:"data,omitempty"`
+	OldData       fleet.OldData      `json:"old_data,omitempty" enum:"keep,erase" doc:"What becomes of the data disks of an earlier install"`
 	Keys          []KeyView          `json:"keys,omitempty"`
 	NetworkText   string             `json:"network_text" doc:"The network in one line"`
 	Network       *fleet.NetworkForm `json:"network,omitempty"`
@@ -38,7 +41,8 @@ type KeyView struct {
 // settingsView holds user data, so it is for operators only. img may be nil.
 func settingsView(sp fleet.Spec, img *fleet.Image) SettingsView {
 	v := SettingsView{Hash: sp.Hash(), Preset: sp.Preset, Image: sp.Image, EraseOthers: sp.EraseOthers, NetworkText: NetworkText(sp.Settings),
-		Network: sp.Network, NetworkConfig: sp.NetworkConfig, UserData: sp.UserData, Login: loginText(sp, img)}
+		Network: sp.Network, NetworkConfig: sp.NetworkConfig, UserData: sp.UserData, Login: loginText(sp, img),
+		Mirror: sp.Mirror, Data: sp.Data, OldData: sp.OldData}
 	for _, line := range sp.SSHKeys {
 		v.Keys = append(v.Keys, keyView(line))
 	}
