@@ -12,11 +12,24 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
 func newRegistry() huma.Registry {
-	return huma.NewMapRegistry("#/components/schemas/", huma.DefaultSchemaNamer)
+	return huma.NewMapRegistry("#/components/schemas/", schemaName)
+}
+
+// schemaName tells apart the types that have the same name in two packages.
+func schemaName(t reflect.Type, hint string) string {
+	if t == reflect.TypeFor[fleet.Storage]() || t == reflect.TypeFor[*fleet.Storage]() {
+		return "InstalledStorage"
+	}
+	if t == reflect.TypeFor[wire.DataVolume]() {
+		return "PlannedVolume"
+	}
+	return huma.DefaultSchemaNamer(t, hint)
 }
 
 // newDocument is the OpenAPI document before any route is added.
