@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
 // scrapes limits concurrent scrapes.
@@ -66,7 +67,8 @@ var (
 func (f figures) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{descBuild, descTerm, descLeads, descApplied, descCommitted, descQuorum,
 		descPeerLag, descPeerTrip, descPeerClock, descPeerThere, descCertEnd, descCAEnd, descCommit, descFsync, descProgress,
-		descWatchers, descFeedLag, descMachines, descTasks, descNetboot, descTransfers, descChunks} {
+		descWatchers, descFeedLag, descMachines, descTasks, descNetboot, descTransfers, descChunks,
+		descStorage, descDiskLost, descStorageFaults} {
 		out <- d
 	}
 }
@@ -107,6 +109,9 @@ func (f figures) Collect(out chan<- prometheus.Metric) {
 	for status, n := range stats.Tasks {
 		gauge(descTasks, float64(n), string(status))
 	}
+	var machines []*fleet.Machine
+	cfg.Cluster.View(func(st *fleet.State) { machines = st.Machines() })
+	collectStorage(machines, gauge)
 	for event, n := range cfg.Sightings.Counters() {
 		count(descNetboot, n, event)
 	}

@@ -54,7 +54,7 @@ func machineCommand(node *nodeFlags) *cobra.Command {
 		machineAdd(node), machineSet(node), machineRename(node), machineLabel(node), machineImport(node), machineExport(node),
 		withSelect(node, machineForget(node), "forget %s"), withSelect(node, protect, ""), withSelect(node, unprotect, "unprotect %s"),
 		machineErase(node), machinePower(node), machineBMC(node), machineCheck(node), machineAccept(node))
-	cmd.AddCommand(machineCertificate(node))
+	cmd.AddCommand(machineCertificate(node), machineAcceptStorage(node))
 	return cmd
 }
 
@@ -112,9 +112,12 @@ func machineDetail(m api.Machine, now time.Time) string {
 	if m.OutOfService != "" && !strings.Contains(text, "out of service") {
 		text += "; out of service: " + m.OutOfService
 	}
+	if m.Storage.Notable() {
+		text += "; " + m.Storage.Text
+	}
 	if m.Power.Critical {
 		text += "; health Critical"
-	} else if m.Health == wire.GradeBad {
+	} else if m.Health == wire.GradeBad && !m.Storage.Degraded() {
 		text += "; health bad"
 	}
 	switch unseen := now.Sub(m.UnseenSince); {
@@ -255,6 +258,7 @@ func showMachine(w io.Writer, m api.Machine) {
 		row(w, "STALLED", m.Stall.Text+", since "+when(m.Stall.Since))
 		row(w, "what to do", m.Stall.Hint)
 	}
+	showStorageHealth(w, m.Storage)
 	if m.Held != nil {
 		row(w, "HELD", m.Held.Reason+", since "+when(m.Held.Since))
 	}

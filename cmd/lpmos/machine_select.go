@@ -19,7 +19,7 @@ const filterHelp = `A filter is a list of terms, all of which have to match:
 
   role=worker       a label or field has this value; r1,r2 means either, and * matches anything
   disk:S4EV         a field contains this text
-  is:protected      also is:stalled, is:unseen, is:out-of-service and needs:you
+  is:protected      also is:stalled, is:unseen, is:degraded, is:out-of-service and needs:you
   power=off         also power=on and power=unknown
   memory>128G       also cores, disks, nvme=2x960G, links=2x25G, health:bad and switch=leaf-7
   web               this text appears anywhere

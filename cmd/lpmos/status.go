@@ -24,14 +24,25 @@ type nodeStatus struct {
 	Cluster *api.ClusterView `json:"cluster"`
 	// Audit is nil if the node is too old to tell.
 	Audit *fleet.AuditExtent `json:"audit,omitempty"`
+	// Degraded are the machines that have lost a disk, or whose storage has a fault.
+	Degraded []degradedMachine `json:"degraded,omitempty"`
 }
+
+type degradedMachine struct {
+	ID      string             `json:"id"`
+	Name    string             `json:"name"`
+	Storage *api.StorageHealth `json:"storage"`
+}
+
+// shownDegraded is how many of them the table names.
+const shownDegraded = 20
 
 func statusCommand(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "status", Short: "Show a running node's cluster, networks, machines and tasks", Args: cobra.NoArgs,
 		Long: "Shows a running node's cluster, networks, machines and tasks.\n\n" +
 			"The exit code is 0 if all is well with the nodes, and 1 if a PROBLEM\n" +
-			"is shown or the node does not answer. Network alarms, waiting machines and dropped audit records\n" +
-			"do not change it.",
+			"is shown or the node does not answer. Network alarms, waiting machines, their lost disks\n" +
+			"and dropped audit records do not change it.",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			var s nodeStatus
 			var err error
@@ -57,6 +68,17 @@ func statusCommand(node *nodeFlags) *cobra.Command {
 				s.Audit = &audit.AuditExtent
 			case client.StatusOf(err) != http.StatusNotFound:
 				return err
+			}
+			if s.Stats.Degraded > 0 { // an older node does not know the filter
+				machines, err := c.SelectMachines(cmd.Context(), "is:degraded")
+				if err != nil {
+					return err
+				}
+				for _, m := range machines {
+					if m.Storage.Degraded() { // the filter also finds a label of that name
+						s.Degraded = append(s.Degraded, degradedMachine{m.ID, m.Name, m.Storage})
+					}
+				}
 			}
 			health := s.Cluster.Assess()
 			s.Health.Status = health.Status // a node of an older version always says ok
@@ -89,6 +111,12 @@ func showStatus(w io.Writer, s nodeStatus, problems []string) {
 		row(w, "network", "none configured (use --interface)")
 	}
 	row(w, "machines", counts(s.Stats.Machines))
+	for _, m := range s.Degraded[:min(len(s.Degraded), shownDegraded)] {
+		row(w, "DEGRADED", m.Name+": "+m.Storage.Text)
+	}
+	if more := len(s.Degraded) - shownDegraded; more > 0 {
+		row(w, "DEGRADED", fmt.Sprintf("%d more; see lpmos machine list is:degraded", more))
+	}
 	row(w, "tasks", counts(s.Stats.Tasks))
 	row(w, "images", s.Stats.Images)
 	if s.Audit != nil && s.Audit.Dropped > 0 {

@@ -60,6 +60,12 @@ var currentWording = wording{
 		"bmc_network.discovered":     "{by} confirmed {bmcs:#discovered BMC}[added|; new machines: {added}][known|; known machines: {known}]",
 		"bmc.moved":                  "the BMC has moved to another address, and was followed there",
 
+		"machine.disk_lost":        "machine {machine} has lost [disks|{disks:disks}][!disks|a disk of unknown serial] from {arrays}",
+		"machine.disk_added":       "the arrays of machine {machine} have taken in {disks:disks}",
+		"machine.storage_fault":    "the storage of machine {machine} is not as planned: {faults:;}",
+		"machine.storage_accepted": "{by} accepted the storage of machine {machine} as it is: {faults:;}",
+		"machine.storage_whole":    "the storage of machine {machine} is whole again",
+
 		"machine.certificate_dropped": "certificate {number} was dropped, since the cluster keeps {limit}",
 		"machine.added":               "{by} added machine {machine}: {changes}",
 		"machine.changed":             "{by} changed machine {machine}: {changes}",

@@ -274,6 +274,9 @@ var bodies = map[string]Body{
 	"delete_expectation": DeleteExpectation{},
 	"accept_hardware":    AcceptHardware{},
 
+	"note_storage":   NoteStorage{},
+	"accept_storage": AcceptStorage{},
+
 	"allow_bmc_logins": AllowBMCLogins{},
 	"adopt_bmcs":       AdoptBMCs{},
 	"move_bmc":         MoveBMC{},

@@ -130,6 +130,14 @@ const (
 	maxExpectations = 100
 )
 
+// Reports of storage. A system may change it storageBurst times in a row, which is enough for a lost disk and
+// its replacement, and then once per storagePause.
+const (
+	storageBurst  = 30
+	storagePause  = time.Hour
+	MaxArraySlots = 256
+)
+
 // Webhooks.
 const (
 	maxWebhooks = 16

@@ -51,6 +51,8 @@ func LevelOf(b Body) int {
 		return LevelConsent
 	case NoteReadings, AskCheck, NoteCheck, PutExpectation, DeleteExpectation, AcceptHardware:
 		return LevelConsent
+	case NoteStorage, AcceptStorage:
+		return LevelConsent
 	case PutReservations, AllowBMCLogins, AdoptBMCs, MoveBMC:
 		return LevelConsent
 	case DescribeImage, PutFirmwareKey, Checkpoint, PutMachines, ServeAddresses, NotePresence, PutPreset, DeletePreset, CreateBatch, DecideBatch, PutWebhook, DeleteWebhook, NoteDelivery,

@@ -69,6 +69,8 @@ type Machine struct {
 
 	TaskID    string     `json:"task_id,omitempty"` // the open task, else the last one
 	Installed *Installed `json:"installed,omitempty"`
+	// StorageKey finds it when that system reports its storage. It is the hash of a secret, so no view has it.
+	StorageKey string `json:"storage_key,omitempty"`
 	// Erased is set from the end of an erase that took its system until it holds data again.
 	Erased *Erased `json:"erased,omitempty"`
 	// KeptSpec is how it was installed, once that task has been deleted; see State.InstalledWith.

@@ -16,8 +16,9 @@ type keyKind int
 const (
 	keyName keyKind = iota
 	keySerial
-	keyShared // an entry of Machine.Shared
-	keyLeft   // an address in Machine.Left
+	keyShared  // an entry of Machine.Shared
+	keyLeft    // an address in Machine.Left
+	keyStorage // Machine.StorageKey, while its system is there
 )
 
 func keyOf(kind keyKind, value string) lookupKey { return lookupKey{kind, strings.ToLower(value)} }
@@ -32,6 +33,9 @@ func (m *Machine) lookupKeys() []lookupKey {
 	}
 	for ip := range m.Left {
 		keys = append(keys, keyOf(keyLeft, ip))
+	}
+	if m.StorageKey != "" && m.Storage() != nil {
+		keys = append(keys, keyOf(keyStorage, m.StorageKey))
 	}
 	return keys
 }

@@ -241,6 +241,7 @@ func (s *State) complete(t *Task, m *Machine, p wire.Progress, at time.Time) {
 	m.Installed = &Installed{TaskID: t.ID, Image: t.Plan.Image.Name, Digest: t.Plan.Image.Digest,
 		Disk: t.Plan.Erase.DiskID, Hostname: t.Plan.FirstBoot.Hostname, At: at}
 	s.noteSystem(t, m.Installed)
+	m.beginStorage(t)
 	h := t.Plan.FirstBoot.Hostname
 	if s.level >= LevelRacks {
 		h = t.Spec.Hostname // without one, a rename during the install stands

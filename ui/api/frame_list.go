@@ -60,6 +60,7 @@ type listMachine struct {
 	Summary  listSummary      `json:"summary"`
 	Health   wire.Grade       `json:"health,omitempty"` // absent if unknown
 	Hardware *filter.Hardware `json:"hardware,omitempty"`
+	Storage  *StorageHealth   `json:"storage,omitempty"` // only if it is worth a mention
 }
 
 type listSummary struct {
@@ -154,6 +155,9 @@ func (m Machine) forList() *listMachine {
 		Summary: listSummary{Vendor: s.Vendor, Product: s.Product, Firmware: s.Firmware, Cores: s.Cores, Threads: s.Threads, MemoryBytes: s.MemoryBytes},
 	}
 	out.Hardware = m.Hardware
+	if m.Storage.Notable() {
+		out.Storage = &StorageHealth{State: m.Storage.State, Text: m.Storage.Text, Lost: m.Storage.Lost}
+	}
 	if m.Health != wire.GradeUnknown {
 		out.Health = m.Health
 	}
@@ -260,6 +264,10 @@ func (s *Server) ListParts(p *Picture) (parts []func() SnapshotPart) {
 func (l Presenter) urgentFirst(p *Picture) []*fleet.Machine {
 	var needs, active, rest []*fleet.Machine
 	for _, m := range p.Machines {
+		if m.Storage().Degraded() {
+			needs = append(needs, m)
+			continue
+		}
 		switch phase, _ := l.phase(m, p.Task(m.TaskID)); phase {
 		case PhaseWaiting, PhaseFailed, PhaseLost:
 			needs = append(needs, m)

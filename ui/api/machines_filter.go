@@ -37,6 +37,12 @@ func filterSubject(m Machine, t *fleet.Task) filter.Machine {
 	}
 	f.Health, f.Hardware = cmp.Or(string(m.Health), "unknown"), m.Hardware
 	f.NeedsYou = f.Stalled || m.IDConflict != "" || m.Phase == PhaseWaiting || m.Phase == PhaseFailed || m.Phase == PhaseLost
+	if m.Storage != nil {
+		f.Storage, f.NeedsYou = string(m.Storage.State), f.NeedsYou || m.Storage.Degraded()
+		for _, d := range m.Storage.Lost { // a replacement is in no inventory
+			f.Disks = append(f.Disks, d.ID)
+		}
+	}
 	f.Addresses = slices.AppendSeq(f.Addresses, maps.Values(m.Assigned))
 	f.Addresses = slices.AppendSeq(f.Addresses, maps.Values(m.Addresses))
 	for _, d := range m.Summary.Disks {

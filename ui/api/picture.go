@@ -79,7 +79,11 @@ func (l Presenter) Count(p *Picture) Stats {
 			}
 		}
 		st.Machines[phase]++
-		if phase == PhaseWaiting || phase == PhaseFailed || phase == PhaseLost {
+		degraded := m.Storage().Degraded()
+		if degraded {
+			st.Degraded++
+		}
+		if phase == PhaseWaiting || phase == PhaseFailed || phase == PhaseLost || degraded {
 			st.NeedsYou++
 		}
 	}

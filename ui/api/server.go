@@ -64,6 +64,7 @@ func New(cfg Config) (*Server, error) {
 	s.presetRoutes()
 	s.checkRoutes()
 	s.expectationRoutes()
+	s.storageRoutes()
 	s.batchRoutes()
 	s.webhookRoutes()
 	s.addressRoutes()

@@ -9,7 +9,8 @@ import (
 type Stats struct {
 	Machines map[Phase]int       `json:"machines" doc:"Count by phase"`
 	Tasks    map[wire.Status]int `json:"tasks" doc:"Count by status"`
-	NeedsYou int                 `json:"needs_you" doc:"Machines that wait for a person, failed or are lost"`
+	NeedsYou int                 `json:"needs_you" doc:"Machines that wait for a person, failed, are lost or degraded"`
+	Degraded int                 `json:"degraded,omitempty" doc:"Machines that have lost a disk, or whose storage has a fault"`
 	Images   int                 `json:"images"`
 	Index    uint64              `json:"index" doc:"Log index of the last change"`
 	Node     string              `json:"node" doc:"The node that counted"`

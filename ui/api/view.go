@@ -108,6 +108,8 @@ type Machine struct {
 	Hardware *filter.Hardware `json:"hardware,omitempty" doc:"Its parts, as filters count them"`
 	Checkup  *Checkup         `json:"checkup,omitempty" doc:"Only in GET /machines/{id}, once it has reported"`
 
+	Storage *StorageHealth `json:"storage,omitempty" doc:"Present if its system has a mirror or data disks"`
+
 	InstalledWith *InstalledWith `json:"installed_with,omitempty" doc:"Only when getting a single machine"`
 	Login         *Login         `json:"login,omitempty" doc:"Only when getting a single machine that is installed"`
 
@@ -274,7 +276,7 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) Machine {
 	}
 	v.NextBoot, v.LastBoot, v.NotBooted = nextBoot(m.NextBoot), lastBoot(m.LastBoot), m.NotBooted
 	v.Health, v.Hardware = checkup.Health(m), checkup.Hardware(m)
-	v.EveryBoot = everyBoot(m.EveryBoot)
+	v.EveryBoot, v.Storage = everyBoot(m.EveryBoot), StorageOf(m)
 	v.Phase, v.PhaseText = l.phase(m, t)
 	v.ApprovedInstall = approvedInstall(m, t, l.Now)
 	v.Stall = l.StallOf(m.IDs.MACs...)

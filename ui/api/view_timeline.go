@@ -45,6 +45,7 @@ func Timeline(seen []Sighting, m *fleet.Machine, t *fleet.Task) []Moment {
 	}
 	out = append(out, bootMoments(m)...)
 	out = append(out, powerMoments(m)...)
+	out = append(out, storageMoments(m)...)
 	slices.SortStableFunc(out, func(a, b Moment) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(rank(a), rank(b))) })
 	measure(out)
 	return out

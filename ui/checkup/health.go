@@ -151,6 +151,7 @@ func Faults(m *fleet.Machine) (faults []string) {
 			faults = append(faults, what+" is "+Verdict{grade, reason}.String())
 		}
 	}
+	faults = lostSinceReport(m)
 	for _, d := range Disks(m) {
 		add("disk "+d.ID, d.Grade, d.Reason)
 	}
@@ -170,7 +171,7 @@ func Faults(m *fleet.Machine) (faults []string) {
 
 // Health is bad if anything is, and good if the memory and every disk are known to be.
 func Health(m *fleet.Machine) wire.Grade {
-	if m.Readings == nil && m.Checked == nil && !m.Power.Critical {
+	if m.Readings == nil && m.Checked == nil && !m.Power.Critical && len(lostSinceReport(m)) == 0 {
 		return wire.GradeUnknown
 	}
 	untold := func(d CheckedDisk) bool { return d.Grade != wire.GradeGood }

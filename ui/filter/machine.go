@@ -18,6 +18,7 @@ type Machine struct {
 	Labels                    map[string]string
 	Note, OutOfService        string
 	Health                    string    // good, bad or unknown
+	Storage                   string    // the state of its arrays and data disks, if it has any
 	Hardware                  *Hardware // nil until it has reported
 
 	NeedsYou, Stalled, Protected, Unseen bool
@@ -59,7 +60,7 @@ var fields = []field{
 	{name: "batch", whole: true, values: func(m *Machine) []string { return []string{m.Batch} }},
 	{name: "region", whole: true, values: func(m *Machine) []string { return []string{m.Region} }},
 	{name: "needs", whole: true, choices: []string{"you"}, values: func(m *Machine) []string { return []string{flag(m.NeedsYou, "you")} }},
-	{name: "is", bare: opaque, whole: true, choices: []string{"stalled", "protected", "out-of-service", "unseen"}, values: flags},
+	{name: "is", bare: opaque, whole: true, choices: []string{"stalled", "protected", "out-of-service", "unseen", "degraded", "rebuilding", "unreported"}, values: flags},
 }
 
 // hardwareFields are the fields about hardware that hold text. Those with numbers are the quantities.
@@ -94,7 +95,8 @@ func labels(m *Machine) (out []string) {
 }
 
 func flags(m *Machine) []string {
-	return []string{flag(m.Stalled, "stalled"), flag(m.Protected, "protected"), flag(m.OutOfService != "", "out-of-service"), flag(m.Unseen, "unseen")}
+	return []string{flag(m.Stalled, "stalled"), flag(m.Protected, "protected"), flag(m.OutOfService != "", "out-of-service"), flag(m.Unseen, "unseen"),
+		flag(m.Storage != "planned" && m.Storage != "whole", m.Storage)}
 }
 
 func flag(set bool, name string) string {

@@ -7,12 +7,13 @@
 const opaque = 4;
 const none = {};
 const states = ['expected', 'discovered', 'waiting', 'queued', 'erasing', 'installing', 'installed', 'erased', 'failed', 'lost'];
+const storageStates = ['degraded', 'rebuilding', 'unreported'];
 /** A task speaks for a machine that has not been seen. @type {(m: any, t: any) => any} */
 const either = (m, t) => m === none ? t : m;
 /** @param {any} m */
 const addresses = (m) => [m.address?.split('/')[0], m.agent_ip, ...Object.values(m.assigned ?? none), ...Object.values(m.addresses ?? none)];
 /** @param {any} v */
-const needsYou = (v) => v.stall || v.question || ['waiting', 'failed', 'lost'].includes(v.phase);
+const needsYou = (v) => v.stall || v.question || v.storage?.state === 'degraded' || ['waiting', 'failed', 'lost'].includes(v.phase);
 
 /** @type {Record<string, Field>} */
 const fields = {
@@ -37,8 +38,9 @@ const fields = {
   region: { whole: true, values: (m, t) => [either(m, t).region_id] },
   needs: { whole: true, choices: ['you'], values: (m, t) => [needsYou(either(m, t)) && 'you'] },
   is: {
-    bare: opaque, whole: true, choices: ['stalled', 'protected', 'out-of-service', 'unseen'],
-    values: (m, t) => [either(m, t).stall && 'stalled', m.protected && 'protected', m.out_of_service && 'out-of-service', m.unseen_since && 'unseen'],
+    bare: opaque, whole: true, choices: ['stalled', 'protected', 'out-of-service', 'unseen', ...storageStates],
+    values: (m, t) => [either(m, t).stall && 'stalled', m.protected && 'protected', m.out_of_service && 'out-of-service', m.unseen_since && 'unseen',
+      storageStates.includes(m.storage?.state) && m.storage.state],
   },
 };
 
@@ -46,6 +48,7 @@ const fields = {
 function disks(m) {
   const all = [];
   for (const d of m.summary?.disks ?? []) all.push(d.id, d.model);
+  for (const d of m.storage?.lost ?? []) all.push(d.id);
   return all;
 }
 

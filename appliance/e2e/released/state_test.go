@@ -43,6 +43,7 @@ var newer = []string{
 	"fleet.Image.Origin",
 	"fleet.Installed.Config",
 	"fleet.Installed.User",
+	"fleet.Machine.StorageKey",
 	"fleet.Task.Silent",
 	"fleet.Machine.Readings",
 	"fleet.Machine.Checked",

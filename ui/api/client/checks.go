@@ -42,3 +42,8 @@ func (c *Client) AcceptHardware(ctx context.Context, id string, unmet []string) 
 func (c *Client) EndAcceptance(ctx context.Context, id string) (api.Machine, error) {
 	return call[api.Machine](ctx, c, http.MethodDelete, segment("machines", id, "accept"), nil, nil)
 }
+
+// AcceptStorage says that these faults of a machine's storage are meant.
+func (c *Client) AcceptStorage(ctx context.Context, id string, faults []string) (api.Machine, error) {
+	return call[api.Machine](ctx, c, http.MethodPost, segment("machines", id, "accept-storage"), nil, api.StorageAcceptance{Faults: append([]string{}, faults...)})
+}

@@ -1,0 +1,87 @@
+package agents
+
+import (
+	"net/http"
+	"reflect"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// Limits on what is kept of a storage report. Planned arrays come first.
+const (
+	maxArrays  = 64
+	maxMembers = 1024 // of all arrays together
+)
+
+// storage takes an installed system's report of its arrays and mounts. After any answer but 204, the system
+// sends its newest report again later.
+func (s *Server) storage(w http.ResponseWriter, r *http.Request) {
+	var report wire.StorageReport
+	if !s.read(w, r, maxReport, &report) {
+		return
+	}
+	// A node that is behind would take news for a repeat, and nobody would hear of it.
+	if err := s.verify(r.Context()); err != nil {
+		problem(w, http.StatusServiceUnavailable, "this node cannot reach the other nodes; report to another, or again later")
+		return
+	}
+	token := r.PathValue("token")
+	key := fleet.StorageKey(token)
+	var m *fleet.Machine
+	var t *fleet.Task
+	s.cfg.Cluster.View(func(st *fleet.State) { m, t = st.MachineByStorageKey(key), st.TaskByPhoneToken(token) })
+	if m == nil && t != nil && t.Status == wire.StatusInstalling { // a node that was cut off may hold its end
+		problem(w, http.StatusServiceUnavailable, "the end of this install has not been recorded yet; report again later")
+		return
+	}
+	if m == nil {
+		problem(w, http.StatusNotFound, "this report is not expected")
+		return
+	}
+	cleanStorage(&report, m.Storage())
+	isNew, wait := m.WeighStorage(report, s.cfg.Now())
+	if wait > 0 {
+		w.Header().Set("Retry-After", strconv.Itoa(int(wait/time.Second)+1))
+		problem(w, http.StatusTooManyRequests, "the storage of machine %s changes too often; report again later", m.Name)
+		return
+	}
+	if isNew {
+		if _, err := s.cfg.Cluster.Propose(r.Context(), fleet.NoteStorage{Key: key, Report: report}); err != nil {
+			s.refused(w, r, "storage", m.Name, err)
+			return
+		}
+		s.log.Info("installed system reported its storage", "machine", m.Name)
+	}
+	w.WriteHeader(http.StatusNoContent)
+}
+
+// cleanStorage is clean for a storage report. It also drops what the rule would not read.
+func cleanStorage(r *wire.StorageReport, st *fleet.Storage) {
+	cleanStrings(reflect.ValueOf(r).Elem())
+	r.Mounts = slices.DeleteFunc(r.Mounts, func(m wire.MountReport) bool { return !st.PlansMount(m.Path) })
+	r.Mounts, r.Failed = atMost(r.Mounts, maxList), atMost(r.Failed, maxDisks)
+
+	var planned, others []wire.ArrayReport
+	for _, a := range r.Arrays {
+		if st.Plans(a.Name) {
+			planned = append(planned, a)
+		} else {
+			others = append(others, a)
+		}
+	}
+	r.Arrays = nil
+	room := maxMembers
+	for _, a := range atMost(append(planned, others...), maxArrays) {
+		a.Disks, a.Members = min(max(a.Disks, 0), fleet.MaxArraySlots), atMost(a.Members, fleet.MaxArraySlots)
+		// An array that gives no number of disks keeps the slots that it had.
+		room -= max(a.Disks, len(a.Members), len(st.Array(a.Name).Members))
+		if room < 0 {
+			return
+		}
+		r.Arrays = append(r.Arrays, a)
+	}
+}

@@ -1,0 +1,50 @@
+package main
+
+import (
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+func machineAcceptStorage(node *nodeFlags) *cobra.Command {
+	return &cobra.Command{Use: "accept-storage MACHINE", Short: "Stop the alarm about an array or mount that was removed on purpose", Args: exactly(1, "a machine's id, name, MAC or serial"),
+		Long: "Accepts the faults that the machine's system reports of its storage now, such as a planned array that is missing.\n" +
+			"Any other fault raises the alarm again. A lost disk cannot be accepted: replace it, or take it out of its arrays.",
+		RunE: node.withMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
+			m, err := c.Machine(cmd.Context(), id)
+			if err != nil {
+				return err
+			}
+			var faults []string
+			if m.Storage != nil {
+				faults = m.Storage.Faults
+			}
+			m, err = c.AcceptStorage(cmd.Context(), id, faults)
+			if err != nil {
+				return err
+			}
+			return node.print(cmd.OutOrStdout(), m, func(w io.Writer) {
+				for _, fault := range faults {
+					row(w, "accepted", m.Name, fault)
+				}
+			})
+		})}
+}
+
+// showStorageHealth prints nothing for nil.
+func showStorageHealth(w io.Writer, h *api.StorageHealth) {
+	switch {
+	case h == nil:
+		return
+	case h.Degraded():
+		row(w, "DEGRADED", h.Text+", since "+when(h.Since))
+	default:
+		row(w, "storage", h.Text)
+	}
+	if h.Hint != "" {
+		row(w, "what to do", h.Hint)
+	}
+}

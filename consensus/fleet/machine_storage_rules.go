@@ -1,0 +1,159 @@
+package fleet
+
+import (
+	"slices"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+type (
+	// NoteStorage is a report of the installed system that has the key; see StorageKey.
+	NoteStorage struct {
+		Key    string
+		Report wire.StorageReport
+	}
+
+	// AcceptStorage says that these faults of a machine's storage are meant. Each counts again once it has
+	// gone and come back. The result is a *Machine.
+	AcceptStorage struct {
+		MachineID string
+		Faults    []string
+	}
+)
+
+// WeighStorage says whether a report would change the machine's storage, which must not be nil, and for how
+// long that change has to wait.
+func (m *Machine) WeighStorage(r wire.StorageReport, at time.Time) (isNew bool, wait time.Duration) {
+	old := m.Storage()
+	next := old.after(r, m.Inventory)
+	if !old.ChangedAt.IsZero() && asJSON(next) == asJSON(old) {
+		return false, 0
+	}
+	// The first bad news never waits. It cannot come again before good news has had its turn, so a system
+	// that flaps is shown as degraded.
+	if next.Degraded() && !old.Degraded() {
+		return true, 0
+	}
+	return true, max(old.RestedAt.Sub(at)-(storageBurst-1)*storagePause, 0)
+}
+
+func (b NoteStorage) apply(s *State, c Command) (any, error) {
+	if s.level < LevelConsent {
+		return nil, errUpgrading()
+	}
+	m := s.MachineByStorageKey(b.Key)
+	if m == nil {
+		return nil, refuse(NotFound, "this report is not expected")
+	}
+	isNew, wait := m.WeighStorage(b.Report, c.At)
+	if !isNew {
+		return nil, nil
+	}
+	if wait > 0 {
+		return nil, refuse(Conflict, "the storage of machine %s changes too often; report again later", m.Name)
+	}
+	next := m.Storage().after(b.Report, m.Inventory)
+	owed := min(max(next.RestedAt.Sub(c.At), 0)+storagePause, storageBurst*storagePause)
+	next.ChangedAt, next.RestedAt = c.At, c.At.Add(owed)
+	s.putStorage(m, next, c)
+	return nil, nil
+}
+
+func (b AcceptStorage) apply(s *State, c Command) (any, error) {
+	if s.level < LevelConsent {
+		return nil, errUpgrading()
+	}
+	m := s.machines[b.MachineID]
+	if m == nil {
+		return nil, refuse(NotFound, "there is no machine %s", b.MachineID)
+	}
+	old := m.Storage()
+	if old == nil || len(old.Faults) == 0 {
+		return nil, refuse(Conflict, "the storage of machine %s has no fault to accept; a lost disk has to be replaced, or taken out of its arrays", m.Name)
+	}
+	if !slices.Equal(b.Faults, old.Faults) {
+		return nil, refuse(Precondition, "the storage of machine %s has changed since you looked; look again", m.Name)
+	}
+	next := *old
+	next.Faults, next.Accepted = nil, slices.Concat(old.Accepted, old.Faults)
+	s.recordMachine(c, m, fact{"machine.storage_accepted", args{"faults": b.Faults}})
+	s.putStorage(m, &next, c)
+	return s.machines[m.ID], nil
+}
+
+// putStorage replaces a machine's storage, and tells the audit what is new.
+func (s *State) putStorage(old *Machine, next *Storage, c Command) {
+	was := old.Storage()
+	mended := !was.TroubleSince.IsZero() && next.Whole()
+	lost := next.lostSince(was)
+	switch {
+	case mended:
+		next.TroubleSince = time.Time{}
+	case was.TroubleSince.IsZero() && (next.Degraded() || len(lost) > 0):
+		next.TroubleSince = c.At
+	}
+	m, system := *old, *old.Installed
+	system.Storage, m.Installed = next, &system
+	s.putMachine(&m, EventMachine)
+
+	if len(lost) > 0 {
+		disks, arrays := namesOfDisks(lost)
+		s.recordMachine(c, &m, fact{"machine.disk_lost", args{"disks": disks, "arrays": arrays}})
+	}
+	faults := slices.DeleteFunc(slices.Clone(next.Faults), func(f string) bool { return slices.Contains(was.Faults, f) })
+	if len(faults) > 0 {
+		s.recordMachine(c, &m, fact{"machine.storage_fault", args{"faults": faults}})
+	}
+	disks, _ := namesOfDisks(next.addedSince(was))
+	if len(disks) > 0 {
+		s.recordMachine(c, &m, fact{"machine.disk_added", args{"disks": disks}})
+	}
+	if mended {
+		s.recordMachine(c, &m, fact{"machine.storage_whole", nil})
+	}
+}
+
+// lostSince lists the disks that no array lacked before. Among them is one whose slot a spare has already
+// taken.
+func (st *Storage) lostSince(was *Storage) []ArrayDisk {
+	lost := st.Lost()
+	for _, a := range was.Arrays {
+		now := st.Array(a.Name).Members
+		for slot, m := range a.Members[:min(len(a.Members), len(now))] {
+			if now[slot].Rebuilding() && m.Disk.Known() && !hasMember(now, m.Disk) {
+				lost = append(lost, ArrayDisk{m.Disk, []string{a.Name}})
+			}
+		}
+	}
+	return withoutDisks(lost, was.Lost())
+}
+
+// addedSince lists the disks that were in no array before, and are now in one that was there.
+func (st *Storage) addedSince(was *Storage) []ArrayDisk {
+	every := func(ArrayMember) bool { return true }
+	return slices.DeleteFunc(withoutDisks(st.disks(every), was.disks(every)), func(d ArrayDisk) bool {
+		return was.Array(d.Arrays[0]).Name == ""
+	})
+}
+
+func withoutDisks(list, others []ArrayDisk) []ArrayDisk {
+	return slices.DeleteFunc(list, func(d ArrayDisk) bool {
+		return slices.ContainsFunc(others, func(other ArrayDisk) bool { return other.Disk == d.Disk })
+	})
+}
+
+// namesOfDisks names each disk and each array once. It leaves out disks that have no name.
+func namesOfDisks(list []ArrayDisk) (disks, arrays []string) {
+	for _, d := range list {
+		if d.Disk.Known() && !slices.Contains(disks, d.Disk.String()) {
+			disks = append(disks, d.Disk.String())
+		}
+		for _, name := range d.Arrays {
+			if !slices.Contains(arrays, name) {
+				arrays = append(arrays, name)
+			}
+		}
+	}
+	return disks, arrays
+}

@@ -1,0 +1,90 @@
+package checkup
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// LostDisks has a sentence for each disk that the arrays of a system lack.
+func LostDisks(st *fleet.Storage) (sentences []string) {
+	for _, d := range st.Lost() {
+		sentences = append(sentences, diskName(d.Disk)+" is lost: "+whatIsLeft(st, d.Arrays))
+	}
+	return sentences
+}
+
+// Rebuilds has a sentence for each disk that the arrays of a system are filling.
+func Rebuilds(st *fleet.Storage) (sentences []string) {
+	for _, d := range st.Rebuilding() {
+		sentences = append(sentences, diskName(d.Disk)+" is being filled: "+subject(d.Arrays, "is", "are")+" not whole yet")
+	}
+	return sentences
+}
+
+// lostSinceReport is LostDisks, unless the agent has seen the machine since. Its readings then know better.
+func lostSinceReport(m *fleet.Machine) []string {
+	st := m.Storage()
+	if st == nil || m.ReportedAt.After(st.ChangedAt) {
+		return nil
+	}
+	return LostDisks(st)
+}
+
+func diskName(id wire.DiskID) string {
+	if !id.Known() {
+		return "a disk of unknown serial"
+	}
+	return "disk " + id.String()
+}
+
+// whatIsLeft says how the arrays do, and takes those together that do alike.
+func whatIsLeft(st *fleet.Storage, arrays []string) string {
+	var order []string
+	alike := map[string][]string{}
+	for _, name := range arrays {
+		left := disksLeft(st.Array(name))
+		if !slices.Contains(order, left) {
+			order = append(order, left)
+		}
+		alike[left] = append(alike[left], name)
+	}
+	var clauses []string
+	for _, left := range order {
+		if left == "" {
+			clauses = append(clauses, subject(alike[left], "does", "do")+" not run")
+		} else {
+			clauses = append(clauses, subject(alike[left], "runs", "run")+" on "+left)
+		}
+	}
+	return strings.Join(clauses, ", and ")
+}
+
+// disksLeft is empty for an array that does not run.
+func disksLeft(a fleet.Array) string {
+	full := 0
+	for _, m := range a.Members {
+		if m.State == wire.MemberInSync {
+			full++
+		}
+	}
+	switch {
+	case a.Stopped || full == 0:
+		return ""
+	case full == 1:
+		return "one disk"
+	}
+	return fmt.Sprintf("%d of %d disks", full, len(a.Members))
+}
+
+// subject lists names before the verb that fits their number.
+func subject(names []string, singular, plural string) string {
+	last := len(names) - 1
+	if last == 0 {
+		return names[0] + " " + singular
+	}
+	return strings.Join(names[:last], ", ") + " and " + names[last] + " " + plural
+}

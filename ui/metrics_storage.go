@@ -1,0 +1,39 @@
+package ui
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api"
+)
+
+var (
+	descStorage       = describe("storage_machines", "Machines with a mirror or data disks, by the state of those.", "state")
+	descDiskLost      = describe("disk_lost", "1 for each disk that the arrays of a machine lack.", "machine_id", "machine", "serial")
+	descStorageFaults = describe("storage_faults", "Arrays and mounts of a machine that are not as planned, if there are any.", "machine_id", "machine")
+)
+
+// collectStorage has series for single machines only while they are degraded, so a large fleet adds none.
+func collectStorage(machines []*fleet.Machine, gauge func(*prometheus.Desc, float64, ...string)) {
+	count := map[api.StorageState]int{}
+	for _, m := range machines {
+		h := api.StorageOf(m)
+		if h == nil {
+			continue
+		}
+		count[h.State]++
+		named := map[string]bool{} // a series that appears twice would fail the whole scrape
+		for _, disk := range h.Lost {
+			if !named[disk.ID] {
+				gauge(descDiskLost, 1, m.ID, m.Name, disk.ID)
+			}
+			named[disk.ID] = true
+		}
+		if len(h.Faults) > 0 {
+			gauge(descStorageFaults, float64(len(h.Faults)), m.ID, m.Name)
+		}
+	}
+	for _, state := range api.StorageStates {
+		gauge(descStorage, float64(count[state]), string(state))
+	}
+}
