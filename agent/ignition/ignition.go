@@ -9,7 +9,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/disk"
 	"github.com/lpmos/lpmos/agent/mount"
+	"github.com/lpmos/lpmos/agent/storage"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -21,6 +23,13 @@ type Setup struct {
 	wire.FirstBoot
 	BootMAC string   // the card that gets DHCP if the plan has no network
 	Homes   []string // the URLs to report to
+
+	// Storage is nil for a system on one disk. Its data partitions have their GUIDs.
+	Storage *wire.Storage
+	// A system that mirrors itself partitions both disks anew. ESPs are the GUIDs by which the agent's boot
+	// entries find them afterwards, and SeedStart is where the partition with the marker lies on the first.
+	ESPs      [2]disk.GUID
+	SeedStart uint64
 }
 
 // Path is where the system reads its file, in the partition that the plan names.
@@ -59,7 +68,18 @@ func (s Setup) config() string {
 		files = append(files, file(reportScriptPath, 0o600, reportScript(s.Homes)))
 		units = append(units, object{"name": wire.ReportUnit, "enabled": true, "contents": reportUnit})
 	}
-	config := object{"ignition": header(), "storage": object{"files": files}, "systemd": object{"units": units}}
+	section := object{}
+	if s.Storage != nil {
+		for _, f := range storage.Files(*s.Storage, s.Homes, s.System) {
+			files = append(files, file(f.Path, f.Mode, f.Data))
+		}
+		units = append(units, object{"name": storage.MountUnit, "enabled": true}, object{"name": storage.ReportUnit, "enabled": true})
+		if s.Storage.Mirror != nil {
+			s.describeMirror(section)
+		}
+	}
+	section["files"] = files
+	config := object{"ignition": header(), "storage": section, "systemd": object{"units": units}}
 	if wire.FormatOf(s.UserData) != wire.FormatNone {
 		config["ignition"] = header(s.FilledUserData())
 	}

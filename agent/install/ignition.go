@@ -56,7 +56,11 @@ func (in *installer) writeIgnition() error {
 			return err
 		}
 	}
-	setup := ignition.Setup{FirstBoot: in.plan.FirstBoot, BootMAC: in.BootMAC, Homes: homes(in.Grant)}
+	setup := ignition.Setup{FirstBoot: in.plan.FirstBoot, BootMAC: in.BootMAC, Homes: homes(in.Grant),
+		Storage: in.Grant.Plan.Storage, SeedStart: uint64(in.table.seedOff)}
+	if in.table.ESP != nil {
+		setup.ESPs = [2]disk.GUID{in.table.ESP.Unique, disk.MakeGUID("second " + in.table.ESP.Unique.String())}
+	}
 	var files []mount.File
 	in.disk.DropCache()
 	err := volume.Edit(func(root *os.Root) error {

@@ -13,7 +13,18 @@ type Mirror struct {
 	// BySystem says that the system makes the arrays at its first boot. The second disk is then only wiped.
 	BySystem bool          `json:"by_system,omitempty"`
 	Arrays   []SystemArray `json:"arrays"`
+	// Devices are udev's names for the two disks, and BIOSBoot says that each gets a BIOS boot partition.
+	// Both are for BySystem only.
+	Devices  []string `json:"devices,omitempty"`
+	BIOSBoot bool     `json:"bios_boot,omitempty"`
 }
+
+// What Fedora CoreOS expects of its mirror: the names of the two Arrays, in their order, and the size of each ESP.
+const (
+	CoreOSBoot     = "md-boot"
+	CoreOSRoot     = "md-root"
+	CoreOSESPBytes = 127 << 20
+)
 
 // SystemArray is a RAID 1 over the same partition of both disks.
 type SystemArray struct {

@@ -21,9 +21,9 @@ import (
 func imageCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "image", Short: "Import, build and list OS images"}
 	list := listCommand(node, "List images", (*client.Client).Images, func(w io.Writer, all []api.Image) {
-		row(w, "NAME", "SYSTEM", "SIZE", "ARCH", "BOOTS ON", "USED BY", "IMPORTED", "COPIES")
+		row(w, "NAME", "SYSTEM", "SIZE", "ARCH", "BOOTS ON", "USED BY", "IMPORTED", "COPIES", "MIRROR", "DATA TOOLS")
 		for _, i := range all {
-			row(w, i.Name, i.System(), size(i.SizeBytes), i.Arch, firmwareOf(i), i.UsedBy, when(i.CreatedAt), cmp.Or(i.Copies, &api.Copies{}).Text)
+			row(w, i.Name, i.System(), size(i.SizeBytes), i.Arch, firmwareOf(i), i.UsedBy, when(i.CreatedAt), cmp.Or(i.Copies, &api.Copies{}).Text, mirrorOf(i), toolsOf(i))
 		}
 		for _, i := range all {
 			if i.Copies != nil && i.Copies.Problem != "" {
@@ -125,6 +125,29 @@ func firmwareOf(i api.Image) string {
 	return "no firmware"
 }
 
+// mirrorOf says in a word whether an image can be installed on a mirror; empty if that is not known.
+func mirrorOf(i api.Image) string {
+	switch {
+	case i.Mirror == "":
+		return ""
+	case i.Facts.MirrorReady || i.Facts.Config == wire.ConfigCoreOS:
+		return "ready"
+	}
+	return "no"
+}
+
+// toolsOf lists the programs for data disks that an image has.
+func toolsOf(i api.Image) string {
+	if i.Facts == nil {
+		return ""
+	}
+	var names []string
+	for _, tool := range i.Facts.Tools {
+		names = append(names, string(tool))
+	}
+	return strings.Join(names, ", ")
+}
+
 func showImage(w io.Writer, i api.Image) {
 	row(w, "name", i.Name)
 	row(w, "system", i.System())
@@ -137,6 +160,8 @@ func showImage(w io.Writer, i api.Image) {
 	}
 	optionalRows(w, "configured by", i.Setup)
 	optionalRows(w, "log in as", i.Login)
+	optionalRows(w, "mirror", i.Mirror)
+	optionalRows(w, "data tools", toolsOf(i))
 	if i.Facts != nil {
 		showFacts(w, i.Facts)
 	}
@@ -151,7 +176,12 @@ func showImage(w io.Writer, i api.Image) {
 func showFacts(w io.Writer, f *wire.ImageFacts) {
 	for _, p := range f.Partitions {
 		what := []string{size(p.SizeBytes), p.Type, p.Filesystem, p.Label, p.FSLabel}
-		if p.Number == f.Root {
+		for _, m := range f.Mounts {
+			if m.Partition == p.Number {
+				what = append(what, "at "+m.Path)
+			}
+		}
+		if p.Number == f.Root || p.Number == f.Var {
 			what = append(what, "(grows to the end of the disk)")
 		}
 		row(w, fmt.Sprintf("partition %d", p.Number), strings.Join(slices.DeleteFunc(what, func(s string) bool { return s == "" }), " "))

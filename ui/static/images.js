@@ -175,6 +175,7 @@ function holders(digest, nodes) {
 /** How an image's system is configured, and as whom one logs in. @param {any} image */
 function setup(image) {
   if (!image.configured_by) return null;
-  const unchecked = image.facts.unchecked;
-  return [`Configured by: ${image.configured_by}`, `Log in as: ${image.login}`, unchecked && `Drivers not checked: ${unchecked}`].filter(Boolean).map((line) => h('div.soft', null, line));
+  const { unchecked, tools } = image.facts;
+  return [`Configured by: ${image.configured_by}`, `Log in as: ${image.login}`, image.mirror && `Mirror: ${image.mirror}`, tools && `Data tools: ${tools.join(', ')}`,
+    unchecked && `Drivers not checked: ${unchecked}`].filter(Boolean).map((line) => h('div.soft', null, line));
 }
