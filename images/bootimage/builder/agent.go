@@ -25,7 +25,8 @@ import (
 func SourceDigest(source fs.FS) (string, error) {
 	sum := sha256.New()
 	err := fs.WalkDir(source, ".", func(path string, _ fs.DirEntry, err error) error {
-		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
+		isSource := strings.HasSuffix(path, ".go") || strings.HasSuffix(path, ".sh")
+		if err != nil || !isSource || strings.HasSuffix(path, "_test.go") {
 			return err
 		}
 		data, err := fs.ReadFile(source, path)
