@@ -146,6 +146,9 @@ func (g *gpt) setLast(i int, last uint64) {
 	binary.LittleEndian.PutUint64(g.entries[i*g.size+40:], last)
 }
 
+// setKind gives partition i another type.
+func (g *gpt) setKind(i int, kind GUID) { copy(g.entries[i*g.size:], kind[:]) }
+
 // setUnique gives partition i another GUID.
 func (g *gpt) setUnique(i int, id GUID) { copy(g.entries[i*g.size+16:], id[:]) }
 
@@ -197,15 +200,28 @@ func (g *gpt) backup(sectors uint64) (off int64, data []byte) {
 	return int64(start) * int64(g.sector), data
 }
 
-// WriteGPT gives a new disk a protective MBR with boot code and a GPT at both ends (UEFI
-// 2.10, sections 5.2.3 and 5.3). It uses Kind, Unique, Label, Start and Size of each partition.
+// WriteGPT puts the table of NewGPT on a disk.
 func WriteGPT(w io.WriterAt, size, sector int64, id GUID, bootCode []byte, parts []Partition) error {
+	f, err := NewGPT(size, sector, id, bootCode, parts)
+	if err != nil {
+		return err
+	}
+	if _, err := w.WriteAt(f.Head, 0); err != nil {
+		return err
+	}
+	_, err = w.WriteAt(f.Backup, f.BackupOff)
+	return err
+}
+
+// NewGPT makes a protective MBR with boot code and a GPT for both ends of a new disk (UEFI
+// 2.10, sections 5.2.3 and 5.3). It uses Kind, Unique, Label, Start and Size of each partition.
+func NewGPT(size, sector int64, id GUID, bootCode []byte, parts []Partition) (*Fitted, error) {
 	const count, entrySize = 128, 128
 	g := &gpt{sector: int(sector), header: make([]byte, sector), entries: make([]byte, count*entrySize), size: entrySize}
 	table := int64(1+g.entrySectors()) * sector
 	for i, p := range parts {
 		if p.Kind == (GUID{}) || p.Start%sector != 0 || p.Size%sector != 0 || p.Start < sector+table || p.End() > size-table {
-			return fmt.Errorf("partition %s needs a type and whole sectors between the two tables", p.Label)
+			return nil, fmt.Errorf("partition %s needs a type and whole sectors between the two tables", p.Label)
 		}
 		g.setEntry(i, gptEntry{kind: p.Kind, unique: p.Unique, name: p.Label, first: uint64(p.Start / sector), last: uint64(p.End()/sector - 1)})
 	}
@@ -218,14 +234,10 @@ func WriteGPT(w io.WriterAt, size, sector int64, id GUID, bootCode []byte, parts
 	le.PutUint32(g.header[gptEntrySize:], entrySize)
 	g.primary()
 
-	f := Fitted{Head: make([]byte, sector+table), gpt: g, sectors: uint64(size / sector)}
+	f := &Fitted{Head: make([]byte, sector+table), gpt: g, sectors: uint64(size / sector)}
 	f.put()
 	copy(f.Head[:mbrDiskID], bootCode)
 	setMBRPartition(f.Head, 0, mbrEntry{kind: mbrProtective, first: 1, count: uint32(min(f.sectors-1, 0xffffffff))})
 	f.Head[mbrMagic], f.Head[mbrMagic+1] = 0x55, 0xaa
-	if _, err := w.WriteAt(f.Head, 0); err != nil {
-		return err
-	}
-	_, err := w.WriteAt(f.Backup, f.BackupOff)
-	return err
+	return f, nil
 }

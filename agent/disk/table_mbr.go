@@ -15,6 +15,7 @@ const (
 
 	mbrProtective = 0xee
 	mbrESP        = 0xef
+	mbrRAID       = 0xfd
 	mbrFAT16LBA   = 0x0e
 
 	maxLogical = 60

@@ -8,13 +8,15 @@ var (
 	TypeESP       = mustGUID("c12a7328-f81f-11d2-ba4b-00a0c93ec93b")
 	TypeBIOSBoot  = mustGUID("21686148-6449-6e6f-744e-656564454649")
 	TypeLinux     = mustGUID("0fc63daf-8483-4772-8e79-3d69d8477de4")
+	TypeRAID      = mustGUID("a19d880f-05fc-4d3b-a006-743f0f84911e")
+	TypeLVM       = mustGUID("e6d6d379-f507-44c2-a23c-238f2a3df928")
 	typeBasicData = mustGUID("ebd0a0a2-b9e5-4433-87c0-68b6b72699c7")
 	typeReserved  = mustGUID("e3c9e316-0b5c-4db8-817d-f92df00215ae") // Windows creates one on every disk
 	linuxTypes    = []GUID{
 		TypeLinux,
 		mustGUID("4f68bce3-e8cd-4db1-96e7-fbcaf984b709"), // root x86-64
 		mustGUID("b921b045-1df0-41c3-af44-4c6f280d3fae"), // root arm64
-		mustGUID("e6d6d379-f507-44c2-a23c-238f2a3df928"), // LVM
+		TypeLVM,
 	}
 )
 

@@ -3,7 +3,6 @@ package install
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 
@@ -18,10 +17,13 @@ func (in *installer) check(ctx context.Context) error {
 	if err := in.checkPlan(); err != nil {
 		return err
 	}
-	if err := in.openDisk(); err != nil {
+	if err := in.listTargets(); err != nil {
 		return err
 	}
-	if err := in.checkContents(); err != nil {
+	if err := in.checkTargets(); err != nil {
+		return err
+	}
+	if err := in.planData(); err != nil {
 		return err
 	}
 	if err := in.checkEmptied(); err != nil {
@@ -36,7 +38,9 @@ func (in *installer) check(ctx context.Context) error {
 	if err := in.checkIgnition(ctx); err != nil {
 		return err
 	}
-	in.journal = journal{Marker: marker(in.Grant), PlanHash: in.Grant.PlanHash}
+	for _, t := range in.targets {
+		t.journal = journal{Marker: marker(in.Grant), PlanHash: in.Grant.PlanHash}
+	}
 	if _, err := in.journal.encode(); err != nil {
 		return fail(wire.CodeInternal, err, "the grant cannot be recorded on the disk")
 	}
@@ -49,10 +53,10 @@ func (in *installer) checkPlan() error {
 		return fail(wire.CodePlanMismatch, nil, "the plan in the grant is not the one that was approved")
 	}
 	var seen []wire.DiskID
-	for i, d := range in.plan.Disks() {
+	for _, d := range in.plan.Disks() {
 		switch {
-		case i > 0 && !d.Emptied:
-			return fail(wire.CodePlanMismatch, nil, "this agent writes an image to one disk only; netboot the machine again")
+		case !d.Emptied && !in.plan.Installs():
+			return fail(wire.CodePlanMismatch, nil, "this agent does not know what to write to disk %s; netboot the machine again", d)
 		case d.Emptied && !erase.Knows(d.Command):
 			return fail(wire.CodePlanMismatch, nil, "this agent does not know how to erase disk %s with %q; netboot the machine again", d, d.Command)
 		case slices.Contains(seen, d.DiskID):
@@ -72,113 +76,40 @@ func (in *installer) listDisks() ([]Candidate, error) {
 }
 
 // paths lists where the approved disk is now.
-func (in *installer) paths() ([]Candidate, error) {
+func (in *installer) paths(t *target) ([]Candidate, error) {
 	disks, err := in.listDisks()
 	if err != nil {
 		return nil, err
 	}
-	return find(disks, in.plan.Erase.DiskID)
+	return find(disks, t.approved.DiskID)
 }
 
 // openDisk finds the approved disk and claims it, so that it cannot change
 // between being looked at and being written.
-func (in *installer) openDisk() error {
-	paths, err := in.paths()
+func (in *installer) openDisk(t *target) error {
+	paths, err := in.paths(t)
 	if err != nil {
 		return err
 	}
-	if err := in.claim(paths); err != nil {
+	if err := in.claim(t, paths); err != nil {
 		return err
 	}
 	// A disk may have been swapped between listing and claiming it. The claim pins the name, so this
 	// second check is final.
-	paths, err = in.paths()
+	paths, err = in.paths(t)
 	if err != nil {
 		return err
 	}
-	at := slices.IndexFunc(paths, func(c Candidate) bool { return c.Path == in.cand.Path })
+	at := slices.IndexFunc(paths, func(c Candidate) bool { return c.Path == t.cand.Path })
 	if at < 0 {
-		return fail(wire.CodePlanMismatch, nil, "the disks changed during the check: %s is now %s, but was %s", describe(paths[0].ID()), paths[0].Path, in.cand.Path)
+		return fail(wire.CodePlanMismatch, nil, "the disks changed during the check: %s is now %s, but was %s", describe(paths[0].ID()), paths[0].Path, t.cand.Path)
 	}
-	in.cand = paths[at]
-	if size := in.disk.Size(); uint64(size) != in.plan.Erase.SizeBytes {
-		return fail(wire.CodePlanMismatch, nil, "the approved disk has %d bytes, this one %d", in.plan.Erase.SizeBytes, size)
+	t.cand = paths[at]
+	if size := t.disk.Size(); uint64(size) != t.approved.SizeBytes {
+		return fail(wire.CodePlanMismatch, nil, "the approved disk has %d bytes, %s has %d", t.approved.SizeBytes, diskName(t.cand), size)
 	}
-	if in.disk.Size() < reserveBytes {
-		return fail(wire.CodeDiskTooSmall, nil, "the disk has only %d bytes", in.disk.Size())
-	}
-	return nil
-}
-
-// checkContents compares what is on the disk with the plan, unless it is this
-// very grant that has begun to overwrite it.
-func (in *installer) checkContents() error {
-	old, found, err := readJournal(in.disk)
-	if err != nil {
-		return in.diskFailed(err, cannotRead, journalOffset(in.disk.Size()))
-	}
-	headClean, err := isZero(in.disk, 0, int64(in.disk.Sector()))
-	if err != nil {
-		return in.diskFailed(err, cannotRead, 0)
-	}
-	in.unfinished = found && headClean
-	mine := marker(in.Grant)
-	if found {
-		if err := in.spent(old.Marker, mine, old.State == stateCommitting && !headClean); err != nil {
-			return err
-		}
-	}
-	if found && sameWork(old.Marker, mine) && old.PlanHash == in.Grant.PlanHash && headClean {
-		// Only this install leaves this journal with a zeroed first sector, and it compared the contents
-		// first.
-		in.begun, in.resume = true, old.State != stateWiping
-		return nil
-	}
-	now, err := in.Inspect(in.cand)
-	if err != nil {
-		return in.diskFailed(err, cannotRead, noPlace)
-	}
-	if now.Marker != nil {
-		if err := in.spent(*now.Marker, mine, true); err != nil {
-			return err
-		}
-	}
-	if !sameContents(now, in.plan.Erase.Contents) {
-		return contentsChanged(in.cand, in.plan.Erase.Contents, now)
-	}
-	return nil
-}
-
-func contentsChanged(c Candidate, approved, now wire.Contents) error {
-	return &wire.TaskError{
-		Code:    wire.CodePlanMismatch,
-		Message: fmt.Sprintf("the contents of disk %s have changed since the approval; approve it again", describe(c.ID())),
-		Details: fmt.Sprintf("approved: %s; found: %s", mustJSON(approved), mustJSON(now)),
-	}
-}
-
-// sameWork reports whether two grants are for the same run of the same task. A machine that
-// reboots during an install gets a newer grant for it.
-func sameWork(a, b wire.Marker) bool {
-	a.Issued, b.Issued = 0, 0
-	return a == b
-}
-
-// spent checks whether what another grant left on the disk, finished or not, invalidates mine. An
-// install that the approver saw predates the approval, whatever its timestamp.
-func (in *installer) spent(left, mine wire.Marker, finished bool) error {
-	seen := in.plan.Erase.Contents.Marker
-	switch {
-	case left.TaskID != mine.TaskID && seen != nil && *seen == left:
-		return nil
-	case left.TaskID != mine.TaskID && left.Issued != 0 && left.Issued >= mine.Issued:
-		return ErrGrantLate
-	case left.TaskID != mine.TaskID, left.Generation < mine.Generation:
-		return nil
-	case left.Generation > mine.Generation:
-		return ErrGrantUsed
-	case finished:
-		return ErrInstalled
+	if t.disk.Size() < reserveBytes {
+		return fail(wire.CodeDiskTooSmall, nil, "%s has only %d bytes", diskName(t.cand), t.disk.Size())
 	}
 	return nil
 }
@@ -195,17 +126,21 @@ func (in *installer) checkImage(ctx context.Context) error {
 	if err := man.Validate(); err != nil {
 		return fail(wire.CodeImageError, err, "the image's manifest is invalid")
 	}
-	switch disk := in.disk; {
+	switch {
 	case man.Digest() != digest:
 		return fail(wire.CodeImageError, nil, "the manifest does not belong to the approved image %s", digest)
 	case man.SizeBytes != in.plan.Image.SizeBytes:
 		return fail(wire.CodePlanMismatch, nil, "the approved image has %d bytes, its manifest says %d", in.plan.Image.SizeBytes, man.SizeBytes)
-	case disk.Sector() != man.SectorBytes:
-		return fail(wire.CodeImageError, nil, "the disk has sectors of %d bytes and the image is made for %d; it would not boot", disk.Sector(), man.SectorBytes)
-	case uint64(disk.Size()) < man.SizeBytes+reserveBytes:
-		return fail(wire.CodeDiskTooSmall, nil, "the image needs %d bytes with its first-boot data, the disk has %d", man.SizeBytes+reserveBytes, disk.Size())
 	case man.Chunks[0] == "":
 		return fail(wire.CodeImageError, nil, "the image begins with %d zeros: not a disk image", man.ChunkLen(0))
+	}
+	for _, t := range in.copies {
+		switch disk := t.disk; {
+		case disk.Sector() != man.SectorBytes:
+			return fail(wire.CodeImageError, nil, "%s has sectors of %d bytes and the image is made for %d; it would not boot", diskName(t.cand), disk.Sector(), man.SectorBytes)
+		case uint64(disk.Size()) < man.SizeBytes+reserveBytes:
+			return fail(wire.CodeDiskTooSmall, nil, "the image needs %d bytes with its first-boot data, %s has %d", man.SizeBytes+reserveBytes, diskName(t.cand), disk.Size())
+		}
 	}
 
 	in.cache = in.Source.Cache()
@@ -219,15 +154,27 @@ func (in *installer) checkImage(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return in.planBoot(first, in.imageEnd(ctx))
+	in.early = &chunkReader{ctx: ctx, in: in, have: map[int][]byte{0: first}}
+	for _, t := range in.copies {
+		if err := in.planBoot(t, first, in.early); err != nil {
+			return err
+		}
+	}
+	for _, n := range in.table.Notes {
+		in.logf("%s", n)
+	}
+	if in.mirrored() {
+		return in.planMirror(in.early)
+	}
+	return nil
 }
 
 // planBoot makes the partition table and the seed. end reads the image after its first
 // chunk.
-func (in *installer) planBoot(first []byte, end io.ReaderAt) error {
+func (in *installer) planBoot(t *target, first []byte, end io.ReaderAt) error {
 	var err error
-	in.table, err = planTable(first, tableSpec{
-		size: in.disk.Size(), sector: in.disk.Sector(), image: int64(in.man.SizeBytes),
+	t.table, err = planTable(first, tableSpec{
+		size: t.disk.Size(), sector: t.disk.Sector(), image: int64(in.man.SizeBytes),
 		layout: in.plan.Layout, marker: marker(in.Grant), end: end,
 	})
 	var final *wire.TaskError
@@ -238,15 +185,12 @@ func (in *installer) planBoot(first []byte, end io.ReaderAt) error {
 	case errors.Is(err, disk.ErrFull):
 		return fail(wire.CodeBootSetup, err, "the partition table has no room for the first-boot data")
 	default:
-		return fail(wire.CodeImageError, err, "the image cannot be made bootable on this disk")
-	}
-	for _, n := range in.table.Notes {
-		in.logf("%s", n)
+		return fail(wire.CodeImageError, err, "the image cannot be made bootable on %s", diskName(t.cand))
 	}
 	if in.plan.Layout.NoSeed {
 		return nil
 	}
-	in.seed, err = seedVolume(in.Grant, in.BootMAC, in.table.seedOff, in.disk.Sector())
+	t.seed, err = seedVolume(in.Grant, in.BootMAC, t.table.seedOff, t.disk.Sector())
 	if err != nil {
 		return fail(wire.CodeBootSetup, err, "the first-boot data cannot be put on a partition")
 	}

@@ -73,7 +73,7 @@ func claimed(disks []Candidate, want wire.DiskID) (Candidate, error) {
 	}})
 	paths, err := find(disks, want)
 	if err == nil {
-		err = in.claim(paths)
+		err = in.claim(&in.target, paths)
 	}
 	return in.cand, err
 }

@@ -56,19 +56,19 @@ func usable(c Candidate) error {
 
 // claim opens the disk by the first path that works. Of a storage array's paths some may
 // be passive: they can be opened, and every read fails.
-func (in *installer) claim(paths []Candidate) error {
+func (in *installer) claim(t *target, paths []Candidate) error {
 	var first error
 	for _, c := range paths {
 		err := usable(c)
 		if err == nil {
-			in.cand = c
-			in.disk, err = in.Open(c)
+			t.cand = c
+			t.disk, err = in.Open(c)
 			if err != nil {
 				err = openFailed(c, err)
-			} else if _, err = isZero(in.disk, 0, int64(in.disk.Sector())); err != nil {
-				err = in.diskFailed(err, cannotRead, 0)
-				in.disk.Close()
-				in.disk = nil
+			} else if _, err = isZero(t.disk, 0, int64(t.disk.Sector())); err != nil {
+				err = t.diskFailed(err, cannotRead, 0)
+				t.disk.Close()
+				t.disk = nil
 			}
 		}
 		if err == nil {

@@ -30,16 +30,16 @@ func (e *ioError) Unwrap() error { return e.err }
 
 // diskFailed says which disk is failing, where, and what to do first: a retry would write to the
 // same disk.
-func (in *installer) diskFailed(cause error, did string, at int64) error {
+func (t *target) diskFailed(cause error, did string, at int64) error {
 	if at != noPlace {
 		did += fmt.Sprintf(" at byte %d", at)
 	}
-	return fail(wire.CodeDiskError, cause, "%s is failing: it %s; %s, then retry", diskName(in.cand), did, remedy(cause))
+	return fail(wire.CodeDiskError, cause, "%s is failing: it %s; %s, then retry", diskName(t.cand), did, remedy(cause))
 }
 
 // differs is the error for data that reads back differently.
-func (in *installer) differs(at int64) error {
-	return fail(wire.CodeVerifyFailed, nil, "%s is failing: it does not return what was written at byte %d; replace it, then retry", diskName(in.cand), at)
+func (t *target) differs(at int64) error {
+	return fail(wire.CodeVerifyFailed, nil, "%s is failing: it does not return what was written at byte %d; replace it, then retry", diskName(t.cand), at)
 }
 
 // remedy tells a broken disk from one that cannot be reached or written by the errors

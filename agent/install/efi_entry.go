@@ -8,8 +8,11 @@ import (
 	"github.com/lpmos/lpmos/agent/disk"
 )
 
-// entryName is what our boot entry is called in firmware menus.
-const entryName = "LPMOS"
+// What our boot entries are called in firmware menus.
+const (
+	entryName       = "LPMOS"
+	secondEntryName = "LPMOS disk 2" // of a mirror
+)
 
 // loadOption encodes an EFI_LOAD_OPTION (UEFI 2.10, section 3.1.3): active,
 // named, starting a file on a partition.
@@ -90,13 +93,13 @@ func parseLoadOption(b []byte) (o bootOption, ok bool) {
 	return o, true
 }
 
-// bootOrder puts our entry after the entry that netbooted this machine, so that the node decides
+// bootOrder puts our entries after the entry that netbooted this machine, so that the node decides
 // every boot, and before everything else. A machine that was started in another way, such as from
 // a stick, keeps the network first if it was so.
-func bootOrder(order []uint16, current uint16, network func(uint16) bool, ours uint16) []uint16 {
-	order = slices.DeleteFunc(slices.Clone(order), func(n uint16) bool { return n == ours })
+func bootOrder(order []uint16, current uint16, network func(uint16) bool, ours ...uint16) []uint16 {
+	order = slices.DeleteFunc(slices.Clone(order), func(n uint16) bool { return slices.Contains(ours, n) })
 	first := 0
-	if current != ours && network(current) {
+	if !slices.Contains(ours, current) && network(current) {
 		order = slices.DeleteFunc(order, func(n uint16) bool { return n == current })
 		order = slices.Insert(order, 0, current)
 		first = 1
@@ -105,5 +108,5 @@ func bootOrder(order []uint16, current uint16, network func(uint16) bool, ours u
 			first++
 		}
 	}
-	return slices.Insert(order, first, ours)
+	return slices.Insert(order, first, ours...)
 }

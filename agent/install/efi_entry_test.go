@@ -91,8 +91,8 @@ func TestWriteBootEntry(t *testing.T) {
 	put("Bootxxxx", 1)
 
 	for _, pass := range []string{"first", "again"} {
-		name, err := writeBootEntry(dir, testESP, usualLoader())
-		if err != nil || name != "Boot0003" {
+		name, err := writeBootEntries(dir, usualLoader(), testESP)
+		if err != nil || !slices.Equal(name, []string{"Boot0003"}) {
 			t.Fatalf("%s: %q, %v", pass, name, err)
 		}
 		entry, err := os.ReadFile(filepath.Join(dir, "Boot0003-"+efiGlobal))
@@ -108,10 +108,10 @@ func TestWriteBootEntry(t *testing.T) {
 	// Another disk: the same entry leads there.
 	other := testESP
 	other.Unique[0]++
-	if name, err := writeBootEntry(dir, other, usualLoader()); err != nil || name != "Boot0003" {
+	if name, err := writeBootEntries(dir, usualLoader(), other); err != nil || !slices.Equal(name, []string{"Boot0003"}) {
 		t.Errorf("on another disk: %q, %v", name, err)
 	}
-	if _, err := writeBootEntry(filepath.Join(dir, "none"), testESP, usualLoader()); err == nil {
+	if _, err := writeBootEntries(filepath.Join(dir, "none"), usualLoader(), testESP); err == nil {
 		t.Error("no directory, and no error")
 	}
 }

@@ -157,8 +157,9 @@ func (w writtenDisk) ReadAt(p []byte, off int64) (int, error) {
 	return n, nil
 }
 
-// bootEntry creates the UEFI boot entry. Where that fails the firmware still finds the loader by
-// its removable-media name, so it is no reason to fail.
+// bootEntry creates a UEFI boot entry for each disk that has the image. Where that fails the firmware still
+// finds the loader by its removable-media name, so it is no reason to fail. The second disk of a system that
+// mirrors itself gets none: an entry names a partition's GUID, which that system has yet to choose.
 func (in *installer) bootEntry() {
 	if in.EFIVars == "" {
 		return
@@ -180,10 +181,16 @@ func (in *installer) bootEntry() {
 	} else {
 		starts = findLoader(fat)
 	}
-	entry, err := writeBootEntry(in.EFIVars, *esp, starts)
+	var esps []disk.ESP
+	for _, t := range in.copies {
+		esps = append(esps, *t.table.ESP)
+	}
+	entries, err := writeBootEntries(in.EFIVars, starts, esps...)
 	if err != nil {
 		in.logf("no boot entry: %v; the firmware has to find the loader by itself", err)
 		return
 	}
-	in.logf("boot entry %s starts %s of the installed system", entry, starts.path)
+	for _, entry := range entries {
+		in.logf("boot entry %s starts %s of the installed system", entry, starts.path)
+	}
 }

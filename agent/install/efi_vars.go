@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -31,54 +32,80 @@ const (
 	fsImmutable = 0x10
 )
 
-// writeBootEntry registers the installed system with the firmware, after the network entry, and
-// returns the entry's name. It reuses our own entry and skips unchanged variables.
-func writeBootEntry(dir string, esp disk.ESP, starts loader) (string, error) {
+// writeBootEntries registers the installed system's one or two disks with the firmware, after the network
+// entry, and returns the entries' names. It reuses our own entries and skips unchanged variables. With one
+// disk, the second entry of an earlier mirror is removed.
+func writeBootEntries(dir string, starts loader, esps ...disk.ESP) (entries []string, err error) {
 	options, err := readBootOptions(dir)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	ours, found := uint16(0), false
-	for n := range 1 << 16 {
-		if options[uint16(n)].name == entryName {
-			ours, found = uint16(n), true
-			break
+	var ours, stale []uint16
+	for i, esp := range esps {
+		name := []string{entryName, secondEntryName}[i]
+		n, err := entryFor(options, name)
+		if err != nil {
+			return nil, err
+		}
+		if err := writeVar(dir, entryVar(n), loadOption(name, esp, starts)); err != nil {
+			return nil, err
+		}
+		options[n] = bootOption{name: name}
+		ours, entries = append(ours, n), append(entries, entryVar(n))
+	}
+	for n, o := range options {
+		if o.name == secondEntryName && !slices.Contains(ours, n) {
+			stale = append(stale, n)
 		}
 	}
-	for n := 0; !found; n++ {
-		if n > 0xffff {
-			return "", errors.New("every boot entry is taken")
-		}
-		if _, taken := options[uint16(n)]; !taken {
-			ours, found = uint16(n), true
-		}
+	if err := writeBootOrder(dir, options, ours, stale); err != nil {
+		return nil, err
 	}
-	entry := fmt.Sprintf("Boot%04X", ours)
-	if err := writeVar(dir, entry, loadOption(entryName, esp, starts)); err != nil {
-		return "", err
+	for _, n := range stale {
+		path := filepath.Join(dir, entryVar(n)+"-"+efiGlobal)
+		clearImmutable(path)
+		_ = os.Remove(path) // outside the order it does no harm
 	}
+	return entries, nil
+}
 
-	var order []uint16
-	if b, err := readVar(dir, "BootOrder"); err == nil {
-		for ; len(b) >= 2; b = b[2:] {
-			order = append(order, binary.LittleEndian.Uint16(b))
+func entryVar(n uint16) string { return fmt.Sprintf("Boot%04X", n) }
+
+// entryFor returns the number of the entry with this name, or else the first free one.
+func entryFor(options map[uint16]bootOption, name string) (uint16, error) {
+	for n := range 1 << 16 {
+		if options[uint16(n)].name == name {
+			return uint16(n), nil
 		}
-	} else if !errors.Is(err, fs.ErrNotExist) {
-		return "", err
 	}
-	current := ours
+	for n := range 1 << 16 {
+		if _, taken := options[uint16(n)]; !taken {
+			return uint16(n), nil
+		}
+	}
+	return 0, errors.New("every boot entry is taken")
+}
+
+func writeBootOrder(dir string, options map[uint16]bootOption, ours, stale []uint16) error {
+	b, err := readVar(dir, "BootOrder")
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	var order []uint16
+	for ; len(b) >= 2; b = b[2:] {
+		if n := binary.LittleEndian.Uint16(b); !slices.Contains(stale, n) {
+			order = append(order, n)
+		}
+	}
+	current := ours[0]
 	if b, err := readVar(dir, "BootCurrent"); err == nil && len(b) == 2 {
 		current = binary.LittleEndian.Uint16(b)
 	}
-	network := func(n uint16) bool { return n != ours && options[n].network }
 	var out []byte
-	for _, n := range bootOrder(order, current, network, ours) {
+	for _, n := range bootOrder(order, current, func(n uint16) bool { return options[n].network }, ours...) {
 		out = binary.LittleEndian.AppendUint16(out, n)
 	}
-	if err := writeVar(dir, "BootOrder", out); err != nil {
-		return "", err
-	}
-	return entry, nil
+	return writeVar(dir, "BootOrder", out)
 }
 
 // readBootOptions reads all Boot#### variables. An invalid one still occupies its number.

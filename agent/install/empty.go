@@ -75,7 +75,7 @@ func (in *installer) emptyBeside(ctx context.Context) (wait func() error, stop f
 // confirmEmptied is for an install that has finished before the machine could report it. The node still
 // needs the result of each other disk.
 func (in *installer) confirmEmptied(ctx context.Context) error {
-	if len(in.plan.AlsoErase) == 0 {
+	if !slices.ContainsFunc(in.plan.AlsoErase, func(d wire.PlanDisk) bool { return d.Emptied }) {
 		return ErrInstalled
 	}
 	in.begun = true

@@ -53,7 +53,7 @@ type Options struct {
 	Report func(wire.Progress)
 	// Logf is given lines for the machine's console.
 	Logf func(format string, args ...any)
-	// Changed receives, on success, the ranges where the disk differs from the image on purpose.
+	// Changed receives, on success, the ranges where the first disk differs from the image on purpose.
 	Changed func([]Range)
 
 	Now   func() time.Time                       // time.Now if nil
@@ -85,24 +85,20 @@ var (
 // installer is one install under way.
 type installer struct {
 	Options
-	plan       wire.Plan
-	man        wire.Manifest
-	cand       Candidate
-	disk       Device
-	emptied    []*emptied
-	journal    journal
-	begun      bool // this grant has written to the disk, in this run or in one before it
-	resume     bool // the first sector is zero and chunks of this image may be there
-	unfinished bool // the disk holds a part of some install
-	cache      *share.Cache
-	fetch      *fetcher
-	table      table
+	plan    wire.Plan
+	man     wire.Manifest
+	target            // the first disk
+	targets []*target // it, the second disk of a mirror, and the new data disks
+	copies  []*target // those of them that get the image
+	emptied []*emptied
+	begun   bool         // this grant has written to a disk, in this run or in one before it
+	early   *chunkReader // the chunks that were needed for planning
+	cache   *share.Cache
+	fetch   *fetcher
 	// espNamed says that the image's files name the EFI system partition by its GUID.
 	espNamed atomic.Bool
-	seed     []byte
 	ignition *mount.Volume // nil if the system takes no Ignition file
 	meter    *meter
-	buffers  *chunkBuffers
 	logf     func(string, ...any)
 	after    func(time.Duration) <-chan time.Time
 }
@@ -120,9 +116,7 @@ func Run(ctx context.Context, opt Options) error {
 		if in.fetch != nil {
 			in.fetch.stop()
 		}
-		if in.disk != nil {
-			in.disk.Close()
-		}
+		in.releaseTargets()
 		in.releaseEmptied()
 	}()
 	err := in.run(ctx)
@@ -147,7 +141,8 @@ func Run(ctx context.Context, opt Options) error {
 }
 
 func newInstaller(opt Options) *installer {
-	in := &installer{Options: opt, plan: opt.Grant.Plan, buffers: new(chunkBuffers)}
+	opt.Grant = withOwnStorage(opt.Grant)
+	in := &installer{Options: opt, plan: opt.Grant.Plan, target: target{buffers: new(chunkBuffers)}}
 	in.begun = len(opt.Grant.Erased) > 0
 	if in.StallTimeout <= 0 {
 		in.StallTimeout = 30 * time.Second
@@ -187,14 +182,16 @@ func (in *installer) run(ctx context.Context) error {
 		return err
 	}
 	// Signatures that are the image's own are not wiped.
-	kept, spans := new(keptChunks), wipeSpans(in.disk.Size(), in.plan.Erase.Contents.Partitions)
-	if err := in.search(ctx, kept, chunksIn(in.man, spans)); err != nil {
-		return err
+	kept := new(keptChunks)
+	for _, t := range in.copies {
+		if err := in.search(ctx, kept, chunksIn(in.man, in.toWipe(t))); err != nil {
+			return err
+		}
 	}
 	if err := in.begin(); err != nil {
 		return err
 	}
-	if err := in.prepare(sparing(spans, kept.ChunkSet, int64(in.man.SizeBytes))); err != nil {
+	if err := in.prepare(kept.ChunkSet); err != nil {
 		return err
 	}
 	awaitEmptied, stopEmptying := in.emptyBeside(ctx)
@@ -215,8 +212,13 @@ func (in *installer) run(ctx context.Context) error {
 	in.renewESP()
 	in.bootEntry()
 	in.meter.stage(wire.StageConfiguring, "making the disk bootable")
-	if in.ignition != nil {
+	if in.ignition != nil || in.mirrored() {
 		detach() // neighbours must not read chunks that are about to change
+	}
+	if err := together(in.copies, (*target).writeArrays); err != nil {
+		return err
+	}
+	if in.ignition != nil {
 		if err := in.writeIgnition(); err != nil {
 			return err
 		}
@@ -246,91 +248,96 @@ func (in *installer) begin() error {
 	return nil
 }
 
-// prepare makes the disk ready for chunks.
-func (in *installer) prepare(toWipe []span) error {
-	if !in.resume {
-		if err := in.wipe(toWipe); err != nil {
+// prepare makes the disks ready for chunks and tables. Nothing else on any of them is wiped before all
+// have lost their first sectors, so an old system that can still start is whole.
+func (in *installer) prepare(kept wire.ChunkSet) error {
+	for _, t := range in.targets {
+		if err := t.makeUnbootable(); err != nil {
 			return err
 		}
 	}
-	return in.note(stateWriting)
+	return together(in.targets, func(t *target) error {
+		if !t.resume {
+			spans := in.toWipe(t)
+			if slices.Contains(in.copies, t) {
+				spans = sparing(spans, kept, int64(in.man.SizeBytes))
+			}
+			if err := in.wipe(t, spans); err != nil {
+				return err
+			}
+		}
+		return t.note(stateWriting)
+	})
+}
+
+// makeUnbootable wipes the first sector, once the journal says who did.
+func (t *target) makeUnbootable() error {
+	if t.resume && !t.reopen {
+		return nil
+	}
+	if !t.resume {
+		if err := t.note(stateWiping); err != nil {
+			return err
+		}
+	}
+	if err := wipeFirstSector(t.disk); err != nil {
+		return t.diskFailed(err, cannotWipe, 0)
+	}
+	return nil
+}
+
+// toWipe lists where old signatures may lie. That includes the ends of the new partitions, where the image
+// does not cover them: an old array's superblock may be there, whatever the old table says.
+func (in *installer) toWipe(t *target) []span {
+	spans := wipeSpans(t.disk.Size(), t.approved.Contents.Partitions)
+	covered := int64(0)
+	if slices.Contains(in.copies, t) {
+		covered = int64(in.man.SizeBytes)
+	}
+	for _, p := range t.table.partitions {
+		n := min(mib, p.Size)
+		for _, s := range []span{{p.Start, n}, {p.End() - n, n}} {
+			if s.off+s.n > covered && p.Start != t.table.seedOff {
+				spans = append(spans, s)
+			}
+		}
+	}
+	return spans
 }
 
 // wipe removes the old table and signatures.
-func (in *installer) wipe(spans []span) error {
-	if err := in.note(stateWiping); err != nil {
-		return err
-	}
-	if err := wipeFirstSector(in.disk); err != nil {
-		return in.diskFailed(err, cannotWipe, 0)
-	}
+func (in *installer) wipe(t *target, spans []span) error {
 	in.meter.message("wiping old signatures")
-	if err := wipe(in.disk, spans, func(part float64) { in.meter.progress(0.5 * part) }); err != nil {
+	if err := wipe(t.disk, spans, func(part float64) { in.meter.progress(0.5 * part) }); err != nil {
 		var io *ioError
 		if errors.As(err, &io) {
-			return in.diskFailed(io.err, io.did, io.at)
+			return t.diskFailed(io.err, io.did, io.at)
 		}
-		return in.diskFailed(err, cannotWipe, noPlace)
+		return t.diskFailed(err, cannotWipe, noPlace)
 	}
-	if err := in.disk.Reread(); err != nil {
-		in.logf("the kernel keeps the old partition table for now: %v", err)
+	if err := t.disk.Reread(); err != nil {
+		in.logf("the kernel keeps the old partition table of %s for now: %v", diskName(t.cand), err)
 	}
 	return nil
 }
 
 // note advances the journal.
-func (in *installer) note(s journalState) error {
-	in.journal.State = s
-	if err := in.journal.write(in.disk); err != nil {
-		return in.diskFailed(err, cannotWrite, journalOffset(in.disk.Size()))
+func (t *target) note(s journalState) error {
+	t.journal.State = s
+	if err := t.journal.write(t.disk); err != nil {
+		return t.diskFailed(err, cannotWrite, journalOffset(t.disk.Size()))
 	}
 	return nil
 }
 
-// commit makes the disk bootable, in an order that is safe to interrupt. The first sector is last:
-// without it neither firmware nor kernel sees partitions, and a single sector is written
-// atomically.
-func (in *installer) commit() error {
-	head := in.table.Head
-	rest := in.disk.Sector()
-	// In two parts, so that the larger is aligned for direct I/O.
-	aligned := min(2*directAlign, len(head))
-	if err := in.put(int64(aligned), head[aligned:]); err != nil {
-		return err
-	}
-	if err := in.put(int64(rest), head[rest:aligned]); err != nil {
-		return err
-	}
-	in.meter.progress(0.6)
-	in.journal.Record = digest(head[:rest])
-	if err := in.note(stateCommitting); err != nil {
-		return err
-	}
-	if in.table.Backup != nil {
-		if err := in.put(in.table.BackupOff, in.table.Backup); err != nil {
-			return err
-		}
-	}
-	if err := in.put(0, head[:rest]); err != nil {
-		// A disk that failed verification must not boot.
-		if zerr := errors.Join(in.disk.Zero(0, int64(rest)), in.disk.Sync()); zerr != nil {
-			in.logf("the start of the disk cannot be cleared: %v", zerr)
-		}
-		return err
-	}
-	in.meter.wrote(len(head))
-	if err := in.disk.Reread(); err != nil {
-		in.logf("the kernel does not know the new partition table yet: %v", err)
-	}
-	in.meter.progress(1)
-	return nil
-}
-
-// changed lists where the disk differs from the image on purpose.
+// changed lists where the first disk differs from the image on purpose.
 func (in *installer) changed() []Range {
 	list := append(slices.Clone(in.table.Changed), Range{Offset: journalOffset(in.disk.Size()), Length: journalCopies * journalBytes, Reason: "install journal"})
 	if in.seed != nil {
 		list = append(list, Range{Offset: in.table.seedOff, Length: int64(len(in.seed)), Reason: "first-boot seed"})
+	}
+	for _, p := range in.arrays {
+		list = append(list, Range{Offset: p.off, Length: int64(len(p.data)), Reason: "RAID bitmap and superblock"})
 	}
 	if in.ignition != nil {
 		list = append(list, Range{Offset: in.ignition.Start, Length: in.ignition.Size, Reason: "the file system with the Ignition file"})

@@ -28,6 +28,8 @@ const (
 	stateWiping     journalState = "wiping"     // wiping old signatures; nothing of the image is written
 	stateWriting    journalState = "writing"    // chunks are written; the disk's first sector is zero
 	stateCommitting journalState = "committing" // only the first sector is missing; once it is there, the grant is used
+	// statePartitioned is stateCommitting for a data disk, which holds no install.
+	statePartitioned journalState = "partitioned"
 )
 
 const (

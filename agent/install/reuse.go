@@ -1,6 +1,7 @@
 package install
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -13,8 +14,8 @@ import (
 // samples is how many chunks of another system are compared before the rest is taken to differ too.
 const samples = 16
 
-// keptChunks is the chunks that the disk already holds at their places, left by an earlier attempt or by a
-// similar image.
+// keptChunks is the chunks that each disk of the system already holds at their places, left by an earlier
+// attempt or by a similar image.
 type keptChunks struct {
 	mu sync.Mutex // during a search
 	wire.ChunkSet
@@ -38,19 +39,21 @@ func (in *installer) findKept(ctx context.Context, kept *keptChunks) error {
 // search compares chunks with what is at their places, each only once.
 func (in *installer) search(ctx context.Context, kept *keptChunks, chunks []int) error {
 	chunks = slices.DeleteFunc(slices.Clone(chunks), kept.compared.Contains)
-	if len(chunks) == 0 || !in.unfinished && in.plan.Erase.Contents.Table == "" {
+	if len(chunks) == 0 || slices.ContainsFunc(in.copies, (*target).holdsNoImage) {
 		return nil
 	}
 	for _, i := range chunks {
 		kept.compared.Add(i)
 	}
-	in.disk.DropCache()
+	for _, t := range in.copies {
+		t.disk.DropCache()
+	}
 	var done atomic.Int64
 	return each(ctx, chunks, func(i int) error {
 		// Reports keep the machine from looking lost, and their answers bring a cancellation.
 		in.meter.message(fmt.Sprintf("looking for parts of the image that are already on the disk (%d of %d)", done.Add(1), len(chunks)))
 		err := in.readChunk(i, func(raw []byte) error {
-			if !allZero(raw) && digest(raw) == in.man.Chunks[i] {
+			if !allZero(raw) && digest(raw) == in.man.Chunks[i] && in.onSecondDisk(i, raw) {
 				in.noteESP(raw)
 				in.meter.kept(len(raw))
 				kept.add(i, raw)
@@ -62,6 +65,25 @@ func (in *installer) search(ctx context.Context, kept *keptChunks, chunks []int)
 		}
 		return nil
 	})
+}
+
+// holdsNoImage reports whether the disk had neither a table nor a part of some install.
+func (t *target) holdsNoImage() bool {
+	unfinished := t.left != nil && t.headless
+	return !unfinished && !t.reopen && t.approved.Contents.Table == ""
+}
+
+// onSecondDisk reports whether the second disk of a mirror, if there is one, holds a chunk too.
+func (in *installer) onSecondDisk(place int, raw []byte) bool {
+	if !in.mirrored() {
+		return true
+	}
+	same := false
+	err := in.copies[1].read(in.chunkAt(place), func(other []byte) error {
+		same = bytes.Equal(raw, other)
+		return nil
+	})
+	return err == nil && same
 }
 
 func (k *keptChunks) add(place int, raw []byte) {

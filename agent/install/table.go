@@ -38,6 +38,8 @@ type table struct {
 	*disk.Fitted
 	seedOff int64
 	kept    string // the ESP's GUID as files in the image would spell it; "" for an MBR
+
+	original, partitions []disk.Partition // in the image, and on the disk
 }
 
 // tableSpec is the input of planTable.
@@ -75,7 +77,11 @@ func planTable(first []byte, w tableSpec) (table, error) {
 	if err != nil {
 		return table{}, err
 	}
-	out := table{Fitted: fit, seedOff: target.Seed}
+	fitted, err := disk.ReadTable(imageReader{fit.Head, w.end}, w.size, w.sector)
+	if err != nil {
+		return table{}, fmt.Errorf("the partition table cannot be fitted to the disk: %w", err)
+	}
+	out := table{Fitted: fit, seedOff: target.Seed, original: t.Partitions, partitions: fitted.Partitions}
 	if fit.ESP != nil && t.Kind == "gpt" {
 		out.kept = fit.ESP.Unique.String()
 	}
@@ -149,11 +155,8 @@ func (r imageReader) ReadAt(b []byte, off int64) (int, error) {
 	return 0, errors.New("only the image's first chunk is available")
 }
 
-// imageEnd fetches chunks as they are read. It is only used for a damaged table's backup.
-func (in *installer) imageEnd(ctx context.Context) io.ReaderAt {
-	return &chunkReader{ctx: ctx, in: in, have: map[int][]byte{}}
-}
-
+// chunkReader fetches chunks as they are read, and keeps them. It is for the few that planning needs: a
+// damaged table's backup, or the start of a file system.
 type chunkReader struct {
 	ctx  context.Context
 	in   *installer

@@ -33,7 +33,8 @@ const (
 // verifier reads chunks back from the medium while later ones are written. What was written had matched
 // its SHA-256, and a failing disk forges nothing, so gzip's CRC-32 is enough to recognise it.
 type verifier struct {
-	in      *installer
+	*target
+	meter   *meter
 	queue   chan written // has room for all
 	queued  atomic.Int64
 	all     chan struct{} // closed when the last is in the queue
@@ -51,13 +52,13 @@ type written struct {
 func spotSum(raw []byte) uint32 { return crc32.ChecksumIEEE(raw[:min(spotBytes, len(raw))]) }
 
 // newVerifier expects the seed, and every chunk but the first and the kept ones, to be written or zeroed.
-func newVerifier(in *installer, kept *keptChunks) *verifier {
+func newVerifier(in *installer, t *target, kept *keptChunks) *verifier {
 	expected := len(in.man.Chunks) - 1 - kept.Len()
-	if in.seed != nil {
+	if t.seed != nil {
 		expected++
 	}
 	return &verifier{
-		in: in, spots: kept.spots, queue: make(chan written, expected),
+		target: t, meter: in.meter, spots: slices.Clone(kept.spots), queue: make(chan written, expected),
 		all: make(chan struct{}), writing: make(chan struct{}, writers),
 	}
 }
@@ -67,8 +68,8 @@ func (v *verifier) write(off int64, raw []byte, crc uint32) error {
 	w := written{span: span{off, int64(len(raw))}, sum: crc, spot: spotSum(raw)}
 	v.writing <- struct{}{}
 	defer func() { <-v.writing }()
-	if _, err := v.in.disk.WriteAt(raw, off); err != nil {
-		return v.in.diskFailed(err, cannotWrite, off)
+	if _, err := v.disk.WriteAt(raw, off); err != nil {
+		return v.diskFailed(err, cannotWrite, off)
 	}
 	v.add(w)
 	return nil
@@ -95,7 +96,7 @@ func (v *verifier) run(ctx context.Context) error {
 					cancel(err)
 					return
 				}
-				v.in.meter.progressOf(wire.StageInstalling, 0.9*float64(done.Add(1))/float64(cap(v.queue)))
+				v.meter.progressOf(wire.StageInstalling, 0.9*float64(done.Add(1))/float64(cap(v.queue)))
 			}
 		})
 	}
@@ -104,14 +105,14 @@ func (v *verifier) run(ctx context.Context) error {
 	}
 	close(flushed)
 	reading.Wait()
-	v.in.disk.DropCache()
+	v.disk.DropCache()
 	slices.SortFunc(v.spots, func(a, b written) int { return cmp.Compare(a.off, b.off) })
-	if v.in.cand.Rotational {
+	if v.cand.Rotational {
 		v.spots = spread(v.spots, maxSeeks)
 	}
 	done.Store(0)
 	return each(ctx, v.spots, func(w written) error {
-		v.in.meter.progressOf(wire.StageInstalling, 0.9+0.1*float64(done.Add(1))/float64(len(v.spots)))
+		v.meter.progressOf(wire.StageInstalling, 0.9+0.1*float64(done.Add(1))/float64(len(v.spots)))
 		return v.check(w, min(w.n, spotBytes), w.spot)
 	})
 }
@@ -129,7 +130,7 @@ func (v *verifier) flush(ctx context.Context, flushed chan<- written) error {
 		case <-tick.C:
 			n = len(v.queue)
 			// A spinning disk loses more to seeks than it gains by overlap, so it reads only in its idle time.
-			if v.in.cand.Rotational {
+			if v.cand.Rotational {
 				if len(v.writing) > 0 || len(flushed) > 0 {
 					continue
 				}
@@ -139,10 +140,10 @@ func (v *verifier) flush(ctx context.Context, flushed chan<- written) error {
 		if n <= 0 {
 			continue
 		}
-		if err := v.in.disk.Sync(); err != nil {
-			return v.in.diskFailed(err, cannotWrite, noPlace)
+		if err := v.disk.Sync(); err != nil {
+			return v.diskFailed(err, cannotWrite, noPlace)
 		}
-		v.in.disk.DropCache()
+		v.disk.DropCache()
 		for left -= n; n > 0; n-- {
 			w := <-v.queue
 			if flushed <- w; left > 0 {
@@ -155,9 +156,9 @@ func (v *verifier) flush(ctx context.Context, flushed chan<- written) error {
 
 // check reads the first n bytes back.
 func (v *verifier) check(w written, n int64, crc uint32) error {
-	return v.in.read(span{w.off, n}, func(raw []byte) error {
+	return v.read(span{w.off, n}, func(raw []byte) error {
 		if w.zeros && !allZero(raw) || !w.zeros && crc32.ChecksumIEEE(raw) != crc {
-			return v.in.differs(w.off)
+			return v.differs(w.off)
 		}
 		return nil
 	})
@@ -168,39 +169,39 @@ func (in *installer) chunkAt(place int) span {
 	return span{int64(place) * chunkBytes, int64(in.man.ChunkLen(place))}
 }
 
-// readChunk passes what the disk holds at a chunk's place to use, which must not keep it.
+// readChunk passes what the first disk holds at a chunk's place to use, which must not keep it.
 func (in *installer) readChunk(place int, use func(raw []byte) error) error {
 	return in.read(in.chunkAt(place), use)
 }
 
 // read is readChunk for any span that is no longer than a chunk.
-func (in *installer) read(s span, use func(raw []byte) error) error {
-	raw := in.buffers.get(int(s.n))
-	defer in.buffers.put(raw)
-	if _, err := in.disk.ReadAt(raw, s.off); err != nil {
-		return in.diskFailed(err, cannotRead, s.off)
+func (t *target) read(s span, use func(raw []byte) error) error {
+	raw := t.buffers.get(int(s.n))
+	defer t.buffers.put(raw)
+	if _, err := t.disk.ReadAt(raw, s.off); err != nil {
+		return t.diskFailed(err, cannotRead, s.off)
 	}
 	return use(raw)
 }
 
 // put writes up to a chunk of bytes durably and reads them back.
-func (in *installer) put(off int64, data []byte) error {
-	buf := in.buffers.get(len(data))
-	defer in.buffers.put(buf)
+func (t *target) put(off int64, data []byte) error {
+	buf := t.buffers.get(len(data))
+	defer t.buffers.put(buf)
 	copy(buf, data)
-	if _, err := in.disk.WriteAt(buf, off); err != nil {
-		return in.diskFailed(err, cannotWrite, off)
+	if _, err := t.disk.WriteAt(buf, off); err != nil {
+		return t.diskFailed(err, cannotWrite, off)
 	}
-	if err := in.disk.Sync(); err != nil {
-		return in.diskFailed(err, cannotWrite, off)
+	if err := t.disk.Sync(); err != nil {
+		return t.diskFailed(err, cannotWrite, off)
 	}
-	in.disk.DropCache()
+	t.disk.DropCache()
 	clear(buf)
-	if _, err := in.disk.ReadAt(buf, off); err != nil {
-		return in.diskFailed(err, cannotRead, off)
+	if _, err := t.disk.ReadAt(buf, off); err != nil {
+		return t.diskFailed(err, cannotRead, off)
 	}
 	if !bytes.Equal(buf, data) {
-		return in.differs(off)
+		return t.differs(off)
 	}
 	return nil
 }

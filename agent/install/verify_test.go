@@ -39,7 +39,7 @@ func TestEveryChunkIsReadAfterTheLastWrite(t *testing.T) {
 			in, d := newInstaller(Options{}), new(emptyDisk)
 			in.disk, in.cand.Rotational = d, spinning
 			in.man = wire.Manifest{SizeBytes: (last + 1) * chunkBytes, ChunkBytes: chunkBytes, Chunks: make([]string, last+1)}
-			v := newVerifier(in, new(keptChunks))
+			v := newVerifier(in, &in.target, new(keptChunks))
 			for place := 1; place < last; place++ {
 				v.add(written{span: in.chunkAt(place), zeros: true})
 			}

@@ -11,8 +11,8 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// write puts the seed, and every chunk but the first and the kept ones, on the disk and reads them back.
-// Fetching, zeroing and reading back overlap.
+// write puts the seed, and every chunk but the first and the kept ones, on each disk of the system and
+// reads them back. Fetching, zeroing and reading back overlap, and so do the disks.
 func (in *installer) write(ctx context.Context, kept *keptChunks) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -21,18 +21,25 @@ func (in *installer) write(ctx context.Context, kept *keptChunks) error {
 			cancel(err)
 		}
 	}
-	v := newVerifier(in, kept)
+	var verifiers []*verifier
 	var zeroing, reading sync.WaitGroup
-	zeroing.Go(func() {
-		check(in.writeSeed(v))
-		check(in.zero(ctx, v))
-	})
-	if in.cand.Rotational { // its head would jump between the zeros and the data
+	for _, t := range in.copies {
+		v := newVerifier(in, t, kept)
+		verifiers = append(verifiers, v)
+		zeroing.Go(func() {
+			check(v.writeSeed())
+			check(in.zero(ctx, v))
+		})
+	}
+	// The head of a spinning disk would jump between the zeros and the data.
+	if slices.ContainsFunc(in.copies, func(t *target) bool { return t.cand.Rotational }) {
 		zeroing.Wait()
 	}
-	reading.Go(func() { check(v.run(ctx)) })
+	for _, v := range verifiers {
+		reading.Go(func() { check(v.run(ctx)) })
+	}
 	in.meter.stage(wire.StageDownloading, "writing the image")
-	if check(in.download(ctx, kept.ChunkSet, v)); ctx.Err() == nil {
+	if check(in.download(ctx, kept.ChunkSet, verifiers)); ctx.Err() == nil {
 		in.meter.stage(wire.StageInstalling, "reading the disk back")
 	}
 	zeroing.Wait()
@@ -42,7 +49,7 @@ func (in *installer) write(ctx context.Context, kept *keptChunks) error {
 
 // download fetches and writes the missing chunks. Equal chunks are fetched once, under the number of the
 // first.
-func (in *installer) download(ctx context.Context, kept wire.ChunkSet, v *verifier) error {
+func (in *installer) download(ctx context.Context, kept wire.ChunkSet, verifiers []*verifier) error {
 	first := map[string]int{}
 	places := map[int][]int{}
 	total := 0
@@ -61,35 +68,48 @@ func (in *installer) download(ctx context.Context, kept wire.ChunkSet, v *verifi
 			in.cache.Add(i, name).Written(i)
 		}
 	}
-	in.meter.expect(len(places))
 	var done atomic.Int64
 	done.Store(int64(kept.Len()))
-	return in.fetch.run(ctx, slices.Collect(maps.Keys(places)), func(i int, raw []byte, crc uint32) (int, error) {
+	store := func(i int, raw []byte, crc uint32) (int, error) {
 		in.noteESP(raw)
 		for _, place := range places[i] {
 			if err := ctx.Err(); err != nil {
 				return 0, err
 			}
-			if err := v.write(in.chunkAt(place).off, raw, crc); err != nil {
+			if err := together(verifiers, func(v *verifier) error { return v.write(in.chunkAt(place).off, raw, crc) }); err != nil {
 				return 0, err
 			}
 			in.meter.wrote(len(raw))
 			in.meter.progress(float64(done.Add(1)) / float64(total))
 		}
 		return places[i][0], nil
-	})
+	}
+	for i, raw := range in.early.have {
+		if places[i] == nil {
+			continue
+		}
+		place, err := store(i, raw, crc32.ChecksumIEEE(raw))
+		if err != nil {
+			return err
+		}
+		in.cache.Add(i, in.man.Chunks[i]).Written(place)
+		delete(places, i)
+	}
+	clear(in.early.have)
+	in.meter.expect(len(places))
+	return in.fetch.run(ctx, slices.Collect(maps.Keys(places)), store)
 }
 
 // writeSeed writes the seed like a chunk. On a disk with a faked size it can land in the image, which only
 // reading both back shows.
-func (in *installer) writeSeed(v *verifier) error {
-	if in.seed == nil {
+func (v *verifier) writeSeed() error {
+	if v.seed == nil {
 		return nil
 	}
-	buf := in.buffers.get(len(in.seed))
-	defer in.buffers.put(buf)
-	copy(buf, in.seed)
-	return v.write(in.table.seedOff, buf, crc32.ChecksumIEEE(buf))
+	buf := v.buffers.get(len(v.seed))
+	defer v.buffers.put(buf)
+	copy(buf, v.seed)
+	return v.write(v.table.seedOff, buf, crc32.ChecksumIEEE(buf))
 }
 
 // zero makes the image's zero chunks zeros on the disk. It takes one at a time, because Linux locks the
@@ -100,8 +120,8 @@ func (in *installer) zero(ctx context.Context, v *verifier) error {
 			continue
 		}
 		s := in.chunkAt(i)
-		if err := in.disk.Zero(s.off, s.n); err != nil {
-			return in.diskFailed(err, cannotWipe, s.off)
+		if err := v.disk.Zero(s.off, s.n); err != nil {
+			return v.diskFailed(err, cannotWipe, s.off)
 		}
 		v.add(written{span: s, zeros: true})
 		in.meter.progressOf(wire.StagePartitioning, 0.5+0.5*float64(i)/float64(len(in.man.Chunks)))

@@ -183,6 +183,12 @@ type guess struct {
 // look collects evidence from one partition.
 func (g *guess) look(kind string, v *disk.Volume) {
 	switch kind {
+	case "md":
+		if inner := v.Mirrored(); inner != nil {
+			if kind, _ := inner.Identify(); kind != "md" {
+				g.look(kind, inner)
+			}
+		}
 	case "ntfs", "refs", "bitlocker":
 		g.windows = true
 	case "vmfs":
