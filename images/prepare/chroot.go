@@ -1,0 +1,128 @@
+package prepare
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path"
+	"slices"
+	"strings"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// chroot is the mounted copy of an image. It is valid only on the thread that inChroot made for it.
+type chroot struct {
+	ctx   context.Context
+	files *os.Root // no link in the image leads out of it
+
+	image, loopControl *os.File
+	sector             int
+	loops              []*os.File
+	mounts             []string // in the order in which they were made
+	volumes            []string // those of mounts that are the image's
+}
+
+// searchPath is the PATH of the image's programs.
+const searchPath = "/usr/sbin:/usr/bin:/sbin:/bin"
+
+// enter runs as process 1 of new namespaces, and hides the host's disks, arrays and kernel arguments.
+// Nothing is mounted at /sys, so EFI variables are out of reach too.
+const enter = `mount -n -t proc -o ro,nosuid,nodev proc /proc || exit
+for file in cmdline diskstats mdstat partitions swaps; do
+	[ ! -e /proc/$file ] || mount -n --bind /dev/.empty /proc/$file || exit
+done
+"$@"`
+
+// run runs a program of the image. Whatever that starts ends with it.
+func (c *chroot) run(args ...string) error {
+	_, err := c.output(nil, args...)
+	return err
+}
+
+// output is run with further environment variables. It returns what the program printed.
+func (c *chroot) output(env []string, args ...string) (string, error) {
+	cmd := exec.CommandContext(c.ctx, "/bin/sh", append([]string{"-c", enter, "sh"}, args...)...)
+	cmd.Dir = "/"
+	cmd.Env = append([]string{"PATH=" + searchPath, "HOME=/tmp", "TMPDIR=/tmp", "LC_ALL=C", "SYSTEMD_OFFLINE=1"}, env...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Chroot: rootDir, Setsid: true, Pdeathsig: syscall.SIGKILL,
+		Cloneflags: unix.CLONE_NEWNS | unix.CLONE_NEWPID | unix.CLONE_NEWUTS | unix.CLONE_NEWIPC}
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		return "", fmt.Errorf("%s failed in the image: %w%s", args[0], err, lastLines(string(out)))
+	}
+	return string(out), nil
+}
+
+// lastLines quotes the end of a program's output, without anything that a terminal would act on.
+func lastLines(out string) (quoted string) {
+	lines := strings.FieldsFunc(out, func(r rune) bool { return r == '\n' || r == '\r' })
+	for _, line := range lines[max(len(lines)-12, 0):] {
+		quoted += "\n  " + strings.Map(func(r rune) rune {
+			if r < ' ' || r > '~' {
+				return ' '
+			}
+			return r
+		}, line)
+	}
+	return quoted
+}
+
+// write writes a file of the image. An existing one keeps its owner and label.
+func (c *chroot) write(name, content string, mode fs.FileMode) error {
+	err := c.files.MkdirAll(path.Dir(name), 0o755)
+	if err != nil {
+		return err
+	}
+	return c.files.WriteFile(name, []byte(content), mode)
+}
+
+// edit changes a file of the image, if it has that file.
+func (c *chroot) edit(name string, change func(string) string) error {
+	old, err := c.files.ReadFile(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return c.files.WriteFile(name, []byte(change(string(old))), 0o644)
+}
+
+func (c *chroot) exists(name string) bool {
+	_, err := c.files.Lstat(name)
+	return err == nil
+}
+
+// lending replaces files of the image while f runs. The contents stay in /run, so they never reach the disk.
+func (c *chroot) lending(files map[string]string, f func() error) error {
+	const aside = ".lpmos-aside"
+	var replaced []string
+	for name, content := range files {
+		if c.exists(name) {
+			replaced = append(replaced, name)
+			err := c.files.Rename(name, name+aside)
+			if err != nil {
+				return err
+			}
+		}
+		lent := "run/lpmos/lent/" + name
+		err := errors.Join(c.write(lent, content, 0o755), c.files.Symlink("/"+lent, name))
+		if err != nil {
+			return err
+		}
+	}
+	err := f()
+	for name := range files {
+		if slices.Contains(replaced, name) {
+			err = errors.Join(err, c.files.Rename(name+aside, name))
+		} else {
+			err = errors.Join(err, c.files.Remove(name))
+		}
+	}
+	return err
+}

@@ -1,0 +1,119 @@
+package prepare
+
+import (
+	"encoding/binary"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/disk"
+	"github.com/lpmos/lpmos/images/rootfs"
+)
+
+// filesystem is what the superblock of a partition says. Only ext, xfs and FAT have more than kind and label.
+type filesystem struct {
+	kind, label string
+	uuid        string // as blkid prints it
+	bytes, free int64
+}
+
+func (f filesystem) isExt() bool { return strings.HasPrefix(f.kind, "ext") }
+
+// mountable reports whether it can hold /, /boot or /var of a prepared image.
+func (f filesystem) mountable() bool { return f.isExt() || f.kind == "xfs" }
+
+func readFilesystem(r *io.SectionReader) (filesystem, error) {
+	var f filesystem
+	var err error
+	f.kind, f.label, err = disk.Identify(r, 0, r.Size())
+	if err != nil || !f.mountable() && f.kind != "vfat" {
+		return f, err
+	}
+	b, err := readAt(r, 0, 2048)
+	if err != nil {
+		return f, err
+	}
+	le, be := binary.LittleEndian, binary.BigEndian
+	var block, blocks, free uint64
+	switch f.kind {
+	case "xfs": // struct xfs_dsb in Linux, fs/xfs/libxfs/xfs_format.h
+		block, blocks, free = uint64(be.Uint32(b[4:])), be.Uint64(b[8:]), be.Uint64(b[144:])
+		f.uuid = formatUUID(b[32:48])
+	case "vfat": // Microsoft's FAT specification, section 3
+		block, blocks = uint64(le.Uint16(b[11:])), uint64(le.Uint16(b[19:]))
+		if blocks == 0 {
+			blocks = uint64(le.Uint32(b[32:]))
+		}
+		serial := b[39:]
+		if le.Uint16(b[22:]) == 0 { // FAT32
+			serial = b[67:]
+		}
+		f.uuid = fmt.Sprintf("%04X-%04X", le.Uint16(serial[2:]), le.Uint16(serial))
+	default: // Linux, Documentation/filesystems/ext4/super.rst
+		s := b[1024:]
+		block, blocks, free = 1024<<min(le.Uint32(s[0x18:]), 16), uint64(le.Uint32(s[0x4:])), uint64(le.Uint32(s[0xc:]))
+		const has64Bits = 0x80
+		if le.Uint32(s[0x60:])&has64Bits != 0 {
+			blocks |= uint64(le.Uint32(s[0x150:])) << 32
+			free |= uint64(le.Uint32(s[0x158:])) << 32
+		}
+		f.uuid = formatUUID(s[0x68:0x78])
+	}
+	if block == 0 || blocks == 0 || blocks > uint64(r.Size())/block {
+		return f, fmt.Errorf("its %s file system does not fit in it", f.kind)
+	}
+	f.bytes, f.free = int64(blocks*block), int64(min(free, blocks)*block)
+	return f, nil
+}
+
+func formatUUID(b []byte) string {
+	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
+}
+
+// tree is the files of a file system that is not mounted.
+type tree interface {
+	ReadFile(path string, limit int64) ([]byte, error)
+	List(path string) ([]disk.Entry, error)
+}
+
+// openTree opens an ext, xfs or FAT file system.
+func openTree(kind string, r *io.SectionReader) (tree, error) {
+	switch kind {
+	case "xfs":
+		return rootfs.XFS(r)
+	case "vfat":
+		return disk.Open(r, 0, r.Size()).FAT()
+	}
+	return disk.Open(r, 0, r.Size()).Ext()
+}
+
+// text returns a small file, or nothing if it cannot be read.
+func text(t tree, path string) string {
+	b, _ := t.ReadFile(path, 4*mib)
+	return string(b)
+}
+
+func hasFile(t tree, path string) bool {
+	_, err := t.ReadFile(path, 1)
+	return err == nil
+}
+
+// names lists a folder. One that cannot be read is empty.
+func names(t tree, dir string) (all []string) {
+	list, _ := t.List(dir)
+	for _, e := range list {
+		all = append(all, e.Name)
+	}
+	return all
+}
+
+// setting returns the last value of key in a file of KEY=value lines.
+func setting(file, key string) (value string) {
+	for line := range strings.Lines(file) {
+		v, ok := strings.CutPrefix(line, key+"=")
+		if ok {
+			value = strings.Trim(strings.TrimSpace(v), `"'`)
+		}
+	}
+	return value
+}

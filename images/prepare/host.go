@@ -1,0 +1,66 @@
+package prepare
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// workBytes is about what package lists, packages and an unpacked initramfs take.
+const workBytes = 2 * gib
+
+// checkHost says what this host lacks to prepare the system.
+func checkHost(sys *system, o Options, work string) error {
+	if os.Geteuid() != 0 {
+		return errors.New("only root can mount it and run its programs; run the command with sudo")
+	}
+	err := isolated(func() error { return nil })
+	if err != nil {
+		return err
+	}
+	control, err := os.OpenFile(loopControl, os.O_RDWR, 0)
+	if err != nil {
+		return fmt.Errorf("this host has no loop devices (%w); run modprobe loop, or leave the container", err)
+	}
+	_ = control.Close() // nothing was written
+	if sys.arch != runtime.GOARCH && !emulates(sys.arch) {
+		return fmt.Errorf("its programs are for %s; prepare it on such a host, or install qemu-user-static on this one", sys.arch)
+	}
+	if o.Mirror && len(sys.menusOnESP()) > 0 {
+		_, err := exec.LookPath("mcopy")
+		if err != nil {
+			return errors.New("its GRUB menu is on the EFI system partition, which needs mcopy; install the package mtools")
+		}
+	}
+	need := int64(workBytes)
+	for _, p := range sys.parts {
+		need += p.fs.bytes - p.fs.free
+	}
+	var st unix.Statfs_t
+	err = unix.Statfs(work, &st)
+	if err != nil {
+		return fmt.Errorf("free space in %s: %w", work, err)
+	}
+	free := int64(st.Bavail) * int64(st.Bsize)
+	if free < need {
+		return fmt.Errorf("it needs %s in %s, where %s are free; make room, or choose another place with --out or TMPDIR",
+			size(need), filepath.Dir(work), size(free))
+	}
+	return nil
+}
+
+// emulates reports whether the kernel runs programs of another architecture inside a chroot, which takes
+// the flag F of binfmt_misc.
+func emulates(arch string) bool {
+	name := map[string]string{"amd64": "qemu-x86_64", "arm64": "qemu-aarch64"}[arch]
+	entry, _ := os.ReadFile("/proc/sys/fs/binfmt_misc/" + name)
+	_, flags, _ := strings.Cut(string(entry), "flags:")
+	flags, _, _ = strings.Cut(flags, "\n")
+	return strings.HasPrefix(string(entry), "enabled") && strings.Contains(flags, "F")
+}

@@ -1,0 +1,95 @@
+package prepare
+
+import (
+	"embed"
+	"errors"
+	"fmt"
+	"io/fs"
+	"regexp"
+	"strings"
+)
+
+// files holds what is put into images.
+//
+//go:embed files
+var files embed.FS
+
+// mark tells the import that an image was prepared for a mirror.
+const mark = "etc/lpmos/mirror-ready"
+
+// add puts one of files into the image.
+func (c *chroot) add(file, name string, mode fs.FileMode) error {
+	content, err := files.ReadFile("files/" + file)
+	if err != nil {
+		return err
+	}
+	return c.write(name, string(content), mode)
+}
+
+// arrayLine matches an ARRAY line of mdadm.conf, and the indented lines that continue it.
+var arrayLine = regexp.MustCompile(`(?m)^ARRAY.*\n?([ \t].*\n?)*`)
+
+// makeMirrorReady makes the system start from whatever arrays it finds itself on, or from a plain disk.
+func makeMirrorReady(c *chroot, sys *system, lay *layout, o Options) error {
+	const units, timer = "etc/systemd/system/", "lpmos-degraded-arrays.timer"
+	withoutArrays := func(conf string) string { return arrayLine.ReplaceAllString(conf, "") }
+	err := errors.Join(
+		c.edit("etc/mdadm/mdadm.conf", withoutArrays),
+		c.edit("etc/mdadm.conf", withoutArrays),
+		// Also without dracut, since an upgrade may change over to it.
+		c.add("dracut.conf", "etc/dracut.conf.d/zz-lpmos-mirror.conf", 0o644),
+		c.add("degraded-arrays.service", units+"lpmos-degraded-arrays.service", 0o644),
+		c.add("degraded-arrays.timer", units+timer, 0o644),
+		c.files.MkdirAll(units+"sysinit.target.wants", 0o755),
+		c.files.RemoveAll(units+"sysinit.target.wants/"+timer),
+		c.files.Symlink("../"+timer, units+"sysinit.target.wants/"+timer))
+	if err != nil {
+		return err
+	}
+	if sys.family == debian {
+		err = mirrorDebian(c, sys, o)
+	} else {
+		err = mirrorRedHat(c, sys, lay, o)
+	}
+	if err != nil {
+		return err
+	}
+	return c.write(mark, "lpmos image prepare made this system ready to start from a mirror.\n", 0o644)
+}
+
+// makeInitramfs makes the file for one kernel, and checks that it can start an array.
+func makeInitramfs(c *chroot, sys *system, o Options, release, file string) error {
+	o.Log("making the initramfs of %s", release)
+	build, list := []string{"update-initramfs", "-c", "-k", release}, "lsinitramfs"
+	if sys.family == redHat || sys.has("dracut") && !sys.has("mkinitramfs") {
+		build, list = []string{"dracut", "--force", "--no-hostonly", file, release}, "lsinitrd"
+	}
+	err := c.run(build...)
+	if err != nil {
+		return err
+	}
+	content, err := c.output(nil, list, file)
+	if err != nil {
+		return err
+	}
+	builtIn := strings.Contains(text(sys.root.files, "lib/modules/"+release+"/modules.builtin"), "/raid1.ko")
+	if !strings.Contains(content, "bin/mdadm") || !builtIn && !strings.Contains(content, "/raid1.ko") {
+		return fmt.Errorf("%s left mdadm or the raid1 driver out of %s; remove the image's setting that omits them", build[0], file)
+	}
+	return nil
+}
+
+// rootArgument matches the root in a kernel's command line.
+var rootArgument = regexp.MustCompile(`([\s"'=]|^)root=((?:PARTUUID=|PARTLABEL=|/dev/)[^\s"']+)`)
+
+// checkRoot refuses a boot menu that names the root by its partition, which is one half of the mirror.
+func checkRoot(name, menu string) error {
+	for line := range strings.Lines(menu) {
+		match := rootArgument.FindStringSubmatch(line)
+		if match != nil && !strings.HasPrefix(strings.TrimSpace(line), "#") {
+			return fmt.Errorf("its %s starts the kernel with %q, which would use one disk of a mirror alone; remove that from the image's GRUB settings",
+				name, "root="+match[2])
+		}
+	}
+	return nil
+}

@@ -1,0 +1,164 @@
+package prepare
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+)
+
+// missingPackages returns the packages whose programs the options need and the system lacks.
+func (s *system) missingPackages(o Options) (packages []string) {
+	need := func(program, inDebian, inRedHat string) {
+		name := map[family]string{debian: inDebian, redHat: inRedHat}[s.family]
+		if !s.has(program) && !slices.Contains(packages, name) {
+			packages = append(packages, name)
+		}
+	}
+	if o.Mirror || o.Data {
+		need("mdadm", "mdadm", "mdadm")
+	}
+	if o.Mirror {
+		// lpmos-disks replace uses these two.
+		need("sfdisk", "fdisk", "util-linux")
+		need("efibootmgr", "efibootmgr", "efibootmgr")
+		if !s.has("update-initramfs") {
+			need("dracut", "initramfs-tools", "dracut")
+		}
+	}
+	if o.Data {
+		need("lvm", "lvm2", "lvm2")
+		need("mkfs.xfs", "xfsprogs", "xfsprogs")
+		need("mkfs.ext4", "e2fsprogs", "e2fsprogs")
+	}
+	return packages
+}
+
+// debianSources are for a Debian that has none, because cloud-init writes them at the first boot.
+const debianSources = `deb http://deb.debian.org/debian %[1]s main
+deb http://deb.debian.org/debian %[1]s-updates main
+deb http://deb.debian.org/debian-security %[1]s-security main
+`
+
+// lacksSources reports whether it is a Debian without package sources.
+func (s *system) lacksSources() bool {
+	if s.codename == "" {
+		return false
+	}
+	all := text(s.root.files, "etc/apt/sources.list")
+	for _, name := range names(s.root.files, "etc/apt/sources.list.d") {
+		all += "\n" + text(s.root.files, "etc/apt/sources.list.d/"+name)
+	}
+	return !slices.ContainsFunc(strings.Split(all, "\n"), func(line string) bool {
+		return strings.HasPrefix(line, "deb ") || strings.HasPrefix(line, "URIs:")
+	})
+}
+
+func (s *system) sourcesName(o Options) string {
+	switch {
+	case o.Sources != nil:
+		return "the servers in --sources"
+	case s.lacksSources():
+		return "deb.debian.org"
+	}
+	return "its package sources"
+}
+
+// installPackages lends the image this host's way to the network while its package manager runs.
+func installPackages(c *chroot, sys *system, o Options) error {
+	packages := sys.missingPackages(o)
+	if len(packages) == 0 {
+		return nil
+	}
+	lent := map[string]string{}
+	for _, name := range []string{"etc/resolv.conf", "etc/hosts"} {
+		content, err := os.ReadFile("/" + name)
+		if err == nil {
+			lent[name] = string(content)
+		}
+	}
+	var env []string
+	for _, name := range []string{"http_proxy", "https_proxy", "no_proxy"} {
+		for _, spelling := range []string{strings.ToUpper(name), name} {
+			value := os.Getenv(spelling)
+			if value != "" {
+				env = append(env, name+"="+value)
+			}
+		}
+	}
+	install := installWithDNF
+	if sys.family == debian {
+		install = installWithAPT
+		lent["usr/sbin/policy-rc.d"] = "#!/bin/sh\nexit 101\n" // no service may start
+	}
+	// A package's script may make up a machine ID, which every machine would then share.
+	id, idErr := c.files.ReadFile("etc/machine-id")
+	err := c.lending(lent, func() error { return install(c, sys, o, env, packages) })
+	if err != nil {
+		return err
+	}
+	if errors.Is(idErr, os.ErrNotExist) {
+		return c.files.RemoveAll("etc/machine-id")
+	}
+	return errors.Join(idErr, c.write("etc/machine-id", string(id), 0o444))
+}
+
+func unreachable(err error) error {
+	return fmt.Errorf("%w\nIf its package sources cannot be reached from here, set http_proxy and https_proxy, or give others with --sources", err)
+}
+
+func installWithAPT(c *chroot, sys *system, o Options, env, packages []string) error {
+	// Package scripts would make the initramfs and the menu several times, before their settings are there.
+	const idle = "#!/bin/sh\n"
+	err := errors.Join(c.write("run/lpmos/bin/update-initramfs", idle, 0o755), c.write("run/lpmos/bin/update-grub", idle, 0o755))
+	for _, dir := range []string{"lists/partial", "cache/archives/partial", "log"} {
+		err = errors.Join(err, c.files.MkdirAll("tmp/apt/"+dir, 0o755))
+	}
+	env = append(env, "DEBIAN_FRONTEND=noninteractive", "NEEDRESTART_SUSPEND=1", "INITRD=No")
+	apt := []string{"apt-get", "-q", "-y", "-o", "Dir::State::lists=/tmp/apt/lists", "-o", "Dir::Cache=/tmp/apt/cache", "-o", "Dir::Log=/tmp/apt/log",
+		"-o", "Acquire::Languages=none", "-o", "APT::Update::Error-Mode=any", "-o", "DPkg::Use-Pty=0", "-o", "DPkg::Options::=--force-confold",
+		"-o", "DPkg::Path=/run/lpmos/bin:" + searchPath}
+	sources := string(o.Sources)
+	if o.Sources == nil && sys.lacksSources() {
+		sources = fmt.Sprintf(debianSources, sys.codename)
+	}
+	if sources != "" {
+		name := "run/lpmos/sources.list"
+		if strings.Contains(sources, "URIs:") {
+			name = "run/lpmos/deb822.sources"
+		}
+		err = errors.Join(err, c.write(name, sources, 0o644))
+		apt = append(apt, "-o", "Dir::Etc::sourcelist=/"+name, "-o", "Dir::Etc::sourceparts=-")
+	}
+	if err != nil {
+		return err
+	}
+	o.Log("fetching the lists of packages")
+	_, err = c.output(env, append(apt, "update")...)
+	if err != nil {
+		return unreachable(err)
+	}
+	o.Log("installing %s", strings.Join(packages, ", "))
+	_, err = c.output(env, slices.Concat(apt, []string{"install", "--no-install-recommends", "--no-remove"}, packages)...)
+	return err
+}
+
+func installWithDNF(c *chroot, _ *system, o Options, env, packages []string) error {
+	dnf := []string{"dnf", "-y", "--setopt=cachedir=/tmp/dnf", "--setopt=logdir=/tmp/dnf-log", "--setopt=install_weak_deps=False"}
+	if o.Sources != nil {
+		err := c.write("run/lpmos/repos/lpmos.repo", string(o.Sources), 0o644)
+		if err != nil {
+			return err
+		}
+		dnf = append(dnf, "--setopt=reposdir=/run/lpmos/repos")
+	}
+	o.Log("fetching the lists of packages")
+	_, err := c.output(env, append(dnf, "makecache")...)
+	if err != nil {
+		return unreachable(err)
+	}
+	o.Log("installing %s", strings.Join(packages, ", "))
+	_, err = c.output(env, slices.Concat(dnf, []string{"install"}, packages)...)
+	return err
+}

@@ -1,0 +1,147 @@
+// Package prepare makes a disk image ready for a mirror and for data disks. It reads the image without
+// mounting it and refuses what it cannot do. It then copies the image into a new layout, and runs the
+// image's own package manager and tools in that copy. The original is only read.
+package prepare
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+const (
+	mib = 1 << 20
+	gib = 1 << 30
+)
+
+// DefaultRootBytes is the size of a root that no longer grows, because /var does.
+const DefaultRootBytes = 16e9
+
+// Options say what an image is made ready for.
+type Options struct {
+	Mirror bool
+	Data   bool // add the tools for data disks
+	Var    bool // make /var the last partition
+	// RootBytes is the size of the root partition in front of /var; 0 for DefaultRootBytes.
+	RootBytes int64
+	// Sources replaces the image's package sources while it is prepared: a sources.list or a .repo file.
+	Sources []byte
+	// Log is told each step before it is taken.
+	Log func(format string, args ...any)
+}
+
+// The contents of the work directory.
+const (
+	imageFile  = "image.raw"
+	rootDir    = "root"    // where the image is mounted
+	scratchDir = "scratch" // its /tmp meanwhile
+)
+
+// Run prepares a copy of src, and returns the name of that sparse raw file. It lies in work, an empty
+// directory that the caller removes. Nothing is mounted or attached when Run returns.
+func Run(ctx context.Context, src *Disk, work string, o Options) (string, error) {
+	sys, err := inspect(src, o)
+	if err != nil {
+		return "", err
+	}
+	lay, err := arrange(sys, o)
+	if err != nil {
+		return "", err
+	}
+	err = checkHost(sys, o, work)
+	if err != nil {
+		return "", err
+	}
+	o.Log("this is %s; its programs will run as root on this host", sys.name)
+	packages := sys.missingPackages(o)
+	if len(packages) > 0 {
+		o.Log("it needs %s, so %s must be reachable", strings.Join(packages, ", "), sys.sourcesName(o))
+	}
+
+	o.Log("copying the image, %s", size(lay.size))
+	name := filepath.Join(work, imageFile)
+	file, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o644)
+	if err != nil {
+		return "", err
+	}
+	err = lay.write(ctx, file, src)
+	if err == nil {
+		err = inChroot(ctx, work, file, lay, func(c *chroot) error { return change(c, sys, lay, o) })
+	}
+	if ctx.Err() != nil {
+		err = ctx.Err()
+	}
+	err = errors.Join(err, file.Sync(), file.Close())
+	if err != nil {
+		return "", err
+	}
+	return name, nil
+}
+
+// change does everything that needs the image mounted.
+func change(c *chroot, sys *system, lay *layout, o Options) error {
+	for _, p := range lay.parts {
+		if p.grows() {
+			o.Log("enlarging %s to %s", p.mount, size(p.fsBytes))
+			err := c.run(growCommand(p)...)
+			if err != nil {
+				return err
+			}
+		}
+	}
+	if lay.newVar != nil {
+		o.Log("moving /var to partition %d", lay.newVar.Number)
+		err := splitVar(c, lay.newVar)
+		if err != nil {
+			return err
+		}
+	}
+	if o.Mirror || lay.newVar != nil {
+		err := c.write("etc/fstab", rewriteFstab(sys.fstab, lay), 0o644)
+		if err != nil {
+			return err
+		}
+	}
+	err := installPackages(c, sys, o)
+	if err != nil {
+		return err
+	}
+	if o.Mirror {
+		err = makeMirrorReady(c, sys, lay, o)
+		if err != nil {
+			return err
+		}
+	}
+	return relabel(c, sys, o)
+}
+
+// relabel gives new files their SELinux labels. A kernel without the image's policy leaves them unlabelled.
+func relabel(c *chroot, sys *system, o Options) error {
+	if sys.policy == "" {
+		return nil
+	}
+	o.Log("setting SELinux labels")
+	// Without -m, setfiles skips every mount on a host that has no SELinux.
+	return c.run("setfiles", "-m", "-F", "-e", "/dev", "-e", "/proc", "-e", "/run", "-e", "/sys", "-e", "/tmp",
+		"/etc/selinux/"+sys.policy+"/contexts/files/file_contexts", "/")
+}
+
+func size(n int64) string { return fleet.Bytes(uint64(n)) }
+
+func roundUp(n, unit int64) int64 { return (n + unit - 1) / unit * unit }
+
+// readAt returns n bytes, all of them or an error.
+func readAt(r io.ReaderAt, off int64, n int) ([]byte, error) {
+	b := make([]byte, n)
+	_, err := io.ReadFull(io.NewSectionReader(r, off, int64(n)), b)
+	if err != nil {
+		return nil, fmt.Errorf("read the image at byte %d: %w", off, err)
+	}
+	return b, nil
+}
