@@ -41,7 +41,7 @@ func imageCommand(node *nodeFlags) *cobra.Command {
 		})}
 	remove := &cobra.Command{Use: "delete NAME", Short: "Delete an image that no open task uses", Args: exactly(1, "an image's name"),
 		RunE: node.with(node.deleteImage)}
-	cmd.AddCommand(list, show, imageCatalog(node), imageImport(node), remove, imageBuild(node))
+	cmd.AddCommand(list, show, imageCatalog(node), imageImport(node), remove, imageBuild(node), imagePrepare(node))
 	return cmd
 }
 

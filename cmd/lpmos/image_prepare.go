@@ -1,0 +1,127 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/images/prepare"
+	"github.com/lpmos/lpmos/ui/textfile"
+)
+
+// preparing is one "lpmos image prepare".
+type preparing struct {
+	prepare.Options
+	rootSize, sources string
+	out, as           string
+}
+
+func imagePrepare(node *nodeFlags) *cobra.Command {
+	var p preparing
+	cmd := &cobra.Command{Use: "prepare NAME|FILE", Short: "Make an image ready for a mirror or for data disks", Args: exactly(1, "an image's name, or a file and --out"),
+		Long: "Prepares a copy of an image of the Debian or the Red Hat family on this host, and imports it under the same\n" +
+			"name. With --out it prepares a file and needs no node. The result still installs on one plain disk.\n\n" +
+			"It needs root, loop devices, the image's architecture and a way to the image's package sources.\n" +
+			"It runs the image's own programs as root on this host, so prepare only images that you trust.",
+		Example: "  sudo lpmos image prepare debian-13 --mirror\n  sudo lpmos image prepare alma-9 --mirror --data --var --as alma-9-storage\n" +
+			"  sudo lpmos image prepare noble.img --mirror --out noble-ready.raw",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			err := p.readFlags()
+			if err != nil {
+				return err
+			}
+			start := time.Now()
+			p.Log = func(format string, a ...any) {
+				if !node.json {
+					_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "%6.1fs  %s\n", time.Since(start).Seconds(), fmt.Sprintf(format, a...))
+				}
+			}
+			if p.out == "" {
+				return p.stored(node)(cmd, args)
+			}
+			err = p.file(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			return node.print(cmd.OutOrStdout(), map[string]string{"file": p.out}, func(w io.Writer) { row(w, p.out) })
+		}}
+	f := cmd.Flags()
+	f.BoolVar(&p.Mirror, "mirror", false, "make it start from a mirror of two disks")
+	f.BoolVar(&p.Data, "data", false, "add the tools for data disks: mdadm, lvm2, xfsprogs and e2fsprogs")
+	f.BoolVar(&p.Var, "var", false, "make /var a partition of its own, which grows at the install in place of the root")
+	f.StringVar(&p.rootSize, "root-size", "", "with --var: the `size` of the root (default 16GB)")
+	f.StringVar(&p.as, "as", "", "import the result under this `name`, and keep the original")
+	f.StringVar(&p.out, "out", "", "prepare a file, and write the raw disk to this new `file`")
+	f.StringVar(&p.sources, "sources", "", "take packages from the sources in this `file` (a sources.list or a .repo file) instead of the image's")
+	return cmd
+}
+
+func (p *preparing) readFlags() error {
+	switch {
+	case !p.Mirror && !p.Data && !p.Var:
+		return &usageError{errors.New("say what to prepare the image for: --mirror, --data or --var")}
+	case p.out != "" && p.as != "":
+		return &usageError{errors.New("give --as for an image of the cluster or --out for a file, not both")}
+	case p.rootSize != "" && !p.Var:
+		return &usageError{errors.New("--root-size needs --var; without it the root grows to the end of the disk")}
+	}
+	if p.rootSize != "" {
+		n, ok := fleet.ParseSize(strings.ToLower(p.rootSize))
+		if !ok || n == 0 || n > 1<<50 {
+			return &usageError{fmt.Errorf("--root-size %q: write a size such as 16GB or 20GiB", p.rootSize)}
+		}
+		p.RootBytes = int64(n)
+	}
+	if p.sources != "" {
+		text, err := textfile.ReadFile(p.sources)
+		if err != nil {
+			return fmt.Errorf("--sources: %w", err)
+		}
+		if strings.TrimSpace(text) == "" {
+			return &usageError{fmt.Errorf("--sources: %s is empty", p.sources)}
+		}
+		p.Sources = []byte(text)
+	}
+	return nil
+}
+
+// file prepares a file. The result appears under its name only when it is complete.
+func (p *preparing) file(ctx context.Context, name string) error {
+	_, err := os.Lstat(p.out)
+	if err == nil {
+		return &conflictError{fmt.Errorf("%s exists; remove it, or give another --out", p.out)}
+	}
+	f, err := openImage(name)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = f.Close() }()
+	src, err := prepare.OpenFile(f)
+	if err != nil {
+		return fmt.Errorf("cannot prepare %s: %w", name, err)
+	}
+	return p.run(ctx, name, src, filepath.Dir(p.out), func(result string) error { return os.Rename(result, p.out) })
+}
+
+// run prepares src in a temporary directory below dir, and lets keep take the result.
+func (p *preparing) run(ctx context.Context, name string, src *prepare.Disk, dir string, keep func(result string) error) error {
+	work, err := os.MkdirTemp(dir, "lpmos-prepare-")
+	if err != nil {
+		return fmt.Errorf("make a directory for the copy: %w", err)
+	}
+	result, err := prepare.Run(ctx, src, work, p.Options)
+	if err != nil {
+		err = fmt.Errorf("cannot prepare %s: %w", name, err)
+	} else {
+		err = keep(result)
+	}
+	return errors.Join(err, os.RemoveAll(work))
+}
