@@ -219,7 +219,7 @@ func (n *node) openServers(examine func(context.Context) api.DoctorReport) error
 	n.power.Booting, n.power.Crowded = n.consoles.RecordBoot, n.consoles.Yield
 	n.page, err = ui.New(ui.Config{
 		API: api.Config{
-			Cluster: clusterAdapter{state}, Images: imageAdapter{n.store, fetcher}, SealWebhook: n.hooks.Seal, BMCs: n.power, Discoverer: n.discover,
+			Cluster: clusterAdapter{state}, Images: imageAdapter{n.store, fetcher}, ImageData: n.replica.Handler(), SealWebhook: n.hooks.Seal, BMCs: n.power, Discoverer: n.discover,
 			Catalog:   catalogAdapter{cfg.Catalog, cfg.CatalogMirror, imageAdapter{n.store, fetcher}},
 			Sightings: boot, Leases: boot, Contact: n.agents, Membership: memberAdapter{n.member}, Examine: examine,
 			Name: cfg.Name, Region: cfg.Region, Version: n.version, Holdings: state.Status, CheckDHCP: checkMachineOptions, Signer: n.grants.signer,

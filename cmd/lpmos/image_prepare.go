@@ -14,6 +14,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/images/prepare"
+	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/textfile"
 )
 
@@ -45,7 +46,7 @@ func imagePrepare(node *nodeFlags) *cobra.Command {
 				}
 			}
 			if p.out == "" {
-				return p.stored(node)(cmd, args)
+				return p.byName(cmd, node, args)
 			}
 			err = p.file(cmd.Context(), args[0])
 			if err != nil {
@@ -70,6 +71,8 @@ func (p *preparing) readFlags() error {
 		return &usageError{errors.New("say what to prepare the image for: --mirror, --data or --var")}
 	case p.out != "" && p.as != "":
 		return &usageError{errors.New("give --as for an image of the cluster or --out for a file, not both")}
+	case p.as != "" && !fleet.ValidName(p.as):
+		return &usageError{fmt.Errorf("--as %.80q: use a-z, 0-9, dot, dash and underscore, 64 at most", p.as)}
 	case p.rootSize != "" && !p.Var:
 		return &usageError{errors.New("--root-size needs --var; without it the root grows to the end of the disk")}
 	}
@@ -91,6 +94,26 @@ func (p *preparing) readFlags() error {
 		p.Sources = []byte(text)
 	}
 	return nil
+}
+
+func (p *preparing) byName(cmd *cobra.Command, node *nodeFlags, args []string) error {
+	if !fleet.ValidName(args[0]) {
+		return &usageError{fmt.Errorf("%q is not the name of an image; to prepare a file, give --out too", args[0])}
+	}
+	return node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		img, err := p.stored(cmd.Context(), c, args[0])
+		if err != nil {
+			return err
+		}
+		err = node.print(cmd.OutOrStdout(), img, func(w io.Writer) {
+			row(w, "prepared", img.Name, size(img.SizeBytes), "stored "+size(img.StoredBytes), img.Digest)
+			sayCopies(w, img)
+		})
+		if err == nil && p.Mirror && img.Facts != nil && img.Facts.NoMirror != "" {
+			return fmt.Errorf("image %s was prepared and imported, but the node does not take it for a mirror: %s", img.Name, img.Facts.NoMirror)
+		}
+		return err
+	})(cmd, args)
 }
 
 // file prepares a file. The result appears under its name only when it is complete.

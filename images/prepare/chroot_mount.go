@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"os/exec"
 	"path"
 	"runtime"
 	"slices"
@@ -134,8 +135,26 @@ func (c *chroot) addDevice(p *placed) error {
 		return err
 	}
 	c.loops = append(c.loops, loop)
+	if p.grows() && p.fs.isExt() {
+		err = c.growExt(p)
+		if err != nil {
+			return fmt.Errorf("enlarge %s, for which this host's e2fsprogs must be as new as the image's: %w", p.mount, err)
+		}
+	}
 	// GRUB names the root by UUID only if it finds this link.
 	return os.Symlink(device(p), path.Join("/dev/disk/by-uuid", p.fs.uuid))
+}
+
+// growExt makes a file system fill its device before it is mounted. To grow a mounted one takes a
+// capability that many containers lack.
+func (c *chroot) growExt(p *placed) error {
+	const repaired = 1
+	var exit *exec.ExitError
+	err := runOnHost(c.ctx, "e2fsck", "-f", "-p", device(p))
+	if err != nil && (!errors.As(err, &exit) || exit.ExitCode() != repaired) {
+		return err
+	}
+	return runOnHost(c.ctx, "resize2fs", device(p))
 }
 
 func (c *chroot) mountVolume(p *placed, at string) error {

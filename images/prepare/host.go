@@ -1,6 +1,7 @@
 package prepare
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -8,6 +9,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"syscall"
 
 	"golang.org/x/sys/unix"
 )
@@ -16,7 +18,7 @@ import (
 const workBytes = 2 * gib
 
 // checkHost says what this host lacks to prepare the system.
-func checkHost(sys *system, o Options, work string) error {
+func checkHost(sys *system, lay *layout, o Options, work string) error {
 	if os.Geteuid() != 0 {
 		return errors.New("only root can mount it and run its programs; run the command with sudo")
 	}
@@ -32,15 +34,15 @@ func checkHost(sys *system, o Options, work string) error {
 	if sys.arch != runtime.GOARCH && !emulates(sys.arch) {
 		return fmt.Errorf("its programs are for %s; prepare it on such a host, or install qemu-user-static on this one", sys.arch)
 	}
-	if o.Mirror && len(sys.menusOnESP()) > 0 {
-		_, err := exec.LookPath("mcopy")
-		if err != nil {
-			return errors.New("its GRUB menu is on the EFI system partition, which needs mcopy; install the package mtools")
-		}
+	if o.Mirror && len(sys.menusOnESP()) > 0 && !onHost("mcopy") {
+		return errors.New("its GRUB menu is on the EFI system partition, which needs mcopy; install the package mtools")
 	}
 	need := int64(workBytes)
-	for _, p := range sys.parts {
+	for _, p := range lay.parts {
 		need += p.fs.bytes - p.fs.free
+		if p.grows() && p.fs.isExt() && !onHost("resize2fs") {
+			return fmt.Errorf("its %s has to grow, which needs resize2fs; install the package e2fsprogs", p.mount)
+		}
 	}
 	var st unix.Statfs_t
 	err = unix.Statfs(work, &st)
@@ -51,6 +53,23 @@ func checkHost(sys *system, o Options, work string) error {
 	if free < need {
 		return fmt.Errorf("it needs %s in %s, where %s are free; make room, or choose another place with --out or TMPDIR",
 			size(need), filepath.Dir(work), size(free))
+	}
+	return nil
+}
+
+func onHost(program string) bool {
+	_, err := exec.LookPath(program)
+	return err == nil
+}
+
+// runOnHost runs one of the host's programs.
+func runOnHost(ctx context.Context, args ...string) error {
+	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
+	cmd.Env = append(os.Environ(), "MTOOLS_SKIP_CHECK=1")
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("%s failed: %w%s", args[0], err, lastLines(string(out)))
 	}
 	return nil
 }

@@ -98,7 +98,9 @@ func (s *system) readPartitions(src *Disk) error {
 	return nil
 }
 
-func osRelease(t tree) string { return cmp.Or(text(t, "etc/os-release"), text(t, "usr/lib/os-release")) }
+func osRelease(t tree) string {
+	return cmp.Or(text(t, "etc/os-release"), text(t, "usr/lib/os-release"))
+}
 
 func (s *system) findRoot() error {
 	for _, p := range s.parts {

@@ -70,8 +70,8 @@ func arrange(sys *system, o Options) (*layout, error) {
 			p.Start = roundUp(end, mib)
 		}
 		end = p.End()
-		if p.grows() && !sys.has(growCommand(p)[0]) {
-			return nil, fmt.Errorf("its %s has to grow, but it lacks the program %s", p.mount, growCommand(p)[0])
+		if p.grows() && p.fs.kind == "xfs" && !sys.has("xfs_growfs") {
+			return nil, fmt.Errorf("its %s has to grow, but it lacks the program xfs_growfs", p.mount)
 		}
 	}
 	lay.size = roundUp(end+mib, wire.ChunkBytes) // the last MiB is for the backup GPT
@@ -114,14 +114,6 @@ func (l *layout) addVar(sys *system, rootBytes int64) error {
 	v.mount, v.fs = "/var", filesystem{kind: root.fs.kind, uuid: disk.MakeGUID("/var beside " + root.fs.uuid).String()}
 	l.parts, l.newVar = append(l.parts, v), v
 	return nil
-}
-
-// growCommand makes a mounted file system fill its device, which ends at fsBytes.
-func growCommand(p *placed) []string {
-	if p.fs.kind == "xfs" {
-		return []string{"xfs_growfs", p.mount}
-	}
-	return []string{"resize2fs", device(p)}
 }
 
 // write copies the image into an empty file, in this layout.

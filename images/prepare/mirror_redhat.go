@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"regexp"
 	"strings"
 )
@@ -91,11 +90,9 @@ func writeToESP(c *chroot, lay *layout, name, content string) error {
 		if !p.ESP() || p.mount == "" {
 			continue
 		}
-		cmd := exec.CommandContext(c.ctx, "mcopy", "-o", "-i", fmt.Sprintf("%s@@%d", imageFile, p.Start), temporary, "::/"+name)
-		cmd.Env = append(os.Environ(), "MTOOLS_SKIP_CHECK=1")
-		out, err := cmd.CombinedOutput()
+		err = runOnHost(c.ctx, "mcopy", "-o", "-i", fmt.Sprintf("%s@@%d", imageFile, p.Start), temporary, "::/"+name)
 		if err != nil {
-			return fmt.Errorf("write %q to the EFI system partition: %w%s", name, err, lastLines(string(out)))
+			return fmt.Errorf("write %q to the EFI system partition: %w", name, err)
 		}
 	}
 	return nil

@@ -54,7 +54,7 @@ func Run(ctx context.Context, src *Disk, work string, o Options) (string, error)
 	if err != nil {
 		return "", err
 	}
-	err = checkHost(sys, o, work)
+	err = checkHost(sys, lay, o, work)
 	if err != nil {
 		return "", err
 	}
@@ -65,6 +65,11 @@ func Run(ctx context.Context, src *Disk, work string, o Options) (string, error)
 	}
 
 	o.Log("copying the image, %s", size(lay.size))
+	for _, p := range lay.parts {
+		if p.grows() {
+			o.Log("%s grows from %s to %s", p.mount, size(p.fs.bytes), size(p.fsBytes))
+		}
+	}
 	name := filepath.Join(work, imageFile)
 	file, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o644)
 	if err != nil {
@@ -87,9 +92,8 @@ func Run(ctx context.Context, src *Disk, work string, o Options) (string, error)
 // change does everything that needs the image mounted.
 func change(c *chroot, sys *system, lay *layout, o Options) error {
 	for _, p := range lay.parts {
-		if p.grows() {
-			o.Log("enlarging %s to %s", p.mount, size(p.fsBytes))
-			err := c.run(growCommand(p)...)
+		if p.grows() && p.fs.kind == "xfs" { // ext has grown before it was mounted
+			err := c.run("xfs_growfs", p.mount)
 			if err != nil {
 				return err
 			}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"log/slog"
+	"net/http"
 	"net/netip"
 	"time"
 
@@ -175,10 +176,11 @@ type Contact interface {
 	LastContact(machineID string) time.Time
 }
 
-// Config configures a Server. Catalog, Membership, Leases, BMCs, Discoverer, OnImport, Logger and Examine are optional.
+// Config configures a Server. ImageData, Catalog, Membership, Leases, BMCs, Discoverer, OnImport, Logger and Examine are optional.
 type Config struct {
 	Cluster    Cluster
 	Images     Images
+	ImageData  http.Handler // serves /manifest/DIGEST and /chunk/DIGEST
 	Catalog    Catalog
 	Sightings  Sightings
 	Contact    Contact

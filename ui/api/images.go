@@ -25,6 +25,7 @@ type ImageList struct {
 func (s *Server) imageRoutes() {
 	route(s, http.MethodGet, "/images", 200, auth.Viewer, "List images", s.listImages)
 	route(s, http.MethodDelete, "/images/{name}", 204, auth.Admin, "Delete an image", s.deleteImage)
+	s.imageDataRoutes()
 
 	reg := s.api.OpenAPI().Components.Schemas
 	text := &huma.Schema{Type: huma.TypeString}
