@@ -182,6 +182,7 @@ var currentWording = wording{
 		"other_disk":            "the disk to erase is {disk} ({size:bytes}), it was {former} ({former_size:bytes})",
 		"contents_changed":      "the contents of disk {disk} have changed",
 		"further_disks_changed": "the further disks to erase, or their contents, have changed",
+		"storage_changed":       "the mirror or the data disks are not as they were shown",
 		"old_seeds_changed":     "the old first-boot data on the other disks is not as it was shown",
 		"other_disks_changed":   "the other disks have changed",
 		"erasure_changed":       "the command that erases a disk, or what it does not reach, has changed",

@@ -101,6 +101,11 @@ func (s *State) Draft(b CreateBatch, p BatchPlan, at time.Time) (*Task, *Machine
 	if p.Hostname != m.Name && !spec.OnlyErases() {
 		spec.Hostname = p.Hostname
 	}
+	if img := s.images[spec.Image]; img != nil {
+		if err := checkStorageImage(spec.Settings, img); err != nil {
+			return nil, nil, err
+		}
+	}
 	if spec.Network != nil { // this much can be said before the machine has reported
 		if _, err := spec.Network.addressing(m, s.level); err != nil {
 			return nil, nil, err

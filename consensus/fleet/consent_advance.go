@@ -8,7 +8,8 @@ import "github.com/lpmos/lpmos/agent/wire"
 //
 //   - the disks that are not erased: their contents, and which removable ones are there, unless
 //     they hold first-boot data that was not shown (seedsAsShown);
-//   - what running does to a system that LPMOS has installed on a disk to erase (sameInstall).
+//   - what running does to a system that LPMOS has installed on a disk to erase (sameInstall), and
+//     to its data disks (sameDataDisk).
 //
 // From then on it is an ordinary approval, which any difference cancels.
 
@@ -57,7 +58,7 @@ func (s *State) changesSince(shown wire.Plan, fresh *wire.Plan, m *Machine) []ph
 		if s.level >= LevelConsent && unseenByAgent(found[i].Contents) {
 			expected.OS = ""
 		}
-		if sameInstall(expected, found[i].Contents, m) {
+		if sameInstall(expected, found[i].Contents, m) || sameDataDisk(disks[i], found[i].Contents, m) {
 			disks[i].Contents = found[i].Contents
 		}
 	}

@@ -21,7 +21,7 @@ var guards = []struct {
 	{LevelFirst, notPutAside},
 	{LevelConsent, disksAreCounted},
 	{LevelConsent, sparesProtectedStorage},
-	{LevelConsent, emptyingIsKnown},
+	{LevelConsent, furtherDisksAreKnown},
 }
 
 func (s *State) checkGuards(a *candidate) error {
@@ -129,14 +129,22 @@ func disksAreCounted(_ *State, a *candidate) error {
 	return refuse(Precondition, "the plan of machine %s erases %s, and you confirmed %d; review it again", a.machine.Name, howMany(disks, "disk"), a.row.diskCount())
 }
 
-// emptyingIsKnown wants the number of disks with the approval of a plan that empties some. A program that
-// knows only installs looks at one disk and an image, gives no number, and so cannot approve such a plan.
-func emptyingIsKnown(_ *State, a *candidate) error {
+// countedDisks is the number that the approval of the plan has to give, or 0 for an install on one disk.
+func countedDisks(p *wire.Plan) int {
+	if p.Erasure != nil || p.Storage != nil && len(p.AlsoErase) > 0 {
+		return len(p.Disks())
+	}
+	return 0
+}
+
+// furtherDisksAreKnown wants that number. A program that knows only plain installs looks at one disk and
+// an image, gives no number, and so cannot approve a plan that does more.
+func furtherDisksAreKnown(_ *State, a *candidate) error {
 	plan, given := a.consent.Plan, a.decision.Disks
 	if a.row != nil {
 		given = a.row.Disks
 	}
-	if plan.Erasure == nil || given == len(plan.Disks()) {
+	if counted := countedDisks(plan); counted == 0 || given == counted {
 		return nil
 	}
 	return refuse(Conflict, "the plan of machine %s is no plain install: it erases %s, and the approval has to give that number as disks; approve it on the page or with a current lpmos",
@@ -174,8 +182,8 @@ func (s *State) protectedSharer(disk wire.PlanDisk) *Machine {
 }
 
 // Confirm returns the serials whose last characters the approver must type because these disks hold
-// data, with commas between them. It is "" if all are blank. Of a plan that empties disks, which may
-// be dozens and are counted as well, the first with data stands for all.
+// data, with commas between them. It is "" if all are blank. Disks that are emptied may be dozens and
+// are counted as well, so the plan's first disk with data stands for all of those.
 func Confirm(p *wire.Plan) string { return strings.Join(disksWithData(p), ",") }
 
 func disksWithData(p *wire.Plan) (serials []string) {
@@ -183,12 +191,9 @@ func disksWithData(p *wire.Plan) (serials []string) {
 		return nil
 	}
 	for _, d := range p.Disks() {
-		if !d.Contents.Blank() {
+		if !d.Contents.Blank() && (!d.Emptied || len(serials) == 0) {
 			serials = append(serials, d.String())
 		}
-	}
-	if p.Erasure != nil && len(serials) > 1 {
-		return serials[:1]
 	}
 	return serials
 }

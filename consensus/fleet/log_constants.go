@@ -1,6 +1,10 @@
 package fleet
 
-import "time"
+import (
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
 
 // Everything in this file is part of the log's meaning. Rules read these values, so a build with
 // other values would compute a different state from the same log. To change one, add a Level and
@@ -113,6 +117,30 @@ var (
 	hashPolicies   = []string{"layer2", "layer2+3", "layer3+4", "encap2+3", "encap3+4"}
 	hashingModes   = []string{"802.3ad", "balance-xor", "balance-tlb", "balance-alb"}
 	netplanSystems = []string{"debian", "ubuntu"} // whose cloud images hand the network to netplan
+)
+
+// Mirrors and data disks.
+const (
+	maxDataEntries  = 16
+	maxDataVolumes  = 16   // of one entry
+	maxDataDisks    = 128  // of one entry
+	maxDiskList     = 2048 // bytes of an entry's rule or names
+	maxMountPoint   = 128
+	maxVolumeSize   = 32 // bytes of its text
+	maxStorageName  = 24 // with "any:" and groupEnding, it fits the 32 bytes of an array's name
+	groupEnding     = "-vg"
+	maxLayoutsTried = 100
+	minDataPart     = 32 << 20
+	arrayOverhead   = 4 << 20 // of each member, for its superblock and bitmap
+	lvmExtent       = 4 << 20
+)
+
+var (
+	fewestDisks        = map[wire.RAIDLevel]int{wire.RAID0: 2, wire.RAID1: 2, wire.RAID5: 3, wire.RAID6: 4, wire.RAID10: 4}
+	smallestFilesystem = map[string]uint64{"ext4": 16 << 20, "xfs": 300 << 20}
+	// Data disks cannot be mounted in systemTrees or at varMounts.
+	systemTrees = []string{"/bin", "/boot", "/dev", "/efi", "/etc", "/lib", "/lib32", "/lib64", "/proc", "/root", "/run", "/sbin", "/sys", "/tmp", "/usr", "/var/lib/cloud", "/var/lib/dpkg", "/var/lib/lpmos", "/var/lib/rpm", "/var/lib/systemd", "/var/lock", "/var/run", "/var/tmp"}
+	varMounts   = []string{"/var", "/var/lib", "/var/log"}
 )
 
 // An erase whose machine has restarted.

@@ -18,8 +18,12 @@ func (s *State) CheckFeatures(b Body) error {
 	if p, ok := b.(PutProfile); ok && p.Profile.Kind == ProfileProgram && p.Profile.Args != "" {
 		return s.CheckLevel(LevelConsent, "give a program --args")
 	}
-	if emptiesDisks(b) {
+	set := settingsIn(b)
+	if set.EmptiesDisks() {
 		return s.CheckLevel(LevelConsent, "empty disks")
+	}
+	if set.UsesStorage() {
+		return s.CheckLevel(LevelConsent, "use a mirror or data disks")
 	}
 	if s.level >= LevelRacks {
 		return nil
@@ -31,16 +35,17 @@ func (s *State) CheckFeatures(b Body) error {
 	return refuse(Conflict, "to use %s, first upgrade these nodes: %s", feature, strings.Join(behind, ", "))
 }
 
-func emptiesDisks(b Body) bool {
+// settingsIn returns the settings that a command has, if any.
+func settingsIn(b Body) Settings {
 	switch b := b.(type) {
 	case CreateTask:
-		return b.Spec.EmptiesDisks()
+		return b.Spec.Settings
 	case CreateBatch:
-		return b.Settings.EmptiesDisks()
+		return b.Settings
 	case PutPreset:
-		return b.Preset.EmptiesDisks()
+		return b.Preset.Settings
 	}
-	return false
+	return Settings{}
 }
 
 func featureOfRacks(b Body) string {

@@ -155,6 +155,7 @@ func writeLog(t *testing.T, name string) {
 	do(EndEveryBoot{MachineID: "m8"})
 	do(SetEveryBoot{MachineID: "m8", Profile: "rescue", Token: "every-2"})
 	eraseInLog(r, do)
+	layoutInLog(r, do)
 	storageInLog(r, do)
 	if err := errors.Join(os.WriteFile(name+".jsonl", out.Bytes(), 0o644), os.WriteFile(name+".snapshot", snapshotOf(t, r.s), 0o644)); err != nil {
 		t.Fatal(err)

@@ -83,6 +83,8 @@ type Machine struct {
 	// Erasing is the disk that the unfinished install may erase, as it was before;
 	// nil when it did not boot then either.
 	Erasing *wire.PlanDisk `json:"erasing,omitempty"`
+	// Begun are the disks that an unfinished install with a mirror or data disks may have left half erased.
+	Begun []wire.DiskID `json:"begun,omitempty"`
 
 	// NextBoot is its pending one-time boot, and LastBoot the last one that it started.
 	NextBoot *NextBoot    `json:"next_boot,omitempty"`

@@ -30,7 +30,8 @@ func (m *Machine) keepsSystem(p *wire.Plan) bool {
 	case m.Unfinished || m.Erased != nil:
 		return false
 	case m.hasInstalledDisk():
-		return stays(m.Installed.Disk)
+		isOtherHalf := func(d wire.Disk) bool { return m.inOldMirror(d) && !d.Contents.Blank() && stays(d.ID()) }
+		return stays(m.Installed.Disk) || slices.ContainsFunc(m.Inventory.Disks, isOtherHalf)
 	}
 	// Of a system that LPMOS has not written, only the disks tell. A weak sign counts if no erased disk has one.
 	takesSystem := slices.ContainsFunc(p.Disks(), func(d wire.PlanDisk) bool { return mightBoot(d.Contents) })
@@ -63,7 +64,7 @@ func mayBoot(c wire.Contents) bool {
 func (m *Machine) markErased(t *Task) {
 	m.Installed, m.KeptSpec, m.LastBoot = nil, nil, nil
 	m.StorageKey = ""
-	m.Unfinished, m.HalfErased = false, false
+	m.Unfinished, m.HalfErased, m.Begun = false, false, nil
 	m.Erased = &Erased{TaskID: t.ID, Method: t.Plan.Erasure.Method, At: t.FinishedAt, Disks: len(t.Plan.Disks()),
 		NotReached: len(t.Plan.Erasure.NotReached)}
 	for _, d := range t.Plan.Untouched {

@@ -16,6 +16,9 @@ func (s *State) MakePlan(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
 	if spec.EmptiesDisks() && m.OldAgentWaits() {
 		return wire.Plan{}, errOldAgent(m, "empty disks")
 	}
+	if spec.UsesStorage() && m.OldAgentWaits() {
+		return wire.Plan{}, errOldAgent(m, "make a mirror or use data disks")
+	}
 	if spec.OnlyErases() {
 		return planErase(m, spec.Settings)
 	}
@@ -30,6 +33,10 @@ func (s *State) MakePlan(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
 	if err := planSystem(&p, m, spec, img); err != nil {
 		return wire.Plan{}, err
 	}
+	if err := planArrays(&p, m, spec, img); err != nil {
+		return wire.Plan{}, err
+	}
+	warnOfErasedData(&p, m)
 	growVolumes(&p, m, img)
 	addOldSeeds(&p, m, img)
 	return p, nil
@@ -97,11 +104,11 @@ func MakePlan(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
 	if img.Arch != "" && cpu != "" && img.Arch != cpu {
 		return wire.Plan{}, refuse(Conflict, "image %s is for %s machines and %s is an %s machine: it would not start", img.Name, img.Arch, m.Name, cpu)
 	}
-	choice, err := chooseDisk(m.Inventory.Disks, spec.Disk, img, takenWholeBy(m, spec.EraseOthers))
+	chosen, err := chooseLayout(m, spec.Settings, img)
 	if err != nil {
 		return wire.Plan{}, err
 	}
-	disk := choice.disk
+	disk := chosen.system[0]
 	p := wire.Plan{
 		MachineID:     m.ID,
 		SystemUUID:    m.IDs.UUID,
@@ -117,8 +124,8 @@ func MakePlan(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
 			UserData:      spec.UserData,
 		},
 		Untouched: []wire.PlanDisk{},
-		Notes:     choice.notes,
-		Warnings:  choice.warnings,
+		Notes:     chosen.notes,
+		Warnings:  chosen.warnings,
 	}
 	for _, d := range m.Inventory.Disks {
 		if d.ID() != disk.ID() { // other paths to the disk have its identity
@@ -128,9 +135,10 @@ func MakePlan(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
 	slices.SortFunc(p.Untouched, func(a, b wire.PlanDisk) int {
 		return strings.Compare(a.WWN+"/"+a.Serial+"/"+a.Path, b.WWN+"/"+b.Serial+"/"+b.Path)
 	})
+	chosen.addTo(&p)
 	layOut(&p, spec.Settings, img)
 	if spec.EraseOthers != "" {
-		if err := emptyOthers(&p, m, spec.EraseOthers); err != nil {
+		if err := emptyOthers(&p, m, spec.EraseOthers, chosen); err != nil {
 			return wire.Plan{}, err
 		}
 	}
@@ -169,6 +177,7 @@ func planChanges(old, new *wire.Plan) []phrase {
 	add(!sameSeeds || !slices.Equal(old.SeedsLeft, new.SeedsLeft), phrase{"old_seeds_changed", nil})
 	sameCommand := !sameDisk || old.Erase.Command == new.Erase.Command
 	add(!sameCommand || asJSON(old.Erasure) != asJSON(new.Erasure), phrase{"erasure_changed", nil})
+	add(asJSON(old.Storage) != asJSON(new.Storage), phrase{"storage_changed", nil})
 	add(old.Image.Digest != new.Image.Digest, phrase{"image_replaced", args{"image": new.Image.Name}})
 	add(asJSON(old.FirstBoot) != asJSON(new.FirstBoot) || asJSON(old.Layout) != asJSON(new.Layout), phrase{"settings_changed", nil})
 	add(len(out) == 0 && old.Hash() != new.Hash(), phrase{"ids_changed", nil})

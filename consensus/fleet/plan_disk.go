@@ -79,9 +79,16 @@ func chooseDisk(disks []wire.Disk, want string, img *Image, takenWhole func(wire
 			c.warnings = append(c.warnings, note)
 		}
 	}
+	c.explainIdentity(len(disks), paths)
+	return c, nil
+}
+
+// explainIdentity says so if the disk is known only by its place, or has several paths. The machine has
+// that many disks.
+func (c *choice) explainIdentity(disks int, paths map[string][]string) {
 	if id := c.disk.ID(); id.Path != "" {
 		known := fmt.Sprintf("disk %s has neither a serial number nor a WWN: it is identified by where it is attached (%s) and by its size", c.disk.Name, id.Path)
-		if len(disks) == 1 {
+		if disks == 1 {
 			c.notes = append(c.notes, known)
 		} else {
 			c.warnings = append(c.warnings, known)
@@ -90,7 +97,6 @@ func chooseDisk(disks []wire.Disk, want string, img *Image, takenWhole func(wire
 	if others := paths[c.disk.Name]; len(others) > 0 {
 		c.notes = append(c.notes, fmt.Sprintf("%s and %s are paths to one disk, which is written through one of them", c.disk.Name, strings.Join(others, ", ")))
 	}
-	return c, nil
 }
 
 // noDisk says why none can be taken.

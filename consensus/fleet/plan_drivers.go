@@ -18,9 +18,14 @@ func warnOfDrivers(p *wire.Plan, inv *wire.Inventory, img *Image) {
 	for _, text := range withoutDriver(inv.WithoutDriver()) {
 		p.Warnings = append(p.Warnings, text+"; "+addDriver)
 	}
-	if img.Facts != nil && slices.Contains(img.Facts.Lacks, "vmd") && behindVMD(inv, p.Erase.DiskID) {
-		p.Warnings = append(p.Warnings, fmt.Sprintf("disk %s is behind Intel VMD, and the kernel of image %s (%s) has no driver for that (vmd): it would not find its root; "+
-			"switch VMD off in the firmware setup, or use another image", p.Erase.Name, img.Name, img.Facts.Kernel))
+	if img.Facts == nil || !slices.Contains(img.Facts.Lacks, "vmd") {
+		return
+	}
+	for _, d := range disksInUse(p) {
+		if behindVMD(inv, d.DiskID) {
+			p.Warnings = append(p.Warnings, fmt.Sprintf("disk %s is behind Intel VMD, and the kernel of image %s (%s) has no driver for that (vmd): it would not find %s; "+
+				"switch VMD off in the firmware setup, or use another image", d.Name, img.Name, img.Facts.Kernel, d.holds))
+		}
 	}
 }
 

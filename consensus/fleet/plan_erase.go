@@ -44,25 +44,25 @@ func planErase(m *Machine, set Settings) (wire.Plan, error) {
 }
 
 // emptyOthers has the plan of an install empty the machine's other disks.
-func emptyOthers(p *wire.Plan, m *Machine, method wire.EraseMethod) error {
-	e := othersOf(m, method, p.Erase.DiskID)
+func emptyOthers(p *wire.Plan, m *Machine, method wire.EraseMethod, used layout) error {
+	e := othersOf(m, method, slices.Concat(used.system, used.data), used.kept)
 	if len(e.chosen) == 0 {
 		p.Warnings = slices.Concat(p.Warnings, e.skipped, e.unreachable)
 		return nil
 	}
-	var err error
-	p.AlsoErase, err = e.addTo(p)
+	emptied, err := e.addTo(p)
+	p.AlsoErase = append(p.AlsoErase, emptied...)
 	return err
 }
 
-// othersOf chooses the disks that are emptied beside the one that is installed on. Like the rules that
-// choose that one, it leaves removable disks alone.
-func othersOf(m *Machine, method wire.EraseMethod, installedOn wire.DiskID) *emptying {
+// othersOf chooses the disks that are emptied beside those that are installed on or kept. Like the rules that
+// choose those, it leaves removable disks alone.
+func othersOf(m *Machine, method wire.EraseMethod, installedOn, kept []wire.Disk) *emptying {
 	e := &emptying{machine: m, method: method, all: distinctDisks(m.Inventory), installedOn: installedOn}
 	var others []wire.Disk
 	for _, d := range e.all {
 		switch {
-		case d.ID() == installedOn:
+		case hasDisk(installedOn, d.ID()), hasDisk(kept, d.ID()):
 		case removable(d):
 			e.skipped = append(e.skipped, fmt.Sprintf("disk %s is removable, so it is not erased", diskLabel(d)))
 		default:
@@ -79,7 +79,7 @@ type emptying struct {
 	method      wire.EraseMethod
 	all         []wire.Disk // of the machine, each once
 	named       bool        // a person has said which
-	installedOn wire.DiskID // gets the image, if there is one
+	installedOn []wire.Disk // get the image or become data disks, if there is an install
 
 	chosen      []wire.Disk
 	skipped     []string // sentences about disks that are erased only when named
@@ -222,7 +222,7 @@ func (e *emptying) sharesStorage(d wire.Disk) (other wire.Disk, kind string) {
 
 func (e *emptying) erasedAndKept() (erased, kept []wire.Disk) {
 	for _, d := range e.all {
-		if e.takes(d) || d.ID() == e.installedOn {
+		if e.takes(d) || hasDisk(e.installedOn, d.ID()) {
 			erased = append(erased, d)
 		} else {
 			kept = append(kept, d)
@@ -242,7 +242,7 @@ func diskLabel(d wire.Disk) string {
 // withEraseOthersHint adds the way on to the refusal of an install for which only disks would do that are
 // part of larger storage.
 func withEraseOthersHint(refusal error, m *Machine, spec Spec, img *Image) error {
-	if m.Inventory == nil {
+	if m.Inventory == nil || needsLayout(m, spec.Settings, img) {
 		return refusal
 	}
 	chooses := func(takenWhole func(wire.Disk) bool) bool {
@@ -265,6 +265,6 @@ func takenWholeBy(m *Machine, method wire.EraseMethod) func(wire.Disk) bool {
 		if method == "" || spans(d) == "" {
 			return false
 		}
-		return len(othersOf(m, method, d.ID()).storageBeyond(d)) == 0
+		return len(othersOf(m, method, []wire.Disk{d}, nil).storageBeyond(d)) == 0
 	}
 }

@@ -71,10 +71,13 @@ var methodNotes = map[wire.EraseMethod]string{
 
 func (e *emptying) notes(emptied []wire.PlanDisk) []string {
 	notes := []string{methodNotes[e.method]}
-	if e.installedOn.Known() {
+	if len(e.installedOn) > 0 {
 		notes[0] = "the other disks are emptied: " + notes[0]
 	}
-	if e.installedOn.Known() && e.method != wire.EraseQuick {
+	if len(e.installedOn) > 1 && e.method != wire.EraseQuick {
+		notes = append(notes, "the disks for the system and for data are not erased by that method: old data stays on them until it is overwritten")
+	}
+	if len(e.installedOn) == 1 && e.method != wire.EraseQuick {
 		notes = append(notes, "the disk that gets the image is not erased by that method: old data stays on it wherever the image writes nothing")
 	}
 	if estimate := e.estimate(emptied); estimate != "" {

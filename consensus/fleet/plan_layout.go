@@ -20,13 +20,17 @@ func layOut(p *wire.Plan, want Settings, img *Image) {
 		p.Layout.NoSeed = true
 		p.Warnings = append(p.Warnings, fmt.Sprintf("image %s has no room for first-boot data (%s): the system gets no host name, keys or network settings, and will not report when it is up", img.Name, f.NoSeed))
 	}
-	at := slices.IndexFunc(f.Partitions, func(part wire.Partition) bool { return part.Number == f.Root })
-	if f.Root == 0 || at < 0 {
+	at := slices.IndexFunc(f.Partitions, func(part wire.Partition) bool { return part.Number == cmp.Or(f.Var, f.Root) })
+	if cmp.Or(f.Var, f.Root) == 0 || at < 0 {
 		p.Notes = append(p.Notes, "no partition grows: "+f.Fixed)
 		return
 	}
 	root := f.Partitions[at]
-	grown := wire.SeedStart(p.Erase.SizeBytes, f.Table, p.Erase.LogicalSector) - root.StartBytes
+	room := p.Erase.SizeBytes
+	if mirror := plannedMirror(p); mirror != nil {
+		room = min(room, mirror.Second.SizeBytes)
+	}
+	grown := wire.SeedStart(room, f.Table, p.Erase.LogicalSector) - root.StartBytes
 	switch {
 	case want.KeepRoot:
 		p.Notes = append(p.Notes, fmt.Sprintf("%s stays at %s, as asked", partition(root), Bytes(root.SizeBytes)))
@@ -82,7 +86,7 @@ func doubts(m *Machine, p *wire.Plan, img *Image) (out []string) {
 // rootLabel is the label of the image's root file system, if it is known.
 func rootLabel(f *wire.ImageFacts) string {
 	for _, part := range f.Partitions {
-		if part.Number == f.Root {
+		if part.Number == f.Root || slices.Contains(f.Mounts, wire.ImageMount{Partition: part.Number, Path: "/"}) {
 			return part.FSLabel
 		}
 	}
@@ -94,8 +98,10 @@ func rootLabel(f *wire.ImageFacts) string {
 func lacking(inv *wire.Inventory, p *wire.Plan, f *wire.ImageFacts, img *Image) (out []string) {
 	lacks := func(driver string) bool { return driver != "" && slices.Contains(f.Lacks, driver) }
 	const better = "use the vendor's image for bare metal (often called generic or metal)"
-	if driver := controller(inv, p.Erase.DiskID); lacks(driver) {
-		out = append(out, fmt.Sprintf("the kernel of image %s (%s) has no driver for the controller of disk %s (%s): it would not find its root; %s", img.Name, f.Kernel, p.Erase.Name, driver, better))
+	for _, d := range disksInUse(p) {
+		if driver := controller(inv, d.DiskID); lacks(driver) {
+			out = append(out, fmt.Sprintf("the kernel of image %s (%s) has no driver for the controller of disk %s (%s): it would not find %s; %s", img.Name, f.Kernel, d.Name, driver, d.holds, better))
+		}
 	}
 	var cards []string
 	works := false
@@ -135,4 +141,31 @@ func controller(inv *wire.Inventory, id wire.DiskID) string {
 		return driver
 	}
 	return ""
+}
+
+// diskInUse is a disk that the installed system has to find, and what for.
+type diskInUse struct {
+	wire.PlanDisk
+	holds string
+}
+
+func disksInUse(p *wire.Plan) (disks []diskInUse) {
+	if p.Storage == nil {
+		return []diskInUse{{p.Erase, "its root"}}
+	}
+	for _, d := range systemDisksOf(p) {
+		holds := "its root"
+		if p.Storage.Mirror != nil {
+			holds = "that half of its mirror"
+		}
+		disks = append(disks, diskInUse{d, holds})
+	}
+	all := slices.Concat(p.AlsoErase, p.Untouched)
+	for _, set := range p.Storage.Data {
+		for _, part := range set.Parts {
+			at := slices.IndexFunc(all, func(d wire.PlanDisk) bool { return d.DiskID == part.Disk })
+			disks = append(disks, diskInUse{all[at], "that data disk"})
+		}
+	}
+	return disks
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // shownSettings are the settings whose values go into the audit. Viewers read it, and others may hold secrets.
-var shownSettings = []string{"image", "disk", "names", "erase_others"}
+var shownSettings = []string{"image", "disk", "names", "erase_others", "mirror", "old_data"}
 
 // presetChanges lists for the audit what saving a preset changes. old is nil for a new one.
 func presetChanges(old, saved *Preset) (changes []phrase) {

@@ -81,7 +81,7 @@ func (set Settings) Check() error {
 		return invalid("ssh_keys", "the SSH keys may have %d bytes in all", maxFirstBootFile)
 	}
 	_, err := parseNames(set.Names)
-	return cmp.Or(err, CheckDisk(set.Disk), set.checkFirstBoot(), set.CheckErase())
+	return cmp.Or(err, CheckDisk(set.Disk), set.checkFirstBoot(), set.CheckErase(), set.CheckStorage())
 }
 
 // checkFirstBoot refuses what cannot be handed to the installed system.

@@ -78,7 +78,11 @@ func (s *State) SpecFor(b CreateBatch, m *Machine) (Spec, error) {
 			return Spec{}, err
 		}
 	}
+	base.OldData = "" // only this request can have data erased
 	spec := b.Settings.Over(base.Settings).Spec()
+	if b.Reinstall && (len(spec.Data) > 0 || m.holdsDataSets()) {
+		spec.OldData = cmp.Or(spec.OldData, KeepData)
+	}
 	spec.Preset, spec.Disk = base.Preset, cmp.Or(m.Disk, spec.Disk)
 	if b.Reinstall && s.images[spec.Image] == nil {
 		return Spec{}, refuse(Conflict, "machine %s needs image %s, which is not in the store; import it, or choose another with --image", m.Name, cmp.Or(spec.Image, "(none named)"))

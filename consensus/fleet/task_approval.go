@@ -3,6 +3,7 @@ package fleet
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -44,11 +45,17 @@ func (t *Task) followApproval(whySecond string, at time.Time) {
 		return
 	}
 	t.Status, t.Review = wire.StatusApproved, ""
-	what := fmt.Sprintf("erase %s (%s) and write %s", t.Plan.Erase, Bytes(t.Plan.Erase.SizeBytes), t.Plan.Image.Name)
+	var written []string
+	for _, d := range t.Plan.Disks() {
+		if !d.Emptied {
+			written = append(written, fmt.Sprintf("%s (%s)", d, Bytes(d.SizeBytes)))
+		}
+	}
+	what := fmt.Sprintf("erase %s and write %s", strings.Join(written, ", "), t.Plan.Image.Name)
 	if !t.Plan.Installs() {
 		what = fmt.Sprintf("erase %s (%s) by method %s", howMany(len(t.Plan.Disks()), "disk"), Bytes(erasedBytes(t.Plan)), methodOf(t.Plan))
 	} else if t.Plan.Erasure != nil {
-		what += fmt.Sprintf(", and empty %s by method %s", howMany(len(t.Plan.AlsoErase), "other disk"), methodOf(t.Plan))
+		what += fmt.Sprintf(", and empty %s by method %s", howMany(len(t.Plan.Disks())-len(written), "other disk"), methodOf(t.Plan))
 	}
 	t.log(at, "approved by "+t.Approval.People()+": "+what)
 }
@@ -190,6 +197,14 @@ func (b ProtectMachine) apply(s *State, c Command) (any, error) {
 func (t *Task) finished(m *Machine) bool {
 	if t.Plan == nil || m.Inventory == nil {
 		return false
+	}
+	if mirror := plannedMirror(t.Plan); mirror != nil && !mirror.BySystem {
+		isDone := func(d wire.Disk) bool {
+			return d.ID() == mirror.Second && t.wrote(d.Contents.Marker, m) && !d.Contents.NoHead
+		}
+		if hasDisk(m.Inventory.Disks, mirror.Second) && !slices.ContainsFunc(m.Inventory.Disks, isDone) {
+			return false // the power failed between the last writes to the two
+		}
 	}
 	for _, d := range m.Inventory.Disks {
 		if d.ID() == t.Plan.Erase.DiskID && t.wrote(d.Contents.Marker, m) {

@@ -67,6 +67,7 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 	t.Progress = &wire.Progress{Stage: wire.StagePartitioning}
 	t.log(c.At, "the agent may erase "+disksText(t.Plan)+" now")
 	changed := *m
+	changed.beginToErase(t.Plan)
 	t.WasUnfinished = m.Unfinished
 	if t.Plan.Installs() || !m.keepsSystem(t.Plan) {
 		changed.Unfinished, changed.Erasing, changed.LastBoot = true, nil, nil // a profile's install no longer matters
@@ -74,7 +75,7 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 	}
 	if t.Plan.Erasure != nil {
 		t.startEmptying()
-	} else if !m.Unfinished {
+	} else if !m.Unfinished && len(t.Plan.AlsoErase) == 0 { // one disk does not show that all were spared
 		disk := t.Plan.Erase
 		changed.Erasing = &disk
 	}
@@ -209,7 +210,7 @@ func (b FinishInstall) apply(s *State, c Command) (any, error) {
 		p := *t.Progress
 		s.complete(t, &changed, p, c.At)
 		t.log(c.At, "installed; the machine boots its own disk now")
-		changed.Inventory = withContents(withSeedsRetired(changed.Inventory, t.Plan), t.Plan.Erase.DiskID, s.written(t))
+		changed.Inventory = s.withInstall(withSeedsRetired(changed.Inventory, t.Plan), t)
 	}
 	changed.AgentDone = b.Error == nil && !t.Spec.OnlyErases()
 	t.logLeft(c.At)
@@ -237,7 +238,7 @@ func (s *State) complete(t *Task, m *Machine, p wire.Progress, at time.Time) {
 	p.Percentage, p.Message = 100, "installed"
 	t.Progress = &p
 	m.Unfinished, m.Erasing, m.LastBoot = false, nil, nil
-	m.KeptSpec, m.Erased = nil, nil
+	m.KeptSpec, m.Erased, m.Begun = nil, nil, nil
 	m.Installed = &Installed{TaskID: t.ID, Image: t.Plan.Image.Name, Digest: t.Plan.Image.Digest,
 		Disk: t.Plan.Erase.DiskID, Hostname: t.Plan.FirstBoot.Hostname, At: at}
 	s.noteSystem(t, m.Installed)
@@ -265,7 +266,7 @@ func withContents(inv *wire.Inventory, disk wire.DiskID, c wire.Contents) *wire.
 	out.Disks = slices.Clone(inv.Disks)
 	for i := range out.Disks {
 		if out.Disks[i].ID() == disk {
-			out.Disks[i].Contents, out.Disks[i].Seeds = c, nil
+			out.Disks[i].Contents, out.Disks[i].Seeds, out.Disks[i].Arrays = c, nil, nil
 		}
 	}
 	return &out

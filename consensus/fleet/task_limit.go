@@ -21,6 +21,9 @@ func (sp Spec) size() int {
 	for _, key := range sp.SSHKeys {
 		n += len(key)
 	}
+	if len(sp.Data) > 0 {
+		n += len(asJSON(sp.Data))
+	}
 	for name, value := range sp.Tags {
 		n += len(name) + len(value)
 	}

@@ -110,7 +110,11 @@ func (s *State) checkSpec(sp Spec) error {
 		}
 		return invalid("image", "there is no image %s; there are: %s", sp.ImageName(), strings.Join(have, ", "))
 	}
-	return cmp.Or(sp.check(s.level), checkFormats(sp.Settings, s.images[sp.ImageName()]))
+	if err := sp.check(s.level); err != nil {
+		return err
+	}
+	img := s.images[sp.ImageName()]
+	return cmp.Or(checkFormats(sp.Settings, img), checkStorageImage(sp.Settings, img))
 }
 
 // Check refuses what is wrong with a spec whatever the state. Call it before proposing, since even a
@@ -124,7 +128,7 @@ func (sp Spec) check(level int) error {
 	if sp.OnlyErases() && sp.Hostname != "" {
 		return invalid("hostname", "an erase installs nothing, so it takes no host name")
 	}
-	return cmp.Or(sp.checkFirstBoot(), sp.CheckErase())
+	return cmp.Or(sp.checkFirstBoot(), sp.CheckErase(), sp.CheckStorage())
 }
 
 func validHostnameAt(level int, name string) bool {

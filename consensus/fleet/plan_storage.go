@@ -1,0 +1,281 @@
+package fleet
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// This file gives each disk its part in an install with a mirror or data disks. plan_mirror.go chooses
+// those for the system, plan_data.go those for data, and plan_data_keep.go finds those that are kept.
+
+// layout is the choice of the disks that an install uses.
+type layout struct {
+	machine  *Machine
+	settings Settings
+	image    *Image
+	all      []wire.Disk         // of the machine, each once
+	paths    map[string][]string // see onePath
+	kept     []wire.Disk         // with data of an earlier install
+	usable   []wire.Disk         // the others that are in the machine
+
+	system []wire.Disk // one, or the two of a mirror
+	data   []wire.Disk // that are erased for data
+	named  []wire.Disk // of those two, the ones that a person has named
+	sets   []wire.DataSet
+
+	notes, warnings []string
+}
+
+func (l *layout) note(format string, args ...any) {
+	l.notes = append(l.notes, fmt.Sprintf(format, args...))
+}
+
+func (l *layout) warn(format string, args ...any) {
+	l.warnings = append(l.warnings, fmt.Sprintf(format, args...))
+}
+
+// needsLayout reports whether more is at stake than one disk. A profile's image has no facts.
+func needsLayout(m *Machine, set Settings, img *Image) bool {
+	return set.UsesStorage() || img.Facts != nil && m.holdsOwnStorage()
+}
+
+// chooseLayout finds the disks of an install.
+func chooseLayout(m *Machine, set Settings, img *Image) (layout, error) {
+	if !needsLayout(m, set, img) {
+		c, err := chooseDisk(m.Inventory.Disks, set.Disk, img, takenWholeBy(m, set.EraseOthers))
+		return layout{system: []wire.Disk{c.disk}, notes: c.notes, warnings: c.warnings}, err
+	}
+	if err := checkStorageImage(set, img); err != nil {
+		return layout{}, err
+	}
+	l := layout{machine: m, settings: set, image: img, all: distinctDisks(m.Inventory)}
+	_, l.paths = onePath(m.Inventory.Disks)
+	for _, d := range l.all {
+		switch {
+		case set.OldData == KeepData && m.holdsDataSet(d):
+			l.kept = append(l.kept, d)
+		case !remote(d) && !d.ReadOnly:
+			l.usable = append(l.usable, d)
+		}
+	}
+	candidates, err := l.systemCandidates()
+	if err != nil {
+		return layout{}, err
+	}
+	return l.firstThatFits(candidates)
+}
+
+// firstThatFits passes over the candidates for the system that would break an old array on disks that stay.
+// That shows only once the data disks are chosen too.
+func (l *layout) firstThatFits(candidates []systemDisks) (layout, error) {
+	var refusal error
+	for _, c := range candidates[:min(len(candidates), maxLayoutsTried)] {
+		try := *l
+		try.system, try.named, try.warnings = c.disks, slices.Clone(c.named), slices.Clone(c.warnings)
+		if err := try.chooseData(); err != nil {
+			return layout{}, err
+		}
+		erased := try.erased()
+		if err := try.checkOldMirror(erased); err != nil {
+			return layout{}, err
+		}
+		err := try.checkArrays(try.system, erased)
+		if err == nil {
+			try.describeSystem()
+			return try, try.checkArrays(try.data, erased)
+		}
+		if refusal == nil {
+			refusal = err
+		}
+	}
+	return layout{}, refusal
+}
+
+// erased returns all disks that the plan erases.
+func (l *layout) erased() []wire.Disk {
+	disks := slices.Concat(l.system, l.data)
+	if l.settings.EraseOthers == "" {
+		return disks
+	}
+	return append(disks, othersOf(l.machine, l.settings.EraseOthers, disks, l.kept).chosen...)
+}
+
+// checkArrays refuses disks that a rule has chosen and whose storage reaches beyond the erased ones. Of
+// those that are named it warns.
+func (l *layout) checkArrays(disks, erased []wire.Disk) error {
+	for _, d := range disks {
+		kind := l.storageBeyond(d, erased)
+		if hasDisk(l.named, d.ID()) {
+			for _, caution := range cautions(d, kind) {
+				l.warn("%s", strings.Replace(caution, "this disk", "disk "+d.ID().String(), 1))
+			}
+		} else if kind != "" {
+			return refuse(Conflict, "disk %s of machine %s holds %s that also lies on a disk which this plan does not erase; add --erase-others to empty all of its disks, or name the disks to use",
+				diskLabel(d), l.machine.Name, kind)
+		}
+	}
+	return nil
+}
+
+// storageBeyond names a kind of storage on the disk that may reach beyond the erased disks, or "". An
+// array that LPMOS has made, or has begun to erase, may lack members.
+func (l *layout) storageBeyond(d wire.Disk, erased []wire.Disk) string {
+	kinds := spanningKinds(d)
+	if len(kinds) == 0 {
+		return ""
+	}
+	staying := otherDisks(l.all, erased)
+	isShared := slices.ContainsFunc(staying, func(other wire.Disk) bool { return shareArray(d, other) })
+	for _, kind := range kinds {
+		isOwn := l.machine.hasBegunToErase(d) || l.machine.madeArraysOn(d, kind)
+		if !d.ArraysWithin(kind, erased, staying) && (isShared || !isOwn) {
+			return kind
+		}
+	}
+	return ""
+}
+
+func shareArray(a, b wire.Disk) bool {
+	return slices.ContainsFunc(a.Arrays, func(part wire.ArrayPart) bool {
+		same := func(other wire.ArrayPart) bool { return other.Kind == part.Kind && other.Array == part.Array }
+		return part.Array != "" && slices.ContainsFunc(b.Arrays, same)
+	})
+}
+
+// find returns the one disk that has the name. Any path to it will do.
+func (l *layout) find(name string) (wire.Disk, error) {
+	var found []wire.Disk
+	for _, d := range l.all {
+		leadsHere := func(path wire.Disk) bool { return path.ID() == d.ID() && isNamed(path, name) }
+		if slices.ContainsFunc(l.machine.Inventory.Disks, leadsHere) {
+			found = append(found, d)
+		}
+	}
+	switch len(found) {
+	case 0:
+		return wire.Disk{}, refuse(Conflict, "no disk of machine %s has serial, WWN or path %.70q; it has %s", l.machine.Name, name, listDisks(l.all))
+	case 1:
+		return found[0], nil
+	}
+	return wire.Disk{}, refuse(Conflict, "%d disks of machine %s answer to %q; give the other of serial and WWN", len(found), l.machine.Name, name)
+}
+
+// whyTaken says why a disk cannot get another part in the plan even if it is named, or "".
+func (l *layout) whyTaken(d wire.Disk) string {
+	switch {
+	case hasDisk(l.kept, d.ID()):
+		return "it holds data set " + dataSetOn(d.Contents) + ", which is kept; --erase-data erases it"
+	case hasDisk(l.system, d.ID()):
+		return "it gets the system"
+	case hasDisk(l.data, d.ID()):
+		return "it is taken for other data"
+	}
+	return (&emptying{all: l.all}).whyUnwritable(d)
+}
+
+// whyNotByRule says why a disk that a rule matches has to be named, or "".
+func (l *layout) whyNotByRule(d wire.Disk, rule *diskRule) string {
+	switch {
+	case l.isNamedForData(d):
+		return "it is named for data"
+	case remote(d) && !networked(d):
+		return "a virtual medium; name it to use it"
+	}
+	return reserved(d, rule, l.storageBeyond(d, l.usable))
+}
+
+func (l *layout) isNamedForData(d wire.Disk) bool {
+	return slices.ContainsFunc(l.settings.Data, func(entry DataDisks) bool { return hasName(d, diskNames(entry.Disks)) })
+}
+
+func hasName(d wire.Disk, names []string) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return isNamed(d, name) })
+}
+
+// tooFew refuses a layout for which the machine lacks disks. passedOver says why others do not count.
+func (l *layout) tooFew(text string, passedOver []string) error {
+	if len(passedOver) > 0 {
+		text += " (" + strings.Join(passedOver, "; ") + ")"
+	} else {
+		text += "; it has " + listDisks(l.all)
+	}
+	if hiding := slices.DeleteFunc(l.machine.Inventory.WithoutDriver(), wire.PCIDevice.Network); len(hiding) > 0 {
+		text += "; " + withoutDriver(hiding)[0] + "; " + addDriver
+	}
+	return refuse(Conflict, "%s", text)
+}
+
+// addTo gives a plan that has its first disk the further ones, and what is built on them.
+func (l *layout) addTo(p *wire.Plan) {
+	for _, d := range slices.Concat(l.system[1:], l.data) {
+		p.AlsoErase = append(p.AlsoErase, planDisk(d))
+		p.Untouched = slices.DeleteFunc(p.Untouched, func(u wire.PlanDisk) bool { return u.DiskID == d.ID() })
+	}
+	if len(l.system) == 1 && len(l.sets) == 0 {
+		return
+	}
+	p.Storage = &wire.Storage{Data: l.sets}
+	if len(l.system) == 2 {
+		p.Storage.Mirror = &wire.Mirror{Second: l.system[1].ID(), BySystem: mirrorsItself(l.image)}
+	}
+}
+
+func hasDisk(disks []wire.Disk, id wire.DiskID) bool {
+	return slices.ContainsFunc(disks, func(d wire.Disk) bool { return d.ID() == id })
+}
+
+func otherDisks(disks, leftOut []wire.Disk) []wire.Disk {
+	return slices.DeleteFunc(slices.Clone(disks), func(d wire.Disk) bool { return hasDisk(leftOut, d.ID()) })
+}
+
+// listed words disks as "disk A", or "disks A and B".
+func listed(disks []wire.Disk) string {
+	var names []string
+	for _, d := range disks {
+		names = append(names, d.ID().String())
+	}
+	return namedDisks(names)
+}
+
+// kindOf is what makes disks about equally fast: "nvme ssd".
+func kindOf(d wire.Disk) string {
+	if d.Rotational {
+		return strings.TrimSpace(d.Transport + " hdd")
+	}
+	return strings.TrimSpace(d.Transport + " ssd")
+}
+
+// alikeInSize allows for the one per cent by which makers differ.
+func alikeInSize(a, b wire.Disk) bool {
+	larger := max(a.SizeBytes, b.SizeBytes)
+	return larger-min(a.SizeBytes, b.SizeBytes) <= larger/100
+}
+
+// oneDevice reports whether the disks are namespaces of one NVMe device, and so fail together.
+func oneDevice(a, b wire.Disk) bool {
+	if device := offerOf(a).Device; device != "" && device == offerOf(b).Device {
+		return true
+	}
+	return a.Transport == "nvme" && b.Transport == "nvme" && a.Serial != "" && a.Serial == b.Serial
+}
+
+// warnOfUnlike says, once each, how the members of an array do not suit each other.
+func (l *layout) warnOfUnlike(array string, disks []wire.Disk) {
+	smallest, largest := slices.MinFunc(disks, bySize), slices.MaxFunc(disks, bySize)
+	if !alikeInSize(smallest, largest) {
+		l.warn("the disks of %s differ in size: %s of disk %s stay unused", array, Bytes(largest.SizeBytes-smallest.SizeBytes), diskLabel(largest))
+	}
+	first := disks[0]
+	if at := slices.IndexFunc(disks, func(d wire.Disk) bool { return kindOf(d) != kindOf(first) }); at >= 0 {
+		l.warn("the disks of %s differ in kind, and the slower sets the pace: %s is %s, and %s is %s", array, first.ID(), kindOf(first), disks[at].ID(), kindOf(disks[at]))
+	}
+	for i, d := range disks {
+		if slices.ContainsFunc(disks[:i], func(other wire.Disk) bool { return oneDevice(d, other) }) {
+			l.warn("disks of %s are namespaces of one NVMe device (%s): they fail together", array, d.ID())
+			return
+		}
+	}
+}
