@@ -35,8 +35,11 @@ func (m *Machine) WeighStorage(r wire.StorageReport, at time.Time) (isNew bool, 
 	if next.Degraded() && !old.Degraded() {
 		return true, 0
 	}
-	return true, max(old.RestedAt.Sub(at)-(storageBurst-1)*storagePause, 0)
+	return true, max(old.owed(at)-(storageBurst-1)*storagePause, 0)
 }
+
+// owed is how long it takes until the system has its whole burst again.
+func (st *Storage) owed(at time.Time) time.Duration { return max(st.RestedAt.Sub(at), 0) }
 
 func (b NoteStorage) apply(s *State, c Command) (any, error) {
 	if s.level < LevelConsent {
@@ -54,7 +57,7 @@ func (b NoteStorage) apply(s *State, c Command) (any, error) {
 		return nil, refuse(Conflict, "the storage of machine %s changes too often; report again later", m.Name)
 	}
 	next := m.Storage().after(b.Report, m.Inventory)
-	owed := min(max(next.RestedAt.Sub(c.At), 0)+storagePause, storageBurst*storagePause)
+	owed := min(next.owed(c.At)+storagePause, storageBurst*storagePause)
 	next.ChangedAt, next.RestedAt = c.At, c.At.Add(owed)
 	s.putStorage(m, next, c)
 	return nil, nil
