@@ -86,12 +86,33 @@ func (a *Agent) work(ctx context.Context, signed *wire.SignedGrant) (done bool, 
 func (a *Agent) announce(g *wire.Grant) {
 	for _, d := range g.Plan.Disks() {
 		disk := strings.TrimSpace(d.Model + " " + d.String())
-		if d.Emptied {
+		set := dataSetOn(g.Plan.Storage, d.DiskID)
+		switch {
+		case d.Emptied:
 			a.con.Printf("approved: task %s, erase the disk %s (%s)", g.TaskID, disk, d.Command)
-		} else {
+		case set != "":
+			a.con.Printf("approved: task %s, erase the disk %s for the data set %s", g.TaskID, disk, set)
+		case d.DiskID != g.Plan.Erase.DiskID:
+			a.con.Printf("approved: task %s, the mirror's second half onto the disk %s", g.TaskID, disk)
+		default:
 			a.con.Printf("approved: task %s, image %s, onto the disk %s", g.TaskID, cmp.Or(g.Plan.Image.Name, g.Plan.Image.Digest), disk)
 		}
 	}
+}
+
+// dataSetOn returns the name of the data set that has a part on the disk, if any.
+func dataSetOn(s *wire.Storage, id wire.DiskID) string {
+	if s == nil {
+		return ""
+	}
+	for _, set := range s.Data {
+		for _, part := range set.Parts {
+			if part.Disk == id {
+				return set.Name
+			}
+		}
+	}
+	return ""
 }
 
 // withDisks returns the progress if it says what has become of emptied disks, and else nil.

@@ -11,9 +11,9 @@ import (
 func (v *Volume) FilesystemBytes() uint64 {
 	le, be := binary.LittleEndian, binary.BigEndian
 	const btrfs = 65536
-	b := v.head
+	b := v.at(0, btrfs+4096)
 	switch {
-	case len(b) < btrfs+4096:
+	case b == nil:
 		return 0
 	case v.has(0, "XFSB"):
 		return product(be.Uint64(b[8:]), uint64(be.Uint32(b[4:])))

@@ -44,6 +44,13 @@ func TestFilesystemsMadeByTheirOwnTools(t *testing.T) {
 			if all := Open(disk, 0, disk.Size()).Signatures(); !slices.Equal(all, []string{tc.want}) {
 				t.Errorf("signatures %q", all)
 			}
+			want := uint64(0)
+			if slices.Contains([]string{"ext2", "ext3", "ext4", "vfat", "xfs", "btrfs"}, kind) {
+				want = uint64(disk.Size())
+			}
+			if size := Open(disk, 0, disk.Size()).FilesystemBytes(); size != want {
+				t.Errorf("it has %d bytes, want %d", size, want)
+			}
 			tab, err := ReadTable(disk, disk.Size(), 512)
 			if len(tab.Partitions) != 0 || err != nil {
 				t.Errorf("%+v, %v", tab, err)

@@ -11,7 +11,7 @@ import (
 // What our boot entries are called in firmware menus.
 const (
 	entryName       = "LPMOS"
-	secondEntryName = "LPMOS disk 2" // of a mirror
+	secondEntryName = "LPMOS 2" // of a mirror; lpmos-disks knows both names
 )
 
 // loadOption encodes an EFI_LOAD_OPTION (UEFI 2.10, section 3.1.3): active,

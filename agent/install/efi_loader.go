@@ -10,6 +10,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/lpmos/lpmos/agent/disk"
+	"github.com/lpmos/lpmos/agent/wire"
 )
 
 // loader is what a boot entry starts.
@@ -157,9 +158,23 @@ func (w writtenDisk) ReadAt(p []byte, off int64) (int, error) {
 	return n, nil
 }
 
-// bootEntry creates a UEFI boot entry for each disk that has the image. Where that fails the firmware still
-// finds the loader by its removable-media name, so it is no reason to fail. The second disk of a system that
-// mirrors itself gets none: an entry names a partition's GUID, which that system has yet to choose.
+// esps are the EFI system partitions from which the system will start, the first disk's first. Fedora CoreOS
+// makes the second one itself, with the GUID that it is told. Talos mirrors whole disks, so one entry fits both.
+func (in *installer) esps() []disk.ESP {
+	first := *in.table.ESP
+	switch {
+	case in.mirrored():
+		return []disk.ESP{first, *in.copies[1].table.ESP}
+	case in.storage().Mirror != nil && in.plan.FirstBoot.System == wire.ConfigCoreOS:
+		second := first
+		second.Unique = disk.MakeGUID("second " + first.Unique.String())
+		return []disk.ESP{first, second}
+	}
+	return []disk.ESP{first}
+}
+
+// bootEntry creates the UEFI boot entries. Where that fails the firmware still finds the loader by
+// its removable-media name, so it is no reason to fail.
 func (in *installer) bootEntry() {
 	if in.EFIVars == "" {
 		return
@@ -181,11 +196,7 @@ func (in *installer) bootEntry() {
 	} else {
 		starts = findLoader(fat)
 	}
-	var esps []disk.ESP
-	for _, t := range in.copies {
-		esps = append(esps, *t.table.ESP)
-	}
-	entries, err := writeBootEntries(in.EFIVars, starts, esps...)
+	entries, err := writeBootEntries(in.EFIVars, starts, in.esps()...)
 	if err != nil {
 		in.logf("no boot entry: %v; the firmware has to find the loader by itself", err)
 		return

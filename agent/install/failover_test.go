@@ -218,7 +218,8 @@ func (m *machine) Install(ctx context.Context, g wire.Grant, allowed func() erro
 	})
 }
 
-// everyMoment, set by the build tag long, also fails the node early and late in the download.
+// everyMoment, set by the build tag long, also fails the node early and late in the download, and cuts the
+// power of a mirror at every write.
 var everyMoment bool
 
 // An install survives losing its node, whenever and however that happens: it succeeds quickly and

@@ -59,7 +59,9 @@ func (in *installer) writeIgnition() error {
 	setup := ignition.Setup{FirstBoot: in.plan.FirstBoot, BootMAC: in.BootMAC, Homes: homes(in.Grant),
 		Storage: in.Grant.Plan.Storage, SeedStart: uint64(in.table.seedOff)}
 	if in.table.ESP != nil {
-		setup.ESPs = [2]disk.GUID{in.table.ESP.Unique, disk.MakeGUID("second " + in.table.ESP.Unique.String())}
+		for i, esp := range in.esps() {
+			setup.ESPs[i] = esp.Unique
+		}
 	}
 	var files []mount.File
 	in.disk.DropCache()

@@ -196,6 +196,15 @@ func TestAMirrorIsRefusedBeforeAnyWrite(t *testing.T) {
 	g.Plan.Layout, g.Plan.Storage.Mirror.Arrays = wire.Layout{}, g.Plan.Storage.Mirror.Arrays[1:]
 	s.refuses(g, full, wire.CodeImageError, "lpmos image prepare test --mirror")
 
+	lost := ready.again()
+	lost.next = func(_ int, req wire.NextRequest) (wire.NextResponse, error) {
+		if slices.Contains(req.Need, espAt/chunkBytes) {
+			return wire.NextResponse{}, &wire.TaskError{Code: wire.CodeImageError, Message: "the image is gone"}
+		}
+		return wire.NextResponse{}, nil
+	}
+	s.refuses(s.mirror(lost), lost, wire.CodeImageError, "is gone")
+
 	s.disks[1].LogicalSector = 4096
 	s.refuses(s.mirror(ready), ready, wire.CodeImageError, "serial SN1")
 }
@@ -287,5 +296,14 @@ func TestEachHalfHasABootEntryBehindTheNetwork(t *testing.T) {
 		}
 	}
 	must(t, s.install(s.plain(src), src))
+	expect(1, 0, 2, 0, 0, 0)
+
+	g := s.mirror(src)
+	g.Plan.Storage.Mirror.BySystem, g.Plan.FirstBoot.System = true, wire.ConfigCoreOS
+	must(t, s.install(g, src))
+	expect(1, 0, 2, 0, 3, 0, 0, 0)
+	g = s.mirror(src)
+	g.Plan.Storage.Mirror.BySystem, g.Plan.FirstBoot.System = true, wire.ConfigTalos
+	must(t, s.install(g, src))
 	expect(1, 0, 2, 0, 0, 0)
 }
