@@ -42,7 +42,7 @@ have() { command -v "$1" >/dev/null; }
 # must runs a command, and shows what it says only if it fails.
 must() {
 	local said
-	said=$("$@" 2>&1) || die "$* failed: $said"
+	said=$("$@" 2>&1) || die "$1 failed: $said"
 }
 
 # get FILE: value is its first line, or empty.
@@ -631,7 +631,7 @@ unmake_set() {
 }
 
 make_array() {
-	local guid size bitmap=internal
+	local guid size bitmap=--bitmap=internal
 	set --
 	for guid in $guids; do
 		# An earlier array may have left a volume group where this one's data begins, within 130 MiB. It
@@ -640,11 +640,11 @@ make_array() {
 		must blkdiscard --zeroout --length $((size < 136 * mib ? size : 136 * mib)) "$by_guid/$guid"
 		set -- "$@" "$by_guid/$guid"
 	done
-	[ "$raid" != raid0 ] || bitmap=none
+	[ "$raid" != raid0 ] || bitmap=
 	settle
 	# Without --force, RAID 5 begins degraded and rebuilds its last disk.
 	must mdadm --create "$dev/md/$name" --run --force --metadata=1.2 --homehost=any --name="$name" --uuid="${1##*/}" \
-		--level="$raid" --bitmap=$bitmap --raid-devices=$# "$@"
+		--level="$raid" $bitmap --raid-devices=$# "$@"
 	settle
 	must wipefs --all "$dev/md/$name"
 }
@@ -1322,7 +1322,7 @@ read_entries() {
 			*"$model_id"*) model_entry=$number ;;
 			*) dead="$dead $number" ;;
 			esac
-			case $line in Boot????[*\ ]\ 'LPMOS 2'*"$model_id"*) title=LPMOS ;; esac
+			case $line in Boot????[*\ ]\ 'LPMOS disk 2'*"$model_id"*) title=LPMOS ;; esac
 			case $line in *\\*.[Ee][Ff][Ii]*)
 				value=\\${line#*\\}
 				loader=${value%"${value#*.[Ee][Ff][Ii]}"}
@@ -1335,7 +1335,7 @@ read_entries() {
 
 # add_boot_entry leaves the network first, or the machine would never ask a node again.
 add_boot_entry() {
-	local model_id new_id number before='' after='' title='LPMOS 2' loader='\EFI\BOOT\BOOTX64.EFI'
+	local model_id new_id number before='' after='' title='LPMOS disk 2' loader='\EFI\BOOT\BOOTX64.EFI'
 	[ "$(uname -m)" != aarch64 ] || loader='\EFI\BOOT\BOOTAA64.EFI'
 	esp_id "$model"
 	model_id=$id
