@@ -50,7 +50,7 @@ func (s *Store) factsOf(m wire.Manifest) (wire.ImageFacts, string, error) {
 	if err := fits(r, t, size, &facts); err != nil {
 		return facts, "", err
 	}
-	look := &inspector{r: r, table: t, facts: &facts, budget: rootfs.Budget{R: r}, headers: map[int]rootfs.Header{}}
+	look := &inspector{r: r, table: t, facts: &facts, budget: rootfs.Budget{R: r}, filesystems: map[int]superblock{}}
 	for i, p := range t.Partitions {
 		if err := look.at(i, p); err != nil {
 			return facts, "", err
@@ -119,9 +119,15 @@ type inspector struct {
 	words    []string // of the kernel lines in boot menus
 	setup    string   // what lays out the disk when the system first starts
 
-	headers    map[int]rootfs.Header // by the number of the partition
-	fstab      []fstabEntry          // of the system
-	rootByDisk string                // a root= of a boot menu that names a partition or a device
+	filesystems map[int]superblock // by the number of the partition
+	fstab       []fstabEntry       // of the system
+	rootByDisk  string             // a root= of a boot menu that names a partition or a device
+}
+
+// superblock is what a file system says of itself. What is not known is zero.
+type superblock struct {
+	uuid  string
+	bytes uint64
 }
 
 // at looks at one partition.
@@ -134,7 +140,7 @@ func (l *inspector) at(i int, p disk.Partition) error {
 	}
 	v := disk.Open(l.r, p.Start, p.Size)
 	part.Filesystem, part.FSLabel = v.Identify()
-	l.headers[p.Number] = rootfs.ReadHeader(part.Filesystem, io.NewSectionReader(&l.budget, p.Start, p.Size))
+	l.filesystems[p.Number] = superblock{rootfs.UUID(part.Filesystem, io.NewSectionReader(&l.budget, p.Start, p.Size)), v.FilesystemBytes()}
 	l.readLoaders(p, v)
 	trees, err := openTrees(part.Filesystem, io.NewSectionReader(&l.budget, p.Start, p.Size))
 	for _, tree := range trees {

@@ -80,7 +80,7 @@ func (l *inspector) partitionOf(e fstabEntry) int {
 		var named bool
 		switch e.tag {
 		case "UUID":
-			named = strings.EqualFold(e.value, l.headers[p.Number].UUID)
+			named = strings.EqualFold(e.value, l.filesystems[p.Number].uuid)
 		case "LABEL":
 			named = e.value == l.facts.Partitions[i].FSLabel
 		case "PARTUUID":

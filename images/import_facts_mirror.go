@@ -66,23 +66,20 @@ func (l *inspector) whyNoMirror() string {
 
 // whyNoArray says what keeps a partition from becoming an array, if it has to be one.
 func (l *inspector) whyNoArray(p disk.Partition) string {
-	mount, size := l.mountOf(p.Number), l.headers[p.Number].Bytes
+	mount, size := l.mountOf(p.Number), l.filesystems[p.Number].bytes
 	switch {
-	case mount == "" && (p.ESP() || p.Kind.String() == extendedBoot):
+	case mount == "" && (p.ESP() || p.Type == "Linux extended boot"):
 		// systemd would find it by its type, and updates of the loader would reach one disk at most.
 		return fmt.Sprintf("its fstab does not mount partition %d, which it boots from", p.Number)
 	case mount == "":
 		return ""
 	case size == 0:
-		return fmt.Sprintf("partition %d (%s) is not ext, xfs or FAT", p.Number, mount)
+		return fmt.Sprintf("the size of the file system of partition %d (%s) is not known", p.Number, mount)
 	case p.Size < wire.MirrorRoom || size > uint64(p.Size-wire.MirrorRoom):
 		return fmt.Sprintf("the file system of partition %d (%s) leaves no room for an array's superblock", p.Number, mount)
 	}
 	return ""
 }
-
-// extendedBoot is the type of a /boot in the Discoverable Partitions Specification.
-const extendedBoot = "bc13c2ff-59e6-4262-a352-b275fd6f7172"
 
 // diskDevice matches the names of disks and their partitions, but not those of optical drives, zram or arrays.
 var diskDevice = regexp.MustCompile(`^/dev/((sd|vd|xvd|hd)[a-z]|nvme|mmcblk|disk/by-(id|path)/)`)

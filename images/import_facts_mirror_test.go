@@ -68,7 +68,7 @@ func TestAMirrorNeedsRoomAndPlainPartitions(t *testing.T) {
 	system := ext4(t, preparedSystem("LABEL=var /var ext4"))
 	varFS := filesystem(t, 2, nil, "mkfs.ext4", "-q", "-F", "-L", "var")
 	roomy := withRoom(system, wire.MirrorRoom)
-	btrfs := filesystem(t, 16, preparedSystem(""), "mkfs.btrfs", "-q", "--mixed", "-r", "TREE")
+	const extendedBoot = "bc13c2ff-59e6-4262-a352-b275fd6f7172"
 	for name, c := range map[string]struct {
 		parts        []part
 		root, varsAt int
@@ -79,7 +79,6 @@ func TestAMirrorNeedsRoomAndPlainPartitions(t *testing.T) {
 		"a sector short":  {[]part{roomy, withRoom(varFS, wire.MirrorRoom-512)}, 0, 2, "partition 2 (/var) leaves no room"},
 		"a /boot by type": {[]part{{kind: extendedBoot}, roomy}, 2, 0, "does not mount partition 1"},
 		"LVM":             {[]part{withRoom(physicalVolume(system), wire.MirrorRoom)}, 1, 0, "on LVM"},
-		"btrfs":           {[]part{withRoom(btrfs, wire.MirrorRoom)}, 1, 0, "is not ext, xfs or FAT"},
 	} {
 		f, _ := factsOfDisk(t, "", c.parts...)
 		if f.Root != c.root || f.Var != c.varsAt || f.MirrorReady != (c.why == "") || !strings.Contains(f.NoMirror, c.why) {

@@ -159,7 +159,7 @@ func (w writtenDisk) ReadAt(p []byte, off int64) (int, error) {
 }
 
 // esps are the EFI system partitions from which the system will start, the first disk's first. Fedora CoreOS
-// makes the second one itself, with the GUID that it is told. Talos mirrors whole disks, so one entry fits both.
+// makes the second one itself, with the GUID that it is told.
 func (in *installer) esps() []disk.ESP {
 	first := *in.table.ESP
 	switch {

@@ -218,6 +218,14 @@ const (
 	joinTokenRetention = 24 * time.Hour // after use or expiry, so that a refusal can say why
 )
 
+// The mirror of Fedora CoreOS, in bytes.
+const (
+	minCoreOSMemory = 3584 << 20 // what a machine with 4 GiB reports at least; the root is kept there during the move
+	minCoreOSRoot   = 8 << 30    // it refuses to start from a smaller one that another partition follows
+	coreOSBootBytes = 384 << 20
+	coreOSArrayRoom = 256 << 20 // more than the root's array keeps for itself
+)
+
 // History. The oldest records are dropped first.
 const (
 	maxDone         = 16_384 // commands whose outcome is remembered

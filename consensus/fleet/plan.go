@@ -33,7 +33,7 @@ func (s *State) MakePlan(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
 	if err := planSystem(&p, m, spec, img); err != nil {
 		return wire.Plan{}, err
 	}
-	if err := planArrays(&p, m, spec, img); err != nil {
+	if err := planArrays(&p, m, img); err != nil {
 		return wire.Plan{}, err
 	}
 	warnOfErasedData(&p, m)

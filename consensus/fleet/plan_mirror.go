@@ -244,13 +244,13 @@ func systemDisksOf(p *wire.Plan) []wire.PlanDisk {
 }
 
 // planArrays gives the plan's mirror, if it has one, its arrays.
-func planArrays(p *wire.Plan, m *Machine, spec Spec, img *Image) error {
+func planArrays(p *wire.Plan, m *Machine, img *Image) error {
 	mirror := plannedMirror(p)
 	switch {
 	case mirror == nil:
 		return nil
 	case mirror.BySystem:
-		return mirrorBySystem(p, m, spec, img)
+		return mirrorBySystem(p, m, img)
 	}
 	for _, part := range img.Facts.Partitions {
 		at := slices.IndexFunc(img.Facts.Mounts, func(mount wire.ImageMount) bool { return mount.Partition == part.Number })

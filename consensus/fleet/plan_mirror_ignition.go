@@ -25,9 +25,9 @@ type ignitionStorage struct {
 
 // checkIgnitionStorage refuses user data that describes the disks of the mirror, or the system's own file systems.
 // Ignition would merge it over the mirror, and the result would not be what the plan says.
-func checkIgnitionStorage(p *wire.Plan, m *Machine, userData string) error {
+func checkIgnitionStorage(p *wire.Plan, m *Machine) error {
 	var file struct{ Storage ignitionStorage }
-	_ = json.Unmarshal([]byte(userData), &file) // Ignition's own parser has judged it
+	_ = json.Unmarshal([]byte(p.FirstBoot.FilledUserData()), &file) // Ignition's own parser has judged it
 	ownLayout := func(what, name string) error {
 		return invalid("user_data", "the Ignition file describes %s %.80q, which belongs to the mirror; take that out of the file, or install without a mirror", what, name)
 	}

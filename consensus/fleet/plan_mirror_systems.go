@@ -11,10 +11,10 @@ import (
 
 // mirrorBySystem completes the mirror of a system that lays out its disks itself, or refuses it.
 // The plan already names both disks.
-func mirrorBySystem(p *wire.Plan, m *Machine, spec Spec, img *Image) error {
+func mirrorBySystem(p *wire.Plan, m *Machine, img *Image) error {
 	switch {
 	case img.System() == wire.ConfigCoreOS:
-		return mirrorCoreOS(p, m, spec, img)
+		return mirrorCoreOS(p, m, img)
 	case img.System().Talos():
 		// No version takes its own disk, or a partition of it, as a member of an array.
 		return refuse(Conflict, "image %s is Talos, which cannot mirror the disk that it has started from: install it without a mirror, "+
@@ -25,13 +25,10 @@ func mirrorBySystem(p *wire.Plan, m *Machine, spec Spec, img *Image) error {
 		"install it without a mirror, or choose Fedora CoreOS", img.Name)
 }
 
-// coreOSMemory is what a machine with 4 GiB reports at least. CoreOS keeps its root in memory while it makes the arrays.
-const coreOSMemory = 3584 << 20
-
-func mirrorCoreOS(p *wire.Plan, m *Machine, spec Spec, img *Image) error {
+func mirrorCoreOS(p *wire.Plan, m *Machine, img *Image) error {
 	mirror := p.Storage.Mirror
 	memory := m.Inventory.Memory.TotalBytes
-	if memory > 0 && memory < coreOSMemory {
+	if memory > 0 && memory < minCoreOSMemory {
 		return refuse(Conflict, "machine %s has %s of memory, and Fedora CoreOS needs 4 GiB to move itself onto a mirror; install it without one", m.Name, Bytes(memory))
 	}
 	if err := layOutCoreOS(mirror, min(p.Erase.SizeBytes, mirror.Second.SizeBytes), img); err != nil {
@@ -47,7 +44,7 @@ func mirrorCoreOS(p *wire.Plan, m *Machine, spec Spec, img *Image) error {
 	if err := checkCoreOSLabels(p, m); err != nil {
 		return err
 	}
-	if err := checkIgnitionStorage(p, m, spec.UserData); err != nil {
+	if err := checkIgnitionStorage(p, m); err != nil {
 		return err
 	}
 	p.Notes = append(p.Notes, fmt.Sprintf("at its first boot, Fedora CoreOS partitions %s and %s anew and moves onto them: /boot (%s) and the root (%s) become arrays, "+
@@ -70,12 +67,10 @@ func layOutCoreOS(mirror *wire.Mirror, diskBytes uint64, img *Image) error {
 	if !knownBIOS || esp.Number != 2 || esp.SizeBytes > wire.CoreOSESPBytes || root.Number == 0 || img.Facts.NoSeed != "" {
 		return refuse(Conflict, "image %s is not partitioned like the publisher's Fedora CoreOS, so it cannot be told to mirror itself; use the publisher's image for bare metal", img.Name)
 	}
-	bootBytes := max(384*mib, (parts["boot"].SizeBytes+mib-1)/mib*mib)
+	bootBytes := max(coreOSBootBytes, (parts["boot"].SizeBytes+mib-1)/mib*mib)
 	rootStart := 2*mib + wire.CoreOSESPBytes + bootBytes
 	end := wire.SeedStart(diskBytes, "gpt", 0)
-	// CoreOS refuses to start from a root of less than 8 GiB that another partition follows, and the array
-	// keeps a little for itself.
-	needed := rootStart + max(root.SizeBytes, 8<<30) + 256*mib
+	needed := rootStart + max(root.SizeBytes, minCoreOSRoot) + coreOSArrayRoom
 	if end < needed {
 		return refuse(Conflict, "a disk of %s is too small for a mirror of image %s, which needs more than %s; choose other disks", Bytes(diskBytes), img.Name, Bytes(needed))
 	}

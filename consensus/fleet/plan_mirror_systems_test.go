@@ -36,11 +36,12 @@ func newSelfMirror() *selfMirror {
 
 // outcome is the mirror in a line, or the refusal.
 func (c *selfMirror) outcome() string {
-	mirror := &wire.Mirror{Second: c.second.ID(), BySystem: true}
-	p := wire.Plan{Erase: planDisk(*c.first), AlsoErase: []wire.PlanDisk{planDisk(*c.second)}, Storage: &wire.Storage{Mirror: mirror}}
-	if err := mirrorBySystem(&p, c.machine, c.spec, c.image); err != nil {
+	c.spec.Mirror, c.spec.Disk = true, "S1,S2"
+	p, err := current().MakePlan(c.machine, c.spec, c.image)
+	if err != nil {
 		return "refused: " + err.Error()
 	}
+	mirror := p.Storage.Mirror
 	return fmt.Sprintf("%v BIOS %v, boot %d, root %d", mirror.Devices, mirror.BIOSBoot, mirror.Arrays[0].SizeBytes>>20, mirror.Arrays[1].SizeBytes>>20)
 }
 
@@ -55,14 +56,14 @@ func TestSystemsThatMirrorThemselves(t *testing.T) {
 		"by-id/virtio-S2]":                      func(c *selfMirror) { c.second.WWN, c.second.Transport, c.second.Name = "", "virtio", "vdb" },
 		"[/dev/disk/by-path/":                   func(c *selfMirror) { c.first.WWN, c.first.Transport = "", "virtio" },
 		"disk S2 of machine web1 has neither":   func(c *selfMirror) { c.second.WWN, c.second.Path = "", c.third.Path },
-		"disk S1 of machine web1 has neither":   func(c *selfMirror) { c.third.WWN = c.first.WWN },
+		"disk S1 of machine web1 has neither":   func(c *selfMirror) { c.first.WWN, c.first.Path = "", "" },
 		"too small":                             func(c *selfMirror) { c.second.SizeBytes = 8 << 30 },
 		"needs 4 GiB":                           func(c *selfMirror) { c.machine.Inventory.Memory.TotalBytes = 2 << 30 },
 		"not partitioned like":                  func(c *selfMirror) { c.image.Facts.Partitions[0].StartBytes *= 2 },
 		"labelled root-2":                       func(c *selfMirror) { c.third.Contents.Partitions = []wire.Partition{{Label: "root-2"}} },
 		"labelled boot,":                        func(c *selfMirror) { c.third.Contents.Partitions = []wire.Partition{{FSLabel: "boot"}} },
 		"root 19481":                            func(c *selfMirror) { c.second.Contents.Partitions = []wire.Partition{{Label: "root-2"}} },
-		"is Flatcar":                            func(c *selfMirror) { c.image.Facts.Config = wire.ConfigFlatcar },
+		"is Flatcar":                            func(c *selfMirror) { c.image = imageOf(wire.ConfigFlatcar) },
 		"cannot mirror the disk":                func(c *selfMirror) { c.image.Facts.Config = wire.ConfigTalos },
 		"install itself on both disks with a p": func(c *selfMirror) { c.image.Facts.Config = wire.ConfigTalosMetal },
 	} {

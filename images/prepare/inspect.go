@@ -108,7 +108,7 @@ func (s *system) findRoot() error {
 		case strings.HasPrefix(p.Type, "Flatcar"):
 			return errors.New("it is Flatcar, which takes no packages")
 		case p.Label == "META" || p.Label == "STATE":
-			return errors.New("it is Talos, which takes no packages and needs no preparing for --mirror")
+			return errors.New("it is Talos, which takes no packages; docs/ignition-and-talos.md says how it gets a mirror")
 		case p.fs.mountable() && len(names(p.files, "ostree/deploy")) > 0:
 			return errors.New("it is an OSTree system, which takes no packages; Fedora CoreOS needs no preparing for --mirror")
 		case p.fs.mountable() && osRelease(p.files) != "":
