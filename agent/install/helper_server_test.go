@@ -154,6 +154,13 @@ func (s *server) options(g wire.Grant, src Source) Options {
 	}
 }
 
+// direct has the install open the files as it opens disks, without the simulated cache.
+func (s *server) direct(g wire.Grant, src Source) Options {
+	opt := s.options(g, src)
+	opt.Open = func(c Candidate) (Device, error) { return OpenDevice(s.named(c.Name).file.Name(), c.LogicalSector) }
+	return opt
+}
+
 func (s *server) install(g wire.Grant, src Source) error {
 	return Run(s.t.Context(), s.options(g, src))
 }

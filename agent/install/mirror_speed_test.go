@@ -75,8 +75,7 @@ func BenchmarkMirrorBesidePlain(b *testing.B) {
 					must(b, os.Truncate(d.file.Name(), d.Size()))
 				}
 				syscall.Sync()
-				opt := s.options(approve(src), &cappedLink{memSource: src, mbit: mbit})
-				opt.Open = func(c Candidate) (Device, error) { return OpenDevice(s.named(c.Name).file.Name(), 512) }
+				opt := s.direct(approve(src), &cappedLink{memSource: src, mbit: mbit})
 				began := time.Now()
 				must(b, Run(b.Context(), opt))
 				return time.Since(began).Seconds()

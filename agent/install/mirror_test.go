@@ -78,7 +78,7 @@ func TestToolsAcceptAMirror(t *testing.T) {
 			src, s := newSource(t, image, sector), newServer(t, sector, 33*mib+8192, 28*mib)
 			s.disks[0].soil(0xaa)
 			s.disks[1].soil(0xbb)
-			must(t, s.install(s.mirror(src), src))
+			must(t, Run(t.Context(), s.direct(s.mirror(src), src)))
 			checkMirror(t, s, image, "task-1")
 			for i := range src.members {
 				if src.fetches[i] != 1 {
