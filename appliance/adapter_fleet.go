@@ -51,7 +51,7 @@ func (f fleetAdapter) Decide(_ context.Context, m netboot.Machine) netboot.Decis
 		}
 	}
 	out := netboot.Decision{Action: pxe.Action(d.Action), MachineID: d.MachineID, Name: d.Name,
-		Reason: d.Reason, LocalDrive: d.LocalDrive, SecureBoot: d.SecureBoot, ReportedAt: reported, Counted: d.MachineID != "" || t != nil}
+		Reason: d.Reason, LocalDrive: d.LocalDrive, OtherDrives: d.OtherDrives, SecureBoot: d.SecureBoot, ReportedAt: reported, Counted: d.MachineID != "" || t != nil}
 	if d.Once != nil {
 		out.BootRequest = &netboot.BootRequest{ID: d.Once.ID, Profile: d.Once.Profile}
 	}
@@ -205,7 +205,7 @@ func machineStateOf(m *fleet.Machine, t *fleet.Task, contact time.Time) stall.Ma
 	case wire.StatusPendingApproval, wire.StatusNeedsReview, wire.StatusApproved, wire.StatusInstalling:
 		out.AgentDue = m.Held == nil && !m.AgentDone
 	case wire.StatusCompleted:
-		out.Installed, out.Silent = t.FinishedAt, t.Silent
+		out.Installed, out.Silent, out.HasStorage = t.FinishedAt, t.Silent, m.Storage() != nil
 		if t.CameUp != nil {
 			out.CameUp = t.CameUp.At
 		}

@@ -123,11 +123,11 @@ type unified struct{}
 
 func (unified) stub(netip.AddrPort, string) string { return "" }
 func (unified) agent(a agentScript) string         { return a.cmdline() }
-func (unified) local(string, int) string           { return "" }
+func (unified) local(string, ...int) string        { return "" }
 func (unified) hold(netip.AddrPort, string) string { return "" }
 
 // profile is empty, because profiles boot through iPXE; see secureFile.
-func (unified) profile(Profile, netip.AddrPort, string, int) string { return "" }
+func (unified) profile(Profile, netip.AddrPort, string, ...int) string { return "" }
 
 // name is the image's URL below BootPath.
 func (unified) name(path, mac string) string {

@@ -80,9 +80,11 @@ func TestScriptsAreGolden(t *testing.T) {
 		"the disk":                              {local, mine, goldenLocal},
 		"nothing, but it has come this far":     {Decision{Action: pxe.BootNothing, Name: "web1", Reason: "installed", LocalDrive: 2}, mine, goldenLocal},
 		"no action at all means the disk":       {Decision{Name: "web1", Reason: "installed", LocalDrive: 2}, mine, goldenLocal},
-		"a drive that cannot be":                {Decision{Action: pxe.BootLocal, Name: "web1", Reason: "installed", LocalDrive: 4711}, mine, strings.Replace(goldenLocal, "0x82", "0x80", 1)},
-		"a MAC that is none":                    {agent, "/boot/" + s.path(macA) + "/script?mac=x", strings.Replace(strings.Replace(goldenLocal, "web1: installed", "this machine sent no valid MAC address", 1), "0x82", "0x80", 1)},
-		"an unexpanded MAC":                     {agent, "/boot/" + s.path(macA) + "/script?mac=" + url.QueryEscape("${netX/mac}"), strings.Replace(strings.Replace(goldenLocal, "web1: installed", "this machine sent no valid MAC address", 1), "0x82", "0x80", 1)},
+		"either disk of a mirror": {Decision{Action: pxe.BootLocal, Name: "web1", Reason: "installed", LocalDrive: 2, OtherDrives: []int{0, 4711}}, mine,
+			strings.Replace(goldenLocal, "0x82 ||", "0x82 ||\nsanboot --no-describe --drive 0x80 ||", 1)},
+		"a drive that cannot be": {Decision{Action: pxe.BootLocal, Name: "web1", Reason: "installed", LocalDrive: 4711}, mine, strings.Replace(goldenLocal, "0x82", "0x80", 1)},
+		"a MAC that is none":     {agent, "/boot/" + s.path(macA) + "/script?mac=x", strings.Replace(strings.Replace(goldenLocal, "web1: installed", "this machine sent no valid MAC address", 1), "0x82", "0x80", 1)},
+		"an unexpanded MAC":      {agent, "/boot/" + s.path(macA) + "/script?mac=" + url.QueryEscape("${netX/mac}"), strings.Replace(strings.Replace(goldenLocal, "web1: installed", "this machine sent no valid MAC address", 1), "0x82", "0x80", 1)},
 	} {
 		s.fleet.boots(macA, c.d)
 		w := s.get("GET", c.path)

@@ -38,6 +38,7 @@ type Decision struct {
 	Name        string       // shown on the machine's console; may be empty
 	Reason      string       // half a sentence for the console and the timeline: "no task is waiting"
 	LocalDrive  int          // BIOS drive that BootLocal boots, counted from 0
+	OtherDrives []int        // tried in turn if that one does not boot
 	SecureBoot  bool         // the machine's agent said that Secure Boot is on
 	ReportedAt  time.Time    // when its agent last reported; zero if never
 	BootRequest *BootRequest // for BootProfile

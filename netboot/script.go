@@ -24,9 +24,9 @@ type language interface {
 	// stub is the first script, which makes the loader identify the machine.
 	stub(node netip.AddrPort, path string) string
 	agent(agentScript) string
-	local(title string, drive int) string
+	local(title string, drives ...int) string
 	// profile boots a profile, falling back to the disk.
-	profile(p Profile, node netip.AddrPort, title string, drive int) string
+	profile(p Profile, node netip.AddrPort, title string, drives ...int) string
 	// hold shows why the machine waits and retries every minute. An unreachable node does not end it.
 	hold(node netip.AddrPort, title string) string
 }
@@ -74,7 +74,7 @@ type agentScript struct {
 	Now        time.Time
 	Files      agentFiles
 	Shim       string // URL, for iPXE under Secure Boot
-	Drive      int    // BIOS drive to boot if the agent cannot be fetched
+	Drives     []int  // BIOS drives to try if the agent cannot be fetched
 }
 
 // cmdline is the kernel's command line.
@@ -118,7 +118,7 @@ echo LPMOS: starting the agent. %s
 %s:local
 echo LPMOS: the agent could not be started; booting the disk
 imgfree
-%s`, a.Title, tries.String(), localBoot(a.Drive))
+%s`, a.Title, tries.String(), localBoot(a.Drives))
 }
 
 // nodes returns this node and then valid fallback nodes, up to maxNodes.
@@ -134,8 +134,8 @@ func (a agentScript) nodes() []netip.AddrPort {
 	return nodes
 }
 
-func (ipxe) local(title string, drive int) string {
-	return fmt.Sprintf("#!ipxe\necho LPMOS: booting the disk. %s\n%s", title, localBoot(drive))
+func (ipxe) local(title string, drives ...int) string {
+	return fmt.Sprintf("#!ipxe\necho LPMOS: booting the disk. %s\n%s", title, localBoot(drives))
 }
 
 func (ipxe) hold(node netip.AddrPort, title string) string {
@@ -148,12 +148,23 @@ chain --replace http://%s%s%s || goto again
 `, title, node, pxe.BootPath, scriptStub)
 }
 
-// localBoot boots a BIOS drive. Under UEFI it exits with an error, so that the firmware tries its next
+// localBoot boots the first of the BIOS drives that has a boot sector. Under UEFI it exits with an error, so that the firmware tries its next
 // boot entry; after a clean exit OVMF waits in its menu.
-func localBoot(drive int) string {
-	return fmt.Sprintf(`iseq ${platform} efi && exit 1 ||
-sanboot --no-describe --drive 0x%02x || exit 1
-`, 0x80+drive)
+func localBoot(drives []int) string {
+	script := "iseq ${platform} efi && exit 1 ||"
+	for _, drive := range drives {
+		script += fmt.Sprintf("\nsanboot --no-describe --drive 0x%02x ||", 0x80+drive)
+	}
+	return script + " exit 1\n"
+}
+
+// drives lists the decision's drives that can exist, in their order. There is at least one.
+func (d Decision) drives() []int {
+	drives := slices.DeleteFunc(append([]int{d.LocalDrive}, d.OtherDrives...), func(n int) bool { return n < 0 || n > 0x7f })
+	if len(drives) == 0 {
+		return []int{0}
+	}
+	return drives
 }
 
 // consoleText returns s if a script can safely echo it, or else "": half a value could mislead.

@@ -80,9 +80,6 @@ func (s *scripts) of(ctx context.Context, in language, ask scriptRequest) (scrip
 		m.Firmware.Platform = "bios"
 	}
 	d := s.fleet.Decide(ctx, m)
-	if d.LocalDrive < 0 || d.LocalDrive > 0x7f {
-		d.LocalDrive = 0
-	}
 	switch {
 	case d.Counted:
 		s.unknownClients.forget(mac)
@@ -115,10 +112,10 @@ func (s *scripts) of(ctx context.Context, in language, ask scriptRequest) (scrip
 	case pxe.BootAgent:
 		what = "to start the agent"
 		script = in.agent(agentScript{Node: ask.node, Others: s.others(ask.node), MAC: mac, Pin: s.pin, Claim: claim,
-			Title: title(d), KernelArgs: s.kernelArgs, Now: s.now(), Files: files, Shim: s.shim(m, d, ask.node), Drive: d.LocalDrive})
+			Title: title(d), KernelArgs: s.kernelArgs, Now: s.now(), Files: files, Shim: s.shim(m, d, ask.node), Drives: d.drives()})
 	default:
 		// A machine that got this far needs a script, even for BootNothing.
-		script = in.local(title(d), d.LocalDrive)
+		script = in.local(title(d), d.drives()...)
 		if m.GRUB && !wanted && s.restarts.may(mac, s.now()) {
 			what, script = "to restart so that its firmware boots the disk", grubRestart(title(d))
 		}

@@ -81,7 +81,7 @@ fi
 
 // profile uses only this node, which took the boot request. Under Secure Boot, shim must trust the
 // program.
-func (grub) profile(p Profile, node netip.AddrPort, title string, _ int) string {
+func (grub) profile(p Profile, node netip.AddrPort, title string, _ ...int) string {
 	file := func(name string) string { return fmt.Sprintf("(tftp,%s)/%s", node.Addr(), name) }
 	own := func(url string) string { return file(strings.TrimPrefix(url, "http://"+node.String()+pxe.BootPath)) }
 	var start string
@@ -141,7 +141,7 @@ fi
 `, program)
 }
 
-func (grub) local(title string, _ int) string {
+func (grub) local(title string, _ ...int) string {
 	return fmt.Sprintf("echo \"LPMOS: booting the disk. %s\"\n%s", title, grubLocalBoot)
 }
 

@@ -91,7 +91,7 @@ const (
 const consoles = "console=tty0 console=ttyS0,115200"
 
 // profile falls back to the disk. The built-in profiles are x86-64 only, which iPXE itself checks.
-func (ipxe) profile(p Profile, node netip.AddrPort, title string, drive int) string {
+func (ipxe) profile(p Profile, node netip.AddrPort, title string, drives ...int) string {
 	var s strings.Builder
 	fmt.Fprintf(&s, "#!ipxe\necho LPMOS: booting profile %s, %s. %s\n", p.Name, howOften(p.EveryTime), title)
 	if p.Kind == ProfileScript {
@@ -121,7 +121,7 @@ boot || goto local
 		s.WriteString(":uefi\n")
 		ipxeProgram(&s, p.UEFI, p.Args, "UEFI")
 	}
-	fmt.Fprintf(&s, ":local\necho LPMOS: profile %s could not be started; booting the disk\nimgfree\n%s", p.Name, localBoot(drive))
+	fmt.Fprintf(&s, ":local\necho LPMOS: profile %s could not be started; booting the disk\nimgfree\n%s", p.Name, localBoot(drives))
 	return s.String()
 }
 
@@ -166,7 +166,7 @@ func (s *scripts) takeProfile(ctx context.Context, in language, m Machine, d Dec
 	case in == language(unified{}): // can only start the agent
 		err = errors.New("its firmware had been told to load the agent; at its next boot it gets the profile")
 	case ask.head: // must not consume the request
-		return in.local(title(d), d.LocalDrive), d
+		return in.local(title(d), d.drives()...), d
 	default:
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), takeTime)
 		defer cancel()
@@ -175,7 +175,7 @@ func (s *scripts) takeProfile(ctx context.Context, in language, m Machine, d Dec
 			s.stats.add("script.profile")
 			p.Shim, p.EveryTime = s.shim(m, d, ask.node), d.BootRequest.EveryTime
 			d.Reason = "profile " + p.Name + ", " + d.Reason
-			return in.profile(p, ask.node, title(d), d.LocalDrive), d
+			return in.profile(p, ask.node, title(d), d.drives()...), d
 		}
 	}
 	name := ""
@@ -185,7 +185,7 @@ func (s *scripts) takeProfile(ctx context.Context, in language, m Machine, d Dec
 	s.stats.add("script.profile.not taken")
 	s.log.Warn("cannot boot a machine into the requested profile; it boots its disk", "mac", m.MAC, "profile", name, "reason", err)
 	d.Action, d.Reason = pxe.BootLocal, "cannot boot profile "+name+": "+err.Error()
-	return in.local(title(d), d.LocalDrive), d
+	return in.local(title(d), d.drives()...), d
 }
 
 // takeTime is how long a machine waits for the cluster to commit that.

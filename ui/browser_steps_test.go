@@ -40,6 +40,12 @@ func (r *rack) step(key string, a rackArgs) {
 		}
 		r.do(fleet.NoteReadings{SessionHash: m.SessionHash, Readings: a.Readings})
 		return
+	case m != nil && a.Step == "mirrored":
+		r.installOnHalves(m)
+		return
+	case m != nil && a.Step == "storage":
+		r.do(fleet.NoteStorage{Key: m.StorageKey, Report: a.Storage})
+		return
 	case m != nil && a.Step == "tested":
 		good := wire.Trial{Grade: wire.GradeGood, Bytes: 1 << 30, BytesPerSecond: 1e9}
 		r.do(fleet.NoteCheck{SessionHash: m.SessionHash, Result: wire.CheckResult{ID: m.CheckAsked.ID, Memory: good, Link: good}})

@@ -73,6 +73,7 @@ type rackArgs struct {
 	Details      wire.ProgressDetails
 	Contents     wire.Contents // of the first disk
 	Readings     wire.Readings
+	Storage      wire.StorageReport
 	Status       *consensus.Status
 	DoctorReport *api.DoctorReport
 }

@@ -12,6 +12,8 @@ func TestTheMonitoringExamplesUseMetricsThatExist(t *testing.T) {
 	t.Parallel()
 	_, u := newUI(t, func(c *Config) { c.Figures = figuresOfTest })
 	all := scrape(t, u)
+	// These have series only while a machine is degraded; cmd/lpmos/testdata/lost-disk.txtar reads them.
+	all["lpmos_disk_lost"], all["lpmos_storage_faults"] = all["lpmos_storage_machines"], all["lpmos_storage_machines"]
 	for name, family := range all {
 		if family.GetName() == name && family.GetMetric()[0].Histogram != nil {
 			all[name+"_bucket"], all[name+"_sum"], all[name+"_count"] = family, family, family

@@ -14,7 +14,7 @@ import (
 // Limits on what is kept of a storage report. Planned arrays come first.
 const (
 	maxArrays  = 64
-	maxMembers = 1024 // of all arrays together
+	maxMembers = 512 // of all arrays together
 )
 
 // storage takes an installed system's report of its arrays and mounts. After any answer but 204, the system

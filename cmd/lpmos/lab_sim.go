@@ -108,7 +108,7 @@ func labSim(node *nodeFlags, dir *string) *cobra.Command {
 	f.IntVar(&p.Machines, "machines", 100, "number of machines")
 	f.IntVar(&p.Install, "install", 0, "install this many of them, on sparse files; needs --image")
 	f.StringVar(&disks, "disks", "1", "each machine's `disks`: how many, or a list such as nvme:1G,ssd:64M:used,hdd:64M; with --bmc you can erase them")
-	f.StringSliceVar(&plants, "plant", nil, "like --bmc, but with `NUMBER=WHAT` wrong for lpmos machine check to find: "+strings.Join(sim.PlantNames(), ", "))
+	f.StringSliceVar(&plants, "plant", nil, "like --bmc, but with `NUMBER=WHAT` wrong for LPMOS to find: "+strings.Join(sim.PlantNames(), ", "))
 	f.BoolVar(&expected, "expected", false, "power on the machines declared on the running rack; they wait for you to install them")
 	f.BoolVar(&p.BMC, "bmc", false, "give them BMCs, and keep them on the running rack until Ctrl-C")
 	f.BoolVar(&p.Unknown, "unknown", false, "like --bmc, but they are off and the nodes are told nothing, for lpmos bmc discover")

@@ -23,8 +23,8 @@ import (
 // small machine would tell it, and prints the machine's id.
 func agentCommand() {
 	var err error
-	if len(os.Args) == 4 && os.Args[1] == "simulate" {
-		err = simulateMachine(os.Args[2], os.Args[3])
+	if len(os.Args) == 5 && os.Args[1] == "simulate" {
+		err = simulateMachine(os.Args[2], os.Args[3], os.Args[4])
 	} else {
 		err = sendReport(os.Args[1:])
 	}

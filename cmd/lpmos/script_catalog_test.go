@@ -63,9 +63,12 @@ func publisherCommand(ts *testscript.TestScript, _ bool, args []string) {
 // simulateCommand is "simulate [DISKS]": it makes the interface rack0, 10.77.0.1/24, with a simulated machine at
 // the far end, which boots as soon as a node serves it.
 func simulateCommand(ts *testscript.TestScript, _ bool, args []string) {
-	disks := "1"
+	disks, plant := "1", ""
 	if len(args) > 0 {
 		disks = args[0]
+	}
+	if len(args) > 1 {
+		plant = "0=" + args[1]
 	}
 	ns, err := netns.New()
 	ts.Check(err)
@@ -80,7 +83,7 @@ func simulateCommand(ts *testscript.TestScript, _ bool, args []string) {
 	}
 	ts.Check(ip("link add rack0 type veth peer name eth0 netns /proc/self/fd/3", "addr add 10.77.0.1/24 dev rack0", "link set rack0 up"))
 	ts.Check(netns.Do(ns, func() error { return ip("link set lo up", "addr add 10.77.0.2/24 dev eth0", "link set eth0 up") }))
-	machine, gone := exec.Command("agent", "simulate", ts.MkAbs("disks"), disks), make(chan struct{})
+	machine, gone := exec.Command("agent", "simulate", ts.MkAbs("disks"), disks, plant), make(chan struct{})
 	machine.Stderr = os.Stderr
 	ts.Check(netns.Start(ns, machine, func(error) { close(gone) }))
 	ts.Defer(func() {
@@ -89,13 +92,17 @@ func simulateCommand(ts *testscript.TestScript, _ bool, args []string) {
 	})
 }
 
-// simulateMachine is "agent simulate DIR DISKS". It ends when the machine has been installed and has come up.
-func simulateMachine(dir, diskList string) error {
+// simulateMachine is "agent simulate DIR DISKS PLANT". Without a plant, it ends when the machine has been installed and has come up.
+func simulateMachine(dir, diskList, plant string) error {
 	disks, err := sim.ParseDisks(diskList)
 	if err != nil {
 		return err
 	}
-	_, err = sim.Run(context.Background(), sim.Options{Device: "eth0", Dir: dir, Disks: disks, Machines: 1, Install: 1, Servers: 1,
+	plants, err := sim.ParsePlants(strings.Fields(plant), 1)
+	if err != nil {
+		return err
+	}
+	_, err = sim.Run(context.Background(), sim.Options{Device: "eth0", Dir: dir, Disks: disks, Plants: plants, Machines: 1, Install: 1, Servers: 1,
 		Shapes: []pxeclient.Shape{pxeclient.BIOS}, Short: 1 << 16})
 	return err
 }

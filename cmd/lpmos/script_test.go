@@ -39,7 +39,9 @@ import (
 //	rack …               a node in memory whose machines install (script_rack_test.go)
 //	bmc …                a simulated BMC (script_bmc_test.go)
 //	publisher …          the publishers of the catalogue (script_catalog_test.go)
-//	simulate [DISKS]     a simulated machine behind the interface rack0 (script_catalog_test.go)
+//	ready-image FILE     make a disk image that is ready for a mirror (script_storage_test.go)
+//	receiver FILE        take webhooks (script_storage_test.go)
+//	simulate [DISKS [PLANT]] a simulated machine behind the interface rack0 (script_catalog_test.go)
 //	agent report …       be the agent of a machine (script_agent_test.go)
 func TestScripts(t *testing.T) { runScripts(t, "testdata") }
 
@@ -62,6 +64,8 @@ func runScripts(t *testing.T, dir string) {
 			"certificate": makeCertificate,
 			"publisher":   publisherCommand,
 			"simulate":    simulateCommand,
+			"receiver":    receiver,
+			"ready-image": readyImage,
 
 			"backup": makeBackup,
 			"member": makeMember,

@@ -21,6 +21,9 @@ func anyBody(t *rapid.T, r *rig) Body {
 	macs := []string{mac1, mac2, "52:54:00:00:00:03"}
 	task := rapid.SampledFrom(append([]string{"none"}, keysOf(r.s.Tasks(), func(t *Task) string { return t.ID })...)).Draw(t, "task")
 	machine := rapid.SampledFrom(append([]string{"none"}, keysOf(r.s.Machines(), func(m *Machine) string { return m.ID })...)).Draw(t, "machine")
+	if rapid.IntRange(0, 29).Draw(t, "about storage") == 29 {
+		return anyStorageBody(t, r, machine)
+	}
 	session, generation, hash := "nobody", uint64(0), "x"
 	if tk := r.s.Task(task); tk != nil {
 		generation, hash = tk.Generation, tk.PlanHash

@@ -27,6 +27,8 @@ type BootDecision struct {
 	Reason    string // a sentence
 	// LocalDrive is the BIOS drive to boot for BootLocal, counted from 0.
 	LocalDrive int
+	// OtherDrives are tried in turn if that one does not boot. Only a mirror has any.
+	OtherDrives []int
 	// SecureBoot is whether Secure Boot was on when the machine reported last.
 	SecureBoot bool
 	// Once is what it is asked to boot, for BootOnce.
@@ -58,6 +60,10 @@ func (s *State) BootAt(mac string, now time.Time) BootDecision {
 		return BootDecision{Action: BootAgent, Reason: "not known here: the agent lists its hardware and changes nothing"}
 	}
 	d := BootDecision{MachineID: m.ID, Name: m.Name, LocalDrive: localDrive(m), SecureBoot: m.Inventory != nil && m.Inventory.Firmware.SecureBoot}
+	drives := mirrorDrives(m)
+	if len(drives) > 0 {
+		d.LocalDrive, d.OtherDrives = drives[0], drives[1:]
+	}
 	switch {
 	case t != nil:
 		d.Action, d.Reason = BootAgent, "task "+t.ID+" is "+string(t.Status)

@@ -146,9 +146,12 @@ func (a Array) identify(said wire.MemberReport, all []wire.MemberReport, known [
 	if m.State == wire.MemberSpare { // the kernel's word for one that has a slot and is not full yet
 		m.State = wire.MemberRebuilding
 	}
-	i := slices.IndexFunc(known, func(k ArrayMember) bool { return k.is(said) })
+	i := slices.IndexFunc(known, func(k ArrayMember) bool { return k.hasIDsOf(said) })
+	if i < 0 {
+		i = slices.IndexFunc(known, func(k ArrayMember) bool { return k.is(said) })
+	}
 	switch {
-	case before.is(said):
+	case before.hasIDsOf(said): // of two with one serial, it is the one that was here
 		m.Disk = before.Disk
 	case i >= 0:
 		m.Disk = known[i].Disk
@@ -187,7 +190,11 @@ func aliasOf(said wire.MemberReport) string { return cmp.Or(said.Serial, said.WW
 
 // is reports whether the system means this disk.
 func (m ArrayMember) is(said wire.MemberReport) bool {
-	return sameSpelling(bareWWN(m.Disk.WWN), bareWWN(said.WWN)) || sameSpelling(m.Disk.Serial, said.Serial) || sameSpelling(m.Alias, aliasOf(said))
+	return m.hasIDsOf(said) || sameSpelling(m.Alias, aliasOf(said))
+}
+
+func (m ArrayMember) hasIDsOf(said wire.MemberReport) bool {
+	return sameSpelling(bareWWN(m.Disk.WWN), bareWWN(said.WWN)) || sameSpelling(m.Disk.Serial, said.Serial)
 }
 
 // mayBe reports whether a disk that was not recognised can be the one that had its slot: the system may not
@@ -204,10 +211,7 @@ func (m ArrayMember) mayBe(said wire.MemberReport) bool {
 
 // sameSpelling ignores case, and the spaces that udev turns into underscores.
 func sameSpelling(a, b string) bool {
-	plain := func(s string) string {
-		return strings.ToLower(strings.Join(strings.Fields(strings.ReplaceAll(s, "_", " ")), ""))
-	}
-	return plain(a) != "" && plain(a) == plain(b)
+	return a != "" && len(a) == len(b) && strings.EqualFold(strings.ReplaceAll(a, "_", " "), strings.ReplaceAll(b, "_", " "))
 }
 
 // bareWWN drops the prefix, in which the kernel and udev differ.

@@ -57,6 +57,19 @@ groups:
         annotations:
           summary: "There are {{ $labels.phase }} machines. lpmos machine list says why."
 
+      - alert: LPMOSDiskLost
+        expr: max by (cluster, machine, serial) (lpmos_disk_lost) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.machine }} has lost disk {{ $labels.serial }}. Put in another, and run lpmos-disks replace there."
+
+      - alert: LPMOSStorageFault
+        expr: max by (cluster, machine) (lpmos_storage_faults) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "An array or mount of {{ $labels.machine }} is not as planned. Run lpmos machine show {{ $labels.machine }}."
+
       - alert: LPMOSNetbootFails
         expr: |
           increase(lpmos_netboot_events_total{event=~"stall.+|dhcp.drop.no address left|dhcp.drop.lease not stored"}[15m]) > 0

@@ -127,3 +127,25 @@ tests:
             exp_annotations: {summary: "A machine could not netboot at n1 (stall.loader-silent). See the Network page."}
           - exp_labels: {severity: warning, job: lpmos, cluster: dc1, instance: n1, event: dhcp.drop.no address left}
             exp_annotations: {summary: "A machine could not netboot at n1 (dhcp.drop.no address left). See the Network page."}
+
+  - interval: 1m
+    input_series:
+      - series: lpmos_disk_lost{cluster="dc1", instance="n1", machine="web-17", machine_id="m-1", serial="S123"}
+        values: _x25 1x15
+      - series: lpmos_disk_lost{cluster="dc1", instance="n2", machine="web-17", machine_id="m-1", serial="S123"}
+        values: _x25 1x15
+      - series: lpmos_storage_faults{cluster="dc1", instance="n1", machine="web-18", machine_id="m-2"}
+        values: _x18 2x22
+    alert_rule_test:
+      - {alertname: LPMOSDiskLost, eval_time: 20m, exp_alerts: []}
+      - alertname: LPMOSDiskLost
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: dc1, machine: web-17, serial: S123}
+            exp_annotations: {summary: "web-17 has lost disk S123. Put in another, and run lpmos-disks replace there."}
+      - {alertname: LPMOSStorageFault, eval_time: 20m, exp_alerts: []}
+      - alertname: LPMOSStorageFault
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: dc1, machine: web-18}
+            exp_annotations: {summary: "An array or mount of web-18 is not as planned. Run lpmos machine show web-18."}

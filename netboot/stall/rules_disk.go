@@ -98,6 +98,9 @@ func (l evidence) neverCameUp() (event.Stall, bool) {
 	if took := l.state.UpTook; took > 0 {
 		limit, before = min(max(diskTime, took+took/2), diskMost), "it took "+event.Duration(took)+" before"
 	}
+	if l.state.HasStorage {
+		limit = max(limit, diskUnknown)
+	}
 	switch {
 	case ok && toDisk && told.At.After(l.state.Installed) && l.since(told) >= limit:
 		return event.Stall{ID: "never-came-up", Since: told.At, Text: fmt.Sprintf("was installed and told to boot its disk, but the new system has not come up after %s; %s", event.Duration(l.since(told)), before),

@@ -19,6 +19,7 @@ type MachineState struct {
 	Installed  time.Time // when its last install was completed, if the disk is to be booted
 	CameUp     time.Time // when the installed system first reported from its disk
 	Silent     bool      // the installed system cannot report
+	HasStorage bool      // its first boot makes arrays or data sets, or waits for a lost disk
 	// UpTook is the longest time from Installed to CameUp on this machine so far; 0 if unknown.
 	UpTook     time.Duration
 	IDConflict string     // a clash of ids that a person has to settle

@@ -83,8 +83,8 @@ func StorageOf(m *fleet.Machine) *StorageHealth {
 
 func unreportedStorage(in *fleet.Installed) *StorageHealth {
 	switch {
-	case in.Config.Talos():
-		return &StorageHealth{State: StorageUnreported, Text: "Talos does not report its arrays", Hint: "LPMOS will not hear of a lost disk, so watch them by other means."}
+	case in.Config.Silent():
+		return &StorageHealth{State: StorageUnreported, Text: "its system cannot report its disks", Hint: "LPMOS will not hear of a lost disk, so watch them by other means."}
 	case in.CameUp.IsZero():
 		return &StorageHealth{State: StoragePlanned, Text: "its system reports its disks when it comes up"}
 	}

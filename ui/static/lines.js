@@ -103,7 +103,7 @@ export function groupBy(rows, keyOf) {
 /** Counts rows by phase and by what is wrong, and finds running installs and label keys. @param {Map<string, Row>} all */
 export function tally(all) {
   /** @type {Record<string, number>} */
-  const counts = { all: all.size, needs: 0, stalled: 0, unseen: 0, ...Object.fromEntries(phases.map((p) => [p, 0])) };
+  const counts = { all: all.size, needs: 0, stalled: 0, unseen: 0, degraded: 0, ...Object.fromEntries(phases.map((p) => [p, 0])) };
   /** @type {Row[]} */ const working = [];
   /** @type {Set<string>} */ const labels = new Set();
   for (const row of all.values()) {
@@ -111,6 +111,7 @@ export function tally(all) {
     if (row.group === 'needs') counts.needs++;
     if (row.stall) counts.stalled++;
     if (row.unseen) counts.unseen++;
+    if (row.degraded) counts.degraded++;
     if (row.working) working.push(row);
     for (const key in row.machine?.labels) labels.add(key);
   }

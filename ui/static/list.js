@@ -14,7 +14,7 @@ import { plural, text } from './text.js';
 
 /** For each chip: its count in the tally, its filter and its word. */
 const chips = [
-  ['all', '', 'all'], ['needs', 'needs:you', 'need you'], ['stalled', 'is:stalled', 'stalled'],
+  ['all', '', 'all'], ['needs', 'needs:you', 'need you'], ['stalled', 'is:stalled', 'stalled'], ['degraded', 'is:degraded', 'degraded'],
   ...phases.map((p) => [p, `state:${p}`, p]), ['unseen', 'is:unseen', 'not seen'],
 ];
 

@@ -12,6 +12,7 @@ import { h, keep, state } from './html.js';
 import { addressText, hardwareCard, memoryCard, networkCard } from './machine_hardware.js';
 import { healthCard, healthNote } from './machine_health.js';
 import { PowerCard, powerActions, problemNote } from './machine_power.js';
+import { storageNote } from './machine_storage.js';
 import { reloadOn } from './reload.js';
 import { facts, mono, wideTable } from './sheet.js';
 import { sources } from './sources.js';
@@ -108,7 +109,7 @@ export class Page {
     }
     this.head(row);
     this.show('notes', [row.stall, row.phase, row.machine?.power, row.machine?.approved_install, row.actions, row.says === t?.problem, this.problem,
-      m && [m.unfinished, m.next_boot, m.every_boot, m.last_boot, m.not_booted, m.protected, m.held, m.troubles, m.out_of_service, m.unseen_since, m.checkup?.result, m.checkup?.cells.findings],
+      m && [m.unfinished, m.next_boot, m.every_boot, m.last_boot, m.not_booted, m.protected, m.held, m.troubles, m.out_of_service, m.unseen_since, m.checkup?.result, m.checkup?.cells.findings, m.storage, this.app.why()],
       t && [t.error, t.held, t.review, t.first_word, t.came_up, t.problem]], () => this.notes(row));
     this.actions(row);
     this.power.paint(row);
@@ -137,7 +138,7 @@ export class Page {
 
   head(row) {
     const now = this.app.store.now();
-    const [phase, word] = row.state === 'not seen' ? ['lost', row.status(now)] : [row.phase, row.state];
+    const [phase, word] = row.state === 'not seen' ? ['lost', row.status(now)] : [row.state === 'degraded' ? 'failed' : row.phase, row.state];
     const inNote = row.phase === 'installed' && row.task?.came_up || row.says === `out of service: ${row.machine?.out_of_service}`;
     const problem = row.machine?.power?.problem;
     const says = inNote || (problem && row.says.includes(problem)) ? '' : row.says;
@@ -181,7 +182,8 @@ export class Page {
     return [
       power?.problem && problemNote(power),
       approved && h('p.note', null, `The ${row.work} is ${approved}: when this machine starts, it erases ${row.machine.approved_install.disks.join(', ')}.`),
-      m?.checkup && healthNote(m.checkup),
+      m?.storage && storageNote(this.app, m),
+      m?.checkup && healthNote(m.checkup, m.storage?.text),
       s && stallNote(s, this.app.store.now(), consoleLink(this.app, row.machine)),
       m?.out_of_service && h('p.note', null, h('b', null, 'Out of service: '), m.out_of_service, h('br'), 'New installs are refused. To put it back in service, choose Edit.'),
       row.phase === 'expected' && h('p.note', null, power ? 'Boot it from the network with the power buttons below, or start an install. ' : 'Switch it on and let it boot from the network. ', 'Its hardware and disks appear here when it has reported.'),

@@ -25,12 +25,12 @@ export class News {
       news.push({ says: `${b.state === 'done' ? 'Batch done' : 'Batch needs a review'}: ${b.text}.`, hash: `#/b/${b.id}` });
     }
     for (const row of store.rows.values()) {
-      const state = row.stall ? 'stalled' : row.phase, was = this.#was.get(row.key);
+      const state = row.stall ? 'stalled' : row.state === 'degraded' ? row.state : row.phase, was = this.#was.get(row.key);
       if (row.group === 'needs' || row.group === 'working') is.set(row.key, state);
       if (state === was || (state === 'waiting' && is.get(row.task?.batch_id) === 'waiting')) continue;
       if (row.group === 'needs') needy.push(row);
       else if (was && row.task?.erase && row.task.status === 'completed' && !is.has(row.key)) erased.push(row);
-      else if (was && state === 'installed' && !row.task?.erase) installed.push(row);
+      else if (was && was !== 'degraded' && state === 'installed' && !row.task?.erase) installed.push(row);
     }
     this.#was = is;
     if (needy.length === 1) news.push({ says: `${needy[0].name} needs you: ${needy[0].status(store.now())}`, hash: `#/${needy[0].key}` });

@@ -42,7 +42,7 @@ export class Row {
     this.revision = ++Row.revision;
     this.name = m?.name || t?.network_config?.hostname || text.newMachineName(this.mac);
     this.phase = (m ?? t).phase;
-    this.group = this.question || this.stall ? 'needs' : groupOf[this.phase] ?? 'rest';
+    this.group = this.question || this.stall || this.degraded ? 'needs' : groupOf[this.phase] ?? 'rest';
   }
 
   /** @returns {string} */
@@ -65,6 +65,8 @@ export class Row {
   get written() { return this.phase === 'installed' && this.task?.status === 'completed' && !this.task.came_up && !this.task.erase; }
   /** What its task is. */
   get work() { return this.task?.erase ? 'erase' : 'install'; }
+  /** Its system has lost a disk, or its storage has a fault. */
+  get degraded() { return this.machine?.storage?.state === 'degraded'; }
   get unseen() { return Boolean(this.machine?.unseen_since); }
   /** @returns {number} */
   get percent() { return this.task?.progress?.percentage ?? 0; }
@@ -90,6 +92,7 @@ export class Row {
   get state() {
     if (this.question) return 'question';
     if (this.phase === 'installed' && this.unseen) return 'not seen';
+    if (this.phase === 'installed' && this.degraded) return 'degraded';
     return this.written ? 'written' : this.phase;
   }
 
@@ -103,7 +106,7 @@ export class Row {
 
   /** The state in a sentence. @param {number} now the node's time in ms */
   status(now) {
-    return [this.#situation(now), this.stillApproved(now)].filter(Boolean).join(' · ');
+    return [this.#situation(now), this.machine?.storage?.text, this.stillApproved(now)].filter(Boolean).join(' · ');
   }
 
   /** @param {number} now */

@@ -50,8 +50,8 @@ type machine struct {
 	at       string // the step it is at
 	approved time.Time
 	hostname string
-	system   wire.DiskID // the disk that was installed
-	homes    []string    // where an installed system says that it is up
+	plan     wire.Plan // that was installed
+	homes    []string  // where an installed system says that it is up
 }
 
 func (r *run) newMachine(i int) *machine {
@@ -332,7 +332,7 @@ func (m *machine) Install(ctx context.Context, grant wire.Grant, allowed func() 
 	m.enter("install")
 	m.mu.Lock()
 	m.homes = append([]string{grant.PhoneHome}, grant.PhoneAlso...)
-	m.system = grant.Plan.Erase.DiskID
+	m.plan = grant.Plan
 	m.hostname = grant.Plan.FirstBoot.Hostname
 	if m.r.Approve == nil || !m.install || m.cameUp { // a person has approved
 		m.approved = time.Now()
@@ -373,7 +373,7 @@ func (m *machine) erase(ctx context.Context, grant wire.Grant, allowed func() er
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		for _, d := range grant.Plan.Disks() {
-			if d.DiskID == m.system {
+			if d.DiskID == m.plan.Erase.DiskID {
 				m.homes, m.cameUp = nil, false
 			}
 		}

@@ -21,7 +21,7 @@ type Plant struct {
 
 // ailments are what the inventory does not show.
 type ailments struct {
-	failingDisk, unreadableDisk, badMemory bool
+	failingDisk, unreadableDisk, badMemory, losesDisk bool
 }
 
 var plants = map[string]func(*hardware){
@@ -39,6 +39,7 @@ var plants = map[string]func(*hardware){
 	"old-bios":        func(h *hardware) { h.inv.Firmware.Version = "0.9" },
 	"failing-disk":    func(h *hardware) { h.failingDisk = true },
 	"unreadable-disk": func(h *hardware) { h.unreadableDisk = true },
+	"lost-disk":       func(h *hardware) { h.losesDisk = true },
 	"bad-memory":      func(h *hardware) { h.badMemory = true },
 }
 

@@ -178,6 +178,8 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	took := time.Since(r.began)
 	if err == nil && o.AddBMC != nil {
 		o.Say("all %d machines have reported and now obey their BMCs; Ctrl-C stops them", o.Machines)
+	}
+	if err == nil && (o.AddBMC != nil || len(o.Plants) > 0) { // what is planted has yet to be found
 		<-ctx.Done()
 	}
 	stop()

@@ -14,7 +14,7 @@ import (
 // disk boots the machine's own disk. At its first start, the installed system reports that it is up.
 func (m *machine) disk(ctx context.Context, script string) error {
 	m.mu.Lock()
-	homes, hostname := m.homes, m.hostname
+	homes, hostname, plan := m.homes, m.hostname, m.plan
 	m.mu.Unlock()
 	if len(homes) == 0 {
 		return fmt.Errorf("told to boot from an empty disk: %s", said(script))
@@ -25,7 +25,7 @@ func (m *machine) disk(ctx context.Context, script string) error {
 	}
 	form := url.Values{"hostname": {hostname}}
 	for try := 0; !m.cameUp; try++ { // try each node: the one that installed it may be gone
-		err := m.phone(ctx, homes[try%len(homes)], form)
+		err := m.post(ctx, homes[try%len(homes)], "application/x-www-form-urlencoded", form.Encode())
 		if err == nil {
 			m.cameUp = true
 			m.r.fig.add(stepUp, time.Since(m.approvedAt()), 0, nil)
@@ -36,16 +36,19 @@ func (m *machine) disk(ctx context.Context, script string) error {
 		}
 	}
 	m.r.note(m.r.up, m.mac.String())
+	if plan.Storage != nil {
+		m.watchStorage(ctx, plan, homes)
+	}
 	<-ctx.Done()
 	return nil
 }
 
-func (m *machine) phone(ctx context.Context, home string, form url.Values) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, home, strings.NewReader(form.Encode()))
+func (m *machine) post(ctx context.Context, home, contentType, body string) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, home, strings.NewReader(body))
 	if err != nil {
 		return err
 	}
-	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	req.Header.Set("Content-Type", contentType)
 	resp, err := m.card.http.Do(req)
 	if err != nil {
 		return err
