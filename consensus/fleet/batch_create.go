@@ -85,6 +85,10 @@ func (s *State) Draft(b CreateBatch, p BatchPlan, at time.Time) (*Task, *Machine
 		if t.Spec.Erase != b.Settings.Erase {
 			return nil, nil, errBusy(m.Name, t)
 		}
+		keeps := b.Reinstall && b.Settings.OldData != EraseData && m.holdsDataSets()
+		if keeps && t.Spec.OldData != KeepData {
+			return nil, nil, refuse(Conflict, "machine %s already has open task %s, which does not keep its data disks; cancel it first", m.Name, t.ID)
+		}
 		t = s.Replanned(t)
 		if b.Restart {
 			t = s.WithRestart(t)

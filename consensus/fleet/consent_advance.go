@@ -20,6 +20,8 @@ func (s *State) NotInAdvance(m *Machine) string {
 		return "it has never reported its disks"
 	case m.WrittenBy != "":
 		return "profile " + m.WrittenBy + " may have written to its disks since its last report"
+	case m.plannedStorage().Mirror != nil && m.plannedStorage().Mirror.BySystem && !m.ReportedAt.After(m.Installed.At):
+		return "its system has partitioned the disks of its mirror since its last report"
 	}
 	for _, d := range m.Inventory.Disks {
 		if d.Contents.Marker != nil && len(s.withLayout(d.Contents).Partitions) == 0 {

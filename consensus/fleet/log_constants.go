@@ -139,7 +139,7 @@ var (
 	fewestDisks        = map[wire.RAIDLevel]int{wire.RAID0: 2, wire.RAID1: 2, wire.RAID5: 3, wire.RAID6: 4, wire.RAID10: 4}
 	smallestFilesystem = map[string]uint64{"ext4": 16 << 20, "xfs": 300 << 20}
 	// Data disks cannot be mounted in systemTrees or at varMounts.
-	systemTrees = []string{"/bin", "/boot", "/dev", "/efi", "/etc", "/lib", "/lib32", "/lib64", "/proc", "/root", "/run", "/sbin", "/sys", "/tmp", "/usr", "/var/lib/cloud", "/var/lib/dpkg", "/var/lib/lpmos", "/var/lib/rpm", "/var/lib/systemd", "/var/lock", "/var/run", "/var/tmp"}
+	systemTrees = []string{"/bin", "/boot", "/dev", "/efi", "/etc", "/lib", "/lib32", "/lib64", "/proc", "/root", "/run", "/sbin", "/sys", "/tmp", "/usr", "/var/lib/cloud", "/var/lib/dpkg", "/var/lib/rpm", "/var/lib/systemd", "/var/lock", "/var/run", "/var/tmp"}
 	varMounts   = []string{"/var", "/var/lib", "/var/log"}
 )
 

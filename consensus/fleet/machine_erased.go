@@ -30,7 +30,7 @@ func (m *Machine) keepsSystem(p *wire.Plan) bool {
 	case m.Unfinished || m.Erased != nil:
 		return false
 	case m.hasInstalledDisk():
-		isOtherHalf := func(d wire.Disk) bool { return m.inOldMirror(d) && !d.Contents.Blank() && stays(d.ID()) }
+		isOtherHalf := func(d wire.Disk) bool { return m.holdsOldHalf(d) && stays(d.ID()) }
 		return stays(m.Installed.Disk) || slices.ContainsFunc(m.Inventory.Disks, isOtherHalf)
 	}
 	// Of a system that LPMOS has not written, only the disks tell. A weak sign counts if no erased disk has one.

@@ -69,7 +69,7 @@ func sameInstall(shown, found wire.Contents, m *Machine) bool {
 // unseenByAgent reports whether the name of the disk's system may lie where only an import reads it.
 func unseenByAgent(found wire.Contents) bool {
 	return found.OS == "" && slices.ContainsFunc(found.Partitions, func(p wire.Partition) bool {
-		return p.Filesystem == "xfs" || p.Filesystem == "btrfs" || p.Filesystem == "lvm2" || p.Filesystem == "md"
+		return p.Filesystem == "xfs" || p.Filesystem == "btrfs" || p.Filesystem == "lvm2"
 	})
 }
 

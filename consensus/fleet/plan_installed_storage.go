@@ -53,7 +53,8 @@ func asHalfOf(mirror *wire.Mirror, c wire.Contents) wire.Contents {
 			continue
 		}
 		part.Filesystem, part.FSLabel = "md", ""
-		if part.Type != "EFI system" {
+		isLogical := c.Table == "mbr" && part.Number > 4
+		if part.Type != "EFI system" && !isLogical {
 			part.Type = "Linux RAID"
 		}
 		c.Partitions[i] = part

@@ -170,7 +170,8 @@ func (l *layout) pairs(rule *diskRule, fit, named []wire.Disk) (candidates []sys
 			}
 			isOld, isData := trueOf(standings[i] == 0, standings[j] == 0), trueOf(standings[i] == 2, standings[j] == 2)
 			otherKind, otherSize := kindOf(a) != kindOf(b), !alikeInSize(a, b)
-			rank := []int{-isOld, isData, trueOf(otherKind, otherSize), trueOf(otherKind), sizeRank, trueOf(!shareArray(a, b)), trueOf(a.Model != b.Model)}
+			rank := []int{-isOld, isData, trueOf(otherKind, otherSize), trueOf(otherKind), sizeRank,
+				trueOf(!equalInSize(a, b)), trueOf(!shareArray(a, b)), trueOf(a.Model != b.Model)}
 			candidates = append(candidates, systemDisks{disks: []wire.Disk{a, b}, named: named, rank: rank})
 		}
 	}
@@ -190,7 +191,7 @@ func trueOf(conditions ...bool) (n int) {
 // checkOldMirror refuses a plan that leaves half of the machine's old mirror. The firmware may start that
 // half, and a new system from the same image would find its root's UUID there too.
 func (l *layout) checkOldMirror(erased []wire.Disk) error {
-	old := slices.DeleteFunc(slices.Clone(l.all), func(d wire.Disk) bool { return !l.machine.inOldMirror(d) || d.Contents.Blank() })
+	old := slices.DeleteFunc(slices.Clone(l.all), func(d wire.Disk) bool { return !l.machine.holdsOldHalf(d) })
 	left := otherDisks(old, erased)
 	if len(left) == 0 {
 		return nil

@@ -248,10 +248,15 @@ func kindOf(d wire.Disk) string {
 	return strings.TrimSpace(d.Transport + " ssd")
 }
 
-// alikeInSize allows for the one per cent by which makers differ.
-func alikeInSize(a, b wire.Disk) bool {
+// alikeInSize allows for the way in which makers differ: 480, 500 and 512 GB are one size.
+func alikeInSize(a, b wire.Disk) bool { return sizesWithin(a, b, 8) }
+
+// equalInSize allows for rounding only.
+func equalInSize(a, b wire.Disk) bool { return sizesWithin(a, b, 1) }
+
+func sizesWithin(a, b wire.Disk, percent uint64) bool {
 	larger := max(a.SizeBytes, b.SizeBytes)
-	return larger-min(a.SizeBytes, b.SizeBytes) <= larger/100
+	return larger-min(a.SizeBytes, b.SizeBytes) <= larger/100*percent
 }
 
 // oneDevice reports whether the disks are namespaces of one NVMe device, and so fail together.
@@ -265,7 +270,7 @@ func oneDevice(a, b wire.Disk) bool {
 // warnOfUnlike says, once each, how the members of an array do not suit each other.
 func (l *layout) warnOfUnlike(array string, disks []wire.Disk) {
 	smallest, largest := slices.MinFunc(disks, bySize), slices.MaxFunc(disks, bySize)
-	if !alikeInSize(smallest, largest) {
+	if !equalInSize(smallest, largest) {
 		l.warn("the disks of %s differ in size: %s of disk %s stay unused", array, Bytes(largest.SizeBytes-smallest.SizeBytes), diskLabel(largest))
 	}
 	first := disks[0]

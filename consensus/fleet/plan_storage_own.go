@@ -69,6 +69,13 @@ func (m *Machine) inOldMirror(d wire.Disk) bool {
 	})
 }
 
+// holdsOldHalf reports whether such a disk may still start the old system.
+func (m *Machine) holdsOldHalf(d wire.Disk) bool {
+	c := d.Contents
+	looksSo := c.Marker != nil || c.Unreadable != "" || slices.Contains(spanningKinds(d), "md")
+	return looksSo && !c.NoHead && m.inOldMirror(d)
+}
+
 // madeArraysOn reports whether the disk's storage of this kind is what an install on this machine made.
 func (m *Machine) madeArraysOn(d wire.Disk, kind string) bool {
 	if shareOf(d, kind).Members == 0 {

@@ -148,6 +148,8 @@ func TestAMirrorGetsAPair(t *testing.T) {
 		"the largest":         {fourDisks(), "largest", "C+D", ""},
 		"alike before small":  {append(fourDisks(), disk("S", 32), disk("H", 480, spinning)), "", "A+B", ""},
 		"nearly one size":     {[]wire.Disk{disk("S", 100), disk("X", 1000), disk("Y", 1002)}, "", "X+Y", ""},
+		"of two makers":       {[]wire.Disk{a, disk("M", 512), disk("X", 4000), disk("Y", 4000)}, "", "A+M", "32 GB of disk M"},
+		"equal before alike":  {[]wire.Disk{a, disk("M", 512), disk("N", 512)}, "", "M+N", ""},
 		"other sizes":         {[]wire.Disk{a, disk("L", 960)}, "", "A+L", "480 GB of disk L"},
 		"other kinds":         {[]wire.Disk{a, disk("H", 480, spinning)}, "", "A+H", "differ in kind"},
 		"both named":          {fourDisks(), "D, a", "D+A", "differ in size"},

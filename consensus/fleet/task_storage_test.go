@@ -42,7 +42,7 @@ func asInstalled(t *Task, disks []wire.Disk) []wire.Disk {
 		if plannedMirror(t.Plan) != nil {
 			c.Partitions[0].Filesystem = "md"
 			c.Partitions[1].Filesystem, c.Partitions[1].FSLabel, c.Partitions[1].Type = "md", "", "Linux RAID"
-			d.Contents.OS, d.Arrays = "", []wire.ArrayPart{member("md", "esp", slot, 2), member("md", "root", slot, 2)}
+			d.Arrays = []wire.ArrayPart{member("md", "esp", slot, 2), member("md", "root", slot, 2)}
 		}
 	}
 	if t.Plan.Storage == nil {
@@ -260,6 +260,30 @@ func TestAPresetCannotHaveAReinstallEraseData(t *testing.T) {
 		PutMachines{[]MachineEdit{{MachineID: "m1", Preset: new("db")}}})
 	task, _ := r.reinstallWith("t1", Settings{})
 	wantPlanned(t, task, "A+B kept srv=C+D", "")
+}
+
+func TestAReinstallDoesNotTakeOverATaskThatErasesData(t *testing.T) {
+	t.Parallel()
+	r, _ := runningWith(t, Settings{Mirror: true, Data: srvMirror}, fourDisks())
+	r.must(createWith("t1", Settings{Mirror: true, Data: srvMirror}))
+	_, _, err := r.s.Draft(CreateBatch{Reinstall: true}, BatchPlan{MachineID: "m1"}, r.at)
+	wantError(t, err, "does not keep its data disks")
+	if task, _ := r.reinstallWith("t2", Settings{OldData: EraseData}); task.ID != "t1" {
+		t.Errorf("the batch has task %s", task.ID)
+	}
+}
+
+func TestAMirrorThatItsSystemHasMadeIsNotPlannedInAdvance(t *testing.T) {
+	t.Parallel()
+	r, disks := runningWith(t, Settings{Mirror: true}, fourDisks())
+	r.machine("m1").Installed.Storage.Planned.Mirror.BySystem = true
+	if why := r.s.NotInAdvance(r.machine("m1")); !strings.Contains(why, "has partitioned the disks") {
+		t.Errorf("before a report: %q", why)
+	}
+	r.must(currentReport("boot-1", disks...))
+	if why := r.s.NotInAdvance(r.machine("m1")); why != "" {
+		t.Errorf("after a report: %q", why)
+	}
 }
 
 func TestAnInstallOnAMachineWithOldStorage(t *testing.T) {
