@@ -85,7 +85,7 @@ func (l *layout) takeDisks(entry DataDisks, kept []wire.Disk) (disks []wire.Disk
 	}
 	for _, d := range disks {
 		if l.settings.OldData == KeepData && !l.machine.holdsNothingToKeep(d) {
-			return nil, refuse(Conflict, "data is to be kept, but disk %s of machine %s, which would be erased for %s, holds something that LPMOS has not made for it; choose other disks, or erase it with --erase-data",
+			return nil, refuse(Conflict, "data is to be kept, but disk %s of machine %s, which would be erased for %s, holds something that LPMOS has not made for it; choose other disks, or erase it with --old-data erase",
 				diskLabel(d), l.machine.Name, entry.label())
 		}
 	}

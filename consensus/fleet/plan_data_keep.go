@@ -31,7 +31,7 @@ func (l *layout) keptDisksOf(set string, names []string) (disks []wire.Disk) {
 func (l *layout) keepSet(entry DataDisks, n int, disks []wire.Disk) (wire.DataSet, error) {
 	set := wire.DataSet{Name: entry.setName(n), Kept: true, RAID: entry.Level(), Volumes: entry.volumes(n)}
 	cannot := func(why string) (wire.DataSet, error) {
-		return wire.DataSet{}, refuse(Conflict, "data set %s on %s of machine %s cannot be kept: %s, or erase it with --erase-data", set.Name, listed(disks), l.machine.Name, why)
+		return wire.DataSet{}, refuse(Conflict, "data set %s on %s of machine %s cannot be kept: %s, or erase it with --old-data erase", set.Name, listed(disks), l.machine.Name, why)
 	}
 	found, why := l.findMembers(&set, disks)
 	if why != "" {

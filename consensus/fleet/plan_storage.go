@@ -167,7 +167,7 @@ func (l *layout) find(name string) (wire.Disk, error) {
 func (l *layout) whyTaken(d wire.Disk) string {
 	switch {
 	case hasDisk(l.kept, d.ID()):
-		return "it holds data set " + dataSetOn(d.Contents) + ", which is kept; --erase-data erases it"
+		return "it holds data set " + dataSetOn(d.Contents) + ", which is kept; --old-data erase erases it"
 	case hasDisk(l.system, d.ID()):
 		return "it gets the system"
 	case hasDisk(l.data, d.ID()):
