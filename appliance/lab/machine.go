@@ -30,6 +30,8 @@ type Machine struct {
 	RTC       string `json:"rtc,omitempty"`
 	DiskFirst bool   `json:"disk_first,omitempty"` // BIOS only: UEFI keeps its boot order in its variables
 	Disks     []Disk `json:"disks"`                // in slot order
+
+	SecureBoot bool `json:"secure_boot,omitempty"`
 }
 
 // Disk is one disk and its identity, which travels with it from slot to slot.
@@ -98,7 +100,8 @@ func machines(o Options) []Machine {
 			m.BMCSocket = o.BMCSocket
 		}
 		m.HTTPSBoot = o.HTTPSBoot && m.Firmware == "uefi"
-		m.NativePXE = (o.NativePXE || o.HTTPSBoot) && m.Firmware == "uefi"
+		m.SecureBoot = o.SecureBoot && m.Firmware == "uefi"
+		m.NativePXE = (o.NativePXE || o.HTTPSBoot || o.SecureBoot) && m.Firmware == "uefi"
 		for d := range o.Disks {
 			disk := Disk{
 				Path:   filepath.Join(m.Dir, fmt.Sprintf("disk%d.raw", d)),

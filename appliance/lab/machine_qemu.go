@@ -11,7 +11,18 @@ import (
 const (
 	ovmfCode = "/usr/share/OVMF/OVMF_CODE_4M.fd"
 	ovmfVars = "/usr/share/OVMF/OVMF_VARS_4M.fd"
+	// These enforce Secure Boot, with Microsoft's keys.
+	ovmfSecureCode = "/usr/share/OVMF/OVMF_CODE_4M.secboot.fd"
+	ovmfSecureVars = "/usr/share/OVMF/OVMF_VARS_4M.ms.fd"
 )
+
+// ovmf returns the machine's UEFI firmware, and the variables that it begins with.
+func (m Machine) ovmf() (code, vars string) {
+	if m.SecureBoot {
+		return ovmfSecureCode, ovmfSecureVars
+	}
+	return ovmfCode, ovmfVars
+}
 
 const qemuProgram = "qemu-system-x86_64"
 
@@ -45,9 +56,13 @@ func qemuArgs(m Machine, accel string) []string {
 		a = append(a, "-rtc", "base="+m.RTC)
 	}
 	if m.Firmware == "uefi" {
+		code, _ := m.ovmf()
 		a = append(a,
-			"-drive", "if=pflash,format=raw,unit=0,readonly=on,file="+ovmfCode,
+			"-drive", "if=pflash,format=raw,unit=0,readonly=on,file="+code,
 			"-drive", "if=pflash,format=raw,unit=1,file="+m.uefiVars())
+	}
+	if m.SecureBoot { // that firmware writes its variables only in SMM
+		a = append(a, "-machine", "smm=on", "-global", "driver=cfi.pflash01,property=secure,value=on")
 	}
 	if m.HTTPSBoot {
 		a = append(a, "-fw_cfg", "name=etc/edk2/https/cacerts,file="+m.Trusts())

@@ -67,6 +67,9 @@ type Options struct {
 	BMCSocket string   // a Unix socket at which a simulator answers the first machine's KCS port, in the protocol of OpenIPMI's ipmi_sim
 	RTC       string   // the machines' clock at power-on as QEMU's -rtc base takes it, such as 1970-01-01; default now
 
+	// SecureBoot has UEFI machines start only what Microsoft has signed, and so not the iPXE in the card's ROM.
+	SecureBoot bool
+
 	Disks     int    // per machine, default 1; at most 8, on ahci 6
 	DiskBytes int64  // size of each, sparse; default 8 GiB
 	DiskBus   string // "virtio", "nvme", "ahci" or "scsi"; default virtio

@@ -87,7 +87,8 @@ func prepare(o Options, nodes []Node, machines []Machine) error {
 		}
 		if m.Firmware == "uefi" {
 			// Boot entries are kept in here, so a machine built before keeps its own.
-			if err := copyOnce(ovmfVars, m.uefiVars()); err != nil {
+			_, vars := m.ovmf()
+			if err := copyOnce(vars, m.uefiVars()); err != nil {
 				return fmt.Errorf("uefi variables of %s: %w", m.Name, err)
 			}
 		}
