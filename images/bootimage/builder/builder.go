@@ -45,7 +45,7 @@ type arch struct {
 var amd64 = arch{debian: "amd64", drivers: slices.Concat(common, driversAMD64), kernel: bootimage.Kernel, initrd: bootimage.Initrd, limit: sizeLimit, loaders: []loader{
 	{bootimage.Undionly, "ipxe", "usr/lib/ipxe/undionly.kpxe"},
 	{bootimage.SNPOnly, "ipxe", "usr/lib/ipxe/snponly.efi"},
-	{bootimage.IPXE, "ipxe", "usr/lib/ipxe/ipxe.efi"},
+	{bootimage.IPXE, "ipxe", "boot/ipxe.efi"}, // the one in usr/lib is an absolute link, into this host
 	{bootimage.Shim, "shim-signed", "usr/lib/shim/shimx64.efi.signed"},
 	{bootimage.GRUB, "grub-efi-amd64-signed", "usr/lib/grub/x86_64-efi-signed/grubnetx64.efi.signed"},
 	{bootimage.Stub, "systemd-boot-efi", "usr/lib/systemd/boot/efi/linuxx64.efi.stub"},
