@@ -39,13 +39,14 @@ BOOT_FILES  := $(call sources,./images/bootimage/mkboot)
 NODE_FILES  := $(call sources,./cmd/lpmos)
 # An OS image is rebuilt when the way it is made changes, not with every build.
 IMAGE_FILES := $(call sources,./images/osimage)
+PREPARE_FILES := $(call sources,./images/prepare)
 
 # The agent has the version of its own last change. With the node's, every commit would
 # change its bytes, and the boot image with them.
 AGENT_VERSION := $(or $(shell git describe --tags --exact-match 2>/dev/null),$(shell git log -1 --abbrev=12 --format=%h -- $(AGENT_FILES) 2>/dev/null),$(VERSION))
 endif
 
-.PHONY: help run demo sim check test test-all test-long test-install test-unit test-journey test-first-boot test-ui test-ignition test-erase test-readings test-renderers test-firmware build agent boot-image images image-debian bench bench-raft bench-scale bench-netboot bench-install bench-rack lint fuzz fuzz-long reproducible sbom vuln supply kill-test test-operators chaos clients bmc-table packages release test-packages build-tools deps clean
+.PHONY: help run demo sim check test test-all test-long test-install test-unit test-journey test-first-boot test-ui test-ignition test-erase test-mirror test-readings test-renderers test-firmware build agent boot-image images image-debian bench bench-raft bench-scale bench-netboot bench-install bench-rack lint fuzz fuzz-long reproducible sbom vuln supply kill-test test-operators chaos clients bmc-table packages release test-packages build-tools deps clean
 
 help: ## this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort | column -t -s "$$(printf '\t')"
@@ -68,7 +69,7 @@ test: deps lint test-unit test-ui test-install ## what every change has to pass:
 	echo "all tests passed; $$skipped skipped for want of root or a tool"; \
 	[ -z "$(NO_SKIPS)" ] || [ "$$skipped" = 0 ]
 
-test-all: test test-long test-journey test-first-boot test-ignition test-erase test-readings test-renderers test-firmware test-packages test-operators chaos bench ## everything, before a release; hours
+test-all: test test-long test-journey test-first-boot test-ignition test-erase test-mirror test-readings test-renderers test-firmware test-packages test-operators chaos bench ## everything, before a release; hours
 
 # These mostly crunch bytes, which the race detector makes ten times slower; test-long runs them with it.
 NO_RACE := /(appliance/(bench/rack|e2e/operators)|agent/(disk|erase|inflate|install|inventory)|images|images/.*|ui/certificate|consensus/(fleet|chaos))$$
@@ -112,6 +113,10 @@ test-readings: deps build ## in one guest, smartctl and nvme-cli judge the agent
 
 test-erase: deps build ## NVMe, SATA and SCSI disks are erased in QEMU, also across a killed node and a power cut
 	.ci/go-test erase -count=1 -timeout 30m -tags journey -run ^TestErasing ./appliance/e2e/journey
+
+test-mirror: deps build image-debian build/images/cloud-ready.raw build/images/dracut-ready.raw ui/e2e/node_modules/.installed ## mirrors boot in QEMU with either disk pulled, after updates and with a replacement; data disks outlive a reinstall; needs root
+	@status=0; .ci/go-test mirror -count=1 -timeout 3h -parallel 2 -tags journey,mirror -run ^TestMirror ./appliance/e2e/journey || status=$$?; \
+	echo "$$(grep -c 'BOOT PASSED' build/test-results/mirror.json) boots passed"; exit $$status
 
 # cloud-init is unpacked and not installed, or it would set up this host at its next boot.
 test-renderers: ## Debian's cloud-init and netplan convert random network forms
@@ -188,6 +193,14 @@ image-debian: build/images/debian-12.raw ## a small, real Debian 12 with cloud-i
 build/images/debian-12-lvm.raw: appliance/e2e/journey/testdata/make-lvm-image build/images/debian-12.raw
 	$^ $@
 
+build/images/cloud.raw build/images/dracut.raw: build/images/%.raw: appliance/e2e/journey/testdata/make-cloud-image | deps
+	@mkdir -p $(@D)
+	$< $* $@
+
+build/images/cloud-ready.raw build/images/dracut-ready.raw: %-ready.raw: %.raw $(PREPARE_FILES) | bin/lpmos
+	rm -f $@
+	bin/lpmos image prepare $< --mirror --out $@
+
 build/images/%.raw: $(IMAGE_FILES) | bin/lpmos
 	@mkdir -p $(@D)
 	bin/lpmos image build $* --out $@
@@ -208,7 +221,7 @@ bench-rack: deps build image-debian ## one machine and racks of 8 and 32 behind 
 	$(GO) build -o build/bench-rack ./appliance/bench/rack
 	build/bench-rack $(ARGS)
 
-bench-install: deps build image-debian ## one machine in QEMU, beside dd and Debian's installer; PARTS=lpmos,dd,installer for some of it, LINK=100mbit for a slower link; needs root
+bench-install: deps build image-debian ## one machine in QEMU, beside dd and Debian's installer; PARTS=lpmos,mirror,dd,installer for some of it, LINK=100mbit for a slower link; needs root
 	LPMOS_LINK=$(LINK) $(GO) test -count=1 -timeout 3h -tags journey,bench -v -run "TestInstallBesideOthers/$$(tr , '|' <<<'($(PARTS))')" ./appliance/e2e/journey
 
 bench-scale: build ## a node that knows 10,000 machines and 100,000 past tasks: restart, memory, backup, restore, lists
@@ -217,8 +230,8 @@ bench-scale: build ## a node that knows 10,000 machines and 100,000 past tasks: 
 lint: deps ui/e2e/node_modules/.installed ## gofmt, vet and staticcheck; golangci-lint on new Go; ESLint and tsc on new JavaScript; generated API clients; alert rules
 	@unformatted=$$(find . \( -path ./build -o -name node_modules \) -prune -o -name '*.go' -exec gofmt -l {} +); \
 	[ -z "$$unformatted" ] || { echo "$$unformatted"; echo "run gofmt -w on these" >&2; exit 1; }
-	$(GO) vet -tags journey,scale,long,browser,packages,bench,ignition,renderers,readings ./...
-	$(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags journey,scale,long,browser,packages,bench,ignition,renderers,readings ./...
+	$(GO) vet -tags journey,scale,long,browser,packages,bench,ignition,renderers,readings,mirror ./...
+	$(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags journey,scale,long,browser,packages,bench,ignition,renderers,readings,mirror ./...
 	cd appliance/bench/raft && $(GO) vet .
 	GO="$(GO)" .ci/lint-new
 	npm --prefix ui/e2e run lint

@@ -32,6 +32,7 @@ func TestInstallBesideOthers(t *testing.T) {
 		install    func(*bench) (from, to reading)
 	}{
 		{"lpmos", "LPMOS, from approval to installed", (*bench).lpmos},
+		{"mirror", "LPMOS, the same onto a mirror", (*bench).mirror},
 		{"dd-zstd", "wget | zstd -d | dd, until synced", (*bench).ddZstd},
 		{"dd-raw", "wget | dd, until synced", (*bench).ddRaw},
 		{"installer", "Debian's installer, from init to restart", (*bench).debianInstaller},
@@ -53,7 +54,7 @@ type bench struct {
 }
 
 func newBench(t *testing.T, link string) *bench {
-	r := emptyRack(t, lab.Options{CPUs: 1, CPUModel: withoutAVX, MemoryMB: 1024, DiskBytes: 8 << 30})
+	r := emptyRack(t, lab.Options{CPUs: 1, CPUModel: withoutAVX, MemoryMB: 1024, Disks: 2, DiskBytes: 8 << 30})
 	r.powerOn("m1")
 	m := r.state().Machines[0]
 	r.do(shell(`nsenter -t "$1" -n tc qdisc add dev "$2" root tbf rate "$3" burst 256kb latency 50ms`, strconv.Itoa(m.PID), m.Tap, link))
@@ -65,10 +66,25 @@ func (b *bench) lpmos() (from, to reading) {
 	b.importImage("debian-12", b.image)
 	b.haltAtRestart(b.machine.Name)
 	from = b.read()
-	done := b.until(b.approveImage("debian-12", b.machine.MAC, "bench", "").ID, "completes", completed)
+	done := b.until(b.approveImage("debian-12", b.machine.MAC, "bench", b.machine.Disks[0].Serial).ID, "completes", completed)
 	to = b.read()
 	from.at, to.at = done.Approval.At, done.FinishedAt
 	sameAsImage(b.t, b.machine.Disks[0].Path, b.image)
+	return from, to
+}
+
+func (b *bench) mirror() (from, to reading) {
+	b.importImage("debian-12", b.image)
+	b.haltAtRestart(b.machine.Name)
+	var made task
+	b.mustCall("POST", "/api/v1/tasks", map[string]any{"target_mac": b.machine.MAC, "os_type": "debian-12", "mirror": true}, &made)
+	approval := made.approval()
+	approval["disks"] = 2
+	from = b.read()
+	b.mustCall("PUT", "/api/v1/tasks/"+made.ID+"/approve", approval, nil)
+	done := b.until(made.ID, "completes", completed)
+	to = b.read()
+	from.at, to.at = done.Approval.At, done.FinishedAt
 	return from, to
 }
 

@@ -1,0 +1,145 @@
+//go:build journey && mirror
+
+package journey
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/lab"
+	"github.com/lpmos/lpmos/ui/api"
+)
+
+// updates rewrites all that a system boots from, as a new kernel and a new GRUB do.
+const updates = `update-initramfs -u
+update-grub
+dpkg-trigger --by-package=grub-pc-bin /usr/lib/grub/i386-pc
+dpkg --triggers-only --pending`
+
+// A publisher's kind of image is prepared and installed on two disks. Either boots alone, before and after
+// updates, and so does a replacement.
+func TestMirrorOutlivesEitherDisk(t *testing.T) {
+	cloud := map[string]string{"/": "root", "/boot/efi": "esp"}
+	dracut := map[string]string{"/": "root", "/boot": "boot", "/boot/efi": "esp"}
+	secure := lab.Options{Firmware: []string{"uefi"}, SecureBoot: true}
+	for _, c := range []struct {
+		name, image, updates string
+		rack                 lab.Options
+		mounts               map[string]string
+	}{
+		{"bios", "cloud-ready.raw", updates, lab.Options{}, cloud},
+		{"secure-boot", "cloud-ready.raw", updates, secure, cloud},
+		{"dracut-xfs", "dracut-ready.raw", strings.Replace(updates, "update-initramfs -u", "dpkg-reconfigure -fnoninteractive dracut", 1), lab.Options{}, dracut},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			s, disks := newMirrored(t, c.rack, c.image, 2<<30, 2<<30)
+			s.awaitFirstBoot(s.approveBy("install", s.id, "--image", "debian", "--mirror", "--ssh-keys", s.key.file+".pub", "--confirm", "2"))
+			s.checkArrays(c.mounts)
+			s.expect("cloud-init status --wait | tail -n 1; [ $(findmnt -bno SIZE /) -gt 1500000000 ]", "status: done")
+			if c.rack.SecureBoot {
+				s.expect("od -An -tu1 -j4 /sys/firmware/efi/efivars/SecureBoot-*", "1")
+				s.expect("efibootmgr | grep -c LPMOS", "2")
+			}
+			s.awaitStorage(api.StorageWhole)
+			s.checkHalves()
+			s.booted("both disks")
+			s.shutDown()
+
+			alone := func(lost lab.Disk, how string, with ...lab.Disk) {
+				t.Helper()
+				s.startWith(with...)
+				s.checkArrays(c.mounts)
+				s.awaitStorage(api.StorageDegraded, lost.Serial)
+				s.booted(how)
+			}
+			alone(disks[0], "disk 1 pulled", s.copyOf(disks[1]))
+			s.checkPage(disks[0].Serial)
+			alone(disks[1], "disk 2 pulled", s.copyOf(disks[0]))
+
+			s.startWith(disks...)
+			s.awaitStorage(api.StorageWhole)
+			said := s.root(c.updates)
+			t.Log(said)
+			if strings.Count(said, "Installing for i386-pc") != 2 || !strings.Contains(said, "Installing for x86_64-efi") {
+				t.Fatal("the trigger has not installed GRUB on both disks and in the ESP")
+			}
+			s.checkHalves()
+			s.booted("both disks again, and updates")
+			s.shutDown()
+
+			alone(disks[1], "disk 2 pulled after updates", s.copyOf(disks[0]))
+			// The firmware finds a blank disk where the first one was.
+			spare := lab.Disk{Path: filepath.Join(s.dir, "spare.raw"), Bytes: 3 << 30, Serial: "SPARE", Bus: "virtio"}
+			alone(disks[0], "disk 1 pulled after updates", spare, s.copyOf(disks[1]))
+			t.Log(s.root("lpmos-disks replace /dev/vda"))
+			s.awaitStorage(api.StorageWhole)
+			s.checkHalves()
+			s.shutDown()
+			alone(disks[1], "the replacement alone", spare)
+		})
+	}
+}
+
+// Two small and two large disks become two mirrors, although the power is cut again and again. A file on
+// the second outlives a reinstall.
+func TestMirrorAndDataDisks(t *testing.T) {
+	t.Parallel()
+	s, disks := newMirrored(t, lab.Options{}, "debian-12.raw", 3<<30, 2<<30, 3<<30, 2<<30)
+	mounts := map[string]string{"/": "root", "/boot/efi": "esp", "/srv": "srv"}
+	s.run(s.lpmos("preset", "add", "storage", "--image", "debian", "--mirror", "--data", "raid=1 mount=/srv", "--ssh-keys", s.key.file+".pub"))
+	id := s.approveBy("install", s.id, "--preset", "storage", "--confirm", "4")
+	s.cutPower(id, disks[1], disks[3])
+	s.awaitFirstBoot(id)
+	s.checkArrays(mounts)
+	s.expect("for md in root srv; do echo $(lsblk -sno SERIAL /dev/md/$md | sort); done",
+		fmt.Sprintf("%s %s\n%s %s", disks[1].Serial, disks[3].Serial, disks[0].Serial, disks[2].Serial))
+	s.awaitStorage(api.StorageWhole)
+	s.checkHalves()
+	s.root("echo precious >/srv/file; touch /root/old")
+	s.booted("two mirrors, after power cuts")
+	s.shutDown()
+
+	// It is approved while the machine is off, and needs no second approval.
+	id = s.approveBy("reinstall", s.id, "--erase-data", "--confirm", "2")
+	s.powerOn(s.name)
+	s.awaitFirstBoot(id)
+	s.checkArrays(mounts)
+	s.expect("cat /srv/file; [ ! -e /root/old ]", "precious")
+	s.awaitStorage(api.StorageWhole)
+	s.checkHalves()
+	s.booted("reinstalled, with /srv kept")
+
+	// A disk that goes while the system runs. QEMU cannot unplug one from this bus.
+	s.root("echo 1 >$(realpath /sys/block/vdc/device)/../remove; echo more >>/srv/file; sync")
+	s.awaitStorage(api.StorageDegraded, disks[2].Serial)
+}
+
+// cutPower cuts the power at random points of the write, each later than the last. No disk may boot then.
+func (s *mirrored) cutPower(taskID string, pair ...lab.Disk) {
+	s.t.Helper()
+	cuts, last := runs(s.t, 3), wire.Progress{}
+	for i := range cuts {
+		aim := 80 * (float64(i) + rand.Float64()) / float64(cuts)
+		s.until(taskID, "is written further", func(t task) bool {
+			return t.Progress != nil && t.Progress.Details != last.Details && t.Progress.Percentage > aim
+		})
+		s.do(s.c.PowerOff(s.ctx, s.name))
+		last = *s.task(taskID).Progress
+		s.t.Logf("power cut %d, at %.0f %%: %s", i+1, last.Percentage, last.Message)
+		for _, d := range pair {
+			record := make([]byte, 512)
+			_, err := open(s.t, d.Path).ReadAt(record, 0)
+			s.do(err)
+			if !bytes.Equal(record, make([]byte, 512)) {
+				s.t.Fatalf("disk %s has a boot record while it is half written", d.Serial)
+			}
+		}
+		s.powerOn(s.name)
+	}
+}
