@@ -32,7 +32,7 @@ func TestInstallBesideOthers(t *testing.T) {
 		install    func(*bench) (from, to reading)
 	}{
 		{"lpmos", "LPMOS, from approval to installed", (*bench).lpmos},
-		{"mirror", "LPMOS, the same onto a mirror", (*bench).mirror},
+		{"mirror", "LPMOS, the same onto a mirror", (*bench).lpmosOntoMirror},
 		{"dd-zstd", "wget | zstd -d | dd, until synced", (*bench).ddZstd},
 		{"dd-raw", "wget | dd, until synced", (*bench).ddRaw},
 		{"installer", "Debian's installer, from init to restart", (*bench).debianInstaller},
@@ -73,7 +73,7 @@ func (b *bench) lpmos() (from, to reading) {
 	return from, to
 }
 
-func (b *bench) mirror() (from, to reading) {
+func (b *bench) lpmosOntoMirror() (from, to reading) {
 	b.importImage("debian-12", b.image)
 	b.haltAtRestart(b.machine.Name)
 	var made task
