@@ -7,15 +7,14 @@ import (
 	"io/fs"
 	"regexp"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
 )
 
 // files holds what is put into images.
 //
 //go:embed files
 var files embed.FS
-
-// mark tells the import that an image was prepared for a mirror.
-const mark = "etc/lpmos/mirror-ready"
 
 // add puts one of files into the image.
 func (c *chroot) add(file, name string, mode fs.FileMode) error {
@@ -54,7 +53,7 @@ func makeMirrorReady(c *chroot, sys *system, lay *layout, o Options) error {
 	if err != nil {
 		return err
 	}
-	return c.write(mark, "lpmos image prepare made this system ready to start from a mirror.\n", 0o644)
+	return c.write(strings.TrimPrefix(wire.MirrorMark, "/"), "lpmos image prepare made this system ready to start from a mirror.\n", 0o644)
 }
 
 // makeInitramfs makes the file for one kernel, and checks that it can start an array.

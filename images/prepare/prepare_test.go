@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/lpmos/lpmos/agent/wire"
 )
 
 // These tests do not run in parallel: a program that another test is starting holds every open file for
@@ -110,7 +112,7 @@ func TestDebianIsPreparedAndKeepsNothingOfTheHost(t *testing.T) {
 	wantIn(t, root, "calls", "--no-remove mdadm fdisk efibootmgr\n", "policy 101", "bookworm-security", "update-initramfs -c -k 6.1", "--add /usr/sbin/grub-install")
 	wantIn(t, root, "usr/sbin/grub-install", "--no-nvram")
 	wantIn(t, root, "etc/systemd/system/sysinit.target.wants/lpmos-degraded-arrays.timer", "OnActiveSec")
-	wantIn(t, root, mark, "mirror")
+	wantIn(t, root, wire.MirrorMark, "mirror")
 	resolver, _ := os.ReadFile("/etc/resolv.conf")
 	wantExactly(t, root, contents{
 		"seen": "/dev/image-1\n", "resolver": string(resolver),
@@ -144,7 +146,7 @@ func TestRedHatIsPrepared(t *testing.T) {
 		"usr/bin/dnf":                      fake(installs + "\ncat /run/lpmos/repos/*.repo >>/calls"),
 		"usr/bin/dracut":                   fake("cat /etc/dracut.conf.d/*.conf >$3"),
 		"usr/bin/lsinitrd":                 fake("echo usr/sbin/mdadm md/raid1.ko.xz"),
-		"usr/sbin/setfiles":                fake("ls /" + mark + " >>/calls"),
+		"usr/sbin/setfiles":                fake("ls " + wire.MirrorMark + " >>/calls"),
 	})
 	boot := contents{"vmlinuz-5.14": "-", "vmlinuz-0-rescue": "-", "grub2/grub.cfg": saving, "loader/entries/a.conf": "options root=PARTUUID=1 rd.md=0 ro\n"}
 	image := makeImage(t,
@@ -157,7 +159,7 @@ func TestRedHatIsPrepared(t *testing.T) {
 	must(t, err)
 	byUUID := "root=UUID=" + sys.root.fs.uuid
 	wantIn(t, sys.root.files, "calls", "reposdir=/run/lpmos/repos install mdadm util-linux efibootmgr lvm2 xfsprogs e2fsprogs\n[local]\n",
-		"/etc/selinux/targeted/contexts/files/file_contexts /\n/"+mark)
+		"/etc/selinux/targeted/contexts/files/file_contexts /\n"+wire.MirrorMark)
 	wantIn(t, sys.root.files, "etc/grub.d/10_reset_boot_success", "Emptied")
 	wantIn(t, sys.root.files, "etc/kernel/cmdline", byUUID+" ro")
 	wantIn(t, sys.mountedAt("/boot").files, "initramfs-5.14.img", "rd.auto=1", `hostonly="no"`)

@@ -131,6 +131,8 @@ func TestEveryRouteTakesItsMethodsAlone(t *testing.T) {
 		"/api/v1/cluster/nodes/n-99/promote":   "POST",
 		"/api/v1/cluster/nodes/n-99/demote":    "POST",
 		"/api/v1/backup":                       "GET HEAD",
+		"/api/v1/image-data/manifest/{digest}": "GET HEAD",
+		"/api/v1/image-data/chunk/{digest}":    "GET HEAD",
 		"/api/v1/audit":                        "GET HEAD",
 		"/api/v1/certificates":                 "GET HEAD",
 		"/api/v1/certificates/{number}":        "GET HEAD",
