@@ -53,8 +53,7 @@ get() {
 
 # among WORD LIST
 among() {
-	case " $2 " in *" $1 "*) return 0 ;; esac
-	return 1
+	case " $2 " in *" $1 "*) [ -n "$1" ] ;; *) false ;; esac
 }
 
 # swap TEXT OLD NEW: text has NEW in the place of each OLD.
@@ -547,7 +546,7 @@ watch() {
 # Three files in $state say how far a set has come:
 #   NAME.making  its partitions were blank, and nothing on them has been given to the system yet
 #   NAME.made    it is never formatted again; the file has its array's UUID, which outlives the disks
-#   NAME.listed  its volumes are in fstab
+#   NAME.listed  its volumes were put into fstab, which is the owner's from then on
 
 # await PATH waits for a device, until the boot has waited long enough for all of them.
 await() {
@@ -776,9 +775,6 @@ source_in_fstab() {
 list_volume() {
 	local pass=2
 	resolve "$4"
-	if source_in_fstab "$real" && [ -e "$state/$name.listed" ]; then
-		return 0
-	fi
 	device_of "$1"
 	await "$device" || die "$device, which is for $4, is not there"
 	probe "$device"
@@ -827,6 +823,7 @@ prepare_set() {
 		each volume "$name" volume_is_active || must lvm vgchange --activate y "$name"
 	fi
 
+	[ ! -e "$state/$name.listed" ] || return 0
 	[ -e "$fstab" ] || : >"$fstab"
 	each volume "$name" list_volume
 	if [ -n "$entries" ]; then
@@ -834,7 +831,7 @@ prepare_set() {
 		relabel "$fstab"
 		: >"$run/reload"
 	fi
-	[ -e "$state/$name.listed" ] || record "$state/$name.listed" ''
+	record "$state/$name.listed" ''
 }
 
 # mount_volume PATH leaves it to systemd, which may be checking that file system at this moment.
@@ -900,7 +897,14 @@ address_monitor() {
 	[ ! -d "$top/run/systemd/system" ] || systemctl --no-block restart mdmonitor.service || :
 }
 
-queue_volume() { queue="$queue$name $4$nl"; }
+volume_is_unlisted() {
+	resolve "$4"
+	! source_in_fstab "$real"
+}
+
+set_is_retired() { [ -e "$state/$1.listed" ] && each volume "$1" volume_is_unlisted; }
+
+queue_volume() { volume_is_unlisted "$@" || queue="$queue$name $4$nl"; }
 
 mount_sets() {
 	local name line queue='' broken=''
@@ -915,6 +919,7 @@ mount_sets() {
 		[ -e "$run/$name.failed" ] || say "lpmos-disks mount has not finished; see journalctl -u lpmos-disks-mount" >"$run/$name.failed"
 	done
 	for name in $sets; do
+		! set_is_retired "$name" || continue
 		read_mounts
 		set_is_up "$name" || attempt "$name" prepare_set "$name" || continue
 		each volume "$name" queue_volume
@@ -1127,9 +1132,10 @@ plan_table() {
 need_idle() {
 	local swapped
 	case $nl$mounts in *"$nl$1 "*) die "$new_name is in use: $dev/$1 is mounted" ;; esac
-	{ while read -r swapped _; do
+	[ -e "$top/proc/swaps" ] || return 0
+	while read -r swapped _; do
 		[ "$swapped" != "/dev/$1" ] || die "$new_name is in use: $dev/$1 is swap space"
-	done <"$top/proc/swaps"; } 2>/dev/null
+	done <"$top/proc/swaps"
 }
 
 # need_unused: stale are the arrays that consist of nothing but the new disk, as when an old one has come back.
@@ -1201,7 +1207,7 @@ drop_members() {
 }
 
 write_table() {
-	local node said
+	local node said prefix=
 	settle
 	must wipefs --no-act --all "$dev/$new" # fails if anything else holds a part of the disk
 	get "$top/proc/sys/kernel/random/uuid"
@@ -1214,10 +1220,9 @@ write_table() {
 	done
 	must dd if=/dev/zero of="$dev/$new" bs=$mib count=1 conv=notrunc,fsync # the old boot code
 	settle
-	[ "$label" = gpt ] || value=0x
-	[ "$label" = dos ] || value=
+	[ "$label" = gpt ] || prefix=0x
 	# The lock keeps udev from reading the table at the same time.
-	said=$(printf 'label-id: %s\n%s' "$value$table_id" "$table" |
+	said=$(printf 'label-id: %s\n%s' "$prefix$table_id" "$table" |
 		flock "$dev/$new" sfdisk --quiet --no-reread --wipe always --wipe-partitions always "$dev/$new" 2>&1) ||
 		die "the partition table cannot be written to $new_name: $said"
 	settle
@@ -1240,12 +1245,13 @@ twin_of() {
 # join ARRAY always rebuilds in full. A disk that has run by itself may differ where no bitmap says so.
 join() {
 	! member_on "$1" "$new" || return 0
-	value=1
 	if [ $is_system = true ]; then
 		member_on "$1" "$model"
 		get "$block/$model/$part/partition"
+		twin_of "$value"
+	else
+		twin_of 1
 	fi
-	twin_of "$value"
 	must wipefs --all "$dev/$partition"
 	settle
 	must mdadm "$dev/$1" --add "$dev/$partition"
@@ -1322,7 +1328,7 @@ read_entries() {
 			*"$model_id"*) model_entry=$number ;;
 			*) dead="$dead $number" ;;
 			esac
-			case $line in Boot????[*\ ]\ 'LPMOS disk 2'*"$model_id"*) title=LPMOS ;; esac
+			case $line in Boot????[*\ ]\ 'LPMOS 2'*"$model_id"*) title=LPMOS ;; esac
 			case $line in *\\*.[Ee][Ff][Ii]*)
 				value=\\${line#*\\}
 				loader=${value%"${value#*.[Ee][Ff][Ii]}"}
@@ -1335,7 +1341,7 @@ read_entries() {
 
 # add_boot_entry leaves the network first, or the machine would never ask a node again.
 add_boot_entry() {
-	local model_id new_id number before='' after='' title='LPMOS disk 2' loader='\EFI\BOOT\BOOTX64.EFI'
+	local model_id new_id number before='' after='' title='LPMOS 2' loader='\EFI\BOOT\BOOTX64.EFI'
 	[ "$(uname -m)" != aarch64 ] || loader='\EFI\BOOT\BOOTAA64.EFI'
 	esp_id "$model"
 	model_id=$id
@@ -1375,7 +1381,7 @@ is_member() {
 	local one
 	for one in $group_arrays; do
 		member_on "$one" "$new"
-		among "${condition:-none}" "in_sync rebuilding" || return 1
+		among "$condition" "in_sync rebuilding" || return 1
 	done
 }
 
@@ -1412,7 +1418,7 @@ replace() {
 	choose_group "$wanted"
 	[ -z "$mirror" ] || [ "$group" != root ] || is_system=true
 	if [ $is_system = true ] && [ "$mirror" = system ]; then
-		die "this system has made its mirror itself, with a separate ESP on each disk; see \"Fedora CoreOS and Talos\" in docs/replace-disk.md of LPMOS"
+		die "this system has made its mirror itself, with a separate ESP on each disk; see \"Fedora CoreOS\" in docs/replace-disk.md of LPMOS"
 	fi
 	if [ $is_system = true ] && [ -z "$esp_array" ] && among esp "$system_arrays"; then
 		die "the array esp does not run; start it with: lpmos-disks mount"
@@ -1493,7 +1499,7 @@ show_disk() {
 	else
 		for node in $partitions; do
 			field "$(mdadm --examine --export "$dev/$node" 2>/dev/null)" MD_UUID
-			! among "${value:-none}" "$uuids" || role="stale: it has dropped out of its arrays; pull it, or put it back with lpmos-disks replace"
+			! among "$value" "$uuids" || role="stale: it has dropped out of its arrays; pull it, or put it back with lpmos-disks replace"
 		done
 	fi
 	identify "$1"

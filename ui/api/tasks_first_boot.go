@@ -21,6 +21,7 @@ type firstBootCheck struct {
 	needs     cloudinit.Needs
 	overrides cloudinit.Overrides
 	hasKeys   bool
+	storage   bool // a mirror or data disks
 }
 
 func checkFirstBoot(sp fleet.Spec, system wire.Configurer) (c firstBootCheck) {
@@ -30,6 +31,7 @@ func checkFirstBoot(sp fleet.Spec, system wire.Configurer) (c firstBootCheck) {
 	c.warnings, c.err = firstBoot(sp.UserData, sp.NetworkConfig)
 	c.needs = cloudinit.NeedsOf(sp.NetworkConfig)
 	c.overrides, c.hasKeys = cloudinit.OverridesOf(sp.UserData), len(sp.SSHKeys) > 0
+	c.storage = sp.Mirror || len(sp.Data) > 0
 	c.warnings = append(c.warnings, systemWarnings(sp, system)...)
 	takesKeys := !system.Talos() && !system.Silent() // the plan warns of the others
 	if takesKeys && len(sp.SSHKeys) == 0 && !cloudinit.MayGiveLogin(sp.UserData) {
@@ -41,7 +43,7 @@ func checkFirstBoot(sp fleet.Spec, system wire.Configurer) (c firstBootCheck) {
 // on adds what follows from a machine and the host name that is asked for it, if any. m may be nil.
 func (c firstBootCheck) on(m *fleet.Machine, hostname string) ([]string, error) {
 	warnings := slices.Clip(c.warnings)
-	given := cloudinit.Given{Hostname: hostname, Keys: c.hasKeys}
+	given := cloudinit.Given{Hostname: hostname, Keys: c.hasKeys, Storage: c.storage}
 	if m != nil {
 		given.Hostname, given.OldAgent = cmp.Or(hostname, m.Name), m.OldAgentWaits()
 	}

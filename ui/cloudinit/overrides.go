@@ -15,6 +15,7 @@ type Overrides struct{ data *merged }
 type Given struct {
 	Hostname string // empty if it is not known yet
 	Keys     bool
+	Storage  bool // a mirror or data disks
 	// OldAgent says that the seed is written by an agent of before the upgrade, whose part user data replaces.
 	OldAgent bool
 }
@@ -31,6 +32,9 @@ func (o Overrides) Warnings(g Given) []string {
 	warnings := slices.Concat(m.nameWarnings(g.Hostname), m.reportWarnings(g), m.variableWarnings())
 	if g.Keys {
 		warnings = append(warnings, m.keyWarnings(g.OldAgent)...)
+	}
+	if off := m.vendorDataOff(); off != "" && g.Storage {
+		warnings = append(warnings, off+": data disks will not be made or mounted, and nobody will hear of a lost disk; remove that setting")
 	}
 	if m.unseen != "" {
 		warnings = append(warnings, m.unseen+" could not be checked for a host name of its own, or for vendor_data")

@@ -92,3 +92,14 @@ func TestWarningsAboutTemplatesAndUnseenParts(t *testing.T) {
 		wantWarning(t, text, Given{Hostname: "db-1", Keys: true}, want)
 	}
 }
+
+func TestDisksNeedTheVendorData(t *testing.T) {
+	t.Parallel()
+	off := OverridesOf("#cloud-config\nvendor_data: {enabled: false}")
+	for _, storage := range []bool{false, true} {
+		warnings := strings.Join(off.Warnings(Given{Storage: storage}), "\n")
+		if strings.Contains(warnings, "lost disk") != storage {
+			t.Errorf("with storage %v, the warnings are %q", storage, warnings)
+		}
+	}
+}
