@@ -67,7 +67,7 @@ func (in *installer) claim(t *target, paths []Candidate) error {
 				err = openFailed(c, err)
 			} else if _, err = isZero(t.disk, 0, int64(t.disk.Sector())); err != nil {
 				err = t.diskFailed(err, cannotRead, 0)
-				t.disk.Close()
+				_ = t.disk.Close()
 				t.disk = nil
 			}
 		}

@@ -65,7 +65,7 @@ func largeReadyImage(b *testing.B) *memSource {
 // ratio. The disks are files in TMPDIR, so unlike a server's they share one device, unless that is a tmpfs.
 func BenchmarkMirrorBesidePlain(b *testing.B) {
 	src := largeReadyImage(b)
-	for _, mbit := range []int{200, 1000} {
+	for _, mbit := range []int{100, 400, 1000} {
 		b.Run(fmt.Sprintf("%dMbit", mbit), func(b *testing.B) {
 			var plain, mirrored []float64
 			s := newServer(b, 512, 1024*mib, 1024*mib)
