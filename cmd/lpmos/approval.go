@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/ui/api"
 )
 
 // approvalFlags are the flags of the commands that approve erasing a disk.
@@ -50,18 +51,34 @@ func (a *approvalFlags) check(cmd *cobra.Command, plan *wire.Plan, hash, howToSh
 	if err := table(cmd.ErrOrStderr(), func(w io.Writer) { showPlan(w, plan, hash) }); err != nil {
 		return err
 	}
-	if n := len(plan.Disks()); plan.Erasure != nil && n > 1 {
-		prompt := fmt.Sprintf("\nType %d to erase %d disks: ", n, n)
-		return confirm(cmd, prompt, "number of disks", "nothing was approved", func(answer string) bool { return answer == strconv.Itoa(n) })
-	}
-	for _, disk := range plan.Disks() {
+	named := disksToName(plan)
+	for _, disk := range named {
 		kind := idKind(disk.DiskID)
 		prompt := fmt.Sprintf("\nType the %s of the disk to erase (%s): ", kind, disk)
 		if err := confirm(cmd, prompt, kind, "nothing was approved", func(answer string) bool { return isDisk(disk.DiskID, answer) }); err != nil {
 			return err
 		}
 	}
-	return nil
+	n := len(plan.Disks())
+	if len(named) == n {
+		return nil
+	}
+	prompt := fmt.Sprintf("\nType %d to erase %d disks: ", n, n)
+	return confirm(cmd, prompt, "number of disks", "nothing was approved", func(answer string) bool { return answer == strconv.Itoa(n) })
+}
+
+// disksToName returns the disks whose serials are asked for. If that leaves some out, all are counted too.
+func disksToName(plan *wire.Plan) []wire.PlanDisk {
+	disks := plan.Disks()
+	switch {
+	case len(disks) == 1:
+		return disks
+	case plan.Erasure != nil:
+		return nil
+	case plan.Storage != nil:
+		return slices.DeleteFunc(disks, func(d wire.PlanDisk) bool { return d.Contents.Blank() })
+	}
+	return disks
 }
 
 // areDisks reports whether what somebody typed names each of the disks.
@@ -80,6 +97,7 @@ func areDisks(disks []wire.PlanDisk, typed string) bool {
 
 // showPlan shows what is erased and what is kept, like the dashboard's dialog.
 func showPlan(w io.Writer, p *wire.Plan, hash string) {
+	layout := api.LayoutOfPlan(p)
 	for _, disk := range p.Disks() {
 		row(w, "ERASE", diskLine(disk))
 		for _, line := range contents(disk.Contents) {
@@ -87,6 +105,8 @@ func showPlan(w io.Writer, p *wire.Plan, hash string) {
 		}
 		if disk.Emptied {
 			row(w, " ", "  to be left empty ("+commandText(disk.Command)+")")
+		} else if layout != nil {
+			row(w, " ", "  becomes "+layout.Purpose(disk.DiskID))
 		}
 	}
 	if p.Image.SizeBytes > 0 {
@@ -99,7 +119,12 @@ func showPlan(w io.Writer, p *wire.Plan, hash string) {
 	}
 	for _, d := range p.Untouched {
 		row(w, "keep", diskLine(d))
+		purpose := layout.Purpose(d.DiskID)
+		if purpose != "" {
+			row(w, " ", "  stays "+purpose+", with its data")
+		}
 	}
+	showLayout(w, layout)
 	noteLabel := "layout"
 	if p.Erasure != nil {
 		noteLabel = "note"

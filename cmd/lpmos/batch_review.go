@@ -48,7 +48,7 @@ func (r *reviewFlags) whyNot(m api.ReviewRow) string {
 		return m.Problem
 	case m.Erase != nil && m.Erase.Emptied: // an erase, whose purpose is the data
 		return ""
-	case m.HasData && !r.eraseData && m.Erasure != nil:
+	case m.HasData && !r.eraseData && (m.Erasure != nil || m.Disks > 1):
 		return "its disks hold data; --erase-data includes it"
 	case m.HasData && !r.eraseData:
 		return "its disk holds data; --erase-data includes it"
@@ -81,17 +81,22 @@ func (r *reviewFlags) choose(review api.Review) (ch choice) {
 	return ch
 }
 
-// shownDisks is the number that the approval of a plan which empties disks has to give, and else 0.
+// shownDisks is the number that the approval of a plan which empties disks or has storage has to give, and else 0.
 func shownDisks(m api.ReviewRow) int {
-	if m.Erasure == nil && m.Disks < 2 {
+	if m.Erasure == nil && m.Used == nil {
 		return 0
 	}
 	return m.Disks
 }
 
 func disksWithData(m api.ReviewRow) (n int) {
-	if m.Erase != nil && !m.Erase.Emptied && !m.Erase.Contents.Blank() {
+	if m.Used == nil && m.Erase != nil && !m.Erase.Emptied && !m.Erase.Contents.Blank() {
 		n++
+	}
+	for _, d := range m.Used {
+		if !d.Contents.Blank() {
+			n++
+		}
 	}
 	for _, d := range m.Emptied {
 		if !d.Contents.Blank() {
@@ -189,6 +194,7 @@ func (r *reviewFlags) show(w io.Writer, review api.Review, ch choice) {
 	row(w, "image", review.Image)
 	optionalRows(w, "preset", review.Preset)
 	showReviewSettings(w, review, r.showUserData)
+	showReviewLayouts(w, review)
 	fmt.Fprintln(w)
 	row(w, "MACHINE", "HOSTNAME", "ACTION", "DISK", "CONTENTS", "UNTOUCHED")
 	var notes sharedNotes
@@ -202,18 +208,38 @@ func (r *reviewFlags) show(w io.Writer, review api.Review, ch choice) {
 			kept = append(kept, d.ID+" "+size(d.SizeBytes)+" (but for its label cidata)")
 		}
 		for _, d := range m.Untouched {
-			kept = append(kept, d.ID+" "+size(d.SizeBytes))
+			if d.KeptAs == "" {
+				kept = append(kept, d.ID+" "+size(d.SizeBytes))
+			}
 		}
 		seen := ""
 		if r.whyNot(m) == "" {
 			seen = seenAt(m.Start)
 		}
+		if m.Used != nil {
+			seen += "; becomes " + m.Used[0].Becomes
+		}
 		row(w, m.Name, m.Hostname, imageDiskAction(action, m), erased, m.Contents+seen, strings.Join(kept, ", "))
+		showFurtherDisks(w, m, action)
 		for _, d := range m.Emptied {
-			row(w, " ", " ", diskAction(action, d), emptiedName(m, d), d.ContentsText+"; to be left empty ("+commandText(d.Command)+")", " ")
+			row(w, " ", " ", diskAction(action, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+"; to be left empty ("+commandText(d.Command)+")", " ")
 		}
 	}
 	notes.show(w, review.Warnings)
+}
+
+// showFurtherDisks has a line for the second disk of a mirror, and for each data disk.
+func showFurtherDisks(w io.Writer, m api.ReviewRow, action string) {
+	for i, d := range m.Used {
+		if i > 0 {
+			row(w, " ", " ", diskAction(action, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+"; becomes "+d.Becomes, " ")
+		}
+	}
+	for _, d := range m.Untouched {
+		if d.KeptAs != "" {
+			row(w, " ", " ", "keep", joinWords(d.ID, size(d.SizeBytes), d.Model), "stays "+d.KeptAs+", with its data", " ")
+		}
+	}
 }
 
 // The actions of a review's rows that are approved.

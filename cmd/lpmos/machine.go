@@ -286,6 +286,7 @@ func showMachine(w io.Writer, m api.Machine) {
 	if i := m.Installed; i != nil {
 		row(w, "installed", fmt.Sprintf("%s on %s at %s, came up %s", i.Image, i.Disk, when(i.At), when(i.CameUp)))
 	}
+	showLayout(w, m.Layout)
 	if e := m.Erased; e != nil {
 		row(w, "erased", fmt.Sprintf("%s by method %s at %s, task %s", counted(e.Disks, "disk"), e.Method, when(e.At), e.TaskID))
 	}

@@ -36,7 +36,7 @@ func (r *reviewFlags) showErase(w io.Writer, review api.Review) {
 			row(w, m.Name, action, "", "", "")
 		}
 		for _, d := range m.Emptied {
-			row(w, m.Name, diskAction(action, d), emptiedName(m, d), d.ContentsText+seenAt(m.Start), commandText(d.Command))
+			row(w, m.Name, diskAction(action, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+seenAt(m.Start), commandText(d.Command))
 		}
 		for _, d := range m.Untouched {
 			row(w, m.Name, "keep", joinWords(d.ID, size(d.SizeBytes), d.Model), d.ContentsText, "")
@@ -48,29 +48,30 @@ func (r *reviewFlags) showErase(w io.Writer, review api.Review) {
 	notes.show(w, review.Warnings)
 }
 
-// emptiedName adds the WWN where the serial is not enough, as for the namespaces of one NVMe device.
-func emptiedName(m api.ReviewRow, d api.EmptiedDisk) string {
+// erasedName adds the WWN where the serial is not enough, as for the namespaces of one NVMe device.
+func erasedName(m api.ReviewRow, d wire.PlanDisk) string {
 	sharesSerial := func(other api.EmptiedDisk) bool { return other.String() == d.String() && other.WWN != d.WWN }
+	isUsedToo := func(other api.UsedDisk) bool { return other.String() == d.String() && other.WWN != d.WWN }
 	isKeptToo := func(other api.DiskSummary) bool { return other.ID == d.String() }
-	if slices.ContainsFunc(m.Emptied, sharesSerial) || slices.ContainsFunc(m.Untouched, isKeptToo) {
+	if slices.ContainsFunc(m.Emptied, sharesSerial) || slices.ContainsFunc(m.Used, isUsedToo) || slices.ContainsFunc(m.Untouched, isKeptToo) {
 		return joinWords(d.String(), d.WWN, size(d.SizeBytes), d.Model)
 	}
 	return joinWords(d.String(), size(d.SizeBytes), d.Model)
 }
 
 // diskAction is the action of a machine for one of its disks, which may be blank though others are not.
-func diskAction(action string, d api.EmptiedDisk) string {
+func diskAction(action string, d wire.PlanDisk) string {
 	if action == actionEraseData && d.Contents.Blank() {
 		return actionErase
 	}
 	return action
 }
 
-// imageDiskAction is the action for the disk that gets the image. With --erase-others, the data may be on
-// the other disks alone.
+// imageDiskAction is the action for the disk that gets the image. The data may be on the plan's other
+// disks alone.
 func imageDiskAction(action string, m api.ReviewRow) string {
 	isBlank := m.Erase != nil && m.Erase.Contents.Blank()
-	if action == actionEraseData && isBlank && len(m.Emptied) > 0 {
+	if action == actionEraseData && isBlank && m.Disks > 1 {
 		return actionErase
 	}
 	return action

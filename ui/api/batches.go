@@ -24,6 +24,7 @@ type Review struct {
 	Erase    wire.EraseMethod `json:"erase,omitempty" doc:"The method, if it installs nothing and only erases"`
 	Machines []ReviewRow      `json:"machines"`
 	Settings []SettingsView   `json:"settings,omitempty" doc:"Those of the rows, each once"`
+	Layouts  []SharedLayout   `json:"storage_layouts,omitempty" doc:"Those of the rows with a mirror or data disks, each once"`
 	Warnings []string         `json:"warnings,omitempty" doc:"Those that apply to every machine"`
 	Second   Second           `json:"second"`
 }
@@ -51,6 +52,7 @@ type ReviewRow struct {
 	Contents     string         `json:"contents,omitempty" doc:"What is on that disk, in words"`
 	HasData      bool           `json:"has_data"`
 	Disks        int            `json:"disks,omitempty" doc:"How many disks its plan erases"`
+	Used         []UsedDisk     `json:"used,omitempty" doc:"With a mirror or data disks: those of them that the install uses, beginning with erase"`
 	Emptied      []EmptiedDisk  `json:"emptied,omitempty" doc:"Those of them that stay empty"`
 	Erasure      *wire.Erasure  `json:"erasure,omitempty" doc:"Present if any do"`
 	Notes        []string       `json:"notes,omitempty" doc:"Of an erase: what the method does, how long it takes, and what becomes of the machine"`
@@ -62,7 +64,16 @@ type ReviewRow struct {
 	Restart      bool           `json:"restart,omitempty" doc:"It has to netboot before its plan can be approved"`
 	ReadingsDue  bool           `json:"readings_due,omitempty" doc:"It has only just reported, so a later review will know its health"`
 
-	notes []string // of its plan
+	// Of its plan:
+	notes  []string
+	layout *StorageLayout
+}
+
+// UsedDisk is a disk that a plan erases for the system or for data.
+type UsedDisk struct {
+	wire.PlanDisk
+	ContentsText string `json:"contents_text"`
+	Becomes      string `json:"becomes" doc:"Such as: part of RAID 1 for /srv"`
 }
 
 // EmptiedDisk is a disk that a plan erases and leaves empty.
@@ -87,7 +98,7 @@ type ApprovedPlan struct {
 	Hostname     string            `json:"hostname,omitempty" maxLength:"253" doc:"As in the review"`
 	PlanHash     string            `json:"plan_hash,omitempty" maxLength:"64" doc:"Without it, the task is created and approved later"`
 	HasData      bool              `json:"has_data,omitempty" doc:"Must be true to erase a disk that holds data"`
-	Disks        int               `json:"disks,omitempty" minimum:"0" doc:"How many disks the plan erases; needed to approve a plan that has an erasure"`
+	Disks        int               `json:"disks,omitempty" minimum:"0" doc:"How many disks the plan erases; needed to approve a plan that has an erasure or storage"`
 	Power        fleet.PowerChange `json:"power,omitempty" enum:"none,power_on,restart" doc:"As in POST /tasks"`
 }
 

@@ -29,6 +29,7 @@ func (s *Server) review(ctx context.Context, d *batchDraft) Review {
 	v.Image = cmp.Or(strings.Join(slices.Compact(images), ", "), d.settings.Image)
 	v.Warnings = append(takeCommonWarnings(v.Machines), d.warnings...)
 	v.showSettings(d)
+	v.Layouts = sharedLayouts(v.Machines)
 	v.Second = s.secondForTasks(ctx, d.state, approvable...)
 	return v
 }
@@ -57,10 +58,12 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) ReviewRow {
 	}
 	v.Erase, v.Contents, v.HasData = &plan.Erase, diskText(m, plan.Erase.Contents), plan.LosesData()
 	v.Network, v.notes = plan.FirstBoot.NetworkConfig, plan.Notes
-	v.Disks, v.Erasure = len(plan.Disks()), plan.Erasure
+	v.Disks, v.Erasure, v.layout = len(plan.Disks()), plan.Erasure, LayoutOfPlan(plan)
 	for _, disk := range plan.Disks() {
 		if disk.Emptied {
 			v.Emptied = append(v.Emptied, EmptiedDisk{PlanDisk: disk, ContentsText: diskText(m, disk.Contents)})
+		} else if v.layout != nil {
+			v.Used = append(v.Used, UsedDisk{PlanDisk: disk, ContentsText: diskText(m, disk.Contents), Becomes: v.layout.Purpose(disk.DiskID)})
 		}
 	}
 	if !plan.Installs() {
@@ -72,7 +75,9 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) ReviewRow {
 		v.Warnings = append(v.Warnings, strings.TrimSuffix(w, ": "+plan.Erase.String()))
 	}
 	for _, disk := range plan.Untouched {
-		v.Untouched = append(v.Untouched, planDiskSummary(disk))
+		summary := planDiskSummary(disk)
+		summary.KeptAs = v.layout.Purpose(disk.DiskID)
+		v.Untouched = append(v.Untouched, summary)
 	}
 	for _, disk := range plan.Relabel {
 		v.Relabel = append(v.Relabel, planDiskSummary(disk.PlanDisk))

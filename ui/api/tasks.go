@@ -34,7 +34,7 @@ type TaskRequest struct {
 type TaskApproval struct {
 	PlanHash      string `json:"plan_hash,omitempty" maxLength:"64" doc:"Hash of the reviewed plan; required"`
 	ConfirmSerial string `json:"confirm_serial,omitempty" maxLength:"128" doc:"The last 4 characters of the plan's confirm, if it has one"`
-	Disks         int    `json:"disks,omitempty" minimum:"0" doc:"How many disks the plan erases; needed to approve a plan that has an erasure"`
+	Disks         int    `json:"disks,omitempty" minimum:"0" doc:"How many disks the plan erases; needed to approve a plan that has an erasure or storage"`
 	Notes         string `json:"notes,omitempty" maxLength:"4096"`
 }
 
@@ -45,17 +45,18 @@ type Decision struct {
 	PlanHash string `json:"plan_hash,omitempty" maxLength:"64" doc:"The task's plan_hash as reviewed; required to approve"`
 	// ConfirmSerial shows that the approver knows which disk is erased.
 	ConfirmSerial string `json:"confirm_serial,omitempty" maxLength:"128" doc:"The last 4 characters of the task's confirm, if it has one; needed to approve"`
-	Disks         int    `json:"disks,omitempty" minimum:"0" doc:"How many disks the plan erases; needed to approve a plan that has an erasure"`
+	Disks         int    `json:"disks,omitempty" minimum:"0" doc:"How many disks the plan erases; needed to approve a plan that has an erasure or storage"`
 	Restart       bool   `json:"restart,omitempty" doc:"Approve in advance, and restart the machine"`
 	ShownPower
 }
 
 // Preview is a dry run of a task.
 type Preview struct {
-	Plan     *wire.Plan `json:"plan"`
-	PlanHash string     `json:"plan_hash"`
-	Problem  string     `json:"problem" doc:"Why there is no plan"`
-	Confirm  string     `json:"confirm" doc:"The serial whose last 4 characters an approval has to give; empty when nothing would be lost"`
+	Plan     *wire.Plan     `json:"plan"`
+	Layout   *StorageLayout `json:"storage_layout,omitempty" doc:"Of a plan with a mirror or data disks"`
+	PlanHash string         `json:"plan_hash"`
+	Problem  string         `json:"problem" doc:"Why there is no plan"`
+	Confirm  string         `json:"confirm" doc:"The serial whose last 4 characters an approval has to give; empty when nothing would be lost"`
 	// Warnings and Copies are not part of the plan, whose hash all nodes have to agree on.
 	Warnings []string      `json:"warnings,omitempty" doc:"Settings that the installed system may ignore, a missing login, and limits that are near"`
 	Copies   *Copies       `json:"copies,omitempty" doc:"Where the image is"`
@@ -346,7 +347,7 @@ func (s *Server) planFor(cmd fleet.CreateTask, m *fleet.Machine) (Preview, error
 	case m == nil:
 		return Preview{Problem: "machine " + cmd.TargetMAC + " has not been seen yet; the plan is created when it netboots"}, nil
 	}
-	p := Preview{Plan: &plan, PlanHash: plan.Hash(), Confirm: fleet.Confirm(&plan)}
+	p := Preview{Plan: &plan, Layout: LayoutOfPlan(&plan), PlanHash: plan.Hash(), Confirm: fleet.Confirm(&plan)}
 	if plan.Installs() {
 		p.Copies = s.copies().ofImage(plan.Image.Name, plan.Image.Digest)
 	}

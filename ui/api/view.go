@@ -40,6 +40,7 @@ type Task struct {
 	Start     *Start      `json:"start,omitempty" doc:"Only when getting a single open task"`
 
 	Plan          *wire.Plan      `json:"plan" doc:"What would be erased and written"`
+	Layout        *StorageLayout  `json:"storage_layout,omitempty" doc:"Of a plan with a mirror or data disks; only when getting a single task"`
 	PlanHash      string          `json:"plan_hash"`
 	Problem       string          `json:"problem" doc:"Why there is no plan"`
 	Confirm       string          `json:"confirm" doc:"The serial whose last 4 characters an approval has to give; empty when nothing would be lost"`
@@ -110,6 +111,7 @@ type Machine struct {
 
 	Storage *StorageHealth `json:"storage,omitempty" doc:"Present if its system has a mirror or data disks"`
 
+	Layout        *StorageLayout `json:"storage_layout,omitempty" doc:"Of an installed system with a mirror or data disks; only when getting a single machine"`
 	InstalledWith *InstalledWith `json:"installed_with,omitempty" doc:"Only when getting a single machine"`
 	Login         *Login         `json:"login,omitempty" doc:"Only when getting a single machine that is installed"`
 
@@ -141,6 +143,7 @@ type DiskSummary struct {
 	Model        string `json:"model"`
 	SizeBytes    uint64 `json:"size_bytes"`
 	ContentsText string `json:"contents_text"`
+	KeptAs       string `json:"kept_as,omitempty" doc:"In a review: what a data disk that is mounted again is"`
 }
 
 // Image is an OS image people can choose.
@@ -244,7 +247,7 @@ func withoutUserData(p *wire.Plan) *wire.Plan {
 // FullTask is the view of one task.
 func (l Presenter) FullTask(t *fleet.Task, m *fleet.Machine) Task {
 	v := l.Task(t, m)
-	v.UserData, v.Copies = t.Spec.UserData, l.copies.ofTask(t)
+	v.UserData, v.Copies, v.Layout = t.Spec.UserData, l.copies.ofTask(t), LayoutOfPlan(t.Plan)
 	if m != nil {
 		v.Hardware = m.Inventory
 	}
@@ -353,6 +356,7 @@ func (l Presenter) phase(m *fleet.Machine, t *fleet.Task) (Phase, string) {
 func (l Presenter) FullMachine(m *fleet.Machine, t *fleet.Task, events []Sighting) Machine {
 	v := l.Machine(m, t)
 	v.Inventory, v.Sightings, v.Timeline = m.Inventory, events, Timeline(events, m, t)
+	v.Layout = layoutOfMachine(m)
 	return v
 }
 
