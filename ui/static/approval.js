@@ -28,9 +28,9 @@ export class Proof {
     const disks = this.serials.map((serial) => erased.find((d) => diskID(d) === serial) ?? erased[0]);
     this.kind = diskIDKind(disks[0]);
     const which = disks.length > 1 ? `each ${this.kind}, with commas between them` : `its ${this.kind}`;
-    // Of a plan that empties disks, one stands for all.
-    const label = offer.plan.erasure && erased.length > 1
-      ? `To erase the ${erased.length} disks, type the last 4 characters of this one’s ${this.kind}` : `${this.purpose}, type the last 4 characters of ${which}`;
+    // Of a plan that empties disks, one stands for all. In one with storage, the others may be blank.
+    const label = (offer.plan.erasure || offer.plan.storage) && erased.length > 1 && disks.length === 1
+      ? `To erase the ${erased.length} disks, type the last 4 characters of this one’s ${this.kind}` : `${offer.plan.storage && erased.length > 1 ? `To erase the ${erased.length} disks` : this.purpose}, type the last 4 characters of ${which}`;
     keep(this.label, label, () => label);
     keep(this.hint, disks, () => disks.map((d, i) => h('div', null, `Disk contents: ${contents(d.contents, installed)}. Its ${diskIDKind(d)}: ${this.serials[i]}`)));
   }

@@ -10,17 +10,19 @@ import { diskCount, Ticks } from './batch_ticks.js';
 import { errorNote, show } from './dialogs.js';
 import { EraseForm } from './erase_form.js';
 import { sentence } from './erase_words.js';
-import { showError, textInput } from './fields.js';
+import { field, showError, textInput } from './fields.js';
 import { follow } from './follow.js';
 import { h, keep } from './html.js';
 import { allowsRestart, checkedAgain } from './install_start.js';
+import { reviewLayouts } from './layout.js';
 import { reinstallButton, reviewSettings } from './settings_review.js';
+import { oldDataChoice } from './storage_form.js';
 import { blank, plural } from './text.js';
 
 /**
  * @typedef {{machines?: string[], batch?: string, reinstall?: boolean, erase?: boolean}} Subject
  * @typedef {{image: string, erase?: string, preset?: string, machines: import('./batch_ticks.js').ReviewRow[], warnings?: string[], settings?: import('./settings_review.js').Shown[],
- *   second: {after: number, recent: number, text?: string, first?: string, refusal?: string}}} Review
+ *   storage_layouts?: (import('./layout.js').Layout & {machine_ids: string[]})[], second: {after: number, recent: number, text?: string, first?: string, refusal?: string}}} Review
  */
 
 const typingPause = 300;
@@ -52,6 +54,11 @@ class ReviewDialog {
     this.reinstall = subject.reinstall;
     this.erase = subject.erase ? new EraseForm(() => this.edited()) : undefined;
     this.onlyErases = Boolean(this.erase ?? app.store.batches.get(this.batch)?.erase);
+    this.oldData = oldDataChoice('As each machine’s settings say; normally they are kept');
+    this.oldData.oninput = () => this.edited();
+    this.oldDataField = field('old_data', 'Data disks', this.oldData);
+    this.oldDataField.hidden = true;
+    this.layouts = h('div');
     this.shown = h('div', { id: 'shown' });
     this.second = h('div', { id: 'second', aria: { live: 'polite' } });
     this.warnings = h('div', { id: 'warnings', aria: { live: 'polite' } }, h('p.soft', null, 'Looking at the disks…'));
@@ -77,7 +84,7 @@ class ReviewDialog {
     this.follower = follow(app.store, (frame) => this.concerns(frame), () => this.load());
     this.dialog = show({
       title: this.title(), cancel: 'Close',
-      body: [this.second, this.erase?.el, this.warnings, this.shown, this.wrong, this.refusal, this.table.el],
+      body: [this.second, this.erase?.el, this.reinstall && this.oldDataField, this.warnings, this.shown, this.layouts, this.wrong, this.refusal, this.table.el],
       buttons: [this.reject, h('div.review-count', null, this.prompt, this.typed), this.shutdownsField, this.go],
       closed: () => {
         this.follower.stop();
@@ -129,7 +136,7 @@ class ReviewDialog {
       this.policy = policy;
       if (this.settings) this.settings.take(list.presets);
       else if (list) this.addSettings(list.presets);
-      const request = this.erase ? { settings: this.erase.read() } : this.reinstall ? { reinstall: true } : this.settings?.request();
+      const request = this.erase ? { settings: this.erase.read() } : this.reinstall ? { reinstall: true, settings: { old_data: this.oldData.value || undefined } } : this.settings?.request();
       const known = this.ids.filter((id) => this.app.store.machines.has(id));
       /** @type {Review} */
       const review = await (this.batch ? api.reviewBatch(this.batch) : api.planBatch({ ...request, machines: known, restart: true }));
@@ -152,7 +159,8 @@ class ReviewDialog {
     keep(this.second, second, () => second && h('div.note.offer', null,
       h('p', null, h('b', null, second.headline), ' ', second.text),
       second.mayLift && h('button', { type: 'button', data: { do: 'over-cap' }, onclick: () => this.liftCap() }, 'Lift the cap for this batch only')));
-    const does = review?.erase ? `The disks of each ticked machine are erased by method ${review.erase}.` : `Each ticked disk is erased and gets the image ${review?.image}.`;
+    const does = review?.erase ? `The disks of each ticked machine are erased by method ${review.erase}.`
+      : review?.storage_layouts ? `The disks of each ticked machine are erased as shown, and it gets the image ${review.image}.` : `Each ticked disk is erased and gets the image ${review?.image}.`;
     const about = this.batch && review && (review.machines.length ? does : 'Nothing in this batch waits for an approval.');
     const inAdvance = review?.machines.some((row) => row.start?.in_advance);
     keep(this.warnings, [about, inAdvance, review?.warnings], () => [about && h('p', null, about),
@@ -161,6 +169,10 @@ class ReviewDialog {
     const notes = commonNotes(review?.machines ?? []);
     keep(this.shown, [notes, review?.machines.map((row) => row.settings_hash)], () => review && [
       reviewSettings(review.settings ?? [], review.machines), notes.map((note) => h('p.soft', null, `${sentence(note)}.`))]);
+    const layouts = review?.storage_layouts ?? [];
+    keep(this.layouts, layouts, () => reviewLayouts(layouts, review?.machines ?? []));
+    // Once shown it stays, because a choice may leave no machine with a layout.
+    if (layouts.some(({ groups }) => groups.length > 1) || review?.settings?.some((s) => s.data)) this.oldDataField.hidden = false;
     const changed = this.ticks.rows((line) => line.changed).map((row) => row.name);
     keep(this.news, changed, () => changed.length && h('p', null, h('b', null, 'Changed while you were reading, and unticked: '), someOf(changed)));
     this.table.paint(this.onlyErases);
@@ -259,8 +271,9 @@ class ReviewDialog {
 
 /** @param {import('./batch_ticks.js').ReviewRow} row */
 function disksWithData(row) {
-  if (!row.plan_hash || !row.emptied) return row.has_data ? diskCount(row) : 0;
-  const all = row.disks === row.emptied.length ? row.emptied : [row.erase, ...row.emptied];
+  const { used, emptied = [] } = row;
+  if (!row.plan_hash || !(used || row.emptied)) return row.has_data ? diskCount(row) : 0;
+  const all = row.disks === emptied.length ? emptied : [...used ?? [row.erase], ...emptied];
   return all.filter((d) => !blank(d?.contents)).length;
 }
 

@@ -27,7 +27,7 @@ export class BatchSettings {
       this.#paint();
       on.changed();
     };
-    this.main = h('div.review-settings', { oninput }, field('preset', 'Preset', this.choice), this.form.imageField, this.form.keysField);
+    this.main = h('div.review-settings', { oninput }, field('preset', 'Preset', this.choice), this.form.imageField, this.form.keysField, this.form.mirrorField);
     this.more = h('details', { oninput }, h('summary', null, 'More settings', this.gist), h('div.inside-more', null, this.form.otherFields()));
     this.#list(presets.find((p) => p.default)?.name ?? '');
     // Tasks that already wait can join a batch only with their own image.
@@ -69,7 +69,7 @@ export class BatchSettings {
     this.save.hidden = !s.ssh_keys || String(s.ssh_keys) === String(preset?.ssh_keys);
     this.save.textContent = preset ? `Save keys in the preset ${preset.name}` : 'Save keys as the default preset';
     this.gist.textContent = [s.names ?? preset?.names, `disk: ${s.disk ?? this.form.disk.placeholder}`, (s.erase_others ?? preset?.erase_others) && 'erases the other disks',
-      describeNetwork(s), (s.user_data ?? preset?.user_data) && 'user data'].filter(Boolean).join(' · ');
+      s.data && 'data disks', describeNetwork(s), (s.user_data ?? preset?.user_data) && 'user data'].filter(Boolean).join(' · ');
   }
 
   async #saveKeys() {

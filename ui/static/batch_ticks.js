@@ -7,9 +7,10 @@ import { shownPower } from './install_start.js';
 /**
  * @typedef {{machine_id: string, name: string, hostname: string, task_id?: string, plan_hash?: string, settings_hash?: string, problem?: string,
  *   erase?: import('./text.js').Disk, contents?: string, has_data: boolean, restart?: boolean, warnings?: string[], start?: import('./install_start.js').Start,
- *   disks?: number, emptied?: Emptied[], erasure?: {method: string, not_reached?: string[]}, notes?: string[], relabel?: {id: string, size_bytes: number}[],
- *   untouched?: {id: string, model: string, size_bytes: number, contents_text: string}[], network_config?: string}} ReviewRow
+ *   disks?: number, used?: Used[], emptied?: Emptied[], erasure?: {method: string, not_reached?: string[]}, notes?: string[], relabel?: {id: string, size_bytes: number}[],
+ *   untouched?: {id: string, model: string, size_bytes: number, contents_text: string, kept_as?: string}[], network_config?: string}} ReviewRow
  * @typedef {import('./text.js').Disk & {command: string, contents_text: string}} Emptied
+ * @typedef {import('./text.js').Disk & {becomes: string, contents_text: string}} Used
  * @typedef {{row: ReviewRow, ticked: boolean, declined?: boolean, changed?: boolean}} Line
  */
 
@@ -29,7 +30,7 @@ const isSafe = (row) => canTick(row) && !atRisk(row);
 const urgency = (row) => (row.has_data ? 0 : row.plan_hash ? 2 : 1);
 
 /** What a row says is lost. @param {ReviewRow} row */
-const lost = (row) => JSON.stringify([row.erase, row.emptied]);
+const lost = (row) => JSON.stringify([row.erase, row.used, row.emptied]);
 
 /** How many disks the approval of a row erases. @param {{plan_hash?: string, disks?: number}} row */
 export const diskCount = (row) => (row.plan_hash ? row.disks ?? 1 : 0);
@@ -76,8 +77,8 @@ export class Ticks {
   /** The ticked rows as the API takes them; confirm is the number of disks, shutdowns that of running machines. */
   approval() {
     const plans = this.rows((line) => line.ticked)
-      .map(({ machine_id, hostname, plan_hash, settings_hash, has_data, start, erasure, disks }) => ({
-        machine_id, hostname, plan_hash, power: shownPower(start), ...(settings_hash && { settings_hash }), ...(erasure && { disks }), has_data: has_data || undefined,
+      .map(({ machine_id, hostname, plan_hash, settings_hash, has_data, start, erasure, used, disks }) => ({
+        machine_id, hostname, plan_hash, power: shownPower(start), ...(settings_hash && { settings_hash }), ...((erasure || used) && { disks }), has_data: has_data || undefined,
       }));
     return { plans, confirm: plans.reduce((sum, plan) => sum + diskCount(plan), 0), shutdowns: plans.filter((plan) => plan.power === 'restart').length };
   }

@@ -4,6 +4,7 @@
 
 import { commandText, sentence } from './erase_words.js';
 import { h } from './html.js';
+import { purposeOf } from './layout.js';
 import { blank, bytes, contents, diskID, partition } from './text.js';
 
 /** Transports whose disks claim to rotate, whatever they are stored on. */
@@ -67,15 +68,24 @@ export function disks(disks, erased, installed) {
 /** Every disk that a plan erases. @param {any} plan @returns {any[]} */
 export const erasedDisks = (plan) => [plan.erase, ...plan.also_erase ?? []];
 
-/** The disks of a plan: those to erase, those to relabel, then the untouched ones, folded if they are many. @param {any} plan @param {any} [installed] */
-export function planDisks(plan, installed) {
+/**
+ * The disks of a plan: those to erase, kept data disks, those to relabel, then the untouched ones, folded if they are many.
+ * @param {any} plan @param {any} [installed] @param {import('./layout.js').Layout} [layout]
+ */
+export function planDisks(plan, installed, layout) {
   const others = plan.untouched ?? [], relabelled = plan.relabel ?? [];
   const largest = Math.max(...[...erasedDisks(plan), ...relabelled, ...others].map((/** @type {any} */ d) => d.size_bytes));
-  const stay = others.map((/** @type {any} */ d) => disk(d, largest, 'stays', 'Not touched', installed));
-  const fate = (/** @type {any} */ d) => (d.emptied ? `Will be erased by ${commandText(d.command)}` : plan.erasure ? 'Will be erased and gets the image' : 'Will be erased');
+  const kept = others.filter((/** @type {any} */ d) => purposeOf(layout, d));
+  const stay = others.filter((/** @type {any} */ d) => !kept.includes(d)).map((/** @type {any} */ d) => disk(d, largest, 'stays', 'Not touched', installed));
+  const fate = (/** @type {any} */ d) => {
+    if (d.emptied) return `Will be erased by ${commandText(d.command)}`;
+    if (layout) return `Will be erased and becomes ${purposeOf(layout, d)}`;
+    return plan.erasure ? 'Will be erased and gets the image' : 'Will be erased';
+  };
   const notReached = plan.erasure?.not_reached ?? [];
   return h('ul.disks', null, erasedDisks(plan).map((d) => disk(d, largest, 'dies', fate(d), installed)),
     notReached.length > 0 && h('li.note.bad', null, h('p', null, h('b', null, 'Not reached, so data may remain:')), notReached.map((/** @type {string} */ place) => h('p', null, sentence(place)))),
+    kept.map((/** @type {any} */ d) => disk(d, largest, 'stays', `Kept as ${purposeOf(layout, d)}`, installed)),
     relabelled.map((/** @type {any} */ d) => disk(d, largest, 'relabelled', 'Its label cidata is changed', installed)),
     stay.length < 2 ? stay : h('li', null, h('details', null, h('summary', null, `${stay.length} other disks are not touched`), h('ul.disks', null, stay))));
 }

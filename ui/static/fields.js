@@ -4,6 +4,7 @@
 import { Refused } from './api.js';
 import { errorNote } from './dialogs.js';
 import { h } from './html.js';
+import { withCommand } from './prepare_command.js';
 
 /** @param {Record<string, any>} [props] @returns {HTMLInputElement} */
 export const textInput = (props) => h('input', { type: 'text', autocomplete: 'off', spellcheck: false, ...props });
@@ -38,7 +39,7 @@ export function showError(root, place, error) {
   for (const el of root.querySelectorAll('[data-field]')) {
     const fault = faults.find((f) => nameOf(f.location) === el.getAttribute('data-field'));
     el.querySelector('input, select, textarea')?.setAttribute('aria-invalid', String(Boolean(fault)));
-    el.querySelector('.wrong')?.replaceChildren(fault?.message ?? '');
+    el.querySelector('.wrong')?.replaceChildren(...withCommand(fault?.message));
     if (!fault) continue;
     el.closest('details')?.setAttribute('open', '');
     first ??= el;

@@ -10,6 +10,8 @@ import { show } from './dialogs.js';
 import { field, showError, textInput } from './fields.js';
 import { h, keep } from './html.js';
 import { allowsRestart, powerConsent, startLabel, startNote } from './install_start.js';
+import { drawLayout } from './layout.js';
+import { withCommand } from './prepare_command.js';
 import { SettingsForm } from './settings_form.js';
 import { reinstallButton, settingsFacts } from './settings_review.js';
 import { facts, openWith } from './sheet.js';
@@ -116,10 +118,10 @@ export class InstallDialog {
     if (!preset) form.keysField.append(h('span.hint', null, 'To type them only once, ', h('a', { href: '#/presets', onclick: () => this.dialog.close() }, 'create a preset'), '.'));
     // A finished install has named the machine, which may have been renamed since.
     const host = entry('network_config.hostname', 'Host name', textInput({ value: before?.status === 'completed' ? '' : before?.network_config?.hostname, placeholder: m?.name ?? 'the machine’s name' }));
-    const more = h('details', null, h('summary', null, 'Other disks, network and first boot'), h('div.inside-more', null, form.othersField, form.firstBootFields));
+    const more = h('details', null, h('summary', null, 'Other disks, data, network and first boot'), h('div.inside-more', null, form.data.el, form.othersField, form.firstBootFields));
     const known = this.action === 'create' && h('datalist', { id: 'known' }, [...this.app.store.machines.values()].slice(0, 200).map((x) => h('option', { value: x.ids?.macs?.[0] ?? x.name }, x.name)));
     const again = (m?.installed_with || m?.preset) && reinstallButton(this.app, [m.id]);
-    const parts = [target, h('div.pair.choices', null, preset, form.imageField, form.diskField), h('div.pair', null, host, form.keysField), more].filter(Boolean);
+    const parts = [target, h('div.pair.choices', null, preset, form.imageField, form.diskField), h('div.pair', null, form.mirrorField, form.secondField), h('div.pair', null, host, form.keysField), more].filter(Boolean);
     for (const part of parts) part.addEventListener('input', () => this.edited());
     return [again, known, parts];
   }
@@ -242,7 +244,7 @@ export class InstallDialog {
     keep(this.place, [o.plan_hash, o.problem, o.restart, o.start, o.second, warnings], () => [
       o.start && startNote(this.machine()?.name ?? 'The machine', o.start, this.app.store.now()),
       warnings.length > 0 && h('div.note', null, warnings.map((w) => h('p', null, w))),
-      o.problem && h('p.note', null, o.problem),
+      o.problem && h('p.note', null, withCommand(o.problem)),
       o.plan && !this.plan && !o.start && restartSteps(this.machine()),
       this.plan && [secondNote(o.second), this.drawPlan()]]);
     this.proof.ask(this.plan && !this.barred && !this.moved ? o : null, this.full?.installed);
@@ -252,7 +254,7 @@ export class InstallDialog {
   drawPlan() {
     const p = this.plan;
     const fb = p.first_boot ?? {};
-    const m = this.full;
+    const m = this.full, layout = this.offer.storage_layout;
     const settings = [
       ['Pairing code', m?.pairing_code && `${m.pairing_code}, should match its console`],
       ['Image', `${p.image.name}, ${bytes(p.image.size_bytes)}, ${p.image.digest.slice(0, 12)}`],
@@ -260,7 +262,8 @@ export class InstallDialog {
       ['Root partition', p.notes?.length ? '' : p.layout?.grow_root ? 'grows to the end of the disk' : 'same size as in the image'],
     ];
     return [
-      h('h3', null, 'Disks'), planDisks(p, m?.installed),
+      layout && [h('h3', null, 'Layout'), drawLayout(layout)],
+      h('h3', null, 'Disks'), planDisks(p, m?.installed, layout),
       p.notes?.length ? h('div.soft', null, p.notes.map((/** @type {string} */ n) => h('p', null, n))) : null,
       m?.troubles?.length ? h('div.note', null, m.troubles.map((/** @type {string} */ t) => h('p', null, localTimes(t, this.app.store.now())))) : null,
       p.warnings?.length ? h('div.note', null, p.warnings.map((/** @type {string} */ w) => h('p', null, w))) : null,
@@ -291,7 +294,7 @@ export class InstallDialog {
     this.busy = true;
     this.buttons();
     const hash = this.offer.plan_hash, confirm_serial = this.proof.typed;
-    const disks = this.plan?.erasure && erasedDisks(this.plan).length;
+    const disks = (this.plan?.erasure || this.plan?.storage) && erasedDisks(this.plan).length;
     // Only a restart that the dialog has announced for this machine is asked for.
     const start = this.offered === this.machineID ? this.offer.start : undefined;
     const restart = allowsRestart(start) || undefined;

@@ -9,10 +9,12 @@ import { disks, erasedDisks } from './disks.js';
 import { CertificateCard } from './erase_certificates.js';
 import { EraseProgress } from './erase_progress.js';
 import { h, keep, state } from './html.js';
+import { drawLayout, purposeOf } from './layout.js';
 import { addressText, hardwareCard, memoryCard, networkCard } from './machine_hardware.js';
 import { healthCard, healthNote } from './machine_health.js';
 import { PowerCard, powerActions, problemNote } from './machine_power.js';
 import { storageNote } from './machine_storage.js';
+import { withCommand } from './prepare_command.js';
 import { reloadOn } from './reload.js';
 import { facts, mono, wideTable } from './sheet.js';
 import { sources } from './sources.js';
@@ -44,7 +46,7 @@ export class Page {
     this.erase = new EraseProgress();
     this.certificates = new CertificateCard(app, id);
     this.body = h('div.stack', { hidden: true }, this.erase.el, this.certificates.el,
-      h('div.two', null, part('record'), part('plan')), this.power.el, part('disks'), part('health', 'section.card.health'), this.timeline,
+      h('div.two', null, part('record'), part('plan')), part('layout'), this.power.el, part('disks'), part('health', 'section.card.health'), this.timeline,
       h('div.columns', null, part('hardware'), part('nics'), part('memory'), part('log')),
       h('section.card', null, h('h2', null, 'History'), this.history.element), part('earlier'), part('raw', 'div'));
     root.replaceChildren(h('article.sheet.machine', null,
@@ -125,6 +127,9 @@ export class Page {
     this.timeline.hidden = row.phase === 'expected' && !moments.length;
     this.show('record', m && [m.labels, m.note, m.address, m.assigned, m.addresses, m.gateway, m.dns, m.disk, m.ids, m.reported_at, m.login, t?.came_up], () => m && this.record(m));
     this.show('disks', [inv?.disks, dies, m?.installed], () => inv?.disks && [h('h2', null, 'Disks'), inv.disks.length ? disks(inv.disks, dies, m?.installed) : h('p.soft', null, 'The agent found no disk.')]);
+    const planned = (dies || t?.status === 'installing') && t.storage_layout;
+    this.show('layout', [m?.storage_layout, planned], () => [m?.storage_layout && [h('h2', null, 'Layout'), drawLayout(m.storage_layout)],
+      planned && [h('h2', null, 'Planned layout'), drawLayout(planned)]]);
     this.show('health', [m?.checkup, this.app.why()], () => m?.checkup && healthCard(this.app, m.checkup));
     this.show('plan', [t?.id, t?.status, t?.updated_at, sources(t?.progress?.details), m?.installed, batch?.text], () => this.plan(batch));
     this.show('log', t?.logs, () => t && this.log(t.logs));
@@ -199,7 +204,7 @@ export class Page {
       m?.protected && h('p.note.good', null, 'Protected: nothing can be installed on this machine.'),
       m?.unfinished && !row.working && h('p.note.bad', null, t?.erase ? 'Its erase did not finish: it does not boot, and may still hold data.' : 'Its disk holds an unfinished install and does not boot.'),
       m?.troubles?.map((/** @type {string} */ s) => h('p.note', null, localTimes(s, this.app.store.now()))),
-      t?.problem && t.problem !== row.says && h('p.note', null, t.problem),
+      t?.problem && t.problem !== row.says && h('p.note', null, withCommand(t.problem)),
       t?.came_up && row.phase === 'installed' && !m?.unseen_since && h('p.note.good', null, ['Came up from its own disk', `at ${stamp(t.came_up.at, this.app.store.now())}`, t.came_up.hostname && `as ${t.came_up.hostname}`, t.came_up.ip && `with ${t.came_up.ip}`].filter(Boolean).join(' ') + '.'),
       this.problem && h('p.note.bad', null, this.problem),
     ];
@@ -238,10 +243,13 @@ export class Page {
     if (!t && !m?.installed) return null;
     const now = this.app.store.now();
     const took = t && when(t.finished_at) - when(t.started_at);
-    const untouched = t?.plan?.untouched ?? [];
+    const layout = t?.storage_layout, kept = t?.plan?.untouched?.filter((/** @type {any} */ d) => purposeOf(layout, d)) ?? [];
+    const untouched = t?.plan?.untouched?.filter((/** @type {any} */ d) => !kept.includes(d)) ?? [];
+    const purposes = (/** @type {any[]} */ list) => list.length > 0 && list.map((d) => h('p', null, mono(diskID(d)), `: ${purposeOf(layout, d) ?? 'left empty'}`));
     const fb = t?.plan?.first_boot ?? t?.network_config ?? {};
     return [h('h2', null, t ? 'Task' : 'Installed'), facts([
-      ['Image', t?.image ?? m.installed.image], ['Disk', !t?.erase && (t?.plan ? diskName(t.plan.erase) : t?.disk_layout?.disk)],
+      ['Image', t?.image ?? m.installed.image], ['Disk', !t?.erase && !layout && (t?.plan ? diskName(t.plan.erase) : t?.disk_layout?.disk)],
+      ['Erases', layout && purposes(erasedDisks(t.plan))], ['Keeps', purposes(kept)],
       ['Erase', t?.erase && `${t.plan ? plural(erasedDisks(t.plan).length, 'disk', 'disks') : t.erase_disks?.join(', ') ?? 'all disks'} by method ${t.erase}`],
       ['Other disks', t?.erase_others && `erased by method ${t.erase_others}`],
       ['Not reached', t?.plan?.erasure?.not_reached?.map((/** @type {string} */ place) => h('p', null, place))],

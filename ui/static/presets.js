@@ -9,6 +9,7 @@ import { h, keep } from './html.js';
 import { describeNetwork } from './network_form.js';
 import { SettingsForm } from './settings_form.js';
 import { presetUsers } from './settings_users.js';
+import { describeData } from './storage_form.js';
 import { plural } from './text.js';
 
 /** @typedef {import('./settings_form.js').Preset} Preset */
@@ -58,6 +59,9 @@ function card(app, p) {
     ['SSH keys', p.ssh_keys?.map(keyName).join(', ') ?? (p.default ? h('span.warn', null, 'none') : 'those of the default preset')],
     ['Host names', p.names ?? 'each machine’s name'],
     ['Disk', p.disk ?? 'the smallest that fits'],
+    ['Mirror', p.mirror && 'the system is on two disks'],
+    ['Data disks', p.data?.map((d) => h('p', null, describeData(d)))],
+    ['Earlier data disks', p.old_data && (p.old_data === 'keep' ? 'kept' : 'erased')],
     ['Other disks', p.erase_others && `erased by method ${p.erase_others}`],
     ['Network', describeNetwork(p)],
     ['User data', p.user_data && plural(p.user_data.trim().split('\n').length, 'line', 'lines')],
@@ -90,7 +94,7 @@ function edit(app, preset) {
   const save = h('button.primary', { type: 'submit' }, 'Save preset');
   const dialog = show({
     title: preset.name ? `Edit the preset ${preset.name}` : 'New preset', buttons: [save],
-    body: [h('div.pair', null, field('name', 'Name', name), form.imageField), form.keysField, form.otherFields(),
+    body: [h('div.pair', null, field('name', 'Name', name), form.imageField), form.keysField, form.mirrorField, form.otherFields(),
       h('label.check', null, isDefault, 'Use as the default'), wrong],
   });
   dialog.classList.add('many');

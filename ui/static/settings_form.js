@@ -5,10 +5,11 @@ import { methods } from './erase_words.js';
 import { field, options, textArea, textInput } from './fields.js';
 import { h } from './html.js';
 import { NetworkForm } from './network_form.js';
+import { DataForm } from './storage_form.js';
 
 /**
- * @typedef {import('./network_form.js').NetworkSettings & {image?: string, disk?: string, keep_root_size?: boolean, erase_others?: string,
- *   ssh_keys?: string[], user_data?: string, names?: string}} Settings
+ * @typedef {import('./network_form.js').NetworkSettings & import('./storage_form.js').DataSettings & {image?: string, disk?: string, mirror?: boolean,
+ *   keep_root_size?: boolean, erase_others?: string, ssh_keys?: string[], user_data?: string, names?: string}} Settings
  * @typedef {Settings & {name: string, default?: boolean}} Preset
  */
 
@@ -23,6 +24,10 @@ export class SettingsForm {
     this.keys = textArea(2);
     this.names = textInput();
     this.disk = disks ? h('select', null, options([['', ''], ...disks])) : textInput();
+    this.diskIDs = disks?.map(([id]) => id) ?? [];
+    this.second = h('select', null, options([['', 'the one that is most alike'], ...disks ?? []]));
+    this.mirror = h('input', { type: 'checkbox', id: 'f-mirror', aria: { describedby: 'w-mirror' } });
+    this.data = new DataForm();
     this.others = h('select', null, options([['', ''], ...methods.map(([value, name]) => [value, `Erase them: ${name.toLowerCase()}`])]));
     this.userData = textArea(3);
     this.keepRoot = h('input', { type: 'checkbox' });
@@ -31,6 +36,11 @@ export class SettingsForm {
     this.keysField = field('ssh_keys', 'SSH keys', this.keys);
     this.namesField = field('names', 'Host names', this.names, 'web-{01..40}, or from labels: {role}-{rack}-{unit}');
     this.diskField = field('disk', 'Disk', this.disk, disks ? '' : 'A serial, a WWN or a rule: largest, nvme, ssd <1TB, model=BOSS, not usb');
+    this.secondField = field('second_disk', 'Second disk', this.second);
+    this.mirrorField = h('div.field', { data: { field: 'mirror' } },
+      h('label.check', null, this.mirror, h('span', null, 'Mirror', h('span.hint', null, ' the system on two disks, either of which boots'))),
+      h('span.wrong', { id: 'w-mirror', aria: { live: 'polite' } }));
+    for (const input of [this.disk, this.mirror]) input.addEventListener('input', () => this.#offerSecond());
     this.othersField = field('erase_others', 'The other disks', this.others, 'Quick removes only signatures. Clear and purge remove the data.');
     this.firstBootFields = [
       this.network.el,
@@ -39,8 +49,8 @@ export class SettingsForm {
     this.fallBackTo({});
   }
 
-  /** All fields but those of the image and the keys. */
-  otherFields() { return [h('div.pair', null, this.namesField, this.diskField), this.othersField, this.firstBootFields]; }
+  /** All fields but those of the image, the keys and the mirror. */
+  otherFields() { return [h('div.pair', null, this.namesField, this.diskField), this.data.el, this.othersField, this.firstBootFields]; }
 
   /** Shows in each empty field what applies then. @param {Settings} s */
   fallBackTo(s) {
@@ -52,6 +62,16 @@ export class SettingsForm {
     this.others.options[0].text = s.erase_others ? `As in the preset (erase them: ${s.erase_others})` : 'Leave them as they are';
     this.userData.placeholder = s.user_data ? 'As in the preset' : '#cloud-config'; // it may hold keys and tokens
     this.keepRoot.disabled = Boolean(s.keep_root_size);
+    this.mirror.disabled = Boolean(s.mirror);
+    this.mirror.title = s.mirror ? 'The preset has a mirror. To do without, choose another preset.' : '';
+    this.data.fallBackTo(s);
+  }
+
+  /** The second disk of a mirror can be chosen once the first is. */
+  #offerSecond() {
+    this.secondField.hidden = !this.mirror.checked || !this.diskIDs.includes(this.disk.value);
+    for (const option of this.second.options) option.disabled = option.value !== '' && option.value === this.disk.value;
+    if (this.secondField.hidden || this.second.value === this.disk.value) this.second.value = '';
   }
 
   /** @param {Settings} s */
@@ -61,7 +81,12 @@ export class SettingsForm {
     if (s.image) this.image.value = s.image;
     this.keys.value = s.ssh_keys?.join('\n') ?? '';
     this.names.value = s.names ?? '';
-    this.disk.value = s.disk ?? '';
+    const disk = s.disk ?? '', first = this.diskIDs.includes(disk) ? disk : this.diskIDs.find((id) => disk.startsWith(`${id},`)) ?? disk;
+    this.disk.value = first;
+    this.second.value = disk.slice(first.length + 1);
+    this.mirror.checked = Boolean(s.mirror);
+    this.#offerSecond();
+    this.data.write(s);
     this.others.value = s.erase_others ?? '';
     this.userData.value = s.user_data ?? '';
     this.keepRoot.checked = Boolean(s.keep_root_size);
@@ -82,7 +107,9 @@ export class SettingsForm {
       image: this.image.value || undefined,
       ssh_keys: keys.length ? keys : undefined,
       names: this.names.value.trim() || undefined,
-      disk: this.disk.value.trim() || undefined,
+      disk: [this.disk.value.trim(), this.second.value].filter(Boolean).join(',') || undefined,
+      mirror: this.mirror.checked || undefined,
+      ...this.data.read(),
       erase_others: this.others.value || undefined,
       user_data: this.userData.value.trim() ? this.userData.value : undefined,
       keep_root_size: this.keepRoot.checked || undefined,

@@ -5,7 +5,7 @@ import { h } from './html.js';
 import { facts } from './sheet.js';
 
 /**
- * @typedef {{hash: string, preset?: string, image: string, erase_others?: string, network_text: string, network_config?: string, user_data?: string,
+ * @typedef {{hash: string, preset?: string, image: string, erase_others?: string, data?: object[], network_text: string, network_config?: string, user_data?: string,
  *   user_data_note?: string, login: string, notes?: string[], keys?: {comment: string, fingerprint: string, in_user_data?: boolean}[]}} Shown
  */
 
