@@ -74,6 +74,7 @@ type rackArgs struct {
 	Contents     wire.Contents // of the first disk
 	Readings     wire.Readings
 	Storage      wire.StorageReport
+	Members      map[string]wire.MemberState // by serial
 	Status       *consensus.Status
 	DoctorReport *api.DoctorReport
 }
@@ -159,6 +160,13 @@ func (r *rack) control(q *http.Request, a rackArgs) any {
 		twin := rackReport(2000+i, a.Contents)
 		twin.Inventory.System.UUID, twin.Inventory.System.Serial = rackReport(i, a.Contents).Inventory.System.UUID, "TWIN"
 		_, _ = r.Cluster.Propose(q.Context(), twin) // refused until a person has settled it
+	case "file-servers": // from machine 2 to this one, and an image for them
+		r.do(fleet.PutImage{Image: apitest.ReadyImage()})
+		for n := 2; n <= i; n++ {
+			report := rackReport(n, wire.Contents{})
+			report.Inventory.Disks = apitest.FileServerDisks(fmt.Sprint(n), 6)
+			r.do(report)
+		}
 	case "wait":
 		r.Clock.Move(time.Duration(a.Seconds) * time.Second)
 	case "add":

@@ -18,6 +18,9 @@ import (
 //	rack                 start it: anna is signed in at port 8080, and olga at 8081
 //	rack blank N…        machines report MAC 52:54:00:00:07:0N, serial SN-N and the blank disk DISK-N
 //	rack used N…         the same, with Debian on the disk
+//	rack files N…        the same, with the disks of apitest.FileServerDisks
+//	rack ready           the image debian-13 is added, which is ready for a mirror
+//	rack loses N…        their systems report that disk SSD-N-2 is gone
 //	rack leaves N…       they leave the agent for their own disks
 //	rack claims N…       as blank, with a BMC at 10.0.9.N
 //	rack refuses N…      their agents find IPMI over LAN switched off, and create no account
@@ -37,6 +40,10 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 		serveFleet(ts, node, "127.0.0.1:8081", auth.Caller{Name: "olga", UserID: "u-olga", Role: fleet.Admin})
 		return
 	}
+	if args[0] == "ready" {
+		do(fleet.PutImage{Image: apitest.ReadyImage()})
+		return
+	}
 	if args[0] == "watch" {
 		begin(ts, args[1], args[2:])
 		return
@@ -44,13 +51,16 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 	for _, n := range args[1:] {
 		mac, session := "52:54:00:00:07:0"+n, "s-"+n
 		switch args[0] {
-		case "blank", "used", "claims":
+		case "blank", "used", "claims", "files":
 			inv := apitest.Server()
 			inv.System.Serial, inv.Disks[0].Serial = "SN-"+n, "DISK-"+n
 			inv.Disks[0].WWN, inv.Disks[1].WWN, inv.Disks[1].Serial = "", "", "KEPT-"+n
 			inv.NICs = []wire.NIC{{Name: "eno1", MAC: mac, Link: true, Boot: true}}
 			if args[0] == "used" {
 				inv.Disks[0].Contents = inv.Disks[1].Contents
+			}
+			if args[0] == "files" {
+				inv.Disks = apitest.FileServerDisks(n, 4)
 			}
 			if args[0] == "claims" {
 				inv.BMC = &wire.BMC{IP: "10.0.9." + n}
@@ -61,6 +71,10 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 			do(fleet.NoteBMCAccount{SessionHash: session, Result: result})
 		case "reads", "ails", "tests":
 			checkedMachine(ts, node, args[0], n)
+		case "loses":
+			var m *fleet.Machine
+			node.Cluster.View(func(s *fleet.State) { m = s.MachineByMAC(mac) })
+			do(apitest.StorageNote(m, map[string]wire.MemberState{"SSD-" + n + "-2": wire.MemberMissing}))
 		case "leaves":
 			do(fleet.LeaveAgent{SessionHash: session})
 		case "installs", "fails":

@@ -29,7 +29,7 @@ func (s *storageFlags) add(cmd *cobra.Command) {
 	f.StringArrayVar(&s.data, "data", nil, "a `set` of data disks, such as 'raid=1 mount=/srv' or 'disks=hdd,>4TB fs=xfs mount=/data/{n}'; may be repeated.\n"+
 		"Without disks, it takes all that are left. With LVM: 'raid=10 volume=/var/lib/docker,size=200GB volume=/srv'.\n"+
 		"Words: "+dataWords)
-	f.StringVar(&s.oldData, "old-data", "", "`keep or erase` the data disks of an earlier install (default: a reinstall keeps them, an install erases them)")
+	f.StringVar(&s.oldData, "old-data", "", "`keep or erase` the data disks of an earlier install (default: a reinstall keeps them, an install erases those that it takes)")
 	f.BoolVar(&s.keep, "keep-data", false, "the same as --old-data keep")
 }
 

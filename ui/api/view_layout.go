@@ -64,11 +64,11 @@ func LayoutOfPlan(p *wire.Plan) *StorageLayout {
 
 // layoutOfMachine is the layout of the installed system as it has last reported, or nil.
 func layoutOfMachine(m *fleet.Machine) *StorageLayout {
-	if m.Installed == nil || m.Installed.Storage == nil || m.Unfinished {
+	if m.Storage() == nil {
 		return nil
 	}
-	layout := plannedLayout(m.Installed.Disk, m.Installed.Storage.Planned)
-	layout.follow(m.Installed.Storage.Arrays)
+	layout := plannedLayout(m.Installed.Disk, m.Storage().Planned)
+	layout.follow(m.Storage().Arrays)
 	if m.Inventory != nil {
 		for _, d := range m.Inventory.Disks {
 			layout.setModel(d.ID(), d.Model)
@@ -213,11 +213,11 @@ func (l *StorageLayout) findArray(name string) (group, device int) {
 // diskStates are the values of LayoutDisk.State, the worst last.
 var diskStates = []string{"", "in_sync", "spare", "rebuilding", "lost"}
 
-func diskState(state wire.MemberState) string {
-	if state == wire.MemberMissing || state == wire.MemberFaulty {
+func diskState(m fleet.ArrayMember) string {
+	if m.Lost() {
 		return "lost"
 	}
-	return string(state)
+	return string(m.State)
 }
 
 // memberDisks lists each disk once. During a replacement, arrays on one pair of disks may name three.
@@ -229,7 +229,7 @@ func memberDisks(arrays []fleet.Array) []LayoutDisk {
 			if i < 0 {
 				i, disks = len(disks), append(disks, layoutDisk(m.Disk))
 			}
-			state := diskState(m.State)
+			state := diskState(m)
 			if slices.Index(diskStates, state) > slices.Index(diskStates, disks[i].State) {
 				disks[i].State = state
 			}
@@ -240,7 +240,7 @@ func memberDisks(arrays []fleet.Array) []LayoutDisk {
 
 func arrayState(a fleet.Array) string {
 	has := func(state string) bool {
-		return slices.ContainsFunc(a.Members, func(m fleet.ArrayMember) bool { return diskState(m.State) == state })
+		return slices.ContainsFunc(a.Members, func(m fleet.ArrayMember) bool { return diskState(m) == state })
 	}
 	switch {
 	case a.Stopped:

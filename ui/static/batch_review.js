@@ -10,19 +10,19 @@ import { diskCount, Ticks } from './batch_ticks.js';
 import { errorNote, show } from './dialogs.js';
 import { EraseForm } from './erase_form.js';
 import { sentence } from './erase_words.js';
-import { field, showError, textInput } from './fields.js';
+import { field, options, showError, textInput } from './fields.js';
 import { follow } from './follow.js';
 import { h, keep } from './html.js';
 import { allowsRestart, checkedAgain } from './install_start.js';
-import { reviewLayouts } from './layout.js';
+import { drawLayout } from './layout.js';
 import { reinstallButton, reviewSettings } from './settings_review.js';
-import { oldDataChoice } from './storage_form.js';
 import { blank, plural } from './text.js';
 
 /**
  * @typedef {{machines?: string[], batch?: string, reinstall?: boolean, erase?: boolean}} Subject
+ * @typedef {import('./layout.js').Layout & {machine_ids: string[]}} SharedLayout
  * @typedef {{image: string, erase?: string, preset?: string, machines: import('./batch_ticks.js').ReviewRow[], warnings?: string[], settings?: import('./settings_review.js').Shown[],
- *   storage_layouts?: (import('./layout.js').Layout & {machine_ids: string[]})[], second: {after: number, recent: number, text?: string, first?: string, refusal?: string}}} Review
+ *   storage_layouts?: SharedLayout[], second: {after: number, recent: number, text?: string, first?: string, refusal?: string}}} Review
  */
 
 const typingPause = 300;
@@ -54,7 +54,7 @@ class ReviewDialog {
     this.reinstall = subject.reinstall;
     this.erase = subject.erase ? new EraseForm(() => this.edited()) : undefined;
     this.onlyErases = Boolean(this.erase ?? app.store.batches.get(this.batch)?.erase);
-    this.oldData = oldDataChoice('As each machine’s settings say; normally they are kept');
+    this.oldData = h('select', null, options([['', 'Keep them, and mount them again'], ['erase', 'Erase them, and make them anew']]));
     this.oldData.oninput = () => this.edited();
     this.oldDataField = field('old_data', 'Data disks', this.oldData);
     this.oldDataField.hidden = true;
@@ -275,6 +275,18 @@ function disksWithData(row) {
   if (!row.plan_hash || !(used || row.emptied)) return row.has_data ? diskCount(row) : 0;
   const all = row.disks === emptied.length ? emptied : [...used ?? [row.erase], ...emptied];
   return all.filter((d) => !blank(d?.contents)).length;
+}
+
+/**
+ * Each layout of a review once, with its machines unless all have it.
+ * @param {SharedLayout[]} layouts @param {{machine_id: string, name: string}[]} rows
+ */
+function reviewLayouts(layouts, rows) {
+  return layouts.map((layout) => {
+    const names = rows.filter((row) => layout.machine_ids.includes(row.machine_id)).map((row) => row.name);
+    const whose = names.length > 1 && names.length === rows.length ? `all ${names.length} machines` : someOf(names);
+    return h('details.layout-shared', { open: layouts.length <= 2 }, h('summary', null, `Layout of ${whose}`), drawLayout(layout));
+  });
 }
 
 /** Each note once, with its machines unless it holds for all. @param {import('./batch_ticks.js').ReviewRow[]} rows */

@@ -1,7 +1,6 @@
 // @ts-check
 // Disks, arrays and mounts, drawn from left to right. The node works the layout out; to a screen reader it is nested lists.
 
-import { someOf } from './batch_actions.js';
 import { h, state } from './html.js';
 import { styles } from './styles.js';
 import { bytes, diskID } from './text.js';
@@ -40,18 +39,6 @@ export function drawLayout({ groups }) {
       h(group.disks.length > mostInColumn ? 'ul.layout-disks.tray' : 'ul.layout-disks.fan', { aria: { label: 'Disks' } }, group.disks.map(drawDisk)),
       h('ul.layout-devices.fan', { aria: { label: 'On them' } }, group.devices.map(drawDevice)))];
   }));
-}
-
-/**
- * Each layout of a review once, with its machines unless all have it.
- * @param {(Layout & {machine_ids: string[]})[]} layouts @param {{machine_id: string, name: string}[]} rows
- */
-export function reviewLayouts(layouts, rows) {
-  return layouts.map((layout) => {
-    const names = rows.filter((row) => layout.machine_ids.includes(row.machine_id)).map((row) => row.name);
-    const whose = names.length > 1 && names.length === rows.length ? `all ${names.length} machines` : someOf(names);
-    return h('details.layout-shared', { open: layouts.length <= 2 }, h('summary', null, `Layout of ${whose}`), drawLayout(layout));
-  });
 }
 
 /** @param {Group} group */

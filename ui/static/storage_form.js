@@ -20,9 +20,6 @@ export function describeData(d) {
   return [disks, d.raid?.replace('raid', 'RAID '), d.filesystem, volumes ? `LVM for ${volumes.join(', ')}` : `at ${d.mount ?? '?'}`].filter(Boolean).join(' · ');
 }
 
-/** The choice between keeping and erasing. @param {string} unset the text for no choice @returns {HTMLSelectElement} */
-export const oldDataChoice = (unset) => h('select', null, options([['', unset], ['keep', 'Keep them, and mount them again'], ['erase', 'Erase those that the layout needs']]));
-
 /** @param {string[][]} pairs @param {string} [chosen] @returns {HTMLSelectElement} */
 function choice(pairs, chosen = '') {
   const select = h('select', null, options(pairs));
@@ -41,7 +38,7 @@ export class DataForm {
   constructor() {
     this.list = h('div.data-sets');
     this.add = h('button.small', { type: 'button', onclick: () => this.#addSet() }, 'Add data disks');
-    this.old = oldDataChoice('');
+    this.old = choice([['', ''], ['keep', 'Keep them, and mount them again'], ['erase', 'Erase those that the layout takes']]);
     this.oldField = field('old_data', 'Data disks of an earlier install', this.old);
     /** @type {HTMLElement} */
     this.el = h('div.data-form', null, this.list, h('div', { data: { field: 'data' } }, this.add, h('p.wrong', { aria: { live: 'polite' } })), this.oldField);
@@ -50,7 +47,7 @@ export class DataForm {
   /** @param {DataSettings} s */
   fallBackTo(s) {
     this.inherits = Boolean(s.data?.length);
-    this.old.options[0].text = s.old_data ? `As in the preset (${s.old_data} them)` : 'An install erases them, a reinstall keeps them';
+    this.old.options[0].text = s.old_data ? `As in the preset (${s.old_data} them)` : 'Keep them only in a reinstall';
     this.#enable();
   }
 

@@ -1,0 +1,106 @@
+// A mirror and data disks, from the form to a lost disk, against a node in memory. LPMOS_SHOTS names a directory for pictures.
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { createRequire } from 'node:module';
+import { after, test } from 'node:test';
+import { launch } from './browser.mjs';
+import { startNode } from './node.mjs';
+
+const axe = await readFile(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
+const browser = await launch();
+after(() => browser.close());
+
+const go = 'dialog [data-confirm]';
+
+/** Opens a node whose machines from m-2 on have two SSDs and six hard disks. @param {import('node:test').TestContext} t @param {number} last @param {string} place */
+async function visit(t, last, place) {
+  const node = await startNode({ machines: 1, phase: 'discovered' });
+  await node.run('file-servers', { machine: last });
+  const page = await browser.newPage();
+  /** @type {string[]} */ const errors = [];
+  page.on('pageerror', (e) => errors.push(e.message));
+  t.after(() => assert.deepEqual(errors, []));
+  await page.goto(node.url + place);
+  await page.waitForSelector('body[data-link=live]', { state: 'attached' });
+  return { node, page };
+}
+
+/** Checks a part with axe and on a phone. @param {import('playwright-core').Page} page @param {string} part @param {string} name */
+async function inspect(page, part, name) {
+  await page.evaluate(axe);
+  assert.deepEqual(await page.evaluate(`axe.run("${part}").then((found) => found.violations.map((v) => v.id))`), []);
+  for (const [width, colorScheme] of /** @type {const} */ ([[390, 'dark'], [1280, 'light']])) {
+    await page.setViewportSize({ width, height: 1700 });
+    await page.emulateMedia({ colorScheme });
+    assert.deepEqual(await page.$$eval('.layout, .layout-box, .data-set', (all) => all.filter((el) => el.scrollWidth > el.clientWidth).map((el) => el.textContent)), []);
+    if (process.env.LPMOS_SHOTS) await page.screenshot({ path: `${process.env.LPMOS_SHOTS}/storage-${name}-${width}.png`, animations: 'disabled' });
+  }
+}
+
+test('a machine gets a mirror and data disks, loses a disk, and keeps its data', async (t) => {
+  const { node, page } = await visit(t, 2, '#/m/m-2');
+  await page.click('[data-act=install]');
+  await page.selectOption('#f-image', 'tiny');
+  await page.check('#f-mirror');
+  await page.waitForSelector('dialog code:text-is("lpmos image prepare tiny --mirror")');
+  await inspect(page, 'dialog', 'refused');
+  await page.selectOption('#f-image', 'debian-13');
+  await page.selectOption('#f-disk', 'SSD-2-2');
+  await page.selectOption('#f-second_disk', 'SSD-2-1');
+  await page.click('dialog summary:has-text("Other disks")');
+  await page.click('text=Add data disks');
+  await page.getByLabel('How many').fill('4');
+  await page.getByLabel('RAID level').selectOption('raid10');
+  await page.click('text=Divide into LVM volumes');
+  await page.click('text=Add a volume');
+  await page.getByLabel('Volume 2: mount at').fill('/var/lib/docker');
+  await page.getByRole('group', { name: 'Volume 2' }).getByLabel('Size').fill('500GB');
+  await page.waitForSelector('dialog .layout-mount:has-text("/var/lib/docker ext4 · 500 GB")');
+  assert.equal(await page.locator('dialog .verdict:has-text("Will be erased and becomes")').count(), 6);
+  await inspect(page, 'dialog', 'install');
+  await page.click(`${go}:has-text("Erase 6 disks")`);
+  await page.waitForSelector('dialog', { state: 'detached' });
+  assert.equal((await node.taskOf('m-2')).plan.erase.serial, 'SSD-2-2');
+
+  await node.step('up', ['m-2']);
+  await node.step('storage', ['m-2'], { members: { 'SSD-2-1': 'missing', 'HDD-2-3': 'rebuilding' } });
+  await page.waitForSelector('.layout-disk:has-text("SSD-2-1 lost")');
+  await page.waitForSelector('.layout-disk:has-text("HDD-2-3 rebuilding")');
+  await inspect(page, 'main', 'machine');
+
+  await page.click('[data-act=install]');
+  await page.click('dialog [data-do=reinstall]');
+  await page.waitForSelector('dialog tr:has-text("Kept as part of LVM on RAID 10")');
+  await page.check('dialog tr[data-machine] input');
+  await page.waitForSelector('dialog label:has-text("Type 2 to")');
+  await inspect(page, 'dialog', 'reinstall');
+  await page.selectOption('#f-old_data', 'erase');
+  await page.waitForSelector('dialog :text("Kept as")', { state: 'detached' });
+  assert.ok(!await page.isChecked('dialog tr[data-machine] input'), 'the tick was given for the system’s disks alone');
+});
+
+test('a preset keeps its disks through the editor, and a batch draws them once', async (t) => {
+  const { node, page } = await visit(t, 11, '#/presets');
+  const data = [{ disks: 'hdd', count: 5, raid: 'raid6', filesystem: 'ext4', volumes: [{ mount: '/srv', size: '80%', filesystem: 'xfs' }, { mount: '/home' }] }, { mount: '/scratch/{n}' }];
+  const before = await node.api('presets/files', { image: 'debian-13', mirror: true, data, old_data: 'keep' }, 'PUT');
+  await page.getByLabel('Edit files').click();
+  await page.fill('#f-names', 'files-{01..10}');
+  await inspect(page, 'dialog', 'preset');
+  await page.click('text=Save preset');
+  await page.waitForSelector('dialog', { state: 'detached' });
+  assert.deepEqual(await node.api('presets/files'), { ...before, names: 'files-{01..10}' });
+
+  await page.goto(`${node.url}#/`);
+  await page.waitForSelector('tr[data-key="m/m-11"]');
+  await page.check('th.c-pick input');
+  await page.click('#selection [data-do=install]');
+  await page.waitForSelector('dialog label:has-text("Type 80 to erase")');
+  assert.equal(await page.locator('dialog .layout').count(), 1);
+  assert.match(await page.innerText('dialog tr[data-machine=m-1]'), /needs 5 disks/);
+  assert.match(await page.innerText('dialog tr[data-machine=m-11]'), /HDD-11-6/);
+  await inspect(page, 'dialog', 'batch');
+  await page.fill('#count', '80');
+  await page.click(go);
+  await page.waitForSelector('dialog', { state: 'detached' });
+  assert.equal((await node.taskOf('m-11')).status, 'approved');
+});
