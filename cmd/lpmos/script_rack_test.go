@@ -60,7 +60,7 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 				inv.Disks[0].Contents = inv.Disks[1].Contents
 			}
 			if args[0] == "files" {
-				inv.Disks = apitest.FileServerDisks(n, 4)
+				inv.Version, inv.Disks = wire.InventoryVersion, apitest.FileServerDisks(n, 4)
 			}
 			if args[0] == "claims" {
 				inv.BMC = &wire.BMC{IP: "10.0.9." + n}

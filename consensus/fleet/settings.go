@@ -26,12 +26,12 @@ type Settings struct {
 	// EraseOthers is the method by which an install empties the machine's other disks.
 	EraseOthers wire.EraseMethod `json:"erase_others,omitempty"`
 	// Mirror puts the system on two disks. Disk then picks the pair.
-	Mirror bool `json:"mirror,omitempty"`
+	Mirror bool `json:"mirror,omitempty" doc:"Put the system on two disks; disk then picks the pair. false does not override a preset"`
 	// Data are the disks for data, chosen in this order from those that the system leaves.
-	Data []DataDisks `json:"data,omitempty"`
+	Data []DataDisks `json:"data,omitempty" doc:"Sets of data disks, chosen in this order from the disks that the system leaves"`
 	// OldData says what becomes of data disks that an earlier install made. Without it an install erases
 	// them, and a reinstall keeps them.
-	OldData OldData `json:"old_data,omitempty"`
+	OldData OldData `json:"old_data,omitempty" enum:"keep,erase" doc:"What becomes of the data disks of an earlier install. If absent, only a reinstall keeps them"`
 
 	// Erase is the method of a task that installs nothing. It excludes all settings above.
 	Erase wire.EraseMethod `json:"erase,omitempty"`
