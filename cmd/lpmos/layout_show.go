@@ -48,14 +48,13 @@ func showReviewLayouts(w io.Writer, review api.Review) {
 }
 
 func groupTitle(g api.DiskGroup) string {
-	title := g.Role
-	if g.Kept {
-		title += ", KEPT"
+	if g.Kept { // it may lack a disk, so nothing is said of its redundancy
+		return g.Role + ", KEPT"
 	}
 	if slices.ContainsFunc(g.Devices, func(d api.LayoutDevice) bool { return d.State != "" && d.State != "whole" }) {
-		return title // it no longer has the redundancy
+		return g.Role // it no longer has the redundancy
 	}
-	return title + " (" + g.Redundancy + ")"
+	return g.Role + " (" + g.Redundancy + ")"
 }
 
 // diskSide has a line for each disk, all equally wide.

@@ -284,7 +284,11 @@ func showMachine(w io.Writer, m api.Machine) {
 		}
 	}
 	if i := m.Installed; i != nil {
-		row(w, "installed", fmt.Sprintf("%s on %s at %s, came up %s", i.Image, i.Disk, when(i.At), when(i.CameUp)))
+		on := i.Disk.String()
+		if i.Storage != nil && i.Storage.Planned.Mirror != nil {
+			on = "a mirror" // its disks may have been replaced since
+		}
+		row(w, "installed", fmt.Sprintf("%s on %s at %s, came up %s", i.Image, on, when(i.At), when(i.CameUp)))
 	}
 	showLayout(w, m.Layout)
 	if e := m.Erased; e != nil {

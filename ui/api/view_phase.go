@@ -270,6 +270,8 @@ func contentsText(c wire.Contents) string {
 		return "an earlier LPMOS install"
 	case c.Marker != nil:
 		return c.OS + ", installed by LPMOS"
+	case len(c.Partitions) == 1 && strings.HasPrefix(c.Partitions[0].Label, wire.DataPrefix):
+		return "data set " + strings.TrimPrefix(c.Partitions[0].Label, wire.DataPrefix) + " of an LPMOS install"
 	}
 	var parts []string
 	if c.OS != "" {

@@ -43,9 +43,10 @@ export function drawLayout({ groups }) {
 
 /** @param {Group} group */
 function title(group) {
-  const hurt = group.devices.some((d) => d.state && d.state !== 'whole');
+  // A kept array may lack a disk too.
+  const isWhole = !group.kept && group.devices.every((d) => !d.state || d.state === 'whole');
   return h('p.layout-title', null, h('b', null, roles[group.role] ?? group.role), ' ',
-    group.kept && [state('installed', 'kept, with its data'), ' '], !hurt && h('span.soft', null, group.redundancy));
+    group.kept && state('installed', 'kept'), isWhole && h('span.soft', null, group.redundancy));
 }
 
 /** @param {string|undefined} word */
