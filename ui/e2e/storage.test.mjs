@@ -63,7 +63,7 @@ test('a machine gets a mirror and data disks, loses a disk, and keeps its data',
   assert.equal((await node.taskOf('m-2')).plan.erase.serial, 'SSD-2-2');
 
   await node.step('up', ['m-2']);
-  await node.step('storage', ['m-2'], { members: { 'SSD-2-1': 'missing', 'HDD-2-3': 'rebuilding' } });
+  await node.step('members', ['m-2'], { members: { 'SSD-2-1': 'missing', 'HDD-2-3': 'rebuilding' } });
   await page.waitForSelector('.layout-disk:has-text("SSD-2-1 lost")');
   await page.waitForSelector('.layout-disk:has-text("HDD-2-3 rebuilding")');
   await inspect(page, 'main', 'machine');
@@ -84,11 +84,11 @@ test('a preset keeps its disks through the editor, and a batch draws them once',
   const data = [{ disks: 'hdd', count: 5, raid: 'raid6', filesystem: 'ext4', volumes: [{ mount: '/srv', size: '80%', filesystem: 'xfs' }, { mount: '/home' }] }, { mount: '/scratch/{n}' }];
   const before = await node.api('presets/files', { image: 'debian-13', mirror: true, data, old_data: 'keep' }, 'PUT');
   await page.getByLabel('Edit files').click();
-  await page.fill('#f-names', 'files-{01..10}');
+  await page.fill('#f-names', 'files-{01..20}');
   await inspect(page, 'dialog', 'preset');
   await page.click('text=Save preset');
   await page.waitForSelector('dialog', { state: 'detached' });
-  assert.deepEqual(await node.api('presets/files'), { ...before, names: 'files-{01..10}' });
+  assert.deepEqual(await node.api('presets/files'), { ...before, names: 'files-{01..20}' });
 
   await page.goto(`${node.url}#/`);
   await page.waitForSelector('tr[data-key="m/m-11"]');

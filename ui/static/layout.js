@@ -29,6 +29,12 @@ export function purposeOf(layout, disk) {
   return layout?.groups.find((group) => group.disks.some((d) => d.id === diskID(disk) && d.wwn === disk.wwn))?.purpose;
 }
 
+/** A line for each purpose that some disks of a plan have. @param {Layout} layout @param {import('./text.js').Disk[]} disks */
+export function byPurpose(layout, disks) {
+  const purposes = disks.map((d) => purposeOf(layout, d) ?? 'left empty');
+  return [...new Set(purposes)].map((purpose) => h('p', null, h('span.mono', null, disks.filter((_, i) => purposes[i] === purpose).map(diskID).join(', ')), `: ${purpose}`));
+}
+
 /** @param {Layout} layout @returns {HTMLElement} */
 export function drawLayout({ groups }) {
   return h('div.layout', null, groups.map((group, i) => {

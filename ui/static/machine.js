@@ -9,7 +9,7 @@ import { disks, erasedDisks } from './disks.js';
 import { CertificateCard } from './erase_certificates.js';
 import { EraseProgress } from './erase_progress.js';
 import { h, keep, state } from './html.js';
-import { drawLayout, purposeOf } from './layout.js';
+import { byPurpose, drawLayout, purposeOf } from './layout.js';
 import { addressText, hardwareCard, memoryCard, networkCard } from './machine_hardware.js';
 import { healthCard, healthNote } from './machine_health.js';
 import { PowerCard, powerActions, problemNote } from './machine_power.js';
@@ -46,7 +46,7 @@ export class Page {
     this.erase = new EraseProgress();
     this.certificates = new CertificateCard(app, id);
     this.body = h('div.stack', { hidden: true }, this.erase.el, this.certificates.el,
-      h('div.two', null, part('record'), part('plan')), part('layout'), this.power.el, part('disks'), part('health', 'section.card.health'), this.timeline,
+      part('layout'), h('div.two', null, part('record'), part('plan')), this.power.el, part('disks'), part('health', 'section.card.health'), this.timeline,
       h('div.columns', null, part('hardware'), part('nics'), part('memory'), part('log')),
       h('section.card', null, h('h2', null, 'History'), this.history.element), part('earlier'), part('raw', 'div'));
     root.replaceChildren(h('article.sheet.machine', null,
@@ -245,11 +245,10 @@ export class Page {
     const took = t && when(t.finished_at) - when(t.started_at);
     const layout = t?.storage_layout, kept = t?.plan?.untouched?.filter((/** @type {any} */ d) => purposeOf(layout, d)) ?? [];
     const untouched = t?.plan?.untouched?.filter((/** @type {any} */ d) => !kept.includes(d)) ?? [];
-    const purposes = (/** @type {any[]} */ list) => list.length > 0 && list.map((d) => h('p', null, mono(diskID(d)), `: ${purposeOf(layout, d) ?? 'left empty'}`));
     const fb = t?.plan?.first_boot ?? t?.network_config ?? {};
     return [h('h2', null, t ? 'Task' : 'Installed'), facts([
       ['Image', t?.image ?? m.installed.image], ['Disk', !t?.erase && !layout && (t?.plan ? diskName(t.plan.erase) : t?.disk_layout?.disk)],
-      ['Erases', layout && purposes(erasedDisks(t.plan))], ['Keeps', purposes(kept)],
+      ['Erases', layout && byPurpose(layout, erasedDisks(t.plan))], ['Keeps', kept.length > 0 && byPurpose(layout, kept)],
       ['Erase', t?.erase && `${t.plan ? plural(erasedDisks(t.plan).length, 'disk', 'disks') : t.erase_disks?.join(', ') ?? 'all disks'} by method ${t.erase}`],
       ['Other disks', t?.erase_others && `erased by method ${t.erase_others}`],
       ['Not reached', t?.plan?.erasure?.not_reached?.map((/** @type {string} */ place) => h('p', null, place))],

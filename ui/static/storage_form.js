@@ -99,7 +99,7 @@ class SetFields {
   /** @param {number} index @param {DataDisks} d @param {() => void} remove */
   constructor(index, d, remove) {
     const name = this.name = `data[${index}]`, title = `Data disks ${index + 1}`;
-    this.disks = textInput({ placeholder: 'all that are left', value: d.disks ?? '' });
+    this.disks = textInput({ placeholder: 'all disks left', value: d.disks ?? '' });
     this.count = textInput({ inputMode: 'numeric', placeholder: 'all that match', value: String(d.count ?? '') });
     this.raid = choice(levels, d.raid);
     // Settings may name the default or leave it out, and have to read back as they were.
@@ -111,7 +111,7 @@ class SetFields {
     this.remove = removeButton(`Remove ${title.toLowerCase()}`, remove);
     /** @type {HTMLElement} */
     this.el = h('fieldset.network-fields.data-set', null, h('legend', null, title, ' ', this.remove),
-      field(`${name}.disks`, 'Disks: a rule or serials', this.disks), field(`${name}.count`, 'How many', this.count), field(`${name}.raid`, 'RAID level', this.raid),
+      field(`${name}.disks`, 'Rule or serials', this.disks), field(`${name}.count`, 'How many', this.count), field(`${name}.raid`, 'RAID level', this.raid),
       field(`${name}.filesystem`, 'File system', this.filesystem), this.mountField, this.volumeList,
       h('div.wide', { data: { field: `${name}.volumes` } }, this.add, h('p.wrong', { aria: { live: 'polite' } })));
     this.#show(d.volumes ?? []);
@@ -154,10 +154,10 @@ class VolumeFields {
   /** @param {string} name as the API calls it @param {string} title @param {Volume} v @param {() => void} remove */
   constructor(name, title, v, remove) {
     this.mount = textInput({ placeholder: '/var/lib/docker', value: v.mount });
-    this.size = textInput({ placeholder: 'the rest; or 200GB, 30%', value: v.size ?? '' });
+    this.size = textInput({ placeholder: 'the rest', value: v.size ?? '' });
     this.filesystem = choice([['', 'As above'], ['ext4', 'ext4'], ['xfs', 'xfs']], v.filesystem);
     /** @type {HTMLElement} */
-    this.el = h('div.data-volume', { role: 'group', aria: { label: title } }, field(`${name}.mount`, `${title}: mount at`, this.mount), field(`${name}.size`, 'Size', this.size),
+    this.el = h('div.data-volume', { role: 'group', aria: { label: title } }, field(`${name}.mount`, `${title}: mount at`, this.mount), field(`${name}.size`, 'Size, as 200GB or 30%', this.size),
       field(`${name}.filesystem`, 'File system', this.filesystem), removeButton(`Remove ${title.toLowerCase()}`, remove));
   }
 
