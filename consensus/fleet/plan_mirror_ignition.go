@@ -2,7 +2,6 @@ package fleet
 
 import (
 	"encoding/json"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -40,7 +39,7 @@ func checkIgnitionStorage(p *wire.Plan, m *Machine) error {
 	}
 	for _, d := range file.Storage.Disks {
 		for _, part := range d.Partitions {
-			if coreOSLabel.MatchString(part.Label) {
+			if isCoreOSPartition(part.Label) {
 				return ownLayout("the partition", part.Label)
 			}
 		}
@@ -64,15 +63,13 @@ func checkIgnitionStorage(p *wire.Plan, m *Machine) error {
 	return nil
 }
 
-var partitionLink = regexp.MustCompile(`-part[0-9]+$`)
-
 // besideMirror reports whether a device is certainly no part of the mirror. A name such as /dev/sdb can be any disk.
 func besideMirror(device string, p *wire.Plan, m *Machine) bool {
 	slash := strings.LastIndex(device, "/") + 1
 	folder, name := device[:slash], device[slash:]
 	switch folder {
 	case "/dev/disk/by-partlabel/":
-		return !coreOSLabel.MatchString(name) && !isCoreOSFilesystem(name)
+		return !isCoreOSPartition(name) && !isCoreOSFilesystem(name)
 	case "/dev/md/":
 		return name != wire.CoreOSBoot && name != wire.CoreOSRoot
 	case "/dev/disk/by-label/":
@@ -80,7 +77,7 @@ func besideMirror(device string, p *wire.Plan, m *Machine) bool {
 	case "/dev/disk/by-uuid/", "/dev/disk/by-partuuid/", "/dev/mapper/":
 		return true
 	}
-	whole := partitionLink.ReplaceAllString(device, "")
+	whole, _, _ := strings.Cut(device, "-part")
 	return slices.ContainsFunc(m.Inventory.Disks, func(d wire.Disk) bool {
 		return isNamed(d, whole) && d.ID() != p.Erase.DiskID && d.ID() != p.Storage.Mirror.Second
 	})

@@ -2,7 +2,6 @@ package fleet
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -110,8 +109,11 @@ func udevName(d wire.Disk) string {
 	return name
 }
 
-// coreOSLabel matches the names by which CoreOS finds the partitions of its mirror.
-var coreOSLabel = regexp.MustCompile(`^(bios|reserved|esp|boot|root)-[12]$`)
+// isCoreOSPartition reports whether CoreOS finds a partition of its mirror by this label, such as root-2.
+func isCoreOSPartition(label string) bool {
+	name, member, _ := strings.Cut(label, "-")
+	return (member == "1" || member == "2") && slices.Contains([]string{"bios", "reserved", "esp", "boot", "root"}, name)
+}
 
 // isCoreOSFilesystem reports whether CoreOS would take a file system with this label for one of its own.
 func isCoreOSFilesystem(label string) bool {
@@ -128,7 +130,7 @@ func checkCoreOSLabels(p *wire.Plan, m *Machine) error {
 		for _, part := range d.Contents.Partitions {
 			label := ""
 			switch {
-			case coreOSLabel.MatchString(part.Label), part.Label == "BIOS-BOOT":
+			case isCoreOSPartition(part.Label), part.Label == "BIOS-BOOT":
 				label = part.Label
 			case isCoreOSFilesystem(part.FSLabel):
 				label = part.FSLabel
