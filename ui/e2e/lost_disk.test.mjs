@@ -35,7 +35,7 @@ test('the list and the page name the lost disk', async () => {
   await page.locator('tr[data-key="m/m-1"]').waitFor({ state: 'detached' });
   await page.click('tr[data-state=degraded] .c-name a');
   await sees('.notes [role=alert]', /Disk HALF-2 is lost.*lpmos-disks replace/);
-  assert.equal(await page.locator('.notes .note', { hasText: 'HALF-2' }).count(), 1);
+  assert.equal(await page.locator('.notes .note.bad').count(), 1);
   await shoot('lost-disk-page');
   await page.evaluate(axe);
   assert.deepEqual(await page.locator('.notes').evaluate(async (el) => (await window.axe.run(el)).violations.map((v) => v.id)), []);

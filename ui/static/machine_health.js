@@ -26,9 +26,9 @@ export function healthCard(app, c) {
 /** The card is far down the page, so what speaks against an install is also said at the top. @param {Checkup} c @param {string} said what another note says already */
 export function healthNote(c, said = '') {
   if (c.result !== 'bad' && c.result !== 'unexpected') return null;
+  if (!c.unmet && c.faults?.every((fault) => said.includes(fault))) return null;
   const title = c.result === 'bad' ? 'Health: ' : 'Not as expected: ';
-  const [first, ...more] = (c.cells.findings ?? ['see Health and cables below']).filter((finding) => !said.includes(finding));
-  if (!first) return null;
+  const [first = 'see Health and cables below', ...more] = c.cells.findings?.filter((finding) => !said.includes(finding)) ?? [];
   return h('p.note.bad', null, h('b', null, title), `${first}.`, more.length > 0 && ' There is more under Health and cables.');
 }
 
