@@ -10,7 +10,7 @@ import { plural, stamp } from './text.js';
 /**
  * @typedef {{result: string, memory: string, disks: string, cables: string, node_link: string, findings?: string[]}} Cells
  * @typedef {{machine_id: string, name: string, result: string, cells: Cells, read_at?: string, tested_at?: string, testing?: string, not_tested?: string,
- *   unmet?: string[], accepted?: {by: string}, lines?: {part: string, text: string, bad?: boolean}[]}} Checkup
+ *   faults?: string[], unmet?: string[], accepted?: {by: string}, lines?: {part: string, text: string, bad?: boolean}[]}} Checkup
  * @typedef {{machines: Checkup[], summary: string, tests?: string[]}} Table
  */
 
