@@ -120,17 +120,15 @@ func TestMirrorAndDataDisks(t *testing.T) {
 	s.awaitStorage(api.StorageDegraded, disks[2].Serial)
 }
 
-// cutPower cuts the power at random points of the write, each later than the last. No disk may boot then.
+// cutPower cuts the power at random points of the write, each later than the last. No disk may boot then,
+// and a retry keeps what is there.
 func (s *mirrored) cutPower(taskID string, pair ...lab.Disk) {
 	s.t.Helper()
-	cuts, last := runs(s.t, 3), wire.Progress{}
+	cuts := runs(s.t, 3)
 	for i := range cuts {
 		aim := 80 * (float64(i) + rand.Float64()) / float64(cuts)
-		s.until(taskID, "is written further", func(t task) bool {
-			return t.Progress != nil && t.Progress.Details != last.Details && t.Progress.Percentage > aim
-		})
+		last := s.until(taskID, "is written further", func(t task) bool { return t.Progress != nil && t.Progress.Percentage > aim }).Progress
 		s.do(s.c.PowerOff(s.ctx, s.name))
-		last = *s.task(taskID).Progress
 		s.t.Logf("power cut %d, at %.0f %%: %s", i+1, last.Percentage, last.Message)
 		for _, d := range pair {
 			record := make([]byte, 512)
@@ -141,5 +139,9 @@ func (s *mirrored) cutPower(taskID string, pair ...lab.Disk) {
 			}
 		}
 		s.powerOn(s.name)
+		s.until(taskID, "is interrupted", func(t task) bool { return t.Status == wire.StatusInterrupted })
+		s.run(s.lpmos("task", "retry", taskID))
+		s.run(s.lpmos("task", "approve", taskID, "--yes", "--plan-hash", s.task(taskID).PlanHash))
 	}
+	s.until(taskID, "goes on from what is on the disks", func(t task) bool { return t.details().BytesKept > 0 })
 }
