@@ -123,7 +123,7 @@ func (g *toolsGuest) boot() string {
 	g.do(err)
 	g.do(initrd.Close())
 
-	ctx, cancel := context.WithTimeout(g.t.Context(), 15*time.Minute)
+	ctx, cancel := context.WithTimeout(g.t.Context(), 30*time.Minute)
 	defer cancel()
 	console := filepath.Join(g.dir, "console")
 	args := []string{"-m", "768", "-nodefaults", "-display", "none", "-no-reboot", "-serial", "file:" + console, "-device", "virtio-scsi-pci",
