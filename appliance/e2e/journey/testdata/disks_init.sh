@@ -99,7 +99,9 @@ mdadm --wait /dev/md/root /dev/md/esp || :
 mkfifo /run/heard
 chroot /mnt lpmos-disks watch &
 cat /run/heard
+kill -STOP $! # or it might report when only one array has lost the disk
 pull SYS-0
+kill -CONT $!
 cat /run/heard
 kill $!
 rm /run/heard
