@@ -9,6 +9,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/disk"
@@ -16,26 +17,75 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// cappedLink delivers one chunk after the other, at a rate that all lanes share.
-type cappedLink struct {
-	*memSource
+// pipe moves one thing after the other, at a rate that all its users share.
+type pipe struct {
 	mbit int
 
 	mu   sync.Mutex
 	free time.Time
 }
 
-func (l *cappedLink) Fetch(ctx context.Context, url string) (share.Body, error) {
-	body, err := l.memSource.Fetch(ctx, url)
-	l.mu.Lock()
-	if now := time.Now(); l.free.Before(now) {
-		l.free = now
+func (p *pipe) move(bytes int) {
+	p.mu.Lock()
+	if now := time.Now(); p.free.Before(now) {
+		p.free = now
 	}
-	l.free = l.free.Add(time.Duration(body.Size*8/l.mbit) * time.Microsecond)
-	arrival := l.free
-	l.mu.Unlock()
-	time.Sleep(time.Until(arrival))
+	p.free = p.free.Add(time.Duration(bytes*8/p.mbit) * time.Microsecond)
+	done := p.free
+	p.mu.Unlock()
+	time.Sleep(time.Until(done))
+}
+
+type cappedLink struct {
+	*memSource
+	*pipe
+}
+
+func (l cappedLink) Fetch(ctx context.Context, url string) (share.Body, error) {
+	body, err := l.memSource.Fetch(ctx, url)
+	l.move(body.Size)
 	return body, err
+}
+
+type cappedDisk struct {
+	Device
+	*pipe
+}
+
+func (d cappedDisk) ReadAt(p []byte, off int64) (int, error) {
+	d.move(len(p))
+	return d.Device.ReadAt(p, off)
+}
+
+func (d cappedDisk) WriteAt(p []byte, off int64) (int, error) {
+	d.move(len(p))
+	return d.Device.WriteAt(p, off)
+}
+
+// The clock is simulated, and only the link and the disks take time. One of them is much the slower, since
+// with an image of four chunks the start and the end would otherwise decide.
+func TestAMirrorTakesAsLongAsAPlainInstall(t *testing.T) {
+	t.Parallel()
+	src := newSource(t, readyImage(t, "One", 512, wire.MirrorRoom), 512)
+	for _, c := range []struct{ link, disk int }{{100, 4000}, {10_000, 1600}} { // Mbit/s
+		timed := func(approve func(*server, *memSource) wire.Grant) (took time.Duration) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newServer(t, 512, 26*mib, 26*mib)
+				opt := s.options(approve(s, src), cappedLink{src, &pipe{mbit: c.link}})
+				opt.After = time.After
+				opt.Open = func(d Candidate) (Device, error) { return cappedDisk{s.named(d.Name), &pipe{mbit: c.disk}}, nil }
+				began := time.Now()
+				must(t, Run(t.Context(), opt))
+				took = time.Since(began)
+			})
+			return took
+		}
+		plain, mirrored := timed((*server).plain), timed((*server).mirror)
+		t.Logf("%+v: plain %v, mirrored %v", c, plain, mirrored)
+		if mirrored > plain*11/10 {
+			t.Errorf("%+v: a mirror takes %v, and a plain install %v", c, mirrored, plain)
+		}
+	}
 }
 
 // largeReadyImage has 384 MiB of data, of which a third does not compress, and 128 MiB of zeros.
@@ -75,7 +125,7 @@ func BenchmarkMirrorBesidePlain(b *testing.B) {
 					must(b, os.Truncate(d.file.Name(), d.Size()))
 				}
 				syscall.Sync()
-				opt := s.direct(approve(src), &cappedLink{memSource: src, mbit: mbit})
+				opt := s.direct(approve(src), cappedLink{src, &pipe{mbit: mbit}})
 				began := time.Now()
 				must(b, Run(b.Context(), opt))
 				return time.Since(began).Seconds()
