@@ -58,7 +58,6 @@ class ReviewDialog {
     this.oldData.oninput = () => this.edited();
     this.oldDataField = field('old_data', 'Data disks', this.oldData);
     this.oldDataField.hidden = true;
-    this.layouts = h('div');
     this.shown = h('div', { id: 'shown' });
     this.second = h('div', { id: 'second', aria: { live: 'polite' } });
     this.warnings = h('div', { id: 'warnings', aria: { live: 'polite' } }, h('p.soft', null, 'Looking at the disks…'));
@@ -84,7 +83,7 @@ class ReviewDialog {
     this.follower = follow(app.store, (frame) => this.concerns(frame), () => this.load());
     this.dialog = show({
       title: this.title(), cancel: 'Close',
-      body: [this.second, this.erase?.el, this.reinstall && this.oldDataField, this.warnings, this.shown, this.layouts, this.wrong, this.refusal, this.table.el],
+      body: [this.second, this.erase?.el, this.reinstall && this.oldDataField, this.warnings, this.shown, this.wrong, this.refusal, this.table.el],
       buttons: [this.reject, h('div.review-count', null, this.prompt, this.typed), this.shutdownsField, this.go],
       closed: () => {
         this.follower.stop();
@@ -170,7 +169,7 @@ class ReviewDialog {
     keep(this.shown, [notes, review?.machines.map((row) => row.settings_hash)], () => review && [
       reviewSettings(review.settings ?? [], review.machines), notes.map((note) => h('p.soft', null, `${sentence(note)}.`))]);
     const layouts = review?.storage_layouts ?? [];
-    keep(this.layouts, layouts, () => reviewLayouts(layouts, review?.machines ?? []));
+    keep(this.table.layouts, layouts, () => reviewLayouts(layouts, review?.machines ?? []));
     // Once shown it stays, because a choice may leave no machine with a layout.
     if (layouts.some(({ groups }) => groups.length > 1) || review?.settings?.some((s) => s.data)) this.oldDataField.hidden = false;
     const changed = this.ticks.rows((line) => line.changed).map((row) => row.name);

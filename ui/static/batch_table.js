@@ -25,9 +25,11 @@ export class ReviewTable {
     this.all = h('input', { type: 'checkbox', aria: { label: 'Every machine without data to lose' }, onchange: () => this.tick((row) => !this.all.checked || !atRisk(row), this.all.checked) });
     this.withData = h('button.small', { type: 'button', onclick: () => this.tick((row) => row.has_data, true) });
     this.counts = h('p.soft');
+    /** The drawings follow the counts, which they would otherwise push out of view. */
+    this.layouts = h('div');
     this.body = h('tbody');
     const heads = [h('label.check', null, this.all, 'Machine'), 'Disk to erase', 'On it now', 'Not touched'];
-    this.el = h('div.review-rows', { hidden: true }, h('div.actions', null, this.counts, this.withData),
+    this.el = h('div.review-rows', { hidden: true }, h('div.actions', null, this.counts, this.withData), this.layouts,
       h('table.plain', { aria: { label: 'Disks to erase' } }, h('thead', null, h('tr', null, heads.map((head) => h('th', { scope: 'col' }, head)))), this.body));
   }
 
