@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -82,14 +83,15 @@ func (l *layout) firstThatFits(candidates []systemDisks) (layout, error) {
 		if err := try.checkOldMirror(erased); err != nil {
 			return layout{}, err
 		}
-		err := try.checkArrays(try.system, erased)
-		if err == nil {
-			try.describeSystem()
-			return try, try.checkArrays(try.data, erased)
+		if err := try.checkArrays(try.system, erased); err != nil {
+			refusal = cmp.Or(refusal, err)
+			continue
 		}
-		if refusal == nil {
-			refusal = err
+		if err := try.checkArrays(try.data, erased); err != nil {
+			return layout{}, err
 		}
+		try.describeSystem()
+		return try, nil
 	}
 	return layout{}, refusal
 }

@@ -1,6 +1,7 @@
 package operators
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"time"
@@ -103,7 +104,8 @@ func (h *host) follow(t *fleet.Task) {
 		h.judgeWrite(erasureOf(found, t.Plan.Image.Name))
 	}
 	for _, d := range found {
-		h.disk(d.Serial).Contents = wire.Contents{}
+		wiped := h.disk(d.Serial)
+		wiped.Contents, wiped.Arrays = wire.Contents{}, nil
 	}
 	h.contact.Heard(t.MachineID, time.Now())
 	if t.Plan.Installs() {
@@ -156,13 +158,15 @@ func (h *host) endWrite(t *fleet.Task) {
 			h.count(erased)
 		}
 	default:
-		marker := &wire.Marker{MachineID: t.MachineID, TaskID: t.ID, Generation: t.Generation, Image: t.Plan.Image.Digest}
-		h.disk(t.Plan.Erase.Serial).Contents = wire.Contents{Table: "gpt", OS: "Debian 12", Partitions: partitions(), Marker: marker}
+		h.writeInstall(t)
 		h.phone = t.PhoneToken
 		if h.finish(t, nil) {
 			h.count(installed)
 			if t.Plan.Erasure != nil {
 				h.count(othersEmptied)
+			}
+			if t.Plan.Storage != nil {
+				h.count(storageBuilt)
 			}
 			h.start()
 			return
@@ -171,6 +175,27 @@ func (h *host) endWrite(t *fleet.Task) {
 	h.enter(inAgent)
 	h.agent.reported = time.Time{}
 	h.poll()
+}
+
+// writeInstall leaves the disks as they are after the first boot.
+func (h *host) writeInstall(t *fleet.Task) {
+	marker := &wire.Marker{MachineID: t.MachineID, TaskID: t.ID, Generation: t.Generation, Image: t.Plan.Image.Digest}
+	system := wire.Contents{Table: "gpt", OS: "Debian 12", Partitions: partitions(), Marker: marker}
+	storage := cmp.Or(t.Plan.Storage, &wire.Storage{})
+	h.disk(t.Plan.Erase.Serial).Contents = system
+	if storage.Mirror != nil {
+		system.Partitions[0].Type, system.Partitions[0].Filesystem = "Linux RAID", "md"
+		for slot, serial := range []string{t.Plan.Erase.Serial, storage.Mirror.Second.Serial} {
+			d := h.disk(serial)
+			d.Contents, d.Arrays = system, []wire.ArrayPart{{Kind: "md", Array: t.ID, Member: fmt.Sprint(slot), Members: 2}}
+		}
+	}
+	for _, set := range storage.Data {
+		if !set.Kept {
+			part := wire.Partition{Number: 1, StartBytes: wire.DataStart, SizeBytes: set.Parts[0].SizeBytes, Type: "Linux", Label: set.PartitionName(), Filesystem: "ext4"}
+			h.disk(set.Parts[0].Disk.Serial).Contents = wire.Contents{Table: "gpt", Partitions: []wire.Partition{part}}
+		}
+	}
 }
 
 // finish reports whether the result was accepted.

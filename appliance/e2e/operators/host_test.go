@@ -221,7 +221,7 @@ func (w *world) changeDisk() {
 		h.disks[0] = w.newDisk(480, w.chance(50))
 		w.say("somebody puts disk %s into %s", h.disks[0].Serial, h.name)
 	case inSystem:
-		h.disks[0].Contents = w.otherSystem()
+		h.disks[0].Contents, h.disks[0].Arrays = w.otherSystem(), nil
 		w.say("somebody installs another system on %s", h.name)
 	}
 }

@@ -68,8 +68,11 @@ func disksOf(plan *wire.Plan) []wire.PlanDisk {
 }
 
 func disksOfRow(row api.ReviewRow) (disks []wire.PlanDisk) {
-	if !row.Erase.Emptied {
+	if !row.Erase.Emptied && len(row.Used) == 0 {
 		disks = append(disks, *row.Erase)
+	}
+	for _, d := range row.Used {
+		disks = append(disks, d.PlanDisk)
 	}
 	for _, d := range row.Emptied {
 		disks = append(disks, d.PlanDisk)
@@ -85,12 +88,15 @@ func (p person) counts(disks []wire.PlanDisk) int {
 	return len(disks)
 }
 
-// settings are those of a new task: mostly none, and now and then some that empty disks.
+// settings are those of a new task: mostly none, and now and then some that take further disks.
 func (w *world) settings(p person) fleet.Settings {
 	method := pick(w, []wire.EraseMethod{wire.EraseQuick, wire.EraseClear})
 	switch {
-	case p.script || w.chance(65):
+	case p.script || w.chance(55):
 		return fleet.Settings{}
+	case w.chance(25):
+		data := []fleet.DataDisks{{Mount: "/srv"}}
+		return pick(w, []fleet.Settings{{Mirror: true}, {Mirror: true}, {Data: data}, {Data: data, OldData: fleet.KeepData}})
 	case w.chance(30):
 		return fleet.Settings{EraseOthers: method}
 	case w.chance(30):

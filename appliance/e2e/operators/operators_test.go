@@ -25,6 +25,7 @@ const (
 	erased                  milestone = "an erase was completed"
 	eraseResumed            milestone = "an erase went on in a new boot"
 	othersEmptied           milestone = "an install emptied the other disks"
+	storageBuilt            milestone = "an install had a mirror or data disks"
 	approvedByTwo           milestone = "a disk was written that two people had approved"
 	installedByPowerRequest milestone = "a power request started an approved install"
 	profileErased           milestone = "a profile erased a disk"
@@ -43,7 +44,7 @@ const (
 var leastPercent = map[milestone]int{
 	installed: 30, approvedByTwo: 2, installedByPowerRequest: 1, profileErased: 2, shutDown: 50, poweredOn: 50, cancelledInCycle: 4,
 	leaderLostInCycle: 4, restoredInCycle: 2, approvalExpired: 2, lateClickRefused: 20, scriptRefused: 10, namedWhileOff: 1,
-	erased: 10, eraseResumed: 2, othersEmptied: 3,
+	erased: 10, eraseResumed: 2, othersEmptied: 3, storageBuilt: 3,
 }
 
 func TestRandomOperators(t *testing.T) {
