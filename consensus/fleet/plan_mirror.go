@@ -11,15 +11,18 @@ import (
 // mirrorsItself reports whether the image's system makes its own arrays, if it can have any.
 func mirrorsItself(img *Image) bool { return img.System().Ignition() || img.System().Talos() }
 
-// whyNoMirror says what the image lacks for arrays that the agent writes, or "".
-func whyNoMirror(img *Image) string {
-	switch f := img.Facts; {
-	case f == nil:
-		return "its partitions are not known"
-	case !f.MirrorReady:
-		return cmp.Or(f.NoMirror, "it has not been prepared")
+// checkMirrorImage refuses an image that would boot, look well and be no mirror.
+func checkMirrorImage(img *Image) error {
+	why := "its partitions are not known"
+	switch {
+	case mirrorsItself(img):
+		return checkMirrorBySystem(img)
+	case img.Facts != nil && img.Facts.MirrorReady:
+		return nil
+	case img.Facts != nil:
+		why = cmp.Or(img.Facts.NoMirror, "it has not been prepared")
 	}
-	return ""
+	return invalid("mirror", "image %s is not ready for a mirror: %s; make it ready with lpmos image prepare %[1]s --mirror", img.Name, why)
 }
 
 // systemDisks is a disk or a pair that could take the system.

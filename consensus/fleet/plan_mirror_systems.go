@@ -8,23 +8,23 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// mirrorBySystem completes the mirror of a system that lays out its disks itself, or refuses it.
-// The plan already names both disks.
-func mirrorBySystem(p *wire.Plan, m *Machine, img *Image) error {
+// checkMirrorBySystem refuses a system that lays out its disks itself, and cannot mirror them.
+func checkMirrorBySystem(img *Image) error {
 	switch {
 	case img.System() == wire.ConfigCoreOS:
-		return mirrorCoreOS(p, m, img)
+		return nil
 	case img.System().Talos():
 		// No version takes its own disk, or a partition of it, as a member of an array.
-		return refuse(Conflict, "image %s is Talos, which cannot mirror the disk that it has started from: install it without a mirror, "+
+		return invalid("mirror", "image %s is Talos, which cannot mirror the disk that it has started from: install it without a mirror, "+
 			"or let Talos 1.14 or later install itself on both disks with a profile, as docs/ignition-and-talos.md shows", img.Name)
 	}
 	// https://github.com/flatcar/Flatcar/issues/798
-	return refuse(Conflict, "image %s is Flatcar, which keeps its loader and /usr on one disk and would not start without it: "+
+	return invalid("mirror", "image %s is Flatcar, which keeps its loader and /usr on one disk and would not start without it: "+
 		"install it without a mirror, or choose Fedora CoreOS", img.Name)
 }
 
-func mirrorCoreOS(p *wire.Plan, m *Machine, img *Image) error {
+// mirrorBySystem completes the mirror of Fedora CoreOS, or refuses it. The plan already names both disks.
+func mirrorBySystem(p *wire.Plan, m *Machine, img *Image) error {
 	mirror := p.Storage.Mirror
 	memory := m.Inventory.Memory.TotalBytes
 	if memory > 0 && memory < minCoreOSMemory {

@@ -285,6 +285,7 @@ func TestAnImageThatCannotDoItIsRefusedBeforeAnyMachineHasReported(t *testing.T)
 	}{
 		"not ready": {Settings{Mirror: true}, func(f *wire.ImageFacts) { f.MirrorReady, f.NoMirror = false, "it has no mdadm" },
 			"it has no mdadm; make it ready with lpmos image prepare debian-12 --mirror"},
+		"Talos":         {Settings{Mirror: true}, func(f *wire.ImageFacts) { f.Config = wire.ConfigTalos }, "install it without a mirror"},
 		"no tools":      {xfs, func(f *wire.ImageFacts) { f.Tools = f.Tools[1:3] }, "lacks lvm and mkfs.xfs for the data disks at /srv; add the tools with lpmos image prepare debian-12 --data"},
 		"no cloud-init": {xfs, func(f *wire.ImageFacts) { f.Config = wire.ConfigNone }, "need cloud-init"},
 		"Ignition":      {xfs, func(f *wire.ImageFacts) { f.Config = wire.ConfigCoreOS }, "its own configuration"},

@@ -231,9 +231,9 @@ func checkMountsTogether(entries []DataDisks) error {
 
 // checkStorageImage refuses an image that cannot give any machine the mirror or the data disks.
 func checkStorageImage(set Settings, img *Image) error {
-	if set.Mirror && !mirrorsItself(img) {
-		if why := whyNoMirror(img); why != "" {
-			return invalid("mirror", "image %s is not ready for a mirror: %s; make it ready with lpmos image prepare %[1]s --mirror", img.Name, why)
+	if set.Mirror {
+		if err := checkMirrorImage(img); err != nil {
+			return err
 		}
 	}
 	for _, d := range set.Data {
