@@ -15,6 +15,10 @@ import (
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
+// quickToEmulate is a processor without AVX, and from AMD, so that Linux does not switch page tables at
+// every system call.
+const quickToEmulate = "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+pclmulqdq"
+
 // mirrored is a rack with one machine, which gets a real Debian on two disks.
 type mirrored struct {
 	*rack
@@ -24,7 +28,7 @@ type mirrored struct {
 
 // newMirrored returns once the machine's agent waits. The disks have these sizes.
 func newMirrored(t *testing.T, o lab.Options, image string, sizes ...int64) (*mirrored, []lab.Disk) {
-	o.Disks, o.MemoryMB, o.CPUs, o.CPUModel = len(sizes), 1024, 1, withoutAVX
+	o.Disks, o.MemoryMB, o.CPUs, o.CPUModel = len(sizes), 1024, 1, quickToEmulate
 	r := emptyRack(t, o)
 	m := r.state().Machines[0]
 	for i, size := range sizes {
@@ -86,7 +90,11 @@ func (s *mirrored) startWith(disks ...lab.Disk) {
 	line := s.lines(s.name)
 	s.powerOn(s.name)
 	s.waitSerial(s.name, `Linux version`, line)
-	s.waitSerial(s.name, `Cloud-init .* finished`, line)
+	s.waitSerial(s.name, ` login:`, line)
+	s.await("its boot has ended", func() bool {
+		_, err := s.tryRoot("systemctl is-system-running --wait || true") // checkArrays names what has failed
+		return err == nil
+	})
 }
 
 // shutDown is a clean one, so that the halves are the same afterwards.

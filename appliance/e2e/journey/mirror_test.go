@@ -26,7 +26,8 @@ dpkg --triggers-only --pending`
 func TestMirrorOutlivesEitherDisk(t *testing.T) {
 	cloud := map[string]string{"/": "root", "/boot/efi": "esp"}
 	dracut := map[string]string{"/": "root", "/boot": "boot", "/boot/efi": "esp"}
-	secure := lab.Options{Firmware: []string{"uefi"}, SecureBoot: true}
+	// Without uefi_loader, the first netboot would be spent on finding that out.
+	secure := lab.Options{Firmware: []string{"uefi"}, SecureBoot: true, NodeConfig: map[string]any{"uefi_loader": "shim"}}
 	for _, c := range []struct {
 		name, image, updates string
 		rack                 lab.Options
@@ -49,6 +50,8 @@ func TestMirrorOutlivesEitherDisk(t *testing.T) {
 			s.awaitStorage(api.StorageWhole)
 			s.checkHalves()
 			s.booted("both disks")
+			// cloud-init takes half of an emulated boot. It is back for the last one.
+			hostKey := s.root("touch /etc/cloud/cloud-init.disabled; cat /etc/ssh/ssh_host_ed25519_key.pub")
 			s.shutDown()
 
 			alone := func(lost lab.Disk, how string, with ...lab.Disk) {
@@ -80,8 +83,11 @@ func TestMirrorOutlivesEitherDisk(t *testing.T) {
 			t.Log(s.root("lpmos-disks replace /dev/vda"))
 			s.awaitStorage(api.StorageWhole)
 			s.checkHalves()
+			s.root("rm /etc/cloud/cloud-init.disabled")
 			s.shutDown()
 			alone(disks[1], "the replacement alone", spare)
+			// Without its first-boot data, it would take itself for a new machine.
+			s.expect("cloud-init status --wait | tail -n 1; cat /etc/ssh/ssh_host_ed25519_key.pub", "status: done\n"+hostKey)
 		})
 	}
 }
