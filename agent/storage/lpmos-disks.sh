@@ -786,6 +786,8 @@ list_volume() {
 	if [ "$age" = kept ] && [ -n "$(ls -A "$top$real" 2>/dev/null)" ]; then
 		say "the kept volume at $4 hides files that the image has there" | tee -a "$state/notes"
 	fi
+	# udev misses a mkfs that ends while it is still looking at the device, and systemd waits for its link.
+	[ -e "$dev/disk/by-uuid/$uuid" ] || udevadm trigger --action=change "$device" 2>/dev/null
 	[ "$3" != xfs ] || pass=0
 	escape "$real"
 	entries="$entries${nl}UUID=$uuid $text $3 defaults,nofail,x-systemd.before=local-fs.target 0 $pass"

@@ -3,6 +3,7 @@ package osimage
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math/bits"
 	"os"
@@ -141,10 +142,25 @@ func (b *builder) makeESP(ctx context.Context, prefix string, at int64, d diskSp
 	if err := b.run(ctx, nil, "mformat", append(format, "::")...); err != nil {
 		return err
 	}
+	if err := dropInnerTable(b.image, at); err != nil {
+		return err
+	}
 	if err := b.run(ctx, nil, "mmd", "-i", volume, "::/EFI", "::/EFI/BOOT"); err != nil {
 		return err
 	}
 	return b.run(ctx, nil, "mcopy", "-i", volume, loader, "::/EFI/BOOT/BOOTX64.EFI")
+}
+
+// dropInnerTable clears the partition table that mformat puts into the boot sector at this byte. On an
+// array, Linux would make a partition of it.
+func dropInnerTable(image string, at int64) error {
+	f, err := os.OpenFile(image, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	const tableAt, tableBytes = 446, 64
+	_, err = f.WriteAt(make([]byte, tableBytes), at+tableAt)
+	return errors.Join(err, f.Close())
 }
 
 // makeRoot makes the root file system from a directory. Features that GRUB 2.06

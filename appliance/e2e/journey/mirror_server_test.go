@@ -53,7 +53,9 @@ func (s *mirrored) approveBy(args ...string) string {
 func (s *mirrored) awaitFirstBoot(taskID string) {
 	s.t.Helper()
 	s.until(taskID, "completes", completed)
-	s.waitSerial(s.name, `running 'modules:config'`, s.lines(s.name))
+	line := s.lines(s.name)
+	s.waitSerial(s.name, `running 'init'`, line)
+	s.waitSerial(s.name, `running 'modules:config'`, line)
 	s.until(taskID, "comes up", cameUp)
 }
 

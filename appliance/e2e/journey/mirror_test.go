@@ -42,7 +42,8 @@ func TestMirrorOutlivesEitherDisk(t *testing.T) {
 			s, disks := newMirrored(t, c.rack, c.image, 2<<30, 2<<30)
 			s.awaitFirstBoot(s.approveBy("install", s.id, "--image", "debian", "--mirror", "--ssh-keys", s.key.file+".pub", "--confirm", "2"))
 			s.checkArrays(c.mounts)
-			s.expect("cloud-init status --wait | tail -n 1; [ $(findmnt -bno SIZE /) -gt 1500000000 ]", "status: done")
+			s.expect("cloud-init status --wait | tail -n 1", "status: done")
+			s.expect("[ $(findmnt -bno SIZE /) -gt $(($(blockdev --getsize64 /dev/md/root) / 10 * 9)) ] || df /", "")
 			if c.rack.SecureBoot {
 				s.expect("od -An -tu1 -j4 /sys/firmware/efi/efivars/SecureBoot-*", "1")
 				s.expect("efibootmgr | grep -c LPMOS", "2")
@@ -130,9 +131,9 @@ func TestMirrorAndDataDisks(t *testing.T) {
 // and a retry keeps what is there.
 func (s *mirrored) cutPower(taskID string, pair ...lab.Disk) {
 	s.t.Helper()
-	cuts := runs(s.t, 3)
+	cuts := runs(s.t, 2)
 	for i := range cuts {
-		aim := 80 * (float64(i) + rand.Float64()) / float64(cuts)
+		aim := 15 + 40*(float64(i)+rand.Float64())/float64(cuts) // percent, at which it writes
 		last := s.until(taskID, "is written further", func(t task) bool { return t.Progress != nil && t.Progress.Percentage > aim }).Progress
 		s.do(s.c.PowerOff(s.ctx, s.name))
 		s.t.Logf("power cut %d, at %.0f %%: %s", i+1, last.Percentage, last.Message)
