@@ -381,12 +381,21 @@ quote() {
 	text=\"$text\"
 }
 
+# is_unfinished DISK holds for a replacement in the system's mirror that cannot boot yet.
+is_unfinished() {
+	get "$state/root.replacing"
+	[ -n "$value" ] && [ "$value" = "$(blkid -p -s PTUUID -o value "$dev/$1")" ]
+}
+
 # describe_array ARRAY adds it to json_arrays, and a line "ARRAY NAME" to names.
 describe_array() {
 	local member list=
 	look_at "$1"
 	for member in $members; do
 		take_member "$member"
+		if [ "$condition" = in_sync ] && is_unfinished "$disk"; then
+			condition=rebuilding
+		fi
 		identify "$disk"
 		quote "$serial"
 		list="$list,{\"slot\":$slot,\"state\":\"$condition\",\"size_bytes\":$bytes,\"serial\":$text"
@@ -491,10 +500,11 @@ report_once() {
 	say "$outcome"
 }
 
-# glance: sight changes with an array, a failure or the list of devices.
+# glance: sight changes with an array, a replacement, a failure or the list of devices.
 glance() {
 	local one
-	sight=
+	get "$state/root.replacing"
+	sight=$value$nl
 	list_arrays
 	for one in $arrays; do
 		look_at "$one"
@@ -964,9 +974,10 @@ find_disk() {
 }
 
 # find_system: group_arrays are the system's, with the ESP's last, and esp_array is that one.
+# group_names are their names.
 find_system() {
 	local one member root_disks=
-	group_arrays='' esp_array=''
+	group_arrays='' esp_array='' group_names=''
 	mounted_at / || return 1
 	array_under "$device"
 	[ -n "$md" ] || return 1
@@ -983,6 +994,7 @@ find_system() {
 			take_member "$member"
 			among "$disk" "$root_disks" || continue
 			name_of "$one"
+			group_names="$group_names $array_name"
 			if [ "$array_name" = esp ]; then
 				esp_array=$one
 			elif among "$array_name" "$system_arrays" || [ "$one" = "$md" ]; then
@@ -1422,8 +1434,11 @@ replace() {
 	if [ $is_system = true ] && [ "$mirror" = system ]; then
 		die "this system has made its mirror itself, with a separate ESP on each disk; see \"Fedora CoreOS\" in docs/replace-disk.md of LPMOS"
 	fi
-	if [ $is_system = true ] && [ -z "$esp_array" ] && among esp "$system_arrays"; then
-		die "the array esp does not run; start it with: lpmos-disks mount"
+	if [ $is_system = true ]; then
+		for one in $system_arrays; do # or the new disk would lack it, and the old one may have the only copy
+			among "$one" "$group_names" ||
+				die "the array $one does not run on the disk that has the root; pull no disk, see lpmos-disks status, and start a stopped array with: lpmos-disks mount"
+		done
 	fi
 	get "$state/$group.replacing"
 	[ "${value:-none}" != "$table_id" ] || resumed=true

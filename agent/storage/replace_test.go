@@ -2,6 +2,7 @@ package storage
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"regexp"
 	"strings"
@@ -29,8 +30,8 @@ func systemTable(label string, bytes uint64) string {
 }
 
 // withLostDisk has a mirror on sda alone, and the blank disk "new", which is smaller and just large enough.
-func withLostDisk(t *testing.T, plan wire.Storage, label string) *machine {
-	m := newMachine(t, plan)
+func withLostDisk(t *testing.T, plan wire.Storage, label string, homes ...string) *machine {
+	m := newMachine(t, plan, homes...)
 	m.disk("sda", "OLD", 20*mib)
 	m.disk("new", "NEW 1", 14*mib)
 	m.write("dev/sda", strings.Repeat("b", 440)+string(make([]byte, 100<<10))+"core")
@@ -122,6 +123,32 @@ func TestAUsedReplacementWithAnMBRGetsTheLoaderBeforeItsPartitions(t *testing.T)
 	}
 }
 
+func TestAReplacementThatCannotBootIsNotReportedAsInSync(t *testing.T) {
+	t.Parallel()
+	n := newNode(t, http.StatusNoContent)
+	m := withLostDisk(t, mirror, "gpt", n.home)
+	inSync := func() (disks string) {
+		m.run("report")
+		for _, a := range (<-n.reports).Arrays {
+			for _, member := range a.Members {
+				if a.Name == "root" && member.State == wire.MemberInSync {
+					disks += member.Serial + ";"
+				}
+			}
+		}
+		return disks
+	}
+	m.write("interrupt-md126", "")
+	m.fails("root: in sync", "replace", "new")
+	if got := inSync(); got != "OLD;" {
+		t.Errorf("before it has boot code, %s are in sync", got)
+	}
+	m.run("replace", "new")
+	if got := inSync(); got != "NEW 1;OLD;" {
+		t.Errorf("in the end, %s are in sync", got)
+	}
+}
+
 var mirrorAndData = wire.Storage{Mirror: mirror.Mirror, Data: []wire.DataSet{{Name: "srv", RAID: wire.RAID1}}}
 
 func (m *machine) degradeData() {
@@ -167,6 +194,10 @@ func TestARefusedReplacementChangesNothing(t *testing.T) {
 			m.array("md126", "esp", "sdb15 0 in_sync")
 		}},
 		{"none to copy from", "sda --erase OLD", func(m *machine) { m.array("md126", "esp", "sda15 none faulty", "sdb15 0 in_sync") }},
+		{"the array var does not run on the disk that has the root", "new", func(m *machine) {
+			m.write(configPath, m.read(configPath)+"array var\n")
+			m.array("md124", "var", "sdb3 0 in_sync")
+		}},
 		{"made its mirror itself", "new", func(m *machine) {
 			m.write(configPath, strings.Replace(m.read(configPath), "\nmirror agent", "\nmirror system", 1))
 		}},
