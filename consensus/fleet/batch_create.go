@@ -106,7 +106,7 @@ func (s *State) Draft(b CreateBatch, p BatchPlan, at time.Time) (*Task, *Machine
 		spec.Hostname = p.Hostname
 	}
 	if img := s.images[spec.Image]; img != nil {
-		if err := checkStorageImage(spec.Settings, img); err != nil {
+		if err := CheckStorageImage(spec.Settings, img); err != nil {
 			return nil, nil, err
 		}
 	}

@@ -58,7 +58,7 @@ func (s *State) changesSince(shown wire.Plan, fresh *wire.Plan, m *Machine) []ph
 	for i := range min(len(disks), len(found)) {
 		expected := s.withLayout(disks[i].Contents)
 		if s.level >= LevelConsent && unseenByAgent(found[i].Contents) {
-			expected.OS = ""
+			expected.OS = found[i].Contents.OS
 		}
 		if sameInstall(expected, found[i].Contents, m) || sameDataDisk(disks[i], found[i].Contents, m) {
 			disks[i].Contents = found[i].Contents

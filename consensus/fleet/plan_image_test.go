@@ -101,7 +101,7 @@ func TestAnApprovalInAdvanceHoldsWhereTheAgentCannotReadTheSystemsName(t *testin
 	r := planned(t, LevelConsent, img)
 	r.install("t0")
 	found := afterRunning()
-	found.OS, found.Partitions[1].Filesystem = "", "xfs"
+	found.OS, found.Partitions[1].Filesystem = "unknown Linux", "xfs"
 	r.approveInAdvance().must(holding("boot-1", found))
 	if task := r.task("t1"); task.Status != wire.StatusApproved {
 		t.Errorf("%s: %s", task.Status, task.Review)

@@ -68,8 +68,9 @@ func sameInstall(shown, found wire.Contents, m *Machine) bool {
 
 // unseenByAgent reports whether the name of the disk's system may lie where only an import reads it.
 func unseenByAgent(found wire.Contents) bool {
-	return found.OS == "" && slices.ContainsFunc(found.Partitions, func(p wire.Partition) bool {
-		return p.Filesystem == "xfs" || p.Filesystem == "btrfs" || p.Filesystem == "lvm2"
+	isUnnamed := found.OS == "" || found.OS == "unknown Linux"
+	return isUnnamed && slices.ContainsFunc(found.Partitions, func(p wire.Partition) bool {
+		return slices.Contains([]string{"xfs", "btrfs", "lvm2", "md"}, p.Filesystem)
 	})
 }
 

@@ -109,8 +109,23 @@ func (l *layout) fitForSystem(rule *diskRule, named []wire.Disk) (fit []wire.Dis
 			fit = append(fit, d)
 		}
 	}
+	for _, d := range l.unfitAsTwin(fit, named) {
+		passedOver = append(passedOver, fmt.Sprintf("%s %s: it holds data; name both disks to use it", d.Name, d.ID()))
+		fit = otherDisks(fit, []wire.Disk{d})
+	}
 	slices.SortStableFunc(fit, rule.order)
 	return fit, passedOver
+}
+
+// unfitAsTwin returns the disks that a rule must not take for the lost half of the machine's mirror. Whoever
+// reinstalls it expects the old system's data to go, and not that of some other disk.
+func (l *layout) unfitAsTwin(fit, named []wire.Disk) []wire.Disk {
+	m := l.machine
+	halves := slices.DeleteFunc(slices.Concat(named, fit), func(d wire.Disk) bool { return !m.inOldMirror(d) })
+	if !l.settings.Mirror || l.settings.EraseOthers != "" || len(halves) != 1 {
+		return nil
+	}
+	return slices.DeleteFunc(otherDisks(fit, halves), func(d wire.Disk) bool { return m.holdsNothingToKeep(d) || shareArray(d, halves[0]) })
 }
 
 func (l *layout) noSystemText(named, fit []wire.Disk) string {

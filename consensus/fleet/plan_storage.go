@@ -49,7 +49,7 @@ func chooseLayout(m *Machine, set Settings, img *Image) (layout, error) {
 		c, err := chooseDisk(m.Inventory.Disks, set.Disk, img, takenWholeBy(m, set.EraseOthers))
 		return layout{system: []wire.Disk{c.disk}, notes: c.notes, warnings: c.warnings}, err
 	}
-	if err := checkStorageImage(set, img); err != nil {
+	if err := CheckStorageImage(set, img); err != nil {
 		return layout{}, err
 	}
 	l := layout{machine: m, settings: set, image: img, all: distinctDisks(m.Inventory)}

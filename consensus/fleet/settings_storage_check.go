@@ -229,8 +229,8 @@ func checkMountsTogether(entries []DataDisks) error {
 	return nil
 }
 
-// checkStorageImage refuses an image that cannot give any machine the mirror or the data disks.
-func checkStorageImage(set Settings, img *Image) error {
+// CheckStorageImage refuses an image that cannot give any machine the mirror or the data disks.
+func CheckStorageImage(set Settings, img *Image) error {
 	if set.Mirror {
 		if err := checkMirrorImage(img); err != nil {
 			return err

@@ -114,7 +114,7 @@ func (s *State) checkSpec(sp Spec) error {
 		return err
 	}
 	img := s.images[sp.ImageName()]
-	return cmp.Or(checkFormats(sp.Settings, img), checkStorageImage(sp.Settings, img))
+	return cmp.Or(checkFormats(sp.Settings, img), CheckStorageImage(sp.Settings, img))
 }
 
 // Check refuses what is wrong with a spec whatever the state. Call it before proposing, since even a

@@ -253,6 +253,39 @@ func TestAReinstallKeepsData(t *testing.T) {
 	}
 }
 
+func TestARuleDoesNotCompleteAMirrorWithADiskThatHoldsData(t *testing.T) {
+	t.Parallel()
+	inUse := func(d *wire.Disk) { d.Contents.Signatures = []string{"ext4"} }
+	for name, c := range map[string]struct {
+		now    Settings
+		others []wire.Disk
+		want   string
+	}{
+		"none is blank":  {Settings{}, []wire.Disk{disk("X", 480, inUse), disk("Y", 480, inUse)}, "!X: it holds data; name both disks"},
+		"a blank one":    {Settings{}, []wire.Disk{disk("X", 480, inUse), disk("Y", 960)}, "A+Y"},
+		"A is named":     {Settings{Disk: "A"}, []wire.Disk{disk("X", 480, inUse), disk("Y", 960)}, "A+Y"},
+		"both are named": {Settings{Disk: "A,X"}, []wire.Disk{disk("X", 480, inUse)}, "A+X"},
+		"all are to go":  {Settings{EraseOthers: wire.EraseQuick}, []wire.Disk{disk("X", 480, inUse)}, "A+X"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, disks := runningWith(t, Settings{Mirror: true}, []wire.Disk{disk("A", 480), disk("B", 480)})
+			r.must(currentReport("boot-1", append(c.others, disks[0])...))
+			task, _ := r.reinstallWith("t1", c.now)
+			wantPlanned(t, task, c.want, "")
+		})
+	}
+}
+
+func TestAnApprovalInAdvanceHoldsForAMirrorWhoseSystemTheAgentCannotName(t *testing.T) {
+	t.Parallel()
+	r, disks := runningWith(t, Settings{Mirror: true}, fourDisks())
+	_, b := r.reinstallWith("t1", Settings{})
+	r.must(b, currentReport("boot-1", changedDisks(disks, "AB", func(d *wire.Disk) { d.Contents.OS = "unknown Linux" })...))
+	if task := r.task("t1"); task.Status != wire.StatusApproved {
+		t.Errorf("%s: %s", task.Status, task.Review)
+	}
+}
+
 func TestAPresetCannotHaveAReinstallEraseData(t *testing.T) {
 	t.Parallel()
 	r, _ := runningWith(t, Settings{Mirror: true, Data: srvMirror}, fourDisks())
