@@ -36,8 +36,26 @@ func newMirrored(t *testing.T, o lab.Options, image string, sizes ...int64) (*mi
 	}
 	r.do(r.c.SetDisks(r.ctx, m.Name, m.Disks))
 	r.powerOn(m.Name)
-	r.importImage("debian", filepath.Join(repository(t), "build/images", image))
+	r.importImage("debian", image)
 	return &mirrored{rack: r, name: m.Name, mac: m.MAC, id: r.machineOf(m.MAC).ID, key: newKey(t)}, m.Disks
+}
+
+func builtImage(t *testing.T, name string) string {
+	return filepath.Join(repository(t), "build/images", name+".raw")
+}
+
+// quickDebian is debian-12 with norandmaps, for the reason given in make-cloud-image.
+func quickDebian(t *testing.T) string {
+	image := filepath.Join(t.TempDir(), "debian.raw")
+	err := shell(`cp --sparse=always "$1" "$2"
+root="$2?offset=$(($(partx -g -o START -n 3 "$2") * 512))"
+debugfs -R 'cat /boot/grub/grub.cfg' "$root" | sed 's/ ro / ro norandmaps /' >"$2.cfg"
+printf 'cd /boot/grub\nrm grub.cfg\nwrite %s grub.cfg\n' "$2.cfg" | debugfs -w -f - "$root"
+debugfs -R 'cat /boot/grub/grub.cfg' "$root" | grep -q norandmaps`, builtImage(t, "debian-12"), image)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return image
 }
 
 // approveBy runs a command that approves one install, and returns its task.

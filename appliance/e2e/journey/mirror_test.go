@@ -33,13 +33,13 @@ func TestMirrorOutlivesEitherDisk(t *testing.T) {
 		rack                 lab.Options
 		mounts               map[string]string
 	}{
-		{"bios", "cloud-ready.raw", updates, lab.Options{}, cloud},
-		{"secure-boot", "cloud-ready.raw", updates, secure, cloud},
-		{"dracut-xfs", "dracut-ready.raw", strings.Replace(updates, "update-initramfs -u", "dpkg-reconfigure -fnoninteractive dracut", 1), lab.Options{}, dracut},
+		{"bios", "cloud-ready", updates, lab.Options{}, cloud},
+		{"secure-boot", "cloud-ready", updates, secure, cloud},
+		{"dracut-xfs", "dracut-ready", strings.Replace(updates, "update-initramfs -u", "dpkg-reconfigure -fnoninteractive dracut", 1), lab.Options{}, dracut},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			s, disks := newMirrored(t, c.rack, c.image, 2<<30, 2<<30)
+			s, disks := newMirrored(t, c.rack, builtImage(t, c.image), 2<<30, 2<<30)
 			s.awaitFirstBoot(s.approveBy("install", s.id, "--image", "debian", "--mirror", "--ssh-keys", s.key.file+".pub", "--confirm", "2"))
 			s.checkArrays(c.mounts)
 			s.expect("cloud-init status --wait | tail -n 1", "status: done")
@@ -97,7 +97,7 @@ func TestMirrorOutlivesEitherDisk(t *testing.T) {
 // the second outlives a reinstall.
 func TestMirrorAndDataDisks(t *testing.T) {
 	t.Parallel()
-	s, disks := newMirrored(t, lab.Options{}, "debian-12.raw", 3<<30, 2<<30, 3<<30, 2<<30)
+	s, disks := newMirrored(t, lab.Options{}, quickDebian(t), 3<<30, 2<<30, 3<<30, 2<<30)
 	mounts := map[string]string{"/": "root", "/boot/efi": "esp", "/srv": "srv"}
 	s.run(s.lpmos("preset", "add", "storage", "--image", "debian", "--mirror", "--data", "raid=1 mount=/srv", "--ssh-keys", s.key.file+".pub"))
 	id := s.approveBy("install", s.id, "--preset", "storage", "--confirm", "4")
