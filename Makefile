@@ -115,7 +115,7 @@ test-erase: deps build ## NVMe, SATA and SCSI disks are erased in QEMU, also acr
 	.ci/go-test erase -count=1 -timeout 30m -tags journey -run ^TestErasing ./appliance/e2e/journey
 
 test-mirror: deps build image-debian build/images/cloud-ready.raw build/images/dracut-ready.raw ui/e2e/node_modules/.installed ## mirrors boot in QEMU with either disk pulled, after updates and with a replacement; data disks outlive a reinstall; needs root
-	@status=0; .ci/go-test mirror -count=1 -timeout 3h -parallel 2 -tags journey,mirror -run ^TestMirror ./appliance/e2e/journey || status=$$?; \
+	@status=0; .ci/go-test mirror -count=1 -timeout 3h -parallel 4 -tags journey,mirror -run ^TestMirror ./appliance/e2e/journey || status=$$?; \
 	echo "$$(grep -c 'BOOT PASSED' build/test-results/mirror.json) boots passed"; exit $$status
 
 # cloud-init is unpacked and not installed, or it would set up this host at its next boot.

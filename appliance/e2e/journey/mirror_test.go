@@ -24,6 +24,7 @@ dpkg --triggers-only --pending`
 // A publisher's kind of image is prepared and installed on two disks. Either boots alone, before and after
 // updates, and so does a replacement.
 func TestMirrorOutlivesEitherDisk(t *testing.T) {
+	t.Parallel()
 	cloud := map[string]string{"/": "root", "/boot/efi": "esp"}
 	dracut := map[string]string{"/": "root", "/boot": "boot", "/boot/efi": "esp"}
 	// Without uefi_loader, the first netboot would be spent on finding that out.
@@ -113,7 +114,7 @@ func TestMirrorAndDataDisks(t *testing.T) {
 	s.shutDown()
 
 	// It is approved while the machine is off, and needs no second approval.
-	id = s.approveBy("reinstall", s.id, "--erase-data", "--confirm", "2")
+	id = s.approveBy("reinstall", s.id, "--restart", "--erase-data", "--confirm", "2")
 	s.powerOn(s.name)
 	s.awaitFirstBoot(id)
 	s.checkArrays(mounts)
