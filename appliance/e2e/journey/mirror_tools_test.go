@@ -127,7 +127,7 @@ func (g *toolsGuest) boot() string {
 	defer cancel()
 	console := filepath.Join(g.dir, "console")
 	args := []string{"-m", "768", "-nodefaults", "-display", "none", "-no-reboot", "-serial", "file:" + console, "-device", "virtio-scsi-pci",
-		"-kernel", kernel.Image, "-initrd", initrd.Name(), "-append", "console=ttyS0 quiet panic=-1 mitigations=off scsi_mod.scan=sync"}
+		"-kernel", kernel.Image, "-initrd", initrd.Name(), "-append", "console=ttyS0 quiet panic=-1 mitigations=off norandmaps scsi_mod.scan=sync"}
 	said, err := exec.CommandContext(ctx, "qemu-system-x86_64", append(args, g.qemu...)...).CombinedOutput()
 	text, _ := os.ReadFile(console)
 	g.t.Logf("%s%s", said, text)
