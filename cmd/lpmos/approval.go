@@ -34,8 +34,11 @@ func (a *approvalFlags) add(cmd *cobra.Command) {
 // compares planHash. howToShow is the command that prints the plan.
 func (a *approvalFlags) check(cmd *cobra.Command, plan *wire.Plan, hash, howToShow string) error {
 	switch {
+	case a.serial != "" && len(plan.Disks()) > 1 && !areDisks(plan.Disks(), a.serial):
+		return &hinted{&conflictError{fmt.Errorf("the plan erases %d disks (%s), and --expect-serial does not name them all; nothing was approved", len(plan.Disks()), strings.Join(plan.DiskNames(), ", "))},
+			"give each of them, with commas between; " + howToShow + " shows what it would erase"}
 	case a.serial != "" && !areDisks(plan.Disks(), a.serial):
-		return &hinted{&conflictError{fmt.Errorf("the plan erases %s, not %s; nothing was approved", strings.Join(plan.DiskNames(), " and "), a.serial)},
+		return &hinted{&conflictError{fmt.Errorf("the plan erases %s, not %s; nothing was approved", plan.Erase, a.serial)},
 			howToShow + " shows what it would erase"}
 	case a.yes && a.serial == "" && a.planHash == "":
 		return &hinted{&usageError{errors.New("--yes needs to know what may be erased; nothing was approved")},

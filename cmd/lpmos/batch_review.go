@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -48,6 +49,8 @@ func (r *reviewFlags) whyNot(m api.ReviewRow) string {
 		return m.Problem
 	case m.Erase != nil && m.Erase.Emptied: // an erase, whose purpose is the data
 		return ""
+	case m.HasData && !r.eraseData && slices.ContainsFunc(m.Untouched, func(d api.DiskSummary) bool { return d.KeptAs != "" }):
+		return "the disks to erase hold data; --erase-data includes it, and does not erase the disks that are kept"
 	case m.HasData && !r.eraseData && (m.Erasure != nil || m.Disks > 1):
 		return "its disks hold data; --erase-data includes it"
 	case m.HasData && !r.eraseData:

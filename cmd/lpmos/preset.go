@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -18,18 +19,13 @@ func presetCommand(node *nodeFlags) *cobra.Command {
 	add := presetSave(node, true, &cobra.Command{Use: "add NAME", Short: "Create a preset; the first one becomes the default",
 		Example: "  lpmos preset add web --image debian-12 --ssh-keys team.pub --names 'web-{01..40}'\n" +
 			"  lpmos preset add db --image debian-12 --disk nvme --card 1,2 --bond 802.3ad --vlan 20 --static\n" +
-			"  lpmos preset add files --image debian-12 --mirror --disk ssd --data 'disks=hdd raid=6 fs=xfs mount=/srv'\n" +
+			"  lpmos preset add files --image debian-12 --mirror --disk ssd --data 'disks=hdd raid=6 mount=/srv'\n" +
 			"  lpmos preset add ceph --card 1,2 --bond 802.3ad --static --network 'card=3,4 bond=802.3ad mtu=9000 label=storage-ip'"})
 	set := presetSave(node, false, &cobra.Command{Use: "set NAME", Short: "Change a preset",
 		Long: "Changes the settings that are given and keeps the others. An empty value, as in --user-data '', clears\n" +
 			"a setting. --ssh-keys replaces all keys, --route all routes, --network all further networks,\n" +
 			"--network-config all network settings, and --data all data disks. --mirror=false switches the mirror off."})
-	list := listCommand(node, "List presets", (*client.Client).Presets, func(w io.Writer, all []api.Preset) {
-		row(w, "NAME", "DEFAULT", "IMAGE", "DISK", "KEYS", "NAMES", "NETWORK")
-		for _, p := range all {
-			row(w, p.Name, yesOrNo(p.Default), p.Image, p.Disk, len(p.SSHKeys), p.Names, api.NetworkText(p.Settings))
-		}
-	})
+	list := listCommand(node, "List presets", (*client.Client).Presets, listPresets)
 	show := &cobra.Command{Use: "show NAME", Short: "Show one preset", Args: exactly(1, "a preset's name"),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			p, err := c.Preset(cmd.Context(), args[0])
@@ -71,6 +67,23 @@ func presetSave(node *nodeFlags, create bool, cmd *cobra.Command) *cobra.Command
 		return node.print(cmd.OutOrStdout(), p, func(w io.Writer) { showPreset(w, p) })
 	})
 	return cmd
+}
+
+// listPresets has the last two columns only if a preset needs them.
+func listPresets(w io.Writer, all []api.Preset) {
+	header := []any{"NAME", "DEFAULT", "IMAGE", "DISK", "KEYS", "NAMES", "NETWORK"}
+	if slices.ContainsFunc(all, func(p api.Preset) bool { return p.Mirror || len(p.Data) > 0 }) {
+		header = append(header, "MIRROR", "DATA")
+	}
+	row(w, header...)
+	for _, p := range all {
+		var sets []string
+		for _, d := range p.Data {
+			sets = append(sets, api.DataText(d))
+		}
+		cells := []any{p.Name, yesOrNo(p.Default), p.Image, p.Disk, len(p.SSHKeys), p.Names, api.NetworkText(p.Settings), yesOrNo(p.Mirror), strings.Join(sets, "; ")}
+		row(w, cells[:len(header)]...)
+	}
 }
 
 func showPreset(w io.Writer, p api.Preset) {

@@ -25,9 +25,9 @@ const dataWords = "disks=RULE, count=N, raid=0|1|5|6|10, fs=ext4|xfs, and either
 
 func (s *storageFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.BoolVar(&s.mirror, "mirror", false, "put the system on two disks, either of which boots; --disk then picks the pair")
-	f.StringArrayVar(&s.data, "data", nil, "a `set` of data disks, such as 'raid=1 mount=/srv' or 'disks=hdd,>4TB fs=xfs mount=/data/{n}'; may be repeated.\n"+
-		"Without disks, it takes all that are left. With LVM: 'raid=10 volume=/var/lib/docker,size=200GB volume=/srv'.\n"+
+	f.BoolVar(&s.mirror, "mirror", false, "put the system on two disks, either of which boots; --disk then picks the pair, by a rule or as SERIAL,SERIAL")
+	f.StringArrayVar(&s.data, "data", nil, "a `set` of data disks, such as 'raid=1 mount=/srv' or 'disks=hdd,>4TB mount=/data/{n}'; may be repeated.\n"+
+		"Without disks= or count=, it erases all disks that are left. With LVM: 'raid=10 volume=/var/lib/docker,size=200GB volume=/srv'.\n"+
 		"Words: "+dataWords)
 	f.StringVar(&s.oldData, "old-data", "", "`keep or erase` the data disks of an earlier install (default: a reinstall keeps them, an install erases those that it takes)")
 	f.BoolVar(&s.keep, "keep-data", false, "the same as --old-data keep")
@@ -68,7 +68,7 @@ func (s *storageFlags) chooseOldData(cmd *cobra.Command) (fleet.OldData, error) 
 // refuseClearing is for settings that are laid over others. The node reads an empty one as "use the
 // preset's", and would erase the disks that were to be spared.
 func (s *storageFlags) refuseClearing(cmd *cobra.Command) error {
-	const hint = "name a preset without it: --preset NAME"
+	const hint = "name another preset with --preset; lpmos preset list shows them, and lpmos preset add plain makes an empty one"
 	hasData := slices.ContainsFunc(s.data, func(text string) bool { return strings.TrimSpace(text) != "" })
 	switch {
 	case cmd.Flags().Changed("mirror") && !s.mirror:

@@ -167,6 +167,7 @@ match; if several disks do, the smallest is used unless the rule says largest:
   not                                    before any term except smallest and largest
 
 For example: --disk 'ssd <1TB not usb'. The plan names the chosen disk, and the approval covers only that disk.
+With --mirror, a rule picks two disks that are alike, and SERIAL,SERIAL names them. The approval covers both.
 User data may be compressed with gzip.`,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) (err error) {
 			if req.TargetMAC == "" && req.MachineID == "" {

@@ -230,6 +230,7 @@ var currentWording = wording{
 		"setting_changed":        "{setting:word} [from|{from} → ][to|{to}][!to|none]",
 		"setting_edited":         "[added|added][removed|removed][!added|[!removed|changed]] the {setting:word}",
 		"setting.erase_others":   "method for the other disks",
+		"setting.data":           "data disks",
 		"setting.user_data":      "user data",
 		"setting.network_config": "network configuration",
 		"setting.keep_root_size": "choice not to grow the root partition",

@@ -138,7 +138,7 @@ func (l *layout) noSystemText(named, fit []wire.Disk) string {
 	case 0:
 		return fmt.Sprintf("machine %s has no %s can take image %s", l.machine.Name, disk, l.image.Name)
 	case 1:
-		return fmt.Sprintf("a mirror needs two disks, and besides %s machine %s has no %s can take image %s", found[0].ID(), l.machine.Name, disk, l.image.Name)
+		return fmt.Sprintf("a mirror needs two disks, and %s is machine %s's only %s can take image %s", found[0].ID(), l.machine.Name, disk, l.image.Name)
 	}
 	return fmt.Sprintf("a mirror needs two disks, and %s of machine %s make no pair: they are namespaces of one NVMe device, or differ in the size of their sectors", listed(found), l.machine.Name)
 }
@@ -166,7 +166,7 @@ func (l *layout) singles(rule *diskRule, fit []wire.Disk) (candidates []systemDi
 	for i, standing := range l.standings(rule, fit) {
 		c := systemDisks{disks: fit[i : i+1], rank: []int{standing}}
 		if len(fit) > 1 {
-			c.warnings = []string{fmt.Sprintf("%s was chosen for the system, of %d that fit", fit[i].ID(), len(fit))}
+			c.warnings = []string{fmt.Sprintf("the system's disk is one of %d that fit; a narrower disk rule or a serial number leaves no choice", len(fit))}
 		}
 		candidates = append(candidates, c)
 	}

@@ -154,7 +154,7 @@ func TestAMirrorGetsAPair(t *testing.T) {
 		"other kinds":         {[]wire.Disk{a, disk("H", 480, spinning)}, "", "A+H", "differ in kind"},
 		"both named":          {fourDisks(), "D, a", "D+A", "differ in size"},
 		"one named":           {fourDisks(), "D", "D+C", ""},
-		"one disk":            {[]wire.Disk{a}, "", "!a mirror needs two disks, and besides A", ""},
+		"one disk":            {[]wire.Disk{a}, "", "!a mirror needs two disks, and A is machine", ""},
 		"too small":           {[]wire.Disk{a, disk("S", 1)}, "", "!too small", ""},
 		"USB by a rule":       {[]wire.Disk{a, disk("U", 480, onBus("usb"))}, "", "!removable; name it", ""},
 		"USB by name":         {[]wire.Disk{a, disk("U", 480, onBus("usb"))}, "A,U", "A+U", "disk U is removable"},
