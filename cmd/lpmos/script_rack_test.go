@@ -19,6 +19,7 @@ import (
 //	rack blank N…        machines report MAC 52:54:00:00:07:0N, serial SN-N and the blank disk DISK-N
 //	rack used N…         the same, with Debian on the disk
 //	rack files N…        the same, with the disks of apitest.FileServerDisks
+//	rack shelf N…        as files, with 26 disks that all hold data
 //	rack ready           the image debian-13 is added, which is ready for a mirror
 //	rack loses N…        their systems report that disk SSD-N-2 is gone
 //	rack leaves N…       they leave the agent for their own disks
@@ -51,7 +52,7 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 	for _, n := range args[1:] {
 		mac, session := "52:54:00:00:07:0"+n, "s-"+n
 		switch args[0] {
-		case "blank", "used", "claims", "files":
+		case "blank", "used", "claims", "files", "shelf":
 			inv := apitest.Server()
 			inv.System.Serial, inv.Disks[0].Serial = "SN-"+n, "DISK-"+n
 			inv.Disks[0].WWN, inv.Disks[1].WWN, inv.Disks[1].Serial = "", "", "KEPT-"+n
@@ -61,6 +62,13 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 			}
 			if args[0] == "files" {
 				inv.Version, inv.Disks = wire.InventoryVersion, apitest.FileServerDisks(n, 4)
+			}
+			if args[0] == "shelf" {
+				old := wire.Contents{Signatures: []string{"xfs"}}
+				inv.Version, inv.Disks = wire.InventoryVersion, apitest.FileServerDisks(n, 24)
+				for i := range inv.Disks {
+					inv.Disks[i].Contents = old
+				}
 			}
 			if args[0] == "claims" {
 				inv.BMC = &wire.BMC{IP: "10.0.9." + n}

@@ -116,6 +116,11 @@ func (s *Server) chooseSettings(d *batchDraft, preset string, asked fleet.Settin
 			return asked, s.inSettings("body.settings.", err)
 		}
 	}
+	if img := st.Image(d.settings.Image); img != nil && slices.ContainsFunc(plans, needsTask) {
+		if err := fleet.CheckStorageImage(d.settings, img); err != nil { // or every row would say it
+			return asked, s.inSettings("body.settings.", err)
+		}
+	}
 	if asked.Image != "" {
 		asked.Image = d.settings.Image
 	}

@@ -33,7 +33,7 @@ type TaskRequest struct {
 // TaskApproval approves the plan that POST /plan has shown.
 type TaskApproval struct {
 	PlanHash      string `json:"plan_hash,omitempty" maxLength:"64" doc:"Hash of the reviewed plan; required"`
-	ConfirmSerial string `json:"confirm_serial,omitempty" maxLength:"128" doc:"The last 4 characters of the plan's confirm, if it has one"`
+	ConfirmSerial string `json:"confirm_serial,omitempty" maxLength:"16384" doc:"The last 4 characters of the plan's confirm, if it has one"`
 	Disks         int    `json:"disks,omitempty" minimum:"0" doc:"How many disks the plan erases; needed to approve a plan that has an erasure or storage"`
 	Notes         string `json:"notes,omitempty" maxLength:"4096"`
 }
@@ -44,7 +44,7 @@ type Decision struct {
 	Notes    string `json:"notes,omitempty" maxLength:"4096"`
 	PlanHash string `json:"plan_hash,omitempty" maxLength:"64" doc:"The task's plan_hash as reviewed; required to approve"`
 	// ConfirmSerial shows that the approver knows which disk is erased.
-	ConfirmSerial string `json:"confirm_serial,omitempty" maxLength:"128" doc:"The last 4 characters of the task's confirm, if it has one; needed to approve"`
+	ConfirmSerial string `json:"confirm_serial,omitempty" maxLength:"16384" doc:"The last 4 characters of the task's confirm, if it has one; needed to approve"`
 	Disks         int    `json:"disks,omitempty" minimum:"0" doc:"How many disks the plan erases; needed to approve a plan that has an erasure or storage"`
 	Restart       bool   `json:"restart,omitempty" doc:"Approve in advance, and restart the machine"`
 	ShownPower
