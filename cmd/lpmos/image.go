@@ -21,9 +21,9 @@ import (
 func imageCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "image", Short: "Import, build and list OS images"}
 	list := listCommand(node, "List images", (*client.Client).Images, func(w io.Writer, all []api.Image) {
-		row(w, "NAME", "SYSTEM", "SIZE", "ARCH", "BOOTS ON", "USED BY", "IMPORTED", "COPIES", "MIRROR", "DATA TOOLS")
+		row(w, "NAME", "SYSTEM", "SIZE", "ARCH", "BOOTS ON", "USED BY", "IMPORTED", "COPIES")
 		for _, i := range all {
-			row(w, i.Name, i.System(), size(i.SizeBytes), i.Arch, firmwareOf(i), i.UsedBy, when(i.CreatedAt), cmp.Or(i.Copies, &api.Copies{}).Text, mirrorOf(i), toolsOf(i))
+			row(w, i.Name, i.System(), size(i.SizeBytes), i.Arch, firmwareOf(i), i.UsedBy, when(i.CreatedAt), cmp.Or(i.Copies, &api.Copies{}).Text)
 		}
 		for _, i := range all {
 			if i.Copies != nil && i.Copies.Problem != "" {
@@ -123,17 +123,6 @@ func firmwareOf(i api.Image) string {
 		return "UEFI"
 	}
 	return "no firmware"
-}
-
-// mirrorOf says in a word whether an image can be installed on a mirror; empty if that is not known.
-func mirrorOf(i api.Image) string {
-	switch {
-	case i.Mirror == "":
-		return ""
-	case i.Facts.MirrorReady || i.Facts.Config == wire.ConfigCoreOS:
-		return "ready"
-	}
-	return "no"
 }
 
 // toolsOf lists the programs for data disks that an image has.

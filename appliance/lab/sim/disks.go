@@ -143,14 +143,16 @@ func diskFiles(dir string, n int, disks []Disk) []diskFile {
 	return files
 }
 
-// contents is what the agent finds on the disk now.
-func (d diskFile) contents(sector int) wire.Contents {
+// inspect fills in what the agent finds on the disk now.
+func (d diskFile) inspect(described *wire.Disk) {
 	f, err := d.open()
 	if err != nil {
-		return wire.Contents{Unreadable: err.Error()}
+		described.Contents = wire.Contents{Unreadable: err.Error()}
+		return
 	}
 	defer func() { _ = f.Close() }()
-	return inventory.Contents(f, int64(d.Bytes), sector)
+	described.Contents = inventory.Contents(f, int64(d.Bytes), described.LogicalSector)
+	described.Arrays = inventory.Arrays(f, *described)
 }
 
 // open creates the disk on first use.

@@ -71,7 +71,7 @@ func (h *hardware) collect() wire.Inventory {
 func (h *hardware) look() []wire.Disk {
 	disks := slices.Clone(h.inv.Disks)
 	for i, file := range h.files {
-		disks[i].Contents = file.contents(disks[i].LogicalSector)
+		file.inspect(&disks[i])
 	}
 	return disks
 }

@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"os"
 	"slices"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/disk"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -16,6 +18,33 @@ import (
 
 // rebuildTime is how long a simulated array takes to fill a disk that is back.
 const rebuildTime = 3 * time.Second
+
+// makeDataMirrors gives each new RAID 1 of two data disks its superblocks, so that a reinstall can keep it.
+func (h *hardware) makeDataMirrors(p wire.Plan) error {
+	for _, set := range p.Storage.Data {
+		if set.Kept || set.RAID != wire.RAID1 || len(set.Parts) != 2 {
+			continue
+		}
+		array := disk.Mirror{Name: set.Name, ID: disk.MakeGUID(p.Hash() + set.Name), Partition: int64(set.Parts[0].SizeBytes)}
+		for half, part := range set.Parts {
+			off, metadata, err := array.Metadata(half)
+			if err != nil {
+				return err
+			}
+			at := slices.IndexFunc(h.inv.Disks, func(d wire.Disk) bool { return d.ID() == part.Disk })
+			f, err := h.files[at].open()
+			if err != nil {
+				return err
+			}
+			_, err = f.WriteAt(metadata, wire.DataStart+off)
+			err = errors.Join(err, f.Close())
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
 
 // plannedArrays lists the disks of each array by slot, as a report of a system that has all of them.
 func plannedArrays(p wire.Plan) (r wire.StorageReport) {

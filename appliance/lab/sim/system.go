@@ -23,6 +23,12 @@ func (m *machine) disk(ctx context.Context, script string) error {
 	if _, err := m.firmware(pxeclient.System).DHCP(ctx); err != nil {
 		return fmt.Errorf("installed system: %w", err)
 	}
+	if plan.Storage != nil && !m.cameUp {
+		err := m.hw.makeDataMirrors(plan)
+		if err != nil {
+			return fmt.Errorf("installed system: %w", err)
+		}
+	}
 	form := url.Values{"hostname": {hostname}}
 	for try := 0; !m.cameUp; try++ { // try each node: the one that installed it may be gone
 		err := m.post(ctx, homes[try%len(homes)], "application/x-www-form-urlencoded", form.Encode())
