@@ -12,13 +12,16 @@ import (
 )
 
 // starters are the packages that may start programs: the virtual rack, what builds
-// images, the benches, the control of the service, and doctor, which reads the firewall's rules for whoever calls it.
+// or prepares images, the benches, the control of the service, and doctor, which reads the firewall's rules for whoever calls it.
 // A serving node uses none of them: under appliance/host/confine it can start nothing, so its doctor skips
 // those checks.
-var starters = []string{"appliance/lab", "appliance/lab/netns", "appliance/bench/rack", "appliance/bench/raft", "appliance/doctor", "appliance/host/systemd/systemctl", "netboot/bench", "images/debian", "images/osimage", "images/bootimage/builder"}
+var starters = []string{"appliance/lab", "appliance/lab/netns", "appliance/bench/rack", "appliance/bench/raft", "appliance/doctor", "appliance/host/systemd/systemctl", "netboot/bench", "images/debian", "images/osimage", "images/prepare", "images/imagetest", "images/bootimage/builder"}
 
-// No input can be executed, because nothing is: node and agent code starts no program, and nothing at
-// all calls a shell.
+// inImage is the one file that starts a shell: the image's own, in its chroot, with a constant script.
+const inImage = "images/prepare/chroot.go"
+
+// No input can be executed, because nothing is: node and agent code starts no program, and nothing
+// calls a shell of the host.
 func TestNothingStartsAShell(t *testing.T) {
 	t.Parallel()
 	calls := 0
@@ -73,6 +76,9 @@ func TestNothingStartsAShell(t *testing.T) {
 							continue
 						}
 						word, _ := strconv.Unquote(lit.Value)
+						if pkg+"/"+name == inImage && word == "/bin/sh" {
+							continue
+						}
 						if slices.Contains([]string{"sh", "bash", "dash", "env", "busybox", "-c", "-lc"}, filepath.Base(word)) {
 							t.Errorf("%s starts %q", at, word)
 						}

@@ -71,7 +71,7 @@ func diskAction(action string, d wire.PlanDisk) string {
 // disks alone.
 func imageDiskAction(action string, m api.ReviewRow) string {
 	isBlank := m.Erase != nil && m.Erase.Contents.Blank()
-	if action == actionEraseData && isBlank && m.Disks > 1 {
+	if action == actionEraseData && isBlank && (len(m.Emptied) > 0 || len(m.Used) > 1) {
 		return actionErase
 	}
 	return action
