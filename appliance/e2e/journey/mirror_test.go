@@ -69,7 +69,10 @@ func TestMirrorOutlivesEitherDisk(t *testing.T) {
 
 			s.startWith(disks...)
 			s.awaitStorage(api.StorageWhole)
-			said := s.root(c.updates)
+			said := ""
+			for command := range strings.Lines(c.updates) { // together they may outlast one wait
+				said += s.root(command) + "\n"
+			}
 			t.Log(said)
 			if strings.Count(said, "Installing for i386-pc") != 2 || !strings.Contains(said, "Installing for x86_64-efi") {
 				t.Fatal("the trigger has not installed GRUB on both disks and in the ESP")
