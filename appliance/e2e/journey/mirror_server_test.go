@@ -44,13 +44,15 @@ func builtImage(t *testing.T, name string) string {
 	return filepath.Join(repository(t), "build/images", name+".raw")
 }
 
-// quickDebian is debian-12 with norandmaps, for the reason given in make-cloud-image.
+// quickDebian is debian-12 with norandmaps and a longer wait for devices, for the reasons given in make-cloud-image.
 func quickDebian(t *testing.T) string {
 	image := filepath.Join(t.TempDir(), "debian.raw")
 	err := shell(`cp --sparse=always "$1" "$2"
 root="$2?offset=$(($(partx -g -o START -n 3 "$2") * 512))"
 debugfs -R 'cat /boot/grub/grub.cfg' "$root" | sed 's/ ro / ro norandmaps /' >"$2.cfg"
-printf 'cd /boot/grub\nrm grub.cfg\nwrite %s grub.cfg\n' "$2.cfg" | debugfs -w -f - "$root"
+printf '[Manager]\nDefaultDeviceTimeoutSec=600\n' >"$2.conf"
+printf '%s\n' 'cd /boot/grub' 'rm grub.cfg' "write $2.cfg grub.cfg" 'cd /etc/systemd' 'rm system.conf' "write $2.conf system.conf" | debugfs -w -f - "$root"
+debugfs -R 'cat /etc/systemd/system.conf' "$root" | grep -q ^DefaultDevice
 debugfs -R 'cat /boot/grub/grub.cfg' "$root" | grep -q norandmaps`, builtImage(t, "debian-12"), image)
 	if err != nil {
 		t.Fatal(err)
