@@ -615,7 +615,7 @@ test('at 320 pixels nothing runs off the side', async (t) => {
   await node.stallTwo();
   for (const hash of ['#/', `#/m/${machineIn.waiting}`, '#/images', '#/network', `#/w/${unknown.mac}`, '#/c', '#/a']) {
     await page.goto(base + hash);
-    await page.waitForSelector('#fleet:not([hidden]) tr[data-key], .card >> nth=0');
+    await page.waitForSelector('#fleet:not([hidden]) tr[data-key], .card:not([hidden]) >> nth=0');
     const [wide, is] = await page.evaluate(() => [document.documentElement.scrollWidth, innerWidth]);
     assert.ok(wide <= is, `${hash}: ${wide} px`);
   }
