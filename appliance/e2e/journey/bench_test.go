@@ -77,7 +77,7 @@ func (b *bench) lpmosOntoMirror() (from, to reading) {
 	b.importImage("debian-12", b.image)
 	b.haltAtRestart(b.machine.Name)
 	var made task
-	b.mustCall("POST", "/api/v1/tasks", map[string]any{"target_mac": b.machine.MAC, "os_type": "debian-12", "mirror": true}, &made)
+	b.mustCall("POST", "/api/v1/tasks", map[string]any{"target_mac": b.machine.MAC, "settings": map[string]any{"image": "debian-12", "mirror": true}}, &made)
 	approval := made.approval()
 	approval["disks"] = 2
 	from = b.read()
