@@ -20,6 +20,10 @@ import (
 func auditCommand(node *nodeFlags) *cobra.Command {
 	var filter client.AuditFilter
 	cmd := &cobra.Command{Use: "audit", Short: "List what people and nodes have done, newest first", Args: cobra.NoArgs,
+		Example: `  # What happened to a machine in the last week
+  lpmos audit --machine web-01 --since 7d
+  # Who erased what
+  lpmos audit --search erase`,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			all, err := c.SearchAudit(cmd.Context(), filter)
 			if err != nil {
@@ -68,8 +72,9 @@ func auditKinds(node *nodeFlags) *cobra.Command {
 func auditExport(node *nodeFlags) *cobra.Command {
 	var force, stored bool
 	cmd := &cobra.Command{Use: "export FILE", Short: "Write the whole audit to a file, one JSON document per line", Args: exactly(1, "the file to write, or - for standard output"),
-		Long: "Writes the audit, oldest record first. Each record holds the hash of the previous one, so an\n" +
-			"export, or just its last hash, proves later that nothing up to that point was changed.",
+		Long: "Writes the audit, oldest record first. Each record holds the hash of the previous one. So an export, or just its last " +
+			"hash, proves later that nothing up to that point was changed.",
+		Example: `  lpmos audit export audit.ndjson`,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			export := c.ExportAudit
 			if stored {
@@ -104,6 +109,7 @@ const maxAuditLine = 1 << 20
 
 func auditVerify(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "verify FILE", Short: "Check that nothing in an exported audit was changed, removed or reordered", Args: exactly(1, "a file written by lpmos audit export"),
+		Example: `  lpmos audit verify audit.ndjson`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f, err := os.Open(args[0])
 			if err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
-const batchExitHelp = "The exit code is 6 if a person still has to approve, or else 1 if a machine was left out or did not come up."
+const batchExitHelp = "The exit code is 6 if a person still has to approve. Otherwise it is 1 if a machine was left out or did not come up."
 
 func batchCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "batch", Short: "Follow, approve, reject or cancel what lpmos install or lpmos machine erase has started"}
@@ -28,7 +28,8 @@ func batchCommand(node *nodeFlags) *cobra.Command {
 			return node.print(cmd.OutOrStdout(), b, func(w io.Writer) { showBatch(w, b) })
 		})}
 	watch := &cobra.Command{Use: "watch BATCH", Short: "Show a batch's progress until it is done", Args: exactly(1, "a batch's id"),
-		Long: "Shows progress until the batch is done, and keeps waiting while it needs an approval.\nThe exit code is 1 unless every machine came up or was erased.",
+		Long: "Shows progress until the batch is done, and keeps waiting while it needs an approval. The exit code is 1 unless every " +
+			"machine came up or was erased.",
 		RunE: node.withBatch(func(cmd *cobra.Command, c *client.Client, b api.Batch) error {
 			b, err := awaitBatch(cmd, c, b, func(api.Batch) bool { return false })
 			if err != nil {
@@ -54,8 +55,12 @@ func (n *nodeFlags) withBatch(f func(*cobra.Command, *client.Client, api.Batch) 
 func batchApprove(node *nodeFlags) *cobra.Command {
 	var flags reviewFlags
 	cmd := &cobra.Command{Use: "approve BATCH", Short: "Review and approve the plans that wait in a batch", Args: exactly(1, "a batch's id"),
-		Long: "Shows the plans that need a second person, have changed, or belong to machines that netbooted later,\n" +
-			"and asks for the number of disks.\n\n" + batchExitHelp,
+		Long: "Shows the plans that wait in a batch, and asks for the number of disks. A plan waits if it needs a second person, if it " +
+			"has changed, or if its machine netbooted after the first review.\n\n" +
+			batchExitHelp,
+		Example: `  lpmos batch approve b-01kd3v7q8w
+  # In a script, provided that the batch erases 40 disks
+  lpmos batch approve b-01kd3v7q8w --confirm 40 --wait`,
 		RunE: node.withBatch(func(cmd *cobra.Command, c *client.Client, b api.Batch) error {
 			review, err := c.ReviewBatch(cmd.Context(), b.ID, flags.restart)
 			if err != nil {
@@ -77,6 +82,7 @@ func batchApprove(node *nodeFlags) *cobra.Command {
 
 func batchReject(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "reject BATCH", Short: "Reject the plans that wait in a batch; what is approved goes on", Args: exactly(1, "a batch's id"),
+		Example: `  lpmos batch reject b-01kd3v7q8w`,
 		RunE: node.withBatch(func(cmd *cobra.Command, c *client.Client, b api.Batch) error {
 			b, err := c.RejectBatch(cmd.Context(), b.ID)
 			if err != nil {
@@ -88,6 +94,7 @@ func batchReject(node *nodeFlags) *cobra.Command {
 
 func batchCancel(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "cancel BATCH", Short: "Cancel a batch's open tasks; running ones leave their disks half written or half erased", Args: exactly(1, "a batch's id"),
+		Example: `  lpmos batch cancel b-01kd3v7q8w`,
 		RunE: node.withBatch(func(cmd *cobra.Command, c *client.Client, b api.Batch) error {
 			open := itemsIn(b, "waiting", "running")
 			if err := table(cmd.ErrOrStderr(), func(w io.Writer) { showItems(w, open) }); err != nil {

@@ -15,22 +15,37 @@ import (
 )
 
 func installCommand(node *nodeFlags) *cobra.Command {
-	return installing(node, false, &cobra.Command{Use: "install MACHINE…|--select FILTER", Short: "Install many machines with one review and one approval",
-		Long: "Shows which disk would be erased on each machine, and asks for the number of disks. Disks that hold data\n" +
-			"are left out unless you give --erase-data. Settings come from the preset, and flags override them.\n" +
-			"An --image that the node lacks is fetched first, if lpmos image catalog lists it.\n\n" +
-			batchExitHelp + "\n\n" + filterHelp,
-		Example: "  lpmos install --select role=worker --preset web --wait\n  lpmos install db-1 db-2 --image debian-12 --ssh-keys team.pub --confirm 2\n" +
-			"  lpmos install db-3 --mirror --data 'raid=1 mount=/srv'\n" +
-			"  lpmos install web-3 --restart --erase-data --wait"})
+	return installing(node, false, &cobra.Command{Use: "install MACHINE…|--select FILTER", Short: "Install a system on machines, with one review and one approval",
+		Long: "Shows which disk would be erased on each machine, and asks for the number of disks. Disks that hold data are left out " +
+			"unless you give --erase-data.\n\n" +
+			"Settings come from the preset, and flags override them. If the node lacks the --image and lpmos image catalog lists it, " +
+			"it is fetched first.\n\n" +
+			batchExitHelp + "\n\n" +
+			filterHelp,
+		Example: `  # Install one machine, and wait until it is up
+  lpmos install web-01 --image debian-13 --ssh-keys ~/.ssh/id_ed25519.pub --wait
+  # Install all workers with the settings of a preset
+  lpmos install --select role=worker --preset web --wait
+  # In a script, provided that two disks are erased
+  lpmos install db-1 db-2 --preset db --confirm 2
+  # Mirror the system, and make a second mirror for data
+  lpmos install db-3 --mirror --data 'raid=1 mount=/srv'
+  # Restart a running machine, and replace what it has
+  lpmos install web-3 --restart --erase-data --wait`})
 }
 
 func reinstallCommand(node *nodeFlags) *cobra.Command {
 	return installing(node, true, &cobra.Command{Use: "reinstall MACHINE…|--select FILTER", Short: "Install machines again, each with its own settings",
-		Long: "Works as lpmos install does, but each machine gets the preset that its record names, or else the settings\n" +
-			"that it was installed with. Flags override them. Data disks that LPMOS has made are kept and mounted again, also\n" +
-			"with --erase-data, unless you give --old-data erase.\n\n" + batchExitHelp + "\n\n" + filterHelp,
-		Example: "  lpmos reinstall db-1 --restart --erase-data --wait\n  lpmos reinstall --select role=db --image debian-13 --dry-run"})
+		Long: "Works as lpmos install does, but each machine gets its own settings: the preset that its record names, or else the " +
+			"settings that it was installed with. Flags override them.\n\n" +
+			"Data disks that LPMOS has made are kept and mounted again, even with --erase-data. To erase them too, give --old-data " +
+			"erase.\n\n" +
+			batchExitHelp + "\n\n" +
+			filterHelp,
+		Example: `  # Restart a machine, and install it as it was installed before
+  lpmos reinstall db-1 --restart --erase-data --wait
+  # See what a newer system would mean for all database servers
+  lpmos reinstall --select role=db --image debian-13 --dry-run`})
 }
 
 // installing completes install and reinstall, which differ in where the settings come from.

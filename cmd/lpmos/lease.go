@@ -20,12 +20,14 @@ func leaseCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "lease", Short: "List the addresses in use, or release one"}
 	var all bool
 	list := &cobra.Command{Use: "list", Short: "List the addresses in use", Args: cobra.NoArgs,
-		Long: "kept     belongs to a known machine permanently; every node assigns it\n" +
-			"lent     leased by this node to an unknown machine, until the time shown\n" +
-			"reserved for a machine by this node's configuration\n" +
-			"resting  held back for a while, because another host was using it or it was just released: DETAIL says why\n" +
-			"ended    (with --all) expired; the machine gets it back if it asks before another one needs it\n\n" +
-			"Each node lists only its own leases; use --node to ask another one.",
+		Long: "Lists the addresses that this node knows to be in use. Each node lists only its own leases; use --node to ask another " +
+			"one. The states are:\n\n" +
+			"  kept      belongs to a known machine permanently; every node assigns it\n" +
+			"  lent      leased by this node to an unknown machine, until the time shown\n" +
+			"  reserved  for a machine, by this node's configuration\n" +
+			"  resting   held back for a while, because another host used it or it was just released\n" +
+			"  ended     expired, and only listed with --all\n\n" +
+			"A machine gets an ended lease back if it asks before another machine needs the address.",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			leases, err := c.Leases(cmd.Context(), all)
 			if err != nil {
@@ -46,11 +48,13 @@ func leaseCommand(node *nodeFlags) *cobra.Command {
 func leaseExport(node *nodeFlags) *cobra.Command {
 	var format string
 	cmd := &cobra.Command{Use: "export", Short: "Print addresses in use for another program: csv, dnsmasq or isc", Args: cobra.NoArgs,
-		Long: "csv      one line per address, with a header\n" +
-			"dnsmasq  a file for dnsmasq's dhcp-hostsfile: MAC,ADDRESS,NAME\n" +
-			"isc      host declarations for dhcpd.conf\n\n" +
-			"dnsmasq and isc list the kept, reserved and lent addresses whose MAC is known. A card\n" +
-			"that is moving to another address is listed once, with the new one.",
+		Long: "Prints the addresses in use in one of these formats:\n\n" +
+			"  csv      one line per address, with a header\n" +
+			"  dnsmasq  a file for dnsmasq's dhcp-hostsfile: MAC,ADDRESS,NAME\n" +
+			"  isc      host declarations for dhcpd.conf\n\n" +
+			"The formats dnsmasq and isc list the kept, reserved and lent addresses whose MAC is known. A card that is moving to " +
+			"another address is listed once, with the new one.",
+		Example: `  lpmos lease export --format dnsmasq > hosts.dhcp`,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			write, ok := leaseFormats[format]
 			if !ok {
@@ -150,8 +154,10 @@ func hostName(name string) string {
 
 func leaseRelease(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "release ADDRESS|MAC", Short: "Release an address that this node has leased or is holding back", Args: exactly(1, "an IPv4 address, or the MAC that has it"),
-		Long: "The machine is not notified and may keep using the address until it tries to renew it, so\n" +
-			"release only addresses that are no longer in use. The node logs who released it.",
+		Long: "Releases an address, so that another machine can get it. The machine that has it is not notified, and may keep using it " +
+			"until it tries to renew it. So release only addresses that are no longer in use. The node logs who released it.",
+		Example: `  lpmos lease release 10.0.0.123
+  lpmos lease release 52:54:00:12:34:56`,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			addr, err := leasedTo(cmd.Context(), c, args[0])
 			if err != nil {

@@ -24,6 +24,9 @@ import (
 func machineCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "machine", Short: "List and manage machines"}
 	show := &cobra.Command{Use: "show MACHINE", Short: "Show one machine: record, hardware, disks, network activity", Args: exactly(1, "a machine's id, name, MAC or serial"),
+		Example: `  lpmos machine show web-01
+  # Find the machine that has a network card
+  lpmos machine show 52:54:00:12:34:56`,
 		RunE: node.withMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
 			m, err := c.Machine(cmd.Context(), id)
 			if err != nil {
@@ -33,6 +36,13 @@ func machineCommand(node *nodeFlags) *cobra.Command {
 		})}
 	var accept bool
 	settle := &cobra.Command{Use: "settle MACHINE", Short: "Resolve an id conflict: they are two machines, or with --accept the same one", Args: exactly(1, "a machine's id, name, MAC or serial"),
+		Long: "A machine has an id conflict when hardware reports some of its ids (MACs, serial number, UUID) but differs in others. " +
+			"lpmos machine show prints the question. This command answers that they are two machines or, with --accept, that it is " +
+			"the same machine with parts replaced.",
+		Example: `  # They are two machines
+  lpmos machine settle web-01
+  # It is the same machine with a new mainboard
+  lpmos machine settle web-01 --accept`,
 		RunE: node.withMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
 			m, err := c.Settle(cmd.Context(), id, accept)
 			if err != nil {
@@ -50,6 +60,10 @@ func machineCommand(node *nodeFlags) *cobra.Command {
 			return c.Protect(ctx, id, false)
 		})
 	release := machineVerb(node, "release", "Let a machine netboot again after it was held because its agent never reported", "released", (*client.Client).Release)
+	protect.Example = `  lpmos machine protect db-1
+  lpmos machine protect --select role=db`
+	unprotect.Example = "  lpmos machine unprotect db-1"
+	release.Example = "  lpmos machine release web-01"
 	cmd.AddCommand(machineList(node), show, machineBoot(node), machineConsole(node), settle, release, machineAddress(node),
 		machineAdd(node), machineSet(node), machineRename(node), machineLabel(node), machineImport(node), machineExport(node),
 		withSelect(node, machineForget(node), "forget %s"), withSelect(node, protect, ""), withSelect(node, unprotect, "unprotect %s"),
@@ -67,8 +81,12 @@ func approvedText(install *api.ApprovedInstall) string {
 
 func machineForget(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "forget MACHINE", Short: "Forget a machine that has no open task", Args: exactly(1, "a machine's id, name, MAC or serial"),
-		Long: "Forgets a machine's record, addresses and BMC settings; its disks are not touched. It does not ask,\n" +
-			"except with --select. The machine is listed as a new one when it next netboots.",
+		Long: "Forgets a machine's record, addresses and BMC settings. Its disks are not touched: lpmos machine erase empties them. If " +
+			"the machine netboots again, it is listed as a new one.\n\n" +
+			"The command asks for a confirmation only with --select.",
+		Example: `  lpmos machine forget web-01
+  # Forget a whole rack, provided that it has 40 machines
+  lpmos machine forget --select rack=r7 --confirm 40`,
 		RunE: node.withMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
 			if err := c.DeleteMachine(cmd.Context(), id); err != nil {
 				return err

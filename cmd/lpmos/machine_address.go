@@ -16,9 +16,14 @@ func machineAddress(node *nodeFlags) *cobra.Command {
 	var clear bool
 	var mac string
 	cmd := &cobra.Command{Use: "address MACHINE [ADDRESS|--clear]", Short: "Assign a machine a fixed address on every node, or show its addresses",
-		Long: `Assigns a known machine a fixed address. Every node hands it out from the machine's next request on.
-The address must be in a network where nodes lease addresses, and either outside the range for new machines or
-the one the machine already has. --clear removes it, and the machine gets an address from the range again.`,
+		Long: "Assigns a known machine a fixed address. Every node hands it out from the machine's next request on.\n\n" +
+			"The address must be in a network where nodes lease addresses. It must lie outside the range for new machines, unless the " +
+			"machine has it already. After --clear, the machine gets an address from that range again.",
+		Example: `  # Show its addresses
+  lpmos machine address web-01
+  # Assign one, and take it away again
+  lpmos machine address web-01 10.0.0.51
+  lpmos machine address web-01 --clear`,
 		Args: func(_ *cobra.Command, args []string) error {
 			switch {
 			case len(args) == 0 || len(args) > 2:

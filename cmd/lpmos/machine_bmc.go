@@ -37,15 +37,23 @@ type bmcResult struct {
 func machineBMC(node *nodeFlags) *cobra.Command {
 	var o bmcOptions
 	cmd := &cobra.Command{Use: "bmc MACHINE [ADDRESS]|--select FILTER", Short: "Show or set how a machine's BMC is reached (admins only)",
-		Long: "Shows the settings of a BMC, or changes them and waits until they have been tried. ADDRESS is an address\n" +
-			"or host name within a BMC network (see lpmos bmc-network). ipmi://HOST or redfish://HOST chooses the\n" +
-			"protocol, and wol chooses Wake-on-LAN. A BMC without a user and password uses those of its network.\n" +
-			"webhook+https://HOST/PATH asks a program of yours, as for a PDU or a virtual machine; the password signs.",
-		Example: "  lpmos machine bmc web-3 10.0.9.13 --user root --ask-password\n" +
-			"  lpmos machine bmc --select rack=r7            # lists the addresses that the machines report\n" +
-			"  lpmos machine bmc --select rack=r7 --create-account   # for BMCs whose passwords you do not have\n" +
-			"  lpmos machine bmc --select rack=r7 --confirm\n" +
-			"  lpmos machine bmc --select rack=r7 --trust-certificates",
+		Long: "Shows the settings of a BMC, or changes them and waits until they have been tried. A BMC without a user and password of " +
+			"its own uses those of its network (see lpmos bmc-network). ADDRESS is one of these:\n\n" +
+			"  HOST                       an address or host name within a BMC network\n" +
+			"  ipmi://HOST                the same, but only with IPMI\n" +
+			"  redfish://HOST             the same, but only with Redfish\n" +
+			"  wol                        Wake-on-LAN, for a machine without a BMC\n" +
+			"  webhook+https://HOST/PATH  a program of yours, which switches a PDU or a virtual machine\n\n" +
+			"Requests to such a program are signed with the password.",
+		Example: `  # Set the address and the login of one BMC
+  lpmos machine bmc web-3 10.0.9.13 --user root --ask-password
+  # List the addresses that the machines of a rack report, and then use them
+  lpmos machine bmc --select rack=r7
+  lpmos machine bmc --select rack=r7 --confirm
+  # Have accounts created on BMCs whose passwords you do not have
+  lpmos machine bmc --select rack=r7 --create-account
+  # Trust their new certificates after a firmware update
+  lpmos machine bmc --select rack=r7 --trust-certificates`,
 		Args: o.check,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if o.account.create {

@@ -21,12 +21,18 @@ func machineBoot(node *nodeFlags) *cobra.Command {
 	var cancel, everyTime bool
 	var filter string
 	cmd := &cobra.Command{Use: "boot MACHINE|--select FILTER PROFILE", Short: "Boot a machine into a profile, at its next netboot or every time",
-		Long: "Boots a machine into a profile once, at its next netboot within an hour\n" +
-			"(if it erases, before the approval expires). If the profile can erase a disk,\n" +
-			"shows the plan and asks for the serial of the disk. Without a terminal give --yes with --expect-serial\n" +
-			"or with --plan-hash; anything else is refused. --select only takes profiles that erase nothing.\n\n" +
-			"With --every-time the machine boots the profile at every netboot, in place of its disk, until\n" +
-			"--every-time --cancel or an install ends that. The profile must erase nothing.",
+		Long: "Boots a machine into a profile once, at its next netboot. The request ends after an hour.\n\n" +
+			"If the profile can erase a disk, the command shows the plan and asks for the serial number of that disk, and the request " +
+			"ends when the approval expires. A script gives --yes instead, together with --expect-serial or --plan-hash. With " +
+			"--select, only profiles that erase nothing are allowed.\n\n" +
+			"With --every-time, the machine boots the profile at every netboot, in place of its disk. That lasts until you give " +
+			"--every-time --cancel or install the machine. The profile must erase nothing.",
+		Example: `  # Restart a machine into a rescue system
+  lpmos machine boot web-01 rescue --restart
+  # Take the request back
+  lpmos machine boot web-01 --cancel
+  # Run a whole rack from memory
+  lpmos machine boot --select rack=r7 live --every-time`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if everyTime { // --select with --cancel takes none
 				return nil

@@ -22,10 +22,11 @@ func machineCertificate(node *nodeFlags) *cobra.Command {
 	var number uint64
 	var output string
 	cmd := &cobra.Command{Use: "certificate MACHINE|--number N", Short: "Get the signed certificate of a machine's erase, to print or as JSON",
-		Long: "Writes the newest certificate as a page to print, or with --json as JSON. In a terminal, the page is\n" +
-			"saved in the current directory. Forgotten machines are found too: give a name, id, MAC, serial\n" +
-			"or asset tag, or the serial of a disk.\n\n" +
-			"For TLS certificates, see lpmos node certificates and lpmos machine bmc certificates.",
+		Long: "Writes the certificate of a machine's latest erase as a page to print, or with --json as JSON. At a terminal, the page " +
+			"is saved in the current directory.\n\n" +
+			"Name the machine by its name, id, MAC, serial number or asset tag, or by the serial number of a disk. Machines that were " +
+			"forgotten are found too.\n\n" +
+			"For TLS certificates, see lpmos node certificates and lpmos machine bmc --trust-certificates.",
 		Example: "  lpmos machine certificate web-1 --output web-1.html\n  lpmos machine certificate S4EVNX0M --json > web-1.json",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("number") {
@@ -184,6 +185,9 @@ func sinceErase(e api.CertificateSummary) string {
 
 func certificateExport(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "export DIR [MACHINE|DISK|BATCH]", Short: "Save certificates in a directory, each as a page and as JSON", Args: cobra.RangeArgs(1, 2),
+		Example: `  lpmos machine certificate export certificates
+  # Only those of one machine
+  lpmos machine certificate export certificates web-01`,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			dir, word := args[0], strings.Join(args[1:], "")
 			list, err := c.Certificates(cmd.Context(), word)

@@ -32,9 +32,9 @@ type verifiedCertificate struct {
 func certificateVerify(node *nodeFlags) *cobra.Command {
 	var authorityFlag, audit string
 	cmd := &cobra.Command{Use: "verify FILE", Short: "Check a certificate's signature, without any node", Args: exactly(1, "one certificate, as a page or as JSON"),
-		Long: "Checks that no byte of the file was changed, and that it was signed by the cluster that --authority or\n" +
-			"LPMOS_AUTHORITY names. Anybody can start a cluster and sign, so nothing passes without one of them.\n" +
-			"A genuine certificate may still say that data remains: read its result.",
+		Long: "Checks that no byte of the file was changed, and that it was signed by the cluster that --authority or LPMOS_AUTHORITY " +
+			"names. One of the two is required, because anybody can start a cluster and sign with it.\n\n" +
+			"A genuine certificate may still say that data remains, so read its result.",
 		Example: "  lpmos machine certificate verify web-1.html --authority 3f9c…\n  lpmos machine certificate verify web-1.json --authority lpmos-ca.pem --audit audit.ndjson",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			expected, err := readAuthority(authorityFlag)

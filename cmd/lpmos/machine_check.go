@@ -22,11 +22,13 @@ func machineCheck(node *nodeFlags) *cobra.Command {
 	var filter string
 	var asCSV, noTest bool
 	cmd := &cobra.Command{Use: "check MACHINE…|--select FILTER", Short: "Test memory, disks and link without writing anything, and compare the machines",
-		Long: "Tests the machines that wait in the agent, or that were asked to boot it, and prints one table with their\n" +
-			"health, their cables, and how they differ from their siblings and from what is expected. Other machines\n" +
-			"are shown with their last readings. Nothing is written, and no machine is restarted.\n\n" +
-			"The exit code is 1 if a machine is bad, not as expected or unlike its siblings. Otherwise it is 6 if\n" +
-			"a machine could not be tested, and else 0.\n\n" + filterHelp,
+		Long: "Tests the machines that wait in the agent, or that were asked to boot it. Other machines are shown with their last " +
+			"readings. Nothing is written, and no machine is restarted.\n\n" +
+			"The result is one table with their health, their cables, and how they differ from their siblings and from what is " +
+			"expected.\n\n" +
+			"The exit code is 1 if a machine is bad, not as expected or unlike its siblings. Otherwise it is 6 if a machine could not " +
+			"be tested, and 0 if all is well.\n\n" +
+			filterHelp,
 		Example: "  lpmos machine check --select rack=r7\n  lpmos machine check --select rack=r7 --no-test --csv > r7.csv",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 			order.Selection, err = selection(args, filter)

@@ -12,14 +12,14 @@ import (
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
-const eraseHelp = `Shows which disks would be erased and how, and asks for their number. Without --disk these are all disks in
-the machine. Disks on a storage network and virtual media are erased only if they are named.
-
-  quick   removes tables and signatures in seconds, so that Ceph or ZFS take the disks; the data can be recovered
-  clear   erases every sector that the machine can address, with the best command that each disk offers
-  purge   has each disk sanitize itself, spare areas included; a machine with a disk that cannot is left out
-
-The exit code is 6 if a person still has to approve, or else 1 if a machine was left out or was not erased.`
+const eraseHelp = "Shows which disks would be erased and how, and asks for their number. Without --disk, these are all disks in the " +
+	"machine. Disks on a storage network and virtual media are erased only if they are named. The methods are:\n\n" +
+	"  quick  removes partition tables and signatures in seconds; the data can be recovered\n" +
+	"  clear  erases every sector that the machine can address, with the disk's best command\n" +
+	"  purge  has each disk sanitize itself, spare areas included\n\n" +
+	"Use quick so that Ceph or ZFS take the disks. With purge, a machine is left out if one of its disks cannot sanitize " +
+	"itself.\n\n" +
+	"The exit code is 6 if a person still has to approve. Otherwise it is 1 if a machine was left out or was not erased."
 
 func machineErase(node *nodeFlags) *cobra.Command {
 	var req api.BatchRequest
@@ -28,8 +28,12 @@ func machineErase(node *nodeFlags) *cobra.Command {
 	var flags reviewFlags
 	cmd := &cobra.Command{Use: "erase MACHINE…|--select FILTER", Short: "Empty the disks of machines, with one review and one approval",
 		Long: eraseHelp + "\n\n" + filterHelp,
-		Example: "  lpmos machine erase web-3 --restart --wait\n  lpmos machine erase --select rack=7 --method purge --dry-run\n" +
-			"  lpmos machine erase osd-1 --method quick --disk hdd --confirm 12"}
+		Example: `  # Restart a machine into the agent, erase all its disks, and wait for the end
+  lpmos machine erase web-3 --restart --wait
+  # See what would happen to a rack
+  lpmos machine erase --select rack=7 --method purge --dry-run
+  # Free 12 hard disks for Ceph, without a question
+  lpmos machine erase osd-1 --method quick --disk hdd --confirm 12`}
 	cmd.RunE = node.with(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 		if req.Selection, err = selection(args, filter); err != nil {
 			return err

@@ -16,9 +16,15 @@ import (
 func machineImport(node *nodeFlags) *cobra.Command {
 	var o client.ImportOptions
 	cmd := &cobra.Command{Use: "import FILE", Short: "Declare or update machines from a host list", Args: exactly(1, "a host list, or - for standard input"),
-		Long: "Reads CSV, YAML, JSON, or the hosts of dnsmasq, ISC dhcpd or Kea. Importing a list again changes\n" +
-			"nothing. A bad row is reported with its line and does not stop the others; the exit code is then 1.\n" +
-			"An admin's list may have a column bmc_password, which is stored encrypted; delete the file afterwards.",
+		Long: "Reads a spreadsheet (.xlsx), CSV, YAML or JSON, or the hosts in a configuration of dnsmasq, ISC dhcpd or Kea. A FILE of " +
+			"- is standard input. Importing the same list again changes nothing.\n\n" +
+			"A bad row is reported with its line and does not stop the others. The exit code is then 1.\n\n" +
+			"An admin's list may have a column bmc_password. The passwords are stored encrypted; delete the file afterwards.",
+		Example: `  # See what a spreadsheet would change, and then import it
+  lpmos machine import rack7.xlsx --dry-run
+  lpmos machine import rack7.xlsx
+  # Keep columns that LPMOS does not know as labels
+  lpmos machine import hosts.csv --unknown-as-labels`,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			// Hide Stat: the client would announce the whole size of a file that a shell has partly read.
 			var list io.Reader = io.NopCloser(cmd.InOrStdin())

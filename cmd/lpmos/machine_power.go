@@ -40,12 +40,16 @@ type powerOptions struct {
 func machinePower(node *nodeFlags) *cobra.Command {
 	var o powerOptions
 	cmd := &cobra.Command{Use: "power MACHINE|--select FILTER " + strings.Join(powerVerbs, "|"), Short: "Switch machines on or off, restart them, or ask whether they are on",
-		Long: "Switches machines through their BMCs (see lpmos machine bmc) and waits until that is done. off and cycle\n" +
-			"ask the system to shut down, and cut the power if it takes longer than the policy allows. identify\n" +
-			"switches on the light at the front. The exit code is 1 if it failed for any machine. Ctrl-C only stops\n" +
-			"the waiting.",
-		Example: "  lpmos machine power web-3 cycle --netboot\n  lpmos machine power --select 'rack=r7 power=off' on",
-		Args:    o.parse,
+		Long: "Switches machines through their BMCs (see lpmos machine bmc), and waits until that is done. Ctrl-C only stops the " +
+			"waiting.\n\n" +
+			"The actions off and cycle ask the system to shut down, and cut the power if that takes longer than the policy allows. " +
+			"The action identify switches on the light at the front.\n\n" +
+			"The exit code is 1 if the action failed for any machine.",
+		Example: `  # Restart a machine into a network boot
+  lpmos machine power web-3 cycle --netboot
+  # Switch on what is off in a rack
+  lpmos machine power --select 'rack=r7 power=off' on`,
+		Args: o.parse,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if len(args) == 1 {
 				return o.switchSelected(cmd, node, c)

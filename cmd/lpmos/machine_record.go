@@ -114,8 +114,8 @@ func labelText(labels map[string]string) string {
 func machineAdd(node *nodeFlags) *cobra.Command {
 	var flags recordFlags
 	cmd := &cobra.Command{Use: "add NAME --mac MAC|--serial SERIAL", Short: "Declare a machine before it arrives", Args: exactly(1, "a name for the machine"),
-		Long: "Declares a machine. It is listed as expected until it netboots. If a machine with this MAC or serial\n" +
-			"is already known, its name and record are updated.",
+		Long: "Declares a machine. It is listed as expected until it netboots. If a machine with this MAC or serial number is already " +
+			"known, its name and record are updated.",
 		Example: "  lpmos machine add web-01 --mac 52:54:00:12:34:56 --address 10.0.0.51/24 --label role=web,rack=r7",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			rec, err := flags.record(cmd)
@@ -169,6 +169,9 @@ func machineSet(node *nodeFlags) *cobra.Command {
 
 func machineRename(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "rename MACHINE NAME", Short: "Rename a machine; an installed system keeps its host name", Args: exactly(2, "a machine and its new name"),
+		Example: `  lpmos machine rename web-01 web-51
+  # Name a machine that is only known by its MAC
+  lpmos machine rename 52:54:00:12:34:56 db-1`,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if args[1] == "" {
 				return &usageError{errors.New("the new name is empty")}

@@ -17,13 +17,16 @@ import (
 
 const filterHelp = `A filter is a list of terms, all of which have to match:
 
-  role=worker       a label or field has this value; r1,r2 means either, and * matches anything
-  disk:S4EV         a field contains this text
-  is:protected      also is:stalled, is:unseen, is:degraded, is:out-of-service and needs:you
-  power=off         also power=on and power=unknown
-  memory>128G       also cores, disks, nvme=2x960G, links=2x25G, health:bad and switch=leaf-7
-  web               this text appears anywhere
-  -rack=r7          the term does not match`
+  role=worker   a label or field has this value
+  rack=r1,r2    it has either value
+  name=web-*    the star stands for any text
+  disk:S4EV     a field contains this text
+  web           this text appears anywhere
+  -rack=r7      the term does not match
+  state=failed  also expected, discovered, waiting, installing, installed and more
+  is:protected  also is:stalled, is:unseen, is:degraded, is:out-of-service and needs:you
+  power=off     also power=on and power=unknown
+  memory>128G   also cores>=32, disks=4, nvme=2x960G, links=2x25G, health:bad, switch=leaf-7`
 
 func selectFlag(cmd *cobra.Command, filter *string) {
 	cmd.Flags().StringVar(filter, "select", "", "the machines that match this `filter`, such as 'role=worker rack=r7'")

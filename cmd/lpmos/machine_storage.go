@@ -11,8 +11,10 @@ import (
 
 func machineAcceptStorage(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "accept-storage MACHINE", Short: "Stop the alarm about an array or mount that was removed on purpose", Args: exactly(1, "a machine's id, name, MAC or serial"),
-		Long: "Accepts the faults that the machine's system reports of its storage now, such as a planned array that is missing.\n" +
-			"Any other fault raises the alarm again. A lost disk cannot be accepted: replace it, or take it out of its arrays.",
+		Long: "Accepts the faults that the machine's system now reports about its storage, such as a planned array that is missing. Any " +
+			"other fault raises the alarm again.\n\n" +
+			"A lost disk cannot be accepted: replace it, or take it out of its arrays.",
+		Example: `  lpmos machine accept-storage db-1`,
 		RunE: node.withMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
 			m, err := c.Machine(cmd.Context(), id)
 			if err != nil {

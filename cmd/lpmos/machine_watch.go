@@ -20,9 +20,11 @@ import (
 // watchCommand follows one machine from its first DISCOVER on.
 func watchCommand(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "watch MAC|MACHINE", Short: "Follow one machine as it boots, and see why it stalls",
-		Long: "Prints each step of a machine, from its first network request to its running system: past events\n" +
-			"first, then new ones as they happen. Any node reports what the whole cluster sees. If the MAC has not\n" +
-			"been seen yet, the command waits for it. With --json each line is a JSON document.",
+		Long: "Prints each step of a machine, from its first network request to its running system. Past steps come first, and then new " +
+			"ones as they happen. If the MAC has not been seen yet, the command waits for it.\n\n" +
+			"Any node reports what the whole cluster sees. With --json, each line is a JSON document.",
+		Example: `  lpmos watch web-01
+  lpmos watch 52:54:00:12:34:56`,
 		Args: exactly(1, "a machine's MAC, id or name"),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			w := &machineWatch{out: cmd.OutOrStdout(), json: node.json, printed: map[momentKey]bool{}, nodes: &ring{named: c}}

@@ -19,8 +19,12 @@ import (
 
 func taskCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "task", Short: "Create, approve and follow installs and erases"}
+	cancel := taskVerb(node, "cancel", "Cancel a task; one that is running leaves its disks half written or half erased", (*client.Client).CancelTask)
+	cancel.Example = `  lpmos task cancel web-14
+  # Cancel the tasks of a rack, provided that it has at most 40 machines
+  lpmos task cancel --select rack=r7 --confirm 40`
 	cmd.AddCommand(taskList(node), taskShow(node), taskCreate(node), taskApprove(node), taskReject(node),
-		withSelect(node, taskVerb(node, "cancel", "Cancel a task; one that is running leaves its disks half written or half erased", (*client.Client).CancelTask), "cancel the tasks of %s"),
+		withSelect(node, cancel, "cancel the tasks of %s"),
 		withSelect(node, taskRetry(node), ""), withSelect(node, taskScan(node), ""),
 		taskDelete(node), taskWatch(node))
 	return cmd
@@ -60,6 +64,7 @@ func taskList(node *nodeFlags) *cobra.Command {
 func taskShow(node *nodeFlags) *cobra.Command {
 	var whole bool
 	cmd := &cobra.Command{Use: "show TASK", Short: "Show one task with its plan and log", Args: exactly(1, "a task's id"),
+		Example: `  lpmos task show web-14`,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			t, err := c.Task(cmd.Context(), args[0])
 			if err != nil {
@@ -155,20 +160,24 @@ func taskCreate(node *nodeFlags) *cobra.Command {
 	var settings settingsFlags
 	var whole bool
 	net := fleet.NetworkConfig{}
-	cmd := &cobra.Command{Use: "create --mac MAC --os NAME [--os-version VERSION]", Short: "Request an install; it still has to be approved", Args: cobra.NoArgs,
-		Long: `Requests an install; it still has to be approved. Without --disk it uses the smallest disk that fits. --disk takes
-one disk by its serial number, WWN or /dev/disk/by-path/…, or a rule that suits many machines. All its terms have to
-match; if several disks do, the smallest is used unless the rule says largest:
-
-  smallest, largest                      by size
-  nvme, ssd, hdd, sata, sas, usb         by kind; usb disks are used only if asked for
-  model=TEXT, vendor=TEXT                by name or part of it; * matches anything
-  '<1TB', '>=400GB', 400GB-1TB           by size
-  not                                    before any term except smallest and largest
-
-For example: --disk 'ssd <1TB not usb'. The plan names the chosen disk, and the approval covers only that disk.
-With --mirror, a rule picks two disks that are alike, and SERIAL,SERIAL names them. The approval covers both.
-User data may be compressed with gzip.`,
+	cmd := &cobra.Command{Use: "create --machine MACHINE|--mac MAC --image NAME|--preset NAME", Short: "Request an install; it still has to be approved", Args: cobra.NoArgs,
+		Long: "Requests an install on one machine, which lpmos task approve then has to approve. lpmos install does both in one step, " +
+			"and for many machines.\n\n" +
+			"Without --disk, the smallest disk that fits is used. --disk takes a serial number, a WWN, a path such as " +
+			"/dev/disk/by-path/…, or a rule that suits many machines. A disk has to match all terms of a rule:\n\n" +
+			"  smallest, largest               which to take if several match; by default the smallest\n" +
+			"  nvme, ssd, hdd, sata, sas, usb  by kind; usb disks are used only if asked for\n" +
+			"  model=TEXT, vendor=TEXT         by name or part of it; * matches anything\n" +
+			"  <1TB, >=400GB, 400GB-1TB        by size\n" +
+			"  not                             before any term except smallest and largest\n\n" +
+			"The plan names the chosen disk, and the approval covers only that disk. With --mirror, a rule picks two disks that are " +
+			"alike, or SERIAL,SERIAL names them, and the approval covers both.\n\n" +
+			"User data may be compressed with gzip.",
+		Example: `  lpmos task create --machine web-01 --image debian-13 --ssh-keys team.pub
+  # For a machine that has not been seen yet, with the settings of a preset
+  lpmos task create --mac 52:54:00:12:34:56 --preset web --hostname web-02
+  # Choose the disk by a rule
+  lpmos task create --machine db-1 --preset db --disk 'ssd <1TB not usb'`,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) (err error) {
 			if req.TargetMAC == "" && req.MachineID == "" {
 				return &usageError{errors.New("say which machine: --mac or --machine")}
@@ -227,9 +236,13 @@ func taskApprove(node *nodeFlags) *cobra.Command {
 	var a approvalFlags
 	var restart, whole bool
 	cmd := &cobra.Command{Use: "approve TASK", Short: "Approve a task's plan, which erases the disk",
-		Long: "Shows the plan and asks for the serial number of the disk to erase, or its WWN or path if it has\n" +
-			"none. Without a terminal give --yes with --expect-serial or with --plan-hash; anything else is refused. If a\n" +
-			"second person has to approve too, nothing is erased until they do, and the exit code is 6.",
+		Long: "Shows the plan and asks for the serial number of the disk to erase, or for its WWN or path if it has none. A script " +
+			"gives --yes instead, together with --expect-serial or --plan-hash.\n\n" +
+			"If a second person has to approve too, nothing is erased until they do, and the exit code is 6.",
+		Example: `  # Read the plan, and type the serial number of the disk
+  lpmos task approve web-14
+  # In a script
+  lpmos task approve web-14 --yes --expect-serial S4EVNX0M123456`,
 		Args: exactly(1, "a task's id"),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			t, err := c.ReviewTask(cmd.Context(), args[0], restart)
@@ -317,6 +330,7 @@ func noPlan(t api.Task) error {
 func taskReject(node *nodeFlags) *cobra.Command {
 	var notes string
 	cmd := &cobra.Command{Use: "reject TASK", Short: "Reject a task's plan; the machine boots its own disk", Args: exactly(1, "a task's id"),
+		Example: `  lpmos task reject web-14 --notes 'this is the wrong disk'`,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			t, err := c.Decide(cmd.Context(), args[0], api.Decision{Notes: notes})
 			if err != nil {
@@ -342,7 +356,8 @@ func taskVerb(node *nodeFlags, verb, short string, do func(*client.Client, conte
 
 func taskDelete(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "delete TASK", Short: "Delete a task", Args: exactly(1, "a task's id"),
-		RunE: node.act("deleted", (*client.Client).DeleteTask)}
+		Example: `  lpmos task delete t-01kd3v7q8w5e2r9t4y6x1z0abc`,
+		RunE:    node.act("deleted", (*client.Client).DeleteTask)}
 }
 
 // taskWatch prints one line per event until it is interrupted.

@@ -43,11 +43,19 @@ func laterNote(s *api.Start) string {
 }
 
 func taskRetry(node *nodeFlags) *cobra.Command {
-	return startingTask(node, "retry", "Try a finished task again, which needs a new approval, or repeat the failed start of its machine")
+	cmd := startingTask(node, "retry", "Try a task again that has failed or ended")
+	cmd.Long = "Opens a finished task again, which then needs a new approval. If the task is still open and its machine " +
+		"could not be started, the request to its BMC is repeated instead."
+	cmd.Example = `  lpmos task retry web-14
+  lpmos task retry --select state=failed`
+	return cmd
 }
 
 func taskScan(node *nodeFlags) *cobra.Command {
-	return startingTask(node, "scan", "Have a waiting task's machine report its hardware again, as after a disk was replaced")
+	cmd := startingTask(node, "scan", "Have a waiting task's machine report its hardware again")
+	cmd.Example = `  # After a disk was replaced
+  lpmos task scan web-14 --restart`
+	return cmd
 }
 
 // startingTask is a command after which a task's machine may have to netboot.
