@@ -579,8 +579,10 @@ func TestDisabledUser(t *testing.T) {
 func scripts(t *testing.T) map[string]string {
 	t.Helper()
 	out := map[string]string{}
-	names, err := fs.Glob(Static(), "*.js")
-	if err != nil || len(names) < 10 {
+	names, _ := fs.Glob(Static(), "*.js")
+	inFolders, err := fs.Glob(Static(), "*/*.js")
+	names = append(names, inFolders...)
+	if err != nil || len(inFolders) == 0 {
 		t.Fatalf("%d scripts (%v)", len(names), err)
 	}
 	for _, name := range names {

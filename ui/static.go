@@ -17,7 +17,10 @@ import (
 	"github.com/lpmos/lpmos/ui/api"
 )
 
+// The folders are named one by one, because static/test stays out.
+//
 //go:embed static/*.html static/*.js static/*.css static/*.svg
+//go:embed static/lib
 var embedded embed.FS
 
 // Static returns the embedded dashboard.

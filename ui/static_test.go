@@ -2,6 +2,8 @@ package ui
 
 import (
 	"io"
+	"io/fs"
+	"os"
 	"path"
 	"regexp"
 	"strings"
@@ -95,5 +97,22 @@ func TestPageBuildsNoMarkupFromStrings(t *testing.T) {
 				t.Errorf("%s has %s", name, never)
 			}
 		}
+	}
+}
+
+// The browser tests read the files from the disk, so they would not miss a folder that static.go forgets.
+func TestEveryFileOfThePageIsEmbedded(t *testing.T) {
+	t.Parallel()
+	err := fs.WalkDir(os.DirFS("static"), ".", func(name string, _ fs.DirEntry, err error) error {
+		if name == "test" {
+			return fs.SkipDir
+		}
+		if _, missing := fs.Stat(Static(), name); missing != nil && name != "package.json" {
+			t.Errorf("static/%s is not embedded: name it in static.go", name)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
 }

@@ -29,7 +29,7 @@ export class Page {
     this.body = h('tbody', { role: 'rowgroup' });
     this.held = h('div.wide', { tabIndex: 0, role: 'region', aria: { label: 'Images on the nodes' } });
     this.expiry = h('div');
-    root.replaceChildren(h('article.sheet.broad', null,
+    root.replaceChildren(h('article.sheet', null,
       h('header', null, h('h1', null, 'Cluster'), this.says, h('div.actions', null, h('a', { href: '#/doctor' }, 'Check this node'), this.add)),
       h('section.card', null, h('div.wide', { tabIndex: 0, role: 'region', aria: { label: 'Nodes' } },
         // Explicit roles: on a narrow screen they are not laid out as a table.

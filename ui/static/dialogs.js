@@ -3,6 +3,7 @@
 
 import { api, Refused } from './api.js';
 import { h, state } from './html.js';
+import { linked } from './lib/manual.js';
 import { phases } from './row.js';
 import { text } from './text.js';
 
@@ -31,7 +32,7 @@ export function show(o) {
 /** What went wrong, why, and what now. @param {unknown} e */
 export function errorNote(e) {
   const r = e instanceof Refused ? e : new Refused(0, { detail: String(e) });
-  return h('div.note.bad', { role: 'alert' }, h('p', null, r.message),
+  return h('div.note.bad', { role: 'alert' }, h('p', null, linked(r.message)),
     r.changed.length > 0 && h('ul', null, r.changed.map((c) => h('li', null, c))));
 }
 

@@ -53,6 +53,8 @@ export class Header {
   #tab() {
     const { store: { cluster }, list, router } = this.app;
     const needs = list.tally.counts.needs + (cluster?.problems?.length ?? 0) + (cluster?.alarms?.length ?? 0);
+    setText($('needs'), list.tally.counts.needs.toLocaleString('en'));
+    setAttrs($('needs'), { title: `${list.tally.counts.needs} need a person` }).hidden = !list.tally.counts.needs;
     const title = `${needs ? `(${needs}) ` : ''}${router.title} – ${text.title}`;
     if (document.title !== title) document.title = title;
     const icon = needs ? 'icon-needs.svg' : 'icon.svg';
@@ -69,7 +71,7 @@ export class Header {
     setText($('link-text'), socket.live ? `${name} · ${socket.node}` : wait > 0 && store.known ? text.asOf(clock(store.heard), wait) : name);
     $('link').title = socket.link === 'offline' ? text.offlineNow : `${socket.node} ${socket.version}`.trim();
     $('now').hidden = wait <= 0;
-    setText($('who'), socket.who?.name ?? '');
+    setText($('who-name'), socket.who?.name ?? '');
     $('who').hidden = !socket.who;
     for (const id of ['new-task', 'import', 'add']) Object.assign($(id), { disabled: Boolean(why()), title: why() });
   }

@@ -1,9 +1,11 @@
-// Addresses: #/ is the list, with its filter, order, grouping and view; #/PLACE/ID is a page.
+// Addresses: #/ is the list, with its filter, order, grouping and view; #/PLACE/ID is a page, and
+// #/PLACE/ID/TAB one of its tabs.
 
 import { $ } from './columns.js';
 
-/** For each place: its module, the tab that it belongs to, and its title unless the page has one. */
+/** For each place: its module, its entry in the navigation, and its title unless the page has one. */
 const places = new Map([
+  ['overview', ['overview/overview', 'overview', 'Overview']],
   ['m', ['machine', 'fleet', 'Machine']],
   ['t', ['machine', 'fleet', 'Task']],
   ['console', ['console', 'fleet', 'Console']],
@@ -16,12 +18,15 @@ const places = new Map([
   ['doctor', ['doctor', 'c', 'Checks']],
   ['a', ['audit', 'a', 'Audit']],
   ['certificates', ['erase_certificates', 'a', 'Certificates']],
+  ['settings', ['settings/settings', 'settings', 'Settings']],
   ['u', ['access', '', 'Access']],
 ]);
 
 export class Router {
   /** "list", or the hash of the page. */
   here = '';
+  /** The tab of that page, or "". A change of tab keeps the page, which finds it here at its next paint. */
+  tab = '';
   #title = '';
   #scrolled = 0;
 
@@ -40,12 +45,17 @@ export class Router {
     if (document.body.dataset.link === 'signed-out') return;
     const { app } = this, from = this.here;
     const [path, search] = location.hash.split(/\?(.*)/);
-    const [, place = '', id = ''] = path.split('/');
-    const [name, tab, title] = places.get(place) ?? ['', 'fleet', ''];
-    for (const a of document.querySelectorAll('.places a')) {
-      if (a.getAttribute('data-place') === tab) a.setAttribute('aria-current', 'page'); else a.removeAttribute('aria-current');
+    const [, place = '', id = '', tab = ''] = path.split('/');
+    const [name, section, title] = places.get(place) ?? ['', 'fleet', ''];
+    markSection(section);
+    const page = tab ? `#/${place}/${id}` : location.hash;
+    const here = this.here = name ? page : 'list';
+    const onlyTheTab = here === from && tab !== this.tab && app.page;
+    this.tab = tab;
+    if (onlyTheTab) {
+      app.dirty();
+      return;
     }
-    const here = this.here = name ? location.hash : 'list';
     this.#title = title;
     if (from === 'list') this.#scrolled = scrollY;
     app.page?.leave?.();
@@ -64,5 +74,19 @@ export class Router {
     app.page = new module.Page($('page'), app, decodeURIComponent(id), place);
     $('main').focus({ preventScroll: true });
     app.dirty();
+  }
+}
+
+/** @param {string} section */
+function markSection(section) {
+  for (const a of document.querySelectorAll('.places a')) {
+    if (a.getAttribute('data-place') !== section) {
+      a.removeAttribute('aria-current');
+      continue;
+    }
+    a.setAttribute('aria-current', 'page');
+    // On a phone the entries scroll sideways. scrollIntoView would also move where the Tab key starts.
+    const link = /** @type {HTMLElement} */ (a), places = /** @type {HTMLElement} */ (a.parentElement);
+    places.scrollLeft = link.offsetLeft - (places.clientWidth - link.offsetWidth) / 2;
   }
 }

@@ -4,6 +4,8 @@
 
 import { api, Refused } from './api.js';
 import { h } from './html.js';
+import { command } from './lib/command.js';
+import { manual } from './lib/manual.js';
 import { text } from './text.js';
 
 const words = text.signIn;
@@ -66,7 +68,9 @@ export async function open(says = '') {
   field('password', words.password, { type: 'password', autocomplete: setup ? 'new-password' : 'current-password', maxLength: 1024 }, setup ? words.passwordHint : ''),
   wrong, h('div.actions', null, button));
   document.body.replaceChildren(h('main.signin', { id: 'signin' }, h('article.sheet', null,
-    h('header', null, h('h1', null, setup ? words.setUpTitle : words.title)),
-    h('section.card', null, form), h('p.soft', null, words.lost))));
+    h('p.brand', null, h('span.mark', { aria: { hidden: 'true' } }), 'LPMOS'),
+    h('section.card', null, h('h1', null, setup ? words.setUpTitle : words.title), form),
+    h('section.soft', null, h('p', null, words.lost), command('sudo lpmos login-link')),
+    h('p', null, manual('access', 'Signing in, in the manual')))));
   fields[0].focus();
 }

@@ -59,7 +59,7 @@ export const text = {
     wrong: 'Wrong name or password, or the account is disabled.',
     ended: 'Your session has ended. Sign in again.',
     oldLink: 'That link has been used or has expired. For a new one, run lpmos login-link on the node.',
-    lost: 'No password? Run lpmos login-link on the node for a one-time sign-in link.',
+    lost: 'No password? On the node, this prints a link that signs you in:',
     setUpTitle: 'Set up', setUp: 'Create the administrator account', nobody: 'There are no accounts yet.',
     code: 'Setup code', codeHint: 'Printed when the node started. For a new one, run lpmos setup-code there.',
     wrongCode: 'That code is wrong, has been used or has expired. For a new one, run lpmos setup-code on the node.',
