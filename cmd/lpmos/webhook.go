@@ -12,6 +12,8 @@ import (
 func webhookCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "webhook", Short: "Send every change to other programs"}
 	add := &cobra.Command{Use: "add NAME URL", Short: "Add a webhook, or give it a new URL and secret", Args: cobra.ExactArgs(2),
+		Example: `  # Send every change to an inventory system
+  lpmos webhook add cmdb https://cmdb.example.net/lpmos`,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			hook, err := c.PutWebhook(cmd.Context(), args[0], args[1])
 			if err != nil {
@@ -23,6 +25,7 @@ func webhookCommand(node *nodeFlags) *cobra.Command {
 			})
 		})}
 	list := &cobra.Command{Use: "list", Short: "List webhooks and what they have yet to receive", Args: cobra.NoArgs,
+		Example: `  lpmos webhook list`,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			hooks, err := c.Webhooks(cmd.Context())
 			if err != nil {
@@ -36,6 +39,7 @@ func webhookCommand(node *nodeFlags) *cobra.Command {
 			})
 		})}
 	remove := &cobra.Command{Use: "delete NAME", Short: "Delete a webhook", Args: cobra.ExactArgs(1),
+		Example: `  lpmos webhook delete cmdb`,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if err := c.DeleteWebhook(cmd.Context(), args[0]); err != nil {
 				return err
