@@ -20,12 +20,12 @@ var (
 	joinCommand  = regexp.MustCompile(`lpmos up --join (\S+) (\S+)`)
 )
 
-// The commands of docs/year.md run from top to bottom and print what the page shows. After each
+// The commands of docs/runbook.md run from top to bottom and print what the page shows. After each
 // section the cluster is whole, and it has lost nothing but what the page says.
-func TestAYearWithThreeNodes(t *testing.T) {
+func TestTheRunbook(t *testing.T) {
 	t.Parallel()
 	isolated(t, func() {
-		page, err := os.ReadFile(filepath.Join(repository(t), "docs/year.md"))
+		page, err := os.ReadFile(filepath.Join(repository(t), "docs/runbook.md"))
 		if err != nil {
 			t.Fatal(err)
 		}
