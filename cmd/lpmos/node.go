@@ -20,8 +20,8 @@ import (
 func nodeCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "node", Short: "Manage the nodes of the cluster"}
 	cmd.AddCommand(nodeToken(node), nodeList(node), nodeShow(node),
-		nodeVerb(node, "promote", "Make a node a voter", "promoted", (*client.Client).Promote),
-		nodeVerb(node, "demote", "Make a node a standby; it still serves machines and users", "demoted", (*client.Client).Demote),
+		nodeVerb(node, "promote", "Make a node a voter", "promoted", "Give n3 a vote", (*client.Client).Promote),
+		nodeVerb(node, "demote", "Make a node a standby; it still serves machines and users", "demoted", "Take the vote from n3", (*client.Client).Demote),
 		nodeTransfer(node), nodeRemove(node), nodeIntroduce(node), nodeAuthority(node), nodeCertificates(node), nodeRenew(node))
 	return cmd
 }
@@ -29,6 +29,10 @@ func nodeCommand(node *nodeFlags) *cobra.Command {
 func nodeToken(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "token", Short: "Print the command that joins a new node to the cluster", Args: cobra.NoArgs,
 		Long: "Prints the command to run on the new node. Its token can be used once.",
+		Example: "  # Print the command, then run it as root on the new host\n" +
+			"  lpmos node token\n" +
+			"  # The token and the address alone, for a script\n" +
+			"  lpmos node token --json",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			t, err := c.NewToken(cmd.Context())
 			if err != nil {
@@ -46,6 +50,8 @@ func nodeToken(node *nodeFlags) *cobra.Command {
 
 func nodeList(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "list", Short: "List the nodes of the cluster", Args: cobra.NoArgs,
+		Example: "  # See which node leads, and whether all are reachable\n" +
+			"  lpmos node list",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			v, err := c.Cluster(cmd.Context())
 			if err != nil {
@@ -93,6 +99,8 @@ func roundTrip(m api.Member, here string) string {
 
 func nodeShow(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "status", Short: "Show the cluster as this node sees it, and which node holds which image", Args: cobra.NoArgs,
+		Example: "  # See whether every node has a copy of each image\n" +
+			"  lpmos node status",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			v, err := c.Cluster(cmd.Context())
 			if err != nil {
@@ -189,8 +197,9 @@ func member(ctx context.Context, c *client.Client, word string) (api.Member, err
 }
 
 // nodeVerb is a command that does one thing to one node.
-func nodeVerb(node *nodeFlags, verb, short, done string, do func(*client.Client, context.Context, string) error) *cobra.Command {
+func nodeVerb(node *nodeFlags, verb, short, done, example string, do func(*client.Client, context.Context, string) error) *cobra.Command {
 	return &cobra.Command{Use: verb + " NODE", Short: short, Args: exactly(1, "a node's name or id"),
+		Example: "  # " + example + "\n  lpmos node " + verb + " n3",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			m, err := member(cmd.Context(), c, args[0])
 			if err != nil {
@@ -215,6 +224,8 @@ func nodeIntroduce(node *nodeFlags) *cobra.Command {
 		Long: "Tells the node at ADDRESS where this one is. Run it on the host of every node but one, with the new\n" +
 			"cluster address of that one. It needs no majority. Nodes find each other without it if they share\n" +
 			"an IPv4 network, or if one of them kept its address.",
+		Example: "  # On the host of n2 and of n3: n1 is now at 10.1.0.1\n" +
+			"  lpmos node introduce 10.1.0.1:4747",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if err := c.Introduce(cmd.Context(), args[0]); err != nil {
 				return err
@@ -228,6 +239,10 @@ func nodeIntroduce(node *nodeFlags) *cobra.Command {
 func nodeTransfer(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "transfer-leadership [NODE]", Short: "Hand leadership to the named node, or to any other voter",
 		Args: atMostOneNode,
+		Example: "  # Before you restart the leader's host\n" +
+			"  lpmos node transfer-leadership\n" +
+			"  # Let n2 lead\n" +
+			"  lpmos node transfer-leadership n2",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			to := ""
 			if len(args) == 1 {
@@ -277,6 +292,10 @@ func nodeRemove(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "remove NODE", Short: "Remove a node from the cluster permanently", Args: exactly(1, "a node's name or id"),
 		Long: "Removes a node from the cluster. It loses its vote and gets no more updates; to return, it has to\n" +
 			"join again with an empty data directory. Machines that only this node can reach no longer netboot.",
+		Example: "  # Remove n3, after typing its name\n" +
+			"  lpmos node remove n3\n" +
+			"  # In a script\n" +
+			"  lpmos node remove n3 --yes",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			m, err := member(cmd.Context(), c, args[0])
 			if err != nil {

@@ -1,0 +1,197 @@
+// The dialog that adds an image: a file from this computer, or a URL that the node downloads.
+// An import goes on when the dialog is closed, and the Images page then shows it.
+
+import { api, Refused } from '../api.js';
+import { show } from '../dialogs.js';
+import { field, showError, textInput } from '../fields.js';
+import { h } from '../html.js';
+import { imageName } from '../imagename.js';
+import { manual } from '../lib/manual.js';
+import { styles } from '../styles.js';
+import { bytes } from '../text.js';
+import { Progress } from './progress.js';
+
+await styles('images/images.css');
+
+/** The largest file that can be an image, in bytes; the node refuses others, too. */
+const largest = 64 * 2 ** 30;
+
+/** The uploads of this browser tab that are under way, by the name of the image. @type {Map<string, AbortController>} */
+export const uploads = new Map();
+
+/** Opens the import of a file that was dropped or chosen. @param {any} app @param {File} file */
+export function importFile(app, file) {
+  const why = app.why('admin');
+  if (why) app.header.warn(`${file.name} was not imported as an image. ${why}`);
+  else if (!document.querySelector('dialog[open]')) new ImportDialog(app, '').choose(file);
+}
+
+/** @param {any} app @param {string} [name] of the image, if it is known already */
+export function open(app, name = '') {
+  if (!document.querySelector('dialog[open]')) new ImportDialog(app, name);
+}
+
+/** @param {string} location @param {string} message */
+const refusal = (location, message) => new Refused(400, { errors: [{ location, message }] });
+
+class ImportDialog {
+  /** @type {File|undefined} */ file;
+  /** The name that was last derived from the file or URL. */
+  guessed = '';
+  progress = new Progress('Import');
+
+  /** @param {any} app @param {string} name */
+  constructor(app, name) {
+    this.app = app;
+    this.picker = h('input', { type: 'file', id: 'image-file', hidden: true, onchange: () => this.choose(this.picker.files[0]) });
+    this.zone = h('div.image-zone');
+    this.url = textInput({ type: 'url', placeholder: 'https://…', oninput: () => this.guess(this.url.value.trim()) });
+    this.name = textInput({ value: name, placeholder: 'debian-13', oninput: () => this.sayReplaced() });
+    this.digest = textInput({ className: 'mono' });
+    this.sums = textInput({ placeholder: 'auto, or https://…' });
+    this.urlField = field('url', 'Or let the node download it', this.url);
+    this.sumsField = field('sums', 'Checksum list', this.sums, 'auto uses the list next to the image. It shows that the download is intact, not that the server can be trusted.');
+    this.replaces = h('p.note', { role: 'status', hidden: true });
+    this.form = h('fieldset.image-form', { aria: { label: 'Image' } },
+      h('div.field', { data: { field: 'file' } }, this.zone, this.picker, h('span.wrong', { aria: { live: 'polite' } })), this.urlField,
+      field('name', 'Name', this.name, 'What you choose it by in an install. Use a–z, digits and . - _ only.'), this.replaces,
+      h('details', null, h('summary', null, 'Verify it with a checksum'),
+        h('div.inside-more', null, field('digest', 'SHA-256 or SHA-512', this.digest, 'Of the file as it was published.'), this.sumsField)));
+    this.outcome = h('div');
+    this.stop = h('button', { type: 'button', hidden: true, onclick: () => uploads.get(this.name.value.trim())?.abort() }, 'Stop the upload');
+    this.go = h('button.primary', { type: 'submit', data: { confirm: 'image' } }, 'Import image');
+    this.dialog = show({ title: 'Add your own image', body: [this.form, this.outcome], buttons: [this.stop, this.go] });
+    this.dialog.classList.add('image-import');
+    this.close = /** @type {HTMLElement} */ (this.dialog.querySelector('footer button'));
+    this.dialog.addEventListener('submit', () => this.submit());
+    this.dialog.addEventListener('dragover', (e) => e.preventDefault());
+    this.dialog.addEventListener('drop', (e) => {
+      e.preventDefault();
+      e.stopPropagation();
+      const file = e.dataTransfer?.files[0];
+      if (file && !this.form.disabled) this.choose(file);
+    });
+    this.choose(undefined);
+  }
+
+  /** @param {File|undefined} file */
+  choose(file) {
+    this.file = file;
+    this.picker.value = ''; // so that the same file can be chosen again
+    this.urlField.hidden = this.sumsField.hidden = this.url.disabled = Boolean(file);
+    this.zone.classList.toggle('chosen', Boolean(file));
+    this.guess(file?.name ?? this.url.value.trim());
+    if (file) {
+      this.zone.replaceChildren(h('p', null, h('b', null, file.name), ' ', h('span.soft', null, bytes(file.size))),
+        h('button.small', { type: 'button', onclick: () => this.choose(undefined) }, 'Change'));
+      this.name.focus();
+      return;
+    }
+    const pick = h('button', { type: 'button', onclick: () => this.picker.click() }, 'Choose a file…');
+    this.zone.replaceChildren(h('b', null, 'Drop a disk image here'), pick,
+      h('p.soft', null, 'Take it as its publisher ships it: raw, qcow2, VMDK or VHD, packed or not. ', manual('images', 'What can be imported')));
+    pick.focus();
+  }
+
+  /** Derives the name from that of the file, unless one was typed. @param {string} from */
+  guess(from) {
+    if (this.name.value === this.guessed) this.name.value = this.guessed = imageName(from);
+    this.sayReplaced();
+  }
+
+  sayReplaced() {
+    const name = this.name.value.trim(), exists = this.app.store.images.has(name);
+    this.replaces.hidden = !exists;
+    this.replaces.textContent = exists ? `This replaces the existing image ${name}. Installs that were approved with it have to be reviewed again.` : '';
+    this.go.textContent = exists ? 'Replace image' : 'Import image';
+  }
+
+  /** What to ask the node for, apart from the source. Throws a refusal if the form is incomplete. @returns {Record<string, string>} */
+  order() {
+    const { file } = this, name = this.name.value.trim(), digest = this.digest.value.trim().toLowerCase();
+    if (!file && !this.url.value.trim()) throw refusal('file', 'Choose a file or enter a URL.');
+    if (file && file.size > largest) throw refusal('file', `This file is ${bytes(file.size)}. The limit is ${bytes(largest)}.`);
+    if (!name) throw refusal('name', 'Enter a name for the image.');
+    if (uploads.has(name)) throw refusal('name', `An image ${name} is being uploaded already. Wait for it, or choose another name.`);
+    if (!digest) return { name };
+    return digest.length > 64 ? { name, sha512: digest } : { name, sha256: digest };
+  }
+
+  async submit() {
+    if (this.form.disabled) return;
+    showError(this.form, this.outcome);
+    try {
+      const order = this.order();
+      this.setBusy(true);
+      const image = await (this.file ? this.upload(this.file, order) : this.download(order));
+      this.finish(image);
+    } catch (e) {
+      this.setBusy(false);
+      this.fail(e);
+    }
+  }
+
+  /** @param {boolean} busy */
+  setBusy(busy) {
+    this.form.disabled = this.go.disabled = busy;
+    this.stop.hidden = !busy || !this.file;
+    this.close.textContent = busy ? 'Go on in the background' : 'Cancel';
+    this.outcome.replaceChildren(busy ? this.progress.el : '');
+    (busy ? this.close : this.go).focus();
+  }
+
+  /** @param {File} file @param {Record<string, string>} order */
+  async upload(file, order) {
+    const sending = new AbortController();
+    uploads.set(order.name, sending);
+    addEventListener('beforeunload', askBeforeLeaving);
+    /** @param {number} share */
+    const onshare = (share) => this.progress.show(share * file.size, file.size);
+    onshare(0);
+    try {
+      return await api.upload(file, order, onshare, sending.signal);
+    } finally {
+      uploads.delete(order.name);
+      if (uploads.size === 0) removeEventListener('beforeunload', askBeforeLeaving);
+    }
+  }
+
+  /** @param {Record<string, string>} order */
+  async download(order) {
+    const onframe = (/** @type {any} */ { detail: frame }) => {
+      if (frame.type === 'import' && frame.import.name === order.name) this.progress.show(frame.import.bytes_read, frame.import.bytes_total);
+    };
+    this.progress.show(0, 0);
+    this.app.store.addEventListener('frame', onframe);
+    try {
+      return await api.fetchImage({ ...order, url: this.url.value.trim(), sums: this.sums.value.trim() || undefined });
+    } finally {
+      this.app.store.removeEventListener('frame', onframe);
+    }
+  }
+
+  /** @param {any} image */
+  finish(image) {
+    this.form.hidden = this.go.hidden = this.stop.hidden = true;
+    this.close.textContent = 'Close';
+    const details = h('a', { href: `#/images/${encodeURIComponent(image.name)}`, onclick: () => this.dialog.close() }, 'See what is on it');
+    this.outcome.replaceChildren(h('p.note.good', { role: 'status' }, h('b', null, `Imported ${image.name}.`), ' You can now choose it when you install a machine. ', details));
+    this.close.focus();
+  }
+
+  /** @param {unknown} error */
+  fail(error) {
+    if (!this.dialog.open) {
+      // The Images page lists the failure, but the user may be elsewhere.
+      if (!location.hash.startsWith('#/images')) this.app.header.warn(`Image ${this.name.value.trim()} was not imported: ${error instanceof Error ? error.message : error}`);
+      return;
+    }
+    for (const fault of error instanceof Refused ? error.fields : []) {
+      fault.location = fault.location.replace(/^(body|query)\.?/, '').replace(/^sha(256|512)$/, 'digest');
+    }
+    showError(this.form, this.outcome, error);
+  }
+}
+
+/** Closing the tab would end an upload. @param {Event} e */
+function askBeforeLeaving(e) { e.preventDefault(); }

@@ -1,0 +1,30 @@
+// How far the import of an image is: a bar, and the same in words.
+
+import { h } from '../html.js';
+import { bytes } from '../text.js';
+
+export class Progress {
+  /** @param {string} label for screen readers */
+  constructor(label) {
+    this.bar = h('i');
+    this.track = h('div.track', { role: 'progressbar', aria: { label, valuemin: '0', valuemax: '100' } }, this.bar);
+    this.words = h('span.soft');
+    /** @type {HTMLElement} */
+    this.el = h('div.import-progress', { data: { phase: 'installing' } }, this.track, this.words);
+  }
+
+  /** @param {number} [read] @param {number} [total] 0 if it is not known */
+  show(read = 0, total = 0) {
+    const share = total > 0 ? Math.min(1, read / total) : 0;
+    this.bar.style.transform = `scaleX(${share.toFixed(4)})`;
+    this.track.setAttribute('aria-valuenow', String(Math.round(share * 100)));
+    this.words.textContent = inWords(read, total);
+  }
+}
+
+/** @param {number} read @param {number} total */
+function inWords(read, total) {
+  if (read === 0) return 'Starting…';
+  if (total === 0) return `${bytes(read)} read`;
+  return read < total ? `${bytes(read)} of ${bytes(total)}` : 'Checking and storing…';
+}
