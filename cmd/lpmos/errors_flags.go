@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -27,6 +28,70 @@ func flagError(cmd *cobra.Command, err error) error {
 		}
 	}
 	return flagUsage(cmd, err)
+}
+
+// withFlagHint says what may have been meant by a flag that the command does not have. It needs the
+// arguments, because the parser names only the letter at which it gave up.
+func withFlagHint(cmd *cobra.Command, args []string, err error) error {
+	var unknown *pflag.NotExistError
+	if !errors.As(err, &unknown) {
+		return err
+	}
+	typed := "--" + unknown.GetSpecifiedName()
+	if letters := unknown.GetSpecifiedShortnames(); letters != "" {
+		i := slices.IndexFunc(args, func(arg string) bool {
+			return strings.HasPrefix(arg, "-") && !strings.HasPrefix(arg, "--") && strings.HasSuffix(arg, letters)
+		})
+		if i < 0 {
+			return err
+		}
+		typed = args[i]
+	}
+	hint := flagHint(cmd, typed)
+	if hint == "" {
+		return err
+	}
+	return &hinted{&usageError{fmt.Errorf("unknown flag: %s", strings.Map(harmless, typed))}, hint}
+}
+
+// flagHint is empty if there is no good guess.
+func flagHint(cmd *cobra.Command, typed string) string {
+	name, _, _ := strings.Cut(strings.TrimLeft(typed, "-"), "=")
+	oneDash := !strings.HasPrefix(typed, "--")
+	if oneDash && cmd.Flag(name) != nil {
+		return "did you mean --" + name + ", with two dashes?"
+	}
+	if slices.Contains([]string{"y", "yes", "f", "force", "confirm"}, name) {
+		return confirmationHint(cmd)
+	}
+	if oneDash && len(typed) > 2 && cmd.Flag("select") != nil {
+		term := "'" + strings.ReplaceAll(strings.Map(harmless, typed), "'", `'\''`) + "'"
+		return "a filter term that begins with - is taken for a flag; give the whole filter to --select, as in --select " + term
+	}
+	var similar []string
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if !f.Hidden && len(name) >= 3 && (strings.HasPrefix(f.Name, name) || oneTypo(name, f.Name)) {
+			similar = append(similar, "--"+f.Name)
+		}
+	})
+	if len(similar) == 0 {
+		return ""
+	}
+	return "did you mean " + alternatives(similar) + "?"
+}
+
+// confirmationHint names the flags by which this command is confirmed, to somebody who tried another's.
+func confirmationHint(cmd *cobra.Command) string {
+	var ways []string
+	for _, name := range []string{"yes", "confirm"} {
+		if f := cmd.Flag(name); f != nil && !f.Hidden {
+			ways = append(ways, flagLabel(f))
+		}
+	}
+	if len(ways) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("a script confirms this command with %s; %s --help has the details", alternatives(ways), cmd.CommandPath())
 }
 
 func flagUsage(cmd *cobra.Command, err error) error {

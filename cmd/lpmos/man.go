@@ -13,7 +13,8 @@ import (
 
 func manCommand() *cobra.Command {
 	return &cobra.Command{Use: "man DIR", Short: "Write a manual page for every command",
-		Args: exactly(1, "a directory for the pages, such as /usr/local/share/man/man1; lpmos help shows the same text"),
+		Example: "  sudo lpmos man /usr/local/share/man/man1",
+		Args:    exactly(1, "a directory for the pages, such as /usr/local/share/man/man1; lpmos help shows the same text"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := os.MkdirAll(args[0], 0o755); err != nil {
 				return err
@@ -46,40 +47,41 @@ func manPage(cmd *cobra.Command) string {
 			fmt.Fprintf(&b, ".SH %s\n%s", title, body)
 		}
 	}
-	for _, c := range documented(cmd) {
-		fmt.Fprintf(&commands, ".TP\n.BR %s (1)\n%s\n", roff(manName(c)), roff(c.Short))
+	for _, group := range groupsOf(cmd) {
+		if group.title != "" {
+			fmt.Fprintf(&commands, ".SS %s\n", roff(group.title))
+		}
+		for _, c := range group.commands {
+			fmt.Fprintf(&commands, ".TP\n.BR %s (1)\n%s\n", roff(manName(c)), roff(c.Short))
+		}
 	}
-	own, inherited := manFlags(cmd.NonInheritedFlags()), manFlags(cmd.InheritedFlags())
 	fmt.Fprintf(&b, ".TH %s 1 \"\" \"lpmos %s\" \"LPMOS Manual\"\n.nh\n.ad l\n", strings.ToUpper(manName(cmd)), cmd.Root().Version)
 	section("NAME", manName(cmd)+` \- `+roff(cmd.Short)+"\n")
-	section("SYNOPSIS", roff(cmd.UseLine())+"\n")
+	section("SYNOPSIS", roff(strings.Join(usageLines(cmd), "\n.br\n"))+"\n")
 	section("DESCRIPTION", manText(cmd.Long))
+	section("ALIASES", manText(strings.Join(cmd.Aliases, ", ")))
 	section("COMMANDS", commands.String())
-	section("OPTIONS", own)
-	section("GLOBAL OPTIONS", inherited)
+	for _, s := range flagSections(cmd) {
+		section(strings.ToUpper(strings.Replace(s.title, "Flags", "Options", 1)), manFlags(s.flags))
+	}
 	section("EXAMPLES", manText(cmd.Example))
 	if cmd.HasParent() {
 		section("SEE ALSO", ".BR "+roff(manName(cmd.Parent()))+" (1)\n")
+	} else {
+		section("EXIT STATUS", manText(exitCodesHelp))
 	}
 	return b.String()
 }
 
-func manFlags(flags *pflag.FlagSet) string {
+func manFlags(flags []*pflag.Flag) string {
 	var b strings.Builder
-	flags.VisitAll(func(f *pflag.Flag) {
-		if f.Hidden {
-			return
-		}
+	for _, f := range flags {
 		name := "--" + f.Name
 		if f.Shorthand != "" {
 			name = "-" + f.Shorthand + ", " + name
 		}
-		value, text := pflag.UnquoteUsage(f)
-		if !slices.Contains([]string{"", "false", "0", "0s", "[]"}, f.DefValue) {
-			text += " (default " + f.DefValue + ")"
-		}
-		fmt.Fprintf(&b, ".TP\n\\fB%s\\fR \\fI%s\\fR\n%s", roff(name), roff(value), manText(text))
-	})
+		fmt.Fprintf(&b, ".TP\n\\fB%s\\fR \\fI%s\\fR\n%s", roff(name), roff(flagValue(f)), manText(flagText(f)))
+	}
 	return b.String()
 }
 

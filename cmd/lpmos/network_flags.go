@@ -41,9 +41,11 @@ func (n *networkFlags) add(cmd *cobra.Command) {
 
 const networkWords = "card, bond, lacp-rate, hash, vlan, mtu, link-mtu, label, dhcp, prefix, gateway, on-link, metric, route=TO,via=ROUTER"
 
+var networkFormFlags = []string{"card", "bond", "lacp-rate", "hash", "vlan", "mtu", "link-mtu", "static", "prefix", "gateway", "on-link", "metric",
+	"dns", "route", "network"}
+
 func networkFormGiven(cmd *cobra.Command) bool {
-	return slices.ContainsFunc([]string{"card", "bond", "lacp-rate", "hash", "vlan", "mtu", "link-mtu", "static", "prefix", "gateway", "on-link", "metric",
-		"dns", "route", "network"}, cmd.Flags().Changed)
+	return slices.ContainsFunc(networkFormFlags, cmd.Flags().Changed)
 }
 
 // apply changes the fields whose flags were given.

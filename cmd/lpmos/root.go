@@ -21,7 +21,8 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	if err == nil {
 		return exitOK
 	}
-	if err = inFlagWords(cmd, err); wantsJSON(args) {
+	err = inFlagWords(cmd, withFlagHint(cmd, args, err))
+	if wantsJSON(args) {
 		return reportJSON(stderr, err)
 	}
 	return report(stderr, err)
@@ -40,25 +41,28 @@ func wantsJSON(args []string) (on bool) {
 	return on
 }
 
+const exitCodesHelp = "0 success, 1 error, 2 usage error, 3 not found, 4 not allowed, 5 conflict, 6 a person still has to approve."
+
+const gettingStarted = `  # 1. Run a node. It asks which network to serve. Go on in a second terminal.
+  sudo lpmos up
+  # 2. Fetch a system to install.
+  sudo lpmos image import debian-13
+  # 3. Start a machine on that network with a network boot (PXE), and find its name.
+  sudo lpmos machine list
+  # 4. Install it. You are shown the disk, and asked before it is erased.
+  sudo lpmos install MACHINE --image debian-13 --ssh-keys ~/.ssh/id_ed25519.pub --wait
+
+  # No hardware at hand? This shows the same steps with simulated machines.
+  lpmos lab --help`
+
 func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "lpmos",
 		Short: "Install operating systems on bare-metal machines over the network",
-		Long: "lpmos is both the node that machines boot from and the tool that manages it.\n\n" +
-			"  lpmos lab up          try it: nodes and virtual machines on a private network\n" +
-			"  lpmos doctor          check this host and its network; changes nothing\n" +
-			"  lpmos setup           choose a network and start the service\n" +
-			"  lpmos up              run a node on a real network\n" +
-			"  lpmos status          show the state of a running node\n" +
-			"  lpmos machine import  declare machines from a host list\n" +
-			"  lpmos bmc discover    find the BMCs of a network, and declare their machines\n" +
-			"  lpmos machine list    list machines, or those that match a filter\n" +
-			"  lpmos machine power   switch machines on or off through their BMCs\n" +
-			"  lpmos preset add      save an image, SSH keys and network settings under a name\n" +
-			"  lpmos install         install many machines with one review and one approval\n" +
-			"  lpmos watch MAC       watch a machine boot, or see why it does not\n\n" +
-			"Exit codes: 0 success, 1 error, 2 usage error, 3 not found, 4 not allowed, 5 conflict,\n" +
-			"6 a person still has to approve.",
+		Long: "LPMOS installs operating systems on bare-metal machines over the network. This one program is both\n" +
+			"the node that machines boot from and the tool that manages it. If you are new, begin with Getting\n" +
+			"Started at the end of this page.",
+		Example:       gettingStarted,
 		Version:       version,
 		SilenceUsage:  true,
 		SilenceErrors: true,
@@ -66,21 +70,24 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	root.SetFlagErrorFunc(flagError)
+	root.SetHelpFunc(printHelp)
 
 	node := &nodeFlags{root: root}
 	root.PersistentFlags().String("config", "", "configuration `FILE` (YAML) of the node on this host; if not given, LPMOS_CONFIG or "+defaultConfig+" if it exists")
-	root.PersistentFlags().StringVar(&node.url, "node", os.Getenv("LPMOS_NODE"), "address of the node to work with (LPMOS_NODE); if not given, the one on this host")
+	root.PersistentFlags().StringVar(&node.url, "node", os.Getenv("LPMOS_NODE"), "`address` of the node to work with (LPMOS_NODE); if not given, the one on this host")
 	root.PersistentFlags().BoolVar(&node.json, "json", false, "print results and errors as JSON")
 	root.AddCommand(upCommand(), versionCommand(node), bootImageCommand(node), configCommand(node), labCommand(node),
 		installCommand(node), reinstallCommand(node), batchCommand(node), presetCommand(node), expectationCommand(node), inventoryCommand(node), webhookCommand(node), bmcNetworkCommand(node), bmcGroupCommand(node),
-		taskCommand(node), machineCommand(node), leaseCommand(node), watchCommand(node), imageCommand(node), profileCommand(node), bootFileCommand(node), nodeCommand(node), firmwareCACommand(node), auditCommand(node), policyCommand(node), statusCommand(node),
+		taskCommand(node), machineCommand(node), leaseCommand(node), watchCommand(node), imageCommand(node), profileCommand(node), bootFileCommand(node), nodeCommand(node), firmwareCACommand(node), withList(auditCommand(node)), policyCommand(node), statusCommand(node),
 		loginCommand(node), logoutCommand(node), node.socketOnly(loginLinkCommand(node)), node.socketOnly(setupCodeCommand(node)), userCommand(node), sessionCommand(node), tokenCommand(node),
 		backupCommand(node), withConfiguredDataDir(restoreCommand(node)), withConfiguredDataDir(recoverCommand(node)),
 		doctorCommand(node), supportCommand(node), sbomCommand(), unitCommand(), setupCommand(), manCommand())
 	completeValues(root, node)
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
+	subcommand(root, "completion").Short = "Print a script that lets your shell complete commands and names"
 	strict(root)
+	addAliases(root)
 	return root
 }
 
@@ -116,6 +123,9 @@ func strict(cmd *cobra.Command) {
 		strict(c)
 	}
 }
+
+// onlyGroups reports whether a command does nothing but hold others, once strict has seen it.
+func onlyGroups(cmd *cobra.Command) bool { return cmd.HasSubCommands() && cmd.DisableFlagsInUseLine }
 
 func exactly(n int, what string) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {

@@ -37,6 +37,10 @@ func (s *settingsFlags) add(cmd *cobra.Command) {
 	f.StringVar(&s.given.Names, "names", "", "`pattern` for host names: 'web-{01..40}', or '{role}-{rack}-{unit}' from labels")
 	s.files.add(cmd)
 	s.network.add(cmd)
+	listFlagsUnder(cmd, systemFlagsTitle, "image", "os", "os-version", "names", "ssh-keys", "user-data")
+	listFlagsUnder(cmd, diskFlagsTitle, "disk", "mirror", "data", "old-data", "keep-data", "keep-root-size", "erase-others")
+	listFlagsUnder(cmd, networkFlagsTitle, "network-config")
+	listFlagsUnder(cmd, networkFlagsTitle, networkFormFlags...)
 }
 
 // apply changes the settings whose flags were given.

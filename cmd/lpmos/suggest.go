@@ -20,6 +20,7 @@ var firstWords = []struct{ words, hint string }{
 	{"upgrade update", "install the newer package, or replace this program and restart the node; in a cluster, one node at a time (docs/upgrade.md)"},
 	{"uninstall purge", "remove the package with apt or dnf; docs/install.md lists what stays"},
 	{"ps ls list top jobs host hosts servers", "lpmos machine list shows machines, lpmos task list installs, and lpmos node list the cluster"},
+	{"rm del delete remove", "say what to remove, as in lpmos machine rm MACHINE or lpmos image rm NAME"},
 	{"check test validate diagnose debug", "lpmos config check checks the configuration, lpmos doctor this host; lpmos support writes a file for a bug report"},
 	{"cluster join", "lpmos node list shows the cluster; lpmos node token prints the command that adds a node"},
 	{"dashboard ui web open", "sudo lpmos login-link prints a link that opens the dashboard"},
@@ -54,7 +55,7 @@ func suggest(group *cobra.Command, word string) string {
 	var same, below, similar []string
 	for _, cmd := range documented(group) {
 		name := cmd.Name()
-		if name == word || slices.ContainsFunc(synonyms, func(s []string) bool { return slices.Contains(s, word) && slices.Contains(s, name) }) {
+		if name == word || cmd.HasAlias(word) || slices.ContainsFunc(synonyms, func(s []string) bool { return slices.Contains(s, word) && slices.Contains(s, name) }) {
 			same = append(same, cmd.CommandPath())
 		}
 		for _, sub := range documented(cmd) {

@@ -21,10 +21,20 @@ func TestMistakesLeadToTheRightCommand(t *testing.T) {
 		"approve":     "did you mean lpmos batch approve or lpmos task approve?",
 		"Machines":    "did you mean lpmos machine?",
 		"docter":      "did you mean lpmos doctor?",
-		"machine rm":  "did you mean lpmos machine forget?",
-		"image ls":    "did you mean lpmos image list?",
+		"machine del": "did you mean lpmos machine forget?",
+		"image ps":    "did you mean lpmos image list?",
+		"rm web-1":    "lpmos machine rm MACHINE",
 		"ip":          "hint: lpmos --help lists",
 		"node reboot": "hint: lpmos node --help lists",
+
+		"machine list -name=web-13": "error: unknown flag: -name=web-13\nhint: a filter term that begins with - is taken for a flag",
+		"machine list -health:bad":  "--select '-health:bad'", // -h is a flag
+		"machine list -note:it's":   `--select '-note:it'\''s'`,
+		"machine list -json":        "did you mean --json, with two dashes?",
+		"install a --ssh-key k":     "did you mean --ssh-keys?",
+		"install a --yes":           "confirms this command with --confirm NUMBER;",
+		"node remove n2 -y":         "confirms this command with --yes;",
+		"status -name=web-13":       "hint: lpmos status --help describes",
 
 		"support a b":            `does not take the argument "b"`,
 		"policy set --cap many":  `error: --cap: must be a whole number, not "many"`,

@@ -69,7 +69,7 @@ func upCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&token, "join", "", "join the cluster that printed this `TOKEN`; - reads it from standard input")
-	options = configOptions(cmd)
+	options = configOptions(cmd, func(k config.Key) string { return k.Doc })
 	return cmd
 }
 
@@ -101,42 +101,6 @@ func runNode(cmd *cobra.Command, cfg config.Config, invitation *cluster.Invitati
 
 func answersMachines(i config.Interface) bool { return i.Mode == "dhcp" || i.Mode == "proxy" }
 
-// configFlags adds a flag for every configuration key, and returns a function that loads the
-// configuration.
-func configFlags(cmd *cobra.Command) func() (config.Config, config.Origins, error) {
-	options := configOptions(cmd)
-	return func() (config.Config, config.Origins, error) {
-		return config.Load(configFile(cmd), os.Getenv, options())
-	}
-}
-
-// configOptions adds the same flags, and returns a function that collects their values.
-func configOptions(cmd *cobra.Command) func() map[string]string {
-	values := map[string]*string{}
-	repeated := cmd.Flags().StringArray("interface", nil, "`NETWORK` to serve: NAME,mode=dhcp,range=FIRST-LAST,router=IP,dns=IP+IP or NAME,mode=proxy or NAME,mode=observe; may be repeated")
-	for _, k := range config.Keys {
-		if k.Name != "interfaces" {
-			if k.Default() == "false" {
-				values[k.Name] = new(string)
-				cmd.Flags().Var((*yesNo)(values[k.Name]), k.Flag(), usage(k))
-				cmd.Flags().Lookup(k.Flag()).NoOptDefVal = "true"
-				continue
-			}
-			values[k.Name] = cmd.Flags().String(k.Flag(), "", usage(k))
-		}
-	}
-	return func() map[string]string {
-		given := map[string]string{}
-		for name, v := range values {
-			given[name] = *v
-		}
-		for _, i := range *repeated {
-			given["interfaces"] += i + ";"
-		}
-		return given
-	}
-}
-
 // defaultConfig is the file that a node reads if none is given.
 const defaultConfig = "/etc/lpmos/lpmos.yaml"
 
@@ -153,19 +117,4 @@ func configFile(cmd *cobra.Command) string {
 		return defaultConfig
 	}
 	return ""
-}
-
-// yesNo is a boolean flag whose value is validated with the rest of the configuration.
-type yesNo string
-
-func (y *yesNo) Set(v string) error { *y = yesNo(v); return nil }
-func (y *yesNo) String() string     { return string(*y) }
-func (y *yesNo) Type() string       { return "bool" }
-
-// usage is a key's help text with its default.
-func usage(k config.Key) string {
-	if k.Default() == "" {
-		return k.Doc
-	}
-	return fmt.Sprintf("%s (default %s)", k.Doc, k.Default())
 }

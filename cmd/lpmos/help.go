@@ -1,0 +1,131 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sys/unix"
+)
+
+// Help is as wide as the terminal, within these limits. Without a terminal it is as wide as it may be.
+const (
+	narrowestHelp = 40
+	widestHelp    = 100
+)
+
+// printHelp is the help function of every command.
+func printHelp(cmd *cobra.Command, _ []string) {
+	out := cmd.OutOrStdout()
+	fmt.Fprint(out, helpText(cmd, helpWidth(out), colourful(out)))
+}
+
+func helpWidth(w io.Writer) int {
+	file, ok := w.(*os.File)
+	if !ok {
+		return widestHelp
+	}
+	window, err := unix.IoctlGetWinsize(int(file.Fd()), unix.TIOCGWINSZ)
+	if err != nil || window.Col == 0 {
+		return widestHelp
+	}
+	return min(max(int(window.Col), narrowestHelp), widestHelp)
+}
+
+// helpText is a command's page of help.
+func helpText(cmd *cobra.Command, width int, bold bool) string {
+	p := &helpPage{width: width, bold: bold}
+	p.prose(cmp.Or(cmd.Long, cmd.Short+"."))
+
+	p.section("Usage")
+	for _, line := range usageLines(cmd) {
+		p.flow("  ", "      ", line)
+	}
+	if len(cmd.Aliases) > 0 {
+		p.section("Aliases")
+		p.flow("  ", "  ", cmd.NameAndAliases())
+	}
+	p.commands(cmd)
+	if cmd.HasExample() && cmd.HasParent() {
+		p.section("Examples")
+		p.examples(cmd.Example)
+	}
+	p.flags(cmd)
+	if !cmd.HasParent() {
+		p.section("Exit Codes")
+		p.flow("  ", "  ", exitCodesHelp)
+		// The first page is longer than a screen, and its end is what stays in view.
+		p.section("Getting Started")
+		p.examples(cmd.Example)
+	}
+	if cmd.HasAvailableSubCommands() {
+		p.line("")
+		p.flow("", "", cmd.CommandPath()+" COMMAND --help explains a command, with examples.")
+	}
+	return p.text.String()
+}
+
+// usageLines are the ways to call a command: by itself, with a subcommand, or both.
+func usageLines(cmd *cobra.Command) []string {
+	var lines []string
+	if !onlyGroups(cmd) {
+		lines = append(lines, cmd.UseLine())
+	}
+	if cmd.HasAvailableSubCommands() {
+		lines = append(lines, cmd.CommandPath()+" COMMAND [flags]")
+	}
+	return lines
+}
+
+// commands lists the subcommands. Programs read this list from its heading to the first empty line,
+// so the lines between its groups hold a space.
+func (p *helpPage) commands(cmd *cobra.Command) {
+	if !cmd.HasAvailableSubCommands() {
+		return
+	}
+	nameWidth := 0
+	for _, sub := range documented(cmd) {
+		nameWidth = max(nameWidth, len(sub.Name()))
+	}
+	p.section("Available Commands")
+	for _, group := range groupsOf(cmd) {
+		if group.title != "" {
+			p.line(" ")
+			p.line(" " + p.strong(group.title))
+		}
+		for _, sub := range group.commands {
+			p.entry("  "+sub.Name(), nameWidth+4, sub.Short)
+		}
+	}
+}
+
+// widestFlag limits the column of flags. A longer flag has its text on the next line.
+const widestFlag = 28
+
+func (p *helpPage) flags(cmd *cobra.Command) {
+	for _, section := range flagSections(cmd) {
+		column := 0
+		for _, f := range section.flags {
+			if width := textWidth(flagLabel(f)); width <= widestFlag {
+				column = max(column, width)
+			}
+		}
+		p.section(section.title)
+		for _, f := range section.flags {
+			p.entry("  "+flagLabel(f), cmp.Or(column, widestFlag)+4, flagText(f))
+		}
+	}
+}
+
+// exampleLines returns an example's lines without their indentation. A command that is continued with
+// a backslash is one line.
+func exampleLines(example string) []string {
+	lines := strings.Split(strings.ReplaceAll(strings.Trim(example, "\n"), "\\\n", " "), "\n")
+	for i, line := range lines {
+		lines[i] = strings.TrimSpace(line)
+	}
+	return lines
+}
