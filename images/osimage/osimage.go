@@ -1,7 +1,7 @@
 // Package osimage builds raw disk images from Debian packages: a small, real
-// Debian for machines and a tiny system for tests.
+// Debian for machines and a tiny system for tests. A third, for simulated machines, holds no system.
 //
-// Both boot by BIOS and by UEFI, or with sectors of 4096 bytes only by UEFI, and are laid out for
+// The systems boot by BIOS and by UEFI, or with sectors of 4096 bytes only by UEFI, and are laid out for
 // this project's installer: GPT, partitions that begin at multiples of 4 MiB so that equal file
 // systems give equal chunks, the root partition last so that it can grow. Nothing here needs a
 // loop device or a mounted image: file systems are written at an offset of an ordinary file.
@@ -24,10 +24,11 @@ import (
 const (
 	Debian12 = "debian-12"
 	Tiny     = "tiny"
+	Sample   = "sample"
 )
 
 // Names lists the images Build knows.
-func Names() []string { return []string{Debian12, Tiny} }
+func Names() []string { return []string{Sample, Debian12, Tiny} }
 
 // epoch is the time files are given where a tool insists on one, in seconds
 // since 1970: the same packages then give nearly the same bytes.
@@ -47,8 +48,10 @@ func Build(ctx context.Context, name string, sector int, out string, logf func(f
 		build = buildDebian
 	case Tiny:
 		build = buildTiny
+	case Sample:
+		build = buildSample
 	default:
-		return fmt.Errorf("unknown image %q; the choices are %s", name, strings.Join(Names(), " and "))
+		return fmt.Errorf("unknown image %q; the choices are %s, %s and %s", name, Sample, Debian12, Tiny)
 	}
 	if sector != 512 && sector != 4096 {
 		return fmt.Errorf("the sector size must be 512 or 4096 bytes, not %d", sector)
@@ -91,6 +94,9 @@ type builder struct {
 // checkTools names everything that is missing at once, with the package that
 // has it.
 func checkTools(name string) error {
+	if name == Sample {
+		return nil
+	}
 	tools := []struct{ file, pkg string }{
 		{"mke2fs", "e2fsprogs"}, {"mformat", "mtools"}, {"mcopy", "mtools"}, {"mmd", "mtools"},
 		{"grub-mkimage", "grub-common"},
