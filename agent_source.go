@@ -1,5 +1,5 @@
 // Package lpmos carries the agent's source, so that a binary from go install can build its boot image
-// without a checkout or a module cache. It is here because embed cannot reach above its own folder.
+// without a checkout or a module cache, and the manual. It is here because embed cannot reach above its own folder.
 package lpmos
 
 import "embed"

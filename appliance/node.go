@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -210,6 +211,10 @@ func (n *node) openServers(examine func(context.Context) api.DoctorReport) error
 	if cfg.UIDir != "" {
 		static, reload = os.DirFS(cfg.UIDir), true
 	}
+	var manual fs.FS
+	if n.process != nil {
+		manual = n.process.Manual
+	}
 	boot := netbootAdapter{n.events, n.boot, n.limits, n.interfaces}
 	n.power = power.New(power.Config{Cluster: state, Secret: n.member.Identity.Secret, Contact: n.agents.LastContact, Asked: boot.asked, Leased: boot.leased, Log: n.log})
 	n.discover = &discover.Service{Power: n.power, Region: cfg.Region, NewID: newMachineID}
@@ -224,7 +229,7 @@ func (n *node) openServers(examine func(context.Context) api.DoctorReport) error
 			Sightings: boot, Leases: boot, Contact: n.agents, Membership: memberAdapter{n.member}, Examine: examine,
 			Name: cfg.Name, Region: cfg.Region, Version: n.version, Holdings: state.Status, CheckDHCP: checkMachineOptions, Signer: n.grants.signer,
 			Now: time.Now, NewID: newTaskID, NewToken: newToken, Logger: n.log},
-		Static: static, Reload: reload, Hosts: cfg.Hosts, Consoles: n.consoles, Figures: state.Figures, ChunkBytes: n.chunks.Sent})
+		Static: static, Reload: reload, Manual: manual, Hosts: cfg.Hosts, Consoles: n.consoles, Figures: state.Figures, ChunkBytes: n.chunks.Sent})
 	if err != nil {
 		return errors.Join(err, n.boot.Close()) // otherwise its Run closes it
 	}

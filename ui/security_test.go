@@ -172,7 +172,7 @@ func TestSentinelSecrets(t *testing.T) {
 
 // open lists the only routes that answer without sign-in.
 var open = []string{"GET /openapi.json", "GET /healthz", "GET /readyz", "GET /api/v1/session", "POST /api/v1/session", "DELETE /api/v1/session", "POST /api/v1/setup",
-	"GET /api/v1/cluster/authority", "/", "/metrics", "/api/v1/events"}
+	"GET /api/v1/cluster/authority", "GET /manual/", "/", "/metrics", "/api/v1/events"}
 
 var methods = []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "TRACE", "CONNECT"}
 

@@ -22,6 +22,7 @@ import (
 //go:embed static/*.html static/*.js static/*.css static/*.svg
 //go:embed static/images
 //go:embed static/lib
+//go:embed static/manual
 var embedded embed.FS
 
 // Static returns the embedded dashboard.
@@ -72,8 +73,12 @@ func readStatic(fsys fs.FS, name string) (*file, error) {
 	if err != nil {
 		return nil, err
 	}
+	return newFile(cmp.Or(contentTypes[path.Ext(name)], "application/octet-stream"), body)
+}
+
+func newFile(kind string, body []byte) (*file, error) {
 	sum := sha256.Sum256(body)
-	f := &file{kind: cmp.Or(contentTypes[path.Ext(name)], "application/octet-stream"), etag: hex.EncodeToString(sum[:12]), body: body}
+	f := &file{kind: kind, etag: hex.EncodeToString(sum[:12]), body: body}
 	var packed bytes.Buffer
 	z := gzip.NewWriter(&packed)
 	if _, err := z.Write(body); err != nil {
@@ -133,6 +138,10 @@ func (s *static) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "page not found", http.StatusNotFound)
 		return
 	}
+	f.ServeHTTP(w, r)
+}
+
+func (f *file) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	body, tag := f.body, `"`+f.etag+`"`
 	if f.gzip != nil {

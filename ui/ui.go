@@ -30,6 +30,8 @@ type Config struct {
 	Static fs.FS
 	// Reload rereads the files for each request.
 	Reload bool
+	// Manual, if set, holds the sources of the manual by their paths in the repository.
+	Manual fs.FS
 	// Hosts are the names and addresses people reach this node by, without port.
 	// Loopback ones always work. If there are none, any IP address is taken too.
 	Hosts  []string
@@ -100,6 +102,7 @@ func New(cfg Config) (*UI, error) {
 	mux.Handle("GET /api/v1/machines/{id}/console", auth.Operator, consoleSockets{h, make(chan struct{}, h.limits.Viewers)})
 	mux.Handle("GET /metrics", auth.Viewer, figures)
 	mux.Handle("/metrics", auth.Anyone, readOnly{})
+	mux.Handle("GET /manual/", auth.Anyone, newManualFiles(cfg, files))
 	mux.Handle("/", auth.Anyone, files) // needed to sign in
 	return &UI{handler: secure(cfg, server.Auth().Middleware(mux)), hub: h, auth: server.Auth(), api: server, mux: mux}, nil
 }

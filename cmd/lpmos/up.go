@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos"
 	"github.com/lpmos/lpmos/appliance"
 	"github.com/lpmos/lpmos/appliance/cluster"
 	"github.com/lpmos/lpmos/appliance/config"
@@ -57,7 +58,7 @@ func upCommand() *cobra.Command {
 				return err
 			}
 			log, level := logger(cmd.ErrOrStderr(), cfg)
-			process := &appliance.Process{Reload: hangups, Load: reloader(cmd, options()), LogLevel: level}
+			process := &appliance.Process{Reload: hangups, Load: reloader(cmd, options()), LogLevel: level, Manual: lpmos.ManualSource}
 			if warning != nil {
 				log.Warn("the configuration has an error that lpmos config check rejects; starting anyway, as earlier releases did", "fault", warning)
 			}

@@ -1,0 +1,76 @@
+package ui
+
+import (
+	"errors"
+	"io/fs"
+	"log/slog"
+	"net/http"
+	"sync"
+
+	"github.com/lpmos/lpmos/ui/manual"
+)
+
+// manualFiles serves the manual. A page is rendered when it is first asked for, so that a node whose
+// manual nobody reads spends nothing on it.
+type manualFiles struct {
+	pages  manual.Manual
+	static *static // has the manual's stylesheet and script
+	log    *slog.Logger
+
+	mu       sync.Mutex
+	rendered map[string]*file // by address; only what exists, so it is bounded
+}
+
+func newManualFiles(cfg Config, files *static) http.Handler {
+	if cfg.Manual == nil {
+		return files
+	}
+	return &manualFiles{pages: manual.Manual{Sources: cfg.Manual, Version: cfg.API.Version}, static: files, log: cfg.API.Logger, rendered: map[string]*file{}}
+}
+
+func (m *manualFiles) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	asset := m.static.find(r.URL.Path)
+	if asset != nil {
+		asset.ServeHTTP(w, r)
+		return
+	}
+	address, found := m.pages.Find(r.URL.Path)
+	if found && address != r.URL.Path {
+		http.Redirect(w, r, address, http.StatusFound)
+		return
+	}
+	f, err := m.render(address)
+	switch {
+	case err != nil:
+		m.log.Error("cannot render a page of the manual", "page", address, "err", err)
+		http.Error(w, "this page of the manual cannot be shown; the node's log says why", http.StatusInternalServerError)
+	case found:
+		f.ServeHTTP(w, r)
+	default:
+		w.Header().Set("Content-Type", f.kind)
+		w.WriteHeader(http.StatusNotFound)
+		_, _ = w.Write(f.body) // nobody to tell
+	}
+}
+
+// render returns the file at an address, or the page that says that there is none.
+func (m *manualFiles) render(address string) (*file, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.rendered[address] != nil {
+		return m.rendered[address], nil
+	}
+	content, err := m.pages.Read(address)
+	if errors.Is(err, fs.ErrNotExist) {
+		content, err = m.pages.NotFound()
+	}
+	if err != nil {
+		return nil, err
+	}
+	f, err := newFile(content.Type, content.Body)
+	if err != nil {
+		return nil, err
+	}
+	m.rendered[address] = f
+	return f, nil
+}
