@@ -32,12 +32,13 @@ func (p *peerService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// describe reports this node's images and free space.
+// describe reports this node's images and free space, and whether it serves a network.
 func (p *peerService) describe() (d consensus.Described) {
 	n := p.node.Load()
 	if n == nil {
 		return d
 	}
+	d.NoNetwork = !n.cfg.ServesNetwork()
 	d.Images = map[string]consensus.Hold{}
 	for digest, h := range n.store.Holdings() {
 		d.Images[digest] = consensus.Hold(h)

@@ -57,6 +57,8 @@ type Member struct {
 type Described struct {
 	FreeBytes uint64          `json:"free_bytes"`       // on the disk of its data directory
 	Images    map[string]Hold `json:"images,omitempty"` // by manifest digest
+	// NoNetwork says that no machine can boot from it. Older versions do not say, and are taken to serve one.
+	NoNetwork bool `json:"no_network,omitempty"`
 
 	CertificateExpires time.Time `json:"certificate_expires,omitzero"` // older versions report neither
 	AuthorityExpires   time.Time `json:"authority_expires,omitzero"`

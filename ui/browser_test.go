@@ -64,6 +64,7 @@ func runScript(t *testing.T, args ...string) {
 // rackArgs are the arguments of all commands; each uses a few.
 type rackArgs struct {
 	Machines     int
+	NoImages     bool
 	Machine      int // its number, from 1
 	IDs          []string
 	Step         string
@@ -252,6 +253,9 @@ func (r *rack) fill(a rackArgs) {
 	r.do(fleet.PutPolicy{ApprovalCap: 1000, ApprovalWindow: time.Minute, SecondApprover: fleet.SecondOverCap, By: "anna"})
 	for _, m := range r.Membership.Status().Members {
 		r.do(fleet.PutNode{Node: fleet.Node{ID: m.ID, Name: m.Name, RegionID: m.Region, Address: m.Dashboard, Version: m.Version}})
+	}
+	if a.NoImages {
+		return
 	}
 	r.do(fleet.PutImage{Image: fleet.Image{Name: "debian-12", OSType: "debian", OSVersion: "12", Digest: strings.Repeat("d", 64), SizeBytes: 2 << 30, Stored: 340 << 20, Sector: 512}})
 	r.do(fleet.PutImage{Image: fleet.Image{Name: "tiny", OSType: "tiny", Digest: strings.Repeat("7", 64), SizeBytes: 64 << 20, Stored: 9 << 20, Sector: 512}})

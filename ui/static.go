@@ -23,6 +23,7 @@ import (
 //go:embed static/images
 //go:embed static/lib
 //go:embed static/manual
+//go:embed static/overview
 var embedded embed.FS
 
 // Static returns the embedded dashboard.

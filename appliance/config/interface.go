@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/netboot"
@@ -189,4 +190,9 @@ func interfaceReference() string {
 		comment("#     #", "More networks on this interface: it either has an address in them, or relays forward their requests. Each has its own range, router, dns and so on.") +
 		"#     networks:\n#       - network: 10.9.0.0/24\n#         range: 10.9.0.100-10.9.0.199\n#         router: 10.9.0.1\n" + networkOnly.String() +
 		"#   - name: eno3\n#     mode: proxy\n"
+}
+
+// ServesNetwork reports whether machines can boot from a node with this configuration. Observing is not serving.
+func (c Config) ServesNetwork() bool {
+	return slices.ContainsFunc(c.Interfaces, func(i Interface) bool { return i.Mode == "dhcp" || i.Mode == "proxy" })
 }

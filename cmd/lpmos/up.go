@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -78,7 +77,7 @@ func upCommand() *cobra.Command {
 func runNode(cmd *cobra.Command, cfg config.Config, invitation *cluster.Invitation, log *slog.Logger, process *appliance.Process) error {
 	ctx, stderr := cmd.Context(), cmd.ErrOrStderr()
 	slog.SetDefault(log) // for libraries that use package log
-	if !slices.ContainsFunc(cfg.Interfaces, answersMachines) {
+	if !cfg.ServesNetwork() {
 		log.Warn("this node serves no network, so no machine can boot from it: give it an interface in mode dhcp or proxy (interfaces in the configuration, or --interface NAME,mode=proxy)")
 	}
 	files, err := nodeBootImage(ctx, cfg, log)
@@ -99,8 +98,6 @@ func runNode(cmd *cobra.Command, cfg config.Config, invitation *cluster.Invitati
 	}
 	return appliance.Run(ctx, cfg, version, log, process, welcome)
 }
-
-func answersMachines(i config.Interface) bool { return i.Mode == "dhcp" || i.Mode == "proxy" }
 
 // defaultConfig is the file that a node reads if none is given.
 const defaultConfig = "/etc/lpmos/lpmos.yaml"

@@ -87,10 +87,11 @@ export class Header {
       if (c.quorum || c.problem) lines.push(...c.problems ?? [c.problem]);
       lines.push(cutOff && text.heardAt(clock(c.heard_at)), ...c.alarms ?? []);
     }
-    const says = lines.filter(Boolean).join('\n');
+    const says = lines.filter(Boolean).join('\n'), unserved = socket.live && this.app.servesNothing;
     document.body.classList.toggle('old', socket.live && cutOff);
-    $('banner').toggleAttribute('hidden', !says);
-    keep($('banner'), [says, others], () => [says, others.map((o) => [' ', h('a', { href: o.url }, o.name)])]);
+    $('banner').toggleAttribute('hidden', !says && !unserved);
+    keep($('banner'), [says, others, unserved], () => [says, others.map((o) => [' ', h('a', { href: o.url }, o.name)]),
+      unserved && h('p', null, h('b', null, 'No network is served,'), ' so no machine can boot from LPMOS.', h('a', { href: '#/network' }, 'Serve a network'))]);
   }
 
   /** Tells screen readers when changes become impossible, or possible again. */

@@ -49,6 +49,12 @@ export class App {
   /** Nothing can be decided, and not only for the moment that an election takes. */
   get cutOff() { return Boolean(this.store.cluster?.problem && !this.store.cluster.quorum); }
 
+  /** No node that can be reached answers machines. */
+  get servesNothing() {
+    const up = this.store.cluster?.members?.filter((/** @type {any} */ m) => m.reachable) ?? [];
+    return up.length > 0 && up.every((/** @type {any} */ m) => m.described?.no_network);
+  }
+
   /** Why the user cannot change anything now, or "". @param {string} need the least role */
   why = (need = 'operator') => {
     if (!this.socket.live) return text.noServer;
@@ -121,11 +127,21 @@ async function begin() {
   // A login link: its code is used and leaves the address at once.
   const code = /^#login=(.+)$/.exec(location.hash)?.[1];
   if (code) {
-    history.replaceState(null, '', '#/');
+    history.replaceState(null, '', location.pathname);
     const { redeem } = await import('./signin.js');
     if (!await redeem(decodeURIComponent(code))) return;
   }
   app.socket.connect();
   app.router.route();
+  app.store.addEventListener('frame', welcome);
+}
+
+/** Leads somebody who named no page to the checklist, while there is nothing to install or nothing to install on. */
+function welcome() {
+  const { store } = app;
+  if (!store.known) return;
+  store.removeEventListener('frame', welcome);
+  const ready = store.rows.size > 0 && store.images.size > 0;
+  if (!location.hash && !ready) location.replace('#/overview');
 }
 begin();

@@ -1,0 +1,184 @@
+// The first-run checklist. Each step ticks itself from what the node says, and the first open one is unfolded.
+
+import { api } from '../api.js';
+import { follow } from '../follow.js';
+import { h, keep } from '../html.js';
+import { command } from '../lib/command.js';
+import { manual } from '../lib/manual.js';
+import { plural } from '../text.js';
+import { FirstImage } from './first_image.js';
+import { FirstKey } from './first_key.js';
+
+/** @typedef {import('../main.js').App} App */
+/** @typedef {import('../row.js').Row} Row */
+
+export class Checklist {
+  /** @type {{name: string, mode: string, range?: string}[]} of this node */ #interfaces = [];
+  /** @type {any[]|null} */ #presets = null;
+  #fleet = firstMachines([]);
+  #looked = -1;
+  /** Once it has been on the screen it stays, so that the last tick is seen. */
+  #shown = false;
+  #next = '';
+
+  /** @param {App} app */
+  constructor(app) {
+    this.app = app;
+    this.image = new FirstImage(app);
+    this.key = new FirstKey(app);
+    this.boot = h('div.todo');
+    this.install = h('div.todo');
+    this.steps = {
+      network: step('network', 'Serve a network', networkHelp()),
+      image: step('image', 'Choose a system to install', this.image.el),
+      key: step('key', 'Add your SSH key', this.key.el),
+      boot: step('boot', 'Boot a machine from the network', this.boot),
+      install: step('install', 'Install it', this.install),
+    };
+    this.says = h('p', { role: 'status' });
+    const hide = () => {
+      localStorage.setItem('checklist', 'hidden');
+      document.getElementById('main')?.focus();
+      app.dirty();
+    };
+    /** @type {HTMLElement} */
+    this.el = h('section.card.checklist', { id: 'checklist', hidden: true },
+      h('div.card-head', null, h('div', null, h('h2', null, 'From an empty node to your first server'), this.says),
+        h('div.actions', null, manual('tutorial', 'Tutorial'), h('button.small.quiet', { type: 'button', onclick: hide }, 'Hide'))),
+      h('ol', null, Object.values(this.steps).map((s) => s.el)));
+    /** @type {ReturnType<typeof follow>|null} */ this.following = null;
+  }
+
+  leave() {
+    this.following?.stop();
+    this.image.leave();
+  }
+
+  async #load() {
+    try {
+      const [presets, network] = await Promise.all([api.presets(), api.network()]);
+      this.#presets = presets.presets;
+      this.#interfaces = network.interfaces;
+    } catch {
+      this.#presets ??= []; // the light in the side bar tells of a lost node, and it is asked again when it is back
+    }
+    this.app.dirty();
+  }
+
+  /** @param {number} shape the rows are looked at again when it changes */
+  paint(shape) {
+    const { store, why, servesNothing } = this.app;
+    if (!store.known) return;
+    if (shape !== this.#looked) this.#fleet = firstMachines(store.rows.values());
+    this.#looked = shape;
+    const { reported, installed } = this.#fleet;
+    this.#shown = (this.#shown || !installed) && localStorage.getItem('checklist') !== 'hidden';
+    this.el.hidden = !this.#shown || !this.#presets;
+    if (this.#shown) this.following ??= follow(store, (frame) => frame.type.startsWith('preset'), () => this.#load());
+    if (!this.#presets || this.el.hidden) return;
+
+    const keyed = this.#presets.find((p) => p.default && p.ssh_keys?.length) ?? this.#presets.find((p) => p.ssh_keys?.length);
+    /** What has been achieved in each step, or "". */
+    const done = {
+      network: servesNothing ? '' : served(this.#interfaces),
+      image: [...store.images.keys()].slice(0, 3).join(', '),
+      key: keyed ? `${plural(keyed.ssh_keys.length, 'key', 'keys')} in the preset ${keyed.name}` : '',
+      boot: reported ? `${reported.name} has reported` : '',
+      install: installed ? `${installed.name} runs ${installed.image}` : '',
+    };
+    const names = /** @type {(keyof typeof done)[]} */ (Object.keys(done));
+    const open = names.filter((name) => !done[name]), next = installed ? 'install' : open[0];
+    for (const name of names) this.steps[name].paint(done[name]);
+    // Only when the next step changes, so that what a person has unfolded stays open.
+    if (next !== this.#next) for (const name of names) this.steps[name].unfold(name === next);
+    this.#next = next;
+    keep(this.says, open.length, () => (open.length ? `${names.length - open.length} of ${names.length} steps are done. Each one ticks itself, and any order will do.` : 'All done.'));
+    this.image.paint();
+    this.key.paint();
+    keep(this.boot, why(), () => bootHelp(why()));
+    const row = this.#fleet.candidate;
+    keep(this.install, [row?.key, row?.button, row?.status(store.now()), Boolean(done.image), why()], () => installHelp(this.app, row, Boolean(done.image)));
+  }
+}
+
+/** @param {string} name @param {string} title @param {HTMLElement} body */
+function step(name, title, body) {
+  const result = h('span.soft'), word = h('span.vh');
+  const summary = h('summary', null, h('i.tick', { aria: { hidden: 'true' } }), h('b', null, title), word, result);
+  const details = h('details', null, summary, body);
+  const el = h('li', { data: { step: name } }, details);
+  return {
+    el,
+    /** @param {string} done */
+    paint(done) {
+      el.classList.toggle('done', Boolean(done));
+      keep(word, Boolean(done), () => (done ? ', done: ' : ', to do'));
+      keep(result, done, () => done);
+    },
+    /** @param {boolean} open */
+    unfold(open) {
+      const focus = document.activeElement;
+      const typing = body.contains(focus) && focus?.matches('textarea') && !el.classList.contains('done');
+      if (typing) return;
+      if (!open && body.contains(focus)) summary.focus();
+      details.open = open;
+    },
+  };
+}
+
+/** The machines that tick the last two steps, and the one to offer for the install. @param {Iterable<Row>} rows */
+function firstMachines(rows) {
+  /** @type {Row|undefined} */ let reported, installed, begun, fresh;
+  for (const row of rows) {
+    if (row.machine && row.phase !== 'expected') reported ??= row;
+    if (row.machine?.installed && !row.written) installed ??= row;
+    if (row.task && !row.task.erase && row.phase !== 'discovered') begun ??= row;
+    if (row.button === 'install') fresh ??= row;
+  }
+  return { reported, installed, candidate: installed ?? begun ?? fresh ?? reported };
+}
+
+/** @param {{name: string, mode: string, range?: string}[]} interfaces */
+function served(interfaces) {
+  const lines = interfaces.filter((i) => i.mode === 'dhcp' || i.mode === 'proxy')
+    .map((i) => (i.mode === 'dhcp' ? `${i.name} gives addresses` : `${i.name}, beside your DHCP server`));
+  return [...new Set(lines)].join('; ') || 'another node serves one';
+}
+
+function networkHelp() {
+  return h('div.todo', null,
+    h('p', null, 'LPMOS touches no network until you name one. On the node, this asks which network the machines are on, and whether it has a DHCP server already:'),
+    command('sudo lpmos setup'),
+    h('p', null, 'If you started the node with ', h('code', null, 'lpmos up'), ', stop it and start it in a terminal, where it asks the same. ', manual('network', 'Networks, in the manual')),
+    h('p', null, 'No rack at hand? This starts a virtual one, with a node and a dashboard of its own:'),
+    command('sudo lpmos lab up --fleet'));
+}
+
+/** @param {string} why the user cannot add machines, or "" */
+function bootHelp(why) {
+  const importList = () => document.getElementById('file')?.click();
+  return [
+    h('p', null, 'Connect a machine to that network, choose network boot (PXE or HTTP, IPv4) in its firmware, and switch it on. It starts a small agent in memory and appears here. Nothing on its disks is changed.'),
+    h('div.actions', null,
+      h('a.button', { href: '#/network' }, 'Watch the network'),
+      h('button', { type: 'button', disabled: Boolean(why), title: why, onclick: importList }, 'Import a host list…'),
+      manual('not-booting', 'Why a machine does not boot')),
+    h('p', null, 'On a virtual rack, this starts three simulated machines:'),
+    command('sudo lpmos lab sim --machines 3 --bmc')];
+}
+
+/** @param {App} app @param {Row|undefined} row @param {boolean} hasImage */
+function installHelp(app, row, hasImage) {
+  const promise = h('p', null, 'You see which disk will be erased, and nothing is written before you approve it.');
+  if (!row) return [promise, h('p', null, 'First a machine has to report.')];
+  const link = h('a', { href: `#/${row.key}` }, row.name);
+  if (row.machine?.installed && !row.written) {
+    return [h('p', null, 'Its page has the line to log in with. For a whole rack, select its machines in the list and approve once.'),
+      h('div.actions', null, h('a.button.primary', { href: `#/${row.key}` }, `Open ${row.name}`), manual('batches', 'Install a rack'))];
+  }
+  if (row.button !== 'install') return h('p', null, link, `: ${row.status(app.store.now())}`);
+  const why = app.why() || (hasImage ? '' : 'First choose a system.');
+  return [promise, h('div.actions', null,
+    h('button.primary', { type: 'button', disabled: Boolean(why), onclick: () => app.act('install', row) }, `Install ${row.name}…`),
+    why ? h('span.soft', null, why) : h('a', { href: '#/' }, 'Choose other machines'))];
+}

@@ -1,0 +1,47 @@
+// The checklist's step that puts an SSH key into the default preset.
+
+import { api } from '../api.js';
+import { errorNote } from '../dialogs.js';
+import { field, textArea } from '../fields.js';
+import { h } from '../html.js';
+import { command } from '../lib/command.js';
+
+export class FirstKey {
+  /** @param {import('../main.js').App} app */
+  constructor(app) {
+    this.app = app;
+    this.input = textArea(2);
+    Object.assign(this.input, { required: true, placeholder: 'ssh-ed25519 AAAA… you@laptop' });
+    this.wrong = h('div');
+    this.save = h('button.primary', { type: 'submit' }, 'Save the key');
+    this.el = h('form.todo', { onsubmit: (/** @type {Event} */ e) => this.#submit(e) },
+      h('p', null, 'Installed systems have no password: you log in with this key. On your own computer, this prints it (', h('code', null, 'ssh-keygen'), ' makes one):'),
+      command('cat ~/.ssh/id_*.pub'),
+      field('first_key', 'Public key', this.input, 'It goes into the default preset, and from there into every install.'),
+      this.wrong, h('div.actions', null, this.save));
+  }
+
+  paint() { Object.assign(this.save, { disabled: Boolean(this.app.why()), title: this.app.why() }); }
+
+  /** @param {Event} event */
+  async #submit(event) {
+    event.preventDefault();
+    const keys = this.input.value.split('\n').map((line) => line.trim()).filter(Boolean);
+    if (keys.some((line) => line.includes('PRIVATE KEY'))) {
+      this.input.value = '';
+      this.wrong.replaceChildren(h('p.note.bad', { role: 'alert' }, 'That was your private key, and it was not sent. The public one is in the file that ends in .pub.'));
+      return;
+    }
+    try {
+      // PUT replaces, so it starts from what the node has now.
+      /** @type {any[]} */
+      const presets = (await api.presets()).presets;
+      const preset = presets.find((p) => p.default) ?? presets.find((p) => p.name === 'default') ?? { name: 'default' };
+      await api.putPreset({ ...preset, default: true, ssh_keys: [...new Set([...preset.ssh_keys ?? [], ...keys])] });
+      this.input.value = '';
+      this.wrong.replaceChildren();
+    } catch (e) {
+      this.wrong.replaceChildren(errorNote(e));
+    }
+  }
+}

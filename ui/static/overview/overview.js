@@ -1,0 +1,151 @@
+// The overview: what needs a person, the fleet in numbers, recent batches and the nodes. It is drawn from the store alone.
+
+import { h, keep, state } from '../html.js';
+import { linked } from '../lib/manual.js';
+import { card, pageHead } from '../lib/page.js';
+import { styles } from '../styles.js';
+import { bytes, plural, stamp, when } from '../text.js';
+import { Checklist } from './checklist.js';
+import { count } from './counts.js';
+
+await styles('overview/overview.css');
+
+/** @typedef {import('../main.js').App} App */
+/** @typedef {import('../row.js').Row} Row */
+/** @typedef {import('./counts.js').Share} Share */
+
+/** The most lines that a card has of machines or batches. */
+const mostLines = 5;
+
+export class Page {
+  title = 'Overview';
+  #counted = -1;
+  #counts = count([]);
+
+  /** @param {HTMLElement} root @param {App} app */
+  constructor(root, app) {
+    this.app = app;
+    this.checklist = new Checklist(app);
+    this.install = h('button.primary', { type: 'button', onclick: () => app.act('create', null) }, 'New install');
+    /** @type {Record<string, HTMLElement>} */
+    const parts = this.parts = Object.fromEntries(['states', 'needs', 'batches', 'nodes', 'images', 'power', 'health'].map((name) => [name, h('div', { data: { part: name } })]));
+    this.fleet = h('div.overview', null,
+      h('section.card.states', { aria: { label: 'Machines by state' } }, parts.states),
+      h('div.stack', null,
+        card({ title: 'Needs a person' }, parts.needs),
+        card({ title: 'Recent batches' }, parts.batches),
+        card({ title: 'Nodes', actions: h('a', { href: '#/c' }, 'Cluster') }, parts.nodes)),
+      h('div.stack.kinds', null, card({ title: 'Images' }, parts.images), card({ title: 'Power' }, parts.power), card({ title: 'Health' }, parts.health)));
+    root.replaceChildren(h('article.sheet', null, pageHead({ title: 'Overview', actions: this.install }), this.checklist.el, this.fleet));
+  }
+
+  leave() { this.checklist.leave(); }
+
+  /** @param {boolean} tick a second has passed */
+  paint(tick) {
+    const { store, why } = this.app;
+    // Counting visits every row, so a busy fleet is counted once a second.
+    const due = tick || this.#counted < 0;
+    if (store.known && due && this.#counted !== store.shape) {
+      this.#counted = store.shape;
+      this.#counts = count(store.rows.values());
+    }
+    this.checklist.paint(this.#counted);
+    const none = this.#counts.total === 0;
+    Object.assign(this.install, { disabled: Boolean(why()), title: why(), hidden: !this.checklist.el.hidden });
+    this.fleet.hidden = !store.known || (none && !this.checklist.el.hidden);
+    if (!this.fleet.hidden) this.#paintFleet();
+  }
+
+  #paintFleet() {
+    const { app, parts } = this, { store } = app, counts = this.#counts;
+    keep(parts.states, counts.states, () => states(counts.total, counts.states));
+    keep(parts.images, counts.images, () => shares(counts.images));
+    keep(parts.power, counts.power, () => shares(counts.power));
+    keep(parts.health, [counts.health, counts.degraded], () => [shares(counts.health),
+      counts.degraded > 0 && h('p.note.bad', null, h('a', { href: listOf('is:degraded') }, plural(counts.degraded, 'machine has', 'machines have'), ' lost a disk or an array'))]);
+    const needy = mostUrgent(counts.needy).map((row) => ({ key: row.key, name: row.name, phase: row.stall || row.degraded ? 'failed' : row.phase, word: row.stall ? 'stalled' : row.state, says: row.status(store.now()) }));
+    const problems = [...store.cluster?.problems ?? [], ...store.cluster?.alarms ?? []];
+    keep(parts.needs, [needy, counts.needy.length, problems], () => needs(needy, counts.needy.length, problems));
+    const recent = [...store.batches.values()].sort((a, b) => when(b.created_at) - when(a.created_at)).slice(0, mostLines);
+    keep(parts.batches, recent, () => batches(recent, store.now()));
+    const members = (store.cluster?.members ?? []).map(nodeLine);
+    keep(parts.nodes, members, () => nodes(members));
+  }
+}
+
+/** @param {string} filter */
+const listOf = (filter) => `#/?${new URLSearchParams({ q: filter })}`;
+
+/** @param {number} n */
+const number = (n) => n.toLocaleString('en');
+
+/** One bar, parted as the shares are. The legend beside it has the figures. @param {Share[]} all */
+function bar(all) {
+  return h('div.shares', { aria: { hidden: 'true' } }, all.filter((s) => s.count > 0).map((s) => {
+    const part = h('i', { data: { phase: s.tone } });
+    part.style.flexGrow = String(s.count);
+    return part;
+  }));
+}
+
+/** @param {number} total @param {Share[]} all */
+function states(total, all) {
+  return [
+    h('div.figures', null,
+      h('a.total', { href: '#/' }, h('b', null, number(total)), h('span', null, total === 1 ? 'machine' : 'machines')),
+      all.map((s) => h('a', { href: listOf(s.filter ?? '') }, h('b', null, number(s.count)), state(s.tone)))),
+    bar(all)];
+}
+
+/** @param {Share[]} all */
+function shares(all) {
+  return [bar(all), h('ul.legend', null, all.map((s) => h('li', { data: { phase: s.tone } },
+    h(s.filter && s.count ? 'a' : 'span', { href: s.filter && s.count ? listOf(s.filter) : null }, h('span', null, s.label), h('b', null, number(s.count))))))];
+}
+
+/** What has gone wrong comes before what only waits. @param {Row[]} rows */
+function mostUrgent(rows) {
+  const waits = (/** @type {Row} */ row) => row.phase === 'waiting' && !row.stall;
+  return [...rows.filter((row) => !waits(row)).slice(0, mostLines), ...rows.filter(waits).slice(0, mostLines)].slice(0, mostLines);
+}
+
+/** @param {{key: string, name: string, phase: string, word: string, says: string}[]} shown @param {number} total @param {string[]} problems of the cluster */
+function needs(shown, total, problems) {
+  if (!total && !problems.length) return h('p.calm', null, state('installed', 'Nothing.'), ' No approval is waiting, and nothing has failed.');
+  return [
+    problems.map((says) => h('p.note', null, linked(says))),
+    h('ul.entries.needy', null, shown.map((m) => h('li', null, h('a', { href: `#/${m.key}` }, m.name), state(m.phase, m.word), h('span.soft', null, m.says)))),
+    total > shown.length && h('a.more', { href: listOf('needs:you') }, `Show all ${number(total)}`)];
+}
+
+/** @param {any[]} recent @param {number} now */
+function batches(recent, now) {
+  if (!recent.length) return h('p.soft', null, 'None yet. Select several machines in ', h('a', { href: '#/' }, 'the list'), ' to install them with one approval.');
+  return h('ul.entries.batches', null, recent.map((b) => h('li', { data: { phase: batchPhase(b) } },
+    h('i.sign', { aria: { hidden: 'true' } }), h('a', { href: `#/b/${encodeURIComponent(b.id)}` }, b.text),
+    h('span.soft', null, `${b.erase ? `erase, ${b.erase}` : b.image} · ${b.by} · ${stamp(b.created_at, now)}`))));
+}
+
+/** @param {any} batch */
+function batchPhase(batch) {
+  if (batch.state === 'waiting') return 'waiting';
+  if (batch.state === 'running') return batch.erase ? 'erasing' : 'installing';
+  if (batch.failed) return 'failed';
+  return batch.erase ? 'erased' : 'installed';
+}
+
+/** @param {any} member */
+function nodeLine(member) {
+  const role = member.leader ? 'leader' : member.voter ? 'voter' : 'standby';
+  const free = member.reachable && member.described?.free_bytes;
+  const about = [role, member.region, member.described?.no_network && 'serves no network', free && `${bytes(free)} free`].filter(Boolean).join(' · ');
+  if (!member.reachable) return { name: member.name, phase: 'failed', word: 'unreachable', about };
+  if (member.warnings?.length) return { name: member.name, phase: 'waiting', word: 'warning', about };
+  return { name: member.name, phase: 'installed', word: 'running', about };
+}
+
+/** @param {ReturnType<typeof nodeLine>[]} lines */
+function nodes(lines) {
+  return h('ul.entries.needy', null, lines.map((n) => h('li', null, h('b', null, n.name), state(n.phase, n.word), h('span.soft', null, n.about))));
+}
