@@ -34,7 +34,7 @@ test('an empty node opens on a checklist that ticks itself, up to an installed m
   assert.equal(await node.run('publishers-asked'), 0);
 
   await serve(node, () => true);
-  await page.click('[data-step=image] [open] [data-system=talos]');
+  await page.click('[data-step=image] [open] [data-system=debian-13]');
   await page.waitForSelector('[data-step=key] [open]');
   assert.deepEqual(await ticked(page), ['network', 'image']);
 
@@ -56,11 +56,12 @@ test('an empty node opens on a checklist that ticks itself, up to an installed m
   assert.deepEqual(await ticked(page), ['network', 'image', 'key'], 'a machine on paper has not booted');
   await node.run('add', { machine: 1, phase: 'discovered' });
   await page.click('[data-step=install] [open] button');
-  await page.waitForSelector('dialog[open]');
-  await page.keyboard.press('Escape');
-
-  await node.run('file-servers', { machine: 1 }); // adds the image that the next line installs
-  await node.run('add', { machine: 2, phase: 'installed' });
+  await page.click('dialog[open] footer .danger:enabled');
+  await page.waitForSelector('dialog', { state: 'detached' });
+  await node.step('progress', ['m-1'], { percent: 40 });
+  await page.waitForSelector('[data-step=install] :text("40 %")');
+  await node.step('finish', ['m-1']);
+  await node.step('up', ['m-1']);
   await page.waitForSelector('#checklist :text("All done.")');
   await page.reload();
   await page.waitForSelector('.figures');

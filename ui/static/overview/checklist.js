@@ -92,7 +92,7 @@ export class Checklist {
     // Only when the next step changes, so that what a person has unfolded stays open.
     if (next !== this.#next) for (const name of names) this.steps[name].unfold(name === next);
     this.#next = next;
-    keep(this.says, open.length, () => (open.length ? `${names.length - open.length} of ${names.length} steps are done. Each one ticks itself, and any order will do.` : 'All done.'));
+    keep(this.says, open.length, () => (open.length ? `${plural(open.length, 'step is', 'steps are')} left. Steps tick themselves.` : 'All done.'));
     this.image.paint();
     this.key.paint();
     keep(this.boot, why(), () => bootHelp(why()));

@@ -4,7 +4,7 @@ import { call } from '../api.js';
 import { errorNote } from '../dialogs.js';
 import { h, keep } from '../html.js';
 
-/** @typedef {{name: string, title: string, arch: string, host: string}} Entry */
+/** @typedef {{name: string, title: string, arch: string, host: string, check: string}} Entry */
 
 export class FirstImage {
   /** @type {Entry[]} */ #entries = [];
@@ -49,7 +49,7 @@ export class FirstImage {
     const why = this.app.why('admin');
     // The buttons stay while their words change, so that the focus does too.
     keep(this.systems, [this.#entries, why], () => [
-      this.#entries.map((e) => h('button', { type: 'button', disabled: Boolean(why), data: { system: e.name }, onclick: () => this.#fetch(e) }, h('b', null, e.title), h('small'))),
+      this.#entries.map((e) => h('button', { type: 'button', disabled: Boolean(why), title: `Verified by: ${e.check}`, data: { system: e.name }, onclick: () => this.#fetch(e) }, h('b', null, e.title), h('small'))),
       why && h('p.soft', null, why)]);
     this.systems.querySelectorAll('small').forEach((/** @type {HTMLElement} */ el, /** @type {number} */ i) => {
       const says = this.#status(this.#entries[i]);

@@ -66,7 +66,8 @@ export class Page {
       counts.degraded > 0 && h('p.note.bad', null, h('a', { href: listOf('is:degraded') }, plural(counts.degraded, 'machine has', 'machines have'), ' lost a disk or an array'))]);
     const needy = mostUrgent(counts.needy).map((row) => ({ key: row.key, name: row.name, phase: row.stall || row.degraded ? 'failed' : row.phase, word: row.stall ? 'stalled' : row.state, says: row.status(store.now()) }));
     const problems = [...store.cluster?.problems ?? [], ...store.cluster?.alarms ?? []];
-    keep(parts.needs, [needy, counts.needy.length, problems], () => needs(needy, counts.needy.length, problems));
+    const waiting = counts.states.find((s) => s.tone === 'waiting')?.count ?? 0;
+    keep(parts.needs, [needy, counts.needy.length, waiting, problems], () => needs(needy, counts.needy.length, waiting, problems));
     const recent = [...store.batches.values()].sort((a, b) => when(b.created_at) - when(a.created_at)).slice(0, mostLines);
     keep(parts.batches, recent, () => batches(recent, store.now()));
     const members = (store.cluster?.members ?? []).map(nodeLine);
@@ -110,13 +111,17 @@ function mostUrgent(rows) {
   return [...rows.filter((row) => !waits(row)).slice(0, mostLines), ...rows.filter(waits).slice(0, mostLines)].slice(0, mostLines);
 }
 
-/** @param {{key: string, name: string, phase: string, word: string, says: string}[]} shown @param {number} total @param {string[]} problems of the cluster */
-function needs(shown, total, problems) {
+/**
+ * @param {{key: string, name: string, phase: string, word: string, says: string}[]} shown
+ * @param {number} total @param {number} waiting how many of them wait for an approval @param {string[]} problems of the cluster
+ */
+function needs(shown, total, waiting, problems) {
   if (!total && !problems.length) return h('p.calm', null, state('installed', 'Nothing.'), ' No approval is waiting, and nothing has failed.');
   return [
     problems.map((says) => h('p.note', null, linked(says))),
     h('ul.entries.needy', null, shown.map((m) => h('li', null, h('a', { href: `#/${m.key}` }, m.name), state(m.phase, m.word), h('span.soft', null, m.says)))),
-    total > shown.length && h('a.more', { href: listOf('needs:you') }, `Show all ${number(total)}`)];
+    total > shown.length && h('p.actions.more', null, h('a', { href: listOf('needs:you') }, `Show all ${number(total)}`),
+      waiting > 0 && h('a', { href: listOf('state:waiting') }, plural(waiting, 'waits', 'wait'), ' for an approval'))];
 }
 
 /** @param {any[]} recent @param {number} now */
