@@ -192,7 +192,8 @@ func interfaceReference() string {
 		"#   - name: eno3\n#     mode: proxy\n"
 }
 
-// ServesNetwork reports whether machines can boot from a node with this configuration. Observing is not serving.
-func (c Config) ServesNetwork() bool {
-	return slices.ContainsFunc(c.Interfaces, func(i Interface) bool { return i.Mode == "dhcp" || i.Mode == "proxy" })
-}
+// Answers reports whether the node answers machines on this interface, and does not only observe them.
+func (i Interface) Answers() bool { return i.Mode == "dhcp" || i.Mode == "proxy" }
+
+// ServesNetwork reports whether machines can boot from a node with this configuration.
+func (c Config) ServesNetwork() bool { return slices.ContainsFunc(c.Interfaces, Interface.Answers) }

@@ -93,7 +93,7 @@ func nodeBootImage(ctx context.Context, cfg config.Config, log *slog.Logger) (fs
 func checkServed(cfg config.Config) error {
 	for _, c := range cfg.Interfaces {
 		i, err := c.Netboot()
-		if err == nil && answersMachines(c) {
+		if err == nil && c.Answers() {
 			_, err = netboot.ServedNetworks(i)
 		}
 		if err != nil {
