@@ -24,12 +24,17 @@ func backupCommand(node *nodeFlags) *cobra.Command {
 	var force bool
 	pass := &passphraseFlag{}
 	cmd := &cobra.Command{Use: "backup FILE", Short: "Save the cluster's state to a file", Args: exactly(1, "the file to write"),
-		Long: "Writes the current machines, tasks, image records, nodes and audit to one file.\n\n" +
-			"The file is encrypted with a passphrase, which is prompted for or read from --passphrase-file or\n" +
-			"LPMOS_PASSPHRASE_FILE. It cannot be opened without it: keep the passphrase apart from the file.\n\n" +
-			"The file holds neither OS images nor the cluster's secret. Keep a copy of DIR/trust/secret from any\n" +
-			"node elsewhere, so that a restored cluster can have the same identity.\n\n" +
-			"A node without a majority writes what it has, and marks the file as unconfirmed.",
+		Long: "Writes the current machines, tasks, records of images, nodes and audit to one file.\n\n" +
+			"The file is encrypted and cannot be opened without its passphrase, so keep the two apart. You are\n" +
+			"asked for the passphrase unless --passphrase-file or LPMOS_PASSPHRASE_FILE names a file with it.\n\n" +
+			"The file holds neither the images themselves nor the cluster's secret. The secret is the file\n" +
+			"trust/secret in the data directory of any node. Keep a copy of it elsewhere, so that a restored\n" +
+			"cluster has the same identity.\n\n" +
+			"A node that cannot reach most of its cluster writes what it knows, and marks the file as\n" +
+			"unconfirmed.",
+		Example: "  lpmos backup lpmos.age\n" +
+			"  # Every night, without a question\n" +
+			"  lpmos backup /mnt/backup/lpmos.age --force --passphrase-file /etc/lpmos/passphrase",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			b := backupFile{file: args[0], force: force, work: backupWork,
 				passphrase: func() (backup.Passphrase, error) { return pass.choose(cmd) }}
@@ -155,12 +160,14 @@ func restoreCommand(node *nodeFlags) *cobra.Command {
 	r := backup.Restore{By: "operator (lpmos restore)"}
 	pass := &passphraseFlag{}
 	cmd := &cobra.Command{Use: "restore FILE", Short: "Create a node from a backup", Args: exactly(1, "the backup"),
-		Long: "Creates the data directory of a single-node cluster with the state from a backup.\n\n" +
-			"Unused approvals, sessions and API tokens end, and all other nodes must join again with empty\n" +
-			"data directories. With --secret the cluster keeps its identity; without it the node creates a\n" +
-			"new one at its first start, and join tokens end too.\n\n" +
-			"OS images are not part of a backup: import them again, or put the old DIR/images directory in\n" +
-			"place first.",
+		Long: "Creates a data directory from a backup. The node that starts with it is a cluster of its own, and\n" +
+			"all other nodes have to join again with empty data directories. Sessions, API tokens and approvals\n" +
+			"that were not used yet are no longer valid.\n\n" +
+			"With --secret the cluster keeps its identity. Without it the node makes a new identity at its first\n" +
+			"start, and join tokens are no longer valid either.\n\n" +
+			"Images are not part of a backup. Import them again, or first copy the folder images from the old\n" +
+			"data directory into the new one.",
+		Example: "  sudo lpmos restore lpmos.age --data-dir /var/lib/lpmos --secret secret",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if r.DataDir == "" {
 				return &usageError{errors.New("give --data-dir, the directory to restore into")}

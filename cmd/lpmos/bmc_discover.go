@@ -15,7 +15,10 @@ import (
 )
 
 func bmcGroupCommand(node *nodeFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "bmc", Short: "Find the BMCs of a network (admins only)"}
+	cmd := &cobra.Command{Use: "bmc", Short: "Find the BMCs of a network (admins only)",
+		Long: "A BMC is the controller that switches a server on and off and shows its console, such as an iDRAC or\n" +
+			"an iLO. These commands find many BMCs at once, and are for admins. lpmos machine bmc sets up a\n" +
+			"single one."}
 	cmd.AddCommand(discoverCommand(node))
 	return cmd
 }
@@ -33,12 +36,18 @@ type discoverFlags struct {
 func discoverCommand(node *nodeFlags) *cobra.Command {
 	var f discoverFlags
 	cmd := &cobra.Command{Use: "discover NETWORK", Short: "Find the BMCs of a network, and match them to machines or declare new ones",
-		Long: "Scans up to 4096 addresses at 40 probes a second, without any user or password, and lists the hosts that\n" +
-			"answer. Typing the password is the agreement that it goes to those hosts, once to each. Then one table\n" +
-			"shows which machine each BMC belongs to, and nothing is stored until you confirm that.\n\n" +
-			"A script agrees with --confirm-hosts, and confirms with --confirm. The exit code is 1 if a row is left out.",
-		Example: "  lpmos bmc discover 10.0.9.0/24 --user root --label rack=r7\n" +
-			"  lpmos bmc discover 10.0.9.0/24 --user root --password-file pw --confirm-hosts 40 --confirm 40 --json",
+		Long: "Finds BMCs in three steps:\n\n" +
+			"  1.  It scans the network and lists the hosts that answer. No user or password is sent yet. A scan covers up to 4096 addresses, at 40 probes a second.\n" +
+			"  2.  It asks for the password. By typing it you agree that it is sent to those hosts, once to each.\n" +
+			"  3.  It shows which machine each BMC belongs to, and stores nothing until you confirm that.\n\n" +
+			"A script agrees to step 2 with --confirm-hosts, and to step 3 with --confirm. The exit code is 1 if\n" +
+			"a BMC of the table is left out.",
+		Example: "  # Only see what answers\n" +
+			"  lpmos bmc discover 10.0.9.0/24 --scan-only\n" +
+			"  # Store the BMCs, and label the machines that are new\n" +
+			"  lpmos bmc discover 10.0.9.0/24 --user root --label rack=r7\n" +
+			"  # In a script, provided that there are 40\n" +
+			"  lpmos bmc discover 10.0.9.0/24 --user root --password-file pw --confirm-hosts 40 --confirm 40",
 		Args: exactly(1, "a network, such as 10.0.9.0/24"),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			f.request.Network = args[0]

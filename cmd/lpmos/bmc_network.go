@@ -10,7 +10,9 @@ import (
 )
 
 func bmcNetworkCommand(node *nodeFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "bmc-network", Short: "Name the networks in which BMCs may be contacted (admins only)"}
+	cmd := &cobra.Command{Use: "bmc-network", Short: "Name the networks in which BMCs may be contacted (admins only)",
+		Long: "A node contacts a BMC only if its address is in one of these networks. A network can also hold the\n" +
+			"user and password for those of its BMCs that have none of their own. These commands are for admins."}
 	network := exactly(1, "a network, such as 10.0.9.0/24")
 	var credential credentialFlags
 	add := &cobra.Command{Use: "add NETWORK", Short: "Add a network, or change the default user and password of its BMCs", Args: network,
@@ -29,7 +31,8 @@ func bmcNetworkCommand(node *nodeFlags) *cobra.Command {
 	credential.register(add)
 	cmd.AddCommand(add, listCommand(node, "List the BMC networks", (*client.Client).BMCNetworks, showBMCNetworks),
 		&cobra.Command{Use: "delete NETWORK", Short: "Stop contacting the BMCs of a network, and forget its password", Args: network,
-			RunE: node.act("deleted", (*client.Client).DeleteBMCNetwork)})
+			Example: "  lpmos bmc-network delete 10.0.9.0/24",
+			RunE:    node.act("deleted", (*client.Client).DeleteBMCNetwork)})
 	return cmd
 }
 

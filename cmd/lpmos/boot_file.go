@@ -20,12 +20,14 @@ import (
 // bootFileCommand manages the user's own loaders, which are stored as profiles.
 func bootFileCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "boot-file", Short: "Manage your own loaders for machines with Secure Boot"}
-	add := &cobra.Command{Use: "add FILE...", Short: "Use these loaders for Secure Boot instead of Debian's shim and GRUB",
-		Long: "Boots machines with Secure Boot through a signed iPXE instead of Debian's shim and GRUB. iPXE has shipped one since\n" +
-			"2.0 (ipxeboot.tar.gz, folder x86_64-sb): give its shim and its loader, as ipxe-shim.efi and ipxe.efi. An iPXE that is\n" +
-			"signed with a key in the machines' own firmware needs no shim. The files replace any that were added\n" +
-			"earlier for the same architecture.",
-		Args: cobra.MinimumNArgs(1),
+	add := &cobra.Command{Use: "add FILE…", Short: "Use these loaders for Secure Boot instead of Debian's shim and GRUB",
+		Long: "Boots machines with Secure Boot through a signed iPXE instead of Debian's shim and GRUB. The files\n" +
+			"replace any that were added earlier for the same architecture.\n\n" +
+			"Releases of iPXE since 2.0 include signed files, in the folder x86_64-sb of ipxeboot.tar.gz. Give\n" +
+			"both the shim and the loader from there. If you have signed iPXE yourself, with a key that the\n" +
+			"machines' firmware trusts, it needs no shim.",
+		Args:    cobra.MinimumNArgs(1),
+		Example: "  lpmos boot-file add x86_64-sb/ipxe-shim.efi x86_64-sb/ipxe.efi",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, paths []string) error {
 			arch, err := checkLoaders(paths)
 			if err != nil {
@@ -50,6 +52,7 @@ func bootFileCommand(node *nodeFlags) *cobra.Command {
 		}
 	})
 	remove := &cobra.Command{Use: "remove ARCH", Short: "Go back to Debian's shim and GRUB for amd64 or arm64", Args: exactly(1, "an architecture: amd64 or arm64"),
+		Example: "  lpmos boot-file remove amd64",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			loaders, err := loadersOf(c, cmd.Context())
 			if err != nil {

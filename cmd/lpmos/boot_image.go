@@ -18,8 +18,10 @@ import (
 func bootImageCommand(node *nodeFlags) *cobra.Command {
 	var dir string
 	cmd := &cobra.Command{Use: "boot-image", Short: "Build, import, export or show what machines boot into (on the node's host)",
-		Long: "The boot image is the agent with its kernel, drivers and loaders. Packages and make build put it into\n" +
-			"the program; a node from go install keeps it in its data directory. A node reads it when it starts.",
+		Long: "The boot image is what a machine runs while it is inspected or installed: the agent, with a kernel,\n" +
+			"drivers and loaders. It is not a system to install; see lpmos image for those.\n\n" +
+			"The packages and make build put the boot image into the program. A node from go install keeps it in\n" +
+			"its data directory. A node reads it when it starts, so restart the node after a change.",
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if cmd.Flags().Changed("node") {
 				return &usageError{errors.New("lpmos boot-image works on this host's files and takes no --node: run it on the node's host")}
@@ -42,21 +44,26 @@ func bootImageCommand(node *nodeFlags) *cobra.Command {
 		&cobra.Command{Use: "show", Short: "Check the boot image, and list its files with their packages", Args: cobra.NoArgs, RunE: show},
 		bootImageBuild(&dir, stored),
 		&cobra.Command{Use: "import FILE", Short: "Take the boot image from a release's file, or from an export",
-			Long: "Checks the file's digests and copies it into the data directory. They reveal damage, not forgery:\n" +
-				"machines run this file as root, so compare it with the release's SHA-256 sums first.",
-			Args: exactly(1, "the file to import, such as lpmos-boot-image_VERSION.zip"),
-			RunE: func(cmd *cobra.Command, args []string) error { return stored(cmd, importBootImage(dir, args[0])) }})
+			Long: "Checks the file's digests and copies it into the data directory.\n\n" +
+				"The digests reveal a damaged file, but not a forged one. Machines run this file as root, so compare\n" +
+				"it with the release's SHA-256 sums first.",
+			Args:    exactly(1, "the file to import, such as lpmos-boot-image_VERSION.zip"),
+			Example: "  sudo lpmos boot-image import lpmos-boot-image_1.2.3.zip",
+			RunE:    func(cmd *cobra.Command, args []string) error { return stored(cmd, importBootImage(dir, args[0])) }})
 	return cmd
 }
 
 func bootImageBuild(dataDir *string, stored func(*cobra.Command, error) error) *cobra.Command {
 	var more builder.Additions
 	cmd := &cobra.Command{Use: "build", Short: "Build the boot image from Debian packages", Args: cobra.NoArgs,
-		Long: "Fetches the kernel, firmware and the loaders through this host's apt, without installing them, and compiles\n" +
-			"the agent from the source in this program. It needs Debian 12 with kmod, and Go.\n" +
-			"Each build starts afresh: repeat the flags of the last one to keep what they added.",
-		Example: "  lpmos boot-image build --module sym53c8xx --firmware firmware-realtek\n" +
-			"  lpmos boot-image build --kernel ./linux-image-6.16.3_amd64.deb --module ./ixgbe.ko --firmware ./firmware",
+		Long: "Builds the boot image on this host, which needs Debian 12, kmod and Go. Kernel, firmware and loaders\n" +
+			"are fetched through apt, without being installed. The agent is compiled from the source in this\n" +
+			"program.\n\n" +
+			"Each build starts afresh. To keep what the last build added, repeat its flags.",
+		Example: "  # Add a driver, and a package of firmware\n" +
+			"  sudo lpmos boot-image build --module sym53c8xx --firmware firmware-realtek\n" +
+			"  # Use a kernel and a driver of your own\n" +
+			"  sudo lpmos boot-image build --kernel ./linux-image-6.16.3_amd64.deb --module ./ixgbe.ko",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return stored(cmd, buildBootImage(cmd.Context(), *dataDir, more, linesTo(cmd.ErrOrStderr())))
 		}}
@@ -133,6 +140,7 @@ func showParts(w io.Writer, sources []bootimage.Source) {
 func bootImageExport(node *nodeFlags, dataDir *string) *cobra.Command {
 	var force, builtIn bool
 	cmd := &cobra.Command{Use: "export FILE", Short: "Write the boot image to a file that other nodes can import", Args: exactly(1, "the file to write"),
+		Example: "  sudo lpmos boot-image export boot-image.zip",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			image, err := builtInBootImage()
 			if !builtIn {

@@ -34,7 +34,10 @@ func configReference(node *nodeFlags) *cobra.Command {
 func configCheck(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "check", Short: "Check a configuration, and whether it fits this host", Args: cobra.NoArgs,
 		Long: "Checks keys and values, and then that this host has the interfaces, addresses, user and\n" +
-			"certificate that they name. With sudo it also checks that the node's user can read the key."}
+			"certificate that they name. With sudo it also checks that the node's user can read the key.",
+		Example: "  sudo lpmos config check\n" +
+			"  # Check a file before it is put in place, and fail unless it fits this host\n" +
+			"  sudo lpmos config check --config new.yaml --strict"}
 	strict := cmd.Flags().Bool("strict", false, "fail if it does not fit this host; otherwise that is a warning, since it may be meant for another")
 	load := configFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -67,7 +70,8 @@ func checkOnThisHost(cfg config.Config) error {
 }
 
 func configShow(node *nodeFlags) *cobra.Command {
-	show := &cobra.Command{Use: "show", Short: "Print the effective configuration", Args: cobra.NoArgs}
+	show := &cobra.Command{Use: "show", Short: "Print the configuration that file, variables and flags add up to", Args: cobra.NoArgs,
+		Example: "  # See why a key has the value that it has\n  lpmos config show --origin"}
 	origin := show.Flags().Bool("origin", false, "show where each value came from")
 	loadShow := configFlags(show)
 	show.RunE = func(cmd *cobra.Command, _ []string) error {

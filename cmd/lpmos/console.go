@@ -27,7 +27,8 @@ func machineConsole(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "console MACHINE", Short: "Open a machine's serial console, or its agent's log if it has no BMC",
 		Long: `Shows what is recorded of a machine's console, then follows it. Every key goes to the machine, Ctrl-C too.
 Ctrl-] leaves. Everyone who has the console open sees the same screen.`,
-		Args: exactly(1, "a machine's id, name, MAC or serial"),
+		Example: "  lpmos machine console web-3\n  # Save what it has printed so far\n  lpmos machine console web-3 --dump > web-3.log",
+		Args:    exactly(1, "a machine's id, name, MAC or serial"),
 		RunE: node.withMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
 			req.MachineID = id
 			con, err := c.Console(cmd.Context(), req)

@@ -36,6 +36,9 @@ func doctorCommand(node *nodeFlags) *cobra.Command {
 			"simulated machines on an isolated network.\n\n" +
 			"The exit code is 0 if all is well, 1 with warnings, 2 if something fails or the command is wrong.",
 		Args: cobra.NoArgs,
+		Example: "  sudo lpmos doctor\n" +
+			"  # Check an interface before a node serves it\n" +
+			"  sudo lpmos doctor --interface eth1,mode=proxy",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			p := doctor.Printer{Out: cmd.OutOrStdout(), Colour: colourful(cmd.OutOrStdout())}
 			onResult := p.Line

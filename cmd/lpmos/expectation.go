@@ -13,13 +13,19 @@ import (
 )
 
 func expectationCommand(node *nodeFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "expectation", Aliases: []string{"expect"}, Short: "State what hardware machines should have"}
+	cmd := &cobra.Command{Use: "expectation", Aliases: []string{"expect"}, Short: "State what hardware machines should have",
+		Long: "An expectation says what hardware a group of machines should have, such as 256 GB of memory. A\n" +
+			"machine that falls short of it is not installed until somebody accepts that."}
 	var e api.Expectation
 	set := &cobra.Command{Use: "set NAME CONDITION… --select FILTER", Short: "Add or replace an expectation",
-		Long: "The conditions are a filter that each selected machine has to match. One that does not is named by\n" +
-			"lpmos machine check, and nothing is installed on it until lpmos machine accept.\n\n" +
-			"  memory=256G  dimms=16x16G  cores>=32\n  disks=4  nvme=2x3.84T  ssd=2  hdd=0\n  links=2x25G  speed>=10G  switch=leaf-*  health:good\n\n" +
-			"Quote conditions with <, > or * for the shell.",
+		Long: "Saves conditions that each of the selected machines has to meet. lpmos machine check names the\n" +
+			"machines that do not, and nothing is installed on them until you run lpmos machine accept.\n\n" +
+			"Conditions are the terms of a filter. Quote those with <, > or * for the shell.\n\n" +
+			"  memory  memory=256G, dimms=16x16G\n" +
+			"  CPU     cores>=32\n" +
+			"  disks   disks=4, nvme=2x3.84T, ssd=2, hdd=0\n" +
+			"  cables  links=2x25G, speed>=10G, switch=leaf-*\n" +
+			"  health  health:good",
 		Example: "  lpmos expectation set web nvme=2 memory=256G links=2x25G --select rack=r7",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if len(args) < 2 || strings.TrimSpace(e.Select) == "" {
@@ -37,7 +43,8 @@ func expectationCommand(node *nodeFlags) *cobra.Command {
 		})}
 	selectFlag(set, &e.Select)
 	remove := &cobra.Command{Use: "delete NAME", Short: "Delete an expectation", Args: exactly(1, "an expectation's name"),
-		RunE: node.act("deleted", (*client.Client).DeleteExpectation)}
+		Example: "  lpmos expectation delete web",
+		RunE:    node.act("deleted", (*client.Client).DeleteExpectation)}
 	cmd.AddCommand(set, listCommand(node, "List expectations, and the machines that do not meet them", (*client.Client).Expectations, showExpectations), remove)
 	return cmd
 }
@@ -66,7 +73,11 @@ func showExpectations(w io.Writer, all []api.Expectation) {
 func machineAccept(node *nodeFlags) *cobra.Command {
 	var cancel bool
 	cmd := &cobra.Command{Use: "accept MACHINE", Short: "Let a machine be installed though its hardware is not as expected", Args: exactly(1, "a machine's id, name, MAC or serial"),
-		Long: "Accepts the ways in which the machine falls short of expectations now. If it later falls short in another\nway, it is refused again.",
+		Long: "Lets a machine be installed although it does not meet an expectation. This covers only what is wrong\n" +
+			"now: if the machine later falls short in another way, it is refused again.",
+		Example: "  lpmos machine accept web-17\n" +
+			"  # Take that back\n" +
+			"  lpmos machine accept web-17 --cancel",
 		RunE: node.withMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
 			if cancel {
 				m, err := c.EndAcceptance(cmd.Context(), id)

@@ -13,9 +13,12 @@ import (
 func firmwareCACommand(node *nodeFlags) *cobra.Command {
 	var format string
 	cmd := &cobra.Command{Use: "firmware-ca", Short: "Print the certificate that machines' firmware has to trust for HTTPS boot", Args: cobra.NoArgs,
-		Long: "Prints the certificate to enrol in the firmware of machines that boot over HTTPS (https_boot: cluster). It is not secret.\n" +
-			"A BMC takes pem; most firmware setup programs read a der file from a FAT-formatted disk.",
-		Example: "  lpmos firmware-ca > lpmos.pem\n  lpmos firmware-ca --format der > lpmos.cer",
+		Long: "Prints the certificate that a machine's firmware has to trust before it can boot over HTTPS from a\n" +
+			"node with https_boot: cluster. The certificate is not secret.",
+		Example: "  # For a BMC\n" +
+			"  lpmos firmware-ca > lpmos.pem\n" +
+			"  # For the firmware's setup program, which usually reads it from a FAT-formatted disk\n" +
+			"  lpmos firmware-ca --format der > lpmos.cer",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			encode, ok := firmwareFormats[format]
 			if !ok {

@@ -19,7 +19,12 @@ import (
 )
 
 func imageCommand(node *nodeFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "image", Short: "Import, build and list OS images"}
+	cmd := &cobra.Command{Use: "image", Short: "Import and list the systems that can be installed",
+		Long: "An image is a disk with an operating system on it, such as a distribution's cloud image. An install\n" +
+			"copies it to a machine's disk.",
+		Example: "  # See which systems can be fetched by name, and fetch one\n" +
+			"  lpmos image catalog\n" +
+			"  lpmos image import debian-13"}
 	list := listCommand(node, "List images", (*client.Client).Images, func(w io.Writer, all []api.Image) {
 		row(w, "NAME", "SYSTEM", "SIZE", "ARCH", "BOOTS ON", "USED BY", "IMPORTED", "COPIES")
 		for _, i := range all {
@@ -40,7 +45,8 @@ func imageCommand(node *nodeFlags) *cobra.Command {
 			return node.print(cmd.OutOrStdout(), img, func(w io.Writer) { showImage(w, img) })
 		})}
 	remove := &cobra.Command{Use: "delete NAME", Short: "Delete an image that no open task uses", Args: exactly(1, "an image's name"),
-		RunE: node.with(node.deleteImage)}
+		Example: "  lpmos image delete debian-12",
+		RunE:    node.with(node.deleteImage)}
 	cmd.AddCommand(list, show, imageCatalog(node), imageImport(node), remove, imageBuild(node), imagePrepare(node))
 	return cmd
 }
@@ -48,16 +54,21 @@ func imageCommand(node *nodeFlags) *cobra.Command {
 func imageImport(node *nodeFlags) *cobra.Command {
 	var in importing
 	var wait bool
-	cmd := &cobra.Command{Use: "import FILE|URL|NAME", Short: "Import a disk image as published", Args: exactly(1, "a file, an http(s) URL, or - for standard input, or a name from lpmos image catalog"),
-		Long: "Imports a disk image from a file, from a URL that the node downloads, or from standard input.\n" +
-			"An image of the same name is replaced.\n\n" +
-			"A name from lpmos image catalog fetches and verifies that system's newest build, unless a file has that name.\n" +
-			"This replaces an image only with --replace.\n\n" +
-			"A checksum list shows that the image arrived as its publisher listed it. If it comes from the same server\n" +
-			"as the image, it does not prove that the server is honest: anyone who can change one can change the other.\n" +
-			"For that, check the list's signature and give the list as a file.",
-		Example: "  lpmos image import debian-13\n  lpmos image import Rocky-9-GenericCloud-Base.latest.x86_64.qcow2 --sums CHECKSUM\n" +
-			"  lpmos image import https://cloud.debian.org/images/cloud/trixie/latest/debian-13-generic-amd64.qcow2 --sums auto",
+	cmd := &cobra.Command{Use: "import FILE|URL|NAME", Short: "Import an image from the catalogue, a file or a URL", Args: exactly(1, "a file, an http(s) URL, or - for standard input, or a name from lpmos image catalog"),
+		Long: "Imports a disk image as its publisher offers it. The argument is one of:\n\n" +
+			"  NAME  a system from lpmos image catalog; its newest build is fetched and verified. If a file has that name, the file is taken\n" +
+			"  FILE  a file on this host, or - for standard input\n" +
+			"  URL   an address that the node downloads\n\n" +
+			"A file or a URL replaces an image of the same name. A system from the catalogue does so only with\n" +
+			"--replace.\n\n" +
+			"A checksum list (--sums) shows that the image arrived as its publisher listed it. If the list comes\n" +
+			"from the same server as the image, whoever can change one can change the other. To rule that out,\n" +
+			"check the list's signature yourself and give the list as a file.",
+		Example: "  lpmos image import debian-13\n" +
+			"  # A file, verified against its publisher's list\n" +
+			"  lpmos image import Rocky-9-GenericCloud-Base.latest.x86_64.qcow2 --sums CHECKSUM\n" +
+			"  # A URL, verified against the list beside it\n" +
+			"  lpmos image import https://example.org/images/web-2027.01.qcow2 --name web --sums auto",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			in.stdin = cmd.InOrStdin()
 			if !node.json {
@@ -85,10 +96,10 @@ func imageImport(node *nodeFlags) *cobra.Command {
 		})}
 	f := cmd.Flags()
 	f.StringVar(&in.order.Name, "name", "", "name of the image (default: derived from the file name)")
-	f.StringVar(&in.order.OSType, "os", "", "operating system, for example debian (default: derived from the name)")
+	f.StringVar(&in.order.OSType, "os", "", "`name` of the operating system, for example debian (default: derived from the name)")
 	f.StringVar(&in.order.OSVersion, "os-version", "", "version of the operating system, for example 12")
-	f.StringVar(&in.order.SHA256, "sha256", "", "refuse it unless the file, or the disk in it, has this SHA-256")
-	f.StringVar(&in.order.SHA512, "sha512", "", "refuse it unless the file has this SHA-512")
+	f.StringVar(&in.order.SHA256, "sha256", "", "refuse it unless the file, or the disk in it, has this SHA-256 `sum`")
+	f.StringVar(&in.order.SHA512, "sha512", "", "refuse it unless the file has this SHA-512 `sum`")
 	f.StringVar(&in.arch, "arch", "", "for a name from the catalogue: amd64 (the default) or arm64")
 	f.BoolVar(&in.replace, "replace", false, "for a name from the catalogue: replace the image that is there")
 	f.BoolVar(&wait, "wait", false, "return only when every node that answers has a copy")
@@ -196,6 +207,9 @@ func imageBuild(node *nodeFlags) *cobra.Command {
 	var out string
 	var sector int
 	cmd := &cobra.Command{Use: "build " + strings.Join(osimage.Names(), "|"), Short: "Build a bootable image (BIOS and UEFI) from Debian packages", Args: exactly(1, "what to build: "+strings.Join(osimage.Names(), " or ")),
+		Long: "Builds an image file that boots with BIOS and UEFI, from packages that this host's apt fetches. It\n" +
+			"needs no node. tiny is a very small system for trying things out.",
+		Example: "  lpmos image build tiny\n  lpmos image import tiny.raw",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !slices.Contains(osimage.Names(), args[0]) {
 				return &usageError{fmt.Errorf("cannot build %q; the choices are %s", args[0], strings.Join(osimage.Names(), " and "))}
@@ -218,7 +232,7 @@ func imageBuild(node *nodeFlags) *cobra.Command {
 			}
 			return node.print(cmd.OutOrStdout(), map[string]string{"file": out}, func(w io.Writer) { fmt.Fprintln(w, out) })
 		}}
-	cmd.Flags().StringVar(&out, "out", "", "file to write (NAME.raw if not given)")
-	cmd.Flags().IntVar(&sector, "sector", 512, "sector size of the target disks in bytes: 512, or 4096, which only UEFI can boot")
+	cmd.Flags().StringVar(&out, "out", "", "`file` to write (NAME.raw if not given)")
+	cmd.Flags().IntVar(&sector, "sector", 512, "sector size of the target disks in `bytes`: 512, or 4096, which only UEFI can boot")
 	return cmd
 }

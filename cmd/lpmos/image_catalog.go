@@ -23,9 +23,13 @@ import (
 func imageCatalog(node *nodeFlags) *cobra.Command {
 	var check, builtin bool
 	cmd := &cobra.Command{Use: "catalog [SYSTEM…]", Short: "List the systems that can be imported by name", Aliases: []string{"catalogue"},
-		Long: "Lists the names that lpmos image import and lpmos install --image can fetch, and how each is verified.\n" +
-			"With names, it shows those in full. No publisher is asked unless you give --check.",
-		Example: "  lpmos image catalog\n  lpmos image catalog --check\n  lpmos image catalog --builtin > /etc/lpmos/catalog.yaml"}
+		Long: "Lists the systems that lpmos image import and lpmos install --image can fetch by name, and how each\n" +
+			"is verified. Name some to see them in full. No publisher is contacted unless you give --check.",
+		Example: "  lpmos image catalog\n" +
+			"  # See whether the systems that you have imported have newer builds\n" +
+			"  lpmos image catalog --check\n" +
+			"  # Start a catalogue of your own\n" +
+			"  lpmos image catalog --builtin > /etc/lpmos/catalog.yaml"}
 	list := node.with(func(cmd *cobra.Command, c *client.Client, names []string) error {
 		if check {
 			return node.checkCatalog(cmd, c, names)

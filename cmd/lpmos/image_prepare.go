@@ -28,11 +28,17 @@ type preparing struct {
 func imagePrepare(node *nodeFlags) *cobra.Command {
 	var p preparing
 	cmd := &cobra.Command{Use: "prepare NAME|FILE", Short: "Make an image ready for a mirror or for data disks", Args: exactly(1, "an image's name, or a file and --out"),
-		Long: "Prepares a copy of an image of the Debian or the Red Hat family on this host, and imports it under the same\n" +
-			"name. With --out it prepares a file and needs no node. The result still installs on one plain disk.\n\n" +
-			"It needs root, loop devices, the image's architecture and a way to the image's package sources.\n" +
-			"It runs the image's own programs as root on this host, so prepare only images that you trust.",
-		Example: "  sudo lpmos image prepare debian-13 --mirror\n  sudo lpmos image prepare alma-9 --mirror --data --var --as alma-9-storage\n" +
+		Long: "Adds to an image what it needs to start from a mirror of two disks, or to use data disks. This works\n" +
+			"for the Debian and the Red Hat family. The result can still be installed on one plain disk.\n\n" +
+			"A copy of the image is prepared on this host, and then imported under the same name. With --out, a\n" +
+			"file is prepared and no node is needed.\n\n" +
+			"You have to be root, on a host that has loop devices, is of the image's architecture and can reach\n" +
+			"its package sources. The image's own programs run as root on this host, so prepare only images that\n" +
+			"you trust.",
+		Example: "  sudo lpmos image prepare debian-13 --mirror\n" +
+			"  # Keep the original, and prepare for data disks and a separate /var too\n" +
+			"  sudo lpmos image prepare alma-9 --mirror --data --var --as alma-9-storage\n" +
+			"  # From one file to another\n" +
 			"  sudo lpmos image prepare noble.img --mirror --out noble-ready.raw",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			err := p.readFlags()

@@ -16,6 +16,7 @@ func inventoryCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "inventory --list|--host NAME", Short: "Print machines as a dynamic inventory for Ansible", Args: cobra.NoArgs,
 		Long: "Answers as an Ansible inventory script. Save these lines in an executable file and pass it to ansible -i:\n\n" +
 			"  #!/bin/sh\n  exec lpmos inventory \"$@\"",
+		Example: "  lpmos inventory --list --select rack=r7",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			if list == (host != "") {
 				return &usageError{errors.New("give either --list or --host NAME")}

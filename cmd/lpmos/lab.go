@@ -16,8 +16,25 @@ import (
 )
 
 func labCommand(node *nodeFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "lab", Short: "Try LPMOS on a virtual rack: nodes and machines on a private network"}
-	dir := cmd.PersistentFlags().String("dir", "rack", "where the rack keeps its disks and logs")
+	cmd := &cobra.Command{Use: "lab", Short: "Try LPMOS without hardware, on a virtual rack",
+		Long: "Runs nodes and machines on a private network inside this host. Your real network and your real nodes\n" +
+			"are not touched.\n\n" +
+			"The machines are of two kinds. lpmos lab up starts virtual machines with real firmware, which need\n" +
+			"QEMU. lpmos lab sim starts simulated ones, which need nothing and boot in seconds, but do not run\n" +
+			"the system that is installed on them.",
+		Example: "  # 1. Build a rack with one node, and leave it running.\n" +
+			"  lpmos lab up --fleet\n" +
+			"  # 2. In a second terminal, plug in three simulated machines, and leave them running.\n" +
+			"  lpmos lab sim --bmc --machines 3\n" +
+			"  # 3. In a third terminal, send your commands to the rack's node. Use one directory for all three.\n" +
+			"  export LPMOS_NODE= LPMOS_DATA_DIR=$PWD/rack/node-n1/data\n" +
+			"  # 4. Build a tiny system from Debian's packages, and import it. Any disk image will do as well.\n" +
+			"  lpmos image build tiny\n" +
+			"  lpmos image import tiny.raw\n" +
+			"  # 5. Install a machine.\n" +
+			"  lpmos machine list\n" +
+			"  lpmos install sim00000 --image tiny --wait"}
+	dir := cmd.PersistentFlags().String("dir", "rack", "`directory` in which the rack keeps its disks and logs")
 	cmd.AddCommand(labUp(dir), labStatus(node, dir),
 		labDo(dir, "on MACHINE", "Power a machine on", (*lab.Client).PowerOn),
 		labDo(dir, "off MACHINE", "Power a machine off", (*lab.Client).PowerOff),
@@ -37,9 +54,15 @@ func labUp(dir *string) *cobra.Command {
 	var diskGB int64
 	var autoApprove, untilUp, demo bool
 	cmd := &cobra.Command{Use: "up", Short: "Build the rack and run it until Ctrl-C",
-		Long: "Builds a private network with a cluster of one or more nodes, and virtual machines with real\n" +
-			"firmware, BMCs and empty disks. lpmos lab kill, pause, cut and heal test what the cluster survives.\n" +
-			"This host's network is not touched. Ctrl-C removes everything except the files in --dir.", Args: cobra.NoArgs,
+		Long: "Builds a private network with one or more nodes, and virtual machines with real firmware, BMCs and\n" +
+			"empty disks. It prints a link to the dashboard. The virtual machines need QEMU; with --fleet there\n" +
+			"are none, and lpmos lab sim adds simulated ones.\n\n" +
+			"This host's network is not touched. Ctrl-C removes everything except the files in --dir, which stay\n" +
+			"until the next start.", Args: cobra.NoArgs,
+		Example: "  # A rack for simulated machines\n" +
+			"  lpmos lab up --fleet\n" +
+			"  # Three nodes and two virtual machines, with an image to install\n" +
+			"  lpmos lab up --nodes 3 --machines 2 --image tiny=tiny.raw",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s := scenario.Options{Out: cmd.OutOrStdout(), AutoApprove: autoApprove, UntilUp: untilUp, Demo: demo, Commands: labCommands{}}
 			for _, i := range images {
@@ -78,19 +101,20 @@ func labUp(dir *string) *cobra.Command {
 	f.IntVar(&o.Machines, "machines", 1, "number of machines")
 	f.StringSliceVar(&o.Firmware, "firmware", []string{"bios", "uefi"}, "the machines' `firmware`, assigned in turn")
 	f.IntVar(&o.Disks, "disks", 1, "disks in each machine")
-	f.Int64Var(&diskGB, "disk-size", 8, "size of each disk in GiB (sparse)")
-	f.StringVar(&o.DiskBus, "disk-bus", "virtio", "virtio, nvme, ahci or scsi")
-	f.StringVar(&o.NIC, "nic", "virtio", "virtio, e1000 or e1000e")
-	f.IntVar(&o.MemoryMB, "memory", 1024, "memory of each machine in MB")
-	f.StringVar(&o.Listen, "listen", "127.0.0.1:8080", "address of the first node's dashboard on this host; the others use the following ports")
-	f.BoolVar(&o.Simulated, "fleet", false, "no virtual machines, and a network large enough for lpmos lab sim")
-	f.BoolVar(&o.ExternalDHCP, "external-dhcp", false, "dnsmasq assigns the addresses and the nodes act as proxyDHCP")
+	f.Int64Var(&diskGB, "disk-size", 8, "size of each disk in `GiB`; its file takes only the space that is written")
+	f.StringVar(&o.DiskBus, "disk-bus", "virtio", "how the disks are attached: virtio, nvme, ahci or scsi")
+	f.StringVar(&o.NIC, "nic", "virtio", "`model` of the network card: virtio, e1000 or e1000e")
+	f.IntVar(&o.MemoryMB, "memory", 1024, "memory of each machine in `MB`")
+	f.StringVar(&o.Listen, "listen", "127.0.0.1:8080", "`address` of the first node's dashboard on this host; the others use the following ports")
+	f.BoolVar(&o.Simulated, "fleet", false, "start no virtual machines, and make room for the simulated ones of lpmos lab sim")
+	f.BoolVar(&o.ExternalDHCP, "external-dhcp", false, "have dnsmasq hand out the addresses, with the nodes in mode proxy")
 	f.BoolVar(&o.NativePXE, "native-pxe", false, "UEFI machines use their firmware's own PXE (TFTP) instead of the card's iPXE")
-	f.StringVar(&o.RTC, "rtc", "", "the machines' clock at power-on, for example 1970-01-01")
+	f.StringVar(&o.RTC, "rtc", "", "`date` that the machines' clocks show at power-on, for example 1970-01-01")
 	f.StringArrayVar(&images, "image", nil, "import this image, as `NAME=FILE`; may be repeated")
 	f.BoolVar(&autoApprove, "auto-approve", false, "install the first image on every machine without asking (the disks are the rack's own)")
 	f.BoolVar(&untilUp, "until-up", false, "exit when every machine has booted from its own disk")
 	f.BoolVar(&demo, "demo", false, "install the first image on machines that are off, reinstall them while they run, and exit")
+	listFlagsUnder(cmd, machineFlagsTitle, "firmware", "disks", "disk-size", "disk-bus", "nic", "memory", "native-pxe", "rtc")
 	for _, other := range []string{"auto-approve", "until-up", "fleet"} {
 		cmd.MarkFlagsMutuallyExclusive("demo", other)
 	}
@@ -130,19 +154,18 @@ func nodeState(n lab.NodeState) string {
 	return text
 }
 
+// labDo is a command for one node or one machine, as its usage line says.
 func labDo(dir *string, use, short string, do func(*lab.Client, context.Context, string) error) *cobra.Command {
-	return &cobra.Command{Use: use, Short: short, Args: named(use),
+	verb, argument, _ := strings.Cut(use, " ")
+	kind, name := "machine", "m1"
+	if argument == "NODE" {
+		kind, name = "node", "n1"
+	}
+	return &cobra.Command{Use: use, Short: short, Args: exactly(1, "a "+kind+"'s name, for example "+name),
+		Example: "  lpmos lab " + verb + " " + name,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return do(lab.NewClient(*dir), cmd.Context(), args[0])
 		}}
-}
-
-// named requires the one argument that a usage line mentions.
-func named(use string) cobra.PositionalArgs {
-	if strings.HasSuffix(use, "NODE") {
-		return exactly(1, "a node's name, for example n1")
-	}
-	return exactly(1, "a machine's name, for example m1")
 }
 
 func labKill(dir *string) *cobra.Command {

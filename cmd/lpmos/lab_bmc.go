@@ -17,12 +17,14 @@ func labBMC(node *nodeFlags, dir *string) *cobra.Command {
 	var faults []string
 	var heal bool
 	var swap string
-	help := "Shows each BMC and how often it has switched its machine. The faults are:\n"
+	help := "Shows each BMC and how often it has switched its machine. With --fault a BMC misbehaves in one of these ways:\n"
 	for _, f := range bmcsim.Faults() {
-		help += fmt.Sprintf("\n  %-18s %s", f.Name, f.Effect)
+		help += fmt.Sprintf("\n  %-22s  %s", f.Name, f.Effect)
 	}
 	cmd := &cobra.Command{Use: "bmc [MACHINE]", Short: "Show the rack's BMCs, or make one misbehave", Args: cobra.MaximumNArgs(1),
 		Long: help,
+		Example: "  lpmos lab bmc\n  # See what LPMOS does about a BMC that does not answer, then mend it\n" +
+			"  lpmos lab bmc m1 --fault silent\n  lpmos lab bmc m1 --heal",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, rack := cmd.Context(), lab.NewClient(*dir)
 			if len(args) == 0 && (heal || len(faults) > 0 || swap != "") {

@@ -63,12 +63,20 @@ func labSim(node *nodeFlags, dir *string) *cobra.Command {
 	var shapes, plants []string
 	var shortMB float64
 	var expected bool
-	cmd := &cobra.Command{Use: "sim", Short: "Boot a fleet of simulated machines against a node or a cluster",
-		Long: "Powers on any number of simulated machines on a private network. They boot like real firmware and\n" +
-			"run the agent's own code, and the time of every step is printed. Uses the rack running in --dir\n" +
-			"(from lpmos lab up --fleet), or builds a temporary one. Fails unless every machine reaches the\n" +
-			"agent and every installed machine boots from its own disk.",
+	cmd := &cobra.Command{Use: "sim", Short: "Plug simulated machines into the rack, or time how a fleet boots",
+		Long: "Powers on simulated machines. They netboot as real firmware does and run the agent's own code, and\n" +
+			"their disks are files. They join the rack that lpmos lab up --fleet runs in --dir. If there is none,\n" +
+			"a temporary rack is built.\n\n" +
+			"With --bmc they stay until Ctrl-C, for you to install, switch and erase.\n\n" +
+			"Otherwise the command is a measurement. It prints how long each step took, and fails unless every\n" +
+			"machine reaches the agent and every installed machine boots from its own disk.",
 		Args: cobra.NoArgs,
+		Example: "  # Three machines to try things on\n" +
+			"  lpmos lab sim --bmc --machines 3\n" +
+			"  # The machines of your own host list, once it is imported on the rack\n" +
+			"  lpmos lab sim --expected\n" +
+			"  # Time how 100 machines boot and 10 of them are installed\n" +
+			"  lpmos lab sim --machines 100 --install 10 --image tiny=tiny.raw",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			for _, s := range shapes {
 				p.Shapes = append(p.Shapes, pxeclient.Shape(s))
@@ -108,20 +116,22 @@ func labSim(node *nodeFlags, dir *string) *cobra.Command {
 	f.IntVar(&p.Machines, "machines", 100, "number of machines")
 	f.IntVar(&p.Install, "install", 0, "install this many of them, on sparse files; needs --image")
 	f.StringVar(&disks, "disks", "1", "each machine's `disks`: how many, or a list such as nvme:1G,ssd:64M:used,hdd:64M; with --bmc you can erase them")
-	f.StringSliceVar(&plants, "plant", nil, "like --bmc, but with `NUMBER=WHAT` wrong for LPMOS to find: "+strings.Join(sim.PlantNames(), ", "))
+	f.StringSliceVar(&plants, "plant", nil, "give a machine a fault for LPMOS to find, as `NUMBER=WHAT`, and go on as --bmc does. Machines are counted from 0. The faults are "+strings.Join(sim.PlantNames(), ", "))
 	f.BoolVar(&expected, "expected", false, "power on the machines declared on the running rack; they wait for you to install them")
 	f.BoolVar(&p.BMC, "bmc", false, "give them BMCs, and keep them on the running rack until Ctrl-C")
-	f.BoolVar(&p.Unknown, "unknown", false, "like --bmc, but they are off and the nodes are told nothing, for lpmos bmc discover")
+	f.BoolVar(&p.Unknown, "unknown", false, "as --bmc, but the machines are off and unknown to the nodes, so that lpmos bmc discover can find them")
 	f.StringVar(&image, "image", "", "import this image to install, as `NAME=FILE`")
 	f.IntVar(&nodes, "nodes", 1, "number of nodes, unless a rack is already running")
 	f.StringSliceVar(&shapes, "firmware", []string{"bios", "uefi"}, "the machines' `firmware`, assigned in turn: bios, uefi, uefi-http, ipxe, ipxe-uefi")
 	f.DurationVar(&p.Stagger, "stagger", 0, "power them on over this period instead of all at once")
-	f.Float64Var(&p.Loss, "loss", 0, "drop this fraction of DHCP packets in each direction, for example 0.1")
-	f.StringVar(&kill, "kill-node", "", "kill a node permanently, `[NAME@]WHEN`: 50% is when half of the machines have reported, 20s is a delay; NAME defaults to n1")
+	f.Float64Var(&p.Loss, "loss", 0, "drop this `fraction` of DHCP packets in each direction, for example 0.1")
+	f.StringVar(&kill, "kill-node", "", "kill a node for good, given as `[NAME@]WHEN`. WHEN is a delay such as 20s, or a share of the machines that have reported, such as 50%. NAME is n1 if not given")
 	f.Float64Var(&shortMB, "short", 0, "fetch only this many `MB` of the kernel and initramfs")
 	f.BoolVar(&p.Quick, "quick", false, "UEFI takes the first offer instead of collecting offers for four seconds")
-	f.Uint64Var(&p.Seed, "seed", 1, "random seed")
+	f.Uint64Var(&p.Seed, "seed", 1, "seed of the random choices")
 	f.DurationVar(&p.Limit, "limit", 10*time.Minute, "give up after this time")
+	listFlagsUnder(cmd, machineFlagsTitle, "disks", "firmware", "short", "quick")
+	listFlagsUnder(cmd, faultFlagsTitle, "plant", "loss", "kill-node")
 	cmd.MarkFlagsMutuallyExclusive("expected", "machines")
 	cmd.MarkFlagsMutuallyExclusive("expected", "install", "unknown")
 	return cmd

@@ -101,6 +101,9 @@ func loginCommand(node *nodeFlags) *cobra.Command {
 		Long: "Opens a session and saves it for later commands by this user on this host.\n" +
 			"ADDRESS is the dashboard's address, such as 10.0.0.1:8080, or a link from lpmos login-link.\n\n" +
 			"This is not needed on a node's own host: anyone who can read its data directory has access.",
+		Example: "  lpmos login 10.0.0.1:8080 --name ada\n" +
+			"  # In a script, with the certificate from lpmos node authority --pem\n" +
+			"  lpmos login 10.0.0.1:8080 --name ada --password-file pw --authority lpmos-ca.pem",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			trusted, err := readAuthority(authorityFlag)
 			if err != nil {
@@ -203,6 +206,7 @@ func askName(cmd *cobra.Command, name string) (string, error) {
 
 func logoutCommand(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "logout", Short: "End the session opened by lpmos login", Args: cobra.NoArgs,
+		Example: "  lpmos logout",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			l, err := readLogin()
 			if err != nil {
@@ -233,9 +237,12 @@ func logoutCommand(node *nodeFlags) *cobra.Command {
 
 func loginLinkCommand(node *nodeFlags) *cobra.Command {
 	var user, dashboard string
-	cmd := &cobra.Command{Use: "login-link", Short: "Print a one-time sign-in link for a browser (on the node's host)", Args: cobra.NoArgs,
+	cmd := &cobra.Command{Use: "login-link", Short: "Print a link that opens the dashboard (on the node's host)", Args: cobra.NoArgs,
 		Long: "Prints a link that signs in to the dashboard once, within 10 minutes. Run it on the node's host, as\n" +
 			"a user who can read its data directory. This is the way in when no password is known.",
+		Example: "  sudo lpmos login-link\n" +
+			"  # For somebody who has lost their password\n" +
+			"  sudo lpmos login-link --user ada",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			code, err := c.NewLoginCode(cmd.Context(), user)
 			if client.StatusOf(err) == http.StatusServiceUnavailable {
@@ -269,6 +276,9 @@ func ownDashboard(ctx context.Context, c *client.Client) string {
 
 func setupCodeCommand(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "setup-code", Short: "Print a code for creating the first administrator (on the node's host)", Args: cobra.NoArgs,
+		Long: "Prints a code with which the dashboard's first page creates the first administrator. Run it on the\n" +
+			"node's host. lpmos user add NAME --role admin does the same without a browser.",
+		Example: "  sudo lpmos setup-code",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			code, err := c.NewSetupCode(cmd.Context())
 			if err != nil {

@@ -20,7 +20,7 @@ type networkFlags struct {
 
 func (n *networkFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringSliceVar(&n.form.Cards, "card", nil, "network `cards` to configure: boot, a position counted from 1, or a MAC")
+	f.StringSliceVar(&n.form.Cards, "card", nil, "network `cards` to configure, each as a position counted from 1, a MAC, or boot for the one that the machine netboots with")
 	f.StringVar(&n.form.Bond, "bond", "", "bond the cards in this `mode`, such as 802.3ad or active-backup")
 	f.StringVar(&n.form.LACPRate, "lacp-rate", "", "LACP `rate` of an 802.3ad bond: slow or fast")
 	f.StringVar(&n.form.Hash, "hash", "", "transmit hash `policy` of the bond, such as layer3+4")
@@ -35,8 +35,9 @@ func (n *networkFlags) add(cmd *cobra.Command) {
 	f.StringSliceVar(&n.form.DNS, "dns", nil, "`addresses` of name servers")
 	f.StringArrayVar(&n.routes, "route", nil, "a `route`, such as '10.2.0.0/16 via 10.0.0.254 metric 50'; may be repeated")
 	f.StringArrayVar(&n.more, "network", nil, "a further `network`, such as 'card=3,4 bond=802.3ad vlan=20 label=storage-ip prefix=24'; may be repeated.\n"+
-		"Its address is in the machine's label, or write dhcp. Without card, it is on the cards of the network before it.\n"+
-		"Words: "+networkWords)
+		"label= names the label that holds each machine's address there; write dhcp in its place for DHCP. "+
+		"Without card=, it shares the cards of the network before it.\n"+
+		"Its words are "+networkWords)
 }
 
 const networkWords = "card, bond, lacp-rate, hash, vlan, mtu, link-mtu, label, dhcp, prefix, gateway, on-link, metric, route=TO,via=ROUTER"

@@ -15,7 +15,7 @@ func nodeAuthority(node *nodeFlags) *cobra.Command {
 		Long: "Prints the fingerprint of the cluster's certificate authority, which is the same on every node and\n" +
 			"is not secret. On another host, set LPMOS_AUTHORITY to it or to a file with the certificate.\n\n" +
 			"For a node with its own tls_cert, use the authority that issued that certificate instead.",
-		Example: "  lpmos node authority\n  lpmos node authority --pem > lpmos-ca.pem    # for curl --cacert and Prometheus",
+		Example: "  lpmos node authority\n  # For curl --cacert and Prometheus\n  lpmos node authority --pem > lpmos-ca.pem",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			ca, err := c.Authority(cmd.Context())
 			if err != nil {

@@ -34,7 +34,8 @@ func certificateOf(m api.Member) nodeCertificate {
 
 func nodeCertificates(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "certificates", Short: "Show when the certificate of each node expires", Args: cobra.NoArgs,
-		Long: "A node's certificate is valid for 90 days, and the node renews it after 60. lpmos node renew does so now.",
+		Long: "Shows when the certificate of each node expires. A certificate is valid for 90 days, and its node\n" +
+			"renews it after 60. To renew one now, use lpmos node renew.",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			v, err := c.Cluster(cmd.Context())
 			if err != nil {
@@ -60,7 +61,9 @@ func nodeCertificates(node *nodeFlags) *cobra.Command {
 
 func nodeRenew(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "renew [NODE]", Short: "Renew the certificate of the named node, or of this one", Args: atMostOneNode,
-		Long: "Renews a node's certificate now. The node keeps its key and its connections, and needs no majority.",
+		Long: "Renews the certificate of the named node now, or that of this one. The node keeps its key and its\n" +
+			"connections. This also works while most of the cluster is unreachable.",
+		Example: "  lpmos node renew n2",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if len(args) == 0 {
 				v, err := c.Cluster(cmd.Context())

@@ -24,6 +24,16 @@ func policyCommand(node *nodeFlags) *cobra.Command {
 	var limit, window, life, gap, softOff int
 	var second, confirmShutdowns string
 	set := &cobra.Command{Use: "set", Short: "Change the policy; settings that are not given keep their values", Args: cobra.NoArgs,
+		Long: "Changes the settings that are given, and keeps the others. The defaults below are those of a new\n" +
+			"cluster.\n\n" +
+			"The cap limits what one mistake can erase: once more machines than --cap are approved within\n" +
+			"--window, an admin has to approve as a second person.",
+		Example: "  # Allow 50 approvals in half an hour without a second person\n" +
+			"  lpmos policy set --cap 50 --window 30\n" +
+			"  # Have two people approve everything\n" +
+			"  lpmos policy set --second-approver always\n" +
+			"  # Power machines on 5 seconds apart, and give a system 10 minutes to shut down\n" +
+			"  lpmos policy set --power-gap 5 --soft-off 600",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			p, err := c.Policy(cmd.Context())
 			if err != nil {
@@ -55,12 +65,12 @@ func policyCommand(node *nodeFlags) *cobra.Command {
 			return node.print(cmd.OutOrStdout(), p, func(w io.Writer) { showPolicy(w, p) })
 		})}
 	set.Flags().IntVar(&limit, "cap", 10, "how many plans may be approved in the window before a second person is needed")
-	set.Flags().IntVar(&window, "window", 10, "the window, in minutes")
-	set.Flags().IntVar(&life, "approval-life", 60, "how long a new approval stays valid, in minutes (5 to 1440)")
-	set.Flags().StringVar(&second, "second-approver", "cap", "when a second person has to approve: cap (beyond the cap), always, never")
+	set.Flags().IntVar(&window, "window", 10, "the time in which approvals count toward the cap, in `minutes`")
+	set.Flags().IntVar(&life, "approval-life", 60, "how long a new approval stays valid, in `minutes` (5 to 1440)")
+	set.Flags().StringVar(&second, "second-approver", "cap", "`when` a second person has to approve: cap (beyond the cap), always or never")
 	set.Flags().IntVar(&gap, "power-gap", 1, "`seconds` between two machines being powered on (0 to 60)")
 	set.Flags().IntVar(&softOff, "soft-off", 120, "`seconds` that a system has to shut down before its power is cut (0 to 1800)")
-	set.Flags().StringVar(&confirmShutdowns, "confirm-shutdowns", "", "`who` has to give the number of running machines that are shut down: interactive (people), always (scripts too)")
+	set.Flags().StringVar(&confirmShutdowns, "confirm-shutdowns", "", "`who` has to give the number of running machines that are shut down: interactive (only people) or always (scripts too)")
 	cmd.AddCommand(show, set)
 	return cmd
 }

@@ -17,14 +17,23 @@ import (
 func presetCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "preset", Short: "Keep install settings under a name: image, disk, SSH keys, network"}
 	add := presetSave(node, true, &cobra.Command{Use: "add NAME", Short: "Create a preset; the first one becomes the default",
-		Example: "  lpmos preset add web --image debian-12 --ssh-keys team.pub --names 'web-{01..40}'\n" +
-			"  lpmos preset add db --image debian-12 --disk nvme --card 1,2 --bond 802.3ad --vlan 20 --static\n" +
-			"  lpmos preset add files --image debian-12 --mirror --disk ssd --data 'disks=hdd raid=6 mount=/srv'\n" +
-			"  lpmos preset add ceph --card 1,2 --bond 802.3ad --static --network 'card=3,4 bond=802.3ad mtu=9000 label=storage-ip'"})
+		Example: "  lpmos preset add web --image debian-13 --ssh-keys team.pub --names 'web-{01..40}'\n" +
+			"  # On an NVMe disk, with a bond, a VLAN and the address from each machine's record\n" +
+			"  lpmos preset add db --image debian-13 --disk nvme --card 1,2 --bond 802.3ad --vlan 20 --static\n" +
+			"  # The system on two SSDs, and the hard disks as a RAID 6\n" +
+			"  lpmos preset add files --image debian-13 --mirror --disk ssd --data 'disks=hdd raid=6 mount=/srv'\n" +
+			"  # With a second network, whose address is in each machine's label storage-ip\n" +
+			"  lpmos preset add ceph --static --network 'card=3,4 bond=802.3ad mtu=9000 label=storage-ip'",
+		Long: "Saves the settings of an install under a name, for lpmos install --preset. The first preset becomes\n" +
+			"the default, which is used when an install names none."})
 	set := presetSave(node, false, &cobra.Command{Use: "set NAME", Short: "Change a preset",
-		Long: "Changes the settings that are given and keeps the others. An empty value, as in --user-data '', clears\n" +
-			"a setting. --ssh-keys replaces all keys, --route all routes, --network all further networks,\n" +
-			"--network-config all network settings, and --data all data disks. --mirror=false switches the mirror off."})
+		Long: "Changes the settings that are given and keeps the others. An empty value, as in --user-data '',\n" +
+			"clears a setting, and --mirror=false switches the mirror off.\n\n" +
+			"Lists are replaced, not added to: --ssh-keys replaces all keys, --route all routes, --network all\n" +
+			"further networks, and --data all data disks. --network-config replaces all network settings.",
+		Example: "  lpmos preset set web --image debian-13\n" +
+			"  # Use it whenever an install names no preset\n" +
+			"  lpmos preset set web --default"})
 	list := listCommand(node, "List presets", (*client.Client).Presets, listPresets)
 	show := &cobra.Command{Use: "show NAME", Short: "Show one preset", Args: exactly(1, "a preset's name"),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -35,7 +44,8 @@ func presetCommand(node *nodeFlags) *cobra.Command {
 			return node.print(cmd.OutOrStdout(), p, func(w io.Writer) { showPreset(w, p) })
 		})}
 	remove := &cobra.Command{Use: "delete NAME", Short: "Delete a preset; tasks made from it keep their settings", Args: exactly(1, "a preset's name"),
-		RunE: node.with(node.deletePreset)}
+		Example: "  lpmos preset delete web",
+		RunE:    node.with(node.deletePreset)}
 	cmd.AddCommand(add, set, list, show, remove)
 	return cmd
 }

@@ -20,7 +20,9 @@ import (
 )
 
 func profileCommand(node *nodeFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "profile", Short: "Manage profiles: what a machine can boot in place of its disk"}
+	cmd := &cobra.Command{Use: "profile", Short: "Keep installers and tools that a machine can boot in place of its disk",
+		Long: "A profile is something that a machine can boot from the network in place of its disk, such as a\n" +
+			"distribution's own installer or a memory test. lpmos machine boot has a machine boot one."}
 	list := listCommand(node, "List profiles", (*client.Client).Profiles, func(w io.Writer, all []api.Profile) {
 		row(w, "NAME", "KIND", "ERASES", "CREATED BY", "DESCRIPTION")
 		for _, p := range all {
@@ -40,7 +42,8 @@ func profileCommand(node *nodeFlags) *cobra.Command {
 			return node.print(cmd.OutOrStdout(), p, func(w io.Writer) { showProfile(w, p) })
 		})}
 	remove := &cobra.Command{Use: "remove PROFILE", Short: "Remove a profile that no machine is waiting to boot", Args: exactly(1, "a profile's name"),
-		RunE: node.act("removed", (*client.Client).DeleteProfile)}
+		Example: "  lpmos profile remove ubuntu",
+		RunE:    node.act("removed", (*client.Client).DeleteProfile)}
 	cmd.AddCommand(list, show, profileAdd(node), remove)
 	return cmd
 }
@@ -111,13 +114,22 @@ func profileAdd(node *nodeFlags) *cobra.Command {
 		fmt.Fprintf(&known, "  {{%s}}%s%s\n", name, strings.Repeat(" ", 12-len(name)), vars[name])
 	}
 	cmd := &cobra.Command{Use: "add NAME", Short: "Create a profile from an installer ISO, a kernel, an iPXE script or a program",
-		Long: "Creates a profile from an installer ISO (--from-iso: Ubuntu Server, Debian, Fedora and the Red Hat family,\n" +
-			"Proxmox VE, openSUSE), from Debian's installer packages (--from-debian), from --kernel, from --script, or\n" +
-			"from --bios and --uefi. It is assumed to erase a disk unless you give --erases no.\n\n" +
-			"In --args, --script and --answer files, these variables are filled in for each machine:\n" + known.String() +
+		Long: "Creates a profile from one of these:\n\n" +
+			"  --from-iso      the installer of Ubuntu Server, Debian, Fedora and the Red Hat family, Proxmox VE or openSUSE\n" +
+			"  --from-debian   Debian's installer packages\n" +
+			"  --kernel        a kernel, with --initrd and --args\n" +
+			"  --script        an iPXE script\n" +
+			"  --bios, --uefi  a program for that firmware\n\n" +
+			"Unless you give --erases no, the profile is assumed to erase a disk, and booting it needs an\n" +
+			"approval.\n\n" +
+			"In --args, --script and --answer files, these variables are filled in for each machine:\n\n" + known.String() +
 			"  {{file:NAME}}   the URL of one of the profile's files\n" +
-			"  {{tree:NAME}}   the base URL of the files inside one of its ISO images\n" +
-			"Braces that cannot be a variable, such as {{.Names}} or {{ x | y }}, are kept. For a literal {{word}} write {{\"{{\"}}word}}.\n",
+			"  {{tree:NAME}}   the base URL of the files inside one of its ISO images\n\n" +
+			"Braces that cannot be a variable, such as {{.Names}} or {{ x | y }}, are kept. For a literal {{word}} write {{\"{{\"}}word}}.",
+		Example: "  # An installer that runs unattended\n" +
+			"  lpmos profile add ubuntu --from-iso ubuntu-24.04.1-live-server-amd64.iso --ssh-keys team.pub\n" +
+			"  # A tool that writes to no disk\n" +
+			"  lpmos profile add tool --bios tool.lkrn --uefi tool.efi --erases no",
 		Args: exactly(1, "a name for the profile"),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			w.Name = args[0]
@@ -137,11 +149,11 @@ func profileAdd(node *nodeFlags) *cobra.Command {
 	flags.StringVar(&f.bios, "bios", "", "program `file` for BIOS machines")
 	flags.StringVar(&f.uefi, "uefi", "", "program `file` for UEFI machines")
 	flags.StringArrayVar(&f.answers, "answer", nil, "`file` with the template of an answer file (preseed, kickstart, user-data), served as {{answers}}NAME; may be repeated")
-	flags.StringVar(&f.erases, "erases", "yes", "whether the profile can write to a disk: yes or no")
+	flags.StringVar(&f.erases, "erases", "yes", "whether the profile can write to a disk: `yes or no`")
 	flags.StringVar(&f.fromISO, "from-iso", "", "installer ISO `file`; answers for an unattended install onto the approved disk are added")
 	flags.BoolVar(&f.fromDebian, "from-debian", false, "Debian 12's installer, fetched through this host's apt, with an unattended preseed")
-	flags.StringVar(&f.mirror, "mirror", "http://deb.debian.org/debian", "with --from-debian or --from-iso: the package mirror")
-	flags.StringVar(&f.rootPassword, "root-password", "", "with --from-debian or --from-iso: the root password as a crypt(3) hash (default: no password login)")
+	flags.StringVar(&f.mirror, "mirror", "http://deb.debian.org/debian", "with --from-debian or --from-iso: `URL` of the package mirror")
+	flags.StringVar(&f.rootPassword, "root-password", "", "with --from-debian or --from-iso: the root password as a crypt(3) `hash` (default: no password login)")
 	flags.StringArrayVar(&f.keyFiles, "ssh-keys", nil, "with --from-debian or --from-iso: `file` of root's public keys, in authorized_keys format")
 	return cmd
 }

@@ -14,13 +14,18 @@ import (
 func recoverCommand(node *nodeFlags) *cobra.Command {
 	r := backup.Recover{By: "operator (lpmos recover)"}
 	var yes bool
-	cmd := &cobra.Command{Use: "recover", Short: "Continue with one node after the majority is permanently lost", Args: cobra.NoArgs,
-		Long: "Turns a stopped node into a cluster of its own, with all the state it has.\n\n" +
-			"Use it when most nodes of the cluster will never come back. Anything that only they knew is\n" +
-			"lost. If they do come back, two clusters manage the same machines: keep those nodes\n" +
-			"off, empty their data directories and join them again.\n\n" +
-			"Unused approvals, sessions and API tokens end. This cannot be undone: run lpmos backup before\n" +
-			"you stop the node. It works without a majority.",
+	cmd := &cobra.Command{Use: "recover", Short: "Go on with one node after most of the cluster is lost for good", Args: cobra.NoArgs,
+		Long: "Turns a stopped node into a cluster of its own, with all that it knows. Use it when most nodes of\n" +
+			"the cluster will never come back. Whatever only they knew is lost.\n\n" +
+			"If those nodes did come back, two clusters would manage the same machines. So keep them off, empty\n" +
+			"their data directories, and join them again.\n\n" +
+			"Sessions, API tokens and approvals that were not used yet are no longer valid afterwards. This\n" +
+			"cannot be undone, so run lpmos backup before you stop the node. A backup does not need the other\n" +
+			"nodes.",
+		Example: "  sudo lpmos backup before-recovery.age\n" +
+			"  sudo systemctl stop lpmos\n" +
+			"  sudo lpmos recover\n" +
+			"  sudo systemctl start lpmos",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if r.DataDir == "" {
 				return &usageError{errors.New("give --data-dir, the directory of the surviving node")}

@@ -85,6 +85,8 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 	completeValues(root, node)
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
+	root.InitDefaultVersionFlag()
+	root.Flag("version").Usage = "print the version of this program"
 	subcommand(root, "completion").Short = "Print a script that lets your shell complete commands and names"
 	strict(root)
 	addAliases(root)

@@ -18,6 +18,7 @@ func sbomCommand() *cobra.Command {
 		Long: "Prints a bill of materials (CycloneDX 1.6, JSON): the Go modules that are linked in, and each boot file\n" +
 			"taken from a Debian package, with the package's version and the digests of both. Firmware files come with their licenses.\n" +
 			"The list is built in: it needs neither the network nor the source.",
+		Example: "  lpmos sbom > lpmos.cdx.json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			info, ok := debug.ReadBuildInfo()
 			if !ok {

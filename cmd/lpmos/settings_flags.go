@@ -29,10 +29,10 @@ func (s *settingsFlags) add(cmd *cobra.Command) {
 	f.StringVar(&s.given.Image, "image", "", "`name` of the image to install")
 	f.StringVar(&s.given.Image, "os", "", "the same as --image: a `name`, with or without the version")
 	f.StringVar(&s.osVersion, "os-version", "", "`version` of the image")
-	f.StringVar(&s.given.Disk, "disk", "", "`rule` for the disk to erase, such as 'ssd <1TB' (see lpmos task create --help)")
+	f.StringVar(&s.given.Disk, "disk", "", "`rule` for the disk to erase, such as 'ssd <1TB'; lpmos task create --help explains the rules")
 	s.storage.add(cmd)
 	f.BoolVar(&s.given.KeepRoot, "keep-root-size", false, "do not grow the root partition")
-	f.StringVar(&s.others, "erase-others", "", "also empty the machine's other disks, by this `method`: quick, clear or purge; none switches it off in a preset")
+	f.StringVar(&s.others, "erase-others", "", "also empty the machine's other disks, by this `method`: quick, clear or purge. In a preset, none switches that off")
 	f.Lookup("erase-others").NoOptDefVal = string(wire.EraseQuick)
 	f.StringVar(&s.given.Names, "names", "", "`pattern` for host names: 'web-{01..40}', or '{role}-{rack}-{unit}' from labels")
 	s.files.add(cmd)
@@ -128,7 +128,7 @@ type settingsFiles struct {
 }
 
 func (f *settingsFiles) add(cmd *cobra.Command) {
-	cmd.Flags().StringArrayVar(&f.keys, "ssh-keys", nil, "`file` of public keys, in authorized_keys format")
+	cmd.Flags().StringArrayVar(&f.keys, "ssh-keys", nil, "`file` of the public keys that may log in, such as ~/.ssh/id_ed25519.pub; may be repeated")
 	cmd.Flags().StringVar(&f.userData, "user-data", "", "`file` of user data for cloud-init, an Ignition file, or a Talos machine configuration")
 	cmd.Flags().StringVar(&f.network, "network-config", "", "network configuration `file`: cloud-init version 1 or 2, or netplan (default: DHCP)")
 }

@@ -14,11 +14,12 @@ import (
 )
 
 func setupCommand() *cobra.Command {
-	return &cobra.Command{Use: "setup", Short: "Ask which network to serve and how, then start the service", Args: cobra.NoArgs,
+	return &cobra.Command{Use: "setup", Short: "Run a node as a service, after asking which network it serves", Args: cobra.NoArgs,
 		Long: "Asks which network to serve and how, unless " + defaultConfig + " says so already, and saves\n" +
 			"the answers there. Then it starts the systemd service lpmos, now and at every boot.\n" +
-			"If it has asked, it also offers the policy that scripts have to confirm shutdowns.\n\n" +
+			"After those questions it also asks whether scripts have to confirm how many machines they shut down.\n\n" +
 			"A new node starts a cluster of its own. To add it to an existing one, run lpmos up --join first.",
+		Example: "  sudo lpmos setup",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := checkService(cmd.Context(), configFile(cmd)); err != nil {
 				return err

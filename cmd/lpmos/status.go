@@ -40,9 +40,9 @@ const shownDegraded = 20
 func statusCommand(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "status", Short: "Show a running node's cluster, networks, machines and tasks", Args: cobra.NoArgs,
 		Long: "Shows a running node's cluster, networks, machines and tasks.\n\n" +
-			"The exit code is 0 if all is well with the nodes, and 1 if a PROBLEM\n" +
-			"is shown or the node does not answer. Network alarms, waiting machines, their lost disks\n" +
-			"and dropped audit records do not change it.",
+			"The exit code is 1 if the node does not answer or a line begins with PROBLEM, and otherwise 0. It is\n" +
+			"about the nodes only: a network alarm, a machine that waits or has lost a disk, and dropped audit\n" +
+			"records leave it at 0.",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			var s nodeStatus
 			var err error

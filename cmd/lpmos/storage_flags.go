@@ -25,10 +25,10 @@ const dataWords = "disks=RULE, count=N, raid=0|1|5|6|10, fs=ext4|xfs, and either
 
 func (s *storageFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.BoolVar(&s.mirror, "mirror", false, "put the system on two disks, either of which boots; --disk then picks the pair, by a rule or as SERIAL,SERIAL")
+	f.BoolVar(&s.mirror, "mirror", false, "put the system on two disks, either of which boots. --disk then picks the pair, by a rule or as SERIAL,SERIAL")
 	f.StringArrayVar(&s.data, "data", nil, "a `set` of data disks, such as 'raid=1 mount=/srv' or 'disks=hdd,>4TB mount=/data/{n}'; may be repeated.\n"+
 		"Without disks= or count=, it erases all disks that are left. With LVM: 'raid=10 volume=/var/lib/docker,size=200GB volume=/srv'.\n"+
-		"Words: "+dataWords)
+		"Its words are "+dataWords)
 	f.StringVar(&s.oldData, "old-data", "", "`keep or erase` the data disks of an earlier install (default: a reinstall keeps them, an install erases those that it takes)")
 	f.BoolVar(&s.keep, "keep-data", false, "the same as --old-data keep")
 }

@@ -23,11 +23,14 @@ import (
 
 func supportCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "support [FILE]", Short: "Write one file for a bug report, without secrets", Args: cobra.MaximumNArgs(1),
-		Long: "Writes the log, leases, state and configuration of this host's node, and the findings of lpmos\n" +
-			"doctor, to one JSON file; - is standard output. Run it with sudo. It also works when the node is\n" +
-			"down. With --node it collects what that node's API offers, which is neither log nor configuration.\n\n" +
-			"User data, passwords, tokens, codes and keys stay out. Host names, addresses and serial numbers\n" +
-			"are in it. Nothing is uploaded."}
+		Long: "Writes one JSON file with the log, leases, state and configuration of this host's node, and with\n" +
+			"what lpmos doctor finds. Run it with sudo. It also works when the node is down.\n\n" +
+			"With --node it asks that node's API instead, and the file then has neither log nor configuration.\n\n" +
+			"User data, passwords, tokens, codes and keys stay out. Host names, addresses and serial numbers are\n" +
+			"in it. Nothing is uploaded.",
+		Example: "  sudo lpmos support\n" +
+			"  # Write to standard output, so that the file belongs to you and not to root\n" +
+			"  sudo lpmos support - > report.json"}
 	logFile := cmd.Flags().String("log", "", "read the node's log from this `FILE` instead of the journal")
 	host := doctorFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

@@ -21,18 +21,26 @@ func upCommand() *cobra.Command {
 	var token string
 	cmd := &cobra.Command{
 		Use:   "up [--join TOKEN ADDRESS]",
-		Short: "Run a node",
-		Long: "Runs a node until it is stopped (Ctrl-C or SIGTERM). A new data directory becomes\n" +
-			"a single-node cluster or, with --join, a new member of an existing one: TOKEN comes from\n" +
-			"lpmos node token, and ADDRESS is the cluster address of any member. If joining is interrupted,\n" +
-			"the same command resumes it; afterwards plain lpmos up is enough. Give - as TOKEN to read it\n" +
-			"from standard input, since every user of this host can see a command's arguments.\n\n" +
-			"Only configured interfaces are touched. If there are none and it runs in a terminal, it asks\n" +
-			"for one and saves the answer in the configuration file; lpmos doctor checks the result.\n" +
-			"Every other flag is also a key in that file (lpmos config reference) and an LPMOS_… variable.\n\n" +
-			"A program from go install first builds its boot image; see lpmos boot-image.\n\n" +
-			"SIGHUP reloads reservations, log_level, hosts, tls_cert and tls_key; the log names other\n" +
-			"changed keys, which need a restart. Closing the terminal does not stop the node.",
+		Short: "Run a node in this terminal",
+		Long: "Runs a node, which machines boot from and which serves the dashboard, until Ctrl-C or SIGTERM stops\n" +
+			"it. Closing the terminal does not. To run a node as a service, use lpmos setup instead.\n\n" +
+			"A node touches only the network interfaces that it is given. If it has none and runs in a terminal,\n" +
+			"it asks for one and saves the answer in the configuration file. lpmos doctor checks the result.\n\n" +
+			"With an empty data directory the node starts a cluster of its own. To add it to an existing cluster,\n" +
+			"run lpmos node token there, which prints the command with --join. If joining is interrupted, run\n" +
+			"that command again. Afterwards plain lpmos up is enough.\n\n" +
+			"Each configuration flag is also a key of the file and a variable: --data-dir is data_dir and\n" +
+			"LPMOS_DATA_DIR. lpmos config reference explains them all. On SIGHUP a node reloads reservations,\n" +
+			"hosts, tls_cert, tls_key, send_limit and log_level. Other keys need a restart.\n\n" +
+			"A program from go install builds its boot image at the first start; see lpmos boot-image.",
+		Example: "  # Be asked which network to serve\n" +
+			"  sudo lpmos up\n" +
+			"  # Serve eth1, where another DHCP server hands out the addresses\n" +
+			"  sudo lpmos up --interface eth1,mode=proxy\n" +
+			"  # Be the DHCP server of eth1\n" +
+			"  sudo lpmos up --interface eth1,mode=dhcp,range=10.0.0.100-10.0.0.200,router=10.0.0.1\n" +
+			"  # Join the cluster of the node at 10.0.0.1, with the token on standard input\n" +
+			"  sudo lpmos up --name n2 --cluster-listen 10.0.0.2:4747 --join - 10.0.0.1:4747 < token.txt",
 		Args: func(cmd *cobra.Command, args []string) error {
 			switch joining := cmd.Flags().Changed("join"); {
 			case joining && len(args) != 1:
@@ -68,7 +76,7 @@ func upCommand() *cobra.Command {
 			return logFailure(cmd.ErrOrStderr(), cfg, runNode(cmd, cfg, invitation, log, process))
 		},
 	}
-	cmd.Flags().StringVar(&token, "join", "", "join the cluster that printed this `TOKEN`; - reads it from standard input")
+	cmd.Flags().StringVar(&token, "join", "", "join the cluster that printed this `TOKEN`; - reads it from standard input, where other users of this host cannot see it")
 	options = configOptions(cmd, func(k config.Key) string { return k.Doc })
 	return cmd
 }

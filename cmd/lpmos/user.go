@@ -16,11 +16,14 @@ func userCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "user", Short: "Manage users"}
 	cmd.AddCommand(userList(node), userAdd(node), userPasswd(node), userRole(node),
 		&cobra.Command{Use: "disable NAME", Short: "Disable a user and end their sessions", Args: exactly(1, aUser),
-			RunE: node.act("disabled", setDisabled(true))},
+			Example: "  lpmos user disable ada",
+			RunE:    node.act("disabled", setDisabled(true))},
 		&cobra.Command{Use: "enable NAME", Short: "Enable a disabled user", Args: exactly(1, aUser),
-			RunE: node.act("enabled", setDisabled(false))},
+			Example: "  lpmos user enable ada",
+			RunE:    node.act("enabled", setDisabled(false))},
 		&cobra.Command{Use: "remove NAME", Short: "Remove a user with their sessions and API tokens", Args: exactly(1, aUser),
-			RunE: node.act("removed", (*client.Client).DeleteUser)})
+			Example: "  lpmos user remove ada",
+			RunE:    node.act("removed", (*client.Client).DeleteUser)})
 	return cmd
 }
 
@@ -49,8 +52,12 @@ func userList(node *nodeFlags) *cobra.Command {
 func userAdd(node *nodeFlags) *cobra.Command {
 	var role, file string
 	cmd := &cobra.Command{Use: "add NAME", Short: "Create a user", Args: exactly(1, aUser),
-		Long: "Creates a user. The password is prompted for or read from a file; it is never an argument, which others\n" +
-			"on this host could read. The first user of a cluster has to be an admin.",
+		Long: "Creates a user. The first user of a cluster has to be an admin.\n\n" +
+			"You are asked for the password, or it is read from a file. It cannot be an argument, because other\n" +
+			"users of this host could read it there.",
+		Example: "  lpmos user add ada --role admin\n" +
+			"  # In a script\n" +
+			"  lpmos user add grace --password-file pw",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			secret, err := newPassword(cmd, file, "Password for "+args[0])
 			if err != nil {
@@ -75,7 +82,8 @@ func userPasswd(node *nodeFlags) *cobra.Command {
 		}
 		return nil
 	},
-		Long: "Changes a password and ends all of that user's sessions. Without a name, changes your own.",
+		Long:    "Changes a password and ends all of that user's sessions. Without a name, changes your own.",
+		Example: "  # Your own\n  lpmos user passwd\n  # Somebody else's, as an admin\n  lpmos user passwd grace",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if len(args) == 0 {
 				old, err := password(cmd, oldFile, "Your current password: ")
@@ -107,6 +115,11 @@ func userPasswd(node *nodeFlags) *cobra.Command {
 
 func userRole(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "role NAME ROLE", Short: "Change a user's role and end their sessions", Args: exactly(2, "a user's name and a role: viewer, operator or admin"),
+		Long: "Changes a user's role, and ends their sessions. The roles are:\n\n" +
+			"  viewer    only reads\n" +
+			"  operator  also creates and approves tasks\n" +
+			"  admin     may do everything",
+		Example: "  lpmos user role grace admin",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			u, err := c.ChangeUser(cmd.Context(), args[0], api.UserChange{Role: &args[1]})
 			if err != nil {
@@ -126,6 +139,9 @@ func sessionCommand(node *nodeFlags) *cobra.Command {
 			}
 		}),
 		&cobra.Command{Use: "end SESSION", Short: "End a session, on every node at once", Args: exactly(1, "a session's id"),
+			Example: "  # Find its id first\n" +
+				"  lpmos session list\n" +
+				"  lpmos session end SESSION",
 			RunE: node.act("ended", (*client.Client).EndSession)})
 	return cmd
 }
@@ -135,6 +151,12 @@ func tokenCommand(node *nodeFlags) *cobra.Command {
 	var role string
 	var days int
 	create := &cobra.Command{Use: "create NAME", Short: "Create an API token; its key is shown only once", Args: exactly(1, "a name for the token"),
+		Long: "Creates a token with which a program uses the API, and prints its key. The key is shown only this\n" +
+			"once. Give it to lpmos as LPMOS_TOKEN, or to the API in the header Authorization: Bearer KEY.",
+		Example: "  # For monitoring, which only reads\n" +
+			"  lpmos token create prometheus --days 365\n" +
+			"  # For a pipeline that installs machines\n" +
+			"  lpmos token create ci --role operator",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			t, err := c.CreateAPIToken(cmd.Context(), api.NewAPIToken{Name: args[0], Role: role, Days: days})
 			if err != nil {
@@ -156,6 +178,7 @@ func tokenCommand(node *nodeFlags) *cobra.Command {
 			}
 		}),
 		&cobra.Command{Use: "revoke TOKEN", Short: "Revoke an API token", Args: exactly(1, "a token's id or name"),
-			RunE: node.act("revoked", (*client.Client).RevokeAPIToken)})
+			Example: "  lpmos token revoke ci",
+			RunE:    node.act("revoked", (*client.Client).RevokeAPIToken)})
 	return cmd
 }
