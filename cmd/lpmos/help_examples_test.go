@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// readOnlyCommands change nothing and write no file, as do all that are called list, show or status. Every
-// other command counts as one that changes something, so a new one needs an example or a place here.
+// readOnlyCommands change nothing and write no file, as do all that are called list, show, status or
+// watch. Every other command counts as one that changes something: a new one needs an example or a place here.
 var readOnlyCommands = []string{
 	"lpmos audit kinds", "lpmos config reference", "lpmos node certificates", "lpmos version", "lpmos whoami",
 	"lpmos completion bash", "lpmos completion fish", "lpmos completion powershell", "lpmos completion zsh",
@@ -18,7 +18,7 @@ var readOnlyCommands = []string{
 func TestEveryCommandThatChangesSomethingHasAnExample(t *testing.T) {
 	t.Parallel()
 	for _, cmd := range everyCommand() {
-		if onlyGroups(cmd) || slices.Contains([]string{"list", "show", "status"}, cmd.Name()) || slices.Contains(readOnlyCommands, cmd.CommandPath()) {
+		if onlyGroups(cmd) || slices.Contains([]string{"list", "show", "status", "watch"}, cmd.Name()) || slices.Contains(readOnlyCommands, cmd.CommandPath()) {
 			continue
 		}
 		ofItself := slices.ContainsFunc(exampleCalls(cmd.Example), func(args []string) bool {
