@@ -1,9 +1,10 @@
-// The one way the tests start Chromium: Debian's, headless, with nothing that
-// talks to the outside.
-import { chromium } from 'playwright-core';
+// The one way the tests start a browser: Debian's Chromium, headless, with nothing that
+// talks to the outside. With LPMOS_BROWSER=firefox it is Debian's Firefox, driven over WebDriver BiDi.
+import { chromium, firefox } from 'playwright-core';
 
-/** @param {string[]} [more] */
+/** @param {string[]} [more] arguments of Chromium */
 export function launch(more = []) {
+  if (process.env.LPMOS_BROWSER === 'firefox') return firefox.launch({ channel: 'moz-firefox', executablePath: '/usr/bin/firefox-esr' });
   return chromium.launch({
     executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium',
     args: ['--no-sandbox', '--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking', '--disable-component-update', '--disable-sync', ...more],

@@ -55,7 +55,7 @@ test('an empty node opens on a checklist that ticks itself, up to an installed m
   await page.waitForSelector('.figures a:has-text("expected")');
   assert.deepEqual(await ticked(page), ['network', 'image', 'key'], 'a machine on paper has not booted');
   await node.run('add', { machine: 1, phase: 'discovered' });
-  await page.click('[data-step=install] [open] button');
+  await page.click('[data-step=install] [open] button:text("Install lab-1")');
   await page.click('dialog[open] footer .danger:enabled');
   await page.waitForSelector('dialog', { state: 'detached' });
   await node.step('progress', ['m-1'], { percent: 40 });

@@ -133,7 +133,7 @@ function firstMachines(rows) {
     if (row.machine && row.phase !== 'expected') reported ??= row;
     if (row.machine?.installed && !row.written) installed ??= row;
     if (row.task && !row.task.erase && row.phase !== 'discovered') begun ??= row;
-    if (row.button === 'install') fresh ??= row;
+    if (row.button === 'install' && row.phase !== 'expected') fresh ??= row;
   }
   return { reported, installed, candidate: installed ?? begun ?? fresh ?? reported };
 }
