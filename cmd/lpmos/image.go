@@ -206,13 +206,15 @@ func showFacts(w io.Writer, f *wire.ImageFacts) {
 func imageBuild(node *nodeFlags) *cobra.Command {
 	var out string
 	var sector int
-	cmd := &cobra.Command{Use: "build " + strings.Join(osimage.Names(), "|"), Short: "Build a bootable image (BIOS and UEFI) from Debian packages", Args: exactly(1, "what to build: "+strings.Join(osimage.Names(), " or ")),
+	cmd := &cobra.Command{Use: "build " + strings.Join(osimage.Names(), "|"), Short: "Build an image from Debian packages, or a sample for simulated machines", Args: exactly(1, "what to build: "+strings.Join(osimage.Names(), ", ")),
 		Long: "Builds an image file that boots with BIOS and UEFI, from packages that this host's apt fetches. It\n" +
-			"needs no node. tiny is a very small system for trying things out.",
-		Example: "  lpmos image build tiny\n  lpmos image import tiny.raw",
+			"needs no node. tiny is a very small system for trying things out.\n\n" +
+			"sample needs no packages and no network. It holds no system, so it is for simulated machines only.",
+		Example: "  # For virtual or real machines\n  lpmos image build tiny\n  lpmos image import tiny.raw\n" +
+			"  # For the machines of lpmos lab sim\n  lpmos image build sample",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !slices.Contains(osimage.Names(), args[0]) {
-				return &usageError{fmt.Errorf("cannot build %q; the choices are %s", args[0], strings.Join(osimage.Names(), " and "))}
+				return &usageError{fmt.Errorf("cannot build %q; the choices are %s", args[0], strings.Join(osimage.Names(), ", "))}
 			}
 			if sector != 512 && sector != 4096 {
 				return &usageError{fmt.Errorf("--sector %d: disks have sectors of 512 or 4096 bytes", sector)}

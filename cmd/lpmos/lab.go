@@ -28,12 +28,12 @@ func labCommand(node *nodeFlags) *cobra.Command {
 			"  lpmos lab sim --bmc --machines 3\n" +
 			"  # 3. In a third terminal, send your commands to the rack's node. Use one directory for all three.\n" +
 			"  export LPMOS_NODE= LPMOS_DATA_DIR=$PWD/rack/node-n1/data\n" +
-			"  # 4. Build a tiny system from Debian's packages, and import it. Any disk image will do as well.\n" +
-			"  lpmos image build tiny\n" +
-			"  lpmos image import tiny.raw\n" +
+			"  # 4. Make a sample image, which needs no internet, and import it. Any disk image will do as well.\n" +
+			"  lpmos image build sample\n" +
+			"  lpmos image import sample.raw\n" +
 			"  # 5. Install a machine.\n" +
 			"  lpmos machine list\n" +
-			"  lpmos install sim00000 --image tiny --wait"}
+			"  lpmos install sim00000 --image sample --wait"}
 	dir := cmd.PersistentFlags().String("dir", "rack", "`directory` in which the rack keeps its disks and logs")
 	cmd.AddCommand(labUp(dir), labStatus(node, dir),
 		labDo(dir, "on MACHINE", "Power a machine on", (*lab.Client).PowerOn),

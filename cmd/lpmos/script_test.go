@@ -98,8 +98,12 @@ func setUp(e *testscript.Env) error {
 	e.Setenv("LPMOS_DATA_DIR", "data")
 	e.Setenv("LPMOS_CONFIG", "")                                                    // and not the file of a node of this host
 	e.Setenv("GORACE", strings.TrimSpace(os.Getenv("GORACE")+" atexit_sleep_ms=0")) // or each command takes a second under -race
-	// This thread, and with it every process it starts, moves into a new network
-	// that has only lo. It is never unlocked: it ends with the script.
+	return enterOwnNetwork()
+}
+
+// enterOwnNetwork moves this thread, and with it every process it starts, into a new network
+// that has only lo. The thread is never unlocked: it ends with the test.
+func enterOwnNetwork() error {
 	runtime.LockOSThread()
 	if err := syscall.Unshare(syscall.CLONE_NEWNET); err != nil {
 		return fmt.Errorf("make a network for the script: %w", err)
