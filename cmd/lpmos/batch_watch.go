@@ -30,7 +30,7 @@ func awaitBatch(cmd *cobra.Command, c *client.Client, b api.Batch, enough func(a
 	if cluster, err := c.Cluster(ctx); err == nil {
 		nodes.learn(&cluster)
 	}
-	p := batchProgress{out: cmd.ErrOrStderr(), printed: map[string]string{}, settled: map[string]string{}}
+	p := batchProgress{cmd: cmd, out: cmd.ErrOrStderr(), printed: map[string]string{}, settled: map[string]string{}}
 	defer p.status("")
 	for b.State != "done" && !enough(b) {
 		p.once(b.ID, "", "following batch "+b.ID+"; Ctrl-C stops watching, not the "+taskNoun(b.Erase)+"s")
@@ -68,6 +68,7 @@ func pollBatch(ctx context.Context, c *client.Client, id string) (api.Batch, []a
 
 // batchProgress prints a line for each step of each machine. A terminal also gets a status line.
 type batchProgress struct {
+	cmd     *cobra.Command
 	out     io.Writer
 	printed map[string]string // the last step, by subject
 	settled map[string]string // by task: the state in the batch in which its disks have nothing more to say
@@ -110,6 +111,9 @@ func (p *batchProgress) show(b api.Batch, machines []api.Machine) {
 		phases[m.Phase]++
 		if m.Stall != nil {
 			p.once(m.ID, m.Stall.ID, m.Name+": STALLED: "+m.Stall.Text+"; what to do: "+m.Stall.Hint)
+			if isTerminal(p.out) && p.printed[m.Stall.ID] == "" { // once for all machines with this stall
+				p.once(m.Stall.ID, "explained", "manual: "+manualAddress(p.cmd, pageOfStall(m.Stall.ID)))
+			}
 			continue
 		}
 		if sparedSystem(b, m) {

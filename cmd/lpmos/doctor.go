@@ -53,6 +53,7 @@ func doctorCommand(node *nodeFlags) *cobra.Command {
 				return err
 			}
 			if r.Exit() != 0 {
+				node.pointToManual(cmd, pageOfReport(r))
 				return &exitStatus{r.Exit()}
 			}
 			return nil

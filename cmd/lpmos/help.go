@@ -21,6 +21,11 @@ const (
 func printHelp(cmd *cobra.Command, _ []string) {
 	out := cmd.OutOrStdout()
 	fmt.Fprint(out, helpText(cmd, helpWidth(out), colourful(out)))
+	page := pageOfCommand(cmd)
+	if page != "" && isTerminal(out) {
+		row(out)
+		pointToManual(cmd, out, page)
+	}
 }
 
 func helpWidth(w io.Writer) int {

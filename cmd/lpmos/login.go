@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"encoding/hex"
@@ -252,7 +253,7 @@ func loginLinkCommand(node *nodeFlags) *cobra.Command {
 				return err
 			}
 			if dashboard == "" {
-				dashboard = ownDashboard(cmd.Context(), c)
+				dashboard = cmp.Or(dashboardOf(cmd.Context(), c), defaultNode)
 			}
 			link := client.LoginLink(dashboard, code.Code)
 			return node.print(cmd.OutOrStdout(), map[string]any{"link": link, "expires_at": code.ExpiresAt}, func(w io.Writer) { fmt.Fprintln(w, link) })
@@ -262,8 +263,8 @@ func loginLinkCommand(node *nodeFlags) *cobra.Command {
 	return cmd
 }
 
-// ownDashboard asks the node for its dashboard's address.
-func ownDashboard(ctx context.Context, c *client.Client) string {
+// dashboardOf asks the node for its dashboard's address. It returns "" if the node does not say.
+func dashboardOf(ctx context.Context, c *client.Client) string {
 	if v, err := c.Cluster(ctx); err == nil {
 		for _, m := range v.Members {
 			if m.ID == v.Node && m.Dashboard != "" {
@@ -271,7 +272,7 @@ func ownDashboard(ctx context.Context, c *client.Client) string {
 			}
 		}
 	}
-	return "http://127.0.0.1:8080"
+	return ""
 }
 
 func setupCodeCommand(node *nodeFlags) *cobra.Command {

@@ -32,6 +32,7 @@ func machineCommand(node *nodeFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			defer node.pointToManual(cmd, pageOfMachine(m))
 			return node.print(cmd.OutOrStdout(), m, func(w io.Writer) { showMachine(w, m) })
 		})}
 	var accept bool

@@ -27,13 +27,14 @@ func watchCommand(node *nodeFlags) *cobra.Command {
   lpmos watch 52:54:00:12:34:56`,
 		Args: exactly(1, "a machine's MAC, id or name"),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			w := &machineWatch{out: cmd.OutOrStdout(), json: node.json, printed: map[momentKey]bool{}, nodes: &ring{named: c}}
+			w := &machineWatch{cmd: cmd, out: cmd.OutOrStdout(), json: node.json, printed: map[momentKey]bool{}, nodes: &ring{named: c}}
 			return w.run(cmd.Context(), args[0])
 		})}
 }
 
 // machineWatch prints each moment of a machine's timeline once.
 type machineWatch struct {
+	cmd   *cobra.Command
 	out   io.Writer
 	json  bool
 	nodes *ring
@@ -160,6 +161,9 @@ func (w *machineWatch) print(m api.Moment) error {
 		if _, err := fmt.Fprintf(w.out, "%18s  what to do: %s\n", "", m.Hint); err != nil {
 			return err
 		}
+	}
+	if m.Stall != "" && m.Hint != "" {
+		pointToManual(w.cmd, w.out, pageOfStall(m.Stall))
 	}
 	return nil
 }

@@ -25,7 +25,9 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	if wantsJSON(args) {
 		return reportJSON(stderr, err)
 	}
-	return report(stderr, err)
+	code := report(stderr, err)
+	pointToManual(cmd, stderr, pageOfError(cmd, err))
+	return code
 }
 
 // wantsJSON looks for --json itself, because parsing stops at the first wrong flag.

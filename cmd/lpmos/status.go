@@ -83,6 +83,7 @@ func statusCommand(node *nodeFlags) *cobra.Command {
 			health := s.Cluster.Assess()
 			s.Health.Status = health.Status // a node of an older version always says ok
 			err = node.print(cmd.OutOrStdout(), s, func(w io.Writer) { showStatus(w, s, health.Problems) })
+			node.pointToManual(cmd, pageOfStatus(health.Problems, s.Cluster))
 			if err == nil && len(health.Problems) > 0 {
 				return &exitStatus{exitError}
 			}

@@ -17,7 +17,8 @@ import (
 var update = flag.Bool("update", false, "rewrite the tables in docs/not-booting.md")
 
 // checkManual compares the manual's tables with what the rules say: a section for each rules_*.go,
-// and a row for each distinct hint. A stall that no test row produced is an error.
+// a heading for each stall, to which messages link, and a row for each distinct hint.
+// A stall that no test row produced is an error.
 func checkManual(t *testing.T, found []event.Stall) {
 	t.Helper()
 	read := func(path string) string {
@@ -35,12 +36,15 @@ func checkManual(t *testing.T, found []event.Stall) {
 	var tables strings.Builder
 	listed := map[string]bool{}
 	for _, section := range sections {
-		fmt.Fprintf(&tables, "\n## %s\n\n| id | example message | what to do |\n|---|---|---|\n", section)
+		fmt.Fprintf(&tables, "\n## %s\n", section)
 		for _, id := range regexp.MustCompile(`\bID: +"(.*?)"`).FindAllStringSubmatch(read("rules_"+strings.ToLower(section)+".go"), -1) {
+			if !listed[id[1]] {
+				fmt.Fprintf(&tables, "\n### `%s`\n\n| example message | what to do |\n|---|---|\n", id[1])
+			}
 			for _, s := range found {
 				if s.ID == id[1] && !listed[s.ID+s.Hint] {
 					listed[s.ID], listed[s.ID+s.Hint] = true, true
-					fmt.Fprintf(&tables, "| `%s` | %s | %s |\n", s.ID, s.Text, s.Hint)
+					fmt.Fprintf(&tables, "| %s | %s |\n", s.Text, s.Hint)
 				}
 			}
 			if !listed[id[1]] {

@@ -464,7 +464,7 @@ test('a node that is cut off says what it cannot do, on every page', async (t) =
   await page.waitForSelector('#banner:not([hidden])');
   const says = await page.textContent('#banner');
   assert.ok(says.includes('This node cannot reach a majority of the cluster: it goes on booting known machines'), says);
-  assert.match(says, /What you see is as of \d\d:\d\d:\d\d\.$/);
+  assert.match(says, /What you see is as of \d\d:\d\d:\d\d\.Read more$/);
   assert.ok((await page.textContent('#alert')).includes('cannot reach a majority'), 'it is read aloud');
   const why = 'Unavailable: this node cannot reach a majority of the cluster.';
   await page.waitForFunction((w) => document.querySelector('#new-task').disabled && document.querySelector('#new-task').title === w, why);

@@ -4,6 +4,7 @@
 
 import { api } from './api.js';
 import { h, keep } from './html.js';
+import { manual } from './lib/manual.js';
 
 /** @type {Record<string, [string, string]>} sign and word, never just colour */
 const signs = { ok: ['✔', 'ok'], warn: ['!', 'warning'], fail: ['✘', 'failed'], skip: ['-', 'skipped'] };
@@ -60,5 +61,6 @@ function title(c) { return c.of ? `${c.of} ${c.id}` : c.id; }
 function line(c) {
   const [sign, word] = signs[c.verdict] ?? ['?', c.verdict];
   return h('li', { data: { verdict: c.verdict, depth: Math.min(c.depth, 4) } }, h('span.kind', null, `${sign} ${word}`), h('span', null, h('b', null, title(c)), `: ${c.reason}`,
-    c.fix && c.verdict !== 'ok' && [h('br'), 'Fix: ', h('code', null, c.fix)]));
+    c.fix && c.verdict !== 'ok' && [h('br'), 'Fix: ', h('code', null, c.fix)],
+    ['warn', 'fail'].includes(c.verdict) && [' ', manual(`doctor#${c.id}`)]));
 }
