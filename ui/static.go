@@ -24,6 +24,7 @@ import (
 //go:embed static/lib
 //go:embed static/manual
 //go:embed static/overview
+//go:embed static/list
 var embedded embed.FS
 
 // Static returns the embedded dashboard.

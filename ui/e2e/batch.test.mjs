@@ -7,6 +7,7 @@ import { after, before, describe, test } from 'node:test';
 import { launch } from './browser.mjs';
 import { startBatch } from './furnish.mjs';
 import { startNode } from './node.mjs';
+import { actOnSelection } from './selection.mjs';
 
 const axe = await readFile(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 const key = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8g team@example.org';
@@ -49,7 +50,7 @@ async function inspect(page, name) {
 
 async function forAll(page, action) {
   await page.check('th.c-pick input');
-  await page.click(`#selection [data-do=${action}]`);
+  await actOnSelection(page, action);
 }
 const sees = (page, selector, hasText) => page.locator(selector, { hasText }).first().waitFor();
 const ticked = (page) => page.$$eval('.review-rows tbody tr:has(:checked)', (rows) => rows.map((tr) => tr.dataset.machine));

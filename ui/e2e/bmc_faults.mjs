@@ -9,6 +9,7 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { launch } from './browser.mjs';
+import { actOnSelection } from './selection.mjs';
 
 const sentences = { 'wrong-password': /password/, silent: /not answer/, 'new-certificate': /certificate/, 'ignores-override': /network/ };
 const [link, password, shots, ...bmcs] = process.argv.slice(2);
@@ -76,7 +77,7 @@ async function seeFaults() {
   await go('#/');
   await page.click('#fleet thead input');
   await looksRight('list');
-  await page.click('[data-do=power_on]');
+  await actOnSelection(page, 'power_on');
   await page.check('dialog [name=netboot]');
   console.log('break');
   await once(process.stdin, 'data');

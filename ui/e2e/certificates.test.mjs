@@ -6,6 +6,7 @@ import { createRequire } from 'node:module';
 import { test } from 'node:test';
 import { launch } from './browser.mjs';
 import { startNode } from './node.mjs';
+import { actOnSelection } from './selection.mjs';
 
 const axe = await readFile(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 
@@ -23,12 +24,15 @@ test('one table of certificates is trusted with one click, and a swap is left ou
   await page.waitForSelector('body[data-link=live]', { state: 'attached' });
   await page.check('th.c-pick input');
   await page.waitForSelector('#selection [data-do=install]');
-  assert.ok(await page.isHidden('[data-do=trust_certificates]'));
+  await page.click('#selection .opens-menu');
+  await page.waitForSelector('.menu [data-act=label]');
+  assert.ok(await page.isHidden('[data-act=trust_certificates]'));
+  await page.keyboard.press('Escape');
 
   await node.step('bmc-new-certificate', ['m-2', 'm-3']);
   await node.step('bmc-is-that-of-m-1', ['m-4']);
   const [first, second, third, swapped, fifth] = await bmcs();
-  await page.click('[data-do=trust_certificates]');
+  await actOnSelection(page, 'trust_certificates');
   await page.waitForSelector('dialog [data-confirm]:text-is("Trust 2 certificates")');
   assert.deepEqual(await page.locator('dialog td .mono').allTextContents(), [second, third].flatMap((b) => [b.address, b.pin, b.seen_pin]));
   const { name } = await node.api('machines/m-4');

@@ -5,6 +5,7 @@ import { createRequire } from 'node:module';
 import { after, before, test } from 'node:test';
 import { launch } from './browser.mjs';
 import { startNode } from './node.mjs';
+import { actOnSelection } from './selection.mjs';
 
 const axe = await readFile(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 let browser;
@@ -55,7 +56,7 @@ test('a rack is checked, and a review follows the readings', async () => {
   await page.locator('.flags .critical').waitFor();
   await page.check('th.c-pick input');
   await sees('#selection', '4 selected');
-  await page.click('#selection [data-do=check]');
+  await actOnSelection(page, 'check');
   await sees('dialog', '4 machines: 1 bad, 3 good');
   await sees('dialog tbody tr:first-child', 'worn');
   await page.click('dialog [data-do=test]');

@@ -6,6 +6,7 @@ import { createRequire } from 'node:module';
 import { after, test } from 'node:test';
 import { launch } from './browser.mjs';
 import { startNode } from './node.mjs';
+import { actOnSelection } from './selection.mjs';
 
 const axe = await readFile(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 const browser = await launch();
@@ -87,7 +88,7 @@ test('a selection is erased by one count of disks, and a disk that lied is named
   const page = await visit(t, node.url);
   await page.waitForSelector('tr[data-key="m/m-2"]');
   await page.check('th.c-pick input');
-  await page.click('#selection [data-do=erase]');
+  await actOnSelection(page, 'erase');
   await page.click('dialog button:text-is("Tick the 2 machines with data")');
   await page.waitForSelector(`dialog label:has-text("Type ${2 * disks.length} to erase")`);
   await page.fill('#count', '2');

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { after, before, test } from 'node:test';
-import { columns } from '../static/columns.js';
 import { launch } from './browser.mjs';
 import { edit, furnish, startBatch } from './furnish.mjs';
 import { startNode } from './node.mjs';
+import { actOnSelection } from './selection.mjs';
 
 const axe = await readFile(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 const errors = [];
@@ -52,14 +52,15 @@ test('rows show marks and labels, and the way back keeps the filter', async () =
   await page.fill('#q', 'statee:failed');
   await see('#q-problem:has-text("state:failed")');
   await press('Escape');
-  await page.click(`${row(1)} :text("role=db")`);
-  await page.selectOption('#group', 'rack');
+  await page.click(`${row(1)} [data-filter="role=db"]`);
+  await page.click('#group');
+  await page.click('.menu :text-is("rack")');
   assert.deepEqual(await page.locator('tr.group').allTextContents(), ['rack r1 5', 'rack r2 1']);
   await page.click(`${row(1)} .c-name a`);
   await page.waitForFunction(() => document.title.endsWith('web-1 – LPMOS'));
   await page.click('#page a:has-text("Machines")');
   await page.waitForFunction(() => document.title.endsWith('Machines: role=db – LPMOS'));
-  assert.equal(await page.inputValue('#group'), 'rack');
+  assert.equal(await page.textContent('#group'), 'Group by rack');
 });
 
 test('a disk\'s model and a long wait in the timeline have room', async () => {
@@ -98,7 +99,7 @@ test('list and racks fit every width, say a stall in full, and pass axe', async 
   await visit(furnished, '#/?q=unit=1,5,6,7,8');
   await page.evaluate(axe);
   await press('*');
-  for (const [ready, widths] of [[row(6), [320, 401, 441, 721, 1061, ...columns.flatMap((c) => c.hideAt + 1 || [])]], [unit(6), [320, 1920]]]) {
+  for (const [ready, widths] of [[row(6), [320, 401, 441, 721, 900, 1061, 1101, 1280, 1920]], [unit(6), [320, 1920]]]) {
     await see(ready);
     for (const width of widths) {
       await page.setViewportSize({ width, height: 1300 });
@@ -128,7 +129,7 @@ test('an action leaves out the selected machines that the filter hides, and says
   await page.fill('#q', 'name=lab-1*');
   await see('#selection :text("8 more hidden by the filter and left out")');
   await page.click(':text("Select all 4 that match")');
-  await page.click('[data-do=forget]');
+  await actOnSelection(page, 'forget');
   await page.click('dialog [data-confirm]');
   await see('#empty');
   assert.deepEqual((await node.api('machines')).machines.map((m) => m.id).sort(), [2, 3, 4, 5, 6, 7, 8, 9].map((n) => `m-${n}`));
@@ -163,7 +164,8 @@ test('host lists come in by button or drop, and the filtered list goes out', asy
   await press('Escape');
   for (const n of [1, 2]) await edit(node, `db-${n}`, { name: `db-${n}`, macs: [`52:54:00:00:02:0${n}`] });
   await page.fill('#q', 'name=db-2');
-  await page.click('#export');
+  await page.click('#more');
+  await page.click('.menu [data-act=export]');
   const [download] = await Promise.all([page.waitForEvent('download'), page.click('[data-confirm=export]')]);
   assert.deepEqual((await readFile(await download.path(), 'utf8')).match(/db-\d/g), ['db-2']);
 });

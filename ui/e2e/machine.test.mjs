@@ -6,6 +6,7 @@ import { createRequire } from 'node:module';
 import { after, afterEach, before, test } from 'node:test';
 import { launch } from './browser.mjs';
 import { startNode } from './node.mjs';
+import { actOnSelection } from './selection.mjs';
 
 const key = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGb5uOq3o1m0bV6kqk0m1r8Yw3P2m5Xo7n9cQe4sT1uV team';
 const errors = [];
@@ -356,7 +357,7 @@ test('an account on a BMC is approved for a selection or on its page, which says
   await node.api('bmc-networks', { network: '10.77.1.0/24' }, 'PUT');
   await go('#/?q=name%3Dlab-57');
   await page.click('tr[data-key="m/m-57"] input');
-  await page.click('[data-do=create_bmc_account]');
+  await actOnSelection(page, 'create_bmc_account');
   await page.check('dialog [name=enable_ipmi]');
   assert.deepEqual(await confirm(), { action: 'create_bmc_account', machines: ['m-57'], bmcs: { 'm-57': '10.77.1.21' }, enable_ipmi: true });
   await closed();
@@ -384,7 +385,7 @@ test('a reported BMC is confirmed on its page or for a selection, and a stall le
   await confirm();
   await go('#/?q=name%3Dlab-51');
   await page.click('tr[data-key="m/m-51"] input');
-  await page.click('[data-do=confirm_bmc]');
+  await actOnSelection(page, 'confirm_bmc');
   await sees('dialog dd', '10.77.1.21');
   await confirm();
   await node.run('stall', { machine: 51 });

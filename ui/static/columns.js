@@ -1,8 +1,7 @@
-// The columns of the machine list. One entry of `columns` is everything about a column:
-// header, cell, width, hiding, and sort order.
+// The columns of the machine list: header, cell and sort order. list/widths.js decides which are shown, and how wide.
 
 import { h, keep } from './html.js';
-import { memory, plural, rate, secondBar, span, text } from './text.js';
+import { memory, rate, secondBar, span, text } from './text.js';
 
 /** @typedef {import('./row.js').Row} Row */
 /**
@@ -16,11 +15,12 @@ import { memory, plural, rate, secondBar, span, text } from './text.js';
  * @typedef {object} Column
  * @property {string} id Its name in `?sort=ID` and in the class `c-ID`.
  * @property {string} title
- * @property {string} width A CSS grid track.
- * @property {number} [hideAt] Hidden in windows of this many pixels or fewer. Give a new column 720 or more: from there down, a row is a card laid out in style.css.
+ * @property {boolean} [always] It cannot be left out.
+ * @property {number} [least] Its smallest width in pixels.
+ * @property {(row: Row) => string} [sample] What is measured, if not `text`.
  * @property {boolean} [live] It also changes with progress, the time or the connection.
  * @property {string} [classes] Any of `soft`, `code` and `right`.
- * @property {(row: Row, context: Context) => string} [text] The content of a plain cell.
+ * @property {(row: Row, context?: Context) => string} [text] The content of a plain cell.
  * @property {(td: HTMLElement) => (row: Row, context: Context) => void} [cell] In place of `text`: builds a cell and returns what updates it.
  * @property {(row: Row) => string} [order] Makes the column sortable: a key that is compared with <.
  */
@@ -33,29 +33,48 @@ export const urgency = (row) => String(byUrgency.indexOf(row.phase));
 /** A key that puts web-9 before web-10: each number follows its length. Much cheaper than a collator. @param {string} s */
 export const natural = (s) => s.toLowerCase().replace(/0*(\d+)/g, (_, n) => `0${String.fromCharCode(n.length)}${n}`);
 
-/** A value that is shown and sorted as it is. @param {(row: Row) => string} get @returns {Partial<Column>} */
-const value = (get) => ({ text: get, order: (r) => natural(get(r)) });
+/** A value that is shown and sorted as it is; rows without one come last. @param {(row: Row) => string} get @returns {Partial<Column>} */
+const value = (get) => ({ text: get, order: (r) => natural(get(r)) || '\uffff' });
+
+/** @type {Record<string, string>} */
+const actionLabels = text.action;
 
 /** @type {Column[]} */
-export const columns = [
-  { id: 'pick', title: 'Select', width: '1.2rem', cell: pickCell },
-  { id: 'state', title: 'State', width: '7.6rem', cell: stateCell, order: urgency },
-  { id: 'name', title: 'Machine', width: 'minmax(9rem, 1.2fr)', ...value((r) => r.name), cell: nameCell },
-  { id: 'doing', title: 'Status', width: 'minmax(13rem, 3fr)', live: true, cell: statusCell },
-  { id: 'labels', title: 'Labels', width: 'var(--labels)', hideAt: 900, classes: 'soft', cell: labelsCell },
-  { id: 'image', title: 'Image', width: 'minmax(5.5rem, .6fr)', hideAt: 1100, ...value((r) => r.image) },
-  { id: 'ip', title: 'Address', width: '7.8rem', hideAt: 1240, classes: 'soft code', ...value((r) => r.ip) },
-  { id: 'serial', title: 'Serial', width: 'minmax(6rem, .7fr)', hideAt: 1400, classes: 'soft code', ...value((r) => r.machine?.ids?.serial ?? '') },
-  { id: 'mac', title: 'MAC', width: '9rem', hideAt: 1600, classes: 'soft code', text: (r) => r.mac },
-  { id: 'hw', title: 'Hardware', width: '12.4rem', hideAt: 1850, classes: 'soft', text: hardware },
-  { id: 'seen', title: 'Last seen', width: '5.2rem', classes: 'soft right age', live: true, text: (r, { now }) => r.seen ? span(now - r.seen) : '', order: (r) => String(9e14 - (r.seen || 0)) },
-  { id: 'act', title: 'Action', width: '6.2rem', classes: 'right', live: true, cell: actionCell },
+const columns = [
+  { id: 'pick', title: 'Select', always: true, least: 16, cell: pickCell },
+  { id: 'name', title: 'Machine', always: true, least: 90, ...value((r) => r.name), cell: nameCell },
+  { id: 'state', title: 'State', always: true, least: 98, cell: stateCell, order: urgency },
+  { id: 'doing', title: 'Status', always: true, least: 224, live: true, cell: statusCell },
+  { id: 'image', title: 'Image', ...value((r) => r.image) },
+  { id: 'ip', title: 'Address', classes: 'soft code', ...value((r) => r.ip) },
+  { id: 'power', title: 'Power', classes: 'soft', ...value((r) => r.machine?.power?.state ?? '') },
+  { id: 'health', title: 'Health', classes: 'soft', ...value((r) => r.machine?.health ?? '') },
+  { id: 'hw', title: 'Hardware', classes: 'soft', ...value(hardware) },
+  { id: 'model', title: 'Model', classes: 'soft', ...value((r) => r.machine?.summary?.product ?? '') },
+  { id: 'serial', title: 'Serial', classes: 'soft code', ...value((r) => r.machine?.ids?.serial ?? '') },
+  { id: 'mac', title: 'MAC', classes: 'soft code', ...value((r) => r.mac) },
+  { id: 'seen', title: 'Last seen', classes: 'soft age', live: true, text: lastSeen, sample: (r) => r.silentSince ? '00 min ago' : '', order: (r) => String(9e14 - r.silentSince) },
+  { id: 'act', title: 'Action', always: true, least: 84, classes: 'right', live: true, sample: (r) => `${actionLabels[r.button] ?? r.button}mm`, cell: actionCell },
 ];
 
+/** @param {string} key @returns {Column} */
+const labelColumn = (key) => ({ id: `label:${key}`, title: key, ...value((r) => r.label(key)), cell: (td) => labelCell(td, key) });
+
+/** All columns in their order, with one for each of these labels. @param {string[]} labels */
+export const allColumns = (labels = []) => columns.toSpliced(columns.findIndex((c) => c.id === 'power'), 0, ...labels.map(labelColumn));
+
+/** @param {string} id */
+export const findColumn = (id) => allColumns([id.replace('label:', '')]).find((c) => c.id === id);
+
 /** @param {Row} row */
-function hardware(row) {
-  const s = row.machine?.summary ?? {};
-  return [s.threads && `${s.cores || s.threads} c`, memory(s.memory_bytes), s.disks?.length && plural(s.disks.length, 'disk', 'disks')].filter(Boolean).join(' · ');
+export function hardware(row) {
+  const s = row.machine?.summary ?? {}, disks = s.disks?.length;
+  return [s.threads && `${s.cores || s.threads} c`, memory(s.memory_bytes), disks && `${disks} ${disks > 1 ? 'disks' : 'disk'}`].filter(Boolean).join(' · ');
+}
+
+/** @param {Row} row @param {Context} [context] */
+function lastSeen({ silentSince }, context) {
+  return silentSince && context ? `${span(context.now - silentSince)} ago` : '';
 }
 
 /** @param {HTMLElement} td @returns {(row: Row) => void} */
@@ -80,9 +99,14 @@ function nameCell(td) {
   };
 }
 
-/** Shows whether a machine is in bad health, is off, is protected, is out of service or has a note. @param {HTMLElement} el @param {Row} row */
-export function showFlags(el, { machine: m }) {
-  const flags = { critical: m?.power?.critical ? 'Its BMC says that its health is Critical' : m?.health === 'bad' && 'A disk, its memory or a link is bad', off: m?.power?.state === 'off' && 'Powered off', locked: m?.protected && 'Protected', out: m?.out_of_service && `Out of service: ${m.out_of_service}`, noted: m?.note && `Note: ${m.note}` };
+/** Says whether a machine is in bad health, is off, is protected, is out of service or has a note. @param {Row} row */
+export function flagsOf({ machine: m }) {
+  return { critical: m?.power?.critical ? 'Its BMC says that its health is Critical' : m?.health === 'bad' && 'A disk, its memory or a link is bad', off: m?.power?.state === 'off' && 'Powered off', locked: m?.protected && 'Protected', out: m?.out_of_service && `Out of service: ${m.out_of_service}`, noted: m?.note && `Note: ${m.note}` };
+}
+
+/** @param {HTMLElement} el @param {Row} row */
+export function showFlags(el, row) {
+  const flags = flagsOf(row);
   keep(el, flags, () => Object.entries(flags).map(([kind, label]) => label && h(`i.${kind}`, { role: 'img', title: label, aria: { label } })));
 }
 
@@ -93,8 +117,8 @@ function statusCell(td) {
   const stalled = add(td, 'b', { class: 'stalled' });
   add(stalled, 'i', { 'aria-hidden': 'true' }).after(text.stalled);
   const status = add(td, 'span'), aside = add(td, 'small');
-  return (row, { now }) => {
-    const { bar, stall } = row, says = row.status(now);
+  return (row, { now, who }) => {
+    const { bar, stall } = row, says = row.status(now, who);
     track.toggleAttribute('hidden', bar === null || Boolean(stall));
     if (bar !== null) {
       fill.style.transform = `scaleX(${(bar / 100).toFixed(4)})`;
@@ -106,27 +130,27 @@ function statusCell(td) {
   };
 }
 
-/** The filter that finds a label, quoted as in a shell. @param {string} key @param {string} v */
-export const labelFilter = (key, v) => `${key}=${/^[\w.-]+$/.test(v) ? v : `"${v.replaceAll('"', `"'"'"`)}"`}`;
+/** A value for a filter, quoted as in a shell. @param {string} v */
+export const filterValue = (v) => /^[\w.-]+$/.test(v) ? v : `"${v.replaceAll('"', `"'"'"`)}"`;
 
-/** @param {HTMLElement} td @returns {(row: Row) => void} */
-function labelsCell(td) {
-  return ({ machine }) => keep(td, machine?.labels, () => {
-    const labels = Object.entries(machine?.labels ?? {});
-    td.title = labels.map((l) => l.join('=')).join('\n');
-    return labels.map(([key, v]) => {
-      const filter = labelFilter(key, v);
-      return h('a.tag', { href: `#/?q=${encodeURIComponent(filter)}`, tabIndex: -1, data: { filter } }, `${key}=${v}`);
-    });
-  });
+/** The filter that finds a label. @param {string} key @param {string} v */
+export const labelFilter = (key, v) => `${key}=${filterValue(v)}`;
+
+/** @param {HTMLElement} td @param {string} key @returns {(row: Row) => void} */
+function labelCell(td, key) {
+  const link = add(td, 'a', { tabindex: '-1' });
+  return (row) => {
+    const filter = labelFilter(key, row.label(key));
+    setAttrs(link, { href: `#/?q=${encodeURIComponent(filter)}`, 'data-filter': filter }).hidden = !row.label(key);
+    setText(link, row.label(key));
+  };
 }
 
 /** @param {HTMLElement} td @returns {(row: Row, context: Context) => void} */
 function actionCell(td) {
   const button = add(td, 'button', { type: 'button', class: 'small', tabindex: '-1' });
-  /** @type {Record<string, string>} */ const labels = text.action;
   return ({ button: action, name, task }, { why, who }) => {
-    const label = labels[action] ?? action;
+    const label = actionLabels[action] ?? action;
     button.toggleAttribute('hidden', !action || (action === 'approve' && Boolean(secondBar(task?.first_word?.by, who))));
     button.toggleAttribute('disabled', Boolean(why));
     setText(setAttrs(button, { 'aria-label': `${label} ${name}`, 'data-act': action, title: why }), label);

@@ -1,11 +1,13 @@
 // The table of machines. It draws only the rows on the screen, and recycles them. A line belongs
 // to its row by key, so the focus travels with a machine when the order changes.
 
-import { $, add, columns, setAttrs, setText } from './columns.js';
+import { $, add, setAttrs, setText } from './columns.js';
 import { h } from './html.js';
+import { Widths } from './list/widths.js';
 import { Row } from './row.js';
 import { between } from './selection.js';
 
+/** @typedef {import('./columns.js').Column} Column */
 /** @typedef {import('./columns.js').Context} Context */
 /** @typedef {import('./lines.js').Heading} Heading */
 
@@ -13,11 +15,13 @@ const overscan = 4;
 /** More lines than any screen shows; it bounds the page on a wall of monitors. */
 const mostLines = 120;
 const headingHeight = 36;
+/** Always left free, or the columns would change whenever the page gets a scroll bar. */
+const scrollBar = 16;
 /** How long a pointer that rests on no control keeps the rows in place, in ms. */
 const holdFor = 5000;
 
-/** @param {import('./columns.js').Column} c */
-const classes = (c) => `c-${c.id} ${c.classes ?? ''}`;
+/** @param {Column} c */
+const classes = (c) => `c-${c.id.split(':')[0]} ${c.classes ?? ''}`;
 
 /** A row or a heading on the screen, and what it last showed. */
 class Line {
@@ -26,9 +30,10 @@ class Line {
   revision = -1;
   picked = -1;
 
-  /** @param {Row|Heading} item */
-  constructor(item) {
+  /** @param {Row|Heading} item @param {Column[]} columns */
+  constructor(item, columns) {
     this.item = item;
+    this.columns = columns;
     this.tr = h('tr', { role: 'row' });
     this.updates = (item instanceof Row ? columns : []).map((c) => {
       const td = add(this.tr, 'td', { role: 'cell', class: classes(c) });
@@ -46,7 +51,7 @@ class Line {
   patch(row, context) {
     this.version = row.version;
     setAttrs(this.tr, { 'data-key': row.key, 'data-phase': row.phase, 'data-state': row.state });
-    this.updates.forEach((update, i) => { if (columns[i].live || this.revision !== row.revision) update(row, context); });
+    this.updates.forEach((update, i) => { if (this.columns[i].live || this.revision !== row.revision) update(row, context); });
     this.revision = row.revision;
   }
 
@@ -56,7 +61,8 @@ class Line {
     this.picked = selection.version;
     if (item instanceof Row) {
       box.checked = tr.classList.toggle('picked', selection.has(item));
-      tr.classList.toggle('in-full', item.group === 'needs' && (!item.working || Boolean(item.stall)));
+      const matters = item.group === 'needs' || Boolean(item.machine?.approved_install);
+      tr.classList.toggle('in-full', matters && (!item.working || Boolean(item.stall)));
       return;
     }
     selection.reflect(box, item.rows);
@@ -66,26 +72,21 @@ class Line {
   }
 }
 
-/** Builds the header, and a CSS rule for each window width at which columns are hidden. @param {HTMLTableElement} table */
-function layOut(table) {
-  for (const c of columns) {
-    const th = add(table.rows[0], 'th', { role: 'columnheader', scope: 'col', class: classes(c) });
-    if (c.order) th.dataset.sort = c.id;
-    if (c.id === 'pick') th.append(h('input', { type: 'checkbox', aria: { label: 'Select all that match' } }), h('span.vh', null, c.title));
-    else setText(c.order ? add(th, 'button', { type: 'button' }) : th, c.title);
-  }
-  const sheet = /** @type {any} */ (document.querySelector('link[href="list.css"]')).sheet;
-  const rule = (/** @type {string} */ css) => sheet.insertRule(css, sheet.cssRules.length);
-  const tracks = (/** @type {number} */ px) => `.grid { --cols: ${columns.filter((c) => (c.hideAt ?? 0) < px).map((c) => c.width).join(' ')}; }`;
-  rule(tracks(Infinity));
-  for (const { id, hideAt } of columns.toSorted((a, b) => (b.hideAt ?? 0) - (a.hideAt ?? 0))) {
-    if (hideAt) rule(`@media (max-width: ${hideAt}px) { ${tracks(hideAt)} .grid tr .c-${id} { display: none; } }`);
-  }
+/** @param {Column} c */
+function header(c) {
+  const th = h('th', { role: 'columnheader', scope: 'col', className: classes(c) });
+  if (c.order) th.dataset.sort = c.id;
+  if (c.id === 'pick') th.append(h('input', { type: 'checkbox', aria: { label: 'Select all that match' } }));
+  const obvious = c.id === 'pick' || c.id === 'act';
+  th.append(c.order ? h('button', { type: 'button' }, c.title) : h(obvious ? 'span.vh' : 'span', null, c.title));
+  return th;
 }
 
 export class Fleet {
   /** The key of the row that keys act on. */
   cursor = '';
+  widths = new Widths();
+  /** Those that are shown. @type {Column[]} */ columns = [];
   /** @type {Map<string, Line>} */ #used = new Map();
   /** @type {Line[]} */ #free = [];
   /** Where each item begins, and then where the last one ends. */
@@ -95,6 +96,7 @@ export class Fleet {
   #heights = new Map();
   #sizes = new ResizeObserver(() => this.#resized());
   #restack = false;
+  #refocus = false;
   #heldUntil = 0;
   #picked = -1;
 
@@ -104,9 +106,8 @@ export class Fleet {
     this.list = list;
     this.table = $('table');
     /** @type {HTMLElement} */ this.body = this.table.tBodies[0];
-    layOut(this.table);
     addEventListener('scroll', app.dirty, { passive: true });
-    addEventListener('resize', app.dirty);
+    addEventListener('resize', () => this.layOut());
     this.table.tHead.onclick = (/** @type {any} */ e) => this.#clickHeader(e.target.closest('th'));
     this.body.onclick = (e) => this.#click(e);
     this.body.addEventListener('focusin', (/** @type {any} */ e) => {
@@ -131,15 +132,40 @@ export class Fleet {
 
   /** Follows a change of the list's lines. */
   arrange() {
-    const { lines, look: { sort }, tally } = this.list;
-    for (const th of this.table.querySelectorAll('[data-sort]')) {
-      if (sort.replace('-', '') === th.dataset.sort) th.setAttribute('aria-sort', sort.startsWith('-') ? 'descending' : 'ascending');
-      else th.removeAttribute('aria-sort');
-    }
-    setAttrs(this.table, { 'aria-rowcount': String(lines.items.length + 1) }).classList.toggle('labelled', tally.labels.size > 0);
+    const { lines } = this.list;
+    this.widths.measure(this.app.store.rows);
+    this.layOut();
+    setAttrs(this.table, { 'aria-rowcount': String(lines.items.length + 1) });
     if (!this.app.store.rows.get(this.cursor)?.matches) this.cursor = lines.rows[0]?.key ?? '';
     this.#rowHeight ||= this.#usualHeight();
     this.#stack();
+  }
+
+  /** Gives the table the columns that it has room for. */
+  layOut() {
+    const { look: { sort }, tally } = this.list, sorted = sort.replace(/^-/, '');
+    const page = $('fleet'), style = getComputedStyle(page);
+    const margins = 2 * parseFloat(style.paddingLeft);
+    const room = Math.min(innerWidth - scrollBar - $('main').offsetLeft, parseFloat(style.maxWidth)) - margins;
+    const { columns, tracks, least } = this.widths.fit(tally.labels, innerWidth > 720 ? room : 0, sorted);
+    page.style.cssText = `--cols: ${tracks}; --room: ${room}px; --least: ${least + margins}px`;
+    page.classList.toggle('broad', least > room);
+    if (String(columns.map((c) => c.id)) !== String(this.columns.map((c) => c.id))) this.#rebuild(columns);
+    for (const th of this.table.querySelectorAll('[data-sort]')) {
+      if (sorted === th.dataset.sort) th.setAttribute('aria-sort', sorted === sort ? 'ascending' : 'descending');
+      else th.removeAttribute('aria-sort');
+    }
+    this.app.dirty();
+  }
+
+  /** @param {Column[]} columns */
+  #rebuild(columns) {
+    this.#refocus ||= Boolean(this.#focused());
+    this.columns = columns;
+    this.table.rows[0].replaceChildren(...columns.map(header));
+    this.#recycle(new Set());
+    this.#free = [];
+    this.#picked = -1;
   }
 
   #usualHeight() { return parseFloat(getComputedStyle(this.table).getPropertyValue('--row')); }
@@ -188,6 +214,8 @@ export class Fleet {
     }
     if (this.#picked !== selection.version) selection.reflect(this.table.tHead.querySelector('input'), lines.rows);
     this.#picked = selection.version;
+    if (this.#refocus) this.focusCursor();
+    this.#refocus = false;
   }
 
   onScreen() { return [...this.#used.values()].map((l) => l.item).filter((item) => item instanceof Row); }
@@ -235,7 +263,7 @@ export class Fleet {
   #line(item) {
     let line = this.#used.get(item.key);
     if (!line) {
-      line = (item instanceof Row && this.#free.pop()) || new Line(item);
+      line = (item instanceof Row && this.#free.pop()) || new Line(item, this.columns);
       this.#used.set(item.key, line);
       this.#sizes.observe(line.tr);
     }

@@ -3,7 +3,7 @@
 import { $ } from './columns.js';
 
 /** Where "g" and another key lead. @type {Record<string, string>} */
-const places = { m: '#/', i: '#/images', p: '#/presets', n: '#/network', c: '#/c', a: '#/a', u: '#/u' };
+const places = { o: '#/overview', m: '#/', i: '#/images', p: '#/presets', n: '#/network', c: '#/c', a: '#/a', s: '#/settings', u: '#/u' };
 
 /** @typedef {Record<string, (e: KeyboardEvent) => void>} Keys */
 

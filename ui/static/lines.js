@@ -1,7 +1,7 @@
 // Which rows the list has, in what order and under which headings. No DOM.
 // Only rows that have changed are matched and given a sort key again.
 
-import { columns, natural, urgency } from './columns.js';
+import { findColumn, natural, urgency } from './columns.js';
 import { parse } from './filter.js';
 import { phases, Row } from './row.js';
 
@@ -14,7 +14,7 @@ import { phases, Row } from './row.js';
  */
 
 /** @type {Record<string, string>} */
-const titles = { needs: 'Needs you', fresh: 'New machines', working: 'In progress', expected: 'Expected', erased: 'Erased', rest: 'Installed and idle' };
+const titles = { needs: 'Needs you', others: 'Needs someone else', fresh: 'New machines', working: 'In progress', expected: 'Expected', erased: 'Erased', rest: 'Installed' };
 const groups = Object.keys(titles);
 
 /** @param {string} a @param {string} b */
@@ -33,12 +33,12 @@ export class Lines {
   constructor({ q = '', sort = '', group = '' }) {
     this.query = q;
     this.direction = sort.startsWith('-') ? -1 : 1;
-    this.sortKey = columns.find((c) => c.id === sort.replace(/^-/, ''))?.order;
+    this.sortKey = findColumn(sort.replace(/^-/, ''))?.order;
     this.label = group;
   }
 
-  /** @param {Map<string, Row>} all @param {boolean} complete the whole fleet has arrived */
-  update(all, complete = true) {
+  /** @param {Map<string, Row>} all @param {boolean} complete the whole fleet has arrived @param {any} [who] the user */
+  update(all, complete = true, who) {
     if (this.query && !this.#checked) {
       // Whether an exclusion is misspelled depends on the fleet.
       this.filter = parse(this.query, complete ? all.values() : []);
@@ -50,7 +50,8 @@ export class Lines {
       if (row.revision <= this.#revision) continue;
       row.matches = this.filter.match(row.machine, row.task);
       if (!row.matches) continue;
-      row.heading = this.label ? row.label(this.label) : row.group;
+      const group = row.group === 'needs' && !row.needs(who) ? 'others' : row.group;
+      row.heading = this.label ? row.label(this.label) : group;
       row.order = [this.sortKey?.(row) ?? defaultOrder(row), natural(row.name), row.key].join('\0');
       rows.push(row);
     }
@@ -100,15 +101,16 @@ export function groupBy(rows, keyOf) {
   return out;
 }
 
-/** Counts rows by phase and by what is wrong, and finds running installs and label keys. @param {Map<string, Row>} all */
-export function tally(all) {
+/** Counts rows by phase and by what is wrong, and finds running installs and label keys. @param {Map<string, Row>} all @param {any} [who] the user */
+export function tally(all, who) {
   /** @type {Record<string, number>} */
-  const counts = { all: all.size, needs: 0, stalled: 0, unseen: 0, degraded: 0, ...Object.fromEntries(phases.map((p) => [p, 0])) };
+  const counts = { all: all.size, needs: 0, yours: 0, stalled: 0, unseen: 0, degraded: 0, ...Object.fromEntries(phases.map((p) => [p, 0])) };
   /** @type {Row[]} */ const working = [];
   /** @type {Set<string>} */ const labels = new Set();
   for (const row of all.values()) {
     counts[row.phase]++;
     if (row.group === 'needs') counts.needs++;
+    if (row.needs(who)) counts.yours++;
     if (row.stall) counts.stalled++;
     if (row.unseen) counts.unseen++;
     if (row.degraded) counts.degraded++;

@@ -4,17 +4,16 @@ import { $, setAttrs, setText } from './columns.js';
 import { Fleet } from './fleet.js';
 import { h, keep } from './html.js';
 import { Lines, tally } from './lines.js';
-import { BatchLines } from './list_batches.js';
+import { acceptFiles } from './list/drop.js';
 import { phases } from './row.js';
 import { Selection } from './selection.js';
-import { downloads } from './sources.js';
 import { plural, text } from './text.js';
 
 /** @typedef {{q: string, sort: string, group: string, view: string}} Look What the address says. */
 
 /** For each chip: its count in the tally, its filter and its word. */
 const chips = [
-  ['all', '', 'all'], ['needs', 'needs:you', 'need you'], ['stalled', 'is:stalled', 'stalled'], ['degraded', 'is:degraded', 'degraded'],
+  ['all', '', 'all'], ['needs', 'needs:you', ''], ['stalled', 'is:stalled', 'stalled'], ['degraded', 'is:degraded', 'degraded'],
   ...phases.map((p) => [p, `state:${p}`, p]), ['unseen', 'is:unseen', 'not seen'],
 ];
 
@@ -25,7 +24,7 @@ export class List {
   /** @type {Look} */ look = { q: '', sort: '', group: '', view: '' };
   lines = new Lines(this.look);
   tally = tally(new Map());
-  /** Loaded when first shown. @type {import('./rack.js').Racks|null} */ #racks = null;
+  /** What is loaded when it is first needed, by module. @type {Map<string, any>} */ #parts = new Map();
   // The store's shape when it was last counted and ordered.
   #counted = -1;
   #ordered = -1;
@@ -38,18 +37,30 @@ export class List {
     this.app = app;
     /** @type {Selection} */ this.selection = new Selection(app);
     /** @type {Fleet} */ this.table = new Fleet(app, this);
-    /** @type {BatchLines} */ this.batches = new BatchLines(app);
     $('chips').append(...chips.map(([phase, filter, word]) =>
-      h('a', { data: { filter, phase } }, phases.includes(phase) && h('i.sign', { aria: { hidden: 'true' } }), h('b'), ` ${word}`)));
+      h('a', { data: { filter, phase } }, phases.includes(phase) && h('i.sign', { aria: { hidden: 'true' } }), h('b'), ' ', h('span', null, word))));
     $('q').oninput = () => this.change({ q: $('q').value.trim() });
     $('search').onsubmit = (/** @type {Event} */ e) => { e.preventDefault(); this.view?.move(1, false); };
-    $('group').onchange = () => this.change({ group: $('group').value, sort: '' });
     $('add').onclick = () => app.dialog('record', (m) => m.open(app));
-    $('export').onclick = () => app.dialog('list_export', (m) => m.open(app));
-    acceptHostLists(app);
+    for (const button of $('fleet').querySelectorAll('.opens-menu')) button.onclick = () => app.dialog('list/menus', (m) => m.start(app, button));
+    acceptFiles(app);
   }
 
-  get view() { return this.look.view ? this.#racks : this.table; }
+  /** Returns a part of the page, or nothing until its module has come. @param {string} name @param {(module: any) => any} make */
+  #part(name, make) {
+    if (!this.#parts.has(name)) {
+      this.#parts.set(name, null);
+      this.app.load(name).then((module) => {
+        this.#parts.set(name, module && make(module));
+        if (name === 'rack') this.#order();
+        this.app.dirty();
+      });
+    }
+    return this.#parts.get(name);
+  }
+
+  /** @returns {Fleet|import('./rack.js').Racks|null} */
+  get view() { return this.look.view ? this.#part('rack', (m) => new m.Racks(this.app, this)) : this.table; }
   get title() { return (this.look.view ? 'Racks' : 'Machines') + (this.look.q && `: ${this.look.q}`); }
 
   /** The list's address after a change. @param {Partial<Look>} change */
@@ -76,18 +87,11 @@ export class List {
     if ($('q').value.trim() !== q) $('q').value = q;
     setAttrs($('as-list'), { href: this.hash({ view: '' }), 'aria-current': String(!this.look.view) });
     setAttrs($('as-racks'), { href: this.hash({ view: 'racks' }), 'aria-current': String(Boolean(this.look.view)) });
-    if (!this.view) this.#loadRacks();
+    setText($('group'), `Group by ${group || 'state'}`);
+    $('group').hidden = $('columns').hidden = Boolean(this.look.view);
     this.#count();
     this.#order();
     this.paint(true);
-  }
-
-  async #loadRacks() {
-    const module = await this.app.load('rack');
-    if (!module) return;
-    this.#racks ??= new module.Racks(this.app, this);
-    this.#order();
-    this.app.dirty();
   }
 
   /** Restores the place that the user left for another page. @param {number} y */
@@ -102,15 +106,16 @@ export class List {
     const { store, paused, why, socket } = this.app, shown = !$('fleet').hidden;
     const held = this.view === this.table && this.table.held;
     // Another line would push the rows down.
-    for (const el of [$('chips'), $('downloads')]) el.style.height = held ? el.style.height || `${el.getBoundingClientRect().height}px` : '';
+    const { style } = $('chips');
+    style.height = held ? style.height || `${$('chips').getBoundingClientRect().height}px` : '';
     const counted = this.tally;
     if (!paused) this.#catchUp(shown && !held);
     if (!shown) return;
     this.view?.paint({ why: why(), now: store.now(), who: socket.who }, tick);
-    this.selection.paint();
-    if (!paused) this.batches.paint(tick, held);
+    if (this.selection.size || !$('selection').hidden) this.#part('list/selection_bar', (m) => new m.SelectionBar(this.app))?.paint();
     this.#summary(held && this.#ordered !== store.shape, tick);
-    if (!paused && (tick || counted !== this.tally)) setText($('downloads'), downloads(this.tally.working));
+    if (!paused && (store.batches.size || !$('batches').hidden)) this.#part('list_batches', (m) => new m.BatchLines(this.app))?.paint(tick, held);
+    if (!paused && (tick || counted !== this.tally)) this.#downloads();
     this.#empty();
     // The node sends progress more often for the machines on the screen.
     if (this.#telling) return;
@@ -118,6 +123,12 @@ export class List {
       this.#telling = 0;
       socket.show(this.view?.onScreen().flatMap((r) => r.machine?.id ?? []) ?? []);
     }, 150);
+  }
+
+  #downloads() {
+    const { working } = this.tally;
+    const describe = working.length > 0 && this.#part('sources', (m) => m.downloads);
+    setText($('downloads'), describe ? describe(working) : '');
   }
 
   /** @param {boolean} mayOrder */
@@ -136,8 +147,8 @@ export class List {
   }
 
   #count() {
-    const { store } = this.app, { q, group, view } = this.look;
-    if (this.#counted !== store.shape) this.tally = tally(store.rows);
+    const { store, socket } = this.app, { q } = this.look;
+    if (this.#counted !== store.shape) this.tally = tally(store.rows, socket.who);
     this.#counted = store.shape;
     this.#loading = store.coming > 0;
     chips.forEach(([key, filter], i) => {
@@ -145,19 +156,20 @@ export class List {
       setAttrs(chip, { href: this.hash({ q: on ? '' : filter }), 'aria-current': String(on) }).hidden = !n && !on && key !== 'all';
       setText(chip.querySelector('b'), n.toLocaleString('en'));
     });
-    const keys = [...new Set(['', group, ...this.tally.labels])].sort();
-    keep($('group'), [keys, group], () => keys.map((key) => h('option', { value: key, defaultSelected: key === group }, `Group by ${key || 'state'}`)));
-    $('group').hidden = Boolean(view) || keys.length === 1;
+    const { needs, yours } = this.tally.counts;
+    setText($('chips').querySelector('[data-phase=needs] span'), `${needs === 1 ? 'needs' : 'need'} ${yours === needs ? 'you' : 'attention'}`);
   }
 
   #order() {
-    const { store } = this.app;
+    const { store, socket } = this.app;
     this.#ordered = store.shape;
-    const none = !this.lines.update(store.rows, store.known).rows.length;
+    const none = !this.lines.update(store.rows, store.known, socket.who).rows.length;
     setText($('q-problem'), this.lines.filter.problem);
     $('table').hidden = none || Boolean(this.look.view);
     $('racks').hidden = none || !this.look.view;
     $('empty').hidden = !none;
+    $('fleet').classList.toggle('listed', !$('table').hidden);
+    $('fleet').classList.toggle('bare', store.known && !store.rows.size && !this.look.q);
     this.selection.prune();
     this.view?.arrange();
   }
@@ -183,40 +195,12 @@ export class List {
 
 /** The page without any machine. @param {string} why the user cannot add one, or "" */
 function welcome(why) {
-  /** @param {string} tag @param {string} id the tool that it stands for @param {string} label */
-  const button = (tag, id, label) => h(tag, { type: 'button', disabled: Boolean(why), data: { do: id }, onclick: () => $(id).click() }, label);
+  /** @param {string} id the tool that it stands for @param {string} label */
+  const button = (id, label) => h('button', { type: 'button', disabled: Boolean(why), data: { do: id }, onclick: () => $(id).click() }, label);
   return [
     h('h2', null, 'No machines yet'),
-    h('p', null, 'If you have a list of them, drop it anywhere on this page: CSV, YAML, JSON, or the hosts of dnsmasq, ISC dhcpd or Kea. You see what it would change first.'),
-    h('div.actions', null, button('button.primary', 'import', 'Import a host list…'), button('button', 'add', 'Add one machine…'), why),
-    h('p', null, 'Or start without a list:'),
-    h('ol', null, text.empty.nothingHow.map((step) => h('li', null, step))),
-    h('a', { href: '#/network' }, 'Watch network activity'),
+    h('p', null, 'A machine appears here seconds after it has booted from the network. Nothing is erased before you say so. ', h('a', { href: '#/overview' }, 'Follow the first steps'), '.'),
+    h('div.actions', null, button('import', 'Import a host list…'), button('add', 'Add one machine…')),
+    h('p', null, why || 'You can also drop a spreadsheet, CSV or YAML file here.'),
   ];
-}
-
-/** Opens the import for a file that is chosen, or dropped on any page. @param {import('./main.js').App} app */
-function acceptHostLists(app) {
-  /** @param {File[]} files */
-  const open = (...files) => {
-    const problem = app.why() || (files.length > 1 ? 'Drop one host list at a time.' : '');
-    if (problem) app.header.warn(problem);
-    else if (files.length) app.dialog('hostlist', (m) => m.open(app, files[0]));
-  };
-  $('import').onclick = () => $('file').click();
-  $('file').onchange = () => {
-    open(...$('file').files);
-    $('file').value = ''; // or choosing the same file again would do nothing
-  };
-  /** @param {DragEvent} e */
-  const drag = (e) => {
-    const unclaimed = e.dataTransfer?.types.includes('Files') && !e.defaultPrevented && !(e.target instanceof HTMLInputElement && e.target.type === 'file');
-    if (unclaimed) e.preventDefault(); // or the browser would leave the page for the file
-    const wanted = Boolean(unclaimed) && !document.querySelector('dialog[open], #signin');
-    document.body.classList.toggle('dropping', wanted && e.type === 'dragover');
-    if (wanted && e.type === 'drop') open(...e.dataTransfer?.files ?? []);
-  };
-  addEventListener('dragover', drag);
-  addEventListener('drop', drag);
-  addEventListener('dragleave', (e) => { if (!e.relatedTarget) drag(e); });
 }

@@ -2,7 +2,10 @@
 
 import { $, setAttrs, setText } from './columns.js';
 import { h } from './html.js';
+import { styles } from './styles.js';
 import { plural, secondBar, stamp, when } from './text.js';
+
+await styles('list/parts.css');
 
 const states = ['waiting', 'running', 'done'];
 /** Further lines are shown on request. */
@@ -63,7 +66,7 @@ function disksWritten(rows) {
 function line(app, id) {
   const link = h('a', { href: `#/b/${encodeURIComponent(id)}` }), about = h('span.soft'), fill = h('i');
   const track = h('div.track', { role: 'progressbar', aria: { label: 'Progress of the batch' } }, fill);
-  const review = h('button.small.primary', { type: 'button', onclick: () => app.dialog('batch_review', (m) => m.open(app, { batch: id })) }, 'Review…');
+  const review = h('button.small', { type: 'button', onclick: () => app.dialog('batch_review', (m) => m.open(app, { batch: id })) }, 'Review…');
   const li = h('li', { data: { batch: id } }, h('i.sign', { aria: { hidden: 'true' } }), link, track, about, review);
   /** @param {any} b @param {number} written */
   const update = (b, written) => {

@@ -15,9 +15,10 @@ export class News {
 
   /**
    * @param {{rows: Map<string, Row>, batches: Map<string, any>, now: () => number}} store
+   * @param {any} [who] the user
    * @returns {{says: string, hash?: string}[]} those with a hash deserve a notification
    */
-  read(store) {
+  read(store, who) {
     const is = new Map(), news = [], needy = [], installed = [], erased = [];
     for (const b of store.batches.values()) {
       is.set(b.id, b.state);
@@ -33,8 +34,9 @@ export class News {
       else if (was && was !== 'degraded' && state === 'installed' && !row.task?.erase) installed.push(row);
     }
     this.#was = is;
-    if (needy.length === 1) news.push({ says: `${needy[0].name} needs you: ${needy[0].status(store.now())}`, hash: `#/${needy[0].key}` });
-    if (needy.length > 1) news.push({ says: `${names(needy)} need you.`, hash: '#/?q=needs:you' });
+    const whom = needy.every((row) => row.needs(who)) ? 'you' : 'attention';
+    if (needy.length === 1) news.push({ says: `${needy[0].name} needs ${whom}: ${needy[0].status(store.now(), who)}`, hash: `#/${needy[0].key}` });
+    if (needy.length > 1) news.push({ says: `${names(needy)} need ${whom}.`, hash: '#/?q=needs:you' });
     if (installed.length) news.push({ says: `Installed: ${names(installed)}.` });
     if (erased.length) news.push({ says: `Erased: ${names(erased)}.` });
     return news;
@@ -53,7 +55,7 @@ export function announceNews(app) {
   const announce = () => {
     timer = 0;
     if (app.store.coming) return;
-    const items = news.read(app.store);
+    const items = news.read(app.store, app.socket.who);
     if (items.length) setText(polite, items.map((n) => n.says).join(' '));
     if (!wanted() || document.hasFocus()) return;
     for (const { says, hash } of items) {

@@ -3,6 +3,7 @@
 import { $, labelFilter, natural, setAttrs, setText, showFlags } from './columns.js';
 import { h, keep } from './html.js';
 import { groupBy } from './lines.js';
+import { RackPanel } from './list/rack_panel.js';
 import { layOutRack } from './rack_layout.js';
 import { between } from './selection.js';
 import { styles } from './styles.js';
@@ -18,6 +19,9 @@ const mostLoose = 60;
 /** Hundreds of machines can be on the screen. So many are redrawn in one frame, and get frequent progress. */
 const mostPerFrame = 20, mostWatched = 48;
 
+/** The key of the machine under the pointer, or "". @param {MouseEvent} e */
+const keyAt = (e) => /** @type {Element} */ (e.target).closest('[aria-disabled=false]')?.getAttribute('data-key') ?? '';
+
 /** One machine in a rack. */
 class Unit {
   version = -1;
@@ -29,21 +33,23 @@ class Unit {
     this.loose = kind === 'loose';
     this.el = h(`div.unit.${kind}`, { role: 'option', id: `unit-${row.key}`, data: { key: row.key } },
       h('i.sign'), this.name = h('b'), this.flags = h('span.flags'),
+      this.image = h('span.image', { aria: { hidden: 'true' } }), this.address = h('span.address', { aria: { hidden: 'true' } }),
       this.spoken = h('span.vh'), this.word = h('small', { aria: { hidden: 'true' } }));
     this.el.style.gridArea = area;
   }
 
-  /** @param {number} now */
-  patch(now) {
+  patch() {
     const { row } = this, state = row.stall ? 'stalled' : row.state;
     this.version = row.version;
     this.el.style.backgroundSize = `${row.bar ?? 0}% 100%`;
     setText(this.name, row.name);
     setText(this.word, row.working && !row.stall ? `${Math.round(row.percent)} %` : this.loose ? this.where : state);
+    setText(this.image, row.image);
+    setText(this.address, row.ip);
     showFlags(this.flags, row);
-    // A screen reader repeats a name that changes, so the progress is only in the title.
+    // A screen reader repeats a name that changes, so the progress is only in the panel.
     setText(this.spoken, `, ${this.where}, ${state}`);
-    setAttrs(this.el, { 'data-phase': row.phase, 'data-state': state, title: `${row.name}: ${row.status(now)}` });
+    setAttrs(this.el, { 'data-phase': row.phase, 'data-state': state });
   }
 }
 
@@ -94,13 +100,13 @@ class Rack {
   /** The rows that can be selected, from the top down. */
   get rows() { return [...this.layout.slots, ...this.loose].map((s) => s.row).filter((r) => r.matches); }
 
-  /** @param {number} now @param {boolean} tick @param {string} cursor @param {Set<Unit>} stale gets what has changed */
-  paint(now, tick, cursor, stale) {
+  /** @param {string} cursor @param {Set<Unit>} stale gets what has changed */
+  paint(cursor, stale) {
     const { selection } = this.list;
     if (!this.#places) this.#draw();
     for (const unit of this.units) {
-      if (unit.version < 0) unit.patch(now);
-      else if (unit.version !== unit.row.version || (tick && unit.row.unseen)) stale.add(unit);
+      if (unit.version < 0) unit.patch();
+      else if (unit.version !== unit.row.version) stale.add(unit);
     }
     if (this.#marked === selection.version + cursor) return;
     this.#marked = selection.version + cursor;
@@ -129,8 +135,9 @@ class Rack {
   }
 
   #describe() {
-    const { list, matching } = this, needs = matching.filter((r) => r.group === 'needs').length;
-    setText(this.count, needs ? `${needs} of ${matching.length} ${needs === 1 ? 'needs' : 'need'} you` : plural(matching.length, 'machine', 'machines'));
+    const { list, matching } = this, needy = matching.filter((r) => r.group === 'needs'), needs = needy.length;
+    const whom = needy.every((r) => r.needs(list.app.socket.who)) ? 'you' : 'attention';
+    setText(this.count, needs ? `${needs} of ${matching.length} ${needs === 1 ? 'needs' : 'need'} ${whom}` : plural(matching.length, 'machine', 'machines'));
     this.count.className = needs ? 'warn' : 'soft';
     const shared = [...new Set(this.layout.slots.filter((s) => s.lane > 0).map((s) => s.high))].reverse();
     const more = matching.length - this.rows.length, href = list.hash({ view: '', q: list.narrowed(labelFilter('rack', this.name)) });
@@ -152,6 +159,9 @@ class Rack {
 export class Racks {
   /** The key of the row that keys act on. */
   cursor = '';
+  /** The keys of the machine that the pointer is on, and of the most urgent one. */
+  #pointed = '';
+  #first = '';
   /** By name, in order. @type {Map<string, Rack>} */ #racks = new Map();
   /** What waits to be redrawn, oldest first. @type {Set<Unit>} */ #stale = new Set();
 
@@ -166,15 +176,19 @@ export class Racks {
       }
       app.dirty();
     }, { rootMargin: '200px' });
-    this.unracked = h('p.note');
-    this.hint = h('p.soft', { id: 'rack-keys' }, 'Click or Space selects, with Shift a range. Double-click or Enter opens. Arrow keys move.');
+    this.unracked = h('p.note.info');
+    this.panel = new RackPanel(app, () => this.#close());
+    this.side = h('div.rack-side', null, this.panel.el,
+      h('p.soft', { id: 'rack-keys' }, 'Click a machine to keep it here. Ctrl-click or Space selects, with Shift a range. Enter opens. Arrow keys move.'));
     this.floor = h('div.floor', {
-      onclick: (/** @type {MouseEvent} */ e) => { if (this.#pointAt(e)) this.pick(e.shiftKey); },
-      ondblclick: (/** @type {MouseEvent} */ e) => { if (this.#pointAt(e)) app.go(`#/${this.cursor}`); },
+      onclick: (/** @type {MouseEvent} */ e) => this.#click(e),
+      ondblclick: (/** @type {MouseEvent} */ e) => { if (keyAt(e)) app.go(`#/${keyAt(e)}`); },
+      onpointermove: (/** @type {PointerEvent} */ e) => this.#point(keyAt(e) || this.#pointed),
+      onpointerleave: () => { if (this.cursor) this.#point(''); },
       onfocusin: (/** @type {FocusEvent} */ e) => this.#enter(e),
       onkeydown: (/** @type {KeyboardEvent} */ e) => this.#key(e),
     });
-    $('racks').append(this.unracked, this.floor, this.hint);
+    $('racks').append(this.floor, this.side, this.unracked);
   }
 
   /** Follows a change of the list's lines. Machines that the filter hides keep their units, greyed out. */
@@ -206,7 +220,9 @@ export class Racks {
       this.nearby.observe(rack.el);
     });
     if (!this.#current()?.rows.some((r) => r.key === this.cursor)) this.cursor = '';
-    this.hint.hidden = !racks.length;
+    this.floor.hidden = this.side.hidden = !racks.length;
+    this.floor.style.setProperty('--tallest', racks.reduce((most, r) => Math.max(most, r.height + r.loose.length), 1));
+    this.#first = list.lines.rows.find((r) => r.label('rack'))?.key ?? '';
     this.#explain(byRack.get('')?.filter((r) => r.matches).length ?? 0);
   }
 
@@ -219,18 +235,21 @@ export class Racks {
   }
 
   /** @param {import('./columns.js').Context} context @param {boolean} tick */
-  paint({ now }, tick) {
+  paint(context, tick) {
     const current = this.#current();
+    const candidates = [this.#pointed, this.cursor, this.#first].map((key) => this.app.store.rows.get(key));
+    this.panel.paint(candidates.find((row) => row?.matches && row.label('rack')), context, tick);
+    this.side.classList.toggle('asked', Boolean(this.cursor));
     // Racks come into view a whole row at a time, but only one is drawn per frame.
     const next = [...this.#racks.values()].find((r) => r.near && !r.units.length);
     for (const rack of this.#racks.values()) {
-      if (rack === current || rack === next || (rack.near && rack.units.length)) rack.paint(now, tick, this.cursor, this.#stale);
+      if (rack === current || rack === next || (rack.near && rack.units.length)) rack.paint(this.cursor, this.#stale);
       else rack.erase();
     }
     const due = this.app.paused ? [] : [...this.#stale].slice(0, mostPerFrame);
     for (const unit of due) {
       this.#stale.delete(unit);
-      unit.patch(now);
+      unit.patch();
     }
     if (next || due.length) this.app.dirty();
   }
@@ -242,17 +261,39 @@ export class Racks {
   /** @param {any} el */
   #rackAt(el) { return this.#racks.get(el.closest('.rack')?.dataset.rack); }
 
-  /** Moves the cursor to the machine under the pointer, if there is one. @param {MouseEvent} e */
-  #pointAt(e) {
-    const key = /** @type {Element} */ (e.target).closest('[aria-disabled=false]')?.getAttribute('data-key');
-    this.cursor = key ?? this.cursor;
-    return Boolean(key);
+  /** @param {string} key */
+  #point(key) {
+    if (key !== this.#pointed) this.app.dirty();
+    this.#pointed = key;
   }
+
+  /** @param {MouseEvent} e */
+  #click(e) {
+    if (!keyAt(e)) return;
+    const from = this.cursor || keyAt(e);
+    this.cursor = keyAt(e);
+    if (e.shiftKey) {
+      const rows = this.#rows(), at = (/** @type {string} */ key) => rows.findIndex((r) => r.key === key);
+      this.list.selection.set(between(rows, at(from), at(this.cursor)), true);
+    } else if (e.ctrlKey || e.metaKey) {
+      this.pick(false);
+    }
+    this.app.dirty();
+  }
+
+  #close() {
+    this.focusCursor();
+    this.cursor = '';
+    this.app.dirty();
+  }
+
+  #rows() { return [...this.#racks.values()].flatMap((r) => r.rows); }
 
   /** @param {FocusEvent} e */
   #enter(e) {
     const rack = this.#rackAt(e.target);
-    if (rack && rack !== this.#current()) this.cursor = rack.rows[0].key;
+    const byKeyboard = rack?.frame.matches(':focus-visible');
+    if (rack && byKeyboard && rack !== this.#current()) this.cursor = rack.rows[0].key;
     this.app.dirty();
   }
 
@@ -272,7 +313,7 @@ export class Racks {
   /** Ticks or unticks the machine at the cursor. @param {boolean} range */
   pick(range) {
     const row = this.app.store.rows.get(this.cursor);
-    if (row) this.list.selection.toggle(row, range ? [...this.#racks.values()].flatMap((r) => r.rows) : []);
+    if (row) this.list.selection.toggle(row, range ? this.#rows() : []);
   }
 
   /** Moves the cursor within its rack. @param {number} by @param {boolean} select the machines on the way */
@@ -288,6 +329,7 @@ export class Racks {
   /** @param {Row} row */
   #goTo(row) {
     this.cursor = row.key;
+    this.#pointed = '';
     this.list.paint(false);
     this.focusCursor();
     $(`unit-${row.key}`)?.scrollIntoView({ block: 'nearest' });

@@ -1,6 +1,6 @@
 // One entry of the machine list, and what follows from the node's views of it. No DOM.
 
-import { span, stamp, text, when } from './text.js';
+import { secondBar, span, stamp, text, when } from './text.js';
 
 export const phases = ['expected', 'discovered', 'waiting', 'queued', 'erasing', 'installing', 'installed', 'erased', 'failed', 'lost'];
 
@@ -79,6 +79,11 @@ export class Row {
     const m = this.machine;
     return when(m?.unseen_since) || Math.max(...[m?.contact_at, m?.reported_at, this.task?.came_up?.at].map((at) => when(at) || 0)) || NaN;
   }
+  /** The same for a machine that is off, lost or not seen, and otherwise 0: one that is well has no reason to call. */
+  get silentSince() {
+    const silent = this.unseen || this.phase === 'lost' || this.machine?.power?.state === 'off';
+    return (silent && this.seen) || 0;
+  }
   /** What a person may do, according to the node. @returns {string[]} */
   get actions() { return [...new Set([...(this.task?.actions ?? []), ...(this.machine?.actions ?? [])])]; }
   /** The obvious next action. Installing over a system is never that, whatever the phase. */
@@ -86,6 +91,12 @@ export class Row {
     const action = primary.find((a) => this.actions.includes(a) && (a !== 'scan' || this.group === 'needs')) ?? '';
     if (action && this.phase !== 'installed' && !(action === 'install' && this.machine?.installed)) return action;
     return this.stall && this.actions.includes('console') ? 'console' : '';
+  }
+
+  /** It needs a person, and this user can do something about it. @param {any} who */
+  needs(who) {
+    const approved = this.phase === 'waiting' && secondBar(this.task?.first_word?.by, who);
+    return this.group === 'needs' && who?.role !== 'viewer' && !approved;
   }
 
   /** The state in a word. */
@@ -104,9 +115,11 @@ export class Row {
     return until ? `still approved until ${until}` : 'still approved';
   }
 
-  /** The state in a sentence. @param {number} now the node's time in ms */
-  status(now) {
-    return [this.#situation(now), this.machine?.storage?.text, this.stillApproved(now)].filter(Boolean).join(' · ');
+  /** The state in a sentence. @param {number} now the node's time in ms @param {any} [who] the user */
+  status(now, who) {
+    const says = [this.#situation(now), this.machine?.storage?.text, this.stillApproved(now)].filter(Boolean).join(' · ');
+    // The node tells everybody the same.
+    return this.needs(who) ? says : says.replace('waits for you ', 'waits for someone ');
   }
 
   /** @param {number} now */

@@ -1,17 +1,6 @@
-// The machines that are ticked, and the bar of actions for them.
-// An action gets only those that the filter shows; the bar says how many that leaves out.
-
-import { $, setText } from './columns.js';
-import { h } from './html.js';
+// The machines that are ticked. An action gets only those that the filter shows.
 
 /** @typedef {import('./row.js').Row} Row */
-
-const actions = {
-  install: 'Install…', erase: 'Erase…', check: 'Check…', label: 'Label…', retry: 'Retry…', scan: 'Scan again…', cancel: 'Cancel tasks…', boot: 'Boot once…',
-  power_on: 'Power on…', power_off: 'Power off…', power_cycle: 'Restart…', confirm_bmc: 'Confirm BMCs…', trust_certificates: 'Trust certificates…',
-  create_bmc_account: 'Create BMC accounts…', protect: 'Protect…', unprotect: 'Unprotect…', forget: 'Forget…',
-};
-const forAdmins = ['unprotect', 'trust_certificates', 'confirm_bmc', 'create_bmc_account'];
 
 export class Selection {
   /** Rises when checkboxes may have to change. */
@@ -19,26 +8,9 @@ export class Selection {
   /** @type {Set<string>} */ #keys = new Set();
   /** Where a range begins. */
   #anchor = '';
-  #painted = '';
 
   /** @param {import('./main.js').App} app */
-  constructor(app) {
-    this.app = app;
-    this.count = h('b');
-    this.remark = h('span.warn');
-    this.link = h('a', null, 'Open');
-    this.all = h('button.quiet', { type: 'button', data: { do: 'all' }, onclick: () => this.#fromBar(() => this.set(app.list.lines.rows, true)) });
-    this.buttons = Object.entries(actions).map(([action, label]) =>
-      h(action === 'install' ? 'button.primary' : 'button', { type: 'button', data: { do: action }, onclick: () => this.run(action) }, label));
-    $('selection').append(h('p', { role: 'status' }, this.count, this.remark), this.link, this.all, ...this.buttons,
-      h('button.quiet', { type: 'button', data: { do: 'clear' }, onclick: () => this.#fromBar(() => this.clear()) }, 'Clear'));
-  }
-
-  /** For buttons that vanish when they are pressed, which would drop the focus. @param {() => void} change */
-  #fromBar(change) {
-    change();
-    this.app.list.view?.focusCursor();
-  }
+  constructor(app) { this.app = app; }
 
   get size() { return this.#keys.size; }
 
@@ -91,39 +63,12 @@ export class Selection {
   }
 
   /** @returns {Row[]} */
-  #shown() { return this.app.list.lines.rows.filter((r) => this.has(r)); }
+  shown() { return this.app.list.lines.rows.filter((r) => this.has(r)); }
 
   /** @param {string} action */
   run(action) {
-    const { app } = this, machines = this.#shown().map((r) => r.machine.id);
-    if (app.why() || !machines.length) return;
-    if (action === 'install' || action === 'erase') app.dialog('batch_review', (m) => m.open(app, { machines, erase: action === 'erase' }));
-    else if (action === 'check') app.dialog('check', (m) => m.open(app, machines));
-    else app.dialog('batch_actions', (m) => m.run(app, action, machines));
-  }
-
-  paint() {
-    const { list, store, why } = this.app, state = this.version + why();
-    if (state === this.#painted) return;
-    this.#painted = state;
-    $('selection').hidden = !this.size;
-    if (!this.size) return;
-    const shown = this.#shown(), hidden = this.size - shown.length;
-    const matching = list.lines.rows.filter((r) => r.machine).length;
-    setText(this.count, `${shown.length.toLocaleString('en')} selected`);
-    setText(this.remark, `${hidden ? ` · ${hidden.toLocaleString('en')} more hidden by the filter and left out.` : ''} ${why()}`);
-    setText(this.all, `Select all ${matching.toLocaleString('en')}${list.look.q ? ' that match' : ''}`);
-    this.all.hidden = shown.length === matching || store.coming > 0;
-    Object.assign(this.link, { hidden: shown.length !== 1, href: `#/${shown[0]?.key}` });
-    const allowed = new Set(shown.length ? ['install', 'erase', 'check', 'label'] : []);
-    for (const { machine, task } of shown) {
-      for (const action of machine.actions ?? []) allowed.add(action);
-      for (const action of task?.actions ?? []) allowed.add(action);
-    }
-    for (const b of this.buttons) {
-      const title = why(forAdmins.includes(b.dataset.do) ? 'admin' : 'operator');
-      Object.assign(b, { hidden: !allowed.has(b.dataset.do), disabled: Boolean(title), title });
-    }
+    const { app } = this, machines = this.shown().map((r) => r.machine.id);
+    if (!app.why() && machines.length) app.dialog('list/selection_bar', (m) => m.run(app, action, machines));
   }
 }
 

@@ -97,11 +97,6 @@ export const text = {
   newMachineName: (/** @type {string} */ mac) => `…${mac.slice(-9)} (not seen yet)`,
   empty: {
     loading: 'Loading…',
-    nothingHow: [
-      'Connect a machine to the network this node serves and switch it on.',
-      'In its firmware setup, set it to boot from the network (PXE or HTTP, IPv4) at least once.',
-      'It appears here a few seconds after the agent has scanned its disks. Nothing is ever erased before you say so.',
-    ],
     images: 'No images yet. Use a bootable disk image, just as its publisher ships it.',
     imagesHow: 'Import one by name below, add your own, or on the node: lpmos image import FILE',
     network: 'No requests since this node started.',
@@ -113,7 +108,7 @@ export const text = {
   keys: [
     ['/', 'search'], ['j  k', 'next, previous row'], ['Enter', 'open the machine'], ['a', 'review, approve or install'],
     ['x', 'select; with Shift, a range'], ['*', 'select all that match'], ['i', 'install the selection'], ['v', 'list or racks'],
-    ['r', 'retry'], ['n', 'new install'], ['p', 'pause or resume updates'], ['g then m  i  p  n  c  a  u', 'go to machines, images, presets, network, cluster, audit, users'],
+    ['r', 'retry'], ['n', 'new install'], ['p', 'pause or resume updates'], ['g then o  m  i  p  n  c  a  s  u', 'go to overview, machines, images, presets, network, cluster, audit, settings, your account'],
     ['?', 'this help'], ['Esc', 'back'],
   ],
   filterHelp: 'Words match names, labels, serials, MACs, addresses and images. role=worker, rack=r7,r8, name=web-*, state:waiting, power=off, disk:S4EV, memory>128G, health:bad, switch=leaf-7 and is:stalled narrow it; a leading minus excludes.',

@@ -108,7 +108,7 @@ function onKey(e, list, close) {
 }
 
 /** Puts the list under its button, or above it where there is more room, and keeps it in the window. @param {HTMLElement} list @param {DOMRect} button */
-function place(list, button) {
+export function place(list, button) {
   const margin = 8, gap = 4, width = document.documentElement.clientWidth;
   const below = innerHeight - button.bottom - gap - margin, above = button.top - gap - margin;
   const downwards = list.offsetHeight <= below || below >= above;

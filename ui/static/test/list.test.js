@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
+import { posix } from 'node:path';
 import { test } from 'node:test';
 import { labelFilter } from '../columns.js';
 import { Lines } from '../lines.js';
@@ -111,6 +112,6 @@ test('news is told once, and a waiting batch speaks for its machines', () => {
 test('the page preloads exactly the modules that it starts with', () => {
   const named = (file, pattern) => [...readFileSync(new URL(`../${file}`, import.meta.url), 'utf8').matchAll(pattern)].map((m) => m[1]);
   const needed = new Set(['main.js']);
-  for (const file of needed) for (const next of named(file, /^(?:import|export) .* from '\.\/(.*)'/gm)) needed.add(next);
-  assert.deepEqual(named('index.html', /"(\w+\.js)"/g).sort(), [...needed].sort());
+  for (const file of needed) for (const next of named(file, /^(?:import|export) .* from '(.*)'/gm)) needed.add(posix.join(file, '..', next));
+  assert.deepEqual(named('index.html', /"([\w/]+\.js)"/g).sort(), [...needed].sort());
 });

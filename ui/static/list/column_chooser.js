@@ -1,0 +1,42 @@
+// Lets the user choose the table's columns. The choice is kept in the browser.
+
+import { allColumns } from '../columns.js';
+import { h } from '../html.js';
+import { choice } from './popover.js';
+
+/** @param {import('../list.js').List} list @returns {HTMLElement} */
+export function columnChooser({ table, tally }) {
+  const offered = allColumns([...tally.labels].sort()).filter((c) => !c.always);
+  const says = h('p.soft');
+  const reset = h('button.small', { type: 'button', data: { do: 'reset' }, onclick: () => choose(undefined) }, 'Reset');
+  const shown = () => table.widths.chosen ?? table.columns.filter((c) => !c.always).map((c) => c.id);
+
+  const reflect = () => {
+    for (const box of el.querySelectorAll('input')) box.checked = shown().includes(box.value);
+    says.textContent = table.widths.chosen ? 'Kept in this browser.' : 'These fit the window.';
+    if (!table.widths.chosen && document.activeElement === reset) el.querySelector('input').focus();
+    reset.disabled = !table.widths.chosen;
+  };
+  /** @param {string[]|undefined} ids */
+  const choose = (ids) => {
+    table.widths.chosen = ids;
+    if (ids) localStorage.setItem('columns', ids.join(' '));
+    else localStorage.removeItem('columns');
+    table.layOut();
+    reflect();
+  };
+  /** @param {string} id */
+  const toggle = (id) => choose(shown().includes(id) ? shown().filter((other) => other !== id) : [...shown(), id]);
+  /** @param {string} title @param {import('../columns.js').Column[]} columns */
+  const group = (title, columns) => h('fieldset', null, h('legend', null, title),
+    columns.map((c) => choice({ value: c.id, onchange: () => toggle(c.id) }, h('span', null, c.title))),
+    columns.length === 0 && h('p.soft', null, 'Each label that machines have can be a column.'));
+
+  const labels = offered.filter((c) => c.id.startsWith('label:'));
+  const el = h('div.column-chooser', null,
+    h('div.panes', null, group('Details', offered.filter((c) => !labels.includes(c))), group('Labels', labels)),
+    h('footer', null, says, reset));
+  el.querySelector('input').autofocus = true;
+  reflect();
+  return el;
+}

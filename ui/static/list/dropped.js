@@ -1,0 +1,33 @@
+// Opens the import that fits a file.
+
+import { show } from '../dialogs.js';
+import { h } from '../html.js';
+import { command, quote } from '../lib/command.js';
+import { manual } from '../lib/manual.js';
+import { kindOf } from './file_kind.js';
+
+/** @param {import('../main.js').App} app @param {File[]} files */
+export async function open(app, files) {
+  const [file] = files;
+  const problem = app.why() || (files.length > 1 ? 'Drop one file at a time.' : '');
+  if (problem) app.header.warn(problem);
+  if (problem || !file) return;
+  const kind = await kindOf(file).catch(() => app.header.warn(`${file.name} cannot be read. If it is a folder, drop a file from it.`));
+  if (kind === 'list') app.dialog('hostlist', (m) => m.open(app, file));
+  if (kind === 'image') app.dialog('images/import', (m) => m.importFile(app, file));
+  if (kind === 'iso') explainISO(file);
+}
+
+/** @param {File} file */
+function explainISO(file) {
+  const path = file.name.startsWith('-') ? `./${file.name}` : file.name;
+  const dialog = show({
+    title: 'An ISO is not a disk image', cancel: 'Close',
+    body: [
+      h('p', null, h('b', null, file.name), ' cannot be written to a disk. Most systems also come as a disk image, which installs faster: ',
+        h('a', { href: '#/images', onclick: () => dialog.close() }, 'choose one under Images'), '.'),
+      h('p', null, 'To boot machines into the installer on this ISO, make a profile of it. ', manual('profiles#an-installer-from-its-iso-image')),
+      command(`lpmos profile add installer --from-iso ${quote(path)}`),
+    ],
+  });
+}

@@ -1,0 +1,44 @@
+// Takes the selected machines out of service, or puts them back.
+
+import { api, Refused } from '../api.js';
+import { machines, showRefusals, someOf } from '../batch_actions.js';
+import { ask } from '../dialogs.js';
+import { field, textInput } from '../fields.js';
+import { h } from '../html.js';
+
+/** @typedef {import('../main.js').App} App */
+
+/** @param {App} app @param {string[]} ids @param {boolean} out @returns {any[]} those that are out of service, or those that are not */
+const those = (app, ids, out) => ids.map((id) => app.store.machines.get(id)).filter((m) => m && Boolean(m.out_of_service) === out);
+
+/** @param {{id: string}[]} which @param {string} reason */
+const setReason = (which, reason) => api.actOnMachines({ action: 'edit', machines: which.map((m) => m.id), record: { out_of_service: reason } });
+
+/** @param {App} app @param {string[]} ids */
+export function takeOut(app, ids) {
+  const which = those(app, ids, false), already = those(app, ids, true).map((m) => m.name);
+  const reason = textInput({ required: true, placeholder: 'waiting for new fans' });
+  ask('out_of_service', {
+    title: `Take ${machines(which.length)} out of service?`, button: 'Take out of service',
+    says: [h('b', null, someOf(which.map((m) => m.name))), 'Nothing is switched off. Installs are refused until you put a machine back in service.',
+      already.length > 0 && `Out of service already, with a reason that stays: ${someOf(already)}.`],
+    body: [field('out_of_service', 'Reason', reason, 'The list shows it in each machine’s status.')],
+    async run() {
+      if (!reason.value.trim()) throw new Refused(0, { detail: 'Give a reason, so that your colleagues know why.' });
+      return setReason(which, reason.value.trim());
+    },
+    done: (answer) => showRefusals(answer.machines),
+  });
+}
+
+/** @param {App} app @param {string[]} ids */
+export function putBack(app, ids) {
+  const which = those(app, ids, true);
+  const reasons = [...new Set(which.map((m) => `“${m.out_of_service}”`))];
+  ask('in_service', {
+    title: `Put ${machines(which.length)} back in service?`, button: 'Put back in service',
+    says: [h('b', null, someOf(which.map((m) => m.name))), `Installs are allowed again, and the reason is deleted: ${someOf(reasons)}.`],
+    run: () => setReason(which, ''),
+    done: (answer) => showRefusals(answer.machines),
+  });
+}
