@@ -106,7 +106,7 @@ func pageOfStall(id string) string { return "docs/not-booting.md#" + id }
 func pageOfMachine(m api.Machine) string {
 	switch {
 	case m.IDConflict != "":
-		return "docs/machines.md#one-machine-or-two"
+		return "docs/machine-records.md#one-machine-or-two"
 	case m.Stall != nil:
 		return pageOfStall(m.Stall.ID)
 	case m.Power.Problem != "":
