@@ -24,13 +24,21 @@ func auditCommand(node *nodeFlags) *cobra.Command {
   lpmos audit --machine web-01 --since 7d
   # Who erased what
   lpmos audit --search erase`,
-		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) (err error) {
+			filter.Machine, err = wholeMachineID(cmd.Context(), c, filter.Machine)
+			if err != nil {
+				return err
+			}
+			filter.Batch, err = wholeBatchID(cmd.Context(), c, filter.Batch)
+			if err != nil {
+				return err
+			}
 			all, err := c.SearchAudit(cmd.Context(), filter)
 			if err != nil {
 				return err
 			}
 			err = node.print(cmd.OutOrStdout(), all, func(w io.Writer) {
-				row(w, "WHEN", "INDEX", "WHAT")
+				header(w, "WHEN", "INDEX", "WHAT")
 				for _, r := range all {
 					row(w, when(r.At), r.Index, r.What)
 				}

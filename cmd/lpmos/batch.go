@@ -15,21 +15,27 @@ import (
 
 const batchExitHelp = "The exit code is 6 if a person still has to approve. Otherwise it is 1 if a machine was left out or did not come up."
 
+const currentBatchHelp = "BATCH is an id or its beginning. Without it, the open batch is meant, or the latest if none is open."
+
 func batchCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "batch", Short: "Follow, approve, reject or cancel what lpmos install or lpmos machine erase has started"}
 	list := listCommand(node, "List batches, newest first", (*client.Client).Batches, func(w io.Writer, all []api.Batch) {
-		row(w, "ID", "STATE", "IMAGE", "BY", "CREATED", "DETAIL")
+		header(w, "ID", "STATE", "IMAGE", "BY", "CREATED", "DETAIL")
 		for _, b := range all {
 			row(w, b.ID, b.State, work(b.Image, b.Erase), b.By, when(b.CreatedAt), b.Text)
 		}
 	})
-	show := &cobra.Command{Use: "show BATCH", Short: "Show one batch with its machines", Args: exactly(1, "a batch's id"),
+	show := &cobra.Command{Use: "show [BATCH]", Short: "Show one batch with its machines", Args: cobra.MaximumNArgs(1),
+		Long: "Shows one batch with its machines. " + currentBatchHelp,
 		RunE: node.withBatch(func(cmd *cobra.Command, _ *client.Client, b api.Batch) error {
 			return node.print(cmd.OutOrStdout(), b, func(w io.Writer) { showBatch(w, b) })
 		})}
-	watch := &cobra.Command{Use: "watch BATCH", Short: "Show a batch's progress until it is done", Args: exactly(1, "a batch's id"),
+	watch := &cobra.Command{Use: "watch [BATCH]", Short: "Show a batch's progress until it is done", Args: cobra.MaximumNArgs(1),
 		Long: "Shows progress until the batch is done, and keeps waiting while it needs an approval. The exit code is 1 unless every " +
-			"machine came up or was erased.",
+			"machine came up or was erased.\n\n" +
+			currentBatchHelp,
+		Example: `  lpmos batch watch
+  lpmos batch watch b-01kd3v7q8w`,
 		RunE: node.withBatch(func(cmd *cobra.Command, c *client.Client, b api.Batch) error {
 			b, err := awaitBatch(cmd, c, b, func(api.Batch) bool { return false })
 			if err != nil {
@@ -41,10 +47,17 @@ func batchCommand(node *nodeFlags) *cobra.Command {
 	return cmd
 }
 
-// withBatch is with for a command whose argument is a batch's id.
+// withBatch is with for a command whose argument is a batch's id. If the command can do without one, it gets
+// the current batch.
 func (n *nodeFlags) withBatch(f func(*cobra.Command, *client.Client, api.Batch) error) func(*cobra.Command, []string) error {
 	return n.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-		b, err := c.Batch(cmd.Context(), args[0])
+		var b api.Batch
+		var err error
+		if len(args) == 0 {
+			b, err = currentBatch(cmd, c)
+		} else {
+			b, err = findBatch(cmd.Context(), c, args[0])
+		}
 		if err != nil {
 			return err
 		}
@@ -146,7 +159,7 @@ func showBatch(w io.Writer, b api.Batch) {
 
 func showItems(w io.Writer, items []api.BatchItem) {
 	if len(items) > 0 {
-		row(w, "MACHINE", "STATE", "TASK", "DETAIL")
+		header(w, "MACHINE", "STATE", "TASK", "DETAIL")
 	}
 	for _, m := range items {
 		detail := m.Reason

@@ -199,7 +199,7 @@ func (r *reviewFlags) show(w io.Writer, review api.Review, ch choice) {
 	showReviewSettings(w, review, r.showUserData)
 	showReviewLayouts(w, review)
 	fmt.Fprintln(w)
-	row(w, "MACHINE", "HOSTNAME", "ACTION", "DISK", "CONTENTS", "UNTOUCHED")
+	header(w, "MACHINE", "HOSTNAME", "ACTION", "DISK", "CONTENTS", "UNTOUCHED")
 	var notes sharedNotes
 	for _, m := range review.Machines {
 		action, erased := r.noteRow(&notes, m), ""

@@ -59,7 +59,7 @@ func selectionOf(labels map[string]string) string {
 
 func showDiscovered(w io.Writer, d api.BMCDiscovery) {
 	row(w)
-	row(w, "BMC", "MODEL", "SERIAL", "MACS", "POWER", "MACHINE", "NOTE")
+	header(w, "BMC", "MODEL", "SERIAL", "MACS", "POWER", "MACHINE", "NOTE")
 	for _, b := range d.BMCs {
 		macs := strings.Join(b.MACs, " ")
 		if len(b.MACs) > 1 {

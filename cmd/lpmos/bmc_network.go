@@ -37,7 +37,7 @@ func bmcNetworkCommand(node *nodeFlags) *cobra.Command {
 }
 
 func showBMCNetworks(w io.Writer, all []api.BMCNetwork) {
-	row(w, "NETWORK", "DEFAULT USER", "DEFAULT PASSWORD")
+	header(w, "NETWORK", "DEFAULT USER", "DEFAULT PASSWORD")
 	for _, n := range all {
 		row(w, n.Network, n.User, map[bool]string{true: "set"}[n.HasPassword])
 	}

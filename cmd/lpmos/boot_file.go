@@ -44,7 +44,9 @@ func bootFileCommand(node *nodeFlags) *cobra.Command {
 			return node.print(cmd.OutOrStdout(), p, func(w io.Writer) { showLoaders(w, p) })
 		})}
 	list := listCommand(node, "List the loaders that were added", loadersOf, func(w io.Writer, loaders []api.Profile) {
-		if len(loaders) == 0 {
+		if isArranged(w) {
+			header(w, "ARCH", "FILE", "SIZE", "SIGNATURE")
+		} else if len(loaders) == 0 {
 			row(w, "none: machines with Secure Boot use Debian's shim and GRUB")
 		}
 		for _, p := range loaders {

@@ -24,6 +24,8 @@ import (
 type nodeFlags struct {
 	url  string
 	json bool
+	jq   string
+	list *listView      // of a command that prints a list
 	root *cobra.Command // has --config
 
 	needsSocket bool // no session or token can run the command

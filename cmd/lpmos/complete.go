@@ -32,6 +32,7 @@ func completeValues(root *cobra.Command, node *nodeFlags) {
 	tasks := namesAt(node, func(c *client.Client, ctx context.Context) ([]api.Task, error) {
 		return c.Tasks(ctx, client.TaskFilter{})
 	}, func(t api.Task) string { return t.ID })
+	tasksAndMachines := func(ctx context.Context) []string { return append(tasks(ctx), machines(ctx)...) }
 	nodes := namesAt(node, func(c *client.Client, ctx context.Context) ([]api.Member, error) {
 		view, err := c.Cluster(ctx)
 		return view.Members, err
@@ -49,7 +50,7 @@ func completeValues(root *cobra.Command, node *nodeFlags) {
 	// group applies only there.
 	values := map[string]candidates{
 		"MACHINE": machines, "MAC|MACHINE": machines, "--machine": machines,
-		"TASK": tasks, "NODE": nodes, "PROFILE": profiles, "BATCH": batches, "--batch": batches,
+		"TASK": tasksAndMachines, "NODE": nodes, "PROFILE": profiles, "BATCH": batches, "--batch": batches,
 		"image NAME": images, "--image": images, "task --os": images,
 		"image SYSTEM": systems, "install --image": installable, "reinstall --image": installable, "image --arch": oneOf("amd64", "arm64"),
 		"preset NAME": presets, "--preset": presets,
@@ -102,25 +103,36 @@ func completeCommand(cmd *cobra.Command, find func(key string) candidates) {
 		return
 	}
 	cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
-		if list := find(placeholder(cmd, len(args))); list != nil {
-			return list.complete(cmd, args, prefix)
+		var found []string
+		directive := cobra.ShellCompDirectiveDefault
+		for _, name := range placeholders(cmd, len(args)) {
+			if list := find(name); list != nil {
+				var more []string
+				more, directive = list.complete(cmd, args, prefix)
+				found = append(found, more...)
+			}
 		}
-		return nil, cobra.ShellCompDirectiveDefault
+		return found, directive
 	}
 }
 
-// placeholder returns what a command's usage line calls its nth argument, counted from 0.
-func placeholder(cmd *cobra.Command, n int) string {
+// placeholders returns what a command's usage line calls its nth argument, counted from 0. After an argument
+// that repeats, it can be either that or the next.
+func placeholders(cmd *cobra.Command, n int) []string {
 	words := strings.Fields(strings.NewReplacer("|--select FILTER", "", "[", "", "]", "").Replace(cmd.Use))[1:]
 	if cmd.Flags().Changed("select") && len(words) > 0 {
 		words = words[1:] // the filter takes the place of the first
 	}
 	for i, word := range words {
-		if name, repeats := strings.CutSuffix(word, "…"); repeats || i == n {
-			return name
+		name, repeats := strings.CutSuffix(word, "…")
+		switch {
+		case repeats && n > i && i+1 < len(words):
+			return []string{name, words[i+1]}
+		case repeats || i == n:
+			return []string{name}
 		}
 	}
-	return ""
+	return nil
 }
 
 // shellWord matches what is safe to offer: names can come from firmware, and shells expand completions.

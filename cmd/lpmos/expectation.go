@@ -60,7 +60,7 @@ func conditions(args []string) string {
 
 func showExpectations(w io.Writer, all []api.Expectation) {
 	const most = 10
-	row(w, "NAME", "SELECT", "EXPECT", "MACHINES", "NOT MET BY")
+	header(w, "NAME", "SELECT", "EXPECT", "MACHINES", "NOT MET BY")
 	for _, e := range all {
 		names := strings.Join(e.UnmetBy[:min(len(e.UnmetBy), most)], ", ")
 		if len(e.UnmetBy) > most {

@@ -26,7 +26,7 @@ func imageCommand(node *nodeFlags) *cobra.Command {
 			"  lpmos image catalog\n" +
 			"  lpmos image import debian-13"}
 	list := listCommand(node, "List images", (*client.Client).Images, func(w io.Writer, all []api.Image) {
-		row(w, "NAME", "SYSTEM", "SIZE", "ARCH", "BOOTS ON", "USED BY", "IMPORTED", "COPIES")
+		header(w, "NAME", "SYSTEM", "SIZE", "ARCH", "BOOTS ON", "USED BY", "IMPORTED", "COPIES")
 		for _, i := range all {
 			row(w, i.Name, i.System(), size(i.SizeBytes), i.Arch, firmwareOf(i), i.UsedBy, when(i.CreatedAt), cmp.Or(i.Copies, &api.Copies{}).Text)
 		}

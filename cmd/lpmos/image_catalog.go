@@ -86,7 +86,7 @@ func (n *nodeFlags) listCatalog(cmd *cobra.Command, c *client.Client, names []st
 
 // showCatalog gives each system one row for all its architectures.
 func showCatalog(w io.Writer, entries []api.CatalogEntry) {
-	row(w, "NAME", "SYSTEM", "VARIANT", "ARCH", "VERIFIED BY", "IMPORTED")
+	header(w, "NAME", "SYSTEM", "VARIANT", "ARCH", "VERIFIED BY", "IMPORTED")
 	for len(entries) > 0 {
 		first := entries[0]
 		var archs []string
@@ -117,7 +117,7 @@ func (n *nodeFlags) checkCatalog(cmd *cobra.Command, c *client.Client, names []s
 			row(w, "no image has come from the catalogue; name a system to ask for its newest build")
 			return
 		}
-		row(w, "NAME", "IMPORTED", "NEWEST", "STATE")
+		header(w, "NAME", "IMPORTED", "NEWEST", "STATE")
 		for _, e := range entries {
 			if len(e.Images) == 0 {
 				row(w, e.Name, "", e.Newest, cmp.Or(e.Problem, "not imported"))

@@ -59,7 +59,7 @@ func installing(node *nodeFlags, reinstall bool, cmd *cobra.Command) *cobra.Comm
 		if err := checkMethodArgument(cmd, args); err != nil {
 			return err
 		}
-		if req.Selection, err = selection(args, filter); err != nil {
+		if req.Selection, err = namedOrSelected(cmd.Context(), c, args, filter); err != nil {
 			return err
 		}
 		req.Reinstall = reinstall && req.Preset == ""
@@ -95,7 +95,7 @@ func installing(node *nodeFlags, reinstall bool, cmd *cobra.Command) *cobra.Comm
 			return err
 		}
 		if len(review.Machines) == 0 {
-			return notFound("no machine matches %q", filter)
+			return noMatch(cmd.Context(), c, filter)
 		}
 		return flags.run(cmd, node, c, review, func(a api.BatchApproval) (api.Batch, error) {
 			if err := confirmLateReview(cmd, review, func() (api.Review, error) { return c.PlanBatch(cmd.Context(), req) }); err != nil {

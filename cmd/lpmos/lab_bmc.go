@@ -45,7 +45,7 @@ func labBMC(node *nodeFlags, dir *string) *cobra.Command {
 				return err
 			}
 			return node.print(cmd.OutOrStdout(), bmcs, func(w io.Writer) {
-				row(w, "MACHINE", "MAC", "ADDRESS", "POWER", "ONS", "OFFS", "SHUTDOWNS", "FAULTS")
+				header(w, "MACHINE", "MAC", "ADDRESS", "POWER", "ONS", "OFFS", "SHUTDOWNS", "FAULTS")
 				for _, b := range bmcs {
 					row(w, b.Machine, b.MAC, b.Address, labPower(b.Power), fmt.Sprint(b.PowerOns), fmt.Sprint(b.PowerOffs), fmt.Sprint(b.Shutdowns), strings.Join(b.Faults, ", "))
 				}

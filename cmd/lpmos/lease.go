@@ -34,7 +34,7 @@ func leaseCommand(node *nodeFlags) *cobra.Command {
 				return err
 			}
 			return node.print(cmd.OutOrStdout(), leases, func(w io.Writer) {
-				row(w, "ADDRESS", "STATE", "MAC", "MACHINE", "UNTIL", "NODE", "DETAIL")
+				header(w, "ADDRESS", "STATE", "MAC", "MACHINE", "UNTIL", "NODE", "DETAIL")
 				for _, l := range leases {
 					row(w, l.Address, l.State, l.MAC, l.Machine, when(l.Until), l.Node, l.Why)
 				}

@@ -96,35 +96,6 @@ func machineForget(node *nodeFlags) *cobra.Command {
 		})}
 }
 
-func machineList(node *nodeFlags) *cobra.Command {
-	var filter string
-	cmd := &cobra.Command{Use: "list [FILTER…]", Short: "List machines, or those that match a filter", Long: "Lists machines. " + filterHelp,
-		Example: "  lpmos machine list role=worker state=discovered\n  lpmos machine list --select '-rack=r7 note:\"bad fan\"'",
-		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			all, err := c.SelectMachines(cmd.Context(), joinWords(append(args, filter)...))
-			if err != nil {
-				return err
-			}
-			return node.print(cmd.OutOrStdout(), all, func(w io.Writer) { showMachines(w, all) })
-		})}
-	selectFlag(cmd, &filter)
-	return cmd
-}
-
-// showMachines has a column for labels only if there are any.
-func showMachines(w io.Writer, all []api.Machine) {
-	columns := []any{"ID", "NAME", "STATE", "SERIAL", "MAC", "ADDRESS", "DETAIL"}
-	if slices.ContainsFunc(all, func(m api.Machine) bool { return len(m.Labels) > 0 }) {
-		columns = append(columns, "LABELS")
-	}
-	row(w, columns...)
-	for _, m := range all {
-		mac, ip := first(m)
-		cells := []any{m.ID, m.Name, m.Phase, m.IDs.Serial, mac, cmp.Or(ip, m.IP()), machineDetail(m, time.Now()), labelText(m.Labels)}
-		row(w, cells[:len(columns)]...)
-	}
-}
-
 // machineDetail is a machine's phase in words, with whatever is wrong with it.
 func machineDetail(m api.Machine, now time.Time) string {
 	text := m.PhaseText
@@ -185,8 +156,8 @@ func machineID(ctx context.Context, c *client.Client, name string) (string, erro
 	return searchMachines(ctx, c, name)
 }
 
-// searchMachines looks through the whole list. It serves older nodes, which only look up ids, and
-// names that are also routes, such as "export".
+// searchMachines looks through the whole list. It serves shortened ids, older nodes, which only look up ids,
+// and names that are also routes, such as "export".
 func searchMachines(ctx context.Context, c *client.Client, name string) (string, error) {
 	mac, notMAC := wire.ParseMAC(name)
 	all, err := c.Machines(ctx)
@@ -216,7 +187,11 @@ func searchMachines(ctx context.Context, c *client.Client, name string) (string,
 	if notMAC != nil && wire.MeansMAC(name) {
 		return "", &usageError{notMAC}
 	}
-	return "", notFound("there is no machine %s", name)
+	id, err := machineByPrefix(name, all)
+	if id != "" || err != nil {
+		return id, err
+	}
+	return "", withPrefixHint(notFound("there is no machine %s", name), name, machineIDs)
 }
 
 func upDown(link bool) string {

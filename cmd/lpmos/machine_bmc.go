@@ -227,7 +227,7 @@ func (o *bmcOptions) runSelected(cmd *cobra.Command, node *nodeFlags, c *client.
 		results = append(results, bmcResult{m.ID, m.Name, b, m.Power})
 	}
 	return node.print(cmd.OutOrStdout(), results, func(w io.Writer) {
-		row(w, "NAME", "ADDRESS", "REPORTED", "USER", "POWER", "PROBLEM")
+		header(w, "NAME", "ADDRESS", "REPORTED", "USER", "POWER", "PROBLEM")
 		for _, r := range results {
 			row(w, r.Name, r.Address, r.Claimed, r.User, r.Power.State, r.Power.Problem)
 		}

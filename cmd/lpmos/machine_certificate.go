@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -66,7 +67,7 @@ func newestCertificate(cmd *cobra.Command, c *client.Client, word string) (api.C
 	if strings.TrimSpace(word) == "" {
 		return none, &usageError{errors.New("the machine's name is empty")}
 	}
-	list, err := c.Certificates(cmd.Context(), word)
+	list, err := findCertificates(cmd.Context(), c, word)
 	if err != nil {
 		return none, err
 	}
@@ -86,6 +87,23 @@ func newestCertificate(cmd *cobra.Command, c *client.Client, word string) (api.C
 		_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: machine %s has been installed since this erase\n", newest.Machine.Name)
 	}
 	return newest, nil
+}
+
+// findCertificates lets the node look for the word first, since it also knows the machines that were forgotten.
+func findCertificates(ctx context.Context, c *client.Client, word string) (api.CertificateList, error) {
+	list, err := c.Certificates(ctx, word)
+	if err != nil || len(list.Certificates) > 0 {
+		return list, err
+	}
+	complete := wholeMachineID
+	if isIDPrefix(word, batchIDs) {
+		complete = wholeBatchID
+	}
+	id, err := complete(ctx, c, word)
+	if err != nil || id == word {
+		return list, err
+	}
+	return c.Certificates(ctx, id)
 }
 
 func droppedCertificates(list api.CertificateList) string {
@@ -156,7 +174,7 @@ func showCertificate(w io.Writer, e *fleet.EraseCertificate) {
 func certificateList(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "list [MACHINE|DISK|BATCH]", Short: "List the certificates of erases, newest first", Args: cobra.MaximumNArgs(1),
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			list, err := c.Certificates(cmd.Context(), strings.Join(args, ""))
+			list, err := findCertificates(cmd.Context(), c, strings.Join(args, ""))
 			if err != nil {
 				return err
 			}
@@ -164,7 +182,7 @@ func certificateList(node *nodeFlags) *cobra.Command {
 				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: the list is not complete%s\n", droppedCertificates(list))
 			}
 			return node.print(cmd.OutOrStdout(), list.Certificates, func(w io.Writer) {
-				row(w, "NUMBER", "ENDED", "MACHINE", "SERIAL", "METHOD", "RESULT", "DISKS", "SINCE THEN")
+				header(w, "NUMBER", "ENDED", "MACHINE", "SERIAL", "METHOD", "RESULT", "DISKS", "SINCE THEN")
 				for _, e := range list.Certificates {
 					row(w, e.Number, when(e.EndedAt), e.Machine.Name, e.Machine.Serial, e.Method, e.Result,
 						fmt.Sprintf("%d of %d", e.Erased, e.Erased+e.NotErased), sinceErase(e))
@@ -190,7 +208,7 @@ func certificateExport(node *nodeFlags) *cobra.Command {
   lpmos machine certificate export certificates web-01`,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			dir, word := args[0], strings.Join(args[1:], "")
-			list, err := c.Certificates(cmd.Context(), word)
+			list, err := findCertificates(cmd.Context(), c, word)
 			if err != nil {
 				return err
 			}

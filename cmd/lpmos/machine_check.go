@@ -31,7 +31,7 @@ func machineCheck(node *nodeFlags) *cobra.Command {
 			filterHelp,
 		Example: "  lpmos machine check --select rack=r7\n  lpmos machine check --select rack=r7 --no-test --csv > r7.csv",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
-			order.Selection, err = selection(args, filter)
+			order.Selection, err = namedOrSelected(cmd.Context(), c, args, filter)
 			switch {
 			case err != nil:
 				return err
@@ -50,7 +50,7 @@ func machineCheck(node *nodeFlags) *cobra.Command {
 			case err != nil:
 				return err
 			case len(t.Machines) == 0:
-				return notFound("no machine matches %q", filter)
+				return noMatch(cmd.Context(), c, filter)
 			case asCSV:
 				_, err = cmd.OutOrStdout().Write(t.CSV())
 			default:
@@ -133,7 +133,7 @@ func awaitedText(t api.CheckTable, seconds int) string {
 }
 
 func showCheckTable(w io.Writer, t api.CheckTable) {
-	row(w, "MACHINE", "RESULT", "MEMORY", "DISKS", "CABLES", "NODE LINK", "READ", "TESTED")
+	header(w, "MACHINE", "RESULT", "MEMORY", "DISKS", "CABLES", "NODE LINK", "READ", "TESTED")
 	var untested sharedNotes
 	for _, m := range t.Machines {
 		result := m.Cells.Result

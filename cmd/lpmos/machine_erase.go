@@ -35,7 +35,7 @@ func machineErase(node *nodeFlags) *cobra.Command {
   # Free 12 hard disks for Ceph, without a question
   lpmos machine erase osd-1 --method quick --disk hdd --confirm 12`}
 	cmd.RunE = node.with(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
-		if req.Selection, err = selection(args, filter); err != nil {
+		if req.Selection, err = namedOrSelected(cmd.Context(), c, args, filter); err != nil {
 			return err
 		}
 		if req.Settings.Erase, err = eraseMethod("method", method); err != nil {
@@ -47,7 +47,7 @@ func machineErase(node *nodeFlags) *cobra.Command {
 			return err
 		}
 		if len(review.Machines) == 0 {
-			return notFound("no machine matches %q", filter)
+			return noMatch(cmd.Context(), c, filter)
 		}
 		if yes && !flags.dryRun {
 			if err := confirmNamedDisks(cmd, flags.choose(review), review, req.Settings.EraseDisks); err != nil {

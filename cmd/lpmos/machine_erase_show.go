@@ -28,7 +28,7 @@ func commandText(command wire.EraseCommand) string {
 func (r *reviewFlags) showErase(w io.Writer, review api.Review) {
 	row(w, "method", review.Erase)
 	_, _ = fmt.Fprintln(w)
-	row(w, "MACHINE", "ACTION", "DISK", "CONTENTS", "HOW")
+	header(w, "MACHINE", "ACTION", "DISK", "CONTENTS", "HOW")
 	var notes sharedNotes
 	for _, m := range review.Machines {
 		action := r.noteRow(&notes, m)

@@ -99,6 +99,11 @@ func machineExport(node *nodeFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if o.Select != "" {
+				if why := whyNoMatch(cmd.Context(), c, o.Select); why != "" {
+					row(cmd.ErrOrStderr(), "hint: "+why)
+				}
+			}
 			_, err = cmd.OutOrStdout().Write(list)
 			return err
 		})}

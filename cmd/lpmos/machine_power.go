@@ -39,22 +39,30 @@ type powerOptions struct {
 
 func machinePower(node *nodeFlags) *cobra.Command {
 	var o powerOptions
-	cmd := &cobra.Command{Use: "power MACHINE|--select FILTER " + strings.Join(powerVerbs, "|"), Short: "Switch machines on or off, restart them, or ask whether they are on",
+	cmd := &cobra.Command{Use: "power MACHINE…|--select FILTER " + strings.Join(powerVerbs, "|"), Short: "Switch machines on or off, restart them, or ask whether they are on",
 		Long: "Switches machines through their BMCs (see lpmos machine bmc), and waits until that is done. Ctrl-C only stops the " +
 			"waiting.\n\n" +
 			"The actions off and cycle ask the system to shut down, and cut the power if that takes longer than the policy allows. " +
 			"The action identify switches on the light at the front.\n\n" +
+			"If you name several machines or give --select, those that are out of service are left out, and protected ones are " +
+			"not shut down. Name such a machine alone to switch it.\n\n" +
 			"The exit code is 1 if the action failed for any machine.",
 		Example: `  # Restart a machine into a network boot
   lpmos machine power web-3 cycle --netboot
+  # Switch off three machines
+  lpmos machine power web-1 web-2 web-3 off
   # Switch on what is off in a rack
   lpmos machine power --select 'rack=r7 power=off' on`,
 		Args: o.parse,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			if len(args) == 1 {
+			names := args[:len(args)-1]
+			switch len(names) {
+			case 0:
 				return o.switchSelected(cmd, node, c)
+			case 1:
+				return o.switchOne(cmd, node, c, names[0])
 			}
-			return o.switchOne(cmd, node, c, args[0])
+			return o.switchNamed(cmd, node, c, names)
 		})}
 	selectFlag(cmd, &o.filter)
 	confirmFlag(cmd, "machines that off or cycle shuts down")
@@ -66,15 +74,13 @@ func machinePower(node *nodeFlags) *cobra.Command {
 }
 
 func (o *powerOptions) parse(cmd *cobra.Command, args []string) error {
-	want := 2
-	if cmd.Flags().Changed("select") {
-		want = 1
-	}
-	if len(args) != want || !slices.Contains(powerVerbs, args[want-1]) {
-		return &usageError{fmt.Errorf("give a machine or --select FILTER, and then one of %s", strings.Join(powerVerbs, ", "))}
+	hasVerb := len(args) > 0 && slices.Contains(powerVerbs, args[len(args)-1])
+	hasNames := len(args) > 1
+	if !hasVerb || hasNames == cmd.Flags().Changed("select") {
+		return &usageError{fmt.Errorf("give machines or --select FILTER, and then one of %s", strings.Join(powerVerbs, ", "))}
 	}
 	r := &o.request
-	r.Action = strings.ReplaceAll(args[want-1], "-", "_")
+	r.Action = strings.ReplaceAll(args[len(args)-1], "-", "_")
 	switch {
 	case r.Hard && r.Action != "off" && r.Action != "cycle":
 		return &usageError{errors.New("--hard is only for off and cycle")}
@@ -165,13 +171,44 @@ func (o *powerOptions) switchSelected(cmd *cobra.Command, node *nodeFlags, c *cl
 	if err != nil {
 		return err
 	}
-	installs := map[string]*api.ApprovedInstall{}
-	if o.starts() || o.question() != "" {
-		if all, err = o.confirmSelected(cmd, c, all, installs); err != nil {
+	_, err = o.switchAll(cmd, node, c, all)
+	return err
+}
+
+// switchNamed switches nothing unless every name is a machine's.
+func (o *powerOptions) switchNamed(cmd *cobra.Command, node *nodeFlags, c *client.Client, names []string) error {
+	var named []api.Machine
+	for _, name := range names {
+		id, err := machineID(cmd.Context(), c, name)
+		if err != nil {
 			return err
 		}
+		if slices.ContainsFunc(named, func(m api.Machine) bool { return m.ID == id }) {
+			continue
+		}
+		m, err := c.Machine(cmd.Context(), id)
+		if err != nil {
+			return err
+		}
+		named = append(named, m)
 	}
-	return node.powerEach(cmd, c, all, !o.noWait, func(id string) error {
+	leftOut, err := o.switchAll(cmd, node, c, named)
+	if err == nil && leftOut > 0 {
+		return &hinted{fmt.Errorf("left out %d of %s", leftOut, counted(len(named), "machine")), "name such a machine alone to switch it"}
+	}
+	return err
+}
+
+// switchAll returns the number of machines that it has left out.
+func (o *powerOptions) switchAll(cmd *cobra.Command, node *nodeFlags, c *client.Client, chosen []api.Machine) (leftOut int, err error) {
+	all := chosen
+	installs := map[string]*api.ApprovedInstall{}
+	if o.starts() || o.question() != "" {
+		if all, err = o.confirmSelected(cmd, c, chosen, installs); err != nil {
+			return 0, err
+		}
+	}
+	return len(chosen) - len(all), node.powerEach(cmd, c, all, !o.noWait, func(id string) error {
 		_, err := c.Power(cmd.Context(), id, o.requestFor(installs[id]))
 		return err
 	})
@@ -195,11 +232,9 @@ func (o *powerOptions) confirmSelected(cmd *cobra.Command, c *client.Client, mat
 		}
 	}
 	all := slices.DeleteFunc(slices.Clone(matched), func(m api.Machine) bool { return leftOut[m.ID] })
-	err = table(cmd.ErrOrStderr(), func(w io.Writer) {
-		if o.question() != "" && len(all) > 0 {
-			showMachines(w, all)
-		}
-	})
+	if o.question() != "" && len(all) > 0 {
+		err = machineTable(cmd.ErrOrStderr(), all)
+	}
 	if err == nil {
 		err = table(cmd.ErrOrStderr(), func(w io.Writer) { showEffects(w, plan.Machines, o.request.CancelInstall) })
 	}

@@ -208,7 +208,7 @@ func machineLabel(node *nodeFlags) *cobra.Command {
 }
 
 func (n *nodeFlags) editMachines(cmd *cobra.Command, c *client.Client, names []string, filter string, rec api.MachineRecord) error {
-	sel, err := selection(names, filter)
+	sel, err := namedOrSelected(cmd.Context(), c, names, filter)
 	if err != nil {
 		return err
 	}

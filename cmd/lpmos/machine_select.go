@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -49,9 +50,14 @@ func matching(cmd *cobra.Command, c *client.Client, filter string) ([]api.Machin
 	}
 	all, err := c.SelectMachines(cmd.Context(), filter)
 	if err == nil && len(all) == 0 {
-		err = notFound("no machine matches %q", filter)
+		err = noMatch(cmd.Context(), c, filter)
 	}
 	return all, err
+}
+
+// noMatch is the error for a filter that selects nothing.
+func noMatch(ctx context.Context, c *client.Client, filter string) error {
+	return &hinted{notFound("no machine matches %q", filter), whyNoMatch(ctx, c, filter)}
 }
 
 // withSelect lets a command for one machine or task take --select instead. If there is a question,
@@ -102,7 +108,7 @@ func withSelect(node *nodeFlags, cmd *cobra.Command, question string) *cobra.Com
 
 // confirmMachines lists the machines at stake, and has the user confirm their number.
 func confirmMachines(cmd *cobra.Command, all []api.Machine, question string) error {
-	if err := table(cmd.ErrOrStderr(), func(w io.Writer) { showMachines(w, all) }); err != nil {
+	if err := machineTable(cmd.ErrOrStderr(), all); err != nil {
 		return err
 	}
 	action := fmt.Sprintf(question, counted(len(all), "machine"))
@@ -152,7 +158,7 @@ func (n *nodeFlags) actOnMachines(cmd *cobra.Command, c *client.Client, action a
 		return err
 	}
 	if len(outcomes) == 0 {
-		return notFound("no machine matches %q", action.Select)
+		return noMatch(cmd.Context(), c, action.Select)
 	}
 	err = n.print(cmd.OutOrStdout(), outcomes, func(w io.Writer) {
 		for _, o := range outcomes {

@@ -58,7 +58,7 @@ func nodeList(node *nodeFlags) *cobra.Command {
 				return err
 			}
 			return node.print(cmd.OutOrStdout(), v.Members, func(w io.Writer) {
-				row(w, "NAME", "ID", "REGION", "ROLE", "REACHABLE", "BEHIND", "ROUND TRIP", "VERSION", "FREE", "ADDRESS", "DETAIL")
+				header(w, "NAME", "ID", "REGION", "ROLE", "REACHABLE", "BEHIND", "ROUND TRIP", "VERSION", "FREE", "ADDRESS", "DETAIL")
 				for _, m := range v.Members {
 					row(w, m.Name, m.ID, m.Region, memberRole(m), reached(m, v.Node), m.Lag, roundTrip(m, v.Node), m.Version,
 						size(m.Described.FreeBytes), m.Address, strings.Join(m.Warnings, "; "))

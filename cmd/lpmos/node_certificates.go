@@ -50,7 +50,7 @@ func nodeCertificates(node *nodeFlags) *cobra.Command {
 				list.Authority = cmp.Or(list.Authority, m.Described.AuthorityExpires)
 			}
 			return node.print(cmd.OutOrStdout(), list, func(w io.Writer) {
-				row(w, "NAME", "EXPIRES", "DETAIL")
+				header(w, "NAME", "EXPIRES", "DETAIL")
 				for _, n := range list.Nodes {
 					row(w, n.Name, when(n.ExpiresAt), n.Detail)
 				}

@@ -23,6 +23,9 @@ func (n *nodeFlags) print(w io.Writer, v any, human func(w io.Writer)) error {
 	if n.json {
 		return printJSON(w, v)
 	}
+	if n.list != nil {
+		return n.list.write(w, human)
+	}
 	return table(w, human)
 }
 
@@ -32,23 +35,40 @@ func printJSON(w io.Writer, v any) error {
 	return enc.Encode(v)
 }
 
-// table aligns the rows that human writes.
+// table aligns the rows that human writes. At a terminal, those below a header are wrapped to its width.
 func table(w io.Writer, human func(w io.Writer)) error {
+	width := tableWidth(w)
+	if width == 0 {
+		return aligned(w, human)
+	}
+	var s sheet
+	human(&s)
+	return s.writeTo(w, width)
+}
+
+// aligned is the form of tables that scripts rely on.
+func aligned(w io.Writer, human func(w io.Writer)) error {
 	tw := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
 	human(tw)
 	return tw.Flush()
 }
 
-// row writes one line of a table. Cells hold text from files and machines, which must not control
-// the terminal.
+// row writes one line of a table.
 func row(w io.Writer, cells ...any) {
-	for i, c := range cells {
-		if i > 0 {
-			fmt.Fprint(w, "\t")
-		}
-		fmt.Fprint(w, cmp.Or(strings.Map(harmless, fmt.Sprint(c)), "-"))
+	texts := cellTexts(cells)
+	if s, arranged := w.(*sheet); arranged && s.addRow(texts) {
+		return
 	}
-	fmt.Fprintln(w)
+	_, _ = fmt.Fprintln(w, strings.Join(texts, "\t"))
+}
+
+// cellTexts makes cells harmless: they hold text from files and machines, which must not control the terminal.
+func cellTexts(cells []any) []string {
+	texts := make([]string, len(cells))
+	for i, cell := range cells {
+		texts[i] = cmp.Or(strings.Map(harmless, fmt.Sprint(cell)), "-")
+	}
+	return texts
 }
 
 func harmless(r rune) rune {

@@ -81,18 +81,18 @@ func presetSave(node *nodeFlags, create bool, cmd *cobra.Command) *cobra.Command
 
 // listPresets has the last two columns only if a preset needs them.
 func listPresets(w io.Writer, all []api.Preset) {
-	header := []any{"NAME", "DEFAULT", "IMAGE", "DISK", "KEYS", "NAMES", "NETWORK"}
+	names := []any{"NAME", "DEFAULT", "IMAGE", "DISK", "KEYS", "NAMES", "NETWORK"}
 	if slices.ContainsFunc(all, func(p api.Preset) bool { return p.Mirror || len(p.Data) > 0 }) {
-		header = append(header, "MIRROR", "DATA")
+		names = append(names, "MIRROR", "DATA")
 	}
-	row(w, header...)
+	header(w, names...)
 	for _, p := range all {
 		var sets []string
 		for _, d := range p.Data {
 			sets = append(sets, api.DataText(d))
 		}
 		cells := []any{p.Name, yesOrNo(p.Default), p.Image, p.Disk, len(p.SSHKeys), p.Names, api.NetworkText(p.Settings), yesOrNo(p.Mirror), strings.Join(sets, "; ")}
-		row(w, cells[:len(header)]...)
+		row(w, cells[:len(names)]...)
 	}
 }
 

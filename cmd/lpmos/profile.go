@@ -24,7 +24,7 @@ func profileCommand(node *nodeFlags) *cobra.Command {
 		Long: "A profile is something that a machine can boot from the network in place of its disk, such as a\n" +
 			"distribution's own installer or a memory test. lpmos machine boot has a machine boot one."}
 	list := listCommand(node, "List profiles", (*client.Client).Profiles, func(w io.Writer, all []api.Profile) {
-		row(w, "NAME", "KIND", "ERASES", "CREATED BY", "DESCRIPTION")
+		header(w, "NAME", "KIND", "ERASES", "CREATED BY", "DESCRIPTION")
 		for _, p := range all {
 			by := p.By
 			if p.BuiltIn {

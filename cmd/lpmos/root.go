@@ -84,6 +84,8 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 		loginCommand(node), logoutCommand(node), node.socketOnly(loginLinkCommand(node)), node.socketOnly(setupCodeCommand(node)), userCommand(node), sessionCommand(node), tokenCommand(node),
 		backupCommand(node), withConfiguredDataDir(restoreCommand(node)), withConfiguredDataDir(recoverCommand(node)),
 		doctorCommand(node), supportCommand(node), sbomCommand(), unitCommand(), setupCommand(), manCommand())
+	root.AddCommand(whoamiCommand(node), apiCommand(node))
+	addOutputFlags(root, node)
 	completeValues(root, node)
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()

@@ -18,7 +18,10 @@ import (
 )
 
 func taskCommand(node *nodeFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "task", Short: "Create, approve and follow installs and erases"}
+	cmd := &cobra.Command{Use: "task", Short: "Create, approve and follow installs and erases",
+		Long: "A task is one install or erase on one machine. Where a command asks for TASK, give the name of the machine, the task's " +
+			"id, or the beginning of that id.\n\n" +
+			"A machine stands for its open task. For show, watch and retry, it stands for its latest task if none is open."}
 	cancel := taskVerb(node, "cancel", "Cancel a task; one that is running leaves its disks half written or half erased", (*client.Client).CancelTask)
 	cancel.Example = `  lpmos task cancel web-14
   # Cancel the tasks of a rack, provided that it has at most 40 machines
@@ -49,9 +52,13 @@ func taskList(node *nodeFlags) *cobra.Command {
 				tasks = []api.Task{} // [] rather than null in JSON
 			}
 			return node.print(cmd.OutOrStdout(), tasks, func(w io.Writer) {
-				row(w, "ID", "STATUS", "IMAGE", "MACHINE", "MAC", "CREATED", "DETAIL")
+				header(w, "ID", "STATUS", "IMAGE", "MACHINE", "MAC", "CREATED", "DETAIL")
 				for _, t := range tasks {
-					row(w, t.ID, t.Status, work(t.Image, t.Erase), t.MachineName, t.TargetMAC, when(t.CreatedAt), t.PhaseText)
+					machine := t.MachineName
+					if isArranged(w) { // the MAC may be left out
+						machine = taskMachine(t)
+					}
+					row(w, t.ID, t.Status, work(t.Image, t.Erase), machine, t.TargetMAC, when(t.CreatedAt), t.PhaseText)
 				}
 			})
 		})}
@@ -61,12 +68,15 @@ func taskList(node *nodeFlags) *cobra.Command {
 	return cmd
 }
 
+// taskMachine is the name of a task's machine, or its MAC if it has not been seen.
+func taskMachine(t api.Task) string { return cmp.Or(t.MachineName, t.TargetMAC) }
+
 func taskShow(node *nodeFlags) *cobra.Command {
 	var whole bool
-	cmd := &cobra.Command{Use: "show TASK", Short: "Show one task with its plan and log", Args: exactly(1, "a task's id"),
+	cmd := &cobra.Command{Use: "show TASK", Short: "Show one task with its plan and log", Args: exactly(1, taskArgument),
 		Example: `  lpmos task show web-14`,
-		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			t, err := c.Task(cmd.Context(), args[0])
+		RunE: node.withTask(openOrLatestTask, func(cmd *cobra.Command, c *client.Client, id string) error {
+			t, err := c.Task(cmd.Context(), id)
 			if err != nil {
 				return err
 			}
@@ -243,9 +253,9 @@ func taskApprove(node *nodeFlags) *cobra.Command {
   lpmos task approve web-14
   # In a script
   lpmos task approve web-14 --yes --expect-serial S4EVNX0M123456`,
-		Args: exactly(1, "a task's id"),
-		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			t, err := c.ReviewTask(cmd.Context(), args[0], restart)
+		Args: exactly(1, taskArgument),
+		RunE: node.withTask(openTask, func(cmd *cobra.Command, c *client.Client, id string) error {
+			t, err := c.ReviewTask(cmd.Context(), id, restart)
 			if err != nil {
 				return err
 			}
@@ -329,10 +339,10 @@ func noPlan(t api.Task) error {
 
 func taskReject(node *nodeFlags) *cobra.Command {
 	var notes string
-	cmd := &cobra.Command{Use: "reject TASK", Short: "Reject a task's plan; the machine boots its own disk", Args: exactly(1, "a task's id"),
+	cmd := &cobra.Command{Use: "reject TASK", Short: "Reject a task's plan; the machine boots its own disk", Args: exactly(1, taskArgument),
 		Example: `  lpmos task reject web-14 --notes 'this is the wrong disk'`,
-		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			t, err := c.Decide(cmd.Context(), args[0], api.Decision{Notes: notes})
+		RunE: node.withTask(openTask, func(cmd *cobra.Command, c *client.Client, id string) error {
+			t, err := c.Decide(cmd.Context(), id, api.Decision{Notes: notes})
 			if err != nil {
 				return err
 			}
@@ -344,9 +354,9 @@ func taskReject(node *nodeFlags) *cobra.Command {
 
 // taskVerb is a command that does one thing to one task.
 func taskVerb(node *nodeFlags, verb, short string, do func(*client.Client, context.Context, string) (api.Task, error)) *cobra.Command {
-	return &cobra.Command{Use: verb + " TASK", Short: short, Args: exactly(1, "a task's id"),
-		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			t, err := do(c, cmd.Context(), args[0])
+	return &cobra.Command{Use: verb + " TASK", Short: short, Args: exactly(1, taskArgument),
+		RunE: node.withTask(openTask, func(cmd *cobra.Command, c *client.Client, id string) error {
+			t, err := do(c, cmd.Context(), id)
 			if err != nil {
 				return err
 			}
@@ -355,7 +365,7 @@ func taskVerb(node *nodeFlags, verb, short string, do func(*client.Client, conte
 }
 
 func taskDelete(node *nodeFlags) *cobra.Command {
-	return &cobra.Command{Use: "delete TASK", Short: "Delete a task", Args: exactly(1, "a task's id"),
+	return &cobra.Command{Use: "delete TASK", Short: "Delete a task", Args: exactly(1, taskArgument),
 		Example: `  lpmos task delete t-01kd3v7q8w5e2r9t4y6x1z0abc`,
 		RunE:    node.act("deleted", (*client.Client).DeleteTask)}
 }
@@ -363,12 +373,18 @@ func taskDelete(node *nodeFlags) *cobra.Command {
 // taskWatch prints one line per event until it is interrupted.
 func taskWatch(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "watch [TASK…]", Short: "Print events as they happen (NDJSON with --json)",
+		Example: `  lpmos task watch web-14
+  # Print each new status of any task
+  lpmos task watch --jq 'select(.type == "status").task | "\(.machine_name) \(.status)"'`,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			for _, id := range args {
-				if _, err := c.Task(cmd.Context(), id); err != nil {
+			var ids []string
+			for _, word := range args {
+				id, err := taskID(cmd.Context(), c, word, openOrLatestTask)
+				if err != nil {
 					return err
 				}
+				ids = append(ids, id)
 			}
-			return watch(cmd.Context(), c, node.json, args, cmd.OutOrStdout())
+			return watch(cmd.Context(), c, node.json, ids, cmd.OutOrStdout())
 		})}
 }

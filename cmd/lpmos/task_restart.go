@@ -43,7 +43,7 @@ func laterNote(s *api.Start) string {
 }
 
 func taskRetry(node *nodeFlags) *cobra.Command {
-	cmd := startingTask(node, "retry", "Try a task again that has failed or ended")
+	cmd := startingTask(node, openOrLatestTask, "retry", "Try a task again that has failed or ended")
 	cmd.Long = "Opens a finished task again, which then needs a new approval. If the task is still open and its machine " +
 		"could not be started, the request to its BMC is repeated instead."
 	cmd.Example = `  lpmos task retry web-14
@@ -52,22 +52,22 @@ func taskRetry(node *nodeFlags) *cobra.Command {
 }
 
 func taskScan(node *nodeFlags) *cobra.Command {
-	cmd := startingTask(node, "scan", "Have a waiting task's machine report its hardware again")
+	cmd := startingTask(node, openTask, "scan", "Have a waiting task's machine report its hardware again")
 	cmd.Example = `  # After a disk was replaced
   lpmos task scan web-14 --restart`
 	return cmd
 }
 
 // startingTask is a command after which a task's machine may have to netboot.
-func startingTask(node *nodeFlags, verb, short string) *cobra.Command {
+func startingTask(node *nodeFlags, choice taskChoice, verb, short string) *cobra.Command {
 	var restart bool
-	cmd := &cobra.Command{Use: verb + " TASK", Short: short, Args: exactly(1, "a task's id"),
-		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			shown, err := confirmStart(cmd, c, args[0], api.MachinesAction{Action: verb, Restart: restart})
+	cmd := &cobra.Command{Use: verb + " TASK", Short: short, Args: exactly(1, taskArgument),
+		RunE: node.withTask(choice, func(cmd *cobra.Command, c *client.Client, id string) error {
+			shown, err := confirmStart(cmd, c, id, api.MachinesAction{Action: verb, Restart: restart})
 			if err != nil {
 				return err
 			}
-			t, err := c.StartTask(cmd.Context(), args[0], verb, restart, shown)
+			t, err := c.StartTask(cmd.Context(), id, verb, restart, shown)
 			if err != nil {
 				return err
 			}

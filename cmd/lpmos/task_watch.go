@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -82,7 +81,7 @@ func (s statuses) news(snap *api.Snapshot, named []string) []string {
 }
 
 func taskLine(t *api.Task) string {
-	return fmt.Sprintf("task %s for %s: %s, %s", t.ID, cmp.Or(t.MachineName, t.TargetMAC), t.Status, t.PhaseText)
+	return fmt.Sprintf("task %s for %s: %s, %s", t.ID, taskMachine(*t), t.Status, t.PhaseText)
 }
 
 // sentences describes a frame, unless it is of no interest to the user.

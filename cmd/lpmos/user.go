@@ -38,7 +38,7 @@ func setDisabled(disabled bool) func(*client.Client, context.Context, string) er
 
 func userList(node *nodeFlags) *cobra.Command {
 	return listCommand(node, "List the users", (*client.Client).Users, func(w io.Writer, all []api.User) {
-		row(w, "NAME", "ROLE", "STATE", "SESSIONS", "CREATED", "CHANGED")
+		header(w, "NAME", "ROLE", "STATE", "SESSIONS", "CREATED", "CHANGED")
 		for _, u := range all {
 			state := "enabled"
 			if u.Disabled {
@@ -133,7 +133,7 @@ func sessionCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "session", Short: "See who is signed in, and end sessions"}
 	cmd.AddCommand(
 		listCommand(node, "List the sessions", (*client.Client).Sessions, func(w io.Writer, all []api.Session) {
-			row(w, "ID", "USER", "ROLE", "FROM", "STARTED", "LAST SEEN", "EXPIRES")
+			header(w, "ID", "USER", "ROLE", "FROM", "STARTED", "LAST SEEN", "EXPIRES")
 			for _, v := range all {
 				row(w, v.ID, v.User, v.Role, v.From, when(v.CreatedAt), when(v.SeenAt), when(v.ExpiresAt))
 			}
@@ -172,7 +172,7 @@ func tokenCommand(node *nodeFlags) *cobra.Command {
 	create.Flags().IntVar(&days, "days", 90, "number of days the token is valid")
 	cmd.AddCommand(create,
 		listCommand(node, "List the API tokens", (*client.Client).APITokens, func(w io.Writer, all []api.APIToken) {
-			row(w, "NAME", "ID", "ROLE", "USER", "CREATED", "EXPIRES")
+			header(w, "NAME", "ID", "ROLE", "USER", "CREATED", "EXPIRES")
 			for _, t := range all {
 				row(w, t.Name, t.ID, t.Role, t.User, when(t.CreatedAt), when(t.ExpiresAt))
 			}

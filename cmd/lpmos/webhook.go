@@ -32,7 +32,7 @@ func webhookCommand(node *nodeFlags) *cobra.Command {
 				return err
 			}
 			return node.print(cmd.OutOrStdout(), hooks, func(w io.Writer) {
-				row(w, "NAME", "HOST", "WAITING", "MISSED", "PROBLEM")
+				header(w, "NAME", "HOST", "WAITING", "MISSED", "PROBLEM")
 				for _, h := range hooks {
 					row(w, h.Name, h.Host, h.Waiting, h.Missed, h.Problem)
 				}

@@ -18,6 +18,7 @@ type Answer struct {
 type MachineList struct {
 	Machines   []Machine `json:"machines"`
 	NextCursor string    `json:"next_cursor,omitempty" doc:"Pass as cursor to get the next page; absent on the last page"`
+	WhyNone    string    `json:"why_none,omitempty" doc:"Why the filter in select matches no machine, in a sentence"`
 }
 
 type machineID struct {
@@ -49,10 +50,11 @@ func (s *Server) machineRoutes() {
 func (s *Server) listMachines(ctx context.Context, in *listMachinesIn) (*struct{ Body MachineList }, error) {
 	list := MachineList{Machines: []Machine{}}
 	p, present := s.Picture(), s.Presenter()
-	machines, err := s.matching(p, in.Select)
+	machines, whyNone, err := s.matching(p, in.Select)
 	if err != nil {
 		return nil, err
 	}
+	list.WhyNone = whyNone
 	for _, m := range machines {
 		if m.ID <= in.Cursor || in.RegionID != "" && m.RegionID != in.RegionID {
 			continue

@@ -26,7 +26,7 @@ func (s *Server) selected(sel Selection) (chosen []*fleet.Machine, err error) {
 	case sel.Select != "" && len(sel.Machines) > 0:
 		return nil, fieldProblem("select", "give either a filter or a list of machines, not both")
 	case sel.Select != "":
-		if chosen, err = s.matching(s.Picture(), sel.Select); err != nil {
+		if chosen, _, err = s.matching(s.Picture(), sel.Select); err != nil {
 			return nil, err
 		}
 	}
@@ -41,14 +41,14 @@ func (s *Server) selected(sel Selection) (chosen []*fleet.Machine, err error) {
 	return slices.CompactFunc(chosen, func(a, b *fleet.Machine) bool { return a.ID == b.ID }), nil
 }
 
-// matching returns the machines that match a filter, in the picture's order.
-func (s *Server) matching(p *Picture, query string) (out []*fleet.Machine, err error) {
+// matching returns the machines that match a filter, in the picture's order, or else why none does.
+func (s *Server) matching(p *Picture, query string) (out []*fleet.Machine, whyNone string, err error) {
 	if query == "" {
-		return p.Machines, nil
+		return p.Machines, "", nil
 	}
 	f, err := filter.Parse(query, labelsOf(p.Machines))
 	if err != nil {
-		return nil, fieldProblem("select", err.Error())
+		return nil, "", fieldProblem("select", err.Error())
 	}
 	present, subjects := s.Presenter(), make([]filter.Machine, len(p.Machines))
 	for i, m := range p.Machines {
@@ -58,9 +58,17 @@ func (s *Server) matching(p *Picture, query string) (out []*fleet.Machine, err e
 		}
 	}
 	if err := f.Check(subjects); err != nil {
-		return nil, fieldProblem("select", err.Error())
+		return nil, "", fieldProblem("select", err.Error())
 	}
-	return out, nil
+	if len(out) == 0 {
+		return nil, f.Explain(subjects), nil
+	}
+	return out, "", nil
+}
+
+// SortedByName returns the machines in the natural order of their names.
+func SortedByName(machines []Machine) []Machine {
+	return slices.SortedStableFunc(slices.Values(machines), func(a, b Machine) int { return compareNames(a.Name, b.Name) })
 }
 
 // compareNames puts web-2 before web-10.

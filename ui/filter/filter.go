@@ -28,6 +28,9 @@ type term struct {
 	key    string
 	not    bool
 	values []value // any of them
+
+	isHardware bool  // and not a label of that name
+	misread    error // why it was taken for a label, though no machine has that label
 }
 
 func (t term) matches(m *Machine) bool {
@@ -107,9 +110,15 @@ func (p parser) term(word string) (term, error) {
 		t, err = parseTerm(word, hardwareFields)
 	}
 	mayBeLabel := sign == "=" && !p.noLabels
-	if mayBeLabel && (err != nil || p.isLabel(key)) {
+	if mayBeLabel && p.isLabel(key) {
 		return parseTerm(word, fields)
 	}
+	if mayBeLabel && err != nil {
+		label, labelErr := parseTerm(word, fields)
+		label.misread = err
+		return label, labelErr
+	}
+	t.isHardware = true
 	return t, err
 }
 

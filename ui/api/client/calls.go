@@ -88,6 +88,12 @@ func (c *Client) SelectMachines(ctx context.Context, filter string) ([]api.Machi
 	}
 }
 
+// WhyNoMachine says why a filter matches no machine. It is empty if one does, and from older nodes.
+func (c *Client) WhyNoMachine(ctx context.Context, filter string) (string, error) {
+	page, err := call[api.MachineList](ctx, c, http.MethodGet, "machines", nonEmpty(map[string]string{"limit": "1", "select": filter}), nil)
+	return page.WhyNone, err
+}
+
 // Machine is one machine with its inventory and events.
 func (c *Client) Machine(ctx context.Context, id string) (api.Machine, error) {
 	return get[api.Machine](ctx, c, segment("machines", id))

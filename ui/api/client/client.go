@@ -126,12 +126,7 @@ func (c *Client) open(ctx context.Context, method, path string, query url.Values
 		req.Header.Set("Content-Type", kind)
 	}
 	c.show(req.Header)
-	// Send a file's size, so that a node without space can refuse it early.
-	if f, ok := body.(interface{ Stat() (fs.FileInfo, error) }); ok {
-		if fi, err := f.Stat(); err == nil && fi.Mode().IsRegular() {
-			req.ContentLength = fi.Size()
-		}
-	}
+	announceSize(req, body)
 	res, err := c.http.Do(req)
 	if err != nil {
 		return nil, fmt.Errorf("reach node %s: %w", c.name, err)
@@ -149,6 +144,15 @@ func (c *Client) open(ctx context.Context, method, path string, query url.Values
 		e.Detail = fmt.Sprintf("node %s answered %s", c.name, res.Status)
 	}
 	return nil, e
+}
+
+// announceSize sends a file's size, so that a node without space can refuse it early.
+func announceSize(req *http.Request, body io.Reader) {
+	if f, ok := body.(interface{ Stat() (fs.FileInfo, error) }); ok {
+		if fi, err := f.Stat(); err == nil && fi.Mode().IsRegular() {
+			req.ContentLength = fi.Size()
+		}
+	}
 }
 
 func (c *Client) readAll(body io.Reader) ([]byte, error) {

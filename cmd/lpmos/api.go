@@ -1,0 +1,258 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+// maxAPIAnswer bounds an answer that has to be read as a whole, in bytes.
+const maxAPIAnswer = 256 << 20
+
+// apiOptions are the flags of "lpmos api".
+type apiOptions struct {
+	text, typed, headers []string
+	input                string
+	include, paginate    bool
+}
+
+func apiCommand(node *nodeFlags) *cobra.Command {
+	var o apiOptions
+	cmd := &cobra.Command{Use: "api [METHOD] PATH", Short: "Send a request to the node's REST API",
+		Long: "Sends one request with your credential, and prints the answer. PATH is below /api/v1, which you can leave out. " +
+			"The method is GET unless you name another, so nothing changes by accident. Nothing is asked before a change.\n\n" +
+			"Fields become the query of a GET or DELETE, and otherwise a JSON object in the body. With --input they are " +
+			"always the query. KEY[NAME]=VALUE makes an object, and KEY[]=VALUE adds to an array.\n\n" +
+			"The exit code follows the status: 0 for success, 2 for 400, 3 for 404, 4 for 401 and 403, 5 for 409 and 412, " +
+			"and 1 for any other.",
+		Example: `  # List the paths of the API
+  lpmos api /openapi.json --jq '.paths | keys[]'
+  # Read all pages of a list
+  lpmos api machines -f select=rack=r7 --paginate --jq '.machines[].name'
+  # Change a machine's record
+  lpmos api PUT machines/web-01 -f note='new fan' -f 'labels[rack]=r7'
+  # Send a file
+  lpmos api POST tasks --input task.json`,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) == 0 || len(args) > 2 {
+				return &usageError{errors.New("give a path such as machines, after a method if that is not GET")}
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error { return o.run(cmd, node, args) }}
+	f := cmd.Flags()
+	f.StringArrayVarP(&o.text, "raw-field", "f", nil, "a field as `KEY=VALUE`, whose value is text; may be repeated")
+	f.StringArrayVarP(&o.typed, "field", "F", nil, "a field as `KEY=VALUE`, whose value may be JSON such as 5 or true, or @FILE for the text of a file")
+	f.StringVar(&o.input, "input", "", "send this `file` as the body; - is standard input")
+	f.StringArrayVarP(&o.headers, "header", "H", nil, "a header as `NAME:VALUE`; may be repeated")
+	f.BoolVarP(&o.include, "include", "i", false, "print the status and the headers of the answer on standard error")
+	f.BoolVar(&o.paginate, "paginate", false, "get every page of a list, and print one after the other")
+	return cmd
+}
+
+func (o *apiOptions) run(cmd *cobra.Command, node *nodeFlags, args []string) error {
+	req, err := o.request(args)
+	if err != nil {
+		return flagUsage(cmd, err)
+	}
+	if o.input == "-" {
+		req.Body = io.NopCloser(cmd.InOrStdin()) // hides the size of a file that a shell has partly read
+	} else if o.input != "" {
+		file, err := os.Open(o.input)
+		if err != nil {
+			return fmt.Errorf("read the body: %w", err)
+		}
+		defer func() { _ = file.Close() }()
+		req.Body = file
+	}
+	c, err := node.client()
+	if err != nil {
+		return err
+	}
+	for {
+		cursor, err := o.exchange(cmd, c, req)
+		var explained *hinted
+		if errors.As(err, &explained) || err != nil && cmd.Context().Err() != nil {
+			return err
+		}
+		if err != nil {
+			return node.explainLocal(c, unreachable(c, err))
+		}
+		if cursor == "" || cursor == req.Query.Get("cursor") {
+			return nil
+		}
+		req.Query.Set("cursor", cursor)
+	}
+}
+
+// request is complete but for the body that --input names.
+func (o *apiOptions) request(args []string) (client.RawRequest, error) {
+	req, err := parseAPITarget(args)
+	if err != nil {
+		return req, err
+	}
+	switch {
+	case req.Method == http.MethodGet && o.input != "":
+		return req, errors.New("a GET has no body; name the method, as in lpmos api POST PATH --input FILE")
+	case req.Method != http.MethodGet && o.paginate:
+		return req, errors.New("--paginate is only for GET")
+	}
+	fields, err := readAPIFields(o.text, o.typed)
+	if err != nil {
+		return req, err
+	}
+	fieldsAreQuery := o.input != "" || req.Method == http.MethodGet || req.Method == http.MethodDelete
+	if fieldsAreQuery {
+		for _, field := range fields {
+			req.Query.Add(field.key, field.text)
+		}
+	} else if len(fields) > 0 {
+		body, err := apiBody(fields)
+		if err != nil {
+			return req, err
+		}
+		req.Body = bytes.NewReader(body)
+	}
+	req.Header = http.Header{}
+	for _, line := range o.headers {
+		name, value, isHeader := strings.Cut(line, ":")
+		if !isHeader || !shellWord.MatchString(name) || strings.ContainsAny(value, "\r\n") {
+			return req, fmt.Errorf("--header %.60q: write it as NAME:VALUE", line)
+		}
+		req.Header.Add(name, strings.TrimSpace(value))
+	}
+	hasBody := req.Body != nil || o.input != ""
+	if hasBody && req.Header.Get("Content-Type") == "" {
+		req.Header.Set("Content-Type", "application/json")
+	}
+	return req, nil
+}
+
+var apiMethods = []string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete}
+
+// parseAPITarget reads [METHOD] PATH. It takes no host, so that the credential cannot be sent to one.
+func parseAPITarget(args []string) (req client.RawRequest, err error) {
+	req.Method = http.MethodGet
+	if len(args) == 2 {
+		req.Method = strings.ToUpper(args[0])
+	}
+	if !slices.Contains(apiMethods, req.Method) {
+		return req, fmt.Errorf("the method is %s, not %.30q", alternatives(apiMethods), args[0])
+	}
+	target := args[len(args)-1]
+	if target == "" || slices.Contains(apiMethods, target) {
+		return req, errors.New("give a path such as machines")
+	}
+	path, query, _ := strings.Cut(target, "?")
+	if strings.Contains(path, "://") || strings.HasPrefix(path, "//") {
+		return req, errors.New("give a path such as machines, and no URL; --node chooses the node")
+	}
+	req.Path = "/" + strings.TrimPrefix(path, "/")
+	unescaped, err := url.PathUnescape(req.Path)
+	if err != nil {
+		return req, fmt.Errorf("cannot read the path: %w", err)
+	}
+	if slices.Contains(strings.Split(unescaped, "/"), "..") {
+		return req, errors.New("a path cannot contain two dots as a step")
+	}
+	isWhole := strings.HasPrefix(req.Path, "/api/") || slices.Contains([]string{"/openapi.json", "/healthz", "/metrics"}, req.Path)
+	if !isWhole {
+		req.Path = "/api/v1" + req.Path
+	}
+	req.Query, err = url.ParseQuery(query)
+	if err != nil {
+		return req, fmt.Errorf("cannot read the query: %w", err)
+	}
+	return req, nil
+}
+
+// exchange sends the request and prints the answer. With --paginate it returns the cursor of the next page.
+func (o *apiOptions) exchange(cmd *cobra.Command, c *client.Client, req client.RawRequest) (cursor string, err error) {
+	res, err := c.Raw(cmd.Context(), req)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = res.Body.Close() }()
+	if o.include {
+		showHeaders(cmd.ErrOrStderr(), res)
+	}
+	out, refused := cmd.OutOrStdout(), res.StatusCode >= http.StatusMultipleChoices
+	_, isFiltered := out.(*jqWriter)
+	if !refused && !o.paginate && !isFiltered && !isTerminal(out) {
+		_, err := io.Copy(out, res.Body) // it may be an image or a backup
+		return "", err
+	}
+	body, err := io.ReadAll(io.LimitReader(res.Body, maxAPIAnswer+1))
+	if err != nil {
+		return "", fmt.Errorf("read the answer of node %s: %w", c.Name(), err)
+	}
+	if len(body) > maxAPIAnswer {
+		return "", fmt.Errorf("the answer is larger than %s; send it to a file, without --jq and --paginate", size(maxAPIAnswer))
+	}
+	if refused && isFiltered { // the expression was written for another answer
+		return "", apiRefusal(res, body)
+	}
+	if err := printAnswer(out, body); err != nil {
+		return "", err
+	}
+	if refused {
+		return "", apiRefusal(res, body)
+	}
+	var page struct {
+		NextCursor string `json:"next_cursor"`
+	}
+	if o.paginate {
+		_ = json.Unmarshal(body, &page) // what is no page has no next one
+	}
+	return page.NextCursor, nil
+}
+
+func showHeaders(w io.Writer, res *http.Response) {
+	row(w, res.Proto+" "+res.Status)
+	for _, name := range slices.Sorted(maps.Keys(res.Header)) {
+		for _, value := range res.Header[name] {
+			row(w, name+": "+value)
+		}
+	}
+	row(w)
+}
+
+func printAnswer(w io.Writer, body []byte) error {
+	if isTerminal(w) && len(body) > 0 {
+		_, err := fmt.Fprintln(w, harmlessLines(indentedJSON(strings.TrimRight(string(body), "\n"))))
+		return err
+	}
+	_, err := w.Write(body)
+	return err
+}
+
+// apiRefusal is the error for a status that is no success.
+func apiRefusal(res *http.Response, body []byte) error {
+	var problem api.Problem
+	_ = json.Unmarshal(body, &problem) // then the status has to do
+	detail := "HTTP " + res.Status
+	if problem.Detail != "" {
+		detail = problem.Detail + " (" + detail + ")"
+	}
+	err := &client.Error{Problem: *api.NewProblem(res.StatusCode, strings.Map(harmless, detail))}
+	switch {
+	case res.StatusCode < http.StatusBadRequest:
+		return &hinted{err, "redirects are not followed; --include shows where this one leads"}
+	case unknownRequest(err):
+		return &hinted{err, "lpmos api /openapi.json describes the paths, methods and fields"}
+	}
+	return err
+}

@@ -1,0 +1,157 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+)
+
+// sheet collects what a command prints, so that its tables can be arranged before they are written. It is
+// only used at a terminal, or with --columns or --quiet: other output is what scripts have always got.
+type sheet struct {
+	parts []*sheetPart
+}
+
+// sheetPart is either a table with a header, or the text between such tables.
+type sheetPart struct {
+	grid *grid
+	text bytes.Buffer
+}
+
+// isArranged reports whether what is written to w is arranged afterwards. A list may then offer more
+// columns than it has in a pipe.
+func isArranged(w io.Writer) bool {
+	_, arranged := w.(*sheet)
+	return arranged
+}
+
+// header begins a table. The rows that follow belong to it as long as they have as many cells.
+func header(w io.Writer, names ...any) {
+	s, arranged := w.(*sheet)
+	if !arranged {
+		row(w, names...)
+		return
+	}
+	s.parts = append(s.parts, &sheetPart{grid: &grid{names: cellTexts(names)}})
+}
+
+// Write adds text, which ends the table before it.
+func (s *sheet) Write(b []byte) (int, error) {
+	if len(s.parts) == 0 || s.last().grid != nil {
+		s.parts = append(s.parts, &sheetPart{})
+	}
+	return s.last().text.Write(b)
+}
+
+func (s *sheet) last() *sheetPart { return s.parts[len(s.parts)-1] }
+
+// addRow reports whether the cells continue a table.
+func (s *sheet) addRow(cells []string) bool {
+	if len(s.parts) == 0 {
+		return false
+	}
+	g := s.last().grid
+	if g == nil || len(g.names) != len(cells) {
+		return false
+	}
+	g.rows = append(g.rows, cells)
+	return true
+}
+
+// firstGrid returns nil if there is no table.
+func (s *sheet) firstGrid() *grid {
+	for _, part := range s.parts {
+		if part.grid != nil {
+			return part.grid
+		}
+	}
+	return nil
+}
+
+// writeTo wraps the tables to the width, unless that is 0.
+func (s *sheet) writeTo(w io.Writer, width int) error {
+	for _, part := range s.parts {
+		var err error
+		if part.grid != nil {
+			err = part.grid.writeTo(w, width)
+		} else {
+			err = aligned(w, func(w io.Writer) { _, _ = part.text.WriteTo(w) }) // an error comes again at the flush
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// grid is a table with a header.
+type grid struct {
+	names []string
+	rows  [][]string
+
+	mustFit bool // even if words have to be split
+}
+
+// columnName is how --columns spells a header.
+func columnName(header string) string {
+	return strings.NewReplacer(" ", "-", "_", "-").Replace(strings.ToLower(strings.TrimSpace(header)))
+}
+
+// index returns -1 if there is no such column.
+func (g *grid) index(name string) int {
+	exact := slices.Index(g.names, strings.ToUpper(name)) // two labels may differ only in - and _
+	if exact >= 0 {
+		return exact
+	}
+	return slices.IndexFunc(g.names, func(header string) bool { return columnName(header) == columnName(name) })
+}
+
+// column returns the cells below a header.
+func (g *grid) column(i int) []string {
+	cells := make([]string, len(g.rows))
+	for r, row := range g.rows {
+		cells[r] = row[i]
+	}
+	return cells
+}
+
+// keep leaves the columns at these indexes, in this order.
+func (g *grid) keep(indexes []int) {
+	pick := func(cells []string) (picked []string) {
+		for _, i := range indexes {
+			picked = append(picked, cells[i])
+		}
+		return picked
+	}
+	g.names = pick(g.names)
+	for r := range g.rows {
+		g.rows[r] = pick(g.rows[r])
+	}
+}
+
+// choose leaves the columns that --columns names.
+func (g *grid) choose(names []string) error {
+	var indexes []int
+	for _, name := range names {
+		i := g.index(name)
+		if i < 0 {
+			return unknownColumn(name, g.columnNames())
+		}
+		indexes = append(indexes, i)
+	}
+	g.keep(indexes)
+	return nil
+}
+
+func (g *grid) columnNames() (names []string) {
+	for _, header := range g.names {
+		names = append(names, columnName(header))
+	}
+	return names
+}
+
+func unknownColumn(name string, valid []string) error {
+	return &hinted{&usageError{fmt.Errorf("--columns: there is no column %.60q", name)}, "the columns are " + strings.Join(valid, ", ")}
+}
