@@ -20,6 +20,7 @@ import (
 // The folders are named one by one, because static/test stays out.
 //
 //go:embed static/*.html static/*.js static/*.css static/*.svg
+//go:embed static/filter
 //go:embed static/images
 //go:embed static/lib
 //go:embed static/manual

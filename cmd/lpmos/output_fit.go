@@ -21,8 +21,8 @@ const (
 	narrowProse = 20
 	// longestWord is the width above which a word, such as a URL, is split before its neighbours suffer.
 	longestWord = 40
-	// narrowestColumn is where fitting gives up.
-	narrowestColumn = 4
+	// narrowestCell is where fitting gives up.
+	narrowestCell = 4
 )
 
 // tableWidth returns the number of columns of a terminal, and 0 for anything else.
@@ -103,7 +103,7 @@ func (g *grid) widths(width int) []int {
 		widths = append(widths, m.whole)
 		readable = append(readable, m.wrappedTo(narrowProse))
 		wordWide = append(wordWide, m.word)
-		narrowest = append(narrowest, narrowestColumn)
+		narrowest = append(narrowest, narrowestCell)
 	}
 	if width == 0 {
 		return widths

@@ -23,6 +23,8 @@ var machineListing = listing{
 	empty: "There are no machines yet. Netboot one on a network that a node serves, or declare some with lpmos machine import.",
 }
 
+var auditListing = listing{shown: []string{"when", "what"}, empty: "The audit has no such records."}
+
 // listings has the commands that print a list. Each begins its table with header.
 var listings = map[string]listing{
 	"machine list": machineListing,
@@ -48,10 +50,8 @@ var listings = map[string]listing{
 		key:   "address",
 		empty: "No address is in use. lpmos status shows which networks this node serves.",
 	},
-	"audit": {
-		spare: []string{"index"},
-		empty: "The audit has no such records.",
-	},
+	"audit":      auditListing,
+	"audit list": auditListing,
 	"image list": {
 		spare: []string{"imported", "arch", "boots-on", "system", "copies", "used-by"},
 		key:   "name",

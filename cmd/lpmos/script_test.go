@@ -35,6 +35,7 @@ import (
 //	watch NAME FLAGS…    let "lpmos task watch FLAGS…" run, once it has printed a line
 //	watch-machine NAME … let "lpmos watch" run, in the same way
 //	watched NAME PATTERN wait until it has printed a line like this
+//	terminal COLUMNS …   run lpmos on a terminal (script_terminal_test.go)
 //	fleet …              a fleet in memory with a cluster of three (script_fleet_test.go)
 //	rack …               a node in memory whose machines install (script_rack_test.go)
 //	bmc …                a simulated BMC (script_bmc_test.go)
@@ -62,6 +63,7 @@ func runScripts(t *testing.T, dir string) {
 			"bmc":   bmcCommand,
 
 			"certificate": makeCertificate,
+			"terminal":    terminalCommand,
 			"publisher":   publisherCommand,
 			"simulate":    simulateCommand,
 			"receiver":    receiver,

@@ -367,7 +367,12 @@ func taskVerb(node *nodeFlags, verb, short string, do func(*client.Client, conte
 func taskDelete(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "delete TASK", Short: "Delete a task", Args: exactly(1, taskArgument),
 		Example: `  lpmos task delete t-01kd3v7q8w5e2r9t4y6x1z0abc`,
-		RunE:    node.act("deleted", (*client.Client).DeleteTask)}
+		RunE: node.withTask(openTask, func(cmd *cobra.Command, c *client.Client, id string) error {
+			if err := c.DeleteTask(cmd.Context(), id); err != nil {
+				return err
+			}
+			return node.done(cmd.OutOrStdout(), "deleted", id)
+		})}
 }
 
 // taskWatch prints one line per event until it is interrupted.

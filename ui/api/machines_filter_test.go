@@ -18,7 +18,7 @@ func TestFilterCases(t *testing.T) {
 			Machine Machine
 			Task    *Task
 		}
-		Cases []struct{ Query, Matches, Problem string }
+		Cases []struct{ Query, Matches, Problem, Why string }
 	}
 	data, err := os.ReadFile("../filter/testdata/cases.json")
 	if err != nil {
@@ -57,6 +57,9 @@ func TestFilterCases(t *testing.T) {
 		}
 		if got := strings.Join(names, " "); got != c.Matches {
 			t.Errorf("%s matches %q, want %q", c.Query, got, c.Matches)
+		}
+		if got := f.Explain(all); got != c.Why {
+			t.Errorf("%s is explained as %q, want %q", c.Query, got, c.Why)
 		}
 	}
 }

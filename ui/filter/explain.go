@@ -134,6 +134,9 @@ func (t term) unknownLabel(all []Machine) string {
 	keys := slices.Sorted(maps.Keys(found))
 	text := fmt.Sprintf(`there is no field "%s", and no machine has such a label`, t.key)
 	sign, rest := t.split()
+	if bare := strings.TrimLeft(t.key, "–—−"); bare != t.key { // a word processor's minus
+		return fmt.Sprintf("%s; did you mean -%s%s%s?", text, bare, sign, rest)
+	}
 	for _, name := range slices.Concat(keys, fieldNames()) {
 		if len(t.key) > 2 && oneSlip(t.key, name) {
 			return fmt.Sprintf("%s; did you mean %s%s%s?", text, name, sign, rest)

@@ -46,6 +46,7 @@ func FuzzParse(f *testing.F) {
 		expected.Unmet(m)
 		expected.Unmet(Machine{Hardware: &Hardware{Cores: 1, Parts: []HardwareParts{{KindLink, 1, 0}}}})
 		parsed, _ := Parse(query, noLabel)
+		parsed.Explain([]Machine{m, {Labels: map[string]string{"a": "b"}, Hardware: &Hardware{}}})
 		if !parsed.Match(m) || parsed.Check([]Machine{m}) != nil || strings.ContainsAny(query, "*§") {
 			return
 		}

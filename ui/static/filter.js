@@ -5,7 +5,7 @@
 /** @typedef {{values: (m: any, t: any) => any[], bare?: number, whole?: boolean, choices?: string[], noLabel?: boolean}} Field */
 
 const opaque = 4;
-const none = {};
+export const none = {};
 const states = ['expected', 'discovered', 'waiting', 'queued', 'erasing', 'installing', 'installed', 'erased', 'failed', 'lost'];
 const storageStates = ['degraded', 'rebuilding', 'unreported'];
 /** A task speaks for a machine that has not been seen. @type {(m: any, t: any) => any} */
@@ -16,7 +16,7 @@ const addresses = (m) => [m.address?.split('/')[0], m.agent_ip, ...Object.values
 const needsYou = (v) => v.stall || v.question || v.storage?.state === 'degraded' || ['waiting', 'failed', 'lost'].includes(v.phase);
 
 /** @type {Record<string, Field>} */
-const fields = {
+export const fields = {
   name: { bare: 1, values: (m, t) => [m.name || t.network_config?.hostname || t.target_mac] },
   state: { bare: opaque, whole: true, choices: states, values: (m, t) => [either(m, t).phase] },
   label: { bare: 1, values: (m) => Object.keys(m.labels ?? none).map((k) => `${k}=${m.labels[k]}`) },
@@ -60,7 +60,7 @@ function disks(m) {
 /** @typedef {{units: Record<string, number>, tolerance: number}} Scale */
 
 /** @type {Record<string, {values: (m: Machine) => string[], whole: boolean, noLabel: boolean, choices?: string[]}>} */
-const hardwareFields = {
+export const hardwareFields = {
   health: { noLabel: true, whole: true, choices: ['good', 'bad', 'unknown'], values: (m) => [m.health ?? 'unknown'] },
   switch: { noLabel: true, whole: true, values: (m) => (m.hardware?.switches ?? []).flatMap((name) => [name, name.split('.')[0]]) },
   port: { noLabel: true, whole: true, values: (m) => m.hardware?.ports ?? [] },
@@ -76,7 +76,7 @@ const diskSizes = { units: { m: 1e6, g: 1e9, t: 1e12 }, tolerance: 0.03 };
 const linkSpeeds = { units: { m: 1, g: 1e3 }, tolerance: 0 };
 
 /** @type {Record<string, {scale: Scale, example: string, kinds?: string[], amount?: (h: Hardware) => number}>} */
-const quantities = {
+export const quantities = {
   cores: { scale: plain, example: '32', amount: (h) => h.cores },
   dimms: { scale: memorySizes, example: '16 or 16x32G', kinds: ['dimm'] },
   disks: { scale: diskSizes, example: '2 or 2x960G', kinds: ['nvme', 'ssd', 'hdd'] },
@@ -140,14 +140,19 @@ const quoted = /"[^"]*"|'[^']*'/g;
 export function parse(query, rows = []) {
   try {
     if (query.length > 2000) throw new Error('a filter can have at most 2000 characters');
-    const q = query.toLowerCase().replace(/[“”„]/g, '"');
-    if (/["']/.test(q.replace(quoted, ''))) throw new Error('a quotation mark is not closed');
     const all = [...rows];
-    const terms = (q.match(/(?:"[^"]*"|'[^']*'|\S)+/g) ?? []).map((word) => anyTerm(word, all));
+    const terms = wordsOf(query).map((word) => anyTerm(word, all));
     return { match: (m, t) => terms.every((test) => test(m ?? none, t ?? none)), problem: '' };
   } catch (e) {
     return { match: () => false, problem: /** @type {Error} */ (e).message };
   }
+}
+
+/** Splits a query into its words, in lower case. @param {string} query @returns {string[]} */
+export function wordsOf(query) {
+  const q = query.toLowerCase().replace(/[“”„]/g, '"');
+  if (/["']/.test(q.replace(quoted, ''))) throw new Error('a quotation mark is not closed');
+  return q.match(/(?:"[^"]*"|'[^']*'|\S)+/g) ?? [];
 }
 
 /** @param {string} word @param {{machine: any, task: any}[]} rows @returns {Test} */
@@ -200,7 +205,7 @@ function term(word, rows, known) {
 }
 
 /** @param {string} a @param {string} b */
-function oneSlip(a, b) {
+export function oneSlip(a, b) {
   while (a && a[0] === b[0]) [a, b] = [a.slice(1), b.slice(1)];
   while (a && a.at(-1) === b.at(-1)) [a, b] = [a.slice(0, -1), b.slice(0, -1)];
   return a.length <= 1 && b.length <= 1 || a.length === 2 && b === a[1] + a[0];

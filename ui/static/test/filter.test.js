@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { parse } from '../filter.js';
+import { explain } from '../filter/explain.js';
 
 const { rows, cases } = JSON.parse(readFileSync(new URL('../../filter/testdata/cases.json', import.meta.url), 'utf8'));
 
@@ -9,7 +10,8 @@ test('the page filters like the node', () => {
   for (const want of cases) {
     const { match, problem } = parse(want.query, rows);
     const matches = rows.filter((r) => match(r.machine, r.task)).map((r) => r.machine.name).join(' ');
-    assert.deepEqual({ query: want.query, matches, problem }, { matches: '', problem: '', ...want });
+    const why = explain(want.query, rows);
+    assert.deepEqual({ query: want.query, matches, problem, why }, { matches: '', problem: '', why: '', ...want });
   }
 });
 
