@@ -19,9 +19,15 @@ func prepareOutputOf(cmd *cobra.Command, node *nodeFlags) {
 	for _, sub := range cmd.Commands() {
 		prepareOutputOf(sub, node)
 	}
+	if !cmd.Runnable() {
+		return
+	}
 	run := cmd.RunE
 	if run == nil {
-		return
+		run = func(cmd *cobra.Command, args []string) error {
+			cmd.Run(cmd, args)
+			return nil
+		}
 	}
 	list := listFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

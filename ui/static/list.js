@@ -185,11 +185,18 @@ export class List {
   #empty() {
     if ($('empty').hidden) return;
     const { store, why, listHash } = this.app, loading = !store.known;
-    keep($('empty'), [loading, listHash, why()], () => {
+    keep($('empty'), [loading, listHash, why(), store.coming, store.rows.size], () => {
       if (loading) return h('p', null, text.empty.loading);
-      if (this.look.q) return [h('p', null, 'No machine matches this filter.'), h('a', { href: this.hash({ q: '' }) }, 'Clear the filter')];
+      if (this.look.q) return [h('p', null, 'No machine matches this filter.'), this.#whyEmpty(), h('a', { href: this.hash({ q: '' }) }, 'Clear the filter')];
       return welcome(why());
     });
+  }
+
+  /** The paragraph is filled in once the module that explains filters has arrived. */
+  #whyEmpty() {
+    const { store } = this.app, query = this.look.q, reason = h('p', { id: 'why-empty' });
+    if (!store.coming) import('./filter/explain.js').then(({ explain }) => setText(reason, explain(query, store.rows.values())), () => {});
+    return reason;
   }
 }
 
