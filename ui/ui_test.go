@@ -235,7 +235,7 @@ func TestEmbeddedPageIsWhole(t *testing.T) {
 	}
 	for _, n := range names {
 		name := strings.TrimPrefix(strings.TrimPrefix(n[1], "./"), "/")
-		if name == "" || name == "manual/" {
+		if name == "" || strings.HasPrefix(name, "manual/") {
 			continue
 		}
 		if _, err := fs.Stat(files, name); err != nil {

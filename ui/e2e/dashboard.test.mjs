@@ -59,7 +59,7 @@ test('the first load is small and asks no other host', async (t) => {
   await cdp.send('Network.enable');
   cdp.on('Network.loadingFinished', (e) => { bytes += e.encodedDataLength; });
   page.on('request', (q) => urls.push(q.url()));
-  await page.goto(url, { waitUntil: 'networkidle' });
+  await page.goto(`${url}#/`, { waitUntil: 'networkidle' });
   await live(page);
   t.diagnostic(`${urls.length} requests, ${bytes} bytes with headers`);
   assert.ok(urls.length <= 20, urls.join('\n'));
@@ -90,7 +90,7 @@ test('a reconnect keeps search, scroll, focus and typed text', async (t) => {
   const where = () => page.evaluate(() => ({ y: scrollY, focus: document.activeElement.closest('tr')?.dataset.key, hash: location.hash }));
   const there = await where();
   assert.ok(there.y > 0 && there.focus, JSON.stringify(there));
-  await page.click('#new-task');
+  await page.keyboard.press('n'); // a click would scroll to the button
   await page.fill('#f-target_mac', '52:54:00:aa');
   const again = page.waitForSelector('body:not([data-link=live])', { state: 'attached' });
   await node.run('offline');

@@ -9,7 +9,7 @@ await styles('list/parts.css');
 
 /** @param {HTMLButtonElement} button @param {() => HTMLElement} content is asked each time that it opens */
 export function opensPanel(button, content) {
-  const panel = h('div.menu.list-panel', { popover: 'auto', role: 'dialog', aria: { label: button.textContent } });
+  const panel = h('div.menu.list-panel', { popover: 'auto', role: 'dialog', tabIndex: -1, aria: { label: button.textContent } });
   $('main').append(panel);
   button.popoverTargetElement = panel;
   panel.addEventListener('beforetoggle', (/** @type {ToggleEvent} */ e) => {
