@@ -219,12 +219,12 @@ func (n *node) openServers(examine func(context.Context) api.DoctorReport) error
 	n.power = power.New(power.Config{Cluster: state, Secret: n.member.Identity.Secret, Contact: n.agents.LastContact, Asked: boot.asked, Leased: boot.leased, Log: n.log})
 	n.discover = &discover.Service{Power: n.power, Region: cfg.Region, NewID: newMachineID}
 	fetcher := images.NewFetcher(cfg.FetchPrefixes())
-	n.hooks = &webhook.Sender{Cluster: state, Secret: n.member.Identity.Secret, Transport: fetcher.Transport(), Log: n.log}
+	n.hooks = &webhook.Sender{Cluster: state, Secret: n.member.Identity.Secret, Transport: fetcher.Transport(), Guard: fetcher.Refuses, Log: n.log}
 	n.consoles = console.New(state, consoleAdapter{n.power})
 	n.power.Booting, n.power.Crowded = n.consoles.RecordBoot, n.consoles.Yield
 	n.page, err = ui.New(ui.Config{
 		API: api.Config{
-			Cluster: clusterAdapter{state}, Images: imageAdapter{n.store, fetcher}, ImageData: n.replica.Handler(), SealWebhook: n.hooks.Seal, BMCs: n.power, Discoverer: n.discover,
+			Cluster: clusterAdapter{state}, Images: imageAdapter{n.store, fetcher}, ImageData: n.replica.Handler(), Webhooks: n.hooks, BMCs: n.power, Discoverer: n.discover,
 			Catalog:   catalogAdapter{cfg.Catalog, cfg.CatalogMirror, imageAdapter{n.store, fetcher}},
 			Sightings: boot, Leases: boot, Contact: n.agents, Membership: memberAdapter{n.member}, Examine: examine,
 			Name: cfg.Name, Region: cfg.Region, Version: n.version, Holdings: state.Status, CheckDHCP: checkMachineOptions, Signer: n.grants.signer,

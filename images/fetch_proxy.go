@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -40,6 +41,24 @@ func (r *route) RoundTrip(req *http.Request) (*http.Response, error) {
 		return nil, fmt.Errorf("through the proxy %s: %w", proxy.Host, err)
 	}
 	return resp, nil
+}
+
+// Refuses says beforehand why a request to the URL would not be made, as far as this node can tell
+// without connecting. A name that cannot be looked up now is not refused.
+func (f *Fetcher) Refuses(ctx context.Context, u *url.URL) error {
+	if proxy, err := f.proxy(u); err == nil && proxy != nil {
+		return f.mayAskFor(ctx, u.Hostname())
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookupWait)
+	defer cancel()
+	addresses, _ := f.resolver.LookupNetIP(ctx, "ip", u.Hostname())
+	var refusal error
+	for _, ip := range addresses {
+		if refusal = f.mayReach(ip); refusal == nil {
+			break // a request tries every address
+		}
+	}
+	return refusal
 }
 
 // ownNames are names of the local host and of cloud metadata services.

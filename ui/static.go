@@ -23,6 +23,7 @@ import (
 //go:embed static/filter
 //go:embed static/images
 //go:embed static/lib
+//go:embed static/settings
 //go:embed static/manual
 //go:embed static/overview
 //go:embed static/list

@@ -16,9 +16,12 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
+	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/trust"
@@ -40,7 +43,18 @@ type Sender struct {
 	Cluster   *consensus.Node
 	Secret    trust.Secret
 	Transport http.RoundTripper // decides which addresses may be dialled
-	Log       *slog.Logger
+	// Guard tells beforehand what Transport would refuse.
+	Guard func(context.Context, *url.URL) error
+	Log   *slog.Logger
+}
+
+// Refuses says why nothing would be sent to a URL.
+func (s *Sender) Refuses(ctx context.Context, u *url.URL) error { return s.Guard(ctx, u) }
+
+// Test sends a request that is no change, once, from this node. It returns the status of the answer, or 0.
+func (s *Sender) Test(ctx context.Context, w *fleet.Webhook, by string) (int, error) {
+	test := &fleet.Change{Type: "webhook.test", At: time.Now().UTC(), By: by, Name: w.Name, Text: by + " tested webhook " + w.Name}
+	return s.post(ctx, w.Sealed, "test_"+rand.Text(), test)
 }
 
 // Seal makes a signing key for a URL. It returns both encrypted for the log, and the key for the receiver.
@@ -87,10 +101,16 @@ func (s *Sender) drain(ctx context.Context, name string, sealed []byte) {
 		}
 		note := fleet.NoteDelivery{Name: name, Delivered: w.Delivered}
 		var err error
-		for _, c := range changes[:min(len(changes), perEntry)] {
-			if !s.stillWanted(name, sealed) {
+		sent, choice := 0, w.Choice()
+		for _, c := range changes {
+			if !choice.Wants(c) {
+				note.Delivered = c.Seq
+				continue
+			}
+			if sent == perEntry || !s.stillWanted(w) {
 				break
 			}
+			sent++
 			err = s.send(ctx, sealed, c)
 			if err != nil {
 				note.Problem = err.Error()
@@ -98,7 +118,7 @@ func (s *Sender) drain(ctx context.Context, name string, sealed []byte) {
 			}
 			note.Delivered, backoff = c.Seq, 0
 		}
-		if !s.stillWanted(name, sealed) {
+		if !s.stillWanted(w) {
 			return // what the old URL did says nothing about a new one
 		}
 		if note.Delivered != w.Delivered || note.Problem != w.Problem {
@@ -112,29 +132,36 @@ func (s *Sender) drain(ctx context.Context, name string, sealed []byte) {
 	}
 }
 
-// stillWanted reports whether the webhook still exists with this URL and key.
-func (s *Sender) stillWanted(name string, sealed []byte) bool {
+// stillWanted reports whether the webhook still exists with this URL, key and choice.
+func (s *Sender) stillWanted(was *fleet.Webhook) bool {
 	var w *fleet.Webhook
-	s.Cluster.View(func(st *fleet.State) { w = st.Webhook(name) })
-	return w != nil && bytes.Equal(w.Sealed, sealed)
+	s.Cluster.View(func(st *fleet.State) { w = st.Webhook(was.Name) })
+	return w != nil && bytes.Equal(w.Sealed, was.Sealed) && slices.Equal(w.Events, was.Events)
 }
 
 func (s *Sender) send(ctx context.Context, sealed []byte, c *fleet.Change) error {
+	// After a restore, numbers are used again; with the time, ids are not.
+	_, err := s.post(ctx, sealed, fmt.Sprintf("chg_%d_%d", c.Seq, c.At.UnixMilli()), c)
+	return err
+}
+
+// post returns the status of the answer, or 0. Its error holds nothing else of the answer.
+func (s *Sender) post(ctx context.Context, sealed []byte, id string, c *fleet.Change) (int, error) {
 	plain, err := s.Secret.Open(purpose, sealed)
 	if err != nil || len(plain) < keyBytes {
-		return errors.New("its URL was encrypted with a cluster secret that is gone; add the webhook again")
+		return 0, errors.New("its URL was encrypted with a cluster secret that is gone; add the webhook again")
 	}
-	// After a restore, numbers are used again; with the time, ids are not.
-	id := fmt.Sprintf("chg_%d_%d", c.Seq, c.At.UnixMilli())
 	body, err := json.Marshal(map[string]any{"id": id, "type": c.Type, "timestamp": c.At, "data": c})
 	if err != nil {
-		return err
+		return 0, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	var answered atomic.Bool
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotFirstResponseByte: func() { answered.Store(true) }})
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, string(plain[keyBytes:]), bytes.NewReader(body))
 	if err != nil {
-		return withoutURL(err)
+		return 0, withoutURL(err)
 	}
 	now := strconv.FormatInt(time.Now().Unix(), 10)
 	signature := hmac.New(sha256.New, plain[:keyBytes])
@@ -143,15 +170,18 @@ func (s *Sender) send(ctx context.Context, sealed []byte, c *fleet.Change) error
 		"Webhook-Timestamp": {now}, "Webhook-Signature": {"v1," + base64.StdEncoding.EncodeToString(signature.Sum(nil))}}
 	client := http.Client{Transport: s.Transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	resp, err := client.Do(req)
+	if err != nil && answered.Load() && ctx.Err() == nil {
+		return 0, errors.New("its answer is not valid HTTP") // the error quotes the answer
+	}
 	if err != nil {
-		return withoutURL(err)
+		return 0, withoutURL(err)
 	}
 	defer resp.Body.Close()
 	_, _ = io.CopyN(io.Discard, resp.Body, 64<<10) // only the status counts
 	if resp.StatusCode/100 != 2 {
-		return fmt.Errorf("it answered %d %s", resp.StatusCode, http.StatusText(resp.StatusCode))
+		return resp.StatusCode, fmt.Errorf("it answered %d %s", resp.StatusCode, http.StatusText(resp.StatusCode))
 	}
-	return nil
+	return resp.StatusCode, nil
 }
 
 // withoutURL keeps the URL, which may hold a token, out of an error.

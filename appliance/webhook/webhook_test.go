@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
@@ -109,6 +110,77 @@ func TestProblemsDoNotShowTheURL(t *testing.T) {
 	sealed, _ := s.Seal(receiver.URL + "/hunter2")
 	if err := s.send(t.Context(), sealed, &fleet.Change{}); err == nil || strings.Contains(err.Error()+string(sealed), "hunter2") {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestOnlyTheChosenEventsAreSent(t *testing.T) {
+	t.Parallel()
+	n := consensustest.Open(t, consensustest.Config(t.TempDir()))
+	do := func(b fleet.Body) any {
+		result, err := n.Propose(t.Context(), b)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return result
+	}
+	received := make(chan string, 100)
+	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		var got struct{ Data fleet.Change }
+		_ = json.NewDecoder(r.Body).Decode(&got) // what is unreadable has no kind
+		received <- got.Data.Kind
+	}))
+	defer receiver.Close()
+	s := &Sender{Cluster: n, Secret: trust.NewSecret(), Transport: receiver.Client().Transport, Log: slog.New(slog.DiscardHandler)}
+	sealed, _ := s.Seal(receiver.URL)
+	do(fleet.RaiseLevel{Level: fleet.Level})
+	do(fleet.PutWebhook{Name: "chat", Sealed: sealed, Events: []string{"failures", "finished"}})
+	do(consensustest.Image())
+	consensustest.Server(0, do)
+	consensustest.Install(0, 0, do)
+	s.drain(t.Context(), "chat", sealed)
+	if len(received) != 1 || <-received != "task.installed" {
+		t.Errorf("an install was not one request about its end; %d more were received", len(received))
+	}
+	n.View(func(st *fleet.State) {
+		if left := st.ChangesAfter(st.Webhook("chat").Delivered); len(left) > 0 {
+			t.Errorf("%d changes that were not chosen are kept", len(left))
+		}
+	})
+}
+
+func TestATestIsSignedAndTellsOnlyTheStatus(t *testing.T) {
+	t.Parallel()
+	for answer, want := range map[string]struct {
+		status  int
+		problem string
+	}{
+		"HTTP/1.1 202 Accepted\r\n\r\nprivate":             {202, "<nil>"},
+		"HTTP/1.1 403 private\r\n\r\nprivate":              {403, "it answered 403 Forbidden"},
+		"private words\r\n":                                {0, "its answer is not valid HTTP"},
+		"HTTP/1.1 302 Found\r\nLocation: :private\r\n\r\n": {0, "its answer is not valid HTTP"},
+	} {
+		signed := make(chan [2]string, 1)
+		receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			body, _ := io.ReadAll(r.Body)
+			signed <- [2]string{r.Header.Get("webhook-id") + "." + r.Header.Get("webhook-timestamp") + "." + string(body), r.Header.Get("webhook-signature")}
+			if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
+				_, _ = io.WriteString(conn, answer)
+				_ = conn.Close()
+			}
+		}))
+		s := &Sender{Secret: trust.NewSecret(), Transport: receiver.Client().Transport}
+		sealed, secret := s.Seal(receiver.URL)
+		status, err := s.Test(t.Context(), &fleet.Webhook{Name: "chat", Sealed: sealed}, "anna")
+		receiver.Close()
+		if status != want.status || fmt.Sprint(err) != want.problem {
+			t.Fatalf("%q gives %d and %v, want %v", answer, status, err, want)
+		}
+		key, _ := base64.StdEncoding.DecodeString(strings.TrimPrefix(secret, "whsec_"))
+		got, mac := <-signed, hmac.New(sha256.New, key)
+		mac.Write([]byte(got[0]))
+		if got[1] != "v1,"+base64.StdEncoding.EncodeToString(mac.Sum(nil)) || !strings.Contains(got[0], `"type":"webhook.test"`) {
+			t.Errorf("%q is no signed test", got)
+		}
 	}
 }
 

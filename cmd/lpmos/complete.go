@@ -61,6 +61,7 @@ func completeValues(root *cobra.Command, node *nodeFlags) {
 		"webhook NAME":         namesAt(node, (*client.Client).Webhooks, func(w api.Webhook) string { return w.Name }),
 		"expectation NAME":     namesAt(node, (*client.Client).Expectations, func(e api.Expectation) string { return e.Name }),
 		"--interface":          interfaceNames,
+		"webhook --events":     oneOf(eventGroupNames()...),
 		"--old-data":           oneOf("keep", "erase"),
 		"--second-approver":    oneOf("cap", "always", "never"),
 		"lease --format":       oneOf(slices.Collect(maps.Keys(leaseFormats))...),

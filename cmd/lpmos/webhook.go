@@ -1,51 +1,171 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"net/http"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
+const eventsUsage = "send only these `EVENTS`, with commas between them, or all; lpmos webhook events lists them"
+
 func webhookCommand(node *nodeFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "webhook", Short: "Send every change to other programs"}
-	add := &cobra.Command{Use: "add NAME URL", Short: "Add a webhook, or give it a new URL and secret", Args: cobra.ExactArgs(2),
+	cmd := &cobra.Command{Use: "webhook", Short: "Tell other programs about changes, such as failed installs"}
+	list := listCommand(node, "List webhooks and what they have yet to receive", (*client.Client).Webhooks, showWebhooks)
+	list.Example = `  lpmos webhook list`
+	remove := &cobra.Command{Use: "delete NAME", Short: "Delete a webhook", Args: exactly(1, "a webhook's name"),
+		Example: `  lpmos webhook delete cmdb`,
+		RunE:    node.act("deleted", (*client.Client).DeleteWebhook)}
+	cmd.AddCommand(webhookAdd(node), webhookSet(node), webhookTest(node), webhookEvents(node), list, remove)
+	return cmd
+}
+
+func showWebhooks(w io.Writer, hooks []api.Webhook) {
+	// Scripts that know no choice of events get the columns that they know.
+	columns := 5
+	if slices.ContainsFunc(hooks, func(h api.Webhook) bool { return len(h.Events) > 0 }) {
+		columns++
+	}
+	header(w, []any{"NAME", "HOST", "WAITING", "MISSED", "PROBLEM", "EVENTS"}[:columns]...)
+	for _, h := range hooks {
+		row(w, []any{h.Name, h.Host, h.Waiting, h.Missed, h.Problem, chosenEvents(h)}[:columns]...)
+	}
+}
+
+func chosenEvents(h api.Webhook) string { return cmp.Or(strings.Join(h.Events, ","), fleet.AllEvents) }
+
+// givenEvents returns the words of --events, or nil if the flag is absent.
+func givenEvents(cmd *cobra.Command, given []string) ([]string, error) {
+	var words []string
+	for _, word := range given {
+		words = append(words, strings.Fields(word)...)
+	}
+	if cmd.Flags().Changed("events") && len(words) == 0 {
+		return nil, &usageError{fmt.Errorf("--events is empty; give %s, or some that lpmos webhook events lists", fleet.AllEvents)}
+	}
+	return words, nil
+}
+
+func webhookAdd(node *nodeFlags) *cobra.Command {
+	var given []string
+	cmd := &cobra.Command{Use: "add NAME URL", Short: "Add a webhook, or give it a new URL and secret", Args: exactly(2, "a name and a URL"),
+		Long: "Adds a webhook, which is sent one signed POST for each change, and prints the secret that verifies the signatures. " +
+			"Without --events, a new webhook is sent everything, and one that exists keeps its choice.",
 		Example: `  # Send every change to an inventory system
-  lpmos webhook add cmdb https://cmdb.example.net/lpmos`,
+  lpmos webhook add cmdb https://cmdb.example.net/lpmos
+  # Send only failures and finished installs
+  lpmos webhook add chat https://bot.example.net/lpmos --events failures,finished`,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			hook, err := c.PutWebhook(cmd.Context(), args[0], args[1])
+			events, err := givenEvents(cmd, given)
 			if err != nil {
 				return err
+			}
+			hook, err := c.PutWebhook(cmd.Context(), args[0], args[1], events...)
+			if err != nil {
+				return err
+			}
+			if hook.Problem != "" {
+				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: nothing will be sent to %s: %s\n", hook.Host, hook.Problem)
 			}
 			return node.print(cmd.OutOrStdout(), hook, func(w io.Writer) {
-				fmt.Fprintf(w, "Changes are now sent to %s; lpmos webhook list shows whether they arrive.\n", hook.Host)
-				fmt.Fprintf(w, "This secret verifies their signatures, and is not shown again:\n%s\n", hook.Secret)
+				_, _ = fmt.Fprintf(w, "%s\nThis secret verifies their signatures, and is not shown again:\n%s\n", whatIsSent(hook), hook.Secret)
 			})
 		})}
-	list := &cobra.Command{Use: "list", Short: "List webhooks and what they have yet to receive", Args: cobra.NoArgs,
-		Example: `  lpmos webhook list`,
-		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-			hooks, err := c.Webhooks(cmd.Context())
+	cmd.Flags().StringSliceVar(&given, "events", nil, eventsUsage)
+	return cmd
+}
+
+func whatIsSent(hook api.Webhook) string {
+	changes := "Changes"
+	if len(hook.Events) > 0 {
+		changes = "The chosen changes (" + chosenEvents(hook) + ")"
+	}
+	if hook.Problem != "" {
+		return fmt.Sprintf("%s wait until fetch_from allows %s, or the webhook gets another URL.", changes, hook.Host)
+	}
+	return fmt.Sprintf("%s are now sent to %s; lpmos webhook list shows whether they arrive.", changes, hook.Host)
+}
+
+func webhookSet(node *nodeFlags) *cobra.Command {
+	var given []string
+	cmd := &cobra.Command{Use: "set NAME --events EVENTS", Short: "Choose a webhook's events; its URL and secret stay", Args: exactly(1, "a webhook's name"),
+		Example: `  # Failures, and one request when a batch has ended
+  lpmos webhook set chat --events failures,batches
+  # Everything again
+  lpmos webhook set chat --events all`,
+		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			events, err := givenEvents(cmd, given)
 			if err != nil {
 				return err
 			}
-			return node.print(cmd.OutOrStdout(), hooks, func(w io.Writer) {
-				header(w, "NAME", "HOST", "WAITING", "MISSED", "PROBLEM")
-				for _, h := range hooks {
-					row(w, h.Name, h.Host, h.Waiting, h.Missed, h.Problem)
-				}
-			})
-		})}
-	remove := &cobra.Command{Use: "delete NAME", Short: "Delete a webhook", Args: cobra.ExactArgs(1),
-		Example: `  lpmos webhook delete cmdb`,
-		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			if err := c.DeleteWebhook(cmd.Context(), args[0]); err != nil {
+			if events == nil {
+				return &usageError{fmt.Errorf("nothing to change in webhook %s: give --events, or a new URL with lpmos webhook add", args[0])}
+			}
+			hook, err := c.ChooseWebhookEvents(cmd.Context(), args[0], events)
+			if err != nil {
 				return err
 			}
-			return node.done(cmd.OutOrStdout(), "deleted", args[0])
+			return node.print(cmd.OutOrStdout(), hook, func(w io.Writer) { row(w, "changed", hook.Name, "events: "+chosenEvents(hook)) })
 		})}
-	cmd.AddCommand(add, list, remove)
+	cmd.Flags().StringSliceVar(&given, "events", nil, eventsUsage)
 	return cmd
+}
+
+func webhookTest(node *nodeFlags) *cobra.Command {
+	return &cobra.Command{Use: "test NAME", Short: "Send a webhook one signed request, and show what came of it", Args: exactly(1, "a webhook's name"),
+		Long: "Has the node send one request of the type webhook.test, whatever events are chosen. It is signed like any other, " +
+			"and is not repeated. The command fails unless the receiver answers with a 2xx status.",
+		Example: `  lpmos webhook test chat`,
+		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			test, err := c.TestWebhook(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			if !test.Delivered {
+				return fmt.Errorf("the test of webhook %s from node %s to %s failed: %s", args[0], test.Node, test.Host, test.Problem)
+			}
+			return node.print(cmd.OutOrStdout(), test, func(w io.Writer) {
+				row(w, "delivered", args[0], fmt.Sprintf("%s answered node %s with %d %s", test.Host, test.Node, test.Status, http.StatusText(test.Status)))
+			})
+		})}
+}
+
+func webhookEvents(node *nodeFlags) *cobra.Command {
+	return &cobra.Command{Use: "events", Short: "List the events that a webhook can choose", Args: cobra.NoArgs,
+		Long: "Lists the words that --events takes: groups, and the types of single events. One kind of audit record is chosen as " +
+			"audit:KIND, with a kind from lpmos audit kinds. SUBJECT.* stands for all types or kinds of a subject, as in 'task.*'.",
+		Example: `  lpmos webhook events`,
+		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			events, err := c.WebhookEvents(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return node.print(cmd.OutOrStdout(), events, func(w io.Writer) {
+				header(w, "EVENT", "SENT WHEN")
+				for _, group := range events.Groups {
+					row(w, group.Name, group.Text)
+				}
+				for _, changeType := range events.Types {
+					row(w, changeType, "A change has this type")
+				}
+				row(w, "audit:KIND", "The audit gets a record of this kind; see lpmos audit kinds")
+			})
+		})}
+}
+
+// eventGroupNames completes --events.
+func eventGroupNames() []string {
+	names := []string{fleet.AllEvents}
+	for _, group := range fleet.EventGroups() {
+		names = append(names, group.Name)
+	}
+	return names
 }

@@ -51,6 +51,8 @@ var currentWording = wording{
 		"profile.created":     "{by} created profile {profile}, which [erases|erases a disk][!erases|erases nothing]",
 		"profile.removed":     "{by} removed profile {profile}",
 
+		"webhook.events_chosen": "{by} chose [!events|all ][events|the ]events for webhook {webhook}[events|: {events}]",
+
 		"expectation.saved":         "{by} saved expectation {expectation}: {expect:quoted} of the machines {select:quoted}",
 		"expectation.deleted":       "{by} deleted expectation {expectation}",
 		"machine.hardware_accepted": "{by} accepted hardware that is not as expected: {unmet:;}",

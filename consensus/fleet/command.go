@@ -249,6 +249,7 @@ var bodies = map[string]Body{
 	"put_webhook":     PutWebhook{},
 	"delete_webhook":  DeleteWebhook{},
 	"note_delivery":   NoteDelivery{},
+	"choose_events":   ChooseEvents{},
 
 	"put_reservations": PutReservations{},
 

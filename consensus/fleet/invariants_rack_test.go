@@ -63,7 +63,8 @@ func anyRackBody(t *rapid.T, r *rig) Body {
 	case 8:
 		return oneOf[Body](t, "preset", PutPreset{Preset{Name: name}}, PutPreset{Preset{Name: name, Default: true}}, DeletePreset{name})
 	}
-	return oneOf[Body](t, "webhook", PutWebhook{Name: name}, NoteDelivery{Name: name, Delivered: r.index}, DeleteWebhook{name})
+	return oneOf[Body](t, "webhook", PutWebhook{Name: name}, NoteDelivery{Name: name, Delivered: r.index}, DeleteWebhook{name},
+		ChooseEvents{name, []string{"failures"}})
 }
 
 func anyEdit(t *rapid.T, machine, fresh string) MachineEdit {

@@ -58,7 +58,7 @@ func LevelOf(b Body) int {
 	case DescribeImage, PutFirmwareKey, Checkpoint, PutMachines, ServeAddresses, NotePresence, PutPreset, DeletePreset, CreateBatch, DecideBatch, PutWebhook, DeleteWebhook, NoteDelivery,
 		PutBMC, PutBMCNetwork, DeleteBMCNetwork, AskPower, NotePower, OpenConsole:
 		return LevelRacks
-	case ScanAgain, SetEveryBoot, EndEveryBoot:
+	case ScanAgain, SetEveryBoot, EndEveryBoot, ChooseEvents:
 		return LevelConsent
 	}
 	return LevelFirst

@@ -157,6 +157,8 @@ func writeLog(t *testing.T, name string) {
 	eraseInLog(r, do)
 	layoutInLog(r, do)
 	storageInLog(r, do)
+	do(PutWebhook{Name: "pager", Host: "pager.example", Sealed: []byte{3}, Events: []string{"failures"}})
+	do(ChooseEvents{Name: "pager", Events: []string{"failures", "task.*"}})
 	if err := errors.Join(os.WriteFile(name+".jsonl", out.Bytes(), 0o644), os.WriteFile(name+".snapshot", snapshotOf(t, r.s), 0o644)); err != nil {
 		t.Fatal(err)
 	}

@@ -54,6 +54,8 @@ type PutPolicy struct {
 	Power            *PowerPolicy  `json:",omitempty"` // nil keeps the current values
 	ConfirmShutdowns *bool         `json:",omitempty"` // nil keeps the current value
 	By               string
+	// IfChangedAt, if set, is the ChangedAt of the policy that the change was made from.
+	IfChangedAt *time.Time `json:",omitempty"`
 }
 
 // Policy returns the current policy, with defaults filled in.
@@ -75,7 +77,18 @@ func (s *State) CheckApprovalLife(life time.Duration) error {
 	return s.CheckLevel(LevelRacks, "change how long approvals last")
 }
 
+// CheckPolicyUnchanged refuses a change that would undo another, which its author has not seen.
+func (s *State) CheckPolicyUnchanged(seen *time.Time) error {
+	if p := s.Policy(); seen != nil && !seen.Equal(p.ChangedAt) {
+		return refuse(Precondition, "nothing was saved: the policy has been changed since it was read; look at it again")
+	}
+	return nil
+}
+
 func (b PutPolicy) apply(s *State, c Command) (any, error) {
+	if err := s.CheckPolicyUnchanged(b.IfChangedAt); err != nil && s.level >= LevelConsent {
+		return nil, err
+	}
 	b.By = c.by(b.By)
 	if s.level < LevelRacks {
 		b.Power = nil // older nodes do not see it

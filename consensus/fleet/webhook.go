@@ -13,11 +13,13 @@ import (
 // Changes wait in the state until every webhook has received them, so a new leader continues where
 // the old one stopped.
 
-// Webhook is a URL that is sent every change.
+// Webhook is a URL that is sent changes.
 type Webhook struct {
 	Name   string `json:"name"`
 	Host   string `json:"host"`   // of the URL, to show
 	Sealed []byte `json:"sealed"` // the URL, which often holds a token, and the signing key
+	// Events are the words of its choice. Without any it is sent every change.
+	Events []string `json:"events,omitempty"`
 
 	Delivered uint64 `json:"delivered"`        // it needs no change up to this Seq
 	Missed    uint64 `json:"missed,omitempty"` // changes that were dropped before it took them
@@ -48,6 +50,7 @@ type (
 	PutWebhook struct {
 		Name, Host string
 		Sealed     []byte
+		Events     []string `json:",omitempty"` // as in ChooseEvents; none keeps the choice
 	}
 
 	// DeleteWebhook deletes a webhook.
@@ -88,12 +91,15 @@ func (b PutWebhook) apply(s *State, c Command) (any, error) {
 	case !ValidName(b.Name):
 		return nil, invalid("name", "%.70q is not a name: use lower-case letters, digits, dots and dashes", b.Name)
 	case old != nil:
-		w.Delivered, w.Missed = old.Delivered, old.Missed
+		w.Delivered, w.Missed, w.Events = old.Delivered, old.Missed, old.Events
 	case len(s.webhooks) >= maxWebhooks:
 		return nil, refuse(Conflict, "the limit of %d webhooks has been reached; delete one first", maxWebhooks)
 	}
 	s.putWebhook(&w)
 	s.record(c, AuditRecord{}, fact{"webhook.set", args{"webhook": w.Name, "host": w.Host}})
+	if len(b.Events) > 0 && s.level >= LevelConsent {
+		s.chooseEvents(c, w, b.Events)
+	}
 	return nil, nil
 }
 

@@ -207,8 +207,8 @@ type Config struct {
 	OnImport func(ImportProgress)
 	Logger   *slog.Logger
 
-	// SealWebhook, if set, makes a secret for a URL, and encrypts both for the log.
-	SealWebhook func(url string) (sealed []byte, secret string)
+	// Webhooks is nil on a node that sends none.
+	Webhooks Webhooks
 
 	// CheckDHCP, if set, says what is wrong with a machine's DHCP options.
 	CheckDHCP func(options map[string]string) error

@@ -29,7 +29,25 @@ type ErasePolicy struct {
 
 type policyOut struct{ Body ErasePolicy }
 
-type policyIn struct{ Body PolicyRequest }
+type policyIn struct {
+	IfChangedAt string `query:"if_changed_at" maxLength:"64" doc:"The changed_at of the policy as it was read, or never if it had none. The answer is 412 if the policy has been changed since"`
+	Body        PolicyRequest
+}
+
+// seen returns IfChangedAt as a time, or nil if it was not given.
+func (in *policyIn) seen() (*time.Time, error) {
+	switch in.IfChangedAt {
+	case "":
+		return nil, nil
+	case "never":
+		return &time.Time{}, nil
+	}
+	at, err := time.Parse(time.RFC3339, in.IfChangedAt)
+	if err != nil {
+		return nil, NewProblem(http.StatusBadRequest, "if_changed_at has to be the policy's changed_at, or never")
+	}
+	return &at, nil
+}
 
 func (s *Server) policyRoutes() {
 	route(s, http.MethodPost, "/machines/{id}/protect", 200, auth.Operator, "Protect a machine from installs and removal", s.protect(true))
@@ -71,8 +89,16 @@ func (s *Server) getPolicy(context.Context, *nothing) (*policyOut, error) {
 
 func (s *Server) putPolicy(ctx context.Context, in *policyIn) (*policyOut, error) {
 	life := time.Duration(in.Body.ApprovalLifeMinutes) * time.Minute
-	var err error
-	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckApprovalLife(life) })
+	seen, err := in.seen()
+	if err != nil {
+		return nil, err
+	}
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		err = st.CheckApprovalLife(life)
+		if err == nil && st.Level() < fleet.LevelConsent { // from then on the rule compares
+			err = st.CheckPolicyUnchanged(seen)
+		}
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +106,7 @@ func (s *Server) putPolicy(ctx context.Context, in *policyIn) (*policyOut, error
 	if err != nil {
 		return nil, err
 	}
-	_, err = s.cfg.Cluster.Propose(ctx, fleet.PutPolicy{ConfirmShutdowns: confirm, ApprovalLife: life, Power: s.changedPower(in.Body), ApprovalCap: in.Body.ApprovalCap,
+	_, err = s.cfg.Cluster.Propose(ctx, fleet.PutPolicy{IfChangedAt: seen, ConfirmShutdowns: confirm, ApprovalLife: life, Power: s.changedPower(in.Body), ApprovalCap: in.Body.ApprovalCap,
 		ApprovalWindow: time.Duration(in.Body.ApprovalWindowMinutes) * time.Minute, SecondApprover: in.Body.SecondApprover, By: who(ctx)})
 	if err != nil {
 		return nil, err

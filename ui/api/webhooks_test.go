@@ -8,16 +8,49 @@ import (
 	"github.com/lpmos/lpmos/ui/api/apitest"
 )
 
-func TestWebhooksAreForAdminsAndShowTheirSecretOnce(t *testing.T) {
-	t.Parallel()
-	cfg := apitest.NewNode().Config()
-	cfg.SealWebhook = func(url string) ([]byte, string) { return []byte(url), "whsec_key" }
-	s, err := api.New(cfg)
+func adminAt(t *testing.T, level int) batchRack {
+	t.Helper()
+	s, err := api.New(apitest.NewNodeAt(level).Config())
 	if err != nil {
 		t.Fatal(err)
 	}
-	admin, target := batchRack{T: t, server: s}.as("ann", fleet.Admin), api.WebhookTarget{URL: "https://bot:hunter2@chat.example/hunter2"}
-	for _, route := range []string{"GET /webhooks", "PUT /webhooks/chat", "DELETE /webhooks/chat"} {
+	return batchRack{T: t, server: s}.as("ann", fleet.Admin)
+}
+
+func TestAWebhooksChoiceOfEvents(t *testing.T) {
+	t.Parallel()
+	admin, chat := adminAt(t, fleet.Level), api.WebhookTarget{URL: "https://chat.example", Events: []string{"failures"}}
+	admin.ask("GET /webhook-events", "", 200, `"name":"failures"`, `"task.came_up"`, `"machine.disk_lost"`)
+	admin.ask("PUT /webhooks/chat", api.WebhookTarget{URL: chat.URL, Events: []string{"fails"}}, 400, "body.events")
+	admin.ask("PUT /webhooks/chat", `{"url": "https://chat.example", "events": []}`, 400, "body.events")
+	admin.ask("PUT /webhooks/chat", chat, 200, `"events":["failures"]`, "!problem")
+	admin.ask("PUT /webhooks/chat", api.WebhookTarget{URL: chat.URL}, 200, `"events":["failures"]`)
+	admin.ask("GET /webhooks", "", 200, `"waiting":0`)
+	admin.ask("PATCH /webhooks/chat", api.WebhookChange{Events: []string{"all"}}, 200, `"waiting":4`, "!events", "!whsec_")
+	admin.ask("PATCH /webhooks/none", api.WebhookChange{Events: []string{"all"}}, 404)
+
+	upgrading := adminAt(t, fleet.LevelRacks)
+	upgrading.ask("PUT /webhooks/chat", chat, 409, "upgrade")
+	upgrading.ask("PUT /webhooks/chat", api.WebhookTarget{URL: chat.URL, Events: []string{"all"}}, 200)
+}
+
+func TestAChangeOfThePolicyCanNameWhatItWasMadeFrom(t *testing.T) {
+	t.Parallel()
+	for _, level := range []int{fleet.LevelRacks, fleet.Level} {
+		admin, change := adminAt(t, level), api.PolicyRequest{ApprovalCap: 5, ApprovalWindowMinutes: 10, SecondApprover: "cap"}
+		admin.ask("PUT /policy?if_changed_at=yesterday", change, 400, "if_changed_at")
+		admin.ask("PUT /policy?if_changed_at=never", change, 200)
+		change.ApprovalCap = 6
+		admin.ask("PUT /policy?if_changed_at=never", change, 412, "nothing was saved")
+		admin.ask("PUT /policy?if_changed_at=2001-01-01T00:00:00Z", change, 412)
+		admin.ask("GET /policy", "", 200, `"approval_cap":5`)
+	}
+}
+
+func TestWebhooksAreForAdminsAndShowTheirSecretOnce(t *testing.T) {
+	t.Parallel()
+	admin, target := adminAt(t, fleet.Level), api.WebhookTarget{URL: "https://bot:hunter2@chat.example/hunter2"}
+	for _, route := range []string{"GET /webhooks", "PUT /webhooks/chat", "PATCH /webhooks/chat", "POST /webhooks/chat/test", "DELETE /webhooks/chat"} {
 		admin.as("oli", fleet.Operator).ask(route, target, 403)
 	}
 	for _, url := range []string{"", "chat.example/x", "ftp://chat.example", "https://"} {

@@ -327,15 +327,7 @@ test('the audit folds a batch, filters, and goes back in time', async () => {
   assert.match(download.suggestedFilename(), /audit\.ndjson$/);
 });
 
-test('the first user can only be an admin, and users and network fit a phone', async () => {
-  await go('#/u');
-  await page.click('text=Add a user');
-  assert.deepEqual(await page.$$eval('#u-role option', (all) => all.map((o) => o.value)), ['admin']);
-  await page.fill('#u-name', 'olga');
-  await page.fill('#u-password', 'correct horse battery');
-  await page.keyboard.press('Enter');
-  await closed();
-  await looksRight('access');
+test('the network fits a phone', async () => {
   await node.stallTwo();
   await go('#/network');
   await sees('td', '10.77.0.50');

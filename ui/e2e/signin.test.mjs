@@ -81,25 +81,27 @@ test('the setup code makes the first administrator, who lets others in', async (
   assert.equal(await page.evaluate(() => document.cookie), '', 'no script reads it');
 
   await page.click('#who');
+  await page.click('text=Users and tokens');
   await page.click('text=Add a user');
-  await page.fill('#u-name', 'vera');
-  await page.selectOption('#u-role', 'viewer');
-  await page.fill('#u-password', 'short');
-  await page.click('[data-confirm=access]');
-  await page.waitForSelector('dialog .note.bad');
-  await page.fill('#u-password', 'another horse battery');
-  await page.click('[data-confirm=access]');
-  await page.waitForSelector('td:text-is("vera")');
+  await page.fill('#f-name', 'vera');
+  await page.check('[name=role][value=viewer]');
+  await page.fill('#f-password', 'short');
+  await page.click('[data-confirm=settings]');
+  await page.waitForSelector('#f-password[aria-invalid=true]');
+  await page.fill('#f-password', 'another horse battery');
+  await page.click('[data-confirm=settings]');
+  await page.waitForSelector('td b:text-is("vera")');
   await page.click('text=Create an API token');
-  await page.fill('#t-name', 'ci');
-  await page.click('[data-confirm=access]');
-  assert.match(await page.textContent('#t-key'), /^lpat_[0-9a-f]{16}_[0-9a-f]{32}$/);
+  await page.fill('#f-name', 'ci');
+  await page.click('[data-confirm=settings]');
+  assert.match(await page.textContent('#t-key code'), /^lpat_[0-9a-f]{16}_[0-9a-f]{32}$/);
   await page.click('dialog:has(#t-key) footer button');
-  await page.waitForSelector('td:text-is("ci")');
+  await page.waitForSelector('td b:text-is("ci")');
   await usable(page);
+  await page.click('#who');
   await page.click('[data-act=sign-out]');
   await asked(page);
-  assert.ok(!(await page.textContent('body')).includes('vera'), 'nothing of what was shown is left');
+  assert.ok(!(await page.textContent('body')).includes('anna'), 'nothing of what was shown is left');
 });
 
 test('who is disabled is sent away at once, whatever the page shows', async (t) => {
@@ -111,6 +113,10 @@ test('who is disabled is sent away at once, whatever the page shows', async (t) 
   await live(page);
   await page.waitForFunction(() => document.querySelector('#new-task').disabled);
   assert.match(await page.getAttribute('#new-task', 'title'), /Only an operator or admin can do this/);
+  await page.goto(`${base}#/settings/webhooks`);
+  await page.waitForSelector('text=Only admins see webhooks');
+  await page.click('.tabs [data-tab=policy]');
+  await page.waitForSelector('#p-approval_cap:disabled');
   const began = Date.now();
   lpmos('user', 'disable', 'vera');
   await asked(page);

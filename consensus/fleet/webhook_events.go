@@ -1,0 +1,167 @@
+package fleet
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// A webhook's choice of events is a list of words: groups, types of changes, and kinds of audit records.
+// The rules only store it. The node that sends reads it, so a group can change without a level.
+
+const (
+	// AllEvents is the choice of a webhook that is sent every change.
+	AllEvents = "all"
+	// MaxEventWords is how many words a choice may have.
+	MaxEventWords = 64
+
+	auditType   = "audit"
+	auditPrefix = auditType + ":"
+)
+
+// EventGroup is one word for the events that people usually want together.
+type EventGroup struct {
+	Name   string   `json:"name"`
+	Text   string   `json:"text"`
+	Events []string `json:"events"`
+}
+
+// EventGroups lists the groups. They take the audit's record where there is one, because that comes
+// once and has a sentence.
+func EventGroups() []EventGroup {
+	return []EventGroup{
+		{"failures", "An install, an erase or a power request fails, a disk is lost, or an alarm is raised",
+			[]string{"audit:task.failed", "task.interrupted", "audit:task.held", "audit:machine.held", "audit:power.failed",
+				"audit:bmc.account_failed", "audit:machine.disk_lost", "audit:machine.storage_fault", "audit:machine.alarm"}},
+		{"finished", "An install or an erase has succeeded; one request for each machine",
+			[]string{"audit:task.installed", "audit:task.found_installed", "audit:task.erased", "audit:boot.came_up"}},
+		{"batches", "A batch has ended; one request for all of its machines",
+			[]string{"audit:batch.finished"}},
+		{"waiting", "A task waits for a person to approve or review it",
+			[]string{"task.pending_approval", "task.needs_review"}},
+		{"inventory", "A machine is added, changed or forgotten, or reports its hardware",
+			[]string{"machine.*"}},
+		{"security", "Somebody signs in, or users, tokens, the policy, a protection or webhooks change",
+			[]string{"audit:session.*", "audit:sign_in.*", "audit:user.*", "audit:token.*", "audit:policy.*", "audit:protection.*", "audit:webhook.*"}},
+	}
+}
+
+// ChangeTypes lists the types that a Change can have.
+func ChangeTypes() []string {
+	types := slices.AppendSeq([]string{"task.came_up", "batch.finished"}, maps.Values(changeTypes))
+	for _, status := range []wire.Status{wire.StatusPending, wire.StatusReady, wire.StatusBooting, wire.StatusPendingApproval,
+		wire.StatusNeedsReview, wire.StatusApproved, wire.StatusInstalling, wire.StatusCompleted, wire.StatusFailed,
+		wire.StatusRejected, wire.StatusCancelled, wire.StatusInterrupted} {
+		types = append(types, "task."+string(status))
+	}
+	slices.Sort(types)
+	return types
+}
+
+// CheckEvents refuses a choice with a word that no change could match.
+func CheckEvents(words []string) error {
+	if len(words) == 0 || len(words) > MaxEventWords {
+		return invalid("events", "choose from 1 to %d events, or all", MaxEventWords)
+	}
+	if slices.Equal(words, []string{AllEvents}) {
+		return nil
+	}
+	var possible []*Change
+	for _, changeType := range ChangeTypes() {
+		possible = append(possible, &Change{Type: changeType})
+	}
+	for _, kind := range AuditKinds() {
+		possible = append(possible, &Change{Type: auditType, Kind: kind})
+	}
+	for _, word := range words {
+		if word == AllEvents {
+			return invalid("events", "all includes every other event; give it alone")
+		}
+		if !slices.ContainsFunc(possible, choiceOf([]string{word}).Wants) {
+			return invalid("events", "there is no event %.70q; %s", word, adviceOnEvent(word))
+		}
+	}
+	return nil
+}
+
+func adviceOnEvent(word string) string {
+	if slices.Contains(AuditKinds(), word) {
+		return "for that kind of audit record, write " + auditPrefix + word
+	}
+	var names []string
+	for _, group := range EventGroups() {
+		names = append(names, group.Name)
+	}
+	return fmt.Sprintf("choose %s, or one that lpmos webhook events lists", strings.Join(names, ", "))
+}
+
+// EventChoice is a choice whose groups are written out. An empty one wants everything.
+type EventChoice []string
+
+// Choice says which changes the webhook is sent.
+func (w *Webhook) Choice() EventChoice { return choiceOf(w.Events) }
+
+func choiceOf(words []string) EventChoice {
+	choice := slices.Clone(words)
+	for _, group := range EventGroups() {
+		if slices.Contains(words, group.Name) {
+			choice = append(choice, group.Events...)
+		}
+	}
+	return choice
+}
+
+// Wants reports whether the change is among those chosen.
+func (choice EventChoice) Wants(c *Change) bool {
+	for _, word := range choice {
+		kind, ofAudit := strings.CutPrefix(word, auditPrefix)
+		if ofAudit && c.Kind != "" && eventMatches(kind, c.Kind) {
+			return true
+		}
+		if eventMatches(word, c.Type) {
+			return true
+		}
+	}
+	return len(choice) == 0
+}
+
+// eventMatches compares a name with a word, which is a name or SUBJECT.*.
+func eventMatches(word, name string) bool {
+	if strings.HasSuffix(word, ".*") {
+		return strings.HasPrefix(name, strings.TrimSuffix(word, "*"))
+	}
+	return word == name
+}
+
+// ChooseEvents changes which changes a webhook is sent, and keeps its URL and key. Call CheckEvents first.
+type ChooseEvents struct {
+	Name   string
+	Events []string
+}
+
+func (b ChooseEvents) apply(s *State, c Command) (any, error) {
+	if s.level < LevelConsent {
+		return nil, errUpgrading()
+	}
+	old := s.webhooks[b.Name]
+	if old == nil {
+		return nil, refuse(NotFound, "there is no webhook %.70s", b.Name)
+	}
+	s.chooseEvents(c, *old, b.Events)
+	return nil, nil
+}
+
+func (s *State) chooseEvents(c Command, w Webhook, events []string) {
+	if slices.Contains(events, AllEvents) {
+		events = nil
+	}
+	if slices.Equal(events, w.Events) {
+		return
+	}
+	w.Events = events
+	s.putWebhook(&w)
+	s.record(c, AuditRecord{}, fact{"webhook.events_chosen", args{"webhook": w.Name, "events": events}})
+}

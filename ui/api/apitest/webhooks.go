@@ -1,0 +1,33 @@
+package apitest
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// webhooks connects to nothing. It refuses loopback, and hosts whose names begin with "down" answer 503.
+type webhooks struct{}
+
+func (webhooks) Seal(url string) ([]byte, string) { return []byte(url), "whsec_key" }
+
+func (webhooks) Refuses(_ context.Context, u *url.URL) error {
+	if u.Hostname() == "127.0.0.1" {
+		return errors.New("127.0.0.1 is the node itself, which is refused unless fetch_from allows it")
+	}
+	return nil
+}
+
+func (h webhooks) Test(ctx context.Context, w *fleet.Webhook, _ string) (int, error) {
+	if strings.HasPrefix(w.Host, "down") {
+		return http.StatusServiceUnavailable, errors.New("it answered 503 Service Unavailable")
+	}
+	if err := h.Refuses(ctx, &url.URL{Host: w.Host}); err != nil {
+		return 0, err
+	}
+	return http.StatusNoContent, nil
+}

@@ -1,0 +1,81 @@
+// What hardware the site expects of its machines, and which of them fall short.
+
+import { call } from '../api.js';
+import { ask } from '../dialogs.js';
+import { field, textInput } from '../fields.js';
+import { h } from '../html.js';
+import { manual } from '../lib/manual.js';
+import { card, empty } from '../lib/page.js';
+import { mono, stackingTable } from '../sheet.js';
+import { plural } from '../text.js';
+import { named, openForm, replacing } from './parts.js';
+import { View } from './view.js';
+
+/** @typedef {{name: string, select: string, expect: string, machines: number, unmet_by?: string[]}} Expectation */
+
+const shownNames = 8;
+/** @param {string} name */
+const pathOf = (name) => `/expectations/${encodeURIComponent(name)}`;
+/** @param {string} filter @param {any} words */
+const listLink = (filter, words) => h('a', { href: `#/?${new URLSearchParams({ q: filter })}` }, words);
+
+/** @param {HTMLElement} root @param {any} app */
+export function open(root, app) {
+  return new View(root, app, { role: 'operator', subjects: ['expectation'], every: 15000, fetch: () => call('GET', '/expectations'), draw });
+}
+
+/** @param {View} view */
+function draw(view) {
+  /** @type {Expectation[]} */
+  const all = view.data.expectations;
+  const head = { title: 'Expectations', says: ['Nothing is installed on a machine that falls short of one, until somebody accepts it as it is. ', manual('checks#expectations')] };
+  const add = view.button('button.primary', 'Add an expectation', () => edit(view));
+  if (all.length === 0) {
+    return card(head, empty('No expectations yet', 'Say what hardware you ordered, and a missing disk or memory module is found before the install.', add));
+  }
+  const rows = all.map((one) => [
+    named(one.name), listLink(one.select, mono(one.select)), mono(one.expect), verdict(one),
+    h('div.actions', null, view.menu(one.name, [
+      { label: 'Change…', hint: 'Its machines and conditions', run: () => edit(view, one) },
+      { label: 'Delete…', hint: 'Its machines are no longer held to it', risky: true, run: () => remove(view, one) }]))]);
+  return card({ ...head, actions: add }, stackingTable(['Name', 'Machines', 'Conditions', 'Result', ''], rows));
+}
+
+/** @param {Expectation} expectation */
+function verdict({ machines, unmet_by: unmet = [] }) {
+  if (machines === 0) return h('span.soft', null, 'No such machine has reported yet');
+  if (unmet.length === 0) return h('span.badge.good', null, plural(machines, 'machine meets it', 'machines meet it'));
+  const names = unmet.slice(0, shownNames).map((name) => listLink(`name=${name}`, name));
+  return [h('span.badge.bad', null, `${unmet.length} of ${machines} ${unmet.length === 1 ? 'falls' : 'fall'} short`),
+    h('p.words', null, names, unmet.length > shownNames && h('span.soft', null, `and ${unmet.length - shownNames} more`))];
+}
+
+/** @param {View} view @param {Expectation} [old] */
+function edit(view, old) {
+  const name = textInput({ value: old?.name, required: true, disabled: Boolean(old), autocapitalize: 'none', maxLength: 64 });
+  const select = textInput({ value: old?.select, required: true, maxLength: 2000, placeholder: 'rack=r7 role=web' });
+  const expect = textInput({ value: old?.expect, required: true, maxLength: 2000, placeholder: 'nvme=2 memory=256G links=2x25G' });
+  const filtersOf = (/** @type {Expectation|undefined} */ one) => one && [one.select, one.expect];
+  const check = replacing('expectation', filtersOf(old));
+  openForm({
+    title: old ? `Change the expectation ${old.name}` : 'Add an expectation', button: 'Save expectation', wide: true, done: view.reload,
+    body: [field('name', 'Name', name, 'Use a–z, digits, dots and dashes.'),
+      field('select', 'Machines', select, 'A filter, as in the list of machines. Choose by something that lasts, such as a label; * means all.'),
+      field('expect', 'Conditions', expect, 'Such as memory=256G, dimms=16x16G, cores>=32, nvme=2x3.84T, hdd=0, links=2x25G or health:good.'),
+      h('p', null, manual('filter#hardware', 'All fields about hardware'))],
+    save: async () => {
+      const chosenName = name.value.trim();
+      const { expectations } = await call('GET', '/expectations');
+      check(chosenName, filtersOf(expectations.find((/** @type {Expectation} */ one) => one.name === chosenName)));
+      return call('PUT', pathOf(chosenName), { select: select.value, expect: expect.value });
+    },
+  });
+}
+
+/** @param {View} view @param {Expectation} one */
+function remove(view, one) {
+  ask('settings', {
+    title: `Delete the expectation ${one.name}?`, button: 'Delete expectation', danger: true,
+    says: 'Machines that fall short of it can then be installed like any other.', run: () => call('DELETE', pathOf(one.name)), done: view.reload,
+  });
+}

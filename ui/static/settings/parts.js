@@ -1,0 +1,73 @@
+// What the tabs of Settings share: a dialog with a form, and a few ways to show things.
+
+import { Refused } from '../api.js';
+import { show } from '../dialogs.js';
+import { showError } from '../fields.js';
+import { h } from '../html.js';
+import { command } from '../lib/command.js';
+
+/**
+ * @typedef {object} Form
+ * @property {string} title
+ * @property {any[]} body
+ * @property {string} button
+ * @property {(signal: AbortSignal) => Promise<any>} save the signal tells that the dialog was closed
+ * @property {(answer: any) => unknown} [done]
+ * @property {boolean} [wide]
+ */
+
+/** Opens a form, which stays open and shows a refusal at the field that it is about. @param {Form} form */
+export function openForm({ title, body, button, save, done, wide = false }) {
+  const wrong = h('div'), closing = new AbortController();
+  const submit = h('button.primary', { type: 'submit', data: { confirm: 'settings' } }, button);
+  const dialog = show({ title, narrow: !wide, body: [body, wrong], buttons: [submit], closed: () => closing.abort() });
+  dialog.classList.add('settings');
+  dialog.addEventListener('input', () => showError(dialog, wrong));
+  dialog.addEventListener('submit', async () => {
+    submit.disabled = true;
+    try {
+      const answer = await save(closing.signal);
+      dialog.close();
+      done?.(answer);
+    } catch (e) {
+      showError(dialog, wrong, e);
+      submit.disabled = false;
+    }
+  });
+  return dialog;
+}
+
+/** A refusal of the page's own, for a field. @param {string} location @param {string} message */
+export const refusal = (location, message) => new Refused(409, { detail: message, errors: [{ location, message }] });
+
+/**
+ * For what the API replaces as a whole. The check that this returns refuses a name that is taken, and
+ * refuses once to replace what somebody else has changed.
+ * @param {string} noun @param {unknown} opened what the form began with; undefined for a new one
+ * @returns {(name: string, stored: unknown) => void}
+ */
+export function replacing(noun, opened) {
+  let known = JSON.stringify(opened);
+  return (name, stored) => {
+    if (opened === undefined && stored !== undefined) throw refusal('name', `The ${noun} ${name} exists already. Choose another name.`);
+    if (JSON.stringify(stored) === known) return;
+    known = JSON.stringify(stored);
+    const what = stored === undefined ? 'removed' : 'changed';
+    throw new Refused(409, { detail: `Somebody has ${what} the ${noun} ${name} since you opened it. Cancel to leave it so, or save again to store your version.` });
+  };
+}
+
+/** A tick or a radio button, with a sentence under its name. @param {HTMLInputElement} input @param {string} label @param {string} says */
+export function option(input, label, says) {
+  return h('label.option', null, input, h('span', null, h('b', null, label), h('small.soft', null, says)));
+}
+
+/** A table's first cell. @param {any} name @param {any} [detail] */
+export function named(name, detail) {
+  return h('div.named', null, h('b', null, name), detail && h('span.soft', null, detail));
+}
+
+/** A job, what there is to know about it, and the commands that do it. @param {string} job @param {any} says @param {...string} commands */
+export function howTo(job, says, ...commands) {
+  return h('div.how-to', null, h('div', null, h('h3', null, job), h('p.soft', null, says)), h('div', null, commands.map(command)));
+}

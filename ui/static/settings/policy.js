@@ -1,0 +1,165 @@
+// The policy's form. What another admin saves meanwhile appears in it, and is replaced only after a question.
+
+import { api, call, Refused } from '../api.js';
+import { ask, errorNote } from '../dialogs.js';
+import { options } from '../fields.js';
+import { follow } from '../follow.js';
+import { h, keep } from '../html.js';
+import { manual } from '../lib/manual.js';
+import { card } from '../lib/page.js';
+import { stamp } from '../text.js';
+import { approvalFields, inWords, powerFields, weakens } from './policy_fields.js';
+import { isAbout } from './view.js';
+
+/** @param {HTMLElement} root @param {any} app */
+export const open = (root, app) => new PolicyForm(root, app);
+
+/** One field, with what is stored and what the user has made of it. */
+class Setting {
+  /** @type {any} */ stored;
+  /** What was stored when the user began to change it. @type {any} */ base;
+  /** Who has changed it since. */ rival = '';
+
+  /** @param {import('./policy_fields.js').Field} field */
+  constructor(field) {
+    this.field = field;
+    const id = `p-${field.name}`, aria = { describedby: `${id}-says` };
+    this.input = field.choices ? h('select', { id, aria }, options(Object.entries(field.choices)))
+      : h('input', { id, aria, type: 'number', required: true, min: field.range?.[0], max: field.range?.[1] });
+    this.note = h('div', { aria: { live: 'polite' } });
+    this.el = h('div.setting', null,
+      h('div', null, h('label', { htmlFor: id }, field.label), h('p.soft', { id: `${id}-says` }, field.says)),
+      h('div.value', null, this.input, field.unit && h('span.soft', null, field.unit)),
+      this.note);
+  }
+
+  get value() { return this.field.choices ? this.input.value : this.input.valueAsNumber; }
+
+  get edited() { return this.stored !== undefined && this.value !== this.stored; }
+
+  /** What somebody else has done to it while the user was changing it, or "". */
+  get clash() {
+    return this.edited && this.base !== this.stored ? `${this.rival} has set this to ${inWords(this.field, this.stored)} meanwhile.` : '';
+  }
+
+  /** @param {any} policy */
+  take(policy) {
+    const wasEdited = this.edited, value = policy[this.field.name];
+    if (value === this.stored) return;
+    this.stored = value;
+    this.rival = policy.by;
+    if (!wasEdited || !this.edited) this.discard();
+  }
+
+  discard() { this.input.value = this.base = this.stored; }
+
+  /** What the user has to be asked about before it is saved. @returns {string[]} */
+  get doubts() {
+    const risk = weakens(this.field, this.stored, this.value) ? this.field.risk : '';
+    return [this.clash, risk].filter(Boolean);
+  }
+}
+
+class PolicyForm {
+  /** @type {any} */ policy;
+  #saving = false;
+  #saved = false;
+
+  /** @param {HTMLElement} root @param {any} app */
+  constructor(root, app) {
+    this.app = app;
+    const approvals = approvalFields.map((f) => new Setting(f)), power = powerFields.map((f) => new Setting(f));
+    this.settings = [...approvals, ...power];
+    this.unread = h('div');
+    this.wrong = h('div');
+    this.status = h('p.soft', { role: 'status' });
+    this.discard = h('button', { type: 'button', onclick: () => this.#discard() }, 'Discard');
+    this.save = h('button.primary', { type: 'submit' }, 'Save changes');
+    this.form = h('form.settings-tab', { hidden: true, oninput: () => this.paint(), onsubmit: (/** @type {Event} */ e) => this.#submit(e) },
+      h('div.two', null,
+        card({ title: 'Approvals', says: ['No disk is erased without one. ', manual('machines#what-protects-data')] }, approvals.map((s) => s.el)),
+        card({ title: 'Power', says: ['How machines are switched through their BMCs. ', manual('power')] }, power.map((s) => s.el))),
+      this.wrong, h('div.actions.save-bar', null, this.save, this.discard, this.status));
+    root.append(this.unread, this.form);
+    this.leave = follow(app.store, (frame) => isAbout(frame, ['policy']), () => this.#load()).stop;
+  }
+
+  async #load() {
+    try {
+      this.#take(await api.policy());
+      this.unread.replaceChildren();
+    } catch (e) {
+      this.unread.replaceChildren(errorNote(e));
+    }
+  }
+
+  /** @param {any} policy */
+  #take(policy) {
+    this.policy = policy;
+    for (const setting of this.settings) setting.take(policy);
+    this.form.hidden = false;
+    this.paint();
+  }
+
+  paint() {
+    if (!this.policy) return;
+    const why = this.app.why('admin'), edited = this.settings.some((s) => s.edited);
+    for (const setting of this.settings) {
+      setting.input.disabled = Boolean(why);
+      setting.el.classList.toggle('edited', setting.edited);
+      keep(setting.note, setting.clash, () => setting.clash && h('p.note', null, setting.clash));
+    }
+    this.save.disabled = Boolean(why) || !edited || this.#saving;
+    this.discard.hidden = !edited;
+    const { by, changed_at: at } = this.policy;
+    let status = by ? `Last changed by ${by} at ${stamp(at, this.app.store.now())}.` : 'These are the defaults.';
+    if (this.#saved) status = `Saved. ${status}`;
+    status = edited ? `Your changes are not saved yet. ${why}` : `${status} ${why}`;
+    keep(this.status, status, () => status);
+  }
+
+  #discard() {
+    for (const setting of this.settings) setting.discard();
+    this.wrong.replaceChildren();
+    this.paint();
+    this.settings[0].input.focus();
+  }
+
+  /** @param {Event} e */
+  #submit(e) {
+    e.preventDefault();
+    const values = Object.fromEntries(this.settings.map((s) => [s.field.name, s.value]));
+    const seen = this.policy.changed_at ?? 'never';
+    const doubtful = this.settings.filter((s) => s.edited && s.doubts.length > 0);
+    if (doubtful.length === 0) {
+      this.#put(values, seen);
+      return;
+    }
+    const weaker = doubtful.some((s) => weakens(s.field, s.stored, s.value));
+    ask('policy', {
+      title: weaker ? 'Weaken the policy?' : 'Replace another admin’s change?', button: weaker ? 'Weaken the policy' : 'Replace it', danger: true,
+      body: doubtful.map((s) => h('div.note', null,
+        h('b', null, `${s.field.label}: from ${inWords(s.field, s.stored)} to ${inWords(s.field, s.value)}`), h('p', null, s.doubts.join(' ')))),
+      says: 'This holds for everybody until an admin changes it again. The audit records it.',
+      run: () => this.#put(values, seen),
+    });
+  }
+
+  /** @param {Record<string, any>} values @param {string} seen when the policy that the user saw was changed */
+  async #put(values, seen) {
+    this.#saving = true;
+    this.wrong.replaceChildren();
+    this.paint();
+    try {
+      this.#take(await call('PUT', `/policy?if_changed_at=${encodeURIComponent(seen)}`, values));
+      this.#saved = true;
+    } catch (e) {
+      const overtaken = e instanceof Refused && e.status === 412;
+      const again = 'Nothing was saved, because somebody has just changed the policy. The form now shows their changes beside yours. Look at it, and save again.';
+      if (overtaken) await this.#load();
+      this.wrong.replaceChildren(overtaken ? h('p.note', { role: 'alert' }, again) : errorNote(e));
+    }
+    this.#saving = false;
+    this.paint();
+  }
+}

@@ -1,0 +1,102 @@
+// The dialog that adds or changes a profile.
+
+import { call, Refused } from '../api.js';
+import { field, options, textArea, textInput } from '../fields.js';
+import { h } from '../html.js';
+import { manual } from '../lib/manual.js';
+import { openForm, option, replacing } from './parts.js';
+import { FilesField } from './profile_files.js';
+
+/** @type {Record<string, string>} */
+export const kinds = { kernel: 'Kernel and initramfs', script: 'iPXE script', program: 'Program for BIOS or UEFI' };
+
+/** @param {string} name */
+export const pathOf = (name) => `/profiles/${encodeURIComponent(name)}`;
+
+/** What tells two versions of a profile apart. @param {any} profile */
+const versionOf = (profile) => profile && [profile.digest, profile.text];
+
+/** @param {string} name */
+async function stored(name) {
+  try {
+    return await call('GET', pathOf(name));
+  } catch (e) {
+    if (e instanceof Refused && e.status === 404) return undefined;
+    throw e;
+  }
+}
+
+/** Templates that are filled in for each machine. @param {{name: string, text: string}[]} answers */
+function answersField(answers) {
+  const list = h('div.answers');
+  const add = (/** @type {{name: string, text: string}} */ answer) => {
+    const name = textInput({ value: answer.name, maxLength: 64, placeholder: 'preseed.cfg', aria: { label: 'Name of the answer file' } });
+    const text = Object.assign(textArea(6), { value: answer.text, ariaLabel: 'Text of the answer file' });
+    const onclick = () => {
+      row.remove();
+      more.focus();
+    };
+    const row = h('div.answer-file', null, name, h('button', { type: 'button', onclick }, 'Remove'), text);
+    list.append(row);
+    return name;
+  };
+  const more = h('button.small', { type: 'button', onclick: () => add({ name: '', text: '' }).focus() }, 'Add an answer file');
+  answers.forEach(add);
+  const el = h('fieldset', null, h('legend.label', null, 'Answer files'),
+    h('p.soft', null, 'A preseed, a kickstart or user data. Each machine gets its own copy at {{answers}}NAME.'), list, h('div', null, more));
+  const read = () => [...list.children].map((row) => ({ name: row.querySelector('input').value.trim(), text: row.querySelector('textarea').value }));
+  return { el, read };
+}
+
+/** @param {any} old the whole profile, or undefined for a new one @param {() => void} done */
+export function editProfile(old, done) {
+  const name = textInput({ value: old?.name, required: true, disabled: Boolean(old), autocapitalize: 'none', maxLength: 64 });
+  const kind = h('select', null, options(Object.entries(kinds)));
+  kind.value = old?.kind ?? 'kernel';
+  const text = textInput({ value: old?.text, maxLength: 200 });
+  const erases = h('input', { type: 'checkbox', name: 'erases', checked: old?.erases ?? true });
+  const args = Object.assign(textArea(2), { value: old?.args ?? '' });
+  const script = Object.assign(textArea(8), { value: old?.script ?? '#!ipxe\n' });
+  const answers = answersField(old?.answers ?? []);
+  const status = h('div', { role: 'status' });
+
+  /** @typedef {(signal: AbortSignal) => any} Read */
+  const filesPart = (/** @type {string} */ key, /** @type {string} */ label, multiple = false, hint = '') => {
+    const files = new FilesField(key, label, { stored: old?.[key], multiple, hint });
+    /** @type {Read} */
+    const read = async (signal) => {
+      const sent = await files.send(status, signal);
+      return multiple ? sent : sent[0];
+    };
+    return { key, el: files.el, read };
+  };
+  /** The fields that only some kinds have. @type {{key: string, el: HTMLElement, read: Read, of: string[]}[]} */
+  const parts = [
+    { of: ['kernel'], ...filesPart('kernel', 'Kernel') },
+    { of: ['kernel'], ...filesPart('initrds', 'Initramfs', true) },
+    { of: ['program'], ...filesPart('bios', 'Program for BIOS') },
+    { of: ['program'], ...filesPart('uefi', 'Program for UEFI') },
+    { of: ['kernel', 'program'], key: 'args', el: field('args', 'Command line', args, 'Variables such as {{name}}, {{mac}} and {{answers}} are filled in.'), read: () => args.value.trim() },
+    { of: ['script'], key: 'script', el: field('script', 'Script', script, 'Variables such as {{name}}, {{mac}} and {{answers}} are filled in.'), read: () => script.value },
+    { of: ['kernel', 'script'], ...filesPart('files', 'Other files', true, 'Templates refer to one as {{file:NAME}}, and to what is in an ISO image as {{tree:NAME}}.') },
+    { of: ['kernel', 'script'], key: 'answers', ...answers },
+  ];
+  const showParts = () => parts.forEach((part) => { part.el.hidden = !part.of.includes(kind.value); });
+  kind.addEventListener('change', showParts);
+  showParts();
+
+  const check = replacing('profile', versionOf(old));
+  openForm({
+    title: old ? `Change the profile ${old.name}` : 'Add a profile', button: 'Save profile', wide: true, done,
+    body: [h('div.pair', null, field('name', 'Name', name), field('kind', 'Kind', kind)), field('text', 'Description', text),
+      option(erases, 'It may write to a disk', 'Then booting it needs an approval, like an install. Untick this only if you are sure that it writes nothing.'),
+      h('div.profile-parts', null, parts.map((part) => part.el)), h('p', null, manual('profiles', 'Variables and examples')), status],
+    save: async (signal) => {
+      /** @type {Record<string, any>} */
+      const profile = { name: name.value.trim(), kind: kind.value, text: text.value.trim(), erases: erases.checked };
+      check(profile.name, versionOf(await stored(profile.name)));
+      for (const part of parts.filter((p) => p.of.includes(profile.kind))) profile[part.key] = await part.read(signal);
+      return call('POST', '/profiles', profile, signal);
+    },
+  });
+}

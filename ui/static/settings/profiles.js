@@ -1,0 +1,118 @@
+// The profiles, and the site's own loaders for Secure Boot, which the node keeps as profiles too.
+
+import { api, call } from '../api.js';
+import { ask, show } from '../dialogs.js';
+import { field, options } from '../fields.js';
+import { h } from '../html.js';
+import { manual } from '../lib/manual.js';
+import { card } from '../lib/page.js';
+import { facts, mono, openWith, stackingTable } from '../sheet.js';
+import { bytes, stamp } from '../text.js';
+import { howTo, named, openForm } from './parts.js';
+import { FilesField } from './profile_files.js';
+import { editProfile, kinds, pathOf } from './profile_form.js';
+import { View } from './view.js';
+
+/** @typedef {import('./profile_files.js').StoredFile} StoredFile */
+
+/** @param {HTMLElement} root @param {any} app */
+export function open(root, app) {
+  return new View(root, app, { role: 'admin', subjects: ['profile'], fetch: api.profiles, draw: (view) => [profilesCard(view), installersCard(), loadersCard(view)] });
+}
+
+/** @param {any} profile @returns {StoredFile[]} */
+const filesOf = (profile) => [profile.kernel, profile.bios, profile.uefi, profile.initrds, profile.files].flat().filter(Boolean);
+
+/** @param {StoredFile} file */
+function fileLine(file) {
+  const signed = file.signed_by?.length ? `, signed by ${file.signed_by.join(', ')}` : '';
+  return h('p', null, mono(file.name), h('span.soft', null, ` ${bytes(file.size_bytes)}${signed}`));
+}
+
+/** @param {View} view */
+function profilesCard(view) {
+  const rows = view.data.profiles.filter((/** @type {any} */ p) => p.kind !== 'loader').map((/** @type {any} */ profile) => {
+    const size = filesOf(profile).reduce((sum, file) => sum + file.size_bytes, 0);
+    return [
+      named(profile.name, profile.text),
+      profile.built_in ? h('span.soft', null, 'Built in') : kinds[profile.kind] ?? profile.kind,
+      profile.erases ? h('span.badge.warn', null, 'may erase') : h('span.badge', null, 'writes nothing'),
+      size > 0 && bytes(size),
+      !profile.built_in && profileActions(view, profile)];
+  });
+  const says = ['What a machine can boot in place of its disk. You choose one on the machine’s page. ', manual('profiles')];
+  return card({ title: 'Profiles', says, actions: view.button('button.primary', 'Add a profile', () => editProfile(undefined, view.reload)) },
+    stackingTable(['Profile', 'Kind', 'Disks', 'Size', ''], rows));
+}
+
+/** @param {View} view @param {any} profile */
+function profileActions(view, { name }) {
+  const whole = (/** @type {(profile: any) => void} */ use) => openWith([call('GET', pathOf(name))], ([profile]) => use(profile));
+  const remove = () => ask('settings', {
+    title: `Remove the profile ${name}?`, button: 'Remove profile', danger: true,
+    says: 'Its files are deleted from the nodes. Systems that it has installed are not touched.', run: () => call('DELETE', pathOf(name)), done: view.reload,
+  });
+  return h('div.actions', null,
+    h('button.small', { type: 'button', aria: { label: `Details of ${name}` }, onclick: () => whole((profile) => showDetails(view.app, profile)) }, 'Details'),
+    view.menu(name, [
+      { label: 'Change…', hint: 'Its files, command line and answers', run: () => whole((profile) => editProfile(profile, view.reload)) },
+      { label: 'Remove…', hint: 'If no machine is waiting to boot it', risky: true, run: remove }]));
+}
+
+/** @param {any} app @param {any} profile */
+function showDetails(app, profile) {
+  const files = filesOf(profile);
+  const templates = [{ name: 'Command line', text: profile.args }, { name: 'Script', text: profile.script }, ...profile.answers ?? []];
+  const dialog = show({ title: `Profile ${profile.name}`, cancel: 'Close', body: [
+    facts([
+      ['Description', profile.text],
+      ['Kind', kinds[profile.kind]],
+      ['Disks', profile.erases ? 'It may erase, so booting it needs an approval.' : 'It writes nothing.'],
+      ['Files', files.length > 0 && files.map(fileLine)],
+      ['Saved', profile.by && `by ${profile.by} at ${stamp(profile.created_at, app.store.now())}`],
+      ['Digest', mono(profile.digest)]]),
+    templates.filter((t) => t.text).map((t) => h('div.field', null, h('h3', null, t.name), h('pre', { tabIndex: 0 }, t.text))),
+    app.socket.who?.role === 'viewer' && h('p.soft', null, 'Only operators and admins see its templates, which may hold passwords.')] });
+  dialog.classList.add('settings');
+}
+
+function installersCard() {
+  const says = ['The command line takes an installer apart and writes its answers, which the page cannot do. ', manual('profiles#an-installer-from-its-iso-image')];
+  return card({ title: 'Installers', says },
+    howTo('From an ISO image', 'For Ubuntu Server, Debian, the Red Hat family, Proxmox VE and openSUSE.',
+      'lpmos profile add NAME --from-iso FILE --ssh-keys ~/.ssh/id_ed25519.pub'),
+    howTo('Debian 12, without an image', 'The installer is fetched through that host’s apt.',
+      'lpmos profile add debian --from-debian --ssh-keys ~/.ssh/id_ed25519.pub'));
+}
+
+/** @param {View} view */
+function loadersCard(view) {
+  const remove = (/** @type {string} */ arch) => ask('settings', {
+    title: `Remove the loaders for ${arch}?`, button: 'Remove loaders', danger: true,
+    says: 'Machines with Secure Boot go back to Debian’s shim and GRUB, which cannot run iPXE scripts.',
+    run: () => call('DELETE', pathOf(`loader-${arch}`)), done: view.reload,
+  });
+  const rows = view.data.profiles.filter((/** @type {any} */ p) => p.kind === 'loader').map((/** @type {any} */ loader) => {
+    const arch = loader.name.replace('loader-', '');
+    return [named(arch), filesOf(loader).map(fileLine), h('div.actions', null, view.button('button.small', 'Remove…', () => remove(arch), `the loaders for ${arch}`))];
+  });
+  const says = ['With a signed iPXE, machines with Secure Boot fetch over HTTP and can run iPXE scripts. ', manual('profiles#secure-boot')];
+  return card({ title: 'Boot files for Secure Boot', says, actions: view.button('button', 'Add boot files', () => addLoaders(view.reload)) },
+    rows.length > 0 ? stackingTable(['Architecture', 'Files', ''], rows) : h('p.soft', null, 'None were added, so these machines start through Debian’s shim and GRUB.'));
+}
+
+/** @param {() => void} done */
+function addLoaders(done) {
+  const arch = h('select', null, options([['amd64', 'amd64'], ['arm64', 'arm64']]));
+  const files = new FilesField('files', 'Signed loaders', { multiple: true, hint: 'iPXE’s shim and its loader: ipxe-shim.efi and ipxe.efi. One that your machines’ firmware trusts needs no shim.' });
+  files.input.required = true;
+  const status = h('div', { role: 'status' });
+  openForm({
+    title: 'Add boot files', button: 'Use these loaders', done,
+    body: [field('arch', 'Architecture', arch), files.el, h('p', null, 'They replace any that were added for this architecture.'), status],
+    save: async (signal) => {
+      const loader = { name: `loader-${arch.value}`, kind: 'loader', text: `starts ${arch.value} machines with Secure Boot`, erases: false };
+      return call('POST', '/profiles', { ...loader, files: await files.send(status, signal) }, signal);
+    },
+  });
+}

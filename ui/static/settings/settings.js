@@ -1,0 +1,53 @@
+// The Settings page: its tabs, each of which is a module that is loaded when it is chosen.
+
+import { h } from '../html.js';
+import { manual } from '../lib/manual.js';
+import { pageHead, tabs } from '../lib/page.js';
+import { styles } from '../styles.js';
+
+await styles('settings/settings.css');
+
+/** The id of a tab is also the name of its module. */
+const entries = [
+  { id: 'policy', label: 'Policy' },
+  { id: 'users', label: 'Users and tokens' },
+  { id: 'webhooks', label: 'Webhooks' },
+  { id: 'profiles', label: 'Profiles' },
+  { id: 'expectations', label: 'Expectations' },
+  { id: 'trust', label: 'Trust' },
+  { id: 'backup', label: 'Backup' },
+  { id: 'maintenance', label: 'Maintenance' },
+];
+
+export class Page {
+  /** What a tab's module returns from its open(). @type {{paint?: () => void, leave?: () => void}|undefined} */
+  #tab;
+  #left = false;
+
+  /** @param {HTMLElement} root @param {any} app @param {string} id */
+  constructor(root, app, id) {
+    const entry = entries.find((e) => e.id === id) ?? entries[0];
+    this.title = `${entry.label} – Settings`;
+    const nav = tabs('Settings', entries.map((e) => ({ ...e, href: `#/settings/${e.id}` })));
+    const body = h('div.settings-tab', { data: { settings: entry.id } });
+    const says = ['They hold for the whole cluster. What one node listens on and serves is in its ', manual('configuration', 'configuration file'), '.'];
+    root.replaceChildren(h('article.sheet.settings', null, pageHead({ title: 'Settings', says }), nav.el, body));
+    nav.mark(entry.id);
+    this.#open(app, entry.id, body);
+  }
+
+  /** @param {any} app @param {string} id @param {HTMLElement} body */
+  async #open(app, id, body) {
+    const module = await app.load(`settings/${id}`);
+    if (!module || this.#left) return;
+    this.#tab = module.open(body, app);
+    this.paint();
+  }
+
+  paint() { this.#tab?.paint?.(); }
+
+  leave() {
+    this.#left = true;
+    this.#tab?.leave?.();
+  }
+}

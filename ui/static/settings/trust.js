@@ -1,0 +1,57 @@
+// The certificates by which other hosts and the machines' firmware know this cluster. None is secret.
+
+import { call, Refused } from '../api.js';
+import { h } from '../html.js';
+import { command, quote } from '../lib/command.js';
+import { manual } from '../lib/manual.js';
+import { card } from '../lib/page.js';
+import { howTo } from './parts.js';
+import { View } from './view.js';
+
+/** @param {HTMLElement} root @param {any} app */
+export function open(root, app) {
+  const fetch = async () => {
+    const [authority, firmware] = await Promise.all([ifThere('/cluster/authority'), ifThere('/cluster/firmware-ca')]);
+    return { authority, firmware };
+  };
+  return new View(root, app, { role: 'viewer', subjects: [], fetch, draw: ({ data }) => [authorityCard(data.authority), firmwareCard(data.firmware)] });
+}
+
+/** The answer, or the node's reason why there is none. @param {string} path */
+async function ifThere(path) {
+  try {
+    return await call('GET', path);
+  } catch (e) {
+    if (e instanceof Refused && e.status === 404) return { absent: `${e.message[0].toUpperCase()}${e.message.slice(1)}.` };
+    throw e;
+  }
+}
+
+/** @param {string} label @param {string} name @param {BlobPart} contents */
+function download(label, name, contents) {
+  const onclick = () => {
+    const href = URL.createObjectURL(new Blob([contents], { type: 'application/octet-stream' }));
+    h('a', { href, download: name }).click();
+    setTimeout(() => URL.revokeObjectURL(href), 60000);
+  };
+  return h('button', { type: 'button', onclick }, label);
+}
+
+/** @param {any} authority */
+function authorityCard({ absent, fingerprint, certificate }) {
+  const head = { title: 'The cluster’s authority', says: ['It vouches for every node that has no tls_cert of its own. ', manual('access#trust-a-node')] };
+  if (absent) return card(head, h('p.soft', null, absent));
+  return card({ ...head, actions: download('Download certificate', 'lpmos-ca.pem', certificate) },
+    howTo('Fingerprint', 'Scripts give it in LPMOS_AUTHORITY. Browsers, curl and Prometheus take the certificate.', fingerprint),
+    howTo('Use the command line on another host', 'It asks for your name and password, and has you compare the fingerprint.', `lpmos login ${quote(location.origin)}`),
+    h('p.soft.afterword', null, 'The nodes renew their own certificates. ', h('a', { href: '#/c' }, 'The cluster’s page'), ' shows when they expire.'));
+}
+
+/** @param {any} firmware */
+function firmwareCard({ absent, certificate }) {
+  const head = { title: 'HTTPS boot', says: ['Machines that boot over HTTPS need this certificate in their firmware. ', manual('firmware#https-boot')] };
+  if (absent) return card(head, h('p.soft', null, absent));
+  const der = Uint8Array.from(atob(certificate.replace(/-----.*-----|\s/g, '')), (c) => c.charCodeAt(0));
+  return card({ ...head, actions: [download('Download for a BMC', 'lpmos.pem', certificate), download('Download for a setup program', 'lpmos.cer', der)] },
+    h('p.soft', null, 'For firmware that takes a signature list, as EDK2 does:'), command('lpmos firmware-ca --format efi > lpmos.esl'));
+}

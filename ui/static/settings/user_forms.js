@@ -1,0 +1,85 @@
+// The dialogs that make and change accounts and API tokens.
+
+import { api } from '../api.js';
+import { show } from '../dialogs.js';
+import { field, textInput } from '../fields.js';
+import { h } from '../html.js';
+import { command } from '../lib/command.js';
+import { openForm, option } from './parts.js';
+
+/** @type {Record<string, {label: string, may: string}>} */
+export const roles = {
+  viewer: { label: 'Viewer', may: 'Sees machines, images, the cluster and the audit, and changes nothing.' },
+  operator: { label: 'Operator', may: 'Also installs, erases and switches machines.' },
+  admin: { label: 'Admin', may: 'Also manages images, BMCs, nodes, users and the policy.' },
+};
+
+const passwordHint = 'At least 12 characters. A few random words work well.';
+const signedOut = 'The user is signed out everywhere immediately.';
+
+/** @param {string} autocomplete */
+const passwordInput = (autocomplete) => textInput({ type: 'password', autocomplete, required: true, maxLength: 1024 });
+
+/** @param {string} chosen */
+function roleChoice(chosen) {
+  const el = h('fieldset', null, h('legend.label', null, 'Role'), Object.entries(roles).map(([value, { label, may }]) =>
+    option(h('input', { type: 'radio', name: 'role', value, checked: value === chosen }), label, may)));
+  return { el, read: () => el.querySelector(':checked').value };
+}
+
+/** The first account is an admin's, and whoever makes it is signed in with it. @param {boolean} first @param {() => void} done */
+export function addUser(first, done) {
+  const name = textInput({ required: true, autocapitalize: 'none', maxLength: 64 });
+  const password = passwordInput('new-password'), role = roleChoice(first ? 'admin' : 'operator');
+  const account = () => ({ name: name.value.trim(), password: password.value });
+  openForm({
+    title: first ? 'Create the first account' : 'Add a user', button: first ? 'Create and sign in' : 'Add user',
+    body: [first && h('p', null, 'It is an admin’s account, and can add the others.'),
+      field('name', 'Name', name, 'Use a–z, digits and . - _ @ only.'), field('password', 'Password', password, passwordHint), !first && role.el],
+    save: () => api.addUser({ ...account(), role: role.read() }),
+    done: () => {
+      done();
+      if (first) api.signIn(account()).then(() => location.reload(), () => {}); // if that fails, the link's session goes on
+    },
+  });
+}
+
+/** @param {any} user @param {() => void} done */
+export function changeRole(user, done) {
+  const role = roleChoice(user.role);
+  openForm({ title: `Change the role of ${user.name}`, button: 'Change role', body: [role.el, h('p', null, signedOut)], done,
+    save: () => api.changeUser(user.id, { role: role.read() }) });
+}
+
+/** @param {any} user @param {() => void} done */
+export function setPassword(user, done) {
+  const password = passwordInput('new-password');
+  openForm({ title: `New password for ${user.name}`, button: 'Set password', done,
+    body: [field('password', 'New password', password, passwordHint), h('p', null, signedOut)],
+    save: () => api.changeUser(user.id, { password: password.value }) });
+}
+
+export function changeOwnPassword() {
+  const old = passwordInput('current-password'), password = passwordInput('new-password');
+  openForm({ title: 'Change your password', button: 'Change password',
+    body: [field('old', 'Current password', old), field('new', 'New password', password, passwordHint), h('p', null, 'You will have to sign in again.')],
+    save: () => api.changeOwnPassword({ old: old.value, new: password.value }) });
+}
+
+/** @param {() => void} done */
+export function addToken(done) {
+  const name = textInput({ required: true, maxLength: 64 }), role = roleChoice('viewer');
+  const days = textInput({ type: 'number', required: true, min: 1, max: 366, value: 90 });
+  openForm({
+    title: 'Create an API token', button: 'Create token',
+    body: [h('div.pair', null, field('name', 'Name', name, 'The audit shows it.'), field('days', 'Valid for (days)', days)), role.el],
+    save: () => api.addToken({ name: name.value.trim(), role: role.read(), days: days.valueAsNumber }),
+    done: (token) => {
+      done();
+      show({ title: 'Your new API token', cancel: 'Close', body: [
+        h('p', null, 'Copy it now: it is shown only once.'),
+        h('div', { id: 't-key' }, command(token.key)),
+        h('p.soft', null, 'Programs send it as ', h('code', null, 'Authorization: Bearer KEY'), '. The command line reads it from ', h('code', null, 'LPMOS_TOKEN'), '.')] });
+    },
+  });
+}

@@ -1,0 +1,88 @@
+// Who has access: users, the API tokens of programs, and who is signed in.
+
+import { api, call } from '../api.js';
+import { ask } from '../dialogs.js';
+import { h } from '../html.js';
+import { manual } from '../lib/manual.js';
+import { rule } from '../lib/menu.js';
+import { card, empty } from '../lib/page.js';
+import { stackingTable } from '../sheet.js';
+import { stamp } from '../text.js';
+import { named } from './parts.js';
+import { addToken, addUser, changeRole, roles, setPassword } from './user_forms.js';
+import { View } from './view.js';
+
+/** @param {HTMLElement} root @param {any} app */
+export function open(root, app) {
+  return new View(root, app, {
+    role: 'admin', adminsOnly: 'users and tokens', subjects: ['user', 'token', 'session'],
+    fetch: async () => Object.assign({}, ...await Promise.all([api.users(), api.tokens(), call('GET', '/sessions')])),
+    draw: (view) => [usersCard(view), tokensCard(view), sessionsCard(view)],
+  });
+}
+
+/** @param {string} role */
+const roleName = (role) => roles[role]?.label ?? role;
+const ownMark = (/** @type {string} */ words) => [' ', h('span.badge', null, words)];
+
+/** @param {View} view */
+function usersCard(view) {
+  const { users } = view.data, { app } = view;
+  const head = { title: 'Users', says: ['People sign in with a name and a password. Their role says what they may do. ', manual('access#roles')] };
+  if (users.length === 0) {
+    return card(head, empty('Nobody has an account yet',
+      'A login link lets you in once, and the audit calls you “local”. With an account you can sign in again, under your own name.',
+      view.button('button.primary', 'Create the first account', () => addUser(true, view.reload))));
+  }
+  const rows = users.map((/** @type {any} */ user) => [
+    named([user.name, app.socket.who.account && user.name === app.socket.who.name && ownMark('you')]),
+    roleName(user.role),
+    user.disabled ? h('span.badge.warn', null, 'disabled') : h('span.badge.good', null, 'enabled'),
+    stamp(user.created_at, app.store.now()),
+    h('div.actions', null, view.menu(user.name, userItems(view, user)))]);
+  return card({ ...head, actions: view.button('button.primary', 'Add a user', () => addUser(false, view.reload)) },
+    stackingTable(['Name', 'Role', 'State', 'Created', ''], rows));
+}
+
+/** @param {View} view @param {any} user @returns {import('../lib/menu.js').Item[]} */
+function userItems(view, user) {
+  const done = view.reload, stop = 'The account’s sessions and API tokens stop working immediately, on every node.';
+  const enable = () => ask('settings', { title: `Enable ${user.name}?`, button: 'Enable', says: 'The user can sign in again.', done, run: () => api.changeUser(user.id, { disabled: false }) });
+  const disable = () => ask('settings', { title: `Disable ${user.name}?`, button: 'Disable', danger: true, says: stop, done, run: () => api.changeUser(user.id, { disabled: true }) });
+  const remove = () => ask('settings', { title: `Remove ${user.name}?`, button: 'Remove', danger: true, says: [stop, 'The audit keeps the name.'], done, run: () => api.removeUser(user.id) });
+  return [
+    { label: 'Change role…', hint: 'Viewer, operator or admin', run: () => changeRole(user, done) },
+    { label: 'Set password…', hint: 'For one that was forgotten', run: () => setPassword(user, done) },
+    rule,
+    user.disabled ? { label: 'Enable…', hint: 'Lets the user sign in again', run: enable } : { label: 'Disable…', hint: 'Locks the user out, and keeps the account', run: disable },
+    { label: 'Remove…', hint: 'With the user’s sessions and tokens', risky: true, run: remove },
+  ];
+}
+
+/** @param {View} view */
+function tokensCard(view) {
+  const revoke = (/** @type {any} */ token) => ask('settings', {
+    title: `Revoke API token ${token.name}?`, button: 'Revoke', danger: true, says: 'Programs that use it lose access immediately.',
+    run: () => api.removeToken(token.id), done: view.reload,
+  });
+  const rows = view.data.tokens.map((/** @type {any} */ token) => [
+    named(token.name), roleName(token.role), token.user || h('span.soft', null, 'nobody'), stamp(token.expires_at, view.app.store.now()),
+    h('div.actions', null, view.button('button.small', 'Revoke…', () => revoke(token), token.name))]);
+  const says = ['Scripts and monitoring use a token in place of a password. ', manual('access#programs')];
+  return card({ title: 'API tokens', says, actions: view.button('button', 'Create an API token', () => addToken(view.reload)) },
+    rows.length > 0 ? stackingTable(['Name', 'Role', 'Owner', 'Expires', ''], rows) : h('p.soft', null, 'There are none yet.'));
+}
+
+/** @param {View} view */
+function sessionsCard(view) {
+  const end = (/** @type {any} */ session) => ask('settings', {
+    title: `End this session of ${session.user}?`, button: 'End session', danger: true,
+    says: session.own ? 'It is the one that you are using, so you will have to sign in again.' : `Whoever uses it at ${session.from} has to sign in again.`,
+    run: () => call('DELETE', `/sessions/${encodeURIComponent(session.id)}`), done: view.reload,
+  });
+  const rows = view.data.sessions.map((/** @type {any} */ session) => [
+    named([session.user, session.own && ownMark('this browser')]), roleName(session.role), session.from, stamp(session.seen_at, view.app.store.now()),
+    h('div.actions', null, view.button('button.small', 'End…', () => end(session), `session ${session.id} of ${session.user}`))]);
+  return rows.length > 0 && card({ title: 'Sessions', says: 'The browsers and command lines that are signed in.' },
+    stackingTable(['User', 'Role', 'From', 'Last used', ''], rows));
+}

@@ -1,0 +1,132 @@
+// The dialogs that add, change and test a webhook.
+
+import { call } from '../api.js';
+import { errorNote, show } from '../dialogs.js';
+import { field, textInput } from '../fields.js';
+import { h } from '../html.js';
+import { command } from '../lib/command.js';
+import { manual } from '../lib/manual.js';
+import { openWith } from '../sheet.js';
+import { openForm, option, refusal, replacing } from './parts.js';
+
+/** @typedef {{name: string, host: string, waiting: number, missed: number, problem?: string, secret?: string, events?: string[]}} Webhook */
+/** @typedef {{name: string, text: string}} Group */
+
+/** @param {string} name */
+export const pathOf = (name) => `/webhooks/${encodeURIComponent(name)}`;
+
+/** @param {string} name @returns {Promise<Webhook|undefined>} */
+async function stored(name) {
+  const { webhooks } = await call('GET', '/webhooks');
+  return webhooks.find((/** @type {Webhook} */ hook) => hook.name === name);
+}
+
+/** @param {(groups: Group[]) => unknown} open */
+const withGroups = (open) => openWith([call('GET', '/webhook-events')], ([events]) => open(events.groups));
+
+function urlField() {
+  const input = textInput({ type: 'url', required: true, maxLength: 2000, placeholder: 'https://bot.example.net/lpmos' });
+  return { input, el: field('url', 'URL', input, 'It is stored encrypted, and only its host is shown again.') };
+}
+
+/** @param {Group[]} groups @param {string[]} [chosen] none means everything */
+function eventsField(groups, chosen = []) {
+  const all = h('input', { type: 'radio', name: 'scope', value: 'all', checked: chosen.length === 0 });
+  const some = h('input', { type: 'radio', name: 'scope', value: 'some', checked: chosen.length > 0 });
+  const ticks = groups.map((group) => h('input', { type: 'checkbox', value: group.name, checked: chosen.includes(group.name) }));
+  const others = textInput({ value: chosen.filter((word) => !groups.some((group) => group.name === word)).join(', '), placeholder: 'task.came_up, audit:image.*' });
+  const othersField = field('events', 'Other events', others, 'Types of changes and kinds of audit records. ');
+  othersField.querySelector('.hint')?.append(manual('webhooks#choose-the-events', 'See the list'));
+  const choices = h('div.event-groups', { hidden: all.checked }, groups.map((group, i) => option(ticks[i], group.name, group.text)), othersField);
+  const el = h('fieldset', { onchange: () => { choices.hidden = all.checked; } }, h('legend.label', null, 'Events'),
+    option(all, 'Everything', 'For a program that keeps its own records. One install is about 20 requests.'),
+    option(some, 'Only what I choose', 'For a chat or a pager.'), choices);
+  const read = () => {
+    if (all.checked) return ['all'];
+    const words = [...ticks.filter((tick) => tick.checked).map((tick) => tick.value), ...others.value.split(/[\s,]+/).filter(Boolean)];
+    if (words.length === 0) throw refusal('events', 'Choose at least one event.');
+    return words;
+  };
+  return { el, read };
+}
+
+/** @param {() => void} done */
+export function addWebhook(done) {
+  withGroups((groups) => {
+    const name = textInput({ required: true, autocapitalize: 'none', maxLength: 64 });
+    const url = urlField(), events = eventsField(groups, ['failures', 'finished']), check = replacing('webhook', undefined);
+    openForm({
+      title: 'Add a webhook', button: 'Add webhook', wide: true,
+      body: [h('div.pair', null, field('name', 'Name', name, 'Use a–z, digits, dots and dashes.'), url.el), events.el],
+      save: async () => {
+        const chosenName = name.value.trim();
+        check(chosenName, await stored(chosenName));
+        return call('PUT', pathOf(chosenName), { url: url.input.value, events: events.read() });
+      },
+      done: (hook) => showSecret(hook, done),
+    });
+  });
+}
+
+/** @param {Webhook} hook @param {() => void} done */
+export function changeURL(hook, done) {
+  const url = urlField();
+  openForm({
+    title: `Change the URL of ${hook.name}`, button: 'Change URL and secret',
+    body: [h('p', null, `It now sends to ${hook.host}. It gets a new secret, and keeps its events and the changes that are waiting.`), url.el],
+    save: () => call('PUT', pathOf(hook.name), { url: url.input.value }),
+    done: (changed) => showSecret(changed, done),
+  });
+}
+
+/** @param {Webhook} hook @param {() => void} done */
+export function chooseEvents(hook, done) {
+  withGroups((groups) => {
+    const events = eventsField(groups, hook.events), check = replacing('webhook', hook.events ?? []);
+    openForm({
+      title: `Choose the events of ${hook.name}`, button: 'Save events', wide: true, body: [events.el], done,
+      save: async () => {
+        const now = await stored(hook.name);
+        if (now) check(hook.name, now.events ?? []);
+        return call('PATCH', pathOf(hook.name), { events: events.read() });
+      },
+    });
+  });
+}
+
+/** @param {Webhook} hook @param {() => void} done */
+function showSecret(hook, done) {
+  done();
+  const test = tester(hook, 'Send a test');
+  show({ title: `The secret of ${hook.name}`, cancel: 'Close', buttons: [test.button], body: [
+    hook.problem && h('p.note.bad', { role: 'alert' }, `The webhook is stored, but nothing will be sent to it: ${hook.problem}. `, manual('webhooks#where-a-node-may-connect')),
+    h('p', null, 'The receiver verifies the signatures with it. Copy it now: it is shown only once.'),
+    command(hook.secret ?? ''), test.result] });
+}
+
+/** @param {Webhook} hook */
+export function sendTest(hook) {
+  const test = tester(hook, 'Send another');
+  show({ title: `Test of ${hook.name}`, narrow: true, cancel: 'Close', buttons: [test.button], body: test.result });
+  test.button.click();
+}
+
+/** A button that sends a test, and the place for what came of it. @param {Webhook} hook @param {string} label */
+function tester(hook, label) {
+  const result = h('div', { role: 'status' });
+  let running = false; // a disabled button would lose the focus
+  const onclick = async () => {
+    if (running) return;
+    running = true;
+    result.replaceChildren(h('p.note.info', null, `Waiting up to 15 seconds for ${hook.host}…`));
+    result.replaceChildren(await call('POST', `${pathOf(hook.name)}/test`).then(outcome, errorNote));
+    running = false;
+  };
+  return { result, button: h('button', { type: 'button', onclick }, label) };
+}
+
+/** @param {{delivered: boolean, host: string, node: string, status?: number, problem?: string}} test */
+function outcome(test) {
+  if (test.delivered) return h('p.note.good', null, h('b', null, 'Delivered. '), `${test.host} answered node ${test.node} with status ${test.status}.`);
+  return h('p.note.bad', null, h('b', null, 'Not delivered. '), `The test from node ${test.node} to ${test.host} failed: ${test.problem}.`);
+}
