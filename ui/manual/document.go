@@ -28,6 +28,10 @@ type heading struct {
 	anchor string
 }
 
+// longestUnbroken is how much code fits a phone's line. Shorter code is kept together, since a browser
+// would break it between a flag's hyphens and its name.
+const longestUnbroken = 28
+
 func (m Manual) parse(source string, markdown []byte) *document {
 	parser := goldmark.New(goldmark.WithExtensions(extension.Table)).Parser()
 	d := &document{markdown: markdown, root: parser.Parse(text.NewReader(markdown))}
@@ -39,6 +43,10 @@ func (m Manual) parse(source string, markdown []byte) *document {
 			h := heading{level: node.Level, words: words, anchor: anchorOf(words, taken)}
 			node.SetAttributeString("id", []byte(h.anchor))
 			d.headings = append(d.headings, h)
+		case *ast.CodeSpan:
+			if len(d.words(node)) <= longestUnbroken {
+				node.SetAttributeString("class", []byte("manual-unbroken"))
+			}
 		case *ast.Link:
 			node.Destination = m.lead(node, source, node.Destination)
 		case *ast.Image:

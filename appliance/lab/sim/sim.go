@@ -176,7 +176,11 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	}
 	err = r.await(ctx)
 	took := time.Since(r.began)
-	if err == nil && o.AddBMC != nil {
+	switch {
+	case err != nil || o.AddBMC == nil:
+	case o.Machines == 1:
+		o.Say("the machine has reported and now obeys its BMC; Ctrl-C stops it")
+	default:
 		o.Say("all %d machines have reported and now obey their BMCs; Ctrl-C stops them", o.Machines)
 	}
 	if err == nil && (o.AddBMC != nil || len(o.Plants) > 0) { // what is planted has yet to be found
