@@ -149,14 +149,12 @@ func webhookEvents(node *nodeFlags) *cobra.Command {
 				return err
 			}
 			return node.print(cmd.OutOrStdout(), events, func(w io.Writer) {
-				header(w, "EVENT", "SENT WHEN")
+				header(w, "GROUP", "SENT WHEN")
 				for _, group := range events.Groups {
 					row(w, group.Name, group.Text)
 				}
-				for _, changeType := range events.Types {
-					row(w, changeType, "A change has this type")
-				}
-				row(w, "audit:KIND", "The audit gets a record of this kind; see lpmos audit kinds")
+				_, _ = fmt.Fprintf(w, "\nTypes of changes:\n  %s\n", strings.Join(events.Types, "\n  "))
+				_, _ = fmt.Fprintln(w, "\nOne kind of audit record is audit:KIND; lpmos audit kinds lists them.")
 			})
 		})}
 }

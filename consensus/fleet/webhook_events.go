@@ -36,7 +36,7 @@ func EventGroups() []EventGroup {
 		{"failures", "An install, an erase or a power request fails, a disk is lost, or an alarm is raised",
 			[]string{"audit:task.failed", "task.interrupted", "audit:task.held", "audit:machine.held", "audit:power.failed",
 				"audit:bmc.account_failed", "audit:machine.disk_lost", "audit:machine.storage_fault", "audit:machine.alarm"}},
-		{"finished", "An install or an erase has succeeded; one request for each machine",
+		{"finished", "An install or an erase has finished; one request for each machine",
 			[]string{"audit:task.installed", "audit:task.found_installed", "audit:task.erased", "audit:boot.came_up"}},
 		{"batches", "A batch has ended; one request for all of its machines",
 			[]string{"audit:batch.finished"}},

@@ -1,63 +1,50 @@
 // One's own account. Those of others are in Settings.
 
 import { api } from './api.js';
-import { h, keep } from './html.js';
-import { command, quote } from './lib/command.js';
+import { h } from './html.js';
 import { manual } from './lib/manual.js';
 import { card, pageHead } from './lib/page.js';
+import { howToSignIn } from './settings/parts.js';
 import { addUser, changeOwnPassword, roles } from './settings/user_forms.js';
-import { facts } from './sheet.js';
+import { tokensCard } from './settings/users.js';
+import { View } from './settings/view.js';
 import { styles } from './styles.js';
 
 await styles('settings/settings.css');
 
-export class Page {
+export class Page extends View {
   title = 'Your account';
-  /** Whether the cluster has no accounts. Only somebody who came by a login link can find it so. */
-  #first = false;
-  #asked = false;
 
   /** @param {HTMLElement} root @param {any} app */
   constructor(root, app) {
-    this.app = app;
-    this.body = h('div.settings-tab');
     const actions = h('button', { type: 'button', data: { act: 'sign-out' }, onclick: signOut }, 'Sign out');
-    const says = ['Who you are here, and what you may do. ', manual('access')];
-    root.replaceChildren(h('article.sheet.settings', null, pageHead({ title: this.title, says, actions }), this.body));
-  }
-
-  async #askForAccounts() {
-    this.#asked = true;
-    this.#first = await api.users().then((list) => list.users.length === 0, () => false);
-    this.app.dirty();
-  }
-
-  paint() {
-    const who = this.app.socket.who;
-    if (!who) return;
-    if (!who.account && who.role === 'admin' && !this.#asked) this.#askForAccounts();
-    keep(this.body, [who, this.#first], () => [this.#accountCard(who), commandLineCard(who)]);
-  }
-
-  /** @param {any} who */
-  #accountCard(who) {
-    const role = roles[who.role];
-    const about = facts([
-      ['Role', role ? [role.label, '. ', h('span.soft', null, role.may)] : who.role],
-      ['Others', who.role === 'admin' && !this.#first && h('a', { href: '#/settings/users' }, 'Users and tokens')]]);
-    if (who.account) {
-      return card({ title: who.name, actions: h('button', { type: 'button', onclick: changeOwnPassword }, 'Change password…') }, about);
-    }
-    const onclick = () => addUser(true, () => this.#askForAccounts());
-    const says = ['You signed in with a one-time link, and the audit calls you “local”.', this.#first && ' Nobody has an account yet: create yours, so that you can sign in again.'];
-    return card({ title: who.name, says, actions: this.#first && h('button.primary', { type: 'button', onclick }, 'Create the first account') }, about);
+    const head = pageHead({ title: 'Your account', says: ['Who you are here, and what you may do. ', manual('access')], actions });
+    const body = h('div.settings-tab');
+    root.replaceChildren(h('article.sheet.settings', null, head, body));
+    super(body, app, { role: 'admin', subjects: ['user', 'token'], fetch: () => fetchAccount(app.socket.who), draw });
   }
 }
 
-/** @param {any} who */
-function commandLineCard(who) {
-  return who.account && card({ title: 'The command line', says: 'On another host than a node’s, this signs it in with the same account.' },
-    command(`lpmos login ${quote(location.origin)} --name ${quote(who.name)}`));
+/** Only admins have tokens, and may ask whether anybody has an account. @param {any} who */
+async function fetchAccount(who) {
+  if (who.role !== 'admin') return { who };
+  const [{ users }, { tokens }] = await Promise.all([api.users(), api.tokens()]);
+  const owner = who.account ? who.name : '';
+  return { who, noAccounts: users.length === 0, tokens: tokens.filter((/** @type {any} */ token) => token.user === owner) };
+}
+
+/** @param {View} view */
+function draw(view) {
+  const { who, noAccounts, tokens } = view.data;
+  const role = h('p', null, h('span.badge', null, roles[who.role].label), ' ', roles[who.role].may,
+    tokens && !noAccounts && [' Other people’s accounts are under ', h('a', { href: '#/settings/users' }, 'Users and tokens'), '.']);
+  if (!who.account) {
+    const says = ['You signed in with a one-time link, and the audit calls you “local”.', noAccounts && ' Nobody has an account yet: create yours, so that you can sign in again.'];
+    const actions = noAccounts && view.button('button.primary', 'Create the first account', () => addUser(true, view.reload));
+    return card({ title: who.name, says, actions }, role);
+  }
+  const actions = h('button', { type: 'button', onclick: changeOwnPassword }, 'Change password…');
+  return [card({ title: who.name, actions }, h('div.settings-tab', null, role, howToSignIn(who.name))), tokens && tokensCard(view, 'Your API tokens', tokens)];
 }
 
 async function signOut() {

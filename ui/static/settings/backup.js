@@ -12,7 +12,7 @@ export function open(root) {
     card({ title: 'Back up', says: ['A backup holds secrets, so the command line encrypts it before it reaches a disk. Run this on a node’s host. ', manual('backup#back-up')] },
       howTo('Save the cluster’s state', 'Machines, tasks, users, settings and the audit go into one file. Keep its passphrase somewhere else.',
         `sudo lpmos backup ${file}`),
-      howTo('Keep the cluster’s secret, once', 'It is not in a backup. Without it a restored cluster has a new identity, and no BMC passwords or webhooks.',
+      howTo('Keep the cluster’s secret, once', 'It is not in a backup. It lies in the data directory, shown here at its default. Without it a restored cluster has a new identity, and no BMC passwords or webhooks.',
         'sudo install -m 600 /var/lib/lpmos/trust/secret lpmos-secret'),
       h('p.soft.afterword', null, 'Images, the files of profiles and the configuration file are not in a backup either. The runbook has ', manual('runbook#back-up-by-timer', 'a daily timer'), '.')),
     card({ title: 'After a loss', says: ['Both commands end all sessions, API tokens and unused approvals, and the other nodes have to join again. ', manual('backup#after-a-restore-or-a-recovery')] },

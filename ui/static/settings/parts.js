@@ -4,7 +4,7 @@ import { Refused } from '../api.js';
 import { show } from '../dialogs.js';
 import { showError } from '../fields.js';
 import { h } from '../html.js';
-import { command } from '../lib/command.js';
+import { command, quote } from '../lib/command.js';
 
 /**
  * @typedef {object} Form
@@ -70,4 +70,12 @@ export function named(name, detail) {
 /** A job, what there is to know about it, and the commands that do it. @param {string} job @param {any} says @param {...string} commands */
 export function howTo(job, says, ...commands) {
   return h('div.how-to', null, h('div', null, h('h3', null, job), h('p.soft', null, says)), h('div', null, commands.map(command)));
+}
+
+/** How the command line signs in at the address that this browser uses. @param {string} [name] of the user */
+export function howToSignIn(name) {
+  const onLoopback = /^(localhost$|127\.|\[::1\])/.test(location.hostname);
+  const says = onLoopback ? 'This address works only on this computer. On another, give one at which it reaches the node.'
+    : 'On a computer that is no node. It has you compare the cluster’s fingerprint.';
+  return howTo('Sign the command line in', says, `lpmos login ${quote(location.origin)}${name ? ` --name ${quote(name)}` : ''}`);
 }

@@ -63,7 +63,7 @@ class Setting {
 class PolicyForm {
   /** @type {any} */ policy;
   #saving = false;
-  #saved = false;
+  #savedAt = '';
 
   /** @param {HTMLElement} root @param {any} app */
   constructor(root, app) {
@@ -75,11 +75,12 @@ class PolicyForm {
     this.status = h('p.soft', { role: 'status' });
     this.discard = h('button', { type: 'button', onclick: () => this.#discard() }, 'Discard');
     this.save = h('button.primary', { type: 'submit' }, 'Save changes');
+    this.bar = h('div.actions.save-bar', null, this.save, this.discard, this.status);
     this.form = h('form.settings-tab', { hidden: true, oninput: () => this.paint(), onsubmit: (/** @type {Event} */ e) => this.#submit(e) },
       h('div.two', null,
         card({ title: 'Approvals', says: ['No disk is erased without one. ', manual('machines#what-protects-data')] }, approvals.map((s) => s.el)),
         card({ title: 'Power', says: ['How machines are switched through their BMCs. ', manual('power')] }, power.map((s) => s.el))),
-      this.wrong, h('div.actions.save-bar', null, this.save, this.discard, this.status));
+      this.wrong, this.bar);
     root.append(this.unread, this.form);
     this.leave = follow(app.store, (frame) => isAbout(frame, ['policy']), () => this.#load()).stop;
   }
@@ -111,11 +112,15 @@ class PolicyForm {
     }
     this.save.disabled = Boolean(why) || !edited || this.#saving;
     this.discard.hidden = !edited;
-    const { by, changed_at: at } = this.policy;
-    let status = by ? `Last changed by ${by} at ${stamp(at, this.app.store.now())}.` : 'These are the defaults.';
-    if (this.#saved) status = `Saved. ${status}`;
-    status = edited ? `Your changes are not saved yet. ${why}` : `${status} ${why}`;
+    this.bar.classList.toggle('pending', edited);
+    const status = `${edited ? 'Your changes are not saved yet.' : this.#lastChange()} ${why}`;
     keep(this.status, status, () => status);
+  }
+
+  #lastChange() {
+    const { by, changed_at: at } = this.policy;
+    if (!at) return 'These are the defaults.';
+    return at === this.#savedAt ? 'Saved.' : `Last changed by ${by} at ${stamp(at, this.app.store.now())}.`;
   }
 
   #discard() {
@@ -152,7 +157,7 @@ class PolicyForm {
     this.paint();
     try {
       this.#take(await call('PUT', `/policy?if_changed_at=${encodeURIComponent(seen)}`, values));
-      this.#saved = true;
+      this.#savedAt = this.policy.changed_at;
     } catch (e) {
       const overtaken = e instanceof Refused && e.status === 412;
       const again = 'Nothing was saved, because somebody has just changed the policy. The form now shows their changes beside yours. Look at it, and save again.';

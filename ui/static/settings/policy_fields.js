@@ -18,7 +18,7 @@ export const approvalFields = [
     says: 'When a second person, who has to be an admin, must also approve an install or an erase.',
     risk: 'One person, or one stolen password, can erase more machines alone.' },
   { name: 'approval_cap', label: 'Cap', range: [1, 1000], unit: 'machines', lowerIsSafer: true,
-    says: 'How many machines may be approved within the window before each further one is beyond the cap.',
+    says: 'How many machines may be approved within the window without a second person.',
     risk: 'More machines can be erased before a second person is asked.' },
   { name: 'approval_window_minutes', label: 'Window', range: [1, 1440], unit: 'minutes',
     says: 'How long an approval counts toward the cap.',

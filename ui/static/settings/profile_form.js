@@ -1,6 +1,6 @@
 // The dialog that adds or changes a profile.
 
-import { call, Refused } from '../api.js';
+import { api, call } from '../api.js';
 import { field, options, textArea, textInput } from '../fields.js';
 import { h } from '../html.js';
 import { manual } from '../lib/manual.js';
@@ -10,33 +10,31 @@ import { FilesField } from './profile_files.js';
 /** @type {Record<string, string>} */
 export const kinds = { kernel: 'Kernel and initramfs', script: 'iPXE script', program: 'Program for BIOS or UEFI' };
 
-/** @param {string} name */
-export const pathOf = (name) => `/profiles/${encodeURIComponent(name)}`;
-
 /** What tells two versions of a profile apart. @param {any} profile */
 const versionOf = (profile) => profile && [profile.digest, profile.text];
 
 /** @param {string} name */
 async function stored(name) {
-  try {
-    return await call('GET', pathOf(name));
-  } catch (e) {
-    if (e instanceof Refused && e.status === 404) return undefined;
-    throw e;
-  }
+  const { profiles } = await api.profiles();
+  return profiles.find((/** @type {any} */ profile) => profile.name === name);
 }
 
 /** Templates that are filled in for each machine. @param {{name: string, text: string}[]} answers */
 function answersField(answers) {
   const list = h('div.answers');
+  /** @type {Set<{name: HTMLInputElement, text: HTMLTextAreaElement}>} */
+  const inputs = new Set();
   const add = (/** @type {{name: string, text: string}} */ answer) => {
     const name = textInput({ value: answer.name, maxLength: 64, placeholder: 'preseed.cfg', aria: { label: 'Name of the answer file' } });
     const text = Object.assign(textArea(6), { value: answer.text, ariaLabel: 'Text of the answer file' });
+    const pair = { name, text };
     const onclick = () => {
+      inputs.delete(pair);
       row.remove();
       more.focus();
     };
     const row = h('div.answer-file', null, name, h('button', { type: 'button', onclick }, 'Remove'), text);
+    inputs.add(pair);
     list.append(row);
     return name;
   };
@@ -44,7 +42,7 @@ function answersField(answers) {
   answers.forEach(add);
   const el = h('fieldset', null, h('legend.label', null, 'Answer files'),
     h('p.soft', null, 'A preseed, a kickstart or user data. Each machine gets its own copy at {{answers}}NAME.'), list, h('div', null, more));
-  const read = () => [...list.children].map((row) => ({ name: row.querySelector('input').value.trim(), text: row.querySelector('textarea').value }));
+  const read = () => [...inputs].map(({ name, text }) => ({ name: name.value.trim(), text: text.value }));
   return { el, read };
 }
 
@@ -60,17 +58,15 @@ export function editProfile(old, done) {
   const answers = answersField(old?.answers ?? []);
   const status = h('div', { role: 'status' });
 
-  /** @typedef {(signal: AbortSignal) => any} Read */
   const filesPart = (/** @type {string} */ key, /** @type {string} */ label, multiple = false, hint = '') => {
     const files = new FilesField(key, label, { stored: old?.[key], multiple, hint });
-    /** @type {Read} */
-    const read = async (signal) => {
+    const read = async (/** @type {AbortSignal} */ signal) => {
       const sent = await files.send(status, signal);
       return multiple ? sent : sent[0];
     };
     return { key, el: files.el, read };
   };
-  /** The fields that only some kinds have. @type {{key: string, el: HTMLElement, read: Read, of: string[]}[]} */
+  /** The fields that only some kinds have. @type {{key: string, el: HTMLElement, read: (signal: AbortSignal) => any, of: string[]}[]} */
   const parts = [
     { of: ['kernel'], ...filesPart('kernel', 'Kernel') },
     { of: ['kernel'], ...filesPart('initrds', 'Initramfs', true) },

@@ -10,7 +10,7 @@ import { facts, mono, openWith, stackingTable } from '../sheet.js';
 import { bytes, stamp } from '../text.js';
 import { howTo, named, openForm } from './parts.js';
 import { FilesField } from './profile_files.js';
-import { editProfile, kinds, pathOf } from './profile_form.js';
+import { editProfile, kinds } from './profile_form.js';
 import { View } from './view.js';
 
 /** @typedef {import('./profile_files.js').StoredFile} StoredFile */
@@ -19,6 +19,9 @@ import { View } from './view.js';
 export function open(root, app) {
   return new View(root, app, { role: 'admin', subjects: ['profile'], fetch: api.profiles, draw: (view) => [profilesCard(view), installersCard(), loadersCard(view)] });
 }
+
+/** @param {string} name */
+const pathOf = (name) => `/profiles/${encodeURIComponent(name)}`;
 
 /** @param {any} profile @returns {StoredFile[]} */
 const filesOf = (profile) => [profile.kernel, profile.bios, profile.uefi, profile.initrds, profile.files].flat().filter(Boolean);

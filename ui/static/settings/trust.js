@@ -2,10 +2,9 @@
 
 import { call, Refused } from '../api.js';
 import { h } from '../html.js';
-import { command, quote } from '../lib/command.js';
 import { manual } from '../lib/manual.js';
 import { card } from '../lib/page.js';
-import { howTo } from './parts.js';
+import { howTo, howToSignIn } from './parts.js';
 import { View } from './view.js';
 
 /** @param {HTMLElement} root @param {any} app */
@@ -39,11 +38,11 @@ function download(label, name, contents) {
 
 /** @param {any} authority */
 function authorityCard({ absent, fingerprint, certificate }) {
-  const head = { title: 'The cluster’s authority', says: ['It vouches for every node that has no tls_cert of its own. ', manual('access#trust-a-node')] };
+  const head = { title: 'The cluster’s authority', says: ['It vouches for every node that was not given a certificate of your own. ', manual('access#trust-a-node')] };
   if (absent) return card(head, h('p.soft', null, absent));
   return card({ ...head, actions: download('Download certificate', 'lpmos-ca.pem', certificate) },
     howTo('Fingerprint', 'Scripts give it in LPMOS_AUTHORITY. Browsers, curl and Prometheus take the certificate.', fingerprint),
-    howTo('Use the command line on another host', 'It asks for your name and password, and has you compare the fingerprint.', `lpmos login ${quote(location.origin)}`),
+    howToSignIn(),
     h('p.soft.afterword', null, 'The nodes renew their own certificates. ', h('a', { href: '#/c' }, 'The cluster’s page'), ' shows when they expire.'));
 }
 
@@ -53,5 +52,5 @@ function firmwareCard({ absent, certificate }) {
   if (absent) return card(head, h('p.soft', null, absent));
   const der = Uint8Array.from(atob(certificate.replace(/-----.*-----|\s/g, '')), (c) => c.charCodeAt(0));
   return card({ ...head, actions: [download('Download for a BMC', 'lpmos.pem', certificate), download('Download for a setup program', 'lpmos.cer', der)] },
-    h('p.soft', null, 'For firmware that takes a signature list, as EDK2 does:'), command('lpmos firmware-ca --format efi > lpmos.esl'));
+    howTo('As a signature list', 'That is the form in which EDK2 stores it.', 'lpmos firmware-ca --format efi > lpmos.esl'));
 }

@@ -10,8 +10,8 @@ import { openForm, option } from './parts.js';
 /** @type {Record<string, {label: string, may: string}>} */
 export const roles = {
   viewer: { label: 'Viewer', may: 'Sees machines, images, the cluster and the audit, and changes nothing.' },
-  operator: { label: 'Operator', may: 'Also installs, erases and switches machines.' },
-  admin: { label: 'Admin', may: 'Also manages images, BMCs, nodes, users and the policy.' },
+  operator: { label: 'Operator', may: 'Installs, erases and switches machines, and keeps their records and presets.' },
+  admin: { label: 'Admin', may: 'Does everything, including images, BMCs, nodes, users and the policy.' },
 };
 
 const passwordHint = 'At least 12 characters. A few random words work well.';

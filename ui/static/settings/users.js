@@ -17,12 +17,14 @@ export function open(root, app) {
   return new View(root, app, {
     role: 'admin', adminsOnly: 'users and tokens', subjects: ['user', 'token', 'session'],
     fetch: async () => Object.assign({}, ...await Promise.all([api.users(), api.tokens(), call('GET', '/sessions')])),
-    draw: (view) => [usersCard(view), tokensCard(view), sessionsCard(view)],
+    draw: (view) => [usersCard(view), tokensCard(view, 'API tokens', view.data.tokens), sessionsCard(view)],
   });
 }
 
 /** @param {string} role */
 const roleName = (role) => roles[role]?.label ?? role;
+/** @param {string} at */
+const day = (at) => new Date(at).toLocaleDateString('en-CA');
 const ownMark = (/** @type {string} */ words) => [' ', h('span.badge', null, words)];
 
 /** @param {View} view */
@@ -38,7 +40,7 @@ function usersCard(view) {
     named([user.name, app.socket.who.account && user.name === app.socket.who.name && ownMark('you')]),
     roleName(user.role),
     user.disabled ? h('span.badge.warn', null, 'disabled') : h('span.badge.good', null, 'enabled'),
-    stamp(user.created_at, app.store.now()),
+    day(user.created_at),
     h('div.actions', null, view.menu(user.name, userItems(view, user)))]);
   return card({ ...head, actions: view.button('button.primary', 'Add a user', () => addUser(false, view.reload)) },
     stackingTable(['Name', 'Role', 'State', 'Created', ''], rows));
@@ -59,17 +61,17 @@ function userItems(view, user) {
   ];
 }
 
-/** @param {View} view */
-function tokensCard(view) {
+/** @param {View} view @param {string} title @param {any[]} tokens */
+export function tokensCard(view, title, tokens) {
   const revoke = (/** @type {any} */ token) => ask('settings', {
     title: `Revoke API token ${token.name}?`, button: 'Revoke', danger: true, says: 'Programs that use it lose access immediately.',
     run: () => api.removeToken(token.id), done: view.reload,
   });
-  const rows = view.data.tokens.map((/** @type {any} */ token) => [
-    named(token.name), roleName(token.role), token.user || h('span.soft', null, 'nobody'), stamp(token.expires_at, view.app.store.now()),
+  const rows = tokens.map((/** @type {any} */ token) => [
+    named(token.name), roleName(token.role), token.user || h('span.soft', null, 'local'), stamp(token.expires_at, view.app.store.now()),
     h('div.actions', null, view.button('button.small', 'Revoke…', () => revoke(token), token.name))]);
   const says = ['Scripts and monitoring use a token in place of a password. ', manual('access#programs')];
-  return card({ title: 'API tokens', says, actions: view.button('button', 'Create an API token', () => addToken(view.reload)) },
+  return card({ title, says, actions: view.button('button', 'Create an API token', () => addToken(view.reload)) },
     rows.length > 0 ? stackingTable(['Name', 'Role', 'Owner', 'Expires', ''], rows) : h('p.soft', null, 'There are none yet.'));
 }
 

@@ -26,7 +26,7 @@ const withGroups = (open) => openWith([call('GET', '/webhook-events')], ([events
 
 function urlField() {
   const input = textInput({ type: 'url', required: true, maxLength: 2000, placeholder: 'https://bot.example.net/lpmos' });
-  return { input, el: field('url', 'URL', input, 'It is stored encrypted, and only its host is shown again.') };
+  return { input, el: field('url', 'URL', input, 'Only its host is shown again.') };
 }
 
 /** @param {Group[]} groups @param {string[]} [chosen] none means everything */
