@@ -22,6 +22,7 @@ var pageInMessage = regexp.MustCompile(`\bdocs/[a-z-]+\.md(#[\w-]+)?`)
 // commandPages says which page explains a command and its subcommands.
 var commandPages = map[string]string{
 	"lpmos":                     "docs/tutorial.md",
+	"lpmos api":                 "docs/command-line.md",
 	"lpmos audit":               "docs/audit.md",
 	"lpmos backup":              "docs/backup.md",
 	"lpmos batch":               "docs/batches.md",
@@ -73,6 +74,7 @@ var commandPages = map[string]string{
 	"lpmos user":                "docs/access.md",
 	"lpmos watch":               "docs/not-booting.md",
 	"lpmos webhook":             "docs/webhooks.md",
+	"lpmos whoami":              "docs/access.md",
 }
 
 // pageOfCommand returns the page of a command or of its group, or "". The tutorial is only the root's.

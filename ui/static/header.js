@@ -90,8 +90,8 @@ export class Header {
     const says = lines.filter(Boolean).join('\n'), unserved = socket.live && this.app.servesNothing;
     document.body.classList.toggle('old', socket.live && cutOff);
     $('banner').toggleAttribute('hidden', !says && !unserved);
-    const page = socket.live && (c?.problem ? 'doctor#cluster' : c?.alarms?.length > 0 && 'doctor#alarms');
-    keep($('banner'), [says, others, unserved], () => [says, says && page && h('a', { href: `/manual/${page}`, target: 'manual' }, 'Read more'), others.map((o) => [' ', h('a', { href: o.url }, o.name)]),
+    const page = socket.live && (c?.problem ? '/manual/doctor#cluster' : c?.alarms?.length > 0 && '/manual/doctor#alarms');
+    keep($('banner'), [says, others, unserved], () => [says, says && page && h('a', { href: page, target: 'manual' }, 'Read more'), others.map((o) => [' ', h('a', { href: o.url }, o.name)]),
       unserved && h('p', null, h('b', null, 'No network is served,'), ' so no machine can boot from LPMOS.', h('a', { href: '#/network' }, 'Serve a network'))]);
   }
 
