@@ -24,6 +24,8 @@ import (
 //go:embed static/images
 //go:embed static/lib
 //go:embed static/settings
+//go:embed static/machine
+//go:embed static/review
 //go:embed static/manual
 //go:embed static/overview
 //go:embed static/list

@@ -74,14 +74,20 @@ func (f *NetworkForm) networksOf(m *Machine) []FormNetwork {
 	return networks
 }
 
-// findCards returns the cards that the rules name. Places follow the PCI addresses, since
-// the kernel's order can change from one boot to the next.
-func findCards(m *Machine, rules []string) (found []wire.NIC, err error) {
-	nics := slices.DeleteFunc(slices.Clone(m.Inventory.NICs), func(n wire.NIC) bool { return !validMAC(n.MAC) })
+// CardsByPlace returns the network cards in the order of their places. Places follow the PCI addresses,
+// since the kernel's order can change from one boot to the next.
+func CardsByPlace(inv *wire.Inventory) []wire.NIC {
+	nics := slices.DeleteFunc(slices.Clone(inv.NICs), func(n wire.NIC) bool { return !validMAC(n.MAC) })
 	slices.SortStableFunc(nics, func(a, b wire.NIC) int {
 		const last = "~" // for cards that are not on the PCI bus, such as a BMC's
 		return cmp.Or(cmp.Compare(cmp.Or(a.Bus, last), cmp.Or(b.Bus, last)), cmp.Compare(a.MAC, b.MAC))
 	})
+	return nics
+}
+
+// findCards returns the cards that the rules name.
+func findCards(m *Machine, rules []string) (found []wire.NIC, err error) {
+	nics := CardsByPlace(m.Inventory)
 	for _, card := range rules {
 		i := cardPlace(card) - 1
 		if i < 0 {

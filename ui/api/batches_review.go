@@ -137,7 +137,7 @@ func (s *Server) second(ctx context.Context, st *fleet.State, n int, consents ..
 	for _, consent := range consents {
 		v.Refusal = ""
 		if first := consent.ValidFirstApproval(now); first != nil {
-			v.First, v.Refusal = first.By, st.NotSecond("this", first, caller)
+			v.First, v.Refusal = first.By, notSecond(st, first, caller)
 		}
 		canSign = canSign || v.Refusal == ""
 	}
@@ -145,4 +145,14 @@ func (s *Server) second(ctx context.Context, st *fleet.State, n int, consents ..
 		v.Refusal = ""
 	}
 	return v
+}
+
+// notSecond says why the caller cannot give the second approval, or returns "". Two names may be one
+// person, which nobody would guess.
+func notSecond(st *fleet.State, first *fleet.Approval, caller fleet.Command) string {
+	refusal := st.NotSecond("this", first, caller)
+	if refusal != "" && first.ByID != "" && first.ByID == caller.ActorID && first.By != caller.Actor {
+		refusal += " (" + first.By + " and " + caller.Actor + " count as one, since an API token acts for its owner)"
+	}
+	return refusal
 }

@@ -1,10 +1,12 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/auth"
 )
@@ -87,7 +89,20 @@ func (s *Server) getMachine(ctx context.Context, in *machineID) (_ *struct{ Body
 	}
 	v := withBMC(ctx, s.Presenter().FullMachine(m, t, s.events(m.IDs.MACs)), m)
 	v.InstalledWith, v.Login = with, login.login(m)
+	v.CardPlaces = cardPlaces(m.Inventory)
 	return &struct{ Body Machine }{v}, nil
+}
+
+// cardPlaces numbers the cards from 1. inv may be nil.
+func cardPlaces(inv *wire.Inventory) map[string]int {
+	if inv == nil {
+		return nil
+	}
+	places := map[string]int{}
+	for i, card := range fleet.CardsByPlace(inv) {
+		places[card.MAC] = cmp.Or(places[card.MAC], i+1)
+	}
+	return places
 }
 
 // getMachineWithCheckup adds what takes a look at the whole fleet, which the answers to changes do without.

@@ -214,6 +214,8 @@ func TestATokenIsNoSecondPerson(t *testing.T) {
 	const path = "/api/v1/tasks/t-03/approve"
 	body := fmt.Sprintf(`{"approved":true,"plan_hash":%q,"confirm_serial":%q}`, task.PlanHash, fleet.Confirm(task.Plan))
 	p.wants(200, `"first_word":{`, "oli", "PUT", path, body)
+	p.wants(200, "an API token acts for its owner", p.token("olis-other", "u-oli", fleet.Operator), "GET", "/api/v1/tasks/t-03", "")
+	p.wants(200, `has to approve it too"`, "oli", "GET", "/api/v1/tasks/t-03", "")
 	p.wants(409, "has already approved task t-03", p.token("olis", "u-oli", fleet.Operator), "PUT", path, body)
 	p.wants(409, "is a program", p.token("anns", "u-ann", fleet.Admin), "PUT", path, body)
 	p.wants(409, "is a program", p.token("local's", "", fleet.Admin), "PUT", path, body)

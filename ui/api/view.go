@@ -113,6 +113,7 @@ type Machine struct {
 
 	Layout        *StorageLayout `json:"storage_layout,omitempty" doc:"Of an installed system with a mirror or data disks; only when getting a single machine"`
 	InstalledWith *InstalledWith `json:"installed_with,omitempty" doc:"Only when getting a single machine"`
+	CardPlaces    map[string]int `json:"card_places,omitempty" doc:"By MAC, the places by which a network form names the cards; only when getting a single machine"`
 	Login         *Login         `json:"login,omitempty" doc:"Only when getting a single machine that is installed"`
 
 	fleet.Record

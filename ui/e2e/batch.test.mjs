@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { after, before, describe, test } from 'node:test';
+import { act } from './act.mjs';
 import { launch } from './browser.mjs';
 import { startBatch } from './furnish.mjs';
 import { startNode } from './node.mjs';
@@ -102,7 +103,8 @@ describe('many machines', { concurrency: 2 }, () => {
     await node.api('machines/m-7/protect', {});
     const page = await visit(t, node);
     await forAll(page, 'install');
-    await sees(page, '#second', 'lpmos policy set');
+    await sees(page, '#second a[href="#/settings/policy"]', 'change the policy');
+    await page.getByRole('button', { name: 'Details of lab-6' }).click();
     await sees(page, '[data-machine=m-6]', /LAB-6-D1.*Holds data.*Ubuntu.*LAB-6-D2/);
     await sees(page, '[data-machine=m-7]', 'protected');
     await sees(page, '#warnings', 'log in');
@@ -149,6 +151,7 @@ describe('many machines', { concurrency: 2 }, () => {
     await page.goto(node.url + hash);
     await page.click('#page >> text=Review…');
     await sees(page, '.review-count', 'Waiting for a second person');
+    await sees(page, '#second', 'cannot be yours: anna has already approved');
     await page.keyboard.press('Escape');
 
     const olga = await visit(t, node, hash, { 'X-Test-User': 'olga' });
@@ -160,10 +163,10 @@ describe('many machines', { concurrency: 2 }, () => {
     await sees(page, '.batch-rows tbody tr:first-child', /LAB-2\s*failed/i);
     await page.waitForSelector('.batch-rows [aria-valuenow="40"]');
     await inspect(page, 'batch');
-    await page.click('text=Cancel the rest…');
+    await act(page, 'cancel');
     await sees(page, 'dialog', 'Being written now: LAB-1.');
     await page.click('[data-confirm=cancel]');
-    await sees(page, '#page .note', 'finished at');
+    await sees(page, '#page .page-head', 'finished at');
   });
 
   test('the second person sees the keys and the user data, and can reject', async (t) => {
@@ -237,7 +240,7 @@ describe('many machines', { concurrency: 2 }, () => {
     await node.step('bmc-fails', ['m-1']);
     await page.goto(`${node.url}#/m/m-1`);
     await sees(page, '.power-problem', 'refuses the password');
-    await page.click('.power [data-act=power_cycle]');
+    await act(page, 'power_cycle');
     await sees(page, 'dialog', 'An approved install is waiting: this erases LAB-1-D1.');
     await sees(page, '[data-confirm=power_cycle]', 'Restart and install');
     await inspect(page, 'restart-approved');

@@ -8,6 +8,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
+import { act as actOn, openTab } from './act.mjs';
 import { launch } from './browser.mjs';
 import { actOnSelection } from './selection.mjs';
 
@@ -24,6 +25,7 @@ const go = (hash) => page.evaluate((h) => { location.hash = h; }, hash);
 const sees = (where, hasText) => page.locator(where, { hasText }).first().waitFor();
 const gone = (where) => page.waitForSelector(where, { state: 'detached' });
 const act = (action) => page.click(`.power [data-act=${action}]`);
+const switchBy = (action) => actOn(page, action);
 const powerIs = (state) => sees('.power [role=status]:not(:has(dt:text-is("Now"))) b', new RegExp(`^${state}$`));
 
 async function confirm() {
@@ -32,7 +34,7 @@ async function confirm() {
 }
 
 async function open(name) {
-  await go(`#/m/${name}`);
+  await go(`#/m/${name}/power`);
   await sees('#page h1', name);
   await sees('.power h2', 'BMC');
 }
@@ -92,6 +94,7 @@ async function seeFaults() {
     await open(name);
     await sees('.power-problem b', sentence);
     await sees('.power-problem', /What to do: \w/);
+    await openTab(page, 'timeline');
     await sees('.way-line', sentence);
   }
 }
@@ -118,20 +121,20 @@ async function repair() {
 }
 
 async function switchByHand() {
-  await act('identify');
+  await switchBy('identify');
   await sees('.power dt', 'Identify light');
-  await act('power_on');
+  await switchBy('power_on');
   await page.uncheck('dialog [name=netboot]');
   await confirm();
   await powerIs('on');
-  await act('power_off');
+  await switchBy('power_off');
   await page.check('dialog [name=hard]');
   await looksRight('off');
   const [request] = await Promise.all([page.waitForRequest('**/power'), confirm()]);
   assert.deepEqual(request.postDataJSON(), { action: 'off', hard: true, netboot: false, erases: '', shutdowns: 1 });
   await powerIs('off');
-  await page.click('.power .console-link');
-  await page.waitForURL(/#\/console\/.+/);
+  await openTab(page, 'console');
+  await page.waitForSelector('.console .terminal');
 }
 
 try {

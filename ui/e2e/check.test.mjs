@@ -35,11 +35,11 @@ test('a rack is checked, and a review follows the readings', async () => {
   const page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
   const errors = [], sees = (selector, hasText) => page.locator(selector, { hasText }).first().waitFor();
   page.on('pageerror', (e) => errors.push(String(e)));
-  await page.goto(`${node.url}#/m/m-3`);
+  await page.goto(`${node.url}#/m/m-3/hardware`);
   await sees('.health', 'switch leaf-7, port Ethernet3');
 
   await page.click('[data-act=install]');
-  await sees('dialog', 'Disks');
+  await sees('dialog', 'Will be erased');
   await read(node, 'm-3', 'bad');
   await sees('dialog .note', 'is bad: it is <b>worn</b> out');
   await page.keyboard.press('Escape');

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { after, before, test } from 'node:test';
+import { act, openTab } from './act.mjs';
 import { launch } from './browser.mjs';
 import { startNode, unknown } from './node.mjs';
 
@@ -143,13 +144,13 @@ test('a machine is booted once into what is chosen, and what erases wants the se
   await node.api('profiles', { name: 'd-i', kind: 'script', script: '#!ipxe\necho {{disk}}\n' });
   const nextBoot = async () => (await node.api(`machines/${id}`)).next_boot;
   await page.goto(`${page.url().split('#')[0]}#/m/${id}`);
-  await page.click('#page [data-act=boot]');
+  await act(page, 'boot');
   const go = page.locator('button[data-confirm=boot]');
   await page.selectOption('#f-profile', 'rescue');
   await page.waitForSelector('text=It erases nothing by itself');
   assert.equal(await go.textContent(), 'Boot once');
   await page.selectOption('#f-profile', 'd-i');
-  await page.waitForSelector('.disk.dies');
+  await page.waitForSelector('dialog .disk.dies');
   assert.equal(await go.textContent(), 'Let d-i erase 480 GB MZ7LH480HAHQ0D3 LAB-7-D1');
   const warning = (await node.api(`machines/${id}/boot?profile=d-i`)).plan.warnings.find((w) => w.includes('LPMOS'));
   assert.ok((await page.textContent('dialog')).includes(warning), 'the warning that a profile is not supervised');
@@ -166,9 +167,9 @@ test('a machine is booted once into what is chosen, and what erases wants the se
   await page.waitForSelector('dialog', { state: 'detached' });
   assert.equal((await nextBoot()).profile, 'd-i');
   await page.waitForSelector('text=It may erase disk LAB-7-D1');
-  await page.click('#page [data-act=cancel_boot]');
+  await act(page, 'cancel_boot');
   await page.click('dialog [data-confirm=cancel_boot]');
-  await page.waitForSelector('#page [data-act=boot]');
+  await page.waitForSelector('text=It may erase disk LAB-7-D1', { state: 'detached' });
   assert.equal(await nextBoot(), undefined);
 });
 
@@ -177,7 +178,7 @@ test('a profile that erases nothing is booted every time, until that is stopped'
   const id = machineIn.discovered;
   await node.api('profiles', { name: 'd-i', kind: 'script', script: '#!ipxe\necho hello\n' });
   await page.goto(`${page.url().split('#')[0]}#/m/${id}`);
-  await page.click('#page [data-act=boot]');
+  await act(page, 'boot');
   await page.selectOption('#f-profile', 'rescue');
   await page.check('#f-every-time');
   await page.selectOption('#f-profile', 'd-i');
@@ -186,7 +187,7 @@ test('a profile that erases nothing is booted every time, until that is stopped'
   await page.selectOption('#f-profile', 'rescue');
   await page.click('button[data-confirm=boot]:has-text("Boot every time")');
   await page.waitForSelector('text=Boots rescue every time');
-  await page.click('#page [data-act=end_every_boot]');
+  await act(page, 'end_every_boot');
   await page.click('dialog [data-confirm=end_every_boot]');
   await page.waitForSelector('text=Boots rescue every time', { state: 'detached' });
   assert.equal((await node.api(`machines/${id}`)).every_boot, undefined);
@@ -240,16 +241,16 @@ test('every action asks first and says what it does', async (t) => {
   const { node, page } = await visit(t, { machines: 12 });
   const id = machineIn.waiting;
   await page.goto(`${page.url().split('#')[0]}#/m/${id}`);
-  await page.click('#page [data-act=reject]');
+  await act(page, 'reject');
   await page.click('dialog [data-confirm=reject]');
   await page.waitForSelector('#page [data-act=retry]');
-  await page.click('#page [data-act=retry]');
+  await act(page, 'retry');
   await page.click('dialog [data-confirm=retry]');
-  await page.click('#page [data-act=cancel]');
+  await act(page, 'cancel');
   await page.click('dialog [data-confirm=cancel]');
-  await page.click('#page [data-act=delete]');
+  await act(page, 'delete');
   await page.click('dialog [data-confirm=delete]');
-  await page.click('#page [data-act=forget]');
+  await act(page, 'forget');
   await page.click('dialog [data-confirm=forget]');
   await page.waitForSelector('text=Not found');
   await assert.rejects(node.api(`machines/${id}`), /: 404 /);
@@ -274,6 +275,7 @@ test('a stalled machine says why and what to do, until it continues', async (t) 
   const said = await note.textContent();
   assert.ok(said.includes(stall.text) && said.includes(stall.hint), said);
   // The line shows only the newest boot; the stall is its last stop.
+  await openTab(page, 'timeline');
   await page.waitForSelector('.way-line li[data-milestone=stalled]');
   const stops = await page.$$eval('.way-line li', (l) => l.map((x) => x.dataset.milestone));
   assert.equal(stops.at(-1), 'stalled');
@@ -287,7 +289,7 @@ test('the timeline measures each milestone and marks the slowest', async (t) => 
   const { node, page, url } = await visit(t);
   const id = machineIn.installed;
   await page.goto(`${url}#/m/${id}`);
-  await page.click('summary:has-text("Timeline")');
+  await openTab(page, 'timeline');
   await page.waitForSelector('.way-line');
   const slowest = page.locator('.way-line li[data-slowest]');
   assert.equal(await slowest.count(), 1);
@@ -524,7 +526,7 @@ for (const scheme of ['light', 'dark']) {
     await page.waitForSelector('tr[data-key]');
     await check('fleet');
     const base = page.url().split('#')[0];
-    for (const [hash, ready] of [[`#/m/${machineIn.waiting}`, '.disk'], [`#/m/${machineIn.installing}`, '.way .track'], [`#/m/${machineIn.failed}`, '.note.bad'], ['#/images', '#page tbody'], ['#/network', '.lines li'], ['#/doctor', '.checks li'], ['#/c', `${nodeRow('n-3')} button`], ['#/a', '.lines li']]) {
+    for (const [hash, ready] of [[`#/m/${machineIn.waiting}/disks`, '.disk'], [`#/m/${machineIn.installing}`, '.way .track'], [`#/m/${machineIn.failed}`, '.note.bad'], ['#/images', '#page tbody'], ['#/network', '.lines li'], ['#/doctor', '.checks li'], ['#/c', `${nodeRow('n-3')} button`], ['#/a', '.lines li']]) {
       await page.goto(base + hash);
       await page.waitForSelector(ready);
       await check(hash);

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { after, test } from 'node:test';
+import { act, openTab } from './act.mjs';
 import { launch } from './browser.mjs';
 import { startNode } from './node.mjs';
 import { actOnSelection } from './selection.mjs';
@@ -45,7 +46,7 @@ test('a machine is erased, and its certificate outlives it', async (t) => {
   const node = await startNode({ machines: 1, phase: 'discovered' });
   const { name, inventory: { disks } } = await node.api('machines/m-1');
   const page = await visit(t, `${node.url}#/m/m-1`);
-  await page.click('[data-act=erase]');
+  await act(page, 'erase');
   const go = 'dialog [data-confirm]';
   await page.waitForSelector(`${go}:text-is("Erase ${disks.length} disks")`);
 
@@ -70,6 +71,7 @@ test('a machine is erased, and its certificate outlives it', async (t) => {
   await node.step('erase-finish', ['m-1']);
   await page.waitForSelector('.headline .state:text-is("erased")');
   await page.waitForSelector('.card .state:text-is("sanitized")');
+  await openTab(page, 'timeline');
   await page.waitForSelector('[data-milestone=erased]');
   await shoot(page, 'done');
 
@@ -115,7 +117,7 @@ test('an install empties the other disks only when that is chosen', async (t) =>
   const page = await visit(t, `${node.url}#/m/m-1`);
   await page.click('[data-act=install]');
   await page.waitForSelector('dialog .verdict:text-is("Will be erased")');
-  await page.click('dialog summary:has-text("Other disks")');
+  await page.click('dialog summary:has-text("More settings")');
   await page.selectOption('#f-erase_others', 'quick');
   await page.waitForSelector(`dialog [data-confirm]:has-text("Erase ${disks.length} disks and install")`);
   await page.fill('#proof', disks[1].serial.slice(-4));

@@ -64,11 +64,13 @@ test('rows show marks and labels, and the way back keeps the filter', async () =
 });
 
 test('a disk\'s model and a long wait in the timeline have room', async () => {
-  await visit(furnished, '#/m/m-1');
-  await page.click('summary:has-text("Timeline")');
+  await visit(furnished, '#/m/m-1/timeline');
   await page.locator('[data-milestone=approved] .took > span:not(.span)').evaluate((el) => { el.textContent = '59 min 59 s'; });
+  assert.deepEqual(await clipped('.took'), []);
+  await page.click('.tabs [data-tab=disks]');
+  await page.waitForSelector('.disk .who');
   assert.ok((await box('.disk .who >> nth=0')).width > 300);
-  assert.deepEqual(await clipped('.disk .who, .took'), []);
+  assert.deepEqual(await clipped('.disk .who'), []);
 });
 
 test('racks place machines by their labels, for the pointer and the keyboard', async () => {

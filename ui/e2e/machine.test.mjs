@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { after, afterEach, before, test } from 'node:test';
+import { act as actOn, openTab } from './act.mjs';
 import { launch } from './browser.mjs';
 import { startNode } from './node.mjs';
 import { actOnSelection } from './selection.mjs';
@@ -29,13 +30,16 @@ after(() => browser.close());
 const go = (hash) => page.evaluate((h) => { location.hash = h; }, hash);
 const sees = (where, hasText) => page.locator(where, { hasText }).first().waitFor();
 const fill = (name, value) => page.fill(`[id="f-${name}"]`, value);
-const act = (action) => page.click(`#page [data-act=${action}]`);
+const act = (action) => actOn(page, action);
+const actOnBMC = (action) => page.click(`.power [data-act=${action}]`);
+const tab = (name) => openTab(page, name);
+const more = 'dialog summary:has-text("More settings")';
 const closed = () => page.waitForSelector('dialog', { state: 'detached' });
 const erase = 'dialog [data-confirm=erase]';
 
 async function openMachine(n, phase) {
   if (phase) await node.run('add', { machine: n, phase });
-  await go(`#/m/m-${n}`);
+  await go(`#/m/m-${n}/disks`);
   await sees('.machine .disk', `LAB-${n}-D1`);
 }
 
@@ -70,14 +74,16 @@ test('an installed machine is described by its image and by the browser’s cloc
   assert.doesNotMatch(disk, /empty|rotating/);
   assert.equal(await page.$('.disk:first-child .free'), null);
   assert.deepEqual((await page.innerText('.machine > header')).match(/came up.*?\d\d:/gi), ['Came up from its own disk at 13:']);
-  assert.ok(await page.isHidden('.way-line'), 'the timeline is folded');
-  assert.deepEqual((await page.locator('#page header [data-act]').allTextContents()).slice(-2), ['Delete task', 'Forget machine']);
+  await page.getByRole('button', { name: 'More actions' }).click();
+  assert.deepEqual(await page.locator('.menu .risky > span').allTextContents(), ['Delete task…', 'Erase disks…', 'Forget machine…']);
+  await page.keyboard.press('Escape');
 });
 
 test('controllers without a driver are named', async () => {
   const pci = [['010000'], ['020000'], ['010601', 'ahci'], ['030000']].map(([kind, driver], i) => ({ address: `0000:00:0${i}.0`, vendor: '1000', device: '0012', class: kind, driver }));
   await alter('machines/m-77', (m) => Object.assign(m.inventory, { pci }));
   await openMachine(77, 'discovered');
+  await tab('hardware');
   await sees('.note', 'has no driver');
   assert.deepEqual(await page.locator('.note p', { hasText: 'has no driver' }).allTextContents(), [
     'The agent has no driver for storage controller 1000:0012 at 0000:00:00.0, so its disks are not listed.',
@@ -125,7 +131,7 @@ test('a running machine is announced, approved and restarted with one click', as
   await node.step('report', ['m-33'], { contents: { table: 'gpt', os: 'Windows' } });
   const start = { how: 'restart', text: 'is running: it will be shut down and restarted', in_advance: true, reported_at: '2020-01-01T00:00:00Z' };
   await page.route(/\/(plan$|boot\?)/, async (route) => route.fulfill({ json: { ...await (await route.fetch()).json(), start } }));
-  await page.locator('#page [data-act=boot]').dispatchEvent('click');
+  await act('boot');
   await sees('dialog [data-confirm=boot]', 'Restart, boot once');
   await page.getByLabel('Restart it now').uncheck();
   await page.click('dialog [data-confirm=boot]');
@@ -148,7 +154,7 @@ test('an install warns that nobody could log in, and refuses broken settings at 
   await openMachine(1);
   await act('install');
   await sees('dialog .note', 'log in');
-  await page.click('dialog summary');
+  await page.click(more);
   for (const [name, value] of [['network_config', 'ethernets: [oops'], ['ssh_keys', 'ssh-rsa oops']]) {
     await fill(name, value);
     await sees(`[id="w-${name}"]`, /./);
@@ -160,7 +166,7 @@ test('an install warns that nobody could log in, and refuses broken settings at 
 test('one machine is installed with the network form', async () => {
   await openMachine(34, 'discovered');
   await act('install');
-  await page.click('dialog summary');
+  await page.click(more);
   await fill('network.vlan', '20');
   await sees('dialog [data-settings]', 'VLAN 20');
   await looksRight('install-network');
@@ -233,10 +239,10 @@ test('a second approver is announced, and the review is offered only to those wh
   t.after(() => policy('cap'));
   await openMachine(4);
   await act('install');
-  await sees('dialog .second', /second person.*lpmos policy/);
+  await sees('dialog .second', /second person.*change the policy/);
   await page.click(`${erase}:has-text("first approval")`);
-  await sees('#page .actions', 'already approved');
-  assert.equal(await page.$('#page [data-act=approve]'), null);
+  await sees('#page .note', /cannot be yours: anna has already approved/);
+  assert.ok(await page.isDisabled('#page [data-act=approve]'));
 });
 
 test('a record is edited without undoing a colleague’s change, and shows both addresses', async () => {
@@ -254,9 +260,12 @@ test('a record is edited without undoing a colleague’s change, and shows both 
   await page.click('[data-confirm=record]');
   await sees('.note', 'Out of service: fan 3 is broken');
   await sees('h1', 'db-1');
-  await sees('dd', 'On loan <b>until</b> May');
+  await tab('network');
   await sees('td', '10.77.0.124, then 10.77.0.60 from the next boot');
-  await sees('.deeds li', 'db-1');
+  await tab('history');
+  await sees('[data-panel=history] .audit-list', 'db-1');
+  await tab('summary');
+  await sees('dd', 'On loan <b>until</b> May');
   assert.deepEqual(await page.locator('.label-links a').allTextContents(), ['rack=r7', 'team=big data', 'unit=12']);
   await looksRight('machine');
   await page.click('text=team=big data');
@@ -275,6 +284,7 @@ test('a machine is added before it arrives, but not twice', async () => {
   await sees('.headline', 'new-1expected');
   await sees('dd', '52:54:00:aa:00:01');
   await node.step('report', ['new-1']);
+  await tab('disks');
   await page.waitForSelector('.machine .disk');
 });
 
@@ -298,7 +308,9 @@ test('the audit folds a batch, filters, and goes back in time', async () => {
   const batch = await node.api('batches', { settings: { image: 'tiny' }, plans, confirm: 2 });
   for (let i = 0; i < 12; i++) await node.api('machines/m-8', { labels: { round: `r${i}` } }, 'PUT');
   await openMachine(8);
+  await tab('summary');
   await page.waitForSelector(`dd a[href="#/b/${batch.id}"]`);
+  await tab('history');
   await page.click('text=Show older entries');
   await sees('.deeds li', 'tiny');
   assert.equal(await page.locator('.deeds li').count(), (await node.api('audit?machine=m-8')).audit.length);
@@ -340,7 +352,8 @@ test('an account on a BMC is approved for a selection or on its page, which says
     return response.request().postDataJSON();
   };
   await openMachine(57, 'discovered');
-  await act('create_bmc_account');
+  await tab('power');
+  await actOnBMC('create_bmc_account');
   await sees('dialog dd', '10.77.1.21');
   await confirm();
   await sees('dialog .note.bad', 'in no BMC network');
@@ -355,6 +368,7 @@ test('an account on a BMC is approved for a selection or on its page, which says
   await closed();
   await page.click('tr[data-key="m/m-57"] input');
   await openMachine(57);
+  await tab('power');
   await sees('.power', 'creating an account on its BMC');
   await node.api('machines/m-57/bmc', { address: '' }, 'PUT');
   await sees('.power .account', 'No account was set up on the BMC: an admin changed');
@@ -370,10 +384,11 @@ test('a reported BMC is confirmed on its page or for a selection, and a stall le
   };
   await node.api('bmc-networks', { network: '10.77.1.0/24' }, 'PUT');
   await openMachine(51, 'failed');
-  await act('confirm_bmc');
+  await tab('power');
+  await actOnBMC('confirm_bmc');
   await sees('dialog', '10.77.1.21');
   await confirm();
-  await act('remove_bmc');
+  await actOnBMC('remove_bmc');
   await confirm();
   await go('#/?q=name%3Dlab-51');
   await page.click('tr[data-key="m/m-51"] input');
@@ -382,8 +397,9 @@ test('a reported BMC is confirmed on its page or for a selection, and a stall le
   await confirm();
   await node.run('stall', { machine: 51 });
   await openMachine(51);
+  await tab('power');
   await sees('.power dd', '10.77.1.21');
-  await sees('.stall a[href="#/console/m-51"]', 'Console');
+  await sees('.stall a[href="#/m/m-51/console"]', 'Console');
   await act('retry');
   await page.check('dialog [name=restart]');
   await page.waitForSelector('dialog [data-confirm]:enabled');

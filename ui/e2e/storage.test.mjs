@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { after, test } from 'node:test';
+import { openTab } from './act.mjs';
 import { launch } from './browser.mjs';
 import { startNode } from './node.mjs';
 
@@ -41,13 +42,13 @@ test('a machine gets a mirror and data disks, loses a disk, and keeps its data',
   const { node, page } = await visit(t, 2, '#/m/m-2');
   await page.click('[data-act=install]');
   await page.selectOption('#f-image', 'tiny');
+  await page.click('dialog summary:has-text("More settings")');
   await page.check('#f-mirror');
   await page.waitForSelector('dialog code:text-is("lpmos image prepare tiny --mirror")');
   await inspect(page, 'dialog', 'refused');
   await page.selectOption('#f-image', 'debian-13');
   await page.selectOption('#f-disk', 'SSD-2-2');
   await page.selectOption('#f-second_disk', 'SSD-2-1');
-  await page.click('dialog summary:has-text("Other disks")');
   await page.click('text=Add data disks');
   await page.getByLabel('How many').fill('4');
   await page.getByLabel('RAID level').selectOption('raid10');
@@ -62,6 +63,7 @@ test('a machine gets a mirror and data disks, loses a disk, and keeps its data',
   await page.waitForSelector('dialog', { state: 'detached' });
   assert.equal((await node.taskOf('m-2')).plan.erase.serial, 'SSD-2-2');
 
+  await openTab(page, 'disks');
   await node.step('up', ['m-2']);
   await node.step('members', ['m-2'], { members: { 'SSD-2-1': 'missing', 'HDD-2-3': 'rebuilding' } });
   await page.waitForSelector('.layout-disk:has-text("SSD-2-1 lost")');
@@ -97,6 +99,7 @@ test('a preset keeps its disks through the editor, and a batch draws them once',
   await page.waitForSelector('dialog label:has-text("Type 80 to erase")');
   assert.equal(await page.locator('dialog .layout').count(), 1);
   assert.match(await page.innerText('dialog tr[data-machine=m-1]'), /needs 5 disks/);
+  await page.click('dialog tr[data-machine=m-11] .review-fold');
   assert.match(await page.innerText('dialog tr[data-machine=m-11]'), /HDD-11-6/);
   await inspect(page, 'dialog', 'batch');
   await page.fill('#count', '80');

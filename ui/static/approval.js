@@ -1,6 +1,7 @@
 // The parts that the install and boot dialogs share: what a person is told and asked before a disk is erased.
 
 import { erasedDisks } from './disks.js';
+import { sentence } from './erase_words.js';
 import { h, keep } from './html.js';
 import { contents, diskID, diskIDKind } from './text.js';
 
@@ -58,7 +59,17 @@ export function changedNote(changed) {
 export function secondNote(second) {
   if (second?.after !== 0) return null;
   const lead = second.first ? `${second.first} has approved this.` : 'Your approval alone will not start this.';
-  return h('div.note.second', null, h('p', null, h('b', null, lead)), h('p', null, second.refusal || second.text));
+  return h('div.note.second', null, h('p', null, h('b', null, lead)), h('p', null, second.refusal ? notYours(second.refusal) : policyText(second.text ?? '')));
+}
+
+/** @param {string} refusal the node's reason */
+export const notYours = (refusal) => `The second approval cannot be yours: ${refusal}.`;
+
+/** Why it takes two people, with a link in place of the command that changes the policy. @param {string} text */
+export function policyText(text) {
+  const [why, command] = text.split('; an admin can change it: ');
+  const leave = (/** @type {any} */ e) => e.target.closest('dialog')?.close();
+  return [`${sentence(why)}.`, command && [' An admin can ', h('a', { href: '#/settings/policy', onclick: leave }, 'change the policy'), '.']];
 }
 
 /** Says that a machine has an open task, and whose it is, or returns "". @param {any} store @param {string} [machineID] */

@@ -6,9 +6,15 @@ import { cancelQuestion, machines, run } from './batch_actions.js';
 import { ask, errorNote } from './dialogs.js';
 import { follow } from './follow.js';
 import { h, keep, state, table } from './html.js';
+import { manual } from './lib/manual.js';
+import { menu, rule } from './lib/menu.js';
+import { pageHead } from './lib/page.js';
 import { downloads } from './sources.js';
+import { styles } from './styles.js';
 import { stamp } from './text.js';
 import { consoleLink } from './timeline.js';
+
+await styles('machine/batch.css');
 
 /** @typedef {{machine_id: string, name: string, hostname?: string, task_id?: string, state: string, reason?: string}} Item */
 
@@ -31,14 +37,19 @@ export class Page {
   constructor(root, app, id) {
     this.app = app;
     this.id = id;
-    this.heading = h('h1', null, this.title);
+    this.heading = h('span', null, this.title);
+    this.says = h('span');
     this.about = h('div');
     this.downloads = h('p.soft.downloads');
-    this.actions = h('div.actions');
+    this.main = h('span.main-action');
+    this.more = menu('More', () => this.menuItems(), { name: 'More actions' });
     this.wrong = h('div');
-    this.list = h('div.card.batch-rows');
+    this.summary = h('div.card.batch-summary', { hidden: true }, this.about, this.downloads);
+    this.list = h('div.card.batch-rows', { hidden: true });
+    const crumb = h('a.crumb', { href: app.listHash }, '← Machines');
     root.replaceChildren(h('article.sheet.many', null,
-      h('header', null, h('p.crumb', null, h('a', { href: app.listHash }, '← Machines')), this.heading, this.about, this.actions, this.downloads), this.wrong, this.list));
+      pageHead({ crumb, title: this.heading, says: [this.says, manual('batches', 'About batches')], actions: [this.main, this.more] }), this.wrong, this.summary, this.list));
+    this.more.hidden = true;
     this.leave = follow(app.store, (f) => (f.batch?.id ?? f.task?.batch_id ?? f.id) === id, () => this.load()).stop;
   }
 
@@ -66,10 +77,11 @@ export class Page {
   paint(tick) {
     const { batch: b, items, app: { store } } = this;
     if (!b || !tick) return;
-    const tone = b.failed ? '.bad' : b.state === 'done' ? '.good' : '';
-    keep(this.about, [b.text, tone, b.finished_at], () => h(`div.note${tone}`, null, h('p', null, h('b', null, b.text)),
-      h('p.soft', null, `Started by ${b.by} at ${stamp(b.created_at, store.now())}`, b.finished_at && `, finished at ${stamp(b.finished_at, store.now())}`)));
-    this.paintActions();
+    this.summary.hidden = this.list.hidden = this.more.hidden = false;
+    keep(this.says, b.finished_at, () => [`Started by ${b.by} at ${stamp(b.created_at, store.now())}`, b.finished_at && `, finished at ${stamp(b.finished_at, store.now())}`, '. ']);
+    const counts = Object.keys(looks).map((name) => ({ name, count: items.filter((item) => item.state === name).length })).filter(({ count }) => count);
+    keep(this.about, [b.text, counts], () => [h('h2', null, b.text), shares(counts)]);
+    this.paintMain();
     const line = downloads(items.map((item) => this.row(item)));
     keep(this.downloads, line, () => line);
     this.downloads.hidden = !line;
@@ -86,24 +98,50 @@ export class Page {
     });
   }
 
-  paintActions() {
-    const { app, id, batch: { actions, erase } } = this, why = app.why(), tasks = erase ? 'erases' : 'installs';
+  /** What moves the batch on, the most urgent first. @returns {import('./lib/menu.js').Item[]} */
+  nextSteps() {
+    const { app, id } = this, why = app.why(), steps = [];
     const failed = this.items.filter((item) => item.state === 'failed' && this.row(item)?.actions.includes('retry')).map((item) => item.machine_id);
-    const button = (/** @type {string} */ tag, /** @type {string} */ label, /** @type {() => void} */ onclick) => h(tag, { type: 'button', disabled: Boolean(why), onclick }, label);
-    keep(this.actions, [actions, failed, why], () => [
-      actions.includes('approve') && button('button.primary', 'Review…', async () => (await import('./batch_review.js')).open(app, { batch: id })),
-      actions.includes('reject') && button('button', 'Reject…', () => ask('reject', {
-        title: `Reject the ${tasks} that wait for an approval?`, button: 'Reject', says: 'Nothing is written. Their tasks stay and can be retried.', run: () => api.rejectBatch(id),
-      })),
-      failed.length && button('button', `Retry ${machines(failed.length)}…`, () => run(app, 'retry', failed)),
-      actions.includes('cancel') && button('button', 'Cancel the rest…', () => ask('cancel', {
-        title: `Cancel the unfinished ${tasks} of this batch?`, ...cancelQuestion(this.items.map((item) => this.row(item)).filter(Boolean)), run: () => api.cancelBatch(id),
-      })),
-      h('a.batch-link', { href: `#/?q=${encodeURIComponent(`batch=${id}`)}` }, 'Show in the list'),
-      h('a.batch-link', { href: `#/a?batch=${encodeURIComponent(id)}` }, 'Audit'),
-      erase && h('a.batch-link', { href: `#/certificates/${encodeURIComponent(id)}` }, 'Certificates'),
-      actions.length && why && h('span.soft', null, why)]);
+    if (this.batch.actions.includes('approve')) {
+      steps.push({ label: 'Review…', act: 'approve', why, run: () => app.dialog('batch_review', (/** @type {any} */ review) => review.open(app, { batch: id })) });
+    }
+    if (failed.length) steps.push({ label: `Retry ${machines(failed.length)}…`, hint: 'Run the failed tasks again', act: 'retry', why, run: () => run(app, 'retry', failed) });
+    return steps;
   }
+
+  paintMain() {
+    const [step] = this.nextSteps();
+    keep(this.main, [step?.label, step?.why], () => step && h('button.primary',
+      { type: 'button', disabled: Boolean(step.why), title: step.why, data: { act: step.act }, onclick: () => this.nextSteps().find(({ act }) => act === step.act)?.run?.() }, step.label));
+  }
+
+  /** @returns {import('./lib/menu.js').Items} */
+  menuItems() {
+    const { id, batch: { actions, erase } } = this, why = this.app.why(), tasks = erase ? 'erases' : 'installs';
+    const reject = () => ask('reject', {
+      title: `Reject the ${tasks} that wait for an approval?`, button: 'Reject', says: 'Nothing is written. Their tasks stay and can be retried.', run: () => api.rejectBatch(id),
+    });
+    const cancel = () => ask('cancel', {
+      title: `Cancel the unfinished ${tasks} of this batch?`, ...cancelQuestion(this.items.map((item) => this.row(item)).filter(Boolean)), run: () => api.cancelBatch(id),
+    });
+    return [
+      ...this.nextSteps().slice(1), rule,
+      { label: 'Show in the list', hint: 'Its machines, to filter and select', href: `#/?q=${encodeURIComponent(`batch=${id}`)}` },
+      { label: 'Audit', hint: 'Who approved what, and when', href: `#/a?batch=${encodeURIComponent(id)}` },
+      erase && { label: 'Certificates', hint: 'One for each erased machine', href: `#/certificates/${encodeURIComponent(id)}` }, rule,
+      actions.includes('reject') && { label: 'Reject…', hint: 'Say no to the plans that wait. What is approved goes on.', act: 'reject', why, run: reject },
+      actions.includes('cancel') && { label: 'Cancel the rest…', hint: 'Stop every unfinished task, also those that are writing', act: 'cancel', why, risky: true, run: cancel },
+    ];
+  }
+}
+
+/** The machines by state, as one bar that fills from the left. The heading says the same in words. @param {{name: string, count: number}[]} counts */
+function shares(counts) {
+  return h('div.batch-shares', { aria: { hidden: 'true' } }, counts.toReversed().map(({ name, count }) => {
+    const share = h('i', { title: `${count} ${looks[name][1]}`, data: { phase: looks[name][0] } });
+    share.style.flexGrow = String(count);
+    return share;
+  }));
 }
 
 /** @param {Item} item */

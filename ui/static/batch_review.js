@@ -3,6 +3,7 @@
 // are on the screen, by their hashes, and follows what changes while it is open.
 
 import { api } from './api.js';
+import { notYours, policyText } from './approval.js';
 import { machines, showRefusals, someOf } from './batch_actions.js';
 import { BatchSettings } from './batch_settings.js';
 import { ReviewTable } from './batch_table.js';
@@ -15,8 +16,10 @@ import { follow } from './follow.js';
 import { h, keep } from './html.js';
 import { allowsRestart, checkedAgain } from './install_start.js';
 import { drawLayout } from './layout.js';
+import { said, sortRemarks, whose } from './review/remarks.js';
+import { askForImage, split } from './review/split.js';
 import { reinstallButton, reviewSettings } from './settings_review.js';
-import { blank, plural } from './text.js';
+import { blank, plural, span, when } from './text.js';
 
 /**
  * @typedef {{machines?: string[], batch?: string, reinstall?: boolean, erase?: boolean}} Subject
@@ -29,7 +32,9 @@ const typingPause = 300;
 
 /** @param {any} app @param {Subject} subject machines for a new batch, or a batch that waits */
 export function open(app, subject) {
-  if (!document.querySelector('dialog[open]')) new ReviewDialog(app, subject);
+  if (document.querySelector('dialog[open]')) return;
+  if (subject.batch || subject.erase || app.store.images.size) new ReviewDialog(app, subject);
+  else askForImage();
 }
 
 class ReviewDialog {
@@ -58,7 +63,8 @@ class ReviewDialog {
     this.oldData.oninput = () => this.edited();
     this.oldDataField = field('old_data', 'Data disks', this.oldData);
     this.oldDataField.hidden = true;
-    this.shown = h('div', { id: 'shown' });
+    this.shown = h('div.split-shown', { id: 'shown' });
+    this.layouts = h('div');
     this.second = h('div', { id: 'second', aria: { live: 'polite' } });
     this.warnings = h('div', { id: 'warnings', aria: { live: 'polite' } }, h('p.soft', null, 'Looking at the disks…'));
     this.wrong = h('div');
@@ -83,7 +89,8 @@ class ReviewDialog {
     this.follower = follow(app.store, (frame) => this.concerns(frame), () => this.load());
     this.dialog = show({
       title: this.title(), cancel: 'Close',
-      body: [this.second, this.erase?.el, this.reinstall && this.oldDataField, this.warnings, this.shown, this.wrong, this.refusal, this.table.el],
+      body: split([this.second, this.warnings, this.wrong, this.refusal, this.table.el, this.layouts],
+        [this.erase?.el, this.reinstall && this.oldDataField, this.shown], { settingsFirst: true }),
       buttons: [this.reject, h('div.review-count', null, this.prompt, this.typed), this.shutdownsField, this.go],
       closed: () => {
         this.follower.stop();
@@ -122,8 +129,7 @@ class ReviewDialog {
   /** @param {import('./settings_form.js').Preset[]} presets */
   addSettings(presets) {
     this.settings = new BatchSettings(this.app.store, this.ids, presets, { changed: () => this.edited(), failed: (e) => showError(this.dialog, this.wrong, e) });
-    this.warnings.before(this.settings.main);
-    this.warnings.after(this.settings.more);
+    this.shown.before(this.settings.main, this.settings.more);
     if (this.ids.some((id) => this.app.store.machines.get(id)?.installed?.image)) this.settings.main.before(reinstallButton(this.app, this.ids));
   }
 
@@ -156,20 +162,22 @@ class ReviewDialog {
   paint() {
     const { review } = this, second = this.secondPerson();
     keep(this.second, second, () => second && h('div.note.offer', null,
-      h('p', null, h('b', null, second.headline), ' ', second.text),
-      second.mayLift && h('button', { type: 'button', data: { do: 'over-cap' }, onclick: () => this.liftCap() }, 'Lift the cap for this batch only')));
+      h('p', null, h('b', null, second.headline), ' ', second.text, second.policy && policyText(second.policy)),
+      second.mayLift && h('button.small', { type: 'button', data: { do: 'over-cap' }, onclick: () => this.liftCap() }, 'Lift the cap for this batch only')));
     const does = review?.erase ? `The disks of each ticked machine are erased by method ${review.erase}.`
       : review?.storage_layouts ? `The disks of each ticked machine are erased as shown, and it gets the image ${review.image}.` : `Each ticked disk is erased and gets the image ${review?.image}.`;
     const about = this.batch && review && (review.machines.length ? does : 'Nothing in this batch waits for an approval.');
-    const inAdvance = review?.machines.some((row) => row.start?.in_advance);
-    keep(this.warnings, [about, inAdvance, review?.warnings], () => [about && h('p', null, about),
-      inAdvance && h('p', null, `Machines that are not running the agent are shown as they last reported. ${checkedAgain}`),
-      review?.warnings?.length && h('div.note', null, review.warnings.map((warning) => h('p', null, sentence(warning))))]);
+    const rows = this.ticks.rows(() => true), remarks = sharedRemarks(rows, review?.warnings ?? []);
+    const reports = rows.filter((row) => row.start?.in_advance).map((row) => when(row.start?.reported_at));
+    keep(this.warnings, [about, reports, remarks], () => [about && h('p', null, about),
+      remarks.length > 0 && h(remarks.some((r) => r.warns) ? 'div.note' : 'div.note.info', null, remarks.map((r) => h('p', null, r.names && h('b', null, `${r.names}: `), r.text))),
+      reports.length > 0 && h('p.soft', null, `Disks are shown as last reported, up to ${span(this.app.store.now() - Math.min(...reports))} ago. ${checkedAgain}`)]);
     const notes = commonNotes(review?.machines ?? []);
-    keep(this.shown, [notes, review?.machines.map((row) => row.settings_hash)], () => review && [
+    keep(this.shown, [notes, review?.image, review?.machines.map((row) => row.settings_hash)], () => review && [
+      this.reinstall && !this.batch && review.image && h('p', null, 'Each machine gets its earlier settings, or the preset that its record names. The image is ', h('b', null, review.image), '.'),
       reviewSettings(review.settings ?? [], review.machines), notes.map((note) => h('p.soft', null, `${sentence(note)}.`))]);
     const layouts = review?.storage_layouts ?? [];
-    keep(this.table.layouts, layouts, () => reviewLayouts(layouts, review?.machines ?? []));
+    keep(this.layouts, layouts, () => reviewLayouts(layouts, review?.machines ?? []));
     // Once shown it stays, because a choice may leave no machine with a layout.
     if (layouts.some(({ groups }) => groups.length > 1) || review?.settings?.some((s) => s.data)) this.oldDataField.hidden = false;
     const changed = this.ticks.rows((line) => line.changed).map((row) => row.name);
@@ -180,7 +188,7 @@ class ReviewDialog {
 
   /**
    * What the policy means for the ticked rows, if anything.
-   * @returns {{headline: string, text: string, mayLift?: boolean, lifted?: boolean, barred?: boolean, waits?: boolean}|undefined}
+   * @returns {{headline: string, text?: string, policy?: string, mayLift?: boolean, lifted?: boolean, barred?: boolean, waits?: boolean}|undefined}
    */
   secondPerson() {
     if (!this.review) return undefined;
@@ -192,9 +200,9 @@ class ReviewDialog {
     const admin = this.app.socket.who?.role === 'admin';
     const mayLift = admin && this.policy.second_approver === 'cap';
     if (mayLift && this.overCap) return { headline: 'The cap is lifted for this batch only.', text: 'Your approval is enough. The policy stays as it is.', lifted: true };
-    if (!first) return { headline: 'This takes two people.', text: sentence(text), mayLift, waits: true };
+    if (!first) return { headline: 'This takes two people.', policy: text, mayLift, waits: true };
     if (!refusal) return { headline: `${first} has approved this.`, text: 'Yours is the second approval, and erasing begins with it.' };
-    return { headline: `${first} has approved this, and the second approval cannot be yours.`, text: sentence(text), mayLift, barred: true };
+    return { headline: `${first} has approved this.`, text: notYours(refusal), mayLift, barred: true };
   }
 
   paintFooter() {
@@ -266,6 +274,19 @@ class ReviewDialog {
       return { name, problem: stuck || state === 'left_out' ? reason : '' };
     }));
   }
+}
+
+/**
+ * What is said once above the table, with the machines that it is about unless those are all.
+ * @param {import('./batch_ticks.js').ReviewRow[]} rows @param {string[]} common the node's warnings about all of them
+ */
+function sharedRemarks(rows, common) {
+  const possible = rows.filter((row) => !row.problem);
+  const shared = sortRemarks(rows).shared.map((remark) => {
+    const names = whose(remark.rows, possible), everyone = rows.length === 1 ? rows[0].name : 'Each machine';
+    return { names, text: said(remark, names ? 'Each' : everyone), warns: remark.warns };
+  });
+  return [...shared, ...common.map((text) => ({ names: '', text: said({ text, warns: true, follows: false }, ''), warns: true }))];
 }
 
 /** @param {import('./batch_ticks.js').ReviewRow} row */

@@ -20,6 +20,7 @@ export class BatchSettings {
     this.form = new SettingsForm(newestFirst(store.images).map((image) => [image.name, image.name]));
     this.lastImage = newestFirst(store.batches).find((batch) => store.images.has(batch.image))?.image;
     this.choice = h('select', { oninput: () => this.#fill() });
+    this.choiceField = field('preset', 'Preset', this.choice);
     this.save = h('button.small', { type: 'button', onclick: () => this.#saveKeys().then(on.changed, on.failed) });
     this.form.keysField.append(this.save);
     this.gist = h('span.soft');
@@ -27,8 +28,8 @@ export class BatchSettings {
       this.#paint();
       on.changed();
     };
-    this.main = h('div.review-settings', { oninput }, field('preset', 'Preset', this.choice), this.form.imageField, this.form.keysField, this.form.mirrorField);
-    this.more = h('details', { oninput }, h('summary', null, 'More settings', this.gist), h('div.inside-more', null, this.form.otherFields()));
+    this.main = h('div.review-settings', { oninput }, this.choiceField, this.form.imageField, this.form.keysField);
+    this.more = h('details', { oninput }, h('summary', null, 'More settings', this.gist), h('div.inside-more', null, this.form.mirrorField, this.form.otherFields()));
     this.#list(presets.find((p) => p.default)?.name ?? '');
     // Tasks that already wait can join a batch only with their own image.
     const tasks = ids.map((id) => store.find(id)?.task);
@@ -56,6 +57,7 @@ export class BatchSettings {
     const none = this.presets.some((p) => p.default) ? [] : [['', 'None']];
     this.choice.replaceChildren(...options([...none, ...this.presets.map((p) => [p.name, p.name])]));
     this.choice.value = chosen;
+    this.choiceField.hidden = !this.presets.length;
   }
 
   #fill(own = {}) {
@@ -69,7 +71,7 @@ export class BatchSettings {
     this.save.hidden = !s.ssh_keys || String(s.ssh_keys) === String(preset?.ssh_keys);
     this.save.textContent = preset ? `Save keys in the preset ${preset.name}` : 'Save keys as the default preset';
     this.gist.textContent = [s.names ?? preset?.names, `disk: ${s.disk ?? this.form.disk.placeholder}`, (s.erase_others ?? preset?.erase_others) && 'erases the other disks',
-      s.data && 'data disks', describeNetwork(s), (s.user_data ?? preset?.user_data) && 'user data'].filter(Boolean).join(' · ');
+      s.mirror && 'mirror', s.data && 'data disks', describeNetwork(s), (s.user_data ?? preset?.user_data) && 'user data'].filter(Boolean).join(' · ');
   }
 
   async #saveKeys() {

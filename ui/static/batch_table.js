@@ -1,22 +1,33 @@
 // @ts-check
-// The table of a review: each machine's disk, what is on it and what stays.
+// The table of a review: one line for each machine, which unfolds to all its disks.
 
 import { atRisk, canTick } from './batch_ticks.js';
-import { commandText } from './erase_words.js';
 import { h, keep } from './html.js';
-import { lastSeen } from './install_start.js';
 import { withCommand } from './prepare_command.js';
-import { blank, bytes, diskID, plural } from './text.js';
+import { diskDetails, erasedLines, kindOf } from './review/details.js';
+import { remarksOf, said, sortRemarks } from './review/remarks.js';
+import { bytes, diskID, plural } from './text.js';
 
 /** @typedef {import('./batch_ticks.js').ReviewRow} ReviewRow */
+/** @typedef {import('./review/remarks.js').Remark} Remark */
+/** @typedef {{tr: HTMLElement, box: HTMLInputElement, fold: HTMLButtonElement, open?: boolean}} Drawn */
+
+/** So many lines have room to begin unfolded, or to show their own warnings. */
+const roomFor = 3;
+
+/** @type {Record<string, string>} */
+const powerWords = { restart: 'restart', power_on: 'power on', by_hand: 'by hand' };
 
 export class ReviewTable {
-  /** @type {Map<string, {tr: HTMLElement, box: HTMLInputElement}>} */ drawn = new Map();
+  /** @type {Map<string, Drawn>} */ drawn = new Map();
+  /** The reader has asked for every machine's own warnings. */
+  allWarnings = false;
 
   /** @param {import('./batch_ticks.js').Ticks} ticks @param {() => void} onchange @param {() => number} now */
   constructor(ticks, onchange, now) {
     this.now = now;
     this.ticks = ticks;
+    this.onchange = onchange;
     this.tick = (/** @type {(row: ReviewRow) => boolean} */ which, /** @type {boolean} */ on) => {
       ticks.set(which, on);
       onchange();
@@ -24,26 +35,53 @@ export class ReviewTable {
     // Disks with data have a button of their own, so that "all" never includes them by accident.
     this.all = h('input', { type: 'checkbox', aria: { label: 'Every machine without data to lose' }, onchange: () => this.tick((row) => !this.all.checked || !atRisk(row), this.all.checked) });
     this.withData = h('button.small', { type: 'button', onclick: () => this.tick((row) => row.has_data, true) });
+    this.unfold = h('button.small.warn', { type: 'button', data: { do: 'warnings' }, onclick: () => this.#toggleWarnings() });
     this.counts = h('p.soft');
-    /** The drawings follow the counts, which they would otherwise push out of view. */
-    this.layouts = h('div');
     this.body = h('tbody');
-    const heads = [h('label.check', null, this.all, 'Machine'), 'Disk to erase', 'On it now', 'Not touched'];
-    this.el = h('div.review-rows', { hidden: true }, h('div.actions', null, this.counts, this.withData), this.layouts,
-      h('table.plain', { aria: { label: 'Disks to erase' } }, h('thead', null, h('tr', null, heads.map((head) => h('th', { scope: 'col' }, head)))), this.body));
+    const heads = [h('label.check', null, this.all, 'Machine'), 'Disk to erase', 'On it now', 'Not touched', 'Power'];
+    this.el = h('div.review-rows', { hidden: true }, h('div.actions', null, this.counts, this.unfold, this.withData),
+      h('table.plain', { aria: { label: 'Disks to erase' } }, h('thead', null, h('tr', null, heads.map((head) => h('th', { scope: 'col' }, head)), h('td'))), this.body));
   }
 
   /** @param {boolean} onlyErases */
   paint(onlyErases) {
+    const rows = this.ticks.rows(() => true), usual = usualDisks(rows), { own, special, marks } = weighRemarks(rows);
+    const crowded = own.size > roomFor;
     for (const [id, { row, ticked, changed }] of this.ticks.lines) {
-      const { tr, box } = this.drawn.get(id) ?? this.#add(id);
+      const drawn = this.drawn.get(id) ?? this.#add(id), { tr, box, fold } = drawn;
+      const open = drawn.open ?? rows.length <= roomFor;
+      const whileFolded = crowded && !this.allWarnings ? [] : own.get(id) ?? [];
+      const remarks = open ? special(row) : whileFolded;
+      const warnings = marks(row) > 0 ? plural(marks(row), 'warning', 'warnings') : '';
+      const differs = Boolean(usual && row.erase && shape(row) !== usual);
       box.checked = ticked;
       box.disabled = !canTick(row);
+      fold.setAttribute('aria-expanded', String(open));
+      fold.setAttribute('aria-label', [warnings, `Details of ${row.name}`].filter(Boolean).join('. '));
+      keep(fold, warnings, () => warnings && h('span.badge.warn', null, warnings));
       tr.className = row.problem ? 'has-problem' : row.has_data ? 'has-data' : '';
-      const focused = document.activeElement === box;
-      keep(tr, [{ ...row, plan_hash: Boolean(row.plan_hash), network_config: '' }, Boolean(changed)], () => cells(row, box, this.now(), changed));
-      if (focused) box.focus({ preventScroll: true });
+      const focused = [box, fold].find((el) => el === document.activeElement);
+      keep(tr, [{ ...row, plan_hash: Boolean(row.plan_hash), network_config: '' }, Boolean(changed), open, remarks, differs],
+        () => [nameCell(row, box, changed), lineCells(row, differs, fold), underLine(row, remarks, open, this.now())]);
+      focused?.focus({ preventScroll: true });
     }
+    this.#sizeColumns(rows);
+    this.#paintCounts(onlyErases);
+    const warned = [...own.values()].filter((remarks) => remarks.some((remark) => remark.warns)).length;
+    this.unfold.hidden = !crowded || !warned;
+    this.unfold.textContent = `${this.allWarnings ? 'Fold' : 'Show'} the own warnings of ${plural(warned, 'machine', 'machines')}`;
+  }
+
+  /** Each row is a grid of its own, so the browser cannot find the widths that all need. @param {ReviewRow[]} rows */
+  #sizeColumns(rows) {
+    const longest = rows.reduce((most, row) => Math.max(most, row.name.length + (renamed(row) ? row.hostname.length + 3 : 0)), 8);
+    this.el.style.setProperty('--name', `${Math.min(longest, 36)}ch`);
+    this.el.classList.toggle('with-power', rows.some((row) => row.start));
+    this.el.classList.toggle('with-marks', this.body.querySelector('.review-fold .badge') !== null);
+  }
+
+  /** @param {boolean} onlyErases */
+  #paintCounts(onlyErases) {
     const count = (/** @type {(line: import('./batch_ticks.js').Line) => unknown} */ which) => this.ticks.rows(which).length;
     const total = this.ticks.lines.size, ticked = count((l) => l.ticked), blocked = count((l) => !canTick(l.row)), later = count((l) => l.row.restart);
     const data = count((l) => l.row.has_data), spared = count((l) => l.row.has_data && !l.ticked);
@@ -58,79 +96,99 @@ export class ReviewTable {
     this.withData.textContent = `Tick the ${spared} ${unit}s with data`;
   }
 
-  /** @param {string} id */
+  #toggleWarnings() {
+    this.allWarnings = !this.allWarnings;
+    this.onchange();
+  }
+
+  /** @param {string} id @returns {Drawn} */
   #add(id) {
-    /** @type {HTMLInputElement} */
-    const box = h('input', { type: 'checkbox', onchange: () => this.tick((row) => row.machine_id === id, box.checked) });
-    const drawn = { tr: h('tr', { data: { machine: id } }), box };
+    const toggle = () => {
+      drawn.open = drawn.fold.ariaExpanded !== 'true';
+      this.onchange();
+    };
+    /** @type {Drawn} */
+    const drawn = {
+      tr: h('tr', { data: { machine: id } }),
+      box: h('input', { type: 'checkbox', onchange: () => this.tick((row) => row.machine_id === id, drawn.box.checked) }),
+      fold: h('button.review-fold', { type: 'button', onclick: toggle }),
+    };
     this.body.append(drawn.tr);
     this.drawn.set(id, drawn);
     return drawn;
   }
 }
 
-/** @param {ReviewRow} row @param {HTMLElement} box @param {number} now @param {boolean} [changed] */
-function cells(row, box, now, changed) {
-  const name = h('td', null, h('label.check', null, box, h('span', null, h('b', null, row.name),
-    row.hostname && row.hostname !== row.name && h('span.soft', null, ` → ${row.hostname}`), changed && h('b.warn', null, ' changed'))));
-  const { start } = row;
-  const notes = [start && h(start.how === 'restart' ? 'p.warn' : 'p.soft', null, `It ${start.text}. `, start.in_advance && lastSeen(start, now)),
-    row.restart && h('p.soft', null, 'Approve its disk once it has netbooted. Until then it only gets a task.'), row.warnings?.map((warning) => h('p.warn', null, warning))];
-  if (!row.erase) return [name, h('td', { colSpan: 3 }, withCommand(row.problem), notes)];
-  if (row.emptied || row.used) return [name, disksCell(row, notes), h('td.soft', { data: { head: 'Stays' } }, kept(row), relabelled(row), untouched(row))];
-  return [name,
-    h('td', { data: { head: 'Erase' } }, h('p', null, `${bytes(row.erase.size_bytes)} ${row.erase.model ?? ''}`), h('p.mono.soft', null, diskID(row.erase))),
-    h('td', { data: { head: 'On it' } }, h('p', null, row.has_data && h('strong', null, 'Holds data: '), row.contents), notes),
-    h('td.soft', { data: { head: 'Stays' } }, relabelled(row), untouched(row))];
-}
-
-/** Each disk that is erased, beside what is on it. @param {ReviewRow} row @param {unknown} notes */
-function disksCell({ erase, used, emptied = [], disks, contents, erasure }, notes) {
-  const line = (/** @type {import('./text.js').Disk} */ d, /** @type {string} */ fate, /** @type {string|undefined} */ holds) => h('div.review-disk', null,
-    h('div', null, h('p', null, `${bytes(d.size_bytes)} ${d.model ?? ''}`), h('p.soft', null, h('span.mono', null, diskID(d)), ` ${fate}`)),
-    h('p', null, !blank(d.contents) && h('strong', null, 'Holds data: '), holds));
-  return h('td.review-disks', null, used ? usedLines(used) : erase && disks !== emptied.length && line(erase, 'gets the image', contents),
-    emptied.map((d) => line(d, `by ${commandText(d.command)}`, d.contents_text)),
-    erasure?.not_reached?.map((place) => h('p.refused', null, `Not reached: ${place}`)), notes);
-}
-
-/** Disks that differ only in their serials share a line. @param {import('./batch_ticks.js').Used[]} used */
-function usedLines(used) {
-  return alike(used, (d) => [d.size_bytes, d.model, d.becomes, d.contents_text]).map((disks) => {
-    const [d] = disks;
-    return h('div.review-disk', null,
-      h('div', null, h('p', null, `${disks.length > 1 ? `${disks.length} × ` : ''}${bytes(d.size_bytes)} ${d.model ?? ''}`), serials(disks.map(diskID))),
-      h('div', null, h('p', null, !blank(d.contents) && h('strong', null, 'Holds data: '), d.contents_text),
-        h('p.soft', null, `${disks.length > 1 ? 'Each becomes' : 'Becomes'} ${d.becomes}`)));
-  });
+/** What each line has to say beyond the remarks that hold for all. @param {ReviewRow[]} rows */
+function weighRemarks(rows) {
+  const { shared, own } = sortRemarks(rows), possible = rows.filter((row) => !row.problem).length;
+  const saidAbove = new Set(shared.map((remark) => remark.text));
+  const everywhere = new Set(shared.filter((remark) => remark.rows.length >= possible).map((remark) => remark.text));
+  const special = (/** @type {ReviewRow} */ row) => remarksOf(row).filter((remark) => !everywhere.has(remark.text));
+  // The column Power marks a restart that is told above.
+  const marks = (/** @type {ReviewRow} */ row) => special(row).filter(({ warns, text }) => warns && !(text === row.start?.text && saidAbove.has(text))).length;
+  return { own, special, marks };
 }
 
 /** @param {ReviewRow} row */
-function kept({ untouched: disks = [] }) {
-  return alike(disks.filter((d) => d.kept_as), (d) => d.kept_as)
-    .map((same) => [h('p.stays', null, h('span.verdict', null, 'Kept'), ` as ${same[0].kept_as}`), serials(same.map((d) => d.id))]);
+const renamed = (row) => Boolean(row.hostname) && row.hostname !== row.name;
+
+/** The sizes and models of the disks that a row erases. @param {ReviewRow} row */
+const shape = (row) => erasedLines(row).map((line) => line.kind).sort().join();
+
+/** The shape that most machines have, or "". @param {ReviewRow[]} rows */
+function usualDisks(rows) {
+  const planned = rows.filter((row) => row.erase);
+  /** @type {Map<string, number>} */
+  const counts = new Map();
+  for (const each of planned.map(shape)) counts.set(each, (counts.get(each) ?? 0) + 1);
+  return [...counts].find(([, count]) => count >= planned.length * 2 / 3)?.[0] ?? '';
 }
 
-/** @param {string[]} ids */
-const serials = (ids) => h('p.review-serials.mono.soft', null, ids.map((id) => [h('span', null, id), ' ']));
+/** @param {ReviewRow} row @param {HTMLElement} box @param {boolean} [changed] */
+function nameCell(row, box, changed) {
+  return h('td', null, h('label.check', null, box, h('span', null, h('b', null, row.name),
+    renamed(row) && h('span.soft', null, ` → ${row.hostname}`), changed && h('b.warn', null, ' changed'))));
+}
 
-/** @template T @param {T[]} items @param {(item: T) => unknown} traits @returns {T[][]} */
-function alike(items, traits) {
-  const keys = items.map((item) => JSON.stringify(traits(item)));
-  return [...new Set(keys)].map((key) => items.filter((_, i) => keys[i] === key));
+/** @param {ReviewRow} row @param {boolean} differs from most machines in its disks @param {HTMLElement} fold */
+function lineCells(row, differs, fold) {
+  const power = h(row.start?.how === 'restart' ? 'td.review-power.warn' : 'td.review-power.soft', { data: { head: 'Power' } }, row.start && powerWords[row.start.how]);
+  const more = h('td.review-more', null, (row.erase || remarksOf(row).length > 0) && fold);
+  if (!row.erase) {
+    const problem = row.problem?.replace(/: lpmos machine unprotect \S+$/, ' on its page');
+    return [h('td.review-problem', { colSpan: 3 }, problem ? withCommand(problem) : h('span.soft', null, 'Its disks are not known yet.')), power, more];
+  }
+  const lines = erasedLines(row), several = lines.length > 1, holding = lines.filter((line) => line.hasData);
+  const disk = several ? [h('b', null, `${lines.length} disks`), h('span.review-cut.soft', null, sizes(row))]
+    : [h('span.mono', null, diskID(row.erase)), h('span.review-cut', { title: kindOf(row.erase) }, kindOf(row.erase))];
+  let holds = row.contents;
+  if (several) holds = holding.length ? `${holding.length} of ${lines.length}, ${[...new Set(holding.map((line) => line.holds))].join('; ')}` : 'all blank';
+  return [
+    h('td.review-disk', { data: { head: 'Erase' } }, disk, differs && h('span.badge.warn', { title: 'Most machines here lose another kind of disk.' }, 'differs')),
+    h('td', { data: { head: 'On it' } }, h('span.review-cut', { title: holds }, row.has_data && h('strong', null, 'Holds data: '), holds)),
+    h('td.soft', { data: { head: 'Not touched' } }, staying(row)), power, more];
+}
+
+/** Such as "2 × 480 GB, 16.0 TB". @param {ReviewRow} row */
+function sizes({ erase, used, emptied = [], disks }) {
+  const all = disks === emptied.length ? emptied : [...used ?? [erase], ...emptied];
+  const each = all.map((d) => bytes(d?.size_bytes));
+  return [...new Set(each)].map((size) => {
+    const count = each.filter((other) => other === size).length;
+    return count > 1 ? `${count} × ${size}` : size;
+  }).join(', ');
 }
 
 /** @param {ReviewRow} row */
-function relabelled({ relabel: disks = [] }) {
-  return disks.map((d) => h('p', null, `${bytes(d.size_bytes)} `, h('span.mono', null, d.id), h('br'), h('span.warn', null, 'Its label cidata is changed')));
+function staying({ untouched = [], relabel = [] }) {
+  const kept = untouched.filter((d) => d.kept_as).length, others = untouched.length - kept;
+  return [kept && `${kept} kept`, others && plural(others, 'disk', 'disks'), relabel.length && `${relabel.length} relabelled`].filter(Boolean).join(', ') || 'no other disk';
 }
 
-/** @param {ReviewRow} row */
-function untouched({ untouched: all = [], relabel }) {
-  const disks = all.filter((d) => !d.kept_as);
-  if ((relabel || all.length) && !disks.length) return null;
-  const lines = () => disks.map((d) => h('p', null, `${bytes(d.size_bytes)} `, h('span.mono', null, d.id), h('br'), d.contents_text));
-  if (disks.length <= 2) return disks.length ? lines() : 'no other disk';
-  const list = h('div');
-  return h('details', { ontoggle: () => keep(list, disks, lines) }, h('summary', null, `${disks.length} other disks`), list);
+/** @param {ReviewRow} row @param {Remark[]} remarks @param {boolean} open @param {number} now */
+function underLine(row, remarks, open, now) {
+  const details = open && row.erase && diskDetails(row, now);
+  if (!details && !remarks.length) return null;
+  return h('td.review-under', null, remarks.map((remark) => h(remark.warns ? 'p.warn' : 'p.soft', null, said(remark, 'It'))), details);
 }

@@ -9,16 +9,17 @@ import { errorNote, show } from './dialogs.js';
 import { field } from './fields.js';
 import { h, keep } from './html.js';
 import { allowsRestart, powerConsent, startLabel, startNote } from './install_start.js';
+import { split } from './review/split.js';
 import { openWith } from './sheet.js';
 import { diskID, diskName } from './text.js';
 
-/** @param {any} app @param {string} _action @param {any} row */
-export function open(app, _action, row) {
-  return openWith([api.machine(row.machine.id), api.profiles()], ([machine, { profiles }]) => new BootDialog(app, machine, profiles));
+/** @param {any} app @param {string} _action @param {any} row @param {string} [chosen] the profile to begin with */
+export function open(app, _action, row, chosen) {
+  return openWith([api.machine(row.machine.id), api.profiles()], ([machine, { profiles }]) => new BootDialog(app, machine, profiles, chosen));
 }
 
 class BootDialog {
-  constructor(app, machine, profiles) {
+  constructor(app, machine, profiles, chosen) {
     this.app = app;
     this.machine = machine;
     /** The node's preview. @type {any} */ this.offer = null;
@@ -27,7 +28,7 @@ class BootDialog {
     this.wrong = h('div');
     this.place = h('div', { aria: { live: 'polite' } });
     this.choice = h('select', { id: 'f-profile', oninput: () => this.startOver() },
-      profiles.filter((/** @type {any} */ p) => p.kind !== 'loader').map((/** @type {any} */ p) => h('option', { value: p.name }, [p.name, p.text].filter(Boolean).join(': '))));
+      profiles.filter((/** @type {any} */ p) => p.kind !== 'loader').map((/** @type {any} */ p) => h('option', { value: p.name, selected: p.name === chosen }, [p.name, p.text].filter(Boolean).join(': '))));
     this.disk = h('select', { id: 'f-disk', oninput: () => this.startOver() }, h('option', { value: '' }, 'The smallest that fits'), this.diskOptions());
     this.furtherDisks = h('div.pair', { hidden: true, oninput: () => this.look() });
     this.diskField = h('div.field', { hidden: true }, h('label', { htmlFor: 'f-disk' }, 'Disk that may be erased'), this.disk);
@@ -35,7 +36,7 @@ class BootDialog {
     this.restartField = h('div', { hidden: true }, h('label.check', null, this.restart, 'Restart it now'));
     this.everyTime = h('input', { type: 'checkbox', id: 'f-every-time', onchange: () => this.paint() });
     this.everyTimeField = h('div', { hidden: true }, h('label.check', null, this.everyTime, 'Boot it every time, for a machine that runs from memory'));
-    this.when = h('p');
+    this.when = h('p.soft');
     this.notice = h('div');
     this.proof = new Proof('To let it erase the disk', () => this.buttons(), () => this.go.click());
     this.go = h('button.primary', { type: 'button', disabled: true, data: { confirm: 'boot' }, onclick: () => this.send() }, 'Boot once');
@@ -44,14 +45,14 @@ class BootDialog {
     app.store.addEventListener('frame', follow);
     this.dialog = show({
       title: `Boot ${machine.name} into…`, cancel: 'Close', buttons: [this.go],
-      body: [this.when,
-        h('div.field', null, h('label', { htmlFor: 'f-profile' }, 'Profile'), this.choice), this.diskField, this.furtherDisks, this.everyTimeField, this.restartField, this.notice, this.place, this.proof.element, this.wrong],
+      body: split([this.notice, this.place, this.proof.element, this.wrong],
+        [h('div.field', null, h('label', { htmlFor: 'f-profile' }, 'Profile'), this.choice), this.diskField, this.furtherDisks, this.everyTimeField, this.restartField, this.when]),
       closed: () => {
         app.socket.removeEventListener('link', follow);
         app.store.removeEventListener('frame', follow);
       },
     });
-    this.choice.focus();
+    this.choice.focus({ preventScroll: true });
     this.look();
   }
 
@@ -123,11 +124,12 @@ class BootDialog {
     this.diskField.hidden = !o?.profile.erases;
     this.offerFurtherDisks(o?.plan?.also_erase ?? []);
     keep(this.place, [o, this.changed, start], () => [
-      start ? startNote(this.machine.name, start, this.app.store.now()) : o && h('p', null, 'If it runs its own system, restart it yourself.'),
       changedNote(this.changed),
-      o && !o.profile.erases && h('p.note', null, 'It erases nothing by itself. Anyone at its console can do anything.'),
+      o?.plan && [planDisks(o.plan, this.machine.installed), secondNote(o.second)],
+      o?.profile.text && !o.plan && h('p', null, h('b', null, `${o.profile.name}: `), o.profile.text),
+      o && !o.profile.erases && h('p.note.info', null, 'It erases nothing by itself. Anyone at its console can do anything.'),
       o?.problem && h('p.note', null, o.problem),
-      o?.plan && [secondNote(o.second), h('h3', null, 'Disks'), planDisks(o.plan, this.machine.installed)],
+      start ? startNote(this.machine.name, start, this.app.store.now()) : o && h('p', null, 'If it runs its own system, restart it yourself.'),
       o?.warnings?.length && h('div.note', null, o.warnings.map((/** @type {string} */ w) => h('p', null, w))),
       o?.plan?.warnings?.length && h('div.note', null, o.plan.warnings.map((/** @type {string} */ w) => h('p', null, w))),
     ]);

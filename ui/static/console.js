@@ -1,6 +1,6 @@
 // A machine's console: serial over LAN, or its agent's log.
 
-import { h, keep, state } from './html.js';
+import { h, keep } from './html.js';
 import { styles } from './styles.js';
 import { keyboards } from './terminal_keys.js';
 import { TerminalView } from './terminal_view.js';
@@ -18,23 +18,29 @@ function choice(options, change) {
   return select;
 }
 
+/** The address #/console/ID leads to the tab. */
 export class Page {
-  title = 'Console';
+  /** @param {HTMLElement} _root @param {unknown} _app @param {string} id */
+  constructor(_root, _app, id) { location.replace(`#/m/${encodeURIComponent(id)}/console`); }
+
+  paint() {}
+}
+
+export class Console {
   /** @type {WebSocket|null} */ #socket = null;
   #retryAt = 0;
   #pause = 1000;
   #view = new TerminalView((keys) => this.#send(keys), 'console-help');
   #source = choice(['Serial console', 'Agent’s log'], () => this.#connect());
   #size = choice(sizes, () => this.#connect());
-  #head = h('div.headline');
-  #status = h('p.note', { role: 'status' });
+  #status = h('p.console-state', { role: 'status' });
   #notice = h('span.soft', { role: 'status' });
   #sources = h('label', { hidden: true }, 'Show', this.#source);
   #keys = h('div.actions', { hidden: true });
   #help = h('p.soft', { id: 'console-help' });
 
-  /** @param {HTMLElement} root @param {import('./main.js').App} app @param {string} id */
-  constructor(root, app, id) {
+  /** @param {import('./main.js').App} app @param {string} id */
+  constructor(app, id) {
     this.app = app;
     this.id = id;
     const view = this.#view, key = choice(awkwardKeys);
@@ -47,18 +53,13 @@ export class Page {
       h('label', null, 'Function keys', choice(Object.keys(keyboards), (name) => { view.keyboard = name; })),
       h('label', null, 'Key', key), h('button', { onclick: sendKey }, 'Send key'));
     view.reset(80, 25);
-    root.replaceChildren(h('article.sheet.console', null,
-      h('header', null, h('a.crumb', { href: `#/m/${encodeURIComponent(id)}` }, '← Machine'), this.#head, this.#status,
-        h('div.actions', null, this.#sources, this.#keys, h('button', { onclick: () => this.#copy() }, 'Copy all'), this.#notice)),
-      view.element, this.#help));
-    this.paint(); // a paused dashboard would not
+    this.el = h('section.card.console', { aria: { label: 'Console' } }, view.element,
+      h('div.console-side', null, this.#status, h('div.actions', null, this.#sources, this.#keys, h('button', { onclick: () => this.#copy() }, 'Copy all'), this.#notice), this.#help));
+    this.paint();
   }
 
   /** Called at least once a second, so it also reconnects. */
   paint() {
-    const row = this.app.store.rows.get(`m/${this.id}`);
-    this.title = `Console of ${row?.name ?? this.id}`;
-    keep(this.#head, [this.title, row?.phase], () => [h('h1', null, this.title), row && state(row.phase)]);
     if (this.#socket || performance.now() < this.#retryAt) return;
     const why = this.app.why();
     if (why) this.#say(why, 'failed'); else this.#connect();

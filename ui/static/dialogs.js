@@ -41,7 +41,7 @@ export function errorNote(e) {
 /** @type {Record<string, (row: any) => Question>} */
 const questions = {
   reject: (r) => ({
-    title: `Reject the ${r.work} of ${r.name}?`, button: 'Reject', says: 'Nothing is written. The machine boots its own disk. The task stays and can be retried.',
+    title: `Reject the ${r.work} of ${r.name}?`, button: 'Reject', says: 'You say no to this plan, and the audit records that. Nothing is written, and the machine boots its own disk. The task is kept, and can be retried.',
     run: () => api.decide(r.task.id, { approved: false, plan_hash: r.task.plan_hash || undefined }),
   }),
   retry: (r) => ({ // of a task whose machine has not been seen
@@ -54,10 +54,10 @@ const questions = {
       : 'Its disk is being written now. If you stop, the disk will not boot until the task is retried.',
     run: () => api.cancel(r.task.id),
   } : {
-    title: `Cancel the task for ${r.name}?`, button: 'Cancel task', cancel: 'Go back', says: 'Nothing has been written. The task can be retried later.', run: () => api.cancel(r.task.id),
+    title: `Cancel the task for ${r.name}?`, button: 'Cancel task', cancel: 'Go back', says: 'The task stops, and its approval ends if it has one. Nothing has been written. The task is kept, and can be retried.', run: () => api.cancel(r.task.id),
   }),
   delete: (r) => ({
-    title: `Delete the task for ${r.name}?`, button: 'Delete task', says: 'The task and its log are deleted. The machine and its disks are not touched.', run: () => api.remove(r.task.id),
+    title: `Delete the task for ${r.name}?`, button: 'Delete task', says: 'The task and its log are removed for good, so it cannot be retried. The machine, its disks and the audit are not touched.', run: () => api.remove(r.task.id),
   }),
   forget: (r) => ({
     title: `Forget ${r.name}?`, button: 'Forget machine', says: 'Its record and its reserved address are deleted. Its disks are not touched, and certificates of its erases are kept. If it netboots again, it appears as a new machine.',

@@ -5,7 +5,10 @@
 import { commandText, sentence } from './erase_words.js';
 import { h } from './html.js';
 import { purposeOf } from './layout.js';
+import { styles } from './styles.js';
 import { blank, bytes, contents, diskID, partition } from './text.js';
+
+await styles('review/disks.css');
 
 /** Transports whose disks claim to rotate, whatever they are stored on. */
 const virtual = ['virtio', 'xen', 'hyperv'];

@@ -2,13 +2,9 @@
 // The dialog that erases one machine. Review, confirmation and power are those of an install.
 
 import { api } from './api.js';
-import { planDisks } from './disks.js';
 import { EraseForm } from './erase_form.js';
-import { sentence } from './erase_words.js';
-import { h } from './html.js';
 import { InstallDialog } from './install.js';
 import { facts, openWith } from './sheet.js';
-import { localTimes } from './text.js';
 
 /** @param {any} app @param {"erase"|"approve"} action @param {any} row */
 export function open(app, action, row) {
@@ -33,18 +29,10 @@ class EraseDialog extends InstallDialog {
   /** @returns {any} */
   spec() { return { machine_id: this.machineID, settings: this.choice?.read() }; }
 
-  drawPlan() {
-    const { plan, full: machine } = this;
-    /** @type {string[]} */
-    const troubles = machine?.troubles ?? [];
-    /** @type {string[]} */
-    const warnings = [...troubles.map((trouble) => localTimes(trouble, this.app.store.now())), ...plan.warnings ?? []];
-    const paragraphs = (/** @type {string[]} */ all) => all.map((one) => h('p', null, `${sentence(one).replace(/\.$/, '')}.`));
-    return [
-      h('h3', null, 'Disks'), planDisks(plan, machine?.installed),
-      warnings.length > 0 && h('div.note', null, paragraphs(warnings)),
-      h('div.soft', null, paragraphs(plan.notes ?? [])),
-      this.action === 'approve' && facts([['Method', plan.erasure.method], ['Pairing code', machine?.pairing_code && `${machine.pairing_code}, should match its console`]]),
-    ];
+  withoutPlan() { return 'Tick the disks to erase. They are then shown here, with what is on them.'; }
+
+  drawSettings() {
+    const code = this.full?.pairing_code;
+    return [this.action === 'approve' && facts([['Method', this.plan.erasure.method], ['Pairing code', code && `${code}, should match its console`]])];
   }
 }

@@ -7,11 +7,13 @@ import { api, Refused } from './api.js';
 import { changedNote, Proof, secondNote, takenText } from './approval.js';
 import { erasedDisks, planDisks } from './disks.js';
 import { show } from './dialogs.js';
+import { sentence } from './erase_words.js';
 import { field, showError, textInput } from './fields.js';
 import { h, keep } from './html.js';
 import { allowsRestart, powerConsent, startLabel, startNote } from './install_start.js';
 import { drawLayout } from './layout.js';
 import { withCommand } from './prepare_command.js';
+import { askForImage, split } from './review/split.js';
 import { SettingsForm } from './settings_form.js';
 import { reinstallButton, settingsFacts } from './settings_review.js';
 import { facts, openWith } from './sheet.js';
@@ -31,6 +33,7 @@ const asMAC = (word) => (macLike.test(word) ? word.match(/[0-9a-f]{2}/gi).join('
 
 /** @param {any} app @param {"install"|"approve"|"create"} action @param {any} row */
 export function open(app, action, row) {
+  if (action !== 'approve' && !app.store.images.size) return askForImage();
   const needs = [row?.machine && api.machine(row.machine.id), row?.task && api.task(row.task.id), action !== 'approve' && api.presets()];
   return openWith(needs, ([machine, task, list]) => new InstallDialog(app, action, row, { machine, task, presets: list?.presets ?? [] }));
 }
@@ -57,6 +60,7 @@ export class InstallDialog {
     this.wrong = h('div');
     this.notice = h('div');
     this.place = h('div', { aria: { live: 'polite' } });
+    this.shown = h('div.split-shown');
     this.proof = new Proof('To erase it', () => this.buttons(), () => this.go.click());
     this.later = h('button', { type: 'button', onclick: () => this.send(false) });
     this.go = h('button.danger', { type: 'button', data: { confirm: 'erase' }, onclick: () => this.send(true) });
@@ -69,7 +73,7 @@ export class InstallDialog {
     app.socket.addEventListener('link', this.onframe);
     this.dialog = show({
       title: this.title(row?.name), cancel: 'Close', buttons: [action === 'approve' ? null : this.later, this.go].filter(Boolean),
-      body: [this.form, this.notice, this.place, this.proof.element, this.wrong],
+      body: split([this.target, this.notice, this.place, this.proof.element, this.wrong], [this.form, this.shown]),
       closed: () => {
         app.store.removeEventListener('frame', this.onframe);
         app.socket.removeEventListener('link', this.onframe);
@@ -82,6 +86,7 @@ export class InstallDialog {
       (this.proof.element.hidden ? this.go : this.proof.input).focus();
     } else {
       this.usePreset();
+      this.dialog.querySelector('#f-target_mac, .split-side :is(select, input:checked)')?.focus({ preventScroll: true });
       this.refresh();
     }
   }
@@ -114,15 +119,18 @@ export class InstallDialog {
     const disks = m?.inventory && (m.summary?.disks ?? []).map((/** @type {any} */ d) => [d.id, [bytes(d.size_bytes), d.model, d.id, d.contents_text && `(${d.contents_text})`].filter(Boolean).join(' ')]);
     const form = this.settings = new SettingsForm(images.map((i) => [i.name, `${i.name}  (${bytes(i.size_bytes)})`]), disks);
     form.write({ image: this.app.store.images.has(before?.image) ? before.image : undefined });
-    if (!images.length) form.imageField.append(h('span.hint', null, 'No images yet: add one under Images, or on the node with lpmos image import.'));
     if (!preset) form.keysField.append(h('span.hint', null, 'To type them only once, ', h('a', { href: '#/presets', onclick: () => this.dialog.close() }, 'create a preset'), '.'));
     // A finished install has named the machine, which may have been renamed since.
     const host = entry('network_config.hostname', 'Host name', textInput({ value: before?.status === 'completed' ? '' : before?.network_config?.hostname, placeholder: m?.name ?? 'the machine’s name' }));
-    const more = h('details', null, h('summary', null, 'Other disks, data, network and first boot'), h('div.inside-more', null, form.data.el, form.othersField, form.firstBootFields));
+    const more = h('details', null, h('summary', null, 'More settings', h('span.soft', null, 'Mirror, other disks, network, user data')),
+      h('div.inside-more', null, form.mirrorField, form.secondField, form.data.el, form.othersField, form.firstBootFields));
     const known = this.action === 'create' && h('datalist', { id: 'known' }, [...this.app.store.machines.values()].slice(0, 200).map((x) => h('option', { value: x.ids?.macs?.[0] ?? x.name }, x.name)));
     const again = (m?.installed_with || m?.preset) && reinstallButton(this.app, [m.id]);
-    const parts = [target, h('div.pair.choices', null, preset, form.imageField, form.diskField), h('div.pair', null, form.mirrorField, form.secondField), h('div.pair', null, host, form.keysField), more].filter(Boolean);
-    for (const part of parts) part.addEventListener('input', () => this.edited());
+    form.diskField.hidden = disks?.length === 1; // there is nothing to choose
+    const parts = [preset, form.imageField, form.keysField, host, form.diskField, more].filter(Boolean);
+    // The machine stands above its disks.
+    this.target = target;
+    for (const part of [target, ...parts].filter(Boolean)) part.addEventListener('input', () => this.edited());
     return [again, known, parts];
   }
 
@@ -241,34 +249,50 @@ export class InstallDialog {
     const o = this.offer, warnings = warningsOf(o);
     keep(this.notice, [this.moved, this.changed], () => [this.moved && h('p.note.bad', { role: 'alert' }, this.moved), changedNote(this.changed)]);
     this.place.hidden = Boolean(this.moved);
-    keep(this.place, [o.plan_hash, o.problem, o.restart, o.start, o.second, warnings], () => [
-      o.start && startNote(this.machine()?.name ?? 'The machine', o.start, this.app.store.now()),
-      warnings.length > 0 && h('div.note', null, warnings.map((w) => h('p', null, w))),
+    keep(this.place, [o.plan_hash, o.problem, o.restart, o.start, o.second, warnings, this.machineID], () => [
+      this.plan && [planDisks(this.plan, this.full?.installed, o.storage_layout), secondNote(o.second)],
       o.problem && h('p.note', null, withCommand(o.problem)),
+      o.start && startNote(this.machine()?.name ?? 'The machine', o.start, this.app.store.now()),
       o.plan && !this.plan && !o.start && restartSteps(this.machine()),
-      this.plan && [secondNote(o.second), this.drawPlan()]]);
+      warningsNote([...warnings, ...this.planWarnings()]),
+      this.plan && this.drawPlan(),
+      !o.plan && !o.problem && !o.start && h('p.soft', null, this.withoutPlan())]);
+    keep(this.shown, [Boolean(this.plan), o.plan_hash, o.settings?.hash], () => this.plan && this.drawSettings());
     this.proof.ask(this.plan && !this.barred && !this.moved ? o : null, this.full?.installed);
     this.buttons();
   }
 
+  /** Stands where the disks will be. @returns {string} */
+  withoutPlan() {
+    return this.machineID ? 'The disk that is erased is shown here once the settings are complete.'
+      : 'A machine that has not been seen yet only gets a task. When it has booted from the network, you see which disk is erased, and approve that.';
+  }
+
+  /** @returns {string[]} */
+  planWarnings() {
+    if (!this.plan) return [];
+    const troubles = (this.full?.troubles ?? []).map((/** @type {string} */ t) => localTimes(t, this.app.store.now()));
+    return [...troubles, ...this.plan.warnings ?? []];
+  }
+
+  /** What follows the disks and the warnings. */
   drawPlan() {
-    const p = this.plan;
-    const fb = p.first_boot ?? {};
-    const m = this.full, layout = this.offer.storage_layout;
-    const settings = [
-      ['Pairing code', m?.pairing_code && `${m.pairing_code}, should match its console`],
-      ['Image', `${p.image.name}, ${bytes(p.image.size_bytes)}, ${p.image.digest.slice(0, 12)}`],
-      ['Host name', fb.hostname],
-      ['Root partition', p.notes?.length ? '' : p.layout?.grow_root ? 'grows to the end of the disk' : 'same size as in the image'],
-    ];
+    const layout = this.offer.storage_layout;
+    return [layout && [h('h3', null, 'Layout'), drawLayout(layout)],
+      this.plan.notes?.length > 0 && h('div.soft', null, paragraphs(this.plan.notes))];
+  }
+
+  /** What the settings come to. */
+  drawSettings() {
+    const p = this.plan, m = this.full;
     return [
-      layout && [h('h3', null, 'Layout'), drawLayout(layout)],
-      h('h3', null, 'Disks'), planDisks(p, m?.installed, layout),
-      p.notes?.length ? h('div.soft', null, p.notes.map((/** @type {string} */ n) => h('p', null, n))) : null,
-      m?.troubles?.length ? h('div.note', null, m.troubles.map((/** @type {string} */ t) => h('p', null, localTimes(t, this.app.store.now())))) : null,
-      p.warnings?.length ? h('div.note', null, p.warnings.map((/** @type {string} */ w) => h('p', null, w))) : null,
-      this.action === 'approve' ? facts(settings) : null,
-      this.offer.settings ? settingsFacts(this.offer.settings) : null,
+      this.action === 'approve' && facts([
+        ['Image', `${p.image.name}, ${bytes(p.image.size_bytes)}, ${p.image.digest.slice(0, 12)}`],
+        ['Host name', p.first_boot?.hostname],
+        ['Pairing code', m?.pairing_code && `${m.pairing_code}, should match its console`],
+        ['Root partition', p.notes?.length ? '' : p.layout?.grow_root ? 'grows to the end of the disk' : 'same size as in the image'],
+      ]),
+      this.offer.settings && settingsFacts(this.offer.settings),
     ];
   }
 
@@ -322,6 +346,12 @@ function restartSteps(m) {
   return h('div.note.steps', null, h('p', null, h('b', null, `${m?.name ?? 'The machine'} ${m?.installed ? 'runs its own system' : 'is not running the agent'}.`), ' Nothing is erased yet.'),
     h('ol', null, ['Create the task.', 'Restart the machine, so that it netboots and reports its disks.', 'Review which disk is erased, and approve.'].map((step) => h('li', null, step))));
 }
+
+/** @param {string[]} messages of the node */
+const paragraphs = (messages) => messages.map((message) => h('p', null, sentence(message).replace(/\.?$/, '.')));
+
+/** @param {string[]} warnings */
+const warningsNote = (warnings) => warnings.length > 0 && h('div.note', null, paragraphs(warnings));
 
 /** What to know beside the plan. @param {any} answer a preview or a task @returns {string[]} */
 function warningsOf({ warnings = [], copies }) {

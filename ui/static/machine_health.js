@@ -4,6 +4,7 @@ import { call } from './api.js';
 import { open as openCheck, result } from './check.js';
 import { ask } from './dialogs.js';
 import { h } from './html.js';
+import { card } from './lib/page.js';
 import { facts } from './sheet.js';
 import { stamp } from './text.js';
 
@@ -15,21 +16,24 @@ export function healthCard(app, c) {
   const dates = [c.read_at ? `read ${stamp(c.read_at, now)}` : 'Its agent has sent no readings.', c.tested_at && `tested ${stamp(c.tested_at, now)}`, c.testing && 'a test is awaited'];
   /** @type {[string, any][]} */
   const parts = (c.lines ?? []).map(({ part, text, bad }) => [part[0].toUpperCase() + part.slice(1), bad ? h('b.warn', null, text) : text]);
-  return [h('h2', null, 'Health and cables'),
-    h('div.actions', null, result(c), h('span.soft', null, dates.filter(Boolean).join(', ')),
-      h('button.small', { type: 'button', data: { do: 'check' }, onclick: () => openCheck(app, [c.machine_id]) }, 'Check…'),
-      c.unmet && !c.accepted && h('button.small', { type: 'button', disabled: Boolean(why), title: why, data: { do: 'accept' }, onclick: () => askToAccept(c) }, 'Accept as it is…')),
+  const actions = [h('button.small', { type: 'button', data: { do: 'check' }, onclick: () => openCheck(app, [c.machine_id]) }, 'Check…'),
+    c.unmet && !c.accepted && h('button.small', { type: 'button', disabled: Boolean(why), title: why, data: { do: 'accept' }, onclick: () => askToAccept(c) }, 'Accept as it is…')];
+  return card({ title: 'Health and cables', actions },
+    h('div.actions', null, result(c), h('span.soft', null, dates.filter(Boolean).join(', '))),
     c.cells.findings && h(c.result === 'bad' ? 'div.note.bad' : 'div.note', null, c.cells.findings.map((finding) => h('p', null, finding))),
-    parts.length > 0 && facts(parts)];
+    parts.length > 0 && facts(parts));
 }
 
-/** The card is far down the page, so what speaks against an install is also said at the top. @param {Checkup} c @param {string} said what another note says already */
-export function healthNote(c, said = '') {
+/**
+ * The card is in a tab, so what speaks against an install is also said at the top.
+ * @param {Checkup} c @param {string} href of that tab @param {string} said what another note says already
+ */
+export function healthNote(c, href, said = '') {
   if (c.result !== 'bad' && c.result !== 'unexpected') return null;
   if (!c.unmet && c.faults?.every((fault) => said.includes(fault))) return null;
   const title = c.result === 'bad' ? 'Health: ' : 'Not as expected: ';
-  const [first = 'see Health and cables below', ...more] = c.cells.findings?.filter((finding) => !said.includes(finding)) ?? [];
-  return h('p.note.bad', null, h('b', null, title), `${first}.`, more.length > 0 && ' There is more under Health and cables.');
+  const [first, ...more] = c.cells.findings?.filter((finding) => !said.includes(finding)) ?? [];
+  return h('p.note.bad', null, h('b', null, title), first && `${first}. `, h('a', { href }, more.length > 0 ? `See this and ${more.length} more` : 'See its health'));
 }
 
 /** @param {Checkup} c */

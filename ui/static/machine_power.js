@@ -1,32 +1,23 @@
-// The power of one machine on its page: its state, its buttons, and what has gone wrong.
+// The power of one machine: the question before it is switched, and the tab with its state and its BMC.
 
 import { api } from './api.js';
-import { confirmAddress, editBMC, removeBMC, trustCertificate, trustIdentity } from './bmc.js';
-import { accountNote, askForAccount, createAccount } from './bmc_account.js';
-import { errorNote } from './dialogs.js';
+import { accountNote, createAccount } from './bmc_account.js';
 import { askWithEffects } from './effects.js';
 import { h, keep } from './html.js';
+import { manual } from './lib/manual.js';
+import { card } from './lib/page.js';
+import { advise } from './machine/notes.js';
 import { powerQuestion } from './power_questions.js';
 import { facts, mono } from './sheet.js';
-import { text } from './text.js';
-import { consoleLink } from './timeline.js';
 
 /** @typedef {import('./row.js').Row} Row */
 /** @typedef {{driver: string, state: string, doing?: string, problem?: string, hint?: string, kind?: string, light?: boolean, identity?: string, unverified?: boolean, critical?: boolean, account?: import('./bmc_account.js').Account}} Power */
-
-/** The actions of a machine that this card offers. */
-export const powerActions = ['power_on', 'power_off', 'power_cycle', 'identify', 'console', 'trust_certificates', 'confirm_bmc', createAccount];
 
 /** @type {Record<string, string>} */
 const drivers = {
   redfish: 'its BMC, over Redfish', ipmi: 'its BMC, over IPMI', bmc: 'its BMC, which has not answered yet',
   webhook: 'a webhook', wol: 'Wake-on-LAN, which can only switch it on', button: 'its power button; no BMC is set up',
 };
-
-/** @param {Power} power one with a problem */
-export function problemNote({ problem, hint }) {
-  return h('div.note.bad.power-problem', { role: 'alert' }, h('p', null, h('b', null, problem)), hint && h('p', null, h('b', null, `${text.whatToDo}: `), hint));
-}
 
 /** @param {Power} power */
 function identityText({ identity, unverified }) {
@@ -36,7 +27,7 @@ function identityText({ identity, unverified }) {
 const effectOf = { on: 'power_on', off: 'power_off', cycle: 'restart' };
 
 /** @param {'on'|'off'|'cycle'} action @param {Row} row */
-function askToSwitch(action, row) {
+export function askToSwitch(action, row) {
   const { id } = row.machine, question = powerQuestion(action, row.name, [row]);
   askWithEffects(`power_${action}`, {
     ...question,
@@ -49,81 +40,40 @@ function askToSwitch(action, row) {
   });
 }
 
-export class PowerCard {
-  /** Only admins get it. @type {import('./bmc.js').BMC|null} */
-  #bmc = null;
+export class PowerCards {
   #state = h('div', { role: 'status' });
   #account = h('div', { role: 'status' });
-  #buttons = h('div.actions');
-  #refusal = h('div');
   #settings = h('div');
-  el = h('section.card.two.power', null, h('div', null, h('h2', null, 'Power'), this.#state, this.#account, this.#buttons, this.#refusal), this.#settings);
+  #buttons = h('div.actions');
+  el = h('div.two.power', null,
+    card({ title: 'Power', says: ['The Power menu above switches it. ', manual('power')] }, this.#state),
+    card({ title: 'BMC', says: 'With a BMC or Wake-on-LAN, an install powers the machine on.' }, this.#settings, this.#account, this.#buttons));
 
-  /** @param {import('./main.js').App} app */
-  constructor(app) { this.app = app; }
-
-  /** @param {string} id */
-  async load(id) {
-    this.#bmc = this.app.socket.who?.role === 'admin' ? await api.bmc(id) : null;
-  }
+  /** @param {import('./machine.js').Page} page */
+  constructor(page) { this.page = page; }
 
   /** @param {Row} row */
   paint(row) {
-    this.el.hidden = !row.machine;
     if (!row.machine) return;
     /** @type {Power} */ const power = row.machine.power ?? { driver: 'button', state: 'unknown' };
-    const why = this.app.why(), bmc = this.#bmc;
+    const { app, bmc, actions } = this.page, why = app.why('admin'), { account } = power;
     keep(this.#state, [power.state, power.doing, power.driver, power.light, power.identity, power.unverified, power.critical], () => facts([
-      ['State', power.state !== 'unknown' ? h('b', null, power.state) : power.driver !== 'button' && 'unknown'], ['Now', power.doing],
+      ['State', power.state !== 'unknown' ? h('b', null, power.state) : 'not known'], ['Now', power.doing],
       ['Switched by', drivers[power.driver] ?? power.driver], ['Identify light', power.light && 'on'],
       ['Its BMC', power.unverified ? h('span.warn', null, identityText(power)) : power.identity], ['Health', power.critical && h('b.warn', null, 'Critical, says its BMC')],
     ]));
-    keep(this.#account, [power.account], () => accountNote(power.account));
-    const focused = this.#buttons.querySelector(':focus');
-    keep(this.#buttons, [row.actions, power.light, why], () => this.#switches(row, power));
-    if (focused && !focused.isConnected) (this.#buttons.querySelector(`[data-act=${focused.dataset.act}]`) ?? this.#buttons.firstChild)?.focus();
-    keep(this.#settings, [bmc, power.kind, row.name, row.actions, why], () => bmc && this.#describe(row.machine, bmc, power));
+    keep(this.#account, [account, row.actions, bmc, why], () => accountNote(account && { ...account, hint: /** @type {any} */ (advise(this.page, account.hint)) }));
+    keep(this.#settings, [bmc, why], () => (bmc ? describe(bmc) : h('p.soft', null, 'Only an admin sees and changes its address and account.')));
+    keep(this.#buttons, [bmc, power.kind, row.actions, why], () => bmc && ['trust', 'confirm_bmc', createAccount, 'bmc', 'remove_bmc'].map((name) => actions.button(name)));
   }
+}
 
-  /** @param {string} act @param {string} label @param {() => unknown} onclick */
-  #button(act, label, onclick, tag = 'button') {
-    const why = this.app.why();
-    return h(tag, { type: 'button', disabled: Boolean(why), title: why, data: { act }, onclick }, label);
-  }
-
-  /** @param {Row} row @param {Power} power */
-  #switches(row, { light }) {
-    const { id, actions = [] } = row.machine;
-    const send = (/** @type {string} */ action) => {
-      this.#refusal.replaceChildren();
-      api.power(id, { action }).catch((e) => this.#refusal.replaceChildren(errorNote(e)));
-    };
-    const askFirst = (/** @type {'on'|'off'|'cycle'} */ action) => askToSwitch(action, row);
-    return [
-      actions.includes('power_on') && this.#button('power_on', 'Power on…', () => askFirst('on')),
-      actions.includes('power_off') && this.#button('power_off', 'Power off…', () => askFirst('off')),
-      actions.includes('power_cycle') && this.#button('power_cycle', 'Restart…', () => askFirst('cycle')),
-      actions.includes('identify') && [
-        this.#button('identify', light ? 'Stop identifying' : 'Identify', () => send(light ? 'identify_off' : 'identify')),
-        this.#button('power_status', 'Check now', () => send('status'))],
-      consoleLink(this.app, row.machine),
-    ];
-  }
-
-  /** @param {import('./bmc.js').Machine} machine @param {import('./bmc.js').BMC} bmc @param {Power} power */
-  #describe(machine, bmc, { kind }) {
-    const signsIn = bmc.address && bmc.address !== 'wol', proposed = !bmc.address && bmc.claimed;
-    return [h('h2', null, 'BMC'),
-      bmc.address ? facts([
-        ['Address', mono(bmc.address)], ['User', signsIn && !/^webhook\+/i.test(bmc.address) && (bmc.user || 'the network’s default')],
-        ['Password', signsIn && (bmc.has_password ? 'its own' : 'the network’s default')], ['Trusted certificate', mono(bmc.pin)],
-      ]) : h('p.soft', null, proposed ? ['The machine says that its BMC is at ', mono(proposed), '.'] : 'With a BMC or Wake-on-LAN, an install powers the machine on.'),
-      h('div.actions', null,
-        (bmc.vouch || (bmc.seen_pin && kind === 'identity')) && this.#button('trust', 'Compare…', () => trustIdentity(machine, bmc), 'button.primary'),
-        bmc.seen_pin && kind === 'certificate' && this.#button('trust', 'Review the new certificate…', () => trustCertificate(machine, bmc), 'button.primary'),
-        proposed && this.#button('confirm_bmc', 'Confirm…', () => confirmAddress(machine, proposed)),
-        machine.actions?.includes(createAccount) && this.#button(createAccount, 'Create an account…', () => askForAccount({ id: machine.id, name: machine.name, address: bmc.claimed ?? '' })),
-        this.#button('bmc', bmc.address ? 'Change…' : 'Set up…', () => editBMC(machine, bmc)),
-        bmc.address && this.#button('remove_bmc', 'Remove…', () => removeBMC(machine)))];
-  }
+/** @param {import('./bmc.js').BMC} bmc */
+function describe({ address, claimed, user, has_password: hasPassword, pin }) {
+  if (!address) return h('p', null, claimed ? ['The machine says that its BMC is at ', mono(claimed), '.'] : 'None is set up.');
+  const signsIn = address !== 'wol';
+  return facts([
+    ['Address', mono(address)], ['User', signsIn && !/^webhook\+/i.test(address) && (user || 'the network’s default')],
+    ['Password', signsIn && (hasPassword ? 'its own' : 'the network’s default')], ['Trusted certificate', mono(pin)],
+  ]);
 }

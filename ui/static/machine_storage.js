@@ -20,9 +20,10 @@ export function storageNote(app, { id, name, storage }) {
   const says = `${storage.text[0].toUpperCase()}${storage.text.slice(1)}.`;
   if (storage.state !== 'degraded') return h('p.note.storage', null, says, ' ', storage.hint);
   const why = app.why(), { faults } = storage;
+  const hint = faults ? storage.hint?.replace(/ If this is meant, run: .*/, '') : storage.hint; // the button does that
   return h('div.note.bad.storage', { role: 'alert' },
     h('p', null, h('b', null, says)),
-    h('p', null, h('b', null, 'What to do: '), storage.hint),
+    h('p', null, h('b', null, 'What to do: '), hint),
     h('p.soft', null, `Since ${stamp(storage.since, app.store.now())}. `,
       faults && h('button.small', { type: 'button', disabled: Boolean(why), title: why, data: { do: 'accept-storage' }, onclick: () => askToAccept(id, name, faults) }, 'This is meant…')));
 }

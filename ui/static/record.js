@@ -17,7 +17,7 @@ export function open(app, machine) {
     dialog.addEventListener('submit', async () => {
       save.disabled = true;
       try {
-        const record = changes(dialog, m?.labels ?? {});
+        const record = changes(dialog, m ?? {});
         const saved = await api.putMachine(m?.id ?? await newKey(record), record);
         dialog.close();
         if (!m) app.go(`#/m/${saved.id}`);
@@ -35,7 +35,7 @@ export function open(app, machine) {
 function form(m) {
   /** @param {string} name @param {string} label @param {string} [defaultValue] @param {string} [hint] */
   const entry = (name, label, defaultValue, hint, tag = 'input') => field(name, label, h(tag, { name, defaultValue, autocomplete: 'off', spellcheck: false }), hint);
-  const labels = Object.entries(m.labels ?? {}).map(([key, value]) => `${key}=${value}`).join('\n');
+  const lines = (/** @type {Record<string, string>} */ pairs) => Object.entries(pairs ?? {}).map(([key, value]) => `${key}=${value}`).join('\n');
   return [
     h('div.pair', null,
       entry('name', 'Name', m.name, 'Its host name at the next install.'),
@@ -44,40 +44,42 @@ function form(m) {
       entry('macs', 'MAC addresses', m.ids?.macs.join(', '), 'Separated by commas, the boot card first.'),
       entry('serial', 'Serial number', m.ids?.serial, 'Either this or a MAC address is enough.')),
     h('div.pair', null,
-      entry('labels', 'Labels', labels, 'One per line, such as rack=r7 or unit=12.', 'textarea'),
+      entry('labels', 'Labels', lines(m.labels), 'One per line, such as rack=r7 or unit=12.', 'textarea'),
       entry('note', 'Note', m.note, '', 'textarea')),
     m.id && entry('out_of_service', 'Out of service because', m.out_of_service, 'Installs are refused while there is a reason. Clear it to put the machine back in service.'),
-    h('details', null, h('summary', null, 'Gateway, DNS and disk'), h('div.pair', null,
+    h('details', null, h('summary', null, 'Gateway, DNS, DHCP options and disk'), h('div.pair', null,
       entry('gateway', 'Gateway', m.gateway),
       entry('dns', 'DNS servers', m.dns?.join(', '), 'Separated by commas.'),
       entry('preset', 'Preset', m.preset, 'A reinstall uses it.'),
-      entry('disk', 'Install disk', m.disk, 'A serial number or a rule.'))),
+      entry('disk', 'Install disk', m.disk, 'A serial number or a rule.')),
+    entry('dhcp', 'DHCP options', lines(m.dhcp), 'One per line, such as mtu=9000 or ntp=10.0.0.1+10.0.0.2. The keys are domain, search, ntp, routes, mtu and lease_time, and for admins next_server, boot_file and option.NUMBER.', 'textarea')),
   ];
 }
 
 /**
  * Only what was edited, so that a colleague's changes to other fields and labels stay.
- * @param {HTMLElement} dialog @param {Record<string, string>} labels as they were
+ * @param {HTMLElement} dialog @param {any} machine as it was
  */
-function changes(dialog, labels) {
+function changes(dialog, machine) {
   /** @type {Record<string, any>} */ const record = {};
   for (const input of [...dialog.querySelectorAll('input'), ...dialog.querySelectorAll('textarea')]) {
     const name = input.name, value = input.value.trim();
     if (value === input.defaultValue) continue;
     if (!value && ['name', 'macs', 'serial'].includes(name)) throw refusal(name, 'This can be changed, but not removed.');
-    if (name === 'labels') record.labels = labelChanges(labels, value);
+    if (name === 'labels' || name === 'dhcp') record[name] = pairChanges(name, machine[name] ?? {}, value);
     else record[name] = name === 'macs' || name === 'dns' ? value.split(/[\s,;]+/).filter(Boolean) : value;
   }
   return record;
 }
 
-/** An empty value removes a label. @param {Record<string, string>} before @param {string} typed */
-function labelChanges(before, typed) {
+/** An empty value removes a label or an option. @param {'labels'|'dhcp'} name @param {Record<string, string>} before @param {string} typed */
+function pairChanges(name, before, typed) {
+  const [one, several] = name === 'labels' ? ['a label', 'labels'] : ['an option', 'options'];
   const after = new Map(Object.keys(before).map((key) => [key, '']));
   for (const line of typed.split('\n').filter((l) => l.trim())) {
     const [, key, value] = /^\s*([^=\s]+)\s*=(.*)$/.exec(line) ?? [];
-    if (!key) throw refusal('labels', `“${line}” is not a label. Write it as key=value.`);
-    if (/[\s,]\w+=/.test(value) && value !== before[key]) throw refusal('labels', `“${line}” looks like several labels. Put each on a line of its own.`);
+    if (!key) throw refusal(name, `“${line}” is not ${one}. Write it as key=value.`);
+    if (/[\s,]\w+=/.test(value) && value !== before[key]) throw refusal(name, `“${line}” looks like several ${several}. Put each on a line of its own.`);
     after.set(key, value.trim());
   }
   return Object.fromEntries([...after].filter(([key, value]) => before[key] !== value));

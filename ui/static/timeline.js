@@ -4,14 +4,17 @@
 
 import { h } from './html.js';
 import { manual } from './lib/manual.js';
+import { styles } from './styles.js';
 import { clock, duration, stamp, text } from './text.js';
+
+await styles('machine/machine.css');
 
 /** The "stalled" badge. */
 export function stalledSign() { return h('b.stalled', null, h('i', { aria: { hidden: 'true' } }), text.stalled); }
 
 /** A link to a machine's console, if it has one that the user may open. @param {any} app @param {any} machine */
 export function consoleLink(app, machine) {
-  return machine?.actions?.includes('console') && app.socket.who?.role !== 'viewer' && h('a.console-link', { href: `#/console/${machine.id}` }, text.action.console);
+  return machine?.actions?.includes('console') && app.socket.who?.role !== 'viewer' && h('a.console-link', { href: `#/m/${machine.id}/console` }, text.action.console);
 }
 
 /** Why it is stalled and what to do. @param {any} s @param {number} now @param {any} [link] to its console */
@@ -20,16 +23,16 @@ export function stallNote(s, now, link) {
     h('p.soft', null, text.stalledSince(stamp(s.since, now)), s.node && ` Seen by node ${s.node}.`, ' ', manual(`not-booting#${s.id}`)));
 }
 
-/** The newest boot as a line of milestones; all that was seen, and the boots before, on demand. @param {any[]} all oldest first @param {boolean} [titled] */
-export function timeline(all, titled = true) {
+/** The newest boot as a line of milestones; all that was seen, and the boots before, on demand. @param {any[]} all oldest first */
+export function timeline(all) {
   const t = text.timeline;
-  if (!all.length) return [titled && h('h2', null, t.title), h('p.soft', null, text.empty.timeline)];
+  if (!all.length) return h('p.soft', null, text.empty.timeline);
   const from = Math.max(0, all.findLastIndex((m) => m.begins && m.milestone === 'asks'));
   const line = all.slice(from).filter((m) => m.milestone || m.stall || m.hint);
   const longest = Math.max(1, ...line.map((m) => m.waited ? 0 : m.took_ms ?? 0));
   const before = all.slice(0, from);
-  return [titled && h('h2', null, t.title),
-    line.length && h('ol.way-line', { tabIndex: 0, aria: { label: t.title } }, line.map((m) => stop(m, longest))),
+  return [
+    line.length > 0 && h('ol.way-line', { tabIndex: 0, aria: { label: t.title } }, line.map((m) => stop(m, longest))),
     h('details', null, h('summary', null, `${t.every} (${all.length - from})`), seen(all.slice(from))),
     from > 0 && h('details', null, h('summary', null, `${t.before} (${before.filter((m) => m.milestone === 'asks').length || 1})`), seen(before))];
 }
@@ -44,7 +47,7 @@ function stop(m, longest) {
     m.stall && m.hint ? stalledSign() : h('b', null, t[m.milestone || m.step] ?? m.milestone ?? t.failed),
     h('span.took', null, m.took_ms > 0 && [h('span.span', { aria: { hidden: 'true' } }, !m.waited && bar), h('span', null, took(m.took_ms)),
       m.slowest && h('em', null, t.slowest), m.waited && h('em.soft', null, t.waited)]),
-    h('span', null, m.text, m.hint && h('span.soft', null, ` ${text.whatToDo}: ${m.hint}`), node(m)));
+    h('span', null, m.text, node(m)));
 }
 
 /** Every moment, the newest first. @param {any[]} all */

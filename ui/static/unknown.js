@@ -3,6 +3,8 @@
 
 import { api } from './api.js';
 import { h, keep } from './html.js';
+import { manual } from './lib/manual.js';
+import { card, pageHead } from './lib/page.js';
 import { reloadOn } from './reload.js';
 import { text } from './text.js';
 import { stallNote, timeline } from './timeline.js';
@@ -13,9 +15,13 @@ export class Page {
     this.title = this.mac = mac;
     /** @type {any} */ this.activity = null;
     this.problem = '';
-    this.notes = h('div');
-    this.card = h('section.card');
-    root.replaceChildren(h('article.sheet', null, h('header', null, h('a.crumb', { href: '#/network' }, '← Network'), h('h1', null, h('span.mono', null, mac)), this.notes), this.card));
+    this.notes = h('div.notes');
+    this.card = h('div');
+    const head = pageHead({
+      crumb: h('a.crumb', { href: '#/network' }, '← Network'), title: h('span.headline', null, h('span.mono', null, mac), h('span.badge', null, 'unknown machine')),
+      says: [`${text.activity.unknown} `, manual('not-booting', 'Why a machine does not boot')],
+    });
+    root.replaceChildren(h('article.sheet.machine', null, head, this.notes, this.card));
     this.leave = reloadOn(app.store, (f) => f.type === 'sighting' && f.mac === mac || f.machine?.ids?.macs?.includes(mac), () => this.load()).stop;
   }
 
@@ -32,8 +38,8 @@ export class Page {
 
   paint() {
     const w = this.activity;
-    keep(this.notes, [w?.stall, this.problem], () => [w?.stall && stallNote(w.stall, this.app.store.now()), this.problem && h('p.note.bad', null, this.problem), w && !w.machine_id && h('p.soft', null, text.activity.unknown)]);
-    this.card.hidden = !w;
-    keep(this.card, w?.timeline, () => w && timeline(w.timeline ?? []));
+    keep(this.notes, [w?.stall, this.problem], () => [w?.stall && stallNote(w.stall, this.app.store.now()), this.problem && h('p.note.bad', null, this.problem)]);
+    this.notes.hidden = !w?.stall && !this.problem;
+    keep(this.card, w?.timeline, () => w && card({ title: 'The latest boot' }, timeline(w.timeline ?? [])));
   }
 }

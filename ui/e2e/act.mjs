@@ -1,0 +1,23 @@
+// Works the page of a machine or a batch, whose actions are a button or an item of a menu.
+
+/** Chooses an action wherever it is, and waits for it to be offered. */
+export async function act(page, action) {
+  const chosen = page.locator(`#page .page-head [data-act=${action}], .menu [data-act=${action}]`);
+  // A menu shows what was possible when it opened, so it is opened until the action is there.
+  await page.waitForFunction((name) => {
+    if (document.querySelector('dialog[open]')) return false;
+    const offered = () => document.querySelector(`#page .page-head [data-act=${name}], .menu:popover-open [data-act=${name}]`);
+    for (const button of document.querySelectorAll('#page .page-head .opens-menu:not([hidden])')) {
+      if (offered()) break;
+      button.click();
+    }
+    return Boolean(offered());
+  }, action, { polling: 100 });
+  await chosen.locator('visible=true').click();
+}
+
+/** Opens a tab of a machine's page. */
+export async function openTab(page, tab) {
+  await page.click(`#page .tabs [data-tab=${tab}]`);
+  await page.waitForSelector(`[data-panel=${tab}]`);
+}

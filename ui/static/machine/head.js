@@ -1,0 +1,79 @@
+// The top of a machine's page: its name and state, and the facts that people come for.
+
+import { h, state } from '../html.js';
+import { command, quote } from '../lib/command.js';
+import { addressText } from '../machine_hardware.js';
+import { memory, plural, stamp } from '../text.js';
+
+/** @typedef {import('../machine.js').Page} Page */
+/** @typedef {{user?: string, address?: string, text: string}} Login */
+
+/** @type {Record<string, string>} */
+const switchedBy = { redfish: 'BMC, over Redfish', ipmi: 'BMC, over IPMI', bmc: 'by its BMC', webhook: 'by a webhook', wol: 'Wake-on-LAN', button: 'no BMC' };
+
+/** @param {import('../row.js').Row} row @param {number} now */
+export function headline(row, now) {
+  let sign = state(row.state === 'degraded' ? 'failed' : row.phase, row.state);
+  if (row.state === 'not seen') sign = state('lost', row.status(now));
+  return [h('span', null, row.name), sign, row.machine?.protected && h('span.badge.good', { title: 'Nothing can be installed or erased on it.' }, 'protected')];
+}
+
+/** One sentence under the name, unless a note says it. @param {Page} page @param {number} now @returns {string} */
+export function situation({ row, task }, now) {
+  const up = row.phase === 'installed' && task?.came_up;
+  if (up) return row.unseen ? '' : `Came up from its own disk at ${stamp(up.at, now)}${up.hostname ? ` as ${up.hostname}` : ''}.`;
+  if (task?.plan && task.status === 'pending_approval' && !row.question) return '';
+  const inNotes = [row.machine?.power?.problem, row.machine?.out_of_service, task?.error?.message];
+  return inNotes.some((said) => said && row.says.includes(said)) ? '' : row.says;
+}
+
+/** @param {Page} page @param {number} now */
+export function strip({ row, full: m, task }, now) {
+  if (!m) return task && h('dl.card.strip', null, cell('MAC', h('span.mono', null, row.mac), 'it has not reported yet'), cell('Image', task.image));
+  const address = m.login?.address || row.ip || addressText(m, task, row.mac);
+  return h('dl.card.strip', null,
+    powerCell(row.machine?.power),
+    cell('Address', address || none('None yet'), row.mac && h('span.mono', null, row.mac)),
+    systemCell(m, now), hardwareCell(m), m.login && loginCell(m.login));
+}
+
+/** @param {string} name @param {any} value @param {any} [more] */
+function cell(name, value, more) {
+  return h('div', { data: { fact: name } }, h('dt', null, name), h('dd', null, value), more && h('dd.more', null, more));
+}
+
+/** @param {string} words */
+const none = (words) => h('span.soft', null, words);
+
+/** @param {import('../machine_power.js').Power} [power] */
+function powerCell({ state: is, doing, driver } = { state: 'unknown', driver: 'button' }) {
+  const word = { on: 'On', off: 'Off' }[is];
+  return cell('Power', word ? [h('i.lamp', { data: { power: is } }), word] : none('Not known'), doing || (switchedBy[driver] ?? driver));
+}
+
+/** @param {any} m @param {number} now */
+function systemCell(m, now) {
+  if (m.unfinished) return cell('System', none('None'), 'its disk is not finished');
+  if (m.every_boot) return cell('System', m.every_boot.profile, 'booted from the network');
+  if (m.erased) return cell('System', none('None'), 'it was erased');
+  if (m.installed) return cell('System', m.installed.image, m.login ? `installed ${stamp(m.installed.at, now)}` : 'a profile may have replaced it');
+  const found = m.inventory?.disks?.find((/** @type {any} */ d) => d.contents?.os)?.contents.os;
+  if (found) return cell('System', found, 'found on its disk');
+  return cell('System', none(m.inventory ? 'None found' : 'Not known'));
+}
+
+/** @param {any} m */
+function hardwareCell({ inventory, summary: s }) {
+  if (!inventory) return cell('Hardware', none('Not reported yet'));
+  const parts = [s.cores && plural(s.cores, 'core', 'cores'), memory(s.memory_bytes), plural(s.disks?.length ?? 0, 'disk', 'disks')];
+  return cell('Hardware', [s.vendor, s.product].filter(Boolean).join(' ') || none('No model reported'), parts.filter(Boolean).join(' · '));
+}
+
+/** @param {Login} login */
+function loginCell({ user, address, text }) {
+  if (!text.startsWith('ssh ')) return cell('Log in', none(text));
+  if (!address) return cell('Log in', user ? `as ${user}` : none('The user is not known'), 'its address is not known');
+  const target = `${user || 'USER'}@${address}`;
+  const line = `ssh ${target.startsWith('-') ? '-- ' : ''}${quote(target)}`;
+  return cell('Log in', command(line), !user && 'The user is not known. The image’s publisher names it.');
+}

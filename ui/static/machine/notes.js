@@ -1,0 +1,92 @@
+// What needs a person, or is about to happen to a machine. It stands above the tabs.
+
+import { notYours } from '../approval.js';
+import { erasedDisks } from '../disks.js';
+import { sentence } from '../erase_words.js';
+import { h } from '../html.js';
+import { linked } from '../lib/manual.js';
+import { healthNote } from '../machine_health.js';
+import { storageNote } from '../machine_storage.js';
+import { withCommand } from '../prepare_command.js';
+import { diskName, localTimes, plural, stamp, text } from '../text.js';
+import { consoleLink, stallNote } from '../timeline.js';
+import { withButtons } from './advice.js';
+
+/** @typedef {import('../machine.js').Page} Page */
+
+/** The disks of a one-time boot. @param {{disk: string, disks?: string[]}} boot */
+export const bootDisks = ({ disk, disks = [] }) => (disks.length > 1 ? `disks ${disks.join(', ')}` : `disk ${disk}`);
+
+/** The node's advice, with buttons for its commands and links into the manual. @param {Page} page @param {string} [advice] */
+export function advise(page, advice) {
+  const parts = withButtons(advice, (action) => page.actions.button(action, { small: true }));
+  return parts.map((part) => (typeof part === 'string' ? linked(part) : part));
+}
+
+/** @param {Page} page @param {number} now */
+export function notes(page, now) {
+  const why = page.app.why();
+  return [page.problem && h('p.note.bad', null, page.problem), faults(page, now), taskNotes(page, now), machineNotes(page, now), why && h('p.soft', null, why)];
+}
+
+/** @param {Page} page @param {number} now */
+function faults(page, now) {
+  const { app, row, full: m, task: t } = page, power = row.machine?.power, held = m?.held ?? t?.held;
+  return [
+    power?.problem && h('div.note.bad.power-problem', { role: 'alert' }, h('p', null, h('b', null, power.problem)),
+      power.hint && h('p', null, h('b', null, `${text.whatToDo}: `), advise(page, power.hint))),
+    m?.storage && storageNote(app, m),
+    m?.checkup && healthNote(m.checkup, page.href('hardware'), m.storage?.text),
+    row.stall && stallNote({ ...row.stall, hint: advise(page, row.stall.hint) }, now, consoleLink(app, row.machine)),
+    m?.unseen_since && power?.state !== 'off' && h('p.note.bad', null, `Its system last answered on the network at ${stamp(m.unseen_since, now)}. Check its power, its cable and its console.`),
+    (t?.error || (m?.unfinished && !row.working)) && failureNote(m, t),
+    held && h('div.note.bad', { role: 'alert' }, h('p', null, h('b', null, 'Held: '), `${held.reason}.`),
+      h('p', null, `It has been waiting since ${stamp(held.since, now)}, as its screen shows. Check its console, then release it.`)),
+  ];
+}
+
+/** @param {any} m @param {any} t */
+function failureNote(m, t) {
+  const left = t?.erase ? 'Its erase did not finish: it does not boot, and may still hold data.' : 'Its disk holds an unfinished install and does not boot.';
+  return h('div.note.bad', null,
+    t?.error && h('p', null, h('b', null, t.error.message), ' ', h('span.mono.soft', null, [t.error.code, t.error.details].filter(Boolean).join(' · '))),
+    m?.unfinished && h('p', null, left));
+}
+
+/** @param {Page} page @param {number} now */
+function taskNotes({ row, task: t }, now) {
+  const approved = row.stillApproved(now), refusal = t?.second?.refusal;
+  return [
+    approved && h('p.note', null, `The ${row.work} is ${approved}: when this machine starts, it erases ${row.machine.approved_install.disks.join(', ')}.`),
+    t?.review && t.status === 'needs_review' && h('p.note.bad', null, h('b', null, 'Nothing is written until you review it: '), t.review),
+    t?.plan && t.status === 'pending_approval' && h('div.note.waits', null,
+      h('p', null, h('b', null, `This ${row.work} waits for an approval.`), ` ${planText(t)}`),
+      t.first_word && h('p', null, `${t.first_word.by || 'Somebody'} approved it at ${stamp(t.first_word.at, now)}. `,
+        refusal ? notYours(refusal) : 'A second person has to approve it too.')),
+    t?.first_word && t.status !== 'pending_approval' && h('p.note', null, `${t.first_word.by || 'Somebody'} approved this plan at ${stamp(t.first_word.at, now)}. A second person has to approve it too.`),
+    t?.problem && t.problem !== row.says && h('p.note', null, withCommand(t.problem)),
+  ];
+}
+
+/** @param {any} task one with a plan */
+function planText({ plan, erase, image }) {
+  const all = erasedDisks(plan), which = all.length > 1 ? plural(all.length, 'disk', 'disks') : diskName(all[0]);
+  return erase ? `It would erase ${which}.` : `It would erase ${which} and install ${image}.`;
+}
+
+/** @param {Page} page @param {number} now */
+function machineNotes({ row, full: m, actions }, now) {
+  if (!m) return null;
+  const { next_boot: once, every_boot: always } = m;
+  const start = row.actions.includes('power_on') ? 'Power it on with a network boot from the Power menu, or start an install. ' : 'Switch it on and let it boot from the network. ';
+  return [
+    m.out_of_service && h('p.note', null, h('b', null, 'Out of service: '), m.out_of_service, h('span.soft', null, ' · New installs are refused. '), actions.button('service', { small: true })),
+    row.phase === 'expected' && h('p.note.info', null, start, 'Its hardware and disks appear here when it has reported.'),
+    once && h(once.erases ? 'p.note' : 'p.note.info', null, h('b', null, `Boots ${once.profile} once: `),
+      `requested by ${once.by || 'somebody'}; ${once.waits}. Until ${stamp(once.expires, now)}.`, once.erases && ` It may erase ${bootDisks(once)}.`),
+    always && h('p.note.info', null, h('b', null, `Boots ${always.profile} every time: `),
+      `set by ${always.by || 'somebody'} at ${stamp(always.at, now)}. A one-time boot goes first, and an install ends it.`),
+    m.not_booted && h('p.note', null, `${sentence(m.not_booted.reason)}.`),
+    m.troubles?.map((/** @type {string} */ trouble) => h('p.note', null, localTimes(trouble, now))),
+  ];
+}

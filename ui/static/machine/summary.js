@@ -1,0 +1,86 @@
+// The cards about a machine's record and its tasks.
+
+import { labelFilter } from '../columns.js';
+import { erasedDisks } from '../disks.js';
+import { h, state } from '../html.js';
+import { byPurpose, purposeOf } from '../layout.js';
+import { manual } from '../lib/manual.js';
+import { card, empty } from '../lib/page.js';
+import { facts, mono, wideTable } from '../sheet.js';
+import { sources } from '../sources.js';
+import { bytes, clock, diskID, diskName, duration, plural, stamp, text, when } from '../text.js';
+import { bootDisks } from './notes.js';
+import { stages } from './progress.js';
+
+/** @typedef {import('../machine.js').Page} Page */
+/** @typedef {import('../text.js').Disk} Disk */
+
+/** What people have said about the machine. Each label leads to the machines that share it. @param {Page} page @param {number} now */
+export function detailsCard({ full: m, actions }, now) {
+  const labels = Object.entries(m.labels ?? {}).map(([key, value]) => h('a', { href: `#/?q=${encodeURIComponent(labelFilter(key, value))}` }, `${key}=${value}`));
+  const boot = m.last_boot;
+  return card({ title: 'Details', actions: actions.button('edit', { small: true }) }, facts([
+    ['Labels', labels.length ? h('span.label-links', null, labels) : h('span.soft', null, 'none')], ['Note', m.note && h('span.typed', null, m.note)],
+    ['Serial', mono(m.ids.serial)], ['MACs', !m.inventory && m.ids.macs?.length > 1 && mono(m.ids.macs.join(', '))],
+    ['Preset', m.preset], ['Install disk', m.disk], ['Pairing code', mono(m.pairing_code)], ['First seen', stamp(m.first_seen, now)],
+    ['Last profile', boot && `Booted ${boot.profile} at ${stamp(boot.at, now)}, as requested by ${boot.by || 'somebody'}.${boot.disk ? ` It was allowed to erase ${bootDisks(boot)}.` : ''}`],
+  ]));
+}
+
+/** @param {Page} page @param {{id: string, text: string}|undefined} batch @param {number} now */
+export function taskCard({ task: t, full: m }, batch, now) {
+  if (!t && m?.installed) return card({ title: 'Installed' }, facts([['Image', m.installed.image], ['Since', stamp(m.installed.at, now)]]));
+  if (!t) {
+    return h('section.card', null, empty('No task yet',
+      ['An install or an erase is shown here, with who approved it. Nothing is erased before you have seen which disk it is. ', manual('machines', 'How machines are installed')]));
+  }
+  const firstBoot = t.plan?.first_boot ?? t.network_config ?? {}, { approval } = t;
+  const took = when(t.finished_at) - when(t.started_at);
+  const approvers = approval && [approval.first, approval.by || 'operator'].filter(Boolean).join(' and ');
+  const times = [['created', t.created_at], ['started', t.started_at], ['ended', t.finished_at]].filter(([, at]) => when(at)).map(([what, at]) => `${what} ${stamp(at, now)}`);
+  return card({ title: t.erase ? 'Erase task' : 'Install task', actions: state(t.phase, t.status.replaceAll('_', ' ')) }, facts([
+    ['Image', t.image], ...diskFacts(t), ['Sources', sources(t.progress?.details)],
+    ['Batch', batch && h('a', { href: `#/b/${batch.id}` }, batch.text)],
+    ['Host name', firstBoot.hostname], ['SSH keys', firstBoot.ssh_keys?.length && plural(firstBoot.ssh_keys.length, 'key', 'keys')],
+    [approval?.approved ? 'Approved' : 'Rejected', approval && `by ${approvers} at ${stamp(approval.at, now)}${approval.notes ? `: ${approval.notes}` : ''}`],
+    ['Times', times.join(', ') + (took > 0 ? ` (${duration(took)})` : '')],
+    ['Task', [mono(t.id), t.generation > 1 && h('span.soft', null, `, attempt ${t.generation}`)]],
+  ]));
+}
+
+/** What a task does to each disk. @param {any} t @returns {[string, any][]} */
+function diskFacts(t) {
+  const { plan, storage_layout: layout } = t;
+  /** @type {Disk[]} */
+  const others = plan?.untouched ?? [];
+  const kept = others.filter((d) => purposeOf(layout, d)), untouched = others.filter((d) => !kept.includes(d));
+  const emptied = plan ? plural(erasedDisks(plan).length, 'disk', 'disks') : t.erase_disks?.join(', ') ?? 'all disks';
+  return [
+    ['Disk', !t.erase && !layout && (plan ? diskName(plan.erase) : t.disk_layout?.disk)],
+    ['Erases', layout && byPurpose(layout, erasedDisks(plan))], ['Keeps', kept.length > 0 && byPurpose(layout, kept)],
+    ['Erase', t.erase && `${emptied} by method ${t.erase}`], ['Other disks', t.erase_others && `erased by method ${t.erase_others}`],
+    ['Not reached', plan?.erasure?.not_reached?.map((/** @type {string} */ place) => h('p', null, place))],
+    ['Relabelled', plan?.relabel?.map((/** @type {Disk} */ d) => `old first-boot data on ${diskID(d)}`).join(', ')],
+    ['Not touched', untouched.length > 3 ? `${untouched.length} other disks` : untouched.map((d) => `${bytes(d.size_bytes)} ${diskID(d)}`).join(', ')],
+  ];
+}
+
+/** @param {{at: string, text: string}[]|null} logs */
+export function taskLog(logs) {
+  const lines = (logs ?? []).toReversed().map((line) => h('li', null, h('time', { title: line.at }, clock(line.at)), h('span', null, stages[line.text] ?? line.text)));
+  return lines.length ? h('ol.lines', { tabIndex: 0, aria: { label: 'Log of the task' } }, lines) : h('p.soft', null, text.empty.log);
+}
+
+/** @param {any[]} tasks @param {number} now */
+export function earlierTasks(tasks, now) {
+  const rows = tasks.map((t) => [state(t.phase, t.status.replaceAll('_', ' ')), t.erase ? `none (erase, ${t.erase})` : t.image, stamp(t.created_at, now), t.phase_text]);
+  return card({ title: 'Task history' }, wideTable(['State', 'Image', 'Created', 'What happened'], rows));
+}
+
+/** @param {() => object} read is called when it is unfolded */
+export function rawData(read) {
+  const pre = h('pre', { tabIndex: 0 });
+  const ontoggle = () => { pre.textContent = fold.open ? JSON.stringify(read(), null, 2) : ''; };
+  const fold = h('details.card', { ontoggle }, h('summary', null, 'Raw data (JSON)'), pre);
+  return fold;
+}

@@ -1,0 +1,69 @@
+// Sorts what a review says about its machines into what several share, which is said once, and what
+// belongs to one. No DOM, so that Node tests it.
+
+import { sentence } from '../erase_words.js';
+
+/** @typedef {import('../batch_ticks.js').ReviewRow} ReviewRow */
+/**
+ * @typedef {object} Remark
+ * @property {string} text
+ * @property {boolean} warns
+ * @property {boolean} follows the text goes on from the machine's name, as in "is off"
+ */
+/** @typedef {Remark & {rows: ReviewRow[]}} Shared */
+
+/** The first few of many names. @param {ReviewRow[]} rows */
+function listed(rows) {
+  const names = rows.map((row) => row.name);
+  return names.length > 8 ? `${names.slice(0, 6).join(', ')} and ${names.length - 6} more` : names.join(', ');
+}
+
+/** @param {ReviewRow} row @returns {Remark[]} */
+export function remarksOf(row) {
+  const warnings = [...row.erasure?.not_reached?.map((place) => `not reached, so data may remain: ${place}`) ?? [], ...row.warnings ?? []];
+  const remarks = [...new Set(warnings)].map((text) => {
+    const follows = text.startsWith(`${row.name} `);
+    return { text: follows ? text.slice(row.name.length + 1) : text, warns: true, follows };
+  });
+  if (row.start) remarks.unshift({ text: row.start.text, warns: row.start.how === 'restart', follows: true });
+  if (row.restart) remarks.push({ text: 'only gets a task for now: approve its disk once it has netbooted', warns: false, follows: true });
+  return remarks;
+}
+
+/**
+ * @param {ReviewRow[]} rows
+ * @returns {{shared: Shared[], own: Map<string, Remark[]>}} own is by machine id
+ */
+export function sortRemarks(rows) {
+  /** @type {Map<string, Shared>} */
+  const all = new Map();
+  for (const row of rows) {
+    for (const remark of remarksOf(row)) {
+      const key = JSON.stringify(remark), known = all.get(key) ?? { ...remark, rows: [] };
+      known.rows.push(row);
+      all.set(key, known);
+    }
+  }
+  /** @type {Shared[]} */
+  const shared = [];
+  /** @type {Map<string, Remark[]>} */
+  const own = new Map();
+  for (const { rows: whose, ...remark } of all.values()) {
+    const id = whose[0].machine_id;
+    if (whose.length > 1 || rows.length === 1) shared.push({ ...remark, rows: whose });
+    else own.set(id, [...own.get(id) ?? [], remark]);
+  }
+  return { shared, own };
+}
+
+/** Names some of a review's machines in the shortest way, or returns "" for all. @param {ReviewRow[]} some @param {ReviewRow[]} all */
+export function whose(some, all) {
+  const ids = new Set(some.map((row) => row.machine_id)), others = all.filter((row) => !ids.has(row.machine_id));
+  if (!others.length) return '';
+  return others.length <= 3 && some.length > 2 * others.length + 1 ? `All but ${listed(others)}` : listed(some);
+}
+
+/** A remark as a sentence about one machine, or about each of several. @param {Remark} remark @param {string} subject */
+export function said({ text, follows }, subject) {
+  return `${follows ? `${subject} ${text}` : sentence(text)}`.replace(/\.?$/, '.');
+}

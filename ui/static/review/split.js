@@ -1,0 +1,28 @@
+// The layout of a dialog that erases: what happens to the disks, and beside it the settings that lead to that.
+
+import { show } from '../dialogs.js';
+import { h } from '../html.js';
+import { manual } from '../lib/manual.js';
+import { styles } from '../styles.js';
+
+await Promise.all([styles('review/review.css'), styles('review/disks.css')]);
+
+/**
+ * @param {any[]} outcome @param {any[]} settings
+ * @param {{settingsFirst?: boolean}} [options] on a phone and for the Tab key, where the outcome is a long table
+ * @returns {HTMLElement}
+ */
+export function split(outcome, settings, { settingsFirst = false } = {}) {
+  const panes = [h('div.split-main', null, outcome), h('div.split-side', null, settings)];
+  return h('div.split', null, settingsFirst ? panes.reverse() : panes);
+}
+
+/** Stands in for an install while there is nothing to install. */
+export function askForImage() {
+  const go = h('a.button.primary', { href: '#/images', onclick: () => dialog.close() }, 'Add an image');
+  const dialog = show({
+    title: 'An install needs an image', narrow: true, cancel: 'Close', buttons: [go],
+    body: h('p', null, 'An image is the system that is written to the disk, and there is none yet. Choose one from the catalogue or upload your own, and then come back here. ', manual('images')),
+  });
+  go.focus();
+}
