@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -35,8 +34,6 @@ func machineCheck(node *nodeFlags) *cobra.Command {
 			switch {
 			case err != nil:
 				return err
-			case asCSV && node.json:
-				return &usageError{errors.New("give either --csv or --json")}
 			case order.Seconds < fleet.MinCheckSeconds || order.Seconds > fleet.MaxCheckSeconds:
 				return &usageError{fmt.Errorf("--seconds has to be %d to %d", fleet.MinCheckSeconds, fleet.MaxCheckSeconds)}
 			}

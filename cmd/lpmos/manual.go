@@ -22,7 +22,7 @@ var pageInMessage = regexp.MustCompile(`\bdocs/[a-z-]+\.md(#[\w-]+)?`)
 // commandPages says which page explains a command and its subcommands.
 var commandPages = map[string]string{
 	"lpmos":                     "docs/tutorial.md",
-	"lpmos api":                 "docs/command-line.md",
+	"lpmos api":                 "docs/command-line.md#calling-the-api",
 	"lpmos audit":               "docs/audit.md",
 	"lpmos backup":              "docs/backup.md",
 	"lpmos batch":               "docs/batches.md",

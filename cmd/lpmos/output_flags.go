@@ -81,14 +81,15 @@ func checkOutputFlags(cmd *cobra.Command, node *nodeFlags, list *listView) error
 		return fmt.Errorf("%s prints no JSON, so --jq does not apply", cmd.CommandPath())
 	case given("jq"):
 		forms = append(forms, "--jq")
-		if given("csv") {
-			forms = append(forms, "--csv")
-		}
 		if given("format") && cmd.Flag("format").Value.String() != "json" {
 			forms = append(forms, "--format")
 		}
 	case node.json:
 		forms = append(forms, "--json")
+	}
+	asCSV, _ := cmd.Flags().GetBool("csv") // false if the command has no such flag
+	if asCSV {
+		forms = append(forms, "--csv")
 	}
 	if list != nil && given("columns") {
 		if len(list.columns) == 0 {

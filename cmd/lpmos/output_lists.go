@@ -34,6 +34,7 @@ var listings = map[string]listing{
 		key:   "number",
 		empty: "There are no such certificates. One is issued whenever lpmos machine erase has erased a machine.",
 	},
+	"machine check": {spare: []string{"read", "node-link", "tested"}},
 	"task list": {
 		shown: []string{"machine", "status", "image", "detail", "created", "mac", "id"},
 		spare: []string{"mac", "id", "created", "detail", "image"},

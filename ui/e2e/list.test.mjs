@@ -49,6 +49,8 @@ test('rows show marks and labels, and the way back keeps the filter', async () =
   await see(`${row(5)} :text("not seen for")`);
   await see('tr[data-phase=expected] :text("spare")');
   await see(`.group:first-child + ${row(6)}`);
+  await page.fill('#q', 'rolle=db');
+  await see('#why-empty:has-text("did you mean role=db?")');
   await page.fill('#q', 'statee:failed');
   await see('#q-problem:has-text("state:failed")');
   await press('Escape');
