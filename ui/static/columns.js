@@ -44,7 +44,7 @@ const columns = [
   { id: 'pick', title: 'Select', always: true, least: 16, cell: pickCell },
   { id: 'name', title: 'Machine', always: true, least: 90, ...value((r) => r.name), cell: nameCell },
   { id: 'state', title: 'State', always: true, least: 98, cell: stateCell, order: urgency },
-  { id: 'doing', title: 'Status', always: true, least: 224, live: true, cell: statusCell },
+  { id: 'doing', title: 'Status', always: true, least: 200, live: true, cell: statusCell },
   { id: 'image', title: 'Image', ...value((r) => r.image) },
   { id: 'ip', title: 'Address', classes: 'soft code', ...value((r) => r.ip) },
   { id: 'power', title: 'Power', classes: 'soft', ...value((r) => r.machine?.power?.state ?? '') },
@@ -54,7 +54,7 @@ const columns = [
   { id: 'serial', title: 'Serial', classes: 'soft code', ...value((r) => r.machine?.ids?.serial ?? '') },
   { id: 'mac', title: 'MAC', classes: 'soft code', ...value((r) => r.mac) },
   { id: 'seen', title: 'Last seen', classes: 'soft age', live: true, text: lastSeen, sample: (r) => r.silentSince ? '00 min ago' : '', order: (r) => String(9e14 - r.silentSince) },
-  { id: 'act', title: 'Action', always: true, least: 84, classes: 'right', live: true, sample: (r) => `${actionLabels[r.button] ?? r.button}mm`, cell: actionCell },
+  { id: 'act', title: 'Action', always: true, least: 84, classes: 'right', live: true, sample: longButton, cell: actionCell },
 ];
 
 /** @param {string} key @returns {Column} */
@@ -70,6 +70,11 @@ export const findColumn = (id) => allColumns([id.replace('label:', '')]).find((c
 export function hardware(row) {
   const s = row.machine?.summary ?? {}, disks = s.disks?.length;
   return [s.threads && `${s.cores || s.threads} c`, memory(s.memory_bytes), disks && `${disks} ${disks > 1 ? 'disks' : 'disk'}`].filter(Boolean).join(' · ');
+}
+
+/** Only what needs a person can have a long label. Two letters stand for the button's padding. @param {Row} row */
+function longButton(row) {
+  return row.group === 'needs' ? `${actionLabels[row.button] ?? ''}mm` : '';
 }
 
 /** @param {Row} row @param {Context} [context] */

@@ -18,6 +18,8 @@ await styles('rack.css');
 const mostLoose = 60;
 /** Hundreds of machines can be on the screen. So many are redrawn in one frame, and get frequent progress. */
 const mostPerFrame = 20, mostWatched = 48;
+/** About so many stand side by side. Units are drawn smaller as more rows of racks share the window. */
+const racksInARow = 5;
 
 /** The key of the machine under the pointer, or "". @param {MouseEvent} e */
 const keyAt = (e) => /** @type {Element} */ (e.target).closest('[aria-disabled=false]')?.getAttribute('data-key') ?? '';
@@ -176,7 +178,7 @@ export class Racks {
       }
       app.dirty();
     }, { rootMargin: '200px' });
-    this.unracked = h('p.note.info');
+    this.unracked = h('p');
     this.panel = new RackPanel(app, () => this.#close());
     this.side = h('div.rack-side', null, this.panel.el,
       h('p.soft', { id: 'rack-keys' }, 'Click a machine to keep it here. Ctrl-click or Space selects, with Shift a range. Enter opens. Arrow keys move.'));
@@ -188,7 +190,7 @@ export class Racks {
       onfocusin: (/** @type {FocusEvent} */ e) => this.#enter(e),
       onkeydown: (/** @type {KeyboardEvent} */ e) => this.#key(e),
     });
-    $('racks').append(this.floor, this.side, this.unracked);
+    $('racks').append(this.unracked, this.floor, this.side);
   }
 
   /** Follows a change of the list's lines. Machines that the filter hides keep their units, greyed out. */
@@ -221,7 +223,8 @@ export class Racks {
     });
     if (!this.#current()?.rows.some((r) => r.key === this.cursor)) this.cursor = '';
     this.floor.hidden = this.side.hidden = !racks.length;
-    this.floor.style.setProperty('--tallest', racks.reduce((most, r) => Math.max(most, r.height + r.loose.length), 1));
+    const tallest = racks.reduce((most, r) => Math.max(most, r.height + r.loose.length), 1);
+    this.floor.style.setProperty('--stacked', tallest * Math.ceil(racks.length / racksInARow));
     this.#first = list.lines.rows.find((r) => r.label('rack'))?.key ?? '';
     this.#explain(byRack.get('')?.filter((r) => r.matches).length ?? 0);
   }
@@ -230,6 +233,7 @@ export class Racks {
   #explain(n) {
     const { list } = this, href = list.hash({ view: '', q: this.#racks.size ? list.narrowed('-rack=*') : list.look.q });
     this.unracked.hidden = !n;
+    this.unracked.className = this.#racks.size ? 'soft' : 'note info';
     keep(this.unracked, [n, href], () => [h('a', { href }, plural(n, 'machine is in no rack', 'machines are in no rack')),
       '. Labels give a machine its place: rack=r7, unit=12 and, if it takes several units, height=2.']);
   }

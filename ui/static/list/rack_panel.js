@@ -45,10 +45,11 @@ export class RackPanel {
     this.#row = row;
     this.el.hidden = !row;
     if (!row) return;
-    setAttrs(this.el, { 'data-key': row.key, 'data-phase': row.phase, 'data-state': row.state });
+    const word = row.stall ? 'stalled' : row.state;
+    setAttrs(this.el, { 'data-key': row.key, 'data-phase': row.phase, 'data-state': word });
     setText(this.name, row.name);
     showFlags(this.flags, row);
-    setText(this.word, row.stall ? `${row.state}, stalled` : row.state);
+    setText(this.word, word);
     setText(this.place, [`rack ${row.label('rack')}`, row.label('unit') && `unit ${row.label('unit')}`].filter(Boolean).join(', '));
     setText(this.status, row.status(now, who));
     setAttrs(this.track, { 'aria-valuenow': String(Math.round(row.bar ?? 0)) }).hidden = !row.working;
@@ -72,7 +73,7 @@ export class RackPanel {
   #details(row) {
     const { list } = this.app, m = row.machine;
     const facts = [
-      ['Address', row.ip, 'mono'], ['System', row.image], ['Power', m.power?.state], ['Health', m.health],
+      ['Try', row.stall?.hint], ['Address', row.ip, 'mono'], ['System', row.image], ['Power', m.power?.state], ['Health', m.health],
       ['Hardware', hardware(row)], ['Model', m.summary?.product], ['Serial', m.ids?.serial, 'mono'], ['MAC', row.mac, 'mono'], ['Note', m.note],
     ].filter(([, value]) => value);
     keep(this.facts, facts, () => facts.map(([name, value, className]) => [h('dt', null, name), h('dd', { className }, value)]));

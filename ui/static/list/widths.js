@@ -8,7 +8,7 @@ import { Row } from '../row.js';
 // In pixels: between two columns, around all of them, for the arrow of a sorted one, and where a value wraps.
 const gap = 16, frame = 34, arrow = 14, widest = 520;
 /** What the status gets beyond its least width before the spare columns get anything. */
-const statusFirst = 90;
+const statusFirst = 114;
 
 /** Returns what tells the width of a text. The browser is asked once for each character. @param {string} font */
 function ruler(font) {
@@ -45,14 +45,12 @@ export class Widths {
 
   /** Looks at the rows that have changed. @param {Map<string, Row>} rows */
   measure(rows) {
-    const columns = allColumns();
+    const columns = allColumns().filter((c) => c.id !== 'name')
+      .map((c) => ({ id: c.id, read: c.sample ?? c.text, width: c.classes?.includes('code') ? this.code : this.plain }));
     for (const row of rows.values()) {
       if (row.revision <= this.#revision) continue;
       this.#grow('name', this.bold(row.name) + flagsWidth(row));
-      for (const c of columns) {
-        const value = (c.sample ?? c.text)?.(row) ?? '';
-        this.#grow(c.id, c.classes?.includes('code') ? this.code(value) : this.plain(value));
-      }
+      for (const { id, read, width } of columns) if (read) this.#grow(id, width(read(row)));
       for (const key in row.machine?.labels) this.#grow(`label:${key}`, this.plain(row.label(key)));
     }
     this.#revision = Row.revision;
