@@ -70,6 +70,36 @@ test('long values get their width, and lesser columns give way', async () => {
   }
 });
 
+test('images that differ only in their last characters can be told apart', async (t) => {
+  const first = page;
+  page = await browser.newPage();
+  t.after(async () => {
+    await page.close();
+    page = first;
+  });
+  await page.routeWebSocket(/\/ws/, (ws) => {
+    ws.connectToServer().onMessage((frame) => ws.send(frame.replaceAll('debian-12', 'ubuntu-24.04-minimal-cloudimg-2026.12')));
+  });
+  await visit('#/');
+  await see('td.c-image:text-is("ubuntu-24.04-minimal-cloudimg-2026.12")');
+  assert.deepEqual(await cramped(), []);
+});
+
+test('the menu at the top opens each way of adding machines', async () => {
+  await visit('#/');
+  for (const [action, title] of [['add', 'Add a machine'], ['discover', 'Discover BMCs']]) {
+    await page.click('#more');
+    await page.click(`.menu [data-act=${action}]`);
+    await see(`dialog h2:has-text("${title}")`);
+    await page.keyboard.press('Escape');
+  }
+  await page.click('#more');
+  const [chooser] = await Promise.all([page.waitForEvent('filechooser'), page.click('.menu [data-act=import]')]);
+  await chooser.setFiles({ name: 'huge.csv', mimeType: 'text/csv', buffer: Buffer.alloc((8 << 20) + 1, 'a') });
+  await see('dialog :text("8 MiB")');
+  await page.keyboard.press('Escape');
+});
+
 test('chosen columns are kept, a label sorts, and there is a way back', async () => {
   await visit('#/');
   const usual = await titles();
