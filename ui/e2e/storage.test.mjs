@@ -59,6 +59,7 @@ test('a machine gets a mirror and data disks, loses a disk, and keeps its data',
   await page.waitForSelector('dialog .layout-mount:has-text("/var/lib/docker ext4 · 500 GB")');
   assert.equal(await page.locator('dialog .verdict:has-text("Will be erased and becomes")').count(), 6);
   await inspect(page, 'dialog', 'install');
+  assert.match(await page.innerText('dialog .split-main'), /^No SSH key/, 'six disks do not push the warnings down');
   await page.click(`${go}:has-text("Erase 6 disks")`);
   await page.waitForSelector('dialog', { state: 'detached' });
   assert.equal((await node.taskOf('m-2')).plan.erase.serial, 'SSD-2-2');

@@ -249,14 +249,19 @@ export class InstallDialog {
     const o = this.offer, warnings = warningsOf(o);
     keep(this.notice, [this.moved, this.changed], () => [this.moved && h('p.note.bad', { role: 'alert' }, this.moved), changedNote(this.changed)]);
     this.place.hidden = Boolean(this.moved);
-    keep(this.place, [o.plan_hash, o.problem, o.restart, o.start, o.second, warnings, this.machineID], () => [
-      this.plan && [planDisks(this.plan, this.full?.installed, o.storage_layout), secondNote(o.second)],
-      o.problem && h('p.note', null, withCommand(o.problem)),
-      o.start && startNote(this.machine()?.name ?? 'The machine', o.start, this.app.store.now()),
-      o.plan && !this.plan && !o.start && restartSteps(this.machine()),
-      warningsNote([...warnings, ...this.planWarnings()]),
-      this.plan && this.drawPlan(),
-      !o.plan && !o.problem && !o.start && h('p.soft', null, this.withoutPlan())]);
+    keep(this.place, [o.plan_hash, o.problem, o.restart, o.start, o.second, warnings, this.machineID], () => {
+      const notes = [
+        this.plan && secondNote(o.second),
+        o.problem && h('p.note', null, withCommand(o.problem)),
+        o.start && startNote(this.machine()?.name ?? 'The machine', o.start, this.app.store.now()),
+        o.plan && !this.plan && !o.start && restartSteps(this.machine()),
+        warningsNote([...warnings, ...this.planWarnings()]),
+        !o.plan && !o.problem && !o.start && h('p.soft', null, this.withoutPlan())];
+      if (!this.plan) return notes;
+      const disks = planDisks(this.plan, this.full?.installed, o.storage_layout);
+      // A long list of disks would push the warnings out of sight.
+      return disks.children.length > 2 ? [notes, disks, this.drawPlan()] : [disks, notes, this.drawPlan()];
+    });
     keep(this.shown, [Boolean(this.plan), o.plan_hash, o.settings?.hash], () => this.plan && this.drawSettings());
     this.proof.ask(this.plan && !this.barred && !this.moved ? o : null, this.full?.installed);
     this.buttons();

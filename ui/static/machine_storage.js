@@ -3,6 +3,7 @@
 import { call } from './api.js';
 import { ask } from './dialogs.js';
 import { h } from './html.js';
+import { command } from './lib/command.js';
 import { stamp } from './text.js';
 
 /**
@@ -23,9 +24,15 @@ export function storageNote(app, { id, name, storage }) {
   const hint = faults ? storage.hint?.replace(/ If this is meant, run: .*/, '') : storage.hint; // the button does that
   return h('div.note.bad.storage', { role: 'alert' },
     h('p', null, h('b', null, says)),
-    h('p', null, h('b', null, 'What to do: '), hint),
+    h('p', null, h('b', null, 'What to do: '), withItsCommand(hint)),
     h('p.soft', null, `Since ${stamp(storage.since, app.store.now())}. `,
       faults && h('button.small', { type: 'button', disabled: Boolean(why), title: why, data: { do: 'accept-storage' }, onclick: () => askToAccept(id, name, faults) }, 'This is meant…')));
+}
+
+/** Sets a command at the end of a hint apart, since it is run on the machine. @param {string} [hint] */
+function withItsCommand(hint = '') {
+  const [, words, line] = /^(.*: )(lpmos-disks [\w /-]+)$/.exec(hint) ?? [];
+  return line ? [words, command(line)] : hint;
 }
 
 /** @param {string} id @param {string} name @param {string[]} faults */
