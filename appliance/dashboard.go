@@ -197,6 +197,9 @@ func printWelcome(ctx context.Context, m *cluster.Member, d *auth.Authenticator,
 	}
 	fmt.Fprintf(&b, "  setup code   %s\n               creates the first administrator, once, within %d minutes; lpmos setup-code prints another\n", code, int(auth.SetupLife.Minutes()))
 	fmt.Fprintf(&b, "  authority    %s\n               SHA-256 of the certificate authority's key; compare it when a browser or lpmos login asks\n\n", trust.FingerprintOf(m.Identity.CA))
+	if out.Person {
+		b.WriteString("Leave this running. The dashboard leads you to your first install, and so does lpmos --help\nin a second terminal. Without hardware at hand, see lpmos lab --help.\n\n")
+	}
 	_, _ = io.WriteString(out.To, b.String()) // nobody to tell
 }
 

@@ -56,10 +56,14 @@ func pluralCommand(noun string) string {
 	return noun + "s"
 }
 
-// withList lets a command that is itself a list be called as the other lists are.
+// withList lets a command that is itself a list be followed by list or ls, as the others are.
 func withList(cmd *cobra.Command) *cobra.Command {
-	list := &cobra.Command{Use: "list", Short: cmd.Short, Long: cmd.Long, Example: cmd.Example, Hidden: true, Args: cmd.Args, RunE: cmd.RunE}
-	list.Flags().AddFlagSet(cmd.Flags())
-	cmd.AddCommand(list)
+	check := cmd.Args
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 1 && (args[0] == "list" || args[0] == "ls") {
+			return nil
+		}
+		return check(cmd, args)
+	}
 	return cmd
 }

@@ -14,7 +14,7 @@ func TestGuessedVerbsLeadToTheHarmlessCommand(t *testing.T) {
 	root := rootCommand(io.Discard, io.Discard)
 	for typed, want := range map[string]string{
 		"machine rm": "machine forget", "machines delete": "machine forget", "machine remove": "machine forget",
-		"machines ls": "machine list", "batches ls": "batch list", "audit ls": "audit list", "machine certificate ls": "machine certificate list",
+		"machines ls": "machine list", "batches ls": "batch list", "machine certificate ls": "machine certificate list",
 		"image remove": "image delete", "profile delete": "profile remove", "token rm": "token revoke",
 		"session rm": "session end", "lease rm": "lease release",
 		"batch rm": "batch", "lab rm": "lab", "rm": "", // these are unknown commands
@@ -26,9 +26,18 @@ func TestGuessedVerbsLeadToTheHarmlessCommand(t *testing.T) {
 	}
 }
 
+func TestTheAuditIsListedLikeTheRest(t *testing.T) {
+	t.Parallel()
+	for line, accepted := range map[string]bool{"audit ls --limit 5": true, "audit list": true, "audit rm": false, "audit ls now": false} {
+		if err := parseCall(strings.Fields(line)); (err == nil) != accepted {
+			t.Errorf("lpmos %s: %v", line, err)
+		}
+	}
+}
+
 func TestWhatIsListedCanBeRemovedByEveryVerb(t *testing.T) {
 	t.Parallel()
-	kept := []string{"lpmos batch", "lpmos audit", "lpmos machine certificate"} // records, which nobody removes
+	kept := []string{"lpmos batch", "lpmos machine certificate"} // records, which nobody removes
 	for _, parent := range everyCommand() {
 		list := subcommand(parent, "list")
 		if subcommand(parent, "ls") != list {

@@ -65,7 +65,7 @@ func flagHint(cmd *cobra.Command, typed string) string {
 		return confirmationHint(cmd)
 	}
 	if oneDash && len(typed) > 2 && cmd.Flag("select") != nil {
-		term := "'" + strings.ReplaceAll(strings.Map(harmless, typed), "'", `'\''`) + "'"
+		term := singleQuoted(strings.Map(harmless, typed))
 		return "a filter term that begins with - is taken for a flag; give the whole filter to --select, as in --select " + term
 	}
 	var similar []string
@@ -78,6 +78,18 @@ func flagHint(cmd *cobra.Command, typed string) string {
 		return ""
 	}
 	return "did you mean " + alternatives(similar) + "?"
+}
+
+// singleQuoted makes any text one word for a shell.
+func singleQuoted(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
+
+// withUsageHint points to the command's own help if a usage error has no better advice.
+func withUsageHint(cmd *cobra.Command, err error) error {
+	var usage *usageError
+	if !errors.As(err, &usage) || hintOf(err) != hintOf(&usageError{}) {
+		return err
+	}
+	return flagUsage(cmd, err)
 }
 
 // confirmationHint names the flags by which this command is confirmed, to somebody who tried another's.

@@ -87,6 +87,7 @@ func labUp(dir *string) *cobra.Command {
 					return &usageError{fmt.Errorf("--fleet builds a rack for lpmos lab sim and cannot be combined with --machines or --external-dhcp")}
 				}
 				o.Machines = 0
+				s.Next = simulateNext(cmd)
 			}
 			files, err := rackBootImage(cmd.Context(), cmd.ErrOrStderr())
 			if err != nil {
@@ -119,6 +120,18 @@ func labUp(dir *string) *cobra.Command {
 		cmd.MarkFlagsMutuallyExclusive("demo", other)
 	}
 	return cmd
+}
+
+// simulateNext tells a person how a rack without machines gets some. It is empty for a script.
+func simulateNext(cmd *cobra.Command) string {
+	if !isTerminal(cmd.OutOrStdout()) {
+		return ""
+	}
+	next := "next, in a second terminal in this directory: lpmos lab sim --bmc --machines 3"
+	if dir := cmd.Flag("dir"); dir.Changed {
+		next += " --dir " + singleQuoted(dir.Value.String())
+	}
+	return next
 }
 
 func labStatus(node *nodeFlags, dir *string) *cobra.Command {

@@ -89,10 +89,13 @@ func labSim(node *nodeFlags, dir *string) *cobra.Command {
 			p.Short = int64(shortMB * 1e6)
 			name, file, _ := strings.Cut(image, "=")
 			p.Image, p.BMC = name, p.BMC || p.Unknown || len(plants) > 0
-			if running, err := lab.NewClient(*dir).State(cmd.Context()); err == nil {
+			running, err := lab.NewClient(*dir).State(cmd.Context())
+			if err == nil {
 				nodes = len(running.Nodes)
 			} else if p.BMC {
 				return &hinted{err, "--bmc needs a running rack: lpmos lab up --fleet"}
+			} else if expected {
+				return &hinted{err, "--expected needs a running rack: lpmos lab up --fleet"}
 			}
 			if p.BMC && !cmd.Flags().Changed("limit") {
 				p.Limit = math.MaxInt64
@@ -101,13 +104,16 @@ func labSim(node *nodeFlags, dir *string) *cobra.Command {
 				return &usageError{err}
 			}
 			if expected {
-				if err := p.playExpected(cmd.Context(), lab.NewClient(*dir)); err != nil {
+				if err := p.playExpected(cmd.Context(), running.Nodes[0]); err != nil {
 					return err
 				}
 			}
 			p.Plants, err = sim.ParsePlants(plants, p.Machines)
 			if err != nil {
 				return &usageError{fmt.Errorf("--plant: %w", err)}
+			}
+			if (p.BMC || expected) && !node.json && isTerminal(cmd.OutOrStdout()) {
+				sayHowToReach(cmd.OutOrStdout(), running.Nodes[0])
 			}
 			f := &fleetRun{plan: p, file: file, out: cmd.OutOrStdout(), json: node.json}
 			return f.run(cmd.Context(), *dir, nodes)
@@ -135,6 +141,12 @@ func labSim(node *nodeFlags, dir *string) *cobra.Command {
 	cmd.MarkFlagsMutuallyExclusive("expected", "machines")
 	cmd.MarkFlagsMutuallyExclusive("expected", "install", "unknown")
 	return cmd
+}
+
+// sayHowToReach matters because commands would otherwise go to this host's real node, if it has one.
+func sayHowToReach(w io.Writer, n lab.NodeState) {
+	_, _ = fmt.Fprintf(w, "Leave this running. To work with these machines, in another terminal:\n\n"+
+		"  export LPMOS_NODE= LPMOS_DATA_DIR=%s\n  lpmos machine list\n\nlpmos lab --help shows how to install one.\n\n", singleQuoted(n.DataDir()))
 }
 
 // shapesOf are the kinds of firmware that can be simulated.
@@ -177,12 +189,8 @@ func (p *fleetPlan) check(file string, nodes int, kill string) error {
 }
 
 // playExpected makes the fleet consist of the rack's machines that are declared and not seen yet.
-func (p *fleetPlan) playExpected(ctx context.Context, rack *lab.Client) error {
-	state, err := rack.State(ctx)
-	if err != nil {
-		return &hinted{err, "--expected needs a running rack: lpmos lab up --fleet"}
-	}
-	machines, err := client.AtTheNode(state.Nodes[0].DataDir()).Machines(ctx)
+func (p *fleetPlan) playExpected(ctx context.Context, node lab.NodeState) error {
+	machines, err := client.AtTheNode(node.DataDir()).Machines(ctx)
 	if err != nil {
 		return err
 	}

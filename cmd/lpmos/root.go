@@ -21,7 +21,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	if err == nil {
 		return exitOK
 	}
-	err = inFlagWords(cmd, withFlagHint(cmd, args, err))
+	err = withUsageHint(cmd, inFlagWords(cmd, withFlagHint(cmd, args, err)))
 	if wantsJSON(args) {
 		return reportJSON(stderr, err)
 	}

@@ -46,7 +46,7 @@ func setupCommand() *cobra.Command {
 			fmt.Fprint(cmd.OutOrStdout(), "The node is running, and starts at every boot. Next:\n\n"+
 				"  sudo lpmos login-link         a link that opens the dashboard\n"+
 				"  sudo lpmos setup-code         a code that creates the first administrator\n"+
-				"  sudo lpmos image import FILE  add a system to install\n")
+				"  sudo lpmos image catalog      the systems that lpmos image import fetches by name\n")
 			if !demanded {
 				_, _ = fmt.Fprint(cmd.OutOrStdout(), "  sudo lpmos policy set --confirm-shutdowns always\n"+
 					"                                have scripts say how many machines they shut down\n")

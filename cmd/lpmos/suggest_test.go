@@ -36,6 +36,7 @@ func TestMistakesLeadToTheRightCommand(t *testing.T) {
 		"node remove n2 -y":         "confirms this command with --yes;",
 		"status -name=web-13":       "hint: lpmos status --help describes",
 
+		"image delete":           "error: give an image's name\nhint: lpmos image delete --help describes",
 		"support a b":            `does not take the argument "b"`,
 		"policy set --cap many":  `error: --cap: must be a whole number, not "many"`,
 		"doctor --listen-for 5":  "must be a duration such as",

@@ -26,6 +26,7 @@ type Options struct {
 	AutoApprove bool    // install every machine that reports
 	UntilUp     bool    // end when every machine has booted from its own disk
 	Demo        bool    // install machines that are off, reinstall them while they run, and end
+	Next        string  // what a person should do once the rack runs, if anything
 	Commands    Commands
 }
 
@@ -182,6 +183,9 @@ func (s *run) invite(ctx context.Context, nodes []lab.NodeState) error {
 		_, _ = fmt.Fprintf(s.Out, "          then also %s\n", n.URL)
 	}
 	_, _ = fmt.Fprintf(s.Out, "          (the link works once; LPMOS_NODE= LPMOS_DATA_DIR=%s lpmos login-link prints another. Ctrl-C stops the rack)\n\n", nodes[0].DataDir())
+	if s.Next != "" {
+		_, _ = fmt.Fprintf(s.Out, "          %s\n\n", s.Next)
+	}
 	return nil
 }
 
