@@ -76,7 +76,8 @@ func labSim(node *nodeFlags, dir *string) *cobra.Command {
 			"  # The machines of your own host list, once it is imported on the rack\n" +
 			"  lpmos lab sim --expected\n" +
 			"  # Time how 100 machines boot and 10 of them are installed\n" +
-			"  lpmos lab sim --machines 100 --install 10 --image tiny=tiny.raw",
+			"  lpmos image build sample\n" +
+			"  lpmos lab sim --machines 100 --install 10 --image sample=sample.raw",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			for _, s := range shapes {
 				p.Shapes = append(p.Shapes, pxeclient.Shape(s))

@@ -36,6 +36,9 @@ func presetCommand(node *nodeFlags) *cobra.Command {
 			"  lpmos preset set web --default"})
 	list := listCommand(node, "List presets", (*client.Client).Presets, listPresets)
 	show := &cobra.Command{Use: "show NAME", Short: "Show one preset", Args: exactly(1, "a preset's name"),
+		Example: "  lpmos preset show web\n" +
+			"  # With its user data\n" +
+			"  lpmos preset show web --json",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			p, err := c.Preset(cmd.Context(), args[0])
 			if err != nil {
