@@ -18,7 +18,9 @@ const batchExitHelp = "The exit code is 6 if a person still has to approve. Othe
 const currentBatchHelp = "BATCH is an id or its beginning. Without it, the open batch is meant, or the latest if none is open."
 
 func batchCommand(node *nodeFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "batch", Short: "Follow, approve, reject or cancel what lpmos install or lpmos machine erase has started"}
+	cmd := &cobra.Command{Use: "batch", Short: "Follow, approve or cancel the installs and erases that were started together",
+		Long: "A batch is the tasks that one lpmos install or lpmos machine erase has started, one for each\n" +
+			"machine. These commands follow, approve, reject or cancel them together."}
 	list := listCommand(node, "List batches, newest first", (*client.Client).Batches, func(w io.Writer, all []api.Batch) {
 		header(w, "ID", "STATE", "IMAGE", "BY", "CREATED", "DETAIL")
 		for _, b := range all {

@@ -26,7 +26,7 @@ func (r *reviewFlags) add(cmd *cobra.Command) {
 	f.BoolVar(&r.eraseData, "erase-data", false, "also erase disks that hold data")
 	showUserDataFlag(cmd, &r.showUserData)
 	restartFlag(cmd, &r.restart)
-	confirmFlag(cmd, "disks to erase, plus that of running machines that are shut down before they have a plan")
+	confirmFlag(cmd, "disks to erase. Add one for each running machine that is shut down before its disks are known")
 	f.BoolVar(&r.overCap, "over-cap", false, "as an admin, lift the policy's cap for this approval only")
 	f.BoolVar(&r.wait, "wait", false, "show progress until the batch is done, or only a person can move it on")
 }

@@ -96,7 +96,7 @@ func withUsageHint(cmd *cobra.Command, err error) error {
 func confirmationHint(cmd *cobra.Command) string {
 	var ways []string
 	for _, name := range []string{"yes", "confirm"} {
-		if f := cmd.Flag(name); f != nil && !f.Hidden {
+		if f := cmd.Flag(name); f != nil && !f.Hidden && (name == "yes" || flagValue(f) != "") { // machine bmc has another --confirm
 			ways = append(ways, flagLabel(f))
 		}
 	}

@@ -22,7 +22,11 @@ import (
 )
 
 func machineCommand(node *nodeFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "machine", Short: "List and manage machines"}
+	cmd := &cobra.Command{Use: "machine", Short: "List and manage machines",
+		Long: "A machine is a server that a node has seen netboot, or that you have declared. Name one by its name,\n" +
+			"id, MAC or serial number. Many commands also take --select with a filter, which lpmos machine list\n" +
+			"--help explains.\n\n" +
+			"To put a system on a machine, use lpmos install."}
 	show := &cobra.Command{Use: "show MACHINE", Short: "Show one machine: record, hardware, disks, network activity", Args: exactly(1, "a machine's id, name, MAC or serial"),
 		Example: `  lpmos machine show web-01
   # Find the machine that has a network card

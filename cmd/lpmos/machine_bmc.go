@@ -49,7 +49,7 @@ func machineBMC(node *nodeFlags) *cobra.Command {
   lpmos machine bmc web-3 10.0.9.13 --user root --ask-password
   # List the addresses that the machines of a rack report, and then use them
   lpmos machine bmc --select rack=r7
-  lpmos machine bmc --select rack=r7 --confirm
+  lpmos machine bmc --select rack=r7 --use-reported
   # Have accounts created on BMCs whose passwords you do not have
   lpmos machine bmc --select rack=r7 --create-account
   # Trust their new certificates after a firmware update
@@ -68,8 +68,9 @@ func machineBMC(node *nodeFlags) *cobra.Command {
 	o.registerCertificates(cmd)
 	o.account.register(cmd)
 	selectFlag(cmd, &o.filter)
-	cmd.Flags().BoolVar(&o.confirm, "confirm", false, "show the address that the machine reports and ask whether to use it, unless one is set")
-	cmd.Flags().StringVar(&o.trust, "trust", "", "trust the certificate with this `fingerprint` instead of the pinned one, or the BMC that describes its machine so")
+	cmd.Flags().BoolVar(&o.confirm, "use-reported", false, "show the address that the machine reports and ask whether to use it, unless one is set")
+	cmd.Flags().BoolVar(&o.confirm, "confirm", false, "the same as --use-reported; on this command it takes no number")
+	cmd.Flags().StringVar(&o.trust, "trust", "", "trust the certificate with this `fingerprint` instead of the pinned one. For a BMC that seems to belong to another machine, it takes the value that lpmos machine bmc shows")
 	cmd.Flags().BoolVar(&o.delete, "delete", false, "forget the BMC with its password and certificate")
 	cmd.Flags().BoolVar(&o.noWait, "no-wait", false, "do not wait until new settings have been tried")
 	return cmd
@@ -88,7 +89,7 @@ func (o *bmcOptions) check(cmd *cobra.Command, args []string) error {
 	case given("select") && (o.delete || given("trust")):
 		return &usageError{errors.New("--trust and --delete are for one machine at a time; a selection takes --trust-certificates")}
 	case o.confirm && len(args) == 2:
-		return &usageError{errors.New("give an address or --confirm, not both")}
+		return &usageError{errors.New("give an address or --use-reported (--confirm), not both")}
 	case o.delete && o.changes(cmd, args):
 		return &usageError{errors.New("--delete cannot be combined with new settings")}
 	}

@@ -25,7 +25,7 @@ func (f *accountFlags) check(cmd *cobra.Command) error {
 	if f.enableIPMI && !f.create {
 		return &usageError{errors.New("--enable-ipmi is only for --create-account")}
 	}
-	for _, other := range []string{"confirm", "trust", "trust-certificates", "delete", "user", "password-file", "ask-password", "no-password"} {
+	for _, other := range []string{"use-reported", "confirm", "trust", "trust-certificates", "delete", "user", "password-file", "ask-password", "no-password"} {
 		if f.create && cmd.Flags().Changed(other) {
 			return &usageError{fmt.Errorf("--create-account cannot be combined with --%s", other)}
 		}

@@ -30,7 +30,7 @@ func (o *bmcOptions) checkCertificateFlags(cmd *cobra.Command, args []string) er
 	case !o.trustCertificates:
 		return nil
 	case o.confirm:
-		return &usageError{errors.New("--confirm is for reported addresses; give the number of certificates with --count")}
+		return &usageError{errors.New("--use-reported and --confirm are for reported addresses; give the number of certificates with --count")}
 	case !given("select"):
 		return &usageError{errors.New("--trust-certificates needs --select FILTER; for one machine, use --trust FINGERPRINT")}
 	case o.delete || o.changes(cmd, args):

@@ -33,7 +33,7 @@ func (r *recordFlags) add(cmd *cobra.Command) {
 	f.String("address", "", "fixed address, such as 10.0.0.5 or 10.0.0.5/24")
 	f.String("gateway", "", "default gateway, for presets with --static")
 	f.StringSliceVar(&r.dns, "dns", nil, "`addresses` of name servers, for presets with --static")
-	f.StringArrayVar(&r.dhcp, "dhcp", nil, "a DHCP option for this machine as `KEY=VALUE`, or KEY= to remove it; may be repeated. The keys are\n"+
+	f.StringArrayVar(&r.dhcp, "dhcp", nil, "a DHCP option for this machine as `KEY=VALUE`, or KEY= to remove it; may be repeated. The keys are "+
 		"domain, search, ntp, routes, mtu, lease_time, and for admins next_server, boot_file, option.NUMBER")
 	f.String("disk", "", "disk to install on: a serial number, WWN, path or `rule`; overrides a preset's")
 	f.String("preset", "", "`name` of the preset that lpmos reinstall uses for it")

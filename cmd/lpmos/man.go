@@ -64,11 +64,12 @@ func manPage(cmd *cobra.Command) string {
 	for _, s := range flagSections(cmd) {
 		section(strings.ToUpper(strings.Replace(s.title, "Flags", "Options", 1)), manFlags(s.flags))
 	}
-	section("EXAMPLES", manText(cmd.Example))
 	if cmd.HasParent() {
+		section("EXAMPLES", manText(cmd.Example))
 		section("SEE ALSO", ".BR "+roff(manName(cmd.Parent()))+" (1)\n")
 	} else {
 		section("EXIT STATUS", manText(exitCodesHelp))
+		section("GETTING STARTED", manText(cmd.Example))
 	}
 	return b.String()
 }

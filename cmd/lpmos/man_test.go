@@ -16,6 +16,7 @@ func TestManPagesFollowTheCommands(t *testing.T) {
 	}
 	for page, want := range map[string]string{
 		"lpmos.1":              `.BR lpmos\-machine (1)`,
+		"lpmos-image-delete.1": ".SH EXAMPLES\n.nf\n  lpmos image delete",
 		"lpmos-up.1":           `\fB\-\-join\fR \fITOKEN\fR`,
 		"lpmos-machine-list.1": `\fB\-\-json\fR`,
 	} {

@@ -18,7 +18,10 @@ import (
 )
 
 func nodeCommand(node *nodeFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "node", Short: "Manage the nodes of the cluster"}
+	cmd := &cobra.Command{Use: "node", Short: "Manage the nodes of the cluster",
+		Long: "A node is a host that runs lpmos up, and the nodes of a cluster share one state. Voters decide on\n" +
+			"changes by majority, and one of them leads. A standby has no vote, but serves machines and users as\n" +
+			"the others do."}
 	cmd.AddCommand(nodeToken(node), nodeList(node), nodeShow(node),
 		nodeVerb(node, "promote", "Make a node a voter", "promoted", "Give n3 a vote", (*client.Client).Promote),
 		nodeVerb(node, "demote", "Make a node a standby; it still serves machines and users", "demoted", "Take the vote from n3", (*client.Client).Demote),

@@ -18,8 +18,10 @@ import (
 )
 
 func taskCommand(node *nodeFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "task", Short: "Create, approve and follow installs and erases",
-		Long: "A task is one install or erase on one machine. Where a command asks for TASK, give the name of the machine, the task's " +
+	cmd := &cobra.Command{Use: "task", Short: "Follow, approve or retry the install or erase of one machine",
+		Long: "A task is one install or erase on one machine. Its plan names the disks that are erased, and nothing " +
+			"is erased until somebody approves that plan. lpmos install creates and approves tasks in one step.\n\n" +
+			"Where a command asks for TASK, give the name of the machine, the task's " +
 			"id, or the beginning of that id.\n\n" +
 			"A machine stands for its open task. For show, watch and retry, it stands for its latest task if none is open."}
 	cancel := taskVerb(node, "cancel", "Cancel a task; one that is running leaves its disks half written or half erased", (*client.Client).CancelTask)

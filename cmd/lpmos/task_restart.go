@@ -12,7 +12,7 @@ import (
 )
 
 func restartFlag(cmd *cobra.Command, restart *bool) {
-	cmd.Flags().BoolVar(restart, "restart", false, "approve from the last report, then power the machine on, or restart it if it is running")
+	cmd.Flags().BoolVar(restart, "restart", false, "power the machine on, or restart it if it is running. You approve first, going by the disks that it reported last")
 }
 
 const advanceNote = "nothing is erased unless the agent finds the disk as shown"
