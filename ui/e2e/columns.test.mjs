@@ -13,7 +13,7 @@ const errors = [];
 let browser, page, node;
 before(async () => {
   browser = await launch();
-  page = await browser.newPage({ reducedMotion: 'reduce' });
+  page = await browser.newPage();
   page.on('pageerror', (e) => errors.push(e.stack));
   node = await startNode({ machines: 24 });
   await furnish(node);
@@ -48,7 +48,7 @@ const cramped = () => page.$$eval('tr[data-key] td:not(.c-doing, .c-pick)', (cel
 async function accessible(selector) {
   if (await page.evaluate(() => !window.axe)) await page.evaluate(axe);
   for (const colorScheme of ['dark', 'light']) {
-    await page.emulateMedia({ colorScheme });
+    await page.evaluate((theme) => { document.documentElement.dataset.theme = theme; }, colorScheme);
     const { violations } = await page.evaluate((s) => window.axe.run(s, { resultTypes: ['violations'], rules: { 'target-size': { enabled: true } } }), selector);
     assert.deepEqual(violations.map((v) => `${v.id}: ${v.nodes[0].html} ${v.nodes[0].failureSummary}`), [], `${selector} ${colorScheme}`);
   }
