@@ -31,11 +31,13 @@ type HostRow struct {
 	Line   int    `json:"line"`
 	Column string `json:"column,omitempty" doc:"The column at fault"`
 	Outcome
+	Cells []HostCell `json:"cells,omitempty" doc:"With the parameter cells: the values of its record, unless it is refused"`
 }
 
 type importHostsIn struct {
 	DryRun          bool   `query:"dry_run" doc:"Only say what would change"`
 	UnknownAsLabels bool   `query:"unknown_as_labels"`
+	Cells           bool   `query:"cells" doc:"List the values of each host, for a table"`
 	RawBody         []byte `contentType:"application/octet-stream"`
 }
 
@@ -103,6 +105,9 @@ func (s *Server) importHosts(ctx context.Context, in *importHostsIn) (HostImport
 		}
 		if r.Result == "refused" && list.HasPasswords {
 			s.hideCells(&r.Outcome, row)
+		}
+		if in.Cells {
+			r.Cells = hostCells(r.edit)
 		}
 		count[r.Result]++
 		out.Rows = append(out.Rows, r)

@@ -77,3 +77,13 @@ func TestAListsPasswordsWaitForTheUpgrade(t *testing.T) {
 	admin := batchRack{t, node, server, auth.Caller{}}.as("ann", fleet.Admin)
 	admin.ask("POST /machines/import", passwordList, 200, `"refused":1`, "upgrade", "!hunter2")
 }
+
+func TestCellsShowWhatChangesAndNoSecret(t *testing.T) {
+	admin := newBatchRack(t, 0).as("ann", fleet.Admin)
+	const preview = "POST /machines/import?dry_run=true&cells=true"
+	admin.ask(preview, passwordList, 200, `{"field":"bmc_password","value":"set","changed":true}`, "!hunter2", "!10.99.0.1")
+	admin.ask(preview, "name,mac,bmc_password\nweb-1,hunter2,", 200, `"refused":1`, "!cells", "!hunter2")
+	admin.ask("POST /machines/import", "name,mac,rack\nweb-1,02:00:00:07:00:01,r1\n", 200, `"added":1`, "!cells")
+	admin.ask(preview, "name,rack\nweb-1,r2\n", 200,
+		`{"field":"macs","value":"02:00:00:07:00:01"}`, `{"field":"label","label":"rack","value":"r2","changed":true,"was":"r1"}`)
+}

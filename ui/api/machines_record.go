@@ -50,6 +50,8 @@ type Outcome struct {
 	LeftOut string  `json:"left_out,omitempty" doc:"Why the action does not switch this machine, or does not trust its certificate"`
 
 	Certificate *CertificateChange `json:"certificate,omitempty" doc:"For trust_certificates"`
+
+	edit fleet.EditResult // of a record
 }
 
 type putMachineIn struct {
@@ -184,6 +186,7 @@ func (o *Outcome) refuse(p *Problem) {
 }
 
 func (o *Outcome) describe(r fleet.EditResult) {
+	o.edit = r
 	if m := cmp.Or(r.After, r.Before); m != nil {
 		o.MachineID, o.Name = m.ID, cmp.Or(o.Name, m.Name)
 	}
