@@ -92,7 +92,7 @@ test-ui: deps build ui/e2e/node_modules/.installed
 	npm --prefix ui/e2e test
 
 test-install: deps build images ui/e2e/node_modules/.installed
-	.ci/go-test install -count=1 -timeout 30m -tags journey -run 'TestFromPowerOnToInstalledSystem|TestInTheBrowser|TestARack|TestBMCFaults|TestTheRunbook' ./appliance/e2e/journey
+	.ci/go-test install -count=1 -timeout 30m -tags journey -run 'TestFromPowerOnToInstalledSystem|TestInTheBrowser|TestARack|TestBMCFaults|TestTheRunbook|TestThePrintedCommand' ./appliance/e2e/journey
 
 test-journey: deps build images ui/e2e/node_modules/.installed ## all installs in QEMU: killed nodes, awkward networks, HTTPS, profiles, wrong clocks
 	@./build-deps ipmitool openipmi

@@ -131,6 +131,10 @@ func (n *node) openStore(ctx context.Context, inv cluster.Invitation) error {
 	if _, _, err := net.SplitHostPort(n.cfg.ClusterListen); err != nil { // empty would mean every address
 		return fmt.Errorf("cluster_listen: %w", err)
 	}
+	var err error
+	if n.cfg.ClusterListen, err = cluster.ListenAddress(ctx, n.cfg, inv); err != nil {
+		return err
+	}
 	// Listen first, so that a port in use is noticed before a join token is spent.
 	l, err := listen("cluster_listen", n.cfg.ClusterListen)
 	if err != nil {
@@ -142,6 +146,7 @@ func (n *node) openStore(ctx context.Context, inv cluster.Invitation) error {
 	if err != nil {
 		return err
 	}
+	n.cfg.Name = n.member.Name
 	if n.store, err = images.OpenStore(filepath.Join(n.cfg.DataDir, "images"), images.StoreOptions{Log: n.log}); err != nil {
 		return err
 	}

@@ -33,38 +33,59 @@ type join struct {
 	listener net.Listener
 	now      func() time.Time
 	log      *slog.Logger
+
+	anyName, anyAddress bool // see Invitation
 }
 
 // run joins and saves the answer on disk. If interrupted, it can be repeated with the same token,
 // because the node saves its key, and so its id, first.
-func (j join) run(ctx context.Context) (*trust.Identity, error) {
+func (j join) run(ctx context.Context) (id *trust.Identity, name string, err error) {
 	address := cmp.Or(j.cfg.ClusterAddress, j.listener.Addr().String())
 	if err := j.checkAddresses(ctx, address); err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	node, err := trust.BeginJoin(j.cfg.DataDir)
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	request, err := node.Request()
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	answer, err := j.ask(ctx, joinRequest{Level: fleet.Level, Token: j.token.ID, Secret: j.token.Secret(), Name: j.cfg.Name, Region: j.cfg.Region,
-		Version: j.version, Address: address, Request: request, Time: j.now()})
+		Version: j.version, Address: address, Request: request, Time: j.now(), AnyName: j.anyName})
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	secret, err := trust.ParseSecret(answer.Secret)
 	if err != nil {
-		return nil, fmt.Errorf("the answer of the node at %s: %w", j.to, err)
+		return nil, "", fmt.Errorf("the answer of the node at %s: %w", j.to, err)
 	}
-	id, err := node.Finish(answer.CA, answer.Certificate, secret)
+	name = cmp.Or(answer.Name, j.cfg.Name) // older nodes do not send it
+	if err := j.keepChoices(name); err != nil {
+		return nil, "", err
+	}
+	id, err = node.Finish(answer.CA, answer.Certificate, secret)
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
-	j.log.Info("joined a cluster", "cluster", id.Cluster, "node", id.Node, "nodes", answer.Nodes)
-	return id, nil
+	j.log.Info("joined a cluster", "cluster", id.Cluster, "node", id.Node, "name", name, "address", address, "nodes", answer.Nodes)
+	return id, name, nil
+}
+
+// keepChoices saves what differs from the defaults, so that a plain lpmos up starts the same node again.
+func (j join) keepChoices(name string) error {
+	var chosen config.Joined
+	if name != j.cfg.Name {
+		chosen.Name = name
+	}
+	if own, ok := j.listener.Addr().(*net.TCPAddr); ok && j.anyAddress && !own.IP.IsLoopback() {
+		chosen.ClusterListen = j.cfg.ClusterListen
+	}
+	if chosen == (config.Joined{}) {
+		return nil
+	}
+	return chosen.Save(j.cfg.DataDir)
 }
 
 // checkAddresses rejects addresses that cannot work, before a token is spent.

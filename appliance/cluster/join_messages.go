@@ -28,13 +28,15 @@ type joinRequest struct {
 	Address string    `json:"cluster_address"`
 	Request []byte    `json:"csr"` // DER; the node's id is made from its key
 	Time    time.Time `json:"time"`
+	AnyName bool      `json:"any_name,omitempty"` // if Name is taken, another will do
 }
 
 type joinAnswer struct {
 	CA          []byte   `json:"ca"`   // DER
 	Certificate []byte   `json:"cert"` // DER
 	Secret      string   `json:"secret"`
-	Nodes       []string `json:"nodes"` // cluster addresses of those that are in already
+	Nodes       []string `json:"nodes"`          // cluster addresses of those that are in already
+	Name        string   `json:"name,omitempty"` // of the new node
 }
 
 // String keeps the secret out of logs and messages; so do the others.

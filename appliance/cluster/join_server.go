@@ -45,6 +45,7 @@ type joinServer struct {
 	now     func() time.Time
 	log     *slog.Logger
 	busy    chan struct{} // a place for each request under way
+	names   nameGiver
 }
 
 func newJoinServer(c membership, id *trust.Identity, address net.Addr, log *slog.Logger) *joinServer {
@@ -130,8 +131,11 @@ func (d *joinServer) admit(ctx context.Context, n joiningNode, from netip.Addr) 
 		return joinAnswer{}, err
 	}
 	var record fleet.Cluster
-	answer := joinAnswer{CA: d.id.CA.Raw, Secret: d.id.Secret.Text()}
+	answer := joinAnswer{CA: d.id.CA.Raw, Secret: d.id.Secret.Text(), Name: n.Name}
 	d.cluster.View(func(s *fleet.State) {
+		if n.AnyName {
+			answer.Name = d.names.free(n.Name, n.request.Node, s.Nodes())
+		}
 		record = *s.Cluster()
 		for _, m := range s.Nodes() {
 			if m.ClusterAddress != "" {
@@ -149,7 +153,7 @@ func (d *joinServer) admit(ctx context.Context, n joiningNode, from netip.Addr) 
 	if err := d.cluster.Admit(ctx, n.request.Node, n.Address); err != nil {
 		return joinAnswer{}, err
 	}
-	d.log.Info("a node joined the cluster", "node", n.request.Node, "name", n.Name, "region", n.Region, "address", n.Address, "token", n.Token)
+	d.log.Info("a node joined the cluster", "node", n.request.Node, "name", answer.Name, "region", n.Region, "address", n.Address, "token", n.Token)
 	return answer, nil
 }
 
@@ -201,7 +205,7 @@ func (d *joinServer) checkNode(ctx context.Context, n joiningNode, from netip.Ad
 		for _, m := range s.Nodes() {
 			switch {
 			case m.ID == n.request.Node:
-			case m.Name == n.Name:
+			case m.Name == n.Name && !n.AnyName:
 				clash = refuse(http.StatusConflict, "the cluster already has a node %s: give this one another name (--name), or remove the other first if it is gone (lpmos node remove %s)", n.Name, m.Name)
 			case m.ClusterAddress == n.Address:
 				clash = refuse(http.StatusConflict, "node %s of the cluster is at %s already: give this one another address (--cluster-listen), or remove the other first if it is gone (lpmos node remove %s)", m.Name, n.Address, m.Name)

@@ -38,7 +38,8 @@ const (
 type Member struct {
 	*consensus.Node
 	Identity *trust.Identity
-	Founded  bool // this process created the cluster
+	Name     string // as configured, unless this process joined and was given another
+	Founded  bool   // this process created the cluster
 
 	network *peernet.TLS
 	listens net.Addr // for other nodes
@@ -56,8 +57,12 @@ func Open(ctx context.Context, cfg config.Config, inv Invitation, listener net.L
 	m = &Member{listens: listener.Addr(), log: c.Logger, opened: make(chan struct{})}
 	_, err = trust.Load(cfg.DataDir)
 	joinsAgain := err == nil && inv != Invitation{}
-	if m.Identity, err = identify(ctx, cfg, inv, c.Version, listener, c.Logger); err != nil {
+	if m.Identity, err = identify(ctx, &cfg, inv, c.Version, listener, c.Logger); err != nil {
 		return nil, errors.Join(err, listener.Close())
+	}
+	m.Name = cfg.Name
+	if inv.AnyName {
+		c.Name = cfg.Name
 	}
 	m.network = peernet.NewTLS(peernet.TLSConfig{Listener: listener, Address: cmp.Or(cfg.ClusterAddress, listener.Addr().String()), Cluster: m.Identity.Cluster, CA: m.Identity.CA,
 		Certificate: m.Identity.Certificate, NodeOf: trust.NodeOf, Now: time.Now, Logger: c.Logger})

@@ -20,6 +20,9 @@ import (
 type Invitation struct {
 	Token   string
 	Address string
+
+	// AnyName and AnyAddress say that nobody has set name or cluster_listen, so that the node may choose.
+	AnyName, AnyAddress bool
 }
 
 // String keeps the token out of logs and messages.
@@ -29,8 +32,8 @@ func (i Invitation) String() string { return "invitation to the node at " + i.Ad
 func (i Invitation) GoString() string { return i.String() }
 
 // identify loads this node's identity. Without one, it joins the cluster of the invitation or creates
-// a new cluster.
-func identify(ctx context.Context, cfg config.Config, inv Invitation, version string, listener net.Listener, log *slog.Logger) (*trust.Identity, error) {
+// a new cluster. A join may change the name in cfg.
+func identify(ctx context.Context, cfg *config.Config, inv Invitation, version string, listener net.Listener, log *slog.Logger) (*trust.Identity, error) {
 	invited := inv != Invitation{}
 	var token trust.Token
 	var err error
@@ -59,13 +62,16 @@ func identify(ctx context.Context, cfg config.Config, inv Invitation, version st
 		if kept != "" {
 			return nil, fmt.Errorf("%s holds the log of a standalone node: join with another data directory, or delete this one if its data is not needed", cfg.DataDir)
 		}
-		return join{cfg: cfg, token: token, to: inv.Address, version: version, listener: listener, now: time.Now, log: log}.run(ctx)
+		j := join{cfg: *cfg, token: token, to: inv.Address, anyName: inv.AnyName, anyAddress: inv.AnyAddress,
+			version: version, listener: listener, now: time.Now, log: log}
+		id, cfg.Name, err = j.run(ctx)
+		return id, err
 	}
 	if dir, is := trust.Unfinished(cfg.DataDir); is {
 		return nil, fmt.Errorf("%s holds an unfinished join: finish it with lpmos up --join TOKEN ADDRESS, with the same token or a new one, or remove that directory to create a single-node cluster", dir)
 	}
 	if kept == "" {
-		if err := checkNotExpected(ctx, cfg, listener); err != nil {
+		if err := checkNotExpected(ctx, *cfg, listener); err != nil {
 			return nil, err
 		}
 	}

@@ -47,7 +47,7 @@ var Keys = []Key{
 	{Name: "region", usual: "dc1",
 		Doc: "Where this node is located. Tasks and machines get the region of the node that saw them."},
 	{Name: "name", usual: "n1",
-		Doc: "The name of this node."},
+		Doc: "The name of this node. One that joins a cluster without a name gets a free one, such as n2, and keeps it."},
 	{Name: "data_dir", usual: DefaultDataDir,
 		Doc: "Where this node keeps its log, its state and its images. Nothing else may use it."},
 	{Name: "user",
@@ -61,7 +61,7 @@ var Keys = []Key{
 	{Name: "hosts", Reloads: true,
 		Doc: "Host names of the dashboard, without the port. Loopback always works, and so does any IP address if no name is set. Every other name is refused, to prevent DNS rebinding."},
 	{Name: "cluster_listen", usual: "127.0.0.1:4747",
-		Doc: "Address at which other nodes reach this one. Nodes authenticate each other; on loopback only nodes on the same host can join."},
+		Doc: "Address at which other nodes reach this one. Nodes authenticate each other; on loopback only nodes on the same host can join. A node that joins another host without this key uses the address from which it reaches that host, and keeps it."},
 	{Name: "cluster_address",
 		Doc: "Address that other nodes use for this one, if it differs from cluster_listen: behind a forwarded port, or when listening on every address."},
 	{Name: "election_timeout", usual: "500ms",
@@ -222,6 +222,9 @@ func load(file string, getenv func(string) string, flags map[string]string, mode
 			}
 			from[k.Name] = src.where
 		}
+	}
+	if err := applyJoined(&c, from); err != nil {
+		return c, from, err
 	}
 	return c, from, located(c.check(lenient), at, from, file)
 }

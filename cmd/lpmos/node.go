@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -31,7 +32,9 @@ func nodeCommand(node *nodeFlags) *cobra.Command {
 
 func nodeToken(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "token", Short: "Print the command that joins a new node to the cluster", Args: cobra.NoArgs,
-		Long: "Prints the command to run on the new node. Its token can be used once.",
+		Long: "Prints the command to run as root on the new node. Its token can be used once. The new node needs\n" +
+			"no configuration: it gets a free name, and listens on the address from which it reaches this one.\n" +
+			"This node has to have a cluster_listen that the new one can reach; the default is loopback.",
 		Example: "  # Print the command, then run it as root on the new host\n" +
 			"  lpmos node token\n" +
 			"  # The token and the address alone, for a script\n" +
@@ -46,9 +49,23 @@ func nodeToken(node *nodeFlags) *cobra.Command {
 			}
 			if !node.json {
 				fmt.Fprintf(cmd.ErrOrStderr(), "run this on the new node before %s; it works once\n", when(t.ExpiresAt))
+				warnOfLoopback(cmd.ErrOrStderr(), t.Address)
 			}
 			return nil
 		})}
+}
+
+// warnOfLoopback says what to do if no other host can reach the address in a join command.
+func warnOfLoopback(w io.Writer, address string) {
+	host, _, _ := net.SplitHostPort(address)
+	if host != "localhost" && !net.ParseIP(host).IsLoopback() {
+		return
+	}
+	_, _ = fmt.Fprintf(w, "warning: %s is a loopback address, so this command works on no other host\n"+
+		"hint: set cluster_listen: IP:4747 in this node's configuration (%s), with an\n"+
+		"      address that the new host can reach; restart the node, and run lpmos node token again\n"+
+		"hint: for a trial on this host, give the new node a directory and ports of its own by adding\n"+
+		"      --config= --data-dir DIR --listen 127.0.0.1:0 --cluster-listen 127.0.0.1:0\n", address, defaultConfig)
 }
 
 func nodeList(node *nodeFlags) *cobra.Command {

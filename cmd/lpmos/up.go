@@ -71,7 +71,8 @@ func upCommand() *cobra.Command {
 			}
 			var invitation *cluster.Invitation
 			if len(args) > 0 {
-				invitation = &cluster.Invitation{Token: token, Address: args[0]}
+				invitation = &cluster.Invitation{Token: token, Address: args[0], AnyName: from["name"] == "default",
+					AnyAddress: from["cluster_listen"] == "default" && cfg.ClusterAddress == ""}
 			}
 			return logFailure(cmd.ErrOrStderr(), cfg, runNode(cmd, cfg, invitation, log, process))
 		},

@@ -1,0 +1,61 @@
+package config
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+)
+
+// joinedFile is where in the data directory Joined is kept.
+const joinedFile = "joined.json"
+
+// Joined holds the values that a node chose when it joined a cluster, because the defaults could not
+// work there. For its data directory they take the place of the defaults.
+type Joined struct {
+	Name          string `json:"name,omitempty"`
+	ClusterListen string `json:"cluster_listen,omitempty"`
+}
+
+// Save writes the file so that a crash leaves all of it or nothing.
+func (j Joined) Save(dataDir string) error {
+	path := filepath.Join(dataDir, joinedFile)
+	f, err := os.OpenFile(path+".tmp", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err == nil {
+		err = errors.Join(json.NewEncoder(f).Encode(j), f.Sync(), f.Close())
+	}
+	if err == nil {
+		err = os.Rename(f.Name(), path)
+	}
+	if err != nil {
+		return fmt.Errorf("keep this node's name and cluster address: %w", err)
+	}
+	return nil
+}
+
+// applyJoined gives the keys that nobody has set the values that the node chose when it joined.
+func applyJoined(c *Config, from Origins) error {
+	path := filepath.Join(c.DataDir, joinedFile)
+	text, err := os.ReadFile(path)
+	// Other users read the configuration too, and a data_dir that is no directory has its own error.
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOTDIR) {
+		return nil
+	}
+	var j Joined
+	if err == nil {
+		err = json.Unmarshal(text, &j)
+	}
+	if err != nil {
+		return &Error{Where: path, Text: err.Error(), Hint: "set name and cluster_listen as lpmos node list shows them on another node, and delete this file"}
+	}
+	if j.Name != "" && from["name"] == "default" {
+		c.Name, from["name"] = j.Name, path
+	}
+	if j.ClusterListen != "" && from["cluster_listen"] == "default" {
+		c.ClusterListen, from["cluster_listen"] = j.ClusterListen, path
+	}
+	return nil
+}
