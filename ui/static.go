@@ -21,7 +21,12 @@ import (
 //
 //go:embed static/*.html static/*.js static/*.css static/*.svg
 //go:embed static/filter
+//go:embed static/audit
+//go:embed static/cluster
+//go:embed static/hostlist
 //go:embed static/images
+//go:embed static/network
+//go:embed static/presets
 //go:embed static/lib
 //go:embed static/settings
 //go:embed static/machine

@@ -1,13 +1,15 @@
 // Who did what. The filter is part of the address, so that it can be passed on.
 
 import { call } from './api.js';
+import { auditHead } from './audit/head.js';
 import { AuditList } from './audit_list.js';
 import { field, options, textInput } from './fields.js';
 import { h } from './html.js';
-import './sheet.js';
+import { showHowTo } from './lib/howto.js';
+import { manual } from './lib/manual.js';
 import { stamp, text } from './text.js';
 
-const filters = [['by', 'Person', 'user name'], ['machine', 'Machine', 'name, MAC or serial'], ['q', 'Words', 'such as a disk’s serial']];
+const filters = [['q', 'Words', 'a disk’s serial, say'], ['by', 'Person', 'user name'], ['machine', 'Machine', 'name, MAC or serial']];
 
 /** When a day begins in the viewer's time zone, or '' for no date. @param {string} date as 2026-03-01 @param {number} daysLater */
 function startOfDay(date, daysLater) {
@@ -26,6 +28,12 @@ function kindOptions(kinds) {
   ])));
 }
 
+function showVerify() {
+  showHowTo('Verify the audit', [
+    ['Save the audit with Export all, or with this command.', 'lpmos audit export audit.ndjson'],
+    [['This checks that nothing in the file was changed, removed or reordered. ', manual('audit#verifying')], 'lpmos audit verify audit.ndjson']]);
+}
+
 export class Page {
   title = 'Audit';
 
@@ -41,17 +49,18 @@ export class Page {
     labelled.push(['Kind', this.kind], ['First day', textInput({ type: 'date', name: 'since' })], ['Last day', textInput({ type: 'date', name: 'until' })]);
     this.inputs = labelled.map(([, input]) => input);
     this.dropped = h('p.soft', { hidden: true });
-    this.card = h('section.card');
+    this.entries = h('div');
     const oninput = () => {
       clearTimeout(this.timer);
       this.timer = setTimeout(() => this.search(), 250);
     };
     root.replaceChildren(h('article.sheet', null,
-      h('header.with-button', null, h('h1', null, this.title),
-        h('div.actions', null, h('a.button', { href: '#/certificates' }, 'Certificates of erases'), h('a.button', { href: '/api/v1/audit/export', download: '' }, 'Export all'))),
-      h('div.pair.audit-filters', { role: 'search', aria: { label: 'Audit' }, oninput },
-        labelled.map(([label, input]) => field(input.name, label, input))),
-      this.card, this.dropped));
+      auditHead('entries', ['The audit records who did what, in a chain that shows any later change. ', manual('audit')], [
+        h('button', { type: 'button', onclick: showVerify }, 'Verify…'), h('a.button', { href: '/api/v1/audit/export', download: '' }, 'Export all')]),
+      h('section.card', null,
+        h('div.audit-filters', { role: 'search', aria: { label: 'Audit' }, oninput }, labelled.map(([label, input]) => field(input.name, label, input))),
+        this.entries),
+      this.dropped));
     addEventListener('hashchange', this.readAddress);
     this.readAddress();
     this.loadSummary().catch(() => {}); // the list says when the node does not answer
@@ -92,7 +101,7 @@ export class Page {
     if (query.until) query.until = startOfDay(query.until, 1);
     this.list?.stop();
     this.list = new AuditList(this.app, query, { empty: params ? 'No entry matches.' : text.empty.audit });
-    this.card.replaceChildren(this.list.element);
+    this.entries.replaceChildren(this.list.element);
   }
 
   leave() {

@@ -1,12 +1,17 @@
-// A live list of audit records, newest first: on the audit page, on a machine's, and inside a folded batch.
+// A live table of audit records, newest first: on the audit page, on a machine's, and inside a folded batch.
 
 import { call } from './api.js';
+import { cells, deed, foldPowerSteps, stepsSummary, subjectOf } from './audit/rows.js';
 import { errorNote } from './dialogs.js';
 import { h, keep } from './html.js';
+import { redraw } from './lib/redraw.js';
 import { reloadOn } from './reload.js';
-import { stamp } from './text.js';
+import { styles } from './styles.js';
+import { plural } from './text.js';
 
-/** @typedef {{seq: number, at: string, what: string, by?: string, machine?: string, task?: string, batch?: string}} Entry */
+await styles('audit/audit.css');
+
+/** @typedef {import('./audit/rows.js').Entry} Entry */
 
 export class AuditList {
   /**
@@ -24,11 +29,13 @@ export class AuditList {
     /** Whether the node has older ones. */
     this.more = false;
     /** @type {Map<string|number, Line>} */ this.lines = new Map();
-    this.list = h('ol.lines.deeds');
+    const heads = [['when', 'When'], ['who', 'Who'], ['what', 'What'], ...(named ? [['subject', 'Machine']] : [])];
+    this.head = h('thead', null, h('tr', null, heads.map(([name, title]) => h(`th.${name}`, { scope: 'col' }, title))));
+    this.table = h('table.plain.deeds', { hidden: true }, this.head);
     this.none = h('p.soft', { hidden: true }, empty);
     this.problem = h('div');
     this.older = h('button.small', { type: 'button', hidden: true, onclick: () => { this.wanted += pageSize; this.loader.reload(); } }, 'Show older entries');
-    this.element = h('div.audit-list', null, this.list, this.none, this.problem, this.older);
+    this.element = h('div.audit-list', null, this.table, this.none, this.problem, this.older);
     this.loader = reloadOn(app.store, (f) => f.type === 'audit' && this.mayShow(f.audit), () => this.load());
   }
 
@@ -71,58 +78,79 @@ export class AuditList {
   /** Lines that stay are not touched, so that focus, selection and open batches stay too. */
   paint() {
     const gone = new Map(this.lines);
-    let next = this.list.firstChild;
-    for (const e of this.entries) {
-      const key = this.key(e), line = this.lines.get(key) ?? new Line(this.app, key === e.batch ? e.batch : '');
+    // What was searched for is not hidden in a fold.
+    const groups = this.query.kind || this.query.q ? this.entries.map((e) => [e]) : foldPowerSteps(this.entries);
+    let next = this.head.nextSibling;
+    for (const group of groups) {
+      const oldest = group[group.length - 1], key = this.key(oldest); // new steps join a fold at its top
+      const line = this.lines.get(key) ?? new Line(this.app, key === oldest.batch ? oldest.batch : '', this.named);
       this.lines.set(key, line);
       gone.delete(key);
-      line.show(e, this.named);
+      line.show(group);
       if (line.element === next) next = next.nextSibling;
-      else this.list.insertBefore(line.element, next);
+      else this.table.insertBefore(line.element, next);
     }
     for (const [key, line] of gone) {
       line.inner?.stop();
       line.element.remove();
       this.lines.delete(key);
     }
+    this.table.hidden = this.entries.length === 0;
     this.none.hidden = this.entries.length > 0;
     this.older.hidden = !this.more;
   }
 }
 
+/** One row, and the rows that it unfolds to: the entries of a batch, or power steps. */
 class Line {
-  /** @param {any} app @param {string} batch the one that the line stands for, or "" */
-  constructor(app, batch) {
-    this.store = app.store;
-    /** @type {AuditList|null} */ this.inner = null;
-    this.time = h('time');
-    this.sentence = h('span');
-    const fold = batch && h('details', { ontoggle: () => {
-      this.inner?.stop();
-      this.inner?.element.remove();
-      this.inner = fold.open ? new AuditList(app, { batch }) : null;
-      if (this.inner) fold.append(this.inner.element);
-    } }, h('summary', null, 'All entries of this batch'));
-    this.element = h('li', null, this.time, h('div', null, this.sentence, fold));
+  /** @type {AuditList|null} */ inner = null;
+  /** Newest first. @type {Entry[]} */ entries = [];
+  /** @type {HTMLElement[]} */ unfolded = [];
+  open = false;
+  row = h('tr');
+  element = h('tbody', null, this.row);
+  toggle = h('button.quiet.unfold', { type: 'button', aria: { expanded: false }, onclick: () => this.setOpen(!this.open) });
+
+  /** @param {any} app @param {string} batch the one that the line stands for, or "" @param {boolean} named */
+  constructor(app, batch, named) {
+    this.app = app;
+    this.batch = batch;
+    this.named = named;
   }
 
-  /** The author is in bold, and a link takes the place of the IDs that end a sentence. @param {Entry} e @param {boolean} named */
-  show(e, named) {
-    const { machines, tasks, batches } = this.store;
-    const [ids = '', then = ''] = / \((?:machine ([^\s,]+)(?:, task \S+)?|batch \S+)\)$/.exec(e.what) ?? [];
-    const m = machines.get(e.machine), t = tasks.get(e.task);
-    let name = then, href = '';
-    if (m) [name, href] = [m.name, `#/m/${m.id}`];
-    else if (t && !e.machine) [name, href] = [t.target_mac, `#/t/${t.id}`];
-    else if (!e.machine && batches.has(e.batch)) [name, href] = ['open the batch', `#/b/${e.batch}`];
-    keep(this.sentence, [e.seq, name, href], () => {
-      Object.assign(this.time, { title: e.at, textContent: stamp(e.at, this.store.now()) });
-      this.sentence.title = e.what;
-      const by = e.by && e.what.startsWith(e.by) ? e.by : '';
-      const rest = e.what.slice(by.length, e.what.length - ids.length);
-      if (!named || !name) return [by && h('b', null, by), rest];
-      const words = rest.split(/([ :,])/), at = words.indexOf(name), link = href ? h('a', { href }, name) : name;
-      return [by && h('b', null, by), at < 0 ? [rest, ' · ', link] : [words.slice(0, at).join(''), link, words.slice(at + 1).join('')]];
-    });
+  /** @param {Entry[]} entries one, or several power steps */
+  show(entries) {
+    const { store } = this.app, [newest] = entries, grown = entries.length !== this.entries.length;
+    this.entries = entries;
+    let subject = subjectOf(store, newest), label = this.batch && 'All entries of this batch';
+    if (entries.length > 1) {
+      const { words, machines } = stepsSummary(entries);
+      label = words;
+      if (machines > 1) subject = { name: plural(machines, 'machine', 'machines'), href: '' };
+    }
+    keep(this.toggle, label, () => label);
+    const what = () => [entries.length === 1 && h('span', null, deed(newest)), label && this.toggle];
+    const hadFocus = document.activeElement === this.toggle; // drawing moves it
+    redraw(this.row, [newest.seq, label, subject], () => cells(newest, what(), this.named ? subject : null, store.now()));
+    if (hadFocus) this.toggle.focus({ preventScroll: true });
+    if (grown && this.open) this.setOpen(true);
+  }
+
+  /** @param {boolean} open */
+  setOpen(open) {
+    this.open = open;
+    this.toggle.setAttribute('aria-expanded', String(open));
+    this.inner?.stop();
+    this.inner = null;
+    for (const row of this.unfolded) row.remove();
+    this.unfolded = open ? this.rowsBelow() : [];
+    this.element.append(...this.unfolded);
+  }
+
+  rowsBelow() {
+    const { store } = this.app;
+    if (!this.batch) return this.entries.map((e) => h('tr.folded', null, cells(e, deed(e), this.named ? subjectOf(store, e) : null, store.now())));
+    this.inner = new AuditList(this.app, { batch: this.batch }, { named: this.named });
+    return [h('tr.folded', null, h('td', { colSpan: this.row.cells.length }, this.inner.element))];
   }
 }

@@ -36,7 +36,7 @@ export function editBMC({ id, name }, bmc) {
   address.oninput = () => { credential.password.placeholder = bmc.has_password && address.value.trim() === bmc.address ? 'unchanged' : fallback; };
   ask('bmc', {
     title: `BMC of ${name}`, button: 'Save and check',
-    body: [field('address', 'Address', address, 'An address or host name within a BMC network (see the Network page). ipmi://HOST or redfish://HOST chooses the protocol; wol chooses Wake-on-LAN. For webhook+https://HOST/PATH, the password is the signing secret.'), credential.fields],
+    body: [field('address', 'Address', address, 'An address or host name within a BMC network (see Network, BMC networks). ipmi://HOST or redfish://HOST chooses the protocol; wol chooses Wake-on-LAN. For webhook+https://HOST/PATH, the password is the signing secret.'), credential.fields],
     run: () => api.putBMC(id, { address: address.value.trim(), ...credential.read() }),
   });
 }

@@ -5,7 +5,11 @@ import { call, Refused } from './api.js';
 import { show } from './dialogs.js';
 import { field, showError, textInput } from './fields.js';
 import { h } from './html.js';
+import { manual } from './lib/manual.js';
 import { mono, stackingTable } from './sheet.js';
+import { styles } from './styles.js';
+
+await styles('network/network.css');
 
 /** @typedef {{address: string, says: string, pin?: string, machine?: string, problem?: string}} Host */
 /** @typedef {{address: string, model?: string, serial?: string, macs?: string[], power?: string, action: string, machine?: string, note?: string}} Row */
@@ -28,12 +32,13 @@ export function discoverBMCs(network) {
 }
 
 class DiscoveryDialog {
-  #content = h('div');
+  #steps = h('ol.discovery-steps', { aria: { label: 'Steps' } }, ['Scan', 'Log in', 'Confirm'].map((step) => h('li', null, step)));
+  #content = h('div.discovery-step');
   #wrong = h('div');
   /** @type {HTMLButtonElement} */ #button = h('button.primary', { type: 'submit', data: { confirm: 'discover' } });
   /** @type {(() => Promise<void>)|undefined} what the button does */ #next;
   /** of the discovery, once there is one */ #path = '';
-  #dialog = show({ title: 'Discover BMCs', body: [this.#content, this.#wrong], buttons: [this.#button], closed: () => this.#end() });
+  #dialog = show({ title: 'Discover BMCs', body: [this.#steps, this.#content, this.#wrong], buttons: [this.#button], closed: () => this.#end() });
 
   constructor() {
     this.#dialog.classList.add('discovery');
@@ -47,6 +52,12 @@ class DiscoveryDialog {
     this.#button.hidden = !next;
     this.#button.disabled = false;
     this.#next = next;
+  }
+
+  /** @param {number} number of the step that begins, from 1 */
+  #begin(number) {
+    this.#steps.querySelector('[aria-current]')?.removeAttribute('aria-current');
+    this.#steps.children[number - 1].setAttribute('aria-current', 'step');
   }
 
   async #submit() {
@@ -77,13 +88,15 @@ class DiscoveryDialog {
 
   /** @param {string} value */
   askNetwork(value) {
+    this.#begin(1);
     const network = textInput({ value, required: true, placeholder: '10.0.9.0/24' });
     const [redfish, ipmi] = ['443', '623'].map((placeholder) => textInput({ placeholder, pattern: '[0-9, ]*' }));
     const portsHint = 'One or several; 0 leaves the protocol out.';
     this.#step([
-      h('p', null, 'The scan asks each address for Redfish and IPMI. It sends no user and no password.'),
+      h('p', null, 'The scan asks each address for Redfish and IPMI. It sends no user and no password. ', manual('bmc-discovery')),
       field('network', 'Network', network, '4096 addresses at most, which is a /20.'),
-      h('details', null, h('summary', null, 'Other ports'), field('redfish_ports', 'Redfish ports', redfish, portsHint), field('ipmi_ports', 'IPMI ports', ipmi, portsHint)),
+      h('details', null, h('summary', null, 'Other ports'),
+        h('div.pair', null, field('redfish_ports', 'Redfish ports', redfish, portsHint), field('ipmi_ports', 'IPMI ports', ipmi, portsHint))),
     ], 'Scan', async () => {
       const request = { network: network.value.trim(), redfish_ports: words(redfish.value).map(Number), ipmi_ports: words(ipmi.value).map(Number) };
       const started = await call('POST', '/bmc-discoveries', request);
@@ -121,6 +134,7 @@ class DiscoveryDialog {
       this.#finish([h('p', null, `No BMC answers in ${d.network}. Check that this node can reach that network.`)]);
       return;
     }
+    this.#begin(2);
     /** @type {HTMLInputElement[]} */
     const ticks = d.hosts.map((host) => h('input', {
       type: 'checkbox', value: host.address, checked: !host.machine && !host.problem, disabled: Boolean(host.problem), onchange: () => count(),
@@ -138,9 +152,9 @@ class DiscoveryDialog {
       stackingTable(['Host', 'It says', 'Certificate', 'Note'], d.hosts.map((host, i) => [
         h('label.check', null, ticks[i], mono(host.address)), host.says, mono(host.pin?.slice(0, 16) ?? ''),
         host.problem ?? (host.machine && `the BMC of ${host.machine} already`)])),
-      field('user', 'User', user),
-      field('password', 'Password', password, d.user ? 'Leave it empty for the one that is stored for this network.' : ''),
-      field('labels', 'Labels for new machines', labels, 'Optional, as KEY=VALUE with commas between them.'),
+      h('div.pair', null, field('user', 'User', user),
+        field('password', 'Password', password, d.user ? 'Leave it empty for the one that is stored for this network.' : ''),
+        field('labels', 'Labels for new machines', labels, 'Optional, as KEY=VALUE with commas between them.')),
     ], '', async () => {
       const login = { hosts: chosen(), user: user.value.trim(), password: password.value, labels: readLabels(labels.value) };
       const read = await this.#follow(await call('POST', `${this.#path}/login`, login));
@@ -152,6 +166,7 @@ class DiscoveryDialog {
 
   /** @param {Discovery} d */
   #askConfirmation(d) {
+    this.#begin(3);
     const added = d.bmcs.filter((row) => row.action === 'new').length;
     const leftOut = d.bmcs.filter((row) => row.action === 'left_out').length;
     const summary = counted(d.changes, 'BMC') + (added > 0 ? ` and ${counted(added, 'new machine')}` : '');
@@ -167,7 +182,7 @@ class DiscoveryDialog {
     this.#step(content, `Store ${summary}`, async () => {
       await call('POST', `${this.#path}/confirm`, { changes: d.changes });
       const list = h('a', { href: '#/?q=state%3Dexpected', onclick: () => this.#dialog.close() }, 'Show the machines that have not reported yet');
-      this.#finish([h('p', { role: 'status' }, `Stored ${summary}.`), added > 0 && h('p', null, list)]);
+      this.#finish([h('p.note.good', { role: 'status' }, `Stored ${summary}.`), added > 0 && h('p', null, list)]);
     });
     lead.focus(); // not the button: a second Enter must not confirm what nobody has read
   }
@@ -187,6 +202,9 @@ function readLabels(text) {
 function cellsOf(row) {
   const [mac, ...more] = row.macs ?? [];
   /** @type {Record<string, any>} */
-  const machine = { new: `new: ${row.machine}`, set: row.machine, unchanged: `unchanged: ${row.machine}`, left_out: h('b', null, 'left out') };
+  const machine = {
+    new: [h('span.badge.good', null, 'new'), ` ${row.machine}`], set: row.machine,
+    unchanged: [h('span.badge', null, 'unchanged'), ` ${row.machine}`], left_out: h('span.badge.bad', null, 'left out'),
+  };
   return [mono(row.address), row.model, mono(row.serial ?? ''), mono(more.length > 0 ? `${mac} +${more.length}` : mac), row.power, machine[row.action], row.note];
 }

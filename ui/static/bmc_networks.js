@@ -1,19 +1,24 @@
-// The networks in which BMCs may be contacted: a card of the Network page, for admins.
+// The networks in which BMCs may be contacted: a tab of the Network page, for admins.
 
 import { api } from './api.js';
 import { credentialFields } from './bmc.js';
 import { discoverBMCs } from './bmc_discovery.js';
 import { ask } from './dialogs.js';
 import { field, textInput } from './fields.js';
-import { h, keep } from './html.js';
+import { h } from './html.js';
+import { manual } from './lib/manual.js';
+import { menu } from './lib/menu.js';
+import { card, empty } from './lib/page.js';
+import { redraw } from './lib/redraw.js';
 import { reloadOn } from './reload.js';
 import { mono, stackingTable } from './sheet.js';
+import { text } from './text.js';
 
 /** @typedef {{network: string, user: string, has_password: boolean}} Network */
 
 export class BMCNetworks {
-  el = h('section.card.bmc-networks', { hidden: true });
-  /** @type {Network[]} */ #networks = [];
+  el = h('div.bmc-networks');
+  /** @type {Network[]|null} */ #networks = null;
   #problem = '';
 
   /** @param {import('./main.js').App} app */
@@ -31,24 +36,34 @@ export class BMCNetworks {
     } catch (e) {
       this.#problem = e instanceof Error ? e.message : String(e);
     }
-    this.el.hidden = false;
     this.app.dirty();
   }
 
   paint() {
-    const why = this.app.why('admin');
-    /** @param {string} label @param {() => void} onclick */
-    const button = (label, onclick) => h('button.small', { type: 'button', disabled: Boolean(why), title: why, onclick }, label);
-    keep(this.el, [this.#networks, this.#problem, why], () => [
-      h('h2', null, 'BMC networks'), h('p.soft', null, 'A BMC is contacted only if its address is in one of these networks.'),
-      this.#problem && h('p.note.bad', null, this.#problem),
-      this.#networks.length && stackingTable(['Network', 'Default user', 'Default password', ''], this.#networks.map((n) => [
-        mono(n.network), n.user || 'none', n.has_password ? 'set' : 'none',
-        h('div.actions', { role: 'group', aria: { label: n.network } }, button('Discover…', () => discoverBMCs(n.network)), button('Change…', () => edit(n)), button('Remove…', () => remove(n)))])),
-      h('div.actions', null, button('Discover BMCs…', () => discoverBMCs('')), button('Add a BMC network…', () => edit())),
-    ]);
+    const why = this.app.why('admin'), { who } = this.app.socket;
+    const mayNot = Boolean(who) && who.role !== 'admin';
+    redraw(this.el, [this.#networks, this.#problem, why, mayNot], () => card({
+      title: 'BMC networks', says: ['A BMC is contacted only if its address is in one of these networks. ', manual('bmc-discovery')],
+      actions: [button('button', 'Add a BMC network…', why, () => edit()), button('button.primary', 'Discover BMCs…', why, () => discoverBMCs(''))],
+    }, this.#problem && h('p.note.bad', null, this.#problem), mayNot ? h('p.soft', null, text.mayNot('admin')) : this.#table(why)));
+  }
+
+  /** @param {string} why nothing can be changed */
+  #table(why) {
+    if (!this.#networks) return null;
+    if (this.#networks.length === 0) return empty('No BMC networks yet', 'With their BMCs, LPMOS switches machines on and off and shows their consoles. A discovery finds the BMCs of a network and adds it here.');
+    return stackingTable(['Network', 'Default user', 'Default password', ''], this.#networks.map((n) => [
+      mono(n.network), n.user || 'none', n.has_password ? 'set' : 'none',
+      h('div.actions', { role: 'group', aria: { label: n.network } }, button('button.small', 'Discover…', why, () => discoverBMCs(n.network)),
+        menu('More', () => [
+          { label: 'Change…', hint: 'Its default user and password', why, run: () => edit(n) },
+          { label: 'Remove…', hint: 'Its BMCs are no longer contacted', risky: true, why, run: () => remove(n) },
+        ], { small: true, name: `More for ${n.network}` }))]));
   }
 }
+
+/** @param {string} tag @param {string} label @param {string} why it is disabled @param {() => void} onclick */
+const button = (tag, label, why, onclick) => h(tag, { type: 'button', disabled: Boolean(why), title: why, onclick }, label);
 
 /** @param {Network} [stored] absent to add one */
 function edit(stored) {

@@ -3,137 +3,233 @@
 
 import { call } from './api.js';
 import { ask, errorNote, show } from './dialogs.js';
-import { h, keep } from './html.js';
-import { facts, wideTable } from './sheet.js';
+import { h, keep, state } from './html.js';
+import { open as addImage } from './images/import.js';
+import { Imports } from './images/imports.js';
+import { Progress } from './images/progress.js';
+import { linked, manual } from './lib/manual.js';
+import { card } from './lib/page.js';
+import { redraw } from './lib/redraw.js';
+import { facts } from './sheet.js';
 
 /**
  * One system for one architecture, as GET /catalog has it.
- * @typedef {{name: string, system: string, title: string, arch: string, variant?: string, note?: string,
+ * @typedef {{name: string, system: string, title: string, os_version?: string, arch: string, variant?: string, note?: string,
  *   host: string, check: string, newest?: string, problem?: string, images?: {name: string, build: string, outdated?: boolean}[]}} Entry
  */
 
+/** Opens the catalogue over another page. @param {any} app */
+export function open(app) {
+  const imports = new Imports(app);
+  const paint = () => catalog.paint();
+  const catalog = new Catalog(app, imports, paint);
+  app.store.addEventListener('frame', paint);
+  const own = h('button', { type: 'button', onclick: () => addOwn(app, dialog, '') }, 'Add your own image…');
+  const closed = () => {
+    imports.stop();
+    app.store.removeEventListener('frame', paint);
+  };
+  const dialog = show({ title: 'Add an image', cancel: 'Close', body: catalog.el, buttons: [own], closed });
+  dialog.classList.add('catalog');
+}
+
+/** @param {any} app @param {HTMLDialogElement|null} dialog gives way, if there is one @param {string} name */
+function addOwn(app, dialog, name) {
+  dialog?.close();
+  addImage(app, name);
+}
+
 export class Catalog {
-  /**
-   * @param {any} app
-   * @param {Map<string, any>} running the imports under way, by name
-   * @param {() => void} paintPage also paints the catalogue
-   */
-  constructor(app, running, paintPage) {
+  /** @type {Entry[]} */ entries = [];
+  /** The architecture whose entries are shown. */
+  arch = 'amd64';
+  /** The answers of the last check. @type {Map<string, Entry>} */ checked = new Map();
+  /** The imports that this page has asked for. @type {Set<string>} */ asked = new Set();
+  /** What each shown entry offers, by its name. @type {Map<string, {el: HTMLElement, progress: Progress}>} */ cells = new Map();
+  checking = false;
+
+  /** @param {any} app @param {Imports} imports @param {() => void} changed asks for a paint */
+  constructor(app, imports, changed) {
     this.app = app;
-    this.running = running;
-    this.paintPage = paintPage;
-    /** @type {Entry[]} */ this.entries = [];
-    /** @type {Map<string, Entry>} the answers of the last check */ this.checked = new Map();
-    /** @type {Set<string>} the imports that this page has asked for */ this.asked = new Set();
-    /** @type {Map<string, string>} why they failed */ this.failed = new Map();
-    this.checking = false;
-    this.list = h('div');
+    this.runs = imports.runs;
+    this.changed = changed;
+    this.archs = h('div.archs', { role: 'group', aria: { label: 'Architecture' } });
     this.outcome = h('div', { role: 'status' });
-    this.checkButton = h('button', { type: 'button', onclick: () => this.check() }, 'Check for newer builds');
-    this.el = h('section.card', { id: 'catalog' }, h('h2', null, 'Import by name'),
-      h('p.soft', null, 'The node fetches the newest build from its publisher. It asks nobody until you click.'),
-      this.list, h('div.actions', null, this.checkButton), this.outcome);
+    this.failures = h('div');
+    this.tiles = h('ul.catalog-tiles');
+    const says = ['With one click the node fetches the newest build from its publisher. ', manual('catalog', 'What is verified')];
+    this.el = card({ title: 'Choose a system from the catalogue', says, actions: this.archs }, h('div.catalog-news', null, this.outcome, this.failures), this.tiles);
+    this.el.id = 'catalog';
     this.load();
   }
 
   async load() {
     try {
       this.entries = (await call('GET', '/catalog')).entries;
+      if (!this.entries.some((e) => e.arch === this.arch)) this.arch = this.entries[0]?.arch ?? this.arch;
     } catch (e) {
       this.outcome.replaceChildren(errorNote(e));
     }
-    this.paint();
+    this.changed();
+  }
+
+  /** Whether the catalogue shows this import, so that the page need not. @param {import('./images/imports.js').Run} run */
+  tellsOf(run) {
+    if (!run.error) return this.cells.has(run.name);
+    return this.entries.some((e) => e.name === run.name);
   }
 
   paint() {
-    const images = [...this.app.store.images.values()];
-    const fromCatalog = images.some((image) => image.origin);
-    this.checkButton.title = this.app.why() || (fromCatalog ? '' : 'No image has been imported by name yet.');
-    this.checkButton.disabled = Boolean(this.checkButton.title) || this.checking;
-    const shown = [this.entries.length, images.map((image) => [image.name, image.origin]), this.app.why('admin'),
-      [...this.checked], [...this.failed], this.entries.map((e) => this.progress(e))];
-    keep(this.list, shown, () => this.entries.length > 0 && this.table());
+    redraw(this.archs, [this.entries.length, this.arch], () => this.archButtons());
+    keep(this.tiles, [this.entries.length, this.arch], () => {
+      this.cells.clear();
+      return families(this.entries.filter((e) => e.arch === this.arch)).map(([title, entries]) => this.tile(title, entries));
+    });
+    for (const entry of this.entries) this.paintCell(entry);
+    const failed = this.entries.filter((e) => this.problemOf(e));
+    redraw(this.failures, failed.map((e) => this.problemOf(e)), () => failed.map((e) => this.failure(e)));
   }
 
-  table() {
-    const systems = [...new Set(this.entries.map((e) => e.system))];
+  archButtons() {
     const archs = [...new Set(this.entries.map((e) => e.arch))].sort();
-    return wideTable(['System', 'Name', 'Verified by', ...archs], systems.map((system) => {
-      const entries = this.entries.filter((e) => e.system === system);
-      const [first] = entries;
-      const cells = archs.map((arch) => entries.filter((e) => e.arch === arch).map((e) => this.cell(e)));
-      return [[h('b', null, first.title), ' ', h('span.soft', { title: first.note }, first.variant)], h('span.mono', null, system), first.check, ...cells];
-    }));
+    const choose = (/** @type {string} */ arch) => {
+      this.arch = arch;
+      this.changed();
+    };
+    return archs.length > 1 && archs.map((arch) => h('button.small', { type: 'button', aria: { pressed: arch === this.arch }, onclick: () => choose(arch) }, arch));
   }
 
-  /** How far an entry's import is; empty if none is under way. @param {Entry} entry */
-  progress(entry) {
-    const run = this.running.get(entry.name);
-    const reading = run && !run.done;
-    if (reading && run.bytes_total) return `Fetching, ${Math.floor(100 * run.bytes_read / run.bytes_total)}%`;
-    return reading || this.asked.has(entry.name) ? 'Fetching…' : '';
+  /** @param {string} title @param {Entry[]} entries its releases */
+  tile(title, entries) {
+    const [first] = entries;
+    const releases = entries.map((entry) => {
+      const cell = { el: h('div.offer'), progress: new Progress(`Import of ${entry.name}`) };
+      this.cells.set(entry.name, cell);
+      return h('li', { data: { entry: entry.name } }, h('span.mono', null, entry.name), cell.el);
+    });
+    return h('li.catalog-tile', null,
+      h('header', null, h('span.initial', { aria: { hidden: 'true' } }, title[0]), h('div', null, h('h3', null, title), h('p.soft', null, first.variant))),
+      h('ul.releases', null, releases), h('p.soft', null, first.note), h('p.soft.verified', null, `Verified by: ${first.check}`));
   }
 
   /** @param {Entry} entry */
-  cell(entry) {
-    const progress = this.progress(entry);
-    if (progress) return progress;
+  paintCell(entry) {
+    const cell = this.cells.get(entry.name), run = this.runs.get(entry.name);
+    if (!cell) return;
+    const busy = this.asked.has(entry.name) || Boolean(run && !run.done);
+    if (busy) cell.progress.show(run?.bytes_read, run?.bytes_total);
     const image = this.app.store.images.get(entry.name);
-    const checked = this.checked.get(entry.name);
-    const problem = this.failed.get(entry.name) ?? checked?.problem;
-    const note = problem && h('p.note.bad', { role: 'alert' }, problem);
-    if (!image) return [this.button(`Import ${entry.arch}`, `Import ${entry.arch}: ${entry.name}`, () => this.fetch(entry, false)), note];
-    if (image.origin?.entry !== entry.name) return [this.button('Replace…', `Replace ${entry.name}`, () => this.replace(entry)), note];
-    const outdated = checked?.images?.some((i) => i.name === image.name && i.build === image.origin.build && i.outdated);
-    if (outdated) return [`${checked?.newest} is newer `, this.button('Update…', `Update ${entry.name}`, () => this.replace(entry)), note];
-    return [image.origin.build, checked?.newest && h('span.soft', null, ', the newest'), note];
+    const shown = busy || [image?.digest, image?.origin, this.checked.get(entry.name), this.app.why('admin')];
+    redraw(cell.el, shown, () => (busy ? cell.progress.el : this.offer(entry, image)));
   }
 
-  /** @param {string} word @param {string} label @param {() => void} onclick */
-  button(word, label, onclick) {
+  /** @param {Entry} entry @param {any} image the stored one of its name */
+  offer(entry, image) {
+    const checked = this.checked.get(entry.name);
+    if (!image) return this.button('Import', entry, () => this.fetch(entry, false));
+    if (image.origin?.entry !== entry.name) return this.button('Replace…', entry, () => this.replace(entry));
+    const outdated = checked?.images?.some((i) => i.name === image.name && i.build === image.origin.build && i.outdated);
+    if (outdated) return [h('span.warn', null, `${checked?.newest} is newer`), this.button('Update…', entry, () => this.replace(entry))];
+    return state('installed', checked?.newest ? `${image.origin.build}, the newest` : 'imported');
+  }
+
+  /** @param {string} word @param {Entry} entry @param {() => void} onclick */
+  button(word, entry, onclick) {
     const why = this.app.why('admin');
-    return h('button.small', { type: 'button', disabled: Boolean(why), title: why, aria: { label }, onclick }, word);
+    return h('button.small', { type: 'button', disabled: Boolean(why), title: why, aria: { label: `${word.replace('…', '')} ${entry.name}` }, onclick }, word);
+  }
+
+  /** Why its import or its check has failed, or "". @param {Entry} entry */
+  problemOf(entry) { return this.runs.get(entry.name)?.error ?? this.checked.get(entry.name)?.problem ?? ''; }
+
+  /** Says what went wrong, and what works without the publisher. @param {Entry} entry */
+  failure(entry) {
+    const problem = this.problemOf(entry).replace(/; an image that you trust can be imported with .*/, ''); // the button does that
+    const why = this.app.why('admin');
+    const dismiss = () => {
+      this.runs.delete(entry.name);
+      this.checked.delete(entry.name);
+      this.changed();
+    };
+    return h('div.note.bad', { role: 'alert' }, h('p', null, !problem.startsWith(entry.name) && `${entry.name}: `, linked(problem)),
+      problem.includes('could not be fetched') && h('p', null, h('b', null, `If this node has no way to ${entry.host}, `),
+        `download ${entry.title} on another computer and add the file here. Or give the node `, manual('images#proxies-and-private-cas', 'a proxy'), ' or ', manual('catalog#your-own-mirror', 'a mirror of your own'), '.'),
+      h('div.actions', null,
+        h('button.small', { type: 'button', disabled: Boolean(why), title: why, onclick: () => addOwn(this.app, this.el.closest('dialog'), entry.name) }, `Add a file as ${entry.name}…`),
+        h('button.small.quiet', { type: 'button', onclick: dismiss, aria: { label: `Dismiss ${entry.name}` } }, 'Dismiss')));
   }
 
   /** @param {Entry} entry */
   replace(entry) {
+    const around = this.el.closest('dialog');
+    if (around) { // one dialog at a time, and the page shows how it goes
+      around.close();
+      this.app.go('#/images');
+    }
     ask('replace', {
       title: `Replace image ${entry.name}?`, button: `Replace ${entry.name}`, danger: true,
       says: [`The newest ${entry.title} from ${entry.host} takes its place.`, 'Installs that were approved with the old image have to be reviewed again.'],
-      run: async () => { this.fetch(entry, true); }, // the table shows how it goes
+      run: async () => { this.fetch(entry, true); }, // its tile shows how it goes
     });
   }
 
   /** @param {Entry} entry @param {boolean} replace */
   async fetch(entry, replace) {
     this.asked.add(entry.name);
-    this.failed.delete(entry.name);
-    this.paint();
+    this.runs.delete(entry.name);
+    this.outcome.replaceChildren();
+    this.changed();
     try {
       const { image } = await call('POST', '/catalog/import', { entry: entry.name, replace });
-      this.outcome.replaceChildren(h('div.note', null, h('b', null, `Imported ${image.name}`), originFacts(image)));
+      this.outcome.replaceChildren(imported(image));
     } catch (e) {
-      this.failed.set(entry.name, e instanceof Error ? e.message : String(e));
+      const error = e instanceof Error ? e.message : String(e);
+      this.runs.set(entry.name, { name: entry.name, done: true, error });
+      if (!this.el.isConnected) this.app.header.warn(error);
     }
     this.asked.delete(entry.name);
-    this.paintPage(); // the page may have heard of a failure first, and shows it until the row does
+    this.changed();
+    this.outcome.parentElement.scrollIntoView({ block: 'nearest' });
+  }
+
+  whyNoCheck() {
+    if (this.checking) return 'The publishers are being asked.';
+    const fromCatalog = [...this.app.store.images.values()].some((image) => image.origin);
+    return this.app.why() || (fromCatalog ? '' : 'No image has come from the catalogue yet.');
   }
 
   async check() {
     this.checking = true;
-    this.outcome.replaceChildren('Asking the publishers…');
-    this.paint();
+    this.outcome.replaceChildren(h('p.note.info', null, 'Asking the publishers…'));
+    this.outcome.parentElement.scrollIntoView({ block: 'nearest' });
     try {
       /** @type {Entry[]} */
       const entries = (await call('POST', '/catalog/check', {})).entries;
       this.checked = new Map(entries.map((e) => [e.name, e]));
-      this.outcome.replaceChildren(summary(entries));
+      this.outcome.replaceChildren(h('p.note.info', null, summary(entries)));
     } catch (e) {
       this.outcome.replaceChildren(errorNote(e));
     }
     this.checking = false;
-    this.paint();
+    this.changed();
   }
+}
+
+/** Groups the releases of each system under its title without the version. @param {Entry[]} entries @returns {[string, Entry[]][]} */
+function families(entries) {
+  /** @type {Map<string, Entry[]>} */
+  const byTitle = new Map();
+  for (const entry of entries) {
+    const title = entry.title.replace(entry.os_version ?? '', '').trim() || entry.system;
+    byTitle.set(title, [...byTitle.get(title) ?? [], entry]);
+  }
+  return [...byTitle];
+}
+
+/** @param {any} image */
+function imported({ name, login, origin }) {
+  return h('div.note.good', null, h('p', null, h('b', null, `Imported ${name}.`), ' You can now choose it when you install a machine.'),
+    facts([['Build', origin.build], ['Log in as', login], ['Verified', origin.verified], ['Not verified', origin.unverified]]));
 }
 
 /** What a check has found. @param {Entry[]} entries */
@@ -143,17 +239,5 @@ function summary(entries) {
   const found = [];
   if (outdated.length) found.push(`A newer build exists of ${outdated.join(', ')}.`);
   if (unknown.length) found.push(`The newest build of ${unknown.join(', ')} could not be found.`);
-  return found.join(' ') || 'Every image that was imported by name is the newest build.';
-}
-
-/** @param {any} image */
-function originFacts(image) {
-  return facts([['Build', image.origin.build], ['Verified', image.origin.verified], ['Not verified', image.origin.unverified]]);
-}
-
-/** Where an image is from. For one from the catalogue, that is a button that tells more. @param {any} image */
-export function source(image) {
-  if (!image.origin) return image.source;
-  const open = () => show({ title: `Source of ${image.name}`, cancel: 'Close', body: [h('p.mono', null, image.source), originFacts(image)] });
-  return h('button.small', { type: 'button', aria: { label: `Build ${image.origin.build} of ${image.name}` }, onclick: open }, `Build ${image.origin.build}`);
+  return found.join(' ') || 'Every image from the catalogue is the newest build.';
 }

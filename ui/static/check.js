@@ -4,6 +4,7 @@ import { call, Refused } from './api.js';
 import { errorNote, show } from './dialogs.js';
 import { follow } from './follow.js';
 import { h, keep, state } from './html.js';
+import { manual } from './lib/manual.js';
 import { wideTable } from './sheet.js';
 import { plural, stamp } from './text.js';
 
@@ -36,7 +37,7 @@ class CheckDialog {
   constructor(app, ids) {
     this.app = app;
     this.ids = new Set(ids);
-    this.summary = h('p', { role: 'status' }, 'Looking at the machines…');
+    this.summary = h('p.note.info', { role: 'status' }, 'Looking at the machines…');
     this.unread = h('div');
     this.refusal = h('div');
     this.rows = h('div');
@@ -47,7 +48,7 @@ class CheckDialog {
     this.follower = follower;
     show({
       title: `Check ${plural(ids.length, 'machine', 'machines')}`, cancel: 'Close', buttons: [csv, this.go],
-      body: [h('p.soft', null, 'The test covers memory, disks and the link to the node for a minute at most, on machines that wait in the agent. It writes nothing and restarts nothing.'),
+      body: [h('p.soft', null, 'The test covers memory, disks and the link to the node for a minute at most, on machines that wait in the agent. It writes nothing and restarts nothing. ', manual('checks')),
         this.summary, this.unread, this.refusal, this.rows],
       closed: () => {
         follower.stop();
@@ -91,6 +92,8 @@ class CheckDialog {
     Object.assign(this.go, { disabled: Boolean(why) || this.busy || !table || table.machines.some((c) => c.testing === 'running'), title: why });
     if (!table) return;
     keep(this.summary, [table.summary, testing], () => [h('b', null, table.summary), testing > 0 && ` · waiting for the test of ${plural(testing, 'machine', 'machines')}…`]);
+    const unfit = table.machines.some((c) => c.result === 'bad'), fit = table.machines.every((c) => c.result === 'good');
+    this.summary.className = `note ${unfit ? 'bad' : fit ? 'good' : 'info'}`;
     const rank = (/** @type {Checkup} */ c) => Object.keys(signs).indexOf(c.result);
     keep(this.rows, table.machines, () => wideTable(['Machine', 'Result', 'Memory', 'Disks', 'Cables', 'Node link', 'Read', 'Findings'],
       [...table.machines].sort((a, b) => rank(a) - rank(b)).map((c) => cells(c, this.app.store.now()))));

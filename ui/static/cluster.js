@@ -3,14 +3,28 @@
 // that is changed. Rows are updated in place, so that the
 // focus stays where it is.
 
-import { api } from './api.js';
-import { ask, errorNote, show } from './dialogs.js';
-import { setText } from './columns.js';
+import { api, call } from './api.js';
+import { clusterHead } from './cluster/head.js';
+import { addNode } from './cluster/join.js';
+import { ask } from './dialogs.js';
 import { h, keep, state } from './html.js';
+import { holds } from './images/progress.js';
+import { copyOn } from './images/words.js';
+import { showHowTo } from './lib/howto.js';
+import { manual } from './lib/manual.js';
+import { menu, rule } from './lib/menu.js';
+import { card } from './lib/page.js';
+import { facts } from './sheet.js';
 import { bytes, plural, stamp, text, when } from './text.js';
 
 const words = text.cluster;
 const heads = ['Node', 'Region', 'Role', 'Connection', 'Lag', 'Round trip', 'Clock', 'Version', 'Free', ''];
+const hints = {
+  promote: 'It votes on decisions', demote: 'It serves on, without a vote', transfer: 'It records the decisions', away: 'Another voter takes the lead',
+};
+
+/** @param {HTMLElement} el @param {string} value */
+const setText = (el, value) => keep(el, value, () => value);
 
 /** @param {any} m */
 const roleOf = (m) => m.leader ? 'leader' : m.voter ? 'voter' : 'standby';
@@ -24,20 +38,21 @@ export class Page {
   constructor(root, app) {
     this.app = app;
     /** @type {Map<string, any>} */ this.rows = new Map();
-    this.says = h('p');
-    this.add = h('button.primary', { type: 'button', onclick: () => this.token() }, 'Add a node');
+    this.says = h('span.cluster-summary');
+    this.add = h('button.primary', { type: 'button', onclick: () => addNode(app) }, 'Add a node');
     this.body = h('tbody', { role: 'rowgroup' });
     this.held = h('div.wide', { tabIndex: 0, role: 'region', aria: { label: 'Images on the nodes' } });
     this.expiry = h('div');
-    root.replaceChildren(h('article.sheet', null,
-      h('header', null, h('h1', null, 'Cluster'), this.says, h('div.actions', null, h('a', { href: '#/doctor' }, 'Check this node'), this.add)),
-      h('section.card', null, h('div.wide', { tabIndex: 0, role: 'region', aria: { label: 'Nodes' } },
-        // Explicit roles: on a narrow screen they are not laid out as a table.
-        h('table.plain.nodes', { role: 'table' }, h('thead', { role: 'rowgroup' }, h('tr', { role: 'row' }, heads.map((x) => h('th', { role: 'columnheader', scope: 'col' }, x || h('span.vh', null, 'Actions'))))), this.body))),
-      h('section.card', null, h('h2', null, 'Images on the nodes'), this.held),
-      h('section.card', null, h('h2', null, 'Certificates'), this.expiry,
-        h('p.soft', null, 'Each node renews its certificate 30 days before it expires. To renew one now, run ', h('code', null, 'lpmos node renew NODE'), '.')),
-      h('section.card', null, h('h2', null, 'Roles'), h('dl.facts', null, Object.keys(words.role).map((r) => [h('dt', null, roleSign(r)), h('dd', null, words.roleMeans[r])])))));
+    // Explicit roles: on a narrow screen they are not laid out as a table.
+    const head = h('tr', { role: 'row' }, heads.map((x) => h('th', { role: 'columnheader', scope: 'col' }, x || h('span.vh', null, 'Actions'))));
+    root.replaceChildren(h('article.sheet.cluster', null,
+      clusterHead('nodes', [menu('More', clusterItems), this.add]),
+      card({ title: 'Nodes', says: this.says },
+        h('div.wide', { tabIndex: 0, role: 'region', aria: { label: 'Nodes' } }, h('table.plain.nodes.cards', { role: 'table' }, h('thead', { role: 'rowgroup' }, head), this.body)),
+        h('dl.roles', null, Object.keys(words.role).map((r) => h('div', null, h('dt', null, roleSign(r)), h('dd', null, words.roleMeans[r]))))),
+      h('div.two', null,
+        card({ title: 'Images on the nodes', says: 'Each node copies every image from the others.' }, this.held),
+        card({ title: 'Certificates', says: 'Each node renews its own 30 days before it expires.' }, this.expiry))));
   }
 
   get view() { return this.app.store.cluster; }
@@ -57,7 +72,7 @@ export class Page {
     members.forEach((/** @type {any} */ m, /** @type {number} */ i) => {
       const row = this.row(m.id);
       if (this.body.children[i] !== row.tr) this.body.insertBefore(row.tr, this.body.children[i] ?? null);
-      this.fill(row, m, why);
+      this.fill(row, m);
     });
     this.images(members);
     this.certificates(members);
@@ -73,7 +88,7 @@ export class Page {
     return row;
   }
 
-  fill(row, m, why) {
+  fill(row, m) {
     const [name, region, role, reached, behind, trip, clock, version, free, act] = row.cells;
     const now = this.app.store.now();
     const here = m.id === this.view.node;
@@ -92,44 +107,37 @@ export class Page {
     setText(clock, here || silent && !m.clock_off_seconds ? '' : `${m.clock_off_seconds < 0 ? '−' : '+'}${Math.abs(m.clock_off_seconds).toFixed(2)} s`);
     setText(version, m.version ?? '');
     setText(free, bytes(m.described?.free_bytes));
-    keep(act, [m.actions, m.leader, m.name, why], () => h('div.actions', null, m.actions.map((/** @type {string} */ a) => {
-      const label = words.action[a === 'transfer' && m.leader ? 'away' : a] ?? a;
-      return h('button.small', { type: 'button', disabled: Boolean(why), title: why, data: { act: a }, aria: { label: `${label} ${m.name}` }, onclick: () => this.ask(a, m) }, label);
-    })));
+    row.member = m;
+    keep(act, m.name, () => h('div.actions', null, menu('More', () => this.items(row.member), { small: true, name: `More for ${m.name}` })));
+  }
+
+  /** What can be done with a node now. @param {any} m */
+  items(m) {
+    const why = this.app.why('admin');
+    const changes = m.actions.filter((/** @type {string} */ act) => act !== 'remove').map((/** @type {string} */ act) => {
+      const word = act === 'transfer' && m.leader ? 'away' : act;
+      return { label: `${words.action[word] ?? act}…`, hint: hints[word], act, why, run: () => this.ask(act, m) };
+    });
+    return [...changes,
+      { label: 'Renew its certificate…', hint: 'Now, ahead of time', act: 'renew', why, run: () => this.ask('renew', m) },
+      rule,
+      m.actions.includes('remove') && { label: words.action.remove, hint: 'It leaves the cluster for good', act: 'remove', risky: true, why, run: () => this.ask('remove', m) }];
   }
 
   /** Which node holds how much of which image. @param {any[]} members */
   images(members) {
     const images = [...this.app.store.images.values()].sort((a, b) => a.name.localeCompare(b.name));
-    const part = (/** @type {any} */ m, /** @type {any} */ i) => m.described?.images?.[i.digest] ?? { have: 0, total: 0 };
-    keep(this.held, images.map((i) => [i.name, members.map((m) => [m.name, part(m, i)])]), () => images.length && members.length
+    keep(this.held, images.map((i) => [i.name, members.map((m) => [m.name, copyOn(m, i)])]), () => images.length && members.length
       ? h('table.plain', null, h('thead', null, h('tr', null, h('th', { scope: 'col' }, 'Image'), members.map((m) => h('th', { scope: 'col' }, m.name)))),
-        h('tbody', null, images.map((i) => h('tr', null, h('th', { scope: 'row' }, i.name), members.map((m) => h('td', null, holds(part(m, i))))))))
-      : h('p.soft', null, words.noImages));
+        h('tbody', null, images.map((i) => h('tr', null, h('th', { scope: 'row' }, i.name), members.map((m) => h('td', null, holds(copyOn(m, i))))))))
+      : h('p.soft', null, 'No images yet. ', h('a', { href: '#/images' }, 'Choose one from the catalogue'), '.'));
   }
 
   /** When each node's certificate expires, and the authority's. @param {any[]} members */
   certificates(members) {
     const ends = members.map((m) => [m.name, m.described?.certificate_expires]);
     ends.push(['Authority', members.map((m) => m.described?.authority_expires).find(Boolean)]);
-    keep(this.expiry, ends, () => h('dl.facts', null, ends.map(([name, end]) => [
-      h('dt', null, name), h('dd', null, end ? `valid until ${stamp(end, this.app.store.now())}` : 'not reported')])));
-  }
-
-  /** The command for one more node, with a token made now. */
-  async token() {
-    if (document.querySelector('dialog[open]')) return;
-    const inside = h('div', { aria: { live: 'polite' } }, h('p.soft', null, 'Creating a token…'));
-    show({ title: 'Add a node', cancel: 'Close', body: [inside] });
-    try {
-      const t = await api.token();
-      const command = h('pre', { tabIndex: 0 }, `lpmos up --join ${t.token} ${t.address}`);
-      inside.replaceChildren(h('p', null, 'Run this on the new node:'), command,
-        h('p', null, `The token admits one node and is valid until ${stamp(t.expires_at, this.app.store.now())}. The node is a standby until it has caught up, then becomes a voter if one is needed.`));
-      getSelection()?.selectAllChildren(command);
-    } catch (e) {
-      inside.replaceChildren(errorNote(e));
-    }
+    keep(this.expiry, ends, () => facts(ends.map(([name, end]) => [name, end ? `valid until ${stamp(end, this.app.store.now())}` : 'not reported'])));
   }
 
   /** Asks before it acts, and says what it means. @param {string} action @param {any} m */
@@ -141,6 +149,7 @@ export class Page {
       transfer: m.leader
         ? { title: `Should ${m.name} step down as leader?`, button: 'Step down', says: ['Another voter becomes the leader. Nothing is lost. Requests wait briefly during the handover.'], run: () => api.transfer('') }
         : { title: `Make ${m.name} the leader?`, button: `Make ${m.name} the leader`, says: ['It will record the cluster’s decisions. Nothing is lost. Requests wait briefly during the handover.'], run: () => api.transfer(m.id) },
+      renew: { title: `Renew the certificate of ${m.name}?`, button: 'Renew', says: ['The node keeps its key and its connections.'], run: () => call('POST', `/cluster/nodes/${encodeURIComponent(m.id)}/renew`) },
       remove: { title: `Remove ${m.name} from the cluster?`, button: `Remove ${m.name}`, danger: true, run: () => api.removeNode(m.id), says: [
         here && 'This node serves the page you are using. You will have to continue on another node.',
         `It gets no more updates. Machines on networks that only ${m.name} serves cannot netboot, and their running installs continue only if they can reach another node.`,
@@ -151,11 +160,17 @@ export class Page {
   }
 }
 
-/** How much of an image a node holds, with a bar while it is incomplete. @param {{have: number, total: number}} p */
-function holds(p) {
-  if (p.have === 0) return h('span.soft', null, words.none);
-  if (p.have >= p.total) return state('installed', words.chunks(p.have, p.total));
-  const fill = h('i');
-  fill.style.transform = `scaleX(${(p.have / p.total).toFixed(4)})`;
-  return h('span.part', { data: { phase: 'installing' } }, h('span.track', { aria: { hidden: 'true' } }, fill), words.chunks(p.have, p.total));
+function clusterItems() {
+  const trust = () => showHowTo('Trust this cluster on another host', [
+    ['On a node, this prints the fingerprint of the cluster’s certificate authority. On the other host, set LPMOS_AUTHORITY to it.', 'sudo lpmos node authority'],
+    ['This saves the certificate itself, for curl, Prometheus or a browser.', 'sudo lpmos node authority --pem > lpmos-ca.pem']]);
+  const introduce = () => showHowTo('Reconnect the nodes', [
+    ['Nodes find each other by themselves if they share an IPv4 network, or if one has kept its address.'],
+    [['Otherwise run this on the host of every node but one. In place of 10.0.0.1 write the new address of that one. ', manual('cluster#new-addresses')],
+      'sudo lpmos node introduce 10.0.0.1:4747']]);
+  return [
+    { label: 'Back up the cluster', hint: 'In the settings', href: '#/settings/backup' },
+    { label: 'Trust it on another host…', hint: 'Its certificate authority, for other programs', run: trust },
+    { label: 'Reconnect the nodes…', hint: 'After all of them got new addresses', run: introduce },
+  ];
 }

@@ -2,9 +2,13 @@
 // The certificates of erases: a page for all, also of forgotten machines, and a card for one machine.
 
 import { call } from './api.js';
+import { auditHead } from './audit/head.js';
 import { errorNote } from './dialogs.js';
 import { field, textInput } from './fields.js';
 import { h, keep, state } from './html.js';
+import { showHowTo } from './lib/howto.js';
+import { manual } from './lib/manual.js';
+import { empty } from './lib/page.js';
 import { reloadOn } from './reload.js';
 import { wideTable } from './sheet.js';
 import { plural, stamp } from './text.js';
@@ -49,8 +53,17 @@ export class CertificateCard {
   paint() {
     this.el.hidden = !this.#all.length;
     keep(this.el, this.#all, () => this.#all.length && h('section.card', null, h('h2', null, 'Certificates of erases'),
-      wideTable(['Ended', 'Result', 'Download'], this.#all.map((c) => [stamp(c.ended_at, this.app.store.now()), ...cells(c)]))));
+      wideTable(['Ended', 'Result', ''], this.#all.map((c) => [stamp(c.ended_at, this.app.store.now()), ...cells(c)]))));
   }
+}
+
+function showVerify() {
+  showHowTo('Verify a certificate', [
+    [['Download it as JSON. This checks its signature, and needs no node. ', manual('certificates#verify-one')], 'lpmos machine certificate verify web-1.json']]);
+}
+
+function showExport() {
+  showHowTo('Export all certificates', [['This saves each in a directory, as a page and as JSON.', 'lpmos machine certificate export certificates']]);
 }
 
 export class Page {
@@ -60,10 +73,12 @@ export class Page {
   constructor(root, app, word) {
     this.app = app;
     this.search = textInput({ type: 'search', value: word, maxLength: 300, oninput: () => this.loader.reload() });
-    this.card = h('section.card', { aria: { live: 'polite' } });
+    this.list = h('div', { aria: { live: 'polite' } });
     root.replaceChildren(h('article.sheet', null,
-      h('header', null, h('h1', null, 'Certificates of erases'), h('p.soft', null, 'They are signed by the cluster, and kept after a machine is forgotten.')),
-      h('div', { role: 'search' }, field('of', 'Machine or disk', this.search, 'A whole name, serial number, asset tag or MAC')), this.card));
+      auditHead('certificates', ['Each erase leaves a certificate that the cluster signs, and keeps after the machine is forgotten. ', manual('certificates')], [
+        h('button', { type: 'button', onclick: showVerify }, 'Verify…'), h('button', { type: 'button', onclick: showExport }, 'Export all…')]),
+      h('section.card', null,
+        h('div.certificate-search', { role: 'search' }, field('of', 'Machine or disk', this.search, 'A whole name, serial number, asset tag or MAC')), this.list)));
     this.loader = reloadOn(app.store, tellsOfOne, () => this.load());
     this.leave = this.loader.stop;
   }
@@ -72,9 +87,9 @@ export class Page {
     const word = this.search.value.trim();
     try {
       const list = await fetchList(word);
-      keep(this.card, [list, word], () => this.#table(list, word));
+      keep(this.list, [list, word], () => this.#table(list, word));
     } catch (e) {
-      keep(this.card, String(e), () => errorNote(e));
+      keep(this.list, String(e), () => errorNote(e));
     }
   }
 
@@ -83,8 +98,10 @@ export class Page {
     const machine = (/** @type {Summary} */ { machine: m, forgotten }) => h('div', null,
       forgotten ? [h('b', null, m.name), h('span.soft', null, ' forgotten')] : h('a', { href: `#/m/${m.id}` }, m.name), h('p.mono.soft', null, m.serial));
     const rows = certificates.map((c) => [machine(c), stamp(c.ended_at, this.app.store.now()), ...cells(c)]);
+    const none = word ? h('p.soft', null, `No certificate names “${word}”.`)
+      : empty('No machine has been erased yet', 'Choose Erase… on a machine. Its certificate appears here when the erase has ended.');
     return [
-      rows.length ? wideTable(['Machine', 'Ended', 'Result', 'Download'], rows) : h('p.soft', null, word ? `No certificate names “${word}”.` : 'No machine has been erased yet.'),
+      rows.length ? wideTable(['Machine', 'Ended', 'Result', ''], rows) : none,
       more && h('p.soft', null, `These are the newest ${rows.length}. Search for older ones.`),
       dropped && h('p.note', null, `${plural(dropped, 'certificate was', 'certificates were')} dropped, since the cluster keeps ${limit.toLocaleString('en')}.`)];
   }

@@ -50,14 +50,15 @@ export class NetworkForm {
     this.address = h('select', null, options([['', 'DHCP'], ['static', 'From its record']]));
     this.prefix = textInput({ inputMode: 'numeric', placeholder: 'from its record' });
     this.gateway = textInput({ placeholder: 'from its record' });
-    this.dns = textInput({ placeholder: 'automatic' });
+    this.dns = textInput();
+    this.dnsField = field('network.dns', 'DNS servers', this.dns, 'A static address brings none. These are for machines whose record has none.');
     this.yaml = textArea(9);
     this.form = h('fieldset.first', { aria: { label: 'Network' } },
-      field('network.cards', 'Network cards', this.cards, 'boot, a place (1, 2) or a MAC'),
+      field('network.cards', 'Network cards', this.cards, 'boot, a MAC, or places (1, 2) in the order of PCI addresses'),
       field('network.bond', 'Bond mode', this.bond, 'For two or more cards'),
       field('network.vlan', 'VLAN', this.vlan), field('network.static', 'Address', this.address),
       field('network.prefix', 'Prefix length', this.prefix), field('network.gateway', 'Gateway', this.gateway),
-      field('network.dns', 'DNS servers', this.dns));
+      this.dnsField);
     this.options = new OptionFields('network');
     this.furtherList = h('div.further');
     this.add = h('button.small', { type: 'button', onclick: () => this.#addNetwork() }, 'Add a network');
@@ -134,6 +135,8 @@ export class NetworkForm {
     this.form.disabled = this.rest.disabled = Boolean(this.yaml.value.trim());
     this.bond.disabled = (words(this.cards)?.length ?? 0) < fewestCards;
     this.prefix.disabled = this.gateway.disabled = !this.address.value;
+    this.dns.placeholder = this.address.value ? 'from its record, or none' : 'from DHCP';
+    this.dnsField.querySelector('.hint')?.toggleAttribute('hidden', !this.address.value);
     this.options.enable(value(this.bond), Boolean(this.address.value));
     for (const fields of this.further) fields.enable();
   }

@@ -1,16 +1,24 @@
 // @ts-check
 // The page of presets and their editor.
 
-import { api, Refused } from './api.js';
+import { api, call, Refused } from './api.js';
 import { ask, errorNote, show } from './dialogs.js';
 import { field, showError, textInput } from './fields.js';
 import { follow } from './follow.js';
-import { h, keep } from './html.js';
+import { h } from './html.js';
+import { manual } from './lib/manual.js';
+import { menu, rule } from './lib/menu.js';
+import { card, empty, pageHead } from './lib/page.js';
+import { redraw } from './lib/redraw.js';
 import { describeNetwork } from './network_form.js';
 import { SettingsForm } from './settings_form.js';
 import { presetUsers } from './settings_users.js';
+import { facts } from './sheet.js';
 import { describeData } from './storage_form.js';
+import { styles } from './styles.js';
 import { plural } from './text.js';
+
+await styles('presets/presets.css');
 
 /** @typedef {import('./settings_form.js').Preset} Preset */
 
@@ -21,13 +29,11 @@ export class Page {
   /** @param {HTMLElement} root @param {any} app */
   constructor(root, app) {
     this.app = app;
-    this.actions = h('div.actions');
+    this.add = h('button.primary', { type: 'button', disabled: true, onclick: () => edit(app, { name: '', default: !this.presets?.length }) }, 'New preset');
     this.wrong = h('div');
     this.list = h('div.presets');
-    root.replaceChildren(h('article.sheet.many', null,
-      h('header', null, h('h1', null, 'Presets'),
-        h('p.soft', null, 'A preset is a named set of install settings. The default one is used unless you choose another.'), this.actions),
-      this.wrong, this.list));
+    const says = ['A preset is a named set of install settings. The default one is used unless you choose another. ', manual('presets')];
+    root.replaceChildren(h('article.sheet.many', null, pageHead({ title: 'Presets', says, actions: this.add }), this.wrong, this.list));
     this.leave = follow(app.store, (f) => f.type.startsWith('preset'), () => this.load()).stop;
   }
 
@@ -44,41 +50,75 @@ export class Page {
   paint() {
     const { app, presets } = this, why = app.why();
     if (!presets) return;
-    keep(this.actions, why, () => [
-      h('button.primary', { type: 'button', disabled: Boolean(why), onclick: () => edit(app, { name: '', default: !this.presets?.length }) }, 'New preset'),
-      why && h('span.soft', null, why)]);
-    keep(this.list, [presets, why], () => (presets.length ? presets.map((p) => card(app, p))
-      : h('p.card.soft', null, 'No presets yet. Put your team’s SSH keys into one, and nobody has to paste them again.')));
+    this.add.disabled = Boolean(why);
+    this.add.title = why;
+    redraw(this.list, [presets, why, [...app.store.images.keys()], app.store.known], () => {
+      if (presets.length > 0) return presets.toSorted((a, b) => Number(Boolean(b.default)) - Number(Boolean(a.default))).map((p) => presetCard(app, p));
+      return h('section.card.none', null, empty('No presets yet', 'Put your team’s SSH keys into one, and nobody has to paste them again. It can also hold the image, host names, disks and network.'));
+    });
   }
 }
 
 /** @param {any} app @param {Preset} p */
-function card(app, p) {
-  const facts = [
-    ['Image', p.image ?? 'chosen at each install'],
-    ['SSH keys', p.ssh_keys?.map(keyName).join(', ') ?? (p.default ? h('span.warn', null, 'none') : 'those of the default preset')],
-    ['Host names', p.names ?? 'each machine’s name'],
-    ['Disk', p.disk ?? 'the smallest that fits'],
+function presetCard(app, p) {
+  const why = app.why();
+  const el = card({
+    title: [p.name, p.default && [' ', h('span.badge.default', null, 'default')]],
+    actions: [h('button.small', { type: 'button', disabled: Boolean(why), title: why, onclick: () => edit(app, p), aria: { label: `Edit ${p.name}` } }, 'Edit'),
+      menu('More', () => items(app, p), { small: true, name: `More for ${p.name}` })],
+  }, facts([
+    ['Image', imageOf(app.store, p)],
+    ['SSH keys', p.ssh_keys?.map((key) => [h('span.tag', null, keyName(key)), ' ']) ?? (p.default ? h('span.warn', null, 'none') : unset('those of the default preset'))],
+    ['Host names', p.names ?? unset('each machine’s name')],
+    ['Disk', p.disk ?? unset('the smallest that fits')],
     ['Mirror', p.mirror && 'the system is on two disks'],
     ['Data disks', p.data?.map((d) => h('p', null, describeData(d)))],
     ['Earlier data disks', p.old_data && (p.old_data === 'keep' ? 'kept' : 'erased')],
     ['Other disks', p.erase_others && `erased by method ${p.erase_others}`],
-    ['Network', describeNetwork(p)],
+    ['Network', describeNetwork(p).split('; ').map((network) => h('p', null, network))],
     ['User data', p.user_data && plural(p.user_data.trim().split('\n').length, 'line', 'lines')],
     ['Root partition', p.keep_root_size && 'same size as in the image'],
-  ].filter(([, value]) => value);
-  const button = (/** @type {string} */ label, /** @type {() => void} */ onclick) =>
-    h('button.small', { type: 'button', onclick, aria: { label: `${label} ${p.name}` } }, label);
-  return h('section.card', { data: { preset: p.name } },
-    h('h2', null, p.name, p.default && [' ', h('span.default-mark', null, 'default')]),
-    h('dl.facts', null, facts.map(([name, value]) => [h('dt', null, name), h('dd', null, value)])),
-    !app.why() && h('div.actions', null,
-      button('Edit', () => edit(app, p)),
-      button('Copy', () => edit(app, { ...p, name: '', default: false })),
-      button('Delete', () => ask('delete', {
-        title: `Delete the preset ${p.name}?`, button: 'Delete preset', run: () => api.removePreset(p.name),
-        says: ['Installs that were made from it keep their settings.', presetUsers(app.store, p.name), p.default && 'There will be no default until you choose one.'],
-      }))));
+  ]));
+  el.dataset.preset = p.name;
+  return el;
+}
+
+/** What applies where a preset says nothing. @param {string} words */
+const unset = (words) => h('span.soft', null, words);
+
+/** @param {any} store @param {Preset} p */
+function imageOf(store, { image }) {
+  if (!image) return unset('chosen at each install');
+  if (store.images.has(image)) return h('a', { href: `#/images/${encodeURIComponent(image)}` }, image);
+  return [image, store.known && [' ', h('span.warn', null, 'is missing: ', h('a', { href: '#/images' }, 'add it'), ', or choose another')]];
+}
+
+/** @param {any} app @param {Preset} p */
+function items(app, p) {
+  const why = app.why();
+  const remove = () => ask('delete', {
+    title: `Delete the preset ${p.name}?`, button: 'Delete preset', danger: true, run: () => api.removePreset(p.name),
+    says: ['Installs that were made from it keep their settings.', presetUsers(app.store, p.name), p.default && 'There will be no default until you choose one.'],
+  });
+  return [
+    { label: 'Copy…', hint: 'A new preset that starts with these settings', act: 'copy', why, run: () => edit(app, { ...p, name: '', default: false }) },
+    !p.default && { label: 'Make default…', hint: 'For installs that choose no preset', act: 'default', why, run: () => makeDefault(p.name) },
+    rule,
+    { label: 'Delete…', hint: 'Installs keep their settings', act: 'delete', risky: true, why, run: remove },
+  ];
+}
+
+/** @param {string} name */
+function makeDefault(name) {
+  ask('default', {
+    title: `Make ${name} the default preset?`, button: 'Make default',
+    says: 'Installs that choose no preset get its settings, and presets without SSH keys get its keys.',
+    async run() {
+      // PUT replaces, so it has to send what is stored now.
+      const stored = await call('GET', `/presets/${encodeURIComponent(name)}`);
+      await api.putPreset({ ...stored, default: true });
+    },
+  });
 }
 
 /** A key's comment, or else its end. @param {string} key */

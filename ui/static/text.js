@@ -51,7 +51,6 @@ export const text = {
     chunks: (have, total) => have >= total ? 'complete' : `${have.toLocaleString('en')} of ${plural(total, 'chunk', 'chunks')}`,
     none: 'none',
     noCluster: 'This node is not part of a cluster.',
-    noImages: 'No images yet.',
     odd: 'The cluster keeps an odd number of voters (1, 3 or 5), so another node may gain or lose its vote. With fewer than three candidates there is a single voter, and nothing can be changed while it is down.',
   },
   signIn: {
@@ -76,7 +75,7 @@ export const text = {
     agent: 'agent reported', task: 'task created', approved: 'approved', erasing: 'erasing', downloading: 'writing', installing: 'verifying', configuring: 'made bootable', written: 'written', erased: 'erased', failed: 'failed', up: 'came up',
     stalled: 'stalled', 'goes-on': 'resumed',
   },
-  activity: { title: 'Network activity', machine: 'Machine', address: 'Address', last: 'Last event', ago: 'Age', none: 'No machine has been seen on the network since this node started.', unknown: 'No agent has reported from it yet.' },
+  activity: { none: 'No machine has been seen on the network since this node started.', unknown: 'No agent has reported from it yet.' },
   paused: 'Updates paused',
   /** @param {number} n @param {number} bps bytes a second @param {number} erases of those n */
   working: (n, bps, erases = 0) => n === 0 ? '' : `${[n > erases && plural(n - erases, 'install', 'installs'), erases && plural(erases, 'erase', 'erases')].filter(Boolean).join(' and ')} running`
@@ -84,10 +83,6 @@ export const text = {
   newMachineName: (/** @type {string} */ mac) => `…${mac.slice(-9)} (not seen yet)`,
   empty: {
     loading: 'Loading…',
-    images: 'No images yet. Use a bootable disk image, just as its publisher ships it.',
-    imagesHow: 'Import one by name below, add your own, or on the node: lpmos image import FILE',
-    network: 'No requests since this node started.',
-    leases: 'No addresses are reserved or leased.',
     log: 'Nothing has happened yet.',
     audit: 'The audit is empty.',
     timeline: 'This node has seen no boot events from it since the node started.',

@@ -1,7 +1,7 @@
-// How far the import of an image is: a bar, and the same in words.
+// How far the import or the copying of an image is: a bar, and the same in words.
 
-import { h } from '../html.js';
-import { bytes } from '../text.js';
+import { h, state } from '../html.js';
+import { bytes, text } from '../text.js';
 
 export class Progress {
   /** @param {string} label for screen readers */
@@ -27,4 +27,13 @@ function inWords(read, total) {
   if (read === 0) return 'Starting…';
   if (total === 0) return `${bytes(read)} read`;
   return read < total ? `${bytes(read)} of ${bytes(total)}` : 'Checking and storing…';
+}
+
+/** How much of an image a node holds, with a bar while it is incomplete. @param {{have: number, total: number}} copy */
+export function holds({ have, total }) {
+  if (have === 0) return h('span.soft', null, text.cluster.none);
+  if (have >= total) return state('installed', text.cluster.chunks(have, total));
+  const fill = h('i');
+  fill.style.transform = `scaleX(${(have / total).toFixed(4)})`;
+  return h('span.part', { data: { phase: 'installing' } }, h('span.track', { aria: { hidden: 'true' } }, fill), text.cluster.chunks(have, total));
 }

@@ -1,0 +1,13 @@
+// The top that the audit shares with the certificates of erases.
+
+import { pageHead, tabs } from '../lib/page.js';
+import { styles } from '../styles.js';
+
+await styles('audit/audit.css');
+
+/** @param {'entries'|'certificates'} tab @param {any} says @param {any} actions */
+export function auditHead(tab, says, actions) {
+  const bar = tabs('Audit', [{ id: 'entries', label: 'Entries', href: '#/a' }, { id: 'certificates', label: 'Certificates of erases', href: '#/certificates' }]);
+  bar.mark(tab);
+  return [pageHead({ title: 'Audit', says, actions }), bar.el];
+}

@@ -1,0 +1,62 @@
+// The rows of the audit's table, and which entries share one. A row says when, who, what and which machine.
+
+import { h } from '../html.js';
+import { plural, stamp } from '../text.js';
+
+/**
+ * @typedef {{seq: number, at: string, what: string, kind?: string, by?: string, from?: string, machine?: string, task?: string, batch?: string}} Entry
+ * @typedef {{name: string, href: string}} Subject
+ */
+
+/** The ids with which the node ends a sentence. The group is the name that the machine had then. */
+const endingIDs = / \((?:machine ([^\s,]+)(?:, task \S+)?|batch \S+)\)$/;
+
+/**
+ * Puts power steps that follow each other into one group, and every other entry into its own. A step that failed is of another kind.
+ * @param {Entry[]} entries @returns {Entry[][]}
+ */
+export function foldPowerSteps(entries) {
+  /** @type {Entry[][]} */
+  const groups = [];
+  for (const entry of entries) {
+    const last = groups.at(-1);
+    if (entry.kind === 'power.switched' && last?.[0].kind === entry.kind) last.push(entry);
+    else groups.push([entry]);
+  }
+  return groups;
+}
+
+/** What an entry is about, with a link if it still exists. @param {any} store @param {Entry} e @returns {Subject} */
+export function subjectOf({ machines, tasks, batches }, e) {
+  const machine = machines.get(e.machine), task = tasks.get(e.task);
+  if (machine) return { name: machine.name, href: `#/m/${machine.id}` };
+  if (task && !e.machine) return { name: task.target_mac, href: `#/t/${task.id}` };
+  if (!e.machine && batches.has(e.batch)) return { name: 'Open the batch', href: `#/b/${e.batch}` };
+  return { name: endingIDs.exec(e.what)?.[1] ?? '', href: '' };
+}
+
+/** The sentence without its author and its ids, which have columns. @param {Entry} e */
+export function deed(e) {
+  const sentence = e.what.replace(endingIDs, '');
+  return e.by && sentence.startsWith(`${e.by} `) ? sentence.slice(e.by.length + 1) : sentence;
+}
+
+/** @param {Entry[]} steps newest first @returns {{words: string, machines: number}} */
+export function stepsSummary(steps) {
+  const machines = new Set(steps.map((e) => e.machine)).size;
+  const last = machines === 1 ? `, the last: ${deed(steps[0])}` : '';
+  return { words: plural(steps.length, 'power step', 'power steps') + last, machines };
+}
+
+/**
+ * @param {Entry} e @param {any} what @param {Subject|null} subject null without that column @param {number} now
+ * @returns {HTMLElement[]}
+ */
+export function cells(e, what, subject, now) {
+  return [
+    h('td.when', null, h('time', { title: e.at }, stamp(e.at, now))),
+    h('td.who', { title: e.from && `from ${e.from}` }, e.by ? h('b', null, e.by) : h('span.soft', null, 'automatic'), ' '),
+    h('td.what', { title: e.what }, what),
+    subject && h('td.subject', null, subject.href ? h('a', { href: subject.href }, subject.name) : subject.name),
+  ].filter(Boolean);
+}

@@ -1,0 +1,14 @@
+// The top that the Cluster page shares with the checks of this node.
+
+import { manual } from '../lib/manual.js';
+import { pageHead, tabs } from '../lib/page.js';
+import { styles } from '../styles.js';
+
+await styles('cluster/cluster.css');
+
+/** @param {'nodes'|'checks'} tab @param {any} actions */
+export function clusterHead(tab, actions) {
+  const bar = tabs('Cluster', [{ id: 'nodes', label: 'Nodes', href: '#/c' }, { id: 'checks', label: 'Check this node', href: '#/doctor' }]);
+  bar.mark(tab);
+  return [pageHead({ title: 'Cluster', says: ['Every node has all the data. With three, the cluster survives the loss of any one. ', manual('cluster')], actions }), bar.el];
+}

@@ -1,0 +1,54 @@
+// The dialog that shows the command for one more node.
+
+import { api } from '../api.js';
+import { errorNote, show } from '../dialogs.js';
+import { h } from '../html.js';
+import { command, quote } from '../lib/command.js';
+import { manual } from '../lib/manual.js';
+import { stamp } from '../text.js';
+
+/** @typedef {{token: string, address: string, expires_at: string}} Token */
+
+/** @param {string} address with a port */
+const isLoopback = (address) => /^(127\.[\d.]+|\[::1\]|localhost):\d+$/.test(address);
+
+/** @param {any} app */
+export async function addNode(app) {
+  if (document.querySelector('dialog[open]')) return;
+  const inside = h('div', { aria: { live: 'polite' } }, h('p.soft', null, 'Creating a token…'));
+  show({ title: 'Add a node', cancel: 'Close', body: [inside] });
+  try {
+    /** @type {Token} */
+    const token = await api.token();
+    const line = `lpmos up --join ${quote(token.token)} ${quote(token.address)}`;
+    const validity = `The token admits one node and is valid until ${stamp(token.expires_at, app.store.now())}.`;
+    inside.replaceChildren(...(isLoopback(token.address) ? fromLoopback(token, line, validity) : steps(line, validity)));
+    inside.querySelector('button')?.focus();
+  } catch (e) {
+    inside.replaceChildren(errorNote(e));
+  }
+}
+
+/** @param {string} line @param {string} validity */
+function steps(line, validity) {
+  return [
+    h('ol.join-steps', null,
+      h('li', null, manual('install', 'Install LPMOS'), ' on the new host, but do not set it up yet.'),
+      h('li', null, 'Run this there as root. The node gets a free name unless you have given it one.', command(line), h('p.soft', null, validity)),
+      h('li', null, 'To keep it running as a service, press Ctrl-C once it appears in the list of nodes, and run:', command('sudo lpmos setup'))),
+    h('p.soft', null, 'The node is a standby until it has caught up, then becomes a voter if one is needed. ', manual('cluster#add-a-node'))];
+}
+
+/** @param {Token} token @param {string} line @param {string} validity */
+function fromLoopback({ address }, line, validity) {
+  const ownPlace = '--config= --data-dir "$(mktemp -d)" --listen 127.0.0.1:0 --cluster-listen 127.0.0.1:0';
+  return [
+    h('p.note', null, h('b', null, 'No other host can join yet. '), `This node listens for other nodes on ${address}, which is a loopback address.`),
+    h('ol.join-steps', null,
+      h('li', null, 'Put this line into its configuration, /etc/lpmos/lpmos.yaml. In place of 10.0.0.1 write an address of this node that the new host can reach.',
+        command('cluster_listen: 10.0.0.1:4747')),
+      h('li', null, 'Restart the node. If it runs as a service:', command('sudo systemctl restart lpmos')),
+      h('li', null, 'Choose Add a node again. ', manual('cluster#add-a-node'))),
+    h('details', null, h('summary', null, 'Try a second node on the same host'),
+      h('p', null, 'It gets a temporary directory and free ports.'), command(`${line} ${ownPlace}`), h('p.soft', null, validity))];
+}

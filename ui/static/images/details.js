@@ -1,0 +1,82 @@
+// One image: what is on it, where it came from, and where its copies are.
+
+import { h } from '../html.js';
+import { command } from '../lib/command.js';
+import { manual } from '../lib/manual.js';
+import { menu } from '../lib/menu.js';
+import { card, empty, pageHead } from '../lib/page.js';
+import { redraw } from '../lib/redraw.js';
+import { facts, mono, wideTable } from '../sheet.js';
+import { bytes, stamp } from '../text.js';
+import { imageItems } from './actions.js';
+import { holds } from './progress.js';
+import { copyOn, firmware, noCopyNote, system, systemName } from './words.js';
+
+export class Details {
+  el = h('article.sheet.images');
+  #use = h('span');
+  #copies = h('div');
+
+  /** @param {any} app @param {string} name @param {import('./usage.js').Usage} usage */
+  constructor(app, name, usage) {
+    this.app = app;
+    this.name = name;
+    this.usage = usage;
+  }
+
+  paint() {
+    const { store } = this.app, image = store.images.get(this.name);
+    redraw(this.el, [image, store.known], () => store.known && (image ? this.#sections(image) : this.#missing()));
+    if (!image) return;
+    const members = store.cluster?.members ?? [];
+    redraw(this.#use, this.usage.of(image.name), () => this.usage.inWords(image.name));
+    redraw(this.#copies, members.map((/** @type {any} */ m) => [m.name, m.reachable, copyOn(m, image)]), () => [
+      noCopyNote(image, members),
+      facts(members.map((/** @type {any} */ m) => [m.name, [holds(copyOn(m, image)), !m.reachable && h('span.warn', null, ' unreachable')]]))]);
+  }
+
+  #missing() {
+    return [pageHead({ title: this.name, crumb: crumb() }),
+      h('section.card', null, empty('There is no such image', 'It may have been deleted.', h('a.button', { href: '#/images' }, 'Show all images')))];
+  }
+
+  /** @param {any} image */
+  #sections(image) {
+    const { origin } = image;
+    return [
+      pageHead({ title: image.name, crumb: crumb(), says: system(image), actions: menu('More', () => imageItems(this.app, image)) }),
+      h('div.two', null,
+        h('div.image-column', null,
+          card({ title: 'System', says: ['What the node found on the image when it was imported. ', manual('image-checks')] }, facts([...systemFacts(image), ['Used by', this.#use]])),
+          image.facts?.partitions?.length > 0 && card({ title: 'Partitions' }, partitions(image.facts))),
+        h('div.image-column', null,
+          card({ title: 'Source' }, facts([
+            ['From', image.source], ['Build', origin?.build], ['Verified', origin?.verified], ['Not verified', origin?.unverified],
+            ['Imported', stamp(image.created_at, this.app.store.now())], ['Digest', command(image.digest)]])),
+          card({ title: 'Copies', says: `The image is ${bytes(image.size_bytes)}. Each node stores it in ${bytes(image.stored_bytes)}.` }, this.#copies)))];
+  }
+}
+
+const crumb = () => h('a.crumb', { href: '#/images' }, '← Images');
+
+/** @param {any} image @returns {[string, any][]} */
+function systemFacts(image) {
+  const f = image.facts ?? {};
+  return [
+    ['Log in as', f.user ? h('b.mono', null, image.login) : image.login], ['Configured by', image.configured_by],
+    ['System', systemName(image)], ['Architecture', image.arch], ['Boots on', firmware(image)], ['Kernel', mono(f.kernel)],
+    ['Lacks drivers', f.lacks?.length && h('span.warn', null, f.lacks.join(', '))], ['Drivers not checked', f.unchecked],
+    ['Made for', image.sector_bytes && `disks with ${image.sector_bytes}-byte sectors`], ['Does not grow', f.fixed], ['No first-boot data', f.no_seed],
+    ['Mirror', image.mirror], ['Data tools', f.tools?.join(', ')],
+  ];
+}
+
+/** @param {any} f the facts of an image */
+function partitions(f) {
+  return wideTable(['Partition', 'Size', 'Holds', 'Mounted at'], f.partitions.map((/** @type {any} */ p) => {
+    const grows = p.number === f.root || p.number === f.var;
+    const mounts = (f.mounts ?? []).filter((/** @type {any} */ m) => m.partition === p.number).map((/** @type {any} */ m) => m.path);
+    return [[p.number, ' ', h('span.soft', null, p.fs_label || p.label)], [bytes(p.size_bytes), grows && h('span.soft', null, ', grows to fill the disk')],
+      p.filesystem || p.type, mono(mounts.join(', '))];
+  }));
+}

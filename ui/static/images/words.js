@@ -1,0 +1,44 @@
+// What the pages say about an image.
+
+import { h } from '../html.js';
+import { text } from '../text.js';
+
+/** @param {any} image */
+export function systemName(image) {
+  const parts = [image.os_type, image.os_version].filter(Boolean);
+  return image.facts?.os || (parts.join('-') === image.name ? '' : parts.join(' '));
+}
+
+/** Which firmware starts it, or "" if that is not known. @param {any} image */
+export function firmware({ facts }) {
+  if (!facts) return '';
+  return [facts.bios && 'BIOS', facts.uefi && 'UEFI'].filter(Boolean).join(' and ') || 'not bootable';
+}
+
+/** What an image installs, on which machines. @param {any} image */
+export function system(image) {
+  return [systemName(image), image.arch, firmware(image)].filter(Boolean).join(' · ');
+}
+
+/** How much of an image a node has. @param {any} member @param {any} image @returns {{have: number, total: number}} */
+export const copyOn = (member, image) => member.described?.images?.[image.digest] ?? { have: 0, total: 0 };
+
+/** Who holds an image: names, and how much of it where that is not all. @param {any} image @param {any[]} members */
+export function holders(image, members) {
+  const names = members.filter((m) => copyOn(m, image).have > 0).map((m) => {
+    const { have, total } = copyOn(m, image);
+    return (have >= total ? m.name : `${m.name} (${text.cluster.chunks(have, total)})`) + (m.reachable ? '' : ' is silent');
+  });
+  return [names.join(', '), noCopyNote(image, members)];
+}
+
+/** A warning if no install can get the image. @param {any} image @param {any[]} members */
+export function noCopyNote(image, members) {
+  const serves = (/** @type {any} */ m) => {
+    const { have, total } = copyOn(m, image);
+    return m.reachable && have > 0 && have >= total;
+  };
+  if (members.length === 0 || members.some(serves)) return null;
+  const silent = members.filter((m) => !m.reachable).map((m) => m.name).join(' and ');
+  return h('p.note.bad', null, `Installs are waiting: no reachable node has the whole image. ${silent ? `Start ${silent}, or add` : 'Add'} the same file again.`);
+}

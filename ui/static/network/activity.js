@@ -1,0 +1,91 @@
+// What happens on the networks that this node serves: who has asked, and each step of their boots.
+
+import { api } from '../api.js';
+import { errorNote } from '../dialogs.js';
+import { follow } from '../follow.js';
+import { h, keep } from '../html.js';
+import { linked, manual } from '../lib/manual.js';
+import { card } from '../lib/page.js';
+import { redraw } from '../lib/redraw.js';
+import { mono, stackingTable } from '../sheet.js';
+import { clock, span, text, when } from '../text.js';
+import { consoleLink, stalledSign } from '../timeline.js';
+import { served } from './served.js';
+
+export class Activity {
+  /** The answer to GET /network. @type {any} */ network = null;
+  /** @type {Map<string, any>} */ byMAC = new Map();
+  problem = h('div');
+  interfaces = h('div.network-cards');
+  clients = h('div.wide.tall', { tabIndex: 0, role: 'region', aria: { label: 'Machines that have asked' } });
+  events = h('ol.lines.macs', { tabIndex: 0, aria: { label: 'Boot events, newest first' } });
+  counters = h('dl.counters');
+
+  /** @param {any} app */
+  constructor(app) {
+    this.app = app;
+    this.clientsCard = card({ title: 'Machines that have asked', says: ['Those that have stalled come first. ', manual('not-booting', 'Why a machine does not boot')] }, this.clients);
+    this.eventsCard = card({ title: 'Boot events' }, this.events);
+    this.countersCard = h('details.card', null, h('summary', null, 'Packets since the node started'), this.counters);
+    this.clientsCard.hidden = this.eventsCard.hidden = this.countersCard.hidden = true;
+    this.el = h('div.network-cards', null, this.problem, this.interfaces, this.clientsCard, this.eventsCard, this.countersCard);
+    this.stop = follow(app.store, (frame) => frame.type === 'sighting', () => this.load()).stop;
+  }
+
+  async load() {
+    try {
+      this.network = await api.network();
+      this.byMAC = new Map([...this.app.store.machines.values()].flatMap((m) => (m.ids?.macs ?? []).map((/** @type {string} */ mac) => [mac, m])));
+      this.problem.replaceChildren();
+    } catch (e) {
+      this.problem.replaceChildren(errorNote(e));
+    }
+    this.app.dirty();
+  }
+
+  /** @param {boolean} tick a second has passed */
+  paint(tick) {
+    const { network, app } = this;
+    if (!network || (!tick && this.painted === network)) return;
+    this.painted = network;
+    const interfaces = network.interfaces ?? [], machines = network.machines ?? [], events = network.sightings ?? [];
+    const others = app.store.nodes.filter((/** @type {any} */ node) => node.id !== app.store.cluster?.node);
+    redraw(this.interfaces, [interfaces, others.map((/** @type {any} */ node) => [node.name, node.networks])], () => served(interfaces, others));
+
+    this.clientsCard.hidden = interfaces.length + machines.length === 0;
+    redraw(this.clients, machines, () => (machines.length ? this.clientTable(machines) : h('p.soft', null, text.activity.none)));
+    for (const age of this.clients.querySelectorAll('time')) age.textContent = span(app.store.now() - when(age.dateTime));
+
+    this.eventsCard.hidden = events.length === 0;
+    redraw(this.events, [events, this.byMAC.size], () => events.toSorted((/** @type {any} */ a, /** @type {any} */ b) => when(b.at) - when(a.at)).map((/** @type {any} */ e) =>
+      h('li', null, h('time', { title: e.at }, clock(e.at)), this.who(e.mac), h('span.kind', null, e.kind), h('span', null, e.text))));
+
+    const counters = Object.entries(network.counters ?? {}).sort();
+    this.countersCard.hidden = interfaces.length === 0 || counters.length === 0;
+    keep(this.counters, counters, () => counters.map(([name, n]) => h('div', null, h('dt.mono.soft', null, name), h('dd', null, Number(n).toLocaleString('en')))));
+  }
+
+  /** Recently seen and stalled clients, known or not. @param {any[]} all */
+  clientTable(all) {
+    const machines = all.toSorted((a, b) => Number(Boolean(b.stall)) - Number(Boolean(a.stall)));
+    const table = stackingTable(['Machine', 'Address', 'Last event', 'Age'], machines.map((m) => [
+      m.machine_id ? h('a', { href: `#/m/${m.machine_id}`, title: m.mac }, m.name) : h('a.mono', { href: `#/w/${m.mac}` }, m.mac),
+      mono(m.address), this.lastEvent(m), h('time.age', { dateTime: m.at })]));
+    machines.forEach((m, i) => { table.tBodies[0].rows[i].dataset.mac = m.mac; });
+    return table;
+  }
+
+  /** @param {any} client */
+  lastEvent({ stall, text: said, node, machine_id: id }) {
+    const seenBy = node && h('span.soft', null, ` (${node})`);
+    if (!stall) return [said, seenBy];
+    return [h('p', null, stalledSign(), ' ', stall.text, seenBy),
+      h('p.soft', null, `${text.whatToDo}: `, linked(stall.hint ?? ''), ' ', consoleLink(this.app, this.app.store.machines.get(id)))];
+  }
+
+  /** The machine's name where it is known, else its MAC. @param {string} mac */
+  who(mac) {
+    const m = this.byMAC.get(mac);
+    return m ? h('a', { href: `#/m/${m.id}`, title: mac }, m.name) : h('span.mono', null, mac);
+  }
+}

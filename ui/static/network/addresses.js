@@ -1,0 +1,91 @@
+// Who has which address: what all nodes know, and what this one has leased.
+
+import { call } from '../api.js';
+import { ask, errorNote } from '../dialogs.js';
+import { textInput } from '../fields.js';
+import { follow } from '../follow.js';
+import { h } from '../html.js';
+import { showHowTo } from '../lib/howto.js';
+import { card, empty } from '../lib/page.js';
+import { redraw } from '../lib/redraw.js';
+import { mono, wideTable } from '../sheet.js';
+import { plural, stamp } from '../text.js';
+
+/** @typedef {{address: string, state: string, mac?: string, machine_id?: string, machine?: string, until?: string, why?: string}} Lease */
+
+const mostRows = 200;
+/** @type {Record<string, string>} */
+const states = { kept: 'assigned', lent: 'leased', ended: 'expired', resting: 'on hold' };
+
+export class Addresses {
+  /** @type {Lease[]|null} */ leases = null;
+  /** Counts the answers, so that a paint need not compare thousands of leases. */
+  loads = 0;
+  problem = h('div');
+  rows = h('div');
+
+  /** @param {any} app */
+  constructor(app) {
+    this.app = app;
+    this.search = textInput({ type: 'search', placeholder: 'Address, name or MAC', aria: { label: 'Search the addresses' }, oninput: () => this.paint() });
+    this.expired = h('input', { type: 'checkbox', onchange: () => this.follower.again() });
+    this.el = card({
+      title: 'Addresses in use', says: 'Every node knows the assigned addresses. A lease is known only to the node that gave it.',
+      actions: h('button.small', { type: 'button', onclick: showExport }, 'Export…'),
+    }, h('div.actions.address-filter', null, this.search, h('label.check', null, this.expired, 'Show expired leases')), this.problem, this.rows);
+    this.follower = follow(app.store, (frame) => frame.type === 'sighting' || frame.type.startsWith('machine'), () => this.load());
+    this.stop = this.follower.stop;
+  }
+
+  async load() {
+    try {
+      this.leases = (await call('GET', `/leases?all=${this.expired.checked}`)).leases ?? [];
+      this.loads++;
+      this.problem.replaceChildren();
+    } catch (e) {
+      this.problem.replaceChildren(errorNote(e));
+    }
+    this.app.dirty();
+  }
+
+  paint() {
+    const word = this.search.value.trim().toLowerCase(), why = this.app.why();
+    const state = JSON.stringify([this.loads, word, why]);
+    if (!this.leases || state === this.painted) return;
+    this.painted = state;
+    const found = this.leases.filter((l) => `${l.address} ${l.machine ?? ''} ${l.mac ?? ''}`.toLowerCase().includes(word));
+    const shown = found.slice(0, mostRows);
+    redraw(this.rows, [shown, found.length, word, why], () => {
+      if (found.length === 0 && word) return h('p.soft', null, 'No address matches.');
+      if (found.length === 0) return empty('No addresses are in use', 'They appear here when a machine’s record has one, or when this node leases one.');
+      return [wideTable(['Address', 'State', 'Machine', 'MAC', 'Until', ''], shown.map((lease) => this.cells(lease, why))),
+        found.length > shown.length && h('p.soft', null, `These are the first ${mostRows} of ${plural(found.length, 'address', 'addresses')}. Search for the others.`)];
+    });
+  }
+
+  /** @param {Lease} lease @param {string} why nothing can be changed */
+  cells(lease, why) {
+    const releasable = lease.state === 'lent' || lease.state === 'resting';
+    return [mono(lease.address),
+      [h(lease.state === 'resting' ? 'span.badge.warn' : 'span.badge', null, states[lease.state] ?? lease.state), lease.why && [' ', h('span.soft', null, lease.why)]],
+      lease.machine_id && h('a', { href: `#/m/${lease.machine_id}` }, lease.machine), mono(lease.mac), stamp(lease.until, this.app.store.now()),
+      releasable && h('div.actions', null,
+        h('button.small', { type: 'button', disabled: Boolean(why), title: why, aria: { label: `Release ${lease.address}` }, onclick: () => this.release(lease) }, 'Release…'))];
+  }
+
+  /** @param {Lease} lease */
+  release({ address }) {
+    ask('release', {
+      title: `Release ${address}?`, button: 'Release', danger: true,
+      says: 'Another machine can then get it. The one that has it is not told and may keep using it, so release only an address that is no longer in use.',
+      run: () => call('POST', `/leases/${encodeURIComponent(address)}/release`), done: () => this.follower.again(),
+    });
+  }
+}
+
+function showExport() {
+  showHowTo('Export the addresses', [
+    ['For a spreadsheet:', 'lpmos lease export > addresses.csv'],
+    ['For dnsmasq:', 'lpmos lease export --format dnsmasq > hosts.dhcp'],
+    ['For ISC dhcpd:', 'lpmos lease export --format isc > hosts.conf']]);
+}
