@@ -272,7 +272,7 @@ describe('many machines', { concurrency: 2 }, () => {
       zone.dispatchEvent(new DragEvent('drop', { dataTransfer, bubbles: true }));
     }, list.replace('<b>owner</b>', 'budget'));
     await page.getByLabel('as labels: budget').check();
-    await sees(page, '.host-rows tbody tr:first-child', /^4web-3refusedColumn mac/);
+    await sees(page, '.host-rows tbody:first-of-type tr', /^4web-3refusedColumn mac/);
     await page.waitForSelector('[data-confirm=import]:enabled');
     await inspect(page, 'import');
     assert.deepEqual((await node.api('machines')).machines, []);
@@ -316,7 +316,8 @@ describe('many machines', { concurrency: 2 }, () => {
     await sees(page, '[data-preset=web]', 'team@example.org');
     assert.deepEqual((await node.api('presets/web')).network, { cards: ['1', '2'], bond: 'active-backup', vlan: 10 });
     await inspect(page, 'presets');
-    await page.getByLabel('Copy web').click();
+    await page.getByLabel('More for web').click();
+    await page.click('.menu [data-act=copy]');
     await page.fill('#f-name', 'web');
     await page.keyboard.press('Enter');
     await sees(page, '#w-name', 'already');

@@ -63,7 +63,7 @@ async function discover() {
   await looksRight('hosts');
   await next();
   await sees('dialog [data-confirm]', 'Store 4 BMCs and 3 new machines');
-  await sees('dialog td', 'new: ser-1');
+  await sees('dialog td', 'new ser-1');
   await sees('dialog td', /^known-3$/);
   await sees('dialog td', '<b>R4</b>');
   await sees('dialog td', 'refused the user or password');
@@ -88,7 +88,7 @@ try {
   await page.goto(link);
   await page.waitForSelector('body[data-link=live]', { state: 'attached' });
   await page.evaluate(await readFile(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8'));
-  await page.evaluate('location.hash = "#/network"');
+  await page.evaluate('location.hash = "#/network/bmcs"');
   await discover();
   await discoverAgainAndCancel();
   assert.deepEqual(errors, []);

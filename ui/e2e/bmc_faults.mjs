@@ -56,7 +56,7 @@ async function looksRight(name) {
 }
 
 async function setUp() {
-  await go('#/network');
+  await go('#/network/bmcs');
   await page.click('text=Add a BMC network…');
   await page.fill('#f-network', '127.0.0.1/32');
   await page.fill('#f-user', 'root');

@@ -16,14 +16,15 @@ test('a click imports a system, says what was verified, and replaces it only aft
   const page = await browser.newPage();
   await page.goto(`${node.url}#/images`);
   await page.waitForSelector('body[data-link=live]', { state: 'attached' });
-  await page.waitForSelector('#catalog table');
+  await page.waitForSelector('#catalog li');
   assert.equal(await node.run('publishers-asked'), 0);
 
-  await page.click('[aria-label="Import amd64: talos"]');
+  await page.click('[aria-label="Import talos"]');
   await page.waitForSelector('#catalog [role=status] :text("no signature and no digest were checked")');
-  await page.click('[aria-label="Build v1.0 of talos"]');
-  assert.match(await page.innerText('dialog'), /only that it came over HTTPS/);
-  await page.keyboard.press('Escape');
+  await page.click('a[href="#/images/talos"]');
+  await page.waitForSelector('dd:has-text("only that it came over HTTPS")');
+  await page.click('.crumb');
+  await page.click('#catalog button:text-is("arm64")');
 
   // The socket tells of the failure, and so does the answer, which is held back here. It is shown once.
   await page.route('**/catalog/import', async (route) => {
@@ -31,11 +32,13 @@ test('a click imports a system, says what was verified, and replaces it only aft
     await page.waitForSelector('.note.bad:has-text("signature")');
     await route.fulfill({ response });
   }, { times: 1 });
-  await page.click('[aria-label="Import arm64: flatcar-arm64"]');
+  await page.click('[aria-label="Import flatcar-arm64"]');
   await page.waitForSelector('#catalog [role=alert]:has-text("the signature of the image is wrong")');
   assert.equal(await page.locator('.note.bad:has-text("signature")').count(), 1);
 
   await node.run('publish');
+  await page.click('#catalog button:text-is("amd64")');
+  await page.click('#page .page-head .opens-menu');
   await page.click('text=Check for newer builds');
   await page.waitForSelector('text=A newer build exists of talos.');
   await page.evaluate(axe);
@@ -48,7 +51,7 @@ test('a click imports a system, says what was verified, and replaces it only aft
 
   await page.click('[aria-label="Update talos"]');
   await page.click('dialog [data-confirm]');
-  await page.waitForSelector('#catalog td:has-text("v1.1, the newest")');
+  await page.waitForSelector('#catalog [data-entry=talos]:has-text("v1.1, the newest")');
   const { images } = await node.api('images');
   assert.deepEqual(images.filter((/** @type {any} */ i) => i.origin).map((/** @type {any} */ i) => [i.name, i.origin.build]), [['talos', 'v1.1']]);
 });

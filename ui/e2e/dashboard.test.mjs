@@ -396,6 +396,11 @@ test('1,000 machines at 10 updates a second stay small and fresh', async (t) => 
 });
 
 const nodeRow = (id) => `tr[data-node="${id}"]`;
+/** Chooses from a node's menu. */
+async function onNode(page, id, act) {
+  await page.click(`${nodeRow(id)} button`);
+  await page.click(`.menu [data-act=${act}]`);
+}
 
 test('the cluster shows who leads, who is silent and who holds what', async (t) => {
   const { node, page } = await visit(t, { hash: '#/c' });
@@ -408,10 +413,10 @@ test('the cluster shows who leads, who is silent and who holds what', async (t) 
   assert.equal(await page.getAttribute(`${nodeRow('n-2')} a`, 'href'), 'http://10.77.2.1:8080');
   assert.ok((await page.textContent('#page')).includes('31 of 86 chunks'), 'what n3 has of an image so far');
   // Figures move while the focus stays on a button of their row.
-  await page.focus(`${nodeRow('n-2')} [data-act=demote]`);
+  await page.focus(`${nodeRow('n-2')} button`);
   await node.changeMembers((members) => Object.assign(members[1], { lag: 17, round_trip_ms: 3.2 }));
   await page.waitForFunction((r) => document.querySelector(r).textContent.includes('17 entries'), nodeRow('n-2'));
-  assert.equal(await page.evaluate(() => document.activeElement.dataset.act), 'demote');
+  assert.equal(await page.evaluate(() => document.activeElement.ariaLabel), 'More for n2');
   await node.run('peer-down');
   await page.waitForSelector(`${nodeRow('n-3')} [data-phase=lost]`);
   const silent = await says('n-3');
@@ -423,38 +428,39 @@ test('the cluster shows who leads, who is silent and who holds what', async (t) 
 
 test('the cluster is changed after a question, by the event', async (t) => {
   const { node, page } = await visit(t, { hash: '#/c' });
-  await page.click(`${nodeRow('n-3')} [data-act=demote]`);
+  await onNode(page, 'n-3', 'demote');
   assert.ok((await page.textContent('dialog')).includes('keeps an odd number of voters'));
   await page.click('dialog [data-confirm=demote]');
   await page.waitForSelector(`${nodeRow('n-3')} [data-role=standby]`);
-  await page.click(`${nodeRow('n-3')} [data-act=promote]`);
+  await onNode(page, 'n-3', 'promote');
   await page.click('dialog [data-confirm=promote]');
   await page.waitForSelector(`${nodeRow('n-3')} [data-role=voter]`);
-  await page.click(`${nodeRow('n-2')} [data-act=transfer]`);
+  await onNode(page, 'n-2', 'transfer');
   await page.click('dialog [data-confirm=transfer]');
   await page.waitForSelector(`${nodeRow('n-2')} [data-role=leader]`);
-  await page.click(`${nodeRow('n-3')} [data-act=remove]`);
+  await onNode(page, 'n-3', 'remove');
   assert.ok((await page.textContent('dialog')).includes('with an empty data directory'));
   await page.click('dialog [data-confirm=remove]');
   await page.waitForSelector(nodeRow('n-3'), { state: 'detached' });
   // A refusal shows the node's message, and the dialog stays open.
-  await page.click(`${nodeRow('n-2')} [data-act=remove]`);
+  await onNode(page, 'n-2', 'remove');
   await node.changeMembers((members) => { members[0].voter = false; });
   await page.click('dialog [data-confirm=remove]');
   await page.waitForSelector('dialog [role=alert]:has-text("is the last voter"):has-text("promote another node first")');
   await page.keyboard.press('Escape');
   await page.click('text=Add a node');
-  await page.waitForSelector('dialog pre:text-is("lpmos up --join lpmos-join-0001 10.77.1.1:4747")');
+  await page.waitForSelector('dialog code:text-is("lpmos up --join lpmos-join-0001 10.77.1.1:4747")');
+  await page.keyboard.press('Enter'); // on Copy
   assert.equal(await page.evaluate(() => String(getSelection())), 'lpmos up --join lpmos-join-0001 10.77.1.1:4747', 'it only has to be copied');
   await page.keyboard.press('Escape');
   await page.keyboard.press('g');
   await page.keyboard.press('a');
-  await page.waitForSelector('.deeds li >> nth=0 >> text=join token j-1');
+  await page.waitForSelector('.deeds tbody tr >> nth=0 >> text=join token j-1');
   assert.match(await page.textContent('.deeds'), /anna removed node n3/);
-  const before = await page.$$eval('.deeds li', (l) => l.length);
+  const before = await page.$$eval('.deeds tbody tr', (l) => l.length);
   await node.api('tasks/t-4/cancel', {});
-  await page.waitForSelector('.deeds li >> nth=0 >> a[href="#/m/m-4"]');
-  assert.equal(await page.$$eval('.deeds li', (l) => l.length), before + 1);
+  await page.waitForSelector('.deeds tbody tr >> nth=0 >> a[href="#/m/m-4"]');
+  assert.equal(await page.$$eval('.deeds tbody tr', (l) => l.length), before + 1);
 });
 
 test('a node that is cut off says what it cannot do, on every page', async (t) => {
@@ -476,11 +482,14 @@ test('a node that is cut off says what it cannot do, on every page', async (t) =
   await page.keyboard.press('a');
   assert.equal(await page.$('dialog[open]'), null, 'nor by a key');
   const base = page.url().split('#')[0];
-  for (const [hash, button] of [[`#/m/${id}`, '#page [data-act=approve]'], ['#/images', '#page button.primary'], ['#/c', `${nodeRow('n-2')} [data-act=remove]`], ['#/a', '#new-task']]) {
+  for (const [hash, button] of [[`#/m/${id}`, '#page [data-act=approve]'], ['#/images', '#add-image'], ['#/c', '#page button.primary'], ['#/a', '#new-task']]) {
     await page.goto(base + hash);
     await off(button);
     assert.ok(await page.isVisible('#banner'), hash);
   }
+  await page.goto(`${base}#/c`);
+  await page.click(`${nodeRow('n-2')} button`);
+  await page.waitForSelector(`.menu [data-act=remove]:disabled:has-text("${why}")`);
   await node.run('status', { status: healthy });
   await page.waitForSelector('#banner', { state: 'hidden' });
   await page.waitForSelector('#new-task:enabled');
@@ -526,7 +535,7 @@ for (const scheme of ['light', 'dark']) {
     await page.waitForSelector('tr[data-key]');
     await check('fleet');
     const base = page.url().split('#')[0];
-    for (const [hash, ready] of [[`#/m/${machineIn.waiting}/disks`, '.disk'], [`#/m/${machineIn.installing}`, '.way .track'], [`#/m/${machineIn.failed}`, '.note.bad'], ['#/images', '#page tbody'], ['#/network', '.lines li'], ['#/doctor', '.checks li'], ['#/c', `${nodeRow('n-3')} button`], ['#/a', '.lines li']]) {
+    for (const [hash, ready] of [[`#/m/${machineIn.waiting}/disks`, '.disk'], [`#/m/${machineIn.installing}`, '.way .track'], [`#/m/${machineIn.failed}`, '.note.bad'], ['#/images', '#page tbody'], ['#/network', '.lines li'], ['#/doctor', '.checks li'], ['#/c', `${nodeRow('n-3')} button`], ['#/a', '.deeds td']]) {
       await page.goto(base + hash);
       await page.waitForSelector(ready);
       await check(hash);
@@ -559,7 +568,8 @@ for (const scheme of ['light', 'dark']) {
     await check('cut off');
     await node.run('status', { status: healthy });
     await page.goto(`${base}#/c`);
-    await page.click(`${nodeRow('n-3')} [data-act=remove]:enabled`);
+    await page.waitForSelector('#page button.primary:enabled');
+    await onNode(page, 'n-3', 'remove');
     await page.waitForSelector('dialog[open]');
     await check('removing a node');
     await page.keyboard.press('Escape');
@@ -600,7 +610,7 @@ test('the doctor names the cause and the fix, in words and not by colour', async
   await page.click('text=Check this node');
   await page.waitForSelector('.checks li');
   assert.match(await page.textContent('.note.bad'), /The cause: eno2 link: no carrier/);
-  assert.deepEqual(await page.$$eval('.checks .kind', (all) => all.map((e) => e.textContent)), ['✔ ok', '! warning', '✘ failed', '- skipped']);
+  assert.deepEqual(await page.$$eval('.checks .badge', (all) => all.map((e) => e.textContent)), ['✔ ok', '! warning', '✘ failed', '- skipped']);
   assert.match(await page.textContent('.checks li:nth-child(2)'), /Fix: sudo timedatectl/);
   await page.setViewportSize({ width: 320, height: 640 });
   assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), 'nothing runs off the side at 320 pixels');

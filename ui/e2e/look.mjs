@@ -44,7 +44,7 @@ const shots = {
   create: { scheme: 'dark', then: async (p) => { await p.click('#new-task'); await p.waitForSelector('dialog[open]'); } },
   'install-320': { width: 320, height: 640, then: async (p) => { await p.fill('#q', 'state:discovered'); await p.waitForTimeout(300); await p.click('tr[data-key] button'); await p.waitForTimeout(500); } },
   cluster: { hash: '#/c' }, 'cluster-dark': { hash: '#/c', scheme: 'dark', then: silent }, 'cluster-cut-off': { hash: '#/c', then: cutOff }, 'cluster-320': { hash: '#/c', width: 320, height: 900, then: silent },
-  'fleet-cut-off': { then: cutOff }, 'fleet-cut-off-320': { width: 320, height: 640, then: cutOff }, 'cluster-remove': { hash: '#/c', then: (p) => p.click('[data-node=n-3] [data-act=remove]') }, 'cluster-add': { hash: '#/c', scheme: 'dark', then: (p) => p.click('text=Add a node') },
+  'fleet-cut-off': { then: cutOff }, 'fleet-cut-off-320': { width: 320, height: 640, then: cutOff }, 'cluster-remove': { hash: '#/c', then: async (p) => { await p.click('[data-node=n-3] button'); await p.click('.menu [data-act=remove]'); } }, 'cluster-add': { hash: '#/c', scheme: 'dark', then: (p) => p.click('text=Add a node') },
   elsewhere: { then: async (p, n) => { await n.run('offline'); await p.waitForSelector('#banner:not([hidden])'); } },
   audit: { hash: '#/a' }, 'audit-320': { hash: '#/a', width: 320, height: 640 },
   'stalled-fleet': { then: stalls }, 'stalled-fleet-dark': { scheme: 'dark', then: stalls }, 'stalled-fleet-320': { width: 320, height: 640, then: stalls },

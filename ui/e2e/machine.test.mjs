@@ -312,29 +312,29 @@ test('the audit folds a batch, filters, and goes back in time', async () => {
   await page.waitForSelector(`dd a[href="#/b/${batch.id}"]`);
   await tab('history');
   await page.click('text=Show older entries');
-  await sees('.deeds li', 'tiny');
-  assert.equal(await page.locator('.deeds li').count(), (await node.api('audit?machine=m-8')).audit.length);
+  await sees('.deeds tbody tr', 'tiny');
+  assert.equal(await page.locator('.deeds tbody tr').count(), (await node.api('audit?machine=m-8')).audit.length);
 
   await go('#/a?by=anna');
-  const fold = page.locator('.deeds summary'), nine = '.deeds a[href="#/m/m-9"]';
+  const fold = page.locator('.deeds .unfold'), nine = '.deeds a[href="#/m/m-9"]';
   await fold.waitFor(); // fails if there are several
   assert.equal(await page.$(nine), null);
   await fold.click();
   await page.waitForSelector(nine);
   await node.api('machines/m-10/protect', {});
-  await sees('.deeds li', 'lab-10');
+  await sees('.deeds tbody tr', 'lab-10');
   assert.ok(await page.isVisible(nine), 'a new entry leaves the batch open');
   await looksRight('audit');
   await fill('machine', 'lab-8');
   await fill('q', 'r11');
-  await page.waitForFunction(() => location.hash === '#/a?by=anna&machine=lab-8&q=r11' && document.querySelectorAll('.deeds li').length === 1);
+  await page.waitForFunction(() => location.hash === '#/a?by=anna&machine=lab-8&q=r11' && document.querySelectorAll('.deeds tbody tr').length === 1);
   await go('#/a');
   await page.selectOption('#f-kind', 'protection');
-  await page.waitForFunction(() => location.hash === '#/a?kind=protection' && !document.querySelector('.deeds summary'));
-  await sees('.deeds li', 'protected machine lab-10');
+  await page.waitForFunction(() => location.hash === '#/a?kind=protection' && !document.querySelector('.deeds .unfold'));
+  await sees('.deeds tbody tr', 'protected machine lab-10');
   await fill('until', '2001-01-01');
   await sees('.audit-list', 'No entry matches.');
-  await page.waitForFunction(() => !document.querySelector('.deeds li'));
+  await page.waitForFunction(() => !document.querySelector('.deeds tbody tr'));
   const [download] = await Promise.all([page.waitForEvent('download'), page.click('text=Export all')]);
   assert.match(download.suggestedFilename(), /audit\.ndjson$/);
 });
@@ -342,6 +342,9 @@ test('the audit folds a batch, filters, and goes back in time', async () => {
 test('the network fits a phone', async () => {
   await node.stallTwo();
   await go('#/network');
+  await sees('td', 'stalled');
+  await looksRight('activity');
+  await go('#/network/addresses');
   await sees('td', '10.77.0.50');
   await looksRight('network');
 });

@@ -75,8 +75,8 @@ const title = (c) => (c.of ? `${c.of} ${c.id}` : c.id);
 /** A fix is one command, or else advice in words. @param {Check} c */
 function fix(c) {
   if (!c.fix || c.verdict === 'ok') return null;
-  const isCommand = /^(sudo|lpmos) /.test(c.fix) && !/[,;] | \(| or /.test(c.fix);
-  return h('div', null, h('span.soft', null, 'Fix: '), isCommand ? command(c.fix) : linked(c.fix));
+  const isCommand = /^(sudo|lpmos|ip|ls|df|diff|openssl|journalctl) /.test(c.fix) && !/[,;] | \(| (or|asks|prints|shows|says) /.test(c.fix);
+  return h('div.fix', null, h('span.soft', null, 'Fix: '), isCommand ? command(c.fix) : h('span', null, linked(c.fix)));
 }
 
 /** @param {Check} c @param {number} _index @param {Check[]} all */

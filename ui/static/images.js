@@ -8,7 +8,7 @@ import { Details } from './images/details.js';
 import { open as addImage } from './images/import.js';
 import { Imports } from './images/imports.js';
 import { Usage } from './images/usage.js';
-import { holders, system } from './images/words.js';
+import { holders, isFresh, system } from './images/words.js';
 import { showHowTo } from './lib/howto.js';
 import { manual } from './lib/manual.js';
 import { menu } from './lib/menu.js';
@@ -42,7 +42,7 @@ class AllImages {
     this.imports = new Imports(app);
     this.catalog = new Catalog(app, this.imports, () => app.dirty());
     this.add = h('button', { type: 'button', id: 'add-image', onclick: () => addImage(app) }, 'Add your own image…');
-    this.list = h('div');
+    this.list = h('div.stored-images');
     this.stored = card({ title: 'Your images' }, this.list);
     this.stored.hidden = true;
     this.el = h('article.sheet.images', null,
@@ -70,7 +70,8 @@ class AllImages {
     this.stored.hidden = images.length === 0;
     const members = app.store.cluster?.members ?? [];
     const copies = members.map((/** @type {any} */ m) => [m.name, m.described?.images, m.reachable]);
-    redraw(this.list, [images, copies, images.map((image) => usage.of(image.name))], () => images.length > 0 && this.table(images, members));
+    const uses = images.map((image) => [usage.of(image.name), isFresh(image, app.store.now())]);
+    redraw(this.list, [images, copies, uses], () => images.length > 0 && this.table(images, members));
     this.catalog.paint();
     this.imports.paint((run) => !this.catalog.tellsOf(run));
   }
@@ -81,7 +82,7 @@ class AllImages {
     return wideTable(['Image', 'Log in as', 'Size', 'Used by', 'On nodes', 'Added', ''], images.map((image) => [
       [h('a.image-name', { href: `#/images/${encodeURIComponent(image.name)}` }, image.name), h('p.soft', null, system(image))],
       image.facts?.user ? h('span.mono', null, image.login) : image.login,
-      h('span.unbroken', null, bytes(image.size_bytes)), this.usage.inWords(image.name), holders(image, members),
+      h('span.unbroken', null, bytes(image.size_bytes)), this.usage.inWords(image.name), holders(image, members, app.store.now()),
       h('span.soft.unbroken', null, stamp(image.created_at, app.store.now())),
       h('div.actions', null, menu('More', () => imageItems(app, image), { small: true, name: `More for ${image.name}` }))]));
   }

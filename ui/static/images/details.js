@@ -10,7 +10,7 @@ import { facts, mono, wideTable } from '../sheet.js';
 import { bytes, stamp } from '../text.js';
 import { imageItems } from './actions.js';
 import { holds } from './progress.js';
-import { copyOn, firmware, noCopyNote, system, systemName } from './words.js';
+import { copyOn, firmware, isFresh, noCopyNote, system, systemName } from './words.js';
 
 export class Details {
   el = h('article.sheet.images');
@@ -28,10 +28,10 @@ export class Details {
     const { store } = this.app, image = store.images.get(this.name);
     redraw(this.el, [image, store.known], () => store.known && (image ? this.#sections(image) : this.#missing()));
     if (!image) return;
-    const members = store.cluster?.members ?? [];
+    const members = store.cluster?.members ?? [], now = store.now();
     redraw(this.#use, this.usage.of(image.name), () => this.usage.inWords(image.name));
-    redraw(this.#copies, members.map((/** @type {any} */ m) => [m.name, m.reachable, copyOn(m, image)]), () => [
-      noCopyNote(image, members),
+    redraw(this.#copies, members.map((/** @type {any} */ m) => [m.name, m.reachable, copyOn(m, image), isFresh(image, now)]), () => [
+      noCopyNote(image, members, now),
       facts(members.map((/** @type {any} */ m) => [m.name, [holds(copyOn(m, image)), !m.reachable && h('span.warn', null, ' unreachable')]]))]);
   }
 

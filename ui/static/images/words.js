@@ -1,7 +1,7 @@
 // What the pages say about an image.
 
 import { h } from '../html.js';
-import { text } from '../text.js';
+import { text, when } from '../text.js';
 
 /** @param {any} image */
 export function systemName(image) {
@@ -23,22 +23,25 @@ export function system(image) {
 /** How much of an image a node has. @param {any} member @param {any} image @returns {{have: number, total: number}} */
 export const copyOn = (member, image) => member.described?.images?.[image.digest] ?? { have: 0, total: 0 };
 
-/** Who holds an image: names, and how much of it where that is not all. @param {any} image @param {any[]} members */
-export function holders(image, members) {
+/** Nodes tell of a new image a few seconds after its import. @param {any} image @param {number} now */
+export const isFresh = (image, now) => now - when(image.created_at) < 10000;
+
+/** Who holds an image: names, and how much of it where that is not all. @param {any} image @param {any[]} members @param {number} now */
+export function holders(image, members, now) {
   const names = members.filter((m) => copyOn(m, image).have > 0).map((m) => {
     const { have, total } = copyOn(m, image);
     return (have >= total ? m.name : `${m.name} (${text.cluster.chunks(have, total)})`) + (m.reachable ? '' : ' is silent');
   });
-  return [names.join(', '), noCopyNote(image, members)];
+  return [names.join(', '), noCopyNote(image, members, now)];
 }
 
-/** A warning if no install can get the image. @param {any} image @param {any[]} members */
-export function noCopyNote(image, members) {
+/** A warning if no install can get the image. @param {any} image @param {any[]} members @param {number} now */
+export function noCopyNote(image, members, now) {
   const serves = (/** @type {any} */ m) => {
     const { have, total } = copyOn(m, image);
     return m.reachable && have > 0 && have >= total;
   };
-  if (members.length === 0 || members.some(serves)) return null;
+  if (members.length === 0 || isFresh(image, now) || members.some(serves)) return null;
   const silent = members.filter((m) => !m.reachable).map((m) => m.name).join(' and ');
   return h('p.note.bad', null, `Installs are waiting: no reachable node has the whole image. ${silent ? `Start ${silent}, or add` : 'Add'} the same file again.`);
 }

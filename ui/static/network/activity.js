@@ -4,7 +4,7 @@ import { api } from '../api.js';
 import { errorNote } from '../dialogs.js';
 import { follow } from '../follow.js';
 import { h, keep } from '../html.js';
-import { linked, manual } from '../lib/manual.js';
+import { manual } from '../lib/manual.js';
 import { card } from '../lib/page.js';
 import { redraw } from '../lib/redraw.js';
 import { mono, stackingTable } from '../sheet.js';
@@ -24,7 +24,7 @@ export class Activity {
   /** @param {any} app */
   constructor(app) {
     this.app = app;
-    this.clientsCard = card({ title: 'Machines that have asked', says: ['Those that have stalled come first. ', manual('not-booting', 'Why a machine does not boot')] }, this.clients);
+    this.clientsCard = card({ title: 'Machines that have asked', says: 'Those that have stalled come first.' }, this.clients);
     this.eventsCard = card({ title: 'Boot events' }, this.events);
     this.countersCard = h('details.card', null, h('summary', null, 'Packets since the node started'), this.counters);
     this.clientsCard.hidden = this.eventsCard.hidden = this.countersCard.hidden = true;
@@ -80,7 +80,7 @@ export class Activity {
     const seenBy = node && h('span.soft', null, ` (${node})`);
     if (!stall) return [said, seenBy];
     return [h('p', null, stalledSign(), ' ', stall.text, seenBy),
-      h('p.soft', null, `${text.whatToDo}: `, linked(stall.hint ?? ''), ' ', consoleLink(this.app, this.app.store.machines.get(id)))];
+      h('p.soft', null, `${text.whatToDo}: `, stall.hint, ' ', manual(`not-booting#${stall.id}`), ' ', consoleLink(this.app, this.app.store.machines.get(id)))];
   }
 
   /** The machine's name where it is known, else its MAC. @param {string} mac */

@@ -21,6 +21,8 @@ export class Addresses {
   /** @type {Lease[]|null} */ leases = null;
   /** Counts the answers, so that a paint need not compare thousands of leases. */
   loads = 0;
+  /** What the table was last drawn from. */
+  painted = '';
   problem = h('div');
   rows = h('div');
 
