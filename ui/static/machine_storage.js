@@ -4,6 +4,7 @@ import { call } from './api.js';
 import { ask } from './dialogs.js';
 import { h } from './html.js';
 import { command } from './lib/command.js';
+import { manual } from './lib/manual.js';
 import { stamp } from './text.js';
 
 /**
@@ -25,7 +26,7 @@ export function storageNote(app, { id, name, storage }) {
   return h('div.note.bad.storage', { role: 'alert' },
     h('p', null, h('b', null, says)),
     h('p', null, h('b', null, 'What to do: '), withItsCommand(hint)),
-    h('p.soft', null, `Since ${stamp(storage.since, app.store.now())}. `,
+    h('p.soft', null, `Since ${stamp(storage.since, app.store.now())}. `, manual('lost-disks'), ' ',
       faults && h('button.small', { type: 'button', disabled: Boolean(why), title: why, data: { do: 'accept-storage' }, onclick: () => askToAccept(id, name, faults) }, 'This is meant…')));
 }
 

@@ -4,7 +4,7 @@ import { notYours } from '../approval.js';
 import { erasedDisks } from '../disks.js';
 import { sentence } from '../erase_words.js';
 import { h } from '../html.js';
-import { linked } from '../lib/manual.js';
+import { linked, manual } from '../lib/manual.js';
 import { healthNote } from '../machine_health.js';
 import { storageNote } from '../machine_storage.js';
 import { withCommand } from '../prepare_command.js';
@@ -34,7 +34,8 @@ function faults(page, now) {
   const { app, row, full: m, task: t } = page, power = row.machine?.power, held = m?.held ?? t?.held;
   return [
     power?.problem && h('div.note.bad.power-problem', { role: 'alert' }, h('p', null, h('b', null, power.problem)),
-      power.hint && h('p', null, h('b', null, `${text.whatToDo}: `), advise(page, power.hint))),
+      power.hint && h('p', null, h('b', null, `${text.whatToDo}: `), advise(page, power.hint)),
+      h('p.soft', null, manual('power#when-it-fails'))),
     m?.storage && storageNote(app, m),
     m?.checkup && healthNote(m.checkup, page.href('hardware'), m.storage?.text),
     row.stall && stallNote({ ...row.stall, hint: advise(page, row.stall.hint) }, now, consoleLink(app, row.machine)),
