@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/spf13/cobra"
 )
 
 // readOnlyCommands change nothing and write no file, as do all that are called list, show, status or
@@ -15,10 +17,14 @@ var readOnlyCommands = []string{
 	"lpmos completion bash", "lpmos completion fish", "lpmos completion powershell", "lpmos completion zsh",
 }
 
+func onlyReads(cmd *cobra.Command) bool {
+	return onlyGroups(cmd) || slices.Contains([]string{"list", "show", "status", "watch"}, cmd.Name()) || slices.Contains(readOnlyCommands, cmd.CommandPath())
+}
+
 func TestEveryCommandThatChangesSomethingHasAnExample(t *testing.T) {
 	t.Parallel()
 	for _, cmd := range everyCommand() {
-		if onlyGroups(cmd) || slices.Contains([]string{"list", "show", "status", "watch"}, cmd.Name()) || slices.Contains(readOnlyCommands, cmd.CommandPath()) {
+		if onlyReads(cmd) {
 			continue
 		}
 		ofItself := slices.ContainsFunc(exampleCalls(cmd.Example), func(args []string) bool {

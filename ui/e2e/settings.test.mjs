@@ -170,7 +170,7 @@ test('a profile is made of files, and a change keeps those that stay', async () 
   await page.click('text=Add a profile');
   await page.fill('#f-name', 'tool');
   await page.setInputFiles('#f-kernel', file('vmlinuz (1)', 'kernel'));
-  await page.setInputFiles('#f-initrds', [file('a.img', 'first'), file('b.img', 'second')]);
+  await page.setInputFiles('#f-initrds', [file('a.img', 'first'), file('b.img', 'second'), file('c.img', 'third')]);
   await page.click('text=Add an answer file');
   await page.keyboard.type('ks.cfg');
   await page.fill('.answer-file textarea', 'hostname {{name}}');
@@ -181,7 +181,8 @@ test('a profile is made of files, and a change keeps those that stay', async () 
   await looksRight('profiles');
 
   await choose('tool', 'Change…');
-  await page.uncheck('text=Keep b.img');
+  await page.uncheck('text=Keep c.img');
+  await page.setInputFiles('#f-initrds', file('a.img', 'the new first'));
   await page.fill('#f-args', 'inst.ks={{answers}}ks.cfg');
   await looksRight('change-profile');
   await node.api('profiles', { name: 'tool', kind: 'kernel', text: 'by another admin', kernel: first.kernel, initrds: first.initrds });
@@ -190,7 +191,8 @@ test('a profile is made of files, and a change keeps those that stay', async () 
   await confirm();
   await closed();
   const second = await node.api('profiles/tool');
-  assert.deepEqual([second.kernel, second.initrds, second.answers], [first.kernel, [first.initrds[0]], [{ name: 'ks.cfg', text: 'hostname {{name}}' }]]);
+  assert.deepEqual([second.kernel, second.answers], [first.kernel, [{ name: 'ks.cfg', text: 'hostname {{name}}' }]]);
+  assert.deepEqual(second.initrds.map((f) => [f.name, f.size_bytes]), [['a.img', 13], ['b.img', 6]]);
 
   await page.click('[aria-label="Details of tool"]');
   await sees('dialog pre', 'inst.ks=');

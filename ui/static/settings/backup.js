@@ -9,13 +9,13 @@ import { howTo } from './parts.js';
 export function open(root) {
   const file = `lpmos-${new Date().toLocaleDateString('en-CA')}.age`;
   root.append(
-    card({ title: 'Back up', says: ['A backup holds secrets, so the command line encrypts it before it reaches a disk. Run this on a node’s host. ', manual('backup#back-up')] },
+    card({ title: 'Back up', says: ['A backup holds secrets, so it is made by a command that encrypts it. Run it on a node’s host. ', manual('backup#back-up')] },
       howTo('Save the cluster’s state', 'Machines, tasks, users, settings and the audit go into one file. Keep its passphrase somewhere else.',
         `sudo lpmos backup ${file}`),
       howTo('Keep the cluster’s secret, once', 'It is not in a backup. It lies in the data directory, shown here at its default. Without it a restored cluster has a new identity, and no BMC passwords or webhooks.',
         'sudo install -m 600 /var/lib/lpmos/trust/secret lpmos-secret'),
       h('p.soft.afterword', null, 'Images, the files of profiles and the configuration file are not in a backup either. The runbook has ', manual('runbook#back-up-by-timer', 'a daily timer'), '.')),
-    card({ title: 'After a loss', says: ['Both commands end all sessions, API tokens and unused approvals, and the other nodes have to join again. ', manual('backup#after-a-restore-or-a-recovery')] },
+    card({ title: 'After a loss', says: ['Both end all sessions, API tokens and unused approvals. Other nodes have to join again. ', manual('backup#after-a-restore-or-a-recovery')] },
       howTo('All nodes are lost', 'This makes a new cluster of one node from a backup. Run it before that node is started.',
         `sudo lpmos restore ${file} --secret lpmos-secret`),
       howTo('Most nodes are lost, and one is left', 'Back that node up and stop it. It then goes on alone, and the lost ones have to stay off.',

@@ -45,6 +45,9 @@ export class FilesField {
     } finally {
       status.replaceChildren();
     }
-    return files;
+    // The order of initramfs files matters, so one that replaces another takes its place.
+    const places = this.kept.map(({ file }) => file.name);
+    const placeOf = (/** @type {StoredFile} */ file) => (places.includes(file.name) ? places.indexOf(file.name) : places.length);
+    return files.sort((a, b) => placeOf(a) - placeOf(b));
   }
 }

@@ -1,0 +1,240 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/ui"
+)
+
+// What the command line can do to a cluster, the dashboard can, or it shows the command.
+
+// doneByThePage names the module of ui/static that does what a command does, and a piece of it that shows so.
+var doneByThePage = map[string][2]string{
+	"install":   {"batch_review.js", "api.createBatch("},
+	"reinstall": {"batch_review.js", "reinstall"},
+
+	"batch approve": {"batch_review.js", "api.approveBatch("},
+	"batch cancel":  {"batch.js", "api.cancelBatch("},
+	"batch reject":  {"batch.js", "api.rejectBatch("},
+
+	"task approve": {"install.js", "api.decide("},
+	"task cancel":  {"dialogs.js", "api.cancel("},
+	"task create":  {"install.js", "api.create("},
+	"task delete":  {"dialogs.js", "api.remove("},
+	"task reject":  {"dialogs.js", "approved: false"},
+	"task retry":   {"batch_actions.js", "'retry'"},
+	"task scan":    {"batch_actions.js", "'scan'"},
+
+	"machine accept":         {"machine_health.js", "/accept`"},
+	"machine accept-storage": {"machine_storage.js", "/accept-storage`"},
+	"machine add":            {"record.js", "api.putMachine("},
+	"machine address":        {"record.js", "'address'"},
+	"machine bmc":            {"bmc.js", "api.putBMC("},
+	"machine boot":           {"boot.js", "api.boot("},
+	"machine check":          {"check.js", "'/checks'"},
+	"machine console":        {"console.js", "WebSocket"},
+	"machine erase":          {"batch_review.js", "erase"},
+	"machine forget":         {"dialogs.js", "api.forget("},
+	"machine import":         {"hostlist.js", "api.importHosts("},
+	"machine label":          {"batch_actions.js", "labels:"},
+	"machine power":          {"batch_actions.js", "'power_cycle'"},
+	"machine protect":        {"dialogs.js", "api.protect("},
+	"machine release":        {"dialogs.js", "api.release("},
+	"machine rename":         {"record.js", "'name'"},
+	"machine set":            {"record.js", "api.putMachine("},
+	"machine settle":         {"identity.js", "api.settle("},
+	"machine unprotect":      {"dialogs.js", "api.unprotect("},
+
+	"image delete":  {"images/actions.js", "api.removeImage("},
+	"image import":  {"images/import.js", "api.upload("},
+	"preset add":    {"presets.js", "api.putPreset("},
+	"preset delete": {"presets.js", "api.removePreset("},
+	"preset set":    {"presets.js", "api.putPreset("},
+
+	"bmc discover":       {"bmc_discovery.js", "'/bmc-discoveries'"},
+	"bmc-network add":    {"bmc_networks.js", "api.putBMCNetwork("},
+	"bmc-network delete": {"bmc_networks.js", "api.removeBMCNetwork("},
+	"lease release":      {"network/addresses.js", "/release`"},
+
+	"node demote":              {"cluster.js", "api.demote("},
+	"node promote":             {"cluster.js", "api.promote("},
+	"node remove":              {"cluster.js", "api.removeNode("},
+	"node renew":               {"cluster.js", "/renew`"},
+	"node token":               {"cluster/join.js", "api.token("},
+	"node transfer-leadership": {"cluster.js", "api.transfer("},
+
+	"boot-file add":      {"settings/profiles.js", "kind: 'loader'"},
+	"boot-file remove":   {"settings/profiles.js", "pathOf(`loader-"},
+	"expectation delete": {"settings/expectations.js", "call('DELETE'"},
+	"expectation set":    {"settings/expectations.js", "call('PUT'"},
+	"logout":             {"access.js", "api.signOut("},
+	"policy set":         {"settings/policy.js", "call('PUT'"},
+	"profile add":        {"settings/profile_form.js", "call('POST', '/profiles'"},
+	"profile remove":     {"settings/profiles.js", "call('DELETE', pathOf(name))"},
+	"session end":        {"settings/users.js", "call('DELETE', `/sessions/"},
+	"token create":       {"settings/user_forms.js", "api.addToken("},
+	"token revoke":       {"settings/users.js", "api.removeToken("},
+	"user add":           {"settings/user_forms.js", "api.addUser("},
+	"user disable":       {"settings/users.js", "disabled: true"},
+	"user enable":        {"settings/users.js", "disabled: false"},
+	"user passwd":        {"settings/user_forms.js", "{ password: "},
+	"user remove":        {"settings/users.js", "api.removeUser("},
+	"user role":          {"settings/user_forms.js", "{ role: "},
+	"webhook add":        {"settings/webhook_forms.js", "call('PUT'"},
+	"webhook delete":     {"settings/webhooks.js", "call('DELETE'"},
+	"webhook set":        {"settings/webhook_forms.js", "call('PATCH'"},
+	"webhook test":       {"settings/webhook_forms.js", "/test`"},
+
+	"setup-code": {"text.js", "run lpmos setup-code"}, // the sign-in page asks for it
+
+	// These only save a file.
+	"inventory":           {"list_export.js", "ansible"},
+	"machine certificate": {"erase_certificates.js", "/page"},
+	"machine export":      {"list_export.js", "/machines/export"},
+}
+
+// changesNoCluster is true of commands that only print, and of those that are about the lab or this program.
+func changesNoCluster(cmd *cobra.Command) bool {
+	name := subcommandPath(cmd)
+	others := []string{"api", "audit", "image catalog", "man", "node authority", "sbom", "unit", "webhook events"}
+	return onlyReads(cmd) || slices.Contains(others, name) || strings.HasPrefix(name, "lab ")
+}
+
+func TestThePageDoesOrShowsWhatEachCommandDoes(t *testing.T) {
+	t.Parallel()
+	files := dashboardFiles(t)
+	root, shown := rootCommand(io.Discard, io.Discard), map[string]bool{}
+	for _, source := range files {
+		for _, m := range mentionsIn(source) {
+			if cmd, err := m.command(root); err == nil && m.alone {
+				shown[subcommandPath(cmd)] = true
+			}
+		}
+	}
+	exists := map[string]bool{}
+	for _, cmd := range everyCommand() {
+		name := subcommandPath(cmd)
+		exists[name] = true
+		if _, done := doneByThePage[name]; !done && !shown[name] && !changesNoCluster(cmd) {
+			t.Errorf("lpmos %s: let the dashboard do this and list it in doneByThePage, or show the command there", name)
+		}
+	}
+	for name, by := range doneByThePage {
+		module, piece := by[0], by[1]
+		if !exists[name] {
+			t.Errorf("doneByThePage has %q, which is no command", name)
+		}
+		if !strings.Contains(files[module], piece) {
+			t.Errorf("lpmos %s: ui/static/%s no longer has %q; say in doneByThePage where the page does this now", name, module, piece)
+		}
+	}
+}
+
+func TestEveryCommandOnThePageExists(t *testing.T) {
+	t.Parallel()
+	root := rootCommand(io.Discard, io.Discard)
+	for name, source := range dashboardFiles(t) {
+		for _, m := range mentionsIn(source) {
+			if _, err := m.command(root); err != nil {
+				t.Errorf("ui/static/%s has \"lpmos %s\": %v", name, m.text, err)
+			}
+		}
+	}
+}
+
+func TestWrongCommandsOnThePageAreFound(t *testing.T) {
+	t.Parallel()
+	root := rootCommand(io.Discard, io.Discard)
+	for _, source := range []string{
+		"command('sudo lpmos bakcup FILE')", "'Run lpmos node renovate there.'", "command('lpmos webhook')",
+		"command(`lpmos image prepare ${quote(f({ a: 'b' }))} --raid`)", "'lpmos webhook list -z'",
+	} {
+		found := mentionsIn(source)
+		if len(found) != 1 {
+			t.Fatalf("%s has %d commands", source, len(found))
+		}
+		if _, err := found[0].command(root); err == nil {
+			t.Errorf("%s passes", source)
+		}
+	}
+}
+
+// dashboardFiles returns the text of the page and its modules, by their paths.
+func dashboardFiles(t *testing.T) map[string]string {
+	t.Helper()
+	files := map[string]string{}
+	err := fs.WalkDir(ui.Static(), ".", func(name string, _ fs.DirEntry, err error) error {
+		if err != nil || path.Ext(name) != ".js" && path.Ext(name) != ".html" {
+			return err
+		}
+		text, err := fs.ReadFile(ui.Static(), name)
+		files[name] = string(text)
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return files
+}
+
+// mention is a place where the page names a command.
+type mention struct {
+	text  string // from after "lpmos " to the end of the string or sentence
+	alone bool   // it is no part of a sentence
+}
+
+var (
+	// What a template inserts, with one level of braces inside.
+	insertion = regexp.MustCompile(`\$\{(?:[^{}]|\{[^{}]*\})*\}`)
+	// The word before "lpmos" tells a command from the name of an account.
+	mentioned   = regexp.MustCompile("(['`](?:sudo )?|named |\\W)lpmos ([^'`<\\n]*)")
+	sentenceEnd = regexp.MustCompile(`[.,;:]( |$)`)
+	leadingWord = regexp.MustCompile(`^[a-z][a-z-]*`)
+	flagName    = regexp.MustCompile(`\s(--?)([a-z][a-z0-9-]*)`)
+)
+
+func mentionsIn(source string) (found []mention) {
+	for line := range strings.Lines(source) {
+		_, after, _ := strings.Cut(line, "lpmos ")
+		line = strings.TrimSuffix(line, after) + insertion.ReplaceAllString(after, "VALUE")
+		for _, m := range mentioned.FindAllStringSubmatch(line, -1) {
+			if before := m[1]; before != "named " {
+				found = append(found, mention{text: sentenceEnd.Split(m[2], 2)[0], alone: strings.ContainsAny(before, "'`")})
+			}
+		}
+	}
+	return found
+}
+
+// command finds the command, and checks its flags. Other words may be arguments or the rest of a sentence.
+func (m mention) command(root *cobra.Command) (*cobra.Command, error) {
+	cmd := root
+	for word := range strings.FieldsSeq(m.text) {
+		i := slices.IndexFunc(cmd.Commands(), func(sub *cobra.Command) bool { return sub.Name() == leadingWord.FindString(word) })
+		if i < 0 {
+			break
+		}
+		cmd = cmd.Commands()[i]
+	}
+	if (cmd == root || onlyGroups(cmd)) && !strings.Contains(m.text, "--help") {
+		return nil, errors.New("there is no such command")
+	}
+	cmd.InitDefaultHelpFlag()
+	for _, flag := range flagName.FindAllStringSubmatch(" "+m.text, -1) {
+		dashes, name := flag[1], flag[2]
+		if dashes == "--" && cmd.Flag(name) == nil || dashes == "-" && cmd.Flags().ShorthandLookup(name[:1]) == nil {
+			return nil, fmt.Errorf("%s has no flag %s%s", cmd.CommandPath(), dashes, name)
+		}
+	}
+	return cmd, nil
+}
