@@ -51,6 +51,11 @@ test('a rack is checked, and a review follows the readings', async () => {
   await page.click('.health [data-do=accept]');
   await page.click('dialog footer button:has-text("Accept")');
   await sees('.health', 'web expects health:good, but its health is bad (accepted');
+  await page.click('.health [data-do=end-acceptance]');
+  await page.click('dialog [data-confirm]');
+  await page.click('.health [data-do=accept]');
+  await page.click('dialog [data-confirm]');
+  await sees('.health', '(accepted');
 
   await page.goto(`${node.url}#/?q=${encodeURIComponent('switch=leaf-7 memory>1G')}`);
   await page.locator('.flags .critical').waitFor();

@@ -51,13 +51,19 @@ async function looksRight(name) {
   assert.deepEqual(found.violations.map((v) => `${name}: ${v.id}: ${v.nodes[0].html}`), []);
 }
 
+/** In Firefox, fill adds to what a number's field holds. */
+async function typeCap(digits) {
+  await page.press('#p-approval_cap', 'Control+a');
+  await page.keyboard.type(digits);
+}
+
 /** Changes the policy as another admin would. */
 function putPolicy(change) {
   return node.api('policy', { approval_cap: 1000, approval_window_minutes: 1, second_approver: 'cap', ...change }, 'PUT');
 }
 
 test('a stricter policy is saved at once, and a weaker one after a question', async () => {
-  await page.fill('#p-approval_cap', '20');
+  await typeCap('20');
   await page.click('text=Save changes');
   await sees('[role=status]', 'Saved.');
   assert.equal((await node.api('policy')).approval_cap, 20);
@@ -74,7 +80,7 @@ test('a stricter policy is saved at once, and a weaker one after a question', as
 });
 
 test('what another admin saves meanwhile is kept, or replaced knowingly', async () => {
-  await page.fill('#p-approval_cap', '5');
+  await typeCap('5');
   await putPolicy({ approval_cap: 15, approval_window_minutes: 30 });
   await sees('.setting .note', 'has set this to 15 machines meanwhile');
   assert.equal(await page.inputValue('#p-approval_cap'), '5');

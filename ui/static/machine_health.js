@@ -17,7 +17,8 @@ export function healthCard(app, c) {
   /** @type {[string, any][]} */
   const parts = (c.lines ?? []).map(({ part, text, bad }) => [part[0].toUpperCase() + part.slice(1), bad ? h('b.warn', null, text) : text]);
   const actions = [h('button.small', { type: 'button', data: { do: 'check' }, onclick: () => openCheck(app, [c.machine_id]) }, 'Check…'),
-    c.unmet && !c.accepted && h('button.small', { type: 'button', disabled: Boolean(why), title: why, data: { do: 'accept' }, onclick: () => askToAccept(c) }, 'Accept as it is…')];
+    c.unmet && !c.accepted && h('button.small', { type: 'button', disabled: Boolean(why), title: why, data: { do: 'accept' }, onclick: () => askToAccept(c) }, 'Accept as it is…'),
+    c.accepted && h('button.small', { type: 'button', disabled: Boolean(why), title: why, data: { do: 'end-acceptance' }, onclick: () => askToEndAcceptance(c) }, 'Take acceptance back…')];
   return card({ title: 'Health and cables', actions },
     h('div.actions', null, result(c), h('span.soft', null, dates.filter(Boolean).join(', '))),
     c.cells.findings && h(c.result === 'bad' ? 'div.note.bad' : 'div.note', null, c.cells.findings.map((finding) => h('p', null, finding))),
@@ -41,5 +42,13 @@ function askToAccept({ machine_id: id, name, unmet = [] }) {
   ask('accept', {
     title: `Accept ${name} as it is?`, button: 'Accept', says: [...unmet, 'It can then be installed, unless it comes to fall short in another way.'],
     run: () => call('POST', `/machines/${encodeURIComponent(id)}/accept`, { unmet }),
+  });
+}
+
+/** @param {Checkup} c */
+function askToEndAcceptance({ machine_id: id, name }) {
+  ask('end-acceptance', {
+    title: `No longer accept ${name} as it is?`, button: 'Take it back', says: 'No new install is approved for it while it falls short of an expectation.',
+    run: () => call('DELETE', `/machines/${encodeURIComponent(id)}/accept`),
   });
 }
