@@ -100,7 +100,7 @@ test('what another admin saves meanwhile is kept, or replaced knowingly', async 
 });
 
 test('the first account is an admin’s, and then users and tokens are managed', async () => {
-  await tab('users');
+  await page.click('text=Create the first one');
   await page.click('text=Create the first account');
   assert.equal(await page.$('dialog [name=role]'), null);
   await page.route('**/api/v1/session', (route) => route.abort()); // this node has no sign-in

@@ -1,5 +1,6 @@
 // The Settings page: its tabs, each of which is a module that is loaded when it is chosen.
 
+import { api } from '../api.js';
 import { h } from '../html.js';
 import { manual } from '../lib/manual.js';
 import { pageHead, tabs } from '../lib/page.js';
@@ -23,15 +24,19 @@ export class Page {
   /** What a tab's module returns from its open(). @type {{paint?: () => void, leave?: () => void}|undefined} */
   #tab;
   #left = false;
+  #lookedForAccounts = false;
+  #welcome = h('p.note.info', { hidden: true }, 'You came by a one-time link, and nobody has an account yet. ', h('a', { href: '#/settings/users' }, 'Create the first one'), ', so that you can sign in again.');
 
   /** @param {HTMLElement} root @param {any} app @param {string} id */
   constructor(root, app, id) {
     const entry = entries.find((e) => e.id === id) ?? entries[0];
+    this.app = app;
+    this.#lookedForAccounts = entry.id === 'users'; // which says so itself
     this.title = `${entry.label} – Settings`;
     const nav = tabs('Settings', entries.map((e) => ({ ...e, href: `#/settings/${e.id}` })));
     const body = h('div.settings-tab', { data: { settings: entry.id } });
     const says = ['Rules and access for the whole cluster. What a single node serves is in its ', manual('configuration', 'configuration file'), '.'];
-    root.replaceChildren(h('article.sheet.settings', null, pageHead({ title: 'Settings', says }), nav.el, body));
+    root.replaceChildren(h('article.sheet.settings', null, pageHead({ title: 'Settings', says }), nav.el, this.#welcome, body));
     nav.mark(entry.id);
     this.#open(app, entry.id, body);
   }
@@ -44,7 +49,16 @@ export class Page {
     this.paint();
   }
 
-  paint() { this.#tab?.paint?.(); }
+  paint() {
+    const who = this.app.socket.who;
+    if (who?.role === 'admin' && !who.account && !this.#lookedForAccounts) this.#lookForAccounts();
+    this.#tab?.paint?.();
+  }
+
+  async #lookForAccounts() {
+    this.#lookedForAccounts = true;
+    this.#welcome.hidden = await api.users().then((list) => list.users.length > 0, () => true);
+  }
 
   leave() {
     this.#left = true;
