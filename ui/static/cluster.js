@@ -161,16 +161,13 @@ export class Page {
 }
 
 function clusterItems() {
-  const trust = () => showHowTo('Trust this cluster on another host', [
-    ['On a node, this prints the fingerprint of the cluster’s certificate authority. On the other host, set LPMOS_AUTHORITY to it.', 'sudo lpmos node authority'],
-    ['This saves the certificate itself, for curl, Prometheus or a browser.', 'sudo lpmos node authority --pem > lpmos-ca.pem']]);
   const introduce = () => showHowTo('Reconnect the nodes', [
     ['Nodes find each other by themselves if they share an IPv4 network, or if one has kept its address.'],
     [['Otherwise run this on the host of every node but one. In place of 10.0.0.1 write the new address of that one. ', manual('cluster#new-addresses')],
       'sudo lpmos node introduce 10.0.0.1:4747']]);
   return [
     { label: 'Back up the cluster', hint: 'In the settings', href: '#/settings/backup' },
-    { label: 'Trust it on another host…', hint: 'Its certificate authority, for other programs', run: trust },
+    { label: 'Trust it on another host', hint: 'Its certificate authority, for other programs', href: '#/settings/trust' },
     { label: 'Reconnect the nodes…', hint: 'After all of them got new addresses', run: introduce },
   ];
 }

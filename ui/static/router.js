@@ -70,7 +70,7 @@ export class Router {
     }
     scrollTo(0, 0);
     const module = await app.load(name);
-    if (!module || this.here !== here || app.page) return;
+    if (!module || this.here !== here || app.page || document.body.dataset.link === 'signed-out') return;
     app.page = new module.Page($('page'), app, decodeURIComponent(id), place);
     $('main').focus({ preventScroll: true });
     app.dirty();
