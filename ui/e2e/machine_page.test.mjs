@@ -126,6 +126,7 @@ test('a task without a machine has the same page', async () => {
 
 test('a failed BMC offers a button where the node names a command', async () => {
   const rack = await startRunning(1);
+  await rack.api('machines/m-1/power', { action: 'cycle', shutdowns: 1 });
   await rack.step('bmc-fails', ['m-1']);
   // A node in memory has no driver that would give this advice.
   const advise = (_, value) => (value?.problem && value.driver ? { ...value, hint: 'As an admin: lpmos machine bmc web-1 --ask-password' } : value);
