@@ -274,7 +274,8 @@ test('a record is edited without undoing a colleague’s change, and shows both 
 
 test('a machine is added before it arrives, but not twice', async () => {
   await go('#/');
-  await page.getByRole('button', { name: /^Add (a )?machine/ }).click();
+  await page.click('#more');
+  await page.click('.menu [data-act=add]');
   await fill('name', 'new-1');
   await fill('macs', '52-54-00-00-00-05');
   await page.keyboard.press('Enter');
