@@ -14,6 +14,7 @@ type column struct {
 	rank  int    // of several columns for one field, the lowest counts
 
 	isPassword bool // of the BMC or of anything else
+	isMapped   bool
 }
 
 // knownColumns is keyed by lower-case letters and digits alone, so "MAC Address" finds macaddress.
@@ -119,10 +120,12 @@ func (r *reader) column(name string) column {
 	if seen {
 		return c
 	}
-	switch c = columnNamed(name); c.field {
-	case "secret", "bmc_password":
+	switch c = r.meaning(name); {
+	case c.isSecret():
 		c = r.meetSecret(name, c)
-	case "":
+	case c.isMapped && c.field == "":
+		c.isPassword = namesPassword(name)
+	case c.field == "":
 		if len(r.UnknownColumns) < maxColumns {
 			r.UnknownColumns = append(r.UnknownColumns, fmt.Sprintf("%.80s", name))
 		}

@@ -23,23 +23,27 @@ func (r *reader) readCSV(text string) error {
 	var best layout
 	var sep string
 	for _, s := range candidates {
-		if s[0] == ' ' && best.header.asHeader() > 1 || s == "  " && len(best.sample) > 0 {
+		if s[0] == ' ' && r.asHeader(best.header) > 1 || s == "  " && len(best.sample) > 0 {
 			break // spaces are the last resort
 		}
-		if l := layoutOf(csvRecords(text, s)); l.score > best.score {
+		if l := r.layoutOf(csvRecords(text, s)); l.score > best.score {
 			best, sep = l, s
 		}
 	}
 	if best.score == 0 {
-		return errNoTable
+		var tables []iter.Seq[record]
+		for _, s := range candidates {
+			tables = append(tables, csvRecords(text, s))
+		}
+		return r.offerColumns(tables)
 	}
 	r.readTable(csvRecords(text, sep), best, sep[0] == ' ')
 	return nil
 }
 
-func isHeaderLine(line string) bool {
+func (r *reader) isHeaderLine(line string) bool {
 	return !strings.Contains(line, ": ") && slices.ContainsFunc(separators[:4], func(sep string) bool {
-		return record{cells: strings.Split(line, sep)}.asHeader() > 1
+		return r.asHeader(record{cells: strings.Split(line, sep)}) > 1
 	})
 }
 

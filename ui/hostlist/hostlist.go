@@ -77,6 +77,7 @@ func (r Row) ColumnOf(field string) string { return r.columns[field] }
 type List struct {
 	Format         string
 	Rows           []Row
+	Columns        []Column // in the order of the file
 	UnknownColumns []string
 	Warnings       []string
 	// HasPasswords says that any cell may hold a password that has slipped. See Unquoted.
@@ -86,7 +87,11 @@ type List struct {
 type reader struct {
 	List
 	unknownAsLabels bool
-	columns         map[string]column
+	rules           map[string]*rule  // by mappingKey
+	assumed         map[string]column // from a column's values or its place, where its name says too little
+	columns         map[string]column // those that had a value
+	names           []string          // of all columns
+	examples        map[string]example
 	expanded        int
 	skipped         []string // quoted names of the sections that are not read
 	overLimit       error    // ends the reading
@@ -98,22 +103,45 @@ type reader struct {
 	passwordWarnings []string
 }
 
-// Read recognises a list's format and reads it. A bad host is a Row with a Problem; an error means
-// that nothing can be used. All passwords are left out.
+// Options say how a list is read.
+type Options struct {
+	UnknownAsLabels bool
+	// Passwords takes the passwords of BMCs, for an admin. All others are always left out.
+	Passwords bool
+	// Columns map the list's columns, each as THEIRS=ours. Theirs is a Column's Name, or in a table its
+	// number. Ours is one of Fields, "label:KEY" or Nothing.
+	Columns []string
+}
+
+// Read is ReadWith without passwords or a mapping.
 func Read(data []byte, unknownAsLabels bool) (*List, error) {
-	return (&reader{unknownAsLabels: unknownAsLabels}).list(data)
+	return ReadWith(data, Options{UnknownAsLabels: unknownAsLabels})
 }
 
 // ReadWithPasswords is Read for an admin: it also takes the passwords of BMCs.
 func ReadWithPasswords(data []byte, unknownAsLabels bool) (*List, error) {
-	return (&reader{unknownAsLabels: unknownAsLabels, takesPasswords: true}).list(data)
+	return ReadWith(data, Options{UnknownAsLabels: unknownAsLabels, Passwords: true})
 }
 
-func (r *reader) list(data []byte) (*List, error) {
-	r.columns, r.passwords, r.passwordLabels = map[string]column{}, map[string]bool{}, map[string]bool{}
-	err := r.read(data)
-	if err = cmp.Or(r.overLimit, err); err != nil {
+// ReadWith recognises a list's format and reads it. A bad host is a Row with a Problem; an error means
+// that nothing can be used. It is a *ColumnsError if the list has columns that could be mapped.
+func ReadWith(data []byte, o Options) (*List, error) {
+	r := &reader{unknownAsLabels: o.UnknownAsLabels, takesPasswords: o.Passwords,
+		columns: map[string]column{}, assumed: map[string]column{}, rules: map[string]*rule{}, examples: map[string]example{},
+		passwords: map[string]bool{}, passwordLabels: map[string]bool{}}
+	if err := r.parseMapping(o.Columns); err != nil {
 		return nil, err
+	}
+	err := r.read(data)
+	if r.overLimit != nil {
+		return nil, r.overLimit
+	}
+	if err != nil && len(r.names) == 0 {
+		return nil, err
+	}
+	r.Columns = r.listColumns()
+	if err = cmp.Or(r.checkRules(), err); err != nil {
+		return nil, &ColumnsError{err, r.Columns}
 	}
 	r.guardPasswords()
 	r.Warnings = append(r.Warnings, r.passwordWarnings...)
@@ -162,7 +190,7 @@ func (r *reader) read(data []byte) error {
 		_, text, _ = strings.Cut(text, "\n")
 		text = "\n" + strings.TrimSuffix(strings.TrimRight(text, " \n"), "```")
 	}
-	switch r.Format = formatOf(text); r.Format {
+	switch r.Format = r.formatOf(text); r.Format {
 	case "empty": // only comments, as in the export of no machines
 		return nil
 	case "markup":
@@ -181,7 +209,7 @@ func (r *reader) read(data []byte) error {
 }
 
 // formatOf goes by the first line that gives a format away.
-func formatOf(text string) string {
+func (r *reader) formatOf(text string) string {
 	format, lines := "csv", 0
 	for line := range strings.Lines(text) {
 		indented := strings.TrimLeftFunc(line, unicode.IsSpace) != line
@@ -196,7 +224,7 @@ func formatOf(text string) string {
 			return "json"
 		case lines == 1 && (yamlStart.MatchString(line) || yamlKey.MatchString(line)):
 			format = "yaml" // unless it turns out to be a table's title
-		case lines <= maxTitle && isHeaderLine(line):
+		case lines <= maxTitle && r.isHeaderLine(line):
 			return "csv"
 		case format == "yaml":
 			if indented || strings.HasPrefix(line, "- ") {

@@ -83,14 +83,14 @@ func (r *reader) meetSecret(name string, c column) column {
 func (r *reader) adoptBarePassword(names []string) {
 	at, count := 0, 0
 	for i, name := range names {
-		if columnNamed(name).field == "bmc_password" {
+		if r.meaning(name).field == "bmc_password" {
 			return
 		}
 		if barePassword.MatchString(plainName(name)) {
 			at, count = i, count+1
 		}
 	}
-	if count != 1 || at == 0 || columnNamed(names[at-1]).field != "bmc_user" {
+	if count != 1 || at == 0 || r.meaning(names[at]).isMapped || r.meaning(names[at-1]).field != "bmc_user" {
 		return
 	}
 	r.columns[names[at]] = r.meetSecret(names[at], column{field: "bmc_password"})
@@ -166,7 +166,7 @@ var onlyDigits = regexp.MustCompile(`^\d+$`)
 func (r *reader) passwordProblem(prefix string, entry node) (key, problem string) {
 	for i, c := range entry.children {
 		name := prefix + c.key
-		if columnNamed(name).field != "bmc_password" {
+		if r.meaning(name).field != "bmc_password" {
 			continue
 		}
 		// In {bmc_password: a,b}, the rest of the password is a key without a value.

@@ -22,10 +22,12 @@ type cell struct{ name, value string }
 func (r *reader) add(line int, cells []cell) {
 	row := Row{Line: line, columns: map[string]string{}}
 	var passwords []string
-	cells = slices.DeleteFunc(cells, func(c cell) bool {
+	all := cells
+	cells = slices.DeleteFunc(slices.Clone(cells), func(c cell) bool {
 		if !r.spend(len(c.name)+len(c.value)) || trim(c.value) == "" {
 			return true
 		}
+		r.meet(c.name)
 		col := r.column(c.name)
 		if col.isPassword {
 			passwords = append(passwords, trim(c.value))
@@ -44,6 +46,9 @@ func (r *reader) add(line int, cells []cell) {
 			row.Column, row.Problem = fmt.Sprintf("%.80s", c.name), err.Error()
 			row.unquoted = unquotedProblem(r.column(c.name).field, err)
 		}
+	}
+	for _, c := range all {
+		r.noteExample(c, len(passwords) > 0 && row.Problem == "")
 	}
 	for _, password := range passwords {
 		r.notePassword(row, password)

@@ -81,10 +81,10 @@ func meansMAC(s string) bool {
 }
 
 // asHeader counts the known columns. It is 0 for what cannot be a header.
-func (rec record) asHeader() (known int) {
+func (r *reader) asHeader(rec record) (known int) {
 	identifies := false
 	for _, name := range rec.cells {
-		if c := columnNamed(name[:min(len(name), 200)]); c.field != "" && c.field != "secret" {
+		if c := r.meaning(name[:min(len(name), 200)]); c.field != "" && c.field != "secret" {
 			known++
 			identifies = identifies || c.identifies()
 		}
@@ -104,7 +104,7 @@ type layout struct {
 	passwordAt []int // the columns that a row above the hosts calls passwords, even if it is no header
 }
 
-func layoutOf(records iter.Seq[record]) (l layout) {
+func (r *reader) layoutOf(records iter.Seq[record]) (l layout) {
 	best, seen, inData := 0, 0, false
 	for rec := range records {
 		if rec.hasMAC() {
@@ -112,7 +112,7 @@ func layoutOf(records iter.Seq[record]) (l layout) {
 			l.score += min(rec.filled(), 2)
 			// Twelve digits in a title can be an order number.
 			inData = inData || !slices.ContainsFunc(rec.cells, isTwelveDigits)
-		} else if known := rec.asHeader(); !inData && known > 0 {
+		} else if known := r.asHeader(rec); !inData && known > 0 {
 			if known > best || known == best && rec.filled() > l.header.filled() || known > 1 && l.header.comment && !rec.comment {
 				best, l.header = known, rec
 			}
@@ -137,11 +137,16 @@ func (r *reader) readTable(records iter.Seq[record], l layout, exact bool) {
 		names = r.guessColumns(l)
 	}
 	// Where a separator is missing or unquoted, a password would slide into another column.
-	hasSecrets := slices.ContainsFunc(names, func(name string) bool { return columnNamed(name).isSecret() })
+	hasSecrets := slices.ContainsFunc(names, func(name string) bool { return columnNamed(name).isSecret() || r.meaning(name).isSecret() })
 	exact = exact || (hasSecrets && r.Format == "csv")
 	// The column may be empty just because its cells have slipped.
 	r.HasPasswords = slices.ContainsFunc(names, namesPassword) || (l.header.line == 0 && len(l.passwordAt) > 0)
 	r.adoptBarePassword(names)
+	for _, name := range names {
+		if name != "" {
+			r.meet(name)
+		}
+	}
 	nameOf := func(i int) string {
 		if i < len(names) && names[i] != "" {
 			return fmt.Sprintf("%.80s", names[i])
@@ -152,7 +157,7 @@ func (r *reader) readTable(records iter.Seq[record], l layout, exact bool) {
 	for rec := range records {
 		if slices.Equal(rec.cells, names) {
 			otherHeader = 0
-		} else if rec.line > l.header.line && l.header.line > 0 && rec.movesPasswords(names) {
+		} else if rec.line > l.header.line && l.header.line > 0 && r.movesPasswords(rec, names) {
 			otherHeader = rec.line
 		}
 		extra := record{cells: rec.cells[min(len(names), len(rec.cells)):]}
@@ -182,6 +187,43 @@ func (r *reader) readTable(records iter.Seq[record], l layout, exact bool) {
 			r.addRecord(rec, l.header, names)
 		}
 	}
+}
+
+// offerColumns refuses a table whose header is not understood, and notes its columns for a mapping. Of the
+// ways to read the file, it takes the one with the widest two rows in a row.
+func (r *reader) offerColumns(tables []iter.Seq[record]) error {
+	var header, below record
+	width := 0
+	for _, records := range tables {
+		var above record
+		seen := 0
+		for rec := range records {
+			if rec.comment {
+				continue
+			}
+			isAligned := strings.HasPrefix(rec.separator, " ")
+			if n := min(above.filled(), len(rec.cells)); n > width && (!isAligned || width < 2 && len(above.cells) == len(rec.cells)) {
+				header, below, width = above, rec, n
+			}
+			above = rec
+			if seen++; seen == maxTitle {
+				break
+			}
+		}
+	}
+	if width == 0 {
+		return errNoTable
+	}
+	r.HasPasswords = slices.ContainsFunc(header.cells, namesPassword)
+	for i, name := range header.cells {
+		if name != "" {
+			r.meet(name)
+		}
+		if i < len(below.cells) {
+			r.noteExample(cell{name, below.cells[i]}, len(below.cells) == len(header.cells))
+		}
+	}
+	return fmt.Errorf("no column is known as a name, a MAC or a serial; say which of %s is one, as in --column COLUMN=serial, or begin the list with a line such as: name,mac,ip", quoteAll(r.names))
 }
 
 // addRecord makes a row of the cells that have a name.

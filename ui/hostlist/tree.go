@@ -168,7 +168,7 @@ func (r *reader) flatten(cells []cell, name string, n node) []cell {
 		case name == "tags":
 			cells = append(cells, cell{"labels." + c.key, c.text})
 		case strings.Count(name, ".") > 1:
-		case columnNamed(inner).field != "":
+		case r.meaning(inner).field != "":
 			cells = r.flatten(cells, inner, c)
 		case (name == "interfaces" || name == "nics") && columnNamed(c.key).field == "macs":
 			cells = append(cells, cell{c.key, c.text})

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"path"
 	"regexp"
 	"slices"
@@ -45,13 +46,15 @@ func (r *reader) readXLSX(data []byte) error {
 	if err != nil {
 		return err
 	}
+	var unread []iter.Seq[record]
 	for _, sheet := range sheets[:min(len(sheets), maxSheets)] {
 		records, err := w.records(sheet.part)
 		if err != nil {
 			return err
 		}
-		l := layoutOf(slices.Values(records))
+		l := r.layoutOf(slices.Values(records))
 		if l.score == 0 || l.score == 1 && len(sheets) > 1 { // a cover sheet may well say "Name"
+			unread = append(unread, slices.Values(slices.Clone(records[:min(len(records), maxTitle)])))
 			continue
 		}
 		if len(sheets) > 1 {
@@ -60,7 +63,7 @@ func (r *reader) readXLSX(data []byte) error {
 		r.readTable(slices.Values(records), l, false)
 		return nil
 	}
-	return errNoTable
+	return r.offerColumns(unread)
 }
 
 type sheet struct{ name, part string }

@@ -1,0 +1,196 @@
+package hostlist
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Fields are what a column can be mapped to, besides "label:KEY" and Nothing.
+var Fields = []string{"name", "mac", "serial", "address", "netmask", "gateway", "dns", "disk", "preset", "labels", "note",
+	"out_of_service", "bmc", "bmc_user", "bmc_password"}
+
+// Nothing is what a column is mapped to that is not to be read.
+const Nothing = "-"
+
+// Column is a column of a table, or the path of a key in a nested list, such as driver_info.ipmi_address.
+type Column struct {
+	Name    string // as a mapping can give it
+	Field   string // one of Fields, or "label:KEY"; empty if the column was not read
+	Example string // never a password
+	Mapped  bool   // by Options.Columns
+	Secret  bool   // it can only be mapped to bmc_password or Nothing
+}
+
+// ColumnsError refuses a list that another mapping could make readable.
+type ColumnsError struct {
+	error
+	Columns []Column
+}
+
+// rule is one THEIRS=ours.
+type rule struct {
+	theirs string
+	ours   column
+	isUsed bool
+}
+
+// mappingKey lets case, spaces and punctuation differ, as in the names that are known.
+func mappingKey(name string) string { return cmp.Or(plainName(name), trim(name)) }
+
+func (r *reader) parseMapping(pairs []string) error {
+	if len(pairs) > maxColumns {
+		return fmt.Errorf("more than %d columns are mapped; map only those that are read wrongly", maxColumns)
+	}
+	for _, pair := range pairs {
+		at := strings.LastIndex(pair, "=")
+		if at < 0 || trim(pair[:at]) == "" {
+			return fmt.Errorf("%.80q maps no column; write the list's name for it, = and the field, as in ADMIN_MAC=mac", pair)
+		}
+		theirs := trim(pair[:at])
+		ours, err := fieldNamed(trim(pair[at+1:]), theirs)
+		if err != nil {
+			return err
+		}
+		if err := checkSecret(theirs, ours); err != nil {
+			return err
+		}
+		key := mappingKey(theirs)
+		if earlier := r.rules[key]; earlier != nil && earlier.ours.String() != ours.String() {
+			return fmt.Errorf("column %.80q is mapped twice; keep one of the two", theirs)
+		}
+		r.rules[key] = &rule{theirs: theirs, ours: ours}
+	}
+	return nil
+}
+
+// fieldNamed reads the right side of a rule. Any name that a column could have for the field will do.
+func fieldNamed(ours, theirs string) (column, error) {
+	c := columnNamed(ours)
+	switch {
+	case ours == "" || ours == Nothing:
+		return column{isMapped: true}, nil
+	case strings.EqualFold(ours, "label"):
+		c = column{field: "label", label: labelKey(theirs)}
+	}
+	if c.field == "" || c.field == "secret" || c.field == "label" && c.label == "" {
+		return c, fmt.Errorf("column %.80q cannot be read as %.40q; choose from %s, label:KEY, or %s to leave it out",
+			theirs, ours, strings.Join(Fields, ", "), Nothing)
+	}
+	c.rank, c.isMapped = -1, true
+	return c, nil
+}
+
+// checkSecret keeps a mapping from storing passwords where everybody reads them.
+func checkSecret(theirs string, ours column) error {
+	if columnNamed(theirs).isSecret() && ours.field != "" && ours.field != "bmc_password" {
+		return fmt.Errorf("column %.80q seems to hold secrets, so it can only be read as bmc_password; if it holds none, rename it in the list", theirs)
+	}
+	return nil
+}
+
+// String is the column's meaning as a mapping gives it.
+func (c column) String() string {
+	switch c.field {
+	case "macs":
+		return "mac"
+	case "label":
+		return "label:" + c.label
+	case "secret":
+		return ""
+	}
+	return c.field
+}
+
+// meaning is what the mapping says of a name, or else what the reader has assumed, or else what it usually means.
+func (r *reader) meaning(name string) column {
+	if len(r.rules) > 0 {
+		if rule := r.rules[mappingKey(name)]; rule != nil {
+			return rule.ours
+		}
+	}
+	if c, ok := r.assumed[name]; ok {
+		return c
+	}
+	return columnNamed(name)
+}
+
+// example is a value of a column.
+type example struct {
+	value string
+	// besidePassword says that its row had a password where one belongs, so its cells have not slipped.
+	besidePassword bool
+}
+
+// meet notes that the list has a column.
+func (r *reader) meet(name string) {
+	if _, met := r.examples[name]; met {
+		return
+	}
+	if rule := r.rules[mappingKey(name)]; rule != nil {
+		rule.isUsed = true
+	}
+	if len(r.names) < maxColumns || r.meaning(name).field != "" && len(r.names) < 2*maxColumns {
+		r.names, r.examples[name] = append(r.names, name), example{}
+	}
+}
+
+func (r *reader) noteExample(c cell, besidePassword bool) {
+	e, met := r.examples[c.name]
+	value := trim(c.value)
+	if met && value != "" && (e.value == "" || besidePassword && !e.besidePassword) {
+		r.examples[c.name] = example{value, besidePassword}
+	}
+}
+
+// listColumns runs once all rows are read, when the passwords are known.
+func (r *reader) listColumns() []Column {
+	var all []Column
+	for _, name := range r.names {
+		c, isRead := r.columns[name]
+		if !isRead {
+			c = r.meaning(name)
+		}
+		isSecret := c.isSecret() || columnNamed(name).isSecret()
+		listed := Column{Name: fmt.Sprintf("%.200s", name), Field: c.String(), Mapped: c.isMapped, Secret: isSecret}
+		e := r.examples[name]
+		mayBePassword := isSecret || r.passwords[e.value] || r.HasPasswords && !e.besidePassword ||
+			mentionsPassword(e.value) || strings.Contains(e.value, "@")
+		if !mayBePassword {
+			listed.Example = fmt.Sprintf("%.60s", strings.Join(strings.Fields(e.value), " "))
+		}
+		all = append(all, listed)
+	}
+	return all
+}
+
+// checkRules refuses a mapping that names a column which the list does not have.
+func (r *reader) checkRules() error {
+	var unused []string
+	for _, rule := range r.rules {
+		if !rule.isUsed {
+			unused = append(unused, rule.theirs)
+		}
+	}
+	if len(unused) == 0 {
+		return nil
+	}
+	if len(r.names) == 0 {
+		return fmt.Errorf("the list has no column %.80q, nor any other; import it without a mapping", slices.Min(unused))
+	}
+	return fmt.Errorf("the list has no column %.80q; choose from %s", slices.Min(unused), quoteAll(r.names))
+}
+
+// quoteAll lists names for a message.
+func quoteAll(names []string) string {
+	const most = 40
+	var quoted []string
+	for _, name := range names[:min(len(names), most)] {
+		quoted = append(quoted, fmt.Sprintf("%.80q", name))
+	}
+	if len(names) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(quoted, ", "), len(names)-most)
+	}
+	return strings.Join(quoted, ", ")
+}
