@@ -155,7 +155,7 @@ func (r *reader) listColumns() []Column {
 		isSecret := c.isSecret() || columnNamed(name).isSecret()
 		listed := Column{Name: fmt.Sprintf("%.200s", name), Field: c.String(), Mapped: c.isMapped, Secret: isSecret}
 		e := r.examples[name]
-		mayBePassword := isSecret || r.passwords[e.value] || r.HasPasswords && !e.besidePassword ||
+		mayBePassword := isSecret || namesPassword(name) || r.passwords[e.value] || r.HasPasswords && !e.besidePassword ||
 			mentionsPassword(e.value) || strings.Contains(e.value, "@")
 		if !mayBePassword {
 			listed.Example = fmt.Sprintf("%.60s", strings.Join(strings.Fields(e.value), " "))
