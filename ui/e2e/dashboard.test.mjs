@@ -482,7 +482,7 @@ test('a node that is cut off says what it cannot do, on every page', async (t) =
   await page.keyboard.press('a');
   assert.equal(await page.$('dialog[open]'), null, 'nor by a key');
   const base = page.url().split('#')[0];
-  for (const [hash, button] of [[`#/m/${id}`, '#page [data-act=approve]'], ['#/images', '#add-image'], ['#/c', '#page button.primary'], ['#/a', '#new-task']]) {
+  for (const [hash, button] of [[`#/m/${id}`, '#page [data-act=approve]'], ['#/images', '#add-image'], ['#/c', '#page button.primary'], ['#/', '#new-task']]) {
     await page.goto(base + hash);
     await off(button);
     assert.ok(await page.isVisible('#banner'), hash);

@@ -160,7 +160,7 @@ test('a long list shows problems first, marks what changes, and says a shared wa
   const names = () => page.locator('.host-rows tbody th').allTextContents();
   assert.deepEqual((await names()).slice(0, 3), ['bad', 'old', 'web-0']);
   assert.deepEqual(await page.locator('.host-rows :is(del, ins, p.warn)').allTextContents(), ['was r1', 'becomes r2']);
-  await page.click('dialog >> text=Next');
+  await page.click('dialog button:text-is("Next")');
   assert.equal((await names()).length, 52);
   await page.click('dialog button:has-text("1 changed")');
   assert.deepEqual(await names(), ['old']);

@@ -9,7 +9,7 @@ import { showHowTo } from './lib/howto.js';
 import { manual } from './lib/manual.js';
 import { stamp, text } from './text.js';
 
-const filters = [['q', 'Words', 'such as a serial'], ['by', 'Person', 'user name'], ['machine', 'Machine', 'name, MAC or serial']];
+const filters = [['by', 'Person', 'user name'], ['machine', 'Machine', 'name, MAC or serial'], ['q', 'Words', 'such as a serial']];
 
 /** When a day begins in the viewer's time zone, or '' for no date. @param {string} date as 2026-03-01 @param {number} daysLater */
 function startOfDay(date, daysLater) {

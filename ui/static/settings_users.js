@@ -4,8 +4,13 @@
 import { api } from './api.js';
 import { h } from './html.js';
 
+const mostNames = 12;
+
 /** @param {{name: string}[]} all */
-const names = (all) => all.map((x) => x.name).join(', ');
+function names(all) {
+  const first = all.slice(0, mostNames).map((x) => x.name).join(', ');
+  return all.length > mostNames ? `${first} and ${(all.length - mostNames).toLocaleString('en')} more` : first;
+}
 
 /** An element that fills in once the node has answered. @param {any} store @param {string} image */
 export function imageUsers(store, image) {

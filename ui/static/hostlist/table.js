@@ -48,7 +48,7 @@ export function hostTable(rows, saidOnce) {
     const { word, badge } = results[row.result];
     const notes = notesOf(row, saidOnce);
     return h('tbody', { data: { result: row.result } },
-      h('tr', null, h('td.line', null, row.line), h('th', { scope: 'row' }, name ? value(row, name) : row.name), h('td', null, h(badge, null, word)),
+      h('tr', null, h('td.line', null, row.line), h('th', { scope: 'row' }, name ? value(row, name) : row.name), h('td.result', null, h(badge, null, word)),
         row.problem ? across([row.column && h('b', null, `Column ${row.column}: `), linked(row.problem)]) : values(row)),
       notes.length > 0 && h('tr.notes', null, h('td', { colSpan: 3 }), across(notes)));
   };
@@ -65,7 +65,7 @@ function notesOf(row, saidOnce) {
 /** @param {HostRow} row @param {Cell} [cell] */
 function valueCell(row, cell) {
   if (!cell) return h('td');
-  return h('td', null, h(monospaced.has(cell.field) ? 'div.mono' : 'div', null, value(row, cell)));
+  return h('td', { data: { head: cell.label ?? fields.get(cell.field) } }, h(monospaced.has(cell.field) ? 'div.mono' : 'div', null, value(row, cell)));
 }
 
 /** Everything of a new machine is new, so only the changes of a known one are marked. @param {HostRow} row @param {Cell} cell */

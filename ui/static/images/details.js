@@ -10,7 +10,7 @@ import { facts, mono, wideTable } from '../sheet.js';
 import { bytes, stamp } from '../text.js';
 import { imageItems } from './actions.js';
 import { holds } from './progress.js';
-import { copyOn, firmware, isFresh, noCopyNote, system, systemName } from './words.js';
+import { copyOn, firmware, isFresh, noCopyNote, systemName } from './words.js';
 
 export class Details {
   el = h('article.sheet.images');
@@ -44,7 +44,7 @@ export class Details {
   #sections(image) {
     const { origin } = image;
     return [
-      pageHead({ title: image.name, crumb: crumb(), says: system(image), actions: menu('More', () => imageItems(this.app, image)) }),
+      pageHead({ title: image.name, crumb: crumb(), says: systemName(image), actions: menu('More', () => imageItems(this.app, image)) }),
       h('div.two', null,
         h('div.image-column', null,
           card({ title: 'System', says: ['What the node found on the image when it was imported. ', manual('image-checks')] }, facts([...systemFacts(image), ['Used by', this.#use]])),
@@ -64,7 +64,7 @@ function systemFacts(image) {
   const f = image.facts ?? {};
   return [
     ['Log in as', f.user ? h('b.mono', null, image.login) : image.login], ['Configured by', image.configured_by],
-    ['System', systemName(image)], ['Architecture', image.arch], ['Boots on', firmware(image)], ['Kernel', mono(f.kernel)],
+    ['Architecture', image.arch], ['Boots on', firmware(image)], ['Kernel', mono(f.kernel)],
     ['Lacks drivers', f.lacks?.length && h('span.warn', null, f.lacks.join(', '))], ['Drivers not checked', f.unchecked],
     ['Made for', image.sector_bytes && `disks with ${image.sector_bytes}-byte sectors`], ['Does not grow', f.fixed], ['No first-boot data', f.no_seed],
     ['Mirror', image.mirror], ['Data tools', f.tools?.join(', ')],

@@ -31,21 +31,34 @@ function table(interfaces) {
 function howToServe(interfaces, others) {
   const name = interfaces[0]?.name ?? 'eth1';
   const serving = others.filter((node) => node.networks?.length).map((node) => `${node.name} serves ${node.networks?.join(', ')}`);
-  const way = (/** @type {string} */ title, /** @type {string} */ says, /** @type {string} */ mode, range = '') => h('section.way-to-serve', null,
-    h('h3', null, title), h('p.soft', null, says),
-    command(`sudo lpmos up --interface ${quote(`${name},mode=${mode}${range && `,range=${range}`}`)}`),
-    h('p.soft', null, 'For the service, put this into /etc/lpmos/lpmos.yaml instead:'),
-    command(`interfaces: [{name: ${JSON.stringify(name)}, mode: ${mode}${range && `, range: ${range}`}}]`));
   const el = card({
     title: 'This node serves no network',
-    says: `No machine can boot from it until you name the interface that the machines are connected to.${serving.length ? ` In this cluster, ${serving.join('; ')}.` : ''}`,
-  },
-  h('p', null, `Stop the node, and start it again in one of these two ways. In place of ${name} write your interface, which `, h('code', null, 'ip -brief address'), ' shows.'),
-  h('div.two', null,
-    way('The network has a DHCP server', 'That server goes on assigning addresses. LPMOS only tells machines what to boot.', 'proxy'),
-    way('The network has none', 'LPMOS also assigns addresses. Choose a free range in the interface’s own subnet.', 'dhcp', '10.0.0.100-10.0.0.200')),
-  h('p', null, 'If you are not sure, start ', h('code', null, 'sudo lpmos up'), ' in a terminal, or ', h('code', null, 'sudo lpmos setup'),
-    ' for the service. While the configuration has no key ', h('code', null, 'interfaces'), ', both list the interfaces, look for a DHCP server and ask you. ', manual('network', 'Read more about networks')));
+    says: `LPMOS touches no network until you name the one that the machines are on.${serving.length ? ` In this cluster, ${serving.join('; ')}.` : ''}`,
+  }, interfaces.length === 0 && beAsked(), nameIt(name, interfaces.length === 0));
   el.classList.add('unserved');
   return el;
+}
+
+/** @param {string} title @param {string} says @param {...any} body */
+const way = (title, says, ...body) => h('section.way-to-serve', null, h('h3', null, title), h('p.soft', null, says), body);
+
+function beAsked() {
+  return [
+    h('p', null, 'On the node, either of these lists the interfaces, looks for a DHCP server, and asks you what to do. ', manual('network')),
+    h('div.two', null,
+      way('If the node is a service', 'This saves your answers and restarts it.', command('sudo lpmos setup')),
+      way('If you started it yourself', 'Stop it, and start it again in a terminal.', command('sudo lpmos up')))];
+}
+
+/** @param {string} name of an interface @param {boolean} folded there is an easier way */
+function nameIt(name, folded) {
+  const lines = (/** @type {string} */ mode, range = '') => [
+    command(`interfaces: [{name: ${JSON.stringify(name)}, mode: ${mode}${range && `, range: ${range}`}}]`),
+    h('p.soft', null, 'Or as a flag:'), command(`sudo lpmos up --interface ${quote(`${name},mode=${mode}${range && `,range=${range}`}`)}`)];
+  return h('details', { open: !folded }, h('summary', null, folded ? 'If it does not ask, name the interface yourself' : 'Give an interface the mode proxy or dhcp'),
+    h('p', null, 'Set interfaces in /etc/lpmos/lpmos.yaml, in place of any value that it has, and restart the node. ',
+      folded && [`For ${name} write your interface, which `, h('code', null, 'ip -brief address'), ' shows. '], manual('network#modes', 'The modes')),
+    h('div.two', null,
+      way('The network has a DHCP server', 'That server goes on assigning addresses, and LPMOS says what to boot.', lines('proxy')),
+      way('The network has none', 'LPMOS assigns addresses too. Choose a free range in the interface’s subnet.', lines('dhcp', '10.0.0.100-10.0.0.200'))));
 }
