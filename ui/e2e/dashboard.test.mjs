@@ -490,6 +490,8 @@ test('a node that is cut off says what it cannot do, on every page', async (t) =
   await page.goto(`${base}#/c`);
   await page.click(`${nodeRow('n-2')} button`);
   await page.waitForSelector(`.menu [data-act=remove]:disabled:has-text("${why}")`);
+  await page.keyboard.press('Escape');
+  await page.goto(`${base}#/`);
   await node.run('status', { status: healthy });
   await page.waitForSelector('#banner', { state: 'hidden' });
   await page.waitForSelector('#new-task:enabled');

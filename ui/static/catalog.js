@@ -2,10 +2,9 @@
 // The systems that the node can fetch by name. Only a click makes it ask a publisher.
 
 import { call } from './api.js';
-import { ask, errorNote, show } from './dialogs.js';
+import { ask, errorNote } from './dialogs.js';
 import { h, keep, state } from './html.js';
 import { open as addImage } from './images/import.js';
-import { Imports } from './images/imports.js';
 import { Progress } from './images/progress.js';
 import { linked, manual } from './lib/manual.js';
 import { card } from './lib/page.js';
@@ -18,27 +17,6 @@ import { facts } from './sheet.js';
  *   host: string, check: string, newest?: string, problem?: string, images?: {name: string, build: string, outdated?: boolean}[]}} Entry
  */
 
-/** Opens the catalogue over another page. @param {any} app */
-export function open(app) {
-  const imports = new Imports(app);
-  const paint = () => catalog.paint();
-  const catalog = new Catalog(app, imports, paint);
-  app.store.addEventListener('frame', paint);
-  const own = h('button', { type: 'button', onclick: () => addOwn(app, dialog, '') }, 'Add your own image…');
-  const closed = () => {
-    imports.stop();
-    app.store.removeEventListener('frame', paint);
-  };
-  const dialog = show({ title: 'Add an image', cancel: 'Close', body: catalog.el, buttons: [own], closed });
-  dialog.classList.add('catalog');
-}
-
-/** @param {any} app @param {HTMLDialogElement|null} dialog gives way, if there is one @param {string} name */
-function addOwn(app, dialog, name) {
-  dialog?.close();
-  addImage(app, name);
-}
-
 export class Catalog {
   /** @type {Entry[]} */ entries = [];
   /** The architecture whose entries are shown. */
@@ -48,11 +26,10 @@ export class Catalog {
   /** What each shown entry offers, by its name. @type {Map<string, {el: HTMLElement, progress: Progress}>} */ cells = new Map();
   checking = false;
 
-  /** @param {any} app @param {Imports} imports @param {() => void} changed asks for a paint */
-  constructor(app, imports, changed) {
+  /** @param {any} app @param {import('./images/imports.js').Imports} imports */
+  constructor(app, imports) {
     this.app = app;
     this.runs = imports.runs;
-    this.changed = changed;
     this.archs = h('div.archs', { role: 'group', aria: { label: 'Architecture' } });
     this.outcome = h('div', { role: 'status' });
     this.failures = h('div');
@@ -70,7 +47,7 @@ export class Catalog {
     } catch (e) {
       this.outcome.replaceChildren(errorNote(e));
     }
-    this.changed();
+    this.app.dirty();
   }
 
   /** Whether the catalogue shows this import, so that the page need not. @param {import('./images/imports.js').Run} run */
@@ -94,7 +71,7 @@ export class Catalog {
     const archs = [...new Set(this.entries.map((e) => e.arch))].sort();
     const choose = (/** @type {string} */ arch) => {
       this.arch = arch;
-      this.changed();
+      this.app.dirty();
     };
     return archs.length > 1 && archs.map((arch) => h('button.small', { type: 'button', aria: { pressed: arch === this.arch }, onclick: () => choose(arch) }, arch));
   }
@@ -149,23 +126,18 @@ export class Catalog {
     const dismiss = () => {
       this.runs.delete(entry.name);
       this.checked.delete(entry.name);
-      this.changed();
+      this.app.dirty();
     };
     return h('div.note.bad', { role: 'alert' }, h('p', null, !problem.startsWith(entry.name) && `${entry.name}: `, linked(problem)),
       problem.includes('could not be fetched') && h('p', null, h('b', null, `If this node has no way to ${entry.host}, `),
         `download ${entry.title} on another computer and add the file here. Or give the node `, manual('images#proxies-and-private-cas', 'a proxy'), ' or ', manual('catalog#your-own-mirror', 'a mirror of your own'), '.'),
       h('div.actions', null,
-        h('button.small', { type: 'button', disabled: Boolean(why), title: why, onclick: () => addOwn(this.app, this.el.closest('dialog'), entry.name) }, `Add a file as ${entry.name}…`),
+        h('button.small', { type: 'button', disabled: Boolean(why), title: why, onclick: () => addImage(this.app, entry.name) }, `Add a file as ${entry.name}…`),
         h('button.small.quiet', { type: 'button', onclick: dismiss, aria: { label: `Dismiss ${entry.name}` } }, 'Dismiss')));
   }
 
   /** @param {Entry} entry */
   replace(entry) {
-    const around = this.el.closest('dialog');
-    if (around) { // one dialog at a time, and the page shows how it goes
-      around.close();
-      this.app.go('#/images');
-    }
     ask('replace', {
       title: `Replace image ${entry.name}?`, button: `Replace ${entry.name}`, danger: true,
       says: [`The newest ${entry.title} from ${entry.host} takes its place.`, 'Installs that were approved with the old image have to be reviewed again.'],
@@ -178,7 +150,7 @@ export class Catalog {
     this.asked.add(entry.name);
     this.runs.delete(entry.name);
     this.outcome.replaceChildren();
-    this.changed();
+    this.app.dirty();
     try {
       const { image } = await call('POST', '/catalog/import', { entry: entry.name, replace });
       this.outcome.replaceChildren(imported(image));
@@ -188,7 +160,7 @@ export class Catalog {
       if (!this.el.isConnected) this.app.header.warn(error);
     }
     this.asked.delete(entry.name);
-    this.changed();
+    this.app.dirty();
     this.outcome.parentElement.scrollIntoView({ block: 'nearest' });
   }
 
@@ -211,7 +183,7 @@ export class Catalog {
       this.outcome.replaceChildren(errorNote(e));
     }
     this.checking = false;
-    this.changed();
+    this.app.dirty();
   }
 }
 

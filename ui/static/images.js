@@ -40,7 +40,7 @@ class AllImages {
     this.app = app;
     this.usage = usage;
     this.imports = new Imports(app);
-    this.catalog = new Catalog(app, this.imports, () => app.dirty());
+    this.catalog = new Catalog(app, this.imports);
     this.add = h('button', { type: 'button', id: 'add-image', onclick: () => addImage(app) }, 'Add your own image…');
     this.list = h('div.stored-images');
     this.stored = card({ title: 'Your images' }, this.list);
