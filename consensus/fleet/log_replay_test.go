@@ -159,6 +159,10 @@ func writeLog(t *testing.T, name string) {
 	storageInLog(r, do)
 	do(PutWebhook{Name: "pager", Host: "pager.example", Sealed: []byte{3}, Events: []string{"failures"}})
 	do(ChooseEvents{Name: "pager", Events: []string{"failures", "task.*"}})
+	do(PutMachines{[]MachineEdit{{NewID: "left", Name: "left", MACs: []string{nthMAC(91)}, Address: new("10.0.0.91")},
+		{NewID: "right", Name: "right", MACs: []string{nthMAC(92)}, Address: new("10.0.0.92")}}})
+	do(PutMachines{[]MachineEdit{{MachineID: "left", Name: "right", Address: new("10.0.0.92"), NameFrom: "right", AddressFrom: "right"}}})
+	do(PutMachines{[]MachineEdit{{MachineID: "right", Name: "left", Address: new("10.0.0.91"), NameFrom: "left", AddressFrom: "left"}}})
 	if err := errors.Join(os.WriteFile(name+".jsonl", out.Bytes(), 0o644), os.WriteFile(name+".snapshot", snapshotOf(t, r.s), 0o644)); err != nil {
 		t.Fatal(err)
 	}

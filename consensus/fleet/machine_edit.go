@@ -26,6 +26,17 @@ type MachineEdit struct {
 	Note, OutOfService, Address, Gateway, Disk, BMC, BMCUser, Preset *string `json:",omitempty"`
 
 	BMCPassword *Secret `json:",omitempty"` // sealed
+
+	// The ids of the machines that give up Name and Address for this one. PlanList fills them in.
+	NameFrom, AddressFrom string `json:",omitempty"`
+}
+
+// ip is the edit's address without its prefix length, or "".
+func (e MachineEdit) ip() string {
+	if e.Address == nil {
+		return ""
+	}
+	return Record{Address: strings.TrimSpace(*e.Address)}.IP()
 }
 
 // EditResult says what an edit does.
@@ -37,6 +48,9 @@ type EditResult struct {
 	changes  []phrase // the same, for the audit
 	Warnings []string
 	Refusal  *Error
+
+	// Renames says that a machine which was found by its MAC or serial loses a name that somebody gave it.
+	Renames bool
 }
 
 func (r *EditResult) warn(format string, args ...any) {
@@ -51,15 +65,15 @@ func (b PutMachines) apply(s *State, c Command) (any, error) {
 		return nil, invalid("", "one command can change %d machines at most", MaxEdits)
 	}
 	var results, changed []EditResult
+	h := newHandover(s)
 	for _, e := range b.Edits {
-		r := s.PlanEdit(e, c.At)
+		r := h.put(e, c, nil)
 		results = append(results, r)
 		if len(r.Changes) > 0 {
-			s.putMachine(r.After, EventMachine)
-			s.followEdit(r, c)
 			changed = append(changed, r)
 		}
 	}
+	changed = append(changed, h.finish(c)...)
 	s.noteEdits(changed, c)
 	return results, nil
 }
@@ -106,11 +120,21 @@ func (s *State) PlanEdit(e MachineEdit, at time.Time) (r EditResult) {
 	}
 	s.followBMC(&m, old)
 	s.setBMCPassword(&m, old, e.BMCPassword, at, &r)
-	r.After, r.changes = &m, append(recordChanges(old, &m), bmcPasswordChanges(old, &m)...)
+	r.After = &m
+	s.listChanges(&r)
+	return r
+}
+
+// listChanges compares Before with After, unless the edit is refused.
+func (s *State) listChanges(r *EditResult) {
+	if r.After == nil {
+		return
+	}
+	old := cmp.Or(r.Before, &Machine{})
+	r.changes, r.Changes = append(recordChanges(old, r.After), bmcPasswordChanges(old, r.After)...), nil
 	for _, change := range r.changes {
 		r.Changes = append(r.Changes, s.wordPhrase(change))
 	}
-	return r
 }
 
 // editTarget finds the machine that an edit is about, or nil for a new one. A name alone never makes
@@ -192,7 +216,7 @@ func (s *State) setIDs(m *Machine, e MachineEdit, r *EditResult) *Error {
 }
 
 func (s *State) setName(m *Machine, e MachineEdit, r *EditResult) *Error {
-	switch other := s.named(e.Name); {
+	switch other := s.rivalForName(e); {
 	case e.Name == "" && m.Name == "":
 		m.Name = s.firstName(m.ID, m.IDs)
 	case e.Name == "" || e.Name == m.Name:
@@ -201,12 +225,32 @@ func (s *State) setName(m *Machine, e MachineEdit, r *EditResult) *Error {
 	case other != nil && other.ID != m.ID:
 		return conflictIn("name", "another machine (%s) is called %s; choose another name, or edit or forget that machine", cmp.Or(other.AddressCard(), other.IDs.Serial), other.Name)
 	default:
-		if old := r.Before; old != nil && e.MachineID == "" && old.Name != machineName(old.IDs) {
-			r.warn("this renames machine %s, which has the same MAC or serial", old.Name)
+		if old := r.Before; old != nil && e.MachineID == "" && old.hasGivenName() {
+			id := "serial"
+			if slices.ContainsFunc(e.MACs, old.IDs.has) {
+				id = "MAC"
+			}
+			r.Renames = true
+			r.warn("renames %s to %s: it has this %s", old.Name, e.Name, id)
 		}
 		m.Name = e.Name
 	}
 	return nil
+}
+
+// rivalForName is the oldest machine that has the edit's name and does not give it up, or nil.
+func (s *State) rivalForName(e MachineEdit) *Machine {
+	for _, m := range s.MachinesByName(e.Name) {
+		if m.ID != e.NameFrom {
+			return m
+		}
+	}
+	return nil
+}
+
+// hasGivenName reports whether the name is none of those that firstName makes up.
+func (m *Machine) hasGivenName() bool {
+	return m.Name != machineName(m.IDs) && m.Name != machineName(IDs{MACs: m.IDs.MACs}) && m.Name != m.ID
 }
 
 // noteEdits sums up a long list, which would otherwise push the record of erased disks out of the audit.

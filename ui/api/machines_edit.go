@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -46,10 +47,11 @@ func systemKeepsNetwork(st *fleet.State, r fleet.EditResult) bool {
 }
 
 func (s *Server) applyEdits(ctx context.Context, edits []fleet.MachineEdit, dryRun bool) ([]fleet.EditResult, error) {
-	results, err := s.tryEdits(ctx, edits)
+	edits, results, err := s.tryEdits(ctx, edits)
 	if err != nil || dryRun {
 		return results, err
 	}
+	handsOver := handovers(edits, results)
 	// Those that change nothing are sent too, because this node's state may be behind.
 	for next := 0; next < len(edits); {
 		var cmd fleet.PutMachines
@@ -70,56 +72,70 @@ func (s *Server) applyEdits(ctx context.Context, edits []fleet.MachineEdit, dryR
 			if first > 0 {
 				p.Detail = fmt.Sprintf("the first %d of %d machines are done, and it is safe to send all again. For the rest: %s", first, len(edits), p.Detail)
 			}
+			if first > 0 && slices.Contains(handsOver, true) {
+				p.Detail += ". Until then, a machine that has passed on its address or name has none, or is called by its ID"
+			}
 			return nil, p
 		}
 		done, _ := answer.([]fleet.EditResult) // the repeat of a command has none, and the trial's stand
 		for i, r := range done {
-			results[rows[i]] = r
+			// A command knows nothing of what an earlier one took from a machine, but the trial does.
+			if r.Refusal != nil || !handsOver[rows[i]] {
+				results[rows[i]] = r
+			}
 		}
 	}
 	return results, nil
 }
 
-// tryEdits applies the rules to a copy of the state, so that each edit sees those before it. It also
-// refuses what the rules cannot know: a machine that is listed twice, and this node's objections.
-func (s *Server) tryEdits(ctx context.Context, edits []fleet.MachineEdit) (results []fleet.EditResult, err error) {
-	view, now := s.cfg.Cluster.View, s.cfg.Now()
-	var trial *fleet.State
-	view(func(st *fleet.State) {
-		if err = st.CheckRecords(); err == nil && len(edits) > 1 {
-			trial = st.Clone()
-			view = func(f func(*fleet.State)) { f(trial) }
-		}
-	})
-	listed := map[string]bool{}
+// handovers marks the edits that pass a name or an address from one machine to another.
+func handovers(edits []fleet.MachineEdit, results []fleet.EditResult) []bool {
+	givers := map[string]bool{}
 	for _, e := range edits {
-		if err != nil {
-			return nil, err
-		}
-		var r fleet.EditResult
-		view(func(st *fleet.State) { r = st.PlanEdit(e, now) })
-		refusal := s.objectTo(r, listed)
-		if refusal == nil {
-			refusal = s.objectToDHCP(ctx, e, r)
-		}
-		if refusal != nil {
-			r = fleet.EditResult{Before: r.Before, Refusal: refusal}
-		} else if listed[r.After.ID] = true; trial != nil && len(r.Changes) > 0 {
-			_, _, err = trial.Apply(trial.Index(), fleet.Command{At: now, Body: fleet.PutMachines{Edits: []fleet.MachineEdit{e}}})
-		}
-		results = append(results, r)
+		givers[e.NameFrom], givers[e.AddressFrom] = true, true
 	}
-	return results, err
+	marks := make([]bool, len(edits))
+	for i, e := range edits {
+		before := results[i].Before
+		marks[i] = e.NameFrom != "" || e.AddressFrom != "" || before != nil && givers[before.ID]
+	}
+	return marks
 }
 
-func (s *Server) objectTo(r fleet.EditResult, listed map[string]bool) *fleet.Error {
+// tryEdits judges the edits together, and returns them as they have to be proposed. It also refuses what
+// the rules cannot know: this node's objections.
+func (s *Server) tryEdits(ctx context.Context, edits []fleet.MachineEdit) (_ []fleet.MachineEdit, results []fleet.EditResult, err error) {
+	now := s.cfg.Now()
+	object := func(e fleet.MachineEdit, r fleet.EditResult) *fleet.Error {
+		return cmp.Or(s.objectToAddress(r), s.objectToDHCP(ctx, e, r))
+	}
+	var state *fleet.State
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		err = st.CheckRecords()
+		if len(edits) == 1 { // not worth a copy of the state
+			results = append(results, st.PlanEdit(edits[0], now))
+		} else {
+			state = st.Clone()
+		}
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	if state != nil {
+		edits, results = state.PlanList(edits, now, object)
+		return edits, results, nil
+	}
+	if r := results[0]; r.Refusal == nil {
+		if refusal := object(edits[0], r); refusal != nil {
+			results[0] = fleet.EditResult{Before: r.Before, Refusal: refusal}
+		}
+	}
+	return edits, results, nil
+}
+
+func (s *Server) objectToAddress(r fleet.EditResult) *fleet.Error {
 	m := r.After
-	switch {
-	case r.Refusal != nil:
-		return r.Refusal
-	case listed[m.ID]:
-		return &fleet.Error{Code: fleet.Conflict, Field: "macs", Message: "this is the same machine as " + r.Before.Name + " earlier in the list; correct one of the two"}
-	case m.Address == "" || r.Before != nil && r.Before.IP() == m.IP():
+	if m.Address == "" || r.Before != nil && r.Before.IP() == m.IP() {
 		return nil
 	}
 	if why := s.objection(netip.MustParseAddr(m.IP()), m); why != "" {

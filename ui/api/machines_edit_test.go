@@ -47,3 +47,29 @@ func TestALongListCostsFewEntriesAndDoesWhatItsDryRunSaid(t *testing.T) {
 		t.Errorf("%d added, %d changed, %d refused, then %d unchanged", first.Added, first.Changed, first.Refused, again.Unchanged)
 	}
 }
+
+func TestALongListIsRenumberedInOneImport(t *testing.T) {
+	t.Parallel()
+	_, s := recordGallery(t)
+	const n = fleet.MaxEdits + 200
+	rotated := func(by int, lastNote string) string {
+		var list strings.Builder
+		list.WriteString("name,mac,ip,note")
+		for i := range n {
+			place := (i + by) % n
+			fmt.Fprintf(&list, "\nn%d,02:00:00:00:%02x:%02x,10.1.%d.%d,", place, i>>8, i&255, place>>8, place&255)
+		}
+		return list.String() + lastNote
+	}
+	importList(t, s, "", rotated(0, ""))
+	if got := importList(t, s, "", rotated(1, strings.Repeat("long ", 2000))); got.Refused != n || !strings.Contains(got.Rows[0].Problem, "machine n1199, whose row is refused") {
+		t.Errorf("%d are refused, the first because %s", got.Refused, got.Rows[0].Problem)
+	}
+	dry, done := importList(t, s, "?dry_run=true", rotated(1, "")), importList(t, s, "", rotated(1, ""))
+	if !reflect.DeepEqual(dry.Rows, done.Rows) {
+		t.Error("the dry run differs")
+	}
+	if again := importList(t, s, "", rotated(1, "")); done.Changed != n || again.Unchanged != n {
+		t.Errorf("%d changed, and then %d unchanged", done.Changed, again.Unchanged)
+	}
+}
