@@ -81,6 +81,6 @@ func (s netbootAdapter) Release(addr netip.Addr) (api.Lease, bool, error) {
 	return leaseView(was), err == nil, err
 }
 
-func (s netbootAdapter) Objection(addr netip.Addr, macs, ids []string) string {
-	return s.server.AddressConflict(addr, macs, ids)
+func (s netbootAdapter) Objection(addr netip.Addr, macs, ids, leaving []string) string {
+	return s.server.HandoverConflict(addr, macs, ids, leaving)
 }

@@ -13,6 +13,12 @@ import (
 // AddressConflict says why a machine with these MACs and ids cannot have an address, for reasons that
 // only this node knows. The text follows the address in a sentence; empty means no conflict.
 func (s *Server) AddressConflict(addr netip.Addr, macs, ids []string) string {
+	return s.HandoverConflict(addr, macs, ids, nil)
+}
+
+// HandoverConflict is AddressConflict for an address that the cards in leaving give up. Their lease is no
+// conflict, because the address is not served before that has run out.
+func (s *Server) HandoverConflict(addr netip.Addr, macs, ids, leaving []string) string {
 	mine := func(owner string) bool {
 		mac, isMAC := ParseMAC(owner)
 		return isMAC && slices.Contains(macs, mac) || slices.ContainsFunc(ids, func(id string) bool { return id != "" && strings.EqualFold(id, owner) })
@@ -34,7 +40,7 @@ func (s *Server) AddressConflict(addr netip.Addr, macs, ids []string) string {
 	switch h := s.leases.InUseAt(addr); {
 	case h.State == lease.Resting:
 		return "is blocked for now: " + h.Why
-	case h.State == lease.Active && !slices.Contains(macs, h.MAC):
+	case h.State == lease.Active && !slices.Contains(macs, h.MAC) && !slices.Contains(leaving, h.MAC):
 		return fmt.Sprintf("is leased to %s until %s", h.MAC, h.Until.UTC().Format("15:04:05 MST"))
 	}
 	return ""

@@ -43,6 +43,12 @@ func TestWhatANodeHasAgainstAnAddress(t *testing.T) {
 			t.Errorf("%s for %v %v: %q, want %q", c.addr, c.macs, c.ids, got, c.says)
 		}
 	}
+	if got := s.HandoverConflict(netip.MustParseAddr("10.77.0.120"), []string{macA}, nil, []string{macB}); got != "" {
+		t.Errorf("an address that is given up %s", got)
+	}
+	if got := s.HandoverConflict(netip.MustParseAddr("10.77.0.77"), []string{macA}, nil, []string{"52:54:00:00:00:77"}); got == "" {
+		t.Error("a list takes an address from the configuration")
+	}
 	if s.pass(2 * time.Hour); s.AddressConflict(netip.MustParseAddr("10.77.0.120"), []string{macA}, nil) != "" {
 		t.Error("a lease that has ended is in the way")
 	}

@@ -47,8 +47,10 @@ func TestSwappedAddressesWaitForTheirLeases(t *testing.T) {
 	if got := fmt.Sprint(results[1].Changes); got != "[name n1 → n0 address 10.0.0.11 → 10.0.0.10]" || !results[1].Renames {
 		t.Errorf("the second row changes %s", got)
 	}
-	if len(r.events) != 2 {
-		t.Errorf("somebody saw a step in between: %v", r.events)
+	for _, event := range r.events {
+		if m := event.Machine; m != nil && m != r.machine(m.ID) {
+			t.Errorf("somebody saw a step in between: %s", asJSON(m))
+		}
 	}
 	if now, later := r.s.AwaitingAddress("n1", r.at), r.s.AwaitingAddress("n1", r.at.Add(leaseGrace)); len(now) != 0 || len(later) != 2 {
 		t.Errorf("%d can be served now and %d later", len(now), len(later))

@@ -112,8 +112,8 @@ type Leases interface {
 	// Release ends a lease or a hold and returns it; false if there is none.
 	Release(addr netip.Addr) (Lease, bool, error)
 	// Objection says why a machine cannot have an address, as a phrase that follows the address; empty if
-	// it can.
-	Objection(addr netip.Addr, macs, ids []string) string
+	// it can. The cards in leaving give the address up, so their lease does not count.
+	Objection(addr netip.Addr, macs, ids, leaving []string) string
 }
 
 // Sighting is a boot event.

@@ -43,7 +43,7 @@ func (s *Server) assign(ctx context.Context, in *assignIn) (*struct{ Body Machin
 		return nil, err
 	}
 	if m, err := s.machine(in.ID); err == nil {
-		if why := s.objection(addr, m); why != "" {
+		if why := s.objection(addr, m, nil); why != "" {
 			return nil, NewProblem(http.StatusConflict, fmt.Sprintf("%s %s", addr, why))
 		}
 	}
@@ -53,11 +53,11 @@ func (s *Server) assign(ctx context.Context, in *assignIn) (*struct{ Body Machin
 }
 
 // objection is Leases.Objection for a machine.
-func (s *Server) objection(addr netip.Addr, m *fleet.Machine) string {
+func (s *Server) objection(addr netip.Addr, m *fleet.Machine, leaving []string) string {
 	if s.cfg.Leases == nil {
 		return ""
 	}
-	return s.cfg.Leases.Objection(addr, m.IDs.MACs, []string{m.IDs.UUID, m.IDs.Serial})
+	return s.cfg.Leases.Objection(addr, m.IDs.MACs, []string{m.IDs.UUID, m.IDs.Serial}, leaving)
 }
 
 func (s *Server) unassign(ctx context.Context, in *unassignIn) (*struct{ Body Machine }, error) {

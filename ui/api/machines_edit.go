@@ -106,10 +106,14 @@ func handovers(edits []fleet.MachineEdit, results []fleet.EditResult) []bool {
 // the rules cannot know: this node's objections.
 func (s *Server) tryEdits(ctx context.Context, edits []fleet.MachineEdit) (_ []fleet.MachineEdit, results []fleet.EditResult, err error) {
 	now := s.cfg.Now()
-	object := func(e fleet.MachineEdit, r fleet.EditResult) *fleet.Error {
-		return cmp.Or(s.objectToAddress(r), s.objectToDHCP(ctx, e, r))
-	}
 	var state *fleet.State
+	object := func(e fleet.MachineEdit, r fleet.EditResult) *fleet.Error {
+		var leaving []string
+		if e.AddressFrom != "" {
+			leaving = state.Machine(e.AddressFrom).IDs.MACs
+		}
+		return cmp.Or(s.objectToAddress(r, leaving), s.objectToDHCP(ctx, e, r))
+	}
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		err = st.CheckRecords()
 		if len(edits) == 1 { // not worth a copy of the state
@@ -133,12 +137,12 @@ func (s *Server) tryEdits(ctx context.Context, edits []fleet.MachineEdit) (_ []f
 	return edits, results, nil
 }
 
-func (s *Server) objectToAddress(r fleet.EditResult) *fleet.Error {
+func (s *Server) objectToAddress(r fleet.EditResult, leaving []string) *fleet.Error {
 	m := r.After
 	if m.Address == "" || r.Before != nil && r.Before.IP() == m.IP() {
 		return nil
 	}
-	if why := s.objection(netip.MustParseAddr(m.IP()), m); why != "" {
+	if why := s.objection(netip.MustParseAddr(m.IP()), m, leaving); why != "" {
 		return &fleet.Error{Code: fleet.Conflict, Field: "address", Message: m.IP() + " " + why}
 	}
 	return nil

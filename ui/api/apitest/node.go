@@ -339,9 +339,9 @@ func (l *Leases) Leases() []api.Lease {
 }
 
 // Objection is that another machine has the address.
-func (l *Leases) Objection(addr netip.Addr, macs, _ []string) string {
+func (l *Leases) Objection(addr netip.Addr, macs, _, leaving []string) string {
 	for _, x := range l.Leases() {
-		if x.Address == addr.String() && !slices.Contains(macs, x.MAC) {
+		if x.Address == addr.String() && !slices.Contains(macs, x.MAC) && !slices.Contains(leaving, x.MAC) {
 			return "is lent to " + x.MAC
 		}
 	}
