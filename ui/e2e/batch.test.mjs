@@ -262,7 +262,7 @@ describe('many machines', { concurrency: 2 }, () => {
 
   test('a list is tried first, with bad rows on top; an action names each refusal', async (t) => {
     const node = await startNode({ machines: 0 });
-    const page = await visit(t, node);
+    const page = await visit(t, node, '#/');
     const list = 'hostname,mac,<b>owner</b>\nweb-1,52:54:00:00:07:01,ops\nweb-2,52:54:00:00:07:02,ops\nweb-3,52:54:00:00:07,ops\n';
     await page.setInputFiles('#file', { name: 'hosts.csv', mimeType: 'text/csv', buffer: Buffer.from(list) });
     await sees(page, 'dialog .check', '<b>owner</b>');

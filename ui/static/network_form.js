@@ -54,7 +54,7 @@ export class NetworkForm {
     this.dnsField = field('network.dns', 'DNS servers', this.dns, 'With a static address, a machine has only those of its record, or else these.');
     this.yaml = textArea(9);
     this.form = h('fieldset.first', { aria: { label: 'Network' } },
-      field('network.cards', 'Network cards', this.cards, 'boot, a MAC, or places (1, 2), which a machine’s Hardware tab shows'),
+      field('network.cards', 'Network cards', this.cards, 'boot, a MAC, or places (1, 2), which a machine’s Network tab shows'),
       field('network.bond', 'Bond mode', this.bond, 'For two or more cards'),
       field('network.vlan', 'VLAN', this.vlan), field('network.static', 'Address', this.address),
       field('network.prefix', 'Prefix length', this.prefix), field('network.gateway', 'Gateway', this.gateway),
