@@ -1,0 +1,108 @@
+// The views of which look.mjs takes pictures, and the nodes that they need.
+import { act } from './act.mjs';
+import { edit, furnish } from './furnish.mjs';
+import { startNode, unknown } from './node.mjs';
+import { actOnSelection } from './selection.mjs';
+
+const key = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl anna@laptop';
+const system = { table: 'gpt', os: 'Ubuntu 22.04.4 LTS', partitions: [{ number: 1, start_bytes: 1 << 20, size_bytes: 8e9, filesystem: 'ext4' }] };
+
+/** Starts its node at the first call, and gives the same one afterwards. */
+function once(start) {
+  let node;
+  return () => (node ??= start());
+}
+
+/** A node as it is after its first start. */
+const empty = once(async () => {
+  const node = await startNode({ noImages: true });
+  await node.changeMembers((members) => members.forEach((m) => { m.described.no_network = true; }));
+  return node;
+});
+
+/** Machines in every state. */
+const busy = once(async () => {
+  const node = await startNode({ machines: 36 });
+  await node.api('presets/base', { name: 'base', default: true, image: 'debian-12', ssh_keys: [key] }, 'PUT');
+  await node.api('webhooks/alerts', { url: 'https://alerts.example.org/lpmos', events: ['failures'] }, 'PUT');
+  node.batch = await furnish(node);
+  await node.run('stall', unknown);
+  return node;
+});
+
+/** Three racks at work, with a few machines that need a person. */
+const site = once(async () => {
+  const phases = ['failed', 'waiting', ...Array(5).fill('installing'), 'queued', ...Array(46).fill('installed')];
+  const node = await startNode({ machines: 0 });
+  for (const [i, phase] of phases.entries()) {
+    const n = (i * 7) % phases.length, role = ['web', 'db', 'cache'][n % 3];
+    await node.run('add', { machine: i + 2, phase });
+    await edit(node, `m-${i + 2}`, { name: `${role}-${String(1 + Math.floor(n / 3)).padStart(2, '0')}`, labels: { rack: `r${1 + Math.floor(n / 18)}`, unit: `${1 + n % 18}`, role } });
+  }
+  await node.run('stall', { machine: 9 });
+  return node;
+});
+
+/** Ten machines with BMCs that run a system. */
+const running = once(async () => {
+  const node = await startNode({ machines: 10, phase: 'installed' });
+  await node.api('presets/base', { name: 'base', default: true, image: 'debian-12', ssh_keys: [key] }, 'PUT');
+  await node.api('bmc-networks', { network: '10.77.1.0/24', user: 'root', password: 'secret' }, 'PUT');
+  for (let i = 1; i <= 10; i++) {
+    await node.api(`machines/m-${i}/bmc`, { address: `10.77.1.${i}` }, 'PUT');
+    await node.step('report', [`m-${i}`], { contents: system });
+    await node.step('bmc-off', [`m-${i}`]); // which ends its agent
+    await node.step('bmc-answers', [`m-${i}`]);
+  }
+  return node;
+});
+
+const rows = 'tr[data-key]';
+const page = (at, ready = '#page .card', node = busy) => ({ node, at, ready });
+const selectAll = (p) => p.check('th.c-pick input');
+/** A view of a dialog. */
+const dialog = (base, open, ready = 'dialog footer') => ({ ...base, then: async (p) => { await open(p); await p.waitForSelector(ready); } });
+/** A view of a menu, which is opened anew in each window. */
+const menu = (base, button) => ({ ...base, each: async (p) => {
+  if (await p.isVisible(':popover-open')) await p.keyboard.press('Escape');
+  await p.click(button);
+  await p.waitForSelector(':popover-open');
+} });
+const list = page('#/', rows);
+const hosts = ['name,mac,ip,rack,unit', ...Array.from({ length: 12 }, (_, i) => `web-${i + 10},52:54:00:07:00:${i + 10},10.77.9.${i + 10},r7,${i + 1}`), 'web-22,52:54,,r7,13'].join('\n');
+
+/** Each has its node, its address, what shows that it is there, and perhaps what to do then, or in each window. */
+export const views = {
+  'first-run': page('', '[data-step=network] [open]', empty),
+  'empty-list': page('#/', '#empty h2', empty),
+  'empty-images': page('#/images', '#catalog button', empty),
+  overview: page('#/overview', '[data-part=batches] li'),
+  machines: page('#/', rows, site),
+  selection: { ...list, then: async (p) => { await p.click(`${rows} input >> nth=1`); await p.click(`${rows} input >> nth=3`, { modifiers: ['Shift'] }); } },
+  filter: menu(list, '#filter'),
+  columns: menu(list, '#columns'),
+  racks: { ...page('#/?view=racks', '[role=option]', site), then: (p) => p.click('[role=option] >> nth=3') },
+  import: dialog(list, (p) => p.setInputFiles('#file', { name: 'hosts.csv', mimeType: 'text/csv', buffer: Buffer.from(hosts) }), 'dialog tbody th'),
+  machine: page('#/m/m-2', '[data-panel=summary] .card', running),
+  'machine-menu': menu(page('#/m/m-4'), '[aria-label="More actions"]'),
+  'machine-installing': page('#/m/m-3'),
+  'machine-failed': page('#/m/m-9'),
+  ...Object.fromEntries(['disks', 'hardware', 'network', 'power', 'timeline', 'history', 'console'].map((tab) => [`machine-${tab}`, page(`#/m/m-1/${tab}`, `[data-panel=${tab}] .card`, running)])),
+  unknown: page(`#/w/${unknown.mac}`),
+  install: dialog(page('#/m/m-31'), (p) => act(p, 'install'), 'dialog .disk'),
+  erase: dialog(page('#/m/m-31'), (p) => act(p, 'erase'), 'dialog .disk'),
+  review: dialog(page('#/', rows, running), async (p) => { await selectAll(p); await actOnSelection(p, 'install'); }, 'dialog tbody tr'),
+  batch: { ...page('#/overview', '[data-part=batches] a'), then: async (p) => { await p.click('[data-part=batches] a'); await p.waitForSelector('#page table'); } },
+  images: page('#/images', '#catalog button'),
+  presets: page('#/presets', '[data-preset]'),
+  network: page('#/network', '#page table'),
+  cluster: page('#/c', '[data-node]'),
+  'add-node': dialog(page('#/c', '[data-node]'), (p) => p.click('#page button.primary'), 'dialog .command'),
+  doctor: page('#/doctor', '.checks'),
+  audit: page('#/a', '#page tbody tr'),
+  certificates: page('#/certificates'),
+  ...Object.fromEntries(['policy', 'users', 'webhooks', 'profiles', 'expectations', 'trust', 'backup', 'maintenance'].map((tab) => [`settings-${tab}`, page(`#/settings/${tab}`)])),
+  account: page('#/u'),
+  help: dialog(list, (p) => p.keyboard.press('?')),
+  manual: page('manual/tutorial', 'h1'),
+};
