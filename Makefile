@@ -46,7 +46,7 @@ PREPARE_FILES := $(call sources,./images/prepare)
 AGENT_VERSION := $(or $(shell git describe --tags --exact-match 2>/dev/null),$(shell git log -1 --abbrev=12 --format=%h -- $(AGENT_FILES) 2>/dev/null),$(VERSION))
 endif
 
-.PHONY: help run demo sim check test test-all test-long test-install test-unit test-journey test-first-boot test-ui test-ignition test-erase test-mirror test-readings test-renderers test-firmware build agent boot-image images image-debian bench bench-raft bench-scale bench-netboot bench-install bench-rack lint fuzz fuzz-long reproducible sbom vuln supply kill-test test-operators chaos clients bmc-table packages release test-packages build-tools deps clean
+.PHONY: help run demo sim check test test-all test-long test-install test-unit test-journey test-first-boot test-ui test-firefox look test-ignition test-erase test-mirror test-readings test-renderers test-firmware build agent boot-image images image-debian bench bench-raft bench-scale bench-netboot bench-install bench-rack lint fuzz fuzz-long reproducible sbom vuln supply kill-test test-operators chaos clients bmc-table packages release test-packages build-tools deps clean
 
 help: ## this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort | column -t -s "$$(printf '\t')"
@@ -69,7 +69,7 @@ test: deps lint test-unit test-ui test-install ## what every change has to pass:
 	echo "all tests passed; $$skipped skipped for want of root or a tool"; \
 	[ -z "$(NO_SKIPS)" ] || [ "$$skipped" = 0 ]
 
-test-all: test test-long test-journey test-first-boot test-ignition test-erase test-mirror test-readings test-renderers test-firmware test-packages test-operators chaos bench ## everything, before a release; hours
+test-all: test test-firefox test-long test-journey test-first-boot test-ignition test-erase test-mirror test-readings test-renderers test-firmware test-packages test-operators chaos bench ## everything, before a release; hours
 
 # These mostly crunch bytes, which the race detector makes ten times slower; test-long runs them with it.
 NO_RACE := /(appliance/(bench/rack|e2e/operators)|agent/(disk|erase|inflate|install|inventory)|images|images/.*|ui/certificate|consensus/(fleet|chaos))$$
@@ -90,6 +90,14 @@ test-long: deps build ## unit tests of load, huge inputs, and other people's cli
 test-ui: deps build ui/e2e/node_modules/.installed
 	node --test ui/static/test/
 	npm --prefix ui/e2e test
+
+test-firefox: deps build ui/e2e/node_modules/.installed ## the dashboard's main journeys in Debian's Firefox
+	@./build-deps firefox-esr
+	LPMOS_BROWSER=firefox $(GO) test -tags browser -count=1 -timeout 30m -run 'InChromium$$/^(overview|machine_page|pages|settings|columns|erase|batch)$$' ./ui
+	cd ui/e2e && LPMOS_BROWSER=firefox node --test signin.test.mjs
+
+look: deps ui/e2e/node_modules/.installed ## pictures of every view at three widths in both themes, in build/look, each judged by axe; VIEWS=a,b for some
+	$(GO) test -tags browser -count=1 -timeout 30m -v ./ui -run 'DashboardInChromium$$' -script 'look.mjs $(CURDIR)/build/look $(VIEWS)'
 
 test-install: deps build images ui/e2e/node_modules/.installed
 	.ci/go-test install -count=1 -timeout 30m -tags journey -run 'TestFromPowerOnToInstalledSystem|TestInTheBrowser|TestARack|TestBMCFaults|TestTheRunbook|TestThePrintedCommand' ./appliance/e2e/journey

@@ -173,7 +173,7 @@ func (s *Server) imageNamed(name string) (string, error) {
 	case slices.Contains(have, sp.Image):
 		return sp.Image, nil
 	case len(have) == 0:
-		return "", fieldProblem("image", "no image has been imported yet (lpmos image import FILE)")
+		return "", fieldProblem("image", "no image has been imported yet; choose one with lpmos image catalog, or run lpmos image import FILE")
 	case name == "":
 		return "", fieldProblem("image", "choose an image; there are: "+strings.Join(have, ", "))
 	}

@@ -35,11 +35,11 @@ const site = once(async () => {
   const phases = ['failed', 'waiting', ...Array(5).fill('installing'), 'queued', ...Array(46).fill('installed')];
   const node = await startNode({ machines: 0 });
   for (const [i, phase] of phases.entries()) {
-    const n = (i * 7) % phases.length, role = ['web', 'db', 'cache'][n % 3];
-    await node.run('add', { machine: i + 2, phase });
-    await edit(node, `m-${i + 2}`, { name: `${role}-${String(1 + Math.floor(n / 3)).padStart(2, '0')}`, labels: { rack: `r${1 + Math.floor(n / 18)}`, unit: `${1 + n % 18}`, role } });
+    const n = (i * 7) % phases.length, role = ['shop', 'api', 'cache'][n % 3];
+    await node.run('add', { machine: i + 10, phase });
+    await edit(node, `m-${i + 10}`, { name: `web-${i + 10}`, labels: { rack: `r${1 + Math.floor(n / 18)}`, unit: `${1 + n % 18}`, role } });
   }
-  await node.run('stall', { machine: 9 });
+  await node.run('stall', { machine: 17 });
   return node;
 });
 
@@ -65,11 +65,12 @@ const dialog = (base, open, ready = 'dialog footer') => ({ ...base, then: async 
 /** A view of a menu, which is opened anew in each window. */
 const menu = (base, button) => ({ ...base, each: async (p) => {
   if (await p.isVisible(':popover-open')) await p.keyboard.press('Escape');
+  if (await p.isHidden(button)) return; // a phone has no columns to choose
   await p.click(button);
   await p.waitForSelector(':popover-open');
 } });
 const list = page('#/', rows);
-const hosts = ['name,mac,ip,rack,unit', ...Array.from({ length: 12 }, (_, i) => `web-${i + 10},52:54:00:07:00:${i + 10},10.77.9.${i + 10},r7,${i + 1}`), 'web-22,52:54,,r7,13'].join('\n');
+const hosts = ['name,mac,ip,rack,unit', ...Array.from({ length: 12 }, (_, i) => `db-${i + 10},52:54:00:07:00:${i + 10},10.77.9.${i + 10},r7,${i + 1}`), 'db-22,52:54,,r7,13'].join('\n');
 
 /** Each has its node, its address, what shows that it is there, and perhaps what to do then, or in each window. */
 export const views = {

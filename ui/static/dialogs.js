@@ -3,7 +3,7 @@
 
 import { api, Refused } from './api.js';
 import { h, state } from './html.js';
-import { linked } from './lib/manual.js';
+import { linked, manual } from './lib/manual.js';
 import { phases } from './row.js';
 import { text } from './text.js';
 
@@ -123,13 +123,14 @@ function keyCaps(keys) {
 /** The keys, and what the signs mean. */
 export function help() {
   if (document.querySelector('dialog[open]')) return;
-  show({
+  const dialog = show({
     title: 'Shortcuts and states', cancel: 'Close',
     body: [
       h('div.two', { tabIndex: 0, role: 'group', aria: { label: 'Keys and states' } },
         h('table.plain', null, h('caption.vh', null, 'Keys'), h('tbody', null, text.keys.map(([k, what]) => h('tr', null, h('td', null, keyCaps(k)), h('td', null, what))))),
         h('table.plain', null, h('caption.vh', null, 'States'), h('tbody', null, phases.map((p) => h('tr', null, h('td', null, state(p)), h('td', null, text.phaseMeans[p])))))),
-      h('p.soft', null, text.filterHelp),
+      h('p.soft', null, text.filterHelp, ' ', manual('filter')),
     ],
   });
+  dialog.classList.add('shortcuts');
 }

@@ -99,7 +99,7 @@ export class Page {
       forgotten ? [h('b', null, m.name), h('span.soft', null, ' forgotten')] : h('a', { href: `#/m/${m.id}` }, m.name), h('p.mono.soft', null, m.serial));
     const rows = certificates.map((c) => [machine(c), stamp(c.ended_at, this.app.store.now()), ...cells(c)]);
     const none = word ? h('p.soft', null, `No certificate names “${word}”.`)
-      : empty('No machine has been erased yet', 'Choose Erase… on a machine. Its certificate appears here when the erase has ended.');
+      : empty('No machine has been erased yet', 'Choose Erase disks… in a machine’s menu More. Its certificate appears here when the erase has ended.');
     return [
       rows.length ? wideTable(['Machine', 'Ended', 'Result', ''], rows) : none,
       more && h('p.soft', null, `These are the newest ${rows.length}. Search for older ones.`),

@@ -30,7 +30,7 @@ const actions = [
   { act: 'protect', label: 'Protect…', hint: 'Refuse installs and erases until an admin allows them' },
   { act: 'unprotect', label: 'Unprotect…', hint: 'Allow installs and erases again', role: 'admin' },
   rule,
-  { act: 'erase', label: 'Erase…', hint: 'Empty the disks and install nothing', risky: true },
+  { act: 'erase', label: 'Erase disks…', hint: 'Empty the disks and install nothing', risky: true },
   { act: 'forget', label: 'Forget…', hint: 'Delete the records; disks are not touched', risky: true },
 ];
 

@@ -151,7 +151,7 @@ function networkHelp() {
     command('sudo lpmos setup'),
     h('p', null, 'If you started the node with ', h('code', null, 'lpmos up'), ', stop it and start it in a terminal, where it asks the same. ', manual('network', 'Networks, in the manual')),
     h('p', null, 'No rack at hand? This starts a virtual one, with a node and a dashboard of its own:'),
-    command('sudo lpmos lab up --fleet'));
+    command('sudo lpmos lab up --fleet --listen 127.0.0.1:8081'));
 }
 
 /** @param {string} why the user cannot add machines, or "" */
@@ -174,7 +174,7 @@ function installHelp(app, row, hasImage) {
   const link = h('a', { href: `#/${row.key}` }, row.name);
   if (row.machine?.installed && !row.written) {
     return [h('p', null, 'Its page has the line to log in with. For a whole rack, select its machines in the list and approve once.'),
-      h('div.actions', null, h('a.button.primary', { href: `#/${row.key}` }, `Open ${row.name}`), manual('batches', 'Install a rack'))];
+      h('div.actions', null, h('a.button.primary', { href: `#/${row.key}` }, `Open ${row.name}`), h('a', { href: '#/settings/users' }, 'Give people accounts'), manual('batches', 'Install a rack'))];
   }
   if (row.button !== 'install') return h('p', null, link, `: ${row.status(app.store.now())}`);
   const why = app.why() || (hasImage ? '' : 'First choose a system.');
