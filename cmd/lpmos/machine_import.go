@@ -11,20 +11,27 @@ import (
 
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/hostlist"
 )
 
 func machineImport(node *nodeFlags) *cobra.Command {
 	var o client.ImportOptions
+	var yes bool
 	cmd := &cobra.Command{Use: "import FILE", Short: "Declare or update machines from a host list", Args: exactly(1, "a host list, or - for standard input"),
 		Long: "Reads a spreadsheet (.xlsx), CSV, YAML or JSON, or the hosts in a configuration of dnsmasq, ISC dhcpd or Kea. A FILE of " +
 			"- is standard input. Importing the same list again changes nothing.\n\n" +
 			"A bad row is reported with its line and does not stop the others. The exit code is then 1.\n\n" +
+			"The list is judged by its end state, so it can swap or shift addresses and names. A row with the MAC of a known machine " +
+			"and another name renames that machine; at a terminal you are asked first.\n\n" +
+			"--column says what a column holds: " + strings.Join(hostlist.Fields, ", ") + " or label:KEY. With - it is left out.\n\n" +
 			"An admin's list may have a column bmc_password. The passwords are stored encrypted; delete the file afterwards.",
 		Example: `  # See what a spreadsheet would change, and then import it
   lpmos machine import rack7.xlsx --dry-run
   lpmos machine import rack7.xlsx
   # Keep columns that LPMOS does not know as labels
-  lpmos machine import hosts.csv --unknown-as-labels`,
+  lpmos machine import hosts.csv --unknown-as-labels
+  # Say what the columns of another tool's table hold
+  lpmos machine import nodes.csv --column ADMIN_MAC=mac --column 'Asset no=label:asset'`,
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			// Hide Stat: the client would announce the whole size of a file that a shell has partly read.
 			var list io.Reader = io.NopCloser(cmd.InOrStdin())
@@ -39,12 +46,20 @@ func machineImport(node *nodeFlags) *cobra.Command {
 				}
 				list = f
 			}
+			if !yes && !o.DryRun && !node.json && isTerminal(cmd.InOrStdin()) && isTerminal(cmd.OutOrStdout()) {
+				var err error
+				list, err = confirmRenames(cmd, c, list, o)
+				if err != nil {
+					return importError(args[0], err)
+				}
+			}
 			result, err := c.ImportMachines(cmd.Context(), list, o)
 			if err != nil {
-				return fmt.Errorf("import %s: %w", args[0], err)
+				return importError(args[0], err)
 			}
 			if len(result.UnknownColumns) > 0 && !o.UnknownAsLabels {
-				row(cmd.ErrOrStderr(), "hint: ignored columns: "+strings.Join(result.UnknownColumns, ", ")+"; --unknown-as-labels keeps them as labels")
+				row(cmd.ErrOrStderr(), "hint: ignored columns: "+strings.Join(result.UnknownColumns, ", ")+
+					"; --unknown-as-labels keeps them as labels, and --column THEIRS=ours reads one as a field")
 			}
 			err = node.print(cmd.OutOrStdout(), result, func(w io.Writer) { showHostImport(w, result) })
 			if err == nil && result.Refused > 0 {
@@ -54,7 +69,19 @@ func machineImport(node *nodeFlags) *cobra.Command {
 		})}
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "show what would change, and change nothing")
 	cmd.Flags().BoolVar(&o.UnknownAsLabels, "unknown-as-labels", false, "turn unknown columns into labels")
+	cmd.Flags().StringArrayVar(&o.Columns, "column", nil, "read a column as a field, as in `THEIRS=ours`; repeat it for more")
+	cmd.Flags().BoolVar(&yes, "yes", false, "rename machines without asking")
 	return cmd
+}
+
+// importError points to --column if the node found columns in a list that it refused.
+func importError(file string, err error) error {
+	err = fmt.Errorf("import %s: %w", file, err)
+	refusal, ok := errors.AsType[*client.Error](err)
+	if !ok || len(refusal.Columns) == 0 || strings.Contains(refusal.Detail, "--column") {
+		return err
+	}
+	return &hinted{err, "--column THEIRS=ours says what a column holds, as in --column ADMIN_MAC=mac"}
 }
 
 // showHostImport prints refused rows last, where a long list does not scroll them away.

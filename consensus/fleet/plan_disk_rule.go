@@ -29,6 +29,21 @@ func CheckDisk(want string) error {
 	return err
 }
 
+// IsDiskRule reports whether a text is a valid rule, as opposed to the name of one disk.
+func IsDiskRule(want string) bool {
+	rule, _ := parseDiskRule(want)
+	return rule != nil
+}
+
+// HasDisk reports whether the machine has reported a disk that this name or rule stands for.
+func (m *Machine) HasDisk(want string) bool {
+	if m.Inventory == nil {
+		return false
+	}
+	rule, _ := parseDiskRule(want)
+	return slices.ContainsFunc(m.Inventory.Disks, func(d wire.Disk) bool { return isNamed(d, want) || rule != nil && rule.takes(d) })
+}
+
 // parseDiskRule parses a rule. It returns nil if the text can only be a disk's name.
 func parseDiskRule(want string) (*diskRule, error) {
 	if strings.HasPrefix(want, "/dev/") && !strings.HasPrefix(want, "/dev/disk/by-") {

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -15,15 +17,16 @@ import (
 
 // HostImport is the answer to POST /machines/import, whose body is the file itself.
 type HostImport struct {
-	Format         string    `json:"format"`
-	DryRun         bool      `json:"dry_run"`
-	Added          int       `json:"added"`
-	Changed        int       `json:"changed"`
-	Unchanged      int       `json:"unchanged"`
-	Refused        int       `json:"refused"`
-	UnknownColumns []string  `json:"unknown_columns,omitempty" doc:"Ignored, unless unknown_as_labels is set"`
-	Warnings       []string  `json:"warnings,omitempty"`
-	Rows           []HostRow `json:"rows"`
+	Format         string       `json:"format"`
+	DryRun         bool         `json:"dry_run"`
+	Added          int          `json:"added"`
+	Changed        int          `json:"changed"`
+	Unchanged      int          `json:"unchanged"`
+	Refused        int          `json:"refused"`
+	Columns        []HostColumn `json:"columns,omitempty" doc:"The list's columns, and what each was read as"`
+	UnknownColumns []string     `json:"unknown_columns,omitempty" doc:"Ignored, unless unknown_as_labels is set"`
+	Warnings       []string     `json:"warnings,omitempty"`
+	Rows           []HostRow    `json:"rows"`
 }
 
 // HostRow is the outcome for one host of a list.
@@ -31,14 +34,16 @@ type HostRow struct {
 	Line   int    `json:"line"`
 	Column string `json:"column,omitempty" doc:"The column at fault"`
 	Outcome
-	Cells []HostCell `json:"cells,omitempty" doc:"With the parameter cells: the values of its record, unless it is refused"`
+	Renames string     `json:"renames,omitempty" doc:"The former name of a machine that was found by its MAC or serial and gets another"`
+	Cells   []HostCell `json:"cells,omitempty" doc:"With the parameter cells: the values of its record, unless it is refused"`
 }
 
 type importHostsIn struct {
-	DryRun          bool   `query:"dry_run" doc:"Only say what would change"`
-	UnknownAsLabels bool   `query:"unknown_as_labels"`
-	Cells           bool   `query:"cells" doc:"List the values of each host, for a table"`
-	RawBody         []byte `contentType:"application/octet-stream"`
+	DryRun          bool     `query:"dry_run" doc:"Only say what would change"`
+	UnknownAsLabels bool     `query:"unknown_as_labels"`
+	Cells           bool     `query:"cells" doc:"List the values of each host, for a table"`
+	Column          []string `query:"column,explode" doc:"THEIRS=ours, once for each column that is to be read as a field, as label:KEY, or with - not at all"`
+	RawBody         []byte   `contentType:"application/octet-stream"`
 }
 
 const importHostsID = "post-machines-import"
@@ -71,22 +76,26 @@ func (s *Server) hostListRoutes() {
 
 func (s *Server) importHosts(ctx context.Context, in *importHostsIn) (HostImport, error) {
 	admin, withoutBMC := auth.Admin.Met(auth.CallerOf(ctx)), false
-	read := hostlist.Read
-	if admin {
-		read = hostlist.ReadWithPasswords
-	}
-	list, err := read(in.RawBody, in.UnknownAsLabels)
+	list, err := hostlist.ReadWith(in.RawBody, hostlist.Options{UnknownAsLabels: in.UnknownAsLabels, Passwords: admin, Columns: in.Column})
 	if err != nil {
-		return HostImport{}, NewProblem(http.StatusBadRequest, err.Error())
+		return HostImport{}, unreadableList(err)
 	}
-	out := HostImport{Format: list.Format, DryRun: in.DryRun, UnknownColumns: list.UnknownColumns, Warnings: list.Warnings, Rows: []HostRow{}}
+	out := HostImport{Format: list.Format, DryRun: in.DryRun, Columns: hostColumns(list.Columns), UnknownColumns: list.UnknownColumns,
+		Warnings: list.Warnings, Rows: []HostRow{}}
 	var records []MachineRecord
-	for _, row := range list.Rows {
+	known := make([]*fleet.Machine, len(list.Rows))
+	diskWarnings := make([]string, len(list.Rows))
+	for i, row := range list.Rows {
+		known[i] = s.listedMachine(row)
 		if !admin && row.BMC+row.BMCUser != "" {
 			row.BMC, row.BMCUser, withoutBMC = "", "", true
 		}
+		diskWarnings[i] = whyNoDisk(row.Disk, known[i])
+		if diskWarnings[i] != "" {
+			row.Disk = ""
+		}
 		if row.Problem == "" {
-			records = append(records, s.listedRecord(row))
+			records = append(records, listedRecord(row, known[i]))
 		}
 	}
 	if withoutBMC {
@@ -96,44 +105,83 @@ func (s *Server) importHosts(ctx context.Context, in *importHostsIn) (HostImport
 	if err != nil {
 		return HostImport{}, err
 	}
-	count := map[string]int{}
-	for _, row := range list.Rows {
+	for i, row := range list.Rows {
 		r := HostRow{Line: row.Line, Column: row.Column, Outcome: Outcome{Name: clip(row.Name), Result: "refused", Problem: row.Problem}}
 		if row.Problem == "" {
 			r.Outcome, outcomes = outcomes[0], outcomes[1:]
 			r.Column = row.ColumnOf(r.Field)
 		}
-		if r.Result == "refused" && list.HasPasswords {
-			s.hideCells(&r.Outcome, row)
+		if r.Result != "refused" && diskWarnings[i] != "" {
+			r.Warnings = slices.Concat([]string{diskWarnings[i]}, r.Warnings)
+		}
+		if r.edit.Renames {
+			r.Renames = r.edit.Before.Name
 		}
 		if in.Cells {
 			r.Cells = hostCells(r.edit)
 		}
-		count[r.Result]++
 		out.Rows = append(out.Rows, r)
+	}
+	blameUnreadRows(out.Rows, list.Rows, known)
+	count := map[string]int{}
+	for i, r := range out.Rows {
+		if r.Result == "refused" && list.HasPasswords {
+			s.hideCells(&out.Rows[i].Outcome, list.Rows[i])
+		}
+		count[r.Result]++
 	}
 	out.Added, out.Changed, out.Unchanged, out.Refused = count["added"], count["changed"], count["unchanged"], count["refused"]
 	return out, nil
 }
 
-// listedRecord leaves alone whatever a row does not mention.
-func (s *Server) listedRecord(row hostlist.Row) MachineRecord {
+// blameUnreadRows names the cause where a row waits for one that was refused before the rules saw it.
+// They take the machine of that row for one that is not in the list.
+func blameUnreadRows(results []HostRow, rows []hostlist.Row, known []*fleet.Machine) {
+	type holding struct{ field, value string }
+	holders := map[holding]*fleet.Machine{}
+	for i, m := range known {
+		if m == nil || results[i].Result != "refused" || results[i].edit.Refusal != nil {
+			continue
+		}
+		if !strings.EqualFold(rows[i].Name, m.Name) && rows[i].Name != "" {
+			holders[holding{"name", strings.ToLower(m.Name)}] = m
+		}
+		if rows[i].IP() != m.IP() {
+			holders[holding{"address", m.IP()}] = m
+		}
+	}
+	for i, r := range results {
+		if r.edit.Refusal == nil || r.edit.Refusal.Code != fleet.Conflict {
+			continue
+		}
+		wanted := holding{r.Field, rows[i].IP()}
+		if r.Field == "name" {
+			wanted.value = strings.ToLower(rows[i].Name)
+		}
+		if m := holders[wanted]; m != nil {
+			results[i].Problem = fleet.StaysWith(wanted.field, wanted.value, m.Name, m.Name).Message
+		}
+	}
+}
+
+// listedMachine is the known machine that a row seems to be about, or nil.
+func (s *Server) listedMachine(row hostlist.Row) (m *fleet.Machine) {
 	key := cmp.Or(row.Serial, row.Name)
 	if len(row.MACs) > 0 {
 		key = row.MACs[0]
 	}
-	s.cfg.Cluster.View(func(st *fleet.State) {
-		m, err := findMachine(st, key)
-		if err != nil {
-			return
-		}
-		if row.Address == m.IP() { // the DHCP formats have no place for a prefix length
-			row.Address = m.Address
-		}
-		if row.ColumnOf("macs") == "ids.macs" { // the API's order says nothing about the address
-			row.MACs = cardFirst(row.MACs, m.AddressCard())
-		}
-	})
+	s.cfg.Cluster.View(func(st *fleet.State) { m, _ = findMachine(st, key) })
+	return m
+}
+
+// listedRecord leaves alone whatever a row does not mention. m is the row's listedMachine.
+func listedRecord(row hostlist.Row, m *fleet.Machine) MachineRecord {
+	if m != nil && row.Address == m.IP() { // the DHCP formats have no place for a prefix length
+		row.Address = m.Address
+	}
+	if m != nil && row.ColumnOf("macs") == "ids.macs" { // the API's order says nothing about the address
+		row.MACs = cardFirst(row.MACs, m.AddressCard())
+	}
 	given := func(value string) *string {
 		if value == "" {
 			return nil

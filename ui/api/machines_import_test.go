@@ -89,3 +89,72 @@ func TestHostListBMCsAreForAdmins(t *testing.T) {
 		}
 	}
 }
+
+func TestAValueThatNamesNoDiskIsNotStored(t *testing.T) {
+	t.Parallel()
+	_, s := recordGallery(t)
+	for warning, values := range map[string][]string{
+		"another disk at the next boot": {"/dev/sda", "sda", "SDA", "sdb1", "sdaa", "vda", "xvda", "hda", "nvme0n1", "nvme0", "mmcblk0", "md0", "sda sdb", "dev/sda"},
+		"describes a disk": {"480GB", "480 GB", "960G", "1.92TB", "2x960GB SSD", "2 x 1,92 TB NVMe", "2×480GB", "SSD-480GB", "480GBSSD", "2x SSD", "RAID1",
+			"BOSS-N1", "Samsung PM893", `2.5" SATA`, "auto"},
+		"": {"S3EVNX0K500480G", "SDA12345", "WD-WCC4N1234T", "PHYF830403RG480BGN", "BTYF01230GB1", "drive-scsi0", "0x5000c500a1b2c3d4", "eui.0025388b91b2c3d4", "QM 0001",
+			"pci-0000:00:1f.2-ata-1", "/dev/disk/by-id/ata-Samsung_SSD_860_500GB_S3Z1", "hdd", "nvme", "smallest ssd", "ssd <1TB", "400GB-1TB", "model=*BOSS*"},
+	} {
+		for _, value := range values {
+			list, _ := json.Marshal([]map[string]string{{"mac": "02:00:00:07:00:01", "disk": value}})
+			r := importList(t, s, "?dry_run=true", string(list)).Rows[0]
+			stored := strings.Contains(fmt.Sprint(r.Changes), "disk")
+			if r.Result != "added" || stored != (warning == "") || !strings.Contains(fmt.Sprint(r.Warnings), warning) {
+				t.Errorf("%s: %s %s %q %q", value, r.Result, r.Problem, r.Changes, r.Warnings)
+			}
+		}
+	}
+	for value, warns := range map[string]bool{"NO-SUCH-SERIAL": true, ">900TB": true, "smallest": false} {
+		r := importList(t, s, "?dry_run=true", "name,disk\nweb-1,"+value).Rows[0]
+		if strings.Contains(fmt.Sprint(r.Warnings), "no disk of this machine matches") != warns || r.Result != "changed" {
+			t.Errorf("%s: %s %q", value, r.Result, r.Warnings)
+		}
+	}
+}
+
+func TestARowThatRenamesAMachineSaysSo(t *testing.T) {
+	t.Parallel()
+	_, s := recordGallery(t)
+	importList(t, s, "", "name,mac,serial\ndb-7,020000070001,\n,020000070002,\ndb-9,,SN-9")
+	for _, query := range []string{"?dry_run=true", ""} {
+		got := ""
+		for _, r := range importList(t, s, query, "name,mac,serial\nweb-07,020000070001,\nweb-08,020000070002,\nweb-09,,SN-9").Rows {
+			got += fmt.Sprint(r.Renames, r.Warnings)
+		}
+		if want := "db-7[renames db-7 to web-07: it has this MAC][]db-9[renames db-9 to web-09: it has this serial]"; got != want {
+			t.Errorf("got  %s\nwant %s", got, want)
+		}
+	}
+}
+
+func TestARowThatCannotBeReadIsNamedAsTheCause(t *testing.T) {
+	t.Parallel()
+	_, s := recordGallery(t)
+	importList(t, s, "", "name,mac,ip\na,020000070001,10.1.0.1\nb,020000070002,10.1.0.2")
+	out := importList(t, s, "", "name,mac,ip\na,020000070001,10.1.0.2\nb,020000070002,10.1.0.333")
+	if got := out.Rows[0].Problem; !strings.Contains(got, "machine b keeps the address 10.1.0.2, because its own row is refused") {
+		t.Error(got)
+	}
+}
+
+func TestColumnsAreMapped(t *testing.T) {
+	t.Parallel()
+	_, s := recordGallery(t)
+	const list = "Box,\"Card, first\",Where\nb-1,020000070001,r7\n"
+	refusal := answer(t, s, "POST", "/api/v1/machines/import?column=Nowhere%3Dmac", "name,Where\nb-1,r7\n", 400)
+	if got := fmt.Sprint(refusal["columns"]); !strings.Contains(got, "example:r7 name:Where") {
+		t.Errorf("the refusal has the columns %s", got)
+	}
+	out := importList(t, s, "?column=Box%3Dname&column=Card,+first%3Dmac&column=Where%3Dlabel:rack", list)
+	if got := fmt.Sprint(out.Columns); out.Added != 1 || got != "[{Box name b-1 false} {Card, first mac 020000070001 false} {Where label:rack r7 false}]" {
+		t.Errorf("%d added, with the columns %s", out.Added, got)
+	}
+	if got := answer(t, s, "POST", "/api/v1/machines/import", "", 400)["detail"]; got != "the list is empty; check that it was saved" {
+		t.Error(got)
+	}
+}

@@ -159,10 +159,6 @@ func (s *Server) putMachines(ctx context.Context, records []MachineRecord, dryRu
 	var rows []int
 	for i, r := range records {
 		out[i].Name = clip(r.Name)
-		// Other tools' lists have /dev/sda in every row, which is no reason to refuse them all.
-		if d := r.Disk; d != nil && strings.HasPrefix(*d, "/dev/") && !strings.HasPrefix(*d, "/dev/disk/by-") {
-			r.Disk, out[i].Warnings = nil, []string{"disk " + clip(*d) + " was ignored: it may be another disk at the next boot; give a serial or a rule"}
-		}
 		if e, err := s.editOf(ctx, r); err != nil {
 			out[i].refuse(s.problem(err))
 		} else {

@@ -28,6 +28,8 @@ type Problem struct {
 	Changed []string `json:"changed,omitempty" doc:"With 412: what has changed since it was reviewed"`
 	TaskID  string   `json:"task_id,omitempty" doc:"With 409 from POST /tasks: the open task that the machine already has"`
 
+	Columns []HostColumn `json:"columns,omitempty" doc:"With 400 from POST /machines/import: the list's columns, if mapping them may help"`
+
 	header http.Header // sent with it; nil for none
 }
 
@@ -167,6 +169,9 @@ func asProblem(ctx huma.Context, _ string, v any) (any, error) {
 	p := NewProblem(ownStatus(m.Status), m.Detail)
 	if p.Status == http.StatusRequestEntityTooLarge {
 		p.Detail = tooLargeFor(ctx.Operation())
+	}
+	if p.Detail == "request body is required" && ctx.Operation().OperationID == importHostsID {
+		p.Detail = "the list is empty; check that it was saved"
 	}
 	for i, e := range m.Errors {
 		if i == maxErrors {

@@ -12,6 +12,8 @@ export class Refused extends Error {
     this.changed = problem?.changed ?? [];
     /** @type {{location: string, message: string}[]} Which field is meant. */
     this.fields = problem?.errors ?? [];
+    /** @type {any[]|undefined} Those of a host list that could not be read. */
+    this.columns = problem?.columns;
   }
 }
 

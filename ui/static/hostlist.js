@@ -1,10 +1,12 @@
 // @ts-check
 // Imports a list of hosts: a dry run as soon as there is a file, then one click.
 
-import { api } from './api.js';
+import { api, Refused } from './api.js';
 import { errorNote, show } from './dialogs.js';
+import { Columns } from './hostlist/columns.js';
 import { Preview } from './hostlist/preview.js';
 import { h } from './html.js';
+import { command, quote } from './lib/command.js';
 import { linked, manual } from './lib/manual.js';
 import { styles } from './styles.js';
 import { plural } from './text.js';
@@ -14,7 +16,7 @@ await styles('hostlist/hostlist.css');
 /**
  * @typedef {import('./hostlist/table.js').HostRow} HostRow
  * @typedef {{dry_run: boolean, added: number, changed: number, unchanged: number, refused: number,
- *   unknown_columns?: string[], warnings?: string[], rows: HostRow[]}} HostImport
+ *   columns?: import('./hostlist/columns.js').Column[], unknown_columns?: string[], warnings?: string[], rows: HostRow[]}} HostImport
  */
 
 /** @param {any} _app @param {File} [file] */
@@ -34,12 +36,14 @@ class ImportDialog {
     this.pick = h('button', { type: 'button', onclick: () => this.picker.click() }, 'Choose a file…');
     this.zone = h('div.file-zone', null, this.name, this.pick, this.help, this.picker);
     this.asLabels = h('input', { type: 'checkbox', onchange: () => this.send(true) });
-    this.columns = h('span');
-    this.offer = h('label.check', { hidden: true }, this.asLabels, this.columns);
+    this.unknown = h('span');
+    this.offer = h('label.check', { hidden: true }, this.asLabels, this.unknown);
+    this.command = h('p.host-command', { hidden: true });
+    this.columns = new Columns(() => this.send(true), [this.offer, this.command]);
     this.summary = h('div', { aria: { live: 'polite' } });
     this.rows = h('div.host-preview');
     this.go = h('button.primary', { type: 'submit', disabled: true, data: { confirm: 'import' } }, 'Import');
-    this.dialog = show({ title: 'Import machines', cancel: 'Close', buttons: [this.go], body: [this.zone, this.summary, this.offer, this.rows] });
+    this.dialog = show({ title: 'Import machines', cancel: 'Close', buttons: [this.go], body: [this.zone, this.summary, this.columns.element, this.rows] });
     this.dialog.classList.add('hostlist');
     this.dialog.addEventListener('submit', () => this.send(false));
     this.dialog.addEventListener('dragover', (e) => e.preventDefault());
@@ -60,6 +64,7 @@ class ImportDialog {
     this.pick.textContent = 'Choose another…';
     this.help.hidden = this.offer.hidden = true;
     this.asLabels.checked = false;
+    this.columns.clear();
     this.rows.replaceChildren();
     this.summary.replaceChildren(h('p.soft', null, 'Checking the list…'));
     this.send(true);
@@ -70,9 +75,11 @@ class ImportDialog {
     const { file } = this, request = ++this.requests;
     if (!file) return;
     this.go.disabled = true;
+    this.showCommand(file);
+    const query = [['dry_run', dryRun], ['unknown_as_labels', this.asLabels.checked], ['cells', true], ...this.columns.pairs().map((pair) => ['column', pair])];
     try {
       /** @type {HostImport} */
-      const answer = await api.importHosts(file, { dry_run: dryRun, unknown_as_labels: this.asLabels.checked, cells: true });
+      const answer = await api.importHosts(file, query);
       if (request !== this.requests) return;
       // The dialog stays open only to name refusals that the dry run did not show.
       if (!dryRun && refusedLines(answer) === refusedLines(this.preview)) this.dialog.close();
@@ -83,7 +90,21 @@ class ImportDialog {
       if (request !== this.requests) return;
       this.summary.replaceChildren(errorNote(readable ? e : `${file.name} has changed or cannot be read. Choose it again.`));
       this.go.disabled = dryRun || !readable;
+      if (dryRun) {
+        this.rows.replaceChildren();
+        this.go.textContent = 'Import';
+      }
+      if (e instanceof Refused && e.columns) this.columns.show(e.columns, true);
     }
+  }
+
+  /** The same import for a script, once there is more to it than the file. @param {File} file */
+  showCommand(file) {
+    const flags = this.columns.pairs().map((pair) => `--column ${quote(pair)}`);
+    if (this.asLabels.checked) flags.push('--unknown-as-labels');
+    const path = file.name.startsWith('-') ? `./${file.name}` : file.name;
+    this.command.hidden = flags.length === 0;
+    this.command.replaceChildren(h('span.soft', null, 'The same on the command line: '), command(`lpmos machine import ${quote(path)} ${flags.join(' ')}`));
   }
 
   /** @param {HostImport} answer */
@@ -91,18 +112,27 @@ class ImportDialog {
     this.preview = answer;
     const { added, changed, refused, unknown_columns: unknown } = answer;
     const ready = answer.dry_run ? added + changed : 0;
+    const renames = answer.dry_run ? answer.rows.filter((row) => row.renames) : [];
     this.summary.replaceChildren(
       h('p', null, h('b', null, outcome(answer)), refused > 0 && ' Refused rows are skipped: correct them and import the file again.'),
+      ...(renames.length ? [renameNote(renames)] : []),
       ...(answer.warnings ?? []).map((warning) => h('p.note', null, linked(warning))));
-    if (unknown?.length) {
-      this.columns.textContent = `Keep unknown columns as labels: ${unknown.join(', ')}`;
-      this.offer.hidden = false;
-    }
+    this.unknown.textContent = `Keep unknown columns as labels: ${unknown?.join(', ') ?? 'there are none'}`;
+    this.offer.hidden = !unknown?.length && !this.asLabels.checked;
+    this.columns.show(answer.columns ?? [], Boolean(unknown?.length));
     this.rows.replaceChildren(...(answer.rows.length ? new Preview(answer.rows).parts : []));
     this.go.textContent = ready ? `Import ${plural(ready, 'machine', 'machines')}` : 'Nothing to import';
+    if (renames.length) this.go.append(`, renaming ${renames.length.toLocaleString('en')}`);
     this.go.disabled = !ready;
-    if (document.activeElement !== this.asLabels) this.go.focus();
+    // A list that renames is not imported by a stray Enter.
+    if (!this.columns.element.contains(document.activeElement) && !renames.length) this.go.focus();
   }
+}
+
+/** One mistyped MAC is enough to rename a machine. @param {HostRow[]} rows */
+function renameNote(rows) {
+  return h('p.note', null, h('b', null, `This list renames ${plural(rows.length, 'known machine', 'known machines')}. `),
+    'A row with the MAC or serial of a known machine is about that machine, whatever name it gives.');
 }
 
 /** @param {HostImport} [answer] */

@@ -24,11 +24,13 @@ func (c *Client) ActOnMachines(ctx context.Context, a api.MachinesAction) ([]api
 // ImportOptions say how a host list is imported.
 type ImportOptions struct {
 	DryRun, UnknownAsLabels bool
+	Columns                 []string // each as THEIRS=ours
 }
 
 // ImportMachines sends a host list. The node works out its format and encoding.
 func (c *Client) ImportMachines(ctx context.Context, list io.Reader, o ImportOptions) (result api.HostImport, err error) {
 	q := url.Values{"dry_run": {strconv.FormatBool(o.DryRun)}, "unknown_as_labels": {strconv.FormatBool(o.UnknownAsLabels)}}
+	q["column"] = o.Columns
 	err = c.send(ctx, http.MethodPost, "machines/import", q, "application/octet-stream", list, &result)
 	return result, err
 }

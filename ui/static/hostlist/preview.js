@@ -32,7 +32,8 @@ export class Preview {
     const common = commonWarnings(rows);
     this.saidOnce = new Set(common.map(([warning]) => warning));
     const rank = (/** @type {HostRow} */ row) => {
-      if (row.problem) return -1;
+      if (row.problem) return -2;
+      if (row.renames) return -1;
       return row.warnings?.some((warning) => !this.saidOnce.has(warning)) ? 0 : Object.keys(results).indexOf(row.result);
     };
     this.#chosen = rows.toSorted((a, b) => rank(a) - rank(b) || a.line - b.line);
@@ -48,7 +49,8 @@ export class Preview {
     /** @type {[string, HostRow[]][]} */
     const byResult = Object.entries(results).map(([result, { word }]) => [word, rows.filter((row) => row.result === result)]);
     /** @type {[string, HostRow[]][]} */
-    const groups = [['in all', rows], ...byResult, ['with warnings', rows.filter((row) => row.warnings?.length)]];
+    const groups = [['in all', rows], ...byResult, ['renamed', rows.filter((row) => row.renames)],
+      ['with warnings', rows.filter((row) => row.warnings?.length)]];
     const buttons = groups.filter(([, group]) => group.length > 0).map(([word, group], index) => {
       const onclick = () => {
         buttons.forEach((button, i) => button.setAttribute('aria-pressed', String(i === index)));

@@ -5,7 +5,7 @@ import { linked } from '../lib/manual.js';
 
 /**
  * @typedef {{field: string, label?: string, value?: string, was?: string, changed?: boolean}} Cell
- * @typedef {{line: number, column?: string, name: string, result: string, changes?: string[], warnings?: string[], problem?: string, cells?: Cell[]}} HostRow
+ * @typedef {{line: number, column?: string, name: string, result: string, changes?: string[], warnings?: string[], problem?: string, renames?: string, cells?: Cell[]}} HostRow
  */
 
 /** The titles of the fields, in the order of their columns. The name heads its row. */
@@ -48,7 +48,7 @@ export function hostTable(rows, saidOnce) {
     const { word, badge } = results[row.result];
     const notes = notesOf(row, saidOnce);
     return h('tbody', { data: { result: row.result } },
-      h('tr', null, h('td.line', null, row.line), h('th', { scope: 'row' }, name ? value(row, name) : row.name), h('td.result', null, h(badge, null, word)),
+      h('tr', null, h('td.line', null, row.line), h('th', { scope: 'row' }, name ? value(row, name) : row.name), h('td.result', null, h(badge, null, row.renames ? 'renamed' : word)),
         row.problem ? across([row.column && h('b', null, `Column ${row.column}: `), linked(row.problem)]) : values(row)),
       notes.length > 0 && h('tr.notes', null, h('td', { colSpan: 3 }), across(notes)));
   };

@@ -1,0 +1,36 @@
+package api
+
+import (
+	"regexp"
+	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+var (
+	// What the kernel calls a disk or a partition, alone or as the first of several. A serial may begin alike.
+	kernelDisk = regexp.MustCompile(`^(dev/)?((sd|vd|hd|xvd)[a-z]{1,2}\d{0,2}|(?i:(sd|vd|xvd)[a-z]|nvme\d{1,2}(n\d{1,2}(p\d{1,2})?)?)|` +
+		`mmcblk\d(p\d)?|md\d{1,3}|dm-\d{1,2}|cciss/c\dd\d)($|[\s,;+/])`)
+	// 480GB, 2x960G, 1,92 TB, SSD-480GB
+	diskSize = regexp.MustCompile(`(?i)(^|[\s,(/+*×]|\dx)\d{1,4}([.,]\d+)? ?[gt]o?($|[\s,)/+*×])|` +
+		`(^|[^a-z\d]|\dx|ssd|hdd|nvme)\d{1,5}([.,]\d+)? ?[gt]i?b($|[^a-z\d]|x\d|ssd|hdd|nvme|sata|sas)`)
+	// Words of delivery lists, which no serial has on their own.
+	diskWord = regexp.MustCompile(`(?i)(^|[\s,(/]|^\dx)(ssds?|hdds?|nvme|sata|sas|raid-?\d{0,2}|boss(-[ns]\d)?|perc|[mu]\.2|` +
+		`samsung|intel|micron|kioxia|seagate|toshiba|kingston|crucial|dell|hpe)($|[\s,)/])|^(auto|default|first|local|yes|no|disk \d+)$`)
+)
+
+// whyNoDisk returns a warning if a list's value names no disk. Other tools' lists have such a value in
+// every row, which is no reason to refuse them all. m is nil for a machine that is not known.
+func whyNoDisk(value string, m *fleet.Machine) string {
+	switch {
+	case strings.HasPrefix(value, "/dev/disk/by-"), fleet.IsDiskRule(value), m != nil && m.HasDisk(value):
+		return ""
+	case strings.HasPrefix(value, "/dev/"), kernelDisk.MatchString(value):
+		return "disk " + clip(value) + " was ignored: it may be another disk at the next boot; give a serial or a rule"
+	case strings.ContainsAny(value, "<>="): // a rule with a mistake, which is refused
+		return ""
+	case diskSize.MatchString(value), diskWord.MatchString(value):
+		return "disk " + clip(value) + " was ignored: it describes a disk and names none; give a serial, or a rule such as ssd <1TB"
+	}
+	return ""
+}

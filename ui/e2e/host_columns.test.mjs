@@ -1,0 +1,49 @@
+// The columns of a host list are mapped, and its renames shown, in the preview, against a node in memory.
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { createRequire } from 'node:module';
+import { test } from 'node:test';
+import { launch } from './browser.mjs';
+import { startNode } from './node.mjs';
+
+const axe = await readFile(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
+
+test('a refused list is mapped column by column, and says whom it renames', async (t) => {
+  const node = await startNode({ machines: 0 });
+  await node.api('machines/db-1', { macs: ['52:54:00:07:ff:01'] }, 'PUT');
+  const browser = await launch();
+  t.after(() => browser.close());
+  const page = await browser.newPage();
+  await page.goto(node.url);
+  await page.waitForSelector('body[data-link=live]', { state: 'attached' });
+  await page.evaluate(axe);
+  const sees = (/** @type {string} */ selector, /** @type {string} */ words) => page.locator(selector, { hasText: words }).first().waitFor();
+  const inspect = async () => {
+    assert.deepEqual(await page.evaluate('axe.run("dialog").then((found) => found.violations.map((v) => v.id))'), []);
+    await page.setViewportSize({ width: 320, height: 640 });
+    assert.equal(await page.$eval('dialog .inside', (el) => el.scrollWidth > el.clientWidth), false);
+    await page.setViewportSize({ width: 1280, height: 720 });
+  };
+
+  const list = "Box,Bob's tag,Where\nweb-07,SN-1,r7\nweb-08,SN-2,r7\n";
+  await node.api('machines/db-1', { serial: 'SN-1' }, 'PUT');
+  await page.setInputFiles('#file', { name: 'rack 7.csv', mimeType: 'text/csv', buffer: Buffer.from(list) });
+  await sees('.host-fields', 'SN-1');
+  assert.ok(await page.isDisabled('[data-confirm=import]'));
+  await inspect();
+
+  await page.getByLabel("Bob's tag").selectOption('serial');
+  await sees('[data-confirm=import]', 'Import 1 machine');
+  const box = page.getByLabel('Box', { exact: true });
+  await box.focus();
+  await box.selectOption('name');
+  await sees('[data-confirm=import]', 'Import 2 machines, renaming 1');
+  await sees('.host-rows', 'renames db-1 to web-07: it has this serial');
+  assert.ok(await box.evaluate((el) => el.matches(':focus')));
+  assert.equal(await page.textContent('.host-command code'), "lpmos machine import 'rack 7.csv' --column 'Bob'\\''s tag=serial' --column Box=name");
+  await inspect();
+
+  await page.click('[data-confirm=import]');
+  await page.waitForSelector('dialog[open]', { state: 'detached' });
+  assert.equal((await node.api('machines/SN-1')).name, 'web-07');
+});
