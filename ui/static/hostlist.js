@@ -39,11 +39,11 @@ class ImportDialog {
     this.unknown = h('span');
     this.offer = h('label.check', { hidden: true }, this.asLabels, this.unknown);
     this.command = h('p.host-command', { hidden: true });
-    this.columns = new Columns(() => this.send(true), [this.offer, this.command]);
+    this.columns = new Columns(() => this.send(true), this.offer, this.command);
     this.summary = h('div', { aria: { live: 'polite' } });
     this.rows = h('div.host-preview');
     this.go = h('button.primary', { type: 'submit', disabled: true, data: { confirm: 'import' } }, 'Import');
-    this.dialog = show({ title: 'Import machines', cancel: 'Close', buttons: [this.go], body: [this.zone, this.summary, this.columns.element, this.rows] });
+    this.dialog = show({ title: 'Import machines', cancel: 'Close', buttons: [this.go], body: [this.zone, this.columns.element, this.summary, this.rows] });
     this.dialog.classList.add('hostlist');
     this.dialog.addEventListener('submit', () => this.send(false));
     this.dialog.addEventListener('dragover', (e) => e.preventDefault());
@@ -88,7 +88,7 @@ class ImportDialog {
       // Browsers do not read a file that was saved again after it was chosen.
       const readable = await file.slice(0, 1).text().then(() => true, () => false);
       if (request !== this.requests) return;
-      this.summary.replaceChildren(errorNote(readable ? e : `${file.name} has changed or cannot be read. Choose it again.`));
+      this.summary.replaceChildren(errorNote(readable ? inPageWords(e) : `${file.name} has changed or cannot be read. Choose it again.`));
       this.go.disabled = dryRun || !readable;
       if (dryRun) {
         this.rows.replaceChildren();
@@ -104,7 +104,7 @@ class ImportDialog {
     if (this.asLabels.checked) flags.push('--unknown-as-labels');
     const path = file.name.startsWith('-') ? `./${file.name}` : file.name;
     this.command.hidden = flags.length === 0;
-    this.command.replaceChildren(h('span.soft', null, 'The same on the command line: '), command(`lpmos machine import ${quote(path)} ${flags.join(' ')}`));
+    this.command.replaceChildren(h('span.soft', null, 'As a command'), command(`lpmos machine import ${quote(path)} ${flags.join(' ')}`));
   }
 
   /** @param {HostImport} answer */
@@ -114,7 +114,7 @@ class ImportDialog {
     const ready = answer.dry_run ? added + changed : 0;
     const renames = answer.dry_run ? answer.rows.filter((row) => row.renames) : [];
     this.summary.replaceChildren(
-      h('p', null, h('b', null, outcome(answer)), refused > 0 && ' Refused rows are skipped: correct them and import the file again.'),
+      h('p', null, h('b', null, outcome(answer)), refused > 0 && adviceOn(answer)),
       ...(renames.length ? [renameNote(renames)] : []),
       ...(answer.warnings ?? []).map((warning) => h('p.note', null, linked(warning))));
     this.unknown.textContent = `Keep unknown columns as labels: ${unknown?.join(', ') ?? 'there are none'}`;
@@ -127,6 +127,18 @@ class ImportDialog {
     // A list that renames is not imported by a stray Enter.
     if (!this.columns.element.contains(document.activeElement) && !renames.length) this.go.focus();
   }
+}
+
+/** The node's advice names a flag, for which the page has its choices. @param {unknown} e */
+function inPageWords(e) {
+  if (!(e instanceof Refused) || !e.columns || !e.message.includes('--column')) return e;
+  return `${e.message.replace(/;[^;]*--column.*/s, '')}; choose above what each column holds`;
+}
+
+/** @param {HostImport} answer */
+function adviceOn({ refused, rows, unknown_columns: unknown }) {
+  if (refused === rows.length && unknown?.length) return ' Some columns are not read: choose above what they hold.';
+  return ' Refused rows are skipped: correct them and import the file again.';
 }
 
 /** One mistyped MAC is enough to rename a machine. @param {HostRow[]} rows */

@@ -17,11 +17,11 @@ export class Columns {
   #count = h('span.soft');
   #reset = h('button.small.quiet', { type: 'button', hidden: true, onclick: () => this.#undo() }, 'Undo my choices');
 
-  /** @param {() => void} changed @param {HTMLElement[]} below what else belongs to the columns */
-  constructor(changed, below) {
+  /** @param {() => void} changed @param {HTMLElement} offer to keep the others as labels @param {HTMLElement} command */
+  constructor(changed, offer, command) {
     this.changed = changed;
-    this.summary = h('summary', null, h('b', null, 'Columns'), this.#count);
-    this.element = h('details.host-columns', { hidden: true }, this.summary, h('div', null, this.#grid, below, this.#reset));
+    this.summary = h('summary', null, 'Columns', this.#count);
+    this.element = h('details.host-columns', { hidden: true }, this.summary, h('div', null, this.#grid, h('div.host-choices', null, offer, this.#reset), command));
   }
 
   /** The choices as THEIRS=ours. @returns {string[]} */
