@@ -51,6 +51,10 @@ type EditResult struct {
 
 	// Renames says that a machine which was found by its MAC or serial loses a name that somebody gave it.
 	Renames bool
+	// In a list, Holder keeps what the edit was refused for, because the row of Cause is refused.
+	Holder, Cause *Machine
+
+	twinWarning string // the one of Warnings that a later edit can outdate
 }
 
 func (r *EditResult) warn(format string, args ...any) {
@@ -212,7 +216,8 @@ func (s *State) setIDs(m *Machine, e MachineEdit, r *EditResult) *Error {
 		return conflictIn("serial", "serial %.60q belongs to machine %s; correct it, or forget one of the two", e.Serial, other.Name)
 	default:
 		if m.IDs.Serial = e.Serial; other != nil {
-			r.warn("machine %s has the same serial, but other MACs", other.Name)
+			r.twinWarning = "machine " + other.Name + " has the same serial, but other MACs"
+			r.warn("%s", r.twinWarning)
 		}
 	}
 	return checkRecordText("serial", e.Serial, maxRecordText)

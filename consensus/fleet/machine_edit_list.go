@@ -116,6 +116,11 @@ func (p *listPlan) try(at time.Time, object func(MachineEdit, EditResult) *Error
 			}
 		}
 	}
+	for row, r := range p.results {
+		if r.twinWarning != "" && trial.state.only(keySerial, r.After.IDs.Serial) != nil {
+			p.results[row].Warnings = without(r.Warnings, r.twinWarning)
+		}
+	}
 }
 
 // inTheWay returns the machine whose name or address an edit was refused for, or nil.
@@ -144,7 +149,8 @@ func (p *listPlan) refuseHeirs() (found bool) {
 			if p.results[h.row].Refusal != nil {
 				continue
 			}
-			p.results[h.row] = EditResult{Before: p.results[h.row].Before, Refusal: StaysWith(h.field, h.value, h.holder.Name, first.Name)}
+			p.results[h.row] = EditResult{Before: p.results[h.row].Before, Holder: h.holder, Cause: first,
+				Refusal: StaysWith(h.field, h.value, h.holder.Name, first.Name)}
 			queue = append(queue, p.heirs[h.row]...)
 			found = true
 		}

@@ -79,9 +79,15 @@ func (s *Server) applyEdits(ctx context.Context, edits []fleet.MachineEdit, dryR
 		}
 		done, _ := answer.([]fleet.EditResult) // the repeat of a command has none, and the trial's stand
 		for i, r := range done {
-			// A command knows nothing of what an earlier one took from a machine, but the trial does.
-			if r.Refusal != nil || !handsOver[rows[i]] {
+			// Only the trial has seen the whole list: what an earlier command took from a machine, and how it all ends.
+			asTried := handsOver[rows[i]] || r.Before != nil && len(r.Changes) > 0 && slices.Equal(r.Changes, results[rows[i]].Changes)
+			if r.Refusal != nil || !asTried {
 				results[rows[i]] = r
+			}
+			if r.Refusal != nil && handsOver[rows[i]] { // somebody has changed a machine since the trial
+				refusal := *r.Refusal
+				refusal.Message += ". The machine may have passed on its name or address already, so send the list again"
+				results[rows[i]].Refusal = &refusal
 			}
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -132,36 +131,6 @@ func (s *Server) importHosts(ctx context.Context, in *importHostsIn) (HostImport
 	}
 	out.Added, out.Changed, out.Unchanged, out.Refused = count["added"], count["changed"], count["unchanged"], count["refused"]
 	return out, nil
-}
-
-// blameUnreadRows names the cause where a row waits for one that was refused before the rules saw it.
-// They take the machine of that row for one that is not in the list.
-func blameUnreadRows(results []HostRow, rows []hostlist.Row, known []*fleet.Machine) {
-	type holding struct{ field, value string }
-	holders := map[holding]*fleet.Machine{}
-	for i, m := range known {
-		if m == nil || results[i].Result != "refused" || results[i].edit.Refusal != nil {
-			continue
-		}
-		if !strings.EqualFold(rows[i].Name, m.Name) && rows[i].Name != "" {
-			holders[holding{"name", strings.ToLower(m.Name)}] = m
-		}
-		if rows[i].IP() != m.IP() {
-			holders[holding{"address", m.IP()}] = m
-		}
-	}
-	for i, r := range results {
-		if r.edit.Refusal == nil || r.edit.Refusal.Code != fleet.Conflict {
-			continue
-		}
-		wanted := holding{r.Field, rows[i].IP()}
-		if r.Field == "name" {
-			wanted.value = strings.ToLower(rows[i].Name)
-		}
-		if m := holders[wanted]; m != nil {
-			results[i].Problem = fleet.StaysWith(wanted.field, wanted.value, m.Name, m.Name).Message
-		}
-	}
 }
 
 // listedMachine is the known machine that a row seems to be about, or nil.

@@ -132,13 +132,27 @@ func TestARowThatRenamesAMachineSaysSo(t *testing.T) {
 	}
 }
 
+func TestSwappedSerialsAreNoTwins(t *testing.T) {
+	t.Parallel()
+	_, s := recordGallery(t)
+	importList(t, s, "", "mac,serial\n020000070001,SN-1\n020000070002,SN-2")
+	if out := importList(t, s, "", "mac,serial\n020000070001,SN-2\n020000070002,SN-1"); out.Changed != 2 || len(out.Rows[0].Warnings) > 0 {
+		t.Errorf("%+v", out)
+	}
+	if out := importList(t, s, "", "mac,serial\n020000070001,SN-1\n020000070002,SN-1"); len(out.Rows[0].Warnings) != 1 {
+		t.Errorf("%+v", out)
+	}
+}
+
 func TestARowThatCannotBeReadIsNamedAsTheCause(t *testing.T) {
 	t.Parallel()
 	_, s := recordGallery(t)
-	importList(t, s, "", "name,mac,ip\na,020000070001,10.1.0.1\nb,020000070002,10.1.0.2")
-	out := importList(t, s, "", "name,mac,ip\na,020000070001,10.1.0.2\nb,020000070002,10.1.0.333")
-	if got := out.Rows[0].Problem; !strings.Contains(got, "machine b keeps the address 10.1.0.2, because its own row is refused") {
-		t.Error(got)
+	importList(t, s, "", "name,mac,ip\na,020000070001,10.1.0.1\nb,020000070002,10.1.0.2\nc,020000070003,10.1.0.3")
+	out := importList(t, s, "", "name,mac,ip\na,020000070001,10.1.0.2\nb,020000070002,10.1.0.3\nc,020000070003,10.1.0.444")
+	for row, want := range []string{"b keeps the address 10.1.0.2, because it waits in turn for machine c,", "c keeps the address 10.1.0.3, because its own row is refused"} {
+		if got := out.Rows[row].Problem; !strings.Contains(got, want) {
+			t.Errorf("got %s, want %s", got, want)
+		}
 	}
 }
 
