@@ -36,7 +36,7 @@ func TestAnEditSaysThatAnOpenTaskKeepsItsDisk(t *testing.T) {
 	t.Parallel()
 	r := recordRig(t)
 	r.must(report("boot"), create("t1"))
-	if got := r.edit(MachineEdit{MachineID: "m1", Disk: new("DISK-B")}).Warnings; len(got) != 1 || !strings.Contains(got[0], "task t1") {
+	if got := r.edit(MachineEdit{MachineID: "m1", Disk: new("DISK-B")}).Warnings; len(got) != 2 || !strings.Contains(got[0], "task t1") || !strings.Contains(got[1], "no disk") {
 		t.Errorf("the warnings are %q", got)
 	}
 }

@@ -73,7 +73,7 @@ export class Columns {
     if (label) label.textContent = key ? `Label ${key}` : 'A label';
     shown.select.value = this.#chosen.get(name) ?? kind;
     shown.select.classList.toggle('unread', shown.select.value === nothing);
-    shown.example.textContent = shown.example.title = example ?? (secret ? 'not shown' : 'no example');
+    shown.example.textContent = shown.example.title = example ?? (shown.example.title || (secret || kind.startsWith('bmc') ? 'not shown' : 'no example'));
   }
 
   #undo() {
