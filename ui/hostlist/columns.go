@@ -126,6 +126,10 @@ func (r *reader) column(name string) column {
 	case c.isMapped && c.field == "":
 		c.isPassword = namesPassword(name)
 	case c.field == "":
+		if r.hasNoHeader {
+			r.warn("column %s was left out because it has no name", name)
+			break
+		}
 		if len(r.UnknownColumns) < maxColumns {
 			r.UnknownColumns = append(r.UnknownColumns, fmt.Sprintf("%.80s", name))
 		}

@@ -31,14 +31,20 @@ func (r *reader) readCSV(text string) error {
 		}
 	}
 	if best.score == 0 {
+		if iniSection.MatchString(text) {
+			return errINI
+		}
 		var tables []iter.Seq[record]
 		for _, s := range candidates {
 			tables = append(tables, csvRecords(text, s))
 		}
-		return r.offerColumns(tables)
+		at, l := widestHeader(tables)
+		best, sep = l, candidates[at]
 	}
-	r.readTable(csvRecords(text, sep), best, sep[0] == ' ')
-	return nil
+	if best.score == 0 && best.header.line == 0 {
+		return errNoTable
+	}
+	return r.readTable(csvRecords(text, sep), best, sep[0] == ' ')
 }
 
 func (r *reader) isHeaderLine(line string) bool {

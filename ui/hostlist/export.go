@@ -36,6 +36,8 @@ var exports = map[string]struct {
 	"hosts":   {"hosts", plainText, (*writer).hostsFile},
 	"zone":    {"machines.zone", plainText, (*writer).zone},
 	"ansible": {"inventory.json", "application/json", (*writer).ansible},
+
+	"ansible-yaml": {"inventory.yaml", "application/yaml", (*writer).ansibleYAML},
 }
 
 type writer struct {

@@ -1,49 +1,111 @@
 package hostlist
 
 import (
+	"fmt"
+	"maps"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 )
 
 var notInGroup = regexp.MustCompile(`[^\pL\pN_]`)
 
-// ansible writes what an inventory script prints for --list.
-func (w *writer) ansible() {
+// inventoryHost is a host with what Ansible is told about it.
+type inventoryHost struct {
+	Host
+	alias string // its name, unless another has the same
+}
+
+// textVars are the variables that are text, without the empty ones.
+func (h inventoryHost) textVars() []cell {
+	all := []cell{{"ansible_host", h.Reachable}, {"lpmos_id", h.ID}, {"lpmos_state", h.State},
+		{"lpmos_serial", h.Serial}, {"lpmos_note", h.Note}, {"lpmos_bmc", h.BMC}, {"lpmos_bmc_user", h.BMCUser}}
+	return slices.DeleteFunc(all, func(c cell) bool { return c.value == "" })
+}
+
+// inventory returns the hosts, and the aliases in each group.
+func (w *writer) inventory() (hosts []inventoryHost, groups map[string][]string) {
 	named := map[string]int{}
 	for _, h := range w.hosts {
 		named[h.Name]++
 	}
-	groups, hostvars := map[string][]string{"lpmos": {}}, map[string]any{}
+	groups = map[string][]string{"lpmos": {}}
 	for _, h := range w.hosts {
-		name := h.Name
-		if named[name] > 1 {
-			name += "_" + h.ID
+		alias := h.Name
+		if named[alias] > 1 {
+			alias += "_" + h.ID
 		}
 		in := map[string]bool{"lpmos": true, "lpmos_" + h.State: true}
 		if h.OutOfService != "" {
 			in["lpmos_out_of_service"] = true
 		}
-		labels := map[string]any{}
 		for key, value := range h.Labels {
-			labels[key], in[groupName(key, value)] = notJinja(value), true
+			in[groupName(key, value)] = true
 		}
 		for group := range in {
-			groups[group] = append(groups[group], name)
+			groups[group] = append(groups[group], alias)
+		}
+		hosts = append(hosts, inventoryHost{h, alias})
+	}
+	return hosts, groups
+}
+
+// ansible writes what an inventory script prints for --list.
+func (w *writer) ansible() {
+	hosts, groups := w.inventory()
+	hostvars := map[string]any{}
+	for _, h := range hosts {
+		labels := map[string]any{}
+		for key, value := range h.Labels {
+			labels[key] = notJinja(value)
 		}
 		vars := map[string]any{"lpmos_labels": labels, "lpmos_macs": append([]string{}, h.MACs...)}
-		for key, value := range map[string]string{"ansible_host": h.Reachable, "lpmos_id": h.ID, "lpmos_state": h.State,
-			"lpmos_serial": h.Serial, "lpmos_note": h.Note, "lpmos_bmc": h.BMC, "lpmos_bmc_user": h.BMCUser} {
-			if value != "" {
-				vars[key] = notJinja(value)
-			}
+		for _, v := range h.textVars() {
+			vars[v.name] = notJinja(v.value)
 		}
-		hostvars[name] = vars
+		hostvars[h.alias] = vars
 	}
 	inventory := map[string]any{"_meta": map[string]any{"hostvars": hostvars}}
 	for group, hosts := range groups {
 		inventory[group] = map[string]any{"hosts": hosts}
 	}
 	w.encode(inventory)
+}
+
+// ansibleYAML writes the same inventory in the form that Ansible loads from a file.
+func (w *writer) ansibleYAML() {
+	hosts, groups := w.inventory()
+	if len(hosts) == 0 {
+		w.WriteString("lpmos:\n  hosts: {}\n")
+		return
+	}
+	w.WriteString("lpmos:\n  hosts:\n")
+	for _, h := range hosts {
+		fmt.Fprintf(w, "    %s:\n", yamlText(h.alias))
+		if h.alias != h.Name { // so that an import does not rename the machine
+			fmt.Fprintf(w, "      lpmos_name: %s\n", yamlText(h.Name))
+		}
+		for _, v := range h.textVars() {
+			fmt.Fprintf(w, "      %s: %s\n", v.name, notJinjaYAML(v.value))
+		}
+		fmt.Fprintf(w, "      lpmos_macs: [%s]\n", yamlText(h.MACs...))
+		if len(h.Labels) == 0 {
+			w.WriteString("      lpmos_labels: {}\n")
+			continue
+		}
+		w.WriteString("      lpmos_labels:\n")
+		for _, key := range slices.Sorted(maps.Keys(h.Labels)) {
+			fmt.Fprintf(w, "        %s: %s\n", yamlText(key), notJinjaYAML(h.Labels[key]))
+		}
+	}
+	delete(groups, "lpmos")
+	for _, group := range slices.Sorted(maps.Keys(groups)) {
+		fmt.Fprintf(w, "%s:\n  hosts:\n", group)
+		for _, alias := range groups[group] {
+			fmt.Fprintf(w, "    %s:\n", yamlText(alias))
+		}
+	}
 }
 
 // groupName is a valid variable name, as Ansible wants it.
@@ -55,10 +117,21 @@ func groupName(key, value string) string {
 	return name
 }
 
-// notJinja marks text that Ansible would run as a template. Any machine can report such a serial.
+// mayBeJinja finds text that Ansible would run as a template. Any machine can report such a serial.
+func mayBeJinja(s string) bool {
+	return strings.ContainsAny(s, "{#") // "#jinja2:" chooses other delimiters
+}
+
 func notJinja(s string) any {
-	if strings.ContainsAny(s, "{#") { // "#jinja2:" chooses other delimiters
+	if mayBeJinja(s) {
 		return map[string]string{"__ansible_unsafe": s}
 	}
 	return s
+}
+
+func notJinjaYAML(s string) string {
+	if mayBeJinja(s) {
+		return "!unsafe " + strconv.Quote(s)
+	}
+	return yamlText(s)
 }

@@ -45,9 +45,42 @@ func TestExportsForOtherPrograms(t *testing.T) {
 	}
 }
 
+func TestAnInventoryComesBack(t *testing.T) {
+	t.Parallel()
+	list, err := Read(export(t, "ansible-yaml", rack...), false)
+	if err != nil || len(list.Rows) != len(rack) {
+		t.Fatalf("%+v, %v", list, err)
+	}
+	for i, h := range rack {
+		want := Host{Name: h.Name, MACs: h.MACs, Serial: h.Serial, Labels: h.Labels, Note: h.Note}
+		if got := list.Rows[i].Host; !reflect.DeepEqual(got, want) {
+			t.Errorf("got  %+v\nwant %+v", got, want)
+		}
+	}
+}
+
+// convertedCells are changed by a spreadsheet that takes them as they are.
+var convertedCells = []string{"1.10", "1,10", "1,000", ".5", "5.", "12:30", "1:2:3", "3 pm", "007", "1e5", "1E-5", "12345678901234567890", "1-2", "1/2", "1 1/2",
+	"3.4.25", "2024-01-02", "2024-01-02 03:04", "2024-01-02T03:04:05", "Mar-1", "dec-01", "1 Jan", "Jan 2, 2024", "TRUE", "true", "50%", "$5", "5 €", "(5)"}
+
+func TestOnlyCellsThatWouldChangeAreMarked(t *testing.T) {
+	t.Parallel()
+	for _, text := range convertedCells {
+		if got := toSheet(text); got != "'"+text {
+			t.Errorf("%s is written as %s", text, got)
+		}
+	}
+	for _, text := range []string{"12", "web-01", "10.0.0.5", "10.100.100.100", "10.0.0.5/24", "52:54:00:12:34:56", "10.0.0.2 10.0.0.3", "10.9.0.1:6230",
+		"1234-5678-9012", "rack=1.10", "mars-1", "may", "7A", "12h", "2024-01-02T03:04:05Z"} {
+		if got := toSheet(text); got != text {
+			t.Errorf("%s is written as %s", text, got)
+		}
+	}
+}
+
 func TestAnEmptyExportIsAnEmptyList(t *testing.T) {
 	t.Parallel()
-	for _, format := range []string{"csv", "yaml", "json", "dnsmasq", "isc", "kea"} {
+	for _, format := range []string{"csv", "yaml", "json", "dnsmasq", "isc", "kea", "ansible-yaml"} {
 		if list, err := Read(export(t, format), false); err != nil || list.Rows != nil {
 			t.Errorf("%s: %+v, %v", format, list, err)
 		}
@@ -56,7 +89,7 @@ func TestAnEmptyExportIsAnEmptyList(t *testing.T) {
 
 func FuzzTextComesBack(f *testing.F) {
 	for _, seed := range []string{"=1+1", "'=1", "'a'", `="a"`, "@x", "-", "no", "N/A", "0012", "1.5E+11", "12.0", "#REF!", "a;=1\n+2", `"a", b=c | \`,
-		"Zürich\u00a0😀", "a: b #c", "x\ndhcp-host=y", "hardware ethernet x", "was:\n52:54:00:00:07:09,eth0", "a\tb", "~"} {
+		"Zürich\u00a0😀", "a: b #c", "x\ndhcp-host=y", "hardware ethernet x", "was:\n52:54:00:00:07:09,eth0", "a\tb", "~", "1.10", "12:30", "'1-2", "TRUE", "{{ 6 * 7 }}"} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
@@ -72,6 +105,12 @@ func FuzzTextComesBack(f *testing.F) {
 			if list, err := Read(data, false); err != nil || len(list.Rows) != 1 || !reflect.DeepEqual(list.Rows[0].Host, h) {
 				t.Errorf("%s\ncame back as %+v, %v", data, list, err)
 			}
+		}
+		// The inventory holds less of the record, and an address that may be a lease.
+		data := export(t, "ansible-yaml", Host{Name: "a", ID: "m-1", Reachable: "10.0.0.5", MACs: h.MACs, Serial: line, Labels: h.Labels, Note: text})
+		want := Host{Name: "a", MACs: h.MACs, Serial: line, Labels: h.Labels, Note: text}
+		if list, err := Read(data, true); err != nil || len(list.Rows) != 1 || !reflect.DeepEqual(list.Rows[0].Host, want) {
+			t.Errorf("%s\ncame back as %+v, %v", data, list, err)
 		}
 		rows, err := csv.NewReader(bytes.NewReader(export(t, "csv", h))).ReadAll()
 		if err != nil || slices.ContainsFunc(rows[1], func(c string) bool { return strings.ContainsAny(c[:1], "=+-@") }) {

@@ -89,12 +89,17 @@ type reader struct {
 	unknownAsLabels bool
 	rules           map[string]*rule  // by mappingKey
 	assumed         map[string]column // from a column's values or its place, where its name says too little
+	usual           map[string]column
 	columns         map[string]column // those that had a value
 	names           []string          // of all columns
 	examples        map[string]example
 	expanded        int
-	skipped         []string // quoted names of the sections that are not read
-	overLimit       error    // ends the reading
+	skipped         []string // the sections that are not read
+	leftOut         []string // the nested keys that are not read
+	isLeftOut       map[string]bool
+	nameless        int // rows that nothing identifies
+	hasNoHeader     bool
+	overLimit       error // ends the reading
 
 	takesPasswords   bool
 	guessedEncoding  bool
@@ -128,13 +133,16 @@ func ReadWithPasswords(data []byte, unknownAsLabels bool) (*List, error) {
 func ReadWith(data []byte, o Options) (*List, error) {
 	r := &reader{unknownAsLabels: o.UnknownAsLabels, takesPasswords: o.Passwords,
 		columns: map[string]column{}, assumed: map[string]column{}, rules: map[string]*rule{}, examples: map[string]example{},
-		passwords: map[string]bool{}, passwordLabels: map[string]bool{}}
+		usual: map[string]column{}, isLeftOut: map[string]bool{}, passwords: map[string]bool{}, passwordLabels: map[string]bool{}}
 	if err := r.parseMapping(o.Columns); err != nil {
 		return nil, err
 	}
 	err := r.read(data)
 	if r.overLimit != nil {
 		return nil, r.overLimit
+	}
+	if err == nil && !r.isTable() && r.nameless > 0 && r.nameless == len(r.Rows) && len(r.names) > 0 {
+		err = r.noIdentity()
 	}
 	if err != nil && len(r.names) == 0 {
 		return nil, err
@@ -143,10 +151,14 @@ func ReadWith(data []byte, o Options) (*List, error) {
 	if err = cmp.Or(r.checkRules(), err); err != nil {
 		return nil, &ColumnsError{err, r.Columns}
 	}
+	r.hintAtMACs()
 	r.guardPasswords()
 	r.Warnings = append(r.Warnings, r.passwordWarnings...)
 	if len(r.skipped) > 0 { // not by warn, whose limit could hide it
-		r.Warnings = append(r.Warnings, "only hosts are imported; these sections were not read: "+strings.Join(r.skipped, ", "))
+		r.Warnings = append(r.Warnings, "only hosts are imported; these sections were not read: "+quoteAll(r.skipped))
+	}
+	if len(r.leftOut) > 0 {
+		r.Warnings = append(r.Warnings, "these nested keys were not read: "+quoteAll(r.leftOutKeys()))
 	}
 	if len(r.Rows) == 0 {
 		r.warn("the list has no hosts")
@@ -161,9 +173,16 @@ var (
 	yamlKey     = regexp.MustCompile(`^[\w-]+: `)
 	iscLine     = regexp.MustCompile(`(?i)\bhardware\s+ethernet\s|^(host\s+\S+|subnet\s+\S+\s+netmask\s+\S+)\s*\{`)
 	dnsmasqLine = regexp.MustCompile(`^dhcp-[a-z]+\s*=`)
+	stanzaLine  = regexp.MustCompile(`^[\w.]+=[^:]*($|:\S)`)
+	iniHost     = regexp.MustCompile(`^[\w.-]+(\[\w+:\w+\][\w.-]*)?\s+(\w+=\S*\s+)*(ansible_\w+|\w*mac(_addr\w*)?)=`)
+	iniSection  = regexp.MustCompile(`(?m)^\[[\w.:-]+\]\s*$`)
 	// A line of a dhcp-hostsfile that is more than a table row.
 	hostsfileLine = regexp.MustCompile(`^(\w\w?:){5}\w\w?,(.*,)?((set|tag|id):|(infinite|ignore|\d+[mhdw])$)`)
 )
+
+var errINI = errors.New("this is an INI file, which is not read; if it is an inventory of Ansible, import the output of: ansible-inventory -i FILE --list --yaml")
+
+func (r *reader) isTable() bool { return r.Format == "csv" || r.Format == "xlsx" }
 
 func (r *reader) read(data []byte) error {
 	switch {
@@ -195,6 +214,10 @@ func (r *reader) read(data []byte) error {
 		return nil
 	case "markup":
 		return errors.New("this is HTML or XML; " + saveAs)
+	case "ini":
+		return errINI
+	case "stanzas":
+		return errors.New("this is a file of stanzas with key=value lines, as xCAT writes them, which is not read; import a table instead, such as the output of: tabdump mac")
 	case "json":
 		return r.readJSON(text)
 	case "yaml":
@@ -226,6 +249,10 @@ func (r *reader) formatOf(text string) string {
 			format = "yaml" // unless it turns out to be a table's title
 		case lines <= maxTitle && r.isHeaderLine(line):
 			return "csv"
+		case format == "yaml" && lines == 2 && stanzaLine.MatchString(line), strings.HasPrefix(line, "objtype="):
+			return "stanzas"
+		case format != "yaml" && iniHost.MatchString(line):
+			return "ini"
 		case format == "yaml":
 			if indented || strings.HasPrefix(line, "- ") {
 				return format

@@ -20,9 +20,14 @@ func TestOtherProgramsReadTheExports(t *testing.T) {
 		{"zone", "$TTL 60\n@ SOA web-1 root 1 1h 1h 1w 60\n@ NS web-1\n", "", "named-checkzone -i local -D lab.test list", "10.0.0.6"},
 		// The debug module runs on this host and connects to nothing.
 		{"ansible", "#!/bin/sh\ncat <<'END'\n", "END\n", "ansible -i list role_web_eu -c local -m debug -a msg={{lpmos_note}}{{lpmos_labels}}", "{{ 6 * 7 }}"},
+		{"ansible-yaml", "", "", "ansible -i list role_web_eu -c local -m debug -a msg={{lpmos_note}}{{lpmos_labels}}", "{{ 6 * 7 }}"},
 	} {
 		dir, args := t.TempDir(), strings.Fields(c.command)
-		if err := os.WriteFile(filepath.Join(dir, "list"), []byte(c.before+string(export(t, c.format, rack...))+c.after), 0o700); err != nil {
+		mode := os.FileMode(0o600)
+		if strings.HasPrefix(c.before, "#!") {
+			mode = 0o700
+		}
+		if err := os.WriteFile(filepath.Join(dir, "list"), []byte(c.before+string(export(t, c.format, rack...))+c.after), mode); err != nil {
 			t.Fatal(err)
 		}
 		cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
@@ -36,16 +41,48 @@ func TestOtherProgramsReadTheExports(t *testing.T) {
 func TestTheLongestListComesBack(t *testing.T) {
 	hosts := make([]Host, maxHosts)
 	for i := range hosts {
-		hosts[i] = Host{Name: fmt.Sprint("web-", i), MACs: []string{fmt.Sprintf("52:54:00:00:%02x:%02x", i/256, i%256)}, Serial: fmt.Sprint("S", i),
+		hosts[i] = Host{Name: fmt.Sprint("web-", i), ID: fmt.Sprint("m-", i), State: "installed", MACs: []string{fmt.Sprintf("52:54:00:00:%02x:%02x", i/256, i%256)}, Serial: fmt.Sprint("S", i),
 			Address: fmt.Sprintf("10.0.%d.%d/8", i/256, i%256), Gateway: "10.1.0.1", Labels: map[string]string{"role": "web", "rack": "r7", "unit": "12"}}
 	}
-	for _, format := range []string{"csv", "yaml", "json", "dnsmasq", "isc", "kea"} {
+	for _, format := range []string{"csv", "yaml", "json", "dnsmasq", "isc", "kea", "ansible-yaml"} {
 		t.Run(format, func(t *testing.T) {
 			list, err := Read(export(t, format, hosts...), false)
 			if err != nil || len(list.Rows) != maxHosts || list.Rows[maxHosts-1].Name != hosts[maxHosts-1].Name {
 				t.Errorf("the list did not come back: %v", err)
 			}
 		})
+	}
+}
+
+func TestCellsSurviveASpreadsheet(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("soffice"); err != nil {
+		t.Skip("LibreOffice is not installed")
+	}
+	var hosts []Host
+	for i, text := range convertedCells {
+		hosts = append(hosts, Host{Name: fmt.Sprint("web-", i), Serial: text, Note: text})
+	}
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "list.csv"), export(t, "csv", hosts...), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	// The filter is for commas, UTF-8 and American English, and detects dates and times.
+	cmd := exec.CommandContext(t.Context(), "soffice", "--headless", "--infilter=CSV:44,34,76,1,,1033,false,true", "--convert-to", "xlsx", "list.csv")
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "HOME="+dir)
+	out, err := cmd.CombinedOutput()
+	saved, readErr := os.ReadFile(filepath.Join(dir, "list.xlsx"))
+	if err != nil || readErr != nil {
+		t.Fatalf("%v, %v\n%s", err, readErr, out)
+	}
+	list, err := Read(saved, false)
+	if err != nil || len(list.Rows) != len(hosts) {
+		t.Fatalf("%+v, %v", list, err)
+	}
+	for i, row := range list.Rows {
+		if row.Serial != hosts[i].Serial || row.Note != hosts[i].Note {
+			t.Errorf("%s came back as %+v", hosts[i].Note, row)
+		}
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 )
 
 var iscToken = regexp.MustCompile(`^[\s\p{Z},]*(#.*|"(?:[^"\\]|\\.)*"|[{};"]|[^\s\p{Z},{};"#]+)`)
@@ -142,12 +143,25 @@ func (p *iscParser) addHost(h *iscHost) {
 	case h.options["ethernet"] == "":
 		p.keep(Row{Host: Host{Name: h.name}, Line: h.line, Problem: "the host has no MAC; add a line such as: hardware ethernet 52:54:00:12:34:56;"})
 	default:
-		address, _, several := strings.Cut(h.options["fixed-address"], " ")
-		if several {
-			p.warn("line %d: only the first fixed-address is used", h.line)
-		}
+		address := p.fixedAddress(h)
 		name := cmp.Or(h.options["host-name"], h.options["ddns-hostname"], h.name)
 		cells := []cell{{"host", name}, {"hardware ethernet", h.options["ethernet"]}, {"fixed-address", address}}
 		p.add(h.line, append(cells, p.subnets.inherited(h.scope, address)...))
 	}
+}
+
+// fixedAddress is the first that is not a name, which only dhcpd can resolve.
+func (p *iscParser) fixedAddress(h *iscHost) string {
+	all := strings.Fields(h.options["fixed-address"])
+	at := slices.IndexFunc(all, func(s string) bool { return dottedNumber.MatchString(s) || !strings.ContainsFunc(s, unicode.IsLetter) })
+	switch {
+	case len(all) == 0:
+		return ""
+	case at < 0:
+		p.warn("line %d: the fixed-address %.80q is a name, so the machine was read without an address; write the IP address to import it", h.line, all[0])
+		return ""
+	case len(all) > 1:
+		p.warn("line %d: only the first fixed-address is used", h.line)
+	}
+	return all[at]
 }

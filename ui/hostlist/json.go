@@ -3,6 +3,7 @@ package hostlist
 import (
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 )
@@ -15,9 +16,13 @@ type jsonParser struct {
 	at, line int
 }
 
+// looseNumber is a number as Kea takes it, such as .5, or digits with leading zeros.
+var looseNumber = regexp.MustCompile(`^[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?$`)
+
 // readJSON reads one document, or several in a row as jq prints them.
 func (r *reader) readJSON(text string) error {
 	p := &jsonParser{reader: r, text: text, line: 1}
+	var docs []node
 	for p.peek() != 0 {
 		doc, err := p.value(0)
 		if err == nil && p.take(':') { // one key, cut out of a larger file
@@ -36,13 +41,11 @@ func (r *reader) readJSON(text string) error {
 		case doc.get("subnet4").isList:
 			r.readKea(doc)
 		default:
-			if err := r.readDocument(doc); err != nil {
-				return fmt.Errorf("line %d: %w", max(doc.line, 1), err)
-			}
+			docs = append(docs, doc)
 		}
 		p.take(',')
 	}
-	return nil
+	return r.readDocuments(docs)
 }
 
 // peek skips space and comments and returns the next byte, or 0 at the end.
@@ -103,7 +106,7 @@ func (p *jsonParser) value(depth int) (n node, err error) {
 		rest := p.text[p.at:]
 		word := rest[:len(rest)-len(strings.TrimLeft(rest, "0123456789+-.Eaeflnrstu"))]
 		included := depth > 0 && strings.Contains(p.text[before:p.at], "<?")
-		if !json.Valid([]byte(word)) && !digits.MatchString(word) && !included {
+		if !json.Valid([]byte(word)) && !looseNumber.MatchString(word) && !included {
 			return n, p.expected(`a value, such as "text"`)
 		}
 		if p.at += len(word); word != "null" {

@@ -97,6 +97,8 @@ func (c column) String() string {
 		return "mac"
 	case "label":
 		return "label:" + c.label
+	case "bmc_port", "bmc_system":
+		return "bmc"
 	case "secret":
 		return ""
 	}
@@ -105,15 +107,61 @@ func (c column) String() string {
 
 // meaning is what the mapping says of a name, or else what the reader has assumed, or else what it usually means.
 func (r *reader) meaning(name string) column {
-	if len(r.rules) > 0 {
-		if rule := r.rules[mappingKey(name)]; rule != nil {
-			return rule.ours
-		}
+	if rule := r.ruleFor(name); rule != nil {
+		return rule.ours
 	}
 	if c, ok := r.assumed[name]; ok {
 		return c
 	}
-	return columnNamed(name)
+	return r.usualMeaning(name)
+}
+
+// usualMeaning is columnNamed, remembered: most hosts have the same keys.
+func (r *reader) usualMeaning(name string) column {
+	c, seen := r.usual[name]
+	if !seen {
+		c = columnNamed(name)
+		if len(r.usual) < 16*maxColumns {
+			r.usual[name] = c
+		}
+	}
+	return c
+}
+
+func (r *reader) ruleFor(name string) *rule {
+	if len(r.rules) == 0 {
+		return nil
+	}
+	return r.rules[mappingKey(name)]
+}
+
+func (r *reader) useRule(name string) {
+	if rule := r.ruleFor(name); rule != nil {
+		rule.isUsed = true
+	}
+}
+
+// hasRuleBelow reports whether a path may lead to a key that is mapped.
+func (r *reader) hasRuleBelow(path string) bool {
+	if len(r.rules) == 0 {
+		return false
+	}
+	start := mappingKey(path)
+	for key := range r.rules {
+		if strings.HasPrefix(key, start) {
+			return true
+		}
+	}
+	return false
+}
+
+func (r *reader) mapsPassword() bool {
+	for _, rule := range r.rules {
+		if rule.ours.field == "bmc_password" {
+			return true
+		}
+	}
+	return false
 }
 
 // example is a value of a column.
@@ -128,10 +176,8 @@ func (r *reader) meet(name string) {
 	if _, met := r.examples[name]; met {
 		return
 	}
-	if rule := r.rules[mappingKey(name)]; rule != nil {
-		rule.isUsed = true
-	}
-	if len(r.names) < maxColumns || r.meaning(name).field != "" && len(r.names) < 2*maxColumns {
+	r.useRule(name)
+	if len(r.names) < maxColumns || len(r.names) < 2*maxColumns && r.meaning(name).field != "" {
 		r.names, r.examples[name] = append(r.names, name), example{}
 	}
 }
@@ -149,7 +195,7 @@ func (r *reader) listColumns() []Column {
 	var all []Column
 	for _, name := range r.names {
 		c, isRead := r.columns[name]
-		if !isRead {
+		if !isRead && !r.isLeftOut[name] {
 			c = r.meaning(name)
 		}
 		isSecret := c.isSecret() || columnNamed(name).isSecret()
@@ -157,12 +203,29 @@ func (r *reader) listColumns() []Column {
 		e := r.examples[name]
 		mayBePassword := isSecret || namesPassword(name) || r.passwords[e.value] || r.HasPasswords && !e.besidePassword ||
 			mentionsPassword(e.value) || strings.Contains(e.value, "@")
+		isAddress := isMACs(e.value) || ipv4.MatchString(e.value)
+		if r.hasNoHeader && c.field == "" && !isAddress { // nothing says what it is
+			mayBePassword = true
+		}
 		if !mayBePassword {
 			listed.Example = fmt.Sprintf("%.60s", strings.Join(strings.Fields(e.value), " "))
 		}
 		all = append(all, listed)
 	}
 	return all
+}
+
+// hintAtMACs points to a column of MACs that was not read, if no other was.
+func (r *reader) hintAtMACs() {
+	if slices.ContainsFunc(r.Columns, func(c Column) bool { return c.Field == "mac" }) {
+		return
+	}
+	for _, c := range r.Columns {
+		isOthers := bmcCard.MatchString(strings.ToLower(c.Name))
+		if c.Field == "" && !c.Mapped && !isOthers && isMACs(c.Example) && !isTwelveDigits(c.Example) {
+			r.warn("column %.80q holds MACs and was not read; if they are the hosts' own, map it to mac with --column", c.Name)
+		}
+	}
 }
 
 // checkRules refuses a mapping that names a column which the list does not have.

@@ -47,7 +47,7 @@ var (
 
 // namesPassword reports whether a column, key or label is for a password of any kind.
 func namesPassword(name string) bool {
-	name = strings.ToLower(trim(name))
+	name = strings.ToLower(trim(withoutNumber(name)))
 	plain := plainName(name)
 	return anyPassword.MatchString(name) || barePassword.MatchString(plain) || bmcPasswordColumn.MatchString(plain)
 }
@@ -70,7 +70,7 @@ func (r *reader) meetSecret(name string, c column) column {
 	case c.field == "bmc_password":
 		c.field = "secret"
 		r.tell("column %.60q was left out: only an admin can import the passwords of BMCs", name)
-	case barePassword.MatchString(plainName(name)):
+	case barePassword.MatchString(plainName(withoutNumber(name))):
 		r.tell("column %.60q was left out, because it may be the system's password; if it is the BMC's, name it bmc_password", name)
 	default:
 		r.warn("column %.60q was left out: secrets are never stored, except the BMC's password in a column bmc_password", name)
@@ -101,7 +101,7 @@ func (r *reader) adoptBarePassword(names []string) {
 
 // setPassword takes a cell that is not empty.
 func (r *reader) setPassword(row *Row, c cell) error {
-	isTable := r.Format == "csv" || r.Format == "xlsx"
+	isTable := r.isTable()
 	password := c.value
 	switch {
 	case masked.MatchString(password), isTable && isPlaceholder(password):
@@ -142,8 +142,8 @@ type original struct {
 }
 
 // passwordIn returns a cell of a table as it was typed.
-func (r *reader) passwordIn(rec, header record, i int) (string, error) {
-	name, text := header.cells[i], rec.cells[i]
+func (r *reader) passwordIn(rec, header record, i int, name string) (string, error) {
+	text := rec.cells[i]
 	o, differs := rec.originals[i]
 	switch {
 	case !differs || text == "":
@@ -161,28 +161,3 @@ func (r *reader) passwordIn(rec, header record, i int) (string, error) {
 }
 
 var onlyDigits = regexp.MustCompile(`^\d+$`)
-
-// passwordProblem says why the password of a YAML or JSON entry may not be what was typed, and in which key.
-func (r *reader) passwordProblem(prefix string, entry node) (key, problem string) {
-	for i, c := range entry.children {
-		name := prefix + c.key
-		if r.meaning(name).field != "bmc_password" {
-			continue
-		}
-		// In {bmc_password: a,b}, the rest of the password is a key without a value.
-		isCut := i+1 < len(entry.children) && entry.children[i+1].isBareKey
-		if c.isMap || c.isList || c.losesText || isCut {
-			return name, "a part of the password has a meaning in " + strings.ToUpper(r.Format) + "; put quotes around it"
-		}
-	}
-	if prefix != "" {
-		return "", ""
-	}
-	for _, c := range entry.children {
-		key, problem = r.passwordProblem(c.key+".", c)
-		if problem != "" {
-			return key, problem
-		}
-	}
-	return "", ""
-}

@@ -135,19 +135,6 @@ func (rec record) swallowedCell() int {
 	})
 }
 
-// movesPasswords recognises the header of a second list, as when files are joined, whose columns differ
-// from those of the first while one of the two has passwords.
-func (r *reader) movesPasswords(rec record, names []string) bool {
-	identifies := func(name string) bool { return len(name) < 40 && knownColumns[plainName(name)].identifies() }
-	if rec.comment || !slices.ContainsFunc(rec.cells, identifies) || rec.hasMAC() || r.asHeader(rec) == 0 {
-		return false
-	}
-	hasPasswords := slices.ContainsFunc(rec.cells, namesPassword) || slices.ContainsFunc(names, namesPassword)
-	isHeader := r.asHeader(rec) > 1 || slices.ContainsFunc(rec.cells, namesPassword)
-	sameMeaning := slices.EqualFunc(rec.cells, names, func(a, b string) bool { return columnNamed(a).field == columnNamed(b).field })
-	return hasPasswords && isHeader && !sameMeaning
-}
-
 // notePasswordColumns keeps the passwords under a header that is not understood from being guessed to be names.
 func (l *layout) notePasswordColumns(rec record) {
 	if rec.filled() < 2 { // a title

@@ -9,7 +9,9 @@ import (
 )
 
 // sheetOf makes a workbook whose rows are given as XML, or as text with a bar between the cells.
-func sheetOf(rows ...string) string {
+func sheetOf(rows ...string) string { return xlsx(sheetData(rows...)) }
+
+func sheetData(rows ...string) string {
 	var b strings.Builder
 	for _, row := range rows {
 		b.WriteString("<row>")
@@ -21,7 +23,7 @@ func sheetOf(rows ...string) string {
 		}
 		b.WriteString("</row>")
 	}
-	return xlsx("<sheetData>" + b.String() + "</sheetData>")
+	return "<sheetData>" + b.String() + "</sheetData>"
 }
 
 // In these cases, rows has each row's password in brackets, or "!" and the column at fault.
@@ -54,7 +56,7 @@ var passwordLists = []listCase{
 	{"vendors' defaults", "serial,bmc_user,bmc_password\nS1,USERID,USERID\nS234567,USERID,S234567", "[USERID] [S234567]", "delete the file"},
 	{"swallowed row", "name,note,bmc_password\na,\"open,hunter2\nb,19\",x", "!note", "later row"},
 	{"joined lists", "name,mac,note\na,M1,x\nname,mac,iLO password\nb,M2,hunter2\nname,mac,note\nc,M3,x", "[] ! ! []", "header on line 3"},
-	{"header that is not understood", "Karte,iLO Passwort\nM1,hunter2", "!mac []", "column 1 as mac;"},
+	{"header that is not understood", "Karte,Root Passwort\nM1,hunter2", "[]", "column 1 as mac;"},
 	{"pasted", "mac,bmc_password\nM1,a\u00a0b", "[a\u00a0b]", "were kept"},
 	{"labels", "mac,labels,label:ipmi_pass\nM1,\"password=hunter2,bypass=on\",hunter2", "[]", "everybody can read labels"},
 

@@ -55,7 +55,7 @@ var lists = []listCase{
 	{"JSON", "[{\"serial\": 12345678901234567890, \"note\": null},\n7,\n{\"macs\": [\"M1\"]}]", "1 12345678901234567890; 2 !; 3 M1", "not a host"},
 	{"JSON lines", `{"mac":"M1"}` + "\n" + `{"mac":"M2"}`, "1 M1; 2 M2", ""},
 	{"a page of the API", `{"machines":[{"id":"m-1","name":"a","ids":{"macs":["M1"]}}],"next_cursor":"m-1"}`, "1 a M1", "other pages"},
-	{"MAAS", `[{"hostname":"a","boot_interface":{"name":"eth0","mac_address":"M1"},"zone":{"name":"z"},"tag_names":["gpu"]}]`, "1 a M1 gpu=true,zone=z", ""},
+	{"MAAS", `[{"hostname":"a","boot_interface":{"name":"eth0","mac_address":"M1"},"zone":{"name":"z"},"tag_names":["gpu"]}]`, "1 a M1 gpu=true,zone=z", "boot_interface.name"},
 	{"broken JSON", "[\n{\"mac\": \"M1\" \"name\": \"a\"}]", "", "line 2, column 29: the JSON needs a comma"},
 
 	{"dnsmasq", "domain-needed\ndhcp-host = a,01-M1,M2,id:*,set:x,[::5],10.0.0.5,12h # c\ndhcp-host=M3,ignore\ndhcp-host=52:54:*:*:*:*,b\ndhcp-hots=M3", "2 a M1 M2 10.0.0.5; 4 !mac; 5 !", "line 3 was left out"},
@@ -106,12 +106,14 @@ func xlsx(sheet string) string {
 		"xl/a.xml", "<worksheet/>", "xl/b.xml", "<worksheet>"+sheet+"</worksheet>")
 }
 
-func (c listCase) check(t *testing.T) {
+func (c listCase) check(t *testing.T) { c.checkWith(t, nil) }
+
+func (c listCase) checkWith(t *testing.T, columns []string) {
 	t.Parallel()
 	if !strings.HasPrefix(c.list, "PK") {
 		c.list = withMACs.Replace(c.list)
 	}
-	list, err := Read([]byte(c.list), true)
+	list, err := ReadWith([]byte(c.list), Options{UnknownAsLabels: true, Columns: columns})
 	if err != nil {
 		list = &List{Warnings: []string{err.Error()}}
 	}
@@ -148,7 +150,7 @@ func TestUnknownColumnsAreOnlyNamed(t *testing.T) {
 }
 
 func FuzzRead(f *testing.F) {
-	for _, c := range slices.Concat(lists, passwordLists) {
+	for _, c := range slices.Concat(lists, passwordLists, nestedLists, headedLists) {
 		f.Add(withMACs.Replace(c.list))
 	}
 	f.Fuzz(checkRows)

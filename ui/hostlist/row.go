@@ -35,10 +35,10 @@ func (r *reader) add(line int, cells []cell) {
 		return col.field == "" || col.field == "secret"
 	})
 	order := func(c cell) int {
-		if col := r.column(c.name); col.field != "netmask" {
+		if col := r.column(c.name); !slices.Contains([]string{"netmask", "bmc_port", "bmc_system"}, col.field) {
 			return col.rank
 		}
-		return len(knownColumns) // after the address
+		return len(knownColumns) + 1 // after the address
 	}
 	slices.SortStableFunc(cells, func(a, b cell) int { return order(a) - order(b) })
 	for _, c := range cells {
@@ -48,12 +48,13 @@ func (r *reader) add(line int, cells []cell) {
 		}
 	}
 	for _, c := range all {
-		r.noteExample(c, len(passwords) > 0 && row.Problem == "")
+		r.noteExample(c, !r.isTable() || len(passwords) > 0 && row.Problem == "")
 	}
 	for _, password := range passwords {
 		r.notePassword(row, password)
 	}
 	if row.Problem == "" && row.Name == "" && row.Serial == "" && len(row.MACs) == 0 {
+		r.nameless++
 		row.Problem = "nothing identifies this host; give it a MAC or a serial"
 	}
 	r.keep(row)
@@ -67,7 +68,7 @@ func (r *reader) set(row *Row, c cell) (err error) {
 	if len(v) > maxCell || len(row.Note) > maxCell {
 		return fmt.Errorf("the value is longer than %d KiB; shorten it", maxCell>>10)
 	}
-	if r.Format == "csv" || r.Format == "xlsx" {
+	if r.isTable() {
 		v, err = r.fromSheet(v, col, c.name)
 		if err != nil {
 			return mangledError{err}
@@ -84,6 +85,9 @@ func (r *reader) set(row *Row, c cell) (err error) {
 	case "dns":
 		return appendEach(&row.DNS, splitList(v), parseIP)
 	case "label":
+		if first, isSet := row.Labels[col.label]; isSet && first != v && r.isTable() {
+			r.warn("where an earlier column gives the label %.60q, column %.60q is not used", col.label, c.name)
+		}
 		row.label(col.label, v)
 		return nil
 	case "labels":
@@ -119,6 +123,12 @@ func (r *reader) set(row *Row, c cell) (err error) {
 		row.OutOfService = v
 	case "bmc":
 		row.BMC = r.bmcAddress(v)
+	case "bmc_port":
+		row.joinBMCPort(v, c.name)
+	case "bmc_system":
+		if strings.Count(row.BMC, "/") <= 2 && row.BMC != "" && strings.HasPrefix(v, "/") {
+			row.BMC = "redfish://" + row.BMC[strings.LastIndex(row.BMC, "/")+1:] + v
+		}
 	case "bmc_user":
 		row.BMCUser = v
 	}
@@ -128,6 +138,8 @@ func (r *reader) set(row *Row, c cell) (err error) {
 var (
 	sixGroups   = regexp.MustCompile(`^([[:xdigit:]]{1,2}:){5}[[:xdigit:]]{1,2}$`)
 	credentials = regexp.MustCompile(`(?s)^([\w+-]+://)?.*@`)
+	// Other provisioners name their driver where LPMOS names the protocol.
+	redfishDriver = regexp.MustCompile(`^((redfish|idrac|ilo5)-(virtualmedia|redfish)(\+https)?|redfish\+https)://`)
 	// A label is key="text", key=text or a tag.
 	nextLabel  = regexp.MustCompile(`^[\s,;|]*([^=,;|\n]*)(= *(?:("(?:[^"\\]|\\.)*")|([^,;|\n]*)))?`)
 	spacedPair = regexp.MustCompile(`\s[\w./-]+=`)
@@ -209,7 +221,18 @@ func (r *reader) bmcAddress(s string) string {
 	if credentials.MatchString(s) {
 		r.warn("the user and password in front of a BMC's address were left out")
 	}
-	return credentials.ReplaceAllString(s, "$1")
+	return redfishDriver.ReplaceAllString(credentials.ReplaceAllString(s, "$1"), "redfish://")
+}
+
+// joinBMCPort keeps BMCs apart that share an address, as simulated ones do.
+func (h *Host) joinBMCPort(port, column string) {
+	if h.BMC == "" || strings.ContainsAny(h.BMC, ":/") {
+		return
+	}
+	h.BMC += ":" + port
+	if strings.Contains(column, "ipmi") {
+		h.BMC = "ipmi://" + h.BMC
+	}
 }
 
 func (h *Host) label(key, value string) {

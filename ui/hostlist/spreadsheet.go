@@ -37,7 +37,23 @@ func isNo(s string) bool {
 	return slices.Contains([]string{"no", "n", "false", "0"}, strings.ToLower(s))
 }
 
-func needsMark(s string) bool { return fragile.MatchString(s) || isPlaceholder(s) || isNo(s) }
+const (
+	months  = `(jan|feb|mar|mär|mrz|apr|may|mai|jun|jul|aug|sept?|oct|okt|nov|dec|dez|january|february|march|april|june|july|august|september|october|november|december)`
+	clock   = `(\d{1,4}:\d\d?(:\d\d?)?([.,]\d+)?( ?[ap]m?)?|\d\d? ?[ap]m|\d\d? [ap])`
+	day     = `((\d\d?|\d{4}) ?[-/.] ?(\d\d?|\d{4})( ?[-/.] ?(\d\d?|\d{4}))?\.?|(\d{1,4}[-/. ]*)?` + months + `[-/. ]*\d{1,4}([-/., ]+\d{1,4})?|\d{1,4}[-/. ]*` + months + `)`
+	decimal = `\(?[$€£¥]? ?(\d+([.,' ]\d{3})*([.,]\d*)?|[.,]\d+) ?[%$€£-]?\)?`
+)
+
+var (
+	// converted is what a spreadsheet, in one language or another, takes for a number, a date, a time or a truth value.
+	converted = regexp.MustCompile(`(?i)^(` + decimal + `|\d+ \d+/\d+|` + clock + `|` + day + `([ T]` + clock + `)?|true|false|wahr|falsch|vrai|faux)$`)
+	// Whole numbers stay as they are, and programs that read an export need its addresses as they are.
+	staysAsItIs = regexp.MustCompile(`^(\d+|\d{1,3}(\.\d{1,3}){3})$`)
+)
+
+func needsMark(s string) bool {
+	return fragile.MatchString(s) || isPlaceholder(s) || isNo(s) || len(s) < 60 && converted.MatchString(s) && !staysAsItIs.MatchString(s)
+}
 
 // toSheet puts an apostrophe, a spreadsheet's mark for text, before whatever would not stay as it is.
 func toSheet(s string) string {

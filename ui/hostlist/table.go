@@ -8,7 +8,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
 )
@@ -27,6 +26,20 @@ type record struct {
 
 	separator string           // empty in a sheet
 	originals map[int]original // of the cells that were not typed as they are read, for passwords
+
+	mergedUpTo map[int]int // in a sheet, from the first column of a merged cell to the one after its last
+}
+
+// at is empty for a column that the row does not have.
+func (rec record) at(i int) string {
+	if i < 0 || i >= len(rec.cells) {
+		return ""
+	}
+	return rec.cells[i]
+}
+
+func (rec record) holdsAddress() bool {
+	return rec.hasMAC() || slices.ContainsFunc(rec.cells, ipv4.MatchString)
 }
 
 func (rec *record) keepOriginal(i int, o original) {
@@ -97,28 +110,47 @@ func (r *reader) asHeader(rec record) (known int) {
 
 // layout is what the first rows tell about a table.
 type layout struct {
-	header record   // its line is 0 if there is none
-	sample []record // rows with a MAC
-	score  int      // to choose among separators; 0 if this is no table of hosts
+	header  record // its line is 0 if there is none
+	isGuess bool   // none of the header's names says which host a row means
+	// The row above the header may hold headings. If it is the header that holds them, the names are below.
+	above, below record
+	first        record   // of the hosts
+	sample       []record // rows with a MAC
+	score        int      // to choose among separators; 0 if this is no table of hosts
 
 	passwordAt []int // the columns that a row above the hosts calls passwords, even if it is no header
 }
 
 func (r *reader) layoutOf(records iter.Seq[record]) (l layout) {
 	best, seen, inData := 0, 0, false
+	var previous record
 	for rec := range records {
+		if l.header.line > 0 && l.first.line == 0 && !rec.comment {
+			if l.below.line == 0 && r.isLowerHeader(l.header, rec) {
+				l.below = rec
+			} else {
+				l.first = rec
+			}
+		}
 		if rec.hasMAC() {
+			if l.header.line == 0 && len(l.sample) == 0 && isUnknownHeader(previous, rec) {
+				l.header, l.first, l.isGuess = previous, rec, true
+			}
 			l.sample = append(l.sample, rec)
 			l.score += min(rec.filled(), 2)
 			// Twelve digits in a title can be an order number.
 			inData = inData || !slices.ContainsFunc(rec.cells, isTwelveDigits)
-		} else if known := r.asHeader(rec); !inData && known > 0 {
+		} else if known := r.asHeader(rec); !inData && known > 0 && rec.line != l.below.line {
 			if known > best || known == best && rec.filled() > l.header.filled() || known > 1 && l.header.comment && !rec.comment {
-				best, l.header = known, rec
+				best, l.header, l.isGuess = known, rec, false
+				l.above, l.below, l.first = previous, record{}, record{}
 			}
 		}
 		if !inData {
 			l.notePasswordColumns(rec)
+		}
+		if !rec.comment {
+			previous = rec
 		}
 		if seen++; seen >= maxTitle && !rec.comment || seen == 10*maxTitle {
 			break
@@ -130,23 +162,66 @@ func (r *reader) layoutOf(records iter.Seq[record]) (l layout) {
 
 func isTwelveDigits(s string) bool { return len(s) == 12 && digits.MatchString(s) }
 
-// readTable reads the rows below the header. If exact is set, each needs as many cells as it has.
-func (r *reader) readTable(records iter.Seq[record], l layout, exact bool) {
-	names := l.header.cells
-	if names == nil {
-		names = r.guessColumns(l)
+// columnsOf names the columns of a table, and refuses one in which it is not clear what the hosts are.
+func (r *reader) columnsOf(l layout, tables []span) (names []string, err error) {
+	if l.header.line == 0 {
+		r.hasNoHeader = true
+		names, err = r.numberColumns(l)
+	} else {
+		names, err = r.nameColumns(l, tables)
+		r.assumeFromNeighbours(names)
 	}
-	// Where a separator is missing or unquoted, a password would slide into another column.
-	hasSecrets := slices.ContainsFunc(names, func(name string) bool { return columnNamed(name).isSecret() || r.meaning(name).isSecret() })
-	exact = exact || (hasSecrets && r.Format == "csv")
+	if err == nil && len(l.sample) > 0 && (l.header.line == 0 || l.isGuess) {
+		err = r.guessColumns(l, names)
+	}
 	// The column may be empty just because its cells have slipped.
-	r.HasPasswords = slices.ContainsFunc(names, namesPassword) || (l.header.line == 0 && len(l.passwordAt) > 0)
+	holdsPasswords := func(name string) bool { return namesPassword(name) || r.meaning(name).field == "bmc_password" }
+	r.HasPasswords = slices.ContainsFunc(names, holdsPasswords) || (l.header.line == 0 && len(l.passwordAt) > 0)
 	r.adoptBarePassword(names)
 	for _, name := range names {
 		if name != "" {
 			r.meet(name)
 		}
 	}
+	if err == nil && !slices.ContainsFunc(names, func(name string) bool { return r.meaning(name).identifies() }) {
+		err = r.noIdentity()
+	}
+	if err != nil {
+		r.noteExamples(l, names)
+	} else if l.isGuess && len(l.sample) == 0 {
+		r.warn("line %d was taken for the header; if it is a host, put a header above it", l.header.line)
+	}
+	return names, err
+}
+
+func (r *reader) noIdentity() error {
+	return fmt.Errorf("no column is known as a name, a MAC or a serial; say which of %s is one, as in --column COLUMN=serial, or use names such as: name,mac,ip", quoteAll(r.names))
+}
+
+// noteExamples takes them from the first row of a table that is refused.
+func (r *reader) noteExamples(l layout, names []string) {
+	first := l.first
+	if l.header.line == 0 {
+		first = l.sample[0]
+	}
+	for i, name := range names {
+		r.noteExample(cell{name, first.at(i)}, first.filled() == len(names))
+	}
+}
+
+// readTable reads the rows below the header. If exact is set, each needs as many cells as it has.
+func (r *reader) readTable(records iter.Seq[record], l layout, exact bool) error {
+	tables := r.tablesOf(l)
+	names, err := r.columnsOf(l, tables)
+	if err != nil {
+		return err
+	}
+	if len(tables) > 1 {
+		r.warn("the list was read as %d tables side by side, so a line holds several hosts", len(tables))
+	}
+	// Where a separator is missing or unquoted, a password would slide into another column.
+	hasSecrets := slices.ContainsFunc(names, func(name string) bool { return columnNamed(name).isSecret() || r.meaning(name).isSecret() })
+	exact = exact || (hasSecrets && r.Format == "csv")
 	nameOf := func(i int) string {
 		if i < len(names) && names[i] != "" {
 			return fmt.Sprintf("%.80s", names[i])
@@ -155,20 +230,24 @@ func (r *reader) readTable(records iter.Seq[record], l layout, exact bool) {
 	}
 	otherHeader := 0 // the line from which the columns are others
 	for rec := range records {
-		if slices.Equal(rec.cells, names) {
+		isHeader := l.header.line > 0 && (rec.line <= l.header.line || l.repeats(rec))
+		if isHeader {
 			otherHeader = 0
-		} else if rec.line > l.header.line && l.header.line > 0 && r.movesPasswords(rec, names) {
-			otherHeader = rec.line
+		} else if l.header.line > 0 && r.isOtherHeader(rec, l.header.cells) {
+			isHeader, otherHeader = sameMeaning(rec.cells, l.header.cells), 0
+			if !isHeader {
+				otherHeader = rec.line
+			}
 		}
 		extra := record{cells: rec.cells[min(len(names), len(rec.cells)):]}
 		switch {
 		case !r.spend(0):
-			return
-		case rec.comment && rec.line > l.header.line && len(rec.cells) > 1 && columnNamed(names[0]).field == "bmc_password":
+			return nil
+		case rec.comment && rec.line > l.header.line && len(rec.cells) > 1 && r.meaning(names[0]).field == "bmc_password":
 			r.warn("line %d was taken for a comment; if that is how its password begins, make another column the first", rec.line)
-		case rec.comment, rec.line <= l.header.line, slices.Equal(rec.cells, names):
+		case rec.comment, isHeader:
 		case otherHeader > 0:
-			r.refuse(rec.line, "", "the header on line %d has other columns, so a password could land in the wrong one; import that part by itself", otherHeader)
+			r.refuse(rec.line, "", "the header on line %d has other columns, so a value could land in the wrong one; import that part by itself", otherHeader)
 		case rec.problem != "":
 			r.refuse(rec.line, nameOf(len(rec.cells)), "%s", rec.problem)
 		case l.header.line == 0 && rec.line < l.sample[0].line && rec.filled() == 1 && !slices.ContainsFunc(splitList(rec.cells[0]), meansMAC):
@@ -184,60 +263,63 @@ func (r *reader) readTable(records iter.Seq[record], l layout, exact bool) {
 		case r.HasPasswords && rec.swallowedCell() >= 0:
 			r.refuse(rec.line, nameOf(rec.swallowedCell()), `a quotation mark is closed only in a later row; close it, and write "" for one inside`)
 		default:
-			r.addRecord(rec, l.header, names)
+			r.addRecords(rec, l.header, names, tables)
 		}
 	}
+	return nil
 }
 
-// offerColumns refuses a table whose header is not understood, and notes its columns for a mapping. Of the
-// ways to read the file, it takes the one with the widest two rows in a row.
-func (r *reader) offerColumns(tables []iter.Seq[record]) error {
-	var header, below record
-	width := 0
-	for _, records := range tables {
-		var above record
-		seen := 0
-		for rec := range records {
-			if rec.comment {
-				continue
-			}
-			isAligned := strings.HasPrefix(rec.separator, " ")
-			if n := min(above.filled(), len(rec.cells)); n > width && (!isAligned || width < 2 && len(above.cells) == len(rec.cells)) {
-				header, below, width = above, rec, n
-			}
-			above = rec
-			if seen++; seen == maxTitle {
-				break
-			}
+// repeats reports whether a row is one of the header's once more, as on each printed page.
+func (l layout) repeats(rec record) bool {
+	return slices.Equal(rec.cells, l.header.cells) || slices.Equal(rec.cells, l.below.cells) ||
+		l.above.filled() > 1 && slices.Equal(rec.cells, l.above.cells)
+}
+
+// isOtherHeader recognises the header of a second list, as when files are joined.
+func (r *reader) isOtherHeader(rec record, names []string) bool {
+	identifies := func(name string) bool { return len(name) < 40 && knownColumns[plainName(name)].identifies() }
+	if rec.comment || !slices.ContainsFunc(rec.cells, identifies) || rec.holdsAddress() {
+		return false
+	}
+	// A host may be called "server" and have the role "node".
+	isNoValue := func(name string) bool {
+		return slices.Contains([]string{"macs", "serial", "address", "bmc"}, columnNamed(name).field)
+	}
+	isClear := slices.ContainsFunc(rec.cells, isNoValue) || slices.ContainsFunc(names, namesPassword)
+	return isClear && r.asHeader(rec) > 1 || slices.ContainsFunc(rec.cells, namesPassword)
+}
+
+func sameMeaning(a, b []string) bool {
+	return slices.EqualFunc(a, b, func(a, b string) bool {
+		one, other := columnNamed(a), columnNamed(b)
+		return one.field == other.field && one.label == other.label
+	})
+}
+
+// addRecords makes a row for each of the tables that a line runs through.
+func (r *reader) addRecords(rec, header record, names []string, tables []span) {
+	for i, value := range rec.cells {
+		if value != "" && (i >= len(names) || names[i] == "") && r.spend(0) {
+			r.warn("column %d was left out because it has no name", i+1)
 		}
 	}
-	if width == 0 {
-		return errNoTable
-	}
-	r.HasPasswords = slices.ContainsFunc(header.cells, namesPassword)
-	for i, name := range header.cells {
-		if name != "" {
-			r.meet(name)
-		}
-		if i < len(below.cells) {
-			r.noteExample(cell{name, below.cells[i]}, len(below.cells) == len(header.cells))
+	for _, t := range tables {
+		part := record{cells: rec.cells[min(t.from, len(rec.cells)):min(t.to, len(rec.cells))]}
+		if part.filled() > 0 {
+			r.addRecord(rec, header, names, t)
 		}
 	}
-	return fmt.Errorf("no column is known as a name, a MAC or a serial; say which of %s is one, as in --column COLUMN=serial, or begin the list with a line such as: name,mac,ip", quoteAll(r.names))
 }
 
 // addRecord makes a row of the cells that have a name.
-func (r *reader) addRecord(rec, header record, names []string) {
+func (r *reader) addRecord(rec, header record, names []string, t span) {
 	var cells []cell
 	for i, value := range rec.cells {
-		if i >= len(names) || names[i] == "" {
-			if value != "" && r.spend(0) {
-				r.warn("column %d was left out because it has no name", i+1)
-			}
+		if i < t.from || i >= min(t.to, len(names)) || names[i] == "" {
 			continue
 		}
 		if value != "" && r.column(names[i]).field == "bmc_password" {
-			password, err := r.passwordIn(rec, header, i)
+			password, err := r.passwordIn(rec, header, i, names[i])
 			if err != nil {
 				r.refuse(rec.line, fmt.Sprintf("%.80s", names[i]), "%v", err)
 				return
@@ -247,53 +329,4 @@ func (r *reader) addRecord(rec, header record, names []string) {
 		cells = append(cells, cell{names[i], value})
 	}
 	r.add(rec.line, cells)
-}
-
-var (
-	ipv4     = regexp.MustCompile(`^\d{1,3}(\.\d{1,3}){3}(/\d+)?$`)
-	hostName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9.-]*$`)
-	pairs    = regexp.MustCompile(`^[a-z][a-z0-9._-]*=[^=]`)
-)
-
-// guessColumns names the first column of each kind. Later ones could be a BMC's, or a password.
-func (r *reader) guessColumns(l layout) []string {
-	sample := l.sample
-	width := len(slices.MaxFunc(sample, func(a, b record) int { return len(a.cells) - len(b.cells) }).cells)
-	names := make([]string, width)
-	var told []string
-	for i := range names {
-		if slices.Contains(l.passwordAt, i) {
-			continue
-		}
-		votes, filled := map[string]int{}, 0
-		for _, rec := range sample {
-			if i < len(rec.cells) && rec.cells[i] != "" {
-				votes[kindOf(rec.cells[i])]++
-				filled++
-			}
-		}
-		for kind, n := range votes {
-			if kind != "" && 2*n > filled && !slices.Contains(names, kind) {
-				names[i], told = kind, append(told, fmt.Sprintf("column %d as %s", i+1, kind))
-			}
-		}
-	}
-	r.warn("the list has no header and was read with %s; add a header if that is wrong", strings.Join(told, ", "))
-	return names
-}
-
-func kindOf(value string) string {
-	switch {
-	case isMACs(value):
-		return "mac"
-	case strings.HasPrefix(value, "255."):
-		return "netmask"
-	case ipv4.MatchString(value):
-		return "ip"
-	case pairs.MatchString(value):
-		return "labels"
-	case hostName.MatchString(value):
-		return "name"
-	}
-	return ""
 }

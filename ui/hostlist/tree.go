@@ -1,7 +1,6 @@
 package hostlist
 
 import (
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -16,6 +15,9 @@ type node struct {
 	line          int
 	children      []node
 	isMap, isList bool
+
+	fault    string // why this part of the YAML, or one inside it, could not be parsed
+	isMerged bool   // by YAML's <<
 
 	// In YAML, these show that a password without quotes was not read as it was typed.
 	losesText bool // to a tag, an anchor or a comment
@@ -32,73 +34,21 @@ func (n node) get(key string) node {
 	return node{}
 }
 
-// listKeys are where a document keeps its hosts.
-var listKeys = []string{"machines", "hosts", "nodes", "servers", "devices", "results", "reservations"}
+// The key of an entry in a mapping by name, as a column.
+const (
+	nameKey = "(key)"
+	macKey  = "(MAC as key)"
+)
 
-var errNoHosts = errors.New(`found no hosts in the document; give a list of entries with name and mac, alone or under "machines"`)
+var uuid = regexp.MustCompile(`^\w{8}(-\w{4}){3}-\w{12}$`)
 
-func (r *reader) readDocument(doc node) error {
-	if doc.get("next_cursor").text != "" || doc.get("next").text != "" {
-		r.warn("this is one page of a longer list; import the other pages too")
-	}
-	for _, key := range listKeys {
-		if list := doc.get(key); list.isList || list.isMap {
-			r.readEntries(list, key)
-			r.skipSections(doc, func(section node) bool { return section.key == key })
-			return nil
-		}
-	}
-	switch {
-	case doc.isHost():
-		r.readEntry(doc, "")
-	case doc.isList, slices.ContainsFunc(doc.children, node.isHost):
-		r.readEntries(doc, "")
-	default:
-		return errNoHosts
-	}
-	return nil
-}
-
-// skipSections notes the lists and mappings that stand beside the hosts, for a warning.
-func (r *reader) skipSections(doc node, hasHosts func(section node) bool) {
-	if !doc.isMap {
-		return
-	}
-	for _, section := range doc.children {
-		if len(section.children) == 0 || hasHosts(section) {
-			continue
-		}
-		name := fmt.Sprintf("%.60q", section.key)
-		if len(r.skipped) < maxColumns && !slices.Contains(r.skipped, name) {
-			r.skipped = append(r.skipped, name)
-		}
-	}
-}
-
-// endsWithKey reports whether the last line of a value is the key alone, at any depth.
-func (n node) endsWithKey(key string) bool {
-	if len(n.children) == 0 {
-		return n.key == key
-	}
-	return n.children[len(n.children)-1].endsWithKey(key)
-}
-
-func (n node) isHost() bool {
-	return n.isMap && slices.ContainsFunc(n.children, func(c node) bool { return !c.isMap && columnNamed(c.key).identifies() })
-}
-
-// readEntries reads a list of hosts, or a mapping from their names to them.
-func (r *reader) readEntries(list node, under string) {
-	for _, entry := range list.children {
-		if r.overLimit == nil {
-			r.readEntry(entry, under)
-		}
-	}
-}
-
+// readEntry makes a row of a host of YAML or JSON.
 func (r *reader) readEntry(entry node, under string) {
 	var cells []cell
 	switch {
+	case entry.fault != "":
+		r.refuse(entry.line, "", "%s", entry.fault)
+		return
 	case entry.get("hw-address").text != "":
 		r.readReservation(entry, nil, nil)
 		return
@@ -108,15 +58,11 @@ func (r *reader) readEntry(entry node, under string) {
 		r.refuse(entry.line, "", "this is not a host; give it keys such as name and mac")
 		return
 	}
-	if r.takesPasswords {
-		if key, problem := r.passwordProblem("", entry); problem != "" {
-			r.refuse(entry.line, fmt.Sprintf("%.80s", key), "%s", problem)
-			return
-		}
-	}
 	// The API's view of a machine is mostly what the machine reported, which a list cannot set.
 	isView := entry.get("ids").isMap
+	isManifest := entry.isManifest()
 	seen := map[string]bool{}
+	var keys []node
 	for _, c := range entry.children {
 		switch {
 		case seen[c.key]:
@@ -130,52 +76,75 @@ func (r *reader) readEntry(entry node, under string) {
 		case under == "reservations" && c.key == "machine":
 			cells = append(cells, cell{"serial", c.text})
 		case c.key == "out_of_service" && c.text == "false":
-		case !isView || c.key == "ids" || columnNamed(c.key).field != "":
-			cells = r.flatten(cells, c.key, c)
+		case isManifest && (c.key == "apiVersion" || c.key == "kind"):
+		case !isView || c.key == "ids" || r.meaning(c.key).field != "":
+			keys = append(keys, c)
 		}
 		seen[c.key] = true
 	}
+	w := r.leavesOf(node{isMap: true, children: keys})
+	if r.takesPasswords && w.alteredPassword != "" {
+		r.refuse(entry.line, fmt.Sprintf("%.80s", w.alteredPassword), "a part of the password has a meaning in %s; put quotes around it", strings.ToUpper(r.Format))
+		return
+	}
+	for _, l := range w.leaves {
+		switch {
+		case trim(l.value) == "":
+			r.useRule(l.name)
+		case l.field != "" || l.isMapped:
+			r.assumed[l.name] = l.column
+			r.meet(l.name)
+			cells = append(cells, l.cell)
+		case l.isNested:
+			r.leaveOut(l.cell)
+		default:
+			r.meet(l.name)
+			cells = append(cells, l.cell)
+		}
+	}
+	isRepeated := slices.ContainsFunc(w.leaves, func(l leaf) bool { return l.field == "name" && (l.value == entry.key || l.name == "lpmos_name") })
 	if meansMAC(entry.key) {
-		cells = append(cells, cell{"mac", entry.key})
-	} else {
-		cells = append(cells, cell{"host", entry.key})
+		r.assumed[macKey] = knownColumns["mac"]
+		cells = append(cells, cell{macKey, entry.key})
+	} else if !isRepeated {
+		r.assumed[nameKey] = knownColumns["host"]
+		cells = append(cells, cell{nameKey, entry.key})
 	}
 	r.add(entry.line, cells)
 }
 
-var uuid = regexp.MustCompile(`^\w{8}(-\w{4}){3}-\w{12}$`)
+// leaveOut notes a nested key that is not read. Unlike a column, it never becomes a label unasked.
+func (r *reader) leaveOut(c cell) {
+	r.meet(c.name)
+	r.noteExample(c, true)
+	if !r.isLeftOut[c.name] {
+		r.isLeftOut[c.name] = true
+		r.leftOut = append(r.leftOut, c.name)
+	}
+}
 
-// flatten makes cells of a value. From a mapping it takes the keys that have a meaning, such as
-// ids.macs or rack.name.
-func (r *reader) flatten(cells []cell, name string, n node) []cell {
-	if !r.spend(len(name)) {
-		return cells
-	}
-	if !n.isMap && !n.isList {
-		return append(cells, cell{name, n.text})
-	}
-	before := len(cells)
-	for _, c := range n.children {
-		inner := name + "." + c.key
-		switch {
-		case !r.spend(len(inner)):
-			return cells
-		case n.isList && !c.isList:
-			cells = r.flatten(cells, name, c)
-		case c.isMap || n.isList:
-		case name == "tags" && n.get("slug").text != "": // NetBox
-			return append(cells, cell{name, n.get("slug").text})
-		case name == "tags":
-			cells = append(cells, cell{"labels." + c.key, c.text})
-		case strings.Count(name, ".") > 1:
-		case r.meaning(inner).field != "":
-			cells = r.flatten(cells, inner, c)
-		case (name == "interfaces" || name == "nics") && columnNamed(c.key).field == "macs":
-			cells = append(cells, cell{c.key, c.text})
+// leftOutKeys names the nested keys that were not read. Where nothing below a key was, that key stands for all.
+func (r *reader) leftOutKeys() []string {
+	isPartlyRead := map[string]bool{}
+	for name := range r.columns {
+		for i, letter := range name {
+			if letter == '.' {
+				isPartlyRead[name[:i]] = true
+			}
 		}
 	}
-	if n.isMap && len(n.children) > 0 && len(cells) == before {
-		r.warn("what is nested under %.60q was left out", name)
+	var keys []string
+	isNamed := map[string]bool{}
+	for _, name := range r.leftOut {
+		for i, letter := range name {
+			if letter == '.' && !isPartlyRead[name[:i]] {
+				name = name[:i]
+				break
+			}
+		}
+		if !isNamed[name] {
+			keys, isNamed[name] = append(keys, name), true
+		}
 	}
-	return cells
+	return keys
 }

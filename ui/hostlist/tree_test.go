@@ -21,7 +21,7 @@ func TestSectionsThatAreNotReadAreNamed(t *testing.T) {
 		{presets + "machines: " + host + "\n", `"presets"`},
 		{presets + "all:\n  hosts:\n    old-01:\n      mac: 52:54:0:0:9:ad\n", `"presets"`},
 		{`{"count": 1, "results": ` + host + `}`, ""},
-		{`{"presets": [{"name": "web"}], "machines": ` + host + `, "servers": ` + host + `}`, `"presets", "servers"`},
+		{`{"presets": [{"name": "web"}], "machines": ` + host + `, "switches": ` + host + `}`, `"presets", "switches"`},
 	} {
 		list, err := Read([]byte(c.text), false)
 		if err != nil {

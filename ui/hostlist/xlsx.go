@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"math"
 	"path"
 	"regexp"
 	"slices"
@@ -54,16 +55,26 @@ func (r *reader) readXLSX(data []byte) error {
 		}
 		l := r.layoutOf(slices.Values(records))
 		if l.score == 0 || l.score == 1 && len(sheets) > 1 { // a cover sheet may well say "Name"
-			unread = append(unread, slices.Values(slices.Clone(records[:min(len(records), maxTitle)])))
+			unread = append(unread, slices.Values(records))
 			continue
 		}
-		if len(sheets) > 1 {
-			r.warn("only sheet %.60q was read; to import another, save it as CSV", sheet.name)
-		}
-		r.readTable(slices.Values(records), l, false)
-		return nil
+		return r.readSheet(slices.Values(records), l, sheet, len(sheets))
 	}
-	return r.offerColumns(unread)
+	at, l := widestHeader(unread)
+	if l.header.line == 0 {
+		return errNoTable
+	}
+	if known := r.layoutOf(unread[at]); known.score > 0 {
+		l = known
+	}
+	return r.readSheet(unread[at], l, sheets[at], len(sheets))
+}
+
+func (r *reader) readSheet(records iter.Seq[record], l layout, s sheet, sheets int) error {
+	if sheets > 1 {
+		r.warn("only sheet %.60q was read; to import another, save it as CSV", s.name)
+	}
+	return r.readTable(records, l, false)
 }
 
 type sheet struct{ name, part string }
@@ -88,7 +99,8 @@ func (w *workbook) open() (sheets []sheet, err error) {
 			w.strings = append(w.strings, e.value())
 		}
 	}))
-	codes := map[string]string{"14": "mm-dd-yy", "15": "d-mmm-yy", "16": "d-mmm", "17": "mmm-yy", "22": "m/d/yy h:mm"}
+	codes := map[string]string{"14": "mm-dd-yy", "15": "d-mmm-yy", "16": "d-mmm", "17": "mmm-yy", "22": "m/d/yy h:mm",
+		"18": "h:mm", "19": "h:mm:ss", "20": "h:mm", "21": "h:mm:ss", "46": "[h]:mm:ss"}
 	err = cmp.Or(err, w.walk(byType["styles"], func(e *element) {
 		if e.parent == "numFmts" {
 			codes[e.attr("numFmtId")] = fmt.Sprintf("%.40s", e.attr("formatCode"))
@@ -140,14 +152,21 @@ func (w *workbook) put(rec *record, column int, typed original) {
 	}
 }
 
-// fillMerged repeats a cell that spans rows, such as one rack for twenty machines.
+// fillMerged repeats a cell that spans rows, such as one rack for twenty machines, and notes how far
+// a heading reaches.
 func (w *workbook) fillMerged(all []record, ref string) {
 	from, to, _ := strings.Cut(ref, ":")
 	column, top := position(from)
-	_, bottom := position(to)
+	last, bottom := position(to)
 	first, found := slices.BinarySearchFunc(all, top, func(rec record, line int) int { return cmp.Compare(rec.line, line) })
 	if !found || column == 0 || column > len(all[first].cells) {
 		return
+	}
+	if last > column && first < maxTitle {
+		if all[first].mergedUpTo == nil {
+			all[first].mergedUpTo = map[int]int{}
+		}
+		all[first].mergedUpTo[column-1] = min(last, maxColumns-1)
 	}
 	typed := cmp.Or(all[first].originals[column-1], original{text: all[first].cells[column-1]})
 	for i := first + 1; i < len(all) && all[i].line <= bottom && w.spend(0); i++ {
@@ -164,7 +183,10 @@ func position(ref string) (column, row int) {
 	return column, min(row, 1<<30)
 }
 
-var dateFormat = regexp.MustCompile(`(?i)yy|mmm|dd`)
+var (
+	dateFormat = regexp.MustCompile(`(?i)yy|mmm|dd`)
+	timeFormat = regexp.MustCompile(`(?i)h\]?:mm`)
+)
 
 // typed returns a cell's text, with any spaces around it.
 func (w *workbook) typed(e *element) original {
@@ -196,6 +218,9 @@ func formatNumber(n float64, format string) string {
 		return strconv.FormatFloat(n, 'E', 5, 64)
 	case dateFormat.MatchString(format):
 		return time.Date(1899, 12, 30+int(n), 0, 0, 0, 0, time.UTC).Format(time.DateOnly)
+	case timeFormat.MatchString(format) && n >= 0 && n < 1e6:
+		seconds := int(math.Round(n * 24 * 60 * 60))
+		return strings.TrimSuffix(fmt.Sprintf("%d:%02d:%02d", seconds/3600, seconds/60%60, seconds%60), ":00")
 	case format != "" && strings.Trim(format, "0") == "": // shown with leading zeros
 		return fmt.Sprintf("%0*.0f", len(format), n)
 	}

@@ -3,7 +3,6 @@ package hostlist
 import (
 	"errors"
 	"fmt"
-	"iter"
 	"regexp"
 	"strings"
 	"unicode"
@@ -18,99 +17,21 @@ import (
 	"github.com/lpmos/lpmos/ui/textfile"
 )
 
-// Each host is parsed by itself, so a mistake in one spares the others, and the parser, whose time
-// can grow with the square of its input, only sees small pieces.
 const (
 	maxYAMLPiece  = 64 << 10
 	maxYAMLTokens = 6000
 )
 
-var yamlList = regexp.MustCompile(`^(?:- +)?["']?(` + strings.Join(listKeys, "|") + `)["']?:\s*(#.*)?$`)
-
-// piece is one entry of a list of hosts, or the text between such lists.
+// piece is a part of the text that is parsed by itself (yaml_blocks.go).
 type piece struct {
-	text    string
-	line    int
-	isEntry bool
-	under   string // the list's key
-}
-
-// yamlPieces cuts a text by its indentation.
-func yamlPieces(text string) iter.Seq[piece] {
-	return func(yield func(piece) bool) {
-		var current piece
-		var under string
-		start, at, number := 0, 0, 0
-		keyIndent, entryIndent, inList, newDocument := -1, -1, false, true
-		for line := range strings.Lines(text) {
-			number, at = number+1, at+len(line)
-			content := strings.TrimSpace(line)
-			if content == "" || content[0] == '#' || line[0] == '%' {
-				continue
-			}
-			indent := len(line) - len(strings.TrimLeft(line, " "))
-			dash := content == "-" || strings.HasPrefix(content, "- ")
-			marker := strings.HasPrefix(line, "---") || strings.HasPrefix(line, "...")
-			if newDocument && dash {
-				inList, under, keyIndent, entryIndent = true, "", -1, -1
-			}
-			cut := newDocument || marker
-			switch {
-			case !inList, line[indent] != content[0], content[0] == '}', content[0] == ']':
-			case marker, indent < keyIndent, indent == keyIndent && !dash:
-				inList, cut = false, true
-			case entryIndent < 0, indent <= entryIndent:
-				entryIndent, cut = indent, true
-			}
-			if cut {
-				if current.text = text[start : at-len(line)]; current.line > 0 && !yield(current) {
-					return
-				}
-				current, start = piece{line: number, isEntry: inList, under: under}, at-len(line)
-			}
-			if m := yamlList.FindStringSubmatch(content); m != nil && !inList {
-				inList, under, keyIndent, entryIndent = true, m[1], indent, -1
-				current.under = under
-			}
-			newDocument = marker
-		}
-		current.text = text[start:]
-		yield(current)
-	}
-}
-
-func (r *reader) readYAML(text string) error {
-	y := &yamlParser{reader: r, anchors: map[string]node{}}
-	failure := errNoHosts
-	for p := range yamlPieces(text) {
-		switch n, err := y.parse(p); {
-		case !r.spend(1 << 10):
-			return r.overLimit
-		case err != nil && p.isEntry:
-			r.refuse(p.line, "", "%v", err)
-		case err != nil:
-			r.warn("%v", err)
-			failure = err
-		case p.isEntry && !n.isMap && !n.isList:
-			r.readEntry(n, p.under)
-		case p.isEntry:
-			r.readEntries(n, p.under)
-		case p.under != "": // the text before or after a list of hosts
-			r.skipSections(n, func(section node) bool { return section.endsWithKey(p.under) })
-		case r.readDocument(n) != nil: // another document may have the hosts
-			r.skipSections(n, func(node) bool { return false })
-		case failure == errNoHosts:
-			failure = nil
-		}
-	}
-	if len(r.Rows) > 0 {
-		return nil
-	}
-	return failure
+	text string
+	line int
 }
 
 type yamlParser struct {
 	*reader
+	text      string
+	hidesText bool // because it may be a password
 	anchors   map[string]node
 	firstLine int
 	lines     []string // of the piece
@@ -138,7 +59,7 @@ func (y *yamlParser) parse(p piece) (n node, err error) {
 	file, err := parser.Parse(tokens, 0, parser.AllowDuplicateMapKey())
 	if fault, ok := errors.AsType[yaml.Error](err); ok {
 		at, message := fault.GetToken().Position, fault.GetMessage()
-		if mentionsPassword(p.text) {
+		if y.hidesText {
 			message = "this is not valid YAML" // the parser quotes what it has found
 		}
 		return n, fmt.Errorf("line %d, column %d: %.100s; check the indentation and the quotes", p.line+at.Line-1, at.Column, message)
@@ -258,6 +179,7 @@ func (y *yamlParser) mapping(entries []*ast.MappingValueNode) node {
 				return n
 			}
 			if !has[child.key] {
+				child.isMerged = true
 				n.children, has[child.key] = append(n.children, child), true
 			}
 		}
