@@ -66,7 +66,7 @@ func completeValues(root *cobra.Command, node *nodeFlags) {
 		"--second-approver":    oneOf("cap", "always", "never"),
 		"lease --format":       oneOf(slices.Collect(maps.Keys(leaseFormats))...),
 		"firmware-ca --format": oneOf(slices.Collect(maps.Keys(firmwareFormats))...),
-		"machine --format":     oneOf("csv", "yaml", "json", "dnsmasq", "isc", "kea", "hosts", "zone", "ansible"),
+		"machine --format":     oneOf("csv", "yaml", "json", "dnsmasq", "isc", "kea", "hosts", "zone", "ansible-yaml", "ansible"),
 		"task --status": oneOf("pending", "ready", "booting", "pending_approval", "needs_review", "approved", "installing",
 			"completed", "failed", "rejected", "cancelled", "interrupted"),
 	}

@@ -134,7 +134,7 @@ func machineExport(node *nodeFlags) *cobra.Command {
 			_, err = cmd.OutOrStdout().Write(list)
 			return err
 		})}
-	cmd.Flags().StringVar(&o.Format, "format", "csv", "csv, yaml, json, dnsmasq, isc, kea, hosts, zone or ansible")
+	cmd.Flags().StringVar(&o.Format, "format", "csv", "csv, yaml, json, dnsmasq, isc, kea, hosts, zone, ansible-yaml (an inventory file) or ansible (a script's output)")
 	cmd.Flags().StringVar(&o.Domain, "domain", "", "the machines' DNS domain, for hosts and zone")
 	selectFlag(cmd, &o.Select)
 	return cmd

@@ -13,7 +13,7 @@ import (
 )
 
 type exportHostsIn struct {
-	Format string `query:"format" enum:"csv,yaml,json,dnsmasq,isc,kea,hosts,zone,ansible" default:"csv"`
+	Format string `query:"format" enum:"csv,yaml,json,dnsmasq,isc,kea,hosts,zone,ansible,ansible-yaml" default:"csv" doc:"ansible is what an inventory script prints; ansible-yaml is an inventory file"`
 	Select string `query:"select" maxLength:"2000" doc:"A filter; all machines if absent"`
 	Domain string `query:"domain" maxLength:"253" doc:"For hosts and zone"`
 }

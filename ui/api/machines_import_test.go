@@ -61,6 +61,10 @@ func TestHostListExportsChangeNothing(t *testing.T) {
 			t.Errorf("%s: %+v", path, out)
 		}
 	}
+	inventory := call(s, "GET", "/api/v1/machines/export?format=ansible-yaml", "").Body.String()
+	if out := importList(t, s, "", inventory); out.Unchanged != len(out.Rows) || out.Unchanged == 0 {
+		t.Errorf("the inventory: %+v", out)
+	}
 	got := call(s, "GET", "/api/v1/machines/export?format=hosts&domain=lab.test&select=rack%3Dr7+r7-*", "").Body.String()
 	if want := "10.77.0.51\tr7-1.lab.test r7-1\n10.77.0.52\tr7-2.example.com\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
@@ -79,7 +83,7 @@ func TestHostListBMCsAreForAdmins(t *testing.T) {
 	if out := importList(t, admin, "?unknown_as_labels=true", rackList); out.Changed != 1 {
 		t.Errorf("%+v", out)
 	}
-	for _, format := range []string{"csv", "yaml", "json", "ansible"} {
+	for _, format := range []string{"csv", "yaml", "json", "ansible", "ansible-yaml"} {
 		path := "/api/v1/machines/export?format=" + format
 		if got := call(admin, "GET", path, "").Body.String(); !strings.Contains(got, "10.99.0.1") || strings.Contains(got, "calvin") {
 			t.Errorf("an admin gets %s", got)

@@ -39,8 +39,9 @@ func isNo(s string) bool {
 
 const (
 	months  = `(jan|feb|mar|mär|mrz|apr|may|mai|jun|jul|aug|sept?|oct|okt|nov|dec|dez|january|february|march|april|june|july|august|september|october|november|december)`
+	dash    = ` ?[-/.] ?`
 	clock   = `(\d{1,4}:\d\d?(:\d\d?)?([.,]\d+)?( ?[ap]m?)?|\d\d? ?[ap]m|\d\d? [ap])`
-	day     = `((\d\d?|\d{4}) ?[-/.] ?(\d\d?|\d{4})( ?[-/.] ?(\d\d?|\d{4}))?\.?|(\d{1,4}[-/. ]*)?` + months + `[-/. ]*\d{1,4}([-/., ]+\d{1,4})?|\d{1,4}[-/. ]*` + months + `)`
+	day     = `((\d{4}` + dash + `\d\d?(` + dash + `\d\d?)?|(\d\d?` + dash + `){1,2}(\d\d?|\d{4}))\.?|(\d{1,4}[-/. ]*)?` + months + `[-/. ]*\d{1,4}([-/., ]+\d{1,4})?|\d{1,4}[-/. ]*` + months + `)`
 	decimal = `\(?[$€£¥]? ?(\d+([.,' ]\d{3})*([.,]\d*)?|[.,]\d+) ?[%$€£-]?\)?`
 )
 

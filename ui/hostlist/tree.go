@@ -95,6 +95,7 @@ func (r *reader) readEntry(entry node, under string) {
 			r.assumed[l.name] = l.column
 			r.meet(l.name)
 			cells = append(cells, l.cell)
+		case l.isNested && isView:
 		case l.isNested:
 			r.leaveOut(l.cell)
 		default:

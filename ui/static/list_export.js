@@ -6,7 +6,8 @@ import { h } from './html.js';
 import { plural } from './text.js';
 
 const formats = {
-  csv: 'CSV, for a spreadsheet', yaml: 'YAML', json: 'JSON', ansible: 'Ansible inventory',
+  csv: 'CSV, for a spreadsheet', yaml: 'YAML', json: 'JSON', 'ansible-yaml': 'Ansible inventory',
+  ansible: 'Ansible, as an inventory script prints it',
   hosts: 'Hosts file', zone: 'DNS zone', dnsmasq: 'dnsmasq', isc: 'ISC dhcpd', kea: 'Kea',
 };
 
