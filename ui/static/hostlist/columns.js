@@ -59,7 +59,7 @@ export class Columns {
     };
     const example = h('span.soft.mono', { id: `${id}-example` });
     const select = h('select', { id, onchange, aria: { describedby: example.id } });
-    return { select, example, box: h('div', null, h('label', { htmlFor: id, title: name }, name), example, select) };
+    return { select, example, box: h('div', null, h('label', { htmlFor: id }, name), example, select) };
   }
 
   /** @param {Column} column */
