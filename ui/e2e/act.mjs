@@ -3,7 +3,7 @@
 /** Chooses an action wherever it is, and waits for it to be offered. */
 export async function act(page, action) {
   const chosen = page.locator(`#page .page-head [data-act=${action}], .menu [data-act=${action}]`);
-  // A menu shows what was possible when it opened, so it is opened until the action is there.
+  // It may be in any of the menus, or not be offered yet.
   await page.waitForFunction((name) => {
     if (document.querySelector('dialog[open]')) return false;
     const offered = () => document.querySelector(`#page .page-head [data-act=${name}], .menu:popover-open [data-act=${name}]`);

@@ -91,7 +91,7 @@ test('racks place machines by their labels, for the pointer and the keyboard', a
   await selected(5);
   await see(`.frame:focus[aria-activedescendant$="m-24"] ${unit(24)}[aria-selected=true]`);
   await press('Escape', 'Enter');
-  await see('h1:text("lab-24")');
+  await see('h1:has-text("lab-24")');
   await visit(furnished, '#/?view=racks&q=role=db');
   await see(`${unit(2)}[aria-disabled=true]`);
   await page.click('[data-rack=r1] input');

@@ -82,6 +82,25 @@ test('every page has a banner while no node that answers serves a network', asyn
   await page.waitForSelector('#banner:has-text("No network is served")');
 });
 
+test('a menu is worked by the keyboard, and follows the node while it is open', async (t) => {
+  const node = await startNode({ machines: 1, phase: 'discovered' });
+  const page = await visit(t, `${node.url}#/m/m-1`);
+  const focused = () => page.evaluate(() => document.activeElement.ariaLabel ?? document.activeElement.firstChild.textContent);
+  await page.focus('[aria-label="More actions"]');
+  await page.keyboard.press('Enter');
+  await page.waitForSelector('.menu [data-act=protect]');
+  assert.equal(await focused(), 'Edit…');
+  await page.keyboard.press('ArrowDown');
+  const second = await focused();
+  await node.api('machines/m-1/protect', {});
+  await page.waitForSelector('.menu [data-act=unprotect]');
+  assert.equal(await focused(), second);
+  await page.keyboard.press('Escape');
+  await page.waitForSelector('.menu', { state: 'detached' });
+  assert.equal(await focused(), 'More actions');
+  assert.match(page.url(), /m-1$/, 'Escape closed the menu and did no more');
+});
+
 test('each figure of the overview leads to a list of as many machines', async (t) => {
   const node = await startNode({ machines: 24 });
   await furnish(node);

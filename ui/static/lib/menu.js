@@ -19,7 +19,7 @@ export const rule = { label: '' };
 /** @typedef {(Item|false|null|undefined|'')[]} Items */
 
 /**
- * The items are asked for each time that the menu opens, so they are never stale.
+ * The items are asked for when the menu opens and while it is open, so they are never stale.
  * @param {string} label
  * @param {() => Items} items
  * @param {{small?: boolean, name?: string}} [options] name is for screen readers, where several menus have one label
@@ -39,32 +39,46 @@ export function opens(button, items) {
   // By the time of the click, the browser has closed the menu.
   button.addEventListener('pointerdown', () => { wasOpen = button.ariaExpanded === 'true'; });
   button.addEventListener('click', () => {
-    if (!wasOpen) openMenu(button, items());
+    if (!wasOpen) openMenu(button, items);
     wasOpen = false;
   });
 }
 
-/** @param {HTMLElement} button @param {Items} items */
-export function openMenu(button, items) {
+/** @param {HTMLElement} button @param {() => Items} items */
+function openMenu(button, items) {
   /** @type {HTMLElement} */
   const list = h('div.menu', { popover: 'auto', role: 'menu', aria: { label: button.ariaLabel ?? button.textContent } });
   const close = () => {
     list.hidePopover();
     button.focus({ preventScroll: true });
   };
-  list.append(...tidy(items).map((item) => (item === rule ? h('hr') : entry(item, close))));
+  let drawn = '';
+  const draw = () => {
+    const current = tidy(items()), looks = JSON.stringify(current);
+    if (looks === drawn) return;
+    drawn = looks;
+    const focused = list.querySelector(':focus span')?.textContent;
+    list.replaceChildren(...current.map((item) => (item === rule ? h('hr') : entry(item, close))));
+    place(list, button.getBoundingClientRect());
+    const entries = usable(list);
+    (entries.find((e) => e.firstChild?.textContent === focused) ?? entries[0] ?? list).focus({ preventScroll: true });
+  };
+  const timer = setInterval(() => {
+    if (!list.isConnected) clearInterval(timer); // with its dialog, which tells nobody
+    else if (button.checkVisibility()) draw();
+  }, 250);
   list.addEventListener('keydown', (e) => onKey(e, list, close));
   list.addEventListener('toggle', () => {
     if (list.matches(':popover-open')) return;
     button.ariaExpanded = 'false';
+    clearInterval(timer);
     list.remove();
   });
   // Not beside the button, whose section may be drawn anew; and what is outside a modal dialog is inert.
   (button.closest('dialog, main') ?? document.body).append(list);
   list.showPopover();
   button.ariaExpanded = 'true';
-  place(list, button.getBoundingClientRect());
-  (usable(list)[0] ?? list).focus({ preventScroll: true });
+  draw();
 }
 
 /** Leaves out what is absent, and rules that part nothing. @param {Items} items @returns {Item[]} */
