@@ -41,6 +41,8 @@ async function signIn() {
 }
 
 async function importList() {
+  await page.waitForSelector('#checklist');
+  await page.click('.places [data-place=fleet]');
   const [chooser] = await Promise.all([page.waitForEvent('filechooser'), page.click('#empty [data-do=import]')]);
   await chooser.setFiles(list);
   await page.evaluate(() => { window.spent.clicks += 2; }); // the file and Open, in the system's dialog
