@@ -64,6 +64,15 @@ func flagHint(cmd *cobra.Command, typed string) string {
 	if slices.Contains([]string{"y", "yes", "f", "force", "confirm"}, name) {
 		return confirmationHint(cmd)
 	}
+	if slices.Contains([]string{"o", "ojson", "oyaml", "owide", "output", "format"}, name) && cmd.Flag("columns") != nil {
+		return "--json prints JSON, --jq picks from it, and --columns chooses the columns of the table"
+	}
+	if slices.Contains([]string{"o", "ojson", "output"}, name) && cmd.Flag("out") == nil {
+		return "--json prints JSON, and --jq picks from it"
+	}
+	if slices.Contains([]string{"l", "selector"}, name) && cmd.Flag("select") != nil {
+		return "--select takes labels and other filters, as in --select role=worker"
+	}
 	if oneDash && len(typed) > 2 && cmd.Flag("select") != nil {
 		term := singleQuoted(strings.Map(harmless, typed))
 		return "a filter term that begins with - is taken for a flag; give the whole filter to --select, as in --select " + term

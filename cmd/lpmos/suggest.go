@@ -23,15 +23,25 @@ var firstWords = []struct{ words, hint string }{
 	{"rm del delete remove", "say what to remove, as in lpmos machine rm MACHINE or lpmos image rm NAME"},
 	{"check test validate diagnose debug", "lpmos config check checks the configuration, lpmos doctor this host; lpmos support writes a file for a bug report"},
 	{"cluster join", "lpmos node list shows the cluster; lpmos node token prints the command that adds a node"},
-	{"dashboard ui web open", "sudo lpmos login-link prints a link that opens the dashboard"},
+	{"dashboard ui web open browse", "sudo lpmos login-link prints a link that opens the dashboard"},
 	{"deploy provision reinstall", "lpmos install MACHINE installs a system on a machine"},
+	{"get describe view", "the noun comes first, as in lpmos machine list or lpmos machine show MACHINE"},
+	{"auth", "lpmos login signs in, lpmos whoami shows who you are, and lpmos logout signs out"},
+	{"ssh", "lpmos machine show MACHINE has the ssh command of an installed machine; lpmos machine console MACHINE opens its console"},
 	{"demo try", "lpmos lab up runs nodes and virtual machines on a private network"},
+}
+
+// laterWords are the same for words that follow a noun.
+var laterWords = []struct{ group, words, hint string }{
+	{"machine", "log logs events", "lpmos watch MACHINE follows its boot, lpmos machine console MACHINE shows its console, and lpmos audit --machine MACHINE who did what"},
+	{"machine", "install provision deploy", "lpmos install MACHINE installs a system on a machine"},
+	{"lab", "down stop destroy", "Ctrl-C in the terminal of lpmos lab up stops the rack"},
 }
 
 // synonyms are verbs that people use for one another.
 var synonyms = [][]string{
 	{"list", "ls", "ps"},
-	{"show", "get", "info", "describe", "inspect", "status"},
+	{"show", "view", "get", "info", "describe", "inspect", "status"},
 	{"add", "create", "new", "import", "upload"},
 	{"delete", "remove", "rm", "del", "forget", "revoke"},
 	{"set", "edit", "update", "change"},
@@ -50,6 +60,11 @@ func suggest(group *cobra.Command, word string) string {
 	for _, first := range firstWords {
 		if !group.HasParent() && slices.Contains(strings.Fields(first.words), word) {
 			return first.hint
+		}
+	}
+	for _, later := range laterWords {
+		if group.Name() == later.group && slices.Contains(strings.Fields(later.words), word) {
+			return later.hint
 		}
 	}
 	var same, below, similar []string

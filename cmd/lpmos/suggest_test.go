@@ -27,6 +27,15 @@ func TestMistakesLeadToTheRightCommand(t *testing.T) {
 		"ip":          "hint: lpmos --help lists",
 		"node reboot": "hint: lpmos node --help lists",
 
+		"get machines":         "the noun comes first",
+		"machine view web-1":   "did you mean lpmos machine show?",
+		"machine logs web-1":   "lpmos watch MACHINE",
+		"auth status":          "lpmos whoami",
+		"lab down":             "Ctrl-C",
+		"machine list -o wide": "--columns chooses",
+		"status -o json":       "--json prints JSON, and",
+		"machine list -l a=b":  "--select role=worker",
+
 		"machine list -name=web-13": "error: unknown flag: -name=web-13\nhint: a filter term that begins with - is taken for a flag",
 		"machine list -health:bad":  "--select '-health:bad'", // -h is a flag
 		"machine list -note:it's":   `--select '-note:it'\''s'`,
