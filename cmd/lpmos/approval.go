@@ -132,14 +132,14 @@ func showPlan(w io.Writer, p *wire.Plan, hash string) {
 	if p.Erasure != nil {
 		noteLabel = "note"
 		for _, sentence := range p.Erasure.NotReached {
-			row(w, "NOT REACHED", sentence)
+			proseRow(w, "NOT REACHED", sentence)
 		}
 	}
 	for _, note := range p.Notes {
-		row(w, noteLabel, note)
+		proseRow(w, noteLabel, note)
 	}
 	for _, warning := range p.Warnings {
-		row(w, "note", warning)
+		proseRow(w, "note", warning)
 	}
 	row(w, "plan", hash)
 }

@@ -314,9 +314,9 @@ func (s *sharedNotes) show(w io.Writer, warnings []string) {
 		_, _ = fmt.Fprintln(w)
 	}
 	for _, n := range s.order {
-		row(w, n.kind, strings.Join(s.machines[n], ", ")+": "+n.text)
+		proseRow(w, n.kind, strings.Join(s.machines[n], ", ")+": "+n.text)
 	}
 	for _, warning := range warnings {
-		row(w, "WARNING", warning)
+		proseRow(w, "WARNING", warning)
 	}
 }

@@ -93,10 +93,18 @@ func machineForget(node *nodeFlags) *cobra.Command {
   # Forget a whole rack, provided that it has 40 machines
   lpmos machine forget --select rack=r7 --confirm 40`,
 		RunE: node.withMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
+			shown := id
+			if isTerminal(cmd.OutOrStdout()) && !node.json {
+				m, err := c.Machine(cmd.Context(), id)
+				if err != nil {
+					return err
+				}
+				shown = fmt.Sprintf("%s (%s)", strings.Map(harmless, m.Name), id)
+			}
 			if err := c.DeleteMachine(cmd.Context(), id); err != nil {
 				return err
 			}
-			return node.done(cmd.OutOrStdout(), "forgotten", id)
+			return node.done(cmd.OutOrStdout(), "forgotten", shown)
 		})}
 }
 

@@ -6,6 +6,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/mattn/go-runewidth"
 )
 
 // sheet collects what a command prints, so that its tables can be arranged before they are written. It is
@@ -18,6 +20,8 @@ type sheet struct {
 type sheetPart struct {
 	grid *grid
 	text bytes.Buffer
+	// prose has the sentences that end lines of text and may be wrapped, by the index of the line.
+	prose map[int]string
 }
 
 // isArranged reports whether what is written to w is arranged afterwards. A list may then offer more
@@ -77,13 +81,49 @@ func (s *sheet) writeTo(w io.Writer, width int) error {
 		if part.grid != nil {
 			err = part.grid.writeTo(w, width)
 		} else {
-			err = aligned(w, func(w io.Writer) { _, _ = part.text.WriteTo(w) }) // an error comes again at the flush
+			err = part.writeText(w, width)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// writeText aligns the text, and continues each long sentence below its own beginning.
+func (p *sheetPart) writeText(w io.Writer, width int) error {
+	var text, out strings.Builder
+	_ = aligned(&text, func(w io.Writer) { _, _ = p.text.WriteTo(w) }) // writing to memory does not fail
+	for i, line := range strings.SplitAfter(text.String(), "\n") {
+		sentence, isProse := p.prose[i]
+		label := strings.TrimSuffix(line, sentence+"\n")
+		indent := runewidth.StringWidth(label)
+		if !isProse || width-indent < narrowProse {
+			out.WriteString(line)
+			continue
+		}
+		lines := fillLines(strings.Fields(sentence), width-indent, width-indent)
+		out.WriteString(label + strings.Join(lines, "\n"+strings.Repeat(" ", indent)) + "\n")
+	}
+	_, err := io.WriteString(w, out.String())
+	return err
+}
+
+// proseRow is a row with a sentence, which a terminal gets wrapped. Other rows are never wrapped, because
+// people copy keys and user data from them.
+func proseRow(w io.Writer, label, sentence string) {
+	cells := cellTexts([]any{label, sentence})
+	_, _ = fmt.Fprintln(w, strings.Join(cells, "\t"))
+	s, arranged := w.(*sheet)
+	if !arranged {
+		return
+	}
+	part := s.last()
+	if part.prose == nil {
+		part.prose = map[int]string{}
+	}
+	line := bytes.Count(part.text.Bytes(), []byte("\n")) - 1
+	part.prose[line] = cells[1]
 }
 
 // grid is a table with a header.

@@ -114,6 +114,6 @@ func showPreset(w io.Writer, p api.Preset) {
 		row(w, "user data", counted(len(p.UserData), "byte")+"; --json shows it")
 	}
 	for _, warning := range p.Warnings {
-		row(w, "WARNING", warning)
+		proseRow(w, "WARNING", warning)
 	}
 }

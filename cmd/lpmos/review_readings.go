@@ -34,7 +34,7 @@ func planWithReadings(ctx context.Context, c *client.Client, req api.BatchReques
 
 func showWarnings(w io.Writer, warnings []string) {
 	for _, warning := range warnings {
-		row(w, "WARNING", warning)
+		proseRow(w, "WARNING", warning)
 	}
 }
 

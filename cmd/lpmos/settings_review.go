@@ -33,7 +33,7 @@ func showSettings(w io.Writer, s *api.SettingsView, whole bool) {
 	}
 	showStorageSettings(w, s.Mirror, s.Data, s.OldData)
 	optionalRows(w, "erase others", string(s.EraseOthers))
-	row(w, "log in as", s.Login)
+	proseRow(w, "log in as", s.Login)
 	row(w, "network", s.NetworkText)
 	if whole {
 		optionalRows(w, " ", s.NetworkConfig)
@@ -86,7 +86,7 @@ func showReviewSettings(w io.Writer, review api.Review, whole bool) {
 		}
 		showSettings(w, &s, whole)
 		for _, note := range s.Notes {
-			row(w, "note", note)
+			proseRow(w, "note", note)
 		}
 	}
 }

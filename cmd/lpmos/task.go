@@ -136,7 +136,7 @@ func showTask(w io.Writer, t api.Task, wholeUserData bool) {
 		}
 	}
 	for _, warning := range t.Warnings {
-		row(w, "WARNING", warning)
+		proseRow(w, "WARNING", warning)
 	}
 	if t.Approval != nil {
 		row(w, "decided", fmt.Sprintf("by %s at %s %s", t.Approval.People(), when(t.Approval.At), t.Approval.Notes))
