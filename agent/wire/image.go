@@ -56,6 +56,14 @@ type ImageFacts struct {
 	Tools []Tool `json:"tools,omitempty"`
 }
 
+// SampleLabel names the first partition of the image for simulated machines.
+const SampleLabel = "lpmos-sample"
+
+// IsSample reports whether this is the image for simulated machines, which holds no system. f may be nil.
+func (f *ImageFacts) IsSample() bool {
+	return f != nil && f.Config == "" && len(f.Partitions) > 0 && f.Partitions[0].Label == SampleLabel
+}
+
 // ImageMount is a partition of an image and the place where its system mounts it.
 type ImageMount struct {
 	Partition int    `json:"partition"` // its number, from 1

@@ -21,7 +21,7 @@ const (
 	// NodeRange is what the nodes assign in mode dhcp.
 	NodeRange = "10.77.0.100-10.77.0.199"
 	// fleetRange replaces it for a simulated fleet, where all of 10.77 is one network. Split among three
-	// nodes, it has room for a thousand machines at each.
+	// nodes, it has room for a thousand machines at each. The dashboard's checklist knows a rack by it.
 	fleetRange = "10.77.64.0-10.77.127.255"
 	// fleetNetwork is that range as a network.
 	fleetNetwork = "10.77.64.0/18"

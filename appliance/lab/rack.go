@@ -88,7 +88,7 @@ func (r *Rack) listen(first string) (listeners []*os.File, err error) {
 		}
 		l, err := net.Listen("tcp", address)
 		if err != nil {
-			return listeners, fmt.Errorf("open the dashboard port of %s: %w (choose another address to listen on)", r.nodes[i].Name, err)
+			return listeners, fmt.Errorf("open the dashboard port of %s: %w (choose another address with --listen)", r.nodes[i].Name, err)
 		}
 		defer l.Close()
 		r.nodes[i].URL = "http://" + l.Addr().String()

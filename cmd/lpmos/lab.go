@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net"
 	"os"
 	"strings"
 
@@ -89,6 +90,10 @@ func labUp(dir *string) *cobra.Command {
 				o.Machines = 0
 				s.Next = simulateNext(cmd)
 			}
+			// Whoever comes from lpmos up has a node on the default port. A person follows the printed link.
+			if !cmd.Flags().Changed("listen") && isTerminal(cmd.OutOrStdout()) {
+				o.Listen = orAnyPort(o.Listen)
+			}
 			files, err := rackBootImage(cmd.Context(), cmd.ErrOrStderr())
 			if err != nil {
 				return err
@@ -106,7 +111,7 @@ func labUp(dir *string) *cobra.Command {
 	f.StringVar(&o.DiskBus, "disk-bus", "virtio", "how the disks are attached: virtio, nvme, ahci or scsi")
 	f.StringVar(&o.NIC, "nic", "virtio", "`model` of the network card: virtio, e1000 or e1000e")
 	f.IntVar(&o.MemoryMB, "memory", 1024, "memory of each machine in `MB`")
-	f.StringVar(&o.Listen, "listen", "127.0.0.1:8080", "`address` of the first node's dashboard on this host; the others use the following ports")
+	f.StringVar(&o.Listen, "listen", "127.0.0.1:8080", "`address` of the first node's dashboard on this host; the others use the following ports. At a terminal, a free port is chosen if the default is taken")
 	f.BoolVar(&o.Simulated, "fleet", false, "start no virtual machines, and make room for the simulated ones of lpmos lab sim")
 	f.BoolVar(&o.ExternalDHCP, "external-dhcp", false, "have dnsmasq hand out the addresses, with the nodes in mode proxy")
 	f.BoolVar(&o.NativePXE, "native-pxe", false, "UEFI machines use their firmware's own PXE (TFTP) instead of the card's iPXE")
@@ -122,12 +127,22 @@ func labUp(dir *string) *cobra.Command {
 	return cmd
 }
 
+// orAnyPort returns the address if it is free, and otherwise one that lets the kernel choose the port.
+func orAnyPort(address string) string {
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		return "127.0.0.1:0"
+	}
+	_ = l.Close() // it was only a probe
+	return address
+}
+
 // simulateNext tells a person how a rack without machines gets some. It is empty for a script.
 func simulateNext(cmd *cobra.Command) string {
 	if !isTerminal(cmd.OutOrStdout()) {
 		return ""
 	}
-	next := "next, in a second terminal in this directory: lpmos lab sim --bmc --machines 3"
+	next := "next, in a second terminal in this directory:\n          lpmos lab sim --bmc --machines 3"
 	if dir := cmd.Flag("dir"); dir.Changed {
 		next += " --dir " + singleQuoted(dir.Value.String())
 	}

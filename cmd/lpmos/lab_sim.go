@@ -94,9 +94,9 @@ func labSim(node *nodeFlags, dir *string) *cobra.Command {
 			if err == nil {
 				nodes = len(running.Nodes)
 			} else if p.BMC {
-				return &hinted{err, "--bmc needs a running rack: lpmos lab up --fleet"}
+				return &hinted{err, "--bmc needs a running rack: run lpmos lab up --fleet in another terminal, in this directory"}
 			} else if expected {
-				return &hinted{err, "--expected needs a running rack: lpmos lab up --fleet"}
+				return &hinted{err, "--expected needs a running rack: run lpmos lab up --fleet in another terminal, in this directory"}
 			}
 			if p.BMC && !cmd.Flags().Changed("limit") {
 				p.Limit = math.MaxInt64

@@ -18,6 +18,10 @@ func explainImage(p *wire.Plan, img *Image) {
 	}
 	note := func(format string, args ...any) { p.Notes = append(p.Notes, fmt.Sprintf(format, args...)) }
 	warn := func(format string, args ...any) { p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...)) }
+	if f.IsSample() {
+		note("image %s is for simulated machines; a real one does not boot from it", img.Name)
+		return
+	}
 	const notApplied = "the host name, SSH keys, network settings and user data will not be applied"
 	switch {
 	case p.Layout.NoSeed && !f.Config.Ignition(): // layOut has said that it gets nothing

@@ -8,6 +8,7 @@ import (
 	"os"
 
 	"github.com/lpmos/lpmos/agent/disk"
+	"github.com/lpmos/lpmos/agent/wire"
 )
 
 // buildSample writes an image for simulated machines, which never run what is on their disks. It has
@@ -27,7 +28,7 @@ func buildSample(_ context.Context, b *builder) (err error) {
 	if err != nil {
 		return err
 	}
-	bios := disk.Partition{Kind: disk.TypeBIOSBoot, Unique: b.guid("bios"), Label: "bios", Start: mib, Size: mib}
+	bios := disk.Partition{Kind: disk.TypeBIOSBoot, Unique: b.guid("bios"), Label: wire.SampleLabel, Start: mib, Size: mib}
 	esp := disk.Partition{Kind: disk.TypeESP, Unique: b.guid("esp"), Label: "esp", Start: 4 * mib, Size: 4 * mib}
 	root := disk.Partition{Kind: disk.TypeLinux, Unique: b.guid("root"), Label: "root", Start: 8 * mib, Size: 20 * mib}
 	// "int 0x18" tells a BIOS to try its next device, and "jmp $" stops one that returns.

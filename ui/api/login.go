@@ -36,6 +36,8 @@ func setupText(f *wire.ImageFacts) string {
 	return text
 }
 
+const sampleLogin = "nobody: the sample holds no system"
+
 // ownLogin describes the login of a system that gets no account from LPMOS, and is empty for others.
 func ownLogin(config wire.Configurer) string {
 	switch {
@@ -63,6 +65,9 @@ var defaultUsers = map[string]string{"debian": "debian", "ubuntu": "ubuntu", "ro
 func loginText(sp fleet.Spec, img *fleet.Image) string {
 	img = cmp.Or(img, &fleet.Image{})
 	facts := cmp.Or(img.Facts, &wire.ImageFacts{})
+	if facts.IsSample() {
+		return sampleLogin
+	}
 	if own := ownLogin(facts.Config); own != "" {
 		return own
 	}
@@ -102,6 +107,7 @@ type loginSource struct {
 	task   *fleet.Task // that installed it; may be nil
 	// earlier says that an earlier version installed it, whose seed let a list of users replace the default one.
 	earlier bool
+	sample  bool
 }
 
 // loginSourceOf returns nil unless the machine's disk holds the system that LPMOS installed.
@@ -113,6 +119,7 @@ func loginSourceOf(st *fleet.State, m *fleet.Machine) *loginSource {
 	src := &loginSource{config: in.Config, user: in.User, task: st.Task(in.TaskID)}
 	src.spec, _ = st.InstalledWith(m)
 	if f := st.FactsOf(in.Digest); f != nil && in.Config == "" {
+		src.sample = f.IsSample()
 		src.config, src.user, src.earlier = f.Config, f.User, f.Config != ""
 	}
 	if img := st.Image(in.Image); img != nil {
@@ -128,6 +135,9 @@ func (src *loginSource) login(m *fleet.Machine) *Login {
 	l := &Login{Address: reachableAt(m, src.task), Text: ownLogin(src.config)}
 	if src.task != nil && src.task.CameUp != nil && !src.fixedAddress(m) {
 		l.Address = cmp.Or(src.task.CameUp.IP, l.Address)
+	}
+	if src.sample {
+		l.Text = sampleLogin
 	}
 	if l.Text != "" {
 		return l
