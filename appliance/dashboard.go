@@ -186,7 +186,7 @@ func printWelcome(ctx context.Context, m *cluster.Member, d *auth.Authenticator,
 			log.Warn("could not create a login link", "err", err)
 			return
 		}
-		fmt.Fprintf(&b, "  dashboard    %s\n               signs in once, within %d minutes; lpmos login-link prints another\n", client.LoginLink(dashboard, code), int(auth.LinkLife.Minutes()))
+		fmt.Fprintf(&b, "  dashboard    %s\n               signs in once, within %d minutes;\n               lpmos login-link prints another\n", client.LoginLink(dashboard, code), int(auth.LinkLife.Minutes()))
 	} else {
 		fmt.Fprintf(&b, "  dashboard    %s\n", dashboard)
 	}
@@ -195,10 +195,14 @@ func printWelcome(ctx context.Context, m *cluster.Member, d *auth.Authenticator,
 		log.Warn("could not create a setup code", "err", err)
 		return
 	}
-	fmt.Fprintf(&b, "  setup code   %s\n               creates the first administrator, once, within %d minutes; lpmos setup-code prints another\n", code, int(auth.SetupLife.Minutes()))
-	fmt.Fprintf(&b, "  authority    %s\n               SHA-256 of the certificate authority's key; compare it when a browser or lpmos login asks\n\n", trust.FingerprintOf(m.Identity.CA))
+	pause := "; "
+	if out.Person { // whose terminal may have 80 columns
+		pause = ";\n               "
+	}
+	fmt.Fprintf(&b, "  setup code   %s\n               creates the first administrator, once, within %d minutes%slpmos setup-code prints another\n", code, int(auth.SetupLife.Minutes()), pause)
+	fmt.Fprintf(&b, "  authority    %s\n               SHA-256 of the certificate authority's key%scompare it when a browser or lpmos login asks\n\n", trust.FingerprintOf(m.Identity.CA), pause)
 	if out.Person {
-		b.WriteString("Leave this running. The dashboard leads you to your first install, and so does lpmos --help\nin a second terminal. Without hardware at hand, see lpmos lab --help.\n\n")
+		b.WriteString("Leave this running. The dashboard leads you to your first install, and so does\nlpmos --help in a second terminal. Without hardware, see lpmos lab --help.\n\n")
 	}
 	_, _ = io.WriteString(out.To, b.String()) // nobody to tell
 }

@@ -55,7 +55,7 @@ func TestWhatIsAsked(t *testing.T) {
 			want: []config.Interface{{Name: "eno2", Mode: "proxy"}}, told: []string{"10.9.0.10-10.9.0.20 is not within 10.0.0.0/24", "want FIRST-LAST"}},
 		{name: "somebody has an address of the range", all: []doctor.Candidate{eno2}, answers: "\n\n", on: "eno2", hosts: []netip.Addr{netip.MustParseAddr("10.0.0.110"), netip.MustParseAddr("10.0.0.150")},
 			want: []config.Interface{{Name: "eno2", Mode: "dhcp", Range: "10.0.0.151-10.0.0.199"}},
-			told: []string{"2 addresses of 10.0.0.100-10.0.0.199 are already in use, for example 10.0.0.110.", "and assign 10.0.0.151-10.0.0.199 ("}},
+			told: []string{"2 addresses of 10.0.0.100-10.0.0.199 are already in use, for example 10.0.0.110.", "and assign 10.0.0.151-10.0.0.199\n"}},
 		{name: "no room is left in a small network", all: []doctor.Candidate{{Name: "eno3", Address: netip.MustParsePrefix("10.0.0.1/29")}}, answers: "\ndhcp\ndhcp 10.0.0.2-10.0.0.3\n", on: "eno3",
 			hosts: []netip.Addr{netip.MustParseAddr("10.0.0.4"), netip.MustParseAddr("10.0.0.5"), netip.MustParseAddr("10.0.0.6")},
 			want:  []config.Interface{{Name: "eno3", Mode: "dhcp", Range: "10.0.0.2-10.0.0.3"}}, told: []string{"type dhcp FIRST-LAST with the range to assign", "[proxy]: "}},
