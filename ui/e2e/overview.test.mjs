@@ -68,6 +68,20 @@ test('an empty node opens on a checklist that ticks itself, up to an installed m
   assert.ok(await page.isHidden('#checklist'));
 });
 
+test('the checklist offers a virtual rack before its steps, and simulated machines only on that rack', async (t) => {
+  const node = await startNode({ noImages: true });
+  const page = await visit(t, node.url);
+  await page.waitForSelector('.rack-help :text("lab up --fleet")');
+  assert.doesNotMatch(await page.textContent('#checklist'), /lab sim|build sample/);
+
+  const interfaces = [{ name: 'eth0', mode: 'dhcp', range: '10.77.64.0-10.77.127.255' }];
+  await page.route('**/api/v1/network', (route) => route.fulfill({ json: { interfaces } }));
+  await page.reload();
+  await page.waitForSelector('.rack-help :text("image build sample")');
+  assert.match(await page.textContent('[data-step=boot]'), /lab sim/);
+  assert.doesNotMatch(await page.textContent('#checklist'), /lab up/);
+});
+
 test('every page has a banner while no node that answers serves a network', async (t) => {
   const node = await startNode({ machines: 1 });
   const page = await visit(t, node.url);

@@ -75,7 +75,8 @@ export class ReviewTable {
   /** Each row is a grid of its own, so the browser cannot find the widths that all need. @param {ReviewRow[]} rows */
   #sizeColumns(rows) {
     const longest = rows.reduce((most, row) => Math.max(most, row.name.length + (renamed(row) ? row.hostname.length + 3 : 0)), 8);
-    this.el.style.setProperty('--name', `${Math.min(longest, 36)}ch`);
+    const bold = 1.15; // names are bold, and ch measures the regular weight
+    this.el.style.setProperty('--name', `${Math.min(longest, 36) * bold}ch`);
     this.el.classList.toggle('with-power', rows.some((row) => row.start));
     this.el.classList.toggle('with-marks', this.body.querySelector('.review-fold .badge') !== null);
   }

@@ -12,6 +12,9 @@ import { FirstKey } from './first_key.js';
 /** @typedef {import('../main.js').App} App */
 /** @typedef {import('../row.js').Row} Row */
 
+/** The addresses that only a node of lpmos lab up --fleet gives out (fleetRange in appliance/lab). */
+const RACK_RANGE = '10.77.64.0-10.77.127.255';
+
 export class Checklist {
   /** @type {{name: string, mode: string, range?: string}[]} of this node */ #interfaces = [];
   /** @type {any[]|null} */ #presets = null;
@@ -26,6 +29,7 @@ export class Checklist {
     this.app = app;
     this.image = new FirstImage(app);
     this.key = new FirstKey(app);
+    this.rack = h('div');
     this.boot = h('div.todo');
     this.install = h('div.todo');
     this.steps = {
@@ -45,7 +49,7 @@ export class Checklist {
     this.el = h('section.card.checklist', { id: 'checklist', hidden: true },
       h('div.card-head', null, h('div', null, h('h2', null, 'From an empty node to your first server'), this.says),
         h('div.actions', null, manual('tutorial', 'Tutorial'), h('button.small.quiet', { type: 'button', onclick: hide }, 'Hide'))),
-      h('ol', null, Object.values(this.steps).map((s) => s.el)));
+      this.rack, h('ol', null, Object.values(this.steps).map((s) => s.el)));
     /** @type {ReturnType<typeof follow>|null} */ this.following = null;
   }
 
@@ -95,7 +99,9 @@ export class Checklist {
     keep(this.says, open.length, () => (open.length ? `${plural(open.length, 'step is', 'steps are')} left. Steps tick themselves.` : 'All done.'));
     this.image.paint();
     this.key.paint();
-    keep(this.boot, why(), () => bootHelp(why()));
+    const virtual = this.#interfaces.some((i) => i.range === RACK_RANGE);
+    keep(this.rack, [virtual, Boolean(reported)], () => (reported ? '' : rackHelp(virtual)));
+    keep(this.boot, [virtual, why()], () => (virtual ? simulateHelp() : bootHelp(why())));
     const row = this.#fleet.candidate;
     keep(this.install, [row?.key, row?.button, row?.status(store.now()), Boolean(done.image), why()], () => installHelp(this.app, row, Boolean(done.image)));
   }
@@ -149,9 +155,25 @@ function networkHelp() {
   return h('div.todo', null,
     h('p', null, 'LPMOS touches no network until you name one. On the node, this asks which network the machines are on, and whether it has a DHCP server already:'),
     command('sudo lpmos setup'),
-    h('p', null, 'If you started the node with ', h('code', null, 'lpmos up'), ', stop it and start it in a terminal, where it asks the same. ', manual('network', 'Networks, in the manual')),
-    h('p', null, 'No rack at hand? This starts a virtual one, with a node and a dashboard of its own:'),
+    h('p', null, 'If you started the node with ', h('code', null, 'lpmos up'), ', stop it and start it in a terminal, where it asks the same. ', manual('network', 'Networks, in the manual')));
+}
+
+/** It stands before the steps, because what is done on this node does not count on the rack's. @param {boolean} virtual */
+function rackHelp(virtual) {
+  if (virtual) {
+    return h('div.todo.rack-help', null,
+      h('p', null, 'This is a virtual rack. Its machines need no real system: this writes ', h('code', null, 'sample.raw'), ' without the internet, for you to drop on this page.'),
+      command('lpmos image build sample'));
+  }
+  return h('div.todo.rack-help', null,
+    h('p', null, 'No hardware at hand? Start a virtual rack first, and do these steps on the dashboard whose link it prints.'),
     command('sudo lpmos lab up --fleet --listen 127.0.0.1:8081'));
+}
+
+function simulateHelp() {
+  return [
+    h('p', null, 'This starts three simulated machines, which appear here. Run it in the directory in which you started the rack, and leave it running.'),
+    command('sudo lpmos lab sim --machines 3 --bmc')];
 }
 
 /** @param {string} why the user cannot add machines, or "" */
@@ -162,9 +184,7 @@ function bootHelp(why) {
     h('div.actions', null,
       h('a.button', { href: '#/network' }, 'Watch the network'),
       h('button', { type: 'button', disabled: Boolean(why), title: why, onclick: importList }, 'Import a host list…'),
-      manual('not-booting', 'Why a machine does not boot')),
-    h('p', null, 'On a virtual rack, this starts three simulated machines:'),
-    command('sudo lpmos lab sim --machines 3 --bmc')];
+      manual('not-booting', 'Why a machine does not boot'))];
 }
 
 /** @param {App} app @param {Row|undefined} row @param {boolean} hasImage */

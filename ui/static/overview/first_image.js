@@ -3,7 +3,6 @@
 import { call } from '../api.js';
 import { errorNote } from '../dialogs.js';
 import { h, keep } from '../html.js';
-import { manual } from '../lib/manual.js';
 
 /** @typedef {{name: string, title: string, arch: string, host: string, check: string}} Entry */
 
@@ -19,8 +18,7 @@ export class FirstImage {
     this.wrong = h('div');
     this.el = h('div.todo', null,
       h('p', null, 'Click one, and the node fetches its newest build for x86-64 from the publisher.'), this.systems, this.wrong,
-      h('p', null, 'For an image of your own, or a node without the internet, drop the file on this page. ', h('a', { href: '#/images' }, 'Images'), ' has arm64 and downloads by URL.'),
-      h('p', null, 'For simulated machines, ', h('code', null, 'lpmos image build sample'), ' makes such a file without the internet. ', manual('tutorial', 'The tutorial')));
+      h('p', null, 'For an image of your own, or a node without the internet, drop the file on this page. ', h('a', { href: '#/images' }, 'Images'), ' has arm64 and downloads by URL.'));
     app.store.addEventListener('frame', this.#onFrame);
   }
 
