@@ -232,7 +232,7 @@ func (n *node) openServers(examine func(context.Context) api.DoctorReport) error
 			Cluster: clusterAdapter{state}, Images: imageAdapter{n.store, fetcher}, ImageData: n.replica.Handler(), Webhooks: n.hooks, BMCs: n.power, Discoverer: n.discover,
 			Catalog:   catalogAdapter{cfg.Catalog, cfg.CatalogMirror, imageAdapter{n.store, fetcher}},
 			Sightings: boot, Leases: boot, Contact: n.agents, Membership: memberAdapter{n.member}, Examine: examine,
-			Name: cfg.Name, Region: cfg.Region, Version: n.version, Holdings: state.Status, CheckDHCP: checkMachineOptions, Signer: n.grants.signer,
+			Name: cfg.Name, Region: cfg.Region, Version: n.version, Holdings: state.Status, CheckDHCP: checkMachineOptions, Signer: n.grants.signer, Sealer: n.member.Identity.Secret,
 			Now: time.Now, NewID: newTaskID, NewToken: newToken, Logger: n.log},
 		Static: static, Reload: reload, Manual: manual, Hosts: cfg.Hosts, Consoles: n.consoles, Figures: state.Figures, ChunkBytes: n.chunks.Sent})
 	if err != nil {
@@ -263,6 +263,9 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 			return nil
 		}
 	})
+
+	// People.
+	group.Go(func() error { n.page.Auth().KeepRechecking(ctx); return nil })
 
 	// Images.
 	group.Go(func() error { n.replica.Run(ctx); return nil })

@@ -102,6 +102,7 @@ func New(cfg Config) (*UI, error) {
 	mux.Handle("GET /api/v1/machines/{id}/console", auth.Operator, consoleSockets{h, make(chan struct{}, h.limits.Viewers)})
 	mux.Handle("GET /metrics", auth.Viewer, figures)
 	mux.Handle("/metrics", auth.Anyone, readOnly{})
+	mux.Handle("GET "+auth.CallbackPath, auth.Anyone, http.HandlerFunc(api.ServeCallback))
 	mux.Handle("GET /manual/", auth.Anyone, newManualFiles(cfg, files))
 	mux.Handle("/", auth.Anyone, files) // needed to sign in
 	return &UI{handler: secure(cfg, server.Auth().Middleware(mux)), hub: h, auth: server.Auth(), api: server, mux: mux}, nil

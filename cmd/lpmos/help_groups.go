@@ -15,7 +15,7 @@ var commandGroups = map[string][]struct{ title, names string }{
 		{"Machines and installs", "machine install reinstall watch batch task"},
 		{"What is installed", "image preset profile"},
 		{"Hardware and network", "bmc bmc-network expectation lease"},
-		{"People and rules", "login logout whoami user token session setup-code policy audit"},
+		{"People and rules", "login logout whoami user token session sso setup-code policy audit"},
 		{"The cluster", "node config backup restore recover support"},
 		{"What machines boot", "boot-image boot-file firmware-ca"},
 		{"Other programs", "api webhook inventory completion"},

@@ -97,12 +97,15 @@ func (l savedLogin) client(address string) (*client.Client, error) {
 }
 
 func loginCommand(node *nodeFlags) *cobra.Command {
-	var name, passwordFile, authorityFlag string
+	var f loginFlags
+	var authorityFlag string
 	cmd := &cobra.Command{Use: "login ADDRESS", Short: "Sign in to a node from another host", Args: exactly(1, "the node's address, or a login link"),
 		Long: "Opens a session and saves it for later commands by this user on this host.\n" +
 			"ADDRESS is the dashboard's address, such as 10.0.0.1:8080, or a link from lpmos login-link.\n\n" +
 			"This is not needed on a node's own host: anyone who can read its data directory has access.",
 		Example: "  lpmos login 10.0.0.1:8080 --name ada\n" +
+			"  # Through the company's identity provider, with a browser on any computer\n" +
+			"  lpmos login 10.0.0.1:8080 --sso\n" +
 			"  # In a script, with the certificate from lpmos node authority --pem\n" +
 			"  lpmos login 10.0.0.1:8080 --name ada --password-file pw --authority lpmos-ca.pem",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -126,16 +129,13 @@ func loginCommand(node *nodeFlags) *cobra.Command {
 			}
 			in := api.SignIn{Code: code}
 			if code == "" {
-				if in.Name, err = askName(cmd, name); err != nil {
-					return err
-				}
-				if in.Password, err = password(cmd, passwordFile, "Password: "); err != nil {
+				if in, err = f.ask(cmd, c, address); err != nil {
 					return err
 				}
 			}
 			who, key, err := c.SignIn(cmd.Context(), in)
 			switch refused := client.StatusOf(err) == http.StatusUnauthorized; {
-			case refused && code == "":
+			case refused && in.Code == "":
 				return &hinted{err, "an admin can check the account with lpmos user list, and set a new password with lpmos user passwd NAME"}
 			case refused:
 				return err
@@ -148,9 +148,12 @@ func loginCommand(node *nodeFlags) *cobra.Command {
 			}
 			return node.print(cmd.OutOrStdout(), who, func(w io.Writer) { fmt.Fprintf(w, "signed in at %s as %s (%s)\n", address, who.Name, who.Role) })
 		}}
-	cmd.Flags().StringVar(&name, "name", "", "user name; prompted for if not given")
-	cmd.Flags().StringVar(&passwordFile, "password-file", "", "read the password from the first line of this `FILE`")
+	cmd.Flags().StringVar(&f.name, "name", "", "user name; prompted for if not given")
+	cmd.Flags().StringVar(&f.passwordFile, "password-file", "", "read the password from the first line of this `FILE`")
 	cmd.Flags().StringVar(&authorityFlag, "authority", "", "trust the certificate authority with this `FINGERPRINT` or PEM file, from lpmos node authority (LPMOS_AUTHORITY)")
+	cmd.Flags().BoolVar(&f.sso, "sso", false, "sign in through the identity provider; the default while local accounts are off")
+	cmd.MarkFlagsMutuallyExclusive("sso", "name")
+	cmd.MarkFlagsMutuallyExclusive("sso", "password-file")
 	return cmd
 }
 

@@ -81,7 +81,7 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 	root.AddCommand(upCommand(), versionCommand(node), bootImageCommand(node), configCommand(node), labCommand(node),
 		installCommand(node), reinstallCommand(node), batchCommand(node), presetCommand(node), expectationCommand(node), inventoryCommand(node), webhookCommand(node), bmcNetworkCommand(node), bmcGroupCommand(node),
 		taskCommand(node), machineCommand(node), leaseCommand(node), watchCommand(node), imageCommand(node), profileCommand(node), bootFileCommand(node), nodeCommand(node), firmwareCACommand(node), withList(auditCommand(node)), policyCommand(node), statusCommand(node),
-		loginCommand(node), logoutCommand(node), node.socketOnly(loginLinkCommand(node)), node.socketOnly(setupCodeCommand(node)), userCommand(node), sessionCommand(node), tokenCommand(node),
+		loginCommand(node), logoutCommand(node), node.socketOnly(loginLinkCommand(node)), node.socketOnly(setupCodeCommand(node)), userCommand(node), sessionCommand(node), tokenCommand(node), ssoCommand(node),
 		backupCommand(node), withConfiguredDataDir(restoreCommand(node)), withConfiguredDataDir(recoverCommand(node)),
 		doctorCommand(node), supportCommand(node), sbomCommand(), unitCommand(), setupCommand(), manCommand())
 	root.AddCommand(whoamiCommand(node), apiCommand(node))

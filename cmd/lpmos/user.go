@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -14,7 +15,7 @@ import (
 
 func userCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "user", Short: "Manage users"}
-	cmd.AddCommand(userList(node), userAdd(node), userPasswd(node), userRole(node),
+	cmd.AddCommand(userList(node), userAdd(node), userPasswd(node), userRole(node), userTie(node), userUntie(node),
 		&cobra.Command{Use: "disable NAME", Short: "Disable a user and end their sessions", Args: exactly(1, aUser),
 			Example: "  lpmos user disable ada",
 			RunE:    node.act("disabled", setDisabled(true))},
@@ -38,13 +39,22 @@ func setDisabled(disabled bool) func(*client.Client, context.Context, string) er
 
 func userList(node *nodeFlags) *cobra.Command {
 	return listCommand(node, "List the users", (*client.Client).Users, func(w io.Writer, all []api.User) {
-		header(w, "NAME", "ROLE", "STATE", "SESSIONS", "CREATED", "CHANGED")
+		// Scripts that know nothing of an identity provider get the columns that they know.
+		columns := []string{"NAME", "ROLE", "STATE", "SESSIONS", "CREATED", "CHANGED"}
+		if slices.ContainsFunc(all, func(u api.User) bool { return u.SSO != nil || u.TiedTo != "" }) {
+			columns = append(columns, "SIGN-IN")
+		}
+		header(w, columns...)
 		for _, u := range all {
 			state := "enabled"
-			if u.Disabled {
+			switch {
+			case u.Disabled:
 				state = "disabled"
+			case u.Suspended:
+				state = "suspended"
 			}
-			row(w, u.Name, u.Role, state, u.Sessions, when(u.CreatedAt), when(u.ChangedAt))
+			cells := []any{u.Name, u.Role, state, u.Sessions, when(u.CreatedAt), when(u.ChangedAt), signInOf(u)}
+			row(w, cells[:len(columns)]...)
 		}
 	})
 }
@@ -172,9 +182,18 @@ func tokenCommand(node *nodeFlags) *cobra.Command {
 	create.Flags().IntVar(&days, "days", 90, "number of days the token is valid")
 	cmd.AddCommand(create,
 		listCommand(node, "List the API tokens", (*client.Client).APITokens, func(w io.Writer, all []api.APIToken) {
-			header(w, "NAME", "ID", "ROLE", "USER", "CREATED", "EXPIRES")
+			columns := []string{"NAME", "ID", "ROLE", "USER", "CREATED", "EXPIRES"}
+			if slices.ContainsFunc(all, func(t api.APIToken) bool { return t.Suspended }) {
+				columns = append(columns, "STATE")
+			}
+			header(w, columns...)
 			for _, t := range all {
-				row(w, t.Name, t.ID, t.Role, t.User, when(t.CreatedAt), when(t.ExpiresAt))
+				state := "valid"
+				if t.Suspended {
+					state = "suspended"
+				}
+				cells := []any{t.Name, t.ID, t.Role, t.User, when(t.CreatedAt), when(t.ExpiresAt), state}
+				row(w, cells[:len(columns)]...)
 			}
 		}),
 		&cobra.Command{Use: "revoke TOKEN", Short: "Revoke an API token", Args: exactly(1, "a token's id or name"),

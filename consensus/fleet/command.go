@@ -294,4 +294,12 @@ var bodies = map[string]Body{
 	"redeem_setup":       RedeemSetup{},
 	"redeem_login":       RedeemLogin{},
 	"note_failed_logins": NoteFailedLogins{},
+
+	"put_sso":               PutSSO{},
+	"delete_sso":            DeleteSSO{},
+	"switch_local_accounts": SwitchLocalAccounts{},
+	"sign_in_by_sso":        SignInBySSO{},
+	"claim_recheck":         ClaimRecheck{},
+	"note_recheck":          NoteRecheck{},
+	"tie_user":              TieUser{},
 }

@@ -62,6 +62,8 @@ type Approval struct {
 	At       time.Time `json:"at"`
 	From     string    `json:"from,omitempty"`  // the address it came from, or "socket"
 	ByID     string    `json:"by_id,omitempty"` // the approver's Origin.ActorID
+	// TiedTo is the provider's user that the approver's local account was tied to.
+	TiedTo string `json:"tied_to,omitempty"`
 	// ExpiresAt is when an unused approval expires.
 	ExpiresAt time.Time `json:"expires_at,omitzero"`
 	// First is who approved the same plan before, where it takes two people.

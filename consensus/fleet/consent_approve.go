@@ -38,7 +38,7 @@ func (s *State) approveOne(a *candidate, whySecond string, c Command) error {
 func (s *State) sign(a *candidate, whySecond string, c Command) error {
 	d, consent := a.decision, a.consent
 	approval := &Approval{Approved: true, By: c.by(d.By), Notes: d.Notes, PlanHash: d.PlanHash, At: c.At, From: c.From, ByID: c.ActorID,
-		ExpiresAt: c.At.Add(s.Policy().ApprovalLife)}
+		TiedTo: s.tiedTo(c.ActorID), ExpiresAt: c.At.Add(s.Policy().ApprovalLife)}
 	if whySecond != "" {
 		first := consent.ValidFirstApproval(c.At)
 		if first == nil {
@@ -61,7 +61,7 @@ func (s *State) sign(a *candidate, whySecond string, c Command) error {
 func (s *State) NotSecond(what string, first *Approval, c Command) string {
 	samePerson := first.By == c.Actor
 	if first.ByID != "" && c.ActorID != "" {
-		samePerson = first.ByID == c.ActorID
+		samePerson = s.SamePerson(first, c.ActorID)
 	}
 	switch {
 	case samePerson:

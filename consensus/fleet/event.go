@@ -47,6 +47,7 @@ const (
 	EventEvidence        EventType = "evidence" // the record of an install outlives its task
 	EventCode            EventType = "code"     // made, or used
 	EventCodeDeleted     EventType = "code_deleted"
+	EventSSO             EventType = "sso" // the identity provider is set or removed
 )
 
 // Event is one change, published inside the state change that made it.
@@ -70,6 +71,7 @@ type Event struct {
 	Node    *Node    `json:"-"`
 	Cluster *Cluster `json:"-"`
 	Token   *Token   `json:"-"`
+	SSO     *SSO     `json:"-"`
 	Pool    *Pool    `json:"-"`
 	Leader  *Leader  `json:"-"`
 	Policy  *Policy  `json:"-"`

@@ -240,6 +240,20 @@ const (
 	packSize        = 8      // past tasks compressed together, to a third of their separate size
 )
 
+// The identity provider.
+const (
+	maxSSOText      = 512 // bytes of an issuer, client, claim, group or subject
+	maxSSOGroups    = 100
+	maxSSOCA        = 64 << 10
+	maxSealedToken  = 32 << 10
+	minAccessLife   = time.Minute
+	rechecksPerLife = 12
+	maxRecheckPause = 5 * time.Minute
+	keptAttempts    = 16
+	// RecheckClaim is how long one node has the use of a refresh token.
+	RecheckClaim = time.Minute
+)
+
 // lastingSubjects are the subjects of the audit records that installs and power cannot push out. Failed
 // sign-ins are not among them, since anybody can cause those.
 var lastingSubjects = []string{"user", "session", "token", "policy", "protection", "cluster", "webhook", "preset", "expectation", "bmc_network"}

@@ -51,6 +51,8 @@ func LevelOf(b Body) int {
 		return LevelConsent
 	case NoteReadings, AskCheck, NoteCheck, PutExpectation, DeleteExpectation, AcceptHardware:
 		return LevelConsent
+	case PutSSO, DeleteSSO, SwitchLocalAccounts, SignInBySSO, ClaimRecheck, NoteRecheck, TieUser:
+		return LevelConsent
 	case NoteStorage, AcceptStorage:
 		return LevelConsent
 	case PutReservations, AllowBMCLogins, AdoptBMCs, MoveBMC:

@@ -64,6 +64,12 @@ type User struct {
 	Disabled     bool      `json:"disabled,omitempty"`
 	CreatedAt    time.Time `json:"created_at"`
 	ChangedAt    time.Time `json:"changed_at"`
+
+	// Identity is set for a user of the identity provider, and nil for a local account.
+	Identity     *Identity `json:"identity,omitempty"`
+	RefreshToken Secret    `json:"-"` // sealed
+	// TiedTo, of a local account, is the id of the provider's user who is the same person.
+	TiedTo string `json:"tied_to,omitempty"`
 }
 
 // Session is one sign-in from a browser or the command line.
@@ -148,19 +154,24 @@ func (s *State) Users() []*User {
 	return out
 }
 
-// HasUsers reports whether anybody can sign in yet. While there are users, one of
-// them is an admin who is not disabled.
-func (s *State) HasUsers() bool { return len(s.users) > 0 }
+// HasUsers reports whether anybody can sign in yet. While there are users, one of them is an admin who
+// is not disabled, unless an identity provider has had a say.
+func (s *State) HasUsers() bool { return len(s.users) > 0 || s.SSO().Issuer != "" }
 
 // SessionByHash returns the session if it is valid at that time, else nil.
 func (s *State) SessionByHash(h Secret, at time.Time) *Session {
 	if !h.isHash() {
 		return nil
 	}
-	if v := s.sessions[sessionID(h)]; v != nil && v.SecretHash == h && v.Open(at) {
-		return v
+	v := s.sessions[sessionID(h)]
+	if v == nil || v.SecretHash != h || !v.Open(at) {
+		return nil
 	}
-	return nil
+	// While local accounts are off, their only sessions come from login links, which always work.
+	if u := s.users[v.UserID]; u != nil && u.Identity != nil && !s.HasAccess(u, at) {
+		return nil
+	}
+	return v
 }
 
 // sessionID is the session's public name. It does not help to guess the rest.
@@ -172,11 +183,17 @@ func (s *State) Sessions(at time.Time) []*Session { return open(s.sessions, at) 
 // APITokenByHash returns the token if it is valid at that time, else nil.
 func (s *State) APITokenByHash(h Secret, at time.Time) *APIToken {
 	for _, v := range s.apiTokens {
-		if v.SecretHash == h && v.Open(at) {
+		if v.SecretHash == h && v.Open(at) && !s.Suspended(v, at) {
 			return v
 		}
 	}
 	return nil
+}
+
+// Suspended reports whether a token is refused because its owner has no access at that time.
+func (s *State) Suspended(v *APIToken, at time.Time) bool {
+	owner := s.users[v.UserID]
+	return owner != nil && !s.HasAccess(owner, at)
 }
 
 // APITokens that are valid at that time, sorted by id.

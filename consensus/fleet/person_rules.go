@@ -34,6 +34,8 @@ func (b PutUser) check(s *State) error {
 		return &Error{Code: Conflict, Field: "name", Message: "user " + name + " already exists; choose another name"}
 	case !s.HasUsers() && b.Role != Admin:
 		return invalid("role", "the first user has to be an admin, or nobody could create others")
+	case s.SSO().LocalOff:
+		return refuse(Conflict, "user %s could not sign in; %s", name, switchLocalOn)
 	case len(s.users) >= maxUsers:
 		return refuse(Conflict, "there are already %d users; delete those that have left", maxUsers)
 	}
@@ -67,13 +69,21 @@ func (s *State) putUser(u *User) {
 	s.events = append(s.events, Event{Type: EventUser, ID: u.ID, Name: u.Name, User: u})
 }
 
-// lastAdmin reports whether the user is the only enabled admin.
+// canSignIn reports whether the user could sign in, as far as the cluster knows.
+func (s *State) canSignIn(u *User) bool {
+	if u.Identity != nil {
+		return !u.Disabled && len(u.Identity.Groups) > 0
+	}
+	return !u.Disabled && !s.SSO().LocalOff
+}
+
+// lastAdmin reports whether the user is the only admin who can sign in.
 func (s *State) lastAdmin(u *User) bool {
-	if u.Role != Admin || u.Disabled {
+	if u.Role != Admin || !s.canSignIn(u) {
 		return false
 	}
 	for _, other := range s.users {
-		if other.ID != u.ID && other.Role == Admin && !other.Disabled {
+		if other.ID != u.ID && other.Role == Admin && s.canSignIn(other) {
 			return false
 		}
 	}
@@ -85,6 +95,9 @@ func (b ChangeUser) apply(s *State, c Command) (any, error) {
 	old := s.users[b.ID]
 	if old == nil {
 		return nil, refuse(NotFound, "there is no user %.40s", b.ID)
+	}
+	if old.Identity != nil && (b.Role != nil && *b.Role != old.Role || b.PasswordHash != nil) {
+		return nil, refuse(Conflict, "%s signs in through the identity provider; change the password or the groups there", old.Name)
 	}
 	u := *old
 	var did []phrase

@@ -3,6 +3,7 @@ package fleet
 import (
 	"cmp"
 	"slices"
+	"time"
 )
 
 // check refuses a session that cannot be made, for a user or for none.
@@ -66,6 +67,8 @@ func (b CreateSession) apply(s *State, c Command) (any, error) {
 		return nil, refuse(NotFound, "there is no user %.40s", b.UserID)
 	case u.Disabled:
 		return nil, refuse(Conflict, "user %s is disabled; an admin can enable the user again", u.Name)
+	case u.Identity != nil || s.SSO().LocalOff:
+		return nil, refuse(Conflict, "user %s cannot sign in with a password; use the identity provider", u.Name)
 	}
 	if b.Checked != "" && b.Checked != HashSecret(string(u.PasswordHash)) {
 		return nil, refuse(Conflict, "the password of user %s has just changed; %s", u.Name, signIn)
@@ -145,11 +148,19 @@ func (b NoteFailedLogins) apply(s *State, c Command) (any, error) {
 	return nil, nil
 }
 
-func (s *State) noteFailed(c Command, name string, it FailedLogins) {
-	for i := len(s.audit) - 1; i >= 0 && s.audit[i].At.After(c.At.Add(-failuresPause)); i-- {
+// failedLately reports whether the audit has a failed sign-in of that name within failuresPause.
+func (s *State) failedLately(name string, at time.Time) bool {
+	for i := len(s.audit) - 1; i >= 0 && s.audit[i].At.After(at.Add(-failuresPause)); i-- {
 		if s.audit[i].Result == failedSignIn && s.audit[i].User == name {
-			return
+			return true
 		}
+	}
+	return false
+}
+
+func (s *State) noteFailed(c Command, name string, it FailedLogins) {
+	if s.failedLately(name, c.At) {
+		return
 	}
 	s.record(c, AuditRecord{User: name, From: it.From, Result: failedSignIn},
 		fact{"sign_in.failed", args{"user": name, "count": it.Count, "several": it.Count != 1, "from": it.From}})

@@ -23,6 +23,8 @@ func (b CreateAPIToken) apply(s *State, c Command) (any, error) {
 		return nil, refuse(NotFound, "there is no user %.40s", b.UserID)
 	case u != nil && u.Disabled:
 		return nil, refuse(Conflict, "user %s is disabled; an admin can enable the user again", u.Name)
+	case u != nil && !s.HasAccess(u, c.At):
+		return nil, refuse(Conflict, "a token of user %s would be refused; sign in through the identity provider, or create it on a node's host", u.Name)
 	case u != nil && !u.Role.AtLeast(b.Role):
 		return nil, invalid("role", "user %s has the role %s, and a token cannot have a higher one", u.Name, u.Role)
 	case !c.At.Before(b.ExpiresAt) || b.ExpiresAt.After(c.At.Add(maxTokenLife)):
@@ -109,6 +111,8 @@ func (b CreateCode) apply(s *State, c Command) (any, error) {
 		return nil, refuse(NotFound, "there is no user %.40s", b.UserID)
 	case b.Kind == CodeLogin && u != nil && u.Disabled:
 		return nil, refuse(Conflict, "user %s is disabled; an admin can enable the user again", u.Name)
+	case b.Kind == CodeLogin && u != nil && u.Identity != nil && !s.HasAccess(u, c.At):
+		return nil, refuse(Conflict, "the identity provider has not confirmed user %s lately; lpmos login-link without --user always works", u.Name)
 	case b.Kind == CodeLogin && (u == nil) != b.Role.Valid():
 		return nil, invalid("role", "a login link needs either a user or a role")
 	case len(open(s.codes, c.At)) >= maxCodes:

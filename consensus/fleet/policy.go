@@ -179,19 +179,20 @@ func (s *State) countApprovals(n int, at time.Time) {
 	s.approvals = kept[max(0, len(kept)-maxCap):]
 }
 
-// policyRecord holds the policy, recent approvals and the level in a snapshot. It is left out while
-// all are unset.
+// policyRecord holds the policy, recent approvals, the level and the identity provider in a snapshot. It
+// is left out while all are unset.
 type policyRecord struct {
 	Policy    *Policy     `json:"policy,omitempty"`
 	Approvals []time.Time `json:"words,omitempty"` // the oldest first
 	Level     int         `json:"level,omitempty"` // of the cluster
+	SSO       *SSO        `json:"sso,omitempty"`
 }
 
 func (s *State) policyRecords() []*policyRecord {
 	if s.policy == nil && len(s.approvals) == 0 && s.level == LevelFirst {
 		return nil
 	}
-	return []*policyRecord{{Policy: s.policy, Approvals: slices.Clone(s.approvals), Level: s.level}}
+	return []*policyRecord{{Policy: s.policy, Approvals: slices.Clone(s.approvals), Level: s.level, SSO: s.sso}}
 }
 
 func (s *State) restorePolicy(r *policyRecord) error {
@@ -201,6 +202,6 @@ func (s *State) restorePolicy(r *policyRecord) error {
 	if r.Level > Level {
 		return fmt.Errorf("%w (level %d)", ErrNewerSnapshot, r.Level)
 	}
-	s.policy, s.approvals, s.level = r.Policy, r.Approvals, r.Level
+	s.policy, s.approvals, s.level, s.sso = r.Policy, r.Approvals, r.Level, r.SSO
 	return nil
 }

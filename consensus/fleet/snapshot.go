@@ -75,6 +75,7 @@ type (
 	keptUser struct {
 		User
 		PasswordHash Secret `json:"password_hash,omitempty"`
+		RefreshToken Secret `json:"refresh_token,omitempty"`
 	}
 	keptSession struct {
 		Session
@@ -121,7 +122,7 @@ func (s *State) Snapshot() *Snapshot {
 	}
 	sn.past = s.past.packs.all()
 	for _, v := range sorted(s.users) {
-		sn.users = append(sn.users, &keptUser{*v, v.PasswordHash})
+		sn.users = append(sn.users, &keptUser{*v, v.PasswordHash, v.RefreshToken})
 	}
 	for _, v := range sorted(s.sessions) {
 		sn.sessions = append(sn.sessions, &keptSession{*v, v.SecretHash})

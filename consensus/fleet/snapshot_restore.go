@@ -294,7 +294,7 @@ func (s *State) put(record any) error {
 	case *EraseCertificate:
 		return s.restoreCertificate(v)
 	case *keptUser:
-		v.User.PasswordHash = v.PasswordHash
+		v.User.PasswordHash, v.User.RefreshToken = v.PasswordHash, v.RefreshToken
 		return s.restoreUser(&v.User)
 	case *keptSession:
 		v.Session.SecretHash = v.SecretHash

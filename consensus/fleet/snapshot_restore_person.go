@@ -9,6 +9,9 @@ func (s *State) restoreUser(u *User) error {
 	if !validUserName(u.Name) || !u.Role.Valid() || !validPassword(u.PasswordHash) || s.UserByName(u.Name) != nil || len(s.users) == maxUsers {
 		return fmt.Errorf("user %.40q has an invalid name, role or password, or appears twice", u.ID)
 	}
+	if u.Identity == nil && u.RefreshToken != "" || u.Identity != nil && u.ID != SubjectID(u.Identity.Issuer, u.Identity.Subject) {
+		return fmt.Errorf("user %.40q does not match its subject at the identity provider", u.ID)
+	}
 	return putOnce("user", s.users, u.ID, u)
 }
 
@@ -49,7 +52,7 @@ func (s *State) restoredHolder(userID string, role Role) bool {
 
 // peopleRestored runs the checks that need all users.
 func (s *State) peopleRestored() error {
-	if !s.HasUsers() {
+	if !s.HasUsers() || s.sso != nil { // a provider can take the last admin away
 		return nil
 	}
 	for _, u := range s.users {

@@ -48,6 +48,7 @@ type State struct {
 	sessions  map[string]*Session
 	apiTokens map[string]*APIToken
 	codes     map[string]*OneUseCode
+	sso       *SSO // nil if there has never been a provider
 
 	// Indexes, rebuilt from the maps above on restore.
 	byMAC     map[string]string // MAC → machine

@@ -151,8 +151,12 @@ func (s *Server) second(ctx context.Context, st *fleet.State, n int, consents ..
 // person, which nobody would guess.
 func notSecond(st *fleet.State, first *fleet.Approval, caller fleet.Command) string {
 	refusal := st.NotSecond("this", first, caller)
-	if refusal != "" && first.ByID != "" && first.ByID == caller.ActorID && first.By != caller.Actor {
-		refusal += " (" + first.By + " and " + caller.Actor + " count as one, since an API token acts for its owner)"
+	if refusal == "" || first.ByID == "" || first.By == caller.Actor || !st.SamePerson(first, caller.ActorID) {
+		return refusal
 	}
-	return refusal
+	why := "they are accounts of the same person"
+	if caller.ByToken || strings.HasPrefix(first.By, "token ") {
+		why = "an API token acts for its owner"
+	}
+	return refusal + " (" + first.By + " and " + caller.Actor + " count as one, since " + why + ")"
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/certificate"
 )
 
@@ -191,6 +192,9 @@ type Config struct {
 
 	// Signer returns the key that signs the certificates of erases.
 	Signer func() (certificate.Signer, error)
+
+	// Sealer encrypts what a sign-in through an identity provider has to keep.
+	Sealer auth.Sealer
 
 	Name    string // of this node
 	Region  string // of this node; the region of a task that names none

@@ -20,6 +20,19 @@ type User struct {
 	CreatedAt time.Time  `json:"created_at"`
 	ChangedAt time.Time  `json:"changed_at"`
 	Sessions  int        `json:"sessions" doc:"Number of open sessions"`
+
+	Suspended bool            `json:"suspended,omitempty" doc:"Has no access now: the identity provider has not confirmed the user lately, or local accounts are switched off"`
+	SSO       *UserAtProvider `json:"sso,omitempty" doc:"Absent for a local account"`
+	TiedTo    string          `json:"tied_to,omitempty" doc:"The user of the identity provider who is the same person: the name, or the id if that user was removed"`
+}
+
+// UserAtProvider is who a user is at the identity provider.
+type UserAtProvider struct {
+	Issuer     string    `json:"issuer"`
+	Subject    string    `json:"subject"`
+	Groups     []string  `json:"groups,omitempty" doc:"Those that give a role"`
+	AccessEnds time.Time `json:"access_ends,omitzero" doc:"Unless the provider confirms the user again; absent if access was withdrawn"`
+	Rechecked  bool      `json:"rechecked" doc:"The provider has given a refresh token, so it can be asked again without a sign-in"`
 }
 
 // UserList is every user, by name.
@@ -50,6 +63,7 @@ type APIToken struct {
 	User      string     `json:"user" doc:"Its owner, with whose account it is deleted; empty if it was created on the node's host"`
 	CreatedAt time.Time  `json:"created_at"`
 	ExpiresAt time.Time  `json:"expires_at"`
+	Suspended bool       `json:"suspended,omitempty" doc:"It is refused for as long as its owner is suspended"`
 }
 
 // APITokenList is every valid API token, by name.
@@ -117,7 +131,14 @@ func checkAccount(name, password string) error {
 }
 
 func (s *Server) viewUser(st *fleet.State, u *fleet.User) User {
-	v := User{ID: u.ID, Name: u.Name, Role: u.Role, Disabled: u.Disabled, CreatedAt: u.CreatedAt, ChangedAt: u.ChangedAt}
+	v := User{ID: u.ID, Name: u.Name, Role: u.Role, Disabled: u.Disabled, CreatedAt: u.CreatedAt, ChangedAt: u.ChangedAt,
+		Suspended: !st.HasAccess(u, s.cfg.Now()), TiedTo: u.TiedTo}
+	if id := u.Identity; id != nil {
+		v.SSO = &UserAtProvider{Issuer: id.Issuer, Subject: id.Subject, Groups: id.Groups, AccessEnds: st.AccessEnds(u), Rechecked: u.RefreshToken != ""}
+	}
+	if same := st.User(u.TiedTo); same != nil {
+		v.TiedTo = same.Name
+	}
 	for _, e := range st.Sessions(s.cfg.Now()) {
 		if e.UserID == u.ID {
 			v.Sessions++
@@ -262,8 +283,8 @@ func (s *Server) endSession(ctx context.Context, in *userID) (*nothing, error) {
 	return nil, err
 }
 
-func viewToken(st *fleet.State, t *fleet.APIToken) APIToken {
-	v := APIToken{ID: t.ID, Name: t.Name, Role: t.Role, By: t.By, CreatedAt: t.CreatedAt, ExpiresAt: t.ExpiresAt}
+func (s *Server) viewToken(st *fleet.State, t *fleet.APIToken) APIToken {
+	v := APIToken{ID: t.ID, Name: t.Name, Role: t.Role, By: t.By, CreatedAt: t.CreatedAt, ExpiresAt: t.ExpiresAt, Suspended: st.Suspended(t, s.cfg.Now())}
 	if u := st.User(t.UserID); u != nil {
 		v.User = u.Name
 	}
@@ -274,7 +295,7 @@ func (s *Server) listTokens(context.Context, *struct{}) (*struct{ Body APITokenL
 	list := APITokenList{Tokens: []APIToken{}}
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		for _, t := range st.APITokens(s.cfg.Now()) {
-			list.Tokens = append(list.Tokens, viewToken(st, t))
+			list.Tokens = append(list.Tokens, s.viewToken(st, t))
 		}
 	})
 	return &struct{ Body APITokenList }{list}, nil
@@ -302,7 +323,7 @@ func (s *Server) createToken(ctx context.Context, in *struct{ Body NewAPIToken }
 		return nil, fmt.Errorf("the cluster answered with %T for an API token", out)
 	}
 	made := CreatedAPIToken{Key: key}
-	s.cfg.Cluster.View(func(st *fleet.State) { made.APIToken = viewToken(st, t) })
+	s.cfg.Cluster.View(func(st *fleet.State) { made.APIToken = s.viewToken(st, t) })
 	return &struct{ Body CreatedAPIToken }{made}, nil
 }
 

@@ -46,7 +46,7 @@ func New(cfg Config) (*Server, error) {
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
-	s.auth = auth.New(auth.Config{Cluster: cfg.Cluster, Now: cfg.Now, Logger: s.log})
+	s.auth = auth.New(auth.Config{Cluster: cfg.Cluster, Now: cfg.Now, Logger: s.log, Sealer: cfg.Sealer})
 	format := huma.Format{Marshal: huma.DefaultJSONFormat.Marshal, Unmarshal: decodeJSON}
 	s.api = huma.NewAPI(huma.Config{
 		OpenAPI: newDocument(),
@@ -80,6 +80,7 @@ func New(cfg Config) (*Server, error) {
 	s.certificateRoutes()
 	s.signInRoutes()
 	s.peopleRoutes()
+	s.ssoRoutes()
 	describeEvents(s.api.OpenAPI())
 	doc, err := publish(*s.api.OpenAPI())
 	if err != nil {

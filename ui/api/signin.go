@@ -19,6 +19,10 @@ type Who struct {
 	// Account says whether there is a password to change.
 	Account bool `json:"account" doc:"A person with an account, and not a login link, a token or the node's own socket"`
 	Setup   bool `json:"setup" doc:"No accounts exist yet; the setup code creates the first"`
+
+	Provider string `json:"provider,omitempty" doc:"The host of the identity provider, if one is set up"`
+	BySSO    bool   `json:"by_sso,omitempty" doc:"The account is the identity provider's, and has no password here"`
+	LocalOff bool   `json:"local_off,omitempty" doc:"Passwords are switched off"`
 }
 
 // SignIn is the body of POST /session: a name with its password, or the code of a
@@ -27,6 +31,7 @@ type SignIn struct {
 	Name     string `json:"name,omitempty" maxLength:"64"`
 	Password string `json:"password,omitempty" maxLength:"1024"`
 	Code     string `json:"code,omitempty" maxLength:"64" doc:"The code of a login link, instead of name and password"`
+	Verifier string `json:"verifier,omitempty" maxLength:"128" doc:"With a code from POST /sso/finish: the secret that its challenge was made from"`
 }
 
 // SetUp is the body of POST /setup.
@@ -90,7 +95,9 @@ func requestOf(ctx context.Context) *http.Request {
 
 // WhoIs is a caller as the page shows them.
 func (s *Server) WhoIs(c auth.Caller) Who {
-	return Who{Name: c.Name, Role: c.Role, Account: c.HasAccount(), Setup: !s.auth.HasUsers()}
+	sso := s.auth.SSO()
+	return Who{Name: c.Name, Role: c.Role, Account: c.HasAccount(), Setup: !s.auth.HasUsers(),
+		Provider: auth.ProviderName(sso.Issuer), BySSO: c.BySSO, LocalOff: sso.LocalOff}
 }
 
 func (s *Server) whoAmI(ctx context.Context, _ *struct{}) (*struct{ Body Who }, error) {
@@ -108,6 +115,9 @@ func (s *Server) signIn(ctx context.Context, in *struct{ Body SignIn }) (*cookie
 	switch b := in.Body; {
 	case b.Code != "" && (b.Name != "" || b.Password != ""):
 		return nil, fieldProblem("code", "give either a name and password or a code, not both")
+	case b.Verifier != "":
+		wrong = "the code is wrong, used or expired, or belongs to another link; run lpmos login again"
+		secret, session, err = s.auth.RedeemForTerminal(ctx, from, b.Code, b.Verifier)
 	case b.Code != "":
 		wrong = "the login link is wrong, used or expired; lpmos login-link on the node prints another"
 		secret, session, err = s.auth.Redeem(ctx, from, b.Code)
@@ -131,14 +141,13 @@ func (s *Server) signedIn(r *http.Request, secret string, session *fleet.Session
 	if session == nil {
 		return nil, errors.New("the cluster did not return the new session")
 	}
-	who := Who{Name: fleet.LocalName, Role: session.Role, Account: session.UserID != ""}
+	c := auth.Caller{Name: fleet.LocalName, Role: session.Role, UserID: session.UserID}
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		if u := st.User(session.UserID); u != nil {
-			who.Name, who.Role = u.Name, u.Role
+			c.Name, c.Role, c.BySSO = u.Name, u.Role, u.Identity != nil
 		}
-		who.Setup = !st.HasUsers()
 	})
-	return &cookieOut{SetCookie: s.auth.Cookie(r, secret), Body: who}, nil
+	return &cookieOut{SetCookie: s.auth.Cookie(r, secret), Body: s.WhoIs(c)}, nil
 }
 
 func (s *Server) signOut(ctx context.Context, _ *struct{}) (*noCookieOut, error) {
@@ -164,6 +173,9 @@ func (s *Server) changeOwn(ctx context.Context, in *struct{ Body NewPassword }) 
 	c := auth.CallerOf(ctx)
 	if !c.HasAccount() {
 		return nil, NewProblem(http.StatusConflict, "there is no password to change: you are not signed in to an account")
+	}
+	if c.BySSO {
+		return nil, NewProblem(http.StatusConflict, "there is no password to change here: you sign in through the identity provider")
 	}
 	if err := auth.CheckPassword(c.Name, in.Body.New); err != nil {
 		return nil, fieldProblem("new", err.Error())
@@ -212,7 +224,10 @@ func (s *Server) newSetupCode(ctx context.Context, _ *struct{}) (*struct{ Body S
 // authProblem converts a failed sign-in into a problem and leaves other errors unchanged.
 func authProblem(err error) *Problem {
 	var refused *auth.Refused
+	var denied *auth.Denied
 	switch {
+	case errors.As(err, &denied):
+		return NewProblem(denied.Status, denied.Reason)
 	case errors.Is(err, auth.ErrSetUp):
 		return NewProblem(http.StatusConflict, err.Error())
 	case errors.As(err, &refused) && refused.Wait > 0:

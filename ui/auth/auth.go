@@ -1,6 +1,7 @@
 // Package auth authenticates and authorises requests. A caller is a signed-in person (a cookie), a
 // program (an API token), someone with access to the node's files (its local socket), or anonymous.
-// Every route must declare who may call it.
+// Every route must declare who may call it. People sign in with a password, a login link or through an
+// identity provider (sso.go).
 //
 // The cluster stores only hashes of passwords, sessions and tokens. They are looked up for every
 // request, so disabling an account takes effect on each node as soon as it is replicated.
@@ -47,6 +48,7 @@ type Config struct {
 	Cluster Cluster
 	Now     func() time.Time
 	Logger  *slog.Logger
+	Sealer  Sealer
 }
 
 // Authenticator identifies callers and signs them in.
@@ -54,7 +56,7 @@ type Authenticator struct {
 	cfg    Config
 	hasher hasher
 
-	byName, byAddress *limits
+	byName, byAddress, bySSO *limits
 
 	mu      sync.Mutex
 	touched map[string]time.Time // session → when its use was last proposed
@@ -69,7 +71,7 @@ type Authenticator struct {
 
 // New returns an Authenticator.
 func New(cfg Config) *Authenticator {
-	return &Authenticator{cfg: cfg, hasher: newHasher(), byName: newLimits(loginsPerMinute), byAddress: newLimits(triesPerMinute),
+	return &Authenticator{cfg: cfg, hasher: newHasher(), byName: newLimits(loginsPerMinute), byAddress: newLimits(triesPerMinute), bySSO: newLimits(ssoPerMinute),
 		touched: map[string]time.Time{}, waiting: map[string]int{}, failed: map[string]fleet.FailedLogins{}, reportAfter: reportSoon}
 }
 
@@ -140,7 +142,7 @@ func (a *Authenticator) session(hash fleet.Secret, now time.Time) (c Caller, see
 				c = Caller{}
 				return
 			}
-			c.Name, c.Role = u.Name, u.Role
+			c.Name, c.Role, c.BySSO = u.Name, u.Role, u.Identity != nil
 		}
 		seen = e.SeenAt
 	})

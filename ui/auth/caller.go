@@ -18,6 +18,7 @@ type Caller struct {
 	Session string // its ID, if a session was used
 	Token   string // its ID, if an API token was used
 	Local   bool   // holds the node's data directory
+	BySSO   bool   // has a session, as a user of the identity provider
 
 	secret fleet.Secret // hash of the credential
 }

@@ -10,9 +10,12 @@ import (
 
 // Redeem gives a session for the code of a login link, once.
 func (a *Authenticator) Redeem(ctx context.Context, from, code string) (secret string, s *fleet.Session, err error) {
+	return a.redeem(ctx, from, fleet.HashSecret(plainCode(code)))
+}
+
+func (a *Authenticator) redeem(ctx context.Context, from string, hash fleet.Secret) (secret string, s *fleet.Session, err error) {
 	// Check before proposing, so that guessing cannot flood the log. A valid code does not count as an
 	// attempt, so others at the same address cannot lock its owner out.
-	hash := fleet.HashSecret(plainCode(code))
 	var known bool
 	a.cfg.Cluster.View(func(st *fleet.State) {
 		c := st.CodeByHash(hash, a.cfg.Now())

@@ -3,6 +3,7 @@ package auth
 import (
 	"context"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -25,6 +26,9 @@ func (r *Refused) Error() string {
 
 // Login checks a name and password, and returns a new session with its secret.
 func (a *Authenticator) Login(ctx context.Context, from, name, password string) (secret string, s *fleet.Session, err error) {
+	if settings := a.SSO(); settings.LocalOff {
+		return "", nil, &Denied{http.StatusForbidden, "local accounts are switched off; sign in through " + ProviderName(settings.Issuer) + ", in a terminal with lpmos login --sso"}
+	}
 	source := sourceOf(from)
 	mine := source + " " + strings.ToLower(name)
 	for _, try := range []struct {

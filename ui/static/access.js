@@ -43,8 +43,9 @@ function draw(view) {
     const actions = noAccounts && view.button('button.primary', 'Create the first account', () => addUser(true, view.reload));
     return card({ title: who.name, says, actions }, role);
   }
-  const actions = h('button', { type: 'button', onclick: changeOwnPassword }, 'Change password…');
-  return [card({ title: who.name, actions }, h('div.settings-tab', null, role, howToSignIn(who.name))), tokens && tokensCard(view, 'Your API tokens', tokens)];
+  const actions = !who.by_sso && h('button', { type: 'button', onclick: changeOwnPassword }, 'Change password…');
+  const says = who.by_sso && `You sign in through ${who.provider}, and your groups there give you your role.`;
+  return [card({ title: who.name, says, actions }, h('div.settings-tab', null, role, howToSignIn(who.name, who.by_sso))), tokens && tokensCard(view, 'Your API tokens', tokens)];
 }
 
 async function signOut() {

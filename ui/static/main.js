@@ -131,6 +131,11 @@ async function begin() {
     const { redeem } = await import('./signin.js');
     if (!await redeem(decodeURIComponent(code))) return;
   }
+  const [, step, value] = /^#(sso|terminal)=(.*)$/.exec(location.hash) ?? [];
+  if (step) {
+    const sso = await import('./signin_sso.js');
+    if (!await (step === 'sso' ? sso.finish(value) : sso.forTerminal(value))) return;
+  }
   app.socket.connect();
   app.router.route();
   app.store.addEventListener('frame', welcome);
@@ -145,3 +150,5 @@ function welcome() {
   if (!location.hash && !ready) location.replace('#/overview');
 }
 begin();
+// The link of lpmos login may be pasted into a tab that shows this node already.
+addEventListener('hashchange', () => { if (location.hash.startsWith('#terminal=')) location.reload(); });

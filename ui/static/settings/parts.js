@@ -72,10 +72,11 @@ export function howTo(job, says, ...commands) {
   return h('div.how-to', null, h('div', null, h('h3', null, job), h('p.soft', null, says)), h('div', null, commands.map(command)));
 }
 
-/** How the command line signs in at the address that this browser uses. @param {string} [name] of the user */
-export function howToSignIn(name) {
+/** How the command line signs in at the address that this browser uses. @param {string} [name] of the user @param {boolean} [bySSO] */
+export function howToSignIn(name, bySSO) {
   const onLoopback = /^(localhost$|127\.|\[::1\])/.test(location.hostname);
   const says = onLoopback ? 'This address works only on this computer. On another, give one at which it reaches the node.'
     : 'On a computer that is no node. It has you compare the cluster’s fingerprint.';
-  return howTo('Sign the command line in', says, `lpmos login ${quote(location.origin)}${name ? ` --name ${quote(name)}` : ''}`);
+  const asUser = name ? ` --name ${quote(name)}` : '';
+  return howTo('Sign the command line in', says, `lpmos login ${quote(location.origin)}${bySSO ? ' --sso' : asUser}`);
 }

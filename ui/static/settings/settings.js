@@ -12,6 +12,7 @@ await styles('settings/settings.css');
 const entries = [
   { id: 'policy', label: 'Policy' },
   { id: 'users', label: 'Users and tokens' },
+  { id: 'sso', label: 'Single sign-on' },
   { id: 'webhooks', label: 'Webhooks' },
   { id: 'profiles', label: 'Profiles' },
   { id: 'expectations', label: 'Expectations' },

@@ -9,13 +9,14 @@ import { card, empty } from '../lib/page.js';
 import { stackingTable } from '../sheet.js';
 import { stamp } from '../text.js';
 import { named } from './parts.js';
+import { tieUser } from './sso_form.js';
 import { addToken, addUser, changeRole, roles, setPassword } from './user_forms.js';
 import { View } from './view.js';
 
 /** @param {HTMLElement} root @param {any} app */
 export function open(root, app) {
   return new View(root, app, {
-    role: 'admin', adminsOnly: 'users and tokens', subjects: ['user', 'token', 'session'],
+    role: 'admin', adminsOnly: 'users and tokens', subjects: ['user', 'token', 'session', 'policy'],
     fetch: async () => Object.assign({}, ...await Promise.all([api.users(), api.tokens(), call('GET', '/sessions')])),
     draw: (view) => [usersCard(view), tokensCard(view, 'API tokens', view.data.tokens), sessionsCard(view)],
   });
@@ -30,31 +31,49 @@ const ownMark = (/** @type {string} */ words) => [' ', h('span.badge', null, wor
 /** @param {View} view */
 function usersCard(view) {
   const { users } = view.data, { app } = view;
-  const head = { title: 'Users', says: ['People sign in with a name and a password. Their role says what they may do. ', manual('access#roles')] };
+  const how = users.some((/** @type {any} */ user) => user.sso) ? 'through the identity provider, or with a local account' : 'with a name and a password';
+  const head = { title: 'Users', says: [`People sign in ${how}. Their role says what they may do. `, manual('access#roles')] };
   if (users.length === 0) {
     return card(head, empty('Nobody has an account yet',
       'A login link lets you in once, and the audit calls you “local”. With an account you can sign in again, under your own name.',
       view.button('button.primary', 'Create the first account', () => addUser(true, view.reload))));
   }
   const rows = users.map((/** @type {any} */ user) => [
-    named([user.name, app.socket.who.account && user.name === app.socket.who.name && ownMark('you')]),
+    named([user.name, app.socket.who.account && user.name === app.socket.who.name && ownMark('you')], origin(user, app)),
     roleName(user.role),
-    user.disabled ? h('span.badge.warn', null, 'disabled') : h('span.badge.good', null, 'enabled'),
+    stateOf(user),
     day(user.created_at),
     h('div.actions', null, view.menu(user.name, userItems(view, user)))]);
   return card({ ...head, actions: view.button('button.primary', 'Add a user', () => addUser(false, view.reload)) },
     stackingTable(['Name', 'Role', 'State', 'Created', ''], rows));
 }
 
+/** What there is to say under a user's name. @param {any} user @param {any} app */
+function origin(user, app) {
+  if (!user.sso) return user.tied_to && `same person as ${user.tied_to}`;
+  return user.sso.rechecked || user.suspended ? 'single sign-on' : `single sign-on without a refresh token: until ${stamp(user.sso.access_ends, app.store.now())}`;
+}
+
+/** @param {any} user */
+function stateOf(user) {
+  if (user.disabled) return h('span.badge.warn', null, 'disabled');
+  return user.suspended ? h('span.badge', null, 'suspended') : h('span.badge.good', null, 'enabled');
+}
+
 /** @param {View} view @param {any} user @returns {import('../lib/menu.js').Item[]} */
 function userItems(view, user) {
   const done = view.reload, stop = 'The account’s sessions and API tokens stop working immediately, on every node.';
+  const afterwards = user.sso ? 'The next sign-in through the provider makes the account again. To keep somebody out, disable it.' : 'The audit keeps the name.';
+  const why = user.sso ? 'The identity provider decides this.' : '';
+  const others = view.data.users.filter((/** @type {any} */ other) => other.sso);
+  const tie = { label: 'Same person as…', hint: 'For plans that take two people', run: () => tieUser(user, others, done) };
   const enable = () => ask('settings', { title: `Enable ${user.name}?`, button: 'Enable', says: 'The user can sign in again.', done, run: () => api.changeUser(user.id, { disabled: false }) });
   const disable = () => ask('settings', { title: `Disable ${user.name}?`, button: 'Disable', danger: true, says: stop, done, run: () => api.changeUser(user.id, { disabled: true }) });
-  const remove = () => ask('settings', { title: `Remove ${user.name}?`, button: 'Remove', danger: true, says: [stop, 'The audit keeps the name.'], done, run: () => api.removeUser(user.id) });
+  const remove = () => ask('settings', { title: `Remove ${user.name}?`, button: 'Remove', danger: true, says: [stop, afterwards], done, run: () => api.removeUser(user.id) });
   return [
-    { label: 'Change role…', hint: 'Viewer, operator or admin', run: () => changeRole(user, done) },
-    { label: 'Set password…', hint: 'For one that was forgotten', run: () => setPassword(user, done) },
+    { label: 'Change role…', hint: 'Viewer, operator or admin', why, run: () => changeRole(user, done) },
+    { label: 'Set password…', hint: 'For one that was forgotten', why, run: () => setPassword(user, done) },
+    ...(!user.sso && (others.length > 0 || user.tied_to) ? [tie] : []),
     rule,
     user.disabled ? { label: 'Enable…', hint: 'Lets the user sign in again', run: enable } : { label: 'Disable…', hint: 'Locks the user out, and keeps the account', run: disable },
     { label: 'Remove…', hint: 'With the user’s sessions and tokens', risky: true, run: remove },
@@ -68,7 +87,7 @@ export function tokensCard(view, title, tokens) {
     run: () => api.removeToken(token.id), done: view.reload,
   });
   const rows = tokens.map((/** @type {any} */ token) => [
-    named(token.name), roleName(token.role), token.user || h('span.soft', null, 'local'), stamp(token.expires_at, view.app.store.now()),
+    named(token.name, token.suspended && 'suspended with its owner'), roleName(token.role), token.user || h('span.soft', null, 'local'), stamp(token.expires_at, view.app.store.now()),
     h('div.actions', null, view.button('button.small', 'Revoke…', () => revoke(token), token.name))]);
   const says = ['Scripts and monitoring use a token in place of a password. ', manual('access#programs')];
   return card({ title, says, actions: view.button('button', 'Create an API token', () => addToken(view.reload)) },

@@ -1,0 +1,100 @@
+package fleet
+
+import (
+	"slices"
+	"time"
+)
+
+// Nodes ask the provider again about people who have a way in. A provider may take the second use of a
+// refresh token for a theft, so a node claims the token in the log before it uses it.
+
+// Commands about asking again. Token is HashSecret of the sealed refresh token that is used, so that a
+// late command does not touch a newer sign-in.
+type (
+	// ClaimRecheck gives one node the use of a user's refresh token, for RecheckClaim.
+	ClaimRecheck struct {
+		UserID string
+		Token  Secret
+	}
+
+	// NoteRecheck is what came of it.
+	NoteRecheck struct {
+		UserID  string
+		Token   Secret
+		Outcome RecheckOutcome
+		Groups  []string `json:",omitempty"`
+		// RefreshToken, sealed, is the one to use next time. Without one nobody asks again.
+		RefreshToken Secret `json:",omitempty"`
+	}
+)
+
+// RecheckOutcome is what the provider said.
+type RecheckOutcome string
+
+// The outcomes.
+const (
+	RecheckConfirmed RecheckOutcome = "confirmed" // with the person's present groups
+	RecheckRefused   RecheckOutcome = "refused"
+	RecheckUnknown   RecheckOutcome = "unknown" // access runs out when it would have
+)
+
+// DueForRecheck returns the users that the provider should be asked about now.
+func (s *State) DueForRecheck(at time.Time) []*User {
+	if s.SSO().Issuer == "" {
+		return nil
+	}
+	hasWayIn := map[string]bool{}
+	for _, v := range s.sessions {
+		hasWayIn[v.UserID] = hasWayIn[v.UserID] || v.Open(at)
+	}
+	for _, v := range s.apiTokens {
+		hasWayIn[v.UserID] = hasWayIn[v.UserID] || v.Open(at)
+	}
+	for _, v := range s.codes {
+		hasWayIn[v.UserID] = hasWayIn[v.UserID] || v.Open(at)
+	}
+	return slices.DeleteFunc(s.confirmedUsers(), func(u *User) bool { return !hasWayIn[u.ID] || !s.isDue(u, at) })
+}
+
+func (s *State) isDue(u *User, at time.Time) bool {
+	id := u.Identity
+	return u.RefreshToken != "" && !at.Before(id.ConfirmedAt.Add(s.SSO().RecheckEvery())) && !at.Before(id.ClaimedAt.Add(RecheckClaim))
+}
+
+// holderOfToken returns the user if the refresh token is still theirs, or nil.
+func (s *State) holderOfToken(userID string, token Secret) *User {
+	u := s.users[userID]
+	if u == nil || u.RefreshToken == "" || HashSecret(string(u.RefreshToken)) != token {
+		return nil
+	}
+	return u
+}
+
+func (b ClaimRecheck) apply(s *State, c Command) (any, error) {
+	old := s.holderOfToken(b.UserID, b.Token)
+	if old == nil || !s.isDue(old, c.At) {
+		return nil, refuse(Conflict, "another node is asking about user %.40s, or has just done so", b.UserID)
+	}
+	u := old.edited()
+	u.Identity.ClaimedAt = c.At
+	s.putUser(u)
+	return nil, nil
+}
+
+func (b NoteRecheck) apply(s *State, c Command) (any, error) {
+	old := s.holderOfToken(b.UserID, b.Token)
+	switch {
+	case old == nil: // signed in again, or deleted
+	case len(b.RefreshToken) > maxSealedToken:
+		return nil, invalid("", "the refresh token of user %s is too long", old.Name)
+	case b.Outcome == RecheckConfirmed:
+		s.regroup(c, old.confirmed(b.RefreshToken, c.At), b.Groups)
+	case b.Outcome == RecheckRefused:
+		s.withdrawAccess(c, old, phrase{"provider_refused", nil})
+	default:
+		u := old.edited()
+		u.RefreshToken = b.RefreshToken
+		s.putUser(u)
+	}
+	return nil, nil
+}

@@ -1,0 +1,44 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"strings"
+
+	"github.com/lpmos/lpmos/ui/api"
+)
+
+// SSO returns the settings of the identity provider.
+func (c *Client) SSO(ctx context.Context) (api.SSOStatus, error) {
+	return get[api.SSOStatus](ctx, c, "sso")
+}
+
+// PutSSO sets the identity provider.
+func (c *Client) PutSSO(ctx context.Context, change api.SSOChange) (api.SSOStatus, error) {
+	return call[api.SSOStatus](ctx, c, http.MethodPut, "sso", nil, change)
+}
+
+// DeleteSSO removes the identity provider.
+func (c *Client) DeleteSSO(ctx context.Context) error {
+	return c.request(ctx, http.MethodDelete, "sso", nil, nil, nil)
+}
+
+// CheckSSO has the node contact the identity provider.
+func (c *Client) CheckSSO(ctx context.Context) (api.SSOCheck, error) {
+	return call[api.SSOCheck](ctx, c, http.MethodPost, "sso/check", nil, nil)
+}
+
+// SwitchLocalAccounts switches passwords on or off.
+func (c *Client) SwitchLocalAccounts(ctx context.Context, enabled bool) (api.SSOStatus, error) {
+	return call[api.SSOStatus](ctx, c, http.MethodPut, "sso/local-accounts", nil, api.LocalAccounts{Enabled: enabled})
+}
+
+// TieUser ties a local account to a user of the identity provider, or with an empty one unties it.
+func (c *Client) TieUser(ctx context.Context, local, to string) (api.User, error) {
+	return call[api.User](ctx, c, http.MethodPut, segment("users", local)+"/tie", nil, api.UserTie{To: to})
+}
+
+// TerminalLink is the page on which a browser signs a terminal in through the identity provider.
+func TerminalLink(dashboard, challenge string) string {
+	return strings.TrimSuffix(dashboard, "/") + "/#terminal=" + challenge
+}

@@ -1,0 +1,245 @@
+// Package provider speaks OpenID Connect with the company's identity provider. It keeps nothing between
+// calls, so a key that the provider has added or withdrawn counts at once.
+package provider
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/coreos/go-oidc/v3/oidc"
+	"golang.org/x/oauth2"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+const googleIssuer = "https://accounts.google.com"
+
+// ErrRefused means that the provider no longer honours a refresh token.
+var ErrRefused = errors.New("the identity provider refused the refresh token")
+
+// ErrSilent means that the provider honours a refresh token, but says nothing about groups then.
+var ErrSilent = errors.New("the identity provider names no groups when it is asked again")
+
+// Provider is a provider that has just answered.
+type Provider struct {
+	settings fleet.SSO
+	client   *http.Client
+	remote   *oidc.Provider
+	oauth    oauth2.Config
+	verifier *oidc.IDTokenVerifier
+}
+
+// Discover reads the provider's description. The client secret may be empty.
+func Discover(ctx context.Context, settings fleet.SSO, secret string, now func() time.Time) (*Provider, error) {
+	client, err := newClient(settings.Issuer, settings.CA)
+	if err != nil {
+		return nil, err
+	}
+	remote, err := oidc.NewProvider(oidc.ClientContext(ctx, client), settings.Issuer)
+	if mismatch, ok := errors.AsType[*oidc.IssuerMismatchError](err); ok {
+		return nil, fmt.Errorf("the provider calls itself %.200q; the issuer has to be exactly that", mismatch.Discovered)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the provider's description: %w", err)
+	}
+	var offers struct {
+		Scopes      []string `json:"scopes_supported"`
+		AuthMethods []string `json:"token_endpoint_auth_methods_supported"`
+	}
+	if err := remote.Claims(&offers); err != nil {
+		return nil, fmt.Errorf("read the provider's description: %w", err)
+	}
+	endpoint := remote.Endpoint()
+	if err := checkEndpoint(settings.Issuer, endpoint.AuthURL); err != nil { // browsers are sent there
+		return nil, err
+	}
+	// Left to itself the library tries both styles, and would so use a code or a refresh token twice.
+	endpoint.AuthStyle = oauth2.AuthStyleInParams
+	if secret != "" && (len(offers.AuthMethods) == 0 || slices.Contains(offers.AuthMethods, "client_secret_basic")) {
+		endpoint.AuthStyle = oauth2.AuthStyleInHeader
+	}
+	return &Provider{settings: settings, client: client, remote: remote,
+		oauth:    oauth2.Config{ClientID: settings.ClientID, ClientSecret: secret, Endpoint: endpoint, Scopes: scopes(settings.Scopes, offers.Scopes)},
+		verifier: remote.Verifier(&oidc.Config{ClientID: settings.ClientID, Now: now})}, nil
+}
+
+// scopes returns what to ask for. Some providers refuse a request with a scope that they do not know.
+func scopes(chosen, offered []string) []string {
+	all := []string{oidc.ScopeOpenID}
+	if len(chosen) == 0 {
+		for _, scope := range []string{"profile", "email", "groups", oidc.ScopeOfflineAccess} {
+			if slices.Contains(offered, scope) {
+				all = append(all, scope)
+			}
+		}
+	}
+	for _, scope := range chosen {
+		if !slices.Contains(all, scope) {
+			all = append(all, scope)
+		}
+	}
+	return all
+}
+
+// Scopes are those that a sign-in asks for.
+func (p *Provider) Scopes() []string { return p.oauth.Scopes }
+
+// Attempt holds the secrets of one sign-in.
+type Attempt struct {
+	State, Nonce, Verifier string
+	RedirectURL            string
+}
+
+// NewAttempt begins a sign-in that comes back to the address.
+func NewAttempt(redirectURL string) Attempt {
+	return Attempt{State: oauth2.GenerateVerifier(), Nonce: oauth2.GenerateVerifier(), Verifier: oauth2.GenerateVerifier(), RedirectURL: redirectURL}
+}
+
+// SignInURL is where the browser goes.
+func (p *Provider) SignInURL(a Attempt) string {
+	config := p.oauth
+	config.RedirectURL = a.RedirectURL
+	options := []oauth2.AuthCodeOption{oidc.Nonce(a.Nonce), oauth2.S256ChallengeOption(a.Verifier)}
+	if p.settings.AskConsent {
+		options = append(options, oauth2.ApprovalForce)
+	}
+	if p.settings.Issuer == googleIssuer { // its word for offline_access
+		options = append(options, oauth2.AccessTypeOffline)
+	}
+	return config.AuthCodeURL(a.State, options...)
+}
+
+// Redeem finds out whose sign-in a code stands for. The refresh token may be empty.
+func (p *Provider) Redeem(ctx context.Context, a Attempt, code string) (who Person, refreshToken string, err error) {
+	ctx = oidc.ClientContext(ctx, p.client)
+	config := p.oauth
+	config.RedirectURL = a.RedirectURL
+	tokens, err := config.Exchange(ctx, code, oauth2.VerifierOption(a.Verifier))
+	if err != nil {
+		return who, "", tokenError(err)
+	}
+	id, claims, err := p.verify(ctx, tokens)
+	if err != nil {
+		return who, "", err
+	}
+	if id.Nonce != a.Nonce {
+		return who, "", errors.New("the ID token was made for another sign-in: its nonce differs")
+	}
+	who, err = p.describe(ctx, id.Subject, claims, tokens)
+	return who, tokens.RefreshToken, err
+}
+
+// Recheck asks about a subject again. It returns the refresh token to use next time even with an error,
+// because the old one may be spent by then.
+func (p *Provider) Recheck(ctx context.Context, subject, refreshToken string) (who Person, next string, err error) {
+	ctx = oidc.ClientContext(ctx, p.client)
+	tokens, err := p.oauth.TokenSource(ctx, &oauth2.Token{RefreshToken: refreshToken}).Token()
+	answer, answered := errors.AsType[*oauth2.RetrieveError](err)
+	if answered && slices.Contains([]string{"invalid_grant", "access_denied", "interaction_required"}, answer.ErrorCode) {
+		return who, "", ErrRefused
+	}
+	if err != nil {
+		return who, refreshToken, tokenError(err)
+	}
+	if rawIDToken(tokens) == "" { // it is optional here
+		who, err = p.describe(ctx, subject, claimSet{}, tokens)
+		if err == nil && !who.HasClaim {
+			return who, "", ErrSilent
+		}
+		return who, tokens.RefreshToken, err
+	}
+	id, claims, err := p.verify(ctx, tokens)
+	if err != nil {
+		return who, tokens.RefreshToken, err
+	}
+	if id.Subject != subject {
+		return who, "", ErrRefused
+	}
+	who, err = p.describe(ctx, subject, claims, tokens)
+	return who, tokens.RefreshToken, err
+}
+
+func rawIDToken(tokens *oauth2.Token) string {
+	raw, _ := tokens.Extra("id_token").(string)
+	return raw
+}
+
+// verify checks the ID token's signature, issuer, audience and time.
+func (p *Provider) verify(ctx context.Context, tokens *oauth2.Token) (*oidc.IDToken, claimSet, error) {
+	raw := rawIDToken(tokens)
+	if raw == "" {
+		return nil, nil, errors.New("the provider sent no ID token")
+	}
+	id, err := p.verifier.Verify(ctx, raw)
+	if expired, ok := errors.AsType[*oidc.TokenExpiredError](err); ok {
+		return nil, nil, fmt.Errorf("the ID token expired at %s; compare the clocks of the node and the provider", expired.Expiry.UTC().Format(time.RFC3339))
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("the ID token is not valid: %.300s", strings.TrimPrefix(err.Error(), "oidc: "))
+	}
+	var claims claimSet
+	if err := id.Claims(&claims); err != nil {
+		return nil, nil, fmt.Errorf("read the ID token: %w", err)
+	}
+	if party := claims.text("azp"); party != "" && party != p.settings.ClientID {
+		return nil, nil, fmt.Errorf("the ID token was issued to another client, %.80q", party)
+	}
+	return id, claims, nil
+}
+
+// describe reads the person from the ID token's claims, and asks userinfo for what they lack.
+func (p *Provider) describe(ctx context.Context, subject string, claims claimSet, tokens *oauth2.Token) (Person, error) {
+	who := claims.person(subject, p.settings.GroupsClaim)
+	knowsGroups := who.HasClaim || who.TooManyGroups
+	if knowsGroups && who.Name != "" || p.remote.UserInfoEndpoint() == "" {
+		return who, nil
+	}
+	more, err := p.userInfo(ctx, subject, tokens)
+	switch {
+	case err != nil && knowsGroups:
+		return who, nil // a name is not worth a refusal
+	case err != nil:
+		return who, err
+	}
+	if who.Name == "" {
+		who.Name = more.Name
+	}
+	if !knowsGroups {
+		who.Groups, who.HasClaim = more.Groups, more.HasClaim
+	}
+	return who, nil
+}
+
+func (p *Provider) userInfo(ctx context.Context, subject string, tokens *oauth2.Token) (Person, error) {
+	info, err := p.remote.UserInfo(ctx, oauth2.StaticTokenSource(tokens))
+	if err != nil {
+		return Person{}, fmt.Errorf("ask the provider's userinfo for the groups: %w", err)
+	}
+	if info.Subject != subject {
+		return Person{}, errors.New("the provider's userinfo is about somebody else")
+	}
+	var claims claimSet
+	if err := info.Claims(&claims); err != nil {
+		return Person{}, fmt.Errorf("read the provider's userinfo: %w", err)
+	}
+	return claims.person(subject, p.settings.GroupsClaim), nil
+}
+
+// tokenError words a failure of the token endpoint, without the body of its answer.
+func tokenError(err error) error {
+	answer, ok := errors.AsType[*oauth2.RetrieveError](err)
+	switch {
+	case !ok:
+		return fmt.Errorf("ask the provider for tokens: %w", err)
+	case answer.ErrorCode == "invalid_client" || answer.ErrorCode == "unauthorized_client":
+		return fmt.Errorf("the provider does not accept the client ID or secret of LPMOS (%s); an admin can correct them with lpmos sso set", answer.ErrorCode)
+	case answer.ErrorCode != "":
+		return fmt.Errorf("the provider gave no tokens: %.300q", strings.TrimSpace(answer.ErrorCode+" "+answer.ErrorDescription))
+	}
+	return fmt.Errorf("the provider gave no tokens: it answered with status %d", answer.Response.StatusCode)
+}

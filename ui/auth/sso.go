@@ -1,0 +1,280 @@
+package auth
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/auth/provider"
+)
+
+// A sign-in through the identity provider is kept in a sealed cookie while the browser is away. So it
+// works only in that browser, can end at any node, and costs the cluster nothing until it succeeds.
+
+const (
+	// CallbackPath is where the provider sends browsers back to.
+	CallbackPath = "/sso/callback"
+	// attemptLife is how long a person has at the provider.
+	attemptLife = 15 * time.Minute
+	// ssoPerMinute limits the steps of sign-ins from one address, each of which calls the provider.
+	ssoPerMinute = 60
+)
+
+// The purposes of sealed values.
+const (
+	forAttempt      = "sso attempt"
+	forClientSecret = "sso client secret"
+	forRefreshToken = "sso refresh token"
+)
+
+// Sealer encrypts with the cluster's secret.
+type Sealer interface {
+	Seal(purpose string, plain []byte) []byte
+	Open(purpose string, sealed []byte) ([]byte, error)
+}
+
+// Denied is a sign-in through the provider that has failed, in words for the person who tried.
+type Denied struct {
+	Status int // of HTTP
+	Reason string
+}
+
+func (d *Denied) Error() string { return d.Reason }
+
+// attempt is the content of the cookie.
+type attempt struct {
+	provider.Attempt
+	Issuer, ClientID string
+	Challenge        string // of the terminal that the sign-in is for
+	ExpiresAt        time.Time
+}
+
+// Answer is what the provider has sent the browser back with.
+type Answer struct{ State, Code, Issuer, Error, Description string }
+
+// Admission is a sign-in that has succeeded. It has the secret of a session, or a code for a terminal.
+type Admission struct {
+	User         *fleet.User
+	Secret, Code string
+}
+
+// SSO returns the settings of the identity provider.
+func (a *Authenticator) SSO() (settings fleet.SSO) {
+	a.cfg.Cluster.View(func(s *fleet.State) { settings = s.SSO() })
+	return settings
+}
+
+// ProviderName is how people are told about an issuer.
+func ProviderName(issuer string) string {
+	u, err := url.Parse(issuer)
+	if err != nil {
+		return issuer
+	}
+	return u.Host
+}
+
+// Origin is the address at which a request has reached the node. The listener has checked its host.
+func Origin(r *http.Request) string {
+	if r.TLS != nil {
+		return "https://" + r.Host
+	}
+	return "http://" + r.Host
+}
+
+// SealClientSecret encrypts the client secret for the log.
+func (a *Authenticator) SealClientSecret(secret string) fleet.Secret {
+	return a.seal(forClientSecret, secret)
+}
+
+// seal leaves empty text empty, and so does unseal.
+func (a *Authenticator) seal(purpose, text string) fleet.Secret {
+	if text == "" {
+		return ""
+	}
+	return fleet.Secret(base64.RawURLEncoding.EncodeToString(a.cfg.Sealer.Seal(purpose, []byte(text))))
+}
+
+func (a *Authenticator) unseal(purpose string, stored fleet.Secret) (string, error) {
+	if stored == "" {
+		return "", nil
+	}
+	sealed, _ := base64.RawURLEncoding.DecodeString(string(stored)) // Open notices any damage
+	plain, err := a.cfg.Sealer.Open(purpose, sealed)
+	return string(plain), err
+}
+
+// Discover contacts the provider.
+func (a *Authenticator) Discover(ctx context.Context, settings fleet.SSO) (*provider.Provider, error) {
+	secret, err := a.unseal(forClientSecret, settings.ClientSecret)
+	if err != nil {
+		return nil, errors.New("the client secret was sealed by another cluster; give it again with lpmos sso set")
+	}
+	return provider.Discover(ctx, settings, secret, a.cfg.Now)
+}
+
+// reach contacts the provider for somebody who is not signed in, and so is not told about the network.
+func (a *Authenticator) reach(ctx context.Context, from string, settings fleet.SSO) (*provider.Provider, error) {
+	if settings.Issuer == "" {
+		return nil, &Denied{http.StatusConflict, "no identity provider is set up; sign in with a password"}
+	}
+	if wait, ok := a.bySSO.try(sourceOf(from), a.cfg.Now()); !ok {
+		return nil, &Refused{Wait: wait}
+	}
+	p, err := a.Discover(ctx, settings)
+	if err != nil {
+		a.cfg.Logger.Warn("cannot reach the identity provider", "err", err)
+		return nil, &Denied{http.StatusBadGateway, fmt.Sprintf("this node cannot reach the identity provider %s; try again later. "+
+			"On the node's host, lpmos sso check says why, and lpmos login-link always lets you in", ProviderName(settings.Issuer))}
+	}
+	return p, nil
+}
+
+// StartSSO returns the address at the provider that a browser goes to, and the cookie that it needs when
+// it comes back. With a terminal's challenge, the sign-in ends in a code for that terminal.
+func (a *Authenticator) StartSSO(ctx context.Context, r *http.Request, challenge string) (string, *http.Cookie, error) {
+	settings := a.SSO()
+	p, err := a.reach(ctx, AddressOf(r), settings)
+	if err != nil {
+		return "", nil, err
+	}
+	begun := attempt{provider.NewAttempt(Origin(r) + CallbackPath), settings.Issuer, settings.ClientID, challenge, a.cfg.Now().Add(attemptLife)}
+	text, err := json.Marshal(begun)
+	if err != nil {
+		return "", nil, err
+	}
+	return p.SignInURL(begun.Attempt), a.AttemptCookie(r, begun.State, string(a.seal(forAttempt, string(text)))), nil
+}
+
+// AttemptCookie holds a sign-in, or with an empty value takes it away. Each has its own, for several tabs.
+func (a *Authenticator) AttemptCookie(r *http.Request, state, value string) *http.Cookie {
+	c := a.Cookie(r, value)
+	c.Name += "-sso-" + string(fleet.HashSecret(state))[:8]
+	if value != "" {
+		c.MaxAge = int(attemptLife.Seconds())
+	}
+	return c
+}
+
+// attemptOf returns the sign-in that this browser has begun with that state.
+func (a *Authenticator) attemptOf(r *http.Request, state string) (begun attempt, ok bool) {
+	cookie, err := r.Cookie(a.AttemptCookie(r, state, "").Name)
+	if err != nil {
+		return begun, false
+	}
+	text, err := a.unseal(forAttempt, fleet.Secret(cookie.Value))
+	if err != nil || json.Unmarshal([]byte(text), &begun) != nil {
+		return begun, false
+	}
+	return begun, begun.State == state && a.cfg.Now().Before(begun.ExpiresAt)
+}
+
+// FinishSSO turns the provider's answer into a session, or into a code for a terminal.
+func (a *Authenticator) FinishSSO(ctx context.Context, r *http.Request, answer Answer) (Admission, error) {
+	from, settings := AddressOf(r), a.SSO()
+	deny := func(format string, args ...any) (Admission, error) {
+		a.failure(from, "identity provider")
+		return Admission{}, &Denied{http.StatusUnauthorized, fmt.Sprintf(format, args...)}
+	}
+	begun, ok := a.attemptOf(r, answer.State)
+	switch {
+	case !ok:
+		return deny("this sign-in was not begun in this browser, is already over, or took more than %.0f minutes; sign in again", attemptLife.Minutes())
+	case begun.Issuer != settings.Issuer || begun.ClientID != settings.ClientID:
+		return deny("the identity provider has just been changed; sign in again")
+	case answer.Issuer != "" && answer.Issuer != settings.Issuer:
+		return deny("the answer comes from another identity provider, %.200q", answer.Issuer)
+	case answer.Error != "":
+		return deny("the identity provider did not sign you in: %.300q", strings.TrimSpace(answer.Error+" "+answer.Description))
+	}
+	p, err := a.reach(ctx, from, settings)
+	if err != nil {
+		return Admission{}, err
+	}
+	who, refreshToken, err := p.Redeem(ctx, begun.Attempt, answer.Code)
+	if err != nil {
+		a.cfg.Logger.Warn("a sign-in through the identity provider failed", "from", from, "err", err)
+		return deny("you are not signed in: %v", err)
+	}
+	return a.admit(ctx, from, settings, begun, who, refreshToken)
+}
+
+// admit lets the cluster decide about a person that the provider has vouched for.
+func (a *Authenticator) admit(ctx context.Context, from string, settings fleet.SSO, begun attempt, who provider.Person, refreshToken string) (Admission, error) {
+	var admitted Admission
+	signIn := fleet.SignInBySSO{Issuer: settings.Issuer, ClientID: settings.ClientID, Subject: who.Subject, Name: who.Name,
+		Groups: settings.Matching(who.Groups), Attempt: string(fleet.HashSecret(begun.State))[:16]}
+	if len(signIn.Groups) > 0 {
+		signIn.RefreshToken = a.seal(forRefreshToken, refreshToken)
+	}
+	if begun.Challenge == "" {
+		admitted.Secret = newSecret()
+		signIn.Session = &fleet.CreateSession{SecretHash: fleet.HashSecret(admitted.Secret), From: from}
+	}
+	out, err := a.cfg.Cluster.Propose(fleet.WithOrigin(ctx, fleet.Origin{From: from}), signIn)
+	if err != nil {
+		return Admission{}, err
+	}
+	admitted.User, _ = out.(*fleet.User)
+	if admitted.User == nil {
+		return Admission{}, &Denied{http.StatusForbidden, whyNoRole(settings, who)}
+	}
+	if begun.Challenge == "" {
+		return admitted, nil
+	}
+	admitted.Code = newCodeText()
+	_, err = a.cfg.Cluster.Propose(fleet.WithOrigin(ctx, fleet.Origin{Name: admitted.User.Name, From: from}), fleet.CreateCode{ID: NewID("c-"),
+		Kind: fleet.CodeLogin, UserID: admitted.User.ID, SecretHash: terminalCodeHash(admitted.Code, begun.Challenge), ExpiresAt: a.cfg.Now().Add(LinkLife).UTC()})
+	return admitted, err
+}
+
+// whyNoRole tells a person what to ask for.
+func whyNoRole(settings fleet.SSO, who provider.Person) string {
+	known := "you have no role here"
+	if who.Name != "" {
+		known = "the identity provider knows you as " + who.Name + ", but " + known
+	}
+	if who.TooManyGroups {
+		return known + ": you are in so many groups that it has left them all out. " +
+			"Ask its administrator to send only the groups that are assigned to this application, or to use application roles"
+	}
+	var choices []string
+	for _, role := range []struct {
+		name   fleet.Role
+		groups []string
+	}{{fleet.Viewer, settings.Viewers}, {fleet.Operator, settings.Operators}, {fleet.Admin, settings.Admins}} {
+		if len(role.groups) > 0 {
+			choices = append(choices, fmt.Sprintf("%s (%s)", strings.Join(role.groups, " or "), role.name))
+		}
+	}
+	ask := known + ". Ask to be added to one of these groups: " + strings.Join(choices, ", ")
+	if !who.HasClaim {
+		return fmt.Sprintf("%s. If you are in one already, tell an admin that the provider sent no claim %q", ask, settings.GroupsClaim)
+	}
+	return ask
+}
+
+// NewTerminalKey returns a secret that stays in a terminal, and the challenge that goes into its link. The
+// code that the browser then shows is of no use without the secret.
+func NewTerminalKey() (verifier, challenge string) {
+	verifier = newSecret()
+	return verifier, challengeOf(verifier)
+}
+
+func challengeOf(verifier string) string { return string(fleet.HashSecret(verifier))[:32] }
+
+// terminalCodeHash cannot be that of a login link, whose code never has a space.
+func terminalCodeHash(code, challenge string) fleet.Secret {
+	return fleet.HashSecret(plainCode(code) + " " + challenge)
+}
+
+// RedeemForTerminal gives a session for the code that the browser has shown, once.
+func (a *Authenticator) RedeemForTerminal(ctx context.Context, from, code, verifier string) (string, *fleet.Session, error) {
+	return a.redeem(ctx, from, terminalCodeHash(code, challengeOf(verifier)))
+}

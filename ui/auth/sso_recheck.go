@@ -1,0 +1,96 @@
+package auth
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/auth/provider"
+)
+
+const (
+	// lookEvery is how often a node looks for people who are due, and lookAgain the pause after the provider
+	// could not be reached.
+	lookEvery, lookAgain = time.Second, 15 * time.Second
+	// recheckTime leaves half of a claim for storing the answer, and for clocks that differ.
+	recheckTime    = fleet.RecheckClaim / 2
+	rechecksAtOnce = 8
+)
+
+// KeepRechecking asks the provider about people as they come due, until ctx ends. Every node does, so one
+// that cannot reach the provider leaves them to the others.
+func (a *Authenticator) KeepRechecking(ctx context.Context) {
+	pause, failing := lookEvery, false
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(pause):
+		}
+		err := a.Recheck(ctx)
+		if err != nil && !failing && ctx.Err() == nil {
+			a.cfg.Logger.Warn("cannot reach the identity provider; its users lose access unless it confirms them in time", "err", err)
+		}
+		pause, failing = lookEvery, err != nil
+		if failing {
+			pause = min(lookAgain, a.SSO().RecheckEvery())
+		}
+	}
+}
+
+// Recheck asks the provider about those who are due. It contacts nothing if nobody is.
+func (a *Authenticator) Recheck(ctx context.Context) error {
+	var settings fleet.SSO
+	var due []*fleet.User
+	a.cfg.Cluster.View(func(s *fleet.State) { settings, due = s.SSO(), s.DueForRecheck(a.cfg.Now()) })
+	if len(due) == 0 {
+		return nil
+	}
+	p, err := a.Discover(ctx, settings)
+	if err != nil {
+		return err
+	}
+	var group errgroup.Group
+	group.SetLimit(rechecksAtOnce)
+	for _, u := range due {
+		group.Go(func() error {
+			if err := a.recheck(ctx, p, settings, u); err != nil && ctx.Err() == nil {
+				a.cfg.Logger.Warn("the identity provider did not confirm a user", "user", u.Name, "err", err)
+			}
+			return nil
+		})
+	}
+	return group.Wait()
+}
+
+func (a *Authenticator) recheck(ctx context.Context, p *provider.Provider, settings fleet.SSO, u *fleet.User) error {
+	asking, cancel := context.WithTimeout(ctx, recheckTime)
+	defer cancel()
+	token := fleet.HashSecret(string(u.RefreshToken))
+	_, err := a.cfg.Cluster.Propose(asking, fleet.ClaimRecheck{UserID: u.ID, Token: token})
+	if err != nil {
+		a.cfg.Logger.Debug("left a user's recheck to another node, or for later", "user", u.Name, "err", err)
+		return nil
+	}
+	refreshToken, err := a.unseal(forRefreshToken, u.RefreshToken)
+	if err != nil {
+		return fmt.Errorf("open the refresh token: %w", err)
+	}
+	who, next, err := p.Recheck(asking, u.Identity.Subject, refreshToken)
+	note := fleet.NoteRecheck{UserID: u.ID, Token: token, Outcome: fleet.RecheckUnknown, RefreshToken: a.seal(forRefreshToken, next)}
+	switch {
+	case err == nil:
+		note.Outcome, note.Groups = fleet.RecheckConfirmed, settings.Matching(who.Groups)
+	case errors.Is(err, provider.ErrRefused):
+		note.Outcome = fleet.RecheckRefused
+	}
+	// Also while the node stops: the new refresh token may be the only one that works.
+	storing, stop := context.WithTimeout(context.WithoutCancel(ctx), touchTime)
+	defer stop()
+	_, notStored := a.cfg.Cluster.Propose(storing, note)
+	return errors.Join(err, notStored)
+}

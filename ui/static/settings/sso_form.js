@@ -1,0 +1,57 @@
+// The dialogs that set the identity provider, and tie a local account to one of its users.
+
+import { call } from '../api.js';
+import { field, textInput } from '../fields.js';
+import { h } from '../html.js';
+import { openForm, option } from './parts.js';
+
+/** @param {string} text @param {number} rows */
+const textArea = (text, rows) => h('textarea', { value: text, rows, spellcheck: false });
+
+/** @param {HTMLTextAreaElement} area */
+const linesOf = (area) => area.value.split('\n').map((line) => line.trim()).filter(Boolean);
+
+/** @param {any} sso @param {(saved: any) => void} done */
+export function editProvider(sso, done) {
+  const issuer = textInput({ value: sso.issuer, required: true, maxLength: 512, placeholder: 'https://id.example.com' });
+  const client = textInput({ value: sso.client_id, required: true, maxLength: 512 });
+  const secret = textInput({ type: 'password', autocomplete: 'new-password', maxLength: 4096 });
+  const noSecret = h('input', { type: 'checkbox' }), consent = h('input', { type: 'checkbox', checked: Boolean(sso.ask_consent) });
+  const [admins, operators, viewers] = [sso.admin_groups, sso.operator_groups, sso.viewer_groups].map((groups) => textArea((groups ?? []).join('\n'), 2));
+  const claim = textInput({ value: sso.groups_claim ?? 'groups', required: true, maxLength: 512 });
+  const minutes = textInput({ type: 'number', required: true, min: 1, max: 720, value: sso.access_minutes ?? 60 });
+  const scopes = textInput({ value: (sso.scopes ?? []).join(' ') }), ca = textArea(sso.ca ?? '', 3);
+  const secretHint = sso.has_secret ? 'Empty keeps the present one, unless the issuer or the client changes.' : 'Empty for a public client. It is never shown again.';
+  openForm({
+    title: sso.issuer ? 'Edit the identity provider' : 'Set up an identity provider', button: 'Save', wide: true, done,
+    body: [
+      field('issuer', 'Issuer', issuer, 'Exactly as the provider names itself.'),
+      h('div.profile-parts', null, field('client_id', 'Client ID', client), field('client_secret', 'Client secret', secret, secretHint)),
+      h('div.role-groups', null, field('admin_groups', 'Groups of admins', admins, 'One on each line.'),
+        field('operator_groups', 'Groups of operators', operators), field('viewer_groups', 'Groups of viewers', viewers)),
+      h('div.profile-parts', null, field('groups_claim', 'Claim with the groups', claim),
+        field('access_minutes', 'Access lasts (minutes)', minutes, 'After the provider last confirmed a person.')),
+      h('details', null, h('summary', null, 'Certificate authority, scopes and consent'), h('div.inside-more', null,
+        field('ca', 'Certificate authority', ca, 'In PEM, if the nodes’ hosts do not trust the provider’s certificate.'),
+        field('scopes', 'Scopes', scopes, 'Empty asks for profile, email, groups and offline_access, if the provider offers them.'),
+        option(consent, 'Ask for consent at each sign-in', 'Some providers give no refresh token otherwise.'),
+        sso.has_secret && option(noSecret, 'Remove the client secret', 'For a client that has become public.'))),
+    ],
+    save: () => call('PUT', '/sso', {
+      issuer: issuer.value.trim(), client_id: client.value.trim(), client_secret: noSecret.checked ? '' : secret.value.trim() || undefined,
+      admin_groups: linesOf(admins), operator_groups: linesOf(operators), viewer_groups: linesOf(viewers), groups_claim: claim.value.trim(),
+      access_minutes: minutes.valueAsNumber, ca: ca.value.trim(), scopes: scopes.value.split(/[\s,]+/).filter(Boolean), ask_consent: consent.checked,
+    }),
+  });
+}
+
+/** @param {any} user a local account @param {any[]} others the users of the provider @param {() => void} done */
+export function tieUser(user, others, done) {
+  const to = h('select', null, h('option', { value: '' }, 'nobody'),
+    others.map((other) => h('option', { value: other.id, selected: other.name === user.tied_to }, other.name)));
+  openForm({
+    title: `Who else is ${user.name}?`, button: 'Save', done,
+    body: [field('to', 'Same person as', to), h('p', null, 'Where a plan takes two people, the two accounts count as one. The local account keeps its password and its role.')],
+    save: () => call('PUT', `/users/${encodeURIComponent(user.id)}/tie`, { to: to.value }),
+  });
+}
