@@ -44,7 +44,7 @@ func TestDashboardInChromium(t *testing.T) {
 		t.Fatalf("no tests in e2e (%v)", err)
 	}
 	for _, file := range files {
-		if name := strings.TrimSuffix(file, ".test.mjs"); name != "signin" { // needs a real node
+		if name := strings.TrimSuffix(file, ".test.mjs"); name != "signin" && name != "sso" { // these need real nodes
 			t.Run(name, func(t *testing.T) { runScript(t, "--test-reporter=spec", file) })
 		}
 	}

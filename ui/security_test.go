@@ -172,6 +172,7 @@ func TestSentinelSecrets(t *testing.T) {
 
 // open lists the only routes that answer without sign-in.
 var open = []string{"GET /openapi.json", "GET /healthz", "GET /readyz", "GET /api/v1/session", "POST /api/v1/session", "DELETE /api/v1/session", "POST /api/v1/setup",
+	"POST /api/v1/sso/start", "POST /api/v1/sso/finish", "GET /sso/callback",
 	"GET /api/v1/cluster/authority", "GET /manual/", "/", "/metrics", "/api/v1/events"}
 
 var methods = []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "TRACE", "CONNECT"}

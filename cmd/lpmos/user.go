@@ -40,7 +40,7 @@ func setDisabled(disabled bool) func(*client.Client, context.Context, string) er
 func userList(node *nodeFlags) *cobra.Command {
 	return listCommand(node, "List the users", (*client.Client).Users, func(w io.Writer, all []api.User) {
 		// Scripts that know nothing of an identity provider get the columns that they know.
-		columns := []string{"NAME", "ROLE", "STATE", "SESSIONS", "CREATED", "CHANGED"}
+		columns := []any{"NAME", "ROLE", "STATE", "SESSIONS", "CREATED", "CHANGED"}
 		if slices.ContainsFunc(all, func(u api.User) bool { return u.SSO != nil || u.TiedTo != "" }) {
 			columns = append(columns, "SIGN-IN")
 		}
@@ -182,7 +182,7 @@ func tokenCommand(node *nodeFlags) *cobra.Command {
 	create.Flags().IntVar(&days, "days", 90, "number of days the token is valid")
 	cmd.AddCommand(create,
 		listCommand(node, "List the API tokens", (*client.Client).APITokens, func(w io.Writer, all []api.APIToken) {
-			columns := []string{"NAME", "ID", "ROLE", "USER", "CREATED", "EXPIRES"}
+			columns := []any{"NAME", "ID", "ROLE", "USER", "CREATED", "EXPIRES"}
 			if slices.ContainsFunc(all, func(t api.APIToken) bool { return t.Suspended }) {
 				columns = append(columns, "STATE")
 			}

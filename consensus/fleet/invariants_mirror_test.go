@@ -12,6 +12,7 @@ type mirror struct {
 	leader   Leader
 	audit    []*AuditRecord
 	policy   Policy
+	sso      *SSO
 	profiles map[string]*Profile
 	presets  map[string]*Preset
 	batches  map[string]*Batch
@@ -40,7 +41,7 @@ func mirrorOf(s *State) *mirror {
 		tasks[t.ID] = t
 	}
 	return &mirror{profiles: s.profiles, tasks: tasks, machines: s.machines, images: s.images, nodes: s.nodes, cluster: s.cluster,
-		tokens: s.tokens, pools: s.pools, leader: s.leader, audit: s.audit, policy: s.Policy(), presets: s.presets, batches: s.batches,
+		tokens: s.tokens, pools: s.pools, leader: s.leader, audit: s.audit, policy: s.Policy(), sso: s.sso, presets: s.presets, batches: s.batches,
 		expectations: s.expectations,
 		certificates: s.certificates, evidence: s.evidence, users: s.users, sessions: s.sessions, apiTokens: s.apiTokens, codes: s.codes}
 }
@@ -63,6 +64,8 @@ func (m *mirror) see(ev Event) {
 		m.audit = append(m.audit, ev.Audit)
 	case EventPolicy:
 		m.policy = *ev.Policy
+	case EventSSO:
+		m.sso = ev.SSO
 	case EventProfile:
 		m.profiles[ev.Name] = ev.Profile
 	case EventProfileDeleted:

@@ -157,6 +157,7 @@ func writeLog(t *testing.T, name string) {
 	eraseInLog(r, do)
 	layoutInLog(r, do)
 	storageInLog(r, do)
+	ssoInLog(r, do)
 	do(PutWebhook{Name: "pager", Host: "pager.example", Sealed: []byte{3}, Events: []string{"failures"}})
 	do(ChooseEvents{Name: "pager", Events: []string{"failures", "task.*"}})
 	do(PutMachines{[]MachineEdit{{NewID: "left", Name: "left", MACs: []string{nthMAC(91)}, Address: new("10.0.0.91")},

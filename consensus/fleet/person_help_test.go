@@ -42,6 +42,9 @@ func (r *rig) loginCode(name, userID string, role Role) CreateCode {
 
 // anyPersonBody is anyBody for user commands.
 func anyPersonBody(t *rapid.T, r *rig) Body {
+	if r.s.level >= LevelConsent && rapid.Bool().Draw(t, "about the provider") {
+		return anySSOBody(t, r)
+	}
 	name := rapid.SampledFrom([]string{"ann", "bob", "eve"}).Draw(t, "user name")
 	id := "u-" + name
 	role := rapid.SampledFrom([]Role{Viewer, Operator, Admin, Admin, "king"}).Draw(t, "role")
@@ -105,11 +108,11 @@ func checkPeople(t *rapid.T, s *State) {
 		}
 		names[u.Name] = true
 	}
-	if s.HasUsers() && admins == 0 {
+	if s.HasUsers() && admins == 0 && s.sso == nil {
 		t.Fatalf("nobody of %v can make others", s.Users())
 	}
 	for _, v := range s.sessions {
-		if u := s.User(v.UserID); v.UserID != "" && (u == nil || u.Disabled || v.CreatedAt.Before(u.ChangedAt)) || v.UserID == "" && !v.Role.Valid() {
+		if u := s.User(v.UserID); v.UserID != "" && (u == nil || u.Disabled || u.Identity == nil && v.CreatedAt.Before(u.ChangedAt)) || v.UserID == "" && !v.Role.Valid() {
 			t.Fatalf("session %+v is of user %+v", v, u)
 		}
 	}

@@ -217,7 +217,7 @@ func (b TieUser) apply(s *State, c Command) (any, error) {
 		return old, nil
 	}
 	u := *old
-	u.TiedTo, u.ChangedAt = b.To, c.At
+	u.TiedTo = b.To
 	s.putUser(&u)
 	did := fact{"user.untied", args{"user": u.Name}}
 	if to != nil {

@@ -93,8 +93,8 @@ func (s *Server) redirectURLs(ctx context.Context) []string {
 	urls := []string{}
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		for _, n := range st.Nodes() {
-			if n.Dashboard != "" {
-				urls = append(urls, strings.TrimSuffix(n.Dashboard, "/")+auth.CallbackPath)
+			if n.Address != "" {
+				urls = append(urls, strings.TrimSuffix(n.Address, "/")+auth.CallbackPath)
 			}
 		}
 	})
