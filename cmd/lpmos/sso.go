@@ -7,7 +7,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -68,7 +67,8 @@ func printSSO(w io.Writer, s api.SSOStatus) {
 	rows("admin group", s.AdminGroups)
 	rows("operator group", s.OperatorGroups)
 	rows("viewer group", s.ViewerGroups)
-	row(w, "access lasts", fmt.Sprintf("%d min after the provider's last word; it is asked every %s", s.AccessMinutes, time.Duration(s.RecheckSeconds)*time.Second))
+	row(w, "access lasts", fmt.Sprintf("%d min after the provider last confirmed a person", s.AccessMinutes))
+	row(w, "asked again", fmt.Sprintf("every %d s, if it gives refresh tokens", s.RecheckSeconds))
 	row(w, "local accounts", local)
 	rows("redirect address", s.RedirectURLs)
 }

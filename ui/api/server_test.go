@@ -103,7 +103,7 @@ func TestEveryRouteTakesItsMethodsAlone(t *testing.T) {
 		"/api/v1/sso/local-accounts":           "PUT",
 		"/api/v1/sso/start":                    "POST",
 		"/api/v1/sso/finish":                   "POST",
-		"/api/v1/users/none/tie":               "PUT",
+		"/api/v1/users/u-99/tie":               "PUT",
 		"/api/v1/webhooks":                     "GET HEAD",
 		"/api/v1/webhooks/none":                "PUT PATCH DELETE",
 		"/api/v1/webhooks/none/test":           "POST",

@@ -180,7 +180,7 @@ func (a *Authenticator) FinishSSO(ctx context.Context, r *http.Request, answer A
 	from, settings := AddressOf(r), a.SSO()
 	deny := func(format string, args ...any) (Admission, error) {
 		a.failure(from, "identity provider")
-		return Admission{}, &Denied{http.StatusUnauthorized, fmt.Sprintf(format, args...)}
+		return Admission{}, &Denied{http.StatusForbidden, fmt.Sprintf(format, args...)}
 	}
 	begun, ok := a.attemptOf(r, answer.State)
 	switch {

@@ -143,6 +143,7 @@ export class Fleet {
 
   /** Gives the table the columns that it has room for. */
   layOut() {
+    if (!this.table.isConnected) return; // the sign-in page has replaced it
     const { look: { sort }, tally } = this.list, sorted = sort.replace(/^-/, '');
     const page = $('fleet'), style = getComputedStyle(page);
     const margins = 2 * parseFloat(style.paddingLeft);

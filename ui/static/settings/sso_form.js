@@ -6,7 +6,7 @@ import { h } from '../html.js';
 import { openForm, option } from './parts.js';
 
 /** @param {string} text @param {number} rows */
-const textArea = (text, rows) => h('textarea', { value: text, rows, spellcheck: false });
+const textArea = (text, rows) => h('textarea', { value: text, rows, wrap: 'off', spellcheck: false });
 
 /** @param {HTMLTextAreaElement} area */
 const linesOf = (area) => area.value.split('\n').map((line) => line.trim()).filter(Boolean);
