@@ -76,6 +76,7 @@ test('the checklist offers a virtual rack before its steps, and simulated machin
 
   const interfaces = [{ name: 'eth0', mode: 'dhcp', range: '10.77.64.0-10.77.127.255' }];
   await page.route('**/api/v1/network', (route) => route.fulfill({ json: { interfaces } }));
+  await node.run('add', { machine: 1, phase: 'discovered' }); // machines may come before the image
   await page.reload();
   await page.waitForSelector('.rack-help :text("image build sample")');
   assert.match(await page.textContent('[data-step=boot]'), /lab sim/);

@@ -100,7 +100,8 @@ export class Checklist {
     this.image.paint();
     this.key.paint();
     const virtual = this.#interfaces.some((i) => i.range === RACK_RANGE);
-    keep(this.rack, [virtual, Boolean(reported)], () => (reported ? '' : rackHelp(virtual)));
+    const helped = Boolean(virtual ? done.image : done.boot);
+    keep(this.rack, [virtual, helped], () => (helped ? '' : rackHelp(virtual)));
     keep(this.boot, [virtual, why()], () => (virtual ? simulateHelp() : bootHelp(why())));
     const row = this.#fleet.candidate;
     keep(this.install, [row?.key, row?.button, row?.status(store.now()), Boolean(done.image), why()], () => installHelp(this.app, row, Boolean(done.image)));
@@ -162,7 +163,7 @@ function networkHelp() {
 function rackHelp(virtual) {
   if (virtual) {
     return h('div.todo.rack-help', null,
-      h('p', null, 'This is a virtual rack. Its machines need no real system: this writes ', h('code', null, 'sample.raw'), ' without the internet, for you to drop on this page.'),
+      h('p', null, 'This is a virtual rack, so a sample will do as a system. Make one without the internet, and drop ', h('code', null, 'sample.raw'), ' on this page.'),
       command('lpmos image build sample'));
   }
   return h('div.todo.rack-help', null,
@@ -193,7 +194,7 @@ function installHelp(app, row, hasImage) {
   if (!row) return [promise, h('p', null, 'First a machine has to report.')];
   const link = h('a', { href: `#/${row.key}` }, row.name);
   if (row.machine?.installed && !row.written) {
-    return [h('p', null, 'Its page has the line to log in with. For a whole rack, select its machines in the list and approve once.'),
+    return [h('p', null, 'Its page says how to log in. For a whole rack, select its machines in the list and approve once.'),
       h('div.actions', null, h('a.button.primary', { href: `#/${row.key}` }, `Open ${row.name}`), h('a', { href: '#/settings/users' }, 'Give people accounts'), manual('batches', 'Install a rack'))];
   }
   if (row.button !== 'install') return h('p', null, link, `: ${row.status(app.store.now())}`);
