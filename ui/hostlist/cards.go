@@ -40,6 +40,7 @@ type card struct {
 
 	isBMC, isInfiniBand bool
 	isVirtual, isFirst  bool
+	isManagement        bool // the BMC's at some sites, and the host's at others
 }
 
 func (c card) first(field string) string {
@@ -90,6 +91,8 @@ func (w *walker) addCard(n node, path string) {
 	for _, name := range names {
 		name = strings.ToLower(name)
 		c.isBMC = c.isBMC || bmcCard.MatchString(name)
+		c.isVirtual = c.isVirtual || strings.HasPrefix(name, "bond")
+		c.isManagement = c.isManagement || name == "mgmt" || name == "management"
 		c.isInfiniBand = c.isInfiniBand || ibCard.MatchString(name)
 	}
 	if isMACs(n.text) {
@@ -166,6 +169,9 @@ func (w *walker) useCards() {
 	}
 	for i, c := range w.cards {
 		givesAddress := i == 0 && main >= 0 && !has["address"] && c.first("address") != ""
+		if c.isManagement && !c.isBMC && !w.isProbe {
+			w.warn("a card for management was read as the host's own; if it is the BMC's, name it bmc")
+		}
 		for _, l := range c.leaves {
 			// Under other keys, a host that names its boot card lists all that it has, even those of containers.
 			isPlainList := strings.HasPrefix(l.name, "interfaces.") || strings.HasPrefix(l.name, "nics.")
@@ -218,7 +224,7 @@ func (w *walker) mainCard() int {
 			score = 5
 		case c.key == "default":
 			score = 4
-		case mac != "" && ip != "" && ownIP == "":
+		case mac != "" && ip != "" && ownIP == "" && !c.isManagement:
 			score = 3
 		case ip != "" && (!hasMACs || c.isVirtual || isCardKey(c.key) && !strings.ContainsAny(c.key, "0123456789")):
 			score = 2

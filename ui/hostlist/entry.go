@@ -86,10 +86,11 @@ func (c column) provesHost() bool { return c.identifies() && (c.field != "name" 
 
 // traits tell whether a mapping is a host.
 type traits struct {
-	isNamed  bool
-	hasOwnID bool // a MAC or a serial among its own keys
-	hasID    bool // there, or in its cards or wrappers
-	hasField bool
+	isNamed    bool
+	hasOwnID   bool // a MAC or a serial among its own keys
+	hasID      bool // there, or in its cards or wrappers
+	hasField   bool
+	hasAddress bool
 }
 
 func (r *reader) traitsOf(n node) traits {
@@ -103,6 +104,7 @@ func (r *reader) traitsOf(n node) traits {
 	w.run(n)
 	isManifest := n.isManifest()
 	for _, l := range w.leaves {
+		t.hasAddress = t.hasAddress || l.field == "address"
 		t.hasField = t.hasField || l.field != ""
 		t.hasID = t.hasID || l.value != "" && (l.provesHost() || isManifest && l.field == "bmc")
 	}
@@ -223,8 +225,11 @@ func (w *walker) fieldOfBMC(at place, value string) string {
 		}
 	}
 	// Up to IPMI's own, a port is the usual one, or that of a switch.
-	if port, _ := strconv.Atoi(value); field == "bmc_port" && port <= 623 {
-		return ""
+	if field == "bmc_port" {
+		port, err := strconv.ParseUint(value, 10, 16)
+		if err != nil || port <= 623 {
+			return ""
+		}
 	}
 	return field
 }
@@ -242,14 +247,15 @@ func (w *walker) first(field string) string {
 // LPMOS exports, it may be a lease, which an import must not make permanent.
 func (w *walker) useAnsibleHost() {
 	isExport := slices.ContainsFunc(w.leaves, func(l leaf) bool { return l.name == "lpmos_id" })
+	hasAddress := w.first("address") != ""
 	for i := range w.leaves {
 		l := &w.leaves[i]
 		switch {
 		case isExport && (l.name == "ansible_host" || l.name == "lpmos_id" || l.name == "lpmos_state"):
 			l.isNested = true
 		case l.name != "ansible_host", w.ruleFor(l.name) != nil:
-		case ipv4.MatchString(l.value) && !strings.HasPrefix(l.value, "127.") && w.first("address") == "":
-			l.column = column{field: "address"}
+		case ipv4.MatchString(l.value) && !strings.HasPrefix(l.value, "127.") && !hasAddress:
+			l.column, hasAddress = column{field: "address"}, true
 		default:
 			l.name, l.isNested = l.name+otherSuffix, true
 		}

@@ -79,8 +79,10 @@ func (f *finder) document(doc node) {
 		f.list(doc, "")
 	case len(doc.children) == 0 && doc.fault != "":
 		f.warn("%s", doc.fault)
-	default:
+	case slices.ContainsFunc(doc.children, func(c node) bool { return len(c.children) > 0 }):
 		f.skipSections(doc, "", doc.children)
+	case len(doc.children) > 0:
+		f.skip(doc, fmt.Sprintf("line %d", doc.line))
 	}
 }
 
@@ -103,7 +105,29 @@ func (f *finder) visit(n node, path string, mayBeHost bool) bool {
 		f.take(n, "")
 		return true
 	}
-	return false
+	if t.hasID || !t.isNamed || t.hasAddress || n.isManifest() {
+		return false
+	}
+	// With nothing but a name, it is rather a site or a cluster, whatever it calls its lists.
+	var others, lists []node
+	for _, c := range n.children {
+		if c.isList && slices.ContainsFunc(c.children, f.isNamedHost) {
+			lists = append(lists, c)
+		} else {
+			others = append(others, c)
+		}
+	}
+	rest, _ := f.searchSections(lists, path, false, true)
+	if len(rest) == len(lists) {
+		return false
+	}
+	f.finish(n, path, append(others, rest...), false)
+	return true
+}
+
+func (f *finder) isNamedHost(n node) bool {
+	t := f.traitsOf(n)
+	return t.isNamed && t.hasID
 }
 
 // search looks for hosts below a mapping that is not one. If the mapping may still turn out to be one,
@@ -127,7 +151,7 @@ func (f *finder) searchSections(sections []node, path string, byRole, hasList bo
 		inner, key := joinPath(path, c.key), plainName(c.key)
 		hasHosts := false
 		switch {
-		case !f.spend(0), len(c.children) == 0 && !isKnownList(c):
+		case !f.spend(len(inner)), len(c.children) == 0 && !isKnownList(c):
 		case equipmentKey.MatchString(key), bmcKey.MatchString(key) && c.isMap && len(c.get("hosts").children) == 0:
 		case isKnownList(c) && (!byRole || roleKey.MatchString(key) && f.anyHasID(c)):
 			f.list(c, inner)
@@ -160,14 +184,10 @@ func (f *finder) finish(n node, path string, rest []node, isByName bool) {
 	for _, c := range rest {
 		key := plainName(c.key)
 		isOther := equipmentKey.MatchString(key) || settingsKey.MatchString(key) || isCardKey(c.key) || isWrapper(c.key)
-		isNamedHost := func(entry node) bool {
-			t := f.traitsOf(entry)
-			return t.isNamed && t.hasID
-		}
 		switch {
 		case isByName && !isOther && (c.fault != "" || isMACs(c.text) || f.traitsOf(c).hasField):
 			f.take(c, "")
-		case c.isList && (key == "network" || key == "networking") && slices.ContainsFunc(c.children, isNamedHost):
+		case c.isList && (key == "network" || key == "networking") && slices.ContainsFunc(c.children, f.isNamedHost):
 			f.searchList(c, joinPath(path, c.key), false) // a role, for once, and not the cards of a host
 		default:
 			sections = append(sections, c)
@@ -204,14 +224,15 @@ func (f *finder) searchList(list node, path string, byRole bool) bool {
 }
 
 func (f *finder) anyHasID(list node) bool {
-	return slices.ContainsFunc(list.children, func(entry node) bool { return f.traitsOf(entry).hasID })
+	isRole := roleKey.MatchString(plainName(list.key))
+	return slices.ContainsFunc(list.children, func(entry node) bool { return isRole && isMACs(entry.text) || f.traitsOf(entry).hasID })
 }
 
 // list takes the entries of a list of hosts, or of a mapping from their names to them. An entry may be a group.
 func (f *finder) list(list node, path string) {
 	f.hasList = true
 	for _, entry := range list.children {
-		if !f.spend(0) {
+		if !f.spend(len(path)) {
 			return
 		}
 		isFlat := !slices.ContainsFunc(entry.children, func(c node) bool { return len(c.children) > 0 })
@@ -234,7 +255,9 @@ func (f *finder) isGroup(entry node, path string) bool {
 		return false
 	}
 	hasName := t.isNamed || entry.key != "" && !roleKey.MatchString(plainName(entry.key))
-	if f.search(entry, path, hasName) {
+	// Deep in a host's settings, there may well be a list of its peers.
+	holdsRole := slices.ContainsFunc(entry.children, func(c node) bool { return len(c.children) > 0 && roleKey.MatchString(plainName(c.key)) })
+	if (!hasName || holdsRole && !t.hasAddress) && f.search(entry, path, hasName) {
 		return true
 	}
 	if entry.isManifest() {
@@ -286,8 +309,9 @@ func (f *finder) equal(a, b node) bool {
 
 // skipSections notes the lists and mappings that hold no hosts, for a warning.
 func (f *finder) skipSections(parent node, path string, sections []node) {
+	isManifest := parent.isManifest()
 	for _, section := range sections {
-		isManifestsOwn := parent.isManifest() && section.key == "metadata"
+		isManifestsOwn := isManifest && section.key == "metadata"
 		if len(section.children) > 0 && !isManifestsOwn {
 			f.skip(section, joinPath(path, section.key))
 		} else if section.fault != "" {
@@ -332,7 +356,7 @@ func (f *finder) refusal(docs []node) error {
 	if len(f.names) == 0 {
 		return errNoHosts
 	}
-	return fmt.Errorf("found no hosts in the document, because no key is known as a MAC or a serial; if one of %s is, say so as in --column KEY=mac", quoteAll(f.names))
+	return fmt.Errorf("found no hosts in the document, because no key is known as a MAC or a serial; if one of %s says which host is meant, map it, as in --column KEY=mac or KEY=name", quoteAll(f.names))
 }
 
 // isManifest recognises an object of Kubernetes, which has a name whether it is a host or not.

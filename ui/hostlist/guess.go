@@ -56,6 +56,9 @@ func (r *reader) guessColumns(l layout, names []string) error {
 			taken["name"], taken["address"] = true, true // a password and a BMC's address may follow
 		default:
 			r.assumed[name], taken[field] = knownColumns[kind], true
+			if r.hasNoHeader {
+				r.guessed[name] = kind
+			}
 			told = append(told, fmt.Sprintf("column %d as %s", i+1, kind))
 		}
 	}

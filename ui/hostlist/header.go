@@ -19,6 +19,12 @@ var (
 	cardHeading = regexp.MustCompile(`^(embedded|onboard|integrated|nic|lom|lan|ethernet|eth|eno|port|\d)+$`)
 )
 
+// namesBMC also takes a heading such as "iDRAC (VLAN 9)", but not a sentence that mentions one.
+func namesBMC(heading string) bool {
+	words := strings.Fields(strings.ToLower(heading))
+	return bmcHeading.MatchString(plainName(heading)) || len(words) <= 5 && slices.ContainsFunc(words[:min(len(words), 2)], bmcCard.MatchString)
+}
+
 // span is the columns of one table, from the first up to the one after the last.
 type span struct{ from, to int }
 
@@ -35,8 +41,8 @@ func (r *reader) tablesOf(l layout) []span {
 		to := from
 		var ids []string
 		for ; to < len(names) && names[to] != ""; to++ {
-			heading := plainName(l.above.at(to))
-			if equipmentKey.MatchString(heading) || bmcHeading.MatchString(heading) && to == from {
+			heading := l.above.at(to)
+			if equipmentKey.MatchString(plainName(heading)) || namesBMC(heading) && to == from {
 				return whole
 			}
 			if c := r.meaning(names[to]); c.identifies() {
@@ -97,7 +103,7 @@ func (r *reader) nameColumns(l layout, tables []span) ([]string, error) {
 				return nil, err
 			}
 		}
-		unclear = cmp.Or(unclear, r.checkRepeats(columns, names[t.from:], l.first, t.from))
+		unclear = cmp.Or(unclear, r.checkRepeats(columns, names[t.from:], append([]record{l.first}, l.sample...), t.from))
 	}
 	return names, unclear
 }
@@ -113,8 +119,9 @@ func (r *reader) headedColumns(l layout, t span) []headed {
 	if l.below.line > 0 {
 		above, header = l.header, l.below
 	}
+	hasRepeats := repeatsName(header.cells)
 	// A single cell above the first column is a title, unless the names need it.
-	isTitle := above.filled() == 1 && cmp.Or(above.cells...) == above.at(slices.IndexFunc(header.cells, isFilled)) && !repeatsName(header.cells)
+	isTitle := above.filled() == 1 && cmp.Or(above.cells...) == above.at(slices.IndexFunc(header.cells, isFilled)) && !hasRepeats
 	var columns []headed
 	var heading string
 	var inGroup []string
@@ -135,7 +142,9 @@ func (r *reader) headedColumns(l layout, t span) []headed {
 			if l.below.line > 0 || upper.field != "" && l.first.at(i) != "" && !slices.Contains(header.cells, heading) && hasGroups(above) {
 				c = headed{name: heading, column: upper}
 			}
-		case bmcHeading.MatchString(plainName(heading)):
+		case c.field == "name" && above.at(i) == "" && end == maxColumns && !repeats(header.cells, name):
+			heading, c.heading = "", "" // the only name is the host's
+		case namesBMC(heading):
 			c.column, c.isQualified = asBMCs(name, heading)
 			if !c.isQualified && end == maxColumns {
 				heading, c.heading = "", ""
@@ -144,7 +153,7 @@ func (r *reader) headedColumns(l layout, t span) []headed {
 			c.column, c.isQualified = asBMCs(heading, name)
 		case l.below.line > 0 && upper.field != "" && !hostHeading.MatchString(plainName(heading)) && (c.field == "" || hostHeading.MatchString(plainName(name))):
 			c.column, c.isQualified = upper, true // "MAC" above "Host" and "NIC2"
-		case equipmentKey.MatchString(plainName(heading)) && (c.identifies() || c.field == "address") && repeatsName(header.cells):
+		case equipmentKey.MatchString(plainName(heading)) && (c.identifies() || c.field == "address") && hasRepeats:
 			c.column, c.isQualified = column{label: labelKey(heading + " " + name)}, true
 		}
 		columns = append(columns, c)
@@ -154,21 +163,23 @@ func (r *reader) headedColumns(l layout, t span) []headed {
 
 // hasGroups tells a row of headings from a title.
 func hasGroups(above record) bool {
-	return slices.ContainsFunc(above.cells, func(heading string) bool { return bmcHeading.MatchString(plainName(heading)) })
+	return slices.ContainsFunc(above.cells, namesBMC)
 }
 
 func isFilled(cell string) bool { return cell != "" }
 
-func repeatsName(names []string) bool {
-	seen := map[string]bool{}
-	for _, name := range names {
-		key := mappingKey(name)
-		if key != "" && seen[key] {
-			return true
+func repeats(names []string, name string) bool {
+	count := 0
+	for _, other := range names {
+		if strings.EqualFold(other, name) {
+			count++
 		}
-		seen[key] = true
 	}
-	return false
+	return count > 1
+}
+
+func repeatsName(names []string) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return name != "" && repeats(names, name) })
 }
 
 // asBMCs is the meaning of a column under a BMC's heading. It is false for one that says nothing about a BMC.
@@ -202,7 +213,7 @@ func (r *reader) resolveRepeats(columns []headed) {
 		}
 		c.isQualified = c.heading != ""
 		switch {
-		case ofHost[key] != 1, hostHeading.MatchString(heading), c.field == "", c.isSecret(), c.field == "note":
+		case ofHost[key] != 1, heading == "", hostHeading.MatchString(heading), c.field == "", c.isSecret(), c.field == "note":
 		case c.field == "macs" && cardHeading.MatchString(heading):
 			c.rank++
 		default:
@@ -212,31 +223,41 @@ func (r *reader) resolveRepeats(columns []headed) {
 }
 
 // checkRepeats refuses columns of one name if it matters which of them is the host's. That is so unless they
-// are empty or agree in the first row; a later row that differs gets a warning.
-func (r *reader) checkRepeats(columns []headed, names []string, first record, from int) error {
-	var unclear []string
+// agree in the first rows, or only one is filled there; a later row that differs gets a warning.
+func (r *reader) checkRepeats(columns []headed, names []string, rows []record, from int) error {
+	var unclear, keys []string
 	groups := map[string][]int{}
 	for i, c := range columns {
 		meant := r.meaning(names[i])
 		if !meant.isMapped && (meant.identifies() || meant.field == "address" || meant.field == "bmc") {
-			key := meant.field + " " + mappingKey(strings.TrimPrefix(c.name, c.heading))
+			key := meant.field + " " + strings.TrimSuffix(mappingKey(strings.TrimPrefix(c.name, c.heading)), "address")
+			if groups[key] == nil {
+				keys = append(keys, key)
+			}
 			groups[key] = append(groups[key], i)
 		}
 	}
-	for _, group := range groups {
-		var repeated, values []string
+	for _, key := range keys {
+		group := groups[key]
+		var repeated, filled []string
+		agree := true
 		areCards, hasHeadings := true, false
 		for _, i := range group {
 			heading := plainName(columns[i].heading)
-			repeated, values = append(repeated, names[i]), append(values, first.at(from+i))
+			repeated = append(repeated, names[i])
+			if slices.ContainsFunc(rows, func(row record) bool { return row.at(from+i) != "" }) {
+				filled = append(filled, names[i])
+			}
+			agree = agree && !slices.ContainsFunc(rows, func(row record) bool { return row.at(from+i) != row.at(from+group[0]) })
 			hasHeadings = hasHeadings || heading != ""
 			areCards = areCards && (heading == "" || cardHeading.MatchString(heading) || hostHeading.MatchString(heading))
 		}
 		isMAC := r.meaning(repeated[0]).field == "macs"
 		isAdjacent := group[len(group)-1]-group[0] == len(group)-1
-		agree := values[0] != "" && len(slices.Compact(values)) == 1
 		switch {
 		case len(group) == 1, agree, isMAC && areCards && hasHeadings:
+		case len(filled) == 1:
+			r.warn("of the columns %s, the one that is filled in was taken for the host's; check that it is not a BMC's", quoteAll(repeated))
 		case isMAC && areCards && isAdjacent:
 			r.warn("the columns %s were read as cards of one machine; if one is a BMC's, leave it out with --column %d=%s", quoteAll(repeated), from+group[len(group)-1]+1, Nothing)
 		default:

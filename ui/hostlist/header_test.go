@@ -24,7 +24,12 @@ var headedLists = []listCase{
 	{"fields above owners", "Name,MAC,,IP,\n,iDRAC,Host,iDRAC,Host\na,M3,M1,10.9.0.1,10.0.0.5", "3 a M1 10.0.0.5 idrac-mac=M3 10.9.0.1", ""},
 	{"other networks", ",Storage,,NIC 2,Host,\nName,MAC,IP,MAC,MAC,IP\na,M3,10.1.0.5,M2,M1,10.0.0.5", "3 a M1 M2 10.0.0.5 storage-ip=10.1.0.5,storage-mac=M3", ""},
 	{"headings that do not tell", ",Mgmt,,Data,\nName,MAC,IP,MAC,IP\na,M3,10.9.0.1,M1,10.0.0.5", "", `"Mgmt MAC", "Mgmt IP", "Data MAC", "Data IP"`},
+	{"headings above their last columns", ",Host,,iDRAC,\nIP,MAC,IP,MAC,Name\n10.0.0.5,M1,10.9.0.1,M3,a", "", "repeats names"},
+	{"the name after the BMC", ",,iLO,\nMAC,IP,IP,Name\nM1,10.0.0.5,10.9.0.1,a", "3 a M1 10.0.0.5 10.9.0.1", ""},
 	{"no headings", "Name,MAC,IP,MAC,IP\na,M3,10.9.0.1,M1,10.0.0.5", "", `"MAC (2)", "IP (3)", "MAC (4)", "IP (5)"`},
+	{"one of two is empty", "name,ip,ip,mac\na,10.0.0.5,,M1", "2 a M1 10.0.0.5", "not a BMC's"},
+	{"other spellings", "Name,MAC Address,IP Address,MAC,IP\na,M3,10.9.0.1,M1,10.0.0.5", "", "repeats names"},
+	{"a long heading", ",,iDRAC (VLAN 9)\nName,MAC,IP\na,M1,10.9.0.1", "3 a M1 10.9.0.1", ""},
 	{"two cards", "name,mac,mac\na,M1,M2", "2 a M1 M2", "cards of one machine"},
 	{"the name at both ends", "name,mac,name\na,M1,a", "2 a M1", "is used"},
 	{"a title", "iDRAC\nMAC,IP\nM1,10.0.0.5", "3 M1 10.0.0.5", ""},
@@ -43,7 +48,7 @@ var headedLists = []listCase{
 	{"TripleO's CSV", "ipmi,10.9.0.1,admin,hunter2,M1\nipmi,10.9.0.2,admin,hunter2,M2", "", "those of BMCs"},
 	{"an unknown header", "Kiste,Karte\na,M1", "2 a M1", "header on line 1 is not known"},
 	{"only the BMC's MAC", "Asset no,iDRAC MAC\n17,M3", "", `which of "Asset no", "iDRAC MAC"`},
-	{"a mistyped first host", "a,52:54:00\nb,M2", "1 !2; 2 b M2", "no header"},
+	{"a mistyped first host", "a,52:54:00\nb,M2", "1 !mac; 2 b M2", "no header"},
 }
 
 func TestHeaders(t *testing.T) {

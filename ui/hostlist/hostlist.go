@@ -97,7 +97,8 @@ type reader struct {
 	skipped         []string // the sections that are not read
 	leftOut         []string // the nested keys that are not read
 	isLeftOut       map[string]bool
-	nameless        int // rows that nothing identifies
+	nameless        int               // rows that nothing identifies
+	guessed         map[string]string // the kinds of the columns of a table without a header
 	hasNoHeader     bool
 	overLimit       error // ends the reading
 
@@ -133,7 +134,7 @@ func ReadWithPasswords(data []byte, unknownAsLabels bool) (*List, error) {
 func ReadWith(data []byte, o Options) (*List, error) {
 	r := &reader{unknownAsLabels: o.UnknownAsLabels, takesPasswords: o.Passwords,
 		columns: map[string]column{}, assumed: map[string]column{}, rules: map[string]*rule{}, examples: map[string]example{},
-		usual: map[string]column{}, isLeftOut: map[string]bool{}, passwords: map[string]bool{}, passwordLabels: map[string]bool{}}
+		usual: map[string]column{}, guessed: map[string]string{}, isLeftOut: map[string]bool{}, passwords: map[string]bool{}, passwordLabels: map[string]bool{}}
 	if err := r.parseMapping(o.Columns); err != nil {
 		return nil, err
 	}
@@ -169,7 +170,7 @@ func ReadWith(data []byte, o Options) (*List, error) {
 
 var (
 	jsonStart   = regexp.MustCompile(`^(\{\s*("|\}|<\?|#|/|$)|\[\s*(\]|\{\s*("|\}|$)|$)|"[\w-]+"\s*:\s*[\[{]|/\*)`)
-	yamlStart   = regexp.MustCompile(`^(---(\s|$)|%YAML|-(\s|$)|\{|\[\s*\{|[\w.-]+:\s*($|[#&\[{]))`)
+	yamlStart   = regexp.MustCompile(`^(---(\s|$)|%YAML|-(\s|$)|\{|\[\s*\{|([\w.-]+|(\w\w:){5}\w\w|"[\w:.-]+"):\s*($|[#&\[{]))`)
 	yamlKey     = regexp.MustCompile(`^[\w-]+: `)
 	iscLine     = regexp.MustCompile(`(?i)\bhardware\s+ethernet\s|^(host\s+\S+|subnet\s+\S+\s+netmask\s+\S+)\s*\{`)
 	dnsmasqLine = regexp.MustCompile(`^dhcp-[a-z]+\s*=`)
@@ -239,7 +240,7 @@ func (r *reader) formatOf(text string) string {
 		if line = strings.TrimSpace(line); line == "" || isComment(line) {
 			continue
 		}
-		line = line[:min(len(line), 1000)]
+		line = strings.ReplaceAll(line[:min(len(line), 1000)], ":\u00a0", ": ") // which checkSpaces will name
 		switch lines++; {
 		case lines == 1 && line[0] == '<':
 			return "markup"

@@ -54,6 +54,23 @@ func TestTheLongestListComesBack(t *testing.T) {
 	}
 }
 
+func TestLongNestedLists(t *testing.T) {
+	for _, c := range []struct{ start, host string }{
+		{"workers:\n", "- name: n%d\n  nics: [{mac: '%s'}]\n"},
+		{"", "n%d:\n  nics:\n  - mac: %s\n"},
+		{"", "---\napiVersion: x/v1\nkind: Host\nmetadata:\n  name: n%d\nspec:\n  bootMACAddress: %s\n"},
+	} {
+		text := []byte(c.start)
+		for i := range maxHosts {
+			text = fmt.Appendf(text, c.host, i, fmt.Sprintf("52:54:00:00:%02x:%02x", i/256, i%256))
+		}
+		list, err := Read(text, false)
+		if err != nil || len(list.Rows) != maxHosts || list.Rows[maxHosts-1].MACs == nil {
+			t.Errorf("%q: %v", c.host, err)
+		}
+	}
+}
+
 func TestCellsSurviveASpreadsheet(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("soffice"); err != nil {

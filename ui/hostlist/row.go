@@ -43,7 +43,7 @@ func (r *reader) add(line int, cells []cell) {
 	slices.SortStableFunc(cells, func(a, b cell) int { return order(a) - order(b) })
 	for _, c := range cells {
 		if err := r.set(&row, c); err != nil && row.Problem == "" {
-			row.Column, row.Problem = fmt.Sprintf("%.80s", c.name), err.Error()
+			row.Column, row.Problem = r.shownName(c), err.Error()
 			row.unquoted = unquotedProblem(r.column(c.name).field, err)
 		}
 	}
@@ -58,6 +58,10 @@ func (r *reader) add(line int, cells []cell) {
 		row.Problem = "nothing identifies this host; give it a MAC or a serial"
 	}
 	r.keep(row)
+}
+
+func (r *reader) shownName(c cell) string {
+	return fmt.Sprintf("%.80s", cmp.Or(r.guessed[c.name], c.name))
 }
 
 func (r *reader) set(row *Row, c cell) (err error) {
@@ -78,7 +82,7 @@ func (r *reader) set(row *Row, c cell) (err error) {
 		}
 	}
 	earlier := row.columns[col.field]
-	row.columns[col.field] = cmp.Or(earlier, fmt.Sprintf("%.80s", c.name))
+	row.columns[col.field] = cmp.Or(earlier, r.shownName(c))
 	switch col.field {
 	case "macs":
 		return appendEach(&row.MACs, splitMACs(v), parseMAC)

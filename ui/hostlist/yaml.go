@@ -105,6 +105,7 @@ func (y *yamlParser) convert(from ast.Node) (n node) {
 		if n, known = y.anchors[v.Value.GetToken().Value]; !known {
 			y.fault = fmt.Errorf("line %d: the alias has no anchor; put quotes around text that begins with *", y.lineOf(v))
 		}
+		y.spendCopy(n)
 	case *ast.SequenceNode:
 		n.isList = true
 		for _, item := range v.Values {
@@ -119,6 +120,14 @@ func (y *yamlParser) convert(from ast.Node) (n node) {
 	}
 	n.line = y.lineOf(from)
 	return n
+}
+
+// spendCopy counts an alias as if its value had been written out.
+func (y *yamlParser) spendCopy(n node) {
+	y.spend(len(n.key) + len(n.text))
+	for i := 0; i < len(n.children) && y.overLimit == nil; i++ {
+		y.spendCopy(n.children[i])
+	}
 }
 
 // compareWithSource looks at how a key's value was written, and notes what YAML has taken from it.
