@@ -20,6 +20,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -36,6 +37,8 @@ const (
 	perEntry   = 100 // changes sent before the log is told, and so the most that a new leader repeats
 	keyBytes   = 32
 	purpose    = "webhook"
+
+	secretPrefix = "whsec_"
 )
 
 // Sender delivers changes while its node leads.
@@ -61,7 +64,26 @@ func (s *Sender) Test(ctx context.Context, w *fleet.Webhook, by string) (int, er
 func (s *Sender) Seal(url string) (sealed []byte, secret string) {
 	key := make([]byte, keyBytes)
 	rand.Read(key)
-	return s.Secret.Seal(purpose, append(key, url...)), "whsec_" + base64.StdEncoding.EncodeToString(key)
+	return s.Secret.Seal(purpose, append(key, url...)), secretPrefix + base64.StdEncoding.EncodeToString(key)
+}
+
+// SealWith is Seal for a key that the receiver has already.
+func (s *Sender) SealWith(url, secret string) ([]byte, error) {
+	encoded, hasPrefix := strings.CutPrefix(secret, secretPrefix)
+	key, err := base64.StdEncoding.Strict().DecodeString(encoded)
+	if !hasPrefix || err != nil || len(key) != keyBytes {
+		return nil, errors.New("a webhook's secret is whsec_ and 32 bytes in base64; this makes one: echo whsec_$(openssl rand -base64 32)")
+	}
+	return s.Secret.Seal(purpose, append(key, url...)), nil
+}
+
+// Open returns what Seal was given and has made, or empty texts if the cluster's secret is another.
+func (s *Sender) Open(sealed []byte) (url, secret string) {
+	plain, err := s.Secret.Open(purpose, sealed)
+	if err != nil || len(plain) < keyBytes {
+		return "", ""
+	}
+	return string(plain[keyBytes:]), secretPrefix + base64.StdEncoding.EncodeToString(plain[:keyBytes])
 }
 
 // Run gives each webhook a goroutine, so that a slow one holds up no other, until ctx ends.

@@ -25,6 +25,7 @@ const (
 	exitDenied   = 4
 	exitConflict = 5
 	exitWaiting  = 6 // nothing went wrong, but a person still has to approve
+	exitDiffers  = 7 // apply --exit-code has found differences
 )
 
 // usageError is a malformed command line.

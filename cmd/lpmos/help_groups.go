@@ -14,6 +14,7 @@ var commandGroups = map[string][]struct{ title, names string }{
 		{"Start here", "up setup doctor status login-link lab"},
 		{"Machines and installs", "machine install reinstall watch batch task"},
 		{"What is installed", "image preset profile"},
+		{"A site in git", "export apply"},
 		{"Hardware and network", "bmc bmc-network expectation lease"},
 		{"People and rules", "login logout whoami user token session sso setup-code policy audit"},
 		{"The cluster", "node config backup restore recover support"},

@@ -23,6 +23,7 @@ var pageInMessage = regexp.MustCompile(`\bdocs/[a-z-]+\.md(#[\w-]+)?`)
 var commandPages = map[string]string{
 	"lpmos":                     "docs/tutorial.md",
 	"lpmos api":                 "docs/command-line.md#calling-the-api",
+	"lpmos apply":               "docs/site.md",
 	"lpmos audit":               "docs/audit.md",
 	"lpmos backup":              "docs/backup.md",
 	"lpmos batch":               "docs/batches.md",
@@ -34,6 +35,7 @@ var commandPages = map[string]string{
 	"lpmos config":              "docs/configuration.md",
 	"lpmos doctor":              "docs/doctor.md",
 	"lpmos expectation":         "docs/checks.md",
+	"lpmos export":              "docs/site.md",
 	"lpmos firmware-ca":         "docs/firmware.md",
 	"lpmos image":               "docs/images.md",
 	"lpmos image catalog":       "docs/catalog.md",

@@ -84,7 +84,7 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 		loginCommand(node), logoutCommand(node), node.socketOnly(loginLinkCommand(node)), node.socketOnly(setupCodeCommand(node)), userCommand(node), sessionCommand(node), tokenCommand(node), ssoCommand(node),
 		backupCommand(node), withConfiguredDataDir(restoreCommand(node)), withConfiguredDataDir(recoverCommand(node)),
 		doctorCommand(node), supportCommand(node), sbomCommand(), unitCommand(), setupCommand(), manCommand())
-	root.AddCommand(whoamiCommand(node), apiCommand(node))
+	root.AddCommand(whoamiCommand(node), apiCommand(node), exportCommand(node), applyCommand(node))
 	addOutputFlags(root, node)
 	completeValues(root, node)
 	root.InitDefaultHelpCmd()

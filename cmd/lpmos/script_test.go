@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"runtime"
 	"strconv"
@@ -100,6 +101,11 @@ func setUp(e *testscript.Env) error {
 	e.Setenv("LPMOS_DATA_DIR", "data")
 	e.Setenv("LPMOS_CONFIG", "")                                                    // and not the file of a node of this host
 	e.Setenv("GORACE", strings.TrimSpace(os.Getenv("GORACE")+" atexit_sleep_ms=0")) // or each command takes a second under -race
+	examples, err := filepath.Abs("../../docs/examples")
+	if err != nil {
+		return err
+	}
+	e.Setenv("EXAMPLES", examples)
 	return enterOwnNetwork()
 }
 

@@ -18,6 +18,8 @@ type Image struct {
 	Sector    int    `json:"sector_bytes"`
 	Arch      string `json:"arch,omitempty"` // GOARCH that it is for; empty when it does not say
 	Source    string `json:"source,omitempty"`
+	// Checksum is the SHA-256 or SHA-512 that its file was required to have.
+	Checksum string `json:"checksum,omitempty"`
 	// Facts is nil for an image imported below LevelRacks.
 	Facts     *wire.ImageFacts `json:"facts,omitempty"`
 	CreatedAt time.Time        `json:"created_at"`

@@ -15,7 +15,7 @@ func (b PutImage) apply(s *State, c Command) (any, error) {
 	img.CreatedAt = c.At
 	img.Facts = s.factsAtLevel(img.Facts)
 	if s.level < LevelConsent {
-		img.Origin = nil
+		img.Origin, img.Checksum = nil, ""
 	}
 	s.images[img.Name] = &img
 	s.events = append(s.events, Event{Type: EventImage, Name: img.Name, Image: &img})

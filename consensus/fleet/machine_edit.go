@@ -27,6 +27,9 @@ type MachineEdit struct {
 
 	BMCPassword *Secret `json:",omitempty"` // sealed
 
+	// OnlyTheseIDs takes the serial or the MACs from a machine that has never reported, if only the other is given.
+	OnlyTheseIDs bool `json:",omitempty"`
+
 	// The ids of the machines that give up Name and Address for this one. PlanList fills them in.
 	NameFrom, AddressFrom string `json:",omitempty"`
 }
@@ -88,7 +91,7 @@ func (s *State) CheckRecords() error { return s.CheckLevel(LevelRacks, "add or e
 // PlanEdit works out what an edit would do, and changes nothing.
 func (s *State) PlanEdit(e MachineEdit, at time.Time) (r EditResult) {
 	if s.level < LevelConsent {
-		e.Preset, e.DHCP, e.BMCPassword = nil, nil, nil
+		e.Preset, e.DHCP, e.BMCPassword, e.OnlyTheseIDs = nil, nil, nil, false
 	}
 	if e.Serial != "" && placeholderSerial(e.Serial) {
 		r.warn("serial %.60q identifies no machine and was ignored", e.Serial)
@@ -194,6 +197,12 @@ func (s *State) setIDs(m *Machine, e MachineEdit, r *EditResult) *Error {
 		default:
 			return conflictIn("macs", "machine %s reported no card %s; if a card was replaced, netboot the machine first", m.Name, mac)
 		}
+	}
+	if e.OnlyTheseIDs && m.Expected() && e.Serial == "" && len(e.MACs) > 0 {
+		m.IDs.Serial = ""
+	}
+	if e.OnlyTheseIDs && m.Expected() && e.Serial != "" && len(e.MACs) == 0 {
+		m.IDs.MACs, m.Card, m.ServedOn, m.OtherAddresses = nil, "", "", nil
 	}
 	// A list that names only some of the cards, as most formats do, removes none.
 	news := slices.ContainsFunc(e.MACs, func(mac string) bool { return !m.IDs.has(mac) })

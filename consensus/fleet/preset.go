@@ -17,7 +17,11 @@ func (p Preset) GoString() string { return p.String() }
 type (
 	// PutPreset adds or replaces a preset. The first one is the default until another is made so.
 	// The result is a *Preset.
-	PutPreset struct{ Preset Preset }
+	PutPreset struct {
+		Preset Preset
+		// DefaultAsGiven makes it the default only if it says so.
+		DefaultAsGiven bool `json:",omitempty"`
+	}
 
 	// DeletePreset deletes a preset. Tasks made from it keep their settings.
 	DeletePreset struct{ Name string }
@@ -40,7 +44,9 @@ func (b PutPreset) apply(s *State, c Command) (any, error) {
 	if err := p.Check(); err != nil {
 		return nil, err
 	}
-	p.Default = p.Default || len(s.presets) == 0 || old != nil && old.Default
+	if !b.DefaultAsGiven || s.level < LevelConsent {
+		p.Default = p.Default || len(s.presets) == 0 || old != nil && old.Default
+	}
 	if asJSON(old) == asJSON(p) {
 		return old, nil
 	}

@@ -66,6 +66,13 @@ func (s *State) ownSpec(m *Machine) (Spec, error) {
 	return Spec{Settings: p.Over(fallback), Preset: p.Name}, nil
 }
 
+// ReinstallSettings are those of ownSpec with the machine's own disk. They are empty if there are none.
+func (s *State) ReinstallSettings(m *Machine) Settings {
+	spec, _ := s.ownSpec(m)
+	spec.Disk = cmp.Or(m.Disk, spec.Disk)
+	return spec.Settings
+}
+
 // SpecFor returns what a new task of the batch would install on the machine.
 func (s *State) SpecFor(b CreateBatch, m *Machine) (Spec, error) {
 	if b.Settings.OnlyErases() {

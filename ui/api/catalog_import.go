@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -18,6 +20,8 @@ type CatalogOrder struct {
 	Name      string `json:"name,omitempty" maxLength:"64" doc:"Of the image; that of the entry by default"`
 	OSType    string `json:"os_type,omitempty" maxLength:"64" doc:"That of the entry by default"`
 	OSVersion string `json:"os_version,omitempty" maxLength:"64" doc:"That of the entry by default"`
+	Build     string `json:"build,omitempty" maxLength:"64" doc:"The newest by default"`
+	Digest    string `json:"digest,omitempty" maxLength:"64" doc:"Expected digest of the image, as an earlier import gave it"`
 	Replace   bool   `json:"replace,omitempty" doc:"Fetch it although there is an image of that name, and replace that"`
 }
 
@@ -40,9 +44,15 @@ func (s *Server) importFromCatalog(ctx context.Context, in *slowRequest[CatalogO
 		return nil, NewProblem(http.StatusConflict, fmt.Sprintf("there is already an image %s, which did not come from this entry of the catalogue; "+
 			"--replace replaces it, and --name gives the new one another name", kept.Name))
 	}
-	newest := s.cfg.Catalog.Newest(ctx, []string{entry.Name})[0]
+	newest := NewestBuild{Build: in.Body.Build}
+	if newest.Build == "" {
+		newest = s.cfg.Catalog.Newest(ctx, []string{entry.Name})[0]
+	}
 	if newest.Err != nil {
 		return nil, notImported(order.Name, newest.Err)
+	}
+	if kept != nil && (in.Body.Build != "" && in.Body.Build != kept.Origin.Build || order.Digest != "" && order.Digest != kept.Digest) {
+		return nil, NewProblem(http.StatusConflict, fmt.Sprintf("image %s is build %s with digest %s; --replace replaces it", kept.Name, kept.Origin.Build, kept.Digest))
 	}
 	if kept != nil && s.cfg.Catalog.Newer(newest.Build, kept.Origin.Build) {
 		return nil, NewProblem(http.StatusConflict, fmt.Sprintf("image %s is build %s, and the newer build %s exists; "+
@@ -60,6 +70,9 @@ func (s *Server) importFromCatalog(ctx context.Context, in *slowRequest[CatalogO
 	return &struct{ Body CatalogImport }{CatalogImport{Image: *img, Fetched: true}}, nil
 }
 
+// buildName is strict, because a build becomes part of a publisher's URL.
+var buildName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._+~-]{0,63}$`)
+
 // catalogOrder checks an order, and fills in what its entry says.
 func (s *Server) catalogOrder(o CatalogOrder) (entry CatalogEntry, order ImageOrder, err error) {
 	entries, err := s.catalog()
@@ -71,7 +84,10 @@ func (s *Server) catalogOrder(o CatalogOrder) (entry CatalogEntry, order ImageOr
 		return entry, order, noEntry(o.Entry)
 	}
 	entry = entries[at]
-	order = ImageOrder{Name: cmp.Or(o.Name, entry.Name), OSType: cmp.Or(o.OSType, entry.OSType), OSVersion: cmp.Or(o.OSVersion, entry.OSVersion)}
+	order = ImageOrder{Name: cmp.Or(o.Name, entry.Name), OSType: cmp.Or(o.OSType, entry.OSType), OSVersion: cmp.Or(o.OSVersion, entry.OSVersion), Digest: strings.ToLower(o.Digest)}
+	if o.Build != "" && !buildName.MatchString(o.Build) {
+		return entry, order, fieldProblem("build", "write the build as lpmos image show prints it")
+	}
 	checked := order // complete would guess a version from the name
 	if err := checked.complete(); err != nil {
 		return entry, order, err
@@ -88,6 +104,9 @@ func (s *Server) fetchBuild(ctx context.Context, entry CatalogEntry, build strin
 	if got.Arch != "" && got.Arch != entry.Arch {
 		err = notImported(order.Name, fmt.Errorf("the image is for %s, not for %s", got.Arch, entry.Arch))
 		return nil, errors.Join(err, s.release(got.Digest))
+	}
+	if err := s.checkPinned(order, got); err != nil {
+		return nil, err
 	}
 	var before string
 	if old := s.storedImage(order.Name); old != nil {

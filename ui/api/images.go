@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,6 +37,7 @@ func (s *Server) imageRoutes() {
 		Parameters: []*huma.Param{
 			{Name: "name", In: "query", Schema: text}, {Name: "os_type", In: "query", Schema: text},
 			{Name: "os_version", In: "query", Schema: text}, {Name: "sha256", In: "query", Schema: text}, {Name: "sha512", In: "query", Schema: text},
+			{Name: "digest", In: "query", Schema: text},
 		},
 		RequestBody: &huma.RequestBody{Required: true, Content: map[string]*huma.MediaType{
 			"application/octet-stream": {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}},
@@ -127,6 +129,9 @@ func (s *Server) importImage(w http.ResponseWriter, r *http.Request) (*Image, er
 		source = sourceOf(order.URL)
 		got, err = s.cfg.Images.Fetch(r.Context(), order.URL, opts)
 	}
+	if err == nil {
+		err = s.checkPinned(order, got)
+	}
 	if err != nil {
 		report.end(err)
 		return nil, importProblem(err)
@@ -136,9 +141,19 @@ func (s *Server) importImage(w http.ResponseWriter, r *http.Request) (*Image, er
 	return img, err
 }
 
+// checkPinned refuses and releases an image that has another digest than was asked for.
+func (s *Server) checkPinned(o ImageOrder, got ImportedImage) error {
+	if o.Digest == "" || o.Digest == got.Digest {
+		return nil
+	}
+	err := fieldProblem("digest", fmt.Sprintf("image %s was not imported: its digest is %s, not %s; "+
+		"give the new digest if its source was meant to change", o.Name, got.Digest, o.Digest))
+	return errors.Join(err, s.release(got.Digest))
+}
+
 // image is the record of what was imported for an order.
 func (o *ImageOrder) image(got ImportedImage, source string) fleet.Image {
-	return fleet.Image{Name: o.Name, OSType: o.OSType, OSVersion: o.OSVersion, Source: source,
+	return fleet.Image{Name: o.Name, OSType: o.OSType, OSVersion: o.OSVersion, Source: source, Checksum: cmp.Or(o.SHA256, o.SHA512),
 		Digest: got.Digest, SizeBytes: got.SizeBytes, Stored: got.StoredBytes, Sector: got.SectorBytes, Arch: got.Arch, Facts: got.Facts}
 }
 

@@ -11,6 +11,7 @@ import (
 	"reflect"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -29,12 +30,13 @@ type ImageOrder struct {
 	OSVersion string `json:"os_version,omitempty" maxLength:"64" doc:"Derived from the name by default"`
 	SHA256    string `json:"sha256,omitempty" maxLength:"64" doc:"Expected digest of the file or of the disk inside it"`
 	SHA512    string `json:"sha512,omitempty" maxLength:"128" doc:"Expected digest of the file"`
+	Digest    string `json:"digest,omitempty" maxLength:"64" doc:"Expected digest of the image, as an earlier import gave it"`
 	URL       string `json:"url,omitempty" maxLength:"2048" doc:"http or https"`
 	Sums      string `json:"sums,omitempty" maxLength:"2048" doc:"The https URL of a checksum list that includes the file, or auto for the list next to it"`
 }
 
 // stated reports whether the expected digest is known.
-func (o *ImageOrder) stated() bool { return o.SHA256 != "" || o.SHA512 != "" }
+func (o *ImageOrder) stated() bool { return o.SHA256 != "" || o.SHA512 != "" || o.Digest != "" }
 
 // decodeOrder reads the JSON form of an order, as strictly as every other body.
 func decodeOrder(body []byte) (o ImageOrder, err error) {
@@ -63,7 +65,7 @@ func imageOrder(w http.ResponseWriter, r *http.Request) (o ImageOrder, upload io
 		}
 	case "", "application/octet-stream", "application/gzip", "application/x-xz", "application/zstd":
 		q := r.URL.Query()
-		o = ImageOrder{Name: q.Get("name"), OSType: q.Get("os_type"), OSVersion: q.Get("os_version"), SHA256: q.Get("sha256"), SHA512: q.Get("sha512")}
+		o = ImageOrder{Name: q.Get("name"), OSType: q.Get("os_type"), OSVersion: q.Get("os_version"), SHA256: q.Get("sha256"), SHA512: q.Get("sha512"), Digest: q.Get("digest")}
 		upload = r.Body
 	default:
 		return o, nil, NewProblem(http.StatusUnsupportedMediaType, "send the image as application/octet-stream, or JSON that names a URL")
@@ -88,6 +90,10 @@ func (o *ImageOrder) complete() error {
 	}
 	if err := checkDigest("sha512", o.SHA512, 128, "sha256", 64); err != nil {
 		return err
+	}
+	o.Digest = strings.ToLower(o.Digest)
+	if o.Digest != "" && !wire.IsDigest(o.Digest) {
+		return fieldProblem("digest", "digest has to be 64 hex digits, as lpmos image show prints it")
 	}
 	if s := systemOf(o.Name); o.OSType == "" || o.OSType == s.name {
 		o.OSType = s.name

@@ -61,6 +61,7 @@ func New(cfg Config) (*Server, error) {
 	s.powerRoutes()
 	s.discoveryRoutes()
 	s.hostListRoutes()
+	s.siteRoutes()
 	s.presetRoutes()
 	s.checkRoutes()
 	s.expectationRoutes()

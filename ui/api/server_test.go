@@ -85,6 +85,8 @@ func TestEveryRouteTakesItsMethodsAlone(t *testing.T) {
 		"/api/v1/checks":                       "POST",
 		"/api/v1/checks/table":                 "POST",
 		"/api/v1/checks/csv":                   "POST",
+		"/api/v1/site":                         "GET HEAD",
+		"/api/v1/site/apply":                   "POST",
 		"/api/v1/expectations":                 "GET HEAD",
 		"/api/v1/expectations/none":            "PUT DELETE",
 		"/api/v1/machines/m-99/accept-storage": "POST",

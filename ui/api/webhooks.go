@@ -15,6 +15,10 @@ import (
 type Webhooks interface {
 	// Seal makes a secret for a URL, and encrypts both for the log.
 	Seal(url string) (sealed []byte, secret string)
+	// SealWith is Seal with a given secret. Its error does not quote that.
+	SealWith(url, secret string) ([]byte, error)
+	// Open returns what was sealed, or empty texts if it cannot be opened.
+	Open(sealed []byte) (url, secret string)
 	// Refuses says why the node would not connect to a URL. It connects to nothing.
 	Refuses(ctx context.Context, u *url.URL) error
 	// Test sends one request, and returns the status of the answer, or 0 if there was none.
@@ -115,9 +119,9 @@ func listWebhookEvents(context.Context, *nothing) (*struct{ Body WebhookEvents }
 }
 
 func (s *Server) putWebhook(ctx context.Context, in *putWebhookIn) (*webhookOut, error) {
-	u, err := url.Parse(in.Body.URL)
-	if err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, fieldProblem("url", "write the URL as https://HOST/PATH")
+	u, err := webhookURL(in.Body.URL)
+	if err != nil {
+		return nil, err
 	}
 	if s.cfg.Webhooks == nil {
 		return nil, errNoWebhooks()
@@ -140,6 +144,15 @@ func (s *Server) putWebhook(ctx context.Context, in *putWebhookIn) (*webhookOut,
 		put.Problem = refusal.Error()
 	}
 	return &webhookOut{put}, nil
+}
+
+func webhookURL(text string) (*url.URL, error) {
+	const maxURL = 2000
+	u, err := url.Parse(text)
+	if err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" || len(text) > maxURL {
+		return nil, fieldProblem("url", "write the URL as https://HOST/PATH")
+	}
+	return u, nil
 }
 
 func (s *Server) checkEvents(events []string) error {

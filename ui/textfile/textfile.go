@@ -168,3 +168,6 @@ func Lines(s string) (out []string) {
 	}
 	return out
 }
+
+// DecodeAnySize is Decode for callers that have a limit of their own.
+func DecodeAnySize(name string, data []byte) (string, error) { return decode(name, data) }

@@ -41,6 +41,7 @@ var onlyAtLevelFirst = []string{"fleet.Machine.Dismissed"}
 // newer lists the fields that no release has, one to a line.
 var newer = []string{
 	"fleet.Image.Origin",
+	"fleet.Image.Checksum",
 	"fleet.Webhook.Events",
 	"fleet.Installed.Config",
 	"fleet.Installed.User",

@@ -13,7 +13,19 @@ import (
 // webhooks connects to nothing. It refuses loopback, and hosts whose names begin with "down" answer 503.
 type webhooks struct{}
 
-func (webhooks) Seal(url string) ([]byte, string) { return []byte(url), "whsec_key" }
+func (webhooks) Seal(url string) ([]byte, string) { return []byte(url + " whsec_key"), "whsec_key" }
+
+func (webhooks) SealWith(url, secret string) ([]byte, error) {
+	if !strings.HasPrefix(secret, "whsec_") {
+		return nil, errors.New("a webhook's secret begins with whsec_")
+	}
+	return []byte(url + " " + secret), nil
+}
+
+func (webhooks) Open(sealed []byte) (url, secret string) {
+	url, secret, _ = strings.Cut(string(sealed), " ")
+	return url, secret
+}
 
 func (webhooks) Refuses(_ context.Context, u *url.URL) error {
 	if u.Hostname() == "127.0.0.1" {

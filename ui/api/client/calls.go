@@ -166,7 +166,7 @@ func (c *Client) Images(ctx context.Context) ([]api.Image, error) {
 
 // UploadImage sends an image, a file from its beginning or any reader to its end.
 func (c *Client) UploadImage(ctx context.Context, o api.ImageOrder, image io.Reader) (img api.Image, err error) {
-	q := nonEmpty(map[string]string{"name": o.Name, "os_type": o.OSType, "os_version": o.OSVersion, "sha256": o.SHA256, "sha512": o.SHA512})
+	q := nonEmpty(map[string]string{"name": o.Name, "os_type": o.OSType, "os_version": o.OSVersion, "sha256": o.SHA256, "sha512": o.SHA512, "digest": o.Digest})
 	err = c.send(ctx, http.MethodPost, "images", q, "application/octet-stream", image, &img)
 	return img, err
 }

@@ -1,0 +1,141 @@
+package api
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/auth"
+	"github.com/lpmos/lpmos/ui/site"
+)
+
+// SiteReport is the answer to POST /site/apply.
+type SiteReport struct {
+	DryRun   bool          `json:"dry_run"`
+	Changes  []SiteChange  `json:"changes"`
+	Drifted  []SiteDrift   `json:"drifted" doc:"The machines whose installed settings differ from their presets"`
+	Warnings []SiteWarning `json:"warnings,omitempty"`
+	Notes    []string      `json:"notes,omitempty" doc:"What was left as it is"`
+	Needs    []SiteNeed    `json:"needs,omitempty" doc:"What has to be imported or uploaded before the site can be applied"`
+}
+
+// SiteChange is what happens to one object.
+type SiteChange struct {
+	Kind     string            `json:"kind" enum:"policy,image,preset,profile,expectation,bmc_network,webhook,machine"`
+	Name     string            `json:"name,omitempty"`
+	Action   string            `json:"action" enum:"add,change,remove"`
+	Fields   []site.Difference `json:"fields,omitempty" doc:"Of an object that changes. Secrets, and texts that may hold them, are never shown"`
+	Cautions []string          `json:"cautions,omitempty" doc:"How it weakens a safeguard, or ends an approval"`
+}
+
+// SiteWarning is a doubt about a part of the site.
+type SiteWarning struct {
+	Path string `json:"path" doc:"Such as machines[3]"`
+	Text string `json:"text"`
+}
+
+// SiteNeed is an image or a profile's file that the cluster does not have.
+type SiteNeed struct {
+	Path    string        `json:"path" doc:"Such as images[0] or profiles[1].kernel"`
+	File    string        `json:"file,omitempty" doc:"The file to upload, as the site names it"`
+	Image   *ImageOrder   `json:"image,omitempty" doc:"For POST /images"`
+	Catalog *CatalogOrder `json:"catalog,omitempty" doc:"For POST /catalog/import"`
+}
+
+type applySiteIn struct {
+	DryRun  bool   `query:"dry_run" doc:"Only say what would change"`
+	Prune   bool   `query:"prune" doc:"Remove the objects that the site does not have, of the kinds that it mentions"`
+	RawBody []byte `contentType:"application/octet-stream"`
+}
+
+// Resolve lifts the time limits: thousands of machines take longer than other requests.
+func (*applySiteIn) Resolve(ctx huma.Context) []error { return (&slowRequest[nothing]{}).Resolve(ctx) }
+
+// maxSiteBody leaves room for aliases and referenced texts, which arrive written out.
+const maxSiteBody = 4 * site.MaxBytes
+
+func (s *Server) siteRoutes() {
+	route(s, http.MethodGet, "/site", 200, auth.Admin, "Export the site as YAML", s.exportSite)
+
+	turn := make(chan struct{}, 1) // two sites would undo each other
+	op := huma.Operation{
+		OperationID: "post-site-apply", Method: http.MethodPost, Path: "/api/v1/site/apply", Tags: []string{"site"},
+		Summary: "Make the cluster as a site says",
+		Description: "The body is the site as JSON, with a value in each reference that is at hand. All of it is checked first, " +
+			"and each mistake is an entry of errors. A dry run lists under needs what has to be imported beforehand.",
+		MaxBodyBytes: maxSiteBody, BodyReadTimeout: 2 * time.Minute,
+	}
+	describeNeed(&op, auth.Operator)
+	s.mux.Need(op.Method+" "+op.Path, auth.Operator)
+	huma.Register(s.api, op, func(ctx context.Context, in *applySiteIn) (*struct{ Body SiteReport }, error) {
+		select {
+		case turn <- struct{}{}:
+			defer func() { <-turn }()
+		case <-ctx.Done():
+			return nil, s.problem(ctx.Err())
+		}
+		report, err := s.applySite(ctx, in)
+		if err != nil {
+			return nil, s.problem(err)
+		}
+		return &struct{ Body SiteReport }{report}, nil
+	})
+}
+
+// applySite tries the whole site on a copy of the state, and then gives the cluster the very commands
+// that passed.
+func (s *Server) applySite(ctx context.Context, in *applySiteIn) (SiteReport, error) {
+	var want site.Site
+	body := json.NewDecoder(bytes.NewReader(in.RawBody))
+	body.DisallowUnknownFields()
+	if err := body.Decode(&want); err != nil {
+		return SiteReport{}, NewProblem(http.StatusBadRequest, "the body is not a site as JSON: "+clip(err.Error()))
+	}
+	if err := s.checkLevel("apply a site"); err != nil {
+		return SiteReport{}, err
+	}
+	plan := s.newSitePlan(ctx, &want, in.Prune)
+	if err := plan.make(); err != nil {
+		return SiteReport{}, err
+	}
+	report := plan.report
+	report.DryRun = in.DryRun
+	if in.DryRun || len(report.Changes) == 0 {
+		return report, nil
+	}
+	if len(report.Needs) > 0 {
+		return SiteReport{}, NewProblem(http.StatusConflict, report.Needs[0].Path+" has to be imported first; a dry run lists all that is needed")
+	}
+	return report, s.commitSite(ctx, plan.trial)
+}
+
+func (s *Server) commitSite(ctx context.Context, tried *trial) error {
+	for i, command := range tried.commands {
+		answer, err := s.cfg.Cluster.Propose(ctx, command)
+		edited, _ := answer.([]fleet.EditResult)
+		for _, r := range edited {
+			if r.Refusal != nil { // somebody has changed the machine since the trial
+				err = r.Refusal
+			}
+		}
+		if err != nil {
+			p := s.problem(err)
+			p.Errors = nil // they are not about the site's paths
+			p.Detail = fmt.Sprintf("stopped at step %d of %d; the steps before it are done, and applying the site again does the rest: %s",
+				i+1, len(tried.commands), p.Detail)
+			return p
+		}
+	}
+	for _, digest := range tried.released {
+		if err := s.release(digest); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,277 @@
+package api
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/site"
+)
+
+// siteMachine leaves out what is not people's to say: an address from a node's configuration, and a BMC
+// account that the cluster has made.
+func siteMachine(m *fleet.Machine) *site.Machine {
+	if m == nil {
+		return nil
+	}
+	out := &site.Machine{Name: m.Name, MACs: cardFirst(m.IDs.MACs, m.AddressCard()), Serial: m.IDs.Serial, Gateway: m.Gateway, DNS: m.DNS,
+		DHCP: m.DHCP, Preset: m.Preset, Disk: m.Disk, Protected: m.Protected, OutOfService: m.OutOfService, Labels: m.Labels, BMC: m.BMC, Note: m.Note}
+	if !hasReservedAddress(m) {
+		out.Address = m.Address
+	}
+	if !hasMadeAccount(m) {
+		out.BMCUser, out.BMCPassword = m.BMCUser, secretFile(machineKind, m.Name+".bmc", string(m.Power.Password))
+	}
+	return out
+}
+
+func hasReservedAddress(m *fleet.Machine) bool {
+	for _, r := range m.Reserved {
+		if r.Address != "" && r.Address == m.IP() {
+			return true
+		}
+	}
+	return false
+}
+
+// hasMadeAccount reports whether the BMC is reached with a password that only the cluster knows.
+func hasMadeAccount(m *fleet.Machine) bool {
+	a := m.BMCAccount
+	return a != nil && a.Status == fleet.AccountCreated && a.User == m.BMCUser && m.Power.Password != ""
+}
+
+// putMachines prunes first, so that the names and addresses of those that go are free.
+func (p *sitePlan) putMachines() {
+	known := matchMachines(p.before, p.want.Machines)
+	p.pruneMachines(known)
+	var edits []fleet.MachineEdit
+	var rows []int
+	listedAs := map[*fleet.Machine]string{}
+	for i, want := range p.want.Machines {
+		old := known[i]
+		if first := listedAs[old]; old != nil && first != "" {
+			p.refuse(site.Item(machineKind.key, i)+".macs", "this is the same machine as %s; correct the MACs or the serial of one of the two", clip(first))
+			continue
+		}
+		listedAs[old] = want.Name
+		if old != nil && old.Protected && !want.Protected {
+			p.protect(i, old.ID, false)
+		}
+		if e, differs := p.machineEdit(site.Item(machineKind.key, i), want, old); differs {
+			edits, rows = append(edits, e), append(rows, i)
+		}
+	}
+	results, err := p.server.edit(p.ctx, edits, false)
+	if p.failed(machineKind.key, err) {
+		return
+	}
+	ids := make([]string, len(known))
+	for i, old := range known {
+		if old != nil {
+			ids[i] = old.ID
+		}
+	}
+	for i, r := range results {
+		path := site.Item(machineKind.key, rows[i])
+		if r.Refusal != nil {
+			p.failed(path, r.Refusal)
+			continue
+		}
+		ids[rows[i]] = r.After.ID
+		p.warn(path, r.Warnings...)
+	}
+	for i, id := range ids {
+		m := p.trial.state.Machine(id)
+		if m == nil {
+			continue // it was refused
+		}
+		if p.want.Machines[i].Protected && !m.Protected {
+			p.protect(i, id, true)
+		}
+		old, m := known[i], p.trial.state.Machine(id)
+		noteChange(p, machineKind, site.Item(machineKind.key, i), m.Name, siteMachine(old), siteMachine(m), p.machineCautions(old, m)...)
+	}
+}
+
+// matchMachines finds the cluster's machine for each of the site's, or nil. Hardware counts before names,
+// so that machines can be renamed.
+func matchMachines(st *fleet.State, listed []site.Machine) []*fleet.Machine {
+	known, taken := make([]*fleet.Machine, len(listed)), map[*fleet.Machine]bool{}
+	for i, want := range listed {
+		known[i] = machineWithIDs(st, want)
+		taken[known[i]] = true
+	}
+	for i, want := range listed {
+		named := st.MachinesByName(strings.TrimSpace(want.Name))
+		if known[i] != nil || len(named) != 1 || taken[named[0]] {
+			continue
+		}
+		// Other ids correct a machine that has never reported. For one that has, they mean other hardware.
+		m := named[0]
+		sameSerial := want.Serial != "" && strings.EqualFold(want.Serial, m.IDs.Serial)
+		if m.Expected() || sameSerial || len(want.MACs) == 0 && want.Serial == "" {
+			known[i] = m
+		}
+	}
+	return known
+}
+
+func machineWithIDs(st *fleet.State, want site.Machine) *fleet.Machine {
+	for _, text := range want.MACs {
+		mac, _ := wire.ParseMAC(text) // the edit refuses a wrong one
+		if m := st.MachineByMAC(mac); m != nil {
+			return m
+		}
+	}
+	same := st.MachinesBySerial(strings.TrimSpace(want.Serial))
+	if len(same) == 1 && (len(want.MACs) == 0 || len(same[0].IDs.MACs) == 0) {
+		return same[0]
+	}
+	return nil
+}
+
+func (p *sitePlan) protect(row int, id string, protected bool) {
+	path := site.Item(machineKind.key, row) + ".protected"
+	if !protected && !p.mayUse("POST /machines/{id}/unprotect") {
+		p.forbid(path, "lift the protection of machine "+p.before.Machine(id).Name)
+	}
+	p.failed(path, p.propose(fleet.ProtectMachine{MachineID: id, Protected: protected, By: who(p.ctx)}))
+}
+
+// machineEdit returns the edit that gives a machine, which may be new, exactly this record.
+func (p *sitePlan) machineEdit(path string, want site.Machine, known *fleet.Machine) (e fleet.MachineEdit, differs bool) {
+	old := cmp.Or(known, &fleet.Machine{})
+	record := MachineRecord{Name: want.Name, MACs: want.MACs, Serial: want.Serial, Note: &want.Note, OutOfService: &want.OutOfService,
+		Gateway: &want.Gateway, DNS: &want.DNS, Disk: &want.Disk, Preset: &want.Preset,
+		Labels: replacing(old.Labels, want.Labels), DHCP: replacing(old.DHCP, want.DHCP)}
+	if want.Address != "" || siteMachine(old).Address != "" {
+		record.Address = &want.Address
+	}
+	if want.Preset != "" && want.Preset != old.Preset && !p.hasPreset(want.Preset) {
+		p.refuse(path+".preset", "%s", noPreset(p.trial.state, want.Preset))
+	}
+	password := p.machineBMC(path, want, old, &record)
+	e, err := p.server.editOf(p.ctx, record)
+	if p.failed(path, err) {
+		return e, false
+	}
+	e.MachineID, e.BMCPassword, e.OnlyTheseIDs = old.ID, password, true
+	if known == nil || password != nil {
+		return e, true
+	}
+	want.Protected, want.BMCPassword = old.Protected, siteMachine(old).BMCPassword
+	return e, len(site.Compare(siteMachine(old), &want)) > 0
+}
+
+// hasPreset counts one of the site that was refused, whose mistake has been noted.
+func (p *sitePlan) hasPreset(name string) bool {
+	return p.trial.state.Preset(name) != nil || slices.ContainsFunc(p.want.Presets, func(one site.Preset) bool { return one.Name == name })
+}
+
+// replacing returns the changes that turn one map into another. An empty value removes a key.
+func replacing(was, want map[string]string) map[string]string {
+	changes := map[string]string{}
+	for key := range was {
+		changes[key] = ""
+	}
+	maps.Copy(changes, want)
+	maps.DeleteFunc(changes, func(key, value string) bool { return value == was[key] })
+	return changes
+}
+
+// machineBMC puts what changes about the BMC into the record, and returns the password if it has to be stored.
+func (p *sitePlan) machineBMC(path string, want site.Machine, old *fleet.Machine, record *MachineRecord) *fleet.Secret {
+	moves := strings.TrimSpace(want.BMC) != old.BMC
+	if hasMadeAccount(old) && want.BMCUser == "" && want.BMCPassword == nil {
+		if moves && p.isAdmin() {
+			p.refuse(path+".bmc", "only the cluster knows the password for the BMC of machine %s, and would lose it; "+
+				"write bmc: %s, or change it with lpmos machine bmc", old.Name, old.BMC)
+		}
+		return nil
+	}
+	if moves || want.BMCUser != old.BMCUser {
+		record.BMC, record.BMCUser = &want.BMC, &want.BMCUser
+	}
+	stored := old.Power.Password
+	if moves {
+		stored = "" // what was meant for one address never goes to another
+	}
+	if want.BMCPassword != nil && want.BMC == "" {
+		p.refuse(path+".bmc_password", "a BMC's password needs its address; give bmc too")
+		return nil
+	}
+	password := p.password(path+".bmc_password", want.BMCPassword, stored)
+	if password == stored {
+		return nil
+	}
+	return &password
+}
+
+// machineCautions says how a change lowers the guard of a machine, or what it does to an approval.
+func (p *sitePlan) machineCautions(old, m *fleet.Machine) (all []string) {
+	if old == nil {
+		old = &fleet.Machine{}
+	}
+	if old.Protected && !m.Protected {
+		all = append(all, "lifts the protection: the machine can be erased again")
+	}
+	if keys := adminsOptions(replacing(old.DHCP, m.DHCP)); keys != "" {
+		all = append(all, "changes DHCP options that can choose what it boots: "+keys)
+	}
+	if old.TaskID == "" {
+		return all
+	}
+	was, is := p.before.Task(old.TaskID), p.trial.state.Task(old.TaskID)
+	if was != nil && is != nil && was.Open() && was.Status != is.Status {
+		all = append(all, fmt.Sprintf("task %s goes from %s to %s", was.ID, was.Status, is.Status))
+	}
+	return all
+}
+
+func (p *sitePlan) pruneMachines(known []*fleet.Machine) {
+	listed := map[*fleet.Machine]bool{}
+	for _, m := range known {
+		listed[m] = true
+	}
+	others := slices.DeleteFunc(p.before.Machines(), func(m *fleet.Machine) bool { return listed[m] })
+	slices.SortStableFunc(others, func(a, b *fleet.Machine) int { return compareNames(a.Name, b.Name) })
+	names := make([]string, len(others))
+	for i, m := range others {
+		names[i] = m.Name
+	}
+	p.pruneKind(machineKind, p.want.Machines != nil, names, func(i int) error {
+		m := others[i]
+		if err := p.propose(fleet.DeleteMachine{MachineID: m.ID}); err != nil {
+			return err
+		}
+		// It would lose its address, and stop in the agent at its next network boot.
+		if m.Installed != nil {
+			return fieldProblem("", "it has an installed system; if it is really gone, run lpmos machine forget "+m.Name)
+		}
+		return nil
+	})
+}
+
+// checkPower refuses a site that would switch a machine in a roundabout way: a task that waits may start
+// its machine as soon as that has a working BMC, or is back in service.
+func (p *sitePlan) checkPower() {
+	paths := map[string]string{}
+	for i, want := range p.want.Machines {
+		paths[strings.TrimSpace(want.Name)] = site.Item(machineKind.key, i)
+	}
+	for _, m := range p.trial.state.Machines() {
+		old := cmp.Or(p.before.Machine(m.ID), &fleet.Machine{})
+		path := cmp.Or(paths[m.Name], bmcNetworkKind.key)
+		switch was, is := old.Power.Request, m.Power.Request; {
+		case is.Switches() && is != was:
+			p.refuse(path, "after this change, the install or boot that waits for machine %s would switch it, which applying a site never does; "+
+				"cancel that first, or make this change with its own command", m.Name)
+		case was.Switches() && m.BMC != old.BMC:
+			p.refuse(path+".bmc", "machine %s is being switched, and might stay off; change its BMC when that is done", m.Name)
+		}
+	}
+}

@@ -1,0 +1,262 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/auth"
+	"github.com/lpmos/lpmos/ui/site"
+)
+
+// sitePlan works out what applying a site does, by doing it on trial.
+type sitePlan struct {
+	ctx    context.Context
+	want   *site.Site
+	prune  bool
+	before *fleet.State
+
+	server *Server // on trial
+	trial  *trial
+	needs  map[string]auth.Need // by route
+
+	report      SiteReport
+	mistakes    []FieldError
+	forbidden   bool     // one of the mistakes is that the caller may not do something
+	keptSecrets []string // the references that were not at hand
+}
+
+// siteKind is a kind of object. Whoever may use its routes may change it through a site.
+type siteKind struct{ name, key, putRoute, deleteRoute string }
+
+var (
+	policyKind      = siteKind{"policy", "policy", "PUT /policy", ""}
+	imageKind       = siteKind{"image", "images", "POST /images", "DELETE /images/{name}"}
+	presetKind      = siteKind{"preset", "presets", "PUT /presets/{name}", "DELETE /presets/{name}"}
+	profileKind     = siteKind{"profile", "profiles", "POST /profiles", "DELETE /profiles/{name}"}
+	expectationKind = siteKind{"expectation", "expectations", "PUT /expectations/{name}", "DELETE /expectations/{name}"}
+	bmcNetworkKind  = siteKind{"bmc_network", "bmc_networks", "PUT /bmc-networks", "DELETE /bmc-networks"}
+	webhookKind     = siteKind{"webhook", "webhooks", "PUT /webhooks/{name}", "DELETE /webhooks/{name}"}
+	machineKind     = siteKind{"machine", "machines", "PUT /machines/{id}", "DELETE /machines/{id}"}
+)
+
+// The values of SiteChange.Action.
+const (
+	SiteAdd    = "add"
+	SiteEdit   = "change"
+	SiteRemove = "remove"
+)
+
+func (s *Server) newSitePlan(ctx context.Context, want *site.Site, prune bool) *sitePlan {
+	p := &sitePlan{ctx: ctx, want: want, prune: prune, needs: s.Routes(), report: SiteReport{Changes: []SiteChange{}}}
+	s.cfg.Cluster.View(func(st *fleet.State) { p.before = st.Clone() })
+	p.server, p.trial = s.onTrial(p.before)
+	return p
+}
+
+// make tries each kind after those that it can name. Webhooks come late, so that a new one is not sent
+// the whole site.
+func (p *sitePlan) make() error {
+	for _, twice := range p.want.DeclaredTwice() {
+		p.refuse(twice.Path, "%s is declared twice; it is also %s", twice.What, twice.FirstPath)
+	}
+	p.checkAdminsParts()
+	if len(p.mistakes) > 0 {
+		return p.refusal()
+	}
+	p.putImages()
+	p.putPresets()
+	p.putProfiles()
+	p.putBMCNetworks()
+	p.putMachines()
+	p.putExpectations()
+	p.putPolicy()
+	p.putWebhooks()
+
+	p.pruneExpectations()
+	p.pruneProfiles()
+	p.prunePresets()
+	p.pruneImages()
+	if p.isAdmin() {
+		p.pruneBMCNetworks()
+		p.pruneWebhooks()
+	}
+	p.checkPower()
+	if len(p.mistakes) > 0 {
+		return p.refusal()
+	}
+	if len(p.keptSecrets) > 0 {
+		p.note("secrets that are not at hand stay as they are: %s", someOf(p.keptSecrets))
+	}
+	p.report.Drifted = p.server.drifted(p.trial.state)
+	return nil
+}
+
+func (p *sitePlan) isAdmin() bool { return auth.Admin.Met(auth.CallerOf(p.ctx)) }
+
+// checkAdminsParts refuses what only admins may see, even if it is unchanged: a dry run would tell
+// whether a password was guessed.
+func (p *sitePlan) checkAdminsParts() {
+	if p.isAdmin() {
+		return
+	}
+	if len(p.want.BMCNetworks) > 0 || p.want.BMCNetworks != nil && p.prune {
+		p.forbid(bmcNetworkKind.key, "apply BMC networks")
+	}
+	if len(p.want.Webhooks) > 0 || p.want.Webhooks != nil && p.prune {
+		p.forbid(webhookKind.key, "apply webhooks")
+	}
+	for i, m := range p.want.Machines {
+		if m.BMC != "" || m.BMCUser != "" || m.BMCPassword != nil {
+			p.forbid(site.Item(machineKind.key, i)+".bmc", "apply a machine's BMC")
+		}
+	}
+}
+
+func (p *sitePlan) refuse(path, format string, args ...any) {
+	if len(p.mistakes) < site.MaxMistakes {
+		p.mistakes = append(p.mistakes, FieldError{Location: "body." + path, Message: fmt.Sprintf(format, args...)})
+	}
+}
+
+func (p *sitePlan) forbid(path, what string) {
+	p.forbidden = true
+	p.refuse(path, "only an admin can %s", what)
+}
+
+// failed notes a refusal of a handler or a rule at the field that it names, and reports whether there is one.
+func (p *sitePlan) failed(path string, err error) bool {
+	if err == nil {
+		return false
+	}
+	problem := p.server.problem(err)
+	if len(problem.Errors) > 0 {
+		path += strings.TrimPrefix(problem.Errors[0].Location, "body")
+	}
+	p.forbidden = p.forbidden || problem.Status == http.StatusForbidden
+	p.refuse(path, "%s", problem.Detail)
+	return true
+}
+
+func (p *sitePlan) propose(body fleet.Body) error {
+	_, err := p.trial.Propose(p.ctx, body)
+	return err
+}
+
+func (p *sitePlan) refusal() *Problem {
+	status, first := http.StatusBadRequest, p.mistakes[0]
+	if p.forbidden {
+		status = http.StatusForbidden
+	}
+	problem := NewProblem(status, "the site was not applied: "+strings.TrimPrefix(first.Location, "body.")+": "+first.Message)
+	problem.Errors = p.mistakes
+	return problem
+}
+
+func (p *sitePlan) warn(path string, texts ...string) {
+	for _, text := range texts {
+		p.report.Warnings = append(p.report.Warnings, SiteWarning{path, text})
+	}
+}
+
+func (p *sitePlan) note(format string, args ...any) {
+	p.report.Notes = append(p.report.Notes, fmt.Sprintf(format, args...))
+}
+
+// noteChange reports how an object has changed, if it has. was is nil for a new one.
+func noteChange[T any](p *sitePlan, kind siteKind, path, name string, was, is *T, cautions ...string) {
+	change := SiteChange{Kind: kind.name, Name: name, Action: SiteAdd, Cautions: cautions}
+	if was != nil {
+		change.Action, change.Fields = SiteEdit, site.Compare(was, is)
+		if len(change.Fields) == 0 {
+			return
+		}
+	}
+	p.add(change, path, kind.putRoute)
+}
+
+func (p *sitePlan) add(change SiteChange, path, route string) {
+	if !p.mayUse(route) {
+		p.forbid(path, strings.TrimSpace(change.Action+" "+change.Kind+" "+change.Name))
+	}
+	p.report.Changes = append(p.report.Changes, change)
+}
+
+func (p *sitePlan) mayUse(route string) bool {
+	need, exists := p.needs[strings.Replace(route, " ", " /api/v1", 1)]
+	return exists && need.Met(auth.CallerOf(p.ctx))
+}
+
+// pruneKind removes the objects that only the cluster has, or says why they stay. A kind that the site
+// does not mention is never pruned: the site may be only a part of the whole.
+func (p *sitePlan) pruneKind(kind siteKind, mentioned bool, others []string, remove func(i int) error) {
+	switch {
+	case len(others) == 0:
+	case mentioned && p.prune:
+		for i, name := range others {
+			if err := remove(i); err != nil {
+				p.refuse(kind.key, "%s %s is not in the site, but cannot be pruned: %s", kind.name, name, p.server.problem(err).Detail)
+				continue
+			}
+			p.add(SiteChange{Kind: kind.name, Name: name, Action: SiteRemove}, kind.key, kind.deleteRoute)
+		}
+	case mentioned:
+		p.note("%s that are not in the site stay without --prune: %s", kind.key, someOf(others))
+	case p.prune:
+		p.note("%s are not pruned, because the site has no key %[1]s: %s", kind.key, someOf(others))
+	}
+}
+
+// unlisted returns the names of the cluster's objects that the site does not have.
+func unlisted[Stored, Listed any](stored []Stored, storedName func(Stored) string, listed []Listed, listedName func(Listed) string) (names []string) {
+	for _, one := range stored {
+		name := storedName(one)
+		if !slices.ContainsFunc(listed, func(l Listed) bool { return listedName(l) == name }) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+func someOf(names []string) string {
+	const most = 5
+	if len(names) <= most {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+}
+
+// secret returns the value of a reference, or else the one that the cluster has, which may be empty.
+func (p *sitePlan) secret(path string, r *site.Reference, stored string) string {
+	switch {
+	case r.Value != "":
+		return r.Value
+	case stored == "":
+		p.refuse(path, "%s is missing or empty, and the cluster does not have this secret; provide it", clip(r.String()))
+	default:
+		p.keptSecrets = append(p.keptSecrets, clip(r.File+r.Env))
+	}
+	return stored
+}
+
+// password returns what to store for a BMC's password: the stored bytes unless it has changed.
+func (p *sitePlan) password(path string, r *site.Reference, stored fleet.Secret) fleet.Secret {
+	const maxPassword = 256
+	bmcs := p.server.cfg.BMCs
+	switch {
+	case r == nil:
+		return ""
+	case r.Value == "":
+		return fleet.Secret(p.secret(path, r, string(stored)))
+	case len(r.Value) > maxPassword || strings.ContainsAny(r.Value, "\r\n"):
+		p.refuse(path, "%s has to hold only the password: one line of at most %d bytes", clip(r.String()), maxPassword)
+	case bmcs == nil:
+		p.refuse(path, "this node controls no BMCs")
+	case !bmcs.Matches(stored, r.Value):
+		return bmcs.Seal(r.Value)
+	}
+	return stored
+}

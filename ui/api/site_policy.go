@@ -1,0 +1,89 @@
+package api
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/site"
+)
+
+// sitePolicy has every value, defaults too.
+func sitePolicy(st *fleet.State) *site.Policy {
+	p, power := st.Policy(), st.PowerPolicy()
+	return &site.Policy{SecondApprover: p.SecondApprover, ApprovalCap: new(p.ApprovalCap), ConfirmShutdowns: confirmShutdownsOf(p),
+		ApprovalWindowMinutes: new(int(p.ApprovalWindow / time.Minute)), ApprovalLifeMinutes: new(int(p.ApprovalLife / time.Minute)),
+		PowerGapSeconds: new(int(power.Gap / time.Second)), SoftOffSeconds: new(int(power.SoftOff / time.Second))}
+}
+
+func policyNumbers(p *site.Policy) []**int {
+	return []**int{&p.ApprovalCap, &p.ApprovalWindowMinutes, &p.ApprovalLifeMinutes, &p.PowerGapSeconds, &p.SoftOffSeconds}
+}
+
+func withoutDefaults(p *site.Policy) *site.Policy {
+	defaults := sitePolicy(fleet.NewState())
+	for i, number := range policyNumbers(p) {
+		if **number == **policyNumbers(defaults)[i] {
+			*number = nil
+		}
+	}
+	if p.SecondApprover == defaults.SecondApprover {
+		p.SecondApprover = ""
+	}
+	if p.ConfirmShutdowns == defaults.ConfirmShutdowns {
+		p.ConfirmShutdowns = ""
+	}
+	return p
+}
+
+func withDefaults(p site.Policy) *site.Policy {
+	defaults := sitePolicy(fleet.NewState())
+	for i, number := range policyNumbers(&p) {
+		*number = cmp.Or(*number, *policyNumbers(defaults)[i])
+	}
+	p.SecondApprover = cmp.Or(p.SecondApprover, defaults.SecondApprover)
+	p.ConfirmShutdowns = cmp.Or(p.ConfirmShutdowns, defaults.ConfirmShutdowns)
+	return &p
+}
+
+func (p *sitePlan) putPolicy() {
+	was := sitePolicy(p.before)
+	if p.want.Policy == nil {
+		return
+	}
+	want := withDefaults(*p.want.Policy)
+	if len(site.Compare(was, want)) == 0 {
+		return
+	}
+	// To the handler, 0 means that the value stays.
+	life := cmp.Or(*want.ApprovalLifeMinutes, -1)
+	_, err := p.server.putPolicy(p.ctx, &policyIn{IfChangedAt: p.before.Policy().ChangedAt.Format(time.RFC3339Nano), Body: PolicyRequest{
+		ApprovalCap: *want.ApprovalCap, ApprovalWindowMinutes: *want.ApprovalWindowMinutes, SecondApprover: want.SecondApprover,
+		ApprovalLifeMinutes: life, PowerGapSeconds: want.PowerGapSeconds, SoftOffSeconds: want.SoftOffSeconds, ConfirmShutdowns: want.ConfirmShutdowns}})
+	if refusal, is := err.(*fleet.Error); is && (refusal.Field == "approval_window" || refusal.Field == "approval_life") {
+		refusal.Field += "_minutes"
+	}
+	if !p.failed(policyKind.key, err) {
+		is := sitePolicy(p.trial.state)
+		noteChange(p, policyKind, policyKind.key, "", was, is, weakenings(was, is)...)
+	}
+}
+
+// weakenings says what one person can do under a new policy, and could not before.
+func weakenings(was, is *site.Policy) (all []string) {
+	strictness := []string{fleet.SecondNever, fleet.SecondOverCap, fleet.SecondAlways}
+	if slices.Index(strictness, is.SecondApprover) < slices.Index(strictness, was.SecondApprover) {
+		all = append(all, "weakens the policy: fewer erases need a second person")
+	}
+	if *is.ApprovalCap > *was.ApprovalCap || *is.ApprovalWindowMinutes < *was.ApprovalWindowMinutes {
+		all = append(all, "weakens the policy: one person can approve more erases in the same time")
+	}
+	if *is.ApprovalLifeMinutes > *was.ApprovalLifeMinutes {
+		all = append(all, "weakens the policy: approvals last longer")
+	}
+	if was.ConfirmShutdowns == ConfirmAlways && is.ConfirmShutdowns != ConfirmAlways {
+		all = append(all, "weakens the policy: programs no longer count the machines that they shut down")
+	}
+	return all
+}

@@ -1,0 +1,77 @@
+package api
+
+import (
+	"cmp"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/site"
+)
+
+func sitePreset(p *fleet.Preset) *site.Preset {
+	if p == nil {
+		return nil
+	}
+	return &site.Preset{Name: p.Name, Default: p.Default, Settings: p.Settings}
+}
+
+func (p *sitePlan) putPresets() {
+	defaultName := ""
+	for i, want := range p.want.Presets {
+		path := site.Item(presetKind.key, i)
+		if want.Default && defaultName != "" {
+			p.refuse(path+".default", "preset %s is the default already; only one can be", clip(defaultName))
+		}
+		if want.Default {
+			defaultName = want.Name
+		}
+		p.putPreset(path, want)
+	}
+	// Warnings depend on the default preset's keys, so they come last.
+	for i, want := range p.want.Presets {
+		path, was, is := site.Item(presetKind.key, i), sitePreset(p.before.Preset(want.Name)), sitePreset(p.trial.state.Preset(want.Name))
+		if is == nil || was != nil && len(site.Compare(was, is)) == 0 {
+			continue
+		}
+		if !p.isPretended(is.Image) {
+			warnings, err := p.server.presetWarnings(is.Settings)
+			p.failed(path, err)
+			p.warn(path, warnings...)
+		}
+		noteChange(p, presetKind, path, want.Name, was, is)
+	}
+}
+
+func (p *sitePlan) putPreset(path string, want site.Preset) {
+	old := p.trial.state.Preset(want.Name)
+	if from := want.UserDataFrom; from != nil {
+		if want.UserData != "" {
+			p.refuse(path+".user_data_from", "give either user_data or user_data_from")
+		}
+		want.UserData, want.UserDataFrom = p.secret(path+".user_data_from", from, cmp.Or(old, &fleet.Preset{}).UserData), nil
+	}
+	if old != nil && len(site.Compare(sitePreset(old), &want)) == 0 {
+		return
+	}
+	set, err := p.server.checkSettings(want.Settings)
+	if !p.failed(path, err) {
+		p.failed(path, p.propose(fleet.PutPreset{Preset: fleet.Preset{Name: want.Name, Default: want.Default, Settings: set}, DefaultAsGiven: true}))
+	}
+	if want.Image != "" {
+		_, err = p.server.imageNamed(want.Image)
+		p.failed(path, err)
+	}
+}
+
+func (p *sitePlan) prunePresets() {
+	others := unlisted(p.before.Presets(), func(one *fleet.Preset) string { return one.Name }, p.want.Presets, func(one site.Preset) string { return one.Name })
+	users := map[string][]string{}
+	for _, m := range p.trial.state.Machines() {
+		users[m.Preset] = append(users[m.Preset], m.Name)
+	}
+	p.pruneKind(presetKind, p.want.Presets != nil, others, func(i int) error {
+		if machines := users[others[i]]; len(machines) > 0 {
+			return fieldProblem("", "it is the preset of "+someOf(machines))
+		}
+		return p.propose(fleet.DeletePreset{Name: others[i]})
+	})
+}

@@ -1,0 +1,133 @@
+package api
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/site"
+)
+
+// siteProfile names each file as lpmos export --dir writes it.
+func siteProfile(p *fleet.Profile) *site.Profile {
+	if p == nil {
+		return nil
+	}
+	file := func(f *fleet.ProfileFile) *site.File {
+		if f == nil {
+			return nil
+		}
+		return &site.File{File: path.Join(site.FilesFolder, profileKind.key, p.Name, f.Name), Digest: f.Digest}
+	}
+	out := &site.Profile{Name: p.Name, Kind: string(p.Kind), Text: p.Text, Args: p.Args, Script: p.Script,
+		Kernel: file(p.Kernel), BIOS: file(p.BIOS), UEFI: file(p.UEFI)}
+	if !p.Erases {
+		out.Erases = new(false)
+	}
+	for _, f := range p.Initrds {
+		out.Initrds = append(out.Initrds, *file(&f))
+	}
+	for _, f := range p.Files {
+		out.Files = append(out.Files, *file(&f))
+	}
+	for _, a := range p.Answers {
+		out.Answers = append(out.Answers, site.Answer{Name: a.Name, Text: a.Text})
+	}
+	return out
+}
+
+func (p *sitePlan) putProfiles() {
+	sizes := map[string]uint64{} // of the files that the cluster has, by digest
+	for _, profile := range p.before.MadeProfiles() {
+		for _, f := range profile.AllFiles() {
+			sizes[f.Digest] = f.SizeBytes
+		}
+	}
+	for i := range p.want.Profiles {
+		path, want := site.Item(profileKind.key, i), &p.want.Profiles[i]
+		mistakes := len(p.mistakes)
+		for _, f := range want.AllFiles() {
+			p.findFile(path+"."+f.Path, f.File, sizes)
+		}
+		profile := p.profileOf(path, want)
+		if len(p.mistakes) == mistakes {
+			p.putProfile(path, profile)
+		}
+	}
+}
+
+// findFile gives a file its size if the cluster has it, and otherwise asks for it.
+func (p *sitePlan) findFile(path string, f *site.File, sizes map[string]uint64) {
+	f.Digest = strings.ToLower(f.Digest)
+	switch {
+	case sizes[f.Digest] > 0:
+		f.SizeBytes = cmp.Or(f.SizeBytes, sizes[f.Digest])
+	case f.SizeBytes == 0:
+		p.refuse(path, "there is no file %.200q, and the cluster does not have it either; lpmos export --dir copies it from a cluster that does", f.File)
+	case !f.Uploaded:
+		p.trial.awaited[f.Digest] = true
+		p.report.Needs = append(p.report.Needs, SiteNeed{Path: path, File: f.File})
+	}
+}
+
+func (p *sitePlan) profileOf(path string, want *site.Profile) fleet.Profile {
+	file := func(f *site.File) *fleet.ProfileFile {
+		if f == nil {
+			return nil
+		}
+		return &fleet.ProfileFile{Name: f.StoredName(), Digest: f.Digest, SizeBytes: f.SizeBytes}
+	}
+	out := fleet.Profile{Name: want.Name, Kind: fleet.ProfileKind(want.Kind), Text: want.Text, Args: want.Args, Script: CleanScript(want.Script),
+		Kernel: file(want.Kernel), BIOS: file(want.BIOS), UEFI: file(want.UEFI), Erases: want.Erases == nil || *want.Erases}
+	for _, f := range want.Initrds {
+		out.Initrds = append(out.Initrds, *file(&f))
+	}
+	for _, f := range want.Files {
+		out.Files = append(out.Files, *file(&f))
+	}
+	stored := cmp.Or(p.before.Profile(want.Name), &fleet.Profile{}).Answers
+	for i, a := range want.Answers {
+		if a.TextFrom != nil {
+			at := path + "." + site.Item("answers", i) + ".text_from"
+			if a.Text != "" {
+				p.refuse(at, "give either text or text_from")
+			}
+			storedText := ""
+			if j := slices.IndexFunc(stored, func(old fleet.AnswerFile) bool { return old.Name == a.Name }); j >= 0 {
+				storedText = stored[j].Text
+			}
+			a.Text = p.secret(at, a.TextFrom, storedText)
+		}
+		out.Answers = append(out.Answers, fleet.AnswerFile{Name: a.Name, Text: a.Text})
+	}
+	return out
+}
+
+func (p *sitePlan) putProfile(path string, want fleet.Profile) {
+	old := p.before.Profile(want.Name)
+	was, is := siteProfile(old), siteProfile(&want)
+	if old != nil && len(site.Compare(was, is)) == 0 {
+		return
+	}
+	_, err := p.server.putProfile(p.ctx, &struct{ Body ProfileRequest }{ProfileRequest{Name: want.Name, Kind: want.Kind, Text: want.Text,
+		Kernel: want.Kernel, Initrds: want.Initrds, Args: want.Args, Script: want.Script, BIOS: want.BIOS, UEFI: want.UEFI,
+		Files: want.Files, Answers: want.Answers, Erases: &want.Erases}})
+	if p.failed(path, err) {
+		return
+	}
+	var cautions []string
+	if old != nil && old.Erases && !want.Erases {
+		cautions = append(cautions, "booting it no longer needs an approval")
+	}
+	noteChange(p, profileKind, path, want.Name, was, is, cautions...)
+}
+
+func (p *sitePlan) pruneProfiles() {
+	others := unlisted(p.before.MadeProfiles(), func(one *fleet.Profile) string { return one.Name }, p.want.Profiles, func(one site.Profile) string { return one.Name })
+	p.pruneKind(profileKind, p.want.Profiles != nil, others, func(i int) error {
+		_, err := p.server.deleteProfile(p.ctx, &profileName{others[i]})
+		return err
+	})
+}

@@ -1,0 +1,58 @@
+package api
+
+import (
+	"context"
+	"time"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// trial stands in for the cluster, so that the real handlers and rules can judge a site without
+// changing anything. It notes what they would have done.
+type trial struct {
+	Cluster
+	state *fleet.State
+	now   time.Time
+
+	commands []fleet.Body
+	released []string        // the digests that nothing refers to any more
+	awaited  map[string]bool // the digests of files that have yet to be uploaded
+}
+
+// onTrial returns a server that works on a copy of a state.
+func (s *Server) onTrial(st *fleet.State) (*Server, *trial) {
+	t := &trial{Cluster: s.cfg.Cluster, state: st.Clone(), now: s.cfg.Now(), awaited: map[string]bool{}}
+	cfg := s.cfg
+	cfg.Cluster, cfg.Images = t, trialImages{s.cfg.Images, t}
+	return &Server{cfg: cfg, log: s.log, started: s.started, mux: s.mux, auth: s.auth}, t
+}
+
+func (t *trial) View(f func(*fleet.State)) { f(t.state) }
+
+func (t *trial) Propose(ctx context.Context, body fleet.Body) (any, error) {
+	command := fleet.Command{At: t.now, Body: body}.AskedBy(fleet.OriginOf(ctx))
+	result, _, err := t.state.Apply(t.state.Index()+1, command)
+	if err == nil {
+		t.commands = append(t.commands, body)
+	}
+	return result, err
+}
+
+// trialImages deletes nothing.
+type trialImages struct {
+	Images
+	trial *trial
+}
+
+func (i trialImages) Delete(digest string) error {
+	i.trial.released = append(i.trial.released, digest)
+	return nil
+}
+
+// SignedBy takes a file that is not here yet for signed. It is judged again once it is uploaded.
+func (i trialImages) SignedBy(ctx context.Context, digest string, size uint64, arch string) []string {
+	if i.trial.awaited[digest] {
+		return []string{"not known yet"}
+	}
+	return i.Images.SignedBy(ctx, digest, size, arch)
+}

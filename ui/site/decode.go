@@ -1,0 +1,280 @@
+package site
+
+import (
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+
+	"github.com/lpmos/lpmos/ui/textfile"
+)
+
+// ownKeys begins the keys at the top of a file that are ignored, so that anchors have a place.
+const ownKeys = "x-"
+
+// decoder fills a site from the nodes of one file. A text is taken as it is written, whatever YAML
+// would make of it, so 1.10 and no stay what they are. Its messages quote no values, which may be secret.
+type decoder struct {
+	*Source
+	file string
+}
+
+// entry is a key of a mapping with its value.
+type entry struct{ key, value *yaml.Node }
+
+func (d decoder) at(n *yaml.Node) Place { return Place{d.file, n.Line, n.Column} }
+
+// site adds what a document declares.
+func (d decoder) site(root *yaml.Node) {
+	if isNull(root) {
+		return
+	}
+	site := reflect.ValueOf(&d.Site).Elem()
+	if root.Kind != yaml.MappingNode {
+		d.refuse(d.at(root), "a site begins with keys such as machines: or presets:; lpmos machine import reads lists of hosts")
+		return
+	}
+	for _, e := range d.entries(root, 0) {
+		if strings.HasPrefix(e.key.Value, ownKeys) {
+			continue
+		}
+		k, known := d.keyOf(e, site.Type())
+		if !known {
+			continue
+		}
+		to := k.in(site)
+		switch {
+		case to.Kind() == reflect.Slice && to.IsNil():
+			to.Set(reflect.MakeSlice(to.Type(), 0, 0))
+		case to.Kind() == reflect.Pointer && to.IsNil():
+			to.Set(reflect.New(to.Type().Elem()))
+		case to.Kind() == reflect.Pointer:
+			d.refuse(d.at(e.key), "the %s is declared twice; it is also at %s", k.name, d.PlaceOf(k.name))
+			continue
+		}
+		d.value(e.value, to, k, k.name)
+		d.places[k.name] = d.at(e.key)
+	}
+}
+
+// value reads the value of a key, or an item of it.
+func (d decoder) value(n *yaml.Node, to reflect.Value, k key, path string) {
+	d.places[path] = d.at(n)
+	n = d.follow(n)
+	if n == nil || isNull(n) {
+		return
+	}
+	if strings.HasPrefix(n.Tag, "!") && !strings.HasPrefix(n.Tag, "!!") || n.Tag == "!!binary" {
+		d.refuse(d.at(n), "%s has a tag, which is not supported; put a text that begins with ! between quotes", k.name)
+		return
+	}
+	if to.Kind() == reflect.Pointer {
+		to.Set(reflect.New(to.Type().Elem()))
+		to = to.Elem()
+	}
+	if reference, is := to.Addr().Interface().(*Reference); is {
+		d.reference(n, reference, k, path)
+		return
+	}
+	switch to.Kind() {
+	case reflect.Struct:
+		d.object(n, to, k, path)
+	case reflect.Slice:
+		d.list(n, to, k, path)
+	case reflect.Map:
+		d.pairs(n, to, k, path)
+	default:
+		d.scalar(n, to, k)
+	}
+}
+
+// follow resolves an alias and counts the value. It returns nil once there have been too many.
+func (d decoder) follow(n *yaml.Node) *yaml.Node {
+	if d.isExhausted() {
+		return nil
+	}
+	at := d.at(n)
+	if n.Kind == yaml.AliasNode {
+		n = n.Alias
+	}
+	d.values++
+	d.textBytes += len(n.Value)
+	if d.isExhausted() {
+		d.refuse(at, "the site is too large: with its aliases written out, it may have %d keys and values and %d MiB of text", maxValues, maxTextBytes>>20)
+		return nil
+	}
+	return n
+}
+
+func (d decoder) isExhausted() bool {
+	return d.values > maxValues || d.textBytes > maxTextBytes || len(d.mistakes) >= MaxMistakes
+}
+
+func isNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.ShortTag() == "!!null" }
+
+// entries returns those of a mapping, followed by those that it merges and does not have itself.
+func (d decoder) entries(n *yaml.Node, depth int) (all []entry) {
+	var merged []entry
+	seen := map[string]*yaml.Node{}
+	for pair := range slices.Chunk(n.Content, 2) {
+		name := d.follow(pair[0])
+		switch {
+		case name == nil:
+			return nil
+		case name.Kind != yaml.ScalarNode:
+			d.refuse(d.at(name), "a key has to be a word; put a text that begins with { between quotes")
+		case name.ShortTag() == "!!merge":
+			merged = append(merged, d.merged(pair[1], depth+1)...)
+		case seen[name.Value] != nil:
+			d.refuse(d.at(pair[0]), "the key %.40q is given twice; it is also at %s", name.Value, d.at(seen[name.Value]))
+		default:
+			seen[name.Value] = name
+			all = append(all, entry{name, pair[1]})
+		}
+	}
+	for _, e := range merged {
+		if seen[e.key.Value] == nil {
+			seen[e.key.Value] = e.key
+			all = append(all, e)
+		}
+	}
+	return all
+}
+
+// merged returns the entries that the value of << brings.
+func (d decoder) merged(value *yaml.Node, depth int) (all []entry) {
+	const maxDepth = 16
+	n := d.follow(value)
+	switch {
+	case n == nil:
+	case depth > maxDepth:
+		d.refuse(d.at(value), "merges are nested more than %d deep, or one merges itself", maxDepth)
+	case n.Kind == yaml.MappingNode:
+		return d.entries(n, depth)
+	case n.Kind == yaml.SequenceNode:
+		for _, item := range n.Content {
+			all = append(all, d.merged(item, depth+1)...)
+		}
+	default:
+		d.refuse(d.at(value), "<< takes an alias of keys and values, such as *rack7")
+	}
+	return all
+}
+
+// keyOf finds an entry's key among those of a type, or refuses it.
+func (d decoder) keyOf(e entry, t reflect.Type) (key, bool) {
+	keys, word := keysOf(t), e.key.Value
+	if i := slices.IndexFunc(keys, func(k key) bool { return k.name == word }); i >= 0 {
+		return keys[i], true
+	}
+	const longest = 40
+	odd := strings.IndexFunc(word, func(r rune) bool { return textfile.Lookalike(r) != "" })
+	switch {
+	case odd >= 0:
+		d.refuse(d.at(e.key), "this key has %s; type the line again", textfile.Lookalike([]rune(word[odd:])[0]))
+	case t == reflect.TypeFor[Reference](): // it may be the secret itself
+		d.refuse(d.at(e.key), "unknown key; write {file: PATH} or {env: VARIABLE}")
+	default:
+		d.refuse(d.at(e.key), "unknown key %.*q; %s", longest, word, unknownKey(word[:min(len(word), longest)], keys))
+	}
+	return key{}, false
+}
+
+func (d decoder) object(n *yaml.Node, to reflect.Value, k key, path string) {
+	if n.Kind != yaml.MappingNode {
+		d.refuse(d.at(n), "%s takes keys and values here, such as %s: …", k.name, keysOf(to.Type())[0].name)
+		return
+	}
+	before := len(d.mistakes)
+	for _, e := range d.entries(n, 0) {
+		if inner, known := d.keyOf(e, to.Type()); known {
+			d.value(e.value, inner.in(to), inner, path+"."+inner.name)
+		}
+	}
+	if len(d.mistakes) > before || d.isExhausted() {
+		return // a misspelled key is not missing, too
+	}
+	for _, inner := range keysOf(to.Type()) {
+		if inner.required && inner.in(to).IsZero() {
+			d.refuse(d.at(n), "this entry of %s needs the key %s", k.name, inner.name)
+		}
+	}
+}
+
+func (d decoder) reference(n *yaml.Node, to *Reference, k key, path string) {
+	switch {
+	case n.Kind == yaml.ScalarNode && k.plain && n.Value != "":
+		to.Value = n.Value
+	case n.Kind != yaml.MappingNode:
+		d.refuse(d.at(n), "%s does not belong in the site itself; write {file: PATH} or {env: VARIABLE}", k.name)
+	default:
+		before := len(d.mistakes)
+		d.object(n, reflect.ValueOf(to).Elem(), k, path)
+		if len(d.mistakes) == before && (to.File == "") == (to.Env == "") {
+			d.refuse(d.at(n), "%s needs either file or env", k.name)
+		}
+	}
+}
+
+// list appends, because several files may have objects of one kind.
+func (d decoder) list(n *yaml.Node, to reflect.Value, k key, path string) {
+	if n.Kind != yaml.SequenceNode {
+		d.refuse(d.at(n), "%s takes a list: begin each item with a dash on a line of its own, or write [one, two]", k.name)
+		return
+	}
+	for _, item := range n.Content {
+		if d.isExhausted() {
+			return
+		}
+		if isNull(item) || item.Kind == yaml.AliasNode && isNull(item.Alias) {
+			d.refuse(d.at(item), "this item of %s is empty", k.name)
+			continue
+		}
+		index := to.Len()
+		to.Grow(1)
+		to.SetLen(index + 1)
+		d.value(item, to.Index(index), k, Item(path, index))
+	}
+}
+
+func (d decoder) pairs(n *yaml.Node, to reflect.Value, k key, path string) {
+	if n.Kind != yaml.MappingNode {
+		d.refuse(d.at(n), "%s takes keys and values, such as {name: value}", k.name)
+		return
+	}
+	pairs := map[string]string{}
+	for _, e := range d.entries(n, 0) {
+		var text string
+		d.value(e.value, reflect.ValueOf(&text).Elem(), key{name: "an entry of " + k.name}, path+"."+e.key.Value)
+		pairs[e.key.Value] = text
+	}
+	to.Set(reflect.ValueOf(pairs))
+}
+
+func (d decoder) scalar(n *yaml.Node, to reflect.Value, k key) {
+	if n.Kind != yaml.ScalarNode {
+		d.refuse(d.at(n), "%s takes one value; put a text with : or { between quotes, and one of several lines below a |", k.name)
+		return
+	}
+	switch to.Kind() {
+	case reflect.Bool:
+		word := strings.ToLower(n.Value)
+		to.SetBool(slices.Contains([]string{"true", "yes", "on"}, word))
+		if !to.Bool() && !slices.Contains([]string{"false", "no", "off"}, word) {
+			d.refuse(d.at(n), "%s has to be true or false", k.name)
+		}
+	case reflect.Int:
+		number, err := strconv.ParseInt(n.Value, 10, 32)
+		if err != nil || strconv.FormatInt(number, 10) != n.Value { // readers disagree about 010
+			d.refuse(d.at(n), "%s has to be a whole number of at most nine digits, without leading zeros", k.name)
+		}
+		to.SetInt(number)
+	default:
+		if choices := k.choices(); choices != nil && !slices.Contains(choices, n.Value) {
+			d.refuse(d.at(n), "%s has to be one of %s", k.name, strings.Join(choices, ", "))
+		}
+		to.SetString(n.Value)
+	}
+}

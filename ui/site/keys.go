@@ -1,0 +1,93 @@
+package site
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// key is a field as the file has it. Reading, writing, comparing and the schema all follow the keys.
+type key struct {
+	name            string
+	field           reflect.StructField
+	required, plain bool
+}
+
+// notInPresets are the settings that only a task can have.
+var notInPresets = []string{"erase", "erase_disks"}
+
+// keysByType holds the keys of every struct in a site, in order.
+var keysByType = sync.OnceValue(func() map[reflect.Type][]key {
+	all := map[reflect.Type][]key{}
+	collectKeys(reflect.TypeFor[Site](), all)
+	return all
+})
+
+func keysOf(t reflect.Type) []key { return keysByType()[t] }
+
+func collectKeys(t reflect.Type, all map[reflect.Type][]key) {
+	if t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
+		collectKeys(t.Elem(), all)
+		return
+	}
+	if t.Kind() != reflect.Struct || all[t] != nil {
+		return
+	}
+	for _, f := range reflect.VisibleFields(t) {
+		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		marks := strings.Split(f.Tag.Get("site"), ",")
+		if name == "" || slices.Contains(marks, "wire") || slices.Contains(notInPresets, name) {
+			continue
+		}
+		all[t] = append(all[t], key{name, f, slices.Contains(marks, "required"), slices.Contains(marks, "plain")})
+		collectKeys(f.Type, all)
+	}
+}
+
+func (k key) in(object reflect.Value) reflect.Value { return object.FieldByIndex(k.field.Index) }
+
+// choices are the values that the key can have, or nil if it can have any.
+func (k key) choices() []string {
+	if list := k.field.Tag.Get("enum"); list != "" {
+		return strings.Split(list, ",")
+	}
+	return nil
+}
+
+// unknownKey explains a key that is none of these.
+func unknownKey(word string, keys []key) string {
+	var names []string
+	nearest, least := "", len(word)/3+2
+	for _, k := range keys {
+		names = append(names, k.name)
+		if d := distance(strings.ToLower(word), k.name); d < least {
+			nearest, least = k.name, d
+		}
+	}
+	if nearest != "" {
+		return "did you mean " + nearest + "?"
+	}
+	return "the keys here are " + strings.Join(names, ", ")
+}
+
+// distance is the number of letters that have to be added, removed or replaced.
+func distance(a, b string) int {
+	row := make([]int, len(b)+1)
+	for j := range row {
+		row[j] = j
+	}
+	for i := range len(a) {
+		diagonal := row[0]
+		row[0] = i + 1
+		for j := range len(b) {
+			replace := diagonal
+			if a[i] != b[j] {
+				replace++
+			}
+			diagonal = row[j+1]
+			row[j+1] = min(replace, row[j]+1, row[j+1]+1)
+		}
+	}
+	return row[len(b)]
+}
