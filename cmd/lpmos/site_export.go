@@ -38,8 +38,13 @@ func exportCommand(node *nodeFlags) *cobra.Command {
 			return err
 		}
 		exported, err := site.Parse(site.Input{Name: filepath.Join(dir, siteFileName), Data: text})
+		if err != nil && dir == "" && !node.json { // it can still be split or mended by hand
+			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: lpmos apply will refuse this export: %v\n", err)
+			_, err = cmd.OutOrStdout().Write(text)
+			return err
+		}
 		if err != nil {
-			return fmt.Errorf("the node's export cannot be read back; lpmos api site prints it as it is: %w", err)
+			return fmt.Errorf("read the node's export: %w", err)
 		}
 		warnOfSecrets(cmd.ErrOrStderr(), &exported.Site)
 		if dir != "" {

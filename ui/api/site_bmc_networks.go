@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/site"
@@ -38,6 +39,7 @@ func (p *sitePlan) putBMCNetworks() {
 			p.refuse(path+".network", "BMC network %s is declared twice", network)
 		}
 		listed = append(listed, network)
+		want.User = strings.TrimSpace(want.User)
 		old := storedBMCNetwork(p.before, network)
 		password := p.password(path+".password", want.Password, cmp.Or(old, &fleet.BMCNetwork{}).Password)
 		if old != nil && old.User == want.User && old.Password == password {

@@ -61,7 +61,7 @@ func (p *sitePlan) putImage(path string, want site.Image) {
 		return
 	}
 	if old != nil && order.isMetBy(old, want) {
-		p.describeImage(path, old, order)
+		p.describeImage(path, old, order, want.File != "")
 		return
 	}
 	if want.Catalog+want.URL+want.File == "" {
@@ -117,11 +117,14 @@ func (o ImageOrder) isMetBy(img *fleet.Image, want site.Image) bool {
 }
 
 // describeImage changes what is recorded about an image whose bytes stay.
-func (p *sitePlan) describeImage(path string, old *fleet.Image, order ImageOrder) {
+func (p *sitePlan) describeImage(path string, old *fleet.Image, order ImageOrder, isUpload bool) {
 	img := *old
 	img.OSType, img.OSVersion = order.OSType, order.OSVersion
 	if order.URL != "" {
-		img.Source, img.Origin = sourceOf(order.URL), nil
+		img.Source, img.Origin, img.Checksum = sourceOf(order.URL), nil, cmp.Or(order.SHA256, order.SHA512)
+	}
+	if isUpload {
+		img.Source, img.Origin = "upload", nil
 	}
 	was, is := p.server.siteImage(old), p.server.siteImage(&img)
 	if *was != *is && !p.failed(path, p.propose(fleet.PutImage{Image: img})) {

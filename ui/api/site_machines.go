@@ -92,8 +92,8 @@ func (p *sitePlan) putMachines() {
 		if p.want.Machines[i].Protected && !m.Protected {
 			p.protect(i, id, true)
 		}
-		old, m := known[i], p.trial.state.Machine(id)
-		noteChange(p, machineKind, site.Item(machineKind.key, i), m.Name, siteMachine(old), siteMachine(m), p.machineCautions(old, m)...)
+		was, is := known[i], p.trial.state.Machine(id)
+		noteChange(p, machineKind, site.Item(machineKind.key, i), is.Name, siteMachine(was), siteMachine(is), p.machineCautions(was, is)...)
 	}
 }
 
@@ -218,6 +218,9 @@ func (p *sitePlan) machineCautions(old, m *fleet.Machine) (all []string) {
 	}
 	if old.Protected && !m.Protected {
 		all = append(all, "lifts the protection: the machine can be erased again")
+	}
+	if old.HasBMC() && old.BMC != m.BMC {
+		all = append(all, "forgets the certificate and the identity of the BMC at "+old.BMC)
 	}
 	if keys := adminsOptions(replacing(old.DHCP, m.DHCP)); keys != "" {
 		all = append(all, "changes DHCP options that can choose what it boots: "+keys)
