@@ -268,3 +268,13 @@ func TestUnprivilegedUsersGetAUserNamespace(t *testing.T) {
 		t.Errorf("mappings %+v %+v, want root inside to be us outside", a.UidMappings, a.GidMappings)
 	}
 }
+
+func TestTheChecklistKnowsARackByItsRange(t *testing.T) {
+	checklist, err := os.ReadFile("../../ui/static/overview/checklist.js")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !strings.Contains(string(checklist), "rackRange = '"+fleetRange+"'") {
+		t.Errorf("rackRange in checklist.js has to be %s", fleetRange)
+	}
+}

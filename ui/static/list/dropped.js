@@ -9,10 +9,14 @@ import { kindOf } from './file_kind.js';
 /** @param {import('../main.js').App} app @param {File[]} files */
 export async function open(app, files) {
   const [file] = files;
-  const problem = app.why() || (files.length > 1 ? 'Drop one file at a time.' : '');
-  if (problem) app.header.warn(problem);
-  if (problem || !file) return;
+  if (files.length > 1) app.header.warn('Drop one file at a time.');
+  if (files.length !== 1) return;
   const kind = await kindOf(file).catch(() => app.header.warn(`${file.name} cannot be read. If it is a folder, drop a file from it.`));
+  const problem = kind && app.why(kind === 'list' ? 'operator' : 'admin');
+  if (problem) {
+    app.header.warn(problem);
+    return;
+  }
   if (kind === 'list') app.dialog('hostlist', (m) => m.open(app, file));
   if (kind === 'image') app.dialog('images/import', (m) => m.importFile(app, file));
   if (kind === 'iso') explainISO(file);

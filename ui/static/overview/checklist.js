@@ -13,7 +13,7 @@ import { FirstKey } from './first_key.js';
 /** @typedef {import('../row.js').Row} Row */
 
 /** The addresses that only a node of lpmos lab up --fleet gives out (fleetRange in appliance/lab). */
-const RACK_RANGE = '10.77.64.0-10.77.127.255';
+const rackRange = '10.77.64.0-10.77.127.255';
 
 export class Checklist {
   /** @type {{name: string, mode: string, range?: string}[]} of this node */ #interfaces = [];
@@ -52,6 +52,9 @@ export class Checklist {
       this.rack, h('ol', null, Object.values(this.steps).map((s) => s.el)));
     /** @type {ReturnType<typeof follow>|null} */ this.following = null;
   }
+
+  /** It is on the screen, or will be as soon as the node has answered. */
+  get shown() { return this.#shown; }
 
   leave() {
     this.following?.stop();
@@ -99,7 +102,7 @@ export class Checklist {
     keep(this.says, open.length, () => (open.length ? `${plural(open.length, 'step is', 'steps are')} left. Steps tick themselves.` : 'All done.'));
     this.image.paint();
     this.key.paint();
-    const virtual = this.#interfaces.some((i) => i.range === RACK_RANGE);
+    const virtual = this.#interfaces.some((i) => i.range === rackRange);
     const helped = Boolean(virtual ? done.image : done.boot);
     keep(this.rack, [virtual, helped], () => (helped ? '' : rackHelp(virtual)));
     keep(this.boot, [virtual, why()], () => (virtual ? simulateHelp() : bootHelp(why())));

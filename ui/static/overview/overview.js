@@ -52,8 +52,8 @@ export class Page {
     }
     this.checklist.paint(this.#counted);
     const none = this.#counts.total === 0;
-    Object.assign(this.install, { disabled: Boolean(why()), title: why(), hidden: !this.checklist.el.hidden });
-    this.fleet.hidden = !store.known || (none && !this.checklist.el.hidden);
+    Object.assign(this.install, { disabled: Boolean(why()), title: why(), hidden: this.checklist.shown });
+    this.fleet.hidden = !store.known || (none && this.checklist.shown);
     if (!this.fleet.hidden) this.#paintFleet();
   }
 
