@@ -275,4 +275,7 @@ func TestSettingTheProvider(t *testing.T) {
 	if said := text(t, c.ask("POST", "/api/v1/session", login("anna", password))); !strings.Contains(said, "switched off") || c.roleOf("Cookie", c.admin) != "" {
 		t.Errorf("a local account still works: %s", said)
 	}
+	if said := text(t, c.ask("GET", "/api/v1/users", "", "Authorization", "Bearer "+token.Key)); !strings.Contains(said, "token is suspended") {
+		t.Errorf("a local account's token got %s", said)
+	}
 }

@@ -180,10 +180,10 @@ func sessionID(h Secret) string { return string(h[:16]) }
 // Sessions that are valid at that time, sorted by id.
 func (s *State) Sessions(at time.Time) []*Session { return open(s.sessions, at) }
 
-// APITokenByHash returns the token if it is valid at that time, else nil.
+// APITokenByHash returns the token unless it has expired at that time. It may be Suspended.
 func (s *State) APITokenByHash(h Secret, at time.Time) *APIToken {
 	for _, v := range s.apiTokens {
-		if v.SecretHash == h && v.Open(at) && !s.Suspended(v, at) {
+		if v.SecretHash == h && v.Open(at) {
 			return v
 		}
 	}

@@ -164,7 +164,7 @@ func TestSwitchingLocalAccountsOff(t *testing.T) {
 	r.must(r.vouched("otto", "otto", "infra"))
 	r.refused(Conflict, off)
 	r.must(r.vouched("ada", "ada", "leads"), off)
-	works := func(token string) bool { return r.s.APITokenByHash(HashSecret(token), r.at) != nil }
+	works := func(token string) bool { return !r.s.Suspended(r.s.APITokenByHash(HashSecret(token), r.at), r.at) }
 	if r.s.SessionByHash(HashSecret("ann's"), r.at) != nil || works("owned") || !works("host's") {
 		t.Error("the session and the token of a local account have to stop, and the host's token to go on")
 	}
@@ -198,7 +198,7 @@ func TestChangedSettingsCountAtOnce(t *testing.T) {
 	}
 	change.SSO.Issuer = "https://other.example.com"
 	r.must(change)
-	if r.s.SSO().ClientSecret != "" || r.s.APITokenByHash(HashSecret("ci"), r.at) != nil || len(r.s.Sessions(r.at)) > 0 {
+	if r.s.SSO().ClientSecret != "" || !r.s.Suspended(r.s.APITokenByHash(HashSecret("ci"), r.at), r.at) || len(r.s.Sessions(r.at)) > 0 {
 		t.Error("another issuer has inherited the secret or the users")
 	}
 	r.refused(Conflict, r.vouched("ada", "ada", "staff"))

@@ -109,6 +109,9 @@ func Refuse(w http.ResponseWriter, r *http.Request, need auth.Need) {
 	switch {
 	case !c.SignedIn():
 		p := NewProblem(http.StatusUnauthorized, "sign in first")
+		if c.Suspended {
+			p = NewProblem(http.StatusUnauthorized, "this API token is suspended: its owner has to sign in through the identity provider again, or has a local account while those are switched off")
+		}
 		p.header = http.Header{"WWW-Authenticate": {`Bearer realm="lpmos"`}}
 		p.WriteTo(w)
 	case need == auth.Local:

@@ -111,7 +111,13 @@ func (a *Authenticator) identify(r *http.Request) Caller {
 func (a *Authenticator) byToken(hash fleet.Secret, from string) Caller {
 	c := Caller{From: from}
 	a.cfg.Cluster.View(func(s *fleet.State) {
-		if t := s.APITokenByHash(hash, a.cfg.Now()); t != nil {
+		now := a.cfg.Now()
+		t := s.APITokenByHash(hash, now)
+		switch {
+		case t == nil:
+		case s.Suspended(t, now):
+			c.Suspended = true
+		default:
 			c = Caller{Name: "token " + t.Name, Role: t.Role, From: from, UserID: t.UserID, Token: t.ID, secret: hash}
 		}
 	})

@@ -20,6 +20,8 @@ type Caller struct {
 	Local   bool   // holds the node's data directory
 	BySSO   bool   // has a session, as a user of the identity provider
 
+	Suspended bool // is not signed in, because the owner of its token has no access now
+
 	secret fleet.Secret // hash of the credential
 }
 

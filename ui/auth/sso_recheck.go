@@ -14,7 +14,7 @@ import (
 
 const (
 	// lookEvery is how often a node looks for people who are due, and lookAgain the pause after the provider
-	// could not be reached.
+	// or the cluster could not be reached.
 	lookEvery, lookAgain = time.Second, 15 * time.Second
 	// recheckTime leaves half of a claim for storing the answer, and for clocks that differ.
 	recheckTime    = fleet.RecheckClaim / 2
@@ -33,7 +33,7 @@ func (a *Authenticator) KeepRechecking(ctx context.Context) {
 		}
 		err := a.Recheck(ctx)
 		if err != nil && !failing && ctx.Err() == nil {
-			a.cfg.Logger.Warn("cannot reach the identity provider; its users lose access unless it confirms them in time", "err", err)
+			a.cfg.Logger.Warn("cannot ask the identity provider about its users, who lose access unless it confirms them in time", "err", err)
 		}
 		pause, failing = lookEvery, err != nil
 		if failing {
@@ -58,7 +58,16 @@ func (a *Authenticator) Recheck(ctx context.Context) error {
 	group.SetLimit(rechecksAtOnce)
 	for _, u := range due {
 		group.Go(func() error {
-			if err := a.recheck(ctx, p, settings, u); err != nil && ctx.Err() == nil {
+			asking, cancel := context.WithTimeout(ctx, recheckTime)
+			defer cancel()
+			_, err := a.cfg.Cluster.Propose(asking, fleet.ClaimRecheck{UserID: u.ID, Token: tokenOf(u)})
+			if fleet.ErrorCode(err) == fleet.Conflict {
+				return nil // another node was first
+			}
+			if err != nil {
+				return err
+			}
+			if err := a.recheck(asking, p, settings, u); err != nil && ctx.Err() == nil {
 				a.cfg.Logger.Warn("the identity provider did not confirm a user", "user", u.Name, "err", err)
 			}
 			return nil
@@ -67,21 +76,17 @@ func (a *Authenticator) Recheck(ctx context.Context) error {
 	return group.Wait()
 }
 
+// tokenOf names a user's refresh token in commands.
+func tokenOf(u *fleet.User) fleet.Secret { return fleet.HashSecret(string(u.RefreshToken)) }
+
+// recheck uses a refresh token that this node has claimed.
 func (a *Authenticator) recheck(ctx context.Context, p *provider.Provider, settings fleet.SSO, u *fleet.User) error {
-	asking, cancel := context.WithTimeout(ctx, recheckTime)
-	defer cancel()
-	token := fleet.HashSecret(string(u.RefreshToken))
-	_, err := a.cfg.Cluster.Propose(asking, fleet.ClaimRecheck{UserID: u.ID, Token: token})
-	if err != nil {
-		a.cfg.Logger.Debug("left a user's recheck to another node, or for later", "user", u.Name, "err", err)
-		return nil
-	}
 	refreshToken, err := a.unseal(forRefreshToken, u.RefreshToken)
 	if err != nil {
 		return fmt.Errorf("open the refresh token: %w", err)
 	}
-	who, next, err := p.Recheck(asking, u.Identity.Subject, refreshToken)
-	note := fleet.NoteRecheck{UserID: u.ID, Token: token, Outcome: fleet.RecheckUnknown, RefreshToken: a.seal(forRefreshToken, next)}
+	who, next, err := p.Recheck(ctx, u.Identity.Subject, refreshToken)
+	note := fleet.NoteRecheck{UserID: u.ID, Token: tokenOf(u), Outcome: fleet.RecheckUnknown, RefreshToken: a.seal(forRefreshToken, next)}
 	switch {
 	case err == nil:
 		note.Outcome, note.Groups = fleet.RecheckConfirmed, settings.Matching(who.Groups)

@@ -218,7 +218,7 @@ test('a changed group and a removal reach an open page, a terminal and an API to
   company.people.delete('id-max');
   await page.waitForSelector('#signin');
   for (const node of [one, two]) await until('the token is refused', async () => await roleOf(node, key) === '');
-  await assert.rejects(lpmos(laptop, 'machine', 'list'), /sign/);
+  await assert.rejects(lpmos(laptop, 'machine', 'list'), /sign in first/);
   assert.match(await lpmos(one, 'audit', '--kind', 'user'), /user max lost access/);
   assert.ok(company.refreshes > 1);
   assert.equal(company.reuses, 0, 'no two nodes have used one refresh token');
