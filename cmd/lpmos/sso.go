@@ -87,8 +87,9 @@ func ssoSet(node *nodeFlags) *cobra.Command {
 			"that another issuer or client ID drops the client secret.\n\n" +
 			"A person gets the highest role that one of their groups gives, and without such a group no access.\n" +
 			"A group flag can be repeated. It replaces the groups of its role, and '' removes them.",
-		Example: "  lpmos sso set --issuer https://id.example.com/realms/acme --client-id lpmos \\\n" +
-			"    --client-secret-file secret --admin-group infra-leads --operator-group infra\n" +
+		Example: "  lpmos sso set --issuer https://id.example.com --client-id lpmos --admin-group infra-leads\n" +
+			"  # If the provider has given LPMOS a secret\n" +
+			"  lpmos sso set --client-secret-file secret\n" +
 			"  # Later, let two more groups look\n" +
 			"  lpmos sso set --viewer-group support --viewer-group developers",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, _ []string) error {
