@@ -111,8 +111,8 @@ func TestSavingAPresetSaysWhatChanged(t *testing.T) {
 	const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f"
 	r := newRig(t)
 	r.must(RaiseLevel{LevelConsent},
-		PutPreset{Preset{Name: "prod", Settings: Settings{Image: "a", SSHKeys: []string{key + " ann@desk"}}}},
-		PutPreset{Preset{Name: "prod", Settings: Settings{Image: "b", SSHKeys: []string{key}, UserData: "#cloud-config\npassword: hunter2\n"}}})
+		PutPreset{Preset: Preset{Name: "prod", Settings: Settings{Image: "a", SSHKeys: []string{key + " ann@desk"}}}},
+		PutPreset{Preset: Preset{Name: "prod", Settings: Settings{Image: "b", SSHKeys: []string{key}, UserData: "#cloud-config\npassword: hunter2\n"}}})
 	want := "somebody saved preset prod with 1 SSH key, as the default: image a → b; added the user data; " +
 		"added key SHA256:ZkAslGjFiUHdGf/WUL8rQvkib4PTvQatUV0OUQSncCA; removed key ann@desk (SHA256:ZkAslGjFiUHdGf/WUL8rQvkib4PTvQatUV0OUQSncCA)"
 	if got := r.s.Audit(1)[0]; got.What != want || strings.Contains(string(got.Args), "hunter2") {

@@ -201,7 +201,7 @@ func TestAMachineOutOfServiceGetsNoTaskOrApproval(t *testing.T) {
 func TestBatchesAndPresetsPrintNoSecrets(t *testing.T) {
 	t.Parallel()
 	set, plans := Settings{UserData: "hunter2"}, []BatchPlan{{PhoneToken: "hunter2"}}
-	for _, v := range []any{set, &Preset{Settings: set}, PutPreset{Preset{Settings: set}}, CreateBatch{Settings: set, Plans: plans}, DecideBatch{Plans: plans}} {
+	for _, v := range []any{set, &Preset{Settings: set}, PutPreset{Preset: Preset{Settings: set}}, CreateBatch{Settings: set, Plans: plans}, DecideBatch{Plans: plans}} {
 		if got := fmt.Sprintf("%v %+[1]v %#[1]v %[1]s", v); strings.Contains(got, "hunter2") {
 			t.Error(got)
 		}

@@ -61,7 +61,7 @@ func anyRackBody(t *rapid.T, r *rig) Body {
 	case 7:
 		return NotePresence{[]Presence{{MachineID: m.ID, TaskID: m.TaskID, UnseenSince: oneOf(t, "unseen", r.at, time.Time{})}}}
 	case 8:
-		return oneOf[Body](t, "preset", PutPreset{Preset{Name: name}}, PutPreset{Preset{Name: name, Default: true}}, DeletePreset{name})
+		return oneOf[Body](t, "preset", PutPreset{Preset: Preset{Name: name}}, PutPreset{Preset: Preset{Name: name, Default: true}}, DeletePreset{name})
 	}
 	return oneOf[Body](t, "webhook", PutWebhook{Name: name}, NoteDelivery{Name: name, Delivered: r.index}, DeleteWebhook{name},
 		ChooseEvents{name, []string{"failures"}})

@@ -61,8 +61,8 @@ func writeLog(t *testing.T, name string) {
 
 	b := CreateBatch{ID: "b", Confirm: 2, Settings: Settings{Image: "debian-12", Names: "web-{0..9}",
 		Network: &NetworkForm{Cards: []string{"1"}, Bond: "802.3ad", VLAN: 7, Static: true, Prefix: 24, Gateway: "10.0.0.1"}}}
-	do(PutPreset{Preset{Name: "old"}})
-	do(PutPreset{Preset{Name: "web", Default: true, Settings: b.Settings}})
+	do(PutPreset{Preset: Preset{Name: "old"}})
+	do(PutPreset{Preset: Preset{Name: "web", Default: true, Settings: b.Settings}})
 	do(DeletePreset{Name: "old"})
 	for _, n := range []string{"0", "1", "2", "3"} {
 		p := BatchPlan{MachineID: "m" + n, Hostname: "web-" + n, TaskID: "t" + n, PhoneToken: "token-" + n}
@@ -150,7 +150,7 @@ func writeLog(t *testing.T, name string) {
 	do(AllowBMCLogins{Hosts: 1})
 	do(discovered(foundBMC("m-found", 7)))
 	do(MoveBMC{MachineID: "m-found", From: "redfish://10.0.7.7", To: "redfish://10.0.7.8", Identity: foundBMC("", 7).Identity})
-	do(PutPreset{Preset{Name: "ceph", Settings: Settings{Network: formOf(t, twoBonds)}}})
+	do(PutPreset{Preset: Preset{Name: "ceph", Settings: Settings{Network: formOf(t, twoBonds)}}})
 	do(SetEveryBoot{MachineID: "m8", Profile: "memtest", Token: "every-1"})
 	do(EndEveryBoot{MachineID: "m8"})
 	do(SetEveryBoot{MachineID: "m8", Profile: "rescue", Token: "every-2"})

@@ -182,7 +182,7 @@ func TestOlderLevelsKnowOnlyTheReleasedForm(t *testing.T) {
 	set := Settings{Network: formOf(t, twoBonds)}
 	s := NewState()
 	s.level = LevelRacks
-	if _, _, err := s.Apply(1, Command{Body: PutPreset{Preset{Name: "web", Settings: set}}}); err != nil {
+	if _, _, err := s.Apply(1, Command{Body: PutPreset{Preset: Preset{Name: "web", Settings: set}}}); err != nil {
 		t.Fatal(err)
 	}
 	for name, form := range map[string]*NetworkForm{

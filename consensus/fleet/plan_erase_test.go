@@ -219,5 +219,5 @@ func TestSettingsThatCannotErase(t *testing.T) {
 	}
 	r := newRig(t)
 	r.must(RaiseLevel{Level: Level})
-	r.refused(Invalid, PutPreset{Preset{Name: "wipe", Settings: Settings{Erase: wire.EraseQuick}}})
+	r.refused(Invalid, PutPreset{Preset: Preset{Name: "wipe", Settings: Settings{Erase: wire.EraseQuick}}})
 }

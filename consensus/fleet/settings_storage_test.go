@@ -96,7 +96,7 @@ func TestStorageNeedsTheLevelAndACurrentAgent(t *testing.T) {
 	set := Settings{Image: "debian-12", Mirror: true}
 	r := newRig(t)
 	r.must(RaiseLevel{Level: LevelRacks}, PutNode{Node{ID: "n1", Name: "old", Level: LevelRacks}}, readyImage(), report("boot-1", fourDisks()...))
-	for _, b := range []Body{CreateTask{Spec: set.Spec()}, CreateBatch{Settings: Settings{OldData: KeepData}}, PutPreset{Preset{Settings: Settings{Data: srvMirror}}}} {
+	for _, b := range []Body{CreateTask{Spec: set.Spec()}, CreateBatch{Settings: Settings{OldData: KeepData}}, PutPreset{Preset: Preset{Settings: Settings{Data: srvMirror}}}} {
 		wantError(t, r.s.CheckFeatures(b), "first upgrade these nodes: old")
 	}
 	r.must(RaiseLevel{Level: Level}, readyImage())

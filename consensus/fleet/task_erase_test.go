@@ -300,7 +300,7 @@ func TestOlderNodesDoNotSeeErases(t *testing.T) {
 		t.Error("it may be proposed")
 	}
 	r.refused(Invalid, createErase("e1"))
-	r.must(install, PutPreset{Preset{Name: "p", Settings: install.Spec.Settings}})
+	r.must(install, PutPreset{Preset: Preset{Name: "p", Settings: install.Spec.Settings}})
 	if state := content(t, r.s); strings.Contains(state, "erase_others") || strings.Contains(state, `"arrays"`) || strings.Contains(state, `"erasing"`) {
 		t.Errorf("the state is %s", state)
 	}

@@ -289,7 +289,7 @@ func TestAnApprovalInAdvanceHoldsForAMirrorWhoseSystemTheAgentCannotName(t *test
 func TestAPresetCannotHaveAReinstallEraseData(t *testing.T) {
 	t.Parallel()
 	r, _ := runningWith(t, Settings{Mirror: true, Data: srvMirror}, fourDisks())
-	r.must(PutPreset{Preset{Name: "db", Settings: Settings{Mirror: true, OldData: EraseData, EraseOthers: wire.EraseQuick}}},
+	r.must(PutPreset{Preset: Preset{Name: "db", Settings: Settings{Mirror: true, OldData: EraseData, EraseOthers: wire.EraseQuick}}},
 		PutMachines{[]MachineEdit{{MachineID: "m1", Preset: new("db")}}})
 	task, _ := r.reinstallWith("t1", Settings{})
 	wantPlanned(t, task, "A+B kept srv=C+D", "")
