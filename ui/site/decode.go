@@ -248,6 +248,9 @@ func (d decoder) pairs(n *yaml.Node, to reflect.Value, k key, path string) {
 	for _, e := range d.entries(n, 0) {
 		var text string
 		d.value(e.value, reflect.ValueOf(&text).Elem(), key{name: "an entry of " + k.name}, path+"."+e.key.Value)
+		if isNull(e.value) { // as after {rack:a07}
+			d.refuse(d.at(e.key), "this entry of %s has no value; write NAME: VALUE, with a space after the colon", k.name)
+		}
 		pairs[e.key.Value] = text
 	}
 	to.Set(reflect.ValueOf(pairs))

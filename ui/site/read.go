@@ -189,7 +189,7 @@ func (s *Source) refuseSyntax(name, text string, err error) {
 		if number < 1 || number > len(lines) {
 			continue
 		}
-		if column, cause := badStart(lines[number-1]); cause != "" {
+		if column, cause := leftInLine(lines[number-1]); cause != "" {
 			s.refuse(Place{name, number, column}, "%s", cause)
 			return
 		}
@@ -205,10 +205,16 @@ func (s *Source) refuseSyntax(name, text string, err error) {
 	s.refuse(at, "this is not valid YAML: %s%s; check the indentation and the quotes", fault.Message, context)
 }
 
-// badStart finds what editors and merges leave at the start of a line.
-func badStart(line string) (column int, cause string) {
+// leftInLine finds what editors, merges and pasting leave in a line.
+func leftInLine(line string) (column int, cause string) {
 	if strings.HasPrefix(line, "<<<<<<<") || strings.HasPrefix(line, "=======") || strings.HasPrefix(line, ">>>>>>>") {
 		return 1, "this is the mark of a merge conflict; resolve it first"
+	}
+	if strings.HasPrefix(line, "```") {
+		return 1, "this is the fence of a Markdown code block; remove it"
+	}
+	if key, _, found := strings.Cut(line, ":\u00a0"); found {
+		return utf8.RuneCountInString(key) + 2, "a no-break space (U+00A0) follows this colon; type the line again"
 	}
 	for i, r := range line {
 		switch {
