@@ -87,7 +87,7 @@ func ssoSet(node *nodeFlags) *cobra.Command {
 			"that another issuer or client ID drops the client secret.\n\n" +
 			"A person gets the highest role that one of their groups gives, and without such a group no access.\n" +
 			"A group flag can be repeated. It replaces the groups of its role, and '' removes them.",
-		Example: "  lpmos sso set --issuer https://id.example.com --client-id lpmos --admin-group infra-leads\n" +
+		Example: "  lpmos sso set --issuer https://id.example.com --client-id racks --admin-group infra-leads\n" +
 			"  # If the provider has given LPMOS a secret\n" +
 			"  lpmos sso set --client-secret-file secret\n" +
 			"  # Later, let two more groups look\n" +
