@@ -47,7 +47,7 @@ func TestExportsForOtherPrograms(t *testing.T) {
 
 func TestAnInventoryComesBack(t *testing.T) {
 	t.Parallel()
-	list, err := Read(export(t, "ansible-yaml", rack...), false)
+	list, err := ReadWith(export(t, "ansible-yaml", rack...), Options{})
 	if err != nil || len(list.Rows) != len(rack) {
 		t.Fatalf("%+v, %v", list, err)
 	}
@@ -81,7 +81,7 @@ func TestOnlyCellsThatWouldChangeAreMarked(t *testing.T) {
 func TestAnEmptyExportIsAnEmptyList(t *testing.T) {
 	t.Parallel()
 	for _, format := range []string{"csv", "yaml", "json", "dnsmasq", "isc", "kea", "ansible-yaml"} {
-		if list, err := Read(export(t, format), false); err != nil || list.Rows != nil {
+		if list, err := ReadWith(export(t, format), Options{}); err != nil || list.Rows != nil {
 			t.Errorf("%s: %+v, %v", format, list, err)
 		}
 	}
@@ -102,14 +102,14 @@ func FuzzTextComesBack(f *testing.F) {
 			Serial: line, Disk: line, Labels: map[string]string{"a.b/c.d": line, "unit": line}, Note: text, OutOfService: line, BMC: "10.9.0.1", BMCUser: line}
 		for _, format := range []string{"csv", "yaml", "json"} {
 			data := export(t, format, h)
-			if list, err := Read(data, false); err != nil || len(list.Rows) != 1 || !reflect.DeepEqual(list.Rows[0].Host, h) {
+			if list, err := ReadWith(data, Options{}); err != nil || len(list.Rows) != 1 || !reflect.DeepEqual(list.Rows[0].Host, h) {
 				t.Errorf("%s\ncame back as %+v, %v", data, list, err)
 			}
 		}
 		// The inventory holds less of the record, and an address that may be a lease.
 		data := export(t, "ansible-yaml", Host{Name: "a", ID: "m-1", Reachable: "10.0.0.5", MACs: h.MACs, Serial: line, Labels: h.Labels, Note: text})
 		want := Host{Name: "a", MACs: h.MACs, Serial: line, Labels: h.Labels, Note: text}
-		if list, err := Read(data, true); err != nil || len(list.Rows) != 1 || !reflect.DeepEqual(list.Rows[0].Host, want) {
+		if list, err := ReadWith(data, Options{UnknownAsLabels: true}); err != nil || len(list.Rows) != 1 || !reflect.DeepEqual(list.Rows[0].Host, want) {
 			t.Errorf("%s\ncame back as %+v, %v", data, list, err)
 		}
 		rows, err := csv.NewReader(bytes.NewReader(export(t, "csv", h))).ReadAll()

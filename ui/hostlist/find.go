@@ -18,8 +18,8 @@ var listKeys = []string{"machines", "hosts", "nodes", "servers", "devices", "res
 var (
 	// roleKey tells the hosts inside something that has a name, such as a rack, from the parts of a host.
 	roleKey = regexp.MustCompile(`(master|worker|controller|compute|node|server|host|machine|member)s$|controlplanes?$|^(compute|rack\d*)$`)
-	// equipmentKey names things that have MACs or serials and are no machines.
-	equipmentKey = regexp.MustCompile(`(switch|switches|pdus?|routers|printers|disks|drives|blockdevices)$|^(ups|chassis|` + bmcKinds + `s?)$`)
+	// equipmentKey names things that may have MACs or serials and are no machines.
+	equipmentKey = regexp.MustCompile(`(switch|switches|pdus?|routers|printers|disks|drives|blockdevices)$|^(presets|(node)?profiles|templates|ups|chassis|` + bmcKinds + `s?)$`)
 	settingsKey  = regexp.MustCompile(`^(defaults?|vars|settings|globals?|common|config)$`)
 )
 

@@ -122,6 +122,8 @@ func (r *reader) headedColumns(l layout, t span) []headed {
 	hasRepeats := repeatsName(header.cells)
 	// A single cell above the first column is a title, unless the names need it.
 	isTitle := above.filled() == 1 && cmp.Or(above.cells...) == above.at(slices.IndexFunc(header.cells, isFilled)) && !hasRepeats
+	// So is a line such as "BMC network; 10.9.0.0/24".
+	isTitle = isTitle || l.below.line == 0 && (above.holdsAddress() || slices.ContainsFunc(above.cells, namesLogin))
 	var columns []headed
 	var heading string
 	var inGroup []string
@@ -159,6 +161,10 @@ func (r *reader) headedColumns(l layout, t span) []headed {
 		columns = append(columns, c)
 	}
 	return columns
+}
+
+func namesLogin(cell string) bool {
+	return namesPassword(cell) || columnNamed(cell).field == "bmc_user"
 }
 
 // hasGroups tells a row of headings from a title.

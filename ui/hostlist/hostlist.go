@@ -119,16 +119,6 @@ type Options struct {
 	Columns []string
 }
 
-// Read is ReadWith without passwords or a mapping.
-func Read(data []byte, unknownAsLabels bool) (*List, error) {
-	return ReadWith(data, Options{UnknownAsLabels: unknownAsLabels})
-}
-
-// ReadWithPasswords is Read for an admin: it also takes the passwords of BMCs.
-func ReadWithPasswords(data []byte, unknownAsLabels bool) (*List, error) {
-	return ReadWith(data, Options{UnknownAsLabels: unknownAsLabels, Passwords: true})
-}
-
 // ReadWith recognises a list's format and reads it. A bad host is a Row with a Problem; an error means
 // that nothing can be used. It is a *ColumnsError if the list has columns that could be mapped.
 func ReadWith(data []byte, o Options) (*List, error) {

@@ -46,7 +46,7 @@ func TestTheLongestListComesBack(t *testing.T) {
 	}
 	for _, format := range []string{"csv", "yaml", "json", "dnsmasq", "isc", "kea", "ansible-yaml"} {
 		t.Run(format, func(t *testing.T) {
-			list, err := Read(export(t, format, hosts...), false)
+			list, err := ReadWith(export(t, format, hosts...), Options{})
 			if err != nil || len(list.Rows) != maxHosts || list.Rows[maxHosts-1].Name != hosts[maxHosts-1].Name {
 				t.Errorf("the list did not come back: %v", err)
 			}
@@ -64,7 +64,7 @@ func TestLongNestedLists(t *testing.T) {
 		for i := range maxHosts {
 			text = fmt.Appendf(text, c.host, i, fmt.Sprintf("52:54:00:00:%02x:%02x", i/256, i%256))
 		}
-		list, err := Read(text, false)
+		list, err := ReadWith(text, Options{})
 		if err != nil || len(list.Rows) != maxHosts || list.Rows[maxHosts-1].MACs == nil {
 			t.Errorf("%q: %v", c.host, err)
 		}
@@ -92,7 +92,7 @@ func TestCellsSurviveASpreadsheet(t *testing.T) {
 	if err != nil || readErr != nil {
 		t.Fatalf("%v, %v\n%s", err, readErr, out)
 	}
-	list, err := Read(saved, false)
+	list, err := ReadWith(saved, Options{})
 	if err != nil || len(list.Rows) != len(hosts) {
 		t.Fatalf("%+v, %v", list, err)
 	}

@@ -20,6 +20,7 @@ var nestedLists = []listCase{
 	{"a pasted manifest", "apiVersion:\u00a0v1\nspec:\n  bootMACAddress:\u00a0M1", "", "no-break space"},
 	{"a card for management", "- name: a\n  nics: [{name: mgmt, mac: M2, ip: 10.9.0.1}, {mac: M1, ip: 10.0.0.5}]", "1 a M1 M2 10.0.0.5", "name it bmc"},
 	{"a bond", "- name: a\n  nics: [{name: IPMI1, mac: M3}, {mac: M1}, {name: bond0, ip: 10.0.0.5}]", "1 a M1 10.0.0.5", "(BMC)"},
+	{"presets", "presets:\n- {name: p, network: {eth0: {mac: M3}}}\nmachines:\n- {mac: M1}", "4 M1", `not read: "presets"`},
 	{"numbered names", "host1: {mac: M1}\nhost2: {mac: M2}", "1 host1 M1; 2 host2 M2", ""},
 	{"parts of a host", "- name: a\n  uplinks: [{name: x, mac: M3}]\n  disks: [{name: sda, serial: S9}]", "1 a", `"uplinks.mac" holds MACs`},
 

@@ -86,7 +86,7 @@ func TestPasswordsAreReadAsTypedAndNeverShown(t *testing.T) {
 			if !strings.HasPrefix(c.list, "PK") {
 				c.list = withMACs.Replace(c.list)
 			}
-			list, err := ReadWithPasswords([]byte(c.list), true)
+			list, err := ReadWith([]byte(c.list), Options{UnknownAsLabels: true, Passwords: true})
 			if err != nil {
 				list = &List{Warnings: []string{err.Error()}}
 			}
@@ -137,7 +137,7 @@ func TestNamesOfPasswordColumns(t *testing.T) {
 func TestReadLeavesOutEveryPassword(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{"serial,bmc_password\nS1,#NAME?", "serial,bmc_user,password\nS1,root,a", "- {serial: S1, bmc_password: [a]}"} {
-		list, err := Read([]byte(text), true)
+		list, err := ReadWith([]byte(text), Options{UnknownAsLabels: true})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -186,7 +186,7 @@ func FuzzPlainPassword(f *testing.F) {
 
 func wantPassword(t *testing.T, text, password string) {
 	t.Helper()
-	list, err := ReadWithPasswords([]byte(text), false)
+	list, err := ReadWith([]byte(text), Options{Passwords: true})
 	if err != nil || list.Rows[0].Problem != "" || strings.Contains(strings.Join(list.Warnings, " "), "count as empty") {
 		return
 	}

@@ -143,7 +143,7 @@ func TestRead(t *testing.T) {
 
 func TestUnknownColumnsAreOnlyNamed(t *testing.T) {
 	t.Parallel()
-	list, err := Read([]byte("serial,Vendor,Root PW\nS1,Dell,hunter2"), false)
+	list, err := ReadWith([]byte("serial,Vendor,Root PW\nS1,Dell,hunter2"), Options{})
 	if err != nil || list.Rows[0].Labels != nil || !slices.Equal(list.UnknownColumns, []string{"Vendor"}) {
 		t.Errorf("%+v, %v", list, err)
 	}
@@ -163,7 +163,7 @@ func FuzzSheet(f *testing.F) {
 }
 
 func checkRows(t *testing.T, text string) {
-	list, err := ReadWithPasswords([]byte(text), true)
+	list, err := ReadWith([]byte(text), Options{UnknownAsLabels: true, Passwords: true})
 	if err != nil {
 		return
 	}

@@ -23,7 +23,7 @@ func TestSectionsThatAreNotReadAreNamed(t *testing.T) {
 		{`{"count": 1, "results": ` + host + `}`, ""},
 		{`{"presets": [{"name": "web"}], "machines": ` + host + `, "switches": ` + host + `}`, `"presets", "switches"`},
 	} {
-		list, err := Read([]byte(c.text), false)
+		list, err := ReadWith([]byte(c.text), Options{})
 		if err != nil {
 			t.Errorf("%q: %v", c.text, err)
 			continue
