@@ -109,7 +109,7 @@ async function journey() {
   demand(await page.evaluate(() => window.neverReloaded === true), 'the page was loaded again');
   await picture('4-came-up');
   await page.click(`${row} .c-name a`);
-  await page.waitForSelector('.note.good');
+  await page.waitForSelector('#page .page-head:has-text("Came up from its own disk")');
   await picture('5-machine');
   demand(faults.length === 0, `the page had errors: ${faults.join('; ')}`);
   step('done');
