@@ -102,7 +102,7 @@ export const views = {
   doctor: page('#/doctor', '.checks'),
   audit: page('#/a', '#page tbody tr'),
   certificates: page('#/certificates'),
-  ...Object.fromEntries(['policy', 'users', 'webhooks', 'profiles', 'expectations', 'trust', 'backup', 'maintenance'].map((tab) => [`settings-${tab}`, page(`#/settings/${tab}`)])),
+  ...Object.fromEntries(['policy', 'users', 'sso', 'webhooks', 'profiles', 'expectations', 'trust', 'backup', 'maintenance'].map((tab) => [`settings-${tab}`, page(`#/settings/${tab}`)])),
   account: page('#/u'),
   help: dialog(list, (p) => p.keyboard.press('?')),
   manual: page('manual/tutorial', 'h1'),
