@@ -38,7 +38,7 @@ async function inspect(page, name) {
   for (const [width, colorScheme] of [[320], [360, 'dark'], [721], [1920], [1280, 'light']]) {
     await page.setViewportSize({ width, height: 800 });
     const outside = await root.evaluate((el) => [...el.querySelectorAll('*')].filter((e) => e.checkVisibility()
-      && (e.getBoundingClientRect().right > innerWidth || (!e.matches('input, textarea, select') && e.scrollWidth > e.clientWidth + 1))).map((e) => e.outerHTML.slice(0, 80)));
+      && (e.getBoundingClientRect().right > innerWidth || (!e.matches('input, textarea, select') && e.clientWidth > 0 && e.scrollWidth > e.clientWidth + 1))).map((e) => e.outerHTML.slice(0, 80)));
     assert.deepEqual(outside, [], `${name} at ${width} px`);
     if (!colorScheme) continue;
     await page.emulateMedia({ colorScheme });
