@@ -176,7 +176,8 @@ test('the reinstall of ten running machines fits a laptop, and says once what th
   assert.deepEqual(await violations('dialog'), []);
 });
 
-test('a review names who shares a warning, and marks what differs', async () => {
+const withoutBodies = process.env.LPMOS_BROWSER === 'firefox' && 'Playwright cannot pass on the body of a request in Firefox';
+test('a review names who shares a warning, and marks what differs', { skip: withoutBodies }, async () => {
   const rack = await startNode({ machines: 8, phase: 'discovered' });
   let ownWarnings = 1;
   await alter('batches/plan', ({ machines }) => {

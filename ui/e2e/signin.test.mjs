@@ -43,7 +43,7 @@ async function visit(t, url) {
   const page = await context.newPage();
   const errors = [];
   page.on('pageerror', (e) => errors.push(String(e)));
-  page.on('console', (m) => { if (m.type() === 'error' && !/WebSocket|status of 4/.test(m.text())) errors.push(m.text()); });
+  page.on('console', (m) => { if (m.type() === 'error' && !/WebSocket|ws:|status of 4/.test(m.text())) errors.push(m.text()); });
   t.after(async () => {
     await context.close();
     assert.deepEqual(errors, []);

@@ -116,8 +116,9 @@ async function signedOut(says) {
 addEventListener('signed-out', () => signedOut(text.signIn.ended));
 app.socket.addEventListener('doubt', async (/** @type {any} */ e) => {
   if (e.detail) { signedOut(text.signIn.ended); return; }
-  const { signedIn } = await import('./signin.js');
-  if (!await signedIn()) signedOut(app.store.known ? text.signIn.ended : '');
+  // Firefox closes the socket of a page that is being left, and then loads nothing more.
+  const module = await import('./signin.js').catch(() => null);
+  if (module && !await module.signedIn()) signedOut(app.store.known ? text.signIn.ended : '');
 });
 for (const event of ['online', 'focus', 'visibilitychange']) {
   addEventListener(event, () => { if (event === 'online' || !document.hidden) app.socket.nudge(); });
