@@ -20,7 +20,7 @@ const (
 // printHelp is the help function of every command.
 func printHelp(cmd *cobra.Command, _ []string) {
 	out := cmd.OutOrStdout()
-	fmt.Fprint(out, helpText(cmd, helpWidth(out), colourful(out)))
+	_, _ = fmt.Fprint(out, helpText(cmd, helpWidth(out), colourful(out)))
 	page := pageOfCommand(cmd)
 	if page != "" && isTerminal(out) {
 		row(out)

@@ -30,7 +30,7 @@ func (f loginFlags) ask(cmd *cobra.Command, c *client.Client, address string) (i
 		case f.sso || node.LocalOff:
 			return askBrowser(cmd, address, node.Provider)
 		case node.Provider != "":
-			fmt.Fprintf(cmd.ErrOrStderr(), "This asks for a local account. To sign in through %s, add --sso.\n", node.Provider)
+			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "This asks for a local account. To sign in through %s, add --sso.\n", node.Provider)
 		}
 	}
 	if in.Name, err = askName(cmd, f.name); err != nil {
@@ -44,11 +44,11 @@ func (f loginFlags) ask(cmd *cobra.Command, c *client.Client, address string) (i
 // reach the terminal's host, and a link that a stranger sends signs nobody in by a click alone.
 func askBrowser(cmd *cobra.Command, address, provider string) (api.SignIn, error) {
 	verifier, challenge := auth.NewTerminalKey()
-	fmt.Fprintf(cmd.ErrOrStderr(), "Open this link in a browser, on any computer, and sign in through %s:\n\n  %s\n\nCode that the page shows: ",
+	_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "Open this link in a browser, on any computer, and sign in through %s:\n\n  %s\n\nCode that the page shows: ",
 		provider, client.TerminalLink(address, challenge))
 	code, _ := readLine(cmd.Context(), cmd.InOrStdin()) // a last line may lack its end
 	if code == "" {
-		fmt.Fprintln(cmd.ErrOrStderr())
+		_, _ = fmt.Fprintln(cmd.ErrOrStderr())
 		return api.SignIn{}, &hinted{cmp.Or(cmd.Context().Err(), errors.New("not signed in: no code was given")), "a script signs in with an API token in LPMOS_TOKEN"}
 	}
 	return api.SignIn{Code: code, Verifier: verifier}, nil

@@ -106,10 +106,10 @@ func ssoSet(node *nodeFlags) *cobra.Command {
 				return err
 			}
 			if before.HasSecret && !status.HasSecret && !f.noSecret {
-				fmt.Fprintln(cmd.ErrOrStderr(), "warning: the client secret was dropped with the old issuer or client ID; give it with --client-secret-file")
+				_, _ = fmt.Fprintln(cmd.ErrOrStderr(), "warning: the client secret was dropped with the old issuer or client ID; give it with --client-secret-file")
 			}
 			if status.Problem != "" {
-				fmt.Fprintf(cmd.ErrOrStderr(), "warning: it is saved, but nobody can sign in through it yet: %s\n", status.Problem)
+				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: it is saved, but nobody can sign in through it yet: %s\n", status.Problem)
 			}
 			return node.print(cmd.OutOrStdout(), status, func(w io.Writer) { printSSO(w, status) })
 		})}
@@ -219,7 +219,7 @@ func ssoCheck(node *nodeFlags) *cobra.Command {
 				return fmt.Errorf("node %s cannot use %s: %s", check.Node, check.Issuer, check.Problem)
 			}
 			return node.print(cmd.OutOrStdout(), check, func(w io.Writer) {
-				fmt.Fprintf(w, "node %s reaches %s, and asks for the scopes %s\n", check.Node, check.Issuer, strings.Join(check.Scopes, " "))
+				_, _ = fmt.Fprintf(w, "node %s reaches %s, and asks for the scopes %s\n", check.Node, check.Issuer, strings.Join(check.Scopes, " "))
 			})
 		})}
 }
@@ -238,7 +238,7 @@ func ssoLocal(node *nodeFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return node.print(cmd.OutOrStdout(), status, func(w io.Writer) { fmt.Fprintln(w, "local accounts are", args[0]) })
+			return node.print(cmd.OutOrStdout(), status, func(w io.Writer) { _, _ = fmt.Fprintln(w, "local accounts are", args[0]) })
 		})}
 }
 

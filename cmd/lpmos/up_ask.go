@@ -193,7 +193,7 @@ func (a asker) whichMode(ctx context.Context, c doctor.Candidate) (config.Interf
 	}
 	fmt.Fprintf(a.out, "\n  proxy  work alongside the existing DHCP server, and only say what to boot\n")
 	if hasRange {
-		fmt.Fprintf(a.out, "  dhcp   be the DHCP server there, and assign %s\n         (type dhcp FIRST-LAST for another range)\n\n", span)
+		_, _ = fmt.Fprintf(a.out, "  dhcp   be the DHCP server there, and assign %s\n         (type dhcp FIRST-LAST for another range)\n\n", span)
 	} else {
 		fmt.Fprintf(a.out, "  dhcp   be the DHCP server there: type dhcp FIRST-LAST with the range to assign\n\n")
 	}

@@ -22,7 +22,7 @@ func userTie(node *nodeFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return node.print(cmd.OutOrStdout(), u, func(w io.Writer) { fmt.Fprintf(w, "%s and %s count as one person\n", u.Name, u.TiedTo) })
+			return node.print(cmd.OutOrStdout(), u, func(w io.Writer) { _, _ = fmt.Fprintf(w, "%s and %s count as one person\n", u.Name, u.TiedTo) })
 		})}
 }
 

@@ -48,7 +48,7 @@ func (r *siteRig) send(text, query string) (status int, report api.SiteReport, m
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	source.Resolve(func(name string) string { return name })
+	_ = source.Resolve(func(name string) string { return name })
 	body, _ := json.Marshal(source.Site)
 	w := httptest.NewRecorder()
 	auth.As(auth.Caller{Name: "anna", Role: r.role}, r.server).ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/api/v1/site/apply?"+query, bytes.NewReader(body)))

@@ -82,28 +82,28 @@ func (w *writer) ansibleYAML() {
 	}
 	w.WriteString("lpmos:\n  hosts:\n")
 	for _, h := range hosts {
-		fmt.Fprintf(w, "    %s:\n", yamlText(h.alias))
+		_, _ = fmt.Fprintf(w, "    %s:\n", yamlText(h.alias))
 		if h.alias != h.Name { // so that an import does not rename the machine
-			fmt.Fprintf(w, "      lpmos_name: %s\n", yamlText(h.Name))
+			_, _ = fmt.Fprintf(w, "      lpmos_name: %s\n", yamlText(h.Name))
 		}
 		for _, v := range h.textVars() {
-			fmt.Fprintf(w, "      %s: %s\n", v.name, notJinjaYAML(v.value))
+			_, _ = fmt.Fprintf(w, "      %s: %s\n", v.name, notJinjaYAML(v.value))
 		}
-		fmt.Fprintf(w, "      lpmos_macs: [%s]\n", yamlText(h.MACs...))
+		_, _ = fmt.Fprintf(w, "      lpmos_macs: [%s]\n", yamlText(h.MACs...))
 		if len(h.Labels) == 0 {
 			w.WriteString("      lpmos_labels: {}\n")
 			continue
 		}
 		w.WriteString("      lpmos_labels:\n")
 		for _, key := range slices.Sorted(maps.Keys(h.Labels)) {
-			fmt.Fprintf(w, "        %s: %s\n", yamlText(key), notJinjaYAML(h.Labels[key]))
+			_, _ = fmt.Fprintf(w, "        %s: %s\n", yamlText(key), notJinjaYAML(h.Labels[key]))
 		}
 	}
 	delete(groups, "lpmos")
 	for _, group := range slices.Sorted(maps.Keys(groups)) {
-		fmt.Fprintf(w, "%s:\n  hosts:\n", group)
+		_, _ = fmt.Fprintf(w, "%s:\n  hosts:\n", group)
 		for _, alias := range groups[group] {
-			fmt.Fprintf(w, "    %s:\n", yamlText(alias))
+			_, _ = fmt.Fprintf(w, "    %s:\n", yamlText(alias))
 		}
 	}
 }

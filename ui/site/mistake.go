@@ -34,7 +34,7 @@ func (all Mistakes) Error() string {
 	})
 	var lines []string
 	for _, m := range slices.Compact(sorted) { // an alias repeats the mistakes of its anchor
-		lines = append(lines, m.Place.String()+": "+m.Text)
+		lines = append(lines, fmt.Sprintf("%s: %s", m.Place, m.Text))
 	}
 	if len(all) >= MaxMistakes {
 		lines = append(lines, "there may be more mistakes")
