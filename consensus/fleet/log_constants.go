@@ -250,6 +250,9 @@ const (
 	rechecksPerLife = 12
 	maxRecheckPause = 5 * time.Minute
 	keptAttempts    = 16
+	// The unused codes of all its users, and of one.
+	maxProviderCodes     = maxCodes / 2
+	maxProviderCodesEach = 5
 	// RecheckClaim is how long one node has the use of a refresh token.
 	RecheckClaim = time.Minute
 )

@@ -118,6 +118,11 @@ func (b CreateCode) apply(s *State, c Command) (any, error) {
 	case len(open(s.codes, c.At)) >= maxCodes:
 		return nil, refuse(Conflict, "there are already %d unused codes; wait until some have expired", maxCodes)
 	}
+	if u != nil && u.Identity != nil {
+		if err := s.roomForProviderCode(u, c.At); err != nil {
+			return nil, err
+		}
+	}
 	for _, old := range sorted(s.codes) {
 		if !c.At.Before(old.ExpiresAt) {
 			s.dropCode(old)

@@ -136,6 +136,10 @@ func (b PutSSO) apply(s *State, c Command) (any, error) {
 	if p.LocalOff && s.hasProviderAdmin(old) && !s.hasProviderAdmin(p) {
 		return nil, refuse(Conflict, "with these groups, nobody who has signed in would be an admin; keep the present group until an admin of the new one has signed in, or %s", switchLocalOn)
 	}
+	locksOut := !sameClient || p.GroupsClaim != old.GroupsClaim || !s.hasProviderAdmin(p)
+	if locksOut && s.hasNoOtherWayIn(c) {
+		return nil, errNoOtherWayIn()
+	}
 	s.putSSO(p)
 	for _, v := range sorted(s.codes) { // there is a way in now
 		if v.Kind == CodeSetup && v.UsedAt.IsZero() {
@@ -159,6 +163,9 @@ func (DeleteSSO) apply(s *State, c Command) (any, error) {
 	old := s.SSO()
 	if old.Issuer == "" {
 		return nil, errNoProvider()
+	}
+	if s.hasNoOtherWayIn(c) {
+		return nil, errNoOtherWayIn()
 	}
 	s.putSSO(SSO{})
 	s.record(c, AuditRecord{By: c.Actor}, fact{"policy.sso_removed", args{"issuer": old.Issuer, "local_was_off": old.LocalOff}})
@@ -203,6 +210,17 @@ func (s *State) putSSO(p SSO) {
 // hasProviderAdmin reports whether somebody's last known groups make them an admin under p.
 func (s *State) hasProviderAdmin(p SSO) bool {
 	return slices.ContainsFunc(s.confirmedUsers(), func(u *User) bool { return !u.Disabled && p.RoleOf(u.Identity.Groups) == Admin })
+}
+
+// hasNoOtherWayIn reports whether the actor came through the provider, and no local admin could take over.
+func (s *State) hasNoOtherWayIn(c Command) bool {
+	actor := s.users[c.ActorID]
+	isLocalAdmin := func(u *User) bool { return u.Identity == nil && u.Role == Admin && !u.Disabled }
+	return actor != nil && actor.Identity != nil && !slices.ContainsFunc(sorted(s.users), isLocalAdmin)
+}
+
+func errNoOtherWayIn() error {
+	return refuse(Conflict, "this could lock everyone out, because no admin has a local account; add one first, or do this on a node's host")
 }
 
 func errNoProvider() error {

@@ -88,6 +88,60 @@ func TestANameLeadsToNobodyElsesAccount(t *testing.T) {
 	r.refused(Conflict, r.vouched("s0", "ann", "leads"))
 }
 
+func TestANameIsNobodysID(t *testing.T) {
+	r := withCompany(t)
+	local, later := "u-0123456789abcdef", SubjectID(testIssuer, "later")
+	r.must(PutUser{ID: local, Name: "boss", Role: Admin})
+	for _, id := range []string{local, later} {
+		r.must(r.vouched("eve", id, "staff"))
+		if r.s.UserByName(id) != nil {
+			t.Errorf("a user is called %s, so disabling that name would hit another", id)
+		}
+	}
+}
+
+func TestTerminalsLeaveRoomForALoginLink(t *testing.T) {
+	r := withCompany(t)
+	for i := range 2 * maxCodes {
+		subject := fmt.Sprint("s", i/10)
+		r.must(r.vouched(subject, subject, "staff"))
+		_, err := r.do(r.loginCode(fmt.Sprint(i), SubjectID(testIssuer, subject), ""))
+		if i < 20 && (err == nil) != (i%10 < maxProviderCodesEach) {
+			t.Errorf("code %d of %s: %v", i%10, subject, err)
+		}
+	}
+	r.must(r.loginCode("host", "", Admin))
+}
+
+func TestAnAdminOfTheProviderKeepsAWayIn(t *testing.T) {
+	r := withCompany(t)
+	r.must(r.vouched("ada", "ada", "leads"))
+	for _, u := range r.s.Users() {
+		if u.Identity == nil {
+			r.must(DeleteUser{ID: u.ID})
+		}
+	}
+	byAda := func(b Body) error {
+		c := r.command(b).AskedBy(Origin{Name: "ada", ActorID: SubjectID(testIssuer, "ada"), ActorRole: Admin})
+		_, _, err := r.s.Apply(r.index, c)
+		return err
+	}
+	elsewhere, otherClaim, regrouped := company(), company(), company()
+	elsewhere.SSO.Issuer, otherClaim.SSO.GroupsClaim, regrouped.SSO.Admins = "https://other.example.com", "typo", []string{"typo"}
+	for _, lockout := range []Body{elsewhere, otherClaim, regrouped, DeleteSSO{}} {
+		if err := byAda(lockout); ErrorCode(err) != Conflict {
+			t.Fatalf("%+v: %v", lockout, err)
+		}
+	}
+	if err := byAda(company()); err != nil {
+		t.Errorf("the same settings: %v", err)
+	}
+	r.must(PutUser{ID: "u-spare", Name: "spare", Role: Admin})
+	if err := byAda(DeleteSSO{}); err != nil {
+		t.Errorf("with a local admin: %v", err)
+	}
+}
+
 func TestAccountsOfOneSubjectAreOnePerson(t *testing.T) {
 	ada, bob := SubjectID(testIssuer, "ada"), SubjectID(testIssuer, "bob")
 	tie, untie := TieUser{ID: "u-ann", To: ada}, TieUser{ID: "u-ann"}

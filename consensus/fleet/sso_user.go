@@ -139,7 +139,7 @@ func (s *State) freeName(wanted, id string) string {
 	wanted = strings.ToLower(wanted)
 	for _, name := range []string{wanted, wanted[:min(len(wanted), 57)] + "-" + id[2:8]} {
 		holder := s.UserByName(name)
-		if validUserName(name) && (holder == nil || holder.ID == id) {
+		if validUserName(name) && !looksLikeUserID(name) && (holder == nil || holder.ID == id) {
 			return name
 		}
 	}
@@ -148,6 +148,12 @@ func (s *State) freeName(wanted, id string) string {
 		name = "u-" + string(HashSecret(name))[:32]
 	}
 	return name
+}
+
+// looksLikeUserID reports whether a command that takes a name or an id could find another user by this name.
+func looksLikeUserID(name string) bool {
+	digits, prefixed := strings.CutPrefix(name, "u-")
+	return prefixed && len(digits) >= 16 && strings.Trim(digits, "0123456789abcdef") == ""
 }
 
 // edited returns a copy of a user of the provider that may be changed, with its identity.
@@ -196,6 +202,27 @@ func (s *State) withdrawAccess(c Command, old *User, why phrase) {
 		}
 	}
 	s.record(c, AuditRecord{User: u.Name}, fact{"user.sso_withdrawn", args{"user": u.Name, "reason": why, "sessions": sessions}})
+}
+
+// roomForProviderCode limits the codes that users of the provider can get by themselves, so that there is
+// always room for a login link from a node's host.
+func (s *State) roomForProviderCode(u *User, at time.Time) error {
+	own, all := 0, 0
+	for _, v := range open(s.codes, at) {
+		if holder := s.users[v.UserID]; holder != nil && holder.Identity != nil {
+			all++
+		}
+		if v.UserID == u.ID {
+			own++
+		}
+	}
+	switch {
+	case own >= maxProviderCodesEach:
+		return refuse(Conflict, "user %s already has %d unused codes; use one, or wait until one has expired", u.Name, own)
+	case all >= maxProviderCodes:
+		return refuse(Conflict, "users of the identity provider already have %d unused codes; wait until some have expired", all)
+	}
+	return nil
 }
 
 // TieUser says that a local account belongs to the person of a provider's account, or with an empty To
