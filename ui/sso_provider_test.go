@@ -36,6 +36,7 @@ type providerHabits struct {
 	alg              string
 	down             bool
 	removed          bool
+	quotes           bool // fails, and repeats what it was sent
 	noRefreshToken   bool
 	noSecondIDToken  bool
 }
@@ -97,6 +98,9 @@ func (p *fakeProvider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (p *fakeProvider) tokens(r *http.Request) (int, map[string]any) {
 	if _, secret, _ := r.BasicAuth(); secret != "client-secret" {
 		return http.StatusUnauthorized, map[string]any{"error": "invalid_client"}
+	}
+	if p.quotes {
+		return http.StatusBadRequest, map[string]any{"error": "invalid_request", "error_description": "cannot use " + r.FormValue("refresh_token") + " with client-secret"}
 	}
 	refreshing := r.FormValue("grant_type") == "refresh_token"
 	good := oauth2.S256ChallengeFromVerifier(r.FormValue("code_verifier")) == p.asked.Get("code_challenge")

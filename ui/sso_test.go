@@ -2,7 +2,10 @@ package ui
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
+	"errors"
+	"log/slog"
 	"net/http"
 	"net/url"
 	"strings"
@@ -12,6 +15,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -224,6 +228,64 @@ func TestAccessFollowsTheProvider(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// shakyCluster loses its majority between a claim and the provider's answer.
+type shakyCluster struct {
+	auth.Cluster
+	lost bool
+}
+
+func (c *shakyCluster) Propose(ctx context.Context, body fleet.Body) (any, error) {
+	if _, isAnswer := body.(fleet.NoteRecheck); isAnswer && c.lost {
+		return nil, errors.New("no leader")
+	}
+	return c.Cluster.Propose(ctx, body)
+}
+
+func TestARotatedTokenOutlastsALostMajority(t *testing.T) {
+	for name, test := range map[string]struct {
+		providerHabits
+		ends time.Duration // after the sign-in
+	}{
+		"the provider confirms again":         {providerHabits{}, 67 * time.Minute},
+		"a late answer gives no further time": {providerHabits{down: true}, time.Hour},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCompany(t)
+			roles, began := c.signIn(), c.node.Clock.Now()
+			cluster := &shakyCluster{c.node.Cluster, true}
+			node := auth.New(auth.Config{Cluster: cluster, Now: c.node.Clock.Now, Logger: slog.New(slog.DiscardHandler), Sealer: apitest.Sealer{}})
+			for _, pause := range []time.Duration{5 * time.Minute, time.Minute} {
+				c.node.Clock.Move(pause)
+				_ = node.Recheck(t.Context())
+			}
+			cluster.lost = false
+			c.provider.behave(test.providerHabits)
+			c.node.Clock.Move(time.Minute)
+			_ = node.Recheck(t.Context())
+			var ends time.Time
+			c.node.Cluster.View(func(s *fleet.State) { ends = s.AccessEnds(s.UserByName("ada")) })
+			if got := roles(); got != "admin/admin" || ends.Sub(began).Round(time.Minute) != test.ends {
+				t.Errorf("the roles are %q, and access ends after %v", got, ends.Sub(began))
+			}
+		})
+	}
+}
+
+func TestSecretsThatAProviderQuotesAreNotLogged(t *testing.T) {
+	c := newCompany(t)
+	c.signIn()
+	var log bytes.Buffer
+	node := auth.New(auth.Config{Cluster: c.node.Cluster, Now: c.node.Clock.Now, Logger: slog.New(slog.NewTextHandler(&log, nil)), Sealer: apitest.Sealer{}})
+	c.provider.behave(providerHabits{quotes: true})
+	c.node.Clock.Move(5 * time.Minute)
+	_ = node.Recheck(t.Context())
+	for _, said := range []string{log.String(), text(t, c.finish(c.begin("")))} {
+		if !strings.Contains(said, "cannot use") || strings.Contains(said, "refresh-") || strings.Contains(said, "client-secret") {
+			t.Errorf("the reason is missing, or has a secret: %s", said)
+		}
 	}
 }
 

@@ -63,6 +63,8 @@ type Authenticator struct {
 	waiting map[string]int       // logins under way, by address
 	queued  int
 
+	unstored []fleet.NoteRecheck // answers of the provider that the cluster has not taken yet
+
 	failed      map[string]fleet.FailedLogins // since the last report, by name
 	reporter    *time.Timer                   // nil if there is nothing to report
 	reportAfter time.Duration

@@ -36,7 +36,8 @@ func (a *Authenticator) KeepRechecking(ctx context.Context) {
 			a.cfg.Logger.Warn("cannot ask the identity provider about its users, who lose access unless it confirms them in time", "err", err)
 		}
 		pause, failing = lookEvery, err != nil
-		if failing {
+		// An answer should be stored before another node finds the claim expired, and uses the spent token.
+		if failing && !a.hasUnstored() {
 			pause = min(lookAgain, a.SSO().RecheckEvery())
 		}
 	}
@@ -44,6 +45,9 @@ func (a *Authenticator) KeepRechecking(ctx context.Context) {
 
 // Recheck asks the provider about those who are due. It contacts nothing if nobody is.
 func (a *Authenticator) Recheck(ctx context.Context) error {
+	if err := a.storeLate(ctx); err != nil {
+		return err
+	}
 	var settings fleet.SSO
 	var due []*fleet.User
 	a.cfg.Cluster.View(func(s *fleet.State) { settings, due = s.SSO(), s.DueForRecheck(a.cfg.Now()) })
@@ -94,8 +98,46 @@ func (a *Authenticator) recheck(ctx context.Context, p *provider.Provider, setti
 		note.Outcome = fleet.RecheckRefused
 	}
 	// Also while the node stops: the new refresh token may be the only one that works.
-	storing, stop := context.WithTimeout(context.WithoutCancel(ctx), touchTime)
+	return errors.Join(err, a.store(context.WithoutCancel(ctx), note))
+}
+
+// store keeps an answer for later if the cluster cannot be reached.
+func (a *Authenticator) store(ctx context.Context, note fleet.NoteRecheck) error {
+	ctx, stop := context.WithTimeout(ctx, touchTime)
 	defer stop()
-	_, notStored := a.cfg.Cluster.Propose(storing, note)
-	return errors.Join(err, notStored)
+	_, err := a.cfg.Cluster.Propose(ctx, note)
+	if err == nil || fleet.ErrorCode(err) != "" {
+		return err
+	}
+	// A confirmation counts from when it is stored, so a late one would lengthen access.
+	if note.Outcome == fleet.RecheckConfirmed {
+		note.Outcome, note.Groups = fleet.RecheckUnknown, nil
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.unstored = append(a.unstored, note)
+	return err
+}
+
+// storeLate stores the answers that were kept, and stops at the first that fails.
+func (a *Authenticator) storeLate(ctx context.Context) error {
+	for {
+		a.mu.Lock()
+		if len(a.unstored) == 0 {
+			a.mu.Unlock()
+			return nil
+		}
+		note := a.unstored[0]
+		a.unstored = a.unstored[1:]
+		a.mu.Unlock()
+		if err := a.store(ctx, note); err != nil {
+			return err
+		}
+	}
+}
+
+func (a *Authenticator) hasUnstored() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return len(a.unstored) > 0
 }

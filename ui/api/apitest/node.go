@@ -58,7 +58,7 @@ func NewNodeAt(level int) *Node {
 func (n *Node) Config() api.Config {
 	return api.Config{
 		Cluster: n.Cluster, Images: n.Images, Catalog: n.Catalog, Sightings: n.Sightings, Contact: n.Contact, Membership: n.Membership, Leases: n.Leases, BMCs: bmcs{},
-		Name: "n1", Region: "dc1", Version: "test", Signer: newSigner, Webhooks: webhooks{}, Sealer: sealer{},
+		Name: "n1", Region: "dc1", Version: "test", Signer: newSigner, Webhooks: webhooks{}, Sealer: Sealer{},
 		Now:      n.Clock.Now,
 		NewID:    func() string { return fmt.Sprintf("t-new%02d", n.ids.Add(1)) },
 		NewToken: func() string { return fmt.Sprintf("%032x", n.ids.Add(1)) },

@@ -121,7 +121,7 @@ func (p *Provider) Redeem(ctx context.Context, a Attempt, code string) (who Pers
 	config.RedirectURL = a.RedirectURL
 	tokens, err := config.Exchange(ctx, code, oauth2.VerifierOption(a.Verifier))
 	if err != nil {
-		return who, "", tokenError(err)
+		return who, "", tokenError(err, code, p.oauth.ClientSecret)
 	}
 	id, claims, err := p.verify(ctx, tokens)
 	if err != nil {
@@ -144,7 +144,7 @@ func (p *Provider) Recheck(ctx context.Context, subject, refreshToken string) (w
 		return who, "", ErrRefused
 	}
 	if err != nil {
-		return who, refreshToken, tokenError(err)
+		return who, refreshToken, tokenError(err, refreshToken, p.oauth.ClientSecret)
 	}
 	if rawIDToken(tokens) == "" { // it is optional here
 		who, err = p.describe(ctx, subject, claimSet{}, tokens)
@@ -230,8 +230,9 @@ func (p *Provider) userInfo(ctx context.Context, subject string, tokens *oauth2.
 	return claims.person(subject, p.settings.GroupsClaim), nil
 }
 
-// tokenError words a failure of the token endpoint, without the body of its answer.
-func tokenError(err error) error {
+// tokenError words a failure of the token endpoint, without the body of its answer. Some providers quote what
+// they were sent, so the secrets are taken out.
+func tokenError(err error, secrets ...string) error {
 	answer, ok := errors.AsType[*oauth2.RetrieveError](err)
 	switch {
 	case !ok:
@@ -239,7 +240,13 @@ func tokenError(err error) error {
 	case answer.ErrorCode == "invalid_client" || answer.ErrorCode == "unauthorized_client":
 		return fmt.Errorf("the provider does not accept the client ID or secret of LPMOS (%s); an admin can correct them with lpmos sso set", answer.ErrorCode)
 	case answer.ErrorCode != "":
-		return fmt.Errorf("the provider gave no tokens: %.300q", strings.TrimSpace(answer.ErrorCode+" "+answer.ErrorDescription))
+		description := answer.ErrorDescription
+		for _, secret := range secrets {
+			if secret != "" {
+				description = strings.ReplaceAll(description, secret, "[redacted]")
+			}
+		}
+		return fmt.Errorf("the provider gave no tokens: %.300q", strings.TrimSpace(answer.ErrorCode+" "+description))
 	}
 	return fmt.Errorf("the provider gave no tokens: it answered with status %d", answer.Response.StatusCode)
 }
