@@ -89,7 +89,7 @@ func (o *apiOptions) run(cmd *cobra.Command, node *nodeFlags, args []string) err
 			return err
 		}
 		if err != nil {
-			return node.explainLocal(c, unreachable(c, err))
+			return node.explain(cmd.Context(), c, err)
 		}
 		if cursor == "" || cursor == req.Query.Get("cursor") {
 			return nil

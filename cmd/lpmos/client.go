@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
@@ -89,8 +90,28 @@ func (n *nodeFlags) with(f func(cmd *cobra.Command, c *client.Client, args []str
 		if cmd.Context().Err() != nil {
 			return err
 		}
-		return n.explainLocal(c, unreachable(c, err))
+		return n.explain(cmd.Context(), c, err)
 	}
+}
+
+// explain adds what to do about a request that the node did not get, or did not accept.
+func (n *nodeFlags) explain(ctx context.Context, c *client.Client, err error) error {
+	if client.StatusOf(err) == http.StatusUnauthorized && c.Key().Token == "" && hasNoAccounts(ctx, c) {
+		return n.explainLocal(c, errNoAccounts(c))
+	}
+	return n.explainLocal(c, n.explainOldSession(c, unreachable(c, err)))
+}
+
+// hasNoAccounts reports whether the node says that nobody could sign in yet.
+func hasNoAccounts(ctx context.Context, c *client.Client) bool {
+	who, err := c.WhoAmI(ctx)
+	return err == nil && who.Setup
+}
+
+func errNoAccounts(c *client.Client) error {
+	problem := api.NewProblem(http.StatusUnauthorized, "you are not signed in, and nobody has an account at node "+c.Address()+" yet")
+	return &hinted{&client.Error{Problem: *problem}, "on the node's own host you need none: leave out --node and LPMOS_NODE, and name its data directory " +
+		"with LPMOS_DATA_DIR or its configuration with --config. There, lpmos user add NAME --role admin creates the first account"}
 }
 
 // unreachable adds a hint if the node is not trusted, does not answer, requires signing in or is too old.

@@ -63,6 +63,17 @@ func (n *nodeFlags) explainLocal(c *client.Client, err error) error {
 	return err
 }
 
+// explainOldSession says how to reach this host's node, if a saved session that has ended is in the way.
+func (n *nodeFlags) explainOldSession(c *client.Client, err error) error {
+	if n.url != "" || c.Key().Cookie == nil || client.StatusOf(err) != http.StatusUnauthorized {
+		return err
+	}
+	if _, away := n.configuredNode(); away != nil {
+		return err
+	}
+	return &hinted{err, "the saved session has ended; lpmos login " + c.Address() + " signs in again, and after lpmos logout commands reach the node on this host, which needs no sign-in"}
+}
+
 // withConfiguredDataDir makes a command's --data-dir optional where there is a configuration file.
 // Without one it stays required, because these commands rewrite the directory.
 func withConfiguredDataDir(cmd *cobra.Command) *cobra.Command {

@@ -135,6 +135,8 @@ func loginCommand(node *nodeFlags) *cobra.Command {
 			}
 			who, key, err := c.SignIn(cmd.Context(), in)
 			switch refused := client.StatusOf(err) == http.StatusUnauthorized; {
+			case refused && in.Code == "" && hasNoAccounts(cmd.Context(), c):
+				return errNoAccounts(c)
 			case refused && in.Code == "":
 				return &hinted{err, "an admin can check the account with lpmos user list, and set a new password with lpmos user passwd NAME"}
 			case refused:
