@@ -124,6 +124,7 @@ func (r *reader) headedColumns(l layout, t span) []headed {
 	isTitle := above.filled() == 1 && cmp.Or(above.cells...) == above.at(slices.IndexFunc(header.cells, isFilled)) && !hasRepeats
 	// So is a line such as "BMC network; 10.9.0.0/24".
 	isTitle = isTitle || l.below.line == 0 && (above.holdsAddress() || slices.ContainsFunc(above.cells, namesLogin))
+	isTitle = isTitle || l.below.line == 0 && !hasRepeats && statesFact(above)
 	var columns []headed
 	var heading string
 	var inGroup []string
@@ -161,6 +162,15 @@ func (r *reader) headedColumns(l layout, t span) []headed {
 		columns = append(columns, c)
 	}
 	return columns
+}
+
+// statesFact recognises a line such as "Firmware:; iDRAC 7".
+func statesFact(above record) bool {
+	at := slices.IndexFunc(above.cells, isFilled)
+	if above.filled() != 2 || above.at(at+1) == "" {
+		return false
+	}
+	return strings.HasSuffix(above.at(at), ":") && !strings.HasSuffix(above.at(at+1), ":")
 }
 
 func namesLogin(cell string) bool {

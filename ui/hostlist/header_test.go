@@ -33,6 +33,7 @@ var headedLists = []listCase{
 	{"two cards", "name,mac,mac\na,M1,M2", "2 a M1 M2", "cards of one machine"},
 	{"the name at both ends", "name,mac,name\na,M1,a", "2 a M1", "is used"},
 	{"a fact above", "BMC network;10.9.0.0/24\nMAC;IP\nM1;10.0.0.5", "3 M1 10.0.0.5", ""},
+	{"a fact that mentions a BMC", "Firmware:,iDRAC 7,\nName,IP,MAC\na,10.0.0.5,M1", "3 a M1 10.0.0.5", ""},
 	{"a password above", "iLO password;hunter2\nName;MAC\na;M1", "3 a M1", ""},
 	{"a title", "iDRAC\nMAC,IP\nM1,10.0.0.5", "3 M1 10.0.0.5", ""},
 	{"merged cells", merged("A1:A2 B1:C1 D1:E1", "Name|iDRAC||Host|", "|MAC|IP|MAC|IP", "a|M3|10.9.0.1|M1|10.0.0.5"), "3 a M1 10.0.0.5 idrac-mac=M3 10.9.0.1", "only sheet"},
