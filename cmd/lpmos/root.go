@@ -43,7 +43,8 @@ func wantsJSON(args []string) (on bool) {
 	return on
 }
 
-const exitCodesHelp = "0 success, 1 error, 2 usage error, 3 not found, 4 not allowed, 5 conflict, 6 a person still has to approve."
+const exitCodesHelp = "0 success, 1 error, 2 usage error, 3 not found, 4 not allowed, 5 conflict, 6 a person still has to approve, " +
+	"7 apply --exit-code has found differences."
 
 const gettingStarted = `  # 1. Run a node. It asks which network to serve. Go on in a second terminal.
   sudo lpmos up

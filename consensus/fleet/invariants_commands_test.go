@@ -56,6 +56,7 @@ func anyBody(t *rapid.T, r *rig) Body {
 		if rapid.Bool().Draw(t, "facts") {
 			b.Image.Facts = &facts
 		}
+		b.Image.Checksum = oneOf(t, "checksum", "", b.Image.Digest)
 		b.Image.SizeBytes = rapid.Uint64Range(0, 200*gb).Draw(t, "size")
 		return b
 	case 2:

@@ -61,7 +61,8 @@ func anyRackBody(t *rapid.T, r *rig) Body {
 	case 7:
 		return NotePresence{[]Presence{{MachineID: m.ID, TaskID: m.TaskID, UnseenSince: oneOf(t, "unseen", r.at, time.Time{})}}}
 	case 8:
-		return oneOf[Body](t, "preset", PutPreset{Preset: Preset{Name: name}}, PutPreset{Preset: Preset{Name: name, Default: true}}, DeletePreset{name})
+		return oneOf[Body](t, "preset", PutPreset{Preset: Preset{Name: name}}, PutPreset{Preset: Preset{Name: name, Default: true}},
+			PutPreset{Preset: Preset{Name: name}, DefaultAsGiven: true}, DeletePreset{name})
 	}
 	return oneOf[Body](t, "webhook", PutWebhook{Name: name}, NoteDelivery{Name: name, Delivered: r.index}, DeleteWebhook{name},
 		ChooseEvents{name, []string{"failures"}})
@@ -75,6 +76,7 @@ func anyEdit(t *rapid.T, machine, fresh string) MachineEdit {
 		Address:      oneOf(t, "address", nil, new("10.0.0.2"), new("10.0.0.200/24"), new("10.0.0.1"), new("")),
 		DHCP:         oneOf(t, "dhcp", nil, nil, map[string]string{"mtu": "9000"}, map[string]string{"mtu": ""}),
 		OutOfService: oneOf(t, "out of service", nil, new(""), nil, new("fan")),
+		OnlyTheseIDs: oneOf(t, "only these ids", false, false, true),
 	}
 }
 

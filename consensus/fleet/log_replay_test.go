@@ -164,6 +164,12 @@ func writeLog(t *testing.T, name string) {
 		{NewID: "right", Name: "right", MACs: []string{nthMAC(92)}, Address: new("10.0.0.92")}}})
 	do(PutMachines{[]MachineEdit{{MachineID: "left", Name: "right", Address: new("10.0.0.92"), NameFrom: "right", AddressFrom: "right"}}})
 	do(PutMachines{[]MachineEdit{{MachineID: "right", Name: "left", Address: new("10.0.0.91"), NameFrom: "left", AddressFrom: "left"}}})
+
+	checked := debian()
+	checked.Image.Name, checked.Image.Checksum = "checked", checked.Image.Digest
+	do(checked)
+	do(PutPreset{Preset: Preset{Name: "web", Settings: Settings{Image: "checked"}}, DefaultAsGiven: true}) // it is the default no longer
+	do(PutMachines{[]MachineEdit{{MachineID: "left", Serial: "SER91", OnlyTheseIDs: true}}})
 	if err := errors.Join(os.WriteFile(name+".jsonl", out.Bytes(), 0o644), os.WriteFile(name+".snapshot", snapshotOf(t, r.s), 0o644)); err != nil {
 		t.Fatal(err)
 	}
