@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/auth"
@@ -116,19 +117,14 @@ func (s *Server) applySite(ctx context.Context, in *applySiteIn) (SiteReport, er
 }
 
 func (s *Server) commitSite(ctx context.Context, tried *trial) error {
-	for i, command := range tried.commands {
-		answer, err := s.cfg.Cluster.Propose(ctx, command)
-		edited, _ := answer.([]fleet.EditResult)
-		for _, r := range edited {
-			if r.Refusal != nil { // somebody has changed the machine since the trial
-				err = r.Refusal
-			}
-		}
+	steps := stepsOf(tried.commands)
+	for i, step := range steps {
+		err := s.commitStep(ctx, step)
 		if err != nil {
 			p := s.problem(err)
 			p.Errors = nil // they are not about the site's paths
 			p.Detail = fmt.Sprintf("stopped at step %d of %d; the steps before it are done, and applying the site again does the rest: %s",
-				i+1, len(tried.commands), p.Detail)
+				i+1, len(steps), p.Detail)
 			return p
 		}
 	}
@@ -138,4 +134,43 @@ func (s *Server) commitSite(ctx context.Context, tried *trial) error {
 		}
 	}
 	return nil
+}
+
+// stepsOf joins the protections that follow each other into one step. There is a command for each machine,
+// and a follower that waited for every one of them would take minutes for a large site.
+func stepsOf(commands []fleet.Body) (steps [][]fleet.Body) {
+	followsProtection := false
+	for _, command := range commands {
+		_, isProtection := command.(fleet.ProtectMachine)
+		if !isProtection || !followsProtection {
+			steps = append(steps, nil)
+		}
+		last := len(steps) - 1
+		steps[last] = append(steps[last], command)
+		followsProtection = isProtection
+	}
+	return steps
+}
+
+// commitStep proposes commands whose order does not matter.
+func (s *Server) commitStep(ctx context.Context, commands []fleet.Body) error {
+	const atOnce = 32
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(atOnce)
+	for _, command := range commands {
+		group.Go(func() error {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			answer, err := s.cfg.Cluster.Propose(ctx, command)
+			edited, _ := answer.([]fleet.EditResult)
+			for _, r := range edited {
+				if r.Refusal != nil { // somebody has changed the machine since the trial
+					return r.Refusal
+				}
+			}
+			return err
+		})
+	}
+	return group.Wait()
 }

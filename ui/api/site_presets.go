@@ -24,7 +24,9 @@ func (p *sitePlan) putPresets() {
 		if want.Default {
 			defaultName = want.Name
 		}
+		mistakes := len(p.mistakes)
 		p.putPreset(path, want)
+		p.withholdMistakes(path+".user_data", want.UserDataFrom, mistakes)
 	}
 	// Warnings depend on the default preset's keys, so they come last.
 	for i, want := range p.want.Presets {
@@ -35,10 +37,19 @@ func (p *sitePlan) putPresets() {
 		if !p.isPretended(is.Image) {
 			warnings, err := p.server.presetWarnings(is.Settings)
 			p.failed(path, err)
-			p.warn(path, warnings...)
+			p.warn(path, withholdWarnings(want.UserDataFrom, warnings)...)
 		}
-		noteChange(p, presetKind, path, want.Name, was, is)
+		noteChange(p, presetKind, path, want.Name, was, is, p.takesDefault(is)...)
 	}
+}
+
+// takesDefault names the former default preset, which changes even if the site does not have it.
+func (p *sitePlan) takesDefault(is *site.Preset) []string {
+	former := p.before.DefaultPreset()
+	if !is.Default || former == nil || former.Name == is.Name {
+		return nil
+	}
+	return []string{"becomes the default in place of " + former.Name + ": installs without SSH keys get those of " + is.Name}
 }
 
 func (p *sitePlan) putPreset(path string, want site.Preset) {

@@ -55,6 +55,9 @@ func (p *sitePlan) putProfiles() {
 		if len(p.mistakes) == mistakes {
 			p.putProfile(path, profile)
 		}
+		for _, a := range want.Answers {
+			p.withholdMistakes(path+".answers."+a.Name, a.TextFrom, mistakes)
+		}
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -296,6 +297,54 @@ func TestSiteListsDrift(t *testing.T) {
 	r.do(fleet.PutPreset{Preset: fleet.Preset{Name: "web", Settings: task.Spec.Settings}})
 	r.do(fleet.PutImage{Image: fleet.Image{Name: "debian-12", Digest: strings.Repeat("e", 64), SizeBytes: 1 << 30}})
 	r.has(r.apply("expectations: []", "").Drifted, "another build")
+}
+
+func TestSiteQuotesNoTextThatItRefersTo(t *testing.T) {
+	t.Parallel()
+	r := newSiteRig(t)
+	for text, want := range map[string]string{
+		`presets: [{name: a, user_data_from: {env: "#cloud-config\nhostname: hunter1\nhunter2: x"}}]`:                      "something doubtful in line 3",
+		`presets: [{name: a, user_data_from: {env: "#cloud-config\nhunter1: a\nhunter1: [b"}}]`:                            "has a mistake",
+		`profiles: [{name: a, kind: script, script: "#!ipxe", answers: [{name: ks, text_from: {env: "pw {{hunter1}}"}}]}]`: "has a mistake in line 1",
+	} {
+		source, err := site.Parse(site.Input{Name: "s", Data: []byte(text)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		source.Resolve(func(name string) string { return name })
+		body, _ := json.Marshal(source.Site)
+		body = regexp.MustCompile(`"env":"[^"]*"`).ReplaceAll(body, []byte(`"env":"TEXT"`))
+		w := httptest.NewRecorder()
+		auth.As(auth.Caller{Name: "anna", Role: r.role}, r.server).ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/api/v1/site/apply", bytes.NewReader(body)))
+		r.has(w.Body, "the variable TEXT", want)
+		if strings.Contains(w.Body.String(), "hunter") {
+			t.Errorf("the answer quotes the text: %s", w.Body)
+		}
+	}
+}
+
+func TestSiteSaysWhichPresetIsTheDefaultNoLonger(t *testing.T) {
+	t.Parallel()
+	r := newSiteRig(t)
+	r.apply("presets: [{name: old, default: true, mirror: true}]", "")
+	r.has(r.apply("presets: [{name: new, default: true, mirror: true}]", "").Changes, "the default in place of old")
+}
+
+func TestSiteProtectsItsMachinesInOneStep(t *testing.T) {
+	t.Parallel()
+	const text = "machines: [{name: a, serial: SA, protected: true}, {name: b, serial: SB, protected: true}, {name: c, serial: SC, protected: true}]"
+	r := newSiteRig(t)
+	whole := r.server
+	cfg := r.node.Config()
+	cfg.Cluster = &losingCluster{cfg.Cluster, 0}
+	r.server, _ = api.New(cfg)
+	_, _, mistakes := r.send(text, "")
+	r.has(mistakes, "step 1 of 2;")
+	r.server = whole
+	r.apply(text, "")
+	if protected := strings.Count(r.export(), "protected: true"); protected != 3 {
+		t.Errorf("%d machines are protected", protected)
+	}
 }
 
 // losingCluster takes so many commands, and then is cut off once.
