@@ -42,8 +42,8 @@ async function visit(t, url) {
   const context = await browser.newContext();
   const page = await context.newPage();
   const errors = [];
-  page.on('pageerror', (e) => errors.push(String(e)));
-  page.on('console', (m) => { if (m.type() === 'error' && !/WebSocket|ws:|status of 4/.test(m.text())) errors.push(m.text()); });
+  page.on('pageerror', (e) => { if (!String(e).includes(' at ws:')) errors.push(String(e)); }); // so Firefox reports a refused socket
+  page.on('console', (m) => { if (m.type() === 'error' && !/WebSocket|status of 4/.test(m.text())) errors.push(m.text()); });
   t.after(async () => {
     await context.close();
     assert.deepEqual(errors, []);
@@ -135,5 +135,5 @@ test('a login link signs in once', async (t) => {
   await asked(other);
   assert.match(await other.textContent('#signin'), /has been used or has expired/);
   await other.goto(lpmos('login-link')); // in the tab where the page is open
-  await live(other);
+  await other.waitForFunction(() => document.body?.dataset.link === 'live'); // a selector would wait for an event that Firefox does not send
 });
