@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"reflect"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -97,6 +98,9 @@ func (s *Server) applySite(ctx context.Context, in *applySiteIn) (SiteReport, er
 	body.DisallowUnknownFields()
 	if err := body.Decode(&want); err != nil {
 		return SiteReport{}, NewProblem(http.StatusBadRequest, "the body is not a site as JSON: "+clip(err.Error()))
+	}
+	if reflect.ValueOf(want).IsZero() {
+		return SiteReport{}, NewProblem(http.StatusBadRequest, "the site is empty; GET /site gives one to begin with")
 	}
 	if err := s.checkLevel("apply a site"); err != nil {
 		return SiteReport{}, err

@@ -107,18 +107,20 @@ const app = new App();
 listenForKeys(app);
 announceNews(app);
 
+/** Firefox closes the socket of a page that is being left, and then loads nothing more. */
+const signInForm = () => import('./signin.js').catch(() => null);
+
 /** Replaces the page with the sign-in form. @param {string} says */
 async function signedOut(says) {
   app.socket.stop();
   app.paused = true;
-  (await import('./signin.js')).open(says);
+  (await signInForm())?.open(says);
 }
 addEventListener('signed-out', () => signedOut(text.signIn.ended));
 app.socket.addEventListener('doubt', async (/** @type {any} */ e) => {
   if (e.detail) { signedOut(text.signIn.ended); return; }
-  // Firefox closes the socket of a page that is being left, and then loads nothing more.
-  const module = await import('./signin.js').catch(() => null);
-  if (module && !await module.signedIn()) signedOut(app.store.known ? text.signIn.ended : '');
+  const form = await signInForm();
+  if (form && !await form.signedIn()) signedOut(app.store.known ? text.signIn.ended : '');
 });
 for (const event of ['online', 'focus', 'visibilitychange']) {
   addEventListener(event, () => { if (event === 'online' || !document.hidden) app.socket.nudge(); });
