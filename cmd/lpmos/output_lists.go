@@ -51,8 +51,7 @@ var listings = map[string]listing{
 		key:   "address",
 		empty: "No address is in use. lpmos status shows which networks this node serves.",
 	},
-	"audit":      auditListing,
-	"audit list": auditListing,
+	"audit": auditListing,
 	"image list": {
 		spare: []string{"imported", "arch", "boots-on", "system", "copies", "used-by"},
 		key:   "name",

@@ -311,7 +311,7 @@ func TestSiteQuotesNoTextThatItRefersTo(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		source.Resolve(func(name string) string { return name })
+		_ = source.Resolve(func(name string) string { return name })
 		body, _ := json.Marshal(source.Site)
 		body = regexp.MustCompile(`"env":"[^"]*"`).ReplaceAll(body, []byte(`"env":"TEXT"`))
 		w := httptest.NewRecorder()

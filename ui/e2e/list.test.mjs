@@ -157,14 +157,14 @@ test('host lists come in by button or drop, and the filtered list goes out', asy
   const node = await visit(await startNode({ machines: 0 }));
   const [chooser] = await Promise.all([page.waitForEvent('filechooser'), page.click('#empty [data-do=import]')]);
   await chooser.setFiles({ name: 'a.csv', mimeType: 'text/csv', buffer: Buffer.from('name,mac\nchosen,52:54:00:00:01:01\n') });
-  await see('dialog :text("chosen")');
+  await see('.host-rows :text("chosen")');
   await press('Escape');
   await page.evaluate(() => {
     const dataTransfer = new DataTransfer();
     dataTransfer.items.add(new File(['name,mac\ndropped,52:54:00:00:01:02\n'], 'b.csv'));
     document.querySelector('.bar').dispatchEvent(new DragEvent('drop', { dataTransfer, bubbles: true, cancelable: true }));
   });
-  await see('dialog :text("dropped")');
+  await see('.host-rows :text("dropped")');
   await press('Escape');
   for (const n of [1, 2]) await edit(node, `db-${n}`, { name: `db-${n}`, macs: [`52:54:00:00:02:0${n}`] });
   await page.fill('#q', 'name=db-2');
