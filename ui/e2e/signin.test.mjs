@@ -42,7 +42,7 @@ async function visit(t, url) {
   const context = await browser.newContext();
   const page = await context.newPage();
   const errors = [];
-  page.on('pageerror', (e) => { if (!String(e).includes(' at ws:')) errors.push(String(e)); }); // so Firefox reports a refused socket
+  page.on('pageerror', (e) => { if (!String(e).includes(' ws://')) errors.push(String(e)); }); // so Firefox reports a socket that is refused or closed
   page.on('console', (m) => { if (m.type() === 'error' && !/WebSocket|status of 4/.test(m.text())) errors.push(m.text()); });
   t.after(async () => {
     await context.close();
