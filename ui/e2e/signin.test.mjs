@@ -135,5 +135,8 @@ test('a login link signs in once', async (t) => {
   await asked(other);
   assert.match(await other.textContent('#signin'), /has been used or has expired/);
   await other.goto(lpmos('login-link')); // in the tab where the page is open
-  await other.waitForFunction(() => document.body?.dataset.link === 'live'); // a selector would wait for an event that Firefox does not send
+  // Playwright's own waits never end after this reload in Firefox.
+  const isLive = () => other.evaluate(() => document.body.dataset.link === 'live').catch(() => false);
+  const deadline = Date.now() + 30_000;
+  while (!await isLive()) assert.ok(Date.now() < deadline, 'the new link has not signed in');
 });
