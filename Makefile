@@ -83,7 +83,7 @@ test-unit: deps build
 	CGO_ENABLED=1 .ci/go-test images-race -race -parallel 4 -run "^($(IMAGES_RACE))$$" ./images
 
 test-long: deps build ## unit tests of load, huge inputs, and other people's clients and servers; the race detector for the rest
-	@./build-deps $(BMC_JUDGES)
+	@./build-deps $(BMC_JUDGES) libreoffice-calc
 	.ci/go-test long -tags long -timeout 60m ./...
 	CGO_ENABLED=1 .ci/go-test long-race -race -timeout 60m $$($(GO) list ./... | grep -E '$(NO_RACE)')
 

@@ -54,7 +54,8 @@ func (f *Fetcher) Refuses(ctx context.Context, u *url.URL) error {
 	addresses, _ := f.resolver.LookupNetIP(ctx, "ip", u.Hostname())
 	var refusal error
 	for _, ip := range addresses {
-		if refusal = f.mayReach(ip); refusal == nil {
+		refusal = f.mayReach(ip)
+		if refusal == nil {
 			break // a request tries every address
 		}
 	}

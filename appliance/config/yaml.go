@@ -225,7 +225,7 @@ func yamlError(file string, err error) error {
 	case errors.As(err, &unknown):
 		e.Text = fmt.Sprintf("unknown key %q", t.Value)
 		e.Hint = "lpmos config reference prints every key"
-		switch near := nearest(t.Value, fileKeys()); near {
+		switch near := textfile.Nearest(t.Value, fileKeys()); near {
 		case "":
 		case t.Value:
 			e.Text = fmt.Sprintf("the key %q does not belong here", t.Value)

@@ -351,7 +351,8 @@ func widestHeader(tables []iter.Seq[record]) (table int, l layout) {
 				table, l, width = i, layout{header: above, first: rec, isGuess: true}, n
 			}
 			above = rec
-			if seen++; seen == maxTitle {
+			seen++
+			if seen == maxTitle {
 				break
 			}
 		}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/lpmos/lpmos/ui/textfile"
 )
 
 // key is a field as the file has it. Reading, writing, comparing and the schema all follow the keys.
@@ -58,36 +60,12 @@ func (k key) choices() []string {
 // unknownKey explains a key that is none of these.
 func unknownKey(word string, keys []key) string {
 	var names []string
-	nearest, least := "", len(word)/3+2
 	for _, k := range keys {
 		names = append(names, k.name)
-		if d := distance(strings.ToLower(word), k.name); d < least {
-			nearest, least = k.name, d
-		}
 	}
+	nearest := textfile.Nearest(strings.ToLower(word), names)
 	if nearest != "" {
 		return "did you mean " + nearest + "?"
 	}
 	return "the keys here are " + strings.Join(names, ", ")
-}
-
-// distance is the number of letters that have to be added, removed or replaced.
-func distance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			replace := diagonal
-			if a[i] != b[j] {
-				replace++
-			}
-			diagonal = row[j+1]
-			row[j+1] = min(replace, row[j]+1, row[j+1]+1)
-		}
-	}
-	return row[len(b)]
 }
