@@ -54,6 +54,11 @@ type ImageFacts struct {
 	NoMirror    string `json:"no_mirror,omitempty"`
 	// Tools are the programs for data disks that the system has, sorted.
 	Tools []Tool `json:"tools,omitempty"`
+
+	// Entry is what its loader starts. Otherwise NoEntry is a clause that says why that is not known.
+	// Both are empty below Version 2.
+	Entry   *BootEntry `json:"entry,omitempty"`
+	NoEntry string     `json:"no_entry,omitempty"`
 }
 
 // SampleLabel names the first partition of the image for simulated machines.

@@ -179,6 +179,8 @@ type StatusRequest struct {
 	// Progress is the last progress, sent with "completed": this node may not be the one that received
 	// it.
 	Progress *Progress `json:"progress,omitempty"`
+	// FastBoot is absent if the agent has not tried one.
+	FastBoot *FastBootResult `json:"fast_boot,omitempty"`
 	// Keep, with a final status, means that no known node could commit it. A node that is cut off then
 	// queues it for later.
 	Keep bool `json:"keep,omitempty"`

@@ -23,8 +23,9 @@ type Plan struct {
 	Image         PlanImage  `json:"image"`
 	Layout        Layout     `json:"layout"`
 	FirstBoot     FirstBoot  `json:"first_boot"`
-	Notes         []string   `json:"notes,omitempty"`    // what else happens to the disk, in sentences
-	Warnings      []string   `json:"warnings,omitempty"` // sentences for the person approving
+	FastBoot      *BootEntry `json:"fast_boot,omitempty"` // set if the agent starts the new system by kexec
+	Notes         []string   `json:"notes,omitempty"`     // what else happens to the disk, in sentences
+	Warnings      []string   `json:"warnings,omitempty"`  // sentences for the person approving
 }
 
 // PlanDisk is a disk with what is on it when the plan was made.

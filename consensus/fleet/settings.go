@@ -32,6 +32,8 @@ type Settings struct {
 	// OldData says what becomes of data disks that an earlier install made. Without it an install erases
 	// them, and a reinstall keeps them.
 	OldData OldData `json:"old_data,omitempty" enum:"keep,erase" doc:"What becomes of the data disks of an earlier install. If absent, only a reinstall keeps them"`
+	// FastBoot has the agent start the new system by kexec, where the plan finds that possible.
+	FastBoot bool `json:"fast_boot,omitempty" doc:"Start the new system without a restart through the firmware, where that is possible. false does not override a preset"`
 
 	// Erase is the method of a task that installs nothing. It excludes all settings above.
 	Erase wire.EraseMethod `json:"erase,omitempty"`
