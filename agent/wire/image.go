@@ -56,9 +56,12 @@ type ImageFacts struct {
 	Tools []Tool `json:"tools,omitempty"`
 
 	// Entry is what its loader starts. Otherwise NoEntry is a clause that says why that is not known.
-	// Both are empty below Version 2.
+	// They and LoaderSigners are empty below Version 2.
 	Entry   *BootEntry `json:"entry,omitempty"`
 	NoEntry string     `json:"no_entry,omitempty"`
+	// LoaderSigners are the names in the signatures of the loader that UEFI firmware starts, as in
+	// BootEntry.Signers. An unsigned loader has none.
+	LoaderSigners []string `json:"loader_signers,omitempty"`
 }
 
 // SampleLabel names the first partition of the image for simulated machines.
