@@ -67,7 +67,7 @@ func buildDebian(ctx context.Context, b *builder) error {
 	if err := finishDebian(root, uuid); err != nil {
 		return err
 	}
-	return b.makeDisk(ctx, diskSpec{size: 1280 * mib, esp: 64 * mib, fat: 32, room: wire.MirrorRoom, root: root, rootUID: uuid})
+	return b.makeDisk(ctx, diskSpec{size: 1280 * mib, esp: 64 * mib, fat: 32, room: wire.MirrorRoom, root: root, rootUID: uuid, signed: true})
 }
 
 // debianSources lists where this machine's own apt gets a Debian release from,

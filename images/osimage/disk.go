@@ -37,6 +37,7 @@ type diskSpec struct {
 	room    int64  // that each file system leaves free at the end of its partition
 	root    string // folder that becomes the root file system
 	rootUID string // UUID of the root file system
+	signed  bool   // UEFI starts Debian's shim and signed GRUB, which Secure Boot accepts
 }
 
 // makeDisk lays out the disk: GRUB for BIOS if one can start it, EFI system partition, root. The
@@ -55,7 +56,6 @@ func (b *builder) makeDisk(ctx context.Context, d diskSpec) error {
 	if b.sector == biosSector {
 		parts = slices.Insert(parts, 0, disk.Partition{Kind: disk.TypeBIOSBoot, Unique: b.guid("bios boot"), Label: "BIOS boot", Start: biosAt, Size: align})
 	}
-	prefix := grubPrefix(len(parts))
 	f, err := os.Create(b.image)
 	if err != nil {
 		return err
@@ -67,7 +67,7 @@ func (b *builder) makeDisk(ctx context.Context, d diskSpec) error {
 	var bootCode []byte
 	if b.sector == biosSector {
 		var core []byte
-		if bootCode, core, err = b.grubBIOS(ctx, prefix, biosAt/biosSector); err != nil {
+		if bootCode, core, err = b.grubBIOS(ctx, grubPrefix(len(parts)), biosAt/biosSector); err != nil {
 			return err
 		}
 		if len(core) > align {
@@ -80,7 +80,7 @@ func (b *builder) makeDisk(ctx context.Context, d diskSpec) error {
 	if err := disk.WriteGPT(f, d.size, b.sector, b.guid("disk"), bootCode, parts); err != nil {
 		return err
 	}
-	if err := b.makeESP(ctx, prefix, espAt, d); err != nil {
+	if err := b.makeESP(ctx, len(parts), espAt, d); err != nil {
 		return err
 	}
 	if err := b.makeRoot(ctx, rootAt, parts[len(parts)-1].Size-d.room, d); err != nil {
@@ -119,13 +119,14 @@ func (b *builder) grubBIOS(ctx context.Context, prefix string, lba uint64) (boot
 	return boot[:440], core, nil
 }
 
-// makeESP makes the EFI system partition with GRUB under the name firmware
-// looks for on any disk (UEFI specification 2.10 §3.5.1.1).
-func (b *builder) makeESP(ctx context.Context, prefix string, at int64, d diskSpec) error {
-	loader := filepath.Join(b.work, "BOOTX64.EFI")
-	err := b.run(ctx, nil, "grub-mkimage", "-O", "x86_64-efi", "-d", filepath.Join(grubDir, "x86_64-efi"), "-o", loader, "-p", prefix,
-		"part_gpt", "ext2", "fat", "normal", "linux", "echo", "test", "configfile", "reboot", "halt", "efi_gop", "efi_uga", "all_video")
-	if err != nil {
+// makeESP makes the EFI system partition, with a loader that starts the system in partition number root.
+func (b *builder) makeESP(ctx context.Context, root int, at int64, d diskSpec) error {
+	files := filepath.Join(b.work, "esp")
+	addLoader := b.addOwnGRUB
+	if d.signed {
+		addLoader = b.addSignedGRUB
+	}
+	if err := addLoader(ctx, files, root); err != nil {
 		return err
 	}
 	volume := fmt.Sprintf("%s@@%d", b.image, at)
@@ -145,10 +146,7 @@ func (b *builder) makeESP(ctx context.Context, prefix string, at int64, d diskSp
 	if err := dropInnerTable(b.image, at); err != nil {
 		return err
 	}
-	if err := b.run(ctx, nil, "mmd", "-i", volume, "::/EFI", "::/EFI/BOOT"); err != nil {
-		return err
-	}
-	return b.run(ctx, nil, "mcopy", "-i", volume, loader, "::/EFI/BOOT/BOOTX64.EFI")
+	return b.run(ctx, nil, "mcopy", "-s", "-i", volume, filepath.Join(files, "EFI"), "::")
 }
 
 // dropInnerTable clears the partition table that mformat puts into the boot sector at this byte. On an

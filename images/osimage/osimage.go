@@ -98,7 +98,7 @@ func checkTools(name string) error {
 		return nil
 	}
 	tools := []struct{ file, pkg string }{
-		{"mke2fs", "e2fsprogs"}, {"mformat", "mtools"}, {"mcopy", "mtools"}, {"mmd", "mtools"},
+		{"mke2fs", "e2fsprogs"}, {"mformat", "mtools"}, {"mcopy", "mtools"},
 		{"grub-mkimage", "grub-common"},
 		{filepath.Join(grubDir, "i386-pc", "boot.img"), "grub-pc-bin"},
 		{filepath.Join(grubDir, "x86_64-efi", "moddep.lst"), "grub-efi-amd64-bin"},
