@@ -28,7 +28,7 @@ func presetCommand(node *nodeFlags) *cobra.Command {
 			"the default, which is used when an install names none."})
 	set := presetSave(node, false, &cobra.Command{Use: "set NAME", Short: "Change a preset",
 		Long: "Changes the settings that are given and keeps the others. An empty value, as in --user-data '',\n" +
-			"clears a setting, and --mirror=false switches the mirror off.\n\n" +
+			"clears a setting, and --mirror=false and --fast-boot=false switch those off.\n\n" +
 			"Lists are replaced, not added to: --ssh-keys replaces all keys, --route all routes, --network all\n" +
 			"further networks, and --data all data disks. --network-config replaces all network settings.",
 		Example: "  lpmos preset set web --image debian-13\n" +
@@ -107,6 +107,9 @@ func showPreset(w io.Writer, p api.Preset) {
 	showStorageSettings(w, p.Mirror, p.Data, p.OldData)
 	optionalRows(w, "erase others", string(p.EraseOthers))
 	row(w, "grow root", yesOrNo(!p.KeepRoot))
+	if p.FastBoot {
+		row(w, "fast boot", "yes")
+	}
 	row(w, "host names", cmp.Or(p.Names, "the machines' names"))
 	optionalRows(w, "ssh keys", cmp.Or(strings.Join(p.SSHKeys, "\n"), "none"))
 	optionalRows(w, "network", cmp.Or(p.NetworkConfig, strings.Join(api.NetworkLines(p.Network), "\n")))

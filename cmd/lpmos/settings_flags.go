@@ -35,9 +35,10 @@ func (s *settingsFlags) add(cmd *cobra.Command) {
 	f.StringVar(&s.others, "erase-others", "", "also empty the machine's other disks, by this `method`: quick, clear or purge. In a preset, none switches that off")
 	f.Lookup("erase-others").NoOptDefVal = string(wire.EraseQuick)
 	f.StringVar(&s.given.Names, "names", "", "`pattern` for host names: 'web-{01..40}', or '{role}-{rack}-{unit}' from labels")
+	f.BoolVar(&s.given.FastBoot, "fast-boot", false, "start the new system by kexec, without a second self-test of the firmware. The review says where that is not possible")
 	s.files.add(cmd)
 	s.network.add(cmd)
-	listFlagsUnder(cmd, systemFlagsTitle, "image", "os", "os-version", "names", "ssh-keys", "user-data")
+	listFlagsUnder(cmd, systemFlagsTitle, "image", "os", "os-version", "names", "ssh-keys", "user-data", "fast-boot")
 	listFlagsUnder(cmd, diskFlagsTitle, "disk", "mirror", "data", "old-data", "keep-data", "keep-root-size", "erase-others")
 	listFlagsUnder(cmd, networkFlagsTitle, "network-config")
 	listFlagsUnder(cmd, networkFlagsTitle, networkFormFlags...)
@@ -64,6 +65,7 @@ func (s *settingsFlags) apply(cmd *cobra.Command, to *fleet.Settings) error {
 	if err := s.storage.apply(cmd, to); err != nil {
 		return err
 	}
+	setIfGiven(cmd, "fast-boot", &to.FastBoot, s.given.FastBoot)
 	setIfGiven(cmd, "names", &to.Names, s.given.Names)
 	setIfGiven(cmd, "ssh-keys", &to.SSHKeys, read.SSHKeys)
 	setIfGiven(cmd, "user-data", &to.UserData, read.UserData)
@@ -99,6 +101,8 @@ func (s *settingsFlags) applyEraseOthers(cmd *cobra.Command, to *fleet.Settings)
 	return nil
 }
 
+const anotherPresetHint = "name another preset with --preset; lpmos preset list shows them, and lpmos preset add plain makes an empty one"
+
 // overrides returns the settings that replace a preset's. The network flags change base, which may be nil.
 func (s *settingsFlags) overrides(cmd *cobra.Command, base *fleet.NetworkForm) (fleet.Settings, error) {
 	set := fleet.Settings{Network: base}
@@ -107,6 +111,9 @@ func (s *settingsFlags) overrides(cmd *cobra.Command, base *fleet.NetworkForm) (
 		if f := cmd.Flag(name); f.Changed && f.Value.String() == f.DefValue {
 			return set, &usageError{fmt.Errorf("--%s can replace a preset's setting but not clear it; give a value or use another preset", name)}
 		}
+	}
+	if cmd.Flags().Changed("fast-boot") && !s.given.FastBoot {
+		return set, &hinted{&usageError{errors.New("--fast-boot=false cannot switch off the fast boot of a preset or of an earlier install")}, anotherPresetHint}
 	}
 	if err := s.storage.refuseClearing(cmd); err != nil {
 		return set, err

@@ -68,13 +68,12 @@ func (s *storageFlags) chooseOldData(cmd *cobra.Command) (fleet.OldData, error) 
 // refuseClearing is for settings that are laid over others. The node reads an empty one as "use the
 // preset's", and would erase the disks that were to be spared.
 func (s *storageFlags) refuseClearing(cmd *cobra.Command) error {
-	const hint = "name another preset with --preset; lpmos preset list shows them, and lpmos preset add plain makes an empty one"
 	hasData := slices.ContainsFunc(s.data, func(text string) bool { return strings.TrimSpace(text) != "" })
 	switch {
 	case cmd.Flags().Changed("mirror") && !s.mirror:
-		return &hinted{&usageError{errors.New("--mirror=false cannot switch off the mirror of a preset or of an earlier install")}, hint}
+		return &hinted{&usageError{errors.New("--mirror=false cannot switch off the mirror of a preset or of an earlier install")}, anotherPresetHint}
 	case cmd.Flags().Changed("data") && !hasData:
-		return &hinted{&usageError{errors.New("--data can replace the data disks of a preset or of an earlier install, but not clear them")}, hint}
+		return &hinted{&usageError{errors.New("--data can replace the data disks of a preset or of an earlier install, but not clear them")}, anotherPresetHint}
 	case cmd.Flags().Changed("old-data") && s.oldData == "":
 		return &usageError{errors.New("--old-data takes keep or erase")}
 	}

@@ -21,6 +21,7 @@ type SettingsView struct {
 	Mirror        bool               `json:"mirror,omitempty" doc:"The system is put on two disks"`
 	Data          []fleet.DataDisks  `json:"data,omitempty"`
 	OldData       fleet.OldData      `json:"old_data,omitempty" enum:"keep,erase" doc:"What becomes of the data disks of an earlier install"`
+	FastBoot      bool               `json:"fast_boot,omitempty" doc:"A fast boot is asked for. Each plan says whether its machine gets one"`
 	Keys          []KeyView          `json:"keys,omitempty"`
 	NetworkText   string             `json:"network_text" doc:"The network in one line"`
 	Network       *fleet.NetworkForm `json:"network,omitempty"`
@@ -42,7 +43,7 @@ type KeyView struct {
 func settingsView(sp fleet.Spec, img *fleet.Image) SettingsView {
 	v := SettingsView{Hash: sp.Hash(), Preset: sp.Preset, Image: sp.Image, EraseOthers: sp.EraseOthers, NetworkText: NetworkText(sp.Settings),
 		Network: sp.Network, NetworkConfig: sp.NetworkConfig, UserData: sp.UserData, Login: loginText(sp, img),
-		Mirror: sp.Mirror, Data: sp.Data, OldData: sp.OldData}
+		Mirror: sp.Mirror, Data: sp.Data, OldData: sp.OldData, FastBoot: sp.FastBoot}
 	for _, line := range sp.SSHKeys {
 		v.Keys = append(v.Keys, keyView(line))
 	}
