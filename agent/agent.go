@@ -83,6 +83,10 @@ type Config struct {
 	Listen     func() (net.Listener, error) // opens the port that neighbours fetch chunks from, for one install; nil: none are served
 	CacheBytes int                          // memory for the chunks that are served; the rest is read from the disk
 
+	// LoadKernel prepares a fast boot of the system on a disk. Its error is a clause for people. nil: the
+	// machine always restarts.
+	LoadKernel func(wire.DiskID, wire.BootEntry) error
+
 	CreateBMCAccount func(context.Context, wire.BMCAccount) wire.BMCAccountResult // nil: the machine has no BMC
 
 	// Read takes the readings of the disks and cards that it is given: after each report, and then
@@ -98,9 +102,10 @@ type Config struct {
 // Outcome says why Run returned.
 type Outcome string
 
-// The outcomes. Both end in a restart of the machine.
+// The outcomes. All but a fast boot end in a restart of the machine.
 const (
 	OutcomeInstalled Outcome = "installed" // the disk is written and the node knows
+	OutcomeFastBoot  Outcome = "fast boot" // the same, and the new system's kernel is loaded
 	OutcomeOwnDisk   Outcome = "own disk"  // the node says: boot your own disk
 )
 
@@ -202,12 +207,9 @@ func (a *Agent) Run(ctx context.Context) (Outcome, error) {
 			}
 		case wire.VerdictInstall:
 			a.stopCheck()
-			done, err := a.work(ctx, answer.SignedGrant)
-			if err != nil {
-				return "", err
-			}
-			if done {
-				return OutcomeInstalled, nil
+			outcome, err := a.work(ctx, answer.SignedGrant)
+			if err != nil || outcome != "" {
+				return outcome, err
 			}
 		case wire.VerdictBMCAccount:
 			if err := a.createBMCAccount(ctx, answer.BMCAccount); err != nil {

@@ -31,7 +31,8 @@ type rig struct {
 	story    []string // what the node was told, in order
 	reports  []wire.ReportRequest
 	progress []wire.Progress
-	ended    *wire.Progress // what came with the last status
+	ended    *wire.Progress       // what came with the last status
+	fastBoot *wire.FastBootResult // of the last status
 	logs     []string
 	kept     bool                    // the task's end was reported with Keep
 	verdicts []wire.ApprovalResponse // given one after the other; the last is "reboot"
@@ -121,7 +122,7 @@ func (r *rig) serve(w http.ResponseWriter, q *http.Request) {
 			code = " " + req.Error.Code
 		}
 		r.tell("%s %s/%d%s", req.Status, req.TaskID, req.Generation, code)
-		r.ended = req.Progress
+		r.ended, r.fastBoot = req.Progress, req.FastBoot
 		r.kept = r.kept || req.Keep
 		w.WriteHeader(204)
 	case "progress":

@@ -11,24 +11,24 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// work does one install or erase. done says that a system is installed and the node knows;
+// work does one install or erase. It has an outcome if a system is installed and the node knows;
 // otherwise the agent keeps polling. It fails only when ctx has ended.
-func (a *Agent) work(ctx context.Context, signed *wire.SignedGrant) (done bool, err error) {
+func (a *Agent) work(ctx context.Context, signed *wire.SignedGrant) (Outcome, error) {
 	a.reason = ""
 	granted, allowed, err := a.cfg.Grants.Open(signed, a.id)
 	if err != nil {
 		// An invalid grant has no authority, so it does not fail the task either.
 		a.con.Printf("REFUSED: %v; nothing was written; asking the node again", err)
-		return false, a.cfg.Sleep(ctx, refusedPause)
+		return "", a.cfg.Sleep(ctx, refusedPause)
 	}
 	a.announce(&granted)
 	a.con.setTask(granted.TaskID)
 
 	if refused := a.check(&granted); refused != nil {
 		if err := a.fail(ctx, &granted, refused, nil); err != nil {
-			return false, err
+			return "", err
 		}
-		return false, a.report(ctx)
+		return "", a.report(ctx)
 	}
 	resume := a.readings.spareDisks(&granted.Plan)
 	defer resume()
@@ -36,10 +36,10 @@ func (a *Agent) work(ctx context.Context, signed *wire.SignedGrant) (done bool, 
 	// No byte is destroyed before the node has recorded that this grant is used.
 	switch err := a.status(ctx, &granted, wire.StatusInstalling, nil, nil); {
 	case ctx.Err() != nil:
-		return false, ctx.Err()
+		return "", ctx.Err()
 	case err != nil:
 		a.con.Printf("the node refused to start the install: %v", err)
-		return false, a.cfg.Sleep(ctx, refusedPause)
+		return "", a.cfg.Sleep(ctx, refusedPause)
 	}
 	var cache *share.Cache // an erase has nothing to pass on
 	if granted.Plan.Installs() {
@@ -52,34 +52,35 @@ func (a *Agent) work(ctx context.Context, signed *wire.SignedGrant) (done bool, 
 	last, err := a.install(ctx, &granted, allowed, source{a.node, cache})
 	switch {
 	case ctx.Err() != nil:
-		return false, ctx.Err()
+		return "", ctx.Err()
 	case errors.Is(err, errRevoked):
 		a.con.Printf("stopped: %v", err)
-		return false, a.report(ctx)
+		return "", a.report(ctx)
 	case errors.Is(err, grant.ErrEnded): // the image was waited for
 		a.con.Printf("%v, before a byte was written; asking for another", err)
-		return false, nil
+		return "", nil
 	case err != nil:
 		if err := a.fail(ctx, &granted, asTaskError(err), withDisks(last)); err != nil {
-			return false, err
+			return "", err
 		}
-		return false, a.report(ctx)
+		return "", a.report(ctx)
 	}
+	fastBoot := a.loadKernel(&granted.Plan)
 	if err := a.node.status(ctx, wire.StatusRequest{TaskID: granted.TaskID, Generation: granted.Generation, Status: wire.StatusCompleted,
-		PlanHash: granted.PlanHash, Progress: &last}); err != nil {
+		PlanHash: granted.PlanHash, Progress: &last, FastBoot: fastBoot}); err != nil {
 		if ctx.Err() != nil {
-			return false, ctx.Err()
+			return "", ctx.Err()
 		}
 		a.con.Printf("the disk is written, but the node rejected the status update: %v", err)
-		return false, a.report(ctx)
+		return "", a.report(ctx)
 	}
 	if !granted.Plan.Installs() {
 		a.con.Printf("erased; this machine stays up and asks what to do next")
-		return false, a.report(ctx)
+		return "", a.report(ctx)
 	}
 	a.con.Printf("installed")
 	a.stay(ctx, &granted, cache)
-	return true, nil
+	return installed(fastBoot), nil
 }
 
 // announce says on the console what was approved.

@@ -81,7 +81,7 @@ func (in *installer) paths(t *target) ([]Candidate, error) {
 	if err != nil {
 		return nil, err
 	}
-	return find(disks, t.approved.DiskID)
+	return Find(disks, t.approved.DiskID)
 }
 
 // openDisk finds the approved disk and claims it, so that it cannot change

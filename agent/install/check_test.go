@@ -71,7 +71,7 @@ func claimed(disks []Candidate, want wire.DiskID) (Candidate, error) {
 		}
 		return d, nil
 	}})
-	paths, err := find(disks, want)
+	paths, err := Find(disks, want)
 	if err == nil {
 		err = in.claim(&in.target, paths)
 	}

@@ -17,10 +17,10 @@ type Candidate struct {
 	InUse string // why it must not be written ("mounted on /mnt"), or empty
 }
 
-// find returns the paths to the one disk that has the approved identity. Where the
+// Find returns the paths to the one disk that has the approved identity. Where the
 // kernel put it this time does not matter, nor whether it is removable: nodes plan such
 // a disk only for a person who named it.
-func find(disks []Candidate, want wire.DiskID) ([]Candidate, error) {
+func Find(disks []Candidate, want wire.DiskID) ([]Candidate, error) {
 	if !want.Known() {
 		return nil, fail(wire.CodePlanMismatch, nil, "the plan has no serial number, WWN or path for its disk; create a new plan")
 	}

@@ -102,7 +102,7 @@ func (in *installer) checkEmptied() error {
 		return err
 	}
 	for _, want := range wanted {
-		paths, err := find(disks, want.DiskID)
+		paths, err := Find(disks, want.DiskID)
 		if err != nil {
 			return err
 		}
@@ -235,7 +235,7 @@ func (in *installer) readable(c Candidate) bool {
 
 // lookAgain makes sure that the disk that was claimed is the approved one.
 func (e *emptied) lookAgain(disks []Candidate) error {
-	paths, err := find(disks, e.Plan.DiskID)
+	paths, err := Find(disks, e.Plan.DiskID)
 	if err != nil {
 		return err
 	}

@@ -118,7 +118,7 @@ func (in *installer) findSeedDisk(want wire.SeedDisk) (Candidate, error) {
 	if err != nil {
 		return Candidate{}, fail(wire.CodeInternal, err, "the machine's disks cannot be listed")
 	}
-	paths, err := find(disks, want.DiskID)
+	paths, err := Find(disks, want.DiskID)
 	if err != nil {
 		return Candidate{}, err
 	}

@@ -99,6 +99,9 @@ func vendorData(g wire.Grant) string {
 	config = cloudConfig(config + keepOrder)
 
 	scripts := ""
+	if g.Plan.FastBoot != nil && len(homes) > 0 { // first, because the other hooks can take minutes
+		scripts += archivePart("text/cloud-boothook", "lpmos-boot", bootHook(homes))
+	}
 	if g.Plan.Layout.GrowVolumes {
 		scripts += archivePart("text/cloud-boothook", "lpmos-grow", growHook)
 	}

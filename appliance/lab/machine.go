@@ -31,7 +31,8 @@ type Machine struct {
 	DiskFirst bool   `json:"disk_first,omitempty"` // BIOS only: UEFI keeps its boot order in its variables
 	Disks     []Disk `json:"disks"`                // in slot order
 
-	SecureBoot bool `json:"secure_boot,omitempty"`
+	SecureBoot      bool `json:"secure_boot,omitempty"`
+	SelfTestSeconds int  `json:"self_test_seconds,omitempty"`
 }
 
 // Disk is one disk and its identity, which travels with it from slot to slot.
@@ -99,6 +100,7 @@ func machines(o Options) []Machine {
 		if i == 0 {
 			m.BMCSocket = o.BMCSocket
 		}
+		m.SelfTestSeconds = o.SelfTestSeconds
 		m.HTTPSBoot = o.HTTPSBoot && m.Firmware == "uefi"
 		m.SecureBoot = o.SecureBoot && m.Firmware == "uefi"
 		m.NativePXE = (o.NativePXE || o.HTTPSBoot || o.SecureBoot) && m.Firmware == "uefi"

@@ -33,6 +33,7 @@ type guest struct {
 	run       *qemuRun  // nil without power
 	since     time.Time // of the last change of power; zero before the first
 	lastReset time.Time
+	selfTests int  // how many have begun
 	wanted    bool // it is meant to be on
 }
 
@@ -80,6 +81,7 @@ func (g *guest) start(netboot bool) error {
 		g.say("its BMC asks for a network boot")
 	}
 	go g.watch(run)
+	go g.selfTest(run)
 	return nil
 }
 
@@ -181,24 +183,29 @@ func (g *guest) revive() {
 func (g *guest) event(name, reason string) {
 	switch {
 	case name == "RESET":
-		g.sayReset(reason)
+		g.wasReset(reason)
 	case name == "SHUTDOWN" && reason == "guest-shutdown":
 		g.say("powered itself off")
 	}
 }
 
-// sayReset reports a reset only once, although SeaBIOS follows it with a hard reset of its own.
-func (g *guest) sayReset(reason string) {
+// wasReset acts on a reset only once, although SeaBIOS follows it with a hard reset of its own.
+func (g *guest) wasReset(reason string) {
 	g.mu.Lock()
 	echo := g.now().Sub(g.lastReset) < 2*time.Second
 	g.lastReset = g.now()
+	run := g.run
 	g.mu.Unlock()
 	switch {
 	case echo:
+		return
 	case reason == "guest-reset":
 		g.say("rebooted itself")
 	default:
 		g.say("reset")
+	}
+	if run != nil {
+		go g.selfTest(run) // not here: this goroutine reads QEMU's answers
 	}
 }
 

@@ -69,6 +69,8 @@ type Options struct {
 
 	// SecureBoot has UEFI machines start only what Microsoft has signed, and so not the iPXE in the card's ROM.
 	SecureBoot bool
+	// SelfTestSeconds pass at every power-on and reset before the firmware goes on; 0 to 3600.
+	SelfTestSeconds int
 
 	Disks     int    // per machine, default 1; at most 8, on ahci 6
 	DiskBytes int64  // size of each, sparse; default 8 GiB
@@ -153,6 +155,7 @@ func (o Options) validate() error {
 		inRange("machines", int64(o.Machines), 1, maxMachines)
 	}
 	inRange("memory (MB)", int64(o.MemoryMB), 64, 1<<20)
+	inRange("self-test (seconds)", int64(o.SelfTestSeconds), 0, 3600)
 	inRange("cpus", int64(o.CPUs), 1, 64)
 	inRange("disks", int64(o.Disks), 1, int64(max(1, maxDisks[o.DiskBus])))
 	inRange("disk size (bytes)", o.DiskBytes, 1<<20, 1<<46)

@@ -20,6 +20,7 @@ import (
 	"github.com/lpmos/lpmos/agent/boot"
 	"github.com/lpmos/lpmos/agent/inventory"
 	"github.com/lpmos/lpmos/agent/ipmi"
+	"github.com/lpmos/lpmos/agent/kexec"
 	"github.com/lpmos/lpmos/agent/pin"
 	"github.com/lpmos/lpmos/agent/wire"
 )
@@ -32,6 +33,9 @@ const handedVar = "LPMOS_AGENT"
 
 // untrusted is the agent's exit code when it can verify no node.
 const untrusted = 3
+
+// kernelLoaded is the agent's exit code when the machine is to start the new system by kexec.
+const kernelLoaded = 4
 
 // stopTime is how long a machine that can verify no node waits, so that people can read why. Then
 // it reboots, in case the node has been fixed.
@@ -106,6 +110,11 @@ func firstProcess() {
 		switch {
 		case err == nil:
 			boot.RebootForever(con.Printf)
+		case errors.Is(err, errFastBoot):
+			con.Printf("starting the new system's kernel")
+			refusal := kexec.Start()
+			con.Printf("kexec has failed: %v", refusal)
+			boot.RebootForever(con.Printf)
 		case errors.Is(err, errUntrusted):
 			stop(con)
 		}
@@ -163,6 +172,9 @@ func takeBootState() (l bootState) {
 // errUntrusted means that the agent can verify no node.
 var errUntrusted = errors.New("no node is trusted")
 
+// errFastBoot means that the agent has loaded the new system's kernel.
+var errFastBoot = errors.New("a kernel is loaded")
+
 // run starts the agent and waits for its end, which is nil when the machine is
 // to restart.
 func run(l bootState) error {
@@ -181,6 +193,9 @@ func run(l bootState) error {
 	st, err := p.Wait()
 	if err == nil && st.ExitCode() == untrusted {
 		return errUntrusted
+	}
+	if err == nil && st.ExitCode() == kernelLoaded {
+		return errFastBoot
 	}
 	if err == nil && !st.Success() {
 		return fmt.Errorf("%s", st)
@@ -224,6 +239,7 @@ func live(l bootState) {
 	mac := lease.MAC.String()
 
 	drives := new(inventory.Drives)
+	disks := installer{mac: mac, drives: drives, logf: con.Printf}
 	a, err := agent.New(agent.Config{
 		Nodes: cmd.Nodes, MAC: mac, BootMAC: cmd.MAC, IP: lease.Address.Addr().String(), Version: version, BootID: l.BootID,
 		Trust: trust, Claim: cmd.Claim, Key: key, ClockOff: l.ClockOff,
@@ -233,8 +249,8 @@ func live(l bootState) {
 			rescan()
 			return inventory.Collect(inventory.Options{BootMAC: mac, Drives: drives})
 		},
-		Installer: installer{mac: mac, drives: drives, logf: con.Printf},
-		Listen:    listen, CacheBytes: budget(),
+		Installer: disks, LoadKernel: disks.loadKernel,
+		Listen: listen, CacheBytes: budget(),
 		Console: con, Rand: rand.Float64,
 		CreateBMCAccount: ipmi.CreateAccount,
 
@@ -259,6 +275,9 @@ func live(l bootState) {
 		os.Exit(1)
 	}
 	con.Printf("done: %s", outcome)
+	if outcome == agent.OutcomeFastBoot {
+		os.Exit(kernelLoaded)
+	}
 }
 
 // banner shows which machine this is.

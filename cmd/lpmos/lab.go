@@ -116,11 +116,12 @@ func labUp(dir *string) *cobra.Command {
 	f.BoolVar(&o.ExternalDHCP, "external-dhcp", false, "have dnsmasq hand out the addresses, with the nodes in mode proxy")
 	f.BoolVar(&o.NativePXE, "native-pxe", false, "UEFI machines use their firmware's own PXE (TFTP) instead of the card's iPXE")
 	f.StringVar(&o.RTC, "rtc", "", "`date` that the machines' clocks show at power-on, for example 1970-01-01")
+	f.IntVar(&o.SelfTestSeconds, "self-test", 0, "`seconds` that the firmware takes at every start, as a real server's does")
 	f.StringArrayVar(&images, "image", nil, "import this image, as `NAME=FILE`; may be repeated")
 	f.BoolVar(&autoApprove, "auto-approve", false, "install the first image on every machine without asking (the disks are the rack's own)")
 	f.BoolVar(&untilUp, "until-up", false, "exit when every machine has booted from its own disk")
 	f.BoolVar(&demo, "demo", false, "install the first image on machines that are off, reinstall them while they run, and exit")
-	listFlagsUnder(cmd, machineFlagsTitle, "firmware", "disks", "disk-size", "disk-bus", "nic", "memory", "native-pxe", "rtc")
+	listFlagsUnder(cmd, machineFlagsTitle, "firmware", "disks", "disk-size", "disk-bus", "nic", "memory", "native-pxe", "rtc", "self-test")
 	for _, other := range []string{"auto-approve", "until-up", "fleet"} {
 		cmd.MarkFlagsMutuallyExclusive("demo", other)
 	}

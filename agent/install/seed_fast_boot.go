@@ -1,0 +1,37 @@
+package install
+
+import "github.com/lpmos/lpmos/agent/wire"
+
+// bootHook tells a node that the kernel lives, long before the user data has done its work and the system
+// reports that it is up: a node restarts a machine that stays silent after a fast boot. In a later boot it
+// tells that the firmware and the loader work too, and then never runs again. The boot does not wait for it.
+func bootHook(homes []string) string {
+	return `#cloud-boothook
+#!/bin/sh
+# Tells a node of LPMOS that this system has started: first by kexec, and later through its firmware.
+marks=/var/lib/cloud/instance/lpmos-boot
+[ ! -e $marks-told ] || exit 0
+read -r now </proc/sys/kernel/random/boot_id
+[ -s $marks-first ] || echo "$now" >$marks-first
+read -r first <$marks-first
+boot=` + wire.BootLater + `
+[ "$now" != "$first" ] || boot=` + wire.BootFirst + `
+python=$(command -v python3 || echo /usr/libexec/platform-python)
+"$python" -IS - $boot $marks-told >/dev/null 2>&1 <<'EOF' &
+import sys, time, urllib.request
+homes = ` + quoteAll(homes) + `
+boot, told = sys.argv[1:]
+direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+for attempt in range(60):
+    for home in homes:
+        try:
+            direct.open(home + "` + wire.BootSuffix + `", ("` + wire.BootField + `=" + boot).encode(), timeout=5)
+        except OSError:
+            continue
+        if boot == "` + wire.BootLater + `":
+            open(told, "w").close()
+        raise SystemExit
+    time.sleep(5)
+EOF
+`
+}

@@ -1,0 +1,50 @@
+package install
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+func TestASystemReportsItsFirstBootAndOneLaterBoot(t *testing.T) {
+	t.Parallel()
+	var mu sync.Mutex
+	var heard []string
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/up/token"+wire.BootSuffix {
+			http.NotFound(w, r)
+			return
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		heard = append(heard, r.PostFormValue(wire.BootField))
+	}))
+	defer node.Close()
+	s := newSystem(t, "")
+	hook := bootHook([]string{node.URL + "/another/node", node.URL + "/up/token"})
+	hook = strings.ReplaceAll(hook, "/proc/sys/kernel/random", s.root)
+	for _, bootID := range []string{"a", "a", "b", "c"} {
+		s.write("boot_id", bootID+"\n")
+		s.run(hook + "wait\n")
+	}
+	mu.Lock()
+	defer mu.Unlock()
+	if want := []string{wire.BootFirst, wire.BootFirst, wire.BootLater}; !slices.Equal(heard, want) {
+		t.Errorf("the node hears %q, want %q", heard, want)
+	}
+}
+
+func TestOnlyAFastBootBringsTheHook(t *testing.T) {
+	t.Parallel()
+	for _, entry := range []*wire.BootEntry{nil, {}} {
+		g := wire.Grant{PhoneHome: "http://node/up/token", Plan: wire.Plan{FastBoot: entry}}
+		if strings.Contains(vendorData(g), "lpmos-boot") != (entry != nil) {
+			t.Errorf("with the entry %v the vendor data is\n%s", entry, vendorData(g))
+		}
+	}
+}

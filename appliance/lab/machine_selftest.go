@@ -1,0 +1,40 @@
+package lab
+
+import (
+	"cmp"
+	"time"
+)
+
+// selfTest holds the machine still for as long as a server's firmware tests the hardware, which QEMU's
+// firmware does not do. A reset during the test begins it anew.
+func (g *guest) selfTest(run *qemuRun) {
+	g.mu.Lock()
+	length := time.Duration(g.m.SelfTestSeconds) * time.Second
+	g.selfTests++
+	mine := g.selfTests
+	g.mu.Unlock()
+	if length == 0 {
+		return
+	}
+	g.say("firmware self-test: %s", length)
+	_, stopErr := run.qmp.execute("stop", nil)
+	select {
+	case <-run.gone:
+		return
+	case <-time.After(length):
+	}
+	g.mu.Lock()
+	latest := g.selfTests == mine
+	if latest {
+		g.lastReset = g.now() // SeaBIOS may still have its own reset to do
+	}
+	g.mu.Unlock()
+	if !latest {
+		return
+	}
+	_, contErr := run.qmp.execute("cont", nil)
+	err := cmp.Or(stopErr, contErr)
+	if err != nil {
+		g.say("firmware self-test: %v", err)
+	}
+}
