@@ -5,7 +5,7 @@
 // member; a chunk of zeros has the empty name and no bytes anywhere. The same
 // chunks serve installing, resuming, checking and copying between nodes, and
 // plain HTTP is good enough to carry them, because whoever receives one checks
-// it against its name.
+// it against its name, or against hashes from a node that has done so.
 //
 // Store (store_*.go) keeps chunks and manifests in a directory and survives a crash at any moment.
 // Import (import_*.go) turns a disk image into chunks and refuses what no machine could boot. To

@@ -72,8 +72,16 @@ func (s *Scheduler) Next(ctx context.Context, base string, from netip.Addr, req 
 		return wire.NextResponse{}, err
 	}
 	s.note(req, s.counting(m, req.Bad))
-	if s.swarms == nil || req.Swarm == nil {
+	if req.Swarm == nil { // such an agent knows no pieces
 		return s.fromNode(ctx, base, m, req)
+	}
+	if s.swarms == nil {
+		s.replica.store.preparePieces(m, req.Need)
+		resp, err := s.fromNode(ctx, base, m, req)
+		for i, source := range resp.Fetch {
+			resp.Fetch[i].Pieces = s.replica.store.pieces(m.Chunks[source.Index])
+		}
+		return resp, err
 	}
 	answer, err := s.swarms.Next(ctx, from, m, req)
 	if err != nil {
@@ -84,14 +92,10 @@ func (s *Scheduler) Next(ctx context.Context, base string, from netip.Addr, req 
 		return resp, nil
 	}
 	source := *answer.Source
-	var pieces wire.Pieces
-	if answer.Shared {
-		pieces = s.replica.store.pieces(m.Chunks[source.Index])
-	}
+	pieces := s.replica.store.pieces(m.Chunks[source.Index])
 	if source.URL == "" {
-		if answer.Shared { // these are likely to be dealt next, and the node's link should not wait for them
-			s.replica.store.preparePieces(m, req.Need)
-		}
+		// These are likely to be dealt next, and the node's link should not wait for them.
+		s.replica.store.preparePieces(m, req.Need)
 		req.Need = []int{source.Index}
 		own, err := s.fromNode(ctx, base, m, req)
 		if own.Lanes = resp.Lanes; len(own.Fetch) == 0 {

@@ -65,8 +65,43 @@ func TestTheNodeVouchesOnlyForSoundChunks(t *testing.T) {
 	if member, err := os.ReadFile(s.chunkPath(m.Chunks[0])); err != nil || !bytes.Equal(s.pieces(m.Chunks[0]), wire.PiecesOf(member)) {
 		t.Errorf("the pieces are not those of the file: %v", err)
 	}
+	sound := s.pieces(m.Chunks[2])
 	flip(t, s.chunkPath(m.Chunks[2]), 1000)
-	if s.pieces(m.Chunks[2]) != nil || s.pieces("unknown") != nil {
-		t.Error("a damaged or unknown chunk has pieces")
+	if !bytes.Equal(s.pieces(m.Chunks[2]), sound) {
+		t.Error("the pieces have followed the damage")
+	}
+	other, err := compressMember([]byte("a sound member of another chunk"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(s.chunkPath(m.Chunks[0]), other, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s = openStore(t, s.dir)
+	if s.pieces(m.Chunks[0]) != nil || s.pieces(m.Chunks[2]) != nil || s.pieces("unknown") != nil {
+		t.Error("a swapped, damaged or unknown chunk has pieces")
+	}
+}
+
+func TestAMachineThatInstallsAloneIsGivenPieces(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	m, digest := mustImport(t, openStore(t, dir), diskImage(3*wire.ChunkBytes, 1))
+	for _, sharing := range []bool{false, true} {
+		s := openStore(t, dir)
+		sched := NewScheduler(alone(s))
+		if sharing {
+			sched.Share(func(netip.Addr) swarm.Place { return swarm.Place{} }, slog.New(slog.DiscardHandler))
+		}
+		req := wire.NextRequest{TaskID: "t", Image: digest, Need: []int{2}, Swarm: &wire.SwarmState{Wants: wire.ChunkSet{1 << 2}}}
+		resp, err := sched.Next(t.Context(), base, netip.MustParseAddr("192.0.2.1"), req)
+		sched.Forget("t")
+		if err != nil || len(resp.Fetch) != 1 {
+			t.Fatalf("sharing %v: %+v, %v", sharing, resp, err)
+		}
+		member, err := os.ReadFile(s.chunkPath(m.Chunks[2]))
+		if err != nil || !bytes.Equal(resp.Fetch[0].Pieces, wire.PiecesOf(member)) {
+			t.Errorf("sharing %v: the pieces are not those of the file: %v", sharing, err)
+		}
 	}
 }

@@ -136,5 +136,6 @@ func (s *Store) putMember(name string, member []byte) error {
 		return fmt.Errorf("store chunk: %w", err)
 	}
 	s.put(name)
+	s.vouch(name, member) // or the first install would wait while it is inflated once more
 	return nil
 }

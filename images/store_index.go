@@ -23,7 +23,7 @@ type chunk struct {
 	state  chunkState
 	claims int         // imports and copies under way
 	images []*image    // that name it
-	pieces wire.Pieces // of its file, once a swarm has asked for them
+	pieces wire.Pieces // of its file, once this process has written it or a machine has asked for it
 }
 
 // image is a manifest that is here, and how many of its chunks are.

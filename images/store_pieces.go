@@ -24,10 +24,11 @@ func (s *Store) Holds(name string) bool {
 	return c != nil && c.here()
 }
 
-// pieces returns the hashes by which machines pass a chunk on while it arrives, or nil if it is missing or
-// damaged. The node vouches for them, so they are made from bytes that have just matched the chunk's name.
+// pieces returns the hashes by which machines verify a chunk while it arrives, or nil if it is missing or
+// damaged. Machines write what matches them without another hash. So they are made only from bytes in
+// memory that have just matched the chunk's name, and are never stored.
 func (s *Store) pieces(name string) wire.Pieces {
-	if s.knownPieces(name) == nil {
+	if s.lacksPieces(name) {
 		_, _, _ = s.checking.Do("pieces "+name, func() (any, error) { s.hashPieces(name); return nil, nil })
 	}
 	return s.knownPieces(name)
@@ -36,9 +37,13 @@ func (s *Store) pieces(name string) wire.Pieces {
 // preparePieces makes later calls of pieces quick.
 func (s *Store) preparePieces(m wire.Manifest, chunks []int) {
 	for _, c := range chunks[:min(len(chunks), wire.MaxLanes)] {
-		go s.pieces(m.Chunks[c])
+		if s.lacksPieces(m.Chunks[c]) {
+			go s.pieces(m.Chunks[c])
+		}
 	}
 }
+
+func (s *Store) lacksPieces(name string) bool { return s.knownPieces(name) == nil && s.Holds(name) }
 
 func (s *Store) knownPieces(name string) wire.Pieces {
 	s.mu.Lock()
@@ -54,6 +59,11 @@ func (s *Store) hashPieces(name string) {
 	if err != nil || verifyMember(bytes.NewReader(member), name) != nil {
 		return // serving it brings the fault to light
 	}
+	s.vouch(name, member)
+}
+
+// vouch notes the pieces of a member that verifyMember has accepted.
+func (s *Store) vouch(name string, member []byte) {
 	pieces := wire.PiecesOf(member)
 	s.mu.Lock()
 	defer s.mu.Unlock()

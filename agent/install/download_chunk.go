@@ -44,7 +44,7 @@ func (f *fetcher) deliver(z *inflate.Decoder, a arrival) {
 	i := a.from.Index
 	raw := f.buffers.get(f.man.ChunkLen(i))
 	defer f.buffers.put(raw)
-	if err := unpack(z, raw, a.member, f.man.Chunks[i]); err != nil {
+	if err := a.unpack(z, raw, f.man.Chunks[i]); err != nil {
 		bad := f.reject(a, err)
 		bad.Wrong = true
 		f.update(func() {
@@ -86,10 +86,16 @@ func (f *fetcher) reject(a arrival, err error) wire.BadChunk {
 	return wire.BadChunk{Index: a.from.Index, URL: a.from.URL, Reason: fmt.Sprintf("%.300s", err), Gone: errors.Is(err, share.ErrGone)}
 }
 
-// unpack inflates a member into raw, which is as long as the chunk, and checks it against the chunk's name.
-func unpack(z *inflate.Decoder, raw, member []byte, name string) error {
-	if err := z.Gunzip(raw, member); err != nil {
+// unpack inflates the member into raw, which is as long as the chunk, and makes sure that it is the chunk
+// of that name.
+func (a arrival) unpack(z *inflate.Decoder, raw []byte, name string) error {
+	if err := z.Gunzip(raw, a.member); err != nil {
 		return fmt.Errorf("bad chunk: %w", err)
+	}
+	// Without SHA instructions, hashing the chunk takes longer than inflating it. All that can still spoil a
+	// vouched member is this machine's memory or decoder, and gzip's CRC-32 shows that.
+	if a.chunk.Vouched() {
+		return nil
 	}
 	if got := digest(raw); got != name {
 		return fmt.Errorf("bad chunk: its SHA-256 is %s", got)

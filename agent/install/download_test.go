@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/inflate"
+	"github.com/lpmos/lpmos/agent/share"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -65,6 +66,7 @@ func TestSourceFaults(t *testing.T) {
 		{"silence", func([]byte) (io.ReadCloser, error) { return silent{make(chan struct{})}, nil }, "no data received for"},
 	} {
 		src := sound.again()
+		src.pieces = map[int]wire.Pieces{3: wire.PiecesOf(sound.members[3])}
 		src.fault = func(i, attempt int, m []byte) (io.ReadCloser, error) {
 			if i == 3 && attempt <= 2 {
 				return c.serve(m)
@@ -91,6 +93,41 @@ func TestSourceFaults(t *testing.T) {
 		}
 		if b := src.bad[0]; b.Index != 3 || b.URL != "3" || !strings.Contains(b.Reason, c.reason) {
 			t.Errorf("%s: the node was told %+v, want %q in it", c.name, b, c.reason)
+		}
+	}
+}
+
+// The chunk's name is wrong here, so only a member that is not hashed again can pass.
+func TestOnlyAWholeVouchedMemberIsSparedTheSecondHash(t *testing.T) {
+	t.Parallel()
+	raw := make([]byte, 3*wire.PieceBytes)
+	noise(raw, 1)
+	sound := gz(t, raw)
+	pieces := wire.PiecesOf(sound)
+	rotten, repacked := bytes.Clone(sound), bytes.Clone(sound)
+	rotten[100]++
+	repacked[4]++ // the time in the header
+	for name, c := range map[string]struct {
+		from    wire.ChunkSource
+		member  []byte
+		refusal string
+	}{
+		"from the node":            {wire.ChunkSource{Pieces: pieces}, sound, ""},
+		"from a neighbour":         {wire.ChunkSource{PiecesSum: pieces.Sum()}, sound, ""},
+		"only the source vouches":  {wire.ChunkSource{}, sound, "its SHA-256 is"},
+		"packed anew":              {wire.ChunkSource{PiecesSum: pieces.Sum()}, repacked, "its SHA-256 is"},
+		"a list that is too short": {wire.ChunkSource{Pieces: pieces[:len(pieces)/2]}, sound, "its SHA-256 is"},
+		"a list that is too long":  {wire.ChunkSource{Pieces: slices.Concat(pieces, pieces)}, sound, "its SHA-256 is"},
+		"rotten in memory":         {wire.ChunkSource{Pieces: wire.PiecesOf(rotten)}, rotten, "checksum"},
+	} {
+		a := arrival{from: c.from, chunk: share.NewCache(0).Add(1, "wrong")}
+		body := share.Body{ReadCloser: io.NopCloser(bytes.NewReader(c.member)), Size: len(c.member), Pieces: wire.PiecesOf(c.member)}
+		var err error
+		a.member, err = a.chunk.Receive(c.from, body)
+		must(t, err)
+		err = a.unpack(new(inflate.Decoder), make([]byte, len(raw)), "wrong")
+		if (err == nil) != (c.refusal == "") || err != nil && !strings.Contains(err.Error(), c.refusal) {
+			t.Errorf("%s: %v, want %q", name, err, c.refusal)
 		}
 	}
 }
@@ -229,7 +266,8 @@ func FuzzInflate(f *testing.F) {
 	f.Fuzz(func(t *testing.T, in []byte) {
 		var z inflate.Decoder
 		out := make([]byte, len(raw))
-		if err := unpack(&z, out, in, name); err == nil && !bytes.Equal(out, raw) {
+		a := arrival{chunk: share.NewCache(0).Add(1, name), member: in}
+		if err := a.unpack(&z, out, name); err == nil && !bytes.Equal(out, raw) {
 			t.Errorf("%x passes for the chunk", in)
 		}
 	})

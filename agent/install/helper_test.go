@@ -97,6 +97,7 @@ func manifestOf(image []byte, sector int) wire.Manifest {
 type memSource struct {
 	man     wire.Manifest
 	members map[int][]byte
+	pieces  map[int]wire.Pieces // that the node vouches for
 
 	mu       sync.Mutex
 	fetches  map[int]int // by chunk
@@ -155,7 +156,7 @@ func (s *memSource) Next(_ context.Context, req wire.NextRequest) (wire.NextResp
 	s.bad = append(s.bad, req.Bad...)
 	var resp wire.NextResponse
 	for _, i := range req.Need {
-		resp.Fetch = append(resp.Fetch, wire.ChunkSource{Index: i, URL: fmt.Sprint(i)})
+		resp.Fetch = append(resp.Fetch, wire.ChunkSource{Index: i, URL: fmt.Sprint(i), Pieces: s.pieces[i]})
 	}
 	return resp, nil
 }

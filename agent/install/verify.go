@@ -30,8 +30,8 @@ const (
 	maxSeeks = 512
 )
 
-// verifier reads chunks back from the medium while later ones are written. What was written had matched
-// its SHA-256, and a failing disk forges nothing, so gzip's CRC-32 is enough to recognise it.
+// verifier reads chunks back from the medium while later ones are written. What was written had been
+// verified by SHA-256, and a failing disk forges nothing, so gzip's CRC-32 is enough to recognise it.
 type verifier struct {
 	*target
 	meter   *meter

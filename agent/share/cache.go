@@ -1,7 +1,7 @@
 // Package share serves an image's chunks to the other machines that install it.
 //
 // Nothing leaves the machine unverified. A chunk that is still arriving is passed on piece by piece, as
-// far as it matches hashes that the node has vouched for. A whole chunk is served from memory once it
+// far as it matches hashes that the node has vouched for. Any other chunk is served from memory once it
 // has matched its name. When memory runs short the oldest chunks are dropped; they are then read from the
 // disk, checked against their name again and packed anew.
 package share

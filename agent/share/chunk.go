@@ -24,6 +24,7 @@ type Chunk struct {
 	member    []byte // at its full length, but only the first good bytes may be read; nil if not in memory
 	good      int
 	pieces    wire.Pieces
+	vouched   bool
 	place     int // on the disk; 0 until it is written, since the first chunk is written last
 	discarded bool
 	changed   signal
@@ -74,8 +75,9 @@ func (k *Chunk) read(body Body, pieces wire.Pieces) ([]byte, error) {
 			}
 			good = end
 			// A source that announces too few bytes must not make this machine send a short chunk as whole.
-			if good < len(member) || pieces.End(good) {
-				k.update(func() { k.member, k.good, k.pieces = member, good, pieces })
+			whole := good == len(member) && pieces.End(good)
+			if good < len(member) || whole {
+				k.update(func() { k.member, k.good, k.pieces, k.vouched = member, good, pieces, whole })
 			}
 		}
 	}
@@ -86,6 +88,14 @@ func (k *Chunk) read(body Body, pieces wire.Pieces) ([]byte, error) {
 func (k *Chunk) Servable() bool {
 	now, _ := k.look()
 	return now.member != nil && now.good == len(now.member)
+}
+
+// Vouched reports whether Receive has returned the very member that the node vouches for: every piece has
+// matched, and none is missing. The node has checked that member against the chunk's name.
+func (k *Chunk) Vouched() bool {
+	k.cache.mu.Lock()
+	defer k.cache.mu.Unlock()
+	return k.vouched
 }
 
 // Verified says that what Receive returned inflates to the bytes of the chunk's name.

@@ -23,7 +23,7 @@ func TestOnlyTheNodeVouchesForPieces(t *testing.T) {
 	} {
 		k, body := NewCache(0).Add(1, s.name), bodyOf(s.member, len(s.member))
 		body.Pieces = s.pieces
-		if member, err := k.Receive(c.from, body); err != nil || !bytes.Equal(member, s.member) || k.good != c.good {
+		if member, err := k.Receive(c.from, body); err != nil || !bytes.Equal(member, s.member) || k.good != c.good || k.Vouched() != (c.good > 0) {
 			t.Errorf("%s: %d bytes are passed on, want %d; %v", name, k.good, c.good, err)
 		}
 	}
@@ -66,7 +66,10 @@ func FuzzReceive(f *testing.F) {
 		sent := append(slices.Clone(s.member), 0)
 		sent[wrong%uint(len(sent))]++
 		k := NewCache(0).Add(1, s.name)
-		_, _ = k.Receive(wire.ChunkSource{Pieces: s.pieces}, bodyOf(sent, size))
+		member, _ := k.Receive(wire.ChunkSource{Pieces: s.pieces}, bodyOf(sent, size))
+		if k.Vouched() && !bytes.Equal(member, s.member) {
+			t.Errorf("%d other bytes count as the member that the node vouches for", len(member))
+		}
 		if !bytes.HasPrefix(s.member, k.member[:k.good]) {
 			t.Error("wrong bytes are passed on")
 		}

@@ -68,8 +68,9 @@ type ChunkSource struct {
 	Index    int    `json:"index"`
 	URL      string `json:"url"`
 	WithinMS int    `json:"within_ms,omitempty"` // give up after this long, since another source will be faster
-	// One of these lets the machine serve the chunk before it has inflated it: Pieces for a chunk from
-	// the node, or the sum of those that the neighbour will send.
+	// With one of these the node vouches that a member inflates to the chunk: Pieces for a chunk from the node,
+	// or the sum of those that the neighbour will send. The machine serves what matches them at once, and
+	// writes a member that matches them all without hashing the chunk.
 	Pieces    Pieces `json:"pieces,omitempty"`
 	PiecesSum []byte `json:"pieces_sum,omitempty"`
 }

@@ -201,7 +201,7 @@ func (s *swarm) start(r *request, t *transfer, now time.Time) {
 		source.URL = wire.NeighbourURL(t.from.addr, name, wire.Ticket(t.from.key, name, t.to.addr.Addr()))
 		source.WithinMS = int(s.deadline(t).Milliseconds())
 	}
-	s.reply(r, Answer{Source: &source, Shared: shared})
+	s.reply(r, Answer{Source: &source})
 }
 
 func exists(chunks iter.Seq[int]) bool {

@@ -30,7 +30,6 @@ type Place struct {
 // Answer is what a lane is to do. Lanes, Queue and Stay are as in wire.NextResponse.
 type Answer struct {
 	Source *wire.ChunkSource // nil: nothing to fetch now; without a URL: from the node
-	Shared bool              // others may be sent for the chunk, so the machine needs its pieces
 	Lanes  int
 	Queue  int
 	Stay   bool

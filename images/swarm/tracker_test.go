@@ -73,8 +73,8 @@ func TestARepackedChunkIsTheSecondChoice(t *testing.T) {
 		tr, first := twoNetworks(), wire.ChunkSet{1}
 		askAs(t, tr, 1, wire.SwarmState{Has: first, Repacked: first})
 		askAs(t, tr, 2, wire.SwarmState{Has: first})
-		if a := askAs(t, tr, 3, wire.SwarmState{Wants: first}); !strings.Contains(a.Source.URL, "192.0.2.2:") || !a.Shared {
-			t.Errorf("sent to %s, shared: %v", a.Source.URL, a.Shared)
+		if a := askAs(t, tr, 3, wire.SwarmState{Wants: first}); !strings.Contains(a.Source.URL, "192.0.2.2:") {
+			t.Errorf("sent to %s", a.Source.URL)
 		}
 	})
 }
