@@ -132,6 +132,8 @@ type Installed struct {
 	User   string          `json:"user,omitempty"`
 	// Storage is nil for a system on one disk, without data disks.
 	Storage *Storage `json:"storage,omitempty"`
+	// FastBoot is nil unless the plan had one.
+	FastBoot *FastBoot `json:"fast_boot,omitempty"`
 }
 
 // IDs is the set of ids a machine is known by.
