@@ -26,6 +26,9 @@ type Plan struct {
 	FastBoot      *BootEntry `json:"fast_boot,omitempty"` // set if the agent starts the new system by kexec
 	Notes         []string   `json:"notes,omitempty"`     // what else happens to the disk, in sentences
 	Warnings      []string   `json:"warnings,omitempty"`  // sentences for the person approving
+
+	// RestartIfSilent lets the node restart the machine once through its BMC if nothing is heard after FastBoot.
+	RestartIfSilent bool `json:"restart_if_silent,omitempty"`
 }
 
 // PlanDisk is a disk with what is on it when the plan was made.

@@ -204,6 +204,7 @@ var currentWording = wording{
 		"other_disks_changed":   "the other disks have changed",
 		"erasure_changed":       "the command that erases a disk, or what it does not reach, has changed",
 		"image_replaced":        "image {image} has been replaced",
+		"fast_boot_changed":     "the fast boot, or the restart if it hangs, has changed",
 		"settings_changed":      "the first-boot settings or the layout have changed",
 
 		"account_refused":    "{message}",

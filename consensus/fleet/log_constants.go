@@ -187,6 +187,15 @@ const (
 	defaultSoftOff    = 2 * time.Minute
 )
 
+// Fast boots.
+const (
+	// FastBootSilence is how long a machine may show no sign of life after one.
+	FastBootSilence = 5 * time.Minute
+	// fastBootWatch is how long after it the machine may be restarted for that. Later, somebody may be at work on it.
+	fastBootWatch = 30 * time.Minute
+	agentKernelCA = "Debian Secure Boot CA"
+)
+
 // Accounts that agents create on their BMCs.
 const (
 	accountWait = time.Hour        // for the machine to boot into the agent

@@ -25,6 +25,9 @@ func (s *State) CheckFeatures(b Body) error {
 	if set.UsesStorage() {
 		return s.CheckLevel(LevelConsent, "use a mirror or data disks")
 	}
+	if set.FastBoot {
+		return s.CheckLevel(LevelConsent, "use a fast boot")
+	}
 	if s.level >= LevelRacks {
 		return nil
 	}

@@ -13,6 +13,11 @@ import (
 // MakePlan works out what installing the image would erase and write, at the cluster's level.
 // img is nil for a spec that only erases.
 func (s *State) MakePlan(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
+	return s.makePlan(m, spec, img, nil)
+}
+
+// makePlan is MakePlan for a task whose plan somebody may have approved; see planFastBoot.
+func (s *State) makePlan(m *Machine, spec Spec, img *Image, approved *wire.Plan) (wire.Plan, error) {
 	if spec.EmptiesDisks() && m.OldAgentWaits() {
 		return wire.Plan{}, errOldAgent(m, "empty disks")
 	}
@@ -39,6 +44,9 @@ func (s *State) MakePlan(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
 	warnOfErasedData(&p, m)
 	growVolumes(&p, m, img)
 	addOldSeeds(&p, m, img)
+	if spec.FastBoot {
+		s.planFastBoot(&p, m, img, approved)
+	}
 	return p, nil
 }
 
@@ -180,6 +188,8 @@ func planChanges(old, new *wire.Plan) []phrase {
 	add(asJSON(old.Storage) != asJSON(new.Storage), phrase{"storage_changed", nil})
 	add(old.Image.Digest != new.Image.Digest, phrase{"image_replaced", args{"image": new.Image.Name}})
 	add(asJSON(old.FirstBoot) != asJSON(new.FirstBoot) || asJSON(old.Layout) != asJSON(new.Layout), phrase{"settings_changed", nil})
+	sameEntry := old.Image.Digest != new.Image.Digest || asJSON(old.FastBoot) == asJSON(new.FastBoot)
+	add(!sameEntry || old.RestartIfSilent != new.RestartIfSilent, phrase{"fast_boot_changed", nil})
 	add(len(out) == 0 && old.Hash() != new.Hash(), phrase{"ids_changed", nil})
 	return out
 }

@@ -83,6 +83,7 @@ func (set Settings) atLevel(level int) Settings {
 	if level < LevelConsent {
 		set.Erase, set.EraseDisks, set.EraseOthers = "", nil, ""
 		set.Mirror, set.Data, set.OldData = false, nil, ""
+		set.FastBoot = false
 	}
 	return set
 }

@@ -115,13 +115,17 @@ func (s *State) voidApproval(t *Task, why phrase, c Command) {
 
 // replan gives the task the plan that follows from the machine's latest report.
 func (s *State) replan(t *Task, m *Machine) {
+	var approved *wire.Plan
+	if t.Approval != nil || t.FirstApproval != nil {
+		approved = t.Plan
+	}
 	t.Plan, t.PlanHash, t.Problem = nil, "", ""
 	img := s.images[t.Spec.ImageName()]
 	if img == nil && !t.Spec.OnlyErases() {
 		t.Problem = "there is no image " + t.Spec.ImageName() + " any more; import it or retry with another"
 		return
 	}
-	p, err := s.MakePlan(m, t.Spec, img)
+	p, err := s.makePlan(m, t.Spec, img, approved)
 	if err != nil {
 		t.Problem = err.Error()
 		return

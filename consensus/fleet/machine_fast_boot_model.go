@@ -1,0 +1,3 @@
+package fleet
+
+func (s *State) modelBarsFastBoot(m *Machine) string { return "" }

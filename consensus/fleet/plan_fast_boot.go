@@ -1,0 +1,106 @@
+package fleet
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// planFastBoot gives the plan a fast boot, or says why it has none. approved is the plan that somebody has
+// already agreed to, or nil. What has been learned since about the machine's model or BMC changes nothing
+// in such a plan, since the approval would be void.
+func (s *State) planFastBoot(p *wire.Plan, m *Machine, img *Image, approved *wire.Plan) {
+	refused := loaderRefused(m.Inventory, img)
+	if refused != "" {
+		p.Warnings = append(p.Warnings, refused+": the system would not start; switch Secure Boot off in the machine's setup, or use an image with a signed shim")
+	}
+	why := cmp.Or(refused, imageBarsFastBoot(p, img), machineBarsFastBoot(m, img))
+	if why == "" && (approved == nil || approved.FastBoot == nil) {
+		why = s.modelBarsFastBoot(m)
+	}
+	if why == "" && approved != nil && approved.FastBoot == nil {
+		why = "the plan was approved without one"
+	}
+	if why != "" {
+		p.Notes = append(p.Notes, "no fast boot, so the machine restarts through its firmware: "+why)
+		return
+	}
+	p.FastBoot, p.RestartIfSilent = img.Facts.Entry, m.hasUsableBMC()
+	if approved != nil {
+		p.RestartIfSilent = approved.RestartIfSilent
+	}
+	ifSilent := "somebody has to restart it, since it has no usable BMC"
+	if p.RestartIfSilent {
+		ifSilent = "it is restarted once through its BMC, without a shutdown"
+	}
+	p.Notes = append(p.Notes, fmt.Sprintf("fast boot: the agent starts the system's kernel (%s) without a restart through the firmware; if the machine then stays silent for %s, %s",
+		p.FastBoot.Kernel.Path, minutes(FastBootSilence), ifSilent))
+}
+
+// loaderRefused says why Secure Boot will not start the image's loader, or "". After a fast boot, such a
+// system would run once and never start again.
+func loaderRefused(inv *wire.Inventory, img *Image) string {
+	f := img.Facts
+	switch {
+	case !inv.Firmware.SecureBoot || f == nil || f.Entry == nil || !f.UEFI:
+		return ""
+	case len(f.LoaderSigners) == 0:
+		return "Secure Boot is on, and the loader of image " + img.Name + " is not signed"
+	case !shareName(f.LoaderSigners, trusted) && !shareName(f.LoaderSigners, inv.BootKeys):
+		return "Secure Boot is on, and the loader of image " + img.Name + " is signed by " + strings.Join(f.LoaderSigners, ", ") + ", which the firmware does not trust"
+	}
+	return ""
+}
+
+// imageBarsFastBoot says why no machine can start the image that way, or "". A system that cannot report
+// could not be told from one that hangs. One of which that is not known may try.
+func imageBarsFastBoot(p *wire.Plan, img *Image) string {
+	f := img.Facts
+	switch {
+	case f == nil || f.Entry == nil && f.NoEntry == "":
+		return "the loader of image " + img.Name + " has not been looked at yet"
+	case f.Config.Ignition() || f.Config.Talos():
+		return "image " + img.Name + " needs its own loader for its first boot"
+	case f.Entry == nil:
+		return "it is not known what the loader of image " + img.Name + " starts (" + f.NoEntry + ")"
+	case f.Config.Silent() || p.Layout.NoSeed:
+		return "the system of image " + img.Name + " cannot report that it is up"
+	}
+	return ""
+}
+
+// machineBarsFastBoot says why this machine cannot start the image's kernel that way, or "".
+func machineBarsFastBoot(m *Machine, img *Image) string {
+	f, inv := img.Facts, m.Inventory
+	switch {
+	case f == nil || f.Entry == nil:
+		return ""
+	case m.OldAgentWaits():
+		return "its agent has been waiting since before the upgrade (netboot the machine again)"
+	case inv.Firmware.Mode == "uefi" && !f.UEFI, inv.Firmware.Mode == "bios" && !f.BIOS:
+		return "image " + img.Name + " has no loader for this firmware, so its system would run only once"
+	case !inv.Firmware.SecureBoot:
+		return ""
+	case len(f.Entry.Signers) == 0:
+		return "Secure Boot is on, and the kernel of image " + img.Name + " is not signed"
+	// The agent's kernel asks its own keyring, and then the one that it has filled from db and MOK.
+	case !slices.Contains(f.Entry.Signers, agentKernelCA) && !shareName(f.Entry.Signers, inv.BootKeys):
+		return "Secure Boot is on, and the kernel of image " + img.Name + " is signed by " + strings.Join(f.Entry.Signers, ", ") + ", which neither the firmware nor the agent's kernel trusts"
+	}
+	return ""
+}
+
+func shareName(a, b []string) bool {
+	return slices.ContainsFunc(a, func(name string) bool { return slices.Contains(b, name) })
+}
+
+// hasUsableBMC reports whether nothing is known that would keep its BMC from restarting the machine unasked.
+// One that does not answer for a moment counts, or plans would change while they are reviewed.
+func (m *Machine) hasUsableBMC() bool {
+	problem := m.Power.Problem
+	needsAdmin := problem.Is(ProblemPassword) || problem.Is(ProblemSetup) || problem.Is(ProblemIdentity)
+	return m.HasBMC() && !m.BMCUnverified() && !needsAdmin
+}
