@@ -202,6 +202,7 @@ func (n *node) openServers(examine func(context.Context) api.DoctorReport) error
 		Claim: claimAdapter{n.member.Identity.Claims()}.read, SameNetwork: n.peers.SameNetwork, Sign: n.grants.sign, Ready: imageCheck(state, n.replica),
 		Lines:     func(id string, lines []string) { n.consoles.AgentLines(id, lines) }, // consoles need power, which needs agents
 		Unseal:    func(password fleet.Secret) (string, error) { return n.power.Unseal(password) },
+		Asked:     n.asked,
 		Dashboard: n.dashboard, ReleaseAfter: cfg.ReleaseAfter, Now: time.Now, Logger: n.log})
 
 	c, err := n.netbootConfig()
@@ -221,7 +222,7 @@ func (n *node) openServers(examine func(context.Context) api.DoctorReport) error
 		manual = n.process.Manual
 	}
 	boot := netbootAdapter{n.events, n.boot, n.limits, n.interfaces}
-	n.power = power.New(power.Config{Cluster: state, Secret: n.member.Identity.Secret, Contact: n.agents.LastContact, Asked: boot.asked, Leased: boot.leased, Log: n.log})
+	n.power = power.New(power.Config{Cluster: state, Secret: n.member.Identity.Secret, Contact: n.agents.LastContact, Asked: n.asked, Leased: boot.leased, Log: n.log})
 	n.discover = &discover.Service{Power: n.power, Region: cfg.Region, NewID: newMachineID}
 	fetcher := images.NewFetcher(cfg.FetchPrefixes())
 	n.hooks = &webhook.Sender{Cluster: state, Secret: n.member.Identity.Secret, Transport: fetcher.Transport(), Guard: fetcher.Refuses, Log: n.log}
@@ -290,6 +291,9 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	group.Go(func() error { return systems.Run(ctx) })
 	talos := presence.TalosWatcher{Cluster: state, Networks: n.watchedNetworks, Dial: new(net.Dialer).DialContext}
 	group.Go(func() error { return talos.Run(ctx) })
+	fastBoots := presence.FastBootWatcher{Cluster: state, Quorum: func() bool { return state.Status().Quorum }, Networks: n.watchedNetworks,
+		Contact: n.agents.LastContact, Asked: n.asked, Reach: n.boot.RollCall().Reach}
+	group.Go(func() error { return fastBoots.Run(ctx) })
 	links := make([]traffic.Link, len(n.addrs)) // each address has one port of either kind
 	for i, l := range n.bootPorts {
 		machines := n.limits.contain(n.machineHandler(&links[i]))

@@ -1,8 +1,10 @@
 package netboot
 
 import (
+	"context"
 	"net/netip"
 	"sync"
+	"time"
 )
 
 // RollCall asks installed systems whether they are still there: by ARP, which no firewall drops, and
@@ -10,7 +12,8 @@ import (
 type RollCall struct {
 	mu       sync.Mutex
 	networks map[netip.Prefix]func(netip.Addr) error
-	answered map[netip.Addr]bool // has a key for every address that was asked
+	answered map[netip.Addr]bool          // has a key for every address that was asked
+	awaited  map[chan struct{}]netip.Addr // by Reach
 }
 
 // RollCall returns the server's roll call.
@@ -18,15 +21,49 @@ func (s *Server) RollCall() *RollCall { return &s.rollCall }
 
 // Ask sends one request, if the address is on a network where probes are allowed.
 func (r *RollCall) Ask(addr netip.Addr) (sent bool) {
-	var send func(netip.Addr) error
 	r.mu.Lock()
-	for network, f := range r.networks {
-		if network.Contains(addr) {
-			send, r.answered[addr] = f, false
-		}
+	send := r.senderTo(addr)
+	if send != nil {
+		r.answered[addr] = false
 	}
 	r.mu.Unlock()
 	return send != nil && send(addr) == nil
+}
+
+// Reach asks one address again and again, until it answers or ctx ends. It leaves Answers alone.
+func (r *RollCall) Reach(ctx context.Context, addr netip.Addr) (asked, answered bool) {
+	heard := make(chan struct{})
+	r.mu.Lock()
+	send := r.senderTo(addr)
+	if send != nil {
+		r.awaited[heard] = addr
+	}
+	r.mu.Unlock()
+	defer func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		delete(r.awaited, heard)
+	}()
+	for send != nil && send(addr) == nil {
+		select {
+		case <-heard:
+			return true, true
+		case <-ctx.Done():
+			return true, false
+		case <-time.After(500 * time.Millisecond):
+		}
+	}
+	return false, false
+}
+
+// senderTo returns nil if no probes are allowed there. r.mu is held.
+func (r *RollCall) senderTo(addr netip.Addr) func(netip.Addr) error {
+	for network, send := range r.networks {
+		if network.Contains(addr) {
+			return send
+		}
+	}
+	return nil
 }
 
 // Answers says which of the addresses asked since the last call have answered.
@@ -44,6 +81,12 @@ func (r *RollCall) hear(addr netip.Addr) {
 	if _, asked := r.answered[addr]; asked {
 		r.answered[addr] = true
 	}
+	for heard, awaited := range r.awaited {
+		if awaited == addr {
+			close(heard)
+			delete(r.awaited, heard)
+		}
+	}
 }
 
 func (r *RollCall) add(network netip.Prefix, send func(netip.Addr) error) {
@@ -51,6 +94,7 @@ func (r *RollCall) add(network netip.Prefix, send func(netip.Addr) error) {
 	defer r.mu.Unlock()
 	if r.networks == nil {
 		r.networks, r.answered = map[netip.Prefix]func(netip.Addr) error{}, map[netip.Addr]bool{}
+		r.awaited = map[chan struct{}]netip.Addr{}
 	}
 	r.networks[network] = send
 }

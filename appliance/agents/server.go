@@ -64,6 +64,8 @@ type Config struct {
 	// SameNetwork reports whether two addresses are on the same served network. If nil, a machine must use
 	// the address that its code was issued to.
 	SameNetwork func(a, b netip.Addr) bool
+	// Asked, if set, reports whether firmware, or an operating system, has used DHCP with a MAC since a time.
+	Asked func(mac string, since time.Time) (firmware, system bool)
 	// Lines, if set, receives what an agent has printed on its console.
 	Lines func(machineID string, lines []string)
 	// Dashboard is the address people are sent to by the machine's console.
@@ -119,6 +121,7 @@ func (s *Server) Handler() http.Handler {
 	mux.Handle("/api/v1/agent/", OverTLS(Alive(s.signed(agents))))
 	mux.HandleFunc("POST /up/{token}", s.up)
 	mux.HandleFunc("POST /up/{token}"+wire.StorageSuffix, s.storage)
+	mux.HandleFunc("POST /up/{token}"+wire.BootSuffix, s.boot)
 	return mux
 }
 

@@ -32,7 +32,11 @@ func (s *Server) status(w http.ResponseWriter, r *http.Request) {
 		// Always go through the log, even for a repeat: only the log knows which agent won.
 		_, err = s.cfg.Cluster.Propose(r.Context(), fleet.StartInstall{TaskID: t.ID, Generation: req.Generation, PlanHash: req.PlanHash, SessionHash: sessionOf(r), Epoch: req.Epoch})
 	case wire.StatusCompleted:
-		err = s.finish(r.Context(), t, fleet.FinishInstall{TaskID: t.ID, Generation: req.Generation, SessionHash: sessionOf(r)}, req)
+		end := fleet.FinishInstall{TaskID: t.ID, Generation: req.Generation, SessionHash: sessionOf(r)}
+		if req.FastBoot != nil && t.Plan != nil && t.Plan.FastBoot != nil {
+			end.FastBoot = &wire.FastBootResult{Refused: cleanString(req.FastBoot.Refused)}
+		}
+		err = s.finish(r.Context(), t, end, req)
 	case wire.StatusFailed:
 		if req.Error == nil {
 			problem(w, http.StatusBadRequest, "error: a failure needs a reason")
@@ -78,6 +82,10 @@ func (s *Server) finish(ctx context.Context, t *fleet.Task, end fleet.FinishInst
 		return err
 	}
 	s.log.Warn("an install ended while the other nodes are unreachable; they will be updated later", "task", end.TaskID)
+	if end.FastBoot != nil {
+		end.HeardAt = s.cfg.Now()
+		words[len(words)-1] = end
+	}
 	return each(words, s.cfg.Cluster.Defer)
 }
 
@@ -196,10 +204,11 @@ func (s *Server) up(w http.ResponseWriter, r *http.Request) {
 	token := r.PathValue("token")
 	var waiting *fleet.Task
 	var booted *fleet.Machine // or what a profile has installed
-	var fromMemory *fleet.Machine
+	var fromMemory, fastBooted *fleet.Machine
 	err := s.lookUp(r.Context(), func(st *fleet.State) bool {
 		waiting, booted = st.TaskByPhoneToken(token), st.MachineByBoot(token)
 		fromMemory, _ = st.EveryBootByToken(token)
+		fastBooted = st.MachineByFastBootKey(fleet.StorageKey(token))
 		return waiting != nil || booted != nil || fromMemory != nil
 	})
 	if fromMemory != nil { // its boots cost no entry in the log
@@ -214,6 +223,9 @@ func (s *Server) up(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		s.refused(w, r, "up", ip, err)
 		return
+	}
+	if s.hasNetbooted(fastBooted) { // a system without cloud-init does not say which boot this is
+		_ = s.noteBoot(r.Context(), fastBooted, true) // the report matters more, and meets the same error
 	}
 	word := fleet.ReportUp{PhoneToken: token, Hostname: hostname, IP: ip}
 	res, err := s.cfg.Cluster.Propose(r.Context(), word)

@@ -84,7 +84,8 @@ func (j *job) cut(ctx context.Context, why fleet.CutReason) error {
 func (j *job) check(ctx context.Context, action bmc.Action) error {
 	err := j.driver.Check(ctx, action)
 	e, ok := errors.AsType[*bmc.Error](err)
-	if ok && e.Advisory && j.m.Power.Request.Hard {
+	r := j.m.Power.Request
+	if ok && e.Advisory && r.Hard && !r.AfterFastBoot {
 		return nil
 	}
 	return err

@@ -80,6 +80,10 @@ var currentWording = wording{
 		"machine.storage_accepted": "{by} accepted the storage of machine {machine} as it is: {faults:;}",
 		"machine.storage_whole":    "the storage of machine {machine} is whole again",
 
+		"machine.fast_boot_silent":  "machine {machine} has been silent since its fast boot[restart|, so it is restarted through its BMC, as the plan of task {task} said]",
+		"machine.fast_boot_hung":    "a fast boot has hung on machine {machine}, so its model gets none: {model}",
+		"machine.fast_boot_allowed": "{by} allowed fast boots again on the model of machine {machine}: {model}",
+
 		"machine.certificate_dropped": "certificate {number} was dropped, since the cluster keeps {limit}",
 		"machine.added":               "{by} added machine {machine}: {changes}",
 		"machine.changed":             "{by} changed machine {machine}: {changes}",

@@ -22,6 +22,7 @@ func (s *State) cancelBatch(b *Batch, c Command) *Batch {
 			s.cancel(t, who(c.Actor), c)
 			b.follow(t, c.At)
 		}
+		s.endRestartConsent(s.machines[item.MachineID], item.TaskID, c.At)
 	}
 	s.record(c, AuditRecord{Batch: b.ID}, fact{"batch.cancelled", nil})
 	return s.giveUp(b, c)

@@ -141,7 +141,10 @@ type (
 		Generation  uint64
 		SessionHash string
 		Error       *wire.TaskError
-		Disks       []wire.DiskErasure `json:",omitempty"` // the last word on those that were emptied
+		Disks       []wire.DiskErasure   `json:",omitempty"` // the last word on those that were emptied
+		FastBoot    *wire.FastBootResult `json:",omitempty"`
+		// HeardAt is when the agent said so, if the command of a fast boot had to wait for a majority.
+		HeardAt time.Time `json:",omitzero"`
 	}
 
 	// ReportUp is sent by an installed system after booting from its disk. The result is a *Task.
@@ -277,6 +280,9 @@ var bodies = map[string]Body{
 
 	"note_storage":   NoteStorage{},
 	"accept_storage": AcceptStorage{},
+
+	"note_system_boot": NoteSystemBoot{},
+	"note_fast_boot":   NoteFastBoot{},
 
 	"allow_bmc_logins": AllowBMCLogins{},
 	"adopt_bmcs":       AdoptBMCs{},

@@ -193,6 +193,8 @@ const (
 	FastBootSilence = 5 * time.Minute
 	// fastBootWatch is how long after it the machine may be restarted for that. Later, somebody may be at work on it.
 	fastBootWatch = 30 * time.Minute
+	// silenceLife is how long a finding of silence allows the power to be cut.
+	silenceLife   = time.Minute
 	agentKernelCA = "Debian Secure Boot CA"
 )
 

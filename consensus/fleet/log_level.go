@@ -53,7 +53,7 @@ func LevelOf(b Body) int {
 		return LevelConsent
 	case PutSSO, DeleteSSO, SwitchLocalAccounts, SignInBySSO, ClaimRecheck, NoteRecheck, TieUser:
 		return LevelConsent
-	case NoteStorage, AcceptStorage:
+	case NoteStorage, AcceptStorage, NoteSystemBoot, NoteFastBoot:
 		return LevelConsent
 	case PutReservations, AllowBMCLogins, AdoptBMCs, MoveBMC:
 		return LevelConsent

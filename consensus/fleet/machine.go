@@ -71,6 +71,10 @@ type Machine struct {
 	Installed *Installed `json:"installed,omitempty"`
 	// StorageKey finds it when that system reports its storage. It is the hash of a secret, so no view has it.
 	StorageKey string `json:"storage_key,omitempty"`
+	// FastBootKey does the same when a system whose plan had a fast boot reports that it boots.
+	FastBootKey string `json:"fast_boot_key,omitempty"`
+	// Hung is what the machine was when a fast boot hung on it. No machine of that model gets another.
+	Hung *Model `json:"hung,omitempty"`
 	// Erased is set from the end of an erase that took its system until it holds data again.
 	Erased *Erased `json:"erased,omitempty"`
 	// KeptSpec is how it was installed, once that task has been deleted; see State.InstalledWith.

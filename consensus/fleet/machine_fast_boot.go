@@ -10,6 +10,13 @@ type FastBoot struct {
 	// RestartedAt is when the machine was restarted through its BMC because it was silent. It stays in
 	// later states.
 	RestartedAt time.Time `json:"restarted_at,omitzero"`
+	// RestartBy is when the consent to that restart expires. It is zero if there is none, or no longer.
+	RestartBy time.Time `json:"restart_by,omitzero"`
+	// LeftAt is when the machine was found to be off or in its firmware. The next report comes from a
+	// boot through the firmware.
+	LeftAt time.Time `json:"left_at,omitzero"`
+	// Hangs says that it gave no sign of life in time. If it comes up after a restart, kexec was at fault.
+	Hangs bool `json:"hangs,omitempty"`
 }
 
 // FastBootState is how far a system has come after a fast boot.
@@ -49,3 +56,48 @@ func (f *FastBoot) Sentence() string {
 
 // NeedsPerson reports whether somebody has to look at the machine. f may be nil.
 func (f *FastBoot) NeedsPerson() bool { return f != nil && f.State == FastBootSilent }
+
+// AwaitsFirmware reports whether the system has yet to be heard from a boot through the firmware. f may be nil.
+func (f *FastBoot) AwaitsFirmware() bool {
+	return f != nil && f.State != FastBootRefused && f.State != FastBootFirmware
+}
+
+// FastBoot returns what became of the fast boot of the machine's system, or nil. m may be nil.
+func (m *Machine) FastBoot() *FastBoot {
+	if m == nil || m.Installed == nil {
+		return nil
+	}
+	return m.Installed.FastBoot
+}
+
+func (m *Machine) setFastBoot(f FastBoot) {
+	in := *m.Installed
+	in.FastBoot, m.Installed = &f, &in
+}
+
+// isUnheard reports whether the system should be on its way up after a fast boot, and has yet to be heard.
+func (m *Machine) isUnheard() bool {
+	f := m.FastBoot()
+	if f == nil || !m.AgentDone || m.Unfinished || m.IsOff() {
+		return false
+	}
+	return f.State == FastBootStarted || f.State == FastBootRestarted
+}
+
+// UnheardMachines returns the machines of which a sign of life is awaited after a fast boot.
+func (s *State) UnheardMachines() []*Machine { return s.lookUp(keyUnheard, "") }
+
+// SilentAt is when an unheard machine counts as silent. A self-test can take much longer than a fast boot.
+func (m *Machine) SilentAt() time.Time {
+	left := m.FastBoot().LeftAt
+	switch {
+	case left.IsZero():
+		return m.Installed.At.Add(FastBootSilence)
+	case left.Before(m.Power.CheckedAt): // it may have been off until then
+		return m.Power.CheckedAt.Add(firstBootWait)
+	}
+	return left.Add(firstBootWait)
+}
+
+// MachineByFastBootKey finds the machine whose system reports its boots with that StorageKey of its token, or nil.
+func (s *State) MachineByFastBootKey(key string) *Machine { return s.only(keyFastBoot, key) }

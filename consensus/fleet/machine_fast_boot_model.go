@@ -1,3 +1,66 @@
 package fleet
 
-func (s *State) modelBarsFastBoot(m *Machine) string { return "" }
+import (
+	"cmp"
+	"strings"
+)
+
+// Whether kexec hangs depends on the hardware and its firmware. The first machine of a model on which it
+// has hung keeps that fact, so there are never more such facts than machines, and people know where to look.
+
+// Model is what machines have in common that take a fast boot alike.
+type Model struct {
+	Vendor   string `json:"vendor,omitempty"`
+	Product  string `json:"product,omitempty"`
+	Firmware string `json:"firmware,omitempty"` // its version, so that an update earns a new try
+}
+
+// String is such as "Dell Inc. PowerEdge R640 with firmware 2.19.1".
+func (o Model) String() string {
+	name := cmp.Or(strings.TrimSpace(o.Vendor+" "+o.Product), "unnamed hardware")
+	if o.Firmware == "" {
+		return name
+	}
+	return name + " with firmware " + o.Firmware
+}
+
+func (o Model) key() string { return o.Vendor + "\n" + o.Product + "\n" + o.Firmware }
+
+// model takes the board's name where whoever built the machine has given it none.
+func (m *Machine) model() Model {
+	system, version := m.Inventory.System, m.Inventory.Firmware.Version
+	if placeholderSerial(system.Product) || strings.EqualFold(system.Product, "System Product Name") {
+		return Model{Vendor: system.BoardVendor, Product: system.BoardProduct, Firmware: version}
+	}
+	return Model{Vendor: system.Vendor, Product: system.Product, Firmware: version}
+}
+
+// modelBarsFastBoot names the machine of the same model on which a fast boot has hung, or returns "".
+func (s *State) modelBarsFastBoot(m *Machine) string {
+	hung := s.only(keyHung, m.model().key())
+	if hung == nil {
+		return ""
+	}
+	return "one has hung on this model (" + hung.Hung.String() + "), on machine " + hung.Name + "; to try again: lpmos machine release " + hung.Name
+}
+
+// rememberHang updates m.
+func (s *State) rememberHang(m *Machine, c Command) {
+	if m.Inventory == nil || s.only(keyHung, m.model().key()) != nil {
+		return
+	}
+	m.Hung = new(m.model())
+	s.recordMachine(c, m, fact{"machine.fast_boot_hung", args{"machine": m.Name, "model": m.Hung.String()}})
+}
+
+// forgetHang returns the machine as it is afterwards.
+func (s *State) forgetHang(old *Machine, by string, c Command) *Machine {
+	if old.Hung == nil {
+		return old
+	}
+	m := *old
+	m.Hung = nil
+	s.putMachine(&m, EventMachine)
+	s.record(c, AuditRecord{By: by, Machine: m.ID}, fact{"machine.fast_boot_allowed", args{"machine": m.Name, "model": old.Hung.String()}})
+	return &m
+}

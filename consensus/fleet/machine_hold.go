@@ -16,7 +16,7 @@ type Held struct {
 
 // ReleaseHold lets a machine that is held netboot again: the machine named, or the
 // one that the task waits for when it was never seen. The result is the *Machine
-// or *Task.
+// or *Task. Of a machine that is not held, it forgets that a fast boot has hung on it.
 type ReleaseHold struct {
 	MachineID string `json:",omitempty"`
 	TaskID    string `json:",omitempty"`
@@ -96,11 +96,11 @@ func (b ReleaseHold) apply(s *State, c Command) (any, error) {
 		return t, nil
 	}
 	old := s.machines[b.MachineID]
-	switch {
-	case old == nil:
+	if old == nil {
 		return nil, refuse(NotFound, "there is no machine %s", b.MachineID)
-	case old.Held == nil && old.Netboots < maxNetboots:
-		return old, nil
+	}
+	if old.Held == nil && old.Netboots < maxNetboots {
+		return s.forgetHang(old, b.By, c), nil
 	}
 	m := *old
 	m.Held, m.Netboots = nil, 0

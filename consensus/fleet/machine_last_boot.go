@@ -77,7 +77,7 @@ func (b TakeBoot) apply(s *State, c Command) (any, error) {
 		disks = n.Plan.DiskNames()
 		// From here on, only the installer knows what is on the disk.
 		m.Installed, m.Erased, m.Unfinished, m.Erasing = nil, nil, false, nil
-		m.KeptSpec, m.StorageKey = nil, ""
+		m.KeptSpec, m.StorageKey, m.FastBootKey = nil, "", ""
 		m.WrittenBy, m.AgentDone = p.Name, true // its firmware has asked, so its agent is gone
 		for _, disk := range n.Disks() {
 			m.Inventory = withContents(m.Inventory, disk.DiskID, wire.Contents{Table: "gpt", OS: p.planName()})

@@ -126,6 +126,8 @@ type PowerRequest struct {
 	// OnTrust says that the restart was allowed before the BMC had answered, so that nobody was told
 	// if it cannot be verified.
 	OnTrust bool `json:"on_trust,omitempty"`
+	// AfterFastBoot says that it restarts a machine that has been silent since its fast boot.
+	AfterFastBoot bool `json:"after_fast_boot,omitempty"`
 }
 
 // Doing says what is happening.
@@ -136,7 +138,7 @@ func (r *PowerRequest) Doing() string {
 	return r.Step.String()
 }
 
-func (r *PowerRequest) byPerson() bool { return r.For == "" && !r.BringsBack }
+func (r *PowerRequest) byPerson() bool { return r.For == "" && !r.BringsBack && !r.AfterFastBoot }
 
 // cuts reports whether it takes the power from a machine that is running.
 func (r *PowerRequest) cuts() bool { return r.Action == PowerOff || r.Action == PowerCycle }

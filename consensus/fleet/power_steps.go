@@ -34,6 +34,8 @@ func (b NotePower) apply(s *State, c Command) (any, error) {
 	switch problem := cmp.Or(b.Problem, s.stepProblem(m, b.Step, c.At)); {
 	case isPoll:
 		s.notePoll(p, problem)
+	case b.Problem == nil && m.isRestartOutdated(c.At):
+		m.withdrawRestart()
 	case problem != nil:
 		s.failPower(m, *problem, b.Problem != nil, c)
 	case b.Step == PowerDone:

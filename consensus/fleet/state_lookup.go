@@ -16,9 +16,12 @@ type keyKind int
 const (
 	keyName keyKind = iota
 	keySerial
-	keyShared  // an entry of Machine.Shared
-	keyLeft    // an address in Machine.Left
-	keyStorage // Machine.StorageKey, while its system is there
+	keyShared   // an entry of Machine.Shared
+	keyLeft     // an address in Machine.Left
+	keyStorage  // Machine.StorageKey, while its system is there
+	keyFastBoot // Machine.FastBootKey
+	keyUnheard  // without a value; see Machine.isUnheard
+	keyHung     // the model in Machine.Hung
 )
 
 func keyOf(kind keyKind, value string) lookupKey { return lookupKey{kind, strings.ToLower(value)} }
@@ -36,6 +39,15 @@ func (m *Machine) lookupKeys() []lookupKey {
 	}
 	if m.StorageKey != "" && m.Storage() != nil {
 		keys = append(keys, keyOf(keyStorage, m.StorageKey))
+	}
+	if m.FastBootKey != "" {
+		keys = append(keys, keyOf(keyFastBoot, m.FastBootKey))
+	}
+	if m.isUnheard() {
+		keys = append(keys, keyOf(keyUnheard, ""))
+	}
+	if m.Hung != nil {
+		keys = append(keys, keyOf(keyHung, m.Hung.key()))
 	}
 	return keys
 }

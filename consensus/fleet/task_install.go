@@ -210,6 +210,7 @@ func (b FinishInstall) apply(s *State, c Command) (any, error) {
 		p := *t.Progress
 		s.complete(t, &changed, p, c.At)
 		t.log(c.At, "installed; the machine boots its own disk now")
+		changed.beginFastBoot(t, b, c.At)
 		changed.Inventory = s.withInstall(withSeedsRetired(changed.Inventory, t.Plan), t)
 	}
 	changed.AgentDone = b.Error == nil && !t.Spec.OnlyErases()
@@ -243,6 +244,10 @@ func (s *State) complete(t *Task, m *Machine, p wire.Progress, at time.Time) {
 		Disk: t.Plan.Erase.DiskID, Hostname: t.Plan.FirstBoot.Hostname, At: at}
 	s.noteSystem(t, m.Installed)
 	m.beginStorage(t)
+	m.FastBootKey = ""
+	if t.Plan.FastBoot != nil {
+		m.FastBootKey = StorageKey(t.PhoneToken)
+	}
 	h := t.Plan.FirstBoot.Hostname
 	if s.level >= LevelRacks {
 		h = t.Spec.Hostname // without one, a rename during the install stands
@@ -313,6 +318,9 @@ func (b ReportUp) apply(s *State, c Command) (any, error) {
 	old := s.TaskByPhoneToken(b.PhoneToken)
 	if old == nil {
 		return s.bootUp(b, c)
+	}
+	if m := s.machines[old.MachineID]; m.FastBoot() != nil && m.Installed.TaskID == old.ID {
+		s.hearSystem(m, false, c)
 	}
 	if old.CameUp != nil {
 		return old, nil

@@ -1,0 +1,175 @@
+package presence
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// FastBootWatcher looks for signs of life of machines that have yet to be heard after a fast boot. The
+// node on a machine's network does that, since no other could tell a hang from a broken link between them.
+// What follows from a finding is up to the fleet's rules.
+type FastBootWatcher struct {
+	Cluster interface {
+		Leads() bool
+		View(func(*fleet.State))
+		Propose(context.Context, fleet.Body) (any, error)
+	}
+	// Quorum reports whether this node can reach a majority.
+	Quorum func() bool
+	// Networks are as in Watcher. The leader watches the machines on networks that no node serves.
+	Networks func() []Network
+	// Contact and Asked are as in power.Config.
+	Contact func(machineID string) time.Time
+	Asked   func(mac string, since time.Time) (firmware, system bool)
+	// Reach reports whether an address answers before ctx ends.
+	Reach func(ctx context.Context, addr netip.Addr) (asked, answered bool)
+
+	started   time.Time // before that, this node has heard nothing
+	listening time.Time // since when it has had a majority without a break
+}
+
+// unheard is a machine that this node watches.
+type unheard struct {
+	*fleet.Machine
+	network Network // the zero value if no node serves it
+}
+
+// Run watches until ctx ends.
+func (w *FastBootWatcher) Run(ctx context.Context) error {
+	w.started, w.listening = time.Now(), time.Now()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(knockEvery):
+		}
+		w.round(ctx)
+	}
+}
+
+func (w *FastBootWatcher) round(ctx context.Context) {
+	if !w.Quorum() {
+		w.listening = time.Now()
+		return
+	}
+	var group errgroup.Group
+	group.SetLimit(knocking)
+	for _, m := range w.list() {
+		group.Go(func() error {
+			found := w.find(ctx, m)
+			if found != "" { // if this fails, the next round finds the same
+				_, _ = w.Cluster.Propose(ctx, fleet.NoteFastBoot{MachineID: m.ID, TaskID: m.Installed.TaskID, Found: found})
+			}
+			return nil
+		})
+	}
+	_ = group.Wait()
+}
+
+func (w *FastBootWatcher) list() (machines []unheard) {
+	var all []*fleet.Machine
+	var nodes []*fleet.Node
+	w.Cluster.View(func(st *fleet.State) { all, nodes = st.UnheardMachines(), st.Nodes() })
+	if len(all) == 0 {
+		return nil
+	}
+	networks := w.Networks()
+	for _, m := range all {
+		installedAt, _ := netip.ParseAddr(m.AgentIP)
+		i := slices.IndexFunc(networks, func(n Network) bool { return n.Prefix.Contains(installedAt) })
+		if i >= 0 {
+			machines = append(machines, unheard{m, networks[i]})
+		} else if w.Cluster.Leads() && !isServed(installedAt, nodes) {
+			machines = append(machines, unheard{Machine: m})
+		}
+	}
+	return machines
+}
+
+func isServed(addr netip.Addr, nodes []*fleet.Node) bool {
+	for _, n := range nodes {
+		for _, network := range n.Networks {
+			prefix, _ := netip.ParsePrefix(network) // the zero prefix contains nothing
+			if prefix.Contains(addr) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// find returns what there is to say about a machine, or "".
+func (w *FastBootWatcher) find(ctx context.Context, m unheard) fleet.Finding {
+	// The agent may stay to serve its neighbours, and its use of the network is not the system's.
+	since := latest(m.Installed.At, w.Contact(m.ID))
+	hasLeft := !m.FastBoot().LeftAt.IsZero()
+	found := w.askedSince(m.Machine, since)
+	if found != "" && !hasLeft {
+		return found
+	}
+	// A node that could not listen, or not record what it heard, gives the machine its time anew.
+	due := latest(m.SilentAt(), latest(since, w.listening).Add(fleet.FastBootSilence))
+	switch {
+	case time.Now().Before(due):
+		return ""
+	case hasLeft:
+		return fleet.FoundDoubt
+	}
+	found = w.knock(ctx, m)
+	if found == fleet.FoundSilence && m.Power.Request != nil {
+		return "" // it is being restarted, or its BMC is busy
+	}
+	return found
+}
+
+func (w *FastBootWatcher) askedSince(m *fleet.Machine, since time.Time) (found fleet.Finding) {
+	for _, mac := range m.IDs.MACs {
+		firmware, system := w.Asked(mac, since)
+		if firmware {
+			return fleet.FoundFirmware
+		}
+		if system {
+			found = fleet.FoundSystem
+		}
+	}
+	return found
+}
+
+// knock asks at each address that the system may have, of a machine whose time is up.
+func (w *FastBootWatcher) knock(ctx context.Context, m unheard) fleet.Finding {
+	installedAt, _ := netip.ParseAddr(m.AgentIP)
+	planned, _ := netip.ParseAddr(m.IP())
+	addrs := slices.DeleteFunc(append(addresses(m.Machine, nil), planned), func(a netip.Addr) bool { return a == installedAt || !a.IsValid() })
+	for _, addr := range slices.Compact(addrs) {
+		_, answered := w.reach(ctx, addr)
+		if answered {
+			return fleet.FoundSystem
+		}
+	}
+	asked, answered := w.reach(ctx, installedAt)
+	// What the system sent while this node was down is lost, and only ARP can make up for that.
+	mayHaveMissed := w.started.After(m.Installed.At) && (!asked || m.network.Pinged)
+	if answered || mayHaveMissed { // at this address, it may be the agent's kernel that answers
+		return fleet.FoundDoubt
+	}
+	return fleet.FoundSilence
+}
+
+func (w *FastBootWatcher) reach(ctx context.Context, addr netip.Addr) (asked, answered bool) {
+	ctx, cancel := context.WithTimeout(ctx, knockTime)
+	defer cancel()
+	return w.Reach(ctx, addr)
+}
+
+func latest(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
