@@ -83,7 +83,7 @@ func ParseRoute(s string) (Route, error) {
 func (r Route) String() string { return r.To.String() + " via " + r.Via.String() }
 
 // ParseOption reads the value of an option that has no key of its own: "text:lab",
-// "ip:10.0.0.1+10.0.0.2", "hex:0a00", "u8:5", "u16:1500", "u32:3600" or "flag:true".
+// "ip:10.0.0.1+10.0.0.2" (or with a comma), "hex:0a00", "u8:5", "u16:1500", "u32:3600" or "flag:true".
 func ParseOption(s string) ([]byte, error) {
 	kind, value, _ := strings.Cut(s, ":")
 	f := func(err error) error {
@@ -100,10 +100,10 @@ func ParseOption(s string) ([]byte, error) {
 		}
 		out = b
 	case "ip":
-		for one := range strings.SplitSeq(value, "+") {
+		for one := range strings.SplitSeq(strings.ReplaceAll(value, ",", "+"), "+") {
 			a, err := netip.ParseAddr(strings.TrimSpace(one))
 			if err != nil || !a.Is4() {
-				return nil, f(fmt.Errorf("%.40q is not an IPv4 address", one))
+				return nil, f(fmt.Errorf("%.40q is not an IPv4 address; separate several with a comma or a plus", one))
 			}
 			out = append(out, a.AsSlice()...)
 		}

@@ -126,13 +126,14 @@ func TestOptionValues(t *testing.T) {
 	t.Parallel()
 	for s, want := range map[string]string{
 		"text:lab": "6c6162", "text:a:b": "613a62", "ip:10.0.0.1": "0a000001", "ip:10.0.0.1+10.0.0.2": "0a0000010a000002", "hex:0A 0b:0c": "0a0b0c",
+		"ip:10.0.0.1,10.0.0.2": "0a0000010a000002", "ip:10.0.0.1, 10.0.0.2+10.0.0.3": "0a0000010a0000020a000003", "text:a,b": "612c62",
 		"u8:255": "ff", "u16:1500": "05dc", "u32:3600": "00000e10", "flag:true": "01", "flag:0": "00",
 	} {
 		if b, err := ParseOption(s); err != nil || hex.EncodeToString(b) != want {
 			t.Errorf("%s: %x, %v; want %s", s, b, err, want)
 		}
 	}
-	for _, s := range []string{"", "lab", "text:", "ip:", "ip:::1", "hex:0", "hex:xx", "u8:256", "u16:-1", "u32:4294967296", "flag:maybe", "text:" + strings.Repeat("x", 1025)} {
+	for _, s := range []string{"", "lab", "text:", "ip:", "ip:10.0.0.1,", "ip:10.0.0.1 10.0.0.2", "ip:::1", "hex:0", "hex:xx", "u8:256", "u16:-1", "u32:4294967296", "flag:maybe", "text:" + strings.Repeat("x", 1025)} {
 		if b, err := ParseOption(s); err == nil {
 			t.Errorf("%.30s is taken: %x", s, b)
 		}

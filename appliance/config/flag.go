@@ -108,7 +108,7 @@ func (i Interface) String() string {
 func setInterfaces(c *Config, v string) error {
 	c.Interfaces = nil
 	for _, text := range splitList(v, ";") {
-		parts := strings.Split(text, ",")
+		parts := joinLists(strings.Split(text, ","))
 		i := &Interface{Name: strings.TrimSpace(parts[0])}
 		var target any = i
 		for _, part := range parts[1:] {
@@ -130,7 +130,7 @@ func setInterfaces(c *Config, v string) error {
 // setReservations parses "MACHINE=ADDRESS,mtu=9000,MACHINE=ADDRESS".
 func setReservations(c *Config, v string) error {
 	c.Reservations = nil
-	for _, s := range splitList(v, ",") {
+	for _, s := range joinLists(splitList(v, ",")) {
 		if key, value, _ := strings.Cut(s, "="); len(c.Reservations) > 0 && isNetworkOption(key) {
 			if err := setField(&c.Reservations[len(c.Reservations)-1], key, value); err != nil {
 				return err
@@ -144,6 +144,32 @@ func setReservations(c *Config, v string) error {
 		c.Reservations = append(c.Reservations, Reservation{Machine: strings.TrimSpace(s[:at]), Address: strings.TrimSpace(s[at+1:])})
 	}
 	return nil
+}
+
+// joinLists puts lists together again that were cut at their commas, as in "dns=10.0.0.1,10.0.0.2". An
+// item needs a dot, so that a mistyped setting is not taken for a domain.
+func joinLists(parts []string) (joined []string) {
+	for _, part := range parts {
+		item := strings.TrimSpace(part)
+		isItem := strings.Contains(item, ".") && !strings.Contains(item, "=") && !strings.HasPrefix(item, "option.")
+		last := len(joined) - 1
+		if isItem && last >= 0 && setsList(joined[last]) {
+			joined[last] += "+" + item
+		} else {
+			joined = append(joined, part)
+		}
+	}
+	return joined
+}
+
+// setsList reports whether a key=value can have several values.
+func setsList(setting string) bool {
+	key, value, _ := strings.Cut(strings.TrimSpace(setting), "=")
+	if strings.HasPrefix(key, "option.") {
+		return strings.HasPrefix(value, "ip:")
+	}
+	t := fieldsOf(reflect.TypeFor[Network]())[key].Type
+	return t == reflect.TypeFor[[]string]() || t == reflect.TypeFor[Several]()
 }
 
 // isNetworkOption reports whether a key in a flag sets an option of the preceding reservation.

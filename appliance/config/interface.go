@@ -144,10 +144,10 @@ func address(s string) (netip.Addr, error) {
 }
 
 func addresses(all []string) (out []netip.Addr, err error) {
-	for _, s := range all {
+	for _, s := range allValues(all) {
 		a, err := address(s)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("%w; separate several with a comma or a plus", err)
 		}
 		out = append(out, a)
 	}
@@ -160,13 +160,13 @@ var settings = []struct{ name, example, doc string }{
 	{"mode", "dhcp", "dhcp (assign addresses from range), proxy (work alongside another DHCP server), observe (answer nothing, show everything) or off."},
 	{"range", "10.0.0.100-10.0.0.199", "Addresses for unknown machines; known ones keep theirs. For mode dhcp."},
 	{"router", "10.0.0.1", "Default gateway (option 3). Give several as a list, the preferred one first."},
-	{"dns", "[10.0.0.1]", "Name servers (option 6)."},
+	{"dns", "[10.0.0.1]", "Name servers (option 6). In this and the other lists, a comma or a plus separates the values: 10.0.0.1+10.0.0.2."},
 	{"domain", "rack.example", "The machines' domain (option 15)."},
 	{"search", "[rack.example, example]", "DNS search domains (option 119)."},
 	{"ntp", "[10.0.0.1]", "Time servers (option 42)."},
 	{"routes", "[10.8.0.0/16 via 10.0.0.254]", "Static routes (options 121 and 249); the default route is added automatically."},
 	{"mtu", "1500", "The network's MTU (option 26)."},
-	{"options", `{150: "ip:10.0.0.1", 224: "text:rack 7"}`, "Any other option by its number; a value starts with text:, ip:, hex:, u8:, u16:, u32: or flag:. As a flag: option.150=ip:10.0.0.1."},
+	{"options", `{150: "ip:10.0.0.1", 224: "text:rack 7"}`, "Any other option by its number; a value starts with text:, ip:, hex:, u8:, u16:, u32: or flag:. Separate several addresses after ip: with a comma or a plus. As a flag: option.150=ip:10.0.0.1+10.0.0.2."},
 	{"lease_time", "1h", "Lease time for operating systems, 1m to 90m, in mode dhcp. A longer lease could outlast the time after which the cluster reassigns an address. Firmware and loaders always get 10 minutes, because they never release their address."},
 	{"next_server", "10.0.0.9", "Another TFTP server, for devices that LPMOS does not boot: phones and switches that fetch their configuration, or boards with no loader here (siaddr, option 66). In mode dhcp. LPMOS still boots all other machines; to hand one of them to that server, set next_server in its reservation."},
 	{"boot_file", "boot.img", "The file they load from next_server (option 67)."},

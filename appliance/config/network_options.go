@@ -17,6 +17,16 @@ func (s Several) All() []string {
 	return strings.FieldsFunc(string(s), func(r rune) bool { return r == '+' || r == ',' || r == ' ' })
 }
 
+// allValues cuts the items of a list at commas and pluses, which no address, domain or route contains.
+func allValues(items []string) (values []string) {
+	for _, item := range items {
+		for value := range strings.SplitSeq(strings.ReplaceAll(item, ",", "+"), "+") {
+			values = append(values, strings.TrimSpace(value))
+		}
+	}
+	return values
+}
+
 // NetworkOptions are the further DHCP options of a network or of one machine.
 type NetworkOptions struct {
 	Domain  string         `yaml:"domain,omitempty"`
@@ -49,8 +59,8 @@ func (r Reservation) Netboot() (out netboot.Reservation, err error) {
 }
 
 func (t NetworkOptions) netboot() (o netboot.Options, err error) {
-	o.Domain, o.Search, o.MTU = t.Domain, t.Search, t.MTU
-	names := t.Search
+	o.Domain, o.Search, o.MTU = t.Domain, allValues(t.Search), t.MTU
+	names := o.Search
 	if t.Domain != "" {
 		names = append([]string{t.Domain}, names...)
 	}
@@ -89,7 +99,7 @@ func (t NetworkOptions) netboot() (o netboot.Options, err error) {
 			return o, fmt.Errorf("boot_file %.40q…: the name can be at most %d characters long", t.BootFile, netboot.BootFileMost)
 		}
 	}
-	for _, s := range t.Routes {
+	for _, s := range allValues(t.Routes) {
 		r, err := netboot.ParseRoute(s)
 		if err != nil {
 			return o, err

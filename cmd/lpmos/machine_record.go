@@ -34,7 +34,7 @@ func (r *recordFlags) add(cmd *cobra.Command) {
 	f.String("gateway", "", "default gateway, for presets with --static")
 	f.StringSliceVar(&r.dns, "dns", nil, "`addresses` of name servers, for presets with --static")
 	f.StringArrayVar(&r.dhcp, "dhcp", nil, "a DHCP option for this machine as `KEY=VALUE`, or KEY= to remove it; may be repeated. The keys are "+
-		"domain, search, ntp, routes, mtu, lease_time, and for admins next_server, boot_file, option.NUMBER")
+		"domain, search, ntp, routes, mtu, lease_time, and for admins next_server, boot_file, option.NUMBER. A comma or a plus separates several values")
 	f.String("disk", "", "disk to install on: a serial number, WWN, path or `rule`; overrides a preset's")
 	f.String("preset", "", "`name` of the preset that lpmos reinstall uses for it")
 	f.String("bmc", "", "`address` of its BMC (admins only)")
