@@ -123,7 +123,7 @@ func (x *transfer) receive() (more bool) {
 		return false
 	}
 	x.do(func() {
-		n, err := unix.Read(x.fd, x.in[:])
+		n, err := readNow(x.fd, x.in[:])
 		if more = err != unix.EAGAIN; err == nil {
 			x.handle(x.in[:n])
 		} else if more && err != unix.EINTR {
@@ -184,7 +184,7 @@ func (x *transfer) send(b burst) {
 			return
 		}
 		if x.socket != nil {
-			_, err = unix.Write(x.fd, packet)
+			_, err = writeNow(x.fd, packet)
 		} else {
 			err = x.server.sendTo(packet, x.client)
 		}
