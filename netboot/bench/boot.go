@@ -100,7 +100,7 @@ type bootTimes struct {
 
 // benchBoot measures from power-on to the agent, off a node and off dnsmasq, in turn.
 func benchBoot(_ *testbed, o options) error {
-	dir, err := workDir()
+	dir, err := o.workDir()
 	if err != nil {
 		return err
 	}

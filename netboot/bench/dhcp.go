@@ -29,7 +29,7 @@ const (
 )
 
 // leaseRates are the rates to try.
-var leaseRates = []int{100, 200, 300, 400, 600, 800, 1000, 1500, 2000, 3000, 4000, 5000, 6000, 7000, 8000, 9000, 10000, 12000, 14000, 16000, 20000}
+var leaseRates = []int{100, 200, 300, 400, 600, 800, 1000, 1500, 2000, 2500, 3000, 3500, 4000, 4500, 5000, 6000, 7000, 8000, 9000, 10000, 12000, 14000, 16000, 20000}
 
 // dhcpServers are the servers that keep their leases in dir. First is the rate each is
 // tried at first.
@@ -83,16 +83,25 @@ type dhcpResult struct {
 	cpu    time.Duration
 	rss    int64
 	others float64 // share of all CPUs used by unrelated processes
+	disk   diskWaits
 }
 
 func (r dhcpResult) each() float64 { return float64(r.cpu.Microseconds()) / float64(max(1, r.done)) }
 
-// good reports whether the server keeps up.
-func (r dhcpResult) good() bool { return r.drops < dropsMost && r.offer < waitMost && r.ack < waitMost }
-
-// starved reports whether perfdhcp failed to reach the requested rate.
-func (r dhcpResult) starved() bool {
-	return float64(r.sent) < 0.97*float64(r.rate)*r.span.Seconds()
+// fault says why the rate does not count, and is empty if it does. An offer needs only the processor,
+// whereas an ACK of LPMOS also waits for the disk.
+func (r dhcpResult) fault() string {
+	switch {
+	case float64(r.sent) < 0.97*float64(r.rate)*r.span.Seconds():
+		return "perfdhcp fell behind"
+	case r.offer >= waitMost:
+		return "late offers"
+	case r.ack >= waitMost:
+		return "late ACKs"
+	case r.drops >= dropsMost:
+		return "drops"
+	}
+	return ""
 }
 
 // benchDHCP finds the highest lease rate that each server sustains without loss or delay.
@@ -100,7 +109,7 @@ func benchDHCP(w *testbed, o options) error {
 	if err := w.behindRelay(); err != nil {
 		return err
 	}
-	dir, err := workDir()
+	dir, err := o.workDir()
 	if err != nil {
 		return err
 	}
@@ -109,32 +118,30 @@ func benchDHCP(w *testbed, o options) error {
 	if err != nil {
 		return err
 	}
-	fmt.Printf("\nDHCP through a relay, a new machine each exchange, %v a run; kept up: < %.0f %% drops, 99 of 100 answers < %v\n%-10s %8s %8s %8s %8s %8s %12s %8s %8s\n",
-		o.seconds, dropsMost*100, waitMost, "server", "asked/s", "leases/s", "drops %", "p99 D-O", "p99 R-A", "CPU us/lease", "RSS MB", "others %")
-	best := map[string]dhcpResult{}
+	fmt.Printf("\nDHCP through a relay, a new machine each exchange, %v a run; kept up: < %.0f %% drops, 99 of 100 answers < %v\n", o.seconds, dropsMost*100, waitMost)
+	fmt.Printf("Times are in ms. \"disk\" is a durable write in %s meanwhile, which each ACK of lpmos waits for and none of Kea.\n", o.dir)
+	fmt.Printf("%-10s %8s %8s %8s %8s %8s %8s %8s %12s %8s %8s  %s\n",
+		"server", "asked/s", "leases/s", "drops %", "p99 D-O", "p99 R-A", "p50 disk", "p99 disk", "CPU us/lease", "RSS MB", "others %", "not kept up")
+	best, failed := map[string]dhcpResult{}, map[string]dhcpResult{}
 	at := map[string]map[int]dhcpResult{}
 	for _, s := range servers {
 		at[s.name] = map[int]dhcpResult{}
 		try := func(rate int) (bool, error) {
-			var r dhcpResult
+			var last dhcpResult
 			for range 2 { // retry once, in case of outside load
-				var err error
-				if r, err = measureDHCP(w, s, dir, rate, o.seconds); err != nil {
+				r, err := measureDHCP(w, s, dir, rate, o.seconds)
+				if err != nil {
 					return false, fmt.Errorf("%s: %w", s.name, err)
 				}
-				fmt.Printf("%-10s %8d %8.0f %8.2f %8.1f %8.1f %12.0f %8.1f %8.1f%s\n", s.name, rate, float64(r.done)/r.span.Seconds(), r.drops*100,
-					millis(r.offer), millis(r.ack), r.each(), float64(r.rss)/1e6, r.others*100, map[bool]string{true: "", false: "  no"}[r.good() && !r.starved()])
-				if r.good() && !r.starved() {
-					break
+				fmt.Printf("%-10s %8d %8.0f %8.2f %8.1f %8.1f %8.1f %8.1f %12.0f %8.1f %8.1f  %s\n", s.name, rate, float64(r.done)/r.span.Seconds(), r.drops*100,
+					millis(r.offer), millis(r.ack), millis(r.disk.median), millis(r.disk.p99), r.each(), float64(r.rss)/1e6, r.others*100, r.fault())
+				if r.fault() == "" {
+					at[s.name][rate], best[s.name] = r, r
+					return true, nil
 				}
+				last = r
 			}
-			if r.good() && !r.starved() {
-				at[s.name][rate] = r
-				if rate > best[s.name].rate {
-					best[s.name] = r
-				}
-				return true, nil
-			}
+			failed[s.name] = last
 			return false, nil
 		}
 		if o.rate != 0 {
@@ -143,13 +150,17 @@ func benchDHCP(w *testbed, o options) error {
 			}
 			continue
 		}
-		if err := climb(s.first, try); err != nil {
+		if err := search(s.first, try); err != nil {
 			return err
 		}
 	}
-	fmt.Printf("\n%-10s %8s %8s\n", "server", "leases/s", "lpmos x")
+	fmt.Printf("\n%-10s %8s %8s  %s\n", "server", "leases/s", "lpmos x", "what ended it")
 	for _, s := range servers {
-		fmt.Printf("%-10s %8d %8.2f\n", s.name, best[s.name].rate, float64(best["lpmos"].rate)/float64(best[s.name].rate))
+		fmt.Printf("%-10s %8d %8.2f", s.name, best[s.name].rate, float64(best["lpmos"].rate)/float64(best[s.name].rate))
+		if r, ok := failed[s.name]; ok {
+			fmt.Printf("  %s at %d/s, with the disk's p99 at %.1f ms and others at %.0f %% of the processors", r.fault(), r.rate, millis(r.disk.p99), r.others*100)
+		}
+		fmt.Println()
 	}
 	for _, rate := range leaseRates {
 		ours, ok := at["lpmos"][rate]
@@ -160,26 +171,23 @@ func benchDHCP(w *testbed, o options) error {
 	return nil
 }
 
-// climb steps up from first until a rate fails, or down until one passes.
-func climb(first int, try func(rate int) (bool, error)) error {
-	i := slices.Index(leaseRates, first)
-	good, err := try(leaseRates[i])
-	if err != nil {
-		return err
-	}
-	up := good
-	for err == nil && good == up {
-		if up {
-			i++
+// search finds the highest rate that passes, by bisection. It goes up by a few rates at a time, because
+// a server that is far beyond its limit may answer nothing at all.
+func search(first int, try func(rate int) (bool, error)) error {
+	const stepsMost = 4
+	passed, failed := -1, len(leaseRates)
+	for i := slices.Index(leaseRates, first); failed-passed > 1; i = min((passed+failed)/2, passed+stepsMost) {
+		good, err := try(leaseRates[i])
+		if err != nil {
+			return err
+		}
+		if good {
+			passed = i
 		} else {
-			i--
+			failed = i
 		}
-		if i < 0 || i == len(leaseRates) {
-			return nil
-		}
-		good, err = try(leaseRates[i])
 	}
-	return err
+	return nil
 }
 
 func millis(d time.Duration) float64 { return float64(d.Microseconds()) / 1e3 }
@@ -216,8 +224,17 @@ func measureDHCP(w *testbed, s server, dir string, rate int, span time.Duration)
 	}
 	load := w.perfdhcp(rate, 1<<20, span)
 	machine, stop := busy(), watch(cmd.Process.Pid)
+	probed := make(chan error)
+	go func() {
+		var err error
+		r.disk, err = probeDisk(dir, span)
+		probed <- err
+	}()
 	out, err := load.Output()
 	r.cpu, r.rss = stop()
+	if err := <-probed; err != nil {
+		return r, err
+	}
 	if state := load.ProcessState; state != nil {
 		all := busy()
 		r.others = max(0, float64(all.used-machine.used-r.cpu-state.UserTime()-state.SystemTime())/float64(all.whole-machine.whole))

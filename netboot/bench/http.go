@@ -87,7 +87,7 @@ http { access_log off; sendfile on; tcp_nopush on; default_type application/octe
 
 // benchHTTP measures how fast a rack gets an initramfs.
 func benchHTTP(w *testbed, o options) error {
-	dir, err := workDir()
+	dir, err := o.workDir()
 	if err != nil {
 		return err
 	}

@@ -79,6 +79,8 @@ type options struct {
 	parts   string
 	seconds time.Duration
 	rate    int
+	dir     string
+	delay   time.Duration
 	node    string
 	boots   int
 }
@@ -115,11 +117,13 @@ func run(args []string) error {
 	f.IntVar(&o.clients, "clients", 100, "TFTP clients that fetch at once")
 	f.IntVar(&o.mib, "mib", 60, "MiB that each of them fetches")
 	f.StringVar(&o.windows, "windows", "1,16", "windows to ask for, 1 for none (RFC 7440)")
+	f.DurationVar(&o.delay, "delay", 30*time.Millisecond, "round-trip time of the distant TFTP client")
 	f.StringVar(&o.only, "only", "", "servers to measure, by name; all by default")
 	f.IntVar(&o.rounds, "rounds", 1, "measurements of each, of which the median counts")
 	f.StringVar(&o.parts, "parts", "", "what to measure, of tftp, dhcp, http and boot; all by default")
 	f.DurationVar(&o.seconds, "seconds", 6*time.Second, "how long a run of the DHCP part takes")
 	f.IntVar(&o.rate, "rate", 0, "leases a second that the DHCP part asks for, instead of searching for the maximum")
+	f.StringVar(&o.dir, "dir", "/var/tmp", "where the servers keep their leases and files; /dev/shm takes the disk out of the figures")
 	f.IntVar(&o.boots, "boots", 3, "boots of each firmware off each server")
 	f.StringVar(&o.node, "node", "bin/lpmos", "the node's binary")
 	f.StringVar(&o.peers, "peers", "build/bench", "where to unpack the other servers' Debian packages")
@@ -128,6 +132,9 @@ func run(args []string) error {
 			return nil
 		}
 		return err
+	}
+	if o.seconds < time.Second {
+		return fmt.Errorf("-seconds %v: a run takes at least 1s", o.seconds)
 	}
 	w, err := newTestbed(o.clients)
 	if err != nil {
@@ -149,9 +156,9 @@ func run(args []string) error {
 	return nil
 }
 
-// workDir creates a world-readable directory on a real disk.
-func workDir() (string, error) {
-	dir, err := os.MkdirTemp("/var/tmp", "lpmos-bench-")
+// workDir creates a world-readable directory.
+func (o options) workDir() (string, error) {
+	dir, err := os.MkdirTemp(o.dir, "lpmos-bench-")
 	if err != nil {
 		return "", err
 	}
@@ -263,20 +270,24 @@ type process struct {
 
 // tree reads the process and all below it: fields 4, 14, 15 and 24 of stat(5).
 func tree(pid int) (map[int]process, error) {
-	stats, err := filepath.Glob("/proc/[0-9]*/stat")
+	// The pattern does not end in /stat, or Glob would list every process's directory, at the servers' expense.
+	dirs, err := filepath.Glob("/proc/[0-9]*")
 	if err != nil {
 		return nil, err
 	}
 	all := map[int]process{}
-	for _, path := range stats {
-		b, err := os.ReadFile(path)
+	for _, dir := range dirs {
+		id, err := strconv.Atoi(filepath.Base(dir))
+		if err != nil {
+			continue
+		}
+		b, err := os.ReadFile(dir + "/stat")
 		if err != nil {
 			continue // it has just ended
 		}
 		_, rest, _ := strings.Cut(string(b), ") ")
 		f := strings.Fields(rest)
-		id, err := strconv.Atoi(filepath.Base(filepath.Dir(path)))
-		if err != nil || len(f) < 22 {
+		if len(f) < 22 {
 			continue
 		}
 		number := func(field int) int64 { n, _ := strconv.ParseInt(f[field-3], 10, 64); return n }

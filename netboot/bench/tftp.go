@@ -106,9 +106,9 @@ func benchTFTP(w *testbed, o options) error {
 	}
 
 	grants := map[string]int{} // of a window of 16
-	far := []string{"-file", filepath.Join(root, "undionly.kpxe"), "-clients", "1", "-delay", "30ms", "-window", "16"}
-	fmt.Printf("\nTFTP, 1 MiB over a path of 30 ms, a window of 16 asked for\n%-10s %9s %8s %9s\n", "server", "seconds", "window", "x lpmos")
-	if err := compare(w, o, servers, far, func(s server, r, ours loadResult) {
+	far := []string{"-file", filepath.Join(root, "undionly.kpxe"), "-clients", "1", "-delay", o.delay.String(), "-window", "16"}
+	fmt.Printf("\nTFTP, 1 MiB over a path of %v, a window of 16 asked for\n%-10s %9s %8s %9s\n", o.delay, "server", "seconds", "window", "x lpmos")
+	if err := compare(w, 1, servers, far, func(s server, r, ours loadResult) {
 		grants[s.name] = r.Window
 		fmt.Printf("%-10s %9.2f %8d %9.2f\n", s.name, r.Took.Seconds(), r.Window, r.Took.Seconds()/ours.Took.Seconds())
 	}); err != nil {
@@ -125,7 +125,7 @@ func benchTFTP(w *testbed, o options) error {
 			}
 			return none
 		})
-		if err := compare(w, o, grant, rack, func(s server, r, ours loadResult) {
+		if err := compare(w, max(1, o.rounds), grant, rack, func(s server, r, ours loadResult) {
 			fmt.Printf("%-10s %8.1f %7.2f %8d %12.2f %10.1f %8d %12.2f\n", s.name, r.rate(), ours.rate()/r.rate(), r.Window, r.each(), float64(r.rss)/1e6,
 				r.Resent, float64(r.LoadCPU.Microseconds())/1e3/(float64(r.Bytes)/(1<<20)))
 		}); err != nil {
@@ -136,18 +136,21 @@ func benchTFTP(w *testbed, o options) error {
 	return nil
 }
 
-// compare measures each server and prints its median beside ours.
-func compare(w *testbed, o options, servers []server, load []string, print func(s server, r, ours loadResult)) error {
-	var ours loadResult
-	for _, s := range servers {
-		var all []loadResult
-		for range max(1, o.rounds) {
+// compare measures the servers in turn, and prints the median of each beside ours.
+func compare(w *testbed, rounds int, servers []server, load []string, print func(s server, r, ours loadResult)) error {
+	results := map[string][]loadResult{}
+	for range rounds {
+		for _, s := range servers {
 			r, err := measureTFTP(w, s, load)
 			if err != nil {
 				return fmt.Errorf("%s: %w", s.name, err)
 			}
-			all = append(all, r)
+			results[s.name] = append(results[s.name], r)
 		}
+	}
+	var ours loadResult
+	for _, s := range servers {
+		all := results[s.name]
 		slices.SortFunc(all, func(a, b loadResult) int { return cmp.Compare(a.Took, b.Took) })
 		r := all[len(all)/2]
 		if ours.Took == 0 {
