@@ -94,12 +94,12 @@ func (r dhcpResult) fault() string {
 	switch {
 	case float64(r.sent) < 0.97*float64(r.rate)*r.span.Seconds():
 		return "perfdhcp fell behind"
+	case r.drops >= dropsMost:
+		return "drops"
 	case r.offer >= waitMost:
 		return "late offers"
 	case r.ack >= waitMost:
 		return "late ACKs"
-	case r.drops >= dropsMost:
-		return "drops"
 	}
 	return ""
 }
@@ -156,9 +156,14 @@ func benchDHCP(w *testbed, o options) error {
 	}
 	fmt.Printf("\n%-10s %8s %8s  %s\n", "server", "leases/s", "lpmos x", "what ended it")
 	for _, s := range servers {
-		fmt.Printf("%-10s %8d %8.2f", s.name, best[s.name].rate, float64(best["lpmos"].rate)/float64(best[s.name].rate))
+		ratio := "-"
+		if ours, theirs := best["lpmos"].rate, best[s.name].rate; ours > 0 && theirs > 0 {
+			ratio = fmt.Sprintf("%.2f", float64(ours)/float64(theirs))
+		}
+		fmt.Printf("%-10s %8d %8s", s.name, best[s.name].rate, ratio)
 		if r, ok := failed[s.name]; ok {
-			fmt.Printf("  %s at %d/s, with the disk's p99 at %.1f ms and others at %.0f %% of the processors", r.fault(), r.rate, millis(r.disk.p99), r.others*100)
+			fmt.Printf("  %s at %d/s: %.1f %% lost; p99 of offers %.1f ms, of ACKs %.1f ms, of the disk %.1f ms",
+				r.fault(), r.rate, r.drops*100, millis(r.offer), millis(r.ack), millis(r.disk.p99))
 		}
 		fmt.Println()
 	}

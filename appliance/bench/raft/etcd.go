@@ -69,7 +69,27 @@ func startEtcd(ctx context.Context, dir string) (*etcd, error) {
 			}
 		}
 	}
+	if err := e.leaderFirst(ready); err != nil {
+		e.close()
+		return nil, err
+	}
 	return e, nil
+}
+
+// leaderFirst puts the first writer at the leader, where that of LPMOS is. Otherwise the figure for one
+// writer would depend on who has won the election.
+func (e *etcd) leaderFirst(ctx context.Context) error {
+	for i, c := range e.clients {
+		status, err := c.Status(ctx, c.Endpoints()[0])
+		if err != nil {
+			return fmt.Errorf("ask who leads: %w", err)
+		}
+		if status.Leader == status.Header.MemberId {
+			e.clients[0], e.clients[i] = c, e.clients[0]
+			return nil
+		}
+	}
+	return errors.New("none of them leads; run it again")
 }
 
 func (e *etcd) run(ctx context.Context, writers int, d time.Duration) (result, error) {

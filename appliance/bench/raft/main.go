@@ -5,7 +5,7 @@
 // measures one after the other. The writers of LPMOS are where they are in the
 // product, inside the nodes, a third on each, so two thirds of the writes are
 // forwarded to the leader over mutual TLS. Those of etcd use its own Go client, a
-// third with each endpoint, without TLS.
+// third with each endpoint, without TLS. A single writer is at the leader of either.
 //
 // Without it, nobody could check the figures in docs/performance.md. It is a module of its own,
 // so that the product does not depend on etcd.
