@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/fastjson"
 )
 
 // Restore reads a snapshot into a new state. A truncated or altered one is refused.
@@ -30,18 +31,23 @@ func restore(r io.Reader, s *State) (*State, error) {
 	s.index = h.Index
 	cut := make(chan *lineBatch, restorers)
 	read := make(chan *lineBatch, restorers)
+	spare := make(chan []byte, restorers) // the buffers of finished batches
 	stop := make(chan struct{})
-	go cutBatches(lines, cut, read, stop)
+	go cutBatches(lines, cut, read, spare, stop)
 	for range restorers {
 		go func() {
+			d := new(fastjson.Decoder)
 			for b := range cut {
-				b.decode()
+				b.decode(d)
 			}
 		}()
 	}
 	n := 0
 	for b := range read {
 		<-b.decoded
+		if len(spare) < cap(spare) {
+			spare <- b.lines[:0]
+		}
 		for _, v := range b.values {
 			if n++; err == nil && n <= h.Records {
 				if err = s.put(v); err != nil {
@@ -106,11 +112,14 @@ type lineBatch struct {
 }
 
 // cutBatches sends each batch both to the decoders and to the reader that waits for it.
-func cutBatches(lines *bufio.Scanner, cut, read chan<- *lineBatch, stop <-chan struct{}) {
+func cutBatches(lines *bufio.Scanner, cut, read chan<- *lineBatch, spare <-chan []byte, stop <-chan struct{}) {
 	defer close(read)
 	defer close(cut)
 	for more := true; more; {
 		b := &lineBatch{decoded: make(chan struct{})}
+		if len(spare) > 0 {
+			b.lines = <-spare
+		}
 		for len(b.lines) < batchBytes {
 			if more = lines.Scan(); !more {
 				break
@@ -130,11 +139,11 @@ func cutBatches(lines *bufio.Scanner, cut, read chan<- *lineBatch, stop <-chan s
 	}
 }
 
-func (b *lineBatch) decode() {
+func (b *lineBatch) decode(d *fastjson.Decoder) {
 	defer close(b.decoded)
 	start := 0
 	for _, end := range b.ends {
-		v, err := decodeRecord(b.lines[start:end])
+		v, err := decodeRecord(d, b.lines[start:end])
 		if err != nil {
 			b.err = err
 			return
@@ -145,7 +154,7 @@ func (b *lineBatch) decode() {
 }
 
 // decodeRecord reads one line from Write.
-func decodeRecord(line []byte) (any, error) {
+func decodeRecord(d *fastjson.Decoder, line []byte) (any, error) {
 	rest, ok := bytes.CutPrefix(line, []byte(`{"kind":"`))
 	kind, rest, ok2 := bytes.Cut(rest, []byte(`","value":`))
 	rest, ok3 := bytes.CutSuffix(rest, []byte("}"))
@@ -156,14 +165,14 @@ func decodeRecord(line []byte) (any, error) {
 	if decode == nil {
 		return nil, fmt.Errorf("%w (record %.40q)", ErrNewerSnapshot, kind)
 	}
-	v, err := decode(rest)
+	v, err := decode(d, rest)
 	if r, ok := v.(*AuditRecord); ok && err == nil {
 		err = r.intact()
 	}
 	return v, err
 }
 
-var recordKinds = map[string]func([]byte) (any, error){
+var recordKinds = map[string]func(*fastjson.Decoder, []byte) (any, error){
 	"cluster":   decodeValue[Cluster],
 	"leader":    decodeValue[Leader],
 	"token":     decodeValue[Token],
@@ -192,20 +201,19 @@ var recordKinds = map[string]func([]byte) (any, error){
 	"audit":     decodeValue[AuditRecord],
 }
 
-func decodeValue[T any](raw []byte) (any, error) {
-	v := new(T)
-	return v, json.Unmarshal(raw, v)
+func decodeValue[T any](d *fastjson.Decoder, raw []byte) (any, error) {
+	return fastjson.Decode[T](d, raw)
 }
 
 // decodePast reads a pack. Most of the line is base64, which does not need the JSON parser.
-func decodePast(raw []byte) (any, error) {
+func decodePast(d *fastjson.Decoder, raw []byte) (any, error) {
 	head, packed, ok := bytes.Cut(raw, []byte(`,"packed":"`))
 	packed, ok2 := bytes.CutSuffix(packed, []byte(`"}`))
 	if !ok || !ok2 {
 		return nil, fmt.Errorf("%.40q is not a list of past tasks", raw)
 	}
-	v := new(pack)
-	if err := json.Unmarshal(slices.Concat(head, []byte("}")), v); err != nil {
+	v, err := fastjson.Decode[pack](d, slices.Concat(head, []byte("}")))
+	if err != nil {
 		return nil, err
 	}
 	v.Packed = make([]byte, base64.StdEncoding.DecodedLen(len(packed)))
