@@ -1,4 +1,4 @@
-// Package memory sets how much garbage a node may hold.
+// Package memory keeps a node small: it gives back what a start took, and limits garbage.
 package memory
 
 import (
@@ -17,6 +17,7 @@ const (
 
 // Limit frees what starting took, and from then on limits garbage, unless GOGC is set.
 func Limit() {
+	releaseProgram()
 	debug.FreeOSMemory()
 	if os.Getenv("GOGC") == "" {
 		adjust([]metrics.Sample{{Name: "/gc/heap/live:bytes"}})
