@@ -76,7 +76,8 @@ func (s *Store) factsOf(m wire.Manifest) (wire.ImageFacts, string, error) {
 	facts.Var, facts.Tools = look.varPartition(), look.tools()
 	facts.NoMirror = disk.Clean(look.whyNoMirror())
 	facts.MirrorReady = facts.NoMirror == ""
-	return facts, arch, look.budget.Err()
+	err = look.bootEntry(arch)
+	return facts, arch, cmp.Or(err, look.budget.Err())
 }
 
 // fits tries to fit the table to a disk just large enough for the image.

@@ -81,7 +81,7 @@ func openLVM(pv *io.SectionReader) (trees []fileTree, problem error) {
 		if kind == "lvm2" { // it could be this very volume
 			continue
 		}
-		found, err := openTrees(kind, r)
+		found, err := openTrees(kind, r.SectionReader)
 		trees, problem = append(trees, found...), cmp.Or(problem, err)
 	}
 	if len(trees) == 0 && problem == nil {

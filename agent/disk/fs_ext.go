@@ -102,32 +102,53 @@ func (e *Ext) unread() error {
 	return errExt
 }
 
-// read returns up to limit bytes of a file or directory.
+// The flags of an inode that say where its data is.
+const extUsesExtents, extInline = 0x80000, 0x10000000
+
+// read returns up to limit bytes of a file or directory. Holes are zeros.
 func (e *Ext) read(ino inode, limit int64) ([]byte, error) {
 	out := make([]byte, min(ino.size(), limit, e.v.size))
-	const usesExtents, inline = 0x80000, 0x10000000
-	switch flags := ino.flags(); {
-	case flags&inline != 0: // it lies among the attributes
-		return nil, errExt
-	case ino.symlink() && flags&usesExtents == 0 && ino.size() < 60:
+	if ino.symlink() && ino.flags()&(extUsesExtents|extInline) == 0 && ino.size() < 60 {
 		copy(out, ino[40:100])
 		return out, nil
-	case flags&usesExtents != 0:
-		// This bounds a tree that points to the same blocks repeatedly.
-		budget := 2*int64(len(out)) + 8*e.block
-		return out, e.extents(out, ino[40:100], maxDepth, &budget)
 	}
-	next := int64(0)
-	for i := range 15 {
-		if err := e.mapped(out, binary.LittleEndian.Uint32(ino[40+4*i:]), max(i-11, 0), &next); err != nil {
-			return nil, err
+	return out, e.walk(ino, int64(len(out)), func(from, start, n int64) error {
+		b := e.v.at(start, int(n))
+		if b == nil {
+			return e.unread()
 		}
-	}
-	return out, nil
+		copy(out[from:], b)
+		return nil
+	})
 }
 
-// extents fills out from a node of an extent tree. Holes are zeros.
-func (e *Ext) extents(out, node []byte, depth int, budget *int64) error {
+// extWalk visits the runs of a file's first size bytes: n bytes, from byte from on, lie at start.
+type extWalk struct {
+	*Ext
+	size   int64
+	visit  func(from, start, n int64) error
+	budget int64 // it bounds a tree that points to the same blocks repeatedly
+	next   int64 // the byte that the next block of a block map holds
+}
+
+func (e *Ext) walk(ino inode, size int64, visit func(from, start, n int64) error) error {
+	w := &extWalk{Ext: e, size: size, visit: visit, budget: 2*size + 8*e.block}
+	switch {
+	case ino.flags()&extInline != 0: // it lies among the attributes
+		return errExt
+	case ino.flags()&extUsesExtents != 0:
+		return w.extents(ino[40:100], maxDepth)
+	}
+	for i := range 15 {
+		if err := w.mapped(binary.LittleEndian.Uint32(ino[40+4*i:]), max(i-11, 0)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// extents visits what lies below a node of an extent tree.
+func (w *extWalk) extents(node []byte, depth int) error {
 	le := binary.LittleEndian
 	level := int(le.Uint16(node[6:]))
 	count := int(le.Uint16(node[2:]))
@@ -136,19 +157,19 @@ func (e *Ext) extents(out, node []byte, depth int, budget *int64) error {
 	}
 	for i := range count {
 		x := node[12+12*i:][:12]
-		from := int64(le.Uint32(x)) * e.block
-		if from >= int64(len(out)) {
+		from := int64(le.Uint32(x)) * w.block
+		if from >= w.size {
 			continue
 		}
 		if level > 0 {
-			if *budget -= e.block; *budget < 0 {
+			if w.budget -= w.block; w.budget < 0 {
 				return errExt
 			}
-			child := e.v.at((int64(le.Uint16(x[8:]))<<32|int64(le.Uint32(x[4:])))*e.block, int(e.block))
+			child := w.v.at((int64(le.Uint16(x[8:]))<<32|int64(le.Uint32(x[4:])))*w.block, int(w.block))
 			if child == nil {
-				return e.unread()
+				return w.unread()
 			}
-			if err := e.extents(out, child, level-1, budget); err != nil {
+			if err := w.extents(child, level-1); err != nil {
 				return err
 			}
 			continue
@@ -157,48 +178,41 @@ func (e *Ext) extents(out, node []byte, depth int, budget *int64) error {
 		if length > 32768 {
 			continue // set aside and never written
 		}
-		n := min(length*e.block, int64(len(out))-from)
-		if *budget -= n; *budget < 0 {
+		n := min(length*w.block, w.size-from)
+		if w.budget -= n; w.budget < 0 {
 			return errExt
 		}
-		b := e.v.at((int64(le.Uint16(x[6:]))<<32|int64(le.Uint32(x[8:])))*e.block, int(n))
-		if b == nil {
-			return e.unread()
+		if err := w.visit(from, (int64(le.Uint16(x[6:]))<<32|int64(le.Uint32(x[8:])))*w.block, n); err != nil {
+			return err
 		}
-		copy(out[from:], b)
 	}
 	return nil
 }
 
-// mapped fills out from a block, or from the blocks that it lists, at the place of next.
-func (e *Ext) mapped(out []byte, block uint32, indirect int, next *int64) error {
-	if *next >= int64(len(out)) {
+// mapped visits a block, or the blocks that it lists.
+func (w *extWalk) mapped(block uint32, indirect int) error {
+	if w.next >= w.size {
 		return nil
 	}
 	if block == 0 { // a hole
-		span := e.block
+		span := w.block
 		for range indirect {
-			span *= e.block / 4
+			span *= w.block / 4
 		}
-		*next += span
+		w.next += span
 		return nil
 	}
 	if indirect == 0 {
-		n := min(e.block, int64(len(out))-*next)
-		b := e.v.at(int64(block)*e.block, int(n))
-		if b == nil {
-			return e.unread()
-		}
-		copy(out[*next:], b)
-		*next += e.block
-		return nil
+		from := w.next
+		w.next += w.block
+		return w.visit(from, int64(block)*w.block, min(w.block, w.size-from))
 	}
-	list := e.v.at(int64(block)*e.block, int(e.block))
+	list := w.v.at(int64(block)*w.block, int(w.block))
 	if list == nil {
-		return e.unread()
+		return w.unread()
 	}
-	for ; len(list) >= 4 && *next < int64(len(out)); list = list[4:] {
-		if err := e.mapped(out, binary.LittleEndian.Uint32(list), indirect-1, next); err != nil {
+	for ; len(list) >= 4 && w.next < w.size; list = list[4:] {
+		if err := w.mapped(binary.LittleEndian.Uint32(list), indirect-1); err != nil {
 			return err
 		}
 	}
@@ -297,6 +311,25 @@ func (e *Ext) ReadFile(path string, limit int64) ([]byte, error) {
 		return nil, fmt.Errorf("%s is not a file", path)
 	}
 	return e.read(ino, limit)
+}
+
+// Locate says where the bytes of a regular file lie.
+func (e *Ext) Locate(path string) ([]Extent, error) {
+	ino, err := e.find(path)
+	if err != nil {
+		return nil, err
+	}
+	if !ino.regular() {
+		return nil, fmt.Errorf("%s is not a file", path)
+	}
+	if ino.size() > maxBytes {
+		return nil, errExt
+	}
+	var found Extents
+	if err := e.walk(ino, ino.size(), found.Add); err != nil {
+		return nil, err
+	}
+	return found.UpTo(ino.size()), nil
 }
 
 // List lists a directory without following the symbolic links in it.

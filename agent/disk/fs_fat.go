@@ -262,6 +262,33 @@ func (f *FAT) ReadFile(path string, limit int64) ([]byte, error) {
 	return b, nil
 }
 
+// Locate says where the bytes of a file lie.
+func (f *FAT) Locate(path string) ([]Extent, error) {
+	e, err := f.find(path)
+	if err != nil {
+		return nil, err
+	}
+	if e.folder {
+		return nil, fmt.Errorf("%s is a folder", path)
+	}
+	// The table is read at once. A read for each cluster would be 100,000 for an initramfs.
+	const maxTable = 8 << 20
+	volume, table := *f.v, *f
+	volume.head, table.v = f.v.at(0, int(min(f.fat+4*(int64(f.clusters)+2), f.data, maxTable))), &volume
+	var found Extents
+	size, c := int64(e.size), f.valid(e.cluster)
+	for from := int64(0); from < size; from += f.cluster {
+		if c == 0 {
+			return nil, fmt.Errorf("%s: %d of its %d bytes can be read", path, from, size)
+		}
+		if err := found.Add(from, f.data+int64(c-2)*f.cluster, min(f.cluster, size-from)); err != nil {
+			return nil, err
+		}
+		c = table.next(c)
+	}
+	return found.UpTo(size), nil
+}
+
 // Entry is a name in a directory.
 type Entry struct {
 	Name   string

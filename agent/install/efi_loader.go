@@ -1,13 +1,9 @@
 package install
 
 import (
-	"bytes"
-	"encoding/binary"
 	"io"
 	"os"
 	"runtime"
-	"strings"
-	"unicode/utf16"
 
 	"github.com/lpmos/lpmos/agent/disk"
 	"github.com/lpmos/lpmos/agent/wire"
@@ -19,111 +15,11 @@ type loader struct {
 	args string // what it is told
 }
 
-// archSuffix is what UEFI calls this machine's architecture in names of files (UEFI
-// 2.10, table 3.4).
-func archSuffix() string {
-	if runtime.GOARCH == "arm64" {
-		return "aa64"
-	}
-	return "x64"
-}
+func usualLoader() loader { return loader{path: disk.UsualLoader(runtime.GOARCH).Path} }
 
-// usualLoader is the name under which firmware looks for a loader on a disk it knows
-// nothing about, and so where images have one.
-func usualLoader() loader {
-	return loader{path: `\EFI\BOOT\BOOT` + strings.ToUpper(archSuffix()) + `.EFI`}
-}
-
-const (
-	maxVendors = 32      // folders that are looked into
-	maxBootCSV = 4 << 10 // bytes of a list; a line has some 150
-)
-
-// findLoader returns the boot loader of the installed system.
-//
-// Many distributions have shim under the usual name, and its fallback loader beside it. The
-// fallback creates its own boot entry and puts it first: the machine never asks a node again. The
-// loader in the distribution's own directory leaves the order alone, and the list beside it, made for
-// the fallback, names it (rhboot/shim, fallback.c). As in shim, the first entry wins.
 func findLoader(esp *disk.FAT) loader {
-	entries, err := esp.List("EFI")
-	if err != nil {
-		return usualLoader()
-	}
-	var vendors []string
-	for _, e := range entries {
-		if e.Folder && !strings.EqualFold(e.Name, "BOOT") && len(vendors) < maxVendors {
-			vendors = append(vendors, e.Name)
-		}
-	}
-	for _, vendor := range vendors {
-		for _, list := range []string{"BOOT" + archSuffix() + ".CSV", "BOOT.CSV"} {
-			b, err := esp.ReadFile("EFI/"+vendor+"/"+list, maxBootCSV)
-			if err != nil {
-				continue
-			}
-			for _, l := range parseBootCSV(b) {
-				if isProgram(esp, "EFI/"+vendor+"/"+l.path) {
-					return loader{`\EFI\` + vendor + `\` + l.path, l.args}
-				}
-			}
-		}
-	}
-	if isProgram(esp, "EFI/BOOT/BOOT"+archSuffix()+".EFI") {
-		return usualLoader()
-	}
-	// An image taken from a running machine may have its loader only in the vendor's directory.
-	for _, vendor := range vendors {
-		for _, name := range []string{"shim" + archSuffix() + ".efi", "grub" + archSuffix() + ".efi", "systemd-boot" + archSuffix() + ".efi"} {
-			if isProgram(esp, "EFI/"+vendor+"/"+name) {
-				return loader{path: `\EFI\` + vendor + `\` + name}
-			}
-		}
-	}
-	return usualLoader()
-}
-
-// parseBootCSV reads a list: each line has the name of a file in the list's own directory, a
-// label, arguments and a comment.
-func parseBootCSV(b []byte) (list []loader) {
-	for line := range strings.FieldsFuncSeq(decodeCSV(b), func(r rune) bool { return r == '\r' || r == '\n' }) {
-		fields := append(strings.SplitN(line, ",", 4), "", "")
-		if name := strings.TrimSpace(fields[0]); name != "" && !strings.ContainsAny(name, `/\`) {
-			list = append(list, loader{path: name, args: fields[2]})
-		}
-	}
-	return list
-}
-
-// isProgram reports whether a file begins as EFI programs do.
-func isProgram(esp *disk.FAT, path string) bool {
-	b, err := esp.ReadFile(path, 2)
-	return err == nil && string(b) == "MZ"
-}
-
-// decodeCSV reads the text of a list: UCS-2 in little endian, with a byte-order mark or
-// without. Lists that were edited by hand come in other encodings, too.
-func decodeCSV(b []byte) string {
-	var order binary.ByteOrder = binary.LittleEndian
-	switch {
-	case bytes.HasPrefix(b, []byte{0xef, 0xbb, 0xbf}):
-		return string(b[3:])
-	case bytes.IndexByte(b, 0) < 0 && !bytes.HasPrefix(b, []byte{0xff, 0xfe}):
-		return string(b)
-	case b[0] == 0, bytes.HasPrefix(b, []byte{0xfe, 0xff}):
-		order = binary.BigEndian
-	}
-	var text []uint16
-	for ; len(b) >= 2; b = b[2:] {
-		c := order.Uint16(b)
-		if c == 0 {
-			break
-		}
-		if c != 0xfeff {
-			text = append(text, c)
-		}
-	}
-	return string(utf16.Decode(text))
+	l := esp.Loader(runtime.GOARCH)
+	return loader{l.Path, l.Args}
 }
 
 // writtenDisk is the disk as it will be: its first chunk is not on it yet.

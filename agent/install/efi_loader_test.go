@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"unicode/utf16"
@@ -61,7 +62,7 @@ func csv(order binary.AppendByteOrder, s string) string {
 
 func TestFindLoader(t *testing.T) {
 	t.Parallel()
-	arch := archSuffix()
+	arch := disk.LoaderSuffix(runtime.GOARCH)
 	const program = "MZ and so on"
 	usual := usualLoader().path
 	boot := espFile{"EFI/BOOT/BOOT" + arch + ".EFI", program}
@@ -107,9 +108,9 @@ func TestFindLoader(t *testing.T) {
 
 func TestAnInstallMakesAnEntryForTheVendorsLoader(t *testing.T) {
 	t.Parallel()
-	name := "shim" + archSuffix() + ".efi"
+	name := "shim" + disk.LoaderSuffix(runtime.GOARCH) + ".efi"
 	image := gptImage(t, 17*mib)
-	copy(image[2*mib:], makeESP(t, []espFile{{"EFI/ubuntu/" + name, "MZ"}, {"EFI/ubuntu/BOOT" + archSuffix() + ".CSV", name + ",ubuntu"}}))
+	copy(image[2*mib:], makeESP(t, []espFile{{"EFI/ubuntu/" + name, "MZ"}, {"EFI/ubuntu/BOOT" + disk.LoaderSuffix(runtime.GOARCH) + ".CSV", name + ",ubuntu"}}))
 	src, vars := newSource(t, image, 512), t.TempDir()
 	err := installTo(t.Context(), grantFor(src.man, 32*mib, wire.Contents{}), src, newMemDisk(32*mib, 512), func(o *Options) { o.EFIVars = vars })
 	if err != nil {
@@ -138,21 +139,4 @@ func TestTheDiskIsReadAsItWillBe(t *testing.T) {
 	if _, err := w.ReadAt(make([]byte, 2), int64(len(want))-1); err == nil {
 		t.Error("bytes behind the disk's end are read")
 	}
-}
-
-func FuzzBootCSV(f *testing.F) {
-	f.Add([]byte(csv(binary.LittleEndian, "\ufeffshimx64.efi,Rocky Linux,,This\r\n")))
-	f.Add([]byte(csv(binary.BigEndian, "\ufeffa,b,c,d\n,\n")))
-	f.Add([]byte("shimx64.efi,debian"))
-	f.Add([]byte{0xff, 0xfe, 0})
-	f.Fuzz(func(t *testing.T, b []byte) {
-		for _, l := range parseBootCSV(b) {
-			if l.path == "" || strings.ContainsAny(l.path, "/\\\r\n,") || strings.Contains(l.args, ",") {
-				t.Errorf("%q gives %+v", b, l)
-			}
-		}
-		if n := len(decodeCSV(b)); n > 2*len(b) {
-			t.Errorf("%d bytes become %d", len(b), n)
-		}
-	})
 }

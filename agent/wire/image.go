@@ -90,7 +90,7 @@ const (
 )
 
 // FactsVersion rises when the import learns to find more. Nodes then look at their images again.
-const FactsVersion = 1
+const FactsVersion = 2
 
 // Configurer is what gives a system its name, keys and network at its first boot. Empty means not known.
 type Configurer string

@@ -8,6 +8,8 @@ import (
 	"io"
 
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/lpmos/lpmos/agent/disk"
 )
 
 var le = binary.LittleEndian
@@ -155,27 +157,64 @@ func (b *btrfs) contents(file ref, limit uint64) ([]byte, error) {
 	return out, err
 }
 
+func (b *btrfs) locate(file ref) ([]disk.Extent, error) {
+	_, size, err := b.inode(file)
+	if err != nil {
+		return nil, err
+	}
+	if size > maxFile {
+		return nil, ErrDamaged
+	}
+	var found disk.Extents
+	err = b.walk(b.trees[file.tree], group{file.inode, itemExtent}, maxDepth, func(from uint64, item []byte) error {
+		switch {
+		case from >= size:
+			return nil
+		case len(item) < 21:
+			return ErrDamaged
+		case item[16] != 0:
+			return errors.New("btrfs has compressed it")
+		case item[20] == extentInline:
+			return errors.New("btrfs keeps it among its own records")
+		case len(item) < 53:
+			return ErrDamaged
+		}
+		address, skip, length := le.Uint64(item[21:]), le.Uint64(item[37:]), min(le.Uint64(item[45:]), size-from)
+		if item[20] != extentRegular || address == 0 {
+			return nil
+		}
+		start, room := b.place(address + skip)
+		if length > room {
+			return ErrDamaged
+		}
+		return found.Add(int64(from), int64(start), int64(length))
+	})
+	return found.UpTo(int64(size)), err
+}
+
+// How a piece of a file is kept. A third kind is set aside and never written.
+const extentInline, extentRegular = 0, 1
+
 // maxPacked is the size of a compressed extent at most, packed or not.
 const maxPacked = 128 << 10
 
 // extent returns up to limit bytes of one piece of a file; none for a hole.
 func (b *btrfs) extent(item []byte, limit uint64) ([]byte, error) {
-	const inline, regular = 0, 1
 	if len(item) < 21 {
 		return nil, ErrDamaged
 	}
 	compression, layout := item[16], item[20]
 	switch {
-	case layout == inline && compression == 0:
+	case layout == extentInline && compression == 0:
 		return item[21:], nil
-	case layout == inline:
+	case layout == extentInline:
 		return unpack(compression, item[21:], min(le.Uint64(item[8:]), limit))
 	case len(item) < 53:
 		return nil, ErrDamaged
 	}
 	address, stored, skip, length := le.Uint64(item[21:]), le.Uint64(item[29:]), le.Uint64(item[37:]), min(le.Uint64(item[45:]), limit)
 	switch {
-	case layout != regular || address == 0:
+	case layout != extentRegular || address == 0:
 		return nil, nil
 	case compression == 0:
 		return b.read(address+skip, length)

@@ -36,13 +36,22 @@ func (b *btrfs) addChunk(address uint64, item []byte) error {
 	return nil
 }
 
-func (b *btrfs) read(address, n uint64) ([]byte, error) {
+// place returns the byte of the device that has an address, and how many more its chunk has; 0 if there is none.
+func (b *btrfs) place(address uint64) (offset, room uint64) {
 	for _, c := range b.chunks {
 		if address >= c.address && address-c.address < c.length {
-			return readAt(b.r, c.offset+address-c.address, n)
+			return c.offset + address - c.address, c.length - (address - c.address)
 		}
 	}
-	return nil, ErrDamaged
+	return 0, 0
+}
+
+func (b *btrfs) read(address, n uint64) ([]byte, error) {
+	offset, room := b.place(address)
+	if room == 0 {
+		return nil, ErrDamaged
+	}
+	return readAt(b.r, offset, n)
 }
 
 // group is the first two parts of a key. The items that share them differ in the third, an offset.

@@ -15,9 +15,15 @@ const (
 	maxSegments = 256
 )
 
+// LogicalVolume is a volume of LVM.
+type LogicalVolume struct {
+	*io.SectionReader
+	Name string // as in /dev/mapper
+}
+
 // LogicalVolumes opens the linear volumes that lie wholly on this physical volume of LVM. Thin, mirrored
 // and striped ones are left out.
-func LogicalVolumes(pv *io.SectionReader) ([]*io.SectionReader, error) {
+func LogicalVolumes(pv *io.SectionReader) ([]LogicalVolume, error) {
 	id, text := disk.Open(pv, 0, pv.Size()).LVMGroup()
 	top := parseLVM(text)
 	if len(top.sections) == 0 {
@@ -26,7 +32,7 @@ func LogicalVolumes(pv *io.SectionReader) ([]*io.SectionReader, error) {
 	return linearVolumes(pv, id, top.sections[0]), nil
 }
 
-func linearVolumes(r io.ReaderAt, id string, group *lvmSection) (list []*io.SectionReader) {
+func linearVolumes(r io.ReaderAt, id string, group *lvmSection) (list []LogicalVolume) {
 	pv := &lvmSection{}
 	for _, s := range group.section("physical_volumes").sections {
 		if strings.ReplaceAll(s.value("id", 0), "-", "") == id {
@@ -49,7 +55,8 @@ func linearVolumes(r io.ReaderAt, id string, group *lvmSection) (list []*io.Sect
 		}
 		whole := len(pieces) == len(lv.sections) && len(pieces) <= maxSegments
 		if whole && size > 0 && len(list) < maxVolumes {
-			list = append(list, io.NewSectionReader(pieces, 0, size))
+			name := strings.ReplaceAll(group.name, "-", "--") + "-" + strings.ReplaceAll(lv.name, "-", "--")
+			list = append(list, LogicalVolume{io.NewSectionReader(pieces, 0, size), name})
 		}
 	}
 	return list
@@ -76,6 +83,34 @@ func (j joined) ReadAt(b []byte, off int64) (n int, err error) {
 		off = 0
 	}
 	return n, io.EOF
+}
+
+// Beneath says where a run of a partition's or a logical volume's bytes lies in the image that it is a section of.
+func Beneath(volume io.ReaderAt, run disk.Extent) ([]disk.Extent, error) {
+	switch v := volume.(type) {
+	case *io.SectionReader:
+		outer, base, size := v.Outer()
+		if run.Bytes > size-run.Start {
+			return nil, ErrDamaged
+		}
+		return Beneath(outer, disk.Extent{Start: base + run.Start, Bytes: run.Bytes})
+	case joined:
+		var runs []disk.Extent
+		for _, piece := range v {
+			n := min(run.Bytes, piece.Size()-run.Start)
+			if n <= 0 {
+				run.Start -= piece.Size()
+				continue
+			}
+			found, err := Beneath(piece, disk.Extent{Start: run.Start, Bytes: n})
+			if err != nil {
+				return nil, err
+			}
+			runs, run = append(runs, found...), disk.Extent{Bytes: run.Bytes - n}
+		}
+		return runs, nil
+	}
+	return []disk.Extent{run}, nil
 }
 
 // lvmSection is a pair of braces in the description of a volume group.

@@ -24,6 +24,7 @@ const (
 	maxReadBytes = 1 << 30
 	maxFolder    = 8 << 20 // bytes of a directory
 	maxLinks     = 8       // that one path may lead through
+	maxFile      = 1 << 40 // bytes of a file that is located
 	maxTarget    = 1024    // bytes of a symbolic link
 	maxDepth     = 8       // of a tree
 )
@@ -91,6 +92,7 @@ type format interface {
 	entries(folder ref) ([]entry, error)
 	// contents returns up to limit bytes of a file, or of the target of a symbolic link.
 	contents(file ref, limit uint64) ([]byte, error)
+	locate(file ref) ([]disk.Extent, error)
 }
 
 // FS is a tree of files. It has the methods of disk.Ext.
@@ -109,6 +111,18 @@ func (f *FS) ReadFile(path string, limit int64) ([]byte, error) {
 		return nil, fmt.Errorf("%s is not a file", path)
 	}
 	return f.format.contents(file, uint64(max(limit, 0)))
+}
+
+// Locate says where the bytes of a regular file lie.
+func (f *FS) Locate(path string) ([]disk.Extent, error) {
+	file, kind, err := f.find(path)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	if kind != kindRegular {
+		return nil, fmt.Errorf("%s is not a file", path)
+	}
+	return f.format.locate(file)
 }
 
 // List lists a directory without following the symbolic links in it.

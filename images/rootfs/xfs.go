@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"io"
 	"slices"
+
+	"github.com/lpmos/lpmos/agent/disk"
 )
 
 var be = binary.BigEndian
@@ -108,22 +110,50 @@ func (x *xfs) contents(file ref, limit uint64) ([]byte, error) {
 // data returns the first n bytes of an inode's data. Holes are zeros.
 func (x *xfs) data(ino xfsInode, n uint64) ([]byte, error) {
 	out := make([]byte, n)
-	switch ino.layout {
-	case xfsLocal:
+	if ino.layout == xfsLocal {
 		if copy(out, ino.fork) < len(out) {
 			return nil, ErrDamaged
 		}
 		return out, nil
-	case xfsExtents:
-		return out, x.fill(out, ino.fork, ino.extents)
-	case xfsTree:
-		return out, x.descend(out, ino.fork[4:], uint64(be.Uint16(ino.fork[2:])), maxDepth)
 	}
-	return nil, ErrDamaged
+	return out, x.walk(ino, xfsWalk{n, func(from, start, n uint64) error {
+		b, err := readAt(x.r, start, n)
+		copy(out[from:], b)
+		return err
+	}})
 }
 
-// fill copies the blocks that a list of extents names into out.
-func (x *xfs) fill(out, list []byte, count uint64) error {
+func (x *xfs) locate(file ref) ([]disk.Extent, error) {
+	ino, err := x.inode(file)
+	if err != nil {
+		return nil, err
+	}
+	if ino.size > maxFile {
+		return nil, ErrDamaged
+	}
+	var found disk.Extents
+	err = x.walk(ino, xfsWalk{ino.size, func(from, start, n uint64) error { return found.Add(int64(from), int64(start), int64(n)) }})
+	return found.UpTo(int64(ino.size)), err
+}
+
+// xfsWalk visits the runs of a file's first size bytes: n bytes, from byte from on, lie at start.
+type xfsWalk struct {
+	size  uint64
+	visit func(from, start, n uint64) error
+}
+
+func (x *xfs) walk(ino xfsInode, w xfsWalk) error {
+	switch ino.layout {
+	case xfsExtents:
+		return x.runs(w, ino.fork, ino.extents)
+	case xfsTree:
+		return x.descend(w, ino.fork[4:], uint64(be.Uint16(ino.fork[2:])), maxDepth)
+	}
+	return ErrDamaged
+}
+
+// runs visits a list of extents.
+func (x *xfs) runs(w xfsWalk, list []byte, count uint64) error {
 	if count > uint64(len(list)/16) {
 		return ErrDamaged
 	}
@@ -132,21 +162,19 @@ func (x *xfs) fill(out, list []byte, count uint64) error {
 		high, low := be.Uint64(record), be.Uint64(record[8:])
 		place, block, length := high<<1>>10, high&0x1ff<<43|low>>21, low&(1<<21-1)
 		from := place * x.block
-		if high>>63 != 0 || from >= uint64(len(out)) {
+		if high>>63 != 0 || from >= w.size {
 			continue
 		}
-		b, err := readAt(x.r, x.offset(block), min(length*x.block, uint64(len(out))-from))
-		if err != nil {
+		if err := w.visit(from, x.offset(block), min(length*x.block, w.size-from)); err != nil {
 			return err
 		}
-		copy(out[from:], b)
 	}
 	return nil
 }
 
-// descend fills out from an inner node of a tree of extents. The first half of the node has keys, the
+// descend visits what lies below an inner node of a tree of extents. The first half of the node has keys, the
 // second the blocks of its children.
-func (x *xfs) descend(out, node []byte, count uint64, depth int) error {
+func (x *xfs) descend(w xfsWalk, node []byte, count uint64, depth int) error {
 	room := uint64(len(node) / 16)
 	if count > room || depth == 0 {
 		return ErrDamaged
@@ -165,9 +193,9 @@ func (x *xfs) descend(out, node []byte, count uint64, depth int) error {
 		case string(child[:3]) != "BMA":
 			err = ErrDamaged
 		case level == 0:
-			err = x.fill(out, child[header:], records)
+			err = x.runs(w, child[header:], records)
 		default:
-			err = x.descend(out, child[header:], records, depth-1)
+			err = x.descend(w, child[header:], records, depth-1)
 		}
 		if err != nil {
 			return err

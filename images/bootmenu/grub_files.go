@@ -1,0 +1,236 @@
+package bootmenu
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// splitDevice takes "(hd0,gpt2)/boot" apart. The device may be missing.
+func splitDevice(name string) (device, path string) {
+	device, path, found := strings.Cut(name, ")")
+	if !found || !strings.HasPrefix(device, "(") {
+		return "", name
+	}
+	return device[1:], path
+}
+
+// volume returns nil for a device that the image does not have. The image's disk counts as the first.
+func (g *grub) volume(device string) *Volume {
+	for _, v := range g.img.Volumes {
+		short := strings.NewReplacer(",gpt", ",", ",msdos", ",").Replace(v.Device)
+		if device == v.Device || device == short {
+			return v
+		}
+	}
+	return nil
+}
+
+// fileWork is what it counts to look for a file.
+const fileWork = 1024
+
+// file finds what a name stands for. That need not exist.
+func (r *run) file(name string) (File, error) {
+	if err := r.spend(fileWork + stepWork*(len(r.img.Volumes)+len(r.mounts))); err != nil {
+		return File{}, err
+	}
+	device, path := splitDevice(name)
+	device = cmp.Or(device, r.vars["root"])
+	v := r.volume(device)
+	switch {
+	case v == nil:
+		return File{}, fmt.Errorf("its GRUB menu reads from %.40q, which is not a part of the image", device)
+	case v.Unread:
+		return File{}, fmt.Errorf("its GRUB menu reads from %s, whose contents cannot be read here", device)
+	case path != "" && path[0] != '/':
+		return File{Volume: v, Path: path}, nil // GRUB finds nothing by such a name
+	}
+	for _, m := range r.mounts {
+		if m.volume == v && strings.HasPrefix(path+"/", m.at+"/") {
+			return File{v, v.Files, "/" + m.subvolume + path[len(m.at):]}, nil
+		}
+	}
+	if v.Subvolume == nil {
+		return File{v, v.Files, path}, nil
+	}
+	// These variables are SUSE's.
+	if r.vars["btrfs_subvol"]+r.vars["btrfs_subvolid"] != "" {
+		return File{}, errors.New("its GRUB menu chooses a snapshot")
+	}
+	if strings.HasPrefix(strings.ToLower(r.vars["btrfs_relative_path"]), "y") {
+		return File{v, v.Subvolume, path}, nil
+	}
+	return File{v, v.Files, path}, nil
+}
+
+// subvolumeMount is what SUSE's btrfs-mount-subvol makes.
+type subvolumeMount struct {
+	volume        *Volume
+	at, subvolume string
+}
+
+func (r *run) mountSubvolume(args []string) error {
+	if len(args) != 3 {
+		return errors.New("its GRUB menu has a btrfs-mount-subvol that is not understood")
+	}
+	v := r.volume(strings.Trim(args[0], "()"))
+	r.status = statusOf(v != nil && v.Subvolume != nil)
+	if r.status == success {
+		r.mounts = append(r.mounts, subvolumeMount{v, strings.TrimRight(args[1], "/"), strings.Trim(args[2], "/")})
+	}
+	return nil
+}
+
+// blockList is a name for sectors, by which SUSE keeps variables outside of btrfs.
+var blockList = regexp.MustCompile(`^(\d{1,9})\+([1-8])$`)
+
+// read returns the text of a file. If there is none, the command has failed and the script goes on.
+func (r *run) read(name string) (text string, err error) {
+	file, err := r.file(name)
+	if err != nil {
+		return "", err
+	}
+	if sectors := blockList.FindStringSubmatch(file.Path); sectors != nil {
+		first, _ := strconv.ParseInt(sectors[1], 10, 64) // the pattern lets only numbers through
+		b := make([]byte, 512*int(sectors[2][0]-'0'))
+		if _, err := file.Volume.Bytes.ReadAt(b, 512*first); err != nil {
+			return "", fmt.Errorf("its %s cannot be read: %w", name, err)
+		}
+		return string(b), nil
+	}
+	text, err = r.textOf(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		r.status = failure
+		return "", nil
+	}
+	return text, err
+}
+
+// textOf reads each file once for all runs.
+func (g *grub) textOf(file File) (string, error) {
+	text, known := g.texts[file]
+	if !known {
+		var err error
+		text, err = file.text()
+		if err != nil {
+			return "", err
+		}
+		g.texts[file] = text
+	}
+	return text, g.spend(len(text))
+}
+
+func (r *run) loadEnv(args []string) error {
+	name := r.vars["prefix"] + "/grubenv"
+	var only []string
+	for i := 0; i < len(args); i++ {
+		switch arg := args[i]; {
+		case (arg == "-f" || arg == "--file") && i+1 < len(args):
+			i++
+			name = args[i]
+		case strings.HasPrefix(arg, "--file="):
+			name = arg[len("--file="):]
+		case arg == "-s" || arg == "--skip-sig":
+		case strings.HasPrefix(arg, "-") || len(only) == maxNesting:
+			return errors.New("its GRUB menu has a load_env that is not understood")
+		default:
+			only = append(only, arg)
+		}
+	}
+	text, err := r.read(name)
+	if err != nil {
+		return err
+	}
+	text, isBlock := strings.CutPrefix(text, "# GRUB Environment Block\n")
+	r.status = statusOf(isBlock)
+	if !isBlock {
+		return nil
+	}
+	for line := range strings.Lines(text) {
+		line, whole := strings.CutSuffix(line, "\n")
+		name, value, found := strings.Cut(line, "=")
+		switch {
+		case strings.HasPrefix(line, "#") || !whole:
+		case !found || strings.Contains(line, `\`):
+			return errors.New("its grubenv has a line that is not understood")
+		case len(only) == 0 || slices.Contains(only, name):
+			r.vars[name] = value
+		}
+	}
+	return nil
+}
+
+// search sets a variable to the volume that has a file, a label or a UUID.
+func (r *run) search(command string, args []string) error {
+	by, variable := strings.TrimPrefix(command, "search."), ""
+	var plain []string
+	for i := 0; i < len(args); i++ {
+		option, value, hasValue := strings.Cut(args[i], "=")
+		switch {
+		case command != "search" || !strings.HasPrefix(option, "-"):
+			plain = append(plain, args[i])
+		case option == "-f" || option == "--file":
+			by = "file"
+		case option == "-l" || option == "--label":
+			by = "fs_label"
+		case option == "-u" || option == "--fs-uuid":
+			by = "fs_uuid"
+		case option == "-s" || option == "--set":
+			variable = cmp.Or(value, "root")
+			// It takes the next argument if that is no option, and leaves something to search for.
+			if !hasValue && i+1 < len(args) && !strings.HasPrefix(args[i+1], "-") && (len(plain) > 0 || hasPlain(args[i+2:])) {
+				i++
+				variable = args[i]
+			}
+		case strings.HasPrefix(option, "--hint") && !hasValue:
+			i++
+		case strings.HasPrefix(option, "--hint"), option == "-n", option == "--no-floppy", option == "--root-dev-only", option == "--efidisk-only":
+		default:
+			return fmt.Errorf("its GRUB menu searches with %.32q, whose effect is not known", option)
+		}
+	}
+	if by == "search" || len(plain) == 0 {
+		return errors.New("its GRUB menu has a search that is not understood")
+	}
+	if command != "search" && len(plain) > 1 {
+		variable = plain[1]
+	}
+	found, err := r.volumeWith(by, plain[0])
+	r.status = statusOf(found != nil)
+	if found != nil && variable != "" {
+		r.vars[variable] = found.Device
+	}
+	return err
+}
+
+func hasPlain(args []string) bool {
+	return slices.ContainsFunc(args, func(arg string) bool { return !strings.HasPrefix(arg, "-") })
+}
+
+func (r *run) volumeWith(by, key string) (found *Volume, err error) {
+	unread := false
+	for _, v := range r.img.Volumes {
+		unread = unread || v.Unread
+		has := key != "" && ((by == "fs_uuid" && strings.EqualFold(v.UUID, key)) || (by == "fs_label" && v.Label == key))
+		if by == "file" && !v.Unread {
+			has, err = r.testFile("-f", "("+v.Device+")"+key)
+		}
+		switch {
+		case err != nil:
+			return nil, err
+		case has && found != nil:
+			return nil, fmt.Errorf("its GRUB menu searches for %.40q, which two of its volumes have", key)
+		case has:
+			found = v
+		}
+	}
+	if found == nil && unread {
+		return nil, fmt.Errorf("its GRUB menu searches for %.40q, which is on no volume that can be read here", key)
+	}
+	return found, r.spend(stepWork * len(r.img.Volumes))
+}

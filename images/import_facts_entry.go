@@ -1,0 +1,137 @@
+package images
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/disk"
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/images/bootmenu"
+	"github.com/lpmos/lpmos/images/rootfs"
+)
+
+// bootEntry notes what the image's loader starts, for a fast boot. Its error is one of the store.
+func (l *inspector) bootEntry(arch string) error {
+	// This has a budget of its own, so that a system with many files does not use it up beforehand.
+	budget := &rootfs.Budget{R: l.r}
+	img := bootmenu.Image{Arch: cmp.Or(arch, "amd64"), Bytes: budget, Volumes: l.volumes(budget)}
+	esp, loader := uefiLoader(img)
+	if esp != nil {
+		l.facts.LoaderSigners = signersOf(budget, bootmenu.File{Volume: esp, Files: esp.Files, Path: strings.ReplaceAll(loader.Path, `\`, "/")})
+	}
+	entry, err := l.defaultEntry(img, esp, loader)
+	if err == nil {
+		l.facts.Entry, err = locateEntry(img, entry)
+	}
+	if err != nil {
+		l.facts.NoEntry = disk.Clean(err.Error())
+	}
+	return budget.Err()
+}
+
+// defaultEntry returns what every kind of firmware that can start the image arrives at.
+func (l *inspector) defaultEntry(img bootmenu.Image, esp *bootmenu.Volume, loader disk.Loader) (bootmenu.Entry, error) {
+	f := l.facts
+	switch err := l.needsItsLoader(); {
+	case err != nil:
+		return bootmenu.Entry{}, err
+	case !f.BIOS && !f.UEFI:
+		return bootmenu.Entry{}, errors.New("it has no loader")
+	case !f.UEFI:
+		return bootmenu.OnBIOS(img)
+	case esp == nil:
+		return bootmenu.Entry{}, errors.New("it has no EFI system partition that can be read")
+	}
+	entry, err := bootmenu.OnUEFI(img, esp, loader)
+	if err != nil || !f.BIOS {
+		return entry, err
+	}
+	onBIOS, err := bootmenu.OnBIOS(img)
+	if err == nil && !onBIOS.Same(entry) {
+		err = errors.New("it starts one kernel, initramfs or kernel line on BIOS and another on UEFI")
+	}
+	return entry, err
+}
+
+// needsItsLoader says why a system cannot be started without its loader, whatever its menu has.
+func (l *inspector) needsItsLoader() error {
+	bsd := slices.ContainsFunc(l.facts.Partitions, func(p wire.Partition) bool { return strings.Contains(p.Type, "BSD") })
+	switch {
+	case l.setup == "Ignition":
+		return errors.New("its loader tells Ignition that it is the first boot")
+	case l.setup == "Talos":
+		return errors.New("it is Talos, whose loader decides how it starts")
+	case l.facts.Config == wire.ConfigWindows:
+		return errors.New("it is Windows")
+	case bsd && l.system == nil:
+		return errors.New("it is a BSD")
+	}
+	return nil
+}
+
+// uefiLoader returns the loader that the agent's boot entry names, and its partition; nil if there is none.
+func uefiLoader(img bootmenu.Image) (*bootmenu.Volume, disk.Loader) {
+	i := slices.IndexFunc(img.Volumes, func(v *bootmenu.Volume) bool { return v.ESP })
+	if i < 0 {
+		return nil, disk.Loader{}
+	}
+	fat, isFAT := img.Volumes[i].Files.(*disk.FAT)
+	if !isFAT {
+		return nil, disk.Loader{}
+	}
+	return img.Volumes[i], fat.Loader(img.Arch)
+}
+
+// typeXBOOTLDR is the partition type of the Boot Loader Specification's second partition.
+const typeXBOOTLDR = "bc13c2ff-59e6-4262-a352-b275fd6f7172"
+
+// volumes opens the partitions and logical volumes.
+func (l *inspector) volumes(image io.ReaderAt) (list []*bootmenu.Volume) {
+	scheme := map[string]string{"gpt": "gpt", "mbr": "msdos"}[l.table.Kind]
+	for _, p := range l.table.Partitions {
+		if p.Extended() || p.Lost() {
+			continue
+		}
+		v, kind := openVolume(fmt.Sprintf("hd0,%s%d", scheme, p.Number), io.NewSectionReader(image, p.Start, p.Size))
+		v.ESP, v.XBOOTLDR = p.ESP(), p.Kind.String() == typeXBOOTLDR
+		list = append(list, v)
+		if kind != "lvm2" {
+			continue
+		}
+		logical, err := rootfs.LogicalVolumes(v.Bytes)
+		v.Unread = err != nil
+		for _, lv := range logical {
+			inner, _ := openVolume("lvm/"+lv.Name, lv.SectionReader)
+			list = append(list, inner)
+		}
+	}
+	return list
+}
+
+func openVolume(device string, r *io.SectionReader) (v *bootmenu.Volume, kind string) {
+	raw := disk.Open(r, 0, r.Size())
+	kind, label := raw.Identify()
+	v = &bootmenu.Volume{Device: device, UUID: rootfs.UUID(kind, r), Label: label, Bytes: r}
+	switch kind {
+	case "", "swap", "lvm2":
+		return v, kind
+	case "vfat":
+		if fat, err := raw.FAT(); err == nil {
+			v.Files = fat
+		}
+	default:
+		trees, _ := openTrees(kind, r) // without any it is unread
+		if len(trees) > 0 {
+			v.Files, _ = trees[len(trees)-1].(bootmenu.Files)
+		}
+		if len(trees) > 0 && kind == "btrfs" {
+			v.Subvolume, _ = trees[0].(bootmenu.Files)
+		}
+	}
+	v.Unread = v.Files == nil
+	return v, kind
+}
