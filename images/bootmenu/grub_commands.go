@@ -47,6 +47,8 @@ func (r *run) command(name string, args []string, body []statement) error {
 		}
 	case "[", "test":
 		return r.test(args)
+	case "regexp":
+		return r.match(args)
 	case "return":
 		r.status = before
 		if len(args) > 0 {

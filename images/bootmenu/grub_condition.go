@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -96,4 +97,42 @@ func (r *run) testFile(op, name string) (bool, error) {
 		return false, fmt.Errorf("its %s cannot be read: %w", file.Path, err)
 	}
 	return op == "-e" || op == "-d", nil
+}
+
+var (
+	setOption = regexp.MustCompile(`^--set=(?:(\d):)?(\w+)$`)
+	// plainPattern is short, and has nothing that Go and the GNU library take in different ways.
+	plainPattern = regexp.MustCompile(`^(?:[^\\|{]|\\[().]){1,128}$`)
+)
+
+// match is the command regexp, which stores what the groups of a pattern have matched.
+func (r *run) match(args []string) error {
+	unknown := errors.New("its GRUB menu has a regexp that is not understood")
+	n := len(args) - 2
+	if n < 0 || !plainPattern.MatchString(args[n]) {
+		return unknown
+	}
+	if err := r.spend(fileWork + len(args[n])*len(args[n+1])); err != nil {
+		return err
+	}
+	pattern, err := regexp.CompilePOSIX(args[n])
+	if err != nil {
+		return unknown
+	}
+	groups := pattern.FindStringSubmatch(args[n+1])
+	r.status = statusOf(groups != nil)
+	for _, option := range args[:n] {
+		set := setOption.FindStringSubmatch(option)
+		if set == nil {
+			return unknown
+		}
+		group := int(cmp.Or(set[1], "1")[0] - '0')
+		if group > pattern.NumSubexp() {
+			return unknown
+		}
+		if groups != nil {
+			r.vars[set[2]] = groups[group]
+		}
+	}
+	return nil
 }
