@@ -23,6 +23,7 @@ EXECS    ?= 10000000
 KILLS    ?= 20
 SEEDS    ?= 200
 LAB_DIR  ?= build/rack
+LAB_CPU  ?= x86-64-v2
 LISTEN   ?= 127.0.0.1:8080
 MACHINES ?= 1000
 BMC_JUDGES := ipmitool openipmi redfishtool python3-sushy
@@ -52,10 +53,10 @@ help: ## this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort | column -t -s "$$(printf '\t')"
 
 run: deps build image-debian ## start a node and a virtual rack of two machines, one BIOS and one UEFI
-	exec bin/lpmos lab up --dir $(LAB_DIR) --machines 2 --firmware bios,uefi --listen $(LISTEN) --image debian-12=build/images/debian-12.raw
+	exec bin/lpmos lab up --dir $(LAB_DIR) --machines 2 --firmware bios,uefi --cpu $(LAB_CPU) --listen $(LISTEN) --image debian-12=build/images/debian-12.raw
 
 demo: deps build image-debian ## the same, unattended: power both on through their BMCs, install Debian 12, then reinstall them while they run
-	bin/lpmos lab up --dir $(LAB_DIR) --machines 2 --firmware bios,uefi --listen $(LISTEN) --image debian-12=build/images/debian-12.raw --demo
+	bin/lpmos lab up --dir $(LAB_DIR) --machines 2 --firmware bios,uefi --cpu $(LAB_CPU) --listen $(LISTEN) --image debian-12=build/images/debian-12.raw --demo
 
 sim: build ## $(MACHINES) simulated machines power on at once against one node, and against three of which one is killed half-way
 	bin/lpmos lab sim --dir build/sim --machines $(MACHINES)

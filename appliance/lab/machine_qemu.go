@@ -26,6 +26,29 @@ func (m Machine) ovmf() (code, vars string) {
 
 const qemuProgram = "qemu-system-x86_64"
 
+// QuickCPU is the CPUModel that QEMU emulates fastest. Systems that are built for x86-64-v3 do not start on it.
+const QuickCPU = "x86-64-v2"
+
+// emulatedCPU is the machine's processor in QEMU's words. The quick one has no AVX and no carry-less
+// multiplication, whose emulation is slower than the plain code that programs use without them. It is
+// from AMD, so Linux does not switch page tables at every system call.
+func emulatedCPU(m Machine) string {
+	if m.CPUModel == QuickCPU {
+		return "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+rdrand,-svm"
+	}
+	return cmp.Or(m.CPUModel, "max")
+}
+
+// chipset leaves out the controllers that nothing is plugged into, since every boot would probe them.
+func chipset(m Machine) string {
+	// Without graphics SeaBIOS, its option ROMs and OVMF talk to the serial port.
+	options := "q35,graphics=off,smbus=off"
+	if !slices.ContainsFunc(m.Disks, func(d Disk) bool { return d.Bus == "ahci" }) {
+		options += ",sata=off"
+	}
+	return options
+}
+
 // qmpFD is the number under which QEMU finds its end of the QMP socket pair:
 // the first descriptor after standard error.
 const qmpFD = 3
@@ -36,13 +59,14 @@ func qemuArgs(m Machine, accel string) []string {
 	a := []string{
 		"-nodefaults", "-no-user-config", "-display", "none",
 		"-name", m.Name,
-		// Without graphics SeaBIOS, its option ROMs and OVMF talk to the serial port.
-		"-machine", "q35,graphics=off",
+		"-machine", chipset(m),
 	}
 	if accel == "kvm" {
 		a = append(a, "-accel", "kvm", "-cpu", "host")
 	} else {
-		a = append(a, "-accel", "tcg,thread=multi", "-cpu", cmp.Or(m.CPUModel, "max"))
+		a = append(a, "-accel", "tcg,thread=multi", "-cpu", emulatedCPU(m))
+		// Firmware spins until its disk answers, so a request should not first wait for another thread.
+		a = append(a, "-global", "virtio-blk-pci.ioeventfd=off")
 	}
 	a = append(a,
 		"-smp", strconv.Itoa(m.CPUs),

@@ -35,17 +35,26 @@ func TestQEMUCommandLine(t *testing.T) {
 		"uefi-native": {Options{Firmware: []string{"uefi"}, NativePXE: true, DiskBus: "nvme"}, "tcg"},
 		"ahci":        {Options{NIC: "e1000", Disks: 2, DiskBus: "ahci"}, "tcg"},
 		"two-cards":   {Options{Networks: []string{"rack+far"}, NIC: "e1000", PathMTU: 1400}, "tcg"},
-		"scsi":        {Options{NIC: "e1000e", Disks: 2, DiskBus: "scsi", MemoryMB: 512, CPUs: 4}, "tcg"},
+		"scsi":        {Options{NIC: "e1000e", Disks: 2, DiskBus: "scsi", MemoryMB: 512, CPUs: 4, CPUModel: QuickCPU}, "tcg"},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			tt.o.Dir = "/rack"
+			tt.o.CPUs = max(tt.o.CPUs, 2) // the default depends on the host
 			o, err := tt.o.withDefaults()
 			if err != nil {
 				t.Fatal(err)
 			}
 			golden(t, name, strings.Join(qemuArgs(machines(o)[0], tt.accel), "\n")+"\n")
 		})
+	}
+}
+
+func TestMachinesGetASecondCoreOnlyIfTheHostHasItToSpare(t *testing.T) {
+	for _, tt := range []struct{ host, machines, want int }{{1, 1, 1}, {2, 1, 2}, {2, 2, 1}, {4, 2, 2}, {64, 2, 2}, {2, 50, 1}} {
+		if got := coresEach(tt.host, tt.machines); got != tt.want {
+			t.Errorf("%d machines on %d cores get %d each, want %d", tt.machines, tt.host, got, tt.want)
+		}
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -59,8 +60,8 @@ type Options struct {
 	NativePXE bool     // UEFI machines use OVMF's own PXE (TFTP), not the iPXE in the card's ROM
 	HTTPSBoot bool     // UEFI machines boot only over HTTPS, and trust Machine.Trusts
 	MemoryMB  int      // default 1024
-	CPUs      int      // default 2
-	CPUModel  string   // what QEMU emulates when it has no KVM; default max
+	CPUs      int      // default 2, or 1 if the host has fewer than two cores for each machine
+	CPUModel  string   // what QEMU emulates when it has no KVM: QuickCPU, or one of its own models; default max
 	NIC       string   // "virtio", "e1000" or "e1000e"; default virtio
 	Networks  []string // assigned in turn: "rack", "far" (another network, behind a router) or "rack+far"; default rack
 	BMC       bool     // let the machines' own systems find a BMC on a KCS port; it is not the one on the network
@@ -118,7 +119,7 @@ func (o Options) withDefaults() (Options, error) {
 		o.Machines = cmp.Or(o.Machines, 1)
 	}
 	o.MemoryMB = cmp.Or(o.MemoryMB, 1024)
-	o.CPUs = cmp.Or(o.CPUs, 2)
+	o.CPUs = cmp.Or(o.CPUs, coresEach(runtime.NumCPU(), o.Machines))
 	o.NIC = cmp.Or(o.NIC, "virtio")
 	o.Disks = cmp.Or(o.Disks, 1)
 	o.DiskBytes = cmp.Or(o.DiskBytes, 8<<30)
@@ -134,6 +135,15 @@ func (o Options) withDefaults() (Options, error) {
 		o.Regions = []string{"dc1"}
 	}
 	return o, o.validate()
+}
+
+// coresEach is how many cores each machine gets by default. Virtual cores that share a real one
+// spend their time waiting for each other.
+func coresEach(hostCores, machines int) int {
+	if hostCores < 2*machines {
+		return 1
+	}
+	return 2
 }
 
 func (o Options) validate() error {

@@ -110,6 +110,7 @@ func labUp(dir *string) *cobra.Command {
 	f.Int64Var(&diskGB, "disk-size", 8, "size of each disk in `GiB`; its file takes only the space that is written")
 	f.StringVar(&o.DiskBus, "disk-bus", "virtio", "how the disks are attached: virtio, nvme, ahci or scsi")
 	f.StringVar(&o.NIC, "nic", "virtio", "`model` of the network card: virtio, e1000 or e1000e")
+	f.StringVar(&o.CPUModel, "cpu", "max", "`model` of the processor if there is no KVM: max runs every system, "+lab.QuickCPU+" is much faster")
 	f.IntVar(&o.MemoryMB, "memory", 1024, "memory of each machine in `MB`")
 	f.StringVar(&o.Listen, "listen", "127.0.0.1:8080", "`address` of the first node's dashboard on this host; the others use the following ports. At a terminal, a free port is chosen if the default is taken")
 	f.BoolVar(&o.Simulated, "fleet", false, "start no virtual machines, and make room for the simulated ones of lpmos lab sim")
@@ -121,7 +122,7 @@ func labUp(dir *string) *cobra.Command {
 	f.BoolVar(&autoApprove, "auto-approve", false, "install the first image on every machine without asking (the disks are the rack's own)")
 	f.BoolVar(&untilUp, "until-up", false, "exit when every machine has booted from its own disk")
 	f.BoolVar(&demo, "demo", false, "install the first image on machines that are off, reinstall them while they run, and exit")
-	listFlagsUnder(cmd, machineFlagsTitle, "firmware", "disks", "disk-size", "disk-bus", "nic", "memory", "native-pxe", "rtc", "self-test")
+	listFlagsUnder(cmd, machineFlagsTitle, "firmware", "disks", "disk-size", "disk-bus", "nic", "cpu", "memory", "native-pxe", "rtc", "self-test")
 	for _, other := range []string{"auto-approve", "until-up", "fleet"} {
 		cmd.MarkFlagsMutuallyExclusive("demo", other)
 	}

@@ -15,10 +15,6 @@ import (
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
-// quickToEmulate is a processor without AVX, and from AMD, so that Linux does not switch page tables at
-// every system call.
-const quickToEmulate = "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+pclmulqdq"
-
 // mirrored is a rack with one machine, which gets a real Debian on two disks.
 type mirrored struct {
 	*rack
@@ -28,7 +24,7 @@ type mirrored struct {
 
 // newMirrored returns once the machine's agent waits. The disks have these sizes.
 func newMirrored(t *testing.T, o lab.Options, image string, sizes ...int64) (*mirrored, []lab.Disk) {
-	o.Disks, o.MemoryMB, o.CPUs, o.CPUModel = len(sizes), 1024, 1, quickToEmulate
+	o.Disks, o.MemoryMB, o.CPUs, o.CPUModel = len(sizes), 1024, 1, lab.QuickCPU
 	r := emptyRack(t, o)
 	m := r.state().Machines[0]
 	for i, size := range sizes {
