@@ -17,6 +17,9 @@ import (
 	"time"
 )
 
+// secureBoot is UEFI that starts only what Microsoft's keys vouch for.
+const secureBoot = "uefi with Secure Boot"
+
 // TestImagesBoot boots each image from its own disk, as an installed machine
 // does: by BIOS and by UEFI, with a seed on a second disk. It must take its
 // name from the seed, report home and prompt for login on the serial console.
@@ -34,7 +37,7 @@ func TestImagesBoot(t *testing.T) {
 		t.Run(fmt.Sprintf("tiny in sectors of %d by uefi", sector), func(t *testing.T) { bootImage(t, Tiny, tiny, sector, "uefi") })
 	}
 	if path := os.Getenv("LPMOS_DEBIAN_IMAGE"); path != "" {
-		for _, firmware := range []string{"bios", "uefi"} {
+		for _, firmware := range []string{"bios", "uefi", secureBoot} {
 			t.Run("debian by "+firmware, func(t *testing.T) { bootImage(t, Debian12, path, 512, firmware) })
 		}
 	}
@@ -66,8 +69,13 @@ func bootImage(t *testing.T, name, image string, sector int, firmware string) {
 		"-drive", "if=none,id=d0,format=raw,snapshot=on,file=" + image, "-device", fmt.Sprintf("virtio-blk-pci,drive=d0,bootindex=1,logical_block_size=%d,physical_block_size=4096", sector),
 		"-drive", "if=none,id=d1,format=raw,file=" + seedDisk(t, dir, url), "-device", "virtio-blk-pci,drive=d1",
 	}
-	if firmware == "uefi" {
-		vars, err := os.ReadFile("/usr/share/OVMF/OVMF_VARS_4M.fd")
+	if firmware != "bios" {
+		code, firstVars := "OVMF_CODE_4M.fd", "OVMF_VARS_4M.fd"
+		if firmware == secureBoot {
+			code, firstVars = "OVMF_CODE_4M.secboot.fd", "OVMF_VARS_4M.ms.fd"
+			args = append(args, "-machine", "smm=on", "-global", "driver=cfi.pflash01,property=secure,value=on")
+		}
+		vars, err := os.ReadFile("/usr/share/OVMF/" + firstVars)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -75,7 +83,7 @@ func bootImage(t *testing.T, name, image string, sector int, firmware string) {
 		if err := os.WriteFile(path, vars, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		args = append(args, "-drive", "if=pflash,format=raw,unit=0,readonly=on,file=/usr/share/OVMF/OVMF_CODE_4M.fd",
+		args = append(args, "-drive", "if=pflash,format=raw,unit=0,readonly=on,file=/usr/share/OVMF/"+code,
 			"-drive", "if=pflash,format=raw,unit=1,file="+path)
 	}
 	unplugged := name == Tiny && firmware == "bios" // till it has given up asking once
@@ -115,6 +123,9 @@ func bootImage(t *testing.T, name, image string, sector int, firmware string) {
 		t.Logf("reported home after %.1f s", time.Since(start).Seconds())
 	case <-ctx.Done():
 		t.Fatalf("did not report home; the console said:\n%s", log)
+	}
+	if firmware == secureBoot && !strings.Contains(log, "Kernel is locked down from EFI Secure Boot") {
+		t.Errorf("Secure Boot was not in force; the console said:\n%s", log)
 	}
 	if name == Debian12 {
 		cancel() // nobody can log in to switch it off

@@ -29,17 +29,16 @@ var debianExclude = []string{
 	"/lib/modules/*/kernel/sound/*", "/lib/modules/*/kernel/drivers/media/*", "/lib/modules/*/kernel/drivers/net/wireless/*",
 	"/lib/modules/*/kernel/drivers/gpu/drm/amd/*", "/lib/modules/*/kernel/drivers/gpu/drm/nouveau/*",
 	"/lib/modules/*/kernel/drivers/gpu/drm/radeon/*", "/lib/modules/*/kernel/drivers/gpu/drm/i915/*",
+	"/lib/modules/*/kernel/net/wireless/*", "/lib/modules/*/kernel/net/mac80211/*",
 	"/lib/modules/*/kernel/drivers/staging/*", "/lib/modules/*/kernel/drivers/iio/*",
 	"/lib/modules/*/kernel/drivers/bluetooth/*", "/lib/modules/*/kernel/net/bluetooth/*", "/lib/modules/*/kernel/drivers/isdn/*",
+	"/usr/lib/binfmt.d/python3*", // to make byte code executable, every boot would set up binfmt_misc
 }
 
-// cloudConfig makes the first boot quick. It leaves Debian's lists of modules alone, so that user data
-// works as on Debian's own images. The agent has already grown the partition, and the image has no
-// GRUB package to configure.
-const cloudConfig = `datasource_list: [NoCloud, None]
-growpart: {mode: "off"}
-resize_rootfs: true
-grub_dpkg: {enabled: false}
+// installedSources are where the installed system gets its packages.
+const installedSources = `deb http://deb.debian.org/debian bookworm main
+deb http://deb.debian.org/debian bookworm-updates main
+deb http://deb.debian.org/debian-security bookworm-security main
 `
 
 // buildDebian makes Debian 12 with cloud-init. It has no password at all: logins come from the
@@ -60,6 +59,7 @@ func buildDebian(ctx context.Context, b *builder) error {
 		return err
 	}
 	args = append(args, hooks...)
+	args = append(args, compilePython)
 	if err := b.run(ctx, sources, "mmdebstrap", append(args, "bookworm", root, "-")...); err != nil {
 		return err
 	}
@@ -114,8 +114,7 @@ func finishDebian(root, uuid string) error {
 	}
 	for _, pattern := range []string{
 		"etc/ssh/ssh_host_*", "etc/machine-id", "var/lib/dbus/machine-id", "etc/hostname", "var/lib/systemd/random-seed",
-		// The build host's package sources stay out of the image; cloud-init writes Debian's own sources
-		// on first boot.
+		// The build host's package sources stay out of the image.
 		"etc/apt/sources.list", "etc/apt/sources.list.d/*", "var/lib/apt/lists/*",
 		"etc/cloud/cloud.cfg.d/90_dpkg.cfg", "var/log/*.log", "var/log/apt/*", "var/cache/apt/*.bin", "vmlinuz.old", "initrd.img.old",
 	} {
@@ -131,19 +130,20 @@ func finishDebian(root, uuid string) error {
 	}
 	err := writeFiles(root, map[string]string{
 		// Empty, not absent: systemd then makes one on first boot.
-		"etc/machine-id":                     "",
-		"etc/fstab":                          "UUID=" + uuid + " / ext4 errors=remount-ro 0 1\nLABEL=ESP /boot/efi vfat umask=0077,nofail 0 2\n",
-		"etc/cloud/cloud.cfg.d/99_lpmos.cfg": cloudConfig,
-		wire.MirrorMark:                      "This system was built to start from a mirror.\n",
-		// Without a locale, cloud-init would generate one at the first boot.
-		"etc/default/locale": "LANG=C.UTF-8\n",
+		"etc/machine-id":       "",
+		"etc/fstab":            "UUID=" + uuid + " / ext4 errors=remount-ro 0 1\nLABEL=ESP /boot/efi vfat umask=0077,nofail 0 2\n",
+		"etc/apt/sources.list": installedSources,
+		wire.MirrorMark:        "This system was built to start from a mirror.\n",
 		"boot/grub/grub.cfg": "set timeout=1\n" +
 			"menuentry Debian {\n" +
-			"\tlinux /vmlinuz root=UUID=" + uuid + " ro console=tty0 console=ttyS0,115200\n" +
+			"\tlinux /vmlinuz root=UUID=" + uuid + " " + kernelArguments + "\n" +
 			"\tinitrd /initrd.img\n" +
 			"}\n",
 	})
 	if err != nil {
+		return err
+	}
+	if err := writeFiles(root, firstBootFiles); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(filepath.Join(root, "boot/efi"), 0o755); err != nil {
