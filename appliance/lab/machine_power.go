@@ -103,6 +103,8 @@ func (g *guest) startQEMU(m Machine, netboot bool) (*qemuRun, error) {
 	run.cmd.Stdout, run.cmd.Stderr = io.MultiWriter(g.console, &g.taps), log
 	run.cmd.ExtraFiles = []*os.File{theirs} // becomes qmpFD
 	run.cmd.SysProcAttr = dieWithParent()
+	// An emulating QEMU spends a fifth of its time in one large hash table, and less with huge pages.
+	run.cmd.Env = append([]string{"GLIBC_TUNABLES=glibc.malloc.hugetlb=1"}, os.Environ()...)
 	if run.keyboard, err = run.cmd.StdinPipe(); err != nil {
 		ours.Close()
 		return nil, err
