@@ -47,7 +47,7 @@ PREPARE_FILES := $(call sources,./images/prepare)
 AGENT_VERSION := $(or $(shell git describe --tags --exact-match 2>/dev/null),$(shell git log -1 --abbrev=12 --format=%h -- $(AGENT_FILES) 2>/dev/null),$(VERSION))
 endif
 
-.PHONY: help run demo sim check test test-all test-long test-install test-unit test-journey test-first-boot test-ui test-firefox look test-ignition test-erase test-mirror test-readings test-renderers test-firmware build agent boot-image images image-debian bench bench-raft bench-scale bench-netboot bench-install bench-rack lint fuzz fuzz-long reproducible sbom vuln supply kill-test test-operators chaos clients bmc-table packages release test-packages build-tools deps clean
+.PHONY: help run demo sim check test test-all test-long test-install test-unit test-journey test-first-boot test-ui test-firefox look test-ignition test-erase test-mirror test-fast-boot test-readings test-renderers test-firmware build agent boot-image images image-debian bench bench-raft bench-scale bench-netboot bench-install bench-rack lint fuzz fuzz-long reproducible sbom vuln supply kill-test test-operators chaos clients bmc-table packages release test-packages build-tools deps clean
 
 help: ## this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort | column -t -s "$$(printf '\t')"
@@ -70,7 +70,7 @@ test: deps lint test-unit test-ui test-install ## what every change has to pass:
 	echo "all tests passed; $$skipped skipped for want of root or a tool"; \
 	[ -z "$(NO_SKIPS)" ] || [ "$$skipped" = 0 ]
 
-test-all: test test-firefox test-long test-journey test-first-boot test-ignition test-erase test-mirror test-readings test-renderers test-firmware test-packages test-operators chaos bench ## everything, before a release; hours
+test-all: test test-firefox test-long test-journey test-first-boot test-ignition test-erase test-mirror test-fast-boot test-readings test-renderers test-firmware test-packages test-operators chaos bench ## everything, before a release; hours
 
 # These mostly crunch bytes, which the race detector makes ten times slower; test-long runs them with it.
 NO_RACE := /(appliance/(bench/rack|e2e/operators)|agent/(disk|erase|inflate|install|inventory)|images|images/.*|ui/certificate|consensus/(fleet|chaos))$$
@@ -101,7 +101,7 @@ look: deps ui/e2e/node_modules/.installed ## pictures of every view at three wid
 	$(GO) test -tags browser -count=1 -timeout 30m -v ./ui -run 'DashboardInChromium$$' -script 'look.mjs $(CURDIR)/build/look $(VIEWS)'
 
 test-install: deps build images ui/e2e/node_modules/.installed
-	.ci/go-test install -count=1 -timeout 30m -tags journey -run 'TestFromPowerOnToInstalledSystem|TestInTheBrowser|TestARack|TestBMCFaults|TestTheRunbook|TestThePrintedCommand' ./appliance/e2e/journey
+	.ci/go-test install -count=1 -timeout 30m -tags journey -run 'TestFromPowerOnToInstalledSystem|TestAFastBoot|TestInTheBrowser|TestARack|TestBMCFaults|TestTheRunbook|TestThePrintedCommand' ./appliance/e2e/journey
 
 test-journey: deps build images ui/e2e/node_modules/.installed ## all installs in QEMU: killed nodes, awkward networks, HTTPS, profiles, wrong clocks
 	@./build-deps ipmitool openipmi
@@ -126,6 +126,9 @@ test-erase: deps build ## NVMe, SATA and SCSI disks are erased in QEMU, also acr
 test-mirror: deps build image-debian build/images/cloud-ready.raw build/images/dracut-ready.raw ui/e2e/node_modules/.installed ## mirrors boot in QEMU with either disk pulled, after updates and with a replacement; data disks outlive a reinstall; needs root
 	@status=0; .ci/go-test mirror -count=1 -timeout 3h -parallel 4 -tags journey,mirror -run ^TestMirror ./appliance/e2e/journey || status=$$?; \
 	echo "$$(grep -c 'BOOT PASSED' build/test-results/mirror.json) boots passed"; exit $$status
+
+test-fast-boot: deps build images image-debian ## a real Debian starts by kexec and then through its firmware, on a mirror and with Secure Boot; a kexec hangs; needs root
+	.ci/go-test fast-boot -count=1 -timeout 40m -parallel 3 -tags journey,fastboot -run ^TestFastBoot ./appliance/e2e/journey
 
 # cloud-init is unpacked and not installed, or it would set up this host at its next boot.
 test-renderers: ## Debian's cloud-init and netplan convert random network forms
@@ -230,8 +233,11 @@ bench-rack: deps build image-debian ## one machine and racks of 8 and 32 behind 
 	$(GO) build -o build/bench-rack ./appliance/bench/rack
 	build/bench-rack $(ARGS)
 
-bench-install: deps build image-debian ## one machine in QEMU, beside dd and Debian's installer; PARTS=lpmos,mirror,dd,installer for some of it, LINK=100mbit for a slower link; needs root
-	LPMOS_LINK=$(LINK) $(GO) test -count=1 -timeout 3h -tags journey,bench -v -run "TestInstallBesideOthers/$$(tr , '|' <<<'($(PARTS))')" ./appliance/e2e/journey
+bench-install: deps build image-debian ## one machine in QEMU, beside dd and Debian's installer, and from approval to login; PARTS=lpmos,mirror,dd,installer,login for some of it; LINK=100mbit, SELF_TEST=120, FIRMWARE=bios,uefi; needs root
+	for test in TestInstallBesideOthers TestLoginBesideTheLimit; do \
+	  LPMOS_LINK=$(LINK) LPMOS_SELF_TEST=$(SELF_TEST) LPMOS_FIRMWARE=$(FIRMWARE) $(GO) test -count=1 -timeout 3h -tags journey,bench -v \
+	    -run "$$test/$$(tr , '|' <<<'($(PARTS))')" ./appliance/e2e/journey | sed -uE '/^( *--- )?PASS|^ok|no tests to run/d'; \
+	done
 
 bench-scale: build ## a node that knows 10,000 machines and 100,000 past tasks: restart, memory, backup, restore, lists
 	$(GO) test -count=1 -timeout 30m -tags scale -run TestScale -v ./appliance/bench/scale
@@ -239,8 +245,8 @@ bench-scale: build ## a node that knows 10,000 machines and 100,000 past tasks: 
 lint: deps ui/e2e/node_modules/.installed ## gofmt, vet and staticcheck; golangci-lint on new Go; ESLint and tsc on new JavaScript; generated API clients; alert rules
 	@unformatted=$$(find . \( -path ./build -o -name node_modules \) -prune -o -name '*.go' -exec gofmt -l {} +); \
 	[ -z "$$unformatted" ] || { echo "$$unformatted"; echo "run gofmt -w on these" >&2; exit 1; }
-	$(GO) vet -tags journey,scale,long,browser,packages,bench,ignition,renderers,readings,mirror ./...
-	$(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags journey,scale,long,browser,packages,bench,ignition,renderers,readings,mirror ./...
+	$(GO) vet -tags journey,scale,long,browser,packages,bench,ignition,renderers,readings,mirror,fastboot ./...
+	$(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags journey,scale,long,browser,packages,bench,ignition,renderers,readings,mirror,fastboot ./...
 	cd appliance/bench/raft && $(GO) vet .
 	GO="$(GO)" .ci/lint-new
 	npm --prefix ui/e2e run lint

@@ -78,6 +78,8 @@ func machineBarsFastBoot(m *Machine, img *Image) string {
 	switch {
 	case f == nil || f.Entry == nil:
 		return ""
+	case inv.CPU.Arch == "arm64": // Debian builds it without CONFIG_KEXEC_FILE
+		return "the agent's kernel for arm64 cannot start another one"
 	case m.OldAgentWaits():
 		return "its agent has been waiting since before the upgrade (netboot the machine again)"
 	case inv.Firmware.Mode == "uefi" && !f.UEFI, inv.Firmware.Mode == "bios" && !f.BIOS:

@@ -25,8 +25,8 @@ import (
 func TestInstallBesideOthers(t *testing.T) {
 	link := cmp.Or(os.Getenv("LPMOS_LINK"), "1gbit")
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 3, ' ', 0)
-	defer table.Flush()
 	fmt.Fprintf(table, "one emulated core, 1 GB of memory, %s\tseconds\tQEMU's processor seconds\tMB received\n", link)
+	measured := false
 	for _, way := range []struct {
 		name, text string
 		install    func(*bench) (from, to reading)
@@ -38,11 +38,15 @@ func TestInstallBesideOthers(t *testing.T) {
 		{"installer", "Debian's installer, from init to restart", (*bench).debianInstaller},
 	} {
 		t.Run(way.name, func(t *testing.T) {
-			from, to := way.install(newBench(t, link))
+			from, to := way.install(newBench(t, link, lab.Options{}))
 			if !t.Failed() {
+				measured = true
 				fmt.Fprintf(table, "%s\t%.1f\t%.1f\t%d\n", way.text, to.at.Sub(from.at).Seconds(), (to.cpu - from.cpu).Seconds(), (to.received-from.received)/1e6)
 			}
 		})
+	}
+	if measured {
+		_ = table.Flush()
 	}
 }
 
@@ -53,10 +57,12 @@ type bench struct {
 	image   string
 }
 
-func newBench(t *testing.T, link string) *bench {
-	r := emptyRack(t, lab.Options{CPUs: 1, CPUModel: withoutAVX, MemoryMB: 1024, Disks: 2, DiskBytes: 8 << 30})
+func newBench(t *testing.T, link string, o lab.Options) *bench {
+	o.CPUs, o.CPUModel, o.MemoryMB, o.Disks, o.DiskBytes = 1, withoutAVX, 1024, 2, 8<<30
+	r := emptyRack(t, o)
 	r.powerOn("m1")
 	m := r.state().Machines[0]
+	r.skipSelfTest(m)
 	r.do(shell(`nsenter -t "$1" -n tc qdisc add dev "$2" root tbf rate "$3" burst 256kb latency 50ms`, strconv.Itoa(m.PID), m.Tap, link))
 	r.machineOf(m.MAC)
 	return &bench{r, m, filepath.Join(repository(t), "build/images/debian-12.raw")}
@@ -125,6 +131,7 @@ func (b *bench) timeProfile(profile map[string]any, start, end string, limit tim
 	if code, text := b.call("POST", path, map[string]any{"profile": "bench", "disk": disk, "plan_hash": offer.PlanHash, "confirm_serial": offer.Confirm}, nil); code != 200 {
 		b.t.Fatalf("boot: %d %s", code, text)
 	}
+	b.skipSelfTest(b.machine)
 	started := b.waitSerial(b.machine.Name, start, before)
 	from = b.read()
 	ctx, cancel := context.WithTimeout(b.ctx, limit)

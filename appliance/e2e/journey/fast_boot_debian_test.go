@@ -1,0 +1,98 @@
+//go:build journey && fastboot
+
+package journey
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/lpmos/lpmos/appliance/lab"
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// A real Debian runs after kexec with the very command line that GRUB gives it in the next boot.
+func TestFastBootOfDebian(t *testing.T) {
+	for name, c := range map[string]struct {
+		rack   lab.Options
+		mirror bool
+		check  string // a script that must succeed in both boots
+	}{
+		"a mirror with BIOS": {lab.Options{Disks: 2}, true, `findmnt -no SOURCE / | grep ^/dev/md && ! grep _ /proc/mdstat`},
+		"Secure Boot":        {lab.Options{Firmware: []string{"uefi"}, SecureBoot: true}, false, `grep '\[integrity\]' /sys/kernel/security/lockdown && efibootmgr`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c.rack.CPUs, c.rack.MemoryMB, c.rack.DiskBytes = 1, 1024, 4<<30
+			r := emptyRack(t, c.rack)
+			m, key := r.state().Machines[0], newKey(t)
+			r.powerOn(m.Name)
+			r.importImage("debian", filepath.Join(repository(t), "build/images/debian-12.raw"))
+			r.machineOf(m.MAC)
+			commandLine := func() string {
+				t.Helper()
+				guest := r.awaitLogin(m.MAC, key)
+				out, err := guest.run(key, "systemctl is-system-running --wait && "+c.check)
+				if err != nil {
+					t.Fatalf("%s: %v\n%s", c.check, err, out)
+				}
+				line, err := guest.run(key, "cat /proc/cmdline")
+				r.do(err)
+				return line
+			}
+
+			waiting := len(r.console(m.Name))
+			made := r.approveWith(m.MAC, map[string]any{"image": "debian", "fast_boot": true, "mirror": c.mirror, "ssh_keys": []string{key.public}})
+			r.until(made.ID, "completes", completed)
+			r.awaitFastBoot(m.MAC, fleet.FastBootRunning)
+			if cameUp(r.task(made.ID)) {
+				t.Error("the node has heard nothing of the system before its boot had ended")
+			}
+			r.until(made.ID, "comes up", cameUp)
+			r.notThroughFirmware(m.Name, waiting)
+			byKexec := commandLine()
+			r.awaitFastBoot(m.MAC, fleet.FastBootRunning)
+
+			_, _ = r.awaitLogin(m.MAC, key).run(key, "sudo systemctl reboot") // the connection may end first
+			r.awaitFastBoot(m.MAC, fleet.FastBootFirmware)
+			if byLoader := commandLine(); byLoader != byKexec {
+				t.Errorf("the kernel got %q from the agent, and %q from its loader", byKexec, byLoader)
+			}
+		})
+	}
+}
+
+// The machine freezes as the agent leaves its kernel. The node really waits for its five minutes.
+func TestFastBootThatHangs(t *testing.T) {
+	t.Parallel()
+	r := newRack(t, lab.Options{CPUs: 1})
+	m := r.state().Machines[0]
+	r.powerOn(m.Name)
+	r.machineOf(m.MAC)
+	bmc := r.bmcs()[0]
+	r.mustCall("PUT", "/api/v1/bmc-networks", map[string]any{"network": lab.BMCNetwork, "user": lab.BMCUser, "password": lab.BMCPassword}, nil)
+	r.mustCall("PUT", "/api/v1/machines/"+m.MAC+"/bmc", map[string]any{"address": bmc.Address}, nil)
+	r.awaitPower(bmc, "on")
+
+	settings := map[string]any{"image": "tiny", "fast_boot": true}
+	made := r.approveWith(m.MAC, settings)
+	if !strings.Contains(strings.Join(made.Plan.Notes, "\n"), "restarted once through its BMC") {
+		t.Error("the review does not announce the restart")
+	}
+	r.waitSerial(m.Name, `starting the new system's kernel`, 0)
+	_, err := r.c.QMP(r.ctx, m.Name, "stop", nil)
+	r.do(err)
+	r.until(made.ID, "comes up", cameUp)
+	if r.awaitFastBoot(m.MAC, fleet.FastBootFirmware).RestartedAt.IsZero() {
+		t.Error("the machine has come up without its BMC")
+	}
+	t.Logf("its BMC: %+v", r.bmcs()[0])
+	r.run(r.lpmos("machine", "show", m.MAC))
+
+	var again task
+	r.mustCall("POST", "/api/v1/tasks", map[string]any{"target_mac": m.MAC, "settings": settings}, &again)
+	if again.Plan == nil || again.Plan.FastBoot != nil {
+		t.Fatalf("the model is not remembered: the next plan is %+v %s", again.Plan, again.Problem)
+	}
+	t.Logf("the next plan says:\n%s", strings.Join(again.Plan.Notes, "\n"))
+}

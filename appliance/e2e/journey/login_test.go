@@ -1,0 +1,34 @@
+//go:build journey && (bench || fastboot)
+
+package journey
+
+import (
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/lpmos/lpmos/appliance/lab/netns"
+)
+
+// awaitLogin returns as soon as the key opens a session on the machine. It knocks first, because ssh
+// itself would wait ever longer between its tries at a host that is not there yet.
+func (r *rack) awaitLogin(mac string, key sshKey) sshTarget {
+	r.t.Helper()
+	guest := sshTarget{pid: r.state().Nodes[0].PID, address: r.machineOf(mac).Addresses[mac]}
+	namespace := open(r.t, fmt.Sprintf("/proc/%d/ns/net", guest.pid))
+	knock := func() error {
+		conn, err := net.DialTimeout("tcp", guest.address+":22", 300*time.Millisecond)
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	}
+	r.await("one can log in to "+mac, func() bool {
+		if netns.Do(namespace, knock) != nil {
+			return false
+		}
+		_, err := guest.run(key, "true")
+		return err == nil
+	})
+	return guest
+}
