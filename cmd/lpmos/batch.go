@@ -154,6 +154,7 @@ func showBatch(w io.Writer, b api.Batch) {
 	showWork(w, b.Image, b.Erase, nil)
 	row(w, "created", "by "+b.By+" at "+when(b.CreatedAt))
 	optionalRows(w, "first approval", b.FirstBy)
+	showTimeSpent(w, b.TimeSpent)
 	optionalRows(w, "you can", strings.Join(b.Actions, ", "))
 	fmt.Fprintln(w)
 	showItems(w, b.Machines)
@@ -178,6 +179,9 @@ func reportBatch(cmd *cobra.Command, node *nodeFlags, b api.Batch, leftOut []api
 	bad := itemsIn(b, "failed", "left_out")
 	if b.State == "done" {
 		bad = append(bad, itemsIn(b, "written")...)
+	}
+	if b.State == "done" { // it goes with the progress, since scripts read the result
+		_ = table(cmd.ErrOrStderr(), func(w io.Writer) { showTimeSpent(w, b.TimeSpent) })
 	}
 	result := struct {
 		api.Batch

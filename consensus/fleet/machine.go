@@ -25,6 +25,8 @@ type Machine struct {
 	Power   Power  `json:"power,omitzero"`
 	// BMCAccount is the last request that its agent create an account on the BMC.
 	BMCAccount *BMCAccount `json:"bmc_account,omitempty"`
+	// StartTimes wait here for its task to begin.
+	StartTimes *StartTimes `json:"start_times,omitempty"`
 
 	// Inventory is what its agent last reported; its hash is part of every plan.
 	Inventory     *wire.Inventory `json:"inventory,omitempty"`

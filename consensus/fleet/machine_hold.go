@@ -38,6 +38,7 @@ func (s *State) countNetboot(mac string, c Command) bool {
 		}
 		m := *old
 		m.Netboots, m.Held = counted(m.Netboots, c.At)
+		s.timeNetboot(&m, c.At)
 		if s.TaskForMAC(mac) == nil && !m.Unfinished {
 			m.Held = nil // it has nothing to do and may boot its disk
 		}

@@ -127,6 +127,9 @@ func (s *State) stepPower(m *Machine, step PowerStep, c Command) {
 	if tellsBMC && step != r.Step {
 		s.recordPower(&r, c, m, fact{"power.switched", args{"step": powerStepNames[step], "for_netboot": r.For != ""}})
 	}
+	if step == PowerStart && step != r.Step {
+		s.timePowerOn(m, c.At)
+	}
 	r.Step = step
 	if step >= PowerStart && r.StartedAt.IsZero() {
 		r.StartedAt = c.At

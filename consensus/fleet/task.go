@@ -54,6 +54,9 @@ type Task struct {
 	// Silent says that the installed system is not expected to report.
 	Silent bool `json:"silent,omitempty"`
 
+	// StartTimes are set if its machine had to be started for a batch.
+	StartTimes *StartTimes `json:"start_times,omitempty"`
+
 	CreatedAt  time.Time `json:"created_at"`
 	UpdatedAt  time.Time `json:"updated_at"`
 	ReportedAt time.Time `json:"reported_at,omitzero"`

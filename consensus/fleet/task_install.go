@@ -67,6 +67,7 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 	t.Progress = &wire.Progress{Stage: wire.StagePartitioning}
 	t.log(c.At, "the agent may erase "+disksText(t.Plan)+" now")
 	changed := *m
+	t.StartTimes, changed.StartTimes = m.StartTimes, nil
 	changed.beginToErase(t.Plan)
 	t.WasUnfinished = m.Unfinished
 	if t.Plan.Installs() || !m.keepsSystem(t.Plan) {

@@ -126,6 +126,7 @@ type Batch struct {
 	FirstBy    string           `json:"first_by,omitempty" doc:"Who has approved, while a second person is needed"`
 	Actions    []string         `json:"actions" doc:"approve, reject, cancel"`
 	Machines   []BatchItem      `json:"machines,omitempty" doc:"Not in lists or on the socket"`
+	TimeSpent  []TimeSpent      `json:"time_spent,omitempty" doc:"Where the time of the written or erased machines went, in order, with the total last. Not in lists or on the socket"`
 	CreatedAt  time.Time        `json:"created_at"`
 	FinishedAt time.Time        `json:"finished_at,omitzero"`
 }
@@ -139,6 +140,8 @@ type BatchItem struct {
 	State     string `json:"state" enum:"waiting,running,written,up,erased,failed,left_out"`
 	Reason    string `json:"reason,omitempty"`
 	ShutDown  bool   `json:"shut_down,omitempty" doc:"Its task was cancelled after it was shut down, and it is not running again yet"`
+
+	TookMS map[fleet.TimePart]int64 `json:"took_ms,omitempty" doc:"Once it is written or erased: its time for each part of time_spent that it has been through. They add up to total"`
 }
 
 // BatchList is the answer to GET /batches, newest first.

@@ -47,9 +47,10 @@ func (s *Server) listBatches(context.Context, *nothing) (*struct{ Body BatchList
 }
 
 func (s *Server) getBatch(_ context.Context, in *batchID) (out *batchOut, _ error) {
+	var completed fleet.TaskPage
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		if b := st.Batch(in.ID); b != nil {
-			out = &batchOut{BatchView(b)}
+			out, completed = &batchOut{BatchView(b)}, st.CompletedTasks(b)
 			if len(out.Body.Actions) == 0 && st.Cancellable(b) {
 				out.Body.Actions = []string{"cancel"}
 			}
@@ -61,6 +62,7 @@ func (s *Server) getBatch(_ context.Context, in *batchID) (out *batchOut, _ erro
 	if out == nil {
 		return nil, noBatch(in.ID)
 	}
+	out.Body.addTimeSpent(completed.Tasks())
 	return out, nil
 }
 

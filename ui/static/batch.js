@@ -9,6 +9,7 @@ import { h, keep, state, table } from './html.js';
 import { manual } from './lib/manual.js';
 import { menu, rule } from './lib/menu.js';
 import { pageHead } from './lib/page.js';
+import { timeCard } from './machine/batch_time.js';
 import { downloads } from './sources.js';
 import { styles } from './styles.js';
 import { stamp } from './text.js';
@@ -45,10 +46,11 @@ export class Page {
     this.more = menu('More', () => this.menuItems(), { name: 'More actions' });
     this.wrong = h('div');
     this.summary = h('div.card.batch-summary', { hidden: true }, this.about, this.downloads);
+    this.time = h('div.batch-time');
     this.list = h('div.card.batch-rows', { hidden: true });
     const crumb = h('a.crumb', { href: app.listHash }, '← Machines');
     root.replaceChildren(h('article.sheet.many', null,
-      pageHead({ crumb, title: this.heading, says: [this.says, manual('batches', 'About batches')], actions: [this.main, this.more] }), this.wrong, this.summary, this.list));
+      pageHead({ crumb, title: this.heading, says: [this.says, manual('batches', 'About batches')], actions: [this.main, this.more] }), this.wrong, this.summary, this.time, this.list));
     this.more.hidden = true;
     this.leave = follow(app.store, (f) => (f.batch?.id ?? f.task?.batch_id ?? f.id) === id, () => this.load()).stop;
   }
@@ -81,6 +83,7 @@ export class Page {
     keep(this.says, b.finished_at, () => [`Started by ${b.by} at ${stamp(b.created_at, store.now())}`, b.finished_at && `, finished at ${stamp(b.finished_at, store.now())}`, '. ']);
     const counts = Object.keys(looks).map((name) => ({ name, count: items.filter((item) => item.state === name).length })).filter(({ count }) => count);
     keep(this.about, [b.text, counts], () => [h('h2', null, b.text), shares(counts)]);
+    keep(this.time, [b.time_spent], () => b.time_spent && timeCard(b.time_spent, items));
     this.paintMain();
     const line = downloads(items.map((item) => this.row(item)));
     keep(this.downloads, line, () => line);

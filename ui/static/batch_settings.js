@@ -71,7 +71,7 @@ export class BatchSettings {
     this.save.hidden = !s.ssh_keys || String(s.ssh_keys) === String(preset?.ssh_keys);
     this.save.textContent = preset ? `Save keys in the preset ${preset.name}` : 'Save keys as the default preset';
     this.gist.textContent = [s.names ?? preset?.names, `disk: ${s.disk ?? this.form.disk.placeholder}`, (s.erase_others ?? preset?.erase_others) && 'erases the other disks',
-      s.mirror && 'mirror', s.data && 'data disks', describeNetwork(s), (s.user_data ?? preset?.user_data) && 'user data'].filter(Boolean).join(' · ');
+      s.mirror && 'mirror', s.data && 'data disks', describeNetwork(s), (s.user_data ?? preset?.user_data) && 'user data', s.fast_boot && 'fast boot'].filter(Boolean).join(' · ');
   }
 
   async #saveKeys() {

@@ -78,6 +78,7 @@ function presetCard(app, p) {
     ['Network', describeNetwork(p).split('; ').map((network) => h('p', null, network))],
     ['User data', p.user_data && plural(p.user_data.trim().split('\n').length, 'line', 'lines')],
     ['Root partition', p.keep_root_size && 'same size as in the image'],
+    ['Fast boot', p.fast_boot && 'where it is possible'],
   ]));
   el.dataset.preset = p.name;
   return el;

@@ -9,7 +9,7 @@ import { DataForm } from './storage_form.js';
 
 /**
  * @typedef {import('./network_form.js').NetworkSettings & import('./storage_form.js').DataSettings & {image?: string, disk?: string, mirror?: boolean,
- *   keep_root_size?: boolean, erase_others?: string, ssh_keys?: string[], user_data?: string, names?: string}} Settings
+ *   fast_boot?: boolean, keep_root_size?: boolean, erase_others?: string, ssh_keys?: string[], user_data?: string, names?: string}} Settings
  * @typedef {Settings & {name: string, default?: boolean}} Preset
  */
 
@@ -31,6 +31,7 @@ export class SettingsForm {
     this.others = h('select', null, options([['', ''], ...methods.map(([value, name]) => [value, `Erase them: ${name.toLowerCase()}`])]));
     this.userData = textArea(3);
     this.keepRoot = h('input', { type: 'checkbox' });
+    this.fastBoot = h('input', { type: 'checkbox', id: 'f-fast_boot', aria: { describedby: 'w-fast_boot' } });
     this.network = new NetworkForm();
     this.imageField = field('image', 'Image', this.image);
     this.keysField = field('ssh_keys', 'SSH keys', this.keys);
@@ -45,7 +46,10 @@ export class SettingsForm {
     this.firstBootFields = [
       this.network.el,
       field('user_data', 'User data', this.userData, 'For cloud-init, Ignition or Talos, whichever the image has'),
-      h('label.check', null, this.keepRoot, 'Do not grow the root partition')];
+      h('label.check', null, this.keepRoot, 'Do not grow the root partition'),
+      h('div.field', { data: { field: 'fast_boot' } },
+        h('label.check', null, this.fastBoot, h('span', null, 'Fast boot', h('span.hint', null, ' starts the new system without a second self-test of the firmware'))),
+        h('span.wrong', { id: 'w-fast_boot', aria: { live: 'polite' } }))];
     this.fallBackTo({});
   }
 
@@ -64,6 +68,8 @@ export class SettingsForm {
     this.keepRoot.disabled = Boolean(s.keep_root_size);
     this.mirror.disabled = Boolean(s.mirror);
     this.mirror.title = s.mirror ? 'The preset has a mirror. To do without, choose another preset.' : '';
+    this.fastBoot.disabled = Boolean(s.fast_boot);
+    this.fastBoot.title = s.fast_boot ? 'The preset has a fast boot. To do without, choose another preset.' : '';
     this.data.fallBackTo(s);
   }
 
@@ -90,6 +96,7 @@ export class SettingsForm {
     this.others.value = s.erase_others ?? '';
     this.userData.value = s.user_data ?? '';
     this.keepRoot.checked = Boolean(s.keep_root_size);
+    this.fastBoot.checked = Boolean(s.fast_boot);
     this.network.write(s);
   }
 
@@ -113,6 +120,7 @@ export class SettingsForm {
       erase_others: this.others.value || undefined,
       user_data: this.userData.value.trim() ? this.userData.value : undefined,
       keep_root_size: this.keepRoot.checked || undefined,
+      fast_boot: this.fastBoot.checked || undefined,
       ...this.network.read(),
     };
   }

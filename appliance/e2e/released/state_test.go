@@ -61,6 +61,8 @@ var newer = []string{
 	"wire.ImageFacts.NoEntry",
 	"wire.ImageFacts.LoaderSigners",
 	"fleet.Task.Silent",
+	"fleet.Task.StartTimes",
+	"fleet.Machine.StartTimes",
 	"fleet.Machine.Readings",
 	"fleet.Machine.Checked",
 	"fleet.Machine.CheckAsked",
