@@ -67,6 +67,9 @@ func (r *rack) step(key string, a rackArgs) {
 		r.do(fleet.Advance{Items: []fleet.AdvanceItem{{TaskID: t.ID, Generation: t.Generation, Progress: downloaded(20)}}})
 	}
 	finish := fleet.FinishInstall{TaskID: t.ID, Generation: t.Generation, SessionHash: m.SessionHash}
+	if t.Plan != nil && t.Plan.FastBoot != nil {
+		finish.FastBoot = &wire.FastBootResult{}
+	}
 	switch a.Step {
 	case "progress":
 		r.Cluster.Progress(t.ID, downloaded(a.Percent))
@@ -83,6 +86,10 @@ func (r *rack) step(key string, a rackArgs) {
 		if a.Step == "up" {
 			r.do(fleet.ReportUp{PhoneToken: t.PhoneToken, Hostname: t.Spec.Hostname, IP: m.AgentIP})
 		}
+	case "silent":
+		r.do(r.SilenceAfterFastBoot(m))
+	case "through-firmware":
+		r.do(fleet.NoteSystemBoot{Key: m.FastBootKey, ThroughFirmware: true})
 	case "unseen":
 		r.do(fleet.NotePresence{Systems: []fleet.Presence{{MachineID: m.ID, TaskID: t.ID, UnseenSince: r.Clock.Now().Add(-12 * time.Minute)}}})
 	default:

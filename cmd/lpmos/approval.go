@@ -135,8 +135,12 @@ func showPlan(w io.Writer, p *wire.Plan, hash string) {
 			proseRow(w, "NOT REACHED", sentence)
 		}
 	}
-	for _, note := range p.Notes {
+	fastBoot, notes := api.FastBootNote(p)
+	for _, note := range notes {
 		proseRow(w, noteLabel, note)
+	}
+	if fastBoot != "" {
+		proseRow(w, "BOOT", fastBoot)
 	}
 	for _, warning := range p.Warnings {
 		proseRow(w, "note", warning)

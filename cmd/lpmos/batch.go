@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -165,7 +166,7 @@ func showItems(w io.Writer, items []api.BatchItem) {
 		header(w, "MACHINE", "STATE", "TASK", "DETAIL")
 	}
 	for _, m := range items {
-		detail := m.Reason
+		detail := cmp.Or(m.Reason, m.FastBootText)
 		if m.Hostname != "" && m.State != "failed" {
 			detail = strings.TrimSuffix("becomes "+m.Hostname+"; "+detail, "; ")
 		}
@@ -173,15 +174,32 @@ func showItems(w io.Writer, items []api.BatchItem) {
 	}
 }
 
+// showFastBoots says what became of the machines' fast boots, once for all that fared alike.
+func showFastBoots(w io.Writer, items []api.BatchItem) {
+	var notes sharedNotes
+	for _, m := range items {
+		if m.FastBootText != "" {
+			notes.add("fast boot", m.FastBootText, m.Name)
+		}
+	}
+	notes.show(w, nil)
+}
+
 // reportBatch prints what went wrong and the batch's closing sentence, and chooses the exit code.
 // leftOut are machines of the review that were not approved.
 func reportBatch(cmd *cobra.Command, node *nodeFlags, b api.Batch, leftOut []api.BatchItem) error {
 	bad := itemsIn(b, "failed", "left_out")
-	if b.State == "done" {
-		bad = append(bad, itemsIn(b, "written")...)
+	for _, m := range itemsIn(b, "written") {
+		silentAfterFastBoot := m.Reason != "" && m.Reason == m.FastBootText
+		if b.State == "done" || silentAfterFastBoot {
+			bad = append(bad, m)
+		}
 	}
-	if b.State == "done" { // it goes with the progress, since scripts read the result
-		_ = table(cmd.ErrOrStderr(), func(w io.Writer) { showTimeSpent(w, b.TimeSpent) })
+	if b.State == "done" { // this goes with the progress, since scripts read the result
+		_ = table(cmd.ErrOrStderr(), func(w io.Writer) {
+			showTimeSpent(w, b.TimeSpent)
+			showFastBoots(w, itemsIn(b, "up"))
+		})
 	}
 	result := struct {
 		api.Batch

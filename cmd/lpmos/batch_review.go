@@ -270,6 +270,9 @@ func (r *reviewFlags) noteRow(notes *sharedNotes, m api.ReviewRow) (action strin
 			notes.add("IN ADVANCE", advanceNote, m.Name)
 		}
 	}
+	if m.FastBootText != "" && r.whyNot(m) == "" {
+		notes.add("BOOT", m.FastBootText, m.Name)
+	}
 	for _, warning := range m.Warnings {
 		notes.add("WARNING", warning, m.Name)
 	}

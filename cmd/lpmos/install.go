@@ -30,6 +30,8 @@ func installCommand(node *nodeFlags) *cobra.Command {
   lpmos install db-1 db-2 --preset db --confirm 2
   # Mirror the system, and make a second mirror for data
   lpmos install db-3 --mirror --data 'raid=1 mount=/srv'
+  # Start the new system without a second self-test of the firmware
+  lpmos install web-2 --fast-boot --wait
   # Restart a running machine, and replace what it has
   lpmos install web-3 --restart --erase-data --wait`})
 }

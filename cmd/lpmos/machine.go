@@ -68,6 +68,8 @@ func machineCommand(node *nodeFlags) *cobra.Command {
 	protect.Example = `  lpmos machine protect db-1
   lpmos machine protect --select role=db`
 	unprotect.Example = "  lpmos machine unprotect db-1"
+	release.Long = "Lets a machine netboot again after it was held because its agent never reported. If a fast boot has hung on the machine, " +
+		"its model may have fast boots again."
 	release.Example = "  lpmos machine release web-01"
 	cmd.AddCommand(machineList(node), show, machineBoot(node), machineConsole(node), settle, release, machineAddress(node),
 		machineAdd(node), machineSet(node), machineRename(node), machineLabel(node), machineImport(node), machineExport(node),
@@ -295,6 +297,10 @@ func showMachine(w io.Writer, m api.Machine) {
 			on = "a mirror" // its disks may have been replaced since
 		}
 		row(w, "installed", fmt.Sprintf("%s on %s at %s, came up %s", i.Image, on, when(i.At), when(i.CameUp)))
+	}
+	optionalRows(w, "fast boot", m.FastBootText)
+	if m.HungModel != "" {
+		proseRow(w, "no fast boot", "one has hung on this machine, so no "+m.HungModel+" gets another; to try again: lpmos machine release "+m.Name)
 	}
 	showLayout(w, m.Layout)
 	if e := m.Erased; e != nil {

@@ -107,9 +107,7 @@ func showPreset(w io.Writer, p api.Preset) {
 	showStorageSettings(w, p.Mirror, p.Data, p.OldData)
 	optionalRows(w, "erase others", string(p.EraseOthers))
 	row(w, "grow root", yesOrNo(!p.KeepRoot))
-	if p.FastBoot {
-		row(w, "fast boot", "yes")
-	}
+	showFastBootSetting(w, p.FastBoot)
 	row(w, "host names", cmp.Or(p.Names, "the machines' names"))
 	optionalRows(w, "ssh keys", cmp.Or(strings.Join(p.SSHKeys, "\n"), "none"))
 	optionalRows(w, "network", cmp.Or(p.NetworkConfig, strings.Join(api.NetworkLines(p.Network), "\n")))

@@ -27,6 +27,7 @@ import (
 //	rack refuses N…      their agents find IPMI over LAN switched off, and create no account
 //	rack reads|ails|tests N… see checkedMachine
 //	rack installs N…     they finish their approved installs and come up
+//	rack hangs N…        they finish them, and stay silent after their fast boots
 //	rack fails N…        their approved installs fail
 //	rack watch NAME ARGS… let "lpmos ARGS…" run; watched NAME sees both its outputs, and "exit CODE"
 func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
@@ -85,9 +86,10 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 			do(apitest.StorageNote(m, map[string]wire.MemberState{"SSD-" + n + "-2": wire.MemberMissing}))
 		case "leaves":
 			do(fleet.LeaveAgent{SessionHash: session})
-		case "installs", "fails":
+		case "installs", "hangs", "fails":
+			var m *fleet.Machine
 			var t *fleet.Task
-			node.Cluster.View(func(s *fleet.State) { t = s.Task(s.MachineByMAC(mac).TaskID) })
+			node.Cluster.View(func(s *fleet.State) { m, t = s.MachineByMAC(mac), s.Task(s.MachineByMAC(mac).TaskID) })
 			do(fleet.StartInstall{TaskID: t.ID, Generation: t.Generation, PlanHash: t.PlanHash, SessionHash: session})
 			for i, stage := range []wire.Stage{wire.StagePartitioning, wire.StageDownloading, wire.StageInstalling, wire.StageConfiguring} {
 				progress := wire.Progress{Stage: stage, Percentage: float64(12 + 29*i)}
@@ -97,7 +99,13 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 			if args[0] == "fails" {
 				end.Error = &wire.TaskError{Code: wire.CodeVerifyFailed, Message: "chunk 17 differs"}
 			}
-			if do(end); end.Error == nil {
+			if t.Plan.FastBoot != nil {
+				end.FastBoot = &wire.FastBootResult{}
+			}
+			do(end)
+			if args[0] == "hangs" {
+				do(node.SilenceAfterFastBoot(m))
+			} else if end.Error == nil {
 				do(fleet.ReportUp{PhoneToken: t.PhoneToken})
 			}
 		default:

@@ -33,6 +33,7 @@ func showSettings(w io.Writer, s *api.SettingsView, whole bool) {
 	}
 	showStorageSettings(w, s.Mirror, s.Data, s.OldData)
 	optionalRows(w, "erase others", string(s.EraseOthers))
+	showFastBootSetting(w, s.FastBoot)
 	proseRow(w, "log in as", s.Login)
 	row(w, "network", s.NetworkText)
 	if whole {
@@ -55,6 +56,12 @@ func showStorageSettings(w io.Writer, mirror bool, data []fleet.DataDisks, old f
 		row(w, "data", api.DataText(d))
 	}
 	optionalRows(w, "old data", string(old))
+}
+
+func showFastBootSetting(w io.Writer, asked bool) {
+	if asked {
+		row(w, "fast boot", "where it is possible")
+	}
 }
 
 // userDataGist quotes only a header. The first line of other files may hold keys and tokens.

@@ -60,6 +60,8 @@ type ReviewRow struct {
 	Untouched    []DiskSummary  `json:"untouched,omitempty"`
 	Network      string         `json:"network_config,omitempty" doc:"The YAML that it gets"`
 	Warnings     []string       `json:"warnings,omitempty"`
+	FastBoot     bool           `json:"fast_boot,omitempty" doc:"It gets a fast boot"`
+	FastBootText string         `json:"fast_boot_text,omitempty" doc:"If one was asked for: how it goes, or why the machine gets none"`
 	Start        *Start         `json:"start,omitempty" doc:"Absent if its agent is waiting"`
 	Restart      bool           `json:"restart,omitempty" doc:"It has to netboot before its plan can be approved"`
 	ReadingsDue  bool           `json:"readings_due,omitempty" doc:"It has only just reported, so a later review will know its health"`
@@ -141,6 +143,8 @@ type BatchItem struct {
 	Reason    string `json:"reason,omitempty"`
 	ShutDown  bool   `json:"shut_down,omitempty" doc:"Its task was cancelled after it was shut down, and it is not running again yet"`
 
+	FastBootText string `json:"fast_boot_text,omitempty" doc:"As in the machine"`
+
 	TookMS map[fleet.TimePart]int64 `json:"took_ms,omitempty" doc:"Once it is written or erased: its time for each part of time_spent that it has been through. They add up to total"`
 }
 
@@ -204,6 +208,7 @@ func batchItem(st *fleet.State, b *fleet.Batch, i int) BatchItem {
 		v.State, v.Reason = "left_out", item.Reason
 	}
 	v.addPower(st)
+	v.addFastBoot(st.Machine(item.MachineID))
 	return v
 }
 

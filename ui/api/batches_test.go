@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -175,4 +177,40 @@ func TestAWaitingTaskJoinsABatchWithItsOwnSettings(t *testing.T) {
 	r.netboot(1, "")
 	r.ask("POST /batches/plan", `{"select":"ser","settings":{"user_data":"#!/bin/sh"}}`, 200, "with other settings")
 	r.create(r.tick(r.ask("POST /batches/plan", wholeRack, 200, "already waiting")), "2 installing", `"hostname":"db"`)
+}
+
+// write has the machine of an approved task write its disk for that long, and returns the task.
+func (r batchRack) write(i int, took time.Duration) (t *fleet.Task) {
+	r.node.Cluster.View(func(s *fleet.State) { t = s.Task(s.Machine(fmt.Sprint("m", i)).TaskID) })
+	session := fmt.Sprint("s", i)
+	r.propose(fleet.StartInstall{TaskID: t.ID, Generation: t.Generation, PlanHash: t.PlanHash, SessionHash: session})
+	r.propose(fleet.Advance{Items: []fleet.AdvanceItem{{TaskID: t.ID, Generation: t.Generation, Progress: wire.Progress{Stage: wire.StageConfiguring, Percentage: 97}}}})
+	r.node.Clock.Move(took - 2*time.Second) // each command takes a second
+	r.propose(fleet.FinishInstall{TaskID: t.ID, Generation: t.Generation, SessionHash: session})
+	return t
+}
+
+func TestABatchSaysWhereTheTimeWent(t *testing.T) {
+	r := newBatchRack(t, 5)
+	b := r.create(r.tick(r.ask("POST /batches/plan", `{"select":"ser"}`, 200)), "!time_spent")
+	first := r.write(0, 10*time.Second)
+	r.propose(fleet.ReportUp{PhoneToken: first.PhoneToken})
+	r.write(1, 90*time.Second)
+	r.write(2, 20*time.Second)
+	r.write(3, 30*time.Second)
+	r.netboot(0, "gpt")
+	r.ask("POST /tasks", `{"machine_id":"m0","os_type":"tiny"}`, 201) // the batch's task is now a past one
+
+	if err := json.Unmarshal(r.ask("GET /batches/"+b.ID, "", 200), &b); err != nil {
+		t.Fatal(err)
+	}
+	want := []api.TimeSpent{
+		{Part: fleet.TimeAgent, Machines: 4, MedianMS: 58_500, Slowest: "ser3", SlowestMS: 125_000},
+		{Part: fleet.TimeWrite, Machines: 4, MedianMS: 25_000, Slowest: "ser1", SlowestMS: 90_000},
+		{Part: fleet.TimeFirstBoot, Machines: 1, MedianMS: 1000, Slowest: "ser0", SlowestMS: 1000},
+		{Part: fleet.TimeTotal, Machines: 4, MedianMS: 113_500, Slowest: "ser3", SlowestMS: 155_000},
+	}
+	if !slices.Equal(b.TimeSpent, want) || b.Machines[4].TookMS != nil {
+		t.Errorf("the time went into %+v, want %+v; the machines are %+v", b.TimeSpent, want, b.Machines)
+	}
 }

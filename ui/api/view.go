@@ -111,6 +111,10 @@ type Machine struct {
 
 	Storage *StorageHealth `json:"storage,omitempty" doc:"Present if its system has a mirror or data disks"`
 
+	FastBootText string `json:"fast_boot_text,omitempty" doc:"What became of its fast boot, such as: has not yet booted through its firmware"`
+	// HungModel outlasts the install.
+	HungModel string `json:"hung_model,omitempty" doc:"Its model, if a fast boot has hung on it. No machine of that model gets another until this one is released"`
+
 	Layout        *StorageLayout `json:"storage_layout,omitempty" doc:"Of an installed system with a mirror or data disks; only when getting a single machine"`
 	InstalledWith *InstalledWith `json:"installed_with,omitempty" doc:"Only when getting a single machine"`
 	CardPlaces    map[string]int `json:"card_places,omitempty" doc:"By MAC, the places by which a network form names the cards; only when getting a single machine"`
@@ -282,6 +286,10 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) Machine {
 	v.NextBoot, v.LastBoot, v.NotBooted = nextBoot(m.NextBoot), lastBoot(m.LastBoot), m.NotBooted
 	v.Health, v.Hardware = checkup.Health(m), checkup.Hardware(m)
 	v.EveryBoot, v.Storage = everyBoot(m.EveryBoot), StorageOf(m)
+	v.FastBootText = fastBootOf(m).Sentence()
+	if m.Hung != nil {
+		v.HungModel = m.Hung.String()
+	}
 	v.Phase, v.PhaseText = l.phase(m, t)
 	v.ApprovedInstall = approvedInstall(m, t, l.Now)
 	v.Stall = l.StallOf(m.IDs.MACs...)

@@ -159,6 +159,7 @@ func machinePhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress) (Phase, str
 	if idle && m.OutOfService != "" {
 		text = "out of service: " + m.OutOfService
 	}
+	phase, text = withFastBoot(m, phase, text)
 	phase, text = withPower(m, t, phase, text)
 	return phase, withAccount(m, text)
 }

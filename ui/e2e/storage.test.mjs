@@ -49,6 +49,7 @@ test('a machine gets a mirror and data disks, loses a disk, and keeps its data',
   await page.selectOption('#f-image', 'debian-13');
   await page.selectOption('#f-disk', 'SSD-2-2');
   await page.selectOption('#f-second_disk', 'SSD-2-1');
+  await page.check('#f-fast_boot');
   await page.click('text=Add data disks');
   await page.getByLabel('How many').fill('4');
   await page.getByLabel('RAID level').selectOption('raid10');
@@ -58,6 +59,7 @@ test('a machine gets a mirror and data disks, loses a disk, and keeps its data',
   await page.getByRole('group', { name: 'Volume 2' }).getByLabel('Size').fill('500GB');
   await page.waitForSelector('dialog .layout-mount:has-text("/var/lib/docker ext4 · 500 GB")');
   assert.equal(await page.locator('dialog .verdict:has-text("Will be erased and becomes")').count(), 6);
+  assert.match(await page.innerText('dialog #fast-boot'), /^Fast boot: .*somebody has to restart it/);
   await inspect(page, 'dialog', 'install');
   assert.match(await page.innerText('dialog .split-main'), /^No SSH key/, 'six disks do not push the warnings down');
   await page.click(`${go}:has-text("Erase 6 disks")`);
@@ -65,11 +67,18 @@ test('a machine gets a mirror and data disks, loses a disk, and keeps its data',
   assert.equal((await node.taskOf('m-2')).plan.erase.serial, 'SSD-2-2');
 
   await openTab(page, 'disks');
+  await node.step('finish', ['m-2']);
+  await node.step('silent', ['m-2']);
+  await page.waitForSelector('#fast-boot.bad:has-text("has been silent since its fast boot")');
+  await inspect(page, 'main', 'silent');
   await node.step('up', ['m-2']);
+  await page.waitForSelector('#fast-boot:has-text("has not yet booted through its firmware")');
   await node.step('members', ['m-2'], { members: { 'SSD-2-1': 'missing', 'HDD-2-3': 'rebuilding' } });
   await page.waitForSelector('.layout-disk:has-text("SSD-2-1 lost")');
   await page.waitForSelector('.layout-disk:has-text("HDD-2-3 rebuilding")');
   await inspect(page, 'main', 'machine');
+  await node.step('through-firmware', ['m-2']);
+  await page.waitForSelector('#fast-boot', { state: 'detached' });
 
   await page.click('[data-act=install]');
   await page.click('dialog [data-do=reinstall]');
@@ -85,7 +94,7 @@ test('a machine gets a mirror and data disks, loses a disk, and keeps its data',
 test('a preset keeps its disks through the editor, and a batch draws them once', async (t) => {
   const { node, page } = await visit(t, 11, '#/presets');
   const data = [{ disks: 'hdd', count: 5, raid: 'raid6', filesystem: 'ext4', volumes: [{ mount: '/srv', size: '80%', filesystem: 'xfs' }, { mount: '/home' }] }, { mount: '/scratch/{n}' }];
-  const before = await node.api('presets/files', { image: 'debian-13', mirror: true, data, old_data: 'keep' }, 'PUT');
+  const before = await node.api('presets/files', { image: 'debian-13', mirror: true, data, old_data: 'keep', fast_boot: true }, 'PUT');
   await page.getByLabel('Edit files').click();
   await page.fill('#f-names', 'files-{01..20}');
   await inspect(page, 'dialog', 'preset');
@@ -100,6 +109,7 @@ test('a preset keeps its disks through the editor, and a batch draws them once',
   await page.waitForSelector('dialog label:has-text("Type 80 to erase")');
   assert.equal(await page.locator('dialog .layout').count(), 1);
   assert.match(await page.innerText('dialog tr[data-machine=m-1]'), /needs 5 disks/);
+  assert.equal(await page.locator('dialog p:has-text("Fast boot: ")').count(), 1);
   await page.click('dialog tr[data-machine=m-11] .review-fold');
   assert.match(await page.innerText('dialog tr[data-machine=m-11]'), /HDD-11-6/);
   await inspect(page, 'dialog', 'batch');

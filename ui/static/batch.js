@@ -17,7 +17,7 @@ import { consoleLink } from './timeline.js';
 
 await styles('machine/batch.css');
 
-/** @typedef {{machine_id: string, name: string, hostname?: string, task_id?: string, state: string, reason?: string}} Item */
+/** @typedef {{machine_id: string, name: string, hostname?: string, task_id?: string, state: string, reason?: string, fast_boot_text?: string}} Item */
 
 /** The sign and the word of each state, in the order of the table. @type {Record<string, [string, string]>} */
 const looks = {
@@ -52,7 +52,9 @@ export class Page {
     root.replaceChildren(h('article.sheet.many', null,
       pageHead({ crumb, title: this.heading, says: [this.says, manual('batches', 'About batches')], actions: [this.main, this.more] }), this.wrong, this.summary, this.time, this.list));
     this.more.hidden = true;
-    this.leave = follow(app.store, (f) => (f.batch?.id ?? f.task?.batch_id ?? f.id) === id, () => this.load()).stop;
+    // What becomes of a fast boot changes only the machine.
+    const fastBooted = (/** @type {any} */ machine) => machine && this.items.some((item) => item.fast_boot_text && item.machine_id === machine.id);
+    this.leave = follow(app.store, (f) => (f.batch?.id ?? f.task?.batch_id ?? f.id) === id || fastBooted(f.machine), () => this.load()).stop;
   }
 
   async load() {
@@ -95,7 +97,7 @@ export class Page {
     items.forEach((item, i) => {
       const row = this.row(item), [sign, doing] = this.cells[i];
       const [phase, word] = item.state === 'running' && row ? [row.phase, row.phase] : looks[item.state];
-      const percent = row?.working ? Math.round(row.percent) : null, says = row?.stall?.text || item.reason || row?.says;
+      const percent = row?.working ? Math.round(row.percent) : null, says = row?.stall?.text || item.reason || withFastBoot(row?.says, item);
       keep(sign, word, () => state(phase, word));
       keep(doing, [percent, says], () => [percent !== null && bar(phase, percent, item.name), says, row?.stall && consoleLink(this.app, row.machine)]);
     });
@@ -145,6 +147,11 @@ function shares(counts) {
     share.style.flexGrow = String(count);
     return share;
   }));
+}
+
+/** @param {string|undefined} says @param {Item} item */
+function withFastBoot(says, { fast_boot_text: text }) {
+  return !text || says?.includes(text) ? says : [says, text].filter(Boolean).join('; ');
 }
 
 /** @param {Item} item */

@@ -8,7 +8,8 @@ import { shownPower } from './install_start.js';
  * @typedef {{machine_id: string, name: string, hostname: string, task_id?: string, plan_hash?: string, settings_hash?: string, problem?: string,
  *   erase?: import('./text.js').Disk, contents?: string, has_data: boolean, restart?: boolean, warnings?: string[], start?: import('./install_start.js').Start,
  *   disks?: number, used?: Used[], emptied?: Emptied[], erasure?: {method: string, not_reached?: string[]}, notes?: string[], relabel?: {id: string, size_bytes: number}[],
- *   untouched?: {id: string, model: string, size_bytes: number, contents_text: string, kept_as?: string}[], network_config?: string}} ReviewRow
+ *   untouched?: {id: string, model: string, size_bytes: number, contents_text: string, kept_as?: string}[], network_config?: string,
+ *   fast_boot?: boolean, fast_boot_text?: string}} ReviewRow
  * @typedef {import('./text.js').Disk & {command: string, contents_text: string}} Emptied
  * @typedef {import('./text.js').Disk & {becomes: string, contents_text: string}} Used
  * @typedef {{row: ReviewRow, ticked: boolean, declined?: boolean, changed?: boolean}} Line

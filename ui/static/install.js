@@ -282,9 +282,11 @@ export class InstallDialog {
 
   /** What follows the disks and the warnings. */
   drawPlan() {
-    const layout = this.offer.storage_layout;
-    return [layout && [h('h3', null, 'Layout'), drawLayout(layout)],
-      this.plan.notes?.length > 0 && h('div.soft', null, paragraphs(this.plan.notes))];
+    const layout = this.offer.storage_layout, { notes = [], fast_boot: entry } = this.plan;
+    const fastBoot = notes.find((/** @type {string} */ note) => /^(no )?fast boot/.test(note)); // as the node's FastBootNote
+    const others = notes.filter((/** @type {string} */ note) => note !== fastBoot);
+    return [fastBoot && h(entry ? 'p.note.info' : 'p.note', { id: 'fast-boot' }, `${sentence(fastBoot)}.`),
+      layout && [h('h3', null, 'Layout'), drawLayout(layout)], others.length > 0 && h('div.soft', null, paragraphs(others))];
   }
 
   /** What the settings come to. */

@@ -5,7 +5,7 @@ import { h } from './html.js';
 import { facts } from './sheet.js';
 
 /**
- * @typedef {{hash: string, preset?: string, image: string, erase_others?: string, data?: object[], network_text: string, network_config?: string, user_data?: string,
+ * @typedef {{hash: string, preset?: string, image: string, erase_others?: string, data?: object[], fast_boot?: boolean, network_text: string, network_config?: string, user_data?: string,
  *   user_data_note?: string, login: string, notes?: string[], keys?: {comment: string, fingerprint: string, in_user_data?: boolean}[]}} Shown
  */
 
@@ -17,7 +17,7 @@ export function settingsFacts(s) {
   const keys = (s.keys ?? []).map((key) => h('div', null, `${key.comment} `, h('span.mono', null, key.fingerprint), key.in_user_data && ' (in the user data)'));
   return h('div', { data: { settings: s.hash } },
     facts([['SSH keys', keys.length ? h('div', null, keys) : 'none'], ['Log in as', s.login], ['Network', s.network_text],
-      ['Other disks', s.erase_others && h('b.warn', null, `erased too, by method ${s.erase_others}`)]]),
+      ['Other disks', s.erase_others && h('b.warn', null, `erased too, by method ${s.erase_others}`)], ['Fast boot', s.fast_boot && 'where it is possible']]),
     folded('Network file', s.network_config),
     folded(s.user_data_note ? `User data: ${s.user_data_note}` : 'User data', s.user_data),
     (s.notes ?? []).map((note) => h('p.soft', null, note)));

@@ -7,11 +7,11 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// ReadyImage is debian-13, which is ready for a mirror and has all tools for data disks.
+// ReadyImage is debian-13, which is ready for a mirror and a fast boot, and has all tools for data disks.
 func ReadyImage() fleet.Image {
 	const mib = 1 << 20
 	return fleet.Image{Name: "debian-13", OSType: "debian", OSVersion: "13", Digest: digest("3"), SizeBytes: 2048 * mib, Sector: 512,
-		Facts: &wire.ImageFacts{Table: "gpt", UEFI: true, Root: 2, Config: wire.ConfigCloudInit, MirrorReady: true,
+		Facts: &wire.ImageFacts{Table: "gpt", UEFI: true, Root: 2, Config: wire.ConfigCloudInit, MirrorReady: true, Entry: bootEntry(),
 			Partitions: []wire.Partition{
 				{Number: 1, StartBytes: mib, SizeBytes: 512 * mib, Type: "EFI system", Filesystem: "vfat"},
 				{Number: 2, StartBytes: 513 * mib, SizeBytes: 1534 * mib, Type: "Linux", Filesystem: "ext4"},

@@ -19,11 +19,11 @@ export function headline(row, now) {
 }
 
 /** One sentence under the name, unless a note says it. @param {Page} page @param {number} now @returns {string} */
-export function situation({ row, task }, now) {
+export function situation({ row, task, full }, now) {
   const up = row.phase === 'installed' && task?.came_up;
   if (up) return row.unseen ? '' : `Came up from its own disk at ${stamp(up.at, now)}${up.hostname ? ` as ${up.hostname}` : ''}.`;
   if (task?.plan && task.status === 'pending_approval' && !row.question) return '';
-  const inNotes = [row.machine?.power?.problem, row.machine?.out_of_service, task?.error?.message];
+  const inNotes = [row.machine?.power?.problem, row.machine?.out_of_service, task?.error?.message, full?.fast_boot_text];
   return inNotes.some((said) => said && row.says.includes(said)) ? '' : row.says;
 }
 

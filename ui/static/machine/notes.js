@@ -4,6 +4,7 @@ import { notYours } from '../approval.js';
 import { erasedDisks } from '../disks.js';
 import { sentence } from '../erase_words.js';
 import { h } from '../html.js';
+import { command, quote } from '../lib/command.js';
 import { linked, manual } from '../lib/manual.js';
 import { healthNote } from '../machine_health.js';
 import { storageNote } from '../machine_storage.js';
@@ -75,8 +76,15 @@ function planText({ plan, erase, image }) {
   return erase ? `It would erase ${which}.` : `It would erase ${which} and install ${image}.`;
 }
 
+/** @param {any} app @param {any} m */
+function fastBootNote(app, m) {
+  const silent = m.installed.fast_boot.state === 'silent';
+  return h(silent ? 'p.note.bad' : 'p.note.info', { id: 'fast-boot' }, h('b', null, 'Fast boot: '), `${m.name} ${m.fast_boot_text}. `,
+    silent && [consoleLink(app, m), ' '], manual('fast-boot', 'About fast boots'));
+}
+
 /** @param {Page} page @param {number} now */
-function machineNotes({ row, full: m, actions }, now) {
+function machineNotes({ app, row, full: m, actions }, now) {
   if (!m) return null;
   const { next_boot: once, every_boot: always } = m;
   const start = row.actions.includes('power_on') ? 'Power it on with a network boot from the Power menu, or start an install. ' : 'Switch it on and let it boot from the network. ';
@@ -87,6 +95,9 @@ function machineNotes({ row, full: m, actions }, now) {
       `requested by ${once.by || 'somebody'}; ${once.waits}. Until ${stamp(once.expires, now)}.`, once.erases && ` It may erase ${bootDisks(once)}.`),
     always && h('p.note.info', null, h('b', null, `Boots ${always.profile} every time: `),
       `set by ${always.by || 'somebody'} at ${stamp(always.at, now)}. A one-time boot goes first, and an install ends it.`),
+    m.fast_boot_text && fastBootNote(app, m),
+    m.hung_model && h('div.note.info', null, h('p', null, `A fast boot has hung on this machine, so no ${m.hung_model} gets another. To try again:`),
+      command(`lpmos machine release ${quote(m.name)}`)),
     m.not_booted && h('p.note', null, `${sentence(m.not_booted.reason)}.`),
     m.troubles?.map((/** @type {string} */ trouble) => h('p.note', null, localTimes(trouble, now))),
   ];

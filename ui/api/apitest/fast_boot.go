@@ -1,0 +1,17 @@
+package apitest
+
+import (
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+func bootEntry() *wire.BootEntry {
+	return &wire.BootEntry{Args: "root=LABEL=root ro",
+		Kernel: wire.ImageFile{Path: "/boot/vmlinuz-6.12.0-1-amd64", Extents: []wire.FileExtent{{Start: 600 << 20, Bytes: 8 << 20}}}}
+}
+
+// SilenceAfterFastBoot lets a machine's time to be heard run out, and returns what a node then finds.
+func (n *Node) SilenceAfterFastBoot(m *fleet.Machine) fleet.NoteFastBoot {
+	n.Clock.Move(fleet.FastBootSilence)
+	return fleet.NoteFastBoot{MachineID: m.ID, TaskID: m.TaskID, Found: fleet.FoundSilence}
+}

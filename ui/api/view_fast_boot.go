@@ -1,0 +1,54 @@
+package api
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// FastBootNote takes out of a plan's notes the one that says whether its machine gets a fast boot, so that
+// reviews can show it apart. It is empty if none was asked for.
+func FastBootNote(p *wire.Plan) (note string, others []string) {
+	i := slices.IndexFunc(p.Notes, func(note string) bool {
+		return strings.HasPrefix(note, "fast boot") || strings.HasPrefix(note, "no fast boot")
+	})
+	if i < 0 {
+		return "", p.Notes
+	}
+	return p.Notes[i], slices.Concat(p.Notes[:i], p.Notes[i+1:])
+}
+
+// fastBootOf returns what became of the fast boot of the system that a machine has. It is nil if that had
+// none, or is being replaced.
+func fastBootOf(m *fleet.Machine) *fleet.FastBoot {
+	if m == nil || m.Unfinished {
+		return nil
+	}
+	return m.FastBoot()
+}
+
+// withFastBoot replaces the phase of an installed machine that has been silent since its fast boot.
+func withFastBoot(m *fleet.Machine, phase Phase, text string) (Phase, string) {
+	switch f := fastBootOf(m); {
+	case f == nil || phase != PhaseInstalled:
+	case f.NeedsPerson():
+		return PhaseWaiting, f.Sentence()
+	case f.State == fleet.FastBootRestarted:
+		return phase, f.Sentence()
+	}
+	return phase, text
+}
+
+// addFastBoot says what became of the fast boot, while the machine has the system of this batch. m may be nil.
+func (v *BatchItem) addFastBoot(m *fleet.Machine) {
+	f := fastBootOf(m)
+	if f == nil || m.Installed.TaskID != v.TaskID {
+		return
+	}
+	v.FastBootText = f.Sentence()
+	if f.NeedsPerson() {
+		v.Reason = v.FastBootText
+	}
+}
