@@ -49,9 +49,10 @@ func (s *Server) boot(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNoContent)
 }
 
+// holdsEndOf reports whether the end of a task with a fast boot waits here for a majority.
 func (s *Server) holdsEndOf(t *fleet.Task) bool {
-	_, held := s.cfg.Cluster.DeferredFor(t.ID)
-	return held
+	end, held := s.cfg.Cluster.DeferredFor(t.ID)
+	return held && end.FastBoot != nil
 }
 
 // noteBoot records a sign of life of a machine's system. A repeat costs no entry in the log.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/power/bmc"
@@ -73,10 +74,25 @@ func (j *job) cut(ctx context.Context, why fleet.CutReason) error {
 		if err := j.check(ctx, bmc.Off); err != nil {
 			return err
 		}
+		if j.hasStirred() {
+			return errOvertaken // the node that watches it calls the restart off
+		}
 		if err := j.noteStep(ctx, fleet.NotePower{Step: fleet.PowerCut, Cut: why}); err != nil {
 			return err
 		}
 		return j.change(ctx, bmc.Off, j.waits.change)
+	})
+}
+
+// hasStirred reports whether a machine that is restarted for its silence has used the network since that was found.
+func (j *job) hasStirred() bool {
+	f := j.m.FastBoot()
+	if f == nil || !j.m.Power.Request.AfterFastBoot {
+		return false
+	}
+	return slices.ContainsFunc(j.m.IDs.MACs, func(mac string) bool {
+		firmware, system := j.Asked(mac, f.RestartedAt)
+		return firmware || system
 	})
 }
 

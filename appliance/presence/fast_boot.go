@@ -122,8 +122,8 @@ func (w *FastBootWatcher) find(ctx context.Context, m unheard) fleet.Finding {
 		return fleet.FoundDoubt
 	}
 	found = w.knock(ctx, m)
-	if found == fleet.FoundSilence && m.Power.Request != nil {
-		return "" // it is being restarted, or its BMC is busy
+	if found == fleet.FoundSilence && !m.TakesSilence(time.Now()) {
+		return ""
 	}
 	return found
 }

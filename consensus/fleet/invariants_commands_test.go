@@ -24,6 +24,9 @@ func anyBody(t *rapid.T, r *rig) Body {
 	if rapid.IntRange(0, 29).Draw(t, "about storage") == 29 {
 		return anyStorageBody(t, r, machine)
 	}
+	if rapid.IntRange(0, 29).Draw(t, "about a fast boot") == 29 {
+		return anyFastBootBody(t, r, machine)
+	}
 	session, generation, hash := "nobody", uint64(0), "x"
 	if tk := r.s.Task(task); tk != nil {
 		generation, hash = tk.Generation, tk.PlanHash

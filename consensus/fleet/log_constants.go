@@ -194,7 +194,7 @@ const (
 	// fastBootWatch is how long after it the machine may be restarted for that. Later, somebody may be at work on it.
 	fastBootWatch = 30 * time.Minute
 	// silenceLife is how long a finding of silence allows the power to be cut.
-	silenceLife   = time.Minute
+	silenceLife   = 2 * time.Minute
 	agentKernelCA = "Debian Secure Boot CA"
 )
 

@@ -170,6 +170,7 @@ func writeLog(t *testing.T, name string) {
 	do(checked)
 	do(PutPreset{Preset: Preset{Name: "web", Settings: Settings{Image: "checked"}}, DefaultAsGiven: true}) // it is the default no longer
 	do(PutMachines{[]MachineEdit{{MachineID: "left", Serial: "SER91", OnlyTheseIDs: true}}})
+	fastBootInLog(r, do)
 	if err := errors.Join(os.WriteFile(name+".jsonl", out.Bytes(), 0o644), os.WriteFile(name+".snapshot", snapshotOf(t, r.s), 0o644)); err != nil {
 		t.Fatal(err)
 	}

@@ -102,6 +102,10 @@ func (b NoteFastBoot) apply(s *State, c Command) (any, error) {
 	case b.Found == FoundDoubt && isDue:
 		m.callOffRestart("the machine may be alive", c.At)
 		s.noteSilence(&m, false, c)
+	case b.Found == FoundSilence && m.awaitsCut(): // it is waiting for its turn
+		renewed := *f
+		renewed.RestartedAt = c.At
+		m.setFastBoot(renewed)
 	case b.Found == FoundSilence && isDue && m.Power.Request == nil:
 		s.noteSilence(&m, f.LeftAt.IsZero(), c)
 	default:
@@ -109,6 +113,11 @@ func (b NoteFastBoot) apply(s *State, c Command) (any, error) {
 	}
 	s.putMachine(&m, EventMachine)
 	return nil, nil
+}
+
+// TakesSilence reports whether a finding that an unheard machine is silent would change anything.
+func (m *Machine) TakesSilence(at time.Time) bool {
+	return m.Power.Request == nil || m.awaitsCut() && at.Sub(m.FastBoot().RestartedAt) > silenceLife/2
 }
 
 // noteSilence has a machine restarted if it hangs and that is still allowed, and else names it. It updates m.

@@ -238,7 +238,8 @@ func (m *machine) agent(ctx context.Context, cmdline string) error {
 		Collect: m.hw.collect, Installer: m, Rand: m.random, Dial: m.dial,
 		Listen: func() (net.Listener, error) { return net.Listen("tcp4", lease.Addr.Addr().String()+":0") }, CacheBytes: m.r.cacheBytes(),
 		Read: m.read, ReadEvery: time.Minute, Test: m.test,
-		Reported: func(string) { m.reported(ctx, begun) },
+		LoadKernel: func(wire.DiskID, wire.BootEntry) error { return nil },
+		Reported:   func(string) { m.reported(ctx, begun) },
 	})
 	if err != nil {
 		return fmt.Errorf("agent: %w", err)
@@ -251,6 +252,10 @@ func (m *machine) agent(ctx context.Context, cmdline string) error {
 		return fmt.Errorf("agent: %w", err)
 	case outcome == agent.OutcomeInstalled && m.hasSystem():
 		m.r.fig.add(stepInstalled, time.Since(m.approvedAt()), 0, nil)
+	case outcome == agent.OutcomeFastBoot:
+		m.r.fig.add(stepInstalled, time.Since(m.approvedAt()), 0, nil)
+		m.card.off()
+		return m.disk(ctx, "")
 	}
 	return nil
 }

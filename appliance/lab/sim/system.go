@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
 )
 
@@ -29,6 +30,9 @@ func (m *machine) disk(ctx context.Context, script string) error {
 			return fmt.Errorf("installed system: %w", err)
 		}
 	}
+	if plan.FastBoot != nil {
+		m.reportBoot(ctx, homes)
+	}
 	form := url.Values{"hostname": {hostname}}
 	for try := 0; !m.cameUp; try++ { // try each node: the one that installed it may be gone
 		err := m.post(ctx, homes[try%len(homes)], "application/x-www-form-urlencoded", form.Encode())
@@ -47,6 +51,19 @@ func (m *machine) disk(ctx context.Context, script string) error {
 	}
 	<-ctx.Done()
 	return nil
+}
+
+// reportBoot tells the first node that listens which boot this is.
+func (m *machine) reportBoot(ctx context.Context, homes []string) {
+	form := url.Values{wire.BootField: {wire.BootFirst}}
+	if m.cameUp {
+		form.Set(wire.BootField, wire.BootLater)
+	}
+	for _, home := range homes {
+		if m.post(ctx, home+wire.BootSuffix, "application/x-www-form-urlencoded", form.Encode()) == nil {
+			return
+		}
+	}
 }
 
 func (m *machine) post(ctx context.Context, home, contentType, body string) error {
