@@ -210,6 +210,8 @@ func (s *run) update(ctx context.Context, u client.Update) error {
 	case "task_created", "status", "progress":
 		if f.Task != nil {
 			s.task(*f.Task)
+		} else {
+			s.progress(f.TaskID, f.Progress)
 		}
 	case api.FrameProgressBatch:
 		for _, it := range f.Items {
