@@ -168,7 +168,11 @@ func (h *host) endWrite(t *fleet.Task) {
 			if t.Plan.Storage != nil {
 				h.count(storageBuilt)
 			}
-			h.start()
+			if t.Plan.FastBoot != nil {
+				h.fastBoot(t.ID)
+			} else {
+				h.start()
+			}
 			return
 		}
 	}
@@ -210,6 +214,9 @@ func (h *host) finish(t *fleet.Task, failure *wire.TaskError) bool {
 	if failure == nil && t.Plan.Installs() {
 		last := fleet.AdvanceItem{TaskID: t.ID, Generation: t.Generation, Progress: wire.Progress{Stage: wire.StageConfiguring, Percentage: 95}}
 		_, _ = h.propose(fleet.Advance{Items: []fleet.AdvanceItem{last}}) // if this fails, so does the next
+	}
+	if failure == nil && t.Plan.FastBoot != nil {
+		end.FastBoot = &wire.FastBootResult{}
 	}
 	_, err := h.propose(end)
 	return err == nil

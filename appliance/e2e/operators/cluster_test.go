@@ -102,6 +102,7 @@ func (w *world) elect(state *fleet.State, first ...fleet.Body) {
 	cfg := power.Config{Cluster: n, Secret: w.secret, Log: slog.New(slog.DiscardHandler), Contact: w.contact.LastContact, Asked: w.asked}
 	controller := power.Simulated(cfg, w.openBMC, 2*time.Second)
 	w.controllers.Go(func() { _ = controller.Run(ctx) })
+	w.watchFastBoots(ctx, n)
 }
 
 func (w *world) snapshot() []byte {

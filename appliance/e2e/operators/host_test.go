@@ -17,6 +17,7 @@ const (
 	inFirmware stage = "in its firmware"
 	inAgent    stage = "in the agent"
 	writing    stage = "writing its disk"
+	inKexec    stage = "in a fast boot"
 	inSystem   stage = "running its system"
 	inProfile  stage = "running a profile"
 )

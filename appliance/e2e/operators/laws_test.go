@@ -55,6 +55,7 @@ type consent struct {
 
 	shutdown     bool
 	askedRestart bool
+	resets       bool      // a machine that is silent after its fast boot is restarted
 	cutAt        time.Time // when it first cost the machine its power
 
 	action       string // of a power request
@@ -81,6 +82,10 @@ type ledger struct {
 	owed      *debt
 	stopping  *debt // becomes owed when the system has shut down
 
+	// resetShown says that the approval of the last install had that restart, and reset is the consent to it.
+	resetShown bool
+	reset      *consent
+
 	// begun is an erase that has begun with consent. That lasts through restarts, until it is cancelled.
 	begun string
 
@@ -102,12 +107,12 @@ func (h *host) allow(c consent) {
 	} else if c.subject == h.restartEnded {
 		c.shutdown = false // a line in the review is not enough
 	}
-	h.consents = append(h.consents, &c)
+	h.consents, h.reset = append(h.consents, &c), nil
 }
 
 func (h *host) allowRequest(c consent) {
 	c.at, c.until = time.Now(), time.Now().Add(requestLife)
-	h.request = &c
+	h.request, h.reset = &c, nil
 	if c.action == "off" {
 		h.owed, h.stopping = nil, nil
 	}
@@ -117,6 +122,9 @@ func (h *host) allowRequest(c consent) {
 func (h *host) end(subject string) {
 	if subject == h.begun {
 		h.begun = ""
+	}
+	if h.reset != nil && h.reset.subject == subject {
+		h.reset = nil
 	}
 	h.consents = slices.DeleteFunc(h.consents, func(c *consent) bool { return c.subject == subject })
 }
@@ -130,7 +138,7 @@ func (h *host) cancelled(subject string) {
 
 // protected ends everything but an admin's own power request, which protection does not stop.
 func (h *host) protected(approvedTask string) {
-	h.consents, h.restartEnded = nil, cmp.Or(approvedTask, h.restartEnded)
+	h.consents, h.reset, h.restartEnded = nil, nil, cmp.Or(approvedTask, h.restartEnded)
 	if h.request != nil && !h.request.by.isAdmin() {
 		h.request.shutdown = false
 	}
@@ -138,13 +146,13 @@ func (h *host) protected(approvedTask string) {
 
 // outOfService ends the consents to installs.
 func (h *host) outOfService(approvedTask string) {
-	h.restartEnded = cmp.Or(approvedTask, h.restartEnded)
+	h.reset, h.restartEnded = nil, cmp.Or(approvedTask, h.restartEnded)
 	h.consents = slices.DeleteFunc(h.consents, func(c *consent) bool { return c.subject != oneTimeBoot || c.erases != erasure{} })
 }
 
 // forgotten hands a machine over to the person, if the list had told them that it needs one.
 func (h *host) forgotten(wasNamed bool) {
-	h.consents, h.request = nil, nil
+	h.consents, h.request, h.reset = nil, nil, nil
 	if wasNamed {
 		h.owed, h.stopping = nil, nil
 	}
@@ -152,6 +160,7 @@ func (h *host) forgotten(wasNamed bool) {
 
 func (h *host) restored(b *backup) {
 	h.consents, h.request, h.begun, h.restartEnded = nil, nil, "", b.approved[h]
+	h.reset = nil
 	h.owed, h.stopping = h.owed.afterRestore(h, b), h.stopping.afterRestore(h, b)
 }
 
@@ -199,6 +208,10 @@ func (h *host) consentToShutdown() *consent {
 			return c
 		}
 	}
+	if h.allowsReset() {
+		h.count(resetAfterHang)
+		return h.reset
+	}
 	return nil
 }
 
@@ -209,6 +222,7 @@ func (h *host) poweredOn() {
 	if h.request.lasts() && h.request.action != "off" {
 		h.startedBy, h.request = h.request, nil
 	}
+	h.reset = nil
 	for _, c := range h.consents {
 		if !c.cutAt.IsZero() {
 			c.shutdown = false
@@ -224,7 +238,7 @@ func (h *host) judgeWrite(write erasure) {
 			approval = c
 		}
 	}
-	h.consents, h.begun = nil, ""
+	h.consents, h.begun, h.resetShown = nil, "", approval != nil && approval.resets
 	switch start := h.startedBy; {
 	case approval == nil:
 		h.fail("law 1: %s writes %+v, and no consent to that lasts", h.name, write)

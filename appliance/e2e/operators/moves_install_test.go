@@ -13,6 +13,7 @@ import (
 type shown struct {
 	start  *api.Start
 	erases erasure
+	resets bool
 }
 
 func (w *world) review(p person, machineID string, start *api.Start, disks []wire.PlanDisk, image string) shown {
@@ -41,7 +42,7 @@ func (s shown) restarts() bool { return s.how() == api.StartRestart }
 // running until that is done.
 func (s shown) consent(p person, subject string, restart bool) consent {
 	waitsForApproval := s.start != nil && s.start.InAdvance && s.erases == erasure{}
-	return consent{by: p, subject: subject, erases: s.erases, shutdown: s.restarts() && !waitsForApproval, askedRestart: restart}
+	return consent{by: p, subject: subject, erases: s.erases, shutdown: s.restarts() && !waitsForApproval, askedRestart: restart, resets: s.resets}
 }
 
 // sentBack repeats the review in a request.
@@ -92,11 +93,13 @@ func (p person) counts(disks []wire.PlanDisk) int {
 func (w *world) settings(p person) fleet.Settings {
 	method := pick(w, []wire.EraseMethod{wire.EraseQuick, wire.EraseClear})
 	switch {
-	case p.script || w.chance(55):
+	case p.script:
 		return fleet.Settings{}
+	case w.chance(55):
+		return fleet.Settings{FastBoot: w.chance(60)}
 	case w.chance(25):
 		data := []fleet.DataDisks{{Mount: "/srv"}}
-		return pick(w, []fleet.Settings{{Mirror: true}, {Mirror: true}, {Data: data}, {Data: data, OldData: fleet.KeepData}})
+		return pick(w, []fleet.Settings{{Mirror: true}, {Mirror: true, FastBoot: true}, {Data: data}, {Data: data, OldData: fleet.KeepData}})
 	case w.chance(30):
 		return fleet.Settings{EraseOthers: method}
 	case w.chance(30):
@@ -119,6 +122,7 @@ func (w *world) install() {
 		request.Approve = &api.TaskApproval{PlanHash: preview.PlanHash, ConfirmSerial: preview.Confirm, Disks: p.counts(disks)}
 	}
 	s := w.review(p, m.ID, preview.Start, disks, image)
+	s.resets = preview.Plan != nil && resets(preview.Plan.Notes...)
 	request.ShownPower = s.sentBack(p)
 	w.click(func() {
 		var t api.Task
@@ -139,6 +143,7 @@ func (w *world) approve() {
 		return
 	}
 	s := w.review(p, m.ID, t.Start, disksOf(t.Plan), image)
+	s.resets = t.Plan != nil && resets(t.Plan.Notes...)
 	decision := api.Decision{Approved: w.chance(90), PlanHash: t.PlanHash, ConfirmSerial: t.Confirm, Disks: p.counts(disksOf(t.Plan)),
 		Restart: restart, ShownPower: s.sentBack(p)}
 	w.click(func() {
@@ -167,6 +172,7 @@ func (w *world) tick(p person, review api.Review, restart bool) (api.BatchApprov
 			approval.Confirm += max(p.counts(disks), 1)
 		}
 		s := w.review(p, row.MachineID, row.Start, disks, image)
+		s.resets = resets(row.FastBootText)
 		rows[row.MachineID] = s
 		if s.restarts() {
 			shutdowns++

@@ -26,6 +26,8 @@ const (
 	eraseResumed            milestone = "an erase went on in a new boot"
 	othersEmptied           milestone = "an install emptied the other disks"
 	storageBuilt            milestone = "an install had a mirror or data disks"
+	fastBooted              milestone = "an install ended with a fast boot"
+	resetAfterHang          milestone = "a machine was restarted because its fast boot hung"
 	approvedByTwo           milestone = "a disk was written that two people had approved"
 	installedByPowerRequest milestone = "a power request started an approved install"
 	profileErased           milestone = "a profile erased a disk"
@@ -44,7 +46,7 @@ const (
 var leastPercent = map[milestone]int{
 	installed: 30, approvedByTwo: 2, installedByPowerRequest: 1, profileErased: 2, shutDown: 50, poweredOn: 50, cancelledInCycle: 4,
 	leaderLostInCycle: 4, restoredInCycle: 2, approvalExpired: 2, lateClickRefused: 20, scriptRefused: 10, namedWhileOff: 1,
-	erased: 10, eraseResumed: 2, othersEmptied: 3, storageBuilt: 3,
+	erased: 10, eraseResumed: 2, othersEmptied: 3, storageBuilt: 3, fastBooted: 10, resetAfterHang: 2,
 }
 
 func TestRandomOperators(t *testing.T) {

@@ -107,7 +107,7 @@ func (w *world) wait(d time.Duration) {
 
 func (w *world) setUp() {
 	facts := &wire.ImageFacts{Table: "gpt", Partitions: partitions(), UEFI: true, OS: "Debian 12", Config: wire.ConfigCloudInit,
-		MirrorReady: true, Mounts: []wire.ImageMount{{Partition: 1, Path: "/"}}, Tools: []wire.Tool{wire.ToolExt4}}
+		MirrorReady: true, Mounts: []wire.ImageMount{{Partition: 1, Path: "/"}}, Tools: []wire.Tool{wire.ToolExt4}, Entry: &wire.BootEntry{}}
 	for n := range 2 + w.random.IntN(3) {
 		w.hosts = append(w.hosts, w.newHost(n+1))
 	}

@@ -1,0 +1,47 @@
+package operators
+
+import (
+	"context"
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/lpmos/lpmos/appliance/presence"
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// fastBoot starts the new system without the firmware, unless its kernel hangs.
+func (h *host) fastBoot(task string) {
+	h.boot++
+	h.count(fastBooted)
+	h.enter(inKexec)
+	h.reset = nil
+	if h.resetShown {
+		h.reset = &consent{subject: task, at: time.Now(), until: time.Now().Add(31 * time.Minute), shutdown: true}
+	}
+	if h.chance(40) {
+		h.bootDisk()
+	}
+}
+
+// resets reports whether a review has said that a machine is restarted if it stays silent.
+func resets(notes ...string) bool {
+	return strings.Contains(strings.Join(notes, "\n"), "restarted once through its BMC")
+}
+
+// allowsReset reports whether the machine may lose its power for having been silent. LPMOS cannot tell a
+// hang from the self-test after somebody has pressed the button.
+func (h *host) allowsReset() bool {
+	seemsToHang := h.stage == inKexec || h.stage == inFirmware
+	return seemsToHang && h.reset.allowsShutdown() && time.Since(h.reset.at) >= fleet.FastBootSilence
+}
+
+// watchFastBoots is the node's part in it. Only DHCP and reports show that a system runs.
+func (w *world) watchFastBoots(ctx context.Context, n *node) {
+	watcher := presence.FastBootWatcher{
+		Cluster: n, Quorum: func() bool { return !n.lost.Load() }, Networks: func() []presence.Network { return nil },
+		Contact: w.contact.LastContact, Asked: w.asked,
+		Reach: func(context.Context, netip.Addr) (asked, answered bool) { return true, false },
+	}
+	w.controllers.Go(func() { _ = watcher.Run(ctx) })
+}
