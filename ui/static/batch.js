@@ -25,8 +25,11 @@ const looks = {
   running: ['installing', 'running'], written: ['installing', 'written'], up: ['installed', 'up'], erased: ['erased', 'erased'],
 };
 
+/** It has been silent since its fast boot, and somebody has to look at it. @param {Item} item */
+const isSilent = (item) => Boolean(item.reason) && item.reason === item.fast_boot_text;
+
 /** Those that need nobody keep their places. @param {Item} item */
-const rank = (item) => Math.min(3, Object.keys(looks).indexOf(item.state));
+const rank = (item) => Math.min(3, Object.keys(looks).indexOf(isSilent(item) ? 'waiting' : item.state));
 
 export class Page {
   title = 'Batch';
@@ -96,7 +99,7 @@ export class Page {
     });
     items.forEach((item, i) => {
       const row = this.row(item), [sign, doing] = this.cells[i];
-      const [phase, word] = item.state === 'running' && row ? [row.phase, row.phase] : looks[item.state];
+      const [phase, word] = item.state === 'running' && row ? [row.phase, row.phase] : looks[isSilent(item) ? 'waiting' : item.state];
       const percent = row?.working ? Math.round(row.percent) : null, says = row?.stall?.text || item.reason || withFastBoot(row?.says, item);
       keep(sign, word, () => state(phase, word));
       keep(doing, [percent, says], () => [percent !== null && bar(phase, percent, item.name), says, row?.stall && consoleLink(this.app, row.machine)]);

@@ -29,7 +29,7 @@ export class BatchSettings {
       on.changed();
     };
     this.main = h('div.review-settings', { oninput }, this.choiceField, this.form.imageField, this.form.keysField);
-    this.more = h('details', { oninput }, h('summary', null, 'More settings', this.gist), h('div.inside-more', null, this.form.mirrorField, this.form.otherFields()));
+    this.more = h('details', { oninput }, h('summary', null, 'More settings', this.gist), h('div.inside-more', null, this.form.switchFields, this.form.otherFields()));
     this.#list(presets.find((p) => p.default)?.name ?? '');
     // Tasks that already wait can join a batch only with their own image.
     const tasks = ids.map((id) => store.find(id)?.task);

@@ -122,8 +122,8 @@ export class InstallDialog {
     if (!preset) form.keysField.append(h('span.hint', null, 'To type them only once, ', h('a', { href: '#/presets', onclick: () => this.dialog.close() }, 'create a preset'), '.'));
     // A finished install has named the machine, which may have been renamed since.
     const host = entry('network_config.hostname', 'Host name', textInput({ value: before?.status === 'completed' ? '' : before?.network_config?.hostname, placeholder: m?.name ?? 'the machine’s name' }));
-    const more = h('details', null, h('summary', null, 'More settings', h('span.soft', null, 'Mirror, other disks, network, user data, fast boot')),
-      h('div.inside-more', null, form.mirrorField, form.secondField, form.data.el, form.othersField, form.firstBootFields));
+    const more = h('details', null, h('summary', null, 'More settings', h('span.soft', null, 'Fast boot, mirror, other disks, network, user data')),
+      h('div.inside-more', null, form.switchFields, form.secondField, form.data.el, form.othersField, form.firstBootFields));
     const known = this.action === 'create' && h('datalist', { id: 'known' }, [...this.app.store.machines.values()].slice(0, 200).map((x) => h('option', { value: x.ids?.macs?.[0] ?? x.name }, x.name)));
     const again = (m?.installed_with || m?.preset) && reinstallButton(this.app, [m.id]);
     form.diskField.hidden = disks?.length === 1; // there is nothing to choose

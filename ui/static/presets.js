@@ -135,7 +135,7 @@ function edit(app, preset) {
   const save = h('button.primary', { type: 'submit' }, 'Save preset');
   const dialog = show({
     title: preset.name ? `Edit the preset ${preset.name}` : 'New preset', buttons: [save],
-    body: [h('div.pair', null, field('name', 'Name', name), form.imageField), form.keysField, form.mirrorField, form.otherFields(),
+    body: [h('div.pair', null, field('name', 'Name', name), form.imageField), form.keysField, form.switchFields, form.otherFields(),
       h('label.check', null, isDefault, 'Use as the default'), wrong],
   });
   dialog.classList.add('many');

@@ -13,6 +13,12 @@ import { DataForm } from './storage_form.js';
  * @typedef {Settings & {name: string, default?: boolean}} Preset
  */
 
+/** @param {string} name @param {HTMLElement} box @param {string} label @param {string} hint */
+function switchField(name, box, label, hint) {
+  return h('div.field', { data: { field: name } }, h('label.check', null, box, h('span', null, label, h('span.hint', null, ` ${hint}`))),
+    h('span.wrong', { id: `w-${name}`, aria: { live: 'polite' } }));
+}
+
 export class SettingsForm {
   /**
    * @param {string[][]} images the choices: value and text
@@ -38,22 +44,18 @@ export class SettingsForm {
     this.namesField = field('names', 'Host names', this.names, 'web-{01..40}, or from labels: {role}-{rack}-{unit}');
     this.diskField = field('disk', 'Disk', this.disk, disks ? '' : 'A serial, a WWN or a rule: largest, nvme, ssd <1TB, model=BOSS, not usb');
     this.secondField = field('second_disk', 'Second disk', this.second);
-    this.mirrorField = h('div.field', { data: { field: 'mirror' } },
-      h('label.check', null, this.mirror, h('span', null, 'Mirror', h('span.hint', null, ' the system on two disks, either of which boots'))),
-      h('span.wrong', { id: 'w-mirror', aria: { live: 'polite' } }));
+    this.switchFields = [switchField('fast_boot', this.fastBoot, 'Fast boot', 'without a second self-test of the firmware'),
+      switchField('mirror', this.mirror, 'Mirror', 'the system on two disks, either of which boots')];
     for (const input of [this.disk, this.mirror]) input.addEventListener('input', () => this.#offerSecond());
     this.othersField = field('erase_others', 'The other disks', this.others, 'Quick removes only signatures. Clear and purge remove the data.');
     this.firstBootFields = [
       this.network.el,
       field('user_data', 'User data', this.userData, 'For cloud-init, Ignition or Talos, whichever the image has'),
-      h('label.check', null, this.keepRoot, 'Do not grow the root partition'),
-      h('div.field', { data: { field: 'fast_boot' } },
-        h('label.check', null, this.fastBoot, h('span', null, 'Fast boot', h('span.hint', null, ' starts the new system without a second self-test of the firmware'))),
-        h('span.wrong', { id: 'w-fast_boot', aria: { live: 'polite' } }))];
+      h('label.check', null, this.keepRoot, 'Do not grow the root partition')];
     this.fallBackTo({});
   }
 
-  /** All fields but those of the image, the keys and the mirror. */
+  /** All fields but those of the image, the keys and the switches. */
   otherFields() { return [h('div.pair', null, this.namesField, this.diskField), this.data.el, this.othersField, this.firstBootFields]; }
 
   /** Shows in each empty field what applies then. @param {Settings} s */

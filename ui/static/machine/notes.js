@@ -78,9 +78,9 @@ function planText({ plan, erase, image }) {
 
 /** @param {any} app @param {any} m */
 function fastBootNote(app, m) {
-  const silent = m.installed.fast_boot.state === 'silent';
+  const silent = m.installed.fast_boot.state === 'silent', toConsole = silent && consoleLink(app, m);
   return h(silent ? 'p.note.bad' : 'p.note.info', { id: 'fast-boot' }, h('b', null, 'Fast boot: '), `${m.name} ${m.fast_boot_text}. `,
-    silent && [consoleLink(app, m), ' '], manual('fast-boot', 'About fast boots'));
+    manual('fast-boot', 'About fast boots'), toConsole && [' · ', toConsole]);
 }
 
 /** @param {Page} page @param {number} now */
