@@ -34,7 +34,7 @@ const largeFleet = 10_000
 // of this process, so they include the simulated machines and viewers.
 func BenchmarkLargeFleet(b *testing.B) {
 	needBrowser(b)
-	defer debug.SetGCPercent(debug.SetGCPercent(40)) // as every node does
+	defer debug.SetGCPercent(debug.SetGCPercent(25)) // as every node does
 	url := dashboardOf(b, largeNode(b))
 	slowURL, carried := slowLine(b, url)
 	figure := func(what string, got, limit float64) {

@@ -5,8 +5,10 @@
 package scale
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"io"
 	"log/slog"
@@ -14,6 +16,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -33,6 +36,8 @@ const (
 	machines = 10_000
 	installs = 10 // of each machine
 )
+
+var keep = flag.String("keep", "", "a file that keeps the fleet between runs, since making it takes minutes")
 
 // figures collects what is printed.
 type figures struct {
@@ -65,25 +70,18 @@ func TestScale(t *testing.T) {
 	f := &figures{t: t}
 	t.Cleanup(func() { fmt.Println(strings.Join(f.lines, "\n")) })
 
-	// The fleet is built with the real commands, without the waiting, and stored in a backup.
-	began := time.Now()
-	s := consensustest.Fleet(t, machines, installs)
-	t.Logf("the fleet was made in %.1f s", time.Since(began).Seconds())
-	source := filepath.Join(dir, "source")
-	if _, err := consensus.Restore(consensus.Restoring{Dir: source, Term: 1, Created: time.Now(),
-		State: s, Logger: slog.New(slog.DiscardHandler)}); err != nil {
-		t.Fatal(err)
+	file := cmp.Or(*keep, filepath.Join(dir, "backup"))
+	if _, err := os.Stat(file); err != nil {
+		makeBackup(t, filepath.Join(dir, "source"), file)
 	}
-	file := filepath.Join(dir, "backup")
-	backUp(t, source, file)
 	if fi, err := os.Stat(file); err == nil {
 		f.add("backup file", float64(fi.Size())/1e6, 0, "MB")
 	}
-	s = nil
+	debug.FreeOSMemory() // or this process would collect its garbage while the node is timed
 
 	// Restore, with the program.
 	data := filepath.Join(dir, "data")
-	began = time.Now()
+	began := time.Now()
 	lpmos(t, "restore", file, "--unencrypted", "--data-dir", data)
 	f.seconds("lpmos restore", time.Since(began), 10)
 
@@ -122,9 +120,16 @@ func TestScale(t *testing.T) {
 	n.kill()
 }
 
-// backUp opens the directory as a node and has it make a backup.
-func backUp(t *testing.T, dir, file string) {
+// makeBackup puts the fleet into a directory, opens that as a node and has it make a backup.
+func makeBackup(t *testing.T, dir, file string) {
 	t.Helper()
+	began := time.Now()
+	s := largeFleet(t, machines, installs)
+	t.Logf("the fleet was made in %.1f s", time.Since(began).Seconds())
+	if _, err := consensus.Restore(consensus.Restoring{Dir: dir, Term: 1, Created: time.Now(),
+		State: s, Logger: slog.New(slog.DiscardHandler)}); err != nil {
+		t.Fatal(err)
+	}
 	n := consensustest.Open(t, consensustest.Config(dir))
 	defer n.Close()
 	out, err := os.Create(file)
@@ -164,7 +169,7 @@ func lengthen(t *testing.T, dir string) (entries int, bytes int64) {
 				if full {
 					return
 				}
-				consensustest.Server(i%machines, func(b fleet.Body) any {
+				consensustest.Server(i%machines, inFull(func(b fleet.Body) any {
 					raw, err := json.Marshal(b)
 					if err != nil {
 						t.Error(err)
@@ -177,7 +182,7 @@ func lengthen(t *testing.T, dir string) (entries int, bytes int64) {
 						t.Error(err)
 					}
 					return result
-				})
+				}))
 			}
 		})
 	}

@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	// With Go's 100 %, a node with 10,000 machines needs 70 MB more.
-	garbagePercent = 40
-	// With 40 % of a small heap, a busy node spends a quarter of its time collecting.
+	// With Go's 100 %, a node with 10,000 machines needs over 100 MB more.
+	garbagePercent = 25
+	// With such a share of a small heap, a busy node spends much of its time collecting.
 	minGarbage = 48 << 20
 )
 

@@ -1,0 +1,179 @@
+//go:build scale
+
+package scale
+
+import (
+	"crypto/sha256"
+	"encoding/base64"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/consensustest"
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// largeFleet is made with the real commands, without the waiting. Each machine has all that a node keeps
+// of a server in use: a whole inventory, readings, a test, labels, a BMC with a full timeline, and a mirror.
+func largeFleet(t *testing.T, machines, installs int) *fleet.State {
+	t.Helper()
+	s := fleet.NewState()
+	at := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	apply := func(b fleet.Body) any {
+		at = at.Add(time.Second)
+		result, _, err := s.Apply(s.Index()+1, fleet.Command{At: at, Body: b})
+		if err != nil {
+			t.Fatalf("%T: %v", b, err)
+		}
+		return result
+	}
+	do := inFull(apply)
+	do(fleet.RaiseLevel{Level: fleet.Level})
+	do(mirrorImage())
+	do(consensustest.OneWord())
+	for n := range machines {
+		consensustest.Server(n, do)
+		do(fleet.PutMachines{Edits: []fleet.MachineEdit{{MachineID: consensustest.MachineID(n),
+			Labels: map[string]string{"role": "web", "rack": fmt.Sprint("r", n/40), "unit": fmt.Sprint(1 + n%40)}}}})
+		check(s.Machine(consensustest.MachineID(n)), do)
+	}
+	for k := range installs {
+		for n := range machines {
+			consensustest.Install(n, k, do)
+		}
+	}
+	for _, m := range s.Machines() {
+		reportMirror(m, do)
+		useBMC(m, do)
+	}
+	return s
+}
+
+// inFull adds to the commands of consensustest what its small servers lack.
+func inFull(do func(fleet.Body) any) func(fleet.Body) any {
+	return func(b fleet.Body) any {
+		switch b := b.(type) {
+		case fleet.ReportMachine:
+			b.AgentVersion = "0123456789ab"
+			fillInventory(&b.Inventory)
+			m := do(b)
+			do(fleet.NoteReadings{SessionHash: b.SessionHash, Readings: readings(b.Inventory)})
+			return m
+		case fleet.CreateTask:
+			b.Spec.Mirror = true
+			return do(b)
+		case fleet.DecideTask:
+			b.Disks = 2
+			return do(b)
+		}
+		return do(b)
+	}
+}
+
+func mirrorImage() fleet.PutImage {
+	put := consensustest.Image()
+	put.Image.Facts = &wire.ImageFacts{Version: wire.FactsVersion, Table: "gpt", BIOS: true, UEFI: true, Root: 3, OS: "Debian GNU/Linux 12",
+		Config: wire.ConfigCloudInit, User: "debian", MirrorReady: true, Tools: []wire.Tool{wire.ToolMdadm, wire.ToolExt4},
+		Mounts: []wire.ImageMount{{Partition: 2, Path: "/boot/efi"}, {Partition: 3, Path: "/"}},
+		Partitions: []wire.Partition{
+			{Number: 1, StartBytes: 1 << 20, SizeBytes: 1 << 20, Type: "BIOS boot"},
+			{Number: 2, StartBytes: 2 << 20, SizeBytes: 64 << 20, Type: "EFI system", Filesystem: "vfat"},
+			{Number: 3, StartBytes: 66 << 20, SizeBytes: 1 << 30, Type: "Linux", Filesystem: "ext4", FSLabel: "root"}}}
+	return put
+}
+
+// models are 20 kinds of server with two sockets, each with its own processor flags and PCI bus.
+var models = func() (all [20]wire.Inventory) {
+	for n := range all {
+		for i := range 150 {
+			d := wire.PCIDevice{Address: fmt.Sprintf("0000:%02x:%02x.%d", 0x30*(i/32), i/4%8, i%4), Vendor: "8086", Device: fmt.Sprintf("%04x", 0x3400+n+i), Class: "088000"}
+			if i%8 == 0 {
+				d.Class, d.Driver = "060400", "pcieport"
+			}
+			all[n].PCI = append(all[n].PCI, d)
+			all[n].CPU.Flags = append(all[n].CPU.Flags, fmt.Sprint("flag", n+i))
+		}
+	}
+	return all
+}()
+
+// fillInventory adds the rest of what an agent finds, and makes the two disks a pair.
+func fillInventory(inv *wire.Inventory) {
+	model := models[int(hashOf(inv.System.Serial)[0])%len(models)]
+	inv.Version, inv.PCI, inv.CPU.Flags = wire.InventoryVersion, model.PCI, slices.Concat(inv.CPU.Flags, model.CPU.Flags)
+	for i := range inv.Disks {
+		d := &inv.Disks[i]
+		d.Path, d.Contents = fmt.Sprintf("pci-0000:6%d:00.0-nvme-1", 5+i), inv.Disks[0].Contents
+		d.Erasing = &wire.EraseOffer{Device: d.Serial}
+		if !d.Contents.Blank() {
+			d.Arrays = []wire.ArrayPart{{Kind: "md", Array: fmt.Sprintf("%.16x", hashOf(d.Contents.Marker.TaskID)), Member: fmt.Sprint(i), Members: 2}}
+		}
+	}
+}
+
+func readings(inv wire.Inventory) wire.Readings {
+	r := wire.Readings{Memory: wire.MemoryHealth{Grade: wire.GradeGood, Counted: true}}
+	for _, d := range inv.Disks {
+		own := hashOf(d.Serial)
+		r.Disks = append(r.Disks, wire.DiskHealth{Disk: d.ID(), Grade: wire.GradeGood, Celsius: new(30 + int(own[0]%16)),
+			PowerOnHours: new(100*uint64(own[1]) + uint64(own[2])), PercentUsed: new(int(own[3] % 20)), MediaErrors: new(uint64(0))})
+	}
+	for _, card := range inv.NICs {
+		own := hashOf(card.MAC)
+		neighbour := &wire.Neighbour{Switch: fmt.Sprint("leaf-", own[0]), Chassis: fmt.Sprintf("00:1c:73:00:00:%02x", own[0]),
+			Port: fmt.Sprint("Ethernet", 1+own[1]%48), Description: inv.System.Serial + " " + card.Name, VLAN: 100, Aggregated: new(false)}
+		r.Ports = append(r.Ports, wire.Port{MAC: card.MAC, Link: true, SpeedMbps: card.SpeedMbps, Grade: wire.GradeGood, Neighbour: neighbour})
+	}
+	return r
+}
+
+// check has the machine's agent test it.
+func check(m *fleet.Machine, do func(fleet.Body) any) {
+	trial := func(part string) wire.Trial {
+		own := hashOf(m.ID + part)
+		return wire.Trial{Grade: wire.GradeGood, Bytes: 1 << 30, BytesPerSecond: 2e9 + uint64(own[0])<<16 + uint64(own[1])<<8 + uint64(own[2])}
+	}
+	result := wire.CheckResult{ID: "c-1", Memory: trial("memory"), Link: trial("link")}
+	for _, d := range m.Inventory.Disks {
+		result.Disks = append(result.Disks, wire.DiskTrial{Disk: d.ID(), Trial: trial(d.Serial)})
+	}
+	do(fleet.AskCheck{Check: wire.Check{ID: result.ID, Seconds: 30}, MachineIDs: []string{m.ID}})
+	do(fleet.NoteCheck{SessionHash: m.SessionHash, Result: result})
+}
+
+// reportMirror has the installed system say that its arrays are whole.
+func reportMirror(m *fleet.Machine, do func(fleet.Body) any) {
+	var report wire.StorageReport
+	for _, planned := range m.Storage().Planned.Mirror.Arrays {
+		array := wire.ArrayReport{Name: planned.Name, Level: wire.RAID1, Disks: 2, Running: true}
+		for slot, d := range m.Inventory.Disks {
+			array.Members = append(array.Members, wire.MemberReport{Slot: slot, State: wire.MemberInSync, Serial: d.Serial, WWN: d.WWN, SizeBytes: d.SizeBytes})
+		}
+		report.Arrays = append(report.Arrays, array)
+		report.Mounts = append(report.Mounts, wire.MountReport{Path: planned.Mount, Array: planned.Name})
+	}
+	do(fleet.NoteStorage{Key: m.StorageKey, Report: report})
+}
+
+// useBMC gives the machine a BMC and fills its timeline. The fleet has no network of BMCs, so the node contacts none.
+func useBMC(m *fleet.Machine, do func(fleet.Body) any) {
+	password := fleet.Secret(base64.StdEncoding.EncodeToString(hashOf(m.ID + "password")))
+	reading := fleet.PowerReading{State: fleet.PowerOn, Protocol: "redfish", Pin: fmt.Sprintf("%x", hashOf(m.ID+"pin")), Verified: true}
+	identity := &fleet.BMCIdentity{UUID: m.IDs.UUID, Serials: []string{m.IDs.Serial, m.Inventory.System.BoardSerial}, MACs: m.IDs.MACs, Model: m.Inventory.System.Product}
+	carryOut := func(request fleet.Body, outcome string) {
+		seq := do(request).(*fleet.Machine).Power.Seq
+		do(fleet.NotePower{MachineID: m.ID, Seq: seq, Step: fleet.PowerDone, Reading: reading, Identity: identity, Outcome: outcome})
+	}
+	carryOut(fleet.PutBMC{MachineID: m.ID, Address: new(m.ClaimedBMC()), User: new("lpmos"), Password: &password}, "")
+	for range 6 {
+		carryOut(fleet.AskPower{MachineID: m.ID, Action: fleet.PowerOn}, "it is on")
+	}
+}
+
+// hashOf gives values that differ between machines, and are the same in every run.
+func hashOf(text string) []byte {
+	sum := sha256.Sum256([]byte(text))
+	return sum[:]
+}
