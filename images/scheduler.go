@@ -54,8 +54,9 @@ func NewScheduler(r *Replicator) *Scheduler {
 }
 
 // Share lets machines serve each other. Call it before the first request.
-func (s *Scheduler) Share(locate func(netip.Addr) swarm.Place, log *slog.Logger) {
+func (s *Scheduler) Share(locate func(netip.Addr) swarm.Place, log *slog.Logger) *swarm.Tracker {
 	s.swarms = swarm.NewTracker(locate, s.replica.store, log)
+	return s.swarms
 }
 
 // Next answers the machine at an address. base is the URL under which this node's Handler is
@@ -105,7 +106,7 @@ func (s *Scheduler) Next(ctx context.Context, base string, from netip.Addr, req 
 	} else if pieces != nil {
 		source.PiecesSum = pieces.Sum()
 	}
-	resp.Fetch = []wire.ChunkSource{source}
+	resp.Fetch, resp.Run = []wire.ChunkSource{source}, s.run(m, answer)
 	return resp, nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -19,12 +20,18 @@ const neighbourStall = 2 * time.Second
 // streams is how many chunks should be arriving at once, if the node allows it. More would only end later.
 const streams = 4
 
-// lane asks for a chunk and receives it, over and over. It asks once more after its last, which frees the
+// runStreams is how many chunks of a run a lane receives at once. The second fills the link during the round
+// trip in which the first is asked for, which is a tenth of a chunk's time at 10 Gbit/s.
+const runStreams = 2
+
+// lane asks for chunks and receives them, over and over. It asks once more after its last, which frees the
 // source for others.
 func (f *fetcher) lane(n int) {
 	var bad []wire.BadChunk
+	var took time.Duration
 	for owes := false; f.turn(n, owes); {
 		req := f.request(n, bad)
+		req.Swarm.TookUS, took = took.Microseconds(), 0
 		resp, err := f.src.Next(f.life, req)
 		// The node may have set a chunk aside for this lane, and gives it to no other until the lane asks again.
 		owes = err != nil || len(req.Need) > 0 && (len(resp.Fetch) > 0 || resp.RetryAfterMS > 0)
@@ -37,8 +44,10 @@ func (f *fetcher) lane(n int) {
 			bad = req.Bad[:min(len(req.Bad), wire.MaxLanes)]
 			f.pause(250 * time.Millisecond)
 		case err == nil:
-			if from, ok := f.take(resp); ok {
-				bad, owes = f.receive(from), true
+			if run := f.take(resp); len(run) > 0 {
+				began := time.Now()
+				bad, owes = f.receiveRun(run), true
+				took = time.Since(began)
 				f.pause(0)
 			} else {
 				bad = nil
@@ -64,7 +73,7 @@ func (f *fetcher) request(lane int, bad []wire.BadChunk) wire.NextRequest {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	req := wire.NextRequest{TaskID: f.task, Image: f.image, Got: f.got, Bad: slices.Concat(bad, f.wrong), Swarm: f.cache.State()}
-	req.Swarm.Lane, req.Swarm.Wants = lane, slices.Clone(f.wants)
+	req.Swarm.Lane, req.Swarm.Wants, req.Swarm.Run = lane, slices.Clone(f.wants), wire.MaxRun
 	// A backup table's chunk is fetched twice, and the node does not send what a machine offers.
 	for i := range f.wants.Select(req.Swarm.Has, nil) {
 		req.Swarm.Has.Remove(i)
@@ -83,20 +92,25 @@ func (f *fetcher) request(lane int, bad []wire.BadChunk) wire.NextRequest {
 	return req
 }
 
-// take claims the first chunk of an answer that is still wanted.
-func (f *fetcher) take(resp wire.NextResponse) (from wire.ChunkSource, ok bool) {
+// take claims the first chunk of an answer that is still wanted, and those of its run.
+func (f *fetcher) take(resp wire.NextResponse) (run []wire.ChunkSource) {
 	f.meter.queued(resp.Queue)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.allowed = max(1, min(cmp.Or(resp.Lanes, wire.MaxLanes), wire.MaxLanes))
 	f.setLanes(f.lanes)
-	for _, from := range resp.Fetch {
+	first := slices.IndexFunc(resp.Fetch, func(from wire.ChunkSource) bool { return f.wants.Contains(from.Index) })
+	if first < 0 {
+		return nil
+	}
+	from := resp.Fetch[first]
+	for _, from := range slices.Insert(resp.Run.After(from, f.man.Chunks), 0, from) {
 		if f.wants.Contains(from.Index) {
 			f.wants.Remove(from.Index)
-			return from, true
+			run = append(run, from)
 		}
 	}
-	return from, false
+	return run
 }
 
 // setLanes changes the number of lanes, within its bounds. The lock is held.
@@ -147,6 +161,45 @@ func (f *fetcher) pause(least time.Duration) {
 		case <-f.life.Done():
 		}
 	}
+}
+
+// receiveRun gets chunks in their order, all within the time that the node allows. After a failure it gives the
+// rest back, and returns what to tell the node.
+func (f *fetcher) receiveRun(run []wire.ChunkSource) (bad []wire.BadChunk) {
+	if len(run) == 1 {
+		return f.receive(run[0])
+	}
+	var mu sync.Mutex // of run and bad
+	began := time.Now()
+	next := func(failed []wire.BadChunk) (from wire.ChunkSource, ok bool) {
+		mu.Lock()
+		defer mu.Unlock()
+		bad = append(bad, failed...)
+		if len(run) == 0 || len(bad) > 0 {
+			return from, false
+		}
+		from, run = run[0], run[1:]
+		if from.WithinMS > 0 {
+			from.WithinMS = max(1, from.WithinMS-int(time.Since(began).Milliseconds()))
+		}
+		return from, true
+	}
+	var all sync.WaitGroup
+	for range runStreams {
+		all.Go(func() {
+			from, ok := next(nil)
+			for ok {
+				from, ok = next(f.receive(from))
+			}
+		})
+	}
+	all.Wait()
+	f.update(func() {
+		for _, from := range run {
+			f.wants.Add(from.Index)
+		}
+	})
+	return bad
 }
 
 // receive gets a chunk and hands it to a worker, or returns what to tell the node.

@@ -49,6 +49,13 @@ func (s ChunkSet) Remove(i int) {
 	}
 }
 
+// RemoveAll removes every chunk of t.
+func (s ChunkSet) RemoveAll(t ChunkSet) {
+	for w := range s {
+		s[w] &^= t.word(w)
+	}
+}
+
 // Len is the number of chunks in the set.
 func (s ChunkSet) Len() (n int) {
 	for _, word := range s {

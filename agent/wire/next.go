@@ -41,6 +41,11 @@ type SwarmState struct {
 	Closing bool `json:"closing,omitempty"`
 	// Done says that the install has ended, and asks whether to stay for others.
 	Done bool `json:"done,omitempty"`
+	// Run is how many chunks the lane takes from one answer, at most. Agents that send none take one.
+	Run int `json:"run,omitempty"`
+	// TookUS is the microseconds from the lane's last answer to this request, if that answer had chunks. The
+	// node's own clock would include the time that the request waited for a core.
+	TookUS int64 `json:"took_us,omitempty"`
 }
 
 // BadChunk is a source that failed or served wrong bytes.
@@ -60,6 +65,7 @@ type NextResponse struct {
 	Lanes        int           `json:"lanes,omitempty"` // the most to use from now on; 0: MaxLanes
 	Queue        int           `json:"queue,omitempty"` // the machine's place, if none of its lanes has a source
 	Stay         bool          `json:"stay,omitempty"`  // after Done: others still need this machine, so ask again
+	Run          Run           `json:"run,omitzero"`    // what follows the only chunk of Fetch
 }
 
 // ChunkSource is where a chunk can be fetched: a GET answered with one gzip member
@@ -75,14 +81,29 @@ type ChunkSource struct {
 	PiecesSum []byte `json:"pieces_sum,omitempty"`
 }
 
-const ticketQuery = "?ticket="
+const (
+	ticketQuery = "?ticket="
+	ticketBytes = 16
+)
 
 // Ticket lets the machine at one address fetch one chunk from the machine with this key. Only nodes
 // learn the key, so a machine serves nobody whom its cluster has not sent.
 func Ticket(key, chunk string, to netip.Addr) string {
-	mac := hmac.New(sha256.New, []byte(key))
-	mac.Write([]byte(chunk + " " + to.Unmap().WithZone("").String()))
-	return hex.EncodeToString(mac.Sum(nil)[:16])
+	return hex.EncodeToString(Tickets(key, []string{chunk}, to))
+}
+
+// Tickets returns the bytes of several tickets, one after another.
+func Tickets(key string, chunks []string, to netip.Addr) []byte {
+	mac, receiver := hmac.New(sha256.New, []byte(key)), " "+to.Unmap().WithZone("").String()
+	var text []byte
+	tickets := make([]byte, 0, len(chunks)*ticketBytes+sha256.Size)
+	for _, chunk := range chunks {
+		text = append(append(text[:0], chunk...), receiver...)
+		mac.Reset()
+		mac.Write(text)
+		tickets = mac.Sum(tickets)[:len(tickets)+ticketBytes]
+	}
+	return tickets
 }
 
 // NeighbourURL is where a machine serves a chunk.

@@ -6,7 +6,10 @@
 // two upload slots (survey.go). A machine that keeps up passes a chunk on while it arrives, so a healthy
 // rack settles into chains in which everyone receives the same chunk at nearly the same time. A transfer
 // that takes much longer than usual gives up its slot (speed.go), and a machine that is slow, unreachable
-// or wrong is avoided (health.go).
+// or wrong is avoided (health.go). The slowest sender only receives (sender.go).
+//
+// On a fast network a transfer is a run of chunks, so that the node is not asked a thousand times a second by
+// each machine (run.go).
 //
 // Nothing is stored. Every request carries the machine's whole state (wire.SwarmState), so a node that
 // takes over needs no handover. Only Tracker has a clock and a lock; the rest runs in simulated time in

@@ -67,7 +67,7 @@ func (m *member) isolated(now time.Time) bool {
 // serves reports whether others may be sent to the machine.
 func (m *member) serves(now time.Time) bool {
 	leaving := !m.finished.IsZero() && now.Sub(m.finished) >= linger
-	return m.addr.Port() != 0 && !m.dropped && !m.resting.active(now) && !m.isolated(now) && !leaving
+	return m.addr.Port() != 0 && !m.dropped && m.net.spared != m && !m.resting.active(now) && !m.isolated(now) && !leaving
 }
 
 // markOverdue finds the transfers that have taken too long, and holds it against both ends.
@@ -80,7 +80,14 @@ func (s *swarm) markOverdue(now time.Time) {
 		if t.overdue && now.Sub(t.to.heard) > forgetAfter {
 			t.to.late = max(t.to.late, slowAfter)
 		}
-		if t.overdue || now.Sub(t.began) <= s.allowed(t) {
+		if t.overdue {
+			continue
+		}
+		passed, allowed := now.Sub(t.began), s.allowed(t)
+		if passed > allowed/2 && !t.heldUp() { // it can be no faster than this
+			t.judgeSender(float64(t.bytes) / passed.Seconds())
+		}
+		if passed <= allowed {
 			continue
 		}
 		if t.from == nil && s.nodeHasSlowed(t) {
@@ -95,7 +102,7 @@ func (s *swarm) markOverdue(now time.Time) {
 			t.to.late++
 		}
 		if t.from != nil && !t.to.slow() {
-			t.from.resting.fail(now, 2, 2*s.allowed(t))
+			t.from.resting.fail(now, 2, 2*allowed)
 		}
 	}
 }
@@ -109,7 +116,7 @@ func (s *swarm) nodeHasSlowed(t *transfer) bool {
 
 // forgetPace has a network timed anew, and forgives its machines.
 func (s *swarm) forgetPace(n *network) {
-	n.inside, n.outside, n.direct = pace{}, pace{}, pace{}
+	n.inside, n.outside, n.direct, n.spared = pace{}, pace{}, pace{}, nil
 	for _, m := range s.members {
 		if m.net == n {
 			m.late, m.direct = 0, 0
@@ -118,8 +125,8 @@ func (s *swarm) forgetPace(n *network) {
 }
 
 // arrived notes a transfer that has succeeded.
-func (s *swarm) arrived(t *transfer, now time.Time) {
-	t.arrived = true
+func (s *swarm) arrived(t *transfer, took time.Duration, now time.Time) {
+	t.arrived, t.speed = true, float64(t.bytes)/took.Seconds()
 	t.to.received++
 	switch {
 	case t.inside():
@@ -127,16 +134,21 @@ func (s *swarm) arrived(t *transfer, now time.Time) {
 	case t.from != nil:
 		t.to.net.cutOff = backoff{}
 	}
-	if s.image.sizes[t.chunk] < s.image.telling || t.after != nil && t.after.overdue || t.from != nil && t.from.slow() {
+	if t.bytes < s.image.telling || t.after != nil && t.after.overdue || t.from != nil && t.from.slow() {
 		return
 	}
-	if now.Sub(t.began) <= s.allowed(t)/2 {
+	if took <= s.allowed(t)/2 {
 		t.to.late = 0
 		if t.from != nil {
 			t.from.resting.failures = 0
 		}
 	}
-	s.measure(t, now)
+	t.judgeSender(t.speed)
+	if t.fromSpared() {
+		return
+	}
+	t.to.noteSource(t.from, t.speed)
+	s.measure(t, took)
 }
 
 // failed notes a transfer that has broken off. The node's own are counted by the caller of the Tracker.

@@ -28,6 +28,8 @@ type image struct {
 	sizes   []int         // packed; a guess for chunks that the node did not have yet
 	data    wire.ChunkSet // the chunks that are not zeros
 	telling int           // the size from which a transfer's time says more about the links than about round trips
+	offsets []int         // where each chunk begins among the packed bytes
+	gauge   int           // a chunk of middling size
 	probes  []int         // the smallest telling chunks, smallest first
 }
 
@@ -37,6 +39,7 @@ func newImage(m wire.Manifest, store Store) image {
 	seen := map[string]int{}
 	total := 0
 	for c, name := range m.Chunks {
+		img.offsets = append(img.offsets, total)
 		if name == "" {
 			continue
 		}
@@ -50,6 +53,9 @@ func newImage(m wire.Manifest, store Store) image {
 	}
 	img.telling = min(128<<10, total/max(1, len(distinct))/2)
 	slices.SortStableFunc(distinct, func(a, b int) int { return img.sizes[a] - img.sizes[b] })
+	if len(distinct) > 0 {
+		img.gauge = distinct[len(distinct)/2]
+	}
 	for _, c := range distinct {
 		if img.sizes[c] >= img.telling && len(img.probes) < probes {
 			img.probes = append(img.probes, c)

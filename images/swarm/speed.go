@@ -14,6 +14,8 @@ const (
 	untimed = 15 * time.Second
 	// muchFaster is a difference in speed that sharing a link does not explain.
 	muchFaster = 2.5
+	// quickShare is the share of its network's pace with which a machine keeps up.
+	quickShare = 0.6
 	// retryNode is how long a machine's speed from the node counts as known.
 	retryNode = 30 * time.Second
 	// How many transfers make the pace of a network, and of a machine.
@@ -38,17 +40,25 @@ type pace struct {
 
 func (p *pace) add(speed float64, window int) {
 	p.recent = append(p.recent[max(0, len(p.recent)-window+1):], speed)
-	p.median = slices.Sorted(slices.Values(p.recent))[len(p.recent)/2]
+	sorted := append(make([]float64, 0, networkWindow), p.recent...)
+	slices.Sort(sorted)
+	p.median = sorted[len(sorted)/2]
+}
+
+// took is how long a transfer that has arrived was under way: what the machine says, if that is possible.
+func (t *transfer) took(saidUS int64, now time.Time) time.Duration {
+	seen := max(now.Sub(t.began), time.Microsecond)
+	if saidUS <= 0 || saidUS > seen.Microseconds() {
+		return seen
+	}
+	return time.Duration(saidUS) * time.Microsecond
 }
 
 // measure takes the time of a transfer that has arrived.
-func (s *swarm) measure(t *transfer, now time.Time) {
-	since := func(start time.Time) float64 {
-		return float64(s.image.sizes[t.chunk]) / max(now.Sub(start), time.Microsecond).Seconds()
-	}
-	m, speed := t.to, since(t.began)
+func (s *swarm) measure(t *transfer, took time.Duration) {
+	m, speed := t.to, t.speed
 	m.speed = (speed + cmp.Or(m.speed, speed)) / 2
-	m.overall.add(since(t.asked), machineWindow)
+	m.overall.add(float64(t.bytes)/(took+t.began.Sub(t.asked)).Seconds(), machineWindow)
 	if t.from == nil {
 		m.direct = speed
 		m.net.direct.add(speed, machineWindow)
@@ -73,7 +83,7 @@ func (s *swarm) allowed(t *transfer) time.Duration {
 	if speed == 0 {
 		return untimed
 	}
-	seconds := float64(max(s.image.sizes[t.chunk], s.image.telling)) / speed
+	seconds := float64(max(t.bytes, s.image.telling)) / speed
 	return time.Duration(overdueFactor*seconds*float64(time.Second)) + time.Duration(1+t.hops)*jitter
 }
 
@@ -88,7 +98,7 @@ func (s *swarm) deadline(t *transfer) time.Duration {
 // quick reports whether the machine has shown that it keeps up. Only then may it pass chunks on while they
 // arrive, because everyone after it in a chain gets them at its speed.
 func (m *member) quick() bool {
-	return m.speed > m.net.outside.median*0.6 && m.late == 0 && m.resting.failures == 0
+	return m.speed > m.net.outside.median*quickShare && m.late == 0 && m.resting.failures == 0
 }
 
 // heldBack reports whether the machine would be much faster without its neighbours: a slow one has the
@@ -107,6 +117,9 @@ func (s *swarm) shouldTryNode(m *member, now time.Time) bool {
 	for _, o := range s.members {
 		if o != m && o.direct > 0 {
 			others++
+		}
+		if m.latecomer || others == 2 {
+			break
 		}
 	}
 	return m.latecomer || others < 2

@@ -22,7 +22,8 @@ type stock struct {
 // overview is the result of a survey.
 type overview struct {
 	networks    []*network
-	nodeUploads int // the prompt ones
+	free        []*member // healthy, and with a free slot
+	nodeUploads int       // the prompt ones
 }
 
 // survey works out each member's load and each network's stock.
@@ -31,6 +32,8 @@ func (s *swarm) survey(now time.Time) (all overview) {
 		m.load, m.net.stock = load{}, stock{}
 		if !slices.Contains(all.networks, m.net) {
 			all.networks = append(all.networks, m.net)
+			m.net.block = blockBytes(m.net.outside.median)
+			s.recall(m.net, now)
 		}
 	}
 	for _, t := range s.transfers {
@@ -39,9 +42,34 @@ func (s *swarm) survey(now time.Time) (all overview) {
 	for _, m := range s.members {
 		if m.serves(now) && !m.slow() {
 			m.net.stock.add(m)
+			if m.hasRoom(false) {
+				all.free = append(all.free, m)
+			}
 		}
 	}
 	return all
+}
+
+// resurvey adds a transfer that has just started. It looks only at what that can have changed.
+func (s *swarm) resurvey(all *overview, t *transfer, now time.Time) {
+	if t.from != nil && (t.to.slow() || t.from.load.lagging > 0) {
+		*all = s.survey(now)
+		return
+	}
+	all.count(t, now)
+	if t.from != nil && !t.from.hasRoom(false) {
+		all.free = slices.DeleteFunc(all.free, func(m *member) bool { return m == t.from })
+		n := t.from.net
+		n.stock.offered = nil
+		for _, m := range all.free {
+			if m.net == n {
+				n.stock.offer(m)
+			}
+		}
+	}
+	if t.to.serves(now) && t.to.hasRoom(false) {
+		t.to.net.stock.offer(t.to)
+	}
 }
 
 // within returns what is covered and offered in a network and in those that can feed it.
@@ -64,15 +92,20 @@ func (st *stock) add(m *member) {
 		st.covered.AddAll(m.has)
 	}
 	if m.hasRoom(false) {
-		st.offered.AddAll(m.has)
-		for _, t := range m.lanes {
-			if t.relayed() {
-				st.offered.Add(t.chunk)
-			}
-		}
+		st.offer(m)
 	}
 	if m.hasRoom(true) {
 		st.spare.AddAll(m.has)
+	}
+}
+
+// offer adds what a machine with a free slot can give.
+func (st *stock) offer(m *member) {
+	st.offered.AddAll(m.has)
+	for _, t := range m.lanes {
+		if t.relayed() {
+			st.offered.AddAll(t.chunks)
+		}
 	}
 }
 
@@ -105,7 +138,7 @@ func (all *overview) count(t *transfer, now time.Time) {
 	if !t.inside() {
 		t.to.net.stock.inbound++
 	}
-	t.to.net.stock.covered.Add(t.chunk)
+	t.to.net.stock.covered.AddAll(t.chunks)
 }
 
 // hasRoom reports whether a machine can start another upload.

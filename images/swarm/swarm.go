@@ -10,8 +10,9 @@ import (
 )
 
 const (
-	// maxMembers bounds the work for each request and the length of chains. More machines form another swarm.
-	maxMembers = 100
+	// maxMembers bounds the work of a deal. More machines form another swarm, to which the node sends the
+	// image again.
+	maxMembers = 1024
 	// forgetAfter is how long a silent machine stays a member. If it was only slow, it joins again.
 	forgetAfter = time.Minute
 	// longestTransfer is the same while it receives a chunk.
@@ -25,8 +26,10 @@ type swarm struct {
 	image     image
 	log       *slog.Logger
 	members   []*member
-	waiting   []*request  // oldest first
-	transfers []*transfer // under way, oldest first
+	byTask    map[string]*member
+	asked     bool        // since the last deal
+	waiting   []*request  // oldest first; tidy drops those that are answered
+	transfers []*transfer // oldest first; tidy drops those that are closed
 	copies    []int       // by chunk: the members that have it or are receiving it
 }
 
@@ -42,7 +45,9 @@ type member struct {
 	repacked  wire.ChunkSet
 	wants     wire.ChunkSet // without what it is receiving
 	lanes     [wire.MaxLanes]*transfer
-	received  int
+	asking    [wire.MaxLanes]*request
+	received  int // transfers
+	longest   int // the most chunks that a lane takes at once
 	lastDealt time.Time
 	starved   bool // it has been told its place in the queue
 	heard     time.Time
@@ -50,6 +55,7 @@ type member struct {
 
 	health
 	timing
+	sending
 	load load // set by survey
 }
 
@@ -67,20 +73,29 @@ type network struct {
 	inside, outside pace    // of transfers from members, and of those from the node or other networks
 	direct          pace    // of those from the node alone
 	cutOff          backoff // from the machines of other networks
+	spared          *member // the slowest sender, if one is slow
+	sparedShare     float64 // of the expected speed, that it reached
+	block           int     // bytes, or 0 for single chunks; set by survey
 	stock           stock   // set by survey
 }
 
-// transfer is a chunk on its way.
+// transfer is a run of chunks on its way. They are sent in the order of their numbers.
 type transfer struct {
-	chunk        int
+	chunk, last  int
+	chunks       wire.ChunkSet
+	bytes        int
 	from, to     *member // from is nil for the node
 	asked, began time.Time
-	relay        bool      // to may pass the chunk on while it arrives
+	relay        bool      // to may pass the chunks on while they arrive
 	after        *transfer // that was still bringing the chunk to from when this one began
 	hops         int       // the length of that chain
 	overdue      bool      // or broken off
 	extra        bool      // from the node, beyond its slots
+	partial      bool      // the source lacks some of the block
 	arrived      bool
+	speed        float64 // once it has arrived
+	judged       bool    // by judgeSender
+	closed       bool
 }
 
 // inside reports whether the transfer stays within one network.
@@ -96,19 +111,27 @@ type request struct {
 }
 
 func newSwarm(img image, log *slog.Logger) *swarm {
-	return &swarm{image: img, log: log, copies: make([]int, len(img.names))}
+	return &swarm{image: img, log: log, byTask: map[string]*member{}, copies: make([]int, len(img.names))}
 }
 
 // join adds a machine, in place of any earlier attempt of its task.
 func (s *swarm) join(task, key, networkName string) *member {
-	s.remove(func(m *member) bool { return m.task == task })
+	s.forget(task)
 	m := &member{task: task, key: key, net: &network{name: networkName}}
 	if i := slices.IndexFunc(s.members, func(o *member) bool { return o.net.name == networkName }); i >= 0 {
 		m.net = s.members[i].net
 		m.latecomer = len(m.net.outside.recent) >= machineWindow
 	}
 	s.members = append(s.members, m)
+	s.byTask[task] = m
 	return m
+}
+
+// forget removes a task's machine, if it is a member.
+func (s *swarm) forget(task string) {
+	if s.byTask[task] != nil {
+		s.remove(func(m *member) bool { return m.task == task })
+	}
 }
 
 // find returns the first member that matches, or nil.
@@ -126,6 +149,10 @@ func (s *swarm) remove(match func(*member) bool) {
 			return false
 		}
 		m.dropped = true
+		delete(s.byTask, m.task)
+		if m.net.spared == m {
+			m.net.spared = nil
+		}
 		s.setHas(m, nil)
 		s.closeLanes(m)
 		return true
@@ -134,12 +161,12 @@ func (s *swarm) remove(match func(*member) bool) {
 
 // ask takes in what a machine reports and queues its request. The caller runs deal next.
 func (s *swarm) ask(m *member, from netip.Addr, state wire.SwarmState, bad []wire.BadChunk, now time.Time) *request {
-	m.heard = now
+	m.heard, m.longest, s.asked = now, min(state.Run, wire.MaxRun), true
 	if t := m.lanes[state.Lane]; t != nil {
-		failure := slices.IndexFunc(bad, func(b wire.BadChunk) bool { return b.Index == t.chunk })
+		failure := slices.IndexFunc(bad, func(b wire.BadChunk) bool { return t.chunks.Contains(b.Index) })
 		switch {
-		case state.Has.Contains(t.chunk):
-			s.arrived(t, now)
+		case state.Has.Contains(t.last):
+			s.arrived(t, t.took(state.TookUS, now), now)
 		case failure >= 0:
 			s.failed(t, bad[failure], now)
 		}
@@ -156,11 +183,11 @@ func (s *swarm) ask(m *member, from netip.Addr, state wire.SwarmState, bad []wir
 		s.setHas(m, state.Has)
 		for lane, t := range m.lanes {
 			switch {
-			case t == nil || !m.wants.Contains(t.chunk):
+			case t == nil || !exists(m.wants.Select(t.chunks, nil)):
 			case now.Sub(t.began) > hold: // the lane has turned to another node
 				s.closeLane(m, lane)
 			default: // the answer is still on its way
-				m.wants.Remove(t.chunk)
+				m.wants.RemoveAll(t.chunks)
 			}
 		}
 	}
@@ -174,7 +201,7 @@ func (s *swarm) ask(m *member, from netip.Addr, state wire.SwarmState, bad []wir
 		s.closeLanes(m)
 	}
 	r := &request{by: m, lane: state.Lane, asked: now, answer: make(chan Answer, 1)}
-	s.waiting = append(s.waiting, r)
+	s.waiting, m.asking[state.Lane] = append(s.waiting, r), r
 	if state.Closing {
 		s.reply(r, Answer{})
 	}
@@ -205,13 +232,15 @@ func (s *swarm) setHas(m *member, has wire.ChunkSet) {
 // closeLane ends whatever a lane was doing.
 func (s *swarm) closeLane(m *member, lane int) {
 	if t := m.lanes[lane]; t != nil {
-		s.copies[t.chunk]--
+		for c := range t.chunks.All() {
+			s.copies[c]--
+		}
 		m.lanes[lane] = nil
 		t.overdue = t.overdue || !t.arrived
-		s.transfers = slices.DeleteFunc(s.transfers, func(o *transfer) bool { return o == t })
+		t.closed = true
 	}
-	if i := slices.IndexFunc(s.waiting, func(r *request) bool { return r.by == m && r.lane == lane }); i >= 0 {
-		s.reply(s.waiting[i], Answer{})
+	if r := m.asking[lane]; r != nil {
+		s.reply(r, Answer{})
 	}
 }
 
@@ -223,12 +252,17 @@ func (s *swarm) closeLanes(m *member) {
 
 // reply answers a request, unless that has been done.
 func (s *swarm) reply(r *request, a Answer) {
-	if i := slices.Index(s.waiting, r); i >= 0 {
-		s.waiting = slices.Delete(s.waiting, i, i+1)
+	if !r.answered {
 		a.Lanes = s.lanes(r.by)
 		r.answer <- a
-		r.answered = true
+		r.answered, r.by.asking[r.lane] = true, nil
 	}
+}
+
+// tidy drops what has ended. Doing that once for each deal spares each request a search.
+func (s *swarm) tidy() {
+	s.waiting = slices.DeleteFunc(s.waiting, func(r *request) bool { return r.answered })
+	s.transfers = slices.DeleteFunc(s.transfers, func(t *transfer) bool { return t.closed })
 }
 
 // timeOut answers a request that has been held for long enough.
@@ -245,23 +279,33 @@ func (s *swarm) timeOut(r *request) {
 	s.reply(r, Answer{Stay: !r.by.finished.IsZero(), Queue: place})
 }
 
-// needed reports whether a finished machine should put off its restart. It does not wait for slow
-// machines, and one machine stays for each that is still downloading.
-func (s *swarm) needed(m *member, now time.Time) bool {
-	if m.load.prompt > 0 {
-		return true
+// dismiss lets the finished machines go that need not put off their restart. They do not wait for slow
+// machines, and one stays for each that is still downloading. It follows a survey.
+func (s *swarm) dismiss(now time.Time) {
+	if !slices.ContainsFunc(s.waiting, func(r *request) bool { return !r.by.finished.IsZero() }) {
+		return
 	}
-	if !m.serves(now) {
-		return false
-	}
+	var wanted wire.ChunkSet
 	takers, staying := 0, 0
-	for _, o := range s.members {
+	for _, m := range s.members {
 		switch {
-		case !o.finished.IsZero() && o.serves(now):
+		case !m.finished.IsZero() && m.serves(now):
 			staying++
-		case !o.slow() && !o.isolated(now) && exists(o.wants.Select(m.has, nil)):
+		case !m.slow() && !m.isolated(now) && exists(m.wants.All()):
 			takers++
+			wanted.AddAll(m.wants)
 		}
 	}
-	return staying <= takers
+	s.remove(func(m *member) bool {
+		switch {
+		case m.finished.IsZero() || m.asking == [wire.MaxLanes]*request{} || m.load.prompt > 0:
+			return false
+		case !m.serves(now):
+			return true
+		case staying <= takers && exists(wanted.Select(m.has, nil)):
+			return false
+		}
+		staying--
+		return true
+	})
 }

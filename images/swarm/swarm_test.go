@@ -52,7 +52,6 @@ func TestRacks(t *testing.T) {
 		{"a slow one came first", 8, ahead(100, slow), 1.3, 1.25},
 		{"a slow one came first, and one follows", 2, ahead(400, slow), 1.15, 1.7},
 		{"the leader slows down", 8, ahead(1, func(h *host) { h.slows = 30 }), 1.25, 1.2},
-		{"one sends slowly", 8, first(func(h *host) { h.up.speed /= 10 }), 1.25, 1.2},
 		{"all but one are late", 8, ahead(40, func(*host) {}), 1.15, 1.5},
 		{"one is late", 8, func(r *rack) { r.hosts[1].starts = 40 }, 1.12, 1.5},
 		{"one dies", 8, first(func(h *host) { h.dies = 40 }), 1.15, 1.1},
@@ -98,7 +97,7 @@ func TestRacks(t *testing.T) {
 			t.Parallel()
 			var figures []string
 			for seed := range seeds {
-				r := newRack(t, c.machines, seed)
+				r := newRack(t, slowLinks, c.machines, seed)
 				c.prepare(r)
 				took, sent := r.run(r.hosts[1:])
 				if figures = append(figures, fmt.Sprintf("%.2f/%.2f", took, sent)); took > c.took || sent > c.sent {
@@ -107,11 +106,79 @@ func TestRacks(t *testing.T) {
 				if in := r.crossed / r.bytes; r.hosts[c.machines-1].network != "" && in > 2.2 {
 					t.Errorf("seed %d: %.1f images came into two networks", seed, in)
 				}
-				if r.swarm.remove(func(*member) bool { return true }); len(r.swarm.transfers)+len(r.swarm.waiting) > 0 || slices.Max(r.swarm.copies) != 0 || slices.Min(r.swarm.copies) != 0 {
+				r.swarm.remove(func(*member) bool { return true })
+				if r.swarm.tidy(); len(r.swarm.transfers)+len(r.swarm.waiting) > 0 || slices.Max(r.swarm.copies) != 0 || slices.Min(r.swarm.copies) != 0 {
 					t.Errorf("seed %d: an empty swarm has transfers, requests or copies left", seed)
 				}
 			}
 			t.Log(c.name, figures)
+		})
+	}
+}
+
+func TestASlowSenderCostsTheOthersLittle(t *testing.T) {
+	// One that starts first has taken large chunks from the node before anyone could try it.
+	for ahead, most := range map[float64]float64{0: 0.1, 1: 0.15} {
+		for seed := range seeds {
+			t.Run(fmt.Sprintf("%v s ahead, seed %d", ahead, seed), func(t *testing.T) {
+				t.Parallel()
+				took := func(share float64) float64 {
+					r := newRack(t, slowLinks, 8, seed)
+					r.hosts[0].up.speed *= share
+					for _, h := range r.hosts[1:] {
+						h.starts += ahead
+					}
+					others, _ := r.run(r.hosts[1:])
+					return others
+				}
+				usual, figures := took(1), ""
+				for _, share := range []float64{0.7, 0.5, 0.3, 0.1, 0.02} {
+					cost := took(share)/usual - 1
+					figures += fmt.Sprintf(" %.1f", 100*cost)
+					if cost > most {
+						t.Errorf("a machine that sends at %v of the speed costs the others %.1f %%", share, 100*cost)
+					}
+				}
+				t.Log("costs in %:", figures)
+			})
+		}
+	}
+}
+
+// The node has one core for requests, which would be the limit if machines asked for each chunk.
+func TestFastRacks(t *testing.T) {
+	cost := Cost{Cores: 2, Request: 150e-6, Chunk: 2e-6, RequestBytes: 550, ChunkBytes: 48}
+	for _, c := range []struct {
+		name    string
+		prepare func(*rack)
+		seconds float64 // at most, beyond the wire's limit for one
+	}{
+		{"all is well", func(*rack) {}, 0.12},
+		{"one has a released agent", func(r *rack) { r.hosts[0].released = true }, 0.3},
+		{"one is late", func(r *rack) { r.hosts[1].starts = 0.2 }, 0.3},
+		{"one has a tenth of the speed", func(r *rack) { r.hosts[0].up.speed, r.hosts[0].down.speed = r.speed/10, r.speed/10 }, 0.3},
+		{"one sends slowly", func(r *rack) { r.hosts[0].up.speed /= 10 }, 3},
+		{"one dies", func(r *rack) { r.hosts[0].dies = 0.2 }, 3},
+		{"one lies", func(r *rack) { r.hosts[0].lies = true }, 3},
+		{"another node takes over", func(r *rack) { r.failOver = 0.2 }, 0.5},
+		{"two networks", func(r *rack) {
+			for _, h := range r.hosts[8:] {
+				h.network = "other"
+			}
+		}, 0.3},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			for seed := range seeds {
+				r := newRack(t, fastLinks(10, 3, cost), 16, seed)
+				c.prepare(r)
+				took, sent := r.run(r.hosts[1:])
+				lost := (took - 1) * r.limit()
+				t.Logf("%s: %.2f s lost, %.2f images sent, %d requests", c.name, lost, sent, r.dealer.requests)
+				if lost > c.seconds {
+					t.Errorf("seed %d: took %.2f s more than the limit; want at most %v", seed, lost, c.seconds)
+				}
+			}
 		})
 	}
 }

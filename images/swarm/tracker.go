@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -30,9 +31,32 @@ type Place struct {
 // Answer is what a lane is to do. Lanes, Queue and Stay are as in wire.NextResponse.
 type Answer struct {
 	Source *wire.ChunkSource // nil: nothing to fetch now; without a URL: from the node
-	Lanes  int
-	Queue  int
-	Stay   bool
+	// Then is further chunks from the same source, and Tickets is theirs if that is a neighbour.
+	Then    []int
+	Tickets []byte
+	Lanes   int
+	Queue   int
+	Stay    bool
+
+	neighbour netip.AddrPort
+	key       string // the neighbour's
+}
+
+// withTickets completes an answer for the machine at an address. It needs no lock.
+func (a Answer) withTickets(names []string, to netip.Addr) Answer {
+	if !a.neighbour.IsValid() {
+		return a
+	}
+	first := names[a.Source.Index]
+	a.Source.URL = wire.NeighbourURL(a.neighbour, first, wire.Ticket(a.key, first, to))
+	if len(a.Then) > 0 {
+		then := make([]string, len(a.Then))
+		for i, c := range a.Then {
+			then[i] = names[c]
+		}
+		a.Tickets = wire.Tickets(a.key, then, to)
+	}
+	return a
 }
 
 // Tracker runs the swarms of a node. It is safe for concurrent use.
@@ -41,9 +65,13 @@ type Tracker struct {
 	store  Store
 	log    *slog.Logger
 
-	mu     sync.Mutex
+	arriving atomic.Int64 // requests that hold the lock or wait for it
+
+	mu     sync.Locker // a mutex, which the benchmark replaces to time it
 	swarms map[swarmID]*swarm
-	images map[string]func() image // of the swarms, by digest
+
+	imagesMu sync.Mutex              // apart from mu, or requests would wait here and not be counted as arriving
+	images   map[string]func() image // of the swarms, by digest
 }
 
 type swarmID struct {
@@ -53,7 +81,7 @@ type swarmID struct {
 
 // NewTracker returns a tracker.
 func NewTracker(locate func(netip.Addr) Place, store Store, log *slog.Logger) *Tracker {
-	return &Tracker{locate: locate, store: store, log: log, swarms: map[swarmID]*swarm{}, images: map[string]func() image{}}
+	return &Tracker{locate: locate, store: store, log: log, mu: new(sync.Mutex), swarms: map[swarmID]*swarm{}, images: map[string]func() image{}}
 }
 
 // Next answers a request with a Swarm field from the machine at an address, and may hold it for some
@@ -63,33 +91,39 @@ func (t *Tracker) Next(ctx context.Context, from netip.Addr, man wire.Manifest, 
 	if err != nil {
 		return Answer{}, err
 	}
+	return t.await(ctx, s, r).withTickets(man.Chunks, from), nil
+}
+
+func (t *Tracker) await(ctx context.Context, s *swarm, r *request) Answer {
 	ctx, cancel := context.WithTimeout(ctx, hold)
 	defer cancel()
 	select {
 	case a := <-r.answer:
-		return a, nil
+		return a
 	case <-ctx.Done():
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		s.timeOut(r)
-		return <-r.answer, nil
+		return <-r.answer
 	}
 }
 
 // image looks an image's chunks up once, and without the lock: a slow disk must not hold up other swarms.
 func (t *Tracker) image(digest string, man wire.Manifest) image {
-	t.mu.Lock()
+	t.imagesMu.Lock()
 	if t.images[digest] == nil {
 		t.images[digest] = sync.OnceValue(func() image { return newImage(man, t.store) })
 	}
 	load := t.images[digest]
-	t.mu.Unlock()
+	t.imagesMu.Unlock()
 	return load()
 }
 
 func (t *Tracker) ask(from netip.Addr, img image, req wire.NextRequest) (*swarm, *request, error) {
+	t.arriving.Add(1)
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	defer t.dealIfLast()
 	state := *req.Swarm
 	s, m := t.find(req)
 	var place Place
@@ -104,19 +138,26 @@ func (t *Tracker) ask(from netip.Addr, img image, req wire.NextRequest) (*swarm,
 		m = s.join(req.TaskID, state.Key, place.Network)
 	}
 	state.Wants = slices.Clone(state.Wants)
-	now := time.Now()
-	r := s.ask(m, from, state, req.Bad, now)
-	s.deal(now)
-	return s, r, nil
+	return s, s.ask(m, from, state, req.Bad, time.Now()), nil
+}
+
+// dealIfLast leaves the deal to the last of the requests that wait for the lock. So the busier the node is,
+// the more requests share one.
+func (t *Tracker) dealIfLast() {
+	if t.arriving.Add(-1) > 0 {
+		return
+	}
+	for _, s := range t.swarms {
+		if s.asked {
+			s.deal(time.Now())
+		}
+	}
 }
 
 // find returns the member that a request comes from, if it has joined.
 func (t *Tracker) find(req wire.NextRequest) (*swarm, *member) {
 	for id, s := range t.swarms {
-		if id.image != req.Image {
-			continue
-		}
-		if m := s.find(func(m *member) bool { return m.task == req.TaskID && m.key == req.Swarm.Key }); m != nil {
+		if m := s.byTask[req.TaskID]; m != nil && id.image == req.Image && m.key == req.Swarm.Key {
 			return s, m
 		}
 	}
@@ -147,6 +188,8 @@ func (t *Tracker) watch(id swarmID) {
 		s := t.swarms[id]
 		if s.deal(time.Now()); len(s.members) == 0 {
 			delete(t.swarms, id)
+			t.imagesMu.Lock()
+			defer t.imagesMu.Unlock()
 			delete(t.images, id.image)
 			return
 		}
@@ -159,6 +202,6 @@ func (t *Tracker) Forget(taskID string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, s := range t.swarms {
-		s.remove(func(m *member) bool { return m.task == taskID })
+		s.forget(taskID)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -140,7 +141,7 @@ func TestAStalledDiskHoldsUpNoOtherSwarm(t *testing.T) {
 		other := wire.NextRequest{Image: "other", Swarm: new(wire.SwarmState)}
 		go tr.Next(t.Context(), netip.MustParseAddr("192.0.2.9"), wire.Manifest{Chunks: []string{"stalls"}}, other)
 		synctest.Wait()
-		if !tr.mu.TryLock() {
+		if !tr.mu.(*sync.Mutex).TryLock() {
 			t.Fatal("the tracker is locked")
 		}
 		tr.mu.Unlock()
