@@ -2,7 +2,8 @@ package inflate
 
 import (
 	"encoding/binary"
-	"hash/crc32"
+
+	"github.com/lpmos/lpmos/agent/checksum"
 )
 
 // Input and output pass through arrays inside the Decoder, which is worth the copying. The
@@ -17,6 +18,17 @@ const (
 
 	maxDistance = 1 << 15
 )
+
+// move is copy for a dst that does not begin inside src. Without AVX, Go copies more than 2 KiB between odd
+// addresses byte by byte, which takes an emulated processor eight times as long.
+func move(dst, src []byte) int {
+	const step = 2 << 10
+	n := min(len(dst), len(src))
+	for at := 0; at < n; at += step {
+		copy(dst[at:min(at+step, n)], src[at:])
+	}
+	return n
+}
 
 // input reads bits from src. It reads zeros beyond the end, which overrun then reports.
 type input struct {
@@ -35,7 +47,7 @@ func (in *input) reset(src []byte) {
 func (in *input) load() {
 	in.start += int(in.at / 8)
 	in.at %= 8
-	n := copy(in.buf[:], in.src[min(in.start, len(in.src)):])
+	n := move(in.buf[:], in.src[min(in.start, len(in.src)):])
 	clear(in.buf[n:])
 }
 
@@ -90,10 +102,10 @@ func (out *output) flush() error {
 	if len(fresh) > len(out.dst) {
 		return errLong
 	}
-	out.crc = crc32.Update(out.crc, crc32.IEEETable, fresh)
-	out.dst = out.dst[copy(out.dst, fresh):]
+	out.crc = checksum.UpdateCRC(out.crc, fresh)
+	out.dst = out.dst[move(out.dst, fresh):]
 	keep := min(out.at, maxDistance)
-	copy(out.buf[:], out.buf[out.at-keep:out.at])
+	move(out.buf[:], out.buf[out.at-keep:out.at])
 	out.flushed, out.at = keep, keep
 	return nil
 }
@@ -111,7 +123,7 @@ func (out *output) write(b []byte) error {
 		if err := out.makeRoom(); err != nil {
 			return err
 		}
-		n := copy(out.buf[out.at:outLimit], b)
+		n := move(out.buf[out.at:outLimit], b)
 		out.at += uint(n)
 		b = b[n:]
 	}

@@ -1,11 +1,11 @@
 package install
 
 import (
-	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
 
+	"github.com/lpmos/lpmos/agent/checksum"
 	"github.com/lpmos/lpmos/agent/inflate"
 	"github.com/lpmos/lpmos/agent/share"
 	"github.com/lpmos/lpmos/agent/wire"
@@ -105,6 +105,6 @@ func (a arrival) unpack(z *inflate.Decoder, raw []byte, name string) error {
 
 // digest is the name of a chunk.
 func digest(raw []byte) string {
-	sum := sha256.Sum256(raw)
+	sum := checksum.SHA256(raw)
 	return hex.EncodeToString(sum[:])
 }

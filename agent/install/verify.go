@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"hash/crc32"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/checksum"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -49,7 +49,7 @@ type written struct {
 	sum, spot uint32 // unless zeros
 }
 
-func spotSum(raw []byte) uint32 { return crc32.ChecksumIEEE(raw[:min(spotBytes, len(raw))]) }
+func spotSum(raw []byte) uint32 { return checksum.CRC(raw[:min(spotBytes, len(raw))]) }
 
 // newVerifier expects the seed, and every chunk but the first and the kept ones, to be written or zeroed.
 func newVerifier(in *installer, t *target, kept *keptChunks) *verifier {
@@ -64,8 +64,8 @@ func newVerifier(in *installer, t *target, kept *keptChunks) *verifier {
 }
 
 // write puts up to a chunk of bytes on the disk.
-func (v *verifier) write(off int64, raw []byte, crc uint32) error {
-	w := written{span: span{off, int64(len(raw))}, sum: crc, spot: spotSum(raw)}
+func (v *verifier) write(off int64, raw []byte, sum uint32) error {
+	w := written{span: span{off, int64(len(raw))}, sum: sum, spot: spotSum(raw)}
 	v.writing <- struct{}{}
 	defer func() { <-v.writing }()
 	if _, err := v.disk.WriteAt(raw, off); err != nil {
@@ -155,9 +155,9 @@ func (v *verifier) flush(ctx context.Context, flushed chan<- written) error {
 }
 
 // check reads the first n bytes back.
-func (v *verifier) check(w written, n int64, crc uint32) error {
+func (v *verifier) check(w written, n int64, sum uint32) error {
 	return v.read(span{w.off, n}, func(raw []byte) error {
-		if w.zeros && !allZero(raw) || !w.zeros && crc32.ChecksumIEEE(raw) != crc {
+		if w.zeros && !allZero(raw) || !w.zeros && checksum.CRC(raw) != sum {
 			return v.differs(w.off)
 		}
 		return nil

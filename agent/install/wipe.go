@@ -2,6 +2,7 @@ package install
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -89,15 +90,17 @@ func isZero(d Device, off, n int64) (bool, error) {
 	return true, nil
 }
 
-// zeroPage is what allZero compares with; nobody writes to it.
-var zeroPage [4096]byte
-
+// allZero reads whole words. Comparing with a page of zeros would take vector instructions, which are slow
+// where they are emulated.
 func allZero(b []byte) bool {
-	for len(b) > len(zeroPage) {
-		if !bytes.Equal(b[:len(zeroPage)], zeroPage[:]) {
+	le := binary.LittleEndian
+	for ; len(b) > 64; b = b[64:] {
+		low := le.Uint64(b) | le.Uint64(b[8:]) | le.Uint64(b[16:]) | le.Uint64(b[24:])
+		high := le.Uint64(b[32:]) | le.Uint64(b[40:]) | le.Uint64(b[48:]) | le.Uint64(b[56:])
+		if low|high != 0 {
 			return false
 		}
-		b = b[len(zeroPage):]
 	}
-	return bytes.Equal(b, zeroPage[:len(b)])
+	var zeros [64]byte
+	return bytes.Equal(b, zeros[:len(b)])
 }

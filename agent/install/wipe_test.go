@@ -35,3 +35,20 @@ func TestAnInstallThatStopsWhileSearchingHasWipedOldPartitions(t *testing.T) {
 		t.Errorf("%v; the old partitions begin with %d and %d, want 0", err, d.view[starts[0]], d.view[starts[1]])
 	}
 }
+
+func TestAllZeroSeesEveryByte(t *testing.T) {
+	t.Parallel()
+	for n := range 200 {
+		b := make([]byte, n)
+		if !allZero(b) {
+			t.Fatalf("%d zeros are not recognised", n)
+		}
+		for i := range b {
+			b[i] = 1
+			if allZero(b) {
+				t.Fatalf("byte %d of %d is overlooked", i, n)
+			}
+			b[i] = 0
+		}
+	}
+}

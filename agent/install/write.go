@@ -2,12 +2,12 @@ package install
 
 import (
 	"context"
-	"hash/crc32"
 	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
 
+	"github.com/lpmos/lpmos/agent/checksum"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -70,13 +70,13 @@ func (in *installer) download(ctx context.Context, kept wire.ChunkSet, verifiers
 	}
 	var done atomic.Int64
 	done.Store(int64(kept.Len()))
-	store := func(i int, raw []byte, crc uint32) (int, error) {
+	store := func(i int, raw []byte, sum uint32) (int, error) {
 		in.noteESP(raw)
 		for _, place := range places[i] {
 			if err := ctx.Err(); err != nil {
 				return 0, err
 			}
-			if err := together(verifiers, func(v *verifier) error { return v.write(in.chunkAt(place).off, raw, crc) }); err != nil {
+			if err := together(verifiers, func(v *verifier) error { return v.write(in.chunkAt(place).off, raw, sum) }); err != nil {
 				return 0, err
 			}
 			in.meter.wrote(len(raw))
@@ -88,7 +88,7 @@ func (in *installer) download(ctx context.Context, kept wire.ChunkSet, verifiers
 		if places[i] == nil {
 			continue
 		}
-		place, err := store(i, raw, crc32.ChecksumIEEE(raw))
+		place, err := store(i, raw, checksum.CRC(raw))
 		if err != nil {
 			return err
 		}
@@ -109,7 +109,7 @@ func (v *verifier) writeSeed() error {
 	buf := v.buffers.get(len(v.seed))
 	defer v.buffers.put(buf)
 	copy(buf, v.seed)
-	return v.write(v.table.seedOff, buf, crc32.ChecksumIEEE(buf))
+	return v.write(v.table.seedOff, buf, checksum.CRC(buf))
 }
 
 // zero makes the image's zero chunks zeros on the disk. It takes one at a time, because Linux locks the

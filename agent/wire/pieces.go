@@ -27,10 +27,10 @@ func PiecesOf(member []byte) (p Pieces) {
 	return p
 }
 
-// Match reports whether piece is the one at an offset in the member.
-func (p Pieces) Match(offset int, piece []byte) bool {
+// Match reports whether the piece at an offset in the member has this SHA-256.
+func (p Pieces) Match(offset int, sum [sha256.Size]byte) bool {
 	at := offset / PieceBytes * pieceSumBytes
-	return at < len(p) && bytes.HasPrefix(p[at:], pieceSum(piece))
+	return at < len(p) && bytes.HasPrefix(p[at:], sum[:pieceSumBytes])
 }
 
 // Sum identifies the list, so that a node can vouch for it without sending it to every machine.
