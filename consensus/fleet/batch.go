@@ -120,7 +120,7 @@ func (b *Batch) isCurrent(t *Task) bool {
 }
 
 // follow records a change of one of the batch's tasks.
-func (b *Batch) follow(t *Task, at time.Time) {
+func (b *Batch) follow(t *Task, at time.Time, level int) {
 	step := b.stepOf(t)
 	b.Steps[t.BatchPlace] = step
 	switch {
@@ -130,7 +130,11 @@ func (b *Batch) follow(t *Task, at time.Time) {
 		b.StartedAt = cmp.Or(b.StartedAt, at)
 	case t.Status == wire.StatusCompleted && b.FinishedAt.IsZero():
 		b.StartedAt, b.LastAt = cmp.Or(b.StartedAt, at), at
-		if took := at.Sub(cmp.Or(t.StartedAt, at)); took >= b.SlowestTook {
+		began := cmp.Or(t.StartedAt, at)
+		if level >= LevelConsent && t.Approval != nil { // as the total of TimeSpent
+			began = t.Approval.At
+		}
+		if took := at.Sub(began); took >= b.SlowestTook {
 			b.Slowest, b.SlowestTook = cmp.Or(t.Plan.FirstBoot.Hostname, b.Items[t.BatchPlace].Name), took
 		}
 	}
@@ -151,7 +155,7 @@ func (s *State) followBatches(c Command, events []Event) {
 			b = b.clone()
 			s.batches[b.ID], changed = b, append(changed, b)
 		}
-		b.follow(t, c.At)
+		b.follow(t, c.At, s.level)
 	}
 	for _, b := range changed {
 		s.putBatch(b, c)

@@ -241,7 +241,7 @@ func (s *State) storeEntries(b *Batch, entries []*batchEntry, overCap bool, c Co
 		} else {
 			s.putTask(t, EventStatus)
 		}
-		b.follow(t, c.At)
+		b.follow(t, c.At, s.level)
 		if e.PlanHash == "" {
 			s.recordCreated(c, t)
 			continue

@@ -20,7 +20,7 @@ func (s *State) cancelBatch(b *Batch, c Command) *Batch {
 		if old := s.tasks[item.TaskID]; old != nil && old.Open() {
 			t := old.clone()
 			s.cancel(t, who(c.Actor), c)
-			b.follow(t, c.At)
+			b.follow(t, c.At, s.level)
 		}
 		s.endRestartConsent(s.machines[item.MachineID], item.TaskID, c.At)
 	}
@@ -37,7 +37,7 @@ func (s *State) rejectBatch(b *Batch, c Command) (*Batch, error) {
 		if old := s.tasks[item.TaskID]; old != nil && old.Undecided() {
 			t := old.clone()
 			s.reject(t, Decision{By: c.Actor, PlanHash: t.PlanHash}, c)
-			b.follow(t, c.At)
+			b.follow(t, c.At, s.level)
 		}
 	}
 	s.putBatch(b, c)
