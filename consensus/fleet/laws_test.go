@@ -13,7 +13,8 @@ func TestTheRulesReachNothingOutside(t *testing.T) {
 		t.Fatal(err)
 	}
 	allowed := []string{"bufio", "bytes", "cmp", "compress/flate", "context", "crypto/sha256", "encoding/base64", "encoding/binary", "encoding/hex", "encoding/json", "errors", "fmt", "io", "maps", "math", "net/netip", "path", "reflect", "slices", "strconv", "strings", "time",
-		"github.com/lpmos/lpmos/agent/wire"}
+		"github.com/lpmos/lpmos/agent/wire",
+		"github.com/lpmos/lpmos/consensus/fleet/fastjson"}
 	for _, imported := range p.Imports {
 		if !slices.Contains(allowed, imported) {
 			t.Errorf("fleet imports %s; it may import %v", imported, allowed)
