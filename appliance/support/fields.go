@@ -42,7 +42,7 @@ var fields = map[string]string{
 		message untouched finished_at generation held reason image logs machine_id machine_name network_config os_type os_version
 		fast_boot erase erase_others emptying command state text phase phase_text progress percentage stage region_id reported_at started_at status target_mac updated_at` + stallFields,
 	"batches": "actions created_at erase erased failed finished_at id image machines machine_id name state task_id text total up waiting",
-	"images": `arch copies complete incomplete problem silent text created_at facts bios fixed kernel lacks no_seed os root table uefi
+	"images": `arch copies complete incomplete problem silent text created_at facts bios fixed kernel lacks no_entry no_seed os root table uefi
 		name os_type os_version sector_bytes size_bytes stored_bytes used_by`,
 	"profiles": "built_in created_at erases kind name bios uefi kernel initrds signed_by size_bytes",
 }

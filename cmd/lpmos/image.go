@@ -162,6 +162,7 @@ func showImage(w io.Writer, i api.Image) {
 	optionalRows(w, "log in as", i.Login)
 	optionalRows(w, "mirror", i.Mirror)
 	optionalRows(w, "data tools", toolsOf(i))
+	optionalRows(w, "fast boot", i.FastBoot)
 	if i.Facts != nil {
 		showFacts(w, i.Facts)
 	}

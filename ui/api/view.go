@@ -169,6 +169,7 @@ type Image struct {
 	Setup       string           `json:"configured_by,omitempty" doc:"What configures its system at the first boot, in words"`
 	Login       string           `json:"login,omitempty" doc:"The user to log in as, in words"`
 	Mirror      string           `json:"mirror,omitempty" doc:"Whether it can be installed on a mirror, in words"`
+	FastBoot    string           `json:"fast_boot,omitempty" doc:"Whether it can be started by a fast boot, in words"`
 	Copies      *Copies          `json:"copies,omitempty" doc:"Which nodes have it; not on the socket, whose cluster frames say the same"`
 
 	Origin *fleet.ImageOrigin `json:"origin,omitempty" doc:"Only if it came from the catalogue"`
@@ -373,7 +374,8 @@ func (l Presenter) FullMachine(m *fleet.Machine, t *fleet.Task, events []Sightin
 func ImageView(img *fleet.Image, usedBy int) Image {
 	return Image{Name: img.Name, OSType: img.OSType, OSVersion: img.OSVersion, Digest: img.Digest,
 		SizeBytes: img.SizeBytes, StoredBytes: img.Stored, Source: img.Source, CreatedAt: img.CreatedAt, UsedBy: usedBy,
-		SectorBytes: img.Sector, Arch: img.Arch, Origin: img.Origin, Facts: img.Facts, Setup: setupText(img.Facts), Login: imageLogin(img.Facts), Mirror: mirrorText(img.Facts)}
+		SectorBytes: img.Sector, Arch: img.Arch, Origin: img.Origin, Facts: img.Facts, Setup: setupText(img.Facts), Login: imageLogin(img.Facts), Mirror: mirrorText(img.Facts),
+		FastBoot: imageFastBoot(img.Facts)}
 }
 
 func summary(m *fleet.Machine) Summary {

@@ -67,7 +67,7 @@ function systemFacts(image) {
     ['Architecture', image.arch], ['Boots on', firmware(image)], ['Kernel', mono(f.kernel)],
     ['Lacks drivers', f.lacks?.length && h('span.warn', null, f.lacks.join(', '))], ['Drivers not checked', f.unchecked],
     ['Made for', image.sector_bytes && `disks with ${image.sector_bytes}-byte sectors`], ['Does not grow', f.fixed], ['No first-boot data', f.no_seed],
-    ['Mirror', image.mirror], ['Data tools', f.tools?.join(', ')],
+    ['Mirror', image.mirror], ['Data tools', f.tools?.join(', ')], ['Fast boot', image.fast_boot],
   ];
 }
 

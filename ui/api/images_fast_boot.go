@@ -1,0 +1,20 @@
+package api
+
+import "github.com/lpmos/lpmos/agent/wire"
+
+// imageFastBoot says whether an image can be started by a fast boot. It is empty if nobody has looked.
+func imageFastBoot(f *wire.ImageFacts) string {
+	switch {
+	case f == nil || (f.Entry == nil && f.NoEntry == ""):
+		return ""
+	case f.Entry == nil:
+		return "not possible: " + f.NoEntry
+	case f.Config.Silent() || f.NoSeed != "":
+		return "not possible: its system cannot report that it is up"
+	case len(f.Entry.Signers) == 0:
+		return "possible without Secure Boot: its kernel is not signed"
+	case f.UEFI && len(f.LoaderSigners) == 0:
+		return "possible without Secure Boot: its loader is not signed"
+	}
+	return "possible"
+}
